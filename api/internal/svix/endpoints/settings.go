@@ -49,32 +49,23 @@ func readSettings(c *rest.Call, in *rest.Object, partial bool) *settings {
 // sets reports whether the request sets the field with these names.
 func (s *settings) sets(names ...string) bool { return !s.partial || s.in.Has(names...) }
 
+// set assigns value to *field if the request sets the field with these names.
+func set[T any](s *settings, field *T, value T, names ...string) {
+	if s.sets(names...) {
+		*field = value
+	}
+}
+
 func (s *settings) apply(e *fanout.Endpoint) error {
 	v := &s.values
-	if s.sets("uid") {
-		e.UID = v.UID
-	}
-	if s.sets("description") {
-		e.Description = v.Description
-	}
-	if s.sets("eventTypes", "filterTypes") {
-		e.EventTypes = v.EventTypes
-	}
-	if s.sets("channels") {
-		e.Channels = v.Channels
-	}
-	if s.sets("throttleRate", "rateLimit") {
-		e.Rate = v.Rate
-	}
-	if s.sets("version") {
-		e.Version = v.Version
-	}
-	if s.sets("metadata") {
-		e.Metadata = v.Metadata
-	}
-	if s.sets("disabled") {
-		e.Disabled = v.Disabled
-	}
+	set(s, &e.UID, v.UID, "uid")
+	set(s, &e.Description, v.Description, "description")
+	set(s, &e.EventTypes, v.EventTypes, "eventTypes", "filterTypes")
+	set(s, &e.Channels, v.Channels, "channels")
+	set(s, &e.Rate, v.Rate, "throttleRate", "rateLimit")
+	set(s, &e.Version, v.Version, "version")
+	set(s, &e.Metadata, v.Metadata, "metadata")
+	set(s, &e.Disabled, v.Disabled, "disabled")
 	if s.sets("url") {
 		return setURL(e, v.Target, v.UserInfo)
 	}
