@@ -42,18 +42,27 @@ func (e *Engine) CreateTrustedAccount(ctx context.Context, name string) (NewAcco
 
 // Account returns an account, or ErrNotFound if it is unknown or deleted.
 func (e *Engine) Account(_ context.Context, id AccountID) (Account, error) {
-	return e.accounts.Account(id)
+	a, ok := e.state().Directory().Account(id)
+	if !ok {
+		return Account{}, ErrNotFound
+	}
+	return a, nil
 }
 
 // ListAccounts returns up to limit accounts with ids above after, in ascending order. next is the
 // value of after for the next page, or 0 on the last page.
 func (e *Engine) ListAccounts(_ context.Context, after AccountID, limit int) (accounts []Account, next AccountID, err error) {
-	return e.accounts.ListAccounts(after, limit)
+	accounts, more := e.state().Directory().AccountsAfter(after, max(limit, 1))
+	if more && len(accounts) > 0 {
+		next = accounts[len(accounts)-1].ID
+	}
+	return accounts, next, nil
 }
 
 // Trusted reports whether an account is trusted; see Account.Trusted.
 func (e *Engine) Trusted(id AccountID) bool {
-	return e.accounts.Trusted(id)
+	a, ok := e.state().Directory().Account(id)
+	return ok && a.Trusted
 }
 
 // ChangeAccount updates an account and returns the result. It returns ErrNotFound for an unknown
@@ -74,7 +83,7 @@ func (e *Engine) DeleteAccount(ctx context.Context, id AccountID) error {
 
 // Accounts returns the ids of all accounts.
 func (e *Engine) Accounts() []AccountID {
-	return e.accounts.Accounts()
+	return e.state().Directory().Accounts()
 }
 
 // Authenticate returns the account that owns an API key, or ErrUnauthorized.
@@ -83,11 +92,14 @@ func (e *Engine) Authenticate(apiKey []byte) (AccountID, error) {
 }
 
 // FindKey returns the account and the id of an API key, without recording a use.
-func (e *Engine) FindKey(apiKey []byte) (AccountID, KeyID, bool) { return e.accounts.FindKey(apiKey) }
+func (e *Engine) FindKey(apiKey []byte) (AccountID, KeyID, bool) {
+	return e.state().Directory().Authenticate(account.HashKey(apiKey))
+}
 
 // KeyHash returns the SHA-256 hash of an API key, unless the key has been revoked.
 func (e *Engine) KeyHash(a AccountID, id KeyID) ([sha256.Size]byte, bool) {
-	return e.accounts.KeyHash(a, id)
+	k, ok := e.state().Directory().Key(a, id)
+	return k.Hash, ok
 }
 
 // Keys returns the API keys of an account, oldest first.
@@ -148,12 +160,16 @@ func (e *Engine) VerifyDomain(ctx context.Context, a AccountID, name string) (Do
 
 // Domain returns an account's domain by its normalized name, or ErrNotFound.
 func (e *Engine) Domain(_ context.Context, a AccountID, name string) (Domain, error) {
-	return e.accounts.Domain(a, name)
+	d, ok := e.state().Directory().Domain(a, name)
+	if !ok {
+		return Domain{}, ErrNotFound
+	}
+	return d, nil
 }
 
 // Domains returns the domains of an account, oldest first.
 func (e *Engine) Domains(_ context.Context, a AccountID) ([]Domain, error) {
-	return e.accounts.Domains(a)
+	return e.state().Directory().Domains(a), nil
 }
 
 // DeleteDomain removes a domain. Pending deliveries to it are rejected when their next attempt is

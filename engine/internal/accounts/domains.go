@@ -120,20 +120,6 @@ func contains(records []string, want string) bool {
 	return false
 }
 
-// Domain returns an account's domain by its normalized name, or ErrNotFound.
-func (s *Service) Domain(a account.ID, name string) (account.Domain, error) {
-	d, ok := s.core.State().Directory().Domain(a, name)
-	if !ok {
-		return account.Domain{}, core.ErrNotFound
-	}
-	return d, nil
-}
-
-// Domains returns the domains of an account, oldest first.
-func (s *Service) Domains(a account.ID) ([]account.Domain, error) {
-	return s.core.State().Directory().Domains(a), nil
-}
-
 // DeleteDomain removes a domain.
 func (s *Service) DeleteDomain(ctx context.Context, a account.ID, name string) error {
 	s.mu.Lock()

@@ -3,7 +3,6 @@ package accounts
 import (
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
 	"fmt"
 	"slices"
 	"time"
@@ -29,17 +28,6 @@ func (s *Service) Authenticate(apiKey []byte) (account.ID, error) {
 	}
 	s.lastUse.set(a, k, s.core.Now())
 	return a, nil
-}
-
-// FindKey returns the account and the id of an API key, without recording a use.
-func (s *Service) FindKey(apiKey []byte) (account.ID, account.KeyID, bool) {
-	return s.core.State().Directory().Authenticate(account.HashKey(apiKey))
-}
-
-// KeyHash returns the stored hash of a key.
-func (s *Service) KeyHash(a account.ID, id account.KeyID) ([sha256.Size]byte, bool) {
-	k, ok := s.core.State().Directory().Key(a, id)
-	return k.Hash, ok
 }
 
 // Keys returns the API keys of an account, oldest first.

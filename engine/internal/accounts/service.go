@@ -110,24 +110,6 @@ func (s *Service) addWithoutKey(ctx context.Context, term uint64, a account.Acco
 	return s.RevokeKey(ctx, a.ID, k.ID)
 }
 
-// Account returns an account, or ErrNotFound if it is unknown or deleted.
-func (s *Service) Account(id account.ID) (account.Account, error) {
-	a, ok := s.core.State().Directory().Account(id)
-	if !ok {
-		return account.Account{}, core.ErrNotFound
-	}
-	return a, nil
-}
-
-// ListAccounts returns up to limit accounts with ids above after, in ascending order.
-func (s *Service) ListAccounts(after account.ID, limit int) (accounts []account.Account, next account.ID, err error) {
-	accounts, more := s.core.State().Directory().AccountsAfter(after, max(limit, 1))
-	if more && len(accounts) > 0 {
-		next = accounts[len(accounts)-1].ID
-	}
-	return accounts, next, nil
-}
-
 // An AccountChange describes an update of an account. Nil fields are left unchanged.
 type AccountChange struct {
 	Name          *string
@@ -139,12 +121,6 @@ type AccountChange struct {
 // checkTrustSupported returns an error unless every node supports trusted accounts.
 func (s *Service) checkTrustSupported() error {
 	return s.core.RequireProtocol(protocol.Trust, "trusted accounts")
-}
-
-// Trusted reports whether an account is trusted; see Account.Trusted.
-func (s *Service) Trusted(id account.ID) bool {
-	a, ok := s.core.State().Directory().Account(id)
-	return ok && a.Trusted
 }
 
 // ChangeAccount updates an account and returns the result.
@@ -186,9 +162,6 @@ func (s *Service) DeleteAccount(ctx context.Context, id account.ID) error {
 	s.opts.Deleted()
 	return nil
 }
-
-// Accounts returns the ids of all accounts.
-func (s *Service) Accounts() []account.ID { return s.core.State().Directory().Accounts() }
 
 // addAccount commits a new account. s.mu must be held.
 func (s *Service) addAccount(ctx context.Context, term uint64, a account.Account, k account.Key) error {
