@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"fmt"
 	"sort"
 
 	"github.com/harepost/harepost/engine/account"
@@ -110,4 +111,21 @@ func (s *store) loadSnapshot(a account.ID, id fanout.ID) (snap *Snapshot, bytes 
 		return nil, 0, notFound("application", fanout.AppPrefix.Format(id))
 	}
 	return snap, bytes + appBytes + len(value) + itemBytes*len(snap.Metadata), nil
+}
+
+// EnabledEndpoint returns an endpoint that may be sent to, or fanout.ErrNotFound or
+// fanout.ErrDisabled. The caller must not modify it.
+func EnabledEndpoint(s *Service, a account.ID, app, id fanout.ID) (*fanout.Endpoint, error) {
+	snap, err := s.SubscribersByID(a, app)
+	if err != nil {
+		return nil, err
+	}
+	ep := snap.Endpoint(id)
+	switch {
+	case ep == nil:
+		return nil, fmt.Errorf("endpoint %s: %w", fanout.EndpointPrefix.Format(id), fanout.ErrNotFound)
+	case ep.Disabled:
+		return nil, fanout.ErrDisabled
+	}
+	return ep, nil
 }

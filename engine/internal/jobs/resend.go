@@ -3,12 +3,12 @@ package jobs
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/messages"
 	"github.com/harepost/harepost/engine/job"
@@ -20,18 +20,7 @@ func (s *Service) receiver(a account.ID, sel *fanout.Selection) (*fanout.Endpoin
 	if owner, ok := s.core.State().Directory().Account(a); ok && owner.Suspended {
 		return nil, core.ErrSuspended
 	}
-	app, err := s.opts.Catalog.SubscribersByID(a, sel.App)
-	if err != nil {
-		return nil, err
-	}
-	ep := app.Endpoint(sel.Endpoint)
-	switch {
-	case ep == nil:
-		return nil, fmt.Errorf("endpoint %s: %w", fanout.EndpointPrefix.Format(sel.Endpoint), fanout.ErrNotFound)
-	case ep.Disabled:
-		return nil, fanout.ErrDisabled
-	}
-	return ep, nil
+	return catalog.EnabledEndpoint(s.opts.Catalog, a, sel.App, sel.Endpoint)
 }
 
 // stepResend is step for a job that resends messages. It cancels a job that cannot continue.

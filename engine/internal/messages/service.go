@@ -135,17 +135,8 @@ func (s *Service) admitTo(a account.ID, app, endpoint fanout.ID) (term uint64, e
 	if term, err = s.admit(a); err != nil {
 		return 0, nil, err
 	}
-	snapshot, err := s.catalog.SubscribersByID(a, app)
-	if err != nil {
-		return 0, nil, err
-	}
-	if ep = snapshot.Endpoint(endpoint); ep == nil {
-		return 0, nil, fmt.Errorf("endpoint %s: %w", fanout.EndpointPrefix.Format(endpoint), fanout.ErrNotFound)
-	}
-	if ep.Disabled {
-		return 0, nil, fanout.ErrDisabled
-	}
-	return term, ep, nil
+	ep, err = catalog.EnabledEndpoint(s.catalog, a, app, endpoint)
+	return term, ep, err
 }
 
 func (s *Service) create(ctx context.Context, term uint64, d *draft) (m fanout.Message, replayed bool, err error) {
