@@ -10,7 +10,6 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
@@ -91,7 +90,7 @@ func (ap *applier) sweepAccount(b *writeBatch, e *Entry, a account.ID, limit int
 	if e.Ignored = !ap.dir.IsDeleted(a); e.Ignored {
 		return nil
 	}
-	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
+	for _, st := range pendingStatuses {
 		n, err := ap.dropFirst(b, append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(st)), limit)
 		if err != nil {
 			return fmt.Errorf("sweep of %s: %w", a, err)

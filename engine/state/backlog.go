@@ -107,7 +107,7 @@ func (ap *applier) countEnqueued(l Lane, record []byte) error {
 // pendingRecord returns the record of a pending delivery as of this point of the batch.
 func (ap *applier) pendingRecord(a account.ID, id delivery.ID) ([]byte, error) {
 	row, ok := ap.touched[id].row, true
-	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
+	for _, st := range pendingStatuses {
 		if row != nil {
 			break
 		}
@@ -256,7 +256,7 @@ func (s *State) countBacklogs() error {
 // nameOf derives a lane's name from the delivery at a position in its disk queue. In a deleted
 // account, the sweep may have dropped that delivery already.
 func (s *State) nameOf(l Lane, p Position) (lane.Name, error) {
-	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
+	for _, st := range pendingStatuses {
 		f, err := findAt(s.db, keys.Place{Account: l.Account, Status: st, ID: p.ID})
 		if errors.Is(err, pebble.ErrNotFound) {
 			continue

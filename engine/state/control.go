@@ -104,10 +104,7 @@ func (ap *applier) controlOne(b *writeBatch, c *command.Control, id delivery.ID,
 
 // findFinished finds a delivery that has a final status.
 func (ap *applier) findFinished(a account.ID, id delivery.ID) (Stored, bool, error) {
-	for _, st := range delivery.Statuses {
-		if !st.Final() {
-			continue
-		}
+	for _, st := range finalStatuses {
 		f, err := findAt(ap.db, keys.Place{Account: a, Status: st, ID: id})
 		if !errors.Is(err, pebble.ErrNotFound) {
 			return f, err == nil, err
@@ -205,7 +202,7 @@ func (ap *applier) cancel(b *writeBatch, c *command.Control, id delivery.ID, eff
 		effect.Canceled = append(effect.Canceled, b.take(y))
 		return true, ap.putCanceled(b, c, id, &w, body, fromMemory)
 	}
-	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
+	for _, st := range pendingStatuses {
 		f, err := findAt(ap.db, keys.Place{Account: c.Account, Status: st, ID: id})
 		if err == nil {
 			return true, ap.cancelStored(b, c, &f, effect)

@@ -64,7 +64,7 @@ func (s *State) ProbeOrder(rec *delivery.Record) error {
 // ProbeSweep reads the rows that a sweep of up to limit deliveries counts.
 func (s *State) ProbeSweep(a account.ID, limit int) error {
 	enough := errors.New("the limit is reached")
-	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
+	for _, st := range pendingStatuses {
 		prefix := append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(st))
 		err := s.db.Scan(prefix, keys.Successor(prefix), func(_, _ []byte) error {
 			if limit--; limit < 0 {

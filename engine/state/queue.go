@@ -165,7 +165,7 @@ func queuedURL(r pebble.Reader, l Lane, p Position, value []byte) (uint64, error
 	if len(value) == 8 {
 		return binary.BigEndian.Uint64(value), nil
 	}
-	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
+	for _, st := range pendingStatuses {
 		f, err := findAt(r, keys.Place{Account: l.Account, Status: st, ID: p.ID})
 		if errors.Is(err, pebble.ErrNotFound) {
 			continue

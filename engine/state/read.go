@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -60,10 +61,7 @@ func findStored(r pebble.Reader, a account.ID, id delivery.ID) (Stored, error) {
 
 // findLate looks under the days on which deliveries of the account ended late.
 func findLate(snap pebble.Reader, a account.ID, id delivery.ID) (Stored, error) {
-	for _, st := range delivery.Statuses {
-		if !st.Final() {
-			continue
-		}
+	for _, st := range finalStatuses {
 		days, err := lateDays(snap, a, st)
 		if err != nil {
 			return Stored{}, err
@@ -127,6 +125,12 @@ func (s *State) FindPending(a account.ID, id delivery.ID, n uint32) (Stored, []b
 // errNoBody deliberately does not wrap [ErrNotFound]. In a snapshot, a missing body means damage
 // and must not pass for a finished delivery.
 var errNoBody = errors.New("a pending delivery has no body")
+
+// pendingStatuses are in the order in which a delivery passes through them.
+var pendingStatuses = [...]delivery.Status{delivery.Queued, delivery.Retrying}
+
+// finalStatuses are the other statuses.
+var finalStatuses = slices.DeleteFunc(slices.Clone(delivery.Statuses[:]), func(s delivery.Status) bool { return !s.Final() })
 
 // placeBefore returns where a stored delivery normally is until its attempt n is recorded.
 func placeBefore(a account.ID, id delivery.ID, n int) keys.Place {

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
@@ -83,7 +82,7 @@ func (s *State) GiveUp() error {
 	ap.young.remove(ended)
 	pending := int64(ap.young.len())
 	for _, a := range slices.Concat(ap.dir.Accounts(), ap.dir.Deleted()) {
-		for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
+		for _, st := range pendingStatuses {
 			p := keys.Place{Account: a, Status: st}
 			prefix := p.AppendRowPrefix(nil)
 			err = errors.Join(err, ap.db.Scan(prefix, keys.Successor(prefix), func(_, _ []byte) error { pending++; return nil }))

@@ -14,9 +14,6 @@ import (
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
-// pendingStatuses are in the order in which a delivery passes through them.
-var pendingStatuses = [...]delivery.Status{delivery.Queued, delivery.Retrying}
-
 // NewestBefore returns the acceptance time of the newest delivery or message before limit, or 0.
 // Both are Unix milliseconds. It costs a few seeks per account. After an error, the result covers
 // the data that could be read.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -18,14 +19,8 @@ import (
 // applyRetain drops deliveries that finished before the command's bounds, with one range per
 // account and status. An empty range gets no tombstone.
 func (s *State) applyRetain(b *writeBatch, c command.Retain) error {
-	for _, a := range s.dir.Accounts() {
-		if a < c.First || a > c.Last {
-			continue
-		}
-		for _, st := range delivery.Statuses {
-			if !st.Final() {
-				continue
-			}
+	for _, a := range s.accountsBetween(c.First, c.Last) {
+		for _, st := range finalStatuses {
 			bound := c.Finished
 			if st.Dead() {
 				bound = c.Dead
@@ -84,13 +79,15 @@ func (s *State) dropRange(b *writeBatch, lower, upper []byte) error {
 	return b.DeleteRange(lower, upper, nil)
 }
 
+// accountsBetween returns the sorted ids of the accounts from first to last.
+func (s *State) accountsBetween(first, last account.ID) []account.ID {
+	return slices.DeleteFunc(s.dir.Accounts(), func(a account.ID) bool { return a < first || a > last })
+}
+
 // applyDropBodies drops the separately stored bodies of deliveries that were delivered or cancelled
 // before c.Before.
 func (s *State) applyDropBodies(b *writeBatch, c command.DropBodies) error {
-	for _, a := range s.dir.Accounts() {
-		if a < c.First || a > c.Last {
-			continue
-		}
+	for _, a := range s.accountsBetween(c.First, c.Last) {
 		if err := s.dropBodies(b, a, keys.ClassDone, c.Before); err != nil {
 			return fmt.Errorf("bodies of %s: %w", a, err)
 		}
@@ -101,10 +98,7 @@ func (s *State) applyDropBodies(b *writeBatch, c command.DropBodies) error {
 // applyTrim drops the finished deliveries that were accepted before c.Accepted.
 func (s *State) applyTrim(b *writeBatch, c command.Trim) error {
 	cut := delivery.FirstID(time.UnixMilli(c.Accepted))
-	for _, a := range s.dir.Accounts() {
-		if a < c.First || a > c.Last {
-			continue
-		}
+	for _, a := range s.accountsBetween(c.First, c.Last) {
 		err := s.eachFinished(a, func(bucket []byte) error {
 			return s.dropRange(b, bucket, append(bucket[:len(bucket):len(bucket)], cut[:]...))
 		})
@@ -120,11 +114,9 @@ func (s *State) applyTrim(b *writeBatch, c command.Trim) error {
 // deliveries.
 func (s *State) eachFinished(a account.ID, fn func(bucket []byte) error) error {
 	var onTime, late [][]byte
-	for _, st := range delivery.Statuses {
-		if st.Final() {
-			onTime = append(onTime, append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(st)))
-			late = append(late, append(keys.AppendAccount(nil, keys.SpaceLateRow, a), byte(st)))
-		}
+	for _, st := range finalStatuses {
+		onTime = append(onTime, append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(st)))
+		late = append(late, append(keys.AppendAccount(nil, keys.SpaceLateRow, a), byte(st)))
 	}
 	for _, cl := range []keys.Class{keys.ClassDone, keys.ClassDead} {
 		onTime = append(onTime, append(keys.AppendAccount(nil, keys.SpaceBody, a), byte(cl)))
@@ -139,10 +131,10 @@ func (s *State) eachFinished(a account.ID, fn func(bucket []byte) error) error {
 		end := keys.Successor(prefix)
 		for from := prefix; ; {
 			key, err := s.db.FirstKey(from, end)
-			if err != nil || key == nil {
-				if err != nil {
-					return err
-				}
+			if err != nil {
+				return err
+			}
+			if key == nil {
 				break
 			}
 			day := key[:len(prefix)+4]

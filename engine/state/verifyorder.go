@@ -144,7 +144,7 @@ func (v *verifier) verifyTurn(key []byte) error {
 
 // verifyPending checks that a head or turn refers to a pending delivery.
 func (v *verifier) verifyPending(key []byte, k Order, id delivery.ID, number uint64) error {
-	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
+	for _, st := range pendingStatuses {
 		f, err := findAt(v.db, keys.Place{Account: k.Account, Status: st, ID: id})
 		if err == nil && f.Row.OrderNumber == number {
 			return nil
