@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/lane"
@@ -62,9 +60,7 @@ func (s *State) Verify() (Report, error) {
 	v := &verifier{State: s}
 	v.report = Report{Deliveries: make(map[delivery.Status]int64), queuedIn: make(map[Lane]int64)}
 	err := errors.Join(
-		v.db.Scan([]byte{keys.SpaceRow}, []byte{keys.SpaceLateRow + 1}, func(key, value []byte) error {
-			return v.verifyRow(key, value)
-		}),
+		v.db.Scan([]byte{keys.SpaceRow}, []byte{keys.SpaceLateRow + 1}, v.verifyRow),
 		v.db.Scan([]byte{keys.SpaceBody}, []byte{keys.SpaceLateBody + 1}, func(key, _ []byte) error {
 			if v.owned(key) {
 				v.report.Bodies++
@@ -76,9 +72,7 @@ func (s *State) Verify() (Report, error) {
 		v.verifyOwned(keys.SpaceJob),
 		v.verifyOwned(keys.SpaceSetting),
 		v.verifyRecords(),
-		v.db.Scan([]byte{keys.SpaceQueue}, []byte{keys.SpaceQueue + 1}, func(key, _ []byte) error {
-			return v.verifyQueued(key)
-		}),
+		v.db.Scan([]byte{keys.SpaceQueue}, []byte{keys.SpaceQueue + 1}, v.verifyQueued),
 		v.Lanes(func(Lane, Position) { v.report.Lanes++ }),
 		v.verifyOrders(),
 		v.verifyHistory(),
@@ -181,18 +175,14 @@ func (v *verifier) verifyRow(key, value []byte) error {
 	if b, ok := v.backlogs.get(at); ok && b.Name != lane.NameOf(&rec) {
 		v.report.addFinding("the destination of %s is named %q, want %q", rec.ID, b.Name.Text, lane.NameOf(&rec).Text)
 	}
-	_, closer, err := v.db.Get(appendQueue(nil, at, next))
-	if errors.Is(err, pebble.ErrNotFound) {
+	queued, err := v.db.Has(appendQueue(nil, at, next))
+	if err == nil && !queued {
 		v.report.addFinding("attempt %d of pending delivery %s is not queued", next.Attempt, rec.ID)
-		return nil
 	}
-	if err != nil {
-		return err
-	}
-	return closer.Close()
+	return err
 }
 
-func (v *verifier) verifyQueued(key []byte) error {
+func (v *verifier) verifyQueued(key, _ []byte) error {
 	l, p, ok := parseQueue(key)
 	if ok {
 		v.report.queuedIn[l]++
@@ -205,23 +195,16 @@ func (v *verifier) verifyQueued(key []byte) error {
 		v.report.addFinding("queue key %x: malformed", key)
 		return nil
 	}
-	at := keys.Place{Account: l.Account, Status: delivery.Retrying, ID: p.ID}
-	if p.Attempt == 1 {
-		at.Status = delivery.Queued
-	}
-	_, closer, err := v.db.Get(at.AppendRow(nil))
-	if p.Attempt == 1 && errors.Is(err, pebble.ErrNotFound) { // replayed after an early cancellation
+	at := placeBefore(l.Account, p.ID, int(p.Attempt))
+	pending, err := v.db.Has(at.AppendRow(nil))
+	if p.Attempt == 1 && err == nil && !pending { // replayed after an early cancellation
 		at.Status = delivery.Retrying
-		_, closer, err = v.db.Get(at.AppendRow(nil))
+		pending, err = v.db.Has(at.AppendRow(nil))
 	}
-	if errors.Is(err, pebble.ErrNotFound) {
+	if err == nil && !pending {
 		v.report.addFinding("attempt %d of %s is queued, and no such delivery is pending", p.Attempt, p.ID)
-		return nil
 	}
-	if err != nil {
-		return err
-	}
-	return closer.Close()
+	return err
 }
 
 // verifyBacklogs compares the backlog rows with the counts from the disk queue. It skips a state

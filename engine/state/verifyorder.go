@@ -60,12 +60,8 @@ func (v *verifier) verifyOrdered(f *Stored, rec *delivery.Record, next int64) er
 // to a delivery. verifyOrdered checks the opposite direction.
 func (v *verifier) verifyOrders() error {
 	err := errors.Join(
-		v.db.Scan([]byte{keys.SpaceOrder}, []byte{keys.SpaceOrder + 1}, func(key, value []byte) error {
-			return v.verifyHead(key, value)
-		}),
-		v.db.Scan([]byte{keys.SpaceTurn}, []byte{keys.SpaceTurn + 1}, func(key, _ []byte) error {
-			return v.verifyTurn(key)
-		}),
+		v.db.Scan([]byte{keys.SpaceOrder}, []byte{keys.SpaceOrder + 1}, v.verifyHead),
+		v.db.Scan([]byte{keys.SpaceTurn}, []byte{keys.SpaceTurn + 1}, v.verifyTurn),
 	)
 	held := int64(0)
 	err = errors.Join(err, v.db.Scan([]byte{keys.SpaceHeld}, []byte{keys.SpaceHeld + 1}, func(key, _ []byte) error {
@@ -108,7 +104,7 @@ func (v *verifier) verifyHead(key, value []byte) error {
 	return nil
 }
 
-func (v *verifier) verifyTurn(key []byte) error {
+func (v *verifier) verifyTurn(key, value []byte) error {
 	if !v.owned(key) {
 		return nil
 	}
@@ -122,10 +118,6 @@ func (v *verifier) verifyTurn(key []byte) error {
 		return err
 	}
 	number := binary.BigEndian.Uint64(key[keys.OrderBytes:])
-	value, err := pebbledb.GetFrom(v.db, key)
-	if err != nil {
-		return err
-	}
 	t, err := decodeTurn(number, value)
 	if err != nil {
 		v.report.addFinding("waiting entry %x: %v", key, err)
