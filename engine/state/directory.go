@@ -160,10 +160,7 @@ func (d *Directory) Keys(id account.ID) []account.Key {
 	if e == nil {
 		return nil
 	}
-	keys := make([]account.Key, 0, len(e.keys))
-	for _, k := range e.keys {
-		keys = append(keys, k)
-	}
+	keys := slices.AppendSeq(make([]account.Key, 0, len(e.keys)), maps.Values(e.keys))
 	slices.SortFunc(keys, func(a, b account.Key) int {
 		return cmp.Or(a.CreatedAt.Compare(b.CreatedAt), cmp.Compare(a.ID, b.ID))
 	})
@@ -190,10 +187,7 @@ func (d *Directory) Domains(id account.ID) []account.Domain {
 	if e == nil {
 		return nil
 	}
-	domains := make([]account.Domain, 0, len(e.domains))
-	for _, dom := range e.domains {
-		domains = append(domains, dom)
-	}
+	domains := slices.AppendSeq(make([]account.Domain, 0, len(e.domains)), maps.Values(e.domains))
 	slices.SortFunc(domains, func(a, b account.Domain) int {
 		return cmp.Or(a.CreatedAt.Compare(b.CreatedAt), strings.Compare(a.Name, b.Name))
 	})

@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/RaduBerinde/btreemap"
@@ -86,15 +87,10 @@ func (d *Directory) Settings(a account.ID) []lane.Setting {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	e := d.accounts[a]
-	if e == nil || len(e.lanes) == 0 {
+	if e == nil {
 		return nil
 	}
-	list := make([]lane.Setting, 0, len(e.lanes))
-	for _, set := range e.lanes {
-		list = append(list, set)
-	}
-	slices.SortFunc(list, func(x, y lane.Setting) int { return cmp.Compare(x.Destination, y.Destination) })
-	return list
+	return slices.SortedFunc(maps.Values(e.lanes), func(x, y lane.Setting) int { return cmp.Compare(x.Destination, y.Destination) })
 }
 
 // EachSetting calls fn with every lane setting of every account.

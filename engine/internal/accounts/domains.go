@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 
 	"github.com/harepost/harepost/engine/account"
@@ -69,7 +70,7 @@ func (s *Service) VerifyDomain(ctx context.Context, a account.ID, name string) (
 	if err != nil {
 		return account.Domain{}, &DomainPendingError{Domain: d, Detail: lookupDetail(name, err)}
 	}
-	if !contains(records, ChallengePrefix+d.Token) {
+	if !slices.ContainsFunc(records, func(r string) bool { return strings.TrimSpace(r) == ChallengePrefix+d.Token }) {
 		return account.Domain{}, &DomainPendingError{Domain: d, Detail: fmt.Sprintf(
 			"%s%s has %d TXT records, none of them %s%s", ChallengeLabel, name, len(records), ChallengePrefix, d.Token)}
 	}
@@ -93,31 +94,20 @@ func (s *Service) VerifyDomain(ctx context.Context, a account.ID, name string) (
 // lookupDetail explains a failed lookup to the customer. It omits the name server's address, which
 // would reveal the operator's network.
 func lookupDetail(name string, err error) string {
-	var lookup *transport.LookupError
-	if errors.As(err, &lookup) {
+	if lookup, ok := errors.AsType[*transport.LookupError](err); ok {
 		if lookup.NotFound {
 			return fmt.Sprintf("%s%s has no TXT record yet", ChallengeLabel, name)
 		}
 		err = lookup.Err
 	}
 	reason := err.Error()
-	var network net.Error
-	if errors.As(err, &network) {
+	if network, ok := errors.AsType[net.Error](err); ok {
 		reason = "no name server could be reached"
 		if network.Timeout() {
 			reason = "no name server answered in time"
 		}
 	}
 	return fmt.Sprintf("looking up %s%s failed: %s", ChallengeLabel, name, reason)
-}
-
-func contains(records []string, want string) bool {
-	for _, r := range records {
-		if strings.TrimSpace(r) == want {
-			return true
-		}
-	}
-	return false
 }
 
 // DeleteDomain removes a domain.

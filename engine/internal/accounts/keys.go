@@ -80,5 +80,5 @@ func (s *Service) RevokeKey(ctx context.Context, a account.ID, id account.KeyID)
 
 // apiKeys returns the API keys of an account, oldest first.
 func (s *Service) apiKeys(a account.ID) []account.Key {
-	return slices.DeleteFunc(slices.Clone(s.core.State().Directory().Keys(a)), isFingerprint)
+	return slices.DeleteFunc(s.core.State().Directory().Keys(a), isFingerprint)
 }
