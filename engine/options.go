@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"math"
@@ -173,29 +174,29 @@ func (o *FanOutOptions) withDefaults() {
 			5 * time.Second, 5 * time.Minute, 30 * time.Minute, 2 * time.Hour, 5 * time.Hour, 10 * time.Hour, 10 * time.Hour,
 		}
 	}
-	setDefault(&o.Timeout, 30*time.Second)
-	setDefault(&o.DisableAfter, 120*time.Hour)
-	setDefault(&o.RetainMessages, 90*24*time.Hour)
-	setDefault(&o.EndpointsPerApp, 1000)
+	o.Timeout = cmp.Or(o.Timeout, 30*time.Second)
+	o.DisableAfter = cmp.Or(o.DisableAfter, 120*time.Hour)
+	o.RetainMessages = cmp.Or(o.RetainMessages, 90*24*time.Hour)
+	o.EndpointsPerApp = cmp.Or(o.EndpointsPerApp, 1000)
 }
 
 func (o *Options) withDefaults() {
 	o.FanOut.withDefaults()
-	setDefault(&o.MaxInFlight, 4096)
-	setDefault(&o.LaneConcurrency, 160)
-	setDefault(&o.BreakerFailures, 10)
-	setDefault(&o.SendsAtOnce, admission.DefaultSendsAtOnce())
-	setDefault(&o.IdempotencyWindow, 24*time.Hour)
-	setDefault(&o.RetainFinished, 7*24*time.Hour)
-	setDefault(&o.RetainDead, 30*24*time.Hour)
-	setDefault(&o.DomainsPerAccount, 1000)
-	setDefault(&o.KeysPerAccount, 100)
-	setDefault(&o.SettingsPerAccount, 10_000)
-	setDefault(&o.JobsPerAccount, 16)
-	setDefault(&o.DrainTimeout, 30*time.Second)
-	setDefault(&o.LogQueueBytes, 64<<20)
-	setDefault(&o.FS, osfile.FS)
-	setDefault(&o.Logger, slog.Default())
+	o.MaxInFlight = cmp.Or(o.MaxInFlight, 4096)
+	o.LaneConcurrency = cmp.Or(o.LaneConcurrency, 160)
+	o.BreakerFailures = cmp.Or(o.BreakerFailures, 10)
+	o.SendsAtOnce = cmp.Or(o.SendsAtOnce, admission.DefaultSendsAtOnce())
+	o.IdempotencyWindow = cmp.Or(o.IdempotencyWindow, 24*time.Hour)
+	o.RetainFinished = cmp.Or(o.RetainFinished, 7*24*time.Hour)
+	o.RetainDead = cmp.Or(o.RetainDead, 30*24*time.Hour)
+	o.DomainsPerAccount = cmp.Or(o.DomainsPerAccount, 1000)
+	o.KeysPerAccount = cmp.Or(o.KeysPerAccount, 100)
+	o.SettingsPerAccount = cmp.Or(o.SettingsPerAccount, 10_000)
+	o.JobsPerAccount = cmp.Or(o.JobsPerAccount, 16)
+	o.DrainTimeout = cmp.Or(o.DrainTimeout, 30*time.Second)
+	o.LogQueueBytes = cmp.Or(o.LogQueueBytes, 64<<20)
+	o.FS = cmp.Or(o.FS, osfile.FS)
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 }
 
 // fitSizes sets the default sizes of the log and the memtables. They leave most of MaxDataBytes, or
@@ -213,21 +214,14 @@ func (o *Options) fitSizes(dir string) (reserve int64) {
 		reserve = min(int64(disk.TotalBytes/space.ReservePart), space.MaxReserve)
 		// A compaction rewrites a few memtables and the level below. That must fit the reserve.
 		memTable = min(max(reserve/12, 256<<10), memTable)
-		setDefault(&o.State.BaseLevelBytes, 2*memTable)
+		o.State.BaseLevelBytes = cmp.Or(o.State.BaseLevelBytes, 2*memTable)
 	}
 	part := min(max(capacity/32, 1<<20), 64<<20)
-	setDefault(&o.LogSegmentBytes, part)
-	setDefault(&o.LogBytes, min(capacity/4, 512<<20))
-	setDefault(&o.State.MemTableBytes, min(part, memTable))
+	o.LogSegmentBytes = cmp.Or(o.LogSegmentBytes, part)
+	o.LogBytes = cmp.Or(o.LogBytes, min(capacity/4, 512<<20))
+	o.State.MemTableBytes = cmp.Or(o.State.MemTableBytes, min(part, memTable))
 	// In-memory deliveries pin log entries, and must not pin more than LogBytes.
-	setDefault(&o.State.YoungLogBytes, min(o.LogBytes/2, 128<<20))
-	setDefault(&o.State.YoungBytes, min(o.LogBytes/4, 32<<20))
+	o.State.YoungLogBytes = cmp.Or(o.State.YoungLogBytes, min(o.LogBytes/2, 128<<20))
+	o.State.YoungBytes = cmp.Or(o.State.YoungBytes, min(o.LogBytes/4, 32<<20))
 	return reserve
-}
-
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
 }

@@ -106,17 +106,17 @@ type Commit struct {
 // withDefaults fills in the defaults and validates the options.
 func (o Options) withDefaults() (Options, error) {
 	o.FS = cmp.Or(o.FS, osfile.FS)
-	setDefault(&o.SegmentBytes, defaultSegmentBytes)
+	o.SegmentBytes = cmp.Or(o.SegmentBytes, defaultSegmentBytes)
 	if o.SegmentBytes < MinSegmentBytes || o.SegmentBytes > 4<<30 {
 		return o, fmt.Errorf("wal: SegmentBytes %d is not between %d and 4 GiB", o.SegmentBytes, MinSegmentBytes)
 	}
 	o.SegmentBytes &^= headerBytes - 1 // whole pages
 	fits := min(capacityBytes(o.SegmentBytes), maxFrameBytes) - frameHeaderBytes - frameAlignBytes - maxEntryOverheadBytes
-	setDefault(&o.FrameBytes, int(min(defaultFrameBytes, o.SegmentBytes/4)))
-	setDefault(&o.MaxEntryBytes, int(min(defaultMaxEntryBytes, fits)))
-	setDefault(&o.QueueBytes, defaultQueueBytes)
-	setDefault(&o.Spares, defaultSpares)
-	setDefault(&o.Later, defaultLater)
+	o.FrameBytes = cmp.Or(o.FrameBytes, int(min(defaultFrameBytes, o.SegmentBytes/4)))
+	o.MaxEntryBytes = cmp.Or(o.MaxEntryBytes, int(min(defaultMaxEntryBytes, fits)))
+	o.QueueBytes = cmp.Or(o.QueueBytes, defaultQueueBytes)
+	o.Spares = cmp.Or(o.Spares, defaultSpares)
+	o.Later = cmp.Or(o.Later, defaultLater)
 	switch {
 	case o.FrameBytes < 1 || int64(o.FrameBytes) > fits:
 		return o, fmt.Errorf("wal: FrameBytes %d does not fit into a segment of %d", o.FrameBytes, o.SegmentBytes)
@@ -152,10 +152,4 @@ func (o Options) withHooks() Options {
 	}
 	o.Rand = cmp.Or(o.Rand, rand.Reader)
 	return o
-}
-
-func setDefault[T int | int64 | time.Duration](v *T, value T) {
-	if *v == 0 {
-		*v = value
-	}
 }
