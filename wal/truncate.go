@@ -87,10 +87,7 @@ func (l *Log) truncate(r *request) error {
 // when meta lists that segment. After an earlier crash, recovery ignores the frame.
 func (w *writer) truncate(r *request) error {
 	l := w.l
-	l.mu.Lock()
-	next := l.next
-	l.mu.Unlock()
-	if r.reset || r.next < next {
+	if r.reset || r.next < l.NextIndex() {
 		if err := w.cut(r); err != nil {
 			return err
 		}
@@ -111,10 +108,7 @@ func (w *writer) truncate(r *request) error {
 func (w *writer) cut(r *request) error {
 	l := w.l
 	if w.file == nil { // nothing was written since Open, and the frame needs a segment
-		l.mu.Lock()
-		next := l.next
-		l.mu.Unlock()
-		if err := w.rotate(next, 0); err != nil {
+		if err := w.rotate(l.NextIndex(), 0); err != nil {
 			return err
 		}
 	}

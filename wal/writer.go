@@ -257,9 +257,7 @@ func (w *writer) sync() error {
 func (w *writer) mark(sync bool) error {
 	if !w.marked {
 		var b [frameHeaderBytes]byte
-		w.l.mu.Lock()
-		h := &frameHeader{kind: kindMark, first: w.l.next}
-		w.l.mu.Unlock()
+		h := &frameHeader{kind: kindMark, first: w.l.NextIndex()}
 		if err := w.put(b[:], h); err != nil {
 			return err
 		}
@@ -321,9 +319,7 @@ func (w *writer) seal() error {
 		w.table = append(w.table[:0], make([]byte, frameHeaderBytes)...)
 		w.table = appendTable(w.table, w.segment.points)
 		n := uint32(len(w.table) - frameHeaderBytes)
-		w.l.mu.Lock()
-		h := &frameHeader{kind: kindSeal, first: w.l.next, rawBytes: n}
-		w.l.mu.Unlock()
+		h := &frameHeader{kind: kindSeal, first: w.l.NextIndex(), rawBytes: n}
 		if err := w.write(w.table, h, nil); err != nil {
 			return fmt.Errorf("seal: %w", err)
 		}
