@@ -55,7 +55,7 @@ func (l *Log) CopyRange(dir string, from, last Index) (copied Index, err error) 
 // sources it writes an empty segment, whose header records the next index.
 func (l *Log) fillFrom(from *Log, sources []source) error {
 	if len(sources) == 0 {
-		if err := l.beginCopy("copy", 0, nil); err != nil {
+		if err := l.beginCopy(0, nil); err != nil {
 			return err
 		}
 	}
@@ -68,7 +68,8 @@ func (l *Log) fillFrom(from *Log, sources []source) error {
 }
 
 // beginCopy seals the active segment and starts the next, sized for the given bytes of frames.
-func (l *Log) beginCopy(name string, frames int64, fill func() error) error {
+func (l *Log) beginCopy(frames int64, fill func() error) error {
+	const name = "copy" + tempSuffix
 	w, open := &l.w, l.w.file != nil
 	if err := w.seal(); err != nil {
 		return err
@@ -78,11 +79,11 @@ func (l *Log) beginCopy(name string, frames int64, fill func() error) error {
 		h.previousEnd, h.previousCRC = w.end, w.crc // the seal included
 	}
 	size := (frames + frames/8 + 5*headerBytes) &^ (headerBytes - 1)
-	f, err := l.d.createFilled(name+tempSuffix, size, func() bool { return false })
+	f, err := l.d.createFilled(name, size, func() bool { return false })
 	if err != nil {
 		return err
 	}
-	return w.begin(&spare{f, name + tempSuffix, size}, h, fill)
+	return w.begin(&spare{f, name, size}, h, fill)
 }
 
 func (l *Log) copySource(from *Log, s *source) (err error) {
@@ -92,7 +93,7 @@ func (l *Log) copySource(from *Log, s *source) (err error) {
 	}
 	defer func() { err = errors.Join(err, r.close()) }()
 	r.seed = frameSeed(from.salt, s.segment.number)
-	return l.beginCopy("copy", s.end-s.from, func() error {
+	return l.beginCopy(s.end-s.from, func() error {
 		var d decoder
 		for off := s.from; off < s.end && l.next <= s.last; {
 			f, bad, err := r.frameAt(off)

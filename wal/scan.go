@@ -50,7 +50,6 @@ type segmentScan struct {
 }
 
 type truncation struct {
-	off    int64
 	before Index // the next index before the truncation
 	next   Index // the next index after it
 	reset  bool
@@ -211,7 +210,7 @@ func (s *segmentScan) applyFrame(f *frame) error {
 		if !reset && f.first > s.at.next {
 			return s.corrupt(f.off, fmt.Sprintf("truncation to entry %d, but the log ends at %d", f.first, s.at.next-1))
 		}
-		s.truncate = &truncation{off: f.off, before: s.at.next, next: f.first, reset: reset}
+		s.truncate = &truncation{before: s.at.next, next: f.first, reset: reset}
 		s.at.next = f.first
 	}
 	return nil
