@@ -90,7 +90,6 @@ func (c *Config) withDefaults() {
 type Node struct {
 	cfg             Config
 	opts            engine.LogOptions
-	dir             string // the data directory
 	store           *Store
 	snapshots       *SnapshotStore
 	batcher         *batcher
@@ -145,7 +144,6 @@ func NewNode(c Config) *Node {
 
 // Prepare implements engine.Replica.
 func (n *Node) Prepare(fs vfs.FS, dir string) (restore string, err error) {
-	n.dir = dir
 	n.snapshots, err = snapshot.OpenSnapshots(snapshot.SnapshotOptions{
 		FS: fs, Dir: fs.PathJoin(dir, ClusterDir, snapshotDir),
 		BytesPerSecond: n.cfg.SnapshotBytesPerSecond, Logger: n.cfg.Logger,
@@ -161,20 +159,20 @@ func (n *Node) Prepare(fs vfs.FS, dir string) (restore string, err error) {
 	}
 	// Finish an interrupted restore. The log is deleted first, as in fsm.Restore.
 	n.cfg.Logger.Info("restoring a snapshot that was received before the restart", "index", newest.Index, "term", newest.Term)
-	if err := n.replaceLog(fs, newest.Index, newest.Term); err != nil {
+	if err := replaceLog(fs, dir, &newest, n.cfg.Logger); err != nil {
 		return "", err
 	}
 	return data, nil
 }
 
-// replaceLog empties the log of a node that is not running.
-func (n *Node) replaceLog(fs vfs.FS, index, term uint64) error {
-	store, err := logstore.OpenStore(fs.PathJoin(n.dir, "wal"), logstore.StoreOptions{WAL: wal.Options{FS: fs}, Logger: n.cfg.Logger})
+// replaceLog empties the log of a node that is not running, so that it continues after a snapshot.
+func replaceLog(fs vfs.FS, dir string, after *SnapshotMeta, logger *slog.Logger) error {
+	store, err := logstore.OpenStore(fs.PathJoin(dir, "wal"), logstore.StoreOptions{WAL: wal.Options{FS: fs}, Logger: logger})
 	if err != nil {
 		return err
 	}
 	store.Start()
-	return errors.Join(store.Replace(index, term), store.Close())
+	return errors.Join(store.Replace(after.Index, after.Term), store.Close())
 }
 
 // LeadsAlone implements engine.Replica.

@@ -213,7 +213,6 @@ type offline struct {
 	begin  func(engine.Machine) error
 	logger *slog.Logger
 
-	dir       string
 	opts      engine.LogOptions
 	store     *Store
 	snapshots *SnapshotStore
@@ -227,7 +226,6 @@ var (
 
 // Prepare implements engine.Replica, as Node does.
 func (f *offline) Prepare(fs vfs.FS, dir string) (restore string, err error) {
-	f.dir = dir
 	f.snapshots, err = snapshot.OpenSnapshots(snapshot.SnapshotOptions{FS: fs, Dir: fs.PathJoin(dir, ClusterDir, snapshotDir), Logger: f.logger})
 	if err != nil {
 		return "", err
@@ -236,12 +234,7 @@ func (f *offline) Prepare(fs vfs.FS, dir string) (restore string, err error) {
 	if !ok || data == "" {
 		return "", nil
 	}
-	store, err := logstore.OpenStore(fs.PathJoin(dir, "wal"), logstore.StoreOptions{WAL: wal.Options{FS: fs}, Logger: f.logger})
-	if err != nil {
-		return "", err
-	}
-	store.Start()
-	return data, errors.Join(store.Replace(newest.Index, newest.Term), store.Close())
+	return data, replaceLog(fs, dir, &newest, f.logger)
 }
 
 // LeadsAlone implements engine.Replica. No other node can supply missing entries.
