@@ -13,12 +13,7 @@ import (
 // Snapshot takes a snapshot, which allows the log to be truncated, and returns its index.
 func (n *Node) Snapshot() (index uint64, err error) {
 	n.fitTrailing()
-	f := n.raft.Snapshot()
-	if err := f.Error(); err != nil {
-		if errors.Is(err, raft.ErrNothingNewToSnapshot) {
-			newest, _, _ := n.snapshots.Newest()
-			return newest.Index, nil
-		}
+	if err := n.raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return 0, fmt.Errorf("raftstore: snapshot: %w", err)
 	}
 	newest, _, _ := n.snapshots.Newest()

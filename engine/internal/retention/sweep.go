@@ -31,12 +31,10 @@ func (s *Service) Sweep(st *state.State) {
 		}
 		return
 	}
-	if s.core.State().Directory().IsDeleted(deleted[0]) {
-		s.SweepSoon()
-		return
+	if !s.core.State().Directory().IsDeleted(deleted[0]) {
+		s.core.Logger.Info("a deleted account's data was dropped", "account", deleted[0])
 	}
-	s.core.Logger.Info("a deleted account's data was dropped", "account", deleted[0])
-	s.SweepSoon() // there may be another deleted account
+	s.SweepSoon() // for the rest, or for another deleted account
 }
 
 // SweepRequests returns a channel that receives a value when Sweep should be called.
