@@ -248,7 +248,7 @@ func (m *Membership) Start(r Consensus, fit func() error) {
 
 // Close stops the maintenance loop and saves the peer records. It may be called more than once.
 func (m *Membership) Close() error {
-	m.closing.Do(func() { close(m.done) })
+	m.cancel()
 	m.loop.Wait()
 	return m.peers.save()
 }
@@ -257,15 +257,7 @@ func (m *Membership) Close() error {
 const helloEvery = 2
 
 func (m *Membership) maintain() {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	go func() { // exits when maintain returns
-		select {
-		case <-m.done:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
+	ctx := m.ctx
 	tick := time.Tick(m.o.Interval)
 	for round := 0; ; round++ {
 		if err := m.round(ctx, round%helloEvery == 0); err != nil && ctx.Err() == nil {

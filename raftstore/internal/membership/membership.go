@@ -190,10 +190,10 @@ type Membership struct {
 	discovered  map[string]string // addresses learned from hellos, by node; at most maxPeers
 	stopped     bool
 
-	wake    chan struct{} // wakes Form; capacity 1
-	done    chan struct{} // closed by Close
-	closing sync.Once
-	loop    sync.WaitGroup
+	wake   chan struct{}   // wakes Form; capacity 1
+	ctx    context.Context // of the maintenance loop; ends with Close
+	cancel context.CancelFunc
+	loop   sync.WaitGroup
 }
 
 // A configuration is a committed raft configuration.
@@ -235,12 +235,12 @@ func NewMembership(o MembershipOptions) (*Membership, error) {
 	if err != nil {
 		return nil, err
 	}
+	ctx, cancel := context.WithCancel(context.Background())
 	return &Membership{
-		o: o, identity: o.Identity, peers: p,
+		o: o, identity: o.Identity, peers: p, ctx: ctx, cancel: cancel,
 		discovered: map[string]string{},
 		changes:    make(chan struct{}, 1),
 		wake:       make(chan struct{}, 1),
-		done:       make(chan struct{}),
 	}, nil
 }
 
