@@ -33,16 +33,7 @@ func newPeerConn(l *StreamLayer, c *net.TCPConn) (*peerConn, error) {
 	return &peerConn{Conn: s, socket: s, layer: l}, nil
 }
 
-// secureAccepted performs the server's TLS handshake.
-func (p *peerConn) secureAccepted(config *tls.Config) error {
-	return p.secure(tls.Server(p.socket, config))
-}
-
-// secureDialed performs the client's TLS handshake.
-func (p *peerConn) secureDialed(config *tls.Config) error {
-	return p.secure(tls.Client(p.socket, config))
-}
-
+// secure performs the TLS handshake of c, which wraps p's socket.
 func (p *peerConn) secure(c *tls.Conn) error {
 	if err := c.Handshake(); err != nil {
 		return err

@@ -2,6 +2,7 @@ package peernet
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"syscall"
@@ -101,7 +102,7 @@ func (l *StreamLayer) dialHandshake(ctx context.Context, c *net.TCPConn, want st
 		return nil, err
 	}
 	if l.o.TLS != nil {
-		if err := p.secureDialed(l.o.TLS.client(want)); err != nil {
+		if err := p.secure(tls.Client(p.socket, l.o.TLS.client(want))); err != nil {
 			return nil, l.explainDial(p, err)
 		}
 	}

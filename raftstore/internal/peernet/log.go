@@ -2,7 +2,6 @@ package peernet
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -48,17 +47,10 @@ func claimed(err error) string {
 		return e.got
 	}
 	if e, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return claimedID(e.UnverifiedCertificates)
+		id, _ := nodeIDOf(e.UnverifiedCertificates) // empty after an error
+		return id
 	}
 	return ""
-}
-
-func claimedID(chain []*x509.Certificate) string {
-	id, err := nodeIDOf(chain)
-	if err != nil {
-		return ""
-	}
-	return id
 }
 
 // explainDial adds the likely cause to an error of the client's handshake.

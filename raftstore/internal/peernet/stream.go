@@ -3,6 +3,7 @@ package peernet
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -398,7 +399,7 @@ func (l *StreamLayer) acceptHandshake(c *net.TCPConn) (*peerConn, byte, error) {
 			p.Write([]byte{wantsTLS})
 			return nil, 0, errPeerLacksTLS
 		}
-		if err := p.secureAccepted(l.o.TLS.server()); err != nil {
+		if err := p.secure(tls.Server(p.socket, l.o.TLS.server())); err != nil {
 			return nil, 0, err
 		}
 	}
@@ -478,10 +479,8 @@ type httpListener struct {
 // Accept waits for a connection. It returns net.ErrClosed after Close, of the
 // listener or of the layer.
 func (h *httpListener) Accept() (net.Conn, error) {
-	select {
-	case <-h.done:
+	if h.isClosed() {
 		return nil, net.ErrClosed
-	default:
 	}
 	select {
 	case c := <-h.queue:
