@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 )
@@ -66,12 +67,7 @@ func (a Account) WithSecret(s Secret, overlap time.Duration, now time.Time) (Acc
 
 // WithoutEnded returns a copy of the account without its expired secrets.
 func (a Account) WithoutEnded(now time.Time) Account {
-	live := make([]Secret, 0, len(a.Secrets))
-	for i := range a.Secrets {
-		if a.Secrets[i].LiveAt(now) {
-			live = append(live, a.Secrets[i])
-		}
-	}
-	a.Secrets = live // never empty: the newest secret does not expire
+	// The result is never empty: the newest secret does not expire.
+	a.Secrets = slices.DeleteFunc(slices.Clone(a.Secrets), func(s Secret) bool { return !s.LiveAt(now) })
 	return a
 }

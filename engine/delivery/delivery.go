@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -179,7 +180,7 @@ func (f *Filter) Wants(s Status) bool {
 func (f *Filter) Match(d *Delivery) bool {
 	switch {
 	case !f.Wants(d.Status),
-		len(f.TargetPrefix) > len(d.Target) || d.Target[:len(f.TargetPrefix)] != f.TargetPrefix,
+		!strings.HasPrefix(d.Target, f.TargetPrefix),
 		f.Host != "" && d.Host != f.Host,
 		f.IdempotencyKey != "" && d.IdempotencyKey != f.IdempotencyKey,
 		f.OrderingKey != "" && d.OrderingKey != f.OrderingKey,
@@ -191,15 +192,7 @@ func (f *Filter) Match(d *Delivery) bool {
 		f.Destination != "" && d.Destination() != f.Destination:
 		return false
 	}
-	if f.Label == "" {
-		return true
-	}
-	for _, l := range d.Labels {
-		if l == f.Label {
-			return true
-		}
-	}
-	return false
+	return f.Label == "" || slices.Contains(d.Labels, f.Label)
 }
 
 func (f *Filter) matchResponse(d *Delivery) bool {
