@@ -235,11 +235,9 @@ func (s *Service) readMessage(st *state.State, a account.ID, id delivery.ID) (fa
 	if err != nil {
 		return fanout.Message{}, err
 	}
-	m := fanout.Message{
-		ID: fanout.IDOf(id), App: stored.App, EventID: stored.EventID, EventType: stored.EventType,
-		Channels: stored.Channels, ExpiresAt: time.UnixMilli(stored.ExpiresAt).UTC(), Raw: stored.Raw,
-	}
-	payload, sealed, err := st.History().Payload(a, id, s.core.Now().UnixMilli())
+	now := s.core.Now()
+	m := stored.View(now)
+	payload, sealed, err := st.History().Payload(a, id, now.UnixMilli())
 	if m.Expired = errors.Is(err, fanout.ErrPayloadGone); m.Expired {
 		return m, nil
 	}
