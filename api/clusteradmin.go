@@ -11,19 +11,23 @@ import (
 	"github.com/harepost/harepost/api/internal/web"
 )
 
+// inCluster returns h, or on a standalone server a handler that refuses the request.
+func (s *Server) inCluster(h web.Handler) web.Handler {
+	if s.o.Cluster != nil {
+		return h
+	}
+	return func(*web.Call) error {
+		return &problem.Problem{Status: fasthttp.StatusNotFound, Message: "not found", Detail: "this server is not part of a cluster"}
+	}
+}
+
 // getCluster handles GET /v1/cluster, which returns this node's view of the cluster.
 func (s *Server) getCluster(c *web.Call) error {
-	if s.o.Cluster == nil {
-		return errNotClustered
-	}
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, s.showCluster())
 }
 
 // snapshotCluster handles POST /v1/cluster/snapshot, which takes a snapshot on this node.
 func (s *Server) snapshotCluster(c *web.Call) error {
-	if s.o.Cluster == nil {
-		return errNotClustered
-	}
 	w, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), s.o.Warnings)
 	if err != nil {
 		return err
@@ -40,9 +44,6 @@ func (s *Server) snapshotCluster(c *web.Call) error {
 
 // transferCluster handles POST /v1/cluster/transfer. It may respond before the new leader is known.
 func (s *Server) transferCluster(c *web.Call) error {
-	if s.o.Cluster == nil {
-		return errNotClustered
-	}
 	to := ""
 	w, err := jsondec.ParseOptionalObject(c.HTTP.PostBody(), s.o.Warnings, func(d *jsondec.Decoder, name []byte) error {
 		if string(name) != "node_id" {
@@ -65,9 +66,6 @@ func (s *Server) transferCluster(c *web.Call) error {
 
 // removeNode handles DELETE /v1/cluster/nodes/{id} and returns 204.
 func (s *Server) removeNode(c *web.Call) error {
-	if s.o.Cluster == nil {
-		return errNotClustered
-	}
 	force := false
 	switch v := string(c.HTTP.QueryArgs().Peek("force")); v {
 	case "", "false":

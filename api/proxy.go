@@ -49,11 +49,6 @@ var (
 		Detail:     "nothing was done, and too many requests wait for a leader: try again",
 		RetryAfter: time.Second,
 	}
-	errNotClustered = &problem.Problem{
-		Status:  fasthttp.StatusNotFound,
-		Message: "not found",
-		Detail:  "this server is not part of a cluster",
-	}
 )
 
 // unreachableLogInterval is the minimum interval between warnings about an unreachable leader.
