@@ -34,7 +34,7 @@ type Conn struct {
 	shared    *byte // see ShareResponse; owned by the connection's goroutine
 
 	reading, writing deadline
-	closableFrom     atomic.Int64 // when a shutdown may close it, nanoseconds since epoch; or connBusy
+	closableFrom     atomic.Int64 // when a shutdown may close it, nanoseconds since epoch; or connBusy, connDisplaced
 
 	// The remaining fields describe a spare connection.
 	spare      bool
@@ -73,7 +73,7 @@ func (c *Conn) SetDeadline(t time.Time) error {
 // connection serves only probes. c may be nil.
 func (c *Conn) BeginRequest(probe bool) error {
 	switch {
-	case c != nil && !c.markBusy():
+	case c != nil && (!c.markBusy() || c.closableFrom.Load() == connDisplaced):
 		return errConnections // its socket is closed, so the request must have no effect
 	case c == nil || !c.spare:
 		return nil

@@ -4,6 +4,7 @@ import (
 	"math"
 	"net"
 	"net/netip"
+	"sync/atomic"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -20,23 +21,26 @@ const (
 	keylessGrace = 100 * time.Millisecond
 )
 
-// Special values of Conn.idleFrom.
+// Special values of Conn.idleFrom and Conn.closableFrom.
 const (
 	connBusy      = math.MaxInt64
 	connDisplaced = math.MaxInt64 - 1
 )
 
-// setIdleFrom stores a value of idleFrom. It reports false if c has been displaced.
-func (c *Conn) setIdleFrom(t int64) bool {
-	old := c.idleFrom.Load()
-	return old != connDisplaced && (old == t || c.idleFrom.CompareAndSwap(old, t))
+// storeUnlessDisplaced stores a value of idleFrom or closableFrom. It reports false if another
+// goroutine has decided to close the connection.
+func storeUnlessDisplaced(from *atomic.Int64, t int64) bool {
+	old := from.Load()
+	return old != connDisplaced && (old == t || from.CompareAndSwap(old, t))
 }
 
 // markBusy protects c from displacement. It reports false if that is too late.
-func (c *Conn) markBusy() bool { return c.setIdleFrom(connBusy) }
+func (c *Conn) markBusy() bool { return storeUnlessDisplaced(&c.idleFrom, connBusy) }
 
 // markIdle lets c be displaced after a grace period.
-func (c *Conn) markIdle(grace time.Duration) { c.setIdleFrom(int64(time.Since(epoch) + grace)) }
+func (c *Conn) markIdle(grace time.Duration) {
+	storeUnlessDisplaced(&c.idleFrom, int64(time.Since(epoch)+grace))
+}
 
 // TrackState is called by fasthttp at a request's first byte and after its response.
 func TrackState(nc net.Conn, state fasthttp.ConnState) {
@@ -44,12 +48,12 @@ func TrackState(nc net.Conn, state fasthttp.ConnState) {
 	switch {
 	case !ok:
 	case state == fasthttp.StateActive:
-		c.closableFrom.Store(connBusy)
+		storeUnlessDisplaced(&c.closableFrom, connBusy)
 		if c.keyed.Load() {
 			c.markBusy()
 		}
 	case state == fasthttp.StateIdle:
-		c.closableFrom.Store(0)
+		storeUnlessDisplaced(&c.closableFrom, 0)
 		c.tracker.responses.release(&c.response)
 		if c.keyed.Load() {
 			c.markIdle(keyedGrace)

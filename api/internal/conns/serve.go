@@ -95,9 +95,7 @@ func (tr *Tracker) Shutdown(ctx context.Context) error {
 	for tr.serving.Load() > 0 {
 		now := int64(time.Since(epoch))
 		for _, c := range tr.appendOpen(nil) {
-			if c.closableFrom.Load() <= now {
-				c.Close()
-			}
+			c.closeIfUnused(now)
 		}
 		select {
 		case <-tick:
@@ -106,4 +104,12 @@ func (tr *Tracker) Shutdown(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// closeIfUnused closes c if it is between requests. A request that fasthttp has just begun to read
+// then has no effect, because its response could not be sent.
+func (c *Conn) closeIfUnused(now int64) {
+	if from := c.closableFrom.Load(); from <= now && c.closableFrom.CompareAndSwap(from, connDisplaced) {
+		c.Close()
+	}
 }
