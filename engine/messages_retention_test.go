@@ -50,7 +50,7 @@ func TestPendingDeliveryOutlivesItsPayloadsRetention(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			box := newPostbox(t, c.status)
-			s := newShop(t, nil, 7*day)
+			s := newShop(t, nil, 8*day) // with jitter, the retry is due after 6.4 to 9.6 days
 			create := func(payload string) fanout.ID {
 				m := fanout.Message{EventType: "a", Payload: []byte(payload), DeliverAt: s.clock.now().Add(c.delay)}
 				m, _, err := s.e.Messages().Create(t.Context(), s.a, "shop", &m, 5*day, nil)
@@ -75,7 +75,7 @@ func TestPendingDeliveryOutlivesItsPayloadsRetention(t *testing.T) {
 				t.Errorf("the pending delivery shows the body %q", d.Body)
 			}
 			box.status.Store(200)
-			s.skip(3 * day)
+			s.skip(4 * day)
 			s.awaitStatus(msg, ep, StatusDelivered)
 			if got := box.received(); got[len(got)-1] != "pending" {
 				t.Errorf("received %q", got)
