@@ -290,5 +290,6 @@ func HandedOn(ctx *fasthttp.RequestCtx) bool {
 func NotLeading(ctx *fasthttp.RequestCtx) {
 	setRequestID(ctx)
 	ctx.Response.Header.Set(headerNotLeading, "true")
+	web.ErrNotLeader.SetHeaders(ctx)
 	problem.Write(ctx, web.ErrNotLeader)
 }

@@ -27,6 +27,7 @@ func (cs *connServer) refuseUnread(ctx *fasthttp.RequestCtx, r *web.Resource, p 
 	if p.Status != fasthttp.StatusRequestTimeout {
 		cs.conn.Linger()
 	}
+	p.SetHeaders(ctx)
 	cmp.Or(cs.head.dialect, cs.router.DialectOf(nil)).WriteError(ctx, p, p)
 	cs.metrics.observe(r, p.Status, 0)
 }

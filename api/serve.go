@@ -42,6 +42,7 @@ func (s *Server) serveCall(ctx *fasthttp.RequestCtx, forwarded bool) {
 	if err != nil {
 		p := c.Problem(err)
 		c.LogProblem(p)
+		p.SetHeaders(ctx)
 		c.Dialect.WriteError(ctx, err, p)
 	}
 	if s.draining.Load() || c.Conn.Refusal() != nil {

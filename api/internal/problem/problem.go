@@ -55,14 +55,18 @@ func (p *Problem) WithContentType(header, body []byte) *Problem {
 	return &explained
 }
 
-// Write writes an error response.
-func Write(ctx *fasthttp.RequestCtx, p *Problem) {
+// SetHeaders sets the headers that an error response has in every dialect.
+func (p *Problem) SetHeaders(ctx *fasthttp.RequestCtx) {
 	if p.RetryAfter > 0 {
 		ctx.Response.Header.Set(fasthttp.HeaderRetryAfter, strconv.FormatInt(p.RetrySeconds(), 10))
 	}
 	if p.Status == fasthttp.StatusUnauthorized {
 		ctx.Response.Header.Set(fasthttp.HeaderWWWAuthenticate, `Bearer realm="harepost"`)
 	}
+}
+
+// Write writes the status and the body of an error response in the shape of /v1.
+func Write(ctx *fasthttp.RequestCtx, p *Problem) {
 	_ = jsonenc.RespondLine(ctx, p.Status, p.Fields, p)
 }
 

@@ -12,7 +12,7 @@ func TestRetryAfter(t *testing.T) {
 	f := func(d time.Duration, want string) {
 		t.Helper()
 		var ctx fasthttp.RequestCtx
-		Write(&ctx, &Problem{Status: 503, Message: "x", RetryAfter: d})
+		(&Problem{Status: 503, Message: "x", RetryAfter: d}).SetHeaders(&ctx)
 		if got := string(ctx.Response.Header.Peek("Retry-After")); got != want {
 			t.Errorf("%s: %q, want %q", d, got, want)
 		}

@@ -39,7 +39,8 @@ type Dialect struct {
 	// "Expect: 100-continue".
 	RefusesEarly bool
 
-	// WriteError responds with err, for which p is the server's general response.
+	// WriteError writes the status and the body for err, whose general response is p. The server has
+	// set Retry-After and WWW-Authenticate.
 	WriteError func(ctx *fasthttp.RequestCtx, err error, p *problem.Problem)
 
 	// Statuses are the status codes that the dialect has beyond the server's, for its metrics.

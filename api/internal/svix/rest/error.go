@@ -3,7 +3,6 @@ package rest
 import (
 	"cmp"
 	"errors"
-	"strconv"
 	"strings"
 
 	"github.com/valyala/fasthttp"
@@ -109,12 +108,6 @@ func WriteError(ctx *fasthttp.RequestCtx, err error, p *problem.Problem) {
 	e, ok := errors.AsType[*Error](err)
 	if !ok {
 		e = &Error{Status: p.Status, Detail: p.Error()}
-	}
-	if p.RetryAfter > 0 {
-		ctx.Response.Header.Set(fasthttp.HeaderRetryAfter, strconv.FormatInt(p.RetrySeconds(), 10))
-	}
-	if e.Status == fasthttp.StatusUnauthorized {
-		ctx.Response.Header.Set(fasthttp.HeaderWWWAuthenticate, `Bearer realm="harepost"`)
 	}
 	body := struct {
 		Code   string `json:"code,omitzero"`
