@@ -155,7 +155,10 @@ func TestFormerNamesWorkAndAreHidden(t *testing.T) {
 	f(5, "--lane-concurrency", "4", "--destination-concurrency", "5")
 
 	both := cmdtest.TempFile(t, "retention-messages = 1d\nretain-messages = 2d")
-	if status, _, stderr := runHere(t, "serve", "--config", both); status != exit.Usage || !strings.Contains(stderr, "line 2: retention-messages is set twice") {
+	if _, _, stderr := runHere(t, "serve", "--lane-concurency", "3"); !strings.Contains(stderr, `did you mean "--destination-concurrency"?`) {
+		t.Errorf("a mistyped former name got %q", stderr)
+	}
+	if status, _, stderr := runHere(t, "serve", "--config", both); status != exit.Usage || !strings.Contains(stderr, "line 2: retention-messages or retain-messages is set twice") {
 		t.Errorf("both names in a file: status %d, %s", status, stderr)
 	}
 	_, help, _ := runHere(t, "serve", "--help")

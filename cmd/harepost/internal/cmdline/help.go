@@ -3,6 +3,7 @@ package cmdline
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/alecthomas/kong"
 
@@ -34,4 +35,19 @@ func helpWithoutFormerNames(v *kong.Value) string {
 	shown := *v
 	shown.Tag = &kong.Tag{Envs: v.Tag.Envs[:min(1, len(v.Tag.Envs))]}
 	return kong.DefaultHelpValueFormatter(&shown)
+}
+
+// suggestCurrentNames replaces a flag's former name in kong's "did you mean", since help hides it.
+func suggestCurrentNames(err error) error {
+	parsing, ok := errors.AsType[*kong.ParseError](err)
+	if !ok || !strings.HasPrefix(err.Error(), "unknown flag") {
+		return err
+	}
+	text := err.Error()
+	for _, f := range parsing.Context.Flags() {
+		for _, former := range f.Aliases {
+			text = strings.ReplaceAll(text, `"--`+former+`"`, `"--`+f.Name+`"`)
+		}
+	}
+	return errors.New(text)
 }

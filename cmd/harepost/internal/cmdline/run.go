@@ -29,7 +29,7 @@ func Run(sh *terminal.Shell, grammar any, args []string, options ...kong.Option)
 	case errors.Is(err, errHelpShown):
 		err = nil
 	case err != nil:
-		err = exit.AsUsage(err)
+		err = exit.AsUsage(suggestCurrentNames(err))
 	default:
 		err = kctx.Run(sh)
 	}

@@ -82,7 +82,8 @@ func parseConfigFile(text string, node *kong.Node) (map[string]setting, error) {
 			return nil, fmt.Errorf("line %d: there is no flag %q", i+1, written)
 		}
 		if first, repeated := settings[flag.Name]; repeated {
-			return nil, fmt.Errorf("line %d: %s is set twice, first in line %d", i+1, flag.Name, first.line)
+			names := strings.Join(append([]string{flag.Name}, flag.Aliases...), " or ")
+			return nil, fmt.Errorf("line %d: %s is set twice, first in line %d", i+1, names, first.line)
 		}
 		value, err := configValue(whole)
 		if err != nil && (flag.PlaceHolder == "SECRET" || flag.PlaceHolder == "TOKEN") {
