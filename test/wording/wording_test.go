@@ -29,7 +29,7 @@ func TestUsersReadNoJargon(t *testing.T) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && slices.Contains([]string{".git", "bin", "browsertest", "dist", "test", "testdata", "tools"}, d.Name()):
+		case d.IsDir() && slices.Contains([]string{".git", "bin", "browsertest", "dist", "node_modules", "out", "test", "testdata", "tools"}, d.Name()):
 			return filepath.SkipDir
 		case d.IsDir() || strings.HasSuffix(path, "_test.go"):
 			return nil
