@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // The kernel counts the bytes of read, which package net calls, but not those of recv.
@@ -24,7 +26,7 @@ func TestPortableSocketsDeliverWithoutRawCalls(t *testing.T) {
 		bytesRead := func() (n int) {
 			text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", s.Process.PID()))
 			if err != nil {
-				t.Skip("the kernel does not count a process's reads: ", err)
+				harnesstest.Missing(t, "the kernel does not count a process's reads: %v", err)
 			}
 			if _, err := fmt.Sscanf(string(text), "rchar: %d", &n); err != nil {
 				t.Fatal(err)
