@@ -197,7 +197,7 @@ func TestLastUseIsKeptOverARestart(t *testing.T) {
 }
 
 // acceptedBy reports whether a receiver with this secret accepts the request,
-// by Harepost's scheme and by that of Standard Webhooks.
+// by Harepost's scheme and by the Standard Webhooks scheme.
 func acceptedBy(secret string, h http.Header, body string) (ours, standard bool) {
 	mac := func(key []byte, signed string) []byte {
 		m := hmac.New(sha256.New, key)

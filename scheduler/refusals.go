@@ -31,7 +31,7 @@ func newRefusalTest(chance float32) refusalTest {
 	return refusalTest{low: low, high: 1.3*low + 0.02}
 }
 
-// suspectExcess sets the high rate to that of a destination that gets 1+excess times its limit.
+// suspectExcess sets the high rate for a destination that gets 1+excess times its limit.
 func (t *refusalTest) suspectExcess(excess float32) { t.high = t.low + (1-t.low)*excess/(1+excess) }
 
 // observe adds an attempt. Unless the test is two-sided, it only watches for the high rate, and

@@ -103,7 +103,7 @@ func TestCheck(t *testing.T) {
 	differs("status", "OPTIONS", "/healthz", 405, refused, "Allow: GET, HEAD, OPTIONS")
 }
 
-// The document of /api/v1 uses what that of /v1 does not: allOf, "default" and x-every-response.
+// Only the document of /api/v1 uses allOf, "default" and x-every-response.
 func TestCheckSvix(t *testing.T) {
 	c, err := apitest.Svix()
 	if err != nil {

@@ -77,7 +77,7 @@ func (c *Call) NoContent(err error) error {
 	return err
 }
 
-// BatchResponse lets a hot route's response be sent together with those of other connections.
+// BatchResponse lets a hot route's response be sent together with other connections' responses.
 func (c *Call) BatchResponse() {
 	if !c.HTTP.Request.Header.ConnectionClose() {
 		c.Conn.BatchResponse()

@@ -20,7 +20,7 @@ type Resource struct {
 	Dialect *Dialect
 	Path    string
 	Routes  []*Route
-	Flags   Flags // those of any of its routes
+	Flags   Flags // the union of its routes' flags
 
 	node   *node
 	params []string // such as "id", in the order of the path

@@ -13,7 +13,7 @@
 // tag is an error: the protocol keeps a value away from programs that cannot read it.
 //
 // Encoding does not modify the value. Decoding needs a zero value, whose strings then alias the
-// input. Numbers and strings are those of package wire.
+// input. Numbers and strings are encoded as in package wire.
 package codec
 
 import (
