@@ -8,6 +8,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/internal/quota"
 )
 
 // The limits on the requests of each application's tokens. All customers share one disk and one
@@ -28,7 +29,7 @@ type customerLimit struct {
 
 func newCustomerLimit(requests string, burst, perSecond int) customerLimit {
 	return customerLimit{
-		limiter: rest.NewAppLimiter(burst, time.Second/time.Duration(perSecond)),
+		limiter: rest.NewAppLimiter(quota.Rate{Burst: int64(burst), Units: int64(perSecond), Interval: time.Second}),
 		refusal: &problem.Problem{
 			Status:     fasthttp.StatusTooManyRequests,
 			Message:    fmt.Sprintf("an application's tokens may make %d %s in a row, and then %d a second", burst, requests, perSecond),
@@ -43,7 +44,7 @@ func (a *API) limitCustomer(c *rest.Call) error {
 	if c.Route.Method == fasthttp.MethodGet {
 		limit = a.reads
 	}
-	if !limit.limiter.Allow(c.Account, c.OwnApp.ID, c.Now) {
+	if limit.limiter.Take(rest.AppKey{Account: c.Account, App: c.OwnApp.ID}, 1, c.Now) > 0 {
 		return limit.refusal
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/quota"
 )
 
 // Test events are the only messages that a customer can create. They use the account's storage and
@@ -29,7 +30,9 @@ type tester struct {
 	limiter *rest.AppLimiter
 }
 
-func newTester() *tester { return &tester{rest.NewAppLimiter(testBurst, testInterval)} }
+func newTester() *tester {
+	return &tester{rest.NewAppLimiter(quota.Rate{Burst: testBurst, Units: 1, Interval: testInterval})}
+}
 
 func (t *tester) send(c *rest.Call) error {
 	name := c.Body().Field("eventType").Required().Name()
@@ -47,9 +50,9 @@ func (t *tester) send(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	if !t.limiter.Allow(c.Account, c.App.ID, c.Now) {
+	if wait := t.limiter.Take(rest.AppKey{Account: c.Account, App: c.App.ID}, 1, c.Now); wait > 0 {
 		return &problem.Problem{
-			Status: fasthttp.StatusTooManyRequests, RetryAfter: testInterval,
+			Status: fasthttp.StatusTooManyRequests, RetryAfter: wait,
 			Message: "too many test events: wait a few seconds",
 		}
 	}
