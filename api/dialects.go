@@ -38,19 +38,19 @@ func (s *Server) newRouter() (*web.Router, error) {
 	// These routes follow the conventions of /v1, but their handlers belong to the server.
 	const admin, probe = native.Admin, web.Local | web.Probe
 	more := []web.Route{
-		{Method: "GET", Path: "/v1/stats", Access: native.Overview, Handle: getStats},
-		{Method: "POST", Path: "/v1/svix/token", Access: admin, Handle: fanOut.CreateOrgToken},
-		{Method: "GET", Path: "/v1/backup", Access: admin, Handle: s.getBackup, Flags: web.Local},
-		{Method: "POST", Path: "/v1/scrub", Access: admin, Handle: s.scrub},
-		{Method: "POST", Path: "/v1/scrub/node", Access: admin, Handle: s.scrubNode, Flags: web.Local},
-		{Method: "GET", Path: "/v1/cluster", Access: admin, Handle: s.inCluster(s.getCluster), Flags: web.Local},
-		{Method: "POST", Path: "/v1/cluster/snapshot", Access: admin, Handle: s.inCluster(s.snapshotCluster), Flags: web.Local},
-		{Method: "POST", Path: "/v1/cluster/transfer", Access: admin, Handle: s.inCluster(s.transferCluster)},
-		{Method: "DELETE", Path: "/v1/cluster/nodes/{id}", Access: admin, Handle: s.inCluster(s.removeNode)},
-		{Method: "GET", Path: "/v1/openapi.json", Handle: web.ServeDocument(openAPI), Flags: web.Local},
-		{Method: "GET", Path: "/healthz", Handle: s.health.healthz, Flags: probe},
-		{Method: "GET", Path: "/readyz", Handle: s.health.readyz, Flags: probe},
-		{Method: "GET", Path: "/metrics", Handle: s.writeMetrics, Flags: probe},
+		{Method: "GET", Path: "/v1/stats", Access: native.Overview, Scope: web.Read, Handle: getStats},
+		{Method: "POST", Path: "/v1/svix/token", Access: admin, Scope: web.Full, Handle: fanOut.CreateOrgToken},
+		{Method: "GET", Path: "/v1/backup", Access: admin, Scope: web.Backup, Handle: s.getBackup, Flags: web.Local},
+		{Method: "POST", Path: "/v1/scrub", Access: admin, Scope: web.Full, Handle: s.scrub},
+		{Method: "POST", Path: "/v1/scrub/node", Access: admin, Scope: web.Full, Handle: s.scrubNode, Flags: web.Local},
+		{Method: "GET", Path: "/v1/cluster", Access: admin, Scope: web.Read, Handle: s.inCluster(s.getCluster), Flags: web.Local},
+		{Method: "POST", Path: "/v1/cluster/snapshot", Access: admin, Scope: web.Full, Handle: s.inCluster(s.snapshotCluster), Flags: web.Local},
+		{Method: "POST", Path: "/v1/cluster/transfer", Access: admin, Scope: web.Full, Handle: s.inCluster(s.transferCluster)},
+		{Method: "DELETE", Path: "/v1/cluster/nodes/{id}", Access: admin, Scope: web.Full, Handle: s.inCluster(s.removeNode)},
+		{Method: "GET", Path: "/v1/openapi.json", Scope: web.NoScope, Handle: web.ServeDocument(openAPI), Flags: web.Local},
+		{Method: "GET", Path: "/healthz", Scope: web.NoScope, Handle: s.health.healthz, Flags: probe},
+		{Method: "GET", Path: "/readyz", Scope: web.NoScope, Handle: s.health.readyz, Flags: probe},
+		{Method: "GET", Path: "/metrics", Scope: web.NoScope, Handle: s.writeMetrics, Flags: probe},
 	}
 	return web.NewRouter(own.Dialect(more...), fanOut.Dialect(), site.Dialect()), nil
 }

@@ -212,7 +212,7 @@ func (r *tour) general(root string, operations []string) {
 	broken := startServer(r.t, Options{}, nil)
 	routes := broken.routesOf(root)
 	for i := range routes {
-		routes[i].Access, routes[i].Handle = web.Public, func(*web.Call) error { panic("broken") }
+		routes[i].Access, routes[i].Scope, routes[i].Handle = web.Public, web.NoScope, func(*web.Call) error { panic("broken") }
 	}
 	var timeouts []func() // read last, so that their waits overlap
 	for _, operation := range operations {

@@ -76,7 +76,7 @@ func (s *Site) Dialect() *web.Dialect {
 	return &web.Dialect{
 		Root: Root, Find: find,
 		WriteError: func(ctx *fasthttp.RequestCtx, _ error, p *problem.Problem) { problem.Write(ctx, p) },
-		Routes:     []web.Route{{Method: "GET", Path: Root, Handle: func(c *web.Call) error { return s.serve(c.HTTP) }, Flags: web.Local}},
+		Routes:     []web.Route{{Method: "GET", Path: Root, Scope: web.NoScope, Handle: func(c *web.Call) error { return s.serve(c.HTTP) }, Flags: web.Local}},
 	}
 }
 

@@ -58,11 +58,17 @@ func (h *Handlers) authorize(c *web.Call) (err error) {
 			c.HTTP.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
 		}
 	}
+	c.Caller = web.Caller{Kind: web.AdminToken, Scope: web.Full}
+	if _, id, ok := h.Engine.FindKey(key); ok {
+		c.Caller.Kind, c.Caller.Key = web.APIKey, id
+	} else if !h.IsAdmin(key) {
+		c.Caller.Kind = web.Anonymous
+	}
 	switch c.Route.Access {
 	case Account:
 		var byOperator bool
 		c.Account, byOperator, err = h.accountOf(key, c.HTTP.URI())
-		c.Caller = onBehalf(byOperator)
+		c.State = onBehalf(byOperator)
 		return err
 	case Owner:
 		return h.authorizeOwner(c, key)
@@ -131,14 +137,14 @@ func (h *Handlers) namedAccount(text []byte) (engine.AccountID, error) {
 	return id, err
 }
 
-// onBehalf is the Caller on Account routes. It is true if the operator has named the account.
+// onBehalf is the State on Account routes. It is true if the operator has named the account.
 type onBehalf bool
 
 // hideAccountParameter hides the operator's account_id from a handler. It restores the parameter,
 // because the request is authorized again after a change of leader.
 func hideAccountParameter(handle web.Handler) web.Handler {
 	return func(c *web.Call) error {
-		if c.Caller == onBehalf(true) {
+		if c.State == onBehalf(true) {
 			args := c.HTTP.QueryArgs()
 			args.Del("account_id")
 			defer args.Set("account_id", c.Account.String())

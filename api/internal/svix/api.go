@@ -75,8 +75,8 @@ func (a *API) Dialect() *web.Dialect {
 	all := slices.Concat(appRoutes(), endpoints.Routes(), messages.Routes(), tasks.Routes(), eventTypeRoutes(), a.portalRoutes(), a.serverRoutes())
 	for _, r := range all {
 		d.Routes = append(d.Routes, web.Route{
-			Method: r.Method, Path: root + r.Path, Access: r.Access, Flags: r.Flags,
-			Handle: func(c *web.Call) error { return rest.Translate(a.handle(c.Caller.(*rest.Call), r.Handler)) },
+			Method: r.Method, Path: root + r.Path, Access: r.Access, Scope: r.Scope, Flags: r.Flags,
+			Handle: func(c *web.Call) error { return rest.Translate(a.handle(c.State.(*rest.Call), r.Handler)) },
 		})
 	}
 	return d
@@ -143,17 +143,17 @@ func writeError(ctx *fasthttp.RequestCtx, err error, p *problem.Problem) {
 	rest.WriteError(ctx, err, p)
 }
 
-// authorize checks the token against the route's permissions, and sets Call.Caller to a rest.Call.
+// authorize checks the token against the route's permissions, and sets Call.State to a rest.Call.
 // An organization's first token creates its account.
-func (a *API) authorize(call *web.Call) (err error) {
+func (a *API) authorize(call *web.Call) error {
 	c := &rest.Call{Call: call, Now: call.Engine.Now(), HTTPSOnly: a.httpsOnly}
-	c.Caller = c
+	c.State = c
 	c.HTTP.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
 	if c.Route.Access == web.Public {
 		return nil
 	}
 	token := web.Bearer(&c.HTTP.Request.Header)
-	if c.Account, c.Grant, err = a.grant(token, c.Now); err != nil {
+	if err := a.grant(c, token); err != nil {
 		return rest.Translate(err)
 	}
 	if !c.May(c.Route.Access) {

@@ -5,18 +5,19 @@ import (
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/fanout"
 )
 
 func appRoutes() []rest.Route {
 	return []rest.Route{
-		{Method: "GET", Path: "/app", Access: rest.Organization, Handler: listApps},
-		{Method: "POST", Path: "/app", Access: rest.Organization, Handler: createApp},
-		{Method: "GET", Path: "/app/{app}", Access: rest.ViewBase, Handler: getApp},
-		{Method: "PUT", Path: "/app/{app}", Access: rest.Organization, Handler: replaceApp, Flags: rest.OwnLookup},
-		{Method: "PATCH", Path: "/app/{app}", Access: rest.Organization, Handler: patchApp, Flags: rest.OwnLookup},
-		{Method: "DELETE", Path: "/app/{app}", Access: rest.Organization, Handler: deleteApp, Flags: rest.OwnLookup},
-		{Method: "PUT", Path: "/import/app/{app}", Access: rest.Organization, Handler: importApp, Flags: rest.OwnLookup},
+		{Method: "GET", Path: "/app", Access: rest.Organization, Scope: web.Read, Handler: listApps},
+		{Method: "POST", Path: "/app", Access: rest.Organization, Scope: web.Full, Handler: createApp},
+		{Method: "GET", Path: "/app/{app}", Access: rest.ViewBase, Scope: web.Read, Handler: getApp},
+		{Method: "PUT", Path: "/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: replaceApp, Flags: rest.OwnLookup},
+		{Method: "PATCH", Path: "/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: patchApp, Flags: rest.OwnLookup},
+		{Method: "DELETE", Path: "/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: deleteApp, Flags: rest.OwnLookup},
+		{Method: "PUT", Path: "/import/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: importApp, Flags: rest.OwnLookup},
 	}
 }
 

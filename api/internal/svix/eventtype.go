@@ -7,17 +7,18 @@ import (
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/fanout"
 )
 
 func eventTypeRoutes() []rest.Route {
 	return []rest.Route{
-		{Method: "GET", Path: "/event-type", Access: rest.ViewBase, Handler: listEventTypes, Flags: rest.LargeResponse},
-		{Method: "POST", Path: "/event-type", Access: rest.Organization, Handler: createEventType},
-		{Method: "GET", Path: "/event-type/{name}", Access: rest.ViewBase, Handler: getEventType},
-		{Method: "PUT", Path: "/event-type/{name}", Access: rest.Organization, Handler: replaceEventType},
-		{Method: "PATCH", Path: "/event-type/{name}", Access: rest.Organization, Handler: patchEventType},
-		{Method: "DELETE", Path: "/event-type/{name}", Access: rest.Organization, Handler: deleteEventType},
+		{Method: "GET", Path: "/event-type", Access: rest.ViewBase, Scope: web.Read, Handler: listEventTypes, Flags: rest.LargeResponse},
+		{Method: "POST", Path: "/event-type", Access: rest.Organization, Scope: web.Full, Handler: createEventType},
+		{Method: "GET", Path: "/event-type/{name}", Access: rest.ViewBase, Scope: web.Read, Handler: getEventType},
+		{Method: "PUT", Path: "/event-type/{name}", Access: rest.Organization, Scope: web.Full, Handler: replaceEventType},
+		{Method: "PATCH", Path: "/event-type/{name}", Access: rest.Organization, Scope: web.Full, Handler: patchEventType},
+		{Method: "DELETE", Path: "/event-type/{name}", Access: rest.Organization, Scope: web.Full, Handler: deleteEventType},
 	}
 }
 

@@ -11,11 +11,11 @@ import (
 func (a *API) serverRoutes() []rest.Route {
 	document := web.ServeDocument(OpenAPI)
 	return []rest.Route{
-		{Method: "GET", Path: "/openapi.json", Handler: func(c *rest.Call) error { return document(c.Call) }, Flags: web.Local},
-		{Method: "GET", Path: "/health", Handler: a.health, Flags: web.Local | web.Probe},
-		{Method: "GET", Path: "/health/ping", Handler: noContent, Flags: web.Local | web.Probe},
+		{Method: "GET", Path: "/openapi.json", Scope: web.NoScope, Handler: func(c *rest.Call) error { return document(c.Call) }, Flags: web.Local},
+		{Method: "GET", Path: "/health", Scope: web.NoScope, Handler: a.health, Flags: web.Local | web.Probe},
+		{Method: "GET", Path: "/health/ping", Scope: web.NoScope, Handler: noContent, Flags: web.Local | web.Probe},
 		// In Svix's server this requeues tasks that its queue gave up on. The log has no such tasks.
-		{Method: "POST", Path: "/admin/redrive-dlq", Access: rest.Organization, Handler: noContent, Flags: rest.OwnIdempotency},
+		{Method: "POST", Path: "/admin/redrive-dlq", Access: rest.Organization, Scope: web.Full, Handler: noContent, Flags: rest.OwnIdempotency},
 	}
 }
 

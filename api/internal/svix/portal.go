@@ -10,6 +10,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/svixtoken"
 )
@@ -26,10 +27,10 @@ const (
 
 func (t *Tokens) portalRoutes() []rest.Route {
 	return []rest.Route{
-		{Method: "POST", Path: "/auth/app-portal-access/{app}", Access: rest.Organization, Handler: t.portalAccess, Flags: rest.OwnLookup},
-		{Method: "POST", Path: "/auth/dashboard-access/{app}", Access: rest.Organization, Handler: t.portalAccess, Flags: rest.OwnLookup},
-		{Method: "POST", Path: "/auth/app/{app}/expire-all", Access: rest.Organization, Handler: expireAll, Flags: rest.OwnLookup},
-		{Method: "POST", Path: "/auth/logout", Access: rest.ViewBase, Handler: logout},
+		{Method: "POST", Path: "/auth/app-portal-access/{app}", Access: rest.Organization, Scope: web.Read, Handler: t.portalAccess, Flags: rest.OwnLookup},
+		{Method: "POST", Path: "/auth/dashboard-access/{app}", Access: rest.Organization, Scope: web.Read, Handler: t.portalAccess, Flags: rest.OwnLookup},
+		{Method: "POST", Path: "/auth/app/{app}/expire-all", Access: rest.Organization, Scope: web.Full, Handler: expireAll, Flags: rest.OwnLookup},
+		{Method: "POST", Path: "/auth/logout", Access: rest.ViewBase, Scope: web.Read, Handler: logout},
 	}
 }
 

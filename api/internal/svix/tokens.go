@@ -147,22 +147,26 @@ func (t *Tokens) accountOf(v *verifiedToken, create bool) (engine.AccountID, err
 	return a, nil
 }
 
-// grant returns the account and the permissions of a token. An organization's token creates its
-// account if needed.
-func (t *Tokens) grant(token []byte, now time.Time) (engine.AccountID, rest.Grant, error) {
-	v, a, err := t.authenticate(token, now)
+// grant sets the account, the caller and the permissions of a call. An organization's token creates
+// its account if needed.
+func (t *Tokens) grant(c *rest.Call, token []byte) error {
+	v, a, err := t.authenticate(token, c.Now)
+	c.Caller = web.Caller{Kind: web.APIKey, Scope: web.Full}
 	if v != nil && v.IsApp() {
-		return t.customerGrant(v)
+		c.Caller.Kind, c.Caller.App = web.PortalToken, v.App
+		c.Account, c.Grant, err = t.customerGrant(v)
+		return err
 	}
 	if v != nil {
+		c.Caller.Kind = web.OrgToken
 		if a, err = t.accountOf(v, true); errors.Is(err, fanout.ErrNotFound) {
 			err = rest.ErrInvalidToken // it was issued for an account that has been deleted
 		}
+	} else {
+		_, c.Caller.Key, _ = t.env.Engine.FindKey(token)
 	}
-	if err != nil {
-		return 0, rest.Grant{}, err
-	}
-	return a, rest.Grant{Access: rest.Organization | rest.AllCapabilities}, nil
+	c.Account, c.Grant = a, rest.Grant{Access: rest.Organization | rest.AllCapabilities}
+	return err
 }
 
 // customerGrant returns the permissions of an application's token. If the application does not

@@ -26,7 +26,8 @@ type Call struct {
 	Forwarded bool // by another node; it must not be forwarded again
 
 	Account engine.AccountID // the authenticated account, on routes that have one
-	Caller  any              // what else Dialect.Authenticate has found out
+	Caller  Caller
+	State   any // what else Dialect.Authenticate has found out
 
 	// Reads means that the response may rest on this node's state alone, so the node must still be
 	// the leader afterwards. Otherwise the request is repeated. It is set for every GET, and a
@@ -37,12 +38,15 @@ type Call struct {
 	LargeResponse bool
 }
 
-// Authenticate checks the credentials of a routed call.
+// Authenticate checks the credentials of a routed call, and their scope against the route's.
 func (c *Call) Authenticate() error {
-	if c.Dialect.Authenticate == nil {
-		return nil
+	c.Caller = Caller{}
+	if c.Dialect.Authenticate != nil {
+		if err := c.Dialect.Authenticate(c); err != nil {
+			return err
+		}
 	}
-	return c.Dialect.Authenticate(c)
+	return c.Caller.Require(c.Route.Scope)
 }
 
 // Identify returns the account that pays for the call, and records it on the connection.

@@ -31,8 +31,8 @@ type Dialect struct {
 	// conns.Anonymous. It authorizes nothing, and must change nothing.
 	Identify func(*fasthttp.RequestHeader) engine.AccountID
 
-	// Authenticate checks the credentials against the route's Access, and sets Call.Account. It runs
-	// again after a change of leader.
+	// Authenticate checks the credentials against the route's Access, and sets Call.Account and
+	// Call.Caller. It runs again after a change of leader.
 	Authenticate func(*Call) error
 
 	// RefusesEarly means that Authenticate changes nothing. It then also decides on
@@ -59,6 +59,7 @@ type Route struct {
 	Method string
 	Path   string // the whole path as documented, with parameters such as {id}
 	Access Access
+	Scope  Scope // required; Call.Authenticate enforces it
 	Handle Handler
 	Flags  Flags
 

@@ -37,7 +37,7 @@ type node struct {
 const maxParams = 3
 
 // NewRouter returns the router for dialects, of which one must have no root. It panics if two
-// routes conflict, or a route is outside its dialect.
+// routes conflict, or a route is outside its dialect or declares no scope.
 func NewRouter(dialects ...*Dialect) *Router {
 	rt := &Router{dialects: slices.Clone(dialects)}
 	slices.SortFunc(rt.dialects, func(a, b *Dialect) int { return len(b.Root) - len(a.Root) })
@@ -50,6 +50,9 @@ func NewRouter(dialects ...*Dialect) *Router {
 }
 
 func (rt *Router) add(d *Dialect, route *Route) {
+	if route.Scope == "" || (route.Scope == NoScope) != (route.Access == Public) {
+		panic("web: the route " + route.Method + " " + route.Path + " must declare its Scope, and NoScope is for public routes only")
+	}
 	n, params := &rt.root, []string(nil)
 	for element := range strings.SplitSeq(route.Path[1:], "/") {
 		if name, ok := strings.CutPrefix(element, "{"); ok {

@@ -5,7 +5,7 @@ import "testing"
 func testRouter() *Router {
 	routes := func(paths ...string) (list []Route) {
 		for _, path := range paths {
-			list = append(list, Route{Method: "GET", Path: path})
+			list = append(list, Route{Method: "GET", Path: path, Scope: NoScope})
 		}
 		return list
 	}
@@ -46,12 +46,15 @@ func TestRouterFindsDialectResourceAndParameters(t *testing.T) {
 	}
 }
 
-func TestRouterRefusesConflictingRoutes(t *testing.T) {
+func TestRouterRefusesConflictingAndUnscopedRoutes(t *testing.T) {
 	for why, second := range map[string]Route{
-		"a route twice":          {Method: "GET", Path: "/v1/{id}"},
-		"two names of a value":   {Method: "PUT", Path: "/v1/{name}"},
-		"another dialect's path": {Method: "GET", Path: "/v2/a"},
-		"too many parameters":    {Method: "GET", Path: "/{a}/{b}/{c}/{d}"},
+		"a route twice":          {Method: "GET", Path: "/v1/{id}", Scope: NoScope},
+		"two names of a value":   {Method: "PUT", Path: "/v1/{name}", Scope: NoScope},
+		"another dialect's path": {Method: "GET", Path: "/v2/a", Scope: NoScope},
+		"no scope":               {Method: "GET", Path: "/v3", Access: 1},
+		"no scope in public":     {Method: "GET", Path: "/v3"},
+		"open to every key":      {Method: "GET", Path: "/v3", Access: 1, Scope: NoScope},
+		"too many parameters":    {Method: "GET", Path: "/{a}/{b}/{c}/{d}", Scope: NoScope},
 	} {
 		t.Run(why, func(t *testing.T) {
 			defer func() {
@@ -59,7 +62,7 @@ func TestRouterRefusesConflictingRoutes(t *testing.T) {
 					t.Error("the route was added")
 				}
 			}()
-			NewRouter(&Dialect{Routes: []Route{{Method: "GET", Path: "/v1/{id}"}, second}}, &Dialect{Root: "/v2"})
+			NewRouter(&Dialect{Routes: []Route{{Method: "GET", Path: "/v1/{id}", Scope: NoScope}, second}}, &Dialect{Root: "/v2"})
 		})
 	}
 }

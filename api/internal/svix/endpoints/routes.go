@@ -11,6 +11,7 @@ import (
 	"errors"
 
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/fanout"
 )
 
@@ -22,28 +23,28 @@ func Routes() []rest.Route {
 		oneOperational = allOperational + "/{endpoint}"
 	)
 	return []rest.Route{
-		{Method: "GET", Path: all, Access: rest.ViewBase, Handler: list, Flags: rest.LargeResponse},
-		{Method: "POST", Path: all, Access: rest.ManageEndpoint, Handler: create},
-		{Method: "GET", Path: one, Access: rest.ViewBase, Handler: get},
-		{Method: "PUT", Path: one, Access: rest.ManageEndpoint, Handler: replace},
-		{Method: "PATCH", Path: one, Access: rest.ManageEndpoint, Handler: patch},
-		{Method: "DELETE", Path: one, Access: rest.ManageEndpoint, Handler: remove},
-		{Method: "GET", Path: one + "/secret", Access: rest.ViewEndpointSecret, Handler: getSecret},
-		{Method: "POST", Path: one + "/secret/rotate", Access: rest.ManageEndpointSecret, Handler: rotateSecret},
-		{Method: "GET", Path: one + "/headers", Access: rest.ViewBase, Handler: getHeaders},
-		{Method: "PUT", Path: one + "/headers", Access: rest.ManageEndpoint, Handler: replaceHeaders},
-		{Method: "PATCH", Path: one + "/headers", Access: rest.ManageEndpoint, Handler: patchHeaders},
-		{Method: "PUT", Path: "/import" + one, Access: rest.Organization, Handler: importEndpoint},
+		{Method: "GET", Path: all, Access: rest.ViewBase, Scope: web.Read, Handler: list, Flags: rest.LargeResponse},
+		{Method: "POST", Path: all, Access: rest.ManageEndpoint, Scope: web.Full, Handler: create},
+		{Method: "GET", Path: one, Access: rest.ViewBase, Scope: web.Read, Handler: get},
+		{Method: "PUT", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: replace},
+		{Method: "PATCH", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: patch},
+		{Method: "DELETE", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: remove},
+		{Method: "GET", Path: one + "/secret", Access: rest.ViewEndpointSecret, Scope: web.Full, Handler: getSecret},
+		{Method: "POST", Path: one + "/secret/rotate", Access: rest.ManageEndpointSecret, Scope: web.Full, Handler: rotateSecret},
+		{Method: "GET", Path: one + "/headers", Access: rest.ViewBase, Scope: web.Read, Handler: getHeaders},
+		{Method: "PUT", Path: one + "/headers", Access: rest.ManageEndpoint, Scope: web.Full, Handler: replaceHeaders},
+		{Method: "PATCH", Path: one + "/headers", Access: rest.ManageEndpoint, Scope: web.Full, Handler: patchHeaders},
+		{Method: "PUT", Path: "/import" + one, Access: rest.Organization, Scope: web.Full, Handler: importEndpoint},
 
-		{Method: "GET", Path: allOperational, Access: rest.Organization, Handler: listOperational, Flags: rest.LargeResponse},
-		{Method: "POST", Path: allOperational, Access: rest.Organization, Handler: operational(create)},
-		{Method: "GET", Path: oneOperational, Access: rest.Organization, Handler: operational(get)},
-		{Method: "PUT", Path: oneOperational, Access: rest.Organization, Handler: operational(replace)},
-		{Method: "DELETE", Path: oneOperational, Access: rest.Organization, Handler: operational(remove)},
-		{Method: "GET", Path: oneOperational + "/secret", Access: rest.Organization, Handler: operational(getSecret)},
-		{Method: "POST", Path: oneOperational + "/secret/rotate", Access: rest.Organization, Handler: operational(rotateSecret)},
-		{Method: "GET", Path: oneOperational + "/headers", Access: rest.Organization, Handler: operational(getHeaders)},
-		{Method: "PUT", Path: oneOperational + "/headers", Access: rest.Organization, Handler: operational(replaceHeaders)},
+		{Method: "GET", Path: allOperational, Access: rest.Organization, Scope: web.Read, Handler: listOperational, Flags: rest.LargeResponse},
+		{Method: "POST", Path: allOperational, Access: rest.Organization, Scope: web.Full, Handler: operational(create)},
+		{Method: "GET", Path: oneOperational, Access: rest.Organization, Scope: web.Read, Handler: operational(get)},
+		{Method: "PUT", Path: oneOperational, Access: rest.Organization, Scope: web.Full, Handler: operational(replace)},
+		{Method: "DELETE", Path: oneOperational, Access: rest.Organization, Scope: web.Full, Handler: operational(remove)},
+		{Method: "GET", Path: oneOperational + "/secret", Access: rest.Organization, Scope: web.Full, Handler: operational(getSecret)},
+		{Method: "POST", Path: oneOperational + "/secret/rotate", Access: rest.Organization, Scope: web.Full, Handler: operational(rotateSecret)},
+		{Method: "GET", Path: oneOperational + "/headers", Access: rest.Organization, Scope: web.Read, Handler: operational(getHeaders)},
+		{Method: "PUT", Path: oneOperational + "/headers", Access: rest.Organization, Scope: web.Full, Handler: operational(replaceHeaders)},
 	}
 }
 

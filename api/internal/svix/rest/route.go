@@ -13,6 +13,7 @@ type Route struct {
 	Method  string
 	Path    string // below /api/v1
 	Access  Access // all that the token needs
+	Scope   web.Scope
 	Handler Handler
 	Flags   web.Flags
 }

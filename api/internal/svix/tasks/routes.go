@@ -2,7 +2,10 @@
 // task is a job of the engine that resends messages to one endpoint.
 package tasks
 
-import "github.com/harepost/harepost/api/internal/svix/rest"
+import (
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/web"
+)
 
 // Routes returns the routes of this package.
 func Routes() []rest.Route {
@@ -11,11 +14,11 @@ func Routes() []rest.Route {
 		task     = "/background-task/{task}"
 	)
 	return []rest.Route{
-		{Method: "POST", Path: endpoint + "/recover", Access: rest.CreateAttempts, Handler: recoverFailed},
-		{Method: "POST", Path: endpoint + "/replay-missing", Access: rest.CreateAttempts, Handler: replayMissing},
-		{Method: "POST", Path: endpoint + "/bulk-replay", Access: rest.CreateAttempts, Handler: bulkReplay},
-		{Method: "GET", Path: "/background-task", Access: rest.ViewBase, Handler: list},
-		{Method: "GET", Path: task, Access: rest.ViewBase, Handler: get},
-		{Method: "POST", Path: task + "/cancel", Access: rest.CreateAttempts, Handler: cancel},
+		{Method: "POST", Path: endpoint + "/recover", Access: rest.CreateAttempts, Scope: web.Support, Handler: recoverFailed},
+		{Method: "POST", Path: endpoint + "/replay-missing", Access: rest.CreateAttempts, Scope: web.Support, Handler: replayMissing},
+		{Method: "POST", Path: endpoint + "/bulk-replay", Access: rest.CreateAttempts, Scope: web.Support, Handler: bulkReplay},
+		{Method: "GET", Path: "/background-task", Access: rest.ViewBase, Scope: web.Read, Handler: list},
+		{Method: "GET", Path: task, Access: rest.ViewBase, Scope: web.Read, Handler: get},
+		{Method: "POST", Path: task + "/cancel", Access: rest.CreateAttempts, Scope: web.Support, Handler: cancel},
 	}
 }

@@ -1,0 +1,77 @@
+package web
+
+import (
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/fanout"
+)
+
+// A Scope is what a caller may do, or what a route needs. A caller with the zero value may do
+// nothing, and the router refuses a route with it.
+type Scope string
+
+// The scopes. All but NoScope have the names of engine.Scope.
+const (
+	NoScope Scope = "none"    // of a route that needs no credentials
+	Send    Scope = "send"    // sends and messages
+	Read    Scope = "read"    // reads, without secrets and credentials
+	Support Scope = "support" // Read, replays and resends
+	Backup  Scope = "backup"  // the operator's backups
+	Full    Scope = "full"
+)
+
+// Covers reports whether a caller with scope s may do what needs the scope need.
+func (s Scope) Covers(need Scope) bool {
+	return s == Full || need == NoScope || s == need || s == Support && need == Read
+}
+
+// A CallerKind is a kind of credential.
+type CallerKind uint8
+
+// The kinds of credential.
+const (
+	Anonymous     CallerKind = iota
+	AdminToken               // also through a session of the console, as are the next two
+	OperatorToken            // made with the admin token
+	APIKey
+	OrgToken    // an organization's JWT
+	PortalToken // an application's JWT
+)
+
+// A Caller says who makes a call. It is zero on a public route.
+type Caller struct {
+	// Key and KeyName identify an API key or an operator token. For a portal token, they identify the
+	// key that made it, if that key is restricted.
+	Key     engine.KeyID
+	KeyName string
+
+	Scope      Scope
+	NoPayloads bool // barred from payloads and from receivers' responses
+	Kind       CallerKind
+	App        fanout.ID // of a portal token
+}
+
+// IsOperator reports whether the caller has the admin token or an operator token.
+func (c *Caller) IsOperator() bool { return c.Kind == AdminToken || c.Kind == OperatorToken }
+
+// Require returns a 403 unless the caller's scope covers need. The server calls it with the route's
+// scope. A handler calls it for a part of a request that needs more.
+func (c *Caller) Require(need Scope) error {
+	if c.Scope.Covers(need) {
+		return nil
+	}
+	subject := "this key"
+	switch c.Kind {
+	case OperatorToken:
+		subject = "this token"
+	case PortalToken:
+		subject = "the key that made this token"
+	}
+	return &problem.Problem{
+		Status:  fasthttp.StatusForbidden,
+		Message: "insufficient scope",
+		Detail:  subject + ` has the scope "` + string(c.Scope) + `", and the request needs "` + string(need) + `"`,
+	}
+}
