@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -25,6 +26,16 @@ type Plan struct {
 	Accounts  int
 	Setup     func(context.Context, *Testbed) error // optional; runs before the load
 	profile   string                                // path of a CPU profile to take; empty: none
+
+	// Companion, if not nil, prepares a second load. It runs after Setup.
+	Companion func(context.Context, *Testbed) (Companion, error)
+}
+
+// A Companion is a second load, which runs during the measured part of a round.
+type Companion interface {
+	Start(ctx context.Context) error
+	// Stop is called once, even without Start. Its values and latencies are added to the round.
+	Stop() (report.Round, error)
 }
 
 // name returns the system's name in the report.
@@ -34,6 +45,9 @@ func (p *Plan) name() string { return cmp.Or(p.Label, p.System) }
 type Measurement struct {
 	Plan    Plan
 	Testbed *Testbed
+
+	companion Companion    // or nil
+	beside    report.Round // the companion's results
 
 	Generated    load.Result
 	generatorCPU time.Duration
@@ -63,6 +77,12 @@ func (s *Session) measure(ctx context.Context, p Plan, number int) (r report.Rou
 		}
 	}
 	b := Measurement{Plan: p, Testbed: st}
+	if p.Companion != nil {
+		if b.companion, err = p.Companion(ctx, st); err != nil {
+			return r, err
+		}
+		defer func() { err = errors.Join(err, b.stopCompanion()) }()
+	}
 	// Dirty pages of other processes must not count as this system's writes.
 	if err := st.Disk.Flush(); err != nil {
 		return r, err
@@ -72,6 +92,15 @@ func (s *Session) measure(ctx context.Context, p Plan, number int) (r report.Rou
 		return r, err
 	}
 	return b.Finish(ctx, number)
+}
+
+// stopCompanion stops the companion, if one is left.
+func (b *Measurement) stopCompanion() (err error) {
+	if b.companion != nil {
+		b.beside, err = b.companion.Stop()
+		b.companion = nil
+	}
+	return err
 }
 
 // Finish waits for outstanding deliveries, fetches the receiver's report and computes the round.
@@ -100,6 +129,9 @@ func (b *Measurement) RunLoad(ctx context.Context, notify func(report.Sample)) (
 	if err == nil {
 		b.Before, err = b.Testbed.Snapshot(ctx, child.DoMeasure)
 	}
+	if err == nil && b.companion != nil {
+		err = b.companion.Start(ctx)
+	}
 	profiled := make(chan error, 1)
 	if b.Plan.profile == "" || b.Testbed.System.Profile == nil {
 		profiled <- nil
@@ -113,6 +145,7 @@ func (b *Measurement) RunLoad(ctx context.Context, notify func(report.Sample)) (
 	if err == nil {
 		b.Loaded, err = b.Testbed.Snapshot(ctx, child.DoCounts)
 	}
+	err = errors.Join(err, b.stopCompanion())
 	var loadErr error
 	b.Generated, loadErr = g.Wait()
 	b.generatorCPU = g.CPU
@@ -155,8 +188,10 @@ func (b *Measurement) result(arrivals target.Report) report.Round {
 		},
 		Latencies:    map[string]report.Distribution{LatencyResponse: g.ResponseLatency, LatencyArrival: arrivals.Latency},
 		Timeline:     b.Timeline,
-		FirstFailure: g.FirstFailure,
+		FirstFailure: cmp.Or(g.FirstFailure, b.beside.FirstFailure),
 	}
+	maps.Copy(r.Values, b.beside.Values)
+	maps.Copy(r.Latencies, b.beside.Latencies)
 	// These counts are usually zero, and are then omitted.
 	for name, count := range map[string]uint64{report.Unadvised: g.Unadvised, report.Unsent: g.Unsent, report.Repeated: g.Repeated} {
 		if count > 0 {

@@ -118,7 +118,7 @@ func (r *Sampler) sample(l Snapshot, latest load.Progress) report.Sample {
 func CopyGauges(values map[string]float64, p system.Metrics) {
 	for series, metric := range map[string]string{
 		system.SeriesPending: report.Pending, system.SeriesHeap: report.HeapBytes,
-		system.SeriesGoroutines: report.Goroutines,
+		system.SeriesGoroutines: report.Goroutines, system.SeriesData: report.DataBytes,
 	} {
 		if v, ok := p[series]; ok {
 			values[metric] = v

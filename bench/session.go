@@ -52,7 +52,7 @@ func (s *Session) AddRound(r report.Round) {
 func (s *Session) Interleave(ctx context.Context, plans ...Plan) error {
 	for number := 1; number <= s.Options.Rounds; number++ {
 		for _, p := range inOrder(plans, number) {
-			if err := s.measureRound(ctx, p, number); err != nil {
+			if err := s.MeasureRound(ctx, p, number); err != nil {
 				return err
 			}
 		}
@@ -76,8 +76,8 @@ func inOrder[T any](plans []T, number int) []T {
 	return order
 }
 
-// measureRound measures one round and adds it to the report.
-func (s *Session) measureRound(ctx context.Context, p Plan, number int) error {
+// MeasureRound measures one round and adds it to the report.
+func (s *Session) MeasureRound(ctx context.Context, p Plan, number int) error {
 	r, err := s.measure(ctx, p, number)
 	if err != nil {
 		return fmt.Errorf("%s, %s, round %d: %w", p.name(), p.Load, number, err)

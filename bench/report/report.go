@@ -185,6 +185,7 @@ const (
 	RSS              = "rss_bytes"
 	PeakRSS          = "peak_rss_bytes"
 	HeapBytes        = "heap_bytes" // Go's live heap
+	DataBytes        = "data_bytes" // the log and the state on disk
 	WrittenBytes     = "written_bytes"
 	WrittenPerByte   = "written_per_payload_byte"
 	SyncRate         = "syncs_per_second"
@@ -214,6 +215,7 @@ var Metrics = []Metric{
 	{RSS, "RSS", "B", Lower, false},
 	{PeakRSS, "peak RSS", "B", Lower, false},
 	{HeapBytes, "Go heap", "B", Lower, false},
+	{DataBytes, "data on disk", "B", Lower, false},
 	{StartTime, "ready after", "ms", Lower, true},
 	{DrainTime, "drain", "ms", Lower, false},
 	{Accepted, "accepted", "", Neither, false},

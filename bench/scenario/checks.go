@@ -18,6 +18,20 @@ func engineOnly(o *bench.Options) error {
 	return nil
 }
 
+// buildsOnly is like engineOnly, but also accepts the build of --against.
+func buildsOnly(o *bench.Options) error {
+	if o.URL != "" {
+		return errors.New("bench: this scenario measures an engine that it starts itself: remove --url")
+	}
+	o.DefaultSystems(report.Engine)
+	for _, name := range o.Systems {
+		if name != report.Engine && name != report.Against {
+			return fmt.Errorf("bench: this scenario cannot measure the system %q: remove --systems", name)
+		}
+	}
+	return nil
+}
+
 // atLeast returns an error if a value that is derived from flags is below limit.
 func atLeast(flags string, value, limit float64) error {
 	if !(value >= limit) {

@@ -49,7 +49,7 @@ func TestScenariosRejectInvalidOptions(t *testing.T) {
 	check(&Latency{Options: smallOptions(t), Shares: []float64{0}}, "shares")
 	check(&Latency{Options: smallOptions(t), Saturation: -1}, "saturation")
 	check(&Payload{Options: smallOptions(t), Sizes: []int{1 << 20}}, "size")
-	check(&Restart{Options: bench.Options{Systems: []string{report.Forwarder}}}, `cannot restart the system "forwarder"`)
+	check(&Restart{Options: bench.Options{Systems: []string{report.Forwarder}}}, `cannot measure the system "forwarder"`)
 	check(&DeadLetters{Options: smallOptions(t), Count: -5}, "--count is -5")
 }
 
@@ -67,6 +67,8 @@ func TestFaultScenariosRejectInvalidOptions(t *testing.T) {
 	check(&BlackHoles{Connections: -1}, "connections")
 	check(&NoisyTenant{Flood: 1 << 20}, "connections")
 	check(&NoisyTenant{Options: bench.Options{URL: "http://127.0.0.1:1"}}, "starts itself")
+	check(&NoisyCustomer{Noises: []string{"shouting"}}, `unknown noise "shouting"`)
+	check(&NoisyCustomer{Growth: new(-time.Second)}, "--growth is -1")
 	check(&ManyHosts{Hosts: 1<<20 + 1}, "hosts")
 	check(&ManyHosts{Options: bench.Options{Systems: []string{"forwarder"}}}, "starts itself")
 	check(&Outage{How: "explode"}, "unknown option")
@@ -96,7 +98,7 @@ func TestEveryScenarioHasValidDefaults(t *testing.T) {
 		for _, s := range []bench.Scenario{
 			&Throughput{}, &Batch{}, &Latency{}, &Payload{}, &DeadLetters{}, &RetryStorm{}, &BlackHoles{},
 			&NoisyTenant{}, &ManyHosts{}, &Outage{}, &Backlog{}, &Soak{}, &StoreSize{}, &Cluster{},
-			&FanOut{}, &Applications{}, &Restart{},
+			&FanOut{}, &Applications{}, &Restart{}, &NoisyCustomer{},
 		} {
 			s.Common().Quick = quick
 			if err := bench.Prepare(s); err != nil {

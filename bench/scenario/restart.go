@@ -3,7 +3,6 @@ package scenario
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/harepost/harepost/bench"
@@ -36,18 +35,7 @@ const (
 func (r *Restart) Name() string { return "restart" }
 
 // Complete implements bench.Scenario.
-func (r *Restart) Complete() error {
-	if r.URL != "" {
-		return errors.New("bench: this scenario measures an engine that it starts itself: remove --url")
-	}
-	r.DefaultSystems(report.Engine)
-	for _, name := range r.Systems {
-		if name != report.Engine && name != report.Against {
-			return fmt.Errorf("bench: this scenario cannot restart the system %q: remove --systems", name)
-		}
-	}
-	return nil
-}
+func (r *Restart) Complete() error { return buildsOnly(&r.Options) }
 
 // Execute implements bench.Scenario.
 func (r *Restart) Execute(ctx context.Context, s *bench.Session) (err error) {

@@ -101,12 +101,7 @@ func (k *Soak) trends(s *bench.Session, timeline []report.Sample, descriptors se
 		{"Go heap", report.HeapBytes, "B"},
 		{"CPU per delivery", report.CPU, "µs"},
 	} {
-		var v series
-		for _, sample := range timeline {
-			if n, ok := sample.Values[of.metric]; ok {
-				v.add(time.Duration(sample.AtMS)*time.Millisecond, n)
-			}
-		}
+		v := seriesOf(timeline, of.metric)
 		s.AddFinding(of.name+", growth an hour", v.slope()*3600, of.unit, report.Lower)
 		s.AddFinding(of.name+" at the end", v.last(), of.unit, report.Lower)
 	}
@@ -116,6 +111,16 @@ func (k *Soak) trends(s *bench.Session, timeline []report.Sample, descriptors se
 
 // A series is a sequence of values over time.
 type series struct{ seconds, values []float64 }
+
+// seriesOf returns the values of a metric in a timeline.
+func seriesOf(timeline []report.Sample, metric string) (v series) {
+	for _, sample := range timeline {
+		if n, ok := sample.Values[metric]; ok {
+			v.add(time.Duration(sample.AtMS)*time.Millisecond, n)
+		}
+	}
+	return v
+}
 
 func (v *series) add(at time.Duration, value float64) {
 	v.seconds, v.values = append(v.seconds, at.Seconds()), append(v.values, value)

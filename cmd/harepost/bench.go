@@ -19,26 +19,27 @@ import (
 )
 
 type benchCmd struct {
-	Throughput   benchAgainstCmd[scenario.Throughput]    `cmd:"" help:"Measure deliveries per second and their cost, compared with a forwarder that stores nothing."`
-	Batch        benchAgainstCmd[scenario.Batch]         `cmd:"" help:"Compare the batch API with single sends and with the forwarder."`
-	Latency      benchAgainstCmd[scenario.Latency]       `cmd:"" help:"Measure latency at a fixed rate, and at rates up to and above saturation."`
-	Payload      benchAgainstCmd[scenario.Payload]       `cmd:"" help:"Measure throughput and cost for payloads of 0.1 to 256 KiB."`
-	FanOut       benchScenarioCmd[scenario.FanOut]       `cmd:"" help:"Compare one message to ten endpoints with ten single sends."`
-	Applications benchScenarioCmd[scenario.Applications] `cmd:"" help:"Measure memory, start time and message latency with a hundred thousand applications."`
-	DeadLetters  benchDeadLettersCmd                     `cmd:"" help:"Count, replay and purge a million dead letters, and measure the effect on fresh sends."`
-	RetryStorm   benchScenarioCmd[scenario.RetryStorm]   `cmd:"" help:"Measure how retries affect a failing receiver and healthy traffic."`
-	BlackHoles   benchScenarioCmd[scenario.BlackHoles]   `cmd:"" help:"Measure a healthy destination while other hosts accept connections and never respond."`
-	NoisyTenant  benchScenarioCmd[scenario.NoisyTenant]  `cmd:"" help:"Measure quiet accounts while another account floods the server."`
-	ManyHosts    benchScenarioCmd[scenario.ManyHosts]    `cmd:"" help:"Measure deliveries to a hundred thousand destinations."`
-	Outage       benchScenarioCmd[scenario.Outage]       `cmd:"" help:"Take a receiver down under load, bring it back and measure the recovery."`
-	Backlog      benchScenarioCmd[scenario.Backlog]      `cmd:"" help:"Measure memory, restart time and drain rate with millions of pending deliveries."`
-	Restart      benchAgainstCmd[scenario.Restart]       `cmd:"" help:"Measure repeated starts on one large backlog, after a stop and after a kill."`
-	Soak         benchScenarioCmd[scenario.Soak]         `cmd:"" help:"Run a mixed load for an hour and report the growth of resource use."`
-	StoreSize    benchScenarioCmd[scenario.StoreSize]    `cmd:"" help:"Compare a store of ten million finished deliveries with an empty one."`
-	Cluster      benchClusterCmd                         `cmd:"" help:"Compare three local nodes with one, and measure the failover time."`
-	Compare      benchCompareCmd                         `cmd:"" help:"Show the significant changes between two reports."`
-	Stages       benchStagesCmd                          `cmd:"" help:"Break CPU profiles down by the stages of a delivery."`
-	Child        benchChildCmd                           `cmd:"" hidden:"" help:"Run a child process of a benchmark."`
+	Throughput    benchAgainstCmd[scenario.Throughput]    `cmd:"" help:"Measure deliveries per second and their cost, compared with a forwarder that stores nothing."`
+	Batch         benchAgainstCmd[scenario.Batch]         `cmd:"" help:"Compare the batch API with single sends and with the forwarder."`
+	Latency       benchAgainstCmd[scenario.Latency]       `cmd:"" help:"Measure latency at a fixed rate, and at rates up to and above saturation."`
+	Payload       benchAgainstCmd[scenario.Payload]       `cmd:"" help:"Measure throughput and cost for payloads of 0.1 to 256 KiB."`
+	FanOut        benchScenarioCmd[scenario.FanOut]       `cmd:"" help:"Compare one message to ten endpoints with ten single sends."`
+	Applications  benchScenarioCmd[scenario.Applications] `cmd:"" help:"Measure memory, start time and message latency with a hundred thousand applications."`
+	DeadLetters   benchDeadLettersCmd                     `cmd:"" help:"Count, replay and purge a million dead letters, and measure the effect on fresh sends."`
+	RetryStorm    benchScenarioCmd[scenario.RetryStorm]   `cmd:"" help:"Measure how retries affect a failing receiver and healthy traffic."`
+	BlackHoles    benchScenarioCmd[scenario.BlackHoles]   `cmd:"" help:"Measure a healthy destination while other hosts accept connections and never respond."`
+	NoisyTenant   benchScenarioCmd[scenario.NoisyTenant]  `cmd:"" help:"Measure quiet accounts while another account floods the server."`
+	NoisyCustomer benchAgainstCmd[scenario.NoisyCustomer] `cmd:"" help:"Measure messages and customers' reads while one portal token makes its most expensive requests."`
+	ManyHosts     benchScenarioCmd[scenario.ManyHosts]    `cmd:"" help:"Measure deliveries to a hundred thousand destinations."`
+	Outage        benchScenarioCmd[scenario.Outage]       `cmd:"" help:"Take a receiver down under load, bring it back and measure the recovery."`
+	Backlog       benchScenarioCmd[scenario.Backlog]      `cmd:"" help:"Measure memory, restart time and drain rate with millions of pending deliveries."`
+	Restart       benchAgainstCmd[scenario.Restart]       `cmd:"" help:"Measure repeated starts on one large backlog, after a stop and after a kill."`
+	Soak          benchScenarioCmd[scenario.Soak]         `cmd:"" help:"Run a mixed load for an hour and report the growth of resource use."`
+	StoreSize     benchScenarioCmd[scenario.StoreSize]    `cmd:"" help:"Compare a store of ten million finished deliveries with an empty one."`
+	Cluster       benchClusterCmd                         `cmd:"" help:"Compare three local nodes with one, and measure the failover time."`
+	Compare       benchCompareCmd                         `cmd:"" help:"Show the significant changes between two reports."`
+	Stages        benchStagesCmd                          `cmd:"" help:"Break CPU profiles down by the stages of a delivery."`
+	Child         benchChildCmd                           `cmd:"" hidden:"" help:"Run a child process of a benchmark."`
 }
 
 // benchScenarioCmd runs a scenario. *S is a bench.Scenario, and its tagged fields are the flags.

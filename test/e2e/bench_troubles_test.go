@@ -103,6 +103,28 @@ func TestBenchNoisyTenant(t *testing.T) {
 	}
 }
 
+// Every noise reaches its route, and nothing of the company or the other customers is lost.
+func TestBenchNoisyCustomer(t *testing.T) {
+	t.Parallel()
+	r, numbers := runQuickScenario(t, "noisy-customer", "--warmup=100ms", "--duration=1s", "--growth=1s", "--rate=40", "--read-rate=20",
+		"--customers=4", "--noise-rate=20", "--slow-connections=2", "--endpoints=3", "--failed=5", "--delivered=5")
+	rounds := wantRounds(t, r, 3)
+	allArrived(t, rounds[:2]...)
+	for _, noise := range []string{"churn", "hanging", "large-lists", "replays", "scans", "slow-reads", "slow-uploads"} {
+		if _, ok := rounds[0].Values[noise+"_requests"]; ok {
+			t.Errorf("%s ran in the round without noise", noise)
+		}
+		if v := rounds[1].Values; v[noise+"_requests"] == 0 || v[noise+"_unexpected"] > 0 {
+			t.Errorf("%s: %v; %s", noise, v, rounds[1].FirstFailure)
+		}
+	}
+	for _, latency := range []string{"message.create", "arrival", "other customers' reads"} {
+		wantFinding(t, numbers, "beside the noisy customer: "+latency+" p99 against alone", 1e-6, 1e6)
+	}
+	wantFinding(t, numbers, "alone: messages and reads that were refused or failed", 0, 0)
+	wantFinding(t, numbers, "noise for 1s: data on disk at most, second half", 0, 1<<34)
+}
+
 // With HTTPS, the engine must be given the receiver's CA.
 func TestBenchManyHosts(t *testing.T) {
 	t.Parallel()

@@ -1,11 +1,12 @@
-// Package child runs the generator, the receiver, the forwarder and the trivial server as child
-// processes. The parent calls [Start] and the child calls [Run]. They exchange lines of JSON over
-// standard input and output, and a child exits when it finds those pipes closed.
+// Package child runs the generator, the receiver, the noisy customer, the forwarder and the trivial
+// server as child processes. The parent calls [Start] and the child calls [Run]. They exchange lines
+// of JSON over standard input and output, and a child exits when it finds those pipes closed.
 package child
 
 import (
 	"time"
 
+	"github.com/harepost/harepost/bench/internal/customer"
 	"github.com/harepost/harepost/bench/internal/load"
 )
 
@@ -14,6 +15,7 @@ const (
 	RoleReceiver  = "receiver"
 	RoleForwarder = "forwarder"
 	RoleGenerator = "generator"
+	RoleCustomer  = "customer"
 	RoleTrivial   = "trivial"
 )
 
@@ -40,6 +42,12 @@ const (
 	DoReport     = "report"  // replies with Receiver.Report
 	DoProfile    = "profile" // a forwarder writes a CPU profile, then replies with {}
 )
+
+// A CustomerReport is a noisy customer's reply to DoReport, which stops it. DoMeasure starts it.
+type CustomerReport struct {
+	Counts map[string]customer.Counts
+	Cores  float64 // its own CPU time, divided by the time that it ran
+}
 
 // ServerReady is the first line of a forwarder or a trivial server.
 type ServerReady struct{ Addr string }

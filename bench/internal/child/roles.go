@@ -10,6 +10,9 @@ import (
 	"runtime/pprof"
 	"time"
 
+	"github.com/prometheus/procfs"
+
+	"github.com/harepost/harepost/bench/internal/customer"
 	"github.com/harepost/harepost/bench/internal/forwarder"
 	"github.com/harepost/harepost/bench/internal/load"
 	"github.com/harepost/harepost/bench/internal/loopback"
@@ -20,10 +23,10 @@ import (
 // Run runs one role in the current process. It reads requests from in and writes replies to out,
 // one line of JSON each, until in is closed.
 //
-// The generator and the receiver set SCHED_BATCH for the whole process. The forwarder and the
+// The generator, the receiver and the customer set SCHED_BATCH. The forwarder and the
 // trivial server stand in for a measured system and keep the normal policy.
 func Run(ctx context.Context, role string, in io.Reader, out io.Writer) error {
-	if role == RoleGenerator || role == RoleReceiver {
+	if role == RoleGenerator || role == RoleReceiver || role == RoleCustomer {
 		_ = schedpolicy.SetBatch() // the parent makes the same call and reports a failure
 	}
 	lines := pipe{json.NewDecoder(in), json.NewEncoder(out)}
@@ -35,6 +38,8 @@ func Run(ctx context.Context, role string, in io.Reader, out io.Writer) error {
 		err = lines.forwarder()
 	case RoleGenerator:
 		err = lines.generator(ctx)
+	case RoleCustomer:
+		err = lines.customer(ctx)
 	case RoleTrivial:
 		err = lines.trivial()
 	default:
@@ -105,6 +110,44 @@ func (t pipe) generator(ctx context.Context) error {
 		return err
 	}
 	return t.enc.Encode(generatorMessage{Done: &g})
+}
+
+func (t pipe) customer(ctx context.Context) error {
+	var o customer.Options
+	if err := t.dec.Decode(&o); err != nil {
+		return err
+	}
+	n, err := customer.NewNoisy(ctx, o)
+	if err != nil {
+		return err
+	}
+	began, usedBefore := time.Now(), 0.0
+	err = t.serve(struct{}{}, func(q Request) (_ any, err error) {
+		switch q.Do {
+		case DoMeasure:
+			began = time.Now()
+			usedBefore, err = ownCPUSeconds()
+			return struct{}{}, errors.Join(err, n.Start(ctx))
+		case DoReport:
+			used, err := ownCPUSeconds()
+			cores := (used - usedBefore) / time.Since(began).Seconds()
+			counts, stopErr := n.Stop()
+			return CustomerReport{counts, cores}, errors.Join(err, stopErr)
+		}
+		return nil, fmt.Errorf("unknown request %q", q.Do)
+	})
+	_, stopErr := n.Stop()
+	return errors.Join(err, stopErr)
+}
+
+// ownCPUSeconds returns the CPU time of this process.
+func ownCPUSeconds() (float64, error) {
+	self, err := procfs.Self()
+	if err != nil {
+		return 0, err
+	}
+	stat, err := self.Stat()
+	return stat.CPUTime(), err
 }
 
 func (t pipe) trivial() error {

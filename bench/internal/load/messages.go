@@ -14,15 +14,19 @@ import (
 )
 
 // appendMessageHead appends the headers of a message to a pseudo-random application, up to the
-// content length. Like Svix's libraries, it adds an idempotency key and omits the returned payload.
+// content length. Like Svix's libraries, it adds an idempotency key.
 func (w *requestWriter) appendMessageHead(b []byte, m mark.Mark) []byte {
 	b = append(b, "POST /api/v1/app/customer-"...)
 	b = strconv.AppendInt(b, int64(fraction(m.Sequence)*float64(w.options.Applications)), 10)
-	b = append(b, "/msg?with_content=false HTTP/1.1\r\nIdempotency-Key: auto_"...)
+	b = strconv.AppendBool(append(b, "/msg?with_content="...), w.options.WithContent)
+	b = append(b, " HTTP/1.1\r\nIdempotency-Key: auto_"...)
 	b = mark.Append(b, m)
 	head := w.heads[0]
 	return append(b, head[bytes.IndexByte(head, '\r'):]...)
 }
+
+// ApplicationUID returns the uid of one of the applications of CreateApplications.
+func ApplicationUID(i int) string { return "customer-" + strconv.Itoa(i) }
 
 // CreateApplications creates the applications that [Options.Applications] needs, each with one
 // endpoint for each target. The server at url must not use TLS.
@@ -50,7 +54,7 @@ func CreateApplications(ctx context.Context, url, key string, count int, targets
 	for worker := range workers {
 		running.Go(func() {
 			for i := worker; i < count && ctx.Err() == nil; i += workers {
-				uid := "customer-" + strconv.Itoa(i)
+				uid := ApplicationUID(i)
 				create("/api/v1/app", fmt.Sprintf(`{"name":%q,"uid":%[1]q}`, uid))
 				for _, target := range targets {
 					create("/api/v1/app/"+uid+"/endpoint", fmt.Sprintf(`{"url":%q}`, target))

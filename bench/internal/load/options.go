@@ -46,6 +46,8 @@ type Options struct {
 	// account; see CreateApplications. A message counts as one send for each target, and its mark
 	// has the first of their sequence numbers.
 	Applications int `json:"applications,omitempty"`
+	// WithContent has the response to a message repeat its payload.
+	WithContent bool `json:"with_content,omitempty"`
 
 	Warmup   time.Duration `json:"warmup_ns"`   // unmeasured load at the start
 	Duration time.Duration `json:"duration_ns"` // how long to measure

@@ -17,6 +17,7 @@ const (
 	SeriesSyncs   = "harepost_log_sync_duration_seconds_count"
 	SeriesEntries = "harepost_log_commit_entries_sum"
 	SeriesPending = "harepost_deliveries_pending"
+	SeriesData    = "harepost_data_bytes"
 	SeriesHeap    = "go_memstats_heap_alloc_bytes"
 
 	SeriesGoroutines = "go_goroutines"
