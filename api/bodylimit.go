@@ -49,7 +49,7 @@ func (cs *connServer) limitBody(h *fasthttp.RequestHeader) fasthttp.RequestConfi
 	case cs.conn.Refusal() != nil:
 		head.refusal = cs.conn.Refusal()
 	case !cs.conn.ReserveBody(limit.Payer, int64(n)):
-		head.refusal = cs.bodiesFull()
+		head.refusal = cs.bodiesFull(limit.Payer)
 	default:
 		// A slow client must not hold its reservation for the whole ReadTimeout.
 		transfer := time.Duration(n) * time.Second / time.Duration(cs.o.BodyBytesPerSecond)
@@ -83,7 +83,15 @@ func (s *Server) bodyLimitOf(h *fasthttp.RequestHeader) (limit web.BodyLimit, er
 }
 
 // bodiesFull returns the error for a large body that does not fit into the body budget.
-func (s *Server) bodiesFull() *problem.Problem {
+func (s *Server) bodiesFull(p conns.Payer) *problem.Problem {
+	if p.IsCustomer() {
+		return &problem.Problem{
+			Status:     fasthttp.StatusTooManyRequests,
+			Message:    "too many large requests are in progress for this application, or for all applications together",
+			Detail:     "this request was not read, so retry it later",
+			RetryAfter: time.Second,
+		}
+	}
 	return &problem.Problem{
 		Status:  fasthttp.StatusServiceUnavailable,
 		Message: "overloaded",

@@ -25,7 +25,7 @@ func (s *Server) newRouter() (*web.Router, error) {
 	if err != nil {
 		return nil, fmt.Errorf("api: option Console: %w", err)
 	}
-	fanOut, err := svix.New(s.env, svix.Config(s.o.Svix))
+	fanOut, err := svix.New(s.env, svix.Config(s.o.Svix), s.o.customerWork)
 	if err != nil {
 		return nil, fmt.Errorf("api: option Svix: %w", err)
 	}

@@ -3,6 +3,7 @@ package api
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/harepost/harepost/api/internal/svix"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/engine"
@@ -73,6 +75,8 @@ func startServer(t testing.TB, o Options, change func(*engine.Options)) *testSer
 		}
 	})
 	o.Logger = logger
+	// The work of a request depends on the machine, so only the tests of that limit have one.
+	o.customerWork = cmp.Or(o.customerWork, svix.WorkLimit{Burst: time.Hour, PerSecond: time.Hour, Wait: time.Hour})
 	if o.AdminToken == "" {
 		o.AdminToken = adminToken
 	}

@@ -42,8 +42,8 @@ type routeMetrics struct {
 	latency *metrics.PrometheusHistogram
 }
 
-func newMetrics(router *web.Router) *apiMetrics {
-	m := &apiMetrics{set: metrics.NewSet(), routes: make([]atomic.Pointer[routeMetrics], len(router.Resources))}
+func newMetrics(set *metrics.Set, router *web.Router) *apiMetrics {
+	m := &apiMetrics{set: set, routes: make([]atomic.Pointer[routeMetrics], len(router.Resources))}
 	m.unknown = m.newRoute("other", codes)
 	for _, r := range router.Resources {
 		if !r.Dialect.LazyMetrics {

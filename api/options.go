@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/api/internal/conns"
+	"github.com/harepost/harepost/api/internal/svix"
 	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/engine"
 )
@@ -81,6 +82,8 @@ type Options struct {
 	// runs on the request's goroutine.
 	Metrics func(io.Writer)
 	Logger  *slog.Logger // slog.Default()
+
+	customerWork svix.WorkLimit // set by tests; svix.DefaultWorkLimit
 }
 
 // DefaultPrivateNames lists the suffixes that denote private networks by standard or convention.
@@ -118,6 +121,7 @@ func (o Options) withDefaults() Options {
 	if o.PrivateNames == nil {
 		o.PrivateNames = DefaultPrivateNames
 	}
+	o.customerWork = cmp.Or(o.customerWork, svix.DefaultWorkLimit)
 	o.Logger = cmp.Or(o.Logger, slog.Default())
 	return o
 }

@@ -98,6 +98,15 @@ func (s *Server) dispatch(c *web.Call) (err error) {
 	if c.Conn != nil && !c.Conn.HasAccount() {
 		c.Identify()
 	}
+	if c.Dialect.Admit != nil {
+		finish, err := c.Dialect.Admit(c)
+		if err != nil {
+			return err
+		}
+		if finish != nil {
+			defer finish()
+		}
+	}
 	if err := c.ReserveResponse(estimateResponse(c)); err != nil {
 		return err
 	}

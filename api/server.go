@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/VictoriaMetrics/metrics"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/conns"
@@ -48,7 +49,7 @@ func New(e *engine.Engine, o Options) (*Server, error) {
 	s := &Server{o: o, engine: e, sends: newSendParser(e, &o), now: time.Now, scrubWait: defaultScrubWait}
 	s.health = &health{o: &s.o, engine: e, draining: &s.draining}
 	s.env = &web.Env{
-		Engine: e, Log: o.Logger, Ready: s.health.ready, Cluster: o.Cluster,
+		Engine: e, Log: o.Logger, Metrics: metrics.NewSet(), Ready: s.health.ready, Cluster: o.Cluster,
 		RequestBytes: o.RequestBytes, BatchBytes: o.BatchBytes, MaxWarnings: o.Warnings, RetryAfter: o.OverloadedRetryAfter,
 		Targets: &s.sends.Targets, TrustedTargets: &s.sends.TrustedTargets,
 	}
@@ -58,7 +59,7 @@ func New(e *engine.Engine, o Options) (*Server, error) {
 		return nil, err
 	}
 	s.env.Context, s.cancel = context.WithCancel(context.Background())
-	s.metrics = newMetrics(s.router)
+	s.metrics = newMetrics(s.env.Metrics, s.router)
 	s.metrics.set.NewGauge("harepost_accepting_sends", s.health.acceptsSends)
 	s.env.Uncertain = s.metrics.set.NewCounter("harepost_api_uncertain_answers_total")
 	s.conns = conns.New(connsConfig(&o), s.metrics.set)

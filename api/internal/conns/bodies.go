@@ -3,76 +3,98 @@ package conns
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/VictoriaMetrics/metrics"
+)
 
-	"github.com/harepost/harepost/engine"
+const (
+	// CustomerBodyBytes is the largest body of a customer, who sends no payloads.
+	CustomerBodyBytes = 128 << 10
+	// appBodyBytes is an application's share of the body budget.
+	appBodyBytes = 8 * CustomerBodyBytes
+	// customerBodyWait precedes a customer's second and last try to reserve a body. A refusal closes
+	// the connection, so without a pause the client could reconnect at the server's full speed.
+	customerBodyWait = time.Second
 )
 
 // A bodyBudget limits the memory of large request bodies, from the request's header to its
 // response. Bodies up to SmallBodyBytes are not counted, because every connection may have one.
 type bodyBudget struct {
-	maxBytes     int64 // for all accounts
-	accountBytes int64 // for one account
+	refused, refusedCustomers *metrics.Counter
 
-	refused *metrics.Counter
-
-	mu     sync.Mutex
-	held   int64
-	heldBy map[engine.AccountID]int64 // has no zero entries
+	mu   sync.Mutex
+	held ledger
 }
 
 func (b *bodyBudget) init(o *Config) {
-	b.maxBytes, b.accountBytes = o.BodyBytes, o.AccountBodyBytes
-	b.heldBy = map[engine.AccountID]int64{}
+	b.held = newLedger(o.BodyBytes, o.AccountBodyBytes, appBodyBytes, CustomerBodyBytes)
 }
 
-// reserve reserves n bytes for an account and reports whether they were available.
-func (b *bodyBudget) reserve(a engine.AccountID, n int64) bool {
+// reserve reserves n bytes for a payer and reports whether they were available.
+func (b *bodyBudget) reserve(p Payer, n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.held+n > b.maxBytes || b.heldBy[a]+n > b.accountBytes {
+	if n > b.held.free(p) {
 		return false
 	}
-	b.held += n
-	b.heldBy[a] += n
+	b.held.add(p, n)
 	return true
 }
 
-func (b *bodyBudget) release(a engine.AccountID, n int64) {
+func (b *bodyBudget) release(p Payer, n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.held -= n
-	if b.heldBy[a] -= n; b.heldBy[a] == 0 {
-		delete(b.heldBy, a)
-	}
+	b.held.add(p, -n)
 }
 
 func (b *bodyBudget) bytes() int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.held
+	return b.held.total
 }
 
 // A bodyReservation is the memory that the current request's body holds.
 type bodyReservation struct {
-	owner    engine.AccountID
+	owner    Payer
 	reserved atomic.Int64 // bytes held in the bodyBudget
 }
 
 // ReserveBody reserves n bytes for the current request's body and reports whether they were
 // available.
-func (c *Conn) ReserveBody(a engine.AccountID, n int64) bool {
-	if !c.tracker.bodies.reserve(a, n) {
-		c.tracker.bodies.refused.Inc()
+func (c *Conn) ReserveBody(p Payer, n int64) bool {
+	switch b := &c.tracker.bodies; {
+	case p.IsCustomer():
+		if !c.reserveCustomerBody(p, n) {
+			b.refusedCustomers.Inc()
+			return false
+		}
+	case !b.reserve(p, n):
+		b.refused.Inc()
 		return false
-	}
-	if a != Anonymous {
+	case p != Anonymous:
 		c.markBusy()
 	}
-	c.body.owner = a
+	c.body.owner = p
 	c.body.reserved.Store(n)
 	return true
+}
+
+func (c *Conn) reserveCustomerBody(p Payer, n int64) bool {
+	if c.SetPayer(p); c.keyed.Load() {
+		c.markBusy()
+	} else {
+		c.markIdle(keylessGrace)
+	}
+	if c.tracker.bodies.reserve(p, n) {
+		return true
+	}
+	select {
+	case <-time.After(customerBodyWait):
+		return c.tracker.bodies.reserve(p, n)
+	case <-c.waits.Done():
+		return false
+	}
 }
 
 // ReleaseBody frees the body's reservation, if any. Close calls it too, because fasthttp calls no

@@ -3,8 +3,6 @@ package conns
 import (
 	"log/slog"
 	"time"
-
-	"github.com/harepost/harepost/engine"
 )
 
 // SmallBodyBytes is the largest body that needs no reservation. It is also the limit for
@@ -14,10 +12,6 @@ const SmallBodyBytes = 16 << 10
 // KeptBytes is the largest buffer that a connection keeps between requests. By default fasthttp
 // keeps the largest buffer that a connection ever needed, which no budget would count.
 const KeptBytes = SmallBodyBytes
-
-// Anonymous is the pseudo-account for requests without a known key. A lagging follower charges
-// their large bodies to it, because the leader may know the key.
-const Anonymous engine.AccountID = 0
 
 // Config holds the limits of a Tracker. Fields without a comment are documented at api.Options.
 type Config struct {

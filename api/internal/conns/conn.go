@@ -1,6 +1,7 @@
 package conns
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"io"
@@ -12,7 +13,6 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/tcp"
 )
 
@@ -24,14 +24,17 @@ type Conn struct {
 	closed  atomic.Bool
 	body    bodyReservation
 
-	socket    net.Conn         // below TLS: closing it does not wait for the client
-	source    netip.Addr       // see sourceOf; invalid if there is no per-address limit
-	idleFrom  atomic.Int64     // when it may be displaced, nanoseconds since epoch; or connBusy, connDisplaced
-	displaced chan struct{}    // closed when it is displaced
-	keyed     atomic.Bool      // a request has had a valid key
-	account   engine.AccountID // that key's account; owned by the connection's goroutine
-	response  reservation
-	shared    *byte // see ShareResponse; owned by the connection's goroutine
+	socket   net.Conn     // below TLS: closing it does not wait for the client
+	source   netip.Addr   // see sourceOf; invalid if there is no per-address limit
+	idleFrom atomic.Int64 // when it may be displaced, nanoseconds since epoch; or connBusy, connDisplaced
+	keyed    atomic.Bool  // a request has had a valid key; for a customer, see SetPayer
+	payer    Payer        // that key's payer; owned by the connection's goroutine
+	claim    Payer        // the customer whose share it uses, or Anonymous; guarded by the tracker's mu
+	response reservation
+	shared   *byte // see ShareResponse; owned by the connection's goroutine
+
+	waits    context.Context // for a request that waits; it ends at displacement and at CloseAll
+	endWaits context.CancelFunc
 
 	reading, writing deadline
 	closableFrom     atomic.Int64 // when a shutdown may close it, nanoseconds since epoch; or connBusy, connDisplaced
@@ -103,14 +106,39 @@ func (c *Conn) Refusal() *problem.Problem {
 	return c.refusal
 }
 
-// SetAccount records that a request on c had a valid key of account a.
-func (c *Conn) SetAccount(a engine.AccountID) {
-	c.account = a
-	c.keyed.Store(true)
+// SetPayer records that a request on c had a valid key of p. c may be nil.
+//
+// A customer's key counts only within its share of the connections. Beyond that, c is served too,
+// but can be displaced like a connection without a key. A reverse proxy sends the requests of many
+// payers on one connection, so the last one counts.
+func (c *Conn) SetPayer(p Payer) {
+	if c == nil || p == c.payer && c.keyed.Load() {
+		return
+	}
+	keyed := true
+	if p.IsCustomer() || c.payer.IsCustomer() {
+		keyed = c.tracker.claim(c, p)
+	}
+	c.payer = p
+	c.keyed.Store(keyed)
 }
 
-// HasAccount reports whether SetAccount has been called.
-func (c *Conn) HasAccount() bool { return c.keyed.Load() }
+// HasAccount reports whether the last payer was an account, and not a customer.
+func (c *Conn) HasAccount() bool { return c.keyed.Load() && !c.payer.IsCustomer() }
+
+// BeginWait returns the context for a request that waits for up to timeout. Without a key, c can be
+// displaced until the caller calls end, which reports false in that case. c may be nil.
+func (c *Conn) BeginWait(timeout time.Duration) (ctx context.Context, end func() bool) {
+	if c == nil {
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		return ctx, func() bool { cancel(); return true }
+	}
+	if !c.keyed.Load() {
+		c.markIdle(keylessGrace)
+	}
+	ctx, cancel := context.WithTimeout(c.waits, timeout)
+	return ctx, func() bool { cancel(); return c.markBusy() }
+}
 
 // IsTLS reports whether the connection is encrypted. c may be nil.
 func (c *Conn) IsTLS() bool {

@@ -1,7 +1,8 @@
 // Package conns limits the API's connections and the memory of their requests and responses.
 //
 // [Tracker.Serve] starts a goroutine for each [Conn] that it admits. At a limit, a new connection
-// displaces an idle one, or becomes a spare that serves only probes.
+// displaces an idle one, or becomes a spare that serves only probes. Each [Payer] has a share
+// of the memory, and each customer also of the connections.
 //
 // For each request, the server calls these methods on the connection's goroutine:
 //

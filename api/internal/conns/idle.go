@@ -84,7 +84,7 @@ func (tr *Tracker) displaceLocked(source netip.Addr) *Conn {
 		}
 		if best.idleFrom.CompareAndSwap(bestFrom, connDisplaced) {
 			tr.removeLocked(best)
-			close(best.displaced)
+			best.endWaits()
 			tr.displaced.Inc()
 			return best
 		}

@@ -13,7 +13,6 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/engine"
 )
 
 const (
@@ -23,6 +22,10 @@ const (
 	// within responseStall.
 	responseStall      = 2 * time.Second
 	responsePieceBytes = 64 << 10
+
+	// appResponseShare divides the budget into an application's share. By default that is 2 MiB, so
+	// that a portal works beside the download of one full page.
+	appResponseShare = 32
 )
 
 var errResponsesFull = &problem.Problem{
@@ -33,27 +36,33 @@ var errResponsesFull = &problem.Problem{
 	RetryAfter: time.Second,
 }
 
+// errCustomerResponses is a 429, because a 5xx would count as the server's fault.
+var errCustomerResponses = &problem.Problem{
+	Status:     fasthttp.StatusTooManyRequests,
+	Message:    "too many large responses are unread for this application, or for all applications together",
+	Detail:     "read each response before sending more requests",
+	RetryAfter: time.Second,
+}
+
 // A responseBudget bounds the memory of responses that are being built or written.
 //
 // A request whose response may be large reserves an estimate before its handler runs, and waits
-// while the budget or its account's share is used up. The real size then replaces the estimate,
+// while the budget or its payer's share is used up. The real size then replaces the estimate,
 // even above the limit, because a request that took effect must get its response. Requests without
-// a valid key share the Anonymous account.
+// a valid key share the payer Anonymous.
 type responseBudget struct {
-	maxBytes, accountBytes int64
-	refused, disconnected  *metrics.Counter
+	refused, refusedCustomers, disconnected *metrics.Counter
 
 	mu          sync.Mutex
 	wait, stall time.Duration
-	held        int64
-	heldBy      map[engine.AccountID]int64      // has no zero entries
-	queues      map[engine.AccountID]*list.List // of *responseWaiter, oldest first; not empty
+	held        ledger
+	queues      map[Payer]*list.List // of *responseWaiter, oldest first; not empty
 }
 
 // A reservation is the part of the budget that one connection holds.
 type reservation struct {
-	account engine.AccountID // guarded by the budget's mu
-	bytes   atomic.Int64     // written under the budget's mu
+	payer Payer        // guarded by the budget's mu
+	bytes atomic.Int64 // written under the budget's mu
 
 	pieceBegan atomic.Int64 // start of the current write, in nanoseconds since epoch; 0 if none
 	stalled    atomic.Bool  // the client was disconnected for not reading
@@ -67,27 +76,26 @@ type responseWaiter struct {
 }
 
 func (b *responseBudget) init(o *Config) {
-	b.maxBytes, b.accountBytes = o.ResponseBytes, max(o.ResponseBytes/4, 1)
+	b.held = newLedger(o.ResponseBytes, max(o.ResponseBytes/4, 1), o.ResponseBytes/appResponseShare, 1)
 	b.wait, b.stall = responseWait, responseStall
-	b.heldBy = map[engine.AccountID]int64{}
-	b.queues = map[engine.AccountID]*list.List{}
+	b.queues = map[Payer]*list.List{}
 }
 
 // reserve waits until r, which is empty, holds n bytes. It reports false if the wait
 // times out or stop is closed.
-func (b *responseBudget) reserve(r *reservation, a engine.AccountID, n int64, stop <-chan struct{}) bool {
+func (b *responseBudget) reserve(r *reservation, p Payer, n int64, stop <-chan struct{}) bool {
 	b.mu.Lock()
-	r.account = a
-	if b.hasSpaceLocked(a) {
+	r.payer = p
+	if b.hasSpaceLocked(p) {
 		b.setLocked(r, n)
 		b.mu.Unlock()
 		return true
 	}
-	if b.queues[a] == nil {
-		b.queues[a] = list.New()
+	if b.queues[p] == nil {
+		b.queues[p] = list.New()
 	}
 	w := &responseWaiter{r, n, make(chan struct{})}
-	element := b.queues[a].PushBack(w)
+	element := b.queues[p].PushBack(w)
 	timeout := time.NewTimer(b.wait)
 	defer timeout.Stop()
 	b.mu.Unlock()
@@ -103,18 +111,17 @@ func (b *responseBudget) reserve(r *reservation, a engine.AccountID, n int64, st
 	case <-w.granted:
 		return true
 	default:
-		b.dequeueLocked(a, element)
-		b.refused.Inc()
+		b.dequeueLocked(p, element)
 		return false
 	}
 }
 
-// resize makes r hold n bytes, without waiting. If r is empty, they count for account a.
-func (b *responseBudget) resize(r *reservation, a engine.AccountID, n int64) {
+// resize makes r hold n bytes, without waiting. If r is empty, they count for p.
+func (b *responseBudget) resize(r *reservation, p Payer, n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if r.bytes.Load() == 0 {
-		r.account = a
+		r.payer = p
 	}
 	b.setLocked(r, n)
 	// The requests that queued up behind a stalled client are probably its own, so the
@@ -123,7 +130,7 @@ func (b *responseBudget) resize(r *reservation, a engine.AccountID, n int64) {
 	if r.stalled.Load() {
 		next = (*list.List).Back
 	}
-	for waiting, queue := range b.queues { // in random order, which is fair to accounts
+	for waiting, queue := range b.queues { // in random order, which is fair to payers
 		for queue.Len() > 0 && b.hasSpaceLocked(waiting) {
 			w := b.dequeueLocked(waiting, next(queue))
 			b.setLocked(w.reservation, w.bytes)
@@ -139,22 +146,14 @@ func (b *responseBudget) release(r *reservation) {
 	}
 }
 
-func (b *responseBudget) hasSpaceLocked(a engine.AccountID) bool {
-	return b.held < b.maxBytes && b.heldBy[a] < b.accountBytes
-}
+func (b *responseBudget) hasSpaceLocked(p Payer) bool { return b.held.free(p) > 0 }
 
-func (b *responseBudget) setLocked(r *reservation, n int64) {
-	more := n - r.bytes.Swap(n)
-	b.held += more
-	if b.heldBy[r.account] += more; b.heldBy[r.account] == 0 {
-		delete(b.heldBy, r.account)
-	}
-}
+func (b *responseBudget) setLocked(r *reservation, n int64) { b.held.add(r.payer, n-r.bytes.Swap(n)) }
 
-func (b *responseBudget) dequeueLocked(a engine.AccountID, element *list.Element) *responseWaiter {
-	w := b.queues[a].Remove(element).(*responseWaiter)
-	if b.queues[a].Len() == 0 {
-		delete(b.queues, a)
+func (b *responseBudget) dequeueLocked(p Payer, element *list.Element) *responseWaiter {
+	w := b.queues[p].Remove(element).(*responseWaiter)
+	if b.queues[p].Len() == 0 {
+		delete(b.queues, p)
 	}
 	return w
 }
@@ -162,7 +161,7 @@ func (b *responseBudget) dequeueLocked(a engine.AccountID, element *list.Element
 func (b *responseBudget) bytes() int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.held
+	return b.held.total
 }
 
 // blocksOthers reports whether r's client has stopped reading while requests wait for
@@ -174,8 +173,15 @@ func (b *responseBudget) blocksOthers(r *reservation, now int64) bool {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	wanted := b.queues[r.account] != nil || len(b.queues) > 0 && b.held >= b.maxBytes
-	return wanted && time.Duration(now-began) >= b.stall
+	if time.Duration(now-began) < b.stall {
+		return false
+	}
+	for waiter := range b.queues {
+		if b.held.blocks(r.payer, waiter) {
+			return true
+		}
+	}
+	return false
 }
 
 // disconnectIfStalled closes the socket of a client whose unread response blocks others.
@@ -228,7 +234,7 @@ func (c *Conn) countResponse(resp *fasthttp.Response) {
 		c.tracker.responses.release(&c.response)
 		return
 	}
-	c.tracker.responses.resize(&c.response, c.account, int64(len(body)))
+	c.tracker.responses.resize(&c.response, c.payer, int64(len(body)))
 }
 
 // ShareResponse exempts a static body from the response budget, because it takes no memory of the
@@ -242,13 +248,19 @@ func (c *Conn) ShareResponse(body []byte) {
 // HasReservedResponse reports whether memory is reserved for the current response.
 func (c *Conn) HasReservedResponse() bool { return c.response.bytes.Load() > 0 }
 
-// ReserveResponse waits until account a can reserve n bytes for the current response.
-func (c *Conn) ReserveResponse(a engine.AccountID, n int64) error {
+// ReserveResponse waits until p can reserve n bytes for the current response.
+func (c *Conn) ReserveResponse(p Payer, n int64) error {
+	b := &c.tracker.responses
 	if !c.keyed.Load() {
-		c.markIdle(keylessGrace) // a waiting anonymous request can be displaced
+		c.markIdle(keylessGrace) // it can be displaced while it waits
 	}
-	if !c.tracker.responses.reserve(&c.response, a, n, c.displaced) || !c.markBusy() {
-		return errResponsesFull
+	switch {
+	case b.reserve(&c.response, p, n, c.waits.Done()) && c.markBusy():
+		return nil
+	case p.IsCustomer():
+		b.refusedCustomers.Inc()
+		return errCustomerResponses
 	}
-	return nil
+	b.refused.Inc()
+	return errResponsesFull
 }

@@ -1,6 +1,7 @@
 package conns
 
 import (
+	"context"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -31,6 +32,8 @@ const (
 	lingerBodies   = 2 // times the largest allowed body
 	// lingerTimeouts limits the total time, since each read extends the deadline.
 	lingerTimeouts = 20 // times Config.LingerTimeout
+	// appConnectionShare divides the connections into an application's share; 32 by default.
+	appConnectionShare = 128
 )
 
 // Errors for requests on spare connections.
@@ -78,6 +81,7 @@ type Tracker struct {
 	open      map[*Conn]struct{}
 	spares    []*Conn            // open connections above the limit, oldest first
 	bySource  map[netip.Addr]int // open connections, excluding spares; has no zero entries
+	customers ledger             // connections on which a customer's key counts
 	listeners []net.Listener
 	stopping  chan struct{} // closed by Stop, under mu
 	log       *slog.Logger
@@ -92,6 +96,8 @@ func New(o *Config, set *metrics.Set) *Tracker {
 	tr.bodies.init(o)
 	tr.responses.init(o)
 	tr.bySource = map[netip.Addr]int{}
+	total := int64(o.Connections)
+	tr.customers = newLedger(total, 0, total/appConnectionShare, 1)
 	tr.open = map[*Conn]struct{}{}
 	tr.stopping = make(chan struct{})
 	tr.loopDone = make(chan struct{})
@@ -125,7 +131,8 @@ func (tr *Tracker) Admit(nc net.Conn) *Conn {
 
 // newConn wraps an accepted connection.
 func (tr *Tracker) newConn(nc net.Conn) *Conn {
-	c := &Conn{Conn: nc, socket: nc, tracker: tr, displaced: make(chan struct{})}
+	c := &Conn{Conn: nc, socket: nc, tracker: tr}
+	c.waits, c.endWaits = context.WithCancel(context.Background())
 	if secure, ok := nc.(interface{ NetConn() net.Conn }); ok {
 		c.socket = secure.NetConn()
 	}
@@ -205,10 +212,33 @@ func (tr *Tracker) removeLocked(c *Conn) {
 		return
 	}
 	delete(tr.open, c)
+	tr.unclaimLocked(c)
 	if i := slices.Index(tr.spares, c); i >= 0 {
 		tr.spares = slices.Delete(tr.spares, i, i+1)
 	} else if tr.bySource[c.source]--; tr.bySource[c.source] == 0 {
 		delete(tr.bySource, c.source)
+	}
+}
+
+// claim moves c to the share of p, and reports whether it fits. Only customers have a share.
+func (tr *Tracker) claim(c *Conn, p Payer) bool {
+	tr.mu.Lock()
+	defer tr.mu.Unlock()
+	if tr.unclaimLocked(c); !p.IsCustomer() {
+		return true
+	}
+	if _, open := tr.open[c]; !open || tr.customers.free(p) <= 0 {
+		return false
+	}
+	tr.customers.add(p, 1)
+	c.claim = p
+	return true
+}
+
+func (tr *Tracker) unclaimLocked(c *Conn) {
+	if c.claim != Anonymous {
+		tr.customers.add(c.claim, -1)
+		c.claim = Anonymous
 	}
 }
 
@@ -246,6 +276,7 @@ func (tr *Tracker) CloseAll() {
 	defer tr.loop.Wait()
 	defer tr.stopLoop.Do(func() { close(tr.loopDone) })
 	for _, c := range tr.appendOpen(nil) {
+		c.endWaits()
 		c.linger.Store(false)
 		if c.Close() != nil {
 			c.Conn.Close() // interrupt a Close that is lingering

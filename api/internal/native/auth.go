@@ -185,16 +185,16 @@ func (h *Handlers) authenticate(key []byte) (engine.AccountID, error) {
 }
 
 // identify implements web.Dialect.Identify.
-func (h *Handlers) identify(header *fasthttp.RequestHeader) engine.AccountID {
+func (h *Handlers) identify(header *fasthttp.RequestHeader) conns.Payer {
 	key, _ := h.credential(header) // authorize reports the error
 	if len(key) == 0 {
 		return conns.Anonymous
 	}
 	switch id, err := h.Engine.Authenticate(key); {
 	case err == nil:
-		return id
+		return conns.Payer{Account: id}
 	case h.IsAdmin(key):
-		return engine.OperatorAccount
+		return conns.Payer{Account: engine.OperatorAccount}
 	}
 	return conns.Anonymous
 }

@@ -128,7 +128,7 @@ func (h *Handlers) limitBody(r *web.Resource, header *fasthttp.RequestHeader, u 
 	}
 	key, err := h.credential(header)
 	if err == nil {
-		limit.Payer, _, err = h.accountOf(key, u)
+		limit.Payer.Account, _, err = h.accountOf(key, u)
 	}
 	switch follower := h.IsFollower(); {
 	case follower && err != nil:
@@ -137,7 +137,7 @@ func (h *Handlers) limitBody(r *web.Resource, header *fasthttp.RequestHeader, u 
 	case follower, err != nil:
 		return limit, err
 	}
-	return limit, h.checkSuspended(limit.Payer)
+	return limit, h.checkSuspended(limit.Payer.Account)
 }
 
 func (h *Handlers) checkSuspended(id engine.AccountID) error {

@@ -18,17 +18,13 @@ import (
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/svix/tasks"
 	"github.com/harepost/harepost/api/internal/web"
-	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 )
 
 const root = "/api/v1"
 
-// The limits of a request's body.
-const (
-	bodyBytes         = 2 << 20
-	customerBodyBytes = 128 << 10 // an application's token sends no payloads
-)
+// bodyBytes limits the body of an account's request.
+const bodyBytes = 2 << 20
 
 var errNoRoute = &rest.Error{
 	Status: fasthttp.StatusNotFound,
@@ -48,27 +44,22 @@ type API struct {
 	*Tokens
 	httpsOnly bool
 	replays   replayer
-	reads     customerLimit
-	writes    customerLimit
+	customers *customerLimits
 }
 
 // New returns an API, or an error for an unusable JWT secret.
-func New(env *web.Env, cfg Config) (*API, error) {
+func New(env *web.Env, cfg Config, work WorkLimit) (*API, error) {
 	tokens, err := newTokens(env, cfg)
 	if err != nil {
 		return nil, err
 	}
-	return &API{
-		Tokens: tokens, httpsOnly: cfg.HTTPSOnly,
-		reads:  newCustomerLimit("reads", customerBurstReads, customerReadsPerSecond),
-		writes: newCustomerLimit("changes", customerBurstWrites, customerWritesPerSecond),
-	}, nil
+	return &API{Tokens: tokens, httpsOnly: cfg.HTTPSOnly, customers: newCustomerLimits(work, env.Metrics)}, nil
 }
 
 // Dialect returns the API for the router.
 func (a *API) Dialect() *web.Dialect {
 	d := &web.Dialect{
-		Root: root, Find: find, LimitBody: a.limitBody, Begin: begin, Identify: a.identify,
+		Root: root, Find: find, LimitBody: a.limitBody, Begin: begin, Identify: a.identify, Admit: a.customers.admit,
 		Authenticate: a.authorize, WriteError: writeError, LazyMetrics: true,
 		Statuses: []int{fasthttp.StatusUnprocessableEntity, fasthttp.StatusNotImplemented},
 	}
@@ -76,7 +67,7 @@ func (a *API) Dialect() *web.Dialect {
 	for _, r := range all {
 		d.Routes = append(d.Routes, web.Route{
 			Method: r.Method, Path: root + r.Path, Access: r.Access, Scope: r.Scope, Flags: r.Flags,
-			Handle: func(c *web.Call) error { return rest.Translate(a.handle(c.State.(*rest.Call), r.Handler)) },
+			Handle: func(c *web.Call) error { return rest.Translate(a.serve(c.State.(*rest.Call), r.Handler)) },
 		})
 	}
 	return d
@@ -94,8 +85,7 @@ func find(rt *web.Router, path []byte) web.Match { return rt.Match(canonical(pat
 
 // limitBody returns a token's limit for a large body.
 //
-// Customers share the anonymous budget, so that their slow uploads cannot block the account's own
-// messages. So do tokens that a follower does not know, because the leader may know them.
+// A token that a follower does not know uses the anonymous share, because the leader may know it.
 func (a *API) limitBody(r *web.Resource, h *fasthttp.RequestHeader, _ *fasthttp.URI) (web.BodyLimit, error) {
 	switch {
 	case r == nil:
@@ -110,12 +100,12 @@ func (a *API) limitBody(r *web.Resource, h *fasthttp.RequestHeader, _ *fasthttp.
 	case err != nil && !a.env.IsFollower():
 		return web.BodyLimit{}, err
 	case byCustomer:
-		return web.BodyLimit{Payer: conns.Anonymous, MaxBytes: min(customerBodyBytes, maxBytes)}, nil
+		return web.BodyLimit{Payer: payer, MaxBytes: min(conns.CustomerBodyBytes, maxBytes)}, nil
 	}
 	return web.BodyLimit{Payer: payer, MaxBytes: maxBytes}, nil
 }
 
-func (a *API) identify(h *fasthttp.RequestHeader) engine.AccountID {
+func (a *API) identify(h *fasthttp.RequestHeader) conns.Payer {
 	token := web.Bearer(h)
 	if len(token) == 0 {
 		return conns.Anonymous
@@ -163,7 +153,7 @@ func (a *API) authorize(call *web.Call) error {
 		if err := confine(c); err != nil {
 			return err
 		}
-		if err := a.limitCustomer(c); err != nil {
+		if err := a.customers.count(c); err != nil {
 			return err
 		}
 	}
@@ -185,6 +175,14 @@ func confine(c *rest.Call) error {
 	}
 	c.App = own
 	return nil
+}
+
+// serve calls handle, for a customer within the limit of its work.
+func (a *API) serve(c *rest.Call, h rest.Handler) error {
+	if c.OwnApp == nil {
+		return a.handle(c, h)
+	}
+	return a.customers.run(c, func() error { return a.handle(c, h) })
 }
 
 // handle applies the idempotency key, and calls h.

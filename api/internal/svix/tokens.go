@@ -10,6 +10,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
@@ -196,17 +197,19 @@ func (t *Tokens) customerGrant(v *verifiedToken) (engine.AccountID, rest.Grant, 
 	return a, g, nil
 }
 
-// payerOf returns the account that pays for a token's memory and connections. It authorizes
-// nothing and writes nothing. The account is 0 for an organization that has none yet.
-func (t *Tokens) payerOf(token []byte) (a engine.AccountID, byCustomer bool, err error) {
+// payerOf returns the payer of a token's memory and connections. It authorizes nothing and writes
+// nothing. The payer is anonymous for a missing application, or an organization without an account.
+func (t *Tokens) payerOf(token []byte) (p conns.Payer, byCustomer bool, err error) {
 	v, a, err := t.authenticate(token, t.env.Engine.Now())
 	if v == nil {
-		return a, false, err
+		return conns.Payer{Account: a}, false, err
 	}
 	if v.IsApp() {
-		a, _, err = t.customerGrant(v)
-		return a, true, err
+		if p.Account, _, err = t.customerGrant(v); p != conns.Anonymous {
+			p.App = v.App
+		}
+		return p, true, err
 	}
-	a, _ = t.accountOf(v, false) // the request itself reports a failure
-	return a, false, nil
+	p.Account, _ = t.accountOf(v, false) // the request itself reports a failure
+	return p, false, nil
 }

@@ -49,16 +49,16 @@ func (c *Call) Authenticate() error {
 	return c.Caller.Require(c.Route.Scope)
 }
 
-// Identify returns the account that pays for the call, and records it on the connection.
-func (c *Call) Identify() engine.AccountID {
+// Identify returns the payer of the call, and records it on the connection.
+func (c *Call) Identify() conns.Payer {
 	if c.Dialect.Identify == nil {
 		return conns.Anonymous
 	}
-	id := c.Dialect.Identify(&c.HTTP.Request.Header)
-	if id != conns.Anonymous {
-		c.Conn.SetAccount(id)
+	payer := c.Dialect.Identify(&c.HTTP.Request.Header)
+	if payer != conns.Anonymous {
+		c.Conn.SetPayer(payer)
 	}
-	return id
+	return payer
 }
 
 // ReadResponseBytes is the estimated size of an ordinary read's response.

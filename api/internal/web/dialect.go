@@ -5,8 +5,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/engine"
 )
 
 // A Dialect is one API on the engine. Only Routes and WriteError are required.
@@ -27,9 +27,13 @@ type Dialect struct {
 	// request is finished.
 	Begin func(*Call) (done bool, err error)
 
-	// Identify returns the account that pays for a request's connection and response, or
+	// Identify returns the payer of a request's connection and response, or
 	// conns.Anonymous. It authorizes nothing, and must change nothing.
-	Identify func(*fasthttp.RequestHeader) engine.AccountID
+	Identify func(*fasthttp.RequestHeader) conns.Payer
+
+	// Admit may delay or refuse a routed call before it takes memory for a response. It runs on every
+	// node that the request passes. Unless finish is nil, the server calls it after the handler.
+	Admit func(*Call) (finish func(), err error)
 
 	// Authenticate checks the credentials against the route's Access, and sets Call.Account and
 	// Call.Caller. It runs again after a change of leader.
@@ -90,7 +94,7 @@ const (
 
 // A BodyLimit is what a request may use for a large body. The zero value allows none.
 type BodyLimit struct {
-	Payer    engine.AccountID // the body counts against this account's share of the memory
+	Payer    conns.Payer // the body counts against its share of the memory
 	MaxBytes int
 	Flag     string // the flag of `harepost serve` that sets MaxBytes, if any
 }

@@ -16,9 +16,10 @@ import (
 
 // An Env is the part of a Call that is the same for all requests. api.Options describes the limits.
 type Env struct {
-	Engine *engine.Engine
-	Log    *slog.Logger
-	Ready  func() error // reports why the node cannot serve
+	Engine  *engine.Engine
+	Log     *slog.Logger
+	Metrics *metrics.Set
+	Ready   func() error // reports why the node cannot serve
 
 	// Context is for engine calls. It is canceled when the server's shutdown ends or times out, not
 	// when it starts, so that a send that is being synced gets its response.

@@ -113,5 +113,5 @@ func reserveResponse(c *rest.Call, payloadBytes int) error {
 	if !ok || payloadBytes <= conns.SmallBodyBytes || conn.HasReservedResponse() {
 		return nil
 	}
-	return conn.ReserveResponse(c.Account, int64(payloadBytes))
+	return conn.ReserveResponse(conns.Payer{Account: c.Account}, int64(payloadBytes))
 }
