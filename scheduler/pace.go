@@ -453,7 +453,20 @@ func (p *pacer) judgeRaise(now Time, r *result) {
 	}
 }
 
+// refusedAtPeak reports whether an attempt was refused when unusually many were in flight. The
+// limit is then on concurrency, and a window above it makes every raise of the pace fail. Without
+// this, 8 workers with varied times miss a bound in 4.5 % of the runs, often at 58 % of capacity.
+func (p *pacer) refusedAtPeak(r *result) bool {
+	return !r.ok && r.inFlight+1 >= p.peak && float32(r.inFlight) >= p.pace*p.latency+1
+}
+
+// refuseRaise holds the present level, for longer with each refused raise.
 func (p *pacer) refuseRaise(now Time, r *result) {
+	if p.refusedAtPeak(r) {
+		p.window = min(p.window, float32(r.inFlight))
+		p.proven.window = min(p.proven.window, p.window)
+		p.raisedWindow = true // the next raise is the pace's
+	}
 	p.refusedRaises = min(p.refusedRaises, math.MaxUint8-1) + 1
 	if r.retryAfter <= maxBucketPause {
 		p.refusedRaises = max(p.refusedRaises, p.refusalsToHold(pauseShare/2*r.retryAfter))

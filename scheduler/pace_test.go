@@ -101,8 +101,8 @@ func receiverCases() []receiverCase {
 // TestReceivers measures throughput and refusals for many kinds of receiver. With -v it prints a
 // Markdown table.
 //
-// Runs are random, and two of 2,100 missed a bound. So one run per row may miss, and the table
-// shows the median. With -short, a row ends after its first run unless that run misses.
+// Runs are random, and in the worst row one of 400 misses a bound. So one run per row may miss, and
+// the table shows the median. With -short, a row ends after its first run unless that run misses.
 func TestReceivers(t *testing.T) {
 	const columns = "| %-38s | %9s | %7s | %10s |\n"
 	var table strings.Builder
@@ -190,6 +190,30 @@ func TestRaisesContinueWhenPaceAndWindowBothLimit(t *testing.T) {
 	w.run(10)
 	if got := float64(l.healthy-before) / 10; got < minShareAtRandom*fullRate {
 		t.Errorf("%v of %v a second succeed, at level %v", got, fullRate, p.level)
+	}
+}
+
+// A window that is just above the receiver's workers is rarely full at a low pace. It must not keep
+// the pace low, although every raise of the pace then meets refusals.
+func TestPaceRisesFromWindowAboveReceiversWorkers(t *testing.T) {
+	for seed := range uint64(4) {
+		w := newSim(t, seed, Options{LaneConcurrency: concurrency})
+		w.attempts = 1
+		l := w.lane(home, workers(8, varied(workTime)))
+		w.onStart = func(l *simLane, _ *simDelivery) { w.send(l, Fresh, 0) }
+		for range 200 {
+			w.send(l, Fresh, 0)
+		}
+		w.run(1)
+		p := &w.s.urls.at(w.s.byURL[urlKey{home, 0}]).pacer
+		p.level, p.step, p.refusedRaises = level{pace: 90, window: 10}, 0, 3
+		p.begin(checking, w.clock())
+		w.run(60)
+		before := l.healthy
+		w.run(10)
+		if got := float64(l.healthy-before) / 10; got < minShareLimited*fullRate/2 {
+			t.Errorf("seed %d: %v of %v a second succeed, at level %v", seed, got, fullRate/2, p.level)
+		}
 	}
 }
 
