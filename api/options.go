@@ -68,7 +68,7 @@ type Options struct {
 
 	AddressConnections int   // like Connections, per IPv4 address or IPv6 /64; unlimited
 	SpareConnections   int   // connections above the limits, for probes and the 503; twice as many may be open; 64
-	ResponseBytes      int64 // responses above 16 KiB in memory, a quarter for one account; further requests wait, then get 503; 64 MiB
+	ResponseBytes      int64 // responses above 16 KiB in memory, a quarter for one account and for its customers; further requests wait, then get 503; 64 MiB
 
 	// Cluster is this node's cluster and NodeID its id. Both are unset on a standalone server.
 	Cluster        Cluster

@@ -146,3 +146,40 @@ func TestClientThatDoesNotReadIsDisconnectedAtWriteTimeout(t *testing.T) {
 	eventually(t, "the client is disconnected", func() bool { return s.conns.Stats().Stalled == 1 && s.conns.Stats().ResponseBytes == 0 })
 	wantClosed(t, c)
 }
+
+func TestUnreadResponsesOfACustomerBlockOnlyThatCustomer(t *testing.T) {
+	t.Parallel()
+	s := startForCustomers(t, Options{WriteTimeout: time.Hour})
+	key, noisy, other := s.addCustomers()
+	s.conns.SetResponseTimeouts(time.Hour, time.Hour)
+	unread := []net.Conn{s.leaveUnread(getRequest(largeMessagePath, noisy))}
+	held := func(n int64) func() bool {
+		return func() bool { return s.conns.Stats().ResponseBytes/10_000 == n*100 }
+	}
+	eventually(t, "one response is unread", held(1))
+	s.do("GET", "/api/v1/app/noisy/endpoint", noisy, "").want(200) // its portal works meanwhile
+	for range 20 {
+		unread = append(unread, s.leaveUnread(getRequest(largeMessagePath, noisy)))
+	}
+	eventually(t, "the third response has exceeded the application's share", held(3))
+	s.awaitWaiters(1)
+
+	s.conns.SetResponseTimeouts(time.Millisecond, time.Hour)
+	s.do("POST", "/api/v1/app/other/msg", key, messageOf(20_000)).want(202)
+	s.do("GET", largeMessagePath, key, "").want(200)
+	s.do("GET", "/api/v1/app/other/msg", other, "").want(200)
+	for _, c := range unread {
+		c.Close()
+	}
+}
+
+func TestCustomerAboveItsResponseShareGets429(t *testing.T) {
+	t.Parallel()
+	s := startForCustomers(t, Options{ResponseBytes: 16 * mebi, WriteTimeout: time.Hour})
+	_, noisy, _ := s.addCustomers()
+	s.conns.SetResponseTimeouts(time.Millisecond, time.Hour)
+	s.leaveUnread(getRequest(largeMessagePath, noisy))
+	eventually(t, "the response is unread", func() bool { return s.conns.Stats().ResponseBytes/10_000 == 100 })
+	s.do("GET", "/api/v1/app/noisy/endpoint", noisy, "").wantCode(429, "rate_limited", "unread for this application")
+	s.wantCustomerRefusals("response_memory", 1)
+}

@@ -33,6 +33,9 @@ const (
 	kibibyteWork = time.Millisecond / 64
 )
 
+// maxDebtSeconds bounds the time to pay a debt, so that one stalled request locks no customer out.
+const maxDebtSeconds = 60
+
 // maxForwarded bounds the customers' requests that a follower forwards concurrently. It is half of
 // the follower's connections to the leader, where such a request may wait.
 const maxForwarded = 128
@@ -56,6 +59,7 @@ type customerLimits struct {
 
 	limit            WorkLimit
 	work             *rest.AppLimiter // in nanoseconds, by the system's clock
+	measure          func(func()) (time.Duration, bool)
 	turns            turns
 	delayed, refused *metrics.Counter
 
@@ -71,6 +75,7 @@ func newCustomerLimits(limit WorkLimit, set *metrics.Set) *customerLimits {
 		writes:    newCountLimit(set, "changes", customerBurstWrites, customerWritesPerSecond),
 		limit:     limit,
 		work:      rest.NewAppLimiter(quota.Rate{Burst: int64(limit.Burst), Units: int64(limit.PerSecond), Interval: time.Second}),
+		measure:   cputime.Measure,
 		delayed:   set.NewCounter("harepost_api_customer_requests_delayed_total"),
 		refused:   conns.CustomerRefusals(set, "work"),
 		busyReads: make(slots, max(runtime.GOMAXPROCS(0)/4, 1)),
@@ -128,7 +133,7 @@ func (l *customerLimits) admit(c *web.Call) (finish func(), err error) {
 	}
 	return func() {
 		size := len(c.HTTP.Request.Body()) + len(c.HTTP.Response.Body())
-		l.work.Charge(app, int64(requestWork+time.Duration(size>>10)*kibibyteWork), time.Now())
+		l.charge(app, requestWork+time.Duration(size>>10)*kibibyteWork)
 		leave()
 	}, nil
 }
@@ -169,12 +174,19 @@ func (l *customerLimits) run(c *rest.Call, handle func() error) (err error) {
 		}
 	}
 	began := time.Now()
-	used, measured := cputime.Measure(func() { err = handle() })
+	used, measured := l.measure(func() { err = handle() })
 	if !measured && read {
 		used = time.Since(began)
 	}
-	l.work.Charge(app, int64(used), time.Now())
+	l.charge(app, used)
 	return err
+}
+
+// charge counts work, up to the maximum debt.
+func (l *customerLimits) charge(app rest.AppKey, work time.Duration) {
+	now := time.Now()
+	credit := l.work.Balance(app, now) + maxDebtSeconds*int64(l.limit.PerSecond)
+	l.work.Charge(app, min(int64(work), credit), now)
 }
 
 // refuse counts a request that has waited in vain, and returns its error.
@@ -185,6 +197,6 @@ func (l *customerLimits) refuse(app rest.AppKey) error {
 		Message: fmt.Sprintf("an application's tokens may cause %s of work in a row, and then %s a second, and this request waited %s for its turn",
 			l.limit.Burst, l.limit.PerSecond, l.limit.Wait),
 		Detail:     "send one request at a time, or ask for less, such as with with_content=false",
-		RetryAfter: max(l.work.Wait(app, 0, time.Now()), time.Second),
+		RetryAfter: min(max(l.work.Wait(app, 0, time.Now()), time.Second), maxDebtSeconds*time.Second),
 	}
 }

@@ -17,8 +17,13 @@ const (
 // slots is a semaphore that serves its waiters in order.
 type slots chan struct{}
 
-// take reports whether it got a slot before ctx ended.
+// take reports whether it got a slot before ctx ended. It always gets a free one.
 func (s slots) take(ctx context.Context) bool {
+	select {
+	case s <- struct{}{}:
+		return true
+	default:
+	}
 	select {
 	case s <- struct{}{}:
 		return true

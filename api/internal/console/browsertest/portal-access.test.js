@@ -111,6 +111,27 @@ test("a view that failed to load can be tried again", async (t) => {
   await see(page, "No event types are published");
 });
 
+test("a refused read is repeated after a short Retry-After, and a long one pauses updates", async (t) => {
+  const page = await (await newCustomer(server)).open(t);
+  const refuse = (seconds) => (route) => route.fulfill({
+    status: 429, headers: { "Retry-After": seconds }, json: { detail: "too much work" },
+  });
+  await page.route("**/msg?*", refuse("1"), { times: 1 });
+  await follow(page, "Messages");
+  assert.equal(await page.getByRole("heading", { level: 1 }).innerText(), "Messages");
+
+  await page.clock.install();
+  await page.reload();
+  await see(page, "No messages yet");
+  await page.route("**/msg?*", refuse("3600"));
+  await see(page, "This view may be out of date. Too much work");
+  await page.evaluate(() => Object.assign(window, { fetches: 0, fetch: () => window.fetches++ }));
+  await page.clock.runFor(60_000);
+  assert.equal(await page.evaluate(() => window.fetches), 0);
+  await page.clock.fastForward(3_600_000);
+  await until("the next update", () => page.evaluate(() => window.fetches > 0));
+});
+
 test("the portal works in the iframe of an allowed site, without storage", async (t) => {
   const { link, receiver } = await newCustomer(server);
   site.html = iframe(await link("?hideNavigation=true&noGutters=true"));

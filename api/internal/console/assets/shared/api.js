@@ -2,10 +2,12 @@
 
 /** A failed request. Its message is meant for the user, and status is 0 without a response. */
 export class APIError extends Error {
-  constructor(status, message, body) {
+  /** @param {number} [retryAfterMs] How long the server asks to wait after a 429. */
+  constructor(status, message, body, retryAfterMs = 0) {
     super(message);
     this.status = status;
     this.body = body;
+    this.retryAfterMs = retryAfterMs;
   }
 }
 
@@ -31,8 +33,12 @@ function errorMessage(status, body) {
   return text ? text[0].toUpperCase() + text.slice(1) : `The server responded with ${status}.`;
 }
 
+const maxRetries = 2;
+const maxRetryAfterMs = 5000;
+
 /**
- * Returns a client whose methods resolve to the response's JSON, or throw an APIError.
+ * Returns a client whose methods resolve to the response's JSON, or throw an APIError. It repeats
+ * a read that gets a 429 with a short Retry-After.
  * @param {object} options
  * @param {string} options.base The prefix of every path.
  * @param {Record<string, string>} options.headers
@@ -62,10 +68,22 @@ export function createClient(options) {
     const result = isJSON ? JSON.parse(text, reviver) : null;
     if (response.ok) return result;
     if (response.status === 401) onUnauthorized?.();
-    throw new APIError(response.status, errorMessage(response.status, result), result);
+    const seconds = response.status === 429 ? Number(response.headers.get("Retry-After")) : 0;
+    throw new APIError(response.status, errorMessage(response.status, result), result, seconds * 1000);
+  }
+  async function get(route, params) {
+    for (let retries = 0; ; retries++) {
+      try {
+        return await request("GET", route, params);
+      } catch (error) {
+        const wait = error instanceof APIError ? error.retryAfterMs : 0;
+        if (!wait || wait > maxRetryAfterMs || retries === maxRetries) throw error;
+        await new Promise((resolve) => setTimeout(resolve, wait));
+      }
+    }
   }
   return {
-    get: (route, params) => request("GET", route, params),
+    get,
     delete: (route, params) => request("DELETE", route, params),
     post: (route, body, params) => request("POST", route, params, body),
     put: (route, body, params) => request("PUT", route, params, body),

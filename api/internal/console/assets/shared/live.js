@@ -11,7 +11,7 @@ function hasSelection(element) {
 /**
  * Loads and renders data, now and at intervals. It holds still while it is paused, the tab is
  * hidden, a dialog is open, or text in it is selected. An error of the first load is thrown. After
- * a later one, the last data stays visible below a warning.
+ * a later one, the last data stays visible below a warning, and updates obey a Retry-After.
  * @template Data
  * @param {object} options
  * @param {AbortSignal} options.signal Ends the updates.
@@ -30,6 +30,7 @@ export async function live({ signal, load, render, interval = 2000, paused = fal
   const toggle = h("div", { class: "row" });
   let started = 0;
   let shown = 0;
+  let retryAt = 0;
 
   const inUse = () => hasSelection(content) || (holdOn && content.querySelector(holdOn));
   const held = () => paused || inUse() || document.hidden || document.querySelector("dialog[open]");
@@ -41,12 +42,14 @@ export async function live({ signal, load, render, interval = 2000, paused = fal
     try {
       data = await load();
     } catch (error) {
+      retryAt = performance.now() + (error.retryAfterMs ?? 0);
       patch(problem, notice("bad", `This view may be out of date. ${error.message}`));
       renderToggle();
       return;
     }
     if (turn < shown || signal.aborted || (!forced && held())) return;
     shown = turn;
+    retryAt = 0;
     patch(problem);
     renderToggle();
     patch(content, render(data, refresh));
@@ -55,7 +58,7 @@ export async function live({ signal, load, render, interval = 2000, paused = fal
   async function tick() {
     if (signal.aborted) return;
     renderToggle();
-    if (!held()) await update(false);
+    if (!held() && performance.now() >= retryAt) await update(false);
     setTimeout(tick, interval);
   }
 

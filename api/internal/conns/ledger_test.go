@@ -1,0 +1,134 @@
+package conns
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/fanout"
+)
+
+func customer(account engine.AccountID, app int) Payer {
+	return Payer{account, fanout.ID{1, byte(app), byte(app >> 8)}}
+}
+
+// fill lets 100 applications of an account take all that they may, and returns the sum.
+func (l *ledger) fill(account engine.AccountID) (sum int64) {
+	for app := range 100 {
+		n := l.free(customer(account, app))
+		l.add(customer(account, app), n)
+		sum += n
+	}
+	return sum
+}
+
+func TestCustomersTogetherLeaveAnAccountItsShare(t *testing.T) {
+	l := newLedger(64, 16, 2, 1)
+	if got := l.free(customer(1, 0)); got != 2 {
+		t.Errorf("an application may take %d, want 2", got)
+	}
+	for account, want := range []int64{16, 16, 0} {
+		if got := l.fill(engine.AccountID(account + 1)); got != want {
+			t.Errorf("the customers of account %d took %d, want %d", account+1, got, want)
+		}
+	}
+	l.add(Anonymous, l.free(Anonymous))
+	if got := l.free(Payer{Account: 1}); got != 16 {
+		t.Errorf("the account may take %d, want 16", got)
+	}
+	for p, n := range l.byPayer {
+		l.add(p, -n)
+	}
+	if l.total != 0 || l.customers != 0 || len(l.byPayer) > 0 || len(l.accountCustomers) > 0 {
+		t.Errorf("after all is released: %+v", l)
+	}
+
+	l = newLedger(64, 56, 2, 1) // an operator has raised the account's share
+	for account := range engine.AccountID(4) {
+		l.fill(account + 1)
+	}
+	if got := l.free(Payer{Account: 1}); got != 56 {
+		t.Errorf("the account may take %d, want 56", got)
+	}
+}
+
+func TestOnlyHoldersOfAFullShareBlockItsWaiters(t *testing.T) {
+	l := newLedger(64, 16, 2, 1)
+	f := func(holder, waiter Payer, want bool) {
+		t.Helper()
+		if l.blocks(holder, waiter) != want {
+			t.Errorf("%v blocks %v: want %t", holder, waiter, want)
+		}
+	}
+	f(customer(1, 0), customer(1, 0), true)
+	f(customer(1, 0), customer(1, 1), false)
+	l.fill(1)
+	f(customer(1, 0), customer(1, 99), true)
+	f(customer(1, 0), customer(2, 0), false)
+	f(Payer{Account: 1}, customer(1, 99), false)
+	l.fill(2)
+	f(customer(1, 0), customer(3, 0), true)
+	f(customer(1, 0), Payer{Account: 1}, false)
+	l.add(Payer{Account: 2}, 32)
+	f(customer(1, 0), Payer{Account: 1}, true)
+}
+
+func TestConnectionsBeyondACustomersShareCanBeDisplaced(t *testing.T) {
+	const limit = 2 * appConnectionShare
+	tr := New(&Config{Connections: limit, SpareConnections: 1}, metrics.NewSet())
+	// wait opens a connection whose request has waited for its turn for longer than any grace.
+	wait := func(p Payer) *Conn {
+		c := tr.Admit(remoteConn{})
+		c.BeginRequest(false)
+		c.SetPayer(p)
+		_, end := c.BeginWait(time.Hour)
+		t.Cleanup(func() { end() })
+		tr.AdvanceIdle(time.Hour)
+		return c
+	}
+	var noisy []*Conn
+	for range limit {
+		noisy = append(noisy, wait(customer(1, 0)))
+	}
+	for i := range limit - 2 {
+		p := Payer{Account: 1}
+		if i == 0 {
+			p = customer(1, 1)
+		}
+		if c := wait(p); c.Refusal() != nil {
+			t.Fatalf("connection %d of another payer was refused", i)
+		}
+	}
+	for i, c := range noisy {
+		if displaced := c.waits.Err() != nil; displaced != (i >= 2) {
+			t.Fatalf("connection %d of the customer: displaced = %t, want all but the first two", i, displaced)
+		}
+	}
+
+	noisy[0].SetPayer(Payer{Account: 1}) // as from a reverse proxy
+	noisy[1].Close()
+	if n := tr.customers.byPayer[customer(1, 0)]; n != 0 || !noisy[0].HasAccount() {
+		t.Errorf("the customer has %d connections, want 0; the account's key counts: %t", n, noisy[0].HasAccount())
+	}
+}
+
+func TestCustomersBodyWaitsOnceForSpace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tr := New(&Config{Connections: 100, BodyBytes: 256 << 20, AccountBodyBytes: 64 << 20}, metrics.NewSet())
+		first, p, began := tr.Admit(remoteConn{}), customer(1, 0), time.Now()
+		first.ReserveBody(p, appBodyBytes)
+		if tr.Admit(remoteConn{}).ReserveBody(p, 1) || time.Since(began) != customerBodyWait {
+			t.Errorf("want a refusal after %s; %s have passed", customerBodyWait, time.Since(began))
+		}
+		time.AfterFunc(customerBodyWait/2, first.ReleaseBody)
+		if !tr.Admit(remoteConn{}).ReserveBody(p, 1) {
+			t.Error("refused, although the space was freed during the wait")
+		}
+		if own, others := tr.bodies.refusedCustomers.Get(), tr.bodies.refused.Get(); own != 1 || others != 0 {
+			t.Errorf("%d refusals count as a customer's and %d as overload, want 1 and 0", own, others)
+		}
+	})
+}
