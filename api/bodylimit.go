@@ -86,9 +86,10 @@ func (s *Server) bodyLimitOf(h *fasthttp.RequestHeader) (limit web.BodyLimit, er
 func (s *Server) bodiesFull(p conns.Payer) *problem.Problem {
 	if p.IsCustomer() {
 		return &problem.Problem{
-			Status:     fasthttp.StatusTooManyRequests,
-			Message:    "too many large requests are in progress for this application, or for all applications together",
-			Detail:     "this request was not read, so retry it later",
+			Status:  fasthttp.StatusTooManyRequests,
+			Message: "share is used up",
+			Detail: "too many large requests are in progress for this application, or for all applications together; " +
+				"this request was not read, so retry it later",
 			RetryAfter: time.Second,
 		}
 	}

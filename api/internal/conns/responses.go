@@ -38,9 +38,10 @@ var errResponsesFull = &problem.Problem{
 
 // errCustomerResponses is a 429, because a 5xx would count as the server's fault.
 var errCustomerResponses = &problem.Problem{
-	Status:     fasthttp.StatusTooManyRequests,
-	Message:    "too many large responses are unread for this application, or for all applications together",
-	Detail:     "read each response before sending more requests",
+	Status:  fasthttp.StatusTooManyRequests,
+	Message: "share is used up",
+	Detail: "too many large responses are unread for this application, or for all applications together; " +
+		"read each response before sending more requests",
 	RetryAfter: time.Second,
 }
 
