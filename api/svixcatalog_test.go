@@ -94,6 +94,7 @@ func TestSchemasAreCheckedWithoutLoadingReferences(t *testing.T) {
 	for _, schema := range []string{`1`, `null`, `{"type":"thing"}`, `{"properties":{"a":{"required":1}}}`} {
 		set(schema).wantInvalid("body.schemas.1")
 	}
+	set(`{"allOf":[1`+strings.Repeat(",1", 10_000)+`]}`).wantParts(422, "/allOf/0 must be a schema")
 	set(strings.Repeat(`{"not":`, 64) + "true" + strings.Repeat("}", 64)).wantInvalid("body.schemas")
 	if len(r.got) > 0 {
 		t.Error("the server requested a schema's URL")
