@@ -204,3 +204,17 @@ func TestLargeMessagesAreListedInShortPages(t *testing.T) {
 		}
 	}
 }
+
+func TestRequestsHaveTheStatedDepth(t *testing.T) {
+	t.Parallel()
+	s := startShop(t)
+	// The request and the payload are objects.
+	payload := func(levels int) string {
+		return `{"a":` + strings.Repeat("[", levels-2) + strings.Repeat("]", levels-2) + "}"
+	}
+	send := `{"target":"` + s.receiver.url + `","body":`
+	s.createMessage(`"payload":` + payload(10_000))
+	s.do("POST", "/v1/send", s.key, send+payload(10_000)+"}").want(202)
+	s.do("POST", shopPath+"/msg", s.key, `{"eventType":"paid","payload":`+payload(10_001)+"}").wantParts(422, "10000 levels", "flatten")
+	s.do("POST", "/v1/send", s.key, send+payload(10_001)+"}").wantParts(400, "10000 levels", "flatten")
+}

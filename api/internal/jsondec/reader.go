@@ -142,14 +142,23 @@ func malformed(err error) error {
 	switch {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		detail = "the JSON ends too early; check for a missing quote or bracket"
-	case strings.HasPrefix(detail, "exceeded max depth"): // jsontext exports neither the error nor the limit
-		detail = "arrays and objects are nested deeper than 10000 levels, the limit for the depth of a request"
+	case IsTooDeep(err):
+		detail = TooDeep
 	}
 	return &problem.Problem{
 		Status:  fasthttp.StatusBadRequest,
 		Message: "malformed JSON",
 		Detail:  problem.Clip([]byte(detail)), Cause: err,
 	}
+}
+
+// TooDeep explains an error for which IsTooDeep is true.
+const TooDeep = "arrays and objects are nested deeper than 10000 levels, the limit for the depth of a request; flatten the payload, or send it as a string"
+
+// IsTooDeep reports whether jsontext has refused a text for its depth. It exports no such error.
+func IsTooDeep(err error) bool {
+	syntax, ok := errors.AsType[*jsontext.SyntacticError](err)
+	return ok && syntax.Err != nil && syntax.Err.Error() == "exceeded max depth"
 }
 
 // Unquote returns the text of a valid JSON string. The result may alias quoted.

@@ -63,6 +63,9 @@ func (c *Call) parseObject(raw []byte, location []string) *Object {
 // describeSyntax explains why raw is not a JSON object.
 func describeSyntax(raw []byte) string {
 	_, err := jsontext.NewDecoder(bytes.NewBuffer(raw), jsontext.AllowDuplicateNames(true)).ReadValue()
+	if jsondec.IsTooDeep(err) {
+		return "is too deep: " + jsondec.TooDeep
+	}
 	if syntax, ok := err.(*jsontext.SyntacticError); ok && syntax.Err != nil {
 		return "is not valid JSON at byte " + strconv.FormatInt(syntax.ByteOffset, 10) + ": " + syntax.Err.Error()
 	}
