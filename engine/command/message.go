@@ -10,7 +10,7 @@ import (
 
 // A Message stores a message and creates one delivery for each chosen endpoint. Payload:
 //
-//	flags        byte: 1 idempotent, 2 raw, 4 sealed, 8 has replay from, 16 tracked
+//	flags        byte: 1 idempotent, 2 raw, 4 sealed, 8 has replay from, 16 tracked, 32 pooled
 //	idempotency  16 bytes, if idempotent
 //	account      8 bytes
 //	id           16 bytes
@@ -45,6 +45,10 @@ type Message struct {
 	// disabled. It needs protocol.Views.
 	Tracked bool
 	Missed  [][20]byte
+
+	// Pooled has the history index the message together with those of other event types, because its
+	// application has many. Its deliveries have the same flag. It needs protocol.Views.
+	Pooled bool
 }
 
 const (
@@ -53,6 +57,7 @@ const (
 	messageSealed
 	messageHasReplayFrom
 	messageTracked
+	messagePooled
 	messageFlagsEnd
 )
 
@@ -73,6 +78,9 @@ func AppendMessage(dst []byte, m *Message) []byte {
 	}
 	if m.Tracked {
 		flags |= messageTracked
+	}
+	if m.Pooled {
+		flags |= messagePooled
 	}
 	dst = append(head(dst, KindMessage), flags)
 	if m.Idempotent {
@@ -105,7 +113,7 @@ func ReadMessage(r *wire.Reader) (m Message, err error) {
 	if flags >= messageFlagsEnd {
 		r.Fail()
 	}
-	m.Raw, m.Sealed = flags&messageRaw != 0, flags&messageSealed != 0
+	m.Raw, m.Sealed, m.Pooled = flags&messageRaw != 0, flags&messageSealed != 0, flags&messagePooled != 0
 	if m.Idempotent = flags&messageIdempotent != 0; m.Idempotent {
 		copy(m.Hash[:], r.Fixed(len(m.Hash)))
 	}

@@ -18,7 +18,15 @@ type MessagePart struct {
 	// Copied from the message, so that an attempt need not read it.
 	EventType string
 	Channels  []string
+	Pooled    bool // see command.Message
 }
+
+// The flags of a MessagePart.
+const (
+	messageManual = 1 << iota
+	messagePooled
+	messageFlagsEnd
+)
 
 // OfMessage reports whether the delivery carries a message.
 func (r *Record) OfMessage() bool { return !r.Message.ID.IsZero() }
@@ -34,8 +42,14 @@ func (id ID) ForEndpoint(endpoint [20]byte) ID {
 
 func appendMessagePart(dst []byte, m *MessagePart) []byte {
 	dst = append(append(append(dst, m.ID[:]...), m.App[:]...), m.Endpoint[:]...)
-	dst = wire.AppendBool(dst, m.Manual)
-	dst = wire.AppendString(dst, m.EventType)
+	flags := byte(0)
+	if m.Manual {
+		flags |= messageManual
+	}
+	if m.Pooled {
+		flags |= messagePooled
+	}
+	dst = wire.AppendString(append(dst, flags), m.EventType)
 	dst = binary.AppendUvarint(dst, uint64(len(m.Channels)))
 	for _, c := range m.Channels {
 		dst = wire.AppendString(dst, c)
@@ -47,12 +61,13 @@ func readMessagePart(r *wire.Reader, m *MessagePart) {
 	copy(m.ID[:], r.Fixed(len(m.ID)))
 	copy(m.App[:], r.Fixed(len(m.App)))
 	copy(m.Endpoint[:], r.Fixed(len(m.Endpoint)))
-	m.Manual = r.Bool()
+	flags := r.Byte()
+	m.Manual, m.Pooled = flags&messageManual != 0, flags&messagePooled != 0
 	m.EventType = r.String()
 	for n := r.Int(maxLabels); n > 0 && r.Err() == nil; n-- {
 		m.Channels = append(m.Channels, r.String())
 	}
-	if m.ID.IsZero() {
+	if m.ID.IsZero() || flags >= messageFlagsEnd {
 		r.Fail()
 	}
 }

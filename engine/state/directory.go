@@ -111,6 +111,13 @@ func (d *Directory) IsDeleted(id account.ID) bool {
 	return ok
 }
 
+// Len returns the number of accounts.
+func (d *Directory) Len() int {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	return len(d.accounts)
+}
+
 // Accounts returns the sorted ids of all accounts.
 func (d *Directory) Accounts() []account.ID {
 	d.mu.RLock()

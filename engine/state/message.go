@@ -105,7 +105,7 @@ func (mw *messageWriter) applyMessage(b *writeBatch, e *Entry) error {
 		Account: m.Account, ID: m.ID, App: m.App,
 		EventID: m.EventID, EventType: m.EventType, Channels: m.Channels,
 		ExpiresAt: m.ExpiresAt, Raw: m.Raw, Sealed: m.Sealed, ReplayFrom: m.ReplayFrom,
-		Tracked: m.Tracked, Missed: m.Missed,
+		Tracked: m.Tracked, Missed: m.Missed, Pooled: m.Pooled,
 	}, m.Payload)
 }
 
@@ -150,7 +150,7 @@ func (mw *messageWriter) describe(record []byte) (*history.Delivery, error) {
 	mw.delivery = history.Delivery{
 		Account: account.ID(rec.Account), ID: rec.ID, Message: m.ID,
 		App: fanout.ID(m.App), Endpoint: fanout.ID(m.Endpoint),
-		EventType: m.EventType, Channels: m.Channels, Manual: m.Manual, Sealed: rec.Sealed,
+		EventType: m.EventType, Channels: m.Channels, Pooled: m.Pooled, Manual: m.Manual, Sealed: rec.Sealed,
 		Mirrored: mw.applier.mirrors() && !m.Manual,
 	}
 	return &mw.delivery, nil

@@ -128,6 +128,83 @@ func TestPageCostsWhatItReturns(t *testing.T) {
 	}
 }
 
+// fillTypes stores two attempted messages for each of n event types. As by the leader, they are
+// pooled after the first 150.
+func (f *fixture) fillTypes(n int) (last Message) {
+	for i := range 2 * n {
+		last = f.newMessage(start.Add(time.Duration(i) * time.Millisecond))
+		last.EventType, last.Pooled = "type."+strconv.Itoa(i%n), i >= 150
+		f.must(f.writer.PutMessage(f.batch, &last, nil))
+		d, made := f.newDelivery(&last, testEndpoint), firstAttempt(last.ID.Time(), 200, nil)
+		f.must(f.writer.PutAttempt(f.batch, &d, testURL, &made, false))
+	}
+	f.commit()
+	return last
+}
+
+// typeCases are the pages for fillTypes, with and without a filter by type.
+func (f *fixture) typeCases() (cases []pageCase) {
+	for _, types := range [][]string{nil, {"type.1", "type.170"}} {
+		q := &Query{Account: testAccount, App: testApp, Now: start.Add(time.Hour), Filter: fanout.Filter{EventTypes: types}, Cursor: fanout.Cursor[fanout.ID]{Limit: 50}}
+		name := fmt.Sprintf("/%d-selected", len(types))
+		cases = append(cases,
+			pageCase{"messages" + name, func(*Message) (int, error) { return itemCount(f.Messages(q)) }},
+			pageCase{"attempts" + name, func(*Message) (int, error) { return itemCount(f.AttemptsOfEndpoint(q, testEndpoint)) }},
+			pageCase{"attempted" + name, func(*Message) (int, error) { return itemCount(f.MessagesOfEndpoint(q, testEndpoint)) }})
+	}
+	return cases
+}
+
+func TestPageCostDoesNotGrowWithEventTypes(t *testing.T) {
+	f := newFixture(t)
+	last := f.fillTypes(3000)
+	for _, c := range f.typeCases() {
+		f.moves = new(int)
+		items, err := c.read(&last)
+		limit := 50 + 8*items
+		if items == 50 {
+			limit += 3 * 150 // the series of the types before the pool
+		}
+		if err != nil || items != 50 && items != 4 || *f.moves > limit {
+			t.Errorf("%s: %d items took %d seeks and steps, want at most %d; error: %v", c.name, items, *f.moves, limit, err)
+		}
+	}
+}
+
+func TestPageOfDestinationsDoesNotGrowWithEndpoints(t *testing.T) {
+	f := newFixture(t)
+	m := f.newMessage(start)
+	for i := range 1000 {
+		d, made := f.newDelivery(&m, fanout.ID{1, byte(i >> 8), byte(i)}), firstAttempt(start, 200, nil)
+		f.must(f.writer.PutAttempt(f.batch, &d, testURL, &made, false))
+	}
+	f.commit()
+	for _, c := range []fanout.Cursor[fanout.ID]{{}, {Descending: true}, {From: fanout.ID{1, 2}}, {From: fanout.ID{1, 2}, Back: true}} {
+		c.Limit, f.moves = 10, new(int)
+		if items, err := itemCount(f.Destinations(&m, c)); err != nil || items != 10 || *f.moves > 60 {
+			t.Errorf("%+v: %d items took %d seeks and steps; error: %v", c, items, *f.moves, err)
+		}
+	}
+}
+
+func BenchmarkPagesAmongTypes(b *testing.B) {
+	for _, types := range []int{1000, 10_000} {
+		f := newFixture(b)
+		last := f.fillTypes(types)
+		f.must(f.db.Flush())
+		for _, c := range f.typeCases() {
+			b.Run(fmt.Sprint(types, "/", c.name), func(b *testing.B) {
+				f.moves = new(int)
+				for b.Loop() {
+					_, err := c.read(&last)
+					f.must(err)
+				}
+				b.ReportMetric(float64(*f.moves)/float64(b.N), "keys/op")
+			})
+		}
+	}
+}
+
 func TestFirstAttemptWritesFourKeysWithoutReading(t *testing.T) {
 	f := newFixture(t)
 	f.writer = NewWriter(nil) // a read would panic

@@ -32,7 +32,12 @@
 // differ only in their id form a series.
 //
 // Every filter selects whole series, so a page reads no item that the filter rejects. It costs its
-// items, plus about two seeks for each series of its list in the days that it passes.
+// items, plus about two seeks for each selected series in the days that it passes.
+//
+// An application with many event types would have as many series. So once it has had about 150 in a
+// day, the leader marks its messages as pooled. Their items share the type 0, and are also in a
+// second list under their own types, which only a filter by type reads. Other applications are
+// spared those further keys.
 //
 // An in-memory delivery has no index entry, because most succeed within milliseconds. Lists and
 // counts of an endpoint merge them in; see [Waiting].

@@ -79,7 +79,7 @@ func (f *fixture) newMessage(at time.Time) Message {
 func (f *fixture) newDelivery(m *Message, endpoint fanout.ID) Delivery {
 	return Delivery{
 		Account: m.Account, ID: f.newID(m.ID.Time()), Message: m.ID, App: m.App, Endpoint: endpoint,
-		EventType: m.EventType, Channels: m.Channels,
+		EventType: m.EventType, Channels: m.Channels, Pooled: m.Pooled,
 	}
 }
 

@@ -62,8 +62,20 @@ func hashOf(app, endpoint fanout.ID, name string) hash {
 	return hash(sum[:])
 }
 
-// A typeHash identifies an event type within a list.
+// byType returns the list that has the pooled items of h, each under its own event type.
+func (h hash) byType() hash {
+	h[len(h)-1] ^= 1
+	return h
+}
+
+// A typeHash identifies an event type within a list. It is zero for the pooled items of all types.
 type typeHash [8]byte
+
+// A place is a list, and the type under which it has an item.
+type place struct {
+	list      hash
+	eventType typeHash
+}
 
 func hashType(name string) typeHash {
 	var buf [64]byte
@@ -103,18 +115,25 @@ func appendMinute(dst []byte, at int64) []byte {
 	return binary.BigEndian.AppendUint16(dst, uint16(at%keys.DayMillis/minuteMillis))
 }
 
-// An entry is an item of an index, without the lists that it is in.
-type entry struct {
-	space     byte
-	account   account.ID
-	class     byte
-	eventType typeHash
-	id        delivery.ID
+// appendPlaces appends the places of an item in a list. The first is in that list itself.
+func appendPlaces(dst []place, list hash, eventType typeHash, pooled bool) []place {
+	if pooled {
+		return append(dst, place{list: list}, place{list.byType(), eventType})
+	}
+	return append(dst, place{list, eventType})
 }
 
-func (e *entry) appendKey(dst []byte, list hash) []byte {
-	dst = append(appendList(dst, e.space, e.account, dayOf(e.id), list), e.class)
-	return append(append(dst, e.eventType[:]...), e.id[:]...)
+// An entry is an item of an index, without its places.
+type entry struct {
+	space   byte
+	account account.ID
+	class   byte
+	id      delivery.ID
+}
+
+func (e *entry) appendKey(dst []byte, at place) []byte {
+	dst = append(appendList(dst, e.space, e.account, dayOf(e.id), at.list), e.class)
+	return append(append(dst, at.eventType[:]...), e.id[:]...)
 }
 
 func dayOf(id delivery.ID) uint32 { return keys.DayOf(id.UnixMilli()) }

@@ -26,6 +26,7 @@ type Message struct {
 	Expunged  bool
 
 	ReplayFrom int64 // see command.Message
+	Pooled     bool  // the same
 
 	// Tracked means that Missed is known: the endpoints that subscribed to the message, but were
 	// disabled. Only then can retention tell that the message has arrived everywhere.
@@ -40,6 +41,7 @@ const (
 	messageExpunged
 	messageHasReplayFrom
 	messageTracked
+	messagePooled
 	messageFlagsEnd
 )
 
@@ -52,7 +54,7 @@ func flagIf(set bool, flag byte) byte {
 
 func (m *Message) append(dst []byte) []byte {
 	dst = append(dst, flagIf(m.Raw, messageRaw)|flagIf(m.Sealed, messageSealed)|flagIf(m.Expunged, messageExpunged)|
-		flagIf(m.ReplayFrom != 0, messageHasReplayFrom)|flagIf(m.Tracked, messageTracked))
+		flagIf(m.ReplayFrom != 0, messageHasReplayFrom)|flagIf(m.Tracked, messageTracked)|flagIf(m.Pooled, messagePooled))
 	dst = append(dst, m.App[:]...)
 	dst = binary.AppendVarint(dst, m.ExpiresAt-m.ID.UnixMilli())
 	if m.ReplayFrom != 0 {
@@ -78,7 +80,7 @@ func decodeMessage(a account.ID, id delivery.ID, value []byte) (Message, error) 
 	if flags >= messageFlagsEnd {
 		r.Fail()
 	}
-	m := Message{Account: a, ID: id}
+	m := Message{Account: a, ID: id, Pooled: flags&messagePooled != 0}
 	m.Raw, m.Sealed, m.Expunged = flags&messageRaw != 0, flags&messageSealed != 0, flags&messageExpunged != 0
 	copy(m.App[:], r.Fixed(len(m.App)))
 	m.ExpiresAt = id.UnixMilli() + r.Varint()

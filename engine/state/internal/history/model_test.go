@@ -77,6 +77,7 @@ func (m *model) addMessage() {
 	msg := &modelMessage{Message: m.newMessage(m.now)}
 	msg.Account, msg.App = pick(m, modelAccounts...), pick(m, modelApps...)
 	msg.EventType, msg.Raw = pick(m, "a", "a", "b", "c"), pick(m, true, false)
+	msg.Pooled = pick(m, true, false, false)
 	msg.Channels = pick(m, nil, []string{"eu"}, []string{"us", "eu", "us"})
 	m.must(m.writer.PutMessage(m.batch, &msg.Message, []byte("{}")))
 	for _, endpoint := range modelEndpoints {

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"time"
@@ -39,8 +40,8 @@ func progressClasses(f *fanout.Filter) func(c byte) bool {
 //
 // Without Delivery.Mirrored, several deliveries share the class, which then only rises.
 func (w *Writer) move(d *Delivery, was, next class) (err error) {
-	w.setLists(d.App, d.Endpoint, d.Channels)
-	e := entry{keys.SpaceProgressIndex, d.Account, 0, hashType(d.EventType), d.Message}
+	w.setPlaces(d.App, d.Endpoint, d.Channels, d.EventType, d.Pooled)
+	e := entry{keys.SpaceProgressIndex, d.Account, 0, d.Message}
 	if d.Manual || d.Irregular {
 		if was, err = w.findClass(d); err != nil {
 			return err
@@ -50,12 +51,12 @@ func (w *Writer) move(d *Delivery, was, next class) (err error) {
 		return nil
 	}
 	if e.class = byte(was); was != absent {
-		for _, list := range w.lists {
-			w.key = e.appendKey(w.key[:0], list)
+		for _, at := range w.places {
+			w.key = e.appendKey(w.key[:0], at)
 			w.sorted.delete(w.key)
 		}
 	}
-	w.progress[destination{d.Account, d.Message, w.lists[0]}] = next
+	w.progress[destination{d.Account, d.Message, w.places[0].list}] = next
 	if e.class = byte(next); next != absent {
 		w.index(&e, nil)
 	}
@@ -68,10 +69,11 @@ func (w *Writer) findClass(d *Delivery) (class, error) {
 	if c, ok := w.progress[destination{d.Account, d.Message, list}]; ok {
 		return c, nil
 	}
-	e := entry{keys.SpaceProgressIndex, d.Account, 0, hashType(d.EventType), d.Message}
+	e := entry{keys.SpaceProgressIndex, d.Account, 0, d.Message}
+	at := appendPlaces(make([]place, 0, 2), list, hashType(d.EventType), d.Pooled)[0]
 	for c := succeeded; c > absent; c-- {
 		e.class = byte(c)
-		w.key = e.appendKey(w.key[:0], list)
+		w.key = e.appendKey(w.key[:0], at)
 		if found, err := w.db.Has(w.key); found || err != nil {
 			return c, err
 		}
@@ -188,17 +190,16 @@ func selects(f *fanout.Filter, eventType string, channels []string) bool {
 // Pass the message's in-memory deliveries to With first.
 func (r Reader) Destinations(m *Message, at fanout.Cursor[fanout.ID]) (page fanout.Page[Progress], err error) {
 	err = r.read(m.Account, func(v *view) {
+		descending := at.Back != at.Descending
 		var endpoints []fanout.ID
 		for _, w := range r.inMemory {
 			endpoints = append(endpoints, w.Endpoint)
 		}
 		for _, space := range [...]byte{keys.SpaceAttempt, keys.SpaceHold} {
-			for prefix := range v.in(space).groups(appendMessageKey(nil, space, m.Account, m.ID), endpointEnd) {
-				endpoints = append(endpoints, fanout.ID(prefix[messageEnd:]))
-			}
+			endpoints = v.in(space).appendEndpoints(endpoints, m.ID, at.From, descending, at.Limit+1)
 		}
 		compare := func(a, b fanout.ID) int { return slices.Compare(a[:], b[:]) }
-		if at.Back != at.Descending {
+		if descending {
 			compare = func(a, b fanout.ID) int { return slices.Compare(b[:], a[:]) }
 		}
 		endpoints = slices.DeleteFunc(endpoints, func(e fanout.ID) bool { return !at.From.IsZero() && compare(e, at.From) <= 0 })
@@ -207,6 +208,31 @@ func (r Reader) Destinations(m *Message, at fanout.Cursor[fanout.ID]) (page fano
 			func(e fanout.ID) (Progress, bool) { return v.progress(m, e, r.inMemory) })
 	})
 	return page, err
+}
+
+// appendEndpoints appends the first n endpoints beyond from that have keys of a message. A zero from
+// is no bound.
+func (c *cursor) appendEndpoints(dst []fanout.ID, message delivery.ID, from fanout.ID, descending bool, n int) []fanout.ID {
+	prefix := withID(c.prefix, message)
+	lower, upper, move := prefix, keys.Successor(prefix), c.first
+	if descending {
+		move = c.last
+	}
+	for i := range n {
+		switch passed := slices.Concat(prefix, from[:]); {
+		case i == 0 && from.IsZero():
+		case descending:
+			upper = passed
+		default:
+			lower = keys.Successor(passed)
+		}
+		if bytes.Compare(lower, upper) >= 0 || !move(lower, upper) {
+			break
+		}
+		from = fanout.ID(c.key()[messageEnd:])
+		dst = append(dst, from)
+	}
+	return dst
 }
 
 // countWaiting counts the messages in w that are pending or being sent at an endpoint.

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"bytes"
 	"iter"
 	"slices"
 
@@ -15,30 +16,50 @@ type search struct {
 	space   byte
 	list    hash
 	classes func(class byte) bool
-	types   map[typeHash]bool // empty: all
+	types   []typeHash // sorted; empty: all
 
 	unindexed []delivery.ID // further hits
 }
 
 // search returns the search for a query's page. endpoint is zero for the application's messages.
 func (q *Query) search(space byte, endpoint fanout.ID, classes func(byte) bool) search {
-	types := make(map[typeHash]bool)
+	var types []typeHash
 	for _, name := range q.Filter.EventTypes {
-		types[hashType(name)] = true
+		types = append(types, hashType(name))
 	}
+	slices.SortFunc(types, compareTypes)
 	return search{q.window(), space, hashOf(q.App, endpoint, q.Filter.Channel), classes, types, nil}
 }
+
+func compareTypes(a, b typeHash) int { return bytes.Compare(a[:], b[:]) }
 
 // series yields the prefixes of the selected series in a day.
 func (s *search) series(c *cursor, day uint32) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		for prefix := range c.groups(appendList(nil, s.space, c.view.account, day, s.list), seriesEnd) {
-			selected := s.classes(prefix[listEnd]) && (len(s.types) == 0 || s.types[typeHash(prefix[listEnd+1:])])
-			if selected && !yield(prefix) {
-				return
-			}
+		if s.seriesOf(c, appendList(nil, s.space, c.view.account, day, s.list), yield) && len(s.types) > 0 {
+			s.seriesOf(c, appendList(nil, s.space, c.view.account, day, s.list.byType()), yield)
 		}
 	}
+}
+
+// seriesOf yields the selected series under a list's prefix, and reports whether to continue. From
+// any other series it seeks to the next one that could be selected.
+func (s *search) seriesOf(c *cursor, list []byte, yield func([]byte) bool) bool {
+	for from, end := list, keys.Successor(list); c.first(from, end); {
+		prefix := bytes.Clone(c.key()[:seriesEnd])
+		i, found := slices.BinarySearchFunc(s.types, typeHash(prefix[listEnd+1:]), compareTypes)
+		switch hasClass := s.classes(prefix[listEnd]); {
+		case hasClass && (found || len(s.types) == 0):
+			if from = keys.Successor(prefix); !yield(prefix) {
+				return false
+			}
+		case hasClass && i < len(s.types):
+			from = append(prefix[:listEnd+1], s.types[i][:]...)
+		default:
+			from = keys.Successor(prefix[:listEnd+1])
+		}
+	}
+	return true
 }
 
 // A hit is an item that a search has found.

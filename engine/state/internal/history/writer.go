@@ -19,6 +19,7 @@ type Delivery struct {
 	App, Endpoint fanout.ID
 	EventType     string
 	Channels      []string
+	Pooled        bool // as its message
 	Manual        bool // a resend of release 0.2.0, which cancels the scheduled delivery
 	Sealed        bool // response bodies are encrypted under ID
 	Stored        bool // it had a pending row in Pebble, and so a hold
@@ -45,8 +46,8 @@ type Writer struct {
 	progress map[destination]class
 	sorted   sorter
 
-	lists      []hash // the lists of the current item; the first has no channel
-	key, value []byte // scratch buffers
+	places     []place // of the current item; the first is in the list without a channel
+	key, value []byte  // scratch buffers
 }
 
 // A counter identifies the counts of an endpoint in one minute.
@@ -93,8 +94,8 @@ func (w *Writer) PutMessage(b *pebble.Batch, m *Message, payload []byte) error {
 		w.key = m.appendEventIDKey(w.key[:0])
 		w.sorted.set(w.key, m.ID[:])
 	}
-	w.setLists(m.App, fanout.ID{}, m.Channels)
-	w.index(&entry{keys.SpaceMessageIndex, m.Account, 0, hashType(m.EventType), m.ID}, nil)
+	w.setPlaces(m.App, fanout.ID{}, m.Channels, m.EventType, m.Pooled)
+	w.index(&entry{keys.SpaceMessageIndex, m.Account, 0, m.ID}, nil)
 	return nil
 }
 
@@ -114,10 +115,9 @@ func (w *Writer) PutAttempt(b *pebble.Batch, d *Delivery, url string, made *deli
 		return err
 	}
 
-	w.setLists(d.App, d.Endpoint, d.Channels)
-	eventType := hashType(d.EventType)
-	w.index(&entry{keys.SpaceAttemptIndex, d.Account, at.class(), eventType, id}, d.Message[:])
-	c := counter{d.Account, w.lists[0], id.UnixMilli() / minuteMillis * minuteMillis}
+	w.setPlaces(d.App, d.Endpoint, d.Channels, d.EventType, d.Pooled)
+	w.index(&entry{keys.SpaceAttemptIndex, d.Account, at.class(), id}, d.Message[:])
+	c := counter{d.Account, w.places[0].list, id.UnixMilli() / minuteMillis * minuteMillis}
 	n := w.counts[c]
 	n[at.class()&attemptFailed]++
 	w.counts[c] = n
@@ -224,17 +224,18 @@ func (w *Writer) End(b *pebble.Batch, d *Delivery) (err error) {
 	return nil
 }
 
-func (w *Writer) setLists(app, endpoint fanout.ID, channels []string) {
-	w.lists = append(w.lists[:0], hashOf(app, endpoint, ""))
+func (w *Writer) setPlaces(app, endpoint fanout.ID, channels []string, eventType string, pooled bool) {
+	t := hashType(eventType)
+	w.places = appendPlaces(w.places[:0], hashOf(app, endpoint, ""), t, pooled)
 	for _, c := range channels {
-		w.lists = append(w.lists, hashOf(app, endpoint, c))
+		w.places = appendPlaces(w.places, hashOf(app, endpoint, c), t, pooled)
 	}
 }
 
-// index adds an entry to the current lists.
+// index adds an entry at the current places.
 func (w *Writer) index(e *entry, value []byte) {
-	for _, list := range w.lists {
-		w.key = e.appendKey(w.key[:0], list)
+	for _, at := range w.places {
+		w.key = e.appendKey(w.key[:0], at)
 		w.sorted.set(w.key, value)
 	}
 }
