@@ -203,6 +203,42 @@ func TestMessageReachesOnlyItsSubscribers(t *testing.T) {
 	}
 }
 
+func TestMessageAmongManyEventTypesIsPooledAndListedOnce(t *testing.T) {
+	s, box := newShop(t, nil), newPostbox(t, 500)
+	const day = 24 * time.Hour
+	s.skip(time.Until(time.Now().Truncate(day).Add(day + time.Hour))) // types are counted by day
+	isPooled := func(msg fanout.ID) bool {
+		id, _ := msg.Short()
+		m, err := s.e.state().History().Message(s.a, id)
+		s.check(err)
+		return m.Pooled
+	}
+	first := s.create(`{}`)
+	for i := range 200 {
+		_, _, err := s.e.Messages().Create(t.Context(), s.a, "shop", &fanout.Message{EventType: fmt.Sprint("type.", i), Payload: []byte(`{}`)}, 0, nil)
+		s.check(err)
+	}
+	ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
+	last := s.create(`{}`)
+	if isPooled(first) || !isPooled(last) {
+		t.Fatalf("pooled: the first message %t, the last %t", isPooled(first), isPooled(last))
+	}
+	s.drain()
+	box.status.Store(200)
+	s.resend(last, ep)
+	s.resend(first, ep)
+	s.drain()
+	s.wantListed(ep, map[fanout.Status]int{fanout.Success: 2})
+	for status, want := range map[fanout.Status]int{fanout.Success: 2, fanout.Fail: 0} {
+		filter := fanout.Filter{Status: &status, EventTypes: []string{"order.paid"}}
+		page, err := s.e.History().MessagesOfEndpoint(t.Context(), s.a, s.app, ep, filter, fanout.Cursor[fanout.ID]{Limit: 10})
+		if err != nil || len(page.Items) != want {
+			t.Errorf("status %d: %d messages of the type, want %d; error: %v", status, len(page.Items), want, err)
+		}
+	}
+	s.verify()
+}
+
 func TestMessageRetryUsesTheCurrentEndpoint(t *testing.T) {
 	t.Parallel()
 	old, moved := newPostbox(t, 404), newPostbox(t, 200)

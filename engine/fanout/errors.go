@@ -11,6 +11,14 @@ var (
 	ErrDisabled    = errors.New("the endpoint is disabled: enable it first")
 )
 
+// ErrOversize is the ErrLimit of an object that is too large.
+var ErrOversize error = oversizeError{}
+
+type oversizeError struct{}
+
+func (oversizeError) Error() string { return "too large" }
+func (oversizeError) Unwrap() error { return ErrLimit }
+
 // A FieldError reports a value that is well-formed but conflicts with the account's state.
 type FieldError struct {
 	Field  string // as the API spells it, such as "eventTypes"

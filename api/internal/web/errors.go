@@ -12,6 +12,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/syserr"
 )
 
@@ -54,6 +55,7 @@ var responses = []struct {
 	{engine.ErrBackupRunning, 409, "a backup is already running", "only one backup can run at a time; retry when it has finished"},
 	{engine.ErrPayloadGone, 409, "payload is no longer kept", "the delivery cannot be replayed; send it again"},
 	{engine.ErrSuspended, 403, "account is suspended", "ask the server's operator to lift the suspension"},
+	{fanout.ErrOversize, 400, "", "shorten or remove some of the fields"},
 	{engine.ErrTooMany, 400, "", "delete one first, or wait until one has finished or expired"},
 	{engine.ErrOverloaded, 503, "overloaded", "nothing was accepted; retry the same request later"},
 	{engine.ErrTooLarge, 413, "send too large", "this server's disk or data limit is too small for a send of this size; nothing was accepted"},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
 // Each engine error maps to its response.
@@ -35,6 +36,7 @@ func TestProblems(t *testing.T) {
 	f(fmt.Errorf("%w: %w", engine.ErrUnknown, engine.ErrClosed), 503, time.Second, "may or may not")
 	f(engine.ErrClosed, 503, time.Second, "shutting down")
 	f(fmt.Errorf("%w: at most 7", engine.ErrTooMany), 400, 0, "at most 7")
+	f(fmt.Errorf("%w: 7 bytes", fanout.ErrOversize), 400, 0, "too large: 7 bytes", "shorten")
 	f(engine.ErrPending, 409, 0, "still pending")
 	f(fmt.Errorf("%w: an attempt is under way", engine.ErrPending), 409, 0, "under way")
 	f(engine.ErrFinished, 409, 0, "finished")

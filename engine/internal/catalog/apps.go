@@ -16,11 +16,11 @@ type apps struct{ *store }
 
 // App returns an application.
 func (s apps) App(_ context.Context, a account.ID, ref string) (fanout.App, error) {
-	snap, err := s.Subscribers(a, ref)
+	view, err := s.view(a, ref)
 	if err != nil {
 		return fanout.App{}, err
 	}
-	return cloneApp(snap.App), nil
+	return cloneApp(view.App), nil
 }
 
 func cloneApp(app fanout.App) fanout.App {
@@ -74,6 +74,7 @@ func (s apps) addApp(ctx context.Context, a account.ID, app fanout.App, reply *f
 			return fanout.App{}, err
 		}
 	}
+	w.counted = countOf(record.App, record.App.Key(app.ID), 1)
 	err = s.commitApp(w, nil, &app, reply)
 	return app, err
 }
@@ -81,7 +82,7 @@ func (s apps) addApp(ctx context.Context, a account.ID, app fanout.App, reply *f
 // claimAppID checks that an imported id is free. If a deleted application had that id, app takes
 // over its token generation, so that revoked tokens stay revoked. The id's lock must be held.
 func (s apps) claimAppID(w *write, app *fanout.App) error {
-	if _, err := s.SubscribersByID(w.Account, app.ID); err == nil {
+	if _, err := s.viewByID(w.Account, app.ID); err == nil {
 		return conflict("application id", fanout.AppPrefix.Format(app.ID))
 	} else if !errors.Is(err, fanout.ErrNotFound) {
 		return err
@@ -101,7 +102,7 @@ func (s apps) claimAppID(w *write, app *fanout.App) error {
 func (s apps) UpdateApp(ctx context.Context, a account.ID, ref string, upsert bool, change func(*fanout.App) error) (app fanout.App, created bool, err error) {
 	for range maxRaces {
 		found := false
-		err = s.withAppRef(ctx, a, ref, func(w *write, old *Snapshot) error {
+		err = s.withAppRef(ctx, a, ref, func(w *write, old *View) error {
 			app, found = cloneApp(old.App), true
 			if err := change(&app); err != nil {
 				return err
@@ -167,21 +168,22 @@ func (s apps) DeleteApp(ctx context.Context, a account.ID, ref string) error {
 	if s.opts.AppDeleted != nil {
 		defer s.opts.AppDeleted()
 	}
-	return s.withAppRef(ctx, a, ref, func(w *write, app *Snapshot) error {
+	return s.withAppRef(ctx, a, ref, func(w *write, app *View) error {
 		if erases, err := s.core.TryProtocol(protocol.Views); err != nil {
 			return err
 		} else if erases {
 			w.Put((&record.Erasure{App: app.ID, At: s.opts.NewID()}).Encode())
 		}
 		w.Delete(record.App.Key(app.ID))
+		w.counted = countOf(record.App, record.App.Key(app.ID), -1)
 		if app.UID != "" {
 			w.Delete(record.AppUID.Named(app.UID))
 		}
 		if app.TokenGeneration != 0 { // see claimAppID
 			w.Put(record.Revocation.Key(app.ID), record.EncodeNumber(app.TokenGeneration))
 		}
-		for i := range app.Endpoints {
-			w.deleteEndpoint(&app.Endpoints[i])
+		for _, ep := range app.Endpoints {
+			w.deleteEndpoint(&ep.Endpoint)
 		}
 		lower, upper := record.DeletedEndpoint.Range(app.ID)
 		if err := s.dropRange(w, lower, upper); err != nil {
@@ -223,30 +225,30 @@ func (s apps) operationalApp(a account.ID) (fanout.App, error) {
 	return app, err
 }
 
-// withApp locks an application, and calls fn with a new write and the current snapshot.
-func (s *store) withApp(ctx context.Context, a account.ID, id fanout.ID, fn func(*write, *Snapshot) error) error {
+// withApp locks an application, and calls fn with a new write and the current view.
+func (s *store) withApp(ctx context.Context, a account.ID, id fanout.ID, fn func(*write, *View) error) error {
 	defer s.appLocks.lock(a, id[:]).Unlock()
 	w, err := s.begin(ctx, a)
 	if err != nil {
 		return err
 	}
-	snap, err := s.SubscribersByID(a, id)
+	view, err := s.viewByID(a, id)
 	if err != nil {
 		return err
 	}
-	return fn(w, snap)
+	return fn(w, view)
 }
 
 // withAppRef is withApp for a ref. It does not find the hidden application.
-func (s apps) withAppRef(ctx context.Context, a account.ID, ref string, fn func(*write, *Snapshot) error) error {
+func (s apps) withAppRef(ctx context.Context, a account.ID, ref string, fn func(*write, *View) error) error {
 	id, err := s.resolve(a, ref)
 	if err != nil {
 		return err
 	}
-	return s.withApp(ctx, a, id, func(w *write, snap *Snapshot) error {
-		if snap.Operational || !hasRef(&snap.App, ref) { // the uid may have changed before the lock
+	return s.withApp(ctx, a, id, func(w *write, view *View) error {
+		if view.Operational || !hasRef(&view.App, ref) { // the uid may have changed before the lock
 			return notFound("application", ref)
 		}
-		return fn(w, snap)
+		return fn(w, view)
 	})
 }

@@ -9,8 +9,8 @@ import (
 
 // The sizes of one generation of the caches.
 const (
-	snapshotGenerationBytes = 16 << 20
-	lookupGenerationBytes   = 4 << 20
+	viewGenerationBytes   = 16 << 20
+	lookupGenerationBytes = 4 << 20
 )
 
 // entryBytes estimates the memory of a cache entry without its key and value.
@@ -89,6 +89,31 @@ func (c *cache[V]) drop(a account.ID, key []byte) {
 	defer c.mu.Unlock()
 	c.drops[stripeOf(a, key)]++
 	c.remove(cacheKey(a, key))
+}
+
+// update replaces a cached value with the result of change, or drops it if ok is false. Like drop,
+// it discards the loads in progress. change runs without a lock, and readers get the old value
+// meanwhile.
+func (c *cache[V]) update(a account.ID, key []byte, change func(old V) (value V, bytes int, ok bool)) {
+	name, drops := cacheKey(a, key), &c.drops[stripeOf(a, key)]
+	c.mu.Lock()
+	entry, ok := c.current[string(name)]
+	if !ok {
+		entry, ok = c.previous[string(name)]
+	}
+	before := *drops
+	c.mu.Unlock()
+	if ok {
+		entry.value, entry.bytes, ok = change(entry.value)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if entry.bytes += entryBytes + len(name); ok && *drops == before {
+		c.put(name, entry)
+	} else {
+		c.remove(name)
+	}
+	*drops++
 }
 
 // dropAll invalidates all keys.

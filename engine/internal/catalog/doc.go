@@ -10,15 +10,16 @@
 // cannot change between the decision and its effect. Changes to different applications run
 // concurrently and share syncs.
 //
-// An application's lock comes before a name's lock, and a goroutine holds at most one of each.
+// An application's lock comes before a name's lock, and a goroutine holds at most one of each. The
+// lock of a tally, which counts objects against their limit, comes last.
 //
 // While the disk or the data limit is full, only changes that enlarge no record are accepted.
 //
 // # Reads
 //
-// Applications are not loaded at the start. A bounded cache holds the [Snapshot] of those that
-// were used recently. The applier invalidates an entry before the change is acknowledged. A cache
+// Applications are not loaded at the start. A bounded cache holds the [View] of those that
+// were used recently. The applier updates an entry before the change is acknowledged. A cache
 // miss calls core.Read, so no method may be called inside another read.
 //
-// A ref is the text of an id, or a uid. Results other than snapshots belong to the caller.
+// A ref is the text of an id, or a uid. Results other than views and snapshots belong to the caller.
 package catalog

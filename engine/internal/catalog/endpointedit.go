@@ -25,8 +25,8 @@ type endpointEdit struct {
 // edit checks and commits an edit.
 func (s *endpoints) edit(ctx context.Context, a account.ID, app fanout.ID, e endpointEdit) (ep fanout.Endpoint, created bool, err error) {
 	var old *fanout.Endpoint
-	err = s.withApp(ctx, a, app, func(w *write, snap *Snapshot) error {
-		if old = snap.find(e.ref); old != nil {
+	err = s.withApp(ctx, a, app, func(w *write, view *View) error {
+		if old = view.find(e.ref); old != nil {
 			ep = cloneEndpoint(*old)
 		} else if !e.upsert {
 			return notFound("endpoint", e.ref)
@@ -43,16 +43,16 @@ func (s *endpoints) edit(ctx context.Context, a account.ID, app fanout.ID, e end
 		}
 		ep.App = app
 		s.complete(old, &ep, w.now)
-		if err := s.check(a, snap, old, &ep, e.imported); err != nil {
+		if err := s.check(a, view, old, &ep, e.imported); err != nil {
 			return err
 		}
 		if err := putReply(s.store, w, e.reply, &ep); err != nil {
 			return err
 		}
 		if old == nil {
-			s.announce(w, fanout.EndpointCreated, snap, &ep)
+			s.announce(w, fanout.EndpointCreated, view, &ep)
 		} else if isReported(old, ep) {
-			s.announce(w, fanout.EndpointUpdated, snap, &ep)
+			s.announce(w, fanout.EndpointUpdated, view, &ep)
 		}
 		return s.commitEndpoint(w, old, &ep)
 	})
@@ -111,12 +111,12 @@ func (s *endpoints) complete(old, ep *fanout.Endpoint, now time.Time) {
 
 // check compares an endpoint with the account's state. It skips unchanged values, so an endpoint
 // can still be edited after its domain was removed or one of its event types was archived.
-func (s *endpoints) check(a account.ID, app *Snapshot, old, ep *fanout.Endpoint, imported bool) error {
+func (s *endpoints) check(a account.ID, app *View, old, ep *fanout.Endpoint, imported bool) error {
 	if (old == nil || old.UID != ep.UID) && app.find(ep.UID) != nil {
 		return conflict("endpoint uid", ep.UID)
 	}
 	if old == nil && len(app.Endpoints) >= s.opts.EndpointsPerApp {
-		return fmt.Errorf("%w: an application has at most %d endpoints", fanout.ErrLimit, s.opts.EndpointsPerApp)
+		return fmt.Errorf("%w: an application has at most %d endpoints: delete one, or ask the operator to raise --endpoints-per-app", fanout.ErrLimit, s.opts.EndpointsPerApp)
 	}
 	if (old == nil || old.Target != ep.Target) && !s.opts.Covers(a, ep.Target.Host) {
 		return &fanout.FieldError{Field: "url", Reason: fmt.Sprintf(
@@ -134,26 +134,26 @@ func (s *endpoints) check(a account.ID, app *Snapshot, old, ep *fanout.Endpoint,
 }
 
 // The endpoints of an application may take averageBytes for each one that is allowed, and at least
-// minTotalBytes. Every change reloads them all, and they share a cache with other applications.
+// minTotalBytes. They are loaded together, and share a cache with other applications.
 const (
 	averageBytes  = 4 << 10
 	minTotalBytes = 4 << 20
 )
 
 // checkTotalSize refuses an edit that makes the endpoints of an application too large.
-func (s *endpoints) checkTotalSize(app *Snapshot, old, ep *fanout.Endpoint) error {
+func (s *endpoints) checkTotalSize(app *View, old, ep *fanout.Endpoint) error {
 	growth := len(record.Endpoint.Clear(ep))
 	if old != nil {
 		growth -= len(record.Endpoint.Clear(old))
 	}
 	if limit := max(minTotalBytes, averageBytes*s.opts.EndpointsPerApp); growth > 0 && app.storedBytes+growth > limit {
-		return fmt.Errorf("%w: the endpoints of an application may take %d bytes together: delete or shorten some", fanout.ErrLimit, limit)
+		return fmt.Errorf("%w: the endpoints of an application may take %d bytes together: delete or shorten some", fanout.ErrOversize, limit)
 	}
 	return nil
 }
 
 // checkEventType returns an error unless an endpoint of app can subscribe to the event type.
-func (s *endpoints) checkEventType(a account.ID, app *Snapshot, name string) error {
+func (s *endpoints) checkEventType(a account.ID, app *View, name string) error {
 	refuse := func(reason string) error {
 		return &fanout.FieldError{Field: "eventTypes", Reason: fmt.Sprintf("the event type %q %s", name, reason)}
 	}

@@ -33,7 +33,7 @@ type EndpointHook interface {
 func (s *endpoints) OnEndpointChange(hook EndpointHook) { s.hook = hook }
 
 // announce makes w notify the hook of a change.
-func (s *endpoints) announce(w *write, eventType string, app *Snapshot, ep *fanout.Endpoint) {
+func (s *endpoints) announce(w *write, eventType string, app *View, ep *fanout.Endpoint) {
 	if s.hook != nil && !app.Operational {
 		w.events = s.hook.Announce(w.Account, eventType, &app.App, ep)
 		w.committed = func() { s.hook.Changed(w.Account, ep.ID) }
@@ -42,11 +42,11 @@ func (s *endpoints) announce(w *write, eventType string, app *Snapshot, ep *fano
 
 // Endpoint returns an endpoint of an application.
 func (s *endpoints) Endpoint(_ context.Context, a account.ID, app fanout.ID, ref string) (fanout.Endpoint, error) {
-	snap, err := s.SubscribersByID(a, app)
+	view, err := s.viewByID(a, app)
 	if err != nil {
 		return fanout.Endpoint{}, err
 	}
-	ep := snap.find(ref)
+	ep := view.find(ref)
 	if ep == nil {
 		return fanout.Endpoint{}, notFound("endpoint", ref)
 	}
@@ -62,11 +62,11 @@ func cloneEndpoint(ep fanout.Endpoint) fanout.Endpoint {
 
 // EndpointOrDeleted is like Endpoint, but also finds a deleted endpoint, without its credentials.
 func (s *endpoints) EndpointOrDeleted(_ context.Context, a account.ID, app, id fanout.ID) (fanout.Endpoint, error) {
-	snap, err := s.SubscribersByID(a, app)
+	view, err := s.viewByID(a, app)
 	if err != nil {
 		return fanout.Endpoint{}, err
 	}
-	if ep := snap.Endpoint(id); ep != nil {
+	if ep := view.Endpoint(id); ep != nil {
 		return cloneEndpoint(*ep), nil
 	}
 	ep, found, err := load(s.store, a, record.DeletedEndpoint, record.DeletedEndpoint.Key(app, id))
@@ -78,7 +78,7 @@ func (s *endpoints) EndpointOrDeleted(_ context.Context, a account.ID, app, id f
 
 // Endpoints returns a page of an application's endpoints.
 func (s *endpoints) Endpoints(_ context.Context, a account.ID, app fanout.ID, c fanout.Cursor[fanout.ID]) (fanout.Page[fanout.Endpoint], error) {
-	if _, err := s.SubscribersByID(a, app); err != nil {
+	if _, err := s.viewByID(a, app); err != nil {
 		return fanout.Page[fanout.Endpoint]{}, err
 	}
 	l := listing[fanout.Endpoint]{kind: record.Endpoint, parents: []fanout.ID{app}}
@@ -152,8 +152,8 @@ func (s *endpoints) RotateSecret(ctx context.Context, a account.ID, app fanout.I
 // commands that change returns are committed with them. It calls no hook, and works while the
 // disk is full.
 func UpdateHealth(ctx context.Context, s *Service, a account.ID, app, id fanout.ID, change func(*fanout.Endpoint) [][]byte) (ep fanout.Endpoint, err error) {
-	err = s.withApp(ctx, a, app, func(w *write, snap *Snapshot) error {
-		old := snap.Endpoint(id)
+	err = s.withApp(ctx, a, app, func(w *write, view *View) error {
+		old := view.Endpoint(id)
 		if old == nil {
 			return notFound("endpoint", fanout.EndpointPrefix.Format(id))
 		}
@@ -173,8 +173,8 @@ func UpdateHealth(ctx context.Context, s *Service, a account.ID, app, id fanout.
 
 // DeleteEndpoint deletes an endpoint with its credentials and its rate, and frees its uid.
 func (s *endpoints) DeleteEndpoint(ctx context.Context, a account.ID, app fanout.ID, ref string) error {
-	return s.withApp(ctx, a, app, func(w *write, snap *Snapshot) error {
-		ep := snap.find(ref)
+	return s.withApp(ctx, a, app, func(w *write, view *View) error {
+		ep := view.find(ref)
 		if ep == nil {
 			return notFound("endpoint", ref)
 		}
@@ -182,7 +182,7 @@ func (s *endpoints) DeleteEndpoint(ctx context.Context, a account.ID, app fanout
 		deleted.Deleted, deleted.UpdatedAt = true, w.now
 		w.deleteEndpoint(ep)
 		w.Put(record.DeletedEndpoint.Key(app, ep.ID), record.DeletedEndpoint.Clear(&deleted)) // without credentials
-		s.announce(w, fanout.EndpointDeleted, snap, &deleted)
+		s.announce(w, fanout.EndpointDeleted, view, &deleted)
 		return s.commit(w)
 	})
 }

@@ -3,6 +3,8 @@ package catalog
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -55,12 +57,16 @@ func (s eventTypes) CreateEventType(ctx context.Context, a account.ID, t fanout.
 // UpdateEventType stores the result of change, which cannot rename the type. With upsert, a missing
 // type is created from the zero value.
 func (s eventTypes) UpdateEventType(ctx context.Context, a account.ID, name string, upsert bool, change func(*fanout.EventType) error) (t fanout.EventType, created bool, err error) {
-	return s.types().Update(ctx, a, name, upsert, func(t *fanout.EventType, now time.Time) error {
+	t, created, err = s.types().Update(ctx, a, name, upsert, func(t *fanout.EventType, now time.Time) error {
 		createdAt := t.CreatedAt
 		err := change(t)
 		t.Name, t.CreatedAt, t.UpdatedAt = name, cmp.Or(t.CreatedAt, createdAt, now), now
 		return err
 	})
+	if errors.Is(err, fanout.ErrLimit) {
+		err = fmt.Errorf("%w, with expunge=true, since archived ones count", err)
+	}
+	return t, created, err
 }
 
 // DeleteEventType archives an event type, or with expunge deletes it. Endpoints keep its name.

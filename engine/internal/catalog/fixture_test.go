@@ -21,11 +21,11 @@ const retainDeleted = 72 * time.Hour
 // A fixture is a Service with one account. Its state is verified when the test ends.
 type fixture struct {
 	*Service
-	t *testing.T
+	t testing.TB
 	a account.ID
 }
 
-func newFixture(t *testing.T) fixture {
+func newFixture(t testing.TB) fixture {
 	c, ids := coretest.New(t), uint64(0)
 	v := vault.New(c, nil)
 	s := New(c, v, Options{
@@ -99,7 +99,7 @@ func errOf(results ...any) error {
 	return err
 }
 
-func wantErr(t *testing.T, got, want error) {
+func wantErr(t testing.TB, got, want error) {
 	t.Helper()
 	if !errors.Is(got, want) {
 		t.Fatalf("error %v, want %v", got, want)
@@ -113,7 +113,7 @@ func wantField(t *testing.T, err error, field string) {
 	}
 }
 
-func equal[T any](t *testing.T, got, want T) {
+func equal[T any](t testing.TB, got, want T) {
 	t.Helper()
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

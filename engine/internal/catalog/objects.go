@@ -40,8 +40,8 @@ func (o Objects[T]) List(a account.ID, c fanout.Cursor[string], keep func(*T) bo
 // Update stores the result of change, which gets a copy of the object and the current time. With
 // upsert, a missing object is created from the zero value, and change must give it the id.
 //
-// Besides change's error, it returns ErrNotFound, ErrLimit, a [*core.UpgradeError], or the error of
-// a full disk if the object grows.
+// Besides change's error, it returns ErrNotFound, ErrLimit, ErrOversize, a [*core.UpgradeError], or
+// the error of a full disk if the object grows.
 func (o Objects[T]) Update(ctx context.Context, a account.ID, id string, upsert bool, change func(v *T, now time.Time) error) (_ T, created bool, err error) {
 	var v T
 	err = o.write(ctx, a, id, func(w *write, key []byte) (err error) {
@@ -50,7 +50,7 @@ func (o Objects[T]) Update(ctx context.Context, a account.ID, id string, upsert 
 			old = new(T)
 			*old, err = o.Get(a, id) // shares no slice with v
 		} else if created = upsert && errors.Is(err, fanout.ErrNotFound); created {
-			err = o.checkCount(a)
+			err, w.counted = nil, countOf(o.kind, key, 1)
 		}
 		if err != nil {
 			return err
@@ -73,20 +73,16 @@ func (o Objects[T]) Update(ctx context.Context, a account.ID, id string, upsert 
 func (o Objects[T]) Delete(ctx context.Context, a account.ID, id string) error {
 	return o.write(ctx, a, id, func(w *write, key []byte) error {
 		w.Delete(key)
+		w.counted = countOf(o.kind, key, -1)
 		_, err := o.Get(a, id)
 		return err
 	})
 }
 
-// write locks an object, and commits the changes that decide adds. Objects that are counted share
-// one lock for each account.
+// write locks an object, and commits the changes that decide adds.
 func (o Objects[T]) write(ctx context.Context, a account.ID, id string, decide func(w *write, key []byte) error) error {
 	key := o.kind.Named(id)
-	locked := key
-	if o.kind.MaxCount > 0 {
-		locked = o.kind.Key()
-	}
-	defer o.store.nameLocks.lock(a, locked).Unlock()
+	defer o.store.nameLocks.lock(a, key).Unlock()
 	w, err := o.store.begin(ctx, a)
 	if err == nil {
 		err = decide(w, key)
@@ -95,21 +91,6 @@ func (o Objects[T]) write(ctx context.Context, a account.ID, id string, decide f
 		return err
 	}
 	return o.store.commit(w)
-}
-
-// checkCount returns ErrLimit if the account cannot have another object.
-func (o Objects[T]) checkCount(a account.ID) error {
-	if o.kind.MaxCount == 0 {
-		return nil
-	}
-	count := 0
-	lower, upper := o.kind.Range()
-	return o.store.scan(a, lower, upper, false, func(_, _ []byte) (bool, error) {
-		if count++; count == o.kind.MaxCount {
-			return false, fmt.Errorf("%w: an account has at most %d %s", fanout.ErrLimit, count, o.kind.Plural)
-		}
-		return true, nil
-	})
 }
 
 // load reads and decrypts an object.
@@ -132,7 +113,7 @@ func put[T any](s *store, w *write, kind *record.Kind[T], key []byte, old, v *T)
 	size := len(kind.Clear(v))
 	if old == nil || size > len(kind.Clear(old)) {
 		if kind.MaxBytes > 0 && size > kind.MaxBytes {
-			return fmt.Errorf("%w: the fields of %s may take %d bytes, not %d", fanout.ErrLimit, kind.One(), kind.MaxBytes, size)
+			return fmt.Errorf("%w: the fields of %s may take %d bytes, not %d", fanout.ErrOversize, kind.One(), kind.MaxBytes, size)
 		}
 		w.grows = true
 	}

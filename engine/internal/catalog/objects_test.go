@@ -42,7 +42,8 @@ func (f fixture) putNote(name, text string) error {
 
 func TestObjectsAreBoundedInNumberAndSize(t *testing.T) {
 	f := newFixture(t)
-	wantErr(t, f.putNote("large", strings.Repeat("x", noteKind.MaxBytes)), fanout.ErrLimit)
+	wantErr(t, f.putNote("large", strings.Repeat("x", noteKind.MaxBytes)), fanout.ErrOversize)
+	wantErr(t, fanout.ErrOversize, fanout.ErrLimit)
 	var racers sync.WaitGroup
 	for i := range 32 {
 		racers.Go(func() {

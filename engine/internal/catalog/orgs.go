@@ -20,6 +20,10 @@ type orgs struct{ *store }
 // Such an organization needs no record. Its fifth byte is above 249, which no generated id has.
 const derivedOrg = "\x10\x00\x00\x00\xffaccount"
 
+// maxAccounts is the number of accounts from which no organization gets a new one. All accounts are
+// kept in memory.
+const maxAccounts = 100_000
+
 var errNoOrg = fmt.Errorf("organization: %w", fanout.ErrNotFound)
 
 // OrgOf returns an account's organization. It writes nothing.
@@ -39,7 +43,8 @@ func (s orgs) OrgOf(_ context.Context, a account.ID) (fanout.ID, error) {
 // AccountOfOrg returns an organization's account, or ErrNotFound. Both results are cached.
 //
 // With create, an organization without an account gets a new, trusted one, also after its account
-// was deleted. The exception is an organization that was derived from the deleted account.
+// was deleted. The exception is an organization that was derived from the deleted account. A
+// server with maxAccounts accounts returns ErrLimit instead.
 func (s orgs) AccountOfOrg(ctx context.Context, org fanout.ID, create bool) (account.ID, error) {
 	if string(org[:len(derivedOrg)]) == derivedOrg {
 		a := account.ID(binary.BigEndian.Uint64(org[len(derivedOrg):]))
@@ -87,6 +92,9 @@ func (s orgs) createOrg(ctx context.Context, org fanout.ID) (account.ID, error) 
 	}
 	w.grows = true
 	if !s.core.State().Directory().Has(a) {
+		if s.core.State().Directory().Len() >= s.maxAccounts {
+			return 0, fmt.Errorf("%w: a server with %d accounts creates none for a new organization: ask the operator to delete unused ones", fanout.ErrLimit, s.maxAccounts)
+		}
 		const first = core.OperatorAccount + 1
 		a = first + rand.N(command.ServerAccount-first)
 		w.Put(key, record.EncodeNumber(uint64(a)))

@@ -40,8 +40,8 @@ type Service struct {
 
 // New returns a Service.
 func New(c *core.Core, v *vault.Vault, o Options) *Service {
-	st := &store{core: c, vault: v, opts: o}
-	st.snapshots.generationBytes = snapshotGenerationBytes
+	st := &store{core: c, vault: v, opts: o, maxAccounts: maxAccounts}
+	st.views.generationBytes = viewGenerationBytes
 	st.lookups.generationBytes = lookupGenerationBytes
 	return &Service{st, apps{st}, endpoints{store: st}, eventTypes{st}, orgs{st}, blobs{st}}
 }

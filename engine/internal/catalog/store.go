@@ -24,10 +24,14 @@ type store struct {
 	vault *vault.Vault
 	opts  Options
 
+	maxAccounts int // see createOrg
+
 	appLocks, nameLocks locks
 
-	snapshots cache[*Snapshot] // by the application's key
-	lookups   cache[[]byte]    // small records that requests read often; nil for a missing record
+	tallies tallies
+
+	views   cache[*View]  // by the application's key
+	lookups cache[[]byte] // small records that requests read often; nil for a missing record
 }
 
 // stripes is large enough that hundreds of concurrent changes rarely wait for each other's sync.
@@ -55,6 +59,8 @@ type write struct {
 
 	// urgent means that it may grow into the disk's reserve.
 	urgent bool
+
+	counted *counted // the object that it creates or deletes, if its kind has a MaxCount
 
 	events    [][]byte // commands of the operational webhooks about it
 	committed func()   // or nil
@@ -87,6 +93,13 @@ func (s *store) commit(w *write) error {
 	if err := s.admit(w); err != nil {
 		return err
 	}
+	if w.counted != nil {
+		return s.submitCounted(w)
+	}
+	return s.submit(w)
+}
+
+func (s *store) submit(w *write) error {
 	cmd := core.Command{Data: command.AppendRecords(nil, &w.Records)}
 	if w.grows {
 		s.opts.Charge(cmd)
@@ -143,12 +156,17 @@ func (s *store) dropRange(w *write, lower, upper []byte) error {
 	})
 }
 
-// Invalidate drops the cached data that an applied command has changed. Only the applier may call
-// it. Records that are deleted by range are never cached.
+// Invalidate updates or drops the cached data that an applied command has changed. Only the applier
+// may call it. Records that are deleted by range are never cached.
 func (s *store) Invalidate(c *command.Records) {
 	for _, change := range c.Changes {
 		if app, ok := record.AppOf(change.Key); ok {
-			s.snapshots.drop(c.Account, record.App.Key(app))
+			s.views.update(c.Account, record.App.Key(app), func(old *View) (*View, int, bool) {
+				if view := s.changed(c.Account, old, change); view != nil {
+					return view, view.bytes(), true
+				}
+				return nil, 0, false
+			})
 		} else {
 			s.lookups.drop(c.Account, change.Key)
 		}
@@ -157,7 +175,7 @@ func (s *store) Invalidate(c *command.Records) {
 
 // InvalidateAll empties the caches.
 func (s *store) InvalidateAll() {
-	s.snapshots.dropAll()
+	s.views.dropAll()
 	s.lookups.dropAll()
 }
 

@@ -44,7 +44,7 @@ type route struct {
 	ending *ending // if not nil, no request is made
 
 	// For a message whose application and endpoint exist.
-	app      *catalog.Snapshot
+	app      *catalog.View
 	endpoint *fanout.Endpoint
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/transport"
 )
@@ -16,7 +17,7 @@ import (
 // resolveMessage completes the request from the current URL, headers and secrets of the endpoint.
 func (w *attempter) resolveMessage(now time.Time) error {
 	part, req := &w.record.Message, &w.request
-	app, err := w.opts.Catalog.SubscribersByID(account.ID(w.record.Account), part.App)
+	app, err := catalog.ViewByID(w.opts.Catalog, account.ID(w.record.Account), part.App)
 	if errors.Is(err, fanout.ErrNotFound) {
 		w.route.ending = appDeleted
 		return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/protocol"
 )
 
@@ -25,6 +26,8 @@ type draft struct {
 	retention   time.Duration // 0: defaultRetention
 	idempotency *[16]byte     // or nil
 	directed    bool          // a test or an example, which is meant for one endpoint
+
+	types *catalog.TypeCounter // of the application, or nil
 }
 
 // replayFrom returns command.Message.ReplayFrom.
@@ -38,11 +41,17 @@ func (d *draft) replayFrom() int64 {
 	return 0
 }
 
+// pools returns command.Message.Pooled, once the message has its id. Tests and examples are always
+// pooled, so that the types that a customer chooses for them add nothing to the count.
+func (d *draft) pools() bool {
+	return d.directed || d.types != nil && d.types.Add(d.message.EventType, d.message.ID.Time())
+}
+
 // choose selects the endpoints whose filters the message passes, and returns d.
-func (d *draft) choose(endpoints []fanout.Endpoint) *draft {
+func (d *draft) choose(endpoints []*catalog.Endpoint) *draft {
 	d.endpoints = make([]*fanout.Endpoint, 0, len(endpoints))
-	for i := range endpoints {
-		switch ep := &endpoints[i]; {
+	for _, held := range endpoints {
+		switch ep := &held.Endpoint; {
 		case !ep.Subscribes(d.message.EventType, d.message.Channels):
 		case ep.Disabled:
 			d.missed = append(d.missed, ep.ID)
@@ -64,6 +73,7 @@ func (s *Service) encode(d *draft) ([]byte, error) {
 	list := recordLists.Get().(*recordList)
 	defer list.release()
 	rec := s.recordOf(d.account, id, m)
+	rec.Message.Pooled = d.pools() && s.core.State().Protocol() >= protocol.Views
 	if !m.DeliverAt.IsZero() {
 		rec.NotBefore = m.DeliverAt.UnixMilli()
 	}
@@ -74,7 +84,7 @@ func (s *Service) encode(d *draft) ([]byte, error) {
 		Account: d.account, ID: id, App: d.app, ExpiresAt: m.ExpiresAt.UnixMilli(),
 		EventID: m.EventID, EventType: m.EventType, Channels: m.Channels,
 		Records: list.records, Raw: m.Raw, Sealed: rec.Sealed, Payload: payload,
-		Tracked: s.core.State().Protocol() >= protocol.Views, Missed: d.missed,
+		Tracked: s.core.State().Protocol() >= protocol.Views, Missed: d.missed, Pooled: rec.Message.Pooled,
 	}
 	if d.idempotency != nil {
 		c.Idempotent, c.Hash = true, *d.idempotency

@@ -57,7 +57,7 @@ func (m *Monitor) Changed(a account.ID, endpoint fanout.ID) {
 
 // An Attempt is an attempt of a message that has ended, but is not recorded yet.
 type Attempt struct {
-	App      *catalog.Snapshot
+	App      *catalog.View
 	Endpoint *fanout.Endpoint
 	Row      *delivery.Row // before the attempt
 	Record   *delivery.Record

@@ -59,7 +59,7 @@ func attemptEvent(eventType string, app *fanout.App, rec *delivery.Record, attem
 // encodeEvent returns a command for each application that subscribes to an account's event. Events
 // bypass admission and use the disk's reserve, because no client would retry them.
 func (s *Service) encodeEvent(a account.ID, ev *event) (cmds [][]byte) {
-	for _, find := range [...]func(account.ID) (account.ID, *catalog.Snapshot, error){s.ownListener, s.managementListener} {
+	for _, find := range [...]func(account.ID) (account.ID, *catalog.View, error){s.ownListener, s.managementListener} {
 		owner, app, err := find(a)
 		if errors.Is(err, fanout.ErrNotFound) {
 			continue
@@ -75,18 +75,18 @@ func (s *Service) encodeEvent(a account.ID, ev *event) (cmds [][]byte) {
 }
 
 // ownListener returns the account's hidden application.
-func (s *Service) ownListener(a account.ID) (owner account.ID, app *catalog.Snapshot, err error) {
+func (s *Service) ownListener(a account.ID) (owner account.ID, app *catalog.View, err error) {
 	hidden, err := s.catalog.OperationalApp(context.Background(), a, false)
 	if err != nil {
 		return 0, nil, err
 	}
-	app, err = s.catalog.SubscribersByID(a, hidden.ID)
+	app, err = catalog.ViewByID(s.catalog, a, hidden.ID)
 	return a, app, err
 }
 
 // managementListener returns the account's application in the management organization. That
 // organization has none for itself, or a failing webhook would cause further webhooks forever.
-func (s *Service) managementListener(a account.ID) (owner account.ID, app *catalog.Snapshot, err error) {
+func (s *Service) managementListener(a account.ID) (owner account.ID, app *catalog.View, err error) {
 	ctx := context.Background()
 	if owner, err = s.catalog.AccountOfOrg(ctx, fanout.ManagementOrg, false); err != nil {
 		return 0, nil, err
@@ -98,12 +98,12 @@ func (s *Service) managementListener(a account.ID) (owner account.ID, app *catal
 	if err != nil {
 		return 0, nil, err
 	}
-	app, err = s.catalog.Subscribers(owner, fanout.OrgPrefix.Format(org))
+	app, err = catalog.ViewOf(s.catalog, owner, fanout.OrgPrefix.Format(org))
 	return owner, app, err
 }
 
 // appendEvent appends the command that sends an event to the subscribers in owner's application.
-func (s *Service) appendEvent(cmds [][]byte, ev *event, owner account.ID, app *catalog.Snapshot) (_ [][]byte, err error) {
+func (s *Service) appendEvent(cmds [][]byte, ev *event, owner account.ID, app *catalog.View) (_ [][]byte, err error) {
 	d := draft{account: owner, app: app.ID, message: fanout.Message{EventType: ev.Type, DeliverAt: ev.deliverAt}}
 	if d.choose(app.Endpoints); len(d.endpoints) == 0 {
 		return cmds, nil

@@ -87,7 +87,7 @@ func (s *Service) newResends(a account.ID, ep *fanout.Endpoint) *resends {
 // add adds a message. It returns fanout.ErrLimit if maxPending earlier resends have not finished.
 func (r *resends) add(id delivery.ID, maxPending int) error {
 	return r.core.Read(func(st *state.State) error {
-		m, err := r.readMessage(st, r.account, id)
+		m, pooled, err := r.readMessage(st, r.account, id)
 		switch {
 		case err != nil:
 			return err
@@ -104,6 +104,7 @@ func (r *resends) add(id delivery.ID, maxPending int) error {
 			return err
 		}
 		rec, deliveryID := r.recordOf(r.account, id, &m), id.ForEndpoint(r.endpoint.ID)
+		rec.Message.Pooled = pooled
 		if r.separate {
 			rec.Message.Manual, rec.Policy.MaxAttempts, deliveryID = true, 1, r.opts.Intake.NextID(r.core.Now())
 		}

@@ -95,11 +95,11 @@ func (s *Service) Create(ctx context.Context, a account.ID, appRef string, m *fa
 	if err != nil {
 		return created, false, err
 	}
-	app, err := s.catalog.Subscribers(a, appRef)
+	app, err := catalog.ViewOf(s.catalog, a, appRef)
 	if err != nil {
 		return created, false, err
 	}
-	d := draft{account: a, app: app.ID, message: *m, retention: retention, idempotency: idempotency}
+	d := draft{account: a, app: app.ID, message: *m, retention: retention, idempotency: idempotency, types: app.Types}
 	return s.create(ctx, term, d.choose(app.Endpoints))
 }
 
@@ -111,7 +111,7 @@ func (s *Service) SendExample(ctx context.Context, a account.ID, app, endpoint f
 		return created, err
 	}
 	d := draft{account: a, app: app, message: *m, directed: true}
-	created, _, err = s.create(ctx, term, d.choose([]fanout.Endpoint{*ep}))
+	created, _, err = s.create(ctx, term, d.choose([]*catalog.Endpoint{{Endpoint: *ep}}))
 	if err == nil {
 		s.opts.Probe(a, endpoint)
 	}
@@ -202,7 +202,7 @@ func (s *Service) findDuplicate(key core.IdempotencyKey, d *draft) (m fanout.Mes
 		if err != nil || !used {
 			return err
 		}
-		if m, err = s.readMessage(st, key.Account, id); errors.Is(err, fanout.ErrNotFound) {
+		if m, _, err = s.readMessage(st, key.Account, id); errors.Is(err, fanout.ErrNotFound) {
 			m, err = d.message, nil
 			m.ID, m.App = fanout.IDOf(id), d.app
 		}
@@ -229,20 +229,21 @@ func (s *Service) checkEventID(key eventKey) error {
 	})
 }
 
-// readMessage returns a stored message with its decrypted payload, unless that has expired.
-func (s *Service) readMessage(st *state.State, a account.ID, id delivery.ID) (fanout.Message, error) {
+// readMessage returns a stored message with its decrypted payload, unless that has expired. See
+// command.Message for pooled.
+func (s *Service) readMessage(st *state.State, a account.ID, id delivery.ID) (_ fanout.Message, pooled bool, err error) {
 	stored, err := st.History().Message(a, id)
 	if err != nil {
-		return fanout.Message{}, err
+		return fanout.Message{}, false, err
 	}
 	now := s.core.Now()
 	m := stored.View(now)
 	payload, sealed, err := st.History().Payload(a, id, now.UnixMilli())
 	if m.Expired = errors.Is(err, fanout.ErrPayloadGone); m.Expired {
-		return m, nil
+		return m, stored.Pooled, nil
 	}
 	if err == nil {
 		m.Payload, err = s.vault.OpenPayload(a, id, payload, sealed)
 	}
-	return m, err
+	return m, stored.Pooled, err
 }

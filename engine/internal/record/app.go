@@ -11,7 +11,8 @@ import (
 
 // App is an application, under its id.
 var App = Declare(Kind[fanout.App]{
-	Prefix: 'a', Name: "application", Protocol: protocol.Records, MaxBytes: 64 << 10,
+	Prefix: 'a', Name: "application", Plural: "applications", Protocol: protocol.Records,
+	MaxCount: 100_000_000, MaxBytes: 64 << 10,
 	Fields: appFields,
 	ID:     func(app *fanout.App) string { return string(app.ID[:]) },
 	Agrees: func(app *fanout.App, get Getter) error {

@@ -27,6 +27,14 @@ var DeletedEndpoint = Declare(Kind[fanout.Endpoint]{
 
 func endpointID(ep *fanout.Endpoint) string { return string(ep.App[:]) + string(ep.ID[:]) }
 
+// EndpointOf returns the endpoint in the key of an endpoint.
+func EndpointOf(key []byte) (id fanout.ID, ok bool) {
+	if len(key) != 1+2*idBytes || Prefix(key[0]) != Endpoint.Prefix {
+		return id, false
+	}
+	return fanout.ID(key[1+idBytes:]), true
+}
+
 func endpointFields(c *codec.Coder, ep *fanout.Endpoint) {
 	c.Fixed(ep.ID[:])
 	c.Fixed(ep.App[:])

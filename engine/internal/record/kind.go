@@ -18,7 +18,7 @@ type Kind[T any] struct {
 	Plural   string
 	Protocol int // the first version that knows the kind
 
-	MaxCount int // in one account; creating an object reads that many at most
+	MaxCount int // in one account
 	MaxBytes int // of one object, without encryption
 
 	// Cached keeps recently read objects in memory. It is for small ones that sends or attempts read.
@@ -37,7 +37,7 @@ type Kind[T any] struct {
 // A Getter returns the value of another record of the same account, or nil.
 type Getter func(key []byte) []byte
 
-// releasedKinds have the protocol and the limits of release 0.2.0, which may be none.
+// releasedKinds have the protocol of release 0.2.0, and may lack a limit.
 const releasedKinds = "adehist"
 
 // Declare makes a kind known to Check and the Repairer. Call it while the program initializes.

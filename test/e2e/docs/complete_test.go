@@ -132,6 +132,7 @@ type apiError struct{ status, message, detail string }
 var sentinelMessages = map[string]string{
 	"engine.ErrPending":   engine.ErrPending.Error(),
 	"engine.ErrTooMany":   engine.ErrTooMany.Error() + ": *",
+	"fanout.ErrOversize":  "too large: *",
 	"engine.ErrNotLeader": "this node does not lead (any more)",
 	"ErrRefused":          api.ErrRefused.Error() + ": *",
 }

@@ -1,0 +1,218 @@
+package catalog
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"sort"
+	"sync/atomic"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/record"
+)
+
+// A View is an application with its decrypted endpoints. It is shared and must not be modified.
+//
+// A change makes a new View that shares the other endpoints, so it reads and decodes nothing else.
+type View struct {
+	fanout.App
+	Endpoints   []*Endpoint // ascending by id; includes disabled ones and expired secrets
+	Operational bool        // it is the account's hidden application
+	Types       *TypeCounter
+
+	storedBytes int // of the endpoints' records
+	memoryBytes int // an estimate for the endpoints
+
+	snapshot atomic.Pointer[Snapshot] // made on demand
+}
+
+// An Endpoint is an endpoint in a View.
+type Endpoint struct {
+	fanout.Endpoint
+	storedBytes int
+}
+
+// search returns the position that an endpoint has or would have.
+func (v *View) search(id fanout.ID) (i int, found bool) {
+	return sort.Find(len(v.Endpoints), func(i int) int { return id.Compare(v.Endpoints[i].ID) })
+}
+
+// Endpoint returns the endpoint with the given id, or nil.
+func (v *View) Endpoint(id fanout.ID) *fanout.Endpoint {
+	i, found := v.search(id)
+	if !found {
+		return nil
+	}
+	return &v.Endpoints[i].Endpoint
+}
+
+// find returns the endpoint with the given id or uid, or nil.
+func (v *View) find(ref string) *fanout.Endpoint {
+	if ref == "" {
+		return nil
+	}
+	if id, ok := fanout.EndpointPrefix.Parse(ref); ok {
+		return v.Endpoint(id)
+	}
+	for _, ep := range v.Endpoints {
+		if ep.UID == ref {
+			return &ep.Endpoint
+		}
+	}
+	return nil
+}
+
+// ViewOf returns the view of an application. It does not find the hidden application.
+func ViewOf(s *Service, a account.ID, ref string) (*View, error) { return s.view(a, ref) }
+
+// ViewByID returns the view of an application, which may be the hidden one.
+func ViewByID(s *Service, a account.ID, app fanout.ID) (*View, error) { return s.viewByID(a, app) }
+
+func (s *store) view(a account.ID, ref string) (*View, error) {
+	id, err := s.resolve(a, ref)
+	if err != nil {
+		return nil, err
+	}
+	view, err := s.viewByID(a, id)
+	if err == nil && view.Operational {
+		return nil, notFound("application", ref)
+	}
+	return view, err
+}
+
+func (s *store) viewByID(a account.ID, app fanout.ID) (*View, error) {
+	return s.views.get(a, record.App.Key(app), func() (*View, int, error) { return s.loadView(a, app) })
+}
+
+// resolve returns the id that an application's ref stands for. The application may not exist.
+func (s *store) resolve(a account.ID, ref string) (fanout.ID, error) {
+	if id, ok := fanout.AppPrefix.Parse(ref); ok {
+		return id, nil
+	}
+	value, err := s.lookUp(a, record.AppUID.Named(ref))
+	if err != nil {
+		return fanout.ID{}, err
+	}
+	if value == nil {
+		return fanout.ID{}, notFound("application", ref)
+	}
+	return record.DecodeID(value)
+}
+
+// Estimates of the memory that decoded values take besides their encoding.
+const (
+	appBytes      = 512
+	endpointBytes = 768
+	itemBytes     = 64 // one element of a list or map
+)
+
+// account adds an endpoint to the view's sizes, or with a sign of -1 subtracts it.
+func (v *View) account(ep *Endpoint, sign int) {
+	v.storedBytes += sign * ep.storedBytes
+	v.memoryBytes += sign * (endpointBytes + 2*ep.storedBytes + itemBytes*(len(ep.Metadata)+len(ep.Headers)+len(ep.EventTypes)))
+}
+
+// bytes estimates the view's memory.
+func (v *View) bytes() int {
+	n := v.memoryBytes + appBytes + len(v.UID) + len(v.Name)
+	for name, value := range v.Metadata {
+		n += itemBytes + len(name) + len(value)
+	}
+	return n
+}
+
+// decodeEndpoint decodes a record. The result aliases value.
+func (s *store) decodeEndpoint(a account.ID, key, value []byte) (*Endpoint, error) {
+	ep, err := record.Endpoint.Decode(value, s.vault.RecordCipher(a, key))
+	return &Endpoint{ep, len(value)}, err
+}
+
+// loadView reads a view and estimates its size. It reads the application last, so that a
+// concurrent deletion cannot make it appear without its endpoints.
+func (s *store) loadView(a account.ID, id fanout.ID) (view *View, size int, err error) {
+	view = &View{Types: new(TypeCounter)}
+	lower, upper := record.Endpoint.Range(id)
+	err = s.scan(a, lower, upper, false, func(key, value []byte) (bool, error) {
+		ep, err := s.decodeEndpoint(a, key, value)
+		view.Endpoints = append(view.Endpoints, ep)
+		view.account(ep, 1)
+		return true, err
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	key := record.App.Key(id)
+	value, err := s.get(a, key)
+	if err == nil && value == nil {
+		view.Operational, key = true, record.OperationalApp.Key()
+		value, err = s.lookUp(a, key)
+	}
+	if err == nil && value != nil {
+		view.App, err = record.App.Decode(value, s.vault.RecordCipher(a, key))
+	}
+	if err != nil {
+		return nil, 0, err
+	}
+	if value == nil || view.ID != id {
+		return nil, 0, notFound("application", fanout.AppPrefix.Format(id))
+	}
+	return view, view.bytes(), nil
+}
+
+// changed returns the view after a change of its application's record or an endpoint's, or nil if
+// it must be loaded again. old may show the change already.
+//
+// A new endpoint usually comes last, and is appended in place. That is safe because only the
+// applier calls changed, and only once for each view.
+func (s *store) changed(a account.ID, old *View, c command.RecordChange) *View {
+	view := &View{
+		App: old.App, Endpoints: old.Endpoints, Operational: old.Operational, Types: old.Types,
+		storedBytes: old.storedBytes, memoryBytes: old.memoryBytes,
+	}
+	value := bytes.Clone(c.Value) // the command aliases the log's buffer
+	id, isEndpoint := record.EndpointOf(c.Key)
+	var err error
+	switch i, found := old.search(id); {
+	case c.Op == command.PutRecord && !isEndpoint:
+		view.App, err = record.App.Decode(value, s.vault.RecordCipher(a, c.Key))
+	case c.Op == command.PutRecord:
+		var ep *Endpoint
+		ep, err = s.decodeEndpoint(a, c.Key, value)
+		if view.account(ep, 1); i == len(old.Endpoints) {
+			view.Endpoints = append(old.Endpoints, ep)
+		} else if found {
+			view.account(old.Endpoints[i], -1)
+			view.Endpoints = slices.Concat(old.Endpoints[:i], []*Endpoint{ep}, old.Endpoints[i+1:])
+		} else {
+			view.Endpoints = slices.Concat(old.Endpoints[:i], []*Endpoint{ep}, old.Endpoints[i:])
+		}
+	case c.Op != command.DeleteRecord || !isEndpoint:
+		return nil
+	case found:
+		view.account(old.Endpoints[i], -1)
+		view.Endpoints = slices.Concat(old.Endpoints[:i], old.Endpoints[i+1:])
+	}
+	if err != nil {
+		return nil // the next load reports it
+	}
+	return view
+}
+
+// EnabledEndpoint returns an endpoint that may be sent to, or fanout.ErrNotFound or
+// fanout.ErrDisabled. The caller must not modify it.
+func EnabledEndpoint(s *Service, a account.ID, app, id fanout.ID) (*fanout.Endpoint, error) {
+	view, err := s.viewByID(a, app)
+	if err != nil {
+		return nil, err
+	}
+	ep := view.Endpoint(id)
+	switch {
+	case ep == nil:
+		return nil, fmt.Errorf("endpoint %s: %w", fanout.EndpointPrefix.Format(id), fanout.ErrNotFound)
+	case ep.Disabled:
+		return nil, fanout.ErrDisabled
+	}
+	return ep, nil
+}
