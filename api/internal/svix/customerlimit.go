@@ -46,8 +46,8 @@ type WorkLimit struct {
 	Wait             time.Duration // how long a request waits for its turn
 }
 
-// DefaultWorkLimit gives an application 4 % of a processor.
-var DefaultWorkLimit = WorkLimit{Burst: 500 * time.Millisecond, PerSecond: 40 * time.Millisecond, Wait: 5 * time.Second}
+// DefaultWorkLimit gives an application 3 % of a processor.
+var DefaultWorkLimit = WorkLimit{Burst: 300 * time.Millisecond, PerSecond: 30 * time.Millisecond, Wait: 5 * time.Second}
 
 // customerLimits keeps the requests of applications' tokens from slowing down other requests.
 //
