@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/audit"
 )
 
 // errBackupNoSpace means that a backup would contain erased data.
@@ -28,7 +29,7 @@ var errBackupNoSpace = &problem.Problem{
 // A backup begins with a scrub, which can take minutes. The head is sent after scrubWait at the
 // latest, because clients limit their wait for it.
 func (s *Server) getBackup(c *web.Call) error {
-	stream, staged := s.startBackup(c.HTTP.Conn())
+	stream, staged := s.startBackup(c)
 	h := &c.HTTP.Response.Header
 	select {
 	case err := <-staged:
@@ -54,7 +55,8 @@ func (s *Server) getBackup(c *web.Call) error {
 
 // startBackup returns a reader for a new backup, and a channel with the result of taking it.
 // fasthttp closes the reader when the response has been written or has failed.
-func (s *Server) startBackup(conn net.Conn) (io.ReadCloser, <-chan error) {
+func (s *Server) startBackup(c *web.Call) (io.ReadCloser, <-chan error) {
+	conn, isHead, acting := c.HTTP.Conn(), c.HTTP.IsHead(), audit.WithActor(s.env.Context, c.Actor())
 	ctx, cancel := context.WithCancel(s.env.Context)
 	r, w := io.Pipe()
 	staged, done := make(chan error, 1), make(chan struct{})
@@ -62,6 +64,12 @@ func (s *Server) startBackup(conn net.Conn) (io.ReadCloser, <-chan error) {
 		defer close(done)
 		b, err := s.engine.Backup(ctx)
 		if staged <- err; err == nil {
+			if !isHead { // before the first byte, since a part of a backup has data too
+				e := audit.OfServer(audit.BackupTaken, "")
+				e.Changes.Value("node", "", s.o.NodeID)
+				e.Changes.Value("index", "", b.Manifest.Index)
+				s.engine.AuditTrail().Note(acting, e)
+			}
 			b.Manifest.Version = s.o.Version
 			err = errors.Join(b.Write(ctx, w), b.Close())
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/internal/audit"
 )
 
 // inCluster returns h, or on a standalone server a handler that refuses the request.
@@ -59,9 +60,15 @@ func (s *Server) transferCluster(c *web.Call) error {
 	if err := s.transferLeadership(s.env.Context, to, 1); err != nil { // do not wait for this request
 		return err
 	}
+	leader := s.o.Cluster.Standing().Leader
+	e := audit.OfServer(audit.LeadershipTransferred, s.o.NodeID)
+	e.Changes.Value("leader", s.o.NodeID, leader)
+	if e.IfChanged() != nil {
+		c.Note(e)
+	}
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
 		Leader *string `json:"leader_id"`
-	}{jsonenc.OrNull(s.o.Cluster.Standing().Leader)}, w)
+	}{jsonenc.OrNull(leader)}, w)
 }
 
 // removeNode handles DELETE /v1/cluster/nodes/{id} and returns 204.
@@ -74,7 +81,13 @@ func (s *Server) removeNode(c *web.Call) error {
 	default:
 		return problem.Invalid("force", problem.Quote([]byte(v)), "true or false")
 	}
-	return c.NoContent(s.o.Cluster.Remove(s.env.Context, c.PathValue("id"), force))
+	e := audit.OfServer(audit.NodeRemoved, c.PathValue("id"))
+	e.Changes.Value("force", false, force)
+	err := s.o.Cluster.Remove(s.env.Context, e.Object.ID, force)
+	if err == nil {
+		c.Note(e)
+	}
+	return c.NoContent(err)
 }
 
 type standingJSON struct {

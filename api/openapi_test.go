@@ -61,6 +61,8 @@ var unbounded = byPlace(map[string][]string{
 	"human-readable text":                   {"Error.error", "Error.detail", "BatchRefusal.error", "BatchRefusal.detail", "DomainPending.error", "DomainPending.detail", "Warnings[]"},
 	"a position in the log":                 {"Scrub.index", "ScrubRequest.index", "NodeScrubRequest.index"},
 	"as many as the cluster has nodes":      {"Scrub.nodes"},
+	"a filter of the audit trail":           {"parameters.AuditAction", "parameters.AuditActor", "parameters.AuditObject"},
+	"as many as were merged":                {"AuditEntry.count"},
 	"an error's text":                       {"NodeScrub.detail"},
 	"a page or a stream, not a value":       {"GET /metrics 200 text/plain", "GET /v1/backup 200 application/x-tar"},
 })
@@ -319,6 +321,9 @@ func (r *tour) refusedStorage() {
 
 func (r *tour) refusedBackup(s, closed *testServer) {
 	r.ask(closed, 403, "GET", "/v1/backup", "", adminToken, "")
+	r.ask(closed, 403, "GET", "/v1/audit?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
+	r.ask(s, 404, "GET", "/v1/audit?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
+	r.ask(closed, 403, "POST", "/v1/audit/start", "", adminToken, "")
 	r.ask(closed, 403, "POST", "/v1/scrub", "", adminToken, "")
 	r.ask(closed, 403, "POST", "/v1/scrub/node", "", adminToken, `{"index":0}`)
 	b, err := s.engine.Backup(s.env.Context)

@@ -23,9 +23,9 @@ import (
 // follower. A request is retried on another node only if no node has acted on it.
 
 const (
-	headerNode         = "X-Harepost-Node"          // the node that handled the request
-	headerNotLeading   = "X-Harepost-Not-Leading"   // between nodes: nothing was done, retry on the leader
-	headerForwarded    = "X-Harepost-Handed-On"     // between nodes: marks a forwarded client request
+	headerNode         = "X-Harepost-Node"        // the node that handled the request
+	headerNotLeading   = "X-Harepost-Not-Leading" // between nodes: nothing was done, retry on the leader
+	headerForwarded    = web.HeaderForwarded
 	headerAppliedIndex = "X-Harepost-Applied-Index" // stale reads: the node's applied index
 	headerAge          = "X-Harepost-Age-Ms"        // stale reads: time since contact with the leader
 )
@@ -264,7 +264,12 @@ func copyRequest(req *fasthttp.Request, client *fasthttp.RequestCtx) {
 	if len(req.Header.Host()) == 0 { // HTTP/1.0: without a host, fasthttp would rewrite the target
 		req.Header.SetHost("localhost")
 	}
-	req.Header.Set(headerForwarded, "true")
+	var buf [48]byte
+	mark := append(buf[:0], "true"...)
+	if address := web.PeerAddress(client); address.IsValid() && !client.IsGet() {
+		mark = address.AppendTo(mark[:0])
+	}
+	req.Header.SetBytesV(headerForwarded, mark)
 	req.Header.SetBytesV(web.HeaderRequestID, client.Response.Header.Peek(web.HeaderRequestID))
 	req.SetBodyRaw(client.Request.Body())
 }

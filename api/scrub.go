@@ -16,6 +16,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/internal/audit"
 )
 
 // defaultScrubWait is well below the usual timeouts of clients and proxies.
@@ -48,7 +49,9 @@ func (s *Server) scrub(c *web.Call) error {
 		if index, err = s.engine.PrepareScrub(ctx); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 			return err
 		}
-		given = err == nil
+		if given = err == nil; given {
+			c.Note(audit.OfServer(audit.ScrubStarted, ""))
+		}
 	}
 	var nodes []nodeScrub
 	if given {

@@ -60,7 +60,7 @@ func (s *Server) serveCall(ctx *fasthttp.RequestCtx, forwarded bool) {
 // newCall routes a request. The call has no Resource for an unknown path, and no Route for an
 // unknown method.
 func (s *Server) newCall(ctx *fasthttp.RequestCtx) *web.Call {
-	c := &web.Call{Env: s.env, HTTP: ctx}
+	c := web.NewCall(s.env, ctx)
 	c.Conn, _ = ctx.Conn().(*conns.Conn)
 	if c.Dialect, c.Match = s.router.Find(ctx.URI().PathOriginal()); c.Resource != nil {
 		c.Route = c.Resource.Route(ctx.Method())

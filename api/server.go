@@ -64,6 +64,9 @@ func New(e *engine.Engine, o Options) (*Server, error) {
 	s.env.Uncertain = s.metrics.set.NewCounter("harepost_api_uncertain_answers_total")
 	s.conns = conns.New(connsConfig(&o), s.metrics.set)
 	s.proxy = newProxy(&s.o, s.metrics.set)
+	if o.Cluster != nil {
+		e.AuditTrail().SetRelay(s.relayNote)
+	}
 	return s, nil
 }
 
@@ -126,9 +129,7 @@ func (s *Server) Handler() fasthttp.RequestHandler { return s.serve }
 
 // PeerHandler returns the handler for requests forwarded by other nodes. It never forwards them
 // again. The caller must authenticate the node and limit body sizes.
-func (s *Server) PeerHandler() fasthttp.RequestHandler {
-	return func(ctx *fasthttp.RequestCtx) { s.serveCall(ctx, true) }
-}
+func (s *Server) PeerHandler() fasthttp.RequestHandler { return s.servePeer }
 
 // Drain makes GET /readyz fail and closes each connection after its next response, so that load
 // balancers switch to other servers. Requests are still served.

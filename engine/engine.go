@@ -28,8 +28,10 @@ import (
 	"github.com/harepost/harepost/engine/internal/space"
 	"github.com/harepost/harepost/engine/internal/stats"
 	"github.com/harepost/harepost/engine/internal/timecheck"
+	"github.com/harepost/harepost/engine/internal/trail"
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/scheduler"
 )
 
@@ -81,6 +83,7 @@ type Engine struct {
 	scrubber     *erasure.Scrubber
 	stats        *stats.Collector
 	timecheck    *timecheck.Service
+	trail        *trail.Service
 	backups      backups
 
 	expireRequests chan chan struct{} // to the maintenance loop, which closes each when it is served
@@ -122,6 +125,7 @@ func Open(dir string, o Options) (*Engine, error) {
 	e.background.Go(e.events.Run)
 	e.background.Go(e.stats.Run)
 	e.background.Go(e.timecheck.Run)
+	e.background.Go(e.trail.Run)
 	if err := e.log.Start(); err != nil {
 		return nil, errors.Join(err, e.Close())
 	}
@@ -148,6 +152,12 @@ func newEngine(dir string, o Options) *Engine {
 		Of:    func(a AccountID) int { return e.dispatcher().WaitingOf(a) },
 	})
 	e.vault = vault.New(e.core, o.Keyring)
+	e.trail = trail.New(e.core, trail.Options{
+		Retain:    o.RetainAudit,
+		NewID:     func() audit.ID { return audit.ID(e.ids.next(o.Now())) },
+		DiskShort: func() bool { return e.space.IsShort() },
+	})
+	e.core.Trail = e.trail
 	e.compactor = space.NewCompactor(e.core)
 	e.appEraser = erasure.NewAppEraser(e.core)
 	e.scrubber = erasure.NewScrubber(e.core, erasure.Options{

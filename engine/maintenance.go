@@ -30,6 +30,7 @@ func (e *Engine) maintain() {
 			if e.core.IsLeader() {
 				e.core.WithState(e.retention.DropExpired)
 				e.core.WithState(expirer.Step)
+				e.core.WithState(e.trail.DropExpired)
 			}
 			e.core.WithState(e.retention.ReleaseOrders)
 			e.accounts.SaveLastUseIfDue()

@@ -29,6 +29,12 @@ func (e *Engine) registerGauges() {
 	gauge("harepost_state_damaged_files", func() float64 { return float64(e.DamagedFiles()) })
 	gauge("harepost_clock_leap_seconds", func() float64 { return e.core.Clock.Lead().Seconds() })
 	gauge("harepost_erased_data_age_seconds", func() float64 { return e.scrubber.Age().Seconds() })
+	gauge("harepost_audit_recording", func() float64 {
+		if e.trail.IsRecording() {
+			return 1
+		}
+		return 0
+	})
 	gauge("harepost_log_bytes", func() float64 { return float64(e.log.Bytes()) })
 	gauge("harepost_oldest_due_delivery_age_seconds", func() float64 {
 		_, age := e.dispatcher().Stats()

@@ -79,6 +79,9 @@ type Options struct {
 	// letters stay readable. Default 7 and 30 days.
 	RetainFinished, RetainDead time.Duration
 
+	// RetainAudit is how long the entries of the audit trail stay readable. Default 365 days.
+	RetainAudit time.Duration
+
 	// RetainPayload is how long the body of a delivered or canceled delivery is kept. Without its
 	// body, a delivery cannot be replayed. Default 0: as long as the delivery.
 	//
@@ -189,6 +192,7 @@ func (o *Options) withDefaults() {
 	o.IdempotencyWindow = cmp.Or(o.IdempotencyWindow, 24*time.Hour)
 	o.RetainFinished = cmp.Or(o.RetainFinished, 7*24*time.Hour)
 	o.RetainDead = cmp.Or(o.RetainDead, 30*24*time.Hour)
+	o.RetainAudit = cmp.Or(o.RetainAudit, 365*24*time.Hour)
 	o.DomainsPerAccount = cmp.Or(o.DomainsPerAccount, 1000)
 	o.KeysPerAccount = cmp.Or(o.KeysPerAccount, 100)
 	o.SettingsPerAccount = cmp.Or(o.SettingsPerAccount, 10_000)

@@ -33,6 +33,7 @@ type cli struct {
 	Destinations  commands.DestinationsCmd `cmd:"" help:"Inspect, pause, resume and limit destinations and flows."`
 	Top           commands.TopCmd          `cmd:"" help:"Watch the destinations with the most pending deliveries."`
 	Replays       commands.ReplaysCmd      `cmd:"" help:"Inspect and cancel bulk operations."`
+	Audit         commands.AuditCmd        `cmd:"" help:"List who changed what and when."`
 	Apps          svixcmd.AppsCmd          `cmd:"" help:"Manage applications: the customers who receive messages."`
 	Endpoints     svixcmd.EndpointsCmd     `cmd:"" help:"Manage the URLs that receive an application's messages."`
 	EventTypes    svixcmd.EventTypesCmd    `cmd:"" help:"Manage the event types that endpoints subscribe to."`

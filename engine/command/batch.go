@@ -80,7 +80,10 @@ func ParseBatch(entry []byte) (b Batch, commands []byte, err error) {
 
 // Alone reports whether a command needs a log entry to itself. An entry is applied atomically, so a
 // command that needs its own state batch cannot share one. See [OwnBatch].
-func Alone(cmd []byte) bool { return len(cmd) >= 2 && OwnBatch(Kind(cmd[1])) }
+func Alone(cmd []byte) bool {
+	cmd = bare(cmd)
+	return len(cmd) >= 2 && OwnBatch(Kind(cmd[1]))
+}
 
 // OwnBatch reports whether the state must apply commands of a kind in a batch of their own. These
 // commands either read the writes of earlier commands, or create or delete accounts. The latter

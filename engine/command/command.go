@@ -71,6 +71,8 @@ const (
 	KindPutLane      Kind = 21 // set the limits of a lane, or pause it
 
 	KindReplan Kind = 44 // move attempts that a wrong clock has planned
+
+	kindAttached Kind = 50 // another command with records; see AppendAttached
 )
 
 const version = 1
@@ -121,7 +123,7 @@ var ErrUnknown = errors.New("unknown command")
 
 // Parse returns the kind of a command and a reader of its payload.
 func Parse(b []byte) (Kind, wire.Reader, error) {
-	if len(b) < 2 {
+	if b = bare(b); len(b) < 2 {
 		return 0, wire.Reader{}, wire.ErrMalformed
 	}
 	k := Kind(b[1])

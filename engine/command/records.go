@@ -57,8 +57,10 @@ func (c *Records) DeleteRange(lower, upper []byte) {
 }
 
 // AppendRecords appends the command.
-func AppendRecords(dst []byte, c *Records) []byte {
-	dst = binary.BigEndian.AppendUint64(head(dst, KindRecords), uint64(c.Account))
+func AppendRecords(dst []byte, c *Records) []byte { return c.appendPayload(head(dst, KindRecords)) }
+
+func (c *Records) appendPayload(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint64(dst, uint64(c.Account))
 	dst = binary.AppendUvarint(dst, uint64(len(c.Changes)))
 	for _, change := range c.Changes {
 		dst = wire.AppendBytes(append(dst, byte(change.Op)), change.Key)
@@ -69,6 +71,11 @@ func AppendRecords(dst []byte, c *Records) []byte {
 
 // ReadRecords decodes the payload. Keys and values alias it.
 func ReadRecords(r *wire.Reader) (c Records, err error) {
+	c = readRecordsPayload(r)
+	return c, finish(r)
+}
+
+func readRecordsPayload(r *wire.Reader) (c Records) {
 	c.Account = account.ID(r.Uint64())
 	for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {
 		change := RecordChange{RecordOp(r.Byte()), r.Bytes(), r.Bytes()}
@@ -77,7 +84,7 @@ func ReadRecords(r *wire.Reader) (c Records, err error) {
 		}
 		c.Changes = append(c.Changes, change)
 	}
-	return c, finish(r)
+	return c
 }
 
 func (c *RecordChange) hasValidValue() bool {

@@ -169,11 +169,15 @@ func (st Staged) Write() error {
 	defer b.Close()
 	defer func() { ap.prefetched = nil }()
 	for i := range entries {
-		if err := ap.applyEntry(b, &entries[i]); err != nil {
+		err := ap.applyEntry(b, &entries[i])
+		if err == nil {
+			b.reportTurns(&entries[i])
+			ap.noteErasure(b, &entries[i])
+			err = ap.writeAttached(b, &entries[i])
+		}
+		if err != nil {
 			return applyError(entries, fmt.Errorf("index %d: %w", entries[i].Index, err))
 		}
-		b.reportTurns(&entries[i])
-		ap.noteErasure(b, &entries[i])
 	}
 	ap.applied = entries[len(entries)-1].Index
 	if err := ap.commit(b); err != nil {

@@ -29,6 +29,17 @@ func (ap *applier) changeRecords(b *writeBatch, e *Entry) error {
 	return writeRecords(b, &c)
 }
 
+// writeAttached writes the records that are attached to an applied command. No cache holds them.
+func (ap *applier) writeAttached(b *writeBatch, e *Entry) error {
+	attached, err := command.ReadAttached(e.Command)
+	for i := 0; i < len(attached) && err == nil && !e.Ignored; i++ {
+		if ap.ownsRecords(attached[i].Account) {
+			err = writeRecords(b, &attached[i])
+		}
+	}
+	return err
+}
+
 func writeRecords(w pebble.Writer, c *command.Records) (err error) {
 	for _, change := range c.Changes {
 		switch key := keys.Record(c.Account, change.Key); change.Op {

@@ -5,13 +5,14 @@ import (
 	"fmt"
 
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
-// contentSpaces are the key spaces that hold bodies, payloads or responses.
+// contentSpaces are the key spaces that hold bodies, payloads, responses or the audit trail.
 var contentSpaces = []byte{
 	keys.SpaceRow, keys.SpaceLateRow, keys.SpaceBody, keys.SpaceLateBody,
-	keys.SpacePayload, keys.SpaceAttempt, keys.SpaceResponse,
+	keys.SpacePayload, keys.SpaceAttempt, keys.SpaceResponse, keys.SpaceRecord,
 }
 
 // Erased returns the index of the last entry that may have erased a body, a payload or a response.
@@ -34,6 +35,8 @@ func (ap *applier) noteErasure(b *writeBatch, e *Entry) {
 	case command.KindRetain, command.KindTrim, command.KindDropBodies, command.KindDropHistory,
 		command.KindSweepAccount, command.KindExpunge, command.KindErase:
 		erased = erased || !b.Empty() // each has a batch of its own
+	case command.KindRecords:
+		erased = erased || e.Records != nil && record.ExpiresAudit(e.Records)
 	case command.KindAccept, command.KindMessage, command.KindAttempt, command.KindMessageAttempt:
 		erased = e.Ignored // it may have arrived after an erasure, and is in the log
 	}

@@ -45,7 +45,7 @@ func (h *Handlers) CreateAccount(c *web.Call) error {
 			return errTrustNeedsAdmin
 		}
 	}
-	created, err := create(h.Context, *change.Name)
+	created, err := create(c.Context, *change.Name)
 	if err != nil {
 		return err
 	}
@@ -116,7 +116,7 @@ func (h *Handlers) ChangeAccount(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	a, err := h.Engine.ChangeAccount(h.Context, id, change)
+	a, err := h.Engine.ChangeAccount(c.Context, id, change)
 	if err != nil {
 		return err
 	}
@@ -174,7 +174,7 @@ func (h *Handlers) DeleteAccount(c *web.Call) error {
 	if err != nil {
 		return problem.ErrNotFound
 	}
-	return c.NoContent(h.Engine.DeleteAccount(h.Context, id))
+	return c.NoContent(h.Engine.DeleteAccount(c.Context, id))
 }
 
 type accountJSON struct {

@@ -96,7 +96,7 @@ func (h *Handlers) startJob(c *web.Call, k *bulkRequest) error {
 			Matched int64 `json:"matched"`
 		}{true, n})
 	}
-	j, err := h.Engine.StartJob(h.Context, c.Account, k.kind, k.filter, k.rate)
+	j, err := h.Engine.StartJob(c.Context, c.Account, k.kind, k.filter, k.rate)
 	if err != nil {
 		return err
 	}

@@ -172,7 +172,7 @@ func (h *Handlers) changeDestinations(c *web.Call, change engine.DestinationChan
 	if err != nil {
 		return err
 	}
-	list, err := h.Engine.ChangeDestinations(h.Context, c.Account, ref, change)
+	list, err := h.Engine.ChangeDestinations(c.Context, c.Account, ref, change)
 	if err != nil {
 		return err
 	}

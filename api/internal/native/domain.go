@@ -24,7 +24,7 @@ func (h *Handlers) AddDomain(c *web.Call) error {
 	if !h.Engine.LooksUp(name) {
 		return problem.RefusedValue("domain", name, "the server sends to no names of private networks: its operator can allow that with --egress-allow")
 	}
-	d, created, err := h.Engine.AddDomain(h.Context, c.Account, name)
+	d, created, err := h.Engine.AddDomain(c.Context, c.Account, name)
 	if err != nil {
 		return err
 	}
@@ -42,7 +42,7 @@ func (h *Handlers) VerifyDomain(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	d, err := h.Engine.VerifyDomain(h.Context, c.Account, name)
+	d, err := h.Engine.VerifyDomain(c.Context, c.Account, name)
 	if pending, ok := errors.AsType[*engine.DomainPendingError](err); ok {
 		return &problem.Problem{
 			Status:  fasthttp.StatusConflict,
@@ -91,7 +91,7 @@ func (h *Handlers) DeleteDomain(c *web.Call) error {
 	if err != nil {
 		return problem.ErrNotFound
 	}
-	return c.NoContent(h.Engine.DeleteDomain(h.Context, c.Account, name))
+	return c.NoContent(h.Engine.DeleteDomain(c.Context, c.Account, name))
 }
 
 type domainJSON struct {

@@ -63,7 +63,7 @@ func (h *Handlers) stopJob(c *web.Call, shown func(*engine.Job) bool) error {
 	if err != nil {
 		return err
 	}
-	if j, err = h.Engine.CancelJob(h.Context, c.Account, j.ID); err != nil {
+	if j, err = h.Engine.CancelJob(c.Context, c.Account, j.ID); err != nil {
 		return err
 	}
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showJob(&j), w)

@@ -52,7 +52,7 @@ func (h *Handlers) RotateSigningSecret(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	created, err := h.Engine.RotateSigningSecret(h.Context, c.Account, overlap)
+	created, err := h.Engine.RotateSigningSecret(c.Context, c.Account, overlap)
 	if err != nil {
 		return err
 	}

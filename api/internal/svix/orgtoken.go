@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/svixtoken"
 )
 
@@ -38,6 +39,8 @@ func (t *Tokens) CreateOrgToken(c *web.Call) error {
 	if err != nil {
 		return err
 	}
+	a, _ := t.env.Engine.Catalog().AccountOfOrg(c.Context, org, false) // 0 until its first use
+	c.Note(audit.New(a, audit.OrgTokenIssued, audit.TokenID([]byte(token)), fanout.OrgPrefix.Format(org)))
 	c.Reads = true
 	c.HTTP.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {

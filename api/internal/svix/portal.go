@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/svixtoken"
 )
 
@@ -53,6 +54,11 @@ func (t *Tokens) portalAccess(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
+	e := audit.New(c.Account, audit.PortalTokenIssued, audit.TokenID([]byte(token)), "")
+	e.App = fanout.AppPrefix.Format(app.ID)
+	e.Changes.Value("capabilities", "", claims.Capabilities)
+	e.Changes.Value("expires_at", "", claims.ExpiresAt.Truncate(time.Second))
+	c.Note(e)
 	c.Reads = true
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
 		URL   string `json:"url"`

@@ -2,6 +2,7 @@ package web
 
 import (
 	"bytes"
+	"context"
 
 	"github.com/valyala/fasthttp"
 
@@ -24,6 +25,9 @@ type Call struct {
 	Dialect   *Dialect
 	Route     *Route
 	Forwarded bool // by another node; it must not be forwarded again
+
+	// Context is Env.Context with the actor of the audit trail. Every change must be made with it.
+	Context context.Context
 
 	Account engine.AccountID // the authenticated account, on routes that have one
 	Caller  Caller

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -50,7 +51,7 @@ func (s *Service) AddDomain(ctx context.Context, a account.ID, name string) (d a
 	if len(dir.Domains(a)) >= s.opts.DomainsPerAccount {
 		return account.Domain{}, false, fmt.Errorf("%w: an account has at most %d domains", core.ErrTooMany, s.opts.DomainsPerAccount)
 	}
-	if err := s.core.Propose(ctx, term, command.AppendPutDomain(nil, &fresh)); err != nil {
+	if err := s.core.ProposeChange(ctx, term, command.AppendPutDomain(nil, &fresh), audit.New(a, audit.DomainAdded, name, "")); err != nil {
 		return account.Domain{}, false, err
 	}
 	return fresh, true, nil
@@ -85,7 +86,7 @@ func (s *Service) VerifyDomain(ctx context.Context, a account.ID, name string) (
 		return current, nil
 	}
 	current.VerifiedAt = s.core.Timestamp()
-	if err := s.core.Propose(ctx, term, command.AppendPutDomain(nil, &current)); err != nil {
+	if err := s.core.ProposeChange(ctx, term, command.AppendPutDomain(nil, &current), audit.New(a, audit.DomainVerified, name, "")); err != nil {
 		return account.Domain{}, err
 	}
 	return current, nil
@@ -118,5 +119,5 @@ func (s *Service) DeleteDomain(ctx context.Context, a account.ID, name string) e
 	if _, ok := s.core.State().Directory().Domain(a, name); !ok {
 		return core.ErrNotFound
 	}
-	return s.core.Propose(ctx, term, command.AppendDeleteDomain(nil, a, name))
+	return s.core.ProposeChange(ctx, term, command.AppendDeleteDomain(nil, a, name), audit.New(a, audit.DomainDeleted, name, ""))
 }

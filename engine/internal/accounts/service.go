@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/vault"
+	"github.com/harepost/harepost/internal/audit"
 )
 
 // Options configure a Service.
@@ -79,7 +80,7 @@ func (s *Service) createAccount(ctx context.Context, name string, trusted bool) 
 	defer s.mu.Unlock()
 	term := s.core.Term()
 	created := NewAccount{Account: a, APIKey: text, SigningSecret: a.Secrets[0].Text}
-	if err := s.addAccount(ctx, term, a, k); err != nil {
+	if err := s.addAccount(ctx, term, a, k, describeNewAccount(&a, k.ID.String())); err != nil {
 		return NewAccount{}, err
 	}
 	return created, nil
@@ -102,12 +103,11 @@ func (s *Service) addWithoutKey(ctx context.Context, term uint64, a account.Acco
 		return err
 	}
 	s.mu.Lock()
-	err = s.addAccount(ctx, term, a, k)
-	s.mu.Unlock()
-	if err != nil {
+	defer s.mu.Unlock()
+	if err := s.addAccount(ctx, term, a, k, describeNewAccount(&a, "")); err != nil {
 		return fmt.Errorf("engine: create the account %q: %w", a.Name, err)
 	}
-	return s.RevokeKey(ctx, a.ID, k.ID)
+	return s.core.Propose(ctx, term, command.AppendRevokeKey(nil, a.ID, k.ID))
 }
 
 // An AccountChange describes an update of an account. Nil fields are left unchanged.
@@ -156,7 +156,8 @@ func (s *Service) DeleteAccount(ctx context.Context, id account.ID) error {
 	if !s.core.State().Directory().Has(id) {
 		return core.ErrNotFound
 	}
-	if err := s.core.Propose(ctx, term, command.AppendDeleteAccount(nil, id, s.core.Timestamp().UnixMilli())); err != nil {
+	e := audit.OfServer(audit.AccountDeleted, id.String()) // it outlives the account, so it has no name
+	if err := s.core.ProposeChange(ctx, term, command.AppendDeleteAccount(nil, id, s.core.Timestamp().UnixMilli()), e); err != nil {
 		return err
 	}
 	s.opts.Deleted()
@@ -164,7 +165,7 @@ func (s *Service) DeleteAccount(ctx context.Context, id account.ID) error {
 }
 
 // addAccount commits a new account. s.mu must be held.
-func (s *Service) addAccount(ctx context.Context, term uint64, a account.Account, k account.Key) error {
+func (s *Service) addAccount(ctx context.Context, term uint64, a account.Account, k account.Key, e *audit.Entry) error {
 	if s.vault.Enabled() {
 		if err := s.vault.AddDataKey(ctx, term, a.ID); err != nil {
 			return err
@@ -175,7 +176,7 @@ func (s *Service) addAccount(ctx context.Context, term uint64, a account.Account
 		}
 		a.Secrets = []account.Secret{sealed}
 	}
-	return s.core.Propose(ctx, term, command.AppendCreateAccount(nil, &a, &k))
+	return s.core.ProposeChange(ctx, term, command.AppendCreateAccount(nil, &a, &k), e)
 }
 
 // changeAccount replaces an account with the result of change, or returns ErrNotFound.
@@ -191,5 +192,5 @@ func (s *Service) changeAccount(ctx context.Context, a account.ID, change func(a
 	if err != nil {
 		return account.Account{}, err
 	}
-	return changed, s.core.Propose(ctx, term, command.AppendPutAccount(nil, &changed))
+	return changed, s.core.ProposeChange(ctx, term, command.AppendPutAccount(nil, &changed), describeAccount(&owner, &changed))
 }

@@ -176,6 +176,7 @@ func (s apps) DeleteApp(ctx context.Context, a account.ID, ref string) error {
 		}
 		w.Delete(record.App.Key(app.ID))
 		w.counted = countOf(record.App, record.App.Key(app.ID), -1)
+		describe(w, record.App, &app.App, nil)
 		if app.UID != "" {
 			w.Delete(record.AppUID.Named(app.UID))
 		}

@@ -181,6 +181,7 @@ func (s *endpoints) DeleteEndpoint(ctx context.Context, a account.ID, app fanout
 		deleted := *ep
 		deleted.Deleted, deleted.UpdatedAt = true, w.now
 		w.deleteEndpoint(ep)
+		describe(w, record.Endpoint, ep, nil)
 		w.Put(record.DeletedEndpoint.Key(app, ep.ID), record.DeletedEndpoint.Clear(&deleted)) // without credentials
 		s.announce(w, fanout.EndpointDeleted, view, &deleted)
 		return s.commit(w)

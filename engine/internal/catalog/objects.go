@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -74,7 +75,8 @@ func (o Objects[T]) Delete(ctx context.Context, a account.ID, id string) error {
 	return o.write(ctx, a, id, func(w *write, key []byte) error {
 		w.Delete(key)
 		w.counted = countOf(o.kind, key, -1)
-		_, err := o.Get(a, id)
+		old, err := o.Get(a, id)
+		describe(w, o.kind, &old, nil)
 		return err
 	})
 }
@@ -123,5 +125,13 @@ func put[T any](s *store, w *write, kind *record.Kind[T], key []byte, old, v *T)
 	}
 	w.need.Raise(need)
 	w.Put(key, value)
+	describe(w, kind, old, v)
 	return nil
+}
+
+// describe gives w the audit entry of a change, if its kind has one.
+func describe[T any](w *write, kind *record.Kind[T], old, v *T) {
+	if kind.Describe != nil {
+		w.entry = cmp.Or(kind.Describe(w.Account, old, v), w.entry)
+	}
 }

@@ -114,6 +114,7 @@ func (s orgs) createOrg(ctx context.Context, org fanout.ID) (account.ID, error) 
 				return 0, err
 			}
 		}
+		w.entry = nil // they are part of the account's creation
 	}
 	return a, s.commit(w)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/audit"
 )
 
 // A store reads, caches and commits records for the parts of a Service.
@@ -64,11 +65,14 @@ type write struct {
 
 	events    [][]byte // commands of the operational webhooks about it
 	committed func()   // or nil
+
+	ctx   context.Context // for its actor
+	entry *audit.Entry    // or nil
 }
 
 // begin starts a write. It must precede the reads on which the write depends.
 func (s *store) begin(ctx context.Context, a account.ID) (*write, error) {
-	w := &write{Records: command.Records{Account: a}, term: s.core.Term(), now: s.core.Timestamp()}
+	w := &write{Records: command.Records{Account: a}, term: s.core.Term(), now: s.core.Timestamp(), ctx: ctx}
 	w.need = protocol.Need{Version: protocol.Records, Feature: "applications, endpoints and event types"}
 	if err := s.core.Err(); err != nil {
 		return nil, err
@@ -106,15 +110,11 @@ func (s *store) submit(w *write) error {
 	}
 	// The events share a frame with the change, unless it is full. They come first, so that even then
 	// a crash repeats an event instead of losing it.
-	batch := make([]core.Command, 0, len(w.events)+1)
+	batch := make([]core.Change, 0, len(w.events)+1)
 	for _, event := range w.events {
-		batch = append(batch, core.Command{Data: event})
+		batch = append(batch, core.Change{Cmd: event})
 	}
-	var result core.Result
-	s.core.SubmitAll(context.Background(), w.term, append(batch, cmd), func(_ int, r core.Result) bool {
-		result = r
-		return true
-	})
+	result := s.core.SubmitChanges(context.WithoutCancel(w.ctx), w.term, append(batch, core.Change{Cmd: cmd.Data, Entry: w.entry}))
 	if result.Ignored {
 		return core.ErrUnauthorized // the account was deleted
 	}

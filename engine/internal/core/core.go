@@ -35,6 +35,7 @@ type Core struct {
 	Clock   *clock.Clock
 	Logger  *slog.Logger
 	Metrics *meter.Metrics
+	Trail   Trail // nil records nothing
 	Keys    keylock.Locks[IdempotencyKey]
 
 	state *atomic.Pointer[state.State]

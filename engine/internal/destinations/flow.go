@@ -126,18 +126,9 @@ func (s *Service) checkSettingLimit(a account.ID, others int) error {
 
 // Commit commits the changes and waits until they are applied.
 func (c *FlowChanges) Commit(ctx context.Context) error {
-	settings := make([]lane.Setting, 0, len(c.settings))
+	cmds := make([][]byte, 0, len(c.settings))
 	for _, set := range c.settings {
-		settings = append(settings, set)
+		cmds = append(cmds, command.AppendPutLane(nil, &set))
 	}
-	return c.service.putLanes(ctx, c.term, settings)
-}
-
-// putLanes replaces lane settings with one append to the log. The account's lock must be held.
-func (s *Service) putLanes(ctx context.Context, term uint64, settings []lane.Setting) error {
-	cmds := make([][]byte, len(settings))
-	for i := range settings {
-		cmds[i] = command.AppendPutLane(nil, &settings[i])
-	}
-	return s.core.ProposeAll(ctx, term, cmds)
+	return c.service.core.ProposeAll(ctx, c.term, cmds)
 }

@@ -3,13 +3,17 @@ package destinations
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/audit"
 )
 
 // A DestinationRef selects a flow of an account, or its lanes to one host.
@@ -73,7 +77,7 @@ func (s *Service) ChangeDestinations(ctx context.Context, a account.ID, ref Dest
 	if ref.Path != "" {
 		list = s.urlsTo(a, &ref, hosts)
 	}
-	var changed []lane.Setting
+	var changes []core.Change
 	created := 0
 	for i := range list {
 		l := state.Lane{Account: a, Destination: list[i].ID}
@@ -81,6 +85,7 @@ func (s *Service) ChangeDestinations(ctx context.Context, a account.ID, ref Dest
 		if !ok {
 			set = lane.Setting{Account: a, Destination: l.Destination, Name: list[i].Name}
 		}
+		old := set
 		if !c.applyTo(&set) {
 			continue
 		}
@@ -90,9 +95,9 @@ func (s *Service) ChangeDestinations(ctx context.Context, a account.ID, ref Dest
 			}
 			created++
 		}
-		changed = append(changed, set)
+		changes = append(changes, core.Change{Cmd: command.AppendPutLane(nil, &set), Entry: describe(&old, &set)})
 	}
-	if err := s.putLanes(ctx, term, changed); err != nil {
+	if err := s.core.SubmitChanges(ctx, term, changes).Err; err != nil {
 		return nil, err
 	}
 	if ref.Path != "" {
@@ -106,6 +111,24 @@ func (s *Service) ChangeDestinations(ctx context.Context, a account.ID, ref Dest
 		list[i].Name = name // the name is lost if the lane's last setting was removed
 	}
 	return list, nil
+}
+
+// describe returns the audit entry of a changed setting. It leaves out a URL's path, which may be
+// secret.
+func describe(old, set *lane.Setting) *audit.Entry {
+	e := audit.New(set.Account, audit.DestinationUpdated, set.Name.String(), "")
+	if set.Name.IsURL() {
+		parts := strings.SplitN(set.Name.Text, "/", 4)
+		e.Object.Type, e.Object.ID = "url", strings.Join(parts[:3], "/")
+	}
+	if old.Rate != set.Rate || old.PinnedRate != set.PinnedRate {
+		e.Changes.Add("rate", fmt.Sprint(old.Rate), fmt.Sprint(set.Rate))
+	}
+	if old.Parallelism != set.Parallelism || old.PinnedParallelism != set.PinnedParallelism {
+		e.Changes.Add("parallelism", fmt.Sprint(old.Parallelism), fmt.Sprint(set.Parallelism))
+	}
+	e.Changes.Value("paused", old.Paused, set.Paused)
+	return e
 }
 
 // applyTo updates s and reports whether it changed.

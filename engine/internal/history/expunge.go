@@ -8,28 +8,33 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/audit"
 )
 
 // ExpungePayload erases a message's payload and responses, and cancels its pending deliveries.
 func (s *Service) ExpungePayload(ctx context.Context, a account.ID, app, message fanout.ID) error {
-	return s.expunge(ctx, a, app, func(r *request) (command.Expunge, error) {
+	e := audit.New(a, audit.MessageExpunged, fanout.MessagePrefix.Format(message), "")
+	return s.expunge(ctx, a, app, e, func(r *request) (command.Expunge, error) {
 		m, err := r.message(message)
+		e.Changes.Hidden("payload", !m.Expunged)
 		return command.Expunge{Message: m.ID}, err
 	})
 }
 
 // ExpungeResponse erases an attempt's response, also from the delivery that made the attempt.
 func (s *Service) ExpungeResponse(ctx context.Context, a account.ID, app, message, attempt fanout.ID) error {
-	return s.expunge(ctx, a, app, func(r *request) (c command.Expunge, err error) {
+	e := audit.New(a, audit.AttemptExpunged, fanout.AttemptPrefix.Format(attempt), "")
+	return s.expunge(ctx, a, app, e, func(r *request) (c command.Expunge, err error) {
 		c.Message, _ = message.Short()
 		c.Attempt, _ = attempt.Short()
-		_, err = r.attempt(message, attempt)
+		at, err := r.attempt(message, attempt)
+		e.Changes.Hidden("response", !at.Expunged)
 		return c, err
 	})
 }
 
-// expunge completes and commits the command that find returns.
-func (s *Service) expunge(ctx context.Context, a account.ID, app fanout.ID, find func(*request) (command.Expunge, error)) error {
+// expunge completes and commits the command that find returns. find adds the changes to e.
+func (s *Service) expunge(ctx context.Context, a account.ID, app fanout.ID, e *audit.Entry, find func(*request) (command.Expunge, error)) error {
 	term := s.core.Term()
 	c, err := read(s, a, app, fanout.Filter{}, Cursor{}, find)
 	if err != nil {
@@ -42,5 +47,6 @@ func (s *Service) expunge(ctx context.Context, a account.ID, app fanout.ID, find
 	if err := s.core.Read(func(st *state.State) error { return st.ProbeExpunge(&c) }); err != nil {
 		return err
 	}
-	return s.core.Propose(ctx, term, command.AppendExpunge(nil, &c))
+	e.App = fanout.AppPrefix.Format(app)
+	return s.core.ProposeChange(ctx, term, command.AppendExpunge(nil, &c), e.IfChanged())
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/reads"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/keylock"
 )
 
@@ -137,7 +138,7 @@ func (s *Service) StartJob(ctx context.Context, a account.ID, k job.Kind, f deli
 
 // create commits a new job. The caller holds mu.
 func (s *Service) create(ctx context.Context, term uint64, j job.Job) (job.Job, error) {
-	if err := s.core.Propose(ctx, term, command.AppendPutJob(nil, &j)); err != nil {
+	if err := s.core.ProposeChange(ctx, term, command.AppendPutJob(nil, &j), describeStart(&j)); err != nil {
 		return job.Job{}, err
 	}
 	stored, ok := s.core.State().Job(j.Account, j.ID)
@@ -197,7 +198,11 @@ func (s *Service) cancelJob(ctx context.Context, a account.ID, id job.ID, reason
 		return job.Job{}, core.ErrFinished
 	}
 	j.Status, j.Error, j.UpdatedAt = job.Canceled, reason, s.core.Timestamp()
-	if err := s.core.Propose(ctx, term, command.AppendPutJob(nil, &j)); err != nil {
+	var e *audit.Entry
+	if reason == "" { // otherwise the job only reacts to another change
+		e = describe(audit.JobCanceled, &j)
+	}
+	if err := s.core.ProposeChange(ctx, term, command.AppendPutJob(nil, &j), e); err != nil {
 		return job.Job{}, err
 	}
 	s.jobEnded(a, id)

@@ -13,8 +13,8 @@ import (
 var App = Declare(Kind[fanout.App]{
 	Prefix: 'a', Name: "application", Plural: "applications", Protocol: protocol.Records,
 	MaxCount: 100_000_000, MaxBytes: 64 << 10,
-	Fields: appFields,
-	ID:     func(app *fanout.App) string { return string(app.ID[:]) },
+	Fields: appFields, Describe: describeApp,
+	ID: func(app *fanout.App) string { return string(app.ID[:]) },
 	Agrees: func(app *fanout.App, get Getter) error {
 		if app.UID != "" && !bytes.Equal(get(AppUID.Named(app.UID)), app.ID[:]) {
 			return fmt.Errorf("the uid %q does not lead to this application", app.UID)

@@ -15,7 +15,8 @@ import (
 var Endpoint = Declare(Kind[fanout.Endpoint]{
 	Prefix: 'e', Name: "endpoint", Protocol: protocol.Records, MaxBytes: 64 << 10,
 	Fields: endpointFields, ID: endpointID,
-	Agrees: func(ep *fanout.Endpoint, get Getter) error { return checkEndpoint(ep, false, get) },
+	Agrees:   func(ep *fanout.Endpoint, get Getter) error { return checkEndpoint(ep, false, get) },
+	Describe: describeEndpoint,
 })
 
 // DeletedEndpoint is a deleted endpoint, without its credentials.

@@ -9,7 +9,8 @@ import (
 // EventType is an event type, under its name.
 var EventType = Declare(Kind[fanout.EventType]{
 	Prefix: 't', Name: "event type", Plural: "event types", Protocol: protocol.Records, MaxCount: 100_000,
-	ID: func(t *fanout.EventType) string { return t.Name },
+	ID:       func(t *fanout.EventType) string { return t.Name },
+	Describe: describeEventType,
 	Fields: func(c *codec.Coder, t *fanout.EventType) {
 		c.String(&t.Name)
 		c.String(&t.Description)

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/internal/audit"
 )
 
 // A Kind declares how objects of type T are stored. Package catalog enforces the limits and the
@@ -32,6 +34,10 @@ type Kind[T any] struct {
 
 	// Agrees, if not nil, returns an error if an object disagrees with other records.
 	Agrees func(*T, Getter) error
+
+	// Describe, if not nil, returns the audit entry of a change, or nil if it needs none. old is nil
+	// for a creation, and v for a deletion.
+	Describe func(a account.ID, old, v *T) *audit.Entry
 }
 
 // A Getter returns the value of another record of the same account, or nil.

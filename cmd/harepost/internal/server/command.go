@@ -85,6 +85,7 @@ type policyFlags struct {
 	IdempotencyWindow time.Duration `name:"idempotency-window" default:"24h" help:"How long a send with the same idempotency key, target, method and body counts as a duplicate."`
 	RetentionFinished time.Duration `name:"retention-finished" default:"168h" help:"How long to keep delivered and canceled deliveries."`
 	RetentionDead     time.Duration `name:"retention-dead" default:"720h" help:"How long to keep dead letters and rejected deliveries."`
+	RetentionAudit    time.Duration `name:"retention-audit" default:"8760h" help:"How long to keep the entries of the audit trail."`
 	RetentionPayload  time.Duration `name:"retention-payload" default:"0s" help:"How long to keep the bodies of delivered and canceled deliveries, and the payloads of messages that have arrived everywhere. 0 sets no limit of its own."`
 	MaxDataBytes      int64         `name:"max-data-bytes" default:"0" help:"Size limit of the data directory. Above it, the oldest finished deliveries are deleted early; if none remain, sends get 507 while deliveries continue. 0 means no limit."`
 }

@@ -194,6 +194,7 @@ func (c *Cmd) checkNumbers() error {
 		{"idempotency-window", c.IdempotencyWindow, time.Second},
 		{"retention-finished", c.RetentionFinished, time.Second},
 		{"retention-dead", c.RetentionDead, time.Second},
+		{"retention-audit", c.RetentionAudit, time.Second},
 		{"idle-timeout", c.IdleTimeout, time.Second},
 		{"drain-delay", c.DrainDelay, 0},
 		{"drain-timeout", c.DrainTimeout, 100 * time.Millisecond},

@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/audit"
 )
 
 // A devAccount is the account that serve --dev creates for the developer. The engine stores only a
@@ -39,6 +40,7 @@ func openDevAccount(ctx context.Context, e *engine.Engine, dataDir string) (a de
 	} else if !errors.Is(err, engine.ErrUnauthorized) {
 		return a, 0, "", fmt.Errorf("dev account: %w", err)
 	}
+	ctx = audit.WithActor(ctx, audit.Actor{Type: audit.Server}) // so that a new server starts its trail
 	// The file is written after the key is durable. A crash in between only leaves an unused key.
 	if id, note = findDevAccount(ctx, e, a); id != 0 {
 		_, a.APIKey, err = e.CreateKey(ctx, id)

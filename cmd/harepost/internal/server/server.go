@@ -180,6 +180,7 @@ func (srv *Server) engineOptions() engine.Options {
 		IdempotencyWindow: srv.cfg.IdempotencyWindow,
 		RetainFinished:    srv.cfg.RetentionFinished,
 		RetainDead:        srv.cfg.RetentionDead,
+		RetainAudit:       srv.cfg.RetentionAudit,
 		RetainPayload:     srv.cfg.RetentionPayload,
 		MaxDataBytes:      srv.cfg.MaxDataBytes,
 		DrainTimeout:      max(srv.cfg.DrainTimeout-srv.requestDrain()-srv.transferBudget(), minDrain),

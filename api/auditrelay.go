@@ -1,0 +1,45 @@
+package api
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/valyala/fasthttp"
+)
+
+// notePath is where a node sends the leader an entry for the audit trail, such as a follower's
+// backup. It exists only on the cluster port, and not for forwarded requests.
+const notePath = "/audit-note"
+
+// relayNote sends a note to the leader.
+func (s *Server) relayNote(ctx context.Context, note []byte) error {
+	leader, self, _ := s.o.Cluster.Leader()
+	if leader == "" || self {
+		return errNoLeader
+	}
+	var req fasthttp.Request
+	var resp fasthttp.Response
+	req.Header.SetMethod(fasthttp.MethodPost)
+	req.SetRequestURI(notePath)
+	req.Header.SetHost("localhost")
+	req.SetBodyRaw(note)
+	if err := s.o.Cluster.Ask(ctx, leader, &req, &resp); err != nil {
+		return err
+	}
+	if status := resp.StatusCode(); status != fasthttp.StatusNoContent {
+		return fmt.Errorf("api: node %s responded to an audit entry with status %d", leader, status)
+	}
+	return nil
+}
+
+// servePeer handles a request on the cluster port.
+func (s *Server) servePeer(ctx *fasthttp.RequestCtx) {
+	if string(ctx.URI().PathOriginal()) != notePath || HandedOn(ctx) {
+		s.serveCall(ctx, true)
+		return
+	}
+	ctx.SetStatusCode(fasthttp.StatusNoContent)
+	if s.engine.AuditTrail().Accept(s.env.Context, ctx.PostBody()) != nil { // the sender logs it and retries
+		ctx.SetStatusCode(fasthttp.StatusServiceUnavailable)
+	}
+}

@@ -1,0 +1,125 @@
+package commands
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/apicall"
+)
+
+// AuditCmd implements "harepost audit".
+type AuditCmd struct {
+	List  auditListCmd  `cmd:"" help:"List who changed what, newest first. With --json, one entry per line."`
+	Start auditStartCmd `cmd:"" help:"Start the trail on a server that was upgraded from 0.2.0 (needs the admin token)."`
+}
+
+type auditListCmd struct {
+	accountOrAdminFlags `embed:""`
+	AllAccounts         bool               `name:"all-accounts" help:"List the entries of all accounts and of the server, using the admin token."`
+	Action              flagvalue.Selector `name:"action" placeholder:"ACTION" help:"Only this action, such as key.revoked, or all that begin with a word, such as key."`
+	Actor               flagvalue.Selector `name:"actor" placeholder:"TEXT" help:"Only changes by an actor with this type, id or name."`
+	Object              flagvalue.Selector `name:"object" placeholder:"TEXT" help:"Only changes to an object with this type, id or name. An application's id includes its endpoints."`
+	Since               flagvalue.Moment   `name:"since" placeholder:"TIME" help:"Only changes at or after this time: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes ago."`
+	Until               flagvalue.Moment   `name:"until" placeholder:"TIME" help:"Only changes before this time. Same format as --since."`
+	Limit               int                `name:"limit" default:"25" help:"Number of entries to show, 1 to 100."`
+	Cursor              string             `name:"cursor" placeholder:"CURSOR" help:"Continue from the cursor printed with the previous page."`
+	All                 bool               `name:"all" help:"List all pages."`
+}
+
+// Validate rejects a page size that the server would silently clamp.
+func (c *auditListCmd) Validate() error { return listFlags{Limit: c.Limit}.Validate() }
+
+// ProvideSession returns a session with the credential that the selected trail needs.
+func (c *auditListCmd) ProvideSession() (*remote.Session, error) {
+	if c.AllAccounts {
+		return remote.AdminFlags{Flags: c.Flags, AdminToken: c.AdminToken, AdminTokenFile: c.AdminTokenFile}.ProvideSession()
+	}
+	return c.accountOrAdminFlags.ProvideSession()
+}
+
+// Run lists entries. It continues after a page that the server has cut short.
+func (c *auditListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	now := time.Now()
+	f := client.AuditFilter{
+		AllAccounts: c.AllAccounts, Action: string(c.Action), Actor: string(c.Actor), Object: string(c.Object),
+		Since: c.Since.Ago(now), Until: c.Until.Ago(now), Limit: c.Limit,
+	}
+	if c.All {
+		f.Limit = client.MaxPage
+	}
+	t := terminal.NewTable("TIME", "ACCOUNT", "ACTOR", "ADDRESS", "ACTION", "OBJECT", "CHANGES")
+	t.Optional = []string{"ADDRESS", "ACCOUNT"}
+	var last client.AuditPage
+	err := printPages(sh, api, t, addAuditEntries, apicall.Pages(c.Cursor, func(cursor string) (_ []client.AuditEntry, _ *string, err error) {
+		f.Cursor = cursor
+		if last, err = api.AuditPage(sh.Ctx, f); !c.All {
+			if f.Limit -= len(last.Data); f.Limit <= 0 {
+				return last.Data, nil, err
+			}
+		}
+		return last.Data, last.NextCursor, err
+	}))
+	switch {
+	case err != nil:
+	case !last.Recording:
+		fmt.Fprintln(sh.Err, "The trail has not started, so changes are only in the server's log. The operator can run: harepost audit start")
+	case last.NextCursor != nil:
+		fmt.Fprintf(sh.Err, "More results: repeat the command with --all or --cursor %s\n", terminal.Printable(*last.NextCursor))
+	}
+	return err
+}
+
+func addAuditEntries(t *terminal.Table, _ terminal.Painter, entries []client.AuditEntry) {
+	for _, e := range entries {
+		action := e.Action
+		if e.Count > 1 {
+			action += fmt.Sprintf(" (%d times)", e.Count)
+		}
+		t.Add(terminal.Plain(terminal.TimeText(&e.At)), terminal.Plain(cmp.Or(e.AccountID, "-")),
+			terminal.Plain(auditNameText(e.Actor)), terminal.Plain(cmp.Or(e.Address, "-")),
+			terminal.Plain(action), terminal.Plain(auditNameText(e.Object)), terminal.Plain(auditChangesText(e.Changes)))
+	}
+}
+
+func auditNameText(n client.AuditName) string {
+	if n.Name == "" {
+		return cmp.Or(n.ID, n.Type)
+	}
+	return n.ID + " (" + n.Name + ")"
+}
+
+func auditChangesText(changes []client.AuditChange) string {
+	texts := make([]string, len(changes))
+	for i, c := range changes {
+		switch texts[i] = c.Field; {
+		case c.From != "":
+			texts[i] += ": " + c.From + " -> " + cmp.Or(c.To, "none")
+		case c.To != "":
+			texts[i] += ": " + c.To
+		}
+	}
+	return strings.Join(texts, "; ")
+}
+
+type auditStartCmd struct {
+	remote.AdminFlags `embed:""`
+}
+
+// Help returns the text that kong shows below the usage line.
+func (c *auditStartCmd) Help() string {
+	return `Release 0.2.0 cannot read the data afterwards, so going back to it needs a backup. A new server, or one with applications, starts its trail by itself.`
+}
+
+// Run starts the trail.
+func (c *auditStartCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	if err := api.StartAudit(sh.Ctx); err != nil {
+		return c.Explain(err)
+	}
+	return api.Printf(sh.Out, "the audit trail is recording\n")
+}

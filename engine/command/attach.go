@@ -1,0 +1,42 @@
+package command
+
+import "github.com/harepost/harepost/engine/wire"
+
+// AppendAttached appends cmd with changes to records that are applied together with it, unless it
+// is ignored. Two commands could be separated by a crash or a change of leader. The payload is cmd
+// as a string, followed by the payload of each Records. It needs protocol.Views.
+//
+// [Parse] returns the kind and the payload of cmd, which must not accept a send or a message.
+func AppendAttached(dst, cmd []byte, attached []Records) []byte {
+	dst = wire.AppendBytes(head(dst, kindAttached), cmd)
+	for i := range attached {
+		dst = attached[i].appendPayload(dst)
+	}
+	return dst
+}
+
+// ReadAttached returns the changes to records that are attached to a whole command, if any. They
+// alias it.
+func ReadAttached(cmd []byte) (attached []Records, err error) {
+	if !hasAttached(cmd) {
+		return nil, nil
+	}
+	r := wire.NewReader(cmd[2:])
+	for r.Bytes(); len(r.Rest()) > 0 && r.Err() == nil; {
+		attached = append(attached, readRecordsPayload(&r))
+	}
+	return attached, r.Err()
+}
+
+func hasAttached(cmd []byte) bool {
+	return len(cmd) >= 2 && Kind(cmd[1]) == kindAttached && cmd[0] == version
+}
+
+// bare returns a command without its attached records. It is empty if cmd is malformed.
+func bare(cmd []byte) []byte {
+	if !hasAttached(cmd) {
+		return cmd
+	}
+	r := wire.NewReader(cmd[2:])
+	return r.Bytes()
+}

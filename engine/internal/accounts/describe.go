@@ -1,0 +1,37 @@
+package accounts
+
+import (
+	"strconv"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/internal/audit"
+)
+
+// describeNewAccount returns the audit entry of an account's creation, which includes its first key.
+func describeNewAccount(a *account.Account, firstKey string) *audit.Entry {
+	e := audit.New(a.ID, audit.AccountCreated, a.ID.String(), a.Name)
+	e.Changes.Value("trusted", false, a.Trusted)
+	e.Changes.Value("key", "", firstKey)
+	return e
+}
+
+// describeAccount returns the audit entry of an update, or nil if nothing has changed.
+func describeAccount(old, a *account.Account) *audit.Entry {
+	if old.Secrets[0].Text != a.Secrets[0].Text {
+		return audit.New(a.ID, audit.SigningSecretRotated, a.ID.String(), "")
+	}
+	e := audit.New(a.ID, audit.AccountUpdated, a.ID.String(), a.Name)
+	e.Changes.Value("name", old.Name, a.Name)
+	e.Changes.Value("rate_limit_per_minute", rateOf(old), rateOf(a))
+	e.Changes.Value("suspended", old.Suspended, a.Suspended)
+	e.Changes.Value("trusted", old.Trusted, a.Trusted)
+	return e.IfChanged()
+}
+
+// rateOf returns an account's rate limit as the API has it: empty for the default, and 0 for none.
+func rateOf(a *account.Account) string {
+	if a.RatePerMinute == 0 {
+		return ""
+	}
+	return strconv.Itoa(max(a.RatePerMinute, 0))
+}

@@ -1,0 +1,46 @@
+package jobs
+
+import (
+	"time"
+
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/internal/audit"
+)
+
+// describe returns the audit entry of an action on a job, which it names after its kind.
+func describe(action audit.Action, j *job.Job) *audit.Entry {
+	e := audit.New(j.Account, action, j.ID.String(), j.Kind.String())
+	if sel := j.Messages; sel != nil {
+		e.Object.Name, e.App = sel.Kind.String(), fanout.AppPrefix.Format(sel.App)
+		e.Changes.Add("endpoint", "", fanout.EndpointPrefix.Format(sel.Endpoint))
+	}
+	return e
+}
+
+// describeStart returns the audit entry of a new job, with its filter.
+func describeStart(j *job.Job) *audit.Entry {
+	e := describe(audit.JobStarted, j)
+	c, f := &e.Changes, j.Filter
+	if sel := j.Messages; sel != nil {
+		f.Since, f.Until = sel.Since, sel.Until
+		c.Value("event_types", "", sel.EventTypes)
+		c.Value("channel", "", sel.Channel)
+		c.Hidden("status", sel.Status != nil)
+		c.Hidden("status_code_class", sel.StatusClass != nil)
+	} else if f.Status.Valid() {
+		c.Value("status", "", f.Status)
+	}
+	c.Value("since", time.Time{}, f.Since)
+	c.Value("until", time.Time{}, f.Until)
+	c.Value("host", "", f.Host)
+	c.Value("destination", "", f.Destination)
+	c.Value("label", "", f.Label)
+	c.Value("cause", "", f.Cause)
+	c.Value("response_status", "", f.ResponseStatus)
+	c.Hidden("target", f.TargetPrefix != "")
+	c.Hidden("target_contains", f.TargetContains != "")
+	c.Hidden("idempotency_key", f.IdempotencyKey != "")
+	c.Hidden("ordering_key", f.OrderingKey != "")
+	return e
+}

@@ -1,0 +1,97 @@
+package trail
+
+import (
+	"context"
+	"time"
+
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/internal/audit"
+)
+
+const (
+	// noteWait bounds one try to store a note, and is the pause before the next.
+	noteWait = 5 * time.Second
+
+	// maxWaiting bounds the notes that wait for a leader. Further ones are only logged.
+	maxWaiting = 100
+)
+
+// A Relay passes a note to Accept on the leader.
+type Relay func(ctx context.Context, note []byte) error
+
+// SetRelay sets the way to the leader. Without one, a follower's notes wait until it is the leader.
+func (s *Service) SetRelay(r Relay) { s.relay.Store(&r) }
+
+// Note records an act that has no command, on any node. It waits a few seconds at most. If it cannot
+// store the entry, it logs it, and Run tries again.
+func (s *Service) Note(ctx context.Context, e *audit.Entry) {
+	e.Actor, _ = audit.ActorOf(ctx)
+	s.startIfHarmless(nil)
+	// Portal tokens can be many. They must neither use up a full disk's reserve nor fill the queue.
+	if !s.IsRecording() || isLimited(e) && s.opts.DiskShort() {
+		s.logInstead(e)
+		return
+	}
+	e.ID = s.opts.NewID() // so that a second try replaces the first
+	if s.store(ctx, e) == nil {
+		return
+	}
+	if s.logInstead(e); !isLimited(e) {
+		select {
+		case s.waiting <- e:
+		default:
+		}
+	}
+}
+
+// Run stores the notes that found no leader, until the engine stops.
+func (s *Service) Run() {
+	ctx := s.core.Context()
+	for {
+		select {
+		case e := <-s.waiting:
+			for s.store(ctx, e) != nil {
+				select {
+				case <-time.After(noteWait):
+				case <-ctx.Done():
+					return
+				}
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// store commits a note, or has the leader commit it.
+func (s *Service) store(ctx context.Context, e *audit.Entry) error {
+	ctx, cancel := context.WithTimeout(ctx, noteWait)
+	defer cancel()
+	if relay := s.relay.Load(); relay != nil && !s.core.IsLeader() {
+		return (*relay)(ctx, record.EncodeAuditEntry(e))
+	}
+	return s.commit(ctx, e)
+}
+
+// Accept commits a note that another node has relayed. It does not keep note.
+func (s *Service) Accept(ctx context.Context, note []byte) error {
+	e, err := record.DecodeAuditEntry(note)
+	if err != nil {
+		return err
+	}
+	return s.commit(ctx, &e)
+}
+
+func (s *Service) commit(ctx context.Context, e *audit.Entry) error {
+	term := s.core.Term()
+	if term == 0 {
+		return core.ErrNotLeader
+	}
+	w := s.prepare(e)
+	cmd := command.AppendAttached(nil, command.AppendRecords(nil, &w.own), []command.Records{w.index})
+	result := s.core.Submit(ctx, term, core.Command{Data: cmd})
+	w.finish(result)
+	return result.Err
+}

@@ -1,0 +1,132 @@
+package trail
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/keylock"
+)
+
+// Options configure a Service. All fields are required.
+type Options struct {
+	Retain    time.Duration
+	NewID     func() audit.ID // returns ascending ids of the current time
+	DiskShort func() bool
+}
+
+// A Service is the audit trail of all accounts.
+type Service struct {
+	core *core.Core
+	opts Options
+
+	apps    keylock.Locks[appKey] // held from reading an application's allowance until the commit
+	relay   atomic.Pointer[Relay]
+	waiting chan *audit.Entry // to Run
+
+	stored, merged, logged *metrics.Counter
+}
+
+type appKey struct {
+	account uint64
+	app     string
+}
+
+// New returns a Service.
+func New(c *core.Core, o Options) *Service {
+	counter := func(result string) *metrics.Counter {
+		return c.Metrics.Set.NewCounter(`harepost_audit_entries_total{result="` + result + `"}`)
+	}
+	return &Service{
+		core: c, opts: o, waiting: make(chan *audit.Entry, maxWaiting),
+		stored: counter("stored"), merged: counter("merged"), logged: counter("logged"),
+	}
+}
+
+// IsRecording reports whether the trail stores entries.
+func (s *Service) IsRecording() bool { return s.core.State().Protocol() >= protocol.Views }
+
+// Start makes the trail store entries, unless it does already. Release 0.2.0 cannot read the data
+// afterwards. The error is a [*core.UpgradeError] while a node runs that release.
+func (s *Service) Start(ctx context.Context) error {
+	if s.IsRecording() {
+		return nil
+	}
+	if err := s.core.RequireProtocol(protocol.Views, "the audit trail"); err != nil {
+		return err
+	}
+	s.Note(ctx, audit.OfServer(audit.TrailStarted, ""))
+	return nil
+}
+
+// startIfHarmless starts the trail on the leader if that closes no way back to release 0.2.0. A
+// server without accounts has nothing to take there, and records put the version into effect anyway.
+func (s *Service) startIfHarmless(cmd []byte) {
+	if s.IsRecording() || !s.core.IsLeader() {
+		return
+	}
+	st := s.core.State()
+	accounts, _ := st.Directory().AccountsAfter(core.OperatorAccount, 1)
+	kind, _, _ := command.Parse(cmd) // a note has no command
+	if len(accounts) == 0 || kind == command.KindRecords || s.hasRecords() {
+		_, _ = s.core.TryProtocol(protocol.Views) // the change itself meets the same error
+	}
+}
+
+func (s *Service) hasRecords() bool {
+	st, err := s.core.BeginRead()
+	if err != nil {
+		return false
+	}
+	defer s.core.EndRead()
+	return st.Records().Used()
+}
+
+// Attach implements core.Trail. A program that embeds the engine names no actor, and its changes
+// neither start the trail nor appear in the log.
+func (s *Service) Attach(ctx context.Context, cmd []byte, e *audit.Entry) (_ []byte, finish func(core.Result)) {
+	var hasActor bool
+	if e.Actor, hasActor = audit.ActorOf(ctx); hasActor {
+		s.startIfHarmless(cmd)
+	}
+	if !s.IsRecording() {
+		return cmd, func(r core.Result) {
+			if hasActor && r.Err == nil && !r.Ignored {
+				s.logInstead(e)
+			}
+		}
+	}
+	w := s.prepare(e)
+	return command.AppendAttached(nil, cmd, []command.Records{w.own, w.index}), w.finish
+}
+
+// logInstead writes an entry that is not stored to the server's log.
+func (s *Service) logInstead(e *audit.Entry) {
+	s.logged.Inc()
+	s.log("a change is not in the audit trail", e)
+}
+
+func (s *Service) log(message string, e *audit.Entry) {
+	args := []any{"action", e.Action, "actor", e.Actor.Type}
+	for _, attr := range [...][2]string{
+		{"actor_id", e.Actor.ID}, {"object", e.Object.ID}, {"application", e.App},
+		{"request_id", e.Actor.RequestID}, {"address", e.Actor.Address},
+	} {
+		if attr[1] != "" {
+			args = append(args, attr[0], attr[1])
+		}
+	}
+	if e.Account != 0 {
+		args = append(args, "account", ownerOf(e))
+	}
+	if len(e.Changes) > 0 {
+		args = append(args, "changes", e.Changes)
+	}
+	s.core.Logger.Info(message, args...)
+}

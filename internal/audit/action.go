@@ -1,0 +1,63 @@
+package audit
+
+import "strings"
+
+// An Action is a kind of change: its subject, a dot and a verb. The names are stored.
+type Action string
+
+// The actions.
+const (
+	AccountCreated        Action = "account.created"
+	AccountUpdated        Action = "account.updated"
+	AccountDeleted        Action = "account.deleted"
+	KeyCreated            Action = "key.created"
+	KeyRevoked            Action = "key.revoked"
+	SigningSecretRotated  Action = "signing_secret.rotated"
+	DomainAdded           Action = "domain.added"
+	DomainVerified        Action = "domain.verified"
+	DomainDeleted         Action = "domain.deleted"
+	DestinationUpdated    Action = "destination.updated"
+	JobStarted            Action = "job.started"
+	JobCanceled           Action = "job.canceled"
+	AppCreated            Action = "application.created"
+	AppUpdated            Action = "application.updated"
+	AppDeleted            Action = "application.deleted"
+	EndpointCreated       Action = "endpoint.created"
+	EndpointUpdated       Action = "endpoint.updated"
+	EndpointSecretRotated Action = "endpoint.secret_rotated"
+	EndpointDeleted       Action = "endpoint.deleted"
+	EventTypeCreated      Action = "event_type.created"
+	EventTypeUpdated      Action = "event_type.updated"
+	EventTypeDeleted      Action = "event_type.deleted"
+	MessageExpunged       Action = "message.expunged"
+	AttemptExpunged       Action = "attempt.expunged"
+	PortalTokenIssued     Action = "portal_token.issued"
+	PortalTokensRevoked   Action = "portal_token.revoked"
+	OrgTokenIssued        Action = "org_token.issued"
+	OperatorTokenCreated  Action = "operator_token.created"
+	OperatorTokenRevoked  Action = "operator_token.revoked"
+	BackupTaken           Action = "backup.taken"
+	ScrubStarted          Action = "scrub.started"
+	LeadershipTransferred Action = "node.leadership_transferred"
+	NodeRemoved           Action = "node.removed"
+	TrailStarted          Action = "audit.started"
+)
+
+// Actions lists all actions.
+var Actions = []Action{
+	AccountCreated, AccountUpdated, AccountDeleted, KeyCreated, KeyRevoked, SigningSecretRotated,
+	DomainAdded, DomainVerified, DomainDeleted, DestinationUpdated, JobStarted, JobCanceled,
+	AppCreated, AppUpdated, AppDeleted, EndpointCreated, EndpointUpdated, EndpointSecretRotated, EndpointDeleted,
+	EventTypeCreated, EventTypeUpdated, EventTypeDeleted, MessageExpunged, AttemptExpunged,
+	PortalTokenIssued, PortalTokensRevoked, OrgTokenIssued, OperatorTokenCreated, OperatorTokenRevoked,
+	BackupTaken, ScrubStarted, LeadershipTransferred, NodeRemoved, TrailStarted,
+}
+
+// Subject returns the part of the name before the dot.
+func (a Action) Subject() string {
+	subject, _, _ := strings.Cut(string(a), ".")
+	return subject
+}
+
+// Is reports whether text is the action's name or its subject.
+func (a Action) Is(text string) bool { return text == string(a) || text == a.Subject() }
