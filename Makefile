@@ -187,10 +187,11 @@ dead-letters: build ## count, replay, stop and purge DEAD=1000000 dead letters, 
 isolation: bench-black-holes bench-noisy-tenant bench-noisy-customer bench-outage bench-backlog bench-many-hosts ## run the six isolation and backlog benchmarks below
 
 BENCHFLAGS_black-holes := --restart
+BENCHFLAGS_noisy-customer := --separately
 .PHONY: isolation bench-black-holes bench-noisy-tenant bench-noisy-customer bench-outage bench-backlog bench-many-hosts
 bench-black-holes: build ## a healthy host among 999 that never respond, also after a kill, BENCHFLAGS='--healthy-rate 200'
 bench-noisy-tenant: build ## ten accounts beside one at a hundred times their rate, BENCHFLAGS='--rounds 1'
-bench-noisy-customer: build ## messages and reads beside an abusive portal token, BENCHFLAGS='--separately --growth 0'
+bench-noisy-customer: build ## messages and reads beside an abusive portal token, BENCHFLAGS='--rounds 1 --growth 0'
 bench-outage: build ## a host fails and recovers with less capacity, BENCHFLAGS='--away 20s --excess slow'
 bench-backlog: build ## ten million pending: memory, restart, kill -9 in the drain, BENCHFLAGS='--count 1000000'
 bench-many-hosts: build ## 100,000 host names, BENCHFLAGS='--hosts 10000 --https'

@@ -71,6 +71,9 @@ func (n *NoisyCustomer) Execute(ctx context.Context, s *bench.Session) error {
 	s.AddSetting("noise", fmt.Sprintf("%s, each up to %g requests/s", strings.Join(n.Noises, ", "), n.NoiseRate))
 	s.AddSetting("measured", n.Duration)
 	s.AddNote("The noise begins with the measurement, so the token's bursts count. A refused message has no latency; a failed read has.")
+	if !n.Separately && len(n.Noises) > 1 {
+		s.AddNote("The noises share the token's limits, so one by itself may cost more: see --separately.")
+	}
 	var plans []bench.Plan
 	add := func(variant string, noises ...string) {
 		for _, system := range n.Systems {
@@ -161,41 +164,43 @@ func (n *NoisyCustomer) measureGrowth(ctx context.Context, s *bench.Session) err
 	return nil
 }
 
-// customers are the readers and the noisy customer of one round.
+// customers are the readers and the noisy customer of one round. In a round without noise the noisy
+// customer has the same data, and does nothing.
 type customers struct {
 	scenario *NoisyCustomer
 	readers  *customer.Readers
-	noisy    *child.Process // or nil
+	noisy    *child.Process
 }
 
 func (n *NoisyCustomer) newCustomers(ctx context.Context, s *bench.Session, st *bench.Testbed, noises []string) (_ *customers, err error) {
 	url, key, c := st.System.URL, st.System.Keys[0], &customers{scenario: n}
-	if c.readers, err = customer.NewReaders(ctx, url, key, n.Customers); err != nil || len(noises) == 0 {
-		return c, err
+	if c.readers, err = customer.NewReaders(ctx, url, key, n.Customers); err != nil {
+		return nil, err
 	}
 	s.Progress.Status("creating the noisy customer's endpoints and messages …")
 	c.noisy, err = child.Start(ctx, st.Options.Child, child.RoleCustomer, customer.Options{
 		URL: url, Key: key, Noises: noises, Rate: n.NoiseRate,
 		Connections: n.Connections, Endpoints: n.Endpoints, Failed: n.Failed, Delivered: n.Delivered,
 	}, new(struct{}))
-	return c, err
+	if err != nil {
+		return nil, err
+	}
+	if err := st.System.Settle(ctx, bench.Sized(&n.Options, time.Second, 10*time.Second)); err != nil {
+		return nil, errors.Join(err, c.noisy.Close())
+	}
+	return c, nil
 }
 
 // Start implements bench.Companion.
 func (c *customers) Start(ctx context.Context) error {
 	c.readers.Start(ctx, c.scenario.Reads)
-	if c.noisy == nil {
-		return nil
-	}
 	return c.noisy.Call(child.Request{Do: child.DoMeasure}, new(struct{}))
 }
 
 // Stop implements bench.Companion.
 func (c *customers) Stop() (r report.Round, err error) {
 	var noise child.CustomerReport
-	if c.noisy != nil {
-		err = errors.Join(c.noisy.Call(child.Request{Do: child.DoReport}, &noise), c.noisy.Close())
-	}
+	err = errors.Join(c.noisy.Call(child.Request{Do: child.DoReport}, &noise), c.noisy.Close())
 	latency, failed, first := c.readers.Stop()
 	r = report.Round{
 		Values:       map[string]float64{failedReads: float64(failed)},

@@ -100,11 +100,13 @@ func (n *Noisy) setUp(ctx context.Context) error {
 	}{
 		{1, post("/api/v1/app", func(int) string { return `{"name":"Noisy","uid":"noisy"}` })},
 		{1, endpoints(working, "")},
-		{1, endpoints(refusing, "")},
 		{o.Endpoints, endpoints(hanging, "")},
 		{o.Endpoints, endpoints("large", fmt.Sprintf(`,"description":%q,"metadata":{"a":%q}`, text(descriptionBytes), text(metadataBytes)))},
 		{o.Delivered, messages(working)},
+		// The endpoint gets them by a resend, after which no retry falls into the measurement.
 		{o.Failed, messages(refusing)},
+		{1, endpoints(refusing, "")},
+		{o.Failed, resendRefused},
 	} {
 		if err := callEach(ctx, o.URL, o.Key, step.count, step.request, nil); err != nil {
 			return err
@@ -132,6 +134,11 @@ func message(channel string, number, payloadBytes int) request {
 		`{"eventType":"order.paid","eventId":"%s-%d","channels":[%[1]q],"payload":{"text":%[3]q}}`, channel, number, text(payloadBytes))}
 }
 
+// resendRefused returns the request that resends a message to the refusing endpoint.
+func resendRefused(number int) request {
+	return request{http.MethodPost, fmt.Sprintf("%s/msg/%s-%d%s/resend", appPath, refusing, number, refusingPath), ""}
+}
+
 // Start starts the noises.
 func (n *Noisy) Start(ctx context.Context) error {
 	ctx, n.stop = context.WithCancel(ctx)
@@ -149,7 +156,11 @@ func (n *Noisy) Start(ctx context.Context) error {
 			connections = n.options.Connections
 		}
 		for number := range connections {
-			n.running.Go(func() { n.repeat(ctx, name, number, turns.C) })
+			n.running.Go(func() {
+				// The connections must not all wake together.
+				_ = clock.Sleep(ctx, slowStep*time.Duration(number)/time.Duration(connections))
+				n.repeat(ctx, name, number, turns.C)
+			})
 		}
 	}
 	return nil

@@ -71,7 +71,7 @@ var noises = map[string]noise{
 			request{http.MethodPost, appPath + refusingPath + "/recover", period},
 			request{http.MethodPost, appPath + refusingPath + "/bulk-replay", period},
 			request{http.MethodPost, appPath + refusingPath + "/replay-missing", period},
-			request{http.MethodPost, appPath + "/msg/" + refusing + "-0" + refusingPath + "/resend", ""})
+			resendRefused(0))
 	}},
 
 	// The retries and resends of large messages hang.
