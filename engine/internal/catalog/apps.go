@@ -183,8 +183,8 @@ func (s apps) DeleteApp(ctx context.Context, a account.ID, ref string) error {
 		if app.TokenGeneration != 0 { // see claimAppID
 			w.Put(record.Revocation.Key(app.ID), record.EncodeNumber(app.TokenGeneration))
 		}
-		for _, ep := range app.Endpoints {
-			w.deleteEndpoint(&ep.Endpoint)
+		for ep := range app.Endpoints.All {
+			w.deleteEndpoint(ep)
 		}
 		lower, upper := record.DeletedEndpoint.Range(app.ID)
 		if err := s.dropRange(w, lower, upper); err != nil {

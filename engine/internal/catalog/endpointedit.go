@@ -115,7 +115,7 @@ func (s *endpoints) check(a account.ID, app *View, old, ep *fanout.Endpoint, imp
 	if (old == nil || old.UID != ep.UID) && app.find(ep.UID) != nil {
 		return conflict("endpoint uid", ep.UID)
 	}
-	if old == nil && len(app.Endpoints) >= s.opts.EndpointsPerApp {
+	if old == nil && app.Endpoints.Len() >= s.opts.EndpointsPerApp {
 		return fmt.Errorf("%w: an application has at most %d endpoints: delete one, or ask the operator to raise --endpoints-per-app", fanout.ErrLimit, s.opts.EndpointsPerApp)
 	}
 	if (old == nil || old.Target != ep.Target) && !s.opts.Covers(a, ep.Target.Host) {
@@ -146,7 +146,7 @@ func (s *endpoints) checkTotalSize(app *View, old, ep *fanout.Endpoint) error {
 	if old != nil {
 		growth -= len(record.Endpoint.Clear(old))
 	}
-	if limit := max(minTotalBytes, averageBytes*s.opts.EndpointsPerApp); growth > 0 && app.storedBytes+growth > limit {
+	if limit := max(minTotalBytes, averageBytes*s.opts.EndpointsPerApp); growth > 0 && app.Endpoints.storedBytes+growth > limit {
 		return fmt.Errorf("%w: the endpoints of an application may take %d bytes together: delete or shorten some", fanout.ErrOversize, limit)
 	}
 	return nil

@@ -41,8 +41,8 @@ func snapshotOf(v *View, err error) (*Snapshot, error) {
 	snap := v.snapshot.Load()
 	if snap == nil {
 		snap = &Snapshot{App: v.App, Operational: v.Operational}
-		for _, ep := range v.Endpoints {
-			snap.Endpoints = append(snap.Endpoints, ep.Endpoint)
+		for ep := range v.Endpoints.All {
+			snap.Endpoints = append(snap.Endpoints, *ep)
 		}
 		v.snapshot.Store(snap)
 	}

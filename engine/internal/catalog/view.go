@@ -3,8 +3,6 @@ package catalog
 import (
 	"bytes"
 	"fmt"
-	"slices"
-	"sort"
 	"sync/atomic"
 
 	"github.com/harepost/harepost/engine/account"
@@ -18,35 +16,15 @@ import (
 // A change makes a new View that shares the other endpoints, so it reads and decodes nothing else.
 type View struct {
 	fanout.App
-	Endpoints   []*Endpoint // ascending by id; includes disabled ones and expired secrets
-	Operational bool        // it is the account's hidden application
+	Endpoints   EndpointList // includes disabled ones and expired secrets
+	Operational bool         // it is the account's hidden application
 	Types       *TypeCounter
-
-	storedBytes int // of the endpoints' records
-	memoryBytes int // an estimate for the endpoints
 
 	snapshot atomic.Pointer[Snapshot] // made on demand
 }
 
-// An Endpoint is an endpoint in a View.
-type Endpoint struct {
-	fanout.Endpoint
-	storedBytes int
-}
-
-// search returns the position that an endpoint has or would have.
-func (v *View) search(id fanout.ID) (i int, found bool) {
-	return sort.Find(len(v.Endpoints), func(i int) int { return id.Compare(v.Endpoints[i].ID) })
-}
-
 // Endpoint returns the endpoint with the given id, or nil.
-func (v *View) Endpoint(id fanout.ID) *fanout.Endpoint {
-	i, found := v.search(id)
-	if !found {
-		return nil
-	}
-	return &v.Endpoints[i].Endpoint
-}
+func (v *View) Endpoint(id fanout.ID) *fanout.Endpoint { return v.Endpoints.byID(id) }
 
 // find returns the endpoint with the given id or uid, or nil.
 func (v *View) find(ref string) *fanout.Endpoint {
@@ -56,12 +34,7 @@ func (v *View) find(ref string) *fanout.Endpoint {
 	if id, ok := fanout.EndpointPrefix.Parse(ref); ok {
 		return v.Endpoint(id)
 	}
-	for _, ep := range v.Endpoints {
-		if ep.UID == ref {
-			return &ep.Endpoint
-		}
-	}
-	return nil
+	return v.Endpoints.byUID(ref)
 }
 
 // ViewOf returns the view of an application. It does not find the hidden application.
@@ -108,15 +81,9 @@ const (
 	itemBytes     = 64 // one element of a list or map
 )
 
-// account adds an endpoint to the view's sizes, or with a sign of -1 subtracts it.
-func (v *View) account(ep *Endpoint, sign int) {
-	v.storedBytes += sign * ep.storedBytes
-	v.memoryBytes += sign * (endpointBytes + 2*ep.storedBytes + itemBytes*(len(ep.Metadata)+len(ep.Headers)+len(ep.EventTypes)))
-}
-
 // bytes estimates the view's memory.
 func (v *View) bytes() int {
-	n := v.memoryBytes + appBytes + len(v.UID) + len(v.Name)
+	n := v.Endpoints.memoryBytes + appBytes + len(v.UID) + len(v.Name)
 	for name, value := range v.Metadata {
 		n += itemBytes + len(name) + len(value)
 	}
@@ -124,9 +91,9 @@ func (v *View) bytes() int {
 }
 
 // decodeEndpoint decodes a record. The result aliases value.
-func (s *store) decodeEndpoint(a account.ID, key, value []byte) (*Endpoint, error) {
+func (s *store) decodeEndpoint(a account.ID, key, value []byte) (listed, error) {
 	ep, err := record.Endpoint.Decode(value, s.vault.RecordCipher(a, key))
-	return &Endpoint{ep, len(value)}, err
+	return newListed(&ep, len(value)), err
 }
 
 // loadView reads a view and estimates its size. It reads the application last, so that a
@@ -136,8 +103,7 @@ func (s *store) loadView(a account.ID, id fanout.ID) (view *View, size int, err 
 	lower, upper := record.Endpoint.Range(id)
 	err = s.scan(a, lower, upper, false, func(key, value []byte) (bool, error) {
 		ep, err := s.decodeEndpoint(a, key, value)
-		view.Endpoints = append(view.Endpoints, ep)
-		view.account(ep, 1)
+		view.Endpoints.push(ep)
 		return true, err
 	})
 	if err != nil {
@@ -163,36 +129,21 @@ func (s *store) loadView(a account.ID, id fanout.ID) (view *View, size int, err 
 
 // changed returns the view after a change of its application's record or an endpoint's, or nil if
 // it must be loaded again. old may show the change already.
-//
-// A new endpoint usually comes last, and is appended in place. That is safe because only the
-// applier calls changed, and only once for each view.
 func (s *store) changed(a account.ID, old *View, c command.RecordChange) *View {
-	view := &View{
-		App: old.App, Endpoints: old.Endpoints, Operational: old.Operational, Types: old.Types,
-		storedBytes: old.storedBytes, memoryBytes: old.memoryBytes,
-	}
+	view := &View{App: old.App, Endpoints: old.Endpoints, Operational: old.Operational, Types: old.Types}
 	value := bytes.Clone(c.Value) // the command aliases the log's buffer
-	id, isEndpoint := record.EndpointOf(c.Key)
 	var err error
-	switch i, found := old.search(id); {
-	case c.Op == command.PutRecord && !isEndpoint:
-		view.App, err = record.App.Decode(value, s.vault.RecordCipher(a, c.Key))
-	case c.Op == command.PutRecord:
-		var ep *Endpoint
+	switch id, isEndpoint := record.EndpointOf(c.Key); {
+	case c.Op == command.PutRecord && isEndpoint:
+		var ep listed
 		ep, err = s.decodeEndpoint(a, c.Key, value)
-		if view.account(ep, 1); i == len(old.Endpoints) {
-			view.Endpoints = append(old.Endpoints, ep)
-		} else if found {
-			view.account(old.Endpoints[i], -1)
-			view.Endpoints = slices.Concat(old.Endpoints[:i], []*Endpoint{ep}, old.Endpoints[i+1:])
-		} else {
-			view.Endpoints = slices.Concat(old.Endpoints[:i], []*Endpoint{ep}, old.Endpoints[i:])
-		}
-	case c.Op != command.DeleteRecord || !isEndpoint:
+		view.Endpoints = old.Endpoints.with(id, ep)
+	case c.Op == command.PutRecord:
+		view.App, err = record.App.Decode(value, s.vault.RecordCipher(a, c.Key))
+	case c.Op == command.DeleteRecord && isEndpoint:
+		view.Endpoints = old.Endpoints.with(id)
+	default:
 		return nil
-	case found:
-		view.account(old.Endpoints[i], -1)
-		view.Endpoints = slices.Concat(old.Endpoints[:i], old.Endpoints[i+1:])
 	}
 	if err != nil {
 		return nil // the next load reports it

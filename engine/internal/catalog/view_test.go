@@ -14,7 +14,7 @@ import (
 
 // contents returns what a view has from the records.
 func contents(v *View) []any {
-	return []any{v.App, append([]*Endpoint{}, v.Endpoints...), v.Operational, v.storedBytes, v.bytes()}
+	return []any{v.App, slices.Collect(v.Endpoints.All), v.Operational, v.Endpoints.storedBytes, v.bytes()}
 }
 
 func TestChangedViewEqualsLoadedViewAndLeavesEarlierOnes(t *testing.T) {

@@ -48,16 +48,25 @@ func (d *draft) pools() bool {
 }
 
 // choose selects the endpoints whose filters the message passes, and returns d.
-func (d *draft) choose(endpoints []*catalog.Endpoint) *draft {
-	d.endpoints = make([]*fanout.Endpoint, 0, len(endpoints))
-	for _, held := range endpoints {
-		switch ep := &held.Endpoint; {
-		case !ep.Subscribes(d.message.EventType, d.message.Channels):
-		case ep.Disabled:
-			d.missed = append(d.missed, ep.ID)
-		default:
-			d.endpoints = append(d.endpoints, ep)
-		}
+func (d *draft) choose(endpoints *catalog.EndpointList) *draft {
+	d.endpoints = make([]*fanout.Endpoint, 0, min(endpoints.Len(), usualEndpoints))
+	for ep := range endpoints.All {
+		d.offer(ep)
+	}
+	return d
+}
+
+// usualEndpoints bounds the space that a draft reserves, since few of many endpoints may subscribe.
+const usualEndpoints = 1024
+
+// offer selects an endpoint if the message passes its filters, and returns d.
+func (d *draft) offer(ep *fanout.Endpoint) *draft {
+	switch {
+	case !ep.Subscribes(d.message.EventType, d.message.Channels):
+	case ep.Disabled:
+		d.missed = append(d.missed, ep.ID)
+	default:
+		d.endpoints = append(d.endpoints, ep)
 	}
 	return d
 }

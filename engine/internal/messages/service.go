@@ -100,7 +100,7 @@ func (s *Service) Create(ctx context.Context, a account.ID, appRef string, m *fa
 		return created, false, err
 	}
 	d := draft{account: a, app: app.ID, message: *m, retention: retention, idempotency: idempotency, types: app.Types}
-	return s.create(ctx, term, d.choose(app.Endpoints))
+	return s.create(ctx, term, d.choose(&app.Endpoints))
 }
 
 // SendExample is like Create, but considers only one endpoint.
@@ -111,7 +111,7 @@ func (s *Service) SendExample(ctx context.Context, a account.ID, app, endpoint f
 		return created, err
 	}
 	d := draft{account: a, app: app, message: *m, directed: true}
-	created, _, err = s.create(ctx, term, d.choose([]*catalog.Endpoint{{Endpoint: *ep}}))
+	created, _, err = s.create(ctx, term, d.offer(ep))
 	if err == nil {
 		s.opts.Probe(a, endpoint)
 	}
