@@ -49,7 +49,8 @@ func TestKeys(t *testing.T) {
 	first := s.account()
 	a := s.do("POST", "/v1/keys", first, "")
 	second := a.want(201)
-	a.wantBody(`{"id":"key_[0-9a-z]{13}","prefix":"hp_live_[0-9A-Za-z]+","created_at":"TIME","api_key":"hp_live_[0-9A-Za-z]{32}"}`)
+	a.wantBody(`{"id":"key_[0-9a-z]{13}","prefix":"hp_live_[0-9A-Za-z]+","name":null,"scope":"full","payloads":true,` +
+		`"expires_at":null,"expired":false,"created_at":"TIME","last_used_at":null,"api_key":"hp_live_[0-9A-Za-z]{32}"}`)
 	key, id := second["api_key"].(string), second["id"].(string)
 	if prefix := second["prefix"].(string); !strings.HasPrefix(key, prefix) || len(prefix) > 16 {
 		t.Errorf("prefix %q", prefix)
@@ -59,7 +60,7 @@ func TestKeys(t *testing.T) {
 		t.Fatalf("%d keys", len(list))
 	}
 	for _, k := range list {
-		fields(t, "key", k, "id", "prefix", "created_at", "last_used_at")
+		fields(t, "key", k, "id", "prefix", "name", "scope", "payloads", "expires_at", "expired", "created_at", "last_used_at")
 		if k.(map[string]any)["last_used_at"] == nil {
 			t.Errorf("a key in use was never used: %v", k)
 		}
@@ -67,8 +68,8 @@ func TestKeys(t *testing.T) {
 	for _, body := range []string{`{`, `[]`, `null`, `{"name":"a","name":"b"}`, `{} {}`} {
 		s.do("POST", "/v1/keys", first, body).refused(400)
 	}
-	third := s.do("POST", "/v1/keys", first, `{"name":"ci"}`).want(201)
-	if fmt.Sprint(third["warnings"]) != `[unknown field "name" ignored]` {
+	third := s.do("POST", "/v1/keys", first, `{"label":"ci"}`).want(201)
+	if fmt.Sprint(third["warnings"]) != `[unknown field "label" ignored]` {
 		t.Errorf("warnings %v", third["warnings"])
 	}
 	s.do("POST", "/v1/keys", first, "").refused(400, "too many", "3")

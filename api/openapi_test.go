@@ -44,6 +44,23 @@ func TestOpenAPIHasEveryRoute(t *testing.T) {
 	}
 }
 
+// Both documents state the scope of each operation.
+func TestOpenAPIStatesTheScopeOfEveryRoute(t *testing.T) {
+	t.Parallel()
+	s, err := New(nil, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, root := range []string{"/v1/", "/api/v1/"} {
+		paths := checkerOf(t, root).Document().Paths
+		for _, r := range s.routesOf(root) {
+			if got := paths.Value(r.Path).GetOperation(r.Method).Extensions["x-scope"]; got != string(r.Scope) {
+				t.Errorf("%s %s: x-scope is %v, want %s", r.Method, r.Path, got, r.Scope)
+			}
+		}
+	}
+}
+
 // unbounded lists the values without a documented bound, with the reason. A bound that the server
 // does not enforce would be worse than none.
 var unbounded = byPlace(map[string][]string{
@@ -132,7 +149,8 @@ func TestDocumentedBounds(t *testing.T) {
 	f(native.MaxPage, "DeliveryPage properties data maxItems", "AccountPage properties data maxItems")
 	f(native.MaxRatePerSecond, "Bulk properties rate_per_second maximum", "Job properties rate_per_second maximum")
 	f(native.MaxAccountNameChars, "AccountName properties name maxLength", "AccountChange properties name maxLength",
-		"Account properties name maxLength", "NewAccount properties name maxLength")
+		"Account properties name maxLength", "NewAccount properties name maxLength",
+		"KeyRequest properties name maxLength", "OperatorTokenRequest properties name maxLength")
 	f(int(native.MaxOverlap.Seconds()), "SecretRotate properties overlap_seconds maximum")
 	f(engine.MaxRatePerMinute, "AccountChange properties rate_limit_per_minute maximum", "Account properties rate_limit_per_minute maximum")
 	f(targeturl.MaxHostBytes, "DomainName properties domain maxLength", "Filter properties host maxLength")
@@ -289,6 +307,10 @@ func (r *tour) particular() {
 	r.ask(s, 404, "DELETE", "/v1/domains/{domain}", "never.example", key, "")
 	r.ask(s, 404, "GET", "/v1/deliveries/{id}", "hr_x", key, "")
 	r.ask(s, 404, "DELETE", "/v1/keys/{id}", "key_x", key, "")
+	last := s.do("GET", "/v1/session", key, "").want(200)["key"].(map[string]any)["id"].(string)
+	s.do("POST", "/v1/keys", key, `{"scope":"read"}`).want(201)
+	r.ask(s, 409, "DELETE", "/v1/keys/{id}", last, key, "")
+	r.ask(s, 404, "DELETE", "/v1/operator-tokens/{id}", last, adminToken, "")
 	r.ask(s, 429, "POST", "/v1/send", "", key, `{"target":"https://your-app.com/"}`)
 
 	closed := startServer(r.t, Options{}, nil)

@@ -230,6 +230,30 @@ func (p *proxy) forward(ctx context.Context, leader string, client *fasthttp.Req
 	return true, nil
 }
 
+// askTimeout bounds the delay that an unreachable leader causes on a local route.
+const askTimeout = 2 * time.Second
+
+// askLeader implements web.Env.AskLeader.
+func (s *Server) askLeader(key []byte, method, uri string) (status int, body []byte) {
+	leader, self, _ := s.o.Cluster.Leader()
+	if leader == "" || self {
+		return 0, nil
+	}
+	ctx, cancel := context.WithTimeout(s.env.Context, askTimeout)
+	defer cancel()
+	var req fasthttp.Request
+	var resp fasthttp.Response
+	req.Header.SetMethod(method)
+	req.Header.SetHost("localhost")
+	req.Header.SetRequestURI(uri)
+	req.Header.Set(headerForwarded, "true")
+	req.Header.Set(fasthttp.HeaderAuthorization, "Bearer "+string(key))
+	if s.o.Cluster.Ask(ctx, leader, &req, &resp) != nil || len(resp.Header.Peek(headerNotLeading)) > 0 {
+		return 0, nil
+	}
+	return resp.StatusCode(), resp.Body()
+}
+
 // await waits for a change of leadership or the end of a transfer.
 func (p *proxy) await(ctx context.Context, changed, transferred <-chan struct{}, timeout time.Duration) error {
 	defer p.waiting.Add(-1)

@@ -49,7 +49,7 @@ func New(e *engine.Engine, o Options) (*Server, error) {
 	s := &Server{o: o, engine: e, sends: newSendParser(e, &o), now: time.Now, scrubWait: defaultScrubWait}
 	s.health = &health{o: &s.o, engine: e, draining: &s.draining}
 	s.env = &web.Env{
-		Engine: e, Log: o.Logger, Metrics: metrics.NewSet(), Ready: s.health.ready, Cluster: o.Cluster,
+		Engine: e, Log: o.Logger, Metrics: metrics.NewSet(), Ready: s.health.ready, Cluster: o.Cluster, AskLeader: s.askLeader,
 		RequestBytes: o.RequestBytes, BatchBytes: o.BatchBytes, MaxWarnings: o.Warnings, RetryAfter: o.OverloadedRetryAfter,
 		Targets: &s.sends.Targets, TrustedTargets: &s.sends.TrustedTargets,
 	}

@@ -37,6 +37,9 @@ func (r *tour) secrets(s *testServer, key string) {
 	further := r.ask(s, 201, "POST", "/v1/keys", "", key, "").want(201)["id"].(string)
 	r.ask(s, 200, "GET", "/v1/keys", "", key, "")
 	r.ask(s, 204, "DELETE", "/v1/keys/{id}", further, key, "")
+	token := r.ask(s, 201, "POST", "/v1/operator-tokens", "", adminToken, `{"scope":"read"}`).want(201)["id"].(string)
+	r.ask(s, 200, "GET", "/v1/operator-tokens", "", adminToken, "")
+	r.ask(s, 204, "DELETE", "/v1/operator-tokens/{id}", token, adminToken, "")
 }
 
 func (r *tour) domains(s *testServer, key string) {

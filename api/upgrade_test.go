@@ -46,6 +46,11 @@ func (r *tour) duringUpgrade() {
 	r.ask(s, 409, "POST", "/v1/svix/token", "", adminToken, "").refused(409, "n2", "upgrade")
 	s.do("POST", "/api/v1/app", created["api_key"].(string), `{"name":"a"}`).wantCode(503, "upgrade_required", "n2")
 	key := created["api_key"].(string)
+	for _, options := range []string{`{"name":"a"}`, `{"scope":"read"}`, `{"payloads":false}`, `{"expires_at":"9000-01-01T00:00:00Z"}`} {
+		r.ask(s, 409, "POST", "/v1/keys", "", key, options).refused(409, "n2", "upgrade")
+	}
+	r.ask(s, 201, "POST", "/v1/keys", "", key, `{"scope":"full","payloads":true}`)
+	r.ask(s, 409, "POST", "/v1/operator-tokens", "", adminToken, `{"scope":"backup"}`).refused(409, "n2", "upgrade")
 	r.ask(s, 409, "POST", "/v1/dead-letters/replay", "", key, `{"filter":{"cause":"timeout"}}`).refused(409, "n2", "upgrade")
 	r.ask(s, 409, "POST", "/v1/deliveries/cancel", "", key, `{"filter":{"destination":"flow:a"}}`)
 	r.ask(s, 409, "DELETE", "/v1/dead-letters?response_status=5xx", "", key, "")

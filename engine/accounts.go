@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"crypto/sha256"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -22,9 +21,6 @@ type NewAccount = accounts.NewAccount
 
 // An AccountChange describes an update of an account. Nil fields are left unchanged.
 type AccountChange = accounts.AccountChange
-
-// A Key is an API key without its secret.
-type Key = accounts.Key
 
 // A Rotation is the outcome of RotateSigningSecret.
 type Rotation = accounts.Rotation
@@ -84,39 +80,6 @@ func (e *Engine) DeleteAccount(ctx context.Context, id AccountID) error {
 // Accounts returns the ids of all accounts.
 func (e *Engine) Accounts() []AccountID {
 	return e.state().Directory().Accounts()
-}
-
-// Authenticate returns the account that owns an API key, or ErrUnauthorized.
-func (e *Engine) Authenticate(apiKey []byte) (AccountID, error) {
-	return e.accounts.Authenticate(apiKey)
-}
-
-// FindKey returns the account and the id of an API key, without recording a use.
-func (e *Engine) FindKey(apiKey []byte) (AccountID, KeyID, bool) {
-	return e.state().Directory().Authenticate(account.HashKey(apiKey))
-}
-
-// KeyHash returns the SHA-256 hash of an API key, unless the key has been revoked.
-func (e *Engine) KeyHash(a AccountID, id KeyID) ([sha256.Size]byte, bool) {
-	k, ok := e.state().Directory().Key(a, id)
-	return k.Hash, ok
-}
-
-// Keys returns the API keys of an account, oldest first.
-func (e *Engine) Keys(_ context.Context, a AccountID) ([]Key, error) {
-	return e.accounts.Keys(a)
-}
-
-// CreateKey creates an API key and returns its text, which is not stored. It returns ErrTooMany if
-// the account already has Options.KeysPerAccount keys.
-func (e *Engine) CreateKey(ctx context.Context, a AccountID) (Key, string, error) {
-	return e.accounts.CreateKey(ctx, a)
-}
-
-// RevokeKey revokes an API key with immediate effect. It returns ErrNotFound if the account has no
-// such key.
-func (e *Engine) RevokeKey(ctx context.Context, a AccountID, id KeyID) error {
-	return e.accounts.RevokeKey(ctx, a, id)
 }
 
 // RotateSigningSecret creates a new signing secret. Earlier secrets expire within overlap. Until

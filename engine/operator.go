@@ -9,7 +9,7 @@ import (
 )
 
 // OperatorAccount is the reserved account that sends operator events. It is created at the first
-// start with an events target. Other accounts get random ids that differ from it.
+// start with an events target, or with the first operator token. Other accounts get random ids that differ from it.
 const OperatorAccount AccountID = core.OperatorAccount
 
 // EventOptions configure which problems are reported to the operator, and where.

@@ -108,6 +108,7 @@ type Key struct {
 	Prefix    string // first characters, for recognition
 	CreatedAt time.Time
 	LastUsed  time.Time // the last recorded use; zero if none
+	KeyOptions
 }
 
 // A Domain is a destination domain of an account.
@@ -120,12 +121,14 @@ type Domain struct {
 }
 
 // Versions of the encodings. Version 1 can still be read: it has one non-expiring secret per
-// account and no last use per key. Only trusted accounts are written as version 3, because the
-// previous release cannot read it.
+// account and no last use per key. Only trusted accounts and keys with options are written as
+// version 3, because earlier releases cannot read it. They refuse such a key instead of taking it for
+// a full one.
 const (
 	accountVersion        = 2
 	trustedAccountVersion = 3 // otherwise as version 2
 	keyVersion            = 2
+	optionsKeyVersion     = 3 // version 2 and the options
 	domainVersion         = 1
 )
 
@@ -176,19 +179,26 @@ func (a *Account) Read(r *wire.Reader) {
 
 // Append appends the encoding of k.
 func (k *Key) Append(dst []byte) []byte {
-	dst = append(dst, keyVersion)
+	version := byte(keyVersion)
+	if !k.KeyOptions.IsZero() {
+		version = optionsKeyVersion
+	}
+	dst = append(dst, version)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(k.Account))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(k.ID))
 	dst = append(dst, k.Hash[:]...)
 	dst = wire.AppendString(dst, k.Prefix)
 	dst = binary.AppendVarint(dst, k.CreatedAt.UnixMilli())
-	return appendTime(dst, k.LastUsed)
+	if dst = appendTime(dst, k.LastUsed); version == optionsKeyVersion {
+		dst = k.KeyOptions.append(dst)
+	}
+	return dst
 }
 
 // Read decodes a key from r. Strings alias r's input.
 func (k *Key) Read(r *wire.Reader) {
 	v := r.Byte()
-	if v < 1 || v > keyVersion {
+	if v < 1 || v > optionsKeyVersion {
 		r.Fail()
 	}
 	k.Account = ID(r.Uint64())
@@ -196,9 +206,12 @@ func (k *Key) Read(r *wire.Reader) {
 	copy(k.Hash[:], r.Fixed(len(k.Hash)))
 	k.Prefix = r.String()
 	k.CreatedAt = readTime(r)
-	k.LastUsed = time.Time{}
+	k.LastUsed, k.KeyOptions = time.Time{}, KeyOptions{}
 	if v > 1 {
 		k.LastUsed = readOptionalTime(r)
+	}
+	if v == optionsKeyVersion {
+		k.KeyOptions.read(r)
 	}
 }
 

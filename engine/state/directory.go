@@ -53,17 +53,26 @@ func newDirectory() *Directory {
 	}
 }
 
-// Authenticate finds an API key and its account by the key's hash. Its timing reveals nothing about
-// a key: only hashes are compared, and the final comparison takes constant time.
-func (d *Directory) Authenticate(hash [sha256.Size]byte) (account.ID, account.KeyID, bool) {
+// KeyByHash finds a key by the hash of its text. Its timing reveals nothing about a key: only hashes
+// are compared, and the final comparison takes constant time.
+func (d *Directory) KeyByHash(hash [sha256.Size]byte) (account.Key, bool) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	ref, ok := d.keys[hash]
 	if !ok {
-		return 0, 0, false
+		return account.Key{}, false
 	}
 	k := d.accounts[ref.account].keys[ref.id]
-	return ref.account, ref.id, subtle.ConstantTimeCompare(k.Hash[:], hash[:]) == 1
+	return k, subtle.ConstantTimeCompare(k.Hash[:], hash[:]) == 1
+}
+
+// Authenticate is like KeyByHash, but returns only the ids, and so finds no restricted key.
+func (d *Directory) Authenticate(hash [sha256.Size]byte) (account.ID, account.KeyID, bool) {
+	k, ok := d.KeyByHash(hash)
+	if !ok || k.Restricted() {
+		return 0, 0, false
+	}
+	return k.Account, k.ID, true
 }
 
 // Account returns the account with the given id.

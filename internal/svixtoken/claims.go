@@ -2,7 +2,7 @@
 //
 // An organization's token has the organization's id as its subject. An application's token has
 // the application's id as its subject, and the organization's in the claim "org". The claims
-// "capabilities" and "generation" are Harepost's own. The package has no I/O and no goroutines.
+// "capabilities", "generation" and "key" are Harepost's own. The package has no I/O and no goroutines.
 package svixtoken
 
 import (
@@ -41,6 +41,7 @@ type Claims struct {
 	FeatureFlags []string
 	Capabilities []string // nil: all
 	Generation   uint64   // see fanout.App.TokenGeneration
+	Key          uint64   // the id of the restricted API key that made the token, or 0
 }
 
 // OrgClaims returns the claims of an organization's token that is valid for ten years.
@@ -59,10 +60,18 @@ func (c *Claims) Expired(now time.Time) bool {
 // payload is the JSON form of Claims.
 type payload struct {
 	jwt.RegisteredClaims
-	Org          *string  `json:"org,omitempty"`
-	FeatureFlags []string `json:"feature_flags,omitempty"`
-	Capabilities []string `json:"capabilities,omitzero"`
-	Generation   uint64   `json:"generation,omitempty"`
+	Org          *string   `json:"org,omitempty"`
+	FeatureFlags []string  `json:"feature_flags,omitempty"`
+	Capabilities []string  `json:"capabilities,omitzero"`
+	Generation   uint64    `json:"generation,omitempty"`
+	Key          *keyClaim `json:"key,omitempty"`
+}
+
+// A keyClaim replaces the claim "org" in a token that depends on an API key. A server that would
+// ignore the key's restrictions therefore refuses the token.
+type keyClaim struct {
+	Org string `json:"org"`
+	ID  uint64 `json:"id,string"`
 }
 
 func (c *Claims) encode(now time.Time) *payload {
@@ -74,6 +83,9 @@ func (c *Claims) encode(now time.Time) *payload {
 	}
 	if c.IsApp() {
 		p.Org, p.Subject = new(p.Subject), string(ksuid.Append(nil, appPrefix, c.App))
+		if c.Key != 0 {
+			p.Org, p.Key = nil, &keyClaim{*p.Org, c.Key}
+		}
 	}
 	return p
 }
@@ -88,6 +100,9 @@ func (p *payload) decode(now time.Time) (Claims, error) {
 	var c Claims
 	if p.ExpiresAt != nil {
 		c.ExpiresAt = p.ExpiresAt.Time
+	}
+	if p.Key != nil {
+		p.Org, c.Key = &p.Key.Org, p.Key.ID
 	}
 	var ok bool
 	if p.Org == nil {

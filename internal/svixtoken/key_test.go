@@ -67,6 +67,22 @@ func TestVerifyAcceptsKnownToken(t *testing.T) {
 	}
 }
 
+// Without the claim "org", a server that does not know the claim "key" finds no organization in "sub".
+func TestTokenOfRestrictedKeyHasNoOrgClaim(t *testing.T) {
+	k, want := mustKey(t, "", secret), Claims{Org: org, App: [20]byte{1}, Key: 1<<63 + 1}
+	token, err := k.Sign(want, now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := k.Verify(token, now); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("Verify = %+v, %v", got, err)
+	}
+	claims := jwt.MapClaims{}
+	if _, _, err := jwt.NewParser().ParseUnverified(token, claims); err != nil || claims["org"] != nil {
+		t.Errorf("claims %v, %v", claims, err)
+	}
+}
+
 func TestKeyVerifiesOnlyItsOwnAlgorithm(t *testing.T) {
 	rsaKey, _ := rsa.GenerateKey(rand.Reader, minRSABits)
 	_, edKey, _ := ed25519.GenerateKey(nil)

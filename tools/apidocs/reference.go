@@ -29,7 +29,7 @@ func reference(openapi []byte) ([]byte, error) {
 	d.printf("# API reference\n\n")
 	d.printf("Generated from [api/openapi.json](../api/openapi.json) by `make api-docs`: do not edit. A server has the file under `/v1/openapi.json`.\n\n")
 	d.printf("%s\n\n", d.root.get("info").text("description"))
-	d.printf("Routes that say *key* require `Authorization: Bearer hp_live_...`; *admin* is the server's admin token; *session* is a [cookie](#sessions) for either.\n\n")
+	d.printf("Routes that say *key* require `Authorization: Bearer hp_live_...`; *admin* is the server's admin token or an operator token; *session* is a [cookie](#sessions) for either.\n\n")
 	for _, tag := range d.root.list("tags") {
 		d.tag(tag)
 	}
@@ -70,7 +70,7 @@ func (d *document) operation(path, method string, op *object) {
 	d.responses(op.get("responses"))
 }
 
-// access lists the credentials that an operation accepts.
+// access lists the credentials that an operation accepts, and the scope that they need.
 func access(op *object) string {
 	words := []string{}
 	for _, way := range op.list("security") {
@@ -84,7 +84,11 @@ func access(op *object) string {
 	if len(words) == 0 {
 		return ""
 	}
-	return " (*" + strings.Join(words, " or ") + "*)"
+	text := "*" + strings.Join(words, " or ") + "*"
+	if scope := op.text("x-scope"); scope != "" && scope != "none" {
+		text += "; scope `" + scope + "`"
+	}
+	return " (" + text + ")"
 }
 
 func (d *document) parameters(list []*object) {

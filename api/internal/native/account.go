@@ -41,7 +41,7 @@ func (h *Handlers) CreateAccount(c *web.Call) error {
 	create := h.Engine.CreateAccount
 	if *change.Trusted {
 		create = h.Engine.CreateTrustedAccount
-		if !h.TrustedAccounts && !h.mayTrust(c) {
+		if !h.TrustedAccounts && c.Caller.Kind != web.AdminToken {
 			return errTrustNeedsAdmin
 		}
 	}
@@ -60,7 +60,8 @@ func (h *Handlers) CreateAccount(c *web.Call) error {
 	}{a.ID.String(), a.Name, created.APIKey, created.SigningSecret, a.Trusted, a.CreatedAt}, w)
 }
 
-func checkAccountName(name string) error {
+// checkName validates the name of an account or a key.
+func checkName(name string) error {
 	if n, ok := jsondec.IsPrintable([]byte(name)); !ok || n == 0 || n > MaxAccountNameChars {
 		return problem.RefusedValue("name", name, "it must have 1 to "+strconv.Itoa(MaxAccountNameChars)+
 			" printable characters, without a space at either end")
@@ -134,7 +135,7 @@ func accountField(d *jsondec.Decoder, name []byte, change *engine.AccountChange)
 		}
 		text := string(v)
 		change.Name = &text
-		return checkAccountName(text)
+		return checkName(text)
 	case "suspended":
 		v, given, err := d.ReadBool("suspended")
 		if given {

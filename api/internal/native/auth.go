@@ -1,8 +1,11 @@
 package native
 
 import (
+	"bytes"
+	"cmp"
 	"net/url"
 
+	"github.com/go-json-experiment/json"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/conns"
@@ -17,8 +20,8 @@ const (
 	Account  web.Access = iota + 1 // an API key; with the console on, also the admin token with account_id
 	Owner                          // like Account, but account_id always works and requires the admin token
 	Overview                       // like Owner, but the admin token alone stands for all accounts
-	Signup                         // the admin token; none for POST with open sign-up
-	Admin                          // the admin token
+	Signup                         // like Admin; no credentials for POST with open sign-up
+	Admin                          // the admin token, for which an operator token can stand on all of these
 )
 
 var (
@@ -26,6 +29,11 @@ var (
 		Status:  fasthttp.StatusUnauthorized,
 		Message: "admin token is missing or invalid",
 		Detail:  "send it as \"Authorization: Bearer <admin token>\"",
+	}
+	errOperatorToken = &problem.Problem{
+		Status:  fasthttp.StatusUnauthorized,
+		Message: "operator token is invalid",
+		Detail:  "it is mistyped or revoked, or the admin token has changed; create a new one with the admin token",
 	}
 	errSignupClosed = &problem.Problem{
 		Status:  fasthttp.StatusForbidden,
@@ -58,32 +66,25 @@ func (h *Handlers) authorize(c *web.Call) (err error) {
 			c.HTTP.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
 		}
 	}
-	c.Caller = web.Caller{Kind: web.AdminToken, Scope: web.Full}
-	if _, id, ok := h.Engine.FindKey(key); ok {
-		c.Caller.Kind, c.Caller.Key = web.APIKey, id
-	} else if !h.IsAdmin(key) {
-		c.Caller.Kind = web.Anonymous
+	named := len(accountParameter(c.HTTP.URI())) > 0
+	switch access := c.Route.Access; {
+	case access == Account:
+		c.Account, c.Caller, err = h.accountOf(key, c.HTTP.URI())
+	case (access == Owner || access == Overview) && named:
+		c.Account, c.Caller, err = h.namedAccount(key, c.HTTP.URI())
+	case access == Overview && h.claimsOperator(key):
+		c.Account = engine.AllAccounts
+		c.Caller, err = h.authenticateOperator(key, errAdminClosed)
+	case access == Owner || access == Overview:
+		c.Account, c.Caller, err = h.authenticate(key)
+	case access == Signup && c.HTTP.IsPost():
+		c.Caller, err = h.authorizeSignup(c, key)
+	case c.Route.Flags&web.Local != 0 && h.IsFollower() && isOperatorToken(key):
+		c.Caller, err = h.authenticateOnLeader(key)
+	default:
+		c.Caller, err = h.authenticateOperator(key, errAdminClosed)
 	}
-	switch c.Route.Access {
-	case Account:
-		var byOperator bool
-		c.Account, byOperator, err = h.accountOf(key, c.HTTP.URI())
-		c.State = onBehalf(byOperator)
-		return err
-	case Owner:
-		return h.authorizeOwner(c, key)
-	case Overview:
-		if len(accountParameter(c.HTTP.URI())) == 0 && h.IsAdmin(key) {
-			c.Account = engine.AllAccounts
-			return nil
-		}
-		return h.authorizeOwner(c, key)
-	case Signup:
-		if c.HTTP.IsPost() {
-			return h.authorizeSignup(c, key)
-		}
-	}
-	return h.authorizeAdmin(key, errAdminClosed)
+	return err
 }
 
 // credential returns the request's bearer token, or else the key of its session, or nil.
@@ -96,27 +97,11 @@ func (h *Handlers) credential(header *fasthttp.RequestHeader) ([]byte, error) {
 
 // accountOf returns an API key's account, or the account that the operator names with account_id.
 // With an API key, account_id is left to the handler as an unknown parameter.
-func (h *Handlers) accountOf(key []byte, u *fasthttp.URI) (id engine.AccountID, byOperator bool, err error) {
-	if text := accountParameter(u); len(text) > 0 && h.Console && h.IsAdmin(key) {
-		id, err = h.namedAccount(text)
-		return id, true, err
+func (h *Handlers) accountOf(key []byte, u *fasthttp.URI) (engine.AccountID, web.Caller, error) {
+	if len(accountParameter(u)) > 0 && h.Console && h.claimsOperator(key) {
+		return h.namedAccount(key, u)
 	}
-	id, err = h.authenticate(key)
-	return id, false, err
-}
-
-// authorizeOwner accepts an account's key, or the admin token with ?account_id=.
-func (h *Handlers) authorizeOwner(c *web.Call, key []byte) (err error) {
-	text := accountParameter(c.HTTP.URI())
-	if len(text) == 0 {
-		c.Account, err = h.authenticate(key)
-		return err
-	}
-	if err := h.authorizeAdmin(key, errAdminClosed); err != nil {
-		return err
-	}
-	c.Account, err = h.namedAccount(text)
-	return err
+	return h.authenticate(key)
 }
 
 // accountParameter returns the value of account_id, or nil.
@@ -127,24 +112,26 @@ func accountParameter(u *fasthttp.URI) []byte {
 	return u.QueryArgs().Peek("account_id")
 }
 
-// namedAccount returns the existing account for a value of account_id.
-func (h *Handlers) namedAccount(text []byte) (engine.AccountID, error) {
+// namedAccount authenticates the operator, and returns the existing account that account_id names.
+func (h *Handlers) namedAccount(key []byte, u *fasthttp.URI) (engine.AccountID, web.Caller, error) {
+	caller, err := h.authenticateOperator(key, errAdminClosed)
+	if err != nil {
+		return 0, caller, err
+	}
+	text := accountParameter(u)
 	id, err := engine.ParseAccountID(string(text))
 	if err != nil {
-		return 0, problem.Invalid("account_id", problem.Quote(text), "an id such as acc_...")
+		return 0, caller, problem.Invalid("account_id", problem.Quote(text), "an id such as acc_...")
 	}
 	_, err = h.Engine.Account(h.Context, id)
-	return id, err
+	return id, caller, err
 }
-
-// onBehalf is the State on Account routes. It is true if the operator has named the account.
-type onBehalf bool
 
 // hideAccountParameter hides the operator's account_id from a handler. It restores the parameter,
 // because the request is authorized again after a change of leader.
-func hideAccountParameter(handle web.Handler) web.Handler {
+func (h *Handlers) hideAccountParameter(handle web.Handler) web.Handler {
 	return func(c *web.Call) error {
-		if c.State == onBehalf(true) {
+		if c.Caller.IsOperator() && h.Console && len(accountParameter(c.HTTP.URI())) > 0 {
 			args := c.HTTP.QueryArgs()
 			args.Del("account_id")
 			defer args.Set("account_id", c.Account.String())
@@ -153,35 +140,82 @@ func hideAccountParameter(handle web.Handler) web.Handler {
 	}
 }
 
-func (h *Handlers) authorizeSignup(c *web.Call, key []byte) error {
-	if h.OpenSignup && !h.IsAdmin(key) {
-		return checkOrigin(c.HTTP.Request.Header.Peek(fasthttp.HeaderOrigin))
+func (h *Handlers) authorizeSignup(c *web.Call, key []byte) (web.Caller, error) {
+	if h.OpenSignup && !h.claimsOperator(key) {
+		return web.Caller{Scope: web.Full}, checkOrigin(c.HTTP.Request.Header.Peek(fasthttp.HeaderOrigin))
 	}
-	return h.authorizeAdmin(key, errSignupClosed)
+	return h.authenticateOperator(key, errSignupClosed)
 }
 
-// authorizeAdmin requires the admin token. It returns closed if the server has none.
-func (h *Handlers) authorizeAdmin(key []byte, closed error) error {
-	if h.AdminHash.Load() == nil {
-		return closed
-	}
-	if !h.IsAdmin(key) {
-		return errAdminToken
-	}
-	return nil
+var adminCaller = web.Caller{Kind: web.AdminToken, Scope: web.Full}
+
+func isOperatorToken(key []byte) bool {
+	return bytes.HasPrefix(key, []byte(engine.OperatorTokenPrefix))
 }
 
-// authenticate returns the account of an API key. The admin token is a key of the operator's
-// account, if that account exists.
-func (h *Handlers) authenticate(key []byte) (engine.AccountID, error) {
-	id, err := h.Engine.Authenticate(key)
-	if err == nil || !h.IsAdmin(key) {
-		return id, err
+// claimsOperator reports whether key is the admin token, or has the form of an operator token.
+func (h *Handlers) claimsOperator(key []byte) bool { return h.IsAdmin(key) || isOperatorToken(key) }
+
+// authenticateOperator requires the admin token or an operator token. It returns closed if the
+// server has no admin token.
+func (h *Handlers) authenticateOperator(key []byte, closed error) (web.Caller, error) {
+	switch {
+	case h.AdminHash.Load() == nil:
+		return web.Caller{}, closed
+	case h.IsAdmin(key):
+		return adminCaller, nil
+	case !isOperatorToken(key):
+		return web.Caller{}, errAdminToken
 	}
-	if _, absent := h.Engine.Account(h.Context, engine.OperatorAccount); absent != nil {
-		return 0, err
+	_, caller, err := h.authenticate(key)
+	return caller, err
+}
+
+// authenticateOnLeader authenticates an operator token on a follower's local route. The leader
+// decides, because it knows the newest tokens and records their use. Without a leader this node's
+// state decides, so that a backup still works.
+func (h *Handlers) authenticateOnLeader(key []byte) (web.Caller, error) {
+	caller, err := h.authenticateOperator(key, errAdminClosed)
+	if err == errAdminClosed || caller.Kind == web.AdminToken {
+		return caller, err
 	}
-	return engine.OperatorAccount, nil
+	var s sessionJSON
+	switch status, body := h.AskLeader(key, fasthttp.MethodGet, sessionPath); {
+	case status == fasthttp.StatusUnauthorized:
+		return web.Caller{}, cmp.Or[error](err, errOperatorToken)
+	case status != fasthttp.StatusOK || json.Unmarshal(body, &s) != nil || s.Key == nil:
+		return caller, err
+	}
+	caller = web.Caller{Kind: web.OperatorToken, Scope: s.Scope, NoPayloads: !s.Payloads}
+	if s.Key.Name != nil {
+		caller.KeyName = *s.Key.Name
+	}
+	caller.Key, err = engine.ParseKeyID(s.Key.ID)
+	return caller, err
+}
+
+// authenticate returns the account of an API key. The admin token and the operator tokens are keys
+// of the operator's account, if that account exists.
+func (h *Handlers) authenticate(key []byte) (engine.AccountID, web.Caller, error) {
+	k, err := h.findKey(key)
+	if err == nil {
+		return k.Account, web.CallerOf(&k), nil
+	}
+	if h.IsAdmin(key) {
+		if _, absent := h.Engine.Account(h.Context, engine.OperatorAccount); absent == nil {
+			return engine.OperatorAccount, adminCaller, nil
+		}
+	}
+	return 0, web.Caller{}, err
+}
+
+// findKey returns an API key or an operator token, and records its use.
+func (h *Handlers) findKey(key []byte) (engine.Key, error) {
+	k, err := h.Engine.AuthenticateKey(key)
+	if isOperatorToken(key) && (err == engine.ErrUnauthorized || h.AdminHash.Load() == nil) {
+		return engine.Key{}, errOperatorToken
+	}
+	return k, err
 }
 
 // identify implements web.Dialect.Identify.
@@ -190,9 +224,9 @@ func (h *Handlers) identify(header *fasthttp.RequestHeader) conns.Payer {
 	if len(key) == 0 {
 		return conns.Anonymous
 	}
-	switch id, err := h.Engine.Authenticate(key); {
+	switch k, err := h.findKey(key); {
 	case err == nil:
-		return conns.Payer{Account: id}
+		return conns.Payer{Account: k.Account}
 	case h.IsAdmin(key):
 		return conns.Payer{Account: engine.OperatorAccount}
 	}
@@ -203,16 +237,9 @@ func (h *Handlers) identify(header *fasthttp.RequestHeader) conns.Payer {
 func (h *Handlers) checkKey(c *web.Call) error {
 	key, err := h.credential(&c.HTTP.Request.Header)
 	if err == nil {
-		_, err = h.authenticate(key)
+		_, _, err = h.authenticate(key)
 	}
 	return err
-}
-
-// mayTrust reports whether the request may create a trusted account. Without open sign-up, the
-// route has checked the token.
-func (h *Handlers) mayTrust(c *web.Call) bool {
-	key, _ := h.credential(&c.HTTP.Request.Header) // nil after an error
-	return !h.OpenSignup || h.IsAdmin(key)
 }
 
 // checkOrigin keeps web pages out of open sign-up. With DNS rebinding, a page could obtain an API

@@ -13,6 +13,12 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
+var errNoPayloads = &problem.Problem{
+	Status:  fasthttp.StatusForbidden,
+	Message: "this key is barred from payloads",
+	Detail:  "leave out include=payload, or use a key that may read them",
+}
+
 // GetDelivery handles GET /v1/deliveries/{id}.
 func (h *Handlers) GetDelivery(c *web.Call) error {
 	id, err := engine.ParseDeliveryID(c.PathValue("id"))
@@ -23,6 +29,9 @@ func (h *Handlers) GetDelivery(c *web.Call) error {
 	switch include := string(c.HTTP.QueryArgs().Peek("include")); include {
 	case "":
 	case "payload":
+		if c.Caller.NoPayloads {
+			return errNoPayloads
+		}
 		o.Payload = true
 	default:
 		return problem.Invalid("include", problem.Quote([]byte(include)), "payload")
@@ -33,9 +42,9 @@ func (h *Handlers) GetDelivery(c *web.Call) error {
 	}
 	var payload *payloadJSON
 	if o.Payload {
-		payload = showPayload(&d)
+		payload = showPayload(&c.Caller, &d)
 	}
-	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showDelivery(&d), showOrdering(&d), payload)
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showDelivery(&c.Caller, &d), showOrdering(&d), payload)
 }
 
 // ListDeliveries handles GET /v1/deliveries, newest first.

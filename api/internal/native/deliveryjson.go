@@ -3,11 +3,13 @@ package native
 import (
 	"encoding/base64"
 	"net/url"
+	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -61,10 +63,10 @@ type deliveryJSON struct {
 	engine.Params // the json tag of a new parameter is all that it needs here
 }
 
-func showDelivery(d *engine.Delivery) deliveryJSON {
+func showDelivery(to *web.Caller, d *engine.Delivery) deliveryJSON {
 	return deliveryJSON{
 		deliveryHead: showHead(d),
-		Attempts:     jsonenc.Each(d.Attempts, func(a *engine.Attempt) attemptJSON { return showAttempt(a, d.Target) }),
+		Attempts:     jsonenc.Each(d.Attempts, func(a *engine.Attempt) attemptJSON { return showAttempt(to, a, d.Target) }),
 		Metadata:     d.Metadata, Labels: d.Labels, MaxAttempts: d.MaxAttempts,
 		NextAttemptAt: jsonenc.TimeOrNull(d.NextAttemptAt), ExpiresAt: jsonenc.TimeOrNull(d.ExpiresAt),
 		WaitingFor: d.WaitingFor, HeldBy: d.HeldBy, FlowKey: jsonenc.OrNull(d.FlowKey), BodyBytes: d.BodyBytes,
@@ -98,10 +100,11 @@ type payloadJSON struct {
 	Dropped  bool          `json:"body_dropped,omitzero"`
 }
 
-func showPayload(d *engine.Delivery) *payloadJSON {
+// showPayload masks credentials. Any header may be one, so only the full scope sees their values.
+func showPayload(to *web.Caller, d *engine.Delivery) *payloadJSON {
 	p := &payloadJSON{Dropped: d.BodyDropped, Headers: func(yield func(name, value string) bool) {
 		for _, h := range d.Headers {
-			if sendreq.IsCredential(h.Name) {
+			if sendreq.IsCredential(h.Name) || to.Scope != web.Full && !strings.EqualFold(h.Name, "Content-Type") {
 				h.Value = sendreq.Masked
 			}
 			if !yield(h.Name, h.Value) {
@@ -154,7 +157,7 @@ type timingJSON struct {
 }
 
 // showAttempt returns an attempt to deliver to target.
-func showAttempt(a *engine.Attempt, target string) attemptJSON {
+func showAttempt(to *web.Caller, a *engine.Attempt, target string) attemptJSON {
 	t, ms := &a.Timing, jsonenc.Millis
 	v := attemptJSON{
 		Number: a.Number, Outcome: a.Outcome.String(), HTTPStatus: jsonenc.OrNull(a.HTTPStatus),
@@ -165,6 +168,9 @@ func showAttempt(a *engine.Attempt, target string) attemptJSON {
 	}
 	if a.URL != "" && a.URL != target {
 		v.Target, target = a.URL, a.URL
+	}
+	if to.NoPayloads {
+		return v
 	}
 	if len(a.ResponseBody) > 0 {
 		v.Body, v.Encoding = showBytes(a.ResponseBody)

@@ -17,6 +17,8 @@ import (
 const (
 	sendPath  = "/v1/send"
 	batchPath = "/v1/send/batch"
+
+	sessionPath = "/v1/session"
 )
 
 // Dialect returns the API under /v1, with further routes that follow its conventions.
@@ -24,7 +26,7 @@ func (h *Handlers) Dialect(more ...web.Route) *web.Dialect {
 	routes := append(h.routes(), more...)
 	for i := range routes {
 		if routes[i].Access == Account {
-			routes[i].Handle = hideAccountParameter(routes[i].Handle)
+			routes[i].Handle = h.hideAccountParameter(routes[i].Handle)
 		}
 	}
 	return &web.Dialect{
@@ -63,7 +65,7 @@ func (h *Handlers) routes() []web.Route {
 		{Method: "POST", Path: "/v1/destinations/{host}/pause", Access: Owner, Scope: web.Full, Handle: h.PauseDestination},
 		{Method: "POST", Path: "/v1/destinations/{host}/resume", Access: Owner, Scope: web.Full, Handle: h.ResumeDestination},
 		{Method: "GET", Path: "/v1/keys", Access: Account, Scope: web.Full, Handle: h.ListKeys},
-		{Method: "POST", Path: "/v1/keys", Access: Account, Scope: web.Full, Handle: h.CreateKey},
+		{Method: "POST", Path: "/v1/keys", Access: Account, Scope: web.Full, Handle: h.CreateKey, Around: h.guardNewKey},
 		{Method: "DELETE", Path: "/v1/keys/{id}", Access: Account, Scope: web.Full, Handle: h.DeleteKey},
 		{Method: "GET", Path: "/v1/signing-secret", Access: Account, Scope: web.Full, Handle: h.GetSigningSecret},
 		{Method: "POST", Path: "/v1/signing-secret/rotate", Access: Account, Scope: web.Full, Handle: h.RotateSigningSecret},
@@ -74,9 +76,12 @@ func (h *Handlers) routes() []web.Route {
 		{Method: "GET", Path: "/v1/accounts/{id}", Access: Admin, Scope: web.Read, Handle: h.GetAccount},
 		{Method: "PATCH", Path: "/v1/accounts/{id}", Access: Admin, Scope: web.Full, Handle: h.ChangeAccount},
 		{Method: "DELETE", Path: "/v1/accounts/{id}", Access: Admin, Scope: web.Full, Handle: h.DeleteAccount},
-		{Method: "GET", Path: "/v1/session", Scope: web.NoScope, Handle: h.getSession, Around: h.guardSession},
-		{Method: "POST", Path: "/v1/session", Scope: web.NoScope, Handle: h.createSession, Around: h.guardSession},
-		{Method: "DELETE", Path: "/v1/session", Scope: web.NoScope, Handle: deleteSession, Around: h.guardSession, Flags: web.Local},
+		{Method: "GET", Path: "/v1/operator-tokens", Access: Admin, Scope: web.Full, Handle: h.ListOperatorTokens},
+		{Method: "POST", Path: "/v1/operator-tokens", Access: Admin, Scope: web.Full, Handle: h.CreateOperatorToken},
+		{Method: "DELETE", Path: "/v1/operator-tokens/{id}", Access: Admin, Scope: web.Full, Handle: h.DeleteOperatorToken},
+		{Method: "GET", Path: sessionPath, Scope: web.NoScope, Handle: h.getSession, Around: h.guardSession},
+		{Method: "POST", Path: sessionPath, Scope: web.NoScope, Handle: h.createSession, Around: h.guardSession},
+		{Method: "DELETE", Path: sessionPath, Scope: web.NoScope, Handle: deleteSession, Around: h.guardSession, Flags: web.Local},
 	}
 }
 
@@ -129,8 +134,12 @@ func (h *Handlers) limitBody(r *web.Resource, header *fasthttp.RequestHeader, u 
 		return limit, nil
 	}
 	key, err := h.credential(header)
+	var caller web.Caller
 	if err == nil {
-		limit.Payer.Account, _, err = h.accountOf(key, u)
+		limit.Payer.Account, caller, err = h.accountOf(key, u)
+	}
+	if err == nil {
+		err = caller.Require(web.Send)
 	}
 	switch follower := h.IsFollower(); {
 	case follower && err != nil:

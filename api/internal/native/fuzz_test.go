@@ -99,7 +99,7 @@ func FuzzSmallBodies(f *testing.F) {
 		switch {
 		case err != nil:
 			badRequest(t, err)
-		case change.Name != nil && checkAccountName(*change.Name) != nil:
+		case change.Name != nil && checkName(*change.Name) != nil:
 			t.Fatalf("name %q", *change.Name)
 		case change.RatePerMinute != nil && (*change.RatePerMinute < engine.NoRateLimit || *change.RatePerMinute > engine.MaxRatePerMinute):
 			t.Fatalf("rate %d", *change.RatePerMinute)

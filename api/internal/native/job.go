@@ -63,6 +63,11 @@ func (h *Handlers) stopJob(c *web.Call, shown func(*engine.Job) bool) error {
 	if err != nil {
 		return err
 	}
+	if !isReplay(&j) && j.Messages == nil { // a smaller scope stops only the jobs that it can start
+		if err := c.Caller.Require(web.Full); err != nil {
+			return err
+		}
+	}
 	if j, err = h.Engine.CancelJob(c.Context, c.Account, j.ID); err != nil {
 		return err
 	}

@@ -1,59 +1,108 @@
 package native
 
 import (
+	"errors"
+	"slices"
 	"time"
 
+	"github.com/go-json-experiment/json"
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/fanout"
 )
+
+var errLastKey = &problem.Problem{
+	Status:  fasthttp.StatusConflict,
+	Message: "this is the account's last unrestricted key",
+	Detail: "the other keys have a smaller scope, a bar on payloads or an expiry, so none of them can replace it; " +
+		"create another key without restrictions first, or add ?force=true",
+}
 
 // ListKeys handles GET /v1/keys. The engine limits the keys per account, so there is no paging.
 func (h *Handlers) ListKeys(c *web.Call) error {
-	keys, err := h.Engine.Keys(h.Context, c.Account)
+	keys, err := h.Engine.Keys(c.Context, c.Account)
 	if err != nil {
 		return err
 	}
-	type listed struct {
-		keyJSON
-		LastUsedAt *time.Time `json:"last_used_at"`
-	}
-	data := jsonenc.Each(keys, func(k *engine.Key) listed { return listed{showKey(k), jsonenc.TimeOrNull(k.LastUsed)} })
-	return writeList(c, data, nil, h.warnOfParameters(c))
+	return writeList(c, jsonenc.Each(keys, showKey), nil, h.warnOfParameters(c))
 }
 
 // CreateKey handles POST /v1/keys. Its response is the only one that shows the key.
 func (h *Handlers) CreateKey(c *web.Call) error {
-	w, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), h.MaxWarnings)
+	k, err := h.parseKeyRequest(c, keyScopes)
 	if err != nil {
 		return err
 	}
-	key, secret, err := h.Engine.CreateKey(h.Context, c.Account)
+	if c.Caller.Kind == web.APIKey {
+		maker, err := h.Engine.ValidKey(c.Account, c.Caller.Key)
+		if err == nil {
+			err = k.limitTo(&maker)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	key, secret, err := h.Engine.CreateKeyWith(c.Context, c.Account, k.KeyOptions)
 	if err == nil {
-		err = h.confirmOperatorKey(c, key.ID)
+		err = h.confirmOperatorKey(c, &key)
 	}
 	if err != nil {
-		return err
+		return explainField(err)
 	}
 	return writeSecret(c, fasthttp.StatusCreated, struct {
 		keyJSON
 		APIKey string `json:"api_key"`
-	}{showKey(&key), secret}, w)
+	}{showKey(&key), secret}, k.warnings)
 }
 
-// confirmOperatorKey withdraws a new key of the operator's account if the admin token
-// changed during the request. Such a key would have escaped the revocation.
-func (h *Handlers) confirmOperatorKey(c *web.Call, id engine.KeyID) error {
-	if c.Account != engine.OperatorAccount {
+// explainField converts the engine's refusal of a field to a 400.
+func explainField(err error) error {
+	if field, ok := errors.AsType[*fanout.FieldError](err); ok {
+		return problem.Refused(field.Field, field.Reason)
+	}
+	return err
+}
+
+// guardNewKey runs around POST /v1/keys. A leader of release 0.2.0 ignores the options and creates a
+// full key, so a follower withholds and revokes such a key.
+func (h *Handlers) guardNewKey(c *web.Call, next web.Handler) error {
+	if err := next(c); err != nil || c.HTTP.Response.StatusCode() != fasthttp.StatusCreated {
+		return err
+	}
+	var created struct {
+		ID    string `json:"id"`
+		Scope string `json:"scope"`
+	}
+	if json.Unmarshal(c.HTTP.Response.Body(), &created) == nil && created.Scope != "" {
+		return nil
+	}
+	if k, err := h.parseKeyRequest(c, keyScopes); err == nil && k.IsZero() {
+		return nil
+	}
+	c.HTTP.Response.ResetBody()
+	key, _ := h.credential(&c.HTTP.Request.Header) // the leader has accepted it
+	// A failure is harmless: the key is never shown.
+	h.AskLeader(key, fasthttp.MethodDelete, "/v1/keys/"+created.ID+"?"+string(c.HTTP.URI().QueryString()))
+	leader, _, _ := h.Cluster.Leader()
+	return &engine.UpgradeError{Feature: "keys with a name or a restriction", Node: leader}
+}
+
+// confirmOperatorKey withdraws a new key or token of the operator's account if the admin token
+// changed during the request. It would have escaped the revocation.
+func (h *Handlers) confirmOperatorKey(c *web.Call, k *engine.Key) error {
+	if k.Account != engine.OperatorAccount {
 		return nil
 	}
 	err := h.checkKey(c)
-	if err != nil {
-		_ = h.Engine.RevokeKey(h.Context, c.Account, id) // a failure is harmless: the key is never shown
+	// A failure to revoke is harmless: the key is never shown.
+	if err != nil && k.Operator {
+		_ = h.Engine.RevokeOperatorToken(c.Context, k.ID)
+	} else if err != nil {
+		_ = h.Engine.RevokeKey(c.Context, k.Account, k.ID)
 	}
 	return err
 }
@@ -64,13 +113,74 @@ func (h *Handlers) DeleteKey(c *web.Call) error {
 	if err != nil {
 		return problem.ErrNotFound
 	}
-	return c.NoContent(h.Engine.RevokeKey(h.Context, c.Account, id))
+	force := c.HTTP.QueryArgs().Peek("force")
+	if s := string(force); s != "" && s != "true" && s != "false" {
+		return problem.Invalid("force", problem.Quote(force), "true or false")
+	}
+	revoke := h.Engine.RevokeSpareKey
+	// The admin token can create another key, and is itself a key of the operator's account.
+	if string(force) == "true" || c.Caller.IsOperator() || c.Account == engine.OperatorAccount {
+		revoke = h.Engine.RevokeKey
+	}
+	if err = revoke(c.Context, c.Account, id); errors.Is(err, engine.ErrLastKey) {
+		err = errLastKey
+	}
+	return c.NoContent(err)
 }
 
+// ListOperatorTokens handles GET /v1/operator-tokens. Their number is limited like an account's keys.
+func (h *Handlers) ListOperatorTokens(c *web.Call) error {
+	return writeList(c, jsonenc.Each(h.Engine.OperatorTokens(), showKey), nil, h.warnOfParameters(c))
+}
+
+// CreateOperatorToken handles POST /v1/operator-tokens. Its response is the only one that shows the
+// token.
+func (h *Handlers) CreateOperatorToken(c *web.Call) error {
+	k, err := h.parseKeyRequest(c, tokenScopes)
+	if err != nil {
+		return err
+	}
+	if !slices.Contains(tokenScopes, k.Scope) {
+		return problem.Invalid("scope", "missing", "one of read, backup")
+	}
+	token, secret, err := h.Engine.CreateOperatorToken(c.Context, k.KeyOptions)
+	if err == nil {
+		err = h.confirmOperatorKey(c, &token)
+	}
+	if err != nil {
+		return explainField(err)
+	}
+	return writeSecret(c, fasthttp.StatusCreated, struct {
+		keyJSON
+		Token string `json:"token"`
+	}{showKey(&token), secret}, k.warnings)
+}
+
+// DeleteOperatorToken handles DELETE /v1/operator-tokens/{id} and returns 204.
+func (h *Handlers) DeleteOperatorToken(c *web.Call) error {
+	id, err := engine.ParseKeyID(c.PathValue("id"))
+	if err != nil {
+		return problem.ErrNotFound
+	}
+	return c.NoContent(h.Engine.RevokeOperatorToken(c.Context, id))
+}
+
+// keyJSON is an API key or an operator token.
 type keyJSON struct {
-	ID        string    `json:"id"`
-	Prefix    string    `json:"prefix"`
-	CreatedAt time.Time `json:"created_at"`
+	ID         string     `json:"id"`
+	Prefix     string     `json:"prefix"`
+	Name       *string    `json:"name"`
+	Scope      string     `json:"scope"`
+	Payloads   bool       `json:"payloads"`
+	ExpiresAt  *time.Time `json:"expires_at"`
+	Expired    bool       `json:"expired"`
+	CreatedAt  time.Time  `json:"created_at"`
+	LastUsedAt *time.Time `json:"last_used_at"`
 }
 
-func showKey(k *engine.Key) keyJSON { return keyJSON{k.ID.String(), k.Prefix, k.CreatedAt} }
+func showKey(k *engine.Key) keyJSON {
+	return keyJSON{
+		ID: k.ID.String(), Prefix: k.Prefix, Name: jsonenc.OrNull(k.Name), Scope: k.Scope.String(), Payloads: !k.NoPayloads,
+		ExpiresAt: jsonenc.TimeOrNull(k.ExpiresAt), Expired: k.Expired, CreatedAt: k.CreatedAt, LastUsedAt: jsonenc.TimeOrNull(k.LastUsed),
+	}
+}

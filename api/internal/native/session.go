@@ -32,7 +32,8 @@ var (
 // the client's address and scheme.
 func (h *Handlers) guardSession(c *web.Call, next web.Handler) error {
 	ctx := c.HTTP
-	if !h.Console {
+	asksAboutKey := c.Route.Method == fasthttp.MethodGet && web.Bearer(&ctx.Request.Header) != nil
+	if !h.Console && !asksAboutKey {
 		return console.ErrDisabled
 	}
 	if err := session.CheckOrigin(&ctx.Request.Header); err != nil {
@@ -62,11 +63,8 @@ func (h *Handlers) createSession(c *web.Call) error {
 		return err
 	}
 	key := []byte(strings.TrimSpace(text))
-	ref, ok := h.findKey(key)
-	if !ok {
-		return errWrongKey
-	}
-	if err := h.writeSession(c, ref, warnings); err != nil {
+	ref, err := h.writeSession(c, key, errWrongKey, warnings)
+	if err != nil {
 		return err
 	}
 	session.SetCookie(c.HTTP, session.Seal(ref, key, h.Engine.Now()))
@@ -79,11 +77,8 @@ func (h *Handlers) getSession(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	ref, ok := h.findKey(key)
-	if !ok {
-		return errNoSession
-	}
-	return h.writeSession(c, ref, &jsondec.Warnings{})
+	_, err = h.writeSession(c, key, errNoSession, &jsondec.Warnings{})
+	return err
 }
 
 // deleteSession handles DELETE /v1/session. It works without a leader.
@@ -92,25 +87,42 @@ func deleteSession(c *web.Call) error {
 	return c.NoContent(nil)
 }
 
-// writeSession responds with the role and the account of a key.
-func (h *Handlers) writeSession(c *web.Call, ref session.KeyRef, w *jsondec.Warnings) error {
-	type account struct {
-		ID   string `json:"id"`
-		Name string `json:"name"`
-	}
-	v := struct {
-		Role    string   `json:"role"`
-		Account *account `json:"account"`
-	}{Role: "operator"}
-	if ref != (session.KeyRef{}) {
-		a, err := h.Engine.Account(h.Context, engine.AccountID(ref.Account))
-		if err != nil {
-			return err
+// sessionJSON describes a caller.
+type sessionJSON struct {
+	Role     string              `json:"role"`
+	Account  *sessionAccountJSON `json:"account"`
+	Scope    web.Scope           `json:"scope"`
+	Payloads bool                `json:"payloads"`
+	Key      *keyJSON            `json:"key"` // null for the admin token
+}
+
+type sessionAccountJSON struct {
+	ID   string `json:"id"`
+	Name string `json:"name"`
+}
+
+// writeSession describes the caller who has key. It returns unknown if there is no such key.
+func (h *Handlers) writeSession(c *web.Call, key []byte, unknown error, w *jsondec.Warnings) (ref session.KeyRef, err error) {
+	v := sessionJSON{Role: "operator", Scope: web.Full, Payloads: true}
+	if !h.IsAdmin(key) {
+		k, err := h.findKey(key)
+		if _, expired := errors.AsType[*engine.KeyExpiredError](err); expired {
+			return ref, err
+		} else if err != nil {
+			return ref, unknown
 		}
-		v.Role, v.Account = "account", &account{a.ID.String(), a.Name}
+		ref = session.KeyRef{Account: uint64(k.Account), Key: uint64(k.ID)}
+		v.Scope, v.Payloads, v.Key = web.CallerOf(&k).Scope, !k.NoPayloads, new(showKey(&k))
+		if !k.Operator {
+			a, err := h.Engine.Account(h.Context, k.Account)
+			if err != nil {
+				return ref, err
+			}
+			v.Role, v.Account = "account", &sessionAccountJSON{a.ID.String(), a.Name}
+		}
 	}
 	c.HTTP.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
-	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, v, w)
+	return ref, jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, v, w)
 }
 
 // sessionKey returns the key that a request's session was opened with, or nil without a cookie.
@@ -126,15 +138,6 @@ func (h *Handlers) sessionKey(header *fasthttp.RequestHeader) ([]byte, error) {
 		return key, nil
 	}
 	return nil, errNoSession
-}
-
-// findKey identifies an API key or the admin token.
-func (h *Handlers) findKey(key []byte) (session.KeyRef, bool) {
-	if h.IsAdmin(key) {
-		return session.KeyRef{}, true
-	}
-	owner, id, ok := h.Engine.FindKey(key)
-	return session.KeyRef{Account: uint64(owner), Key: uint64(id)}, ok
 }
 
 // keyHash returns the hash of an API key or of the current admin token.

@@ -95,11 +95,14 @@ func (a *API) limitBody(r *web.Resource, h *fasthttp.RequestHeader, _ *fasthttp.
 	}
 	// The budgets are sized for the larger of RequestBytes and BatchBytes.
 	maxBytes := max(a.env.RequestBytes, min(bodyBytes, a.env.BatchBytes))
-	payer, byCustomer, err := a.payerOf(web.Bearer(h))
+	payer, caller, err := a.payerOf(web.Bearer(h))
+	if route := r.Route(h.Method()); err == nil && route != nil {
+		err = caller.Require(route.Scope)
+	}
 	switch {
 	case err != nil && !a.env.IsFollower():
 		return web.BodyLimit{}, err
-	case byCustomer:
+	case caller.Kind == web.PortalToken:
 		return web.BodyLimit{Payer: payer, MaxBytes: min(conns.CustomerBodyBytes, maxBytes)}, nil
 	}
 	return web.BodyLimit{Payer: payer, MaxBytes: maxBytes}, nil
@@ -146,10 +149,10 @@ func (a *API) authorize(call *web.Call) error {
 	if err := a.grant(c, token); err != nil {
 		return rest.Translate(err)
 	}
-	if !c.May(c.Route.Access) {
-		return rest.ErrForbidden
-	}
 	if c.ByCustomer() {
+		if !c.May(c.Route.Access) {
+			return rest.ErrForbidden
+		}
 		if err := confine(c); err != nil {
 			return err
 		}

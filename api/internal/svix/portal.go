@@ -42,6 +42,9 @@ func (t *Tokens) portalAccess(c *rest.Call) error {
 	if err := c.Err(); err != nil {
 		return err
 	}
+	if err := limitToKey(c, &claims); err != nil {
+		return err
+	}
 	app, err := c.EnsureApp(given)
 	if err != nil {
 		return err
@@ -64,6 +67,29 @@ func (t *Tokens) portalAccess(c *rest.Call) error {
 		URL   string `json:"url"`
 		Token string `json:"token"`
 	}{baseURL(c.HTTP) + "/console/portal#key=" + token, token})
+}
+
+// limitToKey keeps a token within the restricted key that makes it. The key is checked on every use;
+// the other claims tell the portal what to offer.
+func limitToKey(c *rest.Call, claims *svixtoken.Claims) error {
+	if c.Caller.Kind != web.APIKey {
+		return nil
+	}
+	k, err := c.Engine.ValidKey(c.Account, c.Caller.Key)
+	if err != nil || !k.Restricted() {
+		return err
+	}
+	claims.Key = uint64(k.ID)
+	if !k.ExpiresAt.IsZero() && k.ExpiresAt.Before(claims.ExpiresAt) {
+		claims.ExpiresAt = k.ExpiresAt
+	}
+	if c.Caller.Scope != web.Full {
+		if claims.Capabilities == nil {
+			claims.Capabilities = slices.Sorted(maps.Keys(rest.Capabilities))
+		}
+		claims.Capabilities = slices.DeleteFunc(claims.Capabilities, func(name string) bool { return !c.May(rest.Capabilities[name]) })
+	}
+	return nil
 }
 
 // readClaims reads the fields that limit a token.

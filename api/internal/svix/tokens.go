@@ -120,15 +120,15 @@ func (t *Tokens) refusal(token []byte) error {
 	return rest.ErrInvalidToken
 }
 
-// authenticate returns either a verified JWT or the account of an API key. It refuses the
-// operator's account, whose tokens would survive a change of the admin token.
-func (t *Tokens) authenticate(token []byte, now time.Time) (v *verifiedToken, a engine.AccountID, err error) {
+// authenticate returns either a verified JWT or an API key. It refuses the keys of the operator's
+// account, whose tokens would survive a change of the admin token.
+func (t *Tokens) authenticate(token []byte, now time.Time) (v *verifiedToken, k engine.Key, err error) {
 	if bytes.Count(token, []byte(".")) == 2 {
 		v, err = t.verify(token, now)
-	} else if a, err = t.env.Engine.Authenticate(token); err != nil || a == engine.OperatorAccount {
-		a, err = 0, t.refusal(token)
+	} else if k, err = t.env.Engine.AuthenticateKey(token); err == engine.ErrUnauthorized || k.Account == engine.OperatorAccount {
+		k, err = engine.Key{}, t.refusal(token)
 	}
-	return v, a, err
+	return v, k, err
 }
 
 // accountOf returns the account of a token's organization, or fanout.ErrNotFound.
@@ -151,23 +151,51 @@ func (t *Tokens) accountOf(v *verifiedToken, create bool) (engine.AccountID, err
 // grant sets the account, the caller and the permissions of a call. An organization's token creates
 // its account if needed.
 func (t *Tokens) grant(c *rest.Call, token []byte) error {
-	v, a, err := t.authenticate(token, c.Now)
-	c.Caller = web.Caller{Kind: web.APIKey, Scope: web.Full}
-	if v != nil && v.IsApp() {
-		c.Caller.Kind, c.Caller.App = web.PortalToken, v.App
-		c.Account, c.Grant, err = t.customerGrant(v)
+	v, k, err := t.authenticate(token, c.Now)
+	switch {
+	case err != nil:
 		return err
-	}
-	if v != nil {
-		c.Caller.Kind = web.OrgToken
-		if a, err = t.accountOf(v, true); errors.Is(err, fanout.ErrNotFound) {
+	case v == nil:
+		c.Account, c.Caller = k.Account, web.CallerOf(&k)
+	case v.IsApp():
+		if c.Account, c.Grant, err = t.customerGrant(v); err == nil {
+			c.Caller, err = t.customerOf(c.Account, v)
+		}
+		return err
+	default:
+		c.Caller = web.Caller{Kind: web.OrgToken, Scope: web.Full}
+		if c.Account, err = t.accountOf(v, true); errors.Is(err, fanout.ErrNotFound) {
 			err = rest.ErrInvalidToken // it was issued for an account that has been deleted
 		}
-	} else {
-		_, c.Caller.Key, _ = t.env.Engine.FindKey(token)
 	}
-	c.Account, c.Grant = a, rest.Grant{Access: rest.Organization | rest.AllCapabilities}
+	c.Grant = rest.Grant{Access: rest.Organization | capabilitiesOf(c.Caller.Scope)}
 	return err
+}
+
+// capabilitiesOf returns the capabilities that lie within a scope.
+func capabilitiesOf(s web.Scope) rest.Access {
+	switch s {
+	case web.Full:
+		return rest.AllCapabilities
+	case web.Support:
+		return rest.ViewBase | rest.CreateAttempts
+	}
+	return rest.ViewBase
+}
+
+// customerOf returns the caller who has an application's token. A token from a restricted key has
+// that key's restrictions, and ends with it.
+func (t *Tokens) customerOf(a engine.AccountID, v *verifiedToken) (web.Caller, error) {
+	c := web.Caller{Scope: web.Full}
+	if v.Key != 0 {
+		k, err := t.env.Engine.ValidKey(a, engine.KeyID(v.Key))
+		if err != nil {
+			return web.Caller{}, rest.ErrInvalidToken
+		}
+		c = web.CallerOf(&k)
+	}
+	c.Kind, c.App = web.PortalToken, v.App
+	return c, nil
 }
 
 // customerGrant returns the permissions of an application's token. If the application does not
@@ -197,19 +225,20 @@ func (t *Tokens) customerGrant(v *verifiedToken) (engine.AccountID, rest.Grant, 
 	return a, g, nil
 }
 
-// payerOf returns the payer of a token's memory and connections. It authorizes nothing and writes
-// nothing. The payer is anonymous for a missing application, or an organization without an account.
-func (t *Tokens) payerOf(token []byte) (p conns.Payer, byCustomer bool, err error) {
-	v, a, err := t.authenticate(token, t.env.Engine.Now())
+// payerOf returns the payer of a token's memory and connections, and the caller's kind and largest
+// possible scope. It authorizes nothing and writes nothing. The payer is anonymous for a missing
+// application, or an organization without an account.
+func (t *Tokens) payerOf(token []byte) (p conns.Payer, caller web.Caller, err error) {
+	v, k, err := t.authenticate(token, t.env.Engine.Now())
 	if v == nil {
-		return conns.Payer{Account: a}, false, err
+		return conns.Payer{Account: k.Account}, web.CallerOf(&k), err
 	}
 	if v.IsApp() {
 		if p.Account, _, err = t.customerGrant(v); p != conns.Anonymous {
 			p.App = v.App
 		}
-		return p, true, err
+		return p, web.Caller{Kind: web.PortalToken, Scope: web.Full}, err
 	}
 	p.Account, _ = t.accountOf(v, false) // the request itself reports a failure
-	return p, false, nil
+	return p, web.Caller{Kind: web.OrgToken, Scope: web.Full}, nil
 }

@@ -12,7 +12,7 @@ import (
 // nothing, and the router refuses a route with it.
 type Scope string
 
-// The scopes. All but NoScope have the names of engine.Scope.
+// The scopes. All but NoScope have the names of account.Scope.
 const (
 	NoScope Scope = "none"    // of a route that needs no credentials
 	Send    Scope = "send"    // sends and messages
@@ -53,6 +53,15 @@ type Caller struct {
 	App        fanout.ID // of a portal token
 }
 
+// CallerOf returns the caller who has an API key or an operator token.
+func CallerOf(k *engine.Key) Caller {
+	c := Caller{Kind: APIKey, Key: k.ID, KeyName: k.Name, Scope: Scope(k.Scope.String()), NoPayloads: k.NoPayloads}
+	if k.Operator {
+		c.Kind = OperatorToken
+	}
+	return c
+}
+
 // IsOperator reports whether the caller has the admin token or an operator token.
 func (c *Caller) IsOperator() bool { return c.Kind == AdminToken || c.Kind == OperatorToken }
 
@@ -72,6 +81,6 @@ func (c *Caller) Require(need Scope) error {
 	return &problem.Problem{
 		Status:  fasthttp.StatusForbidden,
 		Message: "insufficient scope",
-		Detail:  subject + ` has the scope "` + string(c.Scope) + `", and the request needs "` + string(need) + `"`,
+		Detail:  subject + " has the scope " + string(c.Scope) + ", and the request needs the scope " + string(need),
 	}
 }

@@ -28,6 +28,10 @@ type Env struct {
 	Cluster   Cluster          // nil on a standalone server
 	Uncertain *metrics.Counter // results that were replaced by ErrUncertain
 
+	// AskLeader makes one request without a body to another node that is the leader, with a client's
+	// key. The status is 0 if no leader has handled it soon. It must be called in a cluster.
+	AskLeader func(key []byte, method, uri string) (status int, body []byte)
+
 	RequestBytes, BatchBytes int
 	MaxWarnings              int           // in one response
 	RetryAfter               time.Duration // of a 503
@@ -43,6 +47,7 @@ type Env struct {
 type Cluster interface {
 	Reign() uint64
 	Certain() bool
+	Leader() (id string, self bool, changed <-chan struct{})
 }
 
 // Term returns the term in which this node is the leader. It is 0 on a follower and on a

@@ -78,9 +78,12 @@ func (e *Env) Problem(err error) *problem.Problem {
 	var blocked *engine.AddressBlockedError
 	var limited *engine.RateLimitedError
 	var upgrade *engine.UpgradeError
+	var expired *engine.KeyExpiredError
 	switch {
 	case errors.As(err, &p):
 		return p
+	case errors.As(err, &expired):
+		return &problem.Problem{Status: fasthttp.StatusUnauthorized, Message: "key has expired", Detail: expired.Error() + "; replace it with a new one"}
 	case errors.As(err, &unverified):
 		return &problem.Problem{
 			Status:  fasthttp.StatusForbidden,

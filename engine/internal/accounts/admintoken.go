@@ -13,8 +13,8 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 )
 
-// The admin token can create API keys of the operator's account, so those keys must not
-// outlive it. The account stores a fingerprint of the token to notice a change, also
+// The admin token can create operator tokens and API keys of the operator's account, so these must
+// not outlive it. The account stores a fingerprint of the token to notice a change, also
 // across restarts and leaders. The fingerprint has the form of a key record, which nodes
 // of every release can apply. No text hashes to it, and it cannot be listed or revoked.
 const (
@@ -50,14 +50,14 @@ func (s *Service) bindOperatorKeys(ctx context.Context, term uint64, token strin
 			return err
 		}
 		// The old fingerprint is deleted last, so that the work resumes after a crash.
-		keys := s.apiKeys(core.OperatorAccount)
+		keys := slices.DeleteFunc(records, isFingerprint)
 		for _, k := range append(keys, old) {
 			if err := s.core.Propose(ctx, term, command.AppendRevokeKey(nil, core.OperatorAccount, k.ID)); err != nil {
 				return fmt.Errorf("engine: revoke %s of the operator's account: %w", k.ID, err)
 			}
 			s.lastUse.m.Delete(k.ID)
 		}
-		s.core.Logger.Warn("the admin token has changed: the keys of the operator's account are revoked; if the old token leaked, replace the events secret too", "keys", len(keys))
+		s.core.Logger.Warn("the admin token has changed: the operator tokens and the keys of the operator's account are revoked; if the old token leaked, replace the events secret too", "keys", len(keys))
 	}
 	k, _, err := account.NewKey(rand.Reader, core.OperatorAccount, s.core.Timestamp())
 	if err != nil {

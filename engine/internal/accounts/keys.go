@@ -3,82 +3,203 @@ package accounts
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/protocol"
 )
 
-// A Key is an API key without its secret.
+const maxKeyNameChars = 128
+
+// ErrLastKey means that a revocation would leave an account only restricted keys.
+var ErrLastKey = errors.New("this is the account's last unrestricted key")
+
+// A Key is an API key or an operator token, without its secret.
 type Key struct {
 	ID        account.KeyID
 	Prefix    string // first characters, for recognition
 	CreatedAt time.Time
 	LastUsed  time.Time // zero: never; a crash may forget the last hour
+
+	account.KeyOptions
+	Account  account.ID
+	Operator bool // an operator token, whose scope applies to the whole server
+	Expired  bool
 }
 
-// Authenticate returns the account that owns an API key, or ErrUnauthorized.
-func (s *Service) Authenticate(apiKey []byte) (account.ID, error) {
-	a, k, ok := s.core.State().Directory().Authenticate(account.HashKey(apiKey))
-	if !ok {
-		return 0, core.ErrUnauthorized
+// A KeyExpiredError is the ErrUnauthorized of a key whose time has passed.
+type KeyExpiredError struct {
+	ID account.KeyID
+	At time.Time
+}
+
+func (e *KeyExpiredError) Error() string {
+	return fmt.Sprintf("%s expired at %s", e.ID, e.At.Format(time.RFC3339))
+}
+
+// Unwrap returns ErrUnauthorized.
+func (e *KeyExpiredError) Unwrap() error { return core.ErrUnauthorized }
+
+// view returns a stored key with its stored last use.
+func (s *Service) view(k *account.Key) Key {
+	return Key{
+		ID: k.ID, Prefix: k.Prefix, CreatedAt: k.CreatedAt, LastUsed: k.LastUsed,
+		KeyOptions: k.KeyOptions, Account: k.Account, Operator: isOperatorToken(*k), Expired: s.hasPassed(k.ExpiresAt),
 	}
-	s.lastUse.set(a, k, s.core.Now())
-	return a, nil
+}
+
+// hasPassed reports whether an expiry has certainly passed. A clock that leaps ahead thus locks no
+// sender out.
+func (s *Service) hasPassed(expiry time.Time) bool {
+	return !expiry.IsZero() && !s.core.TrustedNow().Before(expiry)
+}
+
+// valid returns the result of a lookup, or the reason why it authenticates nothing.
+func (s *Service) valid(stored *account.Key, found bool) (Key, error) {
+	if !found || isFingerprint(*stored) {
+		return Key{}, core.ErrUnauthorized
+	}
+	k := s.view(stored)
+	if k.Expired {
+		return Key{}, &KeyExpiredError{k.ID, k.ExpiresAt}
+	}
+	return k, nil
+}
+
+// FindKey returns the key with the given text, unless it is revoked or has expired.
+func (s *Service) FindKey(text []byte) (Key, error) {
+	stored, found := s.core.State().Directory().KeyByHash(account.HashKey(text))
+	return s.valid(&stored, found)
+}
+
+// AuthenticateKey is like FindKey, and records the use.
+func (s *Service) AuthenticateKey(text []byte) (Key, error) {
+	k, err := s.FindKey(text)
+	if err == nil {
+		k.LastUsed = s.lastUse.set(k.Account, k.ID, s.core.Now())
+	}
+	return k, err
+}
+
+// Authenticate returns the account of an API key that may do everything, or ErrUnauthorized.
+func (s *Service) Authenticate(apiKey []byte) (account.ID, error) {
+	k, err := s.AuthenticateKey(apiKey)
+	if err == nil && !MayDoEverything(&k) {
+		return 0, fmt.Errorf("%w: %s is restricted; use AuthenticateKey, and enforce its scope", core.ErrUnauthorized, k.ID)
+	}
+	return k.Account, err
+}
+
+// MayDoEverything reports whether a valid key needs no further check.
+func MayDoEverything(k *Key) bool { return k.Scope == account.ScopeFull && !k.NoPayloads }
+
+// ValidKey is like FindKey, for a key's id.
+func (s *Service) ValidKey(a account.ID, id account.KeyID) (Key, error) {
+	stored, found := s.core.State().Directory().Key(a, id)
+	return s.valid(&stored, found)
 }
 
 // Keys returns the API keys of an account, oldest first.
-func (s *Service) Keys(a account.ID) ([]Key, error) {
-	keys := s.apiKeys(a)
-	views := make([]Key, len(keys))
-	for i, k := range keys {
-		views[i] = Key{ID: k.ID, Prefix: k.Prefix, CreatedAt: k.CreatedAt, LastUsed: s.lastUse.get(k.ID, k.LastUsed)}
-	}
-	return views, nil
-}
+func (s *Service) Keys(a account.ID) []Key { return s.list(a, isAPIKey) }
 
 // CreateKey creates an API key and returns its text, which is not stored.
-func (s *Service) CreateKey(ctx context.Context, a account.ID) (Key, string, error) {
+func (s *Service) CreateKey(ctx context.Context, a account.ID, o account.KeyOptions) (Key, string, error) {
+	if err := s.checkOptions(&o, account.ScopeFull, account.ScopeSend, account.ScopeRead, account.ScopeSupport); err != nil {
+		return Key{}, "", err
+	}
 	k, text, err := account.NewKey(rand.Reader, a, s.core.Timestamp())
 	if err != nil {
 		return Key{}, "", err
 	}
+	k.KeyOptions = o
+	return s.addKey(ctx, &k, text, isAPIKey, "an account has at most %d keys")
+}
+
+// checkOptions validates the options of a new key, and makes sure that every node can read them.
+func (s *Service) checkOptions(o *account.KeyOptions, scopes ...account.Scope) error {
+	if n := utf8.RuneCountInString(o.Name); n > maxKeyNameChars {
+		return &fanout.FieldError{Field: "name", Reason: fmt.Sprintf("it has %d characters; the limit is %d", n, maxKeyNameChars)}
+	}
+	if !slices.Contains(scopes, o.Scope) {
+		return &fanout.FieldError{Field: "scope", Reason: fmt.Sprintf("it is %s, and must be one of %s", o.Scope, scopes)}
+	}
+	o.Name, o.ExpiresAt = strings.Clone(o.Name), o.ExpiresAt.UTC().Truncate(time.Millisecond)
+	if s.hasPassed(o.ExpiresAt) || o.ExpiresAt.Year() > 9999 {
+		return &fanout.FieldError{Field: "expires_at", Reason: fmt.Sprintf("it is %s, and must be between the server's time, %s, and the year 9999",
+			o.ExpiresAt.Format(time.RFC3339), s.core.TrustedNow().UTC().Format(time.RFC3339))}
+	}
+	if o.IsZero() {
+		return nil
+	}
+	return s.core.RequireProtocol(protocol.Views, "keys with a name or a restriction")
+}
+
+// addKey commits a new key. Each kind of key is counted on its own, and tooMany words its limit.
+func (s *Service) addKey(ctx context.Context, k *account.Key, text string, isKind func(account.Key) bool, tooMany string) (Key, string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	term := s.core.Term()
-	if !s.core.State().Directory().Has(a) {
+	if !s.core.State().Directory().Has(k.Account) {
 		return Key{}, "", core.ErrNotFound // deleted concurrently
 	}
-	if len(s.apiKeys(a)) >= s.opts.KeysPerAccount {
-		return Key{}, "", fmt.Errorf("%w: an account has at most %d keys", core.ErrTooMany, s.opts.KeysPerAccount)
+	if len(s.list(k.Account, isKind)) >= s.opts.KeysPerAccount {
+		return Key{}, "", fmt.Errorf("%w: "+tooMany, core.ErrTooMany, s.opts.KeysPerAccount)
 	}
-	if err := s.core.Propose(ctx, term, command.AppendCreateKey(nil, &k)); err != nil {
+	if err := s.core.Propose(ctx, term, command.AppendCreateKey(nil, k)); err != nil {
 		return Key{}, "", err
 	}
-	return Key{ID: k.ID, Prefix: k.Prefix, CreatedAt: k.CreatedAt}, text, nil
+	return s.view(k), text, nil
 }
 
 // RevokeKey revokes an API key with immediate effect.
 func (s *Service) RevokeKey(ctx context.Context, a account.ID, id account.KeyID) error {
+	return s.revoke(ctx, a, id, isAPIKey, false)
+}
+
+// RevokeSpareKey is like RevokeKey, but may return ErrLastKey.
+func (s *Service) RevokeSpareKey(ctx context.Context, a account.ID, id account.KeyID) error {
+	return s.revoke(ctx, a, id, isAPIKey, true)
+}
+
+func (s *Service) revoke(ctx context.Context, a account.ID, id account.KeyID, isKind func(account.Key) bool, onlySpare bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	term := s.core.Term()
-	for _, k := range s.apiKeys(a) {
-		if k.ID == id {
-			if err := s.core.Propose(ctx, term, command.AppendRevokeKey(nil, a, id)); err != nil {
-				return err
-			}
-			s.lastUse.m.Delete(id)
-			return nil
-		}
+	keys := s.list(a, isKind)
+	i := slices.IndexFunc(keys, func(k Key) bool { return k.ID == id })
+	if i < 0 {
+		return core.ErrNotFound
 	}
-	return core.ErrNotFound
+	// An account may give up its only key, as in every release.
+	if onlySpare && len(keys) > 1 && !keys[i].Restricted() &&
+		!slices.ContainsFunc(keys, func(k Key) bool { return k.ID != id && !k.Restricted() }) {
+		return ErrLastKey
+	}
+	if err := s.core.Propose(ctx, term, command.AppendRevokeKey(nil, a, id)); err != nil {
+		return err
+	}
+	s.lastUse.m.Delete(id)
+	return nil
 }
 
-// apiKeys returns the API keys of an account, oldest first.
-func (s *Service) apiKeys(a account.ID) []account.Key {
-	return slices.DeleteFunc(s.core.State().Directory().Keys(a), isFingerprint)
+func isAPIKey(k account.Key) bool { return !isFingerprint(k) && !isOperatorToken(k) }
+
+// list returns an account's keys of one kind, oldest first.
+func (s *Service) list(a account.ID, isKind func(account.Key) bool) []Key {
+	views := []Key{}
+	for _, k := range s.core.State().Directory().Keys(a) {
+		if isKind(k) {
+			k.LastUsed = s.lastUse.get(k.ID, k.LastUsed)
+			views = append(views, s.view(&k))
+		}
+	}
+	return views
 }

@@ -30,15 +30,18 @@ type keyUse struct {
 	at      atomic.Int64 // Unix milliseconds
 }
 
-func (l *lastUse) set(a account.ID, k account.KeyID, now time.Time) {
+// set records a use, and returns the time that get now reports.
+func (l *lastUse) set(a account.ID, k account.KeyID, now time.Time) time.Time {
 	v, ok := l.m.Load(k)
 	if !ok {
 		v, _ = l.m.LoadOrStore(k, &keyUse{account: a})
 	}
 	// Storing at most once a second avoids contention on the cache line.
-	if u, ms := v.(*keyUse), now.UnixMilli(); ms-u.at.Load() >= 1000 {
+	u := v.(*keyUse)
+	if ms := now.UnixMilli(); ms-u.at.Load() >= 1000 {
 		u.at.Store(ms)
 	}
+	return time.UnixMilli(u.at.Load()).UTC()
 }
 
 // get returns when the key was last used. recorded is the time in the state.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/coretest"
 	"github.com/harepost/harepost/engine/internal/vault"
@@ -25,7 +26,7 @@ func TestKeyAuthenticatesUntilAccountIsDeleted(t *testing.T) {
 	if got, err := s.Authenticate([]byte(created.APIKey)); err != nil || got != a {
 		t.Errorf("Authenticate = %s, %v; want %s", got, err, a)
 	}
-	if _, _, err := s.CreateKey(t.Context(), a); !errors.Is(err, core.ErrTooMany) {
+	if _, _, err := s.CreateKey(t.Context(), a, account.KeyOptions{}); !errors.Is(err, core.ErrTooMany) {
 		t.Errorf("key above the limit: %v, want ErrTooMany", err)
 	}
 	if err := s.DeleteAccount(t.Context(), a); err != nil || deleted != 1 {

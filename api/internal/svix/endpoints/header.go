@@ -11,6 +11,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 )
@@ -69,7 +70,7 @@ func getHeaders(c *rest.Call) error {
 	}
 	shown, sensitive := map[string]string{}, []string(nil)
 	for _, h := range e.Headers {
-		if isSensitive(h) {
+		if isSensitive(h) || c.Caller.Scope != web.Full {
 			sensitive = append(sensitive, h.Name)
 		} else {
 			shown[h.Name] = h.Value

@@ -30,7 +30,7 @@ func getAttempt(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showAttempt(&a, true))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showAttempt(&a, contentFor(c)))
 }
 
 func expungeResponse(c *rest.Call) error {
@@ -42,7 +42,8 @@ func expungeResponse(c *rest.Call) error {
 }
 
 func listAttemptsOfEndpoint(c *rest.Call) error {
-	filter, cursor := readAttemptFilter(c), c.Cursor(fanout.AttemptPrefix, true)
+	filter, shown := readAttemptFilter(c)
+	cursor := c.Cursor(fanout.AttemptPrefix, true)
 	if err := c.Err(); err != nil {
 		return err
 	}
@@ -54,11 +55,12 @@ func listAttemptsOfEndpoint(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return writeAttempts(c, page, filter.WithContent)
+	return writeAttempts(c, page, shown)
 }
 
 func listAttemptsOfMessage(c *rest.Call) error {
-	filter, cursor := readAttemptFilter(c), c.Cursor(fanout.AttemptPrefix, true)
+	filter, shown := readAttemptFilter(c)
+	cursor := c.Cursor(fanout.AttemptPrefix, true)
 	m, err := findMessage(c, false)
 	if err != nil {
 		return err
@@ -74,7 +76,7 @@ func listAttemptsOfMessage(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return writeAttempts(c, page, filter.WithContent)
+	return writeAttempts(c, page, shown)
 }
 
 // findDestination returns an endpoint by id or uid. An id also finds a deleted endpoint.
@@ -85,8 +87,8 @@ func findDestination(c *rest.Call, ref string) (fanout.Endpoint, error) {
 	return c.Engine.Catalog().Endpoint(c.Context, c.Account, c.App.ID, ref)
 }
 
-func writeAttempts(c *rest.Call, page fanout.Page[fanout.Attempt], withContent bool) error {
+func writeAttempts(c *rest.Call, page fanout.Page[fanout.Attempt], shown content) error {
 	return rest.WritePage(c, page,
 		func(a *fanout.Attempt) string { return fanout.AttemptPrefix.Format(a.ID) },
-		func(a *fanout.Attempt) attemptJSON { return showAttempt(a, withContent) })
+		func(a *fanout.Attempt) attemptJSON { return showAttempt(a, shown) })
 }

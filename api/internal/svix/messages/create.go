@@ -31,11 +31,11 @@ func create(c *rest.Call) error {
 	in := c.Body()
 	given, retention := readMessage(in)
 	given.DeliverAt = readDeliverAt(in.Field("deliverAt"), c.Now, retention)
-	app, withContent := in.Field("application").App(), wantsContent(c)
+	app, shown := in.Field("application").App(), readContent(c)
 	if err := c.Err(); err != nil {
 		return err
 	}
-	if withContent {
+	if shown == withContent {
 		if err := reserveResponse(c, len(given.Payload)); err != nil {
 			return err
 		}
@@ -49,18 +49,18 @@ func create(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	if replayed && withContent { // the first request may have had a larger payload
+	if replayed && shown == withContent { // the first request may have had a larger payload
 		if err := reserveResponse(c, len(m.Payload)); err != nil {
 			return err
 		}
 	}
 	var buf [1024]byte
-	jsonenc.WriteCopy(c.HTTP, fasthttp.StatusAccepted, appendMessage(buf[:0], &m, withContent))
+	jsonenc.WriteCopy(c.HTTP, fasthttp.StatusAccepted, appendMessage(buf[:0], &m, shown))
 	return nil
 }
 
 // appendMessage appends a messageJSON without allocating.
-func appendMessage(b []byte, m *fanout.Message, withContent bool) []byte {
+func appendMessage(b []byte, m *fanout.Message, shown content) []byte {
 	b = fanout.MessagePrefix.Append(append(b, `{"id":"`...), m.ID)
 	if b = append(b, `","eventId":`...); m.EventID == "" {
 		b = append(b, "null"...)
@@ -78,7 +78,7 @@ func appendMessage(b []byte, m *fanout.Message, withContent bool) []byte {
 		b[len(b)-1] = ']'
 	}
 	b = rest.Time(m.ID.Time()).Append(append(b, `,"timestamp":`...))
-	return append(append(append(b, `,"payload":`...), showPayload(m, withContent)...), '}')
+	return append(append(append(b, `,"payload":`...), showPayload(m, shown)...), '}')
 }
 
 // readMessage reads a new message, and how long to keep its payload.

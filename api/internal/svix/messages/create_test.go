@@ -34,11 +34,11 @@ func FuzzReadMessage(f *testing.F) {
 			t.Errorf("accepted with the payload %q", m.Payload)
 		}
 		var out struct{ Payload map[string]json.RawMessage }
-		shown := appendMessage(nil, &m, true)
+		shown := appendMessage(nil, &m, withContent)
 		if err := json.Unmarshal(shown, &out); err != nil || out.Payload == nil {
 			t.Errorf("shown as %s: %v", shown, err)
 		}
-		if read := jsonenc.Append(nil, showMessage(&m, true)); !bytes.Equal(read, shown) {
+		if read := jsonenc.Append(nil, showMessage(&m, withContent)); !bytes.Equal(read, shown) {
 			t.Errorf("created as %s, and read as %s", shown, read)
 		}
 	})
@@ -49,7 +49,7 @@ func TestPlainMessageNeedsFewAllocations(t *testing.T) {
 	buf := make([]byte, 0, 1024)
 	n := testing.AllocsPerRun(100, func() {
 		m, _ := readMessage(c.Body())
-		appendMessage(buf, &m, wantsContent(c))
+		appendMessage(buf, &m, readContent(c))
 	})
 	if err := c.Err(); err != nil || n > 3 {
 		t.Errorf("%v allocations, %v; want 3: the object, its members and the event type", n, err)

@@ -39,7 +39,7 @@ func sendExample(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showMessage(&m, false))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showMessage(&m, withoutContent))
 }
 
 // findExample returns one of an event type's examples.

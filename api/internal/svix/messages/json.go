@@ -11,6 +11,23 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 )
 
+// A content says whether a response has the payloads and the receivers' responses.
+type content uint8
+
+const (
+	withoutContent content = iota // the request does not want them
+	hiddenContent                 // the caller is barred from them
+	withContent
+)
+
+// contentFor returns the most that a caller may see.
+func contentFor(c *rest.Call) content {
+	if c.Caller.NoPayloads {
+		return hiddenContent
+	}
+	return withContent
+}
+
 // messageJSON is a message. The hot route writes the same bytes with appendMessage.
 type messageJSON struct {
 	ID        string      `json:"id"`
@@ -21,19 +38,21 @@ type messageJSON struct {
 	Payload   jsonenc.Raw `json:"payload"`
 }
 
-func showMessage(m *fanout.Message, withContent bool) messageJSON {
+func showMessage(m *fanout.Message, shown content) messageJSON {
 	return messageJSON{
 		ID: fanout.MessagePrefix.Format(m.ID), EventID: jsonenc.OrNull(m.EventID), EventType: m.EventType,
-		Channels: jsonenc.ListOrNull(m.Channels), Timestamp: rest.Time(m.ID.Time()), Payload: showPayload(m, withContent),
+		Channels: jsonenc.ListOrNull(m.Channels), Timestamp: rest.Time(m.ID.Time()), Payload: showPayload(m, shown),
 	}
 }
 
-var noPayload, expiredPayload = jsonenc.Raw(`{}`), jsonenc.Raw(`{"expired":true}`)
+var noPayload, hiddenPayload, expiredPayload = jsonenc.Raw(`{}`), jsonenc.Raw(`{"hidden":true}`), jsonenc.Raw(`{"expired":true}`)
 
-func showPayload(m *fanout.Message, withContent bool) jsonenc.Raw {
+func showPayload(m *fanout.Message, shown content) jsonenc.Raw {
 	switch payload := jsontext.Value(m.Payload); {
-	case !withContent:
+	case shown == withoutContent:
 		return noPayload
+	case shown == hiddenContent:
+		return hiddenPayload
 	case m.Expired:
 		return expiredPayload
 	case m.Raw && (payload.Kind() != '{' || !payload.IsValid()): // the libraries require an object
@@ -74,7 +93,7 @@ type attemptJSON struct {
 	Response   string `json:"response"`
 }
 
-func showAttempt(a *fanout.Attempt, withContent bool) attemptJSON {
+func showAttempt(a *fanout.Attempt, shown content) attemptJSON {
 	v := attemptJSON{
 		ID: fanout.AttemptPrefix.Format(a.ID), Message: fanout.MessagePrefix.Format(a.Message),
 		Endpoint: fanout.EndpointPrefix.Format(a.Endpoint), Timestamp: rest.Time(a.ID.Time()), URL: a.URL,
@@ -84,8 +103,10 @@ func showAttempt(a *fanout.Attempt, withContent bool) attemptJSON {
 		v.Trigger = 1
 	}
 	switch {
-	case !withContent:
+	case shown == withoutContent:
 		v.Response = "{}"
+	case shown == hiddenContent && a.HTTPStatus != 0: // otherwise the text is the server's own error
+		v.Response = "HIDDEN"
 	case a.Expunged:
 		v.Response = "EXPUNGED"
 	case utf8.Valid(a.Response):

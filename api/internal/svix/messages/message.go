@@ -12,20 +12,20 @@ import (
 )
 
 // findMessage returns the message of the path, if the parameters that were read are valid.
-func findMessage(c *rest.Call, withContent bool) (fanout.Message, error) {
+func findMessage(c *rest.Call, withPayload bool) (fanout.Message, error) {
 	if err := c.Err(); err != nil {
 		return fanout.Message{}, err
 	}
-	return c.Engine.History().Message(c.Context, c.Account, c.App.ID, c.PathValue("msg"), withContent)
+	return c.Engine.History().Message(c.Context, c.Account, c.App.ID, c.PathValue("msg"), withPayload)
 }
 
 func getMessage(c *rest.Call) error {
-	withContent := wantsContent(c)
-	m, err := findMessage(c, withContent)
+	shown := readContent(c)
+	m, err := findMessage(c, shown == withContent)
 	if err != nil {
 		return err
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showMessage(&m, withContent))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showMessage(&m, shown))
 }
 
 func expungePayload(c *rest.Call) error {
@@ -37,7 +37,8 @@ func expungePayload(c *rest.Call) error {
 }
 
 func listMessages(c *rest.Call) error {
-	filter, cursor := readFilter(c), c.Cursor(fanout.MessagePrefix, true)
+	filter, shown := readFilter(c)
+	cursor := c.Cursor(fanout.MessagePrefix, true)
 	if err := c.Err(); err != nil {
 		return err
 	}
@@ -47,11 +48,12 @@ func listMessages(c *rest.Call) error {
 	}
 	return rest.WritePage(c, page,
 		func(m *fanout.Message) string { return fanout.MessagePrefix.Format(m.ID) },
-		func(m *fanout.Message) messageJSON { return showMessage(m, filter.WithContent) })
+		func(m *fanout.Message) messageJSON { return showMessage(m, shown) })
 }
 
 func listMessagesOfEndpoint(c *rest.Call) error {
-	filter, cursor := readFilter(c), c.Cursor(fanout.MessagePrefix, true)
+	filter, shown := readFilter(c)
+	cursor := c.Cursor(fanout.MessagePrefix, true)
 	filter.Status = readStatus(c)
 	if err := c.Err(); err != nil {
 		return err
@@ -69,7 +71,7 @@ func listMessagesOfEndpoint(c *rest.Call) error {
 		return struct {
 			messageJSON
 			progressJSON
-		}{showMessage(&p.Message, filter.WithContent), showProgress(p.Status, p)}
+		}{showMessage(&p.Message, shown), showProgress(p.Status, p)}
 	})
 }
 

@@ -14,19 +14,26 @@ import (
 // maxFilterTypes bounds the event types that one list is filtered by.
 const maxFilterTypes = 100
 
-func wantsContent(c *rest.Call) bool { return c.QueryBool("with_content", true) }
+// readContent reads the parameter with_content.
+func readContent(c *rest.Call) content {
+	if !c.QueryBool("with_content", true) {
+		return withoutContent
+	}
+	return contentFor(c)
+}
 
 // afterNow returns the end of a range that includes the attempts of the current millisecond.
 func afterNow(c *rest.Call) time.Time { return c.Now.Add(time.Millisecond) }
 
 // readFilter reads the parameters that all lists by time have.
-func readFilter(c *rest.Call) fanout.Filter {
+func readFilter(c *rest.Call) (fanout.Filter, content) {
+	shown := readContent(c)
 	f := fanout.Filter{
 		After:       c.QueryTime("after"),
 		Before:      c.QueryTime("before"),
 		EventTypes:  readEventTypes(c),
 		Channel:     c.Query("channel"),
-		WithContent: wantsContent(c),
+		WithContent: shown == withContent,
 	}
 	if !f.After.IsZero() && f.Before.IsZero() && c.Query("iterator") == "" {
 		c.Backward = true // the list starts with its oldest page
@@ -34,14 +41,15 @@ func readFilter(c *rest.Call) fanout.Filter {
 	if f.Channel != "" && !rest.IsName(f.Channel) {
 		c.InvalidQuery("channel", rest.NameRule)
 	}
-	return f
+	return f, shown
 }
 
-func readAttemptFilter(c *rest.Call) fanout.Filter {
-	f := readFilter(c)
+func readAttemptFilter(c *rest.Call) (fanout.Filter, content) {
+	f, shown := readFilter(c)
+	f.WithContent = shown != withoutContent // the errors of attempts are stored as responses
 	f.Status = readStatus(c)
 	f.StatusClass = readChoice(c, "status_code_class", 0, 100, 200, 300, 400, 500)
-	return f
+	return f, shown
 }
 
 func readStatus(c *rest.Call) *fanout.Status {

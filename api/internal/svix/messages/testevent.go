@@ -61,7 +61,7 @@ func (t *tester) send(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusAccepted, showMessage(&m, false))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusAccepted, showMessage(&m, withoutContent))
 }
 
 // testPayload returns the first example of an event type, or a placeholder.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/fanout"
 )
 
@@ -35,11 +36,14 @@ func (f Field) App() *fanout.App {
 }
 
 // EnsureApp returns the application of the path. If the path has an unknown uid, it creates the
-// application from the request's field "application", which may be nil.
+// application from the request's field "application", which may be nil. That needs the full scope.
 func (c *Call) EnsureApp(given *fanout.App) (fanout.App, error) {
 	ref := c.PathValue("app")
 	app, err := c.Engine.Catalog().App(c.Context, c.Account, ref)
 	if given == nil || !errors.Is(err, fanout.ErrNotFound) || strings.HasPrefix(ref, string(fanout.AppPrefix)) {
+		return app, err
+	}
+	if err := c.Caller.Require(web.Full); err != nil {
 		return app, err
 	}
 	if given.UID != ref {

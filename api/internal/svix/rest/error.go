@@ -85,6 +85,9 @@ func Translate(err error) error {
 		// Not 409 as under /v1: these clients read 409 as "exists already", and would drop the request.
 		return &Error{Status: fasthttp.StatusServiceUnavailable, Code: "upgrade_required", Detail: upgrade.Error()}
 	}
+	if _, ok := errors.AsType[*engine.KeyExpiredError](err); ok {
+		return err // the general response says more than ErrInvalidToken
+	}
 	switch {
 	case errors.Is(err, fanout.ErrNotFound):
 		return &Error{Status: fasthttp.StatusNotFound, Detail: problem.Clip([]byte(err.Error()))}
