@@ -45,7 +45,7 @@ func (s *State) PlanDropHistory(a account.ID, c HistoryCutoffs, commit func(*com
 }
 
 // FinishedWithHistory is like Finished, but includes the messages without pending deliveries.
-func (s *State) FinishedWithHistory() (*Finished, error) { return s.finished(true) }
+func (s *State) FinishedWithHistory() (*Finished, error) { return s.finished(s.dir.Accounts(), true) }
 
 // addHistory adds an account's messages to f.
 func (s *State) addHistory(f *Finished, a account.ID) error {

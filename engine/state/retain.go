@@ -81,6 +81,9 @@ func (s *State) dropRange(b *writeBatch, lower, upper []byte) error {
 
 // accountsBetween returns the sorted ids of the accounts from first to last.
 func (s *State) accountsBetween(first, last account.ID) []account.ID {
+	if first == last && s.dir.Has(first) { // a trim has a command for each account
+		return []account.ID{first}
+	}
 	return slices.DeleteFunc(s.dir.Accounts(), func(a account.ID) bool { return a < first || a > last })
 }
 
@@ -163,12 +166,37 @@ type finishedRange struct {
 // Finished locates the finished deliveries of all accounts, or returns nil if there are none. It
 // costs a few seeks per account.
 func (s *State) Finished() (*Finished, error) {
-	return s.finished(false)
+	return s.finished(s.dir.Accounts(), false)
 }
 
-func (s *State) finished(withHistory bool) (*Finished, error) {
+// FinishedOf is like Finished for one account. withHistory includes its messages without pending
+// deliveries.
+func (s *State) FinishedOf(a account.ID, withHistory bool) (*Finished, error) {
+	return s.finished([]account.ID{a}, withHistory)
+}
+
+// DiskBytesOf estimates the disk size of an account's deliveries, messages and records.
+func (s *State) DiskBytesOf(a account.ID) (sum int64, err error) {
+	for _, space := range sweptSpaces {
+		prefix := keys.AppendAccount(nil, space, a)
+		end := keys.Successor(prefix)
+		// Measure from the first key: an empty range would count a block of its neighbours.
+		var n uint64
+		first, err := s.db.FirstKey(prefix, end)
+		if err == nil && first != nil {
+			n, err = s.db.EstimateDiskUsage(first, end)
+		}
+		if err != nil {
+			return 0, fmt.Errorf("state: size of %s: %w", a, err)
+		}
+		sum += int64(n)
+	}
+	return sum, nil
+}
+
+func (s *State) finished(accounts []account.ID, withHistory bool) (*Finished, error) {
 	f := &Finished{db: s.db, Oldest: math.MaxInt64, Newest: math.MinInt64}
-	for _, a := range s.dir.Accounts() {
+	for _, a := range accounts {
 		err := s.eachFinished(a, func(bucket []byte) error {
 			first, last, err := s.db.FirstAndLastKey(bucket, keys.Successor(bucket))
 			if err != nil || len(first) != len(bucket)+len(delivery.ID{}) || len(last) != len(first) {

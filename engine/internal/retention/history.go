@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/meter"
@@ -35,7 +36,7 @@ func (s *Service) dropExpiredHistory(st *state.State, now time.Time) {
 
 // runHistoryPass calls dropHistory, logs the result, and reports whether the pass is complete.
 func (s *Service) runHistoryPass(st *state.State, pass state.HistoryCutoffs) bool {
-	dropped, diskBytes, err := dropHistory(st, s.core, pass)
+	dropped, diskBytes, err := dropHistory(st, s.core, s.core.State().Directory().Accounts(), pass)
 	if dropped {
 		s.core.Metrics.CountDrop(meter.DroppedForAge, diskBytes)
 		s.core.Logger.Info("retention dropped expired messages or payloads",
@@ -55,10 +56,10 @@ func (s *Service) DropExpiredPayloads(st *state.State) {
 	}
 }
 
-// dropHistory makes a pass over all accounts. It commits nothing if there is nothing to drop.
-func dropHistory(st *state.State, c *core.Core, pass state.HistoryCutoffs) (dropped bool, diskBytes int64, err error) {
+// dropHistory makes a pass over accounts. It commits nothing if there is nothing to drop.
+func dropHistory(st *state.State, c *core.Core, accounts []account.ID, pass state.HistoryCutoffs) (dropped bool, diskBytes int64, err error) {
 	term := c.Term()
-	for _, a := range c.State().Directory().Accounts() {
+	for _, a := range accounts {
 		n, err := st.PlanDropHistory(a, pass, func(cmd *command.DropHistory) error {
 			err := c.Propose(c.Context(), term, command.AppendDropHistory(nil, cmd))
 			dropped = dropped || err == nil

@@ -1,20 +1,18 @@
 package retention
 
 import (
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/meter"
 	"github.com/harepost/harepost/engine/state"
 )
 
-// A Quota keeps the data within a size limit by dropping the oldest finished deliveries. Sends are
-// refused if none are left or space is not freed fast enough. Pending deliveries are unaffected.
+// A Quota keeps the data within a size limit by dropping the oldest finished deliveries of the
+// largest accounts. Sends are refused if none are left or space is not freed fast enough. Pending
+// deliveries are unaffected.
 //
 // It pauses after each step, because Pebble frees the space with a delay and the next step must see
 // the result. Steps are sized in bytes rather than time, since the clock may have leapt.
@@ -34,18 +32,8 @@ type Quota struct {
 	logged bool          // full, as last logged
 }
 
-const (
-	// A step drops the excess, clamped to between 1/minTrimPart and 1/maxTrimPart of the finished
-	// deliveries.
-	minTrimPart, maxTrimPart = 64, 8
-
-	// trimTries bounds the binary search for a step's cutoff.
-	trimTries = 20
-
-	// trimPause is the time between steps, and trimUrgently the time while sends are
-	// refused.
-	trimPause, trimUrgently = 5 * time.Second, 2 * time.Second
-)
+// trimPause is the time between steps, and trimUrgently the time while sends are refused.
+const trimPause, trimUrgently = 5 * time.Second, 2 * time.Second
 
 // NewQuota returns a Quota of maxBytes, or without a limit if that is 0. logBytes is the intended
 // maximum size of the log. An eventId stays in use for the window, even if its message is trimmed.
@@ -126,74 +114,6 @@ func (q *Quota) SetFull(full bool, used int64) {
 		return
 	}
 	q.core.Logger.Info("the data is below its limit again: sends are accepted", "bytes", used, "limit", q.max)
-}
-
-// Trim drops the oldest part of the finished deliveries and messages. It reports false when there
-// are none.
-func (q *Quota) Trim(st *state.State, used int64) (left bool, err error) {
-	// A flush lets the log be truncated immediately.
-	if err := st.FlushSoon(); err != nil {
-		return true, err
-	}
-	locate, withHistory := st.Finished, canDropHistory(q.core)
-	if withHistory {
-		locate = st.FinishedWithHistory
-	}
-	finished, err := locate()
-	if err != nil {
-		return true, err
-	}
-	remembered := q.core.TrustedNow().Add(-q.window).UnixMilli()
-	if finished == nil && withHistory { // only rows may be left, which kept their eventIds
-		if left, _, err = dropHistory(st, q.core, state.HistoryCutoffs{Before: remembered, EventIDs: true}); left || err != nil {
-			return true, err
-		}
-	}
-	if finished == nil {
-		return false, q.unpinLog()
-	}
-	until, err := trimUntil(finished, used-q.lowWater())
-	if err != nil {
-		return true, fmt.Errorf("trim: %w", err)
-	}
-	var dropped int64
-	term := q.core.Term()
-	err = eachSpan(q.core, func(first, last account.ID) error {
-		c := command.Trim{First: first, Last: last, Accepted: until}
-		needed, bytes, err := st.NeedsTrim(c)
-		if err != nil || !needed {
-			return err
-		}
-		dropped += bytes
-		return q.core.Propose(q.core.Context(), term, command.AppendTrim(nil, &c))
-	})
-	if err == nil && withHistory {
-		var bytes int64
-		_, bytes, err = dropHistory(st, q.core, state.HistoryCutoffs{Before: until, EventIDs: true, Remembered: remembered})
-		dropped += bytes
-	}
-	if err != nil {
-		return true, fmt.Errorf("trim: %w", err)
-	}
-	reportDrop(q.core, meter.DroppedForSize, dropped, time.UnixMilli(until), "bytes_before", used, "limit", q.max)
-	return true, st.FlushSoon() // a deletion frees no space until it is flushed
-}
-
-// trimUntil returns a step's cutoff in Unix milliseconds. Deliveries accepted earlier are dropped.
-func trimUntil(finished *state.Finished, tooMuch int64) (until int64, err error) {
-	after, until := finished.Oldest, finished.Newest+1
-	all, err := finished.DiskBytes(until)
-	want := min(max(tooMuch, all/minTrimPart), all/maxTrimPart)
-	for try := 0; try < trimTries && until-after > 1 && err == nil; try++ {
-		var n int64
-		middle := after + (until-after)/2
-		if n, err = finished.DiskBytes(middle); n >= want {
-			until = middle
-		} else {
-			after = middle
-		}
-	}
-	return until, err
 }
 
 // unpinLog commits an empty command if the log is too large. Applying it moves the in-memory
