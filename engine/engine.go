@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/accounts"
 	"github.com/harepost/harepost/engine/internal/admission"
+	"github.com/harepost/harepost/engine/internal/budget"
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/internal/core"
@@ -182,12 +183,14 @@ func newEngine(dir string, o Options) *Engine {
 		LookupTXT:         o.Transport.LookupTXT,
 		Deleted:           e.retention.SweepSoon,
 	})
+	budgets := budget.New(e.core, o.FanOut.BudgetBytes, func() { e.jobs.Wake() })
 	e.catalog = catalog.New(e.core, e.vault, catalog.Options{
 		EndpointsPerApp: o.FanOut.EndpointsPerApp,
 		Ed25519:         o.FanOut.Ed25519,
 		RetainDeleted:   o.FanOut.RetainMessages,
 		NewID:           func() fanout.ID { return fanout.IDOf(e.ids.next(o.Now())) },
 		Covers:          e.covers,
+		Budgets:         budgets,
 		AppDeleted:      e.appEraser.Wake,
 		Ready:           e.Ready,
 		Charge:          e.chargeSpace,
@@ -196,10 +199,11 @@ func newEngine(dir string, o Options) *Engine {
 	e.destinations = destinations.New(e.core, inspect, o.SettingsPerAccount)
 	e.reads = reads.New(e.core, e.vault, e.destinations.WaitingFor)
 	e.history = history.New(e.core, e.vault, e.destinations.WaitingFor)
-	e.events = events.New(e.core, o.Events, inspect, e.destinations.NameOf, e.sendEvent)
+	e.events = events.New(e.core, o.Events, inspect, e.destinations.NameOf, catalog.AppOfEndpoint(e.catalog), e.sendEvent)
 	e.messages = messages.New(e.core, e.vault, e.catalog, messages.Options{
 		Intake:   intake{e},
 		Gate:     e.gate,
+		Budgets:  budgets,
 		Attempts: len(o.FanOut.RetrySchedule) + 1,
 		Timeout:  o.FanOut.Timeout,
 		Probe:    e.probeEndpoint,
@@ -213,6 +217,7 @@ func newEngine(dir string, o Options) *Engine {
 		Busy:           func(id DeliveryID) bool { return e.dispatcher().Busy(id) },
 		Catalog:        e.catalog,
 		Messages:       e.messages,
+		Budgets:        budgets,
 		Probe:          e.probeEndpoint,
 	})
 	monitor := messages.NewMonitor(e.messages, o.FanOut.DisableAfter)
@@ -220,6 +225,7 @@ func newEngine(dir string, o Options) *Engine {
 	e.attempts = dispatch.Options{
 		Core: e.core, Vault: e.vault, Catalog: e.catalog, Destinations: e.destinations, Reads: e.reads, Monitor: monitor,
 		Refusals:  &dispatch.Refusals{Core: e.core, Egress: o.Transport, Trusted: e.Trusted},
+		Budgets:   budgets,
 		Egress:    o.Transport,
 		Covers:    e.covers,
 		Trusted:   e.Trusted,

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/internal/admission"
+	"github.com/harepost/harepost/engine/internal/budget"
 	"github.com/harepost/harepost/engine/internal/space"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
@@ -90,8 +91,8 @@ type Options struct {
 	RetainPayload time.Duration
 
 	// MaxDataBytes limits the combined size of the log and the state. Above it, the oldest finished
-	// deliveries are dropped early. If that is not enough, sends get ErrStorageFull. Default 0: no
-	// limit.
+	// deliveries of the largest accounts are dropped early. If that is not enough, sends get
+	// ErrStorageFull. Default 0: no limit.
 	MaxDataBytes int64
 
 	// DomainsPerAccount and KeysPerAccount bound an account's domains and API keys. Default 1,000
@@ -169,6 +170,10 @@ type FanOutOptions struct {
 
 	// EndpointsPerApp bounds the endpoints of one application. Default 1,000.
 	EndpointsPerApp int
+
+	// BudgetBytes is how much data the customer of one application can cause immediately, and again
+	// every 30 days; see WithCustomer. Default 256 MiB, or 1/32 of MaxDataBytes if that is less.
+	BudgetBytes int64
 }
 
 func (o *FanOutOptions) withDefaults() {
@@ -185,6 +190,7 @@ func (o *FanOutOptions) withDefaults() {
 
 func (o *Options) withDefaults() {
 	o.FanOut.withDefaults()
+	o.FanOut.BudgetBytes = cmp.Or(o.FanOut.BudgetBytes, budget.DefaultBytes(o.MaxDataBytes))
 	o.MaxInFlight = cmp.Or(o.MaxInFlight, 4096)
 	o.LaneConcurrency = cmp.Or(o.LaneConcurrency, 160)
 	o.BreakerFailures = cmp.Or(o.BreakerFailures, 10)

@@ -158,7 +158,7 @@ func samples() map[Kind][]byte {
 		}, &attempt),
 		KindUseProtocol: AppendUseProtocol(nil, 4, "0.3.0"),
 		KindRedeliver: AppendRedeliver(nil, &Redeliver{
-			Records: [][]byte{{4}, {5}}, Skipped: 3, Step: Control{Kind: job.Replay, Account: 5, At: 7, Job: 8, After: rec.ID, Last: true},
+			Records: [][]byte{{4}, {5}}, Skipped: 3, ByCustomer: true, Step: Control{Kind: job.Replay, Account: 5, At: 7, Job: 8, After: rec.ID, Last: true},
 		}),
 		KindResend: AppendResend(nil, &Resend{Account: 5, At: 7, Records: [][]byte{{4}, {5}}}),
 		KindAttempt: AppendAttempt(nil, &Attempt{

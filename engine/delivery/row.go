@@ -18,7 +18,7 @@ const (
 	rowBody     = 1 << iota // the body is inside
 	rowReplayed             // Base and ReplayDue follow UpdatedAt, as varints
 	rowOrdered              // then OrderNumber, as a varint
-	rowResent               // then Resends: Waiting, Made, Due, HasPlan and Plan
+	rowResent               // then Resends: Waiting, Made, Due, HasPlan, Plan and ByCustomer
 	rowArrived
 	rowMoved // then MovedFrom and MovedTo, as varints
 	rowCutShort
@@ -67,6 +67,8 @@ type Resends struct {
 	// HasPlan means that an ordinary attempt is due at Plan, unless a manual one succeeds.
 	HasPlan bool
 	Plan    int64
+
+	ByCustomer bool // the application's customer asked for the last of them
 }
 
 // Any reports whether the delivery has been resent.
@@ -109,6 +111,7 @@ func AppendRow(dst []byte, w *Row) []byte {
 	if rs := &w.Resends; rs.Any() {
 		dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(rs.Waiting)), uint64(rs.Made))
 		dst = binary.AppendVarint(wire.AppendBool(binary.AppendVarint(dst, rs.Due), rs.HasPlan), rs.Plan)
+		dst = wire.AppendBool(dst, rs.ByCustomer)
 	}
 	if w.MovedFrom != 0 {
 		dst = binary.AppendVarint(binary.AppendVarint(dst, w.MovedFrom), w.MovedTo)
@@ -143,7 +146,7 @@ func DecodeRow(b []byte) (Row, error) {
 		}
 	}
 	if flags&rowResent != 0 {
-		if w.Resends = (Resends{r.Int(maxAttempts), r.Int(maxAttempts), r.Varint(), r.Bool(), r.Varint()}); !w.Resends.Any() {
+		if w.Resends = (Resends{r.Int(maxAttempts), r.Int(maxAttempts), r.Varint(), r.Bool(), r.Varint(), r.Bool()}); !w.Resends.Any() {
 			r.Fail()
 		}
 	}

@@ -12,6 +12,8 @@ type Selection struct {
 	App, Endpoint ID
 	Since, Until  time.Time // both included, to the millisecond
 
+	ByCustomer bool // the application's customer pays for the attempts; Tasks.Start sets it
+
 	// Only Attempted has further filters. A zero field selects all.
 	EventTypes  []string
 	Channel     string

@@ -111,9 +111,10 @@ type Job struct {
 	UpdatedAt     time.Time
 
 	// Only a job of the kind Resend has these.
-	Messages *fanout.Selection // takes the place of Filter; shared and read-only
-	Queued   bool              // it waits for an earlier job of its endpoint; not stored
-	Error    string            // why the server canceled it
+	Messages  *fanout.Selection // takes the place of Filter; shared and read-only
+	Queued    bool              // it waits for an earlier job of its endpoint; not stored
+	Throttled bool              // it waits for its customer's budget; only Tasks sets it
+	Error     string            // why the server canceled it
 }
 
 // Remaining estimates how many matching deliveries the job has not visited.

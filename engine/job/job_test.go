@@ -78,7 +78,7 @@ func TestSelectionIsKeptInItsOwnVersion(t *testing.T) {
 	at := time.UnixMilli(1781101330000).UTC()
 	for _, sel := range []fanout.Selection{
 		{Kind: fanout.Failed, App: fanout.ID{1}, Endpoint: fanout.ID{2}, Since: at, Until: at.Add(time.Nanosecond)},
-		{Kind: fanout.Attempted, EventTypes: []string{"a", "b"}, Channel: "eu", Status: new(fanout.Success), StatusClass: new(0)},
+		{Kind: fanout.Attempted, EventTypes: []string{"a", "b"}, Channel: "eu", ByCustomer: true, Status: new(fanout.Success), StatusClass: new(0)},
 	} {
 		j := Job{ID: 1, Account: 2, Kind: Resend, Status: Canceled, CreatedAt: at, UpdatedAt: at, Messages: &sel, Error: "why"}
 		b := j.Append(nil)

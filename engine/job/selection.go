@@ -15,7 +15,7 @@ func appendSelection(dst []byte, s *fanout.Selection) []byte {
 	for _, name := range s.EventTypes {
 		dst = wire.AppendString(dst, name)
 	}
-	dst = wire.AppendString(dst, s.Channel)
+	dst = wire.AppendBool(wire.AppendString(dst, s.Channel), s.ByCustomer)
 	return appendOptional(appendOptional(dst, s.Status), s.StatusClass)
 }
 
@@ -31,7 +31,7 @@ func readSelection(r *wire.Reader) *fanout.Selection {
 	for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {
 		s.EventTypes = append(s.EventTypes, strings.Clone(r.String()))
 	}
-	s.Channel = strings.Clone(r.String())
+	s.Channel, s.ByCustomer = strings.Clone(r.String()), r.Bool()
 	s.Status, s.StatusClass = readOptional[fanout.Status](r, 255), readOptional[int](r, 900)
 	return s
 }

@@ -28,17 +28,18 @@ type jobs struct {
 	running int
 }
 
-// A jobQueue identifies jobs of which only the oldest advances: those of one endpoint. Any other
-// job has a queue of its own.
+// A jobQueue identifies jobs of which only the oldest advances: those of one endpoint. A customer's
+// are apart, because they may wait for its budget. Any other job has a queue of its own.
 type jobQueue struct {
-	account  account.ID
-	endpoint fanout.ID
-	job      job.ID
+	account    account.ID
+	endpoint   fanout.ID
+	byCustomer bool
+	job        job.ID
 }
 
 func queueOfJob(j *job.Job) jobQueue {
 	if j.Kind == job.Resend {
-		return jobQueue{account: j.Account, endpoint: j.Messages.Endpoint}
+		return jobQueue{account: j.Account, endpoint: j.Messages.Endpoint, byCustomer: j.Messages.ByCustomer}
 	}
 	return jobQueue{account: j.Account, job: j.ID}
 }
@@ -164,14 +165,16 @@ type jobGroup struct {
 }
 
 // groupsOfJob returns the groups that a job is in. An application has its own, so that one customer
-// cannot displace the jobs of the account or of other customers.
+// cannot displace the jobs of the account or of other customers. The company's jobs are counted apart
+// from those that customers start.
 func groupsOfJob(j *job.Job) []jobGroup {
 	if j.Kind != job.Resend {
 		return []jobGroup{{"account", MaxJobs, func(o *job.Job) bool { return o.Kind != job.Resend }}}
 	}
+	alike := func(o *job.Job) bool { return o.Kind == job.Resend && o.Messages.ByCustomer == j.Messages.ByCustomer }
 	return []jobGroup{
-		{"application", MaxJobs, func(o *job.Job) bool { return o.Kind == job.Resend && o.Messages.App == j.Messages.App }},
-		{"account", maxResendJobs, func(o *job.Job) bool { return o.Kind == job.Resend }},
+		{"application", MaxJobs, func(o *job.Job) bool { return alike(o) && o.Messages.App == j.Messages.App }},
+		{"account", maxResendJobs, alike},
 	}
 }
 

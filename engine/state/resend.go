@@ -26,7 +26,7 @@ func (ap *applier) applyRedeliver(b *writeBatch, e *Entry) error {
 	}
 	e.Effect, err = ap.step(b, &c.Step, len(c.Records)+c.Skipped, func(effect *Effect) error {
 		for _, record := range c.Records {
-			if err := ap.redeliver(b, &c.Step, record, effect); err != nil {
+			if err := ap.redeliver(b, &c.Step, record, c.ByCustomer, effect); err != nil {
 				return err
 			}
 		}
@@ -36,7 +36,7 @@ func (ap *applier) applyRedeliver(b *writeBatch, e *Entry) error {
 }
 
 // redeliver makes a manual attempt of one delivery due.
-func (ap *applier) redeliver(b *writeBatch, c *command.Control, record []byte, effect *Effect) error {
+func (ap *applier) redeliver(b *writeBatch, c *command.Control, record []byte, byCustomer bool, effect *Effect) error {
 	var rec delivery.Record
 	w := delivery.Row{Record: record, HasBody: true}
 	if err := w.DecodeRecord(&rec); err != nil {
@@ -66,7 +66,7 @@ func (ap *applier) redeliver(b *writeBatch, c *command.Control, record []byte, e
 		w.Resends.HasPlan, w.Resends.Plan = true, was.Due
 	}
 	w.Resends.Waiting++
-	w.UpdatedAt, w.Resends.Due = c.At, next.Due
+	w.UpdatedAt, w.Resends.Due, w.Resends.ByCustomer = c.At, next.Due, byCustomer
 	if next.URL, err = ap.putRetrying(b, &w, nil, next); err != nil {
 		return err
 	}

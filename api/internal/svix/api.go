@@ -18,6 +18,7 @@ import (
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/svix/tasks"
 	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 )
 
@@ -190,6 +191,9 @@ func (a *API) serve(c *rest.Call, h rest.Handler) error {
 
 // handle applies the idempotency key, and calls h.
 func (a *API) handle(c *rest.Call, h rest.Handler) error {
+	if c.OwnApp != nil && c.Route.Method != fasthttp.MethodGet {
+		c.Context = engine.WithCustomer(c.Context, c.OwnApp.ID)
+	}
 	switch {
 	case c.Route.Flags&rest.OwnIdempotency != 0:
 		err := callHandler(c, h)

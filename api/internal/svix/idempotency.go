@@ -53,7 +53,8 @@ func (r *replayer) once(c *rest.Call, handle func() error) error {
 		jsonenc.Write(c.HTTP, status, body)
 		return nil
 	}
-	if err := handle(); err != nil || c.ResponseStored {
+	// A customer's request that has changed nothing has not passed the budget, so it stores nothing.
+	if err := handle(); err != nil || c.ResponseStored || c.Reads && c.ByCustomer() {
 		return err
 	}
 	stored = rest.EncodeStored(c.HTTP.Response.StatusCode(), c.HTTP.Response.Body())

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/budget"
 	"github.com/harepost/harepost/engine/internal/record"
 )
 
@@ -58,6 +59,9 @@ func (s blobs) SaveResponse(ctx context.Context, a account.ID, hash [16]byte, da
 	if err != nil {
 		return err
 	}
+	// The request has taken effect, so the budget must not refuse its response.
+	s.opts.Budgets.Charge(w.payer, int64(budget.ChangeBytes+len(data)))
+	w.payer = budget.Payer{}
 	return s.commitBlob(w, record.Response, record.ResponseKey(w.now, hash), data)
 }
 

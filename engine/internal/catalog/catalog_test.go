@@ -345,3 +345,13 @@ func TestEndpointsOfAnApplicationHaveATotalSize(t *testing.T) {
 	must(f.patch(app, "small", func(ep *fanout.Endpoint) { ep.Disabled = true }))
 	must(f.newEndpoint(f.newApp(""), large))
 }
+
+func TestDeletedEndpointKeepsNoDescriptionOrMetadata(t *testing.T) {
+	f, ctx := newFixture(t), t.Context()
+	app := f.newApp("shop")
+	ep := must(f.CreateEndpoint(ctx, f.a, app, fanout.Endpoint{Target: coretest.Target, Description: "ERP", Metadata: map[string]string{"k": "v"}}))
+	wantErr(t, f.DeleteEndpoint(ctx, f.a, app, fanout.EndpointPrefix.Format(ep.ID)), nil)
+	if got := must(f.EndpointOrDeleted(ctx, f.a, app, ep.ID)); got.Description != "" || len(got.Metadata) != 0 || got.Target != ep.Target {
+		t.Errorf("the deleted endpoint is %+v", got)
+	}
+}

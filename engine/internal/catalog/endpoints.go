@@ -9,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/budget"
 	"github.com/harepost/harepost/engine/internal/record"
 )
 
@@ -60,7 +61,8 @@ func cloneEndpoint(ep fanout.Endpoint) fanout.Endpoint {
 	return ep
 }
 
-// EndpointOrDeleted is like Endpoint, but also finds a deleted endpoint, without its credentials.
+// EndpointOrDeleted is like Endpoint, but also finds a deleted endpoint. That has no
+// credentials, description or metadata.
 func (s *endpoints) EndpointOrDeleted(_ context.Context, a account.ID, app, id fanout.ID) (fanout.Endpoint, error) {
 	view, err := s.viewByID(a, app)
 	if err != nil {
@@ -180,10 +182,22 @@ func (s *endpoints) DeleteEndpoint(ctx context.Context, a account.ID, app fanout
 		}
 		deleted := *ep
 		deleted.Deleted, deleted.UpdatedAt = true, w.now
+		deleted.Description, deleted.Metadata = "", nil
+		w.payer = budget.Payer{} // its creation has paid for this
 		w.deleteEndpoint(ep)
 		describe(w, record.Endpoint, ep, nil)
 		w.Put(record.DeletedEndpoint.Key(app, ep.ID), record.DeletedEndpoint.Clear(&deleted)) // without credentials
 		s.announce(w, fanout.EndpointDeleted, view, &deleted)
 		return s.commit(w)
 	})
+}
+
+// AppOfEndpoint returns a function that finds an endpoint's application. Its result is zero if the
+// endpoint is deleted or cannot be read.
+func AppOfEndpoint(s *Service) func(account.ID, fanout.ID) fanout.ID {
+	return func(a account.ID, endpoint fanout.ID) fanout.ID {
+		value, _ := s.get(a, record.EndpointApp.Key(endpoint))
+		app, _ := record.DecodeID(value)
+		return app
+	}
 }

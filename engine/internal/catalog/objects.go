@@ -113,11 +113,15 @@ func load[T any](s *store, a account.ID, kind *record.Kind[T], key []byte) (v T,
 // put checks an object's size, encrypts it and adds it to w. old is nil for a new object.
 func put[T any](s *store, w *write, kind *record.Kind[T], key []byte, old, v *T) error {
 	size := len(kind.Clear(v))
-	if old == nil || size > len(kind.Clear(old)) {
+	added := len(key) + size
+	if old != nil {
+		added = size - len(kind.Clear(old))
+	}
+	if added > 0 {
 		if kind.MaxBytes > 0 && size > kind.MaxBytes {
 			return fmt.Errorf("%w: the fields of %s may take %d bytes, not %d", fanout.ErrOversize, kind.One(), kind.MaxBytes, size)
 		}
-		w.grows = true
+		w.grows, w.addedBytes = true, w.addedBytes+added
 	}
 	value, need, err := kind.Encode(v, s.vault.RecordCipher(w.Account, key))
 	if err != nil {

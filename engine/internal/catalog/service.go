@@ -6,6 +6,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/budget"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/vault"
 )
@@ -20,6 +21,8 @@ type Options struct {
 	Covers func(a account.ID, host string) bool // reports whether the account may send to host
 	Ready  func() error                         // returns an error while the data must not grow
 	Charge func(core.Command)                   // counts a command that makes the data grow
+
+	Budgets *budget.Ledger // pays for the changes of customers
 
 	// CreateAccount creates the trusted account of an organization.
 	CreateAccount func(ctx context.Context, term uint64, a account.ID, name string) error

@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/budget"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/record"
@@ -63,6 +64,9 @@ type write struct {
 
 	counted *counted // the object that it creates or deletes, if its kind has a MaxCount
 
+	payer      budget.Payer
+	addedBytes int // by which it enlarges the records
+
 	events    [][]byte // commands of the operational webhooks about it
 	committed func()   // or nil
 
@@ -73,6 +77,7 @@ type write struct {
 // begin starts a write. It must precede the reads on which the write depends.
 func (s *store) begin(ctx context.Context, a account.ID) (*write, error) {
 	w := &write{Records: command.Records{Account: a}, term: s.core.Term(), now: s.core.Timestamp(), ctx: ctx}
+	w.payer = budget.PayerOf(ctx, a)
 	w.need = protocol.Need{Version: protocol.Records, Feature: "applications, endpoints and event types"}
 	if err := s.core.Err(); err != nil {
 		return nil, err
@@ -97,10 +102,25 @@ func (s *store) commit(w *write) error {
 	if err := s.admit(w); err != nil {
 		return err
 	}
-	if w.counted != nil {
-		return s.submitCounted(w)
+	return s.opts.Budgets.Pay(w.payer, w.price(), func() error {
+		if w.counted != nil {
+			return s.submitCounted(w)
+		}
+		return s.submit(w)
+	})
+}
+
+// eventFactor converts the size of an operational webhook's command into its price. It covers the
+// deliveries and their attempts, and the webhook about a later deletion, which is never refused.
+const eventFactor = 8
+
+// price returns what w costs a customer.
+func (w *write) price() int64 {
+	n := budget.ChangeBytes + w.addedBytes
+	for _, event := range w.events {
+		n += eventFactor * len(event)
 	}
-	return s.submit(w)
+	return int64(n)
 }
 
 func (s *store) submit(w *write) error {

@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/budget"
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/destinations"
@@ -28,6 +29,7 @@ type Options struct {
 	Reads        *reads.Reader
 	Monitor      *messages.Monitor
 	Space        *space.Monitor
+	Budgets      *budget.Ledger
 	Refusals     *Refusals
 	Egress       Egress
 

@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/internal/quota"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -15,6 +16,15 @@ const (
 	refusalEvery    = time.Hour // between two log lines about one host
 	maxRefusedHosts = 256       // bound on Refusals.logged
 )
+
+// refusalLines bounds the log lines of each refusalSource, which can name any number of hosts.
+var refusalLines = quota.Rate{Burst: 20, Units: 20, Interval: refusalEvery}
+
+// A refusalSource is an account, or all of its customers.
+type refusalSource struct {
+	account    account.ID
+	restricted bool
+}
 
 // Refusals explains the address guard's refusals to the operator and to trusted accounts.
 type Refusals struct {
@@ -24,6 +34,7 @@ type Refusals struct {
 
 	mu     sync.Mutex
 	logged map[refusedHost]time.Time
+	lines  *quota.Limiter[refusalSource]
 }
 
 // A refusedHost is the subject of a log line. A restricted request needs a different flag.
@@ -36,7 +47,7 @@ type refusedHost struct {
 // trusted account, "" for others.
 func (r *Refusals) Report(a account.ID, blocked *transport.BlockedError) string {
 	reason := blocked.Reason()
-	if r.due(refusedHost{blocked.Host, blocked.Restricted}, r.Core.Now()) {
+	if r.due(a, refusedHost{blocked.Host, blocked.Restricted}, r.Core.Now()) {
 		r.Core.Logger.Warn("the address guard refused a destination", "host", blocked.Host, "account", a, "reason", reason)
 	}
 	if !r.Trusted(a) {
@@ -45,10 +56,16 @@ func (r *Refusals) Report(a account.ID, blocked *transport.BlockedError) string 
 	return reason
 }
 
-func (r *Refusals) due(host refusedHost, now time.Time) bool {
+func (r *Refusals) due(a account.ID, host refusedHost, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if last, ok := r.logged[host]; ok && now.Sub(last) < refusalEvery {
+		return false
+	}
+	if r.lines == nil {
+		r.lines = quota.New[refusalSource](refusalLines)
+	}
+	if r.lines.Take(refusalSource{a, host.restricted}, 1, now) > 0 {
 		return false
 	}
 	if r.logged == nil || len(r.logged) >= maxRefusedHosts {

@@ -7,6 +7,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/budget"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/messages"
 	"github.com/harepost/harepost/engine/internal/space"
@@ -25,6 +26,7 @@ type attemptResult struct {
 	number  uint32
 	outcome delivery.Outcome
 	urgent  bool // deliveries with the same ordering key may be waiting for the record
+	paid    bool // see attempter.isPaid
 
 	webhooks [][]byte // commands of the operational webhooks about the attempt
 }
@@ -35,6 +37,7 @@ func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, statu
 	done := attemptResults.Get().(*attemptResult)
 	done.lane, done.url, done.id, done.number = lane, w.url, rec.ID, uint32(made.Number)
 	done.outcome, done.urgent = made.Outcome, rec.OrderingKey != "" && status.Final()
+	done.paid = w.isPaid()
 	c := command.Attempt{
 		Account: account.ID(rec.Account), ID: rec.ID, Number: made.Number, Status: status, UpdatedAt: made.CreatedAt.UnixMilli(),
 	}
@@ -47,7 +50,7 @@ func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, statu
 	if w.route.endpoint != nil {
 		done.webhooks = w.opts.Monitor.AttemptEnded(&messages.Attempt{
 			App: w.route.app, Endpoint: w.route.endpoint, Row: &w.found.Row, Record: rec, Made: made, Status: status,
-			Sent: w.route.ending == nil,
+			Sent: w.route.ending == nil, Paid: done.paid,
 		})
 	}
 	if rec.Sealed {
@@ -65,7 +68,7 @@ const maxRowResponseBytes = 4 << 10
 // splitResponse returns the response for the history of a message. It leaves as much in made as the
 // row of a send would keep.
 func (w *attempter) splitResponse(made *delivery.Attempt) []byte {
-	if w.opts.Space.IsShort() {
+	if w.opts.Space.IsShort() || !w.affordsResponse(made) {
 		cutResponse(made, space.ResponseBytes)
 		made.ResponseHeaders = nil
 	} else if n := len(made.ResponseBody); n > space.ResponseBytes {
@@ -77,6 +80,27 @@ func (w *attempter) splitResponse(made *delivery.Attempt) []byte {
 	}
 	cutResponse(made, maxRowResponseBytes)
 	return whole
+}
+
+// isPaid reports whether a customer has asked for the current attempt. A resend of release 0.2.0
+// does not store who has, and counts as a customer's.
+func (w *attempter) isPaid() bool {
+	resends := &w.found.Row.Resends
+	return resends.Waiting > 0 && resends.ByCustomer || w.record.Message.Manual
+}
+
+// affordsResponse charges a long response to the customer who has chosen the endpoint or asked for
+// the attempt. It returns false if the budget is spent.
+func (w *attempter) affordsResponse(made *delivery.Attempt) bool {
+	n := len(made.ResponseBody)
+	if made.Outcome != delivery.OutcomeDelivered {
+		n += min(n, maxRowResponseBytes) + len(made.ResponseHeaders)
+	}
+	ep := w.route.endpoint
+	if n <= 2*space.ResponseBytes || ep == nil || !ep.ByCustomer && !w.isPaid() {
+		return true
+	}
+	return w.opts.Budgets.PayResponse(budget.Payer{Account: account.ID(w.record.Account), App: ep.App}, int64(n), made.CreatedAt)
 }
 
 // cutResponse limits a response body to maxBytes, without splitting a character.
@@ -104,7 +128,7 @@ func (a *attemptResult) Applied(entry *state.Entry) {
 	}
 	m, status := a.by.opts.Core.Metrics, entry.Attempted.Status
 	m.CountAttempt(a.outcome, status)
-	if status.Dead() && account.ID(a.lane.Account) != core.OperatorAccount {
+	if status.Dead() && !a.paid && account.ID(a.lane.Account) != core.OperatorAccount {
 		m.Dead.Add(1)
 	}
 }

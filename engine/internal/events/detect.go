@@ -17,9 +17,9 @@ func (r *Reporter) takeBreakers(now time.Time) {
 		case !ok:
 			return
 		case ev.Kind == scheduler.BreakerOpened && r.breakers.opened(ev.Lane, now):
-			r.report(r.laneEvent(eventBreakerOpened, view, schedbridge.WallTime(ev.At)))
+			r.reportLane(r.laneEvent(eventBreakerOpened, view, schedbridge.WallTime(ev.At)), view.Key, now)
 		case ev.Kind == scheduler.BreakerClosed && r.breakers.closed(ev.Lane):
-			r.report(r.laneEvent(eventBreakerClosed, view, schedbridge.WallTime(ev.At)))
+			r.reportLane(r.laneEvent(eventBreakerClosed, view, schedbridge.WallTime(ev.At)), view.Key, now)
 		}
 	}
 }
@@ -30,6 +30,7 @@ func (r *Reporter) scanLanes(now time.Time) {
 	r.failing.begin()
 	r.inspect().EachLane(func(l *scheduler.LaneView) {
 		r.checkLane(*l, now)
+		r.breakers.visit(l.Key)
 		if lags(l) && l.OldestDue < worst.OldestDue {
 			worst = *l
 		}
@@ -51,13 +52,13 @@ func (r *Reporter) checkLane(l scheduler.LaneView, now time.Time) {
 	// takeBreakers misses a change if the scheduler dropped it, or it came during breakerPause.
 	switch {
 	case l.Breaker != scheduler.Closed && r.breakers.opened(l.Key, now):
-		r.report(r.laneEvent(eventBreakerOpened, l, now))
+		r.reportLane(r.laneEvent(eventBreakerOpened, l, now), l.Key, now)
 	case l.Breaker == scheduler.Closed && r.breakers.closed(l.Key):
-		r.report(r.laneEvent(eventBreakerClosed, l, now))
+		r.reportLane(r.laneEvent(eventBreakerClosed, l, now), l.Key, now)
 	}
 	if l.FailingSince == 0 {
 		if r.failing.recovered(l.Key) {
-			r.report(r.laneEvent(eventRecovered, l, now))
+			r.reportLane(r.laneEvent(eventRecovered, l, now), l.Key, now)
 		}
 		return
 	}
@@ -65,7 +66,7 @@ func (r *Reporter) checkLane(l scheduler.LaneView, now time.Time) {
 	if after := r.failing.failing(l.Key, since, r.opts.FailingAfter); after > 0 {
 		ev := r.laneEvent(eventFailing, l, now)
 		ev.ThresholdSeconds = int64(after.Seconds())
-		r.report(ev)
+		r.reportLane(ev, l.Key, now)
 	}
 }
 

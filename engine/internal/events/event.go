@@ -3,6 +3,9 @@ package events
 import (
 	"encoding/json"
 	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
 // An event is the JSON body of a report to the operator.
@@ -10,6 +13,7 @@ type event struct {
 	Type             string     `json:"type"`
 	At               time.Time  `json:"at"`
 	AccountID        string     `json:"account_id,omitempty"`
+	AppID            string     `json:"app_id,omitempty"`
 	Destination      string     `json:"destination,omitempty"` // as in https://host:port
 	FailingSince     *time.Time `json:"failing_since,omitempty"`
 	FailingSeconds   int64      `json:"failing_seconds,omitempty"`
@@ -24,7 +28,8 @@ type event struct {
 	LeapSeconds      int64      `json:"leap_seconds,omitempty"`
 	Count            int        `json:"count,omitempty"`
 
-	logOnly bool // concerns the delivery of events, so it is only logged
+	account account.ID // whose share it counts against, or 0
+	logOnly bool       // concerns the delivery of events, so it is only logged
 }
 
 // The types of events.
@@ -41,6 +46,14 @@ const (
 	eventClockTrusted       = "clock.trusted"
 	eventDropped            = "events.dropped"
 )
+
+// formatApp returns the text of an application's id, or "" for zero.
+func formatApp(app fanout.ID) string {
+	if app.IsZero() {
+		return ""
+	}
+	return fanout.AppPrefix.Format(app)
+}
 
 func (ev *event) encode() []byte {
 	body, err := json.Marshal(ev)

@@ -15,6 +15,7 @@ type reportedBreakers struct {
 type breakerReport struct {
 	at   time.Time // when it was reported
 	open bool
+	seen bool // visited by the current scan
 }
 
 const breakerPause = 10 * time.Minute
@@ -25,8 +26,6 @@ func (b *reportedBreakers) opened(k scheduler.LaneKey, now time.Time) bool {
 	since := now.Sub(reported.at)
 	switch {
 	case known && (reported.open || since >= 0 && since < breakerPause):
-		return false
-	case !known && len(b.lanes) >= maxReportedLanes:
 		return false
 	case b.lanes == nil:
 		b.lanes = make(map[scheduler.LaneKey]breakerReport)
@@ -46,17 +45,34 @@ func (b *reportedBreakers) closed(k scheduler.LaneKey) bool {
 	return true
 }
 
-// prune deletes old entries. An idle lane may be removed without its breaker ever closing.
-func (b *reportedBreakers) prune(now time.Time) {
-	for k, reported := range b.lanes {
-		since := now.Sub(reported.at)
-		if !reported.open && since >= breakerPause || since >= 24*time.Hour {
-			delete(b.lanes, k)
-		}
+// visit notes that a lane still exists.
+func (b *reportedBreakers) visit(k scheduler.LaneKey) {
+	if reported, known := b.lanes[k]; known {
+		reported.seen = true
+		b.lanes[k] = reported
 	}
 }
 
-// reportedFailures tracks the lanes that were reported as failing.
+// prune ends a scan, and deletes old entries. An idle lane may be removed without its breaker ever
+// closing. Only such lanes count against maxGoneLanes, so no account can fill the table for others.
+func (b *reportedBreakers) prune(now time.Time) {
+	gone := 0
+	for k, reported := range b.lanes {
+		if !reported.seen {
+			gone++
+		}
+		since := now.Sub(reported.at)
+		if !reported.open && since >= breakerPause || since >= 24*time.Hour || !reported.seen && gone > maxGoneLanes {
+			delete(b.lanes, k)
+			continue
+		}
+		reported.seen = false
+		b.lanes[k] = reported
+	}
+}
+
+// reportedFailures tracks the lanes that were reported as failing. It has no more entries than
+// the scheduler has lanes.
 type reportedFailures struct {
 	lanes map[scheduler.LaneKey]*failureReport
 }
@@ -92,7 +108,7 @@ func (f *reportedFailures) failing(k scheduler.LaneKey, since time.Duration, aft
 	}
 	reported := f.lanes[k]
 	if reported == nil {
-		if passed == 0 || len(f.lanes) >= maxReportedLanes {
+		if passed == 0 {
 			return 0
 		}
 		if f.lanes == nil {
@@ -167,22 +183,4 @@ func (d *deadRate) count(total int64, now time.Time) int {
 		sum += n
 	}
 	return sum
-}
-
-// eventBudget enforces maxEventsPerMinute.
-type eventBudget struct {
-	minute int64 // since the epoch
-	taken  int
-}
-
-// take counts an event, and reports whether it is within the budget.
-func (b *eventBudget) take(now time.Time) bool {
-	if minute := now.Unix() / 60; minute != b.minute {
-		b.minute, b.taken = minute, 0
-	}
-	if b.taken >= maxEventsPerMinute {
-		return false
-	}
-	b.taken++
-	return true
 }

@@ -29,12 +29,16 @@ func TestOpenBreakerIsReportedOnce(t *testing.T) {
 	reported("it closes after an unreported opening", b.closed(laneOf(1)), false)
 	reported("another one", b.opened(laneOf(2), now.Add(time.Second)), true)
 	reported("it opens later", b.opened(laneOf(1), now.Add(breakerPause)), true)
-	for i := range 2 * maxReportedLanes {
+	for i := range 2 * maxGoneLanes {
 		b.opened(laneOf(i), now)
 	}
-	if len(b.lanes) != maxReportedLanes {
-		t.Errorf("%d lanes are remembered, want %d", len(b.lanes), maxReportedLanes)
+	other := scheduler.LaneKey{Account: 8}
+	reported("another account's, after many", b.opened(other, now), true)
+	b.visit(other)
+	if b.prune(now); len(b.lanes) != maxGoneLanes+1 {
+		t.Errorf("%d lanes are remembered, want %d removed ones and one that exists", len(b.lanes), maxGoneLanes)
 	}
+	reported("it closes", b.closed(other), true)
 	b.prune(now.Add(25 * time.Hour))
 	if len(b.lanes) != 0 {
 		t.Errorf("%d lanes are remembered after a day", len(b.lanes))
@@ -72,6 +76,17 @@ func TestFailingLaneIsReportedOncePerThreshold(t *testing.T) {
 	failing(2, time.Hour)
 	if got := f.failing(laneOf(2), time.Hour, []time.Duration{}); got != 0 {
 		t.Errorf("reported threshold %s with no thresholds configured", got)
+	}
+}
+
+func TestManyFailingLanesHideNoOtherAccount(t *testing.T) {
+	var f reportedFailures
+	after := []time.Duration{time.Hour}
+	for i := range 10_000 {
+		f.failing(laneOf(i), time.Hour, after)
+	}
+	if f.failing(scheduler.LaneKey{Account: 8}, time.Hour, after) == 0 {
+		t.Error("the other account's lane is not reported")
 	}
 }
 

@@ -1,16 +1,22 @@
 package events
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/quota"
+	"github.com/harepost/harepost/scheduler"
 )
 
 // Reporter detects problems and reports them in the log and as signed webhooks.
@@ -26,6 +32,7 @@ type Reporter struct {
 	opts    Options
 	inspect func() *schedbridge.Inspector
 	nameOf  func(state.Lane) lane.Name
+	appOf   AppFunc
 	send    SendFunc
 
 	mu       sync.Mutex // guards the fields below
@@ -36,30 +43,43 @@ type Reporter struct {
 	deadOver overLimit
 	leapt    bool // the last event about the clock reported a leap
 	scanned  time.Time
-	budget   eventBudget
+	shares   shares
 	queue    []event // events not yet accepted as deliveries
-	dropped  int     // events dropped since the last report of their number
+
+	dropped   map[account.ID]drops   // since the last report of their number
+	summaries *quota.Limiter[source] // of those reports
+}
+
+// drops counts the dropped events of an account.
+type drops struct {
+	count int
+	app   fanout.ID // the last application that exceeded its own share, or zero
 }
 
 const (
 	pollInterval = time.Second
 	// scanInterval is how often all lanes are scanned.
 	scanInterval = 15 * time.Second
-	// maxEventsPerMinute bounds the reported events. The others are only counted.
-	maxEventsPerMinute = 60
 	// maxQueuedEvents bounds the events that wait to be accepted.
-	maxQueuedEvents = 256
-	// maxReportedLanes bounds the lanes for which past reports are remembered.
-	maxReportedLanes = 4096
+	maxQueuedEvents = 1024
+	// maxGoneLanes bounds the removed lanes whose open breaker is remembered.
+	maxGoneLanes = 4096
 )
+
+// An AppFunc returns the application of an endpoint, or zero.
+type AppFunc func(a account.ID, endpoint fanout.ID) fanout.ID
 
 // A SendFunc accepts an encoded event for delivery.
 type SendFunc func(ctx context.Context, eventType string, body []byte) error
 
 // New returns a Reporter. inspect returns the current term's scheduler, and nameOf a lane's name.
-func New(c *core.Core, o Options, inspect func() *schedbridge.Inspector, nameOf func(state.Lane) lane.Name, send SendFunc) *Reporter {
+func New(c *core.Core, o Options, inspect func() *schedbridge.Inspector, nameOf func(state.Lane) lane.Name, appOf AppFunc, send SendFunc) *Reporter {
 	o.withDefaults()
-	return &Reporter{core: c, opts: o, inspect: inspect, nameOf: nameOf, send: send}
+	return &Reporter{
+		core: c, opts: o, inspect: inspect, nameOf: nameOf, appOf: appOf, send: send,
+		shares: newShares(), dropped: make(map[account.ID]drops),
+		summaries: quota.New[source](quota.Rate{Burst: 1, Units: 1, Interval: time.Minute}),
+	}
 }
 
 // Run calls Poll periodically while this node is the leader, until the engine stops.
@@ -93,30 +113,60 @@ func (r *Reporter) Poll(ctx context.Context, now time.Time) {
 	r.flush(ctx)
 }
 
-// reportDropped reports the number of dropped events, once the queue and the budget allow it.
+// reportDropped reports the number of each account's dropped events, at most once a minute. It
+// reports one account for each call, which bounds these events too.
 func (r *Reporter) reportDropped(now time.Time) {
-	if r.dropped > 0 && len(r.queue) < maxQueuedEvents && r.budget.take(now) {
-		r.add(event{Type: eventDropped, At: now, Count: r.dropped})
-		r.dropped = 0
+	if len(r.queue) >= maxQueuedEvents {
+		return
+	}
+	for a, d := range r.dropped {
+		if r.summaries.Take(source{account: a}, 1, now) > 0 {
+			continue
+		}
+		ev := event{Type: eventDropped, At: now, Count: d.count, AppID: formatApp(d.app)}
+		if a != 0 {
+			ev.AccountID = a.String()
+		}
+		delete(r.dropped, a)
+		r.report(ev)
+		return
 	}
 }
 
-// report logs and queues an event, or drops it if this minute's budget is spent.
-func (r *Reporter) report(ev event) {
-	if r.budget.take(ev.At) {
-		r.add(ev)
+// drop counts an event that is not sent. The account is 0 for an event about the server.
+func (r *Reporter) drop(a account.ID, over fanout.ID) {
+	r.core.Metrics.EventsDropped.Inc()
+	d := r.dropped[a]
+	r.dropped[a] = drops{d.count + 1, cmp.Or(over, d.app)}
+}
+
+// reportLane is report for an event about a lane, which it drops beyond the lane's shares.
+func (r *Reporter) reportLane(ev event, k scheduler.LaneKey, now time.Time) {
+	ev.account = account.ID(k.Account)
+	ok, over := r.shares.take(ev.account, func() (fanout.ID, bool) {
+		endpoint, isEndpoint := fanout.EndpointPrefix.Parse(strings.TrimPrefix(ev.Destination, lane.FlowPrefix))
+		if !isEndpoint {
+			return fanout.ID{}, false
+		}
+		app := r.appOf(ev.account, endpoint)
+		ev.AppID = formatApp(app)
+		return app, true
+	}, now)
+	if ok {
+		r.report(ev)
 	} else {
-		r.dropped++
+		r.drop(ev.account, over)
 	}
 }
 
-func (r *Reporter) add(ev event) {
+// report logs and queues an event. Those about the server need no share: their alarms do not flap.
+func (r *Reporter) report(ev event) {
 	ev.At = ev.At.UTC().Truncate(time.Millisecond)
 	r.core.Logger.Warn("operator event", "type", ev.Type, "event", json.RawMessage(ev.encode()))
 	switch {
 	case r.opts.Target == nil, ev.logOnly:
 	case len(r.queue) >= maxQueuedEvents:
-		r.dropped++
+		r.drop(ev.account, fanout.ID{})
 	default:
 		r.queue = append(r.queue, ev)
 	}

@@ -6,4 +6,5 @@
 // one step is therefore ahead of a send in the log.
 //
 // The jobs that resend messages form a queue for each endpoint, of which only the oldest advances.
+// The jobs of its customer form a second queue, and advance as the budget allows.
 package jobs

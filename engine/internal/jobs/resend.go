@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/budget"
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/messages"
@@ -22,6 +23,17 @@ func (s *Service) receiver(a account.ID, sel *fanout.Selection) (*fanout.Endpoin
 	}
 	return catalog.EnabledEndpoint(s.opts.Catalog, a, sel.App, sel.Endpoint)
 }
+
+// payerOf returns who pays for the attempts of a job.
+func payerOf(j *job.Job) budget.Payer {
+	if j.Kind == job.Resend && j.Messages.ByCustomer {
+		return budget.Payer{Account: j.Account, App: j.Messages.App}
+	}
+	return budget.Payer{Account: j.Account}
+}
+
+// maxBudgetWait is how soon a job that waits for its budget notices a deleted or disabled endpoint.
+const maxBudgetWait = 10 * time.Second
 
 // stepResend is step for a job that resends messages. It cancels a job that cannot continue.
 func (s *Service) stepResend(ctx context.Context, j *job.Job) (time.Time, error) {
@@ -65,12 +77,16 @@ func (s *Service) advanceResend(ctx context.Context, a account.ID, id job.ID) (t
 	if limit == 0 {
 		return due, nil
 	}
+	limit, wait := s.opts.Budgets.AllowAttempts(payerOf(&j), ep, limit)
+	if limit == 0 {
+		return s.core.Now().Add(min(wait, maxBudgetWait)), nil
+	}
 	ids, next, err := s.selectMessages(&j, ep, j.After, limit)
 	if err != nil {
 		return time.Time{}, err
 	}
 	step := messages.JobStep{Job: id, After: next, Last: next.IsZero()}
-	resent, err := messages.ResendAll(ctx, s.opts.Messages, term, a, ep.App, ep.ID, ids, step)
+	resent, err := messages.ResendAll(ctx, s.opts.Messages, term, payerOf(&j), ep.App, ep.ID, ids, step)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -129,9 +145,13 @@ func (s *Service) recoverNow(ctx context.Context, term uint64, j *job.Job, ep *f
 	defer s.recoveries.Unlock(key)
 	var after delivery.ID
 	for left := maxRecoveredNow; left > 0; {
-		ids, next, err := s.selectMessages(j, ep, after, min(left, MaxStepDeliveries))
+		limit, wait := s.opts.Budgets.AllowAttempts(payerOf(j), ep, min(left, MaxStepDeliveries))
+		if limit == 0 {
+			return s.opts.Budgets.RefuseTask(wait)
+		}
+		ids, next, err := s.selectMessages(j, ep, after, limit)
 		if err == nil && len(ids) > 0 {
-			_, err = messages.ResendAll(ctx, s.opts.Messages, term, j.Account, ep.App, ep.ID, ids, messages.JobStep{})
+			_, err = messages.ResendAll(ctx, s.opts.Messages, term, payerOf(j), ep.App, ep.ID, ids, messages.JobStep{})
 		}
 		if err != nil {
 			return err

@@ -8,10 +8,13 @@ import (
 	"sync"
 	"time"
 
+	"log/slog"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/budget"
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/messages"
@@ -34,6 +37,7 @@ type Options struct {
 	Busy           func(delivery.ID) bool // reports whether an attempt is in flight or not yet recorded
 	Catalog        *catalog.Service
 	Messages       *messages.Service
+	Budgets        *budget.Ledger
 	Probe          func(a account.ID, endpoint fanout.ID) // see messages.Options.Probe
 }
 
@@ -146,9 +150,17 @@ func (s *Service) create(ctx context.Context, term uint64, j job.Job) (job.Job, 
 		return job.Job{}, core.ErrUnauthorized // the account was just deleted
 	}
 	j.Queued = stored.Queued
-	s.core.Logger.Info("job began", "job", j.ID, "account", j.Account, "kind", j.Kind.String(), "rate_per_second", j.RatePerSecond)
+	s.core.Logger.Log(ctx, logLevel(&j), "job began", "job", j.ID, "account", j.Account, "kind", j.Kind.String(), "rate_per_second", j.RatePerSecond)
 	s.Wake()
 	return j, nil
+}
+
+// logLevel returns the level of the lines about a job. A customer must not be able to flood the log.
+func logLevel(j *job.Job) slog.Level {
+	if payerOf(j).IsCustomer() {
+		return slog.LevelDebug
+	}
+	return slog.LevelInfo
 }
 
 // Job returns a bulk operation of an account, or ErrNotFound.

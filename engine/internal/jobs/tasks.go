@@ -9,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/budget"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/job"
@@ -25,6 +26,7 @@ func taskID(j *job.Job) fanout.ID { return fanout.TaskID(j.CreatedAt, uint64(j.I
 
 // Start queues a job that resends the selected messages. Their period ends now at the latest. The
 // error is [fanout.ErrDisabled] for a disabled endpoint, and ErrTooMany if too many jobs are queued.
+// A customer's job advances as its budget allows, and starting it may give a [*budget.Error].
 //
 // While a node of the cluster cannot read such a job, Start makes a recovery itself, and returns
 // a finished job that is not stored. It refuses the other selections with a [*core.UpgradeError].
@@ -38,6 +40,18 @@ func (t Tasks) Start(ctx context.Context, a account.ID, sel fanout.Selection) (j
 	if err != nil {
 		return job.Job{}, err
 	}
+	payer := budget.PayerOf(ctx, a)
+	sel.ByCustomer = payer.IsCustomer()
+	var j job.Job
+	err = s.opts.Budgets.PayTask(payer, ep, func() (err error) {
+		j, err = s.startTask(ctx, term, a, sel, ep)
+		return err
+	})
+	return j, err
+}
+
+// startTask is Tasks.Start after admission and payment.
+func (s *Service) startTask(ctx context.Context, term uint64, a account.ID, sel fanout.Selection, ep *fanout.Endpoint) (job.Job, error) {
 	id, err := job.NewID()
 	if err != nil {
 		return job.Job{}, err
@@ -86,7 +100,16 @@ func (t Tasks) Get(a account.ID, app, id fanout.ID) (job.Job, error) {
 	if !ok || !isTaskOf(&j, app) || taskID(&j) != id {
 		return job.Job{}, fmt.Errorf("task %s: %w", fanout.TaskPrefix.Format(id), fanout.ErrNotFound)
 	}
+	t.noteThrottle(&j)
 	return j, nil
+}
+
+// noteThrottle sets Job.Throttled.
+func (t Tasks) noteThrottle(j *job.Job) {
+	if j.Status == job.Running && j.Messages.ByCustomer {
+		ep, err := t.s.receiver(j.Account, j.Messages)
+		j.Throttled = err == nil && t.s.opts.Budgets.TaskWait(payerOf(j), ep) > 0
+	}
 }
 
 // List returns a page of the tasks that match.
@@ -103,6 +126,9 @@ func (t Tasks) List(a account.ID, app fanout.ID, match func(*job.Job) bool, c fa
 		slices.Reverse(list)
 	}
 	page := fanout.Page[job.Job]{Items: list[:min(len(list), c.Limit)], Done: len(list) <= c.Limit}
+	for i := range page.Items {
+		t.noteThrottle(&page.Items[i])
+	}
 	if c.Back {
 		slices.Reverse(page.Items)
 	}

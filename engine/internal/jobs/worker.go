@@ -146,7 +146,7 @@ func (s *Service) step(ctx context.Context, j *job.Job) (time.Time, error) {
 func (s *Service) jobEnded(a account.ID, id job.ID) {
 	s.pacer.forget(id)
 	if j, ok := s.core.State().Job(a, id); ok {
-		s.core.Logger.Info("job ended", "job", j.ID, "account", j.Account, "kind", j.Kind.String(),
+		s.core.Logger.Log(s.core.Context(), logLevel(&j), "job ended", "job", j.ID, "account", j.Account, "kind", j.Kind.String(),
 			"status", j.Status.String(), "matched", j.Matched, "done", j.Done, "skipped", j.Skipped, "reason", j.Error)
 	}
 }

@@ -30,11 +30,14 @@ type draft struct {
 	types *catalog.TypeCounter // of the application, or nil
 }
 
+// neverReplayed is the command.Message.ReplayFrom of a directed message.
+const neverReplayed = math.MaxInt64
+
 // replayFrom returns command.Message.ReplayFrom.
 func (d *draft) replayFrom() int64 {
 	switch {
 	case d.directed:
-		return math.MaxInt64
+		return neverReplayed
 	case !d.message.DeliverAt.IsZero():
 		return d.message.DeliverAt.UnixMilli()
 	}

@@ -8,8 +8,10 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/budget"
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/state"
 )
 
 const (
@@ -41,6 +43,9 @@ func NewMonitor(s *Service, disableAfter time.Duration) *Monitor {
 
 // Announce implements catalog.EndpointHook.
 func (m *Monitor) Announce(a account.ID, eventType string, app *fanout.App, ep *fanout.Endpoint) [][]byte {
+	if ep.Deleted {
+		m.streaks.end(a, ep.ID) // or a customer's deleted endpoints would displace the streaks of others
+	}
 	return m.announce(a, endpointEvent(eventType, app, ep))
 }
 
@@ -64,6 +69,7 @@ type Attempt struct {
 	Made     *delivery.Attempt
 	Status   delivery.Status // of the delivery after the attempt
 	Sent     bool            // a request was made
+	Paid     bool            // the customer has paid for it
 }
 
 func (at *Attempt) account() account.ID { return account.ID(at.Record.Account) }
@@ -78,6 +84,9 @@ func (at *Attempt) givesUp() bool {
 // It returns the commands of the operational webhooks about the attempt. The caller appends them
 // with the attempt's record, so that a crash which loses them also repeats the attempt.
 func (m *Monitor) AttemptEnded(at *Attempt) [][]byte {
+	if at.Paid && m.isOwed(at) {
+		m.service.opts.Budgets.RefundAttempt(budget.Payer{Account: at.account(), App: at.Endpoint.App})
+	}
 	failures := at.Made.Number - 1 - at.Row.Resends.Made
 	var reported bool // with the endpoint's health
 	if at.Status == delivery.Delivered {
@@ -96,6 +105,21 @@ func (m *Monitor) AttemptEnded(at *Attempt) [][]byte {
 		return m.encode(fanout.AttemptFailing, at)
 	}
 	return nil
+}
+
+// isOwed reports whether a message has first arrived at an endpoint that the company sent it to.
+// The company's messages bound such attempts. Test events and later endpoints are the customer's own.
+func (m *Monitor) isOwed(at *Attempt) (owed bool) {
+	id := at.Record.Message.ID
+	if at.Made.Outcome != delivery.OutcomeDelivered || at.Row.Arrived || id.Time().Before(at.Endpoint.CreatedAt) {
+		return false
+	}
+	_ = m.service.core.Read(func(st *state.State) error { // an error only loses the refund
+		stored, err := st.History().Message(at.account(), id)
+		owed = err == nil && stored.ReplayFrom != neverReplayed
+		return err
+	})
+	return owed
 }
 
 // encode returns the commands of an operational webhook about an attempt.

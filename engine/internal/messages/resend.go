@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/admission"
+	"github.com/harepost/harepost/engine/internal/budget"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state"
@@ -31,7 +32,13 @@ func (s *Service) Resend(ctx context.Context, a account.ID, app, msg, endpoint f
 	if err != nil {
 		return err
 	}
-	r := s.newResends(a, ep)
+	p := budget.PayerOf(ctx, a)
+	return s.opts.Budgets.Pay(p, budget.AttemptBytes(ep), func() error { return s.resend(ctx, term, p, ep, msg) })
+}
+
+// resend is Resend after admission and payment.
+func (s *Service) resend(ctx context.Context, term uint64, p budget.Payer, ep *fanout.Endpoint, msg fanout.ID) (err error) {
+	r := s.newResends(p, ep)
 	if id, exact := msg.Short(); exact {
 		err = r.add(id, maxPendingResends)
 	} else {
@@ -52,20 +59,25 @@ type JobStep struct {
 }
 
 // ResendAll is like Resend for up to command.MaxControlled messages, with one command. It skips
-// those that are gone, have no payload or have a resend pending.
-func ResendAll(ctx context.Context, s *Service, term uint64, a account.ID, app, endpoint fanout.ID, messages []delivery.ID, step JobStep) (resent int, err error) {
-	_, ep, err := s.admitTo(a, app, endpoint)
+// those that are gone, have no payload or have a resend pending. It charges the others to p's tasks.
+func ResendAll(ctx context.Context, s *Service, term uint64, p budget.Payer, app, endpoint fanout.ID, messages []delivery.ID, step JobStep) (resent int, err error) {
+	_, ep, err := s.admitTo(p.Account, app, endpoint)
 	if err != nil {
 		return 0, err
 	}
-	r := s.newResends(a, ep)
+	r := s.newResends(p, ep)
 	for _, id := range messages {
 		err := r.add(id, 1)
 		if err != nil && !errors.Is(err, fanout.ErrNotFound) && !errors.Is(err, fanout.ErrPayloadGone) && !errors.Is(err, fanout.ErrLimit) {
 			return 0, err
 		}
 	}
-	return r.commit(ctx, term, step, len(messages)-len(r.list.records))
+	// Charge first: an attempt's refund may come before the commit returns, and a full budget loses it.
+	asked := len(r.list.records)
+	s.opts.Budgets.ChargeAttempts(p, ep, asked)
+	resent, err = r.commit(ctx, term, step, len(messages)-asked)
+	s.opts.Budgets.ChargeAttempts(p, ep, resent-asked)
+	return resent, err
 }
 
 // resends collects the manual attempts of one command.
@@ -75,13 +87,18 @@ type resends struct {
 	endpoint *fanout.Endpoint
 	list     recordList
 
+	byCustomer bool
+
 	// separate means that a node may run release 0.2.0. There, a resend is a delivery of its own,
 	// which cancels the planned retries.
 	separate bool
 }
 
-func (s *Service) newResends(a account.ID, ep *fanout.Endpoint) *resends {
-	return &resends{Service: s, account: a, endpoint: ep, separate: s.core.State().Protocol() < protocol.Views}
+func (s *Service) newResends(p budget.Payer, ep *fanout.Endpoint) *resends {
+	return &resends{
+		Service: s, account: p.Account, endpoint: ep, byCustomer: p.IsCustomer(),
+		separate: s.core.State().Protocol() < protocol.Views,
+	}
 }
 
 // add adds a message. It returns fanout.ErrLimit if maxPending earlier resends have not finished.
@@ -156,7 +173,7 @@ func (r *resends) commit(ctx context.Context, term uint64, step JobStep, skipped
 		r.core.Metrics.CountControl(job.Cancel, canceled, 0)
 	} else {
 		resent, err = r.Service.commit(term, command.AppendRedeliver(nil, &command.Redeliver{
-			Records: records, Skipped: skipped,
+			Records: records, Skipped: skipped, ByCustomer: r.byCustomer,
 			Step: command.Control{Kind: job.Replay, Account: r.account, At: now, Job: step.Job, After: step.After, Last: step.Last},
 		}))
 		r.core.Metrics.CountControl(job.Replay, resent, 0)

@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/admission"
+	"github.com/harepost/harepost/engine/internal/budget"
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/protocol"
@@ -51,6 +52,7 @@ type Intake interface {
 type Options struct {
 	Intake   Intake
 	Gate     *admission.Gate
+	Budgets  *budget.Ledger
 	Attempts int           // of a message at an endpoint
 	Timeout  time.Duration // of one attempt
 

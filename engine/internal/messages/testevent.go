@@ -5,18 +5,27 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/budget"
 )
 
 // SendTest stores m without deliveries and then resends it, so the endpoint gets one attempt
 // whatever its filters. After an error, the message may exist without an attempt.
 func (s *Service) SendTest(ctx context.Context, a account.ID, app, endpoint fanout.ID, m *fanout.Message) (created fanout.Message, err error) {
-	term, _, err := s.admitTo(a, app, endpoint)
-	if err == nil {
-		created, _, err = s.create(ctx, term, &draft{account: a, app: app, message: *m, directed: true})
-	}
+	defer func() { s.opts.Intake.CountOverload(err) }()
+	term, ep, err := s.admitTo(a, app, endpoint)
 	if err != nil {
-		s.opts.Intake.CountOverload(err)
 		return created, err
 	}
-	return created, s.Resend(ctx, a, app, created.ID, endpoint)
+	p := budget.PayerOf(ctx, a)
+	err = s.opts.Budgets.Pay(p, testMessageBytes+int64(len(m.Payload))+budget.AttemptBytes(ep), func() (err error) {
+		created, _, err = s.create(ctx, term, &draft{account: a, app: app, message: *m, directed: true})
+		return err
+	})
+	if err != nil {
+		return created, err
+	}
+	return created, s.resend(ctx, term, p, ep, created.ID)
 }
+
+// testMessageBytes is the price of a test event besides its payload and its attempt.
+const testMessageBytes = 256

@@ -23,12 +23,14 @@ type Metrics struct {
 	finished   [delivery.Canceled + 1]*metrics.Counter
 	control    [job.Purge + 1]struct{ changed, skipped *metrics.Counter }
 	dropped    [DroppedBodies + 1]struct{ passes, bytes *metrics.Counter }
+	overBudget [len(budgetParts)]*metrics.Counter
 	InFlight   atomic.Int64
-	Dead       atomic.Int64 // dead letters and rejected deliveries, excluding the operator's events
+	Dead       atomic.Int64 // dead letters and rejected deliveries, excluding the operator's events and customers' resends
 
 	Messages          *metrics.Counter
 	EndpointsDisabled *metrics.Counter
 	OperationalLost   *metrics.Counter
+	EventsDropped     *metrics.Counter
 
 	attemptSeconds *metrics.PrometheusHistogram
 	syncSeconds    *metrics.PrometheusHistogram
@@ -58,6 +60,20 @@ const (
 	DroppedBodies
 )
 
+// BudgetPart is a part of a customer's budget.
+type BudgetPart int
+
+// Values of BudgetPart.
+const (
+	BudgetRequests BudgetPart = iota
+	BudgetTasks
+	BudgetResponses
+)
+
+var budgetParts = [...]string{BudgetRequests: "requests", BudgetTasks: "tasks", BudgetResponses: "responses"}
+
+func (p BudgetPart) String() string { return budgetParts[p] }
+
 var (
 	secondsBuckets     = []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30}
 	syncBuckets        = []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 5}
@@ -80,6 +96,7 @@ func New() *Metrics {
 		Messages:          set.NewCounter("harepost_messages_accepted_total"),
 		EndpointsDisabled: set.NewCounter("harepost_endpoints_disabled_total"),
 		OperationalLost:   set.NewCounter("harepost_operational_webhooks_lost_total"),
+		EventsDropped:     set.NewCounter("harepost_operator_events_dropped_total"),
 	}
 	for r, word := range [...]string{RefusedRate: "rate_limit", RefusedTarget: "target", RefusedSuspended: "suspended", RefusedOverload: "overload", RefusedStorage: "storage"} {
 		m.refusals[r] = set.NewCounter(fmt.Sprintf(`harepost_sends_refused_total{reason=%q}`, word))
@@ -98,8 +115,14 @@ func New() *Metrics {
 		m.dropped[r].passes = set.NewCounter(fmt.Sprintf(`harepost_retention_passes_total{reason=%q}`, word))
 		m.dropped[r].bytes = set.NewCounter(fmt.Sprintf(`harepost_retention_dropped_bytes_total{reason=%q}`, word))
 	}
+	for p, word := range budgetParts {
+		m.overBudget[p] = set.NewCounter(fmt.Sprintf(`harepost_customer_budget_exceeded_total{part=%q}`, word))
+	}
 	return m
 }
+
+// CountOverBudget counts a refused request, a delayed step of a task, or a shortened response.
+func (m *Metrics) CountOverBudget(p BudgetPart) { m.overBudget[p].Inc() }
 
 // CountRefusal counts a refused send.
 func (m *Metrics) CountRefusal(r Refusal) { m.refusals[r].Inc() }

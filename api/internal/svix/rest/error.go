@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"strings"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -75,6 +76,9 @@ func invalidAs(kind, message string, location ...string) *Error {
 	return &Error{Status: fasthttp.StatusUnprocessableEntity, Violations: []Violation{{location, message, kind}}}
 }
 
+// maxRetryAfter is the documented bound of the header. A customer's debt can take longer to refill.
+const maxRetryAfter = 30 * 24 * time.Hour
+
 // Translate converts the engine's errors that have a form of their own under /api/v1. It returns
 // any other error unchanged.
 func Translate(err error) error {
@@ -87,6 +91,9 @@ func Translate(err error) error {
 	}
 	if _, ok := errors.AsType[*engine.KeyExpiredError](err); ok {
 		return err // the general response says more than ErrInvalidToken
+	}
+	if over, ok := errors.AsType[*engine.BudgetError](err); ok {
+		return &problem.Problem{Status: fasthttp.StatusTooManyRequests, Message: over.Error(), RetryAfter: min(over.RetryAfter, maxRetryAfter)}
 	}
 	switch {
 	case errors.Is(err, fanout.ErrNotFound):

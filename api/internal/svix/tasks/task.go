@@ -97,6 +97,7 @@ type dataJSON struct {
 	Skipped   int64     `json:"messagesSkipped"`
 	Matched   *int64    `json:"messagesMatched"`
 	Queued    bool      `json:"queued"`
+	Throttled bool      `json:"throttled"`
 	Error     *string   `json:"error"`
 	App       string    `json:"appId"`
 	Endpoint  string    `json:"endpointId"`
@@ -109,7 +110,7 @@ type dataJSON struct {
 func showTask(j *engine.Job) taskJSON {
 	sel := j.Messages
 	return taskJSON{idOf(j), statuses[j.Status], sel.Kind.String(), rest.Time(j.UpdatedAt), &dataJSON{
-		Sent: j.Done, Skipped: j.Skipped, Matched: jsonenc.CountOrNull(j.Matched), Queued: j.Queued,
+		Sent: j.Done, Skipped: j.Skipped, Matched: jsonenc.CountOrNull(j.Matched), Queued: j.Queued, Throttled: j.Throttled,
 		Error: jsonenc.If(j.Status == engine.JobCanceled, cmp.Or(j.Error, "canceled")),
 		App:   fanout.AppPrefix.Format(sel.App), Endpoint: fanout.EndpointPrefix.Format(sel.Endpoint),
 		Since: rest.Time(sel.Since), Until: rest.Time(sel.Until), CreatedAt: rest.Time(j.CreatedAt), Job: j.ID.String(),

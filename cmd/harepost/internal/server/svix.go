@@ -22,6 +22,7 @@ type svixFlags struct {
 	SvixHTTPSOnly     bool          `name:"svix-https-only" help:"Refuse http URLs for endpoints, even for trusted accounts."`
 	RetainMessages    time.Duration `name:"retention-messages" aliases:"retain-messages" default:"2160h" help:"How long to keep messages and their attempts."`
 	EndpointsPerApp   int           `name:"endpoints-per-app" default:"1000" help:"Maximum endpoints of one application, at most 10000."`
+	PortalBudgetBytes int64         `name:"portal-budget-bytes" default:"0" help:"Data that one application's customer may cause immediately, and again every 30 days. 0 means 256 MiB, or 1/32 of --max-data-bytes if that is less."`
 	PortalEgressAllow []string      `name:"portal-egress-allow" sep:"," placeholder:"CIDR" help:"Blocked address ranges to allow for endpoints that a customer's token created or changed. --egress-allow does not apply to those."`
 }
 
@@ -31,6 +32,8 @@ const (
 	maxRetryDelay      = 30 * 24 * time.Hour
 	maxSvixTimeout     = 5 * time.Minute
 	maxEndpointsPerApp = 10_000
+
+	minBudgetBytes, maxBudgetBytes int64 = 1 << 20, 1 << 50
 )
 
 // svixOptions validates and converts the flags for the API.
@@ -55,7 +58,7 @@ func (f *svixFlags) svixOptions() (o api.SvixOptions, err error) {
 func (f *svixFlags) fanOutOptions() (o engine.FanOutOptions, err error) {
 	o = engine.FanOutOptions{
 		Timeout: f.SvixTimeout, DisableAfter: f.SvixDisableAfter, RetainMessages: f.RetainMessages,
-		Ed25519: f.SvixSignature == "ed25519", EndpointsPerApp: f.EndpointsPerApp,
+		Ed25519: f.SvixSignature == "ed25519", EndpointsPerApp: f.EndpointsPerApp, BudgetBytes: f.PortalBudgetBytes,
 	}
 	switch {
 	case o.Timeout < time.Millisecond || o.Timeout > maxSvixTimeout:
@@ -64,6 +67,8 @@ func (f *svixFlags) fanOutOptions() (o engine.FanOutOptions, err error) {
 		return o, fmt.Errorf("--retention-messages must be at least 1s, not %s", o.RetainMessages)
 	case o.EndpointsPerApp < 1 || o.EndpointsPerApp > maxEndpointsPerApp:
 		return o, fmt.Errorf("--endpoints-per-app must be from 1 to %d, not %d", maxEndpointsPerApp, o.EndpointsPerApp)
+	case o.BudgetBytes != 0 && (o.BudgetBytes < minBudgetBytes || o.BudgetBytes > maxBudgetBytes):
+		return o, fmt.Errorf("--portal-budget-bytes must be 0 (automatic) or from %d to %d, not %d", minBudgetBytes, maxBudgetBytes, o.BudgetBytes)
 	case o.DisableAfter < 0:
 		return o, fmt.Errorf("--svix-disable-after must not be negative (0 is never), not %s", o.DisableAfter)
 	case o.DisableAfter == 0:

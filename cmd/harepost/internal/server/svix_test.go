@@ -34,6 +34,7 @@ func TestSvixSettingsBecomeOptions(t *testing.T) {
 		svix-signature = ed25519
 		retention-messages = 2d
 		endpoints-per-app = 7
+		portal-budget-bytes = 2000000
 		portal-egress-allow = 192.0.2.0/24`)).Load(io.Discard)
 	if err != nil {
 		t.Fatal(err)
@@ -43,7 +44,7 @@ func TestSvixSettingsBecomeOptions(t *testing.T) {
 	}
 	want := engine.FanOutOptions{
 		RetrySchedule: []time.Duration{10 * time.Millisecond, 24 * time.Hour}, Timeout: 2 * time.Second,
-		DisableAfter: -1, RetainMessages: 48 * time.Hour, Ed25519: true, EndpointsPerApp: 7,
+		DisableAfter: -1, RetainMessages: 48 * time.Hour, Ed25519: true, EndpointsPerApp: 7, BudgetBytes: 2_000_000,
 	}
 	if !reflect.DeepEqual(cfg.fanOut, want) {
 		t.Errorf("got %+v, want %+v", cfg.fanOut, want)
@@ -66,7 +67,7 @@ func TestBadSvixSettingsAreNamedWithoutTheSecret(t *testing.T) {
 		"svix-retry-schedule = 5,300", "svix-retry-schedule = 0s", "svix-retry-schedule = 31d",
 		"svix-retry-schedule = 1s" + strings.Repeat(",1s", maxRetries),
 		"svix-timeout = 0s", "svix-timeout = 1h", "svix-disable-after = -1s", "retention-messages = 0s",
-		"endpoints-per-app = 0", "endpoints-per-app = 10001", "portal-egress-allow = 192.0.2.1/24",
+		"endpoints-per-app = 0", "endpoints-per-app = 10001", "portal-budget-bytes = 1000", "portal-egress-allow = 192.0.2.1/24",
 	} {
 		c, err := ParseFlags("--data-dir", "x", "--config", writeTempFile(t, settings))
 		if err == nil {

@@ -14,7 +14,8 @@ import { api, may } from "./session.js";
  * @property {"running" | "finished" | "failed"} status
  * @property {keyof typeof names} task
  * @property {{messagesMatched: number | null, messagesSent: number, messagesSkipped: number,
- *   queued: boolean, error: string | null, since: string, createdAt: string}} data
+ *   queued: boolean, throttled: boolean, error: string | null, since: string,
+ *   createdAt: string}} data
  */
 
 const recentTasks = 3;
@@ -53,7 +54,8 @@ function progress({ status, data }) {
     status === "running" &&
       h("progress", { "aria-label": "Progress", max: matched, value: sent + skipped }),
     h("small", {}, `${number(sent)} of ${number(matched)} queued for sending`,
-      skipped > 0 && `, ${number(skipped)} skipped`),
+      skipped > 0 && `, ${number(skipped)} skipped`,
+      data.throttled && ". Slowed down, because many messages were sent again lately"),
   ];
 }
 

@@ -1,0 +1,219 @@
+package budget
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/meter"
+	"github.com/harepost/harepost/internal/quota"
+)
+
+// Period is the time in which an empty budget refills. Within the default retention of messages, a
+// customer can thus spend it four times.
+const Period = 30 * 24 * time.Hour
+
+// The default size is maxDefaultBytes, or 1/dataPart of the data limit if that is less.
+const (
+	maxDefaultBytes = 256 << 20
+	dataPart        = 32
+)
+
+// DefaultBytes returns the size of a budget that suits a data limit, which is 0 for none.
+func DefaultBytes(maxDataBytes int64) int64 {
+	if maxDataBytes <= 0 {
+		return maxDefaultBytes
+	}
+	return min(maxDataBytes/dataPart, maxDefaultBytes)
+}
+
+// The prices, in bytes on disk.
+const (
+	// ChangeBytes is the minimum price of a request that stores something.
+	ChangeBytes = 128
+
+	// attemptBytes covers an attempt in the history, the indexes and the delivery's row, with a URL of
+	// usualURLBytes and the start of its response.
+	attemptBytes  = 1 << 10
+	usualURLBytes = 256
+)
+
+// AttemptBytes returns the price of an attempt at an endpoint.
+func AttemptBytes(ep *fanout.Endpoint) int64 {
+	return attemptBytes + 2*int64(max(len(ep.Target.URL)-usualURLBytes, 0))
+}
+
+// A Payer is the application whose customer has caused some work. Its App is zero for the company.
+type Payer struct {
+	Account account.ID
+	App     fanout.ID
+}
+
+// IsCustomer reports whether the work is charged.
+func (p Payer) IsCustomer() bool { return !p.App.IsZero() }
+
+type customerKey struct{}
+
+// WithCustomer returns a context whose work is charged to an application.
+func WithCustomer(ctx context.Context, app fanout.ID) context.Context {
+	return context.WithValue(ctx, customerKey{}, app)
+}
+
+// PayerOf returns the payer of a request to an account.
+func PayerOf(ctx context.Context, a account.ID) Payer {
+	app, _ := ctx.Value(customerKey{}).(fanout.ID)
+	return Payer{a, app}
+}
+
+// An Error reports that a customer's request exceeds the budget. Nothing was changed.
+type Error struct {
+	LimitBytes int64
+	RetryAfter time.Duration
+}
+
+func (e *Error) Error() string {
+	return fmt.Sprintf("an application's tokens may store %d bytes with changes, resends and test events, refilled over %d days: retry in %s, or ask the sender of the webhooks to do it",
+		e.LimitBytes, Period/(24*time.Hour), (e.RetryAfter + time.Second - 1).Truncate(time.Second))
+}
+
+// logInterval is the time between two log lines about one part of an application's budget.
+const logInterval = time.Hour
+
+// A part is one of the three parts of all budgets.
+type part struct {
+	*quota.Limiter[Payer]
+	name   meter.BudgetPart
+	bytes  int64
+	logged *quota.Limiter[Payer]
+}
+
+func newPart(name meter.BudgetPart, bytes int64) part {
+	bytes = max(bytes, attemptBytes)
+	return part{
+		Limiter: quota.New[Payer](quota.Rate{Burst: bytes, Units: bytes, Interval: Period}), name: name, bytes: bytes,
+		logged: quota.New[Payer](quota.Rate{Burst: 1, Units: 1, Interval: logInterval}),
+	}
+}
+
+// A Ledger keeps the budgets of all applications. It is safe for concurrent use.
+type Ledger struct {
+	core                       *core.Core
+	requests, tasks, responses part
+	refunded                   func()
+}
+
+// New returns a Ledger with budgets of the given size. refunded is called when a waiting task may
+// continue, and must not block.
+func New(c *core.Core, bytes int64, refunded func()) *Ledger {
+	return &Ledger{
+		core: c, refunded: refunded,
+		requests:  newPart(meter.BudgetRequests, bytes/4),
+		tasks:     newPart(meter.BudgetTasks, bytes/2),
+		responses: newPart(meter.BudgetResponses, bytes/4),
+	}
+}
+
+// report counts a refusal, a delay or a cut response, and logs some of them.
+func (l *Ledger) report(pt *part, p Payer, now time.Time) {
+	l.core.Metrics.CountOverBudget(pt.name)
+	if pt.logged.Take(p, 1, now) == 0 {
+		l.core.Logger.Warn("a customer has spent a part of its budget; --portal-budget-bytes sets the size", "account", p.Account,
+			"application", fanout.AppPrefix.Format(p.App), "part", pt.name.String(), "part_bytes", pt.bytes)
+	}
+}
+
+// Pay calls commit if p can pay for a request, and returns an [*Error] otherwise. A commit that has
+// certainly failed costs nothing.
+func (l *Ledger) Pay(p Payer, bytes int64, commit func() error) error {
+	if !p.IsCustomer() {
+		return commit()
+	}
+	now := l.core.Now()
+	if wait := l.requests.Take(p, bytes, now); wait > 0 {
+		l.report(&l.requests, p, now)
+		return &Error{l.requests.bytes, wait}
+	}
+	err := commit()
+	if err != nil && !errors.Is(err, core.ErrUnknown) {
+		l.Charge(p, -bytes)
+	}
+	return err
+}
+
+// Charge adds to the price of a request that Pay has let through, even if that leaves a debt.
+func (l *Ledger) Charge(p Payer, bytes int64) {
+	if p.IsCustomer() {
+		l.requests.Charge(p, bytes, l.core.Now())
+	}
+}
+
+// trialAttempts is how many attempts a new task gets although the part for tasks is empty. If the
+// receiver has been repaired, their refunds keep the task going.
+const trialAttempts = 8
+
+// PayTask is Pay for the start of a task.
+func (l *Ledger) PayTask(p Payer, ep *fanout.Endpoint, commit func() error) error {
+	var trial int64
+	if l.TaskWait(p, ep) > 0 {
+		trial = trialAttempts * AttemptBytes(ep)
+	}
+	return l.Pay(p, ChangeBytes+trial, func() error {
+		err := commit()
+		if err == nil && trial > 0 {
+			l.refund(p, trial)
+		}
+		return err
+	})
+}
+
+// TaskWait returns how long a task must wait for its next attempt.
+func (l *Ledger) TaskWait(p Payer, ep *fanout.Endpoint) time.Duration {
+	if !p.IsCustomer() {
+		return 0
+	}
+	return l.tasks.Wait(p, AttemptBytes(ep), l.core.Now())
+}
+
+// AllowAttempts returns how many of the wanted attempts a task may make, or 0 and how long to wait.
+func (l *Ledger) AllowAttempts(p Payer, ep *fanout.Endpoint, wanted int) (int, time.Duration) {
+	if !p.IsCustomer() {
+		return wanted, 0
+	}
+	now := l.core.Now()
+	if wait := l.TaskWait(p, ep); wait > 0 {
+		l.report(&l.tasks, p, now)
+		return 0, wait
+	}
+	return int(min(max(l.tasks.Balance(p, now)/AttemptBytes(ep), 1), int64(wanted))), 0
+}
+
+// RefuseTask returns the error for a task that cannot wait as long as AllowAttempts asks.
+func (l *Ledger) RefuseTask(wait time.Duration) error { return &Error{l.tasks.bytes, wait} }
+
+// ChargeAttempts charges n attempts of a task. A negative n returns those that were not queued.
+func (l *Ledger) ChargeAttempts(p Payer, ep *fanout.Endpoint, n int) {
+	if p.IsCustomer() {
+		l.tasks.Charge(p, int64(n)*AttemptBytes(ep), l.core.Now())
+	}
+}
+
+// RefundAttempt returns the price of an attempt with which a message has first arrived.
+func (l *Ledger) RefundAttempt(p Payer) { l.refund(p, attemptBytes) }
+
+func (l *Ledger) refund(p Payer, bytes int64) {
+	l.tasks.Charge(p, -bytes, l.core.Now())
+	l.refunded()
+}
+
+// PayResponse reports whether p has paid for storing more than the start of a response.
+func (l *Ledger) PayResponse(p Payer, bytes int64, now time.Time) bool {
+	if l.responses.Take(p, bytes, now) == 0 {
+		return true
+	}
+	l.report(&l.responses, p, now)
+	return false
+}

@@ -1,0 +1,47 @@
+package events
+
+import (
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/quota"
+)
+
+// The events about destinations that are reported in a minute. The others are only counted.
+const (
+	appEventsPerMinute     = 10
+	accountEventsPerMinute = 60
+	serverEventsPerMinute  = 600
+)
+
+// A source has a share. The fields that do not apply to its kind of share are zero.
+type source struct {
+	account account.ID
+	app     fanout.ID
+}
+
+// shares limits the events of each application, each account and the server.
+type shares struct{ apps, accounts, server *quota.Limiter[source] }
+
+func newShares() shares {
+	perMinute := func(n int64) *quota.Limiter[source] {
+		return quota.New[source](quota.Rate{Burst: n, Units: n, Interval: time.Minute})
+	}
+	return shares{perMinute(appEventsPerMinute), perMinute(accountEventsPerMinute), perMinute(serverEventsPerMinute)}
+}
+
+// take counts an event of an account, unless that would exceed a share. over is the application
+// whose own share is spent, or zero. It calls appOf only if the wider shares have space. Deleted
+// endpoints have no application, and one share together.
+func (s *shares) take(a account.ID, appOf func() (app fanout.ID, isEndpoint bool), now time.Time) (ok bool, over fanout.ID) {
+	if s.server.Wait(source{}, 1, now) > 0 || s.accounts.Wait(source{account: a}, 1, now) > 0 {
+		return false, fanout.ID{}
+	}
+	if app, isEndpoint := appOf(); isEndpoint && s.apps.Take(source{a, app}, 1, now) > 0 {
+		return false, app
+	}
+	s.accounts.Charge(source{account: a}, 1, now)
+	s.server.Charge(source{}, 1, now)
+	return true, fanout.ID{}
+}
