@@ -2,10 +2,12 @@ package api
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -239,15 +241,27 @@ func (r *tour) general(root string, operations []string) {
 		method, path, _ := strings.Cut(operation, " ")
 		line := method + " " + pathParameter.ReplaceAllString(path, "your-app.com")
 		start := func(s *testServer, rest string) (finish func()) {
-			conn := s.dial()
-			io.WriteString(conn, line+rest) // fails when refused early
+			open := func() net.Conn {
+				conn := s.dial()
+				io.WriteString(conn, line+rest) // fails when refused early
+				return conn
+			}
+			conn := open()
 			return func() {
-				defer conn.Close()
-				known := line
+				defer func() { conn.Close() }()
+				known, in := line, bufio.NewReader(conn)
 				if !strings.Contains(rest, "\r\n\r\n") {
 					known = method + " /" // the server learns the path only from a whole head
+				} else if root == "/api/v1" && (s == impatient || s == full) {
+					// On a busy machine the short timeout can precede the head. The error then has the
+					// shape of /v1.
+					for tries := 0; tries < 20 && !allowsOrigins(in); tries++ {
+						conn.Close()
+						conn = open()
+						in = bufio.NewReader(conn)
+					}
 				}
-				resp, _ := readResponse(r.t, known, bufio.NewReader(conn))
+				resp, _ := readResponse(r.t, known, in)
 				r.saw(method, path, resp.StatusCode)
 			}
 		}
@@ -274,6 +288,12 @@ func (r *tour) general(root string, operations []string) {
 	for _, finish := range timeouts {
 		finish()
 	}
+}
+
+// allowsOrigins reports whether a connection's last response is from /api/v1. It consumes nothing.
+func allowsOrigins(in *bufio.Reader) bool {
+	response, _ := in.Peek(in.Size()) // ends when the server closes the connection
+	return bytes.Contains(response, []byte("Access-Control-Allow-Origin"))
 }
 
 // ask makes one request, and expects one status. A path's query is not part of
