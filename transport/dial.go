@@ -153,8 +153,8 @@ func (d *dialer) addrsBy(host string, port uint16, resolve func() ([]netip.Addr,
 
 // dial makes a connection to dest before deadline. The phases go into timing
 // and the address into remote, also when a later phase fails.
-func (d *dialer) dial(dest destination, deadline time.Time, timing *Timing, remote *netip.Addr) (*conn, *fault) {
-	ctx, cancel := context.WithDeadline(context.Background(), deadline)
+func (d *dialer) dial(dest destination, owner uint64, deadline time.Time, timing *Timing, remote *netip.Addr) (*conn, *fault) {
+	ctx, cancel := context.WithDeadline(ownedBy(owner), deadline)
 	defer cancel()
 	// The connection and its TLS session outlive the request, and the host name may share memory
 	// with the payload.

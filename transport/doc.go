@@ -81,5 +81,6 @@
 //
 // Idle connections beyond HostConns or IdleConns are closed instead of kept. Destinations
 // beyond Hosts and names beyond DNSEntries evict the least recently used. Lookups beyond
-// sixteen times Lookups fail as dns_failure, which is retried.
+// sixteen times Lookups fail as dns_failure, which is retried. One Request.Owner gets half of
+// both numbers.
 package transport

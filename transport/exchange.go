@@ -117,6 +117,9 @@ func (x *exchange) run(t *Transport, c *conn, req *Request, res *Result, deadlin
 	written := began // one write of a few KiB goes into the socket's buffer
 	if !joined {
 		written = time.Now()
+		if req.Written != nil {
+			req.Written()
+		}
 	}
 	if f := x.readFirst(c); f != nil {
 		return false, f

@@ -31,6 +31,10 @@ const (
 	protocolHosts  = 32768 // cache size
 
 	http2Window = 64<<10 - 1 // body bytes that may be sent before the server asks for more
+
+	// http2FrameBytes bounds a frame, for which a connection keeps a buffer in each direction. By
+	// default a server could make both a megabyte.
+	http2FrameBytes = 16 << 10
 )
 
 var (
@@ -109,7 +113,9 @@ var http2Client = &http.Transport{
 	Protocols:              http2Protocol(),
 	DisableCompression:     true,
 	MaxResponseHeaderBytes: maxHeadBytes,
-	HTTP2:                  &http.HTTP2Config{MaxReceiveBufferPerConnection: 2 * maxBodyBytes, MaxReceiveBufferPerStream: maxBodyBytes},
+	HTTP2: &http.HTTP2Config{
+		MaxReceiveBufferPerConnection: 2 * maxBodyBytes, MaxReceiveBufferPerStream: maxBodyBytes, MaxReadFrameSize: http2FrameBytes,
+	},
 }
 
 func http2Protocol() *http.Protocols {
@@ -138,11 +144,16 @@ func (x *exchange) runHTTP2(t *Transport, c *conn, req *Request, res *Result, de
 			c.http2.timer.Stop()
 		}
 	}()
-	written := make(chan error, 1)
-	trace := &httptrace.ClientTrace{WroteRequest: func(info httptrace.WroteRequestInfo) { written <- info.Err }}
 	x.buf = appendHead(x.buf[:0], req, c.dest, t.options.UserAgent, t.signers, time.Now())
-	body := &http2Body{rest: bodyOf(req), read: time.Now()}
-	defer body.Close()
+	body, bodyBytes := &http2Body{rest: bodyOf(req), read: time.Now(), written: req.Written}, len(bodyOf(req))
+	defer body.end()
+	written := make(chan error, 1)
+	trace := &httptrace.ClientTrace{WroteRequest: func(info httptrace.WroteRequestInfo) {
+		if info.Err == nil {
+			body.reportWritten()
+		}
+		written <- info.Err
+	}}
 	request := http2Request(string(x.buf), body).WithContext(httptrace.WithClientTrace(ctx, trace))
 
 	resp, err := c.http2.RoundTrip(request)
@@ -160,7 +171,7 @@ func (x *exchange) runHTTP2(t *Transport, c *conn, req *Request, res *Result, de
 	if f := classify(&x.head, req, res, now); f != nil {
 		return false, f
 	}
-	if res.Outcome == Delivered && len(bodyOf(req)) > http2Window {
+	if res.Outcome == Delivered && bodyBytes > http2Window {
 		// As with HTTP/1.1, a success counts only if the whole request was written. A body that
 		// fits in the flow-control window is sent without waiting, so it needs no check.
 		select {
@@ -228,10 +239,11 @@ func (s http2Stream) Read(p []byte) (int, error) { return s.body.Read(p) }
 // http2Body is a request body that stops accessing its bytes at Close, even if net/http calls Read
 // later.
 type http2Body struct {
-	mu     sync.Mutex
-	rest   []byte
-	read   time.Time // when the last bytes were read
-	closed bool
+	mu      sync.Mutex
+	rest    []byte
+	read    time.Time // when the last bytes were read
+	closed  bool
+	written func() // Request.Written, until the attempt ends
 }
 
 func (b *http2Body) Read(p []byte) (int, error) {
@@ -243,17 +255,35 @@ func (b *http2Body) Read(p []byte) (int, error) {
 	if len(b.rest) == 0 {
 		return 0, io.EOF
 	}
-	n := copy(p, b.rest)
-	b.rest, b.read = b.rest[n:], time.Now()
+	n := copy(p[:min(len(p), http2FrameBytes)], b.rest)
+	if b.rest, b.read = b.rest[n:], time.Now(); len(b.rest) == 0 {
+		b.rest = nil // an empty slice would keep the payload alive
+	}
 	return n, nil
 }
 
-// Close is called by net/http and when the attempt ends.
+// Close is called by net/http.
 func (b *http2Body) Close() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.closed = true
 	return nil
+}
+
+// end ends all use of the request, because its attempt is over.
+func (b *http2Body) end() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.closed, b.written, b.rest = true, nil, nil
+}
+
+// reportWritten calls Request.Written, unless the attempt is over.
+func (b *http2Body) reportWritten() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.written != nil && len(b.rest) == 0 {
+		b.written()
+	}
 }
 
 func (b *http2Body) lastRead() time.Time {

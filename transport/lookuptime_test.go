@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"syscall"
 	"testing"
@@ -91,6 +92,31 @@ func TestLookupBeyondTheRateHoldsNoSlot(t *testing.T) {
 		}
 		if len(r.slots) != 0 {
 			t.Error("a slot is held")
+		}
+	})
+}
+
+// However many names of one owner hang, the lookups of others start immediately, also of a name
+// that the owner has asked for first.
+func TestOneOwnerUsesHalfOfTheLookups(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const slots = 8
+		r := newResolver(silence(), slots, 1000, 1)
+		defer r.close()
+		ask := func(owner uint64, name string, want int) {
+			t.Helper()
+			go r.addresses(ownedBy(owner), name)
+			if synctest.Wait(); len(r.slots) != want {
+				t.Fatalf("%d lookups run after owner %d asked for %s, want %d", len(r.slots), owner, name, want)
+			}
+		}
+		for n := range r.maxCalls {
+			ask(1, fmt.Sprintf("n%d.example", n), min(n+1, slots/2))
+		}
+		ask(2, "other.example", slots/2+1)
+		ask(0, "n20.example", slots/2+2)
+		if r.close(); len(r.shares) != 0 {
+			t.Errorf("%d shares are left", len(r.shares))
 		}
 	})
 }

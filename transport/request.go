@@ -19,6 +19,10 @@ type Request struct {
 	Credentials bool
 	Body        []byte
 
+	// Written, if set, may be called once before Do returns, from any goroutine, when a large Body
+	// has been written. Do no longer reads the field then, so Written may clear it.
+	Written func()
+
 	// Timeout runs from the start of the attempt, DNS included, to the end
 	// of the response head. Zero or less: 10 s.
 	Timeout time.Duration
@@ -40,6 +44,8 @@ type Request struct {
 	MessageID string
 	// Restricted applies Options.PortalEgressAllow instead of Options.EgressAllow.
 	Restricted bool
+	// Owner, unless it is 0, names whose request this is. One owner may use half of Options.Lookups.
+	Owner uint64
 }
 
 // refused returns the outcome of a failure that is final unless the caller retries everything.

@@ -73,6 +73,7 @@ type resolver struct {
 	cache    *simplelru.LRU[string, cached]
 	calls    map[string]*lookupCall // bounded by maxCalls
 	maxCalls int
+	shares   map[uint64]*lookupShare // of the owners that have calls
 }
 
 type cached struct {
@@ -86,6 +87,29 @@ type cached struct {
 type lookupCall struct {
 	done   chan struct{} // closed when result is set
 	result cached
+
+	// The call waits for a slot in its owner's share, unless another caller needs the name too.
+	owner  uint64
+	share  *lookupShare  // nil for owner 0
+	needed chan struct{} // signals such a caller
+}
+
+// A lookupShare limits one owner to half of the slots and calls. Otherwise an owner's silent name
+// servers would make the lookups of all others fail.
+type lookupShare struct {
+	slots chan struct{}
+	calls int // guarded by resolver.mu
+}
+
+// ownerKey is the context key for Request.Owner.
+type ownerKey struct{}
+
+// ownedBy returns a context whose lookups count against owner.
+func ownedBy(owner uint64) context.Context {
+	if owner == 0 {
+		return context.Background()
+	}
+	return context.WithValue(context.Background(), ownerKey{}, owner)
 }
 
 func newResolver(client *dnsclient.Client, lookups, perSecond, entries int) *resolver {
@@ -96,6 +120,7 @@ func newResolver(client *dnsclient.Client, lookups, perSecond, entries int) *res
 		cache:    newLRU[string, cached](entries),
 		calls:    make(map[string]*lookupCall),
 		maxCalls: 16 * lookups,
+		shares:   make(map[uint64]*lookupShare),
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
@@ -114,10 +139,11 @@ func (r *resolver) close() {
 // are refreshed in the background before they expire. The caller must not modify the slice. The
 // error is a *LookupError or ctx.Err().
 func (r *resolver) addresses(ctx context.Context, name string) ([]netip.Addr, time.Time, error) {
+	owner, _ := ctx.Value(ownerKey{}).(uint64)
 	r.mu.Lock()
 	if e, ok := r.cachedLocked(name); ok {
 		if e.err == nil && r.calls[name] == nil && !time.Now().Before(e.renew) {
-			_, _ = r.startLocked(name) // on error the addresses simply expire
+			_, _ = r.startLocked(name, owner) // on error the addresses simply expire
 		}
 		r.mu.Unlock()
 		return e.addrs, e.renew, e.err
@@ -125,13 +151,18 @@ func (r *resolver) addresses(ctx context.Context, name string) ([]netip.Addr, ti
 	call, ok := r.calls[name]
 	if !ok {
 		var err error
-		if call, err = r.startLocked(name); err != nil {
+		if call, err = r.startLocked(name, owner); err != nil {
 			r.mu.Unlock()
 			return nil, time.Time{}, &LookupError{Name: name, Err: err}
 		}
 	}
 	r.mu.Unlock()
-
+	if owner != call.owner {
+		select {
+		case call.needed <- struct{}{}:
+		default:
+		}
+	}
 	select {
 	case <-call.done:
 		return call.result.addrs, call.result.renew, call.result.err
@@ -155,23 +186,32 @@ func (r *resolver) known(name string) ([]netip.Addr, time.Time, error) {
 	return nil, time.Time{}, errNotKnown
 }
 
-func (r *resolver) startLocked(name string) (*lookupCall, error) {
+func (r *resolver) startLocked(name string, owner uint64) (*lookupCall, error) {
 	if r.closed {
 		return nil, errResolverClosed
 	}
-	if len(r.calls) >= r.maxCalls {
+	share := r.shares[owner]
+	if len(r.calls) >= r.maxCalls || share != nil && share.calls >= r.maxCalls/2 {
 		return nil, errLookupsFull
 	}
 	// name may alias a request buffer that is about to be reused.
 	name = strings.Clone(name)
-	call := &lookupCall{done: make(chan struct{})}
+	call := &lookupCall{done: make(chan struct{}), owner: owner}
+	if owner != 0 {
+		if share == nil {
+			share = &lookupShare{slots: make(chan struct{}, max(1, cap(r.slots)/2))}
+			r.shares[owner] = share
+		}
+		share.calls++
+		call.share, call.needed = share, make(chan struct{}, 1)
+	}
 	r.calls[name] = call
 	r.wg.Go(func() { r.run(name, call) })
 	return call, nil
 }
 
 func (r *resolver) run(name string, call *lookupCall) {
-	a, err := r.lookup(name)
+	a, err := r.lookup(name, call)
 	call.result = cached{addrs: a.Addrs, err: err}
 	r.mu.Lock()
 	previous, _ := r.cachedLocked(name)
@@ -186,6 +226,11 @@ func (r *resolver) run(name string, call *lookupCall) {
 		call.result.renew = now.Add(a.TTL)
 	}
 	delete(r.calls, name)
+	if call.share != nil {
+		if call.share.calls--; call.share.calls == 0 {
+			delete(r.shares, call.owner)
+		}
+	}
 	r.cache.Add(name, call.result)
 	r.entries.Store(int64(r.cache.Len()))
 	r.mu.Unlock()
@@ -193,9 +238,18 @@ func (r *resolver) run(name string, call *lookupCall) {
 }
 
 // lookup waits for a slot and asks the name servers. The TTL is set for errors too.
-func (r *resolver) lookup(name string) (dnsclient.Answer, error) {
+func (r *resolver) lookup(name string, call *lookupCall) (dnsclient.Answer, error) {
 	ctx, cancel := context.WithTimeout(r.ctx, dnsclient.LookupTimeout)
 	defer cancel()
+	if call.share != nil {
+		select {
+		case call.share.slots <- struct{}{}:
+			defer func() { <-call.share.slots }()
+		case <-call.needed:
+		case <-ctx.Done():
+			return dnsclient.Answer{}, &LookupError{Name: name, Err: ctx.Err()}
+		}
+	}
 	if err := r.slot(ctx); err != nil {
 		return dnsclient.Answer{}, &LookupError{Name: name, Err: err}
 	}

@@ -258,7 +258,7 @@ func TestLookupsAreBounded(t *testing.T) {
 	for i := range tr.resolver.maxCalls {
 		name := fmt.Sprintf("n%d.example", i)
 		tr.resolver.mu.Lock()
-		call, err := tr.resolver.startLocked(name)
+		call, err := tr.resolver.startLocked(name, 0)
 		tr.resolver.mu.Unlock()
 		if err != nil {
 			t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -52,7 +53,10 @@ func appendMessageSignature(b []byte, secret string, prefix, body []byte) []byte
 		if err != nil || len(key) != ed25519.PrivateKeySize {
 			return b
 		}
-		signature := ed25519.Sign(key, slices.Concat(prefix, body))
+		signed := signedTexts.Get().(*[]byte)
+		defer signedTexts.Put(signed)
+		*signed = append(append((*signed)[:0], prefix...), body...)
+		signature := ed25519.Sign(key, *signed)
 		return base64.StdEncoding.AppendEncode(append(b, " v1a,"...), signature)
 	}
 	var keyBuf [96]byte
@@ -63,6 +67,10 @@ func appendMessageSignature(b []byte, secret string, prefix, body []byte) []byte
 	sum := hmacSHA256(key, prefix, body)
 	return base64.StdEncoding.AppendEncode(append(b, " v1,"...), sum[:])
 }
+
+// signedTexts holds buffers for Ed25519, which needs its input in one piece. Without them, every
+// signature would allocate a copy of the payload.
+var signedTexts = sync.Pool{New: func() any { return new([]byte) }}
 
 // The pads of RFC 2104.
 var (

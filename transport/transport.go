@@ -132,7 +132,7 @@ func (t *Transport) attempt(req *Request, res *Result) *fault {
 	dest := destination{host: hostname.Normalize(req.Host), port: req.Port, tls: req.Scheme == "https", restricted: req.Restricted}
 
 	for {
-		c, f := t.connection(dest, deadline, res)
+		c, f := t.connection(dest, req.Owner, deadline, res)
 		if f != nil {
 			return f
 		}
@@ -180,7 +180,7 @@ func (t *Transport) attemptOn(c *conn, req *Request, res *Result, deadline time.
 }
 
 // connection returns the newest usable idle connection, or dials a new one.
-func (t *Transport) connection(dest destination, deadline time.Time, res *Result) (*conn, *fault) {
+func (t *Transport) connection(dest destination, owner uint64, deadline time.Time, res *Result) (*conn, *fault) {
 	for {
 		c := t.pool.get(dest)
 		if c == nil {
@@ -188,7 +188,7 @@ func (t *Transport) connection(dest destination, deadline time.Time, res *Result
 		}
 		idle := res.Started.Sub(c.idle)
 		c.busy = idle < busyIdle && c.http2 == nil // checked later, see conn.batch
-		if idle < t.options.IdleConnDuration && t.current(c, deadline, res) && (c.busy || c.fresh()) {
+		if idle < t.options.IdleConnDuration && t.current(c, owner, deadline, res) && (c.busy || c.fresh()) {
 			res.Timing.Reused = true
 			res.RemoteIP = c.remote
 			return c, nil
@@ -197,7 +197,7 @@ func (t *Transport) connection(dest destination, deadline time.Time, res *Result
 		t.pool.drop(c)
 	}
 	t.dials.Add(1)
-	c, f := t.dialerOf(dest).dial(dest, deadline, &res.Timing, &res.RemoteIP)
+	c, f := t.dialerOf(dest).dial(dest, owner, deadline, &res.Timing, &res.RemoteIP)
 	if f != nil {
 		return nil, f
 	}
@@ -209,7 +209,7 @@ func (t *Transport) connection(dest destination, deadline time.Time, res *Result
 // for a lookup only if the cached addresses have expired, and for at most renewWait; if DNS is
 // down, the connection is kept. If a proxy resolves names, the address is unknown and the
 // connection is replaced.
-func (t *Transport) current(c *conn, deadline time.Time, res *Result) bool {
+func (t *Transport) current(c *conn, owner uint64, deadline time.Time, res *Result) bool {
 	if c.renew.IsZero() || res.Started.Before(c.renew) {
 		return true
 	}
@@ -217,7 +217,7 @@ func (t *Transport) current(c *conn, deadline time.Time, res *Result) bool {
 	if end := began.Add(renewWait); end.Before(deadline) {
 		deadline = end
 	}
-	ctx, cancel := context.WithDeadline(context.Background(), deadline)
+	ctx, cancel := context.WithDeadline(ownedBy(owner), deadline)
 	defer cancel()
 	addrs, renew, err := t.dialerOf(c.dest).addrs(ctx, c.dest.host, c.dest.port)
 	now := time.Now()
