@@ -39,13 +39,7 @@ func (s *Scheduler) Return(k LaneKey, id ID, resume, now Time) {
 	if n.waiting() || l.key != k {
 		return
 	}
-	s.unbusy(u, i)
 	l.resumeAt = max(l.resumeAt, resume)
-	if s.heads.onDisk(n.logIndex) && s.heads.staysOnDisk(u, n.class, n.position()) {
-		s.heads.forget(i)
-	} else {
-		s.heads.enqueue(u, i)
-		s.heads.trim(u)
-	}
+	s.putBack(u, i)
 	s.refresh(r, u)
 }

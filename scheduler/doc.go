@@ -101,6 +101,13 @@
 //
 // Within a URL, first attempts get four of every seven starts, retries two and replays one.
 //
+// # Claims
+//
+// Only a delivery's record has its payload's size and its lane's group, such as an application. The
+// caller reads it after Next, and passes a [Claim] to Admit. A group may use half of each limit on
+// slots, and payloads share Options.PayloadBytes, see the type payloadLedger. After a refusal the
+// caller calls Defer, and the item waits without a slot until its claim fits.
+//
 // # Limits
 //
 // SetLimits and SetURLLimits configure rate, parallelism and pauses, which persist without traffic.
@@ -137,7 +144,8 @@
 // Every other call is O(log n) in the items of the URL, the URLs of the lane, the lanes of the
 // account, or the accounts. Work caused by time or by the watermark is done in bounded steps, with
 // two exceptions that cost tens of nanoseconds per URL: a higher-level wheel slot cascades as a
-// whole, and a backward clock step expires all URLs. Filling a tail visits the URL's items in memory.
+// whole, and a backward clock step expires all URLs. Filling a tail visits the URL's items in memory,
+// and OldestDue the URLs with deferred items.
 // Memory is kept at its peak, after which nothing is allocated per item of a healthy URL.
 //
 // [Backoff] computes when a failed delivery is due again.

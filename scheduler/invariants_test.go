@@ -11,7 +11,7 @@ func invariants(s *Scheduler) error {
 	if err := errors.Join(wheelInvariants(s.wheel), wheelInvariants(s.laneWheel)); err != nil {
 		return err
 	}
-	youngFast := 0
+	youngFast, deferred := 0, s.deferred.forGroup+s.deferred.forPayload
 	var waiting, stored, busy, flights, ready, wanted, inHeap, idle int
 	var banded [bands]int
 	for k, r := range s.byURL {
@@ -72,7 +72,7 @@ func invariants(s *Scheduler) error {
 	if st.YoungSwift != youngFast {
 		return fmt.Errorf("%d young items of fast URLs, counted %d", youngFast, st.YoungSwift)
 	}
-	got := []int{st.Items, st.Items - st.YoungItems, st.Busy, st.InFlight, st.PagesWanted, len(s.due.entries), st.DueLanes, len(s.byID), s.idleURLs, st.IdleLanes}
+	got := []int{st.Items, st.Items - st.YoungItems, st.Busy + deferred, st.InFlight, st.PagesWanted, len(s.due.entries), st.DueLanes, len(s.byID), s.idleURLs, st.IdleLanes}
 	want := []int{waiting, stored, busy, flights, wanted, inHeap, dueLanes, waiting + busy, idle, idleLanes}
 	if !slices.Equal(got, want) {
 		return fmt.Errorf("counts are %v, want %v", got, want)
@@ -82,7 +82,49 @@ func invariants(s *Scheduler) error {
 			return fmt.Errorf("band %d counts %d flights, its URLs have %d", b, s.fair.turns[b].flights, banded[b])
 		}
 	}
-	return turnInvariants(s, ready)
+	return errors.Join(turnInvariants(s, ready), claimInvariants(s))
+}
+
+// claimInvariants checks the counts of groups, payloads and deferred items.
+func claimInvariants(s *Scheduler) error {
+	groups, excess := map[groupRef]group{}, int32(0)
+	for _, r := range s.byKey {
+		l := s.lanes.at(r)
+		g := groups[l.group]
+		g.id, g.lanes = s.groups.at(l.group).id, g.lanes+1
+		for r := l.firstURL; r != 0; r = s.urls.at(r).next {
+			u := s.urls.at(r)
+			if g.flights[u.band] += u.flights; u.stopped && s.deferred.byURL[r] == nil {
+				return fmt.Errorf("URL %d is stopped, and nothing resumes it", r)
+			}
+		}
+		groups[l.group] = g
+	}
+	for _, r := range s.byGroup {
+		if groups[r] != *s.groups.at(r) {
+			return fmt.Errorf("group %+v, want %+v", *s.groups.at(r), groups[r])
+		}
+		excess += max(0, groups[r].flights[bandSlow]-half(s.fair.turns[bandSlow].maxFlights))
+	}
+	deferred, holding, bytes, seen := 0, 0, int64(0), map[ID]bool{}
+	for _, i := range s.byID {
+		n := s.items.at(i)
+		if d := s.deferred.byURL[n.url]; n.state == itemDeferred {
+			if deferred++; d == nil || d.items[s.placeIn(d, n)].ref != i {
+				return fmt.Errorf("item %d is missing from its deferral", i)
+			}
+		}
+		if h := s.payloads.holds[i]; n.flags&holdsPayload != 0 {
+			if holding++; !seen[h.payload] {
+				seen[h.payload], bytes = true, bytes+h.bytes
+			}
+		}
+	}
+	got := []int{int(s.fair.turns[bandSlow].excess), s.deferred.forGroup + s.deferred.forPayload, s.deferred.order.Len(), len(s.payloads.holds), int(s.payloads.bytes)}
+	if want := []int{int(excess), deferred, len(s.deferred.byURL), holding, int(bytes)}; !slices.Equal(got, want) {
+		return fmt.Errorf("counts of claims are %v, want %v", got, want)
+	}
+	return nil
 }
 
 // laneInvariants checks a lane's counters and its membership in the fair queues.
@@ -219,7 +261,7 @@ func urlInvariants(s *Scheduler, r urlRef, u *url, l *lane) error {
 		return fmt.Errorf("nothing waits: in heap %t, in wheel %t, ready %t", inHeap, inWheel, u.ready)
 	case u.ready && !(inHeap && inMemory && (u.tail != 0 || u.flights < u.control.concurrency(s.maxInFlight(l)))):
 		return fmt.Errorf("ready: in heap %t, in memory %t, %d in flight", inHeap, inMemory, u.flights)
-	case inHeap && !u.ready && startable && u.page == pageNone && u.flights == 0 && !inWheel:
+	case inHeap && !u.ready && startable && !u.stopped && u.page == pageNone && u.flights == 0 && !inWheel:
 		return fmt.Errorf("could start an item, is not ready, and nothing wakes it")
 	case inHeap && !inMemory && u.onDisk && u.page == pageNone && !inWheel:
 		return fmt.Errorf("waits for a page that was not requested")
@@ -338,6 +380,9 @@ func emptiness(s *Scheduler) error {
 	}
 	if n := int(s.urls.last) - len(s.urls.free); n != 0 {
 		return fmt.Errorf("drained, but %d URLs are not freed", n)
+	}
+	if n := len(s.byGroup) + len(s.payloads.held) + len(s.payloads.users); n != 0 {
+		return fmt.Errorf("drained, but %d groups and holds are not freed", n)
 	}
 	if n := int(s.tails.last) - len(s.tails.free); n != 0 {
 		return fmt.Errorf("drained, but %d tails are not freed", n)

@@ -12,6 +12,7 @@ const (
 	itemStored                          // waits; on disk
 	itemInFlight                        // busy: its attempt has not ended
 	itemUnrecorded                      // busy: ended, the result is not recorded
+	itemDeferred                        // in no heap or list until its claim fits, see Scheduler.Defer
 )
 
 // item is 64 bytes without pointers: one cache line. While it is in flight, its heap links store
@@ -34,9 +35,11 @@ type item struct {
 type itemFlags uint8
 
 const (
-	isLate   itemFlags = 1 << iota // in flight for longer than slowAfter; not in Scheduler.flying
-	inTail                         // waits in its URL's tail; not in url.stored
-	fromTail                       // in flight; was taken from its URL's tail
+	isLate       itemFlags = 1 << iota // in flight for longer than slowAfter; not in Scheduler.flying
+	inTail                             // waits in its URL's tail; not in url.stored
+	fromTail                           // in flight; was taken from its URL's tail
+	inShare                            // in flight, within its group's share of the slots
+	holdsPayload                       // in flight, with a hold in the payloadLedger
 )
 
 func (n *item) item(url uint64) Item {
@@ -60,6 +63,8 @@ func (n *item) endAttempt() { n.state, n.left, n.right, n.flags = itemUnrecorded
 func (n *item) position() Position { return Position{Due: n.due, ID: n.id, Attempt: n.attempt} }
 
 func (n *item) waiting() bool { return n.state == itemYoung || n.state == itemStored }
+
+func (n *item) isBusy() bool { return n.state == itemInFlight || n.state == itemUnrecorded }
 
 func (n *item) before(m *item) bool {
 	if n.due != m.due {

@@ -32,9 +32,10 @@ type lane struct {
 
 	resumeAt Time // earliest next start, set by Return
 
-	open        bool // the lane takes part in fair queueing
-	blocked     bool // waiting for the next probe; no pages are read
-	unreachable bool // recent connections failed, so all URLs are in the slow band
+	open        bool     // the lane takes part in fair queueing
+	blocked     bool     // waiting for the next probe; no pages are read
+	unreachable bool     // recent connections failed, so all URLs are in the slow band
+	group       groupRef // 0 until a claim names one
 	shares      [bands]share
 
 	limits limits

@@ -280,6 +280,25 @@ func (m *model) giveBack() error {
 	return nil
 }
 
+// claim makes or releases the claims of attempts in flight. A refused delivery waits again.
+func (m *model) claim() error {
+	for range 1 + m.pick(8) {
+		d := m.some(itemInFlight)
+		if d == nil {
+			break
+		}
+		m.s.Release(d.item.ID, m.now)
+		payload := m.pick(20)
+		c := Claim{Group: d.k.Account, Payload: num(payload), Bytes: int64(payload)}
+		if !m.s.Admit(d.item.ID, c) {
+			d.state, d.returned = itemStored, true
+			m.flights[d.k]--
+			m.s.Defer(d.item.ID, c, m.now)
+		}
+	}
+	return nil
+}
+
 func (m *model) ask() error {
 	if p, ok := m.s.NextPage(); ok {
 		m.reads = append(m.reads, &pageRead{PageRequest: p})
@@ -386,7 +405,7 @@ func (m *model) wake() {
 func (m *model) step() error {
 	actions := [...]func() error{
 		m.accept, m.apply, m.watermark, m.start, m.end, m.record,
-		m.giveBack, m.ask, m.read, m.answer, m.tick, m.suspend,
+		m.giveBack, m.ask, m.read, m.answer, m.tick, m.suspend, m.claim,
 	}
 	if m.pick(60) == 0 || m.weighted == nil {
 		m.weighted = make([]int, 0, 64)
@@ -422,7 +441,7 @@ func (m *model) check() error {
 			young++
 		}
 		if inMemory {
-			if n := m.s.items.at(i); n.item(d.item.URL) != d.item || !n.waiting() {
+			if n := m.s.items.at(i); n.item(d.item.URL) != d.item || n.isBusy() {
 				return fmt.Errorf("%x waits as %+v, the scheduler has %+v", id, d.item, n)
 			}
 			continue
@@ -466,6 +485,11 @@ func (m *model) checkOldest() error {
 		due, waits := m.s.heads.first(m.s.urls.at(r))
 		if inHeap := *m.s.duePlaces.at(uint32(r)) != 0; waits && due <= m.now && inHeap && (!any || due < want) {
 			want, any = due, true
+		}
+	}
+	for _, i := range m.s.byID {
+		if n := m.s.items.at(i); n.state == itemDeferred && n.due <= m.now && (!any || n.due < want) {
+			want, any = n.due, true
 		}
 	}
 	if ok != any || ok && got != want {
@@ -516,6 +540,9 @@ func (m *model) settle() error {
 		rest := m.s.urls.at(l.rest)
 		if _, inMemory := m.s.byID[id]; !inMemory && (rest.onDisk && m.now <= max(rest.pageAt, rest.pagedAt+restPause)+tickMs || l.missing && m.now <= l.rewoundAt+rewindPause+tickMs) {
 			late = false // its lane has other items to start, and reads the next page soon
+		}
+		if m.s.items.at(m.s.byID[id]).state == itemDeferred {
+			continue // drain shows that it resumes
 		}
 		if d.state == itemStored && late && !m.suspended[d.k.Account] && m.flights[d.k] < m.s.opts.LaneConcurrency && (u.flights == 0 || m.urls == 0) {
 			return fmt.Errorf("%x was due at %d, its lane has space, now %d: %+v; rest on disk %t from %d, page %d at %d, paged %d, missing %t from %d, rewound %d, held %d", id, d.item.Due, m.now, *u, rest.onDisk, rest.diskNext.Due, rest.page, rest.pageAt, rest.pagedAt, l.missing, l.missingFrom.Due, l.rewoundAt, rest.stored.count)
@@ -583,7 +610,7 @@ func (m *model) run(steps, checkEvery int) error {
 }
 
 // tight has limits low enough for a small model to reach them.
-var tight = Options{LaneConcurrency: 5, InitialConcurrency: 5, HeadItems: 16, PageItems: 6, MemoryItems: 60, URLs: 3}
+var tight = Options{LaneConcurrency: 5, InitialConcurrency: 5, HeadItems: 16, PageItems: 6, MemoryItems: 60, URLs: 3, PayloadBytes: 40}
 
 func TestEveryDeliveryIsStartedOnceAndNoneIsLost(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {

@@ -13,12 +13,14 @@ type registry struct {
 	tails    slab[tailRef, tail]
 	lanes    slab[laneRef, lane]
 	accounts slab[accountRef, account]
+	groups   slab[groupRef, group]
 
 	byID      map[ID]itemRef // items in memory, waiting and busy
 	byURL     map[urlKey]urlRef
 	byKey     map[LaneKey]laneRef
 	laneOrder laneOrder // the lanes of byKey, for lists
 	byAccount map[uint64]accountRef
+	byGroup   map[uint64]groupRef
 
 	suspended map[uint64]struct{}    // accounts, with lanes or without
 	limits    map[LaneKey]LaneLimits // configured limits of lanes
@@ -72,6 +74,7 @@ func (g *registry) removeLane(r laneRef, l *lane) {
 	g.broken -= int(b2i(l.unreachable))
 	delete(g.byKey, l.key)
 	g.laneOrder.Delete(r)
+	g.leaveGroup(l)
 	ar := l.account
 	if a := g.accounts.at(ar); a.lanes > 1 {
 		a.lanes--

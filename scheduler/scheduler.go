@@ -8,6 +8,9 @@ type Scheduler struct {
 	heads queueHeads
 	fair  fairQueue
 
+	payloads payloadLedger
+	deferred deferrals
+
 	events []Event  // queue for NextEvent, at most maxEvents
 	flying itemList // attempts in flight in start order, except late ones
 
@@ -27,6 +30,8 @@ func New(o Options) *Scheduler {
 		tails:     newSlab[tailRef, tail](),
 		lanes:     newSlab[laneRef, lane](),
 		accounts:  newSlab[accountRef, account](),
+		groups:    newSlab[groupRef, group](),
+		byGroup:   make(map[uint64]groupRef),
 		byID:      make(map[ID]itemRef),
 		byURL:     make(map[urlKey]urlRef),
 		byKey:     make(map[LaneKey]laneRef),
@@ -40,9 +45,11 @@ func New(o Options) *Scheduler {
 	s.heads = queueHeads{registry: &s.registry, storedBelow: 1} // log index 0: on disk already
 	s.fair = fairQueue{registry: &s.registry}
 	s.pages = make(map[urlRef]*page)
-	s.fair.turns[bandFast].maxFlights = int32(s.opts.Slots)
-	s.fair.turns[bandUnknown].maxFlights = int32(max(1, s.opts.Slots/2))
-	s.fair.turns[bandSlow].maxFlights = int32(max(1, s.opts.Slots/4))
+	s.payloads = newPayloadLedger(s.opts.PayloadBytes)
+	s.deferred.byURL = make(map[urlRef]*deferral)
+	for b := range bands {
+		s.fair.turns[b].maxFlights = int32(b.partOf(int64(s.opts.Slots)))
+	}
 	s.laneOrder.init(&s.lanes)
 	return s
 }
@@ -78,7 +85,7 @@ func (s *Scheduler) replaced(i itemRef, it Item) bool {
 	if n.position() == it.Position() {
 		return false
 	}
-	if !n.waiting() {
+	if n.isBusy() {
 		panic(fmt.Sprintf("scheduler: add of %x, attempt %d, while attempt %d of it is busy", it.ID, it.Attempt, n.attempt))
 	}
 	r := n.url
@@ -141,12 +148,15 @@ func (s *Scheduler) take(r urlRef, u *url, l *lane, c Class) Dispatch {
 	n.start(s.now, u.cost())
 	s.fair.charge(r, u, l, u.cost())
 	s.items.append(&s.flying, i)
+	if l.group != 0 && s.fair.groupHasSlot(l, u.band, 0) {
+		n.flags |= inShare
+	}
 	u.busy++
 	u.flights++
 	l.flights++
 	s.busy++
 	s.fair.flights++
-	s.fair.turns[u.band].flights++
+	s.fair.countFlights(l, u.band, +1)
 	u.control.attemptStarted(n.class, s.now)
 	u.watchdog.attemptStarted(s.now)
 	u.limits.attemptStarted(s.now)
@@ -156,7 +166,7 @@ func (s *Scheduler) take(r urlRef, u *url, l *lane, c Class) Dispatch {
 		s.spaceProbes(&u.control)
 	}
 	s.spaceProbes(&l.control)
-	return Dispatch{Lane: l.key, Item: n.item(u.hash), NewURL: u.endedAt == 0}
+	return Dispatch{Lane: l.key, Item: n.item(u.hash), NewURL: u.endedAt == 0, InShare: n.flags&inShare != 0}
 }
 
 // maxProbes limits the total probes per second of failing URLs and hosts. It has no effect below
@@ -188,8 +198,22 @@ func (s *Scheduler) Done(k LaneKey, id ID, e Ended, now Time) {
 	if n.state != itemInFlight || l.key != k {
 		return
 	}
-	begun, expected := n.begun(now)
-	u.control.assignBlame(n.class, u.tail != 0 && n.flags&fromTail == 0, e.Verdict, now)
+	isAwaited := len(s.deferred.byURL) > 0 && (n.flags&holdsPayload != 0 || !s.fair.groupHasSlot(l, u.band, 0))
+	s.conclude(i, e)
+	s.refresh(r, u)
+	if isAwaited {
+		s.resumeAfter(r)
+	}
+}
+
+// conclude ends the attempt of an item in flight with a result. The caller must refresh its URL.
+func (s *Scheduler) conclude(i itemRef, e Ended) {
+	n := s.items.at(i)
+	r := n.url
+	u := s.urls.at(r)
+	l := s.lanes.at(u.lane)
+	begun, expected := n.begun(s.now)
+	u.control.assignBlame(n.class, u.tail != 0 && n.flags&fromTail == 0, e.Verdict, s.now)
 	if u.tail != 0 && e.Verdict.working() {
 		s.tailAttemptWorked(u, n.flags&fromTail != 0)
 	}
@@ -201,23 +225,25 @@ func (s *Scheduler) Done(k LaneKey, id ID, e Ended, now Time) {
 		l.control.pacer.refund(begun)
 		l.limits.refund(begun)
 	}
-	s.applyVerdict(u, l, id, begun, e)
-	s.refresh(r, u)
+	s.applyVerdict(u, l, n.id, begun, e)
 }
 
-// endAttempt frees the slot of an item in flight.
+// endAttempt frees the slot and the payload of an item in flight.
 func (s *Scheduler) endAttempt(u *url, i itemRef) {
-	n := s.items.at(i)
+	n, l := s.items.at(i), s.lanes.at(u.lane)
 	if n.flags&isLate == 0 {
 		s.items.unlink(&s.flying, i)
 	} else {
-		s.lanes.at(u.lane).late--
+		l.late--
+	}
+	if n.flags&holdsPayload != 0 {
+		s.payloads.release(i)
 	}
 	n.endAttempt()
 	u.flights--
-	s.lanes.at(u.lane).flights--
+	l.flights--
 	s.fair.flights--
-	s.fair.turns[u.band].flights--
+	s.fair.countFlights(l, u.band, -1)
 }
 
 // applyVerdict passes the result of an attempt to the controls of its URL and lane.
@@ -280,10 +306,10 @@ func (s *Scheduler) Cancel(k LaneKey, id ID) {
 	}
 }
 
-// Busy reports whether Next has returned the delivery and it is not yet Recorded.
+// Busy reports whether Next has returned the delivery and it is not yet Recorded or deferred.
 func (s *Scheduler) Busy(id ID) bool {
 	i, ok := s.byID[id]
-	return ok && !s.items.at(i).waiting()
+	return ok && s.items.at(i).isBusy()
 }
 
 // drop takes an item out of memory, whatever its state.
@@ -305,7 +331,11 @@ func (s *Scheduler) unbusy(u *url, i itemRef) {
 		s.applyVerdict(u, s.lanes.at(u.lane), n.id, s.now, Ended{})
 	}
 	u.busy--
-	s.busy--
+	if n.state == itemDeferred {
+		s.undefer(u, n)
+	} else {
+		s.busy--
+	}
 }
 
 // wakeBatch is the maximum number of URLs, and of lanes, that one Wake refreshes.
@@ -317,6 +347,7 @@ func (s *Scheduler) Wake(now Time) {
 	s.now = now
 	s.settle(settleItems)
 	s.markLate()
+	s.resumeAll()
 	wakeUp(s.laneWheel, now, func(key uint32) {
 		s.refreshLane(laneRef(key), s.lanes.at(laneRef(key)))
 	})
@@ -351,6 +382,9 @@ func (s *Scheduler) NextWake() (Time, bool) {
 	at, ok := s.wheel.next()
 	if lane, waits := s.laneWheel.next(); waits && (!ok || lane < at) {
 		at, ok = lane, true
+	}
+	if check := min(s.deferred.checkAt, s.now+resumePause); len(s.deferred.byURL) > 0 && (!ok || check < at) {
+		at, ok = check, true
 	}
 	if late, flying := s.nextLate(); flying && (!ok || late < at) {
 		return late, true
@@ -401,6 +435,10 @@ func (s *Scheduler) Stats() Stats {
 		InFlight:    s.fair.flights,
 		PagesWanted: s.pagesWanted,
 		PagesOut:    len(s.pages),
+
+		PayloadBytes:       s.payloads.bytes,
+		DeferredForPayload: s.deferred.forPayload,
+		DeferredForGroup:   s.deferred.forGroup,
 	}
 }
 
@@ -411,5 +449,10 @@ func (s *Scheduler) Unrecorded() int { return s.busy - s.fair.flights }
 // from now is the dispatch lag.
 func (s *Scheduler) OldestDue(now Time) (Time, bool) {
 	e, ok := s.due.first()
+	for _, d := range s.deferred.byURL {
+		if due := int64(s.items.at(d.items[0].ref).due); !ok || due < e.key {
+			e.key, ok = due, true
+		}
+	}
 	return Time(e.key), ok && Time(e.key) <= now
 }

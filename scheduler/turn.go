@@ -11,6 +11,9 @@ const (
 	bands
 )
 
+// partOf returns the band's part of the slots, or of the bytes of payloads.
+func (b band) partOf(total int64) int64 { return max(1, total/[bands]int64{1, 2, 4}[b]) }
+
 // maxLag bounds how far a tag may run ahead of virtual time, in microseconds. This limits how long
 // a URL, lane or account is penalized for slow attempts.
 const maxLag = 60_000_000
@@ -34,6 +37,10 @@ type turns struct {
 	ready      int   // number of ready URLs
 	flights    int32
 	maxFlights int32
+
+	// excess counts the flights of groups beyond their half of the slow band. Their URLs moved there
+	// with these attempts, which must not keep other groups out of the band.
+	excess int32
 }
 
 // A fairQueue picks the next ready URL and divides the slots among the bands.
@@ -51,11 +58,14 @@ type fairQueue struct {
 // limit, because URLs move there with their attempts in flight. The combined check keeps the last
 // quarter of the slots for fast URLs.
 func (q *fairQueue) hasSlot(b band) bool {
-	if q.turns[b].flights >= q.turns[b].maxFlights {
+	if t := &q.turns[b]; t.flights-t.excess >= t.maxFlights {
 		return false
 	}
-	return b == bandFast || int(q.turns[bandUnknown].flights+q.turns[bandSlow].flights) < max(1, q.opts.Slots*3/4)
+	return b == bandFast || q.turns[bandUnknown].flights+q.turns[bandSlow].flights < q.maxNotFast()
 }
+
+// maxNotFast returns the slots of the unknown and the slow band together.
+func (q *fairQueue) maxNotFast() int32 { return int32(max(1, q.opts.Slots*3/4)) }
 
 // A share is the fair-queueing state of an account or lane in one band.
 type share struct {

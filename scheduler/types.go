@@ -95,6 +95,10 @@ type Dispatch struct {
 
 	// NewURL is true if no attempt to the URL has finished since the scheduler began tracking it.
 	NewURL bool
+
+	// InShare is true if the lane's group is known and had a slot. A Claim without Bytes then needs
+	// no call of Admit.
+	InShare bool
 }
 
 // A PageRequest asks for the first Limit entries of the lane's queue on disk
@@ -137,12 +141,20 @@ type Stats struct {
 	InFlight    int // busy items whose attempt is running
 	PagesWanted int // page requests waiting for NextPage
 	PagesOut    int // page requests being read
+
+	PayloadBytes       int64 // of the payloads that attempts hold
+	DeferredForPayload int   // items that wait for Options.PayloadBytes
+	DeferredForGroup   int   // items that wait for a slot of their group
 }
 
 // Options are the bounds of a scheduler. Zero fields take their defaults.
 type Options struct {
 	// Slots is how many attempts may be in flight in all. Default 4096.
 	Slots int
+
+	// PayloadBytes bounds the claimed payloads in flight, see [Claim]. The last one admitted may
+	// exceed it. Default 256 MiB.
+	PayloadBytes int64
 
 	// LaneConcurrency is how many attempts of one lane may be in flight, if
 	// nothing else was set for it. Default 64.
@@ -187,6 +199,7 @@ func (o Options) withDefaults() Options {
 		*v = max(*v, lower)
 	}
 	set(&o.Slots, 4096, 1)
+	o.PayloadBytes = max(cmp.Or(o.PayloadBytes, 256<<20), 1)
 	set(&o.LaneConcurrency, 64, 1)
 	set(&o.InitialConcurrency, 2, 1)
 	set(&o.TripAfter, defaultTrip, math.MinInt)

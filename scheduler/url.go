@@ -29,7 +29,7 @@ type url struct {
 	newest  itemRef          // an item in waiting[Fresh], or 0; see itemHeap.pushAfter
 	stored  itemList         // waiting items that are on disk
 	young   int32            // number of in-memory waiting items
-	busy    int32            // taken by Next, not recorded
+	busy    int32            // items that are busy or deferred
 	flights int32            // attempts in flight
 	turn    uint8            // index into classTurns
 
@@ -51,10 +51,11 @@ type url struct {
 	throttledAt Time // the last 429; 0: there was none
 	marks       marks
 
-	isDue bool // something is due and not started
-	ready bool // in the fair queue
-	band  band
-	tag   int64 // start tag within the lane
+	isDue   bool // something is due and not started
+	ready   bool // in the fair queue
+	stopped bool // starts nothing until a deferred item resumes
+	band    band
+	tag     int64 // start tag within the lane
 
 	isIdle             bool // empty, and in the list of idle URLs
 	idlePrev, idleNext urlRef
@@ -117,7 +118,7 @@ func (s *Scheduler) refreshDue(r urlRef, u *url, l *lane) {
 	}
 	_, ok := s.heads.choose(u)
 	isFree := u.flights < s.urlLimit(u, l)
-	if ok && held <= s.now && isFree {
+	if ok && held <= s.now && isFree && !u.stopped {
 		s.fair.makeReady(r, u)
 	} else {
 		s.unready(r, u)
@@ -159,13 +160,14 @@ func (s *Scheduler) unready(r urlRef, u *url) {
 
 // reband moves the URL to the band that it belongs to.
 func (s *Scheduler) reband(r urlRef, u *url) {
-	b := u.targetBand(s.lanes.at(u.lane))
+	l := s.lanes.at(u.lane)
+	b := u.targetBand(l)
 	if b == u.band {
 		return
 	}
 	s.unready(r, u)
-	s.fair.turns[u.band].flights -= u.flights
-	s.fair.turns[b].flights += u.flights
+	s.fair.countFlights(l, u.band, -u.flights)
+	s.fair.countFlights(l, b, u.flights)
 	if b == bandFast {
 		s.heads.youngFast += int(u.young)
 	} else if u.band == bandFast {

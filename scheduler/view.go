@@ -137,7 +137,7 @@ func (s *Scheduler) URLs(k LaneKey, now Time) []URLView {
 	for r := l.firstURL; r != 0; {
 		u := s.urls.at(r)
 		if u.endedAt != 0 || !u.isIdle {
-			views = append(views, s.viewURL(u, l, now))
+			views = append(views, s.viewURL(r, u, l, now))
 		}
 		r = u.next
 	}
@@ -170,9 +170,9 @@ func (s *Scheduler) viewLane(l *lane, now Time) (v LaneView, urls int) {
 	var probeAt, holdUntil Time
 	for r := l.firstURL; r != 0; {
 		u := s.urls.at(r)
+		one := s.viewURL(r, u, l, now)
 		r = u.next
 		urls++
-		one := s.viewURL(u, l, now)
 		v.Young += one.Young
 		v.Held += one.Held
 		v.Successes += one.Successes
@@ -248,7 +248,7 @@ func earliest(a, b Time) Time {
 	return a
 }
 
-func (s *Scheduler) viewURL(u *url, l *lane, now Time) URLView {
+func (s *Scheduler) viewURL(r urlRef, u *url, l *lane, now Time) URLView {
 	v := URLView{URL: u.hash, LaneView: LaneView{
 		Key: l.key, Young: int(u.young), Held: s.heads.storedOf(u), InFlight: int(u.flights),
 		Limit: int(s.urlLimit(u, l)), Limits: u.limits.set, Pace: float64(u.pacer.pace),
@@ -270,7 +270,8 @@ func (s *Scheduler) viewURL(u *url, l *lane, now Time) URLView {
 			v.Waiting = s.items.at(i).id
 		}
 	}
-	if v.OldestDue, v.Waits = s.heads.first(u); v.Waits {
+	v.OldestDue, v.Waits = s.heads.first(u)
+	if s.addDeferred(&v, r); v.Waits {
 		v.Reason, v.HeldBy = s.WaitingForURL(l.key, u.hash, v.OldestDue, now)
 	}
 	return v

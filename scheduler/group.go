@@ -1,0 +1,73 @@
+package scheduler
+
+// groupRef is the index of a group in registry.groups; 0 is none.
+type groupRef uint32
+
+// A group is a set of lanes with one owner, such as the endpoints of an application. It may use
+// half of each limit on slots, so an owner with any number of lanes leaves slots to the others.
+type group struct {
+	id      uint64
+	lanes   int32
+	flights [bands]int32
+}
+
+// joinGroup adds a lane, with its attempts in flight, to a group.
+func (q *fairQueue) joinGroup(l *lane, id uint64) {
+	r, ok := q.byGroup[id]
+	if !ok {
+		r = q.groups.take()
+		q.groups.at(r).id = id
+		q.byGroup[id] = r
+	}
+	g := q.groups.at(r)
+	g.lanes++
+	l.group = r
+	for ur := l.firstURL; ur != 0; ur = q.urls.at(ur).next {
+		u := q.urls.at(ur)
+		q.countInGroup(g, u.band, u.flights)
+	}
+}
+
+// leaveGroup takes a lane without attempts out of its group, and removes an empty group.
+func (g *registry) leaveGroup(l *lane) {
+	if l.group == 0 {
+		return
+	}
+	left := g.groups.at(l.group)
+	if left.lanes--; left.lanes == 0 {
+		delete(g.byGroup, left.id)
+		g.groups.put(l.group)
+	}
+}
+
+// countFlights adds n, which may be negative, to the attempts that a lane has in a band.
+func (q *fairQueue) countFlights(l *lane, b band, n int32) {
+	q.turns[b].flights += n
+	if l.group != 0 {
+		q.countInGroup(q.groups.at(l.group), b, n)
+	}
+}
+
+func (q *fairQueue) countInGroup(g *group, b band, n int32) {
+	if b == bandSlow {
+		limit := half(q.turns[b].maxFlights)
+		q.turns[b].excess += max(g.flights[b]+n, limit) - max(g.flights[b], limit)
+	}
+	g.flights[b] += n
+}
+
+// groupHasSlot reports whether the lane's group, if any, may start an attempt in a band. It ignores
+// that many of the group's attempts in the band.
+func (q *fairQueue) groupHasSlot(l *lane, b band, ignored int32) bool {
+	if l.group == 0 {
+		return true
+	}
+	flights := q.groups.at(l.group).flights
+	flights[b] -= ignored
+	notFast := flights[bandUnknown] + flights[bandSlow]
+	return flights[b] < half(q.turns[b].maxFlights) &&
+		flights[bandFast]+notFast < half(q.turns[bandFast].maxFlights) &&
+		(b == bandFast || notFast < half(q.maxNotFast()))
+}
+
+func half(slots int32) int32 { return max(1, slots/2) }
