@@ -224,13 +224,15 @@ func newEngine(dir string, o Options) *Engine {
 	e.catalog.OnEndpointChange(monitor)
 	e.attempts = dispatch.Options{
 		Core: e.core, Vault: e.vault, Catalog: e.catalog, Destinations: e.destinations, Reads: e.reads, Monitor: monitor,
-		Refusals:  &dispatch.Refusals{Core: e.core, Egress: o.Transport, Trusted: e.Trusted},
-		Budgets:   budgets,
-		Egress:    o.Transport,
-		Covers:    e.covers,
-		Trusted:   e.Trusted,
-		Schedule:  o.FanOut.RetrySchedule,
-		Scheduler: scheduler.Options{Slots: o.MaxInFlight, LaneConcurrency: o.LaneConcurrency, TripAfter: o.BreakerFailures},
+		Budgets:  budgets,
+		Refusals: &dispatch.Refusals{Core: e.core, Egress: o.Transport, Trusted: e.Trusted},
+		Egress:   o.Transport,
+		Covers:   e.covers,
+		Trusted:  e.Trusted,
+		Schedule: o.FanOut.RetrySchedule,
+		Scheduler: scheduler.Options{
+			Slots: o.MaxInFlight, PayloadBytes: o.MaxPayloadBytesInFlight, LaneConcurrency: o.LaneConcurrency, TripAfter: o.BreakerFailures,
+		},
 	}
 	e.dispatching.Store(dispatch.New(&e.attempts, 0))
 	e.stats = stats.New(e.core, o.FS, o.FS.PathJoin(dir, statsDir))

@@ -6,9 +6,10 @@ import (
 
 	"github.com/harepost/harepost/engine/internal/meter"
 	"github.com/harepost/harepost/internal/metricdoc"
+	"github.com/harepost/harepost/scheduler"
 )
 
-// registerGauges adds the metrics that are read at each scrape. Each takes constant time.
+// registerGauges adds the metrics that are read at each scrape. None reads the backlog.
 func (e *Engine) registerGauges() {
 	m := e.core.Metrics
 	gauge := func(name string, value func() float64) { m.Set.NewGauge(name, value) }
@@ -40,14 +41,14 @@ func (e *Engine) registerGauges() {
 		_, age := e.dispatcher().Stats()
 		return age.Seconds()
 	})
-	gauge("harepost_destinations", func() float64 {
-		st, _ := e.dispatcher().Stats()
-		return float64(st.Lanes)
-	})
-	gauge("harepost_scheduler_items", func() float64 {
-		st, _ := e.dispatcher().Stats()
-		return float64(st.Items)
-	})
+	count := func(name string, of func(scheduler.Stats) int64) {
+		gauge(name, func() float64 { return float64(of(e.dispatcher().Counts())) })
+	}
+	count("harepost_destinations", func(st scheduler.Stats) int64 { return int64(st.Lanes) })
+	count("harepost_scheduler_items", func(st scheduler.Stats) int64 { return int64(st.Items) })
+	count("harepost_attempt_payload_bytes", func(st scheduler.Stats) int64 { return st.PayloadBytes })
+	count(`harepost_attempts_deferred{reason="payload_bytes"}`, func(st scheduler.Stats) int64 { return int64(st.DeferredForPayload) })
+	count(`harepost_attempts_deferred{reason="application"}`, func(st scheduler.Stats) int64 { return int64(st.DeferredForGroup) })
 }
 
 // WriteMetrics writes the engine's metrics in Prometheus text format.

@@ -40,6 +40,10 @@ type Options struct {
 	// KiB. Default 4096.
 	MaxInFlight int
 
+	// MaxPayloadBytesInFlight bounds the payloads above 16 KiB that attempts hold until their request
+	// is written. Further deliveries wait. Default 256 MiB.
+	MaxPayloadBytesInFlight int64
+
 	// LaneConcurrency is the upper bound of a lane's adaptive concurrency limit. Default 160: on
 	// two cores, a fast lane sometimes fell behind its senders with 128, and the extra wake-ups
 	// outweighed the gain with 256.
@@ -192,6 +196,7 @@ func (o *Options) withDefaults() {
 	o.FanOut.withDefaults()
 	o.FanOut.BudgetBytes = cmp.Or(o.FanOut.BudgetBytes, budget.DefaultBytes(o.MaxDataBytes))
 	o.MaxInFlight = cmp.Or(o.MaxInFlight, 4096)
+	o.MaxPayloadBytesInFlight = cmp.Or(o.MaxPayloadBytesInFlight, 256<<20)
 	o.LaneConcurrency = cmp.Or(o.LaneConcurrency, 160)
 	o.BreakerFailures = cmp.Or(o.BreakerFailures, 10)
 	o.SendsAtOnce = cmp.Or(o.SendsAtOnce, admission.DefaultSendsAtOnce())

@@ -122,6 +122,16 @@ func (s *State) FindPending(a account.ID, id delivery.ID, n uint32) (Stored, []b
 	return findPending(snap, a, id, n)
 }
 
+// FindPendingRow is like FindPending, but leaves the body to [State.Body].
+func (s *State) FindPendingRow(a account.ID, id delivery.ID, n uint32) (Stored, error) {
+	if n == 1 {
+		if owner, f, ok := s.young.get(id); ok && owner == a {
+			return f, nil
+		}
+	}
+	return findPendingRow(s.db, a, id, n)
+}
+
 // errNoBody deliberately does not wrap [ErrNotFound]. In a snapshot, a missing body means damage
 // and must not pass for a finished delivery.
 var errNoBody = errors.New("a pending delivery has no body")
@@ -141,7 +151,7 @@ func placeBefore(a account.ID, id delivery.ID, n int) keys.Place {
 	return p
 }
 
-func findPending(r pebble.Reader, a account.ID, id delivery.ID, n uint32) (Stored, []byte, error) {
+func findPendingRow(r pebble.Reader, a account.ID, id delivery.ID, n uint32) (Stored, error) {
 	p := placeBefore(a, id, int(n))
 	f, err := findAt(r, p)
 	if n == 1 && errors.Is(err, pebble.ErrNotFound) { // replayed after an early cancellation
@@ -149,8 +159,13 @@ func findPending(r pebble.Reader, a account.ID, id delivery.ID, n uint32) (Store
 		f, err = findAt(r, p)
 	}
 	if errors.Is(err, pebble.ErrNotFound) || err == nil && f.Row.Count != int(n)-1 {
-		return Stored{}, nil, ErrNotFound
+		return Stored{}, ErrNotFound
 	}
+	return f, err
+}
+
+func findPending(r pebble.Reader, a account.ID, id delivery.ID, n uint32) (Stored, []byte, error) {
+	f, err := findPendingRow(r, a, id, n)
 	if err != nil {
 		return Stored{}, nil, err
 	}

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -18,9 +19,12 @@ import (
 
 // An attempter makes one attempt at a time, and reuses its buffers between attempts.
 type attempter struct {
-	opts *Options
+	opts       *Options
+	dispatcher *Dispatcher
+	written    func() // releasePayload
 
 	// The current attempt.
+	next    scheduler.Dispatch
 	found   state.Stored
 	record  delivery.Record
 	cipher  seal.Delivery // set if the record is sealed
@@ -30,7 +34,12 @@ type attempter struct {
 	result  transport.Result
 	ended   scheduler.Ended // feedback for the scheduler
 
+	claim   scheduler.Claim
+	holding bool           // the claim has a payload, which is not yet released
+	shared  *sharedPayload // that payload, if it is a message's
+
 	undecided bool // see errUndecided
+	deferred  bool // see errDeferred
 
 	// The last attempt's remote address, with its text cached.
 	remote     netip.Addr
@@ -69,15 +78,17 @@ var (
 	payloadGone      = &ending{delivery.Canceled, delivery.OutcomeRejected, "canceled: the payload has expired or was expunged"}
 )
 
-// attempt makes one attempt and returns its record. It returns nil without an attempt if the
-// delivery has finished, cannot be read or waits for the clock. now is approximately the time.
-func (w *attempter) attempt(next scheduler.Dispatch, now time.Time) *attemptResult {
-	w.ended, w.undecided = scheduler.Ended{}, false
+// attempt makes the attempt in w.next and returns its record. It returns nil without an attempt if
+// the delivery has finished, cannot be read, or waits for the clock or for its claim. now is
+// approximately the time.
+func (w *attempter) attempt(now time.Time) *attemptResult {
+	w.ended, w.undecided, w.deferred = scheduler.Ended{}, false, false
 	defer w.forget()
-	if err := w.resolve(next, now); err != nil {
-		w.reportUnreadable(next, err)
+	if err := w.resolve(now); err != nil {
+		w.reportUnreadable(err)
 		return nil
 	}
+	next := &w.next
 	if w.url = next.Item.URL; w.url == 0 {
 		w.url = w.record.Target.URLHash()
 	}
@@ -97,8 +108,24 @@ func (w *attempter) attempt(next scheduler.Dispatch, now time.Time) *attemptResu
 	return w.encode(next.Lane, &made, w.plan(&made))
 }
 
-// forget drops the references of a finished attempt. An idle worker must not keep a payload alive.
-func (w *attempter) forget() { w.found, w.route, w.request.Body = state.Stored{}, route{}, nil }
+// forget drops the references of a finished attempt, so that an idle worker keeps no payload or
+// response alive. The strings of an in-memory delivery share memory with its payload.
+func (w *attempter) forget() {
+	w.releasePayload()
+	rec, req := &w.record, &w.request
+	w.found, w.route, w.result = state.Stored{}, route{}, transport.Result{}
+	*rec = delivery.Record{
+		Headers: emptied(rec.Headers), Labels: emptied(rec.Labels),
+		Message: delivery.MessagePart{Channels: emptied(rec.Message.Channels)},
+	}
+	*req = transport.Request{Headers: emptied(req.Headers), Secrets: emptied(req.Secrets), RetryOn: req.RetryOn[:0]}
+}
+
+// emptied clears s and returns it for reuse.
+func emptied[T any](s []T) []T {
+	clear(s)
+	return s[:0]
+}
 
 // isManual reports whether a resend asked for the current attempt.
 func (w *attempter) isManual() bool {
@@ -106,26 +133,18 @@ func (w *attempter) isManual() bool {
 }
 
 // resolve reads a delivery, and sets w.route and w.request.
-func (w *attempter) resolve(next scheduler.Dispatch, now time.Time) error {
-	a, rec := account.ID(next.Lane.Account), &w.record
-	body, err := w.load(a, delivery.ID(next.Item.ID), next.Item.Attempt)
+func (w *attempter) resolve(now time.Time) error {
+	a, rec, req := account.ID(w.next.Lane.Account), &w.record, &w.request
+	err := w.load(a, delivery.ID(w.next.Item.ID))
 	if err != nil {
 		return err
 	}
 	w.route = route{target: &rec.Target}
-	w.request = transport.Request{
-		Method:     rec.Method,
-		Timeout:    rec.Policy.Timeout,
-		DeliveryID: rec.ID.String(),
-		Attempt:    int(next.Item.Attempt),
-		Headers:    w.request.Headers[:0],
-		Secrets:    w.request.Secrets[:0],
-		RetryOn:    w.request.RetryOn[:0],
-	}
+	req.Method, req.Timeout, req.DeliveryID, req.Attempt = rec.Method, rec.Policy.Timeout, rec.ID.String(), int(w.next.Item.Attempt)
 	if rec.OfMessage() {
 		err = w.resolveMessage(now)
 	} else {
-		err = w.resolveSend(body)
+		err = w.resolveSend()
 	}
 	switch t := w.route.target; {
 	case err != nil, w.route.ending != nil:
@@ -134,47 +153,71 @@ func (w *attempter) resolve(next scheduler.Dispatch, now time.Time) error {
 	case !w.opts.Covers(a, t.Host):
 		w.route.ending = domainRemoved
 	default:
-		w.request.Scheme, w.request.Host, w.request.Port, w.request.URI = t.Scheme, t.Host, t.Port, t.URI
+		req.Scheme, req.Host, req.Port, req.URI = t.Scheme, t.Host, t.Port, t.URI
 	}
 	return err
 }
 
-// load reads the delivery that waits for an attempt, and returns its decrypted body.
-func (w *attempter) load(a account.ID, id delivery.ID, attempt uint32) (body []byte, err error) {
+// load reads the delivery that waits for an attempt. It sets the request's body if that is small.
+func (w *attempter) load(a account.ID, id delivery.ID) error {
 	rec := &w.record
-	err = w.opts.Core.Read(func(st *state.State) (err error) {
-		if w.found, body, err = st.FindPending(a, id, attempt); err != nil {
+	var body []byte
+	err := w.opts.Core.Read(func(st *state.State) (err error) {
+		if w.found, err = st.FindPendingRow(a, id, w.next.Item.Attempt); err != nil {
 			return err
 		}
-		if err := w.found.Row.DecodeRecord(rec); err != nil || rec.OrderingKey == "" {
+		if err := w.decodeRecord(); err != nil {
+			return err
+		}
+		if !w.isLarge() {
+			if body, err = st.Body(&w.found); errors.Is(err, state.ErrNotFound) {
+				_, body, err = w.findAgain(st) // tells a cancellation from damage
+			}
+		}
+		if err != nil || rec.OrderingKey == "" {
 			return err
 		}
 		return st.ProbeOrder(rec)
 	})
-	switch {
-	case err != nil:
-		return nil, err
-	case delivery.BodyCRC(body) != rec.BodyCRC:
-		return nil, errors.New("the body does not match its checksum")
-	case !rec.Sealed:
-		return body, nil
+	if err == nil && rec.Sealed {
+		if w.cipher, err = w.opts.Vault.Sealer(a, id); err == nil {
+			err = rec.OpenHeaders(w.cipher)
+		}
 	}
-	if w.cipher, err = w.opts.Vault.Sealer(a, id); err != nil {
-		return nil, err
+	if err == nil && !w.isLarge() {
+		w.request.Body, err = w.openBody(body)
 	}
-	if err = rec.OpenHeaders(w.cipher); err != nil {
-		return nil, err
+	return err
+}
+
+// maxKeptAttemptBytes is how much of a row's earlier attempts may stay in memory during the next.
+const maxKeptAttemptBytes = 2 << 10
+
+// decodeRecord sets w.record from w.found. The record shares memory with the whole row or command,
+// so it is copied if that has a large payload or many responses.
+func (w *attempter) decodeRecord() error {
+	row := &w.found.Row
+	if err := row.DecodeRecord(&w.record); err != nil || !w.isLarge() && len(row.Attempts) <= maxKeptAttemptBytes {
+		return err
 	}
-	return w.cipher.Open(seal.Body, body)
+	if w.isLarge() {
+		row.Body = nil
+		w.found = state.Stored{Status: w.found.Status, Row: *row} // without the in-memory message
+	}
+	row.Record, row.Body, row.Attempts = bytes.Clone(row.Record), bytes.Clone(row.Body), nil
+	return row.DecodeRecord(&w.record)
 }
 
 // reportUnreadable handles the error of resolve.
-func (w *attempter) reportUnreadable(next scheduler.Dispatch, err error) {
+func (w *attempter) reportUnreadable(err error) {
+	next := &w.next
 	c, a, id := w.opts.Core, account.ID(next.Lane.Account), delivery.ID(next.Item.ID)
 	switch file, damaged := state.DamagedFile(err); {
 	case errors.Is(err, state.ErrNotFound): // it has finished
 	case errors.Is(err, errUndecided):
 		w.undecided = true
+	case errors.Is(err, errDeferred):
+		w.deferred = true
 	case damaged:
 		c.Logger.Error("a delivery is not attempted because a state file is damaged; it stays pending", "delivery", id, "account", a, "file", file)
 	case !c.State().Directory().Has(a): // the account and its data key were just deleted
@@ -189,7 +232,8 @@ func (w *attempter) send() {
 	inFlight.Add(1)
 	defer inFlight.Add(-1)
 	w.opts.Egress.Do(&w.request, &w.result)
-	if w.route.policy.repeatsImmediately(&w.result) {
+	// A payload that was released must be taken again. If that fails, the repetition is left to the retry.
+	if w.route.policy.repeatsImmediately(&w.result) && (w.holding || !w.isLarge() || w.takePayload() == nil) {
 		w.opts.Egress.Do(&w.request, &w.result)
 	}
 }

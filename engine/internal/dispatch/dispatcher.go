@@ -30,8 +30,9 @@ type Dispatcher struct {
 
 	mu       sync.Mutex
 	sched    *scheduler.Scheduler
-	requeued map[delivery.ID]state.Requeued // requeued while busy; see applyEffect
-	idle     []*worker                      // most recently used last
+	requeued map[delivery.ID]state.Requeued  // requeued while busy; see applyEffect
+	payloads map[scheduler.ID]*sharedPayload // of the large messages being sent
+	idle     []*worker                       // most recently used last
 	workers  int
 	waking   int  // workers that were woken and have not looked for work yet
 	pages    int  // page reads in progress
@@ -71,6 +72,7 @@ func New(o *Options, term uint64) *Dispatcher {
 		stopping:  term == 0,
 		sched:     scheduler.New(o.Scheduler),
 		requeued:  make(map[delivery.ID]state.Requeued),
+		payloads:  make(map[scheduler.ID]*sharedPayload),
 		rearm:     make(chan struct{}, 1),
 		stopTimer: make(chan struct{}),
 	}
@@ -371,7 +373,7 @@ func (d *Dispatcher) kick(n int) {
 			w.wake <- true
 		} else if d.workers < d.opts.Scheduler.Slots+maxPageReads {
 			d.workers++
-			w := &worker{wake: make(chan bool, 1), attempter: attempter{opts: d.opts}}
+			w := &worker{wake: make(chan bool, 1), attempter: attempter{opts: d.opts, dispatcher: d}}
 			d.running.Go(func() { d.work(w) })
 		} else {
 			break
@@ -455,6 +457,13 @@ func (d *Dispatcher) Stats() (st scheduler.Stats, oldest time.Duration) {
 		oldest = time.Duration(now-due) * time.Millisecond
 	}
 	return d.sched.Stats(), oldest
+}
+
+// Counts returns the scheduler's counts.
+func (d *Dispatcher) Counts() scheduler.Stats {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.sched.Stats()
 }
 
 // Restore loads the pending deliveries into the scheduler.

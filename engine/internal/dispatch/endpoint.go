@@ -10,7 +10,6 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/catalog"
-	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -39,11 +38,8 @@ func (w *attempter) resolveMessage(now time.Time) error {
 		w.route.ending = unsubscribed
 		return nil
 	}
-	err = w.opts.Core.Read(func(st *state.State) (err error) {
-		req.Body, err = w.opts.Reads.Payload(st, &w.found, &w.record, w.opts.Core.TrustedNow())
-		return err
-	})
-	if errors.Is(err, fanout.ErrPayloadGone) {
+	req.Owner = groupOf(part.App)
+	if err = w.takePayload(); errors.Is(err, fanout.ErrPayloadGone) {
 		w.route.ending = payloadGone
 		return nil
 	}

@@ -6,7 +6,7 @@ import (
 )
 
 // resolveSend completes the request from the record of a send.
-func (w *attempter) resolveSend(body []byte) (err error) {
+func (w *attempter) resolveSend() (err error) {
 	c, rec, req := w.opts.Core, &w.record, &w.request
 	a := account.ID(rec.Account)
 	w.route.policy = backoff{}
@@ -19,11 +19,14 @@ func (w *attempter) resolveSend(body []byte) (err error) {
 			return errUndecided
 		}
 	}
+	if err := w.takePayload(); err != nil {
+		return err
+	}
 	for _, h := range rec.Headers {
 		req.Headers = append(req.Headers, transport.Header(h))
 	}
 	req.Credentials = len(req.Headers) > 0 && w.opts.Trusted(a)
-	req.Body, req.IdempotencyKey = body, rec.IdempotencyKey
+	req.IdempotencyKey = rec.IdempotencyKey
 	req.RetryOn = rec.Policy.RetryOn.Append(req.RetryOn)
 	if !rec.Sign {
 		return nil

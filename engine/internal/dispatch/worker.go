@@ -17,7 +17,6 @@ type worker struct {
 	wake chan bool // false makes the worker exit
 	attempter
 
-	next scheduler.Dispatch
 	now  time.Time // when next was assigned
 	page scheduler.PageRequest
 }
@@ -44,7 +43,7 @@ func (d *Dispatcher) work(w *worker) {
 		case actionAttempt:
 			// Free the slot before queueing the record. Otherwise the record could be applied and
 			// the retry started first, and finishAttempt would free the retry's slot.
-			result := w.attempt(w.next, w.now)
+			result := w.attempt(w.now)
 			act = d.finishAttempt(w, result != nil)
 			if result != nil {
 				d.record(result)
@@ -116,13 +115,7 @@ func (d *Dispatcher) finishAttempt(w *worker, hasRecord bool) action {
 	defer d.mu.Unlock()
 	// Read the clock under the lock. A time older than another worker's would park due lanes.
 	now := d.opts.Core.Now()
-	d.sched.Done(w.next.Lane, w.next.Item.ID, w.ended, schedbridge.Time(now))
-	if w.undecided {
-		d.undecided.add(&w.next)
-	}
-	if !hasRecord {
-		d.release(w.next.Lane, delivery.ID(w.next.Item.ID), true, schedbridge.Time(now))
-	}
+	d.endAttempt(w, hasRecord, schedbridge.Time(now))
 	if !d.stopping && d.sched.Stats().PagesWanted == 0 && d.takeAttemptLocked(w, now) {
 		return actionAttempt
 	}
@@ -130,6 +123,29 @@ func (d *Dispatcher) finishAttempt(w *worker, hasRecord bool) action {
 		return actionTake // queueing the record may block, so w must not be listed as idle yet
 	}
 	return d.takeLocked(w)
+}
+
+// endAttempt reports the end of w's attempt to the scheduler. d.mu must be held.
+func (d *Dispatcher) endAttempt(w *worker, hasRecord bool, now scheduler.Time) {
+	id := w.next.Item.ID
+	// A delivery that was requeued meanwhile is not deferred: release schedules it anew.
+	if w.deferred && !d.isRequeued(delivery.ID(id)) {
+		d.sched.Defer(id, w.claim, now)
+		d.kick(0) // arms the timer that checks the claim again
+		return
+	}
+	d.sched.Done(w.next.Lane, id, w.ended, now)
+	if w.undecided {
+		d.undecided.add(&w.next)
+	}
+	if !hasRecord {
+		d.release(w.next.Lane, delivery.ID(id), true, now)
+	}
+}
+
+func (d *Dispatcher) isRequeued(id delivery.ID) bool {
+	_, ok := d.requeued[id]
+	return ok
 }
 
 // finishPage passes the result of w's page read to the scheduler.

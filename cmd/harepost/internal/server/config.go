@@ -170,6 +170,9 @@ func (c *Cmd) checkNumbers() error {
 			return fmt.Errorf("--%s must be above 0, not %d", p.flag, p.value)
 		}
 	}
+	if c.MaxPayloadBytes <= 0 {
+		return fmt.Errorf("--max-payload-bytes-in-flight must be above 0, not %d", c.MaxPayloadBytes)
+	}
 	bounded := []struct {
 		flag         string
 		value, limit int

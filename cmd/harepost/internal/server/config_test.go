@@ -147,6 +147,7 @@ func TestServeRefusesContradictions(t *testing.T) {
 	f("must be at least 0s", "--drain-delay=-1s")
 	f("must not be negative", "--rate-limit=-1")
 	f("must be above 0", "--max-in-flight", "0")
+	f("must be above 0", "--max-payload-bytes-in-flight", "0")
 	f("must be above 0", "--max-labels", "0")
 	f("must be at most 256", "--max-labels", "257")
 	f("must be at most 1000", "--max-headers", "1001")

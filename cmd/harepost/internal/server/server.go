@@ -165,12 +165,15 @@ func (srv *Server) engineOptions() engine.Options {
 		replica = srv.cluster.node
 	}
 	return engine.Options{
-		Replica:           replica,
-		Now:               srv.cfg.Now,
-		Elapsed:           srv.cfg.Elapsed,
-		Transport:         srv.transport,
-		DevLoopback:       srv.cfg.Dev,
-		MaxInFlight:       srv.cfg.MaxInFlight,
+		Replica:     replica,
+		Now:         srv.cfg.Now,
+		Elapsed:     srv.cfg.Elapsed,
+		Transport:   srv.transport,
+		DevLoopback: srv.cfg.Dev,
+		MaxInFlight: srv.cfg.MaxInFlight,
+
+		MaxPayloadBytesInFlight: srv.cfg.MaxPayloadBytes,
+
 		State:             state.Options{OpenFiles: srv.descriptors.stateFiles},
 		LaneConcurrency:   srv.cfg.LaneConcurrency,
 		BreakerFailures:   srv.cfg.breakerFailures(),

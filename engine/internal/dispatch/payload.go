@@ -1,0 +1,163 @@
+package dispatch
+
+import (
+	"errors"
+	"sync"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/seal"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/scheduler"
+)
+
+// maxSmallBytes is the largest payload that needs no claim. The number of slots bounds such
+// payloads, so they never wait for larger ones.
+const maxSmallBytes = 16 << 10
+
+// errDeferred means that the scheduler has refused the claim of an attempt.
+var errDeferred = errors.New("the attempt must wait for its claim")
+
+// A sharedPayload is the one decrypted copy of a large message that its attempts use.
+type sharedPayload struct {
+	attempts int // guarded by Dispatcher.mu
+
+	reading sync.Mutex // held while bytes is read from the state, so that this happens once
+	bytes   []byte
+}
+
+// isLarge reports whether the current attempt must claim its payload.
+func (w *attempter) isLarge() bool { return w.record.BodyBytes > maxSmallBytes }
+
+// admit makes the claim of the current attempt, if it needs one, or returns errDeferred.
+func (w *attempter) admit() error {
+	d, rec := w.dispatcher, &w.record
+	if !w.isLarge() && (!rec.OfMessage() || w.next.InShare) {
+		return nil
+	}
+	w.claim = scheduler.Claim{Group: w.request.Owner, Payload: scheduler.ID(rec.ID)}
+	if rec.OfMessage() {
+		w.claim.Payload = scheduler.ID(rec.Message.ID)
+	}
+	if w.isLarge() {
+		w.claim.Bytes = int64(rec.BodyBytes)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.sched.Admit(w.next.Item.ID, w.claim) {
+		return errDeferred
+	}
+	if w.holding = w.isLarge(); w.holding && rec.OfMessage() {
+		if w.shared = d.payloads[w.claim.Payload]; w.shared == nil {
+			w.shared = new(sharedPayload)
+			d.payloads[w.claim.Payload] = w.shared
+		}
+		w.shared.attempts++
+	}
+	return nil
+}
+
+// groupOf returns the scheduler's name for an application.
+func groupOf(app fanout.ID) uint64 { return max(xxhash.Sum64(app[:]), 1) }
+
+// releasePayload drops a large payload. The transport calls it once the request is written, so an
+// attempt that only waits for its response holds none.
+func (w *attempter) releasePayload() {
+	if !w.holding {
+		return
+	}
+	d, shared := w.dispatcher, w.shared
+	w.request.Body, w.holding, w.shared = nil, false, nil
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if shared != nil {
+		if shared.attempts--; shared.attempts == 0 {
+			delete(d.payloads, w.claim.Payload)
+		}
+	}
+	before := d.sched.Stats().ReadyLanes
+	d.sched.Release(w.next.Item.ID, d.now())
+	d.kick(d.sched.Stats().ReadyLanes - before)
+}
+
+// takePayload makes the attempt's claim, and sets the request's body unless load has done so. It
+// can return errDeferred and fanout.ErrPayloadGone.
+func (w *attempter) takePayload() (err error) {
+	if err := w.admit(); err != nil {
+		return err
+	}
+	req := &w.request
+	switch {
+	case w.shared != nil:
+		req.Body, err = w.joinPayload()
+	case w.isLarge():
+		req.Body, err = w.readLarge()
+	case w.record.OfMessage():
+		err = w.opts.Core.Read(func(st *state.State) (err error) {
+			req.Body, err = w.opts.Reads.Payload(st, &w.found, &w.record, w.opts.Core.TrustedNow())
+			return err
+		})
+	}
+	if w.holding {
+		if w.written == nil {
+			w.written = w.releasePayload // allocates, so it is kept
+		}
+		req.Written = w.written
+	}
+	return err
+}
+
+// joinPayload returns the shared copy of a message's payload. The first attempt reads it.
+func (w *attempter) joinPayload() (payload []byte, err error) {
+	w.shared.reading.Lock()
+	defer w.shared.reading.Unlock()
+	if w.shared.bytes == nil {
+		w.shared.bytes, err = w.readLarge()
+		return w.shared.bytes, err
+	}
+	// The payload may have been expunged since it was read.
+	return w.shared.bytes, w.opts.Core.Read(func(st *state.State) error {
+		if m, err := st.History().Message(account.ID(w.record.Account), w.record.Message.ID); err == nil && !m.Expunged {
+			return nil
+		}
+		found, _, err := w.findAgain(st) // an in-memory message may be missing from the history
+		if err == nil {
+			_, _, err = st.Payload(&found, &w.record, w.opts.Core.TrustedNow())
+		}
+		return err
+	})
+}
+
+// readLarge returns the decrypted payload of a message or a send.
+func (w *attempter) readLarge() (payload []byte, err error) {
+	err = w.opts.Core.Read(func(st *state.State) error {
+		found, body, err := w.findAgain(st)
+		if payload = body; err == nil && w.record.OfMessage() {
+			payload, err = w.opts.Reads.Payload(st, &found, &w.record, w.opts.Core.TrustedNow())
+		}
+		return err
+	})
+	if err != nil || w.record.OfMessage() {
+		return payload, err
+	}
+	return w.openBody(payload)
+}
+
+// findAgain returns the current delivery with its stored body, which w.found may lack.
+func (w *attempter) findAgain(st *state.State) (state.Stored, []byte, error) {
+	return st.FindPending(account.ID(w.record.Account), w.record.ID, w.next.Item.Attempt)
+}
+
+// openBody checks and decrypts the stored body of a delivery.
+func (w *attempter) openBody(stored []byte) ([]byte, error) {
+	switch {
+	case delivery.BodyCRC(stored) != w.record.BodyCRC:
+		return nil, errors.New("the body does not match its checksum")
+	case w.record.Sealed:
+		return w.cipher.Open(seal.Body, stored)
+	}
+	return stored, nil
+}
