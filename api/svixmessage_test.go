@@ -2,7 +2,6 @@ package api
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -12,72 +11,6 @@ import (
 func (s *shopFixture) createMessage(more string) string {
 	s.t.Helper()
 	return s.do("POST", shopPath+"/msg?with_content=false", s.key, `{"eventType":"paid",`+more+`}`).want(202)["id"].(string)
-}
-
-// wantRestricted sends a message and checks whether the guard keeps it from the loopback receiver.
-func (s *shopFixture) wantRestricted(after string, want bool) {
-	s.t.Helper()
-	id := s.createMessage(`"payload":{}`)
-	var attempts []any
-	eventually(s.t, "the message is attempted", func() bool {
-		attempts = s.do("GET", shopPath+"/msg/"+id+"/endpoint/erp/attempt", s.key, "").want(200)["data"].([]any)
-		return len(attempts) > 0
-	})
-	attempt := attempts[0].(map[string]any)
-	text := attempt["response"].(string)
-	if (attempt["statusText"] == "fail") != want || strings.Contains(text, "public address") != want || strings.Contains(text, "--") || strings.Contains(text, "127.") {
-		s.t.Errorf("after %s: %v, want restricted %t", after, attempt, want)
-	}
-}
-
-func TestCustomerChangeRestrictsEndpoint(t *testing.T) {
-	t.Parallel()
-	s := startShop(t)
-	customer, body := s.customerToken("null"), s.endpointBody(`"uid":"erp"`)
-	changes := []struct {
-		method, path, body string
-		status             int
-	}{
-		{"PUT", erpPath, body, 200},
-		{"PATCH", erpPath, `{"description":"new"}`, 200},
-		{"PUT", erpPath + "/headers", `{"headers":{"X-A":"1"}}`, 204},
-		{"PATCH", erpPath + "/headers", `{"headers":{"X-A":null}}`, 204},
-		{"POST", erpPath + "/secret/rotate", ``, 204},
-	}
-	for i, c := range changes {
-		s.do("PATCH", erpPath, s.key, `{"url":"`+s.receiver.url+`/`+strconv.Itoa(i)+`"}`).want(200)
-		s.wantRestricted("the organization set a new URL", false)
-		s.do(c.method, c.path, customer, c.body).want(c.status)
-		s.wantRestricted("the customer's "+c.method+" "+c.path, true)
-	}
-	for method, path := range map[string]string{"POST": shopPath + "/endpoint", "PUT": erpPath} {
-		s.do("DELETE", erpPath, s.key, "").want(204)
-		id := s.do(method, path, customer, body).want(201)["id"].(string)
-		s.wantRestricted("the customer created it by "+method, true)
-		s.do("PUT", "/api/v1/import/app/shop/endpoint/"+id, s.key, body).want(200)
-		s.wantRestricted("an import with the same URL", true)
-	}
-	for _, c := range changes {
-		s.do(c.method, c.path, s.key, strings.Replace(c.body, "http://", "HTTP://me@", 1)).want(c.status)
-		s.wantRestricted("the organization's "+c.method+" "+c.path, true)
-	}
-	if log := s.log.String(); !strings.Contains(log, "--portal-egress-allow 127.0.0.1/32") {
-		t.Errorf("the log does not name the flag: %s", log)
-	}
-}
-
-func TestImportedEndpointIsRestrictedUnlessTrusted(t *testing.T) {
-	t.Parallel()
-	s := startShop(t)
-	const path = "/api/v1/import/app/shop/endpoint/ep_371bd409BBnY7ILwr4csxLstxKj"
-	s.do("DELETE", erpPath, s.key, "").want(204)
-	s.do("PUT", path, s.key, s.endpointBody(`"uid":"erp"`)).want(201)
-	s.wantRestricted("an import", true)
-	trusted := s.endpointBody(`"uid":"erp","trustUrl":true`)
-	s.do("PUT", erpPath, s.customerToken("null"), trusted).want(200)
-	s.wantRestricted("a customer's trustUrl", true)
-	s.do("PUT", path, s.key, trusted).want(200)
-	s.wantRestricted("an import with trustUrl", false)
 }
 
 func TestEndpointAndMessageRoutesNeedCapability(t *testing.T) {

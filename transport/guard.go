@@ -21,6 +21,8 @@ type BlockedError struct {
 
 	// Restricted is true if the request was; see Request.Restricted.
 	Restricted bool
+
+	badPort uint16 // the port, if that was refused instead of the host
 }
 
 // The server's flags for Options.EgressAllow and Options.PortalEgressAllow.
@@ -42,13 +44,22 @@ func (e *BlockedError) Error() string {
 	return "transport: host " + e.Host + ": " + faultBlocked.detail
 }
 
+// liftAdvice names the command that makes an endpoint's requests no longer Restricted.
+const liftAdvice = "lift the endpoint's restriction with `harepost endpoints update APP ENDPOINT --target URL --trust-target`"
+
 // Reason returns the refused address and the flag that would allow it. Show it only to the operator
 // and trusted accounts.
 func (e *BlockedError) Reason() string {
-	flag := egressFlag
-	if e.Restricted {
-		flag = portalEgressFlag
+	switch {
+	case e.badPort != 0:
+		return "port " + strconv.Itoa(int(e.badPort)) + " belongs to another protocol: if you chose it, " + liftAdvice
+	case e.Restricted:
+		return e.reasonWith(portalEgressFlag) + " to open it to all customers, or " + liftAdvice
 	}
+	return e.reasonWith(egressFlag)
+}
+
+func (e *BlockedError) reasonWith(flag string) string {
 	if !e.Address.IsValid() {
 		return strconv.Quote(e.Host) + " is a private name: start the server with " + flag + " and the range of its address, as in " + flag + " 10.0.0.0/8"
 	}

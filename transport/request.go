@@ -42,7 +42,8 @@ type Request struct {
 	// and webhook- headers, and Secrets may be Ed25519 keys (whsk_...). Result.Body keeps up to
 	// 20,000 bytes, also after a success. It implies NeverReject, which older callers do not set.
 	MessageID string
-	// Restricted applies Options.PortalEgressAllow instead of Options.EgressAllow.
+	// Restricted applies Options.PortalEgressAllow instead of Options.EgressAllow, and refuses the
+	// ports of other protocols, such as 22 and 25.
 	Restricted bool
 	// Owner, unless it is 0, names whose request this is. One owner may use half of Options.Lookups.
 	Owner uint64

@@ -1,7 +1,10 @@
 package transport
 
 import (
+	"net"
 	"net/http"
+	"net/http/httptest"
+	"net/netip"
 	"strings"
 	"testing"
 )
@@ -79,4 +82,34 @@ func TestRestrictedRequestCannotReachOwnListener(t *testing.T) {
 	addr := receiver(t, responding(always(reply(200, ""))))
 	tr := open(t, func(o *Options) { o.PortalEgressAllow, o.Forbidden = loopback, append(o.Forbidden, addr) })
 	checkRestricted(t, do(tr, asCustomer(*to(addr, "POST", "/", "{}"))))
+}
+
+// serveAtBadPort starts a receiver on the first free one of some bad ports that need no privilege.
+func serveAtBadPort(t *testing.T) netip.AddrPort {
+	for _, port := range []uint16{10080, 6679, 6669, 6668, 6666, 6665, 6566, 4190, 4045, 3659} {
+		addr := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), port)
+		if l, err := net.Listen("tcp", addr.String()); err == nil {
+			server := &httptest.Server{Listener: l, Config: &http.Server{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}}
+			server.Start()
+			t.Cleanup(server.Close)
+			return addr
+		}
+	}
+	t.Fatal("no bad port is free")
+	return netip.AddrPort{}
+}
+
+func TestRestrictedRequestIsRefusedAtPortOfAnotherProtocol(t *testing.T) {
+	req := to(serveAtBadPort(t), "POST", "/", "{}")
+	tr := open(t, func(o *Options) { o.PortalEgressAllow = loopback })
+	if res := do(tr, req); res.Outcome != Delivered {
+		t.Errorf("ordinary request: %+v", res)
+	}
+	res := do(tr, asCustomer(*req))
+	if res.Code != CodeAddressBlocked || res.Connected || !strings.Contains(res.Detail, "port") {
+		t.Fatalf("restricted request: %+v", res)
+	}
+	if reason := res.Blocked.Reason(); !strings.Contains(reason, "another protocol") || !strings.Contains(reason, "--trust-target") {
+		t.Errorf("the reason is %q", reason)
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/internal/tcp"
+	"github.com/harepost/harepost/internal/weburl"
 	"github.com/harepost/harepost/transport/internal/dnsclient"
 	"github.com/harepost/harepost/transport/internal/hostname"
 )
@@ -108,7 +109,10 @@ func (t *Transport) Do(req *Request, res *Result) {
 func (t *Transport) noteBlocked(req *Request, res *Result) {
 	t.blocked.Add(1)
 	res.Outcome = req.refused()
-	if req.Restricted {
+	if req.Restricted && weburl.IsBadPort(req.Port) {
+		res.Detail = faultBadPort.detail
+		res.Blocked = &BlockedError{Host: req.Host, Restricted: true, badPort: req.Port}
+	} else if req.Restricted {
 		res.Detail = faultRestricted.detail
 		err := t.restricted.checkKnown(hostname.Normalize(req.Host), req.Port)
 		res.Blocked = newBlockedError(req.Host, err, true)
@@ -123,6 +127,9 @@ func (t *Transport) attempt(req *Request, res *Result) *fault {
 	}
 	if !sendable(req) {
 		return faultBlocked // an invalid target is final, like a forbidden one
+	}
+	if req.Restricted && weburl.IsBadPort(req.Port) {
+		return faultBlocked
 	}
 	timeout := req.Timeout
 	if timeout <= 0 {

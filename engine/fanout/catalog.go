@@ -20,6 +20,10 @@ type App struct {
 
 	// TokenGeneration is copied into the application's tokens. Increasing it revokes them.
 	TokenGeneration uint64
+
+	// FreedCustomerUID means that an endpoint with a customer's URL has lost its uid. An upsert could
+	// bring that URL back, so the endpoints that it creates start with ByCustomer.
+	FreedCustomerUID bool
 }
 
 // An Endpoint is a URL that receives an application's messages.
@@ -42,9 +46,12 @@ type Endpoint struct {
 	CreatedAt   time.Time
 	UpdatedAt   time.Time
 
-	// ByCustomer means that an application's token created or changed the endpoint. The account's
-	// own exceptions from the address guard then do not apply.
+	// ByCustomer means that the endpoint is restricted, because a customer may have chosen where its
+	// requests go. The account's own exceptions from the address guard then do not apply.
 	ByCustomer bool
+
+	// Approved means that ByCustomer was cleared for this Target only.
+	Approved bool
 
 	// FailingSince is the first failure after the last success. It is zero until the failures have
 	// lasted for some minutes.

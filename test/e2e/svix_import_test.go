@@ -97,7 +97,7 @@ func TestSvixImportCopiesAnotherServer(t *testing.T) {
 	source.run(exitOK, "endpoints", "headers", "shop", "erp", "--remove", "x-REGION")
 	r.check(exitOK, "{0 2 0}")
 	r.omits("Store", "apps", "list")
-	r.check(exitOK, "{2 0 0}", "--overwrite")
+	r.check(exitOK, "{2 0 0}", "--overwrite", "--trust-urls")
 	compare()
 	source.run(exitOK, "endpoints", "delete", "shop", "old", "--yes")
 	r.check(exitFailed, "{0 1 0} not_in_source")

@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // deliveryHead has the fields that both forms of a delivery start with.
@@ -105,7 +106,7 @@ func showPayload(to *web.Caller, d *engine.Delivery) *payloadJSON {
 	p := &payloadJSON{Dropped: d.BodyDropped, Headers: func(yield func(name, value string) bool) {
 		for _, h := range d.Headers {
 			if sendreq.IsCredential(h.Name) || to.Scope != web.Full && !strings.EqualFold(h.Name, "Content-Type") {
-				h.Value = sendreq.Masked
+				h.Value = weburl.Masked
 			}
 			if !yield(h.Name, h.Value) {
 				return
@@ -190,8 +191,8 @@ func redirectOf(a *engine.Attempt, target string) string {
 	}
 	if base, err := url.Parse(target); err == nil {
 		if to, err := base.Parse(location); err == nil {
-			return to.String()
+			location = to.String()
 		}
 	}
-	return location
+	return weburl.Mask(location)
 }

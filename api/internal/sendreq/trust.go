@@ -5,6 +5,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // trusted reports whether the sender may use private targets and send credentials; see
@@ -27,7 +28,7 @@ func (r *Request) trustedTarget(raw string) (engine.Target, error) {
 	if err != nil || authorization == "" {
 		return t, err
 	}
-	t.URL = t.Scheme + "://" + Masked + "@" + plain[strings.Index(plain, "://")+len("://"):]
+	t.URL = t.Scheme + "://" + weburl.Masked + "@" + plain[strings.Index(plain, "://")+len("://"):]
 	for _, h := range r.Send.Headers {
 		if strings.EqualFold(h.Name, "Authorization") {
 			r.Warn("the user name and password in target are not used: the send has the header Authorization")
@@ -37,6 +38,3 @@ func (r *Request) trustedTarget(raw string) (engine.Target, error) {
 	r.Send.Headers = append(r.Send.Headers, engine.Header{Name: "Authorization", Value: authorization})
 	return t, nil
 }
-
-// Masked replaces a credential wherever a delivery is shown.
-const Masked = "***"

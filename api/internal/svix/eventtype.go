@@ -74,10 +74,7 @@ func createEventType(c *rest.Call) error {
 }
 
 func getEventType(c *rest.Call) error {
-	t, err := c.Engine.Catalog().EventType(c.Context, c.Account, c.PathValue("name"))
-	if errors.Is(err, fanout.ErrNotFound) || err == nil && !c.Sees(&t) {
-		return rest.ErrNotFound // the same response, so that a hidden type stays hidden
-	}
+	t, err := c.EventType(c.PathValue("name"))
 	if err != nil {
 		return err
 	}

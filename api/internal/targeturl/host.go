@@ -10,6 +10,7 @@ import (
 	"golang.org/x/net/idna"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // Bounds of RFC 1035, without the trailing dot.
@@ -148,17 +149,6 @@ func underSuffix(name string, suffixes []string) (string, bool) {
 	return "", false
 }
 
-// isBadPort reports whether port is one of the Fetch Standard's "bad ports" above 1023. Their
-// protocols may mistake an HTTP request for commands.
-func isBadPort(port uint16) bool {
-	switch port {
-	case 1719, 1720, 1723, 2049, 3659, 4045, 4190, 5060, 5061, 6000, 6566,
-		6665, 6666, 6667, 6668, 6669, 6679, 6697, 10080:
-		return true
-	}
-	return false
-}
-
 // parsePort parses a port in canonical decimal form. It rejects the ports of other protocols unless
 // anyPort is set.
 func parsePort(s string, anyPort bool) (uint16, error) {
@@ -170,7 +160,7 @@ func parsePort(s string, anyPort bool) (uint16, error) {
 	if anyPort && port != 0 {
 		return port, nil
 	}
-	if port != 443 && port != 80 && port < 1024 || isBadPort(port) {
+	if port != 443 && port != 80 && port < 1024 || weburl.IsBadPort(port) {
 		return 0, errors.New("the port " + s + " is not allowed; use 443, 80, or one from 1024 that no other protocol owns")
 	}
 	return port, nil

@@ -150,6 +150,9 @@ func (s apps) commitApp(w *write, old, app *fanout.App, reply *fanout.Reply[fano
 		w.Delete(record.AppUID.Named(oldUID))
 	}
 	if oldUID != app.UID && app.UID != "" {
+		if err := checkPathName("uid", app.UID); err != nil {
+			return err
+		}
 		key := record.AppUID.Named(app.UID)
 		defer s.nameLocks.lock(w.Account, key).Unlock()
 		if owner, err := s.get(w.Account, key); err != nil {

@@ -30,6 +30,8 @@ func (s *endpoints) edit(ctx context.Context, a account.ID, app fanout.ID, e end
 			ep = cloneEndpoint(*old)
 		} else if !e.upsert {
 			return notFound("endpoint", e.ref)
+		} else {
+			ep.ByCustomer = view.mayRecreate(e.ref)
 		}
 		if err := e.change(&ep); err != nil {
 			return err
@@ -44,6 +46,9 @@ func (s *endpoints) edit(ctx context.Context, a account.ID, app fanout.ID, e end
 		ep.App = app
 		s.complete(old, &ep, w.now)
 		if err := s.check(a, view, old, &ep, e.imported); err != nil {
+			return err
+		}
+		if err := s.noteFreedUID(w, view, old, ep.UID); err != nil {
 			return err
 		}
 		if err := putReply(s.store, w, e.reply, &ep); err != nil {
@@ -65,7 +70,7 @@ func (s *endpoints) edit(ctx context.Context, a account.ID, app fanout.ID, e end
 // isReported reports whether an update has changed more than headers and bookkeeping.
 func isReported(old *fanout.Endpoint, ep fanout.Endpoint) bool {
 	rotated := ep.Secrets[0].Text != old.Secrets[0].Text
-	ep.UpdatedAt, ep.ByCustomer, ep.FailingSince = old.UpdatedAt, old.ByCustomer, old.FailingSince
+	ep.UpdatedAt, ep.ByCustomer, ep.Approved, ep.FailingSince = old.UpdatedAt, old.ByCustomer, old.Approved, old.FailingSince
 	ep.Headers, ep.Secrets = old.Headers, old.Secrets
 	return rotated || !bytes.Equal(record.Endpoint.Clear(old), record.Endpoint.Clear(&ep))
 }
@@ -112,8 +117,13 @@ func (s *endpoints) complete(old, ep *fanout.Endpoint, now time.Time) {
 // check compares an endpoint with the account's state. It skips unchanged values, so an endpoint
 // can still be edited after its domain was removed or one of its event types was archived.
 func (s *endpoints) check(a account.ID, app *View, old, ep *fanout.Endpoint, imported bool) error {
-	if (old == nil || old.UID != ep.UID) && app.find(ep.UID) != nil {
-		return conflict("endpoint uid", ep.UID)
+	if old == nil || old.UID != ep.UID {
+		if err := checkPathName("uid", ep.UID); err != nil {
+			return err
+		}
+		if app.find(ep.UID) != nil {
+			return conflict("endpoint uid", ep.UID)
+		}
 	}
 	if old == nil && app.Endpoints.Len() >= s.opts.EndpointsPerApp {
 		return fmt.Errorf("%w: an application has at most %d endpoints: delete one, or ask the operator to raise --endpoints-per-app", fanout.ErrLimit, s.opts.EndpointsPerApp)

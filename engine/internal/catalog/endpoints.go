@@ -114,7 +114,8 @@ func replaceWith(ep fanout.Endpoint) func(*fanout.Endpoint) error {
 }
 
 // UpdateEndpoint stores the result of change, which gets a copy of the endpoint. With upsert, a
-// missing endpoint is created from the zero value as by CreateEndpoint.
+// missing endpoint is created from the zero value as by CreateEndpoint. It starts with ByCustomer if
+// ref may have named an endpoint with a customer's URL.
 func (s *endpoints) UpdateEndpoint(ctx context.Context, a account.ID, app fanout.ID, ref string, upsert bool, change func(*fanout.Endpoint) error) (_ fanout.Endpoint, created bool, err error) {
 	return s.edit(ctx, a, app, endpointEdit{ref: ref, upsert: upsert, change: change})
 }
@@ -179,6 +180,9 @@ func (s *endpoints) DeleteEndpoint(ctx context.Context, a account.ID, app fanout
 		ep := view.find(ref)
 		if ep == nil {
 			return notFound("endpoint", ref)
+		}
+		if err := s.noteFreedUID(w, view, ep, ""); err != nil {
+			return err
 		}
 		deleted := *ep
 		deleted.Deleted, deleted.UpdatedAt = true, w.now

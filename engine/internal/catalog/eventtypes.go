@@ -59,6 +59,9 @@ func (s eventTypes) CreateEventType(ctx context.Context, a account.ID, t fanout.
 func (s eventTypes) UpdateEventType(ctx context.Context, a account.ID, name string, upsert bool, change func(*fanout.EventType) error) (t fanout.EventType, created bool, err error) {
 	t, created, err = s.types().Update(ctx, a, name, upsert, func(t *fanout.EventType, now time.Time) error {
 		createdAt := t.CreatedAt
+		if err := checkPathName("name", name); err != nil && createdAt.IsZero() {
+			return err
+		}
 		err := change(t)
 		t.Name, t.CreatedAt, t.UpdatedAt = name, cmp.Or(t.CreatedAt, createdAt, now), now
 		return err

@@ -18,6 +18,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // A store reads, caches and commits records for the parts of a Service.
@@ -197,6 +198,14 @@ func (s *store) Invalidate(c *command.Records) {
 func (s *store) InvalidateAll() {
 	s.views.dropAll()
 	s.lookups.dropAll()
+}
+
+// checkPathName refuses a new name that cannot stand in a path. Stored names are not checked again.
+func checkPathName(field, name string) error {
+	if weburl.ChangesPath(name) {
+		return &fanout.FieldError{Field: field, Reason: weburl.DotsRule}
+	}
+	return nil
 }
 
 func notFound(what, ref string) error { return fmt.Errorf("%s %q: %w", what, ref, fanout.ErrNotFound) }

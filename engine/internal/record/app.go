@@ -37,6 +37,9 @@ func appFields(c *codec.Coder, app *fanout.App) {
 	c.Time(&app.CreatedAt)
 	c.Time(&app.UpdatedAt)
 	c.Uint64(&app.TokenGeneration)
+	if c.Optional(1, protocol.Views, "restricting recreated endpoints", app.FreedCustomerUID) {
+		c.Bool(&app.FreedCustomerUID)
+	}
 }
 
 // HasApp reports whether an application exists, which may be the hidden one.

@@ -62,6 +62,9 @@ func endpointFields(c *codec.Coder, ep *fanout.Endpoint) {
 			credentialFields(c, ep)
 		}
 	})
+	if c.Optional(1, protocol.Views, "lifting an endpoint's restriction", ep.Approved) {
+		c.Bool(&ep.Approved)
+	}
 }
 
 func credentialFields(c *codec.Coder, ep *fanout.Endpoint) {

@@ -53,9 +53,11 @@ func deletedEndpoint() fanout.Endpoint {
 }
 
 func TestEveryFieldRoundTrips(t *testing.T) {
-	deleted := sampleEndpoint
+	app, endpoint := sampleApp, sampleEndpoint
+	app.FreedCustomerUID, endpoint.Approved = true, true // release 0.2.0 lacks these
+	deleted := endpoint
 	deleted.Deleted = true
-	for _, sample := range []any{sampleApp, deleted, sampleType} {
+	for _, sample := range []any{app, deleted, sampleType} {
 		for field, value := range reflect.ValueOf(sample).Fields() {
 			if value.IsZero() {
 				t.Errorf("%T.%s is not in the sample: encode it and add it", sample, field.Name)
@@ -63,7 +65,9 @@ func TestEveryFieldRoundTrips(t *testing.T) {
 		}
 	}
 	roundTrip(t, App, sampleApp)
+	roundTrip(t, App, app)
 	roundTrip(t, Endpoint, sampleEndpoint)
+	roundTrip(t, Endpoint, endpoint)
 	roundTrip(t, Endpoint, fanout.Endpoint{})
 	roundTrip(t, DeletedEndpoint, deletedEndpoint())
 	roundTrip(t, EventType, sampleType)

@@ -177,6 +177,7 @@ test("a customer sets headers, and disables and deletes an endpoint", async (t) 
   await field(page, "Value").fill("west");
   await press(page, "Save");
   await see(page, "west");
+  await see(page, "remove the hidden ones first");
   await press(page, "Remove X-Old");
   await press(page, "Remove");
   await button(page, "Remove X-Old").waitFor({ state: "detached" });

@@ -1,6 +1,8 @@
 package endpoints
 
 import (
+	"slices"
+
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
@@ -82,10 +84,11 @@ func readNew(c *rest.Call, in *rest.Object) (e fanout.Endpoint, err error) {
 		e.Secrets = []account.Secret{{Text: secret, CreatedAt: c.Now}}
 	}
 	e.ByCustomer = c.ByCustomer()
-	if err := given.apply(&e); err != nil {
+	if err := given.apply(c, &e); err != nil {
 		return e, err
 	}
-	err = headers.apply(&e)
+	given.restriction.apply(&e)
+	err = headers.apply(c, &e)
 	return e, err
 }
 
@@ -94,27 +97,26 @@ func patch(c *rest.Call) error   { return updateSettings(c, true) }
 
 func updateSettings(c *rest.Call, partial bool) error {
 	given := readSettings(c, c.Body(), partial)
-	e, created, err := update(c, !partial, given.apply)
+	e, created, err := update(c, !partial, given.restriction, given.apply)
 	if err != nil {
 		return err
 	}
 	return jsonenc.Respond(c.HTTP, rest.CreatedOrOK(created), showEndpoint(c, &e))
 }
 
-// update changes the endpoint of the path if the request is valid, and maintains ByCustomer.
-func update(c *rest.Call, upsert bool, change func(*fanout.Endpoint) error) (e fanout.Endpoint, created bool, err error) {
+// update changes the endpoint of the path if the request is valid, and maintains its restriction.
+func update(c *rest.Call, upsert bool, asked restriction, change func(*rest.Call, *fanout.Endpoint) error) (e fanout.Endpoint, created bool, err error) {
 	if err := c.Err(); err != nil {
 		return e, false, err
 	}
 	return c.Engine.Catalog().UpdateEndpoint(c.Context, c.Account, c.App.ID, c.PathValue("endpoint"), upsert, func(e *fanout.Endpoint) error {
-		before := e.Target
-		if err := change(e); err != nil {
+		old := *e
+		old.Headers = slices.Clone(e.Headers)
+		if err := change(c, e); err != nil {
 			return err
 		}
-		e.ByCustomer = c.ByCustomer() || e.ByCustomer && e.Target == before
-		if c.ByCustomer() {
-			return checkMove(before, e.Target, e.Headers)
-		}
+		restrictIfSteered(c, &old, e)
+		asked.apply(e)
 		return nil
 	})
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
-	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 )
@@ -23,8 +22,13 @@ const (
 	maxHeaderValueChars = 4096
 )
 
-// sensitiveHeaders are listed by name only.
+// sensitiveHeaders are listed by name only for every token, as in Svix.
 var sensitiveHeaders = []string{"authorization", "www-authenticate", "x-api-key", "x-auth-token"}
+
+// credentialWords mark further headers that are listed by name only for every token of a customer.
+var credentialWords = []string{
+	"auth", "bearer", "cookie", "credential", "jwt", "key", "pass", "pwd", "secret", "session", "signature", "token",
+}
 
 // An endpoint cannot set headers that describe the connection, the body or the signature, or that
 // address caches and cloud platforms. These lists include every header that the transport drops.
@@ -48,19 +52,30 @@ func isReserved(name string) bool {
 	})
 }
 
-func isSensitive(h engine.Header) bool {
-	return slices.Contains(sensitiveHeaders, strings.ToLower(h.Name))
+// isHidden reports whether the caller may not read the value of a header. Any header may be a
+// credential, so a caller that may not read secrets reads none.
+func isHidden(c *rest.Call, h engine.Header) bool {
+	name := strings.ToLower(h.Name)
+	return !c.May(rest.ViewEndpointSecret) || slices.Contains(sensitiveHeaders, name) ||
+		c.ByCustomer() && slices.ContainsFunc(credentialWords, func(word string) bool { return strings.Contains(name, word) })
 }
 
-// checkMove refuses to take sensitive headers to another origin. A customer could otherwise read
-// their values by pointing the endpoint at a server of their own.
-func checkMove(from, to engine.Target, headers []engine.Header) error {
-	i := slices.IndexFunc(headers, isSensitive)
-	if i < 0 || from.Scheme == to.Scheme && from.Host == to.Host && from.Port == to.Port {
-		return nil
+// isProtected reports whether the caller must neither move a header nor drop it without naming it.
+// A token that manages the whole organization may do both, as in Svix.
+func isProtected(c *rest.Call, h engine.Header) bool {
+	return !c.May(rest.Organization|rest.ViewEndpointSecret) && isHidden(c, h)
+}
+
+// checkMove refuses to take protected headers to another URL. A customer could otherwise read their
+// values at a server of their own, or at their own path on a shared one.
+func checkMove(c *rest.Call, headers []engine.Header) error {
+	for _, h := range headers {
+		if isProtected(c, h) {
+			return rest.Invalid("cannot be changed while the endpoint has the hidden header "+
+				h.Name+": remove the header, change the URL, and set the header again", "body", "url")
+		}
 	}
-	return rest.Invalid("cannot get another scheme, host or port while the endpoint has the hidden header "+
-		headers[i].Name+": remove the header, change the URL, and set the header again", "body", "url")
+	return nil
 }
 
 func getHeaders(c *rest.Call) error {
@@ -70,7 +85,7 @@ func getHeaders(c *rest.Call) error {
 	}
 	shown, sensitive := map[string]string{}, []string(nil)
 	for _, h := range e.Headers {
-		if isSensitive(h) || c.Caller.Scope != web.Full {
+		if isHidden(c, h) {
 			sensitive = append(sensitive, h.Name)
 		} else {
 			shown[h.Name] = h.Value
@@ -84,7 +99,7 @@ func getHeaders(c *rest.Call) error {
 
 func replaceHeaders(c *rest.Call) error {
 	change := readHeaders(c.Body().Field("headers").Required(), false)
-	_, _, err := update(c, false, change.apply)
+	_, _, err := update(c, false, restriction{}, change.apply)
 	return c.NoContent(err)
 }
 
@@ -96,7 +111,7 @@ func patchHeaders(c *rest.Call) error {
 	}
 	change := readHeaders(headers, true)
 	change.removed = append(change.removed, deleted.Set(0, maxHeaders, readHeaderName)...)
-	_, _, err := update(c, false, change.apply)
+	_, _, err := update(c, false, restriction{}, change.apply)
 	return c.NoContent(err)
 }
 
@@ -138,9 +153,9 @@ func readHeaders(f rest.Field, partial bool) *headerChange {
 	return change
 }
 
-func (change *headerChange) apply(e *fanout.Endpoint) error {
+func (change *headerChange) apply(c *rest.Call, e *fanout.Endpoint) error {
 	if !change.partial {
-		e.Headers = nil
+		e.Headers = slices.DeleteFunc(e.Headers, func(h engine.Header) bool { return !isProtected(c, h) })
 	}
 	for _, name := range change.removed {
 		e.Headers = withoutHeader(e.Headers, name)

@@ -20,6 +20,7 @@ type JSON struct {
 	RateLimit    *int      `json:"rateLimit"`
 	Version      int       `json:"version"`
 	Disabled     bool      `json:"disabled"`
+	Restricted   bool      `json:"restricted"`
 	CreatedAt    rest.Time `json:"createdAt"`
 	UpdatedAt    rest.Time `json:"updatedAt"`
 }
@@ -30,7 +31,8 @@ func Show(c *rest.Call, e *fanout.Endpoint) JSON {
 	return JSON{
 		ID: fanout.EndpointPrefix.Format(e.ID), UID: jsonenc.OrNull(e.UID), URL: shownURL(c, e), Description: e.Description,
 		EventTypes: types, FilterTypes: types, Channels: jsonenc.ListOrNull(e.Channels), ThrottleRate: rate, RateLimit: rate,
-		Version: e.Version, Disabled: e.Disabled, CreatedAt: rest.Time(e.CreatedAt), UpdatedAt: rest.Time(e.UpdatedAt),
+		Version: e.Version, Disabled: e.Disabled, Restricted: e.ByCustomer,
+		CreatedAt: rest.Time(e.CreatedAt), UpdatedAt: rest.Time(e.UpdatedAt),
 	}
 }
 

@@ -1,10 +1,8 @@
 // Package endpoints handles the routes under /api/v1 that manage endpoints, their secrets and their
 // headers. The endpoints of operational webhooks use the same handlers.
 //
-// Every change by an application's token sets Endpoint.ByCustomer, which confines the endpoint to
-// public addresses. Only an organization's token that sets a different URL clears it: a client that
-// reads an endpoint and writes it back has not approved its address. An import sets it too, unless
-// the request vouches for the URL.
+// An endpoint whose requests a customer may have steered is restricted to public addresses, until
+// the company approves its URL with "trustUrl"; see restriction.go. So is an imported endpoint.
 package endpoints
 
 import (

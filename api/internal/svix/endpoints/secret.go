@@ -35,7 +35,8 @@ func rotateSecret(c *rest.Call) error {
 	if err := c.Err(); err != nil {
 		return err
 	}
-	return c.NoContent(c.Engine.Catalog().RotateSecret(c.Context, c.Account, c.App.ID, c.PathValue("endpoint"), key, grace, c.ByCustomer()))
+	// A secret cannot steer a request, so not even a customer's rotation restricts the endpoint.
+	return c.NoContent(c.Engine.Catalog().RotateSecret(c.Context, c.Account, c.App.ID, c.PathValue("endpoint"), key, grace, false))
 }
 
 // readSecret returns the canonical text of a secret, or "" if the request has none.

@@ -2,7 +2,10 @@ package endpoints
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"math"
+	"slices"
 
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine/fanout"
@@ -15,9 +18,10 @@ const (
 
 // settings are the fields that a create, a replace and a patch have in common.
 type settings struct {
-	values  fanout.Endpoint
-	in      *rest.Object
-	partial bool // absent fields keep their values
+	values      fanout.Endpoint
+	restriction restriction
+	in          *rest.Object
+	partial     bool // absent fields keep their values
 }
 
 func readSettings(c *rest.Call, in *rest.Object, partial bool) *settings {
@@ -43,6 +47,7 @@ func readSettings(c *rest.Call, in *rest.Object, partial bool) *settings {
 		Disabled:    in.Field("disabled").Bool(),
 	}}
 	s.values.Target, s.values.UserInfo = readURL(c, in.Field("url"))
+	s.restriction = readRestriction(c, in)
 	return s
 }
 
@@ -56,8 +61,11 @@ func set[T any](s *settings, field *T, value T, names ...string) {
 	}
 }
 
-func (s *settings) apply(e *fanout.Endpoint) error {
+func (s *settings) apply(c *rest.Call, e *fanout.Endpoint) error {
 	v := &s.values
+	if err := checkVisible(c, v.EventTypes, e.EventTypes); err != nil {
+		return err
+	}
 	set(s, &e.UID, v.UID, "uid")
 	set(s, &e.Description, v.Description, "description")
 	set(s, &e.EventTypes, v.EventTypes, "eventTypes", "filterTypes")
@@ -67,7 +75,23 @@ func (s *settings) apply(e *fanout.Endpoint) error {
 	set(s, &e.Metadata, v.Metadata, "metadata")
 	set(s, &e.Disabled, v.Disabled, "disabled")
 	if s.sets("url") {
-		return setURL(e, v.Target, v.UserInfo)
+		return setURL(c, e, v.Target, v.UserInfo)
+	}
+	return nil
+}
+
+// checkVisible refuses a customer's new subscription to an event type that is hidden or missing.
+// Both are refused here, so that not even the order of errors tells them apart.
+func checkVisible(c *rest.Call, names, subscribed []string) error {
+	for _, name := range names {
+		if !c.ByCustomer() || slices.Contains(subscribed, name) {
+			continue
+		}
+		if _, err := c.EventType(name); errors.Is(err, rest.ErrNotFound) {
+			return rest.Invalid(fmt.Sprintf("the event type %q does not exist: choose one from the catalog", name), "body", "eventTypes")
+		} else if err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -12,10 +12,8 @@ import (
 	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/weburl"
 )
-
-// maskedUserInfo replaces the credentials in a URL for a token that may not read secrets.
-const maskedUserInfo = "***"
 
 // readURL reads an endpoint's URL. The catalog checks whether the account has verified its domain.
 func readURL(c *rest.Call, f rest.Field) (t engine.Target, userInfo string) {
@@ -74,17 +72,24 @@ func joinURL(url, userInfo string) string {
 // shownURL returns the URL of e as the caller may see it.
 func shownURL(c *rest.Call, e *fanout.Endpoint) string {
 	if e.UserInfo != "" && !c.May(rest.ViewEndpointSecret) {
-		return joinURL(e.Target.URL, maskedUserInfo)
+		return joinURL(e.Target.URL, weburl.Masked)
 	}
 	return joinURL(e.Target.URL, e.UserInfo)
 }
 
 // setURL changes the URL of e. A masked URL that is sent back unchanged keeps its credentials.
-func setURL(e *fanout.Endpoint, t engine.Target, userInfo string) error {
-	if userInfo != maskedUserInfo {
-		e.Target, e.UserInfo = t, userInfo
-	} else if t != e.Target {
-		return rest.Invalid("must have the user name and password instead of "+maskedUserInfo, "body", "url")
+func setURL(c *rest.Call, e *fanout.Endpoint, t engine.Target, userInfo string) error {
+	if userInfo != weburl.Masked {
+		e.UserInfo = userInfo
 	}
-	return nil
+	switch {
+	case t == e.Target:
+		return nil
+	case userInfo == weburl.Masked:
+		return rest.Invalid("must have the user name and password instead of "+weburl.Masked, "body", "url")
+	case c.ByCustomer() && weburl.IsBadPort(t.Port):
+		return rest.Invalid(fmt.Sprintf("has the port %d, which belongs to another protocol: use one such as 443 or 8443", t.Port), "body", "url")
+	}
+	e.Target = t
+	return checkMove(c, e.Headers)
 }

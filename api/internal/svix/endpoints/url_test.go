@@ -26,7 +26,7 @@ func TestParseURLNormalizes(t *testing.T) {
 	}
 }
 
-// A URL that is read and written back must not count as different, or it would clear ByCustomer.
+// A URL that is read and written back must not count as different, or it would restrict the endpoint.
 func FuzzParseURL(f *testing.F) {
 	for raw := range normalForms {
 		f.Add(raw)

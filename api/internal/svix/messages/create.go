@@ -83,9 +83,10 @@ func appendMessage(b []byte, m *fanout.Message, shown content) []byte {
 
 // readMessage reads a new message, and how long to keep its payload.
 func readMessage(in *rest.Object) (fanout.Message, time.Duration) {
+	eventType, eventID := in.Field("eventType").Required(), in.Field("eventId")
 	m := fanout.Message{
-		EventType: in.Field("eventType").Required().Name(),
-		EventID:   in.Field("eventId").UID(fanout.MessagePrefix),
+		EventType: eventType.InPath(eventType.Name()),
+		EventID:   eventID.InPath(eventID.UID(fanout.MessagePrefix)),
 		Channels:  in.Field("channels").Names(1, maxChannels),
 		Payload:   in.Field("payload", "data").Required().RawObject(),
 	}

@@ -1,7 +1,6 @@
 package messages
 
 import (
-	"errors"
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -69,10 +68,7 @@ func testPayload(c *rest.Call, name string) (jsontext.Value, error) {
 	if name == pingType {
 		return jsontext.Value(pingPayload), nil
 	}
-	eventType, err := c.Engine.Catalog().EventType(c.Context, c.Account, name)
-	if errors.Is(err, fanout.ErrNotFound) || err == nil && !c.Sees(&eventType) {
-		return nil, rest.ErrNotFound // the same response, so that a hidden type stays hidden
-	}
+	eventType, err := c.EventType(name)
 	if err != nil {
 		return nil, err
 	}

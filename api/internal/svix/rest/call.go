@@ -6,6 +6,7 @@
 package rest
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -62,4 +63,14 @@ func (c *Call) addViolation(kind, message string, location ...string) {
 // Sees reports whether the caller may know of an event type.
 func (c *Call) Sees(t *fanout.EventType) bool {
 	return !c.ByCustomer() || t.FeatureFlag == "" || slices.Contains(c.FeatureFlags, t.FeatureFlag)
+}
+
+// EventType returns an event type. It returns ErrNotFound alike for a missing type and for one that
+// the caller does not see, so that a hidden type stays hidden.
+func (c *Call) EventType(name string) (fanout.EventType, error) {
+	t, err := c.Engine.Catalog().EventType(c.Context, c.Account, name)
+	if errors.Is(err, fanout.ErrNotFound) || err == nil && !c.Sees(&t) {
+		return fanout.EventType{}, ErrNotFound
+	}
+	return t, err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 const (
@@ -110,6 +111,15 @@ func (f Field) Name() string {
 		f.Fail(NameRule)
 	}
 	return text
+}
+
+// InPath returns name, the field's value, and records an error if it cannot stand in a path. The
+// catalog checks the names of its objects itself, because they may keep a stored one.
+func (f Field) InPath(name string) string {
+	if weburl.ChangesPath(name) {
+		f.Fail(weburl.DotsRule)
+	}
+	return name
 }
 
 // UID reads a name that cannot be mistaken for an id with the given prefix.

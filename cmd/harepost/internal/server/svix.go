@@ -23,7 +23,7 @@ type svixFlags struct {
 	RetainMessages    time.Duration `name:"retention-messages" aliases:"retain-messages" default:"2160h" help:"How long to keep messages and their attempts."`
 	EndpointsPerApp   int           `name:"endpoints-per-app" default:"1000" help:"Maximum endpoints of one application, at most 10000."`
 	PortalBudgetBytes int64         `name:"portal-budget-bytes" default:"0" help:"Data that one application's customer may cause immediately, and again every 30 days. 0 means 256 MiB, or 1/32 of --max-data-bytes if that is less."`
-	PortalEgressAllow []string      `name:"portal-egress-allow" sep:"," placeholder:"CIDR" help:"Blocked address ranges to allow for endpoints that a customer's token created or changed. --egress-allow does not apply to those."`
+	PortalEgressAllow []string      `name:"portal-egress-allow" sep:"," placeholder:"CIDR" help:"Blocked address ranges to allow for restricted endpoints, such as the ones that customers create. --egress-allow does not apply to those."`
 }
 
 // Bounds of the flags.

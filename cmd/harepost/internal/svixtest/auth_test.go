@@ -152,17 +152,17 @@ func TestCustomerEndpointNeedsPortalEgressAllow(t *testing.T) {
 	r.Got(first, last, last)
 }
 
-func TestCustomerCannotMoveHiddenHeadersToAnotherOrigin(t *testing.T) {
+func TestCustomerCannotMoveHiddenHeadersToAnotherURL(t *testing.T) {
 	_, org := serve(t)
 	app := org.NewApp()
 	own := app.NewEndpoint("https://example.com/a", `"headers":{"X-API-Key":"hidden","X-Team":"shown"}`)
 	ep := own.As(app.CustomerToken())
-	for _, url := range []string{"http://example.com:443/a", "https://other.example.com/a", "https://example.com:8443/a"} {
+	for _, url := range []string{"http://example.com:443/a", "https://other.example.com/a", "https://example.com:8443/a", "https://example.com/b"} {
 		ep.Patch("", `{"url":%q}`, url).Invalid("body", "url").Mentions("X-API-Key")
 		ep.Put("", `{"url":%q}`, url).Invalid("body", "url")
 	}
 	ep.Read("").Has(`{"url":"https://example.com/a"}`)
-	ep.Patch("", `{"url":"https://EXAMPLE.com:443/b"}`).Is(200)
+	ep.Patch("", `{"url":"https://EXAMPLE.com:443/a"}`).Is(200)
 	own.Patch("", `{"url":"https://second.example.com/"}`).Is(200)
 	ep.Patch("/headers", `{"headers":{"X-API-Key":null}}`).Is(204)
 	ep.Patch("", `{"url":"https://third.example.com/"}`).Is(200)

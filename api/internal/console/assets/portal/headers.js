@@ -1,4 +1,4 @@
-// An endpoint's custom headers. Each is changed alone, because sensitive values cannot be read.
+// An endpoint's custom headers. Each is changed alone, because hidden values cannot be read.
 
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
@@ -16,7 +16,9 @@ async function edit(route, old) {
     input("Name", { name: "name", value: old?.name, required: true, readonly: Boolean(old) }),
     input("Value", {
       name: "value", value: old?.value, required: true, autofocus: Boolean(old),
-      hint: "The values of Authorization, X-Api-Key and X-Auth-Token are never shown again.",
+      hint: may("ViewEndpointSecret")
+        ? "The value of a credential, such as Authorization or Cookie, is never shown again."
+        : "Your access does not allow you to see the value again.",
     }));
   if (!done) return;
   await reload();
@@ -42,14 +44,16 @@ export async function headersCard({ id }) {
   const route = path`/endpoint/${id}/headers`;
   const { headers, sensitive } = await app.get(route);
   const rows = [...Object.keys(headers), ...sensitive].sort()
-    .map((name) => ({ name, value: headers[name] }));
+    .map((name) => ({ name, value: sensitive.includes(name) ? undefined : headers[name] }));
   const action = (label, run, header) => button(label, () => run(route, header),
     { class: "small", "aria-label": `${label} ${header.name}` });
   const actions = (header) =>
     may("ManageEndpoint") && [action("Change", edit, header), action("Remove", remove, header)];
   return card({
     title: "Custom headers",
-    description: "Sent with each request, for example to pass your server's authentication.",
+    description: "Sent with each request, for example to pass your server's authentication." +
+      (sensitive.length > 0 && may("ManageEndpoint")
+        ? " To change the endpoint's URL, remove the hidden ones first." : ""),
     actions: may("ManageEndpoint") && button("Add header", () => edit(route)),
   }, table({
     label: "Custom headers",

@@ -19,9 +19,18 @@ export function queryString(query = {}) {
   return pairs.length > 0 ? `?${new URLSearchParams(pairs)}` : "";
 }
 
+/**
+ * Escapes one path segment. Browsers resolve "." and ".." even if they are escaped, so dots alone
+ * are escaped twice, and then name nothing.
+ * @param {string} value
+ */
+function segment(value) {
+  return /^\.+$/.test(value) ? value.replaceAll(".", "%252E") : encodeURIComponent(value);
+}
+
 /** A template tag that escapes each value as one path segment: path`/keys/${id}`. */
 export function path(parts, ...values) {
-  return String.raw(parts, ...values.map(encodeURIComponent));
+  return String.raw(parts, ...values.map(segment));
 }
 
 // Reads the errors of /v1 and those of the Svix-compatible API, whose detail may be a list.

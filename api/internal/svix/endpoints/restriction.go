@@ -1,0 +1,54 @@
+package endpoints
+
+import (
+	"slices"
+
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/engine/fanout"
+)
+
+// restrictIfSteered restricts an endpoint after a change that the company has not approved.
+//
+// A customer's change counts if it can steer the request: servers route by headers too, and a uid
+// attracts the requests that the company means for another endpoint. An approval covers one URL.
+func restrictIfSteered(c *rest.Call, old, e *fanout.Endpoint) {
+	moved := e.Target != old.Target
+	steered := moved || e.UserInfo != old.UserInfo || e.UID != old.UID && e.UID != "" || !sameHeaders(old, e)
+	if c.ByCustomer() && steered || old.Approved && moved {
+		e.ByCustomer, e.Approved = true, false
+	}
+}
+
+// sameHeaders reports whether two endpoints have the same headers, in any order.
+func sameHeaders(a, b *fanout.Endpoint) bool {
+	for _, h := range a.Headers {
+		if !slices.Contains(b.Headers, h) {
+			return false
+		}
+	}
+	return len(a.Headers) == len(b.Headers)
+}
+
+// A restriction is what a request explicitly asks of an endpoint's restriction.
+//
+// No response has "trustUrl", and "restricted":false does nothing, so a client that writes back what
+// it has read cannot lift a restriction.
+type restriction struct{ impose, lift bool }
+
+func readRestriction(c *rest.Call, in *rest.Object) restriction {
+	trust := in.Field("trustUrl")
+	r := restriction{impose: in.Field("restricted").Bool(), lift: trust.Bool() && !c.ByCustomer()}
+	if r.lift && !in.Field("url").Given() {
+		trust.Fail("needs the url that you approve in the same request, because a customer can change the stored one")
+	}
+	return r
+}
+
+func (r restriction) apply(e *fanout.Endpoint) {
+	switch {
+	case r.lift:
+		e.ByCustomer, e.Approved = false, e.ByCustomer || e.Approved
+	case r.impose:
+		e.ByCustomer, e.Approved = true, false
+	}
+}

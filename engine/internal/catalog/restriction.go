@@ -1,0 +1,31 @@
+package catalog
+
+import (
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/record"
+)
+
+// mayRecreate reports whether an upsert of the missing endpoint ref may bring back a customer's URL.
+// A client reads an endpoint, the customer deletes or renames it, and the client writes it back.
+func (v *View) mayRecreate(ref string) bool {
+	_, isID := fanout.EndpointPrefix.Parse(ref)
+	return !v.Operational && ref != "" && (isID || v.FreedCustomerUID)
+}
+
+// noteFreedUID sets App.FreedCustomerUID if old, whose uid becomes newUID, has had a customer's URL.
+// It never refuses the change: the mark needs no space, and waits for a cluster's upgrade.
+func (s *endpoints) noteFreedUID(w *write, view *View, old *fanout.Endpoint, newUID string) error {
+	if old == nil || old.UID == "" || old.UID == newUID || !old.ByCustomer && !old.Approved || view.FreedCustomerUID || view.Operational {
+		return nil
+	}
+	if upgraded, err := s.core.TryProtocol(protocol.Views); !upgraded || err != nil {
+		return err
+	}
+	app, key := view.App, record.App.Key(view.ID)
+	app.FreedCustomerUID = true
+	value, need, err := record.App.Encode(&app, s.vault.RecordCipher(w.Account, key))
+	w.need.Raise(need)
+	w.Put(key, value)
+	return err
+}
