@@ -11,6 +11,7 @@ import (
 
 	"github.com/harepost/harepost/bench/internal/system"
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // Basics are the options that apply to every scenario.
@@ -140,7 +141,7 @@ func (o *Options) validate() error {
 		u, err := url.Parse(o.ReceiverURL)
 		switch {
 		case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
-			errs = append(errs, fmt.Errorf("bench: --receiver-url %q is not an http or https URL", o.ReceiverURL))
+			errs = append(errs, fmt.Errorf("bench: --receiver-url %q is not an http or https URL", weburl.Mask(o.ReceiverURL)))
 		case o.URL == "":
 			errs = append(errs, errors.New("bench: --receiver-url requires --url"))
 		}

@@ -15,7 +15,7 @@ func TestCreateAccountSendsAdminToken(t *testing.T) {
 }
 
 func TestSignUpWithoutAdminTokenSendsNoKey(t *testing.T) {
-	s := serve(t, response{201, "", `{}`})
+	s := serve(t, response{201, "", `{"account_id":"acc_1"}`})
 	if _, err := s.client(client.Options{}).CreateAccount(t.Context(), "Ada"); err != nil {
 		t.Fatal(err)
 	}

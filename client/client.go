@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/internal/apicall"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // maxResponseBytes limits the size of a response.
@@ -80,11 +80,11 @@ func New(baseURL, apiKey string, o Options) (*Client, error) {
 	u, err := url.Parse(baseURL)
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("client: base URL: %w", err)
+		return nil, fmt.Errorf("client: base URL %q is not a URL", weburl.Mask(baseURL))
 	case u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
-		return nil, fmt.Errorf("client: base URL %q is not like https://host", u.Redacted())
+		return nil, fmt.Errorf("client: base URL %q is not like https://host", weburl.Mask(baseURL))
 	case u.User != nil || u.RawQuery != "" || u.ForceQuery || u.Fragment != "":
-		return nil, fmt.Errorf("client: base URL %q has more than scheme, host and path", u.Redacted())
+		return nil, fmt.Errorf("client: base URL %q has more than scheme, host and path", weburl.Mask(baseURL))
 	case o.Retries < 0:
 		return nil, fmt.Errorf("client: Retries %d is negative", o.Retries)
 	case o.RetryDelay < 0 || o.MaxRetryAfter < 0:
@@ -189,14 +189,11 @@ func (c *Client) try(ctx context.Context, k call) error {
 	if resp.StatusCode < 200 || resp.StatusCode > 299 {
 		return newError(resp, response)
 	}
+	if err := apicall.Decode(resp, response, k.out); err != nil {
+		return fmt.Errorf("client: %s %s: decode response with status %d: %w", k.method, k.path, resp.StatusCode, err)
+	}
 	if c.options.Answered != nil {
 		c.options.Answered(response)
-	}
-	if k.out == nil {
-		return nil
-	}
-	if err := json.Unmarshal(response, k.out); err != nil {
-		return fmt.Errorf("client: %s %s: decode response with status %d: %w", k.method, k.path, resp.StatusCode, err)
 	}
 	return nil
 }

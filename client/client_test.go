@@ -148,3 +148,25 @@ func TestAnsweredReceivesRawResponses(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
+
+func TestResponseOfAnotherServerIsAnError(t *testing.T) {
+	for _, body := range []string{"", "OK", "null", "{}", `{"status":"ok"}`} {
+		ok := response{status: http.StatusOK, body: body}
+		c := serve(t, ok, ok, ok).client(client.Options{})
+		_, sendErr := c.Send(t.Context(), client.Send{Target: "https://a.example"})
+		_, listErr := c.Domains(t.Context())
+		if deleteErr := c.DeleteDomain(t.Context(), "a.example"); sendErr == nil || listErr == nil || deleteErr == nil {
+			t.Errorf("%q: the errors are %v, %v and %v", body, sendErr, listErr, deleteErr)
+		}
+	}
+}
+
+func TestNameThatChangesThePathIsNotSent(t *testing.T) {
+	s := serve(t)
+	for _, name := range []string{".", ".."} {
+		if err := s.client(client.Options{}).DeleteDomain(t.Context(), name); err == nil {
+			t.Errorf("%q: no error", name)
+		}
+	}
+	s.wants()
+}

@@ -89,7 +89,7 @@ func newError(resp *http.Response, response []byte) *Error {
 	e := &Error{
 		Status:     resp.StatusCode,
 		RetryAfter: apicall.RetryAfter(resp),
-		RequestID:  resp.Header.Get("X-Request-Id"),
+		RequestID:  apicall.RequestID(resp),
 		Body:       response,
 	}
 	var text struct{ Error, Detail string }

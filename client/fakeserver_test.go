@@ -65,6 +65,9 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if name, value, ok := strings.Cut(a.header, ": "); ok {
 		w.Header().Set(name, value)
 	}
+	if a.status == http.StatusNoContent {
+		w.Header().Set("X-Request-Id", "1")
+	}
 	w.WriteHeader(a.status)
 	io.WriteString(w, a.body)
 }

@@ -82,7 +82,7 @@ func (c *Client) startBulk(ctx context.Context, path string, b Bulk) (Job, error
 		Filter        map[string]string `json:"filter"` // required; {} matches everything
 		RatePerSecond int               `json:"rate_per_second,omitempty"`
 	}{b.DryRun, b.Filter.fields(), b.RatePerSecond}
-	return decoded[Job](ctx, c.do, http.MethodPost, path, in)
+	return c.startJob(ctx, http.MethodPost, path, in)
 }
 
 // Purge starts a job that permanently deletes dead letters.
@@ -90,7 +90,18 @@ func (c *Client) Purge(ctx context.Context, b Bulk) (Job, error) {
 	if err := b.check(); err != nil {
 		return Job{}, fmt.Errorf("client: DELETE /v1/dead-letters: %w", err)
 	}
-	return decoded[Job](ctx, c.do, http.MethodDelete, "/v1/dead-letters?"+b.query(), nil)
+	return c.startJob(ctx, http.MethodDelete, "/v1/dead-letters?"+b.query(), nil)
+}
+
+// startJob makes a call that starts a job or counts for a dry run, whose response has no id.
+func (c *Client) startJob(ctx context.Context, method, path string, in any) (Job, error) {
+	var out struct {
+		Matched *int64 `json:"matched"` // first, because both responses have it; see apicall.Decode
+		Job
+	}
+	err := c.do(ctx, method, path, in, &out)
+	out.Job.Matched = out.Matched
+	return out.Job, err
 }
 
 // query encodes b as a URL query, because proxies may drop the body of a DELETE.

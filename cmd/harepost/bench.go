@@ -13,9 +13,11 @@ import (
 	"github.com/harepost/harepost/bench/report"
 	"github.com/harepost/harepost/bench/scenario"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/server"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 type benchCmd struct {
@@ -54,6 +56,11 @@ func (c *benchScenarioCmd[S]) Run(sh *terminal.Shell) error {
 
 func runScenario(sh *terminal.Shell, s bench.Scenario) error {
 	o := s.Common()
+	if o.URL != "" && len(o.Keys) > 0 {
+		if err := remote.RefuseOtherServer(sh.Ctx, o.URL, o.CA); err != nil {
+			return err
+		}
+	}
 	o.Versions, o.Command = versionsOf(version.Read()), commandLine(os.Args[1:])
 	o.Progress, o.Terminal = sh.Err, terminal.IsTerminal(sh.Err)
 	return bench.Run(sh.Ctx, s, sh.Out)
@@ -77,7 +84,7 @@ func versionsOf(b version.Info) report.Versions {
 	return report.Versions{Harepost: b.Version, Commit: b.Revision, Go: b.Go}
 }
 
-// commandLine returns the command line for a report, with API keys redacted.
+// commandLine returns the command line for a report, without API keys and credentials in URLs.
 func commandLine(args []string) []string {
 	words := append([]string{"harepost"}, args...)
 	for i, word := range words {
@@ -85,6 +92,8 @@ func commandLine(args []string) []string {
 			words[i+1] = "…"
 		} else if strings.HasPrefix(word, "--api-key=") {
 			words[i] = "--api-key=…"
+		} else if strings.Contains(word, "://") {
+			words[i] = weburl.Mask(word)
 		}
 	}
 	return words

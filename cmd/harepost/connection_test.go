@@ -83,12 +83,12 @@ func TestPlainHTTPToTLSPortSuggestsHTTPS(t *testing.T) {
 // The base URL that the API's documentation shows ends in /v1.
 func TestURLMayEndInVersion(t *testing.T) {
 	t.Parallel()
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := httptest.NewServer(cmdtest.AsHarepost(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/v1/deliveries" && r.URL.Path != "/readyz" {
 			w.WriteHeader(http.StatusNotFound)
 		}
-		w.Write([]byte(`{"data":[]}`))
-	}))
+		w.Write([]byte(`{"data":[],"status":"ready"}`))
+	})))
 	defer server.Close()
 	for _, end := range []string{"", "/", "/v1", "/v1/", "//v1//"} {
 		if status, _, stderr := runHere(t, "deliveries", "list", "--api-key", "k", "--url", server.URL+end); status != exit.OK {

@@ -39,7 +39,7 @@ func TestCommandFailsWhenOutputIsLost(t *testing.T) {
 		"GET /v1/jobs":                {`200 {"data":[]}`},
 		"GET /v1/domains":             {`200 {"data":[]}`},
 	}}
-	server := httptest.NewServer(api)
+	server := httptest.NewServer(cmdtest.AsHarepost(api))
 	defer server.Close()
 	t.Setenv("HAREPOST_URL", server.URL)
 	t.Setenv("HAREPOST_API_KEY", "hp_live_test")
@@ -82,7 +82,7 @@ func TestCommandFailsWhenOutputIsLost(t *testing.T) {
 func TestListEndsWhenOutputFails(t *testing.T) {
 	const page = `200 {"data":[{"queue_id":"hr_1","target":"https://your-app.com/","method":"POST","status":"delivered","created_at":"2025-06-10T14:22:10Z","updated_at":"2025-06-10T14:22:12Z","attempts":1}],"next_cursor":"c1"}`
 	api := &cmdtest.CannedServer{ResponsesByRoute: map[string][]string{"GET /v1/deliveries?limit=100": {page}, "GET /v1/deliveries?cursor=c1&limit=100": {page}}}
-	server := httptest.NewServer(api)
+	server := httptest.NewServer(cmdtest.AsHarepost(api))
 	defer server.Close()
 	var errs bytes.Buffer
 	sh := &terminal.Shell{Ctx: t.Context(), In: strings.NewReader(""), Out: &fullDisk{writes: 2, err: syscall.ENOSPC}, Err: &errs}

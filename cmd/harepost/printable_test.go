@@ -7,6 +7,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // hidden holds characters that must be escaped before they reach a terminal.
@@ -21,7 +23,7 @@ func TestCommandsEscapeHiddenCharacters(t *testing.T) {
 	}
 	text := string(quoted)
 	summary := `{"queue_id":"hr_1","target":` + text + `,"method":"POST","status":` + text + `,"created_at":"2026-06-10T14:22:10Z","updated_at":"2026-06-10T14:22:10Z","attempts":1}`
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := httptest.NewServer(cmdtest.AsHarepost(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/v1/deliveries":
 			io.WriteString(w, `{"data":[`+summary+`],"next_cursor":null,"warnings":[`+text+`]}`)
@@ -31,7 +33,7 @@ func TestCommandsEscapeHiddenCharacters(t *testing.T) {
 			w.WriteHeader(http.StatusBadRequest)
 			io.WriteString(w, `{"error":`+text+`,"detail":`+text+`}`)
 		}
-	}))
+	})))
 	defer server.Close()
 	for _, args := range [][]string{
 		{"deliveries", "list"}, {"deliveries", "get", "hr_1"}, {"deliveries", "replay", "hr_2", "hr_3"}, {"send", "https://a.example/"}, {"domains", "list"},

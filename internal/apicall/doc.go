@@ -2,5 +2,5 @@
 //
 // It is the request loop of package client and of the command line's client for /api/v1. Each
 // supplies what differs between the APIs: how an error body is read, and which failures are
-// retried. It imports only the standard library, as client promises, and starts no goroutines.
+// retried. It needs no other module, as client promises, and starts no goroutines.
 package apicall

@@ -6,12 +6,20 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // ErrTooLarge means that a response body exceeded its limit.
 var ErrTooLarge = errors.New("response is too large")
+
+// ErrPath means that a request was not sent, because a name in its path would change that path.
+var ErrPath = errors.New(weburl.DotsRule)
 
 // NoResponse wraps an error that leaves the outcome unknown: the request may have arrived.
 type NoResponse struct{ Err error }
@@ -35,6 +43,11 @@ func (r Request) Start(ctx context.Context, h http.Client) (*http.Response, erro
 	if err != nil {
 		return nil, err
 	}
+	for name := range strings.SplitSeq(req.URL.EscapedPath(), "/") {
+		if weburl.ChangesPath(name) {
+			return nil, fmt.Errorf("the name %q %w", name, ErrPath)
+		}
+	}
 	if r.Body != nil {
 		req.Header.Set("Content-Type", cmp.Or(r.ContentType, "application/json"))
 	}
@@ -46,6 +59,12 @@ func (r Request) Start(ctx context.Context, h http.Client) (*http.Response, erro
 	// A redirect could leak the bearer or turn a POST into a GET.
 	h.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	resp, err := h.Do(req)
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		failed.URL = weburl.Mask(failed.URL) // net/http hides only the password
+		if errors.Is(err, ErrForeign) {
+			return nil, failed.Err // the transport has refused to send it
+		}
+	}
 	if err != nil {
 		return nil, NoResponse{err}
 	}

@@ -21,6 +21,22 @@ type CannedServer struct {
 
 // ServeHTTP writes the next response, which is scripted as a status, a space and JSON.
 func (c *CannedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	AsHarepost(http.HandlerFunc(c.serve)).ServeHTTP(w, r)
+}
+
+// AsHarepost makes a stand-in for the API pass the checks by which commands recognize a server.
+func AsHarepost(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Request-Id", "canned")
+		if r.URL.Path == "/v1/openapi.json" {
+			io.WriteString(w, `{"openapi":"3.1.0","info":{"title":"Harepost"}}`)
+			return
+		}
+		h.ServeHTTP(w, r)
+	})
+}
+
+func (c *CannedServer) serve(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -29,13 +29,13 @@ func Run(sh *terminal.Shell, grammar any, args []string, options ...kong.Option)
 	case errors.Is(err, errHelpShown):
 		err = nil
 	case err != nil:
-		err = exit.AsUsage(suggestCurrentNames(err))
+		err = exit.AsUsage(suggestTarget(suggestCurrentNames(err), args))
 	default:
 		err = kctx.Run(sh)
 	}
 	err = out.Result(err)
 	if err != nil && !exit.Silent(err) {
-		fmt.Fprintf(sh.Err, "harepost: %s\n", terminal.PrintableLines(err.Error()))
+		fmt.Fprintf(sh.Err, "harepost: %s\n", terminal.PrintableLines(maskArgs(err.Error(), args)))
 		if exit.StatusOf(err) == exit.Usage {
 			fmt.Fprintf(sh.Err, "Run \"%s --help\" for usage.\n", commandPath(parser.Model.Node, args))
 		}

@@ -26,7 +26,7 @@ import (
 // emptyBackupCmd returns a command whose server calls first and then sends a valid, empty backup.
 func emptyBackupCmd(t *testing.T, first func() error) *BackupCmd {
 	t.Helper()
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	server := httptest.NewServer(cmdtest.AsHarepost(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		err := first()
 		b, writeErr := backup.NewWriter(w, backup.Manifest{})
 		if writeErr == nil {
@@ -35,7 +35,7 @@ func emptyBackupCmd(t *testing.T, first func() error) *BackupCmd {
 		if err := errors.Join(err, writeErr); err != nil {
 			t.Error(err)
 		}
-	}))
+	})))
 	t.Cleanup(server.Close)
 	return &BackupCmd{AdminFlags: remote.AdminFlags{Flags: remote.Flags{URL: server.URL, Timeout: time.Minute}, AdminToken: "token"}}
 }
@@ -152,7 +152,7 @@ func TestIncompleteBackupLeavesNoFile(t *testing.T) {
 	}
 	for name, respond := range responses {
 		t.Run(name, func(t *testing.T) {
-			server := httptest.NewServer(respond)
+			server := httptest.NewServer(cmdtest.AsHarepost(respond))
 			defer server.Close()
 			dir := t.TempDir()
 			old := filepath.Join(dir, "old.tar")

@@ -2,11 +2,13 @@ package commands
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"os"
 	"strings"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // HealthCmd checks a server's readiness. It declares its own connection flags, because its default
@@ -49,6 +52,9 @@ func (c *HealthCmd) Run(sh *terminal.Shell) error {
 		return exit.With(exit.Usage, err)
 	}
 	resp, err := h.Do(req)
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		failed.URL = weburl.Mask(failed.URL)
+	}
 	if err != nil {
 		return exit.With(exit.Failed, fmt.Errorf("health: %w", err))
 	}
@@ -59,7 +65,11 @@ func (c *HealthCmd) Run(sh *terminal.Shell) error {
 	}
 	text := terminal.PrintableJSON(strings.TrimSpace(string(response)))
 	if resp.StatusCode != http.StatusOK {
-		return exit.With(exit.Failed, fmt.Errorf("health: %s is not ready: /readyz returned %s %s", base, resp.Status, terminal.Printable(text)))
+		return exit.With(exit.Failed, fmt.Errorf("health: %s is not ready: /readyz returned %s %s", weburl.Mask(base), resp.Status, terminal.Printable(text)))
+	}
+	var ready struct{ Status string }
+	if json.Unmarshal(response, &ready) != nil || ready.Status != "ready" {
+		return exit.With(exit.Failed, fmt.Errorf("health: the response of %s is not Harepost's: see --url", weburl.Mask(base)))
 	}
 	if !c.JSON {
 		text = readiness(response)
@@ -94,7 +104,7 @@ func readiness(response []byte) string {
 
 // HTTP returns the server's base URL and an HTTP client for it.
 func (c *HealthCmd) HTTP() (base string, h *http.Client, err error) {
-	to := remote.Flags{URL: c.URL, CAFile: c.CAFile, Timeout: c.Timeout}
+	to := remote.Flags{URL: c.URL, CAFile: c.CAFile, Timeout: c.Timeout, Unchecked: true}
 	if c.URL != "" {
 		return to.HTTP()
 	}

@@ -47,14 +47,14 @@ func TestSendKeepsBodyUnchanged(t *testing.T) {
 // sendAPI accepts every send.
 func sendAPI(t *testing.T, get http.HandlerFunc) *httptest.Server {
 	t.Helper()
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := httptest.NewServer(cmdtest.AsHarepost(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet {
 			get(w, r)
 			return
 		}
 		w.WriteHeader(http.StatusAccepted)
 		io.WriteString(w, `{"queue_id":"hr_1","status":"queued"}`)
-	}))
+	})))
 	t.Cleanup(server.Close)
 	return server
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/batchfile"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 func TestNumbersTextCombinesRanges(t *testing.T) {
@@ -65,7 +66,7 @@ func (a *batchAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // sendBatchFile runs `harepost send --batch` on in and returns the sends that the API accepted.
 func sendBatchFile(t *testing.T, api *batchAPI, in io.Reader, args ...string) (status int, sent, stdout, stderr string) {
 	t.Helper()
-	server := httptest.NewServer(api)
+	server := httptest.NewServer(cmdtest.AsHarepost(api))
 	defer server.Close()
 	var out, errs bytes.Buffer
 	status = run(&terminal.Shell{Ctx: t.Context(), In: in, Out: &out, Err: &errs}, append([]string{"send", "--batch", "-", "--url", server.URL, "--api-key", "hp_live_test"}, args...))
@@ -149,7 +150,7 @@ func TestSendBatchLimitsRequestSize(t *testing.T) {
 func TestSendBatchEndsWhenServerIsFull(t *testing.T) {
 	t.Parallel()
 	var requests atomic.Int64
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := httptest.NewServer(cmdtest.AsHarepost(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		n := requests.Add(1)
 		var results []string
@@ -162,7 +163,7 @@ func TestSendBatchEndsWhenServerIsFull(t *testing.T) {
 		}
 		w.WriteHeader(http.StatusAccepted)
 		fmt.Fprintf(w, `{"results":[%s]}`, strings.Join(results, ","))
-	}))
+	})))
 	defer server.Close()
 	var out, errs bytes.Buffer
 	in := strings.NewReader(strings.Repeat("{}\n", 10*batchfile.MaxRequestSends))
@@ -186,7 +187,7 @@ harepost: stopped: the server is temporarily refusing sends; resume with line 10
 func TestSendBatchNamesLinesWithoutResponse(t *testing.T) {
 	t.Parallel()
 	var requests atomic.Int64
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := httptest.NewServer(cmdtest.AsHarepost(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		if requests.Add(1) == 2 {
 			panic(http.ErrAbortHandler)
@@ -194,7 +195,7 @@ func TestSendBatchNamesLinesWithoutResponse(t *testing.T) {
 		results := strings.Repeat(`,{"queue_id":"hr_1","status":"queued"}`, bytes.Count(body, []byte("\n")))
 		w.WriteHeader(http.StatusAccepted)
 		fmt.Fprintf(w, `{"results":[%s]}`, results[1:])
-	}))
+	})))
 	defer server.Close()
 	var errs bytes.Buffer
 	in := strings.NewReader(strings.Repeat("{}\n", 3*batchfile.MaxRequestSends))
@@ -210,7 +211,7 @@ func TestSendBatchNamesLinesWithoutResponse(t *testing.T) {
 func TestSendBatchShowsWarnings(t *testing.T) {
 	t.Parallel()
 	var bodies []string
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := httptest.NewServer(cmdtest.AsHarepost(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		text, _ := io.ReadAll(r.Body)
 		bodies = append(bodies, r.Header.Get("Content-Type")+" "+string(text))
 		var sends []map[string]any
@@ -229,7 +230,7 @@ func TestSendBatchShowsWarnings(t *testing.T) {
 		}
 		w.WriteHeader(http.StatusAccepted)
 		fmt.Fprintf(w, `{"results":[%s]}`, strings.Join(results, ","))
-	}))
+	})))
 	defer server.Close()
 	f := func(text, sent, printed string) {
 		t.Helper()

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // TopCmd implements "harepost top".
@@ -82,7 +83,7 @@ func (c *TopCmd) once(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return c.Explain(err)
 	}
-	return api.Printf(sh.Out, "%s", topFrame(terminal.PainterFor(sh.Out), terminal.Width(sh.Out), c.URL, time.Now(), page.Data))
+	return api.Printf(sh.Out, "%s", topFrame(terminal.PainterFor(sh.Out), terminal.Width(sh.Out), weburl.Mask(c.URL), time.Now(), page.Data))
 }
 
 // refresh fetches and draws one frame. A temporary error is displayed instead of returned.
@@ -99,7 +100,7 @@ func (c *TopCmd) refresh(ctx context.Context, api *remote.Session, s *terminal.S
 		s.Draw(fmt.Sprintf("%s  %v\n", time.Now().Format(time.TimeOnly), explained))
 		return nil
 	}
-	s.Draw(topFrame(terminal.PainterFor(s.Out), terminal.Width(s.Out), c.URL, time.Now(), page.Data))
+	s.Draw(topFrame(terminal.PainterFor(s.Out), terminal.Width(s.Out), weburl.Mask(c.URL), time.Now(), page.Data))
 	return nil
 }
 

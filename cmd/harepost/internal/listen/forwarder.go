@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // forwardTimeout limits one forwarded request. It is slightly above the maximum attempt timeout.
@@ -38,7 +39,7 @@ type forwarder struct {
 func parseForward(text string) (*url.URL, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") || u.User != nil || u.Fragment != "" {
-		return nil, fmt.Errorf("--forward %q is not a URL like http://127.0.0.1:3000/webhook", text)
+		return nil, fmt.Errorf("--forward %q is not a URL like http://127.0.0.1:3000/webhook", weburl.Mask(text))
 	}
 	return u, nil
 }

@@ -14,7 +14,11 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
+	"github.com/harepost/harepost/internal/weburl"
 )
+
+// defaultURL repeats the default of Flags.URL.
+const defaultURL = "http://127.0.0.1:8080"
 
 // Flags holds the flags of every command that calls a server.
 type Flags struct {
@@ -25,6 +29,9 @@ type Flags struct {
 
 	// Prefix precedes "url" and "tls-ca" in messages, for a command that calls two servers.
 	Prefix string `kong:"-"`
+
+	// Unchecked means that the server need not be Harepost, because it gets no key of Harepost.
+	Unchecked bool `kong:"-"`
 }
 
 // UserAgent returns the User-Agent of the commands' requests.
@@ -84,7 +91,7 @@ func (c Flags) Dial(apiKey, adminToken string) (*Session, error) {
 		return nil, exit.Usagef("the API key has a line break or another control character in it: check HAREPOST_API_KEY or --api-key")
 	}
 	if err != nil {
-		return nil, exit.With(exit.Usage, err)
+		return nil, exit.Usagef("%w: --url names the server; %s", err, targetAdvice)
 	}
 	return &s, nil
 }
@@ -108,7 +115,11 @@ func (c Flags) HTTP() (base string, h *http.Client, err error) {
 	if dialer != nil {
 		t.DialContext, t.Proxy = dialer, nil
 	}
-	return base, &http.Client{Transport: t, Timeout: c.Timeout}, nil
+	h = &http.Client{Transport: t, Timeout: c.Timeout}
+	if c.isFromFlag() {
+		h.Transport = &guardedTransport{Transport: t, base: base, flag: "--" + c.Prefix + "url"}
+	}
+	return base, h, nil
 }
 
 // dialContext is the type of http.Transport.DialContext.
@@ -127,5 +138,5 @@ func (c Flags) endpoint() (base string, dialer dialContext, err error) {
 	case u.Host != "" && (u.Scheme == "http" || u.Scheme == "https"):
 		return strings.TrimRight(strings.TrimSuffix(strings.TrimRight(c.URL, "/"), "/v1"), "/"), nil, nil
 	}
-	return "", nil, exit.Usagef("--%surl %q is not a URL like http://127.0.0.1:8080, https://harepost.example or unix:///run/harepost.sock", c.Prefix, c.URL)
+	return "", nil, exit.Usagef("--%surl %q is not a URL like http://127.0.0.1:8080, https://harepost.example or unix:///run/harepost.sock", c.Prefix, weburl.Mask(c.URL))
 }

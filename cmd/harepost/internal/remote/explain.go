@@ -13,7 +13,9 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/internal/apicall"
 	"github.com/harepost/harepost/internal/syserr"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // Explain adds advice and an exit status to the error of an API call.
@@ -33,6 +35,8 @@ func (c Flags) Explain(err error) error {
 	switch {
 	case refused.Status == http.StatusUnauthorized:
 		err = fmt.Errorf("%w: %s", err, unauthorizedAdvice)
+	case refused.RequestID == "" && status != exit.Temporary && !c.Unchecked:
+		err = fmt.Errorf("%w (the response is not Harepost's; %s)", err, c.foreignAdvice())
 	case status == exit.Temporary && refused.RetryAfter > 0:
 		err = fmt.Errorf("%w; try again in %s", err, refused.RetryAfter)
 	}
@@ -45,6 +49,10 @@ func (c Flags) ExplainFor(kind, id string, err error) error {
 		err = fmt.Errorf("%s %s: %w", kind, id, err)
 	}
 	return c.Explain(err)
+}
+
+func (c Flags) foreignAdvice() string {
+	return "is the server at " + weburl.Mask(c.URL) + "? see --" + c.Prefix + "url"
 }
 
 const unauthorizedAdvice = "the server does not know this key or token, or it was revoked: check HAREPOST_API_KEY or HAREPOST_ADMIN_TOKEN; " +
@@ -62,15 +70,24 @@ func (c Flags) explainNoResponse(err error) error {
 	if errors.Is(err, context.Canceled) {
 		return exit.With(exit.Failed, exit.ErrInterrupted)
 	}
+	if wrong, ok := errors.AsType[*wrongServerError](err); ok {
+		return exit.With(exit.Usage, wrong)
+	}
+	if errors.Is(err, apicall.ErrPath) {
+		return exit.With(exit.Usage, err)
+	}
+	if errors.Is(err, apicall.ErrForeign) {
+		return exit.With(exit.Temporary, fmt.Errorf("%w (%s)", err, c.foreignAdvice()))
+	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return exit.With(exit.Temporary, fmt.Errorf("%s is not trusted: %w (for a private CA, set --%stls-ca or HAREPOST_CA_FILE)", c.URL, err, c.Prefix))
+		return exit.With(exit.Temporary, fmt.Errorf("%s is not trusted: %w (for a private CA, set --%stls-ca or HAREPOST_CA_FILE)", weburl.Mask(c.URL), err, c.Prefix))
 	}
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		hint := "is a server running there? see --" + c.Prefix + "url"
 		if c.mayBeHTTPS(e.Err) {
 			hint = "if the server uses TLS, --" + c.Prefix + "url must start with https://"
 		}
-		err = fmt.Errorf("no response from %s: %w (%s)", c.URL, e.Err, hint)
+		err = fmt.Errorf("no response from %s: %w (%s)", weburl.Mask(c.URL), e.Err, hint)
 	}
 	return exit.With(exit.Temporary, err)
 }

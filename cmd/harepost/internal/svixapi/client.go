@@ -13,10 +13,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/internal/apicall"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 const (
@@ -53,17 +55,14 @@ func (c *Client) Do(ctx context.Context, method, path string, in, out any) (json
 	}
 	var response []byte
 	err = apicall.Retry(ctx, c.retryDelay, new(int), func() (err error) {
-		response, err = c.try(ctx, req)
+		response, err = c.try(ctx, req, out)
 		return err
 	})
 	if err != nil {
 		return nil, cmp.Or(ctx.Err(), err)
 	}
-	if out == nil {
-		out = &struct{}{} // still require a JSON object
-	}
-	if err := json.Unmarshal(response, out); err != nil {
-		return nil, fmt.Errorf("%s %s: the response is not the API's JSON: %w", method, path, err)
+	if len(response) == 0 {
+		return json.RawMessage("{}"), nil
 	}
 	return response, nil
 }
@@ -90,8 +89,8 @@ func (c *Client) retryDelay(err error, n int) (time.Duration, bool) {
 	return delay, true
 }
 
-// try makes a request once.
-func (c *Client) try(ctx context.Context, req apicall.Request) ([]byte, error) {
+// try makes a request once, and decodes the response into out.
+func (c *Client) try(ctx context.Context, req apicall.Request, out any) ([]byte, error) {
 	resp, err := req.Start(ctx, *c.HTTP)
 	if err != nil {
 		return nil, err
@@ -101,11 +100,12 @@ func (c *Client) try(ctx context.Context, req apicall.Request) ([]byte, error) {
 	case errors.Is(err, apicall.ErrTooLarge):
 		return nil, err
 	case err != nil:
-		return nil, &url.Error{Op: req.Method, URL: req.URL, Err: err}
+		return nil, &url.Error{Op: req.Method, URL: weburl.Mask(req.URL), Err: err}
 	case resp.StatusCode < 200 || resp.StatusCode > 299:
 		return nil, newRefusal(resp, response)
-	case len(response) == 0 && req.Method != http.MethodGet:
-		return []byte("{}"), nil
+	}
+	if err := apicall.Decode(resp, response, out); err != nil {
+		return nil, fmt.Errorf("%s %s: %w", req.Method, strings.TrimPrefix(req.URL, c.Base), err)
 	}
 	return response, nil
 }

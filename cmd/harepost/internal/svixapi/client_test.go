@@ -39,7 +39,7 @@ func TestClientRetriesOnlyTemporaryFailures(t *testing.T) {
 	f := func(want string, minWait time.Duration, responses ...string) {
 		synctest.Test(t, func(t *testing.T) {
 			left, began := script(responses), time.Now()
-			err := left.client().Get(t.Context(), "/app", nil)
+			err := left.client().Get(t.Context(), "/app", new(map[string]any))
 			if waited := time.Since(began); !strings.Contains(fmt.Sprint(err), want) || len(left) > 0 || waited < minWait {
 				t.Errorf("%q: %v after %s with %q left; want %q after %s", responses, err, waited, left, want, minWait)
 			}

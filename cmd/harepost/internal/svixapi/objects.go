@@ -35,6 +35,7 @@ type Endpoint struct {
 	URL          string            `json:"url"`
 	Description  string            `json:"description"`
 	Disabled     bool              `json:"disabled"`
+	Restricted   bool              `json:"restricted,omitempty"` // only in Harepost
 	EventTypes   []string          `json:"eventTypes,omitempty"`
 	FilterTypes  []string          `json:"filterTypes,omitempty"` // older name of EventTypes
 	Channels     []string          `json:"channels,omitempty"`

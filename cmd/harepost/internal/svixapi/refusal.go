@@ -10,15 +10,16 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/internal/apicall"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // newRefusal describes a response other than 2xx.
 func newRefusal(resp *http.Response, body []byte) *client.Error {
 	e := &client.Error{Status: resp.StatusCode, Message: http.StatusText(resp.StatusCode), Detail: detailOf(body), Body: body}
 	if location := resp.Header.Get("Location"); location != "" {
-		e.Detail = "the redirect to " + location + " is not followed"
+		e.Detail = "the redirect to " + weburl.Mask(location) + " is not followed"
 	}
-	e.RetryAfter = apicall.RetryAfter(resp)
+	e.RetryAfter, e.RequestID = apicall.RetryAfter(resp), apicall.RequestID(resp)
 	return e
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // EndpointsCmd implements "harepost endpoints".
@@ -85,7 +86,10 @@ func printEndpointStatus(sh *terminal.Shell, e svixapi.Endpoint) {
 
 func printEndpoint(sh *terminal.Shell, e svixapi.Endpoint) {
 	printEndpointStatus(sh, e)
-	printField(sh, "target", redacted(e.URL))
+	printField(sh, "target", weburl.Mask(e.URL))
+	if e.Restricted {
+		printField(sh, "restricted", "to public addresses; lift it with `endpoints update --target URL --trust-target`")
+	}
 	printField(sh, "uid", e.UID)
 	printField(sh, "description", e.Description)
 	printField(sh, "event types", filterText(e.EventTypes))
@@ -106,11 +110,14 @@ type endpointsListCmd struct {
 func (c *endpointsListCmd) Run(sh *terminal.Shell) error {
 	return listing[svixapi.Endpoint]{
 		path:     c.appPath() + "/endpoint",
-		columns:  []string{"ID", "UID", "STATUS", "EVENT TYPES", "TARGET"},
-		optional: []string{"EVENT TYPES", "UID"},
+		columns:  []string{"ID", "UID", "STATUS", "REACH", "EVENT TYPES", "TARGET"},
+		optional: []string{"EVENT TYPES", "UID", "REACH"},
 		cells: func(p terminal.Painter, e svixapi.Endpoint) []terminal.Cell {
-			status := terminal.Painted(endpointStatus(e), p.Status)
-			return []terminal.Cell{cell(e.ID), cell(e.UID), status, cell(filterText(e.EventTypes)), cell(redacted(e.URL))}
+			status, reach := terminal.Painted(endpointStatus(e), p.Status), ""
+			if e.Restricted {
+				reach = "restricted"
+			}
+			return []terminal.Cell{cell(e.ID), cell(e.UID), status, cell(reach), cell(filterText(e.EventTypes)), cell(weburl.Mask(e.URL))}
 		},
 	}.print(sh, c.apiFlags, c.listFlags)
 }
@@ -152,6 +159,7 @@ func (c *endpointsGetCmd) Run(sh *terminal.Shell) error {
 type endpointsUpdateCmd struct {
 	endpointArgs  `embed:""`
 	Target        *string `name:"target" placeholder:"URL" help:"New URL of the endpoint."`
+	TrustTarget   bool    `name:"trust-target" help:"Lift the endpoint's restriction to public addresses, for the URL of --target. Review its headers first: a customer may have set them."`
 	endpointFlags `embed:""`
 	AllEventTypes bool `name:"all-event-types" xor:"types" help:"Remove the filter by event type."`
 	AllChannels   bool `name:"all-channels" xor:"channels" help:"Remove the filter by channel."`
@@ -159,11 +167,21 @@ type endpointsUpdateCmd struct {
 
 // Run changes the given fields.
 func (c *endpointsUpdateCmd) Run(sh *terminal.Shell) error {
+	switch {
+	case c.Target != nil:
+	case c.MayNameTarget():
+		return exit.Usagef("--url names the server, which would get your key: to change the endpoint's URL, write --target %[1]s; if this is the server, set HAREPOST_URL=%[1]s", weburl.Mask(c.URL))
+	case c.TrustTarget:
+		return exit.Usagef("--trust-target needs --target with the URL that you approve, because a customer can change the stored one")
+	}
 	f, err := c.fields(sh)
 	if err != nil {
 		return err
 	}
 	setField(f, "url", c.Target)
+	if c.TrustTarget {
+		f["trustUrl"] = true
+	}
 	if c.AllEventTypes {
 		f["eventTypes"] = nil
 	}
@@ -187,7 +205,7 @@ func (c *endpointsDeleteCmd) Run(sh *terminal.Shell) error {
 	if _, err := c.call(sh, http.MethodGet, c.endpointPath(), nil, &e); err != nil {
 		return err
 	}
-	if err := c.confirm(sh, "This would delete %s (%s) and drop its pending deliveries.", e.ID, redacted(e.URL)); err != nil {
+	if err := c.confirm(sh, "This would delete %s (%s) and drop its pending deliveries.", e.ID, weburl.Mask(e.URL)); err != nil {
 		return err
 	}
 	return show(sh, c.apiFlags, http.MethodDelete, svixapi.EndpointPath(string(c.App), e.ID), nil, say("%s is deleted", e.ID))

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -39,11 +38,3 @@ func printMetadata(sh *terminal.Shell, metadata map[string]string) {
 
 // filterText formats an endpoint's event types or channels.
 func filterText(list []string) string { return cmp.Or(strings.Join(list, ","), "all") }
-
-// redacted hides the password in a URL.
-func redacted(text string) string {
-	if u, err := url.Parse(text); err == nil && u.User != nil {
-		return u.Redacted()
-	}
-	return text
-}

@@ -71,7 +71,7 @@ type importServer struct {
 
 // Run imports, and prints the summary even if the import stops early.
 func (c *importSvixCmd) Run(sh *terminal.Shell) (err error) {
-	source := importServer{remote.Flags{URL: c.URL, CAFile: c.CAFile, Timeout: c.Timeout}, "source", c.Token, "--token"}
+	source := importServer{remote.Flags{URL: c.URL, CAFile: c.CAFile, Timeout: c.Timeout, Unchecked: true}, "source", c.Token, "--token"}
 	destination := importServer{
 		remote.Flags{URL: c.ToURL, CAFile: c.ToCAFile, Timeout: c.Timeout, Prefix: "to-"},
 		"destination", c.ToAPIKey, "--to-api-key (HAREPOST_API_KEY)",

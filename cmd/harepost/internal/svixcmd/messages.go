@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // MessagesCmd implements "harepost messages".
@@ -143,7 +144,7 @@ func (c *messagesEndpointsCmd) Run(sh *terminal.Shell) error {
 			if e.StatusText == "fail" && !e.NextAttempt.IsZero() {
 				e.StatusText = "sending" // as in the other lists
 			}
-			return []terminal.Cell{cell(e.ID), terminal.Painted(e.StatusText, p.Status), timeCell(e.NextAttempt), cell(e.WaitingFor), cell(redacted(e.URL))}
+			return []terminal.Cell{cell(e.ID), terminal.Painted(e.StatusText, p.Status), timeCell(e.NextAttempt), cell(e.WaitingFor), cell(weburl.Mask(e.URL))}
 		},
 	}.print(sh, c.apiFlags, c.listFlags)
 }

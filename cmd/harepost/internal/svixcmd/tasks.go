@@ -27,6 +27,7 @@ func (e endpointArgs) startTask(sh *terminal.Shell, route string, period periodF
 		body["until"] = until.UTC()
 	}
 	type task struct {
+		ID   string `json:"id"`
 		Data struct {
 			JobID string `json:"jobId"` // empty while a node runs release 0.2.0
 		} `json:"data"`

@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/textfile"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // A ref is an id, uid or name that becomes part of a path. An empty value, a slash or ".." could
@@ -23,7 +24,7 @@ type ref string
 // UnmarshalText parses the argument.
 func (r *ref) UnmarshalText(text []byte) error {
 	s := string(text)
-	if s == "" || s == "." || s == ".." || strings.ContainsAny(s, `/\`) {
+	if s == "" || weburl.ChangesPath(s) || strings.ContainsAny(s, `/\`) {
 		return fmt.Errorf("%q is not an id, uid or name", s)
 	}
 	*r = ref(s)

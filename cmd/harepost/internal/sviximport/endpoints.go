@@ -59,15 +59,13 @@ func (im *importer) readSource(ctx context.Context, app string, listed svixapi.E
 	if err != nil {
 		return nil, err
 	}
-	var script struct {
-		Enabled bool
-		Code    string
-	}
+	var script map[string]any // all its fields are optional
 	err = im.Source.Get(ctx, svixapi.EndpointPath(app, e.ID)+"/transformation", &script)
 	if svixapi.HasStatus(err, http.StatusBadRequest, http.StatusForbidden, http.StatusNotFound, http.StatusNotImplemented) {
 		return e, nil // the source does not offer transformations
 	}
-	e.transformed = script.Enabled && script.Code != ""
+	code, _ := script["code"].(string)
+	e.transformed = script["enabled"] == true && code != ""
 	return e, err
 }
 

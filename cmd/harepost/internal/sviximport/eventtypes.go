@@ -3,6 +3,7 @@ package sviximport
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -10,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/internal/apicall"
 )
 
 func (im *importer) copyEventTypes(ctx context.Context) error {
@@ -61,7 +63,7 @@ func (im *importer) ensureEventTypes(ctx context.Context, names []string) error 
 		ensure, _ := im.eventTypes.LoadOrStore(name, sync.OnceValue(func() error {
 			t := svixapi.EventType{Name: name, Archived: true}
 			err := im.Source.Get(ctx, svixapi.EventTypePath(name), &t) // it may be newer than the list
-			if err != nil && !svixapi.HasStatus(err, http.StatusNotFound) {
+			if err != nil && !svixapi.HasStatus(err, http.StatusNotFound) && !errors.Is(err, apicall.ErrPath) {
 				return fromSource("the event type "+name, err)
 			}
 			return im.copyEventType(ctx, t, false)

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/internal/apicall"
 )
 
 // Options configure an import.
@@ -69,7 +70,7 @@ func (im *importer) run(ctx context.Context) error {
 // probe checks a server's URL and token. It retries little, so that a mistake is reported quickly.
 func probe(ctx context.Context, server svixapi.Client) error {
 	server.Retries = min(server.Retries, 2)
-	return server.Get(ctx, "/app?limit=1", nil)
+	return server.Get(ctx, "/app?limit=1", new(svixapi.Page[svixapi.App]))
 }
 
 func (im *importer) copyApps(ctx context.Context) error {
@@ -137,7 +138,8 @@ func (im *importer) write(ctx context.Context, s Subject, path string, object an
 		_, err = im.Destination.Do(ctx, http.MethodPut, path, object, nil)
 	}
 	switch {
-	case svixapi.HasStatus(err, http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity):
+	case errors.Is(err, apicall.ErrPath),
+		svixapi.HasStatus(err, http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity):
 		im.fail(s, refused, err)
 		return false, nil
 	case err != nil:

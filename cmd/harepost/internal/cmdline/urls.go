@@ -1,0 +1,32 @@
+package cmdline
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/harepost/harepost/internal/weburl"
+)
+
+// suggestTarget adds advice to the error about a missing target, if the user has typed --url.
+func suggestTarget(err error, args []string) error {
+	isURLFlag := func(arg string) bool { return arg == "--url" || strings.HasPrefix(arg, "--url=") }
+	if strings.Contains(err.Error(), "<target>") && slices.ContainsFunc(args, isURLFlag) {
+		return fmt.Errorf("%w: --url names the server; give the target as an argument, without --url", err)
+	}
+	return err
+}
+
+// maskArgs hides the credentials of every URL among args that an error repeats, quoted or not.
+func maskArgs(text string, args []string) string {
+	for _, arg := range args {
+		if strings.HasPrefix(arg, "-") {
+			_, arg, _ = strings.Cut(arg, "=")
+		}
+		if masked := weburl.Mask(arg); masked != arg && strings.Contains(arg, "://") {
+			text = strings.NewReplacer(strconv.Quote(arg), strconv.Quote(masked), arg, masked).Replace(text)
+		}
+	}
+	return text
+}
