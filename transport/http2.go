@@ -31,10 +31,6 @@ const (
 	protocolHosts  = 32768 // cache size
 
 	http2Window = 64<<10 - 1 // body bytes that may be sent before the server asks for more
-
-	// http2FrameBytes bounds a frame, for which a connection keeps a buffer in each direction. By
-	// default a server could make both a megabyte.
-	http2FrameBytes = 16 << 10
 )
 
 var (
@@ -105,10 +101,11 @@ func (h *http2Conn) readBy(deadline time.Time) {
 // tlsConnKey is the context key for the connection that http2Client's dial function returns.
 type tlsConnKey struct{}
 
-// http2Client starts HTTP/2 on established TLS connections.
+// http2Client starts HTTP/2 on established TLS connections. It takes them for unencrypted ones,
+// because they are wrapped.
 var http2Client = &http.Transport{
-	DialTLSContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return ctx.Value(tlsConnKey{}).(*tls.Conn), nil
+	DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return &smallFrames{Conn: ctx.Value(tlsConnKey{}).(*tls.Conn)}, nil
 	},
 	Protocols:              http2Protocol(),
 	DisableCompression:     true,
@@ -120,13 +117,13 @@ var http2Client = &http.Transport{
 
 func http2Protocol() *http.Protocols {
 	p := new(http.Protocols)
-	p.SetHTTP2(true)
+	p.SetUnencryptedHTTP2(true)
 	return p
 }
 
 // startHTTP2 begins HTTP/2 on c, whose TLS handshake has selected it.
 func (c *conn) startHTTP2(ctx context.Context) error {
-	client, err := http2Client.NewClientConn(context.WithValue(ctx, tlsConnKey{}, c.tls), "https", "unused:443")
+	client, err := http2Client.NewClientConn(context.WithValue(ctx, tlsConnKey{}, c.tls), "http", "unused:80")
 	if err != nil {
 		return err
 	}
@@ -255,7 +252,7 @@ func (b *http2Body) Read(p []byte) (int, error) {
 	if len(b.rest) == 0 {
 		return 0, io.EOF
 	}
-	n := copy(p[:min(len(p), http2FrameBytes)], b.rest)
+	n := copy(p, b.rest)
 	if b.rest, b.read = b.rest[n:], time.Now(); len(b.rest) == 0 {
 		b.rest = nil // an empty slice would keep the payload alive
 	}
