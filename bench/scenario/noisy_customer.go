@@ -98,7 +98,7 @@ func (n *NoisyCustomer) Execute(ctx context.Context, s *bench.Session) error {
 
 // plan returns the plan for the company and the other customers beside noises, which may be none.
 func (n *NoisyCustomer) plan(s *bench.Session, system, variant string, noises []string) bench.Plan {
-	const connections = 64
+	connections := int(min(64, 4*n.Rate)) // the server closes one that waits long for its first request
 	traffic := Traffic{Lanes: Lanes{Accounts: 1, Hosts: 1}, Payload: n.Payload, Rate: load.ConstantRate(n.Rate)}
 	at := report.Load{Axis: "messages", Value: n.Rate, Unit: "/s", Variant: variant}
 	p := withMessages(traffic.plan(&n.Options, system, at, connections), n.Customers)
