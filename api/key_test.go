@@ -249,6 +249,9 @@ func TestPortalTokenNeverExceedsItsKey(t *testing.T) {
 		s.do("POST", endpoint+"/replay-missing", token, since).want(replayStatus)
 		s.do("DELETE", "/v1/keys/"+id, full, "").want(204)
 		s.do("GET", endpoint, token, "").want(401)
+		if c := s.newCall(parsedRequest(t, "GET "+endpoint, token, "")); c.Dialect.Identify(&c.HTTP.Request.Header).IsCustomer() {
+			t.Error("a token that has ended still uses its application's share")
+		}
 	}
 	// Rotating an unrestricted key does not end the links that customers have.
 	key, id := s.keyWith(full, `{"name":"backend"}`)

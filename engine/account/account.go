@@ -180,7 +180,7 @@ func (a *Account) Read(r *wire.Reader) {
 // Append appends the encoding of k.
 func (k *Key) Append(dst []byte) []byte {
 	version := byte(keyVersion)
-	if !k.KeyOptions.IsZero() {
+	if !k.IsPlain() {
 		version = optionsKeyVersion
 	}
 	dst = append(dst, version)

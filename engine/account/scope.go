@@ -41,9 +41,9 @@ func (o *KeyOptions) Restricted() bool {
 	return o.Scope != ScopeFull || o.NoPayloads || !o.ExpiresAt.IsZero()
 }
 
-// IsZero reports whether the key has neither a name nor a restriction, so that every release can
+// IsPlain reports whether the key has neither a name nor a restriction, so that every release can
 // read it.
-func (o *KeyOptions) IsZero() bool { return o.Name == "" && !o.Restricted() }
+func (o *KeyOptions) IsPlain() bool { return o.Name == "" && !o.Restricted() }
 
 func (o *KeyOptions) append(dst []byte) []byte {
 	dst = append(wire.AppendString(dst, o.Name), byte(o.Scope))
@@ -52,7 +52,7 @@ func (o *KeyOptions) append(dst []byte) []byte {
 
 func (o *KeyOptions) read(r *wire.Reader) {
 	*o = KeyOptions{Name: r.String(), Scope: Scope(r.Byte()), NoPayloads: r.Bool(), ExpiresAt: readOptionalTime(r)}
-	if o.Scope > ScopeBackup || o.IsZero() {
+	if o.Scope > ScopeBackup || o.IsPlain() {
 		r.Fail()
 	}
 }

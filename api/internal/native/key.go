@@ -80,7 +80,7 @@ func (h *Handlers) guardNewKey(c *web.Call, next web.Handler) error {
 	if json.Unmarshal(c.HTTP.Response.Body(), &created) == nil && created.Scope != "" {
 		return nil
 	}
-	if k, err := h.parseKeyRequest(c, keyScopes); err == nil && k.IsZero() {
+	if k, err := h.parseKeyRequest(c, keyScopes); err == nil && k.IsPlain() {
 		return nil
 	}
 	c.HTTP.Response.ResetBody()

@@ -225,19 +225,24 @@ func (t *Tokens) customerGrant(v *verifiedToken) (engine.AccountID, rest.Grant, 
 	return a, g, nil
 }
 
-// payerOf returns the payer of a token's memory and connections, and the caller's kind and largest
-// possible scope. It authorizes nothing and writes nothing. The payer is anonymous for a missing
-// application, or an organization without an account.
+// payerOf returns the payer of a token's memory and connections, and its caller. It authorizes
+// nothing and writes nothing. The payer is anonymous for a missing application, or an organization
+// without an account.
 func (t *Tokens) payerOf(token []byte) (p conns.Payer, caller web.Caller, err error) {
 	v, k, err := t.authenticate(token, t.env.Engine.Now())
 	if v == nil {
 		return conns.Payer{Account: k.Account}, web.CallerOf(&k), err
 	}
 	if v.IsApp() {
-		if p.Account, _, err = t.customerGrant(v); p != conns.Anonymous {
-			p.App = v.App
+		a, _, err := t.customerGrant(v)
+		if err == nil {
+			caller, err = t.customerOf(a, v)
 		}
-		return p, web.Caller{Kind: web.PortalToken, Scope: web.Full}, err
+		if err == nil && a != 0 { // a token that has ended must not use up its application's share
+			p = conns.Payer{Account: a, App: v.App}
+		}
+		caller.Kind = web.PortalToken
+		return p, caller, err
 	}
 	p.Account, _ = t.accountOf(v, false) // the request itself reports a failure
 	return p, web.Caller{Kind: web.OrgToken, Scope: web.Full}, nil

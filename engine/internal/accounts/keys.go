@@ -136,7 +136,7 @@ func (s *Service) checkOptions(o *account.KeyOptions, scopes ...account.Scope) e
 		return &fanout.FieldError{Field: "expires_at", Reason: fmt.Sprintf("it is %s, and must be between the server's time, %s, and the year 9999",
 			o.ExpiresAt.Format(time.RFC3339), s.core.TrustedNow().UTC().Format(time.RFC3339))}
 	}
-	if o.IsZero() {
+	if o.IsPlain() {
 		return nil
 	}
 	return s.core.RequireProtocol(protocol.Views, "keys with a name or a restriction")
