@@ -26,6 +26,7 @@ func (e *Engine) maintain() {
 			e.core.WithState(func(st *state.State) { e.quota.Check(st, checkInterval) })
 			e.gate.Tidy()
 			e.upgradeFanOut()
+			e.trail.StartIfDue()
 		case <-retain:
 			if e.core.IsLeader() {
 				e.core.WithState(e.retention.DropExpired)

@@ -36,9 +36,11 @@ const (
 	OrgTokenIssued        Action = "org_token.issued"
 	OperatorTokenCreated  Action = "operator_token.created"
 	OperatorTokenRevoked  Action = "operator_token.revoked"
+	AdminTokenReplaced    Action = "admin_token.replaced"
 	BackupTaken           Action = "backup.taken"
 	ScrubStarted          Action = "scrub.started"
 	LeadershipTransferred Action = "node.leadership_transferred"
+	NodeAdded             Action = "node.added"
 	NodeRemoved           Action = "node.removed"
 	TrailStarted          Action = "audit.started"
 )
@@ -50,7 +52,7 @@ var Actions = []Action{
 	AppCreated, AppUpdated, AppDeleted, EndpointCreated, EndpointUpdated, EndpointSecretRotated, EndpointDeleted,
 	EventTypeCreated, EventTypeUpdated, EventTypeDeleted, MessageExpunged, AttemptExpunged,
 	PortalTokenIssued, PortalTokensRevoked, OrgTokenIssued, OperatorTokenCreated, OperatorTokenRevoked,
-	BackupTaken, ScrubStarted, LeadershipTransferred, NodeRemoved, TrailStarted,
+	AdminTokenReplaced, BackupTaken, ScrubStarted, LeadershipTransferred, NodeAdded, NodeRemoved, TrailStarted,
 }
 
 // Subject returns the part of the name before the dot.

@@ -62,15 +62,16 @@ func (c Changes) Has(fields ...string) bool {
 	return slices.ContainsFunc(c, func(change Change) bool { return slices.Contains(fields, change.Field) })
 }
 
-// MaxMergedValues is how many values of one field a merged entry keeps.
-const MaxMergedValues = 8
+// MaxMergedURLs is how many values of the field "url" a merged entry keeps.
+const MaxMergedURLs = 8
 
-// After returns the earlier changes followed by c. Of each field it keeps the latest changes that
-// have set different values.
+// After returns the earlier changes followed by c. It keeps the latest change of each field, and of
+// the URL the latest that have set different values.
 func (c Changes) After(earlier Changes) (merged Changes) {
 	kept := make(map[string][]string)
 	for _, change := range slices.Backward(slices.Concat(earlier, c)) {
-		if values := kept[change.Field]; len(values) < MaxMergedValues && !slices.Contains(values, change.To) {
+		values := kept[change.Field]
+		if values == nil || change.Field == "url" && len(values) < MaxMergedURLs && !slices.Contains(values, change.To) {
 			kept[change.Field], merged = append(values, change.To), append(merged, change)
 		}
 	}

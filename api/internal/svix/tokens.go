@@ -2,6 +2,7 @@ package svix
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"errors"
 	"sync/atomic"
@@ -132,12 +133,12 @@ func (t *Tokens) authenticate(token []byte, now time.Time) (v *verifiedToken, k 
 }
 
 // accountOf returns the account of a token's organization, or fanout.ErrNotFound.
-func (t *Tokens) accountOf(v *verifiedToken, create bool) (engine.AccountID, error) {
+func (t *Tokens) accountOf(ctx context.Context, v *verifiedToken, create bool) (engine.AccountID, error) {
 	a := engine.AccountID(v.account.Load())
 	if _, err := t.env.Engine.Account(t.env.Context, a); err == nil {
 		return a, nil
 	}
-	a, err := t.env.Engine.Catalog().AccountOfOrg(t.env.Context, v.Org, create)
+	a, err := t.env.Engine.Catalog().AccountOfOrg(ctx, v.Org, create)
 	if err == nil && a == engine.OperatorAccount {
 		err = fanout.ErrNotFound // see authenticate
 	}
@@ -164,7 +165,7 @@ func (t *Tokens) grant(c *rest.Call, token []byte) error {
 		return err
 	default:
 		c.Caller = web.Caller{Kind: web.OrgToken, Scope: web.Full}
-		if c.Account, err = t.accountOf(v, true); errors.Is(err, fanout.ErrNotFound) {
+		if c.Account, err = t.accountOf(c.Context, v, true); errors.Is(err, fanout.ErrNotFound) {
 			err = rest.ErrInvalidToken // it was issued for an account that has been deleted
 		}
 	}
@@ -209,7 +210,7 @@ func (t *Tokens) customerGrant(v *verifiedToken) (engine.AccountID, rest.Grant, 
 		g.Access |= rest.Capabilities[name]
 	}
 	var app fanout.App
-	a, err := t.accountOf(v, false)
+	a, err := t.accountOf(t.env.Context, v, false)
 	if err == nil {
 		app, err = t.env.Engine.Catalog().App(t.env.Context, a, fanout.AppPrefix.Format(v.App))
 	}
@@ -244,6 +245,6 @@ func (t *Tokens) payerOf(token []byte) (p conns.Payer, caller web.Caller, err er
 		caller.Kind = web.PortalToken
 		return p, caller, err
 	}
-	p.Account, _ = t.accountOf(v, false) // the request itself reports a failure
+	p.Account, _ = t.accountOf(t.env.Context, v, false) // the request itself reports a failure
 	return p, web.Caller{Kind: web.OrgToken, Scope: web.Full}, nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/internal/audit"
 )
 
 // The admin token can create operator tokens and API keys of the operator's account, so these must
@@ -52,7 +53,11 @@ func (s *Service) bindOperatorKeys(ctx context.Context, term uint64, token strin
 		// The old fingerprint is deleted last, so that the work resumes after a crash.
 		keys := slices.DeleteFunc(records, isFingerprint)
 		for _, k := range append(keys, old) {
-			if err := s.core.Propose(ctx, term, command.AppendRevokeKey(nil, core.OperatorAccount, k.ID)); err != nil {
+			e := describeKey(s.view(&k), false)
+			if isFingerprint(k) {
+				e = audit.OfServer(audit.AdminTokenReplaced, "")
+			}
+			if err := s.core.ProposeChange(ctx, term, command.AppendRevokeKey(nil, core.OperatorAccount, k.ID), e); err != nil {
 				return fmt.Errorf("engine: revoke %s of the operator's account: %w", k.ID, err)
 			}
 			s.lastUse.m.Delete(k.ID)

@@ -15,6 +15,22 @@ func describeNewAccount(a *account.Account, firstKey string) *audit.Entry {
 	return e
 }
 
+// describeKey returns the audit entry of the creation or revocation of a key or an operator token.
+func describeKey(k Key, created bool) *audit.Entry {
+	owner, creation, action := k.Account, audit.KeyCreated, audit.KeyRevoked
+	if k.Operator {
+		owner, creation, action = 0, audit.OperatorTokenCreated, audit.OperatorTokenRevoked
+	}
+	if !created {
+		return audit.New(owner, action, k.ID.String(), k.Name)
+	}
+	e := audit.New(owner, creation, k.ID.String(), k.Name)
+	e.Changes.Value("scope", "", k.Scope)
+	e.Changes.Value("payloads", true, !k.NoPayloads)
+	e.Changes.Value("expires_at", "", k.ExpiresAt)
+	return e
+}
+
 // describeAccount returns the audit entry of an update, or nil if nothing has changed.
 func describeAccount(old, a *account.Account) *audit.Entry {
 	if old.Secrets[0].Text != a.Secrets[0].Text {

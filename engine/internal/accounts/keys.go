@@ -153,7 +153,7 @@ func (s *Service) addKey(ctx context.Context, k *account.Key, text string, isKin
 	if len(s.list(k.Account, isKind)) >= s.opts.KeysPerAccount {
 		return Key{}, "", fmt.Errorf("%w: "+tooMany, core.ErrTooMany, s.opts.KeysPerAccount)
 	}
-	if err := s.core.Propose(ctx, term, command.AppendCreateKey(nil, k)); err != nil {
+	if err := s.core.ProposeChange(ctx, term, command.AppendCreateKey(nil, k), describeKey(s.view(k), true)); err != nil {
 		return Key{}, "", err
 	}
 	return s.view(k), text, nil
@@ -183,7 +183,7 @@ func (s *Service) revoke(ctx context.Context, a account.ID, id account.KeyID, is
 		!slices.ContainsFunc(keys, func(k Key) bool { return k.ID != id && !k.Restricted() }) {
 		return ErrLastKey
 	}
-	if err := s.core.Propose(ctx, term, command.AppendRevokeKey(nil, a, id)); err != nil {
+	if err := s.core.ProposeChange(ctx, term, command.AppendRevokeKey(nil, a, id), describeKey(keys[i], false)); err != nil {
 		return err
 	}
 	s.lastUse.m.Delete(id)

@@ -27,8 +27,10 @@ func (s *Service) SetRelay(r Relay) { s.relay.Store(&r) }
 // Note records an act that has no command, on any node. It waits a few seconds at most. If it cannot
 // store the entry, it logs it, and Run tries again.
 func (s *Service) Note(ctx context.Context, e *audit.Entry) {
-	e.Actor, _ = audit.ActorOf(ctx)
-	s.startIfHarmless(nil)
+	var hasActor bool
+	if e.Actor, hasActor = audit.ActorOf(ctx); hasActor {
+		s.startIfHarmless(nil)
+	}
 	// Portal tokens can be many. They must neither use up a full disk's reserve nor fill the queue.
 	if !s.IsRecording() || isLimited(e) && s.opts.DiskShort() {
 		s.logInstead(e)

@@ -2,6 +2,7 @@ package trail
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
@@ -26,9 +27,10 @@ type Service struct {
 	core *core.Core
 	opts Options
 
-	apps    keylock.Locks[appKey] // held from reading an application's allowance until the commit
-	relay   atomic.Pointer[Relay]
-	waiting chan *audit.Entry // to Run
+	apps     keylock.Locks[appKey] // held from reading an application's allowance until the commit
+	startDue atomic.Bool           // see StartIfDue
+	relay    atomic.Pointer[Relay]
+	waiting  chan *audit.Entry // to Run
 
 	stored, merged, logged *metrics.Counter
 }
@@ -75,7 +77,18 @@ func (s *Service) startIfHarmless(cmd []byte) {
 	accounts, _ := st.Directory().AccountsAfter(core.OperatorAccount, 1)
 	kind, _, _ := command.Parse(cmd) // a note has no command
 	if len(accounts) == 0 || kind == command.KindRecords || s.hasRecords() {
-		_, _ = s.core.TryProtocol(protocol.Views) // the change itself meets the same error
+		s.startDue.Store(true)
+	}
+	s.StartIfDue()
+}
+
+// StartIfDue repeats a start that has met a node whose release was not known yet, as in the first
+// moments of a new cluster. The maintenance loop calls it.
+func (s *Service) StartIfDue() {
+	if s.startDue.Load() {
+		err := s.core.RequireProtocol(protocol.Views, "") // a change meets any other error itself
+		unknown, mixed := errors.AsType[*core.UpgradeError](err)
+		s.startDue.Store(mixed && unknown.Unheard)
 	}
 }
 

@@ -183,6 +183,9 @@ func (m *Membership) addNode(ctx context.Context, r Consensus, h *Hello) (joinRe
 		return notJoined(false, "node %s could not be added: %v", h.NodeID, err), nil
 	}
 	m.o.Logger.Info("added a node to the cluster", "node", h.NodeID, "address", h.Address, "index", f.Index())
+	if m.o.Added != nil {
+		m.o.Added(h.NodeID, h.Address)
+	}
 	return joinResponse{ClusterID: me.ClusterID, Since: f.Index()}, nil
 }
 

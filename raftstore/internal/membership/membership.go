@@ -100,6 +100,9 @@ type MembershipOptions struct {
 	// reject its identity. The process should exit.
 	Stopped func(error)
 
+	// Added, if not nil, is called on the leader when it has added a node. The node waits for it.
+	Added func(id, address string)
+
 	// CallTimeout bounds a call. Default 2 s. ProbeTimeout bounds the call that asks which node is
 	// running at an address. Default 1 s.
 	CallTimeout, ProbeTimeout time.Duration

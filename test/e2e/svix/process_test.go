@@ -35,11 +35,13 @@ func startProcess(t *testing.T, dir string, flags ...string) *harness.Server {
 }
 
 // run runs a command of the program, which must succeed.
-func run(t *testing.T, args ...string) {
+func run(t *testing.T, args ...string) (output string) {
 	t.Helper()
-	if out, err := exec.CommandContext(cmdtest.Context(t), harnesstest.Program(t), args...).CombinedOutput(); err != nil {
+	out, err := exec.CommandContext(cmdtest.Context(t), harnesstest.Program(t), args...).CombinedOutput()
+	if err != nil {
 		t.Fatalf("harepost %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
+	return string(out)
 }
 
 // A load sends numbered messages to an application with three endpoints. Like a client library, it

@@ -16,6 +16,7 @@ import (
 	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/raftstore"
 )
 
@@ -40,12 +41,21 @@ type clusterNode struct {
 
 	stopped chan error                              // receives the reason if the cluster rejects this node; capacity 1
 	peers   atomic.Pointer[fasthttp.RequestHandler] // nil until the API is created
+	trail   *engine.AuditTrail                      // set before the membership starts
 }
 
 // start starts managing the membership. Call it once raft runs.
 func (c *clusterNode) start(e *engine.Engine) {
+	c.trail = e.AuditTrail()
 	c.members.RequireCommands(e.RequiredProtocol)
 	c.members.Start(c.node.Consensus(), e.FitToLead)
+}
+
+// noteAdded records a new node in the audit trail.
+func (c *clusterNode) noteAdded(id, address string) {
+	e := audit.OfServer(audit.NodeAdded, id)
+	e.Changes.Add("address", "", address)
+	c.trail.Note(context.Background(), e)
 }
 
 // leave stops managing the membership. Call it before closing the engine, which stops raft.

@@ -91,6 +91,7 @@ func (c *clusterNode) open(ctx context.Context, srv *Server) (err error) {
 		Address: address, API: srv.advertisedAPI(), Version: version.Read().Version,
 		Join: cfg.Join, Expect: cfg.BootstrapExpect, Token: cfg.joinToken,
 		Stopped: func(err error) { c.stopped <- err },
+		Added:   c.noteAdded,
 		Logger:  log,
 	})
 	if err != nil {

@@ -1,0 +1,39 @@
+package command
+
+import (
+	"bytes"
+	"reflect"
+	"testing"
+)
+
+func TestCommandWithAttachedRecordsKeepsItsKindAndPayload(t *testing.T) {
+	attached := []Records{{Account: 7}, {Account: ServerAccount}}
+	attached[0].Put([]byte("key"), []byte("value"))
+	attached[1].DeleteRange([]byte("a"), []byte("b"))
+	for _, inner := range [][]byte{AppendDeleteAccount(nil, 7, 1), AppendRevokeKey(nil, 7, 1)} {
+		cmd := AppendAttached(nil, inner, attached)
+		kind, r, err := Parse(cmd)
+		if err != nil || kind != Kind(inner[1]) || !bytes.Equal(r.Rest(), inner[2:]) || Alone(cmd) != Alone(inner) {
+			t.Errorf("kind %d is parsed as %d with %x, alone %v: %v", inner[1], kind, r.Rest(), Alone(cmd), err)
+		}
+		if got, err := ReadAttached(cmd); err != nil || !reflect.DeepEqual(got, attached) {
+			t.Errorf("attached: %v, %v", got, err)
+		}
+		if _, err := ReadAttached(cmd[:len(cmd)-1]); err == nil {
+			t.Error("truncated records are accepted")
+		}
+		if _, _, err := Parse(AppendAttached(nil, cmd, nil)); err == nil {
+			t.Error("a nested command is accepted, whose records would be lost")
+		}
+	}
+}
+
+func FuzzAttached(f *testing.F) {
+	f.Add(AppendAttached(nil, AppendRevokeKey(nil, 7, 1), []Records{{7, []RecordChange{{PutRecord, []byte("k"), []byte("v")}}}}))
+	f.Fuzz(func(t *testing.T, cmd []byte) {
+		attached, err := ReadAttached(cmd)
+		if err == nil && hasAttached(cmd) && !bytes.Equal(AppendAttached(nil, bare(cmd), attached), cmd) {
+			t.Errorf("%x is accepted, but is not what the encoder writes", cmd)
+		}
+	})
+}

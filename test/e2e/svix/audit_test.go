@@ -1,0 +1,101 @@
+package svix
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/test/svixuser"
+)
+
+// operate runs a command against a node with the admin token.
+func operate(t *testing.T, n *harness.Server, args ...string) string {
+	t.Helper()
+	return run(t, append(args, "--url", n.URL(), "--admin-token", svixuser.AdminToken)...)
+}
+
+// auditedActions returns the actions that a node lists, newest first.
+func auditedActions(t *testing.T, n *harness.Server, flags ...string) (actions []string) {
+	t.Helper()
+	for line := range strings.Lines(operate(t, n, append([]string{"audit", "list", "--all-accounts", "--json"}, flags...)...)) {
+		var e client.AuditEntry
+		if json.Unmarshal([]byte(line), &e) == nil { // the other lines are notices
+			actions = append(actions, e.Action)
+		}
+	}
+	return actions
+}
+
+func TestBackupsOfFollowersAreAudited(t *testing.T) {
+	t.Parallel()
+	c, ctx := startCluster(t, harnesstest.Program(t)), cmdtest.Context(t)
+	leader, followers := c.roles()
+	c.org(followers[0]).NewApp()
+	must.NoError(t, c.CaughtUp(ctx))
+	await := func(n *harness.Server, action string, count int) {
+		t.Helper()
+		svixuser.WaitFor(t, action, func() bool { return len(auditedActions(t, n, "--action", action)) == count })
+	}
+	operate(t, followers[0], "backup", filepath.Join(t.TempDir(), "first.tar"))
+	await(followers[1], "backup", 1)
+
+	leader.Kill()
+	followers[1].Kill()
+	operate(t, followers[0], "backup", filepath.Join(t.TempDir(), "second.tar"))
+	must.NoError(t, c.Start(ctx))
+	await(followers[0], "backup", 2)
+
+	added, err := c.Add("n4")
+	must.NoError(t, err)
+	must.NoError(t, c.Start(ctx, added))
+	await(added, "node.added", 1)
+
+	_, followers = c.roles()
+	c.lead(followers[0])
+	svixuser.WaitFor(t, "the transfer's entry", func() bool { return len(auditedActions(t, leader, "--action", "node.leadership_transferred")) > 0 })
+	table := operate(t, leader, "audit", "list", "--all-accounts", "--action", "backup", "--limit", "1")
+	if strings.Count(table, "backup.taken") != 1 || !strings.Contains(table, "admin_token  127.0.0.1") {
+		t.Errorf("the table is\n%s", table)
+	}
+	c.stopAndCheck()
+}
+
+func TestUpgradedClusterCanGoBackUntilTrailIsStarted(t *testing.T) {
+	t.Parallel()
+	old, current, ctx := harnesstest.Released(t, "0.2.0"), harnesstest.Program(t), cmdtest.Context(t)
+	c := startCluster(t, old)
+	account, err := c.Nodes[0].CreateAccount(ctx, "shop")
+	must.NoError(t, err)
+	api := svixuser.APIAt(t, c.Nodes[0].Address, account.APIKey).Root()
+	api.Retry503 = true
+	install := func(program string, nodes ...*harness.Server) {
+		t.Helper()
+		for _, n := range nodes {
+			must.NoError(t, n.Stop(ctx))
+			n.Program = []string{program}
+			must.NoError(t, c.Start(ctx, n))
+			harnesstest.InjectDelay(electionTimeout) // a node refuses votes just after its start
+		}
+		c.lead(c.Nodes[0])
+		api.Delete("/v1/keys/" + api.Post("/v1/keys", `{}`).Is(201).Text("id")).Is(204)
+	}
+	install(current, c.Nodes[0])
+	api.Admin().Post("/v1/audit/start", `{}`).Is(409)
+	install(current, c.Nodes[1:]...)
+	operate(t, c.Nodes[1], "backup", filepath.Join(t.TempDir(), "backup.tar"))
+	api.Admin().Get("/v1/audit").Is(200).Has(`{"data":[],"recording":false}`)
+
+	install(old, c.Nodes...)
+	install(current, c.Nodes...)
+	svixuser.WaitFor(t, "the trail's start", func() bool { return api.Admin().Post("/v1/audit/start", `{}`).Status == 204 })
+	operate(t, c.Nodes[1], "audit", "start")
+	api.Post("/v1/keys", `{}`).Is(201)
+	must.Equal(t, "the newest action", auditedActions(t, c.Nodes[2])[0], "key.created")
+	c.stopAndCheck()
+}
