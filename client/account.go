@@ -140,34 +140,3 @@ func (c *Client) RotateSigningSecret(ctx context.Context, overlap time.Duration)
 	in := map[string]int64{"overlap_seconds": int64(overlap / time.Second)}
 	return decoded[Rotation](ctx, c.do, http.MethodPost, "/v1/signing-secret/rotate", in)
 }
-
-// A Key is an API key of the account, without its secret part.
-type Key struct {
-	ID         string     `json:"id"`
-	Prefix     string     `json:"prefix"` // its first characters
-	CreatedAt  time.Time  `json:"created_at"`
-	LastUsedAt *time.Time `json:"last_used_at,omitempty"`
-}
-
-// A NewKey is a newly created API key. Its secret is shown only this once.
-type NewKey struct {
-	Key
-	APIKey string `json:"api_key"`
-}
-
-// Keys lists the account's keys.
-func (c *Client) Keys(ctx context.Context) ([]Key, error) {
-	var list struct{ Data []Key }
-	err := c.do(ctx, http.MethodGet, "/v1/keys", nil, &list)
-	return list.Data, err
-}
-
-// CreateKey creates an additional API key for the account.
-func (c *Client) CreateKey(ctx context.Context) (NewKey, error) {
-	return decoded[NewKey](ctx, c.do, http.MethodPost, "/v1/keys", nil)
-}
-
-// DeleteKey revokes the key with the given id.
-func (c *Client) DeleteKey(ctx context.Context, id string) error {
-	return c.do(ctx, http.MethodDelete, "/v1/keys/"+url.PathEscape(id), nil, nil)
-}

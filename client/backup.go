@@ -16,9 +16,10 @@ import (
 var ErrBackupIncomplete = errors.New("backup is incomplete")
 
 // Backup writes a consistent copy of the server's data to w, as a tar stream for "harepost
-// restore". It requires Options.AdminToken. Options.Timeout limits the wait for the response to
-// start; after that only ctx applies. Backup checks that the archive is complete, and "harepost
-// check" verifies its contents. It returns ErrConflict while another backup runs.
+// restore". It requires Options.AdminToken, which may be a token with ScopeBackup. Options.Timeout
+// limits the wait for the response to start; after that only ctx applies. Backup checks that the
+// archive is complete, and "harepost check" verifies its contents. It returns ErrConflict while
+// another backup runs.
 func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 	if err := c.backup(ctx, w); err != nil {
 		if _, responded := errors.AsType[*Error](err); responded {

@@ -24,7 +24,8 @@ var ErrResponseTooLarge = apicall.ErrTooLarge
 // Options configure a Client. The zero value is valid.
 type Options struct {
 	// AdminToken authenticates operator calls: account management, cluster calls and Backup.
-	// Without it, only CreateAccount works among them, and only if sign-up is open.
+	// Without it, only CreateAccount works among them, and only if sign-up is open. An operator
+	// token may stand here, for the calls that its scope allows.
 	AdminToken string
 
 	// Timeout limits one request, from the dial to the end of the response. Default 30 s. If

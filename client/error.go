@@ -15,7 +15,7 @@ import (
 var (
 	ErrInvalid      = errors.New("invalid request")      // 400
 	ErrUnauthorized = errors.New("unauthorized")         // 401: key or token missing or wrong
-	ErrForbidden    = errors.New("forbidden")            // 403: domain not verified, or account suspended
+	ErrForbidden    = errors.New("forbidden")            // 403: insufficient scope, domain not verified, or account suspended
 	ErrNotFound     = errors.New("not found")            // 404: unknown, or owned by another account
 	ErrConflict     = errors.New("conflict")             // 409: not allowed in the current state
 	ErrTooLarge     = errors.New("request is too large") // 413

@@ -39,6 +39,8 @@ func TestRealServerUnderstandsEveryCall(t *testing.T) {
 	}
 
 	t.Run("secret and keys", func(t *testing.T) { checkSecrets(t, c, made) })
+	t.Run("restricted keys", func(t *testing.T) { checkRestrictedKeys(t, c) })
+	t.Run("operator tokens", func(t *testing.T) { checkOperatorTokens(t, operator) })
 	t.Run("domains", func(t *testing.T) { checkDomains(t, c) })
 	t.Run("deliveries", func(t *testing.T) { checkDeliveries(t, c) })
 	t.Run("jobs", func(t *testing.T) { checkJobs(t, c) })
