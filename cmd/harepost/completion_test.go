@@ -36,6 +36,8 @@ func TestCompletionMatchesParser(t *testing.T) {
 	f("success fail", "messages", "attempts", "shop", "msg_1", "--status", "")
 	f(":files", "import", "svix", "--secrets", "")
 	f("completion", "comp")
+	f("send support", "keys", "create", "--scope", "s")
+	f("read backup", "operator-tokens", "create", "--scope", "")
 	f("bash fish zsh", "completion", "")
 	f("--max-attempts --max-delay", "send", "http://a/", "--max-")
 	f("exponential", "send", "--backoff", "e")

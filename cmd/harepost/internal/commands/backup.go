@@ -28,6 +28,8 @@ type BackupCmd struct {
 func (c *BackupCmd) Help() string {
 	return `The server keeps running during the backup, which contains everything acknowledged before it began. FILE appears only after the whole backup has been received, verified and synced to disk.
 
+A scheduled backup does not need the admin token: set HAREPOST_ADMIN_TOKEN to a token from "harepost operator-tokens create --scope backup".
+
 --timeout limits the wait for the backup to start, not the transfer.
 
 Protect a backup as you protect the data directory. If the server uses --encryption-key-file, the backup is encrypted too and does not contain the key file. Keep that file in a separate, safe place.`

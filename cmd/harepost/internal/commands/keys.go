@@ -1,9 +1,14 @@
 package commands
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"time"
 
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
@@ -15,21 +20,54 @@ type KeysCmd struct {
 	Revoke keysRevokeCmd `cmd:"" help:"Revoke an API key."`
 }
 
+// keyFlags describe a new API key or operator token, except for its scope.
+type keyFlags struct {
+	Name       string           `name:"name" placeholder:"TEXT" help:"Who or what uses it. The name appears in lists and in the audit trail."`
+	Expires    flagvalue.Moment `name:"expires" placeholder:"WHEN" help:"When it stops working: a duration such as 90d, a date, or an RFC 3339 time. Default: never."`
+	NoPayloads bool             `name:"no-payloads" help:"Bar it from payloads and from receivers' responses."`
+}
+
+func (f keyFlags) options(scope string) (client.KeyOptions, error) {
+	now := time.Now()
+	o := client.KeyOptions{Name: f.Name, Scope: scope, NoPayloads: f.NoPayloads, ExpiresAt: f.Expires.Ahead(now)}
+	if !o.ExpiresAt.IsZero() && !o.ExpiresAt.After(now) {
+		return o, exit.Usagef("--expires %s is in the past: give a later time, or a duration such as 90d", terminal.TimeText(&o.ExpiresAt))
+	}
+	return o, nil
+}
+
 type keysCreateCmd struct {
 	remote.AccountFlags `embed:""`
+	Scope               string `name:"scope" enum:"full,send,read,support" default:"full" help:"What the key may do: full (everything), send (only send), read (only read, but no secrets) or support (read, replay and resend)."`
+	keyFlags            `embed:""`
 }
 
 // Run creates a key.
 func (c *keysCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	k, err := api.CreateKey(sh.Ctx)
+	o, err := c.options(c.Scope)
+	if err != nil {
+		return err
+	}
+	if o.Scope == client.ScopeFull {
+		o.Scope = "" // older servers would warn of the field
+	}
+	k, err := api.CreateKeyWith(sh.Ctx, o)
+	if errors.Is(err, errors.ErrUnsupported) {
+		return exit.With(exit.Refused, err)
+	}
 	if err != nil {
 		return c.Explain(err)
 	}
-	if err := api.Printf(sh.Out, "%s  %s\n", k.ID, k.APIKey); err != nil {
-		return fmt.Errorf("key %[1]s was created but is lost, revoke it (harepost keys revoke %[1]s): %[2]w", k.ID, err)
+	return printNewKey(sh, api, "keys", "key", k.ID, k.APIKey)
+}
+
+// printNewKey prints the secret of a new key or token. command is the command that manages it.
+func printNewKey(sh *terminal.Shell, api *remote.Session, command, noun, id, secret string) error {
+	if err := api.Printf(sh.Out, "%s  %s\n", id, secret); err != nil {
+		return fmt.Errorf("%s %s was created but is lost, revoke it (harepost %s revoke %s): %w", noun, id, command, id, err)
 	}
-	if !c.JSON {
-		fmt.Fprintln(sh.Err, "The key is not shown again.")
+	if !api.JSON {
+		fmt.Fprintf(sh.Err, "The %s is not shown again.\n", noun)
 	}
 	return nil
 }
@@ -44,13 +82,26 @@ func (c *keysListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return c.Explain(err)
 	}
-	if c.JSON {
+	return printKeys(sh, api, keys)
+}
+
+// printKeys lists API keys or operator tokens.
+func printKeys(sh *terminal.Shell, api *remote.Session, keys []client.Key) error {
+	if api.JSON {
 		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	now := time.Now()
-	t := terminal.NewTable("ID", "PREFIX", "CREATED", "LAST USED")
+	t := terminal.NewTable("ID", "PREFIX", "CREATED", "LAST USED", "SCOPE", "PAYLOADS", "EXPIRES", "NAME")
 	for _, k := range keys {
-		t.Add(terminal.Plain(k.ID), terminal.Plain(k.Prefix), terminal.Plain(terminal.TimeText(&k.CreatedAt)), terminal.Plain(terminal.MomentText(k.LastUsedAt, now)))
+		payloads, expires := "yes", terminal.TimeText(k.ExpiresAt)
+		if k.Payloads != nil && !*k.Payloads {
+			payloads = "no"
+		}
+		if k.Expired {
+			expires = "expired"
+		}
+		t.Add(terminal.Plain(k.ID), terminal.Plain(k.Prefix), terminal.Plain(terminal.TimeText(&k.CreatedAt)), terminal.Plain(terminal.MomentText(k.LastUsedAt, now)),
+			terminal.Plain(cmp.Or(k.Scope, client.ScopeFull)), terminal.Plain(payloads), terminal.Plain(expires), terminal.Plain(cmp.Or(k.Name, "-")))
 	}
 	t.Write(sh.Out, terminal.PainterFor(sh.Out), "")
 	return nil
@@ -59,11 +110,18 @@ func (c *keysListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 type keysRevokeCmd struct {
 	remote.AccountFlags `embed:""`
 	ID                  string `arg:"" help:"Key id (key_...), from keys list."`
+	Force               bool   `name:"force" help:"Also revoke the account's last unrestricted key. Only the operator can then create another."`
 }
 
 // Run revokes the key.
 func (c *keysRevokeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	if err := api.DeleteKey(sh.Ctx, c.ID); err != nil {
+	revoke := api.DeleteKey
+	if c.Force {
+		revoke = api.ForceDeleteKey
+	}
+	if err := revoke(sh.Ctx, c.ID); errors.Is(err, client.ErrConflict) {
+		return c.Explain(fmt.Errorf("%w (--force)", err))
+	} else if err != nil {
 		return c.ExplainFor("key", c.ID, err)
 	}
 	return api.Printf(sh.Out, "%s is revoked\n", c.ID)

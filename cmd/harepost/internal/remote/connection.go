@@ -54,7 +54,7 @@ func (k AccountFlags) ProvideSession() (*Session, error) {
 // AdminFlags holds the flags of commands that need the admin token.
 type AdminFlags struct {
 	Flags      `embed:""`
-	AdminToken string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token. Prefer the environment variable: other users can see command lines."`
+	AdminToken string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token, or an operator token. Prefer the environment variable: other users can see command lines."`
 
 	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File that contains the admin token."`
 }

@@ -37,6 +37,8 @@ func (c Flags) Explain(err error) error {
 		err = fmt.Errorf("%w: %s", err, unauthorizedAdvice)
 	case refused.RequestID == "" && status != exit.Temporary && !c.Unchecked:
 		err = fmt.Errorf("%w (the response is not Harepost's; %s)", err, c.foreignAdvice())
+	case refused.Status == http.StatusForbidden && strings.Contains(refused.Error(), "insufficient scope"):
+		err = fmt.Errorf("%w: %s", err, scopeAdvice)
 	case status == exit.Temporary && refused.RetryAfter > 0:
 		err = fmt.Errorf("%w; try again in %s", err, refused.RetryAfter)
 	}
@@ -55,8 +57,11 @@ func (c Flags) foreignAdvice() string {
 	return "is the server at " + weburl.Mask(c.URL) + "? see --" + c.Prefix + "url"
 }
 
-const unauthorizedAdvice = "the server does not know this key or token, or it was revoked: check HAREPOST_API_KEY or HAREPOST_ADMIN_TOKEN; " +
+const unauthorizedAdvice = "the server does not know this key or token, or it has expired or was revoked: check HAREPOST_API_KEY or HAREPOST_ADMIN_TOKEN; " +
 	"get a new key with `harepost keys create` (needs a valid key) or `harepost accounts create NAME`"
+
+const scopeAdvice = "use another key or token; a full key creates one with `harepost keys create --scope`, " +
+	"and the admin token with `harepost operator-tokens create --scope`"
 
 // mayBeHTTPS reports whether a plain HTTP request failed as it would against a TLS listener: with a
 // closed connection or a TLS alert.

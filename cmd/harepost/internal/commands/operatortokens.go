@@ -1,0 +1,68 @@
+package commands
+
+import (
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// OperatorTokensCmd implements "harepost operator-tokens".
+type OperatorTokensCmd struct {
+	Create operatorTokensCreateCmd `cmd:"" help:"Create a token that only reads or only takes backups. It is shown once."`
+	List   operatorTokensListCmd   `cmd:"" help:"List the operator tokens, without their secret part."`
+	Revoke operatorTokensRevokeCmd `cmd:"" help:"Revoke an operator token."`
+}
+
+type operatorTokensCreateCmd struct {
+	remote.AdminFlags `embed:""`
+	Scope             string `name:"scope" enum:"read,backup" required:"" placeholder:"read|backup" help:"What the token may do: read (all accounts and the cluster, but no secrets) or backup (only take backups)."`
+	keyFlags          `embed:""`
+}
+
+// Help returns the text that kong shows below the usage line.
+func (c *operatorTokensCreateCmd) Help() string {
+	return `Use the token in place of the admin token: in HAREPOST_ADMIN_TOKEN or --admin-token-file, or to sign in to the console. A change of the admin token revokes it.`
+}
+
+// Run creates a token.
+func (c *operatorTokensCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	if c.NoPayloads && c.Scope == client.ScopeBackup {
+		return exit.Usagef("--no-payloads needs --scope read: a backup contains the payloads")
+	}
+	o, err := c.options(c.Scope)
+	if err != nil {
+		return err
+	}
+	created, err := api.CreateOperatorToken(sh.Ctx, o)
+	if err != nil {
+		return c.Explain(err)
+	}
+	return printNewKey(sh, api, "operator-tokens", "token", created.ID, created.Token)
+}
+
+type operatorTokensListCmd struct {
+	remote.AdminFlags `embed:""`
+}
+
+// Run lists the tokens.
+func (c *operatorTokensListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	tokens, err := api.OperatorTokens(sh.Ctx)
+	if err != nil {
+		return c.Explain(err)
+	}
+	return printKeys(sh, api, tokens)
+}
+
+type operatorTokensRevokeCmd struct {
+	remote.AdminFlags `embed:""`
+	ID                string `arg:"" help:"Token id (key_...), from operator-tokens list."`
+}
+
+// Run revokes the token.
+func (c *operatorTokensRevokeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	if err := api.DeleteOperatorToken(sh.Ctx, c.ID); err != nil {
+		return c.ExplainFor("operator token", c.ID, err)
+	}
+	return api.Printf(sh.Out, "%s is revoked\n", c.ID)
+}
