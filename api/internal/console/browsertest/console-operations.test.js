@@ -149,6 +149,7 @@ test("the operator creates, edits and deletes an account, and manages its keys",
 
   await follow(link(page, "Keys of Globex"));
   await button(page, "Create key").click();
+  await button(page, "Create").click();
   await takeSecret(page, "New API key");
   await seeRows(page, "API keys", 2);
   assert.equal((await listKeys()).data.length, 2);
@@ -194,6 +195,7 @@ test("an account verifies a domain, rotates its secret and replaces its key", as
   assert.notEqual(await secret(), old);
 
   await button(page, "Create key").click();
+  await button(page, "Create").click();
   await button(page, "Copy API key").click();
   await see(dialog, "Copied");
   await checkView(page, "console-new-key");

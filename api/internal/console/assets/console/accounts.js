@@ -10,7 +10,7 @@ import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import { badge, button, empty, pageHeader, toast } from "../shared/widgets.js";
 import { pager } from "./listing.js";
-import { href, loadAccounts, serverAPI } from "./session.js";
+import { href, loadAccounts, may, serverAPI } from "./session.js";
 import { showNewKey } from "./settings/keys.js";
 
 const accountPath = (account) => path`/accounts/${account.account_id}`;
@@ -21,7 +21,7 @@ export async function accountsView({ query }) {
   return [
     pageHeader("Accounts", {
       description: "Each account has its own deliveries, keys, domains and signing secret.",
-      actions: button("Create account", create, { class: "primary" }),
+      actions: may("full") && button("Create account", create, { class: "primary" }),
     }),
     table({
       label: "Accounts",
@@ -56,6 +56,7 @@ function rateLimit({ rate_limit_per_minute: limit }) {
 }
 
 function actions(account) {
+  if (!may("full")) return null;
   const { account_id, name } = account;
   const keys = href("/settings", { account_id });
   return [

@@ -5,6 +5,7 @@ import { duration } from "../shared/format.js";
 import { time } from "../shared/time.js";
 import { badge, codeBlock } from "../shared/widgets.js";
 import { bodyView, readBody } from "./body.js";
+import { session } from "./session.js";
 import { resultName, splitError } from "./words.js";
 
 const headerLines = (headers = {}) =>
@@ -12,6 +13,8 @@ const headerLines = (headers = {}) =>
 
 const pane = (title, ...children) =>
   h("div", { class: "stack tight" }, h("h3", {}, title), children);
+
+const barred = (what) => h("p", { class: "muted" }, `Your key is barred from ${what}.`);
 
 /** Lists attempts in the given order, with the first one open. */
 export function timeline(request, attempts) {
@@ -33,8 +36,11 @@ export function timeline(request, attempts) {
 
 /** Shows a delivery's request. Its content is the result of readBody. */
 export function requestPane({ method, target, headers, content, body_dropped: dropped }) {
+  const lines = [`${method} ${target}`, ...headerLines(headers)];
+  const head = codeBlock("Request headers", lines.join("\n"));
+  if (!session.payloads) return pane("Request", head, barred("payloads"));
   return pane("Request",
-    codeBlock("Request headers", [`${method} ${target}`, ...headerLines(headers)].join("\n")),
+    head,
     dropped
       ? h("p", {}, "The body is no longer retained, so this delivery cannot be replayed.")
       : bodyView("Request body", content),
@@ -50,9 +56,12 @@ function responsePane(attempt) {
       codeBlock("Error", message || cause));
   }
   const status = `HTTP ${cause === "http_status" ? message : attempt.http_status}`;
+  const lines = [status, ...headerLines(attempt.response_headers)];
+  const head = codeBlock("Response headers", lines.join("\n"));
+  if (!session.payloads) return pane("Response", head, barred("receivers' responses"));
   const body = readBody(attempt.response_body, attempt.response_body_encoding);
   return pane("Response",
-    codeBlock("Response headers", [status, ...headerLines(attempt.response_headers)].join("\n")),
+    head,
     attempt.outcome !== "delivered" && bodyView("Response body", body),
     h("small", {},
       attempt.response_body_truncated && "The response was longer; only its start is kept. ",

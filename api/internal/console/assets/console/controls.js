@@ -6,7 +6,7 @@ import { h } from "../shared/dom.js";
 import { input } from "../shared/form.js";
 import { number } from "../shared/format.js";
 import { button, toast } from "../shared/widgets.js";
-import { api } from "./session.js";
+import { api, may } from "./session.js";
 
 /** Returns limits in words, or "" if there are none. */
 export function describeLimits({ rate, parallelism }) {
@@ -22,7 +22,7 @@ export function controls(destination, refresh, { parent, size } = {}) {
   const name = destination.destination;
   const route = path`/destinations/${parent?.destination ?? name}`;
   const query = parent && { path: name.slice(parent.destination.length) };
-  if (query?.path === "/*") return null;
+  if (!may("full") || query?.path === "/*") return null;
 
   async function togglePause() {
     await api.post(`${route}/${destination.paused ? "resume" : "pause"}`, undefined, query);

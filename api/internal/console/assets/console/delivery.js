@@ -11,7 +11,7 @@ import { requestPane, timeline } from "./attempts.js";
 import { readBody } from "./body.js";
 import { curlCommand } from "./curl.js";
 import { destinationLink } from "./destinations.js";
-import { api, href } from "./session.js";
+import { api, href, may, session } from "./session.js";
 import { statusBadge, statuses, waitingReason } from "./words.js";
 
 const attemptsPerPage = 25;
@@ -37,7 +37,8 @@ export async function deliveryView({ params, signal }) {
   // The payload can be large and never changes, so only the first load includes it.
   async function load() {
     if (request) return api.get(route);
-    const delivery = await api.get(route, { include: "payload" }).catch(explainMissing);
+    const include = session.payloads ? "payload" : null;
+    const delivery = await api.get(route, { include }).catch(explainMissing);
     request = { ...delivery, content: readBody(delivery.body, delivery.body_encoding) };
     return delivery;
   }
@@ -55,9 +56,10 @@ export async function deliveryView({ params, signal }) {
   function action(delivery, refresh) {
     if (isPending(delivery)) {
       wasPending = true;
-      return button("Cancel delivery", () => cancel(route).then(refresh), { class: "danger" });
+      return may("full") &&
+        button("Cancel delivery", () => cancel(route).then(refresh), { class: "danger" });
     }
-    return !request.body_dropped &&
+    return may("support") && !request.body_dropped &&
       button("Replay", () => replay(route, delivery, wasPending).then(refresh), { class: "primary" });
   }
 
@@ -66,7 +68,8 @@ export async function deliveryView({ params, signal }) {
       back: { href: href("/deliveries"), label: "All deliveries" },
       description: h("code", {}, delivery.queue_id),
       actions: [
-        !request.body_dropped && copyButton("Copy as curl", () => curlCommand(request), {}),
+        session.payloads && !request.body_dropped &&
+          copyButton("Copy as curl", () => curlCommand(request), {}),
         action(delivery, refresh),
       ],
     }),

@@ -11,7 +11,7 @@ import { destinationLink } from "./destinations.js";
 import { filterForm, readFilter } from "./filters.js";
 import { jobsCard, replayDialog } from "./jobs.js";
 import { liveList, shorten } from "./listing.js";
-import { api, href } from "./session.js";
+import { api, href, may } from "./session.js";
 import { resultName, splitError } from "./words.js";
 
 const groupKey = (group) => JSON.stringify([group.destination, group.cause, group.response_status]);
@@ -101,7 +101,7 @@ function groupTable(pages, query, { replay }) {
     h("small", {}, shorten(splitError(example.error).message.replace(/^\d{3}\b ?/, ""))),
   ];
   const buttons = (group) => [
-    group.dead_letters > 0 &&
+    may("support") && group.dead_letters > 0 &&
       button("Replay all of these", () => replay(group), { class: "small" }),
     h("a", { class: "button small", href: href("/deliveries", group.filter) }, "Show deliveries"),
   ];

@@ -9,7 +9,7 @@ import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import { badge, button, card, facts, notice, toast } from "../shared/widgets.js";
 import { describeFilter } from "./filters.js";
-import { api } from "./session.js";
+import { api, may } from "./session.js";
 
 const defaultRate = 50;
 const recentJobs = 5;
@@ -90,10 +90,13 @@ function progress({ status, matched, done, skipped, resend, rate_per_second: rat
   ];
 }
 
+const canCancel = ({ status, kind, resend }) =>
+  status === "running" && may(resend || kind === "replay" ? "support" : "full");
+
 /** Shows the running and the most recent jobs of a response of GET /v1/jobs. */
 export function jobsCard({ data }, refresh) {
   const rows = data.filter((job, i) => i < recentJobs || job.status === "running");
-  const cancelButton = (job) => job.status === "running" && button("Cancel job", async () => {
+  const cancelButton = (job) => canCancel(job) && button("Cancel job", async () => {
     await api.post(path`/jobs/${job.job_id}/cancel`);
     toast("The job is canceled. Its earlier changes stay.");
     await refresh();

@@ -2,8 +2,9 @@
 
 import { h, patch } from "../shared/dom.js";
 import { navigate } from "../shared/router.js";
-import { button, skipLink } from "../shared/widgets.js";
-import { href, session, signOut } from "./session.js";
+import { badge, button, skipLink } from "../shared/widgets.js";
+import { href, may, session, signOut } from "./session.js";
+import { scopeNames } from "./words.js";
 
 const accountSections = {
   "/deliveries": "Deliveries",
@@ -30,6 +31,7 @@ export function renderNavigation() {
       sectionLinks(),
       h("div", { class: "identity" },
         session.role === "operator" ? accountMenu() : h("span", {}, session.account.name),
+        !may("full") && badge("neutral", scopeNames[session.scope]),
         button("Sign out", signOut, { class: "small" })),
     ]);
   const menu = bar.querySelector("select");

@@ -7,11 +7,28 @@ import { createClient, path, queryString } from "../shared/api.js";
 export const session = {
   /** @type {"operator" | "account" | null} */
   role: null,
+  /** @type {"full" | "support" | "read"} What the key or token may do. */
+  scope: "full",
+  /** False if the key is barred from payloads and from receivers' responses. */
+  payloads: true,
+  /** @type {{name: string | null, expires_at: string | null} | null} Null for the admin token. */
+  key: null,
   /** @type {Account | null} Null while the operator looks at the whole server. */
   account: null,
   /** @type {Account[]} The operator's menu: the first page of accounts, and those opened since. */
   accounts: [],
 };
+
+/** The scopes that can use the console. Each includes those before it. */
+const scopes = ["read", "support", "full"];
+
+/**
+ * Reports whether the session may do what needs a scope.
+ * @param {"support" | "full"} need
+ */
+export function may(need) {
+  return scopes.indexOf(session.scope) >= scopes.indexOf(need);
+}
 
 let sessionEnded;
 
@@ -31,26 +48,32 @@ const clientOptions = {
   },
 };
 
-const scope = () => (session.role === "operator" ? { account_id: session.account?.id } : {});
+const accountQuery = () =>
+  (session.role === "operator" ? { account_id: session.account?.id } : {});
 
 /** The client for requests that concern the whole server. */
 export const serverAPI = createClient(clientOptions);
 
 /** The client for the data of session.account. */
-export const api = createClient({ ...clientOptions, query: scope });
+export const api = createClient({ ...clientOptions, query: accountQuery });
 
 /** Returns the URL of a view of the current account. */
 export function href(route, query) {
-  return `/console${route}${queryString({ ...scope(), ...query })}`;
+  return `/console${route}${queryString({ ...accountQuery(), ...query })}`;
 }
 
 const toAccount = ({ account_id: id, name }) => ({ id, name });
 
 /** Reads the session that the cookie belongs to. */
 export async function openSession() {
-  const { role, account } = await serverAPI.get("/session");
+  // A leader of an older release knows only full keys.
+  const { role, account, scope = "full", payloads = true, key } = await serverAPI.get("/session");
+  if (!scopes.includes(scope)) {
+    await serverAPI.delete("/session");
+    throw new Error(`This key has the scope “${scope}”, so it cannot read what the console shows.`);
+  }
   if (role === "operator") await loadAccounts();
-  Object.assign(session, { role, account });
+  Object.assign(session, { role, account, scope, payloads, key });
 }
 
 /** Reads the operator's menu of accounts. */

@@ -13,7 +13,7 @@ const explain401 = (message) => (error) => {
 export function signInView(message, onSignedIn) {
   async function onSubmit({ key }) {
     await signIn(key.trim())
-      .catch(explain401("This is not an API key or the admin token of this server."));
+      .catch(explain401("This is not an API key or token of this server, or it has expired."));
     await onSignedIn()
       .catch(explain401("The browser did not keep the session. Allow cookies for this site."));
   }
@@ -26,7 +26,8 @@ export function signInView(message, onSignedIn) {
         type: "password",
         required: true,
         autocomplete: "current-password",
-        hint: "An API key (hp_live_…) opens its account. The admin token opens all accounts.",
+        hint: "An API key (hp_live_…) opens its account. " +
+          "The admin token and the operator's read tokens open all accounts.",
       }),
       submitButton("Sign in")));
 }

@@ -59,3 +59,11 @@ export function waitingReason({ waiting_for: reason, held_by: heldBy }) {
     suspended: "The account is suspended.",
   }[reason] ?? reason;
 }
+
+/** The scopes of API keys. */
+export const scopeNames = {
+  full: "Full access",
+  send: "Send only",
+  read: "Read only",
+  support: "Support",
+};

@@ -9,7 +9,7 @@ import { reload } from "../../shared/router.js";
 import { table } from "../../shared/table.js";
 import { time } from "../../shared/time.js";
 import { badge, button, card, empty, toast } from "../../shared/widgets.js";
-import { api } from "../session.js";
+import { api, may } from "../session.js";
 
 const states = { verified: ["good", "Verified"], pending: ["warn", "Not verified"] };
 
@@ -18,7 +18,7 @@ export function domainsCard(domains) {
   return card({
     title: "Domains",
     description: "Unless it is trusted, the account can send only to verified domains.",
-    actions: button("Add domain", add),
+    actions: may("full") && button("Add domain", add),
   }, table({
     label: "Domains",
     rows: domains,
@@ -33,7 +33,7 @@ export function domainsCard(domains) {
 }
 
 function actions({ domain, status }) {
-  return [
+  return may("full") && [
     status === "pending" && button("Verify", () => api.get(path`/domains/${domain}`).then(verify),
       { class: "small", "aria-label": `Verify ${domain}` }),
     button("Remove", () => remove(domain),
