@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"regexp"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -36,19 +34,6 @@ func signClaims(t testing.TB, claims jwt.MapClaims) string {
 
 func defaultOrgToken(t testing.TB) string { return signClaims(t, jwt.MapClaims{"sub": defaultOrgID}) }
 
-// customerOperations returns the operations that the document permits for each capability.
-func customerOperations(t *testing.T) map[string][]string {
-	all := map[string][]string{"ManageTransformations": {}}
-	for _, op := range svixOperations(t) {
-		for _, way := range *op.Security {
-			for _, capability := range way["application"] {
-				all[capability] = append(all[capability], op.name)
-			}
-		}
-	}
-	return all
-}
-
 // eachSvixOperation calls visit for every operation that needs a token. do requests it with app as
 // the application, and with a body that changes nothing.
 func (s *testServer) eachSvixOperation(visit func(name string, do func(token, app string) *response)) {
@@ -57,54 +42,6 @@ func (s *testServer) eachSvixOperation(visit func(name string, do func(token, ap
 			visit(op.name, func(token, app string) *response {
 				return s.do(op.method, pathParameter.ReplaceAllString(strings.Replace(op.path, "{app}", app, 1), "x"), token, "[]")
 			})
-		}
-	}
-}
-
-func TestSvixPermissions(t *testing.T) {
-	t.Parallel()
-	s, key := startSvix(t, nil)
-	otherID := s.do("POST", "/api/v1/app", key, `{"name":"Other","uid":"other"}`).want(201)["id"].(string)
-	byCapability := customerOperations(t)
-	view := byCapability["ViewBase"]
-	permitted := map[string][]string{`{"readOnly":true}`: view, `{"capabilities":[]}`: view, `{"readOnly":true,"capabilities":["ManageEndpoint"]}`: view}
-	for capability, operations := range byCapability {
-		permitted[`{"capabilities":["`+capability+`"]}`] = slices.Concat(view, operations)
-		permitted[`{}`] = append(permitted[`{}`], operations...)
-	}
-	for request, operations := range permitted {
-		token := s.portalToken(key, "shop", request)
-		s.eachSvixOperation(func(name string, do func(token, app string) *response) {
-			a, allowed := do(token, "shop"), slices.Contains(operations, name)
-			if a.status == 401 || allowed == (a.status == 403) {
-				t.Errorf("%s with a token for %s: %d %s, want allowed = %t", name, request, a.status, a.body, allowed)
-			}
-			if allowed && strings.Contains(name, "{app}") {
-				absent := do(token, "absent").body
-				do(token, "other").wantParts(404, absent)
-				do(token, otherID).wantParts(404, absent)
-			}
-		})
-	}
-	stranger := s.account()
-	s.eachSvixOperation(func(name string, do func(token, app string) *response) {
-		do("", "shop").wantCode(401, "authentication_failed", `"Invalid token"`)
-		do(adminToken, "shop").wantCode(401, "authentication_failed")
-		if a := do(stranger, otherID); a.status == 401 || a.status == 403 || strings.Contains(a.what, otherID) && a.want2xx() {
-			t.Errorf("%s with another account's key: %d %s", name, a.status, a.body)
-		}
-	})
-}
-
-func TestJWTsDoNotWorkUnderV1(t *testing.T) {
-	t.Parallel()
-	s, key := startSvix(t, nil)
-	for _, token := range []string{s.portalToken(key, "shop", ""), defaultOrgToken(t)} {
-		s.do("GET", "/api/v1/event-type", token, "").want(200)
-		for _, r := range s.routesOf("/v1") {
-			if r.Access != web.Public {
-				s.do(r.Method, pathParameter.ReplaceAllString(r.Path, "x"), token, "").refused(401)
-			}
 		}
 	}
 }

@@ -1,0 +1,271 @@
+package api
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"log/slog"
+	"maps"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/svix"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/transport"
+)
+
+// A matrixWorld is the populated server on which one credential tries every request. It runs under
+// testing/synctest, so the log grows only through a request, or when the test lets time pass.
+type matrixWorld struct {
+	t       *testing.T
+	server  *Server
+	network *matrixNetwork
+	markers []matrixMarker
+
+	shop     *tenant // what the requests name
+	sibling  *tenant // another application of the shop's account
+	stranger *tenant // another account
+}
+
+// A tenant is an account and one of its applications.
+type tenant struct {
+	key string            // a full key
+	ids map[string]string // by the placeholders of the table, such as "{endpoint}"
+}
+
+// A matrixMarker is a random text in the server's data.
+type matrixMarker struct {
+	owner     *tenant
+	class     string   // a word of the table's column "sees"
+	place     string   // where it is stored
+	spellings []string // as it is, and in base64
+}
+
+// A matrixNetwork replaces the transport. Every receiver responds with the status 410 and its body,
+// except on the host of operational webhooks and events.
+type matrixNetwork struct {
+	bodies, challenges sync.Map // by host; of TXT values
+}
+
+const quietHost = "ops.example.com"
+
+func (n *matrixNetwork) Do(req *transport.Request, res *transport.Result) {
+	*res = transport.Result{Started: time.Now(), Connected: true, Status: http.StatusOK, Outcome: transport.Delivered}
+	if body, ok := n.bodies.Load(req.Host); ok {
+		res.Status, res.Outcome, res.Code, res.Detail = http.StatusGone, transport.Rejected, transport.CodeHTTPStatus, "410 Gone"
+		res.Body, res.Headers = []byte(body.(string)), []byte("X-Reason: "+body.(string)+"\n")
+		if req.NeverReject {
+			res.Outcome = transport.Failed
+		}
+	}
+}
+
+func (n *matrixNetwork) LookupTXT(context.Context, string) (values []string, _ error) {
+	for value := range n.challenges.Range {
+		values = append(values, value.(string))
+	}
+	return values, nil
+}
+
+func (*matrixNetwork) CheckKnown(string, uint16) (bool, error)         { return true, nil }
+func (*matrixNetwork) CheckHost(context.Context, string, uint16) error { return nil }
+
+// newMatrixWorld starts a server that ends with the test, which must be in a synctest bubble.
+func newMatrixWorld(t *testing.T) *matrixWorld {
+	time.Sleep(time.Until(time.Date(2030, time.March, 1, 12, 30, 0, 0, time.UTC)))
+	w := &matrixWorld{t: t, network: &matrixNetwork{}}
+	events, err := OperatorTarget("https://"+quietHost+"/events", false)
+	must.NoError(t, err)
+	logger := slog.New(slog.DiscardHandler)
+	o := engine.Options{FS: memFS{vfs.NewMem()}, Transport: w.network, Logger: logger, LogSegmentBytes: 256 << 10, BreakerFailures: -1}
+	o.State.CacheBytes, o.State.MemTableBytes, o.Events.Target = 1<<20, 512<<10, &events
+	e, err := engine.Open(memDir, o)
+	must.NoError(t, err)
+	t.Cleanup(func() { must.NoError(t, e.Close()) })
+	cluster := leading()
+	cluster.reply = func(context.Context, *fasthttp.Request, *fasthttp.Response) error { return context.DeadlineExceeded }
+	w.server, err = New(e, Options{
+		AdminToken: adminToken, Svix: SvixOptions{JWTSecret: jwtSecret}, Cluster: cluster, NodeID: "n1", Logger: logger,
+		customerWork: svix.WorkLimit{Burst: time.Hour, PerSecond: time.Hour, Wait: time.Hour}, // it counts real processor time
+	})
+	must.NoError(t, err)
+	t.Cleanup(func() { must.NoError(t, w.server.Shutdown(context.Background())) })
+
+	w.shop, w.stranger = w.addAccount(), w.addAccount()
+	w.sibling = &tenant{key: w.shop.key, ids: maps.Clone(w.shop.ids)}
+	for _, owner := range []*tenant{w.shop, w.sibling, w.stranger} {
+		w.addApplication(owner)
+	}
+	created := w.post(adminToken, "/v1/operator-tokens", `{"scope":"read"}`)
+	w.shop.ids["{operator-token}"] = created["id"]
+	w.plant(w.shop, "nothing", "an operator token", created["token"])
+	w.plant(w.shop, "nothing", "the admin token", adminToken)
+	w.plant(w.shop, "nothing", "the JWT secret", jwtSecret)
+	return w
+}
+
+// addAccount creates an account with one object of each kind.
+func (w *matrixWorld) addAccount() *tenant {
+	a := &tenant{ids: map[string]string{}}
+	mark := func(class, place string) string { return w.plant(a, class, place, rand.Text()) }
+	created := w.post(adminToken, "/v1/accounts", `{"name":"`+mark("names", "an account's name")+`","trusted":true}`)
+	a.key, a.ids["{account}"] = w.plant(a, "nothing", "an API key", created["api_key"]), created["account_id"]
+	w.plant(a, "account-secrets", "the signing secret", created["signing_secret"])
+	a.ids["{key}"] = w.post(a.key, "/v1/keys", `{"name":"`+mark("account", "a key's name")+`"}`)["id"]
+
+	a.ids["{domain}"] = strings.ToLower(rand.Text()) + ".example.com"
+	domain := w.call(caller{token: a.key}, "POST", "/v1/domains", `{"domain":"`+a.ids["{domain}"]+`"}`).want(201)
+	w.network.challenges.Store(domain["record"].(map[string]any)["value"], true)
+
+	host := w.addReceiver(a, "account-payloads")
+	send := `{"target":"https://user:` + mark("nothing", "the password in a send's URL") + `@` + host + `/` + mark("account", "a send's path") +
+		`","body":"` + mark("account-payloads", "a send's body") + `","headers":{"X-Tenant":"` + mark("account-secrets", "a send's header") +
+		`","Cookie":"` + mark("nothing", "a send's cookie") + `"}`
+	a.ids["{dead}"] = w.post(a.key, "/v1/send", send+`}`)["queue_id"]
+	a.ids["{pending}"] = w.post(a.key, "/v1/send", send+`,"delay_ms":3600000}`)["queue_id"]
+	a.ids["{host}"] = host
+	for _, label := range []string{"job", "replay", "purge"} {
+		labeled := send + `,"labels":["` + label + `"]}`
+		w.post(a.key, "/v1/send/batch", "["+strings.Repeat(labeled+",", 2)+labeled+"]")
+	}
+	w.settle()
+	// At one dead letter a second, the jobs run until the test ends.
+	for _, label := range []string{"job", "replay"} {
+		a.ids["{"+label+"}"] = w.post(a.key, "/v1/dead-letters/replay", `{"filter":{"label":"`+label+`"},"rate_per_second":1}`)["job_id"]
+	}
+	a.ids["{purge}"] = w.call(caller{token: a.key}, "DELETE", "/v1/dead-letters?label=purge&rate_per_second=1", "").want(202)["job_id"].(string)
+
+	w.post(a.key, "/api/v1/event-type", `{"name":"paid","description":"","schemas":{"1":{"examples":[{}]}}}`)
+	w.post(a.key, "/api/v1/event-type", `{"name":"hidden","description":"`+mark("account", "a hidden event type")+`","featureFlags":["beta"]}`)
+	a.ids["{operational}"] = w.post(a.key, "/api/v1/operational-webhook/endpoint", w.endpoint(a, quietHost, "account", "account-secrets"))["id"]
+	return a
+}
+
+// addApplication creates an application whose endpoint has failed a message.
+func (w *matrixWorld) addApplication(a *tenant) {
+	a.ids["{uid}"] = rand.Text()
+	a.ids["{app}"] = w.post(a.key, "/api/v1/app", `{"uid":"`+a.ids["{uid}"]+`","name":"`+w.plant(a, "app", "an application's name", rand.Text())+`"}`)["id"]
+	app := "/api/v1/app/" + a.ids["{app}"]
+	a.ids["{endpoint}"] = w.post(a.key, app+"/endpoint", w.endpoint(a, w.addReceiver(a, "payloads"), "app", "secrets"))["id"]
+	a.ids["{msg}"] = w.post(a.key, app+"/msg", `{"eventType":"paid","payload":{"a":"`+w.plant(a, "payloads", "a message's payload", rand.Text())+`"}}`)["id"]
+	w.settle()
+	attempts := w.call(caller{token: a.key}, "GET", app+"/attempt/msg/"+a.ids["{msg}"], "").want(200)
+	a.ids["{attempt}"] = attempts["data"].([]any)[0].(map[string]any)["id"].(string)
+	deliveries := w.call(caller{token: a.key}, "GET", "/v1/deliveries?destination=flow:"+a.ids["{endpoint}"], "").want(200)
+	a.ids["{delivery}"] = idsOf(deliveries)[0]
+	a.ids["{task}"] = w.post(a.key, app+"/endpoint/"+a.ids["{endpoint}"]+"/replay-missing", `{"since":"2030-03-01T00:00:00Z"}`)["id"]
+}
+
+// addReceiver returns a new host, whose responses have a marker.
+func (w *matrixWorld) addReceiver(owner *tenant, class string) string {
+	host := strings.ToLower(rand.Text()) + ".example.com"
+	w.network.bodies.Store(host, w.plant(owner, class, "a receiver's response", rand.Text()))
+	return host
+}
+
+// endpoint returns the JSON of an endpoint with markers of two classes.
+func (w *matrixWorld) endpoint(owner *tenant, host, class, secretClass string) string {
+	mark := func(class, place string) string { return w.plant(owner, class, "an endpoint's "+place, rand.Text()) }
+	return `{"url":"https://user:` + mark(secretClass, "password") + `@` + host + `/","description":"` + mark(class, "description") +
+		`","secret":"whsec_` + base64.StdEncoding.EncodeToString([]byte(mark(secretClass, "secret"))) +
+		`","headers":{"X-Tenant":"` + mark(secretClass, "header") + `","Authorization":"` + mark("nothing", "Authorization") + `"}}`
+}
+
+// plant records text as a marker, and returns it.
+func (w *matrixWorld) plant(owner *tenant, class, place, text string) string {
+	m := matrixMarker{owner: owner, class: class, place: place, spellings: []string{text}}
+	for skipped := range 3 { // within longer data, base64 may begin at any of three offsets
+		part := text[skipped:]
+		m.spellings = append(m.spellings, base64.StdEncoding.EncodeToString([]byte(part[:len(part)/3*3])))
+	}
+	w.markers = append(w.markers, m)
+	return text
+}
+
+// classOf returns the class of a marker from the shop's point of view.
+func (w *matrixWorld) classOf(m matrixMarker) string {
+	switch {
+	case m.owner == w.stranger && m.class == "names":
+		return "names"
+	case m.owner == w.stranger:
+		return "nothing"
+	case m.class == "names", m.owner == w.sibling && m.class == "app":
+		return "account"
+	case m.owner == w.sibling && m.class != "nothing":
+		return "account-" + m.class
+	}
+	return m.class
+}
+
+// settle waits until the attempts that have started are recorded.
+func (w *matrixWorld) settle() {
+	time.Sleep(20 * time.Millisecond)
+	synctest.Wait()
+}
+
+// logEntries returns the number of entries that the log has written, as text.
+func (w *matrixWorld) logEntries() string {
+	synctest.Wait()
+	var page strings.Builder
+	w.server.engine.WriteMetrics(&page)
+	_, rest, found := strings.Cut(page.String(), "\nharepost_log_commit_entries_sum ")
+	if !found {
+		w.t.Fatal("the metrics do not count the log's entries")
+	}
+	count, _, _ := strings.Cut(rest, "\n")
+	return count
+}
+
+// A caller has the credentials of a request.
+type caller struct {
+	token   string
+	cookie  string // if set, it is sent instead of the token
+	account string // account_id under /v1
+}
+
+// call makes a request without a socket, which would stop the bubble's clock.
+func (w *matrixWorld) call(c caller, method, target, body string) *response {
+	var ctx fasthttp.RequestCtx
+	ctx.Init2(&memoryConn{}, nil, false)
+	req := &ctx.Request
+	req.Header.SetMethod(method)
+	req.SetRequestURI("http://harepost" + target)
+	req.SetBodyString(body)
+	if c.account != "" {
+		req.URI().SetQueryString(strings.TrimPrefix(string(req.URI().QueryString())+"&account_id="+c.account, "&"))
+	}
+	if c.cookie != "" {
+		req.Header.Set("Cookie", c.cookie)
+		req.Header.Set("X-Harepost-Console", "1")
+	} else if c.token != "" {
+		req.Header.Set("Authorization", "Bearer "+c.token)
+	}
+	w.server.serve(&ctx)
+	a := &response{t: w.t, what: method + " " + target, status: ctx.Response.StatusCode(), header: http.Header{}, body: string(ctx.Response.Body())}
+	for name, value := range ctx.Response.Header.All() {
+		a.header.Add(string(name), string(value))
+	}
+	return a
+}
+
+// post makes a request that must succeed, and returns the response's fields that are strings.
+func (w *matrixWorld) post(token, path, body string) map[string]string {
+	w.t.Helper()
+	a := w.call(caller{token: token}, "POST", path, body)
+	if !a.want2xx() {
+		w.t.Fatalf("%s: %d %s", a.what, a.status, a.body)
+	}
+	fields := map[string]string{}
+	for name, value := range a.want(a.status) {
+		fields[name], _ = value.(string)
+	}
+	return fields
+}
