@@ -31,8 +31,14 @@ var Target = delivery.Target{URL: "https://a.example/", Scheme: "https", Host: "
 // before Append returns, and its clock stands still at Start.
 func New(t testing.TB) *core.Core {
 	t.Helper()
+	return NewWithMemTable(t, 256<<10)
+}
+
+// NewWithMemTable is New with a memtable of the given size.
+func NewWithMemTable(t testing.TB, bytes int64) *core.Core {
+	t.Helper()
 	logger := slog.New(slog.DiscardHandler)
-	st, err := state.Open("state", state.Options{FS: vfs.NewMem(), CacheBytes: 1 << 20, MemTableBytes: 256 << 10, Logger: logger})
+	st, err := state.Open("state", state.Options{FS: vfs.NewMem(), CacheBytes: 1 << 20, MemTableBytes: bytes, Logger: logger})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -64,8 +64,8 @@ func (q *Quota) Trim(st *state.State, used int64) (left bool, err error) {
 	if err != nil {
 		return true, fmt.Errorf("trim: %w", err)
 	}
-	reportDrop(q.core, meter.DroppedForSize, t.droppedBytes, time.UnixMilli(t.first.Accepted),
-		"account", t.first.First, "accounts", t.accounts, "bytes_before", used, "limit", q.max)
+	reportDrop(q.core, meter.DroppedForSize, t.droppedBytes, time.UnixMilli(t.until),
+		"largest_account", users[0].account, "accounts", t.accounts, "bytes_before", used, "limit", q.max)
 	return true, st.FlushSoon() // a deletion frees no space until it is flushed
 }
 
@@ -91,7 +91,7 @@ type trimStep struct {
 	// The result so far.
 	droppedBytes int64
 	accounts     int
-	first        command.Trim // for the largest account
+	until        int64 // the latest cutoff, in Unix milliseconds
 }
 
 // measure returns the accounts with finished data, the largest first, and the other accounts.
@@ -155,9 +155,7 @@ func (t *trimStep) trimLargest(users []usage, want int64) (others []usage, err e
 			return nil, err
 		}
 		c := command.Trim{First: u.account, Last: u.account, Accepted: until}
-		if t.accounts++; t.accounts == 1 {
-			t.first = c
-		}
+		t.accounts, t.until = t.accounts+1, max(t.until, until)
 		needed, bytes, err := t.state.NeedsTrim(c)
 		if err != nil {
 			return nil, err

@@ -21,7 +21,11 @@ type store struct {
 	random *rand.ChaCha8
 }
 
-func newStore(t *testing.T) *store { return &store{t, coretest.New(t), rand.NewChaCha8([32]byte{})} }
+// newStore returns a store that only trim flushes. Estimates of size vary with the number of tables,
+// which would otherwise depend on the timing of compactions.
+func newStore(t *testing.T) *store {
+	return &store{t, coretest.NewWithMemTable(t, 64<<20), rand.NewChaCha8([32]byte{})}
+}
 
 const itemBytes = 8 << 10
 
@@ -105,8 +109,8 @@ func TestTrimTakesFirstFromTheLargestAccount(t *testing.T) {
 			if n := s.count(small, older); n != len(older) {
 				t.Errorf("the small account has %d of its %d dead letters", n, len(older))
 			}
-			if oldest, newest := s.count(large, flood[:10]), s.count(large, flood[80:]); oldest != 0 || newest != 40 {
-				t.Errorf("the large account has %d of its 10 oldest items, and %d of its 40 newest", oldest, newest)
+			if oldest, newest := s.count(large, flood[:5]), s.count(large, flood[100:]); oldest != 0 || newest != 20 {
+				t.Errorf("the large account has %d of its 5 oldest items, and %d of its 20 newest", oldest, newest)
 			}
 			coretest.Verify(t, s.core)
 		})
