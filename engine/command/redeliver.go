@@ -12,8 +12,7 @@ import (
 // Payload:
 //
 //	records  count, at most MaxControlled, then each as a string; see package delivery
-//	skipped  how many further messages the job has passed over
-//	by       1 byte: ByCustomer
+//	skipped  how many further messages the job has passed over, plus byCustomerFlag
 //	step     the payload of a Control that replays no deliveries
 type Redeliver struct {
 	Records    [][]byte
@@ -22,17 +21,24 @@ type Redeliver struct {
 	Step       Control // the account, the time, and the job if there is one
 }
 
+// byCustomerFlag is set in the stored Skipped, which is far smaller.
+const byCustomerFlag = 1 << 13
+
 // AppendRedeliver appends the command.
 func AppendRedeliver(dst []byte, c *Redeliver) []byte {
-	dst = binary.AppendUvarint(appendList(head(dst, KindRedeliver), c.Records), uint64(c.Skipped))
-	return c.Step.append(wire.AppendBool(dst, c.ByCustomer))
+	skipped := uint64(c.Skipped)
+	if c.ByCustomer {
+		skipped |= byCustomerFlag
+	}
+	return c.Step.append(binary.AppendUvarint(appendList(head(dst, KindRedeliver), c.Records), skipped))
 }
 
 // ReadRedeliver decodes the payload. Records alias it.
 func ReadRedeliver(r *wire.Reader) (c Redeliver, err error) {
-	c.Records, c.Skipped, c.ByCustomer = readList(r), r.Int(MaxControlled), r.Bool()
+	c.Records, c.Skipped = readList(r), r.Int(byCustomerFlag|MaxControlled)
+	c.Skipped, c.ByCustomer = c.Skipped&^byCustomerFlag, c.Skipped&byCustomerFlag != 0
 	c.Step, _ = ReadControl(r)
-	if len(c.Records) > MaxControlled || c.Step.Kind != job.Replay || len(c.Step.IDs) > 0 {
+	if len(c.Records) > MaxControlled || c.Skipped > MaxControlled || c.Step.Kind != job.Replay || len(c.Step.IDs) > 0 {
 		r.Fail()
 	}
 	return c, r.Err()

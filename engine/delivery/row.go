@@ -18,11 +18,18 @@ const (
 	rowBody     = 1 << iota // the body is inside
 	rowReplayed             // Base and ReplayDue follow UpdatedAt, as varints
 	rowOrdered              // then OrderNumber, as a varint
-	rowResent               // then Resends: Waiting, Made, Due, HasPlan, Plan and ByCustomer
+	rowResent               // then Resends: Waiting, Made, Due, their flags, and Plan
 	rowArrived
 	rowMoved // then MovedFrom and MovedTo, as varints
 	rowCutShort
 	rowFlagsEnd
+)
+
+// The flags of Resends.
+const (
+	resendsHavePlan = 1 << iota
+	resendsByCustomer
+	resendsFlagsEnd
 )
 
 // A Row is the stored form of a delivery: its record, its attempts and, if short, its body. The
@@ -74,6 +81,28 @@ type Resends struct {
 // Any reports whether the delivery has been resent.
 func (r *Resends) Any() bool { return r.Waiting > 0 || r.Made > 0 }
 
+func (r *Resends) append(dst []byte) []byte {
+	flags := byte(0)
+	if r.HasPlan {
+		flags = resendsHavePlan
+	}
+	if r.ByCustomer {
+		flags |= resendsByCustomer
+	}
+	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(r.Waiting)), uint64(r.Made))
+	return binary.AppendVarint(append(binary.AppendVarint(dst, r.Due), flags), r.Plan)
+}
+
+func readResends(r *wire.Reader) Resends {
+	rs := Resends{Waiting: r.Int(maxAttempts), Made: r.Int(maxAttempts), Due: r.Varint()}
+	flags := r.Byte()
+	if flags >= resendsFlagsEnd {
+		r.Fail()
+	}
+	rs.HasPlan, rs.ByCustomer, rs.Plan = flags&resendsHavePlan != 0, flags&resendsByCustomer != 0, r.Varint()
+	return rs
+}
+
 // AppendRow appends the encoding of w.
 func AppendRow(dst []byte, w *Row) []byte {
 	flags := byte(0)
@@ -109,9 +138,7 @@ func AppendRow(dst []byte, w *Row) []byte {
 		dst = binary.AppendUvarint(dst, w.OrderNumber)
 	}
 	if rs := &w.Resends; rs.Any() {
-		dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(rs.Waiting)), uint64(rs.Made))
-		dst = binary.AppendVarint(wire.AppendBool(binary.AppendVarint(dst, rs.Due), rs.HasPlan), rs.Plan)
-		dst = wire.AppendBool(dst, rs.ByCustomer)
+		dst = rs.append(dst)
 	}
 	if w.MovedFrom != 0 {
 		dst = binary.AppendVarint(binary.AppendVarint(dst, w.MovedFrom), w.MovedTo)
@@ -146,7 +173,7 @@ func DecodeRow(b []byte) (Row, error) {
 		}
 	}
 	if flags&rowResent != 0 {
-		if w.Resends = (Resends{r.Int(maxAttempts), r.Int(maxAttempts), r.Varint(), r.Bool(), r.Varint(), r.Bool()}); !w.Resends.Any() {
+		if w.Resends = readResends(&r); !w.Resends.Any() {
 			r.Fail()
 		}
 	}

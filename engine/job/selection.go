@@ -8,20 +8,28 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
+// byCustomerFlag is set in the stored kind of a selection.
+const byCustomerFlag = 1 << 7
+
 func appendSelection(dst []byte, s *fanout.Selection) []byte {
-	dst = append(append(append(dst, byte(s.Kind)), s.App[:]...), s.Endpoint[:]...)
+	kind := byte(s.Kind)
+	if s.ByCustomer {
+		kind |= byCustomerFlag
+	}
+	dst = append(append(append(dst, kind), s.App[:]...), s.Endpoint[:]...)
 	dst = appendTime(appendTime(dst, s.Since), s.Until)
 	dst = binary.AppendUvarint(dst, uint64(len(s.EventTypes)))
 	for _, name := range s.EventTypes {
 		dst = wire.AppendString(dst, name)
 	}
-	dst = wire.AppendBool(wire.AppendString(dst, s.Channel), s.ByCustomer)
+	dst = wire.AppendString(dst, s.Channel)
 	return appendOptional(appendOptional(dst, s.Status), s.StatusClass)
 }
 
 // readSelection decodes a selection. The result does not alias r's input.
 func readSelection(r *wire.Reader) *fanout.Selection {
-	s := &fanout.Selection{Kind: fanout.SelectionKind(r.Byte())}
+	kind := r.Byte()
+	s := &fanout.Selection{Kind: fanout.SelectionKind(kind &^ byCustomerFlag), ByCustomer: kind&byCustomerFlag != 0}
 	if s.Kind < fanout.Failed || s.Kind > fanout.Attempted {
 		r.Fail()
 	}
@@ -31,7 +39,7 @@ func readSelection(r *wire.Reader) *fanout.Selection {
 	for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {
 		s.EventTypes = append(s.EventTypes, strings.Clone(r.String()))
 	}
-	s.Channel, s.ByCustomer = strings.Clone(r.String()), r.Bool()
+	s.Channel = strings.Clone(r.String())
 	s.Status, s.StatusClass = readOptional[fanout.Status](r, 255), readOptional[int](r, 900)
 	return s
 }

@@ -115,7 +115,7 @@ func TestTasksAreListedAndCanceledWithinTheirApplication(t *testing.T) {
 		return ep.Post(route, `{"since":%q}`, s.timeIn(-time.Hour)).Is(202)
 	}
 	first := start(ep.As(customer.Token), "/replay-missing").Has(`{"task":"endpoint.replay"}`).Text("id")
-	queued := start(ep, "/replay-missing")
+	queued := start(ep.As(customer.Token), "/replay-missing")
 	queued.Field("data").Has(`{"queued":true,"messagesMatched":null,"appId":%q,"endpointId":%q}`, app.ID, ep.ID)
 	second, third := queued.Text("id"), start(neighbour.NewEndpoint(svixuser.UnusedURL), "/bulk-replay").Text("id")
 	awaitTask(org, third)
