@@ -33,7 +33,7 @@ func (e *endpoint) isComplete() bool {
 
 // readEndpoint adds the secret and headers to an endpoint of a list, and resolves old field names.
 func readEndpoint(ctx context.Context, server *svixapi.Client, app string, e svixapi.Endpoint) (*endpoint, error) {
-	var secret svixapi.Secret
+	var secret map[string]any // a missing key must not end the import: the destination refuses the endpoint
 	var headers svixapi.Headers
 	path := svixapi.EndpointPath(app, e.ID)
 	if err := server.Get(ctx, path+"/secret", &secret); err != nil {
@@ -50,7 +50,8 @@ func readEndpoint(ctx context.Context, server *svixapi.Client, app string, e svi
 		e.EventTypes = e.FilterTypes
 	}
 	e.FilterTypes = nil
-	return &endpoint{Endpoint: e, Secret: secret.Key, Headers: headers.Headers, hiddenHeaders: sorted(headers.Sensitive)}, nil
+	key, _ := secret["key"].(string)
+	return &endpoint{Endpoint: e, Secret: key, Headers: headers.Headers, hiddenHeaders: sorted(headers.Sensitive)}, nil
 }
 
 // readSource is readEndpoint for the source. It also looks for a transformation.
