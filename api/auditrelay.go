@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/internal/audit"
 )
 
 // notePath is where a node sends the leader an entry for the audit trail, such as a follower's
@@ -39,7 +41,7 @@ func (s *Server) servePeer(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	ctx.SetStatusCode(fasthttp.StatusNoContent)
-	if s.engine.AuditTrail().Accept(s.env.Context, ctx.PostBody()) != nil { // the sender logs it and retries
+	if audit.TrailOf(s.engine).Accept(s.env.Context, ctx.PostBody()) != nil { // the sender logs it and retries
 		ctx.SetStatusCode(fasthttp.StatusServiceUnavailable)
 	}
 }

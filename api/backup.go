@@ -68,7 +68,7 @@ func (s *Server) startBackup(c *web.Call) (io.ReadCloser, <-chan error) {
 				e := audit.OfServer(audit.BackupTaken, "")
 				e.Changes.Value("node", "", s.o.NodeID)
 				e.Changes.Value("index", "", b.Manifest.Index)
-				s.engine.AuditTrail().Note(acting, e)
+				audit.TrailOf(s.engine).Note(acting, e)
 			}
 			b.Manifest.Version = s.o.Version
 			err = errors.Join(b.Write(ctx, w), b.Close())

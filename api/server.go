@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/audit"
 )
 
 // A Server serves the API of one engine. Its methods may be called
@@ -65,7 +66,7 @@ func New(e *engine.Engine, o Options) (*Server, error) {
 	s.conns = conns.New(connsConfig(&o), s.metrics.set)
 	s.proxy = newProxy(&s.o, s.metrics.set)
 	if o.Cluster != nil {
-		e.AuditTrail().SetRelay(s.relayNote)
+		audit.TrailOf(e).SetRelay(s.relayNote)
 	}
 	return s, nil
 }

@@ -1,9 +1,7 @@
 package engine
 
-import "github.com/harepost/harepost/engine/internal/trail"
+import "github.com/harepost/harepost/internal/audit"
 
-// AuditTrail records who changed what and when.
-type AuditTrail = trail.Service
-
-// AuditTrail returns the engine's audit trail.
-func (e *Engine) AuditTrail() *AuditTrail { return e.trail }
+func init() {
+	audit.TrailOf = func(e any) audit.Trail { return e.(*Engine).trail }
+}

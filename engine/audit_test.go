@@ -26,7 +26,7 @@ func asAdmin(t testing.TB, requestID string) context.Context {
 // wantActions checks all entries of the trail, oldest first.
 func wantActions(t testing.TB, e *Engine, want ...audit.Action) {
 	t.Helper()
-	entries, _, err := e.AuditTrail().List(audit.Filter{}, audit.ID{}, 100)
+	entries, _, err := e.trail.List(audit.Filter{}, audit.ID{}, 100)
 	var got []audit.Action
 	for _, entry := range slices.Backward(entries) {
 		got = append(got, entry.Action)
@@ -79,14 +79,14 @@ func TestTrailWaitsOnServerThatCanGoBack(t *testing.T) {
 	a := newAccount(t, e) // without an actor, like the previous release
 	succeeds(t)(e.CreateKey(ctx, a))
 	succeeds(t)(e.CreateAccount(ctx, "b"))
-	e.AuditTrail().Note(ctx, audit.OfServer(audit.BackupTaken, ""))
+	e.trail.Note(ctx, audit.OfServer(audit.BackupTaken, ""))
 	_, isLogged := log.has("a change is not in the audit trail")
 	if e.RequiredProtocol() != 1 || !isLogged || metric(t, e, `harepost_audit_entries_total{result="logged"}`) != 3 {
 		t.Errorf("the data needs protocol %d; logged: %v", e.RequiredProtocol(), isLogged)
 	}
 	wantActions(t, e)
-	succeeds(t)(e.AuditTrail().Start(ctx))
-	succeeds(t)(e.AuditTrail().Start(ctx))
+	succeeds(t)(e.trail.Start(ctx))
+	succeeds(t)(e.trail.Start(ctx))
 	succeeds(t)(e.CreateKey(ctx, a))
 	wantActions(t, e, audit.TrailStarted, audit.KeyCreated)
 }

@@ -24,7 +24,7 @@ func (h *Handlers) listAudit(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	trail := h.Engine.AuditTrail()
+	trail := audit.TrailOf(h.Engine)
 	entries, next, err := trail.List(f, q.From, q.Limit)
 	if err != nil {
 		return err
@@ -69,7 +69,7 @@ func (h *Handlers) startAudit(c *web.Call) error {
 	if _, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), h.MaxWarnings); err != nil {
 		return err
 	}
-	return c.NoContent(h.Engine.AuditTrail().Start(c.Context))
+	return c.NoContent(audit.TrailOf(h.Engine).Start(c.Context))
 }
 
 type auditEntryJSON struct {

@@ -71,4 +71,4 @@ func PeerAddress(ctx *fasthttp.RequestCtx) netip.Addr {
 }
 
 // Note records an act that changes no stored object in the audit trail.
-func (c *Call) Note(e *audit.Entry) { c.Engine.AuditTrail().Note(c.Context, e) }
+func (c *Call) Note(e *audit.Entry) { audit.TrailOf(c.Engine).Note(c.Context, e) }

@@ -18,11 +18,8 @@ const (
 	maxWaiting = 100
 )
 
-// A Relay passes a note to Accept on the leader.
-type Relay func(ctx context.Context, note []byte) error
-
 // SetRelay sets the way to the leader. Without one, a follower's notes wait until it is the leader.
-func (s *Service) SetRelay(r Relay) { s.relay.Store(&r) }
+func (s *Service) SetRelay(r audit.Relay) { s.relay.Store(&r) }
 
 // Note records an act that has no command, on any node. It waits a few seconds at most. If it cannot
 // store the entry, it logs it, and Run tries again.

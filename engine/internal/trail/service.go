@@ -29,7 +29,7 @@ type Service struct {
 
 	apps     keylock.Locks[appKey] // held from reading an application's allowance until the commit
 	startDue atomic.Bool           // see StartIfDue
-	relay    atomic.Pointer[Relay]
+	relay    atomic.Pointer[audit.Relay]
 	waiting  chan *audit.Entry // to Run
 
 	stored, merged, logged *metrics.Counter

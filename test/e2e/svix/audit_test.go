@@ -1,13 +1,11 @@
 package svix
 
 import (
-	"encoding/json"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/harepost/harepost/bench/harness"
-	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/must"
@@ -20,16 +18,12 @@ func operate(t *testing.T, n *harness.Server, args ...string) string {
 	return run(t, append(args, "--url", n.URL(), "--admin-token", svixuser.AdminToken)...)
 }
 
-// auditedActions returns the actions that a node lists, newest first.
-func auditedActions(t *testing.T, n *harness.Server, flags ...string) (actions []string) {
+// countAudited returns how many entries of an action a node lists. It waits for a leader.
+func countAudited(t *testing.T, n *harness.Server, action string) int {
 	t.Helper()
-	for line := range strings.Lines(operate(t, n, append([]string{"audit", "list", "--all-accounts", "--json"}, flags...)...)) {
-		var e client.AuditEntry
-		if json.Unmarshal([]byte(line), &e) == nil { // the other lines are notices
-			actions = append(actions, e.Action)
-		}
-	}
-	return actions
+	admin := svixuser.APIAt(t, n.Address, "").Admin()
+	admin.Retry503 = true
+	return strings.Count(admin.Get("/v1/audit?action="+action).Is(200).Body, `"action":`)
 }
 
 func TestBackupsOfFollowersAreAudited(t *testing.T) {
@@ -40,7 +34,7 @@ func TestBackupsOfFollowersAreAudited(t *testing.T) {
 	must.NoError(t, c.CaughtUp(ctx))
 	await := func(n *harness.Server, action string, count int) {
 		t.Helper()
-		svixuser.WaitFor(t, action, func() bool { return len(auditedActions(t, n, "--action", action)) == count })
+		svixuser.WaitFor(t, action, func() bool { return countAudited(t, n, action) == count })
 	}
 	operate(t, followers[0], "backup", filepath.Join(t.TempDir(), "first.tar"))
 	await(followers[1], "backup", 1)
@@ -58,7 +52,7 @@ func TestBackupsOfFollowersAreAudited(t *testing.T) {
 
 	_, followers = c.roles()
 	c.lead(followers[0])
-	svixuser.WaitFor(t, "the transfer's entry", func() bool { return len(auditedActions(t, leader, "--action", "node.leadership_transferred")) > 0 })
+	svixuser.WaitFor(t, "the transfer's entry", func() bool { return countAudited(t, leader, "node.leadership_transferred") > 0 })
 	table := operate(t, leader, "audit", "list", "--all-accounts", "--action", "backup", "--limit", "1")
 	if strings.Count(table, "backup.taken") != 1 || !strings.Contains(table, "admin_token  127.0.0.1") {
 		t.Errorf("the table is\n%s", table)
@@ -96,6 +90,6 @@ func TestUpgradedClusterCanGoBackUntilTrailIsStarted(t *testing.T) {
 	svixuser.WaitFor(t, "the trail's start", func() bool { return api.Admin().Post("/v1/audit/start", `{}`).Status == 204 })
 	operate(t, c.Nodes[1], "audit", "start")
 	api.Post("/v1/keys", `{}`).Is(201)
-	must.Equal(t, "the newest action", auditedActions(t, c.Nodes[2])[0], "key.created")
+	must.Equal(t, "entries of new keys", countAudited(t, c.Nodes[2], "key.created"), 1)
 	c.stopAndCheck()
 }

@@ -58,7 +58,12 @@ func (c *auditListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	var last client.AuditPage
 	err := printPages(sh, api, t, addAuditEntries, apicall.Pages(c.Cursor, func(cursor string) (_ []client.AuditEntry, _ *string, err error) {
 		f.Cursor = cursor
-		if last, err = api.AuditPage(sh.Ctx, f); !c.All {
+		last, err = api.AuditPage(sh.Ctx, f)
+		for err == nil && len(last.Data) == 0 && last.NextCursor != nil { // the table's head needs a row for its widths
+			f.Cursor = *last.NextCursor
+			last, err = api.AuditPage(sh.Ctx, f)
+		}
+		if !c.All {
 			if f.Limit -= len(last.Data); f.Limit <= 0 {
 				return last.Data, nil, err
 			}
@@ -88,6 +93,9 @@ func addAuditEntries(t *terminal.Table, _ terminal.Painter, entries []client.Aud
 }
 
 func auditNameText(n client.AuditName) string {
+	if strings.HasPrefix(n.ID, "tok_") { // the only id that does not tell its type
+		n.Name = cmp.Or(n.Name, n.Type)
+	}
 	if n.Name == "" {
 		return cmp.Or(n.ID, n.Type)
 	}

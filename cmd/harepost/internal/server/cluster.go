@@ -41,12 +41,12 @@ type clusterNode struct {
 
 	stopped chan error                              // receives the reason if the cluster rejects this node; capacity 1
 	peers   atomic.Pointer[fasthttp.RequestHandler] // nil until the API is created
-	trail   *engine.AuditTrail                      // set before the membership starts
+	trail   audit.Trail                             // set before the membership starts
 }
 
 // start starts managing the membership. Call it once raft runs.
 func (c *clusterNode) start(e *engine.Engine) {
-	c.trail = e.AuditTrail()
+	c.trail = audit.TrailOf(e)
 	c.members.RequireCommands(e.RequiredProtocol)
 	c.members.Start(c.node.Consensus(), e.FitToLead)
 }

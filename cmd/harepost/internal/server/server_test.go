@@ -18,7 +18,7 @@ func TestFlagsReachTheirOwnSettings(t *testing.T) {
 	c := mustParseServe(t, "--data-dir", "x", "--rate-limit", "2", "--destination-concurrency", "3", "--max-in-flight", "4",
 		"--max-payload-bytes-in-flight", "77",
 		"--max-request-bytes", "5", "--max-connections", "6", "--max-url-chars", "7", "--max-headers", "8", "--max-header-bytes", "9",
-		"--max-metadata-bytes", "10", "--idempotency-window", "11s", "--retention-finished", "12s", "--retention-dead", "13s",
+		"--max-metadata-bytes", "10", "--idempotency-window", "11s", "--retention-finished", "12s", "--retention-dead", "13s", "--retention-audit", "21s",
 		"--retention-payload", "14s", "--max-data-bytes", fmt.Sprint(MinDataBytes+15), "--max-idempotency-key-chars", "16",
 		"--idle-timeout", "17s", "--max-connections-per-address", "18", "--max-response-bytes-in-flight", "19")
 	srv := &Server{cfg: Config{Cmd: *c}}
@@ -44,6 +44,7 @@ func TestFlagsReachTheirOwnSettings(t *testing.T) {
 	f("MetadataBytes", a.MetadataBytes, 10)
 	f("IdempotencyWindow", e.IdempotencyWindow, 11*time.Second)
 	f("RetainFinished", e.RetainFinished, 12*time.Second)
+	f("RetainAudit", e.RetainAudit, 21*time.Second)
 	f("RetainDead", e.RetainDead, 13*time.Second)
 	f("RetainPayload", e.RetainPayload, 14*time.Second)
 	f("IdempotencyKeyChars", a.IdempotencyKeyChars, 16)

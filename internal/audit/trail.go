@@ -1,0 +1,20 @@
+package audit
+
+import "context"
+
+// A Trail is the audit trail of an engine. Package engine/internal/trail documents its methods.
+type Trail interface {
+	IsRecording() bool
+	Start(ctx context.Context) error
+	List(f Filter, before ID, limit int) (entries []Entry, next ID, err error)
+	Note(ctx context.Context, e *Entry)
+	SetRelay(r Relay)
+	Accept(ctx context.Context, note []byte) error
+}
+
+// A Relay passes a note to Accept on the leader.
+type Relay func(ctx context.Context, note []byte) error
+
+// TrailOf returns the trail of an *engine.Engine. Package engine sets it, because a method would
+// export the types of this package for ever.
+var TrailOf func(engine any) Trail
