@@ -119,7 +119,7 @@ func (w *matrixWorld) addAccount() *tenant {
 	created := w.post(adminToken, "/v1/accounts", `{"name":"`+mark("names", "an account's name")+`","trusted":true}`)
 	a.key, a.ids["{account}"] = w.plant(a, "nothing", "an API key", created["api_key"]), created["account_id"]
 	w.plant(a, "account-secrets", "the signing secret", created["signing_secret"])
-	a.ids["{key}"] = w.post(a.key, "/v1/keys", `{"name":"`+mark("account", "a key's name")+`"}`)["id"]
+	a.ids["{key}"] = w.post(a.key, "/v1/keys", `{"name":"`+mark("names", "a key's name")+`"}`)["id"]
 
 	a.ids["{domain}"] = strings.ToLower(rand.Text()) + ".example.com"
 	domain := w.call(caller{token: a.key}, "POST", "/v1/domains", `{"domain":"`+a.ids["{domain}"]+`"}`).want(201)
