@@ -2,6 +2,7 @@ package api
 
 import (
 	"strings"
+	"testing/synctest"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -34,7 +35,10 @@ func (w *matrixWorld) credential(name string) (c caller, end func()) {
 		id = created["id"]
 		return created["token"]
 	}
-	expire := func() { time.Sleep(time.Second) }
+	expire := func() {
+		time.Sleep(time.Second)
+		synctest.Wait()
+	}
 	revokeKey := func() { w.call(caller{token: w.shop.key}, "DELETE", "/v1/keys/"+id, "").want(204) }
 
 	switch name {
