@@ -156,7 +156,7 @@ crash: ## test kills, power cuts and corruption N=30 times (overnight: N=1000)
 full-disk: ## fill N=30 disks of random size (or DISK_MIB=1024) with a backlog, which must drain (as root)
 	HAREPOST_CRASH_N=$(N) HAREPOST_DISK_MIB=$(DISK_MIB) go test -count=1 -timeout 0 -parallel 4 -v -run TestFullDiskCampaign $(TESTFLAGS) ./test/e2e
 
-cluster-torture: ## inject N=200 kills, pauses, partitions and disk faults into three loaded nodes; OTHER=path adds upgrades to that build and back (as root, each node gets its own network and RAM disk: about 8 GiB for N=200)
+cluster-torture: ## inject N=200 kills, pauses, partitions and disk faults into three loaded nodes; OTHER=path starts with that earlier build, and adds upgrades and downgrades (as root, each node gets its own network and RAM disk: about 8 GiB for N=200)
 	@mkdir -p out
 	HAREPOST_TORTURE_N=$(call GIVEN,N,200) HAREPOST_TORTURE_OTHER=$(abspath $(OTHER)) HAREPOST_TORTURE_JSON=$(CURDIR)/out/cluster-torture.json \
 		go test -count=1 -timeout 0 -v -run TestClusterLosesNothing $(TESTFLAGS) ./test/e2e/torture

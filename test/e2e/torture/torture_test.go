@@ -87,7 +87,9 @@ func testLosesNothing(t *testing.T, nodes int) {
 		harnesstest.LeaveOut(t, "events that cut networks or damage disks: %v", err)
 	}
 	o := newOptions(t, program, newDir(t, isolated))
-	o.Other = os.Getenv("HAREPOST_TORTURE_OTHER")
+	if earlier := os.Getenv("HAREPOST_TORTURE_OTHER"); earlier != "" {
+		o.Program, o.Other = earlier, program // it may not open a cluster that this build has set up
+	}
 	o.Nodes, o.Isolated = nodes, isolated
 	o.Rate = int(intVariable(t, "HAREPOST_TORTURE_RATE", 0))
 	o.Events = int(intVariable(t, "HAREPOST_TORTURE_N", 0))
