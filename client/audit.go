@@ -60,7 +60,7 @@ type AuditFilter struct {
 
 	Action string    // such as "key.revoked", or "key" for all that begin so
 	Actor  string    // a type, id or name
-	Object string    // a type, id or name; an application's id also selects what belongs to it
+	Object string    // a type, id or name; an application's id or uid also selects what belongs to it
 	Since  time.Time // at or after this time
 	Until  time.Time // before
 	Limit  int       // entries per page, 1 to 100; 0: the server's default, 25

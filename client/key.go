@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,6 +74,16 @@ type NewKey struct {
 func (c *Client) Keys(ctx context.Context) ([]Key, error) {
 	list, err := decoded[struct{ Data []Key }](ctx, c.do, http.MethodGet, "/v1/keys", nil)
 	return list.Data, err
+}
+
+// Scope returns the scope of the client's API key. A server before 0.3.0, whose keys all have
+// ScopeFull, returns that or refuses the call.
+func (c *Client) Scope(ctx context.Context) (string, error) {
+	session, err := decoded[struct{ Role, Scope string }](ctx, c.do, http.MethodGet, "/v1/session", nil)
+	if err != nil {
+		return "", err
+	}
+	return cmp.Or(session.Scope, ScopeFull), nil
 }
 
 // CreateKey creates an additional API key, which may do what the client's own key may.

@@ -65,6 +65,7 @@ func TestCommandsNeedOnlyTheScopeOfTheirJob(t *testing.T) {
 	t.Setenv("HAREPOST_API_KEY", sender)
 	ok(send)
 	ok("messages send shop paid --data {}")
+	wantRun(t, send+" --wait", exit.NotAllowed, "nothing was sent")
 
 	t.Setenv("HAREPOST_API_KEY", "")
 	t.Setenv("HAREPOST_ADMIN_TOKEN", monitor)

@@ -113,7 +113,7 @@ func TestEndpointCommandsShowAndLiftRestriction(t *testing.T) {
 	api := &cmdtest.CannedServer{ResponsesByRoute: map[string][]string{
 		"GET /api/v1/app/acme/endpoint/erp":      {"200 " + restrictedEndpoint},
 		"GET /api/v1/app/acme/endpoint?limit=25": {`200 {"data":[` + restrictedEndpoint + `],"done":true}`},
-		"PATCH /api/v1/app/acme/endpoint/erp":    {`200 {"id":"ep_1"}`},
+		"PATCH /api/v1/app/acme/endpoint/erp":    {`200 {"id":"ep_1","restricted":false}`},
 	}}
 	t.Setenv("HAREPOST_URL", serveAt(t, api))
 	t.Setenv("HAREPOST_API_KEY", "hp_live_test")

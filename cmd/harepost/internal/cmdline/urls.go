@@ -2,6 +2,7 @@ package cmdline
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,7 +19,11 @@ func suggestTarget(err error, args []string) error {
 	return err
 }
 
-// maskArgs hides the credentials of every URL among args that an error repeats, quoted or not.
+// secretKey matches an API key or an operator token. Its group is the prefix that lists show.
+var secretKey = regexp.MustCompile(`(hp_(?:live|oper)_[0-9A-Za-z]{4})[0-9A-Za-z]+`)
+
+// maskArgs hides every key and the credentials of every URL among args that an error repeats, quoted
+// or not.
 func maskArgs(text string, args []string) string {
 	for _, arg := range args {
 		if strings.HasPrefix(arg, "-") {
@@ -26,6 +31,9 @@ func maskArgs(text string, args []string) string {
 		}
 		if masked := weburl.Mask(arg); masked != arg && strings.Contains(arg, "://") {
 			text = strings.NewReplacer(strconv.Quote(arg), strconv.Quote(masked), arg, masked).Replace(text)
+		}
+		if key := secretKey.FindStringSubmatch(arg); key != nil {
+			text = strings.ReplaceAll(text, key[0], key[1]+"***")
 		}
 	}
 	return text

@@ -24,7 +24,7 @@ type auditListCmd struct {
 	AllAccounts         bool               `name:"all-accounts" help:"List the entries of all accounts and of the server, using the admin token."`
 	Action              flagvalue.Selector `name:"action" placeholder:"ACTION" help:"Only this action, such as key.revoked, or all that begin with a word, such as key."`
 	Actor               flagvalue.Selector `name:"actor" placeholder:"TEXT" help:"Only changes by an actor with this type, id or name."`
-	Object              flagvalue.Selector `name:"object" placeholder:"TEXT" help:"Only changes to an object with this type, id or name. An application's id includes its endpoints."`
+	Object              flagvalue.Selector `name:"object" placeholder:"TEXT" help:"Only changes to an object with this type, id or name. An application's id or uid includes its endpoints."`
 	Since               flagvalue.Moment   `name:"since" placeholder:"TIME" help:"Only changes at or after this time: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes ago."`
 	Until               flagvalue.Moment   `name:"until" placeholder:"TIME" help:"Only changes before this time. Same format as --since."`
 	Limit               int                `name:"limit" default:"25" help:"Number of entries to show, 1 to 100."`
@@ -53,8 +53,8 @@ func (c *auditListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if c.All {
 		f.Limit = client.MaxPage
 	}
-	t := terminal.NewTable("TIME", "ACCOUNT", "ACTOR", "ADDRESS", "ACTION", "OBJECT", "CHANGES")
-	t.Optional = []string{"ADDRESS", "ACCOUNT"}
+	t := terminal.NewTable("TIME", "ACCOUNT", "APPLICATION", "ACTOR", "ADDRESS", "ACTION", "OBJECT", "CHANGES")
+	t.Optional = []string{"ADDRESS", "ACCOUNT", "APPLICATION"}
 	var last client.AuditPage
 	err := printPages(sh, api, t, addAuditEntries, apicall.Pages(c.Cursor, func(cursor string) (_ []client.AuditEntry, _ *string, err error) {
 		f.Cursor = cursor
@@ -86,7 +86,7 @@ func addAuditEntries(t *terminal.Table, _ terminal.Painter, entries []client.Aud
 		if e.Count > 1 {
 			action += fmt.Sprintf(" (%d times)", e.Count)
 		}
-		t.Add(terminal.Plain(terminal.TimeText(&e.At)), terminal.Plain(cmp.Or(e.AccountID, "-")),
+		t.Add(terminal.Plain(terminal.TimeText(&e.At)), terminal.Plain(cmp.Or(e.AccountID, "-")), terminal.Plain(cmp.Or(e.ApplicationID, "-")),
 			terminal.Plain(auditNameText(e.Actor)), terminal.Plain(cmp.Or(e.Address, "-")),
 			terminal.Plain(action), terminal.Plain(auditNameText(e.Object)), terminal.Plain(auditChangesText(e.Changes)))
 	}

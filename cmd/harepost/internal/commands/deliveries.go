@@ -38,12 +38,15 @@ type waitFlags struct {
 // Validate rejects --wait-timeout without --wait. It allows the environment variable, which may be
 // set for other invocations.
 func (w waitFlags) Validate(ctx *kong.Context) error {
-	for _, p := range ctx.Path {
-		if !w.Wait && p.Flag != nil && p.Flag.Name == "wait-timeout" {
-			return errors.New("--wait-timeout requires --wait")
-		}
+	if !w.Wait && isGiven(ctx, "wait-timeout") {
+		return errors.New("--wait-timeout requires --wait")
 	}
 	return nil
+}
+
+// isGiven reports whether a flag is on the command line.
+func isGiven(ctx *kong.Context, flag string) bool {
+	return slices.ContainsFunc(ctx.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == flag })
 }
 
 type deliveriesGetCmd struct {

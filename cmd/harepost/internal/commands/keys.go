@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"time"
+
+	"github.com/alecthomas/kong"
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
@@ -43,7 +46,7 @@ type keysCreateCmd struct {
 }
 
 // Run creates a key.
-func (c *keysCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+func (c *keysCreateCmd) Run(sh *terminal.Shell, api *remote.Session, parsed *kong.Context) error {
 	o, err := c.options(c.Scope)
 	if err != nil {
 		return err
@@ -58,17 +61,30 @@ func (c *keysCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return c.Explain(err)
 	}
-	return printNewKey(sh, api, "keys", "key", k.ID, k.APIKey)
+	hasOptions := o != client.KeyOptions{} || isGiven(parsed, "scope")
+	return printNewKey(sh, api, "keys", "key", k.Key, k.APIKey, hasOptions)
 }
 
-// printNewKey prints the secret of a new key or token. command is the command that manages it.
-func printNewKey(sh *terminal.Shell, api *remote.Session, command, noun, id, secret string) error {
-	if err := api.Printf(sh.Out, "%s  %s\n", id, secret); err != nil {
-		return fmt.Errorf("%s %s was created but is lost, revoke it (harepost %s revoke %s): %w", noun, id, command, id, err)
+// printNewKey prints the secret of a new key or token and, with describe, what it may do. command is
+// the command that manages it.
+func printNewKey(sh *terminal.Shell, api *remote.Session, command, noun string, k client.Key, secret string, describe bool) error {
+	if err := api.Printf(sh.Out, "%s  %s\n", k.ID, secret); err != nil {
+		return fmt.Errorf("%s %s was created but is lost, revoke it (harepost %s revoke %s): %w", noun, k.ID, command, k.ID, err)
 	}
-	if !api.JSON {
-		fmt.Fprintf(sh.Err, "The %s is not shown again.\n", noun)
+	if api.JSON {
+		return nil
 	}
+	if describe {
+		scope, expiry := terminal.Printable(cmp.Or(k.Scope, client.ScopeFull)), "never expires"
+		if k.Payloads != nil && !*k.Payloads {
+			scope += ", without payloads"
+		}
+		if k.ExpiresAt != nil {
+			expiry = "expires at " + terminal.TimeText(k.ExpiresAt)
+		}
+		fmt.Fprintf(sh.Err, "The %s has the scope %s, and %s.\n", noun, scope, expiry)
+	}
+	fmt.Fprintf(sh.Err, "The %s is not shown again.\n", noun)
 	return nil
 }
 
@@ -115,6 +131,9 @@ type keysRevokeCmd struct {
 
 // Run revokes the key.
 func (c *keysRevokeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	if err := checkKeyID("keys", "key", c.ID); err != nil {
+		return err
+	}
 	revoke := api.DeleteKey
 	if c.Force {
 		revoke = api.ForceDeleteKey
@@ -125,4 +144,15 @@ func (c *keysRevokeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 		return c.ExplainFor("key", c.ID, err)
 	}
 	return api.Printf(sh.Out, "%s is revoked\n", c.ID)
+}
+
+var keyID = regexp.MustCompile(`^key_[0-9A-Za-z]+$`)
+
+// checkKeyID refuses what is not an id, with the exit status of the server's 404. It may be a secret,
+// so it must appear neither in a request's path nor in the error.
+func checkKeyID(command, noun, id string) error {
+	if keyID.MatchString(id) {
+		return nil
+	}
+	return exit.With(exit.NotFound, fmt.Errorf("nothing was revoked: give the id (key_...) that `harepost %s list` shows, not the %s itself or its name", command, noun))
 }

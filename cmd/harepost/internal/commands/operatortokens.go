@@ -38,7 +38,7 @@ func (c *operatorTokensCreateCmd) Run(sh *terminal.Shell, api *remote.Session) e
 	if err != nil {
 		return c.Explain(err)
 	}
-	return printNewKey(sh, api, "operator-tokens", "token", created.ID, created.Token)
+	return printNewKey(sh, api, "operator-tokens", "token", created.Key, created.Token, true)
 }
 
 type operatorTokensListCmd struct {
@@ -61,6 +61,9 @@ type operatorTokensRevokeCmd struct {
 
 // Run revokes the token.
 func (c *operatorTokensRevokeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	if err := checkKeyID("operator-tokens", "token", c.ID); err != nil {
+		return err
+	}
 	if err := api.DeleteOperatorToken(sh.Ctx, c.ID); err != nil {
 		return c.ExplainFor("operator token", c.ID, err)
 	}

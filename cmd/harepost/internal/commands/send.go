@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/apicall"
 	"github.com/harepost/harepost/internal/textfile"
 )
 
@@ -89,6 +91,9 @@ func (c *SendCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return exit.With(exit.Usage, err)
 	}
+	if err := c.checkMayWait(sh.Ctx, api); err != nil {
+		return err
+	}
 	receipt, err := api.Send(sh.Ctx, send)
 	if err != nil {
 		return c.Explain(err)
@@ -115,6 +120,22 @@ func (c *SendCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 		fmt.Fprint(sh.Out, p.Dim("  duplicate of an earlier send, nothing new was queued"))
 	}
 	fmt.Fprintln(sh.Out)
+	return nil
+}
+
+// checkMayWait refuses --wait with a key that cannot read. After the send, a script would take the
+// refusal for a failed send and repeat it. An older server, or a proxy, may not tell the scope.
+func (c *SendCmd) checkMayWait(ctx context.Context, api *remote.Session) error {
+	if !c.Wait {
+		return nil
+	}
+	scope, err := api.Scope(ctx)
+	if scope == client.ScopeSend {
+		return exit.With(exit.NotAllowed, errors.New("nothing was sent: this key has the scope send, and --wait reads the delivery; omit --wait, or use a key with the scope full"))
+	}
+	if err != nil && !errors.Is(err, apicall.ErrForeign) && exit.StatusOf(c.Explain(err)) == exit.Temporary {
+		return c.Explain(err)
+	}
 	return nil
 }
 

@@ -48,6 +48,10 @@ func TestSendKeepsBodyUnchanged(t *testing.T) {
 func sendAPI(t *testing.T, get http.HandlerFunc) *httptest.Server {
 	t.Helper()
 	server := httptest.NewServer(cmdtest.AsHarepost(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/session" {
+			io.WriteString(w, `{"role":"account","scope":"full"}`)
+			return
+		}
 		if r.Method == http.MethodGet {
 			get(w, r)
 			return

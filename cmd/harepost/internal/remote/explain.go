@@ -34,7 +34,7 @@ func (c Flags) Explain(err error) error {
 	}
 	switch {
 	case refused.Status == http.StatusUnauthorized:
-		err = fmt.Errorf("%w: %s", err, unauthorizedAdvice)
+		err = fmt.Errorf("%w%s", err, adviceForUnauthorized(refused.Error()))
 	case refused.RequestID == "" && status != exit.Temporary && !c.Unchecked:
 		err = fmt.Errorf("%w (the response is not Harepost's; %s)", err, c.foreignAdvice())
 	case refused.Status == http.StatusForbidden && strings.Contains(refused.Error(), "insufficient scope"):
@@ -59,6 +59,20 @@ func (c Flags) foreignAdvice() string {
 
 const unauthorizedAdvice = "the server does not know this key or token, or it has expired or was revoked: check HAREPOST_API_KEY or HAREPOST_ADMIN_TOKEN; " +
 	"get a new key with `harepost keys create` (needs a valid key) or `harepost accounts create NAME`"
+
+// adviceForUnauthorized returns what follows the text of a 401. It adds little or nothing if the
+// server has named the cause.
+func adviceForUnauthorized(refusal string) string {
+	switch {
+	case strings.Contains(refusal, "expired at"), strings.Contains(refusal, "`harepost "):
+		return ""
+	case strings.Contains(refusal, "operator token is invalid"):
+		return " (`harepost operator-tokens create`)"
+	case strings.Contains(refusal, "admin token is missing or invalid"):
+		return ": check HAREPOST_ADMIN_TOKEN or --admin-token-file"
+	}
+	return ": " + unauthorizedAdvice
+}
 
 const scopeAdvice = "use another key or token; a full key creates one with `harepost keys create --scope`, " +
 	"and the admin token with `harepost operator-tokens create --scope`"

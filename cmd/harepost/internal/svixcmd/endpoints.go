@@ -1,6 +1,7 @@
 package svixcmd
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -191,7 +192,21 @@ func (c *endpointsUpdateCmd) Run(sh *terminal.Shell) error {
 	if len(f) == 0 {
 		return exit.Usagef("nothing to change: give a flag for each new value (--target sets the endpoint's URL; --url names the server)")
 	}
-	return update(sh, c.apiFlags, c.endpointPath(), f, printEndpoint)
+	var e svixapi.Endpoint
+	response, err := c.call(sh, http.MethodPatch, c.endpointPath(), f, &e)
+	if err != nil {
+		return err
+	}
+	var stated struct{ Restricted *bool } // release 0.2.0 ignores trustUrl, and lacks this field
+	if c.TrustTarget && (json.Unmarshal(response, &stated) != nil || stated.Restricted == nil || *stated.Restricted) {
+		return exit.With(exit.Refused, errors.New("the endpoint was updated, but its restriction was not lifted: "+
+			"upgrade every node of the server to 0.3.0 or later, and use an API key, not a portal token"))
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, response)
+	}
+	printEndpoint(sh, e)
+	return nil
 }
 
 type endpointsDeleteCmd struct {

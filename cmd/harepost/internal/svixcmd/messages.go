@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
@@ -36,9 +37,14 @@ func (m messageArgs) messagePath() string {
 	return m.appPath() + "/msg/" + url.PathEscape(string(m.Message))
 }
 
-// printAccepted prints a new message's id, and how to follow it.
+// printAccepted prints a new message's id, and how to follow it if the key can read.
 func (a appArgs) printAccepted(sh *terminal.Shell, m svixapi.Message) {
 	printTitle(sh, m.ID, m.EventType)
+	if api, err := a.ProvideSession(); err == nil {
+		if scope, _ := api.Scope(sh.Ctx); scope == client.ScopeSend { // the message is accepted, so a failure does not matter
+			return
+		}
+	}
 	fmt.Fprintf(sh.Err, "To see the results: harepost messages attempts %s %s\n", a.App, terminal.Printable(m.ID))
 }
 

@@ -3,6 +3,7 @@ package svixcmd
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
@@ -33,7 +34,8 @@ func (e endpointArgs) startTask(sh *terminal.Shell, route string, period periodF
 		} `json:"data"`
 	}
 	return show(sh, e.apiFlags, http.MethodPost, e.endpointPath()+route, body, func(sh *terminal.Shell, t task) {
-		if t.Data.JobID != "" {
+		isJWT := strings.HasPrefix(e.APIKey, "eyJ") // "replays" calls /v1, which takes no JWT
+		if t.Data.JobID != "" && !isJWT {
 			fmt.Fprintln(sh.Out, "The job has started. To follow it: harepost replays watch", terminal.Printable(t.Data.JobID))
 		}
 		say("To see the results: harepost endpoints attempts %s %s", e.App, e.Endpoint)(sh, struct{}{})
