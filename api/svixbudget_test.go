@@ -24,3 +24,16 @@ func TestSvixChargesOnlyTheCustomerWhoStoresData(t *testing.T) {
 	s.do("POST", shopPath+"/endpoint", key, body).want(201)
 	s.do("POST", "/api/v1/app/other/endpoint", neighbour, body).want(201)
 }
+
+func TestOperatorSeesThatACustomersTaskIsThrottled(t *testing.T) {
+	t.Parallel()
+	s, key := startSvix(t, func(o *engine.Options) { o.FanOut.BudgetBytes = 4 << 10 })
+	for range 10 {
+		s.do("POST", shopPath+"/msg", key, `{"eventType":"order.paid","payload":{}}`).want(202)
+	}
+	ep := s.do("POST", shopPath+"/endpoint", key, `{"url":"`+startReceiver(t, 400).url+`"}`).want(201)["id"].(string)
+	s.do("POST", shopPath+"/endpoint/"+ep+"/replay-missing", s.portalToken(key, "shop", `{}`), `{"since":"2020-01-01T00:00:00Z"}`).want(202)
+	eventually(t, "the job to be throttled", func() bool {
+		return strings.Contains(s.do("GET", "/v1/jobs", key, "").body, `"throttled":true`)
+	})
+}

@@ -52,8 +52,9 @@ type JobResend struct {
 	TaskID     string  `json:"task_id"`
 	AppID      string  `json:"app_id"`
 	EndpointID string  `json:"endpoint_id"`
-	Queued     bool    `json:"queued"` // it waits for an earlier job of the endpoint
-	Error      *string `json:"error"`  // why the server canceled it, or nil
+	Queued     bool    `json:"queued"`    // it waits for an earlier job of the endpoint
+	Throttled  bool    `json:"throttled"` // a customer has started it, and it waits for the application's budget
+	Error      *string `json:"error"`     // why the server canceled it, or nil
 }
 
 // The statuses of a Job.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -17,8 +18,9 @@ import (
 	"github.com/harepost/harepost/transport"
 )
 
-// A budget of testBudgetBytes pays for taskAttempts attempts of tasks.
-const testBudgetBytes, taskAttempts = 64 << 10, 32
+// A budget of testBudgetBytes pays for 32 attempts of tasks, of which 2 are the reserve. A trial adds
+// one.
+const testBudgetBytes, taskAttempts, failingTaskAttempts = 64 << 10, 33, 31
 
 func withBudget(o *Options) { o.FanOut.BudgetBytes = testBudgetBytes }
 
@@ -40,7 +42,24 @@ func (s *shop) awaitThrottle(id JobID) Job {
 	if err != nil || j.Status != JobRunning || !j.Throttled {
 		s.t.Fatalf("the task does not wait for its budget: %+v, %v", j, err)
 	}
+	if listed, err := s.e.Jobs(s.t.Context(), s.a); err != nil || !s.job(id).Throttled || !slices.Contains(listed, j) {
+		s.t.Errorf("the company does not see that the task waits: %+v, %v", listed, err)
+	}
 	return j
+}
+
+// pass steps the clock between two rounds of the jobs, and lets them notice.
+func (s *shop) pass(d time.Duration) {
+	elapse(time.Second)
+	s.skip(d)
+	s.e.jobs.Wake()
+	elapse(time.Second)
+}
+
+func (s *shop) ping(ep fanout.ID) {
+	s.t.Helper()
+	_, err := s.e.Messages().SendTest(s.t.Context(), s.a, s.app, ep, &fanout.Message{EventType: "ping", Payload: []byte("{}")})
+	s.check(err)
 }
 
 // wordyReceiver responds with 400 and n incompressible bytes.
@@ -65,14 +84,14 @@ func TestCustomersFailingTaskStaysWithinItsBudget(t *testing.T) {
 		}
 		s.drain()
 		lastResponses := func() (bytes int) {
-			for _, id := range ids[:taskAttempts] {
+			for _, id := range ids[:failingTaskAttempts] {
 				bytes += len(s.attempts(id)[0].Response)
 			}
 			return bytes
 		}
 		id := s.startCustomersTask(fanout.Failed, ep)
-		if j := s.awaitThrottle(id); j.Done != taskAttempts {
-			t.Errorf("%d attempts, want %d", j.Done, taskAttempts)
+		if j := s.awaitThrottle(id); j.Done != failingTaskAttempts {
+			t.Errorf("%d attempts, want %d", j.Done, failingTaskAttempts)
 		}
 		if n := lastResponses(); n > testBudgetBytes/4 || n < responseBytes {
 			t.Errorf("%d bytes of responses are stored", n)
@@ -87,18 +106,18 @@ func TestCustomersFailingTaskStaysWithinItsBudget(t *testing.T) {
 		}
 
 		s.restart() // refills the budget
-		if j := s.awaitThrottle(id); j.Done != 2*taskAttempts {
-			t.Errorf("%d attempts after a restart, want %d", j.Done, 2*taskAttempts)
+		if j := s.awaitThrottle(id); j.Done != 2*failingTaskAttempts {
+			t.Errorf("%d attempts after a restart, want %d", j.Done, 2*failingTaskAttempts)
 		}
 
 		own := s.startTask(fanout.Failed, ep)
 		awaitCondition(t, "the company's task to pass the customer's", func() bool { return s.job(own).Status == JobDone })
-		if s.drain(); lastResponses() != taskAttempts*responseBytes {
+		if s.drain(); lastResponses() != failingTaskAttempts*responseBytes {
 			t.Errorf("the company's task has stored %d bytes of responses", lastResponses())
 		}
 
 		s.skip(budget.Period / 2)
-		if j := s.awaitThrottle(id); j.Done != 2*taskAttempts+taskAttempts/2 {
+		if j := s.awaitThrottle(id); j.Done != 2*failingTaskAttempts+taskAttempts/2+1 {
 			t.Errorf("%d attempts after half a period", j.Done)
 		}
 		s.verify()
@@ -107,22 +126,67 @@ func TestCustomersFailingTaskStaysWithinItsBudget(t *testing.T) {
 
 func TestCustomersRecoveryFinishesAlthoughItsBudgetIsSpent(t *testing.T) {
 	t.Parallel()
-	const messages = 4 * taskAttempts
-	box := newPostbox(t, 400)
+	for name, notice := range map[string]func(s *shop, ep fanout.ID){
+		"by itself":           func(s *shop, _ fanout.ID) { s.pass(budget.TrialInterval) },
+		"after a test event":  func(s *shop, ep fanout.ID) { s.ping(ep) },
+		"after a new message": func(s *shop, _ fanout.ID) { s.create("{}") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			box := newPostbox(t, 400)
+			simulate(t, func(t *testing.T) {
+				s := newShop(t, withBudget)
+				ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
+				s.createMany(2 * taskAttempts)
+				s.drain()
+				first := s.startCustomersTask(fanout.Failed, ep)
+				s.awaitThrottle(first)
+				for range 20 { // these must not spend the part for requests
+					_, err := s.e.CancelJob(t.Context(), s.a, s.startCustomersTask(fanout.Failed, ep))
+					s.check(err)
+				}
+				s.startCustomersTask(fanout.Failed, ep)
+				s.awaitThrottle(first)
+				box.status.Store(200)
+				notice(s, ep)
+				start := time.Now()
+				s.awaitJobs()
+				if d := time.Since(start); d > time.Minute {
+					t.Errorf("the tasks have ended after %s", d)
+				}
+				if s.drain(); len(s.listed(ep, fanout.Fail)) != 0 {
+					t.Errorf("%d messages have still failed", len(s.listed(ep, fanout.Fail)))
+				}
+			})
+		})
+	}
+}
+
+// The receiver accepts only test events, so each of them suggests that it works again.
+func TestTrialsOfThrottledTasksAreBoundedAndShared(t *testing.T) {
+	t.Parallel()
+	const trials = 6
+	target := receiver(t, func(w http.ResponseWriter, r *http.Request) {
+		if body, _ := io.ReadAll(r.Body); string(body) != "{}" {
+			w.WriteHeader(http.StatusBadRequest)
+		}
+	})
 	simulate(t, func(t *testing.T) {
 		s := newShop(t, withBudget)
-		ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
-		s.createMany(messages)
+		one, other := s.addEndpoint(fanout.Endpoint{Target: target}), s.addEndpoint(fanout.Endpoint{Target: target})
+		s.createMany(2 * taskAttempts)
 		s.drain()
-		tooEarly := s.startCustomersTask(fanout.Failed, ep)
-		s.awaitThrottle(tooEarly)
-		_, err := s.e.CancelJob(t.Context(), s.a, tooEarly)
-		s.check(err)
-		box.status.Store(200)
-		id := s.startCustomersTask(fanout.Failed, ep)
-		s.awaitJobs()
-		if s.drain(); s.job(id).Done != messages || len(s.listed(ep, fanout.Fail)) != 0 {
-			t.Errorf("%d messages have still failed after %+v", len(s.listed(ep, fanout.Fail)), s.job(id))
+		first := s.startCustomersTask(fanout.Failed, one)
+		s.awaitThrottle(first)
+		second := s.startCustomersTask(fanout.Failed, other)
+		for range trials {
+			s.ping(one)
+			s.drain()
+			s.pass(budget.TrialInterval)
+			s.drain()
+		}
+		a, b := s.job(first), s.job(second)
+		if a.Done+b.Done > taskAttempts+trials || b.Done < trials/2 {
+			t.Errorf("%d and %d attempts, want at most %d in all, and %d trials for each", a.Done, b.Done, taskAttempts+trials, trials/2)
 		}
 	})
 }
@@ -145,8 +209,7 @@ func TestSuccessesThatACustomerCanRepeatAreNotRefunded(t *testing.T) {
 			box.status.Store(400)
 			ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
 			for range messages {
-				_, err := s.e.Messages().SendTest(s.t.Context(), s.a, s.app, ep, &fanout.Message{EventType: "ping", Payload: []byte("{}")})
-				s.check(err)
+				s.ping(ep)
 			}
 			return fanout.Failed, ep
 		},

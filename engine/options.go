@@ -176,7 +176,8 @@ type FanOutOptions struct {
 	EndpointsPerApp int
 
 	// BudgetBytes is how much data the customer of one application can cause immediately, and again
-	// every 30 days; see WithCustomer. Default 256 MiB, or 1/32 of MaxDataBytes if that is less.
+	// every 30 days; see WithCustomer. Its tasks get one more attempt every five minutes. Default
+	// 256 MiB, or 1/32 of MaxDataBytes if that is less.
 	BudgetBytes int64
 }
 

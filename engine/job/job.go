@@ -113,7 +113,7 @@ type Job struct {
 	// Only a job of the kind Resend has these.
 	Messages  *fanout.Selection // takes the place of Filter; shared and read-only
 	Queued    bool              // it waits for an earlier job of its endpoint; not stored
-	Throttled bool              // it waits for its customer's budget; only Tasks sets it
+	Throttled bool              // it waits for its customer's budget; not stored
 	Error     string            // why the server canceled it
 }
 

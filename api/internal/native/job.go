@@ -104,12 +104,13 @@ type jobJSON struct {
 
 // resendJSON has the details of a job that resends messages.
 type resendJSON struct {
-	Task     string  `json:"task"`
-	TaskID   string  `json:"task_id"`
-	App      string  `json:"app_id"`
-	Endpoint string  `json:"endpoint_id"`
-	Queued   bool    `json:"queued"`
-	Error    *string `json:"error"`
+	Task      string  `json:"task"`
+	TaskID    string  `json:"task_id"`
+	App       string  `json:"app_id"`
+	Endpoint  string  `json:"endpoint_id"`
+	Queued    bool    `json:"queued"`
+	Throttled bool    `json:"throttled"`
+	Error     *string `json:"error"`
 }
 
 func showJob(j *engine.Job) jobJSON {
@@ -129,7 +130,7 @@ func showJob(j *engine.Job) jobJSON {
 		v.Resend = &resendJSON{
 			Task: sel.Kind.String(), TaskID: fanout.TaskPrefix.Format(fanout.TaskID(j.CreatedAt, uint64(j.ID))),
 			App: fanout.AppPrefix.Format(sel.App), Endpoint: fanout.EndpointPrefix.Format(sel.Endpoint),
-			Queued: j.Queued, Error: jsonenc.OrNull(j.Error),
+			Queued: j.Queued, Throttled: j.Throttled, Error: jsonenc.OrNull(j.Error),
 		}
 	}
 	return v

@@ -17,6 +17,10 @@ import (
 // customer can thus spend it four times.
 const Period = 30 * 24 * time.Hour
 
+// TrialInterval is how often an application's tasks get one attempt beyond its budget. It shows
+// whether the receiver works again.
+const TrialInterval = 5 * time.Minute
+
 // The default size is maxDefaultBytes, or 1/dataPart of the data limit if that is less.
 const (
 	maxDefaultBytes = 256 << 20
@@ -103,17 +107,19 @@ func newPart(name meter.BudgetPart, bytes int64) part {
 type Ledger struct {
 	core                       *core.Core
 	requests, tasks, responses part
-	refunded                   func()
+	trials                     *quota.Limiter[Payer]
+	wake                       func()
 }
 
-// New returns a Ledger with budgets of the given size. refunded is called when a waiting task may
+// New returns a Ledger with budgets of the given size. wake is called when a waiting task may
 // continue, and must not block.
-func New(c *core.Core, bytes int64, refunded func()) *Ledger {
+func New(c *core.Core, bytes int64, wake func()) *Ledger {
 	return &Ledger{
-		core: c, refunded: refunded,
+		core: c, wake: wake,
 		requests:  newPart(meter.BudgetRequests, bytes/4),
 		tasks:     newPart(meter.BudgetTasks, bytes/2),
 		responses: newPart(meter.BudgetResponses, bytes/4),
+		trials:    quota.New[Payer](quota.Rate{Burst: attemptBytes, Units: attemptBytes, Interval: TrialInterval}),
 	}
 }
 
@@ -151,23 +157,15 @@ func (l *Ledger) Charge(p Payer, bytes int64) {
 	}
 }
 
-// trialAttempts is how many attempts a new task gets although the part for tasks is empty. If the
-// receiver has been repaired, their refunds keep the task going.
-const trialAttempts = 8
+// reservePart is the fraction of the part for tasks that a failing endpoint cannot spend. Once the
+// endpoint works again, the reserve and its refunds let a task run at full speed.
+const reservePart = 16
 
-// PayTask is Pay for the start of a task.
-func (l *Ledger) PayTask(p Payer, ep *fanout.Endpoint, commit func() error) error {
-	var trial int64
-	if l.TaskWait(p, ep) > 0 {
-		trial = trialAttempts * AttemptBytes(ep)
+func (l *Ledger) reserveFrom(ep *fanout.Endpoint) int64 {
+	if ep.FailingSince.IsZero() {
+		return 0
 	}
-	return l.Pay(p, ChangeBytes+trial, func() error {
-		err := commit()
-		if err == nil && trial > 0 {
-			l.refund(p, trial)
-		}
-		return err
-	})
+	return l.tasks.bytes / reservePart
 }
 
 // TaskWait returns how long a task must wait for its next attempt.
@@ -175,7 +173,8 @@ func (l *Ledger) TaskWait(p Payer, ep *fanout.Endpoint) time.Duration {
 	if !p.IsCustomer() {
 		return 0
 	}
-	return l.tasks.Wait(p, AttemptBytes(ep), l.core.Now())
+	now, price := l.core.Now(), AttemptBytes(ep)
+	return min(l.tasks.Wait(p, price+l.reserveFrom(ep), now), l.trials.Wait(p, price, now))
 }
 
 // AllowAttempts returns how many of the wanted attempts a task may make, or 0 and how long to wait.
@@ -188,7 +187,8 @@ func (l *Ledger) AllowAttempts(p Payer, ep *fanout.Endpoint, wanted int) (int, t
 		l.report(&l.tasks, p, now)
 		return 0, wait
 	}
-	return int(min(max(l.tasks.Balance(p, now)/AttemptBytes(ep), 1), int64(wanted))), 0
+	available := l.tasks.Balance(p, now) - l.reserveFrom(ep)
+	return int(min(max(available/AttemptBytes(ep), 1), int64(wanted))), 0
 }
 
 // RefuseTask returns the error for a task that cannot wait as long as AllowAttempts asks.
@@ -196,18 +196,24 @@ func (l *Ledger) RefuseTask(wait time.Duration) error { return &Error{l.tasks.by
 
 // ChargeAttempts charges n attempts of a task. A negative n returns those that were not queued.
 func (l *Ledger) ChargeAttempts(p Payer, ep *fanout.Endpoint, n int) {
-	if p.IsCustomer() {
-		l.tasks.Charge(p, int64(n)*AttemptBytes(ep), l.core.Now())
+	if !p.IsCustomer() {
+		return
 	}
+	now, price := l.core.Now(), AttemptBytes(ep)
+	if n > 0 && l.trials.Take(p, price, now) == 0 {
+		n--
+	}
+	l.tasks.Charge(p, int64(n)*price, now)
 }
 
 // RefundAttempt returns the price of an attempt with which a message has first arrived.
-func (l *Ledger) RefundAttempt(p Payer) { l.refund(p, attemptBytes) }
-
-func (l *Ledger) refund(p Payer, bytes int64) {
-	l.tasks.Charge(p, -bytes, l.core.Now())
-	l.refunded()
+func (l *Ledger) RefundAttempt(p Payer) {
+	l.tasks.Charge(p, -attemptBytes, l.core.Now())
+	l.wake()
 }
+
+// EndpointRecovered tells the waiting tasks that an endpoint may use the reserve again.
+func (l *Ledger) EndpointRecovered() { l.wake() }
 
 // PayResponse reports whether p has paid for storing more than the start of a response.
 func (l *Ledger) PayResponse(p Payer, bytes int64, now time.Time) bool {

@@ -169,6 +169,7 @@ func (s *Service) Job(a account.ID, id job.ID) (job.Job, error) {
 	if !ok {
 		return job.Job{}, core.ErrNotFound
 	}
+	s.noteThrottle(&j)
 	return j, nil
 }
 
@@ -183,13 +184,17 @@ func (s *Service) Jobs(a account.ID) ([]job.Job, error) {
 			left[false]--
 		}
 	}
-	return slices.DeleteFunc(list, func(j job.Job) bool {
+	list = slices.DeleteFunc(list, func(j job.Job) bool {
 		if j.Kind != job.Resend {
 			return false
 		}
 		left[j.Status == job.Running]--
 		return left[j.Status == job.Running] < 0
-	}), nil
+	})
+	for i := range list {
+		s.noteThrottle(&list[i])
+	}
+	return list, nil
 }
 
 // CancelJob stops a bulk operation without undoing its completed steps.

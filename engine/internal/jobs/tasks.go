@@ -43,7 +43,7 @@ func (t Tasks) Start(ctx context.Context, a account.ID, sel fanout.Selection) (j
 	payer := budget.PayerOf(ctx, a)
 	sel.ByCustomer = payer.IsCustomer()
 	var j job.Job
-	err = s.opts.Budgets.PayTask(payer, ep, func() (err error) {
+	err = s.opts.Budgets.Pay(payer, budget.ChangeBytes, func() (err error) {
 		j, err = s.startTask(ctx, term, a, sel, ep)
 		return err
 	})
@@ -100,15 +100,15 @@ func (t Tasks) Get(a account.ID, app, id fanout.ID) (job.Job, error) {
 	if !ok || !isTaskOf(&j, app) || taskID(&j) != id {
 		return job.Job{}, fmt.Errorf("task %s: %w", fanout.TaskPrefix.Format(id), fanout.ErrNotFound)
 	}
-	t.noteThrottle(&j)
+	t.s.noteThrottle(&j)
 	return j, nil
 }
 
 // noteThrottle sets Job.Throttled.
-func (t Tasks) noteThrottle(j *job.Job) {
-	if j.Status == job.Running && j.Messages.ByCustomer {
-		ep, err := t.s.receiver(j.Account, j.Messages)
-		j.Throttled = err == nil && t.s.opts.Budgets.TaskWait(payerOf(j), ep) > 0
+func (s *Service) noteThrottle(j *job.Job) {
+	if p := payerOf(j); j.Status == job.Running && p.IsCustomer() {
+		ep, err := s.receiver(j.Account, j.Messages)
+		j.Throttled = err == nil && s.opts.Budgets.TaskWait(p, ep) > 0
 	}
 }
 
@@ -127,7 +127,7 @@ func (t Tasks) List(a account.ID, app fanout.ID, match func(*job.Job) bool, c fa
 	}
 	page := fanout.Page[job.Job]{Items: list[:min(len(list), c.Limit)], Done: len(list) <= c.Limit}
 	for i := range page.Items {
-		t.noteThrottle(&page.Items[i])
+		t.s.noteThrottle(&page.Items[i])
 	}
 	if c.Back {
 		slices.Reverse(page.Items)

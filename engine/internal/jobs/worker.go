@@ -3,6 +3,7 @@ package jobs
 import (
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -53,7 +54,10 @@ func (s *Service) stepAll(ctx context.Context) (next time.Time) {
 		j, _ := s.core.State().Job(t.account, id)
 		return j.Status != job.Running
 	})
-	for _, j := range s.core.State().RunningJobs() {
+	// The job that has waited longest goes first, so that an application's tasks share its trials.
+	running := s.core.State().RunningJobs()
+	slices.SortStableFunc(running, func(a, b job.Job) int { return a.UpdatedAt.Compare(b.UpdatedAt) })
+	for _, j := range running {
 		if s.core.Err() != nil || !s.core.IsLeader() {
 			return time.Time{}
 		}

@@ -136,6 +136,7 @@ func (m *Monitor) noteSuccess(at *Attempt) (reported bool) {
 	if at.Endpoint.FailingSince.IsZero() {
 		return false
 	}
+	defer m.service.opts.Budgets.EndpointRecovered()
 	return m.updateHealth(at, func(ep *fanout.Endpoint) [][]byte {
 		if reported = !ep.FailingSince.IsZero(); !reported {
 			return nil

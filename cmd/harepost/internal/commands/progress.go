@@ -15,10 +15,12 @@ type progressCounts struct {
 	matched int64 // -1: still being counted
 	done    int64
 	skipped int64
+
+	throttled bool
 }
 
 func jobCounts(j client.Job) progressCounts {
-	t := progressCounts{matched: -1, done: j.Done, skipped: j.Skipped}
+	t := progressCounts{matched: -1, done: j.Done, skipped: j.Skipped, throttled: j.Resend != nil && j.Resend.Throttled}
 	if j.Matched != nil {
 		t.matched = *j.Matched
 	}
@@ -68,6 +70,9 @@ func (p *progress) text(t progressCounts, now time.Time) string {
 		return p.verb + ": counting, " + terminal.CountText(t.done) + " so far"
 	}
 	text := fmt.Sprintf("%s: %s of %s (%.0f %%)", p.verb, terminal.CountText(t.done+t.skipped), terminal.CountText(t.matched), 100*t.fraction())
+	if t.throttled {
+		return text + ", throttled by the customer's budget"
+	}
 	moved, took := t.done+t.skipped-p.first, now.Sub(p.began)
 	if moved <= 0 || took <= 0 {
 		return text

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/harepost/harepost/client"
 )
 
 // Without a terminal, progress is printed at intervals rather than at every poll.
@@ -15,7 +17,7 @@ func TestProgressIsPeriodicWithoutTerminal(t *testing.T) {
 		began := time.Now()
 		p := newProgress(&out, "replay", began)
 		for time.Since(began) < 20*time.Second {
-			p.show(progressCounts{20_000, time.Since(began).Milliseconds(), 0}, time.Now())
+			p.show(progressCounts{matched: 20_000, done: time.Since(began).Milliseconds()}, time.Now())
 			time.Sleep(100 * time.Millisecond)
 		}
 		p.end()
@@ -29,4 +31,13 @@ func TestProgressIsPeriodicWithoutTerminal(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestProgressSaysThatAJobIsThrottled(t *testing.T) {
+	matched := int64(2000)
+	j := client.Job{Matched: &matched, Done: 1500, Resend: &client.JobResend{Throttled: true}}
+	p := progress{verb: "resend"}
+	if got, want := p.text(jobCounts(j), time.Now()), "resend: 1,500 of 2,000 (75 %), throttled by the customer's budget"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }

@@ -43,10 +43,14 @@ func (c *replaysListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	return nil
 }
 
-// statusText returns an operation's status, or "queued" while it waits for another.
+// statusText returns an operation's status, or "queued" while it waits for another, or "throttled"
+// while it waits for its customer's budget.
 func statusText(j client.Job) string {
-	if j.Resend != nil && j.Resend.Queued {
+	switch r := j.Resend; {
+	case r != nil && r.Queued:
 		return "queued"
+	case r != nil && r.Throttled:
+		return "throttled"
 	}
 	return j.Status
 }
@@ -111,6 +115,9 @@ func printJob(sh *terminal.Shell, api *remote.Session, j client.Job) error {
 	if r := j.Resend; r != nil {
 		fmt.Fprintf(sh.Out, "%s %s, %s %s, %s %s\n", p.Dim("task"), terminal.Printable(r.Task),
 			p.Dim("application"), terminal.Printable(r.AppID), p.Dim("endpoint"), terminal.Printable(r.EndpointID))
+		if r.Throttled {
+			fmt.Fprintf(sh.Out, "%s the customer's budget is spent: repair the receiver, or start the task with your own key\n", p.Dim("reason"))
+		}
 		if r.Error != nil {
 			fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("reason"), terminal.Printable(*r.Error))
 		}

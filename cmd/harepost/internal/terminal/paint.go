@@ -47,7 +47,7 @@ func (p Painter) Status(s string) string {
 		return p.Green(s)
 	case engine.StatusRejected.String(), engine.StatusDeadLetter.String(), "suspended", "disabled", "fail":
 		return p.Red(s)
-	case engine.StatusQueued.String(), engine.StatusRetrying.String(), engine.OutcomeFailed.String(), "pending", "running":
+	case engine.StatusQueued.String(), engine.StatusRetrying.String(), engine.OutcomeFailed.String(), "pending", "running", "throttled":
 		return p.Yellow(s)
 	}
 	return Printable(s)

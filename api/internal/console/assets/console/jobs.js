@@ -75,6 +75,7 @@ function subject({ kind, filter, resend }) {
 
 function state({ status, resend }) {
   if (resend?.queued) return badge("neutral", "Queued");
+  if (resend?.throttled) return badge("neutral", "Throttled");
   return [badge(...states[status]), resend?.error && h("small", {}, `Because ${resend.error}.`)];
 }
 

@@ -55,7 +55,9 @@ function progress({ status, data }) {
       h("progress", { "aria-label": "Progress", max: matched, value: sent + skipped }),
     h("small", {}, `${number(sent)} of ${number(matched)} queued for sending`,
       skipped > 0 && `, ${number(skipped)} skipped`,
-      data.throttled && ". Slowed down, because many messages were sent again lately"),
+      data.throttled && ". Slowed down, because many messages were sent again lately. " +
+        "If your endpoint fails, repair it: failed messages then continue within minutes, " +
+        "or sooner after a test event. Otherwise ask the sender to do this for you."),
   ];
 }
 
