@@ -6,6 +6,7 @@
 package svixtoken
 
 import (
+	"crypto/rand"
 	"errors"
 	"time"
 
@@ -18,6 +19,9 @@ const (
 	orgPrefix, appPrefix = "org_", "app_"
 
 	orgLifetime = 10 * 365 * 24 * time.Hour
+
+	// idChars is the length of the random claim "jti", which tells tokens of the same second apart.
+	idChars = 12
 
 	// clockSkew is how far the issuer's clock may be ahead. It does not extend a token's life.
 	clockSkew = 15 * time.Minute
@@ -77,6 +81,7 @@ type keyClaim struct {
 func (c *Claims) encode(now time.Time) *payload {
 	p := &payload{FeatureFlags: c.FeatureFlags, Capabilities: c.Capabilities, Generation: c.Generation}
 	p.Issuer, p.Subject = "svix-server", string(ksuid.Append(nil, orgPrefix, c.Org))
+	p.ID = rand.Text()[:idChars]
 	p.IssuedAt, p.NotBefore = jwt.NewNumericDate(now), jwt.NewNumericDate(now)
 	if !c.ExpiresAt.IsZero() {
 		p.ExpiresAt = jwt.NewNumericDate(c.ExpiresAt)

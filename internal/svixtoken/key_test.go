@@ -67,6 +67,16 @@ func TestVerifyAcceptsKnownToken(t *testing.T) {
 	}
 }
 
+func TestTokensWithSameClaimsDiffer(t *testing.T) {
+	k := mustKey(t, "", secret)
+	for _, claims := range []Claims{OrgClaims(org, now), {Org: org, App: [20]byte{1}}} {
+		first, _ := k.Sign(claims, now)
+		if second, _ := k.Sign(claims, now); first == second {
+			t.Errorf("%+v gives the token %q twice", claims, first)
+		}
+	}
+}
+
 // Without the claim "org", a server that does not know the claim "key" finds no organization in "sub".
 func TestTokenOfRestrictedKeyHasNoOrgClaim(t *testing.T) {
 	k, want := mustKey(t, "", secret), Claims{Org: org, App: [20]byte{1}, Key: 1<<63 + 1}
