@@ -55,7 +55,11 @@ func TestKeyRequestRefusesBadInput(t *testing.T) {
 	} {
 		s.do("POST", "/v1/keys", key, body).refused(400, word)
 	}
-	s.do("POST", "/v1/keys", key, `{"comment":"a"}`).wantParts(201, "warnings")
+	s.do("POST", "/v1/keys?comment=a", key, `{"comment":"a"}`).wantParts(201, "warnings")
+	for _, name := range []string{"scope", "payloads", "expires_at", "Scopes"} {
+		s.do("POST", "/v1/keys?"+name+"=read", key, "").refused(400, name, "body")
+		s.do("POST", "/v1/operator-tokens?"+name+"=read", adminToken, `{"scope":"read"}`).refused(400, name, "body")
+	}
 	for body, word := range map[string]string{
 		``: "read, backup", `{"scope":"full"}`: "read, backup", `{"scope":"backup","payloads":false}`: "payloads",
 	} {
@@ -97,6 +101,24 @@ func TestOnlyFullKeyCreatesApplicationAlongTheWay(t *testing.T) {
 		call("other").wantParts(403, "needs the scope full")
 	}
 	s.do("GET", "/api/v1/app/other", full, "").want(404)
+}
+
+func TestOnlyFullKeySendsInEndpointsFlow(t *testing.T) {
+	t.Parallel()
+	s, full := startSvix(t, nil)
+	sender, _ := s.keyWith(full, `{"scope":"send"}`)
+	target := startReceiver(t, 200).url
+	id := s.do("POST", "/api/v1/app/shop/endpoint", full, `{"url":"`+target+`"}`).want(201)["id"].(string)
+	send := func(flow string) string {
+		return `{"target":"` + target + `","flow_key":"` + flow + `","rate":0.001,"delay_ms":3600000}`
+	}
+	s.do("POST", "/v1/send", sender, send(id)).refused(403, "flow_key", id, "needs the scope full")
+	s.do("POST", "/v1/send/batch", sender, "["+send(id)+","+send("ep_own")+"]").wantParts(202, `"status":403`, "needs the scope full")
+	if list := s.do("GET", "/v1/deliveries", full, "").want(200)["data"].([]any); len(list) != 1 || list[0].(map[string]any)["destination"] != "flow:ep_own" {
+		t.Errorf("the deliveries are %v, want only the one in another flow", list)
+	}
+	s.do("POST", "/v1/send", full, send(id)).want(202)
+	s.do("POST", "/v1/send/batch", full, "["+send(id)+"]").wantParts(202, `"results":[{"queue_id":`)
 }
 
 func TestSupportKeyStopsOnlyReplays(t *testing.T) {
@@ -273,6 +295,9 @@ func TestOperatorTokenOnlyReadsOrOnlyBacksUp(t *testing.T) {
 	for _, path := range []string{"/v1/backup", "/v1/operator-tokens", "/v1/keys", "/v1/signing-secret" + ofAccount} {
 		s.do("GET", path, read, "").refused(403, "has the scope read")
 	}
+	s.do("GET", "/v1/backup", read, "").refused(403, "needs the scope backup")
+	s.do("GET", "/v1/operator-tokens", read, "").refused(403, "needs the admin token")
+	s.do("POST", "/v1/send"+ofAccount, read, `{}`).refused(403, "needs the admin token")
 	s.do("POST", "/v1/accounts", read, `{"name":"a","trusted":true}`).refused(403)
 	s.do("GET", "/api/v1/app", read, "").want(401)
 	if a := s.do("GET", "/v1/backup", backup, ""); a.status != 200 {

@@ -63,6 +63,9 @@ func (h *Handlers) sendBatch(c *web.Call) error {
 	sends := make([]*engine.Send, len(items))
 	results := make([]engine.SendResult, len(items))
 	for i := range items {
+		if key := items[i].send.Flow.Key; key != "" { // empty in an invalid send
+			items[i].err = authorizeFlow(c, key)
+		}
 		if results[i].Err = items[i].err; items[i].err == nil {
 			sends[i] = &items[i].send
 		}

@@ -32,8 +32,14 @@ type keyRequest struct {
 }
 
 // parseKeyRequest reads a body, which may be absent. A typo must not make a key stronger, so a
-// request that tries to restrict its key gets a 400 for an unknown field instead of a warning.
+// request that tries to restrict its key gets a 400 for an unknown field instead of a warning. So does
+// a restriction in the query.
 func (h *Handlers) parseKeyRequest(c *web.Call, scopes []account.Scope) (k keyRequest, err error) {
+	for name := range c.HTTP.QueryArgs().All() {
+		if restrictionField.Match(name) {
+			return k, problem.Refused("parameter "+problem.Quote(name), `put restrictions into the JSON body, such as {"scope":"read"}`)
+		}
+	}
 	k.scopes = scopes
 	restricts, unknown := false, ""
 	k.warnings, err = jsondec.ParseOptionalObject(c.HTTP.PostBody(), h.MaxWarnings, func(d *jsondec.Decoder, name []byte) error {

@@ -71,16 +71,19 @@ func (c *Caller) Require(need Scope) error {
 	if c.Scope.Covers(need) {
 		return nil
 	}
-	subject := "this key"
+	subject, needed := "this key", "the scope "+string(need)
 	switch c.Kind {
 	case OperatorToken:
 		subject = "this token"
+		if need != Read && need != Backup { // no operator token has another scope
+			needed = "the admin token"
+		}
 	case PortalToken:
 		subject = "the key that made this token"
 	}
 	return &problem.Problem{
 		Status:  fasthttp.StatusForbidden,
 		Message: "insufficient scope",
-		Detail:  subject + " has the scope " + string(c.Scope) + ", and the request needs the scope " + string(need),
+		Detail:  subject + " has the scope " + string(c.Scope) + ", and the request needs " + needed,
 	}
 }
