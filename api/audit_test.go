@@ -289,7 +289,10 @@ func TestAccountReadsOnlyItsOwnTrail(t *testing.T) {
 	s.do("GET", "/v1/audit", portal, "").want(401)
 	s.do("GET", "/v1/audit?account_id="+own[0].AccountID, other, "").want(401)
 
-	actions(key, "object=shop", "application.created")
+	actions(key, "object=shop", "portal_token.issued", "application.created")
+	actions(adminToken, "object=shop&account_id="+own[0].AccountID, "portal_token.issued", "application.created")
+	actions(adminToken, "object=shop", "application.created") // a uid is unique only in its account
+	actions(other, "object=shop")
 	actions(key, "object="+own[1].Object.ID, "portal_token.issued", "application.created")
 	actions(key, "actor=admin_token", "account.created")
 	actions(key, "limit=1&cursor="+*s.trail(key, "limit=1").NextCursor, "application.created")
@@ -299,6 +302,23 @@ func TestAccountReadsOnlyItsOwnTrail(t *testing.T) {
 	actions(key, "action=account&since="+at(own[2].At)+"&until="+at(own[2].At.Add(time.Second)), "account.created")
 	s.do("GET", "/v1/audit?action=keys", key, "").refused(400, "action", "keys", "signing_secret")
 	s.do("GET", "/v1/audit?cursor=aud_1", key, "").refused(400, "cursor")
+}
+
+func TestTrailSaysWhichPartOfURLChanged(t *testing.T) {
+	t.Parallel()
+	s, key := startSvix(t, nil)
+	origin := func() string { return strings.TrimSuffix(startReceiver(t, 200).url, "/") }
+	a, b := origin(), origin()
+	s.do("POST", shopPath+"/endpoint", key, `{"uid":"erp","url":"`+a+`/1"}`).want(201)
+	for _, step := range [][2]string{
+		{a + "/2", a + " (new path)"},
+		{strings.Replace(a, "://", "://u:p@", 1) + "/2", a + " (new credentials)"},
+		{a + "/2?q", a + " (new path and credentials)"},
+		{b + "/3", b},
+	} {
+		s.do("PATCH", erpPath, key, `{"url":"`+step[0]+`"}`).want(200)
+		s.do("GET", "/v1/audit?limit=1", key, "").wantParts(200, `"from":"`+a+`","to":"`+step[1]+`"`)
+	}
 }
 
 func TestOrganizationsFirstRequestIsAudited(t *testing.T) {

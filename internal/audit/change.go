@@ -66,13 +66,14 @@ func (c Changes) Has(fields ...string) bool {
 const MaxMergedURLs = 8
 
 // After returns the earlier changes followed by c. It keeps the latest change of each field, and of
-// the URL the latest that have set different values.
+// the URL the latest that have set different origins. A remark may follow an origin after a space.
 func (c Changes) After(earlier Changes) (merged Changes) {
 	kept := make(map[string][]string)
 	for _, change := range slices.Backward(slices.Concat(earlier, c)) {
 		values := kept[change.Field]
-		if values == nil || change.Field == "url" && len(values) < MaxMergedURLs && !slices.Contains(values, change.To) {
-			kept[change.Field], merged = append(values, change.To), append(merged, change)
+		origin, _, _ := strings.Cut(change.To, " ")
+		if values == nil || change.Field == "url" && len(values) < MaxMergedURLs && !slices.Contains(values, origin) {
+			kept[change.Field], merged = append(values, origin), append(merged, change)
 		}
 	}
 	slices.Reverse(merged)

@@ -9,6 +9,7 @@ type Filter struct {
 	Action       string    // a name or a subject
 	Actor        string    // a type, id or name
 	Object       string    // a type, id or name, or the id of the object's application
+	ObjectApp    string    // the id of the application whose uid is Object; it selects like Object
 
 	// HideOperator removes the operator's address and tokens, which an account must not learn.
 	HideOperator bool
@@ -22,5 +23,5 @@ func (f *Filter) Select(e *Entry) bool {
 	a, o := f.Actor, f.Object
 	return (f.Action == "" || e.Action.Is(f.Action)) &&
 		(a == "" || a == string(e.Actor.Type) || a == e.Actor.ID || a == e.Actor.Name) &&
-		(o == "" || o == e.Object.Type || o == e.Object.ID || o == e.Object.Name || o == e.App)
+		(o == "" || o == e.Object.Type || o == e.Object.ID || o == e.Object.Name || o == e.App || e.App != "" && e.App == f.ObjectApp)
 }

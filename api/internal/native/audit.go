@@ -1,6 +1,7 @@
 package native
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/audit"
 )
 
@@ -23,6 +25,13 @@ func (h *Handlers) listAudit(c *web.Call) error {
 	q, err := readList(h, c, audit.ParseID, func(name, value string) (bool, error) { return setAuditField(&f, name, value) })
 	if err != nil {
 		return err
+	}
+	if f.Account != 0 && f.Object != "" {
+		if app, err := h.Engine.Catalog().App(c.Context, c.Account, f.Object); err == nil {
+			f.ObjectApp = fanout.AppPrefix.Format(app.ID)
+		} else if !errors.Is(err, engine.ErrNotFound) {
+			return err
+		}
 	}
 	trail := audit.TrailOf(h.Engine)
 	entries, next, err := trail.List(f, q.From, q.Limit)

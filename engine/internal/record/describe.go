@@ -72,7 +72,7 @@ func describeEndpoint(a account.ID, old, ep *fanout.Endpoint) *audit.Entry {
 
 func endpointChanges(old, ep *fanout.Endpoint) (c audit.Changes) {
 	if old.Target != ep.Target || old.UserInfo != ep.UserInfo {
-		c.Add("url", originOf(old), originOf(ep))
+		c.Add("url", originOf(old), originOf(ep)+urlRemark(old, ep))
 	}
 	if names := changedHeaders(old.Headers, ep.Headers); names != nil {
 		c.Add("headers", "", strings.Join(names, ", "))
@@ -96,6 +96,21 @@ func originOf(ep *fanout.Endpoint) string {
 		return ""
 	}
 	return lane.HostName(&ep.Target).Text
+}
+
+// urlRemark says what has changed in a URL that keeps its origin. The query counts as path.
+func urlRemark(old, ep *fanout.Endpoint) string {
+	switch path, credentials := old.Target.URI != ep.Target.URI, old.UserInfo != ep.UserInfo; {
+	case originOf(old) != originOf(ep):
+		return ""
+	case path && credentials:
+		return " (new path and credentials)"
+	case path:
+		return " (new path)"
+	case credentials:
+		return " (new credentials)"
+	}
+	return ""
 }
 
 // changedHeaders returns the sorted names of the headers that were added, changed or removed.
