@@ -117,9 +117,12 @@ func TestOnlyExplicitRequestLiftsRestriction(t *testing.T) {
 	setURL(s.key, "/admin?v=2")
 	s.do("PATCH", erpPath, customer, s.endpointBody(`"trustUrl":true`)).wantParts(200, `"restricted":true`)
 	s.do("PATCH", erpPath, s.key, `{"trustUrl":true}`).wantInvalid("body.trustUrl")
+	s.do("PATCH", erpPath, s.key, `{"restricted":false}`).wantParts(422, `"loc":["body","restricted"]`, "trustUrl")
+	s.do("PATCH", erpPath, customer, `{"restricted":false}`).wantParts(200, `"restricted":true`)
 	s.wantBlocked("public address")
 
 	s.approveERP()
+	s.do("PATCH", erpPath, s.key, `{"restricted":false}`).want(200)
 	s.wantDelivered()
 	s.do("PUT", erpPath, s.key, s.do("GET", erpPath, s.key, "").body).wantParts(200, `"restricted":false`)
 	s.do("PUT", erpPath, s.key, byLibrary).want(200)

@@ -110,6 +110,9 @@ func update(c *rest.Call, upsert bool, asked restriction, change func(*rest.Call
 		return e, false, err
 	}
 	return c.Engine.Catalog().UpdateEndpoint(c.Context, c.Account, c.App.ID, c.PathValue("endpoint"), upsert, func(e *fanout.Endpoint) error {
+		if asked.mistaken && e.ByCustomer {
+			return errNeedsTrustURL
+		}
 		old := *e
 		old.Headers = slices.Clone(e.Headers)
 		if err := change(c, e); err != nil {

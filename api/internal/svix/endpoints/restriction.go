@@ -31,14 +31,20 @@ func sameHeaders(a, b *fanout.Endpoint) bool {
 
 // A restriction is what a request explicitly asks of an endpoint's restriction.
 //
-// No response has "trustUrl", and "restricted":false does nothing, so a client that writes back what
+// No response has "trustUrl", and "restricted":false lifts nothing, so a client that writes back what
 // it has read cannot lift a restriction.
-type restriction struct{ impose, lift bool }
+type restriction struct {
+	impose, lift bool
+	mistaken     bool // the company's "restricted":false without a url, which is no write-back
+}
+
+var errNeedsTrustURL = rest.Invalid(`cannot lift the restriction: send the url that you approve with "trustUrl":true`, "body", "restricted")
 
 func readRestriction(c *rest.Call, in *rest.Object) restriction {
-	trust := in.Field("trustUrl")
-	r := restriction{impose: in.Field("restricted").Bool(), lift: trust.Bool() && !c.ByCustomer()}
-	if r.lift && !in.Field("url").Given() {
+	trust, restricted, hasURL := in.Field("trustUrl"), in.Field("restricted"), in.Field("url").Given()
+	r := restriction{impose: restricted.Bool(), lift: trust.Bool() && !c.ByCustomer()}
+	r.mistaken = restricted.Given() && !r.impose && !hasURL && !c.ByCustomer()
+	if r.lift && !hasURL {
 		trust.Fail("needs the url that you approve in the same request, because a customer can change the stored one")
 	}
 	return r
