@@ -150,10 +150,10 @@ func (f *faulty) handle(ctx *fasthttp.RequestCtx) {
 		if f.node == "n1" {
 			role = "leader"
 		}
-		ctx.SetBodyString(fmt.Sprintf(`{"leader_id":"n1","role":%q}`, role))
+		ctx.SetBodyString(fmt.Sprintf(`{"node_id":%q,"leader_id":"n1","role":%q}`, f.node, role))
 	case "/v1/accounts":
 		ctx.SetStatusCode(http.StatusCreated)
-		ctx.SetBodyString(`{"api_key":"hp_live_test"}`)
+		ctx.SetBodyString(`{"account_id":"acc_test","api_key":"hp_live_test"}`)
 	case "/v1/send":
 		if string(ctx.Request.Header.Peek("Authorization")) != "Bearer hp_live_test" {
 			ctx.SetStatusCode(http.StatusUnauthorized)
