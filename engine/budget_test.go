@@ -347,3 +347,24 @@ func TestCustomersTasksLeaveTheCompanyItsOwn(t *testing.T) {
 		s.drain()
 	})
 }
+
+func TestCustomersTaskHasAPaceAndTheCompanysHasNone(t *testing.T) {
+	t.Parallel()
+	const messages = 200
+	box := newPostbox(t, 400)
+	simulate(t, func(t *testing.T) {
+		s := newShop(t, nil)
+		ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
+		s.createMany(messages)
+		s.drain()
+		for name, start := range map[string]func(fanout.SelectionKind, fanout.ID) JobID{"customer": s.startCustomersTask, "company": s.startTask} {
+			id := start(fanout.Failed, ep)
+			elapse(time.Second)
+			if done := s.job(id).Done; name == "customer" && (done < 50 || done > 110) || name == "company" && done != messages {
+				t.Errorf("the %s's task has made %d of %d attempts in a second", name, done, messages)
+			}
+			awaitCondition(t, "the task to end", func() bool { return s.job(id).Status == JobDone })
+			s.drain()
+		}
+	})
+}

@@ -15,6 +15,9 @@ type Claim struct {
 	// Payload share one copy.
 	Payload ID
 	Bytes   int64
+
+	// Paced counts Bytes against the group's pace of 16 MiB a second, also if the copy is shared.
+	Paced bool
 }
 
 // Admit grants the claim of an attempt in flight, and reports whether it could. The attempt then
@@ -36,7 +39,7 @@ func (s *Scheduler) Admit(id ID, c Claim) bool {
 	n.flags |= inShare
 	if c.Bytes > 0 {
 		h := holdOf(n.url, u, l, &c)
-		if !s.payloads.fits(&h) {
+		if !s.payloads.fits(&h) || c.Paced && !s.passPace(l, admissions, c.Bytes) {
 			return false
 		}
 		s.payloads.take(i, &h)
@@ -153,7 +156,7 @@ func (s *Scheduler) resume(d *deferral) bool {
 	u := s.urls.at(r)
 	l := s.lanes.at(u.lane)
 	hasSlot, h := s.fair.groupHasSlot(l, u.band, 0), holdOf(r, u, l, &first.claim)
-	if hasSlot && (h.bytes == 0 || s.payloads.fits(&h)) {
+	if hasSlot && (h.bytes == 0 || s.payloads.fits(&h) && (!first.claim.Paced || s.passPace(l, offers, h.bytes))) {
 		s.putBack(u, first.ref)
 		s.refresh(r, u)
 		return true

@@ -210,3 +210,33 @@ func TestGroupUsesHalfOfEachLimitOnSlots(t *testing.T) {
 		})
 	}
 }
+
+func TestPacedPayloadsOfAGroupAreSpacedAndDelayNoOthers(t *testing.T) {
+	const lanes, bytes = 100, 1 << 20
+	c := beginClaims(t, Options{})
+	for n := range uint64(lanes) {
+		c.post(LaneKey{1, n}, 1, 1, Claim{Group: 1, Payload: ID{1}, Bytes: bytes, Paced: true})
+	}
+	c.wantStarts("the first copy", 1)
+	c.post(LaneKey{1, 200}, 1, 1, Claim{Group: 1})
+	c.post(LaneKey{1, 201}, 1, 1, Claim{Group: 1, Bytes: bytes})
+	c.post(LaneKey{1, 202}, 1, 1, Claim{Group: 2, Bytes: bytes, Paced: true})
+	c.wantStarts("a small payload, one without a pace, and another group's", 3)
+
+	began := c.now
+	for left := lanes - 1; left > 0 && c.now-began < 60_000; {
+		c.finish(len(c.flying), time.Millisecond)
+		at, _ := c.s.NextWake()
+		c.wakesAt(at)
+		started := c.start()
+		if left -= started; started > 1 {
+			t.Fatalf("%d copies start together", started)
+		}
+	}
+	if took, want := c.now-began, Time((lanes-1)*bytes*1000/groupBytesPerSecond); took < want*9/10 || took > want*11/10 {
+		t.Errorf("the copies took %d ms, want about %d", took, want)
+	}
+	if c.refused >= lanes {
+		t.Errorf("%d claims were refused, want one for each waiting copy", c.refused)
+	}
+}

@@ -105,8 +105,9 @@
 //
 // Only a delivery's record has its payload's size and its lane's group, such as an application. The
 // caller reads it after Next, and passes a [Claim] to Admit. A group may use half of each limit on
-// slots, and payloads share Options.PayloadBytes, see the type payloadLedger. After a refusal the
-// caller calls Defer, and the item waits without a slot until its claim fits.
+// slots, and payloads share Options.PayloadBytes, see the type payloadLedger. A group's payloads can
+// also have a pace. After a refusal the caller calls Defer, and the item waits without a slot until
+// its claim fits.
 //
 // # Limits
 //

@@ -9,6 +9,43 @@ type group struct {
 	id      uint64
 	lanes   int32
 	flights [bands]int32
+	paceAt  [paceGates]int64 // when the paced bytes so far are paid for, in microseconds
+}
+
+// Each attempt signs and writes its payload, whether or not the copy is shared. Without a pace, two
+// messages of 1 MB to 250 endpoints delay every other request by half a second on two cores.
+const (
+	groupBytesPerSecond = 16 << 20
+	groupBurst          = 10_000     // microseconds; covers late timers
+	maxGroupDebt        = 60_000_000 // microseconds; more means that the clock went back
+)
+
+// A group's pace has two gates. The second limits the deferred items that are queued again, since
+// each costs the caller a read, whether or not it is then admitted.
+const (
+	admissions = iota
+	offers
+	paceGates
+)
+
+// passPace charges bytes to a gate of the lane's group, and reports whether it was open. If not, the
+// deferred items are checked when it opens.
+func (s *Scheduler) passPace(l *lane, gate int, bytes int64) bool {
+	if l.group == 0 {
+		return true
+	}
+	paceAt, now := &s.groups.at(l.group).paceAt, int64(s.now)*1000
+	for _, at := range paceAt[:gate+1] {
+		if debt := at - now; debt > groupBurst && debt < maxGroupDebt {
+			s.deferred.checkAt = min(s.deferred.checkAt, Time((at-groupBurst)/1000+1))
+			return false
+		}
+	}
+	if debt := paceAt[gate] - now; debt < 0 || debt >= maxGroupDebt {
+		paceAt[gate] = now
+	}
+	paceAt[gate] += bytes * 1e6 / groupBytesPerSecond
+	return true
 }
 
 // joinGroup adds a lane, with its attempts in flight, to a group.

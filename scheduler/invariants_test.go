@@ -91,7 +91,7 @@ func claimInvariants(s *Scheduler) error {
 	for _, r := range s.byKey {
 		l := s.lanes.at(r)
 		g := groups[l.group]
-		g.id, g.lanes = s.groups.at(l.group).id, g.lanes+1
+		g.id, g.paceAt, g.lanes = s.groups.at(l.group).id, s.groups.at(l.group).paceAt, g.lanes+1
 		for r := l.firstURL; r != 0; r = s.urls.at(r).next {
 			u := s.urls.at(r)
 			if g.flights[u.band] += u.flights; u.stopped && s.deferred.byURL[r] == nil {

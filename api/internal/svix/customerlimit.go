@@ -33,6 +33,10 @@ const (
 	kibibyteWork = time.Millisecond / 64
 )
 
+// refusalWork is the penalty for a request beyond a count. It slows a client that ignores 429 to a
+// few requests a second.
+const refusalWork = 10 * time.Millisecond
+
 // maxDebtSeconds bounds the time to pay a debt, so that one stalled request locks no customer out.
 const maxDebtSeconds = 60
 
@@ -111,6 +115,7 @@ func (l *customerLimits) count(c *rest.Call) error {
 		return nil
 	}
 	limit.refused.Inc()
+	l.charge(rest.AppKey{Account: c.Account, App: c.OwnApp.ID}, refusalWork)
 	return &problem.Problem{Status: fasthttp.StatusTooManyRequests, Message: limit.message, RetryAfter: wait}
 }
 

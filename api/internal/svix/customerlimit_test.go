@@ -222,3 +222,19 @@ func TestFollowerForwardsABoundedNumberOfCustomersRequests(t *testing.T) {
 		}
 	})
 }
+
+func TestRequestsBeyondTheCountAreRefusedSlowly(t *testing.T) {
+	withLimits(t, func(l *testLimits) {
+		refused := 0
+		hammer(1, time.Minute, func(int) {
+			_ = l.do(1, "POST", func(c *rest.Call) { // a wait in vain is a refusal too
+				if c.Now = time.Now(); l.count(c) != nil {
+					refused++
+				}
+			})
+		})()
+		if refused == 0 || refused > 5*60 {
+			t.Errorf("%d refusals in a minute, want a few a second", refused)
+		}
+	})
+}

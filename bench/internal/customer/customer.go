@@ -86,9 +86,10 @@ func (n *Noisy) setUp(ctx context.Context) error {
 	post := func(path string, body func(i int) string) func(int) request {
 		return func(i int) request { return request{http.MethodPost, path, body(i)} }
 	}
+	// The endpoints are restricted, as if the customer had created them.
 	endpoints := func(channel, more string) func(int) request {
 		return post(appPath+"/endpoint", func(i int) string {
-			return fmt.Sprintf(`{"uid":"%s-%d","url":"%s/%[1]s/%[2]d","channels":[%[1]q]%[4]s}`, channel, i, n.receiver.url, more)
+			return fmt.Sprintf(`{"uid":"%s-%d","url":"%s/%[1]s/%[2]d","channels":[%[1]q],"restricted":true%[4]s}`, channel, i, n.receiver.url, more)
 		})
 	}
 	messages := func(channel string) func(int) request {

@@ -107,7 +107,7 @@ func newPart(name meter.BudgetPart, bytes int64) part {
 type Ledger struct {
 	core                       *core.Core
 	requests, tasks, responses part
-	trials                     *quota.Limiter[Payer]
+	trials, responsePace       *quota.Limiter[Payer]
 	wake                       func()
 }
 
@@ -116,10 +116,11 @@ type Ledger struct {
 func New(c *core.Core, bytes int64, wake func()) *Ledger {
 	return &Ledger{
 		core: c, wake: wake,
-		requests:  newPart(meter.BudgetRequests, bytes/4),
-		tasks:     newPart(meter.BudgetTasks, bytes/2),
-		responses: newPart(meter.BudgetResponses, bytes/4),
-		trials:    quota.New[Payer](quota.Rate{Burst: attemptBytes, Units: attemptBytes, Interval: TrialInterval}),
+		requests:     newPart(meter.BudgetRequests, bytes/4),
+		tasks:        newPart(meter.BudgetTasks, bytes/2),
+		responses:    newPart(meter.BudgetResponses, bytes/4),
+		trials:       quota.New[Payer](quota.Rate{Burst: attemptBytes, Units: attemptBytes, Interval: TrialInterval}),
+		responsePace: quota.New[Payer](responsePace),
 	}
 }
 
@@ -215,9 +216,13 @@ func (l *Ledger) RefundAttempt(p Payer) {
 // EndpointRecovered tells the waiting tasks that an endpoint may use the reserve again.
 func (l *Ledger) EndpointRecovered() { l.wake() }
 
+// responsePace bounds how fast long responses are stored. If the whole part could be spent in
+// seconds, its flushes and compactions would delay the log.
+var responsePace = quota.Rate{Burst: 2 << 20, Units: 64 << 10, Interval: time.Second}
+
 // PayResponse reports whether p has paid for storing more than the start of a response.
 func (l *Ledger) PayResponse(p Payer, bytes int64, now time.Time) bool {
-	if l.responses.Take(p, bytes, now) == 0 {
+	if l.responsePace.Take(p, bytes, now) == 0 && l.responses.Take(p, bytes, now) == 0 {
 		return true
 	}
 	l.report(&l.responses, p, now)

@@ -43,7 +43,8 @@ func (w *attempter) admit() error {
 		w.claim.Payload = scheduler.ID(rec.Message.ID)
 	}
 	if w.isLarge() {
-		w.claim.Bytes = int64(rec.BodyBytes)
+		ep := w.route.endpoint
+		w.claim.Bytes, w.claim.Paced = int64(rec.BodyBytes), ep != nil && (ep.ByCustomer || w.isPaid())
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -77,6 +77,9 @@ func (s *Service) advanceResend(ctx context.Context, a account.ID, id job.ID) (t
 	if limit == 0 {
 		return due, nil
 	}
+	if j.Messages.ByCustomer {
+		limit = min(limit, customerStepMessages)
+	}
 	limit, wait := s.opts.Budgets.AllowAttempts(payerOf(&j), ep, limit)
 	if limit == 0 {
 		return s.core.Now().Add(min(wait, maxBudgetWait)), nil
@@ -138,7 +141,7 @@ const maxRecoveredNow = 10_000
 // 0.2.0. After an error, some of them may have been resent.
 func (s *Service) recoverNow(ctx context.Context, term uint64, j *job.Job, ep *fanout.Endpoint) error {
 	// An application has one recovery at a time, so that each sees the resends of the last.
-	key := appKey{j.Account, ep.App}
+	key := appKey{account: j.Account, app: ep.App}
 	if err := s.recoveries.Lock(ctx, key); err != nil {
 		return core.WaitError(err)
 	}

@@ -15,9 +15,18 @@ const (
 	maxRest    = time.Second
 )
 
+// A step of a customer's job resends customerStepMessages at most, and counts as customerStepTime
+// at least. That gives about 100 attempts a second. They cost far more than the step, and a full
+// step's would delay other requests.
+const (
+	customerStepMessages = 4
+	customerStepTime     = 8 * time.Millisecond
+)
+
 type appKey struct {
-	account account.ID
-	app     fanout.ID
+	account    account.ID
+	app        fanout.ID
+	byCustomer bool
 }
 
 // shares bounds the worker's time that the jobs of each application use. An application rests

@@ -9,7 +9,7 @@ import (
 
 func TestBusyApplicationGetsAFifthOfTheWorker(t *testing.T) {
 	var s shares
-	busy, idle := appKey{1, fanout.ID{1}}, appKey{1, fanout.ID{2}}
+	busy, idle := appKey{1, fanout.ID{1}, false}, appKey{1, fanout.ID{2}, false}
 	start := time.Unix(1_800_000_000, 0)
 	var used time.Duration
 	for now := start; now.Before(start.Add(10 * time.Second)); now = now.Add(time.Millisecond) {

@@ -91,12 +91,16 @@ func (s *Service) stepInShare(ctx context.Context, j *job.Job, round time.Time) 
 	if j.Kind != job.Resend {
 		return s.step(ctx, j)
 	}
-	app, start := appKey{j.Account, j.Messages.App}, time.Now()
+	app, start := appKey{j.Account, j.Messages.App, j.Messages.ByCustomer}, time.Now()
 	if wait := s.shares.wait(app, round); wait > 0 {
 		return s.core.Now().Add(wait), nil
 	}
 	due, err := s.stepResend(ctx, j)
-	s.shares.charge(app, time.Since(start))
+	took := time.Since(start)
+	if app.byCustomer {
+		took = max(took, customerStepTime)
+	}
+	s.shares.charge(app, took)
 	return due, err
 }
 
