@@ -157,7 +157,7 @@ func (m *matrixRun) objects(r matrixRequest) []string {
 
 func (m *matrixRun) isForeign(r matrixRequest) bool { return len(m.objects(r)) > 0 }
 
-// tryMixed calls try for each mix of the shop's objects with those of the caller's home, such as the
+// tryMixed calls try for each mix of the shop's objects with the caller's own, such as the
 // shop's endpoint in the caller's application.
 func (m *matrixRun) tryMixed(r matrixRequest, try func(ids map[string]string)) {
 	names := m.objects(r)

@@ -1,6 +1,6 @@
 package scheduler
 
-// A holder is one level on the way from all attempts to those of one URL.
+// A holder is one level on the way from all attempts to one URL's.
 type holder struct {
 	level holderLevel
 	band  band

@@ -46,7 +46,7 @@ type Message struct {
 	Tracked bool
 	Missed  [][20]byte
 
-	// Pooled has the history index the message together with those of other event types, because its
+	// Pooled has the history index the message together with other event types, because its
 	// application has many. Its deliveries have the same flag. It needs protocol.Views.
 	Pooled bool
 }

@@ -28,7 +28,7 @@ type jobs struct {
 	running int
 }
 
-// A jobQueue identifies jobs of which only the oldest advances: those of one endpoint. A customer's
+// A jobQueue identifies one endpoint's jobs, of which only the oldest advances. A customer's
 // are apart, because they may wait for its budget. Any other job has a queue of its own.
 type jobQueue struct {
 	account    account.ID
