@@ -64,7 +64,7 @@ func TestDomainIsAddedAgainAndDeleted(t *testing.T) {
 	acme.queue(t, deep.url, "")
 	deep.next(t)
 
-	pending := acme.queue(t, deep.url, `"delay_ms":700`)
+	pending := acme.queue(t, deep.url, `"delay_ms":3000`)
 	if r := acme.call(t, "DELETE", "/v1/domains/your-app.com", ""); r.status != 204 {
 		t.Fatalf("delete: %d %s", r.status, r.body)
 	}
