@@ -354,17 +354,22 @@ func TestLargePayloadsToRestrictedEndpointsHaveAPace(t *testing.T) {
 	t.Parallel()
 	simulateFlight(t, nil, func(t *testing.T, s *flightShop) {
 		const each = 64 // copies of 32 KiB, which take 125 ms
+		received := func() int {
+			s.network.mu.Lock()
+			defer s.network.mu.Unlock()
+			return len(s.network.received)
+		}
 		s.addEndpoints(each, "own")
 		for i := range each {
 			s.addEndpoint(fanout.Endpoint{Target: s.at(9000, fmt.Sprint("/restricted/", i)), ByCustomer: true})
 		}
 		s.create(`"` + strings.Repeat("x", 32<<10-2) + `"`)
 		s.after(55 * time.Millisecond)
-		if paced := len(s.network.received) - each; paced < each/4 || paced > each*3/4 {
+		if paced := received() - each; paced < each/4 || paced > each*3/4 {
 			t.Errorf("%d of %d restricted endpoints have the message after 55 ms, want about half", paced, each)
 		}
-		if s.after(time.Second); len(s.network.received) != 2*each {
-			t.Errorf("%d of %d endpoints have the message", len(s.network.received), 2*each)
+		if s.after(time.Second); received() != 2*each {
+			t.Errorf("%d of %d endpoints have the message", received(), 2*each)
 		}
 	})
 }
