@@ -101,7 +101,7 @@ type sessionAccountJSON struct {
 	Name string `json:"name"`
 }
 
-// writeSession describes the caller who has key. It returns unknown if there is no such key.
+// writeSession describes the session of key. It returns unknown if there is no such key.
 func (h *Handlers) writeSession(c *web.Call, key []byte, unknown error, w *jsondec.Warnings) (ref session.KeyRef, err error) {
 	v := sessionJSON{Role: "operator", Scope: web.Full, Payloads: true}
 	if !h.IsAdmin(key) {

@@ -184,7 +184,7 @@ func capabilitiesOf(s web.Scope) rest.Access {
 	return rest.ViewBase
 }
 
-// customerOf returns the caller who has an application's token. A token from a restricted key has
+// customerOf returns the Caller for an application's token. A token from a restricted key has
 // that key's restrictions, and ends with it.
 func (t *Tokens) customerOf(a engine.AccountID, v *verifiedToken) (web.Caller, error) {
 	c := web.Caller{Scope: web.Full}

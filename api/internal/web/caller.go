@@ -53,7 +53,7 @@ type Caller struct {
 	App        fanout.ID // of a portal token
 }
 
-// CallerOf returns the caller who has an API key or an operator token.
+// CallerOf returns the Caller for an API key or an operator token.
 func CallerOf(k *engine.Key) Caller {
 	c := Caller{Kind: APIKey, Key: k.ID, KeyName: k.Name, Scope: Scope(k.Scope.String()), NoPayloads: k.NoPayloads}
 	if k.Operator {

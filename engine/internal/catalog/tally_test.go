@@ -87,7 +87,7 @@ func TestStoredObjectsAreCountedInPartsAndOnlyOnce(t *testing.T) {
 	lowerLimit(t, record.EventType, stored+1)
 	tally := f.tallies.get(tallyKey{f.a, record.EventType.Prefix, f.core.Term()})
 
-	// Objects come and go on both sides of the counted part.
+	// Objects are created and deleted on both sides of the counted part.
 	wantErr(t, f.newType("a"), nil)
 	equal(t, tally.objects.Load(), 16+1)
 	wantErr(t, f.DeleteEventType(ctx, f.a, "m10", true), nil)

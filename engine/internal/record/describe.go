@@ -98,7 +98,7 @@ func originOf(ep *fanout.Endpoint) string {
 	return lane.HostName(&ep.Target).Text
 }
 
-// urlRemark says what has changed in a URL that keeps its origin. The query counts as path.
+// urlRemark describes the change of a URL that keeps its origin. The query counts as path.
 func urlRemark(old, ep *fanout.Endpoint) string {
 	switch path, credentials := old.Target.URI != ep.Target.URI, old.UserInfo != ep.UserInfo; {
 	case originOf(old) != originOf(ep):
