@@ -51,6 +51,11 @@ type Timing struct {
 	// FirstByte is the time from writing the request to the first byte of the response.
 	FirstByte time.Duration
 	Reused    bool // the connection had served an attempt before
+	Resumed   bool // a new connection resumed an earlier TLS session
+
+	// Resent is true if a kept connection was lost and the request was sent a second time, on a new
+	// connection. The other fields describe the second connection.
+	Resent bool
 }
 
 // Result is how an attempt ended.
