@@ -204,6 +204,9 @@ func (b *Measurement) result(arrivals target.Report) report.Round {
 	compareMarks(r.Values, g, arrivals)
 	b.fillCost(r.Values, float64(arrivals.Arrived-b.Before.Counts.Arrived))
 	b.fillFromMetrics(r.Values)
+	if b.Plan.Receiver.TLSTargets > 0 {
+		b.Loaded.fillConnections(r.Values, b.Before)
+	}
 	if g.Attempted > 0 {
 		r.Values[report.GeneratorCPU] = float64(b.generatorCPU.Microseconds()) / float64(g.Attempted+g.Repeated)
 	}
@@ -237,6 +240,20 @@ func (b *Measurement) fillCost(values map[string]float64, delivered float64) {
 	if payload := delivered * float64(b.Generated.PayloadBytes) / float64(max(b.Generated.Accepted, 1)); payload > 0 {
 		values[report.WrittenPerByte] = written / payload
 	}
+}
+
+// fillConnections sets the receiver's CPU time and its kinds of connections, since before.
+func (l Snapshot) fillConnections(values map[string]float64, before Snapshot) {
+	attempts := float64(l.Counts.Attempts - before.Counts.Attempts)
+	if attempts == 0 {
+		return
+	}
+	fresh, resumed := float64(l.Counts.New-before.Counts.New), float64(l.Counts.Resumed-before.Counts.Resumed)
+	attempts = max(attempts, fresh+resumed) // the counters are not read at one instant
+	values[report.KeptShare] = 100 * (attempts - fresh - resumed) / attempts
+	values[report.ResumedShare] = 100 * resumed / attempts
+	values[report.NewShare] = 100 * fresh / attempts
+	values[report.ReceiverCPU] = float64((l.receiverCPU - before.receiverCPU).Microseconds()) / float64(max(l.Counts.Arrived-before.Counts.Arrived, 1))
 }
 
 // fillFromMetrics sets the values that come from the system's /metrics.

@@ -173,10 +173,11 @@ func (s *Testbed) Counts() (c target.Counters, err error) {
 
 // A Snapshot is the state of a testbed at one moment.
 type Snapshot struct {
-	Counts  target.Counters
-	Usage   system.Usage   // zero unless the benchmark started the system
-	Metrics system.Metrics // nil if the system has no metrics
-	written uint64         // by the disk
+	Counts      target.Counters
+	Usage       system.Usage   // zero unless the benchmark started the system
+	Metrics     system.Metrics // nil if the system has no metrics
+	written     uint64         // by the disk
+	receiverCPU time.Duration
 }
 
 // Snapshot reads all counters. do is child.DoCounts, or child.DoMeasure to also reset the
@@ -186,6 +187,9 @@ func (s *Testbed) Snapshot(ctx context.Context, do string) (l Snapshot, err erro
 		return l, err
 	}
 	if l.Usage, err = s.System.Usage(); err != nil {
+		return l, err
+	}
+	if l.receiverCPU, err = system.CPUTime(s.Receiver.PID()); err != nil {
 		return l, err
 	}
 	if l.written, err = s.Disk.WrittenBytes(); err != nil {

@@ -196,8 +196,12 @@ const (
 	RefusedRate      = "refused_by_receiver_per_second"
 	Lookups          = "dns_questions" // queries to the receiver's name server
 	LookupRate       = "dns_questions_per_second"
-	Goroutines       = "goroutines"            // in the system under test
-	Descriptors      = "file_descriptors"      // open in the system under test
+	Goroutines       = "goroutines"                  // in the system under test
+	Descriptors      = "file_descriptors"            // open in the system under test
+	KeptShare        = "kept_connections_percent"    // of the requests at an HTTPS receiver
+	ResumedShare     = "resumed_connections_percent" // the first on a connection that resumed a session
+	NewShare         = "new_connections_percent"     // the first after a full handshake
+	ReceiverCPU      = "receiver_cpu_us_per_delivery"
 	BesideP99        = "beside_arrival_p99_ms" // for another flow through the same engine
 )
 
@@ -232,11 +236,15 @@ var Metrics = []Metric{
 	{Strangers, "unknown requests", "", Lower, false},
 	{Pending, "pending", "", Neither, false},
 	{Open, "open connections", "", Neither, false},
+	{KeptShare, "on kept connections", "%", Higher, false},
+	{ResumedShare, "on resumed connections", "%", Neither, false},
+	{NewShare, "on new connections", "%", Lower, false},
 	{Lookups, "DNS queries", "", Lower, false},
 	{LookupRate, "DNS queries/s", "", Lower, false},
 	{Goroutines, "goroutines", "", Lower, false},
 	{Descriptors, "file descriptors", "", Lower, false},
 	{WrittenBytes, "written", "B", Lower, false},
+	{ReceiverCPU, "receiver CPU per delivery", "µs", Neither, false},
 	{GeneratorCPU, "generator CPU per send", "µs", Neither, false},
 	{GeneratorLateMax, "generator's worst lag", "ms", Lower, false},
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/harepost/harepost/bench"
+	"github.com/harepost/harepost/bench/internal/system"
 	"github.com/harepost/harepost/bench/report"
 )
 
@@ -30,6 +31,16 @@ func buildsOnly(o *bench.Options) error {
 		}
 	}
 	return nil
+}
+
+// checkDescriptors returns an error unless a process may open that many sockets. flag reduces them.
+func checkDescriptors(sockets int, flag string) error {
+	const otherFiles = 512
+	limit, err := system.DescriptorLimit()
+	if err == nil && limit < sockets+otherFiles {
+		err = fmt.Errorf("a process may open %d files, and the receiver needs %d: raise the hard limit (ulimit -Hn), or lower %s", limit, sockets+otherFiles, flag)
+	}
+	return err
 }
 
 // atLeast returns an error if a value that is derived from flags is below limit.

@@ -33,6 +33,7 @@ type benchCmd struct {
 	NoisyTenant   benchScenarioCmd[scenario.NoisyTenant]  `cmd:"" help:"Measure quiet accounts while another account floods the server."`
 	NoisyCustomer benchAgainstCmd[scenario.NoisyCustomer] `cmd:"" help:"Measure messages and customers' reads while one portal token makes its most expensive requests."`
 	ManyHosts     benchScenarioCmd[scenario.ManyHosts]    `cmd:"" help:"Measure deliveries to a hundred thousand destinations."`
+	HTTPSHosts    benchAgainstCmd[scenario.HTTPSHosts]    `cmd:"" name:"https-hosts" help:"Compare thousands of HTTPS hosts that each get few webhooks with one warm host."`
 	Outage        benchScenarioCmd[scenario.Outage]       `cmd:"" help:"Take a receiver down under load, bring it back and measure the recovery."`
 	Backlog       benchScenarioCmd[scenario.Backlog]      `cmd:"" help:"Measure memory, restart time and drain rate with millions of pending deliveries."`
 	Restart       benchAgainstCmd[scenario.Restart]       `cmd:"" help:"Measure repeated starts on one large backlog, after a stop and after a kill."`

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"strconv"
 	"time"
@@ -38,6 +39,25 @@ func readUsage(pid int) (Usage, error) {
 		return Usage{}, fmt.Errorf("bench: process %d has exited", pid)
 	}
 	return Usage{time.Duration(stat.UTime+stat.STime) * clockTick, status.VmRSS, status.VmHWM}, nil
+}
+
+// CPUTime returns the CPU time that a process has used.
+func CPUTime(pid int) (time.Duration, error) {
+	u, err := readUsage(pid)
+	return u.CPU, err
+}
+
+// DescriptorLimit returns the number of files that this process, and each that it starts, may open.
+func DescriptorLimit() (int, error) {
+	self, err := procfs.Self()
+	if err != nil {
+		return 0, fmt.Errorf("bench: read the limit of open files: %w", err)
+	}
+	limits, err := self.Limits()
+	if err != nil {
+		return 0, fmt.Errorf("bench: read the limit of open files: %w", err)
+	}
+	return int(min(limits.OpenFiles, math.MaxInt32)), nil
 }
 
 // settle waits up to limit until the process has been idle for half a second, so that deferred work

@@ -23,7 +23,8 @@ type endpoint struct {
 	addr    netip.AddrPort
 	reserve int // a bound socket that never listens; see newEndpoint
 	// override, if not nil, replaces the behaviour in the request path.
-	override atomic.Pointer[behaviour]
+	override  atomic.Pointer[behaviour]
+	exhausted atomic.Uint64 // see Counters
 
 	mu       sync.Mutex
 	changed  sync.Cond    // listener or closed has changed
@@ -38,13 +39,20 @@ type endpointConn struct {
 	endpoint *endpoint
 	lane     int // index of its destination in the receiver
 	closed   atomic.Bool
+
+	idle      time.Duration // how long a read may wait; 0: forever
+	keepAlive string        // the Keep-Alive header of responses; empty: none
 }
 
 // maxHosts bounds the addresses of a receiver.
 const maxHosts = 1 << 20
 
-// hostAddress returns the address of a numbered host. Linux routes all of 127.0.0.0/8 to loopback.
-func hostAddress(host int) netip.Addr {
+// hostAddress returns the address of a numbered host. A single host has the address that the
+// receiver listens on. Others are in 127.0.0.0/8, all of which Linux routes to loopback.
+func hostAddress(host, hosts int, listen netip.Addr) netip.Addr {
+	if hosts == 1 {
+		return listen
+	}
 	return netip.AddrFrom4([4]byte{127, byte(1 + host>>16), byte(host >> 8), byte(host)})
 }
 
@@ -122,14 +130,6 @@ func (d *endpoint) Close() error {
 // Addr returns the listening address.
 func (d *endpoint) Addr() net.Addr { return net.TCPAddrFromAddrPort(d.addr) }
 
-// host returns the address and port of host n.
-func (d *endpoint) host(n int) netip.AddrPort {
-	if d.hosts == 1 {
-		return d.addr
-	}
-	return netip.AddrPortFrom(hostAddress(n), d.addr.Port())
-}
-
 // acceptPause is the wait before retrying when the process is out of file descriptors.
 const acceptPause = 10 * time.Millisecond
 
@@ -142,6 +142,7 @@ func (d *endpoint) Accept() (net.Conn, error) {
 		}
 		c, err := l.Accept()
 		if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+			d.exhausted.Add(1)
 			<-time.After(acceptPause)
 			continue
 		}
@@ -185,6 +186,16 @@ func (d *endpoint) openConns() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return len(d.conns)
+}
+
+// Read fails after the connection's idle time, which makes the server close it.
+func (c *endpointConn) Read(p []byte) (int, error) {
+	if c.idle > 0 {
+		if err := c.SetReadDeadline(time.Now().Add(c.idle)); err != nil {
+			return 0, err
+		}
+	}
+	return c.TCPConn.Read(p)
 }
 
 // Close is idempotent, because fasthttp closes a connection again after the handler has.

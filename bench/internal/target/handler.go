@@ -2,6 +2,7 @@ package target
 
 import (
 	"context"
+	"crypto/tls"
 	"io"
 	"strconv"
 	"time"
@@ -30,6 +31,12 @@ func (r *Receiver) handle(ctx *fasthttp.RequestCtx) {
 		ctx.Error(err.Error(), fasthttp.StatusBadRequest)
 		return
 	}
+	if ctx.ConnRequestNum() == 1 {
+		r.countConnection(ctx.TLSConnectionState())
+	}
+	if conn.keepAlive != "" {
+		ctx.Response.Header.Set(fasthttp.HeaderKeepAlive, conn.keepAlive)
+	}
 	if override := conn.endpoint.override.Load(); override != nil {
 		b = override
 	}
@@ -38,6 +45,15 @@ func (r *Receiver) handle(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	r.behave(ctx, b, m, conn)
+}
+
+// countConnection counts the first request on a connection. state is nil without TLS.
+func (r *Receiver) countConnection(state *tls.ConnectionState) {
+	if state != nil && state.DidResume {
+		r.resumed.Add(1)
+	} else {
+		r.fresh.Add(1)
+	}
 }
 
 // accept records a request that gets a 200.

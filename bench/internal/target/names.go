@@ -1,6 +1,7 @@
 package target
 
 import (
+	"net/netip"
 	"strconv"
 	"strings"
 
@@ -17,7 +18,7 @@ const Domain = "hosts.example.com"
 const NameTTL = 60
 
 // newNameServer starts a name server that computes its records, as there may be 100,000 hosts.
-func newNameServer(hosts int) (*harness.NameServer, error) {
+func newNameServer(hosts int, listen netip.Addr) (*harness.NameServer, error) {
 	n, err := harness.NewNameServer("127.0.0.1")
 	if err != nil {
 		return nil, err
@@ -34,9 +35,9 @@ func newNameServer(hosts int) (*harness.NameServer, error) {
 		case !isHost:
 			m.Rcode = dns.RcodeNameError
 		case asked.Qtype == dns.TypeA: // a host has no IPv6 address: an empty response
-			a := hostAddress(host).As4()
+			a := hostAddress(host, hosts, listen).AsSlice()
 			header := dns.RR_Header{Name: asked.Name, Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: NameTTL}
-			m.Answer = []dns.RR{&dns.A{Hdr: header, A: a[:]}}
+			m.Answer = []dns.RR{&dns.A{Hdr: header, A: a}}
 		}
 		_ = w.WriteMsg(m) // a client repeats a query that gets no response
 		return true

@@ -1,6 +1,7 @@
 package target
 
 import (
+	"net/netip"
 	"testing"
 
 	"github.com/miekg/dns"
@@ -8,7 +9,7 @@ import (
 
 // Every host name resolves over UDP and TCP, and no other name does.
 func TestHostsHaveNames(t *testing.T) {
-	n, err := newNameServer(1000)
+	n, err := newNameServer(1000, netip.Addr{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,7 +26,7 @@ func TestHostsHaveNames(t *testing.T) {
 	for _, network := range []string{"udp", "tcp"} {
 		for _, host := range []int{0, 7, 999} {
 			m := ask(network, hostName(host)+".", dns.TypeA)
-			if len(m.Answer) != 1 || m.Answer[0].(*dns.A).A.String() != hostAddress(host).String() {
+			if len(m.Answer) != 1 || m.Answer[0].(*dns.A).A.String() != hostAddress(host, 1000, netip.Addr{}).String() {
 				t.Errorf("host %d over %s: %v", host, network, m)
 			}
 		}

@@ -5,11 +5,11 @@ package target
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
+	"strconv"
 	"sync"
 	"sync/atomic"
 
@@ -37,6 +37,11 @@ type Options struct {
 	Hosts int
 	// Names gives each host a DNS name, served by the receiver's name server.
 	Names bool
+	// Sites are the kinds of HTTPS hosts. Each host is of one kind, drawn by Seed. Default: hosts
+	// with a short chain that resume sessions and never close a connection.
+	Sites []Site
+	// Authority is the key file of [SaveAuthority]. Default: a new authority.
+	Authority string
 	// Listen is the address[:port] of a single host. Default: 127.0.0.1 and a free port.
 	Listen string
 	// ParkedConns bounds the connections held by black holes; more are closed. Default: 16,384.
@@ -88,10 +93,11 @@ func (o Options) listen() (netip.AddrPort, error) {
 // waits for its goroutines: one per endpoint, one per connection, and the name server.
 type Receiver struct {
 	options   Options
+	address   netip.Addr // that the ports listen on
 	http      *fasthttp.Server
 	endpoints []*endpoint
 	parked    atomic.Int64        // connections held by black holes
-	authority *authority          // nil without TLSTargets
+	sites     *sites              // nil without TLSTargets
 	names     *harness.NameServer // nil without Names
 	serving   sync.WaitGroup
 	failed    chan error      // results of Serve, one per endpoint
@@ -100,12 +106,13 @@ type Receiver struct {
 	closeOnce sync.Once
 	closeErr  error
 
-	behaviours behaviours
-	seen       *harness.SequenceSet // sends that got a 200
-	numbers    arrivalNumbers
-	stats      *statistics
-	newest     []atomic.Uint32 // per destination: the highest sequence number seen, plus 1
-	strangers  atomic.Uint64   // payloads without a mark of this run
+	behaviours     behaviours
+	seen           *harness.SequenceSet // sends that got a 200
+	numbers        arrivalNumbers
+	stats          *statistics
+	newest         []atomic.Uint32 // per destination: the highest sequence number seen, plus 1
+	strangers      atomic.Uint64   // payloads without a mark of this run
+	fresh, resumed atomic.Uint64   // see Counters
 }
 
 // Counters holds a receiver's counters at the moment At.
@@ -115,6 +122,12 @@ type Counters struct {
 	Strangers uint64 `json:"strangers"`        // requests that do not belong to this run
 	Open      int    `json:"open_connections"` // including parked connections
 	Lookups   uint64 `json:"lookups"`          // DNS queries
+	// New and Resumed count the attempts that were the first on their connection, without and with a
+	// resumed TLS session. All other attempts came on a kept connection.
+	New     uint64 `json:"new"`
+	Resumed uint64 `json:"resumed"`
+	// Exhausted counts the times that a connection had to wait for a file descriptor.
+	Exhausted uint64 `json:"exhausted"`
 }
 
 // Report holds everything that a Receiver recorded in a round.
@@ -138,25 +151,30 @@ func NewReceiver(o Options) (*Receiver, error) {
 	}
 	ports := o.Targets + o.TLSTargets
 	r := &Receiver{
-		options: o, seen: harness.NewSequenceSet(), stats: newStatistics(clock.Now()),
+		options: o, address: at.Addr(), seen: harness.NewSequenceSet(), stats: newStatistics(clock.Now()),
 		failed: make(chan error, ports),
 		newest: make([]atomic.Uint32, ports*o.Hosts),
 	}
 	r.http = loopback.NewHTTP("receiver", r.handle)
 	r.closing, r.interrupt = context.WithCancel(context.Background())
 	if o.TLSTargets > 0 {
-		if r.authority, err = newAuthority(); err != nil {
-			return nil, errors.Join(err, r.Close())
+		if r.sites, err = newSites(o, r.host); err != nil {
+			return nil, errors.Join(fmt.Errorf("bench: receiver: set up TLS: %w", err), r.Close())
 		}
 	}
 	if o.Names {
-		if r.names, err = newNameServer(o.Hosts); err != nil {
+		if r.names, err = newNameServer(o.Hosts, at.Addr()); err != nil {
 			return nil, errors.Join(err, r.Close())
 		}
 	}
 	for i := range ports {
 		if err := r.addEndpoint(i, at); err != nil {
 			return nil, errors.Join(err, r.Close())
+		}
+	}
+	if r.sites != nil && len(o.Sites) > 0 {
+		if err := r.sites.issueAll(); err != nil {
+			return nil, errors.Join(fmt.Errorf("bench: receiver: %w", err), r.Close())
 		}
 	}
 	return r, nil
@@ -170,7 +188,7 @@ func (r *Receiver) addEndpoint(index int, at netip.AddrPort) error {
 	r.endpoints = append(r.endpoints, d)
 	var l net.Listener = d
 	if index >= r.options.Targets {
-		l = tls.NewListener(d, r.authority.config())
+		l = siteListener{d, r.sites}
 	}
 	r.serving.Go(func() { r.failed <- r.http.Serve(l) })
 	return nil
@@ -185,15 +203,19 @@ func (r *Receiver) Targets() []string {
 			scheme = "https://"
 		}
 		for host := range r.options.Hosts {
-			at := d.host(host)
-			if r.names != nil {
-				urls = append(urls, fmt.Sprintf("%s%s:%d/", scheme, hostName(host), at.Port()))
-				continue
-			}
-			urls = append(urls, scheme+at.String()+"/")
+			urls = append(urls, scheme+net.JoinHostPort(r.host(host), strconv.Itoa(int(d.addr.Port())))+"/")
 		}
 	}
 	return urls
+}
+
+// host returns the name or address in the URL of a destination.
+func (r *Receiver) host(lane int) string {
+	host := lane % r.options.Hosts
+	if r.options.Names {
+		return hostName(host)
+	}
+	return hostAddress(host, r.options.Hosts, r.address).String()
 }
 
 // Resolver returns the address of the name server, or "" if there is none.
@@ -214,10 +236,10 @@ func (r *Receiver) PublishTXT(name, text string) error {
 
 // CA returns the PEM root certificate of the HTTPS targets, or "" if there are none.
 func (r *Receiver) CA() string {
-	if r.authority == nil {
+	if r.sites == nil {
 		return ""
 	}
-	return string(r.authority.pem)
+	return string(r.sites.ca)
 }
 
 // Down is the behaviour, for Switch, of a host that refuses connections.
@@ -247,8 +269,10 @@ func (r *Receiver) Switch(port int, to string) error {
 // Counts returns the current counters.
 func (r *Receiver) Counts() Counters {
 	c := Counters{At: clock.Now(), Strangers: r.strangers.Load(), Counts: r.stats.counts()}
+	c.New, c.Resumed = r.fresh.Load(), r.resumed.Load()
 	for _, d := range r.endpoints {
 		c.Open += d.openConns()
+		c.Exhausted += d.exhausted.Load()
 	}
 	if r.names != nil {
 		c.Lookups = uint64(r.names.Queries())
