@@ -108,7 +108,12 @@ type Timing struct {
 	ConnectMS   float64 `json:"connect_ms"`
 	TLSMS       float64 `json:"tls_ms"`
 	FirstByteMS float64 `json:"first_byte_ms"`
-	Reused      bool    `json:"reused"` // an existing connection was used
+	Reused      bool    `json:"reused"`  // an existing connection was used
+	Resumed     bool    `json:"resumed"` // the connection was new, and resumed a TLS session
+
+	// Resent means that a reused connection failed before any response, and that the request was sent
+	// once more on a new one, which the other fields describe. The receiver may have got both.
+	Resent bool `json:"resent"`
 }
 
 // decodeText decodes a body field of the API, which is base64 if it is not UTF-8.

@@ -14,6 +14,11 @@ import (
 type Timing struct {
 	DNS, Connect, TLS, FirstByte time.Duration
 	Reused                       bool // an idle connection was reused
+	Resumed                      bool // the connection was new, and resumed a TLS session
+
+	// Resent means that a reused connection failed before any response, and that the request was sent
+	// once more on a new one, which the other fields describe. The receiver may have got both.
+	Resent bool
 }
 
 // An Attempt is the record of one attempt.
@@ -67,12 +72,38 @@ func AppendAttempt(dst []byte, a *Attempt) []byte {
 	b = wire.AppendBool(b, a.BodyTruncated)
 	b = wire.AppendBytes(b, a.ResponseBody)
 	// Each release ignores the fields after those that it knows.
-	if a.Manual || a.URL != "" {
-		b = wire.AppendString(wire.AppendBool(wire.AppendBytes(b, a.ResponseHeaders), a.Manual), a.URL)
-	} else if len(a.ResponseHeaders) > 0 {
+	flags := a.flags()
+	if len(a.ResponseHeaders) > 0 || flags != 0 || a.URL != "" {
 		b = wire.AppendBytes(b, a.ResponseHeaders)
 	}
+	if flags != 0 || a.URL != "" {
+		b = append(b, flags)
+	}
+	if a.URL != "" {
+		b = wire.AppendString(b, a.URL)
+	}
 	return wire.AppendBytes(dst, b)
+}
+
+// The flags of an attempt. They cannot share the byte of Timing.Reused, because earlier releases
+// refuse any value above 1 there.
+const (
+	attemptManual = 1 << iota
+	attemptResumed
+	attemptResent
+)
+
+func (a *Attempt) flags() (flags byte) {
+	if a.Manual {
+		flags |= attemptManual
+	}
+	if a.Timing.Resumed {
+		flags |= attemptResumed
+	}
+	if a.Timing.Resent {
+		flags |= attemptResent
+	}
+	return flags
 }
 
 func appendMicros(dst []byte, d time.Duration) []byte {
@@ -106,7 +137,11 @@ func ReadAttempt(r *wire.Reader) Attempt {
 		a.ResponseHeaders = in.Bytes()
 	}
 	if len(in.Rest()) > 0 {
-		a.Manual, a.URL = in.Bool(), in.String()
+		flags := in.Byte()
+		a.Manual, a.Timing.Resumed, a.Timing.Resent = flags&attemptManual != 0, flags&attemptResumed != 0, flags&attemptResent != 0
+	}
+	if len(in.Rest()) > 0 {
+		a.URL = in.String()
 	}
 	if in.Err() != nil || a.Number == 0 || a.Outcome < OutcomeDelivered || a.Outcome > OutcomeRejected {
 		r.Fail()

@@ -49,10 +49,12 @@
 //	timing      flags byte (1 reused), dns, connect, tls, first byte: microseconds
 //	error, remote IP: strings
 //	body        flags byte (1 truncated), string
-//	headers     string, if there are any
+//	headers     string
+//	flags       byte: 1 manual, 2 TLS session resumed, 4 request resent
+//	URL         string
 //
-// A decoder skips unknown bytes up to the length, so new fields can be appended without breaking
-// the previous release.
+// The last three fields are left out from the end while they are empty. A decoder skips unknown bytes
+// up to the length, so new fields can be appended without breaking the previous release.
 //
 // # Encoding of a row
 //

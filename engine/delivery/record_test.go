@@ -136,6 +136,30 @@ func readAttemptOfLastRelease(r *wire.Reader) (number int, body []byte) {
 	return number, body
 }
 
+func TestAttemptKeepsItsConnectionAndIsReadByLastRelease(t *testing.T) {
+	plain := len(AppendAttempt(nil, &Attempt{Number: 1, Outcome: OutcomeDelivered}))
+	f := func(a Attempt, extraBytes int) {
+		t.Helper()
+		a.Number, a.Outcome = 1, OutcomeDelivered
+		b := AppendAttempt(nil, &a)
+		r, old := wire.NewReader(b), wire.NewReader(b)
+		if got := ReadAttempt(&r); r.Err() != nil || got.Timing != a.Timing || got.Manual != a.Manual || got.URL != a.URL {
+			t.Errorf("read %+v, %v; want %+v", got, r.Err(), a)
+		}
+		if n, _ := readAttemptOfLastRelease(&old); n != 1 || old.Err() != nil {
+			t.Errorf("the last release reads attempt %d, %v", n, old.Err())
+		}
+		if len(b)-plain != extraBytes {
+			t.Errorf("%+v takes %d more bytes, want %d", a.Timing, len(b)-plain, extraBytes)
+		}
+	}
+	f(Attempt{Timing: Timing{Reused: true}}, 0)
+	f(Attempt{Timing: Timing{Resumed: true}}, 2)
+	f(Attempt{Timing: Timing{Resent: true}}, 2)
+	f(Attempt{URL: "u"}, 4)
+	f(Attempt{Timing: Timing{Resumed: true, Resent: true}, Manual: true, URL: "u"}, 4)
+}
+
 // The previous release can decode an attempt with response headers, and ignores them.
 func TestAttemptWithHeadersIsReadByLastRelease(t *testing.T) {
 	first := Attempt{Number: 1, Outcome: OutcomeFailed, HTTPStatus: 307, ResponseBody: []byte("moved"), ResponseHeaders: []byte("Location: /new\n")}

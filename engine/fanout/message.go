@@ -38,6 +38,7 @@ type Attempt struct {
 	HTTPStatus int    // 0 if there was no response
 	Duration   time.Duration
 	Manual     bool      // caused by a resend or a recovery
+	Resent     bool      // the request was sent twice; see delivery.Timing
 	Next       time.Time // when the retry was planned for, or zero
 
 	Response []byte // the start of the response body, or the error; read only on request

@@ -266,7 +266,7 @@ func TestAttemptsHaveEveryField(t *testing.T) {
 	first, second := attempts[0].(map[string]any), attempts[1].(map[string]any)
 	wantKeys(t, "a failed attempt", first, append([]string{"response_body", "response_body_truncated", "response_headers"}, always...)...)
 	wantKeys(t, "the attempt that delivered", second, always...)
-	wantKeys(t, "timing", first["timing"].(map[string]any), "dns_ms", "connect_ms", "tls_ms", "first_byte_ms", "reused")
+	wantKeys(t, "timing", first["timing"].(map[string]any), "dns_ms", "connect_ms", "tls_ms", "first_byte_ms", "reused", "resumed", "resent")
 	if first["error"] != "http_status: 503 Service Unavailable" || first["response_body"] != "come back later" || first["remote_ip"] != "127.0.0.1" {
 		t.Errorf("the failed attempt: %v", first)
 	}

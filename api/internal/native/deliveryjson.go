@@ -155,6 +155,8 @@ type timingJSON struct {
 	TLS       float64 `json:"tls_ms"`
 	FirstByte float64 `json:"first_byte_ms"`
 	Reused    bool    `json:"reused"`
+	Resumed   bool    `json:"resumed"`
+	Resent    bool    `json:"resent"`
 }
 
 // showAttempt returns an attempt to deliver to target.
@@ -164,7 +166,7 @@ func showAttempt(to *web.Caller, a *engine.Attempt, target string) attemptJSON {
 		Number: a.Number, Outcome: a.Outcome.String(), HTTPStatus: jsonenc.OrNull(a.HTTPStatus),
 		Latency: a.Latency.Milliseconds(), Error: jsonenc.OrNull(a.Error), CreatedAt: a.CreatedAt,
 		StartedAt: jsonenc.TimeOrNull(a.StartedAt), NextAttemptAt: jsonenc.TimeOrNull(a.NextAttemptAt),
-		Timing:   timingJSON{ms(t.DNS), ms(t.Connect), ms(t.TLS), ms(t.FirstByte), t.Reused},
+		Timing:   timingJSON{ms(t.DNS), ms(t.Connect), ms(t.TLS), ms(t.FirstByte), t.Reused, t.Resumed, t.Resent},
 		RemoteIP: jsonenc.OrNull(a.RemoteIP), Manual: a.Manual,
 	}
 	if a.URL != "" && a.URL != target {

@@ -25,7 +25,7 @@ func (w *attempter) classify(made *delivery.Attempt) {
 		made.RemoteIP = w.remoteText
 	}
 	w.ended = verdict(rec, res)
-	o.Core.Metrics.ObserveAttempt(made.Latency)
+	o.Core.Metrics.ObserveAttempt(made, res.Connected)
 	if made.Outcome != delivery.OutcomeDelivered {
 		o.Destinations.NoteFailure(rec, w.url, made)
 	}

@@ -3,7 +3,6 @@ package meter
 import (
 	"fmt"
 	"sync/atomic"
-	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -31,6 +30,8 @@ type Metrics struct {
 	EndpointsDisabled *metrics.Counter
 	OperationalLost   *metrics.Counter
 	EventsDropped     *metrics.Counter
+
+	keptConns, resumedConns, newConns, resent *metrics.Counter
 
 	attemptSeconds *metrics.PrometheusHistogram
 	syncSeconds    *metrics.PrometheusHistogram
@@ -97,6 +98,11 @@ func New() *Metrics {
 		EndpointsDisabled: set.NewCounter("harepost_endpoints_disabled_total"),
 		OperationalLost:   set.NewCounter("harepost_operational_webhooks_lost_total"),
 		EventsDropped:     set.NewCounter("harepost_operator_events_dropped_total"),
+
+		keptConns:    set.NewCounter(`harepost_attempt_connections_total{connection="kept"}`),
+		resumedConns: set.NewCounter(`harepost_attempt_connections_total{connection="resumed"}`),
+		newConns:     set.NewCounter(`harepost_attempt_connections_total{connection="new"}`),
+		resent:       set.NewCounter("harepost_requests_resent_total"),
 	}
 	for r, word := range [...]string{RefusedRate: "rate_limit", RefusedTarget: "target", RefusedSuspended: "suspended", RefusedOverload: "overload", RefusedStorage: "storage"} {
 		m.refusals[r] = set.NewCounter(fmt.Sprintf(`harepost_sends_refused_total{reason=%q}`, word))
@@ -136,9 +142,21 @@ func (m *Metrics) CountControl(k job.Kind, changed, skipped int) {
 	}
 }
 
-// ObserveAttempt records the latency of an attempt.
-func (m *Metrics) ObserveAttempt(latency time.Duration) {
-	m.attemptSeconds.Update(latency.Seconds())
+// ObserveAttempt records the latency of an attempt, and how it got its connection if it had one.
+func (m *Metrics) ObserveAttempt(a *delivery.Attempt, connected bool) {
+	m.attemptSeconds.Update(a.Latency.Seconds())
+	if a.Timing.Resent {
+		m.resent.Inc()
+	}
+	switch {
+	case !connected:
+	case a.Timing.Reused:
+		m.keptConns.Inc()
+	case a.Timing.Resumed:
+		m.resumedConns.Inc()
+	default:
+		m.newConns.Inc()
+	}
 }
 
 // ObserveCommit records the size and sync time of a log commit.

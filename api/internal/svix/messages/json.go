@@ -91,6 +91,7 @@ type attemptJSON struct {
 	HTTPStatus int    `json:"responseStatusCode"`
 	Duration   int64  `json:"responseDurationMs"`
 	Response   string `json:"response"`
+	Resent     bool   `json:"requestResent,omitzero"`
 }
 
 func showAttempt(a *fanout.Attempt, shown content) attemptJSON {
@@ -98,6 +99,7 @@ func showAttempt(a *fanout.Attempt, shown content) attemptJSON {
 		ID: fanout.AttemptPrefix.Format(a.ID), Message: fanout.MessagePrefix.Format(a.Message),
 		Endpoint: fanout.EndpointPrefix.Format(a.Endpoint), Timestamp: rest.Time(a.ID.Time()), URL: a.URL,
 		statusJSON: statusJSON{a.Status, statusTexts[a.Status]}, HTTPStatus: a.HTTPStatus, Duration: a.Duration.Milliseconds(),
+		Resent: a.Resent,
 	}
 	if a.Manual {
 		v.Trigger = 1

@@ -213,6 +213,9 @@ func printAttempts(w io.Writer, p terminal.Painter, indent string, d client.Deli
 		if a.Target != "" {
 			fmt.Fprintf(w, "%s%s %s\n", indent, p.Dim(fmt.Sprintf("attempt %d went to", a.Attempt)), terminal.Printable(a.Target))
 		}
+		if a.Timing.Resent {
+			fmt.Fprintf(w, "%s%s\n", indent, p.Dim(fmt.Sprintf("attempt %d was sent twice: a reused connection failed before any response", a.Attempt)))
+		}
 	}
 }
 

@@ -11,6 +11,9 @@ import (
 
 func (srv *Server) writeMetrics(w io.Writer) {
 	srv.engine.WriteMetrics(w)
+	conns := srv.transport.Stats()
+	metrics.WriteGaugeUint64(w, "harepost_target_connections", uint64(max(conns.OpenConns, 0)))
+	metrics.WriteGaugeUint64(w, "harepost_target_connections_idle", uint64(max(conns.IdleConns, 0)))
 	metrics.WriteProcessMetrics(w)
 	if srv.cluster != nil {
 		srv.cluster.node.WriteMetrics(w)

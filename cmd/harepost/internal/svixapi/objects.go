@@ -86,5 +86,6 @@ type Attempt struct {
 	HTTPStatus int       `json:"responseStatusCode"` // 0: no response
 	DurationMS int64     `json:"responseDurationMs"`
 	Response   string    `json:"response"` // the body, or the error
+	Resent     bool      `json:"requestResent"`
 	Timestamp  time.Time `json:"timestamp"`
 }

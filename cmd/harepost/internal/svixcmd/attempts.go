@@ -35,10 +35,14 @@ func (f attemptFlags) listing(path string, filter url.Values, column string, val
 		columns:  []string{column, "STATUS", "HTTP", "LATENCY", "TIME", "RESPONSE"},
 		optional: []string{"LATENCY", "TIME"},
 		cells: func(p terminal.Painter, a svixapi.Attempt) []terminal.Cell {
+			response := responseText(a.Response)
+			if a.Resent {
+				response = strings.TrimSpace("(sent twice) " + response)
+			}
 			return []terminal.Cell{
 				cell(value(a)), terminal.Painted(a.Status, p.Status), cell(terminal.StatusText(&a.HTTPStatus)),
 				cell(terminal.ShortDuration(time.Duration(a.DurationMS) * time.Millisecond)),
-				timeCell(a.Timestamp), terminal.Painted(responseText(a.Response), p.Dim),
+				timeCell(a.Timestamp), terminal.Painted(response, p.Dim),
 			}
 		},
 	}

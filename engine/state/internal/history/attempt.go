@@ -32,13 +32,14 @@ const (
 	attemptApart
 	attemptHasNext
 	attemptHasDelivery
-	attemptFlagsEnd
+	attemptResent // from protocol.Views on
 )
 
 func (at *Attempt) append(dst []byte) []byte {
 	dst = append(dst, flagIf(at.Status == fanout.Fail, attemptFailed)|flagIf(at.Manual, attemptManual)|
 		flagIf(at.Expunged, attemptExpunged)|flagIf(at.Sealed, attemptSealed)|flagIf(at.apart, attemptApart)|
-		flagIf(!at.Next.IsZero(), attemptHasNext)|flagIf(!at.Delivery.IsZero(), attemptHasDelivery))
+		flagIf(!at.Next.IsZero(), attemptHasNext)|flagIf(!at.Delivery.IsZero(), attemptHasDelivery)|
+		flagIf(at.Resent, attemptResent))
 	dst = binary.AppendUvarint(dst, uint64(at.HTTPStatus))
 	dst = wire.AppendString(dst, at.URL)
 	dst = binary.AppendUvarint(dst, uint64(max(at.Duration.Milliseconds(), 0)))
@@ -59,13 +60,10 @@ func decodeAttempt(key, value []byte) (at Attempt, err error) {
 	at.ID, at.Message, at.Endpoint = fanout.IDOf(lastID(key)), fanout.IDOf(messageOf(key)), fanout.ID(key[messageEnd:])
 	r := wire.NewReader(value)
 	flags := r.Byte()
-	if flags >= attemptFlagsEnd {
-		r.Fail()
-	}
 	if flags&attemptFailed != 0 {
 		at.Status = fanout.Fail
 	}
-	at.Manual, at.Expunged = flags&attemptManual != 0, flags&attemptExpunged != 0
+	at.Manual, at.Resent, at.Expunged = flags&attemptManual != 0, flags&attemptResent != 0, flags&attemptExpunged != 0
 	at.Sealed, at.apart = flags&attemptSealed != 0, flags&attemptApart != 0
 	at.HTTPStatus = r.Int(1 << 16)
 	at.URL = r.String()

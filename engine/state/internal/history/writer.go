@@ -151,6 +151,7 @@ func (w *Writer) PutUnlisted(b *pebble.Batch, d *Delivery, url string, made *del
 
 func newAttempt(d *Delivery, url string, made *delivery.Attempt) (at Attempt) {
 	at.URL, at.HTTPStatus, at.Duration, at.Manual = url, made.HTTPStatus, made.Latency, d.Manual || made.Manual
+	at.Resent = made.Timing.Resent && d.Mirrored // release 0.2.0 refuses the flag
 	if made.Outcome != delivery.OutcomeDelivered {
 		at.Status = fanout.Fail
 	}

@@ -88,5 +88,8 @@ function timingPane({ timing, latency_ms: latency, remote_ip: address }) {
     h("dl", { class: "timing" },
       phases.map(([name, ms], i) => line(name, sum(phases.slice(0, i)), ms)),
       line("Total", 0, total)),
-    address && h("small", {}, `${timing.reused ? "Reused" : "New"} connection to ${address}.`));
+    h("small", {},
+      address && `${timing.reused ? "Reused" : "New"} connection to ${address}. `,
+      timing.resumed && "Its TLS session was resumed. ",
+      timing.resent && "The request was sent twice: a reused connection failed before any response."));
 }

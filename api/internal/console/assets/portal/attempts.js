@@ -11,8 +11,12 @@ import { succeeded } from "./status.js";
 
 const manualTrigger = 1;
 
-function when({ timestamp, triggerType }) {
-  return [time(timestamp), triggerType === manualTrigger && h("small", {}, "Sent manually")];
+function when({ timestamp, triggerType, requestResent }) {
+  return [
+    time(timestamp),
+    triggerType === manualTrigger && h("small", {}, "Sent manually"),
+    requestResent && h("small", {}, "Sent twice: the first connection failed"),
+  ];
 }
 
 function result({ status, response, responseStatusCode: code, responseDurationMs: ms }) {
