@@ -20,9 +20,18 @@ func (w *requestWriter) appendMessageHead(b []byte, m mark.Mark) []byte {
 	b = strconv.AppendInt(b, int64(fraction(m.Sequence)*float64(w.options.Applications)), 10)
 	b = strconv.AppendBool(append(b, "/msg?with_content="...), w.options.WithContent)
 	b = append(b, " HTTP/1.1\r\nIdempotency-Key: auto_"...)
-	b = mark.Append(b, m)
+	b = appendUUID(b, m, forKey)
 	head := w.heads[0]
 	return append(b, head[bytes.IndexByte(head, '\r'):]...)
+}
+
+// appendMessageBody appends a message with a payload of the given size.
+func (w *requestWriter) appendMessageBody(b []byte, m mark.Mark, size int) []byte {
+	b = append(b, `{"eventType":"order.paid",`...)
+	if w.options.EventIDs {
+		b = append(appendUUID(append(b, `"eventId":"`...), m, forEventID), `",`...)
+	}
+	return append(mark.AppendPayload(append(b, `"payload":`...), size, m), '}')
 }
 
 // ApplicationUID returns the uid of one of the applications of CreateApplications.

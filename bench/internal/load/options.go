@@ -42,10 +42,14 @@ type Options struct {
 	Delivery string `json:"delivery,omitempty"`
 	// Sign requests signatures for every send. Messages are always signed.
 	Sign bool `json:"sign,omitempty"`
+	// Idempotent gives every send a random idempotency key, as Repeat does. Messages always have one.
+	Idempotent bool `json:"idempotent,omitempty"`
 	// Applications, if positive, replaces sends with messages to that many applications of the first
 	// account; see CreateApplications. A message counts as one send for each target, and its mark
 	// has the first of their sequence numbers.
 	Applications int `json:"applications,omitempty"`
+	// EventIDs gives every message a random eventId.
+	EventIDs bool `json:"event_ids,omitempty"`
 	// WithContent has the response to a message repeat its payload.
 	WithContent bool `json:"with_content,omitempty"`
 

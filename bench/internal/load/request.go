@@ -90,8 +90,7 @@ func (w *requestWriter) write(b []byte, first uint32, count int, due clock.Momen
 		b = mark.AppendPayload(b, payload, m)
 	case w.options.Applications > 0:
 		payload = w.options.Payload.of(first)
-		b = append(b, `{"eventType":"order.paid","payload":`...)
-		b = append(mark.AppendPayload(b, payload, m), '}')
+		b = w.appendMessageBody(b, m, payload)
 		head = w.appendMessageHead(b[:0], m) // moved into place below
 	case w.options.Batch > 0:
 		// A batch belongs to one account.
@@ -125,9 +124,9 @@ func (w *requestWriter) appendItem(b []byte, m mark.Mark) ([]byte, int) {
 	size := w.options.Payload.of(m.Sequence)
 	b = append(b, w.targets[int(m.Sequence)/len(w.heads)%len(w.targets)]...)
 	b = mark.AppendPayload(b, size, m)
-	if w.options.Repeat > 0 {
+	if w.options.Idempotent || w.options.Repeat > 0 {
 		b = append(b, `,"idempotency_key":"`...)
-		b = mark.Append(b, mark.Mark{Run: m.Run, Sequence: m.Sequence})
+		b = appendUUID(b, m, forKey)
 		b = append(b, '"')
 	}
 	if n := w.options.OrderingKeys; n > 0 {

@@ -175,10 +175,15 @@ func (s Sizes) of(sequence uint32) int {
 
 // fraction hashes a sequence number to [0, 1) with splitmix64.
 func fraction(sequence uint32) float64 {
-	z := (uint64(sequence) + 1) * 0x9e3779b97f4a7c15
+	return float64(scramble(uint64(sequence))>>11) / (1 << 53)
+}
+
+// scramble maps each number to a different one that looks random. It is SplitMix64.
+func scramble(n uint64) uint64 {
+	z := (n + 1) * 0x9e3779b97f4a7c15
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
 	z = (z ^ z>>27) * 0x94d049bb133111eb
-	return float64((z^z>>31)>>11) / (1 << 53)
+	return z ^ z>>31
 }
 
 // String returns s in the form that ParseSizes accepts.
