@@ -30,7 +30,7 @@ type Options struct {
 	Rounds   int            `name:"rounds" placeholder:"N" help:"Rounds per system and load. Default: usually 3; with --quick 1 or 2."`
 	Warmup   *time.Duration `name:"warmup" placeholder:"DURATION" help:"Unmeasured load at the start of a round. Default: 2s; with --quick 500ms."`
 	Duration time.Duration  `name:"duration" placeholder:"DURATION" help:"Measured time of a round. Default: usually 10s; with --quick 2s."`
-	Systems  []string       `name:"systems" sep:"," placeholder:"NAME" help:"Systems to measure in turn: engine (one node), cluster (three nodes), forwarder (a baseline that stores nothing), direct (POST straight to the receiver), server (the one at --url)."`
+	Systems  []string       `name:"systems" sep:"," placeholder:"NAME" help:"Systems to measure in turn: engine (one node), cluster (three nodes), forwarder (a baseline that stores nothing), log-only (a forwarder that syncs each request to a file), direct (POST straight to the receiver), server (the one at --url)."`
 
 	URL            string   `name:"url" placeholder:"URL" help:"Measure this running server instead of starting one. It must be able to reach the receiver."`
 	Keys           []string `name:"api-key" sep:"," placeholder:"KEY" help:"API keys for the server at --url, used in turn."`
@@ -125,7 +125,7 @@ func SetDefault[T comparable](field *T, value T) {
 }
 
 // systems are the valid values of --systems.
-var systems = []string{report.Engine, report.Forwarder, report.Direct, report.Server, report.Cluster, report.Against}
+var systems = []string{report.Engine, report.Forwarder, report.LogOnly, report.Direct, report.Server, report.Cluster, report.Against}
 
 func (o *Options) validate() error {
 	errs := []error{o.checkAgainst()}

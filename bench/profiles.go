@@ -25,7 +25,7 @@ func (s *Session) takeProfiles(ctx context.Context) error {
 	}
 	var columns []stages.Column
 	for _, p := range s.profiled {
-		if !slices.Contains([]string{report.Engine, report.Against, report.Forwarder}, p.System) {
+		if !slices.Contains([]string{report.Engine, report.Against, report.Forwarder, report.LogOnly}, p.System) {
 			continue // it cannot be profiled
 		}
 		c, err := s.takeProfile(ctx, p)

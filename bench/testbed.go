@@ -237,7 +237,9 @@ func startSystem(ctx context.Context, o Options, want TestbedOptions, dir string
 	case report.Server:
 		return &system.System{Name: report.Server, URL: strings.TrimRight(o.URL, "/"), Keys: o.Keys, Stop: func() error { return nil }}, nil
 	case report.Forwarder:
-		return system.StartForwarder(ctx, o.Config(), want.Workers)
+		return system.StartForwarder(ctx, o.Config(), want.Workers, "")
+	case report.LogOnly:
+		return system.StartForwarder(ctx, o.Config(), want.Workers, dir)
 	case report.Cluster:
 		return system.StartCluster(ctx, o.Config(), max(want.Accounts, 1), dir)
 	default:

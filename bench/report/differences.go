@@ -61,8 +61,7 @@ func (r *Report) setting(name string) string {
 func (c *Comparison) driftWarnings() []string {
 	var out []string
 	for _, change := range c.Values {
-		baseline := change.System == Forwarder || change.System == Direct
-		if baseline && (change.Metric == DeliveredRate || change.Metric == CPU) && change.moved() {
+		if IsBaseline(change.System) && (change.Metric == DeliveredRate || change.Metric == CPU) && change.moved() {
 			out = append(out, fmt.Sprintf("the baseline changed (%s, %s, %s: %s): the machine has drifted, so rely on the ratios",
 				change.System, change.Load, change.Title, change.shiftText()))
 		}

@@ -202,14 +202,16 @@ func baselines(system string) []string {
 		return nil
 	case Forwarder:
 		return []string{Direct}
-	case Cluster:
-		return []string{Engine, Forwarder, Direct}
-	case Engine:
-		return []string{Against, Forwarder, Direct}
-	case Against, Server:
+	case LogOnly:
 		return []string{Forwarder, Direct}
+	case Cluster:
+		return []string{Engine, LogOnly, Forwarder, Direct}
+	case Engine:
+		return []string{Against, LogOnly, Forwarder, Direct}
+	case Against, Server:
+		return []string{LogOnly, Forwarder, Direct}
 	default: // a cluster with non-default settings
-		return []string{Cluster, Engine, Forwarder, Direct}
+		return []string{Cluster, Engine, LogOnly, Forwarder, Direct}
 	}
 }
 

@@ -94,9 +94,10 @@ func (r *Report) cards() []card {
 	return cards
 }
 
-// headline reports whether r compares delivery rate or CPU with the forwarder or another build.
+// headline reports whether r compares delivery rate or CPU with a forwarder or another build.
 func (r Ratio) headline() bool {
-	return (r.Metric == DeliveredRate || r.Metric == CPU) && (r.Against == Against || r.Against == Forwarder && r.System != Against)
+	toForwarder := (r.Against == LogOnly || r.Against == Forwarder) && r.System != Against && r.System != LogOnly
+	return (r.Metric == DeliveredRate || r.Metric == CPU) && (r.Against == Against || toForwarder)
 }
 
 // sheets returns one table per load, with a row for each measure.

@@ -237,7 +237,7 @@ type appearance struct{ style, mark string }
 // looks assigns fixed appearances to the known systems and the remaining ones to others.
 func (r *Report) looks() map[string]appearance {
 	known := map[string]appearance{Engine: {"c0", circle}, Forwarder: {"c1", square}, Direct: {"c2", triangle}, Cluster: {"c4", diamond},
-		Server: {"c3", diamond}, Against: {"c3", diamond}} // never in the same report
+		LogOnly: {"c7", square}, Server: {"c3", diamond}, Against: {"c3", diamond}} // never in the same report
 	marks := []string{circle, square, triangle, diamond}
 	looks := map[string]appearance{}
 	next := 4

@@ -12,10 +12,16 @@ const (
 	Engine    = "engine"    // harepost serve, started by the harness
 	Against   = "against"   // another build of harepost serve; see Report.Against
 	Forwarder = "forwarder" // a baseline that forwards and stores nothing
+	LogOnly   = "log-only"  // a forwarder that syncs each request to a log before it responds
 	Direct    = "direct"    // the generator's own POST to the receiver
 	Cluster   = "cluster"   // three nodes of harepost serve on this machine, started by the harness
 	Server    = "server"    // a running server or cluster named by its URL
 )
+
+// IsBaseline reports whether system is a forwarder or the direct POST, whose code is fixed.
+func IsBaseline(system string) bool {
+	return system == Forwarder || system == LogOnly || system == Direct
+}
 
 // FormatVersion is the version of the JSON format. It changes only with incompatible changes.
 const FormatVersion = 1

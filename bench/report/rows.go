@@ -16,9 +16,11 @@ type row struct {
 }
 
 // minor reports whether short tables omit the row: it compares two baselines, or is a ratio to
-// Direct, for which the difference is shown instead.
+// Direct, for which the difference is shown instead. Of the other build's ratios, they show only
+// the one to the log-only forwarder.
 func (r row) minor() bool {
-	return strings.HasPrefix(r.label, Forwarder+" ") || strings.HasPrefix(r.label, Against+" ") || strings.HasSuffix(r.label, " / "+Direct)
+	system, comparison, compared := strings.Cut(r.label, " ")
+	return compared && (IsBaseline(system) || system == Against && comparison != "/ "+LogOnly) || strings.HasSuffix(r.label, " / "+Direct)
 }
 
 // rows returns the rows of each load: its groups, followed by their ratios.

@@ -24,8 +24,8 @@ func TestAgainstIsMeasuredDirectlyAfterTheEngine(t *testing.T) {
 			t.Errorf("systems %q in %d rounds, want %q in %d", s.Systems, s.Rounds, want, rounds)
 		}
 	}
-	check(bench.Options{}, []string{report.Forwarder, report.Engine, report.Against}, 4)
-	check(bench.Options{Rounds: 3}, []string{report.Forwarder, report.Engine, report.Against}, 3)
+	check(bench.Options{}, []string{report.Forwarder, report.LogOnly, report.Engine, report.Against}, 4)
+	check(bench.Options{Rounds: 3}, []string{report.Forwarder, report.LogOnly, report.Engine, report.Against}, 3)
 	check(bench.Options{Systems: []string{report.Engine, report.Cluster}}, []string{report.Engine, report.Against, report.Cluster}, 4)
 	check(bench.Options{Systems: []string{report.Against, report.Engine}, Basics: bench.Basics{Quick: true}}, []string{report.Against, report.Engine}, 2)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// Batch compares the batch API with single sends. The forwarder always gets single sends.
+// Batch compares the batch API with single sends. The forwarders always get single sends.
 type Batch struct {
 	bench.Options
 	Lanes
@@ -23,7 +23,7 @@ func (b *Batch) Name() string { return "batch" }
 
 // Complete implements bench.Scenario.
 func (b *Batch) Complete() error {
-	b.DefaultSystems(report.Forwarder, report.Engine)
+	b.DefaultSystems(report.Forwarder, report.LogOnly, report.Engine)
 	bench.SetDefault(&b.Rounds, bench.Sized(&b.Options, 1, 3))
 	return nil
 }
@@ -33,7 +33,7 @@ func (b *Batch) Execute(ctx context.Context, s *bench.Session) error {
 	b.traffic().describe(s)
 	s.AddSetting("connections with batches", b.Connections)
 	s.AddSetting("connections with single sends", b.SingleConnections)
-	s.AddNote("Response latency is per request, so it covers a whole batch. Batch 1 uses POST /v1/send. The forwarder always gets single sends.")
+	s.AddNote("Response latency is per request, so it covers a whole batch. Batch 1 uses POST /v1/send. The forwarders always get single sends.")
 	if err := s.MeasureCeiling(ctx, b.traffic().plan(&b.Options, "", report.Load{}, b.SingleConnections).Generator); err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (b *Batch) Execute(ctx context.Context, s *bench.Session) error {
 
 func (b *Batch) batchPlan(system string, size int) bench.Plan {
 	at := report.Load{Axis: "batch", Value: float64(size), Unit: "sends"}
-	if size == 1 || system == report.Forwarder || system == report.Direct {
+	if size == 1 || report.IsBaseline(system) {
 		return b.traffic().plan(&b.Options, system, at, b.SingleConnections)
 	}
 	p := b.traffic().plan(&b.Options, system, at, b.Connections)

@@ -62,7 +62,7 @@ func measureFlows(ctx context.Context, s *bench.Session, number int, flows []flo
 			defer func() { err = errors.Join(err, own.Receiver.Close()) }()
 		}
 		if f.forwarded {
-			if own.System, err = system.StartForwarder(ctx, s.Options.Config(), f.generator.Connections); err != nil {
+			if own.System, err = system.StartForwarder(ctx, s.Options.Config(), f.generator.Connections, ""); err != nil {
 				return nil, err
 			}
 			defer func() { err = errors.Join(err, own.System.Stop()) }()

@@ -21,7 +21,7 @@ func (p *Payload) Name() string { return "payload" }
 
 // Complete implements bench.Scenario.
 func (p *Payload) Complete() error {
-	p.DefaultSystems(report.Forwarder, report.Engine)
+	p.DefaultSystems(report.Forwarder, report.LogOnly, report.Engine)
 	bench.SetDefault(&p.Rounds, bench.Sized(&p.Options, 1, 3))
 	return nil
 }

@@ -75,10 +75,10 @@ func TestBatchScenario(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
 	r := runScenario(t, &Batch{Options: smallOptions(t), Sizes: []int{20}, Connections: 2, SingleConnections: 4})
-	if got := roundLabels(r); len(got) != 4 || got[0][:9] != "forwarder" || got[1][:6] != "engine" {
-		t.Errorf("rounds of %q, want the forwarder and the engine at a batch of 1 and of 20", got)
+	if got := roundLabels(r); len(got) != 6 || got[0][:9] != "forwarder" || got[1][:8] != "log-only" || got[2][:6] != "engine" {
+		t.Errorf("rounds of %q, want the forwarders and the engine at a batch of 1 and of 20", got)
 	}
-	v := r.Rounds[3].Values
+	v := r.Rounds[5].Values
 	if v[report.Refused]*9 != v[report.Accepted] {
 		t.Errorf("of batches of 20 %g are refused and %g accepted, want a tenth", v[report.Refused], v[report.Accepted])
 	}
@@ -157,10 +157,10 @@ func TestExternalServerIsMeasuredByURL(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := runScenario(t, o)
-	if got := roundLabels(r); !slices.Equal(got, []string{"forwarder 8 connections", "server 8 connections"}) {
+	if got := roundLabels(r); !slices.Equal(got, []string{"forwarder 8 connections", "log-only 8 connections", "server 8 connections"}) {
 		t.Fatalf("rounds of %q", got)
 	}
-	v := r.Rounds[1].Values
+	v := r.Rounds[2].Values
 	for _, name := range []string{report.CPU, report.RSS, report.WrittenBytes, report.SyncRate} {
 		if _, ok := v[name]; ok {
 			t.Errorf("%s is reported for an external server: %g", name, v[name])

@@ -22,7 +22,7 @@ func (t *Throughput) Name() string { return "throughput" }
 // Complete implements bench.Scenario.
 func (t *Throughput) Complete() error {
 	t.ProfileDir = cmp.Or(t.Profiles, t.ProfileDir)
-	t.DefaultSystems(report.Forwarder, report.Engine)
+	t.DefaultSystems(report.Forwarder, report.LogOnly, report.Engine)
 	return t.check()
 }
 

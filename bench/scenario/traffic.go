@@ -22,6 +22,8 @@ type Traffic struct {
 	Payload load.Sizes `name:"payload" default:"300" help:"Payload size in bytes: 300, uniform:100-10000, lognormal:300,p99=64KiB (median first), or mix:300x90,64KiBx10 (sizes and weights)."`
 	Rate    load.Rate  `name:"rate" placeholder:"RATE" help:"Run an open loop at this many sends per second: 2000, a ramp 100..10000, or steps 1000,2000,4000. Default: a closed loop in bench throughput, otherwise a moderate rate."`
 	Poisson bool       `name:"poisson" help:"Space the sends of an open loop randomly instead of evenly."`
+	Sign    bool       `name:"sign" help:"Have every send signed."`
+	Keyed   bool       `name:"idempotency-keys" help:"Give every send a random idempotency key."`
 	Repeat  float64    `name:"repeat" default:"0" help:"Fraction of requests that repeat the previous one with its idempotency key: 0 to below 1."`
 	Ordered int        `name:"ordering-keys" default:"0" help:"Number of ordering keys to spread the sends over; 0 for none."`
 	Seed    uint64     `name:"seed" default:"1" help:"Seed for --poisson."`
@@ -49,7 +51,7 @@ func (t *Traffic) plan(o *bench.Options, system string, at report.Load, connecti
 		Receiver: receiver,
 		Generator: load.Options{
 			Connections: connections, Payload: t.Payload, Rate: t.Rate, Poisson: t.Poisson, Repeat: t.Repeat, OrderingKeys: t.Ordered,
-			Warmup: *o.Warmup, Duration: o.Duration, Seed: t.Seed,
+			Sign: t.Sign, Idempotent: t.Keyed, Warmup: *o.Warmup, Duration: o.Duration, Seed: t.Seed,
 		},
 	}
 }
@@ -79,6 +81,12 @@ func (t *Traffic) describe(s *bench.Session) {
 	s.AddSetting("hosts", t.Hosts)
 	if t.HTTPS {
 		s.AddSetting("targets", "https")
+	}
+	if t.Sign {
+		s.AddSetting("signed", "all")
+	}
+	if t.Keyed {
+		s.AddSetting("idempotency keys", "random")
 	}
 	if t.Repeat > 0 {
 		s.AddSetting("repeated keys", t.Repeat)

@@ -73,8 +73,10 @@ var rules = []rule{
 	// The batcher writes from its own goroutine, so the stack does not show the calling stage.
 	{BatchWrite, "internal/tcp.(*Batcher).sendAfterYield", ""},
 
-	// The forwarder.
+	// The forwarders.
 	{Decode, "forwarder.ReadEnvelope", ""},
+	{Log, "forwarder.(*ringLog).writeGroups", ""},
+	{Record, "forwarder.(*ringLog).complete", ""},
 	{Outbound, "fasthttp.(*HostClient)", ""},
 	{Outbound, "forwarder.(*Forwarder).forward", ""},
 	{Schedule, "forwarder.(*Forwarder).work", ""},

@@ -21,10 +21,11 @@ import (
 )
 
 type benchCmd struct {
-	Throughput    benchAgainstCmd[scenario.Throughput]    `cmd:"" help:"Measure deliveries per second and their cost, compared with a forwarder that stores nothing."`
-	Batch         benchAgainstCmd[scenario.Batch]         `cmd:"" help:"Compare the batch API with single sends and with the forwarder."`
+	Throughput    benchAgainstCmd[scenario.Throughput]    `cmd:"" help:"Measure deliveries per second and their cost, compared with a forwarder that only syncs and one that stores nothing."`
+	Batch         benchAgainstCmd[scenario.Batch]         `cmd:"" help:"Compare the batch API with single sends and with the forwarders."`
 	Latency       benchAgainstCmd[scenario.Latency]       `cmd:"" help:"Measure latency at a fixed rate, and at rates up to and above saturation."`
 	Payload       benchAgainstCmd[scenario.Payload]       `cmd:"" help:"Measure throughput and cost for payloads of 0.1 to 256 KiB."`
+	Messages      benchAgainstCmd[scenario.Messages]      `cmd:"" help:"Measure messages with idempotency keys and event ids to a thousand applications."`
 	FanOut        benchScenarioCmd[scenario.FanOut]       `cmd:"" help:"Compare one message to ten endpoints with ten single sends."`
 	Applications  benchScenarioCmd[scenario.Applications] `cmd:"" help:"Measure memory, start time and message latency with a hundred thousand applications."`
 	DeadLetters   benchDeadLettersCmd                     `cmd:"" help:"Count, replay and purge a million dead letters, and measure the effect on fresh sends."`

@@ -1,5 +1,7 @@
-// Package forwarder is the baseline that shows the cost of HTTP alone: it has no disk, retries,
-// history, address checks or authentication. Changing its speed changes every ratio.
+// Package forwarder has the two baselines. The stateless forwarder shows the cost of HTTP alone: it
+// has no disk, retries, history, address checks or authentication. The log-only forwarder also
+// syncs each request to a file before it responds, which is the least that a durable system does.
+// Changing their speed changes every ratio.
 package forwarder
 
 import (
@@ -15,10 +17,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/bench/internal/load"
 	"github.com/harepost/harepost/bench/internal/loopback"
+	"github.com/harepost/harepost/internal/osfile"
 )
 
 // Options configure a Forwarder.
@@ -30,6 +34,12 @@ type Options struct {
 	QueueRequests int
 	// CA is the PEM text of additional authorities that https targets may use.
 	CA string
+	// LogPath, if set, is the file to create for the log. It selects the log-only forwarder.
+	LogPath string
+	// LogBytes is the size of that file, a multiple of 4. Default: 64 MiB.
+	LogBytes int64
+	// FS holds that file. Default: the disk.
+	FS vfs.FS `json:"-"`
 }
 
 const (
@@ -40,12 +50,13 @@ const (
 	maxHosts = 1024
 )
 
-// A Forwarder accepts the engine's send requests, responds with 202 immediately and forwards each
-// body to its target. It stores nothing, so a failed request is lost.
+// A Forwarder accepts the engine's send requests, responds with 202 and forwards each body to its
+// target. It never retries, so a failed request is lost.
 type Forwarder struct {
 	server  *loopback.Server
+	log     *ringLog // nil if stateless
 	queue   chan *job
-	pool    sync.Pool // of *forwarding
+	pool    sync.Pool // of *job
 	workers sync.WaitGroup
 	closing sync.Once
 	err     error // returned by Close
@@ -60,7 +71,10 @@ type Forwarder struct {
 }
 
 // A job is a queued request. It owns its bytes, because fasthttp reuses its buffers.
-type job struct{ target, method, body []byte }
+type job struct {
+	target, method, body []byte
+	position             int64 // in the log
+}
 
 // New listens on a free port of 127.0.0.1 and serves until Close.
 func New(o Options) (*Forwarder, error) {
@@ -76,8 +90,13 @@ func New(o Options) (*Forwarder, error) {
 	if f.roots, err = load.CertPool(o.CA); err != nil {
 		return nil, err
 	}
+	if o.LogPath != "" {
+		if f.log, err = newRingLog(cmp.Or(o.FS, osfile.FS), o.LogPath, cmp.Or(o.LogBytes, 64<<20)); err != nil {
+			return nil, err
+		}
+	}
 	if f.server, err = loopback.Serve("forwarder", 1, f.accept); err != nil {
-		return nil, err
+		return nil, errors.Join(err, f.closeLog())
 	}
 	for range o.Workers {
 		f.workers.Go(f.work)
@@ -97,11 +116,19 @@ func (f *Forwarder) Close() error {
 		f.err = f.server.Close()
 		close(f.queue)
 		f.workers.Wait()
+		f.err = errors.Join(f.err, f.closeLog())
 		for _, c := range *f.hosts.Load() {
 			c.CloseIdleConnections()
 		}
 	})
 	return f.err
+}
+
+func (f *Forwarder) closeLog() error {
+	if f.log == nil {
+		return nil
+	}
+	return f.log.close()
 }
 
 func (f *Forwarder) accept(ctx *fasthttp.RequestCtx) {
@@ -110,11 +137,20 @@ func (f *Forwarder) accept(ctx *fasthttp.RequestCtx) {
 		ctx.Error(err.Error(), fasthttp.StatusBadRequest)
 		return
 	}
+	var position int64
+	if f.log != nil {
+		if position, err = f.log.append(ctx.PostBody()); err != nil {
+			ctx.Error(err.Error(), fasthttp.StatusInternalServerError)
+			return
+		}
+	}
 	w := f.pool.Get().(*job)
+	w.position = position
 	w.target = append(w.target[:0], e.Target...)
 	w.method = append(w.method[:0], e.Method...)
 	w.body = append(w.body[:0], e.Body...)
 	if !f.enqueue(w) {
+		f.finish(w)
 		ctx.Error("queue is full", fasthttp.StatusServiceUnavailable)
 		return
 	}
@@ -146,8 +182,16 @@ func (f *Forwarder) work() {
 		if err := f.forward(w, request, response); err != nil {
 			f.lost.Add(1)
 		}
-		f.pool.Put(w)
+		f.finish(w)
 	}
+}
+
+// finish logs the completion of a job and releases it.
+func (f *Forwarder) finish(w *job) {
+	if f.log != nil {
+		f.log.complete(w.position)
+	}
+	f.pool.Put(w)
 }
 
 func (f *Forwarder) forward(w *job, request *fasthttp.Request, response *fasthttp.Response) error {

@@ -84,7 +84,7 @@ func (s *System) Settle(ctx context.Context, limit time.Duration) error {
 
 // Metrics scrapes /metrics. It returns nil if the system has none or an external server denies it.
 func (s *System) Metrics(ctx context.Context) (Metrics, error) {
-	if s.URL == "" || s.Name == report.Forwarder {
+	if report.IsBaseline(s.Name) {
 		return nil, nil
 	}
 	p, err := scrape(ctx, s.URL)
@@ -94,15 +94,19 @@ func (s *System) Metrics(ctx context.Context) (Metrics, error) {
 	return p, err
 }
 
-// StartForwarder starts a forwarder process.
-func StartForwarder(ctx context.Context, o Config, workers int) (*System, error) {
+// StartForwarder starts the log-only forwarder with its log in dir, or without dir the stateless one.
+func StartForwarder(ctx context.Context, o Config, workers int, dir string) (*System, error) {
+	name, options := report.Forwarder, forwarder.Options{Workers: workers, CA: o.CA}
+	if dir != "" {
+		name, options.LogPath = report.LogOnly, filepath.Join(dir, "forwarder.log")
+	}
 	var ready child.ServerReady
-	p, err := child.Start(ctx, o.Child, child.RoleForwarder, forwarder.Options{Workers: workers, CA: o.CA}, &ready)
+	p, err := child.Start(ctx, o.Child, child.RoleForwarder, options, &ready)
 	if err != nil {
 		return nil, err
 	}
 	return &System{
-		Name: report.Forwarder,
+		Name: name,
 		URL:  "http://" + ready.Addr,
 		PID:  p.PID(),
 		Profile: func(_ context.Context, path string, d time.Duration) error {
