@@ -13,9 +13,9 @@
 //	     └──────────────────────── direct ────────────────────────┘
 //
 // Every round starts new processes in a [Testbed]. The engine is "harepost serve --dev" with its
-// full durability. The baselines are the forwarder, which stores nothing, and a direct POST. The
-// generator and the receiver stand in for other machines, so they run with SCHED_BATCH and do not
-// preempt the measured system.
+// full durability. The baselines are the log-only forwarder, which only syncs, the stateless
+// forwarder, which stores nothing, and a direct POST. The generator and the receiver stand in for
+// other machines, so they run with SCHED_BATCH and do not preempt the measured system.
 //
 // Every payload carries a mark with its sequence number. After a round, the accepted marks are
 // compared with the received ones, so that losses, duplicates and unknown requests are counted

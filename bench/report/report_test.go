@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"errors"
 	"flag"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -252,6 +255,52 @@ func TestEngineIsComparedWithAnotherBuild(t *testing.T) {
 	if got := r.Ratios(); !reflect.DeepEqual(got, want) {
 		t.Errorf("the ratios are %+v, want %+v", got, want)
 	}
+}
+
+// A report from before the log-only forwarder still compares, by the ratios that both have.
+func TestEngineIsComparedWithBothForwarders(t *testing.T) {
+	of := func(rates map[string]float64) *Report {
+		r := &Report{Scenario: "throughput"}
+		for _, system := range slices.Sorted(maps.Keys(rates)) {
+			r.Rounds = append(r.Rounds, Round{System: system, Number: 1, Values: map[string]float64{DeliveredRate: rates[system]}})
+		}
+		return r
+	}
+	r := of(map[string]float64{Forwarder: 1000, LogOnly: 800, Engine: 600, Against: 400})
+	var text, page, data strings.Builder
+	if err := errors.Join(r.WriteText(&text), r.WriteHTML(&page), r.WriteJSON(&data)); err != nil {
+		t.Fatal(err)
+	}
+	for pattern, out := range map[string]string{
+		`engine / log-only +0.750\n +engine / forwarder +0.600\n\n`: text.String(),
+		`against / log-only +0.500\n +engine / against`:             text.String(),
+		`delivered/s, engine / log-only`:                            page.String(),
+		`delivered/s, engine / forwarder`:                           page.String(),
+		`"system":"engine","against":"log-only",`:                   data.String(),
+		`"system":"log-only","against":"forwarder",`:                data.String(),
+	} {
+		if !regexp.MustCompile(pattern).MatchString(out) {
+			t.Errorf("no match of %s in\n%.2000s", pattern, out)
+		}
+	}
+	check := func(before *Report, want ...string) {
+		t.Helper()
+		c, err := Compare(before, r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []string
+		for _, change := range c.Ratios {
+			if change.System == Engine {
+				got = append(got, change.Against)
+			}
+		}
+		if slices.Sort(got); !slices.Equal(got, want) {
+			t.Errorf("the engine's ratios to %q are compared, want %q", got, want)
+		}
+	}
+	check(r, Against, Forwarder, LogOnly)
+	check(of(map[string]float64{Forwarder: 1000, Engine: 500}), Forwarder)
 }
 
 func TestQuantityFormatting(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 )
 
 // A Disk is the block device that holds a directory. Its counter includes the writes of all
-// processes; a round of the forwarder, which writes nothing, shows that background level.
+// processes; a round of the stateless forwarder shows that background level.
 //
 // write_bytes in /proc/<pid>/io is unusable: the kernel adds a whole folio each time one is
 // dirtied, so with ext4's large folios a sync of 10 KiB counts as megabytes. It showed 230 bytes
