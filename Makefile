@@ -176,7 +176,7 @@ model: ## check the scheduler and its wheel against their models for STEPS=10000
 delivery-model: ## play N=1000 random scripts of sends, messages and faults, and compare all views with a ledger
 	go test -count=1 -timeout 0 -v $(TESTFLAGS) ./test/model -rapid.checks=$(call GIVEN,N,1000)
 
-bench: build ## compare throughput with a stateless forwarder; bin/harepost bench has more scenarios
+bench: build ## compare throughput with a log-only and a stateless forwarder; bin/harepost bench has more scenarios
 	@mkdir -p out
 	bin/harepost bench throughput --dir out $(BENCHFLAGS)
 
@@ -188,14 +188,15 @@ isolation: bench-black-holes bench-noisy-tenant bench-noisy-customer bench-outag
 
 BENCHFLAGS_black-holes := --restart
 BENCHFLAGS_noisy-customer := --separately
-.PHONY: isolation bench-black-holes bench-noisy-tenant bench-noisy-customer bench-outage bench-backlog bench-many-hosts
+.PHONY: isolation bench-black-holes bench-noisy-tenant bench-noisy-customer bench-outage bench-backlog bench-many-hosts bench-messages
 bench-black-holes: build ## a healthy host among 999 that never respond, also after a kill, BENCHFLAGS='--healthy-rate 200'
 bench-noisy-tenant: build ## ten accounts beside one at a hundred times their rate, BENCHFLAGS='--rounds 1'
 bench-noisy-customer: build ## messages and reads beside an abusive portal token, BENCHFLAGS='--rounds 1 --growth 0'
 bench-outage: build ## a host fails and recovers with less capacity, BENCHFLAGS='--away 20s --excess slow'
 bench-backlog: build ## ten million pending: memory, restart, kill -9 in the drain, BENCHFLAGS='--count 1000000'
 bench-many-hosts: build ## 100,000 host names, BENCHFLAGS='--hosts 10000 --https'
-bench-black-holes bench-noisy-tenant bench-noisy-customer bench-outage bench-backlog bench-many-hosts:
+bench-messages: build ## messages with keys and event ids, BENCHFLAGS=--aged for a store of 90 days
+bench-black-holes bench-noisy-tenant bench-noisy-customer bench-outage bench-backlog bench-many-hosts bench-messages:
 	@mkdir -p out
 	bin/harepost bench $(@:bench-%=%) --dir out --output out/$@.json --html out/$@.html $(BENCHFLAGS_$(@:bench-%=%)) $(BENCHFLAGS)
 
@@ -206,7 +207,7 @@ retention: ## measure the time and disk writes of dropping N=1000000 finished de
 history: ## store N=10000000 attempts of messages, and time pages with common and rare filters
 	HAREPOST_HISTORY_N=$(call GIVEN,N,10000000) go test -run '^$$' -bench Pages -benchtime 200x -timeout 0 -v ./engine/state/internal/history
 
-profile: build ## one round of bench, with CPU profiles of server and forwarder into PROFILES=out/profiles
+profile: build ## one round of bench, with CPU profiles of server and forwarders into PROFILES=out/profiles
 	@mkdir -p $(PROFILES)
 	bin/harepost bench throughput --dir out --rounds 1 --profile-dir $(PROFILES) $(BENCHFLAGS)
 

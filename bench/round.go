@@ -24,6 +24,7 @@ type Plan struct {
 	Generator load.Options // completed by Testbed.StartLoad
 	Receiver  target.Options
 	Accounts  int
+	Store     *AgedStore                            // optional; the engine starts on a copy of it
 	Setup     func(context.Context, *Testbed) error // optional; runs before the load
 	profile   string                                // path of a CPU profile to take; empty: none
 
@@ -65,7 +66,7 @@ func (s *Session) measure(ctx context.Context, p Plan, number int) (r report.Rou
 	o := s.Options.For(p.System)
 	o.EngineFlags = slices.Concat(o.EngineFlags, p.Flags)
 	st, err := NewTestbed(ctx, o, TestbedOptions{
-		System: p.System, Receiver: p.Receiver, Accounts: p.Accounts, Workers: p.Generator.Connections,
+		System: p.System, Receiver: p.Receiver, Accounts: p.Accounts, Workers: p.Generator.Connections, Store: p.Store,
 	})
 	if err != nil {
 		return r, err

@@ -23,8 +23,9 @@ import (
 type TestbedOptions struct {
 	System   string // such as report.Engine
 	Receiver target.Options
-	Accounts int // default 1
-	Workers  int // number of forwarder workers
+	Accounts int        // default 1
+	Workers  int        // number of forwarder workers
+	Store    *AgedStore // optional; the engine starts on a copy of it
 }
 
 // A Testbed is the measured system, started on a new data directory, and its receiver.
@@ -231,6 +232,9 @@ func (s *Testbed) drain(ctx context.Context, arrivals uint64, wait time.Duration
 
 // startSystem starts the requested system with its data in dir.
 func startSystem(ctx context.Context, o Options, want TestbedOptions, dir string) (*system.System, error) {
+	if want.Store != nil {
+		return want.Store.startOnCopy(ctx, o, want.System, dir)
+	}
 	switch want.System {
 	case report.Direct:
 		return &system.System{Name: report.Direct, Stop: func() error { return nil }}, nil

@@ -2,8 +2,12 @@ package scenario
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"net/netip"
 
 	"github.com/harepost/harepost/bench"
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/bench/internal/load"
 	"github.com/harepost/harepost/bench/report"
 )
@@ -15,7 +19,9 @@ type Messages struct {
 	Applications int        `name:"applications" placeholder:"N" full:"1000" quick:"100" range:"1..1000000" help:"Applications, each with one endpoint."`
 	Payload      load.Sizes `name:"payload" default:"300" help:"Payload size in bytes, as in bench throughput."`
 	Connections  int        `name:"connections" placeholder:"N" full:"256" quick:"64" range:"1..10000" help:"Connections of the generator, which runs a closed loop."`
-	Profiles     string     `name:"profile-dir" placeholder:"DIR" help:"Run an extra round of each system and write its CPU profile to this directory."`
+	Aged         bool       `name:"aged" help:"Compare a store that holds 90 days of messages with a new one, instead of comparing with the forwarders."`
+	AgedMessages int        `name:"aged-messages" placeholder:"N" full:"450000" quick:"9000" range:"90..100000000" help:"Delivered messages of 300 bytes in the store of --aged."`
+	Profiles     string     `name:"profile-dir" placeholder:"DIR" help:"Run an extra round of each system, with --aged on the aged store, and write its CPU profile to this directory."`
 }
 
 // Name implements bench.Scenario.
@@ -24,6 +30,13 @@ func (m *Messages) Name() string { return "messages" }
 // Complete implements bench.Scenario.
 func (m *Messages) Complete() error {
 	bench.SetDefault(&m.ProfileDir, m.Profiles)
+	bench.SetDefault(&m.Rounds, bench.Sized(&m.Options, 1, 4))
+	if m.Aged && m.ReceiverListen != "" {
+		return errors.New("bench: the endpoints of --aged are on 127.0.0.1: remove --receiver-listen")
+	}
+	if m.Aged || m.URL != "" {
+		return buildsOnly(&m.Options) // which refuses --url
+	}
 	m.DefaultSystems(report.Forwarder, report.LogOnly, report.Engine)
 	return nil
 }
@@ -33,7 +46,7 @@ func (m *Messages) Execute(ctx context.Context, s *bench.Session) error {
 	traffic := Traffic{Lanes: Lanes{Accounts: 1, Hosts: 1}, Payload: m.Payload}
 	traffic.describe(s)
 	s.AddSetting("applications", m.Applications)
-	s.AddNote("Each message has a random idempotency key and a random eventId. The forwarders get plain sends with the same payloads.")
+	s.AddNote("Each message has a random idempotency key and a random eventId. A forwarder gets plain sends with the same payloads.")
 	plans := traffic.plans(&m.Options, report.Load{Axis: "connections", Value: float64(m.Connections)}, m.Connections)
 	for i, p := range plans {
 		if !report.IsBaseline(p.System) {
@@ -41,5 +54,50 @@ func (m *Messages) Execute(ctx context.Context, s *bench.Session) error {
 			plans[i].Generator.EventIDs = true
 		}
 	}
+	if err := s.MeasureCeiling(ctx, plans[len(plans)-1].Generator); err != nil {
+		return err
+	}
+	if m.Aged {
+		return m.compareAged(ctx, s, plans)
+	}
 	return s.Interleave(ctx, plans...)
+}
+
+// agedVariant labels the rounds on an aged store.
+const agedVariant = "aged store"
+
+// compareAged measures each plan on an aged store and on a new one.
+func (m *Messages) compareAged(ctx context.Context, s *bench.Session, plans []bench.Plan) (err error) {
+	s.AddSetting(agedVariant, fmt.Sprintf("%d messages over %d days", m.AgedMessages, bench.AgedDays))
+	// The endpoints are stored, so the receiver of every round needs the same address.
+	address, err := harness.FreeAddress("127.0.0.1")
+	if err != nil {
+		return err
+	}
+	o := bench.AgedOptions{Receiver: netip.MustParseAddrPort(address), Messages: m.AgedMessages, PayloadBytes: load.FillPayload}
+	for i := range m.Applications {
+		o.Applications = append(o.Applications, load.ApplicationUID(i))
+	}
+	var pairs []bench.Plan
+	for _, p := range plans {
+		aged := p
+		aged.Setup, aged.Load.Variant, aged.Receiver.Listen = nil, agedVariant, address
+		if aged.Store, err = s.NewAgedStore(ctx, p.System, o); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, aged.Store.Remove()) }()
+		s.AddFinding(p.System+": size of the aged store, without its log", float64(aged.Store.Bytes), "B", report.Lower)
+		pairs = append(pairs, aged, p) // a system's first plan is the one that is profiled
+	}
+	if err := s.Interleave(ctx, pairs...); err != nil {
+		return err
+	}
+	for _, p := range plans {
+		at := p.Load
+		at.Variant = agedVariant
+		aged, fresh := s.Rounds(p.System, at), s.Rounds(p.System, p.Load)
+		addRatio(s, p.System+": CPU per delivery, aged store against new", report.Lower, pairedRatios(aged, fresh, metricOf(report.CPU)))
+		addRatio(s, p.System+": delivered/s, aged store against new", report.Higher, pairedRatios(aged, fresh, metricOf(report.DeliveredRate)))
+	}
+	return nil
 }

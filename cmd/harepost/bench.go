@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"github.com/harepost/harepost/bench"
 	"github.com/harepost/harepost/bench/report"
 	"github.com/harepost/harepost/bench/scenario"
+	"github.com/harepost/harepost/cmd/harepost/internal/agedstore"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/server"
@@ -44,6 +46,7 @@ type benchCmd struct {
 	Compare       benchCompareCmd                         `cmd:"" help:"Show the significant changes between two reports."`
 	Stages        benchStagesCmd                          `cmd:"" help:"Break CPU profiles down by the stages of a delivery."`
 	Child         benchChildCmd                           `cmd:"" hidden:"" help:"Run a child process of a benchmark."`
+	AgedStore     benchAgedStoreCmd                       `cmd:"" hidden:"" help:"Write the store of bench messages --aged."`
 }
 
 // benchScenarioCmd runs a scenario. *S is a bench.Scenario, and its tagged fields are the flags.
@@ -178,4 +181,19 @@ type benchChildCmd struct {
 // Run runs the role until standard input is closed.
 func (c *benchChildCmd) Run(sh *terminal.Shell) error {
 	return bench.RunChild(sh.Ctx, c.Role, sh.In, sh.Out)
+}
+
+type benchAgedStoreCmd struct{}
+
+// Run writes the store that standard input describes; see bench.AgedOptions.
+func (*benchAgedStoreCmd) Run(sh *terminal.Shell) error {
+	var o bench.AgedOptions
+	if err := json.NewDecoder(sh.In).Decode(&o); err != nil {
+		return exit.Usagef("read the store's options from standard input: %w", err)
+	}
+	key, err := agedstore.Write(sh.Ctx, o)
+	if err != nil {
+		return err
+	}
+	return json.NewEncoder(sh.Out).Encode(key)
 }

@@ -47,7 +47,7 @@ func addCommand(items compat.Items, node *kong.Node, path string) {
 		addFlag(items, path, flag)
 	}
 	for _, child := range node.Children {
-		if path == "harepost bench" && child.Name == "child" {
+		if path == "harepost bench" && (child.Name == "child" || child.Name == "aged-store") {
 			continue // started by other bench commands only
 		}
 		for _, name := range append(child.Aliases, child.Name) {
