@@ -276,7 +276,7 @@ func (ap *applier) commit(b *writeBatch) error {
 	if err := b.Set([]byte{keys.SpaceMeta}, ap.buf, nil); err != nil {
 		return err
 	}
-	if err := b.Commit(pebble.NoSync); err != nil {
+	if err := ap.filter.Commit(b.Batch); err != nil {
 		return err
 	}
 	ap.pending.Store(pending)

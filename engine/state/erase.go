@@ -107,7 +107,7 @@ func (ap *applier) eraseResponses(b *writeBatch, c *command.Erase) error {
 		}
 	}
 	b.erases = !ahead.Empty()
-	return ahead.Commit(pebble.NoSync)
+	return ap.filter.Commit(ahead)
 }
 
 func hasResponse(at *delivery.Attempt) bool {

@@ -27,7 +27,7 @@ type (
 )
 
 // History returns the reader of messages and their attempts.
-func (s *State) History() HistoryReader { return history.NewReader(s.db) }
+func (s *State) History() HistoryReader { return history.NewFilteredReader(s.db, s.filter) }
 
 // SelectMessages returns the next messages that a job resends to an endpoint; see
 // [history.Reader.Select].

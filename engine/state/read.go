@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -174,57 +173,6 @@ func findPending(r pebble.Reader, a account.ID, id delivery.ID, n uint32) (Store
 		err = fmt.Errorf("state: %s: %w", id, errNoBody)
 	}
 	return f, body, err
-}
-
-// maxDenseBuckets is the most buckets that a lookup tries one by one. A longer range comes from a
-// leap of the clock and is mostly empty.
-const maxDenseBuckets = 32
-
-// Idempotent finds the delivery that was accepted with an idempotency hash within the window before
-// now. It also reads the bucket after now, because a duplicate may have read the clock before the
-// original did, and because the clock may be set back.
-func (s *State) Idempotent(a account.ID, hash [16]byte, now time.Time, window time.Duration) (delivery.ID, bool, error) {
-	return s.IdempotentBetween(a, hash, now.Add(-window).UnixMilli(), now.UnixMilli())
-}
-
-// IdempotentBetween is like Idempotent for the window from since to until, in Unix milliseconds.
-func (s *State) IdempotentBetween(a account.ID, hash [16]byte, since, until int64) (delivery.ID, bool, error) {
-	newest, oldest := int64(keys.BucketOf(until))+1, int64(keys.BucketOf(since))
-	// Most keys are absent. So use one iterator for all buckets, and consult the bloom filters of
-	// the last level, which Get skips.
-	it, err := s.db.NewIter(&pebble.IterOptions{
-		LowerBound:   keys.AppendIdempotency(nil, uint32(oldest), 0, [16]byte{}),
-		UpperBound:   keys.AppendIdempotency(nil, uint32(newest+1), 0, [16]byte{}),
-		UseL6Filters: true,
-	})
-	if err != nil {
-		return delivery.ID{}, false, fmt.Errorf("state: idempotency key: %w", err)
-	}
-	var key []byte
-	for bucket := newest; bucket >= oldest; bucket-- {
-		if bucket-oldest > maxDenseBuckets {
-			if !it.SeekLT(keys.AppendIdempotency(key[:0], uint32(bucket+1), 0, [16]byte{})) {
-				break // Close returns any error
-			}
-			bucket = int64(binary.BigEndian.Uint32(it.Key()[1:]))
-		}
-		key = keys.AppendIdempotency(key[:0], uint32(bucket), a, hash)
-		if !it.SeekPrefixGE(key) {
-			if err := it.Error(); err != nil { // the next seek would clear the error
-				return delivery.ID{}, false, errors.Join(fmt.Errorf("state: idempotency key: %w", err), it.Close())
-			}
-			continue
-		}
-		var id delivery.ID
-		copy(id[:], it.Value())
-		if id.UnixMilli() > since {
-			return id, true, it.Close()
-		}
-	}
-	if err := it.Close(); err != nil {
-		return delivery.ID{}, false, fmt.Errorf("state: idempotency key: %w", err)
-	}
-	return delivery.ID{}, false, nil
 }
 
 // lateDays returns the days under which an account has late deliveries of a status. Retention

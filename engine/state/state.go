@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/harepost/harepost/engine/state/internal/keyfilter"
 	"github.com/harepost/harepost/engine/state/internal/pebbledb"
 )
 
@@ -42,6 +43,10 @@ type Options struct {
 	// The sizes of files and of compactions follow it. Default: 64 MiB.
 	BaseLevelBytes int64
 
+	// DuplicateFilterBytes bounds the memory of the filter that spares most lookups of idempotency
+	// keys and event ids. A key takes one to two bytes. Default: 256 MiB.
+	DuplicateFilterBytes int64
+
 	// Limits on in-memory deliveries; see the package comment. Defaults: 65,536 deliveries, 32 MiB
 	// of records and bodies, 128 MiB of log. A delivery beyond them waits longer than a second and
 	// is not worth its memory: about 700 bytes for a 300-byte payload, including the scheduler's
@@ -66,6 +71,7 @@ func (o *Options) withDefaults() {
 	o.CacheBytes = cmp.Or(o.CacheBytes, 64<<20)
 	o.MemTableBytes = cmp.Or(o.MemTableBytes, 32<<20)
 	o.BaseLevelBytes = cmp.Or(o.BaseLevelBytes, 64<<20)
+	o.DuplicateFilterBytes = cmp.Or(o.DuplicateFilterBytes, 256<<20)
 	o.YoungDeliveries = cmp.Or(o.YoungDeliveries, 1<<16)
 	o.YoungBytes = cmp.Or(o.YoungBytes, 32<<20)
 	o.YoungLogBytes = cmp.Or(o.YoungLogBytes, 128<<20)
@@ -100,6 +106,7 @@ type State struct {
 	// Pebble, and the caches that the applier keeps consistent with it. Each cache has its own lock.
 	opts     Options
 	db       *pebbledb.DB
+	filter   *keyfilter.Filter // commits every batch
 	dir      *Directory
 	jobs     jobs
 	young    youngSet
@@ -119,6 +126,7 @@ func Open(dir string, o Options) (*State, error) {
 		return nil, fmt.Errorf("state: open %s: %w", dir, err)
 	}
 	s := &State{opts: o, db: db, dir: newDirectory()}
+	s.filter = s.newFilter()
 	s.young.init()
 	s.backlogs.init()
 	s.applier.init(s)
@@ -131,6 +139,9 @@ func Open(dir string, o Options) (*State, error) {
 	s.erased.Store(s.applier.applied)
 	if o.Durable != nil {
 		db.OnFlush(s.reportDurable)
+	}
+	if !o.ReadOnly && !o.NoCompactions { // offline work has no use for the filter
+		db.Go(s.buildFilter)
 	}
 	return s, nil
 }

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state/internal/keys"
@@ -30,7 +28,7 @@ func (ap *applier) upgradeViews() error {
 	b, rows := &writeBatch{Batch: ap.db.NewBatch()}, 0
 	defer func() { _ = b.Close() }() // it only returns the batch to its pool
 	flush := func() error {
-		err := errors.Join(ap.history.Flush(b.Batch), b.Commit(pebble.NoSync), b.Close())
+		err := errors.Join(ap.history.Flush(b.Batch), ap.filter.Commit(b.Batch), b.Close())
 		b, rows = &writeBatch{Batch: ap.db.NewBatch()}, 0
 		return err
 	}

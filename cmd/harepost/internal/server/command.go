@@ -69,6 +69,8 @@ type limitFlags struct {
 
 	MaxPayloadBytes int64 `name:"max-payload-bytes-in-flight" default:"268435456" help:"Total memory for the payloads above 16 KiB that attempts are sending. Further deliveries wait."`
 
+	DuplicateFilterBytes int64 `name:"duplicate-filter-bytes" default:"268435456" help:"Maximum memory for the filter that speeds up idempotency keys and event ids, at one to two bytes each. The keys beyond it are looked up on disk."`
+
 	MaxResponseBytes      int64         `name:"max-response-bytes-in-flight" default:"67108864" help:"Total memory for responses above 16 KiB; one account may use a quarter. Further requests wait up to five seconds, then get 503."`
 	MaxAddressConnections int           `name:"max-connections-per-address" default:"0" help:"Maximum API connections from one IPv4 address or IPv6 /64. 0 means no limit."`
 	IdleTimeout           time.Duration `name:"idle-timeout" default:"75s" help:"How long an API connection stays open between requests. Set it above the idle timeout of a load balancer."`

@@ -210,6 +210,8 @@ func (c *Cmd) checkNumbers() error {
 	switch {
 	case c.MaxResponseBytes <= 0:
 		return fmt.Errorf("--max-response-bytes-in-flight must be above 0, not %d", c.MaxResponseBytes)
+	case c.DuplicateFilterBytes <= 0:
+		return fmt.Errorf("--duplicate-filter-bytes must be above 0, not %d", c.DuplicateFilterBytes)
 	case c.MaxAddressConnections < 0:
 		return fmt.Errorf("--max-connections-per-address must not be negative (0 is no limit), not %d", c.MaxAddressConnections)
 	case c.RetentionPayload < 0:

@@ -148,6 +148,7 @@ func TestServeRefusesContradictions(t *testing.T) {
 	f("must not be negative", "--rate-limit=-1")
 	f("must be above 0", "--max-in-flight", "0")
 	f("must be above 0", "--max-payload-bytes-in-flight", "0")
+	f("must be above 0", "--duplicate-filter-bytes", "0")
 	f("must be above 0", "--max-labels", "0")
 	f("must be at most 256", "--max-labels", "257")
 	f("must be at most 1000", "--max-headers", "1001")

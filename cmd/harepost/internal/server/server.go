@@ -174,7 +174,7 @@ func (srv *Server) engineOptions() engine.Options {
 
 		MaxPayloadBytesInFlight: srv.cfg.MaxPayloadBytes,
 
-		State:             state.Options{OpenFiles: srv.descriptors.stateFiles},
+		State:             state.Options{OpenFiles: srv.descriptors.stateFiles, DuplicateFilterBytes: srv.cfg.DuplicateFilterBytes},
 		LaneConcurrency:   srv.cfg.LaneConcurrency,
 		BreakerFailures:   srv.cfg.breakerFailures(),
 		SendsAtOnce:       srv.cfg.MaxSends,

@@ -16,7 +16,7 @@ import (
 // The test reads the settings directly, because some take an hour to have a visible effect.
 func TestFlagsReachTheirOwnSettings(t *testing.T) {
 	c := mustParseServe(t, "--data-dir", "x", "--rate-limit", "2", "--destination-concurrency", "3", "--max-in-flight", "4",
-		"--max-payload-bytes-in-flight", "77",
+		"--max-payload-bytes-in-flight", "77", "--duplicate-filter-bytes", "78",
 		"--max-request-bytes", "5", "--max-connections", "6", "--max-url-chars", "7", "--max-headers", "8", "--max-header-bytes", "9",
 		"--max-metadata-bytes", "10", "--idempotency-window", "11s", "--retention-finished", "12s", "--retention-dead", "13s", "--retention-audit", "21s",
 		"--retention-payload", "14s", "--max-data-bytes", fmt.Sprint(MinDataBytes+15), "--max-idempotency-key-chars", "16",
@@ -33,6 +33,7 @@ func TestFlagsReachTheirOwnSettings(t *testing.T) {
 	f("LaneConcurrency", e.LaneConcurrency, 3)
 	f("MaxInFlight", e.MaxInFlight, 4)
 	f("MaxPayloadBytesInFlight", e.MaxPayloadBytesInFlight, int64(77))
+	f("DuplicateFilterBytes", e.State.DuplicateFilterBytes, int64(78))
 	f("RequestBytes", a.RequestBytes, 5)
 	f("Connections", a.Connections, 6)
 	f("IdleTimeout", a.IdleTimeout, 17*time.Second)

@@ -4,29 +4,34 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"math"
 
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/state/internal/keyfilter"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/state/internal/pebbledb"
-	"github.com/harepost/harepost/engine/wire"
 )
 
 // A Reader reads committed messages and attempts. It is safe for concurrent use, and its results
 // belong to the caller.
 type Reader struct {
-	db    *pebbledb.DB
-	moves *int // if not nil, counts the seeks and steps of cursors
+	db     *pebbledb.DB
+	filter *keyfilter.Filter // of EventIDSpace, or nil
+	moves  *int              // if not nil, counts the seeks and steps of cursors
 
 	inMemory []Waiting
 }
 
 // NewReader returns a Reader of db.
 func NewReader(db *pebbledb.DB) Reader { return Reader{db: db} }
+
+// NewFilteredReader returns a Reader of db that asks filter before it looks up an eventId.
+func NewFilteredReader(db *pebbledb.DB, filter *keyfilter.Filter) Reader {
+	return Reader{db: db, filter: filter}
+}
 
 // With returns a Reader that adds in-memory deliveries to the progress of messages and to Stats.
 func (r Reader) With(inMemory []Waiting) Reader {
@@ -69,32 +74,6 @@ func (r Reader) PayloadOf(m *Message, now int64) ([]byte, error) {
 		err = fanout.ErrPayloadGone
 	}
 	return payload, err
-}
-
-// EventID returns the message of an application that has an eventId, or fanout.ErrNotFound.
-func (r Reader) EventID(a account.ID, app fanout.ID, eventID string) (m Message, err error) {
-	found := false
-	err = r.read(a, func(v *view) {
-		name := hashOf(app, fanout.ID{}, eventID)
-		for period := range v.in(keys.SpaceEventID).days(0, math.MaxUint32, false) {
-			// Most lookups find nothing, and Get uses the Bloom filters.
-			key := appendList(nil, keys.SpaceEventID, a, period, name)
-			id, err := r.db.GetCopy(key)
-			if errors.Is(err, pebble.ErrNotFound) {
-				continue
-			}
-			if err == nil && len(id) != idBytes {
-				err = wire.ErrMalformed
-			}
-			if !v.check(key, err) {
-				return
-			}
-			if m, found = v.message(delivery.ID(id)); found {
-				return
-			}
-		}
-	})
-	return m, orNotFound(err, found)
 }
 
 func orNotFound(err error, found bool) error {

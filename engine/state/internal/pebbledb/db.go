@@ -46,7 +46,7 @@ type DB struct {
 	stuck     atomic.Bool     // Pebble's locks are held forever; see failAndBlock
 	fullAt    atomic.Int64    // when a write last failed on a full disk, Unix nanoseconds
 	breakOnce sync.Once
-	running   sync.WaitGroup // the scheduler, uncacheTables, and the goroutines of OnFlush and compact
+	running   sync.WaitGroup // the scheduler, uncacheTables, and the goroutines of Go, OnFlush and compact
 	closeOnce sync.Once
 	closeErr  error
 }
@@ -81,6 +81,10 @@ func Open(dir string, o Options) (*DB, error) {
 	db.running.Go(db.uncacheTables)
 	return db, nil
 }
+
+// Go starts a goroutine that uses the database. fn must return when stop is closed; Close waits
+// for that.
+func (db *DB) Go(fn func(stop <-chan struct{})) { db.running.Go(func() { fn(db.stop) }) }
 
 // OnFlush starts a goroutine that calls fn after flushes, until Close. Several flushes may share
 // one call. OnFlush may be called only once.
