@@ -23,7 +23,7 @@ const (
 	errs           // responds with 500
 	stalls         // does not read the request until the egress is released
 	hangs          // reads it, and does not respond until then
-	resets         // reads it, closes the connection, and accepts from then on
+	resets         // reads it, closes the connection, and accepts it when it is resent
 )
 
 // stallingEgress stands in for the network. It notes which payloads the requests use.
@@ -60,9 +60,12 @@ func (n *stallingEgress) Do(req *transport.Request, res *transport.Result) {
 		res.Status, res.Outcome, res.Code = 500, transport.Failed, transport.CodeHTTPStatus
 		return
 	case resets:
-		res.Status, res.Outcome, res.Code = 0, transport.Failed, transport.CodeConnectionReset
 		n.manners[name] = accepts
-		return
+		if req.Written != nil && !req.Restore() {
+			res.Status, res.Outcome, res.Code = 0, transport.Failed, transport.CodeConnectionReset
+			return
+		}
+		sum = crc32.ChecksumIEEE(req.Body)
 	case stalls, hangs:
 		n.waiting++
 		n.mu.Unlock()

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"net/http"
 	"net/netip"
 	"time"
 
@@ -28,6 +29,12 @@ type conn struct {
 	reused    bool
 	busy      bool // it was idle for less than busyIdle before this attempt
 	quiet     bool // see checkTLSForBatch
+
+	owner     uint64        // Request.Owner of the last attempt
+	announced time.Duration // idle time allowed by the receiver's Keep-Alive header; 0: none
+	watch     ackWatch
+	footprint
+	pooled
 }
 
 // protocol returns the protocol that the server selected by ALPN; "" if none.
@@ -39,14 +46,32 @@ const deadlineGrain = 64
 // endBy makes reads and writes fail after deadline, at most timeout/deadlineGrain later.
 // Setting a deadline changes the runtime's timers. One that is a little late also serves
 // the next attempts on the connection, so a busy connection sets a few a second instead of
-// hundreds.
+// hundreds. HTTP/2 uses a context instead.
 func (c *conn) endBy(deadline time.Time, timeout time.Duration) error {
 	latest := deadline.Add(timeout / deadlineGrain)
-	if !c.deadline.Before(deadline) && !c.deadline.After(latest) {
+	if c.http2 != nil || !c.deadline.Before(deadline) && !c.deadline.After(latest) {
 		return nil
 	}
 	c.deadline = latest
 	return c.SetDeadline(latest)
+}
+
+// rest prepares c for being idle. A busy connection is left ready for its next request.
+func (c *conn) rest() {
+	if !c.reused {
+		c.socket.probeWhileIdle()
+	}
+	c.reused = true
+	if c.busy || c.http2 != nil {
+		return
+	}
+	// The runtime would wake up for the timer of every idle connection, and scan them all when one
+	// is moved.
+	c.deadline = time.Time{}
+	c.SetDeadline(c.deadline)
+	if c.tls != nil {
+		c.shrink()
+	}
 }
 
 // readBy sets the read deadline and leaves the write deadline unchanged.
@@ -75,6 +100,16 @@ func (c *conn) fresh() bool {
 		return err == tcp.ErrWouldBlock
 	}
 	return c.noTLSData(readArrived)
+}
+
+// undisturbed is fresh for the sweep, which must not block. It leaves out the TLS layer, so a rare
+// key update costs a new connection. An HTTP/2 server may send pings, but must not make c grow.
+func (c *conn) undisturbed() bool {
+	if c.http2 != nil {
+		return c.fresh() && c.socket.received.Load()-c.measured < maxIdleReceivedBytes
+	}
+	_, err := c.socket.peek()
+	return err == tcp.ErrWouldBlock
 }
 
 // noTLSData reports whether the TLS layer finds neither application data nor part of a record.
@@ -113,9 +148,9 @@ func (c *conn) checkTLSForBatch() bool {
 	if c.quiet {
 		return c.noTLSData(readNothing)
 	}
-	before := c.socket.received
+	before := c.socket.received.Load()
 	fresh := c.noTLSData(readArrived)
-	c.quiet = c.socket.received == before
+	c.quiet = c.socket.received.Load() == before
 	return fresh
 }
 
@@ -135,9 +170,21 @@ func (c *conn) unsolicited(elapsed time.Duration, sent int) bool {
 	return c.socket.unacknowledged() >= sent
 }
 
+// isIdleTimeout reports whether a response is the 408 with which some servers close an idle
+// connection. It is unsolicited as above, but likely enough to ask the kernel every time.
+func (c *conn) isIdleTimeout(status, sent int) bool {
+	return status == http.StatusRequestTimeout && c.reused && sent > 0 && c.socket.unacknowledged() >= sent
+}
+
 // abort closes the connection without a TLS alert, which would wait up to 5 s behind a full
 // send buffer.
 func (c *conn) abort() { c.socket.Close() }
 
-// retire closes an idle connection, whose send buffer is empty; over TLS with an alert.
-func (c *conn) retire() { c.Conn.Close() }
+// retire closes an idle connection; over TLS with an alert, unless that might have to wait.
+func (c *conn) retire() {
+	if c.tls == nil || c.socket.unacknowledged() > 0 {
+		c.abort()
+		return
+	}
+	c.tls.Close()
+}

@@ -32,8 +32,11 @@
 //     used again when anything has arrived on it, or more than its last response. A
 //     response is refused when it was sent before the server had received any byte of
 //     the request.
-//   - A request is written at most once. Stale idle connections are replaced before the
-//     first byte; after it, every failure is the attempt's result, for any method.
+//   - A request is written at most twice, and only once if any byte of a response arrives.
+//     Stale idle connections are replaced before the first byte. The second request goes on a
+//     new connection, within the same deadline, and Timing.Resent shows it. It is sent, for any
+//     method, if a kept connection is closed within a second or acknowledges nothing, or if
+//     HTTP/2 reports the first as unprocessed. See also Request.MessageID.
 //   - Do returns by the attempt's deadline, which covers lookup, connect, TLS, request
 //     and response head. A valid status line decides the outcome, as for curl. Faults in
 //     the headers, or in the body that is read afterwards, change nothing, but the
@@ -43,6 +46,14 @@
 //     aliases, cached names, TLS sessions, connections. Only the part of a body that is
 //     kept is decompressed, into 4 KiB (both 20,000 bytes for a message). No text in a Result
 //     comes from a target, except Body, Headers and the names in a refused certificate.
+//
+// # Idle connections
+//
+// A connection is kept for Options.IdleConnDuration, or as long as its receiver announces or has
+// shown (idletime.go). One that the receiver has closed is released within six seconds. On Linux,
+// missing acknowledgements reveal a connection that a firewall has dropped (ackwatch.go). Other
+// systems send keep-alive probes instead. There, and behind a proxy, a drop can still cost a
+// timeout, which shortens the destination's idle time.
 //
 // # Restrictions
 //
@@ -79,8 +90,8 @@
 //
 // # Bounds
 //
-// Idle connections beyond HostConns or IdleConns are closed instead of kept. Destinations
-// beyond Hosts and names beyond DNSEntries evict the least recently used. Lookups beyond
-// sixteen times Lookups fail as dns_failure, which is retried. One Request.Owner gets half of
-// both numbers.
+// Idle connections beyond HostConns are closed instead of kept. Beyond IdleConns or 256 MiB, the
+// destinations and owners with many connections lose theirs first. Destinations beyond Hosts and
+// names beyond DNSEntries evict the least recently used. Lookups beyond sixteen times Lookups
+// fail as dns_failure, which is retried. One Request.Owner gets half of both numbers.
 package transport

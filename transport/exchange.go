@@ -39,6 +39,8 @@ type exchange struct {
 	br   *bufio.Reader // nil until the response begins
 	head responseHead
 	body responseBody
+
+	responded bool // a byte of the response has arrived
 }
 
 var exchanges = sync.Pool{New: func() any {
@@ -51,7 +53,7 @@ var readers = sync.Pool{New: func() any {
 
 // release clears x and returns it to its pool.
 func (x *exchange) release() {
-	x.body = responseBody{}
+	x.body, x.responded = responseBody{}, false
 	if x.br != nil {
 		x.br.Reset(nil)
 		readers.Put(x.br)
@@ -112,7 +114,12 @@ func (x *exchange) run(t *Transport, c *conn, req *Request, res *Result, deadlin
 	began, sentBefore := time.Now(), c.socket.sent
 	joined, err := x.write(c, bodyOf(req))
 	if err != nil {
-		return false, x.readEarlyResponse(c, req, res, err, deadline, t.options.BodyDuration)
+		f := x.readEarlyResponse(c, req, res, err, deadline, t.options.BodyDuration)
+		if f == nil && c.isIdleTimeout(res.Status, c.socket.sent-sentBefore) {
+			res.forgetResponse()
+			return false, faultUnsolicited
+		}
+		return false, f
 	}
 	written := began // one write of a few KiB goes into the socket's buffer
 	if !joined {
@@ -132,6 +139,12 @@ func (x *exchange) run(t *Transport, c *conn, req *Request, res *Result, deadlin
 	if f := x.readHead(req); f != nil {
 		return false, f
 	}
+	if c.isIdleTimeout(x.head.status, c.socket.sent-sentBefore) {
+		return false, faultUnsolicited
+	}
+	if x.head.announces {
+		c.announced = announcedIdle(x.head.idleSeconds)
+	}
 	now := first
 	if x.src.left < headLeft { // the head came in more than one piece
 		now = time.Now()
@@ -141,7 +154,6 @@ func (x *exchange) run(t *Transport, c *conn, req *Request, res *Result, deadlin
 		return false, f
 	}
 	whole := x.readBody(c, req, res, now, deadline, t.options.BodyDuration)
-	c.reused = true
 	return whole && x.reusable(), nil
 }
 
@@ -173,6 +185,7 @@ func (x *exchange) readFirst(c *conn) *fault {
 	if n == 0 {
 		return readFault(err, faultReset)
 	}
+	x.responded = true
 	x.src = source{conn: c.Conn, first: x.buf[:n], left: headLeft}
 	if err != nil {
 		x.src.err = err
@@ -226,7 +239,7 @@ func (x *exchange) readEarlyResponse(c *conn, req *Request, res *Result, writeEr
 		return f
 	}
 	if res.Outcome == Delivered {
-		*res = Result{Connected: true, Started: res.Started, Timing: res.Timing, RemoteIP: res.RemoteIP}
+		res.forgetResponse()
 		return faultResetInRequest
 	}
 	x.readBody(c, req, res, now, deadline, bodyTime)

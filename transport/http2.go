@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
@@ -151,11 +152,16 @@ func (x *exchange) runHTTP2(t *Transport, c *conn, req *Request, res *Result, de
 		}
 		written <- info.Err
 	}}
+	var responded atomic.Bool // also by an interim response
+	trace.GotFirstResponseByte = func() { responded.Store(true) }
 	request := http2Request(string(x.buf), body).WithContext(httptrace.WithClientTrace(ctx, trace))
 
 	resp, err := c.http2.RoundTrip(request)
 	now := time.Now()
-	if err != nil {
+	if x.responded = responded.Load(); err != nil {
+		if c.reused && strings.HasSuffix(err.Error(), "client conn not usable") { // nothing was sent
+			return false, faultStale
+		}
 		return false, http2Fault(err, ctx.Err() != nil, body.sent())
 	}
 	defer resp.Body.Close()
@@ -177,12 +183,11 @@ func (x *exchange) runHTTP2(t *Transport, c *conn, req *Request, res *Result, de
 			err = ctx.Err()
 		}
 		if err != nil {
-			*res = Result{Connected: true, Started: res.Started, Timing: res.Timing, RemoteIP: res.RemoteIP}
+			res.forgetResponse()
 			return false, faultResetInRequest
 		}
 	}
 	whole := x.readBody(c, req, res, now, deadline, t.options.BodyDuration)
-	c.reused = true
 	return whole && body.sent(), nil
 }
 
@@ -296,7 +301,7 @@ func (b *http2Body) sent() bool {
 	return len(b.rest) == 0
 }
 
-// http2Fault maps a RoundTrip error to a fault.
+// http2Fault maps a RoundTrip error to a fault. net/http exports none of these errors.
 func http2Fault(err error, late, sent bool) *fault {
 	switch {
 	case late && !sent:
@@ -305,8 +310,20 @@ func http2Fault(err error, late, sent bool) *fault {
 		return faultTimeoutRead
 	case strings.Contains(err.Error(), "header list larger"), strings.HasPrefix(err.Error(), "connection error: "):
 		return faultHTTP2Head // net/http has several errors for a head that is too large
+	case isUnprocessed(err.Error()):
+		return faultUnprocessed
+	case strings.HasPrefix(err.Error(), "stream error: "):
+		return faultStreamReset
 	case !sent:
 		return faultResetInRequest
 	}
 	return faultReset
+}
+
+// isUnprocessed reports whether an error of net/http means that the server has not processed the
+// request and never will (RFC 9113, section 8.7).
+func isUnprocessed(text string) bool {
+	return strings.HasPrefix(text, "stream error: ") && strings.Contains(text, "REFUSED_STREAM") ||
+		strings.HasPrefix(text, "http2: Transport received") || // a GOAWAY that excludes the stream
+		strings.HasPrefix(text, "http2: client conn not usable") // a GOAWAY before the stream
 }

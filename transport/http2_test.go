@@ -315,7 +315,7 @@ func TestHTTP2Responses(t *testing.T) {
 		{"/400", large, Rejected, "http_status: 400 Bad Request"},
 		{"/long-header", nil, Failed, faultHTTP2Head.Error()},
 		{"/many-headers", nil, Failed, faultHTTP2Head.Error()},
-		{"/abort", large[:100], Failed, faultReset.Error()},
+		{"/abort", large[:100], Failed, faultStreamReset.Error()},
 		{"/early", large[:100], Delivered, ""},
 		{"/early", large, Failed, faultResetInRequest.Error()},
 		{"/stalls", nil, Delivered, ""},

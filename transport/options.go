@@ -9,6 +9,8 @@ import (
 	"net"
 	"net/netip"
 	"time"
+
+	"github.com/harepost/harepost/internal/tcp"
 )
 
 // Options configure a Transport. The zero value works: system resolver,
@@ -43,13 +45,14 @@ type Options struct {
 	// not limited: each call of Do has one. Default 1024.
 	HostConns int
 	// Hosts is the maximum number of destinations with idle connections. The least recently used
-	// destination is evicted. Default 8192.
+	// destination is evicted. Default 32768.
 	Hosts int
-	// IdleConns is the maximum total number of idle connections. Further connections are closed
-	// after their attempt. Default 16384.
+	// IdleConns is the maximum total number of idle connections. They also have a budget of 256 MiB.
+	// Beyond either, destinations and owners that have many lose theirs first. Default 16384, or
+	// half of the process's limit of open files if that is less.
 	IdleConns int
-	// IdleConnDuration is how long an idle connection is kept. Common servers close idle
-	// connections after 5 s, and closing earlier avoids a race with them. Default 4 s.
+	// IdleConnDuration is how long an idle connection is kept at most. It is closed sooner if its
+	// receiver announces or shows a shorter time, or if it is left from a burst. Default 1 min.
 	IdleConnDuration time.Duration
 	// ConnDuration is the maximum age at which a connection is reused. If its host stops resolving
 	// to its address, it is closed sooner: within the DNS TTL, or a minute at most. Default 5 min.
@@ -104,16 +107,25 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	err := cmp.Or(
 		setDefault("HostConns", &o.HostConns, 1024),
-		setDefault("Hosts", &o.Hosts, 8192),
-		setDefault("IdleConns", &o.IdleConns, 16384),
+		setDefault("Hosts", &o.Hosts, 32768),
+		setDefault("IdleConns", &o.IdleConns, defaultIdleConns(tcp.OpenFileLimit())),
 		setDefault("Lookups", &o.Lookups, 256),
 		setDefault("LookupsPerSecond", &o.LookupsPerSecond, 10_000),
 		setDefault("DNSEntries", &o.DNSEntries, 131072),
-		setDefault("IdleConnDuration", &o.IdleConnDuration, 4*time.Second),
+		setDefault("IdleConnDuration", &o.IdleConnDuration, time.Minute),
 		setDefault("ConnDuration", &o.ConnDuration, 5*time.Minute),
 		setDefault("BodyDuration", &o.BodyDuration, time.Second),
 	)
 	return o, err
+}
+
+// defaultIdleConns leaves half of a process's files to its other uses.
+func defaultIdleConns(fileLimit uint64, known bool) int {
+	const conns = 16384
+	if !known {
+		return conns
+	}
+	return int(min(fileLimit/2, conns))
 }
 
 // setDefault replaces a zero option with otherwise, and rejects a negative one.

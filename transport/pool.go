@@ -1,13 +1,29 @@
 package transport
 
 import (
-	"hash/maphash"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
+)
+
+const (
+	// maxIdleBytes is the budget for the memory of idle connections, as conn.measure estimates it.
+	maxIdleBytes = 256 << 20
+
+	// checkInterval is how often the sweep looks at an idle connection.
+	checkInterval = 5 * time.Second
+
+	// A destination keeps its newest steadyConns connections for the whole idle time. Others are
+	// left from a burst, and are closed at the first check after surplusIdle.
+	steadyConns = 4
+	surplusIdle = 10 * time.Second
+
+	// evictionSamples is the number of connections among which a full pool chooses one to close.
+	evictionSamples = 16
 )
 
 // destination is the key of kept connections: scheme, host and port.
@@ -21,164 +37,269 @@ type destination struct {
 }
 
 // pool keeps idle connections, newest first: a destination that needs few
-// connections uses few, and the rest reach the idle timeout.
+// connections uses few, and the rest are closed as surplus.
 //
-//	shard = hash(destination) ── destinations, LRU ── idle connections, a stack
-//
-// A destination is in the pool only while it has, or lately had, an idle
-// connection. Connections in use are not in it.
+// A destination is in the pool only while it has a kept connection, idle or in use.
+// Connections leave one at a time, so that few are open without being counted.
 type pool struct {
-	shards [poolShards]poolShard
-	seed   maphash.Seed
-
 	hostConns int
-	idleConns int64
-	idleFor   time.Duration // how long a connection may be idle
+	idleConns int
+	maxHosts  int
+	maxBytes  int
 	connFor   time.Duration // maximum age of a connection
+	times     *idleTimes    // locked after mu
 
 	open  atomic.Int64 // connections, in use or idle
 	idle  atomic.Int64
 	hosts atomic.Int64
 
-	closed atomic.Bool
-}
-
-const poolShards = 32
-
-type poolShard struct {
-	mu    sync.Mutex
-	hosts *simplelru.LRU[destination, *idleStack]
+	mu     sync.Mutex
+	stacks *simplelru.LRU[destination, *idleStack]
+	slots  []idleSlot     // all idle connections, in no order
+	owners map[uint64]int // the weight of each Request.Owner's idle connections
+	bytes  int
+	closed bool
 }
 
 // idleStack holds a destination's idle connections; the last is the newest.
-type idleStack struct{ conns []*conn }
-
-func newPool(o Options) *pool {
-	p := &pool{
-		seed:      maphash.MakeSeed(),
-		hostConns: o.HostConns,
-		idleConns: int64(o.IdleConns),
-		idleFor:   o.IdleConnDuration,
-		connFor:   o.ConnDuration,
-	}
-	for i := range p.shards {
-		p.shards[i].hosts = newLRU[destination, *idleStack](o.Hosts / poolShards)
-	}
-	return p
+type idleStack struct {
+	conns  []*conn
+	weight int
 }
 
-func (p *pool) shard(d destination) *poolShard {
-	return &p.shards[maphash.Comparable(p.seed, d)%poolShards]
+// An idleSlot has the time of a connection's next check, so that a sweep touches only those due.
+type idleSlot struct {
+	conn *conn
+	due  time.Time
+}
+
+// pooled is the place of a connection in the pool. It is guarded by pool.mu.
+type pooled struct {
+	stack *idleStack // nil unless the connection is idle
+	slot  int
+}
+
+func newPool(o Options) *pool {
+	return &pool{
+		hostConns: o.HostConns,
+		idleConns: o.IdleConns,
+		maxHosts:  o.Hosts,
+		maxBytes:  maxIdleBytes,
+		connFor:   o.ConnDuration,
+		times:     newIdleTimes(o.IdleConnDuration),
+		stacks:    newLRU[destination, *idleStack](o.Hosts),
+		owners:    make(map[uint64]int),
+	}
 }
 
 // get removes and returns the newest idle connection to d, or nil. The caller must check that it is
 // fresh.
 func (p *pool) get(d destination) *conn {
-	s := p.shard(d)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	stack, ok := s.hosts.Get(d)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	stack, ok := p.stacks.Get(d)
 	if !ok || len(stack.conns) == 0 {
 		return nil
 	}
-	last := len(stack.conns) - 1
-	c := stack.conns[last]
-	stack.conns[last] = nil
-	stack.conns = stack.conns[:last]
-	p.idle.Add(-1)
+	c := stack.conns[len(stack.conns)-1]
+	p.removeLocked(c, len(stack.conns)-1)
 	return c
 }
 
-// put keeps c after an attempt, for the next one. c is closed instead when it is old or a
-// bound is reached.
+// put keeps c after an attempt, for the next one, unless it is old. At a bound, c or other
+// connections are closed.
 func (p *pool) put(c *conn, now time.Time) {
-	if now.Sub(c.made) >= p.connFor || p.idle.Load() >= p.idleConns {
+	if now.Sub(c.made) >= p.connFor {
 		p.drop(c)
 		return
 	}
 	c.idle = now
-	s := p.shard(c.dest)
-	s.mu.Lock()
-	stack, ok := s.hosts.Get(c.dest)
-	var evicted *idleStack
-	if !ok {
-		stack = &idleStack{}
-		_, oldest, _ := s.hosts.GetOldest()
-		if s.hosts.Add(c.dest, stack) {
-			evicted = oldest
-		} else {
-			p.hosts.Add(1)
+	c.measure()
+	p.mu.Lock()
+	evicted := p.addLocked(c)
+	p.mu.Unlock()
+	for _, c := range evicted {
+		p.retire(c)
+	}
+}
+
+// addLocked adds c, and removes and returns the connections that exceed a bound.
+func (p *pool) addLocked(c *conn) (evicted []*conn) {
+	stack, known := p.stacks.Get(c.dest)
+	if p.closed || known && len(stack.conns) >= p.hostConns {
+		return []*conn{c}
+	}
+	if !known {
+		if p.stacks.Len() == p.maxHosts {
+			_, oldest, _ := p.stacks.RemoveOldest()
+			for len(oldest.conns) > 0 {
+				evicted = append(evicted, p.evictLocked(oldest.conns[0]))
+			}
+		}
+		stack = new(idleStack)
+		p.stacks.Add(c.dest, stack)
+		p.hosts.Store(int64(p.stacks.Len()))
+	}
+	c.pooled = pooled{stack: stack, slot: len(p.slots)}
+	stack.conns = append(stack.conns, c)
+	p.slots = append(p.slots, idleSlot{c, c.idle.Add(min(checkInterval, p.times.longestFor(c)))})
+	p.countLocked(c, 1)
+	for len(p.slots) > p.idleConns || p.bytes > p.maxBytes {
+		evicted = append(evicted, p.evictLocked(p.victimLocked(c)))
+	}
+	return evicted
+}
+
+// victimLocked chooses the connection to close because newest does not fit. It samples the pool,
+// and takes the oldest connection of the destination with the largest share. Closing the least
+// recently used would leave no reuse at all when more hosts than fit take turns.
+//
+// newest is a candidate if its share is large enough to expect it in the sample. So one destination
+// or owner can displace about one in evictionSamples of the connections of the others.
+func (p *pool) victimLocked(newest *conn) *conn {
+	var victim *conn
+	largest := 0
+	consider := func(c *conn) {
+		if share := p.shareLocked(c); share > largest {
+			victim, largest = c, share
 		}
 	}
-	// closed is read under the lock, so that close finds the connections put before.
-	kept := len(stack.conns) < p.hostConns && !p.closed.Load()
-	if kept {
-		stack.conns = append(stack.conns, c)
-		p.idle.Add(1)
+	for range evictionSamples {
+		consider(p.slots[rand.IntN(len(p.slots))].conn)
 	}
-	s.mu.Unlock()
+	if newest.stack != nil && p.shareLocked(newest)*evictionSamples > len(p.slots) {
+		consider(newest)
+	}
+	return victim.stack.conns[0]
+}
 
-	if !kept {
-		p.drop(c)
+// shareLocked returns the weight of the idle connections of c's destination or owner, whichever
+// has more.
+func (p *pool) shareLocked(c *conn) int { return max(c.stack.weight, p.owners[c.owner]) }
+
+// countLocked adds c to the totals if sign is 1, and subtracts it if sign is -1.
+func (p *pool) countLocked(c *conn, sign int) {
+	const bytesPerWeight = 64 << 10 // an unusually large connection counts as several
+	weight := sign * (1 + c.bytes/bytesPerWeight)
+	c.stack.weight += weight
+	if c.owner != 0 {
+		if sum := p.owners[c.owner] + weight; sum > 0 {
+			p.owners[c.owner] = sum
+		} else {
+			delete(p.owners, c.owner)
+		}
 	}
-	if evicted != nil {
-		p.retire(evicted.conns)
+	p.bytes += sign * c.bytes
+	p.idle.Store(int64(len(p.slots)))
+}
+
+// removeLocked takes c, which is at index i of its stack, out of the pool.
+func (p *pool) removeLocked(c *conn, i int) {
+	c.stack.conns = slices.Delete(c.stack.conns, i, i+1)
+	last := len(p.slots) - 1
+	p.slots[c.slot] = p.slots[last]
+	p.slots[c.slot].conn.slot = c.slot
+	p.slots = slices.Delete(p.slots, last, last+1)
+	p.countLocked(c, -1)
+	c.stack = nil
+}
+
+// evictLocked takes c out of the pool for good, and returns it for the caller to close.
+func (p *pool) evictLocked(c *conn) *conn {
+	p.removeLocked(c, slices.Index(c.stack.conns, c))
+	p.forgetEmptyLocked(c.dest)
+	return c
+}
+
+func (p *pool) forgetEmptyLocked(d destination) {
+	if stack, ok := p.stacks.Peek(d); ok && len(stack.conns) == 0 {
+		p.stacks.Remove(d)
+		p.hosts.Store(int64(p.stacks.Len()))
 	}
 }
 
 // drop closes a connection that is not in the pool.
 func (p *pool) drop(c *conn) {
+	p.mu.Lock()
+	p.forgetEmptyLocked(c.dest)
+	p.mu.Unlock()
 	p.open.Add(-1)
 	c.abort()
 }
 
-// retire closes connections that were taken out of the pool idle.
-func (p *pool) retire(conns []*conn) {
-	p.idle.Add(-int64(len(conns)))
-	p.open.Add(-int64(len(conns)))
-	for _, c := range conns {
-		c.retire()
+// retire closes a connection that was evicted.
+func (p *pool) retire(c *conn) {
+	p.open.Add(-1)
+	c.retire()
+}
+
+// dropOlder closes the connections to d that have been idle since before t.
+func (p *pool) dropOlder(d destination, t time.Time) {
+	for {
+		p.mu.Lock()
+		stack, ok := p.stacks.Peek(d)
+		if !ok || len(stack.conns) == 0 || !stack.conns[0].idle.Before(t) {
+			p.mu.Unlock()
+			return
+		}
+		c := p.evictLocked(stack.conns[0])
+		p.mu.Unlock()
+		p.drop(c)
 	}
 }
 
-// sweep closes connections that have been idle too long by now and drops destinations
-// without idle connections.
+// sweep checks the connections that are due by now, and closes those that have no further use.
 func (p *pool) sweep(now time.Time) {
-	for i := range p.shards {
-		s := &p.shards[i]
-		var old []*conn
-		s.mu.Lock()
-		for _, d := range s.hosts.Keys() {
-			stack, _ := s.hosts.Peek(d)
-			n := 0
-			for n < len(stack.conns) && now.Sub(stack.conns[n].idle) >= p.idleFor {
-				n++
-			}
-			old = append(old, stack.conns[:n]...)
-			if stack.conns = slices.Delete(stack.conns, 0, n); len(stack.conns) == 0 {
-				s.hosts.Remove(d)
-				p.hosts.Add(-1)
-			}
+	var due []*conn
+	p.mu.Lock()
+	for i := range p.slots {
+		if !p.slots[i].due.After(now) {
+			due = append(due, p.slots[i].conn)
 		}
-		s.mu.Unlock()
-		p.retire(old)
 	}
+	p.mu.Unlock()
+	for _, c := range due {
+		if !p.check(c, now) {
+			p.retire(c)
+		}
+	}
+}
+
+// check evicts c and reports false if it has expired, is surplus, or was closed by its receiver.
+// The lock keeps attempts away from the socket; no call under it can block.
+func (p *pool) check(c *conn, now time.Time) (kept bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if c.stack == nil || p.slots[c.slot].due.After(now) { // an attempt has taken it meanwhile
+		return true
+	}
+	idle, limit := now.Sub(c.idle), p.times.limit(c, now)
+	steady := c.stack.conns[max(len(c.stack.conns)-steadyConns, 0):]
+	switch {
+	case idle >= limit, idle >= surplusIdle && !slices.Contains(steady, c):
+	case !c.undisturbed():
+		p.times.noteClosed(c, now)
+	default:
+		p.slots[c.slot].due = now.Add(min(checkInterval, limit-idle))
+		return true
+	}
+	p.evictLocked(c)
+	return false
 }
 
 // close closes every idle connection; those in use are closed by put.
 func (p *pool) close() {
-	p.closed.Store(true)
-	for i := range p.shards {
-		s := &p.shards[i]
-		var all []*conn
-		s.mu.Lock()
-		for _, stack := range s.hosts.Values() {
-			all = append(all, stack.conns...)
-			p.hosts.Add(-1)
-		}
-		s.hosts.Purge()
-		s.mu.Unlock()
-		p.retire(all)
+	var all []*conn
+	p.mu.Lock()
+	p.closed = true
+	for len(p.slots) > 0 {
+		all = append(all, p.evictLocked(p.slots[0].conn))
+	}
+	p.stacks.Purge()
+	p.hosts.Store(0)
+	p.mu.Unlock()
+	for _, c := range all {
+		p.retire(c)
 	}
 }
 

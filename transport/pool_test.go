@@ -1,14 +1,17 @@
 package transport
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"net"
+	"slices"
 	"testing"
 	"time"
 )
 
 // idleConn returns a connection to a listener that never writes.
-func idleConn(t *testing.T, ln net.Listener, host string) *conn {
+func idleConn(t testing.TB, ln net.Listener, host string) *conn {
 	t.Helper()
 	raw, err := net.Dial("tcp", ln.Addr().String())
 	if err != nil {
@@ -24,13 +27,13 @@ func idleConn(t *testing.T, ln net.Listener, host string) *conn {
 func isClosed(c *conn) bool { return c.socket.SetDeadline(time.Time{}) != nil }
 
 type poolTest struct {
-	*testing.T
+	testing.TB
 	p   *pool
 	ln  net.Listener
 	now time.Time
 }
 
-func newPoolTest(t *testing.T, change func(*Options)) *poolTest {
+func newPoolTest(t testing.TB, change func(*Options)) *poolTest {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -51,7 +54,7 @@ func newPoolTest(t *testing.T, change func(*Options)) *poolTest {
 
 // used is a connection that an attempt has just finished with.
 func (pt *poolTest) used(host string) *conn {
-	c := idleConn(pt.T, pt.ln, host)
+	c := idleConn(pt.TB, pt.ln, host)
 	c.made = pt.now
 	pt.p.open.Add(1)
 	return c
@@ -104,7 +107,7 @@ func TestPoolRetiresByAge(t *testing.T) {
 	pt.p.put(c, pt.now.Add(time.Minute-1))
 	pt.counts(1, 1, 1)
 	pt.p.put(pt.p.get(c.dest), pt.now.Add(time.Minute))
-	pt.counts(0, 0, 1)
+	pt.counts(0, 0, 0)
 	if !isClosed(c) {
 		t.Error("kept beyond its age")
 	}
@@ -112,7 +115,7 @@ func TestPoolRetiresByAge(t *testing.T) {
 
 // At a limit, the pool closes the connection or evicts the least recently used destination.
 func TestPoolBounds(t *testing.T) {
-	pt := newPoolTest(t, func(o *Options) { o.HostConns = 2; o.IdleConns = 5; o.Hosts = 2 * poolShards })
+	pt := newPoolTest(t, func(o *Options) { o.HostConns = 2; o.IdleConns = 5 })
 	for range 4 {
 		pt.p.put(pt.used("a"), pt.now)
 	}
@@ -124,14 +127,8 @@ func TestPoolBounds(t *testing.T) {
 		t.Errorf("%d idle, %d open", idle, pt.p.open.Load())
 	}
 
-	pt = newPoolTest(t, func(o *Options) { o.Hosts = 2 * poolShards })
-	shard := pt.p.shard(destination{host: "first", port: 80})
-	var hosts []string
-	for i := 0; len(hosts) < 3; i++ {
-		if h := fmt.Sprint("h", i); pt.p.shard(destination{host: h, port: 80}) == shard {
-			hosts = append(hosts, h)
-		}
-	}
+	pt = newPoolTest(t, func(o *Options) { o.Hosts = 2 })
+	hosts := []string{"first", "second", "third"}
 	old, newer := pt.used(hosts[0]), pt.used(hosts[1])
 	pt.p.put(old, pt.now)
 	pt.p.put(newer, pt.now)
@@ -158,11 +155,124 @@ func TestPoolClosed(t *testing.T) {
 
 func TestPoolKeepsConnectionsToManyPortsOfOneHost(t *testing.T) {
 	const ports = 20
-	pt := newPoolTest(t, func(o *Options) { o.Hosts = (ports - 1) * poolShards })
+	pt := newPoolTest(t, func(o *Options) { o.Hosts = ports })
 	for port := range uint16(ports) {
 		c := pt.used("gateway")
 		c.dest.port = port
 		pt.p.put(c, pt.now)
 	}
 	pt.counts(ports, ports, ports)
+}
+
+func TestPoolClosesSurplusOfABurstEarly(t *testing.T) {
+	pt := newPoolTest(t, func(*Options) {})
+	var newest *conn
+	for range 20 {
+		newest = pt.used("a")
+		pt.p.put(newest, pt.now)
+	}
+	pt.p.sweep(pt.now.Add(checkInterval))
+	pt.counts(20, 20, 1)
+	pt.p.sweep(pt.now.Add(surplusIdle))
+	pt.counts(steadyConns, steadyConns, 1)
+	pt.p.sweep(pt.now.Add(time.Minute - 1))
+	if isClosed(newest) {
+		t.Error("the newest connection was closed within a minute")
+	}
+	pt.p.sweep(pt.now.Add(time.Minute))
+	pt.counts(0, 0, 0)
+}
+
+func TestFullPoolProtectsOthersFromOneHostOrOwner(t *testing.T) {
+	const size = 64
+	for name, greedy := range map[string]func(pt *poolTest, i int) *conn{
+		"host": func(pt *poolTest, _ int) *conn { return pt.used("busy") },
+		"owner": func(pt *poolTest, i int) *conn {
+			c := pt.used(fmt.Sprint("owned", i))
+			c.owner = 7
+			return c
+		},
+	} {
+		pt := newPoolTest(t, func(o *Options) { o.IdleConns = size })
+		putOthers := func(n int) (others []*conn) {
+			for i := range n {
+				others = append(others, pt.used(fmt.Sprint("other", i)))
+				pt.p.put(others[i], pt.now)
+			}
+			return others
+		}
+		others := putOthers(size)
+		for i := range 2 * size {
+			pt.p.put(greedy(pt, i), pt.now)
+		}
+		if left := slices.DeleteFunc(others, isClosed); len(left) < size-size/evictionSamples {
+			t.Errorf("one %s left the others %d of %d connections", name, len(left), size)
+		}
+
+		pt = newPoolTest(t, func(o *Options) { o.IdleConns = size })
+		for i := range size {
+			pt.p.put(greedy(pt, i), pt.now)
+		}
+		if slices.ContainsFunc(putOthers(size/evictionSamples), isClosed) || pt.p.open.Load() != size {
+			t.Errorf("one %s that had filled the pool kept the others out; %d open", name, pt.p.open.Load())
+		}
+	}
+}
+
+func TestPoolKeepsItsBudgetOfBytes(t *testing.T) {
+	pt := newPoolTest(t, func(*Options) {})
+	pt.p.maxBytes = 3 * plainConnBytes
+	for i := range 10 {
+		c := pt.used(fmt.Sprint("host", i))
+		c.owner = uint64(i)
+		pt.p.put(c, pt.now)
+	}
+	pt.counts(3, 3, 3)
+	if pt.p.close(); pt.p.bytes != 0 || len(pt.p.owners) != 0 {
+		t.Errorf("an empty pool counts %d bytes and %d owners", pt.p.bytes, len(pt.p.owners))
+	}
+}
+
+func TestSweepReleasesConnectionThatItsReceiverClosed(t *testing.T) {
+	pt := newPoolTest(t, func(*Options) {})
+	closed, kept := pt.used("a"), pt.used("b")
+	pt.p.put(closed, pt.now)
+	pt.p.put(kept, pt.now)
+	peer, err := pt.ln.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	peer.Close()
+	discard(closed) // until the close has arrived
+	pt.p.sweep(pt.now.Add(checkInterval - 1))
+	pt.counts(2, 2, 2) // a sweep does not touch every socket
+	pt.p.sweep(pt.now.Add(checkInterval))
+	if pt.counts(1, 1, 1); !isClosed(closed) {
+		t.Error("the wrong connection was closed")
+	}
+}
+
+func TestIdleConnectionsLeaveHalfOfTheFilesByDefault(t *testing.T) {
+	if low, high, unknown := defaultIdleConns(1024, true), defaultIdleConns(1<<63, true), defaultIdleConns(0, false); low != 512 || high != 16384 || unknown != high {
+		t.Errorf("%d of 1,024 files, %d without a limit, %d if it is unknown", low, high, unknown)
+	}
+}
+
+// BenchmarkSweep reports the cost of one second's sweep over 10,000 idle connections.
+func BenchmarkSweep(b *testing.B) {
+	const conns, perListener = 10_000, 100
+	var pt *poolTest
+	for i := range conns {
+		if i%perListener == 0 { // the connections wait in the listeners' backlogs
+			next := newPoolTest(b, func(o *Options) { o.IdleConns, o.IdleConnDuration = conns, math.MaxInt64 })
+			pt = cmp.Or(pt, next)
+			pt.ln = next.ln
+		}
+		pt.p.put(pt.used(fmt.Sprint("host", i)), pt.now.Add(checkInterval*time.Duration(i)/conns))
+	}
+	for b.Loop() {
+		pt.now = pt.now.Add(time.Second)
+		pt.p.sweep(pt.now)
+	}
+	pt.counts(conns, conns, conns)
 }

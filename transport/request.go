@@ -19,9 +19,12 @@ type Request struct {
 	Credentials bool
 	Body        []byte
 
-	// Written, if set, may be called once before Do returns, from any goroutine, when a large Body
+	// Written, if set, may be called before Do returns, from any goroutine, when a large Body
 	// has been written. Do no longer reads the field then, so Written may clear it.
 	Written func()
+	// Restore is called before a request with Written is sent a second time. It sets Body again if
+	// necessary, and reports whether it could. If it is nil, such a request is sent only once.
+	Restore func() bool
 
 	// Timeout runs from the start of the attempt, DNS included, to the end
 	// of the response head. Zero or less: 10 s.
@@ -41,11 +44,13 @@ type Request struct {
 	// MessageID makes the request a message to an endpoint. It is signed with this id in the svix-
 	// and webhook- headers, and Secrets may be Ed25519 keys (whsk_...). Result.Body keeps up to
 	// 20,000 bytes, also after a success. It implies NeverReject, which older callers do not set.
+	// It is also tried again if a new connection is refused or closed within a second.
 	MessageID string
 	// Restricted applies Options.PortalEgressAllow instead of Options.EgressAllow, and refuses the
 	// ports of other protocols, such as 22 and 25.
 	Restricted bool
-	// Owner, unless it is 0, names whose request this is. One owner may use half of Options.Lookups.
+	// Owner, unless it is 0, names whose request this is. One owner may use half of Options.Lookups,
+	// and its idle connections cannot displace all the others.
 	Owner uint64
 }
 
@@ -56,6 +61,9 @@ func (r *Request) refused() Outcome {
 	}
 	return Rejected
 }
+
+// restoreBody reports whether Body is available for a second try.
+func (r *Request) restoreBody() bool { return r.Written == nil || r.Restore != nil && r.Restore() }
 
 // defaultTimeout applies to requests without a Timeout. It equals the API's default.
 const defaultTimeout = 10 * time.Second

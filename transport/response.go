@@ -32,6 +32,9 @@ type responseHead struct {
 	chunked bool
 	close   bool // the connection cannot carry another request
 
+	announces   bool  // there is a Keep-Alive header with a timeout
+	idleSeconds int64 // that timeout
+
 	// These fields are set only for statuses other than 2xx.
 	encoding   contentEncoding
 	retryAfter []byte // as the target sent it
@@ -164,6 +167,10 @@ func (h *responseHead) parseHeader(line []byte) {
 			h.parseConnection(line[colon+1:])
 			return
 		}
+		if equalFold(name, "Keep-Alive") { // of the same length
+			h.parseKeepAlive(line[colon+1:])
+			return
+		}
 	case len("Content-Length"):
 		if equalFold(name, "Content-Length") {
 			h.parseLength(line[colon+1:])
@@ -186,6 +193,24 @@ func (h *responseHead) parseConnection(list []byte) {
 		option, list, more = nextItem(list)
 		h.close = h.close || equalFold(option, "close")
 		h.keepAlive = h.keepAlive || equalFold(option, "keep-alive")
+	}
+}
+
+// parseKeepAlive reads the timeout of "timeout=5, max=100". Of several, the shortest counts.
+// Fractions of a second and malformed values are ignored.
+func (h *responseHead) parseKeepAlive(list []byte) {
+	for more := true; more; {
+		var item []byte
+		item, list, more = nextItem(list)
+		name, value, _ := bytes.Cut(item, []byte{'='})
+		if !equalFold(trimBlanks(name), "timeout") {
+			continue
+		}
+		value, _, _ = bytes.Cut(value, []byte{';'})
+		value, _, _ = bytes.Cut(value, []byte{'.'})
+		if n, ok := parseNumber(bytes.Trim(value, " \t\""), 10); ok && (!h.announces || n < h.idleSeconds) {
+			h.announces, h.idleSeconds = true, n
+		}
 	}
 }
 

@@ -53,8 +53,8 @@ type Timing struct {
 	Reused    bool // the connection had served an attempt before
 	Resumed   bool // a new connection resumed an earlier TLS session
 
-	// Resent is true if a kept connection was lost and the request was sent a second time, on a new
-	// connection. The other fields describe the second connection.
+	// Resent is true if the request was lost with its connection, and the attempt started over on a
+	// new one. The rest of the Result, except Started and Latency, describes that second try.
 	Resent bool
 }
 
@@ -100,6 +100,11 @@ func (r *Result) Error() string {
 	return string(r.Code) + ": " + r.Detail
 }
 
+// forgetResponse removes a response that does not count.
+func (r *Result) forgetResponse() {
+	*r = Result{Connected: true, Started: r.Started, Timing: r.Timing, RemoteIP: r.RemoteIP}
+}
+
 // A fault is the reason why an attempt failed. Most faults are package variables, so that a failure
 // allocates nothing and its text cannot contain peer data. TLS handshake and proxy faults are
 // created as they occur.
@@ -109,6 +114,8 @@ type fault struct {
 }
 
 func (f *fault) Error() string { return "transport: " + string(f.code) + ": " + f.detail }
+
+func (f *fault) isLocal() bool { return f == faultNoResources || f == faultClosed }
 
 var (
 	faultBlocked        = &fault{CodeAddressBlocked, "the target's address is not allowed"}
@@ -129,6 +136,9 @@ var (
 	faultResetInHead    = &fault{CodeConnectionReset, "the target closed the connection inside its response"}
 	faultResetInRequest = &fault{CodeConnectionReset, "the target closed the connection while the request was sent"}
 	faultUnsolicited    = &fault{CodeConnectionReset, "the connection carried a response to no request"}
+	faultSilent         = &fault{CodeConnectionReset, "the target acknowledged nothing of the request on a kept connection"}
+	faultUnprocessed    = &fault{CodeConnectionReset, "the target refused the HTTP/2 stream without processing it"}
+	faultStreamReset    = &fault{CodeConnectionReset, "the target reset the HTTP/2 stream before its response"}
 	faultNotFound       = &fault{CodeDNSFailure, "the target's name has no address"}
 	faultLookup         = &fault{CodeDNSFailure, "the target's name could not be looked up"}
 	faultGarbage        = &fault{CodeInvalidResponse, "the response is not HTTP/1.1"}

@@ -132,7 +132,7 @@ func TestNoResponseIsMisattributed(t *testing.T) {
 				turns.Delete(token)
 				if res.Code == CodeConnectionReset {
 					// The test cannot wait for a close to arrive, so it may come between the check
-					// and the write.
+					// and the write. The request is then resent, unless the machine has stalled.
 					resets.Add(1)
 					r.arrive()
 					return
@@ -273,34 +273,6 @@ func TestRedialFails(t *testing.T) {
 	}
 }
 
-// A request that was written is not written again, whatever its method, also
-// when it went out on a connection that had served before.
-func TestNothingIsResent(t *testing.T) {
-	for _, method := range []string{"POST", "PUT", "GET", "PATCH", "DELETE"} {
-		var arrivals atomic.Int64
-		addr := receiver(t, func(c net.Conn) {
-			br := bufio.NewReader(c)
-			for {
-				r, _, err := readRequest(br)
-				if err != nil {
-					return
-				}
-				if r.URL.Path == "/break" {
-					arrivals.Add(1)
-					return
-				}
-				io.WriteString(c, reply(200, ""))
-			}
-		})
-		tr := open(t)
-		do(tr, to(addr, method, "/", "{}"))
-		res := do(tr, to(addr, method, "/break", "{}"))
-		if res.Outcome != Failed || res.Code != CodeConnectionReset || !res.Timing.Reused || arrivals.Load() != 1 {
-			t.Errorf("%s: %v %s, arrived %d times", method, res.Outcome, res.Error(), arrivals.Load())
-		}
-	}
-}
-
 // Unread TLS 1.3 session tickets do not cause an idle connection to be closed. They are used to
 // resume the next session.
 func TestSessionTicketsDoNotMakeConnectionStale(t *testing.T) {
@@ -360,7 +332,7 @@ func TestOldIdleConnectionsAreNotUsed(t *testing.T) {
 	for _, tc := range []struct {
 		idle   time.Duration
 		reused bool
-	}{{0, false}, {time.Second, true}, {4 * time.Second, false}} {
+	}{{0, false}, {30 * time.Second, true}, {time.Minute, false}} {
 		if c := tr.pool.get(dest); c != nil {
 			tr.pool.put(c, time.Now().Add(-tc.idle))
 		}

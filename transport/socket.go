@@ -2,6 +2,7 @@ package transport
 
 import (
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/harepost/harepost/internal/tcp"
@@ -21,9 +22,9 @@ type socket struct {
 	*tcp.Conn
 	records  recordCounter // over TLS: the position in the record stream
 	isTLS    bool
-	mode     readMode // of Read, over TLS
-	sent     int      // bytes written
-	received int      // bytes read, over TLS
+	mode     readMode     // of Read, over TLS
+	sent     int          // bytes written
+	received atomic.Int64 // bytes read, over TLS
 
 	// The arguments and results of receive, in fields so that a call
 	// allocates nothing.
@@ -61,7 +62,7 @@ func (s *socket) Read(p []byte) (int, error) {
 		err = tcp.ErrWouldBlock
 	}
 	s.records.add(p[:n])
-	s.received += n
+	s.received.Add(int64(n))
 	return n, err
 }
 
@@ -107,6 +108,20 @@ func (s *socket) unacknowledged() (bytes int) {
 		return 0
 	}
 	return bytes
+}
+
+// acks returns the state of the peer's acknowledgements, and false if the kernel cannot tell.
+func (s *socket) acks() (state ackState, ok bool) {
+	err := s.Control(func(fd uintptr) { state, ok = acks(fd) })
+	return state, ok && err == nil
+}
+
+// probeWhileIdle turns on TCP keep-alive, on systems where an ackWatch cannot work. The probes keep
+// a firewall from forgetting the connection, or else end it before most requests could meet it.
+func (s *socket) probeWhileIdle() {
+	if !seesAcks {
+		s.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: 2 * time.Second, Count: 4})
+	}
 }
 
 // recordCounter tracks record boundaries in a TLS stream. A record is a type, a version and a

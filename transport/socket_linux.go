@@ -8,6 +8,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// seesAcks is true if the kernel reports on a connection's acknowledgements.
+const seesAcks = true
+
+func acks(fd uintptr) (ackState, bool) {
+	info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
+	if err != nil {
+		return ackState{}, false
+	}
+	return ackState{sinceLast: time.Duration(info.Last_ack_recv) * time.Millisecond, timeouts: int(info.Retransmits)}, true
+}
+
 // minRoundTrip returns the shortest round trip the kernel has seen on the
 // connection, which covers the handshake and every byte acknowledged since;
 // 0 when it cannot tell.

@@ -26,7 +26,9 @@ type Transport struct {
 	pool       *pool
 	signers    *signers
 
-	dials, reuses, stale, blocked atomic.Uint64
+	raceWindow time.Duration // tests change it
+
+	dials, reuses, resends, stale, blocked atomic.Uint64
 
 	closed  atomic.Bool
 	closing sync.Once
@@ -48,6 +50,8 @@ func New(options Options) (*Transport, error) {
 		signers: newSigners(),
 		stop:    make(chan struct{}),
 		done:    make(chan struct{}),
+
+		raceWindow: raceWindow,
 	}
 	var servers []string
 	if o.Resolver != "" {
@@ -60,15 +64,15 @@ func New(options Options) (*Transport, error) {
 	return t, nil
 }
 
-// sweepIdle periodically closes expired idle connections.
+// sweepIdle periodically checks the idle connections.
 func (t *Transport) sweepIdle() {
 	defer close(t.done)
-	ticker := time.NewTicker(max(t.options.IdleConnDuration/4, time.Millisecond))
+	ticker := time.NewTicker(min(max(t.options.IdleConnDuration/4, time.Millisecond), time.Second))
 	defer ticker.Stop()
 	for {
 		select {
-		case now := <-ticker.C:
-			t.pool.sweep(now)
+		case <-ticker.C:
+			t.pool.sweep(time.Now())
 		case <-t.stop:
 			return
 		}
@@ -98,7 +102,7 @@ func (t *Transport) Do(req *Request, res *Result) {
 		return
 	}
 	res.Outcome, res.Code, res.Detail = Failed, f.code, f.detail
-	res.Local = f == faultNoResources || f == faultClosed
+	res.Local = f.isLocal()
 	if f.code == CodeAddressBlocked {
 		t.noteBlocked(req, res)
 	}
@@ -138,28 +142,54 @@ func (t *Transport) attempt(req *Request, res *Result) *fault {
 	deadline := res.Started.Add(timeout)
 	dest := destination{host: hostname.Normalize(req.Host), port: req.Port, tls: req.Scheme == "https", restricted: req.Restricted}
 
-	for {
-		c, f := t.connection(dest, req.Owner, deadline, res)
-		if f != nil {
-			return f
+	f, resend := t.send(dest, req, res, deadline)
+	if resend && time.Now().Before(deadline) && req.restoreBody() {
+		*res = Result{Started: res.Started, Timing: Timing{Resent: res.Connected}}
+		if res.Timing.Resent {
+			t.resends.Add(1)
 		}
-		if f = t.attemptOn(c, req, res, deadline); f != faultStale {
-			if res.Timing.Reused {
-				t.reuses.Add(1)
-			}
-			return f
+		f, _ = t.sendOnNew(dest, req, res, deadline)
+	}
+	if res.Timing.Reused {
+		t.reuses.Add(1)
+	}
+	return f
+}
+
+// send sends req once, on a kept connection if there is one. resend reports whether it may be sent
+// a second time.
+func (t *Transport) send(dest destination, req *Request, res *Result, deadline time.Time) (f *fault, resend bool) {
+	for {
+		c := t.kept(dest, req.Owner, deadline, res)
+		if c == nil {
+			return t.sendOnNew(dest, req, res, deadline)
+		}
+		res.Timing.Reused, res.RemoteIP = true, c.remote
+		if f, resend = t.sendOn(c, req, res, deadline); f != faultStale {
+			return f, resend
 		}
 		t.stale.Add(1)
 		*res = Result{Started: res.Started, Timing: Timing{DNS: res.Timing.DNS}}
 	}
 }
 
+// sendOnNew is send on a new connection.
+func (t *Transport) sendOnNew(dest destination, req *Request, res *Result, deadline time.Time) (f *fault, resend bool) {
+	t.dials.Add(1)
+	c, f := t.dialerOf(dest).dial(dest, req.Owner, deadline, &res.Timing, &res.RemoteIP)
+	if f != nil {
+		return f, t.mayResend(req, res, f, notLost, time.Since(res.Started))
+	}
+	t.pool.open.Add(1)
+	return t.sendOn(c, req, res, deadline)
+}
+
 // faultStale reports that a kept connection was unusable and that nothing was sent on it.
 // The attempt continues on another connection.
 var faultStale = new(fault)
 
-// attemptOn makes the exchange on c, then keeps or closes c.
-func (t *Transport) attemptOn(c *conn, req *Request, res *Result, deadline time.Time) (f *fault) {
+// sendOn makes the exchange on c, then keeps or closes c.
+func (t *Transport) sendOn(c *conn, req *Request, res *Result, deadline time.Time) (f *fault, resend bool) {
 	res.Connected = true
 	x := exchanges.Get().(*exchange)
 	keep := false
@@ -170,46 +200,60 @@ func (t *Transport) attemptOn(c *conn, req *Request, res *Result, deadline time.
 			x = new(exchange) // the old one may be in any state
 		}
 		if keep {
+			c.owner = req.Owner
+			c.rest()
 			t.pool.put(c, res.Started.Add(res.Latency))
 		} else {
 			t.pool.drop(c)
 		}
 		x.release()
 	}()
-	keep, f = x.run(t, c, req, res, deadline)
-	if c.socket.Withheld() {
-		return faultStale
+	began := res.Started.Add(res.Timing.DNS)
+	if res.Timing.Reused && seesAcks {
+		c.watch.start(c.socket, began)
 	}
-	if f == faultHTTP2 {
+	keep, f = x.run(t, c, req, res, deadline)
+	if c.watch.stop() {
+		if keep = false; f != nil {
+			f = faultSilent
+		}
+	}
+	switch {
+	case f == faultStale, c.socket.Withheld():
+		return faultStale, false
+	case f == nil:
+		return nil, false
+	case f == faultHTTP2:
 		t.dialerOf(c.dest).protocols.set(c.dest, bothHTTPs, time.Now())
 	}
-	return f
+	lost := lossOf(c, f, x.responded)
+	if res.Timing.Reused {
+		t.learn(c, f, lost, began)
+	}
+	return f, t.mayResend(req, res, f, lost, time.Since(began))
 }
 
-// connection returns the newest usable idle connection, or dials a new one.
-func (t *Transport) connection(dest destination, owner uint64, deadline time.Time, res *Result) (*conn, *fault) {
+// kept returns the newest usable idle connection, or nil.
+func (t *Transport) kept(dest destination, owner uint64, deadline time.Time, res *Result) *conn {
 	for {
 		c := t.pool.get(dest)
 		if c == nil {
-			break
+			return nil
 		}
-		idle := res.Started.Sub(c.idle)
-		c.busy = idle < busyIdle && c.http2 == nil // checked later, see conn.batch
-		if idle < t.options.IdleConnDuration && t.current(c, owner, deadline, res) && (c.busy || c.fresh()) {
-			res.Timing.Reused = true
-			res.RemoteIP = c.remote
-			return c, nil
+		if t.current(c, owner, deadline, res) {
+			now := res.Started.Add(res.Timing.DNS)
+			c.busy = now.Sub(c.idle) < busyIdle && c.http2 == nil // checked later, see conn.batch
+			switch {
+			case !t.pool.times.allows(c, now), c.endBy(deadline, deadline.Sub(res.Started)) != nil:
+			case c.busy || c.fresh():
+				return c
+			default:
+				t.pool.times.noteClosed(c, time.Now())
+			}
 		}
 		t.stale.Add(1)
 		t.pool.drop(c)
 	}
-	t.dials.Add(1)
-	c, f := t.dialerOf(dest).dial(dest, owner, deadline, &res.Timing, &res.RemoteIP)
-	if f != nil {
-		return nil, f
-	}
-	t.pool.open.Add(1)
-	return c, nil
 }
 
 // current reports whether the host of an idle connection still resolves to its address. It waits
@@ -283,6 +327,7 @@ type Stats struct {
 
 	Dials   uint64 // connections attempted
 	Reuses  uint64 // attempts on a connection that had served before
+	Resends uint64 // attempts whose request was sent a second time
 	Stale   uint64 // idle connections found closed, expired or with unsolicited data
 	Lookups uint64 // DNS lookups not served from the cache
 	Blocked uint64 // attempts and checks refused by the address guard
@@ -297,6 +342,7 @@ func (t *Transport) Stats() Stats {
 		DNSEntries: t.resolver.entries.Load(),
 		Dials:      t.dials.Load(),
 		Reuses:     t.reuses.Load(),
+		Resends:    t.resends.Load(),
 		Stale:      t.stale.Load(),
 		Lookups:    t.resolver.lookups.Load(),
 		Blocked:    t.blocked.Load(),

@@ -4,24 +4,16 @@ package transport
 
 import (
 	"bufio"
-	"crypto/tls"
 	"io"
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
-
-// tcpOf returns the TCP connection underlying c.
-func tcpOf(c net.Conn) *net.TCPConn {
-	if tc, ok := c.(*tls.Conn); ok {
-		c = tc.NetConn()
-	}
-	return c.(*net.TCPConn)
-}
 
 // dropIncoming makes c's socket drop incoming packets, as if they were still in transit. Writes to
 // c still arrive.
@@ -145,5 +137,25 @@ func TestSlowResponsesSkipUnsolicitedCheck(t *testing.T) {
 	}
 	if (&conn{}).unsolicited(0, 1) {
 		t.Error("unsolicited on a path of unknown length")
+	}
+}
+
+// The 408 with which a server closes an idle connection can cross the request. It is not the
+// request's response, however late it is read.
+func TestRequestThatCrossesA408IsResent(t *testing.T) {
+	peers := make(chan net.Conn, 2)
+	tr := openPatient(t)
+	req := to(receiver(t, func(c net.Conn) {
+		peers <- c
+		responding(always(reply(200, "")))(c)
+	}), "POST", "/", strings.Repeat("x", joinedBytes))
+	do(tr, req)
+	idleFor(t, tr, req, time.Second).roundTrip = 0
+	peer := <-peers
+	dropIncoming(t, peer)
+	req.Written = sync.OnceFunc(func() { io.WriteString(peer, reply(408, "", "Connection: close")) })
+	req.Restore = func() bool { return true }
+	if res := do(tr, req); res.Outcome != Delivered || !res.Timing.Resent {
+		t.Errorf("%+v", res)
 	}
 }

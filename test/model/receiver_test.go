@@ -3,7 +3,6 @@ package model
 import (
 	"context"
 	"net/http"
-	"sync"
 	"time"
 
 	"github.com/harepost/harepost/transport"
@@ -46,14 +45,6 @@ type network struct {
 	now      func() time.Time
 	requests chan *request
 	cut      chan struct{} // closed when the server has lost power
-
-	refused sync.Map // of refusal
-}
-
-// A refusal identifies a refused attempt of a message, which the engine tries once more.
-type refusal struct {
-	deliveryID string
-	number     int
 }
 
 func newNetwork(now func() time.Time) *network {
@@ -62,12 +53,8 @@ func newNetwork(now func() time.Time) *network {
 
 func (n *network) Do(req *transport.Request, res *transport.Result) {
 	*res = transport.Result{Started: n.now()}
-	start, key, status := time.Now(), refusal{req.DeliveryID, req.Attempt}, refuses
-	if _, again := n.refused.LoadAndDelete(key); !again {
-		if status = n.exchange(req); status == refuses && req.MessageID != "" {
-			n.refused.Store(key, true)
-		}
-	}
+	start := time.Now()
+	status := n.exchange(req)
 	res.Latency, res.Connected = time.Since(start), status != refuses
 	switch {
 	case status == refuses:

@@ -21,7 +21,8 @@ import (
 type attempter struct {
 	opts       *Options
 	dispatcher *Dispatcher
-	written    func() // releasePayload
+	written    func()      // releasePayload
+	restore    func() bool // restorePayload
 
 	// The current attempt.
 	next    scheduler.Dispatch
@@ -232,10 +233,6 @@ func (w *attempter) send() {
 	inFlight.Add(1)
 	defer inFlight.Add(-1)
 	w.opts.Egress.Do(&w.request, &w.result)
-	// A payload that was released must be taken again. If that fails, the repetition is left to the retry.
-	if w.route.policy.repeatsImmediately(&w.result) && (w.holding || !w.isLarge() || w.takePayload() == nil) {
-		w.opts.Egress.Do(&w.request, &w.result)
-	}
 }
 
 // plan returns the status of the delivery after a request, and sets the time of the next attempt.

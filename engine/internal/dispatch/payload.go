@@ -84,6 +84,10 @@ func (w *attempter) releasePayload() {
 	d.kick(d.sched.Stats().ReadyLanes - before)
 }
 
+// restorePayload takes a released payload again, so that the transport can resend the request. If
+// that fails, the attempt fails and the retry sends the request.
+func (w *attempter) restorePayload() bool { return w.holding || w.takePayload() == nil }
+
 // takePayload makes the attempt's claim, and sets the request's body unless load has done so. It
 // can return errDeferred and fanout.ErrPayloadGone.
 func (w *attempter) takePayload() (err error) {
@@ -104,9 +108,9 @@ func (w *attempter) takePayload() (err error) {
 	}
 	if w.holding {
 		if w.written == nil {
-			w.written = w.releasePayload // allocates, so it is kept
+			w.written, w.restore = w.releasePayload, w.restorePayload // they allocate, so they are kept
 		}
-		req.Written = w.written
+		req.Written, req.Restore = w.written, w.restore
 	}
 	return err
 }

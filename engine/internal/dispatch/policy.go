@@ -11,9 +11,6 @@ import (
 
 // A retryPolicy decides what follows a failed request.
 type retryPolicy interface {
-	// repeatsImmediately reports whether the request is made once more within the same attempt.
-	repeatsImmediately(res *transport.Result) bool
-
 	// next returns delivery.Retrying with the time of the next attempt, or a final status. failures
 	// includes the attempt that has just ended.
 	next(p *delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status)
@@ -25,8 +22,6 @@ type retryPolicy interface {
 
 // backoff is the retry policy of sends. Each send has its own parameters.
 type backoff struct{}
-
-func (backoff) repeatsImmediately(*transport.Result) bool { return false }
 
 func (backoff) next(p *delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status) {
 	if res.Outcome == transport.Rejected {
@@ -80,10 +75,4 @@ func (s Schedule) delay(failures int, res *transport.Result, random float64) (ti
 		delay = min(max(res.RetryAfter, delay), 2*delay)
 	}
 	return time.Duration(float64(delay) * (1 + jitter*(2*random-1))), true
-}
-
-// A request is repeated if its connection failed within a second.
-func (*Schedule) repeatsImmediately(res *transport.Result) bool {
-	broken := res.Code == transport.CodeConnectionReset || res.Code == transport.CodeConnectionRefused
-	return broken && !res.Local && res.Latency < time.Second
 }

@@ -3,6 +3,8 @@ package server
 import (
 	"log/slog"
 	"sort"
+
+	"github.com/harepost/harepost/internal/tcp"
 )
 
 const (
@@ -69,7 +71,7 @@ func (c *Config) planDescriptors(limit int) descriptorPlan {
 // the limit is unknown it returns the zero plan, which selects all defaults.
 func (c *Config) fitDescriptors(log *slog.Logger) descriptorPlan {
 	const unlimited = 1 << 26
-	files, known := openFileLimit()
+	files, known := tcp.OpenFileLimit()
 	if !known {
 		return descriptorPlan{}
 	}

@@ -1,0 +1,77 @@
+package transport
+
+import (
+	"sync"
+	"time"
+)
+
+const (
+	ackWait     = time.Second // before the first look at a request's acknowledgements
+	ackInterval = 250 * time.Millisecond
+
+	// ackSlack allows for the kernel's coarse clock, and for the end of the previous response.
+	ackSlack = 50 * time.Millisecond
+
+	// silentTimeouts is how many retransmission timeouts in a row mean that a connection is gone.
+	// The kernel derives them from the round-trip time, so a long path gets more time.
+	silentTimeouts = 2
+)
+
+// ackState is the kernel's knowledge of a connection's acknowledgements.
+type ackState struct {
+	sinceLast time.Duration // since the peer's last segment
+	timeouts  int           // retransmission timeouts in a row; probes of a zero window are none
+}
+
+// An ackWatch closes a kept connection on which nothing of a request is acknowledged, as happens
+// when a firewall has forgotten it. The receiver's kernel acknowledges a request however slow the
+// receiver is, so a slow response is never affected.
+//
+// TCP_USER_TIMEOUT would be simpler, but it also ends connections to a receiver that reads slowly.
+type ackWatch struct {
+	mu     sync.Mutex
+	timer  *time.Timer
+	since  time.Time // when the request began; zero if there is none
+	silent bool
+}
+
+// start watches s for a request that began at since.
+func (w *ackWatch) start(s *socket, since time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.since = since
+	if w.timer == nil {
+		w.timer = time.AfterFunc(ackWait, func() { w.check(s) })
+	} else {
+		w.timer.Reset(ackWait)
+	}
+}
+
+// stop ends the watch, and reports whether it has closed the connection.
+func (w *ackWatch) stop() (silent bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.since.IsZero() {
+		w.since = time.Time{}
+		w.timer.Stop()
+	}
+	return w.silent
+}
+
+func (w *ackWatch) check(s *socket) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.since.IsZero() {
+		return
+	}
+	waited := time.Since(w.since)
+	switch state, ok := s.acks(); {
+	case !ok, state.sinceLast+ackSlack < waited: // the peer is there
+	case state.timeouts < silentTimeouts:
+		w.timer.Reset(ackInterval)
+	default:
+		w.silent = true
+		s.SetLinger(0) // or the kernel would continue to send the request
+		s.Close()
+	}
+}
