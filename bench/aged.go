@@ -40,18 +40,14 @@ type AgedStore struct {
 // agedRest bounds the wait for the compactions of an aged store.
 const agedRest = 5 * time.Minute
 
-// NewAgedStore has a system's own build write an aged store. It sets o.Dir and o.ForRelease02. The
-// caller must call Remove.
+// NewAgedStore has a system's own build write an aged store, which is deleted when the session
+// ends. It sets o.Dir and o.ForRelease02.
 func (s *Session) NewAgedStore(ctx context.Context, name string, o AgedOptions) (_ *AgedStore, err error) {
 	a := new(AgedStore)
 	if a.dir, err = os.MkdirTemp(s.Options.Dir, "bench-*"); err != nil {
 		return nil, fmt.Errorf("create a data directory: %w", err)
 	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(fmt.Errorf("write the aged store of %s: %w", name, err), a.Remove())
-		}
-	}()
+	s.stores = append(s.stores, a)
 	o.Dir = filepath.Join(a.dir, "data")
 	program := s.Options.For(name).Engine
 	if name == report.Against && strings.HasPrefix(s.Options.Against.Harepost, "0.2.") {
@@ -59,18 +55,23 @@ func (s *Session) NewAgedStore(ctx context.Context, name string, o AgedOptions) 
 	}
 	s.Progress.Status("writing %d days of messages for %s …", AgedDays, name)
 	p, err := child.Start(ctx, append(slices.Clone(program), "bench"), "aged-store", o, &a.key)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		err = p.Close()
 	}
-	if err := p.Close(); err != nil {
-		return nil, err
+	if err != nil {
+		return nil, fmt.Errorf("write the aged store of %s: %w", name, err)
 	}
 	a.Bytes, err = system.AllocatedBytes(filepath.Join(o.Dir, "state"))
 	return a, err
 }
 
-// Remove deletes the store.
-func (a *AgedStore) Remove() error { return os.RemoveAll(a.dir) }
+// removeStores deletes the session's aged stores.
+func (s *Session) removeStores() (err error) {
+	for _, a := range s.stores {
+		err = errors.Join(err, os.RemoveAll(a.dir))
+	}
+	return err
+}
 
 // startOnCopy starts an engine on a copy of the store in dir, and waits until it is idle.
 //

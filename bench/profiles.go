@@ -40,8 +40,12 @@ func (s *Session) takeProfiles(ctx context.Context) error {
 
 func (s *Session) takeProfile(ctx context.Context, p Plan) (c stages.Column, err error) {
 	p.profile = profilePath(s.Options.ProfileDir, p.System, p.Generator.Connections)
-	if _, err := s.measure(ctx, p, 0); err != nil {
+	r, err := s.measure(ctx, p, 0)
+	if err != nil {
 		return c, err
+	}
+	if r.Values[report.Accepted] == 0 {
+		return c, fmt.Errorf("nothing was accepted; the first failure: %s", r.FirstFailure)
 	}
 	s.Progress.Line("profile of %s: %s", p.System, p.profile)
 	f, err := os.Open(p.profile)

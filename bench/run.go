@@ -69,7 +69,7 @@ var errNeedsLinux = errors.New("bench: cannot measure on " + runtime.GOOS + ", w
 
 // Measure runs a scenario and returns the report. If only profiling fails, it returns both the
 // report and an error. It leaves the calling process with the scheduling policy SCHED_BATCH.
-func Measure(ctx context.Context, sc Scenario) (*report.Report, error) {
+func Measure(ctx context.Context, sc Scenario) (_ *report.Report, err error) {
 	if runtime.GOOS != "linux" {
 		return nil, errNeedsLinux
 	}
@@ -103,6 +103,7 @@ func Measure(ctx context.Context, sc Scenario) (*report.Report, error) {
 	if len(o.AgainstFlags) > 0 {
 		s.AddSetting("flags of against", strings.Join(o.AgainstFlags, " "))
 	}
+	defer func() { err = errors.Join(err, s.removeStores()) }()
 	if err := sc.Execute(ctx, s); err != nil {
 		return nil, fmt.Errorf("bench: %s: %w", sc.Name(), err)
 	}

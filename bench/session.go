@@ -18,6 +18,7 @@ type Session struct {
 	Report   *report.Report
 	Progress *Progress
 	profiled []Plan // the first plan of each system
+	stores   []*AgedStore
 }
 
 // DisableBreakers disables circuit breakers, which would suppress the failing attempts that a

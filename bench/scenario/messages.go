@@ -67,7 +67,7 @@ func (m *Messages) Execute(ctx context.Context, s *bench.Session) error {
 const agedVariant = "aged store"
 
 // compareAged measures each plan on an aged store and on a new one.
-func (m *Messages) compareAged(ctx context.Context, s *bench.Session, plans []bench.Plan) (err error) {
+func (m *Messages) compareAged(ctx context.Context, s *bench.Session, plans []bench.Plan) error {
 	s.AddSetting(agedVariant, fmt.Sprintf("%d messages over %d days", m.AgedMessages, bench.AgedDays))
 	// The endpoints are stored, so the receiver of every round needs the same address.
 	address, err := harness.FreeAddress("127.0.0.1")
@@ -85,7 +85,6 @@ func (m *Messages) compareAged(ctx context.Context, s *bench.Session, plans []be
 		if aged.Store, err = s.NewAgedStore(ctx, p.System, o); err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, aged.Store.Remove()) }()
 		s.AddFinding(p.System+": size of the aged store, without its log", float64(aged.Store.Bytes), "B", report.Lower)
 		pairs = append(pairs, aged, p) // a system's first plan is the one that is profiled
 	}

@@ -6,11 +6,12 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// Every round on the aged store starts from its own copy, whose endpoints lead to the receiver.
+// Every round on the aged store, the profiled one too, starts from a copy whose endpoints lead to
+// the receiver.
 func TestBenchMessagesComparesAgedStoreWithNew(t *testing.T) {
 	t.Parallel()
 	r, numbers := runQuickScenario(t, "messages", "--aged", "--aged-messages=900", "--applications=10", "--against", copyOfProgram(t),
-		"--warmup=100ms", "--duration=1s", "--connections=4")
+		"--warmup=100ms", "--duration=1s", "--connections=4", "--profile-dir", t.TempDir())
 	rounds := wantRounds(t, r, 4)
 	allArrived(t, rounds...)
 	for i, system := range []string{report.Engine, report.Against} {
