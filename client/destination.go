@@ -14,29 +14,44 @@ import (
 
 // A Destination is an account's traffic to one host (scheme, host and port), one flow or one URL.
 type Destination struct {
-	Destination         string            `json:"destination"` // scheme://host:port, plus the path for a URL; or flow:KEY
-	Kind                string            `json:"kind"`        // host, flow or url
-	Pending             int64             `json:"pending"`     // excludes deliveries blocked by an ordering key, and undelayed first attempts in flight
-	InFlight            int               `json:"in_flight"`
-	Limit               *int              `json:"limit"`       // adaptive concurrency limit; nil without recent traffic
-	Parallelism         *int              `json:"parallelism"` // configured concurrency limit
-	Rate                *float64          `json:"rate"`        // configured limit on attempts per second
-	Pace                *float64          `json:"pace"`        // adaptive limit on attempts per second
-	Paused              bool              `json:"paused"`
-	Breaker             string            `json:"breaker"` // closed, open or half_open
-	ProbeAt             *time.Time        `json:"probe_at"`
-	RetryAfterUntil     *time.Time        `json:"retry_after_until"`
-	OldestDueAt         *time.Time        `json:"oldest_due_at"`
-	OldestDueAgeSeconds *float64          `json:"oldest_due_age_seconds"`
-	SuccessRatio        *float64          `json:"success_ratio"` // over the last minute
-	AttemptsPerSecond   float64           `json:"attempts_per_second,omitempty"`
-	P50MS               *float64          `json:"p50_ms"`
-	P99MS               *float64          `json:"p99_ms"`
-	FailingSince        *time.Time        `json:"failing_since"`
-	LastError           *DestinationError `json:"last_error"`
-	WaitingFor          *string           `json:"waiting_for"` // why the first queued delivery has not started
-	HeldBy              *string           `json:"held_by"`     // scope of WaitingFor: url, host, flow or nil
-	URLs                *DestinationURLs  `json:"urls,omitempty"`
+	Destination         string             `json:"destination"` // scheme://host:port, plus the path for a URL; or flow:KEY
+	Kind                string             `json:"kind"`        // host, flow or url
+	Pending             int64              `json:"pending"`     // excludes deliveries blocked by an ordering key, and undelayed first attempts in flight
+	InFlight            int                `json:"in_flight"`
+	Limit               *int               `json:"limit"`       // adaptive concurrency limit; nil without recent traffic
+	Parallelism         *int               `json:"parallelism"` // configured concurrency limit
+	Rate                *float64           `json:"rate"`        // configured limit on attempts per second
+	Pace                *float64           `json:"pace"`        // adaptive limit on attempts per second
+	Paused              bool               `json:"paused"`
+	Breaker             string             `json:"breaker"` // closed, open or half_open
+	ProbeAt             *time.Time         `json:"probe_at"`
+	RetryAfterUntil     *time.Time         `json:"retry_after_until"`
+	OldestDueAt         *time.Time         `json:"oldest_due_at"`
+	OldestDueAgeSeconds *float64           `json:"oldest_due_age_seconds"`
+	SuccessRatio        *float64           `json:"success_ratio"` // over the last minute
+	AttemptsPerSecond   float64            `json:"attempts_per_second,omitempty"`
+	P50MS               *float64           `json:"p50_ms"`
+	P99MS               *float64           `json:"p99_ms"`
+	FailingSince        *time.Time         `json:"failing_since"`
+	LastError           *DestinationError  `json:"last_error"`
+	WaitingFor          *string            `json:"waiting_for"` // why the first queued delivery has not started
+	HeldBy              *string            `json:"held_by"`     // scope of WaitingFor: url, host, flow or nil
+	URLs                *DestinationURLs   `json:"urls,omitempty"`
+	Behind              *DestinationBehind `json:"behind,omitempty"`
+}
+
+// DestinationBehind describes a healthy destination that falls behind because of its limit on
+// concurrent attempts.
+type DestinationBehind struct {
+	Since                time.Time `json:"since"`
+	Limit                int       `json:"limit"`
+	LimitSource          string    `json:"limit_source"` // default (--destination-concurrency) or parallelism
+	ArrivalsPerSecond    float64   `json:"arrivals_per_second"`
+	AttemptsPerSecond    float64   `json:"attempts_per_second"`
+	LatencyMS            float64   `json:"latency_ms"`            // mean
+	SuggestedParallelism int       `json:"suggested_parallelism"` // a limit at which it would catch up
+	NeedsMaxInFlight     bool      `json:"needs_max_in_flight"`   // that also needs a higher --max-in-flight
+	Command              string    `json:"command"`               // sets SuggestedParallelism
 }
 
 // DestinationURLs are the URLs of a destination that have deliveries, had attempts lately, or
@@ -57,7 +72,7 @@ type DestinationError struct {
 type DestinationFilter struct {
 	Host      string // host name, without the port
 	Prefix    string // prefix of the destination's name
-	State     string // paused, breaker, failing or waiting
+	State     string // paused, breaker, failing, waiting or behind
 	URLs      bool   // include each destination's URLs
 	ByPending bool   // return a single page, sorted by pending deliveries
 	Limit     int    // page size; 0: the server's default, 25

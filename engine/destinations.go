@@ -34,6 +34,7 @@ const (
 	BrokenDestination  = destinations.BrokenDestination  // its breaker is not closed
 	FailingDestination = destinations.FailingDestination // its last attempts failed
 	WaitingDestination = destinations.WaitingDestination // a due delivery has not started
+	BehindDestination  = destinations.BehindDestination  // see Destination.Behind
 )
 
 // A Destination describes one lane: an account's traffic to one scheme, host and port, or with one
@@ -43,6 +44,10 @@ type Destination = destinations.Destination
 // DestinationURLs lists the URLs of a destination that have deliveries, recent attempts or
 // settings. Their Pending field counts only deliveries in memory; more may be on disk.
 type DestinationURLs = destinations.DestinationURLs
+
+// Behind describes a healthy destination that falls behind because of its limit on concurrent
+// attempts.
+type Behind = destinations.Behind
 
 // A DestinationState selects lanes.
 type DestinationState = destinations.DestinationState

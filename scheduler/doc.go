@@ -116,8 +116,8 @@
 // Options.LaneConcurrency attempts in flight, besides some that hang, see laneLimit. If several
 // URLs are active, each leaves some of these slots to the others, see shareOfFree. Suspend pauses
 // an account: its deliveries stay queued, and its running attempts finish. WaitingForURL explains
-// why an item is waiting. Lane, Lanes and URLs return the state, and NextEvent reports breaker
-// changes.
+// why an item is waiting. Lane, Lanes and URLs return the state, including [Crowding], and
+// NextEvent reports breaker changes.
 //
 // The state of an idle URL is kept for a minute, or ten if its breaker is open or its lane is
 // failing. At most Options.IdleLanes idle URLs are kept.

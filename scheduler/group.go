@@ -96,15 +96,19 @@ func (q *fairQueue) countInGroup(g *group, b band, n int32) {
 // groupHasSlot reports whether the lane's group, if any, may start an attempt in a band. It ignores
 // that many of the group's attempts in the band.
 func (q *fairQueue) groupHasSlot(l *lane, b band, ignored int32) bool {
-	if l.group == 0 {
-		return true
-	}
+	return l.group == 0 || q.groupSlots(l, b, ignored) > 0
+}
+
+// groupSlots is like groupHasSlot, but returns the number of slots. The lane must have a group.
+func (q *fairQueue) groupSlots(l *lane, b band, ignored int32) int32 {
 	flights := q.groups.at(l.group).flights
 	flights[b] -= ignored
 	notFast := flights[bandUnknown] + flights[bandSlow]
-	return flights[b] < half(q.turns[b].maxFlights) &&
-		flights[bandFast]+notFast < half(q.turns[bandFast].maxFlights) &&
-		(b == bandFast || notFast < half(q.maxNotFast()))
+	slots := min(half(q.turns[b].maxFlights)-flights[b], half(q.turns[bandFast].maxFlights)-flights[bandFast]-notFast)
+	if b != bandFast {
+		slots = min(slots, half(q.maxNotFast())-notFast)
+	}
+	return slots
 }
 
 func half(slots int32) int32 { return max(1, slots/2) }

@@ -15,22 +15,21 @@ type lane struct {
 	rest      urlRef // shared queue for URLs without their own state; 0: none
 	hand      urlRef // where forgetIdleURL continues
 	urls      int32
-	idle      int32 // URLs without items
-	due       int32 // URLs with a due item
-	tried     int32 // URLs with a finished attempt
-	broken    int32 // URLs whose breaker is not closed
-	throttled int32 // URLs for which isThrottled holds
-	flights   int32 // attempts in flight
-	late      int32 // attempts in flight for longer than slowAfter
+	idle      int32  // URLs without items
+	due       int32  // URLs with a due item
+	tried     int32  // URLs with a finished attempt
+	broken    int32  // URLs whose breaker is not closed
+	throttled int32  // URLs for which isThrottled holds
+	flights   int32  // attempts in flight
+	late      int32  // attempts in flight for longer than slowAfter
+	ended     uint32 // see LaneView.Ended
 
 	// restPage counts the pages requested for the shared queue. If missing is set, its cursor has
 	// skipped deliveries at or past missingFrom, see leaveOut.
 	restPage    uint32
-	missing     bool
 	missingFrom Position
 	rewoundAt   Time
-
-	resumeAt Time // earliest next start, set by Return
+	missing     bool
 
 	open        bool     // the lane takes part in fair queueing
 	blocked     bool     // waiting for the next probe; no pages are read
@@ -38,7 +37,8 @@ type lane struct {
 	group       groupRef // 0 until a claim names one
 	shares      [bands]share
 
-	limits limits
+	limits   limits
+	resumeAt Time // earliest next start, set by Return
 
 	// control tracks connection failures. Its breaker limits the lane, and so does its pace if most
 	// URLs are throttled, see sharesLimit.

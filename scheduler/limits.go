@@ -1,5 +1,7 @@
 package scheduler
 
+import "math"
+
 // LaneLimits are the configured limits of a lane or URL. They cap the adaptive limits.
 type LaneLimits struct {
 	Parallelism int     // maximum attempts in flight; 0: Options.LaneConcurrency
@@ -143,9 +145,14 @@ func (g *registry) urlLimit(u *url, l *lane) int32 {
 	if set := u.limits.set.Parallelism; set > 0 {
 		limit = min(limit, int32(min(set, 1<<30)))
 	}
-	if l.urls-l.idle > 1 {
-		free := g.laneLimit(l) - l.flights
-		limit = min(limit, max(1, shareOfFree*(free+u.flights)/(shareOfFree+1)))
+	return min(limit, g.laneShare(u, l))
+}
+
+// laneShare returns how many attempts the lane's other URLs leave to u, see shareOfFree.
+func (g *registry) laneShare(u *url, l *lane) int32 {
+	if l.urls-l.idle <= 1 {
+		return math.MaxInt32
 	}
-	return limit
+	free := g.laneLimit(l) - l.flights
+	return max(1, shareOfFree*(free+u.flights)/(shareOfFree+1))
 }

@@ -224,6 +224,8 @@ func (s *Scheduler) conclude(i itemRef, e Ended) {
 		u.limits.refund(begun)
 		l.control.pacer.refund(begun)
 		l.limits.refund(begun)
+	} else {
+		l.ended++
 	}
 	s.applyVerdict(u, l, n.id, begun, e)
 }

@@ -29,6 +29,10 @@ type LaneView struct {
 	P50, P99            time.Duration
 
 	URLs int // URLs with deliveries
+
+	// Only for a whole lane.
+	Ended    uint32 // attempts since the scheduler began tracking the lane; wraps around
+	Crowding Crowding
 }
 
 // A URLView is a snapshot of one URL of a lane.
@@ -164,14 +168,14 @@ func (s *Scheduler) Lanes(from uint32, n int, now Time, visit func(LaneView)) (n
 
 // viewLane returns the view of a lane, and how many URLs it has looked at.
 func (s *Scheduler) viewLane(l *lane, now Time) (v LaneView, urls int) {
-	v = LaneView{Key: l.key, InFlight: int(l.flights), Limits: l.limits.set, FailingSince: l.failingSince}
+	v = LaneView{Key: l.key, InFlight: int(l.flights), Limits: l.limits.set, FailingSince: l.failingSince, Ended: l.ended}
 	var times latencies
 	open, tried, paced, slow := 0, 0, 0, 0
 	var probeAt, holdUntil Time
-	for r := l.firstURL; r != 0; {
+	var oldest urlRef
+	for r := l.firstURL; r != 0; r = s.urls.at(r).next {
 		u := s.urls.at(r)
 		one := s.viewURL(r, u, l, now)
-		r = u.next
 		urls++
 		v.Young += one.Young
 		v.Held += one.Held
@@ -181,6 +185,7 @@ func (s *Scheduler) viewLane(l *lane, now Time) (v LaneView, urls int) {
 		times.merge(&u.times)
 		if one.Waits && (!v.Waits || one.OldestDue < v.OldestDue) {
 			v.Waits, v.OldestDue, v.Reason, v.HeldBy = true, one.OldestDue, one.Reason, one.HeldBy
+			oldest = r
 		}
 		if one.Waits || u.busy > 0 {
 			v.URLs++
@@ -210,6 +215,9 @@ func (s *Scheduler) viewLane(l *lane, now Time) (v LaneView, urls int) {
 		if one.FailingSince != 0 && (v.FailingSince == 0 || one.FailingSince < v.FailingSince) {
 			v.FailingSince = one.FailingSince
 		}
+	}
+	if v.Waits {
+		v.Crowding = s.crowding(l, oldest, v.Reason, now)
 	}
 	if tried == 0 {
 		v.Limit = int(s.maxInFlight(l))

@@ -16,6 +16,13 @@ groups:
         labels: {severity: page}
         annotations:
           summary: The server does not keep up; a delivery to a working destination has been due for {{ $value | humanizeDuration }}
+      - alert: HarepostDestinationBehind
+        # A destination's own parallelism may be meant to delay it.
+        expr: harepost_destinations_behind{limit="default"} > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} healthy destinations fall behind because of --destination-concurrency; the log has the command that raises it"
       - alert: HarepostRefusesSends
         expr: sum by (instance, reason) (rate(harepost_sends_refused_total{reason=~"overload|storage"}[5m])) > 0
         for: 5m

@@ -1,8 +1,8 @@
-// Package cputime measures the processor time of a function call.
+// Package cputime measures the processor time of a function call, and the wait for a processor.
 //
-// Unlike elapsed time, it excludes waits for disks, locks and a free processor, so it does not grow
-// with the load of the machine. It also excludes the work of other goroutines, such as most of the
-// garbage collector's.
+// Unlike elapsed time, processor time excludes waits for disks, locks and a free processor, so it
+// does not grow with the load of the machine. It also excludes the work of other goroutines, such as
+// most of the garbage collector's.
 package cputime
 
 import (

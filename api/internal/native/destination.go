@@ -40,7 +40,7 @@ func (h *Handlers) ListDestinations(c *web.Call) error {
 	if q.ByPending {
 		return writeDestinations(c, list, &at.warnings)
 	}
-	page := paging.Fill(list, false, showDestination)
+	page := paging.Fill(list, false, destinationsFor(c))
 	if page.Cut {
 		next = page.Last.ID
 	}
@@ -64,7 +64,7 @@ func destinationParameter(q *engine.DestinationQuery, name, value string) (known
 	case "state":
 		var ok bool
 		if q.State, ok = destinationStates[value]; !ok {
-			err = problem.Invalid("state", problem.Quote([]byte(value)), "one of paused, breaker, failing, waiting")
+			err = problem.Invalid("state", problem.Quote([]byte(value)), "one of paused, breaker, failing, waiting, behind")
 		}
 	case "sort":
 		if q.ByPending = value == "pending"; !q.ByPending {
@@ -111,6 +111,7 @@ var destinationStates = map[string]engine.DestinationState{
 	"breaker": engine.BrokenDestination,
 	"failing": engine.FailingDestination,
 	"waiting": engine.WaitingDestination,
+	"behind":  engine.BehindDestination,
 }
 
 // GetDestination handles GET /v1/destinations/{host}, which lists all destinations on the host.
@@ -201,7 +202,7 @@ func parseDestination(text string) (ref engine.DestinationRef, err error) {
 
 // writeDestinations responds with a list that has one page.
 func writeDestinations(c *web.Call, list []engine.Destination, w *jsondec.Warnings) error {
-	return writeList(c, jsonenc.Each(list, showDestination), nextJSON{}, w)
+	return writeList(c, jsonenc.Each(list, destinationsFor(c)), nextJSON{}, w)
 }
 
 type destinationJSON struct {
@@ -227,7 +228,20 @@ type destinationJSON struct {
 	LastError       *lastErrorJSON `json:"last_error"`
 	WaitingFor      *string        `json:"waiting_for"`
 	HeldBy          *string        `json:"held_by"`
+	Behind          *behindJSON    `json:"behind,omitzero"`
 	URLs            *urlsJSON      `json:"urls,omitzero"`
+}
+
+type behindJSON struct {
+	Since       time.Time `json:"since"`
+	Limit       int       `json:"limit"`
+	LimitSource string    `json:"limit_source"`
+	Arrivals    float64   `json:"arrivals_per_second"`
+	Throughput  float64   `json:"attempts_per_second"`
+	Latency     float64   `json:"latency_ms"`
+	Parallelism int       `json:"suggested_parallelism"`
+	NeedsSlots  bool      `json:"needs_max_in_flight"`
+	Command     string    `json:"command"`
 }
 
 type lastErrorJSON struct {
@@ -243,6 +257,22 @@ type urlsJSON struct {
 
 var breakerNames = [...]string{
 	engine.BreakerClosed: "closed", engine.BreakerOpen: "open", engine.BreakerHalfOpen: "half_open",
+}
+
+// destinationsFor returns showDestination, extended by the command that suits the caller.
+func destinationsFor(c *web.Call) func(*engine.Destination) destinationJSON {
+	return func(d *engine.Destination) destinationJSON {
+		v := showDestination(d)
+		if b := d.Behind; b != nil {
+			v.Behind = &behindJSON{
+				Since: b.Since.UTC().Truncate(time.Millisecond), Limit: b.Limit, LimitSource: b.LimitSource(),
+				Arrivals: math.Round(b.Arrivals*10) / 10, Throughput: math.Round(b.Throughput*10) / 10,
+				Latency:     jsonenc.Millis(b.Latency.Round(time.Millisecond)),
+				Parallelism: b.Parallelism, NeedsSlots: b.NeedsSlots, Command: b.Command(c.Caller.IsOperator()),
+			}
+		}
+		return v
+	}
 }
 
 func showDestination(d *engine.Destination) destinationJSON {

@@ -36,6 +36,19 @@ tests:
         eval_time: 20m
         exp_samples: []
 
+  - name: destinations fall behind, and only the default limit counts
+    interval: 1m
+    input_series:
+      - series: 'harepost_destinations_behind{job="harepost",instance="n1",limit="default"}'
+        values: 1+0x20
+      - series: 'harepost_destinations_behind{job="harepost",instance="n1",limit="parallelism"}'
+        values: 3+0x20
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HarepostDestinationBehind"}', value: 1}
+
   - name: a damaged state file
     interval: 1m
     input_series:

@@ -2,13 +2,12 @@ package admission
 
 import (
 	"context"
-	"math"
 	"runtime"
-	"runtime/metrics"
 	"sync/atomic"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/internal/cputime"
 )
 
 // A throttle delays sends while accepting them starves deliveries of CPU. Accepting is much cheaper
@@ -34,9 +33,8 @@ type throttle struct {
 	limit   atomic.Int64         // accounts with more in-memory deliveries are paused; 0 means no limit
 
 	// Owned by tick.
-	state    throttling
-	sample   []metrics.Sample
-	previous []uint64 // histogram counts at the last tick
+	state throttling
+	waits cputime.Waits
 }
 
 // Throttling starts above throttleHigh waiting deliveries and stops at throttleLow.
@@ -110,7 +108,7 @@ func (t *throttling) hold(now time.Time, waiting int, wait time.Duration) bool {
 // watch starts the throttle's timer if enough deliveries are waiting.
 func (t *throttle) watch(waiting int) {
 	if waiting > throttleHigh && !t.ticking.Swap(true) {
-		t.processorWait() // discard earlier samples
+		t.waits.Quantile(0.5) // discard earlier samples
 		time.AfterFunc(throttleTick, t.tick)
 	}
 }
@@ -124,7 +122,7 @@ func (t *throttle) holds(a account.ID) bool {
 // tick updates the gate, and reschedules itself until the backlog is small or the engine stops.
 func (t *throttle) tick() {
 	waiting, accounts := t.backlog()
-	hold := t.state.hold(time.Now(), waiting, t.processorWait())
+	hold := t.state.hold(time.Now(), waiting, t.waits.Quantile(0.5))
 	stopped := t.ctx.Err() != nil
 	limit := 0
 	if hold && !stopped {
@@ -138,34 +136,4 @@ func (t *throttle) tick() {
 		return
 	}
 	time.AfterFunc(throttleTick, t.tick)
-}
-
-// processorWait returns the median scheduling latency of goroutines since the last call.
-func (t *throttle) processorWait() time.Duration {
-	if t.sample == nil {
-		t.sample = []metrics.Sample{{Name: "/sched/latencies:seconds"}}
-	}
-	metrics.Read(t.sample)
-	if t.sample[0].Value.Kind() != metrics.KindFloat64Histogram {
-		return 0 // the runtime lacks the metric, so sends are never throttled
-	}
-	h := t.sample[0].Value.Float64Histogram()
-	if len(t.previous) != len(h.Counts) {
-		t.previous = make([]uint64, len(h.Counts))
-	}
-	total := uint64(0)
-	for i, n := range h.Counts {
-		t.previous[i] = n - t.previous[i]
-		total += t.previous[i]
-	}
-	below, at := uint64(0), 0
-	for at < len(t.previous)-1 && below+t.previous[at] <= total/2 {
-		below += t.previous[at]
-		at++
-	}
-	copy(t.previous, h.Counts)
-	if lower := h.Buckets[at]; total > 0 && !math.IsInf(lower, 0) {
-		return time.Duration(lower * float64(time.Second))
-	}
-	return 0
 }

@@ -36,6 +36,7 @@ type Destination struct {
 	OldestDue  time.Time // due time of the first waiting delivery; zero if none is waiting
 	WaitingFor string    // why that delivery has not started
 	HeldBy     string    // scope of that reason: "url", "host", "flow" or empty
+	Behind     *Behind   // nil unless its limit on concurrent attempts makes it fall behind
 
 	Successes, Failures int     // in the last minute
 	Throughput          float64 // those attempts, per second
@@ -70,6 +71,7 @@ const (
 	BrokenDestination  // its breaker is not closed
 	FailingDestination // its last attempts failed
 	WaitingDestination // a due delivery has not started
+	BehindDestination  // see Destination.Behind
 )
 
 // A DestinationQuery selects the lanes of an account and their order. A zero field
@@ -167,6 +169,8 @@ func (q *DestinationQuery) selects(d *Destination, now time.Time) bool {
 		return !d.FailingSince.IsZero()
 	case WaitingDestination:
 		return !d.OldestDue.IsZero() && !d.OldestDue.After(now)
+	case BehindDestination:
+		return d.Behind != nil
 	}
 	return true
 }
@@ -212,6 +216,11 @@ func (s *Service) destination(l state.Lane, v *scheduler.LaneView) Destination {
 	}
 	if note, ok := s.lanes.get(l); ok {
 		d.LastError = note.error
+	}
+	if scan := s.lastScan.Load(); scan != nil {
+		if b := scan.behind[v.Key]; b != nil && b.stillHolds(v, s.core.Now()) {
+			d.Behind = new(*b)
+		}
 	}
 	return d
 }

@@ -27,6 +27,9 @@ type laneScan struct {
 	top                           []topLane // largest backlog first, then longest due
 
 	dispatchLag time.Duration // delay of the oldest due delivery that waits for the server
+
+	behind           map[scheduler.LaneKey]*Behind
+	behindConfigured int // how many of them have their own parallelism
 }
 
 // A topLane is a lane with pending deliveries.
@@ -38,10 +41,14 @@ type topLane struct {
 	oldestDue scheduler.Time // 0: nothing is due
 }
 
-// UpdateMetrics scans all lanes and stores their metrics.
+// UpdateMetrics scans all lanes, stores their metrics, and logs the lanes that fall behind.
 func (s *Service) UpdateMetrics() {
-	now := schedbridge.Time(s.core.Now())
-	w := new(laneScan)
+	s.scanning.Lock()
+	defer s.scanning.Unlock()
+	at, cpuWait := s.core.Now(), s.cpuWait()
+	now := schedbridge.Time(at)
+	w := &laneScan{behind: make(map[scheduler.LaneKey]*Behind)}
+	watches := make(map[scheduler.LaneKey]*watch)
 	s.core.State().Directory().EachSetting(func(set lane.Setting) {
 		if set.Paused && !set.Name.IsURL() {
 			w.paused++
@@ -62,12 +69,32 @@ func (s *Service) UpdateMetrics() {
 		if l.pending > 0 || l.inFlight > 0 {
 			w.add(l)
 		}
+		if watched := s.watches[v.Key]; watched != nil || v.Crowding.Limit > 0 {
+			if watched = cmp.Or(watched, new(watch)); watched.observe(v, l.pending, cpuWait, at) {
+				watches[v.Key] = watched
+			}
+		}
 	})
+	s.watches = watches
+	for key, watched := range watches {
+		if watched.behind != nil {
+			w.addBehind(key, *watched.behind, s.NameOf(schedbridge.StateLane(key)))
+		}
+	}
 	w.cut()
 	for i := range w.top {
 		w.top[i].name = s.NameOf(schedbridge.StateLane(w.top[i].key))
 	}
 	s.lastScan.Store(w)
+	s.behindLog.write(s.core.Logger, w.behind, at)
+}
+
+func (w *laneScan) addBehind(key scheduler.LaneKey, b Behind, name lane.Name) {
+	b.account, b.name = account.ID(key.Account), name
+	w.behind[key] = &b
+	if b.Configured {
+		w.behindConfigured++
+	}
 }
 
 // waitsForServer reports whether only the server's capacity delays a lane's oldest delivery.
@@ -114,6 +141,8 @@ func (s *Service) WriteMetrics(out io.Writer) {
 	}
 	fmt.Fprintf(out, "harepost_destinations_breaker_open %d\nharepost_destinations_paused %d\nharepost_destinations_slow %d\nharepost_destinations_failing %d\n",
 		w.broken, w.paused, w.slow, w.failing)
+	fmt.Fprintf(out, "harepost_destinations_behind{limit=\"default\"} %d\nharepost_destinations_behind{limit=\"parallelism\"} %d\n",
+		len(w.behind)-w.behindConfigured, w.behindConfigured)
 	fmt.Fprintf(out, "harepost_dispatch_lag_seconds %g\n", w.dispatchLag.Seconds())
 	for _, l := range w.top {
 		age := 0.0

@@ -1,7 +1,9 @@
 package destinations
 
 import (
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
@@ -9,6 +11,8 @@ import (
 	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/cputime"
+	"github.com/harepost/harepost/scheduler"
 )
 
 // A Service describes and configures destinations. It is safe for concurrent use.
@@ -21,12 +25,21 @@ type Service struct {
 	lanes    laneCache
 	urls     laneCache                // by account and Target.URLHash
 	lastScan atomic.Pointer[laneScan] // lets a scrape take constant time
+
+	scanning  sync.Mutex                   // guards the fields below
+	watches   map[scheduler.LaneKey]*watch // each has had an attempt in flight lately, which bounds them
+	cpuWait   func() time.Duration         // since its last call
+	behindLog behindLog
 }
 
 // New returns a Service. inspect returns the current term's scheduler, and maxSettings bounds the
 // settings of each account.
 func New(c *core.Core, inspect func() *schedbridge.Inspector, maxSettings int) *Service {
-	return &Service{core: c, inspect: inspect, maxSettings: maxSettings}
+	var waits cputime.Waits
+	return &Service{
+		core: c, inspect: inspect, maxSettings: maxSettings,
+		cpuWait: func() time.Duration { return waits.Quantile(0.9) }, behindLog: newBehindLog(),
+	}
 }
 
 // NotePending caches the lane name of an in-memory delivery.

@@ -51,7 +51,7 @@ type destinationsListCmd struct {
 	accountOrAdminFlags `embed:""`
 	Host                string `name:"host" placeholder:"HOST" help:"Only destinations on this host."`
 	Prefix              string `name:"prefix" placeholder:"TEXT" help:"Only destinations whose name has this prefix."`
-	State               string `name:"state" enum:",paused,breaker,failing,waiting" default:"" placeholder:"WORD" help:"Only this state: paused, breaker (open or probing), failing, or waiting (deliveries are due)."`
+	State               string `name:"state" enum:",paused,breaker,failing,waiting,behind" default:"" placeholder:"WORD" help:"Only this state: paused, breaker (open or probing), failing, waiting (deliveries are due), or behind (its concurrency limit is too low)."`
 	URLs                bool   `name:"urls" help:"Also show each destination's URLs and their state."`
 	Limit               int    `name:"limit" default:"25" help:"Number of destinations to show, 1 to 100."`
 	All                 bool   `name:"all" help:"List all destinations, unsorted. With --json, one per line."`
@@ -83,6 +83,12 @@ func (c *destinationsListCmd) Run(sh *terminal.Shell, api *remote.Session) error
 	t := newDestinationTable()
 	addDestinations(t, p, page.Data)
 	t.Write(sh.Out, p, "")
+	for _, d := range page.Data {
+		if d.Behind != nil {
+			fmt.Fprintf(sh.Out, "\n%s\n", p.Bold(terminal.Printable(d.Destination)))
+			printBehind(sh.Out, d.Behind)
+		}
+	}
 	return nil
 }
 
@@ -145,6 +151,8 @@ func stateText(d *client.Destination) string {
 		return "breaker open"
 	case d.Breaker == "half_open":
 		return "probing"
+	case d.Behind != nil:
+		return "behind"
 	case d.WaitingFor != nil && *d.WaitingFor != "due" && *d.WaitingFor != "turn":
 		return terminal.Printable(strings.ReplaceAll(*d.WaitingFor, "_", " "))
 	case d.FailingSince != nil:
@@ -266,6 +274,10 @@ func printDestination(w io.Writer, d *client.Destination, now time.Time) {
 		}
 		line("last error", text+", "+terminal.MomentText(&e.At, now))
 	}
+	if d.Behind != nil {
+		fmt.Fprintln(w)
+		printBehind(w, d.Behind)
+	}
 	if d.URLs != nil && len(d.URLs.Data) > 0 {
 		fmt.Fprintln(w)
 		t := newDestinationTable()
@@ -274,6 +286,20 @@ func printDestination(w io.Writer, d *client.Destination, now time.Time) {
 		if d.URLs.More > 0 {
 			fmt.Fprintf(w, "  and %s more\n", terminal.CountText(int64(d.URLs.More)))
 		}
+	}
+}
+
+// printBehind explains why a destination falls behind, with the command that ends it.
+func printBehind(w io.Writer, b *client.DestinationBehind) {
+	limit := "--destination-concurrency"
+	if b.LimitSource == "parallelism" {
+		limit = "its parallelism of"
+	}
+	fmt.Fprintf(w, "  It falls behind: %s %d allows %s attempts per second at %s each,\n", limit, b.Limit, numberText(b.AttemptsPerSecond), millisText(&b.LatencyMS))
+	fmt.Fprintf(w, "  and %s deliveries per second arrive. If the receiver can handle more, run:\n", numberText(b.ArrivalsPerSecond))
+	fmt.Fprintf(w, "    %s\n", terminal.Printable(b.Command))
+	if b.NeedsMaxInFlight {
+		fmt.Fprintln(w, "  That many also need a higher --max-in-flight on the server.")
 	}
 }
 

@@ -8,7 +8,9 @@ import { live } from "../shared/live.js";
 import { navigate } from "../shared/router.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
-import { badge, card, empty, facts, figures, notice, pageHeader } from "../shared/widgets.js";
+import {
+  badge, card, codeBlock, empty, facts, figures, notice, pageHeader,
+} from "../shared/widgets.js";
 import { controls, describeLimits } from "./controls.js";
 import { health, lastError } from "./health.js";
 import { liveList, pager } from "./listing.js";
@@ -19,6 +21,7 @@ const stateChoices = [
   ["failing", "Failing"],
   ["breaker", "Breaker open"],
   ["waiting", "Waiting"],
+  ["behind", "Falling behind"],
   ["paused", "Paused"],
 ];
 const sortChoices = [["", "All"], ["pending", "Most pending"]];
@@ -133,12 +136,27 @@ export async function destinationView({ query: { name }, signal }) {
   return (await live({ signal, load: () => loadDestination(name), render })).element;
 }
 
+/** Explains why a destination falls behind, with the command that ends it. */
+function remedy(behind) {
+  const limit = behind.limit_source === "default" ? "The server's default limit" : "Your limit";
+  return card({ title: "Raise the limit" },
+    h("p", {},
+      `${limit} of ${number(behind.limit)} at a time allows `,
+      `${number(behind.attempts_per_second)} attempts per second at ${duration(behind.latency_ms)} each, `,
+      `and ${number(behind.arrivals_per_second)} deliveries per second arrive. `,
+      `If the receiver can handle more, allow ${number(behind.suggested_parallelism)} `,
+      "concurrent attempts with Limit, or run:"),
+    codeBlock("Command", behind.command),
+    behind.needs_max_in_flight && h("p", {}, "That many also need a higher --max-in-flight on the server."));
+}
+
 function details(destination, refresh) {
   const [tone, title, reason] = health(destination);
   const { urls, pace, limit, p50_ms: p50, last_error: error } = destination;
   const inFlight = `${number(destination.in_flight)} in flight`;
   return [
     notice(tone, h("p", { class: "state" }, badge(tone, title), " ", reason)),
+    destination.behind && remedy(destination.behind),
     figures([
       { label: "Pending", value: number(destination.pending), note: inFlight },
       { label: "Attempts", value: throughput(destination), note: "in the last minute" },

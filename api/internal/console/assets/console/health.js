@@ -26,6 +26,9 @@ export function health(destination) {
     const until = time(destination.retry_after_until);
     return ["warn", "Waiting", ["The receiver asked for a pause until ", until, "."]];
   }
+  if (destination.behind) {
+    return ["warn", "Falling behind", "Its limit on concurrent attempts is too low."];
+  }
   if (waitingFor && waitingFor !== "due" && waitingFor !== "turn") {
     return ["warn", "Waiting", waitingReason(destination)];
   }

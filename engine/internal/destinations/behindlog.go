@@ -1,0 +1,61 @@
+package destinations
+
+import (
+	"cmp"
+	"log/slog"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/harepost/harepost/internal/quota"
+	"github.com/harepost/harepost/scheduler"
+)
+
+// A behindLog warns of the destinations that are behind, at a bounded rate.
+type behindLog struct {
+	all  *quota.Limiter[struct{}]
+	each *quota.Limiter[limitOfLane]
+}
+
+// A limitOfLane includes the limit, so that a raised limit that falls short is logged too.
+type limitOfLane struct {
+	lane  scheduler.LaneKey
+	limit int
+}
+
+func newBehindLog() behindLog {
+	return behindLog{
+		all:  quota.New[struct{}](quota.Rate{Burst: 10, Units: 1, Interval: time.Minute}),
+		each: quota.New[limitOfLane](quota.Rate{Burst: 1, Units: 1, Interval: time.Hour}),
+	}
+}
+
+// write logs the destinations whose turn it is. It begins with the busiest that have the default
+// limit, because a configured one may be meant to delay.
+func (l *behindLog) write(logger *slog.Logger, behind map[scheduler.LaneKey]*Behind, now time.Time) {
+	keys := slices.SortedFunc(maps.Keys(behind), func(x, y scheduler.LaneKey) int {
+		a, b := behind[x], behind[y]
+		return cmp.Or(cmp.Compare(a.LimitSource(), b.LimitSource()), cmp.Compare(b.Arrivals, a.Arrivals))
+	})
+	for _, k := range keys {
+		b := behind[k]
+		if l.all.Wait(struct{}{}, 1, now) > 0 {
+			return
+		}
+		if l.each.Take(limitOfLane{k, b.Limit}, 1, now) > 0 {
+			continue
+		}
+		l.all.Charge(struct{}{}, 1, now)
+		text := "a healthy destination falls behind because of --destination-concurrency: run the command, if the receiver can handle more"
+		if b.Configured {
+			text = "a healthy destination falls behind because of its own parallelism: run the command, unless that limit is intended"
+		}
+		if b.NeedsSlots {
+			text += "; also raise --max-in-flight"
+		}
+		logger.Warn(text, "account", b.account, "destination", b.name.String(), "limit", b.Limit,
+			"arrivals_per_second", math.Round(b.Arrivals*10)/10, "attempts_per_second", math.Round(b.Throughput*10)/10,
+			"latency", b.Latency.Round(time.Millisecond), "command", b.Command(true), "destinations_behind", len(behind))
+	}
+}
