@@ -6,8 +6,7 @@ import (
 )
 
 const (
-	ackWait     = time.Second // before the first look at a request's acknowledgements
-	ackInterval = 250 * time.Millisecond
+	ackWait = time.Second // before the first look at a request's acknowledgements
 
 	// ackSlack allows for the kernel's coarse clock, and for the end of the previous response.
 	ackSlack = 50 * time.Millisecond
@@ -68,7 +67,7 @@ func (w *ackWatch) check(s *socket) {
 	switch state, ok := s.acks(); {
 	case !ok, state.sinceLast+ackSlack < waited: // the peer is there
 	case state.timeouts < silentTimeouts:
-		w.timer.Reset(ackInterval)
+		w.timer.Reset(max(waited, ackWait) / 4) // a slow response costs few checks
 	default:
 		w.silent = true
 		s.SetLinger(0) // or the kernel would continue to send the request

@@ -69,9 +69,6 @@ func (c *conn) rest() {
 	// is moved.
 	c.deadline = time.Time{}
 	c.SetDeadline(c.deadline)
-	if c.tls != nil {
-		c.shrink()
-	}
 }
 
 // readBy sets the read deadline and leaves the write deadline unchanged.

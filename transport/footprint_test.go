@@ -79,21 +79,15 @@ func TestIdleConnectionsStayWithinTheirEstimate(t *testing.T) {
 	}
 }
 
-func TestShrinkFreesTLSBuffers(t *testing.T) {
+func TestLargeResponseRaisesTheEstimate(t *testing.T) {
 	ca := newAuthority(t)
-	tr := open(t, trust(ca))
-	body := strings.Repeat("x", 60<<10)
-	req := overTLS(to(receiver(t, secureWith(ca, responding(always(reply(200, body))))), "POST", "/", "{}"))
-	for i := range 3 {
-		if res := do(tr, req); res.Outcome != Delivered || res.Timing.Reused != (i > 0) {
-			t.Fatalf("%+v", res)
-		}
-		records, handshake, plaintext, ok := buffersOf(idleFor(t, tr, req, time.Second).tls)
-		if !ok {
-			t.Fatal("the fields of tls.Conn have changed")
-		}
-		if held := records.Cap() + handshake.Cap() + int(plaintext.Size()); held > smallBufferBytes {
-			t.Errorf("an idle connection holds %d bytes of buffers", held)
-		}
+	estimate := func(responseBytes int) int {
+		tr, body := open(t, trust(ca)), strings.Repeat("x", responseBytes)
+		req := overTLS(to(receiver(t, secureWith(ca, responding(always(reply(200, body))))), "POST", "/", "{}"))
+		do(tr, req)
+		return idleFor(t, tr, req, time.Second).bytes
+	}
+	if small, large := estimate(2), estimate(60<<10); large < small+4<<10 {
+		t.Errorf("%d bytes after a small response, %d after a large one", small, large)
 	}
 }

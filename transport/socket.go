@@ -26,6 +26,8 @@ type socket struct {
 	sent     int          // bytes written
 	received atomic.Int64 // bytes read, over TLS
 
+	largestRead int // the largest buffer that crypto/tls has passed to Read
+
 	// The arguments and results of receive, in fields so that a call
 	// allocates nothing.
 	receive  func(fd uintptr)
@@ -62,6 +64,7 @@ func (s *socket) Read(p []byte) (int, error) {
 		err = tcp.ErrWouldBlock
 	}
 	s.records.add(p[:n])
+	s.largestRead = max(s.largestRead, len(p))
 	s.received.Add(int64(n))
 	return n, err
 }
