@@ -23,7 +23,8 @@ import (
 //	       └─ at most 3 arrivals, and from a node only one for each term that it may have led
 //
 // Most sends begin and finish in one term, so their attempts may not be repeated at all. A checkpoint
-// precedes every fault.
+// precedes every fault. A node that is unplugged during an attempt misses the receiver's
+// acknowledgement, and may resend that request once.
 //
 // A server could evade this rule by recording late. But a worker appends an attempt's result before
 // it starts another attempt, and sends and results share one ordered log. Once a new send is
@@ -51,6 +52,13 @@ type checkpoint struct {
 	term    uint64            // highest term of any node, read after pending
 }
 
+// An unplugging is the moment at which a node lost its link to the receiver.
+type unplugging struct {
+	node  int
+	at    time.Duration
+	sends int // begun before it
+}
+
 // The statuses of pending deliveries.
 const (
 	statusQueued   = "queued" // no attempt is recorded
@@ -70,6 +78,13 @@ func (l *ledger) setLeader(node int, term uint64) {
 	} else {
 		l.window.elections++
 	}
+}
+
+// noteUnplugged records that a node has just been disconnected.
+func (l *ledger) noteUnplugged(node int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.unpluggings = append(l.unpluggings, unplugging{node, l.now(), l.sends.Sends()})
 }
 
 // leader returns the newest leadership. Its node is noNode before one was seen.
@@ -150,11 +165,21 @@ func (l *ledger) checkRepeatedLocked(number int, id uint64, arrivals []harness.A
 		return // the run was aborted before a checkpoint
 	}
 	recorded, first := l.checkpoints[i], l.firstTermLocked(number)
-	byNode := map[int]int{}
-	for earlier, a := range arrivals {
+	resends := map[int]int{} // allowed, by node
+	for _, u := range l.unpluggings {
+		if number < u.sends && u.at < recorded.began {
+			resends[u.node]++
+		}
+	}
+	byNode, made := map[int]int{}, 0
+	for _, a := range arrivals {
 		node := int(a.Node)
+		if byNode[node] > 0 && resends[node] > 0 {
+			resends[node]--
+			continue
+		}
 		byNode[node]++
-		if earlier >= l.termsLocked(noNode, first, recorded.term) || byNode[node] > l.termsLocked(node, first, recorded.term) {
+		if made++; made > l.termsLocked(noNode, first, recorded.term) || byNode[node] > l.termsLocked(node, first, recorded.term) {
 			l.sends.Problem("send %d, attempt %d, was repeated too often: it was sent in term %d or later and recorded by term %d, at the checkpoint of %.3f s; its arrivals are %+v",
 				number, a.Attempt, first, recorded.term, recorded.began.Seconds(), arrivals)
 			return

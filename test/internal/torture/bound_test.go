@@ -19,6 +19,7 @@ import (
 //	1@2          node 1 is seen as the leader of term 2
 //	pending@2    a checkpoint in term 2 finds the delivery pending
 //	finished@2   or finished
+//	unplug       node 0 is disconnected
 func TestRepeatsAreBoundedByTerms(t *testing.T) {
 	for name, test := range map[string]struct {
 		script  string
@@ -33,6 +34,10 @@ func TestRepeatsAreBoundedByTerms(t *testing.T) {
 		"twice, nodes unknown":               {"? pending@1 1@2 ? ? finished@2", false},
 		"only by the new leader":             {"1@2 1 1 finished@2", false},
 		"by a follower":                      {"0 1@2 2 finished@2", false},
+		"resent twice":                       {"0 unplug 0 0 finished@1", false},
+		"resent after its record":            {"0 finished@1 unplug 0", false},
+		"resent by another node":             {"unplug 1@2 1 1 finished@2", false},
+		"resent by an unplugged leader":      {"0 unplug 1@2 1 0 finished@2", true},
 		"in flight for long":                 {"0 pending@1 1@2 1 finished@2", true},
 		"made after the checkpoint":          {"pending@1 0 1@2 1 finished@2", true},
 		"accepted after the checkpoint":      {"finished@1 0 1@2 1 finished@2", true},
@@ -71,6 +76,8 @@ func playStep(l *ledger, number int, step string) {
 		l.addCheckpoint(checkpoint{l.now(), map[uint64]string{harness.HashID("a"): statusQueued}, term})
 	case what == "finished":
 		l.addCheckpoint(checkpoint{l.now(), nil, term})
+	case what == "unplug":
+		l.noteUnplugged(0)
 	case hasTerm:
 		l.setLeader(node, term)
 	default:

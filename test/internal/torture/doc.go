@@ -31,7 +31,7 @@
 //   - one idempotency key has one delivery, whichever node responded, however often;
 //   - nothing is received that was not sent, or that was refused;
 //   - attempts are repeated only by a new leader, and then only those that were in flight or
-//     not recorded: see bound.go;
+//     not recorded; an unplugged node may resend a request once: see bound.go;
 //   - a former leader starts no attempt: see late.go;
 //   - all nodes have applied the same index and return the same deliveries, and
 //     `harepost check` finds their data directories undamaged.

@@ -15,6 +15,7 @@ func (r *run) unplug(ctx context.Context, e *Event, n *node) error {
 	if err := r.cluster.net.disconnect(n.index); err != nil {
 		return err
 	}
+	r.ledger.noteUnplugged(n.index)
 	r.faultInjected()
 	if err := sleep(ctx, d); err != nil {
 		return err

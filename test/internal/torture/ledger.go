@@ -29,6 +29,7 @@ type ledger struct {
 	leaders     []leadership // in order
 	elections   int          // leader changes between events, the first leader included
 	checkpoints []checkpoint // in order
+	unpluggings []unplugging
 
 	window *window // the current event's window; nil between events
 }
