@@ -188,7 +188,7 @@ isolation: bench-black-holes bench-noisy-tenant bench-noisy-customer bench-outag
 
 BENCHFLAGS_black-holes := --restart
 BENCHFLAGS_noisy-customer := --separately
-.PHONY: isolation bench-black-holes bench-noisy-tenant bench-noisy-customer bench-outage bench-backlog bench-many-hosts bench-messages
+.PHONY: isolation bench-black-holes bench-noisy-tenant bench-noisy-customer bench-outage bench-backlog bench-many-hosts bench-messages bench-saas bench-https-hosts
 bench-black-holes: build ## a healthy host among 999 that never respond, also after a kill, BENCHFLAGS='--healthy-rate 200'
 bench-noisy-tenant: build ## ten accounts beside one at a hundred times their rate, BENCHFLAGS='--rounds 1'
 bench-noisy-customer: build ## messages and reads beside an abusive portal token, BENCHFLAGS='--rounds 1 --growth 0'
@@ -196,7 +196,9 @@ bench-outage: build ## a host fails and recovers with less capacity, BENCHFLAGS=
 bench-backlog: build ## ten million pending: memory, restart, kill -9 in the drain, BENCHFLAGS='--count 1000000'
 bench-many-hosts: build ## 100,000 host names, BENCHFLAGS='--hosts 10000 --https'
 bench-messages: build ## messages with keys and event ids, BENCHFLAGS=--aged for a store of 90 days
-bench-black-holes bench-noisy-tenant bench-noisy-customer bench-outage bench-backlog bench-many-hosts bench-messages:
+bench-saas: build ## the highest rate for 10,000 customers behind TLS, BENCHFLAGS='--rate 1000'
+bench-https-hosts: build ## CPU with 3,200 HTTPS hosts against one, BENCHFLAGS='--receivers closing'
+bench-black-holes bench-noisy-tenant bench-noisy-customer bench-outage bench-backlog bench-many-hosts bench-messages bench-saas bench-https-hosts:
 	@mkdir -p out
 	bin/harepost bench $(@:bench-%=%) --dir out --output out/$@.json --html out/$@.html $(BENCHFLAGS_$(@:bench-%=%)) $(BENCHFLAGS)
 

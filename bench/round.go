@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench/internal/child"
+	"github.com/harepost/harepost/bench/internal/clock"
 	"github.com/harepost/harepost/bench/internal/load"
 	"github.com/harepost/harepost/bench/internal/system"
 	"github.com/harepost/harepost/bench/internal/target"
@@ -28,6 +29,9 @@ type Plan struct {
 	Setup     func(context.Context, *Testbed) error // optional; runs before the load
 	profile   string                                // path of a CPU profile to take; empty: none
 
+	// Run, if not nil, takes over once the processes have started. It may call RunLoad several
+	// times, and then calls Finish. number is 0 in the round that takes a profile.
+	Run func(ctx context.Context, b *Measurement, number int) (report.Round, error)
 	// Companion, if not nil, prepares a second load. It runs after Setup.
 	Companion func(context.Context, *Testbed) (Companion, error)
 }
@@ -50,8 +54,10 @@ type Measurement struct {
 	companion Companion    // or nil
 	beside    report.Round // the companion's results
 
+	running      *child.Generator // of RunLoad
+	began        clock.Moment     // when it started
 	Generated    load.Result
-	generatorCPU time.Duration
+	GeneratorCPU time.Duration
 	Timeline     []report.Sample
 	Arrivals     target.Report
 
@@ -88,6 +94,9 @@ func (s *Session) measure(ctx context.Context, p Plan, number int) (r report.Rou
 	if err := st.Disk.Flush(); err != nil {
 		return r, err
 	}
+	if p.Run != nil {
+		return p.Run(ctx, &b, number)
+	}
 	watch := s.Progress.Watch(p, number)
 	if err := b.RunLoad(ctx, watch); err != nil {
 		return r, err
@@ -123,6 +132,7 @@ func (b *Measurement) RunLoad(ctx context.Context, notify func(report.Sample)) (
 	if err != nil {
 		return err
 	}
+	b.running, b.began = g, clock.Now()
 	length := b.Plan.Generator.Warmup + b.Plan.Generator.Duration
 	sampling := StartSampler(ctx, b.Testbed, length, g.Progress, notify)
 	defer func() { b.Timeline = sampling.Finish() }()
@@ -149,11 +159,22 @@ func (b *Measurement) RunLoad(ctx context.Context, notify func(report.Sample)) (
 	err = errors.Join(err, b.stopCompanion())
 	var loadErr error
 	b.Generated, loadErr = g.Wait()
-	b.generatorCPU = g.CPU
+	b.GeneratorCPU = g.CPU
 	if loadErr != nil {
 		err = loadErr // the cause of any other error
 	}
 	return errors.Join(err, <-profiled)
+}
+
+// StopLoad ends the load early, and reports true, if it is being measured and has been for at least
+// after. Only the notify of RunLoad may call it.
+func (b *Measurement) StopLoad(after time.Duration) bool {
+	p := b.running.Progress()
+	if !p.Measuring || p.At.Sub(b.began) < b.Plan.Generator.Warmup+after {
+		return false
+	}
+	b.running.Stop()
+	return true
 }
 
 // drain waits until all accepted sends have arrived or none has for DrainWait. It then waits for
@@ -208,8 +229,8 @@ func (b *Measurement) result(arrivals target.Report) report.Round {
 	if b.Plan.Receiver.TLSTargets > 0 {
 		b.Loaded.fillConnections(r.Values, b.Before)
 	}
-	if g.Attempted > 0 {
-		r.Values[report.GeneratorCPU] = float64(b.generatorCPU.Microseconds()) / float64(g.Attempted+g.Repeated)
+	if sends := g.Attempted - b.Plan.Generator.First; sends > 0 {
+		r.Values[report.GeneratorCPU] = float64(b.GeneratorCPU.Microseconds()) / float64(sends+g.Repeated)
 	}
 	if !b.Plan.Generator.Rate.IsZero() {
 		r.Values[report.GeneratorLateMax] = Millis(g.LateMax)
@@ -254,7 +275,7 @@ func (l Snapshot) fillConnections(values map[string]float64, before Snapshot) {
 	values[report.KeptShare] = 100 * (attempts - fresh - resumed) / attempts
 	values[report.ResumedShare] = 100 * resumed / attempts
 	values[report.NewShare] = 100 * fresh / attempts
-	values[report.ReceiverCPU] = float64((l.receiverCPU - before.receiverCPU).Microseconds()) / float64(max(l.Counts.Arrived-before.Counts.Arrived, 1))
+	values[report.ReceiverCPU] = float64((l.ReceiverCPU - before.ReceiverCPU).Microseconds()) / float64(max(l.Counts.Arrived-before.Counts.Arrived, 1))
 }
 
 // fillFromMetrics sets the values that come from the system's /metrics.

@@ -16,6 +16,7 @@ const (
 	// MaxSamples.
 	sampleEvery = 500 * time.Millisecond
 	MaxSamples  = 600
+	fewSamples  = 16 // see Testbed.fewSamples
 )
 
 // A Sampler records the timeline of a testbed under load.
@@ -37,9 +38,13 @@ type Sampler struct {
 func StartSampler(ctx context.Context, s *Testbed, length time.Duration, latest func() load.Progress, notify func(report.Sample)) *Sampler {
 	ctx, cancel := context.WithCancel(ctx)
 	r := &Sampler{testbed: s, progress: latest, notify: notify, stop: cancel, ended: make(chan struct{}), began: clock.Now()}
+	every := length / MaxSamples
+	if s.fewSamples {
+		every = length / fewSamples
+	}
 	go func() {
 		defer close(r.ended)
-		r.run(ctx, max(sampleEvery, length/MaxSamples))
+		r.run(ctx, max(sampleEvery, every))
 	}()
 	return r
 }

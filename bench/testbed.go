@@ -39,6 +39,8 @@ type Testbed struct {
 	Targets  []string // URLs of the receiver
 	// manyHosts makes the sampler count file descriptors, which is too costly to do always.
 	manyHosts bool
+	// fewSamples is set for loads so light that frequent scrapes would add to their cost.
+	fewSamples bool
 }
 
 // NewTestbed starts the processes. The caller must call Close.
@@ -53,6 +55,7 @@ func NewTestbed(ctx context.Context, o Options, want TestbedOptions) (s *Testbed
 			err = errors.Join(err, s.Close())
 		}
 	}()
+	s.fewSamples = len(want.Receiver.Sites) > 0
 	SetDefault(&want.Receiver.Run, s.Run)
 	SetDefault(&want.Receiver.Listen, o.ReceiverListen)
 	s.Run = want.Receiver.Run
@@ -64,7 +67,7 @@ func NewTestbed(ctx context.Context, o Options, want TestbedOptions) (s *Testbed
 	if o.ReceiverURL != "" && want.System == report.Server {
 		s.Targets = []string{o.ReceiverURL}
 	}
-	if ready.CA != "" {
+	if ready.CA != "" && want.Receiver.Authority == "" { // a saved authority is trusted already
 		if want.System == report.Server {
 			return s, errors.New("bench: the server of --url does not trust the receiver's certificate: use --receiver-url instead of --https")
 		}
@@ -178,7 +181,8 @@ type Snapshot struct {
 	Usage       system.Usage   // zero unless the benchmark started the system
 	Metrics     system.Metrics // nil if the system has no metrics
 	written     uint64         // by the disk
-	receiverCPU time.Duration
+	ReceiverCPU time.Duration
+	Machine     system.MachineCPU
 }
 
 // Snapshot reads all counters. do is child.DoCounts, or child.DoMeasure to also reset the
@@ -190,7 +194,10 @@ func (s *Testbed) Snapshot(ctx context.Context, do string) (l Snapshot, err erro
 	if l.Usage, err = s.System.Usage(); err != nil {
 		return l, err
 	}
-	if l.receiverCPU, err = system.CPUTime(s.Receiver.PID()); err != nil {
+	if l.ReceiverCPU, err = system.CPUTime(s.Receiver.PID()); err != nil {
+		return l, err
+	}
+	if l.Machine, err = system.ReadMachineCPU(); err != nil {
 		return l, err
 	}
 	if l.written, err = s.Disk.WrittenBytes(); err != nil {

@@ -54,6 +54,17 @@ func (s Sequences) CountMissing(other Sequences) (count uint64) {
 	return count
 }
 
+// Union returns the numbers that are in s or in other. It may change s.
+func (s Sequences) Union(other Sequences) Sequences {
+	for i, w := range other {
+		if i == len(s) {
+			s = append(s, 0)
+		}
+		s[i] |= w
+	}
+	return s
+}
+
 // CountFrom counts the numbers in s that are n or larger.
 func (s Sequences) CountFrom(n uint64) (count uint64) {
 	for i, w := range s {

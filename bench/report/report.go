@@ -204,6 +204,8 @@ const (
 	LookupRate       = "dns_questions_per_second"
 	Goroutines       = "goroutines"                  // in the system under test
 	Descriptors      = "file_descriptors"            // open in the system under test
+	HighestRate      = "highest_rate_per_second"     // that a search found
+	LateShare        = "late_percent"                // of the deliveries, by the scenario's deadline
 	KeptShare        = "kept_connections_percent"    // of the requests at an HTTPS receiver
 	ResumedShare     = "resumed_connections_percent" // the first on a connection that resumed a session
 	NewShare         = "new_connections_percent"     // the first after a full handshake
@@ -213,6 +215,7 @@ const (
 
 // Metrics lists all metrics in table order.
 var Metrics = []Metric{
+	{HighestRate, "highest rate/s", "", Higher, true},
 	{DeliveredRate, "delivered/s", "", Higher, true},
 	{AcceptedRate, "accepted/s", "", Higher, true},
 	{AttemptRate, "attempts/s", "", Neither, false},
@@ -242,6 +245,7 @@ var Metrics = []Metric{
 	{Strangers, "unknown requests", "", Lower, false},
 	{Pending, "pending", "", Neither, false},
 	{Open, "open connections", "", Neither, false},
+	{LateShare, "late", "%", Lower, false},
 	{KeptShare, "on kept connections", "%", Higher, false},
 	{ResumedShare, "on resumed connections", "%", Neither, false},
 	{NewShare, "on new connections", "%", Lower, false},

@@ -45,6 +45,10 @@ func TestScenariosRejectInvalidOptions(t *testing.T) {
 		}
 	}
 	check(&Batch{Options: smallOptions(t), Sizes: []int{0}}, "batch")
+	check(&HTTPSHosts{Receivers: []string{"rude"}}, `unknown kind "rude"`)
+	check(&SaaS{Options: smallOptions(t, report.Forwarder)}, `cannot measure the system "forwarder"`)
+	check(&SaaS{Options: bench.Options{URL: "http://127.0.0.1:8071/api/v1", Keys: []string{"k"}}}, "without a path")
+	check(&SaaS{Options: bench.Options{URL: "http://127.0.0.1:8071", Keys: []string{"k"}, ReceiverListen: "0.0.0.0"}}, "one IP address")
 	check(&Latency{Options: smallOptions(t, report.Direct)}, "engine")
 	check(&Latency{Options: smallOptions(t), Shares: []float64{0}}, "shares")
 	check(&Latency{Options: smallOptions(t), Saturation: -1}, "saturation")
@@ -98,7 +102,7 @@ func TestEveryScenarioHasValidDefaults(t *testing.T) {
 		for _, s := range []bench.Scenario{
 			&Throughput{}, &Batch{}, &Latency{}, &Payload{}, &DeadLetters{}, &RetryStorm{}, &BlackHoles{},
 			&NoisyTenant{}, &ManyHosts{}, &Outage{}, &Backlog{}, &Soak{}, &StoreSize{}, &Cluster{},
-			&FanOut{}, &Applications{}, &Restart{}, &NoisyCustomer{},
+			&FanOut{}, &Applications{}, &Restart{}, &NoisyCustomer{}, &HTTPSHosts{}, &SaaS{},
 		} {
 			s.Common().Quick = quick
 			if err := bench.Prepare(s); err != nil {

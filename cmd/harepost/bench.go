@@ -23,6 +23,7 @@ import (
 )
 
 type benchCmd struct {
+	SaaS          benchAgainstCmd[scenario.SaaS]          `cmd:"" name:"saas" help:"Find the highest rate at which messages reach ten thousand customers over HTTPS within a second."`
 	Throughput    benchAgainstCmd[scenario.Throughput]    `cmd:"" help:"Measure deliveries per second and their cost, compared with a forwarder that only syncs and one that stores nothing."`
 	Batch         benchAgainstCmd[scenario.Batch]         `cmd:"" help:"Compare the batch API with single sends and with the forwarders."`
 	Latency       benchAgainstCmd[scenario.Latency]       `cmd:"" help:"Measure latency at a fixed rate, and at rates up to and above saturation."`
@@ -43,6 +44,7 @@ type benchCmd struct {
 	Soak          benchScenarioCmd[scenario.Soak]         `cmd:"" help:"Run a mixed load for an hour and report the growth of resource use."`
 	StoreSize     benchScenarioCmd[scenario.StoreSize]    `cmd:"" help:"Compare a store of ten million finished deliveries with an empty one."`
 	Cluster       benchClusterCmd                         `cmd:"" help:"Compare three local nodes with one, and measure the failover time."`
+	CA            benchCACmd                              `cmd:"" name:"ca" help:"Write the certificate that a server must trust for bench saas --url."`
 	Compare       benchCompareCmd                         `cmd:"" help:"Show the significant changes between two reports."`
 	Stages        benchStagesCmd                          `cmd:"" help:"Break CPU profiles down by the stages of a delivery."`
 	Child         benchChildCmd                           `cmd:"" hidden:"" help:"Run a child process of a benchmark."`
@@ -61,7 +63,8 @@ func (c *benchScenarioCmd[S]) Run(sh *terminal.Shell) error {
 
 func runScenario(sh *terminal.Shell, s bench.Scenario) error {
 	o := s.Common()
-	if o.URL != "" && len(o.Keys) > 0 {
+	_, anyServer := s.(*scenario.SaaS) // it makes a check of its own, which Svix passes too
+	if o.URL != "" && len(o.Keys) > 0 && !anyServer {
 		if err := remote.RefuseOtherServer(sh.Ctx, o.URL, o.CA); err != nil {
 			return err
 		}
@@ -132,6 +135,19 @@ func (c *benchClusterCmd) Run(sh *terminal.Shell) error {
 		}
 	}
 	return runScenario(sh, &c.Scenario)
+}
+
+type benchCACmd struct {
+	File string `arg:"" optional:"" default:"harepost-bench-ca.pem" help:"PEM file to write. The keys go to FILE.key, and are reused if that exists."`
+}
+
+// Run writes the certificate.
+func (c *benchCACmd) Run(sh *terminal.Shell) error {
+	if err := scenario.SaveReceiverCA(c.File); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintf(sh.Out, "Wrote %s. Let only a test server trust it: anyone who can read %[1]s.key can imitate any host.\n", c.File)
+	return err
 }
 
 type benchCompareCmd struct {

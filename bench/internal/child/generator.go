@@ -90,6 +90,13 @@ func (g *Generator) WaitWarm() error { return g.until(g.warm) }
 // WaitMeasured waits until the measurement has ended.
 func (g *Generator) WaitMeasured() error { return g.until(g.measured) }
 
+// Stop asks the generator to end its load early. Wait still returns its result.
+func (g *Generator) Stop() {
+	g.Process.mu.Lock()
+	defer g.Process.mu.Unlock()
+	_ = g.Process.enc.Encode(Request{Do: DoStop}) // it may have exited
+}
+
 // Progress returns the generator's latest counts.
 func (g *Generator) Progress() load.Progress { return *g.latest.Load() }
 

@@ -40,6 +40,7 @@ const (
 	DoPublishTXT = "prove"   // calls Receiver.PublishTXT
 	DoRecent     = "recent"  // replies with Receiver.Recent
 	DoReport     = "report"  // replies with Receiver.Report
+	DoStop       = "stop"    // a generator ends its load early, without a reply
 	DoProfile    = "profile" // a forwarder writes a CPU profile, then replies with {}
 )
 

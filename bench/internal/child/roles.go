@@ -102,6 +102,12 @@ func (t pipe) generator(ctx context.Context) error {
 	if err := t.dec.Decode(&o); err != nil {
 		return err
 	}
+	stop := make(chan struct{})
+	o.Stop = stop
+	go func() { // exits when the parent closes the pipe, or with the process
+		defer close(stop)
+		_ = t.dec.Decode(new(Request)) // DoStop, or the parent is gone
+	}()
 	var writeErr error
 	g, err := load.Generate(ctx, o, func(latest load.Progress) {
 		writeErr = errors.Join(writeErr, t.enc.Encode(generatorMessage{Progress: &latest}))

@@ -10,6 +10,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -61,6 +62,7 @@ func Generate(ctx context.Context, o Options, notify func(Progress)) (Result, er
 		stop:     make(chan struct{}),
 		abort:    make(chan struct{}),
 	}
+	l.next.Store(o.First)
 	if l.roots, err = CertPool(o.CA); err != nil {
 		return Result{}, err
 	}
@@ -88,6 +90,9 @@ func Generate(ctx context.Context, o Options, notify func(Progress)) (Result, er
 		close(ended)
 	}()
 	measured := l.runPhases(ctx, senders, notify, ended)
+	if isClosed(o.Stop) {
+		endNow()
+	}
 	<-ended
 	endNow()
 	pacing.Wait()
@@ -112,7 +117,7 @@ func (l *generator) startPacer(began clock.Moment) *sync.WaitGroup {
 	l.due = make(chan clock.Moment, backlogRequests)
 	l.measureFrom = began + clock.Moment(o.Warmup)
 	l.giveUp = l.measureFrom + clock.Moment(o.Duration+ResponseWait)
-	s := newSchedule(o.Rate, o.Warmup, o.Duration, l.sendsPerRequest(), o.Poisson, o.Seed)
+	s := newSchedule(o.Rate, o.Warmup, o.Duration, l.meanSends(), o.Poisson, o.Seed)
 	pacing.Go(func() { pace(s, began, l.due, l.abort) })
 	return pacing
 }
@@ -134,7 +139,7 @@ func (l *generator) connect(ctx context.Context) ([]*sender, error) {
 }
 
 // runPhases times the warm-up and the measurement, stops the load and returns the measured time. It
-// returns early if all senders have exited or ctx is done.
+// returns early if all senders have exited, the load is stopped or ctx is done.
 func (l *generator) runPhases(ctx context.Context, senders []*sender, notify func(Progress), ended <-chan struct{}) time.Duration {
 	defer func() {
 		l.stopping.Store(true)
@@ -171,6 +176,8 @@ func (l *generator) phase(ctx context.Context, d time.Duration, senders []*sende
 			return true
 		case <-ticker.C:
 			notify(l.progress(senders))
+		case <-l.options.Stop:
+			return false
 		case <-ended:
 			return false
 		case <-ctx.Done():
@@ -195,7 +202,7 @@ func (l *generator) nextDue() (due clock.Moment, waited, ok bool) {
 		if !ok || clock.Now() < l.giveUp && !isClosed(l.abort) {
 			return due, waited, ok
 		}
-		l.unsent.Add(uint64(l.sendsPerRequest()))
+		l.unsent.Add(uint64(math.Round(l.meanSends())))
 	}
 }
 
@@ -222,12 +229,38 @@ func (l *generator) isMeasured(due clock.Moment) bool {
 	return due >= l.measureFrom
 }
 
-// sendsPerRequest returns the number of sends in a request.
-func (l *generator) sendsPerRequest() int {
-	if l.options.Applications > 0 {
+// sendsFrom returns the number of sends in the request that begins with a sequence number.
+func (l *generator) sendsFrom(first uint32) int {
+	switch {
+	case l.options.Population != nil:
+		return l.writer.zipf.Endpoints(l.writer.zipf.application(first))
+	case l.options.Applications > 0:
 		return len(l.options.Targets)
 	}
 	return max(l.options.Batch, 1)
+}
+
+// meanSends returns the mean number of sends in a request.
+func (l *generator) meanSends() float64 {
+	if l.options.Population != nil {
+		return l.writer.zipf.fanOut
+	}
+	return float64(l.sendsFrom(0))
+}
+
+// takeSequences reserves the sequence numbers of a request. Their count depends only on the first,
+// so the requests are the same in whatever order the senders come.
+func (l *generator) takeSequences() (first uint32, count int, err error) {
+	for {
+		next := l.next.Load()
+		count = l.sendsFrom(uint32(next))
+		if next+uint64(count) > mark.MaxSends {
+			return 0, 0, fmt.Errorf("bench: more than %d sends in one round", mark.MaxSends)
+		}
+		if l.next.CompareAndSwap(next, next+uint64(count)) {
+			return uint32(next), count, nil
+		}
+	}
 }
 
 // digits returns a precision that keeps the histograms of all connections near 100 MB.
@@ -239,7 +272,7 @@ func (l *generator) digits() int {
 }
 
 func (l *generator) progress(senders []*sender) Progress {
-	p := Progress{At: clock.Now(), Measuring: l.measuring.Load(), Attempted: min(l.next.Load(), mark.MaxSends)}
+	p := Progress{At: clock.Now(), Measuring: l.measuring.Load(), Attempted: l.next.Load()}
 	for _, s := range senders {
 		p.Accepted += s.accepted.Load()
 		p.Refused += s.refused.Load()
@@ -252,6 +285,7 @@ func (l *generator) result(senders []*sender, began clock.Moment, measured time.
 	p := l.progress(senders)
 	g := Result{
 		Attempted: p.Attempted, Accepted: p.Accepted, Refused: p.Refused, Failed: p.Failed,
+		FirstMeasured: p.Attempted,
 		Unsent:        l.unsent.Load(),
 		MeasuredTime:  measured,
 		Began:         began,
@@ -260,6 +294,7 @@ func (l *generator) result(senders []*sender, began clock.Moment, measured time.
 	all := histogram.New(3)
 	for _, s := range senders {
 		g.MeasuredAccepted += s.measured
+		g.FirstMeasured = min(g.FirstMeasured, s.firstMeasured)
 		g.PayloadBytes += s.payload
 		g.Repeated += s.repeated
 		g.Unadvised += s.unadvised

@@ -48,6 +48,8 @@ type Options struct {
 	// account; see CreateApplications. A message counts as one send for each target, and its mark
 	// has the first of their sequence numbers.
 	Applications int `json:"applications,omitempty"`
+	// Population, if not nil, is like Applications, and its endpoints replace Targets.
+	Population *Population `json:"population,omitempty"`
 	// EventIDs gives every message a random eventId.
 	EventIDs bool `json:"event_ids,omitempty"`
 	// WithContent has the response to a message repeat its payload.
@@ -57,7 +59,13 @@ type Options struct {
 	Duration time.Duration `json:"duration_ns"` // how long to measure
 	Run      uint32        `json:"run"`         // written into every mark
 	Seed     uint64        `json:"seed"`        // seeds the Poisson arrivals
+	// First is the first sequence number, so that one receiver can count several loads.
+	First uint64 `json:"first,omitempty"`
+	// Stop, when closed, ends the load early. Requests in flight finish, and those due count as unsent.
+	Stop <-chan struct{} `json:"-"`
 }
+
+func (o *Options) sendsMessages() bool { return o.Applications > 0 || o.Population != nil }
 
 const (
 	// ResponseWait bounds the wait for one response, and for an open loop's backlog at its end.
@@ -81,7 +89,7 @@ func (o Options) validate() error {
 		return fmt.Errorf("bench: generator: batches of %d, want 1 to 50,000", o.Batch)
 	case o.Direct && (o.Batch > 0 || o.Repeat > 0):
 		return errors.New("bench: generator: a direct POST has no batches and no idempotency keys")
-	case o.Applications > 0 && (o.Direct || o.Batch > 0):
+	case o.sendsMessages() && (o.Direct || o.Batch > 0):
 		return errors.New("bench: generator: messages cannot be posted directly or in batches")
 	case o.OrderingKeys < 0:
 		return fmt.Errorf("bench: generator: %d ordering keys, want 0 or more", o.OrderingKeys)
@@ -108,13 +116,15 @@ func CertPool(ca string) (*x509.CertPool, error) {
 
 // Result holds the totals of a finished load.
 type Result struct {
-	// Attempted is the number of distinct sends. Their sequence numbers start at 0.
+	// Attempted is the end of the sequence numbers used: the distinct sends, plus Options.First.
 	Attempted uint64 `json:"attempted"`
-	Accepted  uint64 `json:"accepted"`  // distinct sends that got a 202
-	Refused   uint64 `json:"refused"`   // got a 429 or 503
-	Unadvised uint64 `json:"unadvised"` // refused without a Retry-After
-	Failed    uint64 `json:"failed"`    // got any other response, or none
-	Repeated  uint64 `json:"repeated"`  // repeated deliberately
+	// FirstMeasured is the sequence number of the first send after the warm-up, or else Attempted.
+	FirstMeasured uint64 `json:"first_measured"`
+	Accepted      uint64 `json:"accepted"`  // distinct sends that got a 202
+	Refused       uint64 `json:"refused"`   // got a 429 or 503
+	Unadvised     uint64 `json:"unadvised"` // refused without a Retry-After
+	Failed        uint64 `json:"failed"`    // got any other response, or none
+	Repeated      uint64 `json:"repeated"`  // repeated deliberately
 	// Unsent counts the sends that were due but never got a free connection.
 	Unsent uint64 `json:"unsent"`
 	// FirstFailure is the error of the first failed request.

@@ -106,8 +106,8 @@ type schedule struct {
 }
 
 // newSchedule returns a schedule that warms up at the first rate. seed drives Poisson arrivals.
-func newSchedule(r Rate, warmup, duration time.Duration, each int, poisson bool, seed uint64) *schedule {
-	s := &schedule{each: float64(each)}
+func newSchedule(r Rate, warmup, duration time.Duration, each float64, poisson bool, seed uint64) *schedule {
+	s := &schedule{each: each}
 	if warmup > 0 {
 		s.slopes = append(s.slopes, slope{warmup.Seconds(), r.steps[0], r.steps[0]})
 	}

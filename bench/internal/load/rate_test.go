@@ -112,7 +112,7 @@ func TestScheduleStaysWithinDuration(t *testing.T) {
 		}
 		warmup := time.Duration(rapid.IntRange(0, 1000).Draw(t, "warm-up, ms")) * time.Millisecond
 		duration := time.Duration(rapid.IntRange(1, 2000).Draw(t, "duration, ms")) * time.Millisecond
-		s := newSchedule(r, warmup, duration, rapid.IntRange(1, 10).Draw(t, "each"), rapid.Bool().Draw(t, "Poisson"), rapid.Uint64().Draw(t, "seed"))
+		s := newSchedule(r, warmup, duration, rapid.Float64Range(1, 10).Draw(t, "each"), rapid.Bool().Draw(t, "Poisson"), rapid.Uint64().Draw(t, "seed"))
 		for _, at := range momentsOf(t, s) {
 			if at < 0 || at > warmup+duration+time.Microsecond {
 				t.Fatalf("a send is due at %s of %s", at, warmup+duration)

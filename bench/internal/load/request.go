@@ -12,6 +12,7 @@ import (
 // A requestWriter builds requests from precomputed parts. All senders share it.
 type requestWriter struct {
 	options Options
+	zipf    *zipf    // nil without a Population
 	heads   [][]byte // headers up to the content length; per account, or per target if direct
 	targets [][]byte // start of a send: `{"target":"…","body":`
 	tail    []byte   // end of a send, after its keys
@@ -21,10 +22,13 @@ type requestWriter struct {
 const headerSpace = 1 << 10
 
 // maxVariableHeaderBytes bounds the part of a header that is not precomputed.
-const maxVariableHeaderBytes = 160
+const maxVariableHeaderBytes = 192
 
 func newRequestWriter(o Options) (*requestWriter, error) {
 	w := &requestWriter{options: o}
+	if o.Population != nil {
+		w.zipf = newZipf(*o.Population)
+	}
 	for _, t := range o.Targets {
 		w.targets = append(w.targets, []byte(`{"target":`+strconv.Quote(t)+`,"body":`))
 	}
@@ -88,7 +92,7 @@ func (w *requestWriter) write(b []byte, first uint32, count int, due clock.Momen
 	case w.options.Direct:
 		payload = w.options.Payload.of(first)
 		b = mark.AppendPayload(b, payload, m)
-	case w.options.Applications > 0:
+	case w.options.sendsMessages():
 		payload = w.options.Payload.of(first)
 		b = w.appendMessageBody(b, m, payload)
 		head = w.appendMessageHead(b[:0], m) // moved into place below

@@ -2,10 +2,10 @@ package load
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httputil"
 	"strconv"
 
 	"github.com/harepost/harepost/bench/internal/jsonscan"
@@ -46,7 +46,11 @@ func readResponse(conn io.Reader, buffer []byte) (response, []byte, error) {
 				return response{closing: true}, buffer, fmt.Errorf("response header exceeds %d bytes", maxHeaderBytes)
 			}
 		}
-		if head >= 0 && have >= head+length {
+		if head >= 0 && length == chunked {
+			if a.body, err = dechunk(buffer[head:have]); err != io.ErrUnexpectedEOF {
+				return a, buffer, err
+			}
+		} else if head >= 0 && have >= head+length {
 			if have > head+length {
 				return response{closing: true}, buffer, fmt.Errorf("%d unexpected bytes after the response", have-head-length)
 			}
@@ -60,6 +64,17 @@ func readResponse(conn io.Reader, buffer []byte) (response, []byte, error) {
 			buffer = append(buffer, make([]byte, len(buffer))...)
 		}
 	}
+}
+
+// chunked is the length of a body that comes in chunks, as it may from a proxy.
+const chunked = -1
+
+// dechunk decodes a chunked body without trailers. It returns io.ErrUnexpectedEOF for a part of one.
+func dechunk(chunks []byte) ([]byte, error) {
+	if !bytes.HasSuffix(chunks, []byte("0\r\n\r\n")) {
+		return nil, io.ErrUnexpectedEOF
+	}
+	return io.ReadAll(httputil.NewChunkedReader(bytes.NewReader(chunks)))
 }
 
 // parseHead parses the status line and the header fields, and returns the length of the body.
@@ -86,7 +101,7 @@ func parseHead(head []byte) (a response, length int, err error) {
 		case bytes.EqualFold(name, []byte("Retry-After")):
 			a.hasRetryAfter = len(value) > 0
 		case bytes.EqualFold(name, []byte("Transfer-Encoding")):
-			return broken, 0, errors.New("the generator does not support chunked responses")
+			length = chunked
 		}
 	}
 	return a, length, nil

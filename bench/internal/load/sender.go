@@ -32,9 +32,10 @@ type sender struct {
 	sent            bool   // the request was accepted and may be repeated
 	readBuffer      []byte // read buffer
 
-	latency *hdrhistogram.Histogram
-	lateMax time.Duration
-	draws   uint32 // counter that seeds the decision to repeat
+	latency       *hdrhistogram.Histogram
+	lateMax       time.Duration
+	firstMeasured uint64 // see Result
+	draws         uint32 // counter that seeds the decision to repeat
 
 	// The atomic counters are read for progress reports while the load runs.
 	accepted, refused, failed atomic.Uint64
@@ -48,12 +49,13 @@ type sender struct {
 
 func newSender(l *generator, number int) *sender {
 	s := &sender{
-		gen:        l,
-		target:     number % len(l.options.Targets),
-		url:        l.options.URL,
-		readBuffer: make([]byte, 4<<10),
-		latency:    histogram.New(l.digits()),
-		draws:      uint32(number) << 20,
+		gen:           l,
+		target:        number % len(l.options.Targets),
+		url:           l.options.URL,
+		readBuffer:    make([]byte, 4<<10),
+		latency:       histogram.New(l.digits()),
+		firstMeasured: mark.MaxSends,
+		draws:         uint32(number) << 20,
 	}
 	if l.options.Direct {
 		s.url = l.options.Targets[s.target]
@@ -175,17 +177,19 @@ func (s *sender) pause() {
 func (s *sender) buildRequest(due clock.Moment) error {
 	if s.sent && s.gen.options.Repeat > 0 {
 		if s.draws++; fraction(s.draws) < s.gen.options.Repeat {
-			s.repeated += uint64(s.gen.sendsPerRequest())
+			s.repeated += uint64(s.gen.sendsFrom(s.first))
 			return nil
 		}
 	}
 	s.sent = false
-	each := s.gen.sendsPerRequest()
-	first := s.gen.next.Add(uint64(each)) - uint64(each)
-	if first+uint64(each) > mark.MaxSends {
-		return fmt.Errorf("bench: more than %d sends in one round", mark.MaxSends)
+	first, each, err := s.gen.takeSequences()
+	if err != nil {
+		return err
 	}
-	s.first = uint32(first)
+	s.first = first
+	if s.gen.isMeasured(due) {
+		s.firstMeasured = min(s.firstMeasured, uint64(first))
+	}
 	s.request, s.buffer, s.payloadBytes = s.gen.writer.write(s.buffer, s.first, each, due, s.target)
 	return nil
 }
@@ -193,13 +197,13 @@ func (s *sender) buildRequest(due clock.Moment) error {
 // exchange sends the request, reads the response and counts it.
 func (s *sender) exchange(due clock.Moment) (response, error) {
 	if _, err := s.conn.Write(s.request); err != nil {
-		s.fail(s.gen.sendsPerRequest(), err)
+		s.fail(s.gen.sendsFrom(s.first), err)
 		return response{closing: true}, err
 	}
 	a, buffer, err := readResponse(s.conn, s.readBuffer)
 	s.readBuffer = buffer
 	if err != nil {
-		s.fail(s.gen.sendsPerRequest(), err)
+		s.fail(s.gen.sendsFrom(s.first), err)
 		return a, err
 	}
 	at := clock.Now()
@@ -217,7 +221,7 @@ func (s *sender) exchange(due clock.Moment) (response, error) {
 
 // count updates the counters for a response and returns the number of accepted sends.
 func (s *sender) count(a response) (accepted int) {
-	each := s.gen.sendsPerRequest()
+	each := s.gen.sendsFrom(s.first)
 	taken := a.status == http.StatusAccepted || s.gen.options.Direct && a.status == http.StatusOK
 	switch {
 	case taken && s.gen.options.Batch > 0:
@@ -246,7 +250,7 @@ func (s *sender) accept(sequence uint32, payload int) {
 }
 
 func (s *sender) countBatch(a response) (accepted int) {
-	each := s.gen.sendsPerRequest()
+	each := s.gen.sendsFrom(s.first)
 	seen := 0
 	err := eachResult(a.body, func(i, status int) {
 		seen++

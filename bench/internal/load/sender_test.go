@@ -48,17 +48,19 @@ func generate(t *testing.T, addr string) (Result, error) {
 }
 
 func TestGeneratorReadsFragmentedResponse(t *testing.T) {
-	addr := serveRaw(t, func(c net.Conn) error {
-		for _, b := range []byte("HTTP/1.1 202 Accepted\r\ncontent-length: 3\r\n\r\nabc") {
-			if _, err := c.Write([]byte{b}); err != nil {
-				return err
+	for _, rest := range []string{"content-length: 3\r\n\r\nabc", "Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n"} {
+		addr := serveRaw(t, func(c net.Conn) error {
+			for _, b := range []byte("HTTP/1.1 202 Accepted\r\n" + rest) {
+				if _, err := c.Write([]byte{b}); err != nil {
+					return err
+				}
 			}
+			return nil
+		})
+		g, err := generate(t, addr)
+		if err != nil || g.Accepted == 0 || g.Accepted != g.Attempted || g.Failed != 0 {
+			t.Errorf("%q: %d of %d accepted, %d failed (%s), %v", rest, g.Accepted, g.Attempted, g.Failed, g.FirstFailure, err)
 		}
-		return nil
-	})
-	g, err := generate(t, addr)
-	if err != nil || g.Accepted == 0 || g.Accepted != g.Attempted || g.Failed != 0 {
-		t.Errorf("%d of %d accepted, %d failed (%s), %v", g.Accepted, g.Attempted, g.Failed, g.FirstFailure, err)
 	}
 }
 
@@ -105,7 +107,7 @@ func TestMalformedResponsesStopTheLoad(t *testing.T) {
 	check("HTTP/1.0 202 Accepted\r\n\r\n", "not an HTTP/1.1 response")
 	check("HTTP/1.1 2x2 Accepted\r\n\r\n", "status")
 	check("HTTP/1.1 202 Accepted\r\nContent-Length: -1\r\n\r\n", "length")
-	check("HTTP/1.1 202 Accepted\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", "chunked")
+	check("HTTP/1.1 202 Accepted\r\nTransfer-Encoding: chunked\r\n\r\nz\r\n0\r\n\r\n", "chunk")
 	check("HTTP/1.1 202 Accepted\r\n\r\nmore", "bytes after")
 	check("HTTP/1.1 202 Accepted\r\nX: "+strings.Repeat("x", maxHeaderBytes), "header exceeds")
 }

@@ -36,6 +36,9 @@ type System struct {
 	followers []int            // the followers' process ids
 	cluster   *harness.Cluster // nil for other systems
 
+	// NoMetrics is set for a server that may not be Harepost.
+	NoMetrics bool
+
 	// Profile, if not nil, writes a CPU profile of the next d to path.
 	Profile func(ctx context.Context, path string, d time.Duration) error
 	Stop    func() error
@@ -84,7 +87,7 @@ func (s *System) Settle(ctx context.Context, limit time.Duration) error {
 
 // Metrics scrapes /metrics. It returns nil if the system has none or an external server denies it.
 func (s *System) Metrics(ctx context.Context) (Metrics, error) {
-	if report.IsBaseline(s.Name) {
+	if report.IsBaseline(s.Name) || s.NoMetrics {
 		return nil, nil
 	}
 	p, err := scrape(ctx, s.URL)

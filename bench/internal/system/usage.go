@@ -47,6 +47,29 @@ func CPUTime(pid int) (time.Duration, error) {
 	return u.CPU, err
 }
 
+// MachineCPU holds the seconds that all CPUs have spent since the machine started.
+type MachineCPU struct{ Busy, Idle float64 }
+
+// ReadMachineCPU returns the current totals.
+func ReadMachineCPU() (MachineCPU, error) {
+	fs, err := procfs.NewDefaultFS()
+	var stat procfs.Stat
+	if err == nil {
+		stat, err = fs.Stat()
+	}
+	if err != nil {
+		return MachineCPU{}, fmt.Errorf("bench: read the machine's CPU time: %w", err)
+	}
+	c := stat.CPUTotal
+	return MachineCPU{c.User + c.Nice + c.System + c.IRQ + c.SoftIRQ + c.Steal, c.Idle + c.Iowait}, nil
+}
+
+// BusySince returns the share of the time since before in which the CPUs were not idle.
+func (m MachineCPU) BusySince(before MachineCPU) float64 {
+	busy := m.Busy - before.Busy
+	return busy / max(busy+m.Idle-before.Idle, clockTick.Seconds())
+}
+
 // DescriptorLimit returns the number of files that this process, and each that it starts, may open.
 func DescriptorLimit() (int, error) {
 	self, err := procfs.Self()

@@ -28,6 +28,7 @@ import (
 //	retry-after=N             the Retry-After of error responses, in seconds
 //	drip=N:20ms               a body of N bytes, with a pause before each
 //	capacity=500:STATUS|slow  requests above this rate get the status, or wait
+//	offset=N                  added to the sequence number, for the endpoints of one message
 //	group=N                   a label from 0 to 15, without effect
 //
 // HOW is a status from 400 to 599, hole (never respond), reset (reset the connection) or half
@@ -38,6 +39,7 @@ type behaviour struct {
 	fail       failure
 	first      firstFailures
 	retryAfter int // seconds; 0: no such header
+	offset     int
 	drip       drip
 	capacity   *capacity // nil: no bound
 }
@@ -73,6 +75,7 @@ const (
 // Limits of the values in a behaviour.
 const (
 	maxGroups     = 16
+	maxOffset     = 1023
 	maxDripBytes  = 64 << 10
 	maxRetryAfter = 24 * 60 * 60
 	// maxFirstFailures must stay below 255, where the attempt counters saturate.
@@ -126,6 +129,8 @@ func (b *behaviour) set(name, value string) (err error) {
 	switch name {
 	case "group":
 		_, err = parseInt(value, 0, maxGroups-1)
+	case "offset":
+		b.offset, err = parseInt(value, 0, maxOffset)
 	case "delay":
 		b.delay, err = parseDelay(value)
 	case "fail":

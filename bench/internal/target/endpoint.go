@@ -23,8 +23,8 @@ type endpoint struct {
 	addr    netip.AddrPort
 	reserve int // a bound socket that never listens; see newEndpoint
 	// override, if not nil, replaces the behaviour in the request path.
-	override  atomic.Pointer[behaviour]
-	exhausted atomic.Uint64 // see Counters
+	override            atomic.Pointer[behaviour]
+	accepted, exhausted atomic.Uint64 // see Counters
 
 	mu       sync.Mutex
 	changed  sync.Cond    // listener or closed has changed
@@ -179,6 +179,7 @@ func (d *endpoint) admit(l net.Listener, c *net.TCPConn) (net.Conn, bool) {
 		return nil, false
 	}
 	d.conns[conn] = struct{}{}
+	d.accepted.Add(1)
 	return conn, true
 }
 

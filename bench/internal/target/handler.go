@@ -21,15 +21,20 @@ func (r *Receiver) handle(ctx *fasthttp.RequestCtx) {
 	if r.options.FanOut {
 		m.Sequence += uint32(conn.lane)
 	}
-	if !ok || m.Run != r.options.Run || m.Sequence >= mark.MaxSends {
-		r.strangers.Add(1)
-		return
-	}
 	b, err := r.behaviours.of(ctx.RequestURI())
 	if err != nil {
 		r.strangers.Add(1)
 		ctx.Error(err.Error(), fasthttp.StatusBadRequest)
 		return
+	}
+	m.Sequence += uint32(b.offset)
+	if !ok || m.Run != r.options.Run || m.Sequence >= mark.MaxSends {
+		r.strangers.Add(1)
+		return
+	}
+	if r.reach != nil {
+		r.reach.begin(m, conn.lane, clock.Now())
+		defer r.reach.end(conn.lane)
 	}
 	if ctx.ConnRequestNum() == 1 {
 		r.countConnection(ctx.TLSConnectionState())

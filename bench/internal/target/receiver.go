@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -42,6 +43,8 @@ type Options struct {
 	Sites []Site
 	// Authority is the key file of [SaveAuthority]. Default: a new authority.
 	Authority string
+	// Deadline, if set, makes the receiver record when first attempts come; see [Reach].
+	Deadline time.Duration
 	// Listen is the address[:port] of a single host. Default: 127.0.0.1 and a free port.
 	Listen string
 	// ParkedConns bounds the connections held by black holes; more are closed. Default: 16,384.
@@ -109,6 +112,7 @@ type Receiver struct {
 	behaviours     behaviours
 	seen           *harness.SequenceSet // sends that got a 200
 	numbers        arrivalNumbers
+	reach          *reachLog // nil without a Deadline
 	stats          *statistics
 	newest         []atomic.Uint32 // per destination: the highest sequence number seen, plus 1
 	strangers      atomic.Uint64   // payloads without a mark of this run
@@ -126,6 +130,12 @@ type Counters struct {
 	// resumed TLS session. All other attempts came on a kept connection.
 	New     uint64 `json:"new"`
 	Resumed uint64 `json:"resumed"`
+	// Connections counts the connections accepted, also those without a request.
+	Connections uint64 `json:"connections"`
+	// Reached counts the sends that had an attempt. Late counts those since Measure whose first
+	// attempt missed the deadline. Both need Options.Deadline.
+	Reached uint64 `json:"reached"`
+	Late    uint64 `json:"late"`
 	// Exhausted counts the times that a connection had to wait for a file descriptor.
 	Exhausted uint64 `json:"exhausted"`
 }
@@ -137,6 +147,7 @@ type Report struct {
 	LastArrival clock.Moment        `json:"last_arrival"`
 	Latency     report.Distribution `json:"latency"`
 	Timeline    Timeline            `json:"timeline"`
+	Reach       *Reach              `json:"reach,omitempty"` // nil without Options.Deadline
 }
 
 // NewReceiver listens on free ports and serves until Close.
@@ -157,6 +168,9 @@ func NewReceiver(o Options) (*Receiver, error) {
 	}
 	r.http = loopback.NewHTTP("receiver", r.handle)
 	r.closing, r.interrupt = context.WithCancel(context.Background())
+	if o.Deadline > 0 {
+		r.reach = newReachLog(o.Deadline, len(r.newest))
+	}
 	if o.TLSTargets > 0 {
 		if r.sites, err = newSites(o, r.host); err != nil {
 			return nil, errors.Join(fmt.Errorf("bench: receiver: set up TLS: %w", err), r.Close())
@@ -272,7 +286,11 @@ func (r *Receiver) Counts() Counters {
 	c.New, c.Resumed = r.fresh.Load(), r.resumed.Load()
 	for _, d := range r.endpoints {
 		c.Open += d.openConns()
+		c.Connections += d.accepted.Load()
 		c.Exhausted += d.exhausted.Load()
+	}
+	if r.reach != nil {
+		c.Reached, c.Late = r.reach.reached.Load(), r.reach.late.Load()
 	}
 	if r.names != nil {
 		c.Lookups = uint64(r.names.Queries())
@@ -281,7 +299,12 @@ func (r *Receiver) Counts() Counters {
 }
 
 // Measure discards the latencies recorded during the warm-up.
-func (r *Receiver) Measure() { r.stats.each(func(s *shard) { s.latency.Reset() }) }
+func (r *Receiver) Measure() {
+	r.stats.each(func(s *shard) { s.latency.Reset() })
+	if r.reach != nil {
+		r.reach.reset()
+	}
+}
 
 // Recent returns the latencies since the last call by the same reader, 0 or 1. The reader's first
 // call starts the recording.
@@ -309,6 +332,9 @@ func (r *Receiver) Report() Report {
 		}
 	})
 	out.Latency = histogram.Summarize(all)
+	if r.reach != nil {
+		out.Reach = r.reach.report()
+	}
 	return out
 }
 

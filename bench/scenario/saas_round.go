@@ -1,0 +1,246 @@
+package scenario
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"sync/atomic"
+	"time"
+
+	"github.com/harepost/harepost/bench"
+	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/bench/internal/child"
+	"github.com/harepost/harepost/bench/internal/clock"
+	"github.com/harepost/harepost/bench/internal/load"
+	"github.com/harepost/harepost/bench/internal/mark"
+	"github.com/harepost/harepost/bench/internal/target"
+	"github.com/harepost/harepost/bench/report"
+)
+
+// A saasRound takes one server through the saas scenario. All its trials share the server and the
+// receiver, and their sequence numbers follow each other, so a loss in any of them is found.
+type saasRound struct {
+	scenario    *SaaS
+	session     *bench.Session
+	measurement *bench.Measurement
+	number      int // 0 for the profile
+	population  load.Population
+
+	api       *load.SvixAPI
+	endpoints []int // see Population.FirstEndpoints
+	created   int   // applications that may exist
+
+	total        load.Result // Attempted, Accepted, AcceptedMarks and PayloadBytes of all loads
+	last, failed trial       // the latest trial, and the latest that failed
+}
+
+func (r *saasRound) run(ctx context.Context) (round report.Round, err error) {
+	st := r.measurement.Testbed
+	r.population.Prefix = fmt.Sprintf("bench-%08x-", st.Run)
+	r.endpoints = r.population.FirstEndpoints()
+	if r.api, err = load.NewSvixAPI(st.System.URL, st.System.Keys[0], string(st.Options.CA)); err != nil {
+		return round, err
+	}
+	defer r.api.Close()
+	if st.System.Name == report.Server {
+		st.System.NoMetrics = true
+		if err := r.api.Recognize(); err != nil {
+			return round, fmt.Errorf("the server at --url does not respond as Svix's API does, so the key was not sent: %w", err)
+		}
+		defer func() { err = errors.Join(err, r.removeApplications(context.WithoutCancel(ctx))) }()
+	}
+	firstRate, err := r.prepare(ctx)
+	if err != nil {
+		return round, err
+	}
+	highest, err := r.runTrials(ctx, firstRate)
+	if err != nil {
+		return round, err
+	}
+	return r.finish(ctx, highest)
+}
+
+// prepare creates the applications and sends each a message, so that no trial has a first contact,
+// as on a server that has run for a while. It returns the rate of those deliveries.
+func (r *saasRound) prepare(ctx context.Context) (rate float64, err error) {
+	if err := r.probe(ctx); err != nil {
+		return 0, err
+	}
+	count := r.population.Applications
+	r.session.Progress.Status("creating %d applications …", count)
+	if r.created, err = load.ForEach(ctx, 1, count, r.create); err != nil {
+		return 0, fmt.Errorf("create the applications: %w", err)
+	}
+	const batch = 250 // applications; the server has up to two batches to deliver
+	began := clock.Now()
+	for first := 1; first < count; first += batch {
+		r.session.Progress.Status("contacting each host: %d of %d", r.endpoints[first], r.endpoints[count])
+		if _, err := load.ForEach(ctx, first, min(first+batch, count), r.greet); err != nil {
+			return 0, fmt.Errorf("send a first message: %w", err)
+		}
+		want := uint64(r.endpoints[first])
+		if c, err := r.awaitReached(ctx, want, r.scenario.DrainWait); err != nil {
+			return 0, err
+		} else if c.Reached < want {
+			return 0, fmt.Errorf("only %d of the first %d hosts got their message: see the server's failed attempts", c.Reached, want)
+		}
+	}
+	hosts := uint64(r.endpoints[count])
+	accepted := harness.NewSequenceSet()
+	for sequence := range uint32(hosts) {
+		accepted.Add(sequence)
+	}
+	r.total = load.Result{Attempted: hosts, Accepted: hosts, AcceptedMarks: accepted.Export()}
+	_, err = r.awaitReached(ctx, hosts, r.scenario.DrainWait)
+	return bench.PerSecond(hosts, clock.Now().Sub(began)), err
+}
+
+// probe checks with the first application that the server reaches and trusts the receiver.
+func (r *saasRound) probe(ctx context.Context) error {
+	r.created = 1
+	if err := r.create(ctx, 0); err != nil {
+		return fmt.Errorf("create the first application, with the endpoint %s: %w", r.measurement.Testbed.Targets[0], err)
+	}
+	if err := r.greet(ctx, 0); err != nil {
+		return fmt.Errorf("send the first message: %w", err)
+	}
+	wait := r.scenario.DrainWait / 2
+	c, err := r.awaitReached(ctx, 1, wait)
+	if err != nil || c.Reached > 0 {
+		return err
+	}
+	advice := "the server did not connect: allow it to deliver to that address, or set --receiver-listen to one that it reaches"
+	switch {
+	case c.Strangers > 0:
+		advice = "the server changed the payload, which must arrive as it was sent"
+	case c.Connections > 0:
+		advice = "the server connected but sent no request: restart it so that it trusts the certificate authority in " + r.scenario.ReceiverCA
+	}
+	return fmt.Errorf("the first message did not arrive at %s within %s; %s", r.measurement.Testbed.Targets[0], wait, advice)
+}
+
+func (r *saasRound) create(ctx context.Context, app int) error {
+	var urls []string
+	for i, host := range r.measurement.Testbed.Targets[r.endpoints[app]:r.endpoints[app+1]] {
+		urls = append(urls, target.WithBehaviour(host, fmt.Sprintf("%s,offset=%d", saasBehaviour, i)))
+	}
+	return r.api.Create(ctx, r.population.UID(app), urls)
+}
+
+// greet sends an application its first message. Its sequence numbers are its endpoints' numbers.
+func (r *saasRound) greet(ctx context.Context, app int) error {
+	m := mark.Mark{Run: r.measurement.Testbed.Run, Sequence: uint32(r.endpoints[app]), SentAt: clock.Now()}
+	return r.api.Send(ctx, r.population.UID(app), m)
+}
+
+func (r *saasRound) removeApplications(ctx context.Context) error {
+	r.session.Progress.Line("removing %d applications from the server", r.created)
+	_, err := load.ForEach(ctx, 0, r.created, func(ctx context.Context, app int) error {
+		return r.api.Delete(ctx, r.population.UID(app))
+	})
+	if err != nil {
+		return fmt.Errorf("remove the applications whose uid begins with %s: %w", r.population.Prefix, err)
+	}
+	return nil
+}
+
+// awaitReached waits until want deliveries have had an attempt, or none has for patience.
+func (r *saasRound) awaitReached(ctx context.Context, want uint64, patience time.Duration) (c target.Counters, err error) {
+	progress := clock.Now()
+	err = poll(ctx, func() (bool, error) {
+		before := c.Reached
+		if c, err = r.measurement.Testbed.Counts(); c.Reached > before {
+			progress = c.At
+		}
+		return c.Reached >= want || c.At.Sub(progress) > patience, err
+	})
+	return c, err
+}
+
+// runTrials searches for the highest rate, unless the rate is given.
+func (r *saasRound) runTrials(ctx context.Context, firstRate float64) (highest float64, err error) {
+	a, p := r.scenario, r.measurement.Plan
+	rate := float64(a.Rate)
+	if rate == 0 && r.number == 0 {
+		rate = max(bench.MedianOf(r.session.Rounds(p.System, p.Load), metricOf(report.HighestRate)), minSearchRate)
+	}
+	if rate > 0 {
+		return 0, r.try(ctx, rate, *a.Warmup, a.Duration, false)
+	}
+	search := rateSearch{precision: bench.Sized(&a.Options, 1.5, 1.1), try: func(rate float64, long bool) (bool, error) {
+		part := bench.Sized(&a.Options, time.Duration(2), 8)
+		if long {
+			part = 1
+		}
+		err := r.try(ctx, rate, *a.Warmup/part, a.Duration/part, true)
+		return r.last.passed(), err
+	}}
+	return search.run(firstRate)
+}
+
+// try runs one trial, and waits until each of its deliveries has had an attempt.
+func (r *saasRound) try(ctx context.Context, rate float64, warmup, duration time.Duration, mayAbandon bool) error {
+	b := r.measurement
+	o := &b.Plan.Generator
+	o.Population, o.First, o.Rate, o.Warmup, o.Duration = &r.population, r.total.Attempted, load.ConstantRate(rate), warmup, duration
+	o.Connections = min(r.scenario.Connections, int(rate)/2+1) // so that none is idle for long
+	shown := b.Plan
+	shown.Load = report.Load{Axis: "rate", Value: rate, Unit: "/s"}
+	watch := r.session.Progress.Watch(shown, r.number)
+	var abandoned atomic.Bool
+	err := b.RunLoad(ctx, func(s report.Sample) {
+		watch(s)
+		// Counters.Late includes deliveries of the warm-up, hence the margin.
+		hopeless := 2 * rate * duration.Seconds() * maxLatePercent / 100
+		if c, err := b.Testbed.Counts(); err == nil && mayAbandon && float64(c.Late) > hopeless && b.StopLoad(saasDeadline) {
+			abandoned.Store(true)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	g := b.Generated
+	r.total.Attempted, r.total.AcceptedMarks = g.Attempted, r.total.AcceptedMarks.Union(g.AcceptedMarks)
+	r.total.Accepted += g.Accepted
+	r.total.PayloadBytes += g.PayloadBytes
+	if _, err := r.awaitReached(ctx, r.total.Accepted, 2*saasDeadline); err != nil {
+		return err
+	}
+	var arrivals target.Report
+	if err := b.Testbed.Receiver.Call(child.Request{Do: child.DoReport}, &arrivals); err != nil {
+		return err
+	}
+	r.last = newTrial(b, *arrivals.Reach, runtime.NumCPU())
+	r.last.abandoned = abandoned.Load()
+	verdict := "passed"
+	if !r.last.passed() {
+		r.failed, verdict = r.last, "failed: "+r.last.limit()
+	}
+	r.session.Progress.Line("%s at %.0f/s for %.0f s: %.2f %% late, %s", b.Plan.System, rate, g.MeasuredTime.Seconds(), r.last.latePercent, verdict)
+	return nil
+}
+
+// finish returns the round: the figures of the last trial, and the losses of all.
+func (r *saasRound) finish(ctx context.Context, highest float64) (report.Round, error) {
+	b := r.measurement
+	g := &b.Generated
+	g.Accepted, g.AcceptedMarks, g.PayloadBytes = r.total.Accepted, r.total.AcceptedMarks, r.total.PayloadBytes
+	round, err := b.Finish(ctx, r.number)
+	if err != nil || r.number == 0 {
+		return round, err
+	}
+	round.Latencies[bench.LatencyArrival] = r.last.reach.Latency
+	round.Values[report.LateShare] = r.last.latePercent
+	delete(round.Values, report.Reordered) // retries cause it
+	if _, ok := round.Values[report.PeakRSS]; ok {
+		round.Values[report.PeakRSS] = max(round.Values[report.RSS], maxOf(round.Timeline, report.RSS)) // without earlier trials
+	}
+	if r.scenario.Rate == 0 {
+		round.Values[report.HighestRate] = highest
+	}
+	if t := r.failed; t.rate > 0 {
+		r.session.AddNote("%s, round %d: at %.0f/s, %.1f %% were late: %s.", round.System, r.number, t.rate, t.latePercent, t.limit())
+	}
+	return round, nil
+}

@@ -1,0 +1,48 @@
+package e2e
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/harepost/harepost/bench/report"
+)
+
+func TestBenchSaaSComparesTwoBuilds(t *testing.T) {
+	t.Parallel()
+	r, numbers := runQuickScenario(t, "saas", "--applications=10", "--rate=40", "--against", copyOfProgram(t), "--warmup=100ms", "--duration=1s")
+	allArrived(t, wantRounds(t, r, 2)...)
+	for _, system := range []string{report.Engine, report.Against} {
+		sum := 0.0
+		for _, kind := range []string{"kept", "resumed", "new"} {
+			sum += numbers[system+": requests on a "+kind+" connection"]
+		}
+		if sum < 99.9 || sum > 100.1 {
+			t.Errorf("the connections of %s add up to %g %%: %v", system, sum, numbers)
+		}
+	}
+}
+
+func TestBenchSaaSMeasuresRunningServer(t *testing.T) {
+	t.Parallel()
+	ca := filepath.Join(t.TempDir(), "ca.pem")
+	if r := runProcess(t, nil, "bench", "ca", ca); r.Status != exitOK {
+		t.Fatalf("status %d\n%s", r.Status, r.Stderr)
+	}
+	s := startServer(t, "--dev", "--egress-ca", ca)
+	r, _ := runQuickScenario(t, "saas", "--applications=10", "--rate=40", "--warmup=100ms", "--duration=1s",
+		"--url", s.URL, "--api-key", s.devKey(), "--receiver-ca", ca)
+	allArrived(t, wantRounds(t, r, 1)...)
+	if left := newUser(t, s.URL, s.devKey()).output("apps", "list", "--json"); strings.Contains(left, "bench-") {
+		t.Errorf("applications are left: %s", left)
+	}
+}
+
+// A receiver that closes its connections and resumes no session never sees a resumed one.
+func TestBenchHTTPSHostsComparesWithWarmHost(t *testing.T) {
+	t.Parallel()
+	r, numbers := runQuickScenario(t, "https-hosts", "--hosts=20", "--every=500ms")
+	allArrived(t, wantRounds(t, r, 3)...)
+	wantFinding(t, numbers, "engine, closing: requests on a resumed connection", 0, 0)
+	wantFinding(t, numbers, "engine, keeping: requests on a kept connection", 0, 100)
+}
