@@ -22,7 +22,7 @@ import (
 // Svix's own server has. It is safe for concurrent use.
 type SvixAPI struct {
 	url, key string
-	client   *fasthttp.Client
+	client   *fasthttp.HostClient
 }
 
 // svixWorkers is the number of concurrent requests, enough to share a log's syncs.
@@ -32,9 +32,14 @@ const svixWorkers = 128
 // call Close.
 func NewSvixAPI(url, key, ca string) (*SvixAPI, error) {
 	roots, err := CertPool(ca)
-	return &SvixAPI{url: strings.TrimRight(url, "/"), key: key, client: &fasthttp.Client{
-		TLSConfig: &tls.Config{RootCAs: roots}, MaxIdleConnDuration: 2 * time.Second,
+	url = strings.TrimRight(url, "/")
+	scheme, host, _ := strings.Cut(url, "://")
+	isTLS := scheme == "https"
+	return &SvixAPI{url: url, key: key, client: &fasthttp.HostClient{
+		Addr: fasthttp.AddMissingPort(host, isTLS), IsTLS: isTLS, TLSConfig: &tls.Config{RootCAs: roots},
 		Dial: func(addr string) (net.Conn, error) { return net.DialTimeout("tcp", addr, ResponseWait) }, // with IPv6
+
+		MaxIdleConnDuration: 2 * time.Second, // before the server closes it
 	}}, err
 }
 
