@@ -52,6 +52,7 @@ var rules = []rule{
 	{Apply, "engine.(*committer).runApplier", ""},
 	{Apply, "engine.(*committer).startAccepted", ""},
 	{Apply, "engine/state.(*State).Apply", ""},
+	{Apply, "engine/state/internal/pebbledb.(*DB).drain", ""},
 
 	{Record, "engine/internal/dispatch.(*Dispatcher).record", ""},
 	{Schedule, "scheduler.", ""},

@@ -247,16 +247,12 @@ func (b *writeBatch) reportTurns(e *Entry) {
 	b.turns = b.turns[:0]
 }
 
-// keepBatchBuffer lets Pebble pool the buffer of a batch as large as two full log frames.
-// With its default of 1 MiB, each batch of large bodies grows a new buffer by doubling.
-var keepBatchBuffer = pebble.WithMaxRetainedSizeBytes(8 << 20)
-
 func (ap *applier) beginBatch() *writeBatch {
 	clear(ap.touched)
 	clear(ap.ordering.orders)
 	clear(ap.backlogs.changes)
 	ap.young.storedLow = 0
-	return &writeBatch{Batch: ap.db.NewBatch(keepBatchBuffer)}
+	return &writeBatch{Batch: ap.db.NewBatch()}
 }
 
 // commit writes the batch to Pebble together with the applied index.
@@ -267,9 +263,7 @@ func (ap *applier) commit(b *writeBatch) error {
 	if err := ap.writeBacklogs(b); err != nil {
 		return err
 	}
-	if err := ap.history.Flush(b.Batch); err != nil {
-		return err
-	}
+	ap.history.EndBatch()
 	pending := ap.pending.Load() + b.pending
 	m := meta{applied: ap.applied, low: ap.young.low(ap.applied + 1), pending: pending, ordered: ap.ordered, stamp: ap.stamp}
 	ap.buf = m.append(ap.buf[:0])

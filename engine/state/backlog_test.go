@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/account"
@@ -80,7 +79,7 @@ func TestBacklogsOfTheFirstVersionAreCounted(t *testing.T) {
 	row := meta{applied: s.Applied(), low: s.Low(), pending: s.Pending()}.append(nil)
 	row[0] = 1 // the format version
 	err := errors.Join(b.DeleteRange([]byte{keys.SpaceBacklog}, []byte{keys.SpaceBacklog + 1}, nil),
-		b.Set([]byte{keys.SpaceMeta}, row, nil), b.Commit(pebble.NoSync), s.Flush(), s.Close())
+		b.Set([]byte{keys.SpaceMeta}, row, nil), s.db.Write(b), s.Flush(), s.Close())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ import (
 func flushTable(t *testing.T, s *State, space byte) {
 	t.Helper()
 	for i := range byte(10) {
-		if err := s.db.Set([]byte{space, i}, []byte("value"), pebble.NoSync); err != nil {
+		if err := s.db.Update(func(b *pebble.Batch) error { return b.Set([]byte{space, i}, []byte("value"), nil) }); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -34,7 +34,7 @@ func damagedState(t *testing.T, percent uint64) (fs vfs.FS, file string) {
 	fs = vfs.NewMem()
 	s := openState(t, fs, Options{NoCompactions: true})
 	flushTable(t, s, keys.SpaceBody)
-	if err := s.db.Compact(t.Context(), []byte{keys.SpaceBody}, []byte{keys.SpaceBody + 1}, false); err != nil {
+	if err := s.db.Compact(t.Context(), []byte{keys.SpaceBody}, []byte{keys.SpaceBody + 1}); err != nil {
 		t.Fatal(err)
 	}
 	flushTable(t, s, keys.SpaceIdempotency)

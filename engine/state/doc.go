@@ -3,8 +3,8 @@
 // After [Open], feed it the log from [State.Low]: entries up to [State.Applied] with
 // [State.Rebuild], later entries with [State.Apply]. One goroutine, the applier, applies entries,
 // and any number may read. Besides Pebble's goroutines, the state runs one that calls
-// [Options.Durable], one that grants compactions, one that builds the filter for duplicates, and
-// one that drops finished bodies from the page cache.
+// [Options.Durable], one that commits buffered batches, one that grants compactions, one that
+// builds the filter for duplicates, and one that drops finished bodies from the page cache.
 //
 // # In-memory deliveries
 //

@@ -192,7 +192,7 @@ func (mw *messageWriter) noteQueued(b *writeBatch, w *delivery.Row, due int64, a
 		return err
 	}
 	d.Irregular = again
-	return mw.applier.history.List(d, w.Count > 0)
+	return mw.applier.history.List(b.Batch, d, w.Count > 0)
 }
 
 // cancelReasons are the errors that the history shows for a delivery that a command has canceled.

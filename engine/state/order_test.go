@@ -275,6 +275,7 @@ func TestMetaKeepsOrderNumber(t *testing.T) {
 func TestVerifyFindsInconsistentOrders(t *testing.T) {
 	k := Order{1, delivery.HashOrder("k")}
 	held := Order{1, delivery.HashOrder("held")}
+	var o *orderFixture
 	for name, damage := range map[string]func(b *pebble.Batch) error{
 		"an order is gone": func(b *pebble.Batch) error { return b.Delete(appendOrder(nil, keys.SpaceOrder, k), nil) },
 		"a turn is gone":   func(b *pebble.Batch) error { return b.Delete(appendTurn(nil, k, 2), nil) },
@@ -292,18 +293,18 @@ func TestVerifyFindsInconsistentOrders(t *testing.T) {
 			return b.Delete(appendOrder(nil, keys.SpaceOrder, held), nil)
 		},
 		"a turn is below the head's lower bound": func(b *pebble.Batch) error {
-			h, _, err := readOrderHead(b, k)
+			h, _, err := readOrderHead(o.state.db, k)
 			h.low = 3
 			return errors.Join(err, b.Set(appendOrder(nil, keys.SpaceOrder, k), h.append(nil), nil))
 		},
 	} {
-		o := newOrderFixture(t)
+		o = newOrderFixture(t)
 		o.send("k", false)
 		o.send("k", false)
 		o.end(o.send("held", false), 1, delivery.DeadLetter)
 		o.want("at first", o.queued(), delivery.MakeID(delivery.Sequence(epoch)+1, 7))
-		b := o.state.db.NewIndexedBatch()
-		if err := errors.Join(damage(b), b.Commit(pebble.NoSync)); err != nil {
+		b := o.state.db.NewBatch()
+		if err := errors.Join(damage(b), o.state.db.Write(b)); err != nil {
 			t.Fatal(err)
 		}
 		if r, err := o.state.Verify(); err != nil || len(r.Findings) == 0 {

@@ -49,7 +49,7 @@ func TestQueuedToReadsOneURL(t *testing.T) {
 		t.Fatal(err)
 	}
 	for n := 0; n < len(queueKeys); n += 2 {
-		if err := o.state.db.Set(queueKeys[n], nil, pebble.NoSync); err != nil {
+		if err := o.state.db.Update(func(b *pebble.Batch) error { return b.Set(queueKeys[n], nil, nil) }); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -78,7 +78,7 @@ func TestQueuedToReadsOneURL(t *testing.T) {
 	// Backwards, the bounds apply and a retry is skipped.
 	retry := all[31].Position
 	retry.Attempt = 2
-	if err := o.state.db.Set(appendQueue(nil, l, retry), nil, pebble.NoSync); err != nil {
+	if err := o.state.db.Update(func(b *pebble.Batch) error { return b.Set(appendQueue(nil, l, retry), nil, nil) }); err != nil {
 		t.Fatal(err)
 	}
 	var got, want []Queued

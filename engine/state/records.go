@@ -26,7 +26,7 @@ func (ap *applier) changeRecords(b *writeBatch, e *Entry) error {
 	}
 	e.Records = &c
 	ap.recordsUsed.Store(true)
-	return writeRecords(b, &c)
+	return writeRecords(b.Batch, &c)
 }
 
 // writeAttached writes the records that are attached to an applied command. No cache holds them.
@@ -34,13 +34,13 @@ func (ap *applier) writeAttached(b *writeBatch, e *Entry) error {
 	attached, err := command.ReadAttached(e.Command)
 	for i := 0; i < len(attached) && err == nil && !e.Ignored; i++ {
 		if ap.ownsRecords(attached[i].Account) {
-			err = writeRecords(b, &attached[i])
+			err = writeRecords(b.Batch, &attached[i])
 		}
 	}
 	return err
 }
 
-func writeRecords(w pebble.Writer, c *command.Records) (err error) {
+func writeRecords(w *pebble.Batch, c *command.Records) (err error) {
 	for _, change := range c.Changes {
 		switch key := keys.Record(c.Account, change.Key); change.Op {
 		case command.PutRecord:
@@ -163,7 +163,7 @@ func (s *State) RepairRecords() error {
 			if step(&r, key, value); err != nil {
 				return false, err
 			}
-			return true, writeRecords(s.db, &r.Changes)
+			return true, s.db.Update(func(b *pebble.Batch) error { return writeRecords(b, &r.Changes) })
 		})
 	}
 	for _, a := range append(s.dir.Accounts(), command.ServerAccount) {

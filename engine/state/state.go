@@ -151,7 +151,7 @@ func Open(dir string, o Options) (*State, error) {
 func (s *State) Close() error { return s.db.Close() }
 
 // Flush makes all entries durable that were applied before the call.
-func (s *State) Flush() error { return s.FlushContext(context.Background()) }
+func (s *State) Flush() error { return s.db.Flush() }
 
 // FlushContext is like Flush, but stops waiting when ctx is done. The flush itself continues. On a
 // full disk it lasts until space is freed.

@@ -285,7 +285,7 @@ func TestVerifyFindsInconsistencies(t *testing.T) {
 		s := openState(t, vfs.NewMem(), Options{YoungDeliveries: 1, YoungBytes: 1})
 		applyAll(t, s, h.rng, h.log, 30)
 		b := s.db.NewBatch()
-		if err := errors.Join(damage(b), b.Commit(pebble.NoSync)); err != nil {
+		if err := errors.Join(damage(b), s.db.Write(b)); err != nil {
 			t.Fatal(err)
 		}
 		if r, err := s.Verify(); err != nil || len(r.Findings) == 0 {
@@ -571,7 +571,7 @@ func TestFindPendingReportsMissingBody(t *testing.T) {
 		}
 		missing++
 		p := keys.Place{Account: account.ID(m.rec.Account), Status: delivery.Queued, ID: m.rec.ID}
-		if err := s.db.Delete(p.AppendBody(nil), pebble.NoSync); err != nil {
+		if err := s.db.Update(func(b *pebble.Batch) error { return b.Delete(p.AppendBody(nil), nil) }); err != nil {
 			t.Fatal(err)
 		}
 		if _, _, err := s.FindPending(p.Account, p.ID, 1); err == nil || errors.Is(err, ErrNotFound) {

@@ -28,7 +28,8 @@ func (ap *applier) upgradeViews() error {
 	b, rows := &writeBatch{Batch: ap.db.NewBatch()}, 0
 	defer func() { _ = b.Close() }() // it only returns the batch to its pool
 	flush := func() error {
-		err := errors.Join(ap.history.Flush(b.Batch), ap.filter.Commit(b.Batch), b.Close())
+		ap.history.EndBatch()
+		err := errors.Join(ap.filter.Commit(b.Batch), b.Close())
 		b, rows = &writeBatch{Batch: ap.db.NewBatch()}, 0
 		return err
 	}

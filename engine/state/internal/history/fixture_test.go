@@ -60,8 +60,8 @@ func (f *fixture) must(err error) {
 }
 
 func (f *fixture) commit() {
-	f.must(f.writer.Flush(f.batch))
-	f.must(f.batch.Commit(pebble.NoSync))
+	f.writer.EndBatch()
+	f.must(f.db.Write(f.batch))
 	f.must(f.batch.Close())
 	f.batch = f.db.NewBatch()
 }

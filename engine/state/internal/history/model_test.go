@@ -96,7 +96,7 @@ func (m *model) advance(p *pair) {
 	case n == 0, n == 2 && !d.Stored: // resend; eviction or replay
 		d.Stored, d.Irregular, p.pending, p.due = true, d.Irregular || n == 0 || !p.pending, true, m.now
 		m.must(m.writer.Hold(m.batch, d, m.now.UnixMilli()))
-		m.must(m.writer.List(d, p.made > 0))
+		m.must(m.writer.List(m.batch, d, p.made > 0))
 	case n == 1 && p.pending: // cancellation
 		m.must(m.writer.End(m.batch, d))
 		p.pending, d.Stored, p.due = false, false, time.Time{}

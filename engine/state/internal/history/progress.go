@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
@@ -39,7 +41,7 @@ func progressClasses(f *fanout.Filter) func(c byte) bool {
 // move sets the class of a delivery's message. was is its present class, if the delivery is regular.
 //
 // Without Delivery.Mirrored, several deliveries share the class, which then only rises.
-func (w *Writer) move(d *Delivery, was, next class) (err error) {
+func (w *Writer) move(b *pebble.Batch, d *Delivery, was, next class) (err error) {
 	w.setPlaces(d.App, d.Endpoint, d.Channels, d.EventType, d.Pooled)
 	e := entry{keys.SpaceProgressIndex, d.Account, 0, d.Message}
 	if d.Manual || d.Irregular {
@@ -53,12 +55,14 @@ func (w *Writer) move(d *Delivery, was, next class) (err error) {
 	if e.class = byte(was); was != absent {
 		for _, at := range w.places {
 			w.key = e.appendKey(w.key[:0], at)
-			w.sorted.delete(w.key)
+			if err := b.Delete(w.key, nil); err != nil {
+				return err
+			}
 		}
 	}
 	w.progress[destination{d.Account, d.Message, w.places[0].list}] = next
 	if e.class = byte(next); next != absent {
-		w.index(&e, nil)
+		return w.index(b, &e, nil)
 	}
 	return nil
 }

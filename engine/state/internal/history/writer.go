@@ -41,20 +41,10 @@ func (d *Delivery) appendKey(dst []byte, space byte, id delivery.ID) []byte {
 type Writer struct {
 	db *pebbledb.DB
 
-	// Changes of the current batch.
-	counts   map[counter]pebbledb.Counts
-	progress map[destination]class
-	sorted   sorter
+	progress map[destination]class // changes of the current batch
 
 	places     []place // of the current item; the first is in the list without a channel
 	key, value []byte  // scratch buffers
-}
-
-// A counter identifies the counts of an endpoint in one minute.
-type counter struct {
-	account account.ID
-	list    hash
-	start   int64 // Unix milliseconds
 }
 
 // A destination is a message at an endpoint.
@@ -66,37 +56,30 @@ type destination struct {
 
 // NewWriter returns a Writer for batches of db.
 func NewWriter(db *pebbledb.DB) Writer {
-	return Writer{db: db, counts: make(map[counter]pebbledb.Counts), progress: make(map[destination]class)}
+	return Writer{db: db, progress: make(map[destination]class)}
 }
 
-// Flush completes a batch. The batch must be committed before the Writer is used again.
-func (w *Writer) Flush(b *pebble.Batch) error {
-	for c, n := range w.counts {
-		w.key, w.value = appendCounterKey(w.key[:0], c.account, c.list, c.start), n.Append(w.value[:0])
-		if err := b.Merge(w.key, w.value, nil); err != nil {
-			return err
-		}
-	}
-	clear(w.counts)
-	clear(w.progress)
-	return w.sorted.flush(b)
-}
+// EndBatch ends a batch. The batch must be written before the Writer is used again.
+func (w *Writer) EndBatch() { clear(w.progress) }
 
 // PutMessage stores a new message.
 func (w *Writer) PutMessage(b *pebble.Batch, m *Message, payload []byte) error {
 	w.key, w.value = appendMessageKey(w.key[:0], keys.SpaceMessage, m.Account, m.ID), m.append(w.value[:0])
-	w.sorted.set(w.key, w.value)
+	if err := b.Set(w.key, w.value, nil); err != nil {
+		return err
+	}
 	w.key = m.appendPayloadKey(w.key[:0])
 	if err := b.Set(w.key, payload, nil); err != nil {
 		return err
 	}
 	if m.EventID != "" {
 		w.key = m.appendEventIDKey(w.key[:0])
-		w.sorted.set(w.key, m.ID[:])
+		if err := b.Set(w.key, m.ID[:], nil); err != nil {
+			return err
+		}
 	}
 	w.setPlaces(m.App, fanout.ID{}, m.Channels, m.EventType, m.Pooled)
-	w.index(&entry{keys.SpaceMessageIndex, m.Account, 0, m.ID}, nil)
-	return nil
+	return w.index(b, &entry{keys.SpaceMessageIndex, m.Account, 0, m.ID}, nil)
 }
 
 // PutAttempt stores an attempt and updates the delivery's hold. retrying means that the delivery is
@@ -116,11 +99,15 @@ func (w *Writer) PutAttempt(b *pebble.Batch, d *Delivery, url string, made *deli
 	}
 
 	w.setPlaces(d.App, d.Endpoint, d.Channels, d.EventType, d.Pooled)
-	w.index(&entry{keys.SpaceAttemptIndex, d.Account, at.class(), id}, d.Message[:])
-	c := counter{d.Account, w.places[0].list, id.UnixMilli() / minuteMillis * minuteMillis}
-	n := w.counts[c]
+	if err := w.index(b, &entry{keys.SpaceAttemptIndex, d.Account, at.class(), id}, d.Message[:]); err != nil {
+		return err
+	}
+	var n pebbledb.Counts
 	n[at.class()&attemptFailed]++
-	w.counts[c] = n
+	w.key, w.value = appendCounterKey(w.key[:0], d.Account, w.places[0].list, id.UnixMilli()), n.Append(w.value[:0])
+	if err := b.Merge(w.key, w.value, nil); err != nil {
+		return err
+	}
 
 	was := absent
 	if made.Number > 1 {
@@ -128,7 +115,7 @@ func (w *Writer) PutAttempt(b *pebble.Batch, d *Delivery, url string, made *deli
 	} else if d.Stored && d.Mirrored {
 		was = unattempted
 	}
-	if err := w.move(d, was, next); err != nil {
+	if err := w.move(b, d, was, next); err != nil {
 		return err
 	}
 	if retrying {
@@ -167,9 +154,8 @@ func newAttempt(d *Delivery, url string, made *delivery.Attempt) (at Attempt) {
 // putValues writes an attempt and its response.
 func (w *Writer) putValues(b *pebble.Batch, d *Delivery, id delivery.ID, at *Attempt) error {
 	w.key, w.value = d.appendKey(w.key[:0], keys.SpaceAttempt, id), at.append(w.value[:0])
-	w.sorted.set(w.key, w.value)
-	if !at.apart {
-		return nil
+	if err := b.Set(w.key, w.value, nil); err != nil || !at.apart {
+		return err
 	}
 	w.key[0] = keys.SpaceResponse
 	return b.Set(w.key, at.Response, nil)
@@ -183,7 +169,7 @@ func (w *Writer) Hold(b *pebble.Batch, d *Delivery, due int64) error {
 }
 
 // List lists a pending delivery in Pebble at its endpoint. attempted means that its row has attempts.
-func (w *Writer) List(d *Delivery, attempted bool) error {
+func (w *Writer) List(b *pebble.Batch, d *Delivery, attempted bool) error {
 	next := unattempted
 	if d.Irregular && !attempted {
 		was, err := w.findClass(d)
@@ -194,7 +180,7 @@ func (w *Writer) List(d *Delivery, attempted bool) error {
 	if attempted {
 		next = sending
 	}
-	return w.move(d, absent, next)
+	return w.move(b, d, absent, next)
 }
 
 // release removes a delivery's hold, if it has one.
@@ -216,11 +202,11 @@ func (w *Writer) End(b *pebble.Batch, d *Delivery) (err error) {
 	case err != nil:
 		return err
 	case d.Arrived:
-		return w.move(d, was, succeeded)
+		return w.move(b, d, was, succeeded)
 	case was == sending:
-		return w.move(d, was, failed)
+		return w.move(b, d, was, failed)
 	case was == unattempted:
-		return w.move(d, was, absent)
+		return w.move(b, d, was, absent)
 	}
 	return nil
 }
@@ -234,9 +220,12 @@ func (w *Writer) setPlaces(app, endpoint fanout.ID, channels []string, eventType
 }
 
 // index adds an entry at the current places.
-func (w *Writer) index(e *entry, value []byte) {
+func (w *Writer) index(b *pebble.Batch, e *entry, value []byte) error {
 	for _, at := range w.places {
 		w.key = e.appendKey(w.key[:0], at)
-		w.sorted.set(w.key, value)
+		if err := b.Set(w.key, value, nil); err != nil {
+			return err
+		}
 	}
+	return nil
 }

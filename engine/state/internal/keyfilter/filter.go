@@ -20,6 +20,7 @@ const maxPageBytes = 64 << 10
 // committed batch.
 type Source interface {
 	NewIter(*pebble.IterOptions) (*pebble.Iterator, error)
+	Write(*pebble.Batch) error
 }
 
 // A Filter knows which keys of some key spaces Pebble does not have. It is safe for concurrent use,
@@ -131,7 +132,7 @@ func (f *Filter) Commit(b *pebble.Batch) error {
 		f.beginCommit()
 		defer f.endCommit()
 	}
-	return b.Commit(pebble.NoSync)
+	return f.db.Write(b)
 }
 
 // readChanges sets f.changes. It copies the keys, because a commit may take the batch's memory.

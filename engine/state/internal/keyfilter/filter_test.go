@@ -179,7 +179,7 @@ func TestStoredKeyIsNeverAbsent(t *testing.T) {
 				must(t, f.readChanges(batch))
 				f.beginCommit()
 				stepBuild()
-				must(t, batch.Commit(pebble.NoSync))
+				must(t, f.pdb.Write(batch))
 				stepBuild()
 				f.endCommit()
 			}

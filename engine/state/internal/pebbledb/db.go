@@ -1,8 +1,9 @@
 // Package pebbledb opens and supervises the Pebble database that holds the state.
 //
-// It tunes Pebble for the state's key layout and handles errors in background work. A full disk is
-// retried and reported by [DB.NoSpace]. A damaged file fails only the reads that need it. Any other
-// persistent error is passed to Options.Failed.
+// It tunes Pebble for the state's key layout, sorts small batches into large ones (see [DB.Write]),
+// and handles errors in background work. A full disk is retried and reported by [DB.NoSpace]. A
+// damaged file fails only the reads that need it. Any other persistent error is passed to
+// Options.Failed.
 package pebbledb
 
 import (
@@ -27,7 +28,8 @@ var ErrBroken = errors.New("state: broken")
 
 // A DB is an open Pebble database without a WAL. It is safe for concurrent use.
 type DB struct {
-	*pebble.DB
+	pebble *pebble.DB // not embedded, because its reads and writes would bypass buffer
+	buffer buffer
 
 	opts  Options
 	path  string // the directory
@@ -46,7 +48,7 @@ type DB struct {
 	stuck     atomic.Bool     // Pebble's locks are held forever; see failAndBlock
 	fullAt    atomic.Int64    // when a write last failed on a full disk, Unix nanoseconds
 	breakOnce sync.Once
-	running   sync.WaitGroup // the scheduler, uncacheTables, and the goroutines of Go, OnFlush and compact
+	running   sync.WaitGroup // the goroutines of Open, Go, OnFlush and Compact
 	closeOnce sync.Once
 	closeErr  error
 }
@@ -56,6 +58,7 @@ func Open(dir string, o Options) (*DB, error) {
 	db := &DB{
 		opts:      o,
 		path:      dir,
+		buffer:    buffer{started: make(chan struct{}, 1)},
 		scheduler: scheduler{wake: make(chan struct{}, 1), starting: o.CompactAfter != nil},
 		manual:    make(chan struct{}, 1),
 		toUncache: make(chan string, maxTablesToUncache),
@@ -69,7 +72,7 @@ func Open(dir string, o Options) (*DB, error) {
 	var cancel context.CancelFunc
 	db.closing, cancel = context.WithCancel(context.Background())
 	var err error
-	if db.DB, err = pebble.Open(dir, db.pebbleOptions()); err != nil {
+	if db.pebble, err = pebble.Open(dir, db.pebbleOptions()); err != nil {
 		cancel()
 		db.cache.Unref()
 		return nil, err
@@ -79,6 +82,7 @@ func Open(dir string, o Options) (*DB, error) {
 		db.scheduler.run(o.CompactAfter, db.stop)
 	})
 	db.running.Go(db.uncacheTables)
+	db.running.Go(db.drainAfterDelay)
 	return db, nil
 }
 
@@ -110,7 +114,7 @@ func (db *DB) Close() error {
 			return
 		}
 		db.running.Wait()
-		db.closeErr = db.DB.Close()
+		db.closeErr = db.pebble.Close()
 		if syserr.DiskFull(db.closeErr) {
 			// Only Pebble's own log, which is empty, failed to close.
 			db.opts.Logger.Warn("state: the disk was full during shutdown; no data is lost, but free some space before the next start", "error", db.closeErr)
@@ -121,11 +125,14 @@ func (db *DB) Close() error {
 	return db.closeErr
 }
 
-// FlushContext flushes the memtables. It stops waiting if ctx is done or the DB fails.
+// Flush makes all earlier writes durable.
+func (db *DB) Flush() error { return db.FlushContext(context.Background()) }
+
+// FlushContext is like Flush. It stops waiting if ctx is done or the DB fails.
 func (db *DB) FlushContext(ctx context.Context) error {
-	done, err := db.AsyncFlush()
+	done, err := db.startFlush()
 	if err != nil {
-		return fmt.Errorf("state: flush: %w", err)
+		return err
 	}
 	select {
 	case <-done:
@@ -142,10 +149,21 @@ func (db *DB) FlushSoon() error {
 	if db.Metrics().MemTable.Count > 1 {
 		return nil
 	}
-	if _, err := db.AsyncFlush(); err != nil {
-		return fmt.Errorf("state: flush: %w", err)
-	}
-	return nil
+	_, err := db.startFlush()
+	return err
+}
+
+// Metrics returns Pebble's metrics.
+func (db *DB) Metrics() *pebble.Metrics { return db.pebble.Metrics() }
+
+// SSTables lists the tables of each level.
+func (db *DB) SSTables(o ...pebble.SSTablesOption) ([][]pebble.SSTableInfo, error) {
+	return db.pebble.SSTables(o...)
+}
+
+// EstimateDiskUsage returns about how many bytes the tables have for the keys in [lower, upper].
+func (db *DB) EstimateDiskUsage(lower, upper []byte) (uint64, error) {
+	return db.pebble.EstimateDiskUsage(lower, upper)
 }
 
 // Checkpoint copies the flushed data to dir. Pebble panics with the error if it cannot sync dir.
@@ -162,7 +180,7 @@ func (db *DB) Checkpoint(dir string) (err error) {
 			panic(v)
 		}
 	}()
-	return db.DB.Checkpoint(dir)
+	return db.pebble.Checkpoint(dir)
 }
 
 // Reclaim compacts a range, unless it is too small to be worth it.
@@ -184,20 +202,21 @@ func (db *DB) compactInParts(ctx context.Context, lower, upper []byte, minBytes 
 		}
 		return db.compactInParts(ctx, middle, upper, minBytes)
 	}
-	return db.compact(ctx, lower, upper)
+	return db.Compact(ctx, lower, upper)
 }
 
-// compact compacts a range. It stops waiting when ctx is done, but the compaction continues:
+// Compact compacts a range. It stops waiting when ctx is done, but the compaction continues:
 // Pebble panics if the scheduler grants a compaction that was canceled while it waited.
-func (db *DB) compact(ctx context.Context, lower, upper []byte) error {
+func (db *DB) Compact(ctx context.Context, lower, upper []byte) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	db.drain()
 	done := make(chan error, 1)
 	select {
 	case db.manual <- struct{}{}:
 		db.running.Go(func() {
-			done <- db.Compact(db.closing, lower, upper, false)
+			done <- db.pebble.Compact(db.closing, lower, upper, false)
 			<-db.manual
 		})
 	case <-ctx.Done():

@@ -27,9 +27,11 @@ const (
 func (db *DB) eventListener(fs *narrowFS) *pebble.EventListener {
 	var failures atomic.Int64
 	return &pebble.EventListener{
+		FlushBegin: func(pebble.FlushInfo) { db.buffer.flushing.Store(db.buffer.written.Load()) },
 		FlushEnd: func(i pebble.FlushInfo) {
 			if i.Err == nil {
 				failures.Store(0)
+				db.buffer.flushed.Store(db.buffer.flushing.Load())
 				wake.Signal(db.flushed)
 				fs.noteFlush(i.Output)
 				db.queueUncaching(i.Output)

@@ -37,7 +37,7 @@ func must(t *testing.T, err error) {
 func writeTable(t *testing.T, db *DB, names ...string) {
 	t.Helper()
 	for _, name := range names {
-		must(t, db.Set([]byte(name), nil, pebble.NoSync))
+		must(t, db.pebble.Set([]byte(name), nil, pebble.NoSync))
 	}
 	must(t, db.Flush())
 }
@@ -46,8 +46,8 @@ func TestFirstOfEachGroupIsIndependentOfInnerBounds(t *testing.T) {
 	db := openSmall(t, Options{FS: vfs.NewMem()})
 	writeTable(t, db, "pz1", "qa2", "qb1", "qb2", "qd1", "qe1", "ra1")
 	writeTable(t, db, "qa1", "qe2")
-	must(t, db.Delete([]byte("qb1"), pebble.NoSync))
-	must(t, db.Delete([]byte("qd1"), pebble.NoSync))
+	must(t, db.pebble.Delete([]byte("qb1"), pebble.NoSync))
+	must(t, db.pebble.Delete([]byte("qd1"), pebble.NoSync))
 	for _, bounds := range []string{"q r", "q qb r", "q qa qb qc qd qe qz r"} {
 		var got []string
 		must(t, db.FirstOfEachGroup(bytes.Fields([]byte(bounds)), 2, func(key []byte) error {
@@ -74,13 +74,13 @@ func TestGetAllReturnsExactlyTheExistingKeys(t *testing.T) {
 		wanted = append(wanted, key, key)
 		if i%3 != 0 {
 			want[string(key)] = bytes.Repeat(key, i%4) // some values are empty
-			must(t, db.Set(key, want[string(key)], pebble.NoSync))
+			must(t, db.pebble.Set(key, want[string(key)], pebble.NoSync))
 		}
 		if i == keysPerPart {
 			must(t, db.Flush())
 		}
 	}
-	must(t, db.Delete([]byte("k1"), pebble.NoSync))
+	must(t, db.pebble.Delete([]byte("k1"), pebble.NoSync))
 	delete(want, "k1")
 	got, err := db.GetAll(wanted)
 	if err != nil || !maps.EqualFunc(got, want, bytes.Equal) {

@@ -28,10 +28,10 @@ func TestCompactionsWaitForTheStart(t *testing.T) {
 				switch end {
 				case "started":
 					close(started)
-					must(t, db.Compact(t.Context(), []byte("q"), []byte("r"), false))
+					must(t, db.pebble.Compact(t.Context(), []byte("q"), []byte("r"), false))
 				case "deadline":
 					want = maxCompactionDelay
-					must(t, db.Compact(t.Context(), []byte("q"), []byte("r"), false))
+					must(t, db.pebble.Compact(t.Context(), []byte("q"), []byte("r"), false))
 				case "closed":
 					must(t, db.Close())
 				}
@@ -51,12 +51,12 @@ func TestCompactionCanceledDuringAPauseIsHarmless(t *testing.T) {
 			writeTable(t, db, "qa", "qz")
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			if err := db.compact(ctx, []byte("q"), []byte("r")); !errors.Is(err, context.DeadlineExceeded) {
+			if err := db.Compact(ctx, []byte("q"), []byte("r")); !errors.Is(err, context.DeadlineExceeded) {
 				t.Fatalf("a compaction during the start: %v", err)
 			}
 			if synctest.Wait(); end == "started" {
 				close(started)
-				must(t, db.compact(t.Context(), []byte("q"), []byte("r")))
+				must(t, db.Compact(t.Context(), []byte("q"), []byte("r")))
 			}
 			must(t, db.Close())
 		})
@@ -70,7 +70,7 @@ func TestSuccessfulCompactionEndsThePauseAfterDamage(t *testing.T) {
 			writeTable(t, db, "qa", "qz")
 			db.noteCompaction(pebble.CompactionInfo{Err: pebble.ErrCorruption})
 			db.noteCompaction(pebble.CompactionInfo{Err: other})
-			must(t, db.compact(t.Context(), []byte("q"), []byte("r")))
+			must(t, db.Compact(t.Context(), []byte("q"), []byte("r")))
 			if got := time.Since(began); got != want {
 				t.Errorf("after a compaction with error %v: waited %s, want %s", other, got, want)
 			}

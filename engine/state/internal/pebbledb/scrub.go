@@ -132,7 +132,7 @@ func (db *DB) rewrite(ctx context.Context, t *pebble.SSTableInfo) error {
 	if holdsOldValues(t) {
 		// A compaction rewrites a table only if another one overlaps it. The state has no range
 		// keys, so deleting them makes such a table and changes nothing.
-		if err := db.RangeKeyDelete(lower, upper, pebble.NoSync); err != nil {
+		if err := db.pebble.RangeKeyDelete(lower, upper, pebble.NoSync); err != nil {
 			return err
 		}
 	}

@@ -37,7 +37,7 @@ func openScrubbed(t *testing.T, keys int) *scrubbed {
 	for i := range keys {
 		s.values = append(s.values, make([]byte, 1000))
 		random.Read(s.values[i])
-		s.must(s.Set(scrubKey(i), s.values[i], pebble.NoSync))
+		s.must(s.pebble.Set(scrubKey(i), s.values[i], pebble.NoSync))
 	}
 	return s
 }
@@ -49,7 +49,7 @@ func (s *scrubbed) must(err error) {
 	}
 }
 
-func (s *scrubbed) settle() { s.must(s.Compact(s.t.Context(), []byte("P"), []byte("Q"), false)) }
+func (s *scrubbed) settle() { s.must(s.pebble.Compact(s.t.Context(), []byte("P"), []byte("Q"), false)) }
 
 func (s *scrubbed) tables() []pebble.SSTableInfo {
 	levels, err := s.SSTables()
@@ -76,27 +76,27 @@ func TestScrubRemovesOldValuesFromTheFiles(t *testing.T) {
 		keys  int
 		erase func(*scrubbed) // erases key 0
 	}{
-		"deleted":  {1500, func(s *scrubbed) { s.must(s.Delete(scrubKey(0), pebble.NoSync)) }},
-		"replaced": {1500, func(s *scrubbed) { s.must(s.Set(scrubKey(0), nil, pebble.NoSync)) }},
+		"deleted":  {1500, func(s *scrubbed) { s.must(s.pebble.Delete(scrubKey(0), pebble.NoSync)) }},
+		"replaced": {1500, func(s *scrubbed) { s.must(s.pebble.Set(scrubKey(0), nil, pebble.NoSync)) }},
 		"the only key, under a snapshot": {1, func(s *scrubbed) {
 			defer s.NewSnapshot().Close()
-			s.must(s.Set(scrubKey(0), nil, pebble.NoSync))
+			s.must(s.pebble.Set(scrubKey(0), nil, pebble.NoSync))
 			s.settle()
 		}},
 		"several levels, under a snapshot": {1500, func(s *scrubbed) {
 			defer s.NewSnapshot().Close()
-			s.must(s.Set(scrubKey(0), nil, pebble.NoSync))
+			s.must(s.pebble.Set(scrubKey(0), nil, pebble.NoSync))
 			s.settle()
 		}},
 		"cut out of a table": {1500, func(s *scrubbed) {
 			s.settle()
-			s.must(s.Excise(s.t.Context(), pebble.KeyRange{Start: scrubKey(0), End: scrubKey(1)}))
+			s.must(s.pebble.Excise(s.t.Context(), pebble.KeyRange{Start: scrubKey(0), End: scrubKey(1)}))
 		}},
 		"read by an iterator": {10, func(s *scrubbed) {
 			s.settle()
 			it, err := s.NewIter(nil)
 			s.must(err)
-			s.must(s.Delete(scrubKey(0), pebble.NoSync))
+			s.must(s.pebble.Delete(scrubKey(0), pebble.NoSync))
 			s.settle()
 			time.AfterFunc(5*scrubPoll, func() { it.Close() })
 		}},
@@ -124,7 +124,7 @@ func TestScrubRewritesOnlyTheTablesAroundADeletion(t *testing.T) {
 	s.settle()
 	s.must(s.Scrub(t.Context(), []byte("P")))
 	before := s.tables()
-	s.must(s.Delete(scrubKey(4000), pebble.NoSync))
+	s.must(s.pebble.Delete(scrubKey(4000), pebble.NoSync))
 	s.must(s.Scrub(t.Context(), []byte("P")))
 	rewritten := slices.DeleteFunc(s.tables(), func(t pebble.SSTableInfo) bool {
 		return slices.ContainsFunc(before, func(u pebble.SSTableInfo) bool { return u.FileNum == t.FileNum })

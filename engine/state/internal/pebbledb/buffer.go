@@ -1,0 +1,186 @@
+package pebbledb
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/harepost/harepost/internal/wake"
+)
+
+// A buffer holds written batches briefly, so that many enter the memtable as one, in key order.
+//
+// The memtable is a skip list. Most keys of a message fall far from the previous one, and the
+// search for each misses the CPU's caches a dozen times. In a large sorted batch, a search mostly
+// repeats the path of the one before.
+//
+// Callers cannot tell: a read drains the buffer first if it could see a difference. A crash loses
+// the buffer together with the memtable, and still leaves the state as of some batch.
+type buffer struct {
+	sets     [2]writeSet   // one is filled while the other is committed
+	nonEmpty atomic.Int32  // how many of them
+	started  chan struct{} // signalled when a set gets its first batch
+
+	mu      sync.Mutex // guards filling and that set
+	filling int
+
+	draining sync.Mutex // held during a commit; guards the other set
+
+	// Estimates of the bytes that have entered memtables: in all, before the last flush began, and
+	// before the last one that succeeded began.
+	written, flushing, flushed atomic.Int64
+}
+
+const (
+	// bufferDelay is how long a batch may stay in the buffer. Together with bufferBytes, it bounds
+	// the work that a read may have to do first.
+	bufferDelay = 100 * time.Millisecond
+
+	// maxBufferedWriteBytes limits the average write of a batch. Larger ones gain less from the
+	// buffer than their copies cost.
+	maxBufferedWriteBytes = 1 << 10
+)
+
+// bufferBytes returns the size at which the buffer is full.
+func (db *DB) bufferBytes() int64 { return min(db.opts.MemTableBytes/16, 2<<20) }
+
+// memTableBytes estimates the space that b takes in a memtable.
+func memTableBytes(b *pebble.Batch) int64 {
+	const nodeBytes = 48
+	return int64(b.Len()) + nodeBytes*int64(b.Count())
+}
+
+// keepBatchBuffer lets Pebble pool the buffer of a batch as large as two full log frames.
+// With its default of 1 MiB, each batch of large bodies grows a new buffer by doubling.
+var keepBatchBuffer = pebble.WithMaxRetainedSizeBytes(8 << 20)
+
+// NewBatch returns an empty batch. Pass it to Write: its own Commit would overtake earlier batches.
+func (db *DB) NewBatch() *pebble.Batch { return db.pebble.NewBatch(keepBatchBuffer) }
+
+// Write applies a batch atomically. Reads see it immediately, and the next flush makes it durable.
+// Calls must not overlap. The caller closes b afterwards.
+func (db *DB) Write(b *pebble.Batch) error {
+	buf := &db.buffer
+	buf.written.Add(memTableBytes(b))
+	if !db.mayBuffer(b) {
+		db.drain()
+		return b.Commit(pebble.NoSync)
+	}
+	buf.mu.Lock()
+	s := &buf.sets[buf.filling]
+	if s.bytes == 0 {
+		buf.nonEmpty.Add(1)
+		wake.Signal(buf.started)
+	}
+	s.add(b)
+	full := s.bytes >= db.bufferBytes()
+	buf.mu.Unlock()
+	if full {
+		db.drain()
+	}
+	return nil
+}
+
+// Update writes the batch that fill builds, unless fill fails.
+func (db *DB) Update(fill func(*pebble.Batch) error) error {
+	b := db.NewBatch()
+	defer b.Close()
+	if err := fill(b); err != nil {
+		return err
+	}
+	return db.Write(b)
+}
+
+func (db *DB) mayBuffer(b *pebble.Batch) bool {
+	// Pebble blocks commits once four memtables await a flush, on a full disk for a long time. The
+	// buffer must be empty by then, or reads would block too.
+	keepsUp := db.buffer.written.Load()-db.buffer.flushed.Load() < 2*db.opts.MemTableBytes
+	isSmall := memTableBytes(b) <= 2*db.bufferBytes() && b.Len() <= maxBufferedWriteBytes*int(b.Count())
+	return keepsUp && isSmall && !db.opts.ReadOnly && isSortable(b)
+}
+
+// drain commits the batches that were written before the call.
+func (db *DB) drain() {
+	buf := &db.buffer
+	if buf.nonEmpty.Load() == 0 {
+		return
+	}
+	buf.draining.Lock()
+	defer buf.draining.Unlock()
+	buf.mu.Lock()
+	s := &buf.sets[buf.filling]
+	buf.filling ^= 1
+	buf.mu.Unlock()
+	if s.bytes == 0 {
+		return
+	}
+	b := db.NewBatch()
+	defer b.Close()
+	err := s.appendTo(b)
+	if err == nil {
+		err = b.Commit(pebble.NoSync)
+	}
+	if err != nil { // Write has reported success, so nothing may be read or written any more
+		db.failAndBlock(fmt.Errorf("state: commit buffered writes: %w", err))
+	}
+	s.reset(db.bufferBytes())
+	buf.nonEmpty.Add(-1)
+}
+
+// drainAfterDelay drains the buffer bufferDelay after each first write, until Close.
+func (db *DB) drainAfterDelay() {
+	for {
+		select {
+		case <-db.buffer.started:
+		case <-db.stop:
+			return
+		}
+		if sleep(db.closing, bufferDelay) != nil {
+			return
+		}
+		db.drain()
+	}
+}
+
+// Get is like Pebble's. It drains the buffer only if that may have the key.
+func (db *DB) Get(key []byte) ([]byte, io.Closer, error) {
+	if bit, sets := filterBit(key), &db.buffer.sets; sets[0].mayHave(bit) || sets[1].mayHave(bit) {
+		db.drain()
+	}
+	return db.pebble.Get(key)
+}
+
+// NewIter is like Pebble's. It drains the buffer, so a send or a message should not need one.
+func (db *DB) NewIter(o *pebble.IterOptions) (*pebble.Iterator, error) {
+	return db.NewIterWithContext(context.Background(), o)
+}
+
+// NewIterWithContext is NewIter with a context for tracing.
+func (db *DB) NewIterWithContext(ctx context.Context, o *pebble.IterOptions) (*pebble.Iterator, error) {
+	if o == nil || !o.OnlyReadGuaranteedDurable {
+		db.drain()
+	}
+	return db.pebble.NewIterWithContext(ctx, o)
+}
+
+// NewSnapshot is like Pebble's. It drains the buffer.
+func (db *DB) NewSnapshot() *pebble.Snapshot {
+	db.drain()
+	return db.pebble.NewSnapshot()
+}
+
+// startFlush starts a flush of everything written so far. The channel is closed when it is done.
+func (db *DB) startFlush() (<-chan struct{}, error) {
+	db.drain()
+	db.buffer.written.Add(db.opts.MemTableBytes) // the memtable counts as full
+	done, err := db.pebble.AsyncFlush()
+	if err != nil {
+		return nil, fmt.Errorf("state: flush: %w", err)
+	}
+	return done, nil
+}
