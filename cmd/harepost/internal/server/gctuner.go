@@ -83,6 +83,7 @@ func (c *gcTuner) adjust() {
 
 // growthPercent returns the GC percentage for a heap with the given live bytes.
 func growthPercent(live uint64) int {
-	live = max(live, 1<<20)
+	// Go never collects below this percentage of 4 MiB. The live heap is 0 until the first collection.
+	live = max(live, 4<<20)
 	return int(max(minGrowthBytes, min(live, maxDoublingBytes), live/4) * 100 / live)
 }

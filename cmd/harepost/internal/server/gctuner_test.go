@@ -7,7 +7,7 @@ import (
 )
 
 func TestHeapGrowthFollowsLiveMemory(t *testing.T) {
-	for liveMiB, want := range map[uint64]int{0: 1600, 8: 200, 16: 100, 40: 100, 64: 100, 128: 50, 256: 25, 8192: 25} {
+	for liveMiB, want := range map[uint64]int{0: 400, 2: 400, 8: 200, 16: 100, 40: 100, 64: 100, 128: 50, 256: 25, 8192: 25} {
 		if got := growthPercent(liveMiB << 20); got != want {
 			t.Errorf("%d MiB live: the heap grows by %d %%, want %d %%", liveMiB, got, want)
 		}
