@@ -41,6 +41,7 @@ var rules = []rule{
 	{Decode, "transport.", "api."},
 	{Accept, "engine.(*Engine).Send", ""},
 	{Accept, "engine.(*batch)", ""},
+	{Accept, "engine/internal/messages.(*Service).Create", ""},
 	{Decode, "api.", ""},
 
 	// The log. Passing a frame to the applier counts as applying.

@@ -135,6 +135,8 @@ func TestEverySampleHasOneStage(t *testing.T) {
 	f(Outbound, on(forwarding, fasthttp+"(*URI).parse", fasthttp+"(*Request).parseURI", fasthttp+"(*HostClient).Do")...)
 	f(Schedule, "runtime.chanrecv", ours+"bench/internal/forwarder.(*Forwarder).work")
 	f(Accept, on(serve, "runtime.chansend", ours+"bench/internal/forwarder.(*Forwarder).enqueue")...)
+	f(Log, "runtime.memmove", ours+"bench/internal/forwarder.(*ringLog).writeGroups")
+	f(Accept, on(serve, ours+"engine/internal/messages.(*Service).Create", ours+"api.(*Server).serve")...)
 
 	b, err := Read(bytes.NewReader(m.bytes(t)))
 	if err != nil {
