@@ -111,8 +111,8 @@ type Timing struct {
 	Reused      bool    `json:"reused"`  // an existing connection was used
 	Resumed     bool    `json:"resumed"` // the connection was new, and resumed a TLS session
 
-	// Resent means that a reused connection failed before any response, and that the request was sent
-	// once more on a new one, which the other fields describe. The receiver may have got both.
+	// Resent means that the first connection failed before any response, and that the request was
+	// sent once more on a new one, which the other fields describe. The receiver may have got both.
 	Resent bool `json:"resent"`
 }
 

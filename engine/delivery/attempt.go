@@ -16,8 +16,8 @@ type Timing struct {
 	Reused                       bool // an idle connection was reused
 	Resumed                      bool // the connection was new, and resumed a TLS session
 
-	// Resent means that a reused connection failed before any response, and that the request was sent
-	// once more on a new one, which the other fields describe. The receiver may have got both.
+	// Resent means that the first connection failed before any response, and that the request was
+	// sent once more on a new one, which the other fields describe. The receiver may have got both.
 	Resent bool
 }
 

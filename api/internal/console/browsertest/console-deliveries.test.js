@@ -338,3 +338,22 @@ test("a destination shows its state, and can be paused, resumed and limited", as
   assert.deepEqual([paused, rate, urls.data[0].paused], [false, null, true]);
   await checkView(page, "console-destination");
 });
+
+test("a destination that falls behind shows the command that raises its limit", async (t) => {
+  const account = await createAccount(server);
+  await account.send("delivered", url);
+  const page = await openConsole(t, server, account.key, "/deliveries");
+  const command = `harepost destinations set ${url} --parallelism 460`;
+  const list = await account.api("GET", "/v1/destinations");
+  list.data[0].behind = {
+    limit: 160, limit_source: "default", arrivals_per_second: 1500, attempts_per_second: 796,
+    latency_ms: 201, suggested_parallelism: 460, needs_max_in_flight: true, command,
+  };
+  await page.route(/\/v1\/destinations/, (route) => route.fulfill({ json: list }));
+  await follow(link(page, "Destinations"));
+  await see(page, "Its limit on concurrent attempts is too low");
+  await follow(link(page, url));
+  await see(page, "allows 796 attempts per second");
+  await see(page, command);
+  await see(page, "a higher --max-in-flight");
+});

@@ -214,7 +214,7 @@ func printAttempts(w io.Writer, p terminal.Painter, indent string, d client.Deli
 			fmt.Fprintf(w, "%s%s %s\n", indent, p.Dim(fmt.Sprintf("attempt %d went to", a.Attempt)), terminal.Printable(a.Target))
 		}
 		if a.Timing.Resent {
-			fmt.Fprintf(w, "%s%s\n", indent, p.Dim(fmt.Sprintf("attempt %d was sent twice: a reused connection failed before any response", a.Attempt)))
+			fmt.Fprintf(w, "%s%s\n", indent, p.Dim(fmt.Sprintf("attempt %d was sent twice: the first connection failed before any response", a.Attempt)))
 		}
 	}
 }

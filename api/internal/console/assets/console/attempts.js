@@ -91,5 +91,5 @@ function timingPane({ timing, latency_ms: latency, remote_ip: address }) {
     h("small", {},
       address && `${timing.reused ? "Reused" : "New"} connection to ${address}. `,
       timing.resumed && "Its TLS session was resumed. ",
-      timing.resent && "The request was sent twice: a reused connection failed before any response."));
+      timing.resent && "Sent twice: the first connection failed before any response."));
 }

@@ -142,12 +142,14 @@ function remedy(behind) {
   return card({ title: "Raise the limit" },
     h("p", {},
       `${limit} of ${number(behind.limit)} at a time allows `,
-      `${number(behind.attempts_per_second)} attempts per second at ${duration(behind.latency_ms)} each, `,
+      `${number(behind.attempts_per_second)} attempts per second `,
+      `at ${duration(behind.latency_ms)} each, `,
       `and ${number(behind.arrivals_per_second)} deliveries per second arrive. `,
       `If the receiver can handle more, allow ${number(behind.suggested_parallelism)} `,
       "concurrent attempts with Limit, or run:"),
     codeBlock("Command", behind.command),
-    behind.needs_max_in_flight && h("p", {}, "That many also need a higher --max-in-flight on the server."));
+    behind.needs_max_in_flight &&
+      h("p", {}, "That many also need a higher --max-in-flight on the server."));
 }
 
 function details(destination, refresh) {
