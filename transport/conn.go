@@ -16,8 +16,9 @@ import (
 type conn struct {
 	net.Conn // carries HTTP: socket or tls
 	socket   *socket
-	tls      *tls.Conn  // nil for http
-	http2    *http2Conn // nil for HTTP/1.1
+	tls      *tls.Conn    // nil for http
+	trust    *serverTrust // nil for http
+	http2    *http2Conn   // nil for HTTP/1.1
 
 	dest      destination
 	remote    netip.Addr
@@ -26,6 +27,7 @@ type conn struct {
 	roundTrip time.Duration // minimum round-trip time, as last reported by the kernel
 	idle      time.Time     // when the connection entered the pool
 	deadline  time.Time     // read and write deadline; zero if they differ
+	guessed   bool          // the server selected no protocol, and is not known to speak HTTP/1.1
 	reused    bool
 	busy      bool // it was idle for less than busyIdle before this attempt
 	quiet     bool // see checkTLSForBatch

@@ -2,8 +2,6 @@ package transport
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"log/slog"
 	"math/rand/v2"
@@ -13,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -24,9 +21,6 @@ import (
 const (
 	maxDials    = 4           // addresses tried for one attempt
 	minDialTime = time.Second // per address, when several remain
-	// sessionEntries is how many TLS sessions are kept for resumption, one
-	// per server name.
-	sessionEntries = 8192
 )
 
 // dialer makes connections: it resolves the name, checks every address, connects to one
@@ -34,22 +28,22 @@ const (
 type dialer struct {
 	guard     *guard
 	resolver  *resolver
-	tls       atomic.Pointer[tls.Config] // cloned for each handshake
+	tls       *handshaker
 	protocols *protocolSet
 	net       net.Dialer
 	proxy     *proxyDialer // nil: connections are made directly
 	log       *slog.Logger
 }
 
-func newDialer(o Options, g *guard, r *resolver) *dialer {
+func newDialer(o Options, g *guard, r *resolver, h *handshaker) *dialer {
 	d := &dialer{
 		guard:     g,
 		resolver:  r,
+		tls:       h,
 		protocols: newProtocolSet(),
 		proxy:     newProxyDialer(o),
 		log:       o.Logger,
 	}
-	d.trust(o.RootCAs)
 	// Connections live a few idle seconds at most: no keep-alive probes.
 	d.net = net.Dialer{KeepAlive: -1, ControlContext: d.control}
 	return d
@@ -57,9 +51,9 @@ func newDialer(o Options, g *guard, r *resolver) *dialer {
 
 // newRestrictedDialer returns the dialer for Restricted requests. Sharing r is safe, because it
 // caches unfiltered addresses and each dialer checks them at every use.
-func newRestrictedDialer(o Options, r *resolver) *dialer {
+func newRestrictedDialer(o Options, r *resolver, h *handshaker) *dialer {
 	o.ProxyResolves = false
-	return newDialer(o, newGuard(o.PortalEgressAllow, o.Forbidden), r)
+	return newDialer(o, newGuard(o.PortalEgressAllow, o.Forbidden), r, h)
 }
 
 // dialerOf returns the dialer whose guard applies to dest.
@@ -68,21 +62,6 @@ func (t *Transport) dialerOf(dest destination) *dialer {
 		return t.restricted
 	}
 	return t.dialer
-}
-
-// trust sets the root CAs for later handshakes and clears the session cache.
-func (d *dialer) trust(roots *x509.CertPool) {
-	d.tls.Store(&tls.Config{
-		RootCAs:            roots,
-		MinVersion:         tls.VersionTLS12,
-		ClientSessionCache: tls.NewLRUClientSessionCache(sessionEntries),
-	})
-}
-
-// SetRootCAs replaces Options.RootCAs for new connections to targets. Open ones stay in use.
-func (t *Transport) SetRootCAs(roots *x509.CertPool) {
-	t.dialer.trust(roots)
-	t.restricted.trust(roots)
 }
 
 // control checks the address that the kernel is about to connect to. addrs has checked
@@ -151,76 +130,82 @@ func (d *dialer) addrsBy(host string, port uint16, resolve func() ([]netip.Addr,
 	return good, renew, nil
 }
 
-// dial makes a connection to dest before deadline. The phases go into timing
-// and the address into remote, also when a later phase fails.
-func (d *dialer) dial(dest destination, owner uint64, deadline time.Time, timing *Timing, remote *netip.Addr) (*conn, *fault) {
-	ctx, cancel := context.WithDeadline(ownedBy(owner), deadline)
+// dial makes a connection to dest before the deadline of req. The phases and the address go into
+// res, also when a later phase fails. res.Started advances by the time spent waiting for the CPU,
+// so that the target is not blamed for it.
+func (d *dialer) dial(dest destination, req *Request, res *Result) (*conn, *fault) {
+	ctx, cancel := context.WithDeadline(ownedBy(req.Owner), req.deadline(res))
 	defer cancel()
-	// The connection and its TLS session outlive the request, and the host name may share memory
-	// with the payload.
+	// The connection outlives the request, and the host name may share memory with the payload.
 	dest.host = strings.Clone(dest.host)
 
 	began := time.Now()
 	addrs, renew, err := d.addrs(ctx, dest.host, dest.port)
 	resolved := time.Now()
-	timing.DNS += resolved.Sub(began)
+	res.Timing.DNS += resolved.Sub(began)
 	if err != nil {
 		return nil, lookupFault(err)
 	}
 
 	protocols, known := d.protocols.get(dest, resolved)
-	c, f := d.open(ctx, dest, addrs, deadline, protocols, known, timing)
+	c, f := d.open(dest, addrs, protocols, req, res)
 	if f == faultNotHTTP1 {
-		if c.remote.IsValid() {
-			addrs = []netip.Addr{c.remote}
-		}
-		c, f = d.open(ctx, dest, addrs, deadline, bothHTTPs, true, timing)
+		c, f = d.openForHTTP2(dest, req, res)
 	}
-	*remote = c.remote
 	if f != nil {
 		return nil, f
 	}
 	c.renew = renew
+	c.guessed = dest.tls && !known && c.protocol() == ""
 	return c, nil
 }
 
-// faultNotHTTP1 is returned by open when the server may support only HTTP/2.
+// faultNotHTTP1 is returned by open when the server refuses an offer of HTTP/1.1 alone.
 var faultNotHTTP1 = &fault{CodeTLSFailure, "the target did not select HTTP/1.1"}
 
-// open connects to one of addrs and does the TLS handshake. On a fault, only the conn's remote
-// address is set. known is true if the server's protocols are cached; an empty ALPN selection then
-// means HTTP/1.1.
-func (d *dialer) open(ctx context.Context, dest destination, addrs []netip.Addr, deadline time.Time, protocols []string, known bool, timing *Timing) (*conn, *fault) {
-	began := time.Now()
-	tcp, addr, err := d.connect(ctx, dest, addrs, deadline)
+// openForHTTP2 connects again to the address in res, and offers both protocols.
+func (d *dialer) openForHTTP2(dest destination, req *Request, res *Result) (*conn, *fault) {
+	var addrs []netip.Addr
+	if res.RemoteIP.IsValid() { // otherwise the proxy resolves the name
+		addrs = append(addrs, res.RemoteIP)
+	}
+	return d.open(dest, addrs, bothHTTPs, req, res)
+}
+
+// open connects to one of addrs and does the TLS handshake.
+func (d *dialer) open(dest destination, addrs []netip.Addr, protocols []string, req *Request, res *Result) (*conn, *fault) {
+	began, deadline := time.Now(), req.deadline(res)
+	tcp, addr, err := d.connect(dest, addrs, deadline)
 	connected := time.Now()
-	timing.Connect += connected.Sub(began)
-	failed := &conn{remote: addr}
+	res.Timing.Connect += connected.Sub(began)
+	res.RemoteIP = addr
 	if err != nil {
-		return failed, connectFault(err)
+		return nil, connectFault(err)
 	}
 	s, err := newSocket(tcp, dest.tls)
 	if err != nil {
 		tcp.Close()
-		return failed, faultNoResources
+		return nil, faultNoResources
 	}
 	c := &conn{Conn: s, socket: s, dest: dest, remote: addr, made: connected}
 	if dest.tls {
-		err = d.handshake(ctx, c, deadline, protocols)
-		timing.TLS += time.Since(connected)
+		waited, err := d.tls.handshake(c, req.tenant(), deadline, protocols)
+		res.Started = res.Started.Add(waited)
+		res.Timing.TLS += time.Since(connected) - waited
 		offeredBoth := len(protocols) > 1
 		switch {
-		case !offeredBoth && (refusesHTTP1(err) || err == nil && !known && c.protocol() == ""):
+		case !offeredBoth && refusesHTTP1(err):
 			s.Close()
-			return failed, faultNotHTTP1
+			return nil, faultNotHTTP1
 		case err != nil:
 			s.Close()
-			return failed, handshakeFault(err, dest.host, time.Now())
+			return nil, handshakeFault(err, dest.host, c.trust.identity.now())
 		case offeredBoth && c.http2 == nil:
 			d.protocols.set(dest, onlyHTTP1, connected)
 		case offeredBoth:
 			d.protocols.set(dest, bothHTTPs, connected)
 		}
+		res.Timing.Resumed = c.trust.resumed
 	}
 	c.roundTrip = s.roundTrip()
 	return c, nil
@@ -228,17 +213,20 @@ func (d *dialer) open(ctx context.Context, dest destination, addrs []netip.Addr,
 
 // connect tries the addresses in order. Each gets a share of the remaining time, so that an address
 // that drops packets does not fail the attempt.
-func (d *dialer) connect(ctx context.Context, dest destination, addrs []netip.Addr, deadline time.Time) (tcp *net.TCPConn, addr netip.Addr, err error) {
+func (d *dialer) connect(dest destination, addrs []netip.Addr, deadline time.Time) (tcp *net.TCPConn, addr netip.Addr, err error) {
 	if len(addrs) == 0 { // the proxy resolves the name
+		ctx, cancel := context.WithDeadline(context.Background(), deadline)
+		defer cancel()
 		tcp, err = d.proxy.connect(ctx, net.JoinHostPort(dest.host, strconv.Itoa(int(dest.port))))
 		return tcp, addr, err
 	}
 	order := candidates(addrs, rand.IntN)
 	for i := range order {
 		addr = order[i]
-		share := max(time.Until(deadline)/time.Duration(len(order)-i), minDialTime)
-		tcp, err = d.connectOne(ctx, netip.AddrPortFrom(addr, dest.port), share)
-		if err == nil || ctx.Err() != nil {
+		left := time.Until(deadline)
+		share := min(max(left/time.Duration(len(order)-i), minDialTime), left)
+		tcp, err = d.connectOne(netip.AddrPortFrom(addr, dest.port), share)
+		if err == nil || !time.Now().Before(deadline) {
 			break
 		}
 	}
@@ -272,8 +260,8 @@ func appendRotated(order, addrs []netip.Addr, n int, random func(n int) int) []n
 	return order
 }
 
-func (d *dialer) connectOne(ctx context.Context, to netip.AddrPort, share time.Duration) (*net.TCPConn, error) {
-	ctx, cancel := context.WithTimeout(ctx, share)
+func (d *dialer) connectOne(to netip.AddrPort, share time.Duration) (*net.TCPConn, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), share)
 	defer cancel()
 	if d.proxy != nil && !to.Addr().IsLoopback() {
 		if err := d.control(ctx, "tcp", to.String(), nil); err != nil {
@@ -289,26 +277,6 @@ func (d *dialer) connectOne(ctx context.Context, to netip.AddrPort, share time.D
 		return nil, err
 	}
 	return c.(*net.TCPConn), nil
-}
-
-// handshake starts TLS on c, and HTTP/2 if the server selects it. SNI and certificate verification
-// use the target's host name, not the dialled address.
-func (d *dialer) handshake(ctx context.Context, c *conn, deadline time.Time, protocols []string) error {
-	config := d.tls.Load().Clone()
-	config.NextProtos = protocols
-	config.ServerName = c.dest.host
-	if a, ok := ParseLiteral(c.dest.host); ok {
-		config.ServerName = a.Unmap().String() // verified, but not sent as SNI
-	}
-	if err := c.socket.SetDeadline(deadline); err != nil {
-		return err
-	}
-	c.tls = tls.Client(c.socket, config)
-	c.Conn = c.tls
-	if err := c.tls.Handshake(); err != nil || c.protocol() != "h2" {
-		return err
-	}
-	return c.startHTTP2(ctx)
 }
 
 // lookupFault returns the attempt's fault for an error of addrs.

@@ -62,6 +62,13 @@
 // them) unless EgressAllow has it; the server's own listeners in any case. Redirects, TLS
 // before 1.2, and request headers that belong to the connection or to Harepost.
 //
+// # TLS
+//
+// An identity holds the roots, and the sessions and verified chains that rest on them (identity.go,
+// session.go). None of these, and no kept connection, outlives the roots or a certificate of its
+// path. Handshakes take turns on a part of the processors (cpuqueue.go), and the deadline of an
+// attempt moves by its wait.
+//
 // # HTTP/2
 //
 // HTTP/1.1 is preferred, because its path here is the fast one. HTTP/2 is used with servers
@@ -93,5 +100,6 @@
 // Idle connections beyond HostConns are closed instead of kept. Beyond IdleConns or 256 MiB, the
 // destinations and owners with many connections lose theirs first. Destinations beyond Hosts and
 // names beyond DNSEntries evict the least recently used. Lookups beyond sixteen times Lookups
-// fail as dns_failure, which is retried. One Request.Owner gets half of both numbers.
+// fail as dns_failure, which is retried. One Request.Owner gets half of both numbers. TLS sessions
+// take up to 64 MiB and verified chains 24 MiB; the largest owners lose theirs first.
 package transport

@@ -20,10 +20,10 @@ import (
 )
 
 // HTTP/2 is used only with hosts that support nothing else. The first connection offers just
-// HTTP/1.1, since many servers would otherwise choose HTTP/2. If the server refuses it or selects
-// no protocol, the same attempt opens a second connection that offers both. The server's choice is
-// cached for protocolMemory. net/http does the framing and flow control. An HTTP/2 connection
-// carries one request at a time, like any other.
+// HTTP/1.1, since many servers would otherwise choose HTTP/2. If the server refuses it, the same
+// attempt opens a second connection that offers both; see guess.go for a server that selects no
+// protocol. The server's choice is cached for protocolMemory. net/http does the framing and flow
+// control. An HTTP/2 connection carries one request at a time, like any other.
 //
 // That gives up multiplexing, but keeps one set of rules for pooling and deadlines.
 

@@ -183,7 +183,7 @@ func TestProtocolSet(t *testing.T) {
 }
 
 // A server that selects no protocol may speak HTTP/2 only, as some of net/http do. It is
-// offered that once; if it still selects nothing, it is taken to speak HTTP/1.1.
+// offered that only after a request in HTTP/1.1 has failed.
 func TestServerWithoutALPN(t *testing.T) {
 	ca := newAuthority(t)
 	cert := ca.issue(nil, "127.0.0.1")
@@ -202,7 +202,7 @@ func TestServerWithoutALPN(t *testing.T) {
 			t.Fatal(res.Error())
 		}
 	}
-	if got := strings.Join(offered, " "); got != "http/1.1 http/1.1,h2 http/1.1" {
+	if got := strings.Join(offered, " "); got != "http/1.1 http/1.1" {
 		t.Errorf("offered %s", got)
 	}
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"io"
 	"net/http"
-	"net/netip"
 	"testing"
 	"testing/iotest"
 	"time"
@@ -47,7 +46,9 @@ func TestHTTP2ServerCannotEnlargeRequestBuffer(t *testing.T) {
 	ca := newAuthority(t)
 	addr, _ := serveHTTP2(t, ca, func(_ http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) }, "h2")
 	dest := destination{host: addr.Addr().String(), port: addr.Port(), tls: true}
-	c, f := open(t, trust(ca)).dialer.dial(dest, 0, time.Now().Add(time.Minute), new(Timing), new(netip.Addr))
+	d := open(t, trust(ca)).dialer
+	d.protocols.set(dest, bothHTTPs, time.Now())
+	c, f := d.dial(dest, &Request{Timeout: time.Minute}, &Result{Started: time.Now()})
 	if f != nil {
 		t.Fatal(f)
 	}

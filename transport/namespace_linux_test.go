@@ -330,10 +330,8 @@ func redirectsAreTrapped(t *testing.T, trap *trap) {
 func controlHookBlocks(t *testing.T, trap *trap) {
 	tr := guarded(t, quiet)
 	deadline := time.Now().Add(5 * time.Second)
-	ctx, cancel := context.WithDeadline(context.Background(), deadline)
-	defer cancel()
 	for _, a := range forbiddenAddrs {
-		tcp, _, err := tr.dialer.connect(ctx, destination{port: trap.port}, []netip.Addr{a}, deadline)
+		tcp, _, err := tr.dialer.connect(destination{port: trap.port}, []netip.Addr{a}, deadline)
 		if tcp != nil {
 			tcp.Close()
 		}

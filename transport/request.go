@@ -1,6 +1,9 @@
 package transport
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Header is a request header. It is sent verbatim.
 type Header struct{ Name, Value string }
@@ -52,6 +55,25 @@ type Request struct {
 	// Owner, unless it is 0, names whose request this is. One owner may use half of Options.Lookups,
 	// and its idle connections cannot displace all the others.
 	Owner uint64
+	// Account, unless it is 0, takes the place of an Owner of 0 in sharing the CPU and the memory
+	// for TLS handshakes.
+	Account uint64
+	// MaxHandshakesWaiting, unless it is 0, makes Do return with Result.Postponed instead of opening
+	// a TLS connection while about that many handshakes wait for the CPU.
+	MaxHandshakesWaiting int
+}
+
+// A tenant is a party to the sharing of the CPU and the memory for TLS handshakes.
+type tenant uint64
+
+func (r *Request) tenant() tenant { return tenant(cmp.Or(r.Owner, r.Account)) }
+
+// deadline returns when the attempt with this result must end.
+func (r *Request) deadline(res *Result) time.Time {
+	if r.Timeout <= 0 {
+		return res.Started.Add(defaultTimeout)
+	}
+	return res.Started.Add(r.Timeout)
 }
 
 // refused returns the outcome of a failure that is final unless the caller retries everything.

@@ -70,7 +70,11 @@ type Result struct {
 	// rather than the URL.
 	Connected bool
 
-	Started  time.Time
+	// Postponed is true if nothing was sent because too many TLS handshakes wait for the CPU, see
+	// Request.MaxHandshakesWaiting. The failure is Local, and need not count as an attempt.
+	Postponed bool
+
+	Started  time.Time     // later than the call of Do by the time that handshakes waited for the CPU
 	Latency  time.Duration // to the end of the response head, or to the failure
 	Timing   Timing
 	RemoteIP netip.Addr // connected to, or tried last; never a blocked one
@@ -115,7 +119,7 @@ type fault struct {
 
 func (f *fault) Error() string { return "transport: " + string(f.code) + ": " + f.detail }
 
-func (f *fault) isLocal() bool { return f == faultNoResources || f == faultClosed }
+func (f *fault) isLocal() bool { return f == faultNoResources || f == faultClosed || f == faultNoCPU }
 
 var (
 	faultBlocked        = &fault{CodeAddressBlocked, "the target's address is not allowed"}
@@ -129,6 +133,7 @@ var (
 	faultRefused        = &fault{CodeConnectionRefused, "the target refused the connection"}
 	faultUnreachable    = &fault{CodeConnectionRefused, "the target's network or host cannot be reached"}
 	faultNoResources    = &fault{CodeConnectionRefused, "no local socket for the connection"}
+	faultNoCPU          = &fault{CodeConnectionRefused, "the server is too busy with other TLS handshakes"}
 	faultClosed         = &fault{CodeConnectionRefused, "the transport is closed"}
 	faultProxy          = &fault{CodeConnectionRefused, "the egress proxy cannot be reached"}
 	faultProxyResponse  = &fault{CodeConnectionRefused, "the egress proxy did not respond as an HTTP proxy does"}

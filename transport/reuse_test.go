@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -289,7 +288,7 @@ func TestSessionTicketsDoNotMakeConnectionStale(t *testing.T) {
 	}))
 	tr := open(t, trust(ca))
 	dest := destination{host: "127.0.0.1", port: addr.Port(), tls: true}
-	c, f := tr.dialer.dial(dest, 0, time.Now().Add(5*time.Second), &Timing{}, new(netip.Addr))
+	c, f := tr.dialer.dial(dest, &Request{}, &Result{Started: time.Now()})
 	if f != nil {
 		t.Fatal(f)
 	}

@@ -26,6 +26,8 @@ func handshakeFault(err error, host string, now time.Time) *fault {
 		verify    *tls.CertificateVerificationError
 	)
 	switch {
+	case errors.Is(err, faultNoCPU):
+		return faultNoCPU
 	case timedOut(err):
 		return faultTimeoutTLS
 	case errors.As(err, &record):

@@ -23,6 +23,7 @@ type Transport struct {
 	resolver   *resolver
 	dialer     *dialer
 	restricted *dialer // for Restricted requests
+	handshakes *handshaker
 	pool       *pool
 	signers    *signers
 
@@ -58,8 +59,9 @@ func New(options Options) (*Transport, error) {
 		servers = []string{o.Resolver}
 	}
 	t.resolver = newResolver(dnsclient.New(servers...), o.Lookups, o.LookupsPerSecond, o.DNSEntries)
-	t.dialer = newDialer(o, t.guard, t.resolver)
-	t.restricted = newRestrictedDialer(o, t.resolver)
+	t.handshakes = newHandshaker(o.RootCAs)
+	t.dialer = newDialer(o, t.guard, t.resolver, t.handshakes)
+	t.restricted = newRestrictedDialer(o, t.resolver, t.handshakes)
 	go t.sweepIdle()
 	return t, nil
 }
@@ -93,8 +95,8 @@ func (t *Transport) Close() {
 }
 
 // Do makes one attempt and overwrites res with the result. It returns by the attempt's deadline, or
-// at most 1/64 of its timeout later. It recovers from panics, so that a response cannot crash the
-// process.
+// at most 1/64 of its timeout later; a TLS handshake's wait for the CPU, up to 5 s, does not count.
+// It recovers from panics, so that a response cannot crash the process.
 func (t *Transport) Do(req *Request, res *Result) {
 	*res = Result{Started: time.Now()}
 	f := t.attempt(req, res)
@@ -103,6 +105,7 @@ func (t *Transport) Do(req *Request, res *Result) {
 	}
 	res.Outcome, res.Code, res.Detail = Failed, f.code, f.detail
 	res.Local = f.isLocal()
+	res.Postponed = f == faultNoCPU && !res.Connected && !res.Timing.Resent
 	if f.code == CodeAddressBlocked {
 		t.noteBlocked(req, res)
 	}
@@ -135,20 +138,15 @@ func (t *Transport) attempt(req *Request, res *Result) *fault {
 	if req.Restricted && weburl.IsBadPort(req.Port) {
 		return faultBlocked
 	}
-	timeout := req.Timeout
-	if timeout <= 0 {
-		timeout = defaultTimeout
-	}
-	deadline := res.Started.Add(timeout)
 	dest := destination{host: hostname.Normalize(req.Host), port: req.Port, tls: req.Scheme == "https", restricted: req.Restricted}
 
-	f, resend := t.send(dest, req, res, deadline)
-	if resend && time.Now().Before(deadline) && req.restoreBody() {
+	f, resend := t.send(dest, req, res)
+	if resend && time.Now().Before(req.deadline(res)) && req.restoreBody() {
 		*res = Result{Started: res.Started, Timing: Timing{Resent: res.Connected}}
 		if res.Timing.Resent {
 			t.resends.Add(1)
 		}
-		f, _ = t.sendOnNew(dest, req, res, deadline)
+		f, _ = t.sendOnNew(dest, req, res)
 	}
 	if res.Timing.Reused {
 		t.reuses.Add(1)
@@ -158,14 +156,17 @@ func (t *Transport) attempt(req *Request, res *Result) *fault {
 
 // send sends req once, on a kept connection if there is one. resend reports whether it may be sent
 // a second time.
-func (t *Transport) send(dest destination, req *Request, res *Result, deadline time.Time) (f *fault, resend bool) {
+func (t *Transport) send(dest destination, req *Request, res *Result) (f *fault, resend bool) {
 	for {
-		c := t.kept(dest, req.Owner, deadline, res)
+		c := t.kept(dest, req.Owner, req.deadline(res), res)
+		if c == nil && dest.tls && t.handshakes.cpu.crowded(req.tenant(), req.MaxHandshakesWaiting) {
+			return faultNoCPU, false
+		}
 		if c == nil {
-			return t.sendOnNew(dest, req, res, deadline)
+			return t.sendOnNew(dest, req, res)
 		}
 		res.Timing.Reused, res.RemoteIP = true, c.remote
-		if f, resend = t.sendOn(c, req, res, deadline); f != faultStale {
+		if f, resend = t.sendOn(c, req, res); f != faultStale {
 			return f, resend
 		}
 		t.stale.Add(1)
@@ -174,14 +175,17 @@ func (t *Transport) send(dest destination, req *Request, res *Result, deadline t
 }
 
 // sendOnNew is send on a new connection.
-func (t *Transport) sendOnNew(dest destination, req *Request, res *Result, deadline time.Time) (f *fault, resend bool) {
+func (t *Transport) sendOnNew(dest destination, req *Request, res *Result) (f *fault, resend bool) {
 	t.dials.Add(1)
-	c, f := t.dialerOf(dest).dial(dest, req.Owner, deadline, &res.Timing, &res.RemoteIP)
+	c, f := t.dialerOf(dest).dial(dest, req, res)
 	if f != nil {
 		return f, t.mayResend(req, res, f, notLost, time.Since(res.Started))
 	}
 	t.pool.open.Add(1)
-	return t.sendOn(c, req, res, deadline)
+	if c.guessed {
+		return t.sendOnGuess(c, req, res)
+	}
+	return t.sendOn(c, req, res)
 }
 
 // faultStale reports that a kept connection was unusable and that nothing was sent on it.
@@ -189,7 +193,7 @@ func (t *Transport) sendOnNew(dest destination, req *Request, res *Result, deadl
 var faultStale = new(fault)
 
 // sendOn makes the exchange on c, then keeps or closes c.
-func (t *Transport) sendOn(c *conn, req *Request, res *Result, deadline time.Time) (f *fault, resend bool) {
+func (t *Transport) sendOn(c *conn, req *Request, res *Result) (f *fault, resend bool) {
 	res.Connected = true
 	x := exchanges.Get().(*exchange)
 	keep := false
@@ -212,7 +216,7 @@ func (t *Transport) sendOn(c *conn, req *Request, res *Result, deadline time.Tim
 	if res.Timing.Reused && seesAcks {
 		c.watch.start(c.socket, began)
 	}
-	keep, f = x.run(t, c, req, res, deadline)
+	keep, f = x.run(t, c, req, res, req.deadline(res))
 	if c.watch.stop() {
 		if keep = false; f != nil {
 			f = faultSilent
@@ -240,7 +244,7 @@ func (t *Transport) kept(dest destination, owner uint64, deadline time.Time, res
 		if c == nil {
 			return nil
 		}
-		if t.current(c, owner, deadline, res) {
+		if c.trust.holds(res.Started) && t.current(c, owner, deadline, res) {
 			now := res.Started.Add(res.Timing.DNS)
 			c.busy = now.Sub(c.idle) < busyIdle && c.http2 == nil // checked later, see conn.batch
 			switch {

@@ -10,6 +10,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -70,7 +71,11 @@ func TestSIGHUPReloadsSecretFiles(t *testing.T) {
 func TestSIGHUPReloadsEgressCA(t *testing.T) {
 	t.Parallel()
 	ca, other := cmdtest.NewAuthority(t), cmdtest.NewAuthority(t)
-	target := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	var fullHandshakes atomic.Int32
+	target := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !r.TLS.DidResume {
+			fullHandshakes.Add(1)
+		}
 		w.Header().Set("Connection", "close")
 	}))
 	target.TLS = &tls.Config{Certificates: []tls.Certificate{ca.Valid("127.0.0.1")}}
@@ -81,7 +86,7 @@ func TestSIGHUPReloadsEgressCA(t *testing.T) {
 	for _, step := range []struct {
 		pem  []byte
 		want string
-	}{{ca.PEM, `"status":"delivered"`}, {[]byte("broken"), `"status":"delivered"`}, {other.PEM, "tls_"}} {
+	}{{ca.PEM, `"status":"delivered"`}, {[]byte("broken"), `"status":"delivered"`}, {ca.PEM, `"status":"delivered"`}, {other.PEM, "tls_"}} {
 		cmdtest.WriteFile(t, file, step.pem)
 		s.reload()
 		id := s.send(s.devKey(), target.URL)
@@ -89,6 +94,9 @@ func TestSIGHUPReloadsEgressCA(t *testing.T) {
 			_, text := s.request("GET", "/v1/deliveries/"+id, s.devKey(), "")
 			return text
 		})
+	}
+	if n := fullHandshakes.Load(); n != 1 {
+		t.Errorf("%d full handshakes, want 1: a reload of the same CAs must keep the TLS session", n)
 	}
 }
 

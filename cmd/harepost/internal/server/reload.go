@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"crypto/x509"
 	"fmt"
 	"os"
 	"sync"
@@ -14,12 +15,15 @@ import (
 // Its fields belong to its goroutine.
 type reloader struct {
 	*Server
-	adminToken, eventSecret string // current values
+
+	// The current values.
+	adminToken, eventSecret string
+	roots                   *x509.CertPool
 }
 
 // reloadOn reloads for each request, until stop is called.
 func (srv *Server) reloadOn(requests <-chan os.Signal) (stop func()) {
-	r := &reloader{Server: srv, adminToken: srv.cfg.AdminToken, eventSecret: srv.cfg.events.Secret}
+	r := &reloader{Server: srv, adminToken: srv.cfg.AdminToken, eventSecret: srv.cfg.events.Secret, roots: srv.cfg.rootCAs}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -69,7 +73,8 @@ func (r *reloader) reload(ctx context.Context) {
 
 func (r *reloader) loadEgressCA() error {
 	pool, err := flagvalue.ReadCAs("--egress-ca", r.cfg.EgressCA)
-	if err == nil {
+	if err == nil && !pool.Equal(r.roots) { // new roots cost every receiver a full handshake
+		r.roots = pool
 		r.transport.SetRootCAs(pool)
 	}
 	return err
