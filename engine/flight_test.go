@@ -23,6 +23,7 @@ const (
 	errs           // responds with 500
 	stalls         // does not read the request until the egress is released
 	hangs          // reads it, and does not respond until then
+	crowds         // needs a handshake, for which the CPU has no time
 	resets         // reads it, closes the connection, and accepts it when it is resent
 )
 
@@ -47,6 +48,10 @@ func (n *stallingEgress) Do(req *transport.Request, res *transport.Result) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	how := n.manners[name]
+	if how == crowds && req.MaxHandshakesWaiting > 0 && req.Account != 0 {
+		*res = transport.Result{Code: transport.CodeConnectionRefused, Local: true, Postponed: true, Started: time.Now()}
+		return
+	}
 	if len(req.Body) >= maxSmall {
 		n.copies = append(n.copies, body)
 	}
@@ -238,6 +243,30 @@ func TestRepeatedRequestHasTheReleasedPayload(t *testing.T) {
 			t.Errorf("%d attempts, want 1", len(d.Attempts))
 		}
 		s.wantReceived("/once/0", largePayload)
+	})
+}
+
+func TestPostponedHandshakeUsesNoSlotAndNoAttempt(t *testing.T) {
+	t.Parallel()
+	simulateFlight(t, func(o *Options) { o.MaxInFlight = 8 }, func(t *testing.T, s *flightShop) {
+		s.behave("cold", crowds)
+		cold, warm := s.addEndpoints(20, "cold"), s.addEndpoint(fanout.Endpoint{Target: s.at(10, "/warm")})
+		message := s.create(largePayload)
+		s.awaitStatus(message, warm, StatusDelivered)
+		s.after(2 * time.Second)
+		for name, want := range map[string]float64{
+			`harepost_attempts_deferred{reason="handshake"}`: 20, "harepost_attempts_in_flight": 0, "harepost_attempt_payload_bytes": 0,
+		} {
+			if got := metric(t, s.e, name); got != want {
+				t.Errorf("%s is %v, want %v", name, got, want)
+			}
+		}
+		s.behave("cold", accepts)
+		for _, ep := range cold {
+			if d := s.awaitStatus(message, ep, StatusDelivered); len(d.Attempts) != 1 {
+				t.Errorf("%d attempts, want 1", len(d.Attempts))
+			}
+		}
 	})
 }
 

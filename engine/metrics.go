@@ -52,6 +52,7 @@ func (e *Engine) registerGauges() {
 	count("harepost_attempt_payload_bytes", func(st scheduler.Stats) int64 { return st.PayloadBytes })
 	count(`harepost_attempts_deferred{reason="payload_bytes"}`, func(st scheduler.Stats) int64 { return int64(st.DeferredForPayload) })
 	count(`harepost_attempts_deferred{reason="application"}`, func(st scheduler.Stats) int64 { return int64(st.DeferredForGroup) })
+	count(`harepost_attempts_deferred{reason="handshake"}`, func(st scheduler.Stats) int64 { return int64(st.DeferredForHandshake) })
 }
 
 // WriteMetrics writes the engine's metrics in Prometheus text format.

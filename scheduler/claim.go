@@ -18,6 +18,10 @@ type Claim struct {
 
 	// Paced counts Bytes against the group's pace of 16 MiB a second, also if the copy is shared.
 	Paced bool
+
+	// Handshake is only for Defer. The attempt needs a new connection, and too many handshakes wait
+	// for the CPU. See handshakes.go.
+	Handshake bool
 }
 
 // Admit grants the claim of an attempt in flight, and reports whether it could. The attempt then
@@ -75,14 +79,17 @@ type deferrals struct {
 	order   list.List // of *deferral; the least recently checked is first
 	checkAt Time      // when Wake checks them
 
-	forGroup, forPayload int // items, by the cause of their refusal
+	handshakes handshakeWaits
+
+	forGroup, forPayload, forHandshake int // items, by the cause of their refusal
 }
 
 // A deferral is the deferred items of one URL.
 type deferral struct {
-	url   urlRef
-	items []deferredItem // by position
-	place *list.Element
+	url       urlRef
+	items     []deferredItem // by position
+	place     *list.Element
+	handshake *handshakeWait // nil unless the URL waits for an offer
 }
 
 type deferredItem struct {
@@ -92,9 +99,12 @@ type deferredItem struct {
 }
 
 func (d *deferrals) count(it *deferredItem, n int) {
-	if it.forGroup {
+	switch {
+	case it.claim.Handshake:
+		d.forHandshake += n
+	case it.forGroup:
 		d.forGroup += n
-	} else {
+	default:
 		d.forPayload += n
 	}
 }
@@ -112,6 +122,7 @@ func (s *Scheduler) Defer(id ID, c Claim, now Time) {
 		return
 	}
 	r, it := n.url, deferredItem{i, n.flags&inShare == 0, c}
+	begun, _ := n.begun(s.now)
 	s.conclude(i, Ended{})
 	n.state = itemDeferred
 	s.busy--
@@ -125,6 +136,9 @@ func (s *Scheduler) Defer(id ID, c Claim, now Time) {
 	}
 	d.items = slices.Insert(d.items, s.placeIn(d, n), it)
 	s.deferred.count(&it, +1)
+	if c.Handshake {
+		s.awaitHandshake(d, begun)
+	}
 	s.resume(d) // the claim may fit by now
 	s.refresh(r, s.urls.at(r))
 }
@@ -144,6 +158,7 @@ func (s *Scheduler) undefer(u *url, n *item) {
 	s.deferred.count(&d.items[at], -1)
 	if d.items = slices.Delete(d.items, at, at+1); len(d.items) == 0 {
 		s.deferred.order.Remove(d.place)
+		s.deferred.handshakes.remove(d)
 		delete(s.deferred.byURL, n.url)
 	}
 	u.stopped = false
@@ -155,13 +170,13 @@ func (s *Scheduler) resume(d *deferral) bool {
 	r, first := d.url, d.items[0]
 	u := s.urls.at(r)
 	l := s.lanes.at(u.lane)
-	hasSlot, h := s.fair.groupHasSlot(l, u.band, 0), holdOf(r, u, l, &first.claim)
-	if hasSlot && (h.bytes == 0 || s.payloads.fits(&h) && (!first.claim.Paced || s.passPace(l, offers, h.bytes))) {
+	mayStart, h := d.handshake == nil && s.fair.groupHasSlot(l, u.band, 0), holdOf(r, u, l, &first.claim)
+	if mayStart && (h.bytes == 0 || s.payloads.fits(&h) && (!first.claim.Paced || s.passPace(l, offers, h.bytes))) {
 		s.putBack(u, first.ref)
 		s.refresh(r, u)
 		return true
 	}
-	if stopped := !hasSlot || len(d.items) >= maxDeferred; stopped != u.stopped {
+	if stopped := !mayStart || len(d.items) >= maxDeferred; stopped != u.stopped {
 		u.stopped = stopped
 		s.refresh(r, u)
 	}
@@ -205,6 +220,7 @@ func (s *Scheduler) resumeAll() {
 		return
 	}
 	s.deferred.checkAt = s.now + resumePause
+	s.offerHandshakes(handshakeOffers)
 	for range min(wakeBatch, len(s.deferred.byURL)) {
 		s.resumeNext()
 	}

@@ -32,6 +32,8 @@ type Ended struct {
 	// Unreachable is true if no connection was established. The verdict then applies to the host
 	// rather than the URL.
 	Unreachable bool
+	// Handshake is true if the attempt made a TLS handshake, see Claim.Handshake.
+	Handshake bool
 }
 
 const (

@@ -107,7 +107,7 @@
 // caller reads it after Next, and passes a [Claim] to Admit. A group may use half of each limit on
 // slots, and payloads share Options.PayloadBytes, see the type payloadLedger. A group's payloads can
 // also have a pace. After a refusal the caller calls Defer, and the item waits without a slot until
-// its claim fits.
+// its claim fits. So does an item whose TLS handshake would wait too long for the CPU.
 //
 // # Limits
 //

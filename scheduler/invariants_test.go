@@ -11,7 +11,7 @@ func invariants(s *Scheduler) error {
 	if err := errors.Join(wheelInvariants(s.wheel), wheelInvariants(s.laneWheel)); err != nil {
 		return err
 	}
-	youngFast, deferred := 0, s.deferred.forGroup+s.deferred.forPayload
+	youngFast, deferred := 0, s.deferred.forGroup+s.deferred.forPayload+s.deferred.forHandshake
 	var waiting, stored, busy, flights, ready, wanted, inHeap, idle int
 	var banded [bands]int
 	for k, r := range s.byURL {
@@ -120,7 +120,19 @@ func claimInvariants(s *Scheduler) error {
 			}
 		}
 	}
-	got := []int{int(s.fair.turns[bandSlow].excess), s.deferred.forGroup + s.deferred.forPayload, s.deferred.order.Len(), len(s.payloads.holds), int(s.payloads.bytes)}
+	inLanes := 0
+	for r, waits := range s.deferred.handshakes.byLane {
+		for e := waits.Front(); e != nil; e = e.Next() {
+			inLanes++
+			if d := e.Value.(*deferral); s.deferred.byURL[d.url] != d || s.urls.at(d.url).lane != r {
+				return fmt.Errorf("lane %d lists a deferral that is gone", r)
+			}
+		}
+	}
+	if all := s.deferred.handshakes.all.Len(); inLanes != all {
+		return fmt.Errorf("%d URLs wait for a handshake, and their lanes list %d", all, inLanes)
+	}
+	got := []int{int(s.fair.turns[bandSlow].excess), s.deferred.forGroup + s.deferred.forPayload + s.deferred.forHandshake, s.deferred.order.Len(), len(s.payloads.holds), int(s.payloads.bytes)}
 	if want := []int{int(excess), deferred, len(s.deferred.byURL), holding, int(bytes)}; !slices.Equal(got, want) {
 		return fmt.Errorf("counts of claims are %v, want %v", got, want)
 	}

@@ -1,6 +1,9 @@
 package scheduler
 
-import "fmt"
+import (
+	"container/list"
+	"fmt"
+)
 
 // A Scheduler decides which attempt starts next. It is not safe for concurrent use.
 type Scheduler struct {
@@ -47,6 +50,7 @@ func New(o Options) *Scheduler {
 	s.pages = make(map[urlRef]*page)
 	s.payloads = newPayloadLedger(s.opts.PayloadBytes)
 	s.deferred.byURL = make(map[urlRef]*deferral)
+	s.deferred.handshakes.byLane = make(map[laneRef]*list.List)
 	for b := range bands {
 		s.fair.turns[b].maxFlights = int32(b.partOf(int64(s.opts.Slots)))
 	}
@@ -203,6 +207,9 @@ func (s *Scheduler) Done(k LaneKey, id ID, e Ended, now Time) {
 	s.refresh(r, u)
 	if isAwaited {
 		s.resumeAfter(r)
+	}
+	if s.deferred.handshakes.all.Len() > 0 {
+		s.offerAfter(u.lane, e)
 	}
 }
 
@@ -438,9 +445,10 @@ func (s *Scheduler) Stats() Stats {
 		PagesWanted: s.pagesWanted,
 		PagesOut:    len(s.pages),
 
-		PayloadBytes:       s.payloads.bytes,
-		DeferredForPayload: s.deferred.forPayload,
-		DeferredForGroup:   s.deferred.forGroup,
+		PayloadBytes:         s.payloads.bytes,
+		DeferredForPayload:   s.deferred.forPayload,
+		DeferredForGroup:     s.deferred.forGroup,
+		DeferredForHandshake: s.deferred.forHandshake,
 	}
 }
 

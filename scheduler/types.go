@@ -142,9 +142,10 @@ type Stats struct {
 	PagesWanted int // page requests waiting for NextPage
 	PagesOut    int // page requests being read
 
-	PayloadBytes       int64 // of the payloads that attempts hold
-	DeferredForPayload int   // items that wait for Options.PayloadBytes
-	DeferredForGroup   int   // items that wait for a slot of their group
+	PayloadBytes         int64 // of the payloads that attempts hold
+	DeferredForPayload   int   // items that wait for Options.PayloadBytes
+	DeferredForGroup     int   // items that wait for a slot of their group
+	DeferredForHandshake int   // items that wait for the CPU, see Claim.Handshake
 }
 
 // Options are the bounds of a scheduler. Zero fields take their defaults.

@@ -80,8 +80,8 @@ var (
 )
 
 // attempt makes the attempt in w.next and returns its record. It returns nil without an attempt if
-// the delivery has finished, cannot be read, or waits for the clock or for its claim. now is
-// approximately the time.
+// the delivery has finished, cannot be read, or waits for the clock, its claim or a handshake.
+// now is approximately the time.
 func (w *attempter) attempt(now time.Time) *attemptResult {
 	w.ended, w.undecided, w.deferred = scheduler.Ended{}, false, false
 	defer w.forget()
@@ -105,6 +105,11 @@ func (w *attempter) attempt(now time.Time) *attemptResult {
 		return w.encode(next.Lane, &made, end.status)
 	}
 	w.send()
+	if w.result.Postponed {
+		w.releasePayload()
+		w.deferred, w.claim = true, scheduler.Claim{Handshake: true}
+		return nil
+	}
 	w.classify(&made)
 	return w.encode(next.Lane, &made, w.plan(&made))
 }
@@ -133,6 +138,10 @@ func (w *attempter) isManual() bool {
 	return w.found.Row.Resends.Waiting > 0 || w.record.Message.Manual
 }
 
+// Attempts whose handshakes wait for the CPU may have about one slot in handshakeSlotShare. Further
+// deliveries that need a new connection are deferred, and leave the slots to kept connections.
+const handshakeSlotShare, minHandshakesWaiting = 16, 4
+
 // resolve reads a delivery, and sets w.route and w.request.
 func (w *attempter) resolve(now time.Time) error {
 	a, rec, req := account.ID(w.next.Lane.Account), &w.record, &w.request
@@ -142,6 +151,7 @@ func (w *attempter) resolve(now time.Time) error {
 	}
 	w.route = route{target: &rec.Target}
 	req.Method, req.Timeout, req.DeliveryID, req.Attempt = rec.Method, rec.Policy.Timeout, rec.ID.String(), int(w.next.Item.Attempt)
+	req.Account, req.MaxHandshakesWaiting = uint64(a), max(w.opts.Scheduler.Slots/handshakeSlotShare, minHandshakesWaiting)
 	if rec.OfMessage() {
 		err = w.resolveMessage(now)
 	} else {
