@@ -10,6 +10,7 @@
 //	offline   commands that work on data directories, backups and keys
 //	listen    a receiver for development
 //	demo      the single-server and cluster demos
+//	agedstore the store of bench messages --aged
 //	version   build information
 //
 // A command is a struct of flags with a Run method. Kong fills the struct from the command line,
