@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/internal/wake"
 )
 
@@ -101,7 +102,19 @@ func (db *DB) mayBuffer(b *pebble.Batch) bool {
 	// buffer must be empty by then, or reads would block too.
 	keepsUp := db.buffer.written.Load()-db.buffer.flushed.Load() < 2*db.opts.MemTableBytes
 	isSmall := memTableBytes(b) <= 2*db.bufferBytes() && b.Len() <= maxBufferedWriteBytes*int(b.Count())
-	return keepsUp && isSmall && !db.opts.ReadOnly && isSortable(b)
+	if !keepsUp || !isSmall || db.opts.ReadOnly {
+		return false
+	}
+	// Plain sends write consecutive keys and gain nothing. They only follow earlier batches.
+	gains := db.buffer.nonEmpty.Load() > 0
+	for r := b.Reader(); len(r) > 0; {
+		kind, key, _, _, _ := r.Next()
+		if !isSortable(kind) || len(key) == 0 {
+			return false
+		}
+		gains = gains || keys.IsScattered(key[0])
+	}
+	return gains
 }
 
 // drain commits the batches that were written before the call.

@@ -39,21 +39,13 @@ func filterBit(key []byte) uint32 { return uint32(xxhash.Sum64(key) % filterBits
 // mayHave reports whether the set may have a write of the key with this filterBit.
 func (s *writeSet) mayHave(bit uint32) bool { return s.filter[bit/64].Load()&(1<<(bit%64)) != 0 }
 
-// isSortable reports whether all writes of b affect a single key, which is not empty.
-func isSortable(b *pebble.Batch) bool {
-	for r := b.Reader(); len(r) > 0; {
-		switch kind, key, _, _, _ := r.Next(); kind {
-		case pebble.InternalKeyKindSet, pebble.InternalKeyKindMerge, pebble.InternalKeyKindDelete, pebble.InternalKeyKindSingleDelete:
-			if len(key) > 0 {
-				continue
-			}
-		}
-		return false
-	}
-	return true
+// isSortable reports whether a kind of write affects a single key.
+func isSortable(kind pebble.InternalKeyKind) bool {
+	return kind == pebble.InternalKeyKindSet || kind == pebble.InternalKeyKindMerge ||
+		kind == pebble.InternalKeyKindDelete || kind == pebble.InternalKeyKindSingleDelete
 }
 
-// add copies the writes of a sortable batch. They must fit within offsetBits.
+// add copies a batch. Its writes must be sortable, have keys, and fit within offsetBits.
 func (s *writeSet) add(b *pebble.Batch) {
 	r := b.Reader()
 	s.data = append(s.data, r...)
