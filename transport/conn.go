@@ -32,7 +32,7 @@ type conn struct {
 	busy      bool // it was idle for less than busyIdle before this attempt
 	quiet     bool // see checkTLSForBatch
 
-	owner     uint64        // Request.Owner of the last attempt
+	owner     tenant        // of the last attempt
 	announced time.Duration // idle time allowed by the receiver's Keep-Alive header; 0: none
 	watch     ackWatch
 	footprint

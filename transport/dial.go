@@ -44,7 +44,7 @@ func newDialer(o Options, g *guard, r *resolver, h *handshaker) *dialer {
 		proxy:     newProxyDialer(o),
 		log:       o.Logger,
 	}
-	// Connections live a few idle seconds at most: no keep-alive probes.
+	// No keep-alive probes, except for socket.probeWhileIdle.
 	d.net = net.Dialer{KeepAlive: -1, ControlContext: d.control}
 	return d
 }

@@ -56,7 +56,7 @@ type pool struct {
 	mu     sync.Mutex
 	stacks *simplelru.LRU[destination, *idleStack]
 	slots  []idleSlot     // all idle connections, in no order
-	owners map[uint64]int // the weight of each Request.Owner's idle connections
+	owners map[tenant]int // the weight of each owner's idle connections
 	bytes  int
 	closed bool
 }
@@ -88,7 +88,7 @@ func newPool(o Options) *pool {
 		connFor:   o.ConnDuration,
 		times:     newIdleTimes(o.IdleConnDuration),
 		stacks:    newLRU[destination, *idleStack](o.Hosts),
-		owners:    make(map[uint64]int),
+		owners:    make(map[tenant]int),
 	}
 }
 
@@ -104,6 +104,11 @@ func (p *pool) get(d destination) *conn {
 	c := stack.conns[len(stack.conns)-1]
 	p.removeLocked(c, len(stack.conns)-1)
 	return c
+}
+
+// allows reports whether the idle connection c is young and recent enough for a request at now.
+func (p *pool) allows(c *conn, now time.Time) bool {
+	return now.Sub(c.made) < p.connFor && p.times.allows(c, now)
 }
 
 // put keeps c after an attempt, for the next one, unless it is old. At a bound, c or other

@@ -219,12 +219,35 @@ func TestFullPoolProtectsOthersFromOneHostOrOwner(t *testing.T) {
 	}
 }
 
+func TestIdleConnectionCountsAgainstItsOwnerOrAccount(t *testing.T) {
+	tr := open(t)
+	req := to(receiver(t, responding(always(reply(200, "")))), "POST", "/", "{}")
+	req.Account = 3
+	for owner, want := range map[uint64]tenant{0: 3, 7: 7} {
+		req.Owner = owner
+		do(tr, req)
+		if c := idleFor(t, tr, req, 0); c.owner != want {
+			t.Errorf("owner %d: counted against %d", owner, c.owner)
+		}
+	}
+}
+
+func TestConnectionThatGrowsOldWhileIdleIsNotUsed(t *testing.T) {
+	tr := open(t)
+	req := to(receiver(t, responding(always(reply(200, "")))), "POST", "/", "{}")
+	do(tr, req)
+	idleFor(t, tr, req, 30*time.Second).made = time.Now().Add(-tr.options.ConnDuration)
+	if res := do(tr, req); res.Outcome != Delivered || res.Timing.Reused {
+		t.Errorf("%+v", res)
+	}
+}
+
 func TestPoolKeepsItsBudgetOfBytes(t *testing.T) {
 	pt := newPoolTest(t, func(*Options) {})
 	pt.p.maxBytes = 3 * plainConnBytes
 	for i := range 10 {
 		c := pt.used(fmt.Sprint("host", i))
-		c.owner = uint64(i)
+		c.owner = tenant(i)
 		pt.p.put(c, pt.now)
 	}
 	pt.counts(3, 3, 3)

@@ -55,15 +55,15 @@ type Request struct {
 	// Owner, unless it is 0, names whose request this is. One owner may use half of Options.Lookups,
 	// and its idle connections cannot displace all the others.
 	Owner uint64
-	// Account, unless it is 0, takes the place of an Owner of 0 in sharing the CPU and the memory
-	// for TLS handshakes.
+	// Account, unless it is 0, takes the place of an Owner of 0 in sharing idle connections, and
+	// the CPU and the memory for TLS handshakes.
 	Account uint64
 	// MaxHandshakesWaiting, unless it is 0, makes Do return with Result.Postponed instead of opening
 	// a TLS connection while about that many handshakes wait for the CPU.
 	MaxHandshakesWaiting int
 }
 
-// A tenant is a party to the sharing of the CPU and the memory for TLS handshakes.
+// A tenant is a party to the sharing of idle connections and of the resources for TLS handshakes.
 type tenant uint64
 
 func (r *Request) tenant() tenant { return tenant(cmp.Or(r.Owner, r.Account)) }

@@ -138,6 +138,21 @@ func TestRequestIsResentOnlyOnceAndOnlyInTheRace(t *testing.T) {
 	}
 }
 
+func TestResendOpensANewTunnel(t *testing.T) {
+	var arrivals atomic.Int64
+	addr := receiver(t, breaking(1, &arrivals, closing))
+	proxy := serveProxy(t, addr)
+	tr := openPatient(t, serveDNS(t).use, proxy.use, func(o *Options) { o.ProxyResolves = true })
+	req := to(addr, "POST", "/", "{}")
+	req.Host = "hooks.example.com"
+	do(tr, req)
+	req.URI = "/break"
+	res := do(tr, req)
+	if tunnels := proxy.targets(); res.Outcome != Delivered || !res.Timing.Resent || len(tunnels) != 2 {
+		t.Errorf("%q, %+v, through %q", res.Error(), res.Timing, tunnels)
+	}
+}
+
 // The host is to blame if the second connection cannot be made.
 func TestResendReportsTheSecondConnection(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")

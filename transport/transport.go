@@ -204,7 +204,7 @@ func (t *Transport) sendOn(c *conn, req *Request, res *Result) (f *fault, resend
 			x = new(exchange) // the old one may be in any state
 		}
 		if keep {
-			c.owner = req.Owner
+			c.owner = req.tenant()
 			c.rest()
 			t.pool.put(c, res.Started.Add(res.Latency))
 		} else {
@@ -248,7 +248,7 @@ func (t *Transport) kept(dest destination, owner uint64, deadline time.Time, res
 			now := res.Started.Add(res.Timing.DNS)
 			c.busy = now.Sub(c.idle) < busyIdle && c.http2 == nil // checked later, see conn.batch
 			switch {
-			case !t.pool.times.allows(c, now), c.endBy(deadline, deadline.Sub(res.Started)) != nil:
+			case !t.pool.allows(c, now), c.endBy(deadline, deadline.Sub(res.Started)) != nil:
 			case c.busy || c.fresh():
 				return c
 			default:
