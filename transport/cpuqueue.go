@@ -27,10 +27,14 @@ type cpuQueue struct {
 	since  func(time.Time) time.Duration
 
 	mu      sync.Mutex
-	held    int                     // places
+	holders []*cpuUser              // the steps that have a place, the oldest first
 	waiting int                     // steps
 	tenants map[tenant]*tenantSteps // those with a step that waits or runs
 	turns   []*tenantSteps          // those whose next step may start, in order
+
+	// expiring is true while a timer for the oldest lease is set. That happens only when a step
+	// waits for a place, because setting a timer can wake another thread.
+	expiring bool
 }
 
 type tenantSteps struct {
@@ -45,10 +49,9 @@ type cpuUser struct {
 	tenant  tenant
 	waited  time.Duration
 	started chan struct{} // receives when a step may start
-	lease   *time.Timer
 	running bool
 
-	hasPlace bool // guarded by queue.mu
+	placed time.Time // when the step got its place; guarded by queue.mu
 }
 
 // newCPUQueue returns a queue that uses three quarters of the processors, and at least one.
@@ -85,7 +88,7 @@ func (u *cpuUser) begin() (waited time.Duration, ok bool) {
 	steps.waiting = append(steps.waiting, u)
 	q.waiting++
 	q.updateLocked(u.tenant, steps)
-	immediate := u.hasPlace
+	immediate := len(u.started) > 0
 	q.mu.Unlock()
 
 	if immediate {
@@ -96,11 +99,6 @@ func (u *cpuUser) begin() (waited time.Duration, ok bool) {
 		u.running = u.wait(steps)
 		waited = q.since(began)
 		u.waited += waited
-	}
-	if u.running && u.lease == nil {
-		u.lease = time.AfterFunc(q.lease, u.expire)
-	} else if u.running {
-		u.lease.Reset(q.lease)
 	}
 	return waited, u.running
 }
@@ -133,29 +131,24 @@ func (u *cpuUser) end() {
 		return
 	}
 	u.running = false
-	u.lease.Stop()
 	q := u.queue
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	u.leavePlaceLocked()
+	if at := slices.Index(q.holders, u); at >= 0 {
+		q.holders = slices.Delete(q.holders, at, at+1)
+	}
 	steps := q.tenants[u.tenant]
 	steps.running--
 	q.updateLocked(u.tenant, steps)
 }
 
-// expire gives the place of a long step to the next one.
-func (u *cpuUser) expire() {
-	u.queue.mu.Lock()
-	defer u.queue.mu.Unlock()
-	u.leavePlaceLocked()
-	u.queue.startLocked()
-}
-
-func (u *cpuUser) leavePlaceLocked() {
-	if u.hasPlace {
-		u.hasPlace = false
-		u.queue.held--
-	}
+// expire gives the places of long steps to the next ones.
+func (q *cpuQueue) expire() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.expiring = false
+	q.holders = slices.DeleteFunc(q.holders, func(u *cpuUser) bool { return time.Since(u.placed) >= q.lease })
+	q.startLocked()
 }
 
 // updateLocked follows a change of a tenant's steps.
@@ -176,7 +169,7 @@ func (q *cpuQueue) queueLocked(steps *tenantSteps) {
 
 // startLocked gives the free places to the tenants whose turn it is.
 func (q *cpuQueue) startLocked() {
-	for q.held < q.places && len(q.turns) > 0 {
+	for len(q.holders) < q.places && len(q.turns) > 0 {
 		steps := popFirst(&q.turns)
 		steps.inTurns = false
 		if len(steps.waiting) == 0 { // they gave up
@@ -184,11 +177,14 @@ func (q *cpuQueue) startLocked() {
 		}
 		u := popFirst(&steps.waiting)
 		q.waiting--
-		q.held++
 		steps.running++
-		u.hasPlace = true
+		u.placed, q.holders = time.Now(), append(q.holders, u)
 		u.started <- struct{}{}
 		q.queueLocked(steps)
+	}
+	if len(q.turns) > 0 && !q.expiring {
+		q.expiring = true
+		time.AfterFunc(q.lease-time.Since(q.holders[0].placed), q.expire)
 	}
 }
 

@@ -34,8 +34,8 @@ func wantIdle(t *testing.T, q *cpuQueue) {
 	t.Helper()
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.held != 0 || q.waiting != 0 || len(q.tenants) != 0 || len(q.turns) != 0 {
-		t.Errorf("%d places held, %d steps waiting, %d tenants, %d turns", q.held, q.waiting, len(q.tenants), len(q.turns))
+	if len(q.holders) != 0 || q.waiting != 0 || len(q.tenants) != 0 || len(q.turns) != 0 {
+		t.Errorf("%d places held, %d steps waiting, %d tenants, %d turns", len(q.holders), q.waiting, len(q.tenants), len(q.turns))
 	}
 }
 
