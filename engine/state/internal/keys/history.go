@@ -20,3 +20,9 @@ var HistorySpaces = []byte{
 	SpaceAttempt, SpaceCounter, SpaceEventID, SpaceProgressIndex, SpaceHorizon, SpaceAttemptIndex,
 	SpaceMessageIndex, SpaceMessage, SpacePayload, SpaceResponse, SpaceHold,
 }
+
+// IsHistoryIndex reports whether a space indexes messages or attempts. Such keys sort by the hash
+// of their list, so new ones are far apart.
+func IsHistoryIndex(space byte) bool {
+	return space == SpaceMessageIndex || space == SpaceAttemptIndex || space == SpaceProgressIndex
+}

@@ -67,15 +67,6 @@ func ClassOf(s delivery.Status) Class {
 	return ClassDone
 }
 
-// IsScattered reports whether the keys of a space sort by a hash, so that new ones are far apart.
-func IsScattered(space byte) bool {
-	switch space {
-	case SpaceIdempotency, SpaceEventID, SpaceMessageIndex, SpaceAttemptIndex, SpaceProgressIndex, SpaceCounter:
-		return true
-	}
-	return false
-}
-
 // AppendAccount appends the prefix of an account's keys in a key space.
 func AppendAccount(dst []byte, space byte, a account.ID) []byte {
 	return binary.BigEndian.AppendUint64(append(dst, space), uint64(a))

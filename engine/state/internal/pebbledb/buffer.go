@@ -105,14 +105,14 @@ func (db *DB) mayBuffer(b *pebble.Batch) bool {
 	if !keepsUp || !isSmall || db.opts.ReadOnly {
 		return false
 	}
-	// Plain sends write consecutive keys and gain nothing. They only follow earlier batches.
+	// Sends write mostly consecutive keys and gain nothing. They only follow earlier batches.
 	gains := db.buffer.nonEmpty.Load() > 0
 	for r := b.Reader(); len(r) > 0; {
 		kind, key, _, _, _ := r.Next()
 		if !isSortable(kind) || len(key) == 0 {
 			return false
 		}
-		gains = gains || keys.IsScattered(key[0])
+		gains = gains || keys.IsHistoryIndex(key[0])
 	}
 	return gains
 }

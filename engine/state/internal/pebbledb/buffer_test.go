@@ -126,7 +126,7 @@ func TestConcurrentReadsSeeFinishedWrites(t *testing.T) {
 	for range 2 {
 		readers.Go(func() {
 			for n := written.Load(); n < batches; n = written.Load() {
-				if found, err := db.Has(fmt.Append(nil, "i", n)); n > 0 && !found {
+				if found, err := db.Has(fmt.Append(nil, "I", n)); n > 0 && !found {
 					t.Errorf("batch %d is missing: %v", n, err)
 					return
 				}
@@ -134,7 +134,7 @@ func TestConcurrentReadsSeeFinishedWrites(t *testing.T) {
 		})
 	}
 	for n := range uint64(batches) {
-		must(t, set(db, fmt.Sprint("i", n), nil))
+		must(t, set(db, fmt.Sprint("I", n), nil))
 		written.Store(n)
 	}
 }
@@ -149,18 +149,18 @@ func TestBatchesWaitInTheBufferUntilDelayOrSize(t *testing.T) {
 				t.Fatalf("%s, Pebble has %d keys, want %d", when, got, want)
 			}
 		}
-		must(t, set(db, "d1", nil))
-		check("after a row", 1)
-		must(t, errors.Join(set(db, "i1", nil), set(db, "d2", nil)))
+		must(t, set(db, "i1", nil))
+		check("after the key of a send", 1)
+		must(t, errors.Join(set(db, "I1", nil), set(db, "d2", nil)))
 		_, err := db.Has([]byte("c"))
 		must(t, err)
 		check("after a read of another key", 1)
 		time.Sleep(bufferDelay)
 		check("after the delay", 3)
-		must(t, set(db, "i2", make([]byte, 2*maxBufferedWriteBytes)))
+		must(t, set(db, "I2", make([]byte, 2*maxBufferedWriteBytes)))
 		check("after a large value", 4)
 		for i := range 100 {
-			must(t, set(db, fmt.Sprint("i", i), make([]byte, 1000)))
+			must(t, set(db, fmt.Sprint("I", i), make([]byte, 1000)))
 		}
 		if n := len(contents(t, db.pebble)); n < 50 || n > 100 {
 			t.Errorf("Pebble has %d keys after one and a half buffers of 100 keys", n)
@@ -217,7 +217,7 @@ func TestReadsContinueWhileWritesWaitForAFlush(t *testing.T) {
 		defer close(fs.resume)
 		writer.Go(func() {
 			for i := range batches {
-				if err := set(db, fmt.Sprint("i", i), make([]byte, 1000)); err != nil {
+				if err := set(db, fmt.Sprint("I", i), make([]byte, 1000)); err != nil {
 					t.Error(err)
 				}
 				written.Add(1)
