@@ -10,6 +10,9 @@ const (
 	// placeLease is how long a step may hold its place. Common steps take a millisecond, but a
 	// receiver can send certificates that take half a second to verify.
 	placeLease = 10 * time.Millisecond
+	// stepPause precedes a step that has waited, if every processor has a place. A processor that
+	// went from one step to the next would never run other goroutines or poll the network.
+	stepPause = 100 * time.Microsecond
 	// maxCPUWait bounds the time that one handshake waits for places.
 	maxCPUWait = 5 * time.Second
 )
@@ -24,6 +27,7 @@ const (
 type cpuQueue struct {
 	places int
 	lease  time.Duration
+	pause  time.Duration
 	since  func(time.Time) time.Duration
 
 	mu      sync.Mutex
@@ -54,9 +58,13 @@ type cpuUser struct {
 	placed time.Time // when the step got its place; guarded by queue.mu
 }
 
-// newCPUQueue returns a queue that uses three quarters of the processors, and at least one.
+// newCPUQueue returns a queue with places for three quarters of the processors, rounded up.
 func newCPUQueue(processors int) *cpuQueue {
-	return &cpuQueue{places: max(processors*3/4, 1), lease: placeLease, since: time.Since, tenants: make(map[tenant]*tenantSteps)}
+	q := &cpuQueue{places: processors - processors/4, lease: placeLease, since: time.Since, tenants: make(map[tenant]*tenantSteps)}
+	if q.places == processors {
+		q.pause = stepPause
+	}
+	return q
 }
 
 func (q *cpuQueue) user(t tenant) *cpuUser {
@@ -96,7 +104,9 @@ func (u *cpuUser) begin() (waited time.Duration, ok bool) {
 		u.running = true
 	} else {
 		began := time.Now()
-		u.running = u.wait(steps)
+		if u.running = u.wait(steps); u.running {
+			time.Sleep(q.pause)
+		}
 		waited = q.since(began)
 		u.waited += waited
 	}

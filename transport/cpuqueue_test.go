@@ -40,12 +40,14 @@ func wantIdle(t *testing.T, q *cpuQueue) {
 }
 
 func TestCPUQueueLeavesProcessorsToOtherWork(t *testing.T) {
-	for processors, want := range map[int]time.Duration{1: 12, 2: 12, 4: 4, 8: 2} {
+	for processors, want := range map[int]time.Duration{
+		1: 12*time.Millisecond + 11*stepPause, 2: 6*time.Millisecond + 5*stepPause, 4: 4 * time.Millisecond, 8: 2 * time.Millisecond,
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			q, began := newCPUQueue(processors), time.Now()
 			startSteps(q, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12)()
-			if took := time.Since(began); took != want*time.Millisecond {
-				t.Errorf("12 steps on %d processors took %v, want %d ms", processors, took, want)
+			if took := time.Since(began); took != want {
+				t.Errorf("12 steps on %d processors took %v, want %v", processors, took, want)
 			}
 			wantIdle(t, q)
 		})
@@ -54,7 +56,7 @@ func TestCPUQueueLeavesProcessorsToOtherWork(t *testing.T) {
 
 func TestCPUQueueServesTenantsInTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		got := startSteps(newCPUQueue(2), 1, 1, 1, 1, 2, 2, 3)()
+		got := startSteps(newCPUQueue(1), 1, 1, 1, 1, 2, 2, 3)()
 		if want := []tenant{1, 2, 3, 1, 2, 1, 1}; !slices.Equal(got, want) {
 			t.Errorf("order %v, want %v", got, want)
 		}
@@ -63,13 +65,13 @@ func TestCPUQueueServesTenantsInTurn(t *testing.T) {
 
 func TestCPUQueueLongStepDelaysOnlyItsTenant(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := newCPUQueue(2)
+		q := newCPUQueue(1)
 		long := q.user(1)
 		long.begin()
 		own := startSteps(q, 1)
 		other := q.user(2)
-		if waited, ok := other.begin(); !ok || waited != placeLease {
-			t.Errorf("another tenant waited %v, want %v", waited, placeLease)
+		if waited, ok := other.begin(); !ok || waited != placeLease+stepPause {
+			t.Errorf("another tenant waited %v, want %v", waited, placeLease+stepPause)
 		}
 		other.end()
 		if len(own()) != 0 {
@@ -82,7 +84,7 @@ func TestCPUQueueLongStepDelaysOnlyItsTenant(t *testing.T) {
 
 func TestCPUQueueIsCrowdedForTenantsThatHaveTheirShare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := newCPUQueue(2)
+		q := newCPUQueue(1)
 		defer startSteps(q, 1, 1, 1, 1, 1, 1, 1, 1, 2)()
 		if q.crowded(1, 9) || !q.crowded(1, 8) || q.crowded(2, 8) || q.crowded(3, 8) {
 			t.Error("only tenant 1 should be refused, and only at the limit")
