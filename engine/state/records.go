@@ -97,7 +97,7 @@ func (r Records) Scan(a account.ID, lower, upper []byte, descending bool, fn fun
 	if !r.state.ownsRecords(a) {
 		return nil
 	}
-	it, err := r.state.db.NewIter(&pebble.IterOptions{LowerBound: keys.Record(a, lower), UpperBound: keys.Record(a, upper)})
+	it, err := r.state.db.NewSpaceIter(keys.Record(a, lower), keys.Record(a, upper))
 	if err != nil {
 		return err
 	}

@@ -160,12 +160,24 @@ func (db *DB) drainAfterDelay() {
 	}
 }
 
-// Get is like Pebble's. It drains the buffer only if that may have the key.
-func (db *DB) Get(key []byte) ([]byte, io.Closer, error) {
+// drainFor drains the buffer if it may have a key, or for a single byte any key that begins with it.
+func (db *DB) drainFor(key []byte) {
 	if bit, sets := filterBit(key), &db.buffer.sets; sets[0].mayHave(bit) || sets[1].mayHave(bit) {
 		db.drain()
 	}
+}
+
+// Get is like Pebble's. It drains the buffer only if that may have the key.
+func (db *DB) Get(key []byte) ([]byte, io.Closer, error) {
+	db.drainFor(key)
 	return db.pebble.Get(key)
+}
+
+// NewSpaceIter returns an iterator over [lower, upper), which must lie in one key space. It drains
+// the buffer only if that has keys of the space, so the caller must not widen its bounds.
+func (db *DB) NewSpaceIter(lower, upper []byte) (*pebble.Iterator, error) {
+	db.drainFor(lower[:1])
+	return db.pebble.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 }
 
 // NewIter is like Pebble's. It drains the buffer, so a send or a message should not need one.

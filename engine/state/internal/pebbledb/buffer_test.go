@@ -155,10 +155,19 @@ func TestBatchesWaitInTheBufferUntilDelayOrSize(t *testing.T) {
 		_, err := db.Has([]byte("c"))
 		must(t, err)
 		check("after a read of another key", 1)
+		scan := func(space byte) {
+			it, err := db.NewSpaceIter([]byte{space}, []byte{space + 1})
+			must(t, errors.Join(err, it.Close()))
+		}
+		scan('c')
+		check("after a scan of another key space", 1)
 		time.Sleep(bufferDelay)
 		check("after the delay", 3)
+		must(t, errors.Join(set(db, "I1", nil), set(db, "d3", nil)))
+		scan('d')
+		check("after a scan of their key space", 4)
 		must(t, set(db, "I2", make([]byte, 2*maxBufferedWriteBytes)))
-		check("after a large value", 4)
+		check("after a large value", 5)
 		for i := range 100 {
 			must(t, set(db, fmt.Sprint("I", i), make([]byte, 1000)))
 		}

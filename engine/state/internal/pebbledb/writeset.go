@@ -18,7 +18,8 @@ type writeSet struct {
 	bySpace [256][]write // by the first byte of the key
 	bytes   int64        // see memTableBytes
 
-	// filter has a bit for the hash of each key. A full set has about 15,000 keys.
+	// filter has a bit for the hash of each key, and of each first byte. A full set has about
+	// 15,000 keys.
 	filter [filterBits / 64]atomic.Uint64
 	bits   []uint32 // to clear
 }
@@ -53,11 +54,18 @@ func (s *writeSet) add(b *pebble.Batch) {
 	for len(r) > 0 {
 		w := write(len(s.data) - len(r))
 		_, key, _, _, _ := r.Next()
+		if len(s.bySpace[key[0]]) == 0 {
+			s.mark(key[:1])
+		}
 		s.bySpace[key[0]] = append(s.bySpace[key[0]], w)
-		bit := filterBit(key)
-		s.filter[bit/64].Or(1 << (bit % 64))
-		s.bits = append(s.bits, bit)
+		s.mark(key)
 	}
+}
+
+func (s *writeSet) mark(key []byte) {
+	bit := filterBit(key)
+	s.filter[bit/64].Or(1 << (bit % 64))
+	s.bits = append(s.bits, bit)
 }
 
 // reset empties the set. It keeps its memory, unless that is far more than keepBytes.
