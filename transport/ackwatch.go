@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	ackWait = time.Second // before the first look at a request's acknowledgements
+	ackWait = time.Second // the longest time before the first look at a request's acknowledgements
 
 	// ackSlack allows for the kernel's coarse clock, and for the end of the previous response.
 	ackSlack = 50 * time.Millisecond
@@ -28,10 +28,12 @@ type ackState struct {
 //
 // TCP_USER_TIMEOUT would be simpler, but it also ends connections to a receiver that reads slowly.
 type ackWatch struct {
-	mu     sync.Mutex
-	timer  *time.Timer
-	since  time.Time // when the request began; zero if there is none
-	silent bool
+	mu        sync.Mutex
+	timer     *time.Timer
+	armed     bool      // the timer is running
+	backedOff bool      // it may be set to more than ackWait
+	since     time.Time // when the request began; zero if there is none
+	silent    bool
 }
 
 // start watches s for a request that began at since.
@@ -41,17 +43,19 @@ func (w *ackWatch) start(s *socket, since time.Time) {
 	w.since = since
 	if w.timer == nil {
 		w.timer = time.AfterFunc(ackWait, func() { w.check(s) })
-	} else {
+	} else if !w.armed {
 		w.timer.Reset(ackWait)
 	}
+	w.armed = true
 }
 
-// stop ends the watch, and reports whether it has closed the connection.
-func (w *ackWatch) stop() (silent bool) {
+// stop ends the watch, and reports whether it has closed the connection. A busy connection leaves
+// its timer running for the next request, because stopping and starting it costs 1 % of a send.
+func (w *ackWatch) stop(busy bool) (silent bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.since.IsZero() {
-		w.since = time.Time{}
+	if w.since = (time.Time{}); w.armed && (!busy || w.backedOff) {
+		w.armed, w.backedOff = false, false
 		w.timer.Stop()
 	}
 	return w.silent
@@ -60,13 +64,15 @@ func (w *ackWatch) stop() (silent bool) {
 func (w *ackWatch) check(s *socket) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.since.IsZero() {
+	if w.armed = !w.since.IsZero(); !w.armed {
 		return
 	}
 	waited := time.Since(w.since)
 	switch state, ok := s.acks(); {
 	case !ok, state.sinceLast+ackSlack < waited: // the peer is there
+		w.armed = false
 	case state.timeouts < silentTimeouts:
+		w.backedOff = true
 		w.timer.Reset(max(waited, ackWait) / 4) // a slow response costs few checks
 	default:
 		w.silent = true

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -110,9 +111,27 @@ func TestAckWatchWaitsForTheKernelsTimeouts(t *testing.T) {
 	c := pt.used("far")
 	defer pt.p.drop(c)
 	c.watch.start(c.socket, time.Now())
-	if c.watch.check(c.socket); c.watch.stop() {
+	if c.watch.check(c.socket); c.watch.stop(false) {
 		t.Error("a connection without a retransmission was closed")
 	}
+}
+
+func TestAckWatchOfBusyConnectionRunsForEveryRequest(t *testing.T) {
+	pt := newPoolTest(t, func(*Options) {})
+	c := pt.used("busy")
+	defer pt.p.drop(c)
+	synctest.Test(t, func(t *testing.T) {
+		var w ackWatch
+		for _, pause := range []time.Duration{0, ackWait / 2, 2 * ackWait} {
+			w.start(c.socket, time.Now())
+			w.stop(true)
+			time.Sleep(pause)
+			if w.start(c.socket, time.Now()); !w.timer.Stop() {
+				t.Errorf("no timer runs for a request %v after the previous one", pause)
+			}
+			w.stop(false)
+		}
+	})
 }
 
 func TestIdleTimeIsLearnedFromAClose(t *testing.T) {

@@ -217,7 +217,7 @@ func (t *Transport) sendOn(c *conn, req *Request, res *Result) (f *fault, resend
 		c.watch.start(c.socket, began)
 	}
 	keep, f = x.run(t, c, req, res, req.deadline(res))
-	if c.watch.stop() {
+	if c.watch.stop(c.busy) {
 		if keep = false; f != nil {
 			f = faultSilent
 		}
