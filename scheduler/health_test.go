@@ -24,6 +24,16 @@ func TestRejectionsAreFailuresButDoNotThrottle(t *testing.T) {
 	}
 }
 
+func TestFailedConnectionsCountAsFailures(t *testing.T) {
+	w := newSim(t, 1, Options{})
+	l := w.lane(home, outage(seconds(10), seconds(60), unreachable, steady(2*time.Millisecond)))
+	w.arrivals(l, 1, true, seconds(25))
+	w.run(25)
+	if v, _ := w.s.Lane(home, w.clock()); v.Failures != l.failed || v.Successes != l.healthy || l.failed == 0 {
+		t.Errorf("%d failures and %d successes, want %d and %d", v.Failures, v.Successes, l.failed, l.healthy)
+	}
+}
+
 func TestLaneKeepsFailingBetweenSparseAttempts(t *testing.T) {
 	for _, verdict := range []Verdict{Rejected, Throttled, Faulty} {
 		w := newSim(t, 1, Options{})

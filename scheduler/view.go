@@ -216,6 +216,10 @@ func (s *Scheduler) viewLane(l *lane, now Time) (v LaneView, urls int) {
 			v.FailingSince = one.FailingSince
 		}
 	}
+	if succeeded, failed := l.counts(); now-l.windowAt < healthWindow && failed > v.Failures {
+		// Only the lane counts the attempts that got no connection.
+		v.Successes, v.Failures, v.Throughput = succeeded, failed, l.throughput(now)
+	}
 	if v.Waits {
 		v.Crowding = s.crowding(l, oldest, v.Reason, now)
 	}
