@@ -321,6 +321,7 @@ func TestBulkRejectsMistypedRequests(t *testing.T) {
 	query("?hots=a.example", "unknown", "hots")
 	query("?foo=", "unknown", "foo", "idempotency_key")
 	query("?host=", "host", "empty")
+	query("?host=a.example:8443", "host", "without a scheme or a port")
 	query("?host=a.example&host=b.example", "host", "twice")
 	query("?label=a&dryrun=true", "unknown", "dryrun")
 	query("?label=a&dry_run=", "dry_run")

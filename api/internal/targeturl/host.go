@@ -168,6 +168,9 @@ func parsePort(s string, anyPort bool) (uint16, error) {
 
 // ParseHost returns the canonical form of a host. The brackets of an IPv6 address are optional.
 func ParseHost(value string) (string, error) {
+	if strings.Count(value, ":") == 1 || strings.Contains(value, "]:") {
+		return "", errors.New("give only the host, without a scheme or a port")
+	}
 	if strings.Contains(value, ":") && !strings.HasPrefix(value, "[") {
 		value = "[" + value + "]"
 	}
