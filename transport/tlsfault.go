@@ -80,7 +80,7 @@ func authorityFault(sent []*x509.Certificate, host string) *fault {
 		}
 	}
 	if last == leaf {
-		return certificateFault("the certificate for %s came without its intermediate certificate: it is signed by %s, which is not a trusted authority",
+		return certificateFault("the certificate for %s is signed by %s, which is not a trusted authority, or it came without its intermediate certificate",
 			host, authorityName(leaf.Issuer))
 	}
 	return certificateFault("the certificate for %s is signed by %s, which is not a trusted authority", host, authorityName(last.Issuer))
