@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/netip"
 	"net/url"
+	"os"
 	"slices"
 	"time"
 
@@ -26,7 +27,7 @@ type SaaS struct {
 	Payload      load.Sizes `name:"payload" default:"lognormal:2KiB,p99=8KiB" help:"Payload size in bytes, as in bench throughput."`
 	Connections  int        `name:"connections" default:"256" range:"1..10000" help:"Maximum connections of the generator."`
 	Seed         uint64     `name:"seed" default:"1" help:"Seed for the applications, the hosts and the traffic."`
-	ReceiverCA   string     `name:"receiver-ca" default:"harepost-bench-ca.pem" placeholder:"FILE" help:"Certificate authority of the receivers, which the server at --url must trust; see bench ca."`
+	ReceiverCA   string     `name:"receiver-ca" default:"harepost-bench-ca.pem" help:"File that bench ca has written, and that the server at --url trusts."`
 	Profiles     string     `name:"profile-dir" placeholder:"DIR" help:"Run an extra round of each build at its rate, and write its CPU profile to this directory."`
 }
 
@@ -104,10 +105,8 @@ func (a *SaaS) Execute(ctx context.Context, s *bench.Session) error {
 	if err := checkDescriptors(sockets, "--applications"); err != nil {
 		return err
 	}
-	if slices.Contains(a.Systems, report.Server) {
-		if err := SaveReceiverCA(a.ReceiverCA); err != nil {
-			return err
-		}
+	if _, err := os.Stat(keyFileOf(a.ReceiverCA)); err != nil && slices.Contains(a.Systems, report.Server) {
+		return fmt.Errorf("bench: --receiver-ca: %w: name the file that bench ca has written, or run that first", err)
 	}
 	a.describe(s, hosts)
 	at := report.Load{Axis: "applications", Value: float64(a.Applications)}

@@ -100,6 +100,10 @@ func (r *saasRound) prepare(ctx context.Context) (rate float64, err error) {
 func (r *saasRound) probe(ctx context.Context) error {
 	r.created = 1
 	if err := r.create(ctx, 0); err != nil {
+		if errors.Is(err, load.ErrKeyRefused) {
+			r.created = 0
+			return fmt.Errorf("%w: check --api-key", err)
+		}
 		return fmt.Errorf("create the first application, with the endpoint %s: %w", r.measurement.Testbed.Targets[0], err)
 	}
 	if err := r.greet(ctx, 0); err != nil {
@@ -110,7 +114,7 @@ func (r *saasRound) probe(ctx context.Context) error {
 	if err != nil || c.Reached > 0 {
 		return err
 	}
-	advice := "the server did not connect: allow it to deliver to that address, or set --receiver-listen to one that it reaches"
+	advice := "the server did not connect: allow it to deliver to that address (Harepost: --dev or --egress-allow), or set --receiver-listen to one that it reaches"
 	switch {
 	case c.Strangers > 0:
 		advice = "the server changed the payload, which must arrive as it was sent"
@@ -135,6 +139,9 @@ func (r *saasRound) greet(ctx context.Context, app int) error {
 }
 
 func (r *saasRound) removeApplications(ctx context.Context) error {
+	if r.created == 0 {
+		return nil
+	}
 	r.session.Progress.Line("removing %d applications from the server", r.created)
 	_, err := load.ForEach(ctx, 0, r.created, func(ctx context.Context, app int) error {
 		return r.api.Delete(ctx, r.population.UID(app))

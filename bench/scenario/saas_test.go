@@ -211,3 +211,17 @@ func TestSaaSSendsNoKeyToAnotherKindOfServer(t *testing.T) {
 		t.Errorf("Measure returned %v", err)
 	}
 }
+
+func TestSaaSNamesTheFlagThatIsWrong(t *testing.T) {
+	harnesstest.Long(t)
+	t.Parallel()
+	a, ca := smallSaaS(t)
+	a.URL, a.Keys = startStrictSvix(t, ca).url, []string{"wrong"}
+	if _, err := bench.Measure(t.Context(), a); err == nil || !strings.HasSuffix(err.Error(), "check --api-key") {
+		t.Errorf("with a wrong key: %v", err)
+	}
+	a.ReceiverCA += ".mistyped"
+	if _, err := bench.Measure(t.Context(), a); err == nil || !strings.Contains(err.Error(), "--receiver-ca") {
+		t.Errorf("with a missing certificate: %v", err)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -24,6 +25,9 @@ type SvixAPI struct {
 	url, key string
 	client   *fasthttp.HostClient
 }
+
+// ErrKeyRefused is the error for a 401.
+var ErrKeyRefused = errors.New("the server refused the key")
 
 // svixWorkers is the number of concurrent requests, enough to share a log's syncs.
 const svixWorkers = 128
@@ -98,6 +102,9 @@ func (a *SvixAPI) call(ctx context.Context, method, path string, body []byte, wa
 		status := resp.StatusCode()
 		if slices.Contains(want, status) {
 			return nil
+		}
+		if status == fasthttp.StatusUnauthorized {
+			return ErrKeyRefused
 		}
 		if !isRefusal(status) || clock.Now().Sub(began) > ResponseWait {
 			return fmt.Errorf("%s %s: status %d, want %d: %.200q", method, path, status, want[0], resp.Body())

@@ -1,6 +1,7 @@
 package target
 
 import (
+	"bytes"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -155,8 +156,12 @@ func (a *authority) pem() []byte {
 // SaveAuthority creates keyFile, for [Options.Authority], unless it exists. It writes the root
 // certificate to caFile, so that a server can be set up once to trust the receivers of many runs.
 func SaveAuthority(keyFile, caFile string) error {
+	old, absent := os.ReadFile(caFile)
 	a, err := readAuthority(keyFile)
-	if errors.Is(err, fs.ErrNotExist) {
+	switch {
+	case !errors.Is(absent, fs.ErrNotExist) && (err == nil && !bytes.Equal(old, a.pem()) || errors.Is(err, fs.ErrNotExist)):
+		err = fmt.Errorf("%s exists and is not its certificate: delete it, or choose another name", caFile)
+	case errors.Is(err, fs.ErrNotExist):
 		a, err = createAuthorityFile(keyFile)
 	}
 	if err == nil {
