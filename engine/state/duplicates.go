@@ -38,8 +38,12 @@ func (s *State) buildFilter(stop <-chan struct{}) {
 	s.filter.Run(stop)
 }
 
-// DuplicateFilter returns the size and the counts of the filter of idempotency keys and event ids.
-func (s *State) DuplicateFilter() keyfilter.Stats { return s.filter.Stats() }
+// DuplicateFilter describes the filter of idempotency keys and event ids: its size, and how many
+// lookups in Pebble it has spared and passed on.
+func (s *State) DuplicateFilter() (sizeBytes int64, spared, passed uint64) {
+	st := s.filter.Stats()
+	return st.Bytes, st.Spared, st.Passed
+}
 
 // maxDenseBuckets is the most buckets that a lookup tries one by one. A longer range comes from a
 // leap of the clock and is mostly empty.

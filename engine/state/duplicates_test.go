@@ -207,7 +207,7 @@ func TestNewKeysAreNotLookedUpInPebble(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = openState(t, fs, Options{})
-	if st := s.DuplicateFilter(); st.Bytes > 0 {
+	if st := s.filter.Stats(); st.Bytes > 0 {
 		t.Errorf("the filter has %d bytes before its first use", st.Bytes)
 	}
 	awaitFilter(t, s)
@@ -217,7 +217,7 @@ func TestNewKeysAreNotLookedUpInPebble(t *testing.T) {
 	if allocs := testing.AllocsPerRun(lookups, func() { n++; l.lookUp(s, n, now, keyDay) }); allocs > 8 {
 		t.Errorf("%v allocations to look for a new key and event id", allocs)
 	}
-	if st := s.DuplicateFilter(); st.Spared < 10*lookups || st.Passed > lookups/10 {
+	if st := s.filter.Stats(); st.Spared < 10*lookups || st.Passed > lookups/10 {
 		t.Errorf("%d reads spared and %d made for %d messages", st.Spared, st.Passed, lookups)
 	}
 }
