@@ -23,6 +23,7 @@ func TestGuessOfHTTP1IsCorrectedInTheSameAttempt(t *testing.T) {
 			config := &tls.Config{Certificates: []tls.Certificate{ca.issue(nil, "127.0.0.1")}, NextProtos: []string{"h2"}}
 			addr := receiver(t, ca.secure(config, func(c *tls.Conn) {
 				if c.ConnectionState().NegotiatedProtocol == "h2" {
+					//lint:ignore SA1019 Its replacement cannot serve a single connection.
 					new(http2.Server).ServeConn(c, &http2.ServeConnOpts{Handler: remember(got)})
 					return
 				}

@@ -23,6 +23,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // The receivers of these benchmarks run in a second process, so that the CPU time and the
@@ -136,7 +138,7 @@ func BenchmarkBesideHandshakes(b *testing.B) {
 					var took []time.Duration
 					// A probe is due every 5 ms, and its latency counts from then.
 					for due := time.Now(); !stop.Load() || len(took) == 0; due = due.Add(5 * time.Millisecond) {
-						time.Sleep(time.Until(due))
+						harnesstest.InjectDelay(time.Until(due))
 						do(tr, req)
 						for took = append(took, time.Since(due)); time.Since(due) > 10*time.Millisecond; took = append(took, time.Since(due)) {
 							due = due.Add(5 * time.Millisecond)
@@ -160,7 +162,7 @@ func BenchmarkBesideHandshakes(b *testing.B) {
 			}
 			began := time.Now()
 			for b.Loop() {
-				time.Sleep(time.Millisecond)
+				harnesstest.InjectDelay(time.Millisecond)
 			}
 			stop.Store(true)
 			running.Wait()
