@@ -83,7 +83,7 @@ func (d *proxyDialer) connect(ctx context.Context, target string) (*net.TCPConn,
 	expired := context.AfterFunc(ctx, func() { c.SetDeadline(time.Unix(1, 0)) })
 	f := d.tunnel(c, target)
 	if !expired() && f == nil {
-		f = faultTimeoutConnect
+		f = faultProxyTimeout
 	}
 	if f != nil {
 		c.Close()
@@ -105,7 +105,7 @@ func (d *proxyDialer) tunnel(c net.Conn, target string) *fault {
 	resp, err := http.ReadResponse(br, &http.Request{Method: http.MethodConnect})
 	switch {
 	case timedOut(err):
-		return faultTimeoutConnect
+		return faultProxyTimeout
 	case err != nil:
 		return faultProxyResponse
 	case resp.StatusCode/100 != 2:
@@ -121,7 +121,7 @@ func proxyFault(status int) *fault {
 	f := &fault{code: CodeConnectionRefused}
 	switch {
 	case status == http.StatusProxyAuthRequired, status == http.StatusUnauthorized: // Tinyproxy responds with 401
-		f.detail = "the egress proxy does not accept the server's credentials"
+		f = proxyFailure("the egress proxy does not accept the server's credentials")
 	case status == http.StatusGatewayTimeout:
 		f.code, f.detail = CodeTimeout, "the egress proxy could not connect to the target in time"
 	case status >= 500 && status < 600: // Squid responds with 503, Tinyproxy with 500

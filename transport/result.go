@@ -135,8 +135,9 @@ var (
 	faultNoResources    = &fault{CodeConnectionRefused, "no local socket for the connection"}
 	faultNoCPU          = &fault{CodeConnectionRefused, "the server is too busy with other TLS handshakes"}
 	faultClosed         = &fault{CodeConnectionRefused, "the transport is closed"}
-	faultProxy          = &fault{CodeConnectionRefused, "the egress proxy cannot be reached"}
-	faultProxyResponse  = &fault{CodeConnectionRefused, "the egress proxy did not respond as an HTTP proxy does"}
+	faultProxy          = proxyFailure("the egress proxy cannot be reached")
+	faultProxyTimeout   = proxyFailure("no connection within the timeout")
+	faultProxyResponse  = proxyFailure("the egress proxy did not respond as an HTTP proxy does")
 	faultReset          = &fault{CodeConnectionReset, "the target closed the connection before its response"}
 	faultResetInHead    = &fault{CodeConnectionReset, "the target closed the connection inside its response"}
 	faultResetInRequest = &fault{CodeConnectionReset, "the target closed the connection while the request was sent"}

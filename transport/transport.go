@@ -103,7 +103,7 @@ func (t *Transport) Do(req *Request, res *Result) {
 	if f == nil {
 		return
 	}
-	res.Outcome, res.Code, res.Detail = Failed, f.code, f.detail
+	res.Outcome, res.Code, res.Detail = Failed, f.publicCode(), f.detail
 	res.Local = f.isLocal()
 	res.Postponed = f == faultNoCPU && !res.Connected && !res.Timing.Resent
 	if f.code == CodeAddressBlocked {
