@@ -28,6 +28,7 @@ type conn struct {
 	idle      time.Time     // when the connection entered the pool
 	deadline  time.Time     // read and write deadline; zero if they differ
 	guessed   bool          // the server selected no protocol, and is not known to speak HTTP/1.1
+	forwarded bool          // the peer is an HTTP proxy that takes requests in absolute form
 	reused    bool
 	busy      bool // it was idle for less than busyIdle before this attempt
 	quiet     bool // see checkTLSForBatch

@@ -9,7 +9,6 @@ import (
 	"net/netip"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -112,7 +111,7 @@ func (d *dialer) addrsBy(host string, port uint16, resolve func() ([]netip.Addr,
 	if !d.guard.mayLookUp(host) {
 		return nil, renew, faultBlocked
 	}
-	if d.proxy != nil && d.proxy.resolves {
+	if d.proxy != nil && d.proxy.resolves && d.proxy.serves(host, netip.Addr{}, port) {
 		return nil, time.Now().Add(dnsclient.MaxTTL), nil // the proxy may connect elsewhere by then
 	}
 	if addrs, renew, err = resolve(); err != nil {
@@ -155,7 +154,9 @@ func (d *dialer) dial(dest destination, req *Request, res *Result) (*conn, *faul
 	if f != nil {
 		return nil, f
 	}
-	c.renew = renew
+	if !c.forwarded { // otherwise the proxy resolves the name for each request
+		c.renew = renew
+	}
 	c.guessed = dest.tls && !known && c.protocol() == ""
 	return c, nil
 }
@@ -180,7 +181,7 @@ func (d *dialer) open(dest destination, addrs []netip.Addr, protocols []string, 
 	res.Timing.Connect += connected.Sub(began)
 	res.RemoteIP = addr
 	if err != nil {
-		return nil, connectFault(err)
+		return nil, d.proxy.explain(err, dest, res)
 	}
 	s, err := newSocket(tcp, dest.tls)
 	if err != nil {
@@ -188,6 +189,7 @@ func (d *dialer) open(dest destination, addrs []netip.Addr, protocols []string, 
 		return nil, faultNoResources
 	}
 	c := &conn{Conn: s, socket: s, dest: dest, remote: addr, made: connected}
+	c.forwarded = d.proxy.serves(dest.host, addr, dest.port) && d.proxy.forwards(dest)
 	if dest.tls {
 		waited, err := d.tls.handshake(c, req.tenant(), deadline, protocols)
 		res.Started = res.Started.Add(waited)
@@ -217,7 +219,7 @@ func (d *dialer) connect(dest destination, addrs []netip.Addr, deadline time.Tim
 	if len(addrs) == 0 { // the proxy resolves the name
 		ctx, cancel := context.WithDeadline(context.Background(), deadline)
 		defer cancel()
-		tcp, err = d.proxy.connect(ctx, net.JoinHostPort(dest.host, strconv.Itoa(int(dest.port))))
+		tcp, err = d.proxy.connect(ctx, dest, addr)
 		return tcp, addr, err
 	}
 	order := candidates(addrs, rand.IntN)
@@ -225,7 +227,7 @@ func (d *dialer) connect(dest destination, addrs []netip.Addr, deadline time.Tim
 		addr = order[i]
 		left := time.Until(deadline)
 		share := min(max(left/time.Duration(len(order)-i), minDialTime), left)
-		tcp, err = d.connectOne(netip.AddrPortFrom(addr, dest.port), share)
+		tcp, err = d.connectOne(dest, addr, share)
 		if err == nil || !time.Now().Before(deadline) {
 			break
 		}
@@ -260,14 +262,15 @@ func appendRotated(order, addrs []netip.Addr, n int, random func(n int) int) []n
 	return order
 }
 
-func (d *dialer) connectOne(to netip.AddrPort, share time.Duration) (*net.TCPConn, error) {
+func (d *dialer) connectOne(dest destination, addr netip.Addr, share time.Duration) (*net.TCPConn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), share)
 	defer cancel()
-	if d.proxy != nil && !to.Addr().IsLoopback() {
+	to := netip.AddrPortFrom(addr, dest.port)
+	if d.proxy.serves(dest.host, addr, dest.port) {
 		if err := d.control(ctx, "tcp", to.String(), nil); err != nil {
 			return nil, err
 		}
-		return d.proxy.connect(ctx, to.String())
+		return d.proxy.connect(ctx, dest, addr)
 	}
 	// Avoid DialTCP, which binds the socket before it connects. The kernel must then find a port,
 	// among some 28,000, that is free for every destination. An unbound socket only needs a port

@@ -22,7 +22,8 @@
 //     out, and a name without others is refused. The connection goes to an address that
 //     was checked, and the dialer's control hook checks the one that the kernel gets.
 //     Redirects are not followed. A proxy (Options.Proxy) is asked for the checked
-//     address, and for a name only with Options.ProxyResolves.
+//     address, and for a name only with Options.ProxyResolves. A host that bypasses it
+//     is resolved and checked as without a proxy.
 //   - Restricted requests have their own guard, dialer and idle connections, so an exception
 //     for other requests never applies to them. Their names are always resolved here.
 //   - A kept connection is closed when its address is no longer one of the host's. The
@@ -45,7 +46,8 @@
 //     interim ones), body 64 KiB and one second, of which 4 KiB are kept, addresses,
 //     aliases, cached names, TLS sessions, connections. Only the part of a body that is
 //     kept is decompressed, into 4 KiB (both 20,000 bytes for a message). No text in a Result
-//     comes from a target, except Body, Headers and the names in a refused certificate.
+//     comes from a target, except Body, Headers, the names in a refused certificate, and what a
+//     proxy gives as its reason (proxyverdict.go).
 //
 // # Idle connections
 //

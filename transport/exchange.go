@@ -108,6 +108,9 @@ func (x *exchange) run(t *Transport, c *conn, req *Request, res *Result, deadlin
 		signed = time.Now()
 	}
 	x.buf = appendHead(x.buf[:0], req, c.dest, t.options.UserAgent, t.signers, signed)
+	if c.forwarded {
+		x.buf = t.options.Proxy.absoluteForm(x.buf, req.Method, c.dest)
+	}
 	if c.busy && !c.batch(&t.writes, len(x.buf)+len(bodyOf(req))) {
 		return false, faultStale
 	}

@@ -154,17 +154,21 @@ type guard struct {
 func newGuard(allow []netip.Prefix, forbidden []netip.AddrPort) *guard {
 	g := &guard{}
 	for _, p := range allow {
-		// Contains is false between an IPv4 address and its mapped form, so
-		// everything is compared unmapped.
-		if a := p.Addr(); a.Is4In6() && p.Bits() >= 96 {
-			p = netip.PrefixFrom(a.Unmap(), p.Bits()-96)
-		}
-		g.allow = append(g.allow, p.Masked())
+		g.allow = append(g.allow, unmapPrefix(p))
 	}
 	for _, ap := range forbidden {
 		g.forbidden = append(g.forbidden, netip.AddrPortFrom(ap.Addr().Unmap(), ap.Port()))
 	}
 	return g
+}
+
+// unmapPrefix returns p without host bits, and as IPv4 if it is mapped. Contains is false between an
+// IPv4 address and its mapped form, so everything is compared unmapped.
+func unmapPrefix(p netip.Prefix) netip.Prefix {
+	if a := p.Addr(); a.Is4In6() && p.Bits() >= 96 {
+		p = netip.PrefixFrom(a.Unmap(), p.Bits()-96)
+	}
+	return p.Masked()
 }
 
 // allowed reports whether port of a may be connected to.

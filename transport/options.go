@@ -30,13 +30,14 @@ type Options struct {
 	// Resolver, "host:port", is asked for every name (A, AAAA, TXT). Empty:
 	// the servers of /etc/resolv.conf, after /etc/hosts.
 	Resolver string
-	// Proxy is a forward proxy that makes all connections, except those to loopback
-	// addresses; nil: none. Names are resolved and their addresses checked here, and the
-	// proxy is asked for an address.
+	// Proxy is a forward proxy that makes all connections, except to loopback addresses and to the
+	// hosts of Proxy.WithBypass; nil: none. Names are resolved and their addresses checked here, and
+	// the proxy is asked for a tunnel to an address.
 	Proxy *Proxy
 	// ProxyResolves makes Proxy resolve names. The address guard then checks names and IP literals,
 	// but not the addresses that names resolve to. It does not apply to Restricted requests, because
-	// the proxy cannot tell them from the others.
+	// the proxy cannot tell them from the others. An HTTP proxy then gets http requests themselves,
+	// not a CONNECT.
 	ProxyResolves bool
 	// UserAgent is sent with every request that has none of its own. Default
 	// "Harepost".

@@ -9,21 +9,27 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"strconv"
 	"strings"
 	"time"
 )
 
-// Proxy is a forward proxy that is asked for connections by HTTP CONNECT.
+// Proxy is a forward proxy that speaks HTTP or SOCKS5. It is immutable.
 type Proxy struct {
-	address       string // HOST:PORT
-	authorization string // value of the header Proxy-Authorization; "" for none
+	scheme         string // as in the URL
+	address        string // HOST:PORT
+	user, password string
+	basic          string // the credentials as HTTP's Basic scheme encodes them; "" for none
+	bypass         *bypassList
 }
 
-// ParseProxy parses http://[USER:PASSWORD@]HOST:PORT. Errors never contain the credentials.
+// ParseProxy parses http://[USER:PASSWORD@]HOST:PORT, or the same with socks5:// or socks5h://.
+// These two are the same: only Options.ProxyResolves leaves names to a proxy, because that limits
+// the address guard. Errors never contain the credentials.
 func ParseProxy(raw string) (*Proxy, error) {
-	text := raw
+	text := strings.TrimSpace(raw)
 	if !strings.Contains(text, "://") {
 		text = "http://" + text
 	}
@@ -32,23 +38,39 @@ func ParseProxy(raw string) (*Proxy, error) {
 		// Do not quote the input: any part of a malformed URL may be the password.
 		return nil, errors.New("is not a proxy URL like http://user:password@proxy.example.com:3128; special characters in the user name and password must be percent-encoded")
 	}
-	shown := u.Scheme + "://" + u.Host
-	if u.Scheme != "http" {
-		return nil, fmt.Errorf("%q is not an http:// URL; an HTTP proxy with CONNECT is used for https targets too", shown)
+	p := &Proxy{scheme: u.Scheme, address: u.Host}
+	if p.scheme != "http" && !p.isSOCKS() {
+		return nil, fmt.Errorf("%q is not an http://, socks5:// or socks5h:// URL; each of these serves https targets too", p)
 	}
 	if port, err := strconv.ParseUint(u.Port(), 10, 16); err != nil || port == 0 {
-		return nil, fmt.Errorf("%q has no port: use a URL like http://proxy.example.com:3128", shown)
+		return nil, fmt.Errorf("%q has no port: use a URL like http://proxy.example.com:3128 or socks5://proxy.example.com:1080", p)
 	}
-	p := &Proxy{address: u.Host}
-	if u.User != nil {
-		password, _ := u.User.Password()
-		p.authorization = "Basic " + base64.StdEncoding.EncodeToString([]byte(u.User.Username()+":"+password))
+	if u.User == nil {
+		return p, nil
+	}
+	p.user = u.User.Username()
+	p.password, _ = u.User.Password()
+	p.basic = base64.StdEncoding.EncodeToString([]byte(p.user + ":" + p.password))
+	if p.isSOCKS() && (p.user == "" || len(p.user) > maxSOCKSBytes || len(p.password) > maxSOCKSBytes) {
+		return nil, fmt.Errorf("%q has credentials that SOCKS5 cannot carry: give a user name, and at most %d bytes each for it and the password", p, maxSOCKSBytes)
 	}
 	return p, nil
 }
 
 // String returns the proxy's URL without the credentials.
-func (p *Proxy) String() string { return "http://" + p.address }
+func (p *Proxy) String() string { return p.scheme + "://" + p.address }
+
+func (p *Proxy) isSOCKS() bool { return p.scheme == "socks5" || p.scheme == "socks5h" }
+
+// appendAuthorization appends the header Proxy-Authorization, if p has credentials.
+func (p *Proxy) appendAuthorization(b []byte) []byte {
+	if p.basic == "" {
+		return b
+	}
+	b = append(b, "Proxy-Authorization: Basic "...)
+	b = append(b, p.basic...)
+	return append(b, "\r\n"...)
+}
 
 // proxyDialer makes connections by way of a proxy.
 type proxyDialer struct {
@@ -71,8 +93,43 @@ func newProxyDialer(o Options) *proxyDialer {
 	return d
 }
 
-// connect opens a tunnel through the proxy to target, HOST:PORT. Any error is a *fault.
-func (d *proxyDialer) connect(ctx context.Context, target string) (*net.TCPConn, error) {
+// serves reports whether the connection to host at addr goes through the proxy. addr is invalid if
+// the name has not been resolved. d may be nil.
+func (d *proxyDialer) serves(host string, addr netip.Addr, port uint16) bool {
+	return d != nil && !addr.IsLoopback() && !d.bypass.has(host, addr, port)
+}
+
+// connect opens a connection for dest at addr, which is invalid if the proxy resolves the name. It
+// is a tunnel unless the proxy forwards the requests. An error is a *fault or a *proxyVerdict.
+func (d *proxyDialer) connect(ctx context.Context, dest destination, addr netip.Addr) (*net.TCPConn, error) {
+	c, f := d.reach(ctx)
+	if f != nil {
+		return nil, f
+	}
+	if d.forwards(dest) {
+		return c, nil
+	}
+	host := dest.host
+	if addr.IsValid() {
+		host = addr.String()
+	}
+	expired := context.AfterFunc(ctx, func() { c.SetDeadline(time.Unix(1, 0)) })
+	err := d.greet(c)
+	if err == nil {
+		err = d.tunnel(c, host, dest.port)
+	}
+	if !expired() && err == nil {
+		err = faultProxyTimeout
+	}
+	if err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// reach opens a connection to the proxy itself.
+func (d *proxyDialer) reach(ctx context.Context) (*net.TCPConn, *fault) {
 	c, err := d.net.DialContext(ctx, "tcp", d.address)
 	if err != nil {
 		if f := connectFault(err); f == faultNoResources {
@@ -80,57 +137,31 @@ func (d *proxyDialer) connect(ctx context.Context, target string) (*net.TCPConn,
 		}
 		return nil, faultProxy
 	}
-	expired := context.AfterFunc(ctx, func() { c.SetDeadline(time.Unix(1, 0)) })
-	f := d.tunnel(c, target)
-	if !expired() && f == nil {
-		f = faultProxyTimeout
-	}
-	if f != nil {
-		c.Close()
-		return nil, f
-	}
 	return c.(*net.TCPConn), nil
 }
 
-// tunnel sends a CONNECT request for target on c and reads the response.
-func (d *proxyDialer) tunnel(c net.Conn, target string) *fault {
-	head := "CONNECT " + target + " HTTP/1.1\r\nHost: " + target + "\r\n"
-	if d.authorization != "" {
-		head += "Proxy-Authorization: " + d.authorization + "\r\n"
+// tunnel asks the proxy to connect c to host, which is a name or an address. An error is a *fault
+// or a *proxyVerdict.
+func (d *proxyDialer) tunnel(c net.Conn, host string, port uint16) error {
+	if d.isSOCKS() {
+		return tunnelBySOCKS(c, host, port)
 	}
-	if _, err := io.WriteString(c, head+"\r\n"); err != nil {
+	target := net.JoinHostPort(host, strconv.Itoa(int(port)))
+	request := d.appendAuthorization([]byte("CONNECT " + target + " HTTP/1.1\r\nHost: " + target + "\r\n"))
+	if _, err := c.Write(append(request, "\r\n"...)); err != nil {
 		return faultProxy
 	}
+	var head responseHead
 	br := bufio.NewReader(io.LimitReader(c, maxHeadBytes))
-	resp, err := http.ReadResponse(br, &http.Request{Method: http.MethodConnect})
-	switch {
+	switch err := head.read(br, http.MethodConnect); {
 	case timedOut(err):
 		return faultProxyTimeout
-	case err != nil:
+	case err != nil, head.cut:
 		return faultProxyResponse
-	case resp.StatusCode/100 != 2:
-		return proxyFault(resp.StatusCode)
+	case head.status/100 != 2:
+		return verdictOf(&head)
 	case br.Buffered() > 0: // in HTTP and TLS the client sends first
 		return faultProxyResponse
 	}
 	return nil
-}
-
-// proxyFault maps the status of a failed CONNECT to a fault.
-func proxyFault(status int) *fault {
-	f := &fault{code: CodeConnectionRefused}
-	switch {
-	case status == http.StatusProxyAuthRequired, status == http.StatusUnauthorized: // Tinyproxy responds with 401
-		f = proxyFailure("the egress proxy does not accept the server's credentials")
-	case status == http.StatusGatewayTimeout:
-		f.code, f.detail = CodeTimeout, "the egress proxy could not connect to the target in time"
-	case status >= 500 && status < 600: // Squid responds with 503, Tinyproxy with 500
-		f.detail = "the egress proxy could not connect to the target"
-	default:
-		f.detail = "the egress proxy refused the connection to the target"
-	}
-	if status < len(statusDetails) {
-		f.detail += ": " + statusDetails[status]
-	}
-	return f
 }

@@ -2,10 +2,15 @@ package transport
 
 import (
 	"bufio"
+	"bytes"
+	"cmp"
 	"context"
+	"encoding/base64"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
@@ -14,11 +19,12 @@ import (
 	"time"
 )
 
-// testProxy is an HTTP proxy on loopback. It connects every target to one receiver.
+// testProxy is an HTTP and SOCKS5 proxy on loopback. It connects every target to one receiver.
 type testProxy struct {
 	t        *testing.T
 	addr     netip.AddrPort
 	receiver netip.AddrPort
+	scheme   string                // for use; "" is http
 	respond  func(c net.Conn) bool // if set and it returns true, the proxy does not connect
 
 	mu    sync.Mutex
@@ -32,29 +38,114 @@ func serveProxy(t *testing.T, to netip.AddrPort) *testProxy {
 }
 
 func (p *testProxy) serve(c net.Conn) {
-	r, _, err := readRequest(bufio.NewReader(c))
-	if err != nil || r.Method != "CONNECT" || r.Host != r.RequestURI {
-		p.t.Errorf("the proxy got %v, %v", r, err)
+	br := bufio.NewReader(c)
+	first, err := br.Peek(1)
+	if err != nil {
 		return
 	}
+	if first[0] == socksVersion {
+		if target, credentials := acceptSOCKS(c, br); p.admit(c, target, credentials) {
+			p.join(c, "\x05\x00\x00\x01\x00\x00\x00\x00\x00\x00")
+		}
+		return
+	}
+	for {
+		r, body, err := readRequest(br)
+		if err != nil || !p.admit(c, r.RequestURI, r.Header.Get("Proxy-Authorization")) {
+			return
+		}
+		if r.Method == "CONNECT" && r.Host == r.RequestURI {
+			p.join(c, "HTTP/1.1 200 Connection established\r\nX-Proxy: test\r\n\r\n")
+			return
+		}
+		if !r.URL.IsAbs() {
+			p.t.Errorf("the proxy got %v", r)
+			return
+		}
+		if !p.forward(c, r, body) {
+			return
+		}
+	}
+}
+
+// admit records a request, and reports whether the proxy is to connect.
+func (p *testProxy) admit(c net.Conn, target, credentials string) bool {
 	p.mu.Lock()
-	p.asked = append(p.asked, strings.TrimSpace(r.RequestURI+" "+r.Header.Get("Proxy-Authorization")))
+	p.asked = append(p.asked, strings.TrimSpace(target+" "+credentials))
 	p.mu.Unlock()
-	if p.respond != nil && p.respond(c) {
-		return
-	}
+	return p.respond == nil || !p.respond(c)
+}
+
+// join makes c a tunnel to the receiver.
+func (p *testProxy) join(c net.Conn, success string) {
 	to, err := net.Dial("tcp", p.receiver.String())
 	if err != nil {
 		p.t.Error(err)
 		return
 	}
 	defer to.Close()
-	io.WriteString(c, "HTTP/1.1 200 Connection established\r\nX-Proxy: test\r\n\r\n")
+	io.WriteString(c, success)
 	go func() { io.Copy(to, c); to.(*net.TCPConn).CloseWrite() }()
 	io.Copy(c, to)
 }
 
-// targets returns and clears the recorded CONNECT targets.
+// forward passes r to the receiver, and its response to c.
+func (p *testProxy) forward(c net.Conn, r *http.Request, body string) bool {
+	to, err := net.Dial("tcp", p.receiver.String())
+	if err != nil {
+		p.t.Error(err)
+		return false
+	}
+	defer to.Close()
+	r.Header.Del("Proxy-Authorization")
+	r.Body = io.NopCloser(strings.NewReader(body))
+	r.Write(to)
+	response, err := http.ReadResponse(bufio.NewReader(to), r)
+	if err != nil {
+		return false
+	}
+	defer response.Body.Close()
+	var whole bytes.Buffer
+	response.Write(&whole)
+	_, err = whole.WriteTo(c)
+	return err == nil
+}
+
+// acceptSOCKS takes any password, and returns the target and the credentials as HTTP has them.
+func acceptSOCKS(c net.Conn, br *bufio.Reader) (target, credentials string) {
+	next := func(n int) []byte {
+		b := make([]byte, n)
+		io.ReadFull(br, b)
+		return b
+	}
+	counted := func() string { return string(next(int(next(1)[0]))) }
+	next(1)
+	if strings.Contains(counted(), "\x02") {
+		io.WriteString(c, "\x05\x02")
+		next(1)
+		credentials = "Basic " + base64.StdEncoding.EncodeToString([]byte(counted()+":"+counted()))
+		io.WriteString(c, "\x01\x00")
+	} else {
+		io.WriteString(c, "\x05\x00")
+	}
+	var host string
+	switch next(4)[3] {
+	case 1:
+		host = netip.AddrFrom4([4]byte(next(4))).String()
+	case 4:
+		host = netip.AddrFrom16([16]byte(next(16))).String()
+	default:
+		host = counted()
+	}
+	return net.JoinHostPort(host, fmt.Sprint(binary.BigEndian.Uint16(next(2)))), credentials
+}
+
+// say returns a value for testProxy.respond that sends text.
+func say(text string) func(net.Conn) bool {
+	return func(c net.Conn) bool { io.WriteString(c, text); return true }
+}
+
+// targets returns and clears the recorded targets.
 func (p *testProxy) targets() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -66,7 +157,7 @@ func (p *testProxy) targets() []string {
 // use configures a transport to use the proxy with credentials. Tests send to documentation
 // addresses, so a bug cannot reach a real host.
 func (p *testProxy) use(o *Options) {
-	proxy, err := ParseProxy("http://hare:p%40ss%2Fword@" + p.addr.String())
+	proxy, err := ParseProxy(cmp.Or(p.scheme, "http") + "://hare:p%40ss%2Fword@" + p.addr.String())
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -154,14 +245,14 @@ func TestProxyIsNotAskedForForbiddenTargets(t *testing.T) {
 
 // With ProxyResolves, CONNECT carries the host name and the transport makes no DNS query.
 func TestProxyResolvesNames(t *testing.T) {
-	dns := serveDNS(t)
-	addr := receiver(t, responding(always(reply(200, ""))))
+	ca, dns := newAuthority(t), serveDNS(t)
+	addr, _ := serveHTTP2(t, ca, func(http.ResponseWriter, *http.Request) {}, "http/1.1")
 	proxy := serveProxy(t, addr)
-	tr := open(t, dns.use, proxy.use, func(o *Options) { o.ProxyResolves = true })
+	tr := open(t, dns.use, proxy.use, trust(ca), func(o *Options) { o.ProxyResolves = true })
 	if known, err := tr.CheckKnown("hooks.example.com", 80); !known || err != nil {
 		t.Errorf("known %t, %v", known, err)
 	}
-	req := to(addr, "POST", "/", "{}")
+	req := overTLS(to(addr, "POST", "/", "{}"))
 	req.Host = "hooks.example.com"
 	if res := do(tr, req); res.Outcome != Delivered || res.RemoteIP.IsValid() {
 		t.Errorf("%+v", res)
@@ -208,9 +299,6 @@ func TestLoopbackIsReachedWithoutProxy(t *testing.T) {
 // An attempt's error distinguishes a failure of the proxy from a failure of the target.
 func TestProxyFailures(t *testing.T) {
 	t.Parallel()
-	say := func(text string) func(net.Conn) bool {
-		return func(c net.Conn) bool { io.WriteString(c, text); return true }
-	}
 	for name, tc := range map[string]struct {
 		respond func(net.Conn) bool
 		want    string
@@ -259,27 +347,32 @@ func TestProxyFailures(t *testing.T) {
 
 func TestParseProxy(t *testing.T) {
 	for raw, want := range map[string]string{
-		"http://proxy.example.com:3128":       "http://proxy.example.com:3128",
-		"http://u:secret@10.0.0.1:3128/":      "http://10.0.0.1:3128",
-		"u:secret@[fd00::1]:3128":             "http://[fd00::1]:3128",
-		"http://proxy.example.com":            "has no port",
-		"http://u:secret@proxy:0":             "has no port",
-		"https://u:secret@proxy:3128":         "is not an http:// URL",
-		"socks5://u:secret@proxy:1080":        "is not an http:// URL",
-		"http://u:secret@":                    "is not a proxy URL",
-		"http://u:se/cret@proxy:3128":         "percent-encoded",
-		"http://u:se#cret@proxy:3128":         "percent-encoded",
-		"http://u:secret%zz@proxy:3128":       "percent-encoded",
-		"http://u:secret@proxy:3128/path":     "is not a proxy URL",
-		"http://u:secret@proxy:port":          "is not a proxy URL",
-		"http://u:secret":                     "is not a proxy URL",
-		"http://u:1/cret@proxy:3128":          "is not a proxy URL",
-		"":                                    "is not a proxy URL",
-		"http://u:sec@ret@proxy.example.com:": "has no port",
+		"http://proxy.example.com:3128":                              "http://proxy.example.com:3128",
+		"http://u:secret@10.0.0.1:3128/":                             "http://10.0.0.1:3128",
+		"u:secret@[fd00::1]:3128":                                    "http://[fd00::1]:3128",
+		"http://proxy.example.com":                                   "has no port",
+		"http://u:secret@proxy:0":                                    "has no port",
+		"https://u:secret@proxy:3128":                                "is not an http://, socks5://",
+		"socks4://u:secret@proxy:1080":                               "is not an http://, socks5://",
+		"socks5://u:secret@proxy:1080":                               "socks5://proxy:1080",
+		" SOCKS5H://u@proxy:1080\n":                                  "socks5h://proxy:1080",
+		"socks5://proxy":                                             "has no port",
+		"socks5://:secret@proxy:1080":                                "give a user name",
+		"socks5://u:" + strings.Repeat("secret", 43) + "@proxy:1080": "at most 255 bytes",
+		"http://u:secret@":                                           "is not a proxy URL",
+		"http://u:se/cret@proxy:3128":                                "percent-encoded",
+		"http://u:se#cret@proxy:3128":                                "percent-encoded",
+		"http://u:secret%zz@proxy:3128":                              "percent-encoded",
+		"http://u:secret@proxy:3128/path":                            "is not a proxy URL",
+		"http://u:secret@proxy:port":                                 "is not a proxy URL",
+		"http://u:secret":                                            "is not a proxy URL",
+		"http://u:1/cret@proxy:3128":                                 "is not a proxy URL",
+		"":                                                           "is not a proxy URL",
+		"http://u:sec@ret@proxy.example.com:":                        "has no port",
 	} {
 		p, err := ParseProxy(raw)
 		text := fmt.Sprint(p, err)
-		if !strings.Contains(text, want) || (err == nil) != strings.HasPrefix(want, "http") {
+		if !strings.Contains(text, want) || (err == nil) != (strings.HasPrefix(want, "http") || strings.HasPrefix(want, "socks")) {
 			t.Errorf("%q: %s, want %s", raw, text, want)
 		}
 		if strings.Contains(text, "sec") || strings.Contains(text, "cret") {

@@ -142,9 +142,9 @@ func TestResendOpensANewTunnel(t *testing.T) {
 	var arrivals atomic.Int64
 	addr := receiver(t, breaking(1, &arrivals, closing))
 	proxy := serveProxy(t, addr)
-	tr := openPatient(t, serveDNS(t).use, proxy.use, func(o *Options) { o.ProxyResolves = true })
+	tr := openPatient(t, proxy.use)
 	req := to(addr, "POST", "/", "{}")
-	req.Host = "hooks.example.com"
+	req.Host = "203.0.113.1"
 	do(tr, req)
 	req.URI = "/break"
 	res := do(tr, req)

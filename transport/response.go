@@ -31,6 +31,8 @@ type responseHead struct {
 	length  int64 // body length; -1: unknown
 	chunked bool
 	close   bool // the connection cannot carry another request
+	cut     bool // the connection ended inside the head
+	mark    proxyMark
 
 	announces   bool  // there is a Keep-Alive header with a timeout
 	idleSeconds int64 // that timeout
@@ -62,7 +64,7 @@ var diagnosticHeaders = []string{
 
 // reset clears h and keeps its buffers.
 func (h *responseHead) reset() {
-	*h = responseHead{length: -1, retryAfter: h.retryAfter[:0], headers: h.headers[:0]}
+	*h = responseHead{length: -1, retryAfter: h.retryAfter[:0], headers: h.headers[:0], mark: proxyMark{reason: h.mark.reason[:0]}}
 }
 
 // read reads the final response head, skipping interim responses. A response to HEAD has no body,
@@ -103,7 +105,7 @@ func (h *responseHead) readOne(br *bufio.Reader) error {
 			if err != io.EOF || !begun {
 				return err
 			}
-			h.close, h.chunked, h.length = true, false, 0 // the target closed after its status line
+			h.close, h.cut, h.chunked, h.length = true, true, false, 0 // the target closed after its status line
 			return nil
 		}
 		if !cut {
@@ -181,9 +183,13 @@ func (h *responseHead) parseHeader(line []byte) {
 			h.parseTransferEncoding(line[colon+1:])
 			return
 		}
+	case len("X-Transformed-From"):
+		h.mark.invented = h.mark.invented || equalFold(name, "X-Transformed-From")
 	}
 	if h.status >= 300 {
-		h.explain(name, trimBlanks(line[colon+1:]))
+		value := trimBlanks(line[colon+1:])
+		h.explain(name, value)
+		h.mark.note(name, value)
 	}
 }
 

@@ -64,7 +64,7 @@ type Result struct {
 	Status  int    // final HTTP status; 0 if there was no response
 	Code    Code   // "" when delivered
 	Local   bool   // the failure has a local cause, such as running out of sockets
-	Detail  string // human-readable; contains no peer data except names from a refused certificate
+	Detail  string // human-readable; contains no peer data except names from a refused certificate and a proxy's reason
 
 	// Connected is true if a connection was established. Otherwise a failure concerns the host
 	// rather than the URL.
@@ -81,6 +81,10 @@ type Result struct {
 
 	// Blocked explains to the operator why the address guard refused a Restricted request.
 	Blocked *BlockedError
+
+	// ProxyDetail is Detail for the operator and trusted accounts, if the forward proxy refused the
+	// target or gave a reason for its failure. It includes the hosts and addresses in that reason.
+	ProxyDetail string
 
 	// Body is the first 4 KiB of the response body if the attempt did not deliver. It is
 	// decompressed (gzip, deflate), converted to UTF-8 from a declared charset, and truncated at a

@@ -217,6 +217,11 @@ func (t *Transport) sendOn(c *conn, req *Request, res *Result) (f *fault, resend
 		c.watch.start(c.socket, began)
 	}
 	keep, f = x.run(t, c, req, res, req.deadline(res))
+	if c.forwarded && f == nil {
+		if f = t.dialer.proxy.ownResponse(&x.head, c.dest, res); f != nil {
+			keep = false
+		}
+	}
 	if c.watch.stop(c.busy) {
 		if keep = false; f != nil {
 			f = faultSilent
@@ -234,7 +239,7 @@ func (t *Transport) sendOn(c *conn, req *Request, res *Result) (f *fault, resend
 	if res.Timing.Reused {
 		t.learn(c, f, lost, began)
 	}
-	return f, t.mayResend(req, res, f, lost, time.Since(began))
+	return f, lost != notLost && t.mayResend(req, res, f, lost, time.Since(began))
 }
 
 // kept returns the newest usable idle connection, or nil.

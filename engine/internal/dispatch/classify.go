@@ -18,6 +18,9 @@ func (w *attempter) classify(made *delivery.Attempt) {
 	if res.Code == transport.CodeAddressBlocked {
 		made.Error = o.Refusals.explain(rec, w.route.target, res)
 	}
+	if res.ProxyDetail != "" {
+		made.Error = o.Refusals.explainProxy(rec, w.route.target, res)
+	}
 	if res.RemoteIP.IsValid() {
 		if res.RemoteIP != w.remote {
 			w.remote, w.remoteText = res.RemoteIP, res.RemoteIP.String()

@@ -20,13 +20,15 @@ const (
 // refusalLines bounds the log lines of each refusalSource, which can name any number of hosts.
 var refusalLines = quota.Rate{Burst: 20, Units: 20, Interval: refusalEvery}
 
-// A refusalSource is an account, or all of its customers.
+// A refusalSource is an account, or all of its customers. The proxy's refusals count apart.
 type refusalSource struct {
 	account    account.ID
 	restricted bool
+	byProxy    bool
 }
 
-// Refusals explains the address guard's refusals to the operator and to trusted accounts.
+// Refusals explains the refusals of the address guard and the forward proxy to the operator and to
+// trusted accounts.
 type Refusals struct {
 	Core    *core.Core
 	Egress  Egress
@@ -41,13 +43,14 @@ type Refusals struct {
 type refusedHost struct {
 	name       string
 	restricted bool
+	byProxy    bool
 }
 
 // Report logs a refusal, at most once an hour for a host, and returns the reason for a
 // trusted account, "" for others.
 func (r *Refusals) Report(a account.ID, blocked *transport.BlockedError) string {
 	reason := blocked.Reason()
-	if r.due(a, refusedHost{blocked.Host, blocked.Restricted}, r.Core.Now()) {
+	if r.due(a, refusedHost{name: blocked.Host, restricted: blocked.Restricted}, r.Core.Now()) {
 		r.Core.Logger.Warn("the address guard refused a destination", "host", blocked.Host, "account", a, "reason", reason)
 	}
 	if !r.Trusted(a) {
@@ -65,7 +68,7 @@ func (r *Refusals) due(a account.ID, host refusedHost, now time.Time) bool {
 	if r.lines == nil {
 		r.lines = quota.New[refusalSource](refusalLines)
 	}
-	if r.lines.Take(refusalSource{a, host.restricted}, 1, now) > 0 {
+	if r.lines.Take(refusalSource{a, host.restricted, host.byProxy}, 1, now) > 0 {
 		return false
 	}
 	if r.logged == nil || len(r.logged) >= maxRefusedHosts {
@@ -93,4 +96,18 @@ func (r *Refusals) explain(rec *delivery.Record, t *delivery.Target, res *transp
 		return text + ": " + reason
 	}
 	return text
+}
+
+// explainProxy is explain for an attempt with a ProxyDetail. A proxy's reason can name private
+// addresses, so the same readers get them.
+func (r *Refusals) explainProxy(rec *delivery.Record, t *delivery.Target, res *transport.Result) string {
+	a := account.ID(rec.Account)
+	// Customers choose the hosts of messages, and must not use up the lines of the account's sends.
+	if r.due(a, refusedHost{name: t.Host, restricted: rec.OfMessage(), byProxy: true}, r.Core.Now()) {
+		r.Core.Logger.Warn("the egress proxy did not deliver to a destination", "host", t.Host, "account", a, "reason", res.ProxyDetail)
+	}
+	if rec.OfMessage() || !r.Trusted(a) {
+		return res.Error()
+	}
+	return string(res.Code) + ": " + res.ProxyDetail
 }

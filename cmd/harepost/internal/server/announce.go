@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -74,20 +75,28 @@ func shellWord(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// announceProxy logs the egress proxy, or warns that proxy environment variables are ignored.
+// announceProxy logs the egress proxy, and warns of settings that do less than they seem to.
 func (srv *Server) announceProxy(getenv func(string) string) {
-	if srv.cfg.egressProxy != nil {
-		srv.log.Info("deliveries go through the egress proxy", "proxy", srv.cfg.egressProxy.String())
-		if srv.cfg.EgressProxyDNS {
-			srv.log.Warn("--egress-proxy-dns: the proxy resolves names, so the server cannot check target addresses: configure the proxy to refuse private ones")
+	warnIfSet := func(message string, names ...string) {
+		if i := slices.IndexFunc(names, func(name string) bool { return getenv(name) != "" }); i >= 0 {
+			srv.log.Warn(message, "variable", names[i])
 		}
+	}
+	if srv.cfg.egressProxy == nil {
+		warnIfSet("deliveries connect directly and ignore proxy environment variables: set --egress-proxy to use a proxy",
+			"HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy")
 		return
 	}
-	for _, name := range []string{"HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy"} {
-		if getenv(name) != "" {
-			srv.log.Warn("deliveries connect directly and ignore proxy environment variables: set --egress-proxy to use a proxy", "variable", name)
-			return
-		}
+	proxy := srv.cfg.egressProxy.String()
+	srv.log.Info("deliveries go through the egress proxy", "proxy", proxy, "bypass", strings.Join(srv.cfg.EgressProxyBypass, ","))
+	switch {
+	case srv.cfg.EgressProxyDNS:
+		srv.log.Warn("--egress-proxy-dns: the proxy resolves names, so the server cannot check target addresses: configure the proxy to refuse private ones")
+	case strings.HasPrefix(proxy, "socks5h:"):
+		srv.log.Warn("the server resolves and checks names itself, also with socks5h: add --egress-proxy-dns to leave that to the proxy")
+	}
+	if len(srv.cfg.EgressProxyBypass) == 0 {
+		warnIfSet("deliveries ignore NO_PROXY: set --egress-proxy-bypass to reach hosts without the proxy", "NO_PROXY", "no_proxy")
 	}
 }
 

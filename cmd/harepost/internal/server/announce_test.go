@@ -53,6 +53,10 @@ func TestAnnounceProxy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	socks, err := transport.ParseProxy("socks5h://u:secret@proxy:1080")
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, tc := range []struct {
 		proxy    *transport.Proxy
 		resolves bool
@@ -64,6 +68,8 @@ func TestAnnounceProxy(t *testing.T) {
 		{nil, false, "http_proxy", []string{"set --egress-proxy", "http_proxy"}},
 		{proxy, false, "HTTPS_PROXY", []string{"through the egress proxy", "http://proxy:3128"}},
 		{proxy, true, "", []string{"through the egress proxy", "the server cannot check"}},
+		{proxy, false, "no_proxy", []string{"set --egress-proxy-bypass", "variable=no_proxy"}},
+		{socks, false, "", []string{"socks5h://proxy:1080", "add --egress-proxy-dns"}},
 	} {
 		var log strings.Builder
 		srv := &Server{log: slog.New(slog.NewTextHandler(&log, nil))}

@@ -33,13 +33,14 @@ type Cmd struct {
 
 	TrustedAccounts bool `name:"trusted-accounts" help:"Trust new accounts: they may send to any allowed address, without verifying domains, and with credentials. Use only if all accounts are your own."`
 
-	EgressAllow      []string `name:"egress-allow" sep:"," placeholder:"CIDR" help:"Private, loopback or otherwise blocked address ranges to allow as targets."`
-	EgressCA         string   `name:"egress-ca" placeholder:"FILE" type:"path" help:"PEM file with additional CAs to trust for targets."`
-	EgressProxy      string   `name:"egress-proxy" placeholder:"URL" help:"HTTP CONNECT proxy for deliveries, such as http://user:password@proxy.example.com:3128. Prefer the environment variable: other users can see command lines."`
-	EgressProxyDNS   bool     `name:"egress-proxy-dns" help:"Let the proxy resolve target names. The server then cannot check their addresses, so the proxy must refuse private ones."`
-	AllowHTTPTargets bool     `name:"allow-http-targets" help:"Allow http targets. By default, targets must use https, except loopback with --dev."`
-	DNSRate          int      `name:"dns-lookups-per-second" default:"10000" help:"Maximum DNS lookups per second, each of two queries. Further lookups wait."`
-	DNSResolver      string   `name:"dns-resolver" placeholder:"HOST:PORT" help:"DNS server for all lookups. Default: the servers in resolv.conf."`
+	EgressAllow       []string `name:"egress-allow" sep:"," placeholder:"CIDR" help:"Private, loopback or otherwise blocked address ranges to allow as targets."`
+	EgressCA          string   `name:"egress-ca" placeholder:"FILE" type:"path" help:"PEM file with additional CAs to trust for targets."`
+	EgressProxy       string   `name:"egress-proxy" placeholder:"URL" help:"Proxy for deliveries, such as http://user:password@proxy.example.com:3128 or socks5://proxy.example.com:1080. Prefer the environment variable: other users can see command lines."`
+	EgressProxyDNS    bool     `name:"egress-proxy-dns" help:"Let the proxy resolve target names, and send it http requests without CONNECT. The server then cannot check their addresses, so the proxy must refuse private ones."`
+	EgressProxyBypass []string `name:"egress-proxy-bypass" sep:"," placeholder:"HOST" help:"Targets to reach without the proxy, as in NO_PROXY: example.com, .example.com, 10.0.0.0/8, each with an optional :PORT. Private ones also need --egress-allow."`
+	AllowHTTPTargets  bool     `name:"allow-http-targets" help:"Allow http targets. By default, targets must use https, except loopback with --dev."`
+	DNSRate           int      `name:"dns-lookups-per-second" default:"10000" help:"Maximum DNS lookups per second, each of two queries. Further lookups wait."`
+	DNSResolver       string   `name:"dns-resolver" placeholder:"HOST:PORT" help:"DNS server for all lookups. Default: the servers in resolv.conf."`
 
 	PortableSockets bool `name:"portable-sockets" help:"Use Go's ordinary socket calls, as on macOS and Windows, instead of raw system calls and batched writes. Uses more CPU time."`
 

@@ -251,17 +251,23 @@ func (c *Cmd) checkResolver() error {
 	return nil
 }
 
-// egressProxy parses --egress-proxy; nil without it.
+// egressProxy parses --egress-proxy and --egress-proxy-bypass; nil without a proxy.
 func (c *Cmd) egressProxy() (*transport.Proxy, error) {
 	if c.EgressProxy == "" {
 		if c.EgressProxyDNS {
 			return nil, errors.New("--egress-proxy-dns requires --egress-proxy")
+		}
+		if len(c.EgressProxyBypass) > 0 {
+			return nil, errors.New("--egress-proxy-bypass requires --egress-proxy")
 		}
 		return nil, nil
 	}
 	p, err := transport.ParseProxy(c.EgressProxy)
 	if err != nil {
 		return nil, fmt.Errorf("--egress-proxy %w", err)
+	}
+	if p, err = p.WithBypass(c.EgressProxyBypass...); err != nil {
+		return nil, fmt.Errorf("--egress-proxy-bypass %w", err)
 	}
 	return p, nil
 }
