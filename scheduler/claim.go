@@ -11,6 +11,10 @@ type Claim struct {
 	// Group names the owner of the attempt's lane, or is 0. All claims of a lane name the same.
 	Group uint64
 
+	// Rate is the limit on starts per second that the lane inherits from its Group, or 0. It holds
+	// until the next claim or SetLimits, unless the lane's configured rate is lower.
+	Rate uint16
+
 	// Bytes is the size of the payload, or 0 if it is too small to count. Claims with the same
 	// Payload share one copy.
 	Payload ID
@@ -41,6 +45,9 @@ func (s *Scheduler) Admit(id ID, c Claim) bool {
 		return false
 	}
 	n.flags |= inShare
+	if c.Group != 0 && !s.inheritRate(n, u.lane, l, c.Rate) {
+		return false
+	}
 	if c.Bytes > 0 {
 		h := holdOf(n.url, u, l, &c)
 		if !s.payloads.fits(&h) || c.Paced && !s.passPace(l, admissions, c.Bytes) {

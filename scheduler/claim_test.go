@@ -33,7 +33,7 @@ func (c *claims) post(k LaneKey, url uint64, n int, claim Claim) {
 func (c *claims) start() (admitted int) {
 	c.Helper()
 	for d, ok := c.s.Next(c.now); ok; d, ok = c.s.Next(c.now) {
-		if claim := c.of[d.Item.ID]; d.InShare && claim.Bytes == 0 || c.s.Admit(d.Item.ID, claim) {
+		if claim := c.of[d.Item.ID]; d.InShare && claim.Bytes == 0 && claim.Rate == 0 || c.s.Admit(d.Item.ID, claim) {
 			c.flying = append(c.flying, d)
 			admitted++
 		} else {
@@ -238,5 +238,43 @@ func TestPacedPayloadsOfAGroupAreSpacedAndDelayNoOthers(t *testing.T) {
 	}
 	if c.refused >= lanes {
 		t.Errorf("%d claims were refused, want one for each waiting copy", c.refused)
+	}
+}
+
+func TestClaimedRateHoldsForAttemptsThatStartedWithoutIt(t *testing.T) {
+	c, k := beginClaims(t, Options{}), LaneKey{1, 1}
+	c.post(k, 1, 10, Claim{Group: 1, Rate: 2})
+	var started []Dispatch
+	for d, ok := c.s.Next(c.now); ok; d, ok = c.s.Next(c.now) {
+		started = append(started, d)
+	}
+	if len(started) < 2 {
+		t.Fatalf("%d attempts start before the first claim", len(started))
+	}
+	for i, d := range started {
+		if admitted := c.s.Admit(d.Item.ID, c.of[d.Item.ID]); admitted != (i == 0) {
+			t.Fatalf("attempt %d is admitted: %t", i, admitted)
+		} else if !admitted {
+			c.s.Defer(d.Item.ID, c.of[d.Item.ID], c.now)
+		}
+	}
+	c.wantStarts("the deferred attempts have nothing to refund", 0)
+	after := func(ms Time, what string, want int) {
+		t.Helper()
+		c.now += ms
+		c.s.Wake(c.now)
+		c.wantStarts(what, want)
+		c.finish(want, time.Millisecond)
+	}
+	after(400, "within the interval", 0)
+	after(120, "after the interval", 1)
+	for configured, want := range map[float64]float64{100: 2, 1: 1} {
+		c.s.SetLimits(k, LaneLimits{Rate: configured}, c.now)
+		c.now += 1100
+		c.s.Wake(c.now)
+		c.finish(c.start(), time.Millisecond)
+		if v, _ := c.s.Lane(k, c.now); v.Limits.Rate != want {
+			t.Errorf("with a configured rate of %g, the lane has %g", configured, v.Limits.Rate)
+		}
 	}
 }

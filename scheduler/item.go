@@ -40,6 +40,7 @@ const (
 	fromTail                           // in flight; was taken from its URL's tail
 	inShare                            // in flight, within its group's share of the slots
 	holdsPayload                       // in flight, with a hold in the payloadLedger
+	inRate                             // in flight, and counted against its lane's rate
 )
 
 func (n *item) item(url uint64) Item {

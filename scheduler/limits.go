@@ -57,12 +57,37 @@ func (s *Scheduler) SetLimits(k LaneKey, set LaneLimits, now Time) {
 	if !ok {
 		return
 	}
-	l := s.lanes.at(r)
-	l.limits.change(set, &l.control, now)
+	s.applyLimits(r, s.lanes.at(r), set)
+}
+
+func (s *Scheduler) applyLimits(r laneRef, l *lane, set LaneLimits) {
+	l.limits.change(set, &l.control, s.now)
 	s.refreshURLs(r, l)
 	if l.account != 0 {
 		s.refreshLane(r, l)
 	}
+}
+
+// inheritRate takes over the rate of a claim, and reports whether its attempt may continue. Of the
+// attempts that started before the lane had a rate, only the first may.
+func (s *Scheduler) inheritRate(n *item, r laneRef, l *lane, rate uint16) bool {
+	set := s.limits[l.key]
+	if rate > 0 && (set.Rate == 0 || float64(rate) < set.Rate) {
+		set.Rate = float64(rate)
+	}
+	if set != l.limits.set {
+		s.applyLimits(r, l, set)
+	}
+	if rate == 0 || n.flags&inRate != 0 {
+		return true
+	}
+	if l.limits.heldUntil(s.now) > s.now {
+		return false
+	}
+	n.flags |= inRate
+	l.limits.attemptStarted(s.now)
+	s.refreshLane(r, l)
+	return true
 }
 
 // SetURLLimits is like SetLimits for one URL, in all lanes of the account. It scans all URLs.

@@ -165,12 +165,14 @@ func (s *Scheduler) take(r urlRef, u *url, l *lane, c Class) Dispatch {
 	u.watchdog.attemptStarted(s.now)
 	u.limits.attemptStarted(s.now)
 	l.control.attemptStarted(n.class, s.now)
-	l.limits.attemptStarted(s.now)
+	if l.limits.attemptStarted(s.now); l.limits.set.Rate > 0 {
+		n.flags |= inRate
+	}
 	if !u.breaker.admits(n.class) {
 		s.spaceProbes(&u.control)
 	}
 	s.spaceProbes(&l.control)
-	return Dispatch{Lane: l.key, Item: n.item(u.hash), NewURL: u.endedAt == 0, InShare: n.flags&inShare != 0}
+	return Dispatch{Lane: l.key, Item: n.item(u.hash), NewURL: u.endedAt == 0, InShare: n.flags&(inShare|inRate) == inShare}
 }
 
 // maxProbes limits the total probes per second of failing URLs and hosts. It has no effect below
@@ -224,13 +226,16 @@ func (s *Scheduler) conclude(i itemRef, e Ended) {
 	if u.tail != 0 && e.Verdict.working() {
 		s.tailAttemptWorked(u, n.flags&fromTail != 0)
 	}
+	wasInRate := n.flags&inRate != 0
 	s.endAttempt(u, i)
 	s.fair.charge(r, u, l, max(e.Took.Microseconds(), minCost)-expected)
 	if e == (Ended{}) {
 		u.control.pacer.refund(begun)
 		u.limits.refund(begun)
 		l.control.pacer.refund(begun)
-		l.limits.refund(begun)
+		if wasInRate {
+			l.limits.refund(begun)
+		}
 	} else {
 		l.ended++
 	}

@@ -96,8 +96,8 @@ type Dispatch struct {
 	// NewURL is true if no attempt to the URL has finished since the scheduler began tracking it.
 	NewURL bool
 
-	// InShare is true if the lane's group is known and had a slot. A Claim without Bytes then needs
-	// no call of Admit.
+	// InShare is true if the lane's group is known and had a slot, and the lane has no rate that a
+	// claim could lift. A Claim without Bytes and Rate then needs no call of Admit.
 	InShare bool
 }
 

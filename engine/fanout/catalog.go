@@ -13,7 +13,7 @@ type App struct {
 	ID        ID
 	UID       string // optional; unique within the account
 	Name      string
-	Rate      int // messages per second, or 0; stored but not enforced
+	Rate      int // attempts per second at each endpoint without its own Rate, or 0
 	Metadata  map[string]string
 	CreatedAt time.Time
 	UpdatedAt time.Time
@@ -38,7 +38,7 @@ type Endpoint struct {
 	Channels    []string // empty: all
 	Headers     []delivery.Header
 	Secrets     []account.Secret // newest first; "whsec_" for HMAC, "whsk_" for Ed25519
-	Rate        int              // attempts per second, or 0 for no limit
+	Rate        int              // attempts per second, or 0 for the application's
 	Version     int              // has no meaning, but older client libraries require it
 	Metadata    map[string]string
 	Disabled    bool

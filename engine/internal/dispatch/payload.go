@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"errors"
+	"math"
 	"sync"
 
 	"github.com/cespare/xxhash/v2"
@@ -35,10 +36,11 @@ func (w *attempter) isLarge() bool { return w.record.BodyBytes > maxSmallBytes }
 // admit makes the claim of the current attempt, if it needs one, or returns errDeferred.
 func (w *attempter) admit() error {
 	d, rec := w.dispatcher, &w.record
-	if !w.isLarge() && (!rec.OfMessage() || w.next.InShare) {
+	rate := w.inheritedRate()
+	if !w.isLarge() && (!rec.OfMessage() || w.next.InShare && rate == 0) {
 		return nil
 	}
-	w.claim = scheduler.Claim{Group: w.request.Owner, Payload: scheduler.ID(rec.ID)}
+	w.claim = scheduler.Claim{Group: w.request.Owner, Rate: rate, Payload: scheduler.ID(rec.ID)}
 	if rec.OfMessage() {
 		w.claim.Payload = scheduler.ID(rec.Message.ID)
 	}
@@ -51,6 +53,9 @@ func (w *attempter) admit() error {
 	if !d.sched.Admit(w.next.Item.ID, w.claim) {
 		return errDeferred
 	}
+	if rec.OfMessage() && !w.next.InShare {
+		d.kick(1) // the claim may have raised the lane's rate
+	}
 	if w.holding = w.isLarge(); w.holding && rec.OfMessage() {
 		if w.shared = d.payloads[w.claim.Payload]; w.shared == nil {
 			w.shared = new(sharedPayload)
@@ -59,6 +64,15 @@ func (w *attempter) admit() error {
 		w.shared.attempts++
 	}
 	return nil
+}
+
+// inheritedRate returns the application's rate, unless the endpoint has its own. It travels with
+// the claim, so that changing it writes one record, and a start reads no application.
+func (w *attempter) inheritedRate() uint16 {
+	if ep := w.route.endpoint; ep == nil || ep.Rate > 0 {
+		return 0
+	}
+	return uint16(min(max(w.route.app.Rate, 0), math.MaxUint16))
 }
 
 // groupOf returns the scheduler's name for an application.

@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -72,7 +73,11 @@ func (s *Service) advanceResend(ctx context.Context, a account.ID, id job.ID) (t
 		return s.core.Now(), s.countMessages(ctx, term, &j, ep)
 	}
 	// Keeping to the endpoint's rate builds no backlog, which a cancellation could not stop.
-	j.RatePerSecond = ep.Rate
+	app, err := catalog.ViewByID(s.opts.Catalog, a, ep.App)
+	if err != nil {
+		return time.Time{}, err
+	}
+	j.RatePerSecond = cmp.Or(ep.Rate, app.Rate)
 	limit, due := s.pacer.allowance(&j, s.core.Now())
 	if limit == 0 {
 		return due, nil

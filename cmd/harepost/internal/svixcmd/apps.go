@@ -16,7 +16,7 @@ type AppsCmd struct {
 	List   appsListCmd   `cmd:"" help:"List the applications, oldest first."`
 	Create appsCreateCmd `cmd:"" help:"Create an application for one customer."`
 	Get    appsGetCmd    `cmd:"" help:"Show one application."`
-	Update appsUpdateCmd `cmd:"" help:"Change an application's name, uid or metadata."`
+	Update appsUpdateCmd `cmd:"" help:"Change an application's name, uid, metadata or rate."`
 	Delete appsDeleteCmd `cmd:"" help:"Delete an application with its endpoints and messages."`
 	Portal appsPortalCmd `cmd:"" help:"Print a link that lets a customer manage their endpoints."`
 }
@@ -41,9 +41,28 @@ func (i identityFlags) fields(sh *terminal.Shell) (fields, error) {
 	return f, f.setObject(sh, "metadata", "--metadata", i.Metadata)
 }
 
+// appFlags holds the settings that both create and update take.
+type appFlags struct {
+	identityFlags `embed:""`
+	Rate          *int `name:"rate" placeholder:"N" help:"Maximum attempts per second at each endpoint without its own --rate, or 0 for no limit."`
+}
+
+func (a appFlags) fields(sh *terminal.Shell) (fields, error) {
+	f, err := a.identityFlags.fields(sh)
+	setOrClear(f, "throttleRate", a.Rate)
+	return f, err
+}
+
+func printRate(sh *terminal.Shell, rate int) {
+	if rate > 0 {
+		printField(sh, "rate", terminal.CountText(int64(rate))+"/s")
+	}
+}
+
 func printApp(sh *terminal.Shell, a svixapi.App) {
 	printTitle(sh, a.ID, a.Name)
 	printField(sh, "uid", a.UID)
+	printRate(sh, a.ThrottleRate)
 	printField(sh, "created", terminal.MomentText(&a.CreatedAt, time.Now()))
 	printMetadata(sh, a.Metadata)
 }
@@ -66,10 +85,10 @@ func (c *appsListCmd) Run(sh *terminal.Shell) error {
 }
 
 type appsCreateCmd struct {
-	apiFlags      `embed:""`
-	Name          string `arg:"" help:"Name of the application."`
-	identityFlags `embed:""`
-	GetIfExists   bool `name:"get-if-exists" help:"If an application has this --uid, show it instead of failing."`
+	apiFlags    `embed:""`
+	Name        string `arg:"" help:"Name of the application."`
+	appFlags    `embed:""`
+	GetIfExists bool `name:"get-if-exists" help:"If an application has this --uid, show it instead of failing."`
 }
 
 // Run creates the application.
@@ -99,9 +118,9 @@ func (c *appsGetCmd) Run(sh *terminal.Shell) error {
 }
 
 type appsUpdateCmd struct {
-	appArgs       `embed:""`
-	Name          *string `name:"name" placeholder:"NAME" help:"New name."`
-	identityFlags `embed:""`
+	appArgs  `embed:""`
+	Name     *string `name:"name" placeholder:"NAME" help:"New name."`
+	appFlags `embed:""`
 }
 
 // Run changes the given fields.

@@ -59,7 +59,7 @@ type endpointFlags struct {
 	Description   *string `name:"description" placeholder:"TEXT" help:"Description of the endpoint."`
 	EventTypes    names   `name:"event-type" xor:"types" placeholder:"NAME" help:"Receive only these event types; may be repeated."`
 	Channels      names   `name:"channel" xor:"channels" placeholder:"NAME" help:"Receive only messages with one of these channels; may be repeated."`
-	Rate          *int    `name:"rate" placeholder:"N" help:"Maximum attempts per second, or 0 for no limit."`
+	Rate          *int    `name:"rate" placeholder:"N" help:"Maximum attempts per second, or 0 for the application's limit, if any."`
 }
 
 func (e endpointFlags) fields(sh *terminal.Shell) (fields, error) {
@@ -95,9 +95,7 @@ func printEndpoint(sh *terminal.Shell, e svixapi.Endpoint) {
 	printField(sh, "description", e.Description)
 	printField(sh, "event types", filterText(e.EventTypes))
 	printField(sh, "channels", filterText(e.Channels))
-	if e.ThrottleRate > 0 {
-		printField(sh, "rate", terminal.CountText(int64(e.ThrottleRate))+"/s")
-	}
+	printRate(sh, e.ThrottleRate)
 	printField(sh, "created", terminal.MomentText(&e.CreatedAt, time.Now()))
 	printMetadata(sh, e.Metadata)
 }
