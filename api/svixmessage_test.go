@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -100,6 +101,33 @@ func TestMessagePayloadKeepsItsBytes(t *testing.T) {
 		if got := s.do("GET", shopPath+"/msg/"+id, s.key, "").body; !strings.HasSuffix(got, `"payload":`+c.shown+`}`) {
 			t.Errorf("read %s, want the payload %s", got, c.shown)
 		}
+	}
+}
+
+func TestMessageArrivesWithTheContentTypeThatWasNamed(t *testing.T) {
+	t.Parallel()
+	s := startShop(t)
+	const head = `{"eventType":"paid","payload":{},"transformationsParams":{`
+	for params, want := range map[string]string{
+		`"rawPayload":"a,b","headers":{"content-type":"text/csv","x-other":"1"}`:  "text/csv",
+		`"rawPayload":"","headers":{"Content-Type":" text/xml; charset=utf-8\n"}`: "text/xml; charset=utf-8",
+		`"headers":{"content-type":"application/cloudevents+json"}`:               "application/cloudevents+json",
+		`"rawPayload":"a","headers":{"content-type":null}`:                        "",
+		`"rawPayload":"a","headers":["for a transformation"]`:                     "",
+	} {
+		created := s.do("POST", shopPath+"/msg", s.key, head+params+`}}`)
+		read := s.do("GET", shopPath+"/msg/"+created.want(202)["id"].(string), s.key, "")
+		if shown, _ := read.want(200)["contentType"].(string); shown != want || read.body != created.body {
+			t.Errorf("%s: created as %s and read as %s", params, created.body, read.body)
+		}
+		got := s.receiver.next(t).header
+		if !slices.Equal(got["Content-Type"], []string{cmp.Or(want, "application/json")}) || got.Get("X-Other") != "" {
+			t.Errorf("%s: received %v", params, got)
+		}
+	}
+	for _, value := range []string{`1`, `"text/xml\r\nX-Other: 1"`, `"tëxt/xml"`, `"` + strings.Repeat("a", 257) + `"`} {
+		s.do("POST", shopPath+"/msg", s.key, head+`"headers":{"content-type":`+value+`}}}`).
+			wantInvalid("body.transformationsParams.headers.content-type")
 	}
 }
 

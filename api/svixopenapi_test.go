@@ -39,7 +39,7 @@ func svixOperations(t testing.TB) (all []svixOperation) {
 func TestSvixOpenAPIIsComplete(t *testing.T) {
 	t.Parallel()
 	for _, gap := range checkerOf(t, "/api/v1/").Gaps(byPlace(map[string][]string{
-		"limited by the request size":   {"parameters.IdempotencyKey", "parameters.IfNoneMatch", "headers.AllowHeaders", "Transformations.rawPayload"},
+		"limited by the request size":   {"parameters.IdempotencyKey", "parameters.IfNoneMatch", "headers.AllowHeaders", "Transformations.rawPayload", "Transformations.headers"},
 		"limited by its size as JSON":   {"Metadata", "Metadata{}", "Schemas", "PortalAccessIn.featureFlags"},
 		"measured":                      {"Count", "TaskData.messagesMatched", "Attempt.responseDurationMs"},
 		"human-readable text":           {"Error.detail", "Unread", "Unread{}", "Violation.msg", "TaskData.error"},

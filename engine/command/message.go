@@ -10,7 +10,8 @@ import (
 
 // A Message stores a message and creates one delivery for each chosen endpoint. Payload:
 //
-//	flags        byte: 1 idempotent, 2 raw, 4 sealed, 8 has replay from, 16 tracked, 32 pooled
+//	flags        byte: 1 idempotent, 2 raw, 4 sealed, 8 has replay from, 16 tracked, 32 pooled,
+//	             64 has content type
 //	idempotency  16 bytes, if idempotent
 //	account      8 bytes
 //	id           16 bytes
@@ -18,6 +19,7 @@ import (
 //	expires      zigzag milliseconds
 //	replay from  zigzag milliseconds, if flagged
 //	event id, event type: strings
+//	content type string, if flagged
 //	channels     count, then each
 //	missed       if tracked: count, then 20 bytes each
 //	records      count, then each as a string; see package delivery
@@ -49,6 +51,10 @@ type Message struct {
 	// Pooled has the history index the message together with other event types, because its
 	// application has many. Its deliveries have the same flag. It needs protocol.Views.
 	Pooled bool
+
+	// ContentType is the payload's, or empty for application/json. Its deliveries have a copy. It
+	// needs protocol.Views.
+	ContentType string
 }
 
 const (
@@ -58,6 +64,7 @@ const (
 	messageHasReplayFrom
 	messageTracked
 	messagePooled
+	messageHasContentType
 	messageFlagsEnd
 )
 
@@ -82,6 +89,9 @@ func AppendMessage(dst []byte, m *Message) []byte {
 	if m.Pooled {
 		flags |= messagePooled
 	}
+	if m.ContentType != "" {
+		flags |= messageHasContentType
+	}
 	dst = append(head(dst, KindMessage), flags)
 	if m.Idempotent {
 		dst = append(dst, m.Hash[:]...)
@@ -94,6 +104,9 @@ func AppendMessage(dst []byte, m *Message) []byte {
 	}
 	dst = wire.AppendString(dst, m.EventID)
 	dst = wire.AppendString(dst, m.EventType)
+	if m.ContentType != "" {
+		dst = wire.AppendString(dst, m.ContentType)
+	}
 	dst = binary.AppendUvarint(dst, uint64(len(m.Channels)))
 	for _, c := range m.Channels {
 		dst = wire.AppendString(dst, c)
@@ -127,6 +140,11 @@ func ReadMessage(r *wire.Reader) (m Message, err error) {
 		}
 	}
 	m.EventID, m.EventType = r.String(), r.String()
+	if flags&messageHasContentType != 0 {
+		if m.ContentType = r.String(); m.ContentType == "" {
+			r.Fail()
+		}
+	}
 	for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {
 		m.Channels = append(m.Channels, r.String())
 	}

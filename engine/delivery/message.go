@@ -19,12 +19,15 @@ type MessagePart struct {
 	EventType string
 	Channels  []string
 	Pooled    bool // see command.Message
+
+	ContentType string // see command.Message
 }
 
 // The flags of a MessagePart.
 const (
 	messageManual = 1 << iota
 	messagePooled
+	messageHasContentType
 	messageFlagsEnd
 )
 
@@ -49,10 +52,16 @@ func appendMessagePart(dst []byte, m *MessagePart) []byte {
 	if m.Pooled {
 		flags |= messagePooled
 	}
+	if m.ContentType != "" {
+		flags |= messageHasContentType
+	}
 	dst = wire.AppendString(append(dst, flags), m.EventType)
 	dst = binary.AppendUvarint(dst, uint64(len(m.Channels)))
 	for _, c := range m.Channels {
 		dst = wire.AppendString(dst, c)
+	}
+	if m.ContentType != "" {
+		dst = wire.AppendString(dst, m.ContentType)
 	}
 	return dst
 }
@@ -66,6 +75,11 @@ func readMessagePart(r *wire.Reader, m *MessagePart) {
 	m.EventType = r.String()
 	for n := r.Int(maxLabels); n > 0 && r.Err() == nil; n-- {
 		m.Channels = append(m.Channels, r.String())
+	}
+	if flags&messageHasContentType != 0 {
+		if m.ContentType = r.String(); m.ContentType == "" {
+			r.Fail()
+		}
 	}
 	if m.ID.IsZero() || flags >= messageFlagsEnd {
 		r.Fail()

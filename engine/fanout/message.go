@@ -15,6 +15,10 @@ type Message struct {
 	Payload []byte // the request body of its deliveries; read only on request
 	Raw     bool   // Payload is arbitrary text rather than a JSON object
 	Expired bool   // the payload has expired or was expunged
+
+	// ContentType replaces application/json in its requests, unless it is empty. It must be a legal
+	// header value. It is dropped while a node of the cluster runs release 0.2.0.
+	ContentType string
 }
 
 // Status is the result of an attempt, or the progress of a message at an endpoint.

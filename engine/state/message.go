@@ -105,7 +105,7 @@ func (mw *messageWriter) applyMessage(b *writeBatch, e *Entry) error {
 		Account: m.Account, ID: m.ID, App: m.App,
 		EventID: m.EventID, EventType: m.EventType, Channels: m.Channels,
 		ExpiresAt: m.ExpiresAt, Raw: m.Raw, Sealed: m.Sealed, ReplayFrom: m.ReplayFrom,
-		Tracked: m.Tracked, Missed: m.Missed, Pooled: m.Pooled,
+		Tracked: m.Tracked, Missed: m.Missed, Pooled: m.Pooled, ContentType: m.ContentType,
 	}, m.Payload)
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/catalog"
+	"github.com/harepost/harepost/engine/internal/reads"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -48,6 +49,7 @@ func (w *attempter) resolveMessage(now time.Time) error {
 			req.Secrets = append(req.Secrets, s.Text)
 		}
 	}
+	req.Headers = append(req.Headers, transport.Header(reads.ContentTypeOf(part)))
 	req.Headers, req.Credentials, req.Restricted = appendHeaders(req.Headers, ep), true, ep.ByCustomer
 	req.MessageID = fanout.MessagePrefix.Format(fanout.IDOf(part.ID))
 	req.NeverReject = true // the schedule retries every failure
@@ -57,7 +59,6 @@ func (w *attempter) resolveMessage(now time.Time) error {
 // appendHeaders appends the headers for an endpoint. Its own Authorization header takes precedence
 // over the credentials in its URL.
 func appendHeaders(dst []transport.Header, ep *fanout.Endpoint) []transport.Header {
-	dst = append(dst, transport.Header{Name: "Content-Type", Value: "application/json"})
 	basic := ep.UserInfo != ""
 	for _, h := range ep.Headers {
 		basic = basic && !strings.EqualFold(h.Name, "Authorization")

@@ -82,6 +82,9 @@ func (s *Service) encode(d *draft) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.core.State().Protocol() < protocol.Views {
+		m.ContentType = "" // release 0.2.0 accepts such a message too, and ignores this
+	}
 	list := recordLists.Get().(*recordList)
 	defer list.release()
 	rec := s.recordOf(d.account, id, m)
@@ -95,7 +98,7 @@ func (s *Service) encode(d *draft) ([]byte, error) {
 	c := command.Message{
 		Account: d.account, ID: id, App: d.app, ExpiresAt: m.ExpiresAt.UnixMilli(),
 		EventID: m.EventID, EventType: m.EventType, Channels: m.Channels,
-		Records: list.records, Raw: m.Raw, Sealed: rec.Sealed, Payload: payload,
+		Records: list.records, Raw: m.Raw, ContentType: m.ContentType, Sealed: rec.Sealed, Payload: payload,
 		Tracked: s.core.State().Protocol() >= protocol.Views, Missed: d.missed, Pooled: rec.Message.Pooled,
 	}
 	if d.idempotency != nil {
@@ -119,7 +122,7 @@ func (s *Service) recordOf(a account.ID, id delivery.ID, m *fanout.Message) deli
 		Labels:    []string{fanout.MessagePrefix.Format(m.ID)},
 		BodyBytes: len(m.Payload),
 		Sealed:    s.vault.Enabled(),
-		Message:   delivery.MessagePart{ID: id, App: m.App, EventType: m.EventType, Channels: m.Channels},
+		Message:   delivery.MessagePart{ID: id, App: m.App, EventType: m.EventType, Channels: m.Channels, ContentType: m.ContentType},
 	}
 }
 

@@ -1,6 +1,7 @@
 package reads
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -128,13 +129,17 @@ func (r *Reader) addPayload(st *state.State, found *state.Stored, d *delivery.De
 	if err := found.Row.DecodeRecord(&rec); err != nil || !rec.OfMessage() {
 		return err
 	}
-	// The record has no headers, but every attempt of a message sends this one.
-	d.Headers = []delivery.Header{{Name: "Content-Type", Value: "application/json"}}
+	d.Headers = []delivery.Header{ContentTypeOf(&rec.Message)}
 	d.Body, err = r.Payload(st, found, &rec, r.core.Now())
 	if d.BodyDropped = errors.Is(err, fanout.ErrPayloadGone); d.BodyDropped {
 		return nil
 	}
 	return err
+}
+
+// ContentTypeOf returns the header that every attempt of a message has. The record has no headers.
+func ContentTypeOf(m *delivery.MessagePart) delivery.Header {
+	return delivery.Header{Name: "Content-Type", Value: cmp.Or(m.ContentType, "application/json")}
 }
 
 // Payload returns the decrypted payload for a delivery of a message, or fanout.ErrPayloadGone. The

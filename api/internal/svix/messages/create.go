@@ -78,6 +78,9 @@ func appendMessage(b []byte, m *fanout.Message, shown content) []byte {
 		b[len(b)-1] = ']'
 	}
 	b = rest.Time(m.ID.Time()).Append(append(b, `,"timestamp":`...))
+	if m.ContentType != "" {
+		b = jsonenc.AppendString(append(b, `,"contentType":`...), m.ContentType)
+	}
 	return append(append(append(b, `,"payload":`...), showPayload(m, shown)...), '}')
 }
 
@@ -90,11 +93,7 @@ func readMessage(in *rest.Object) (fanout.Message, time.Duration) {
 		Channels:  in.Field("channels").Names(1, maxChannels),
 		Payload:   in.Field("payload", "data").Required().RawObject(),
 	}
-	if params := in.Field("transformationsParams"); params.Given() {
-		if raw := params.Object().Field("rawPayload"); raw.Given() {
-			m.Payload, m.Raw = []byte(raw.AnyText()), true
-		}
-	}
+	readParams(in.Field("transformationsParams"), &m)
 	days := in.Field("payloadRetentionPeriod").Int(minRetentionDays, maxRetentionDays)
 	return m, time.Duration(cmp.Or(days, maxRetentionDays)) * day
 }

@@ -30,18 +30,20 @@ func contentFor(c *rest.Call) content {
 
 // messageJSON is a message. The hot route writes the same bytes with appendMessage.
 type messageJSON struct {
-	ID        string      `json:"id"`
-	EventID   *string     `json:"eventId"`
-	EventType string      `json:"eventType"`
-	Channels  *[]string   `json:"channels"`
-	Timestamp rest.Time   `json:"timestamp"`
-	Payload   jsonenc.Raw `json:"payload"`
+	ID          string      `json:"id"`
+	EventID     *string     `json:"eventId"`
+	EventType   string      `json:"eventType"`
+	Channels    *[]string   `json:"channels"`
+	Timestamp   rest.Time   `json:"timestamp"`
+	ContentType string      `json:"contentType,omitzero"`
+	Payload     jsonenc.Raw `json:"payload"`
 }
 
 func showMessage(m *fanout.Message, shown content) messageJSON {
 	return messageJSON{
 		ID: fanout.MessagePrefix.Format(m.ID), EventID: jsonenc.OrNull(m.EventID), EventType: m.EventType,
 		Channels: jsonenc.ListOrNull(m.Channels), Timestamp: rest.Time(m.ID.Time()), Payload: showPayload(m, shown),
+		ContentType: m.ContentType,
 	}
 }
 

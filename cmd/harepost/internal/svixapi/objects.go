@@ -70,12 +70,13 @@ type EventType struct {
 
 // A Message is an event of one application.
 type Message struct {
-	ID        string          `json:"id"`
-	EventID   string          `json:"eventId"`
-	EventType string          `json:"eventType"`
-	Channels  []string        `json:"channels"`
-	Payload   json.RawMessage `json:"payload"`
-	Timestamp time.Time       `json:"timestamp"`
+	ID          string          `json:"id"`
+	EventID     string          `json:"eventId"`
+	EventType   string          `json:"eventType"`
+	Channels    []string        `json:"channels"`
+	Payload     json.RawMessage `json:"payload"`
+	ContentType string          `json:"contentType"` // only in Harepost
+	Timestamp   time.Time       `json:"timestamp"`
 }
 
 // An Attempt is one request for a message to an endpoint.

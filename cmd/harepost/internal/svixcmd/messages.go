@@ -49,13 +49,14 @@ func (a appArgs) printAccepted(sh *terminal.Shell, m svixapi.Message) {
 }
 
 type messagesSendCmd struct {
-	appArgs    `embed:""`
-	EventType  string  `arg:"" help:"Event type, such as order.paid."`
-	Data       string  `name:"data" short:"d" required:"" placeholder:"JSON" help:"Payload: a JSON object, sent as written, in UTF-8. @FILE reads a file and - reads standard input."`
-	Raw        bool    `name:"raw" help:"Allow any text as the payload."`
-	EventID    *string `name:"event-id" placeholder:"ID" help:"Your own unique id for the message. A second message with it is refused with status 9."`
-	Channels   names   `name:"channel" placeholder:"NAME" help:"A channel of the message; may be repeated."`
-	RetainDays *int    `name:"retain-days" placeholder:"N" help:"Days to keep the payload, 5 to 90. Default: 90."`
+	appArgs     `embed:""`
+	EventType   string  `arg:"" help:"Event type, such as order.paid."`
+	Data        string  `name:"data" short:"d" required:"" placeholder:"JSON" help:"Payload: a JSON object, sent as written, in UTF-8. @FILE reads a file and - reads standard input."`
+	Raw         bool    `name:"raw" help:"Allow any text as the payload."`
+	ContentType string  `name:"content-type" placeholder:"TYPE" help:"Content-Type of the requests, such as text/xml with --raw. Default: application/json."`
+	EventID     *string `name:"event-id" placeholder:"ID" help:"Your own unique id for the message. A second message with it is refused with status 9."`
+	Channels    names   `name:"channel" placeholder:"NAME" help:"A channel of the message; may be repeated."`
+	RetainDays  *int    `name:"retain-days" placeholder:"N" help:"Days to keep the payload, 5 to 90. Default: 90."`
 }
 
 // Run creates the message.
@@ -72,12 +73,19 @@ func (c *messagesSendCmd) body(sh *terminal.Shell) (json.RawMessage, error) {
 	setField(f, "eventId", c.EventID)
 	setField(f, "payloadRetentionPeriod", c.RetainDays)
 	f.setNames("channels", c.Channels)
+	params := fields{}
+	if c.Raw || c.ContentType != "" {
+		f["transformationsParams"] = params
+	}
+	if c.ContentType != "" {
+		params["headers"] = fields{"content-type": c.ContentType}
+	}
 	if c.Raw {
 		text, err := readText(sh, "--data", c.Data)
 		if err != nil {
 			return nil, err
 		}
-		f["payload"], f["transformationsParams"] = fields{}, fields{"rawPayload": string(text)}
+		f["payload"], params["rawPayload"] = fields{}, string(text)
 		return json.Marshal(f)
 	}
 	payload, err := readObject(sh, "--data", c.Data)
@@ -127,6 +135,7 @@ func (c *messagesGetCmd) Run(sh *terminal.Shell) error {
 		printTitle(sh, m.ID, m.EventType)
 		printField(sh, "event id", m.EventID)
 		printField(sh, "channels", strings.Join(m.Channels, ","))
+		printField(sh, "content type", m.ContentType)
 		printField(sh, "accepted", terminal.MomentText(&m.Timestamp, time.Now()))
 		fmt.Fprintf(sh.Out, "\n%s\n", terminal.BodyText(terminal.PainterFor(sh.Out), "", m.Payload, len(m.Payload)))
 	})

@@ -25,8 +25,9 @@ type Message struct {
 	Sealed    bool // the payload is encrypted under the message's id
 	Expunged  bool
 
-	ReplayFrom int64 // see command.Message
-	Pooled     bool  // the same
+	ReplayFrom  int64  // see command.Message
+	Pooled      bool   // the same
+	ContentType string // the same
 
 	// Tracked means that Missed is known: the endpoints that subscribed to the message, but were
 	// disabled. Only then can retention tell that the message has arrived everywhere.
@@ -42,6 +43,7 @@ const (
 	messageHasReplayFrom
 	messageTracked
 	messagePooled
+	messageHasContentType
 	messageFlagsEnd
 )
 
@@ -54,13 +56,17 @@ func flagIf(set bool, flag byte) byte {
 
 func (m *Message) append(dst []byte) []byte {
 	dst = append(dst, flagIf(m.Raw, messageRaw)|flagIf(m.Sealed, messageSealed)|flagIf(m.Expunged, messageExpunged)|
-		flagIf(m.ReplayFrom != 0, messageHasReplayFrom)|flagIf(m.Tracked, messageTracked)|flagIf(m.Pooled, messagePooled))
+		flagIf(m.ReplayFrom != 0, messageHasReplayFrom)|flagIf(m.Tracked, messageTracked)|flagIf(m.Pooled, messagePooled)|
+		flagIf(m.ContentType != "", messageHasContentType))
 	dst = append(dst, m.App[:]...)
 	dst = binary.AppendVarint(dst, m.ExpiresAt-m.ID.UnixMilli())
 	if m.ReplayFrom != 0 {
 		dst = binary.AppendVarint(dst, m.ReplayFrom)
 	}
 	dst = wire.AppendString(wire.AppendString(dst, m.EventType), m.EventID)
+	if m.ContentType != "" {
+		dst = wire.AppendString(dst, m.ContentType)
+	}
 	if m.Tracked {
 		dst = binary.AppendUvarint(dst, uint64(len(m.Missed)))
 		for i := range m.Missed {
@@ -88,6 +94,11 @@ func decodeMessage(a account.ID, id delivery.ID, value []byte) (Message, error) 
 		m.ReplayFrom = r.Varint()
 	}
 	m.EventType, m.EventID = r.String(), r.String()
+	if flags&messageHasContentType != 0 {
+		if m.ContentType = r.String(); m.ContentType == "" {
+			r.Fail()
+		}
+	}
 	if m.Tracked = flags&messageTracked != 0; m.Tracked {
 		for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {
 			var endpoint [endpointBytes]byte
@@ -131,5 +142,7 @@ func (m *Message) View(now time.Time) fanout.Message {
 		ExpiresAt: time.UnixMilli(m.ExpiresAt).UTC(),
 		Raw:       m.Raw,
 		Expired:   m.payloadGone(now.UnixMilli()),
+
+		ContentType: m.ContentType,
 	}
 }

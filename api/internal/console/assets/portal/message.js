@@ -24,6 +24,7 @@ function summary(message) {
       ["Message ID", h("code", {}, message.id)],
       ["Created", time(message.timestamp)],
       ["Event ID", message.eventId],
+      ["Content type", message.contentType],
       ["Channels", message.channels?.join(", ")],
     ])),
     isExpired(message)

@@ -1,0 +1,41 @@
+package messages
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/engine/fanout"
+)
+
+// maxContentTypeBytes is small because each delivery of a message stores a copy.
+const maxContentTypeBytes = 256
+
+// readParams reads a message's raw payload and content type from transformationsParams. The other
+// members are free-form input for transformations, so even "headers" may have any type.
+func readParams(f rest.Field, m *fanout.Message) {
+	if !f.Given() {
+		return
+	}
+	params := f.Object()
+	if raw := params.Field("rawPayload"); raw.Given() {
+		m.Payload, m.Raw = []byte(raw.AnyText()), true
+	}
+	if headers := params.Field("headers"); headers.Given() && headers.Raw[0] == '{' {
+		for name, value := range headers.Object().All() {
+			if strings.EqualFold(name, "Content-Type") {
+				m.ContentType = readContentType(value)
+			}
+		}
+	}
+}
+
+func readContentType(f rest.Field) string {
+	text := strings.TrimSpace(f.AnyText())
+	if len(text) > maxContentTypeBytes || strings.ContainsFunc(text, func(r rune) bool { return r < ' ' && r != '\t' || r > '~' }) {
+		f.Fail(fmt.Sprintf("must be a content type such as text/xml, in at most %d printable ASCII characters, not %s",
+			maxContentTypeBytes, problem.Quote([]byte(text))))
+	}
+	return text
+}
