@@ -35,7 +35,7 @@ func TestEndpointIsDisabledByLastingFailures(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		s := newShop(t, nil)
 		s.listen(operator)
-		s.addEndpoint(fanout.Endpoint{Target: box.target, UID: "erp"})
+		id := s.addEndpoint(fanout.Endpoint{Target: box.target, UID: "erp"})
 		for _, step := range []struct {
 			what          string
 			hours, status int64
@@ -61,6 +61,9 @@ func TestEndpointIsDisabledByLastingFailures(t *testing.T) {
 		want = append(want, fanout.AttemptRecovered)
 		if got := operator.eventTypes(); !slices.Equal(got, want) {
 			t.Errorf("operational webhooks %q, want %q", got, want)
+		}
+		if got := s.endpoint(id).DisabledReason; got != fanout.DisabledFailing || operator.count(fanout.EndpointDisabled, got) != 1 {
+			t.Errorf("the reason is %q, and the operational webhooks are %q", got, operator.received())
 		}
 	})
 }

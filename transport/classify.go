@@ -25,6 +25,8 @@ const httpDate = "Mon, 02 Jan 2006 15:04:05 GMT"
 //	5xx                     Failed
 //	1xx as the final one    fault: invalid_response
 //	anything else           fault: invalid_response
+//
+// The receiver of a message can also use the header Webhook-Delivery; see obey.
 func classify(head *responseHead, req *Request, res *Result, now time.Time) *fault {
 	status := head.status
 	res.Status = status
@@ -35,6 +37,7 @@ func classify(head *responseHead, req *Request, res *Result, now time.Time) *fau
 		return faultInterim
 	case status < 300:
 		res.Outcome = Delivered
+		obey(head, req, res)
 		return nil
 	case req.refused() == Rejected && !alwaysRetried(status) && !slices.Contains(req.RetryOn, status):
 		res.Outcome = Rejected
@@ -44,7 +47,25 @@ func classify(head *responseHead, req *Request, res *Result, now time.Time) *fau
 	}
 	res.Code, res.Detail = CodeHTTPStatus, statusDetails[status]
 	res.Headers = append(res.Headers, head.headers...)
+	obey(head, req, res)
 	return nil
+}
+
+// obey applies the header Webhook-Delivery to the result of a message, and notes that in it. A
+// send's outcome depends only on its status.
+func obey(head *responseHead, req *Request, res *Result) {
+	if req.MessageID == "" {
+		return
+	}
+	if head.abort && res.Outcome == Failed {
+		res.Outcome = Rejected
+		res.Detail += "; the receiver stopped the retries with webhook-delivery: abort-message"
+	}
+	if res.Disable = head.disable; res.Disable && res.Outcome == Delivered {
+		res.Headers = append(res.Headers, deliveryControl+": disable\n"...)
+	} else if res.Disable {
+		res.Detail += "; the receiver disabled the endpoint with webhook-delivery: disable"
+	}
 }
 
 // alwaysRetried reports whether a status means Failed whatever Request.RetryOn lists.

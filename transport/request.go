@@ -47,7 +47,8 @@ type Request struct {
 	// MessageID makes the request a message to an endpoint. It is signed with this id in the svix-
 	// and webhook- headers, and Secrets may be Ed25519 keys (whsk_...). Result.Body keeps up to
 	// 20,000 bytes, also after a success. It implies NeverReject, which older callers do not set.
-	// It is also tried again if a new connection is refused or closed within a second.
+	// It is also tried again if a new connection is refused or closed within a second. The
+	// response header "Webhook-Delivery: abort-message" makes a failure Rejected.
 	MessageID string
 	// Restricted applies Options.PortalEgressAllow instead of Options.EgressAllow, and refuses the
 	// ports of other protocols, such as 22 and 25.

@@ -37,6 +37,8 @@ type responseHead struct {
 	announces   bool  // there is a Keep-Alive header with a timeout
 	idleSeconds int64 // that timeout
 
+	abort, disable bool // the values of Webhook-Delivery
+
 	// These fields are set only for statuses other than 2xx.
 	encoding   contentEncoding
 	retryAfter []byte // as the target sent it
@@ -57,7 +59,7 @@ const (
 // diagnosticHeaders are kept from failed responses. They explain the failure or identify the
 // request in the target's logs. None carries credentials.
 var diagnosticHeaders = []string{
-	"Content-Type", "Content-Encoding", "Retry-After", "Location", "Allow", "Server",
+	"Content-Type", "Content-Encoding", "Retry-After", "Location", "Allow", "Server", deliveryControl,
 	"X-Request-Id", "Request-Id", "X-Correlation-Id", "X-Trace-Id", "CF-Ray",
 	"X-Amzn-RequestId", "X-Amzn-ErrorType", "X-Amz-Request-Id", "X-Amz-Cf-Id", "X-Ms-Request-Id", "X-GitHub-Request-Id", "X-Vercel-Id",
 }
@@ -178,6 +180,10 @@ func (h *responseHead) parseHeader(line []byte) {
 			h.parseLength(line[colon+1:])
 			return
 		}
+	case len(deliveryControl):
+		if equalFold(name, deliveryControl) {
+			h.parseControl(line[colon+1:])
+		}
 	case len("Transfer-Encoding"):
 		if equalFold(name, "Transfer-Encoding") {
 			h.parseTransferEncoding(line[colon+1:])
@@ -199,6 +205,19 @@ func (h *responseHead) parseConnection(list []byte) {
 		option, list, more = nextItem(list)
 		h.close = h.close || equalFold(option, "close")
 		h.keepAlive = h.keepAlive || equalFold(option, "keep-alive")
+	}
+}
+
+// deliveryControl is the header with which the receiver of a message stops its retries, or disables
+// its endpoint.
+const deliveryControl = "Webhook-Delivery"
+
+func (h *responseHead) parseControl(list []byte) {
+	for more := true; more; {
+		var option []byte
+		option, list, more = nextItem(list)
+		h.abort = h.abort || equalFold(option, "abort-message")
+		h.disable = h.disable || equalFold(option, "disable")
 	}
 }
 

@@ -98,6 +98,10 @@ type Result struct {
 
 	RetryAfter    time.Duration // at most 12 h; only with HasRetryAfter
 	HasRetryAfter bool
+
+	// Disable is true if the receiver of a message responded with "Webhook-Delivery: disable". Headers
+	// has that line even after a success.
+	Disable bool
 }
 
 // Error returns "code: detail", or "" after a delivery.

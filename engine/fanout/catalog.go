@@ -56,7 +56,17 @@ type Endpoint struct {
 	// FailingSince is the first failure after the last success. It is zero until the failures have
 	// lasted for some minutes.
 	FailingSince time.Time
+
+	// DisabledReason is DisabledFailing or DisabledByReceiver if the server has disabled the endpoint.
+	// It is not stored while a node of the cluster runs release 0.2.0.
+	DisabledReason string
 }
+
+// The reasons for which the server disables an endpoint.
+const (
+	DisabledFailing    = "failing"  // its attempts kept failing
+	DisabledByReceiver = "receiver" // a response had the header "Webhook-Delivery: disable"
+)
 
 // Subscribes reports whether a message passes the endpoint's filters.
 func (e *Endpoint) Subscribes(eventType string, channels []string) bool {

@@ -114,8 +114,11 @@ func (ap *applier) takeForResend(b *writeBatch, a account.ID, rec *delivery.Reco
 func settleAttempt(w *delivery.Row, c *command.Attempt) {
 	if rs := &w.Resends; rs.Waiting > 0 {
 		r := wire.NewReader(c.Record)
-		if delivery.ReadAttempt(&r).Manual {
+		if made := delivery.ReadAttempt(&r); made.Manual {
 			rs.Waiting, rs.Made = rs.Waiting-1, rs.Made+1
+			if made.Outcome == delivery.OutcomeRejected && made.HTTPStatus != 0 {
+				rs.HasPlan = false // the receiver has aborted the message
+			}
 		} else {
 			rs.HasPlan, rs.Plan = rs.HasPlan && c.Status == delivery.Retrying, c.NextDue
 		}

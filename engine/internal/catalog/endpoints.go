@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/budget"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/record"
 )
 
@@ -151,9 +152,9 @@ func (s *endpoints) RotateSecret(ctx context.Context, a account.ID, app fanout.I
 	return err
 }
 
-// UpdateHealth stores the values that change gives to FailingSince and Disabled, if they differ. The
-// commands that change returns are committed with them. It calls no hook, and works while the
-// disk is full.
+// UpdateHealth stores the values that change gives to FailingSince, Disabled and DisabledReason, if
+// they differ. The commands that change returns are committed with them. It calls no hook, and works
+// while the disk is full.
 func UpdateHealth(ctx context.Context, s *Service, a account.ID, app, id fanout.ID, change func(*fanout.Endpoint) [][]byte) (ep fanout.Endpoint, err error) {
 	err = s.withApp(ctx, a, app, func(w *write, view *View) error {
 		old := view.Endpoint(id)
@@ -165,7 +166,10 @@ func UpdateHealth(ctx context.Context, s *Service, a account.ID, app, id fanout.
 		ep = cloneEndpoint(*old)
 		ep.Disabled, ep.FailingSince = changed.Disabled, changed.FailingSince
 		if ep.Disabled != old.Disabled {
-			ep.UpdatedAt = w.now
+			ep.UpdatedAt, ep.DisabledReason = w.now, changed.DisabledReason
+			if s.core.State().Protocol() < protocol.Views || len(record.Endpoint.Clear(&ep)) > record.Endpoint.MaxBytes {
+				ep.DisabledReason = "" // or the change would be refused
+			}
 		} else if ep.FailingSince.Equal(old.FailingSince) {
 			return nil
 		}

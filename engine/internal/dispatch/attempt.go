@@ -251,6 +251,9 @@ func (w *attempter) plan(made *delivery.Attempt) delivery.Status {
 	if made.Outcome == delivery.OutcomeDelivered {
 		return delivery.Delivered
 	}
+	if made.Outcome == delivery.OutcomeRejected {
+		return delivery.Rejected
+	}
 	manual, failures := row.Resends.Waiting > 0, made.Number-row.Base-row.Resends.Made
 	if manual {
 		failures = 1

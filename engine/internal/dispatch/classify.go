@@ -57,7 +57,7 @@ func verdict(rec *delivery.Record, res *transport.Result) scheduler.Ended {
 		end.Verdict = scheduler.Overloaded
 	}
 	asked := res.Status == http.StatusTooManyRequests || res.Status == http.StatusServiceUnavailable
-	if asked && res.HasRetryAfter && rec.Policy.RespectRetryAfter {
+	if asked && res.Outcome == transport.Failed && res.HasRetryAfter && rec.Policy.RespectRetryAfter {
 		end.RetryAfter = res.RetryAfter
 	}
 	return end

@@ -24,9 +24,6 @@ type retryPolicy interface {
 type backoff struct{}
 
 func (backoff) next(p *delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status) {
-	if res.Outcome == transport.Rejected {
-		return time.Time{}, delivery.Rejected
-	}
 	b := scheduler.Backoff{BaseDelay: p.BaseDelay, MaxDelay: p.MaxDelay, RespectRetryAfter: p.RespectRetryAfter}
 	if p.Backoff == delivery.Fixed {
 		b.Growth = scheduler.Fixed

@@ -50,7 +50,7 @@ func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, statu
 	if w.route.endpoint != nil {
 		done.webhooks = w.opts.Monitor.AttemptEnded(&messages.Attempt{
 			App: w.route.app, Endpoint: w.route.endpoint, Row: &w.found.Row, Record: rec, Made: made, Status: status,
-			Sent: w.route.ending == nil, Paid: done.paid,
+			Sent: w.route.ending == nil, Paid: done.paid, Disable: w.result.Disable,
 		})
 	}
 	if rec.Sealed {

@@ -28,15 +28,15 @@ const (
 	announceDelay = 100 * time.Millisecond
 )
 
-// A Monitor disables endpoints that keep failing, and creates operational webhooks. It is safe for
-// concurrent use.
+// A Monitor disables endpoints that keep failing or ask for it, and creates operational webhooks. It
+// is safe for concurrent use.
 type Monitor struct {
 	service      *Service
 	disableAfter time.Duration
 	streaks      streaks
 }
 
-// NewMonitor returns a Monitor. With a negative disableAfter it disables no endpoint.
+// NewMonitor returns a Monitor. With a negative disableAfter failures disable no endpoint.
 func NewMonitor(s *Service, disableAfter time.Duration) *Monitor {
 	return &Monitor{service: s, disableAfter: disableAfter}
 }
@@ -70,13 +70,18 @@ type Attempt struct {
 	Status   delivery.Status // of the delivery after the attempt
 	Sent     bool            // a request was made
 	Paid     bool            // the customer has paid for it
+	Disable  bool            // the receiver has asked to disable the endpoint
 }
 
 func (at *Attempt) account() account.ID { return account.ID(at.Record.Account) }
 
+// isAborted reports whether the receiver has stopped the retries. That says nothing of its health.
+func (at *Attempt) isAborted() bool { return at.Sent && at.Made.Outcome == delivery.OutcomeRejected }
+
 // givesUp reports whether the server has given up a message that has not arrived.
 func (at *Attempt) givesUp() bool {
-	return at.Status.Final() && at.Status != delivery.Delivered && !at.Made.Manual && !at.Row.Arrived
+	endsPlan := !at.Made.Manual || at.isAborted() && at.Row.Resends.HasPlan
+	return at.Status.Final() && at.Status != delivery.Delivered && endsPlan && !at.Row.Arrived
 }
 
 // AttemptEnded updates the health of an endpoint. It waits for the log only if the health changes.
@@ -91,8 +96,12 @@ func (m *Monitor) AttemptEnded(at *Attempt) [][]byte {
 	var reported bool // with the endpoint's health
 	if at.Status == delivery.Delivered {
 		reported = m.noteSuccess(at)
-	} else if at.Sent {
+	} else if at.Sent && !at.isAborted() && !at.Disable {
 		reported = m.noteFailure(at)
+	}
+	if at.Disable {
+		// A URL that was replaced during the attempt does not speak for the endpoint.
+		m.disable(at, fanout.DisabledByReceiver, func(ep *fanout.Endpoint) bool { return ep.Target == at.Endpoint.Target })
 	}
 	switch {
 	case reported:
@@ -127,7 +136,11 @@ func (m *Monitor) encode(eventType string, at *Attempt) [][]byte {
 	if at.App.Operational {
 		return nil
 	}
-	return m.service.encodeEvent(at.account(), attemptEvent(eventType, &at.App.App, at.Record, at.Made))
+	ev := attemptEvent(eventType, &at.App.App, at.Record, at.Made)
+	if at.isAborted() {
+		ev.Data.Reason = abortedByReceiver
+	}
+	return m.service.encodeEvent(at.account(), ev)
 }
 
 // noteSuccess ends an endpoint's failures. It reports whether it has sent an operational webhook.
@@ -166,7 +179,7 @@ func (m *Monitor) noteFailure(at *Attempt) (reported bool) {
 			return m.encode(fanout.AttemptFailing, at)
 		}) && reported
 	case m.isOverdue(at.Endpoint) && m.failsLately(at, now.Sub(since)):
-		m.disable(at)
+		m.disable(at, fanout.DisabledFailing, m.isOverdue)
 	}
 	return false
 }
@@ -203,27 +216,35 @@ func (m *Monitor) failsLately(at *Attempt, streak time.Duration) bool {
 	return streak >= m.disableAfter/5 || at.givesUp()
 }
 
-func (m *Monitor) disable(at *Attempt) {
-	var since time.Time // set if this call disables the endpoint
+// disable disables the attempt's endpoint, if the reason holds for its current version.
+func (m *Monitor) disable(at *Attempt, reason string, holds func(*fanout.Endpoint) bool) {
+	var (
+		disabled bool // by this call
+		since    time.Time
+	)
 	updated := m.updateHealth(at, func(ep *fanout.Endpoint) [][]byte {
-		if !m.isOverdue(ep) {
+		if disabled = !ep.Disabled && holds(ep); !disabled {
 			return nil
 		}
-		since, ep.FailingSince, ep.Disabled = ep.FailingSince, time.Time{}, true
+		since, ep.FailingSince, ep.Disabled, ep.DisabledReason = ep.FailingSince, time.Time{}, true, reason
 		if at.App.Operational {
 			return nil
 		}
 		ev := endpointEvent(fanout.EndpointDisabled, &at.App.App, ep)
-		ev.Data.FailSince = since.UTC()
+		ev.Data.FailSince, ev.Data.Reason = since.UTC(), reason
 		return m.announce(at.account(), ev)
 	})
-	if !updated || since.IsZero() {
+	if !updated || !disabled {
 		return
 	}
 	c, ep := m.service.core, at.Endpoint
 	c.Metrics.EndpointsDisabled.Inc()
-	c.Logger.Warn("an endpoint was disabled because it kept failing", "account", at.account(),
-		"application", fanout.AppPrefix.Format(ep.App), "endpoint", fanout.EndpointPrefix.Format(ep.ID), "since", since)
+	log := c.Logger.With("account", at.account(), "application", fanout.AppPrefix.Format(ep.App), "endpoint", fanout.EndpointPrefix.Format(ep.ID))
+	if reason == fanout.DisabledFailing {
+		log.Warn("an endpoint was disabled because it kept failing", "since", since)
+	} else {
+		log.Info("an endpoint was disabled because its receiver responded with webhook-delivery: disable")
+	}
 	m.streaks.end(at.account(), ep.ID)
 	m.service.opts.Probe(at.account(), ep.ID) // its backlog can end now
 }

@@ -28,10 +28,14 @@ type eventData struct {
 	EndpointID  string      `json:"endpointId"`
 	EndpointUID string      `json:"endpointUid,omitzero"`
 	FailSince   time.Time   `json:"failSince,omitzero"`
+	Reason      string      `json:"reason,omitzero"` // Endpoint.DisabledReason, or abortedByReceiver
 	MsgID       string      `json:"msgId,omitzero"`
 	MsgEventID  string      `json:"msgEventId,omitzero"`
 	LastAttempt lastAttempt `json:"lastAttempt,omitzero"`
 }
+
+// abortedByReceiver is the reason for giving up a message after "Webhook-Delivery: abort-message".
+const abortedByReceiver = "receiver"
 
 type lastAttempt struct {
 	ID         string    `json:"id"`

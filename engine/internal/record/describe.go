@@ -79,6 +79,9 @@ func endpointChanges(old, ep *fanout.Endpoint) (c audit.Changes) {
 	}
 	c.Hidden("secret", !slices.Equal(liveSecrets(old, ep.UpdatedAt), liveSecrets(ep, ep.UpdatedAt)))
 	c.Value("disabled", old.Disabled, ep.Disabled)
+	if ep.Disabled {
+		c.Value("disabled_reason", old.DisabledReason, ep.DisabledReason)
+	}
 	c.Value("restricted", old.ByCustomer, ep.ByCustomer)
 	c.Value("event_types", old.EventTypes, ep.EventTypes)
 	c.Value("channels", old.Channels, ep.Channels)

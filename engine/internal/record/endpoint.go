@@ -65,6 +65,9 @@ func endpointFields(c *codec.Coder, ep *fanout.Endpoint) {
 	if c.Optional(1, protocol.Views, "lifting an endpoint's restriction", ep.Approved) {
 		c.Bool(&ep.Approved)
 	}
+	if c.Optional(2, protocol.Views, "the reason for disabling an endpoint", ep.DisabledReason != "") {
+		c.String(&ep.DisabledReason)
+	}
 }
 
 func credentialFields(c *codec.Coder, ep *fanout.Endpoint) {

@@ -55,6 +55,7 @@ func deletedEndpoint() fanout.Endpoint {
 func TestEveryFieldRoundTrips(t *testing.T) {
 	app, endpoint := sampleApp, sampleEndpoint
 	app.FreedCustomerUID, endpoint.Approved = true, true // release 0.2.0 lacks these
+	endpoint.DisabledReason = fanout.DisabledFailing
 	deleted := endpoint
 	deleted.Deleted = true
 	for _, sample := range []any{app, deleted, sampleType} {

@@ -9,20 +9,21 @@ import (
 // JSON has the fields of an endpoint except its metadata. Renamed fields appear under both names,
 // for the 1.x and 2.x libraries.
 type JSON struct {
-	ID           string    `json:"id"`
-	UID          *string   `json:"uid"`
-	URL          string    `json:"url"`
-	Description  string    `json:"description"`
-	EventTypes   *[]string `json:"eventTypes"`
-	FilterTypes  *[]string `json:"filterTypes"`
-	Channels     *[]string `json:"channels"`
-	ThrottleRate *int      `json:"throttleRate"`
-	RateLimit    *int      `json:"rateLimit"`
-	Version      int       `json:"version"`
-	Disabled     bool      `json:"disabled"`
-	Restricted   bool      `json:"restricted"`
-	CreatedAt    rest.Time `json:"createdAt"`
-	UpdatedAt    rest.Time `json:"updatedAt"`
+	ID             string    `json:"id"`
+	UID            *string   `json:"uid"`
+	URL            string    `json:"url"`
+	Description    string    `json:"description"`
+	EventTypes     *[]string `json:"eventTypes"`
+	FilterTypes    *[]string `json:"filterTypes"`
+	Channels       *[]string `json:"channels"`
+	ThrottleRate   *int      `json:"throttleRate"`
+	RateLimit      *int      `json:"rateLimit"`
+	Version        int       `json:"version"`
+	Disabled       bool      `json:"disabled"`
+	DisabledReason string    `json:"disabledReason,omitzero"`
+	Restricted     bool      `json:"restricted"`
+	CreatedAt      rest.Time `json:"createdAt"`
+	UpdatedAt      rest.Time `json:"updatedAt"`
 }
 
 // Show returns e as the caller may see it.
@@ -31,7 +32,7 @@ func Show(c *rest.Call, e *fanout.Endpoint) JSON {
 	return JSON{
 		ID: fanout.EndpointPrefix.Format(e.ID), UID: jsonenc.OrNull(e.UID), URL: shownURL(c, e), Description: e.Description,
 		EventTypes: types, FilterTypes: types, Channels: jsonenc.ListOrNull(e.Channels), ThrottleRate: rate, RateLimit: rate,
-		Version: e.Version, Disabled: e.Disabled, Restricted: e.ByCustomer,
+		Version: e.Version, Disabled: e.Disabled, DisabledReason: e.DisabledReason, Restricted: e.ByCustomer,
 		CreatedAt: rest.Time(e.CreatedAt), UpdatedAt: rest.Time(e.UpdatedAt),
 	}
 }

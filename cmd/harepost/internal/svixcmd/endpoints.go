@@ -81,6 +81,11 @@ func endpointStatus(e svixapi.Endpoint) string {
 	return "enabled"
 }
 
+var disabledReasons = map[string]string{
+	"failing":  "because its attempts kept failing",
+	"receiver": "because its receiver responded with webhook-delivery: disable",
+}
+
 func printEndpointStatus(sh *terminal.Shell, e svixapi.Endpoint) {
 	printTitle(sh, e.ID, endpointStatus(e))
 }
@@ -88,6 +93,7 @@ func printEndpointStatus(sh *terminal.Shell, e svixapi.Endpoint) {
 func printEndpoint(sh *terminal.Shell, e svixapi.Endpoint) {
 	printEndpointStatus(sh, e)
 	printField(sh, "target", weburl.Mask(e.URL))
+	printField(sh, "disabled", disabledReasons[e.DisabledReason])
 	if e.Restricted {
 		printField(sh, "restricted", "to public addresses; lift it with `endpoints update --target URL --trust-target`")
 	}

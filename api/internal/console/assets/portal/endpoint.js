@@ -23,6 +23,11 @@ import { deliveryStatus } from "./status.js";
 import { loadTasks, taskTable } from "./tasks.js";
 import { testEventDialog } from "./test-event.js";
 
+const disabledReasons = {
+  failing: "Its attempts kept failing.",
+  receiver: "Your server asked for that with the response header webhook-delivery: disable.",
+};
+
 const statsIntervalMs = 10_000;
 const advice = "A message appears here as soon as the sender creates it for this endpoint.";
 
@@ -40,7 +45,8 @@ function heading(endpoint, tab) {
     }),
     endpoint.disabled && notice("warn",
       h("span", {}, "This endpoint is disabled and receives nothing. ",
-        "If you did not disable it, check its attempts for repeated failures."),
+        disabledReasons[endpoint.disabledReason]
+          ?? "If you did not disable it, check its attempts for repeated failures."),
       may("ManageEndpoint") && enableButton(endpoint)),
     tabs("Endpoint",
       [[route, "Overview"], [`${route}/attempts`, "Attempts"], [`${route}/settings`, "Settings"]],
