@@ -22,11 +22,16 @@ func appendHead(b []byte, req *Request, dest destination, userAgent string, sign
 	b = appendHost(b, dest)
 	b = append(b, "\r\n"...)
 	b = appendHeader(b, "User-Agent", agentOf(req, userAgent))
+	accepts := false
 	for i := range req.Headers {
 		h := &req.Headers[i]
 		if forwards(req, h.Name) && validHeader(h.Name, h.Value) {
 			b = appendHeader(b, h.Name, h.Value)
+			accepts = accepts || len(h.Name) == len("Accept") && strings.EqualFold(h.Name, "Accept")
 		}
+	}
+	if !accepts { // common firewall rules refuse a request without it
+		b = append(b, "Accept: */*\r\n"...)
 	}
 	if req.DeliveryID != "" && validHeader("X-Harepost-Delivery", req.DeliveryID) {
 		b = appendHeader(b, "X-Harepost-Delivery", req.DeliveryID)

@@ -42,38 +42,38 @@ func TestRequestBytes(t *testing.T) {
 	}
 	check("no extra headers are added", func(*Request) {},
 		"POST /hooks?a=b HTTP/1.1", "Host: HOST", "User-Agent: Harepost",
-		"X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 7", "", `{"a":1}`)
+		"Accept: */*", "X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 7", "", `{"a":1}`)
 	check("headers go out as given", func(r *Request) {
 		r.Headers = []Header{{"content-TYPE", "text/plain"}, {"X-Two", "1"}, {"X-Two", "2"}, {"X-Empty", ""}}
 	},
 		"POST /hooks?a=b HTTP/1.1", "Host: HOST", "User-Agent: Harepost",
 		"content-TYPE: text/plain", "X-Two: 1", "X-Two: 2", "X-Empty: ",
-		"X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 7", "", `{"a":1}`)
+		"Accept: */*", "X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 7", "", `{"a":1}`)
 	check("the caller's agent goes out instead of ours, and once", func(r *Request) {
 		r.Headers = []Header{{"X-A", "1"}, {"user-agent", "shop/2.1"}, {"User-Agent", "other"}}
 	},
 		"POST /hooks?a=b HTTP/1.1", "Host: HOST", "User-Agent: shop/2.1", "X-A: 1",
-		"X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 7", "", `{"a":1}`)
+		"Accept: */*", "X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 7", "", `{"a":1}`)
 	check("an agent that would end the line is not taken", func(r *Request) {
 		r.Headers = []Header{{"User-Agent", "a\r\nX-B: 1"}}
 	},
 		"POST /hooks?a=b HTTP/1.1", "Host: HOST", "User-Agent: Harepost",
-		"X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 7", "", `{"a":1}`)
+		"Accept: */*", "X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 7", "", `{"a":1}`)
 	check("GET has no body", func(r *Request) { r.Method = "GET"; r.Attempt = 12; r.IdempotencyKey = "key 1" },
 		"GET /hooks?a=b HTTP/1.1", "Host: HOST", "User-Agent: Harepost",
-		"X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 12", "X-Harepost-Idempotency-Key: key 1", "", "")
+		"Accept: */*", "X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 12", "X-Harepost-Idempotency-Key: key 1", "", "")
 	check("an empty body has a length", func(r *Request) { r.Method = "DELETE"; r.Body = nil },
 		"DELETE /hooks?a=b HTTP/1.1", "Host: HOST", "User-Agent: Harepost",
-		"X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 0", "", "")
+		"Accept: */*", "X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 0", "", "")
 	check("the path is not normalised", func(r *Request) { r.URI = "/p/../q//r;x=%2f?"; r.Method = "PUT" },
 		"PUT /p/../q//r;x=%2f? HTTP/1.1", "Host: HOST", "User-Agent: Harepost",
-		"X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 7", "", `{"a":1}`)
+		"Accept: */*", "X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 7", "", `{"a":1}`)
 	check("illegal URI bytes are percent-encoded", func(r *Request) { r.URI = "/a[0]/%5b?b[c]=<d>|\"^`{e}\\é%zz"; r.Method = "PUT" },
 		"PUT /a%5B0%5D/%5b?b%5Bc%5D=%3Cd%3E%7C%22%5E%60%7Be%7D%5C%C3%A9%zz HTTP/1.1", "Host: HOST", "User-Agent: Harepost",
-		"X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 7", "", `{"a":1}`)
+		"Accept: */*", "X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 7", "", `{"a":1}`)
 	check("a query alone gets a path", func(r *Request) { r.URI = "?x"; r.Method = "PATCH" },
 		"PATCH /?x HTTP/1.1", "Host: HOST", "User-Agent: Harepost",
-		"X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 7", "", `{"a":1}`)
+		"Accept: */*", "X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 7", "", `{"a":1}`)
 }
 
 // Reserved headers, hop-by-hop headers and headers with line breaks are dropped.
@@ -95,6 +95,28 @@ func TestReservedHeadersAreNeverSent(t *testing.T) {
 		}
 		if got := wire(t, func(r *Request) { r.IdempotencyKey = value }); got != plain {
 			t.Errorf("idempotency key %q was sent:\n%s", value, got)
+		}
+	}
+}
+
+func TestAcceptIsAnyTypeUnlessItIsSet(t *testing.T) {
+	ca, got := newAuthority(t), make(chan seen, 1)
+	for _, protocol := range []string{"http/1.1", "h2"} {
+		addr, _ := serveHTTP2(t, ca, remember(got), protocol)
+		tr := open(t, trust(ca))
+		for _, id := range []string{"", "msg_1"} {
+			for given, want := range map[Header]string{
+				{"Accept-Language", "de"}: "*/*", {"Accept", "a\r\nb"}: "*/*", {"accept", "text/plain"}: "text/plain", {"Accept", ""}: "",
+			} {
+				req := overTLS(to(addr, "POST", "/", "{}"))
+				req.MessageID, req.Headers = id, []Header{given}
+				if res := do(tr, req); res.Outcome != Delivered {
+					t.Fatal(res.Error())
+				}
+				if values := (<-got).header["Accept"]; len(values) != 1 || values[0] != want {
+					t.Errorf("%s, message %q, with %q: Accept is %q, want %q", protocol, id, given, values, want)
+				}
+			}
 		}
 	}
 }
