@@ -18,6 +18,7 @@ const (
 
 // ackState is the kernel's knowledge of a connection's acknowledgements.
 type ackState struct {
+	bytes     uint64        // acknowledged so far
 	sinceLast time.Duration // since the peer's last segment
 	timeouts  int           // retransmission timeouts in a row; probes of a zero window are none
 }

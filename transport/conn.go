@@ -16,9 +16,11 @@ import (
 type conn struct {
 	net.Conn // carries HTTP: socket or tls
 	socket   *socket
-	tls      *tls.Conn    // nil for http
-	trust    *serverTrust // nil for http
-	http2    *http2Conn   // nil for HTTP/1.1
+	tls      *tls.Conn      // nil for http
+	trust    *serverTrust   // nil for http
+	steps    *steppedSocket // below tls
+	listener *listener      // nil until the first large request
+	http2    *http2Conn     // nil for HTTP/1.1
 
 	dest      destination
 	remote    netip.Addr
@@ -33,9 +35,10 @@ type conn struct {
 	busy      bool // it was idle for less than busyIdle before this attempt
 	quiet     bool // see checkTLSForBatch
 
-	owner     tenant        // of the last attempt
-	announced time.Duration // idle time allowed by the receiver's Keep-Alive header; 0: none
-	watch     ackWatch
+	wroteLarge bool          // the last request was large
+	owner      tenant        // of the last attempt
+	announced  time.Duration // idle time allowed by the receiver's Keep-Alive header; 0: none
+	watch      ackWatch
 	footprint
 	pooled
 }
@@ -82,6 +85,13 @@ func (c *conn) readBy(deadline time.Time) {
 	}
 	c.deadline = time.Time{}
 	c.SetReadDeadline(deadline)
+}
+
+// readWithin makes reads fail at now+limit, unless the deadline comes first.
+func (c *conn) readWithin(limit time.Duration, now, deadline time.Time) {
+	if end := now.Add(limit); end.Before(deadline) {
+		c.readBy(end)
+	}
 }
 
 // fresh reports whether the connection can carry another request: the server has neither

@@ -166,42 +166,63 @@ var faultNotHTTP1 = &fault{CodeTLSFailure, "the target did not select HTTP/1.1"}
 
 // openForHTTP2 connects again to the address in res, and offers both protocols.
 func (d *dialer) openForHTTP2(dest destination, req *Request, res *Result) (*conn, *fault) {
-	var addrs []netip.Addr
-	if res.RemoteIP.IsValid() { // otherwise the proxy resolves the name
-		addrs = append(addrs, res.RemoteIP)
-	}
-	return d.open(dest, addrs, bothHTTPs, req, res)
+	return d.open(dest, sameAddress(res), bothHTTPs, req, res)
 }
 
-// open connects to one of addrs and does the TLS handshake.
+// sameAddress returns the address in res as a list, which is empty if the proxy resolves the name.
+func sameAddress(res *Result) []netip.Addr {
+	if !res.RemoteIP.IsValid() {
+		return nil
+	}
+	return []netip.Addr{res.RemoteIP}
+}
+
+// open connects to one of addrs and does the TLS handshake, or two if the first is refused.
 func (d *dialer) open(dest destination, addrs []netip.Addr, protocols []string, req *Request, res *Result) (*conn, *fault) {
+	var known quirks
+	if dest.tls {
+		known = d.protocols.quirks(dest, time.Now())
+	}
+	c, f, refused := d.openOnce(dest, addrs, protocols, known, req, res)
+	if !refused || known&legacyTLS != 0 {
+		return c, f
+	}
+	c, f, _ = d.openOnce(dest, sameAddress(res), protocols, known&^onlyTLS12|legacyTLS, req, res)
+	if f == nil && outdated(c.trust.version, c.trust.suite) != "" {
+		d.protocols.addQuirks(dest, legacyTLS, c.made)
+	}
+	return c, f
+}
+
+// openOnce makes one connection. refused reports that its server accepts nothing of the TLS offer.
+func (d *dialer) openOnce(dest destination, addrs []netip.Addr, protocols []string, q quirks, req *Request, res *Result) (_ *conn, _ *fault, refused bool) {
 	began, deadline := time.Now(), req.deadline(res)
 	tcp, addr, err := d.connect(dest, addrs, deadline)
 	connected := time.Now()
 	res.Timing.Connect += connected.Sub(began)
 	res.RemoteIP = addr
 	if err != nil {
-		return nil, d.proxy.explain(err, dest, res)
+		return nil, d.proxy.explain(err, dest, res), false
 	}
 	s, err := newSocket(tcp, dest.tls)
 	if err != nil {
 		tcp.Close()
-		return nil, faultNoResources
+		return nil, faultNoResources, false
 	}
 	c := &conn{Conn: s, socket: s, dest: dest, remote: addr, made: connected}
 	c.forwarded = d.proxy.serves(dest.host, addr, dest.port) && d.proxy.forwards(dest)
 	if dest.tls {
-		waited, err := d.tls.handshake(c, req.tenant(), deadline, protocols)
+		waited, err := d.tls.handshake(c, req.tenant(), deadline, protocols, q)
 		res.Started = res.Started.Add(waited)
 		res.Timing.TLS += time.Since(connected) - waited
 		offeredBoth := len(protocols) > 1
 		switch {
 		case !offeredBoth && refusesHTTP1(err):
 			s.Close()
-			return nil, faultNotHTTP1
+			return nil, faultNotHTTP1, false
 		case err != nil:
 			s.Close()
-			return nil, handshakeFault(err, dest.host, c.trust.identity.now())
+			return nil, c.trust.handshakeFault(err, dest.host), c.refusesOffer(err)
 		case offeredBoth && c.http2 == nil:
 			d.protocols.set(dest, onlyHTTP1, connected)
 		case offeredBoth:
@@ -210,7 +231,7 @@ func (d *dialer) open(dest destination, addrs []netip.Addr, protocols []string, 
 		res.Timing.Resumed = c.trust.resumed
 	}
 	c.roundTrip = s.roundTrip()
-	return c, nil
+	return c, nil, false
 }
 
 // connect tries the addresses in order. Each gets a share of the remaining time, so that an address

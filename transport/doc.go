@@ -37,11 +37,13 @@
 //     Stale idle connections are replaced before the first byte. The second request goes on a
 //     new connection, within the same deadline, and Timing.Resent shows it. It is sent, for any
 //     method, if a kept connection is closed within a second or acknowledges nothing, or if
-//     HTTP/2 reports the first as unprocessed. See also Request.MessageID.
+//     HTTP/2 reports the first as unprocessed. See also Request.MessageID and renegotiation.go.
+//     A response that only refuses the connection's protocol is the exception to the first rule.
 //   - Do returns by the attempt's deadline, which covers lookup, connect, TLS, request
 //     and response head. A valid status line decides the outcome, as for curl. Faults in
 //     the headers, or in the body that is read afterwards, change nothing, but the
-//     connection is closed when they leave the end of the response in doubt.
+//     connection is closed when they leave the end of the response in doubt. A response
+//     counts also if it comes before the end of the request (early.go).
 //   - Everything that a target controls is bounded: head 64 KiB (also each of at most 100
 //     interim ones), body 64 KiB and one second, of which 4 KiB are kept, addresses,
 //     aliases, cached names, TLS sessions, connections. Only the part of a body that is
@@ -61,15 +63,16 @@
 //
 // Names of private networks (single labels, .local, .internal, .svc) unless EgressAllow has
 // addresses; numbers that pose as names; every address that is not public (guard.go lists
-// them) unless EgressAllow has it; the server's own listeners in any case. Redirects, TLS
-// before 1.2, and request headers that belong to the connection or to Harepost.
+// them) unless EgressAllow has it; the server's own listeners in any case. Redirects, outdated
+// TLS unless LegacyTLS is set, and request headers that belong to the connection or to Harepost.
 //
 // # TLS
 //
 // An identity holds the roots, and the sessions and verified chains that rest on them (identity.go,
 // session.go). None of these, and no kept connection, outlives the roots or a certificate of its
 // path. Handshakes take turns on a part of the processors (cpuqueue.go), and the deadline of an
-// attempt moves by its wait.
+// attempt moves by its wait. So do renegotiations (renegotiation.go). A server that refuses the
+// first handshake gets a second, wider offer (legacytls.go).
 //
 // # HTTP/2
 //
@@ -95,7 +98,8 @@
 // while it queries; Options.Lookups bounds them, and Close ends them and waits. Attempts run
 // in their callers' goroutines, and there are exactly as many connections in use as callers
 // inside Do. An HTTP/2 connection has a goroutine of net/http that reads from it and ends
-// when it is closed.
+// when it is closed. A write that takes more than 50 ms has one that reads the response beside it,
+// and an early 2xx one that watches the write. Do waits for both.
 //
 // # Bounds
 //

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"strings"
 	"sync"
 	"time"
 	"unicode/utf8"
@@ -23,9 +24,6 @@ const (
 
 	// maxMessageKeptBytes replaces maxKeptBytes for the response to a message.
 	maxMessageKeptBytes = 20_000
-
-	// earlyResponseWait is how long to wait for a response after writing the request failed.
-	earlyResponseWait = 100 * time.Millisecond
 )
 
 // An exchange is the working memory of one request and response. While it waits
@@ -40,7 +38,8 @@ type exchange struct {
 	head responseHead
 	body responseBody
 
-	responded bool // a byte of the response has arrived
+	responded bool      // a byte of the response has arrived
+	firstByte time.Time // when that was
 }
 
 var exchanges = sync.Pool{New: func() any {
@@ -114,41 +113,69 @@ func (x *exchange) run(t *Transport, c *conn, req *Request, res *Result, deadlin
 	if c.busy && !c.batch(&t.writes, len(x.buf)+len(bodyOf(req))) {
 		return false, faultStale
 	}
-	began, sentBefore := time.Now(), c.socket.sent
-	joined, err := x.write(c, bodyOf(req))
-	if err != nil {
-		f := x.readEarlyResponse(c, req, res, err, deadline, t.options.BodyDuration)
-		if f == nil && c.isIdleTimeout(res.Status, c.socket.sent-sentBefore) {
-			res.forgetResponse()
-			return false, faultUnsolicited
-		}
-		return false, f
+	head, u := x.buf, upload{bytes: len(x.buf) + len(bodyOf(req)), began: time.Now(), sentBefore: c.socket.sent}
+	c.allowRenegotiation(deadline)
+	if c.wroteLarge = u.large(); c.wroteLarge {
+		c.listen(listening{x: x, t: t, req: req, res: res, upload: u, deadline: deadline})
 	}
-	written := began // one write of a few KiB goes into the socket's buffer
-	if !joined {
-		written = time.Now()
-		if req.Written != nil {
+	err := x.write(c, head, bodyOf(req))
+	written, listening := u.began, false // one write of a few KiB goes into the socket's buffer
+	if u.large() {
+		written, listening = time.Now(), c.listener.stop()
+		if err == nil && req.Written != nil {
 			req.Written()
 		}
 	}
-	if f := x.readFirst(c); f != nil {
-		return false, f
-	}
-	first := time.Now()
-	res.Timing.FirstByte = first.Sub(written)
-	if c.reused && c.unsolicited(first.Sub(began), c.socket.sent-sentBefore) {
+	if !listening {
+		keep, f = x.receive(t, c, req, res, u, deadline)
+	} else if keep, f = c.listener.wait(); c.isIdleTimeout(res.Status, c.socket.sent-u.sentBefore) {
+		res.forgetResponse()
 		return false, faultUnsolicited
 	}
-	if f := x.readHead(req); f != nil {
-		return false, f
+	if x.responded {
+		res.Timing.FirstByte = max(x.firstByte.Sub(written), 0)
 	}
-	if c.isIdleTimeout(x.head.status, c.socket.sent-sentBefore) {
-		return false, faultUnsolicited
+	if err != nil {
+		return false, c.endCutShort(u, res, f)
+	}
+	return keep, f
+}
+
+// write sends head and body. The body is not changed. If both are small enough for one write, head
+// must be x.buf.
+func (x *exchange) write(c *conn, head, body []byte) error {
+	if len(head)+len(body) <= joinedBytes {
+		x.buf = append(head, body...)
+		_, err := c.Write(x.buf)
+		return err
+	}
+	if c.tls != nil {
+		if _, err := c.tls.Write(head); err != nil {
+			return err
+		}
+		_, err := c.tls.Write(body)
+		return err
+	}
+	x.vec = [2][]byte{head, body}
+	x.bufs = x.vec[:]
+	err := c.socket.writeBoth(&x.bufs)
+	x.vec, x.bufs = [2][]byte{}, nil
+	return err
+}
+
+// receive reads the response to u into res.
+func (x *exchange) receive(t *Transport, c *conn, req *Request, res *Result, u upload, deadline time.Time) (keep bool, f *fault) {
+	f = x.awaitHead(c, req, u)
+	if waited := c.endRenegotiation(); waited > 0 {
+		res.Started, deadline = res.Started.Add(waited), deadline.Add(waited)
+	}
+	if f != nil {
+		return false, c.trust.explainReadFault(f, x.src.err)
 	}
 	if x.head.announces {
 		c.announced = announcedIdle(x.head.idleSeconds)
 	}
-	now := first
+	now := x.firstByte
 	if x.src.left < headLeft { // the head came in more than one piece
 		now = time.Now()
 	}
@@ -156,36 +183,37 @@ func (x *exchange) run(t *Transport, c *conn, req *Request, res *Result, deadlin
 	if f := classify(&x.head, req, res, now); f != nil {
 		return false, f
 	}
-	whole := x.readBody(c, req, res, now, deadline, t.options.BodyDuration)
-	return whole && x.reusable(), nil
+	whole := x.readBodyAfter(t, c, req, res, u, now, deadline)
+	return whole && x.reusable() && u.mayKeepAfter(res.Status), nil
 }
 
-// write sends the head in x.buf and the body. joined reports that they were small
-// enough for one write. The body is not changed.
-func (x *exchange) write(c *conn, body []byte) (joined bool, err error) {
-	if len(x.buf)+len(body) <= joinedBytes {
-		x.buf = append(x.buf, body...)
-		_, err := c.Write(x.buf)
-		return true, err
+// awaitHead reads the head of the response to u. It cannot tell an unsolicited one beside the write.
+func (x *exchange) awaitHead(c *conn, req *Request, u upload) *fault {
+	if f := x.readFirst(c); f != nil {
+		return f
 	}
-	if c.tls != nil {
-		if _, err := c.tls.Write(x.buf); err != nil {
-			return false, err
+	x.firstByte = time.Now()
+	sent := 0
+	if u.ended == nil {
+		sent = c.socket.sent - u.sentBefore
+		if c.reused && c.unsolicited(x.firstByte.Sub(u.began), sent) {
+			return faultUnsolicited
 		}
-		_, err := c.tls.Write(body)
-		return false, err
 	}
-	x.vec = [2][]byte{x.buf, body}
-	x.bufs = x.vec[:]
-	err = c.socket.writeBoth(&x.bufs)
-	x.vec, x.bufs = [2][]byte{}, nil
-	return false, err
+	if f := x.readHead(req); f != nil {
+		return f
+	}
+	if c.isIdleTimeout(x.head.status, sent) {
+		return faultUnsolicited
+	}
+	return nil
 }
 
 // readFirst waits for the response and reads its first bytes.
 func (x *exchange) readFirst(c *conn) *fault {
 	n, err := c.Read(x.buf[:min(cap(x.buf), firstRead)])
 	if n == 0 {
+		x.src.err = err
 		return readFault(err, faultReset)
 	}
 	x.responded = true
@@ -222,33 +250,6 @@ func (x *exchange) readHead(req *Request) *fault {
 	return faultHead
 }
 
-// readEarlyResponse looks for a response after the request could not be written to its
-// end: a target that responds 413 and closes has rejected it, and the connection is not
-// just lost. A 2xx does not count, because the target has not received the whole request.
-func (x *exchange) readEarlyResponse(c *conn, req *Request, res *Result, writeErr error, deadline time.Time, bodyTime time.Duration) *fault {
-	if timedOut(writeErr) {
-		return faultTimeoutWrite
-	}
-	now := time.Now()
-	if window := now.Add(earlyResponseWait); window.Before(deadline) {
-		c.readBy(window)
-	}
-	if x.readFirst(c) != nil || x.readHead(req) != nil {
-		return faultResetInRequest
-	}
-	now = time.Now()
-	res.Latency = now.Sub(res.Started)
-	if f := classify(&x.head, req, res, now); f != nil {
-		return f
-	}
-	if res.Outcome == Delivered {
-		res.forgetResponse()
-		return faultResetInRequest
-	}
-	x.readBody(c, req, res, now, deadline, bodyTime)
-	return nil
-}
-
 // readBody reads the response body up to maxBodyBytes, the deadline and bodyTime, and
 // reports whether it reached the end, so that the connection can be used again. It
 // keeps the beginning as keptBytes decides. The outcome does not depend on it.
@@ -263,9 +264,7 @@ func (x *exchange) readBody(c *conn, req *Request, res *Result, now, deadline ti
 		limit = kept
 	}
 	if length < 0 || int64(x.br.Buffered()) < min(length, int64(limit)) {
-		if end := now.Add(bodyTime); end.Before(deadline) {
-			c.readBy(end)
-		}
+		c.readWithin(bodyTime, now, deadline)
 	}
 	x.src.left = maxBodyBytes + framingBytes
 	whole, total := x.drain(res, kept, limit)
@@ -333,14 +332,19 @@ func (x *exchange) reusable() bool {
 func readFault(err error, closed *fault) *fault {
 	var alert tls.AlertError
 	var op *net.OpError
+	var own *fault
 	switch {
+	case errors.As(err, &own):
+		return own
 	case timedOut(err):
 		return faultTimeoutRead
-	case err == nil, errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), reset(err):
+	case err == nil, closedByPeer(err):
 		return closed
-	case errors.As(err, &alert), errors.As(err, &op) && op.Op == "remote error":
+	case errors.As(err, &alert), remoteAlert(err) != nil:
 		return faultTLSAlert
-	case errors.As(err, &op) && op.Op == "local error":
+	case strings.Contains(err.Error(), "identity changed during renegotiation"):
+		return faultCertificateChanged
+	case errors.As(err, &op) && op.Op == "local error", strings.HasPrefix(err.Error(), "tls: "):
 		return faultTLS
 	}
 	return closed

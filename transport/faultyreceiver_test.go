@@ -158,7 +158,7 @@ var faultyReceivers = []faultyReceiver{
 	{name: "200 that announces a large body and stops", serve: sendAndStayOpen(ok200 + "Content-Length: 100000\r\n\r\n"), outcome: Delivered, status: 200},
 	{name: "15 KiB of headers", serve: sendAndStayOpen(ok200 + strings.Repeat("X-Some: "+strings.Repeat("y", 100)+"\r\n", 140) + "Content-Length: 0\r\n\r\n"), outcome: Delivered, status: 200},
 	{name: "answers before it has read", skipsRequest: true, body: 4 << 20, serve: send(reply(413, "too large", "Connection: close")), outcome: Rejected, status: 413, plain: true},
-	{name: "claims success before it has read", skipsRequest: true, body: 16 << 20, serve: resetAfterRead(reply(200, "thanks")), want: faultResetInRequest, plain: true},
+	{name: "claims success before it has read", skipsRequest: true, body: 16 << 20, serve: resetAfterRead(reply(200, "thanks")), outcome: Delivered, status: 200, plain: true},
 	{name: "gzip bomb", serve: func(c net.Conn) { io.WriteString(c, reply(500, bomb(), "Content-Encoding: gzip")) }, status: 500},
 }
 

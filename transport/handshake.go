@@ -3,7 +3,6 @@ package transport
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"runtime"
 	"sync/atomic"
 	"time"
@@ -16,26 +15,31 @@ import (
 type handshaker struct {
 	identity atomic.Pointer[identity]
 	cpu      *cpuQueue
+	legacy   bool // Options.LegacyTLS
 }
 
-func newHandshaker(roots *x509.CertPool) *handshaker {
-	h := &handshaker{cpu: newCPUQueue(runtime.GOMAXPROCS(0))}
-	h.identity.Store(newIdentity(roots))
+func newHandshaker(o Options) *handshaker {
+	h := &handshaker{cpu: newCPUQueue(runtime.GOMAXPROCS(0)), legacy: o.LegacyTLS}
+	h.identity.Store(newIdentity(o.RootCAs))
 	return h
 }
 
 // handshake starts TLS on c, and HTTP/2 if the server selects it. SNI and certificate verification
 // use the target's host name, not the dialled address. waited is the time spent waiting for the CPU,
 // by which the deadline was extended.
-func (h *handshaker) handshake(c *conn, t tenant, deadline time.Time, protocols []string) (waited time.Duration, err error) {
+func (h *handshaker) handshake(c *conn, t tenant, deadline time.Time, protocols []string, q quirks) (waited time.Duration, err error) {
 	c.trust = &serverTrust{identity: h.identity.Load(), tenant: t, host: c.dest.host, port: c.dest.port}
 	if a, ok := ParseLiteral(c.dest.host); ok {
 		c.trust.host = a.Unmap().String()
 	}
 	config := c.trust.identity.config(c.trust.host, protocols)
 	config.VerifyConnection, config.ClientSessionCache = c.trust.verify, c.trust
-	s := &steppedSocket{socket: c.socket, cpu: h.cpu.user(t), deadline: deadline}
-	c.tls = tls.Client(s, config)
+	config.GetClientCertificate = c.trust.noCertificate
+	if q.apply(config); q&legacyTLS != 0 && !h.legacy {
+		config.VerifyConnection = c.trust.verifyCurrent
+	}
+	s := &steppedSocket{socket: c.socket, trust: c.trust, queue: h.cpu, deadline: deadline}
+	c.steps, c.tls = s, tls.Client(s, config)
 	c.Conn = c.tls
 	if waited, err = s.run(c.tls); err != nil || c.protocol() != "h2" {
 		return waited, err
@@ -49,17 +53,19 @@ func (h *handshaker) handshake(c *conn, t tenant, deadline time.Time, protocols 
 // may wait for the network, and the next begins when data has arrived.
 type steppedSocket struct {
 	*socket
-	cpu      *cpuUser // nil after the handshake
+	trust    *serverTrust
+	queue    *cpuQueue
+	cpu      *cpuUser // nil between handshakes
 	deadline time.Time
-	more     bool // the last read filled its buffer
+	waited   time.Duration // for the CPU, since the last call of end
+	more     bool          // the last read filled its buffer
+
+	renegotiations int // how many may still begin
 }
 
 func (s *steppedSocket) run(c *tls.Conn) (waited time.Duration, err error) {
-	cpu := s.cpu
-	defer func() {
-		cpu.end()
-		s.cpu, waited = nil, cpu.waited
-	}()
+	s.cpu = s.queue.user(s.trust.tenant)
+	defer func() { waited = s.end() }()
 	if err := s.SetDeadline(s.deadline); err != nil {
 		return 0, err
 	}
@@ -69,9 +75,19 @@ func (s *steppedSocket) run(c *tls.Conn) (waited time.Duration, err error) {
 	return 0, c.Handshake()
 }
 
+// end ends the steps of a handshake, if there is one, and returns the time spent waiting for the CPU.
+func (s *steppedSocket) end() (waited time.Duration) {
+	if s.cpu != nil {
+		s.cpu.end()
+		s.cpu = nil
+	}
+	waited, s.waited = s.waited, 0
+	return waited
+}
+
 func (s *steppedSocket) beginStep() error {
 	waited, ok := s.cpu.begin()
-	if !ok {
+	if s.waited += waited; !ok {
 		return faultNoCPU
 	}
 	if waited == 0 {
@@ -106,10 +122,17 @@ func (s *steppedSocket) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// Write implements net.Conn.
+// Write implements net.Conn. crypto/tls writes whole records.
 func (s *steppedSocket) Write(p []byte) (int, error) {
-	if s.cpu != nil {
-		s.cpu.end()
+	switch {
+	case s.cpu != nil:
+		if s.cpu.end(); s.trust.renegotiated { // the last flight of a renegotiation
+			s.cpu = nil
+		}
+	case p[0] == recordHandshake:
+		if err := s.beginRenegotiation(); err != nil {
+			return 0, err
+		}
 	}
 	return s.socket.Write(p)
 }

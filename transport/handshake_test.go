@@ -33,11 +33,11 @@ func TestStalledHandshakeHoldsNoPlace(t *testing.T) {
 	q := onePlace(s.tr)
 	// A part of a record, in sizes that do and do not fill the first read of crypto/tls.
 	for _, size := range []int{0, 1, 576, 1000} {
-		stalls, release, done := make(chan struct{}), make(chan struct{}), make(chan *Result)
+		stalls, release, done := make(chan struct{}, 2), make(chan struct{}), make(chan *Result)
 		addr := receiver(t, func(c net.Conn) {
 			c.Read(make([]byte, 1))
 			io.WriteString(c, ("\x16\x03\x03\x10\x00" + string(make([]byte, size)))[:size])
-			close(stalls)
+			stalls <- struct{}{} // a close before the first byte brings a second handshake
 			<-release
 		})
 		req := overTLS(to(addr, "POST", "/", "{}"))

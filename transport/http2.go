@@ -30,8 +30,6 @@ import (
 const (
 	protocolMemory = 10 * time.Minute
 	protocolHosts  = 32768 // cache size
-
-	http2Window = 64<<10 - 1 // body bytes that may be sent before the server asks for more
 )
 
 var (
@@ -39,7 +37,7 @@ var (
 	bothHTTPs = []string{"http/1.1", "h2"}
 )
 
-// protocolSet remembers which protocols to offer to hosts that did not select HTTP/1.1.
+// protocolSet remembers what to offer to hosts that did not select HTTP/1.1, or have quirks.
 type protocolSet struct {
 	mu    sync.Mutex
 	hosts *simplelru.LRU[destination, offer]
@@ -48,6 +46,7 @@ type protocolSet struct {
 type offer struct {
 	protocols []string
 	until     time.Time
+	quirks    [quirkKinds]time.Time // when each is forgotten
 }
 
 func newProtocolSet() *protocolSet {
@@ -68,17 +67,39 @@ func (s *protocolSet) set(d destination, protocols []string, now time.Time) {
 	d.host = strings.Clone(d.host)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.hosts.Add(d, offer{protocols, now.Add(protocolMemory)})
+	o, _ := s.hosts.Peek(d)
+	o.protocols, o.until = protocols, now.Add(protocolMemory)
+	s.hosts.Add(d, o)
+}
+
+func (s *protocolSet) quirks(d destination, now time.Time) (q quirks) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	o, _ := s.hosts.Peek(d)
+	for bit, until := range o.quirks {
+		if now.Before(until) {
+			q |= 1 << bit
+		}
+	}
+	return q
+}
+
+// addQuirks keeps d.host, which must be a connection's copy.
+func (s *protocolSet) addQuirks(d destination, q quirks, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	o, _ := s.hosts.Peek(d)
+	for bit := range o.quirks {
+		if q&(1<<bit) != 0 {
+			o.quirks[bit] = now.Add(protocolMemory)
+		}
+	}
+	s.hosts.Add(d, o)
 }
 
 // refusesHTTP1 reports whether a handshake failed because it offered only HTTP/1.1.
 func refusesHTTP1(err error) bool {
-	var remote *net.OpError
-	if errors.As(err, &remote) && remote.Op == "remote error" {
-		const noApplicationProtocol = tls.AlertError(120)
-		return remote.Err.Error() == noApplicationProtocol.Error()
-	}
-	return err != nil && strings.Contains(err.Error(), "server selected unadvertised ALPN protocol")
+	return isAlert(err, alertNoApplicationProtocol) || err != nil && strings.Contains(err.Error(), "server selected unadvertised ALPN protocol")
 }
 
 // looksLikeHTTP2 reports whether a response begins with a frame of HTTP/2's connection
@@ -94,9 +115,11 @@ type http2Conn struct {
 	timer  *time.Timer        // cancels its response body; nil: none
 }
 
-// readBy ends the response body at deadline.
+// readBy ends the response body at deadline. Only an attempt's first call counts.
 func (h *http2Conn) readBy(deadline time.Time) {
-	h.timer = time.AfterFunc(time.Until(deadline), h.cancel)
+	if h.timer == nil {
+		h.timer = time.AfterFunc(time.Until(deadline), h.cancel)
+	}
 }
 
 // tlsConnKey is the context key for the connection that http2Client's dial function returns.
@@ -143,14 +166,14 @@ func (x *exchange) runHTTP2(t *Transport, c *conn, req *Request, res *Result, de
 		}
 	}()
 	x.buf = appendHead(x.buf[:0], req, c.dest, t.options.UserAgent, t.signers, time.Now())
-	body, bodyBytes := &http2Body{rest: bodyOf(req), read: time.Now(), written: req.Written}, len(bodyOf(req))
+	body := &http2Body{rest: bodyOf(req), read: time.Now(), written: req.Written}
 	defer body.end()
-	written := make(chan error, 1)
+	u := upload{bytes: len(body.rest), ended: make(chan struct{}, 1)}
 	trace := &httptrace.ClientTrace{WroteRequest: func(info httptrace.WroteRequestInfo) {
 		if info.Err == nil {
 			body.reportWritten()
 		}
-		written <- info.Err
+		u.ended <- struct{}{}
 	}}
 	var responded atomic.Bool // also by an interim response
 	trace.GotFirstResponseByte = func() { responded.Store(true) }
@@ -162,9 +185,20 @@ func (x *exchange) runHTTP2(t *Transport, c *conn, req *Request, res *Result, de
 		if c.reused && strings.HasSuffix(err.Error(), "client conn not usable") { // nothing was sent
 			return false, faultStale
 		}
+		if c.trust.requiresCertificate(err) {
+			return false, faultClientCertificate
+		}
 		return false, http2Fault(err, ctx.Err() != nil, body.sent())
 	}
-	defer resp.Body.Close()
+	// While net/http's write is blocked, it ignores the context, and the body's methods wait for it.
+	disarm := context.AfterFunc(ctx, c.abort)
+	defer func() {
+		if !keep {
+			c.abort()
+		}
+		resp.Body.Close()
+		keep = disarm() && keep
+	}()
 	res.Timing.FirstByte = now.Sub(body.lastRead())
 	res.Latency = now.Sub(res.Started)
 	x.src = http2Response(c, resp)
@@ -174,20 +208,7 @@ func (x *exchange) runHTTP2(t *Transport, c *conn, req *Request, res *Result, de
 	if f := classify(&x.head, req, res, now); f != nil {
 		return false, f
 	}
-	if res.Outcome == Delivered && bodyBytes > http2Window {
-		// As with HTTP/1.1, a success counts only if the whole request was written. A body that
-		// fits in the flow-control window is sent without waiting, so it needs no check.
-		select {
-		case err = <-written:
-		case <-ctx.Done():
-			err = ctx.Err()
-		}
-		if err != nil {
-			res.forgetResponse()
-			return false, faultResetInRequest
-		}
-	}
-	whole := x.readBody(c, req, res, now, deadline, t.options.BodyDuration)
+	whole := x.readBodyAfter(t, c, req, res, u, now, deadline)
 	return whole && body.sent(), nil
 }
 

@@ -317,7 +317,7 @@ func TestHTTP2Responses(t *testing.T) {
 		{"/many-headers", nil, Failed, faultHTTP2Head.Error()},
 		{"/abort", large[:100], Failed, faultStreamReset.Error()},
 		{"/early", large[:100], Delivered, ""},
-		{"/early", large, Failed, faultResetInRequest.Error()},
+		{"/early", large, Delivered, ""},
 		{"/stalls", nil, Delivered, ""},
 		{"/silent", nil, Failed, faultTimeoutRead.Error()},
 		{"/silent", large, Failed, faultTimeoutWrite.Error()},

@@ -48,6 +48,16 @@ func (c *smallFrames) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// Write implements net.Conn, but hides that the server has reset the connection. net/http would give
+// up before it has read a response that came first. Read reports the end.
+func (c *smallFrames) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	if reset(err) {
+		return len(p), nil
+	}
+	return n, err
+}
+
 // replaceFrameSize edits a part of a SETTINGS frame's payload, which begins at c.at.
 func (c *smallFrames) replaceFrameSize(part []byte) {
 	for i, b := range part {

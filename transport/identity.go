@@ -46,6 +46,9 @@ func (id *identity) config(host string, protocols []string) *tls.Config {
 		MinVersion: tls.VersionTLS12,
 		RootCAs:    id.roots,
 		Time:       id.now,
+
+		Renegotiation: tls.RenegotiateFreelyAsClient, // bounded by beginRenegotiation
+
 		// verify takes the place of the verification in crypto/tls. In FIPS mode both run, because
 		// crypto/tls then has further rules for chains.
 		InsecureSkipVerify: !fips140.Enabled(),

@@ -27,6 +27,9 @@ type Options struct {
 	Forbidden []netip.AddrPort
 	// RootCAs are the certificate authorities trusted; nil: the system's.
 	RootCAs *x509.CertPool
+	// LegacyTLS allows TLS 1.0 and 1.1, RSA key exchange, CBC with SHA-256, and 3DES with targets
+	// that refuse a handshake without them.
+	LegacyTLS bool
 	// Resolver, "host:port", is asked for every name (A, AAAA, TXT). Empty:
 	// the servers of /etc/resolv.conf, after /etc/hosts.
 	Resolver string

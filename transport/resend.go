@@ -12,7 +12,7 @@ const (
 	notLost     loss = iota // there was a response, or another failure
 	lostClosed              // the connection was closed or reset
 	lostSilent              // see ackWatch
-	lostRefused             // HTTP/2 reported the request as unprocessed
+	lostRefused             // the request was not processed: HTTP/2 said so, or a renegotiation failed
 	lostStream              // HTTP/2 reset the stream for another reason
 )
 
@@ -26,7 +26,7 @@ func lossOf(c *conn, f *fault, responded bool) loss {
 		return notLost
 	case f == faultSilent:
 		return lostSilent
-	case f == faultUnprocessed:
+	case f == faultUnprocessed, f == faultRenegotiatesResumed:
 		return lostRefused
 	case f == faultStreamReset:
 		return lostStream

@@ -167,5 +167,12 @@ var (
 	faultTLSCertificate = &fault{CodeTLSFailure, "the certificate is not acceptable"}
 	faultTLSNot         = &fault{CodeTLSFailure, "the target does not speak TLS"}
 	faultTLSAlert       = &fault{CodeTLSFailure, "the target refused the TLS session"}
-	faultTLSClosed      = &fault{CodeTLSFailure, "the target closed the connection during the TLS handshake"}
+	faultTLSClosed      = &fault{CodeTLSFailure, "the target closed the connection during the TLS handshake, as some do if they lack a cipher suite of Harepost or a certificate for the name"}
+	faultTLSUnreadable  = &fault{CodeTLSFailure, "the certificate is malformed, or has an unsupported kind of key: it needs RSA (not RSA-PSS), ECDSA with a NIST curve, or Ed25519"}
+	faultTLSNoSuite     = &fault{CodeTLSFailure, "the target accepts no cipher suite of Harepost, which lacks DHE and AES-256-CBC with SHA-2, or it has no certificate for the name: have it enable ECDHE with AES-GCM"}
+
+	faultClientCertificate   = &fault{CodeTLSFailure, "the target requires a client certificate, and Harepost has none"}
+	faultRenegotiations      = &fault{CodeTLSFailure, "the target renegotiated TLS more than twice for one request"}
+	faultRenegotiatesResumed = &fault{CodeTLSFailure, "the target renegotiated a resumed TLS session"}
+	faultCertificateChanged  = &fault{CodeTLSFailure, "the target changed its certificate in a TLS renegotiation"}
 )

@@ -30,6 +30,11 @@ type serverTrust struct {
 	valid   period
 	leaf    *x509.Certificate
 	resumed bool
+	version uint16
+	suite   uint16
+
+	certificateRequested bool // the server has asked for a client certificate
+	renegotiated         bool // during the current attempt
 }
 
 // holds reports whether the server is still trusted. A connection without TLS has a nil serverTrust.
@@ -37,15 +42,25 @@ func (t *serverTrust) holds(now time.Time) bool {
 	return t == nil || t.valid.contains(now) && !t.identity.replaced.Load()
 }
 
-// verify is the VerifyConnection of crypto/tls, which calls it in every handshake. Get has checked a
-// resumed session.
+// verify is the VerifyConnection of crypto/tls, which calls it in a connection's first handshake. Get
+// has checked a resumed session.
 func (t *serverTrust) verify(state tls.ConnectionState) (err error) {
 	t.leaf, t.resumed = state.PeerCertificates[0], state.DidResume
+	t.version, t.suite = state.Version, state.CipherSuite
 	if !t.resumed {
 		t.valid, err = t.identity.verify(state.PeerCertificates, t.host, t.tenant)
 	}
 	return err
 }
+
+// noCertificate is the GetClientCertificate of crypto/tls.
+func (t *serverTrust) noCertificate(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+	t.certificateRequested = true
+	return new(tls.Certificate), nil
+}
+
+// forgetSession makes the next handshake with the host a full one.
+func (t *serverTrust) forgetSession() { t.identity.sessions.remove(t.sessionKey()) }
 
 func (t *serverTrust) sessionKey() digest {
 	return sha256.Sum256(append(binary.BigEndian.AppendUint16(make([]byte, 0, 64), t.port), t.host...))
@@ -65,10 +80,10 @@ func (t *serverTrust) Get(string) (*tls.ClientSessionState, bool) {
 
 // Put stores a session of this connection. nil deletes the host's session.
 func (t *serverTrust) Put(_ string, session *tls.ClientSessionState) {
-	if stored := encodeSession(session, t.valid, t.leaf); stored != nil {
+	if stored := encodeSession(session, t.valid, t.leaf); stored != nil && !t.renegotiated {
 		t.identity.sessions.put(t.sessionKey(), stored, t.tenant, t.identity.now())
 	} else {
-		t.identity.sessions.remove(t.sessionKey())
+		t.forgetSession()
 	}
 }
 

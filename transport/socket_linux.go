@@ -16,7 +16,7 @@ func acks(fd uintptr) (ackState, bool) {
 	if err != nil {
 		return ackState{}, false
 	}
-	return ackState{sinceLast: time.Duration(info.Last_ack_recv) * time.Millisecond, timeouts: int(info.Retransmits)}, true
+	return ackState{bytes: info.Bytes_acked, sinceLast: time.Duration(info.Last_ack_recv) * time.Millisecond, timeouts: int(info.Retransmits)}, true
 }
 
 // minRoundTrip returns the shortest round trip the kernel has seen on the

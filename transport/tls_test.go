@@ -157,6 +157,8 @@ func TestCertificatesAreVerified(t *testing.T) {
 		{"many wrong names", &tls.Config{Certificates: []tls.Certificate{ca.issue(nil, "a.example", "*.b.example", "\x01.example", "c.example", "d.example", "10.0.0.1")}},
 			"the certificate is for a.example, *.b.example, c.example and 3 more, not for 127.0.0.1"},
 		{"no name", &tls.Config{Certificates: []tls.Certificate{ca.issue(nil)}}, "the certificate is for no host name, not for 127.0.0.1"},
+		{"common name only", &tls.Config{Certificates: []tls.Certificate{ca.issue(func(c *x509.Certificate) { c.Subject.CommonName = "127.0.0.1" })}},
+			"the certificate has 127.0.0.1 only as its common name: it needs a subject alternative name"},
 		{"with its intermediate", fromIntermediate(ca, nil, true), ""},
 		{"without its intermediate", fromIntermediate(ca, nil, false),
 			`the certificate for 127.0.0.1 is signed by "I1 of Test b", which is not a trusted authority, or it came without its intermediate certificate`},
@@ -167,10 +169,10 @@ func TestCertificatesAreVerified(t *testing.T) {
 		{"not for servers", &tls.Config{Certificates: []tls.Certificate{ca.issue(clientOnly, "127.0.0.1")}}, faultTLSCertificate.detail},
 		{"unknown authority", &tls.Config{Certificates: []tls.Certificate{stranger.issue(nil, "127.0.0.1")}}, `the certificate for 127.0.0.1 is signed by "Test authority", which is not a trusted authority, or it came without its intermediate certificate`},
 		{"self-signed", &tls.Config{Certificates: []tls.Certificate{selfSigned(t, "127.0.0.1")}}, "the certificate for 127.0.0.1 is self-signed"},
-		{"TLS 1.1", &tls.Config{MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11, Certificates: []tls.Certificate{ca.issue(nil, "127.0.0.1")}}, faultTLSAlert.detail + ": protocol version not supported"},
-		{"TLS 1.0", &tls.Config{MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS10, Certificates: []tls.Certificate{ca.issue(nil, "127.0.0.1")}}, faultTLSAlert.detail + ": protocol version not supported"},
+		{"TLS 1.1", &tls.Config{MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11, Certificates: []tls.Certificate{ca.issue(nil, "127.0.0.1")}}, "the target needs TLS 1.1, which is outdated: have it updated, or start the server with --egress-legacy-tls"},
+		{"TLS 1.0", &tls.Config{MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS10, Certificates: []tls.Certificate{ca.issue(nil, "127.0.0.1")}}, "the target needs TLS 1.0, which is outdated: have it updated, or start the server with --egress-legacy-tls"},
 		{"speaks another protocol", &tls.Config{NextProtos: []string{"acme-tls/1"}, Certificates: []tls.Certificate{ca.issue(nil, "127.0.0.1")}}, faultTLSAlert.detail + ": no application protocol"},
-		{"wants our certificate", &tls.Config{ClientAuth: tls.RequireAnyClientCert, Certificates: []tls.Certificate{ca.issue(nil, "127.0.0.1")}}, faultTLSAlert.detail},
+		{"wants our certificate", &tls.Config{ClientAuth: tls.RequireAnyClientCert, Certificates: []tls.Certificate{ca.issue(nil, "127.0.0.1")}}, faultClientCertificate.detail},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			tr := open(t, trust(ca))

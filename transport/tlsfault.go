@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -16,9 +17,9 @@ import (
 
 // handshakeFault maps a TLS handshake error to a fault. For certificate errors, the detail names
 // the certificate, the host and any relevant date.
-func handshakeFault(err error, host string, now time.Time) *fault {
+func (t *serverTrust) handshakeFault(err error, host string) *fault {
 	var (
-		remote    *net.OpError
+		own       *fault
 		record    tls.RecordHeaderError
 		name      x509.HostnameError
 		authority x509.UnknownAuthorityError
@@ -26,12 +27,14 @@ func handshakeFault(err error, host string, now time.Time) *fault {
 		verify    *tls.CertificateVerificationError
 	)
 	switch {
-	case errors.Is(err, faultNoCPU):
-		return faultNoCPU
+	case errors.As(err, &own):
+		return own
 	case timedOut(err):
 		return faultTimeoutTLS
 	case errors.As(err, &record):
 		return faultTLSNot
+	case errors.As(err, &name) && len(name.Certificate.DNSNames) == 0 && strings.EqualFold(name.Certificate.Subject.CommonName, host):
+		return certificateFault("the certificate has %s only as its common name: it needs a subject alternative name", host)
 	case errors.As(err, &name):
 		return certificateFault("the certificate is for %s, not for %s", certificateNames(name.Certificate), host)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired && errors.As(err, &verify):
@@ -39,18 +42,57 @@ func handshakeFault(err error, host string, now time.Time) *fault {
 		if !invalid.Cert.Equal(verify.UnverifiedCertificates[0]) {
 			which = "the intermediate certificate " + authorityName(invalid.Cert.Subject)
 		}
-		return certificateFault("%s for %s %s", which, host, validity(invalid.Cert, now))
+		return certificateFault("%s for %s %s", which, host, validity(invalid.Cert, t.identity.now()))
 	case errors.As(err, &authority) && errors.As(err, &verify):
 		return authorityFault(verify.UnverifiedCertificates, host)
 	case errors.As(err, &invalid), errors.As(err, &verify):
 		return faultTLSCertificate
-	case errors.As(err, &remote) && remote.Op == "remote error":
+	case t.requiresCertificate(err), t.certificateRequested && closedByPeer(err):
+		return faultClientCertificate
+	case t.leaf == nil && isAlert(err, alertHandshakeFailure, alertInsufficientSecurity):
+		return faultTLSNoSuite
+	case remoteAlert(err) != nil:
 		// The text comes from crypto/tls, not from the peer.
-		return certificateFault("%s: %s", faultTLSAlert.detail, strings.TrimPrefix(remote.Err.Error(), "tls: "))
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), reset(err):
+		return certificateFault("%s: %s", faultTLSAlert.detail, strings.TrimPrefix(remoteAlert(err).Error(), "tls: "))
+	case closedByPeer(err):
 		return faultTLSClosed
+	case strings.HasPrefix(err.Error(), "tls: failed to parse certificate"), strings.Contains(err.Error(), "unsupported type of public key"):
+		return faultTLSUnreadable
 	}
 	return faultTLS
+}
+
+// Alerts of RFC 8446, section 6.
+const (
+	alertHandshakeFailure      tls.AlertError = 40
+	alertBadCertificate        tls.AlertError = 42
+	alertInsufficientSecurity  tls.AlertError = 71
+	alertCertificateRequired   tls.AlertError = 116
+	alertNoApplicationProtocol tls.AlertError = 120
+)
+
+// remoteAlert returns the alert with which the peer has ended a connection; nil if err is none.
+func remoteAlert(err error) error {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" {
+		return op.Err
+	}
+	return nil
+}
+
+// isAlert reports whether err is one of the given alerts of the peer. Its type is not exported.
+func isAlert(err error, alerts ...tls.AlertError) bool {
+	got := remoteAlert(err)
+	return got != nil && slices.ContainsFunc(alerts, func(a tls.AlertError) bool { return a.Error() == got.Error() })
+}
+
+func closedByPeer(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || reset(err)
+}
+
+// requiresCertificate reports whether err is the server's refusal of a client without a certificate.
+// With TLS 1.3 it comes after the handshake.
+func (t *serverTrust) requiresCertificate(err error) bool {
+	return t != nil && t.certificateRequested && isAlert(err, alertHandshakeFailure, alertBadCertificate, alertCertificateRequired)
 }
 
 func certificateFault(format string, args ...any) *fault {

@@ -27,7 +27,7 @@ type Transport struct {
 	pool       *pool
 	signers    *signers
 
-	raceWindow time.Duration // tests change it
+	raceWindow, listenAfter, stallTime time.Duration // tests change them
 
 	dials, reuses, resends, stale, blocked atomic.Uint64
 
@@ -52,14 +52,16 @@ func New(options Options) (*Transport, error) {
 		stop:    make(chan struct{}),
 		done:    make(chan struct{}),
 
-		raceWindow: raceWindow,
+		raceWindow:  raceWindow,
+		listenAfter: listenAfter,
+		stallTime:   stallTime,
 	}
 	var servers []string
 	if o.Resolver != "" {
 		servers = []string{o.Resolver}
 	}
 	t.resolver = newResolver(dnsclient.New(servers...), o.Lookups, o.LookupsPerSecond, o.DNSEntries)
-	t.handshakes = newHandshaker(o.RootCAs)
+	t.handshakes = newHandshaker(o)
 	t.dialer = newDialer(o, t.guard, t.resolver, t.handshakes)
 	t.restricted = newRestrictedDialer(o, t.resolver, t.handshakes)
 	go t.sweepIdle()
@@ -227,6 +229,10 @@ func (t *Transport) sendOn(c *conn, req *Request, res *Result) (f *fault, resend
 			f = faultSilent
 		}
 	}
+	if c.tls != nil && t.dialerOf(c.dest).noteCertificateRequests(c, res) {
+		keep = false
+		return nil, true
+	}
 	switch {
 	case f == faultStale, c.socket.Withheld():
 		return faultStale, false
@@ -253,7 +259,7 @@ func (t *Transport) kept(dest destination, owner uint64, deadline time.Time, res
 			now := res.Started.Add(res.Timing.DNS)
 			c.busy = now.Sub(c.idle) < busyIdle && c.http2 == nil // checked later, see conn.batch
 			switch {
-			case !t.pool.allows(c, now), c.endBy(deadline, deadline.Sub(res.Started)) != nil:
+			case !t.pool.allows(c, now), c.hasBacklog(), c.endBy(deadline, deadline.Sub(res.Started)) != nil:
 			case c.busy || c.fresh():
 				return c
 			default:

@@ -1,3 +1,6 @@
+// Certificates with a negative serial number break RFC 5280, but OpenSSL accepts them and they exist.
+//go:debug x509negativeserial=1
+
 package main
 
 import (

@@ -35,6 +35,7 @@ type Cmd struct {
 
 	EgressAllow       []string `name:"egress-allow" sep:"," placeholder:"CIDR" help:"Private, loopback or otherwise blocked address ranges to allow as targets."`
 	EgressCA          string   `name:"egress-ca" placeholder:"FILE" type:"path" help:"PEM file with additional CAs to trust for targets."`
+	EgressLegacyTLS   bool     `name:"egress-legacy-tls" help:"Allow TLS 1.0 and 1.1, RSA key exchange, CBC with SHA-256, and 3DES with targets that accept nothing better."`
 	EgressProxy       string   `name:"egress-proxy" placeholder:"URL" help:"Proxy for deliveries, such as http://user:password@proxy.example.com:3128 or socks5://proxy.example.com:1080. Prefer the environment variable: other users can see command lines."`
 	EgressProxyDNS    bool     `name:"egress-proxy-dns" help:"Let the proxy resolve target names, and send it http requests without CONNECT. The server then cannot check their addresses, so the proxy must refuse private ones."`
 	EgressProxyBypass []string `name:"egress-proxy-bypass" sep:"," placeholder:"HOST" help:"Targets to reach without the proxy, as in NO_PROXY: example.com, .example.com, 10.0.0.0/8, each with an optional :PORT. Private ones also need --egress-allow."`

@@ -126,6 +126,7 @@ func (srv *Server) transportOptions() transport.Options {
 	return transport.Options{
 		EgressAllow: srv.cfg.egressAllow,
 		RootCAs:     srv.cfg.rootCAs,
+		LegacyTLS:   srv.cfg.EgressLegacyTLS,
 		Resolver:    srv.cfg.DNSResolver,
 
 		PortalEgressAllow: srv.cfg.portalAllow,
