@@ -63,15 +63,25 @@ func newTransport(t testing.TB) *transport.Transport {
 	return tr
 }
 
-// attemptTimeout is longer than any test, because a timeout would repeat an attempt. Sockets count
-// it in real time even in simulate, where one deadline can cover all attempts on a connection.
+// attemptTimeout is the longest timeout that the engine allows.
 const attemptTimeout = 5 * time.Minute
+
+// A patientEgress never lets attemptTimeout pass, because a timeout would fail an attempt. Sockets
+// count it in real time even in simulate, where one deadline can cover all attempts on a connection.
+type patientEgress struct{ Egress }
+
+func (e patientEgress) Do(req *transport.Request, res *transport.Result) {
+	if req.Timeout == attemptTimeout {
+		req.Timeout = time.Hour
+	}
+	e.Egress.Do(req, res)
+}
 
 // testOptions are small, quiet, and for loopback.
 func testOptions(t testing.TB, fs vfs.FS) Options {
 	return Options{
 		FS:              fs,
-		Transport:       newTransport(t),
+		Transport:       patientEgress{newTransport(t)},
 		DevLoopback:     true,
 		BreakerFailures: -1, // many tests fail attempts on purpose
 		LogSegmentBytes: 256 << 10,

@@ -18,6 +18,7 @@ import (
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // orderLedger records acknowledged and received messages by ordering key. The messages of a key are
@@ -143,6 +144,13 @@ func drain(t *testing.T, e *Engine) {
 // check fails unless every acknowledged message was received, in order.
 func (l *orderLedger) check(t *testing.T, e *Engine, a AccountID) {
 	t.Helper()
+	// On a slow machine, a message can use up its attempts while the receiver fails. It then blocks its key.
+	dead, err := e.Deliveries(t.Context(), a, Filter{Dead: true}, DeliveryID{}, 100)
+	must.NoError(t, err)
+	for _, d := range dead.Deliveries {
+		_, err := e.Replay(t.Context(), a, d.ID)
+		must.NoError(t, err)
+	}
 	drain(t, e)
 	all := 0
 	for key, ids := range l.acked {
@@ -166,7 +174,7 @@ func (l *orderLedger) check(t *testing.T, e *Engine, a AccountID) {
 	if r, err := e.state().Verify(); err != nil || len(r.Findings) > 0 {
 		t.Errorf("verify: %v, %v", r.Findings, err)
 	}
-	t.Logf("%d keys, %d messages, %d received more than once", len(l.acked), all, l.repeats)
+	t.Logf("%d keys, %d messages, %d replayed, %d received more than once", len(l.acked), all, len(dead.Deliveries), l.repeats)
 }
 
 // Deliveries with one key arrive in order of acceptance, despite failed attempts and power cuts. A

@@ -321,7 +321,7 @@ func TestRecoveryHasNoLimitOfTenThousand(t *testing.T) {
 	const failed = 10_100
 	box := newPostbox(t, 400)
 	simulate(t, func(t *testing.T) {
-		s := newShop(t, nil)
+		s := newShop(t, func(o *Options) { o.State.MemTableBytes = 32 << 20 }) // compactions are slow under the race detector
 		ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
 		for i := range failed {
 			s.create(strconv.Itoa(i))
