@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // takeBackup returns a backup with one pending delivery, the delivery's id, and the key of its
@@ -114,6 +115,37 @@ func TestRestoreIntoAVolumeOnAReadOnlyRoot(t *testing.T) {
 	if err == nil || !strings.Contains(text, "read-only file system") {
 		t.Errorf("%v: %s", err, text)
 	}
+}
+
+func TestRestoreReplacesDataAndKeepsIt(t *testing.T) {
+	t.Parallel()
+	file, id, key := takeBackup(t)
+	u, dir := user{t, nil}, t.TempDir()
+	old := startServer(t, "--dev", "--data-dir", dir)
+	oldKey := old.devKey()
+	oldID := newUser(t, old.URL, oldKey).sent(exitOK, cmdtest.RefusingURL(), "--delay", "1h", "-d", "old")
+	u.prints("stop its server", exitFailed, "restore", "--replace", file, dir)
+	old.stop()
+	u.prints("--replace", exitUsage, "restore", file, dir)
+	u.run(exitFailed, "restore", "--replace", windowsFile(t, "not a backup")[1:], dir)
+	checkRestored(t, dir, oldID, oldKey)
+
+	// A restore was killed after it had moved the log.
+	must.NoError(t, os.Mkdir(filepath.Join(dir, ".replacing"), 0o700))
+	must.NoError(t, os.Rename(filepath.Join(dir, "wal"), filepath.Join(dir, ".replacing", "wal")))
+	u.prints("harepost restore --replace FILE", exitFailed, "serve", "--dev", "--data-dir", dir)
+
+	u.prints("The old data is in", exitOK, "restore", "--replace", file, dir)
+	checkRestored(t, dir, id, key)
+	checkNoLeftovers(t, dir)
+	kept, err := filepath.Glob(filepath.Join(dir, "replaced-*"))
+	must.NoError(t, err)
+	must.Equal(t, "folders with old data", len(kept), 1)
+	checkRestored(t, kept[0], oldID, oldKey)
+
+	other := filepath.Dir(file)
+	u.prints("not empty", exitUsage, "restore", "--replace", file, other)
+	u.prints("as of log index", exitOK, "restore", "--replace", file, filepath.Join(other, "new"))
 }
 
 // An argument that cannot become a data directory is refused before the backup is read.

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -28,6 +29,12 @@ const Cluster = raftstore.ClusterDir
 
 // LostFound is in the root of a new volume, and belongs to the file system.
 const LostFound = "lost+found"
+
+// The entries that a server creates. A cluster node has a second state while it installs a snapshot.
+var (
+	stores     = []string{WAL, State, Cluster, State + ".new", State + ".old"}
+	byProducts = []string{DevAccountFile, "backup.tmp", "stats", "clock"}
+)
 
 // Prepare creates the data directory. It first rejects a directory with unrelated files, so
 // that a mistake such as --data-dir /home/me writes nothing.
@@ -64,12 +71,10 @@ func checkDataDir(dir string) error {
 	}
 	ours, foreign := false, ""
 	for _, e := range entries {
-		switch name := e.Name(); name {
-		case WAL, State:
+		switch name := e.Name(); {
+		case slices.Contains(stores, name):
 			ours = true
-		case Cluster, State + ".new", State + ".old": // a cluster node, possibly installing a snapshot
-			ours = true
-		case LostFound, DevAccountFile, "backup.tmp", "stats", "clock", RestoringSuffix: // left by the file system, an earlier start or a restore
+		case slices.Contains(byProducts, name), name == LostFound, name == RestoringSuffix:
 		default:
 			foreign = name
 		}

@@ -7,10 +7,14 @@ const RestoringSuffix = ".restoring"
 
 // RestoreInterrupted reports whether dir contains an incomplete restore.
 func RestoreInterrupted(dir string) bool {
-	return Has(dir, RestoringSuffix) && !(Has(dir, WAL) && Has(dir, State))
+	return Has(dir, replacing) || Has(dir, RestoringSuffix) && !(Has(dir, WAL) && Has(dir, State))
 }
 
 // IncompleteRestoreError returns the error for a directory with an incomplete restore.
 func IncompleteRestoreError(dir string) error {
-	return fmt.Errorf("%s is incomplete because a restore was interrupted. Run it again: harepost restore FILE %s", dir, dir)
+	command := "harepost restore"
+	if WasReplaced(dir) {
+		command += " --replace"
+	}
+	return fmt.Errorf("%s is incomplete because a restore was interrupted. Run it again: %s FILE %s", dir, command, dir)
 }

@@ -19,9 +19,10 @@ import (
 
 // RestoreCmd implements "harepost restore".
 type RestoreCmd struct {
-	File string `arg:"" help:"Backup file, or - for standard input."`
-	Dir  string `arg:"" help:"Data directory to create. If it exists, it must be empty except for lost+found."`
-	JSON bool   `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
+	File    string `arg:"" help:"Backup file, or - for standard input."`
+	Dir     string `arg:"" help:"Data directory to create. If it exists, it must be empty except for lost+found, unless --replace is set."`
+	Replace bool   `name:"replace" help:"Restore into a directory that has data. The old data is kept in DIR/replaced-TIME, so the disk needs room for both."`
+	JSON    bool   `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
 }
 
 // Help returns the text that kong shows below the usage line.
@@ -36,7 +37,7 @@ func (c *RestoreCmd) Run(sh *terminal.Shell) error {
 	if c.Dir == "" {
 		return exit.Usagef("the name of DIR is empty")
 	}
-	r, err := planRestore(filepath.Clean(c.Dir))
+	r, err := c.plan(filepath.Clean(c.Dir))
 	if err != nil {
 		return err
 	}
@@ -45,6 +46,13 @@ func (c *RestoreCmd) Run(sh *terminal.Shell) error {
 		return fmt.Errorf("restore: %w", err)
 	}
 	defer in.Close()
+	if r.replaces {
+		lock, err := datadir.Lock(r.dir)
+		if err != nil {
+			return fmt.Errorf("restore: cannot lock %s, so stop its server first: %w", r.dir, err)
+		}
+		defer lock.Close()
+	}
 	lock, err := r.begin()
 	if err != nil {
 		return fmt.Errorf("restore: %w", err)
@@ -58,6 +66,13 @@ func (c *RestoreCmd) Run(sh *terminal.Shell) error {
 		}
 		return err
 	}
+	if r.replaces {
+		if kept, err := datadir.SetAside(r.dir, time.Now()); err != nil {
+			return fmt.Errorf("restore: %w", err)
+		} else if kept != "" {
+			fmt.Fprintf(sh.Err, "The old data is in %s. Delete it when you no longer need it.\n", kept)
+		}
+	}
 	if err := r.finish(); err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
@@ -70,6 +85,18 @@ func (c *RestoreCmd) Run(sh *terminal.Shell) error {
 		fmt.Fprintln(sh.Err, "The data is encrypted: start the server with the original --encryption-key-file.")
 	}
 	return nil
+}
+
+func (c *RestoreCmd) plan(dir string) (restoration, error) {
+	hasData := datadir.HasData(dir)
+	if hasData && c.Replace {
+		return restoration{dir: dir, staging: filepath.Join(dir, datadir.RestoringSuffix), exists: true, replaces: true}, nil
+	}
+	r, err := planRestore(dir)
+	if err != nil && hasData {
+		err = fmt.Errorf("%w; --replace sets it aside", err)
+	}
+	return r, err
 }
 
 func openInput(sh *terminal.Shell, file string) (io.ReadCloser, error) {
@@ -89,9 +116,10 @@ func openInput(sh *terminal.Shell, file string) (io.ReadCloser, error) {
 // In the second case a crash may occur between the renames. datadir.RestoreInterrupted detects
 // this, and the server refuses to start.
 type restoration struct {
-	dir     string
-	staging string // staging directory on the same file system
-	exists  bool   // dir already exists
+	dir      string
+	staging  string // staging directory on the same file system
+	exists   bool   // dir already exists
+	replaces bool   // it has data, which is set aside once the backup is verified
 }
 
 // planRestore checks that dir is absent or empty. It changes nothing.
@@ -101,7 +129,7 @@ func planRestore(dir string) (restoration, error) {
 		if _, err := os.Lstat(dir); err == nil {
 			return restoration{}, exit.Usagef("%s is a broken symbolic link", dir)
 		}
-		return restoration{dir, dir + datadir.RestoringSuffix, false}, nil
+		return restoration{dir: dir, staging: dir + datadir.RestoringSuffix}, nil
 	}
 	if err != nil {
 		return restoration{}, fmt.Errorf("restore: %w", err)
@@ -121,7 +149,7 @@ func planRestore(dir string) (restoration, error) {
 			return restoration{}, exit.Usagef("%s is not empty: use an empty or new directory, because existing data is never overwritten", dir)
 		}
 	}
-	return restoration{dir, filepath.Join(dir, datadir.RestoringSuffix), true}, nil
+	return restoration{dir: dir, staging: filepath.Join(dir, datadir.RestoringSuffix), exists: true}, nil
 }
 
 // begin creates the staging directories, so that permission errors surface before the backup is
