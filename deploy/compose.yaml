@@ -1,23 +1,6 @@
-# HAREPOST_ADMIN_TOKEN=$(openssl rand -hex 24) docker compose -f deploy/compose.yaml up --build
-services:
-  harepost:
-    build:
-      context: ..
-      dockerfile: deploy/Dockerfile
-    restart: unless-stopped
-    environment:
-      HAREPOST_ADMIN_TOKEN: ${HAREPOST_ADMIN_TOKEN:?set it, as in openssl rand -hex 24}
-    # Published on loopback only. Put a TLS proxy in front.
-    ports:
-      - "127.0.0.1:8080:8080"
-    volumes:
-      - data:/data
-    read_only: true
-    cap_drop: [ALL]
-    security_opt: ["no-new-privileges:true"]
-    ulimits:
-      nofile: 65536
-    # Longer than --drain-timeout (30 s) plus 2 s of possible overrun.
-    stop_grace_period: 40s
-volumes:
-  data:
+# Only for an installation that began with this file. A new one uses docker/compose.yaml.
+#
+# This file must not get a name. Compose then calls the project "deploy", after the folder, and so
+# finds the existing volumes. Other projects in a folder of that name share them.
+include:
+  - docker/compose.yaml

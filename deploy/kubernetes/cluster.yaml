@@ -61,10 +61,13 @@ spec:
       enableServiceLinks: false # service links would set HAREPOST_ variables
       # --drain-delay, --drain-timeout, plus 2 s of possible overrun.
       terminationGracePeriodSeconds: 50
+      # Each pod gets its own machine if there are three that it may run on. With fewer, pods share
+      # one, and its loss stops the cluster.
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor # or a tainted machine counts as an empty one
           labelSelector:
             matchLabels: {app.kubernetes.io/name: harepost}
       securityContext:

@@ -227,7 +227,7 @@ func TestUnit(t *testing.T) {
 // A server on 0.0.0.0 cannot be reached in a network that has only IPv6.
 func TestDeploymentsListenOnBothIPVersions(t *testing.T) {
 	address := regexp.MustCompile(`HAREPOST_(?:LISTEN|CLUSTER_ADDR)(?:=|: |, value: )"?([^"\s]+)`)
-	for _, file := range []string{"Dockerfile", "compose.cluster.yaml", "kubernetes/harepost.yaml", "kubernetes/cluster.yaml"} {
+	for _, file := range []string{"Dockerfile", "docker/compose.cluster.yaml", "kubernetes/harepost.yaml", "kubernetes/cluster.yaml"} {
 		text, err := os.ReadFile(filepath.Join(root, "deploy", file))
 		found := address.FindAllSubmatch(text, -1)
 		if len(found) == 0 {
