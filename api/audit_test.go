@@ -25,7 +25,10 @@ var unaudited = byPlace(map[string][]string{
 	"affects one delivery, which shows it": {
 		"POST /v1/deliveries/{id}/cancel", "POST /v1/deliveries/{id}/replay", "POST /api/v1/app/{app}/msg/{msg}/endpoint/{endpoint}/resend",
 	},
-	"stores nothing":           {"POST /v1/session", "DELETE /v1/session", "POST /api/v1/auth/logout", "POST /api/v1/admin/redrive-dlq"},
+	"stores nothing": {"POST /v1/session", "DELETE /v1/session", "POST /api/v1/auth/logout", "POST /api/v1/admin/redrive-dlq"},
+	"a dry run": {
+		"PUT /api/v1/dry-run/event-type/{name}", "PUT /api/v1/dry-run/import/app/{app}", "PUT /api/v1/dry-run/import/app/{app}/endpoint/{endpoint}",
+	},
 	"changes no data":          {"POST /v1/cluster/snapshot"},
 	"a step of POST /v1/scrub": {"POST /v1/scrub/node"},
 })
@@ -195,6 +198,9 @@ func (w *auditWalk) catalog() (secrets []string) {
 	}
 	w.ask("PUT /api/v1/import/app/app_1srOrx2ZWZBpBUvZwXKQmoEYga2", `{"name":"Imported"}`, 201, "application.created")
 	const imported = "/ep_1srOrx2ZWZBpBUvZwXKQmoEYga2"
+	w.ask("PUT /api/v1/dry-run/event-type/dry", `{"description":""}`, 201, "")
+	w.ask("PUT /api/v1/dry-run/import/app/app_1srOrx2ZWZBpBUvZwXKQmoEYga3", `{"name":"Dry"}`, 201, "")
+	w.ask("PUT /api/v1/dry-run/import/app/app_1srOrx2ZWZBpBUvZwXKQmoEYga3/endpoint"+imported, `{"url":"https://hooks.example/a"}`, 201, "")
 	w.ask("PUT /api/v1/import/app/gone/endpoint"+imported, `{"url":"https://hooks.example/a"}`, 201, "endpoint.created url restricted")
 
 	w.ask("POST /api/v1/auth/dashboard-access/gone", "", 200, "portal_token.issued expires_at")

@@ -222,9 +222,81 @@ func TestSvixImportContinuesAfterProblemsWithSingleObjects(t *testing.T) {
 	}), "token")
 	r.run(exitOK, "apps", "create", "Taken", "--uid", "shop-0")
 	const problems = " feature_flags refused refused unreadable unreadable unreadable refused transformation disabled"
+	r.check(exitFailed, "{3 0 4}"+problems, "--retries", "0", "--dry-run")
+	r.omits("shop-5", "apps", "list")
 	r.check(exitFailed, "{3 0 4}"+problems, "--retries", "0")
 	r.check(exitFailed, "{0 3 4}"+problems, "--retries", "0")
 	r.prints("disabled", exitOK, "endpoints", "list", "shop-5")
+}
+
+// cloudRoutes makes a mock respond to paths that end in a key with its value: JSON, or a status.
+func cloudRoutes(routes map[string]string) func(http.ResponseWriter, *http.Request) bool {
+	return func(w http.ResponseWriter, r *http.Request) bool {
+		for end, response := range routes {
+			if !strings.HasSuffix(r.URL.Path, end) {
+				continue
+			}
+			if status, err := strconv.Atoi(response); err == nil {
+				w.WriteHeader(status)
+			} else {
+				io.WriteString(w, response)
+			}
+			return true
+		}
+		return false
+	}
+}
+
+func TestSvixImportReportsAllThatItDoesNotCopy(t *testing.T) {
+	t.Parallel()
+	page := func(objects string) string { return `{"data":[` + objects + `],"done":true}` }
+	r := newImportRun(t, startMockSvix(t, 5, cloudRoutes(map[string]string{
+		"0/oauth":       `{"grantType":"clientCredentials","clientId":"a"}`,
+		"1/mtls":        `{}`,
+		"2/ca":          `{"cert":"-----BEGIN CERTIFICATE-----"}`,
+		"3/ca":          `{"cert":null}`,
+		"3/destination": page(`{"id":"sink_1","type":"fifoEndpoint","uid":"erp"},{"id":"sink_2","type":"pollingEndpoint"}`),
+		"4/integration": page(`{"id":"integ_1","name":"Zapier"}`),
+		"v1/connector":  page(`{"id":"trtmpl_1","name":"Chat"}`),
+		"v1/stream":     page(`{"id":"strm_1"}`),
+
+		"operational-webhook/endpoint": page(`{"id":"ep_1","url":"https://127.0.0.1:9/ops"}`),
+	})), "token")
+	const problems = " oauth disabled mtls disabled server_ca disabled destination destination integration"
+	r.check(exitFailed, "{5 0 0} connector stream operational_endpoint"+problems)
+	for i, status := range []string{"disabled", "disabled", "disabled", "enabled", "enabled"} {
+		r.prints(status, exitOK, "endpoints", "list", fmt.Sprint("shop-", i))
+	}
+	r.prints("the organization|sink_1, fifoEndpoint, erp|sink_2, pollingEndpoint|OAuth client", exitFailed, r.with()...)
+}
+
+func TestSvixImportSaysWhatItCouldNotLookFor(t *testing.T) {
+	t.Parallel()
+	routes := map[string]string{"/oauth": "403", "/mtls": "403", "/destination": "401", "/settings": `{"enableEndpointMtlsConfig":false}`}
+	r := newImportRun(t, startMockSvix(t, 3, cloudRoutes(routes)), "token")
+	r.prints("show any destination|show an endpoint's OAuth client", exitFailed, r.with("--dry-run")...)
+	r.check(exitFailed, "{3 0 0} unchecked unchecked")
+}
+
+func TestSvixImportDryRunFindsWhatWouldBeRefused(t *testing.T) {
+	t.Parallel()
+	var endpoints []string
+	valid := cmdtest.RefusingURL()
+	for i, url := range []string{"ftp://127.0.0.1/", valid, valid, valid} {
+		endpoints = append(endpoints, fmt.Sprintf(`{"id":%q,"url":%q}`, mockID("ep", 10+i), url))
+	}
+	source := startMockSvix(t, 1, cloudRoutes(map[string]string{
+		"0/endpoint":  `{"data":[` + strings.Join(endpoints, ",") + `],"done":true}`,
+		"/event-type": `{"data":[{"name":"good"},{"name":"bad","schemas":{"1":{"type":7}}}],"done":true}`,
+	}))
+	_, u := startDevUser(t, "--endpoints-per-app", "2")
+	r := importRun{u, []string{"import", "svix", "--url", source, "--token", "token"}}
+	dry := r.prints("event type bad|ep_371bcYp4X4mq1XUsH5MbXDG0010|at most 2 endpoints", exitFailed, r.with("--dry-run")...)
+	r.omits("shop", "apps", "list")
+	r.omits("good", "event-types", "list")
+	if real := r.run(exitFailed, r.with()...); real.Stdout != dry.Stdout {
+		t.Errorf("the dry run printed\n%s\nand the import\n%s", dry.Stdout, real.Stdout)
+	}
 }
 
 func TestSvixImportNamesTheServerThatFails(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -174,6 +175,8 @@ func TestKubernetesAcceptsClusterManifests(t *testing.T) {
 	must(spec.ServiceName == m.headless.Name && subset(m.headless.Spec.Selector, spec.Template.Labels), "the nodes have no names")
 	must(m.budget.Spec.MaxUnavailable.IntValue() == 1, "more than one node may be away")
 	must(len(spec.Template.Spec.TopologySpreadConstraints) == 1, "two nodes may be on one machine")
+	taints := spec.Template.Spec.TopologySpreadConstraints[0].NodeTaintsPolicy
+	must(taints != nil && *taints == corev1.NodeInclusionPolicyHonor, "a tainted machine can keep the third pod pending")
 	env := map[string]corev1.EnvVar{}
 	for i, e := range spec.Template.Spec.Containers[0].Env {
 		env[e.Name] = e
@@ -241,14 +244,91 @@ func subset(of, labels map[string]string) bool {
 	return true
 }
 
+var tokens = compose.Mapping{"HAREPOST_ADMIN_TOKEN": "x", "HAREPOST_JOIN_TOKEN": "y"}
+
+// loadCompose loads a file under deploy. Without a name, the project is named after its folder.
+func loadCompose(t *testing.T, name string, env compose.Mapping) (*compose.Project, error) {
+	path, err := filepath.Abs(filepath.Join("..", "..", "deploy", name))
+	if err != nil {
+		return nil, err
+	}
+	details := compose.ConfigDetails{WorkingDir: filepath.Dir(path), ConfigFiles: []compose.ConfigFile{{Filename: path}}, Environment: env.Clone()}
+	return loader.LoadWithContext(t.Context(), details, func(o *loader.Options) { o.SetProjectName(filepath.Base(details.WorkingDir), false) })
+}
+
+// New installations get volumes of their own. Those of release 0.2.0 keep theirs.
+func TestComposeVolumes(t *testing.T) {
+	for name, want := range map[string]string{
+		"docker/compose.yaml":         "harepost_data",
+		"docker/compose.cluster.yaml": "harepost-cluster_certs harepost-cluster_n1 harepost-cluster_n2 harepost-cluster_n3",
+		"compose.yaml":                "deploy_data",
+		"compose.cluster.yaml":        "deploy_certs deploy_n1 deploy_n2 deploy_n3",
+	} {
+		project, err := loadCompose(t, name, tokens)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var volumes []string
+		for _, s := range project.Services {
+			volumes = append(volumes, project.Volumes[s.Volumes[0].Source].Name)
+			if _, err := os.Stat(filepath.Join(s.Build.Context, s.Build.Dockerfile)); err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+		if slices.Sort(volumes); strings.Join(volumes, " ") != want {
+			t.Errorf("%s has the volumes %s, want %s", name, volumes, want)
+		}
+	}
+}
+
+// between returns the text of a page of the manual between two marks.
+func between(t *testing.T, page, start, end string) []byte {
+	t.Helper()
+	_, rest, _ := bytes.Cut(file(t, "..", "docs", page), []byte(start))
+	text, _, found := bytes.Cut(rest, []byte(end))
+	if !found {
+		t.Fatalf("%s has nothing between %q and %q", page, start, end)
+	}
+	return text
+}
+
+// A restore into another directory would last only until the manifest is applied again.
+func TestManualRestoresIntoTheManifestsDirectory(t *testing.T) {
+	var m manifests
+	readManifests(t, "harepost.yaml", m.alone())
+	var pod corev1.Pod
+	if err := strict.UnmarshalStrict(between(t, "backup.md", "<<'POD'\n", "\nPOD\n"), &pod); err != nil {
+		t.Fatal(err)
+	}
+	server, restore := m.set.Spec.Template.Spec.Containers[0], pod.Spec.Containers[0]
+	dir := corev1.EnvVar{Name: "HAREPOST_DATA_DIR", Value: restore.Args[len(restore.Args)-1]}
+	if !slices.Contains(server.Env, dir) || !slices.Contains(restore.Args, "--replace") || restore.VolumeMounts[0].MountPath != server.VolumeMounts[0].MountPath {
+		t.Errorf("the pod runs %s with %v", restore.Args, restore.VolumeMounts)
+	}
+	if claim := pod.Spec.Volumes[0].PersistentVolumeClaim.ClaimName; claim != m.set.Spec.VolumeClaimTemplates[0].Name+"-"+m.set.Name+"-0" {
+		t.Errorf("the pod mounts %s", claim)
+	}
+}
+
+// A test in test/e2e/docs runs a server with this service's variables.
+func TestComposeAcceptsTheServiceThatReplacesSvix(t *testing.T) {
+	project, err := loader.LoadWithContext(t.Context(), compose.ConfigDetails{
+		WorkingDir:  ".",
+		ConfigFiles: []compose.ConfigFile{{Filename: "compose.yaml", Content: between(t, "migrating.md", "```yaml norun: needs Docker\n", "```")}},
+		Environment: compose.Mapping{"HAREPOST_ADMIN_TOKEN": "x", "SVIX_JWT_SECRET": "y"},
+	}, func(o *loader.Options) { o.SetProjectName("shop", true) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	if s := project.Services["harepost"]; len(s.Volumes) != 1 || s.Volumes[0].Target != "/data" || s.HealthCheck != nil {
+		t.Errorf("volumes %v, and a health check that replaces the image's: %v", s.Volumes, s.HealthCheck)
+	}
+}
+
 // The compose file of a cluster has three nodes with names, certificates and volumes
 // of their own.
 func TestComposeAcceptsClusterFile(t *testing.T) {
-	project, err := loader.LoadWithContext(t.Context(), compose.ConfigDetails{
-		WorkingDir:  ".",
-		ConfigFiles: []compose.ConfigFile{{Filename: "compose.cluster.yaml", Content: file(t, "compose.cluster.yaml")}},
-		Environment: compose.Mapping{"HAREPOST_ADMIN_TOKEN": "x", "HAREPOST_JOIN_TOKEN": "y"},
-	}, func(o *loader.Options) { o.SetProjectName("harepost", true) })
+	project, err := loadCompose(t, "docker/compose.cluster.yaml", tokens)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -281,17 +361,10 @@ func TestComposeAcceptsClusterFile(t *testing.T) {
 
 // The compose file is valid, requires an admin token and listens on loopback only.
 func TestComposeAcceptsFile(t *testing.T) {
-	load := func(env compose.Mapping) (*compose.Project, error) {
-		return loader.LoadWithContext(t.Context(), compose.ConfigDetails{
-			WorkingDir:  ".",
-			ConfigFiles: []compose.ConfigFile{{Filename: "compose.yaml", Content: file(t, "compose.yaml")}},
-			Environment: env,
-		}, func(o *loader.Options) { o.SetProjectName("harepost", true) })
-	}
-	if _, err := load(nil); err == nil || !strings.Contains(err.Error(), "HAREPOST_ADMIN_TOKEN") {
+	if _, err := loadCompose(t, "docker/compose.yaml", nil); err == nil || !strings.Contains(err.Error(), "HAREPOST_ADMIN_TOKEN") {
 		t.Errorf("without an admin token: %v", err)
 	}
-	project, err := load(compose.Mapping{"HAREPOST_ADMIN_TOKEN": "x"})
+	project, err := loadCompose(t, "docker/compose.yaml", tokens)
 	if err != nil {
 		t.Fatal(err)
 	}

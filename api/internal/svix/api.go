@@ -64,7 +64,7 @@ func (a *API) Dialect() *web.Dialect {
 		Authenticate: a.authorize, WriteError: writeError, LazyMetrics: true,
 		Statuses: []int{fasthttp.StatusUnprocessableEntity, fasthttp.StatusNotImplemented},
 	}
-	all := slices.Concat(appRoutes(), endpoints.Routes(), messages.Routes(), tasks.Routes(), eventTypeRoutes(), a.portalRoutes(), a.serverRoutes())
+	all := slices.Concat(appRoutes(), endpoints.Routes(), messages.Routes(), tasks.Routes(), eventTypeRoutes(), dryRunRoutes(), a.portalRoutes(), a.serverRoutes())
 	for _, r := range all {
 		d.Routes = append(d.Routes, web.Route{
 			Method: r.Method, Path: root + r.Path, Access: r.Access, Scope: r.Scope, Flags: r.Flags,

@@ -51,14 +51,22 @@ func getApp(c *rest.Call) error { return jsonenc.Respond(c.HTTP, fasthttp.Status
 func replaceApp(c *rest.Call) error { return upsertApp(c, c.Body().App(false)) }
 
 // importApp is like replaceApp, but a new application gets the path's id and the given time.
-func importApp(c *rest.Call) error {
+func importApp(c *rest.Call) (err error) {
 	in := c.Body()
 	given := in.App(false)
 	given.CreatedAt = in.Field("createdAt").Time()
-	if given.ID, _ = fanout.AppPrefix.Parse(c.PathValue("app")); given.ID.IsZero() {
-		return rest.Invalid("must be an application's id: app_ and 27 letters or digits", "path", "app_id")
+	if given.ID, err = importedAppID(c); err != nil {
+		return err
 	}
 	return upsertApp(c, given)
+}
+
+func importedAppID(c *rest.Call) (fanout.ID, error) {
+	id, _ := fanout.AppPrefix.Parse(c.PathValue("app"))
+	if id.IsZero() {
+		return id, rest.Invalid("must be an application's id: app_ and 27 letters or digits", "path", "app_id")
+	}
+	return id, nil
 }
 
 func upsertApp(c *rest.Call, given fanout.App) error {

@@ -237,6 +237,9 @@ func (s *store) withApp(ctx context.Context, a account.ID, id fanout.ID, fn func
 		return err
 	}
 	view, err := s.viewByID(a, id)
+	if w.isDry && w.dryRun.AssumesApp && errors.Is(err, fanout.ErrNotFound) {
+		view, err = &View{App: fanout.App{ID: id}}, nil
+	}
 	if err != nil {
 		return err
 	}

@@ -45,7 +45,7 @@ func (s *endpoints) edit(ctx context.Context, a account.ID, app fanout.ID, e end
 		}
 		ep.App = app
 		s.complete(old, &ep, w.now)
-		if err := s.check(a, view, old, &ep, e.imported); err != nil {
+		if err := s.check(w, view, old, &ep, e.imported); err != nil {
 			return err
 		}
 		if err := s.noteFreedUID(w, view, old, ep.UID); err != nil {
@@ -119,7 +119,8 @@ func (s *endpoints) complete(old, ep *fanout.Endpoint, now time.Time) {
 
 // check compares an endpoint with the account's state. It skips unchanged values, so an endpoint
 // can still be edited after its domain was removed or one of its event types was archived.
-func (s *endpoints) check(a account.ID, app *View, old, ep *fanout.Endpoint, imported bool) error {
+func (s *endpoints) check(w *write, app *View, old, ep *fanout.Endpoint, imported bool) error {
+	a := w.Account
 	if old == nil || old.UID != ep.UID {
 		if err := checkPathName("uid", ep.UID); err != nil {
 			return err
@@ -128,7 +129,7 @@ func (s *endpoints) check(a account.ID, app *View, old, ep *fanout.Endpoint, imp
 			return conflict("endpoint uid", ep.UID)
 		}
 	}
-	if old == nil && app.Endpoints.Len() >= s.opts.EndpointsPerApp {
+	if old == nil && app.Endpoints.Len()+w.dryRun.Endpoints >= s.opts.EndpointsPerApp {
 		return fmt.Errorf("%w: an application has at most %d endpoints: delete one, or ask the operator to raise --endpoints-per-app", fanout.ErrLimit, s.opts.EndpointsPerApp)
 	}
 	if (old == nil || old.Target != ep.Target) && !s.opts.Covers(a, ep.Target.Host) {

@@ -18,6 +18,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/dryrun"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -71,6 +72,9 @@ type write struct {
 	events    [][]byte // commands of the operational webhooks about it
 	committed func()   // or nil
 
+	isDry  bool // it is only checked
+	dryRun dryrun.Run
+
 	ctx   context.Context // for its actor
 	entry *audit.Entry    // or nil
 }
@@ -79,6 +83,7 @@ type write struct {
 func (s *store) begin(ctx context.Context, a account.ID) (*write, error) {
 	w := &write{Records: command.Records{Account: a}, term: s.core.Term(), now: s.core.Timestamp(), ctx: ctx}
 	w.payer = budget.PayerOf(ctx, a)
+	w.dryRun, w.isDry = dryrun.Of(ctx)
 	w.need = protocol.Need{Version: protocol.Records, Feature: "applications, endpoints and event types"}
 	if err := s.core.Err(); err != nil {
 		return nil, err
@@ -100,7 +105,7 @@ func (s *store) admit(w *write) error {
 // commit appends w and waits for its result. The wait cannot be canceled, because the caller's
 // locks must outlast it.
 func (s *store) commit(w *write) error {
-	if err := s.admit(w); err != nil {
+	if err := s.admit(w); err != nil || w.isDry {
 		return err
 	}
 	return s.opts.Budgets.Pay(w.payer, w.price(), func() error {

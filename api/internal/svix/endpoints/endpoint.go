@@ -49,9 +49,9 @@ func create(c *rest.Call) error {
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusCreated, showEndpoint(c, &e))
 }
 
-// importEndpoint creates or replaces an endpoint that keeps its id from another server. A
+// Import creates or replaces an endpoint that keeps its id from another server. A
 // customer may have entered its URL there, so it is restricted unless the request has "trustUrl".
-func importEndpoint(c *rest.Call) error {
+func Import(c *rest.Call) error {
 	id, ok := fanout.EndpointPrefix.Parse(c.PathValue("endpoint"))
 	if !ok || id.IsZero() {
 		return rest.Invalid("must be an endpoint's id: ep_ and 27 letters or digits", "path", "id")

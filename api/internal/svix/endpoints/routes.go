@@ -32,7 +32,7 @@ func Routes() []rest.Route {
 		{Method: "GET", Path: one + "/headers", Access: rest.ViewBase, Scope: web.Read, Handler: getHeaders},
 		{Method: "PUT", Path: one + "/headers", Access: rest.ManageEndpoint, Scope: web.Full, Handler: replaceHeaders},
 		{Method: "PATCH", Path: one + "/headers", Access: rest.ManageEndpoint, Scope: web.Full, Handler: patchHeaders},
-		{Method: "PUT", Path: "/import" + one, Access: rest.Organization, Scope: web.Full, Handler: importEndpoint},
+		{Method: "PUT", Path: "/import" + one, Access: rest.Organization, Scope: web.Full, Handler: Import},
 
 		{Method: "GET", Path: allOperational, Access: rest.Organization, Scope: web.Read, Handler: listOperational, Flags: rest.LargeResponse},
 		{Method: "POST", Path: allOperational, Access: rest.Organization, Scope: web.Full, Handler: operational(create)},

@@ -32,7 +32,7 @@ type importSvixCmd struct {
 	Secrets     string        `name:"secrets" placeholder:"FILE" help:"JSON file with the values that Svix hides, or - for standard input."`
 	Overwrite   bool          `name:"overwrite" help:"Also replace the objects that Harepost already has, to copy changes since an earlier run."`
 	TrustURLs   bool          `name:"trust-urls" help:"Let the copied endpoints reach the private addresses of the server's --egress-allow. Use it only if you chose or reviewed every URL."`
-	DryRun      bool          `name:"dry-run" help:"Write nothing. Count the objects and list the hidden values."`
+	DryRun      bool          `name:"dry-run" help:"Write nothing. List the problems that the import would have, including what Harepost would refuse."`
 	Concurrency int           `name:"concurrency" default:"8" help:"Number of applications to copy concurrently, 1 to 64."`
 	Retries     int           `name:"retries" default:"10" help:"How often to repeat a request after a 429, a 5xx or a lost response."`
 	Timeout     time.Duration `name:"timeout" env:"HAREPOST_TIMEOUT" default:"30s" help:"Timeout for each request."`
@@ -47,7 +47,7 @@ func (c *importSvixCmd) Help() string {
 
 A customer may have entered an endpoint's URL. Without --trust-urls, copies therefore reach only public addresses and those of the server's --portal-egress-allow.
 
-Svix hides the values of sensitive headers, and Ed25519 private keys. Such endpoints are copied disabled and listed with what to do, and the exit status is 1. If you have the values, put them into the file of --secrets:
+Whatever is not copied is listed with what to do, and the exit status is 1. An endpoint is copied disabled if it uses a transformation, OAuth, a client certificate or its own CA, or if Svix hides one of its values: a sensitive header or an Ed25519 private key. If you have the values, put them into the file of --secrets:
 
   {"ep_...": {"headers": {"Authorization": "Bearer ..."}, "secret": "whsk_..."}}`
 }

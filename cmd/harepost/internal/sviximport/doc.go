@@ -4,9 +4,10 @@
 // is the only record of progress: a run skips the objects that are there, so the next run resumes
 // after a kill.
 //
-// Svix's API hides sensitive header values and Ed25519 private keys. An endpoint that lacks one is
-// created disabled and reported. Later runs replace it only if the user supplies all its hidden
-// values, so they never erase a value that was entered in the destination.
+// Whatever is not copied is reported. Svix's API hides sensitive header values and Ed25519 private
+// keys, and its cloud has settings that Harepost lacks. An endpoint that loses any of these is
+// created disabled. Later runs replace it only if the user supplies all its hidden values, so they
+// never erase a value that was entered in the destination.
 //
 // [Run] copies several applications concurrently, and waits for its goroutines.
 package sviximport

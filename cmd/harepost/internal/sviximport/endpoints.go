@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
@@ -20,7 +21,7 @@ type endpoint struct {
 	TrustURL bool              `json:"trustUrl,omitempty"`
 
 	hiddenHeaders []string // names of the headers whose values are unknown
-	transformed   bool     // Svix's cloud runs a script on its requests
+	lost          []*setting
 }
 
 // hasHiddenKey reports whether Secret is only the public half of an Ed25519 key.
@@ -28,7 +29,7 @@ func (e *endpoint) hasHiddenKey() bool { return strings.HasPrefix(e.Secret, "whp
 
 // isComplete reports whether a copy of e would make the same requests as the source.
 func (e *endpoint) isComplete() bool {
-	return !e.hasHiddenKey() && len(e.hiddenHeaders) == 0 && !e.transformed
+	return !e.hasHiddenKey() && len(e.hiddenHeaders) == 0 && len(e.lost) == 0
 }
 
 // readEndpoint adds the secret and headers to an endpoint of a list, and resolves old field names.
@@ -54,19 +55,12 @@ func readEndpoint(ctx context.Context, server *svixapi.Client, app string, e svi
 	return &endpoint{Endpoint: e, Secret: key, Headers: headers.Headers, hiddenHeaders: sorted(headers.Sensitive)}, nil
 }
 
-// readSource is readEndpoint for the source. It also looks for a transformation.
+// readSource is readEndpoint for the source. It also looks for the settings that are not copied.
 func (im *importer) readSource(ctx context.Context, app string, listed svixapi.Endpoint) (*endpoint, error) {
 	e, err := readEndpoint(ctx, im.Source, app, listed)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		e.lost, err = im.readSettings(ctx, svixapi.EndpointPath(app, e.ID))
 	}
-	var script map[string]any // all its fields are optional
-	err = im.Source.Get(ctx, svixapi.EndpointPath(app, e.ID)+"/transformation", &script)
-	if svixapi.HasStatus(err, http.StatusBadRequest, http.StatusForbidden, http.StatusNotFound, http.StatusNotImplemented) {
-		return e, nil // the source does not offer transformations
-	}
-	code, _ := script["code"].(string)
-	e.transformed = script["enabled"] == true && code != ""
 	return e, err
 }
 
@@ -76,9 +70,14 @@ func (im *importer) copyEndpoints(ctx context.Context, app string, endpoints, pr
 	for _, e := range present {
 		unmatched[e.ID] = &e
 	}
+	added := 0
 	for _, e := range endpoints {
-		if err := im.copyEndpoint(ctx, app, e, unmatched[e.ID]); err != nil {
+		written, err := im.copyEndpoint(ctx, app, e, unmatched[e.ID], added)
+		if err != nil {
 			return err
+		}
+		if written && unmatched[e.ID] == nil {
+			added++
 		}
 		delete(unmatched, e.ID)
 	}
@@ -89,36 +88,37 @@ func (im *importer) copyEndpoints(ctx context.Context, app string, endpoints, pr
 	return nil
 }
 
-// copyEndpoint copies one endpoint. present is its earlier copy, or nil.
-func (im *importer) copyEndpoint(ctx context.Context, app string, listed svixapi.Endpoint, present *svixapi.Endpoint) error {
+// copyEndpoint copies one endpoint. present is its earlier copy, or nil. added counts the
+// endpoints that this run has added to the application.
+func (im *importer) copyEndpoint(ctx context.Context, app string, listed svixapi.Endpoint, present *svixapi.Endpoint, added int) (written bool, err error) {
 	s := endpointSubject(app, listed)
 	keep := present != nil && !im.Overwrite
 	if keep && !present.Disabled { // an earlier run leaves an incomplete endpoint disabled
 		im.count(s, Counts{Kept: 1})
-		return nil
+		return false, nil
 	}
 	e, err := im.readSource(ctx, app, listed)
 	// A lasting 500, such as for a secret that cannot be decrypted, must not block the others.
 	if svixapi.HasStatus(err, http.StatusNotFound, http.StatusInternalServerError) {
 		im.fail(s, unreadable, err)
-		return nil
+		return false, nil
 	} else if err != nil {
-		return fromSource(listed.ID, err)
+		return false, fromSource(listed.ID, err)
 	}
 	if keep && e.isComplete() {
 		im.count(s, Counts{Kept: 1})
-		return nil
+		return false, nil
 	}
 	filled := im.Secrets.fill(*e)
 	if present != nil && !filled.isComplete() {
-		return im.review(ctx, s, e, *present)
+		return false, im.review(ctx, s, e, *present)
 	}
-	return im.writeEndpoint(ctx, s, filled)
+	return im.writeEndpoint(ctx, s, filled, added)
 }
 
-func (im *importer) writeEndpoint(ctx context.Context, s Subject, e *endpoint) error {
+func (im *importer) writeEndpoint(ctx context.Context, s Subject, e *endpoint, added int) (written bool, err error) {
 	if err := im.ensureEventTypes(ctx, e.EventTypes); err != nil {
-		return err
+		return false, err
 	}
 	request := *e
 	request.TrustURL = im.TrustURLs
@@ -126,11 +126,14 @@ func (im *importer) writeEndpoint(ctx context.Context, s Subject, e *endpoint) e
 	if e.hasHiddenKey() {
 		request.Secret = fanout.NewSecret(true)
 	}
-	written, err := im.write(ctx, s, "/import"+svixapi.EndpointPath(s.App, e.ID), request)
-	if written && !e.isComplete() {
+	path := "/import" + svixapi.EndpointPath(s.App, e.ID)
+	if im.DryRun {
+		path += "?earlier=" + strconv.Itoa(added)
+	}
+	if written, err = im.write(ctx, s, path, request); written && !e.isComplete() {
 		im.reportIncomplete(s, e)
 	}
-	return err
+	return written, err
 }
 
 // review reports the work that is left for the earlier copy of an incomplete endpoint.
@@ -145,7 +148,7 @@ func (im *importer) review(ctx context.Context, s Subject, e *endpoint, listed s
 			"make these changes with `harepost endpoints`, or give all its hidden values in --secrets")
 	}
 	e.hiddenHeaders = slices.DeleteFunc(e.hiddenHeaders, func(name string) bool { return containsFold(present.hiddenHeaders, name) })
-	if !present.Disabled { // by enabling it, the user has accepted a new key and a lost script
+	if !present.Disabled { // by enabling it, the user has accepted a new key and the lost settings
 		im.reportHeaders(s, e)
 		return nil
 	}

@@ -19,7 +19,7 @@ type Options struct {
 
 	Concurrency int  // applications copied concurrently; at least 1
 	Overwrite   bool // replace the objects that the destination has
-	DryRun      bool // write nothing
+	DryRun      bool // let the destination check the objects, and store none
 	TrustURLs   bool // the endpoints may reach the server's --egress-allow
 	Secrets     Secrets
 
@@ -43,13 +43,16 @@ func fromSource(what string, err error) error {
 type importer struct {
 	Options
 	*recorder
-	eventTypes sync.Map // name to a func() error that ensures that the destination has the type
+	eventTypes sync.Map              // name to a func() error that ensures that the destination has the type
+	unchecked  sync.Map              // the details that reportUnchecked has reported
+	options    func() map[string]any // see readOptions
 }
 
 // Run imports everything. A problem with one object is listed in the summary, and the import
 // continues. After an error, the summary covers the work so far.
 func Run(ctx context.Context, o Options) (Summary, error) {
 	im := &importer{Options: o, recorder: &recorder{onProgress: o.Progress}}
+	im.options = sync.OnceValue(func() map[string]any { return im.readOptions(ctx) })
 	err := im.run(ctx)
 	return Summary{Finished: err == nil, DryRun: o.DryRun, Totals: im.totals, Problems: im.sortedProblems()}, err
 }
@@ -59,6 +62,9 @@ func (im *importer) run(ctx context.Context) error {
 		return SourceError{err}
 	}
 	if err := probe(ctx, *im.Destination); err != nil {
+		return err
+	}
+	if err := im.reportOrganization(ctx); err != nil {
 		return err
 	}
 	if err := im.copyEventTypes(ctx); err != nil {
@@ -112,6 +118,11 @@ func (im *importer) copyApp(ctx context.Context, app svixapi.App) error {
 	} else if err != nil {
 		return fromSource("the endpoints", err)
 	}
+	for _, c := range appCollections {
+		if err := im.reportCollection(ctx, subject, c, nil); err != nil {
+			return err
+		}
+	}
 	present, err := svixapi.All[svixapi.Endpoint](ctx, im.Destination, path+"/endpoint", nil)
 	switch {
 	case err != nil && !svixapi.HasStatus(err, http.StatusNotFound):
@@ -134,10 +145,12 @@ func (im *importer) copyApp(ctx context.Context, app svixapi.App) error {
 
 // write stores and counts one object. A refusal of only this object is reported, and no error.
 func (im *importer) write(ctx context.Context, s Subject, path string, object any) (written bool, err error) {
-	if !im.DryRun {
-		_, err = im.Destination.Do(ctx, http.MethodPut, path, object, nil)
+	if im.DryRun {
+		path = "/dry-run" + path
 	}
-	switch {
+	switch _, err = im.Destination.Do(ctx, http.MethodPut, path, object, nil); {
+	case im.DryRun && isAbsent(err): // release 0.2.0
+		im.reportUnchecked("the destination is too old to check what it would refuse", "upgrade Harepost, and run this again")
 	case errors.Is(err, apicall.ErrPath),
 		svixapi.HasStatus(err, http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity):
 		im.fail(s, refused, err)

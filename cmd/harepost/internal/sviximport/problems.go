@@ -22,6 +22,15 @@ const (
 	hiddenHeader   = "hidden_header"
 	hiddenKey      = "hidden_key"
 	transformation = "transformation"
+	oauth          = "oauth"
+	mutualTLS      = "mtls"
+	serverCA       = "server_ca"
+	destination    = "destination"
+	integration    = "integration"
+	connector      = "connector"
+	stream         = "stream"
+	operational    = "operational_endpoint"
+	unchecked      = "unchecked"
 	disabled       = "disabled"
 	notReplaced    = "not_replaced"
 	notInSource    = "not_in_source"
@@ -30,7 +39,8 @@ const (
 	unreadable     = "unreadable"
 )
 
-// A Subject names an event type, an application, or an endpoint of an application.
+// A Subject names an event type, an application, or an endpoint of an application. The zero value
+// stands for the organization.
 type Subject struct {
 	EventType string `json:"event_type,omitempty"`
 	App       string `json:"app_id,omitempty"`
@@ -53,8 +63,10 @@ func (s Subject) Title() string {
 		return fmt.Sprintf("%s %s (%s)", s.App, s.Endpoint, s.Host)
 	case s.App != "":
 		return s.App
+	case s.EventType != "":
+		return "event type " + s.EventType
 	}
-	return "event type " + s.EventType
+	return "the organization"
 }
 
 // command returns a command line for the endpoint, in backquotes.
@@ -72,6 +84,13 @@ func (im *importer) fail(s Subject, kind string, err error) {
 	im.count(s, Counts{Failed: 1})
 }
 
+// reportUnchecked reports a gap in the import's own checks, once.
+func (im *importer) reportUnchecked(detail, action string) {
+	if _, again := im.unchecked.LoadOrStore(detail, true); !again {
+		im.report(Subject{}, unchecked, detail, action)
+	}
+}
+
 // reportIncomplete lists the steps that make the disabled copy of e work.
 func (im *importer) reportIncomplete(s Subject, e *endpoint) {
 	im.reportHeaders(s, e)
@@ -82,8 +101,8 @@ func (im *importer) reportIncomplete(s Subject, e *endpoint) {
 		}
 		im.report(s, hiddenKey, detail, "give the receiver the public key from "+s.command("secret", "")+", or put the old private key into --secrets")
 	}
-	if e.transformed {
-		im.report(s, transformation, "Harepost does not run the endpoint's transformation", "make the receiver accept the unchanged payload")
+	for _, lost := range e.lost {
+		im.report(s, lost.kind, "Harepost does not use the endpoint's "+lost.name, lost.action)
 	}
 	if !e.Disabled {
 		im.report(s, disabled, "the copy is disabled and gets no messages", "when it is complete, run "+s.command("enable", ""))

@@ -1,0 +1,143 @@
+package sviximport
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+)
+
+// A setting is a feature of Svix's cloud that changes an endpoint's requests, and that is not copied.
+type setting struct {
+	kind   string
+	path   string // below the endpoint
+	isSet  func(map[string]any) bool
+	name   string
+	action string
+	option string // the organization's setting that offers it
+}
+
+// exists is for a route that responds with 404 unless the endpoint has the setting.
+func exists(map[string]any) bool { return true }
+
+func hasText(object map[string]any, field string) bool {
+	text, _ := object[field].(string)
+	return text != ""
+}
+
+var settings = []setting{
+	{transformation, "/transformation", func(o map[string]any) bool { return o["enabled"] == true && hasText(o, "code") },
+		"transformation", "make the receiver accept the unchanged payload", "enableTransformations"},
+	{oauth, "/oauth", exists,
+		"OAuth client", "make the receiver check the signature or a fixed Authorization header instead", "enableEndpointOauthConfig"},
+	{mutualTLS, "/mtls", exists,
+		"client certificate", "make the receiver check the signature instead", "enableEndpointMtlsConfig"},
+	{serverCA, "/ca", func(o map[string]any) bool { return hasText(o, "cert") },
+		"own CA", "give the receiver a certificate from a public CA, or trust this CA for all receivers with the server's --egress-ca", "enableEndpointMtlsConfig"},
+}
+
+// readSettings returns the settings that an endpoint of the source has.
+func (im *importer) readSettings(ctx context.Context, path string) (found []*setting, err error) {
+	for i := range settings {
+		s, object := &settings[i], map[string]any{}
+		switch err := im.Source.Get(ctx, path+s.path, &object); {
+		case isAbsent(err):
+		case isWithheld(err):
+			if im.options()[s.option] != false {
+				im.reportWithheld("an endpoint's " + s.name)
+			}
+		case err != nil:
+			return nil, err
+		case s.isSet(object):
+			found = append(found, s)
+		}
+	}
+	return found, nil
+}
+
+// readOptions returns the organization's settings, or nil if the source does not show them.
+func (im *importer) readOptions(ctx context.Context) (options map[string]any) {
+	if im.Source.Get(ctx, "/environment/settings", &options) != nil {
+		return nil
+	}
+	return options
+}
+
+// isAbsent reports whether the source lacks a route or its object. The open server has few of them.
+func isAbsent(err error) bool {
+	return svixapi.HasStatus(err, http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusNotImplemented)
+}
+
+// isWithheld reports whether the source refuses to tell. The plan may lack the feature, or the token
+// the right to read it.
+func isWithheld(err error) bool {
+	return svixapi.HasStatus(err, http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden)
+}
+
+// reportWithheld reports that the import could not look for a kind of object.
+func (im *importer) reportWithheld(what string) {
+	im.reportUnchecked("the source refuses to show "+what, "check in Svix's dashboard that you use none, because it would not be copied")
+}
+
+// A collection is a list of Svix's cloud whose objects are not copied.
+type collection struct {
+	kind   string
+	path   string // below the application or the organization
+	name   string
+	action string
+}
+
+var (
+	appCollections = []collection{
+		{destination, "/destination", "destination", "replace it with an endpoint, or keep sending this application's messages to Svix too"},
+		{integration, "/integration", "integration", "give its user a token from `harepost apps portal`"},
+	}
+	organizationCollections = []collection{
+		{connector, "/connector", "connector", "tell your customers to enter such endpoints by URL"},
+		{stream, "/stream", "stream", "keep it in Svix"},
+	}
+	operationalEndpoints = collection{operational, "/operational-webhook/endpoint", "endpoint for operational webhooks",
+		"create it in Harepost with its URL and secret: POST /api/v1/operational-webhook/endpoint"}
+)
+
+// A listed is the part of a collection's object that the import reads.
+type listed struct{ ID, UID, Name, Type, URL string }
+
+// reportOrganization reports the objects outside applications that are not copied.
+func (im *importer) reportOrganization(ctx context.Context) error {
+	for _, c := range organizationCollections {
+		if err := im.reportCollection(ctx, Subject{}, c, nil); err != nil {
+			return err
+		}
+	}
+	present, err := svixapi.All[listed](ctx, im.Destination, operationalEndpoints.path, nil)
+	if err != nil {
+		return err
+	}
+	return im.reportCollection(ctx, Subject{}, operationalEndpoints, present)
+}
+
+// reportCollection reports each object of c, unless one of present has its URL.
+func (im *importer) reportCollection(ctx context.Context, s Subject, c collection, present []listed) error {
+	path := c.path
+	if s.App != "" {
+		path = svixapi.AppPath(s.App) + path
+	}
+	objects, err := svixapi.All[listed](ctx, im.Source, path, nil)
+	switch {
+	case isWithheld(err):
+		im.reportWithheld("any " + c.name)
+	case !isAbsent(err) && err != nil:
+		return fromSource(path, err)
+	}
+	for _, o := range objects {
+		if !slices.ContainsFunc(present, func(p listed) bool { return p.URL == o.URL }) {
+			names := slices.DeleteFunc([]string{o.ID, o.Type, o.UID, o.Name}, func(name string) bool { return name == "" })
+			im.report(s, c.kind, fmt.Sprintf("the %s %s is not copied", c.name, strings.Join(names, ", ")), c.action)
+		}
+	}
+	return nil
+}
