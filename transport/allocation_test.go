@@ -92,3 +92,11 @@ func TestDoDoesNotAllocate(t *testing.T) {
 		t.Errorf("%v allocations when signed", n)
 	}
 }
+
+func TestAbsoluteFormDoesNotAllocate(t *testing.T) {
+	p, dest := &Proxy{basic: "dTpw"}, destination{host: "hooks.example.com", port: 8080}
+	head := make([]byte, 0, firstRead)
+	if n := testing.AllocsPerRun(100, func() { p.absoluteForm(append(head, "GET / HTTP/1.1\r\n\r\n"...), "GET", dest) }); n != 0 {
+		t.Errorf("%v allocations", n)
+	}
+}

@@ -62,7 +62,7 @@ func (t *Transport) learn(c *conn, f *fault, lost loss, began time.Time) {
 		t.pool.dropOlder(c.dest, began)
 	case lost == lostClosed && now.Sub(began) < t.raceWindow:
 		t.pool.times.shorten(c.dest, idle-idle/4, now)
-	case (f == faultTimeoutRead || f == faultTimeoutWrite) && (!seesAcks || t.options.Proxy != nil):
+	case (f == faultTimeoutRead || f == faultTimeoutWrite) && (!seesAcks || t.dialer.proxy.serves(c.dest.host, c.remote, c.dest.port)):
 		// The receiver's acknowledgements are hidden, so this may have been a silent drop.
 		t.pool.times.shorten(c.dest, idle/2, now)
 	}

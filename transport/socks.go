@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"encoding/binary"
 	"io"
 	"net"
@@ -30,7 +31,7 @@ var (
 	faultSOCKSCredentials = proxyFailure(wrongCredentials)
 )
 
-// socksVerdicts holds the meaning of each reply code but 0, which is success.
+// socksVerdicts holds the meaning of the standard reply codes but 0, which is success.
 var socksVerdicts = map[byte]proxyVerdict{
 	1: {kind: proxyCannotConnect, status: "general SOCKS failure"},
 	2: {kind: proxyRefuses, status: "not allowed by its rules"},
@@ -92,11 +93,12 @@ func tunnelBySOCKS(c net.Conn, host string, port uint16) error {
 	if err := askSOCKS(c, binary.BigEndian.AppendUint16(request, port), reply[:2]); err != nil {
 		return socksFault(err, faultTimeoutConnect)
 	}
-	if verdict, failed := socksVerdicts[reply[1]]; failed && reply[0] == socksVersion {
-		return &verdict
-	}
-	if reply[0] != socksVersion || reply[1] != 0 {
+	if reply[0] != socksVersion {
 		return faultSOCKSResponse
+	}
+	if reply[1] != 0 {
+		verdict := cmp.Or(socksVerdicts[reply[1]], proxyVerdict{kind: proxyCannotConnect})
+		return &verdict
 	}
 	if _, err := io.ReadFull(c, reply[2:5]); err != nil {
 		return socksFault(err, faultProxyTimeout)
