@@ -237,3 +237,20 @@ func TestStrayResponseIsNotCreditedToAFailedWrite(t *testing.T) {
 		t.Errorf("%v, %+v", f, res)
 	}
 }
+
+// net/http would drop a response that it has not read yet, if its write failed first.
+func TestHTTP2ResetIsReportedByReadOnly(t *testing.T) {
+	c, err := net.Dial("tcp", receiver(t, func(c net.Conn) { c.Read(make([]byte, 1)); resetting(c) }).String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	frames := &smallFrames{Conn: c}
+	frames.Write([]byte("x"))
+	if _, err := frames.Read(make([]byte, 1)); !reset(err) {
+		t.Fatalf("read: %v", err)
+	}
+	if _, err := frames.Write([]byte("x")); err != nil {
+		t.Errorf("write: %v", err)
+	}
+}
