@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -55,6 +56,36 @@ func TestSvixTokenRefusals(t *testing.T) {
 	get(signClaims(t, jwt.MapClaims{})).wantCode(401, "authentication_failed", "sub")
 	get(signClaims(t, jwt.MapClaims{"sub": foreignAppID})).wantCode(400, "bad_token", "sub")
 	get(signClaims(t, jwt.MapClaims{"sub": foreignAppID, "org": "x"})).wantCode(400, "bad token", "org")
+}
+
+func TestOrganizationMayHaveAnyNameWithThePrefix(t *testing.T) {
+	t.Parallel()
+	s, _ := startSvix(t, nil)
+	r := startReceiver(t, 200)
+	tokenOf := func(org string) string { return signClaims(t, jwt.MapClaims{"sub": org}) }
+	// The listener's uid is the name, also after the account is renamed.
+	manager := tokenOf("org_00000000000SvixManagement00")
+	s.do("POST", "/api/v1/app", manager, `{"name":"a","uid":"org_default"}`).want(201)
+	s.do("POST", "/api/v1/app/org_default/endpoint", manager, `{"url":"`+r.url+`"}`).want(201)
+
+	for _, org := range []string{defaultOrgID, "org_default", "org_Default", "org_0b1c7c1e-5d0a-4c59-9d3e-3f1f6f0a9b11"} {
+		app := s.do("POST", "/api/v1/app", tokenOf(org), `{"name":"`+org+`","uid":"shop"}`).want(201)["id"]
+		issued := s.do("POST", "/v1/svix/token", adminToken, `{"org_id":"`+org+`"}`).want(200)["token"].(string)
+		for _, token := range []string{issued, s.portalToken(issued, "shop", ""), signClaims(t, jwt.MapClaims{"sub": app, "org": org})} {
+			s.do("GET", shopPath, token, "").wantParts(200, `"name":"`+org+`"`)
+		}
+	}
+	accounts, _, err := s.engine.ListAccounts(t.Context(), 0, 100)
+	i := slices.IndexFunc(accounts, func(a engine.Account) bool { return a.Name == "org_default" })
+	if err != nil || i < 0 {
+		t.Fatalf("no account has the organization's name: %v, %v", accounts, err)
+	}
+	id := accounts[i].ID.String()
+	s.do("PATCH", "/v1/accounts/"+id, adminToken, `{"name":"renamed"}`).want(200)
+	s.do("POST", "/v1/svix/token", adminToken, `{"account_id":"`+id+`"}`).wantParts(200, `"org_id":"org_default"`)
+	s.do("POST", shopPath+"/endpoint", tokenOf("org_default"), `{"url":"`+r.url+`"}`).want(201)
+	s.do("GET", "/api/v1/app/org_default/msg", manager, "").wantParts(200, `"eventType":"endpoint.created"`)
+	s.do("GET", "/api/v1/app", tokenOf("org_"+strings.Repeat("a", 125)), "").wantCode(400, "bad_token", "128 characters")
 }
 
 func TestSvixRefusedRequestsWriteNothing(t *testing.T) {

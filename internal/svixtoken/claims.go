@@ -12,11 +12,14 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"cmp"
+
 	"github.com/harepost/harepost/internal/ksuid"
+	"github.com/harepost/harepost/internal/orgid"
 )
 
 const (
-	orgPrefix, appPrefix = "org_", "app_"
+	appPrefix = "app_"
 
 	orgLifetime = 10 * 365 * 24 * time.Hour
 
@@ -31,13 +34,13 @@ const (
 var (
 	ErrInvalid   = errors.New("the token is malformed, has expired or has a wrong signature")
 	ErrNoSubject = errors.New("the token has no `sub` claim")
-	ErrOrgClaim  = errors.New("the `sub` claim must be an organization's id (org_...)")
+	ErrOrgClaim  = errors.New("the `sub` claim must be " + orgid.Rule)
 	ErrAppClaims = errors.New("the `sub` claim must be an application's id (app_...), and the `org` claim an organization's (org_...)")
 )
 
 // Claims are the content of a token.
 type Claims struct {
-	Org       [20]byte
+	Org       string    // see package orgid
 	ExpiresAt time.Time // zero: never
 
 	// The remaining fields are zero in an organization's token.
@@ -49,7 +52,7 @@ type Claims struct {
 }
 
 // OrgClaims returns the claims of an organization's token that is valid for ten years.
-func OrgClaims(org [20]byte, now time.Time) Claims {
+func OrgClaims(org string, now time.Time) Claims {
 	return Claims{Org: org, ExpiresAt: now.Add(orgLifetime)}
 }
 
@@ -80,7 +83,7 @@ type keyClaim struct {
 
 func (c *Claims) encode(now time.Time) *payload {
 	p := &payload{FeatureFlags: c.FeatureFlags, Capabilities: c.Capabilities, Generation: c.Generation}
-	p.Issuer, p.Subject = "svix-server", string(ksuid.Append(nil, orgPrefix, c.Org))
+	p.Issuer, p.Subject = "svix-server", c.Org
 	p.ID = rand.Text()[:idChars]
 	p.IssuedAt, p.NotBefore = jwt.NewNumericDate(now), jwt.NewNumericDate(now)
 	if !c.ExpiresAt.IsZero() {
@@ -109,14 +112,14 @@ func (p *payload) decode(now time.Time) (Claims, error) {
 	if p.Key != nil {
 		p.Org, c.Key = &p.Key.Org, p.Key.ID
 	}
-	var ok bool
+	c.Org = *cmp.Or(p.Org, &p.Subject)
+	_, ok := orgid.Parse(c.Org)
 	if p.Org == nil {
-		if c.Org, ok = ksuid.Parse(orgPrefix, p.Subject); !ok {
+		if !ok {
 			return Claims{}, ErrOrgClaim
 		}
 		return c, nil
 	}
-	c.Org, ok = ksuid.Parse(orgPrefix, *p.Org)
 	// The zero id is well-formed, but would turn this into an organization's token.
 	if c.App, _ = ksuid.Parse(appPrefix, p.Subject); !ok || !c.IsApp() {
 		return Claims{}, ErrAppClaims

@@ -15,8 +15,6 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
-
-	"github.com/harepost/harepost/internal/ksuid"
 )
 
 const (
@@ -27,7 +25,6 @@ const (
 var (
 	now    = time.Unix(1766073600, 0)
 	secret = []byte("test value")
-	org, _ = ksuid.Parse(orgPrefix, orgID)
 )
 
 func mustKey(t testing.TB, algorithm string, secret []byte) *Key {
@@ -62,14 +59,14 @@ func TestVerifyAcceptsKnownToken(t *testing.T) {
 	if !strings.HasSuffix(token, ".QevTMSbFUHx3nE5SW6gVyGRa51FY5LXX-8d0khO12gY") {
 		t.Fatalf("%s is not the known token", token)
 	}
-	if got, err := mustKey(t, "", secret).Verify(token, now); err != nil || !reflect.DeepEqual(got, OrgClaims(org, now)) {
+	if got, err := mustKey(t, "", secret).Verify(token, now); err != nil || !reflect.DeepEqual(got, OrgClaims(orgID, now)) {
 		t.Errorf("Verify = %+v, %v", got, err)
 	}
 }
 
 func TestTokensWithSameClaimsDiffer(t *testing.T) {
 	k := mustKey(t, "", secret)
-	for _, claims := range []Claims{OrgClaims(org, now), {Org: org, App: [20]byte{1}}} {
+	for _, claims := range []Claims{OrgClaims(orgID, now), {Org: orgID, App: [20]byte{1}}} {
 		first, _ := k.Sign(claims, now)
 		if second, _ := k.Sign(claims, now); first == second {
 			t.Errorf("%+v gives the token %q twice", claims, first)
@@ -79,7 +76,7 @@ func TestTokensWithSameClaimsDiffer(t *testing.T) {
 
 // Without the claim "org", a server that does not know the claim "key" finds no organization in "sub".
 func TestTokenOfRestrictedKeyHasNoOrgClaim(t *testing.T) {
-	k, want := mustKey(t, "", secret), Claims{Org: org, App: [20]byte{1}, Key: 1<<63 + 1}
+	k, want := mustKey(t, "", secret), Claims{Org: orgID, App: [20]byte{1}, Key: 1<<63 + 1}
 	token, err := k.Sign(want, now)
 	if err != nil {
 		t.Fatal(err)
@@ -98,7 +95,7 @@ func TestKeyVerifiesOnlyItsOwnAlgorithm(t *testing.T) {
 	_, edKey, _ := ed25519.GenerateKey(nil)
 	hs, rs := [2][]byte{secret, secret}, pemPair(rsaKey)
 	pairs := map[string][2][]byte{"HS256": hs, "HS384": hs, "HS512": hs, "RS256": rs, "RS384": rs, "RS512": rs, "EdDSA": pemPair(edKey)}
-	want := Claims{Org: org, App: [20]byte{1}, FeatureFlags: []string{"a"}, Capabilities: []string{}, Generation: 2}
+	want := Claims{Org: orgID, App: [20]byte{1}, FeatureFlags: []string{"a"}, Capabilities: []string{}, Generation: 2}
 	tokens := map[string]string{}
 	tokens["none"], _ = jwt.NewWithClaims(jwt.SigningMethodNone, want.encode(now)).SignedString(jwt.UnsafeAllowNoneSignatureType)
 	for algorithm, pair := range pairs {
@@ -137,6 +134,8 @@ var claimCases = map[string]error{
 	`{"sub":"` + orgID + `","org":""}`:              ErrAppClaims,
 	`{"sub":"` + appID + `"}`:                       ErrOrgClaim,
 	`{"sub":"` + appID + `","org":"` + orgID + `"}`: nil,
+	`{"sub":"org_default"}`:                         nil,
+	`{"sub":"` + appID + `","org":"org_default"}`:   nil,
 	`{"sub":1}`: ErrInvalid,
 	`{}`:        ErrNoSubject,
 

@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/orgid"
 	"github.com/harepost/harepost/internal/svixtoken"
 )
 
@@ -39,37 +40,36 @@ func (t *Tokens) CreateOrgToken(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	a, _ := t.env.Engine.Catalog().AccountOfOrg(c.Context, org, false) // 0 until its first use
-	c.Note(audit.New(a, audit.OrgTokenIssued, audit.TokenID([]byte(token)), fanout.OrgPrefix.Format(org)))
+	a, _ := t.env.Engine.Catalog().AccountOfOrgName(c.Context, org, false) // 0 until its first use
+	c.Note(audit.New(a, audit.OrgTokenIssued, audit.TokenID([]byte(token)), org))
 	c.Reads = true
 	c.HTTP.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
 		Token string `json:"token"`
 		Org   string `json:"org_id"`
-	}{token, fanout.OrgPrefix.Format(org)}, warnings)
+	}{token, org}, warnings)
 }
 
-func (t *Tokens) requestedOrg(fields map[string]string) (fanout.ID, error) {
+func (t *Tokens) requestedOrg(fields map[string]string) (string, error) {
 	if len(fields) > 1 {
-		return fanout.ID{}, problem.Invalid("org_id", "given together with account_id", "left out, because the account has an organization")
+		return "", problem.Invalid("org_id", "given together with account_id", "left out, because the account has an organization")
 	}
 	if text, given := fields["org_id"]; given {
-		org, ok := fanout.OrgPrefix.Parse(text)
-		if !ok {
-			return org, problem.Invalid("org_id", problem.Quote([]byte(text)), "an id such as "+fanout.OrgPrefix.Format(fanout.DefaultOrg))
+		if _, ok := orgid.Parse(text); !ok {
+			return "", problem.Invalid("org_id", problem.Quote([]byte(text)), orgid.Rule)
 		}
-		return org, nil
+		return text, nil
 	}
 	text, given := fields["account_id"]
 	if !given {
-		return fanout.DefaultOrg, nil
+		return fanout.OrgPrefix.Format(fanout.DefaultOrg), nil
 	}
 	a, err := engine.ParseAccountID(text)
 	if err != nil || a == engine.OperatorAccount {
-		return fanout.ID{}, problem.Invalid("account_id", problem.Quote([]byte(text)), "an id such as acc_..., other than the operator's")
+		return "", problem.Invalid("account_id", problem.Quote([]byte(text)), "an id such as acc_..., other than the operator's")
 	}
 	if _, err := t.env.Engine.Account(t.env.Context, a); err != nil {
-		return fanout.ID{}, err
+		return "", err
 	}
-	return t.env.Engine.Catalog().OrgOf(t.env.Context, a)
+	return t.env.Engine.Catalog().OrgName(t.env.Context, a)
 }

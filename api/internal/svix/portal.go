@@ -50,7 +50,7 @@ func (t *Tokens) portalAccess(c *rest.Call) error {
 		return err
 	}
 	claims.App, claims.Generation = app.ID, app.TokenGeneration
-	if claims.Org, err = c.Engine.Catalog().OrgOf(c.Context, c.Account); err != nil {
+	if claims.Org, err = c.Engine.Catalog().OrgName(c.Context, c.Account); err != nil {
 		return err
 	}
 	token, err := t.sign(claims, c.Now)

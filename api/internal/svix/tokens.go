@@ -138,7 +138,7 @@ func (t *Tokens) accountOf(ctx context.Context, v *verifiedToken, create bool) (
 	if _, err := t.env.Engine.Account(t.env.Context, a); err == nil {
 		return a, nil
 	}
-	a, err := t.env.Engine.Catalog().AccountOfOrg(ctx, v.Org, create)
+	a, err := t.env.Engine.Catalog().AccountOfOrgName(ctx, v.Org, create)
 	if err == nil && a == engine.OperatorAccount {
 		err = fanout.ErrNotFound // see authenticate
 	}

@@ -98,11 +98,11 @@ func (s *Service) managementListener(a account.ID) (owner account.ID, app *catal
 	if owner == a {
 		return 0, nil, fanout.ErrNotFound
 	}
-	org, err := s.catalog.OrgOf(ctx, a)
+	org, err := s.catalog.OrgName(ctx, a)
 	if err != nil {
 		return 0, nil, err
 	}
-	app, err = catalog.ViewOf(s.catalog, owner, fanout.OrgPrefix.Format(org))
+	app, err = catalog.ViewOf(s.catalog, owner, org)
 	return owner, app, err
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/orgid"
 	"github.com/harepost/harepost/internal/svixtoken"
 )
 
@@ -36,11 +37,11 @@ func (c *tokenCmd) Help() string {
 
 // Run prints only the token, so that scripts can capture it.
 func (c *tokenCmd) Run(sh *terminal.Shell) error {
-	org := fanout.DefaultOrg
+	org := fanout.OrgPrefix.Format(fanout.DefaultOrg)
 	if c.Org != nil {
-		var ok bool
-		if org, ok = fanout.OrgPrefix.Parse(*c.Org); !ok {
-			return exit.Usagef("%q is not an organization id like %s", *c.Org, fanout.OrgPrefix.Format(fanout.DefaultOrg))
+		org = *c.Org
+		if _, ok := orgid.Parse(org); !ok {
+			return exit.Usagef("%q is not %s", org, orgid.Rule)
 		}
 		if c.AccountID != "" {
 			return exit.Usagef("give an organization id or --account-id, not both")
@@ -66,7 +67,7 @@ func (c *tokenCmd) Run(sh *terminal.Shell) error {
 	return nil
 }
 
-func (c *tokenCmd) sign(secret string, org fanout.ID) (token client.SvixToken, err error) {
+func (c *tokenCmd) sign(secret string, org string) (token client.SvixToken, err error) {
 	key, err := svixtoken.NewKey(c.Algorithm, []byte(secret))
 	if err != nil {
 		return token, exit.Usagef("the JWT secret does not suit --svix-jwt-algorithm %s: %w", c.Algorithm, err)
@@ -75,12 +76,12 @@ func (c *tokenCmd) sign(secret string, org fanout.ID) (token client.SvixToken, e
 		return token, exit.Usagef("the JWT key is a public key, which cannot sign: give the private key")
 	}
 	now := time.Now()
-	token.OrgID = fanout.OrgPrefix.Format(org)
+	token.OrgID = org
 	token.Token, err = key.Sign(svixtoken.OrgClaims(org, now), now)
 	return token, err
 }
 
-func (c *tokenCmd) request(ctx context.Context, org fanout.ID) (token client.SvixToken, err error) {
+func (c *tokenCmd) request(ctx context.Context, org string) (token client.SvixToken, err error) {
 	if c.AccountID == "" && c.AdminToken == "" && c.AdminTokenFile == "" {
 		return token, exit.Usagef("set HAREPOST_ADMIN_TOKEN to ask the server for a token, or HAREPOST_SVIX_JWT_SECRET to sign one here; an API key also works as a token")
 	}
@@ -90,7 +91,7 @@ func (c *tokenCmd) request(ctx context.Context, org fanout.ID) (token client.Svi
 	}
 	owner := client.SvixOwner{AccountID: string(c.AccountID)}
 	if c.AccountID == "" {
-		owner.OrgID = fanout.OrgPrefix.Format(org)
+		owner.OrgID = org
 	}
 	if token, err = api.CreateSvixToken(ctx, owner); err != nil {
 		return token, c.Explain(err)
