@@ -27,7 +27,7 @@ func TestApplicationValidation(t *testing.T) {
 		s.do("POST", "/api/v1/app", key, body).wantInvalid(location)
 		s.do("PATCH", "/api/v1/app/shop", key, body).wantInvalid(location)
 	}
-	s.do("GET", "/api/v1/app?limit=0", key, "").wantInvalid("query.limit")
+	s.do("GET", "/api/v1/app?limit=251", key, "").wantInvalid("query.limit")
 	s.do("GET", "/api/v1/app?order=up", key, "").wantCode(400, "generic_error", "order")
 	s.do("PATCH", "/api/v1/app/shop", key, `{"throttleRate":2,"rateLimit":3}`).wantParts(200, `"rateLimit":2`, `"name":"Shop"`)
 	s.do("PATCH", "/api/v1/app/shop", key, `{"throttleRate":null,"rateLimit":3}`).wantParts(200, `"throttleRate":3`)
@@ -95,7 +95,7 @@ func TestSchemasAreCheckedWithoutLoadingReferences(t *testing.T) {
 		set(schema).wantInvalid("body.schemas.1")
 	}
 	set(`{"allOf":[1`+strings.Repeat(",1", 10_000)+`]}`).wantParts(422, "/allOf/0 must be a schema")
-	set(strings.Repeat(`{"not":`, 64) + "true" + strings.Repeat("}", 64)).wantInvalid("body.schemas")
+	set(strings.Repeat(`{"not":`, 128) + "true" + strings.Repeat("}", 128)).wantInvalid("body.schemas")
 	if len(r.got) > 0 {
 		t.Error("the server requested a schema's URL")
 	}

@@ -60,7 +60,7 @@ func TestMessageValidationNamesField(t *testing.T) {
 	for _, c := range []struct{ field, value string }{
 		{"eventType", `null`}, {"eventType", `"a b"`}, {"eventId", `"msg_1"`}, {"eventId", `""`},
 		{"payload", `null`}, {"payload", `[]`}, {"payload", `"{}"`}, {"transformationsParams", `1`},
-		{"channels", `[]`}, {"channels", `["a","b","c","d","e","f"]`}, {"application", `"shop"`},
+		{"channels", `[]`}, {"channels", `["a","b","c","d","e","f","g","h","i","j","k"]`}, {"application", `"shop"`},
 		{"payloadRetentionPeriod", `4`}, {"payloadRetentionPeriod", `91`},
 	} {
 		s.do("POST", shopPath+"/msg", s.key, `{"eventType":"paid","payload":{},"`+c.field+`":`+c.value+`}`).wantInvalid("body." + c.field)
@@ -69,7 +69,7 @@ func TestMessageValidationNamesField(t *testing.T) {
 	s.do("GET", shopPath+"/msg", s.key, "").wantParts(200, `"data":[]`)
 
 	for query, status := range map[string]int{
-		"status=4": 400, "status_code_class=404": 400, "before=today": 400, "with_content=2": 400,
+		"status=5": 400, "status_code_class=404": 400, "before=today": 400, "with_content=2": 400,
 		"channel=a+b": 422, "event_types[0]=a,,b": 422, "iterator=ep_371bd409BBnY7ILwr4csxLstxKj": 422,
 		"status=0&status_code_class=0&event_types=&tag=1&expanded_statuses=true": 200,
 	} {

@@ -39,7 +39,7 @@ func svixOperations(t testing.TB) (all []svixOperation) {
 func TestSvixOpenAPIIsComplete(t *testing.T) {
 	t.Parallel()
 	for _, gap := range checkerOf(t, "/api/v1/").Gaps(byPlace(map[string][]string{
-		"limited by the request size":   {"parameters.IdempotencyKey", "parameters.IfNoneMatch", "headers.AllowHeaders", "Transformations.rawPayload", "Transformations.headers"},
+		"limited by the request size":   {"parameters.IdempotencyKey", "parameters.IfNoneMatch", "headers.AllowHeaders", "Transformations.rawPayload", "Transformations.headers", "EventTypeContent.groupName"},
 		"limited by its size as JSON":   {"Metadata", "Metadata{}", "Schemas", "PortalAccessIn.featureFlags"},
 		"measured":                      {"Count", "TaskData.messagesMatched", "Attempt.responseDurationMs"},
 		"human-readable text":           {"Error.detail", "Unread", "Unread{}", "Violation.msg", "TaskData.error"},
@@ -145,7 +145,7 @@ func (sc *svixScene) visit(r *tour) {
 		try(own, renamed())
 		try(own, op.example())
 		try(own, op.example())
-		try(own+"?limit=0", "{")
+		try(own+"?limit=251", "{")
 	}
 }
 
@@ -265,7 +265,7 @@ func (sc *svixScene) probeParameter(op svixOperation, target string, p *openapi3
 	if p.Name == "iterator" || p.Name == "endpoint_id" { // these must name something
 		valid = nil
 	}
-	for i, value := range slices.Concat(valid, invalid, []any{"not+valid"}) {
+	for i, value := range slices.Concat(valid, invalid, []any{"not!valid"}) {
 		query := url.Values{p.Name: strings.Fields(strings.Trim(fmt.Sprint(value), "[]"))}
 		if a := sc.do(op.method, target+"?"+query.Encode(), sc.key, op.example()); a.want2xx() != (i < len(valid)) {
 			sc.t.Errorf("%s with %.100s: %d %.200s", op.name, query, a.status, a.body)

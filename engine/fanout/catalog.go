@@ -88,6 +88,25 @@ type EventType struct {
 	Deprecated  bool
 	CreatedAt   time.Time
 	UpdatedAt   time.Time
+
+	MoreFeatureFlags []string // each shows the type as FeatureFlag does, which must be set too
+	GroupName        string   // optional; its heading in the portal's catalog
+}
+
+// FeatureFlags returns all flags that show the type, or nil if it needs none.
+func (t *EventType) FeatureFlags() []string {
+	if t.FeatureFlag == "" {
+		return nil
+	}
+	return append([]string{t.FeatureFlag}, t.MoreFeatureFlags...)
+}
+
+// SetFeatureFlags reverses FeatureFlags.
+func (t *EventType) SetFeatureFlags(flags []string) {
+	t.FeatureFlag, t.MoreFeatureFlags = "", nil
+	if len(flags) > 0 {
+		t.FeatureFlag, t.MoreFeatureFlags = flags[0], append([]string(nil), flags[1:]...)
+	}
 }
 
 // A Reply is the response to an idempotent request that creates a T. It is stored in the same log

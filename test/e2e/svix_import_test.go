@@ -221,12 +221,13 @@ func TestSvixImportContinuesAfterProblemsWithSingleObjects(t *testing.T) {
 		return true
 	}), "token")
 	r.run(exitOK, "apps", "create", "Taken", "--uid", "shop-0")
-	const problems = " feature_flags refused refused unreadable unreadable unreadable refused transformation disabled"
+	const problems = " refused refused unreadable unreadable unreadable refused transformation disabled"
 	r.check(exitFailed, "{3 0 4}"+problems, "--retries", "0", "--dry-run")
 	r.omits("shop-5", "apps", "list")
 	r.check(exitFailed, "{3 0 4}"+problems, "--retries", "0")
 	r.check(exitFailed, "{0 3 4}"+problems, "--retries", "0")
 	r.prints("disabled", exitOK, "endpoints", "list", "shop-5")
+	r.prints("a,b", exitOK, "event-types", "get", "paid")
 }
 
 // cloudRoutes makes a mock respond to paths that end in a key with its value: JSON, or a status.

@@ -1,6 +1,7 @@
 package svix
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/valyala/fasthttp"
@@ -46,13 +47,22 @@ func readEventType(in *rest.Object) fanout.EventType {
 		Archived:    in.Field("archived").Bool(),
 		Deprecated:  in.Field("deprecated").Bool(),
 		FeatureFlag: in.Field("featureFlag").Name(),
+		GroupName:   readGroupName(in.Field("groupName")),
 		Schemas:     readSchemas(in.Field("schemas")),
 	}
 	// Newer libraries send a list. Ignoring it would show the type to every customer.
-	if flags := in.Field("featureFlags").Names(0, 1); len(flags) > 0 {
-		t.FeatureFlag = flags[0]
+	if flags := in.Field("featureFlags").Names(0, rest.MaxFeatureFlags); len(flags) > 0 {
+		t.SetFeatureFlags(flags)
 	}
 	return t
+}
+
+// readGroupName ignores an invalid name, as Svix's open source server ignores every name.
+func readGroupName(f rest.Field) string {
+	if name := f.AnyText(); rest.IsGroupName(name) {
+		return name
+	}
+	return ""
 }
 
 func createEventType(c *rest.Call) error {
@@ -60,7 +70,7 @@ func createEventType(c *rest.Call) error {
 	given := readEventType(in)
 	given.Name = in.Field("name").Required().Name()
 	in.Field("description").Required()
-	if err := c.Err(); err != nil {
+	if err := cmp.Or(c.Err(), refuseOpenAPI(nil, given.Schemas)); err != nil {
 		return err
 	}
 	t, err := c.Engine.Catalog().CreateEventType(c.Context, c.Account, given)
@@ -75,6 +85,9 @@ func createEventType(c *rest.Call) error {
 
 func getEventType(c *rest.Call) error {
 	t, err := c.EventType(c.PathValue("name"))
+	if err == nil {
+		err = c.ReserveResponse(len(t.Schemas))
+	}
 	if err != nil {
 		return err
 	}
@@ -105,6 +118,8 @@ func patchEventType(c *rest.Call) error {
 		rest.Patch(in, &t.Archived, given.Archived, "archived")
 		rest.Patch(in, &t.Deprecated, given.Deprecated, "deprecated")
 		rest.Patch(in, &t.FeatureFlag, given.FeatureFlag, "featureFlag", "featureFlags")
+		rest.Patch(in, &t.MoreFeatureFlags, given.MoreFeatureFlags, "featureFlag", "featureFlags")
+		rest.Patch(in, &t.GroupName, given.GroupName, "groupName")
 		rest.Patch(in, &t.Schemas, given.Schemas, "schemas")
 	})
 }
@@ -115,8 +130,9 @@ func updateEventType(c *rest.Call, upsert bool, change func(*fanout.EventType)) 
 		return err
 	}
 	t, created, err := c.Engine.Catalog().UpdateEventType(c.Context, c.Account, c.PathValue("name"), upsert, func(t *fanout.EventType) error {
+		stored := t.Schemas
 		change(t)
-		return nil
+		return refuseOpenAPI(stored, t.Schemas)
 	})
 	if err != nil {
 		return err
@@ -140,6 +156,7 @@ type eventTypeJSON struct {
 	Schemas      jsonenc.Raw `json:"schemas"`
 	FeatureFlag  *string     `json:"featureFlag"`
 	FeatureFlags *[]string   `json:"featureFlags"`
+	GroupName    *string     `json:"groupName"`
 	CreatedAt    rest.Time   `json:"createdAt"`
 	UpdatedAt    rest.Time   `json:"updatedAt"`
 }
@@ -147,7 +164,7 @@ type eventTypeJSON struct {
 func showEventType(t *fanout.EventType) eventTypeJSON {
 	return eventTypeJSON{
 		Name: t.Name, Description: t.Description, Archived: t.Archived, Deprecated: t.Deprecated, Schemas: t.Schemas,
-		FeatureFlag: jsonenc.OrNull(t.FeatureFlag), FeatureFlags: jsonenc.If(t.FeatureFlag != "", []string{t.FeatureFlag}),
-		CreatedAt: rest.Time(t.CreatedAt), UpdatedAt: rest.Time(t.UpdatedAt),
+		FeatureFlag: jsonenc.OrNull(t.FeatureFlag), FeatureFlags: jsonenc.If(t.FeatureFlag != "", t.FeatureFlags()),
+		GroupName: jsonenc.OrNull(t.GroupName), CreatedAt: rest.Time(t.CreatedAt), UpdatedAt: rest.Time(t.UpdatedAt),
 	}
 }

@@ -90,7 +90,7 @@ func parseTarget(raw string, rules *Rules) (engine.Target, error) {
 		return engine.Target{}, err
 	}
 	if scheme == "http" && !rules.AllowHTTP && !rules.Trusted && !isLoopback {
-		return engine.Target{}, errOnlyHTTPS
+		return engine.Target{}, ErrOnlyHTTPS
 	}
 	return t, nil
 }
@@ -238,12 +238,13 @@ func isURIByte(c byte) bool {
 func ParseOperator(raw string, allowHTTP bool, maxChars int) (engine.Target, error) {
 	t, err := parseTarget(raw, &Rules{Trusted: true, MaxChars: maxChars})
 	if err == nil && t.Scheme == "http" && !allowHTTP && !isLoopbackHost(t.Host) {
-		return engine.Target{}, errOnlyHTTPS
+		return engine.Target{}, ErrOnlyHTTPS
 	}
 	return t, err
 }
 
-var errOnlyHTTPS = errors.New("only https targets are allowed")
+// ErrOnlyHTTPS is the error for an http URL where the rules forbid one.
+var ErrOnlyHTTPS = errors.New("only https targets are allowed")
 
 func isLoopbackHost(host string) bool {
 	a, err := netip.ParseAddr(host)

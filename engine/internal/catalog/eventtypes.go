@@ -9,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/record"
 )
 
@@ -62,14 +63,29 @@ func (s eventTypes) UpdateEventType(ctx context.Context, a account.ID, name stri
 		if err := checkPathName("name", name); err != nil && createdAt.IsZero() {
 			return err
 		}
-		err := change(t)
+		if err := change(t); err != nil {
+			return err
+		}
 		t.Name, t.CreatedAt, t.UpdatedAt = name, cmp.Or(t.CreatedAt, createdAt, now), now
-		return err
+		return s.dropUnreadableGroup(t)
 	})
 	if errors.Is(err, fanout.ErrLimit) {
 		err = fmt.Errorf("%w, with expunge=true, since archived ones count", err)
 	}
 	return t, created, err
+}
+
+// dropUnreadableGroup clears the group of t while a node could not read it. Release 0.2.0 ignores
+// the field, so a request that it accepts must not fail during an upgrade.
+func (s eventTypes) dropUnreadableGroup(t *fanout.EventType) error {
+	if t.GroupName == "" {
+		return nil
+	}
+	usable, err := s.core.TryProtocol(protocol.Views)
+	if !usable {
+		t.GroupName = ""
+	}
+	return err
 }
 
 // DeleteEventType archives an event type, or with expunge deletes it. Endpoints keep its name.

@@ -58,7 +58,9 @@ func TestEveryFieldRoundTrips(t *testing.T) {
 	endpoint.DisabledReason = fanout.DisabledFailing
 	deleted := endpoint
 	deleted.Deleted = true
-	for _, sample := range []any{app, deleted, sampleType} {
+	grouped := sampleType
+	grouped.MoreFeatureFlags, grouped.GroupName = []string{"a", "b"}, "orders"
+	for _, sample := range []any{app, deleted, grouped} {
 		for field, value := range reflect.ValueOf(sample).Fields() {
 			if value.IsZero() {
 				t.Errorf("%T.%s is not in the sample: encode it and add it", sample, field.Name)
@@ -72,6 +74,7 @@ func TestEveryFieldRoundTrips(t *testing.T) {
 	roundTrip(t, Endpoint, fanout.Endpoint{})
 	roundTrip(t, DeletedEndpoint, deletedEndpoint())
 	roundTrip(t, EventType, sampleType)
+	roundTrip(t, EventType, grouped)
 }
 
 // records are the records of one account.

@@ -11,10 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 )
 
-const (
-	maxEventTypes = 1024
-	maxChannels   = 10
-)
+const maxEventTypes = 1024
 
 // settings are the fields that a create, a replace and a patch have in common.
 type settings struct {
@@ -40,7 +37,7 @@ func readSettings(c *rest.Call, in *rest.Object, partial bool) *settings {
 		UID:         in.Field("uid").UID(fanout.EndpointPrefix),
 		Description: in.Field("description").Text(),
 		EventTypes:  in.Field("eventTypes", "filterTypes").Names(minEventTypes, maxEventTypes),
-		Channels:    in.Field("channels").Names(1, maxChannels),
+		Channels:    in.Field("channels").Channels(),
 		Rate:        in.Field("throttleRate", "rateLimit").Rate(),
 		Version:     cmp.Or(in.Field("version").Int(1, math.MaxUint16), 1),
 		Metadata:    in.Field("metadata").Metadata(),

@@ -22,16 +22,27 @@ func readURL(c *rest.Call, f rest.Field) (t engine.Target, userInfo string) {
 	}
 	t, userInfo, err := parseURL(f.AnyText(), c.TrustedTargets)
 	switch {
+	// Programs search a 422 for two phrases of Svix's server, which stand in these messages.
+	case err != nil && !hasWebScheme(f.AnyText()):
+		f.Fail("is not a valid endpoint URL: " + err.Error() + "; its scheme must be http or https")
 	case err != nil:
 		f.Fail("is not a valid endpoint URL: " + err.Error())
 	case c.HTTPSOnly && t.Scheme != "https":
-		f.Fail("must begin with https:// (the server's --svix-https-only)")
+		f.Fail("must begin with https:// (endpoint_https_only, the server's --svix-https-only)")
 	case !c.Engine.Trusted(c.Account):
-		if _, err := c.Targets.Parse(t.URL); err != nil {
+		if _, err := c.Targets.Parse(t.URL); errors.Is(err, targeturl.ErrOnlyHTTPS) {
+			f.Fail("needs a trusted account: " + err.Error() + " (endpoint_https_only)")
+		} else if err != nil {
 			f.Fail("needs a trusted account: " + err.Error())
 		}
 	}
 	return t, userInfo
+}
+
+// hasWebScheme reports whether text begins as an http or https URL.
+func hasWebScheme(text string) bool {
+	scheme, _, found := strings.Cut(strings.ToLower(strings.TrimSpace(text)), ":")
+	return found && (scheme == "http" || scheme == "https")
 }
 
 // parseURL returns a URL in normal form, and separately its user name and password.

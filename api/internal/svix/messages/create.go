@@ -13,7 +13,6 @@ import (
 )
 
 const (
-	maxChannels      = 5
 	minRetentionDays = 5
 	maxRetentionDays = 90 // also the default
 
@@ -90,7 +89,7 @@ func readMessage(in *rest.Object) (fanout.Message, time.Duration) {
 	m := fanout.Message{
 		EventType: eventType.InPath(eventType.Name()),
 		EventID:   eventID.InPath(eventID.UID(fanout.MessagePrefix)),
-		Channels:  in.Field("channels").Names(1, maxChannels),
+		Channels:  in.Field("channels").Channels(),
 		Payload:   in.Field("payload", "data").Required().RawObject(),
 	}
 	readParams(in.Field("transformationsParams"), &m)

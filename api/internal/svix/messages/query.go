@@ -38,8 +38,8 @@ func readFilter(c *rest.Call) (fanout.Filter, content) {
 	if !f.After.IsZero() && f.Before.IsZero() && c.Query("iterator") == "" {
 		c.Backward = true // the list starts with its oldest page
 	}
-	if f.Channel != "" && !rest.IsName(f.Channel) {
-		c.InvalidQuery("channel", rest.NameRule)
+	if f.Channel != "" && !rest.IsChannel(f.Channel) {
+		c.InvalidQuery("channel", rest.ChannelRule)
 	}
 	return f, shown
 }
@@ -53,7 +53,7 @@ func readAttemptFilter(c *rest.Call) (fanout.Filter, content) {
 }
 
 func readStatus(c *rest.Call) *fanout.Status {
-	return readChoice(c, "status", fanout.Success, fanout.Pending, fanout.Fail, fanout.Sending)
+	return readChoice(c, "status", fanout.Success, fanout.Pending, fanout.Fail, fanout.Sending, rest.Canceled)
 }
 
 // readChoice reads a parameter that must be one of a few numbers. It returns nil if it is absent.

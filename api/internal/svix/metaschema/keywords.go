@@ -40,12 +40,14 @@ func init() {
 	add(2019, newest, objectOf(names), "dependentRequired")
 	add(oldest, newest, either[[]any](filled(distinct(listOf(typeName))), typeName), "type")
 	add(oldest, 7, filled(distinct(listOf(anything))), "enum")
-	add(2019, newest, listOf(anything), "enum")
+	add(lenient, newest, listOf(anything), "enum")
 	add(7, newest, listOf(anything), "examples")
 
 	add(oldest, newest, positive, "multipleOf")
 	add(oldest, newest, number, "maximum minimum")
-	add(6, newest, number, "exclusiveMaximum exclusiveMinimum")
+	add(6, 7, number, "exclusiveMaximum exclusiveMinimum")
+	add(lenient, lenient, either[bool](boolean, number), "exclusiveMaximum exclusiveMinimum")
+	add(2019, newest, number, "exclusiveMaximum exclusiveMinimum")
 	for name, needs := range map[string]string{"exclusiveMaximum": "maximum", "exclusiveMinimum": "minimum"} {
 		keywords[name] = append(keywords[name], keyword{oldest, 4, boolean, needs})
 	}
@@ -64,6 +66,7 @@ func init() {
 	add(oldest, 4, text, "id $ref")
 	add(oldest, 7, uri, "$schema")
 	add(6, 7, uriReference, "$id $ref")
-	add(2019, newest, text, "$schema $id $ref $anchor $recursiveRef")
+	add(lenient, newest, text, "$schema $id $ref")
+	add(2019, newest, text, "$anchor $recursiveRef")
 	add(2020, newest, text, "$dynamicRef $dynamicAnchor $recursiveAnchor")
 }

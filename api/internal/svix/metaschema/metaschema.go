@@ -1,4 +1,4 @@
-// Package metaschema checks that a JSON Schema is valid by the metaschema of its draft.
+// Package metaschema checks that a JSON Schema is valid by the metaschema of a draft.
 //
 // It visits each value once and stops at the first error. A general validator, such as the one that
 // the tests compare it with, keeps an error for every alternative that it has tried: hundreds of
@@ -16,19 +16,29 @@ import (
 	"strings"
 )
 
+// Limits on the schemas of one event type, as in Svix's server. They bound the time for a check.
+const (
+	MaxBytes = 2 << 20
+	MaxDepth = 128
+)
+
 // A draft is the number or the year of a version of JSON Schema.
 type draft int
 
 const (
 	oldest draft = 4
 	newest draft = 2020
+
+	// lenient is draft 7 with what other dialects allow for its keywords, such as the boolean
+	// exclusiveMinimum of OpenAPI 3.0.
+	lenient draft = 8
 )
 
 // drafts maps the part of "$schema" that names a draft to that draft.
 var drafts = map[string]draft{"draft-04": 4, "draft-06": 6, "draft-07": 7, "2019-09": 2019, "2020-12": 2020}
 
-// Check returns an error, with the place and the rule, unless raw is a valid schema. The default is
-// draft 7. The caller must bound raw's depth.
+// Check returns an error, with the place and the rule, unless raw is a valid schema: by draft 7,
+// as which Svix reads every schema, or by the draft that it declares. The caller must bound its depth.
 func Check(raw []byte) error {
 	var value any // with float64: exact arithmetic on a number such as 1e999999 would be slow
 	if err := json.Unmarshal(raw, &value); err != nil {
@@ -36,13 +46,12 @@ func Check(raw []byte) error {
 	}
 	object, _ := value.(map[string]any)
 	declared, _ := object["$schema"].(string)
-	d := draft(7)
-	for name, named := range drafts {
-		if strings.HasSuffix(strings.TrimSuffix(declared, "#"), "/"+name+"/schema") {
-			d = named
+	f := schema(lenient, value)
+	for name, d := range drafts {
+		if f != nil && strings.HasSuffix(strings.TrimSuffix(declared, "#"), "/"+name+"/schema") && schema(d, value) == nil {
+			return nil
 		}
 	}
-	f := schema(d, value)
 	if f == nil {
 		return nil
 	}

@@ -40,8 +40,9 @@ func TestCheckAgreesWithTheMetaschemas(t *testing.T) {
 	values := strings.Fields(`null true false 0 1 -1 1.5 2.0 "" "string" "a\\b" "%zz" "#/a" "urn:a" "(?!x" [] [1] [1,1.0] [true] [{}] [{},1]
 		["a"] ["a","a"] ["null","string"] ["null","null"] [{"a":1,"b":2},{"b":2,"a":1}] {} {"a":1} {"a":true} {"a":{}} {"a":[]} {"a":["b"]}
 		{"a":["b","b"]} {"type":1} {"a":{"type":1}} [{"type":1}] {"urn:a":true}`)
-	for _, url := range metaschemaURLs {
-		reference := c.MustCompile(url)
+	seventh := c.MustCompile(metaschemaURLs[2])
+	for i, url := range metaschemaURLs {
+		reference, d := c.MustCompile(url), []draft{4, 6, 7, 2019, 2020}[i]
 		for _, name := range slices.Sorted(maps.Keys(names)) {
 			for _, value := range values {
 				raw := fmt.Sprintf(`{"$schema":%q,"minimum":0,"not":{%q:%s}}`, url, name, value)
@@ -52,8 +53,14 @@ func TestCheckAgreesWithTheMetaschemas(t *testing.T) {
 				if err := json.Unmarshal([]byte(raw), &parsed); err != nil {
 					t.Fatal(err)
 				}
-				if got, want := Check([]byte(raw)), reference.Validate(parsed); (got == nil) != (want == nil) {
+				want := reference.Validate(parsed)
+				if got := schema(d, parsed); (got == nil) != (want == nil) {
 					t.Errorf("%s: got %v, want %v", raw, got, want)
+				}
+				valid := want == nil || seventh.Validate(parsed) == nil
+				relaxed := slices.Contains(strings.Fields("$schema $id $ref enum exclusiveMaximum exclusiveMinimum"), name)
+				if err := Check([]byte(raw)); valid && err != nil || !valid && !relaxed && err == nil {
+					t.Errorf("%s: Check returns %v, want valid: %t", raw, err, valid)
 				}
 			}
 		}
@@ -62,7 +69,8 @@ func TestCheckAgreesWithTheMetaschemas(t *testing.T) {
 
 func TestErrorNamesThePlaceAndTheRule(t *testing.T) {
 	for raw, want := range map[string]string{
-		`1`: "it must be a schema, which is an object or a boolean",
+		`1`:                        "it must be a schema, which is an object or a boolean",
+		`{"exclusiveMinimum":"1"}`: "/exclusiveMinimum must be a number",
 		`{"properties":{"b":1,"a":{"required":["x","x"]}}}`:              "/properties/a/required/1 must not repeat an earlier item",
 		`{"properties":{"` + strings.Repeat("é", 500) + `":{"enum":1}}}`: "…" + strings.Repeat("é", 47) + "/enum must be a list",
 	} {

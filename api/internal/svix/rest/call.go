@@ -36,6 +36,7 @@ type Call struct {
 	// Backward means that the client continues the list with prevIterator; see WritePage.
 	Backward bool
 
+	emptyPage  bool   // the request has limit=0
 	failure    *Error // takes precedence over violations
 	violations []Violation
 }
@@ -62,7 +63,9 @@ func (c *Call) addViolation(kind, message string, location ...string) {
 
 // Sees reports whether the caller may know of an event type.
 func (c *Call) Sees(t *fanout.EventType) bool {
-	return !c.ByCustomer() || t.FeatureFlag == "" || slices.Contains(c.FeatureFlags, t.FeatureFlag)
+	return !c.ByCustomer() || t.FeatureFlag == "" || slices.ContainsFunc(t.FeatureFlags(), func(flag string) bool {
+		return slices.Contains(c.FeatureFlags, flag)
+	})
 }
 
 // EventType returns an event type. It returns ErrNotFound alike for a missing type and for one that

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
@@ -19,9 +20,16 @@ const (
 	maxNameChars     = 256
 	maxTextBytes     = 64 << 10
 	maxMetadataBytes = 4096
+	maxChannels      = 10
+
+	// MaxFeatureFlags limits the feature flags of an event type.
+	MaxFeatureFlags = 100
 
 	// NameRule is the message for a text that IsName rejects.
 	NameRule = "must be 1 to 256 letters, digits, '-', '_' or '.'"
+	// ChannelRule is the message for a text that IsChannel rejects.
+	ChannelRule = "must be 1 to 256 letters, digits, '-', '_', '.', ':' or '+'"
+
 	timeRule = "must be an RFC 3339 time such as 2026-01-31T12:00:00Z"
 )
 
@@ -89,18 +97,36 @@ func (f Field) text() (string, bool) {
 // Text reads a string for people, such as a description.
 func (f Field) Text() string {
 	text := f.AnyText()
-	if len(text) > maxTextBytes {
-		f.Fail(fmt.Sprintf("has %d bytes; the limit is %d", len(text), maxTextBytes))
-	} else if strings.ContainsFunc(text, func(r rune) bool { return r <= 8 }) {
-		f.Fail("must not contain the control characters U+0000 to U+0008")
+	if fault := TextFault(text); fault != "" {
+		f.Fail(fault)
 	}
 	return text
 }
 
-// IsName reports whether text is valid as a uid, event type, channel or feature flag.
-func IsName(text string) bool {
+// TextFault returns the message for a text that Text rejects, or "".
+func TextFault(text string) string {
+	if len(text) > maxTextBytes {
+		return fmt.Sprintf("has %d bytes; the limit is %d", len(text), maxTextBytes)
+	} else if strings.ContainsFunc(text, func(r rune) bool { return r <= 8 }) {
+		return "must not contain the control characters U+0000 to U+0008"
+	}
+	return ""
+}
+
+// IsName reports whether text is valid as a uid, event type or feature flag.
+func IsName(text string) bool { return isWord(text, "-_.") }
+
+// IsChannel reports whether text is valid as a channel.
+func IsChannel(text string) bool { return isWord(text, "-_.:+") }
+
+// IsGroupName reports whether text is valid as an event type's group.
+func IsGroupName(text string) bool {
+	return len(text) <= maxNameChars && !strings.ContainsFunc(text, unicode.IsControl)
+}
+
+func isWord(text, punctuation string) bool {
 	return text != "" && len(text) <= maxNameChars && !strings.ContainsFunc(text, func(r rune) bool {
-		return !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '-' || r == '_' || r == '.')
+		return !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || strings.ContainsRune(punctuation, r))
 	})
 }
 
@@ -112,6 +138,18 @@ func (f Field) Name() string {
 	}
 	return text
 }
+
+// Channel reads a string that satisfies IsChannel.
+func (f Field) Channel() string {
+	text, ok := f.text()
+	if ok && !IsChannel(text) {
+		f.Fail(ChannelRule)
+	}
+	return text
+}
+
+// Channels reads the channels of an endpoint or a message.
+func (f Field) Channels() []string { return f.Set(1, maxChannels, Field.Channel) }
 
 // InPath returns name, the field's value, and records an error if it cannot stand in a path. The
 // catalog checks the names of its objects itself, because they may keep a stored one.

@@ -16,6 +16,10 @@ const (
 	maxLimit     = 250
 )
 
+// Canceled is a status of Svix's cloud. As a filter it selects nothing, because a canceled message
+// counts as failed.
+const Canceled = fanout.Sending + 1
+
 // Cursor reads the parameters limit and iterator of a list that is sorted by id.
 func (c *Call) Cursor(p fanout.Prefix, descending bool) fanout.Cursor[fanout.ID] {
 	return readCursor(c, p.Parse, descending)
@@ -33,9 +37,11 @@ func (c *Call) NameCursor() fanout.Cursor[string] {
 }
 
 func readCursor[K comparable](c *Call, parse func(string) (K, bool), descending bool) fanout.Cursor[K] {
-	const limitRule = "must be an integer from 1 to 250"
+	const limitRule = "must be an integer from 0 to 250"
 	q := paging.Query[K]{Limit: defaultLimit, MaxLimit: maxLimit, ParseCursor: parse}
-	if text := c.Query("limit"); text != "" {
+	if text := c.Query("limit"); text == "0" {
+		q.Limit, c.emptyPage = 1, true // one item shows whether the list is done
+	} else if text != "" {
 		if err := q.SetLimit(text); errors.Is(err, paging.ErrRange) {
 			c.InvalidQuery("limit", limitRule)
 		} else if err != nil {
@@ -74,6 +80,9 @@ type pageJSON struct {
 
 // WritePage responds with one page of a list. key returns the id or name that it is sorted by.
 func WritePage[T, V any](c *Call, found fanout.Page[T], key func(*T) string, view func(*T) V) error {
+	if c.emptyPage {
+		found.Items, found.Done = nil, found.Done && len(found.Items) == 0
+	}
 	page := paging.Fill(found.Items, c.Backward, view)
 	v := pageJSON{Data: page.Data, Done: found.Done && !page.Cut}
 	if page.Last != nil {

@@ -40,13 +40,13 @@ func replayMissing(c *rest.Call) error { return start(c, readPeriod(c.Body(), fa
 func bulkReplay(c *rest.Call) error {
 	in := c.Body()
 	sel := readPeriod(in, fanout.Attempted)
-	sel.Channel = in.Field("channel").Name()
+	sel.Channel = in.Field("channel").Channel()
 	types := in.Field("eventTypes")
 	if sel.EventTypes = types.Names(0, maxEventTypes); len(strings.Join(sel.EventTypes, "")) > maxEventTypeBytes {
 		types.Fail(fmt.Sprintf("must have at most %d characters in all", maxEventTypeBytes))
 	}
 	if status := in.Field("status"); status.Given() {
-		sel.Status = new(fanout.Status(status.Int(int(fanout.Success), int(fanout.Sending))))
+		sel.Status = new(fanout.Status(status.Int(int(fanout.Success), int(rest.Canceled))))
 	}
 	if class := in.Field("statusCodeClass"); class.Given() {
 		if sel.StatusClass = new(class.Int(0, 500)); *sel.StatusClass%100 != 0 {

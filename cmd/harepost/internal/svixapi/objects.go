@@ -66,7 +66,8 @@ type EventType struct {
 	Deprecated   bool                       `json:"deprecated"`
 	Schemas      map[string]json.RawMessage `json:"schemas,omitzero"` // by version
 	FeatureFlag  string                     `json:"featureFlag,omitempty"`
-	FeatureFlags []string                   `json:"featureFlags,omitempty"` // only in Svix's cloud
+	FeatureFlags []string                   `json:"featureFlags,omitempty"` // Svix's open source server lacks these two
+	GroupName    string                     `json:"groupName,omitempty"`
 }
 
 // A Message is an event of one application.

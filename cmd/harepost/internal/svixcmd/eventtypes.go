@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
@@ -35,7 +36,8 @@ type eventTypeFlags struct {
 	Description *string `name:"description" placeholder:"TEXT" help:"Description for your customers."`
 	Schema      *string `name:"schema" xor:"schema" placeholder:"JSON" help:"JSON Schema of the payload, stored as the only version, 1. @FILE reads a file and - reads standard input."`
 	Schemas     *string `name:"schemas" xor:"schema" placeholder:"JSON" help:"Like --schema, but an object from versions to schemas. {} removes all schemas."`
-	FeatureFlag *string `name:"feature-flag" placeholder:"FLAG" help:"Show the type only to customers whose token has this flag. An empty value removes it."`
+	FeatureFlag *string `name:"feature-flag" placeholder:"FLAG" help:"Show the type only to customers whose token has this flag, or one of several that are separated by commas. An empty value removes them."`
+	Group       *string `name:"group" placeholder:"NAME" help:"Its heading in the portal's catalog. An empty value removes it."`
 	Deprecated  *bool   `name:"deprecated" negatable:"" help:"Mark the type as deprecated."`
 }
 
@@ -43,7 +45,10 @@ func (e eventTypeFlags) fields(sh *terminal.Shell) (fields, error) {
 	f := fields{}
 	setField(f, "description", e.Description)
 	setField(f, "deprecated", e.Deprecated)
-	setOrClear(f, "featureFlag", e.FeatureFlag)
+	setOrClear(f, "groupName", e.Group)
+	if setOrClear(f, "featureFlags", e.FeatureFlag); f["featureFlags"] != nil {
+		f["featureFlags"] = strings.Split(strings.ReplaceAll(*e.FeatureFlag, ", ", ","), ",")
+	}
 	if e.Schema == nil {
 		return f, f.setObject(sh, "schemas", "--schemas", e.Schemas)
 	}
@@ -65,7 +70,8 @@ func eventTypeStatus(e svixapi.EventType) string {
 func printEventType(sh *terminal.Shell, e svixapi.EventType) {
 	printTitle(sh, e.Name, eventTypeStatus(e))
 	printField(sh, "description", e.Description)
-	printField(sh, "feature flag", e.FeatureFlag)
+	printField(sh, "feature flag", strings.Join(e.FeatureFlags, ","))
+	printField(sh, "group", e.GroupName)
 	for _, number := range slices.Sorted(maps.Keys(e.Schemas)) {
 		var schema bytes.Buffer
 		json.Compact(&schema, e.Schemas[number]) // valid, because it was decoded
@@ -87,7 +93,7 @@ func (c *eventTypesListCmd) Run(sh *terminal.Shell) error {
 		columns:  []string{"NAME", "STATUS", "FEATURE FLAG", "DESCRIPTION"},
 		optional: []string{"FEATURE FLAG"},
 		cells: func(p terminal.Painter, e svixapi.EventType) []terminal.Cell {
-			return []terminal.Cell{cell(e.Name), terminal.Painted(eventTypeStatus(e), p.Status), cell(e.FeatureFlag), cell(e.Description)}
+			return []terminal.Cell{cell(e.Name), terminal.Painted(eventTypeStatus(e), p.Status), cell(strings.Join(e.FeatureFlags, ",")), cell(e.Description)}
 		},
 	}.print(sh, c.apiFlags, c.listFlags)
 }

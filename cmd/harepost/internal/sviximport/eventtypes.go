@@ -1,13 +1,10 @@
 package sviximport
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
-	"strings"
 	"sync"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
@@ -40,14 +37,7 @@ func (im *importer) copyEventTypes(ctx context.Context) error {
 }
 
 func (im *importer) copyEventType(ctx context.Context, t svixapi.EventType, exists bool) error {
-	s, flags := Subject{EventType: t.Name}, t.FeatureFlags
-	if len(flags) > 0 {
-		t.FeatureFlag, t.FeatureFlags = cmp.Or(t.FeatureFlag, flags[0]), nil
-	}
-	if len(flags) > 1 {
-		im.report(s, featureFlags, fmt.Sprintf("only %s of the feature flags %s is kept", t.FeatureFlag, strings.Join(flags, ", ")),
-			"put that flag into the tokens of all customers who may see the type, and remove the others in the source")
-	}
+	s := Subject{EventType: t.Name}
 	if exists && !im.Overwrite {
 		im.count(s, Counts{Kept: 1})
 		return nil

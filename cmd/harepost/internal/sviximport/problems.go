@@ -34,7 +34,6 @@ const (
 	disabled       = "disabled"
 	notReplaced    = "not_replaced"
 	notInSource    = "not_in_source"
-	featureFlags   = "feature_flags"
 	refused        = "refused"
 	unreadable     = "unreadable"
 )

@@ -75,7 +75,7 @@ func TestCase11SendingFilterSelectsPlannedRetries(t *testing.T) {
 	ep, _, _, retrying := progressSetup(t)
 	ep.Read("/msg?status=3").Only().Has(`{"id":%q,"status":3,"statusText":"sending"}`, retrying.ID).Time("nextAttempt")
 	ep.Read("/msg?status=1").Lists()
-	ep.Get("/msg?status=4").Is(400)
+	ep.Get("/msg?status=5").Is(400)
 }
 
 func TestCase12SuccessAfterFailureIsNotSending(t *testing.T) {

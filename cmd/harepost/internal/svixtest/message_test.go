@@ -20,7 +20,7 @@ func TestCase61MessagesAreCreatedReadAndListed(t *testing.T) {
 	org.NewApp().Get("/msg/" + a.ID).NotFound()
 	for _, members := range []string{
 		`"other":1`, `"payload":[]`, `"payload":"text"`, `"payload":null`, `"payload":{},"channels":[]`,
-		`"payload":{},"channels":["a","b","c","d","e","f"]`, `"payload":{},"eventId":"msg_1"`,
+		`"payload":{},"channels":["a","b","c","d","e","f","g","h","i","j","k"]`, `"payload":{},"eventId":"msg_1"`,
 	} {
 		app.Post("/msg", `{"eventType":"a",%s}`, members).Invalid("body")
 	}

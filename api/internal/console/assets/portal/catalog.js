@@ -15,7 +15,7 @@ export function summaryOf({ description }) {
   return description.trim().split("\n")[0];
 }
 
-const groupOf = ({ name }) => name.match(/^([^.]+)\./)?.[1] ?? "Other events";
+const groupOf = ({ name, groupName }) => groupName ?? name.match(/^([^.]+)\./)?.[1] ?? "Other events";
 
 function groups(types) {
   if (types.length === 0) return empty("No event type matches", "Try another word.");
