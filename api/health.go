@@ -8,6 +8,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/native"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
@@ -33,7 +34,8 @@ func (h *health) healthz(c *web.Call) error {
 //
 // A server with a full disk or at its data limit is ready: it refuses sends, but serves reads and
 // the purges that free space. The response and a metric show whether it accepts sends. A follower
-// is ready if it knows the leader, has caught up and could take over.
+// is ready if it knows the leader, has caught up and could take over. An outage leaves a server
+// ready too, because it still accepts sends.
 func (h *health) readyz(c *web.Call) error {
 	refusal, err := h.check()
 	if err != nil {
@@ -44,11 +46,12 @@ func (h *health) readyz(c *web.Call) error {
 		node = new(showStanding(h.o.Cluster.Standing()))
 	}
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
-		Status         string        `json:"status"`
-		AcceptingSends bool          `json:"accepting_sends"`
-		Detail         string        `json:"detail,omitzero"`
-		Node           *standingJSON `json:"node,omitzero"`
-	}{"ready", refusal == "", refusal, node})
+		Status         string              `json:"status"`
+		AcceptingSends bool                `json:"accepting_sends"`
+		Detail         string              `json:"detail,omitzero"`
+		Outages        []native.OutageJSON `json:"outages,omitempty"`
+		Node           *standingJSON       `json:"node,omitzero"`
+	}{"ready", refusal == "", refusal, native.ShowOutages(h.engine), node})
 }
 
 // ready returns an error if the node is not ready.

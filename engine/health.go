@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/outage"
 )
 
 // Ready returns nil while sends are accepted. It returns ErrNotLeader on a follower, ErrOverloaded
@@ -47,6 +48,12 @@ func (e *Engine) Locked() bool { return e.vault.Locked() }
 
 // DamagedFiles returns how many damaged state files reads have found since the start.
 func (e *Engine) DamagedFiles() int { return e.state().DamagedFiles() }
+
+// An Outage is a failure of the server's proxy, resolver or sockets.
+type Outage = outage.Outage
+
+// Outages returns the outages for which this node has postponed an attempt in the last seconds.
+func (e *Engine) Outages() []Outage { return e.core.Outages.Current(e.core.Now()) }
 
 // logLocked logs that this follower lacks encryption keys.
 func (e *Engine) logLocked(err error) {

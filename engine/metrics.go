@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"github.com/harepost/harepost/engine/internal/meter"
+	"github.com/harepost/harepost/engine/internal/outage"
 	"github.com/harepost/harepost/internal/metricdoc"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -39,6 +40,14 @@ func (e *Engine) registerGauges() {
 		}
 		return 0
 	})
+	for _, cause := range outage.Causes {
+		gauge(`harepost_outage{cause="`+string(cause)+`"}`, func() float64 {
+			if outage.Index(e.Outages(), cause) >= 0 {
+				return 1
+			}
+			return 0
+		})
+	}
 	gauge("harepost_log_bytes", func() float64 { return float64(e.log.Bytes()) })
 	gauge("harepost_oldest_due_delivery_age_seconds", func() float64 {
 		_, age := e.dispatcher().Stats()

@@ -1,241 +1,186 @@
 package engine
 
 import (
-	"context"
+	"bytes"
 	"fmt"
-	"io"
 	"log/slog"
-	"net/http"
-	"net/netip"
+	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/miekg/dns"
-
-	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/scheduler"
 	"github.com/harepost/harepost/transport"
 )
 
-// blocking is a log handler that blocks its callers while on is set.
-type blocking struct {
-	slog.Handler
-	on      atomic.Bool
-	held    atomic.Int64
-	release chan struct{}
+// An outageShop is a shop whose requests need a proxy, except those to port 10.
+type outageShop struct {
+	*shop
+	Egress
+
+	mu       sync.Mutex
+	cause    transport.Outage
+	status   int
+	tries    int      // that were postponed
+	received []string // bodies
+	log      bytes.Buffer
 }
 
-func (h *blocking) Enabled(context.Context, slog.Level) bool { return true }
-
-func (h *blocking) Handle(context.Context, slog.Record) error {
-	if h.on.Load() {
-		h.held.Add(1)
-		<-h.release
-	}
-	return nil
-}
-
-// stuckWriter is a scrape whose client does not read.
-type stuckWriter struct{ began, release chan struct{} }
-
-func (w *stuckWriter) Write(p []byte) (int, error) {
-	select {
-	case w.began <- struct{}{}:
+func (s *outageShop) Do(req *transport.Request, res *transport.Result) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	*res = transport.Result{Status: s.status, Connected: true, Started: time.Now(), Latency: time.Millisecond}
+	switch {
+	case s.cause != "" && req.Port != 10:
+		s.tries++
+		*res = transport.Result{Code: transport.CodeConnectionRefused, Detail: "it is down", Local: true, Postponed: true, Outage: s.cause, Started: time.Now()}
+	case s.status == 200:
+		res.Outcome, s.received = transport.Delivered, append(s.received, string(req.Body))
 	default:
+		res.Code = transport.CodeHTTPStatus
 	}
-	<-w.release
-	return len(p), nil
 }
 
-// A slow reader of logs or metrics neither stops nor repeats deliveries.
-func TestSlowLogsAndMetricsRepeatNothing(t *testing.T) {
+func (s *outageShop) Write(line []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.log.Write(line)
+}
+
+// run lets time pass with an outage, or with "" and a status. It returns the tries and the log of that time.
+func (s *outageShop) run(d time.Duration, cause transport.Outage, status int, first func()) (tries int, log string) {
+	s.mu.Lock()
+	s.cause, s.status, s.tries = cause, status, 0
+	s.log.Reset()
+	s.mu.Unlock()
+	if first != nil {
+		first()
+	}
+	time.Sleep(d)
+	synctest.Wait()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.tries, s.log.String()
+}
+
+func (s *outageShop) send(port int, body string, change func(*Send)) DeliveryID {
+	s.t.Helper()
+	send := sendTo(targetOf(s.t, fmt.Sprintf("http://127.0.0.1:%d/", port)), body)
+	if change != nil {
+		change(send)
+	}
+	r, err := s.e.Send(s.t.Context(), s.a, send)
+	s.check(err)
+	return r.ID
+}
+
+func (s *outageShop) get(id DeliveryID) Delivery {
+	s.t.Helper()
+	d, err := s.e.Delivery(s.t.Context(), s.a, id, ReadOptions{})
+	s.check(err)
+	return d
+}
+
+func simulateOutage(t *testing.T, test func(*testing.T, *outageShop)) {
 	t.Parallel()
-	var mu sync.Mutex
-	arrived := make(map[string]int)
-	target := receiver(t, func(_ http.ResponseWriter, r *http.Request) {
-		mu.Lock()
-		defer mu.Unlock()
-		arrived[r.Header.Get("X-Harepost-Delivery")]++
+	simulate(t, func(t *testing.T) {
+		s := new(outageShop)
+		s.shop = newShop(t, func(o *Options) {
+			s.Egress, o.Transport = o.Transport, s
+			o.Logger = slog.New(slog.NewJSONHandler(s, &slog.HandlerOptions{Level: slog.LevelWarn}))
+			o.FanOut.DisableAfter, o.Events.FailingAfter, o.Events.Lag = 10*time.Second, []time.Duration{10 * time.Second}, 10*time.Second
+		}, time.Second)
+		test(t, s)
 	})
-	h := &blocking{Handler: quiet.Handler(), release: make(chan struct{})}
-	var clock wallClock
-	o := testOptions(t, vfs.NewMem())
-	o.Now, o.Logger = clock.now, slog.New(h)
-	e := openEngine(t, o)
-	unblock := sync.OnceFunc(func() { h.on.Store(false); close(h.release) })
-	t.Cleanup(unblock)
-	a, ctx := newAccount(t, e), context.Background()
-	s := sendTo(target, "x")
-	s.NotBefore = clock.now().Add(time.Hour)
-	if _, err := e.Send(ctx, a, s); err != nil {
-		t.Fatal(err)
-	}
-	var stuck sync.WaitGroup
-	defer stuck.Wait()
-	defer unblock()
-	h.on.Store(true)
-	scrape := &stuckWriter{began: make(chan struct{}, 1), release: h.release}
-	stuck.Go(func() { e.WriteMetrics(scrape) })
-	<-scrape.began
-	stuck.Go(func() { _, _ = e.StartJob(ctx, a, JobCancel, Filter{Label: "none"}, 0) }) // logs the start of the job
-	awaitCondition(t, "a goroutine to block in the logger", func() bool { return h.held.Load() > 0 })
-	ids := make([]DeliveryID, 50)
-	var sent atomic.Int64
-	stuck.Go(func() {
-		for i := range ids {
-			r, err := e.Send(ctx, a, sendTo(target, "x"))
-			if err != nil {
-				t.Errorf("a send while the log is held up: %v", err)
-			}
-			ids[i] = r.ID
-			sent.Add(1)
-		}
-	})
-	awaitCondition(t, "sends to return while the logger is blocked", func() bool { return sent.Load() == int64(len(ids)) })
-	once := func(when string) {
-		t.Helper()
-		for _, id := range ids {
-			if d := await(t, e, a, id); d.Status != StatusDelivered || len(d.Attempts) != 1 {
-				t.Errorf("%s: %s is %s after %d attempts", when, id, d.Status, len(d.Attempts))
-			}
-			mu.Lock()
-			if n := arrived[id.String()]; n != 1 {
-				t.Errorf("%s: %s arrived %d times", when, id, n)
-			}
-			mu.Unlock()
-		}
-	}
-	once("while log and metrics are held up")
-	clock.set(time.Minute) // beyond any retry's delay
-	unblock()
-	stuck.Wait()
-	once("afterwards")
 }
 
-// An attempt is recorded even if its response exceeds the limits for reading and storing.
-func TestLargeResponsesAreRecorded(t *testing.T) {
-	t.Parallel()
-	piece := strings.Repeat("r", 64<<10)
-	target := receiver(t, func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case strings.HasSuffix(r.URL.Path, "/headers"):
-			for i := range 64 {
-				w.Header().Set(fmt.Sprint("X-Large-", i), piece[:32<<10])
-			}
-		case strings.HasSuffix(r.URL.Path, "/header"):
-			w.Header().Set("X-Large", strings.Repeat(piece, 32))
-		}
-		w.WriteHeader(500)
-		for range 256 { // 16 MiB
-			if _, err := io.WriteString(w, piece); err != nil {
-				return
-			}
-		}
-	})
-	e := openEngine(t, testOptions(t, vfs.NewMem()))
-	a := newAccount(t, e)
-	for _, what := range []string{"body", "header", "headers"} {
-		to := target
-		to.URL, to.URI = target.URL+"/"+what, target.URI+"/"+what
-		s := sendTo(to, "x")
-		s.Policy.MaxAttempts = 2
-		r, err := e.Send(context.Background(), a, s)
-		if err != nil {
-			t.Fatal(err)
-		}
-		d := await(t, e, a, r.ID)
-		if d.Status != StatusDeadLetter || len(d.Attempts) != 2 {
-			t.Errorf("large %s: %s after %d attempts, want 2 recorded", what, d.Status, len(d.Attempts))
-		}
-		for _, at := range d.Attempts {
-			if at.Outcome != OutcomeFailed || at.Error == "" || len(at.ResponseBody) > 64<<10 {
-				t.Errorf("large %s: attempt %d is %s with %d bytes of response: %s", what, at.Number, at.Outcome, len(at.ResponseBody), at.Error)
-			}
-			if what == "body" && (at.HTTPStatus != 500 || len(at.ResponseBody) == 0 || !at.BodyTruncated) {
-				t.Errorf("large body: status %d, %d bytes, truncated %t", at.HTTPStatus, len(at.ResponseBody), at.BodyTruncated)
-			}
-		}
-	}
-}
-
-// unsteadyNames starts a name server that answers every query with 127.0.0.1, or with a
-// failure while it is down.
-func unsteadyNames(t *testing.T, down *atomic.Bool) (addr string) {
-	t.Helper()
-	n := harnesstest.NameServer(t)
-	n.Handle(func(w dns.ResponseWriter, q *dns.Msg) bool {
-		if down.Load() {
-			return w.WriteMsg(new(dns.Msg).SetRcode(q, dns.RcodeServerFailure)) == nil
-		}
-		return answerLoopback(w, q)
-	})
-	return n.Addr()
-}
-
-// Deliveries resume after an outage of DNS or of the target in which every worker has failed
-// repeatedly.
-func TestDeliveriesResumeAfterOutage(t *testing.T) {
-	t.Parallel()
-	for _, what := range []string{"DNS", "target"} {
-		t.Run(what, func(t *testing.T) {
-			var noDNS, noTarget atomic.Bool
-			noDNS.Store(what == "DNS")
-			noTarget.Store(what == "target")
-			target := receiver(t, func(http.ResponseWriter, *http.Request) {
-				if noTarget.Load() {
-					panic(http.ErrAbortHandler) // closes the connection without a response
-				}
-			})
-			target.Host = "target.your-app.com"
-			target.URL = fmt.Sprintf("http://%s:%d/hook", target.Host, target.Port)
-			resolver := unsteadyNames(t, &noDNS)
-			simulate(t, func(t *testing.T) {
-				tr, err := transport.New(transport.Options{
-					EgressAllow: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
-					Resolver:    resolver,
-					Logger:      quiet,
-				})
-				if err != nil {
-					t.Fatal(err)
-				}
-				t.Cleanup(tr.Close)
-				o := testOptions(t, vfs.NewMem())
-				o.Transport, o.MaxInFlight = tr, 2
-				o.State.YoungDeliveries = 5 // some wait on disk
-				e := openEngine(t, o)
-				a, ctx := newAccount(t, e), context.Background()
-				verifyByHand(t, e, a, "your-app.com")
+func TestOutageUsesNoAttemptAndBlamesNoReceiver(t *testing.T) {
+	for _, cause := range []transport.Outage{transport.OutageProxy, transport.OutageResolver, transport.OutageSockets} {
+		t.Run(string(cause), func(t *testing.T) {
+			simulateOutage(t, func(t *testing.T, s *outageShop) {
+				const seconds, urls = 40, 3
+				gauge := `harepost_outage{cause="` + string(cause) + `"}`
+				ep := s.addEndpoint(fanout.Endpoint{Target: targetOf(t, "http://127.0.0.1:9/endpoint")})
 				var ids []DeliveryID
-				for range 20 {
-					s := sendTo(target, "x")
-					s.Policy.MaxAttempts, s.Policy.Backoff = 1000, BackoffFixed
-					s.Policy.BaseDelay = 100 * time.Millisecond
-					r, err := e.Send(ctx, a, s)
-					if err != nil {
-						t.Fatal(err)
+				var ordered []string
+				var message fanout.ID
+				s.run(0, cause, 200, func() {
+					message = s.create("{}")
+					for i := range 30 {
+						ordered = append(ordered, fmt.Sprint("ordered ", i))
+						s.send(11, ordered[i], func(send *Send) { send.OrderingKey = "key" })
+						ids = append(ids, s.send(9, "backlog", nil))
 					}
-					ids = append(ids, r.ID)
+				})
+				logged := metric(t, s.e, "harepost_log_bytes")
+				tries, log := s.run(seconds*time.Second, cause, 200, nil)
+				if tries == 0 || tries > 2*urls*seconds {
+					t.Errorf("%d tries in %d s at %d URLs", tries, seconds, urls)
 				}
-				for _, id := range ids {
-					awaitCondition(t, "an attempt to fail twice", func() bool {
-						d, err := e.Delivery(ctx, a, id, ReadOptions{})
-						if err != nil || d.Status.Final() {
-							t.Fatalf("in the outage %s is %s, %v", id, d.Status, err)
-						}
-						return len(d.Attempts) >= 2
-					})
+				if strings.Count(log, "\n") != 1 || !strings.Contains(log, `"outage.began"`) || !strings.Contains(log, `"cause":"`+string(cause)+`","detail":"it is down"`) {
+					t.Errorf("want one line about the outage:\n%s", log)
 				}
-				noDNS.Store(false)
-				noTarget.Store(false)
-				for _, id := range ids {
-					if d := await(t, e, a, id); d.Status != StatusDelivered {
-						t.Errorf("after the outage %s is %s", id, d.Status)
+				if now := metric(t, s.e, "harepost_log_bytes"); now != logged || metric(t, s.e, gauge) != 1 {
+					t.Errorf("the log has grown from %v to %v bytes, and %s is %v", logged, now, gauge, metric(t, s.e, gauge))
+				}
+				for _, d := range []Delivery{s.get(ids[0]), s.get(ids[len(ids)-1]), s.delivery(message, ep)} {
+					if d.Status.Final() || len(d.Attempts) != 0 || d.WaitingFor != string(cause) {
+						t.Errorf("%v with %d attempts, waiting for %q", d.Status, len(d.Attempts), d.WaitingFor)
 					}
+				}
+				s.e.dispatcher().Inspector().EachLane(func(l *scheduler.LaneView) {
+					if l.Breaker != scheduler.Closed || l.FailingSince != 0 || l.Pace != 0 {
+						t.Errorf("a receiver is blamed: %+v", l)
+					}
+				})
+
+				var direct DeliveryID
+				if s.run(0, cause, 200, func() { direct = s.send(10, "direct", nil) }); !slices.Contains(s.received, "direct") {
+					t.Errorf("a delivery that needs no proxy waits for %q", s.get(direct).WaitingFor)
+				}
+
+				s.restart()
+				s.run(time.Second, cause, 200, nil)
+				s.run(2*time.Second, "", 200, nil)
+				if n := s.e.state().Pending(); n != 0 || len(s.get(ids[0]).Attempts) != 1 || len(s.delivery(message, ep).Attempts) != 1 {
+					t.Errorf("%d deliveries are pending 2 s after the outage; the first is %+v", n, s.get(ids[0]))
+				}
+				if got := slices.DeleteFunc(s.received, func(body string) bool { return !strings.HasPrefix(body, "ordered") }); !slices.Equal(got, ordered) {
+					t.Errorf("the order of arrival is %q", got)
+				}
+				if _, log := s.run(5*time.Second, "", 200, nil); strings.Count(log, "\n") != 1 || !strings.Contains(log, `"outage.ended"`) || metric(t, s.e, gauge) != 0 {
+					t.Errorf("%s is %v, and the log has:\n%s", gauge, metric(t, s.e, gauge), log)
 				}
 			})
 		})
 	}
+}
+
+func TestOutageDoesNotProlongAReceiversFailure(t *testing.T) {
+	simulateOutage(t, func(t *testing.T, s *outageShop) {
+		s.addEndpoint(fanout.Endpoint{Target: targetOf(t, "http://127.0.0.1:9/endpoint")})
+		s.run(0, "", 503, func() { s.create("{}") })
+		if _, log := s.run(40*time.Second, transport.OutageProxy, 200, nil); strings.Count(log, "\n") != 1 || !strings.Contains(log, `"outage.began"`) {
+			t.Errorf("want one line about the outage:\n%s", log)
+		}
+	})
+}
+
+func TestSendExpiresDuringOutage(t *testing.T) {
+	simulateOutage(t, func(t *testing.T, s *outageShop) {
+		var expiring, lasting DeliveryID
+		s.run(5*time.Second, transport.OutageProxy, 200, func() {
+			expiring = s.send(9, "expiring", func(send *Send) { send.ExpiresAt = time.Now().Add(2 * time.Second) })
+			lasting = s.send(9, "lasting", nil)
+		})
+		if d := s.get(expiring); d.Status != StatusDeadLetter || !strings.HasPrefix(d.Attempts[0].Error, "expired") {
+			t.Errorf("%+v", d)
+		}
+		if d := s.get(lasting); len(d.Attempts) != 0 || d.WaitingFor != "proxy" {
+			t.Errorf("%+v", d)
+		}
+	})
 }

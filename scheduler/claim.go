@@ -24,8 +24,12 @@ type Claim struct {
 	Paced bool
 
 	// Handshake is only for Defer. The attempt needs a new connection, and too many handshakes wait
-	// for the CPU. See handshakes.go.
+	// for the CPU. See offers.go.
 	Handshake bool
+
+	// Outage is only for Defer too. It is ProxyDown, ResolverDown or NoSockets if the attempt has
+	// failed for that reason, and otherwise 0.
+	Outage Reason
 }
 
 // Admit grants the claim of an attempt in flight, and reports whether it could. The attempt then
@@ -83,20 +87,20 @@ const (
 // deferrals holds the items whose claims were refused.
 type deferrals struct {
 	byURL   map[urlRef]*deferral
-	order   list.List // of *deferral; the least recently checked is first
+	order   list.List // of the deferrals that await no offer; the least recently checked is first
 	checkAt Time      // when Wake checks them
 
-	handshakes handshakeWaits
+	offers offerQueues
 
-	forGroup, forPayload, forHandshake int // items, by the cause of their refusal
+	forGroup, forPayload, forHandshake, forOutage int // items, by the cause of their refusal
 }
 
 // A deferral is the deferred items of one URL.
 type deferral struct {
-	url       urlRef
-	items     []deferredItem // by position
-	place     *list.Element
-	handshake *handshakeWait // nil unless the URL waits for an offer
+	url   urlRef
+	items []deferredItem // by position
+	place *list.Element  // in order, while wait is nil
+	wait  *offerWait     // nil unless the URL waits for an offer
 }
 
 type deferredItem struct {
@@ -107,6 +111,8 @@ type deferredItem struct {
 
 func (d *deferrals) count(it *deferredItem, n int) {
 	switch {
+	case it.claim.Outage != 0:
+		d.forOutage += n
 	case it.claim.Handshake:
 		d.forHandshake += n
 	case it.forGroup:
@@ -143,8 +149,8 @@ func (s *Scheduler) Defer(id ID, c Claim, now Time) {
 	}
 	d.items = slices.Insert(d.items, s.placeIn(d, n), it)
 	s.deferred.count(&it, +1)
-	if c.Handshake {
-		s.awaitHandshake(d, begun)
+	if c.Handshake || c.Outage != 0 {
+		s.awaitOffer(d, c.Outage, begun)
 	}
 	s.resume(d) // the claim may fit by now
 	s.refresh(r, s.urls.at(r))
@@ -164,8 +170,8 @@ func (s *Scheduler) undefer(u *url, n *item) {
 	at := s.placeIn(d, n)
 	s.deferred.count(&d.items[at], -1)
 	if d.items = slices.Delete(d.items, at, at+1); len(d.items) == 0 {
+		s.deferred.endWait(d)
 		s.deferred.order.Remove(d.place)
-		s.deferred.handshakes.remove(d)
 		delete(s.deferred.byURL, n.url)
 	}
 	u.stopped = false
@@ -177,7 +183,7 @@ func (s *Scheduler) resume(d *deferral) bool {
 	r, first := d.url, d.items[0]
 	u := s.urls.at(r)
 	l := s.lanes.at(u.lane)
-	mayStart, h := d.handshake == nil && s.fair.groupHasSlot(l, u.band, 0), holdOf(r, u, l, &first.claim)
+	mayStart, h := d.wait == nil && s.fair.groupHasSlot(l, u.band, 0), holdOf(r, u, l, &first.claim)
 	if mayStart && (h.bytes == 0 || s.payloads.fits(&h) && (!first.claim.Paced || s.passPace(l, offers, h.bytes))) {
 		s.putBack(u, first.ref)
 		s.refresh(r, u)
@@ -207,7 +213,7 @@ func (s *Scheduler) resumeAfter(r urlRef) {
 	if d := s.deferred.byURL[r]; d != nil {
 		s.resume(d)
 	}
-	for range min(resumeScan, len(s.deferred.byURL)) {
+	for range min(resumeScan, s.deferred.order.Len()) {
 		if s.resumeNext() {
 			return
 		}
@@ -227,8 +233,8 @@ func (s *Scheduler) resumeAll() {
 		return
 	}
 	s.deferred.checkAt = s.now + resumePause
-	s.offerHandshakes(handshakeOffers)
-	for range min(wakeBatch, len(s.deferred.byURL)) {
+	s.offerPeriodically()
+	for range min(wakeBatch, s.deferred.order.Len()) {
 		s.resumeNext()
 	}
 }

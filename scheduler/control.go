@@ -34,6 +34,8 @@ type Ended struct {
 	Unreachable bool
 	// Handshake is true if the attempt made a TLS handshake, see Claim.Handshake.
 	Handshake bool
+	// Reused is true if the attempt used a kept connection, and so says nothing about an outage.
+	Reused bool
 }
 
 const (

@@ -107,7 +107,8 @@
 // caller reads it after Next, and passes a [Claim] to Admit. A group may use half of each limit on
 // slots, and payloads share Options.PayloadBytes, see the type payloadLedger. A group's payloads can
 // also have a pace. After a refusal the caller calls Defer, and the item waits without a slot until
-// its claim fits. So does an item whose TLS handshake would wait too long for the CPU.
+// its claim fits. So does an item whose TLS handshake would wait too long for the CPU, or whose attempt
+// has failed in an outage of the server's proxy, resolver or sockets. Its URL then waits for an offer.
 //
 // # Limits
 //

@@ -60,8 +60,10 @@ func (h *health) observe(e Ended, now Time) {
 		h.latency = uint32(max(1, int64(h.latency)+(us-int64(h.latency))/averageOver))
 	}
 	h.times.add(e.Took)
-	h.slow = h.latency > uint32(slowAfter)*1000
+	h.slow = h.isUsuallySlow()
 }
+
+func (h *health) isUsuallySlow() bool { return h.latency > uint32(slowAfter)*1000 }
 
 func (h *health) counts() (succeeded, failed int) {
 	return int(h.now.succeeded) + int(h.before.succeeded), int(h.now.failed) + int(h.before.failed)

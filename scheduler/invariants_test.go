@@ -11,7 +11,7 @@ func invariants(s *Scheduler) error {
 	if err := errors.Join(wheelInvariants(s.wheel), wheelInvariants(s.laneWheel)); err != nil {
 		return err
 	}
-	youngFast, deferred := 0, s.deferred.forGroup+s.deferred.forPayload+s.deferred.forHandshake
+	youngFast, deferred := 0, s.deferred.forGroup+s.deferred.forPayload+s.deferred.forHandshake+s.deferred.forOutage
 	var waiting, stored, busy, flights, ready, wanted, inHeap, idle int
 	var banded [bands]int
 	for k, r := range s.byURL {
@@ -121,7 +121,7 @@ func claimInvariants(s *Scheduler) error {
 		}
 	}
 	inLanes := 0
-	for r, waits := range s.deferred.handshakes.byLane {
+	for r, waits := range s.deferred.offers.byLane {
 		for e := waits.Front(); e != nil; e = e.Next() {
 			inLanes++
 			if d := e.Value.(*deferral); s.deferred.byURL[d.url] != d || s.urls.at(d.url).lane != r {
@@ -129,10 +129,14 @@ func claimInvariants(s *Scheduler) error {
 			}
 		}
 	}
-	if all := s.deferred.handshakes.all.Len(); inLanes != all {
-		return fmt.Errorf("%d URLs wait for a handshake, and their lanes list %d", all, inLanes)
+	all := 0
+	for _, outage := range []Reason{0, ProxyDown, ResolverDown, NoSockets} {
+		all += s.deferred.offers.of(outage).Len()
 	}
-	got := []int{int(s.fair.turns[bandSlow].excess), s.deferred.forGroup + s.deferred.forPayload + s.deferred.forHandshake, s.deferred.order.Len(), len(s.payloads.holds), int(s.payloads.bytes)}
+	if inLanes != all {
+		return fmt.Errorf("%d URLs wait for an offer, and their lanes list %d", all, inLanes)
+	}
+	got := []int{int(s.fair.turns[bandSlow].excess), s.deferred.forGroup + s.deferred.forPayload + s.deferred.forHandshake + s.deferred.forOutage, s.deferred.order.Len() + inLanes, len(s.payloads.holds), int(s.payloads.bytes)}
 	if want := []int{int(excess), deferred, len(s.deferred.byURL), holding, int(bytes)}; !slices.Equal(got, want) {
 		return fmt.Errorf("counts of claims are %v, want %v", got, want)
 	}

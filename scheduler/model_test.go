@@ -290,7 +290,10 @@ func (m *model) claim() error {
 		m.s.Release(d.item.ID, m.now)
 		payload := m.pick(20)
 		c := Claim{Group: d.k.Account, Payload: num(payload), Bytes: int64(payload), Handshake: payload%5 == 0}
-		if c.Handshake || !m.s.Admit(d.item.ID, c) {
+		if payload%7 == 1 {
+			c.Outage = ProxyDown + Reason(payload/7)
+		}
+		if c.Handshake || c.Outage != 0 || !m.s.Admit(d.item.ID, c) {
 			d.state, d.returned = itemStored, true
 			m.flights[d.k]--
 			m.s.Defer(d.item.ID, c, m.now)
@@ -541,7 +544,7 @@ func (m *model) settle() error {
 		if _, inMemory := m.s.byID[id]; !inMemory && (rest.onDisk && m.now <= max(rest.pageAt, rest.pagedAt+restPause)+tickMs || l.missing && m.now <= l.rewoundAt+rewindPause+tickMs) {
 			late = false // its lane has other items to start, and reads the next page soon
 		}
-		if m.s.items.at(m.s.byID[id]).state == itemDeferred || m.awaitsHandshake(u) || m.awaitsHandshake(rest) {
+		if m.s.items.at(m.s.byID[id]).state == itemDeferred || m.awaitsOffer(u) || m.awaitsOffer(rest) {
 			continue // drain shows that it resumes
 		}
 		if d.state == itemStored && late && !m.suspended[d.k.Account] && m.flights[d.k] < m.s.opts.LaneConcurrency && (u.flights == 0 || m.urls == 0) {
@@ -551,10 +554,10 @@ func (m *model) settle() error {
 	return nil
 }
 
-func (m *model) awaitsHandshake(u *url) bool {
+func (m *model) awaitsOffer(u *url) bool {
 	for r, d := range m.s.deferred.byURL {
 		if m.s.urls.at(r) == u {
-			return d.handshake != nil
+			return d.wait != nil
 		}
 	}
 	return false

@@ -50,7 +50,7 @@ func New(o Options) *Scheduler {
 	s.pages = make(map[urlRef]*page)
 	s.payloads = newPayloadLedger(s.opts.PayloadBytes)
 	s.deferred.byURL = make(map[urlRef]*deferral)
-	s.deferred.handshakes.byLane = make(map[laneRef]*list.List)
+	s.deferred.offers.byLane = make(map[laneRef]*list.List)
 	for b := range bands {
 		s.fair.turns[b].maxFlights = int32(b.partOf(int64(s.opts.Slots)))
 	}
@@ -206,11 +206,14 @@ func (s *Scheduler) Done(k LaneKey, id ID, e Ended, now Time) {
 	}
 	isAwaited := len(s.deferred.byURL) > 0 && (n.flags&holdsPayload != 0 || !s.fair.groupHasSlot(l, u.band, 0))
 	s.conclude(i, e)
+	if u.outage != 0 && e != (Ended{}) {
+		s.endOutage(r, u, e)
+	}
 	s.refresh(r, u)
 	if isAwaited {
 		s.resumeAfter(r)
 	}
-	if s.deferred.handshakes.all.Len() > 0 {
+	if len(s.deferred.offers.byLane) > 0 {
 		s.offerAfter(u.lane, e)
 	}
 }

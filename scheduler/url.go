@@ -42,6 +42,8 @@ type url struct {
 	// page may lack the item, so it must not advance diskNext.
 	leftAt uint32
 
+	retriedAfter uint16 // lane.ended when awaitOffer last let the URL continue
+
 	page     pageState
 	pageSize uint8  // a page has firstPage<<pageSize items
 	pageAt   Time   // earliest retry after a failed page
@@ -51,9 +53,10 @@ type url struct {
 	throttledAt Time // the last 429; 0: there was none
 	marks       marks
 
-	isDue   bool // something is due and not started
-	ready   bool // in the fair queue
-	stopped bool // starts nothing until a deferred item resumes
+	isDue   bool   // something is due and not started
+	ready   bool   // in the fair queue
+	stopped bool   // starts nothing until a deferred item resumes
+	outage  Reason // the Claim.Outage of a deferred attempt, until another attempt has a result
 	band    band
 	tag     int64 // start tag within the lane
 
@@ -95,6 +98,9 @@ func (s *Scheduler) refreshURL(r urlRef, u *url) {
 		s.setDue(r, u, due, true)
 		s.refreshDue(r, u, l)
 	default:
+		if u.busy == 0 {
+			u.outage = 0
+		}
 		s.heads.dropTail(u)
 		s.setDue(r, u, 0, false)
 		s.unready(r, u)
@@ -181,7 +187,7 @@ func (u *url) targetBand(l *lane) band {
 	switch {
 	case u.control.isSlow() || l.unreachable:
 		return bandSlow
-	case u.latency == 0:
+	case u.latency == 0, u.outage != 0: // the backlog of an outage does not wait for the CPU
 		return bandUnknown
 	}
 	return bandFast

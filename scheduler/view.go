@@ -47,20 +47,26 @@ type Reason uint8
 
 // The reasons.
 const (
-	Due         Reason = iota // the item is not due yet
-	Turn                      // other items are ahead of it
-	Concurrency               // the concurrency limit is reached
-	Rate                      // the configured rate or adaptive pace delays it
-	RetryAfter                // the receiver sent a Retry-After
-	BreakerOpen               // the circuit breaker is open
-	Paused                    // the destination is paused
-	Suspended                 // the account is suspended
+	Due          Reason = iota // the item is not due yet
+	Turn                       // other items are ahead of it
+	Concurrency                // the concurrency limit is reached
+	Rate                       // the configured rate or adaptive pace delays it
+	RetryAfter                 // the receiver sent a Retry-After
+	BreakerOpen                // the circuit breaker is open
+	Paused                     // the destination is paused
+	Suspended                  // the account is suspended
+	ProxyDown                  // the server's forward proxy has failed
+	ResolverDown               // the server's DNS resolver has failed
+	NoSockets                  // the server has run out of descriptors or local ports
 )
 
-var reasonNames = [...]string{"due", "turn", "concurrency", "rate", "retry_after", "breaker", "paused", "suspended"}
+var reasonNames = [...]string{"due", "turn", "concurrency", "rate", "retry_after", "breaker", "paused", "suspended", "proxy", "resolver", "sockets"}
 
 // String returns the name that the API uses.
 func (r Reason) String() string { return reasonNames[r] }
+
+// IsOutage reports whether the reason is a failure on the server's side.
+func (r Reason) IsOutage() bool { return r >= ProxyDown }
 
 // Level is the scope of a Reason.
 type Level uint8
@@ -92,14 +98,17 @@ func (s *Scheduler) WaitingForURL(k LaneKey, hash uint64, due, now Time) (Reason
 		return Turn, NoLevel
 	}
 	l := s.lanes.at(lr)
-	if why := reasonOf(&l.control, &l.limits, l.flights, s.laneLimit(l), now); why != Turn {
-		return why, LaneLevel
-	}
 	r, ok := s.byURL[urlKey{k, hash}]
 	if !ok {
 		r = l.rest
 	}
 	u := s.urls.at(r)
+	if u.outage != 0 {
+		return u.outage, NoLevel
+	}
+	if why := reasonOf(&l.control, &l.limits, l.flights, s.laneLimit(l), now); why != Turn {
+		return why, LaneLevel
+	}
 	if u.lane == 0 {
 		return Turn, NoLevel
 	}

@@ -133,7 +133,7 @@ func (d *dialer) addrsBy(host string, port uint16, resolve func() ([]netip.Addr,
 // res, also when a later phase fails. res.Started advances by the time spent waiting for the CPU,
 // so that the target is not blamed for it.
 func (d *dialer) dial(dest destination, req *Request, res *Result) (*conn, *fault) {
-	ctx, cancel := context.WithDeadline(ownedBy(req.Owner), req.deadline(res))
+	ctx, cancel := context.WithDeadline(ownedBy(req.Owner), d.resolver.lookupDeadline(req.deadline(res)))
 	defer cancel()
 	// The connection outlives the request, and the host name may share memory with the payload.
 	dest.host = strings.Clone(dest.host)
@@ -249,7 +249,7 @@ func (d *dialer) connect(dest destination, addrs []netip.Addr, deadline time.Tim
 		left := time.Until(deadline)
 		share := min(max(left/time.Duration(len(order)-i), minDialTime), left)
 		tcp, err = d.connectOne(dest, addr, share)
-		if err == nil || !time.Now().Before(deadline) {
+		if err == nil || !time.Now().Before(deadline) || connectFault(err) == faultNoResources {
 			break
 		}
 	}
@@ -310,6 +310,8 @@ func lookupFault(err error) *fault {
 	switch {
 	case errors.As(err, &f):
 		return f
+	case syserr.NoSockets(err):
+		return faultNoResources
 	case errors.As(err, &lookup) && lookup.NotFound:
 		return faultNotFound
 	case errors.As(err, &lookup):
@@ -328,8 +330,7 @@ func connectFault(err error) *fault {
 		return faultTimeoutConnect
 	case syserr.Is(err, syscall.ECONNREFUSED), syserr.Is(err, syscall.ECONNRESET):
 		return faultRefused
-	case syserr.Is(err, syscall.EMFILE), syserr.Is(err, syscall.ENFILE), syserr.Is(err, syscall.EADDRNOTAVAIL),
-		syserr.Is(err, syscall.ENOBUFS), syserr.Is(err, syscall.ENOMEM):
+	case syserr.NoSockets(err), outOfPorts(err):
 		return faultNoResources
 	}
 	return faultUnreachable

@@ -82,6 +82,11 @@
 // are converted from and to those of HTTP/1.1, so that both have the same headers, bounds and
 // outcomes.
 //
+// # Outages
+//
+// An attempt that fails because of the proxy, the resolver or a lack of sockets has a Result.Outage.
+// Control requests tell such a failure from one that a target has caused (watch.go, proxycheck.go).
+//
 // # Why not fasthttp's client
 //
 // Its parser refuses responses whose status every other client reads, because a header
@@ -99,7 +104,8 @@
 // in their callers' goroutines, and there are exactly as many connections in use as callers
 // inside Do. An HTTP/2 connection has a goroutine of net/http that reads from it and ends
 // when it is closed. A write that takes more than 50 ms has one that reads the response beside it,
-// and an early 2xx one that watches the write. Do waits for both.
+// and an early 2xx one that watches the write. Do waits for both. Control requests to the proxy or
+// the resolver have one too, which Close ends.
 //
 // # Bounds
 //

@@ -25,13 +25,18 @@ import (
 // the guard shows up as a connection to the trap and cannot reach a real host.
 func TestNoForbiddenConnection(t *testing.T) {
 	t.Parallel()
+	harnesstest.Need(t, "ip")
+	runInNamespace(t, "TestInsideNamespace")
+}
+
+// runInNamespace runs a test in another process, which has an empty network namespace.
+func runInNamespace(t *testing.T, test string) {
 	if os.Getenv(insideVariable) != "" {
 		t.Skip("already inside")
 	}
-	harnesstest.Need(t, "ip")
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "/proc/self/exe", "-test.run=^TestInsideNamespace$", "-test.v")
+	cmd := exec.CommandContext(ctx, "/proc/self/exe", "-test.run=^"+test+"$", "-test.v")
 	cmd.Env = append(os.Environ(), insideVariable+"=1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
 	if os.Getuid() != 0 {
@@ -43,7 +48,7 @@ func TestNoForbiddenConnection(t *testing.T) {
 	if errors.Is(err, syscall.EPERM) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EINVAL) {
 		harnesstest.Missing(t, "run where network namespaces are allowed: %v", err)
 	}
-	if err != nil || !strings.Contains(string(out), "--- PASS: TestInsideNamespace ") {
+	if err != nil || !strings.Contains(string(out), "--- PASS: "+test+" ") {
 		t.Fatalf("inside the namespace: %v\n%s", err, out)
 	}
 	for _, line := range strings.Split(string(out), "\n") {

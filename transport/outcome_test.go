@@ -191,11 +191,9 @@ func TestResultsDoNotShareMemory(t *testing.T) {
 func TestTimeoutIncludesLookup(t *testing.T) {
 	dns := serveDNS(t)
 	dns.set("slow.example.com", "127.0.0.1")
-	release := make(chan struct{})
 	tr := open(t, dns.use)
-	t.Cleanup(func() { close(release) })
 	addr := receiver(t, discard)
-	dns.Handle(blocking(release))
+	failNames(dns, 0, func(name string) bool { return name != "." })
 	req := to(addr, "POST", "/", "{}")
 	req.Host, req.Timeout = "slow.example.com", 200*time.Millisecond
 	began := time.Now()

@@ -75,8 +75,9 @@ func (p *Proxy) appendAuthorization(b []byte) []byte {
 // proxyDialer makes connections by way of a proxy.
 type proxyDialer struct {
 	*Proxy
-	resolves bool       // the proxy is asked for names, not for addresses
-	net      net.Dialer // without the address guard: the operator names the proxy
+	resolves bool         // the proxy is asked for names, not for addresses
+	net      net.Dialer   // without the address guard: the operator names the proxy
+	checks   *proxyChecks // shared by the dialers of a Transport
 }
 
 // newProxyDialer returns nil if o has no proxy.
@@ -85,6 +86,7 @@ func newProxyDialer(o Options) *proxyDialer {
 		return nil
 	}
 	d := &proxyDialer{Proxy: o.Proxy, resolves: o.ProxyResolves, net: net.Dialer{KeepAlive: -1}}
+	d.checks = newProxyChecks(d)
 	if o.Resolver != "" {
 		d.net.Resolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, network, o.Resolver)
@@ -102,6 +104,9 @@ func (d *proxyDialer) serves(host string, addr netip.Addr, port uint16) bool {
 // connect opens a connection for dest at addr, which is invalid if the proxy resolves the name. It
 // is a tunnel unless the proxy forwards the requests. An error is a *fault or a *proxyVerdict.
 func (d *proxyDialer) connect(ctx context.Context, dest destination, addr netip.Addr) (*net.TCPConn, error) {
+	if f := d.checks.responds.down.Load(); f != nil {
+		return nil, f
+	}
 	c, f := d.reach(ctx)
 	if f != nil {
 		return nil, f
@@ -125,6 +130,7 @@ func (d *proxyDialer) connect(ctx context.Context, dest destination, addr netip.
 		c.Close()
 		return nil, err
 	}
+	d.checks.admitted.Store(&destination{host: host, port: dest.port})
 	return c, nil
 }
 
@@ -134,6 +140,9 @@ func (d *proxyDialer) reach(ctx context.Context) (*net.TCPConn, *fault) {
 	if err != nil {
 		if f := connectFault(err); f == faultNoResources {
 			return nil, f
+		}
+		if _, ok := errors.AsType[*net.DNSError](err); ok {
+			return nil, faultProxyName
 		}
 		return nil, faultProxy
 	}

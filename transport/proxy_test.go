@@ -26,6 +26,7 @@ type testProxy struct {
 	receiver netip.AddrPort
 	scheme   string                // for use; "" is http
 	respond  func(c net.Conn) bool // if set and it returns true, the proxy does not connect
+	only     string                // if set, respond is only for this target
 
 	mu    sync.Mutex
 	asked []string // targets, each with the credentials
@@ -51,6 +52,10 @@ func (p *testProxy) serve(c net.Conn) {
 	}
 	for {
 		r, body, err := readRequest(br)
+		if err == nil && r.RequestURI == "*" { // a control request
+			io.WriteString(c, reply(400, ""))
+			return
+		}
 		if err != nil || !p.admit(c, r.RequestURI, r.Header.Get("Proxy-Authorization")) {
 			return
 		}
@@ -73,7 +78,7 @@ func (p *testProxy) admit(c net.Conn, target, credentials string) bool {
 	p.mu.Lock()
 	p.asked = append(p.asked, strings.TrimSpace(target+" "+credentials))
 	p.mu.Unlock()
-	return p.respond == nil || !p.respond(c)
+	return p.respond == nil || p.only != "" && p.only != target || !p.respond(c)
 }
 
 // join makes c a tunnel to the receiver.

@@ -13,6 +13,7 @@ import (
 	"github.com/miekg/dns"
 	"golang.org/x/time/rate"
 
+	"github.com/harepost/harepost/internal/syserr"
 	"github.com/harepost/harepost/transport/internal/dnsclient"
 )
 
@@ -60,6 +61,7 @@ type resolver struct {
 	client *dnsclient.Client
 	slots  chan struct{} // one per lookup on the wire
 	rate   *rate.Limiter // limits lookups
+	watch  *watch
 
 	ctx    context.Context // ends with close
 	cancel context.CancelFunc
@@ -123,7 +125,39 @@ func newResolver(client *dnsclient.Client, lookups, perSecond, entries int) *res
 		shares:   make(map[uint64]*lookupShare),
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
+	r.watch = newWatch(r.check)
 	return r
+}
+
+// check makes the control queries of r.watch. They take no slot, since lookups that hang may hold all.
+func (r *resolver) check(ctx context.Context) *fault {
+	ctx, cancel := context.WithTimeout(ctx, dnsclient.LookupTimeout)
+	defer cancel()
+	switch err := r.client.Check(ctx); {
+	case err == nil:
+		return nil
+	case syserr.NoSockets(err):
+		return faultNoResources
+	}
+	return faultResolver
+}
+
+// outageWait is how long an attempt waits for a lookup while the resolver is down. That suffices for
+// the hosts file. The lookup continues, and ends the outage if it gets an answer.
+const outageWait = 50 * time.Millisecond
+
+// lookupDeadline returns when an attempt with that deadline stops waiting for a lookup.
+func (r *resolver) lookupDeadline(deadline time.Time) time.Time {
+	if r.watch.down.Load() != nil && time.Until(deadline) > outageWait {
+		return time.Now().Add(outageWait)
+	}
+	return deadline
+}
+
+// outage returns the resolver's fault if that may have failed the lookup of an attempt that began at
+// began. The lookup can be older than the attempt, and its failure is cached.
+func (r *resolver) outage(began time.Time) *fault {
+	return r.watch.outageSince(began.Add(-dnsclient.LookupTimeout - lookupFailedTTL))
 }
 
 // close ends every lookup and returns when their goroutines are gone.
@@ -133,6 +167,7 @@ func (r *resolver) close() {
 	r.mu.Unlock()
 	r.cancel()
 	r.wg.Wait()
+	r.watch.close()
 }
 
 // addresses returns the addresses of a normalized name and when to resolve it again. Names in use

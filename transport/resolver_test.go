@@ -252,7 +252,9 @@ func TestLookupsAreBounded(t *testing.T) {
 	s := serveDNS(t)
 	tr := open(t, s.use, func(o *Options) { o.Lookups = 2 })
 	release := make(chan struct{})
-	s.Handle(blocking(release))
+	s.Handle(func(w dns.ResponseWriter, q *dns.Msg) bool {
+		return q.Question[0].Name != "." && blocking(release)(w, q)
+	})
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	for i := range tr.resolver.maxCalls {

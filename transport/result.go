@@ -70,9 +70,11 @@ type Result struct {
 	// rather than the URL.
 	Connected bool
 
-	// Postponed is true if nothing was sent because too many TLS handshakes wait for the CPU, see
-	// Request.MaxHandshakesWaiting. The failure is Local, and need not count as an attempt.
+	// Postponed is true if the failure is Local and need not count as an attempt. Either there is an
+	// Outage, or too many TLS handshakes wait for the CPU, see Request.MaxHandshakesWaiting. Nothing
+	// was sent unless Connected is true.
 	Postponed bool
+	Outage    Outage
 
 	Started  time.Time     // later than the call of Do by the time that handshakes waited for the CPU
 	Latency  time.Duration // to the end of the response head, or to the failure
@@ -140,7 +142,7 @@ var (
 	faultTimeoutRead    = &fault{CodeTimeout, "no response within the timeout"}
 	faultRefused        = &fault{CodeConnectionRefused, "the target refused the connection"}
 	faultUnreachable    = &fault{CodeConnectionRefused, "the target's network or host cannot be reached"}
-	faultNoResources    = &fault{CodeConnectionRefused, "no local socket for the connection"}
+	faultNoResources    = &fault{CodeConnectionRefused, "the server has run out of open files or local ports"}
 	faultNoCPU          = &fault{CodeConnectionRefused, "the server is too busy with other TLS handshakes"}
 	faultClosed         = &fault{CodeConnectionRefused, "the transport is closed"}
 	faultProxy          = proxyFailure("the egress proxy cannot be reached")
@@ -155,6 +157,7 @@ var (
 	faultStreamReset    = &fault{CodeConnectionReset, "the target reset the HTTP/2 stream before its response"}
 	faultNotFound       = &fault{CodeDNSFailure, "the target's name has no address"}
 	faultLookup         = &fault{CodeDNSFailure, "the target's name could not be looked up"}
+	faultResolver       = &fault{CodeDNSFailure, "the DNS resolver does not answer for any name"}
 	faultGarbage        = &fault{CodeInvalidResponse, "the response is not HTTP/1.1"}
 	faultStatusLine     = &fault{CodeInvalidResponse, "the response has no valid status line"}
 	faultHead           = &fault{CodeInvalidResponse, "the response head cannot be read"}

@@ -64,6 +64,9 @@ func New(options Options) (*Transport, error) {
 	t.handshakes = newHandshaker(o)
 	t.dialer = newDialer(o, t.guard, t.resolver, t.handshakes)
 	t.restricted = newRestrictedDialer(o, t.resolver, t.handshakes)
+	if o.Proxy != nil {
+		t.restricted.proxy.checks = t.dialer.proxy.checks
+	}
 	go t.sweepIdle()
 	return t, nil
 }
@@ -93,25 +96,32 @@ func (t *Transport) Close() {
 	})
 	<-t.done
 	t.resolver.close()
+	if proxy := t.dialer.proxy; proxy != nil {
+		proxy.checks.close()
+	}
 	t.pool.close()
 }
 
 // Do makes one attempt and overwrites res with the result. It returns by the attempt's deadline, or
 // at most 1/64 of its timeout later; a TLS handshake's wait for the CPU, up to 5 s, does not count.
-// It recovers from panics, so that a response cannot crash the process.
+// Nor does the control request after a failure that an Outage could have caused, some seconds at worst. Do recovers
+// from panics, so that a response cannot crash the process.
 func (t *Transport) Do(req *Request, res *Result) {
 	*res = Result{Started: time.Now()}
 	f := t.attempt(req, res)
 	if f == nil {
 		return
 	}
+	res.Latency = time.Since(res.Started)
+	if cause := t.outageBehind(f, req, res); cause != nil {
+		f, res.Outage = cause, cause.outage()
+	}
 	res.Outcome, res.Code, res.Detail = Failed, f.publicCode(), f.detail
-	res.Local = f.isLocal()
-	res.Postponed = f == faultNoCPU && !res.Connected && !res.Timing.Resent
+	res.Local = f.isLocal() || res.Outage != ""
+	res.Postponed = res.Outage != "" || f == faultNoCPU && !res.Connected && !res.Timing.Resent
 	if f.code == CodeAddressBlocked {
 		t.noteBlocked(req, res)
 	}
-	res.Latency = time.Since(res.Started)
 }
 
 // noteBlocked completes the result of an attempt that the address guard refused.

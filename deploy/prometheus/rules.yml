@@ -36,6 +36,12 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Sends are refused for lack of space: the disk is full, or the data is at --max-data-bytes; /readyz says which"
+      - alert: HarepostOutage
+        expr: harepost_outage == 1
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "Deliveries wait because of the {{ $labels.cause }} of {{ $labels.instance }}, without using attempts; harepost health has the error"
       - alert: HarepostStateDamaged
         expr: harepost_state_damaged_files > 0
         labels: {severity: page}

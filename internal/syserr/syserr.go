@@ -17,3 +17,8 @@ func Is(err, target error) bool {
 // DiskFull reports whether err means that the disk or the user's quota is full.
 // Such a write can succeed later, when space has been freed.
 func DiskFull(err error) bool { return Is(err, syscall.ENOSPC) || Is(err, syscall.EDQUOT) }
+
+// NoSockets reports whether err means that there is no descriptor or memory for another socket.
+func NoSockets(err error) bool {
+	return Is(err, syscall.EMFILE) || Is(err, syscall.ENFILE) || Is(err, syscall.ENOBUFS) || Is(err, syscall.ENOMEM)
+}

@@ -16,7 +16,7 @@ func (h *Handlers) GetStats(c *web.Call, cluster func() any) error {
 	stats := h.Engine.Stats(c.Account)
 	v := statsJSON{
 		Scope: "account", CountedSince: stats.CountedSince, Pending: stats.Pending,
-		Totals: showCounts(&stats.Totals), BucketSeconds: 3600,
+		Totals: showCounts(&stats.Totals), BucketSeconds: 3600, Outages: ShowOutages(h.Engine),
 	}
 	for _, hour := range stats.Hours {
 		v.Buckets = append(v.Buckets, bucketJSON{hour.Start, hour.Pending, showCounts(&hour.Counts)})
@@ -39,11 +39,27 @@ type statsJSON struct {
 	Scope         string       `json:"scope"`
 	Disk          *diskJSON    `json:"disk"`
 	Cluster       any          `json:"cluster"`
+	Outages       []OutageJSON `json:"outages,omitempty"`
 	CountedSince  time.Time    `json:"counted_since"`
 	Pending       int64        `json:"pending"`
 	Totals        countsJSON   `json:"totals"`
 	BucketSeconds int          `json:"bucket_seconds"`
 	Buckets       []bucketJSON `json:"buckets"`
+}
+
+// An OutageJSON is a failure on the server's side for which deliveries wait.
+type OutageJSON struct {
+	Cause  string    `json:"cause"`
+	Detail string    `json:"detail"`
+	Since  time.Time `json:"since"`
+}
+
+// ShowOutages returns the engine's current outages.
+func ShowOutages(e *engine.Engine) (list []OutageJSON) {
+	for _, o := range e.Outages() {
+		list = append(list, OutageJSON{string(o.Cause), o.Detail, o.Since})
+	}
+	return list
 }
 
 type diskJSON struct {

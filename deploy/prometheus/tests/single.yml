@@ -60,6 +60,21 @@ tests:
         exp_samples:
           - {labels: '{alertname="HarepostStateDamaged"}', value: 1}
 
+  - name: the proxy is down, and the resolver was for a minute
+    interval: 1m
+    input_series:
+      - series: 'harepost_outage{job="harepost",instance="n1",cause="proxy"}'
+        values: 0+0x16 1+0x3
+      - series: 'harepost_outage{job="harepost",instance="n1",cause="resolver"}'
+        values: 0+0x18 1+0x1
+      - series: 'harepost_outage{job="harepost",instance="n1",cause="sockets"}'
+        values: 0+0x20
+    promql_expr_test:
+      - expr: count by (alertname, cause) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HarepostOutage",cause="proxy"}', value: 1}
+
   - name: a clock that has leapt back
     interval: 1m
     input_series:

@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/internal/meter"
+	"github.com/harepost/harepost/engine/internal/outage"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/keylock"
 )
@@ -36,6 +37,7 @@ type Core struct {
 	Logger  *slog.Logger
 	Metrics *meter.Metrics
 	Trail   Trail // nil records nothing
+	Outages outage.Tracker
 	Keys    keylock.Locks[IdempotencyKey]
 
 	state *atomic.Pointer[state.State]

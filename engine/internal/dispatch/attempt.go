@@ -80,7 +80,7 @@ var (
 )
 
 // attempt makes the attempt in w.next and returns its record. It returns nil without an attempt if
-// the delivery has finished, cannot be read, or waits for the clock, its claim or a handshake.
+// the delivery has finished, cannot be read, or waits for the clock, its claim or a connection.
 // now is approximately the time.
 func (w *attempter) attempt(now time.Time) *attemptResult {
 	w.ended, w.undecided, w.deferred = scheduler.Ended{}, false, false
@@ -106,12 +106,27 @@ func (w *attempter) attempt(now time.Time) *attemptResult {
 	}
 	w.send()
 	if w.result.Postponed {
-		w.releasePayload()
-		w.deferred, w.claim = true, scheduler.Claim{Handshake: true}
+		w.postpone()
 		return nil
 	}
 	w.classify(&made)
 	return w.encode(next.Lane, &made, w.plan(&made))
+}
+
+// postpone gives the delivery back to the scheduler, without a record.
+func (w *attempter) postpone() {
+	w.releasePayload()
+	c, cause := w.opts.Core, w.result.Outage
+	w.deferred, w.claim = true, scheduler.Claim{Handshake: cause == "", Outage: outageReasons[cause]}
+	if cause != "" {
+		c.Outages.Note(cause, w.result.Detail, c.Now())
+	}
+}
+
+var outageReasons = map[transport.Outage]scheduler.Reason{
+	transport.OutageProxy:    scheduler.ProxyDown,
+	transport.OutageResolver: scheduler.ResolverDown,
+	transport.OutageSockets:  scheduler.NoSockets,
 }
 
 // forget drops the references of a finished attempt, so that an idle worker keeps no payload or

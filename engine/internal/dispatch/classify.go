@@ -36,7 +36,7 @@ func (w *attempter) classify(made *delivery.Attempt) {
 
 // verdict converts the result of an attempt into feedback about its destination.
 func verdict(rec *delivery.Record, res *transport.Result) scheduler.Ended {
-	end := scheduler.Ended{Took: res.Latency, Verdict: scheduler.Faulty, Handshake: res.Timing.TLS > 0}
+	end := scheduler.Ended{Took: res.Latency, Verdict: scheduler.Faulty, Handshake: res.Timing.TLS > 0, Reused: res.Timing.Reused}
 	// A flow may span several hosts, so one failed connection does not make it unreachable.
 	end.Unreachable = !res.Connected && rec.FlowKey == ""
 	switch {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/outage"
 	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -63,6 +64,9 @@ func (r *Reporter) checkLane(l scheduler.LaneView, now time.Time) {
 		return
 	}
 	since := now.Sub(schedbridge.WallTime(l.FailingSince))
+	if l.Reason.IsOutage() { // the receiver has no chance to show that it works
+		since = 0
+	}
 	if after := r.failing.failing(l.Key, since, r.opts.FailingAfter); after > 0 {
 		ev := r.laneEvent(eventFailing, l, now)
 		ev.ThresholdSeconds = int64(after.Seconds())
@@ -142,4 +146,21 @@ func (r *Reporter) checkClock(now time.Time) {
 		kind = eventClockLeapt
 	}
 	r.report(event{Type: kind, At: now, LeapSeconds: int64(lead.Round(time.Second).Seconds())})
+}
+
+// checkOutages reports when deliveries begin to wait for an outage, and when none waits any more.
+func (r *Reporter) checkOutages(now time.Time) {
+	current := r.core.Outages.Current(now)
+	for _, o := range r.outages {
+		if outage.Index(current, o.Cause) < 0 {
+			since := o.Since.UTC().Truncate(time.Millisecond)
+			r.report(event{Type: eventOutageEnded, At: now, Cause: string(o.Cause), FailingSince: &since})
+		}
+	}
+	for _, o := range current {
+		if outage.Index(r.outages, o.Cause) < 0 {
+			r.report(event{Type: eventOutageBegan, At: o.Since, Cause: string(o.Cause), Detail: o.Detail})
+		}
+	}
+	r.outages = current
 }

@@ -26,6 +26,8 @@ type event struct {
 	ThresholdSeconds int64      `json:"threshold_seconds,omitempty"`
 	Threshold        int        `json:"threshold,omitempty"`
 	LeapSeconds      int64      `json:"leap_seconds,omitempty"`
+	Cause            string     `json:"cause,omitempty"`
+	Detail           string     `json:"detail,omitempty"`
 	Count            int        `json:"count,omitempty"`
 
 	account account.ID // whose share it counts against, or 0
@@ -44,6 +46,8 @@ const (
 	eventDeadLettersCleared = "dead_letters.cleared"
 	eventClockLeapt         = "clock.leapt"
 	eventClockTrusted       = "clock.trusted"
+	eventOutageBegan        = "outage.began"
+	eventOutageEnded        = "outage.ended"
 	eventDropped            = "events.dropped"
 )
 

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/outage"
 	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
@@ -41,7 +42,8 @@ type Reporter struct {
 	lag      overLimit
 	rate     deadRate
 	deadOver overLimit
-	leapt    bool // the last event about the clock reported a leap
+	leapt    bool            // the last event about the clock reported a leap
+	outages  []outage.Outage // reported as begun
 	scanned  time.Time
 	shares   shares
 	queue    []event // events not yet accepted as deliveries
@@ -109,6 +111,7 @@ func (r *Reporter) Poll(ctx context.Context, now time.Time) {
 	}
 	r.countDead(now)
 	r.checkClock(now)
+	r.checkOutages(now)
 	r.reportDropped(now)
 	r.flush(ctx)
 }

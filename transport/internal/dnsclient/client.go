@@ -2,7 +2,7 @@
 //
 // Unlike net.Resolver, it returns TTLs, and it applies the search list only to local names. It
 // ignores packets that do not match the query and bounds the size of every result. It has no
-// cache. An address lookup runs two goroutines, which end before it returns.
+// cache. An address lookup or a check runs two goroutines, which end before it returns.
 package dnsclient
 
 import (
@@ -13,9 +13,12 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/miekg/dns"
+
+	"github.com/harepost/harepost/internal/syserr"
 )
 
 // Limits of a lookup.
@@ -54,6 +57,8 @@ type Client struct {
 
 	servers []string
 	system  *systemConfig // nil if servers is set
+
+	answered atomic.Pointer[dns.Question] // the latest with a conclusive response, see Check
 }
 
 // New returns a client that queries the servers, given as host:port, in order. Without servers it
@@ -116,8 +121,14 @@ type family struct {
 }
 
 // join merges the results of both queries. If one failed, the other's addresses are still returned.
-// If there are no addresses, a failure takes precedence over ErrNoRecord.
+// If there are no addresses, a failure takes precedence over ErrNoRecord. A query that got no socket
+// fails the lookup, because the name's servers are not to blame for the missing half.
 func join(a, b family) (Answer, error) {
+	for _, err := range []error{a.err, b.err} {
+		if syserr.NoSockets(err) {
+			return Answer{}, err
+		}
+	}
 	if a.err != nil || b.err == nil && a.addrs[0].Is6() {
 		a, b = b, a
 	}
@@ -267,17 +278,48 @@ func (c *Client) ask(ctx context.Context, name string, qtype uint16) (*dns.Msg, 
 				return nil, last
 			}
 			msg, err := c.exchange(ctx, server, name, qtype)
+			if syserr.NoSockets(err) {
+				return nil, err
+			}
 			if err != nil {
 				last = err
 				continue
 			}
 			if conclusive(msg) {
+				c.answered.Store(&dns.Question{Name: strings.Clone(name), Qtype: qtype})
 				return msg, nil
 			}
 			last = fmt.Errorf("server answered %s", dns.RcodeToString[msg.Rcode])
 		}
 	}
 	return nil, last
+}
+
+// Check returns an error if the servers answer neither of two control queries. One is for the root,
+// which no other name server can delay. The other repeats the query that was answered last, for servers
+// that know only an internal zone. It has no effect unless the first fails too.
+func (c *Client) Check(ctx context.Context) error {
+	questions := []*dns.Question{{Name: ".", Qtype: dns.TypeNS}}
+	if q := c.answered.Load(); q != nil && q.Name != "." {
+		questions = append(questions, q)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var queries sync.WaitGroup
+	defer func() { cancel(); queries.Wait() }()
+	results := make(chan error, len(questions))
+	for _, q := range questions {
+		queries.Go(func() {
+			_, err := c.ask(ctx, q.Name, q.Qtype)
+			results <- err
+		})
+	}
+	var err error
+	for range questions {
+		if err = <-results; err == nil {
+			break
+		}
+	}
+	return err
 }
 
 // conclusive reports whether msg is a final response. An empty response from a server that is

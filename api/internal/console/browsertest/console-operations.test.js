@@ -130,6 +130,15 @@ test("the overview shows a busy day, a full disk and a lagging node", async (t) 
   await checkView(page, "console-overview-cluster");
 });
 
+test("the overview names an outage", async (t) => {
+  const stats = await admin("GET", "/v1/stats");
+  [stats.outages] = (await admin("GET", "/v1/openapi.json")).components.schemas.Outages.examples;
+  const page = await openConsole(t, server, server.adminToken, "/accounts");
+  await page.route("**/v1/stats", (route) => route.fulfill({ json: stats }));
+  await follow(link(page, "Overview"));
+  await see(page.getByRole("alert"), "the egress proxy cannot be reached");
+});
+
 test("the operator creates, edits and deletes an account, and manages its keys", async (t) => {
   const page = await openConsole(t, server, server.adminToken, "/accounts");
   await button(page, "Create account").click();

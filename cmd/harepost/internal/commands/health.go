@@ -31,7 +31,7 @@ type HealthCmd struct {
 
 // Help returns the text that kong shows below the usage line.
 func (c *HealthCmd) Help() string {
-	return `Requests GET /readyz, which needs no key. Exits with status 0 if the server is ready and 1 otherwise, as container runtimes expect. A server that refuses sends because its storage is full still counts as ready; the output says so.
+	return `Requests GET /readyz, which needs no key. Exits with status 0 if the server is ready and 1 otherwise, as container runtimes expect. A server still counts as ready while its storage is full, or its proxy or resolver is down; the output says so.
 
 Without --url, checks the local server and skips certificate verification, because the certificate is issued for its public name and the request contains no secret. If the server's address comes from flags or a config file, use --url.`
 }
@@ -83,6 +83,7 @@ func readiness(response []byte) string {
 	var ready struct {
 		AcceptingSends *bool  `json:"accepting_sends"` // nil from older servers
 		Detail         string `json:"detail"`
+		Outages        []struct{ Detail string }
 		Node           struct {
 			ID     string `json:"node_id"` // empty for a standalone server
 			Role   string
@@ -98,6 +99,9 @@ func readiness(response []byte) string {
 	}
 	if ready.AcceptingSends != nil && !*ready.AcceptingSends {
 		text += ", but not accepting sends: " + terminal.Printable(ready.Detail)
+	}
+	for _, o := range ready.Outages {
+		text += "\ndeliveries wait: " + terminal.Printable(o.Detail)
 	}
 	return text
 }

@@ -13,6 +13,7 @@ func TestHealthDescribesNodeState(t *testing.T) {
 	f("ready, but not accepting sends: full", `{"status":"ready","accepting_sends":false,"detail":"full"}`)
 	f("ready: node n2, follower, leader n1", `{"status":"ready","accepting_sends":true,"node":{"node_id":"n2","role":"follower","leader_id":"n1"}}`)
 	f("ready: node n1, leader, leader n1, but not accepting sends: full", `{"accepting_sends":false,"detail":"full","node":{"node_id":"n1","role":"leader","leader_id":"n1"}}`)
+	f("ready\ndeliveries wait: no proxy", `{"accepting_sends":true,"outages":[{"cause":"proxy","detail":"no proxy"}]}`)
 	f("ready", `{`)
 }
 

@@ -45,6 +45,8 @@ function render([stats, serverStats]) {
   return [
     disk?.full &&
       notice("bad", "Sends are refused, because the disk is full or the data is at its limit."),
+    (stats.outages ?? []).map(({ detail, since }) =>
+      notice("bad", "Deliveries have been waiting since ", time(since), `: ${detail}.`)),
     totals(stats),
     new Date(stats.counted_since) > new Date(stats.buckets[0].start) &&
       h("small", {}, "Counting began on ", time(stats.counted_since), "."),

@@ -57,6 +57,9 @@ export function waitingReason({ waiting_for: reason, held_by: heldBy }) {
     order: "An earlier delivery with the same ordering key has not been delivered.",
     paused: `${holder} is paused.`,
     suspended: "The account is suspended.",
+    proxy: "The server's forward proxy is down, or rejects its credentials.",
+    resolver: "The server's DNS resolver is down.",
+    sockets: "The server has run out of open files or local ports.",
   }[reason] ?? reason;
 }
 

@@ -19,6 +19,9 @@ const reasons = {
   breaker: "Attempts are slowed while your server fails",
   paused: "The sender has paused this endpoint",
   suspended: "The sender has paused this endpoint",
+  proxy: "The sender has a network problem",
+  resolver: "The sender has a network problem",
+  sockets: "The sender has a network problem",
 };
 
 /** Shows whether a message has arrived, and otherwise when its next attempt is. */
