@@ -28,6 +28,7 @@ const (
 // the error for serveError. A chunked body reserves its route's maximum, or is limited to
 // conns.SmallBodyBytes if that fails.
 func (cs *connServer) limitBody(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
+	cs.removeSubPath(h)
 	head, n := &cs.head, h.ContentLength()
 	*head = requestHead{dialect: cs.router.DialectOf(h.RequestURI()), limit: cs.smallBody(), declared: chunked}
 	if n != chunked && n <= conns.SmallBodyBytes {

@@ -32,8 +32,8 @@
 //
 //   - A send gets its 202 only after Engine.Send has returned, so it is durable.
 //   - A JSON body is delivered byte for byte, including white space.
-//   - Every error is JSON, even for malformed HTTP, and every response has X-Request-Id. A 405 has
-//     Allow, and a 429 or 503 has Retry-After.
+//   - Every error is JSON, even for malformed HTTP, except the 431 for a page. Every response has
+//     X-Request-Id. A 405 has Allow, and a 429 or 503 has Retry-After.
 //   - A panic in a handler becomes a 500 and a log line.
 //   - No key, token, secret or payload is logged.
 //   - A request with ambiguous framing is refused and its connection closed, so a proxy and this
@@ -49,7 +49,8 @@
 // against BodyBytes and AccountBodyBytes until the response; if it does not fit, the request gets
 // a 503 before the body is read. It must also arrive at a minimum rate. Requests therefore hold at
 // most Connections * (ReadBufferBytes + 16 KiB) + BodyBytes, or a small multiple of that while
-// batches are processed. Large responses count against ResponseBytes until they are written.
+// batches are processed. A head above ReadBufferBytes counts against BodyBytes too. Large responses
+// count against ResponseBytes until they are written.
 //
 // # Design decisions
 //

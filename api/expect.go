@@ -34,7 +34,7 @@ func (cs *connServer) certainRefusal(c *web.Call) (p *problem.Problem) {
 	case !c.Dialect.RefusesEarly:
 		return nil
 	case c.Resource == nil:
-		return problem.ErrNotFound
+		return notFound(c.HTTP.URI().PathOriginal())
 	case c.Route == nil:
 		return nil
 	}

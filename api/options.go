@@ -31,6 +31,11 @@ type Options struct {
 	// TrustedAccounts makes new accounts trusted, see engine.Account.
 	TrustedAccounts bool
 
+	// PublicURL is where browsers reach the server, such as https://example.com/hooks. It is the
+	// start of the portal's links, and every route is also served below its path. If it is empty, the
+	// links follow each request's Forwarded, X-Forwarded-* and Host headers.
+	PublicURL string
+
 	// Svix configures the routes under /api/v1.
 	Svix SvixOptions
 
@@ -59,7 +64,7 @@ type Options struct {
 	OverloadedRetryAfter time.Duration // Retry-After of a 503; 1 s
 
 	Connections     int           // open connections, the next displaces an idle one or gets 503; 4096
-	ReadBufferBytes int           // read buffer per connection, which limits the size of request headers; 8 KiB
+	ReadBufferBytes int           // read buffer per connection, and the limit of a request's head; 8 KiB, with heads of up to 60 KiB
 	ReadTimeout     time.Duration // from a request's first byte to its last; 30 s
 	WriteTimeout    time.Duration // to write a response; 30 s
 	IdleTimeout     time.Duration // between requests of a connection; 75 s
@@ -84,6 +89,7 @@ type Options struct {
 	Logger  *slog.Logger // slog.Default()
 
 	customerWork svix.WorkLimit // set by tests; svix.DefaultWorkLimit
+	headBytes    int            // the limit of a request's head
 }
 
 // DefaultPrivateNames lists the suffixes that denote private networks by standard or convention.
@@ -107,6 +113,7 @@ func (o Options) withDefaults() Options {
 	o.Connections = cmp.Or(o.Connections, 4096)
 	o.SpareConnections = cmp.Or(o.SpareConnections, conns.DefaultSpares)
 	o.ResponseBytes = cmp.Or(o.ResponseBytes, 64<<20)
+	o.headBytes = cmp.Or(o.headBytes, o.ReadBufferBytes, defaultHeadBytes)
 	o.ReadBufferBytes = cmp.Or(o.ReadBufferBytes, 8<<10)
 	o.MaxDelay = cmp.Or(o.MaxDelay, 365*24*time.Hour)
 	o.OverloadedRetryAfter = cmp.Or(o.OverloadedRetryAfter, time.Second)

@@ -13,11 +13,12 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/publicurl"
 )
 
 // In a cluster, the leader handles requests. A follower forwards them over the cluster port,
-// unchanged except for hop-by-hop headers. If no leader is known, it waits briefly and then
-// responds with 503.
+// unchanged except for hop-by-hop headers and a sub-path. If no leader is known, it waits briefly
+// and then responds with 503.
 //
 // A forwarded request is never forwarded again: a node that has lost leadership reports that to the
 // follower. A request is retried on another node only if no node has acted on it.
@@ -69,6 +70,7 @@ func outcomeUnknown(err error) *problem.Problem {
 // A proxy forwards requests to the leader.
 type proxy struct {
 	cluster     Cluster
+	publicURL   string        // Options.PublicURL
 	leaderWait  time.Duration // maximum wait for a leader to be known
 	timeout     time.Duration // maximum wait for the leader's response
 	quiesce     time.Duration // maximum wait for attempts in flight before a transfer
@@ -89,7 +91,7 @@ func newProxy(o *Options, set *metrics.Set) *proxy {
 		return set.NewCounter(`harepost_api_proxied_requests_total{outcome="` + name + `"}`)
 	}
 	p := &proxy{
-		cluster: o.Cluster, leaderWait: o.LeaderPatience, timeout: o.ProxyTimeout, quiesce: QuiesceTime, settle: settleTime, maxWaiting: int64(o.LeaderWaiters),
+		cluster: o.Cluster, publicURL: o.PublicURL, leaderWait: o.LeaderPatience, timeout: o.ProxyTimeout, quiesce: QuiesceTime, settle: settleTime, maxWaiting: int64(o.LeaderWaiters),
 		answered: outcome("answered"), notSent: outcome("not_sent"), unknown: outcome("unknown"),
 		noLeader: outcome("no_leader"), full: outcome("overloaded"),
 	}
@@ -216,6 +218,9 @@ func (p *proxy) forward(ctx context.Context, leader string, client *fasthttp.Req
 	defer fasthttp.ReleaseRequest(req)
 	defer fasthttp.ReleaseResponse(resp)
 	copyRequest(req, client)
+	if p.publicURL != "" {
+		req.Header.Set(publicurl.Header, p.publicURL)
+	}
 	err := p.cluster.Ask(ctx, leader, req, resp)
 	switch {
 	case errors.Is(err, ErrNotSent), err == nil && len(resp.Header.Peek(headerNotLeading)) > 0:

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"net"
-	"strconv"
 
 	"github.com/valyala/fasthttp"
 
@@ -16,7 +15,12 @@ import (
 // serveError responds to a request that could not be read. fasthttp then closes the connection,
 // which lingers so that a reset cannot overtake the response.
 func (cs *connServer) serveError(ctx *fasthttp.RequestCtx, err error) {
-	cs.refuseUnread(ctx, nil, cs.readProblem(err))
+	// The trailer of a chunked body can fill the buffer too.
+	if _, full := errors.AsType[*fasthttp.ErrSmallBuffer](err); !full || cs.head.dialect != nil {
+		cs.refuseUnread(ctx, nil, cs.readProblem(err))
+	} else if p := cs.serveLongHead(); p != nil {
+		cs.refuseUnread(ctx, nil, p)
+	}
 }
 
 // refuseUnread responds to a request whose body has not been read. r may be nil.
@@ -39,12 +43,8 @@ func (cs *connServer) readProblem(err error) *problem.Problem {
 	switch {
 	case errors.Is(err, fasthttp.ErrBodyTooLarge):
 		return cmp.Or(cs.head.refusal, cs.head.limit.TooLarge(cs.head.declared))
-	case errors.As(err, &small):
-		return &problem.Problem{
-			Status:  fasthttp.StatusRequestHeaderFieldsTooLarge,
-			Message: "request head is too large",
-			Detail:  "the request line and headers together must not exceed " + strconv.Itoa(cs.o.ReadBufferBytes) + " bytes",
-		}
+	case errors.As(err, &small), errors.Is(err, errLongHead):
+		return cs.headTooLarge()
 	case errors.As(err, &netErr) && netErr.Timeout():
 		if cs.conn.Refusal() != nil {
 			return cs.conn.Refusal()

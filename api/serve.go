@@ -54,6 +54,16 @@ func (s *Server) serveCall(ctx *fasthttp.RequestCtx, forwarded bool) {
 	}
 	if !forwarded { // the forwarding node counts it
 		s.metrics.observe(c.Resource, ctx.Response.StatusCode(), s.now().Sub(start))
+		avoid401(ctx)
+	}
+}
+
+// avoid401 turns a 401 into a 403 that keeps WWW-Authenticate, if the request asks for that. The
+// console and the portal do: after any 401, a browser forgets the Basic credentials that it has sent
+// for a proxy, and asks the user for them again.
+func avoid401(ctx *fasthttp.RequestCtx) {
+	if ctx.Response.StatusCode() == fasthttp.StatusUnauthorized && string(ctx.Request.Header.Peek("X-Harepost-Avoid-401")) == "1" {
+		ctx.SetStatusCode(fasthttp.StatusForbidden)
 	}
 }
 
@@ -81,7 +91,7 @@ func (s *Server) dispatch(c *web.Call) (err error) {
 	ctx := c.HTTP
 	switch encoding := ctx.Request.Header.Peek(fasthttp.HeaderContentEncoding); {
 	case c.Resource == nil:
-		return problem.ErrNotFound
+		return notFound(ctx.URI().PathOriginal())
 	case c.Route == nil:
 		return listMethods(c)
 	case len(encoding) > 0 && string(encoding) != "identity":

@@ -18,6 +18,7 @@ import (
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/publicurl"
 )
 
 // A Server serves the API of one engine. Its methods may be called
@@ -37,6 +38,7 @@ type Server struct {
 
 	conns       *conns.Tracker
 	connServers sync.Pool // of *connServer
+	longServers sync.Pool // of *connServer, for long heads
 	draining    atomic.Bool
 }
 
@@ -47,15 +49,18 @@ func New(e *engine.Engine, o Options) (*Server, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
+	publicURL, err := publicurl.Parse(o.PublicURL)
+	if err != nil {
+		return nil, fmt.Errorf("api: option PublicURL: %w", err)
+	}
 	s := &Server{o: o, engine: e, sends: newSendParser(e, &o), now: time.Now, scrubWait: defaultScrubWait}
 	s.health = &health{o: &s.o, engine: e, draining: &s.draining}
 	s.env = &web.Env{
 		Engine: e, Log: o.Logger, Metrics: metrics.NewSet(), Ready: s.health.ready, Cluster: o.Cluster, AskLeader: s.askLeader,
 		RequestBytes: o.RequestBytes, BatchBytes: o.BatchBytes, MaxWarnings: o.Warnings, RetryAfter: o.OverloadedRetryAfter,
-		Targets: &s.sends.Targets, TrustedTargets: &s.sends.TrustedTargets,
+		Targets: &s.sends.Targets, TrustedTargets: &s.sends.TrustedTargets, PublicURL: publicURL,
 	}
 	s.SetAdminToken(o.AdminToken)
-	var err error
 	if s.router, err = s.newRouter(); err != nil {
 		return nil, err
 	}
@@ -126,7 +131,14 @@ func (s *Server) Serve(ln net.Listener) error {
 
 // Handler returns the request handler, for use with the caller's own fasthttp.Server. That server
 // must set its own limits.
-func (s *Server) Handler() fasthttp.RequestHandler { return s.serve }
+func (s *Server) Handler() fasthttp.RequestHandler {
+	return func(ctx *fasthttp.RequestCtx) {
+		if s.removeSubPath(&ctx.Request.Header) {
+			ctx.Request.SetRequestURIBytes(ctx.Request.Header.RequestURI()) // it has parsed the old target
+		}
+		s.serve(ctx)
+	}
+}
 
 // PeerHandler returns the handler for requests forwarded by other nodes. It never forwards them
 // again. The caller must authenticate the node and limit body sizes.

@@ -108,5 +108,6 @@ func TestOptions(t *testing.T) {
 	f(Options{ReadTimeout: -1}, "ReadTimeout")
 	f(Options{MetadataBytes: 2 << 20}, "MetadataBytes")
 	f(Options{ReadBufferBytes: 100}, "ReadBufferBytes")
+	f(Options{PublicURL: "example.com"}, "PublicURL")
 	f(Options{AdminToken: " x"}, "AdminToken")
 }

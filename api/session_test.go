@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"crypto/tls"
 	"net/http"
 	"net/http/httptest"
@@ -9,8 +8,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/native"
 	"github.com/harepost/harepost/api/internal/session"
@@ -77,16 +74,17 @@ func (r *tour) sessions() {
 	}
 }
 
+// Without a Path, the cookie belongs to the folder of /v1/session.
 func TestSessionCookieIsRestricted(t *testing.T) {
 	t.Parallel()
 	s, key := startDev(t)
-	for header, secure := range map[string]bool{"Origin: http://" + s.addr: false, "Origin: https://" + s.addr: true, "X-Forwarded-Proto: https": true} {
+	for header, secure := range map[string]bool{"Origin: http://" + s.addr: false, "Origin: https://" + s.addr: true, "X-Forwarded-Proto: https": true, "Forwarded: proto=https": true} {
 		c := s.do("POST", "/v1/session", "", signInBody(key), header).cookie()
-		if !c.HttpOnly || c.SameSite != http.SameSiteStrictMode || c.Secure != secure || c.Path != "/v1" || c.MaxAge != 12*3600 {
+		if !c.HttpOnly || c.SameSite != http.SameSiteStrictMode || c.Secure != secure || c.Path != "" || c.MaxAge != 12*3600 {
 			t.Errorf("%s: %s", header, c)
 		}
 	}
-	if c := s.do("DELETE", "/v1/session", "", "").cookie(); c.Value != "" || c.MaxAge >= 0 || c.Path != "/v1" {
+	if c := s.do("DELETE", "/v1/session", "", "").cookie(); c.Value != "" || c.MaxAge >= 0 || c.Path != "" {
 		t.Errorf("signing out sets %s", c)
 	}
 }
@@ -127,7 +125,7 @@ func TestSessionHasThePermissionsOfItsKey(t *testing.T) {
 	if a := s.inSession(user, "GET", "/v1/keys", ""); len(a.want(200)["data"].([]any)) != 2 || a.header.Get("Cache-Control") != "no-store" {
 		t.Errorf("%v %s", a.header, a.body)
 	}
-	s.do("GET", "/v1/keys", "wrong", "", user, consoleHeader).refused(401) // a bearer token comes first
+	s.do("GET", "/v1/keys", "hp_live_wrong", "", user, consoleHeader).refused(401) // a key comes first
 	s.do("GET", "/v1/keys", key, "", user).want(200)
 	s.do("GET", "/api/v1/app", key, "").want(200)
 	s.inSession(user, "GET", "/api/v1/app", "").want(401)
@@ -173,16 +171,8 @@ func TestSessionEndsWithItsKeyOrItsLifetime(t *testing.T) {
 
 func TestFollowerForwardsSessionsAndLimitsSignIns(t *testing.T) {
 	t.Parallel()
-	leader, c := startNode(t, leading()), following("n2")
-	c.reply = func(_ context.Context, req *fasthttp.Request, resp *fasthttp.Response) error {
-		var ctx fasthttp.RequestCtx
-		req.CopyTo(&ctx.Request)
-		leader.PeerHandler()(&ctx)
-		ctx.Response.Header.CopyTo(&resp.Header)
-		resp.SetBody(ctx.Response.Body())
-		return nil
-	}
-	follower, key := startNode(t, c), leader.account()
+	leader, follower := startProxiedPair(t, "", "")
+	key := leader.account()
 	for range 11 { // successes do not count
 		leader.inSession(follower.signIn(key), "GET", "/v1/keys", "").want(200)
 	}

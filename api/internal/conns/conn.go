@@ -33,6 +33,8 @@ type Conn struct {
 	response reservation
 	shared   *byte // see ShareResponse; owned by the connection's goroutine
 
+	readBuffer, unread []byte // see ReadBuffer and Unread; owned by the connection's goroutine
+
 	waits    context.Context // for a request that waits; it ends at displacement and at CloseAll
 	endWaits context.CancelFunc
 

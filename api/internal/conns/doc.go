@@ -6,12 +6,14 @@
 //
 // For each request, the server calls these methods on the connection's goroutine:
 //
+//	ReserveHead     // before reading the rest of a long head
 //	ReserveBody     // before reading a large body
 //	BeginRequest    // before the handler
 //	ReserveResponse // if the response may be large
 //	FinishRequest   // after the handler
 //
-// [TrackState] must be fasthttp's ConnState hook. Closing a Conn frees all its reservations.
+// [TrackState] must be fasthttp's ConnState hook. Closing a Conn frees its reservations for body
+// and response.
 //
 // One more goroutine, the deadline loop, runs from the first Serve until [Tracker.CloseAll].
 package conns

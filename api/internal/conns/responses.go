@@ -206,6 +206,9 @@ func (c *Conn) disconnectStalled() {
 
 // Write writes a large response in pieces, so that the deadline loop sees its progress.
 func (c *Conn) Write(p []byte) (n int, err error) {
+	if c.closed.Load() { // fasthttp still writes an error after the server for a long head has responded
+		return 0, net.ErrClosed
+	}
 	if c.response.bytes.Load() == 0 {
 		n, err = c.Conn.Write(p)
 	} else {

@@ -35,7 +35,7 @@ var assets = sync.OnceValue(func() *assetSet {
 	set, hash := &assetSet{files: map[string]*file{}}, sha256.New()
 	err := fs.WalkDir(embedded, "assets", func(name string, _ fs.DirEntry, err error) error {
 		if contentType := assetTypes[path.Ext(name)]; contentType != "" {
-			f := newFile(mustRead(name), contentType, filePolicy)
+			f := newFile(mustRead(name), contentType, filePolicy).compress()
 			set.files[strings.TrimPrefix(name, "assets/")] = f
 			hash.Write([]byte(name + f.tag))
 		}
@@ -48,13 +48,28 @@ var assets = sync.OnceValue(func() *assetSet {
 	return set
 })
 
-// newPage returns an HTML file with the assets' version in its links and attributes on its root.
-func newPage(name, attributes, ancestors string) *file {
+// maxPageDepth limits the slashes in the path of a page.
+const maxPageDepth = 16
+
+// A page is an HTML file.
+type page struct {
+	name       string
+	attributes string // of its root element
+	ancestors  string // the value of frame-ancestors
+}
+
+// at returns the page for a path, or nil if that is too deep. Its links have the assets' version.
+// They are relative, so they also work under a sub-path that the server does not know.
+func (p page) at(path string) *file {
+	depth := strings.Count(path, "/")
+	if depth > maxPageDepth {
+		return nil
+	}
 	html := strings.NewReplacer(
-		assetsPath+"@/", assetsPath+assets().version+"/",
-		"<html", "<html"+attributes,
-	).Replace(string(mustRead("assets/" + name)))
-	return newFile([]byte(html), "text/html; charset=utf-8", pagePolicy+ancestors)
+		assetsPath+"@/", strings.Repeat("../", depth-1)+assetsPath[1:]+assets().version+"/",
+		"<html", "<html"+p.attributes,
+	).Replace(string(mustRead("assets/" + p.name)))
+	return newFile([]byte(html), "text/html; charset=utf-8", pagePolicy+p.ancestors)
 }
 
 // mustRead returns an embedded file. Only a wrong name in this package can make it panic.

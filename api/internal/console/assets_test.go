@@ -2,6 +2,7 @@ package console
 
 import (
 	"io/fs"
+	"net/url"
 	"path"
 	"regexp"
 	"strings"
@@ -9,7 +10,17 @@ import (
 )
 
 // reference matches a link in a page, or an import in a module or style sheet.
-var reference = regexp.MustCompile(`"(/console/assets/[^"]+|\.\.?/[^"]+\.(?:js|css|svg))"`)
+var reference = regexp.MustCompile(`"((?:console|\.\.?)/[^"]+\.(?:js|css|svg))"`)
+
+// resolve returns the path that a browser requests for a link in the file at base.
+func resolve(t *testing.T, base, link string) string {
+	t.Helper()
+	u, err := url.Parse(base)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return u.ResolveReference(&url.URL{Path: link}).Path
+}
 
 // The first view is a page with every file that it refers to, directly or not.
 func TestFirstViewIsUnder300KB(t *testing.T) {
@@ -28,11 +39,7 @@ func TestFirstViewIsUnder300KB(t *testing.T) {
 			}
 			total += len(resp.Header.Header()) + len(resp.Body())
 			for _, match := range reference.FindAllStringSubmatch(string(body), -1) {
-				next := match[1]
-				if !path.IsAbs(next) {
-					next = path.Join(path.Dir(url), next)
-				}
-				load(next)
+				load(resolve(t, url, match[1]))
 			}
 		}
 		load(page)

@@ -20,14 +20,20 @@ type file struct {
 }
 
 func newFile(content []byte, contentType, policy string) *file {
-	var gzipped bytes.Buffer
-	w := gzip.NewWriter(&gzipped)
-	w.Write(content) // writing to a buffer cannot fail
-	w.Close()
 	return &file{
-		plain: content, gzipped: gzipped.Bytes(), contentType: contentType, policy: policy,
+		plain: content, contentType: contentType, policy: policy,
 		tag: etag.Of(append([]byte(policy), content...)), // a 304 would keep old headers in caches
 	}
+}
+
+// compress adds the compressed content, and returns f.
+func (f *file) compress() *file {
+	var gzipped bytes.Buffer
+	w := gzip.NewWriter(&gzipped)
+	w.Write(f.plain) // writing to a buffer cannot fail
+	w.Close()
+	f.gzipped = gzipped.Bytes()
+	return f
 }
 
 // serve writes the file, or 304 if the client has it. caching is the value of Cache-Control.
@@ -42,7 +48,7 @@ func (f *file) serve(ctx *fasthttp.RequestCtx, caching string) {
 		return
 	}
 	body := f.plain
-	if len(f.gzipped) < len(body) && acceptsGzip(string(ctx.Request.Header.Peek(fasthttp.HeaderAcceptEncoding))) {
+	if f.gzipped != nil && len(f.gzipped) < len(body) && acceptsGzip(string(ctx.Request.Header.Peek(fasthttp.HeaderAcceptEncoding))) {
 		body = f.gzipped
 		h.SetContentEncoding("gzip")
 	}

@@ -6,7 +6,6 @@ package console
 
 import (
 	"strings"
-	"sync"
 
 	"github.com/valyala/fasthttp"
 
@@ -47,8 +46,8 @@ type Config struct {
 // A Site serves the paths under Root. It is safe for concurrent use.
 type Site struct {
 	disabled        bool
-	console, portal func() *file // built at the first request
-	logo            *file        // nil if there is none
+	console, portal page
+	logo            *file // nil if there is none
 }
 
 // New returns a site, or an error that is written for users.
@@ -57,27 +56,39 @@ func New(cfg Config) (*Site, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Site{disabled: cfg.Disabled}
-	portalAttributes := ""
+	s := &Site{
+		disabled: cfg.Disabled,
+		console:  page{name: "console.html", ancestors: noAncestors},
+		portal:   page{name: "portal.html", ancestors: ancestors},
+	}
 	if cfg.PortalLogo != nil {
 		contentType, err := logoType(cfg.PortalLogo)
 		if err != nil {
 			return nil, err
 		}
-		s.logo, portalAttributes = newFile(cfg.PortalLogo, contentType, filePolicy), " data-logo"
+		s.logo, s.portal.attributes = newFile(cfg.PortalLogo, contentType, filePolicy).compress(), " data-logo"
 	}
-	s.console = sync.OnceValue(func() *file { return newPage("console.html", "", noAncestors) })
-	s.portal = sync.OnceValue(func() *file { return newPage("portal.html", portalAttributes, ancestors) })
 	return s, nil
 }
 
 // Dialect returns the site for the router. Every node serves it itself.
 func (s *Site) Dialect() *web.Dialect {
 	return &web.Dialect{
-		Root: Root, Find: find,
-		WriteError: func(ctx *fasthttp.RequestCtx, _ error, p *problem.Problem) { problem.Write(ctx, p) },
-		Routes:     []web.Route{{Method: "GET", Path: Root, Scope: web.NoScope, Handle: func(c *web.Call) error { return s.serve(c.HTTP) }, Flags: web.Local}},
+		Root: Root, Find: find, WriteError: writeError,
+		Routes: []web.Route{{Method: "GET", Path: Root, Scope: web.NoScope, Handle: func(c *web.Call) error { return s.serve(c.HTTP) }, Flags: web.Local}},
 	}
+}
+
+// writeError writes plain text for the one error that a visitor must understand and can repair.
+func writeError(ctx *fasthttp.RequestCtx, _ error, p *problem.Problem) {
+	if p.Status != fasthttp.StatusRequestHeaderFieldsTooLarge {
+		problem.Write(ctx, p)
+		return
+	}
+	ctx.SetStatusCode(p.Status)
+	ctx.SetContentType("text/plain; charset=utf-8")
+	ctx.SetBodyString("This page cannot be opened, because the browser's request is too large.\n" +
+		"Delete this site's cookies, and try again.\n\nDetails: " + p.Detail + "\n")
 }
 
 // find matches every path below Root to the one route.
@@ -99,11 +110,11 @@ func (s *Site) serve(ctx *fasthttp.RequestCtx) error {
 	case path == logoPath:
 		f = s.logo
 	case strings.HasPrefix(path, portalPath):
-		f = s.portal()
+		f = s.portal.at(path)
 	case s.disabled:
 		return ErrDisabled
 	default:
-		f = s.console()
+		f = s.console.at(path)
 	}
 	if f == nil {
 		return problem.ErrNotFound

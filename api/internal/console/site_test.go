@@ -46,7 +46,7 @@ func TestSiteServesEachPathWithItsHeaders(t *testing.T) {
 	current := assetsPath + assets().version
 	branded := Config{PortalLogo: []byte(svgStart + "/>"), PortalFrameAncestors: []string{"https://a.example/", " http://*.b.example:*"}}
 	for _, path := range []string{"/console", "/console/", "/console/deliveries/hr_1?x=y"} {
-		f(branded, path, "200 OK", current+"/console/main.js", "text/html", "no-cache", "nosniff", "frame-ancestors 'none'",
+		f(branded, path, "200 OK", current[1:]+"/console/main.js", "text/html", "no-cache", "nosniff", "frame-ancestors 'none'",
 			"X-Frame-Options: DENY", "default-src 'none'", "require-trusted-types-for", "!unsafe", "!data-logo")
 		f(Config{Disabled: true}, path, "404 Not Found", "--no-console")
 	}
@@ -59,6 +59,23 @@ func TestSiteServesEachPathWithItsHeaders(t *testing.T) {
 	f(Config{}, assetsPath+"older/shared/dom.js", "200 OK", "no-store", "!immutable")
 	for _, path := range []string{logoPath, current, current + "/console.html", current + "/shared", current + "/../site.go"} {
 		f(Config{}, path, "404 Not Found", "!immutable")
+	}
+}
+
+func TestPageFindsItsAssetsUnderAnySubPath(t *testing.T) {
+	for _, path := range []string{"/console", "/console/", "/console/deliveries/hr_1?x=a/b", "/console/portal", "/console/portal/endpoints/ep_1/edit/"} {
+		links := reference.FindAllStringSubmatch(string(get(t, Config{}, path).Body()), -1)
+		if len(links) != 5 {
+			t.Errorf("%s has the links %q", path, links)
+		}
+		for _, link := range links {
+			if got := resolve(t, "/a/b"+path, link[1]); !strings.HasPrefix(got, "/a/b"+assetsPath+assets().version+"/") {
+				t.Errorf("%s links to %s", path, got)
+			}
+		}
+	}
+	if resp := get(t, Config{}, Root+strings.Repeat("/", maxPageDepth)); resp.StatusCode() != 404 {
+		t.Errorf("a path that is too deep: %s", resp)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/session"
 	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
@@ -57,7 +58,7 @@ func (h *Handlers) authorize(c *web.Call) (err error) {
 	if c.Route.Access == web.Public {
 		return nil
 	}
-	key := web.Bearer(&c.HTTP.Request.Header)
+	key := h.bearer(&c.HTTP.Request.Header)
 	if key == nil {
 		if key, err = h.sessionKey(&c.HTTP.Request.Header); err != nil {
 			return err
@@ -87,9 +88,22 @@ func (h *Handlers) authorize(c *web.Call) (err error) {
 	return err
 }
 
+// keyPrefix begins every API key and operator token.
+const keyPrefix = "hp_"
+
+// bearer returns the request's bearer token, or nil. In a request of the console, it ignores a token
+// that cannot be one of this server's, because a proxy for single sign-on adds its own.
+func (h *Handlers) bearer(header *fasthttp.RequestHeader) []byte {
+	key := web.Bearer(header)
+	if !bytes.HasPrefix(key, []byte(keyPrefix)) && session.IsFromConsole(header) && !h.IsAdmin(key) {
+		return nil
+	}
+	return key
+}
+
 // credential returns the request's bearer token, or else the key of its session, or nil.
 func (h *Handlers) credential(header *fasthttp.RequestHeader) ([]byte, error) {
-	if key := web.Bearer(header); key != nil {
+	if key := h.bearer(header); key != nil {
 		return key, nil
 	}
 	return h.sessionKey(header)

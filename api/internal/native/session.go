@@ -36,14 +36,12 @@ func (h *Handlers) guardSession(c *web.Call, next web.Handler) error {
 	if !h.Console && !asksAboutKey {
 		return console.ErrDisabled
 	}
-	if err := session.CheckOrigin(&ctx.Request.Header); err != nil {
+	c.ForwardScheme()
+	if err := session.CheckOrigin(&ctx.Request.Header, h.PublicURL); err != nil {
 		return err
 	}
 	if c.Forwarded || !ctx.IsPost() {
 		return next(c)
-	}
-	if c.Conn.IsTLS() || ctx.IsTLS() {
-		ctx.Request.Header.Set(fasthttp.HeaderXForwardedProto, "https")
 	}
 	refund, err := h.SignIns.Admit(session.ClientOf(ctx), h.Engine.Now())
 	if err != nil {
@@ -67,7 +65,7 @@ func (h *Handlers) createSession(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	session.SetCookie(c.HTTP, session.Seal(ref, key, h.Engine.Now()))
+	session.SetCookie(c.HTTP, h.PublicURL, session.Seal(ref, key, h.Engine.Now()))
 	return nil
 }
 
@@ -83,7 +81,7 @@ func (h *Handlers) getSession(c *web.Call) error {
 
 // deleteSession handles DELETE /v1/session. It works without a leader.
 func deleteSession(c *web.Call) error {
-	session.DeleteCookie(c.HTTP)
+	session.DeleteCookie(c.HTTP, c.PublicURL)
 	return c.NoContent(nil)
 }
 
@@ -130,7 +128,7 @@ func (h *Handlers) sessionKey(header *fasthttp.RequestHeader) ([]byte, error) {
 	if !h.Console {
 		return nil, nil
 	}
-	ticket, err := session.Ticket(header)
+	ticket, err := session.Ticket(header, h.PublicURL)
 	if ticket == nil {
 		return nil, err
 	}

@@ -24,6 +24,10 @@ import (
 
 const root = "/api/v1"
 
+// headerToken has the token of a client whose Authorization header belongs to a proxy, such as the
+// portal. It takes precedence.
+const headerToken = "X-Harepost-Token"
+
 // bodyBytes limits the body of an account's request.
 const bodyBytes = 2 << 20
 
@@ -96,7 +100,11 @@ func (a *API) limitBody(r *web.Resource, h *fasthttp.RequestHeader, _ *fasthttp.
 	}
 	// The budgets are sized for the larger of RequestBytes and BatchBytes.
 	maxBytes := max(a.env.RequestBytes, min(bodyBytes, a.env.BatchBytes))
-	payer, caller, err := a.payerOf(web.Bearer(h))
+	token := h.Peek(headerToken) // begin has not run yet
+	if len(token) == 0 {
+		token = web.Bearer(h)
+	}
+	payer, caller, err := a.payerOf(token)
 	if route := r.Route(h.Method()); err == nil && route != nil {
 		err = caller.Require(route.Scope)
 	}
@@ -126,8 +134,12 @@ func begin(c *web.Call) (done bool, err error) {
 		return true, nil
 	case c.Resource == nil:
 		return true, errNoRoute
-	case c.Conn.IsTLS():
-		c.HTTP.Request.Header.Set(HeaderScheme, "https")
+	}
+	c.ForwardScheme()
+	// From here on the token is in its usual place, also for a leader of an older release.
+	if h := &c.HTTP.Request.Header; len(h.Peek(headerToken)) > 0 {
+		h.Set(fasthttp.HeaderAuthorization, "Bearer "+string(h.Peek(headerToken)))
+		h.Del(headerToken)
 	}
 	return false, nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/publicurl"
 	"github.com/harepost/harepost/internal/svixtoken"
 )
 
@@ -66,7 +67,7 @@ func (t *Tokens) portalAccess(c *rest.Call) error {
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
 		URL   string `json:"url"`
 		Token string `json:"token"`
-	}{baseURL(c.HTTP) + "/console/portal#key=" + token, token})
+	}{publicurl.Of(&c.HTTP.Request.Header, c.PublicURL).String() + "/console/portal#key=" + token, token})
 }
 
 // limitToKey keeps a token within the restricted key that makes it. The key is checked on every use;
@@ -145,16 +146,4 @@ func logout(*rest.Call) error {
 		Status: fasthttp.StatusNotImplemented,
 		Detail: "a single token cannot be revoked; POST /api/v1/auth/app/{app}/expire-all revokes all tokens of an application",
 	}
-}
-
-// HeaderScheme has the scheme that the client used. A reverse proxy or the first node sets it.
-const HeaderScheme = "X-Forwarded-Proto"
-
-// baseURL returns the server's URL as the client wrote it. The headers need no trust, because the
-// result goes back only to that client.
-func baseURL(ctx *fasthttp.RequestCtx) string {
-	if strings.HasPrefix(string(ctx.Request.Header.Peek(HeaderScheme)), "https") {
-		return "https://" + string(ctx.Host())
-	}
-	return "http://" + string(ctx.Host())
 }

@@ -65,6 +65,14 @@ func (c *Call) Identify() conns.Payer {
 	return payer
 }
 
+// ForwardScheme notes the client's use of TLS in the request, as a reverse proxy would. It must be
+// called on the first node, before a handler that uses package publicurl.
+func (c *Call) ForwardScheme() {
+	if !c.Forwarded && (c.Conn.IsTLS() || c.HTTP.IsTLS()) {
+		c.HTTP.Request.Header.Set(fasthttp.HeaderXForwardedProto, "https")
+	}
+}
+
 // ReadResponseBytes is the estimated size of an ordinary read's response.
 const ReadResponseBytes = 64 << 10
 

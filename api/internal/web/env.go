@@ -12,6 +12,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/publicurl"
 )
 
 // An Env is the part of a Call that is the same for all requests. api.Options describes the limits.
@@ -35,6 +36,8 @@ type Env struct {
 	RequestBytes, BatchBytes int
 	MaxWarnings              int           // in one response
 	RetryAfter               time.Duration // of a 503
+
+	PublicURL publicurl.URL // the operator's setting; see publicurl.Of
 
 	Targets        *targeturl.Rules // for the URLs of ordinary accounts
 	TrustedTargets *targeturl.Rules // for the URLs of trusted accounts

@@ -15,7 +15,7 @@ const server =
 const iframe = (url) => `<iframe src="${url}" width="1000" height="750"
   sandbox="allow-scripts allow-same-origin allow-forms"></iframe>`;
 
-test("the token leaves the address, travels only as Authorization, and survives a reload", async (t) => {
+test("the token leaves the address, travels only in its header, and survives a reload", async (t) => {
   const link = await (await newCustomer(server)).link();
   const [address, token] = link.split("#key=");
   const page = await openPage(t, server);
@@ -28,8 +28,8 @@ test("the token leaves the address, travels only as Authorization, and survives 
   await see(page, "No endpoints yet");
   assert(requests.length > 0);
   for (const request of requests) {
-    const { authorization, ...others } = request.headers();
-    assert.equal(authorization, `Bearer ${token}`);
+    const { "x-harepost-token": sent, ...others } = request.headers();
+    assert.equal(sent, token);
     assert(!JSON.stringify([request.url(), others]).includes(token));
   }
   assert.deepEqual(await page.context().storageState(), { cookies: [], origins: [] });

@@ -15,6 +15,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/seal"
+	"github.com/harepost/harepost/internal/publicurl"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -38,6 +39,7 @@ type Config struct {
 	joinToken   string
 	svix        api.SvixOptions
 	console     api.ConsoleOptions
+	public      publicurl.URL
 	fanOut      engine.FanOutOptions
 	portalAllow []netip.Prefix
 }
@@ -55,6 +57,7 @@ func (c *Cmd) Load(logs io.Writer) (Config, error) {
 			return err
 		},
 		func() (err error) { cfg.svix, err = c.svixOptions(); return err },
+		func() (err error) { cfg.public, err = c.publicURL(); return err },
 		func() (err error) { cfg.console, err = c.consoleOptions(); return err },
 		func() (err error) { cfg.fanOut, err = c.fanOutOptions(); return err },
 		func() (err error) { cfg.egressProxy, err = c.egressProxy(); return err },

@@ -6,9 +6,11 @@ import (
 	"os"
 
 	"github.com/harepost/harepost/api"
+	"github.com/harepost/harepost/internal/publicurl"
 )
 
 type consoleFlags struct {
+	PublicURL            string   `name:"public-url" placeholder:"URL" help:"Where browsers reach this server, such as https://example.com/hooks, for the portal's links. Default: from the forwarded headers of each request."`
 	NoConsole            bool     `name:"no-console" help:"Turn off the web console, its sign-in, and the admin token's access to the deliveries, keys and secrets of accounts. The portal stays on."`
 	PortalLogo           string   `name:"portal-logo" placeholder:"FILE" type:"path" help:"Logo of the customers' portal: PNG, JPEG, GIF, WebP or SVG, at most 200 KiB."`
 	PortalFrameAncestors []string `name:"portal-frame-ancestors" sep:"," placeholder:"ORIGIN" help:"Sites that may embed the portal in a frame, such as https://app.example.com. Default: none."`
@@ -32,6 +34,15 @@ func (f *consoleFlags) consoleOptions() (o api.ConsoleOptions, err error) {
 	return o, nil
 }
 
+// publicURL parses --public-url.
+func (f *consoleFlags) publicURL() (publicurl.URL, error) {
+	u, err := publicurl.Parse(f.PublicURL)
+	if err != nil {
+		return u, fmt.Errorf("--public-url %w", err)
+	}
+	return u, nil
+}
+
 // readLogo reads a file, but only one byte more than a logo may have.
 func readLogo(path string) ([]byte, error) {
 	file, err := os.Open(path)
@@ -42,10 +53,14 @@ func readLogo(path string) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(file, api.MaxPortalLogoBytes+1))
 }
 
-// ConsoleURL returns the console's address, or "" if it is off or there is only a Unix socket.
+// ConsoleURL returns the console's address, or "" if it is off or browsers have no known way to it.
 func (srv *Server) ConsoleURL() string {
-	if srv.cfg.NoConsole || !srv.listeners.address().IsValid() {
-		return ""
+	switch {
+	case srv.cfg.NoConsole:
+	case srv.cfg.public != publicurl.URL{}:
+		return srv.cfg.public.String() + "/console"
+	case srv.listeners.address().IsValid():
+		return srv.URL() + "/console"
 	}
-	return srv.URL() + "/console"
+	return ""
 }

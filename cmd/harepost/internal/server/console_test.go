@@ -9,6 +9,13 @@ import (
 	"github.com/harepost/harepost/api"
 )
 
+func TestInvalidPublicURLNamesTheFlag(t *testing.T) {
+	flags := consoleFlags{PublicURL: "example.com/hooks"}
+	if _, err := flags.publicURL(); err == nil || !strings.Contains(err.Error(), `--public-url "example.com/hooks" does not start with`) {
+		t.Errorf("error %v", err)
+	}
+}
+
 func TestConsoleFlagsAreValidated(t *testing.T) {
 	logo := func(content string) consoleFlags {
 		path := filepath.Join(t.TempDir(), "logo")

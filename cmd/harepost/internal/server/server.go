@@ -210,6 +210,7 @@ func (srv *Server) apiOptions() api.Options {
 		OpenSignup:          srv.cfg.OpenSignup || srv.cfg.Dev,
 		TrustedAccounts:     srv.cfg.TrustedAccounts,
 		Svix:                srv.cfg.svix,
+		PublicURL:           srv.cfg.PublicURL,
 		Console:             srv.cfg.console,
 		PrivateNames:        srv.cfg.privateNames(),
 		AllowHTTPTargets:    srv.cfg.AllowHTTPTargets,

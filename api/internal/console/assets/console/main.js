@@ -10,7 +10,7 @@ import { destinationsView, destinationView } from "./destinations.js";
 import { failuresView } from "./failures.js";
 import { isAccountPage, renderNavigation } from "./navigation.js";
 import { overviewView } from "./overview.js";
-import { href, onSessionEnd, openSession, selectAccount, session } from "./session.js";
+import { base, href, onSessionEnd, openSession, selectAccount, session } from "./session.js";
 import { settingsView } from "./settings/settings.js";
 import { signInView } from "./signin.js";
 
@@ -48,7 +48,7 @@ function onNavigate() {
 
 async function showViews() {
   await openSession();
-  await startRouter({ base: "/console", title: "Harepost", routes: routes(), outlet, onNavigate });
+  await startRouter({ base, title: "Harepost", routes: routes(), outlet, onNavigate });
 }
 
 // The URL stays as it is, so that a shared link opens after the sign-in.

@@ -3,7 +3,7 @@
 import { h, patch } from "../shared/dom.js";
 import { navigate } from "../shared/router.js";
 import { badge, button, skipLink } from "../shared/widgets.js";
-import { href, may, session, signOut } from "./session.js";
+import { base, href, may, session, signOut } from "./session.js";
 import { scopeNames } from "./words.js";
 
 const accountSections = {
@@ -13,7 +13,7 @@ const accountSections = {
   "/settings": "Settings",
 };
 
-const currentSection = () => `/${location.pathname.split("/")[2] ?? ""}`;
+const currentSection = () => `/${location.pathname.slice(base.length).split("/")[1] ?? ""}`;
 
 /** Reports whether the current page can only show a single account. */
 export function isAccountPage() {

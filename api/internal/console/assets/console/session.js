@@ -1,6 +1,6 @@
 // Who is signed in, the account whose data is shown, and the API clients for both.
 
-import { createClient, path, queryString } from "../shared/api.js";
+import { createClient, path, queryString, root } from "../shared/api.js";
 
 /** @typedef {{id: string, name: string}} Account */
 
@@ -40,7 +40,6 @@ export function onSessionEnd(callback) {
 const clientOptions = {
   base: "/v1",
   headers: { "X-Harepost-Console": "1" },
-  credentials: "same-origin",
   onUnauthorized() {
     if (!session.role) return;
     session.role = null;
@@ -57,9 +56,12 @@ export const serverAPI = createClient(clientOptions);
 /** The client for the data of session.account. */
 export const api = createClient({ ...clientOptions, query: accountQuery });
 
+/** The path of the console. */
+export const base = `${root}/console`;
+
 /** Returns the URL of a view of the current account. */
 export function href(route, query) {
-  return `/console${route}${queryString({ ...accountQuery(), ...query })}`;
+  return `${base}${route}${queryString({ ...accountQuery(), ...query })}`;
 }
 
 const toAccount = ({ account_id: id, name }) => ({ id, name });
@@ -104,7 +106,7 @@ export async function selectAccount(required) {
 
 // All tabs share the cookie. When one changes it, the others would show one account and act on
 // another, so they load again.
-const otherTabs = new BroadcastChannel("harepost-session");
+const otherTabs = new BroadcastChannel(`harepost-session${root}`);
 otherTabs.onmessage = () => location.reload();
 
 /** Exchanges a key for the session's cookie. */
@@ -117,5 +119,5 @@ export async function signIn(key) {
 export async function signOut() {
   await serverAPI.delete("/session");
   otherTabs.postMessage("signed out");
-  location.assign("/console/");
+  location.assign(`${base}/`);
 }

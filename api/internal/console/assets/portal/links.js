@@ -1,10 +1,10 @@
 // Links between the portal's views.
 
-import { queryString } from "../shared/api.js";
+import { queryString, root } from "../shared/api.js";
 import { h } from "../shared/dom.js";
 import { theme } from "./theme.js";
 
-export const base = "/console/portal";
+export const base = `${root}/console/portal`;
 
 /** Returns the URL of a route such as "/messages". */
 export function href(route, query) {

@@ -1,8 +1,8 @@
-// The application's token, and the API clients that send it. The portal uses no cookie.
+// The application's token, and the API clients that send it. The portal sets no cookie.
 
-import { createClient, path } from "../shared/api.js";
+import { createClient, path, root } from "../shared/api.js";
 
-const storageKey = "harepost-portal-token";
+const storageKey = `harepost-portal-token${root}`;
 
 /** The client for /api/v1. */
 export let api;
@@ -53,8 +53,12 @@ export function startSession(onExpired) {
   const token = takeToken();
   claims = readClaims(token);
   if (!claims) return false;
-  const headers = { Authorization: `Bearer ${token}` };
-  const options = { headers, onUnauthorized: onExpired, reviver: keepDigits };
+  const options = {
+    headers: { "X-Harepost-Token": token }, // Authorization may belong to a proxy
+    fallbackHeaders: { Authorization: `Bearer ${token}` },
+    onUnauthorized: onExpired,
+    reviver: keepDigits,
+  };
   api = createClient({ ...options, base: "/api/v1" });
   app = createClient({ ...options, base: path`/api/v1/app/${claims.sub}` });
   return true;

@@ -1,5 +1,8 @@
 // A JSON client for this server's APIs.
 
+/** The path under which a proxy serves the server, such as "/hooks", or "". */
+export const root = new URL("../../../..", import.meta.url).pathname.slice(0, -1);
+
 /** A failed request. Its message is meant for the user, and status is 0 without a response. */
 export class APIError extends Error {
   /** @param {number} [retryAfterMs] How long the server asks to wait after a 429. */
@@ -42,6 +45,9 @@ function errorMessage(status, body) {
   return text ? text[0].toUpperCase() + text.slice(1) : `The server responded with ${status}.`;
 }
 
+/** Reports whether the server itself, and not a proxy, has refused the credentials. */
+const wantsKey = ({ headers }) => headers.get("WWW-Authenticate")?.includes('Bearer realm="harepost"');
+
 const maxRetries = 2;
 const maxRetryAfterMs = 5000;
 
@@ -49,26 +55,33 @@ const maxRetryAfterMs = 5000;
  * Returns a client whose methods resolve to the response's JSON, or throw an APIError. It repeats
  * a read that gets a 429 with a short Retry-After.
  * @param {object} options
- * @param {string} options.base The prefix of every path.
+ * @param {string} options.base The prefix of every path, after root.
  * @param {Record<string, string>} options.headers
- * @param {RequestCredentials} [options.credentials]
+ * @param {Record<string, string>} [options.fallbackHeaders] For a second try, if the server has
+ *   ignored the others: it is of an older release, or a proxy drops unknown headers.
  * @param {() => object} [options.query] Returns parameters to add to every request.
  * @param {() => void} [options.onUnauthorized] Runs after each 401.
  * @param {Function} [options.reviver] For JSON.parse.
  */
 export function createClient(options) {
-  const { base, headers, credentials = "omit", query, onUnauthorized, reviver } = options;
+  const { base, headers, fallbackHeaders, query, onUnauthorized, reviver } = options;
   async function request(method, route, params, body) {
+    const url = location.origin + root + base + route + queryString({ ...query?.(), ...params });
+    // The browser adds its cookies and Basic credentials, which a proxy may need. It would forget
+    // the latter after a 401, so the server is asked for a 403 instead.
+    const send = (own) => fetch(url, {
+      method,
+      cache: "no-store",
+      headers: { ...own, "X-Harepost-Avoid-401": "1", ...(body && { "Content-Type": "application/json" }) },
+      body: body && JSON.stringify(body),
+      signal: method === "GET" ? AbortSignal.timeout(30_000) : undefined,
+    });
     let response, text;
     try {
-      response = await fetch(base + route + queryString({ ...query?.(), ...params }), {
-        method,
-        credentials,
-        cache: "no-store",
-        headers: body ? { ...headers, "Content-Type": "application/json" } : headers,
-        body: body && JSON.stringify(body),
-        signal: method === "GET" ? AbortSignal.timeout(30_000) : undefined,
-      });
+      response = await send(headers);
+      if (fallbackHeaders && response.status === 401 && wantsKey(response)) {
+        response = await send(fallbackHeaders);
+      }
       text = await response.text();
     } catch {
       throw new APIError(0, "The server cannot be reached.");
@@ -76,9 +89,10 @@ export function createClient(options) {
     const isJSON = text && response.headers.get("Content-Type")?.includes("json");
     const result = isJSON ? JSON.parse(text, reviver) : null;
     if (response.ok) return result;
-    if (response.status === 401) onUnauthorized?.();
-    const seconds = response.status === 429 ? Number(response.headers.get("Retry-After")) : 0;
-    throw new APIError(response.status, errorMessage(response.status, result), result, seconds * 1000);
+    const status = wantsKey(response) ? 401 : response.status;
+    if (status === 401) onUnauthorized?.();
+    const seconds = status === 429 ? Number(response.headers.get("Retry-After")) : 0;
+    throw new APIError(status, errorMessage(status, result), result, seconds * 1000);
   }
   async function get(route, params) {
     for (let retries = 0; ; retries++) {

@@ -27,6 +27,9 @@ let shownPath;
  */
 export function startRouter(options) {
   config = options;
+  // The icon's link is relative, and the browser would resolve it again for each view.
+  const icon = document.querySelector("link[rel=icon]");
+  icon.setAttribute("href", icon.href);
   addEventListener("popstate", followHistory);
   addEventListener("click", followLink);
   return reload();
