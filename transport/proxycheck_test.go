@@ -32,7 +32,7 @@ func serveSwitch(t *testing.T, scheme string, target func(net.Conn), change ...f
 	})
 	s.tr = open(t, append([]func(*Options){s.use}, change...)...)
 	checks := s.tr.dialer.proxy.checks
-	checks.timeout, checks.responds.pause, checks.login.pause = time.Minute, time.Millisecond, time.Millisecond
+	checks.responds.pause, checks.login.pause = time.Millisecond, time.Millisecond
 	return s
 }
 

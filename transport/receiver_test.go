@@ -29,6 +29,9 @@ func open(t testing.TB, change ...func(*Options)) *Transport {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if proxy := tr.dialer.proxy; proxy != nil {
+		proxy.checks.timeout = time.Minute // a stalled test is no outage
+	}
 	t.Cleanup(func() {
 		tr.Close()
 		tr.Close() // twice is allowed
