@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 )
 
 // createDeadLetters creates one rejected and one dead_letter delivery per round.
@@ -330,7 +329,7 @@ func TestBulkRejectsMistypedRequests(t *testing.T) {
 	query("?status=queued", "status", "rejected")
 	query("?label=a&rate_per_second=fast", "rate_per_second")
 	query("?label=a&rate_per_second=0", "rate_per_second")
-	query("?until="+url.QueryEscape(time.Now().Format(time.RFC1123)), "until", "RFC 3339")
+	query("?until="+url.QueryEscape("Wed, 10 Jun 2026 14:22:10 CST"), "until", "RFC 3339")
 	s.do("DELETE", "/v1/dead-letters?all=true", key, `{"filter":{"label":"a"}}`).refused(400, "body", "query")
 
 	if left := idsOf(s.do("GET", "/v1/dead-letters", key, "").want(200)); !slices.Equal(left, ids) {

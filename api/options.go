@@ -53,7 +53,7 @@ type Options struct {
 	BodyBytesPerSecond   int           // minimum upload rate of such a body; 256 KiB
 	Headers              int           // headers of one send; 64
 	HeadersBytes         int           // total size of their names and values; 16 KiB
-	URLChars             int           // target; 2048
+	URLChars             int           // target; 2048. From that value up, an endpoint's URL may have 8192 or more
 	MetadataBytes        int           // metadata as written; 16 KiB, or RequestBytes if that is less
 	IdempotencyKeyChars  int           // idempotency_key; 255
 	Labels               int           // labels of one send; 8
@@ -104,7 +104,7 @@ func (o Options) withDefaults() Options {
 	o.bodyDefaults()
 	o.Headers = cmp.Or(o.Headers, 64)
 	o.HeadersBytes = cmp.Or(o.HeadersBytes, 16<<10)
-	o.URLChars = cmp.Or(o.URLChars, 2048)
+	o.URLChars = cmp.Or(o.URLChars, defaultURLChars)
 	o.MetadataBytes = cmp.Or(o.MetadataBytes, min(16<<10, o.RequestBytes))
 	o.IdempotencyKeyChars = cmp.Or(o.IdempotencyKeyChars, 255)
 	o.Labels = cmp.Or(o.Labels, 8)
@@ -186,5 +186,19 @@ func (o Options) validate() error {
 // trusted accounts; the transport checks its address. Except on loopback, http requires allowHTTP.
 // The error is written for users.
 func OperatorTarget(raw string, allowHTTP bool) (engine.Target, error) {
-	return targeturl.ParseOperator(raw, allowHTTP, Options{}.withDefaults().URLChars)
+	return targeturl.ParseOperator(raw, allowHTTP, defaultEndpointURLChars)
+}
+
+// The limit on a target is part of /v1's contract. Endpoints get what common web servers read.
+const (
+	defaultURLChars         = 2048
+	defaultEndpointURLChars = 8192
+)
+
+// endpointURLChars returns the limit on an endpoint's URL. A lowered URLChars applies to it too.
+func (o *Options) endpointURLChars() int {
+	if o.URLChars < defaultURLChars {
+		return o.URLChars
+	}
+	return max(o.URLChars, defaultEndpointURLChars)
 }

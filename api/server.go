@@ -58,7 +58,8 @@ func New(e *engine.Engine, o Options) (*Server, error) {
 	s.env = &web.Env{
 		Engine: e, Log: o.Logger, Metrics: metrics.NewSet(), Ready: s.health.ready, Cluster: o.Cluster, AskLeader: s.askLeader,
 		RequestBytes: o.RequestBytes, BatchBytes: o.BatchBytes, MaxWarnings: o.Warnings, RetryAfter: o.OverloadedRetryAfter,
-		Targets: &s.sends.Targets, TrustedTargets: &s.sends.TrustedTargets, PublicURL: publicURL,
+		Targets: &s.sends.Targets, EndpointURLs: &targeturl.Rules{Trusted: true, MaxChars: o.endpointURLChars()},
+		PublicURL: publicURL,
 	}
 	s.SetAdminToken(o.AdminToken)
 	if s.router, err = s.newRouter(); err != nil {

@@ -47,8 +47,8 @@ func TestEndpointValidationNamesField(t *testing.T) {
 	before := s.do("GET", shopPath+"/endpoint", s.key, "").body
 	for _, c := range []struct{ field, value string }{
 		{"url", `null`}, {"url", `7`}, {"url", `""`}, {"url", `"ftp://localhost"`}, {"url", `"http://a b@localhost"`},
-		{"url", `"http://a@b@localhost"`}, {"url", `"http://***@localhost"`}, {"url", `"http://localhost:0"`},
-		{"url", `"http://` + strings.Repeat("u", 2048) + `@localhost"`},
+		{"url", `"http://a@b@localhost/@c"`}, {"url", `"http://***@localhost"`}, {"url", `"http://localhost:0"`},
+		{"url", `"http://` + strings.Repeat("u", 8192) + `@localhost"`},
 		{"uid", `"ep_1"`}, {"uid", `"a/b"`}, {"description", `"\u0000"`}, {"disabled", `1`}, {"version", `0`},
 		{"rateLimit", `0`}, {"throttleRate", `65536`}, {"metadata", `[]`},
 		{"filterTypes", `[]`}, {"eventTypes", `["unknown"]`},

@@ -87,7 +87,7 @@ func TestCredentialsAreForwardedForTrustedAccountsAndMasked(t *testing.T) {
 	if v := got.header.Values("Authorization"); len(v) != 1 || v[0] != "Bearer own" {
 		t.Errorf("received %v", v)
 	}
-	s.do("POST", "/v1/send", key, `{"target":"http://a%zz:b@`+address+`/"}`).refused(400, "percent-encoded")
+	s.do("POST", "/v1/send", key, `{"target":"http://a%3A:b@`+address+`/"}`).refused(400, "colon")
 	if log := s.log.String(); strings.Contains(log, "hush") || strings.Contains(log, "dXNAZXI6cDpzcw") {
 		t.Errorf("a credential is in the log: %s", log)
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http/httpguts"
+
+	"github.com/harepost/harepost/internal/pasted"
 )
 
 // appendHead appends the request head to b in wire format, signed at time now. It does not use
@@ -26,7 +28,7 @@ func appendHead(b []byte, req *Request, dest destination, userAgent string, sign
 	for i := range req.Headers {
 		h := &req.Headers[i]
 		if forwards(req, h.Name) && validHeader(h.Name, h.Value) {
-			b = appendHeader(b, h.Name, h.Value)
+			b = appendHeader(b, h.Name, pasted.Trim(h.Value)) // HTTP/2 forbids white space at the ends
 			accepts = accepts || len(h.Name) == len("Accept") && strings.EqualFold(h.Name, "Accept")
 		}
 	}
@@ -84,7 +86,7 @@ func agentOf(req *Request, ours string) string {
 	for i := range req.Headers {
 		h := &req.Headers[i]
 		if len(h.Name) == len("User-Agent") && strings.EqualFold(h.Name, "User-Agent") && validHeader(h.Name, h.Value) {
-			return h.Value
+			return pasted.Trim(h.Value)
 		}
 	}
 	return ours

@@ -353,3 +353,24 @@ func TestHTTP2Responses(t *testing.T) {
 		})
 	}
 }
+
+// Data of earlier releases can have such values, so the transport trims them.
+func TestHeaderValueIsSentWithoutInvisibleEnds(t *testing.T) {
+	ca := newAuthority(t)
+	got := make(chan seen, 1)
+	tr := open(t, trust(ca))
+	for _, protocol := range []string{"http/1.1", "h2"} {
+		addr, _ := serveHTTP2(t, ca, remember(got), protocol)
+		req := overTLS(to(addr, "POST", "/", "{}"))
+		req.Headers = []Header{{"X-Space", "\tabc "}, {"X-Pasted", "\ufeffabc\u00a0"}, {"User-Agent", "abc\u200b "}}
+		if res := do(tr, req); res.Outcome != Delivered {
+			t.Fatalf("%s: %s", protocol, res.Error())
+		}
+		header := (<-got).header
+		for _, h := range req.Headers {
+			if value := header.Get(h.Name); value != "abc" {
+				t.Errorf("%s: %s is %+q", protocol, h.Name, value)
+			}
+		}
+	}
+}

@@ -3,11 +3,12 @@ package delivery
 import (
 	"cmp"
 	"net"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // A Delivery is the decoded view of an accepted send and its attempts. The caller may keep it; its
@@ -99,7 +100,7 @@ func View(status Status, w *Row) (Delivery, error) {
 // retarget sets the target to a URL that an endpoint has had.
 func (d *Delivery) retarget(target string) {
 	d.Target = target
-	if u, err := url.Parse(target); err == nil {
+	if u, err := weburl.Parse(target); err == nil {
 		d.Scheme, d.Host = u.Scheme, strings.ToLower(u.Hostname())
 		port, _ := strconv.ParseUint(u.Port(), 10, 16)
 		if d.Port = uint16(port); port == 0 {

@@ -7,7 +7,10 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
+
+	"github.com/harepost/harepost/internal/pasted"
 )
 
 // The prefixes of secrets and public keys.
@@ -27,18 +30,21 @@ const (
 const MaxOldSecrets = 10
 
 // ParseSecret checks a signing secret and returns its canonical text. A text without a prefix is
-// an HMAC secret. The error does not contain the text.
+// an HMAC secret. It may be in quotes, and its base64 may be URL-safe or lack the padding. The error
+// does not contain the text.
 func ParseSecret(text string) (string, error) {
+	bare := strings.TrimPrefix(pasted.Unquote(text), "v1,") // some systems show the signature's version
 	prefix := hmacPrefix
-	if strings.HasPrefix(text, privateKeyPrefix) {
+	if strings.HasPrefix(bare, privateKeyPrefix) {
 		prefix = privateKeyPrefix
 	}
-	key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(text, prefix))
+	encoded, hasPrefix := strings.CutPrefix(bare, prefix)
+	key, err := decodeSecret(text, encoded, hasPrefix)
 	switch {
-	case strings.HasPrefix(text, publicKeyPrefix):
+	case strings.HasPrefix(bare, publicKeyPrefix):
 		return "", errors.New("a public key cannot sign: give the private key, which begins with whsk_")
 	case err != nil:
-		return "", errors.New("a secret must be whsec_ or whsk_, followed by base64")
+		return "", fmt.Errorf("a secret must be whsec_ or whsk_, followed by base64: %w", err)
 	case prefix == hmacPrefix:
 		if len(key) < minSecretBytes || len(key) > maxSecretBytes {
 			return "", fmt.Errorf("a secret must have %d to %d bytes, not %d", minSecretBytes, maxSecretBytes, len(key))
@@ -49,6 +55,39 @@ func ParseSecret(text string) (string, error) {
 		return "", errors.New("an Ed25519 private key must end with its own public key")
 	}
 	return prefix + base64.StdEncoding.EncodeToString(key), nil
+}
+
+var (
+	notBase64   = regexp.MustCompile(`[^A-Za-z0-9+/_=\r\n-]`)
+	otherPrefix = regexp.MustCompile(`^(?:[a-z]{2,}|[A-Z]{2,})[_-]`) // as in sk_live_ or hp_live_
+)
+
+// decodeSecret decodes encoded, which is a part of text.
+//
+// Nearly every password or API key is valid as URL-safe base64 without padding, and its receiver
+// would verify with another key. So that form needs the prefix, or must look random.
+func decodeSecret(text, encoded string, hasPrefix bool) ([]byte, error) {
+	if key, err := base64.StdEncoding.DecodeString(encoded); err == nil {
+		return key, nil
+	}
+	if at := notBase64.FindStringIndex(encoded); at != nil {
+		return nil, errors.New("it has " + pasted.At(text, strings.Index(text, encoded)+at[0]) + ", so copy it again")
+	}
+	alphabet := base64.RawStdEncoding
+	if strings.ContainsAny(encoded, "-_") {
+		alphabet = base64.RawURLEncoding
+	}
+	key, err := alphabet.Strict().DecodeString(strings.TrimRight(encoded, "="))
+	isOneCase := encoded == strings.ToLower(encoded) || encoded == strings.ToUpper(encoded)
+	switch {
+	case strings.HasPrefix(encoded, hmacPrefix), strings.HasPrefix(encoded, privateKeyPrefix):
+		return nil, errors.New("it has two prefixes, so remove one")
+	case !hasPrefix && (err != nil || isOneCase || otherPrefix.MatchString(encoded)):
+		return nil, errors.New("it may be a password or another kind of key; write whsec_ before the base64 of the key's bytes")
+	case err != nil:
+		return nil, errors.New("it is cut short or changed, so copy it again")
+	}
+	return key, nil
 }
 
 // NewSecret generates an Ed25519 private key or an HMAC secret.

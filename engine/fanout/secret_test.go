@@ -52,3 +52,28 @@ func FuzzParseSecret(f *testing.F) {
 		}
 	})
 }
+
+func TestParseSecretReadsOtherSpellings(t *testing.T) {
+	const key, urlSafe = "Q+/xMjM0NTY3ODkwYWJjZGVmZ2hpamtsbW5vcHFyc3Q=", "Q-_xMjM0NTY3ODkwYWJjZGVmZ2hpamtsbW5vcHFyc3Q"
+	for _, text := range []string{
+		key, "\ufeffwhsec_" + key + " \r\n", `"whsec_` + key + `"`, "‘" + key + "’", "v1,whsec_" + key,
+		"whsec_" + strings.TrimSuffix(key, "="), "whsec_" + urlSafe, "whsec_" + urlSafe + "=", urlSafe,
+	} {
+		if got, err := ParseSecret(text); err != nil || got != "whsec_"+key {
+			t.Errorf("%+q: %s, %v", text, got, err)
+		}
+	}
+	for text, want := range map[string]string{
+		"hp_live_" + strings.Repeat("aB", 16):        "another kind of key",
+		"WHSEC_" + strings.Repeat("aB", 17):          "another kind of key",
+		"123e4567-e89b-12d3-a456-426614174000":       "another kind of key",
+		"whsec_whsec_" + strings.Repeat("aB", 17):    "two prefixes",
+		"whsec_" + key[:len(key)-2]:                  "cut short",
+		"whsec_" + strings.Replace(key, "+", "-", 1): "changed",
+		"whsec_" + strings.Replace(key, "+", " ", 1): "a space at position 8",
+	} {
+		if got, err := ParseSecret(text); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %s, %v; want %q", text, got, err, want)
+		}
+	}
+}

@@ -1,9 +1,13 @@
 package jsondec
 
 import (
+	"errors"
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/internal/pasted"
 )
 
 // IsPrintable counts the characters of s and reports whether all are printable UTF-8. It rejects a
@@ -29,10 +33,15 @@ func IsPrintable(s []byte) (chars int, ok bool) {
 	return chars, true
 }
 
-// ParseTime parses an RFC 3339 date. It rejects a date whose year in UTC is outside 0 to 9999,
-// because it could not be formatted again.
-func ParseTime(text string) (time.Time, bool) {
-	t, err := time.Parse(time.RFC3339, text)
-	year := t.UTC().Year()
-	return t, err == nil && 0 <= year && year <= 9999
+// ParseTime reads the time in a field or parameter of /v1. It must have a zone.
+func ParseTime(field, text string) (time.Time, error) {
+	t, err := pasted.Time(text, nil)
+	if err == nil {
+		return t, nil
+	}
+	p := problem.Invalid(field, problem.Quote([]byte(text)), "an RFC 3339 date such as 2026-06-10T14:22:10Z")
+	if !errors.Is(err, pasted.ErrNoTime) {
+		p.Detail += ", but " + err.Error()
+	}
+	return t, p
 }

@@ -52,9 +52,9 @@ func setAuditField(f *audit.Filter, name, value string) (known bool, err error) 
 	switch name {
 	case "account_id": // authorize has read it
 	case "since":
-		f.Since, err = parseQueryTime(name, value)
+		f.Since, err = jsondec.ParseTime(name, value)
 	case "until":
-		f.Until, err = parseQueryTime(name, value)
+		f.Until, err = jsondec.ParseTime(name, value)
 	case "actor":
 		f.Actor = value
 	case "object":

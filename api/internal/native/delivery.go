@@ -5,7 +5,6 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/paging"
 	"github.com/harepost/harepost/api/internal/problem"
@@ -96,13 +95,4 @@ func (h *Handlers) readDeliveryList(c *web.Call) (q *listQuery[engine.DeliveryID
 		return true, err
 	})
 	return q, f, err
-}
-
-func parseQueryTime(name, value string) (time.Time, error) {
-	t, ok := jsondec.ParseTime(value)
-	if !ok {
-		return time.Time{}, problem.Invalid(name, problem.Quote([]byte(value)),
-			"an RFC 3339 date such as 2026-06-10T14:22:10Z (a + in it is written %2B)")
-	}
-	return t, nil
 }

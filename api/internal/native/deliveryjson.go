@@ -2,7 +2,6 @@ package native
 
 import (
 	"encoding/base64"
-	"net/url"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -191,7 +190,7 @@ func redirectOf(a *engine.Attempt, target string) string {
 	if location == "" || a.HTTPStatus < 300 || a.HTTPStatus > 399 {
 		return ""
 	}
-	if base, err := url.Parse(target); err == nil {
+	if base, err := weburl.Parse(target); err == nil {
 		if to, err := base.Parse(location); err == nil {
 			location = to.String()
 		}

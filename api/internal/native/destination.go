@@ -15,6 +15,7 @@ import (
 	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/pasted"
 )
 
 // ListDestinations handles GET /v1/destinations.
@@ -182,6 +183,7 @@ func (h *Handlers) changeDestinations(c *web.Call, change engine.DestinationChan
 
 // parseDestination reads "host", "host:port", "scheme://host:port" or "flow:KEY".
 func parseDestination(text string) (ref engine.DestinationRef, err error) {
+	text = pasted.Trim(text)
 	if key, ok := strings.CutPrefix(text, engine.FlowPrefix); ok {
 		if !sendreq.IsFlowKey([]byte(key)) {
 			return ref, problem.Refused("host", "what follows flow: is no flow key")

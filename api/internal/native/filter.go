@@ -93,9 +93,9 @@ func setFilterField(f *engine.Filter, name, value string) (known bool, err error
 	case "ordering_key":
 		f.OrderingKey = value
 	case "since":
-		f.Since, err = parseQueryTime(name, value)
+		f.Since, err = jsondec.ParseTime(name, value)
 	case "until":
-		f.Until, err = parseQueryTime(name, value)
+		f.Until, err = jsondec.ParseTime(name, value)
 	default:
 		return false, nil
 	}

@@ -99,8 +99,11 @@ func (k *keyRequest) readExpiry(d *jsondec.Decoder) error {
 	if err != nil || !given {
 		return err
 	}
-	at, ok := jsondec.ParseTime(string(text))
-	if !ok || at.Unix() <= 0 { // the zero time would mean never
+	at, err := jsondec.ParseTime("expires_at", string(text))
+	if err != nil {
+		return err
+	}
+	if at.Unix() <= 0 { // the zero time would mean never
 		return problem.Invalid("expires_at", problem.Quote(text), "a future RFC 3339 date such as 2031-06-10T14:22:10Z")
 	}
 	k.ExpiresAt = at

@@ -60,7 +60,7 @@ func (h *Handlers) createSession(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	key := []byte(strings.TrimSpace(text))
+	key := h.Unwrap([]byte(strings.TrimSpace(text)))
 	ref, err := h.writeSession(c, key, errWrongKey, warnings)
 	if err != nil {
 		return err

@@ -4,11 +4,10 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/net/http/httpguts"
-
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/pasted"
 )
 
 // isStripped reports whether a sender's header is removed from the delivery. That applies to
@@ -59,8 +58,8 @@ func (r *Request) readHeaders() error {
 
 // headerValue reads and checks one member of headers; false means null.
 func (r *Request) headerValue(name []byte) ([]byte, bool, error) {
-	if !httpguts.ValidHeaderFieldName(alias(name)) {
-		return nil, false, problem.Refused("headers", problem.Quote(name)+" is not a legal header name")
+	if err := pasted.CheckHeaderName(alias(name)); err != nil {
+		return nil, false, explained(problem.Refused("headers", problem.Quote(name)+" is not a legal header name"), err)
 	}
 	v, err := r.Value()
 	if err != nil || v.Kind() == 'n' {
@@ -70,8 +69,8 @@ func (r *Request) headerValue(name []byte) ([]byte, bool, error) {
 		return nil, false, problem.Invalid("headers."+problem.Clip(name), jsondec.KindName(v), "a string")
 	}
 	value := r.Unquote(v)
-	if !httpguts.ValidHeaderFieldValue(alias(value)) {
-		return nil, false, problem.Refused("headers."+problem.Clip(name), "its value has a line break or another control character")
+	if err := pasted.CheckHeaderValue(alias(value)); err != nil {
+		return nil, false, explained(problem.Refused("headers."+problem.Clip(name), "its value has a line break or another control character"), err)
 	}
 	return value, true, nil
 }

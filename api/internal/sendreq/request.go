@@ -3,6 +3,7 @@ package sendreq
 import (
 	"bytes"
 	"encoding/base64"
+	"errors"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -230,17 +231,19 @@ func (r *Request) readDelay() error {
 	return nil
 }
 
-// readDate reads an RFC 3339 date; the zero time means null.
+// readDate reads a time; the zero time means null.
 func (r *Request) readDate(field string) (time.Time, error) {
 	v, given, err := r.ReadString(field)
 	if err != nil || !given {
 		return time.Time{}, err
 	}
-	t, ok := jsondec.ParseTime(alias(v))
-	if !ok {
-		return time.Time{}, problem.Invalid(field, problem.Quote(v), "an RFC 3339 date such as 2026-06-10T14:22:10Z")
-	}
-	return t, nil
+	return jsondec.ParseTime(field, alias(v))
+}
+
+// explained returns p with err as its detail.
+func explained(p *problem.Problem, err error) error {
+	p.Detail = err.Error()
+	return p
 }
 
 // finish checks the fields that depend on each other.
@@ -253,6 +256,9 @@ func (r *Request) finish(header []byte, now time.Time) error {
 		r.Send.Target, err = r.trustedTarget(alias(r.target))
 	}
 	if err != nil {
+		if reason := errors.Unwrap(err); reason != nil {
+			return explained(problem.Refused("target", reason.Error()), err)
+		}
 		return problem.Refused("target", err.Error())
 	}
 	if r.Send.Method == "GET" {

@@ -3,9 +3,7 @@ package sendreq
 import (
 	"strings"
 
-	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/weburl"
 )
 
 // trusted reports whether the sender may use private targets and send credentials; see
@@ -20,15 +18,10 @@ func IsCredential(name string) bool {
 // trustedTarget parses the target of a trusted account. A user name and password in the
 // URL become the header Authorization, unless the send has one.
 func (r *Request) trustedTarget(raw string) (engine.Target, error) {
-	plain, authorization, err := targeturl.CutCredentials(raw)
-	if err != nil {
-		return engine.Target{}, err
-	}
-	t, err := r.parser.TrustedTargets.Parse(plain)
+	t, authorization, err := r.parser.TrustedTargets.ParseWithCredentials(raw)
 	if err != nil || authorization == "" {
 		return t, err
 	}
-	t.URL = t.Scheme + "://" + weburl.Masked + "@" + plain[strings.Index(plain, "://")+len("://"):]
 	for _, h := range r.Send.Headers {
 		if strings.EqualFold(h.Name, "Authorization") {
 			r.Warn("the user name and password in target are not used: the send has the header Authorization")

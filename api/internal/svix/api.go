@@ -104,7 +104,7 @@ func (a *API) limitBody(r *web.Resource, h *fasthttp.RequestHeader, _ *fasthttp.
 	if len(token) == 0 {
 		token = web.Bearer(h)
 	}
-	payer, caller, err := a.payerOf(token)
+	payer, caller, err := a.payerOf(a.env.Unwrap(token))
 	if route := r.Route(h.Method()); err == nil && route != nil {
 		err = caller.Require(route.Scope)
 	}
@@ -118,7 +118,7 @@ func (a *API) limitBody(r *web.Resource, h *fasthttp.RequestHeader, _ *fasthttp.
 }
 
 func (a *API) identify(h *fasthttp.RequestHeader) conns.Payer {
-	token := web.Bearer(h)
+	token := a.env.Unwrap(web.Bearer(h))
 	if len(token) == 0 {
 		return conns.Anonymous
 	}
@@ -158,7 +158,7 @@ func (a *API) authorize(call *web.Call) error {
 	if c.Route.Access == web.Public {
 		return nil
 	}
-	token := web.Bearer(&c.HTTP.Request.Header)
+	token := a.env.Unwrap(web.Bearer(&c.HTTP.Request.Header))
 	if err := a.grant(c, token); err != nil {
 		return rest.Translate(err)
 	}

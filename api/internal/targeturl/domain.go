@@ -8,6 +8,7 @@ import (
 	"golang.org/x/net/publicsuffix"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/pasted"
 )
 
 // ParseDomain returns the canonical form of a domain that an account can verify.
@@ -16,7 +17,7 @@ import (
 // names below them have different owners. Unlisted suffixes are accepted, so that private DNS zones
 // work.
 func ParseDomain(text string) (string, error) {
-	switch {
+	switch text = pasted.Unquote(text); {
 	case strings.Contains(text, "://"):
 		return "", errors.New("leave the scheme out, give the domain name alone")
 	case strings.ContainsAny(text, "/?#"):

@@ -63,7 +63,7 @@ func TestDomainName(t *testing.T) {
 	wantRefused(".example.com", "label")
 	wantRefused("-a.example.com", "hyphen")
 	wantRefused("exa mple.com", "characters")
-	wantRefused("example.com\n", "characters")
+	wantRefused("example\n.com", "characters")
 	wantRefused("exa\x00mple.com", "characters")
 	wantRefused("a\u200db.example", "internationalised")
 	wantRefused("\xff.example", "internationalised")

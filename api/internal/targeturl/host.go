@@ -10,6 +10,7 @@ import (
 	"golang.org/x/net/idna"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -27,6 +28,7 @@ var (
 	errHostChars  = errors.New("the host has characters that are not allowed in a domain name")
 	errHostIDNA   = errors.New("the host is not a valid internationalised domain name")
 	errHostNumber = errors.New("the host ends in a number and is not a plain IPv4 address")
+	errPortText   = errors.New("the port is not a plain number below 65536")
 )
 
 // hostName returns the canonical form of a host name: IDNA-encoded, lower case and without a
@@ -154,7 +156,7 @@ func underSuffix(name string, suffixes []string) (string, bool) {
 func parsePort(s string, anyPort bool) (uint16, error) {
 	n, err := strconv.ParseUint(s, 10, 16)
 	if err != nil || strconv.FormatUint(n, 10) != s {
-		return 0, errors.New("the port is not a plain number below 65536")
+		return 0, errPortText
 	}
 	port := uint16(n)
 	if anyPort && port != 0 {
@@ -168,6 +170,7 @@ func parsePort(s string, anyPort bool) (uint16, error) {
 
 // ParseHost returns the canonical form of a host. The brackets of an IPv6 address are optional.
 func ParseHost(value string) (string, error) {
+	value = pasted.Unquote(value)
 	if strings.Count(value, ":") == 1 || strings.Contains(value, "]:") {
 		return "", errors.New("give only the host, without a scheme or a port")
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"hash/maphash"
 	"net/netip"
-	"net/url"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -48,89 +47,65 @@ func (r *Rules) Parse(raw string) (engine.Target, error) {
 		return *t, nil
 	}
 	t, err := parseTarget(strings.Clone(raw), r)
-	if err == nil {
+	if err == nil && t.URL == raw {
 		slot.Store(&t)
 	}
 	return t, err
 }
 
-// parseTarget parses and validates a target URL.
-//
-// It splits the text itself and requires net/url to find the same authority. If two parsers
-// disagreed, one host could be checked and another contacted. The path and query are kept as
-// written; see requestURI.
+var errCredentials = errors.New("it has a user name or password; put credentials into a header")
+
+// parseTarget parses and validates a target URL, which may have neither credentials nor a fragment.
 func parseTarget(raw string, rules *Rules) (engine.Target, error) {
-	var t engine.Target
-	if len(raw) > rules.MaxChars && utf8.RuneCountInString(raw) > rules.MaxChars {
-		return t, errors.New("it is longer than " + strconv.Itoa(rules.MaxChars) + " characters")
+	p, err := rules.split(raw)
+	if err == nil {
+		err = p.checkNoFragment()
 	}
-	scheme, authority, rest, err := splitURL(raw)
 	if err != nil {
-		return t, err
-	}
-	u, err := url.Parse(raw)
-	if err != nil || u.Host != authority || u.User != nil || u.Opaque != "" {
-		return t, errors.New("it is not a valid URL")
-	}
-	host, port, err := splitAuthority(authority)
-	if err != nil {
-		return t, err
-	}
-	t = engine.Target{URL: raw, Scheme: scheme, Port: 443, URI: requestURI(rest)}
-	if scheme == "http" {
-		t.Port = 80
-	}
-	if port != "" {
-		if t.Port, err = parsePort(port, rules.Trusted); err != nil {
-			return engine.Target{}, err
-		}
-	}
-	var isLoopback bool
-	if t.Host, isLoopback, err = targetHost(host, rules); err != nil {
 		return engine.Target{}, err
 	}
-	if scheme == "http" && !rules.AllowHTTP && !rules.Trusted && !isLoopback {
+	if p.userInfo != "" {
+		return engine.Target{}, errCredentials
+	}
+	return p.target(rules)
+}
+
+func (p *parts) checkNoFragment() error {
+	if p.fragmentAt > 0 {
+		return p.refuse(p.fragmentAt, ", which begins a fragment: remove the fragment, or write %23")
+	}
+	return nil
+}
+
+// target checks the parts against the rules. The request is made from the fields of the result and
+// never from its URL, so no second parser can find another host than the one that is checked.
+func (p *parts) target(rules *Rules) (engine.Target, error) {
+	t := engine.Target{URL: p.plain(), Scheme: p.scheme, Port: 443}
+	if len(t.URL) > rules.MaxChars && utf8.RuneCountInString(t.URL) > rules.MaxChars {
+		return engine.Target{}, rules.errTooLong()
+	}
+	if t.URI = requestURI(p.rest); t.Scheme == "http" {
+		t.Port = 80
+	}
+	host, port, err := splitAuthority(p.authority)
+	if err == nil && port != "" {
+		t.Port, err = parsePort(port, rules.Trusted)
+	}
+	var isLoopback bool
+	if err == nil {
+		t.Host, isLoopback, err = targetHost(host, rules)
+	}
+	if err != nil {
+		return engine.Target{}, p.explain(err)
+	}
+	if t.Scheme == "http" && !rules.AllowHTTP && !rules.Trusted && !isLoopback {
 		return engine.Target{}, ErrOnlyHTTPS
 	}
 	return t, nil
 }
 
-// splitURL splits "scheme://authority/rest". It rejects characters on which URL parsers disagree.
-func splitURL(raw string) (scheme, authority, rest string, err error) {
-	for i := 0; i < len(raw); i++ {
-		switch c := raw[i]; {
-		case c <= ' ' || c == 0x7f:
-			return "", "", "", errors.New("it contains white space or a control character")
-		case c == '\\':
-			return "", "", "", errors.New("it contains a backslash")
-		case c == '#':
-			return "", "", "", errors.New("it has a fragment")
-		}
-	}
-	scheme, after, ok := strings.Cut(raw, "://")
-	// Comparing lengths excludes non-ASCII letters that fold to ASCII.
-	switch {
-	case ok && len(scheme) == len("https") && strings.EqualFold(scheme, "https"):
-		scheme = "https"
-	case ok && len(scheme) == len("http") && strings.EqualFold(scheme, "http"):
-		scheme = "http"
-	default:
-		return "", "", "", errors.New("it does not begin with https://")
-	}
-	end := strings.IndexAny(after, "/?")
-	if end < 0 {
-		end = len(after)
-	}
-	authority, rest = after[:end], after[end:]
-	switch {
-	case authority == "":
-		return "", "", "", errHostEmpty
-	case strings.IndexByte(authority, '@') >= 0:
-		return "", "", "", errors.New("it has a user name or password; put credentials into a header")
-	case strings.IndexByte(authority, '%') >= 0:
-		return "", "", "", errors.New("the host is percent-encoded or has a zone")
-	}
-	return scheme, authority, rest, nil
+func (r *Rules) errTooLong() error {
+	return errors.New("it is longer than " + strconv.Itoa(r.MaxChars) + " characters")
 }
 
 // splitAuthority splits "host:port". An IPv6 address keeps its brackets.
@@ -223,11 +198,10 @@ func requestURI(rest string) string {
 	return string(b)
 }
 
-// isURIByte reports whether c needs no escaping. splitURL has already rejected white space, control
-// characters, backslash and '#'.
+// isURIByte reports whether c needs no escaping. readRest leaves no control character and no '#'.
 func isURIByte(c byte) bool {
 	switch c {
-	case '"', '<', '>', '^', '`', '{', '|', '}':
+	case ' ', '\\', '"', '<', '>', '^', '`', '{', '|', '}':
 		return false
 	}
 	return c < 0x80
@@ -236,11 +210,16 @@ func isURIByte(c byte) bool {
 // ParseOperator parses a target from the server's configuration. It accepts any host, but http
 // only on loopback or with AllowHTTP.
 func ParseOperator(raw string, allowHTTP bool, maxChars int) (engine.Target, error) {
-	t, err := parseTarget(raw, &Rules{Trusted: true, MaxChars: maxChars})
-	if err == nil && t.Scheme == "http" && !allowHTTP && !isLoopbackHost(t.Host) {
+	t, userInfo, err := (&Rules{Trusted: true, MaxChars: maxChars}).ParseEndpoint(raw)
+	switch {
+	case err != nil:
+		return engine.Target{}, err
+	case userInfo != "":
+		return engine.Target{}, errCredentials
+	case t.Scheme == "http" && !allowHTTP && !isLoopbackHost(t.Host):
 		return engine.Target{}, ErrOnlyHTTPS
 	}
-	return t, err
+	return t, nil
 }
 
 // ErrOnlyHTTPS is the error for an http URL where the rules forbid one.

@@ -1,14 +1,17 @@
 package targeturl
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
-	"net/url"
 	"strconv"
 	"strings"
 	"testing"
 	"unsafe"
 
 	"golang.org/x/net/http/httpguts"
+
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 func rules() *Rules {
@@ -84,14 +87,13 @@ func TestTargetRefused(t *testing.T) {
 			t.Errorf("%q: accepted as %+v", raw, got)
 			return
 		}
-		if !strings.Contains(err.Error(), reason) {
+		if !strings.Contains(cmp.Or(errors.Unwrap(err), err).Error(), reason) {
 			t.Errorf("%q: refused with %q, want %q in it", raw, err, reason)
 		}
 	}
 	const (
 		space    = "white space or a control character"
 		notHTTPS = "does not begin with https://"
-		notURL   = "not a valid URL"
 		chars    = "not allowed in a domain name"
 		number   = "ends in a number"
 		address  = "is an IP address"
@@ -105,8 +107,6 @@ func TestTargetRefused(t *testing.T) {
 	f("example.com", notHTTPS)
 	f("//example.com/x", notHTTPS)
 	f("/x", notHTTPS)
-	f("https:example.com", notHTTPS)
-	f("https:/example.com", notHTTPS)
 	f("https//example.com", notHTTPS)
 	f("ftp://example.com/", notHTTPS)
 	f("file:///etc/passwd", notHTTPS)
@@ -125,22 +125,15 @@ func TestTargetRefused(t *testing.T) {
 	f("https://example.com/"+strings.Repeat("é", 2029), "longer than 2048")
 
 	// Characters that parsers drop, fold or split at.
-	f(" https://example.com/", space)
-	f("https://example.com/ ", space)
-	f("https://example.com/a b", space)
 	f("https://exam\tple.com/", space)
 	f("https://example.com/\r\nHost: evil.example", space)
-	f("https://example.com/\x00", space)
+	f("https://example.com/\x00a", space)
 	f("https://example.com\x00.evil.example/", space)
-	f("https://example.com/\x7f", space)
+	f("https://example.com/\x7fa", space)
 	f("https://example.com\\@evil.example/", "backslash")
-	f("https:\\\\example.com\\x", "backslash")
-	f("https://example.com/a\\b", "backslash")
 	f("https://example.com/#x", "fragment")
 	f("https://example.com#@evil.example/", "fragment")
 	f("https://evil.example#.example.com/", "fragment")
-	f("https://example.com/%zz", notURL)
-	f("https://example.com/%", notURL)
 
 	// User information, also where it only looks like it.
 	f("https://user@example.com/", userinfo)
@@ -151,7 +144,6 @@ func TestTargetRefused(t *testing.T) {
 	f("https://example.com:443@evil.example/", userinfo)
 	f("https://a@b@example.com/", userinfo)
 	f("https://example.com%40evil.example/", "percent-encoded")
-	f("https://ex%61mple.com/", "percent-encoded")
 	f("https://example.com%00/", "percent-encoded")
 	f("https://example.com%2f.evil.example/", "percent-encoded")
 
@@ -233,9 +225,7 @@ func TestTargetRefused(t *testing.T) {
 	f("https://[::1].example.com/", "")
 
 	// Ports.
-	f("https://example.com:/", "port is empty")
 	f("https://example.com:0/", badPort)
-	f("https://example.com:00443/", portText)
 	f("https://example.com:+443/", "")
 	f("https://example.com:-1/", "")
 	f("https://example.com:65536/", portText)
@@ -243,6 +233,7 @@ func TestTargetRefused(t *testing.T) {
 	f("https://example.com:443a/", "")
 	f("https://example.com:0x1bb/", "")
 	f("https://example.com:443:443/", "")
+	f("https://example.com:443:/", "")
 	f("https://example.com:٤٤٣/", "")
 	for _, port := range []string{
 		"1", "21", "22", "23", "25", "53", "81", "110", "143", "389", "445", "465", "587", "993", "1023",
@@ -313,6 +304,7 @@ func FuzzTarget(f *testing.F) {
 	for _, seed := range []string{
 		"https://example.com/a?b=c", "http://localhost:8080/x", "https://bücher.example/ü", "http://[::1]:80/",
 		"https://a@b/", "https://127.1/", "https://example.com\\@evil.example", "HTTPS://EXAMPLE.COM.:8443?%zz",
+		" <https:\\\\ex%61mple.com:0443\\a b/../50%off|x>",
 	} {
 		f.Add(seed)
 	}
@@ -333,7 +325,7 @@ func FuzzTarget(f *testing.F) {
 		if twice != again {
 			t.Fatalf("%q became %+v, which became %+v", raw, again, twice)
 		}
-		u, err := url.Parse(again.URL)
+		u, err := weburl.Parse(again.URL)
 		if err != nil || u.Hostname() != got.Host || u.User != nil || u.Fragment != "" {
 			t.Fatalf("%q: net/url reads %q as %+v, %v", raw, again.URL, u, err)
 		}

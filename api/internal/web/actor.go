@@ -50,7 +50,7 @@ func (c *Call) Actor() audit.Actor {
 	case APIKey, OperatorToken:
 		a.ID, a.Name = c.Caller.Key.String(), c.Caller.KeyName
 	case OrgToken, PortalToken:
-		a.ID = audit.TokenID(Bearer(&c.HTTP.Request.Header))
+		a.ID = audit.TokenID(c.Unwrap(Bearer(&c.HTTP.Request.Header)))
 	}
 	address := PeerAddress(c.HTTP)
 	if c.Forwarded {

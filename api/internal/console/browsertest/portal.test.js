@@ -26,7 +26,7 @@ test("a customer adds an endpoint, tests it and rotates its secret", async (t) =
   const url = `${receiver.url}/hooks`;
   await checkView(page, "portal-endpoints-empty");
   await follow(page, "Add endpoint");
-  await field(page, "Endpoint URL").fill(url);
+  await field(page, "Endpoint URL").fill(`<${url}#top>\u200b`); // as pasted from a chat
   await field(page, "order.shipped").check();
   await field(page, "Search event types").fill("paid");
   assert(await field(page, "order.shipped").isHidden());
@@ -41,6 +41,7 @@ test("a customer adds an endpoint, tests it and rotates its secret", async (t) =
   await press(page, "Reveal secret");
   const oldSecret = await page.getByText(/^whsec_/).textContent();
   const [saved] = (await api("GET", "/endpoint")).data;
+  assert.equal(saved.url, url);
   assert.deepEqual([saved.eventTypes, saved.channels, saved.throttleRate],
     [["order.paid", "order.shipped"], ["eu", "us"], 50]);
 

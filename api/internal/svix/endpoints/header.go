@@ -7,12 +7,12 @@ import (
 	"unicode/utf8"
 
 	"github.com/valyala/fasthttp"
-	"golang.org/x/net/http/httpguts"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/pasted"
 )
 
 // The limits on the headers of one endpoint.
@@ -115,10 +115,13 @@ func patchHeaders(c *rest.Call) error {
 	return c.NoContent(err)
 }
 
-func readHeaderName(f rest.Field) string {
-	name := f.AnyText()
-	if !httpguts.ValidHeaderFieldName(name) {
-		f.Fail("is not a legal header name")
+func readHeaderName(f rest.Field) string { return headerName(f, f.AnyText()) }
+
+// headerName returns a name without invisible ends. It fails f if the name is not legal.
+func headerName(f rest.Field, name string) string {
+	name = pasted.Trim(name)
+	if err := pasted.CheckHeaderName(name); err != nil {
+		f.Fail("is not a legal header name: " + err.Error())
 	}
 	return name
 }
@@ -134,16 +137,15 @@ func readHeaders(f rest.Field, partial bool) *headerChange {
 	change := &headerChange{partial: partial}
 	for name, field := range f.Object().All() {
 		if partial && !field.Given() {
-			change.removed = append(change.removed, name)
+			change.removed = append(change.removed, pasted.Trim(name))
 			continue
 		}
-		switch value := field.NotNull().AnyText(); {
-		case !httpguts.ValidHeaderFieldName(name):
-			field.Fail("is not a legal header name")
+		name, value := headerName(field, name), pasted.Trim(field.NotNull().AnyText())
+		switch err := pasted.CheckHeaderValue(value); {
 		case isReserved(name):
 			field.Fail("is a reserved header, which an endpoint cannot set")
-		case !httpguts.ValidHeaderFieldValue(value):
-			field.Fail("must not contain a line break or another control character")
+		case err != nil:
+			field.Fail("must not contain a line break or another control character: " + err.Error())
 		case utf8.RuneCountInString(value) > maxHeaderValueChars:
 			field.Fail(fmt.Sprintf("must have at most %d characters", maxHeaderValueChars))
 		default:

@@ -4,7 +4,9 @@ import (
 	"slices"
 
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/pasted"
 )
 
 // restrictIfSteered restricts an endpoint after a change that the company has not approved.
@@ -19,10 +21,11 @@ func restrictIfSteered(c *rest.Call, old, e *fanout.Endpoint) {
 	}
 }
 
-// sameHeaders reports whether two endpoints have the same headers, in any order.
+// sameHeaders reports whether two endpoints have the same headers, in any order. A value that
+// release 0.2.0 has stored in a equals its trimmed form in b.
 func sameHeaders(a, b *fanout.Endpoint) bool {
 	for _, h := range a.Headers {
-		if !slices.Contains(b.Headers, h) {
+		if !slices.Contains(b.Headers, h) && !slices.Contains(b.Headers, engine.Header{Name: h.Name, Value: pasted.Trim(h.Value)}) {
 			return false
 		}
 	}

@@ -20,17 +20,17 @@ func readURL(c *rest.Call, f rest.Field) (t engine.Target, userInfo string) {
 	if !f.Given() {
 		return t, ""
 	}
-	t, userInfo, err := parseURL(f.AnyText(), c.TrustedTargets)
+	t, userInfo, err := parseURL(f.AnyText(), c.EndpointURLs)
 	switch {
 	// Programs search a 422 for two phrases of Svix's server, which stand in these messages.
-	case err != nil && !hasWebScheme(f.AnyText()):
+	case errors.Is(err, targeturl.ErrScheme):
 		f.Fail("is not a valid endpoint URL: " + err.Error() + "; its scheme must be http or https")
 	case err != nil:
 		f.Fail("is not a valid endpoint URL: " + err.Error())
 	case c.HTTPSOnly && t.Scheme != "https":
 		f.Fail("must begin with https:// (endpoint_https_only, the server's --svix-https-only)")
 	case !c.Engine.Trusted(c.Account):
-		if _, err := c.Targets.Parse(t.URL); errors.Is(err, targeturl.ErrOnlyHTTPS) {
+		if _, err := c.Targets.Parse(strings.TrimSuffix(t.URL, t.URI)); errors.Is(err, targeturl.ErrOnlyHTTPS) {
 			f.Fail("needs a trusted account: " + err.Error() + " (endpoint_https_only)")
 		} else if err != nil {
 			f.Fail("needs a trusted account: " + err.Error())
@@ -39,26 +39,10 @@ func readURL(c *rest.Call, f rest.Field) (t engine.Target, userInfo string) {
 	return t, userInfo
 }
 
-// hasWebScheme reports whether text begins as an http or https URL.
-func hasWebScheme(text string) bool {
-	scheme, _, found := strings.Cut(strings.ToLower(strings.TrimSpace(text)), ":")
-	return found && (scheme == "http" || scheme == "https")
-}
-
 // parseURL returns a URL in normal form, and separately its user name and password.
 func parseURL(raw string, rules *targeturl.Rules) (t engine.Target, userInfo string, err error) {
-	plain, _, err := targeturl.CutCredentials(raw)
-	if err != nil {
+	if t, userInfo, err = rules.ParseEndpoint(raw); err != nil {
 		return t, "", err
-	}
-	if t, err = rules.Parse(plain); err != nil {
-		return t, "", err
-	}
-	if plain != raw {
-		userInfo, _, _ = strings.Cut(raw[len(t.Scheme+"://"):], "@")
-	}
-	if strings.ContainsFunc(userInfo, func(r rune) bool { return r <= ' ' || r == 0x7f }) {
-		return t, "", errors.New("its user name or password contains white space or a control character")
 	}
 	defaultPort := ":443"
 	if t.Scheme == "http" {

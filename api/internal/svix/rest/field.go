@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -29,8 +31,6 @@ const (
 	NameRule = "must be 1 to 256 letters, digits, '-', '_' or '.'"
 	// ChannelRule is the message for a text that IsChannel rejects.
 	ChannelRule = "must be 1 to 256 letters, digits, '-', '_', '.', ':' or '+'"
-
-	timeRule = "must be an RFC 3339 time such as 2026-01-31T12:00:00Z"
 )
 
 // A Field is one value of a request. Its readers return the zero value if it is absent or null.
@@ -218,17 +218,28 @@ func (f Field) Rate() int { return f.Int(1, math.MaxUint16) }
 // Bool reads a boolean.
 func (f Field) Bool() bool { return string(f.Raw) != "false" && f.is('t', "true or false") }
 
-// Time reads an RFC 3339 time.
+// Time reads a time with a zone, or Unix time, which may be a number.
 func (f Field) Time() time.Time {
-	text, given := f.text()
-	if !given {
+	text := string(f.Raw)
+	if !f.Given() {
 		return time.Time{}
+	} else if f.Raw[0] == '"' {
+		text = f.AnyText()
 	}
-	t, ok := jsondec.ParseTime(text)
-	if !ok {
-		f.Fail(timeRule)
+	t, err := pasted.Time(text, nil)
+	if err != nil {
+		f.Fail(timeRule(err))
 	}
 	return t
+}
+
+// timeRule returns the message for an error of pasted.Time.
+func timeRule(err error) string {
+	const rule = "must be an RFC 3339 time such as 2026-01-31T12:00:00Z"
+	if errors.Is(err, pasted.ErrNoTime) {
+		return rule
+	}
+	return rule + ", but " + err.Error()
 }
 
 // RawObject returns the unchanged bytes of an object. They alias the request.

@@ -1,11 +1,10 @@
 package rest
 
 import (
-	"strings"
 	"time"
 
-	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/internal/pasted"
 )
 
 // Query returns a query parameter, or "" if it is absent.
@@ -39,13 +38,9 @@ func (c *Call) QueryTime(name string) time.Time {
 	if text == "" {
 		return time.Time{}
 	}
-	// Some libraries put a space before the hour. An unescaped "+" also arrives as a space.
-	if date, rest, _ := strings.Cut(text, " "); len(date) == len(time.DateOnly) {
-		text = date + "T" + rest
-	}
-	t, ok := jsondec.ParseTime(strings.Replace(text, " ", "+", 1))
-	if !ok {
-		c.MalformedQuery(name, timeRule)
+	t, err := pasted.Time(text, nil)
+	if err != nil {
+		c.MalformedQuery(name, timeRule(err))
 	}
 	return t
 }

@@ -89,7 +89,9 @@ async function formView({ title, submit, cancelRoute, save }, endpoint) {
     input(labels[name], { name, value: endpoint[name], ...attributes });
   return [header, form({ onSubmit, class: "card stack endpoint-form" },
     field("url", {
-      type: "url", required: true, placeholder: "https://example.com/webhooks",
+      // The type "url" would refuse pasted links, which the server can read.
+      inputmode: "url", autocapitalize: "off",
+      required: true, placeholder: "https://example.com/webhooks",
       hint: "It receives POST requests, and must respond with a 2xx status.",
     }),
     field("description", { hint: "Optional. What the endpoint is for." }),
