@@ -12,11 +12,11 @@ import (
 	"github.com/harepost/harepost/test/cmdtest"
 )
 
-// A key read from a file with CRLF line endings is reported as a usage error, not a server error.
+// A key of several lines is reported as a usage error, not a server error.
 func TestKeyWithLineBreakIsUsageError(t *testing.T) {
 	f := func(variable, flag string, args ...string) {
 		t.Helper()
-		t.Setenv("HAREPOST_API_KEY", "hp_live_x\r")
+		t.Setenv("HAREPOST_API_KEY", "hp_live_x\ry")
 		t.Setenv("HAREPOST_ADMIN_TOKEN", "open\nsesame")
 		status, _, stderr := runHere(t, args...)
 		if status != exit.Usage || !strings.Contains(stderr, variable) || !strings.Contains(stderr, flag) || !strings.Contains(stderr, "line break") {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/harepost/harepost/bench/internal/mark"
+	"github.com/harepost/harepost/internal/pasted"
 )
 
 // maxPayloadBytes keeps a send within the engine's default request size limit.
@@ -62,23 +63,11 @@ func ParseSizes(text string) (Sizes, error) {
 }
 
 func parseSize(text string) (float64, error) {
-	size, err := parseBytes(text)
+	size, err := pasted.Bytes(text)
 	if err != nil || !(size >= 1 && size <= maxPayloadBytes) {
 		return 0, fmt.Errorf("%q is not a size of 1 to %d bytes (as in 300 or 64KiB)", text, maxPayloadBytes)
 	}
 	return size, nil
-}
-
-// parseBytes parses a number with an optional KiB or MiB suffix.
-func parseBytes(text string) (float64, error) {
-	number, unit := text, 1.0
-	if n, kib := strings.CutSuffix(text, "KiB"); kib {
-		number, unit = n, 1<<10
-	} else if n, mib := strings.CutSuffix(text, "MiB"); mib {
-		number, unit = n, 1<<20
-	}
-	n, err := strconv.ParseFloat(number, 64)
-	return n * unit, err
 }
 
 // Bytes is a size, written as 300, 64KiB or 2MiB.
@@ -86,7 +75,7 @@ type Bytes int
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (b *Bytes) UnmarshalText(text []byte) error {
-	n, err := parseBytes(string(text))
+	n, err := pasted.Bytes(string(text))
 	if err != nil || !(n >= 1 && n <= math.MaxInt32) {
 		return fmt.Errorf("bench: %q is not a size (as in 300, 64KiB or 2MiB)", text)
 	}

@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/jsonerror"
 	"github.com/harepost/harepost/internal/textfile"
 )
 
@@ -30,7 +30,7 @@ type Send struct {
 	Text      []byte        // ends with a newline; nil if the send was refused locally
 	Refusal   *client.Error // set if text is nil
 	MultiLine bool          // the text has several lines, so it cannot be sent as NDJSON
-	invalid   bool          // the text is not JSON; the server reports the details
+	Syntax    error         // why the text is not JSON; it is sent all the same, to keep the request whole
 }
 
 // A Position locates a send in its file.
@@ -46,6 +46,8 @@ func (p Position) String() string {
 	}
 	return fmt.Sprintf("line %d", p.Line)
 }
+
+func (p Position) place() jsonerror.Place { return jsonerror.Place{Line: p.Line, Column: 1} }
 
 // Number returns the number of the item or of the line, and which of the two it is.
 func (p Position) Number() (n int, unit string) {
@@ -86,7 +88,7 @@ func (b *Reader) Next() ([]Send, error) {
 		if s == nil {
 			break
 		}
-		size, spans, invalid = size+len(s.Text), spans || s.MultiLine, invalid || s.invalid
+		size, spans, invalid = size+len(s.Text), spans || s.MultiLine, invalid || s.Syntax != nil
 		if len(sends) > 0 && (size > MaxRequestBytes || s.Text == nil || spans && invalid) {
 			break
 		}
@@ -158,7 +160,11 @@ func (b *Reader) parse(at Position, line, text []byte) *Send {
 		return b.parseObject(at, line)
 	}
 	more := len(bytes.TrimSpace(b.json.UnreadBuffer())) > 0
-	return &Send{Position: at, Text: append(bytes.Clone(text), '\n'), invalid: err != nil || more}
+	s := &Send{Position: at, Text: append(bytes.Clone(text), '\n')}
+	if err != nil || more {
+		s.Syntax = jsonerror.Check(at.place(), line)
+	}
+	return s
 }
 
 // parseObject returns a send whose object starts on line and ends on a later one.
@@ -188,15 +194,12 @@ func (b *Reader) parseObject(at Position, line []byte) *Send {
 	}
 	b.lines.unread(r.text[end:])
 	if end == len(line) {
-		return &Send{Position: at, Text: append(bytes.TrimSpace(line), '\n'), invalid: true}
-	}
-	reason := "it ends too early"
-	if e, ok := errors.AsType[*jsontext.SyntacticError](err); ok && !errors.Is(err, io.ErrUnexpectedEOF) {
-		reason = fmt.Sprintf("%s in line %d", syntaxText(e), at.Line+countLineEnds(r.text[:e.ByteOffset]))
+		syntax := jsonerror.Check(at.place(), line)
+		return &Send{Position: at, Text: append(bytes.TrimSpace(line), '\n'), Syntax: syntax}
 	}
 	return &Send{Position: at, Refusal: &client.Error{
 		Status: http.StatusBadRequest, Message: "malformed JSON",
-		Detail: fmt.Sprintf("%s; nothing from line %d to %d was sent", reason, at.Line, b.lines.line-1),
+		Detail: fmt.Sprintf("%s; nothing from line %d to %d was sent", jsonerror.Check(at.place(), r.text[:end]), at.Line, b.lines.line-1),
 	}}
 }
 
@@ -206,26 +209,18 @@ func beginsObject(text []byte, indent int) bool {
 	return len(text)-len(rest) <= indent && len(rest) > 0 && rest[0] == '{'
 }
 
-// syntaxText returns why a text is not JSON.
-func syntaxText(e *jsontext.SyntacticError) string {
-	if text := e.Err.Error(); !strings.HasPrefix(text, "exceeded max depth") { // jsontext does not export it
-		return text
-	}
-	return "arrays and objects are nested deeper than the limit of 10000 levels"
-}
-
 // An arrayReader reads an array of sends.
 type arrayReader struct {
 	lines *lineReader
 	from  *valueReader
 	json  *jsontext.Decoder
-	line  int // number of the line on which from.text starts
+	place jsonerror.Place // where from.text starts
 	item  int
 }
 
 func newArrayReader(lines *lineReader) *arrayReader {
 	r := &valueReader{fill: lines.chunk}
-	return &arrayReader{lines: lines, from: r, json: jsontext.NewDecoder(r, jsonOptions...), line: lines.line}
+	return &arrayReader{lines: lines, from: r, json: jsontext.NewDecoder(r, jsonOptions...), place: Position{Line: lines.line}.place()}
 }
 
 // next returns the next send, or nil after the last one.
@@ -248,23 +243,23 @@ func (a *arrayReader) next() (*Send, error) {
 	}
 	text := append(bytes.Clone(value), '\n')
 	end := a.json.InputOffset()
-	a.line += countLineEnds(a.from.drop(end - int64(len(value))))
+	a.place = a.place.After(a.from.drop(end - int64(len(value))))
 	a.item++
-	s := &Send{Position: Position{a.line, a.item}, Text: text, MultiLine: countLineEnds(text) > 1}
-	a.line += countLineEnds(a.from.drop(end))
+	s := &Send{Position: Position{a.place.Line, a.item}, Text: text, MultiLine: countLineEnds(text) > 1}
+	a.place = a.place.After(a.from.drop(end))
 	return s, nil
 }
 
 // explain adds the position to a decoding error. Reading cannot resume, because the start of the
 // next send is unknown.
 func (a *arrayReader) explain(err error) error {
-	end := a.line + countLineEnds(a.from.text)
+	end := a.place.After(a.from.text).Line
 	if a.from.err != nil && !errors.Is(a.from.err, io.EOF) {
 		return inLine(end, a.from.err)
 	}
 	if e, ok := errors.AsType[*jsontext.SyntacticError](err); ok && !errors.Is(err, io.ErrUnexpectedEOF) {
-		line := a.line + countLineEnds(a.from.text[:e.ByteOffset-a.from.dropped])
-		return inLine(line, fmt.Errorf("malformed JSON after item %d of the array: %s", a.item, syntaxText(e)))
+		offset := int(e.ByteOffset - a.from.dropped)
+		return fmt.Errorf("%s: malformed JSON after item %d of the array: %s", a.place.After(a.from.text[:offset]), a.item, jsonerror.Cause(a.from.text, offset, e.Err))
 	}
 	return inLine(end, fmt.Errorf("malformed JSON: the array is not closed after item %d", a.item))
 }

@@ -85,12 +85,12 @@ func TestBatchReaderContinuesAfterMalformedObject(t *testing.T) {
 		f(cut+"\n"+good+"\n"+good, "line 1 "+cut, "line 2 "+good, "line 3 "+good)
 	}
 	f("{\n  \"target\": \"x\"\n  \"body\": 1\n}\n{\n  \"a\": 1\n}\n",
-		"line 1 malformed JSON: invalid character '\"' after object value (expecting ',' or '}') in line 3; nothing from line 1 to 4 was sent",
+		"line 1 malformed JSON: line 3, column 3: invalid character '\"' after object value (expecting ',' or '}'); nothing from line 1 to 4 was sent",
 		"line 5 {\n  \"a\": 1\n}")
 	f("  {\"a\":\n"+good, "line 1 {\"a\":", "line 2 "+good)
 	f("{\n\"a\":"+strings.Repeat("[", 10_001)+"\n}\n"+good,
-		"line 1 malformed JSON: arrays and objects are nested deeper than the limit of 10000 levels in line 2; nothing from line 1 to 3 was sent", "line 4 "+good)
-	f(good+"\n{\n  \"target\": \"x\",\n", "line 1 "+good, "line 2 malformed JSON: it ends too early; nothing from line 2 to 3 was sent")
+		"line 1 malformed JSON: line 2, column 10004: arrays and objects are nested deeper than the limit of 10000 levels; nothing from line 1 to 3 was sent", "line 4 "+good)
+	f(good+"\n{\n  \"target\": \"x\",\n", "line 1 "+good, "line 2 malformed JSON: line 3, column 17: it ends too early: check for a missing quote or bracket; nothing from line 2 to 3 was sent")
 }
 
 // FuzzBatchReader checks that the reader never panics, that its result does not depend on the size
@@ -125,7 +125,8 @@ func TestBatchReaderNamesLineOfError(t *testing.T) {
 			t.Errorf("%d sends, %v; want %d and %s", len(got), err, sends, want)
 		}
 	}
-	f(strings.NewReader("[{},\n{}\n{}]"), 2, "line 3: malformed JSON after item 2 of the array: invalid character '{' after array element (expecting ',' or ']')")
+	f(strings.NewReader("[{},\n{}\n{}]"), 2, "line 3, column 1: malformed JSON after item 2 of the array: invalid character '{' after array element (expecting ',' or ']')")
+	f(strings.NewReader(`[{"é":1},{"a":1,}]`), 1, "line 1, column 17: malformed JSON after item 1 of the array: a trailing comma: remove it")
 	f(strings.NewReader("[{},\n{},\n"), 2, "line 3: malformed JSON: the array is not closed after item 2")
 	broken := iotest.ErrReader(errors.New("input/output error"))
 	f(io.MultiReader(strings.NewReader("[{},\n{}"), broken), 2, "line 2: input/output error")

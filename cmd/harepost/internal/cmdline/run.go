@@ -67,6 +67,7 @@ func Options(sh *terminal.Shell) []kong.Option {
 		kong.PostBuild(nameEnvironment),
 		kong.ValueFormatter(helpWithoutFormerNames),
 		flagvalue.DurationMapper,
+		flagvalue.AcceptPasted,
 		kong.Bind(sh),
 	}
 }

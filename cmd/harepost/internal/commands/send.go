@@ -16,9 +16,11 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/jsonerror"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/apicall"
+	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/textfile"
 )
 
@@ -32,7 +34,7 @@ type SendCmd struct {
 	Method         string   `name:"method" short:"X" placeholder:"METHOD" help:"POST, PUT, PATCH, DELETE or GET. Default: POST."`
 	Data           *string  `name:"data" short:"d" xor:"data" placeholder:"TEXT" help:"Request body, sent unchanged. @FILE reads a file and - reads standard input. For JSON, Content-Type defaults to application/json."`
 	DataFile       string   `name:"data-file" xor:"data" placeholder:"FILE" help:"Read the body from a text or binary file, or - for standard input."`
-	Headers        []string `name:"header" short:"H" sep:"none" placeholder:"NAME:VALUE" help:"A header for the target; may be repeated."`
+	Headers        []string `name:"header" short:"H" sep:"none" placeholder:"NAME:VALUE" help:"A header for the target; may be repeated. @FILE or - reads one header per line."`
 	IdempotencyKey string   `name:"idempotency-key" placeholder:"KEY" help:"Deduplication key: repeating the send with the same key queues it only once."`
 	Sign           bool     `name:"sign" help:"Sign the delivery with the account's secret."`
 	Metadata       string   `name:"metadata" placeholder:"JSON" help:"JSON object stored with the delivery and not sent to the target."`
@@ -69,6 +71,8 @@ func (c *SendCmd) Validate(ctx *kong.Context) error {
 		return errors.New("expected \"<target>\", or --batch FILE")
 	case c.FlowKey == "" && (c.Rate != 0 || c.Parallelism != 0):
 		return errors.New("--rate and --parallelism require --flow-key")
+	case c.stdinReaders() > 1:
+		return errors.New("only one of --data, --data-file, --header and --metadata can read the standard input")
 	case c.Batch == "":
 		return nil
 	}
@@ -79,12 +83,26 @@ func (c *SendCmd) Validate(ctx *kong.Context) error {
 	return nil
 }
 
+// stdinReaders counts the values that name the standard input.
+func (c *SendCmd) stdinReaders() (n int) {
+	values := append([]string{c.DataFile, c.Metadata}, c.Headers...)
+	if c.Data != nil {
+		values = append(values, *c.Data)
+	}
+	for _, v := range values {
+		if v == "-" || v == "@-" {
+			n++
+		}
+	}
+	return n
+}
+
 // Run submits the send and, with --wait, waits for its result.
 func (c *SendCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if c.Batch != "" {
 		return c.runBatch(sh, api.Client)
 	}
-	send, err := c.build(sh.Input(), time.Now())
+	send, err := c.build(sh, time.Now())
 	if sh.Ctx.Err() != nil {
 		return exit.ErrInterrupted
 	}
@@ -102,8 +120,8 @@ func (c *SendCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if c.Data == nil && c.DataFile == "" && send.Method != http.MethodGet && terminal.HasUnreadText(sh.In) {
 		warnings = append(warnings, "the standard input is not sent: use --data - to send it as the body")
 	}
-	if text, ok := send.Body.(string); ok && !json.Valid([]byte(text)) && json.Valid(textfile.UTF8([]byte(text))) {
-		warnings = append(warnings, "the body is JSON with a byte order mark or in UTF-16, and is sent unchanged: if the target cannot read it, save the file as plain UTF-8")
+	if warning := bodyWarning(&send); warning != "" {
+		warnings = append(warnings, warning)
 	}
 	printWarnings(sh, warnings)
 	if c.Wait {
@@ -123,6 +141,29 @@ func (c *SendCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	return nil
 }
 
+// bodyWarning explains a body that is probably meant as JSON, but is not. It returns "" for any other.
+func bodyWarning(s *client.Send) string {
+	body, _ := s.Body.(string)
+	if body == "" || json.Valid([]byte(body)) {
+		return ""
+	}
+	text := textfile.UTF8([]byte(body))
+	err := jsonerror.Check(jsonerror.Start, text)
+	if err == nil {
+		return "the body is JSON with a byte order mark or in UTF-16, and is sent unchanged: if the target cannot read it, save the file as plain UTF-8"
+	}
+	meant := strings.IndexAny(pasted.Unquote(string(text)), "{[") == 0
+	for name, value := range s.Headers {
+		if kind, _, _ := strings.Cut(strings.ToLower(value), ";"); strings.EqualFold(name, "Content-Type") {
+			meant = kind == "application/json" || strings.HasSuffix(kind, "+json")
+		}
+	}
+	if !meant {
+		return ""
+	}
+	return "the body is sent unchanged, but is not JSON: " + err.Error()
+}
+
 // checkMayWait refuses --wait with a key that cannot read. After the send, a script would take the
 // refusal for a failed send and repeat it. An older server, or a proxy, may not tell the scope.
 func (c *SendCmd) checkMayWait(ctx context.Context, api *remote.Session) error {
@@ -140,8 +181,8 @@ func (c *SendCmd) checkMayWait(ctx context.Context, api *remote.Session) error {
 }
 
 // build turns the flags into a send.
-func (c *SendCmd) build(in io.Reader, now time.Time) (client.Send, error) {
-	headers, err := flagvalue.ParseHeaders(c.Headers)
+func (c *SendCmd) build(sh *terminal.Shell, now time.Time) (client.Send, error) {
+	headers, err := flagvalue.ReadHeaders(sh, c.Headers)
 	if err != nil {
 		return client.Send{}, err
 	}
@@ -153,12 +194,14 @@ func (c *SendCmd) build(in io.Reader, now time.Time) (client.Send, error) {
 		FlowKey: c.FlowKey, Rate: c.Rate, Parallelism: c.Parallelism,
 	}
 	if c.Metadata != "" {
-		if !json.Valid([]byte(c.Metadata)) {
-			return client.Send{}, errors.New("--metadata is not JSON")
+		if s.Metadata, err = flagvalue.ReadText(sh, "--metadata", c.Metadata); err != nil {
+			return client.Send{}, err
 		}
-		s.Metadata = json.RawMessage(c.Metadata)
+		if err := jsonerror.Check(jsonerror.Start, s.Metadata); err != nil {
+			return client.Send{}, fmt.Errorf("--metadata is not JSON: %w", err)
+		}
 	}
-	body, given, err := c.body(in)
+	body, given, err := c.body(sh.Input())
 	if err != nil || !given {
 		return s, err
 	}

@@ -21,7 +21,7 @@ func TestSendKeepsBodyUnchanged(t *testing.T) {
 	text := func(s string) *string { return &s }
 	f := func(name string, c SendCmd, stdin string, want any, contentType string) {
 		t.Helper()
-		got, err := c.build(strings.NewReader(stdin), time.Now())
+		got, err := c.build(&terminal.Shell{Ctx: t.Context(), In: strings.NewReader(stdin)}, time.Now())
 		if err != nil || got.Body != want || got.Headers["Content-Type"] != contentType {
 			t.Errorf("%s: %+v, %v; want body %q and Content-Type %q", name, got, err, want, contentType)
 		}
@@ -39,7 +39,7 @@ func TestSendKeepsBodyUnchanged(t *testing.T) {
 	f("standard input", SendCmd{DataFile: "-"}, "[1]\n", "[1]\n", "application/json")
 
 	f("bytes that are not text", SendCmd{DataFile: "-"}, "\x89PNG\r\n\x00\xff", "\x89PNG\r\n\x00\xff", "")
-	if _, err := (&SendCmd{DataFile: filepath.Join(t.TempDir(), "absent")}).build(nil, time.Now()); err == nil {
+	if _, err := (&SendCmd{DataFile: filepath.Join(t.TempDir(), "absent")}).build(&terminal.Shell{Ctx: t.Context()}, time.Now()); err == nil {
 		t.Error("a file that does not exist was accepted")
 	}
 }

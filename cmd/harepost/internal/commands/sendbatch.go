@@ -130,6 +130,14 @@ func (b *batchSender) send(ctx context.Context, sends []batchfile.Send) error {
 		return exit.With(exit.Failed, fmt.Errorf("%s: %d results for %d sends", spanText(sends), len(results), len(sends)))
 	}
 	for i, r := range results {
+		if e, ok := errors.AsType[*client.Error](r.Err); ok && e.Status == http.StatusBadRequest && sends[i].Syntax != nil {
+			e.Detail = sends[i].Syntax.Error() // the server does not know the line
+			explained, err := refusalResults(e, 1)
+			if err != nil {
+				return err
+			}
+			r = explained[0]
+		}
 		if err := b.report(sends[i].Position, r); err != nil {
 			return err
 		}

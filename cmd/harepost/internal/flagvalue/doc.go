@@ -1,3 +1,3 @@
-// Package flagvalue interprets the flag values that several commands share: durations, times,
-// listen addresses, token files and CA files.
+// Package flagvalue interprets the flag values that several commands share: durations, times, sizes,
+// headers, JSON, listen addresses, token files and CA files.
 package flagvalue

@@ -19,7 +19,12 @@ func TestDurationsHaveDaysAndWeeks(t *testing.T) {
 	f("0.5d", 12*time.Hour)
 	f("-1d", -24*time.Hour)
 	f("1h30m", 90*time.Minute)
-	for _, text := range []string{"", "7", "d", "7 days", "1.2.3d"} {
+	for _, text := range []string{"P1DT12H", "pt36h", "P1.5D", "PT2160M", "1d 12h", "1 day, 12 hours", "36H", "2160 min", " 36h\r"} {
+		f(text, 36*time.Hour)
+	}
+	f("500 ms", 500*time.Millisecond)
+	f("1.5µs", 1500)
+	for _, text := range []string{"", "7", "d", "1.2.3d", "P", "P1M", "P1Y", "1M", "1 month", "1y", "1 2h"} {
 		if d, err := ParseDuration(text); err == nil {
 			t.Errorf("%q: %s", text, d)
 		}

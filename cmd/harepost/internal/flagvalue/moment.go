@@ -1,12 +1,15 @@
 package flagvalue
 
 import (
+	"errors"
 	"fmt"
 	"time"
+
+	"github.com/harepost/harepost/internal/pasted"
 )
 
-// A Moment is a flag value for a point in time: RFC 3339, a local date and time, or a duration
-// relative to now.
+// A Moment is a flag value for a point in time: a duration relative to now, or a time, which is
+// local if it has no zone.
 type Moment struct {
 	at     time.Time
 	offset time.Duration
@@ -23,13 +26,14 @@ func (m *Moment) UnmarshalText(text []byte) error {
 		m.offset = d
 		return nil
 	}
-	for _, layout := range []string{time.RFC3339Nano, time.DateTime, time.DateOnly} {
-		if t, err := time.ParseInLocation(layout, s, time.Local); err == nil {
-			m.at = t
-			return nil
-		}
+	var err error
+	switch m.at, err = pasted.Time(s, time.Local); {
+	case errors.Is(err, pasted.ErrNoTime):
+		return fmt.Errorf("%q is neither a time like 2026-06-10T14:30:00Z or 2026-06-10, nor a duration like 90m", s)
+	case err != nil:
+		return fmt.Errorf("%q: %w", s, err)
 	}
-	return fmt.Errorf("%q is neither a time like 2026-06-10T14:30:00Z or 2026-06-10, nor a duration like 90m", s)
+	return nil
 }
 
 // Ago returns the time, counting a duration back from now. It is zero if the flag is unset.

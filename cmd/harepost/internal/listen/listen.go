@@ -16,6 +16,8 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/pasted"
 )
 
 // Cmd implements "harepost listen".
@@ -68,8 +70,12 @@ func (c *Cmd) Validate() error {
 	if err := c.checkConflicts(); err != nil {
 		return err
 	}
-	for _, s := range c.Secret {
-		if !strings.HasPrefix(s, "whsec_") {
+	for i, s := range c.Secret {
+		c.Secret[i] = pasted.Unquote(s)
+		if canonical, err := fanout.ParseSecret(s); err == nil { // the server signs with this spelling
+			c.Secret[i] = canonical
+		}
+		if !strings.HasPrefix(c.Secret[i], "whsec_") {
 			return errors.New("--secret does not begin with whsec_: is it an API key?")
 		}
 	}

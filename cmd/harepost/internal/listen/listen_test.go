@@ -325,3 +325,11 @@ func TestListenSummaryCountsFailures(t *testing.T) {
 	f(1, "1 request had a missing or invalid signature")
 	f(2, "2 requests had a missing or invalid signature")
 }
+
+func TestPastedSecretGetsTheServersSpelling(t *testing.T) {
+	const key = "Q+/xMjM0NTY3ODkwYWJjZGVmZ2hpamtsbW5vcHFyc3Q="
+	c := Cmd{Secret: []string{"'whsec_" + key + "'\r", strings.TrimSuffix(key, "=")}, Status: 200, FailStatus: 503, MaxBody: 1, Tolerance: 1}
+	if err := c.Validate(); err != nil || c.Secret[0] != "whsec_"+key || c.Secret[1] != c.Secret[0] {
+		t.Errorf("%q, %v", c.Secret, err)
+	}
+}

@@ -1,13 +1,13 @@
 package offline
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/jsonerror"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/seal"
@@ -141,7 +141,7 @@ func (c *ClusterRecoverCmd) options() (o raftstore.RecoverOptions, err error) {
 		if err != nil {
 			return o, exit.Usagef("--peers: %w", err)
 		}
-		if err := json.Unmarshal(text, &o.Peers); err != nil {
+		if err := jsonerror.Unmarshal(text, &o.Peers); err != nil {
 			return o, exit.Usagef("--peers: %s: %w", c.Peers, err)
 		}
 		if len(o.Peers) == 0 {

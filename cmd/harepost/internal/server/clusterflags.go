@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
@@ -178,7 +179,7 @@ func (c *clusterFlags) checkClusterFiles() error {
 // joinToken returns the token from --join-token or --join-token-file.
 func (c *clusterFlags) joinToken() (string, error) {
 	if c.JoinTokenFile == "" {
-		return c.JoinToken, nil
+		return strings.TrimSpace(c.JoinToken), nil
 	}
 	return flagvalue.ReadToken("--join-token-file", c.JoinTokenFile)
 }

@@ -78,7 +78,7 @@ type limitFlags struct {
 	IdleTimeout           time.Duration `name:"idle-timeout" default:"75s" help:"How long an API connection stays open between requests. Set it above the idle timeout of a load balancer."`
 
 	MaxConnections   int `name:"max-connections" default:"4096" help:"Maximum API connections. Further connections replace idle ones or get 503, except for /healthz, /readyz and /metrics."`
-	MaxURLChars      int `name:"max-url-chars" default:"2048" help:"Maximum length of a target URL."`
+	MaxURLChars      int `name:"max-url-chars" default:"2048" help:"Maximum length of a target URL. Unless it is below 2048, an endpoint's URL may have at least 8192."`
 	MaxHeaders       int `name:"max-headers" default:"64" help:"Maximum number of headers in a send."`
 	MaxHeaderBytes   int `name:"max-header-bytes" default:"16384" help:"Maximum total size of a send's headers."`
 	MaxMetadataBytes int `name:"max-metadata-bytes" default:"16384" help:"Maximum size of a send's metadata."`
@@ -153,7 +153,7 @@ func ParseFlags(args ...string) (*Cmd, error) {
 	var c struct {
 		Serve Cmd `cmd:""`
 	}
-	parser, err := kong.New(&c, kong.NoDefaultHelp(), flagvalue.DurationMapper)
+	parser, err := kong.New(&c, kong.NoDefaultHelp(), flagvalue.DurationMapper, flagvalue.AcceptPasted)
 	if err != nil {
 		return nil, err
 	}

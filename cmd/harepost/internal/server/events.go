@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/pasted"
 )
 
 type eventFlags struct {
@@ -73,7 +74,7 @@ func (c *Cmd) eventTarget() (*engine.Target, error) {
 }
 
 func (c *Cmd) eventSecret() (string, error) {
-	secret, flag := strings.TrimSpace(c.EventsSecret), "--events-secret"
+	secret, flag := c.EventsSecret, "--events-secret"
 	switch {
 	case c.EventsURL == "" && (c.EventsSecret != "" || c.EventsSecretFile != ""):
 		return "", errors.New("--events-secret and --events-secret-file require --events-url")
@@ -88,6 +89,8 @@ func (c *Cmd) eventSecret() (string, error) {
 	case c.EventsSecret == "":
 		return "", nil
 	}
+	// X-Harepost-Signature is keyed with the whole text, so another spelling would be another key.
+	secret = pasted.Unquote(secret)
 	if err := engine.CheckSigningSecret(secret); err != nil {
 		return "", fmt.Errorf("%s: %w", flag, err)
 	}

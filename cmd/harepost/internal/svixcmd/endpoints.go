@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/weburl"
@@ -146,7 +147,7 @@ func (c *endpointsCreateCmd) Run(sh *terminal.Shell) error {
 	if f["secret"], err = c.readSecret(sh); err != nil {
 		return err
 	}
-	if f["headers"], err = c.readHeaders(sh); err != nil {
+	if f["headers"], err = flagvalue.ReadHeaders(sh, c.Headers); err != nil {
 		return err
 	}
 	return show(sh, c.apiFlags, http.MethodPost, c.appPath()+"/endpoint", f, printEndpoint)

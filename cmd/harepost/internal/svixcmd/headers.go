@@ -1,11 +1,9 @@
 package svixcmd
 
 import (
-	"bytes"
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
@@ -18,29 +16,6 @@ type headerFlag struct {
 	Headers []string `name:"header" short:"H" sep:"none" placeholder:"NAME:VALUE" help:"A header for each delivery; may be repeated. @FILE or - reads one header per line."`
 }
 
-func (h headerFlag) readHeaders(sh *terminal.Shell) (map[string]string, error) {
-	var lines []string
-	for _, value := range h.Headers {
-		text, err := readText(sh, "--header", value)
-		if err != nil {
-			return nil, err
-		}
-		if len(bytes.TrimSpace(text)) == 0 {
-			return nil, exit.Usagef("--header %q is empty", value)
-		}
-		for line := range strings.Lines(string(text)) {
-			if line = strings.TrimSpace(line); line != "" {
-				lines = append(lines, line)
-			}
-		}
-	}
-	headers, err := flagvalue.ParseHeaders(lines)
-	if err != nil {
-		return nil, exit.AsUsage(err)
-	}
-	return headers, nil
-}
-
 type endpointsHeadersCmd struct {
 	endpointArgs `embed:""`
 	headerFlag   `embed:""`
@@ -49,7 +24,7 @@ type endpointsHeadersCmd struct {
 
 // Run changes the named headers, if any, and prints all headers.
 func (c *endpointsHeadersCmd) Run(sh *terminal.Shell) error {
-	headers, err := c.readHeaders(sh)
+	headers, err := flagvalue.ReadHeaders(sh, c.Headers)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/sviximport"
@@ -116,7 +117,7 @@ func (c *importSvixCmd) readSecrets(sh *terminal.Shell) (sviximport.Secrets, err
 	if c.Secrets == "" {
 		return nil, nil
 	}
-	text, err := readObject(sh, "--secrets", "@"+strings.TrimPrefix(c.Secrets, "@"))
+	text, err := flagvalue.ReadObject(sh, "--secrets", "@"+strings.TrimPrefix(c.Secrets, "@"))
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +129,7 @@ func (c *importSvixCmd) readSecrets(sh *terminal.Shell) (sviximport.Secrets, err
 }
 
 func (s importServer) dial(sh *terminal.Shell, retries int, progress *importProgress) (*svixapi.Client, error) {
-	text, err := readText(sh, s.tokenFlag, s.token)
+	text, err := flagvalue.ReadText(sh, s.tokenFlag, s.token)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/weburl"
@@ -81,14 +82,14 @@ func (c *messagesSendCmd) body(sh *terminal.Shell) (json.RawMessage, error) {
 		params["headers"] = fields{"content-type": c.ContentType}
 	}
 	if c.Raw {
-		text, err := readText(sh, "--data", c.Data)
+		text, err := flagvalue.ReadText(sh, "--data", c.Data)
 		if err != nil {
 			return nil, err
 		}
 		f["payload"], params["rawPayload"] = fields{}, string(text)
 		return json.Marshal(f)
 	}
-	payload, err := readObject(sh, "--data", c.Data)
+	payload, err := flagvalue.ReadObject(sh, "--data", c.Data)
 	if err != nil {
 		return nil, err
 	}

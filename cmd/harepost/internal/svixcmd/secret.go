@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
@@ -21,7 +22,7 @@ func (s secretFlag) readSecret(sh *terminal.Shell) (*string, error) {
 	if s.Secret == nil {
 		return nil, nil
 	}
-	text, err := readText(sh, "--secret", *s.Secret)
+	text, err := flagvalue.ReadText(sh, "--secret", *s.Secret)
 	if err != nil {
 		return nil, err
 	}

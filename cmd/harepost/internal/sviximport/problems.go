@@ -2,11 +2,11 @@ package sviximport
 
 import (
 	"fmt"
-	"net/url"
 	"strings"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // A Problem is something that the user must look at before switching servers.
@@ -49,7 +49,7 @@ type Subject struct {
 
 func endpointSubject(app string, e svixapi.Endpoint) Subject {
 	s := Subject{App: app, Endpoint: e.ID}
-	if u, err := url.Parse(e.URL); err == nil {
+	if u, err := weburl.Parse(e.URL); err == nil {
 		s.Host = u.Host
 	}
 	return s

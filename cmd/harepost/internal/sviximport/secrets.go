@@ -30,9 +30,14 @@ func ParseSecrets(text json.RawMessage) (Secrets, error) {
 		if _, ok := fanout.EndpointPrefix.Parse(id); !ok {
 			return nil, fmt.Errorf("%q is not an endpoint id (ep_...)", id)
 		}
-		if _, err := fanout.ParseSecret(given.Secret); given.Secret != "" && err != nil {
+		if given.Secret == "" {
+			continue
+		}
+		var err error
+		if given.Secret, err = fanout.ParseSecret(given.Secret); err != nil {
 			return nil, fmt.Errorf("%s: %w", id, err)
 		}
+		secrets[id] = given
 	}
 	return secrets, nil
 }

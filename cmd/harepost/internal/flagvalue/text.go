@@ -1,0 +1,51 @@
+package flagvalue
+
+import (
+	"encoding/json"
+	"os"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/jsonerror"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/textfile"
+)
+
+// ReadText returns a flag's value, the file named by @FILE, or standard input for -, in UTF-8.
+func ReadText(sh *terminal.Shell, flag, value string) ([]byte, error) {
+	if file, isFile := strings.CutPrefix(value, "@"); isFile || value == "-" {
+		var err error
+		value, err = ReadBody(sh.Input(), flag, file)
+		if sh.Ctx.Err() != nil {
+			return nil, exit.ErrInterrupted
+		}
+		if err != nil {
+			return nil, exit.AsUsage(err)
+		}
+	}
+	text := textfile.UTF8([]byte(value))
+	if !utf8.Valid(text) {
+		return nil, exit.Usagef("%s is not text in UTF-8 or UTF-16", flag)
+	}
+	return text, nil
+}
+
+// ReadObject is ReadText for a JSON object. It keeps the object's bytes.
+func ReadObject(sh *terminal.Shell, flag, value string) (json.RawMessage, error) {
+	text, err := ReadText(sh, flag, value)
+	if err != nil {
+		return nil, err
+	}
+	var object json.RawMessage
+	if err := jsonerror.Unmarshal(text, &object); err != nil {
+		if _, statErr := os.Stat(value); statErr == nil {
+			return nil, exit.Usagef("%s is not JSON: to read the file, write @%s", flag, value)
+		}
+		return nil, exit.Usagef("%s is not JSON: %w", flag, err)
+	}
+	if object[0] != '{' {
+		return nil, exit.Usagef("%s must be a JSON object", flag)
+	}
+	return object, nil
+}
