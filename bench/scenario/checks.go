@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/harepost/harepost/bench"
-	"github.com/harepost/harepost/bench/internal/system"
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/internal/tcp"
 )
 
 // engineOnly rejects --url and --systems for scenarios that must start their own engine.
@@ -36,11 +36,10 @@ func buildsOnly(o *bench.Options) error {
 // checkDescriptors returns an error unless a process may open that many sockets. flag reduces them.
 func checkDescriptors(sockets int, flag string) error {
 	const otherFiles = 512
-	limit, err := system.DescriptorLimit()
-	if err == nil && limit < sockets+otherFiles {
-		err = fmt.Errorf("a process may open %d files, and the receiver needs %d: raise the hard limit (ulimit -Hn), or lower %s", limit, sockets+otherFiles, flag)
+	if limit, known := tcp.OpenFileLimit(); known && limit < uint64(sockets+otherFiles) {
+		return fmt.Errorf("a process may open %d files, and the receiver needs %d: raise the hard limit (ulimit -Hn), or lower %s", limit, sockets+otherFiles, flag)
 	}
-	return err
+	return nil
 }
 
 // atLeast returns an error if a value that is derived from flags is below limit.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"strconv"
 	"time"
@@ -68,19 +67,6 @@ func ReadMachineCPU() (MachineCPU, error) {
 func (m MachineCPU) BusySince(before MachineCPU) float64 {
 	busy := m.Busy - before.Busy
 	return busy / max(busy+m.Idle-before.Idle, clockTick.Seconds())
-}
-
-// DescriptorLimit returns the number of files that this process, and each that it starts, may open.
-func DescriptorLimit() (int, error) {
-	self, err := procfs.Self()
-	if err != nil {
-		return 0, fmt.Errorf("bench: read the limit of open files: %w", err)
-	}
-	limits, err := self.Limits()
-	if err != nil {
-		return 0, fmt.Errorf("bench: read the limit of open files: %w", err)
-	}
-	return int(min(limits.OpenFiles, math.MaxInt32)), nil
 }
 
 // settle waits up to limit until the process has been idle for half a second, so that deferred work
