@@ -164,6 +164,7 @@ func TestAlertTable(t *testing.T) {
 // conditionalMetrics lists the names that an idle one-node cluster does not export.
 var conditionalMetrics = map[string]bool{
 	"harepost_signature": true, // a field of listen --json
+	"harepost_data":      true, // a volume of Compose
 
 	// These need pending deliveries; package engine tests them.
 	"harepost_lane_pending": true, "harepost_lane_in_flight": true, "harepost_lane_oldest_due_age_seconds": true,
