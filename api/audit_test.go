@@ -148,6 +148,12 @@ func (w *auditWalk) native() (secrets []string) {
 	w.ask("DELETE /v1/keys/"+key["id"].(string), "", 404, "")
 	rotated := w.ask("POST /v1/signing-secret/rotate", "", 200, "signing_secret.rotated")
 
+	wholePolicy := strings.ReplaceAll("account.updated .max_attempts .backoff .base_delay_ms .max_delay_ms .jitter .timeout_ms .respect_retry_after .retry_on", " .", " default_policy.")
+	w.ask("PATCH /v1/default-policy", `{"max_attempts":9}`, 200, wholePolicy)
+	w.ask("PATCH /v1/default-policy", `{"max_attempts":9,"jitter":"none"}`, 200, "account.updated default_policy.jitter")
+	w.ask("DELETE /v1/default-policy", "", 204, wholePolicy)
+	w.ask("DELETE /v1/default-policy", "", 204, "")
+
 	const domain = `{"domain":"your-app.com"}`
 	record := w.ask("POST /v1/domains", domain, 201, "domain.added")["record"].(map[string]any)
 	w.ask("POST /v1/domains", domain, 200, "")

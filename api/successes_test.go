@@ -34,6 +34,9 @@ func (r *tour) successes() {
 func (r *tour) secrets(s *testServer, key string) {
 	r.ask(s, 200, "GET", "/v1/signing-secret", "", key, "")
 	r.ask(s, 200, "POST", "/v1/signing-secret/rotate", "", key, "")
+	r.ask(s, 200, "PATCH", "/v1/default-policy", "", key, `{"max_attempts":9}`)
+	r.ask(s, 200, "GET", "/v1/default-policy", "", key, "")
+	r.ask(s, 204, "DELETE", "/v1/default-policy", "", key, "")
 	further := r.ask(s, 201, "POST", "/v1/keys", "", key, "").want(201)["id"].(string)
 	r.ask(s, 200, "GET", "/v1/keys", "", key, "")
 	r.ask(s, 204, "DELETE", "/v1/keys/{id}", further, key, "")

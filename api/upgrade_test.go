@@ -49,6 +49,8 @@ func (r *tour) duringUpgrade() {
 	for _, options := range []string{`{"name":"a"}`, `{"scope":"read"}`, `{"payloads":false}`, `{"expires_at":"9000-01-01T00:00:00Z"}`} {
 		r.ask(s, 409, "POST", "/v1/keys", "", key, options).refused(409, "n2", "upgrade")
 	}
+	r.ask(s, 409, "PATCH", "/v1/default-policy", "", key, `{"max_attempts":9}`).refused(409, "n2", "upgrade")
+	r.ask(s, 204, "DELETE", "/v1/default-policy", "", key, "")
 	r.ask(s, 201, "POST", "/v1/keys", "", key, `{"scope":"full","payloads":true}`)
 	r.ask(s, 409, "POST", "/v1/operator-tokens", "", adminToken, `{"scope":"backup"}`).refused(409, "n2", "upgrade")
 	r.ask(s, 409, "POST", "/v1/dead-letters/replay", "", key, `{"filter":{"cause":"timeout"}}`).refused(409, "n2", "upgrade")

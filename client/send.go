@@ -54,7 +54,7 @@ type Send struct {
 	Parallelism int     `json:"parallelism,omitempty"`
 }
 
-// A Policy configures retries and timeouts. Zero fields use the server's defaults.
+// A Policy configures retries and timeouts. Zero fields use the account's [DefaultPolicy].
 type Policy struct {
 	MaxAttempts       int    `json:"max_attempts,omitempty"`
 	Backoff           string `json:"backoff,omitempty"` // exponential or fixed
@@ -64,8 +64,9 @@ type Policy struct {
 	TimeoutMS         int64  `json:"timeout_ms,omitempty"`
 	RespectRetryAfter *bool  `json:"respect_retry_after,omitempty"`
 
-	// RetryOn lists 4xx statuses to retry, as in &[]int{409, 423}. By default, every 4xx except 408
-	// and 429 rejects the delivery. It is a pointer so that policies can be compared with ==.
+	// RetryOn lists 4xx statuses to retry, as in &[]int{409, 423}, in place of the default's. Every
+	// other 4xx except 408 and 429 rejects the delivery. It is a pointer so that policies can be
+	// compared with ==.
 	RetryOn *[]int `json:"retry_on,omitempty"`
 }
 

@@ -70,6 +70,16 @@ func (e *Engine) ChangeAccount(ctx context.Context, id AccountID, c AccountChang
 	return e.accounts.ChangeAccount(ctx, id, c)
 }
 
+// ChangeDefaultPolicy replaces Account.DefaultPolicy with the result of change. Both may be nil.
+// change runs under a lock, so it must not call the engine, and must not modify its argument.
+// Deliveries keep the policy with which they were accepted.
+//
+// Besides change's error, it returns ErrNotFound, or an [*UpgradeError] while a node of the cluster
+// runs release 0.2.0.
+func (e *Engine) ChangeDefaultPolicy(ctx context.Context, id AccountID, change func(*Policy) (*Policy, error)) error {
+	return e.accounts.ChangeDefaultPolicy(ctx, id, change)
+}
+
 // DeleteAccount deletes an account, or returns ErrNotFound. Its keys, domains and signing secrets
 // are deleted immediately, and no new attempt starts. Its deliveries are dropped in the background,
 // in bounded steps that resume after a restart. Its idempotency keys expire as usual.

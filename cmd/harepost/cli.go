@@ -29,6 +29,7 @@ type cli struct {
 	Secret         commands.SecretCmd         `cmd:"" help:"Show and rotate the secret that signs deliveries."`
 	Domains        commands.DomainsCmd        `cmd:"" help:"Manage the domains that the account may send to."`
 	Send           commands.SendCmd           `cmd:"" help:"Send a request to a target, or a batch of requests from a file."`
+	Policy         commands.PolicyCmd         `cmd:"" help:"Show and change the account's default retry policy for sends."`
 	Deliveries     commands.DeliveriesCmd     `cmd:"" help:"Inspect, replay and cancel deliveries."`
 	DeadLetters    commands.DeadLettersCmd    `cmd:"" help:"List, replay and purge dead letters."`
 	Destinations   commands.DestinationsCmd   `cmd:"" help:"Inspect, pause, resume and limit destinations and flows."`

@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/wire"
 )
 
@@ -82,6 +83,10 @@ type Account struct {
 	// a verified domain, and with credentials.
 	Trusted bool
 
+	// DefaultPolicy is the policy that the API gives the account's sends, or nil for the server's. It
+	// is shared and must not be modified.
+	DefaultPolicy *delivery.Policy
+
 	// Secrets are the signing secrets, newest first. The API shows the first. The slice is shared
 	// and must not be modified; use WithSecret.
 	Secrets []Secret
@@ -127,6 +132,7 @@ type Domain struct {
 const (
 	accountVersion        = 2
 	trustedAccountVersion = 3 // otherwise as version 2
+	policyAccountVersion  = 4 // version 2, Trusted and the default policy; needs protocol.Views
 	keyVersion            = 2
 	optionsKeyVersion     = 3 // version 2 and the options
 	domainVersion         = 1
@@ -138,7 +144,9 @@ const maxKeptSecrets = 64
 // Append appends the encoding of a.
 func (a *Account) Append(dst []byte) []byte {
 	version := byte(accountVersion)
-	if a.Trusted {
+	if a.DefaultPolicy != nil {
+		version = policyAccountVersion
+	} else if a.Trusted {
 		version = trustedAccountVersion
 	}
 	dst = append(dst, version)
@@ -153,13 +161,16 @@ func (a *Account) Append(dst []byte) []byte {
 		dst = binary.AppendVarint(dst, a.Secrets[i].CreatedAt.UnixMilli())
 		dst = appendTime(dst, a.Secrets[i].ExpiresAt)
 	}
+	if version == policyAccountVersion {
+		dst = appendPolicy(wire.AppendBool(dst, a.Trusted), a.DefaultPolicy)
+	}
 	return dst
 }
 
 // Read decodes an account from r. Strings alias r's input.
 func (a *Account) Read(r *wire.Reader) {
 	v := r.Byte()
-	if v < 1 || v > trustedAccountVersion {
+	if v < 1 || v > policyAccountVersion {
 		r.Fail()
 	}
 	*a = Account{ID: ID(r.Uint64()), CreatedAt: readTime(r), Name: r.String(), Trusted: v == trustedAccountVersion}
@@ -171,6 +182,9 @@ func (a *Account) Read(r *wire.Reader) {
 	a.Suspended = r.Bool()
 	for n := r.Int(maxKeptSecrets); n > 0 && r.Err() == nil; n-- {
 		a.Secrets = append(a.Secrets, Secret{Text: r.String(), CreatedAt: readTime(r), ExpiresAt: readOptionalTime(r)})
+	}
+	if v == policyAccountVersion {
+		a.Trusted, a.DefaultPolicy = r.Bool(), readPolicy(r)
 	}
 	if len(a.Secrets) == 0 || a.RatePerMinute < NoRateLimit {
 		r.Fail()

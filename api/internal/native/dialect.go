@@ -39,6 +39,9 @@ func (h *Handlers) routes() []web.Route {
 	return []web.Route{
 		{Method: "POST", Path: sendPath, Access: Account, Scope: web.Send, Handle: h.send},
 		{Method: "POST", Path: batchPath, Access: Account, Scope: web.Send, Handle: h.sendBatch, Around: reserveForwardedBatch},
+		{Method: "GET", Path: "/v1/default-policy", Access: Account, Scope: web.Read, Handle: h.getDefaultPolicy},
+		{Method: "PATCH", Path: "/v1/default-policy", Access: Account, Scope: web.Full, Handle: h.changeDefaultPolicy},
+		{Method: "DELETE", Path: "/v1/default-policy", Access: Account, Scope: web.Full, Handle: h.deleteDefaultPolicy},
 		{Method: "GET", Path: "/v1/deliveries", Access: Account, Scope: web.Read, Handle: h.ListDeliveries},
 		{Method: "GET", Path: "/v1/deliveries/{id}", Access: Account, Scope: web.Read, Handle: h.GetDelivery},
 		{Method: "POST", Path: "/v1/deliveries/cancel", Access: Account, Scope: web.Full, Handle: h.CancelDeliveries},

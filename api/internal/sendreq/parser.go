@@ -22,7 +22,7 @@ type Parser struct {
 
 	Targets        targeturl.Rules
 	TrustedTargets targeturl.Rules // for trusted accounts
-	Engine         *engine.Engine  // looks up whether an account is trusted; if nil, none is
+	Engine         *engine.Engine  // looks up accounts; if nil, none is trusted or has a default policy
 }
 
 var requestPool = sync.Pool{New: func() any { return new(Request) }}

@@ -1,10 +1,14 @@
 package sendreq
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
+	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
 )
@@ -27,32 +31,68 @@ var defaultPolicy = engine.Policy{
 	RespectRetryAfter: true,
 }
 
+// PolicyOrDefault returns an account's default policy, or the server's if that is nil.
+func PolicyOrDefault(own *engine.Policy) engine.Policy { return *cmp.Or(own, &defaultPolicy) }
+
+// accountPolicy returns the sender's default policy, or nil.
+func (r *Request) accountPolicy() *engine.Policy {
+	if r.parser.Engine == nil {
+		return nil
+	}
+	a, _ := r.parser.Engine.Account(context.Background(), r.account) // the engine refuses a deleted account
+	return a.DefaultPolicy
+}
+
+// ReadPolicy returns PolicyOrDefault(own), changed by a body that is like a send's delivery object.
+func (p *Parser) ReadPolicy(body []byte, own *engine.Policy) (engine.Policy, jsondec.Warnings, error) {
+	r := p.Acquire(0, body)
+	defer r.Release()
+	r.Send.Policy, r.onlyPolicy = PolicyOrDefault(own), true
+	err := r.ReadBody(func(name []byte) error {
+		if string(name) == "source" { // a client writes back what it has read
+			_, err := r.Value()
+			return err
+		}
+		return r.readPolicyField(name)
+	})
+	send, warnings := r.Detach()
+	return send.Policy, warnings, err
+}
+
+// path returns a field's place in the body, given its place in a send.
+func (r *Request) path(inSend string) string {
+	if r.onlyPolicy {
+		return strings.TrimPrefix(inSend, "delivery.")
+	}
+	return inSend
+}
+
 func (r *Request) readPolicyField(name []byte) (err error) {
 	p := &r.Send.Policy
 	switch string(name) {
 	case "max_attempts":
 		n := int64(p.MaxAttempts)
-		err = r.readClamped("delivery.max_attempts", &n, minAttempts, MaxAttempts)
+		err = r.readClamped(r.path("delivery.max_attempts"), &n, minAttempts, MaxAttempts)
 		p.MaxAttempts = int(n)
 	case "backoff":
 		err = r.readBackoff(p)
 	case "jitter":
 		err = r.readJitter(p)
 	case "base_delay_ms":
-		err = r.readMillis("delivery.base_delay_ms", &p.BaseDelay, minBaseDelay, maxBaseDelay)
+		err = r.readMillis(r.path("delivery.base_delay_ms"), &p.BaseDelay, minBaseDelay, maxBaseDelay)
 	case "max_delay_ms":
-		err = r.readMillis("delivery.max_delay_ms", &p.MaxDelay, minMaxDelay, maxMaxDelay)
+		err = r.readMillis(r.path("delivery.max_delay_ms"), &p.MaxDelay, minMaxDelay, maxMaxDelay)
 	case "timeout_ms":
-		err = r.readMillis("delivery.timeout_ms", &p.Timeout, minTimeout, maxTimeout)
+		err = r.readMillis(r.path("delivery.timeout_ms"), &p.Timeout, minTimeout, maxTimeout)
 	case "respect_retry_after":
 		var v, given bool
-		if v, given, err = r.ReadBool("delivery.respect_retry_after"); given {
+		if v, given, err = r.ReadBool(r.path("delivery.respect_retry_after")); given {
 			p.RespectRetryAfter = v
 		}
 	case "retry_on":
 		err = r.readRetryOn(p)
 	default:
-		r.UnknownField("delivery.", name)
+		r.UnknownField(r.path("delivery."), name)
 		_, err = r.Value()
 	}
 	return err
@@ -78,7 +118,7 @@ func (r *Request) readMillis(field string, d *time.Duration, lowest, highest int
 }
 
 func (r *Request) readBackoff(p *engine.Policy) error {
-	v, given, err := r.ReadString("delivery.backoff")
+	v, given, err := r.ReadString(r.path("delivery.backoff"))
 	if err != nil || !given {
 		return err
 	}
@@ -88,13 +128,13 @@ func (r *Request) readBackoff(p *engine.Policy) error {
 	case "fixed":
 		p.Backoff = engine.BackoffFixed
 	default:
-		return problem.Invalid("delivery.backoff", problem.Quote(v), "exponential or fixed")
+		return problem.Invalid(r.path("delivery.backoff"), problem.Quote(v), "exponential or fixed")
 	}
 	return nil
 }
 
 func (r *Request) readJitter(p *engine.Policy) error {
-	v, given, err := r.ReadString("delivery.jitter")
+	v, given, err := r.ReadString(r.path("delivery.jitter"))
 	if err != nil || !given {
 		return err
 	}
@@ -104,16 +144,20 @@ func (r *Request) readJitter(p *engine.Policy) error {
 	case "none":
 		p.Jitter = engine.JitterNone
 	default:
-		return problem.Invalid("delivery.jitter", problem.Quote(v), "full or none")
+		return problem.Invalid(r.path("delivery.jitter"), problem.Quote(v), "full or none")
 	}
 	return nil
 }
 
-// readRetryOn reads the statuses to retry. Statuses that are always retried are allowed too.
+// readRetryOn reads the statuses to retry, which replace the default's. Statuses that are always
+// retried are allowed too.
 func (r *Request) readRetryOn(p *engine.Policy) error {
+	if r.Peek() == '[' {
+		clear(p.RetryOn[:])
+	}
 	i := 0
-	return r.ReadArray("delivery.retry_on", "an array of HTTP statuses, such as [409, 423]", func() error {
-		field := "delivery.retry_on[" + strconv.Itoa(i) + "]"
+	return r.ReadArray(r.path("delivery.retry_on"), "an array of HTTP statuses, such as [409, 423]", func() error {
+		field := r.path("delivery.retry_on[") + strconv.Itoa(i) + "]"
 		i++
 		status, given, err := r.ReadInt(field)
 		switch {

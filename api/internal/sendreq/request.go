@@ -42,6 +42,8 @@ type sendFields struct {
 	expiresAt time.Time
 
 	hasRate, hasParallelism bool
+
+	onlyPolicy bool // the body is a policy, not a send
 }
 
 // Release drops all references to the request and returns r to the pool.
@@ -59,7 +61,7 @@ func (r *Request) Release() {
 // HTTP header Idempotency-Key, nil when there was none.
 func (r *Request) Decode(header []byte, now time.Time) error {
 	r.Send.Method = "POST"
-	r.Send.Policy = defaultPolicy
+	r.Send.Policy = PolicyOrDefault(r.accountPolicy())
 	if err := r.ReadBody(r.readField); err != nil {
 		return err
 	}

@@ -43,14 +43,7 @@ type SendCmd struct {
 	OrderingKey string `name:"ordering-key" placeholder:"KEY" help:"Deliver sends with this key in the order in which they were accepted."`
 	OnFailure   string `name:"on-failure" enum:",block,skip" default:"" placeholder:"WORD" help:"block or skip: whether later sends with the ordering key wait if this one fails permanently. Default: block."`
 
-	MaxAttempts  int           `name:"max-attempts" placeholder:"N" help:"Maximum number of attempts, 1 to 25. Default: 5."`
-	Backoff      string        `name:"backoff" enum:",exponential,fixed" default:"" placeholder:"WORD" help:"Retry backoff: exponential or fixed. Default: exponential."`
-	BaseDelay    time.Duration `name:"base-delay" placeholder:"DURATION" help:"First retry delay. Default: 1s."`
-	MaxDelay     time.Duration `name:"max-delay" placeholder:"DURATION" help:"Longest retry delay. Default: 1h."`
-	Jitter       string        `name:"jitter" enum:",full,none" default:"" placeholder:"WORD" help:"Randomization of retry delays: full or none. Default: full."`
-	TryTimeout   time.Duration `name:"attempt-timeout" placeholder:"DURATION" help:"Timeout for each attempt. Default: 10s."`
-	NoRetryAfter bool          `name:"ignore-retry-after" help:"Ignore the target's Retry-After header when scheduling retries."`
-	RetryOn      []int         `name:"retry-on" placeholder:"STATUS" help:"Additional 4xx statuses to retry, such as 409,423. By default, only 408 and 429 are retried."`
+	policyFlags `embed:""`
 
 	Delay     time.Duration    `name:"delay" placeholder:"DURATION" help:"Delay before the first attempt."`
 	NotBefore flagvalue.Moment `name:"not-before" placeholder:"TIME" help:"Earliest time of the first attempt: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes from now."`
@@ -210,23 +203,6 @@ func (c *SendCmd) build(sh *terminal.Shell, now time.Time) (client.Send, error) 
 		s.Headers["Content-Type"] = "application/json"
 	}
 	return s, nil
-}
-
-func (c *SendCmd) policy() *client.Policy {
-	p := client.Policy{
-		MaxAttempts: c.MaxAttempts, Backoff: c.Backoff, Jitter: c.Jitter,
-		BaseDelayMS: c.BaseDelay.Milliseconds(), MaxDelayMS: c.MaxDelay.Milliseconds(), TimeoutMS: c.TryTimeout.Milliseconds(),
-	}
-	if c.NoRetryAfter {
-		p.RespectRetryAfter = new(bool)
-	}
-	if len(c.RetryOn) > 0 {
-		p.RetryOn = &c.RetryOn
-	}
-	if p == (client.Policy{}) {
-		return nil
-	}
-	return &p
 }
 
 // body returns the body given by --data or --data-file.

@@ -1,0 +1,74 @@
+package native
+
+import (
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
+)
+
+// getDefaultPolicy handles GET /v1/default-policy.
+func (h *Handlers) getDefaultPolicy(c *web.Call) error {
+	a, err := h.Engine.Account(h.Context, c.Account)
+	if err != nil {
+		return err
+	}
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showPolicy(a.DefaultPolicy))
+}
+
+// changeDefaultPolicy handles PATCH /v1/default-policy. Its body is like a send's delivery object,
+// and omitted fields keep their values.
+func (h *Handlers) changeDefaultPolicy(c *web.Call) error {
+	var (
+		changed  engine.Policy
+		warnings jsondec.Warnings
+	)
+	err := h.Engine.ChangeDefaultPolicy(c.Context, c.Account, func(current *engine.Policy) (_ *engine.Policy, err error) {
+		changed, warnings, err = h.Sends.ReadPolicy(c.HTTP.PostBody(), current)
+		return &changed, err
+	})
+	if err != nil {
+		return err
+	}
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showPolicy(&changed), &warnings)
+}
+
+// deleteDefaultPolicy handles DELETE /v1/default-policy, and returns 204 even if there is none.
+func (h *Handlers) deleteDefaultPolicy(c *web.Call) error {
+	return c.NoContent(h.Engine.ChangeDefaultPolicy(c.Context, c.Account, func(*engine.Policy) (*engine.Policy, error) { return nil, nil }))
+}
+
+type policyJSON struct {
+	Source            string `json:"source"` // "account" or "server"
+	MaxAttempts       int    `json:"max_attempts"`
+	Backoff           string `json:"backoff"`
+	BaseDelay         int64  `json:"base_delay_ms"`
+	MaxDelay          int64  `json:"max_delay_ms"`
+	Jitter            string `json:"jitter"`
+	Timeout           int64  `json:"timeout_ms"`
+	RespectRetryAfter bool   `json:"respect_retry_after"`
+	RetryOn           []int  `json:"retry_on"`
+}
+
+// showPolicy returns the policy that an account's sends start from. own may be nil.
+func showPolicy(own *engine.Policy) policyJSON {
+	p := sendreq.PolicyOrDefault(own)
+	v := policyJSON{
+		Source: "server", MaxAttempts: p.MaxAttempts, Backoff: "exponential", Jitter: "full",
+		BaseDelay: p.BaseDelay.Milliseconds(), MaxDelay: p.MaxDelay.Milliseconds(), Timeout: p.Timeout.Milliseconds(),
+		RespectRetryAfter: p.RespectRetryAfter, RetryOn: p.RetryOn.Append(nil),
+	}
+	if own != nil {
+		v.Source = "account"
+	}
+	if p.Backoff == engine.BackoffFixed {
+		v.Backoff = "fixed"
+	}
+	if p.Jitter != engine.JitterFull {
+		v.Jitter = "none"
+	}
+	return v
+}

@@ -1,0 +1,69 @@
+package api
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+)
+
+const serverPolicy = `{"source":"server","max_attempts":5,"backoff":"exponential","base_delay_ms":1000,"max_delay_ms":3600000,` +
+	`"jitter":"full","timeout_ms":10000,"respect_retry_after":true,"retry_on":[]}`
+
+func TestDefaultPolicyIsChangedFieldByField(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{}, nil)
+	key, other := s.account(), s.account()
+	s.do("GET", "/v1/default-policy", key, "").wantParts(200, serverPolicy)
+	s.do("PATCH", "/v1/default-policy", key, `{"max_attempts":99,"backoff":"fixed","retry_on":[423,409],"tries":1}`).
+		wantParts(200, `"max_attempts":25`, `"max_attempts is treated as 25`, `unknown field \"tries\"`)
+	s.do("PATCH", "/v1/default-policy", key, `{"timeout_ms":2000,"jitter":"up"}`).refused(400, "jitter", "full or none")
+	s.do("PATCH", "/v1/default-policy", key, `{"backoff":null,"retry_on":null,"jitter":"none","base_delay_ms":200,"respect_retry_after":false}`).want(200)
+	read := s.do("GET", "/v1/default-policy", key, "")
+	read.wantParts(200, `{"source":"account","max_attempts":25,"backoff":"fixed","base_delay_ms":200,"max_delay_ms":3600000,`+
+		`"jitter":"none","timeout_ms":10000,"respect_retry_after":false,"retry_on":[409,423]}`)
+	s.do("PATCH", "/v1/default-policy", key, read.body).wantParts(200, read.body) // without a warning
+	s.do("GET", "/v1/default-policy", other, "").wantParts(200, serverPolicy)
+	for range 2 {
+		s.do("DELETE", "/v1/default-policy", key, "").want(204)
+	}
+	s.do("GET", "/v1/default-policy", key, "").wantParts(200, serverPolicy)
+}
+
+func TestSendsStartFromTheDefaultPolicyAtTheirAcceptance(t *testing.T) {
+	t.Parallel()
+	s, conflict := startServer(t, Options{}, nil), startReceiver(t, 409)
+	key := s.trustedKey()
+	s.do("PATCH", "/v1/default-policy", key, `{"max_attempts":2,"base_delay_ms":100,"retry_on":[409]}`).want(200)
+	body := func(more string) string { return `{"target":"` + conflict.url + `"` + more + `}` }
+	send := func(more string) string {
+		return s.do("POST", "/v1/send", key, body(more)).want(202)["queue_id"].(string)
+	}
+	var batch struct {
+		Results []struct {
+			ID string `json:"queue_id"`
+		}
+	}
+	if err := json.Unmarshal([]byte(s.do("POST", "/v1/send/batch", key, "["+body("")+"]").body), &batch); err != nil {
+		t.Fatal(err)
+	}
+	const keyed = `,"idempotency_key":"k","delay_ms":3600000`
+	waiting := send(keyed)
+	want := map[string]string{ // status, attempts made, and their limit
+		send(""):                               "dead_letter 2 2",
+		batch.Results[0].ID:                    "dead_letter 2 2",
+		send(`,"delivery":{"max_attempts":1}`): "dead_letter 1 1",
+		send(`,"delivery":{"retry_on":null}`):  "dead_letter 2 2",
+		send(`,"delivery":{"retry_on":[423]}`): "rejected 1 2",
+		send(`,"delivery":{"retry_on":[]}`):    "rejected 1 2",
+	}
+	s.do("DELETE", "/v1/default-policy", key, "").want(204)
+	want[send("")] = "rejected 1 5"
+	for id, want := range want {
+		d := s.awaitFinal(key, id)
+		if got := fmt.Sprint(d["status"], " ", len(d["attempts"].([]any)), " ", d["max_attempts"]); got != want {
+			t.Errorf("%s ends as %q, want %q", id, got, want)
+		}
+	}
+	s.do("POST", "/v1/send", key, body(keyed)).wantParts(202, waiting, `"duplicate":true`)
+	s.do("GET", "/v1/deliveries/"+waiting, key, "").wantParts(200, `"max_attempts":2`)
+}

@@ -1,0 +1,125 @@
+package commands
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// PolicyCmd implements "harepost policy".
+type PolicyCmd struct {
+	Show  policyShowCmd  `cmd:"" help:"Show the retry policy of sends that set none of their own."`
+	Set   policySetCmd   `cmd:"" help:"Change the given values for later sends. The others stay."`
+	Clear policyClearCmd `cmd:"" help:"Return to the server's default, which gives up after about 15 seconds."`
+}
+
+// policyFlags holds the flags of a retry policy. They have no defaults, because a value that a send
+// states overrides the account's.
+type policyFlags struct {
+	MaxAttempts  int           `name:"max-attempts" placeholder:"N" help:"Maximum number of attempts, 1 to 25. Server's default: 5."`
+	Backoff      string        `name:"backoff" enum:",exponential,fixed" default:"" placeholder:"WORD" help:"Retry backoff: exponential or fixed. Server's default: exponential."`
+	BaseDelay    time.Duration `name:"base-delay" placeholder:"DURATION" help:"First retry delay. Server's default: 1s."`
+	MaxDelay     time.Duration `name:"max-delay" placeholder:"DURATION" help:"Longest retry delay. Server's default: 1h."`
+	Jitter       string        `name:"jitter" enum:",full,none" default:"" placeholder:"WORD" help:"Randomization of retry delays: full or none. Server's default: full."`
+	TryTimeout   time.Duration `name:"attempt-timeout" placeholder:"DURATION" help:"Timeout for each attempt. Server's default: 10s."`
+	NoRetryAfter bool          `name:"ignore-retry-after" xor:"retry-after" help:"Ignore the target's Retry-After header when scheduling retries."`
+	RetryAfter   bool          `name:"respect-retry-after" xor:"retry-after" help:"Respect Retry-After, even if the account's policy ignores it."`
+	RetryOn      []int         `name:"retry-on" xor:"retry-on" placeholder:"STATUS" help:"4xx statuses to retry besides 408 and 429, such as 409,423. They replace the account's."`
+	NoRetryOn    bool          `name:"no-retry-on" xor:"retry-on" help:"Retry no 4xx besides 408 and 429, even if the account's policy does."`
+}
+
+// policy returns the values that were given, or nil if there are none.
+func (f *policyFlags) policy() *client.Policy {
+	p := client.Policy{
+		MaxAttempts: f.MaxAttempts, Backoff: f.Backoff, Jitter: f.Jitter,
+		BaseDelayMS: f.BaseDelay.Milliseconds(), MaxDelayMS: f.MaxDelay.Milliseconds(), TimeoutMS: f.TryTimeout.Milliseconds(),
+	}
+	if f.NoRetryAfter || f.RetryAfter {
+		p.RespectRetryAfter = new(f.RetryAfter)
+	}
+	if len(f.RetryOn) > 0 || f.NoRetryOn {
+		p.RetryOn = new(append([]int{}, f.RetryOn...))
+	}
+	if p == (client.Policy{}) {
+		return nil
+	}
+	return &p
+}
+
+type policyShowCmd struct {
+	remote.AccountFlags `embed:""`
+}
+
+// Run shows the policy.
+func (c *policyShowCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	p, err := api.DefaultPolicy(sh.Ctx)
+	if err != nil {
+		return c.Explain(err)
+	}
+	return printPolicy(sh, api, &p)
+}
+
+type policySetCmd struct {
+	remote.AccountFlags `embed:""`
+	policyFlags         `embed:""`
+}
+
+// Validate requires something to change.
+func (c *policySetCmd) Validate() error {
+	if c.policy() == nil {
+		return errors.New("nothing to change: give a value, such as --max-attempts 15")
+	}
+	return nil
+}
+
+// Run changes the policy, and shows the result.
+func (c *policySetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	p, err := api.ChangeDefaultPolicy(sh.Ctx, *c.policy())
+	if err != nil {
+		return c.Explain(err)
+	}
+	printWarnings(sh, p.Warnings)
+	return printPolicy(sh, api, &p)
+}
+
+type policyClearCmd struct {
+	remote.AccountFlags `embed:""`
+}
+
+// Run deletes the account's policy.
+func (c *policyClearCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	if err := api.DeleteDefaultPolicy(sh.Ctx); err != nil {
+		return c.Explain(err)
+	}
+	return api.Printf(sh.Out, "Later sends use the server's default policy\n")
+}
+
+func printPolicy(sh *terminal.Shell, api *remote.Session, p *client.DefaultPolicy) error {
+	if api.JSON {
+		return terminal.PrintJSON(sh.Out, api.Raw())
+	}
+	paint := terminal.PainterFor(sh.Out)
+	line := func(name string, value any) {
+		fmt.Fprintf(sh.Out, "  %s %s\n", paint.Dim(fmt.Sprintf("%-16s", name)), terminal.Printable(fmt.Sprint(value)))
+	}
+	millis := func(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
+	fmt.Fprintln(sh.Out, paint.Bold("The "+terminal.Printable(p.Source)+"'s default policy"))
+	line("max attempts", p.MaxAttempts)
+	line("backoff", p.Backoff)
+	line("base delay", millis(p.BaseDelayMS))
+	line("max delay", millis(p.MaxDelayMS))
+	line("jitter", p.Jitter)
+	line("attempt timeout", millis(p.TimeoutMS))
+	if p.RespectRetryAfter != nil && !*p.RespectRetryAfter {
+		line("retry after", "ignored")
+	}
+	if p.RetryOn != nil && len(*p.RetryOn) > 0 {
+		line("retry on", strings.Trim(fmt.Sprint(*p.RetryOn), "[]"))
+	}
+	return nil
+}

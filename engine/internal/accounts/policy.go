@@ -1,0 +1,48 @@
+package accounts
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/internal/audit"
+)
+
+// ChangeDefaultPolicy replaces Account.DefaultPolicy with the result of change.
+func (s *Service) ChangeDefaultPolicy(ctx context.Context, id account.ID, change func(*delivery.Policy) (*delivery.Policy, error)) error {
+	_, err := s.changeAccount(ctx, id, func(a account.Account) (_ account.Account, err error) {
+		if a.DefaultPolicy, err = change(a.DefaultPolicy); err != nil || a.DefaultPolicy == nil {
+			return a, err
+		}
+		// A command that cannot be decoded would stop every node.
+		r := wire.NewReader(a.Append(nil))
+		if new(account.Account).Read(&r); r.Err() != nil {
+			return a, fmt.Errorf("engine: the policy %+v has a field out of range", *a.DefaultPolicy)
+		}
+		return a, s.core.RequireProtocol(protocol.Views, "default policies")
+	})
+	return err
+}
+
+// describePolicy adds the changes of a default policy, under the names that the API has.
+func describePolicy(c *audit.Changes, old, p *delivery.Policy) {
+	from, to := policyValues(old), policyValues(p)
+	for i, name := range [...]string{"max_attempts", "backoff", "base_delay_ms", "max_delay_ms", "jitter", "timeout_ms", "respect_retry_after", "retry_on"} {
+		c.Value("default_policy."+name, from[i], to[i])
+	}
+}
+
+// policyValues returns the values for describePolicy, which are empty without a policy.
+func policyValues(p *delivery.Policy) [8]any {
+	if p == nil {
+		return [...]any{"", "", "", "", "", "", "", ""}
+	}
+	backoff, jitter := [...]string{"exponential", "fixed"}[p.Backoff], [...]string{"full", "none"}[p.Jitter]
+	return [...]any{
+		p.MaxAttempts, backoff, p.BaseDelay.Milliseconds(), p.MaxDelay.Milliseconds(), jitter,
+		p.Timeout.Milliseconds(), p.RespectRetryAfter, p.RetryOn.Append(nil),
+	}
+}
