@@ -236,6 +236,7 @@ func (x *exchange) readHead(req *Request) *fault {
 			return faultGarbage
 		}
 	}
+	x.head.keepsSuccess = req.MessageID != ""
 	err := x.head.read(x.br, req.Method)
 	switch {
 	case err == nil:
@@ -316,7 +317,7 @@ func (x *exchange) finishBody(res *Result, limit int) {
 		res.Body = trimPartialRune(res.Body)
 	}
 	if !utf8.Valid(res.Body) {
-		text, more := toUTF8(res.Body, headerValue(res.Headers, "Content-Type"), limit, !res.BodyTruncated)
+		text, more := toUTF8(res.Body, headerValue(x.head.headers, "Content-Type"), limit, !res.BodyTruncated)
 		res.Body, res.BodyTruncated = text, res.BodyTruncated || more
 	}
 }

@@ -39,7 +39,9 @@ type responseHead struct {
 
 	abort, disable bool // the values of Webhook-Delivery
 
-	// These fields are set only for statuses other than 2xx.
+	keepsSuccess bool // the body of a 2xx is kept too; set before read
+
+	// These fields are set only for statuses other than 2xx, and as far as keepsSuccess needs them.
 	encoding   contentEncoding
 	retryAfter []byte // as the target sent it
 	headers    []byte // diagnostic headers, in the format of Result.Headers
@@ -66,7 +68,10 @@ var diagnosticHeaders = []string{
 
 // reset clears h and keeps its buffers.
 func (h *responseHead) reset() {
-	*h = responseHead{length: -1, retryAfter: h.retryAfter[:0], headers: h.headers[:0], mark: proxyMark{reason: h.mark.reason[:0]}}
+	*h = responseHead{
+		length: -1, keepsSuccess: h.keepsSuccess, retryAfter: h.retryAfter[:0], headers: h.headers[:0],
+		mark: proxyMark{reason: h.mark.reason[:0]},
+	}
 }
 
 // read reads the final response head, skipping interim responses. A response to HEAD has no body,
@@ -196,6 +201,8 @@ func (h *responseHead) parseHeader(line []byte) {
 		value := trimBlanks(line[colon+1:])
 		h.explain(name, value)
 		h.mark.note(name, value)
+	} else if h.keepsSuccess && (equalFold(name, "Content-Type") || equalFold(name, "Content-Encoding")) {
+		h.explain(name, trimBlanks(line[colon+1:]))
 	}
 }
 
