@@ -257,6 +257,7 @@ func (w *auditWalk) messages() {
 		id = w.ask("POST "+endpoint+action, period, 202, "job.started endpoint since until")["id"].(string)
 	}
 	w.ask("POST /api/v1/background-task/"+id+"/cancel", "", 200, "job.canceled endpoint")
+	w.ask("POST "+app+"/msg/expunge-all-contents", "", 202, "job.started until")
 }
 
 // operator makes the changes that only the operator sees.

@@ -61,7 +61,9 @@ func TestMessageValidationNamesField(t *testing.T) {
 		{"eventType", `null`}, {"eventType", `"a b"`}, {"eventId", `"msg_1"`}, {"eventId", `""`},
 		{"payload", `null`}, {"payload", `[]`}, {"payload", `"{}"`}, {"transformationsParams", `1`},
 		{"channels", `[]`}, {"channels", `["a","b","c","d","e","f","g","h","i","j","k"]`}, {"application", `"shop"`},
-		{"payloadRetentionPeriod", `4`}, {"payloadRetentionPeriod", `91`},
+		{"payloadRetentionPeriod", `0`}, {"payloadRetentionPeriod", `91`},
+		{"payloadRetentionHours", `0`}, {"payloadRetentionHours", `2161`},
+		{"tags", `"a"`}, {"tags", `["a","b","c","d","e","f"]`},
 	} {
 		s.do("POST", shopPath+"/msg", s.key, `{"eventType":"paid","payload":{},"`+c.field+`":`+c.value+`}`).wantInvalid("body." + c.field)
 	}
@@ -178,4 +180,29 @@ func TestRequestsHaveTheStatedDepth(t *testing.T) {
 	s.do("POST", "/v1/send", s.key, send+payload(10_000)+"}").want(202)
 	s.do("POST", shopPath+"/msg", s.key, `{"eventType":"paid","payload":`+payload(10_001)+"}").wantParts(422, "10000 levels", "flatten")
 	s.do("POST", "/v1/send", s.key, send+payload(10_001)+"}").wantParts(400, "10000 levels", "flatten")
+}
+
+func TestEveryListAndBulkReplayFilterByTag(t *testing.T) {
+	t.Parallel()
+	s := startShop(t)
+	const tagged, query = `"tags":["p/1#a\\b","all"]`, "?tag=p%2F1%23a%5Cb"
+	s.do("POST", shopPath+"/msg", s.key, `{"eventType":"a","eventId":"e1","payload":{},`+tagged+`}`).wantParts(202, tagged)
+	s.createMessage(`"payload":{},"eventId":"e2","tags":["all"],"channels":["eu"]`)
+	eventually(t, "both attempts", func() bool { return len(s.listed(s.key, shopPath+"/attempt/endpoint/erp?tag=all")) == 2 })
+	for path, want := range map[string]int{"/msg": 1, "/endpoint/erp/msg": 1, "/attempt/endpoint/erp": 1, "/attempt/msg/e1": 1, "/attempt/msg/e2": 0} {
+		if got := s.listed(s.key, shopPath+path+query); len(got) != want {
+			t.Errorf("%s lists %v", path, got)
+		}
+		if got := s.listed(s.key, shopPath+path+query+"&channel=eu"); len(got) != 0 {
+			t.Errorf("%s lists %v in the other message's channel", path, got)
+		}
+		s.do("GET", shopPath+path+"?tag=a%20b", s.key, "").wantInvalid("query.tag")
+	}
+	s.do("GET", erpPath+"/msg"+query, s.key, "").wantParts(200, tagged)
+	s.do("POST", shopPath+"/msg", s.key, `{"eventType":"a","payload":{},"tags":["`+strings.Repeat("a", 129)+`"]}`).wantInvalid("body.tags.[0]")
+
+	task := s.do("POST", erpPath+"/bulk-replay", s.key, `{"since":"2020-01-01T00:00:00Z","tag":"p/1#a\\b"}`).want(202)
+	if j := s.awaitJob(s.key, task["data"].(map[string]any)["jobId"].(string)); j["done"] != 1.0 {
+		t.Errorf("the replay is %v", j)
+	}
 }

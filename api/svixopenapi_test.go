@@ -39,10 +39,12 @@ func svixOperations(t testing.TB) (all []svixOperation) {
 func TestSvixOpenAPIIsComplete(t *testing.T) {
 	t.Parallel()
 	for _, gap := range checkerOf(t, "/api/v1/").Gaps(byPlace(map[string][]string{
-		"limited by the request size":   {"parameters.IdempotencyKey", "parameters.IfNoneMatch", "headers.AllowHeaders", "Transformations.rawPayload", "Transformations.headers", "EventTypeContent.groupName"},
-		"limited by its size as JSON":   {"Metadata", "Metadata{}", "Schemas", "PortalAccessIn.featureFlags"},
-		"measured":                      {"Count", "TaskData.messagesMatched", "Attempt.responseDurationMs"},
-		"human-readable text":           {"Error.detail", "Unread", "Unread{}", "Violation.msg", "TaskData.error"},
+		"limited by the request size": {"parameters.IdempotencyKey", "parameters.IfNoneMatch", "headers.AllowHeaders", "Transformations.rawPayload", "Transformations.headers", "EventTypeContent.groupName"},
+		"limited by its size as JSON": {"Metadata", "Metadata{}", "Schemas", "PortalAccessIn.featureFlags"},
+		"measured": {"Count", "TaskData.messagesMatched", "Attempt.responseDurationMs", "Attempt.attempt",
+			"AttemptTiming.dnsMs", "AttemptTiming.connectMs", "AttemptTiming.tlsMs", "AttemptTiming.firstByteMs"},
+		"human-readable text":           {"Error.detail", "Unread", "Unread{}", "Violation.msg", "TaskData.error", "Attempt.error"},
+		"limited by the kept headers":   {"Attempt.responseHeaders", "Attempt.responseHeaders{}", "Attempt.location"},
 		"as deep as the request's JSON": {"Violation.loc", "Violation.loc[]"},
 	})) {
 		t.Error(gap)

@@ -31,7 +31,7 @@ type Bulk struct {
 // A Job is a bulk operation. It runs in small steps and resumes after a server restart.
 type Job struct {
 	JobID         string          `json:"job_id"`
-	Kind          string          `json:"kind"`            // replay, cancel, purge or resend
+	Kind          string          `json:"kind"`            // replay, cancel, purge, resend or expunge
 	Status        string          `json:"status"`          // running, done or canceled
 	Matched       *int64          `json:"matched"`         // nil: being counted
 	Done          int64           `json:"done"`            // deliveries changed
@@ -43,6 +43,7 @@ type Job struct {
 	UpdatedAt     time.Time       `json:"updated_at"`
 
 	Resend *JobResend `json:"resend,omitempty"`  // only for the kind resend
+	AppID  string     `json:"app_id,omitempty"`  // only for the kind expunge
 	DryRun bool       `json:"dry_run,omitempty"` // no job was started, see Bulk.DryRun
 }
 

@@ -215,6 +215,7 @@ func newEngine(dir string, o Options) *Engine {
 		JobsPerAccount: o.JobsPerAccount,
 		Ready:          e.Ready,
 		Busy:           func(id DeliveryID) bool { return e.dispatcher().Busy(id) },
+		NextID:         e.ids.next,
 		Catalog:        e.catalog,
 		Messages:       e.messages,
 		Budgets:        budgets,

@@ -27,7 +27,7 @@ func (s *shop) shows(msg, ep fanout.ID) string {
 	}
 	for _, at := range s.attempts(msg) {
 		if at.HTTPStatus != 0 {
-			text += string(at.Response)
+			text += string(at.Response) + string(at.Record.ResponseHeaders)
 		}
 	}
 	return text
@@ -52,7 +52,7 @@ func TestErasureCoversResponsesAndSparesOtherApplications(t *testing.T) {
 			s.check(err)
 			msg := s.create("secret")
 			s.awaitStatus(kept.ID, otherEP, StatusRetrying)
-			if s.awaitStatus(msg, ep, StatusRetrying); strings.Count(s.shows(msg, ep), "secret") != 4 {
+			if s.awaitStatus(msg, ep, StatusRetrying); strings.Count(s.shows(msg, ep), "secret") != 5 {
 				t.Fatalf("before the erasure: %q", s.shows(msg, ep))
 			}
 			erase(s, msg)
@@ -60,7 +60,7 @@ func TestErasureCoversResponsesAndSparesOtherApplications(t *testing.T) {
 			if d := s.delivery(msg, ep); s.shows(msg, ep) != "" || d.Status != StatusCanceled || d.Attempts[0].HTTPStatus != 500 {
 				t.Errorf("after the erasure: %q, %+v", s.shows(msg, ep), d)
 			}
-			if got := neighbour.shows(kept.ID, otherEP); strings.Count(got, "kept") != 4 {
+			if got := neighbour.shows(kept.ID, otherEP); strings.Count(got, "kept") != 5 {
 				t.Errorf("another application shows %q", got)
 			}
 			s.verify()

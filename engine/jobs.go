@@ -37,7 +37,7 @@ func (e *Engine) CancelJob(ctx context.Context, a AccountID, id JobID) (Job, err
 	return e.jobs.CancelJob(ctx, a, id)
 }
 
-// Tasks starts and finds the jobs that resend messages to an endpoint.
+// Tasks starts and finds the jobs that resend messages to an endpoint, or expunge an application's.
 type Tasks = jobs.Tasks
 
 // Tasks returns the engine's service for such jobs.

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/marker"
 )
 
 // storedPayload returns a message's payload, or "" if the message was dropped.
@@ -212,6 +213,26 @@ func (s *shop) holdsPayload(msg fanout.ID) bool {
 		s.check(err)
 	}
 	return err == nil
+}
+
+func TestPayloadOfAFewHoursLeavesBackupsAtItsTime(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, nil)
+	create := func(retention time.Duration, deliverAt time.Time) (secret string) {
+		secret = marker.New()
+		m := fanout.Message{EventType: "a", Payload: []byte(secret), DeliverAt: deliverAt}
+		_, _, err := s.e.Messages().Create(t.Context(), s.a, "shop", &m, retention, nil)
+		s.check(err)
+		return secret
+	}
+	expired, kept := create(2*time.Hour, time.Time{}), create(3*time.Hour, time.Time{})
+	s.addEndpoint(fanout.Endpoint{Target: newPostbox(t, 200).target})
+	pending := create(time.Hour, s.clock.now().Add(5*time.Hour))
+	s.skip(2*time.Hour + time.Minute)
+	if b := s.backup(); marker.In(b, expired) || !marker.In(b, kept) || !marker.In(b, pending) {
+		t.Errorf("in the backup: expired %t, kept %t, pending %t", marker.In(b, expired), marker.In(b, kept), marker.In(b, pending))
+	}
+	s.verify()
 }
 
 // Three times the limit passes through, behind a message that stays pending.

@@ -10,8 +10,9 @@ import (
 )
 
 // PrepareScrub completes the erasures that are due, and returns the log index to pass to
-// [Engine.Scrub] on every node. It waits for the erasure of deleted accounts and applications. On
-// the leader it also drops the payloads that have expired since retention's last pass.
+// [Engine.Scrub] on every node. It waits for the erasure of deleted accounts and applications, and
+// for tasks that expunge. On the leader it also drops the payloads that have expired since
+// retention's last pass.
 func (e *Engine) PrepareScrub(ctx context.Context) (index uint64, err error) {
 	if e.core.IsLeader() {
 		done := make(chan struct{})

@@ -57,6 +57,10 @@ func (s *shop) filesWith(m string) []string {
 // erasures are the ways in which a message's payload is erased.
 var erasures = map[string]func(s *shop, msg fanout.ID){
 	"expunged": func(s *shop, msg fanout.ID) { s.check(s.e.History().ExpungePayload(s.t.Context(), s.a, s.app, msg)) },
+	"all at once": func(s *shop, _ fanout.ID) {
+		s.startTask(fanout.Stored, fanout.ID{})
+		s.awaitJobs()
+	},
 	"application deleted": func(s *shop, _ fanout.ID) {
 		s.check(s.e.Catalog().DeleteApp(s.t.Context(), s.a, "shop"))
 	},

@@ -228,12 +228,12 @@ func (c *Checker) find(path string, routed bool) (template string, item *openapi
 	if item := c.spec.Paths.Value(path); item != nil {
 		return path, item
 	}
-	for template, item := range c.spec.Paths.Map() {
-		if fits(template, path) {
-			return template, item
+	for other, otherItem := range c.spec.Paths.Map() {
+		if fits(other, path) && (item == nil || other < template) { // a fixed element sorts before a parameter
+			template, item = other, otherItem
 		}
 	}
-	return "", nil
+	return template, item
 }
 
 func fits(template, path string) bool {

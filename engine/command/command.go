@@ -55,7 +55,7 @@ const (
 
 	KindExpunge     Kind = 35 // erase a payload or a response
 	KindDropHistory Kind = 36 // drop old messages and attempts
-	KindErase       Kind = 40 // expunge messages of a deleted application
+	KindErase       Kind = 40 // expunge many messages of an application
 
 	KindPutDataKey Kind = 20
 	KindRecords    Kind = 30 // change applications, endpoints and other records

@@ -182,7 +182,7 @@ func samples() map[Kind][]byte {
 			Account: 5, Destination: 9, Name: lane.Name{Kind: lane.Flow, Text: "shop"}, Rate: 0.5, Parallelism: 3, Paused: true, PinnedRate: true,
 		}),
 		KindExpunge: AppendExpunge(nil, &Expunge{Account: 5, Message: delivery.ID{6}, Attempt: delivery.ID{7}, At: 8}),
-		KindErase:   AppendErase(nil, &Erase{Account: 5, At: 8, Messages: []delivery.ID{{6}, {7}}, Deliveries: []delivery.ID{{9}}}),
+		KindErase:   AppendErase(nil, &Erase{Account: 5, At: 8, Messages: []delivery.ID{{6}, {7}}, Deliveries: []delivery.ID{{9}}, Job: 3, Last: true}),
 		KindDropHistory: AppendDropHistory(nil, &DropHistory{Account: 5, Before: delivery.ID{9}, Drops: []Drop{
 			{From: delivery.ID{6}, To: delivery.ID{7}, Ranges: []KeyRange{{Lower: []byte("a")}, {[]byte("b"), []byte("c")}}},
 		}}),

@@ -11,7 +11,7 @@ import (
 // A Message stores a message and creates one delivery for each chosen endpoint. Payload:
 //
 //	flags        byte: 1 idempotent, 2 raw, 4 sealed, 8 has replay from, 16 tracked, 32 pooled,
-//	             64 has content type
+//	             64 has content type, 128 has tags
 //	idempotency  16 bytes, if idempotent
 //	account      8 bytes
 //	id           16 bytes
@@ -21,6 +21,7 @@ import (
 //	event id, event type: strings
 //	content type string, if flagged
 //	channels     count, then each
+//	tags         if flagged: count, then each
 //	missed       if tracked: count, then 20 bytes each
 //	records      count, then each as a string; see package delivery
 //	payload      string
@@ -55,6 +56,8 @@ type Message struct {
 	// ContentType is the payload's, or empty for application/json. Its deliveries have a copy. It
 	// needs protocol.Views.
 	ContentType string
+
+	Tags []string // its deliveries have them too; they need protocol.Views
 }
 
 const (
@@ -65,7 +68,7 @@ const (
 	messageTracked
 	messagePooled
 	messageHasContentType
-	messageFlagsEnd
+	messageHasTags
 )
 
 // AppendMessage appends the command.
@@ -92,6 +95,9 @@ func AppendMessage(dst []byte, m *Message) []byte {
 	if m.ContentType != "" {
 		flags |= messageHasContentType
 	}
+	if len(m.Tags) > 0 {
+		flags |= messageHasTags
+	}
 	dst = append(head(dst, KindMessage), flags)
 	if m.Idempotent {
 		dst = append(dst, m.Hash[:]...)
@@ -107,9 +113,9 @@ func AppendMessage(dst []byte, m *Message) []byte {
 	if m.ContentType != "" {
 		dst = wire.AppendString(dst, m.ContentType)
 	}
-	dst = binary.AppendUvarint(dst, uint64(len(m.Channels)))
-	for _, c := range m.Channels {
-		dst = wire.AppendString(dst, c)
+	dst = wire.AppendStrings(dst, m.Channels)
+	if len(m.Tags) > 0 {
+		dst = wire.AppendStrings(dst, m.Tags)
 	}
 	if m.Tracked {
 		dst = binary.AppendUvarint(dst, uint64(len(m.Missed)))
@@ -123,9 +129,6 @@ func AppendMessage(dst []byte, m *Message) []byte {
 // ReadMessage decodes the payload. Strings and bytes alias it.
 func ReadMessage(r *wire.Reader) (m Message, err error) {
 	flags := r.Byte()
-	if flags >= messageFlagsEnd {
-		r.Fail()
-	}
 	m.Raw, m.Sealed, m.Pooled = flags&messageRaw != 0, flags&messageSealed != 0, flags&messagePooled != 0
 	if m.Idempotent = flags&messageIdempotent != 0; m.Idempotent {
 		copy(m.Hash[:], r.Fixed(len(m.Hash)))
@@ -145,8 +148,9 @@ func ReadMessage(r *wire.Reader) (m Message, err error) {
 			r.Fail()
 		}
 	}
-	for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {
-		m.Channels = append(m.Channels, r.String())
+	m.Channels = r.Strings(nil)
+	if flags&messageHasTags != 0 {
+		m.Tags = r.Strings(nil)
 	}
 	if m.Tracked = flags&messageTracked != 0; m.Tracked {
 		for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {

@@ -36,6 +36,9 @@ type Attempt struct {
 	ResponseBody  []byte // failures only
 	BodyTruncated bool   // the response had more than ResponseBody holds
 
+	// HistoryTruncated is BodyTruncated for the history of a message, which keeps more of a body.
+	HistoryTruncated bool
+
 	// ResponseHeaders holds the headers that help explain a failure, as "Name: value\n" lines. See
 	// transport.Result.
 	ResponseHeaders []byte
@@ -91,6 +94,7 @@ const (
 	attemptManual = 1 << iota
 	attemptResumed
 	attemptResent
+	attemptHistoryTruncated
 )
 
 func (a *Attempt) flags() (flags byte) {
@@ -102,6 +106,9 @@ func (a *Attempt) flags() (flags byte) {
 	}
 	if a.Timing.Resent {
 		flags |= attemptResent
+	}
+	if a.HistoryTruncated {
+		flags |= attemptHistoryTruncated
 	}
 	return flags
 }
@@ -139,6 +146,7 @@ func ReadAttempt(r *wire.Reader) Attempt {
 	if len(in.Rest()) > 0 {
 		flags := in.Byte()
 		a.Manual, a.Timing.Resumed, a.Timing.Resent = flags&attemptManual != 0, flags&attemptResumed != 0, flags&attemptResent != 0
+		a.HistoryTruncated = flags&attemptHistoryTruncated != 0
 	}
 	if len(in.Rest()) > 0 {
 		a.URL = in.String()

@@ -18,6 +18,7 @@ type MessagePart struct {
 	// Copied from the message, so that an attempt need not read it.
 	EventType string
 	Channels  []string
+	Tags      []string
 	Pooled    bool // see command.Message
 
 	ContentType string // see command.Message
@@ -28,6 +29,7 @@ const (
 	messageManual = 1 << iota
 	messagePooled
 	messageHasContentType
+	messageHasTags
 	messageFlagsEnd
 )
 
@@ -55,11 +57,14 @@ func appendMessagePart(dst []byte, m *MessagePart) []byte {
 	if m.ContentType != "" {
 		flags |= messageHasContentType
 	}
-	dst = wire.AppendString(append(dst, flags), m.EventType)
-	dst = binary.AppendUvarint(dst, uint64(len(m.Channels)))
-	for _, c := range m.Channels {
-		dst = wire.AppendString(dst, c)
+	if len(m.Tags) > 0 {
+		flags |= messageHasTags
 	}
+	dst = wire.AppendString(append(dst, flags), m.EventType)
+	if len(m.Tags) > 0 {
+		dst = wire.AppendStrings(dst, m.Tags)
+	}
+	dst = wire.AppendStrings(dst, m.Channels)
 	if m.ContentType != "" {
 		dst = wire.AppendString(dst, m.ContentType)
 	}
@@ -73,9 +78,10 @@ func readMessagePart(r *wire.Reader, m *MessagePart) {
 	flags := r.Byte()
 	m.Manual, m.Pooled = flags&messageManual != 0, flags&messagePooled != 0
 	m.EventType = r.String()
-	for n := r.Int(maxLabels); n > 0 && r.Err() == nil; n-- {
-		m.Channels = append(m.Channels, r.String())
+	if flags&messageHasTags != 0 {
+		m.Tags = r.Strings(m.Tags)
 	}
+	m.Channels = r.Strings(m.Channels)
 	if flags&messageHasContentType != 0 {
 		if m.ContentType = r.String(); m.ContentType == "" {
 			r.Fail()

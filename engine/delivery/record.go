@@ -359,7 +359,7 @@ func readRecord(r *wire.Reader, rec *Record) (tagged []byte) {
 		rec.OrderingKey = r.String()
 	}
 	rec.Policy.RetryOn = ClientErrors{}
-	rec.Message = MessagePart{Channels: rec.Message.Channels[:0]}
+	rec.Message = MessagePart{Channels: rec.Message.Channels[:0], Tags: rec.Message.Tags[:0]}
 	if version >= extendedVersion {
 		parts := r.Byte()
 		if parts&partRetryOn != 0 {

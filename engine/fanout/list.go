@@ -22,6 +22,7 @@ type Filter struct {
 	Before      time.Time // exclusive
 	EventTypes  []string
 	Channel     string
+	Tag         string
 	Endpoint    ID
 	Status      *Status
 	StatusClass *int // 0 for no response, or 100, 200, 300, 400, 500

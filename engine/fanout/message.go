@@ -1,6 +1,10 @@
 package fanout
 
-import "time"
+import (
+	"time"
+
+	"github.com/harepost/harepost/engine/delivery"
+)
 
 // A Message is an event of one application. Its id contains its time.
 type Message struct {
@@ -9,6 +13,7 @@ type Message struct {
 	EventID   string // optional; unique within the application
 	EventType string
 	Channels  []string
+	Tags      []string  // for filtering lists; they do not affect delivery
 	ExpiresAt time.Time // when the payload is dropped
 	DeliverAt time.Time // optional: the earliest first attempt; stored only in the deliveries
 
@@ -42,11 +47,15 @@ type Attempt struct {
 	HTTPStatus int    // 0 if there was no response
 	Duration   time.Duration
 	Manual     bool      // caused by a resend or a recovery
-	Resent     bool      // the request was sent twice; see delivery.Timing
 	Next       time.Time // when the retry was planned for, or zero
 
 	Response []byte // the start of the response body, or the error; read only on request
 	Expunged bool
+
+	// Record is the attempt as its delivery has it, without the URL and the body, which stand above.
+	// Its headers are read with Response. It is zero if release 0.2.0 has stored the attempt, or if a
+	// request has canceled the delivery.
+	Record delivery.Attempt
 }
 
 // Progress is the status of one message at one endpoint.

@@ -6,7 +6,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 )
 
-// A Selection names the messages that a job resends to one endpoint.
+// A Selection names the messages that a job resends to one endpoint, or expunges.
 type Selection struct {
 	Kind          SelectionKind
 	App, Endpoint ID
@@ -17,6 +17,7 @@ type Selection struct {
 	// Only Attempted has further filters. A zero field selects all.
 	EventTypes  []string
 	Channel     string
+	Tag         string
 	Status      *Status // of the message at the endpoint
 	StatusClass *int    // of its last attempt there; see Filter
 }
@@ -34,11 +35,17 @@ const (
 
 	// Attempted selects the messages of the period that have an attempt at the endpoint.
 	Attempted SelectionKind = 3
+
+	// Stored selects all messages of the application, to expunge them. It has no endpoint or Since.
+	Stored SelectionKind = 4
 )
 
 // String returns the API's name for a task with this kind of selection.
 func (k SelectionKind) String() string {
-	return [...]string{Failed: "endpoint.recover", Missing: "endpoint.replay", Attempted: "endpoint.bulk-replay"}[k]
+	return [...]string{
+		Failed: "endpoint.recover", Missing: "endpoint.replay", Attempted: "endpoint.bulk-replay",
+		Stored: "application.purge_content",
+	}[k]
 }
 
 // TaskID returns the id of a job as a background task. Such ids sort by time, and then by job.

@@ -46,10 +46,11 @@ type Kind uint8
 
 // The kinds.
 const (
-	Replay Kind = 1 // dead letters are tried again
-	Cancel Kind = 2 // pending deliveries are cancelled
-	Purge  Kind = 3 // dead letters are removed
-	Resend Kind = 4 // messages get one more attempt at an endpoint; see Job.Messages
+	Replay  Kind = 1 // dead letters are tried again
+	Cancel  Kind = 2 // pending deliveries are cancelled
+	Purge   Kind = 3 // dead letters are removed
+	Resend  Kind = 4 // messages get one more attempt at an endpoint; see Job.Messages
+	Expunge Kind = 5 // the messages of an application lose their payloads and responses
 )
 
 // String returns the name used in the API.
@@ -63,12 +64,17 @@ func (k Kind) String() string {
 		return "purge"
 	case Resend:
 		return "resend"
+	case Expunge:
+		return "expunge"
 	}
 	return fmt.Sprintf("Kind(%d)", uint8(k))
 }
 
 // Valid reports whether k is a known kind.
-func (k Kind) Valid() bool { return k >= Replay && k <= Resend }
+func (k Kind) Valid() bool { return k >= Replay && k <= Expunge }
+
+// OfMessages reports whether a job of this kind visits messages instead of deliveries.
+func (k Kind) OfMessages() bool { return k == Resend || k == Expunge }
 
 // Status is the state of a job. The numbers are part of the format.
 type Status uint8
@@ -94,8 +100,7 @@ func (s Status) String() string {
 }
 
 // A Job is one bulk operation. It visits each delivery that matches its filter and was accepted
-// before the job began, once and newest first. A job of the kind Resend visits messages instead,
-// oldest first.
+// before the job began, once and newest first. A job of messages visits them oldest first.
 type Job struct {
 	ID            ID
 	Account       account.ID
@@ -106,11 +111,11 @@ type Job struct {
 	Matched       int64       // deliveries that matched at the start; -1 while being counted
 	Done          int64       // deliveries that the job changed
 	Skipped       int64       // deliveries that had changed before the job reached them
-	After         delivery.ID // the last delivery visited; zero if none
+	After         delivery.ID // the last delivery visited; zero if none. For Expunge, the first id to spare
 	CreatedAt     time.Time
 	UpdatedAt     time.Time
 
-	// Only a job of the kind Resend has these.
+	// Only a job of messages has these.
 	Messages  *fanout.Selection // takes the place of Filter; shared and read-only
 	Queued    bool              // it waits for an earlier job of its endpoint; not stored
 	Throttled bool              // it waits for its customer's budget; not stored
@@ -144,7 +149,7 @@ func (j *Job) Append(dst []byte) []byte {
 	f := &j.Filter
 	strings := []string{f.TargetPrefix, f.Host, f.Label, f.IdempotencyKey}
 	switch {
-	case j.Kind == Resend:
+	case j.Kind.OfMessages():
 		dst = append(dst, resendVersion)
 	case j.HasExtendedFilter():
 		dst, strings = append(dst, extendedVersion), append(strings, f.OrderingKey)
@@ -163,7 +168,7 @@ func (j *Job) Append(dst []byte) []byte {
 	dst = append(dst, j.After[:]...)
 	dst = binary.AppendVarint(dst, j.CreatedAt.UnixMilli())
 	dst = binary.AppendVarint(dst, j.UpdatedAt.UnixMilli())
-	if j.Kind == Resend {
+	if j.Kind.OfMessages() {
 		return wire.AppendString(appendSelection(dst, j.Messages), j.Error)
 	}
 	dst = append(dst, byte(f.Status))
@@ -190,7 +195,7 @@ func (j *Job) Read(r *wire.Reader) {
 	}
 	j.ID, j.Account = ID(r.Uint64()), account.ID(r.Uint64())
 	j.Kind, j.Status = Kind(r.Byte()), Status(r.Byte())
-	if !j.Kind.Valid() || (j.Kind == Resend) != (version == resendVersion) || j.Status < Running || j.Status > Canceled {
+	if !j.Kind.Valid() || j.Kind.OfMessages() != (version == resendVersion) || j.Status < Running || j.Status > Canceled {
 		r.Fail()
 	}
 	j.RatePerSecond = r.Int(1 << 40)

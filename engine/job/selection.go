@@ -8,29 +8,34 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// byCustomerFlag is set in the stored kind of a selection.
-const byCustomerFlag = 1 << 7
+// The flags in the stored kind of a selection.
+const (
+	byCustomerFlag = 1 << 7
+	hasTagFlag     = 1 << 6
+)
 
 func appendSelection(dst []byte, s *fanout.Selection) []byte {
 	kind := byte(s.Kind)
 	if s.ByCustomer {
 		kind |= byCustomerFlag
 	}
+	if s.Tag != "" {
+		kind |= hasTagFlag
+	}
 	dst = append(append(append(dst, kind), s.App[:]...), s.Endpoint[:]...)
 	dst = appendTime(appendTime(dst, s.Since), s.Until)
-	dst = binary.AppendUvarint(dst, uint64(len(s.EventTypes)))
-	for _, name := range s.EventTypes {
-		dst = wire.AppendString(dst, name)
+	dst = wire.AppendString(wire.AppendStrings(dst, s.EventTypes), s.Channel)
+	if s.Tag != "" {
+		dst = wire.AppendString(dst, s.Tag)
 	}
-	dst = wire.AppendString(dst, s.Channel)
 	return appendOptional(appendOptional(dst, s.Status), s.StatusClass)
 }
 
 // readSelection decodes a selection. The result does not alias r's input.
 func readSelection(r *wire.Reader) *fanout.Selection {
 	kind := r.Byte()
-	s := &fanout.Selection{Kind: fanout.SelectionKind(kind &^ byCustomerFlag), ByCustomer: kind&byCustomerFlag != 0}
-	if s.Kind < fanout.Failed || s.Kind > fanout.Attempted {
+	s := &fanout.Selection{Kind: fanout.SelectionKind(kind &^ (byCustomerFlag | hasTagFlag)), ByCustomer: kind&byCustomerFlag != 0}
+	if s.Kind < fanout.Failed || s.Kind > fanout.Stored {
 		r.Fail()
 	}
 	copy(s.App[:], r.Fixed(len(s.App)))
@@ -40,6 +45,9 @@ func readSelection(r *wire.Reader) *fanout.Selection {
 		s.EventTypes = append(s.EventTypes, strings.Clone(r.String()))
 	}
 	s.Channel = strings.Clone(r.String())
+	if kind&hasTagFlag != 0 {
+		s.Tag = strings.Clone(r.String())
+	}
 	s.Status, s.StatusClass = readOptional[fanout.Status](r, 255), readOptional[int](r, 900)
 	return s
 }

@@ -60,12 +60,16 @@ func (ap *applier) step(b *writeBatch, c *command.Control, visited int, change f
 	j.Done += int64(effect.Changed)
 	j.Skipped += int64(visited - effect.Changed)
 	j.After = c.After
-	j.UpdatedAt = time.UnixMilli(c.At).UTC()
-	if c.Last {
+	return effect, b.putStep(&j, c.At, c.Last)
+}
+
+// putStep stores a job after one of its steps. at is in Unix milliseconds.
+func (b *writeBatch) putStep(j *job.Job, at int64, last bool) error {
+	if j.UpdatedAt = time.UnixMilli(at).UTC(); last {
 		j.Status = job.Done
 	}
-	b.stepped = &j
-	return effect, b.Set(keys.AppendJob(nil, j.Account, j.ID), j.Append(nil), nil)
+	b.stepped = j
+	return b.Set(keys.AppendJob(nil, j.Account, j.ID), j.Append(nil), nil)
 }
 
 func (ap *applier) controlAll(b *writeBatch, c *command.Control, effect *Effect) (err error) {

@@ -32,7 +32,8 @@ func (ap *applier) applyExpunge(b *writeBatch, e *Entry) error {
 		return err
 	}
 	if c.Attempt.IsZero() {
-		return ap.erase(b, e, &command.Erase{Account: c.Account, At: c.At, Messages: []delivery.ID{c.Message}})
+		_, err := ap.erase(b, e, &command.Erase{Account: c.Account, At: c.At, Messages: []delivery.ID{c.Message}})
+		return err
 	}
 	id, err := ap.history.ExpungeResponse(b.Batch, c.Account, c.Message, c.Attempt)
 	if e.Ignored = errors.Is(err, fanout.ErrNotFound); e.Ignored {
@@ -52,31 +53,46 @@ func (ap *applier) applyErase(b *writeBatch, e *Entry) error {
 	if e.Ignored = !ap.dir.Has(c.Account); err != nil || e.Ignored {
 		return err
 	}
-	return ap.erase(b, e, &c)
+	j, isStep := ap.jobs.get(c.Account, c.Job)
+	if e.Ignored = c.Job != 0 && (!isStep || j.Status != job.Running); e.Ignored {
+		return nil // the job was canceled before this step
+	}
+	expunged, err := ap.erase(b, e, &c)
+	if err != nil || !isStep {
+		return err
+	}
+	if j.Done, e.Ignored = j.Done+expunged, false; c.Last {
+		j.Matched = j.Done // counting them first would delay the erasure
+	}
+	return b.putStep(&j, c.At, c.Last)
 }
 
-// erase erases the payloads and responses of messages, and cancels their pending deliveries.
-func (ap *applier) erase(b *writeBatch, e *Entry, c *command.Erase) (err error) {
+// erase erases the payloads and responses of messages, and cancels their pending deliveries. It
+// counts the messages that were not expunged before.
+func (ap *applier) erase(b *writeBatch, e *Entry, c *command.Erase) (expunged int64, err error) {
 	if ap.mirrors() {
 		if err := ap.eraseResponses(b, c); err != nil {
-			return err
+			return 0, err
 		}
 	}
 	cancel := command.Control{Kind: job.Cancel, Account: c.Account, At: c.At}
 	erased := make(map[delivery.ID]bool)
 	for _, id := range c.Messages {
-		err := ap.history.ExpungePayload(b.Batch, c.Account, id)
+		again, err := ap.history.ExpungePayload(b.Batch, c.Account, id)
 		if errors.Is(err, fanout.ErrNotFound) {
 			continue // dropped since the proposal
 		}
 		held, readErr := history.NewReader(ap.db).Held(c.Account, id, fanout.ID{})
 		if err := errors.Join(err, readErr); err != nil {
-			return err
+			return 0, err
+		}
+		if !again {
+			expunged++
 		}
 		erased[id], cancel.IDs = true, append(cancel.IDs, held...)
 	}
 	if e.Ignored = len(erased) == 0 && !b.erases; len(erased) == 0 {
-		return nil
+		return 0, nil
 	}
 	for _, y := range ap.young.ofAccount(c.Account) {
 		if erased[y.MessageID()] {
@@ -84,7 +100,7 @@ func (ap *applier) erase(b *writeBatch, e *Entry, c *command.Erase) (err error) 
 		}
 	}
 	e.Effect, err = ap.applyControl(b, &cancel)
-	return err
+	return expunged, err
 }
 
 // eraseResponses erases the responses to messages, and their copies in the rows of deliveries.
@@ -115,7 +131,7 @@ func hasResponse(at *delivery.Attempt) bool {
 }
 
 func eraseResponse(at *delivery.Attempt) {
-	at.ResponseBody, at.ResponseHeaders, at.BodyTruncated = nil, nil, false
+	at.ResponseBody, at.ResponseHeaders, at.BodyTruncated, at.HistoryTruncated = nil, nil, false, false
 }
 
 // eraseInRow erases the responses of the selected attempts in a delivery's row.

@@ -2,7 +2,9 @@ package state
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
+	"math"
 	"slices"
 
 	"github.com/harepost/harepost/engine/account"
@@ -21,21 +23,22 @@ const (
 
 // An erasePlan is the position of [PlanErase]: first among the messages, then among the rows.
 type erasePlan struct {
-	state   *State
-	account account.ID
-	app     fanout.ID
-	since   delivery.ID
+	state        *State
+	account      account.ID
+	app          fanout.ID
+	since, until delivery.ID
 
 	from         delivery.ID // the next message
 	messagesDone bool
 	row          []byte // the next row
 }
 
-// PlanErase returns a function that yields the steps which erase an application's messages from an
-// id on, without their time. A step may be empty; more is false with the last one. Planning reads
-// the rows that a step changes, so it fails if they are damaged.
-func PlanErase(s *State, a account.ID, app fanout.ID, since delivery.ID) func() (step command.Erase, more bool, err error) {
-	p := &erasePlan{state: s, account: a, app: app, since: since, from: since}
+// PlanErase returns a function that yields the steps which erase an application's messages with ids
+// in [since, until), without their time. A zero until is no bound. A step may be empty; more is
+// false with the last one. Planning reads the rows that a step changes, so it fails if they are
+// damaged.
+func PlanErase(s *State, a account.ID, app fanout.ID, since, until delivery.ID) func() (step command.Erase, more bool, err error) {
+	p := &erasePlan{state: s, account: a, app: app, since: since, until: cmp.Or(until, delivery.MakeID(math.MaxUint64, 0)), from: since}
 	return func() (command.Erase, bool, error) {
 		c := command.Erase{Account: a}
 		if !p.messagesDone {
@@ -49,6 +52,9 @@ func PlanErase(s *State, a account.ID, app fanout.ID, since delivery.ID) func() 
 
 func (p *erasePlan) addMessages(c *command.Erase) error {
 	ids, next, err := p.state.History().MessagesOfApp(p.account, p.app, p.from, eraseStepMessages)
+	if n, _ := slices.BinarySearchFunc(ids, p.until, compareIDs); n < len(ids) {
+		ids, next = ids[:n], delivery.ID{}
+	}
 	total := 0
 	for i := 0; i < len(ids) && err == nil; i++ {
 		if total >= eraseStepRows {
@@ -73,6 +79,9 @@ func (p *erasePlan) addDeliveries(c *command.Erase) (more bool, err error) {
 	complete, err := p.state.History().CompleteFrom(p.account)
 	if err != nil || compareIDs(complete, p.since) <= 0 {
 		return false, err
+	}
+	if compareIDs(p.until, complete) < 0 {
+		complete = p.until
 	}
 	var buckets [][]byte
 	err = p.state.eachFinished(p.account, func(bucket []byte) error {

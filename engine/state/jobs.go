@@ -12,11 +12,11 @@ import (
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
-// MaxJobs is how many jobs are kept per account, besides those that resend messages. Of those, as
+// MaxJobs is how many jobs are kept per account, besides jobs of messages. Of those, as
 // many are kept per application. The oldest finished jobs are dropped first, and running jobs never.
 const MaxJobs = 100
 
-// maxResendJobs is how many jobs that resend messages are kept per account.
+// maxResendJobs is how many jobs of messages are kept per account.
 const maxResendJobs = 10_000
 
 // jobs caches all jobs, which are few and often read. The applier writes it, and any goroutine may
@@ -32,14 +32,14 @@ type jobs struct {
 // are apart, because they may wait for its budget. Any other job has a queue of its own.
 type jobQueue struct {
 	account    account.ID
-	endpoint   fanout.ID
+	subject    fanout.ID // the endpoint, or the application to expunge
 	byCustomer bool
 	job        job.ID
 }
 
 func queueOfJob(j *job.Job) jobQueue {
-	if j.Kind == job.Resend {
-		return jobQueue{account: j.Account, endpoint: j.Messages.Endpoint, byCustomer: j.Messages.ByCustomer}
+	if j.Kind.OfMessages() {
+		return jobQueue{account: j.Account, subject: cmp.Or(j.Messages.Endpoint, j.Messages.App), byCustomer: j.Messages.ByCustomer}
 	}
 	return jobQueue{account: j.Account, job: j.ID}
 }
@@ -168,10 +168,10 @@ type jobGroup struct {
 // cannot displace the jobs of the account or of other customers. The company's jobs are counted apart
 // from those that customers start.
 func groupsOfJob(j *job.Job) []jobGroup {
-	if j.Kind != job.Resend {
-		return []jobGroup{{"account", MaxJobs, func(o *job.Job) bool { return o.Kind != job.Resend }}}
+	if !j.Kind.OfMessages() {
+		return []jobGroup{{"account", MaxJobs, func(o *job.Job) bool { return !o.Kind.OfMessages() }}}
 	}
-	alike := func(o *job.Job) bool { return o.Kind == job.Resend && o.Messages.ByCustomer == j.Messages.ByCustomer }
+	alike := func(o *job.Job) bool { return o.Kind.OfMessages() && o.Messages.ByCustomer == j.Messages.ByCustomer }
 	return []jobGroup{
 		{"application", MaxJobs, func(o *job.Job) bool { return alike(o) && o.Messages.App == j.Messages.App }},
 		{"account", maxResendJobs, alike},

@@ -103,7 +103,7 @@ func (mw *messageWriter) applyMessage(b *writeBatch, e *Entry) error {
 	}
 	return ap.history.PutMessage(b.Batch, &history.Message{
 		Account: m.Account, ID: m.ID, App: m.App,
-		EventID: m.EventID, EventType: m.EventType, Channels: m.Channels,
+		EventID: m.EventID, EventType: m.EventType, Channels: m.Channels, Tags: m.Tags,
 		ExpiresAt: m.ExpiresAt, Raw: m.Raw, Sealed: m.Sealed, ReplayFrom: m.ReplayFrom,
 		Tracked: m.Tracked, Missed: m.Missed, Pooled: m.Pooled, ContentType: m.ContentType,
 	}, m.Payload)
@@ -150,7 +150,7 @@ func (mw *messageWriter) describe(record []byte) (*history.Delivery, error) {
 	mw.delivery = history.Delivery{
 		Account: account.ID(rec.Account), ID: rec.ID, Message: m.ID,
 		App: fanout.ID(m.App), Endpoint: fanout.ID(m.Endpoint),
-		EventType: m.EventType, Channels: m.Channels, Pooled: m.Pooled, Manual: m.Manual, Sealed: rec.Sealed,
+		EventType: m.EventType, Channels: m.Channels, Tags: m.Tags, Pooled: m.Pooled, Manual: m.Manual, Sealed: rec.Sealed,
 		Mirrored: mw.applier.mirrors() && !m.Manual,
 	}
 	return &mw.delivery, nil
@@ -199,6 +199,7 @@ func (mw *messageWriter) noteQueued(b *writeBatch, w *delivery.Row, due int64, a
 var cancelReasons = map[command.Kind]string{
 	command.KindControl: "canceled: the delivery was canceled",
 	command.KindExpunge: "canceled: the payload was expunged",
+	command.KindErase:   "canceled: the payload was expunged",
 }
 
 // noteCanceled reports that a delivery was canceled. Its reason becomes a failed attempt, so that

@@ -242,7 +242,7 @@ func (s *youngSet) waiting(a account.ID, pick func(*Young) (fanout.ID, bool)) (f
 		for y := l.first; y != nil; y = y.next {
 			if m := y.message; m != nil {
 				if endpoint, ok := pick(y); ok {
-					found = append(found, WaitingMessage{Message: m.ID, Endpoint: endpoint, EventType: m.EventType, Channels: m.Channels, Due: y.Due})
+					found = append(found, WaitingMessage{Message: m.ID, Endpoint: endpoint, EventType: m.EventType, Channels: m.Channels, Tags: m.Tags, Due: y.Due})
 				}
 			}
 		}

@@ -164,3 +164,20 @@ func (r *Reader) String() string {
 	}
 	return unsafe.String(&b[0], len(b))
 }
+
+// AppendStrings appends the length of a list, and each of its strings.
+func AppendStrings(dst []byte, list []string) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(list)))
+	for _, s := range list {
+		dst = AppendString(dst, s)
+	}
+	return dst
+}
+
+// Strings reads the output of AppendStrings, and appends it to dst. The strings alias the input.
+func (r *Reader) Strings(dst []string) []string {
+	for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {
+		dst = append(dst, r.String())
+	}
+	return dst
+}

@@ -1,8 +1,10 @@
 package jsonenc
 
 import (
+	"encoding/base64"
 	"iter"
 	"time"
+	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
 )
@@ -34,6 +36,14 @@ func Millis(d time.Duration) float64 {
 
 // MillisOrNull returns null unless d is positive.
 func MillisOrNull(d time.Duration) *float64 { return If(d > 0, Millis(d)) }
+
+// Bytes returns raw as text, in base64 if it is not UTF-8.
+func Bytes(raw []byte) (text *string, encoding string) {
+	if utf8.Valid(raw) {
+		return new(string(raw)), ""
+	}
+	return new(base64.StdEncoding.EncodeToString(raw)), "base64"
+}
 
 // Each returns the view of each item.
 func Each[T, V any](items []T, view func(*T) V) []V {

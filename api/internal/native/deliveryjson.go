@@ -1,11 +1,10 @@
 package native
 
 import (
-	"encoding/base64"
 	"strings"
 	"time"
-	"unicode/utf8"
 
+	"github.com/harepost/harepost/api/internal/attemptview"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/web"
@@ -49,16 +48,16 @@ func showListedDelivery(d *engine.Delivery) listedDeliveryJSON {
 // deliveryJSON is a delivery with all its attempts. orderingJSON and payloadJSON may follow it.
 type deliveryJSON struct {
 	deliveryHead
-	Attempts      []attemptJSON `json:"attempts"`
-	Metadata      jsonenc.Raw   `json:"metadata"`
-	Labels        []string      `json:"labels"`
-	MaxAttempts   int           `json:"max_attempts"`
-	NextAttemptAt *time.Time    `json:"next_attempt_at"`
-	ExpiresAt     *time.Time    `json:"expires_at"`
-	WaitingFor    string        `json:"waiting_for,omitzero"`
-	HeldBy        string        `json:"held_by,omitzero"`
-	FlowKey       *string       `json:"flow_key"`
-	BodyBytes     int           `json:"body_bytes"`
+	Attempts      []attemptview.Attempt `json:"attempts"`
+	Metadata      jsonenc.Raw           `json:"metadata"`
+	Labels        []string              `json:"labels"`
+	MaxAttempts   int                   `json:"max_attempts"`
+	NextAttemptAt *time.Time            `json:"next_attempt_at"`
+	ExpiresAt     *time.Time            `json:"expires_at"`
+	WaitingFor    string                `json:"waiting_for,omitzero"`
+	HeldBy        string                `json:"held_by,omitzero"`
+	FlowKey       *string               `json:"flow_key"`
+	BodyBytes     int                   `json:"body_bytes"`
 
 	engine.Params // the json tag of a new parameter is all that it needs here
 }
@@ -66,7 +65,7 @@ type deliveryJSON struct {
 func showDelivery(to *web.Caller, d *engine.Delivery) deliveryJSON {
 	return deliveryJSON{
 		deliveryHead: showHead(d),
-		Attempts:     jsonenc.Each(d.Attempts, func(a *engine.Attempt) attemptJSON { return showAttempt(to, a, d.Target) }),
+		Attempts:     jsonenc.Each(d.Attempts, func(a *engine.Attempt) attemptview.Attempt { return attemptview.Show(to, a, d.Target) }),
 		Metadata:     d.Metadata, Labels: d.Labels, MaxAttempts: d.MaxAttempts,
 		NextAttemptAt: jsonenc.TimeOrNull(d.NextAttemptAt), ExpiresAt: jsonenc.TimeOrNull(d.ExpiresAt),
 		WaitingFor: d.WaitingFor, HeldBy: d.HeldBy, FlowKey: jsonenc.OrNull(d.FlowKey), BodyBytes: d.BodyBytes,
@@ -113,87 +112,7 @@ func showPayload(to *web.Caller, d *engine.Delivery) *payloadJSON {
 		}
 	}}
 	if !d.BodyDropped {
-		p.Body, p.Encoding = showBytes(d.Body)
+		p.Body, p.Encoding = jsonenc.Bytes(d.Body)
 	}
 	return p
-}
-
-// showBytes returns raw as text, in base64 if it is not UTF-8.
-func showBytes(raw []byte) (text *string, encoding string) {
-	if utf8.Valid(raw) {
-		return new(string(raw)), ""
-	}
-	return new(base64.StdEncoding.EncodeToString(raw)), "base64"
-}
-
-type attemptJSON struct {
-	Number        int        `json:"attempt"`
-	Outcome       string     `json:"outcome"`
-	HTTPStatus    *int       `json:"http_status"`
-	Latency       int64      `json:"latency_ms"`
-	Error         *string    `json:"error"`
-	CreatedAt     time.Time  `json:"created_at"`
-	StartedAt     *time.Time `json:"started_at"`
-	NextAttemptAt *time.Time `json:"next_attempt_at"`
-	Timing        timingJSON `json:"timing"`
-	RemoteIP      *string    `json:"remote_ip"`
-
-	Target    string        `json:"target,omitzero"` // if it is not the delivery's
-	Manual    bool          `json:"manual,omitzero"`
-	Body      *string       `json:"response_body,omitzero"`
-	Encoding  string        `json:"response_body_encoding,omitzero"`
-	Truncated *bool         `json:"response_body_truncated,omitzero"`
-	Headers   jsonenc.Pairs `json:"response_headers,omitzero"`
-	Location  string        `json:"location,omitzero"` // of a redirect
-}
-
-// timingJSON has three decimals, since local networks are faster than 1 ms.
-type timingJSON struct {
-	DNS       float64 `json:"dns_ms"`
-	Connect   float64 `json:"connect_ms"`
-	TLS       float64 `json:"tls_ms"`
-	FirstByte float64 `json:"first_byte_ms"`
-	Reused    bool    `json:"reused"`
-	Resumed   bool    `json:"resumed"`
-	Resent    bool    `json:"resent"`
-}
-
-// showAttempt returns an attempt to deliver to target.
-func showAttempt(to *web.Caller, a *engine.Attempt, target string) attemptJSON {
-	t, ms := &a.Timing, jsonenc.Millis
-	v := attemptJSON{
-		Number: a.Number, Outcome: a.Outcome.String(), HTTPStatus: jsonenc.OrNull(a.HTTPStatus),
-		Latency: a.Latency.Milliseconds(), Error: jsonenc.OrNull(a.Error), CreatedAt: a.CreatedAt,
-		StartedAt: jsonenc.TimeOrNull(a.StartedAt), NextAttemptAt: jsonenc.TimeOrNull(a.NextAttemptAt),
-		Timing:   timingJSON{ms(t.DNS), ms(t.Connect), ms(t.TLS), ms(t.FirstByte), t.Reused, t.Resumed, t.Resent},
-		RemoteIP: jsonenc.OrNull(a.RemoteIP), Manual: a.Manual,
-	}
-	if a.URL != "" && a.URL != target {
-		v.Target, target = a.URL, a.URL
-	}
-	if to.NoPayloads {
-		return v
-	}
-	if len(a.ResponseBody) > 0 {
-		v.Body, v.Encoding = showBytes(a.ResponseBody)
-		v.Truncated = &a.BodyTruncated
-	}
-	if len(a.ResponseHeaders) > 0 {
-		v.Headers, v.Location = jsonenc.Pairs(a.Headers()), redirectOf(a, target)
-	}
-	return v
-}
-
-// redirectOf returns the URL to which target redirected an attempt, or "".
-func redirectOf(a *engine.Attempt, target string) string {
-	location := a.ResponseHeader("Location")
-	if location == "" || a.HTTPStatus < 300 || a.HTTPStatus > 399 {
-		return ""
-	}
-	if base, err := weburl.Parse(target); err == nil {
-		if to, err := base.Parse(location); err == nil {
-			location = to.String()
-		}
-	}
-	return weburl.Mask(location)
 }

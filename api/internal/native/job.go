@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/job"
 )
 
 // isAny and isReplay select the jobs of /v1/jobs and /v1/replays.
@@ -63,7 +64,7 @@ func (h *Handlers) stopJob(c *web.Call, shown func(*engine.Job) bool) error {
 	if err != nil {
 		return err
 	}
-	if !isReplay(&j) && j.Messages == nil { // a smaller scope stops only the jobs that it can start
+	if !isReplay(&j) && j.Kind != job.Resend { // a smaller scope stops only the jobs that it can start
 		if err := c.Caller.Require(web.Full); err != nil {
 			return err
 		}
@@ -98,6 +99,7 @@ type jobJSON struct {
 	Rate      *int        `json:"rate_per_second"`
 	Filter    filterJSON  `json:"filter"`
 	Resend    *resendJSON `json:"resend,omitzero"`
+	App       string      `json:"app_id,omitzero"` // of a job that expunges
 	CreatedAt time.Time   `json:"created_at"`
 	UpdatedAt time.Time   `json:"updated_at"`
 }
@@ -125,7 +127,9 @@ func showJob(j *engine.Job) jobJSON {
 	if v.Matched != nil {
 		v.Remaining = jsonenc.CountOrNull(j.Remaining())
 	}
-	if sel := j.Messages; sel != nil {
+	if sel := j.Messages; j.Kind == job.Expunge {
+		v.Filter, v.App = showFilter(&engine.Filter{Until: sel.Until}), fanout.AppPrefix.Format(sel.App)
+	} else if sel != nil {
 		v.Filter = showFilter(&engine.Filter{Since: sel.Since, Until: sel.Until})
 		v.Resend = &resendJSON{
 			Task: sel.Kind.String(), TaskID: fanout.TaskPrefix.Format(fanout.TaskID(j.CreatedAt, uint64(j.ID))),

@@ -44,11 +44,22 @@ const (
 	// usualURLBytes and the start of its response.
 	attemptBytes  = 1 << 10
 	usualURLBytes = 256
+
+	// tagIndexBytes covers the entries that an attempt adds to the lists of a tag.
+	tagIndexBytes = 128
 )
 
 // AttemptBytes returns the price of an attempt at an endpoint.
 func AttemptBytes(ep *fanout.Endpoint) int64 {
 	return attemptBytes + 2*int64(max(len(ep.Target.URL)-usualURLBytes, 0))
+}
+
+// TagBytes returns what the tags of its message add to the price of an attempt.
+func TagBytes(tags []string) (bytes int64) {
+	for _, tag := range tags {
+		bytes += tagIndexBytes + int64(len(tag))
+	}
+	return bytes
 }
 
 // A Payer is the application whose customer has caused some work. Its App is zero for the company.
@@ -207,9 +218,16 @@ func (l *Ledger) ChargeAttempts(p Payer, ep *fanout.Endpoint, n int) {
 	l.tasks.Charge(p, int64(n)*price, now)
 }
 
+// ChargeTask adds to the price of a task's attempts, even if that leaves a debt.
+func (l *Ledger) ChargeTask(p Payer, bytes int64) {
+	if p.IsCustomer() {
+		l.tasks.Charge(p, bytes, l.core.Now())
+	}
+}
+
 // RefundAttempt returns the price of an attempt with which a message has first arrived.
-func (l *Ledger) RefundAttempt(p Payer) {
-	l.tasks.Charge(p, -attemptBytes, l.core.Now())
+func (l *Ledger) RefundAttempt(p Payer, tags []string) {
+	l.tasks.Charge(p, -attemptBytes-TagBytes(tags), l.core.Now())
 	l.wake()
 }
 

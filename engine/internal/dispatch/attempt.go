@@ -137,7 +137,7 @@ func (w *attempter) forget() {
 	w.found, w.route, w.result = state.Stored{}, route{}, transport.Result{}
 	*rec = delivery.Record{
 		Headers: emptied(rec.Headers), Labels: emptied(rec.Labels),
-		Message: delivery.MessagePart{Channels: emptied(rec.Message.Channels)},
+		Message: delivery.MessagePart{Channels: emptied(rec.Message.Channels), Tags: emptied(rec.Message.Tags)},
 	}
 	*req = transport.Request{Headers: emptied(req.Headers), Secrets: emptied(req.Secrets), RetryOn: req.RetryOn[:0]}
 }

@@ -75,6 +75,7 @@ func (w *attempter) splitResponse(made *delivery.Attempt) []byte {
 		w.opts.Space.Charge(n)
 	}
 	whole := made.ResponseBody
+	made.HistoryTruncated = made.BodyTruncated
 	if made.Outcome == delivery.OutcomeDelivered {
 		made.ResponseBody, made.BodyTruncated = nil, false
 	}
@@ -94,7 +95,7 @@ func (w *attempter) isPaid() bool {
 func (w *attempter) affordsResponse(made *delivery.Attempt) bool {
 	n := len(made.ResponseBody)
 	if made.Outcome != delivery.OutcomeDelivered {
-		n += min(n, maxRowResponseBytes) + len(made.ResponseHeaders)
+		n += min(n, maxRowResponseBytes) + 2*len(made.ResponseHeaders) // in the row and in the history
 	}
 	ep := w.route.endpoint
 	if n <= 2*space.ResponseBytes || ep == nil || !ep.ByCustomer && !w.isPaid() {

@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/wake"
 )
@@ -124,7 +125,7 @@ func (x *AppEraser) erase(term uint64, d deletedApp) error {
 		var step command.Erase
 		err := x.core.Read(func(st *state.State) (err error) {
 			if planned == nil {
-				planned, next = st, state.PlanErase(st, d.account, d.App, since)
+				planned, next = st, state.PlanErase(st, d.account, d.App, since, delivery.ID{})
 			}
 			if st != planned || x.core.Term() != term || x.core.Err() != nil {
 				return core.ErrNotLeader
@@ -157,9 +158,10 @@ func spareSuccessor(st *state.State, step *command.Erase, app fanout.ID, deleted
 }
 
 // Await returns when this node has applied the erasure of the accounts and applications that it
-// knows as deleted.
+// knows as deleted, and the jobs that are expunging messages.
 func (x *AppEraser) Await(ctx context.Context) error {
 	accounts := x.core.State().Directory().Deleted()
+	jobs := expungingJobs(x.core.State())
 	apps, err := x.list()
 	for erased, since := uint64(0), time.Now(); err == nil; {
 		err = x.core.Read(func(st *state.State) (failure error) {
@@ -171,16 +173,20 @@ func (x *AppEraser) Await(ctx context.Context) error {
 				e, _ := record.DecodeErasure(key, value) // list has checked it
 				return value == nil || e.Passed
 			})
+			jobs = slices.DeleteFunc(jobs, func(j job.Job) bool {
+				j, _ = st.Job(j.Account, j.ID)
+				return j.Status != job.Running
+			})
 			if st.Erased() != erased {
 				erased, since = st.Erased(), time.Now()
 			}
 			return failure
 		})
-		if err != nil || len(accounts)+len(apps) == 0 {
+		if err != nil || len(accounts)+len(apps)+len(jobs) == 0 {
 			break
 		}
 		if time.Since(since) > awaitPatience {
-			return errors.New("the erasure of a deleted account or application makes no progress: see the leader's log")
+			return errors.New("the erasure of an account or of an application's messages makes no progress: see the leader's log")
 		}
 		x.Wake()
 		select {
@@ -191,4 +197,16 @@ func (x *AppEraser) Await(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// expungingJobs returns the running and queued jobs of all accounts that expunge messages.
+func expungingJobs(st core.Memory) (jobs []job.Job) {
+	for _, first := range st.RunningJobs() {
+		if first.Kind == job.Expunge {
+			jobs = append(jobs, st.JobsWhere(first.Account, func(j *job.Job) bool {
+				return j.Kind == job.Expunge && j.Status == job.Running && j.Messages.App == first.Messages.App
+			})...)
+		}
+	}
+	return jobs
 }

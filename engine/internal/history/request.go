@@ -119,8 +119,8 @@ func (r *request) openMessage(m *state.StoredMessage) (view fanout.Message, err 
 		return view, nil
 	}
 	r.payloadBytes += len(view.Payload)
-	if err == nil && m.Sealed {
-		view.Payload, err = r.decrypt(m.ID, seal.Body, view.Payload)
+	if err == nil {
+		view.Payload, err = r.vault.OpenPayload(m.Account, m.ID, view.Payload, m.Sealed)
 	}
 	if err != nil {
 		return view, fmt.Errorf("payload of %s: %w", fanout.MessagePrefix.Format(view.ID), err)
@@ -129,10 +129,17 @@ func (r *request) openMessage(m *state.StoredMessage) (view fanout.Message, err 
 }
 
 func (r *request) openAttempt(at *state.StoredAttempt) (view fanout.Attempt, err error) {
-	if view = at.Attempt; !at.Sealed || view.Response == nil {
+	if view = at.Attempt; !at.Sealed || !r.query.Filter.WithContent {
 		return view, nil
 	}
-	if view.Response, err = r.decrypt(at.Delivery, seal.Response, at.Response); err != nil {
+	cipher, err := r.vault.Sealer(r.query.Account, at.Delivery)
+	if err == nil {
+		view.Response, err = cipher.Open(seal.Response, at.Response)
+	}
+	if err == nil {
+		view.Record.ResponseHeaders, err = cipher.Open(seal.ResponseHeaders, at.Record.ResponseHeaders)
+	}
+	if err != nil {
 		return view, fmt.Errorf("response of %s: %w", fanout.AttemptPrefix.Format(view.ID), err)
 	}
 	return view, nil
@@ -164,12 +171,4 @@ func (r *request) reasonToWait(p *state.StoredProgress) (string, error) {
 	}
 	why, _ := r.waitingFor(state.Lane{Account: r.query.Account, Destination: rec.Destination()}, rec.Target.URLHash(), p.Delivery, p.Next)
 	return why, nil
-}
-
-func (r *request) decrypt(id delivery.ID, field byte, sealed []byte) ([]byte, error) {
-	cipher, err := r.vault.Sealer(r.query.Account, id)
-	if err != nil {
-		return nil, err
-	}
-	return cipher.Open(field, sealed)
 }

@@ -13,7 +13,9 @@ func describe(action audit.Action, j *job.Job) *audit.Entry {
 	e := audit.New(j.Account, action, j.ID.String(), j.Kind.String())
 	if sel := j.Messages; sel != nil {
 		e.Object.Name, e.App = sel.Kind.String(), fanout.AppPrefix.Format(sel.App)
-		e.Changes.Add("endpoint", "", fanout.EndpointPrefix.Format(sel.Endpoint))
+		if !sel.Endpoint.IsZero() {
+			e.Changes.Add("endpoint", "", fanout.EndpointPrefix.Format(sel.Endpoint))
+		}
 	}
 	return e
 }
@@ -26,6 +28,7 @@ func describeStart(j *job.Job) *audit.Entry {
 		f.Since, f.Until = sel.Since, sel.Until
 		c.Value("event_types", "", sel.EventTypes)
 		c.Value("channel", "", sel.Channel)
+		c.Value("tag", "", sel.Tag)
 		c.Hidden("status", sel.Status != nil)
 		c.Hidden("status_code_class", sel.StatusClass != nil)
 	} else if f.Status.Valid() {

@@ -1,4 +1,4 @@
-// Package jobs replays, cancels and purges deliveries, singly or in bulk, and resends
+// Package jobs replays, cancels and purges deliveries, singly or in bulk, and resends or expunges
 // messages in bulk.
 //
 // A bulk operation is a job. Jobs are stored in the state, so they resume after a restart or a

@@ -32,9 +32,10 @@ const futureSince = time.Minute
 
 // Options configure a Service. All fields are required.
 type Options struct {
-	JobsPerAccount int                    // bound on running jobs
-	Ready          func() error           // returns an error while replays must be refused
-	Busy           func(delivery.ID) bool // reports whether an attempt is in flight or not yet recorded
+	JobsPerAccount int                             // bound on running jobs
+	Ready          func() error                    // returns an error while replays must be refused
+	Busy           func(delivery.ID) bool          // reports whether an attempt is in flight or not yet recorded
+	NextID         func(now time.Time) delivery.ID // see messages.Intake
 	Catalog        *catalog.Service
 	Messages       *messages.Service
 	Budgets        *budget.Ledger
@@ -56,12 +57,16 @@ type Service struct {
 	// Owned by Run.
 	stuck   map[job.ID]bool // jobs whose failure has been logged
 	tallies map[job.ID]tally
+	plans   map[job.ID]erasePlan
 	shares  shares
 }
 
 // New returns a Service. Jobs make no progress until Run is called.
 func New(c *core.Core, reader *reads.Reader, o Options) *Service {
-	return &Service{core: c, reader: reader, opts: o, pacer: newPacer(), wake: make(chan struct{}, 1), tallies: make(map[job.ID]tally)}
+	return &Service{
+		core: c, reader: reader, opts: o, pacer: newPacer(), wake: make(chan struct{}, 1),
+		tallies: make(map[job.ID]tally), plans: make(map[job.ID]erasePlan),
+	}
 }
 
 // countChunk is how many deliveries are counted at a time.
@@ -98,7 +103,7 @@ func (s *Service) CountMatching(ctx context.Context, a account.ID, k job.Kind, f
 
 // StartJob starts a bulk operation on the matching deliveries accepted so far.
 func (s *Service) StartJob(ctx context.Context, a account.ID, k job.Kind, f delivery.Filter, ratePerSecond int) (job.Job, error) {
-	if !k.Valid() || k == job.Resend {
+	if !k.Valid() || k.OfMessages() {
 		return job.Job{}, fmt.Errorf("engine: a job of the kind %s cannot change deliveries", k)
 	}
 	if k == job.Replay {
@@ -133,7 +138,7 @@ func (s *Service) StartJob(ctx context.Context, a account.ID, k job.Kind, f deli
 			return job.Job{}, err
 		}
 	}
-	running := len(s.core.State().JobsWhere(a, func(o *job.Job) bool { return o.Kind != job.Resend && o.Status == job.Running }))
+	running := len(s.core.State().JobsWhere(a, func(o *job.Job) bool { return !o.Kind.OfMessages() && o.Status == job.Running }))
 	if running >= s.opts.JobsPerAccount {
 		return job.Job{}, fmt.Errorf("%w: %d bulk operations of the account run already", core.ErrTooMany, running)
 	}
@@ -174,18 +179,18 @@ func (s *Service) Job(a account.ID, id job.ID) (job.Job, error) {
 }
 
 // Jobs returns the running and recently finished jobs of an account, newest first. It includes only
-// the 100 newest of those that resend messages, preferring the running ones.
+// the 100 newest jobs of messages, preferring the running ones.
 func (s *Service) Jobs(a account.ID) ([]job.Job, error) {
 	list := s.core.State().Jobs(a)
 	left := map[bool]int{false: state.MaxJobs} // by whether they are running
 	for i := range list {
-		if list[i].Kind == job.Resend && list[i].Status == job.Running && left[false] > 0 {
+		if list[i].Kind.OfMessages() && list[i].Status == job.Running && left[false] > 0 {
 			left[true]++
 			left[false]--
 		}
 	}
 	list = slices.DeleteFunc(list, func(j job.Job) bool {
-		if j.Kind != job.Resend {
+		if !j.Kind.OfMessages() {
 			return false
 		}
 		left[j.Status == job.Running]--

@@ -15,11 +15,11 @@ import (
 	"github.com/harepost/harepost/engine/job"
 )
 
-// Tasks starts and finds the jobs that resend messages to an endpoint. They are the background
-// tasks of /api/v1. In its methods, a zero app stands for all applications of the account.
+// Tasks starts and finds the jobs that resend or expunge messages. They are the background tasks
+// of /api/v1. In its methods, a zero app stands for all applications of the account.
 type Tasks struct{ s *Service }
 
-// Tasks returns the service's jobs that resend messages.
+// Tasks returns the service's jobs of messages.
 func (s *Service) Tasks() Tasks { return Tasks{s} }
 
 func taskID(j *job.Job) fanout.ID { return fanout.TaskID(j.CreatedAt, uint64(j.ID)) }
@@ -28,11 +28,17 @@ func taskID(j *job.Job) fanout.ID { return fanout.TaskID(j.CreatedAt, uint64(j.I
 // error is [fanout.ErrDisabled] for a disabled endpoint, and ErrTooMany if too many jobs are queued.
 // A customer's job advances as its budget allows, and starting it may give a [*budget.Error].
 //
+// With [fanout.Stored], the job expunges the messages that were accepted before the call. That also
+// works on a full disk.
+//
 // While a node of the cluster cannot read such a job, Start makes a recovery itself, and returns
 // a finished job that is not stored. It refuses the other selections with a [*core.UpgradeError].
 func (t Tasks) Start(ctx context.Context, a account.ID, sel fanout.Selection) (job.Job, error) {
 	s := t.s
 	term := s.core.Term()
+	if sel.Kind == fanout.Stored {
+		return s.startExpunge(ctx, term, a, sel.App)
+	}
 	if err := s.opts.Ready(); err != nil {
 		return job.Job{}, err
 	}
@@ -72,17 +78,21 @@ func (s *Service) startTask(ctx context.Context, term uint64, a account.ID, sel 
 	if err := s.core.RequireProtocol(protocol.Views, "replay-missing and bulk-replay"); err != nil {
 		return job.Job{}, err
 	}
+	return s.enqueue(ctx, term, j)
+}
 
+// enqueue commits a job of messages behind the earlier ones of its endpoint or application.
+func (s *Service) enqueue(ctx context.Context, term uint64, j job.Job) (job.Job, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.core.State().CheckJobCapacity(&j); err != nil {
 		return job.Job{}, fmt.Errorf("%w: %w", core.ErrTooMany, err)
 	}
 	// The queue is ordered by time, so a job must be later than those before it, whatever the clock.
-	queue := s.core.State().JobsWhere(a, func(o *job.Job) bool {
-		return o.Status == job.Running && isTaskOf(o, sel.App) && o.Messages.Endpoint == sel.Endpoint
+	queue := s.core.State().JobsWhere(j.Account, func(o *job.Job) bool {
+		return o.Status == job.Running && isTaskOf(o, j.Messages.App) && o.Messages.Endpoint == j.Messages.Endpoint
 	})
-	if len(queue) > 0 && !now.After(queue[0].CreatedAt) {
+	if len(queue) > 0 && !j.CreatedAt.After(queue[0].CreatedAt) {
 		j.CreatedAt = queue[0].CreatedAt.Add(time.Millisecond)
 		j.UpdatedAt = j.CreatedAt
 	}
@@ -90,7 +100,7 @@ func (s *Service) startTask(ctx context.Context, term uint64, a account.ID, sel 
 }
 
 func isTaskOf(j *job.Job, app fanout.ID) bool {
-	return j.Kind == job.Resend && (app.IsZero() || j.Messages.App == app)
+	return j.Kind.OfMessages() && (app.IsZero() || j.Messages.App == app)
 }
 
 // Get returns a task, or [fanout.ErrNotFound].

@@ -45,6 +45,10 @@ func (s *Service) stepAll(ctx context.Context) (next time.Time) {
 		}
 	}
 	var stuck map[job.ID]bool
+	maps.DeleteFunc(s.plans, func(id job.ID, p erasePlan) bool {
+		j, _ := s.core.State().Job(p.account, id)
+		return j.Status != job.Running || p.term != s.core.Term()
+	})
 	if !s.core.IsLeader() {
 		return time.Time{}
 	}
@@ -88,14 +92,18 @@ func (s *Service) stepAll(ctx context.Context) (next time.Time) {
 
 // stepInShare is step, unless the job's application was resting when the round began.
 func (s *Service) stepInShare(ctx context.Context, j *job.Job, round time.Time) (time.Time, error) {
-	if j.Kind != job.Resend {
+	if !j.Kind.OfMessages() {
 		return s.step(ctx, j)
 	}
 	app, start := appKey{j.Account, j.Messages.App, j.Messages.ByCustomer}, time.Now()
 	if wait := s.shares.wait(app, round); wait > 0 {
 		return s.core.Now().Add(wait), nil
 	}
-	due, err := s.stepResend(ctx, j)
+	step := s.stepResend
+	if j.Kind == job.Expunge {
+		step = s.stepExpunge
+	}
+	due, err := step(ctx, j)
 	took := time.Since(start)
 	if app.byCustomer {
 		took = max(took, customerStepTime)

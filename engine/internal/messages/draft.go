@@ -83,7 +83,7 @@ func (s *Service) encode(d *draft) ([]byte, error) {
 		return nil, err
 	}
 	if s.core.State().Protocol() < protocol.Views {
-		m.ContentType = "" // release 0.2.0 accepts such a message too, and ignores this
+		m.ContentType, m.Tags = "", nil // release 0.2.0 accepts such a message too, and ignores these
 	}
 	list := recordLists.Get().(*recordList)
 	defer list.release()
@@ -97,7 +97,7 @@ func (s *Service) encode(d *draft) ([]byte, error) {
 	}
 	c := command.Message{
 		Account: d.account, ID: id, App: d.app, ExpiresAt: m.ExpiresAt.UnixMilli(),
-		EventID: m.EventID, EventType: m.EventType, Channels: m.Channels,
+		EventID: m.EventID, EventType: m.EventType, Channels: m.Channels, Tags: m.Tags,
 		Records: list.records, Raw: m.Raw, ContentType: m.ContentType, Sealed: rec.Sealed, Payload: payload,
 		Tracked: s.core.State().Protocol() >= protocol.Views, Missed: d.missed, Pooled: rec.Message.Pooled,
 	}
@@ -122,7 +122,9 @@ func (s *Service) recordOf(a account.ID, id delivery.ID, m *fanout.Message) deli
 		Labels:    []string{fanout.MessagePrefix.Format(m.ID)},
 		BodyBytes: len(m.Payload),
 		Sealed:    s.vault.Enabled(),
-		Message:   delivery.MessagePart{ID: id, App: m.App, EventType: m.EventType, Channels: m.Channels, ContentType: m.ContentType},
+		Message: delivery.MessagePart{
+			ID: id, App: m.App, EventType: m.EventType, Channels: m.Channels, Tags: m.Tags, ContentType: m.ContentType,
+		},
 	}
 }
 

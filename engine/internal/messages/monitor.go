@@ -90,7 +90,7 @@ func (at *Attempt) givesUp() bool {
 // with the attempt's record, so that a crash which loses them also repeats the attempt.
 func (m *Monitor) AttemptEnded(at *Attempt) [][]byte {
 	if at.Paid && m.isOwed(at) {
-		m.service.opts.Budgets.RefundAttempt(budget.Payer{Account: at.account(), App: at.Endpoint.App})
+		m.service.opts.Budgets.RefundAttempt(budget.Payer{Account: at.account(), App: at.Endpoint.App}, at.Record.Message.Tags)
 	}
 	failures := at.Made.Number - 1 - at.Row.Resends.Made
 	var reported bool // with the endpoint's health

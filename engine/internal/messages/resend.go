@@ -47,7 +47,9 @@ func (s *Service) resend(ctx context.Context, term uint64, p budget.Payer, ep *f
 	if err != nil {
 		return fmt.Errorf("message %s: %w", fanout.MessagePrefix.Format(msg), err)
 	}
-	_, err = r.commit(ctx, term, JobStep{}, 0)
+	if _, err = r.commit(ctx, term, JobStep{}, 0); err == nil {
+		s.opts.Budgets.Charge(p, r.tagBytes)
+	}
 	return err
 }
 
@@ -75,7 +77,10 @@ func ResendAll(ctx context.Context, s *Service, term uint64, p budget.Payer, app
 	// Charge first: an attempt's refund may come before the commit returns, and a full budget loses it.
 	asked := len(r.list.records)
 	s.opts.Budgets.ChargeAttempts(p, ep, asked)
-	resent, err = r.commit(ctx, term, step, len(messages)-asked)
+	s.opts.Budgets.ChargeTask(p, r.tagBytes)
+	if resent, err = r.commit(ctx, term, step, len(messages)-asked); resent == 0 {
+		s.opts.Budgets.ChargeTask(p, -r.tagBytes)
+	}
 	s.opts.Budgets.ChargeAttempts(p, ep, resent-asked)
 	return resent, err
 }
@@ -86,6 +91,7 @@ type resends struct {
 	account  account.ID
 	endpoint *fanout.Endpoint
 	list     recordList
+	tagBytes int64 // the price of the messages' tags
 
 	byCustomer bool
 
@@ -126,6 +132,7 @@ func (r *resends) add(id delivery.ID, maxPending int) error {
 			rec.Message.Manual, rec.Policy.MaxAttempts, deliveryID = true, 1, r.opts.Intake.NextID(r.core.Now())
 		}
 		r.list.add(&rec, deliveryID, r.endpoint)
+		r.tagBytes += budget.TagBytes(m.Tags)
 		return nil
 	})
 }

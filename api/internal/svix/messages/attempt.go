@@ -2,6 +2,7 @@ package messages
 
 import (
 	"cmp"
+	"errors"
 
 	"github.com/valyala/fasthttp"
 
@@ -30,7 +31,7 @@ func getAttempt(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showAttempt(&a, contentFor(c)))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showAttempt(c, &a, contentFor(c)))
 }
 
 func expungeResponse(c *rest.Call) error {
@@ -43,6 +44,7 @@ func expungeResponse(c *rest.Call) error {
 
 func listAttemptsOfEndpoint(c *rest.Call) error {
 	filter, shown := readAttemptFilter(c)
+	withMessage := c.QueryBool("with_msg", false)
 	cursor := c.Cursor(fanout.AttemptPrefix, true)
 	if err := c.Err(); err != nil {
 		return err
@@ -55,11 +57,12 @@ func listAttemptsOfEndpoint(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return writeAttempts(c, page, shown)
+	return writeAttempts(c, page, shown, withMessage)
 }
 
 func listAttemptsOfMessage(c *rest.Call) error {
 	filter, shown := readAttemptFilter(c)
+	withMessage := c.QueryBool("with_msg", false)
 	cursor := c.Cursor(fanout.AttemptPrefix, true)
 	m, err := findMessage(c, false)
 	if err != nil {
@@ -76,7 +79,7 @@ func listAttemptsOfMessage(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return writeAttempts(c, page, shown)
+	return writeAttempts(c, page, shown, withMessage)
 }
 
 // findDestination returns an endpoint by id or uid. An id also finds a deleted endpoint.
@@ -87,8 +90,22 @@ func findDestination(c *rest.Call, ref string) (fanout.Endpoint, error) {
 	return c.Engine.Catalog().Endpoint(c.Context, c.Account, c.App.ID, ref)
 }
 
-func writeAttempts(c *rest.Call, page fanout.Page[fanout.Attempt], shown content) error {
-	return rest.WritePage(c, page,
-		func(a *fanout.Attempt) string { return fanout.AttemptPrefix.Format(a.ID) },
-		func(a *fanout.Attempt) attemptJSON { return showAttempt(a, shown) })
+// writeAttempts responds with a page. As in Svix, an attempt's message never has its payload.
+func writeAttempts(c *rest.Call, page fanout.Page[fanout.Attempt], shown content, withMessage bool) error {
+	var lookupErr error // it replaces the response
+	key := func(a *fanout.Attempt) string { return fanout.AttemptPrefix.Format(a.ID) }
+	err := rest.WritePage(c, page, key, func(a *fanout.Attempt) attemptJSON {
+		v := showAttempt(c, a, shown)
+		if !withMessage {
+			return v
+		}
+		m, err := c.Engine.History().Message(c.Context, c.Account, c.App.ID, v.MessageID, false)
+		if err == nil {
+			v.Message = new(showMessage(&m, withoutContent))
+		} else if !errors.Is(err, fanout.ErrNotFound) { // retention may just have dropped it
+			lookupErr = err
+		}
+		return v
+	})
+	return cmp.Or(lookupErr, err)
 }

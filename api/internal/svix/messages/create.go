@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	minRetentionDays = 5
+	maxTags          = 5
 	maxRetentionDays = 90 // also the default
 
 	day = 24 * time.Hour
@@ -28,8 +28,7 @@ func create(c *rest.Call) error {
 		return err
 	}
 	in := c.Body()
-	given, retention := readMessage(in)
-	given.DeliverAt = readDeliverAt(in.Field("deliverAt"), c.Now, retention)
+	given, retention := readMessage(in, c.Now)
 	app, shown := in.Field("application").App(), readContent(c)
 	if err := c.Err(); err != nil {
 		return err
@@ -70,11 +69,10 @@ func appendMessage(b []byte, m *fanout.Message, shown content) []byte {
 	if len(m.Channels) == 0 {
 		b = append(b, `,"channels":null`...)
 	} else {
-		b = append(b, `,"channels":[`...)
-		for _, channel := range m.Channels {
-			b = append(jsonenc.AppendString(b, channel), ',')
-		}
-		b[len(b)-1] = ']'
+		b = appendNames(append(b, `,"channels":`...), m.Channels)
+	}
+	if len(m.Tags) > 0 {
+		b = appendNames(append(b, `,"tags":`...), m.Tags)
 	}
 	b = rest.Time(m.ID.Time()).Append(append(b, `,"timestamp":`...))
 	if m.ContentType != "" {
@@ -83,25 +81,40 @@ func appendMessage(b []byte, m *fanout.Message, shown content) []byte {
 	return append(append(append(b, `,"payload":`...), showPayload(m, shown)...), '}')
 }
 
+// appendNames appends a list that is not empty.
+func appendNames(b []byte, names []string) []byte {
+	b = append(b, '[')
+	for _, name := range names {
+		b = append(jsonenc.AppendString(b, name), ',')
+	}
+	b[len(b)-1] = ']'
+	return b
+}
+
 // readMessage reads a new message, and how long to keep its payload.
-func readMessage(in *rest.Object) (fanout.Message, time.Duration) {
+func readMessage(in *rest.Object, now time.Time) (fanout.Message, time.Duration) {
 	eventType, eventID := in.Field("eventType").Required(), in.Field("eventId")
 	m := fanout.Message{
 		EventType: eventType.InPath(eventType.Name()),
 		EventID:   eventID.InPath(eventID.UID(fanout.MessagePrefix)),
 		Channels:  in.Field("channels").Channels(),
+		Tags:      in.Field("tags").Set(0, maxTags, rest.Field.Tag),
 		Payload:   in.Field("payload", "data").Required().RawObject(),
 	}
 	readParams(in.Field("transformationsParams"), &m)
-	days := in.Field("payloadRetentionPeriod").Int(minRetentionDays, maxRetentionDays)
-	return m, time.Duration(cmp.Or(days, maxRetentionDays)) * day
+	days := cmp.Or(in.Field("payloadRetentionPeriod").Int(1, maxRetentionDays), maxRetentionDays)
+	m.DeliverAt = readDeliverAt(in.Field("deliverAt"), now, time.Duration(days)*day)
+	// Svix wants only one of the two, but a library may add the default period by itself.
+	hours := cmp.Or(in.Field("payloadRetentionHours").Int(1, 24*maxRetentionDays), 24*days)
+	return m, time.Duration(min(hours, 24*days)) * time.Hour
 }
 
-// readDeliverAt reads the time of a scheduled message. Its payload must outlast the wait.
-func readDeliverAt(f rest.Field, now time.Time, retention time.Duration) time.Time {
+// readDeliverAt reads the time of a scheduled message, which must leave time for a resend within
+// payloadRetentionPeriod.
+func readDeliverAt(f rest.Field, now time.Time, period time.Duration) time.Time {
 	at := f.Time()
-	if at.After(now.Add(min(maxDelay, retention-retryMargin))) {
-		f.Fail("must be at most 14 days ahead, and at least 2 days before payloadRetentionPeriod ends")
+	if at.After(now.Add(min(maxDelay, period-min(retryMargin, period/2)))) {
+		f.Fail("must be at most 14 days ahead, and leave 2 days or half of payloadRetentionPeriod")
 	}
 	return at
 }

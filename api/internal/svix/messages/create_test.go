@@ -23,10 +23,10 @@ func callWith(body []byte) *rest.Call {
 // An accepted message keeps the bytes of its payload, and is shown with an object as its payload.
 func FuzzReadMessage(f *testing.F) {
 	f.Add([]byte(plainMessage))
-	f.Add([]byte(`{"eventType":"a","eventId":"e","channels":["c","d"],"data":{},"transformationsParams":{"rawPayload":"{"}}`))
+	f.Add([]byte(`{"eventType":"a","eventId":"e","channels":["c","d"],"tags":["a\\b","#"],"data":{},"transformationsParams":{"rawPayload":"{"}}`))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		c := callWith(body)
-		m, _ := readMessage(c.Body())
+		m, _ := readMessage(c.Body(), c.Now)
 		if c.Err() != nil {
 			return
 		}
@@ -48,7 +48,7 @@ func TestPlainMessageNeedsFewAllocations(t *testing.T) {
 	c := callWith([]byte(plainMessage))
 	buf := make([]byte, 0, 1024)
 	n := testing.AllocsPerRun(100, func() {
-		m, _ := readMessage(c.Body())
+		m, _ := readMessage(c.Body(), c.Now)
 		appendMessage(buf, &m, readContent(c))
 	})
 	if err := c.Err(); err != nil || n > 3 {

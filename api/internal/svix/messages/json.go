@@ -1,9 +1,6 @@
 package messages
 
 import (
-	"encoding/base64"
-	"unicode/utf8"
-
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
@@ -34,6 +31,7 @@ type messageJSON struct {
 	EventID     *string     `json:"eventId"`
 	EventType   string      `json:"eventType"`
 	Channels    *[]string   `json:"channels"`
+	Tags        []string    `json:"tags,omitempty"`
 	Timestamp   rest.Time   `json:"timestamp"`
 	ContentType string      `json:"contentType,omitzero"`
 	Payload     jsonenc.Raw `json:"payload"`
@@ -43,7 +41,7 @@ func showMessage(m *fanout.Message, shown content) messageJSON {
 	return messageJSON{
 		ID: fanout.MessagePrefix.Format(m.ID), EventID: jsonenc.OrNull(m.EventID), EventType: m.EventType,
 		Channels: jsonenc.ListOrNull(m.Channels), Timestamp: rest.Time(m.ID.Time()), Payload: showPayload(m, shown),
-		ContentType: m.ContentType,
+		ContentType: m.ContentType, Tags: m.Tags,
 	}
 }
 
@@ -80,43 +78,4 @@ type progressJSON struct {
 
 func showProgress(s fanout.Status, p *fanout.Progress) progressJSON {
 	return progressJSON{statusJSON{s, statusTexts[s]}, rest.Time(p.Next), jsonenc.OrNull(p.WaitingFor)}
-}
-
-type attemptJSON struct {
-	ID        string    `json:"id"`
-	Message   string    `json:"msgId"`
-	Endpoint  string    `json:"endpointId"`
-	Timestamp rest.Time `json:"timestamp"`
-	URL       string    `json:"url"`
-	statusJSON
-	Trigger    int    `json:"triggerType"` // 1: manual
-	HTTPStatus int    `json:"responseStatusCode"`
-	Duration   int64  `json:"responseDurationMs"`
-	Response   string `json:"response"`
-	Resent     bool   `json:"requestResent,omitzero"`
-}
-
-func showAttempt(a *fanout.Attempt, shown content) attemptJSON {
-	v := attemptJSON{
-		ID: fanout.AttemptPrefix.Format(a.ID), Message: fanout.MessagePrefix.Format(a.Message),
-		Endpoint: fanout.EndpointPrefix.Format(a.Endpoint), Timestamp: rest.Time(a.ID.Time()), URL: a.URL,
-		statusJSON: statusJSON{a.Status, statusTexts[a.Status]}, HTTPStatus: a.HTTPStatus, Duration: a.Duration.Milliseconds(),
-		Resent: a.Resent,
-	}
-	if a.Manual {
-		v.Trigger = 1
-	}
-	switch {
-	case shown == withoutContent:
-		v.Response = "{}"
-	case shown == hiddenContent && a.HTTPStatus != 0: // otherwise the text is the server's own error
-		v.Response = "HIDDEN"
-	case a.Expunged:
-		v.Response = "EXPUNGED"
-	case utf8.Valid(a.Response):
-		v.Response = string(a.Response)
-	default:
-		v.Response = base64.StdEncoding.EncodeToString(a.Response)
-	}
-	return v
 }

@@ -33,6 +33,7 @@ func readFilter(c *rest.Call) (fanout.Filter, content) {
 		Before:      c.QueryTime("before"),
 		EventTypes:  readEventTypes(c),
 		Channel:     c.Query("channel"),
+		Tag:         c.Query("tag"),
 		WithContent: shown == withContent,
 	}
 	if !f.After.IsZero() && f.Before.IsZero() && c.Query("iterator") == "" {
@@ -40,6 +41,9 @@ func readFilter(c *rest.Call) (fanout.Filter, content) {
 	}
 	if f.Channel != "" && !rest.IsChannel(f.Channel) {
 		c.InvalidQuery("channel", rest.ChannelRule)
+	}
+	if f.Tag != "" && !rest.IsTag(f.Tag) {
+		c.InvalidQuery("tag", rest.TagRule)
 	}
 	return f, shown
 }

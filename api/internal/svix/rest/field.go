@@ -20,12 +20,16 @@ import (
 
 const (
 	maxNameChars     = 256
+	maxTagChars      = 128
 	maxTextBytes     = 64 << 10
 	maxMetadataBytes = 4096
 	maxChannels      = 10
 
 	// MaxFeatureFlags limits the feature flags of an event type.
 	MaxFeatureFlags = 100
+
+	// TagRule is the message for a text that IsTag rejects.
+	TagRule = `must be 1 to 128 letters, digits, '-', '_', '.', '/', '\' or '#'`
 
 	// NameRule is the message for a text that IsName rejects.
 	NameRule = "must be 1 to 256 letters, digits, '-', '_' or '.'"
@@ -135,6 +139,18 @@ func (f Field) Name() string {
 	text, ok := f.text()
 	if ok && !IsName(text) {
 		f.Fail(NameRule)
+	}
+	return text
+}
+
+// IsTag reports whether text is valid as the tag of a message.
+func IsTag(text string) bool { return len(text) <= maxTagChars && isWord(text, `-_./\#`) }
+
+// Tag reads a string that satisfies IsTag.
+func (f Field) Tag() string {
+	text, ok := f.text()
+	if ok && !IsTag(text) {
+		f.Fail(TagRule)
 	}
 	return text
 }

@@ -53,10 +53,17 @@ func bulkReplay(c *rest.Call) error {
 			class.Fail("must be 0, 100, 200, 300, 400 or 500")
 		}
 	}
-	if tag := in.Field("tag"); tag.Given() { // ignoring it would resend more than was asked for
-		tag.Fail("must be absent, because Harepost does not store the tags of messages")
-	}
+	sel.Tag = in.Field("tag").Tag()
 	return start(c, sel)
+}
+
+// expungeAll starts to expunge the messages of an application.
+func expungeAll(c *rest.Call) error {
+	j, err := c.Engine.Tasks().Start(c.Context, c.Account, fanout.Selection{Kind: fanout.Stored, App: c.App.ID})
+	if err != nil {
+		return err
+	}
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusAccepted, showTask(&j))
 }
 
 func readPeriod(in *rest.Object, kind fanout.SelectionKind) fanout.Selection {

@@ -8,8 +8,10 @@ import (
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/job"
 )
 
 // statuses maps a job's status to a task's status. Svix's libraries refuse any other.
@@ -24,6 +26,10 @@ func scope(c *rest.Call) fanout.ID {
 	}
 	return fanout.ID{}
 }
+
+// isVisible reports whether the caller may see a task in its scope. An erasure is the company's own
+// affair.
+func isVisible(c *rest.Call, j *engine.Job) bool { return j.Kind != job.Expunge || !c.ByCustomer() }
 
 func list(c *rest.Call) error {
 	cursor := c.Cursor(fanout.TaskPrefix, c.Descending(true))
@@ -44,7 +50,7 @@ func list(c *rest.Call) error {
 		return err
 	}
 	page := c.Engine.Tasks().List(c.Account, scope(c), func(j *engine.Job) bool {
-		return (status == "" || status == statuses[j.Status]) && (kind == "" || kind == j.Messages.Kind.String()) &&
+		return isVisible(c, j) && (status == "" || status == statuses[j.Status]) && (kind == "" || kind == j.Messages.Kind.String()) &&
 			(!byEndpoint || endpoint == j.Messages.Endpoint)
 	}, cursor)
 	return rest.WritePage(c, page, idOf, showTask)
@@ -64,6 +70,11 @@ func cancel(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
+	if j.Kind == job.Expunge { // a smaller scope stops only the tasks that it can start
+		if err := c.Caller.Require(web.Full); err != nil {
+			return err
+		}
+	}
 	if _, err := c.Engine.CancelJob(c.Context, c.Account, j.ID); errors.Is(err, engine.ErrFinished) {
 		c.Reads = true
 	} else if err != nil {
@@ -77,7 +88,11 @@ func find(c *rest.Call) (engine.Job, error) {
 	if !ok {
 		return engine.Job{}, rest.ErrNotFound
 	}
-	return c.Engine.Tasks().Get(c.Account, scope(c), id)
+	j, err := c.Engine.Tasks().Get(c.Account, scope(c), id)
+	if err == nil && !isVisible(c, &j) {
+		err = rest.ErrNotFound
+	}
+	return j, err
 }
 
 func idOf(j *engine.Job) string {
@@ -93,26 +108,35 @@ type taskJSON struct {
 }
 
 type dataJSON struct {
-	Sent      int64     `json:"messagesSent"`
-	Skipped   int64     `json:"messagesSkipped"`
-	Matched   *int64    `json:"messagesMatched"`
+	*resendJSON
+	Purged    *int64    `json:"messagesPurged,omitzero"`
 	Queued    bool      `json:"queued"`
-	Throttled bool      `json:"throttled"`
 	Error     *string   `json:"error"`
 	App       string    `json:"appId"`
-	Endpoint  string    `json:"endpointId"`
-	Since     rest.Time `json:"since"`
 	Until     rest.Time `json:"until"`
 	CreatedAt rest.Time `json:"createdAt"`
 	Job       string    `json:"jobId"`
 }
 
+// resendJSON has the fields of a task that resends.
+type resendJSON struct {
+	Sent      int64     `json:"messagesSent"`
+	Skipped   int64     `json:"messagesSkipped"`
+	Matched   *int64    `json:"messagesMatched"`
+	Throttled bool      `json:"throttled"`
+	Endpoint  string    `json:"endpointId"`
+	Since     rest.Time `json:"since"`
+}
+
 func showTask(j *engine.Job) taskJSON {
 	sel := j.Messages
 	return taskJSON{idOf(j), statuses[j.Status], sel.Kind.String(), rest.Time(j.UpdatedAt), &dataJSON{
-		Sent: j.Done, Skipped: j.Skipped, Matched: jsonenc.CountOrNull(j.Matched), Queued: j.Queued, Throttled: j.Throttled,
+		resendJSON: jsonenc.If(j.Kind == job.Resend, resendJSON{
+			Sent: j.Done, Skipped: j.Skipped, Matched: jsonenc.CountOrNull(j.Matched), Throttled: j.Throttled,
+			Endpoint: fanout.EndpointPrefix.Format(sel.Endpoint), Since: rest.Time(sel.Since),
+		}),
+		Purged: jsonenc.If(j.Kind == job.Expunge, j.Done), Queued: j.Queued,
 		Error: jsonenc.If(j.Status == engine.JobCanceled, cmp.Or(j.Error, "canceled")),
-		App:   fanout.AppPrefix.Format(sel.App), Endpoint: fanout.EndpointPrefix.Format(sel.Endpoint),
-		Since: rest.Time(sel.Since), Until: rest.Time(sel.Until), CreatedAt: rest.Time(j.CreatedAt), Job: j.ID.String(),
+		App:   fanout.AppPrefix.Format(sel.App), Until: rest.Time(sel.Until), CreatedAt: rest.Time(j.CreatedAt), Job: j.ID.String(),
 	}}
 }

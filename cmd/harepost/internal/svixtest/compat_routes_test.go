@@ -37,9 +37,9 @@ const (
 	pageQuery    = "limit=1&limit=250&iterator={iterator}"
 	orderQuery   = pageQuery + "&order=ascending&order=descending"
 	contentQuery = "with_content=true&with_content=false"
-	messageQuery = pageQuery + "&" + contentQuery + "&before={soon}&after={earlier}&event_types=order.paid&channel=eu"
+	messageQuery = pageQuery + "&" + contentQuery + "&before={soon}&after={earlier}&event_types=order.paid&channel=eu&tag=t"
 	statusQuery  = messageQuery + "&status=0&status=1&status=2&status=3"
-	attemptQuery = statusQuery + "&status_code_class=0&status_code_class=200&status_code_class=500"
+	attemptQuery = statusQuery + "&status_code_class=0&status_code_class=200&status_code_class=500&with_msg=true"
 )
 
 func appBodies(more string) []string {
@@ -121,7 +121,7 @@ func compatRoutes() []route {
 		{name: "PUT" + operational + "/{webhook}/headers", bodies: headers},
 
 		{name: "POST" + app + "/msg", query: contentQuery, bodies: []string{
-			`{` + messageFields + `,"payloadRetentionPeriod":5,"deliverAt":"{soon}","application":{` + appFields + `}}`,
+			`{` + messageFields + `,"payloadRetentionPeriod":5,"payloadRetentionHours":100,"tags":["t"],"deliverAt":"{soon}","application":{` + appFields + `}}`,
 			`{"eventType":"a","data":{"order":1},"transformationsParams":{"rawPayload":"text"}}`,
 			`{"eventType":"a","payload":{}}`,
 		}},
@@ -135,8 +135,9 @@ func compatRoutes() []route {
 		{name: "POST" + endpoint + "/recover", bodies: []string{`{"since":"{earlier}","until":"{soon}"}`}},
 		{name: "POST" + endpoint + "/replay-missing", bodies: []string{`{"since":"{earlier}","until":"{soon}"}`}},
 		{name: "POST" + endpoint + "/bulk-replay", bodies: []string{
-			`{"since":"{earlier}","until":"{soon}","eventTypes":["{name}"],"channel":"eu","status":2,"statusCodeClass":500}`,
+			`{"since":"{earlier}","until":"{soon}","eventTypes":["{name}"],"channel":"eu","status":2,"statusCodeClass":500,"tag":"t"}`,
 		}},
+		{name: "POST" + app + "/msg/expunge-all-contents"},
 		{name: "GET /background-task", query: orderQuery + "&status=finished&task=endpoint.replay&endpoint_id={endpoint}"},
 		{name: "GET /background-task/{task}"},
 		{name: "POST /background-task/{task}/cancel"},

@@ -54,7 +54,7 @@ func TestRedriveIsAccepted(t *testing.T) {
 func TestUnknownFieldsAndParametersAreIgnored(t *testing.T) {
 	_, org := serve(t)
 	app := org.NewApp(`"future":{"a":[1]}`)
-	msg := app.Send("a", `"future":1,"tags":["t"],"payloadRetentionHours":null,"eventId":null,"channels":null,"application":null`)
+	msg := app.Send("a", `"future":1,"tags":[],"payloadRetentionHours":null,"eventId":null,"channels":null,"application":null`)
 	app.Read("/msg?expanded_statuses=true&future=1").Lists(msg.ID)
 }
 

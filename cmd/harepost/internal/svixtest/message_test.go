@@ -102,9 +102,24 @@ func TestCase67PayloadExpiresAfterItsOwnPeriod(t *testing.T) {
 	s.advance(2 * time.Hour)
 	short.Read("").Has(expired)
 	long.Read("").Has(`{"payload":%s}`, svixuser.Payload)
-	for _, days := range []int{4, 91} {
+	for _, days := range []int{0, 91} {
 		app.Post("/msg", `{"eventType":"a","payload":{},"payloadRetentionPeriod":%d}`, days).Invalid("body", "payloadRetentionPeriod")
 	}
+}
+
+func TestPayloadExpiresAfterHoursOrOneDay(t *testing.T) {
+	s, org := serve(t)
+	app := org.NewApp()
+	hours := app.Send("a", `"payloadRetentionHours":2,"payloadRetentionPeriod":90`)
+	oneDay := app.Send("a", `"payloadRetentionPeriod":1`)
+	app.Send("a", `"payloadRetentionHours":1`, svixuser.Member("deliverAt", s.timeIn(day))) // as in release 0.2.0
+	s.advance(time.Hour)
+	hours.Read("").Has(`{"payload":%s}`, svixuser.Payload)
+	s.advance(time.Hour)
+	hours.Read("").Has(expired)
+	oneDay.Read("").Has(`{"payload":%s}`, svixuser.Payload)
+	s.advance(22 * time.Hour)
+	oneDay.Read("").Has(expired)
 }
 
 func TestCase68ExpungedPayloadReadsAsExpired(t *testing.T) {

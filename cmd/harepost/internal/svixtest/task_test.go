@@ -97,7 +97,7 @@ func TestBulkReplayAppliesItsFilters(t *testing.T) {
 	f(fmt.Sprintf(`,"until":%q`, s.timeIn(-time.Minute)))
 	f("", plain, european, notFound, broken)
 	ep.Post("/bulk-replay", `{"since":%q,"until":%q}`, s.timeIn(0), s.timeIn(-time.Hour)).Fails(400, "invalid_range")
-	for field, value := range map[string]string{"tag": `"x"`, "status": "9", "statusCodeClass": "404", "channel": `"a b"`} {
+	for field, value := range map[string]string{"tag": `"x y"`, "status": "9", "statusCodeClass": "404", "channel": `"a b"`} {
 		ep.Post("/bulk-replay", `{"since":%q,%q:%s}`, s.timeIn(0), field, value).Invalid("body", field)
 	}
 }

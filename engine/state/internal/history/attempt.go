@@ -13,9 +13,10 @@ import (
 type Attempt struct {
 	fanout.Attempt
 
-	// Delivery is the delivery that made the attempt. It is stored only with a response body.
+	// Delivery is the delivery that made the attempt. It is stored only with a response's body or
+	// headers.
 	Delivery delivery.ID
-	Sealed   bool // the response is encrypted under the id Delivery
+	Sealed   bool // body and headers are encrypted under the id Delivery
 
 	apart bool // the response has a key of its own
 }
@@ -32,14 +33,21 @@ const (
 	attemptApart
 	attemptHasNext
 	attemptHasDelivery
-	attemptResent // from protocol.Views on
+	attemptHasRecord // from protocol.Views on; further fields belong in that record
 )
+
+func (at *Attempt) hasRecord() bool { return at.Record.Number != 0 }
+
+// hasResponse reports whether there is anything to expunge.
+func (at *Attempt) hasResponse() bool {
+	return at.apart || len(at.Response) > 0 || len(at.Record.ResponseHeaders) > 0
+}
 
 func (at *Attempt) append(dst []byte) []byte {
 	dst = append(dst, flagIf(at.Status == fanout.Fail, attemptFailed)|flagIf(at.Manual, attemptManual)|
 		flagIf(at.Expunged, attemptExpunged)|flagIf(at.Sealed, attemptSealed)|flagIf(at.apart, attemptApart)|
 		flagIf(!at.Next.IsZero(), attemptHasNext)|flagIf(!at.Delivery.IsZero(), attemptHasDelivery)|
-		flagIf(at.Resent, attemptResent))
+		flagIf(at.hasRecord(), attemptHasRecord))
 	dst = binary.AppendUvarint(dst, uint64(at.HTTPStatus))
 	dst = wire.AppendString(dst, at.URL)
 	dst = binary.AppendUvarint(dst, uint64(max(at.Duration.Milliseconds(), 0)))
@@ -49,13 +57,16 @@ func (at *Attempt) append(dst []byte) []byte {
 	if !at.Delivery.IsZero() {
 		dst = append(dst, at.Delivery[:]...)
 	}
+	if at.hasRecord() {
+		dst = delivery.AppendAttempt(dst, &at.Record)
+	}
 	if at.apart {
 		return dst
 	}
 	return append(dst, at.Response...)
 }
 
-// decodeAttempt decodes an attempt. Its URL and response alias value.
+// decodeAttempt decodes an attempt. Its strings and bytes alias value.
 func decodeAttempt(key, value []byte) (at Attempt, err error) {
 	at.ID, at.Message, at.Endpoint = fanout.IDOf(lastID(key)), fanout.IDOf(messageOf(key)), fanout.ID(key[messageEnd:])
 	r := wire.NewReader(value)
@@ -63,7 +74,7 @@ func decodeAttempt(key, value []byte) (at Attempt, err error) {
 	if flags&attemptFailed != 0 {
 		at.Status = fanout.Fail
 	}
-	at.Manual, at.Resent, at.Expunged = flags&attemptManual != 0, flags&attemptResent != 0, flags&attemptExpunged != 0
+	at.Manual, at.Expunged = flags&attemptManual != 0, flags&attemptExpunged != 0
 	at.Sealed, at.apart = flags&attemptSealed != 0, flags&attemptApart != 0
 	at.HTTPStatus = r.Int(1 << 16)
 	at.URL = r.String()
@@ -73,6 +84,9 @@ func decodeAttempt(key, value []byte) (at Attempt, err error) {
 	}
 	if flags&attemptHasDelivery != 0 {
 		copy(at.Delivery[:], r.Fixed(idBytes))
+	}
+	if flags&attemptHasRecord != 0 {
+		at.Record = delivery.ReadAttempt(&r)
 	}
 	if len(r.Rest()) > 0 {
 		if at.apart {

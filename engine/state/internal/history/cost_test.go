@@ -22,7 +22,7 @@ var sparseEndpoint = fanout.ID{3}
 //
 // All belong to one application. Each message goes to testEndpoint and to three of 1,000 others.
 // There are 8 common event types, and 1 in 50 attempts fails. Ten messages are rare in every way:
-// type, channel, a 404, a planned retry, and a delivery to sparseEndpoint.
+// type, channel, tag, a 404, a planned retry, and a delivery to sparseEndpoint.
 func (f *fixture) fill(n int, span time.Duration) (sample []Message) {
 	messages, random := n/4, rand.New(rand.NewPCG(1, 2))
 	response := []byte(`{"ok":true}`)
@@ -35,7 +35,11 @@ func (f *fixture) fill(n int, span time.Duration) (sample []Message) {
 			other := (3*i + k) % 1000
 			endpoints[k] = fanout.ID{4, byte(other >> 8), byte(other)}
 		}
+		if i%10 < 2 {
+			m.Tags = []string{"common"}
+		}
 		if rare {
+			m.Tags = append(m.Tags, "rare")
 			m.EventType, m.Channels, endpoints[1] = "rare", []string{"rare"}, sparseEndpoint
 		} else if i%10 == 1 {
 			m.Channels = []string{"eu"}
@@ -90,6 +94,10 @@ func (f *fixture) pageCases() []pageCase {
 		{"messages/all", messages(fanout.Filter{})},
 		{"messages/rare-type", messages(rareType)},
 		{"messages/rare-channel", messages(rareChannel)},
+		{"messages/rare-tag", messages(fanout.Filter{Tag: "rare"})},
+		{"messages/common-tag-rare-channel", messages(fanout.Filter{Tag: "common", Channel: "rare"})},
+		{"attempts/rare-tag", attempts(testEndpoint, fanout.Filter{Tag: "rare"})},
+		{"attempted/rare-tag", attempted(fanout.Filter{Tag: "rare"})},
 		{"attempts/all", attempts(testEndpoint, fanout.Filter{})},
 		{"attempts/failed", attempts(testEndpoint, fanout.Filter{Status: new(fanout.Fail)})},
 		{"attempts/rare-class", attempts(testEndpoint, fanout.Filter{StatusClass: new(400)})},

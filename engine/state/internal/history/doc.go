@@ -9,8 +9,7 @@
 // Numbers are big-endian. The id of an endpoint has 20 bytes; other ids, hashes and lists have 16.
 //
 //	M message                    a message
-//	P days message               its payload, under the days for which it is kept (2 bytes;
-//	                             the top bit is set for a message with Message.Tracked)
+//	P period message             its payload, under the days or hours for which it is kept (2 bytes)
 //	A message endpoint attempt   an attempt, with its response if that is short
 //	R message endpoint attempt   a longer response
 //	W message endpoint delivery  a hold: a pending delivery in Pebble; the value is its due time
@@ -26,13 +25,14 @@
 //
 // # Lists
 //
-// A list is the hash of an application, an endpoint or none, and a channel or none. An item is in
-// the list without a channel, and in one list for each of its channels. The class (1 byte) holds
-// what the status filters select, and the type is 8 bytes of the event type's hash. The keys that
-// differ only in their id form a series.
+// A list is the hash of an application, an endpoint or none, and a channel, a tag or neither. An item
+// is in the list with neither, and in one list for each of its channels and tags. The class (1 byte)
+// holds what the status filters select, and the type is 8 bytes of the event type's hash. The keys
+// that differ only in their id form a series.
 //
 // Every filter selects whole series, so a page reads no item that the filter rejects. It costs its
-// items, plus about two seeks for each selected series in the days that it passes.
+// items, plus about two seeks for each selected series in the days that it passes. Only a filter by
+// both channel and tag intersects two lists, at up to two seeks for each item of the shorter one.
 //
 // An application with many event types would have as many series. So once it has had about 150 in a
 // day, the leader marks its messages as pooled. Their items share the type 0, and are also in a

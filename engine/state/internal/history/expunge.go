@@ -14,22 +14,22 @@ import (
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
-// ExpungePayload erases a message's payload, or returns fanout.ErrNotFound. It sees only committed
-// batches.
-func (w *Writer) ExpungePayload(b *pebble.Batch, a account.ID, message delivery.ID) error {
+// ExpungePayload erases a message's payload, or returns fanout.ErrNotFound. It reports whether that
+// was done before. It sees only committed batches.
+func (w *Writer) ExpungePayload(b *pebble.Batch, a account.ID, message delivery.ID) (again bool, err error) {
 	m, err := NewReader(w.db).Message(a, message)
 	if err != nil {
-		return err
+		return false, err
 	}
-	m.Expunged = true
-	return errors.Join(
+	again, m.Expunged = m.Expunged, true
+	return again, errors.Join(
 		b.Delete(m.appendPayloadKey(nil), nil),
 		b.Set(appendMessageKey(nil, keys.SpaceMessage, a, message), m.append(nil), nil),
 	)
 }
 
-// ExpungeResponse erases an attempt's response, or returns fanout.ErrNotFound. If there was a
-// response body, it returns the delivery that received it. It sees only committed batches.
+// ExpungeResponse erases an attempt's response, or returns fanout.ErrNotFound. If it had a
+// body or headers, it returns the delivery that received it. It sees only committed batches.
 func (w *Writer) ExpungeResponse(b *pebble.Batch, a account.ID, message, attempt delivery.ID) (delivery.ID, error) {
 	at, err := NewReader(w.db).Attempt(a, message, attempt, false)
 	if err != nil {
@@ -44,10 +44,11 @@ func expungeResponse(b *pebble.Batch, key []byte, at *Attempt) (err error) {
 	}
 	erased := Attempt{Attempt: at.Attempt}
 	erased.Response, erased.Expunged = nil, true
+	erased.Record.ResponseHeaders, erased.Record.BodyTruncated = nil, false
 	return errors.Join(err, b.Set(key, erased.append(nil), nil))
 }
 
-// ExpungeResponses erases the response bodies of a message's attempts. It returns the deliveries
+// ExpungeResponses erases the responses of a message's attempts. It returns the deliveries
 // whose rows may have copies of responses. It sees only committed batches.
 func (w *Writer) ExpungeResponses(b *pebble.Batch, a account.ID, message delivery.ID) ([]delivery.ID, error) {
 	return NewReader(w.db).eachResponse(a, message, func(key []byte, at *Attempt) error { return expungeResponse(b, key, at) })
@@ -59,7 +60,7 @@ func (r Reader) Responses(a account.ID, message delivery.ID) (n int, rows []deli
 	return n, rows, err
 }
 
-// eachResponse calls fn with the attempts of a message that have a response body. Those without an
+// eachResponse calls fn with the attempts of a message that have a response. Those without an
 // HTTP status hold an error text instead, which comes from this server.
 func (r Reader) eachResponse(a account.ID, message delivery.ID, fn func(key []byte, at *Attempt) error) (rows []delivery.ID, err error) {
 	err = r.read(a, func(v *view) {
@@ -69,11 +70,12 @@ func (r Reader) eachResponse(a account.ID, message delivery.ID, fn func(key []by
 			if at.HTTPStatus == 0 || at.Expunged {
 				continue
 			}
-			if at.apart || len(at.Response) > 0 {
+			if at.hasResponse() {
 				v.check(key, fn(key, &at))
 			}
 			id := cmp.Or(at.Delivery, message.ForEndpoint(at.Endpoint))
-			if at.Status == fanout.Fail && !slices.Contains(rows, id) { // a row keeps only failures' responses
+			inRow := at.Status == fanout.Fail || len(at.Record.ResponseHeaders) > 0 // it has no body of a success
+			if inRow && !slices.Contains(rows, id) {
 				rows = append(rows, id)
 			}
 		}

@@ -79,14 +79,14 @@ func (f *fixture) newMessage(at time.Time) Message {
 func (f *fixture) newDelivery(m *Message, endpoint fanout.ID) Delivery {
 	return Delivery{
 		Account: m.Account, ID: f.newID(m.ID.Time()), Message: m.ID, App: m.App, Endpoint: endpoint,
-		EventType: m.EventType, Channels: m.Channels, Pooled: m.Pooled,
+		EventType: m.EventType, Channels: m.Channels, Tags: m.Tags, Pooled: m.Pooled,
 	}
 }
 
 func firstAttempt(at time.Time, status int, body []byte) delivery.Attempt {
 	made := delivery.Attempt{
 		Number: 1, Outcome: delivery.OutcomeRejected, HTTPStatus: status, Latency: 3 * time.Millisecond,
-		CreatedAt: at, NextAttemptAt: at.Add(time.Minute), ResponseBody: body, Error: "refused",
+		StartedAt: at, CreatedAt: at, NextAttemptAt: at.Add(time.Minute), ResponseBody: body, Error: "refused",
 	}
 	if status/100 == 2 {
 		made.Outcome = delivery.OutcomeDelivered

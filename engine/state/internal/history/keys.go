@@ -20,7 +20,7 @@ const (
 	accountEnd  = 1 + 8
 	messageEnd  = accountEnd + idBytes
 	endpointEnd = messageEnd + endpointBytes
-	keptDaysEnd = accountEnd + 2
+	keptEnd     = accountEnd + 2
 	dayEnd      = accountEnd + 4
 	listEnd     = dayEnd + len(hash{})
 	seriesEnd   = listEnd + 1 + len(typeHash{})
@@ -29,7 +29,7 @@ const (
 // keyBytes is the length of the keys in each key space.
 var keyBytes = [256]int{
 	keys.SpaceMessage:       messageEnd,
-	keys.SpacePayload:       keptDaysEnd + idBytes,
+	keys.SpacePayload:       keptEnd + idBytes,
 	keys.SpaceAttempt:       endpointEnd + idBytes,
 	keys.SpaceResponse:      endpointEnd + idBytes,
 	keys.SpaceHold:          endpointEnd + idBytes,
@@ -60,6 +60,13 @@ func hashOf(app, endpoint fanout.ID, name string) hash {
 	var buf [128]byte
 	sum := sha256.Sum256(append(append(append(buf[:0], app[:]...), endpoint[:]...), name...))
 	return hash(sum[:])
+}
+
+// tagList returns the list of the items with a tag. It differs from the list of a channel of that name.
+func tagList(app, endpoint fanout.ID, tag string) hash {
+	h := hashOf(app, endpoint, tag)
+	h[len(h)-1] ^= 2
+	return h
 }
 
 // byType returns the list that has the pooled items of h, each under its own event type.

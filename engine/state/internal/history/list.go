@@ -54,7 +54,7 @@ func (r Reader) AttemptsOfEndpoint(q *Query, endpoint fanout.ID) (fanout.Page[At
 // AttemptsOfMessage returns a page of a message's attempts.
 func (r Reader) AttemptsOfMessage(q *Query, m *Message) (page fanout.Page[Attempt], err error) {
 	f := &q.Filter
-	if !selects(f, m.EventType, m.Channels) {
+	if !selects(f, m.EventType, m.Channels, m.Tags) {
 		return fanout.Page[Attempt]{Done: true}, nil
 	}
 	err = r.read(m.Account, func(v *view) {

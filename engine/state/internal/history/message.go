@@ -20,6 +20,7 @@ type Message struct {
 	EventID   string
 	EventType string
 	Channels  []string
+	Tags      []string
 	ExpiresAt int64 // of the payload, Unix milliseconds
 	Raw       bool
 	Sealed    bool // the payload is encrypted under the message's id
@@ -44,7 +45,7 @@ const (
 	messageTracked
 	messagePooled
 	messageHasContentType
-	messageFlagsEnd
+	messageHasTags
 )
 
 func flagIf(set bool, flag byte) byte {
@@ -57,7 +58,7 @@ func flagIf(set bool, flag byte) byte {
 func (m *Message) append(dst []byte) []byte {
 	dst = append(dst, flagIf(m.Raw, messageRaw)|flagIf(m.Sealed, messageSealed)|flagIf(m.Expunged, messageExpunged)|
 		flagIf(m.ReplayFrom != 0, messageHasReplayFrom)|flagIf(m.Tracked, messageTracked)|flagIf(m.Pooled, messagePooled)|
-		flagIf(m.ContentType != "", messageHasContentType))
+		flagIf(m.ContentType != "", messageHasContentType)|flagIf(len(m.Tags) > 0, messageHasTags))
 	dst = append(dst, m.App[:]...)
 	dst = binary.AppendVarint(dst, m.ExpiresAt-m.ID.UnixMilli())
 	if m.ReplayFrom != 0 {
@@ -73,6 +74,9 @@ func (m *Message) append(dst []byte) []byte {
 			dst = append(dst, m.Missed[i][:]...)
 		}
 	}
+	if len(m.Tags) > 0 {
+		dst = wire.AppendStrings(dst, m.Tags)
+	}
 	for _, c := range m.Channels {
 		dst = wire.AppendString(dst, c)
 	}
@@ -83,9 +87,6 @@ func (m *Message) append(dst []byte) []byte {
 func decodeMessage(a account.ID, id delivery.ID, value []byte) (Message, error) {
 	r := wire.NewReader(value)
 	flags := r.Byte()
-	if flags >= messageFlagsEnd {
-		r.Fail()
-	}
 	m := Message{Account: a, ID: id, Pooled: flags&messagePooled != 0}
 	m.Raw, m.Sealed, m.Expunged = flags&messageRaw != 0, flags&messageSealed != 0, flags&messageExpunged != 0
 	copy(m.App[:], r.Fixed(len(m.App)))
@@ -106,22 +107,53 @@ func decodeMessage(a account.ID, id delivery.ID, value []byte) (Message, error) 
 			m.Missed = append(m.Missed, endpoint)
 		}
 	}
+	if flags&messageHasTags != 0 {
+		m.Tags = r.Strings(nil)
+	}
 	for len(r.Rest()) > 0 {
 		m.Channels = append(m.Channels, r.String())
 	}
 	return m, r.Err()
 }
 
-// trackedDays is set in the days of a tracked message's payload, so that retention finds those
-// payloads without reading the others.
-const trackedDays = 1 << 15
+// A period is how long a payload is kept, as its key has it: a number of days, rounded up, and flags.
+type period uint16
+
+const (
+	// trackedPeriod marks the payload of a tracked message, so that retention finds those payloads
+	// without reading the others.
+	trackedPeriod period = 1 << 15
+
+	// hourlyPeriod marks a tracked period that counts hours instead. Release 0.2.0 knows only days.
+	hourlyPeriod period = 1 << 14
+
+	hourMillis = 60 * minuteMillis
+)
+
+func (m *Message) period() period {
+	kept := m.ExpiresAt - m.ID.UnixMilli()
+	days, hours := keys.DayOf(kept+keys.DayMillis-1), (kept+hourMillis-1)/hourMillis
+	switch {
+	case !m.Tracked:
+		return period(min(days, math.MaxUint16))
+	case hours > 0 && hours%24 != 0 && hours < int64(hourlyPeriod):
+		return trackedPeriod | hourlyPeriod | period(hours)
+	}
+	return trackedPeriod | period(min(days, uint32(hourlyPeriod-1)))
+}
+
+// periodOf returns the period in the key of a payload, or in its prefix.
+func periodOf(key []byte) period { return period(binary.BigEndian.Uint16(key[accountEnd:])) }
+
+func (p period) millis() int64 {
+	if flags := trackedPeriod | hourlyPeriod; p&flags == flags {
+		return int64(p&^flags) * hourMillis
+	}
+	return int64(p&^trackedPeriod) * keys.DayMillis
+}
 
 func (m *Message) appendPayloadKey(dst []byte) []byte {
-	days := min(keys.DayOf(m.ExpiresAt-m.ID.UnixMilli()+keys.DayMillis-1), math.MaxUint16)
-	if m.Tracked {
-		days = trackedDays | min(days, trackedDays-1)
-	}
-	dst = binary.BigEndian.AppendUint16(keys.AppendAccount(dst, keys.SpacePayload, m.Account), uint16(days))
+	dst = binary.BigEndian.AppendUint16(keys.AppendAccount(dst, keys.SpacePayload, m.Account), uint16(m.period()))
 	return append(dst, m.ID[:]...)
 }
 
@@ -139,6 +171,7 @@ func (m *Message) View(now time.Time) fanout.Message {
 		EventID:   m.EventID,
 		EventType: m.EventType,
 		Channels:  m.Channels,
+		Tags:      m.Tags,
 		ExpiresAt: time.UnixMilli(m.ExpiresAt).UTC(),
 		Raw:       m.Raw,
 		Expired:   m.payloadGone(now.UnixMilli()),

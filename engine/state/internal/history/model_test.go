@@ -79,6 +79,7 @@ func (m *model) addMessage() {
 	msg.EventType, msg.Raw = pick(m, "a", "a", "b", "c"), pick(m, true, false)
 	msg.Pooled = pick(m, true, false, false)
 	msg.Channels = pick(m, nil, []string{"eu"}, []string{"us", "eu", "us"})
+	msg.Tags = pick(m, nil, []string{"eu"}, []string{"x"}, []string{"x", "eu"})
 	m.must(m.writer.PutMessage(m.batch, &msg.Message, []byte("{}")))
 	for _, endpoint := range modelEndpoints {
 		d := m.newDelivery(&msg.Message, endpoint)
@@ -113,6 +114,7 @@ func (m *model) attempt(p *pair, d *Delivery, number int, mayRetry bool) time.Ti
 	body := pick(m, nil, []byte("short"), bytes.Repeat([]byte("long"), inlineResponseBytes))
 	made := firstAttempt(m.now, pick(m, 0, 200, 204, 302, 404, 500, 503), body)
 	made.Number, made.Manual = number, pick(m, true, false)
+	made.ResponseHeaders = pick(m, nil, []byte("Location: /\n"))
 	want := fanout.Attempt{
 		ID: fanout.AttemptID(d.ID, &made), Message: fanout.IDOf(d.Message), Endpoint: d.Endpoint,
 		URL: testURL, HTTPStatus: made.HTTPStatus, Duration: made.Latency, Manual: made.Manual, Response: body,
@@ -125,6 +127,8 @@ func (m *model) attempt(p *pair, d *Delivery, number int, mayRetry bool) time.Ti
 			want.Next = made.NextAttemptAt
 		}
 	}
+	want.Record = made
+	want.Record.ResponseBody, want.Record.NextAttemptAt = nil, want.Next
 	m.must(m.writer.PutAttempt(m.batch, d, testURL, &made, !want.Next.IsZero()))
 	p.attempts = append(p.attempts, want)
 	slices.SortFunc(p.attempts, func(a, b fanout.Attempt) int { return a.ID.Compare(b.ID) })
@@ -149,7 +153,7 @@ func (p *pair) isListed() bool { return p.pending || len(p.attempts) > 0 }
 func (m *model) inMemory(keep func(*pair) bool) (waiting []Waiting) {
 	for _, p := range m.pairs {
 		if msg := p.message; p.pending && !p.scheduled.Stored && keep(p) {
-			waiting = append(waiting, Waiting{Message: msg.ID, Endpoint: p.scheduled.Endpoint, EventType: msg.EventType, Channels: msg.Channels})
+			waiting = append(waiting, Waiting{Message: msg.ID, Endpoint: p.scheduled.Endpoint, EventType: msg.EventType, Channels: msg.Channels, Tags: msg.Tags})
 		}
 	}
 	return waiting
@@ -209,6 +213,7 @@ func (m *model) someQuery() Query {
 			Before:      pick(m, time.Time{}, time.Time{}, m.someTime()),
 			EventTypes:  pick(m, nil, nil, []string{"a"}, []string{"b", "c", "unused"}),
 			Channel:     pick(m, "", "", "eu", "us"),
+			Tag:         pick(m, "", "", "eu", "x"),
 			Endpoint:    pick(m, fanout.ID{}, pick(m, modelEndpoints...)),
 			Status:      pick(m, nil, new(fanout.Status(m.rand.IntN(4)))),
 			StatusClass: pick(m, nil, nil, new(100*m.rand.IntN(6))),
@@ -221,14 +226,14 @@ func (msg *modelMessage) matches(q *Query) bool {
 	f := &q.Filter
 	return msg.Account == q.Account && msg.App == q.App &&
 		(f.EventTypes == nil || slices.Contains(f.EventTypes, msg.EventType)) &&
-		(f.Channel == "" || slices.Contains(msg.Channels, f.Channel))
+		(f.Channel == "" || slices.Contains(msg.Channels, f.Channel)) && (f.Tag == "" || slices.Contains(msg.Tags, f.Tag))
 }
 
 // addAttempts adds the pair's attempts that pass the filter's statuses.
 func (p *pair) addAttempts(to map[fanout.ID]fanout.Attempt, f *fanout.Filter) {
 	for _, at := range p.attempts {
 		if !f.WithContent {
-			at.Response = nil
+			at.Response, at.Record.ResponseHeaders = nil, nil
 		}
 		if (f.Status == nil || *f.Status == at.Status) && (f.StatusClass == nil || *f.StatusClass/100 == at.HTTPStatus/100) {
 			to[at.ID] = at

@@ -3,7 +3,6 @@ package history
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"slices"
 
 	"github.com/harepost/harepost/engine/account"
@@ -57,10 +56,10 @@ func (r Reader) PlanDrop(a account.ID, c Cutoffs, inMemory []delivery.ID, commit
 	return diskBytes, err
 }
 
-// payloadPrefixes returns a prefix for each number of days for which payloads are kept.
+// payloadPrefixes returns a prefix for each period for which payloads are kept.
 func (v *view) payloadPrefixes() [][]byte {
 	c := v.in(keys.SpacePayload)
-	return slices.Collect(c.groups(c.prefix, keptDaysEnd))
+	return slices.Collect(c.groups(c.prefix, keptEnd))
 }
 
 // valuePrefixes returns the prefixes under which a message's data follows its id.
@@ -219,8 +218,7 @@ func (p *planner) addRowsWithoutEventID(from, to delivery.ID) delivery.ID {
 // planExpired drops the runs of expired payloads between those with pending deliveries.
 func (p *planner) planExpired(payloads [][]byte) {
 	for _, prefix := range payloads {
-		kept := int64(binary.BigEndian.Uint16(prefix[accountEnd:])&^trackedDays) * keys.DayMillis
-		end := firstID(p.cutoffs.Expired - kept)
+		end := firstID(p.cutoffs.Expired - periodOf(prefix).millis())
 		for from := (delivery.ID{}); ; {
 			if from = p.firstFinished([][]byte{prefix}, from, end); from == end {
 				break
@@ -238,7 +236,7 @@ func (p *planner) planExpired(payloads [][]byte) {
 func (p *planner) planArrived(payloads [][]byte) {
 	c, end := p.in(keys.SpacePayload), firstID(p.cutoffs.Arrived)
 	for _, prefix := range payloads {
-		if binary.BigEndian.Uint16(prefix[accountEnd:])&trackedDays == 0 {
+		if periodOf(prefix)&trackedPeriod == 0 {
 			continue
 		}
 		for from := p.before; ; {

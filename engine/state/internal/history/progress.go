@@ -42,7 +42,7 @@ func progressClasses(f *fanout.Filter) func(c byte) bool {
 //
 // Without Delivery.Mirrored, several deliveries share the class, which then only rises.
 func (w *Writer) move(b *pebble.Batch, d *Delivery, was, next class) (err error) {
-	w.setPlaces(d.App, d.Endpoint, d.Channels, d.EventType, d.Pooled)
+	w.setPlaces(d.App, d.Endpoint, d.Channels, d.Tags, d.EventType, d.Pooled)
 	e := entry{keys.SpaceProgressIndex, d.Account, 0, d.Message}
 	if d.Manual || d.Irregular {
 		if was, err = w.findClass(d); err != nil {
@@ -107,6 +107,7 @@ type Waiting struct {
 	Endpoint  fanout.ID
 	EventType string
 	Channels  []string
+	Tags      []string
 	Due       int64 // Unix milliseconds
 }
 
@@ -168,7 +169,7 @@ func (r Reader) MessagesOfEndpoint(q *Query, endpoint fanout.ID) (fanout.Page[Pr
 	byMessage := make(map[delivery.ID][]Waiting)
 	if s.classes(byte(unattempted)) {
 		for i, w := range r.inMemory {
-			if selects(f, w.EventType, w.Channels) && s.contains(w.Message) {
+			if selects(f, w.EventType, w.Channels, w.Tags) && s.contains(w.Message) {
 				s.unindexed, byMessage[w.Message] = append(s.unindexed, w.Message), r.inMemory[i:i+1]
 			}
 		}
@@ -184,10 +185,10 @@ func (r Reader) MessagesOfEndpoint(q *Query, endpoint fanout.ID) (fanout.Page[Pr
 	})
 }
 
-// selects reports whether a message passes the filter's event types and channel.
-func selects(f *fanout.Filter, eventType string, channels []string) bool {
+// selects reports whether a message passes the filter's event types, channel and tag.
+func selects(f *fanout.Filter, eventType string, channels, tags []string) bool {
 	return (len(f.EventTypes) == 0 || slices.Contains(f.EventTypes, eventType)) &&
-		(f.Channel == "" || slices.Contains(channels, f.Channel))
+		(f.Channel == "" || slices.Contains(channels, f.Channel)) && (f.Tag == "" || slices.Contains(tags, f.Tag))
 }
 
 // Destinations returns a page of the endpoints at which a message has a delivery, ordered by id.

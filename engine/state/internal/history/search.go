@@ -15,6 +15,7 @@ type search struct {
 	window
 	space   byte
 	list    hash
+	also    *hash // if not nil, the entries must be in this list too
 	classes func(class byte) bool
 	types   []typeHash // sorted; empty: all
 
@@ -28,7 +29,14 @@ func (q *Query) search(space byte, endpoint fanout.ID, classes func(byte) bool) 
 		types = append(types, hashType(name))
 	}
 	slices.SortFunc(types, compareTypes)
-	return search{q.window(), space, hashOf(q.App, endpoint, q.Filter.Channel), classes, types, nil}
+	s := search{window: q.window(), space: space, list: hashOf(q.App, endpoint, q.Filter.Channel), classes: classes, types: types}
+	if q.Filter.Tag != "" {
+		if q.Filter.Channel != "" {
+			s.also = new(s.list)
+		}
+		s.list = tagList(q.App, endpoint, q.Filter.Tag)
+	}
+	return s
 }
 
 func compareTypes(a, b typeHash) int { return bytes.Compare(a[:], b[:]) }
@@ -60,6 +68,37 @@ func (s *search) seriesOf(c *cursor, list []byte, yield func([]byte) bool) bool 
 		}
 	}
 	return true
+}
+
+// entries yields the selected keys of a series, in the direction of s.
+func (s *search) entries(c *cursor, series []byte) iter.Seq[[]byte] {
+	if s.also == nil {
+		return c.scan(withID(series, s.lower), withID(series, s.upper), s.ascending)
+	}
+	list := *s.also
+	if hash(series[dayEnd:]) != s.list {
+		list = list.byType()
+	}
+	return c.intersect(series, slices.Concat(series[:dayEnd], list[:], series[listEnd:]), s.window)
+}
+
+// intersect yields a key for each id in w that follows both prefixes. It seeks in turn under each
+// prefix, to the id that it has found under the other.
+func (c *cursor) intersect(a, b []byte, w window) iter.Seq[[]byte] {
+	move := c.last
+	if w.ascending {
+		move = c.first
+	}
+	return func(yield func([]byte) bool) {
+		for candidate := endOfTime; !w.empty() && move(withID(a, w.lower), withID(a, w.upper)); a, b = b, a {
+			if id := lastID(c.key()); id != candidate {
+				candidate = id
+				w.reach(id)
+			} else if w.pass(id); !yield(c.key()) {
+				return
+			}
+		}
+	}
 }
 
 // A hit is an item that a search has found.
@@ -115,7 +154,7 @@ func (v *view) firstHits(s *search, limit int) []hit {
 	c, best := v.in(s.space), ranking{limit: limit, ascending: s.ascending}
 	for day := range c.days(dayOf(s.lower), dayOf(s.upper), s.ascending) {
 		for prefix := range s.series(c, day) {
-			for key := range c.scan(withID(prefix, s.lower), withID(prefix, s.upper), s.ascending) {
+			for key := range s.entries(c, prefix) {
 				h := hit{id: lastID(key)}
 				if s.space == keys.SpaceAttemptIndex {
 					h.message = c.idValue()

@@ -76,7 +76,7 @@ func (sel *Selector) rule() (search, func(*view, hit) (delivery.ID, bool)) {
 			return h.id, ok && m.ReplayFrom <= sel.Now.UnixMilli() && sel.Receiver.Subscribes(m.EventType, m.Channels)
 		}
 	}
-	q.Filter = fanout.Filter{EventTypes: sel.EventTypes, Channel: sel.Channel, Status: sel.Status}
+	q.Filter = fanout.Filter{EventTypes: sel.EventTypes, Channel: sel.Channel, Tag: sel.Tag, Status: sel.Status}
 	hasClass := attemptClasses(&fanout.Filter{StatusClass: sel.StatusClass})
 	return q.search(keys.SpaceProgressIndex, sel.Endpoint, progressClasses(&q.Filter)), func(v *view, h hit) (delivery.ID, bool) {
 		c, prefix := v.in(keys.SpaceAttempt), endpointPrefix(keys.SpaceAttempt, v.account, h.id, sel.Endpoint)

@@ -35,10 +35,11 @@ func (m *model) checkSelection() {
 	}
 	if sel.Kind == fanout.Attempted {
 		sel.EventTypes, sel.Channel = pick(m, nil, []string{"a", "c"}), pick(m, "", "us")
+		sel.Tag = pick(m, "", "x")
 		sel.StatusClass, sel.Status = pick(m, nil, nil, new(0), new(200), new(500)), pick(m, nil, nil, new(fanout.Status(m.rand.IntN(4))))
 	}
 	inPeriod := func(t time.Time) bool { return !t.Before(sel.Since) && !t.After(sel.Until) }
-	q := Query{Account: sel.Account, App: sel.App, Filter: fanout.Filter{EventTypes: sel.EventTypes, Channel: sel.Channel}}
+	q := Query{Account: sel.Account, App: sel.App, Filter: fanout.Filter{EventTypes: sel.EventTypes, Channel: sel.Channel, Tag: sel.Tag}}
 	selected, inMemory := map[fanout.ID]delivery.ID{}, map[delivery.ID]bool{} // the first by position
 	for _, msg := range m.messages {
 		p, position := msg.pairs[n], fanout.IDOf(msg.ID)

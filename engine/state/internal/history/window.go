@@ -82,3 +82,12 @@ func (w *window) pass(id delivery.ID) {
 		w.upper = id
 	}
 }
+
+// reach shrinks the window so that id is read first.
+func (w *window) reach(id delivery.ID) {
+	if w.ascending {
+		w.lower = id
+	} else {
+		w.upper = nextID(id)
+	}
+}

@@ -19,6 +19,7 @@ type Delivery struct {
 	App, Endpoint fanout.ID
 	EventType     string
 	Channels      []string
+	Tags          []string
 	Pooled        bool // as its message
 	Manual        bool // a resend of release 0.2.0, which cancels the scheduled delivery
 	Sealed        bool // response bodies are encrypted under ID
@@ -43,7 +44,7 @@ type Writer struct {
 
 	progress map[destination]class // changes of the current batch
 
-	places     []place // of the current item; the first is in the list without a channel
+	places     []place // of the current item; the first is in the list without a channel or tag
 	key, value []byte  // scratch buffers
 }
 
@@ -78,7 +79,7 @@ func (w *Writer) PutMessage(b *pebble.Batch, m *Message, payload []byte) error {
 			return err
 		}
 	}
-	w.setPlaces(m.App, fanout.ID{}, m.Channels, m.EventType, m.Pooled)
+	w.setPlaces(m.App, fanout.ID{}, m.Channels, m.Tags, m.EventType, m.Pooled)
 	return w.index(b, &entry{keys.SpaceMessageIndex, m.Account, 0, m.ID}, nil)
 }
 
@@ -93,12 +94,13 @@ func (w *Writer) PutAttempt(b *pebble.Batch, d *Delivery, url string, made *deli
 	case retrying:
 		next, at.Next = sending, made.NextAttemptAt
 	}
+	at.Record.NextAttemptAt = at.Next
 	id, _ := fanout.AttemptID(d.ID, made).Short()
 	if err := w.putValues(b, d, id, &at); err != nil {
 		return err
 	}
 
-	w.setPlaces(d.App, d.Endpoint, d.Channels, d.EventType, d.Pooled)
+	w.setPlaces(d.App, d.Endpoint, d.Channels, d.Tags, d.EventType, d.Pooled)
 	if err := w.index(b, &entry{keys.SpaceAttemptIndex, d.Account, at.class(), id}, d.Message[:]); err != nil {
 		return err
 	}
@@ -138,14 +140,20 @@ func (w *Writer) PutUnlisted(b *pebble.Batch, d *Delivery, url string, made *del
 
 func newAttempt(d *Delivery, url string, made *delivery.Attempt) (at Attempt) {
 	at.URL, at.HTTPStatus, at.Duration, at.Manual = url, made.HTTPStatus, made.Latency, d.Manual || made.Manual
-	at.Resent = made.Timing.Resent && d.Mirrored // release 0.2.0 refuses the flag
 	if made.Outcome != delivery.OutcomeDelivered {
 		at.Status = fanout.Fail
 	}
-	if made.HTTPStatus == 0 {
+	if d.Mirrored && made.Number != 0 { // release 0.2.0 cannot read a record
+		at.Record = *made
+		at.Record.URL, at.Record.ResponseBody = "", nil
+		at.Record.BodyTruncated, at.Record.HistoryTruncated = made.HistoryTruncated, false
+	}
+	if made.HTTPStatus != 0 {
+		if at.Response = made.ResponseBody; at.hasResponse() {
+			at.Delivery, at.Sealed = d.ID, d.Sealed
+		}
+	} else if !at.hasRecord() {
 		at.Response = []byte(made.Error)
-	} else if len(made.ResponseBody) > 0 {
-		at.Response, at.Delivery, at.Sealed = made.ResponseBody, d.ID, d.Sealed
 	}
 	at.apart = len(at.Response) > inlineResponseBytes
 	return at
@@ -211,11 +219,14 @@ func (w *Writer) End(b *pebble.Batch, d *Delivery) (err error) {
 	return nil
 }
 
-func (w *Writer) setPlaces(app, endpoint fanout.ID, channels []string, eventType string, pooled bool) {
+func (w *Writer) setPlaces(app, endpoint fanout.ID, channels, tags []string, eventType string, pooled bool) {
 	t := hashType(eventType)
 	w.places = appendPlaces(w.places[:0], hashOf(app, endpoint, ""), t, pooled)
 	for _, c := range channels {
 		w.places = appendPlaces(w.places, hashOf(app, endpoint, c), t, pooled)
+	}
+	for _, tag := range tags {
+		w.places = appendPlaces(w.places, tagList(app, endpoint, tag), t, pooled)
 	}
 }
 

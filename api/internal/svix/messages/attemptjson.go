@@ -1,0 +1,118 @@
+package messages
+
+import (
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/api/internal/attemptview"
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/engine/fanout"
+)
+
+type attemptJSON struct {
+	ID        string    `json:"id"`
+	MessageID string    `json:"msgId"`
+	Endpoint  string    `json:"endpointId"`
+	Timestamp rest.Time `json:"timestamp"`
+	URL       string    `json:"url"`
+	statusJSON
+	Trigger    int          `json:"triggerType"` // 1: manual
+	HTTPStatus int          `json:"responseStatusCode"`
+	Duration   int64        `json:"responseDurationMs"`
+	Response   string       `json:"response"`
+	Message    *messageJSON `json:"msg,omitzero"`
+
+	// Svix lacks the rest.
+	Resent       bool   `json:"requestResent,omitzero"`
+	Cause        string `json:"cause,omitzero"`
+	*detailsJSON        // nil if the attempt has no record
+}
+
+// detailsJSON has the times of a record in milliseconds, like all times of this API.
+type detailsJSON struct {
+	recordJSON
+	Started rest.Time `json:"startedAt"`
+	Next    rest.Time `json:"nextAttempt"`
+}
+
+// recordJSON is attemptview.Attempt with the names of this API. It skips what the types above have.
+type recordJSON struct {
+	Number        int        `json:"attempt"`
+	Outcome       string     `json:"outcome"`
+	HTTPStatus    *int       `json:"-"`
+	Latency       int64      `json:"-"`
+	Error         *string    `json:"error"`
+	CreatedAt     time.Time  `json:"-"`
+	StartedAt     *time.Time `json:"-"`
+	NextAttemptAt *time.Time `json:"-"`
+	Timing        struct {
+		DNS       float64 `json:"dnsMs"`
+		Connect   float64 `json:"connectMs"`
+		TLS       float64 `json:"tlsMs"`
+		FirstByte float64 `json:"firstByteMs"`
+		Reused    bool    `json:"reused"`
+		Resumed   bool    `json:"resumed"`
+		Resent    bool    `json:"-"`
+	} `json:"timing"`
+	RemoteIP *string `json:"remoteIp"`
+
+	Target    string        `json:"-"`
+	Manual    bool          `json:"-"`
+	Body      *string       `json:"-"`
+	Encoding  string        `json:"responseEncoding,omitzero"`
+	Truncated *bool         `json:"responseTruncated,omitzero"`
+	Headers   jsonenc.Pairs `json:"responseHeaders,omitzero"`
+	Location  string        `json:"location,omitzero"`
+}
+
+func showAttempt(c *rest.Call, a *fanout.Attempt, shown content) attemptJSON {
+	made := a.Record
+	if a.HTTPStatus != 0 {
+		made.ResponseBody = a.Response
+	} else if made.Error == "" { // without a record, the response is the error
+		made.Error = string(a.Response)
+	}
+	record := recordJSON(attemptview.Show(&c.Caller, &made, a.URL))
+	if c.ByCustomer() && isInternal(made.RemoteIP) {
+		record.RemoteIP = nil
+	}
+	if !made.BodyTruncated {
+		record.Truncated = nil // so that expunging a short body changes only the response
+	}
+	v := attemptJSON{
+		ID: fanout.AttemptPrefix.Format(a.ID), MessageID: fanout.MessagePrefix.Format(a.Message),
+		Endpoint: fanout.EndpointPrefix.Format(a.Endpoint), Timestamp: rest.Time(a.ID.Time()), URL: a.URL,
+		statusJSON: statusJSON{a.Status, statusTexts[a.Status]}, HTTPStatus: a.HTTPStatus, Duration: a.Duration.Milliseconds(),
+		Resent:      record.Timing.Resent,
+		detailsJSON: jsonenc.If(made.Number != 0, detailsJSON{record, rest.Time(made.StartedAt), rest.Time(made.NextAttemptAt)}),
+	}
+	v.Cause, _, _ = strings.Cut(made.Error, ":")
+	if a.Manual {
+		v.Trigger = 1
+	}
+	switch {
+	case shown == withoutContent:
+		v.Response = "{}"
+	case shown == hiddenContent && a.HTTPStatus != 0:
+		v.Response = "HIDDEN"
+	case a.Expunged:
+		v.Response = "EXPUNGED"
+	case record.Body != nil:
+		v.Response = *record.Body
+	default: // empty, or the server's own error
+		text, _ := jsonenc.Bytes(a.Response)
+		v.Response = *text
+	}
+	return v
+}
+
+// sharedAddresses is the range of RFC 6598, which clusters and VPNs use like a private one.
+var sharedAddresses = netip.MustParsePrefix("100.64.0.0/10")
+
+// isInternal reports whether an address would show a customer the company's own network.
+func isInternal(address string) bool {
+	a, _ := netip.ParseAddr(address)
+	return !a.IsGlobalUnicast() || a.IsPrivate() || sharedAddresses.Contains(a)
+}
