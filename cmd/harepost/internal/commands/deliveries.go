@@ -173,31 +173,15 @@ func printDelivery(sh *terminal.Shell, api *remote.Session, d client.Delivery) e
 
 // printLastResponse prints the retained headers and body of the last attempt's response.
 func printLastResponse(w io.Writer, p terminal.Painter, a client.Attempt) {
-	body, err := a.Response()
-	if err != nil {
-		body = nil // --json has the bytes
-	}
-	if len(body) == 0 && a.ResponseHeaders == nil {
-		return
-	}
-	fmt.Fprintf(w, "\n%s\n", p.Dim(fmt.Sprintf("response to attempt %d", a.Attempt)))
+	r := terminal.Response{Attempt: a.Attempt, Location: a.Location, Truncated: a.ResponseBodyTruncated}
+	r.Body, _ = a.Response() // --json has a body that cannot be decoded
 	if a.ResponseHeaders != nil {
-		for _, name := range slices.Sorted(maps.Keys(*a.ResponseHeaders)) {
-			fmt.Fprintf(w, "  %s %s\n", p.Dim(terminal.Printable(name)+":"), terminal.Printable((*a.ResponseHeaders)[name]))
-		}
-		if a.Location != "" {
-			fmt.Fprintf(w, "  %s %s\n", p.Dim("redirects are not followed: if this URL is the right one, send to"), terminal.Printable(a.Location))
-		}
-		if status := a.HTTPStatus; status != nil && a.Outcome == engine.OutcomeRejected.String() && a.ResponseHeader("Retry-After") != "" {
-			fmt.Fprintf(w, "  %s\n", p.Dim(fmt.Sprintf("a %d is final, whatever Retry-After says: send with --retry-on %d to have it retried", *status, *status)))
-		}
-		if len(body) > 0 {
-			fmt.Fprintln(w)
-		}
+		r.Headers = *a.ResponseHeaders
 	}
-	if len(body) > 0 {
-		fmt.Fprintln(w, terminal.BodyText(p, "  ", body, 1024))
+	if status := a.HTTPStatus; status != nil && a.Outcome == engine.OutcomeRejected.String() && a.ResponseHeader("Retry-After") != "" {
+		r.Advice = fmt.Sprintf("a %d is final, whatever Retry-After says: send with --retry-on %d to have it retried", *status, *status)
 	}
+	r.Print(w, p, terminal.ShortBodyBytes)
 }
 
 // printAttempts shows the attempts as a table.

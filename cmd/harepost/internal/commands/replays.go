@@ -12,9 +12,10 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
-// ReplaysCmd manages bulk operations: replays, cancellations, purges and resends of messages.
+// ReplaysCmd manages bulk operations: replays, cancellations, purges, and resends and expunges
+// of messages.
 type ReplaysCmd struct {
-	List   replaysListCmd   `cmd:"" help:"List bulk replays, cancellations, purges and resends, newest first."`
+	List   replaysListCmd   `cmd:"" help:"List bulk replays, cancellations, purges, resends and expunges, newest first."`
 	Get    replaysGetCmd    `cmd:"" help:"Show an operation's progress."`
 	Watch  replaysWatchCmd  `cmd:"" help:"Follow an operation until it finishes. Exits with status 1 if it is canceled."`
 	Cancel replaysCancelCmd `cmd:"" help:"Stop an operation. Completed changes are not undone."`
@@ -112,6 +113,9 @@ func printJob(sh *terminal.Shell, api *remote.Session, j client.Job) error {
 	p := terminal.PainterFor(sh.Out)
 	now := time.Now()
 	fmt.Fprintf(sh.Out, "%s  %s  %s\n", p.Bold(j.JobID), j.Kind, p.Status(statusText(j)))
+	if j.AppID != "" {
+		fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("application"), terminal.Printable(j.AppID))
+	}
 	if r := j.Resend; r != nil {
 		fmt.Fprintf(sh.Out, "%s %s, %s %s, %s %s\n", p.Dim("task"), terminal.Printable(r.Task),
 			p.Dim("application"), terminal.Printable(r.AppID), p.Dim("endpoint"), terminal.Printable(r.EndpointID))

@@ -76,6 +76,7 @@ type Message struct {
 	EventID     string          `json:"eventId"`
 	EventType   string          `json:"eventType"`
 	Channels    []string        `json:"channels"`
+	Tags        []string        `json:"tags"`
 	Payload     json.RawMessage `json:"payload"`
 	ContentType string          `json:"contentType"` // only in Harepost
 	Timestamp   time.Time       `json:"timestamp"`
@@ -91,4 +92,22 @@ type Attempt struct {
 	Response   string    `json:"response"` // the body, or the error
 	Resent     bool      `json:"requestResent"`
 	Timestamp  time.Time `json:"timestamp"`
+	ID         string    `json:"id"`
+	URL        string    `json:"url"`
+	Trigger    int       `json:"triggerType"` // 1: manual
+
+	// An attempt that release 0.2.0 has stored lacks the rest.
+	Number      int       `json:"attempt"`
+	Error       string    `json:"error"`
+	StartedAt   time.Time `json:"startedAt"`
+	NextAttempt time.Time `json:"nextAttempt"`
+	RemoteIP    string    `json:"remoteIp"`
+	Timing      struct {
+		DNSMS, ConnectMS, TLSMS, FirstByteMS float64
+		Reused, Resumed                      bool
+	} `json:"timing"`
+	Encoding  string            `json:"responseEncoding"` // base64, or empty
+	Truncated bool              `json:"responseTruncated"`
+	Headers   map[string]string `json:"responseHeaders"`
+	Location  string            `json:"location"`
 }

@@ -1,6 +1,8 @@
 package svixcmd
 
 import (
+	"cmp"
+	"encoding/base64"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -12,6 +14,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // maxResponseChars is how much of a response a table shows. --json has all of it.
@@ -20,6 +23,7 @@ const maxResponseChars = 200
 // attemptFlags holds the flags of commands that list attempts.
 type attemptFlags struct {
 	Status    string `name:"status" enum:",success,fail" default:"" placeholder:"STATUS" help:"Only this status: success or fail."`
+	Details   bool   `name:"details" help:"Show each attempt in full: error, timings, connection, and the response's headers and body."`
 	listFlags `embed:""`
 }
 
@@ -29,23 +33,109 @@ func (f attemptFlags) listing(path string, filter url.Values, column string, val
 		filter.Set("status", strconv.Itoa(int(status)))
 	}
 	filter.Set("with_content", "true")
-	return listing[svixapi.Attempt]{
+	l := listing[svixapi.Attempt]{
 		path:     path,
 		filter:   filter,
-		columns:  []string{column, "STATUS", "HTTP", "LATENCY", "TIME", "RESPONSE"},
-		optional: []string{"LATENCY", "TIME"},
+		columns:  []string{column, "STATUS", "HTTP", "LATENCY", "TIME", "URL", "RESPONSE"},
+		optional: []string{"LATENCY", "TIME", "URL"},
 		cells: func(p terminal.Painter, a svixapi.Attempt) []terminal.Cell {
 			response := responseText(a.Response)
+			if a.Location != "" {
+				response = strings.TrimSpace("(redirect to " + a.Location + ") " + response)
+			}
 			if a.Resent {
 				response = strings.TrimSpace("(sent twice) " + response)
 			}
 			return []terminal.Cell{
 				cell(value(a)), terminal.Painted(a.Status, p.Status), cell(terminal.StatusText(&a.HTTPStatus)),
 				cell(terminal.ShortDuration(time.Duration(a.DurationMS) * time.Millisecond)),
-				timeCell(a.Timestamp), terminal.Painted(response, p.Dim),
+				timeCell(a.Timestamp), cell(weburl.Mask(a.URL)), terminal.Painted(response, p.Dim),
 			}
 		},
 	}
+	if f.Details {
+		l.each = printAttempt
+	} else {
+		l.first = printFailure
+	}
+	return l
+}
+
+// printFailure prints the response of a failed attempt, as "deliveries get" does for a send.
+func printFailure(sh *terminal.Shell, a svixapi.Attempt) {
+	if len(a.Headers) > 0 || a.Truncated && a.Status == "fail" {
+		responseOf(&a).Print(sh.Out, terminal.PainterFor(sh.Out), terminal.ShortBodyBytes)
+	}
+}
+
+func responseOf(a *svixapi.Attempt) *terminal.Response {
+	r := &terminal.Response{Attempt: a.Number, Headers: a.Headers, Location: a.Location, Truncated: a.Truncated}
+	if a.Encoding == "base64" {
+		r.Body, _ = base64.StdEncoding.DecodeString(a.Response) // --json has a body that cannot be decoded
+	} else if a.HTTPStatus != 0 {
+		r.Body = []byte(a.Response)
+	}
+	return r
+}
+
+// printAttempt prints all that is known of an attempt.
+func printAttempt(sh *terminal.Shell, a svixapi.Attempt) {
+	now, started := time.Now(), cmp.Or(a.StartedAt, a.Timestamp)
+	printTitle(sh, a.ID, a.Status)
+	printField(sh, "message", a.MessageID)
+	printField(sh, "endpoint", a.EndpointID)
+	printField(sh, "url", weburl.Mask(a.URL))
+	printField(sh, "started", terminal.MomentText(&started, now))
+	if a.Trigger == 1 {
+		printField(sh, "trigger", "manual")
+	}
+	if a.HTTPStatus != 0 {
+		printField(sh, "http status", strconv.Itoa(a.HTTPStatus))
+		printField(sh, "error", a.Error)
+	} else {
+		printField(sh, "error", cmp.Or(a.Error, a.Response))
+	}
+	printField(sh, "latency", latencyText(&a))
+	printField(sh, "connection", connectionText(&a))
+	if !a.NextAttempt.IsZero() {
+		printField(sh, "next attempt", terminal.MomentText(&a.NextAttempt, now))
+	}
+	if a.Number != 0 {
+		responseOf(&a).Print(sh.Out, terminal.PainterFor(sh.Out), len(a.Response))
+	} else if a.HTTPStatus != 0 {
+		printField(sh, "response", responseText(a.Response))
+	}
+	fmt.Fprintln(sh.Out)
+}
+
+// latencyText returns the duration of an attempt, and of the phases that it had.
+func latencyText(a *svixapi.Attempt) string {
+	text := terminal.ShortDuration(time.Duration(a.DurationMS) * time.Millisecond)
+	t := &a.Timing
+	for i, ms := range [...]float64{t.DNSMS, t.ConnectMS, t.TLSMS, t.FirstByteMS} {
+		if ms > 0 {
+			text += fmt.Sprintf(", %s %g ms", [...]string{"DNS", "connect", "TLS", "first byte"}[i], ms)
+		}
+	}
+	return text
+}
+
+func connectionText(a *svixapi.Attempt) string {
+	var parts []string
+	for _, fact := range [...]struct {
+		holds bool
+		text  string
+	}{
+		{a.RemoteIP != "", "to " + a.RemoteIP},
+		{a.Timing.Reused, "reused"},
+		{a.Timing.Resumed, "TLS session resumed"},
+		{a.Resent, "sent twice: the first connection failed before any response"},
+	} {
+		if fact.holds {
+			parts = append(parts, fact.text)
+		}
+	}
+	return strings.Join(parts, ", ")
 }
 
 // responseText returns the start of a response in one line.

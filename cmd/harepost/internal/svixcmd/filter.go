@@ -17,6 +17,7 @@ type periodFlags struct {
 type filterFlags struct {
 	EventTypes  names              `name:"event-type" placeholder:"NAME" help:"Only these event types; may be repeated."`
 	Channel     flagvalue.Selector `name:"channel" placeholder:"NAME" help:"Only messages with this channel."`
+	Tag         flagvalue.Selector `name:"tag" placeholder:"TAG" help:"Only messages with this tag."`
 	periodFlags `embed:""`
 }
 
@@ -27,6 +28,9 @@ func (f filterFlags) filter(now time.Time) url.Values {
 	query := url.Values{"event_types": f.EventTypes}
 	if f.Channel != "" {
 		query.Set("channel", string(f.Channel))
+	}
+	if f.Tag != "" {
+		query.Set("tag", string(f.Tag))
 	}
 	since, until := f.Since.Ago(now), f.Until.Ago(now)
 	if !since.IsZero() && until.IsZero() { // with "after" alone, the API returns the oldest page

@@ -34,6 +34,9 @@ type listing[T any] struct {
 	columns  []string
 	optional []string // see terminal.Table
 	cells    func(terminal.Painter, T) []terminal.Cell
+
+	each  func(*terminal.Shell, T) // if not nil, prints an item in place of its row
+	first func(*terminal.Shell, T) // if not nil, prints more of the first item below a single page
 }
 
 type rawPage = svixapi.Page[json.RawMessage]
@@ -64,6 +67,11 @@ func (l listing[T]) print(sh *terminal.Shell, f apiFlags, flags listFlags) error
 	}
 	if err := l.printTable(sh, table, merged.Data); err != nil {
 		return err
+	}
+	if l.first != nil && len(merged.Data) > 0 {
+		var item T
+		_ = json.Unmarshal(merged.Data[0], &item) // the table has checked it
+		l.first(sh, item)
 	}
 	if !merged.Done {
 		fmt.Fprintf(sh.Err, "More results: repeat the command with --all or --cursor %s\n", terminal.Printable(*merged.Iterator))
@@ -114,8 +122,14 @@ func (l listing[T]) printTable(sh *terminal.Shell, table *terminal.Table, rows [
 		if err := json.Unmarshal(row, &item); err != nil {
 			return fmt.Errorf("decode an item of %s: %w", l.path, err)
 		}
-		table.Add(l.cells(p, item)...)
+		if l.each != nil {
+			l.each(sh, item)
+		} else {
+			table.Add(l.cells(p, item)...)
+		}
 	}
-	table.Write(sh.Out, p, "")
+	if l.each == nil {
+		table.Write(sh.Out, p, "")
+	}
 	return nil
 }

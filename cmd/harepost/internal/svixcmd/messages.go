@@ -19,13 +19,14 @@ import (
 
 // MessagesCmd implements "harepost messages".
 type MessagesCmd struct {
-	Send      messagesSendCmd      `cmd:"" aliases:"create" help:"Send a message to the subscribed endpoints of an application."`
-	List      messagesListCmd      `cmd:"" help:"List an application's messages, newest first, within 90 days."`
-	Get       messagesGetCmd       `cmd:"" help:"Show a message with its payload."`
-	Endpoints messagesEndpointsCmd `cmd:"" help:"Show a message's last result and next attempt at each endpoint."`
-	Attempts  messagesAttemptsCmd  `cmd:"" help:"List a message's attempts, newest first."`
-	Resend    messagesResendCmd    `cmd:"" help:"Make one more attempt at an endpoint. If it fails, the planned retries stay."`
-	Expunge   messagesExpungeCmd   `cmd:"" help:"Delete a message's payload and responses permanently, and drop its retries."`
+	Send       messagesSendCmd       `cmd:"" aliases:"create" help:"Send a message to the subscribed endpoints of an application."`
+	List       messagesListCmd       `cmd:"" help:"List an application's messages, newest first, within 90 days."`
+	Get        messagesGetCmd        `cmd:"" help:"Show a message with its payload."`
+	Endpoints  messagesEndpointsCmd  `cmd:"" help:"Show a message's last result and next attempt at each endpoint."`
+	Attempts   messagesAttemptsCmd   `cmd:"" help:"List a message's attempts, newest first."`
+	Resend     messagesResendCmd     `cmd:"" help:"Make one more attempt at an endpoint. If it fails, the planned retries stay."`
+	Expunge    messagesExpungeCmd    `cmd:"" help:"Delete a message's payload and responses permanently, and drop its retries."`
+	ExpungeAll messagesExpungeAllCmd `cmd:"" help:"Expunge all messages that an application has so far."`
 }
 
 // messageArgs holds the connection flags and the arguments that name a message.
@@ -57,7 +58,9 @@ type messagesSendCmd struct {
 	ContentType string  `name:"content-type" placeholder:"TYPE" help:"Content-Type of the requests, such as text/xml with --raw. Default: application/json."`
 	EventID     *string `name:"event-id" placeholder:"ID" help:"Your own unique id for the message. A second message with it is refused with status 9."`
 	Channels    names   `name:"channel" placeholder:"NAME" help:"A channel of the message; may be repeated."`
-	RetainDays  *int    `name:"retain-days" placeholder:"N" help:"Days to keep the payload, 5 to 90. Default: 90."`
+	Tags        names   `name:"tag" placeholder:"TAG" help:"A tag by which lists can find the message; may be repeated."`
+	RetainDays  *int    `name:"retain-days" placeholder:"N" help:"Days to keep the payload, 1 to 90. Default: 90."`
+	RetainHours *int    `name:"retain-hours" placeholder:"N" help:"Hours to keep the payload, 1 to 2160. With --retain-days, the shorter counts."`
 }
 
 // Run creates the message.
@@ -73,7 +76,9 @@ func (c *messagesSendCmd) body(sh *terminal.Shell) (json.RawMessage, error) {
 	f := fields{"eventType": c.EventType}
 	setField(f, "eventId", c.EventID)
 	setField(f, "payloadRetentionPeriod", c.RetainDays)
+	setField(f, "payloadRetentionHours", c.RetainHours)
 	f.setNames("channels", c.Channels)
+	f.setNames("tags", c.Tags)
 	params := fields{}
 	if c.Raw || c.ContentType != "" {
 		f["transformationsParams"] = params
@@ -118,10 +123,13 @@ func (c *messagesListCmd) Run(sh *terminal.Shell) error {
 	return listing[svixapi.Message]{
 		path:     c.appPath() + "/msg",
 		filter:   filter,
-		columns:  []string{"ID", "EVENT ID", "CHANNELS", "ACCEPTED", "EVENT TYPE"},
-		optional: []string{"CHANNELS", "EVENT ID"},
+		columns:  []string{"ID", "EVENT ID", "CHANNELS", "TAGS", "ACCEPTED", "EVENT TYPE"},
+		optional: []string{"TAGS", "CHANNELS", "EVENT ID"},
 		cells: func(_ terminal.Painter, m svixapi.Message) []terminal.Cell {
-			return []terminal.Cell{cell(m.ID), cell(m.EventID), cell(strings.Join(m.Channels, ",")), timeCell(m.Timestamp), cell(m.EventType)}
+			return []terminal.Cell{
+				cell(m.ID), cell(m.EventID), cell(strings.Join(m.Channels, ",")), cell(strings.Join(m.Tags, ",")),
+				timeCell(m.Timestamp), cell(m.EventType),
+			}
 		},
 	}.print(sh, c.apiFlags, c.listFlags)
 }
@@ -136,6 +144,7 @@ func (c *messagesGetCmd) Run(sh *terminal.Shell) error {
 		printTitle(sh, m.ID, m.EventType)
 		printField(sh, "event id", m.EventID)
 		printField(sh, "channels", strings.Join(m.Channels, ","))
+		printField(sh, "tags", strings.Join(m.Tags, ","))
 		printField(sh, "content type", m.ContentType)
 		printField(sh, "accepted", terminal.MomentText(&m.Timestamp, time.Now()))
 		fmt.Fprintf(sh.Out, "\n%s\n", terminal.BodyText(terminal.PainterFor(sh.Out), "", m.Payload, len(m.Payload)))
@@ -190,4 +199,25 @@ func (c *messagesExpungeCmd) Run(sh *terminal.Shell) error {
 		return err
 	}
 	return show(sh, c.apiFlags, http.MethodDelete, c.messagePath()+"/content", nil, say("the payload of %s is expunged", c.Message))
+}
+
+type messagesExpungeAllCmd struct {
+	appArgs      `embed:""`
+	confirmFlags `embed:""`
+}
+
+// Help returns the text that kong shows below the usage line.
+func (c *messagesExpungeAllCmd) Help() string {
+	return `Their payloads and responses are deleted permanently, and their pending deliveries are canceled.` + taskHelp
+}
+
+// Run starts the task after the user has confirmed it.
+func (c *messagesExpungeAllCmd) Run(sh *terminal.Shell) error {
+	if err := c.confirm(sh, "This would delete the payloads of all messages of %s, so that none can be retried or resent.", c.App); err != nil {
+		return err
+	}
+	return show(sh, c.apiFlags, http.MethodPost, c.appPath()+"/msg/expunge-all-contents", nil, func(sh *terminal.Shell, t task) {
+		say("the task %s expunges the messages of %s", t.ID, c.App)(sh, struct{}{})
+		c.printJobHint(sh, t)
+	})
 }

@@ -14,6 +14,22 @@ import (
 // taskHelp ends the help of the commands that start a task.
 const taskHelp = ` It runs as a job on the server: follow or cancel it with "harepost replays".`
 
+// A task is the response of a request that starts one.
+type task struct {
+	ID   string `json:"id"`
+	Data struct {
+		JobID string `json:"jobId"` // empty while a node runs release 0.2.0
+	} `json:"data"`
+}
+
+// printJobHint prints how to follow a task, if the command line can.
+func (a appArgs) printJobHint(sh *terminal.Shell, t task) {
+	isJWT := strings.HasPrefix(a.APIKey, "eyJ") // "replays" calls /v1, which takes no JWT
+	if t.Data.JobID != "" && !isJWT {
+		fmt.Fprintln(sh.Out, "The job has started. To follow it: harepost replays watch", terminal.Printable(t.Data.JobID))
+	}
+}
+
 // startTask starts a task for a period. body has the request's other fields.
 func (e endpointArgs) startTask(sh *terminal.Shell, route string, period periodFlags, body fields) error {
 	now := time.Now()
@@ -27,17 +43,8 @@ func (e endpointArgs) startTask(sh *terminal.Shell, route string, period periodF
 	if body["since"] = since.UTC(); !until.IsZero() {
 		body["until"] = until.UTC()
 	}
-	type task struct {
-		ID   string `json:"id"`
-		Data struct {
-			JobID string `json:"jobId"` // empty while a node runs release 0.2.0
-		} `json:"data"`
-	}
 	return show(sh, e.apiFlags, http.MethodPost, e.endpointPath()+route, body, func(sh *terminal.Shell, t task) {
-		isJWT := strings.HasPrefix(e.APIKey, "eyJ") // "replays" calls /v1, which takes no JWT
-		if t.Data.JobID != "" && !isJWT {
-			fmt.Fprintln(sh.Out, "The job has started. To follow it: harepost replays watch", terminal.Printable(t.Data.JobID))
-		}
+		e.printJobHint(sh, t)
 		say("To see the results: harepost endpoints attempts %s %s", e.App, e.Endpoint)(sh, struct{}{})
 	})
 }
@@ -92,6 +99,9 @@ func (c *endpointsBulkReplayCmd) Run(sh *terminal.Shell) error {
 	}
 	if c.Channel != "" {
 		body["channel"] = c.Channel
+	}
+	if c.Tag != "" {
+		body["tag"] = c.Tag
 	}
 	if status, given := map[string]fanout.Status{"success": fanout.Success, "fail": fanout.Fail, "sending": fanout.Sending}[c.Status]; given {
 		body["status"] = status
