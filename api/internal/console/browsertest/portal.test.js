@@ -268,6 +268,27 @@ test("the catalog explains the event types that the token may see", async (t) =>
   await checkView(page, "portal-event-type");
 });
 
+test("a message shows its tags, and an attempt its redirect and details", async (t) => {
+  const { open, receiver, addEndpoint, send } = await newCustomer(server);
+  receiver.respond = () => ({ status: 308, headers: { Location: "/hooks/" } });
+  await addEndpoint();
+  await send({ eventType: "order.shipped" });
+  await send({ tags: ["project/7", "b"] });
+  const page = await open(t, "/messages");
+  await field(page, "Tag").fill("project/7");
+  await press(page, "Apply");
+  await page.getByRole("link", { name: "order.shipped" }).waitFor({ state: "detached" });
+  await follow(page, "order.paid");
+  await see(page, "project/7, b");
+  const attempts = rows(page, "Attempts");
+  await see(attempts, `${receiver.url}/hooks/`);
+  await attempts.getByText("Details").click();
+  await see(attempts, "Location: /hooks/");
+  await see(attempts, "http_status: 308");
+  await see(attempts, "First byte");
+  await checkView(page, "portal-attempt-details");
+});
+
 test("markup stays text, and long values fit", async (t) => {
   const text = MARKUP + "W".repeat(80);
   const eventType = `long.${"w".repeat(120)}`;

@@ -1,8 +1,8 @@
 // The timeline of a delivery's attempts, each with its request, response and timing.
 
-import { h, svg } from "../shared/dom.js";
-import { duration } from "../shared/format.js";
+import { h } from "../shared/dom.js";
 import { time } from "../shared/time.js";
+import { timingView } from "../shared/timing.js";
 import { badge, codeBlock } from "../shared/widgets.js";
 import { bodyView, readBody } from "./body.js";
 import { session } from "./session.js";
@@ -69,27 +69,11 @@ function responsePane(attempt) {
 }
 
 function timingPane({ timing, latency_ms: latency, remote_ip: address }) {
-  const phases = [
-    ["DNS lookup", timing.dns_ms],
-    ["Connection", timing.connect_ms],
-    ["TLS handshake", timing.tls_ms],
-    ["First byte", timing.first_byte_ms],
-  ];
-  const sum = (list) => list.reduce((total, [, ms]) => total + ms, 0);
-  const total = Math.max(latency, sum(phases));
-  const share = (ms) => `${total && (100 * ms) / total}%`;
-  const line = (name, start, ms) => [
-    h("dt", {}, name),
-    h("dd", { class: "number" }, duration(ms || null)),
-    h("dd", { "aria-hidden": "true" },
-      svg("svg", {}, svg("rect", { x: share(start), width: share(ms), height: "100%", rx: 2 }))),
-  ];
-  return pane("Timing",
-    h("dl", { class: "timing" },
-      phases.map(([name, ms], i) => line(name, sum(phases.slice(0, i)), ms)),
-      line("Total", 0, total)),
-    h("small", {},
-      address && `${timing.reused ? "Reused" : "New"} connection to ${address}. `,
-      timing.resumed && "Its TLS session was resumed. ",
-      timing.resent && "Sent twice: the first connection failed before any response."));
+  return pane("Timing", timingView({
+    ...timing,
+    dnsMs: timing.dns_ms,
+    connectMs: timing.connect_ms,
+    tlsMs: timing.tls_ms,
+    firstByteMs: timing.first_byte_ms,
+  }, latency, address));
 }

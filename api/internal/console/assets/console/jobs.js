@@ -14,7 +14,7 @@ import { api, may } from "./session.js";
 const defaultRate = 50;
 const recentJobs = 5;
 
-const kinds = { replay: "Replay", cancel: "Cancellation", purge: "Purge" };
+const kinds = { replay: "Replay", cancel: "Cancellation", purge: "Purge", expunge: "Expunge" };
 const tasks = {
   "endpoint.recover": "Recovery",
   "endpoint.replay": "Replay of missing messages",
@@ -63,8 +63,9 @@ export function replayDialog(filter) {
     }));
 }
 
-function subject({ kind, filter, resend }) {
+function subject({ kind, filter, resend, app_id: app }) {
   const conditions = describeFilter(filter);
+  if (app) conditions.unshift(["Application", app]);
   if (resend) conditions.unshift(["Endpoint", resend.endpoint_id]);
   return [
     h("strong", {}, tasks[resend?.task] ?? kinds[kind] ?? kind),
@@ -79,8 +80,9 @@ function state({ status, resend }) {
   return [badge(...states[status]), resend?.error && h("small", {}, `Because ${resend.error}.`)];
 }
 
-function progress({ status, matched, done, skipped, resend, rate_per_second: rate }) {
+function progress({ status, kind, matched, done, skipped, resend, rate_per_second: rate }) {
   if (resend?.queued) return h("small", {}, "Waiting for the endpoint's earlier job");
+  if (kind === "expunge") return h("small", {}, count(done, "message"));
   const counting = matched === null && status === "running";
   return [
     h("progress", { "aria-label": "Progress", max: matched, value: !counting && done + skipped }),

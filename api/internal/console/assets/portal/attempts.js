@@ -4,7 +4,8 @@ import { h } from "../shared/dom.js";
 import { duration } from "../shared/format.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
-import { badge, codeBlock } from "../shared/widgets.js";
+import { timingView } from "../shared/timing.js";
+import { badge, codeBlock, facts } from "../shared/widgets.js";
 import { nothingFound } from "./filters.js";
 import { pager } from "./paging.js";
 import { succeeded } from "./status.js";
@@ -33,6 +34,32 @@ function responseBody({ response, responseStatusCode }) {
   return responseStatusCode ? codeBlock("Response body", response) : response;
 }
 
+function details(attempt) {
+  const headers = Object.entries(attempt.responseHeaders ?? {}).map((pair) => pair.join(": "));
+  return h("details", {},
+    h("summary", {}, "Details"),
+    h("div", { class: "stack tight" },
+      facts([
+        ["Attempt", attempt.attempt],
+        ["Error", attempt.responseStatusCode > 0 && attempt.error],
+        ["Started", time(attempt.startedAt)],
+        ["Retry planned for", attempt.nextAttempt && time(attempt.nextAttempt)],
+      ]),
+      headers.length > 0 && codeBlock("Response headers", headers.join("\n")),
+      timingView(attempt.timing, attempt.responseDurationMs, attempt.remoteIp)));
+}
+
+function response(attempt) {
+  return h("div", { class: "stack tight" },
+    attempt.location && h("p", {},
+      "Redirects are not followed. If this URL is the right one, use it for the endpoint: ",
+      h("code", {}, attempt.location)),
+    responseBody(attempt),
+    attempt.responseEncoding && h("small", {}, "The body is not text, and is shown in base64."),
+    attempt.responseTruncated && h("small", {}, "The response was longer; only its start is kept."),
+    attempt.timing && details(attempt));
+}
+
 /** Shows a page of attempts. subject is the column that names their message or endpoint. */
 export function attemptTable(page, query, subject, advice) {
   return [
@@ -44,7 +71,7 @@ export function attemptTable(page, query, subject, advice) {
         { title: "Time", cell: when },
         subject,
         { title: "Result", cell: result },
-        { title: "Response", class: "wide response", cell: responseBody },
+        { title: "Response", class: "wide response", cell: response },
       ],
       empty: nothingFound(query, "attempts", advice),
     }),

@@ -10,7 +10,7 @@ import { loadAll, pageSize } from "./paging.js";
 import { api } from "./session.js";
 import { failed, pending, retrying, succeeded } from "./status.js";
 
-const names = ["status", "status_code_class", "event_types", "channel", "after", "before"];
+const names = ["status", "status_code_class", "event_types", "channel", "tag", "after", "before"];
 const dayMs = 86_400_000;
 
 const isFiltered = (query) => names.some((name) => query[name]);
@@ -35,7 +35,7 @@ export function resultFields(query) {
   ];
 }
 
-/** The fields for event type, channel and time. A message's type need not be in the catalog. */
+/** The fields for event type, tag, channel and time. A message's type need not be in the catalog. */
 export async function messageFields(query) {
   const types = await loadAll(api, "/event-type");
   const text = (label, name, attributes) => input(label, {
@@ -47,6 +47,9 @@ export async function messageFields(query) {
   return [
     text("Event type", "event_types", { list: "event-types" }),
     h("datalist", { id: "event-types" }, types.map(({ name }) => h("option", { value: name }))),
+    text("Tag", "tag", {
+      pattern: "[\\w.\\/\\\\#\\-]{1,128}", title: "Letters, digits and the characters - _ . / \\ #",
+    }),
     text("Channel", "channel"),
     moment("From", "after"),
     moment("Until", "before"),

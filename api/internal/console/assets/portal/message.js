@@ -26,6 +26,7 @@ function summary(message) {
       ["Event ID", message.eventId],
       ["Content type", message.contentType],
       ["Channels", message.channels?.join(", ")],
+      ["Tags", message.tags?.join(", ")],
     ])),
     isExpired(message)
       ? card({ title: "Payload" },
