@@ -70,7 +70,7 @@ func TestMixFollowsWeights(t *testing.T) {
 
 func TestParseSizesRejectsInvalidInput(t *testing.T) {
 	for _, bad := range []string{
-		"", "0", "-5", "big", "300B", "1MiB", "NaN", "uniform:", "uniform:5", "uniform:500-100", "uniform:0-100",
+		"", "0", "-5", "big", "300K", "1MiB", "NaN", "uniform:", "uniform:5", "uniform:500-100", "uniform:0-100",
 		"lognormal:300", "lognormal:300,p99=100", "lognormal:300,p90=4000", "lognormal:,p99=10",
 		"mix:", "mix:300", "mix:300x", "mix:300x0", "mix:300x-1", "mix:300xNaN", "mix:300x1,", "zipf:1-2",
 	} {
