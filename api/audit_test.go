@@ -190,6 +190,10 @@ func (w *auditWalk) catalog() (secrets []string) {
 	w.ask("PUT "+eventType, `{"description":"b"}`, 200, "event_type.updated description")
 	w.ask("PATCH "+eventType, `{"deprecated":true}`, 200, "event_type.updated deprecated")
 	w.ask("DELETE "+eventType+"?expunge=true", "", 204, "event_type.deleted")
+	const spec = `"spec":{"webhooks":{"new":{"post":{"description":"` + hidden + `"}}}}`
+	w.ask("POST /api/v1/event-type/import/openapi", `{"dryRun":true,`+spec+`}`, 200, "")
+	w.ask("POST /api/v1/event-type/import/openapi", `{`+spec+`}`, 200, "event_type.imported created")
+	w.ask("POST /api/v1/event-type/import/openapi", `{`+spec+`}`, 200, "")
 
 	const target = `"url":"https://` + hidden + `:` + hidden + `@hooks.example/` + hidden + `?` + hidden + `"`
 	for _, all := range []string{app + "/endpoint", "/api/v1/operational-webhook/endpoint"} {

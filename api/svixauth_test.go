@@ -3,7 +3,6 @@ package api
 import (
 	"crypto/ed25519"
 	"crypto/x509"
-	"encoding/json"
 	"encoding/pem"
 	"regexp"
 	"slices"
@@ -207,14 +206,7 @@ func TestPortalAccessValidation(t *testing.T) {
 	s.do("POST", path+"new", key, `{"application":{"name":"a","uid":"b"}}`).wantParts(422, "application_uid_mismatch")
 	s.do("POST", path+"new", key, "").want(404)
 
-	withFlags := func(n int) string {
-		var flags []string
-		for i := range n {
-			flags = append(flags, strings.Repeat(string(rune('a'+i)), 252))
-		}
-		body, _ := json.Marshal(map[string]any{"featureFlags": flags})
-		return string(body)
-	}
-	s.do("GET", "/api/v1/app/shop", s.portalToken(key, "shop", withFlags(12)), "").want(200)
-	s.do("POST", path+"shop", key, withFlags(13)).wantInvalid("body.featureFlags")
+	withFlags := func(n int) string { return `{"featureFlags":` + nameList(n, 252) + `}` }
+	s.do("GET", "/api/v1/app/shop", s.portalToken(key, "shop", withFlags(32)), "").want(200)
+	s.do("POST", path+"shop", key, withFlags(33)).wantInvalid("body.featureFlags")
 }

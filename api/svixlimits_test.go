@@ -82,7 +82,7 @@ func TestSvixLimitsAreTheWiderOfCloudAndServer(t *testing.T) {
 		}, values{`{"1":{"exclusiveMinimum":"0"}}`, `{"1":{"type":"file"}}`, nested(129)}},
 		{portal, "expiry", values{"3600", "604800"}, values{"3599", "604801"}},
 		{portal, "sessionId", values{text(64), `"a@b_c-d"`}, nil},
-		{portal, "featureFlags", values{`[]`, nameList(25, 100), nameList(100, 1)}, values{`["a b"]`}},
+		{portal, "featureFlags", values{`[]`, nameList(25, 256), nameList(100, 1)}, values{`["a b"]`}},
 		{expire, "expiry", values{"0", "259200"}, nil},
 		{expire, "sessionIds", values{nameList(1000, 64)}, nil},
 	} {

@@ -39,7 +39,7 @@ func svixOperations(t testing.TB) (all []svixOperation) {
 func TestSvixOpenAPIIsComplete(t *testing.T) {
 	t.Parallel()
 	for _, gap := range checkerOf(t, "/api/v1/").Gaps(byPlace(map[string][]string{
-		"limited by the request size": {"parameters.IdempotencyKey", "parameters.IfNoneMatch", "headers.AllowHeaders", "Transformations.rawPayload", "Transformations.headers", "EventTypeContent.groupName"},
+		"limited by the request size": {"parameters.IdempotencyKey", "parameters.IfNoneMatch", "headers.AllowHeaders", "Transformations.rawPayload", "Transformations.headers", "EventTypeContent.groupName", "TypeImportIn.specRaw"},
 		"limited by its size as JSON": {"Metadata", "Metadata{}", "Schemas", "PortalAccessIn.featureFlags"},
 		"measured": {"Count", "TaskData.messagesMatched", "Attempt.responseDurationMs", "Attempt.attempt",
 			"AttemptTiming.dnsMs", "AttemptTiming.connectMs", "AttemptTiming.tlsMs", "AttemptTiming.firstByteMs"},
@@ -128,7 +128,7 @@ func (sc *svixScene) visit(r *tour) {
 		}
 		renamed := func() string {
 			name := `"` + sc.unknown("name") + `"`
-			return strings.NewReplacer(`"shop"`, name, `"erp"`, name, `"order-1"`, name).Replace(op.example())
+			return strings.NewReplacer(`"shop"`, name, `"erp"`, name, `"order-1"`, name, `"order.sent"`, name).Replace(op.example())
 		}
 		for _, parameter := range slices.Backward(pathParameter.FindAllString(op.path, -1)) {
 			try(sc.target(op, parameter, sc.unknown), renamed())

@@ -109,6 +109,15 @@ func (t *EventType) SetFeatureFlags(flags []string) {
 	}
 }
 
+// A TypeImport creates or replaces several event types together.
+type TypeImport struct {
+	Types         []EventType // with different names; their times are ignored
+	ArchiveOthers bool
+}
+
+// TypeChanges has the names of the event types that a TypeImport changes, each list in order.
+type TypeChanges struct{ Created, Updated, Archived []string }
+
 // A Reply is the response to an idempotent request that creates a T. It is stored in the same log
 // entry as the T, so a request that is repeated after a crash cannot create a second one.
 type Reply[T any] struct {

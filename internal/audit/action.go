@@ -29,6 +29,7 @@ const (
 	EventTypeCreated      Action = "event_type.created"
 	EventTypeUpdated      Action = "event_type.updated"
 	EventTypeDeleted      Action = "event_type.deleted"
+	EventTypesImported    Action = "event_type.imported"
 	MessageExpunged       Action = "message.expunged"
 	AttemptExpunged       Action = "attempt.expunged"
 	PortalTokenIssued     Action = "portal_token.issued"
@@ -50,7 +51,7 @@ var Actions = []Action{
 	AccountCreated, AccountUpdated, AccountDeleted, KeyCreated, KeyRevoked, SigningSecretRotated,
 	DomainAdded, DomainVerified, DomainDeleted, DestinationUpdated, JobStarted, JobCanceled,
 	AppCreated, AppUpdated, AppDeleted, EndpointCreated, EndpointUpdated, EndpointSecretRotated, EndpointDeleted,
-	EventTypeCreated, EventTypeUpdated, EventTypeDeleted, MessageExpunged, AttemptExpunged,
+	EventTypeCreated, EventTypeUpdated, EventTypeDeleted, EventTypesImported, MessageExpunged, AttemptExpunged,
 	PortalTokenIssued, PortalTokensRevoked, OrgTokenIssued, OperatorTokenCreated, OperatorTokenRevoked,
 	AdminTokenReplaced, BackupTaken, ScrubStarted, LeadershipTransferred, NodeAdded, NodeRemoved, TrailStarted,
 }

@@ -4,6 +4,8 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // startDevUser starts a development server and returns a user with its key.
@@ -76,6 +79,21 @@ func TestSvixCommandsManageAppsAndEventTypes(t *testing.T) {
 	u.prints("--yes", exitUsage, "event-types", "delete", "paid", "--expunge")
 	u.run(exitOK, "event-types", "delete", "paid", "--expunge", "--yes")
 	u.run(exitNotFound, "event-types", "get", "paid")
+
+	// A file as Windows saves it: UTF-16 with a byte order mark, and CRLF.
+	file, wide := filepath.Join(t.TempDir(), "openapi.yaml"), []byte{0xff, 0xfe}
+	for _, r := range "openapi: 3.1.0\r\nwebhooks:\r\n  sent:\r\n    post: {summary: Größe}\r\n" {
+		wide = append(wide, byte(r), 0)
+	}
+	must.NoError(t, os.WriteFile(file, wide, 0o600))
+	u.prints("create|sent|1 to create", exitOK, "event-types", "import", file, "--dry-run")
+	u.prints("1 created", exitOK, "event-types", "import", file)
+	u.prints(`"unchanged"|1`, exitOK, "event-types", "import", file, "--json")
+	u.prints("Größe", exitOK, "event-types", "get", "sent")
+	u.prints("event-types import", exitRefused, "event-types", "update", "sent", "--schema", `{"openapi":"3.1.0"}`)
+	must.NoError(t, os.WriteFile(file, []byte("x-webhooks:\n  other: {post: {}}\n  bad: 1"), 0o600))
+	u.prints("line 3|/x-webhooks/bad", exitRefused, "event-types", "import", file, "--replace-all")
+	u.prints("active", exitOK, "event-types", "get", "sent")
 }
 
 func TestSvixCommandsManageEndpoints(t *testing.T) {

@@ -93,6 +93,16 @@ func (c *tour) eventTypes() {
 	c.equal(must(api.Patch(c.ctx, eventType, models.EventTypePatch{Description: new("c")})).Description, "c")
 	c.equal(must(api.Get(c.ctx, eventType)).Schemas, &schemas)
 	c.equal(must(api.List(c.ctx, nil)).Data[0].Name, eventType)
+
+	const yaml = "webhooks:\n  user.new:\n    post: {summary: New, x-svix-feature-flags: [a, b], x-svix-group-name: users}"
+	plan := must(api.ImportOpenapi(c.ctx, models.EventTypeImportOpenApiIn{SpecRaw: new(yaml), DryRun: new(true), ReplaceAll: new(true)}, nil)).Data
+	c.equal([]any{plan.Modified, plan.ToModify[0].FeatureFlags, plan.ToModify[0].GroupName}, []any{[]string{eventType, "user.new"}, []string{"a", "b"}, new("users")})
+	spec := map[string]any{"x-webhooks": map[string]any{"user.new": map[string]any{"post": map[string]any{"summary": "New"}}}}
+	for _, modified := range [][]string{{"user.new"}, {}} {
+		c.equal(must(api.ImportOpenapi(c.ctx, models.EventTypeImportOpenApiIn{Spec: &spec}, nil)).Data.Modified, modified)
+	}
+	c.equal(must(api.Get(c.ctx, "user.new")).Description, "New")
+	check(api.Delete(c.ctx, "user.new", nil))
 }
 
 func (c *tour) endpoints() {

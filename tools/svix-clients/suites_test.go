@@ -36,8 +36,8 @@ func TestJavaScriptLibraryCallsEveryMethod(t *testing.T) {
 	for library := range javaScriptLibraries {
 		t.Run(library, func(t *testing.T) {
 			withEachToken(t, func(t *testing.T, l login) {
-				// The 40 routes, and getOrCreate.
-				wantOutput(t, l.run(t, "javascript", "node", "methods.js", library), "called 41 methods\n")
+				// The 40 routes, getOrCreate and importOpenapi.
+				wantOutput(t, l.run(t, "javascript", "node", "methods.js", library), "called 42 methods\n")
 			})
 		})
 	}

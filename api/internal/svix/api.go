@@ -113,6 +113,8 @@ func (a *API) limitBody(r *web.Resource, h *fasthttp.RequestHeader, _ *fasthttp.
 		return web.BodyLimit{}, err
 	case caller.Kind == web.PortalToken:
 		return web.BodyLimit{Payer: payer, MaxBytes: min(conns.CustomerBodyBytes, maxBytes)}, nil
+	case r.Routes[0].Flags&rest.LargeBody != 0 && a.env.BatchBytes > maxBytes:
+		return web.BodyLimit{Payer: payer, MaxBytes: a.env.BatchBytes, Flag: "--max-batch-bytes"}, nil
 	}
 	return web.BodyLimit{Payer: payer, MaxBytes: maxBytes}, nil
 }

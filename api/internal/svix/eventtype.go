@@ -13,9 +13,11 @@ import (
 )
 
 func eventTypeRoutes() []rest.Route {
+	imports := new(importer)
 	return []rest.Route{
 		{Method: "GET", Path: "/event-type", Access: rest.ViewBase, Scope: web.Read, Handler: listEventTypes, Flags: rest.LargeResponse},
 		{Method: "POST", Path: "/event-type", Access: rest.Organization, Scope: web.Full, Handler: createEventType},
+		{Method: "POST", Path: "/event-type/import/openapi", Access: rest.Organization, Scope: web.Full, Handler: imports.handle, Flags: rest.LargeBody},
 		{Method: "GET", Path: "/event-type/{name}", Access: rest.ViewBase, Scope: web.Read, Handler: getEventType},
 		{Method: "PUT", Path: "/event-type/{name}", Access: rest.Organization, Scope: web.Full, Handler: replaceEventType},
 		{Method: "PATCH", Path: "/event-type/{name}", Access: rest.Organization, Scope: web.Full, Handler: patchEventType},
@@ -148,23 +150,32 @@ func deleteEventType(c *rest.Call) error {
 	return c.NoContent(c.Engine.Catalog().DeleteEventType(c.Context, c.Account, c.PathValue("name"), expunge))
 }
 
-type eventTypeJSON struct {
+// importedJSON has the fields of an event type that an OpenAPI document sets.
+type importedJSON struct {
 	Name         string      `json:"name"`
 	Description  string      `json:"description"`
-	Archived     bool        `json:"archived"`
 	Deprecated   bool        `json:"deprecated"`
 	Schemas      jsonenc.Raw `json:"schemas"`
 	FeatureFlag  *string     `json:"featureFlag"`
 	FeatureFlags *[]string   `json:"featureFlags"`
 	GroupName    *string     `json:"groupName"`
-	CreatedAt    rest.Time   `json:"createdAt"`
-	UpdatedAt    rest.Time   `json:"updatedAt"`
+}
+
+func showImported(t *fanout.EventType) importedJSON {
+	return importedJSON{
+		Name: t.Name, Description: t.Description, Deprecated: t.Deprecated, Schemas: t.Schemas,
+		FeatureFlag: jsonenc.OrNull(t.FeatureFlag), FeatureFlags: jsonenc.If(t.FeatureFlag != "", t.FeatureFlags()),
+		GroupName: jsonenc.OrNull(t.GroupName),
+	}
+}
+
+type eventTypeJSON struct {
+	importedJSON
+	Archived  bool      `json:"archived"`
+	CreatedAt rest.Time `json:"createdAt"`
+	UpdatedAt rest.Time `json:"updatedAt"`
 }
 
 func showEventType(t *fanout.EventType) eventTypeJSON {
-	return eventTypeJSON{
-		Name: t.Name, Description: t.Description, Archived: t.Archived, Deprecated: t.Deprecated, Schemas: t.Schemas,
-		FeatureFlag: jsonenc.OrNull(t.FeatureFlag), FeatureFlags: jsonenc.If(t.FeatureFlag != "", t.FeatureFlags()),
-		GroupName: jsonenc.OrNull(t.GroupName), CreatedAt: rest.Time(t.CreatedAt), UpdatedAt: rest.Time(t.UpdatedAt),
-	}
+	return eventTypeJSON{showImported(t), t.Archived, rest.Time(t.CreatedAt), rest.Time(t.UpdatedAt)}
 }

@@ -24,7 +24,7 @@ const (
 	maxExpirySeconds = 7 * 24 * 3600
 
 	// maxFlagsBytes keeps a token small enough for a request's headers.
-	maxFlagsBytes = 3072
+	maxFlagsBytes = 8192
 )
 
 func (t *Tokens) portalRoutes() []rest.Route {
@@ -102,7 +102,7 @@ func readClaims(in *rest.Object, now time.Time) svixtoken.Claims {
 	flags := in.Field("featureFlags")
 	claims.FeatureFlags = flags.Names(0, maxFlagsBytes)
 	if len(jsonenc.Append(nil, claims.FeatureFlags)) > maxFlagsBytes {
-		flags.Fail("must have at most 3072 bytes as JSON, so that the token fits into a header")
+		flags.Fail("must have at most 8192 bytes as JSON, so that the token fits into a header")
 	}
 	return claims
 }

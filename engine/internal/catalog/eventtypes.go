@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/internal/dryrun"
 )
 
 // eventTypes is the part of a Service that manages event types.
@@ -30,6 +32,9 @@ var operationalTypes = []fanout.EventType{
 func (s *store) types() Objects[fanout.EventType] {
 	return Objects[fanout.EventType]{s, record.EventType}
 }
+
+// typeLock returns the lock that an import holds, and that other changes of event types read-lock.
+func (s *store) typeLock(a account.ID) *sync.RWMutex { return &s.typeLocks[stripeOf(a, nil)] }
 
 // EventType returns an event type, even if it is archived.
 func (s eventTypes) EventType(_ context.Context, a account.ID, name string) (fanout.EventType, error) {
@@ -58,6 +63,8 @@ func (s eventTypes) CreateEventType(ctx context.Context, a account.ID, t fanout.
 // UpdateEventType stores the result of change, which cannot rename the type. With upsert, a missing
 // type is created from the zero value.
 func (s eventTypes) UpdateEventType(ctx context.Context, a account.ID, name string, upsert bool, change func(*fanout.EventType) error) (t fanout.EventType, created bool, err error) {
+	s.typeLock(a).RLock()
+	defer s.typeLock(a).RUnlock()
 	t, created, err = s.types().Update(ctx, a, name, upsert, func(t *fanout.EventType, now time.Time) error {
 		createdAt := t.CreatedAt
 		if err := checkPathName("name", name); err != nil && createdAt.IsZero() {
@@ -67,7 +74,7 @@ func (s eventTypes) UpdateEventType(ctx context.Context, a account.ID, name stri
 			return err
 		}
 		t.Name, t.CreatedAt, t.UpdatedAt = name, cmp.Or(t.CreatedAt, createdAt, now), now
-		return s.dropUnreadableGroup(t)
+		return s.dropUnreadableGroup(ctx, t)
 	})
 	if errors.Is(err, fanout.ErrLimit) {
 		err = fmt.Errorf("%w, with expunge=true, since archived ones count", err)
@@ -77,8 +84,8 @@ func (s eventTypes) UpdateEventType(ctx context.Context, a account.ID, name stri
 
 // dropUnreadableGroup clears the group of t while a node could not read it. Release 0.2.0 ignores
 // the field, so a request that it accepts must not fail during an upgrade.
-func (s eventTypes) dropUnreadableGroup(t *fanout.EventType) error {
-	if t.GroupName == "" {
+func (s eventTypes) dropUnreadableGroup(ctx context.Context, t *fanout.EventType) error {
+	if _, isDry := dryrun.Of(ctx); isDry || t.GroupName == "" {
 		return nil
 	}
 	usable, err := s.core.TryProtocol(protocol.Views)
@@ -91,6 +98,8 @@ func (s eventTypes) dropUnreadableGroup(t *fanout.EventType) error {
 // DeleteEventType archives an event type, or with expunge deletes it. Endpoints keep its name.
 func (s eventTypes) DeleteEventType(ctx context.Context, a account.ID, name string, expunge bool) error {
 	if expunge {
+		s.typeLock(a).RLock()
+		defer s.typeLock(a).RUnlock()
 		return s.types().Delete(ctx, a, name)
 	}
 	_, _, err := s.UpdateEventType(ctx, a, name, false, func(t *fanout.EventType) error {

@@ -31,6 +31,7 @@ type store struct {
 	maxAccounts int // see createOrg
 
 	appLocks, nameLocks locks
+	typeLocks           [stripes]sync.RWMutex // by account; taken before nameLocks
 
 	tallies tallies
 
@@ -105,6 +106,9 @@ func (s *store) admit(w *write) error {
 // commit appends w and waits for its result. The wait cannot be canceled, because the caller's
 // locks must outlast it.
 func (s *store) commit(w *write) error {
+	if w.isDry { // requiring a later protocol would put it into effect
+		w.need.Version = min(w.need.Version, protocol.Records)
+	}
 	if err := s.admit(w); err != nil || w.isDry {
 		return err
 	}

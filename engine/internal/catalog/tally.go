@@ -108,6 +108,12 @@ func (s *store) submitCounted(w *write) error {
 	return err
 }
 
+// set replaces the number by an exact one. No other write of the kind may be in progress.
+func (t *tally) set(objects int) {
+	t.objects.Store(int64(objects))
+	t.complete.Store(true)
+}
+
 // reserve adds delta, unless the limit is reached.
 func (t *tally) reserve(delta, limit int64) bool {
 	for n := t.objects.Load(); n < limit; n = t.objects.Load() {

@@ -83,6 +83,14 @@ equal((await eventType[upsert]("order.paid", { description: "b", schemas })).des
 equal((await eventType.patch("order.paid", { description: "c" })).description, "c");
 equal((await eventType.get("order.paid")).schemas, schemas);
 equal((await eventType.list()).data[0].name, "order.paid");
+const requestBody = { content: { "application/json": { schema: { type: "object" }, example } } };
+const spec = { webhooks: { "user.new": { post: { description: "New", requestBody } } } };
+const plan = (await eventType.importOpenapi({ specRaw: JSON.stringify(spec), dryRun: true, replaceAll: true })).data;
+equal([plan.modified, plan.toModify[0].schemas], [["order.paid", "user.new"], schemas]);
+equal((await eventType.importOpenapi({ spec })).data.modified, ["user.new"]);
+equal((await eventType.importOpenapi({ spec })).data.modified, []);
+equal((await eventType.get("user.new")).schemas, schemas);
+await eventType.delete("user.new");
 
 // Endpoints
 await rejects(endpoint.create("shop", { url: "no URL" }), (e) => e.code === 422 && e.body.detail[0].loc[1] === "url");

@@ -13,7 +13,10 @@ const orderSchema = {
     id: { type: "string", description: "The order's identifier" },
     total: { type: "integer", description: "The amount in cents, with tax" },
     currency: { type: "string", enum: ["EUR", "USD"] },
-    lines: { type: "array", items: { properties: { sku: { type: "string" } } } },
+    lines: { type: "array", items: { $ref: "#/definitions/Line" } },
+  },
+  definitions: {
+    Line: { properties: { sku: { type: "string" }, part: { $ref: "#/definitions/Line" } } },
   },
   examples: [order],
 };

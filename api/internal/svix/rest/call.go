@@ -30,7 +30,8 @@ type Call struct {
 	// otherwise.
 	Idempotency *[16]byte
 
-	// ResponseStored means that the handler's command included the response; see CreatedReply.
+	// ResponseStored means that the handler's command included the response, or that none needs to be
+	// stored; see CreatedReply.
 	ResponseStored bool
 
 	// Backward means that the client continues the list with prevIterator; see WritePage.

@@ -24,6 +24,8 @@ const (
 	OwnLookup = web.DialectFlag << iota
 	// OwnIdempotency leaves Call.Idempotency to the handler, so the response is not stored.
 	OwnIdempotency
+	// LargeBody allows a body of the size of a batch.
+	LargeBody
 
 	LargeResponse = web.LargeResponse
 )

@@ -70,6 +70,16 @@ type EventType struct {
 	GroupName    string                     `json:"groupName,omitempty"`
 }
 
+// A TypeImport is the result of an import of event types.
+type TypeImport struct {
+	Data struct {
+		Created   []string `json:"created"`
+		Updated   []string `json:"updated"`
+		Archived  []string `json:"archived"`
+		Unchanged int      `json:"unchanged"`
+	} `json:"data"`
+}
+
 // A Message is an event of one application.
 type Message struct {
 	ID          string          `json:"id"`

@@ -21,6 +21,7 @@ type EventTypesCmd struct {
 	Get    eventTypesGetCmd    `cmd:"" help:"Show an event type with its schemas."`
 	Update eventTypesUpdateCmd `cmd:"" help:"Change, deprecate or restore an event type."`
 	Delete eventTypesDeleteCmd `cmd:"" help:"Archive an event type, or with --expunge delete it permanently."`
+	Import eventTypesImportCmd `cmd:"" help:"Create or replace event types from the webhooks of an OpenAPI document."`
 }
 
 // eventTypeArgs holds the connection flags and the argument that names an event type.

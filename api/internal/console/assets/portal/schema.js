@@ -4,14 +4,33 @@ import { h } from "../shared/dom.js";
 import { table } from "../shared/table.js";
 import { jsonCard } from "./json.js";
 
-/** Lists nested properties under paths such as "lines[].sku". It does not follow references. */
-function fieldsOf(schema, prefix = "") {
-  if (schema.items) return fieldsOf(schema.items, `${prefix}[]`);
-  return Object.entries(schema.properties ?? {}).flatMap(([key, property]) => {
-    const name = prefix ? `${prefix}.${key}` : key;
-    const required = schema.required?.includes(key);
-    return [{ name, required, property }, ...fieldsOf(property, name)];
-  });
+/** References can multiply the fields of a small schema. Its source shows them all. */
+const maxFields = 500;
+
+/** Merges into a schema the definition that it refers to, as an import from OpenAPI writes them. */
+function resolved(schema, root) {
+  const name = schema.$ref?.match(/^#\/definitions\/(.+)/)?.[1];
+  return { ...(schema.$ref === "#" ? root : name && root.definitions?.[name]), ...schema };
+}
+
+/** Lists nested properties under paths such as "lines[].sku". A recursive schema is listed once. */
+function fieldsOf(root) {
+  const rows = [];
+  const visit = (given, prefix, refs) => {
+    if (refs.includes(given.$ref) || prefix.length > 200) return;
+    const schema = resolved(given, root);
+    const inner = given.$ref ? [...refs, given.$ref] : refs;
+    if (schema.items) return visit(schema.items, `${prefix}[]`, inner);
+    for (const [key, property] of Object.entries(schema.properties ?? {})) {
+      if (rows.length === maxFields) return;
+      const name = prefix ? `${prefix}.${key}` : key;
+      const required = schema.required?.includes(key);
+      rows.push({ name, required, property: resolved(property, root) });
+      visit(property, name, inner);
+    }
+  };
+  visit(root, "", ["#"]);
+  return rows;
 }
 
 function typeOf({ property: { type = "see the schema", format }, required }) {
