@@ -108,6 +108,9 @@ func compatRoutes() []route {
 		{name: "GET" + endpoint + "/headers"},
 		{name: "PUT" + endpoint + "/headers", bodies: headers},
 		{name: "PATCH" + endpoint + "/headers", bodies: append(headers, `{"deleteHeaders":["X-Tenant"]}`)},
+		{name: "PUT /dry-run/event-type/{name}", bodies: []string{`{"description":"Paid"}`}},
+		{name: "PUT /dry-run/import/app/{app}", bodies: []string{`{"name":"Shop"}`}},
+		{name: "PUT /dry-run/import/app/{app}/endpoint/{endpoint}", query: "earlier=1", bodies: []string{`{` + exampleURL + `}`}},
 		{name: "PUT /import/app/{app}/endpoint/{endpoint}", bodies: endpointBodies(secretAndHeaders + `,"createdAt":"{earlier}","trustUrl":true`)},
 
 		{name: "GET" + operational, query: orderQuery},
