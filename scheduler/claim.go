@@ -109,16 +109,16 @@ type deferredItem struct {
 	claim    Claim
 }
 
-func (d *deferrals) count(it *deferredItem, n int) {
+func (ds *deferrals) count(it *deferredItem, n int) {
 	switch {
 	case it.claim.Outage != 0:
-		d.forOutage += n
+		ds.forOutage += n
 	case it.claim.Handshake:
-		d.forHandshake += n
+		ds.forHandshake += n
 	case it.forGroup:
-		d.forGroup += n
+		ds.forGroup += n
 	default:
-		d.forPayload += n
+		ds.forPayload += n
 	}
 }
 

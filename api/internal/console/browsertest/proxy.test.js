@@ -34,8 +34,8 @@ async function startProxy({ strips, publicURL, edit }) {
     }
     const path = strips ? url.slice("/hooks".length) : url;
     const upstream = request(proxy.server.url, { method, path, headers, agent: false }, (reply) => {
-      const { connection, ...others } = reply.headers;
-      reply.pipe(response.writeHead(reply.statusCode, others));
+      delete reply.headers.connection;
+      reply.pipe(response.writeHead(reply.statusCode, reply.headers));
     });
     incoming.pipe(upstream).on("error", () => response.destroy());
   });

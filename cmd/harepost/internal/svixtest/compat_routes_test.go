@@ -159,6 +159,10 @@ func compatRoutes() []route {
 
 		{name: "GET /event-type", query: pageQuery + "&" + contentQuery + "&include_archived=true&include_archived=false"},
 		{name: "POST /event-type", bodies: eventTypeBodies(`,"name":"order.paid"`)},
+		{name: "POST /event-type/import/openapi", bodies: []string{
+			`{"specRaw":"webhooks: {order.sent: {post: {description: Sent}}}","dryRun":false,"replaceAll":true}`,
+			`{"spec":{"webhooks":{"order.sent":{"post":{"description":"Sent"}}}},"dryRun":true}`,
+		}},
 		{name: "GET /event-type/{name}"},
 		{name: "PUT /event-type/{name}", bodies: eventTypeBodies("")},
 		{name: "PATCH /event-type/{name}", bodies: eventTypeBodies("")},
