@@ -44,7 +44,7 @@ test("a change of account in one tab reaches the other tabs", async (t) => {
   await button(other, "Sign out").click();
   await button(page, "Sign in").waitFor();
   await signIn(other, (await createAccount(server, "Initech")).key);
-  await see(page, "domains of Initech");
+  await see(page, "retry policy of Initech");
 });
 
 test("a change of account removes the old view before the new one loads", async (t) => {
@@ -57,7 +57,7 @@ test("a change of account removes the old view before the new one loads", async 
   await field(page, "Account").selectOption(to.id);
   assert.equal(await button(page, "Rotate secret").count(), 0);
   release();
-  await see(page, "domains of Hooli");
+  await see(page, "retry policy of Hooli");
 });
 
 test("views explain that they are empty, or that the server cannot be reached", async (t) => {
