@@ -314,6 +314,8 @@ func lookupFault(err error) *fault {
 		return faultNoResources
 	case errors.As(err, &lookup) && lookup.NotFound:
 		return faultNotFound
+	case errors.As(err, &lookup) && timedOut(err):
+		return faultLookupSilent
 	case errors.As(err, &lookup):
 		return faultLookup
 	}

@@ -42,7 +42,7 @@ func (t *Transport) outageBehind(f *fault, req *Request, res *Result) *fault {
 	switch {
 	case f == faultNoResources:
 		return f
-	case f == faultLookup, f == faultTimeoutDNS:
+	case f == faultLookup, f == faultLookupSilent, f == faultTimeoutDNS:
 		return t.resolver.outage(res.Started)
 	case t.dialer.proxy.serves(hostname.Normalize(req.Host), res.RemoteIP, req.Port):
 		return t.dialer.proxy.checks.outage(f, req, res)

@@ -1,8 +1,11 @@
 package transport
 
 import (
+	"context"
+	"errors"
 	"net"
 	"net/netip"
+	"os"
 	"testing"
 	"time"
 
@@ -101,6 +104,23 @@ func TestFailureOfOneNameIsNoOutage(t *testing.T) {
 	req := named(addr, "silent.example")
 	req.Timeout = 20 * time.Millisecond
 	wantOutage(t, "timeout", do(tr, req), "")
+}
+
+// Without the outage's own limit, the check would wait for the lookup and return a *LookupError.
+func TestCheckOfAHostDoesNotWaitForAResolverThatIsDown(t *testing.T) {
+	t.Parallel()
+	s := serveDNS(t)
+	failNames(s, 0, func(string) bool { return true })
+	tr := open(t, s.use)
+	tr.resolver.watch.down.Store(faultResolver)
+	if err := tr.CheckHost(t.Context(), "new.example", 443); err != context.DeadlineExceeded {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestFailedLookupSaysWhetherAnythingAnswered(t *testing.T) {
+	must.Equal(t, "after a timeout", lookupFault(&LookupError{Err: os.ErrDeadlineExceeded}), faultLookupSilent)
+	must.Equal(t, "after SERVFAIL", lookupFault(&LookupError{Err: errors.New("server answered SERVFAIL")}), faultLookup)
 }
 
 func TestResolverOfAnInternalZoneIsNoOutage(t *testing.T) {

@@ -136,7 +136,7 @@ func (d *proxyDialer) advise(v *proxyVerdict, dest destination) (cause, advice s
 		return "", ""
 	case dest.port != 443 && !d.isSOCKS() && v.proxy != smokescreen:
 		port := strconv.Itoa(int(dest.port))
-		cause, advice = "it was asked to CONNECT to port "+port+", and many proxies allow only port 443", "allow port "+port+" in the proxy, "
+		cause, advice = "it was asked to CONNECT to port "+port+", and many proxies allow only port 443", "allow port "+port+" and this host in the proxy, "
 		if !dest.tls && !dest.restricted {
 			advice += "start the server with --egress-proxy-dns to send http requests without CONNECT, "
 		}

@@ -156,7 +156,8 @@ var (
 	faultUnprocessed    = &fault{CodeConnectionReset, "the target refused the HTTP/2 stream without processing it"}
 	faultStreamReset    = &fault{CodeConnectionReset, "the target reset the HTTP/2 stream before its response"}
 	faultNotFound       = &fault{CodeDNSFailure, "the target's name has no address"}
-	faultLookup         = &fault{CodeDNSFailure, "the target's name could not be looked up"}
+	faultLookup         = &fault{CodeDNSFailure, "the target's name could not be looked up: its name servers failed or refused the query"}
+	faultLookupSilent   = &fault{CodeDNSFailure, "the target's name could not be looked up: its name servers did not answer"}
 	faultResolver       = &fault{CodeDNSFailure, "the DNS resolver does not answer for any name"}
 	faultGarbage        = &fault{CodeInvalidResponse, "the response is not HTTP/1.1"}
 	faultStatusLine     = &fault{CodeInvalidResponse, "the response has no valid status line"}

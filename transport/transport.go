@@ -313,8 +313,14 @@ const renewWait = 500 * time.Millisecond
 // CheckHost checks whether an attempt would be allowed to connect to host. It returns a
 // *BlockedError if host is a forbidden address or local name, or resolves only to forbidden
 // addresses. It returns a *LookupError if host does not resolve, which may be temporary, and
-// ctx.Err() if ctx ends first. It shares the DNS cache with attempts.
+// ctx.Err() if ctx ends first. While the resolver is down, it soon returns context.DeadlineExceeded.
+// It shares the DNS cache with attempts.
 func (t *Transport) CheckHost(ctx context.Context, host string, port uint16) error {
+	if t.resolver.watch.down.Load() != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, outageWait)
+		defer cancel()
+	}
 	_, _, err := t.dialer.addrs(ctx, hostname.Normalize(host), port)
 	return t.checked(host, err)
 }
