@@ -195,7 +195,7 @@ func TestSvixTokenOpensTheSameOrganizationOfflineAndOnline(t *testing.T) {
 	withToken(admin, "org_371bcYp4X4mq1XUsH5MbXDGinue").omits("Shop", "apps", "list")
 	withToken(offline, "--svix-jwt-secret", "wrong").run(exitNotAllowed, "apps", "list")
 	offline.prints("HAREPOST_ADMIN_TOKEN|HAREPOST_SVIX_JWT_SECRET", exitUsage, "svix", "token")
-	admin.prints("not an organization id", exitUsage, "svix", "token", "")
+	admin.prints("not an organization's id", exitUsage, "svix", "token", "")
 
 	made := admin.output("accounts", "create", "team")
 	newUser(t, s.URL, regexp.MustCompile(`hp_live_\w+`).FindString(made)).run(exitOK, "apps", "create", "Team")

@@ -48,7 +48,7 @@ func TestVariablesThatReplaceSvixsWork(t *testing.T) {
 	}
 	must.NoError(t, start("serve").Ready(cmdtest.Context(t), "http://"+address))
 	run("health")
-	token := svixuser.SignJWT(secret, svixuser.ValidClaims+`,"sub":"org_23rb8YdGqMT0qIzpgGwdXfHirMu"`)
+	token := svixuser.SignJWT(secret, "{"+svixuser.ValidClaims+`,"sub":"org_default"}`)
 	env = append(env, "HAREPOST_URL=http://"+address, "HAREPOST_API_KEY="+token)
 	run("apps", "create", "Shop", "--uid", "shop")
 	if link := run("apps", "portal", "shop"); !strings.HasPrefix(link, "https://webhooks.example.com/") {

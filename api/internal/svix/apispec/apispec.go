@@ -104,6 +104,11 @@ func (r *reader) eventType(webhook member) (t fanout.EventType, err error) {
 	} else if operation == nil {
 		return t, item.errorf("has no operation: put the webhook under post")
 	}
+	for _, m := range operation.members {
+		if m.name != "requestBody" && strings.EqualFold(strings.ReplaceAll(m.name, "_", ""), "requestBody") {
+			return t, m.value.errorf("must be spelled requestBody") // or the type would lose its schema
+		}
+	}
 	body, err := r.follow(operation.given("requestBody"))
 	if err != nil {
 		return t, err

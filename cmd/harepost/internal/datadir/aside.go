@@ -17,6 +17,9 @@ const (
 	replacedPrefix = "replaced-"
 )
 
+// ReplacedPattern returns the pattern of the folders that SetAside has completed.
+func ReplacedPattern(dir string) string { return filepath.Join(dir, replacedPrefix+"*") }
+
 // HasData reports whether dir holds a server's data, or did before a call of SetAside.
 func HasData(dir string) bool {
 	return WasReplaced(dir) || slices.ContainsFunc(stores, func(name string) bool { return Has(dir, name) })

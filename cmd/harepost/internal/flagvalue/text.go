@@ -26,7 +26,7 @@ func ReadText(sh *terminal.Shell, flag, value string) ([]byte, error) {
 	}
 	text := textfile.UTF8([]byte(value))
 	if !utf8.Valid(text) {
-		return nil, exit.Usagef("%s is not text in UTF-8 or UTF-16", flag)
+		return nil, exit.Usagef("%s is not text in UTF-8 or UTF-16: save it as UTF-8", flag)
 	}
 	return text, nil
 }

@@ -33,6 +33,8 @@ func (c Flags) Explain(err error) error {
 		status = exit.Refused
 	}
 	switch {
+	case refused.Status == http.StatusUnauthorized && refused.RequestID == "" && !c.Unchecked:
+		err = fmt.Errorf("%w (the response is not Harepost's: if a proxy has its own sign-in, exempt the API from it, or use the server's own address in --%surl)", err, c.Prefix)
 	case refused.Status == http.StatusUnauthorized:
 		err = fmt.Errorf("%w%s", err, adviceForUnauthorized(refused.Error()))
 	case refused.RequestID == "" && status != exit.Temporary && !c.Unchecked:

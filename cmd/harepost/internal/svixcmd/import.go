@@ -98,7 +98,7 @@ func (c *importSvixCmd) Run(sh *terminal.Shell) (err error) {
 			return err
 		}
 	} else if err == nil || summary.Totals != (sviximport.Totals{}) {
-		printImportSummary(sh, summary, c.Overwrite)
+		c.printSummary(sh, summary)
 	}
 	switch _, inSource := errors.AsType[sviximport.SourceError](err); {
 	case err != nil && sh.Ctx.Err() != nil:

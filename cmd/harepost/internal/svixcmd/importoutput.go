@@ -44,7 +44,7 @@ func (p *importProgress) showRetry(server string, err error, wait time.Duration)
 	}
 }
 
-func printImportSummary(sh *terminal.Shell, s sviximport.Summary, overwrite bool) {
+func (c *importSvixCmd) printSummary(sh *terminal.Shell, s sviximport.Summary) {
 	p := terminal.PainterFor(sh.Out)
 	for i, problem := range s.Problems {
 		if i == 0 || problem.Subject != s.Problems[i-1].Subject {
@@ -56,19 +56,22 @@ func printImportSummary(sh *terminal.Shell, s sviximport.Summary, overwrite bool
 		fmt.Fprintln(sh.Out)
 	}
 	t := terminal.NewTable("OBJECTS", "COPIED", "KEPT", "FAILED")
-	add := func(name string, c sviximport.Counts) {
-		t.Add(cell(name), cell(terminal.CountText(c.Copied)), cell(terminal.CountText(c.Kept)), cell(terminal.CountText(c.Failed)))
+	add := func(name string, n sviximport.Counts) {
+		t.Add(cell(name), cell(terminal.CountText(n.Copied)), cell(terminal.CountText(n.Kept)), cell(terminal.CountText(n.Failed)))
 	}
 	add("event types", s.EventTypes)
 	add("applications", s.Apps)
 	add("endpoints", s.Endpoints)
 	t.Write(sh.Out, p, "")
+	if s.Endpoints.Copied > 0 && !c.TrustURLs {
+		fmt.Fprintln(sh.Err, "Without --trust-urls, the copied endpoints reach only public addresses.")
+	}
 	switch {
 	case s.DryRun:
 		fmt.Fprintln(sh.Err, "This was a dry run: nothing was written.")
 	case !s.Finished:
 		fmt.Fprintln(sh.Err, "The import stopped early. Run the same command again to finish it.")
-	case !overwrite && s.EventTypes.Kept+s.Apps.Kept+s.Endpoints.Kept > 0:
+	case !c.Overwrite && s.EventTypes.Kept+s.Apps.Kept+s.Endpoints.Kept > 0:
 		fmt.Fprintln(sh.Err, "Kept objects were already in Harepost. To copy later changes to them, use --overwrite.")
 	}
 }

@@ -213,7 +213,7 @@ func (c *messagesExpungeAllCmd) Help() string {
 
 // Run starts the task after the user has confirmed it.
 func (c *messagesExpungeAllCmd) Run(sh *terminal.Shell) error {
-	if err := c.confirm(sh, "This would delete the payloads of all messages of %s, so that none can be retried or resent.", c.App); err != nil {
+	if err := c.confirm(sh, "This would delete the payloads and responses of all messages of %s, so that none can be retried or resent.", c.App); err != nil {
 		return err
 	}
 	return show(sh, c.apiFlags, http.MethodPost, c.appPath()+"/msg/expunge-all-contents", nil, func(sh *terminal.Shell, t task) {

@@ -22,7 +22,7 @@ type SvixCmd struct {
 
 type tokenCmd struct {
 	remote.AdminFlags `embed:""`
-	Org               *string            `arg:"" optional:"" help:"Organization id (org_...). Default: the default organization of Svix's server."`
+	Org               *string            `arg:"" optional:"" help:"Organization id (org_...). Default: org_23rb8YdGqMT0qIzpgGwdXfHirMu, as in Svix's server."`
 	AccountID         flagvalue.Selector `name:"account-id" placeholder:"acc_..." help:"Print a token for this existing account. Always asks the server."`
 
 	Secret     string `name:"svix-jwt-secret" env:"HAREPOST_SVIX_JWT_SECRET" placeholder:"SECRET" help:"The server's JWT secret or private key. Prefer the environment variable or --svix-jwt-secret-file."`
