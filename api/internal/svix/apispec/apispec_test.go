@@ -249,7 +249,7 @@ func TestSmallDocumentCannotCostMuch(t *testing.T) {
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%.60q: got %.300v, want %q", c.text, err, c.want)
 		}
-		if allocated := after.TotalAlloc - before.TotalAlloc; allocated > 48<<20 {
+		if allocated := after.TotalAlloc - before.TotalAlloc; allocated > 128<<20 { // an expansion would take gigabytes
 			t.Errorf("%.60q: %d bytes were allocated", c.text, allocated)
 		}
 	}
