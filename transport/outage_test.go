@@ -11,6 +11,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/must"
 )
@@ -25,11 +26,14 @@ func wantOutage(t *testing.T, what string, res *Result, want Outage) {
 // awaitDelivery repeats a request for as long as it is postponed.
 func awaitDelivery(t *testing.T, tr *Transport, req *Request) {
 	t.Helper()
-	res := do(tr, req)
-	for ; res.Postponed; res = do(tr, req) {
-		time.Sleep(time.Millisecond)
-	}
-	if res.Outcome != Delivered {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	var res *Result
+	err := harness.Poll(ctx, time.Millisecond, func() (bool, error) {
+		res = do(tr, req)
+		return !res.Postponed, nil
+	})
+	if err != nil || res.Outcome != Delivered {
 		t.Errorf("after the outage: %s", res.Error())
 	}
 }
