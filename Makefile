@@ -59,7 +59,7 @@ dist: ## build archives for Linux and macOS, or PLATFORMS=linux/arm64, with chec
 
 # The folder decides a test's tier: test/e2e has a target of its own. Many tests wait for sockets
 # or processes, so more of them run at a time than there are CPUs. `make lint` runs vet.
-E2E    := ./test/e2e/...
+E2E     = $(filter-out %/torture,$(shell go list ./test/e2e/...))
 QUICK   = $(shell go list ./... | grep -v '/test/e2e\(/\|$$\)')
 GOTEST := go test -vet=off
 
@@ -69,6 +69,9 @@ test: program ## the quick tests of all packages or PKG=./wal, and smoke tests o
 
 test-e2e: no-race program ## the tests of test/e2e: real servers, crashes, clusters, upgrades, benchmarks and the docs
 	$(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) $(call GIVEN,PKG,$(E2E))
+ifeq ($(origin PKG),file)
+	$(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) ./test/e2e/torture # alone: its load is fixed, and the other packages can take the disk and the CPUs
+endif
 
 test-long: no-race program ## the tests of all packages or PKG=./wal in full size, under the race detector
 ifneq ($(PKG),./...)
