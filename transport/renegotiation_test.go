@@ -127,7 +127,7 @@ func TestRenegotiationOfAResumedSessionIsResent(t *testing.T) {
 	}
 }
 
-// The test replaces the certificate that crypto/tls remembers, instead of the one that is sent.
+// The test replaces the certificate that crypto/tls remembers, while the server sends the same again.
 func TestRenegotiationCannotChangeTheCertificate(t *testing.T) {
 	s := newRenegotiator(t)
 	s.respond(s.request())

@@ -10,8 +10,8 @@ import (
 // Header carries a follower's setting to the leader.
 const Header = "X-Harepost-Public-Url"
 
-// Of returns the public URL for a request: the setting of this node, or else that of the follower
-// which forwarded the request, or else the result of Forwarded.
+// Of returns the public URL for a request: this node's setting, or else the forwarding follower's
+// setting, or else the result of Forwarded.
 func Of(h *fasthttp.RequestHeader, setting URL) URL {
 	if setting != (URL{}) {
 		return setting

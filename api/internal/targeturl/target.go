@@ -78,7 +78,7 @@ func (p *parts) checkNoFragment() error {
 }
 
 // target checks the parts against the rules. The request is made from the fields of the result and
-// never from its URL, so no second parser can find another host than the one that is checked.
+// never from its URL, so no second parser can find a host that was not checked.
 func (p *parts) target(rules *Rules) (engine.Target, error) {
 	t := engine.Target{URL: p.plain(), Scheme: p.scheme, Port: 443}
 	if len(t.URL) > rules.MaxChars && utf8.RuneCountInString(t.URL) > rules.MaxChars {
