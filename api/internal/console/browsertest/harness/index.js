@@ -9,6 +9,7 @@
 export { openPage, tabTo } from "./browser.js";
 export { startReceiver, startSite } from "./receiver.js";
 export { startServer } from "./server.js";
+export { steps } from "./steps.js";
 export { checkView } from "./view.js";
 export { until } from "./wait.js";
 
