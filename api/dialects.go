@@ -52,5 +52,5 @@ func (s *Server) newRouter() (*web.Router, error) {
 		{Method: "GET", Path: "/readyz", Scope: web.NoScope, Handle: s.health.readyz, Flags: probe},
 		{Method: "GET", Path: "/metrics", Scope: web.NoScope, Handle: s.writeMetrics, Flags: probe},
 	}
-	return web.NewRouter(own.Dialect(more...), fanOut.Dialect(), site.Dialect()), nil
+	return web.NewRouter(own.Dialect(more...), fanOut.Dialect(), fanOut.Mirror(own), site.Dialect()), nil
 }

@@ -23,6 +23,7 @@ var shortMatrix = []string{
 func TestPermissionMatrix(t *testing.T) {
 	t.Parallel()
 	rows, requests := readMatrix(t)
+	requests = withMirror(requests)
 	slices.SortStableFunc(requests, func(a, b matrixRequest) int { return cmp.Compare(a.rank(), b.rank()) })
 	for _, row := range rows {
 		if testing.Short() && !slices.Contains(shortMatrix, row.name) {
@@ -65,7 +66,7 @@ func (r matrixRequest) isOnlyRecorded() bool {
 
 // changesData reports whether the request is meant to change the server's data.
 func (r matrixRequest) changesData() bool {
-	return r.method != "GET" && r.target != "/v1/session" && r.target != "/api/v1/auth/logout" && !r.isOnlyRecorded()
+	return r.method != "GET" && r.target != "/v1/session" && !strings.HasSuffix(r.target, "/auth/logout") && !r.isOnlyRecorded()
 }
 
 // A matrixRun tries the requests with one credential.
@@ -101,6 +102,9 @@ func newMatrixRun(t *testing.T, row matrixRow, inSession bool) *matrixRun {
 
 // tryAll first makes the requests that must change nothing, and then the others.
 func (m *matrixRun) tryAll(requests []matrixRequest) {
+	if len(m.row.apis) > 1 { // each change works only once, so the key's session tries the mirror
+		requests = slices.DeleteFunc(slices.Clone(requests), matrixRequest.isMirrored)
+	}
 	entries := m.logEntries()
 	checkLog := func(after string) {
 		if now := m.logEntries(); now != entries {
@@ -231,7 +235,7 @@ func (m *matrixRun) try(r matrixRequest, ids map[string]string, statuses ...int)
 	if r.api() != "v1" {
 		c.account = ""
 	}
-	if len(statuses) == 0 && r.target == "/api/v1/auth/logout" {
+	if len(statuses) == 0 && strings.HasSuffix(r.target, "/auth/logout") {
 		statuses = []int{501}
 	}
 	a := m.call(c, r.method, m.fill(r.target, ids), m.fill(r.body, ids))

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/harepost/harepost/api/internal/svix"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/test/must"
@@ -32,7 +33,25 @@ func (r matrixRequest) api() string {
 	return "v1"
 }
 
+// isMirrored reports whether the request is one of withMirror's additions.
+func (r matrixRequest) isMirrored() bool { return strings.HasPrefix(r.target, svix.MirrorRoot) }
+
+// withMirror adds each request of /api/v1 for an account once more, under /v1/fan-out.
+func withMirror(requests []matrixRequest) []matrixRequest {
+	all := slices.Clone(requests)
+	for _, r := range requests {
+		if path, ok := strings.CutPrefix(r.target, "/api/v1"); ok && r.group != "public" && path != "/admin/redrive-dlq" {
+			r.target = svix.MirrorRoot + path
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
 func (row matrixRow) allows(r matrixRequest) bool {
+	if r.isMirrored() && row.home == "operator" {
+		return false
+	}
 	return r.group == "public" || slices.Contains(row.may, r.group) && slices.Contains(row.apis, r.api())
 }
 
@@ -75,7 +94,7 @@ func TestPermissionMatrixHasEveryRouteAndCapability(t *testing.T) {
 	s := startServer(t, Options{}, nil)
 	rows, requests := readMatrix(t)
 	tried := map[*web.Route]bool{}
-	for _, r := range requests {
+	for _, r := range withMirror(requests) {
 		if slices.ContainsFunc(rows, func(row matrixRow) bool { return row.home == "shop" && row.allows(r) }) {
 			tried[s.routeOf(r)] = true
 		} else {

@@ -118,6 +118,42 @@ func (h *Handlers) accountOf(key []byte, u *fasthttp.URI) (engine.AccountID, web
 	return h.authenticate(key)
 }
 
+var (
+	errNoCustomers = &problem.Problem{
+		Status:  fasthttp.StatusForbidden,
+		Message: "the operator's own account has no applications",
+		Detail:  "use an account's API key, or the admin token with ?account_id=acc_...",
+	}
+	errAccountsClosed = &problem.Problem{
+		Status:  fasthttp.StatusForbidden,
+		Message: "the operator cannot act for an account",
+		Detail:  "this server was started with --no-console; use the account's API key",
+	}
+)
+
+// AccountOf authenticates a request for an account's applications, with any credential that a
+// route with the access Account takes.
+func (h *Handlers) AccountOf(header *fasthttp.RequestHeader, u *fasthttp.URI) (a engine.AccountID, caller web.Caller, err error) {
+	key, err := h.credential(header)
+	if err != nil {
+		return 0, web.Caller{}, err
+	}
+	switch {
+	case h.claimsOperator(key) && !h.Console:
+		err = errAccountsClosed
+	case len(accountParameter(u)) > 0:
+		a, caller, err = h.namedAccount(key, u)
+	case h.IsAdmin(key):
+		err = errNoCustomers
+	default:
+		a, caller, err = h.authenticate(key)
+	}
+	if err == nil && a == engine.OperatorAccount {
+		err = errNoCustomers
+	}
+	return a, caller, err
+}
+
 // accountParameter returns the value of account_id, or nil.
 func accountParameter(u *fasthttp.URI) []byte {
 	if len(u.QueryString()) == 0 {
@@ -232,8 +268,8 @@ func (h *Handlers) findKey(key []byte) (engine.Key, error) {
 	return k, err
 }
 
-// identify implements web.Dialect.Identify.
-func (h *Handlers) identify(header *fasthttp.RequestHeader) conns.Payer {
+// Identify implements web.Dialect.Identify.
+func (h *Handlers) Identify(header *fasthttp.RequestHeader) conns.Payer {
 	key, _ := h.credential(header) // authorize reports the error
 	if len(key) == 0 {
 		return conns.Anonymous

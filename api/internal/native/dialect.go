@@ -30,7 +30,7 @@ func (h *Handlers) Dialect(more ...web.Route) *web.Dialect {
 		}
 	}
 	return &web.Dialect{
-		Routes: routes, Find: find, LimitBody: h.limitBody, Begin: begin, Identify: h.identify,
+		Routes: routes, Find: find, LimitBody: h.limitBody, Begin: begin, Identify: h.Identify,
 		Authenticate: h.authorize, RefusesEarly: true, WriteError: writeError,
 	}
 }

@@ -65,17 +65,26 @@ func New(env *web.Env, cfg Config, work WorkLimit) (*API, error) {
 func (a *API) Dialect() *web.Dialect {
 	d := &web.Dialect{
 		Root: root, Find: find, LimitBody: a.limitBody, Begin: begin, Identify: a.identify, Admit: a.customers.admit,
-		Authenticate: a.authorize, WriteError: writeError, LazyMetrics: true,
-		Statuses: []int{fasthttp.StatusUnprocessableEntity, fasthttp.StatusNotImplemented},
+		Authenticate: a.authorize, WriteError: writeError, LazyMetrics: true, Statuses: statuses,
 	}
-	all := slices.Concat(appRoutes(), endpoints.Routes(), messages.Routes(), tasks.Routes(), eventTypeRoutes(), dryRunRoutes(), a.portalRoutes(), a.serverRoutes())
-	for _, r := range all {
+	a.addRoutes(d, slices.Concat(a.accountRoutes(), a.serverRoutes()))
+	return d
+}
+
+var statuses = []int{fasthttp.StatusUnprocessableEntity, fasthttp.StatusNotImplemented}
+
+// accountRoutes returns the routes for an account's objects.
+func (a *API) accountRoutes() []rest.Route {
+	return slices.Concat(appRoutes(), endpoints.Routes(), messages.Routes(), tasks.Routes(), eventTypeRoutes(), dryRunRoutes(), a.portalRoutes())
+}
+
+func (a *API) addRoutes(d *web.Dialect, routes []rest.Route) {
+	for _, r := range routes {
 		d.Routes = append(d.Routes, web.Route{
-			Method: r.Method, Path: root + r.Path, Access: r.Access, Scope: r.Scope, Flags: r.Flags,
+			Method: r.Method, Path: d.Root + r.Path, Access: r.Access, Scope: r.Scope, Flags: r.Flags,
 			Handle: func(c *web.Call) error { return rest.Translate(a.serve(c.State.(*rest.Call), r.Handler)) },
 		})
 	}
-	return d
 }
 
 // canonical returns a path without extra slashes at its start, and without one at its end.
@@ -89,8 +98,6 @@ func canonical(path []byte) []byte {
 func find(rt *web.Router, path []byte) web.Match { return rt.Match(canonical(path)) }
 
 // limitBody returns a token's limit for a large body.
-//
-// A token that a follower does not know uses the anonymous share, because the leader may know it.
 func (a *API) limitBody(r *web.Resource, h *fasthttp.RequestHeader, _ *fasthttp.URI) (web.BodyLimit, error) {
 	switch {
 	case r == nil:
@@ -98,13 +105,19 @@ func (a *API) limitBody(r *web.Resource, h *fasthttp.RequestHeader, _ *fasthttp.
 	case r.Routes[0].Access == web.Public:
 		return web.BodyLimit{}, nil
 	}
-	// The budgets are sized for the larger of RequestBytes and BatchBytes.
-	maxBytes := max(a.env.RequestBytes, min(bodyBytes, a.env.BatchBytes))
 	token := h.Peek(headerToken) // begin has not run yet
 	if len(token) == 0 {
 		token = web.Bearer(h)
 	}
 	payer, caller, err := a.payerOf(a.env.Unwrap(token))
+	return a.bodyLimit(r, h, payer, caller, err)
+}
+
+// bodyLimit returns the limit for a caller, whose authentication has ended with err. A caller that
+// a follower does not know uses the anonymous share, because the leader may know it.
+func (a *API) bodyLimit(r *web.Resource, h *fasthttp.RequestHeader, payer conns.Payer, caller web.Caller, err error) (web.BodyLimit, error) {
+	// The budgets are sized for the larger of RequestBytes and BatchBytes.
+	maxBytes := max(a.env.RequestBytes, min(bodyBytes, a.env.BatchBytes))
 	if route := r.Route(h.Method()); err == nil && route != nil {
 		err = caller.Require(route.Scope)
 	}
@@ -151,12 +164,18 @@ func writeError(ctx *fasthttp.RequestCtx, err error, p *problem.Problem) {
 	rest.WriteError(ctx, err, p)
 }
 
-// authorize checks the token against the route's permissions, and sets Call.State to a rest.Call.
-// An organization's first token creates its account.
-func (a *API) authorize(call *web.Call) error {
+// newCall returns a rest.Call without permissions, and makes it the call's State.
+func (a *API) newCall(call *web.Call) *rest.Call {
 	c := &rest.Call{Call: call, Now: call.Engine.Now(), HTTPSOnly: a.httpsOnly}
 	c.State = c
 	c.HTTP.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
+	return c
+}
+
+// authorize checks the token against the route's permissions. An organization's first token creates
+// its account.
+func (a *API) authorize(call *web.Call) error {
+	c := a.newCall(call)
 	if c.Route.Access == web.Public {
 		return nil
 	}
@@ -175,7 +194,7 @@ func (a *API) authorize(call *web.Call) error {
 			return err
 		}
 	}
-	c.Idempotency = idempotencyHash(c.HTTP, token)
+	c.Idempotency = idempotencyHash(call, token)
 	return nil
 }
 

@@ -4,8 +4,6 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 
-	"github.com/valyala/fasthttp"
-
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
@@ -14,12 +12,13 @@ import (
 
 // idempotencyHash identifies a POST by its key, token, path and query. It returns nil for other
 // requests, and without a key.
-func idempotencyHash(ctx *fasthttp.RequestCtx, token []byte) *[16]byte {
+func idempotencyHash(c *web.Call, token []byte) *[16]byte {
+	ctx := c.HTTP
 	key := ctx.Request.Header.Peek(web.HeaderIdempotencyKey)
 	if len(key) == 0 || !ctx.IsPost() {
 		return nil
 	}
-	path := canonical(ctx.URI().PathOriginal())[len(root)+1:]
+	path := canonical(ctx.URI().PathOriginal())[len(c.Dialect.Root)+1:]
 	b := make([]byte, 0, 512)
 	for _, part := range [...][]byte{key, token, path, ctx.URI().QueryString()} {
 		b = append(binary.AppendUvarint(b, uint64(len(part))), part...)

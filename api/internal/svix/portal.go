@@ -43,7 +43,7 @@ func (t *Tokens) portalAccess(c *rest.Call) error {
 	if err := c.Err(); err != nil {
 		return err
 	}
-	if err := limitToKey(c, &claims); err != nil {
+	if err := t.limitToKey(c, &claims); err != nil {
 		return err
 	}
 	app, err := c.EnsureApp(given)
@@ -72,11 +72,11 @@ func (t *Tokens) portalAccess(c *rest.Call) error {
 
 // limitToKey keeps a token within the restricted key that makes it. The key is checked on every use;
 // the other claims tell the portal what to offer.
-func limitToKey(c *rest.Call, claims *svixtoken.Claims) error {
-	if c.Caller.Kind != web.APIKey {
+func (t *Tokens) limitToKey(c *rest.Call, claims *svixtoken.Claims) error {
+	if c.Caller.Kind != web.APIKey && c.Caller.Kind != web.OperatorToken {
 		return nil
 	}
-	k, err := c.Engine.ValidKey(c.Account, c.Caller.Key)
+	k, err := t.maker(c.Account, c.Caller.Key)
 	if err != nil || !k.Restricted() {
 		return err
 	}

@@ -169,8 +169,13 @@ func (t *Tokens) grant(c *rest.Call, token []byte) error {
 			err = rest.ErrInvalidToken // it was issued for an account that has been deleted
 		}
 	}
-	c.Grant = rest.Grant{Access: rest.Organization | capabilitiesOf(c.Caller.Scope)}
+	c.Grant = accountGrant(c.Caller.Scope)
 	return err
+}
+
+// accountGrant returns the permissions of a caller who acts for a whole account.
+func accountGrant(s web.Scope) rest.Grant {
+	return rest.Grant{Access: rest.Organization | capabilitiesOf(s)}
 }
 
 // capabilitiesOf returns the capabilities that lie within a scope.
@@ -189,7 +194,7 @@ func capabilitiesOf(s web.Scope) rest.Access {
 func (t *Tokens) customerOf(a engine.AccountID, v *verifiedToken) (web.Caller, error) {
 	c := web.Caller{Scope: web.Full}
 	if v.Key != 0 {
-		k, err := t.env.Engine.ValidKey(a, engine.KeyID(v.Key))
+		k, err := t.maker(a, engine.KeyID(v.Key))
 		if err != nil {
 			return web.Caller{}, rest.ErrInvalidToken
 		}
@@ -197,6 +202,17 @@ func (t *Tokens) customerOf(a engine.AccountID, v *verifiedToken) (web.Caller, e
 	}
 	c.Kind, c.App = web.PortalToken, v.App
 	return c, nil
+}
+
+// maker returns the key or operator token that makes tokens for an account's applications.
+func (t *Tokens) maker(a engine.AccountID, id engine.KeyID) (engine.Key, error) {
+	k, err := t.env.Engine.ValidKey(a, id)
+	if err != nil {
+		if token, err := t.env.Engine.ValidKey(engine.OperatorAccount, id); err == nil && token.Operator {
+			return token, nil
+		}
+	}
+	return k, err
 }
 
 // customerGrant returns the permissions of an application's token. If the application does not
