@@ -17,48 +17,60 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
 )
 
-// cli declares the command line for kong.
+// cli declares the command line for kong. The overview lists a command under its task, with the first
+// sentence of its help, or only by name if it is brief.
 type cli struct {
 	Help cmdline.HelpFlag `short:"h" help:"Show help for a command, including its flags and defaults."`
 
-	Serve          server.Cmd                 `cmd:"" help:"Run the server."`
-	Demo           demo.Cmd                   `cmd:"" help:"Watch a real server deliver, retry and dead-letter webhooks."`
-	Accounts       commands.AccountsCmd       `cmd:"" help:"Create and manage accounts (needs the admin token)."`
-	Keys           commands.KeysCmd           `cmd:"" help:"Create, list and revoke the account's API keys."`
-	OperatorTokens commands.OperatorTokensCmd `cmd:"" help:"Manage tokens that only read or only take backups (needs the admin token)."`
-	Secret         commands.SecretCmd         `cmd:"" help:"Show and rotate the secret that signs deliveries."`
-	Domains        commands.DomainsCmd        `cmd:"" help:"Manage the domains that the account may send to."`
-	Send           commands.SendCmd           `cmd:"" help:"Send a request to a target, or a batch of requests from a file."`
-	Policy         commands.PolicyCmd         `cmd:"" help:"Show and change the account's default retry policy for sends."`
-	Deliveries     commands.DeliveriesCmd     `cmd:"" help:"Inspect, replay and cancel deliveries."`
-	DeadLetters    commands.DeadLettersCmd    `cmd:"" help:"List, replay and purge dead letters."`
-	Destinations   commands.DestinationsCmd   `cmd:"" help:"Inspect, pause, resume and limit destinations and flows."`
-	Top            commands.TopCmd            `cmd:"" help:"Watch the destinations with the most pending deliveries."`
-	Replays        commands.ReplaysCmd        `cmd:"" help:"Inspect and cancel bulk operations."`
-	Audit          commands.AuditCmd          `cmd:"" help:"List who changed what and when."`
-	Apps           svixcmd.AppsCmd            `cmd:"" help:"Manage applications: the customers who receive messages."`
-	Endpoints      svixcmd.EndpointsCmd       `cmd:"" help:"Manage the URLs that receive an application's messages."`
-	EventTypes     svixcmd.EventTypesCmd      `cmd:"" help:"Manage the event types that endpoints subscribe to."`
-	Messages       svixcmd.MessagesCmd        `cmd:"" help:"Send, inspect and resend an application's messages."`
-	Svix           svixcmd.SvixCmd            `cmd:"" help:"Create tokens for the Svix-compatible API."`
-	Import         svixcmd.ImportCmd          `cmd:"" help:"Copy data from another webhook service."`
-	Listen         listen.Cmd                 `cmd:"" help:"Run a test receiver that prints requests and verifies signatures."`
-	Bench          benchCmd                   `cmd:"" help:"Run benchmarks on this machine."`
-	Health         commands.HealthCmd         `cmd:"" help:"Check whether a server is ready, for container health checks."`
-	Backup         commands.BackupCmd         `cmd:"" help:"Back up a running server to a file (needs a backup token or the admin token)."`
-	Scrub          commands.ScrubCmd          `cmd:"" help:"Remove erased data from the disks now (needs the admin token)."`
-	Restore        offline.RestoreCmd         `cmd:"" help:"Create a data directory from a backup."`
-	Salvage        offline.SalvageCmd         `cmd:"" help:"Recover the readable data from a directory with a damaged log."`
-	Cluster        clusterCmd                 `cmd:"" help:"Inspect and manage a cluster."`
-	Check          offline.CheckCmd           `cmd:"" help:"Verify a backup or a stopped server's data directory. Read-only."`
-	Completion     completionCmd              `cmd:"" help:"Print a completion script for bash, zsh or fish."`
-	EncryptionKey  offline.EncryptionKeyCmd   `cmd:"" help:"Generate a master key for --encryption-key-file."`
-	Version        version.Cmd                `cmd:"" help:"Print the version."`
+	Demo       demo.Cmd      `cmd:"" task:"start" help:"Watch a real server deliver, retry and dead-letter webhooks."`
+	Serve      server.Cmd    `cmd:"" task:"start" help:"Run the server."`
+	Listen     listen.Cmd    `cmd:"" task:"start" help:"Run a test receiver. It prints requests and verifies signatures."`
+	Completion completionCmd `cmd:"" task:"start" brief:"" help:"Print a completion script for bash, zsh or fish."`
+	Version    version.Cmd   `cmd:"" task:"start" brief:"" help:"Print the version."`
+
+	Top   commands.TopCmd   `cmd:"" task:"look" help:"Watch the destinations with the most pending deliveries."`
+	Audit commands.AuditCmd `cmd:"" task:"look" help:"List who changed what and when."`
+
+	Send         commands.SendCmd         `cmd:"" task:"send" help:"Send a request to a target, or a batch from a file."`
+	Deliveries   commands.DeliveriesCmd   `cmd:"" task:"send" help:"Inspect, replay and cancel deliveries."`
+	DeadLetters  commands.DeadLettersCmd  `cmd:"" task:"send" help:"List, replay and purge dead letters."`
+	Destinations commands.DestinationsCmd `cmd:"" task:"send" help:"Inspect, pause, resume and limit destinations and flows."`
+	Replays      commands.ReplaysCmd      `cmd:"" task:"send" brief:"" help:"Inspect and cancel bulk operations."`
+	Policy       commands.PolicyCmd       `cmd:"" task:"send" brief:"" help:"Show and change the account's default retry policy for sends."`
+	Domains      commands.DomainsCmd      `cmd:"" task:"send" brief:"" help:"Manage the domains that the account may send to."`
+	Secret       commands.SecretCmd       `cmd:"" task:"send" brief:"" help:"Show and rotate the secret that signs deliveries."`
+
+	Apps       svixcmd.AppsCmd       `cmd:"" task:"fan-out" help:"Manage applications: the customers who receive messages."`
+	Endpoints  svixcmd.EndpointsCmd  `cmd:"" task:"fan-out" help:"Manage the URLs that receive an application's messages."`
+	EventTypes svixcmd.EventTypesCmd `cmd:"" task:"fan-out" help:"Manage the event types that endpoints subscribe to."`
+	Messages   svixcmd.MessagesCmd   `cmd:"" task:"fan-out" help:"Send, inspect and resend an application's messages."`
+	Import     svixcmd.ImportCmd     `cmd:"" task:"fan-out" brief:"" help:"Copy data from another webhook service."`
+	Svix       svixcmd.SvixCmd       `cmd:"" task:"fan-out" brief:"" help:"Create tokens for the Svix-compatible API."`
+
+	Accounts       commands.AccountsCmd       `cmd:"" task:"operate" help:"Create and manage accounts. Needs the admin token."`
+	Keys           commands.KeysCmd           `cmd:"" task:"operate" help:"Create, list and revoke the account's API keys."`
+	Backup         commands.BackupCmd         `cmd:"" task:"operate" help:"Back up a running server to a file. Needs a backup token or the admin token."`
+	Cluster        clusterCmd                 `cmd:"" task:"operate" help:"Inspect and manage a cluster."`
+	OperatorTokens commands.OperatorTokensCmd `cmd:"" task:"operate" brief:"" help:"Manage tokens that only read or only take backups (needs the admin token)."`
+	Health         commands.HealthCmd         `cmd:"" task:"operate" brief:"" help:"Check whether a server is ready, for container health checks."`
+	Check          offline.CheckCmd           `cmd:"" task:"operate" brief:"" help:"Verify a backup or a stopped server's data directory. Read-only."`
+	Restore        offline.RestoreCmd         `cmd:"" task:"operate" brief:"" help:"Create a data directory from a backup."`
+	Salvage        offline.SalvageCmd         `cmd:"" task:"operate" brief:"" help:"Recover the readable data from a directory with a damaged log."`
+	Scrub          commands.ScrubCmd          `cmd:"" task:"operate" brief:"" help:"Remove erased data from the disks now (needs the admin token)."`
+	EncryptionKey  offline.EncryptionKeyCmd   `cmd:"" task:"operate" brief:"" help:"Generate a master key for --encryption-key-file."`
+	Bench          benchCmd                   `cmd:"" task:"operate" brief:"" help:"Run benchmarks on this machine."`
 }
 
-const description = `Harepost accepts HTTP requests through a REST API, stores them durably, and delivers them with retries.
+// tasks are the headings of the overview that "harepost --help" prints.
+var tasks = []cmdline.Task{
+	{Tag: "start", Title: "Get started"},
+	{Tag: "look", Title: "Find out what is happening"},
+	{Tag: "send", Title: "Send to a URL"},
+	{Tag: "fan-out", Title: "Send to your customers' endpoints"},
+	{Tag: "operate", Title: "Manage access and the server"},
+}
 
-Try it: harepost demo`
+const description = "Harepost stores webhooks durably and delivers them with retries."
 
 // skipOtherCommands keeps only the command that the first argument names. Kong parses
 // the tags of every flag in its model, which is most of the work of a short command. Help,

@@ -130,6 +130,7 @@ func complete(node *kong.Node, words []string) []string {
 	arguments := 0 // positional arguments so far
 	for _, word := range words[:len(words)-1] {
 		switch {
+		case word == "help" && node.Parent == nil:
 		case word == "=": // bash passes the "=" of --flag=value as a separate word
 		case value != nil:
 			value = nil
@@ -226,7 +227,7 @@ func offerFlags(node *kong.Node, prefix string) []string {
 	for n := node; n != nil; n = n.Parent {
 		for _, f := range n.Flags {
 			if name := "--" + f.Name; !f.Hidden && strings.HasPrefix(name, prefix) {
-				offers = append(offers, name+"\t"+firstSentence(f.Help))
+				offers = append(offers, name+"\t"+cmdline.FirstSentence(f.Help))
 			}
 		}
 	}
@@ -238,15 +239,9 @@ func offerCommands(node *kong.Node, prefix string) []string {
 	var offers []string
 	for _, child := range node.Children {
 		if child.Type == kong.CommandNode && !child.Hidden && strings.HasPrefix(child.Name, prefix) {
-			offers = append(offers, child.Name+"\t"+firstSentence(child.Help))
+			offers = append(offers, child.Name+"\t"+cmdline.FirstSentence(child.Help))
 		}
 	}
 	slices.Sort(offers)
 	return offers
-}
-
-// firstSentence shortens a help text for a completion menu.
-func firstSentence(help string) string {
-	sentence, _, _ := strings.Cut(help, ". ")
-	return strings.TrimSuffix(strings.ReplaceAll(sentence, "\n", " "), ".")
 }

@@ -36,6 +36,7 @@ func TestCompletionMatchesParser(t *testing.T) {
 	f("success fail", "messages", "attempts", "shop", "msg_1", "--status", "")
 	f(":files", "import", "svix", "--secrets", "")
 	f("completion", "comp")
+	f("list", "help", "keys", "l")
 	f("send support", "keys", "create", "--scope", "s")
 	f("read backup", "operator-tokens", "create", "--scope", "")
 	f("bash fish zsh", "completion", "")

@@ -1,4 +1,4 @@
-// Command harepost is the Harepost server and its command line tools. Run "harepost --help" for the
+// Command harepost is the Harepost server and its command line tools. Run "harepost help all" for the
 // commands and exit statuses.
 //
 // This package declares the command tree, shell completion and the bench commands. The other

@@ -24,5 +24,6 @@ func main() {
 
 // run runs a command of the program and returns the exit status.
 func run(sh *terminal.Shell, args []string) int {
-	return cmdline.Run(sh, new(cli), args, kong.Description(description), kong.PostBuild(describeBenchDefaults), skipOtherCommands(args))
+	return cmdline.Run(sh, new(cli), args, kong.Description(description), cmdline.Overview(tasks, args),
+		kong.PostBuild(describeBenchDefaults), skipOtherCommands(args))
 }

@@ -8,7 +8,7 @@ import (
 
 func TestMain(m *testing.M) { cmdtest.MainLong(m) }
 
-// The exit statuses, as `harepost --help` lists them.
+// The exit statuses, as `harepost help exit-status` lists them.
 const (
 	exitOK            = 0
 	exitFailed        = 1

@@ -56,7 +56,7 @@ func TestErrorExamplesMatchSource(t *testing.T) {
 // the program's help. The row "`keys create`, `list`" names two commands of keys, and benchmarking.md
 // names the scenarios of bench.
 func TestCommandLinePageMatchesHelp(t *testing.T) {
-	_, help, _ := strings.Cut(programHelp(t), "\nCommands:\n")
+	_, help, _ := strings.Cut(programHelp(t, "help", "all"), "\nCommands:\n")
 	entry := regexp.MustCompile(`(?m)^ {2,3}(\d+|[a-z][a-z-]*(?: [a-z-]+)*)(?: \(.*?\))?(?:  |$)`)
 	var want, got []string
 	for _, m := range entry.FindAllStringSubmatch(help, -1) {

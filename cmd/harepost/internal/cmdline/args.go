@@ -12,7 +12,7 @@ import (
 // "version", and moves leading flags after the command.
 func orderArgs(root *kong.Node, args []string) []string {
 	switch {
-	case len(args) == 0:
+	case len(args) == 0, helpTopic(args) != "":
 		return []string{"--help"}
 	case args[0] == "help":
 		return append(slices.Clone(args[1:]), "--help")

@@ -2,12 +2,9 @@ package cmdline
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/alecthomas/kong"
-
-	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 )
 
 var errHelpShown = errors.New("help shown")
@@ -23,9 +20,6 @@ func (HelpFlag) IgnoreDefault() {}
 func (HelpFlag) BeforeReset(ctx *kong.Context) error {
 	if err := ctx.PrintUsage(false); err != nil {
 		return err
-	}
-	if ctx.Selected() == nil {
-		fmt.Fprint(ctx.Stdout, "\n", exit.Help)
 	}
 	return errHelpShown
 }

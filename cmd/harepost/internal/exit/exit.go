@@ -21,7 +21,7 @@ const (
 	Expelled      = 11
 )
 
-// Help describes the statuses for `harepost --help`.
+// Help describes the statuses for `harepost help exit-status`.
 const Help = `Exit status:
    0  success
    1  failure, or check found damage
