@@ -4,9 +4,11 @@ import { fill, h } from "../shared/dom.js";
 import { startRouter, stopRouter } from "../shared/router.js";
 import { empty, pageHeader } from "../shared/widgets.js";
 import { accountsView } from "./accounts.js";
+import { customerRoutes } from "./customers/customer.js";
 import { deliveriesView } from "./deliveries.js";
 import { deliveryView } from "./delivery.js";
 import { destinationsView, destinationView } from "./destinations.js";
+import { eventTypeRoutes } from "./event-types/event-types.js";
 import { failuresView } from "./failures.js";
 import { isAccountPage, renderNavigation } from "./navigation.js";
 import { overviewView } from "./overview.js";
@@ -33,16 +35,23 @@ function routes() {
     "/destinations": needsAccount(destinationsView),
     "/destinations/detail": needsAccount(destinationView),
     "/settings": needsAccount(settingsView),
+    ...Object.fromEntries(Object.entries({ ...customerRoutes, ...eventTypeRoutes })
+      .map(([route, view]) => [route, needsAccount(view)])),
     ...(session.role === "operator" && { "/accounts": accountsView }),
   };
 }
 
-// The old view normally stays until the next one is ready. After a change of account it must go at
-// once, because its buttons would act on the new account.
+const customerInURL = () => location.pathname.slice(base.length).match(/^\/apps\/([^/]+)/)?.[1];
+let shownCustomer;
+
+// The old view normally stays until the next one is ready. After a change of account or customer
+// it must go immediately, because its buttons would act on the new one.
 function onNavigate() {
   const previous = session.account?.id;
   const selected = selectAccount(isAccountPage()); // leaves the previous account before it waits
-  if (session.account?.id !== previous) fill(outlet);
+  const leavesCustomer = shownCustomer && shownCustomer !== customerInURL();
+  shownCustomer = customerInURL();
+  if (session.account?.id !== previous || leavesCustomer) fill(outlet);
   return selected.finally(renderNavigation);
 }
 

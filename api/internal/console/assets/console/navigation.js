@@ -7,6 +7,8 @@ import { base, href, may, session, signOut } from "./session.js";
 import { scopeNames } from "./words.js";
 
 const accountSections = {
+  "/apps": "Customers",
+  "/event-types": "Event types",
   "/deliveries": "Deliveries",
   "/failures": "Failures",
   "/destinations": "Destinations",

@@ -1,6 +1,6 @@
 // Who is signed in, the account whose data is shown, and the API clients for both.
 
-import { createClient, path, queryString, root } from "../shared/api.js";
+import { createClient, keepDigits, path, queryString, root } from "../shared/api.js";
 
 /** @typedef {{id: string, name: string}} Account */
 
@@ -47,7 +47,8 @@ const clientOptions = {
   },
 };
 
-const accountQuery = () =>
+/** Returns the parameters that make the operator act for session.account. */
+export const accountQuery = () =>
   (session.role === "operator" ? { account_id: session.account?.id } : {});
 
 /** The client for requests that concern the whole server. */
@@ -55,6 +56,18 @@ export const serverAPI = createClient(clientOptions);
 
 /** The client for the data of session.account. */
 export const api = createClient({ ...clientOptions, query: accountQuery });
+
+/**
+ * Returns a client for session.account's applications and event types, as /api/v1 has them.
+ * @param {string} prefix
+ */
+export function fanOutClient(prefix) {
+  return createClient(
+    { ...clientOptions, base: `/v1/fan-out${prefix}`, query: accountQuery, reviver: keepDigits });
+}
+
+/** The client for all routes of /api/v1. */
+export const fanOut = fanOutClient("");
 
 /** The path of the console. */
 export const base = `${root}/console`;

@@ -5,10 +5,10 @@ import { fill, h } from "../shared/dom.js";
 import { input } from "../shared/form.js";
 import { table } from "../shared/table.js";
 import { badge, empty, notice, pageHeader } from "../shared/widgets.js";
+import { api } from "./context.js";
 import { href, link } from "./links.js";
 import { loadAll } from "./paging.js";
 import { schemaSection } from "./schema.js";
-import { api } from "./session.js";
 
 /** Returns the first line of an event type's description. */
 export function summaryOf({ description }) {

@@ -7,9 +7,9 @@ import { checkbox, form, input, submitButton } from "../shared/form.js";
 import { navigate } from "../shared/router.js";
 import { empty, pageHeader, toast } from "../shared/widgets.js";
 import { summaryOf } from "./catalog.js";
+import { api, app, may } from "./context.js";
 import { href, link } from "./links.js";
 import { loadAll } from "./paging.js";
-import { api, app, may } from "./session.js";
 
 const minTypesForSearch = 8;
 

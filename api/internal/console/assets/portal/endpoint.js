@@ -7,6 +7,7 @@ import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
 import { button, figures, notice, pageHeader } from "../shared/widgets.js";
 import { attemptTable } from "./attempts.js";
+import { app, may } from "./context.js";
 import { shownURL } from "./endpoints.js";
 import {
   filterForm, listParams, messageFields, nothingFound, resultFields, statusField,
@@ -17,7 +18,6 @@ import { messageColumns } from "./messages.js";
 import { pager } from "./paging.js";
 import { recoverDialog, replayDialog, resendButton } from "./resend.js";
 import { secretCard } from "./secret.js";
-import { app, may } from "./session.js";
 import { enableButton, settingsCard, stopCard } from "./settings.js";
 import { deliveryStatus } from "./status.js";
 import { loadTasks, taskTable } from "./tasks.js";

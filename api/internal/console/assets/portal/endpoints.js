@@ -5,9 +5,9 @@ import { fill, h } from "../shared/dom.js";
 import { count, percent } from "../shared/format.js";
 import { table } from "../shared/table.js";
 import { badge, empty, pageHeader } from "../shared/widgets.js";
+import { app, may } from "./context.js";
 import { link } from "./links.js";
 import { pager, pageSize } from "./paging.js";
-import { app, may } from "./session.js";
 
 /** Returns an endpoint's URL without its password, for places where others may see the screen. */
 export function shownURL({ url }) {

@@ -5,9 +5,9 @@ import { form, input, select, submitButton } from "../shared/form.js";
 import { navigate } from "../shared/router.js";
 import { fromLocalInput, toLocalInput } from "../shared/time.js";
 import { empty } from "../shared/widgets.js";
+import { api } from "./context.js";
 import { here } from "./links.js";
 import { loadAll, pageSize } from "./paging.js";
-import { api } from "./session.js";
 import { failed, pending, retrying, succeeded } from "./status.js";
 
 const names = ["status", "status_code_class", "event_types", "channel", "tag", "after", "before"];

@@ -7,7 +7,7 @@ import { input } from "../shared/form.js";
 import { reload } from "../shared/router.js";
 import { table } from "../shared/table.js";
 import { button, card, toast } from "../shared/widgets.js";
-import { app, may } from "./session.js";
+import { app, may } from "./context.js";
 
 async function edit(route, old) {
   const onSubmit = ({ name, value }) => app.patch(route, { headers: { [name.trim()]: value } });

@@ -1,19 +1,17 @@
 // Links between the portal's views.
 
-import { queryString, root } from "../shared/api.js";
+import { queryString } from "../shared/api.js";
 import { h } from "../shared/dom.js";
-import { theme } from "./theme.js";
-
-export const base = `${root}/console/portal`;
+import { keptQuery, pathOf } from "./context.js";
 
 /** Returns the URL of a route such as "/messages". */
 export function href(route, query) {
-  return base + route.replace(/\/$/, "") + queryString({ ...theme, ...query });
+  return pathOf(route.replace(/\/$/, "")) + queryString({ ...keptQuery(), ...query });
 }
 
 /** Returns the URL of the current view with another query. */
 export function here(query) {
-  return href(location.pathname.slice(base.length), query);
+  return location.pathname + queryString({ ...keptQuery(), ...query });
 }
 
 /** A link to a route. */

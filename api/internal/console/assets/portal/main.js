@@ -4,24 +4,14 @@ import { fill, h, patch } from "../shared/dom.js";
 import { startRouter, stopRouter } from "../shared/router.js";
 import { badge, empty, pageHeader, skipLink } from "../shared/widgets.js";
 import { catalogView, eventTypeView } from "./catalog.js";
-import { editEndpointView, newEndpointView } from "./endpoint-form.js";
-import { endpointAttemptsView, endpointMessagesView, endpointSettingsView } from "./endpoint.js";
-import { endpointsView } from "./endpoints.js";
-import { base, tabs } from "./links.js";
-import { messageView } from "./message.js";
-import { messagesView } from "./messages.js";
-import { app, isReadOnly, startSession } from "./session.js";
+import { app } from "./context.js";
+import { tabs } from "./links.js";
+import { applicationRoutes } from "./routes.js";
+import { base, isReadOnly, startSession } from "./session.js";
 import { applyTheme, theme } from "./theme.js";
 
 const routes = {
-  "/": endpointsView,
-  "/endpoints/new": newEndpointView,
-  "/endpoints/:id": endpointMessagesView,
-  "/endpoints/:id/attempts": endpointAttemptsView,
-  "/endpoints/:id/settings": endpointSettingsView,
-  "/endpoints/:id/edit": editEndpointView,
-  "/messages": messagesView,
-  "/messages/:id": messageView,
+  ...applicationRoutes,
   "/event-types": catalogView,
   "/event-types/:name": eventTypeView,
 };

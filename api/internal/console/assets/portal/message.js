@@ -7,13 +7,13 @@ import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import { badge, card, facts, pageHeader } from "../shared/widgets.js";
 import { attemptTable } from "./attempts.js";
+import { app } from "./context.js";
 import { endpointLink, shownURL } from "./endpoints.js";
 import { filterForm, listParams, resultFields } from "./filters.js";
 import { jsonCard } from "./json.js";
 import { href } from "./links.js";
 import { loadAll } from "./paging.js";
 import { resendButton } from "./resend.js";
-import { app } from "./session.js";
 import { deliveryStatus } from "./status.js";
 
 const isExpired = ({ payload }) => payload.expired === true && Object.keys(payload).length === 1;

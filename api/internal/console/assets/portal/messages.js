@@ -9,10 +9,10 @@ import { navigate } from "../shared/router.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import { button, pageHeader } from "../shared/widgets.js";
+import { app } from "./context.js";
 import { filterForm, listParams, messageFields, nothingFound } from "./filters.js";
 import { href, link } from "./links.js";
 import { pager } from "./paging.js";
-import { app } from "./session.js";
 
 const messageLink = ({ id, eventType }) => link(path`/messages/${id}`, eventType);
 const identifiers = ({ id, eventId }) =>

@@ -6,8 +6,8 @@ import { fill, h } from "../shared/dom.js";
 import { input, select } from "../shared/form.js";
 import { fromLocalInput, toLocalInput } from "../shared/time.js";
 import { button, toast } from "../shared/widgets.js";
+import { app, may } from "./context.js";
 import { shownURL } from "./endpoints.js";
-import { app, may } from "./session.js";
 
 const maxRecoveryHours = 14 * 24;
 const periods = [

@@ -6,7 +6,7 @@ import { formDialog } from "../shared/dialog.js";
 import { h, patch } from "../shared/dom.js";
 import { input, select } from "../shared/form.js";
 import { button, card, toast } from "../shared/widgets.js";
-import { app, may } from "./session.js";
+import { app, may } from "./context.js";
 
 const gracePeriods = [
   ["3600", "In 1 hour"], ["86400", "In 24 hours"], ["604800", "In 7 days"], ["0", "Immediately"],

@@ -1,14 +1,13 @@
 // The application's token, and the API clients that send it. The portal sets no cookie.
 
-import { createClient, path, root } from "../shared/api.js";
+import { createClient, keepDigits, path, root } from "../shared/api.js";
+import { setContext } from "./context.js";
+import { theme } from "./theme.js";
 
 const storageKey = `harepost-portal-token${root}`;
 
-/** The client for /api/v1. */
-export let api;
-
-/** The client for the routes below the token's application. */
-export let app;
+/** The path of the portal. */
+export const base = `${root}/console/portal`;
 
 let claims;
 
@@ -37,12 +36,6 @@ function readClaims(token) {
   }
 }
 
-/** Keeps the digits of a payload's number that JavaScript would change, such as a 64-bit id. */
-function keepDigits(key, value, context) {
-  const changed = typeof value === "number" && context && context.source !== String(value);
-  return changed ? JSON.rawJSON(context.source) : value;
-}
-
 /**
  * Creates the clients, and reports whether there is an application's token.
  * @param {() => void} onExpired Runs when the server refuses the token.
@@ -59,17 +52,22 @@ export function startSession(onExpired) {
     onUnauthorized: onExpired,
     reviver: keepDigits,
   };
-  api = createClient({ ...options, base: "/api/v1" });
-  app = createClient({ ...options, base: path`/api/v1/app/${claims.sub}` });
+  setContext({
+    api: createClient({ ...options, base: "/api/v1" }),
+    app: createClient({ ...options, base: path`/api/v1/app/${claims.sub}` }),
+    may,
+    isSender: false,
+    pathOf: (route) => base + route,
+    keptQuery: () => theme,
+  });
   return true;
 }
 
-/**
- * Reports whether the token has a capability.
- * @param {"ViewEndpointSecret" | "ManageEndpointSecret" | "ManageEndpoint" | "CreateAttempts"} name
- */
-export function may(name) {
-  return claims.capabilities?.includes(name) ?? true;
+/** @param {import("./context.js").Permission} permission */
+function may(permission) {
+  if (permission === "ViewPayloads") return true; // the claims do not tell
+  const capability = permission === "SendTestEvents" ? "CreateAttempts" : permission;
+  return claims.capabilities?.includes(capability) ?? true;
 }
 
 /** Reports whether the token can change nothing. */

@@ -7,9 +7,9 @@ import { count } from "../shared/format.js";
 import { navigate, reload } from "../shared/router.js";
 import { time } from "../shared/time.js";
 import { button, card, facts, toast } from "../shared/widgets.js";
+import { app, may } from "./context.js";
 import { shownURL } from "./endpoints.js";
 import { href, link } from "./links.js";
-import { app, may } from "./session.js";
 
 /** The card with the endpoint's filters and rate. */
 export function settingsCard({ id, eventTypes, channels, throttleRate, createdAt }) {

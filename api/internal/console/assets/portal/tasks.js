@@ -6,7 +6,7 @@ import { number } from "../shared/format.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import { badge, button, toast } from "../shared/widgets.js";
-import { api, may } from "./session.js";
+import { api, may } from "./context.js";
 
 /**
  * @typedef {object} Task

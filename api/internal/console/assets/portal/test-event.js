@@ -6,10 +6,10 @@ import { fill, h } from "../shared/dom.js";
 import { select } from "../shared/form.js";
 import { navigate } from "../shared/router.js";
 import { notice } from "../shared/widgets.js";
+import { api, app } from "./context.js";
 import { jsonBlock } from "./json.js";
 import { href } from "./links.js";
 import { loadAll } from "./paging.js";
-import { api, app } from "./session.js";
 
 const ping = "svix.ping";
 

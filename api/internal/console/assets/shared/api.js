@@ -48,6 +48,12 @@ function errorMessage(status, body) {
 /** Reports whether the server itself, and not a proxy, has refused the credentials. */
 const wantsKey = ({ headers }) => headers.get("WWW-Authenticate")?.includes('Bearer realm="harepost"');
 
+/** A reviver that keeps the digits of a number that JavaScript would change, such as a 64-bit id. */
+export function keepDigits(key, value, context) {
+  const changed = typeof value === "number" && context && context.source !== String(value);
+  return changed ? JSON.rawJSON(context.source) : value;
+}
+
 const maxRetries = 2;
 const maxRetryAfterMs = 5000;
 

@@ -1,0 +1,19 @@
+// The views of an application, by their routes. The portal and the console both show them.
+
+import { editEndpointView, newEndpointView } from "./endpoint-form.js";
+import { endpointAttemptsView, endpointMessagesView, endpointSettingsView } from "./endpoint.js";
+import { endpointsView } from "./endpoints.js";
+import { messageView } from "./message.js";
+import { messagesView } from "./messages.js";
+
+/** @type {Record<string, import("../shared/router.js").View>} */
+export const applicationRoutes = {
+  "/": endpointsView,
+  "/endpoints/new": newEndpointView,
+  "/endpoints/:id": endpointMessagesView,
+  "/endpoints/:id/attempts": endpointAttemptsView,
+  "/endpoints/:id/settings": endpointSettingsView,
+  "/endpoints/:id/edit": editEndpointView,
+  "/messages": messagesView,
+  "/messages/:id": messageView,
+};
