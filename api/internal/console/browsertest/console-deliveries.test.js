@@ -78,7 +78,6 @@ test("each filter narrows the list and stands in a URL that can be shared", asyn
     ["Destination", "flow:mail", "destination=flow%3Amail", ["/reminders"]],
     ["Destination", "127.0.0.1", "destination=127.0.0.1", all],
     ["Target contains", "legacy", "target_contains=legacy", ["/legacy/410"]],
-    ["Created before", "2020-01-01T00:00", "until=2020-01-01T05%3A00%3A00.000Z", []],
     ["Response status", "5xx", "response_status=5xx", ["/billing/503"]],
   ]) {
     await follow(link(page, "Clear"));

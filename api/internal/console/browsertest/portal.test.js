@@ -121,8 +121,8 @@ test("a customer sees why messages failed, resends one and recovers the rest", a
   await see(page, "Delivered");
   await follow(page, endpoint.url);
   await press(page, "Recover failed messages");
-  await field(page, "Messages that failed").selectOption("Since an exact time");
-  await field(page, "Since").fill(new Date(Date.now() - 86_400_000).toISOString().slice(0, 16));
+  await field(page, "Messages that failed").selectOption("Between dates");
+  await field(page, "From").fill(new Date(Date.now() - 86_400_000).toISOString().slice(0, 10));
   await checkView(page, "portal-recover");
   await press(page, "Recover");
   await rows(page, "Messages").getByText("Delivered").nth(2).waitFor();
@@ -234,9 +234,10 @@ test("messages arrive live, and can be paged, filtered and found", async (t) => 
   await Promise.all(Array.from({ length: 24 }, () => send({}, 0)));
   await send({ eventId: "latest", channels: ["eu"] }, 0);
   await see(page, "latest");
-  await field(page, "From").fill("2020-01-01T00:00");
+  await field(page, "Time").selectOption("Between dates");
+  await field(page, "From").fill("2020-01-01");
   assert.equal(await applyFilters(page, "Messages"), 25);
-  assert.equal(new URL(page.url()).searchParams.get("after"), "2020-01-01T05:00:00.000Z");
+  assert.equal(new URL(page.url()).searchParams.get("since"), "2020-01-01T05:00:00.000Z");
   await see(page, "latest");
   await follow(page, "Show older");
   assert.match(await rows(page, "Messages").textContent(), /oldest/);

@@ -4,7 +4,7 @@ import { h } from "../shared/dom.js";
 import { time } from "../shared/time.js";
 import { timingView } from "../shared/timing.js";
 import { badge, codeBlock } from "../shared/widgets.js";
-import { bodyView, readBody } from "./body.js";
+import { bodyView, readBody } from "../shared/body.js";
 import { session } from "./session.js";
 import { resultName, splitError } from "./words.js";
 

@@ -1,6 +1,7 @@
 // One delivery: its state, what happens next, and what the user can do about it.
 
 import { path } from "../shared/api.js";
+import { readBody } from "../shared/body.js";
 import { copyButton } from "../shared/copy.js";
 import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
@@ -8,7 +9,6 @@ import { live } from "../shared/live.js";
 import { fromNow, time } from "../shared/time.js";
 import { button, card, codeBlock, facts, notice, pageHeader, toast } from "../shared/widgets.js";
 import { requestPane, timeline } from "./attempts.js";
-import { readBody } from "./body.js";
 import { curlCommand } from "./curl.js";
 import { destinationLink } from "./destinations.js";
 import { api, href, may, session } from "./session.js";

@@ -2,8 +2,9 @@
 
 import { h } from "../shared/dom.js";
 import { form, input, select, submitButton } from "../shared/form.js";
+import { rangeField, readRange } from "../shared/range.js";
 import { navigate } from "../shared/router.js";
-import { fromLocalInput, time, toLocalInput } from "../shared/time.js";
+import { time } from "../shared/time.js";
 import { href } from "./session.js";
 import { causes, statuses } from "./words.js";
 
@@ -33,7 +34,8 @@ const isTime = (name) => name === "since" || name === "until";
 /** Returns the API filter for a view's query. */
 export function readFilter(query) {
   const names = Object.keys(labels).filter((name) => query[name]);
-  const filter = Object.fromEntries(names.map((name) => [name, query[name]]));
+  const plain = names.filter((name) => !isTime(name)).map((name) => [name, query[name]]);
+  const filter = { ...Object.fromEntries(plain), ...readRange(query) };
   const { destination, ...rest } = filter;
   return destination && !destination.includes(":") ? { ...rest, host: destination } : filter;
 }
@@ -46,25 +48,26 @@ export function describeFilter(filter) {
   ]);
 }
 
-function field(name, value) {
-  const label = labels[name];
+function field(name, query) {
+  if (isTime(name)) return rangeField("Created", query);
+  const [label, value] = [labels[name], query[name]];
   const options = choices[name] && [["", "Any"], ...choices[name]];
   if (options) return select(label, { name, value, options });
-  if (!isTime(name)) return input(label, { name, value, placeholder: placeholders[name] });
-  return input(label, { name, type: "datetime-local", step: 1, value: toLocalInput(value) });
+  return input(label, { name, value, placeholder: placeholders[name] });
 }
 
 /** Returns a form with the named filters, and with any others that the query uses. */
 export function filterForm(route, query, names) {
-  const active = Object.keys(labels).filter((name) => query[name]);
+  // One field has both ends of the range.
+  const fields = (list) => [...new Set(list.map((name) => (isTime(name) ? "since" : name)))];
+  const active = fields(Object.keys(labels).filter((name) => query[name]));
   const onSubmit = (values) => navigate(href(route, Object.fromEntries(
-    Object.entries(values).map(([name, value]) =>
-      [name, isTime(name) ? fromLocalInput(value) : value.trim()]))));
+    Object.entries(values).map(([name, value]) => [name, value.trim()]))));
   const open = active.length > 0 || matchMedia("(width >= 60rem)").matches;
   return h("details", { class: "card filter-box", open },
     h("summary", {}, "Filters", active.length > 0 && ` (${active.length} in use)`),
     form({ class: "filters", role: "search", onSubmit },
-      [...new Set([...names, ...active])].map((name) => field(name, query[name])),
+      fields([...names, ...active]).map((name) => field(name, query)),
       h("div", { class: "row" },
         submitButton("Apply"),
         active.length > 0 && h("a", { class: "button", href: href(route) }, "Clear"))));

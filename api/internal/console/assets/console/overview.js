@@ -1,16 +1,16 @@
 // The last 24 hours of an account or of the whole server.
 
+import { barChart } from "../shared/chart.js";
 import { h } from "../shared/dom.js";
 import { duration, number } from "../shared/format.js";
 import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import { card, figures, notice, pageHeader } from "../shared/widgets.js";
-import { barChart } from "./chart.js";
 import { clusterCard, diskCard } from "./server.js";
 import { api, serverAPI, session } from "./session.js";
 
-/** @type {Record<string, import("./chart.js").Series[]>} */
+/** @type {Record<string, import("../shared/chart.js").Series[]>} */
 const charts = {
   "Deliveries per hour": [
     { field: "accepted", name: "Accepted", tone: "info", format: number },

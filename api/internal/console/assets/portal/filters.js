@@ -2,18 +2,18 @@
 
 import { h } from "../shared/dom.js";
 import { form, input, select, submitButton } from "../shared/form.js";
+import { rangeField, readRange } from "../shared/range.js";
 import { navigate } from "../shared/router.js";
-import { fromLocalInput, toLocalInput } from "../shared/time.js";
 import { empty } from "../shared/widgets.js";
 import { api } from "./context.js";
 import { here } from "./links.js";
 import { loadAll, pageSize } from "./paging.js";
 import { failed, pending, retrying, succeeded } from "./status.js";
 
-const names = ["status", "status_code_class", "event_types", "channel", "tag", "after", "before"];
+const names = ["status", "status_code_class", "event_types", "channel", "tag"];
 const dayMs = 86_400_000;
 
-const isFiltered = (query) => names.some((name) => query[name]);
+const isFiltered = (query) => [...names, "since", "until"].some((name) => query[name]);
 
 function choice(label, name, query, pairs) {
   const options = [["", "Any"], ...pairs.map(([value, text]) => [String(value), text])];
@@ -42,8 +42,6 @@ export async function messageFields(query) {
     name, value: query[name], placeholder: "Any", pattern: "[\\w.\\-]{1,256}",
     title: "Letters, digits, periods, hyphens and underscores", ...attributes,
   });
-  const moment = (label, name) =>
-    input(label, { name, type: "datetime-local", value: toLocalInput(query[name]).slice(0, 16) });
   return [
     text("Event type", "event_types", { list: "event-types" }),
     h("datalist", { id: "event-types" }, types.map(({ name }) => h("option", { value: name }))),
@@ -51,15 +49,13 @@ export async function messageFields(query) {
       pattern: "[\\w.\\/\\\\#\\-]{1,128}", title: "Letters, digits and the characters - _ . / \\ #",
     }),
     text("Channel", "channel"),
-    moment("From", "after"),
-    moment("Until", "before"),
+    rangeField("Time", query),
   ];
 }
 
 /** A form that puts its fields into the URL. On a narrow screen it is folded until it is used. */
 export function filterForm(query, ...fields) {
-  const onSubmit = ({ after, before, ...others }) =>
-    navigate(here({ ...others, after: fromLocalInput(after), before: fromLocalInput(before) }));
+  const onSubmit = (values) => navigate(here(values));
   const open = isFiltered(query) || matchMedia("(width >= 60rem)").matches;
   return h("details", { class: "filter-box", open },
     h("summary", {}, "Filters"),
@@ -72,9 +68,10 @@ export function filterForm(query, ...fields) {
 /** Returns the API's parameters for the page of a list that the URL's query describes. */
 export function listParams(query) {
   const params = Object.fromEntries(names.map((name) => [name, query[name]]));
+  const { since: after, until } = readRange(query);
   // With `after` alone, the API would start with the oldest page.
-  if (params.after) params.before ||= new Date(Date.now() + dayMs).toISOString();
-  return { ...params, limit: pageSize, iterator: query.iterator };
+  const before = until ?? (after && new Date(Date.now() + dayMs).toISOString());
+  return { ...params, after, before, limit: pageSize, iterator: query.iterator };
 }
 
 /** Stands in for an empty list. The advice is for a list without filters. */

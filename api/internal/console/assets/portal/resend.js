@@ -2,20 +2,12 @@
 
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
-import { fill, h } from "../shared/dom.js";
-import { input, select } from "../shared/form.js";
-import { fromLocalInput, toLocalInput } from "../shared/time.js";
+import { h } from "../shared/dom.js";
+import { select } from "../shared/form.js";
+import { rangeField, readRange } from "../shared/range.js";
 import { button, toast } from "../shared/widgets.js";
 import { app, may } from "./context.js";
 import { shownURL } from "./endpoints.js";
-
-const maxRecoveryHours = 14 * 24;
-const periods = [
-  ["1", "In the last hour"], ["24", "In the last 24 hours"], ["168", "In the last 7 days"],
-  [String(maxRecoveryHours), "In the last 14 days"], ["", "Since an exact time"],
-];
-
-const hoursAgo = (hours) => new Date(Date.now() - hours * 3_600_000).toISOString();
 
 /** A button that resends a message, if that is possible. */
 export function resendButton(message, endpoint) {
@@ -26,19 +18,9 @@ export function resendButton(message, endpoint) {
   }, { class: "small", "aria-label": `Resend ${message.id} to ${shownURL(endpoint)}` });
 }
 
-/** Returns the fields that ask for a period. */
-function periodFields(label) {
-  const exact = h("div");
-  const limit = (hours) => toLocalInput(hoursAgo(hours)).slice(0, 16);
-  const onchange = ({ target }) => fill(exact, !target.value && input("Since", {
-    name: "since", type: "datetime-local", required: true, hint: "At most 14 days ago.",
-    min: limit(maxRecoveryHours), max: limit(0),
-  }));
-  return [select(label, { name: "hours", value: "24", options: periods, onchange }), exact];
-}
+const periodFields = (label) => rangeField(label, { since: "24h" }, { required: true, maxDays: 14 });
 
-const startTask = (id, route, { hours, since }) => app.post(path`/endpoint/${id}/${route}`,
-  { since: hours ? hoursAgo(hours) : fromLocalInput(since) });
+const startTask = (id, route, values) => app.post(path`/endpoint/${id}/${route}`, readRange(values));
 
 /** Asks for a period, and resends the messages that failed in it. */
 export async function recoverDialog({ id }) {

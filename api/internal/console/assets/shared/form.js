@@ -20,11 +20,16 @@ export function input(label, { hint, ...attributes }) {
 
 /** A field for several lines. */
 export function textarea(label, { hint, value, ...attributes }) {
-  const control = h("textarea", { rows: 6, spellcheck: "false", ...attributes }, value);
+  const control = h("textarea", { rows: 6, spellcheck: "false", ...attributes });
+  control.append(value ?? ""); // unlike a child of h, it keeps every character
   return labelled(label, control, hint);
 }
 
-/** A choice among options, which are [value, text] pairs. */
+/**
+ * A choice among options, which are [value, text] pairs.
+ * @param {string} label
+ * @param {Record<string, any>} options Those other than hint, value and options are attributes.
+ */
 export function select(label, { hint, value, options, ...attributes }) {
   const items = options.map(([option, text]) =>
     h("option", { value: option, selected: option === value }, text));

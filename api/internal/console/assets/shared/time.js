@@ -31,15 +31,3 @@ export function fromNow(value) {
   const [unit, size] = units.find(([, size]) => Math.abs(seconds) >= 2 * size) ?? units.at(-1);
   return relative.format(Math.round(seconds / size), unit);
 }
-
-/** Converts a time to the value of a datetime-local field, or "" if it is not a time. */
-export function toLocalInput(value) {
-  const date = new Date(value ?? NaN);
-  if (Number.isNaN(date.getTime())) return "";
-  return new Date(date - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
-}
-
-/** Converts the value of a datetime-local field to UTC, or "" if the field is empty. */
-export function fromLocalInput(value) {
-  return value ? new Date(value).toISOString() : "";
-}

@@ -1,17 +1,19 @@
 // Shows a request or response body, whether it is JSON, other text, binary or very long.
 
-import { h } from "../shared/dom.js";
-import { bytes, number } from "../shared/format.js";
-import { button, codeBlock } from "../shared/widgets.js";
+import { h } from "./dom.js";
+import { bytes, number } from "./format.js";
+import { button, codeBlock } from "./widgets.js";
 
 const maxCharacters = 20_000;
 const maxHexBytes = 256;
 const maxIndentLevels = 16;
 
-/** @typedef {{data: Uint8Array, preview: string, note?: string}} Body */
+/** @typedef {{data: Uint8Array<ArrayBuffer>, preview: string, note?: string}} Body */
 
 /**
  * Decodes a body of the API, and prepares the part to show.
+ * @param {string | null | undefined} text
+ * @param {string | null} [encoding]
  * @returns {Body | null} Null for an empty body.
  */
 export function readBody(text, encoding) {
@@ -31,6 +33,7 @@ export function readBody(text, encoding) {
   return { data, preview: indentJSON(text), note: "JSON, indented for reading" };
 }
 
+/** @param {string} text */
 function isJSON(text) {
   try {
     return typeof JSON.parse(text) === "object";
@@ -39,9 +42,13 @@ function isJSON(text) {
   }
 }
 
-// Changes only white space. JSON.stringify would round large numbers and drop repeated keys.
+/**
+ * Changes only white space. JSON.stringify would round large numbers and drop repeated keys.
+ * @param {string} text
+ */
 function indentJSON(text) {
   let depth = 0;
+  /** @param {number} level */
   const newline = (level) => `\n${"  ".repeat(Math.min(level, maxIndentLevels))}`;
   return text.replace(/"(?:[^"\\]|\\.)*"|\{\}|\[\]|[{}[\],:]|\s+/g, (token) => {
     if (token === "{" || token === "[") return token + newline(++depth);
@@ -51,18 +58,27 @@ function indentJSON(text) {
   });
 }
 
+/** @param {Uint8Array} data */
 function hexDump(data) {
   return Array.from(data, (byte) => byte.toString(16).padStart(2, "0")).join(" ");
 }
 
-// The type keeps a browser from opening the body as a page of this site.
+/**
+ * Saves a file. Its type keeps a browser from opening it as a page of this site.
+ * @param {string} name
+ * @param {Body["data"]} data
+ */
 function download(name, data) {
   const url = URL.createObjectURL(new Blob([data], { type: "application/octet-stream" }));
   h("a", { href: url, download: `${name.replace(" ", "-")}.bin` }).click();
   setTimeout(() => URL.revokeObjectURL(url), 60_000);
 }
 
-/** Shows a Body, with a button to download its exact bytes. */
+/**
+ * Shows a Body, with a button to download its exact bytes.
+ * @param {string} label
+ * @param {Body | null} body
+ */
 export function bodyView(label, body) {
   if (!body) return h("p", { class: "muted" }, "The body is empty.");
   const name = label.toLowerCase();

@@ -1,0 +1,90 @@
+// A bar chart of hourly figures. Only the bars are SVG, so that labels keep their size.
+
+import { h, svg } from "./dom.js";
+import { localTime, time } from "./time.js";
+
+/**
+ * @typedef {{field: string, name: string, tone: string, format: (value: number) => string}} Series
+ * @typedef {Record<string, any>} Bucket An hour's `start`, and a number for each Series.
+ */
+
+const hoursPerLabel = 6;
+const clock = new Intl.DateTimeFormat(undefined, { hour: "numeric", minute: "2-digit" });
+
+/**
+ * Shortens "2:00 PM" to "2 PM", so that the labels fit on a phone.
+ * @param {string} start
+ */
+const hourLabel = (start) => clock.format(new Date(start)).replace(/:00(?=\s)/, "");
+
+/**
+ * Returns a round, even number that is at least value.
+ * @param {number} value
+ */
+function axisTop(value) {
+  const unit = 10 ** Math.floor(Math.log10(Math.max(value, 1)));
+  return Math.ceil(value / unit / 2) * 2 * unit;
+}
+
+/**
+ * Draws a bucket's bars in a column that is 1 wide and 100 high.
+ * @param {Bucket} bucket
+ * @param {number} column
+ * @param {Series[]} series
+ * @param {number} top
+ */
+function bars(bucket, column, series, top) {
+  const width = 0.8 / series.length;
+  const values = series.map(({ field, name, format }) => `${name}: ${format(bucket[field])}`);
+  return svg("g", {},
+    svg("title", {}, [localTime(bucket.start), ...values].join("\n")),
+    svg("rect", { class: "column", x: column, width: 1, height: 100 }),
+    series.map(({ field, tone }, i) => {
+      const height = bucket[field] ? Math.max(1, (100 * bucket[field]) / top) : 0;
+      const x = column + 0.1 + i * width;
+      return svg("rect", { class: tone, x, y: 100 - height, width: width * 0.9, height });
+    }));
+}
+
+/** @type {(buckets: Bucket[], series: Series[]) => number} */
+const highestValue = (buckets, series) =>
+  Math.max(...buckets.flatMap((bucket) => series.map(({ field }) => bucket[field])));
+
+/** @type {(buckets: Bucket[], series: Series[], top: number, lines: number[]) => Element} */
+const plot = (buckets, series, top, lines) =>
+  svg("svg", { viewBox: `0 0 ${buckets.length} 100`, preserveAspectRatio: "none" },
+    lines.map((y) => svg("line", { x2: buckets.length, y1: y, y2: y })),
+    buckets.map((bucket, column) => bars(bucket, column, series, top)));
+
+/**
+ * Draws the bars alone, small enough for a row of a table.
+ * @param {string} label Says in words what they show.
+ * @param {Bucket[]} buckets
+ * @param {Series[]} series
+ */
+export function smallChart(label, buckets, series) {
+  return h("div", { class: "chart bare", role: "img", "aria-label": label },
+    plot(buckets, series, highestValue(buckets, series), [100]));
+}
+
+/**
+ * Draws one bar for each bucket and Series. The caller adds a table of the figures.
+ * @param {string} title
+ * @param {Bucket[]} buckets
+ * @param {Series[]} series
+ */
+export function barChart(title, buckets, series) {
+  const highest = highestValue(buckets, series);
+  if (!highest) return h("p", { class: "muted" }, "Nothing was recorded in the last 24 hours.");
+  const top = axisTop(highest);
+  const { format } = series[0];
+  const label = `${title}, at most ${format(highest)}. The figures follow as a table.`;
+  return h("div", { class: "chart", role: "img", "aria-label": label },
+    h("div", { class: "y-axis" }, [top, top / 2, 0].map((value) => h("span", {}, format(value)))),
+    plot(buckets, series, top, [0, 50, 100]),
+    h("div", { class: "x-axis" }, buckets
+      .filter((_, i) => i % hoursPerLabel === 0)
+      .map(({ start }) => time(start, hourLabel))),
+    h("div", { class: "legend row" },
+      series.map(({ name, tone }) => h("span", { class: tone }, name))));
+}
