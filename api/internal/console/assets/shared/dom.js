@@ -1,5 +1,7 @@
 // Builds and updates the DOM. Strings always become text nodes, so no data is parsed as markup.
 
+import { textNode } from "./direction.js";
+
 /** @typedef {Node | string | number | false | null | undefined | Child[]} Child */
 
 /** @type {WeakMap<Element, Record<string, (event: Event) => void>>} */
@@ -18,7 +20,7 @@ function toNodes(children) {
   return children
     .flat(Infinity)
     .filter((child) => child != null && child !== false && child !== "")
-    .map((child) => (child instanceof Node ? child : document.createTextNode(child)));
+    .map((child) => (child instanceof Node ? child : textNode(String(child))));
 }
 
 function build(element, attributes, children) {

@@ -1,5 +1,6 @@
 // Shows the view that belongs to the URL, and follows links without loading the page again.
 
+import { plainText } from "./direction.js";
 import { fill, h } from "./dom.js";
 import { button, empty, notice, pageHeader } from "./widgets.js";
 
@@ -92,7 +93,7 @@ function show(content) {
   fill(outlet, content);
   outlet.removeAttribute("aria-busy");
   const heading = outlet.querySelector("h1");
-  document.title = heading ? `${heading.textContent} · ${title}` : title;
+  document.title = plainText(heading ? `${heading.textContent} · ${title}` : title);
   if (samePath && !focused.isConnected) {
     const candidates = [...outlet.querySelectorAll(focused.localName)];
     (candidates.find((other) => controlName(other) === controlName(focused)) ?? heading)?.focus();
