@@ -34,7 +34,8 @@ export function infoDialog(title, ...children) {
 
 /**
  * Asks for input or confirmation. If onSubmit throws, the dialog stays open and shows the error.
- * @param {{title: string, submit: string, danger?: boolean, onSubmit: Function}} options
+ * @param {{title: string, submit: string, dismiss?: string, danger?: boolean,
+ *   onSubmit: (values: Record<string, string>, data: FormData) => unknown}} options
  * @returns {Promise<any>} The result of onSubmit (true if it has none), or undefined on Cancel.
  */
 export function formDialog({ title, submit, dismiss = "Cancel", danger, onSubmit }, ...children) {

@@ -12,13 +12,21 @@ function labelled(label, control, hint, className = "field") {
     hint && h("small", { id: `${control.id}-hint` }, hint));
 }
 
-/** A text field. All options but hint are attributes of the <input>. */
+/**
+ * A text field. All options but hint are attributes of the <input>.
+ * @param {string} label
+ * @param {Record<string, any>} options
+ */
 export function input(label, { hint, ...attributes }) {
   const defaults = { type: "text", autocomplete: "off", spellcheck: "false" };
   return labelled(label, h("input", { ...defaults, ...attributes }), hint);
 }
 
-/** A field for several lines. */
+/**
+ * A field for several lines.
+ * @param {string} label
+ * @param {Record<string, any>} options
+ */
 export function textarea(label, { hint, value, ...attributes }) {
   const control = h("textarea", { rows: 6, spellcheck: "false", ...attributes });
   control.append(value ?? ""); // unlike a child of h, it keeps every character
@@ -36,7 +44,11 @@ export function select(label, { hint, value, options, ...attributes }) {
   return labelled(label, h("select", attributes, items), hint);
 }
 
-/** A checkbox. Its name is among a form's values only if it is checked. */
+/**
+ * A checkbox. Its name is among a form's values only if it is checked.
+ * @param {string} label
+ * @param {Record<string, any>} options
+ */
 export function checkbox(label, { hint, ...attributes }) {
   return labelled(label, h("input", { type: "checkbox", ...attributes }), hint, "check");
 }
@@ -48,8 +60,8 @@ export function submitButton(label, className = "primary") {
 
 /**
  * A form that runs one submission at a time, and shows the error that onSubmit throws.
- * @param {{onSubmit: (values: Record<string, string>, data: FormData) => unknown}} options
- *   Other options are attributes of the <form>.
+ * @param {{onSubmit: (values: Record<string, string>, data: FormData) => unknown} &
+ *   Record<string, unknown>} options Other options are attributes of the <form>.
  */
 export function form({ onSubmit, ...attributes }, ...children) {
   const problem = h("div", { class: "form-error" });

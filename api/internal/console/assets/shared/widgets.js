@@ -2,9 +2,16 @@
 
 import { fill, h } from "./dom.js";
 
-/** @typedef {"good" | "warn" | "bad" | "info" | "neutral"} Tone */
+/**
+ * @typedef {import("./dom.js").Child} Child
+ * @typedef {"good" | "warn" | "bad" | "info" | "neutral"} Tone
+ */
 
-/** A view's heading, with an optional description, actions, and a link {href, label} back. */
+/**
+ * A view's heading.
+ * @param {Child} title
+ * @param {{description?: Child, actions?: Child, back?: {href: string, label: string}}} [options]
+ */
 export function pageHeader(title, { description, actions, back } = {}) {
   return h("div", { class: "page-header" },
     h("div", {},
@@ -14,7 +21,11 @@ export function pageHeader(title, { description, actions, back } = {}) {
     actions && h("div", { class: "row" }, actions));
 }
 
-/** A titled section of a view. */
+/**
+ * A titled section of a view.
+ * @param {{title: string, description?: Child, actions?: Child}} options
+ * @param {...Child} children
+ */
 export function card({ title, description, actions }, ...children) {
   return h("section", { class: "card stack", "data-key": title },
     h("div", { class: "card-header" },

@@ -36,7 +36,7 @@ function totalDelay(policy) {
  */
 export function policyCard(policy) {
   const description = `Sends use the ${policy.source}'s default, except for the values that they set.`;
-  return card({ title: "Retry policy", description, actions: undefined }, facts([
+  return card({ title: "Retry policy", description }, facts([
     ["Attempts", policy.max_attempts],
     ["Total delay", `Up to ${duration(totalDelay(policy))}`],
     ["Backoff", policy.backoff === "fixed" ? "Fixed" : "Exponential"],
