@@ -47,7 +47,7 @@ func TestEndpointAndMessageRoutesNeedCapability(t *testing.T) {
 	}
 	viewer := s.customerToken(`["ViewBase"]`)
 	for _, path := range []string{
-		erpPath, erpPath + "/headers", erpPath + "/stats", erpPath + "/msg", shopPath + "/msg",
+		erpPath, erpPath + "/headers", erpPath + "/stats", erpPath + "/health", erpPath + "?with_health=true", erpPath + "/msg", shopPath + "/msg",
 		shopPath + "/attempt/endpoint/erp", message, message + "/endpoint", message + "/attempt",
 	} {
 		s.do("GET", path, viewer, "").want(200)

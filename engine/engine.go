@@ -16,6 +16,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/customers"
 	"github.com/harepost/harepost/engine/internal/destinations"
 	"github.com/harepost/harepost/engine/internal/dispatch"
 	"github.com/harepost/harepost/engine/internal/erasure"
@@ -74,6 +75,7 @@ type Engine struct {
 	accounts     *accounts.Service
 	catalog      *catalog.Service
 	destinations *destinations.Service
+	customers    *customers.Service
 	reads        *reads.Reader
 	history      *history.Service
 	jobs         *jobs.Service
@@ -197,6 +199,7 @@ func newEngine(dir string, o Options) *Engine {
 		CreateAccount:   e.accounts.CreateOrgAccount,
 	})
 	e.destinations = destinations.New(e.core, inspect, o.SettingsPerAccount)
+	e.customers = customers.New(e.core, e.catalog, e.destinations)
 	e.reads = reads.New(e.core, e.vault, e.destinations.WaitingFor)
 	e.history = history.New(e.core, e.vault, e.destinations.WaitingFor)
 	e.events = events.New(e.core, o.Events, inspect, e.destinations.NameOf, catalog.AppOfEndpoint(e.catalog), e.sendEvent)

@@ -23,6 +23,8 @@ type (
 	StoredMessage   = history.Message
 	StoredAttempt   = history.Attempt
 	StoredProgress  = history.Progress
+	AttemptStreak   = history.Streak
+	AttemptFailure  = history.Failure
 	WaitingMessage  = history.Waiting
 )
 

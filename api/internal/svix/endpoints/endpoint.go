@@ -18,22 +18,42 @@ func Find(c *rest.Call) (fanout.Endpoint, error) {
 
 func list(c *rest.Call) error {
 	cursor := c.Cursor(fanout.EndpointPrefix, c.Descending(true))
+	withHealth := c.QueryBool("with_health", false)
 	if err := c.Err(); err != nil {
 		return err
+	}
+	if withHealth {
+		cursor.Limit = min(cursor.Limit, maxPageWithHealth)
 	}
 	page, err := c.Engine.Catalog().Endpoints(c.Context, c.Account, c.App.ID, cursor)
 	if err != nil {
 		return err
 	}
-	return writePage(c, page)
+	var health map[fanout.ID]*healthJSON
+	if withHealth {
+		if health, err = healthOfPage(c, page.Items); err != nil {
+			return err
+		}
+	}
+	return writePage(c, page, health)
 }
 
 func get(c *rest.Call) error {
+	withHealth := c.QueryBool("with_health", false)
+	if err := c.Err(); err != nil {
+		return err
+	}
 	e, err := Find(c)
 	if err != nil {
 		return err
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showEndpoint(c, &e))
+	v := showEndpoint(c, &e)
+	if withHealth {
+		if v.Health, err = readHealth(c, &e); err != nil {
+			return err
+		}
+	}
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, v)
 }
 
 func create(c *rest.Call) error {

@@ -40,14 +40,16 @@ func Show(c *rest.Call, e *fanout.Endpoint) JSON {
 type endpointJSON struct {
 	JSON
 	Metadata map[string]string `json:"metadata"`
+	Health   *healthJSON       `json:"health,omitzero"`
 }
 
 func showEndpoint(c *rest.Call, e *fanout.Endpoint) endpointJSON {
-	return endpointJSON{Show(c, e), e.Metadata}
+	return endpointJSON{JSON: Show(c, e), Metadata: e.Metadata}
 }
 
-func writePage(c *rest.Call, page fanout.Page[fanout.Endpoint]) error {
+// writePage responds with a page of endpoints. health may be nil.
+func writePage(c *rest.Call, page fanout.Page[fanout.Endpoint], health map[fanout.ID]*healthJSON) error {
 	return rest.WritePage(c, page,
 		func(e *fanout.Endpoint) string { return fanout.EndpointPrefix.Format(e.ID) },
-		func(e *fanout.Endpoint) endpointJSON { return showEndpoint(c, e) })
+		func(e *fanout.Endpoint) endpointJSON { return endpointJSON{Show(c, e), e.Metadata, health[e.ID]} })
 }

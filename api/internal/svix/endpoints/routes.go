@@ -27,6 +27,7 @@ func Routes() []rest.Route {
 		{Method: "PUT", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: replace},
 		{Method: "PATCH", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: patch},
 		{Method: "DELETE", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: remove},
+		{Method: "GET", Path: one + "/health", Access: rest.ViewBase, Scope: web.Read, Handler: getHealth},
 		{Method: "GET", Path: one + "/secret", Access: rest.ViewEndpointSecret, Scope: web.Full, Handler: getSecret},
 		{Method: "POST", Path: one + "/secret/rotate", Access: rest.ManageEndpointSecret, Scope: web.Full, Handler: rotateSecret},
 		{Method: "GET", Path: one + "/headers", Access: rest.ViewBase, Scope: web.Read, Handler: getHeaders},
@@ -62,7 +63,7 @@ func operational(h rest.Handler) rest.Handler {
 func listOperational(c *rest.Call) error {
 	err := operational(list)(c)
 	if errors.Is(err, fanout.ErrNotFound) {
-		return writePage(c, fanout.Page[fanout.Endpoint]{Done: true})
+		return writePage(c, fanout.Page[fanout.Endpoint]{Done: true}, nil)
 	}
 	return err
 }

@@ -134,6 +134,7 @@ func compatRoutes() []route {
 		{name: "GET" + message + "/endpoint", query: pageQuery},
 		{name: "POST" + message + "/endpoint/{endpoint}/resend"},
 		{name: "GET" + endpoint + "/msg", query: statusQuery},
+		{name: "GET" + endpoint + "/health"},
 		{name: "GET" + endpoint + "/stats", query: "since={earlier}&until={earlier}&until={soon}"},
 		{name: "POST" + endpoint + "/recover", bodies: []string{`{"since":"{earlier}","until":"{soon}"}`}},
 		{name: "POST" + endpoint + "/replay-missing", bodies: []string{`{"since":"{earlier}","until":"{soon}"}`}},

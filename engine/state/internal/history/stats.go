@@ -1,6 +1,7 @@
 package history
 
 import (
+	"encoding/binary"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -23,12 +24,28 @@ func (r Reader) Stats(a account.ID, app, endpoint fanout.ID, since, until time.T
 	var sum pebbledb.Counts
 	err = r.read(a, func(v *view) {
 		v.countEntries(&sum, list, from, wholeFrom)
-		v.countMinutes(&sum, list, wholeFrom, wholeTo)
+		v.countMinutes(list, wholeFrom, wholeTo, func(int64) *pebbledb.Counts { return &sum })
 		v.countEntries(&sum, list, wholeTo, to)
 		v.countWaiting(&stats, list, w, endpoint, r.inMemory)
 	})
 	stats.Success, stats.Fail = int64(sum[0]), int64(sum[attemptFailed])
 	return stats, err
+}
+
+// Hours counts an endpoint's attempts in each of n hours. first must be a whole minute.
+func (r Reader) Hours(a account.ID, app, endpoint fanout.ID, first time.Time, n int) ([]fanout.Stats, error) {
+	const hourMillis = 60 * minuteMillis
+	from, sums := first.UnixMilli(), make([]pebbledb.Counts, n)
+	err := r.read(a, func(v *view) {
+		v.countMinutes(hashOf(app, endpoint, ""), from, from+int64(n)*hourMillis, func(at int64) *pebbledb.Counts {
+			return &sums[(at-from)/hourMillis]
+		})
+	})
+	hours := make([]fanout.Stats, n)
+	for i, sum := range sums {
+		hours[i] = fanout.Stats{Success: int64(sum[0]), Fail: int64(sum[attemptFailed])}
+	}
+	return hours, err
 }
 
 // countEntries adds the attempts in [from, to), which lies within one minute.
@@ -45,8 +62,8 @@ func (v *view) countEntries(sum *pebbledb.Counts, list hash, from, to int64) {
 	}
 }
 
-// countMinutes adds the counters in [from, to), which consists of whole minutes.
-func (v *view) countMinutes(sum *pebbledb.Counts, list hash, from, to int64) {
+// countMinutes adds each counter in [from, to), which consists of whole minutes, to the sum for its time.
+func (v *view) countMinutes(list hash, from, to int64, sumAt func(unixMilli int64) *pebbledb.Counts) {
 	if from >= to {
 		return
 	}
@@ -56,7 +73,7 @@ func (v *view) countMinutes(sum *pebbledb.Counts, list hash, from, to int64) {
 		first := appendCounterKey(nil, v.account, list, max(from, start))
 		last := appendCounterKey(nil, v.account, list, min(to, start+keys.DayMillis)-1)
 		for key := range c.scan(first, keys.Successor(last), true) {
-			v.check(key, sum.Add(c.value()))
+			v.check(key, sumAt(start+int64(binary.BigEndian.Uint16(key[listEnd:]))*minuteMillis).Add(c.value()))
 		}
 	}
 }

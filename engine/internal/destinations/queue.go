@@ -1,0 +1,28 @@
+package destinations
+
+import (
+	"slices"
+	"time"
+
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/scheduler"
+)
+
+// A Queue describes the pending deliveries of a lane.
+type Queue struct {
+	Pending     int64     // as in Destination
+	Paused      bool      // the lane is paused, or its account suspended
+	NextAttempt time.Time // the earliest start of the next attempt; zero if it is paused or none waits
+	WaitingFor  string    // as in Destination
+}
+
+// Queue returns the queue of a lane, in constant time.
+func (s *Service) Queue(l state.Lane) Queue {
+	v, _ := s.inspect().Lane(l)
+	d := s.destination(l, &v)
+	q := Queue{Pending: d.Pending, Paused: d.Paused || v.Waits && v.Reason == scheduler.Suspended, WaitingFor: d.WaitingFor}
+	if v.Waits && !q.Paused {
+		q.NextAttempt = slices.MaxFunc([]time.Time{s.core.Timestamp(), d.OldestDue, d.ProbeAt, d.RetryAfterUntil}, time.Time.Compare)
+	}
+	return q
+}

@@ -1,0 +1,52 @@
+package customer
+
+import "time"
+
+// A State summarizes the health of an endpoint.
+type State string
+
+// The states. The first that applies counts.
+const (
+	Disabled State = "disabled"
+	Paused   State = "paused"  // its destination is paused, or its account suspended
+	Failing  State = "failing" // it fails whatever the message
+	Healthy  State = "healthy" // it may still fail some messages
+	Idle     State = "idle"    // it has had no request for a day
+)
+
+// Health describes how an endpoint has responded lately, and what waits for it.
+type Health struct {
+	State        State
+	FailingSince time.Time // the first failure after the last success; zero unless it is Failing
+	LastSuccess  time.Time // zero if there was none in the last 28 days
+	Cause        *Cause    // nil unless the last request has failed
+
+	Waiting     int64     // pending deliveries, including those in flight
+	NextAttempt time.Time // zero if none is planned
+	WaitingFor  string    // why that attempt has not started, as for a delivery
+
+	LastDay [24]Hour // oldest first; the last is the current hour
+}
+
+// FailedAttempts returns the failures of the last day.
+func (h *Health) FailedAttempts() (n int64) {
+	for _, hour := range h.LastDay {
+		n += hour.Fail
+	}
+	return n
+}
+
+// A Cause describes a failed request. It has nothing of the response but the status.
+type Cause struct {
+	Code       string // such as "tls_failure"
+	Text       string // the server's explanation
+	HTTPStatus int    // 0: no response
+	At         time.Time
+	Message    string // the id of the message
+}
+
+// An Hour counts the attempts of one hour.
+type Hour struct {
+	Start         time.Time
+	Success, Fail int64
+}
