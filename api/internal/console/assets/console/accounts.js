@@ -1,4 +1,4 @@
-// The operator's list of accounts.
+// The operator's list of accounts, and its own tokens.
 
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
@@ -10,14 +10,18 @@ import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import { badge, button, empty, pageHeader, toast } from "../shared/widgets.js";
 import { pager } from "./listing.js";
-import { href, loadAccounts, may, serverAPI } from "./session.js";
-import { showNewKey } from "./settings/keys.js";
+import { nextStep } from "./next-step.js";
+import { href, loadAccounts, may, serverAPI, unknownToLeader } from "./session.js";
+import { keysCard, operatorTokens, showNewKey } from "./settings/keys.js";
 
 const accountPath = (account) => path`/accounts/${account.account_id}`;
 
 /** @type {import("../shared/router.js").View} */
 export async function accountsView({ query }) {
-  const page = await serverAPI.get("/accounts", { cursor: query.cursor, limit: 100 });
+  const [page, tokens] = await Promise.all([
+    serverAPI.get("/accounts", { cursor: query.cursor, limit: 100 }),
+    may("full") && keysCard(operatorTokens).catch(unknownToLeader),
+  ]);
   return [
     pageHeader("Accounts", {
       description: "Each account has its own deliveries, keys, domains and signing secret.",
@@ -33,9 +37,10 @@ export async function accountsView({ query }) {
         { title: "Created", cell: (account) => time(account.created_at) },
         { title: "Actions", class: "actions", cell: actions },
       ],
-      empty: empty("No accounts yet", "Create an account to get an API key."),
+      empty: empty("No accounts yet", "Create an account to get an API key.", nextStep("account")),
     }),
     pager("/accounts", query, page.next_cursor),
+    tokens,
   ];
 }
 

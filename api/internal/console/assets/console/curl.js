@@ -8,8 +8,8 @@ const maxInlineCharacters = 16_000;
 
 const utf8 = (text) => [...new TextEncoder().encode(text)];
 
-// Backslashes leave the quotes too, because fish treats them as escapes there.
-function quote(text) {
+/** Quotes text for a shell. Backslashes leave the quotes too, because fish treats them as escapes there. */
+export function quote(text) {
   const octal = (byte) => `\\${byte.toString(8).padStart(3, "0")}`;
   const escaped = text
     .replace(/['\\]/g, "'\\$&'")

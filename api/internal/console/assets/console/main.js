@@ -4,7 +4,9 @@ import { fill, h } from "../shared/dom.js";
 import { startRouter, stopRouter } from "../shared/router.js";
 import { empty, pageHeader } from "../shared/widgets.js";
 import { accountsView } from "./accounts.js";
+import { auditView } from "./audit.js";
 import { customerRoutes } from "./customers/customer.js";
+import { customersView } from "./customers/customers.js";
 import { deliveriesView } from "./deliveries.js";
 import { deliveryView } from "./delivery.js";
 import { destinationsView, destinationView } from "./destinations.js";
@@ -12,7 +14,7 @@ import { eventTypeRoutes } from "./event-types/event-types.js";
 import { failuresView } from "./failures.js";
 import { isAccountPage, renderNavigation } from "./navigation.js";
 import { overviewView } from "./overview.js";
-import { base, href, onSessionEnd, openSession, selectAccount, session } from "./session.js";
+import { base, hasCustomers, href, onSessionEnd, openSession, selectAccount, session } from "./session.js";
 import { settingsView } from "./settings/settings.js";
 import { signInView } from "./signin.js";
 
@@ -26,6 +28,13 @@ function needsAccount(view) {
   ];
 }
 
+function needsCustomers(view) {
+  return (visit) => hasCustomers() ? view(visit) : [
+    pageHeader("The operator's account"),
+    empty("This account has no customers or event types", "It only sends the operator's events."),
+  ];
+}
+
 function routes() {
   return {
     "/": overviewView,
@@ -35,8 +44,9 @@ function routes() {
     "/destinations": needsAccount(destinationsView),
     "/destinations/detail": needsAccount(destinationView),
     "/settings": needsAccount(settingsView),
-    ...Object.fromEntries(Object.entries({ ...customerRoutes, ...eventTypeRoutes })
-      .map(([route, view]) => [route, needsAccount(view)])),
+    "/audit": auditView,
+    ...Object.fromEntries(Object.entries({ "/apps": customersView, ...customerRoutes, ...eventTypeRoutes })
+      .map(([route, view]) => [route, needsAccount(needsCustomers(view))])),
     ...(session.role === "operator" && { "/accounts": accountsView }),
   };
 }

@@ -30,18 +30,19 @@ export function renderNavigation() {
     skipLink(),
     h("span", { class: "brand" }, h("img", { src: icon, alt: "" }), h("span", {}, "Harepost")),
     session.role && [
-      sectionLinks(),
       h("div", { class: "identity" },
         session.role === "operator" ? accountMenu() : h("span", {}, session.account.name),
         !may("full") && badge("neutral", scopeNames[session.scope]),
+        session.key?.name && h("span", { class: "key-name muted" }, session.key.name),
         button("Sign out", signOut, { class: "small" })),
+      sectionLinks(),
     ]);
   const menu = bar.querySelector("select");
   if (menu) menu.value = session.account?.id ?? "";
 }
 
 function sectionLinks() {
-  const sections = { "/": "Overview", ...accountSections };
+  const sections = { "/": "Overview", ...accountSections, "/audit": "Audit" };
   if (session.role === "operator") sections["/accounts"] = "Accounts";
   return h("nav", { class: "tabs", "aria-label": "Sections" },
     Object.entries(sections).map(([route, name]) =>

@@ -11,7 +11,7 @@ export const session = {
   scope: "full",
   /** False if the key is barred from payloads and from receivers' responses. */
   payloads: true,
-  /** @type {{name: string | null, expires_at: string | null} | null} Null for the admin token. */
+  /** @type {{id: string, name: string | null, expires_at: string | null} | null} Null for the admin token. */
   key: null,
   /** @type {Account | null} Null while the operator looks at the whole server. */
   account: null,
@@ -28,6 +28,14 @@ const scopes = ["read", "support", "full"];
  */
 export function may(need) {
   return scopes.indexOf(session.scope) >= scopes.indexOf(need);
+}
+
+/** The account of the operator's events and tokens. */
+export const operatorAccountID = "acc_0000000000002";
+
+/** Reports whether session.account can have customers and event types. */
+export function hasCustomers() {
+  return session.account?.id !== operatorAccountID;
 }
 
 let sessionEnded;
@@ -68,6 +76,11 @@ export function fanOutClient(prefix) {
 
 /** The client for all routes of /api/v1. */
 export const fanOut = fanOutClient("");
+
+/** Ignores the error of a route that a leader of release 0.2.0 lacks, during an upgrade. */
+export function unknownToLeader(error) {
+  if (error.status !== 404) throw error;
+}
 
 /** The path of the console. */
 export const base = `${root}/console`;

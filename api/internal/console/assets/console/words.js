@@ -63,10 +63,11 @@ export function waitingReason({ waiting_for: reason, held_by: heldBy }) {
   }[reason] ?? reason;
 }
 
-/** The scopes of API keys. */
+/** The scopes of API keys and operator tokens. */
 export const scopeNames = {
   full: "Full access",
   send: "Send only",
   read: "Read only",
   support: "Support",
+  backup: "Backups only",
 };

@@ -30,35 +30,47 @@ function groups(types) {
     h("section", { class: "stack tight" }, h("h2", {}, label), table({ label, rows, columns })));
 }
 
-/** @type {import("../shared/router.js").View} */
-export async function catalogView() {
-  const types = await loadAll(api, "/event-type");
-  const header =
-    pageHeader("Event catalog", { description: "The events that your endpoints can receive." });
-  if (types.length === 0) {
-    return [header, empty("No event types are published", "Endpoints still receive all events.")];
-  }
+/** Lists event types in groups, below a field that searches them. */
+export function catalogList(types) {
   const list = h("div", { class: "stack catalog" }, groups(types));
   const oninput = ({ target }) => fill(list, groups(types.filter(({ name, description }) =>
     `${name} ${description}`.toLowerCase().includes(target.value.toLowerCase()))));
-  return [header, h("div", { class: "short" }, input("Search", { type: "search", oninput })), list];
+  return [h("div", { class: "short" }, input("Search", { type: "search", oninput })), list];
 }
 
 /** @type {import("../shared/router.js").View} */
-export async function eventTypeView({ params: { name } }) {
-  const type = await api.get(path`/event-type/${name}`);
+export async function catalogView() {
+  const types = await loadAll(api, "/event-type");
+  return [
+    pageHeader("Event catalog", { description: "The events that your endpoints can receive." }),
+    types.length > 0
+      ? catalogList(types)
+      : empty("No event types are published", "Endpoints still receive all events."),
+  ];
+}
+
+/** Shows an event type's description and schemas. */
+export function eventTypeDetails(type) {
   const versions = Object.entries(type.schemas ?? {}).reverse();
   return [
-    pageHeader(type.name, {
-      back: { href: href("/event-types"), label: "All event types" },
-      description: h("span", { class: "paragraphs" }, type.description),
-      actions: h("a", { class: "button", href: href("/messages", { event_types: name }) },
-        "Show messages"),
-    }),
+    h("p", { class: "paragraphs" }, type.description),
     type.deprecated && notice("warn", "This event type is deprecated. Avoid it for new endpoints."),
     versions.map(([version, schema]) =>
       schemaSection(schema, versions.length > 1 ? `, version ${version}` : "")),
     versions.length === 0 &&
       empty("No schema is published", "Messages of this type show what its payload looks like."),
+  ];
+}
+
+/** @type {import("../shared/router.js").View} */
+export async function eventTypeView({ params: { name } }) {
+  const type = await api.get(path`/event-type/${name}`);
+  return [
+    pageHeader(type.name, {
+      back: { href: href("/event-types"), label: "All event types" },
+      actions: h("a", { class: "button", href: href("/messages", { event_types: name }) },
+        "Show messages"),
+    }),
+    eventTypeDetails(type),
   ];
 }

@@ -10,6 +10,7 @@
  * @property {Client} app
  * @property {(permission: Permission) => boolean} may
  * @property {boolean} isSender
+ * @property {(step: "endpoint" | "message") => Node | null} nextStep
  * @property {(route: string) => string} pathOf Returns the path of a route such as "/messages".
  * @property {() => object} keptQuery Returns the parameters that every link repeats.
  */
@@ -26,6 +27,9 @@ export let may;
 /** @type {boolean} Whether the reader works for the sender, rather than for its customer. */
 export let isSender;
 
+/** @type {Context["nextStep"]} Shows the sender the command that fills an empty list. */
+export let nextStep;
+
 /** @type {Context["pathOf"]} */
 export let pathOf;
 
@@ -37,5 +41,5 @@ export let keptQuery;
  * @param {Context} context
  */
 export function setContext(context) {
-  ({ api, app, may, isSender, pathOf, keptQuery } = context);
+  ({ api, app, may, isSender, nextStep, pathOf, keptQuery } = context);
 }

@@ -7,7 +7,8 @@ import { checkbox, form, input, submitButton } from "../shared/form.js";
 import { navigate } from "../shared/router.js";
 import { empty, pageHeader, toast } from "../shared/widgets.js";
 import { summaryOf } from "./catalog.js";
-import { api, app, may } from "./context.js";
+import { api, app, isSender, may } from "./context.js";
+import { changes, metadataField, readJSON, readNames, withLabels } from "./fields.js";
 import { href, link } from "./links.js";
 import { loadAll } from "./paging.js";
 
@@ -20,6 +21,8 @@ const labels = {
   eventTypes: "Event types",
   channels: "Channels",
   throttleRate: "Rate limit",
+  uid: "UID",
+  metadata: "Metadata",
 };
 
 function eventTypePicker(catalog, chosen) {
@@ -60,28 +63,38 @@ function eventTypePicker(catalog, chosen) {
 }
 
 function readSettings(values, data) {
-  const orNull = (list) => (list.length > 0 ? list : null);
   return {
     url: values.url,
     description: values.description,
-    eventTypes: orNull(data.getAll("eventTypes")),
-    channels: orNull(values.channels.split(/[\s,]+/).filter(Boolean)),
+    eventTypes: data.has("eventTypes") ? data.getAll("eventTypes") : null,
+    channels: readNames(values.channels),
     throttleRate: Number(values.throttleRate) || null,
+    ...(isSender && {
+      uid: values.uid.trim() || null,
+      metadata: readJSON(labels.metadata, values.metadata),
+      ...(values.restricted && { restricted: true }),
+    }),
   };
 }
 
-/** Throws an error again. If it is about fields, it names them as the form does. */
-function rethrowWithLabels(error) {
-  if (error.status !== 422) throw error;
-  const sentence = ({ loc, msg }) => `${labels[loc[1]] ?? loc[1]}: ${msg}`;
-  throw new Error(error.body.detail.map(sentence).join("; "));
+/** The fields that the sender's own programs depend on. */
+function senderFields({ id, uid, metadata }) {
+  return [
+    input(labels.uid, {
+      name: "uid", value: uid, hint: "Optional. Your own id for the endpoint, unique within the customer.",
+    }),
+    metadataField(metadata),
+    !id && checkbox("The URL comes from the customer", {
+      name: "restricted", hint: "The endpoint is then restricted to public addresses, as in the portal.",
+    }),
+  ];
 }
 
 async function formView({ title, submit, cancelRoute, save }, endpoint) {
   const header = pageHeader(title, { back: { href: href(cancelRoute), label: "Back" } });
   if (!may("ManageEndpoint")) return [header, empty("Your access does not allow this")];
   async function onSubmit(values, data) {
-    const { id } = await save(readSettings(values, data)).catch(rethrowWithLabels);
+    const { id } = await save(readSettings(values, data)).catch(withLabels(labels));
     await navigate(href(path`/endpoints/${id}/settings`), { replace: true });
     toast("The endpoint is saved.");
   }
@@ -104,6 +117,7 @@ async function formView({ title, submit, cancelRoute, save }, endpoint) {
       type: "number", min: 1, max: 65535,
       hint: "Optional. The maximum number of messages per second. Further messages wait.",
     }),
+    isSender && senderFields(endpoint),
     h("div", { class: "row" },
       submitButton(submit), link(cancelRoute, "Cancel", { class: "button" })))];
 }
@@ -117,10 +131,7 @@ export function newEndpointView() {
 /** @type {import("../shared/router.js").View} */
 export async function editEndpointView({ params: { id } }) {
   const endpoint = await app.get(path`/endpoint/${id}`);
-  // Only changes are sent, so that concurrent edits of other fields survive.
-  const isChanged = ([name, value]) => JSON.stringify(value) !== JSON.stringify(endpoint[name]);
-  const save = (settings) => app.patch(path`/endpoint/${id}`,
-    Object.fromEntries(Object.entries(settings).filter(isChanged)));
+  const save = (settings) => app.patch(path`/endpoint/${id}`, changes(endpoint, settings));
   const cancelRoute = path`/endpoints/${id}/settings`;
   return formView({ title: "Edit endpoint", submit: "Save", cancelRoute, save }, endpoint);
 }

@@ -7,7 +7,7 @@ import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
 import { button, figures, notice, pageHeader } from "../shared/widgets.js";
 import { attemptTable } from "./attempts.js";
-import { app, may } from "./context.js";
+import { app, isSender, may } from "./context.js";
 import { shownURL } from "./endpoints.js";
 import {
   filterForm, listParams, messageFields, nothingFound, resultFields, statusField,
@@ -17,6 +17,7 @@ import { href, link, tabs } from "./links.js";
 import { messageColumns } from "./messages.js";
 import { pager } from "./paging.js";
 import { recoverDialog, replayDialog, resendButton } from "./resend.js";
+import { restrictionCard } from "./restriction.js";
 import { secretCard } from "./secret.js";
 import { enableButton, settingsCard, stopCard } from "./settings.js";
 import { deliveryStatus } from "./status.js";
@@ -152,6 +153,7 @@ export async function endpointSettingsView({ params: { id } }) {
   return [
     heading(endpoint, "/settings"),
     settingsCard(endpoint),
+    isSender && restrictionCard(endpoint),
     secretCard(endpoint),
     await headersCard(endpoint),
     may("ManageEndpoint") && stopCard(endpoint),

@@ -6,10 +6,10 @@ import { here } from "./links.js";
 export const pageSize = 25;
 
 /** Returns every item of a list that the server keeps short, such as the event types. */
-export async function loadAll(client, route) {
+export async function loadAll(client, route, query) {
   const items = [];
   for (let page = {}; !page.done;) {
-    page = await client.get(route, { limit: 250, iterator: page.iterator });
+    page = await client.get(route, { ...query, limit: 250, iterator: page.iterator });
     items.push(...page.data);
   }
   return items;

@@ -57,6 +57,7 @@ export function startSession(onExpired) {
     app: createClient({ ...options, base: path`/api/v1/app/${claims.sub}` }),
     may,
     isSender: false,
+    nextStep: () => null,
     pathOf: (route) => base + route,
     keptQuery: () => theme,
   });

@@ -7,12 +7,12 @@ import { count } from "../shared/format.js";
 import { navigate, reload } from "../shared/router.js";
 import { time } from "../shared/time.js";
 import { button, card, facts, toast } from "../shared/widgets.js";
-import { app, may } from "./context.js";
+import { app, isSender, may } from "./context.js";
 import { shownURL } from "./endpoints.js";
 import { href, link } from "./links.js";
 
 /** The card with the endpoint's filters and rate. */
-export function settingsCard({ id, eventTypes, channels, throttleRate, createdAt }) {
+export function settingsCard({ id, uid, metadata, eventTypes, channels, throttleRate, createdAt }) {
   const edit = link(path`/endpoints/${id}/edit`, "Edit endpoint", { class: "button" });
   return card({ title: "Details", actions: may("ManageEndpoint") && edit }, facts([
     ["Event types", eventTypes?.join(", ") ?? "All"],
@@ -20,6 +20,8 @@ export function settingsCard({ id, eventTypes, channels, throttleRate, createdAt
     ["Rate limit", throttleRate ? `${count(throttleRate, "message")} per second` : "None"],
     ["Created", time(createdAt)],
     ["Endpoint ID", h("code", {}, id)],
+    ["UID", isSender && uid && h("code", {}, uid)],
+    ["Metadata", isSender && Object.keys(metadata).length > 0 && h("code", {}, JSON.stringify(metadata))],
   ]));
 }
 

@@ -15,7 +15,12 @@ function copyWithCommand(text) {
   if (!copied) throw new Error("The browser does not allow copying here.");
 }
 
-/** A button that copies text, which is a string or a function that returns one. */
+/**
+ * A button that copies text.
+ * @param {string} label
+ * @param {string | (() => string)} text
+ * @param {Record<string, unknown>} [attributes]
+ */
 export function copyButton(label, text, attributes = { class: "small" }) {
   return button(label, async () => {
     const value = typeof text === "function" ? text() : text;

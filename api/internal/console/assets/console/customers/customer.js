@@ -1,30 +1,61 @@
-// One customer: the portal's views below a bar that says whose they are.
+// One customer: its details and the portal's views, below a bar that says whose they are.
 
 import { tabs } from "../../portal/links.js";
 import { applicationRoutes } from "../../portal/routes.js";
 import { path } from "../../shared/api.js";
 import { h } from "../../shared/dom.js";
-import { fanOut, href } from "../session.js";
+import { count } from "../../shared/format.js";
+import { time } from "../../shared/time.js";
+import { button, card, facts, pageHeader } from "../../shared/widgets.js";
+import { fanOut, href, may } from "../session.js";
+import { deleteCustomer, editCustomer } from "./form.js";
 import { mount } from "./mount.js";
+import { openPortal, revokePortalLinks } from "./portal-links.js";
 
 /**
  * @typedef {import("../../shared/router.js").View} View
- * @typedef {{id: string, uid: string | null, name: string}} Customer
+ *
+ * @typedef {object} Customer An application, as the API has it.
+ * @property {string} id
+ * @property {string | null} uid
+ * @property {string} name
+ * @property {number | null} throttleRate
+ * @property {Record<string, string>} metadata
+ * @property {string} createdAt
+ * @property {string} updatedAt
  */
 
-const sections = [["/", "Endpoints"], ["/messages", "Messages"]];
+const sections = [["/", "Endpoints"], ["/messages", "Messages"], ["/details", "Details"]];
 
 /**
  * @param {Customer} customer
  * @param {string} route
+ * @param {import("../../shared/dom.js").Child} content
  */
-function customerBar({ id, uid, name }, route) {
+function frame(customer, route, content) {
   const current = sections.findLast(([section]) => route.startsWith(section))?.[0];
-  return h("section", { class: "customer-bar", "aria-label": "Customer" },
-    h("div", {},
-      h("a", { class: "back", href: href("/apps") }, "All customers"),
-      h("p", {}, h("strong", {}, h("bdi", {}, name)), " ", h("code", { class: "muted" }, uid ?? id))),
-    tabs("Customer", sections, current));
+  return [
+    h("section", { class: "customer-bar", "aria-label": "Customer" },
+      h("div", {},
+        h("a", { class: "back", href: href("/apps") }, "All customers"),
+        h("p", {}, h("strong", {}, customer.name), " ",
+          h("code", { class: "muted" }, customer.uid ?? customer.id))),
+      button("Open portal", () => openPortal(customer), { class: "small" }),
+      tabs("Customer's pages", sections, current)),
+    h("div", { class: "stack portal-view" }, content),
+  ];
+}
+
+/**
+ * @param {string} app An id or a uid.
+ * @returns {Promise<Customer>}
+ */
+function openCustomer(app) {
+  mount(app);
+  return fanOut.get(path`/app/${app}`).catch((error) => {
+    if (error.status === 404) error.message = `This account has no customer ${app}. It may have been deleted.`;
+    throw error;
+  });
 }
 
 /**
@@ -34,13 +65,49 @@ function customerBar({ id, uid, name }, route) {
  */
 function framed(route, view) {
   return async (visit) => {
-    const { app } = visit.params;
-    mount(app);
-    const [customer, content] = await Promise.all([fanOut.get(path`/app/${app}`), view(visit)]);
-    return [customerBar(customer, route), h("div", { class: "stack portal-view" }, content)];
+    const customer = openCustomer(visit.params.app);
+    const content = view(visit);
+    await Promise.allSettled([customer, content]); // a missing customer explains the view's error
+    return frame(await customer, route, await content);
   };
 }
 
+/** @type {View} */
+async function detailsView({ params }) {
+  const customer = await openCustomer(params.app);
+  const { id, throttleRate: rate } = customer;
+  const metadata = Object.entries(customer.metadata);
+  return frame(customer, "/details", [
+    pageHeader("Details", {
+      actions: [
+        h("a", { class: "button", href: href("/deliveries", { app: id }) }, "Show deliveries"),
+        h("a", { class: "button", href: href("/audit", { object: id }) }, "Show changes"),
+        may("full") && button("Edit customer", () => editCustomer(customer), { class: "primary" }),
+      ],
+    }),
+    h("div", { class: "card" }, facts([
+      ["Name", customer.name],
+      ["UID", customer.uid ? h("code", {}, customer.uid) : "None"],
+      ["Rate limit", rate ? `${count(rate, "message")} per second at each endpoint` : "None"],
+      ["Created", time(customer.createdAt)],
+      ["Application ID", h("code", {}, id)],
+    ])),
+    metadata.length > 0 &&
+      card({ title: "Metadata" }, facts(metadata.map(([name, value]) => [name, value || "(empty)"]))),
+    may("full") && card({
+      title: "End access",
+      description: "After a revocation, the customer needs a new link. Deleting is permanent.",
+      actions: [
+        button("Revoke portal links", () => revokePortalLinks(customer)),
+        button("Delete customer", () => deleteCustomer(customer), { class: "danger" }),
+      ],
+    }),
+  ]);
+}
+
 /** The views of one customer, by their routes in the console. */
-export const customerRoutes = Object.fromEntries(Object.entries(applicationRoutes)
-  .map(([route, view]) => [`/apps/:app${route.replace(/\/$/, "")}`, framed(route, view)]));
+export const customerRoutes = {
+  ...Object.fromEntries(Object.entries(applicationRoutes)
+    .map(([route, view]) => [`/apps/:app${route.replace(/\/$/, "")}`, framed(route, view)])),
+  "/apps/:app/details": detailsView,
+};

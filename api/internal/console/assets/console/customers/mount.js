@@ -2,6 +2,7 @@
 
 import { setContext } from "../../portal/context.js";
 import { path } from "../../shared/api.js";
+import { nextStep } from "../next-step.js";
 import { accountQuery, base, fanOut, fanOutClient, may, session } from "../session.js";
 
 /** @param {import("../../portal/context.js").Permission} permission */
@@ -20,6 +21,7 @@ export function mount(app = "") {
     app: fanOutClient(path`/app/${app}`),
     may: isPermitted,
     isSender: true,
+    nextStep: (step) => nextStep(step, app),
     pathOf: (route) => base + (route.startsWith("/event-types") ? "" : path`/apps/${app}`) + route,
     keptQuery: accountQuery,
   });

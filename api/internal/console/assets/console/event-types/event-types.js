@@ -1,22 +1,78 @@
-// The account's event types.
+// The account's event types: the portal's catalog, with the buttons that change it.
 
-import { catalogView, eventTypeView } from "../../portal/catalog.js";
+import { catalogList, eventTypeDetails } from "../../portal/catalog.js";
+import { loadAll } from "../../portal/paging.js";
+import { path } from "../../shared/api.js";
 import { h } from "../../shared/dom.js";
+import { count } from "../../shared/format.js";
+import { button, empty, notice, pageHeader } from "../../shared/widgets.js";
 import { mount } from "../customers/mount.js";
+import { nextStep } from "../next-step.js";
+import { fanOut, href, may } from "../session.js";
+import { archiveEventType, createEventType, editEventType, restoreEventType } from "./form.js";
+import { importEventTypes } from "./import.js";
 
 /**
- * @param {import("../../shared/router.js").View} view
- * @returns {import("../../shared/router.js").View}
+ * @typedef {import("../../shared/router.js").View} View
+ * @typedef {import("./form.js").EventType} EventType
  */
-function mounted(view) {
-  return async (visit) => {
-    mount();
-    return h("div", { class: "stack portal-view" }, await view(visit));
-  };
+
+const back = () => ({ href: href("/event-types"), label: "All event types" });
+
+/** @param {import("../../shared/dom.js").Child[]} content */
+const portalView = (...content) => h("div", { class: "stack portal-view" }, content);
+
+/** @type {View} */
+async function eventTypesView({ query }) {
+  mount();
+  /** @type {EventType[]} */
+  const types = await loadAll(fanOut, "/event-type", { include_archived: true });
+  const [current, archived] = [false, true].map((state) => types.filter((type) => type.archived === state));
+  if (query.archived) {
+    return portalView(
+      pageHeader("Archived event types", { back: back(), description: "Customers do not see them." }),
+      archived.length > 0 ? catalogList(archived) : empty("No event type is archived"));
+  }
+  return portalView(
+    pageHeader("Event types", {
+      description: "Your customers read them in the portal's catalog, and choose among them for each endpoint.",
+      actions: [
+        archived.length > 0 && h("a", { class: "button", href: href("/event-types", { archived: true }) },
+          count(archived.length, "archived type")),
+        may("full") && [
+          button("Import OpenAPI", importEventTypes),
+          button("Create event type", createEventType, { class: "primary" }),
+        ],
+      ],
+    }),
+    current.length > 0
+      ? catalogList(current)
+      : empty("No event types yet", "An event type names and describes one kind of message.", nextStep("eventType")));
+}
+
+/** @type {View} */
+async function eventTypeView({ params: { name } }) {
+  mount();
+  /** @type {EventType} */
+  const type = await fanOut.get(path`/event-type/${name}`);
+  return portalView(
+    pageHeader(type.name, {
+      back: back(),
+      actions: [
+        h("a", { class: "button", href: href("/deliveries", { event_type: name }) }, "Show deliveries"),
+        may("full") && [
+          !type.archived && button("Archive", () => archiveEventType(type)),
+          button("Edit event type", () => editEventType(type), { class: "primary" }),
+        ],
+      ],
+    }),
+    type.archived && notice("warn",
+      h("span", {}, "This event type is archived, so it is not in your customers' catalog."),
+      may("full") && button("Restore", () => restoreEventType(type))),
+    type.featureFlags && notice("info", "Customers see it only with one of these feature flags: ",
+      h("code", {}, type.featureFlags.join(", "))),
+    eventTypeDetails(type));
 }
 
 /** The views of event types, by their routes. */
-export const eventTypeRoutes = {
-  "/event-types": mounted(catalogView),
-  "/event-types/:name": mounted(eventTypeView),
-};
+export const eventTypeRoutes = { "/event-types": eventTypesView, "/event-types/:name": eventTypeView };

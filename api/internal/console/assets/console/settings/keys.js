@@ -1,23 +1,57 @@
-// An account's API keys.
+// An account's API keys, and the operator's tokens.
 
 import { path } from "../../shared/api.js";
 import { copyable } from "../../shared/copy.js";
 import { formDialog, infoDialog } from "../../shared/dialog.js";
-import { h } from "../../shared/dom.js";
+import { fill, h } from "../../shared/dom.js";
 import { checkbox, input, select } from "../../shared/form.js";
+import { timeField } from "../../shared/range.js";
 import { reload } from "../../shared/router.js";
 import { table } from "../../shared/table.js";
 import { time } from "../../shared/time.js";
-import { badge, button, card, empty, notice, toast } from "../../shared/widgets.js";
-import { api, session } from "../session.js";
+import { badge, button, card, empty, facts, notice, toast } from "../../shared/widgets.js";
+import { actorName } from "../audit.js";
+import { api, href, serverAPI, session } from "../session.js";
 import { scopeNames } from "../words.js";
 
 const dayMs = 24 * 3600 * 1000;
 const lifetimes = [[1, "In 1 day"], [30, "In 30 days"], [90, "In 90 days"], [365, "In 1 year"]];
+const onDate = "date";
 
-function identity({ name, prefix }) {
+/** Describes the API keys of session.account to keysCard. */
+export const apiKeys = {
+  title: "API keys",
+  noun: "key",
+  fullNoun: "API key",
+  description: "Give each person and program its own key, with no more access than it needs.",
+  advice: "Create a key to send webhooks.",
+  scopes: ["full", "send", "read", "support"],
+  scopeHint: "Support can read, replay and resend. Only full access shows secrets.",
+  client: api,
+  route: "/keys",
+  auditAction: "key.created",
+  auditQuery: {},
+};
+
+/** Describes the operator's tokens to keysCard. */
+export const operatorTokens = {
+  title: "Operator tokens",
+  noun: "token",
+  fullNoun: "operator token",
+  description: "They take the admin token's place for one job. A new admin token revokes them all.",
+  advice: "Create one for each colleague who watches all accounts, and for backups.",
+  scopes: ["read", "backup"],
+  scopeHint: "Read only opens this console for all accounts. A backup has all data, including payloads.",
+  client: serverAPI,
+  route: "/operator-tokens",
+  auditAction: "operator_token.created",
+  auditQuery: { account_id: null },
+};
+
+function identity({ id, name, prefix }) {
   const start = h("code", {}, `${prefix}…`);
-  return name ? [h("strong", {}, name), h("small", {}, start)] : start;
+  const own = id === session.key?.id && [" ", badge("info", "Yours")];
+  return name ? [h("strong", {}, name), own, h("small", {}, start)] : [start, own];
 }
 
 function access({ scope = "full", payloads }) {
@@ -28,65 +62,92 @@ function expiry({ expired, expires_at: at }) {
   return expired ? [badge("bad", "Expired"), h("small", {}, time(at))] : time(at) ?? "Never";
 }
 
-/** Lists keys, with buttons to create and revoke them. */
-export function keysCard(keys) {
-  const revokeButton = (key) => button("Revoke", () => revoke(key, keys.length === 1),
-    { class: "small danger", "aria-label": `Revoke ${key.prefix}` });
+/** Returns the makers of keys by the keys' ids, as far as one page of the audit trail names them. */
+async function loadMakers({ client, auditAction }) {
+  const page = await client.get("/audit", { action: auditAction, limit: 100 }).catch(() => ({ data: [] }));
+  return new Map(page.data.map(({ object, actor }) => [object.id, actorName(actor)]));
+}
+
+/** Loads keys of a kind, and lists them with buttons to create and revoke them. */
+export async function keysCard(kind) {
+  const [{ data: keys }, makers] = await Promise.all([kind.client.get(kind.route), loadMakers(kind)]);
+  const auditLink = (text, query, attributes) =>
+    h("a", { href: href("/audit", { ...kind.auditQuery, ...query }), ...attributes }, text);
+  const created = ({ id, created_at: at }) =>
+    [time(at), makers.has(id) && h("small", {}, "by ", auditLink(makers.get(id), { object: id }))];
+  const actions = (key) => [
+    auditLink("Changes", { actor: key.id }, { class: "button small", "aria-label": `Changes by ${key.prefix}` }),
+    button("Revoke", () => revoke(kind, key, kind === apiKeys && keys.length === 1),
+      { class: "small danger", "aria-label": `Revoke ${key.prefix}` }),
+  ];
   return card({
-    title: "API keys",
-    description: "Give each person and program its own key, with no more access than it needs.",
-    actions: button("Create key", create),
+    title: kind.title,
+    description: kind.description,
+    actions: button(`Create ${kind.noun}`, () => create(kind)),
   }, table({
-    label: "API keys",
+    label: kind.title,
     rows: keys,
     columns: [
-      { title: "Key", class: "wide", cell: identity },
+      { title: "Name", class: "wide", cell: identity },
       { title: "Scope", cell: access },
       { title: "Expires", cell: expiry },
-      { title: "Created", cell: (key) => time(key.created_at) },
+      { title: "Created", class: "wide", cell: created },
       { title: "Last used", cell: (key) => time(key.last_used_at) ?? "Never" },
-      { title: "Actions", class: "actions", cell: revokeButton },
+      { title: "Actions", class: "actions", cell: actions },
     ],
-    empty: empty("No API keys", "Create a key to send webhooks."),
+    empty: empty(`No ${kind.fullNoun}s`, kind.advice),
   }));
 }
 
-/** Shows a key that was just created. */
-export function showNewKey(title, key) {
-  return infoDialog(title,
-    notice("warn", "Copy the key now. It cannot be shown again."),
-    copyable("API key", key));
+/** Shows the session's own key, for a session that may not list keys. */
+export function ownKeyCard() {
+  const { key } = session;
+  return card({
+    title: session.role === "operator" ? "Your token" : "Your key",
+    description: "Only full access shows the API keys and the signing secret.",
+  }, facts([["Name", identity({ ...key, id: null })], ["Scope", access(key)], ["Expires", expiry(key)]]));
 }
 
-// A new key inherits the expiry and the payload bar of the session's key.
-async function create() {
-  const onSubmit = ({ name, scope, days, barred }) => api.post("/keys", {
+/** Shows a key that was just created. */
+export function showNewKey(title, key, noun = "API key") {
+  return infoDialog(title,
+    notice("warn", `Copy the ${noun} now. It cannot be shown again.`),
+    copyable(noun, key));
+}
+
+// A new key inherits the expiry of the session's key.
+function expiryFields() {
+  const ownExpiry = session.key?.expires_at;
+  const possible = ([days]) => !ownExpiry || Date.now() + days * dayMs < new Date(ownExpiry);
+  const options = [["", ownExpiry ? "With your key" : "Never"], ...lifetimes.filter(possible), [onDate, "On a date"]];
+  const date = h("div");
+  const onchange = ({ target }) => fill(date,
+    target.value === onDate && timeField("Expires on", { name: "date", isEnd: true, required: true }));
+  return [select("Expires", { name: "days", options, onchange }), date];
+}
+
+async function create(kind) {
+  const { noun, fullNoun } = kind;
+  const onSubmit = ({ name, scope, days, date, barred }) => kind.client.post(kind.route, {
     name: name.trim() || undefined,
     scope,
     payloads: barred ? false : undefined,
-    expires_at: days ? new Date(Date.now() + days * dayMs) : undefined,
+    expires_at: date ?? (days ? new Date(Date.now() + days * dayMs) : undefined),
   }).then((key) => checkRestricted(key, scope !== "full" || barred || days));
-  const ownExpiry = session.key?.expires_at;
-  const possible = ([days]) => !ownExpiry || Date.now() + days * dayMs < new Date(ownExpiry);
-  const key = await formDialog({ title: "Create an API key", submit: "Create", onSubmit },
+  const key = await formDialog({ title: `Create an ${fullNoun}`, submit: "Create", onSubmit },
     input("Name", { name: "name", maxlength: 128, hint: "Who or what uses it. Optional." }),
     select("Scope", {
-      name: "scope",
-      options: Object.entries(scopeNames),
-      hint: "Support can read, replay and resend. Only full access shows secrets.",
+      name: "scope", options: kind.scopes.map((scope) => [scope, scopeNames[scope]]), hint: kind.scopeHint,
     }),
-    select("Expires", {
-      name: "days",
-      options: [["", ownExpiry ? "With your key" : "Never"], ...lifetimes.filter(possible)],
-    }),
+    expiryFields(),
     checkbox("No payloads", {
       name: "barred",
       checked: !session.payloads,
-      disabled: !session.payloads,
-      hint: "The key cannot read payloads or receivers' responses.",
+      disabled: !session.payloads, // a new key inherits the bar
+      hint: `The ${noun} cannot read payloads or receivers' responses.`,
     }));
   if (!key) return;
-  await showNewKey("New API key", key.api_key);
+  await showNewKey(`New ${fullNoun}`, key.api_key ?? key.token, fullNoun);
   await reload();
 }
 
@@ -97,13 +158,14 @@ async function checkRestricted(key, wanted) {
   throw new Error("Keys can be restricted once every node is upgraded.");
 }
 
-async function revoke(key, isLast) {
-  const onSubmit = () => api.delete(path`/keys/${key.id}`);
+async function revoke({ client, route, noun }, key, isLast) {
+  const onSubmit = () => client.delete(route + path`/${key.id}`);
   const revoked = await formDialog(
-    { title: `Revoke ${key.prefix}…?`, submit: "Revoke key", danger: true, onSubmit },
-    h("p", {}, "Programs and console sessions that use this key stop working immediately."),
+    { title: `Revoke ${key.prefix}…?`, submit: `Revoke ${noun}`, danger: true, onSubmit },
+    h("p", {}, "Programs and console sessions that use ",
+      key.name ? h("strong", {}, key.name) : `this ${noun}`, " stop working immediately."),
     isLast && notice("warn", "This is the account's only key. Create another one first."));
   if (!revoked) return;
-  toast("The key is revoked.");
+  toast(`The ${noun} is revoked.`);
   await reload();
 }

@@ -1,0 +1,216 @@
+// The audit trail: who changed what, and when.
+
+import { path } from "../shared/api.js";
+import { h } from "../shared/dom.js";
+import { form, input, select, submitButton } from "../shared/form.js";
+import { number } from "../shared/format.js";
+import { rangeField, readRange } from "../shared/range.js";
+import { navigate } from "../shared/router.js";
+import { table } from "../shared/table.js";
+import { time } from "../shared/time.js";
+import { empty, notice, pageHeader } from "../shared/widgets.js";
+import { pager, shorten } from "./listing.js";
+import { api, href, may, session } from "./session.js";
+
+/**
+ * @typedef {{type: string, id: string | null, name: string | null}} Name
+ * @typedef {{field: string, from: string | null, to: string | null}} Change
+ *
+ * @typedef {object} Entry
+ * @property {string} at
+ * @property {string | null} account_id
+ * @property {string} action Such as "key.created".
+ * @property {Name} object
+ * @property {string | null} application_id
+ * @property {Change[]} changes
+ * @property {Name} actor
+ * @property {string | null} request_id
+ * @property {string | null} address
+ * @property {number} count
+ * @property {string} first_at
+ */
+
+const pageSize = 50;
+
+/** @type {Record<string, string>} The subjects of the actions in an account's trail. */
+const accountSubjects = {
+  application: "Customer",
+  endpoint: "Endpoint",
+  event_type: "Event type",
+  portal_token: "Portal link",
+  message: "Message",
+  attempt: "Attempt",
+  key: "API key",
+  org_token: "Organization token",
+  signing_secret: "Signing secret",
+  domain: "Domain",
+  destination: "Destination",
+  job: "Job",
+  account: "Account",
+};
+
+/** @type {Record<string, string>} */
+const subjects = {
+  ...accountSubjects,
+  operator_token: "Operator token",
+  admin_token: "Admin token",
+  backup: "Backup",
+  scrub: "Scrub",
+  node: "Node",
+  audit: "Audit trail",
+};
+
+/** @type {Record<string, string>} */
+const actorTypes = { ...subjects, api_key: "API key", anonymous: "Open sign-up", server: "The server" };
+
+/**
+ * Names an actor in a few words.
+ * @param {Name} actor
+ */
+export function actorName({ type, name }) {
+  return name ?? actorTypes[type] ?? type;
+}
+
+/** @param {string} action */
+function actionName(action) {
+  const [subject, verb = ""] = action.split(".");
+  return `${subjects[subject] ?? subject} ${verb.replaceAll("_", " ")}`;
+}
+
+/**
+ * Returns the route and query of the page that shows an entry's object, if it has one.
+ * @param {Entry} entry
+ * @returns {[string, object?] | undefined}
+ */
+function pageOf({ action, object: { type, id }, application_id: app }) {
+  if (!id || /\.deleted$|^(key|operator_token)\.revoked$/.test(action)) return undefined;
+  /** @type {Record<string, [string, object?] | undefined>} */
+  const pages = {
+    application: [path`/apps/${id}/details`],
+    endpoint: app ? [path`/apps/${app}/endpoints/${id}/settings`] : undefined,
+    message: app ? [path`/apps/${app}/messages/${id}`] : undefined,
+    event_type: [path`/event-types/${id}`],
+    destination: ["/destinations/detail", { name: id }],
+    job: ["/failures"],
+    domain: ["/settings"],
+    account: ["/"],
+    key: may("full") ? ["/settings"] : undefined,
+    operator_token: may("full") ? ["/accounts"] : undefined,
+  };
+  return pages[type];
+}
+
+/** @param {Entry} entry */
+function objectCell(entry) {
+  const { object: { id, name }, application_id: app, account_id } = entry;
+  /** @type {(text: string | null, page: [string, object?]) => HTMLElement} */
+  const link = (text, [route, query]) => h("a", {
+    href: href(route, session.role === "operator" ? { ...query, account_id } : query),
+  }, text);
+  const page = pageOf(entry);
+  return [
+    page ? link(name ?? id, page) : name ?? id,
+    name && h("small", {}, id),
+    app && app !== id && h("small", {}, "of ", link(app, [path`/apps/${app}`])),
+  ];
+}
+
+/** @param {Entry} entry */
+function actorCell({ actor, address }) {
+  return [
+    h("a", { href: href("/audit", { actor: actor.id ?? actor.type }) }, actorName(actor)),
+    h("small", {}, actor.id),
+    h("small", {}, address),
+  ];
+}
+
+/** @param {Change} change */
+function changeLine({ field, from, to }) {
+  const values = from === null && to === null
+    ? "changed"
+    : [from !== null && `${shorten(from)} → `, to === null ? "none" : shorten(to)];
+  return h("div", {}, h("span", { class: "muted" }, `${field.replaceAll("_", " ")}: `), values);
+}
+
+/** @param {Entry} entry */
+function actionCell({ action, count, first_at: first }) {
+  return [actionName(action), count > 1 && h("small", {}, `${number(count)} times since `, time(first))];
+}
+
+/** @param {Entry} entry */
+function accountCell({ account_id: id }) {
+  const name = session.accounts.find((account) => account.id === id)?.name;
+  return id ? name ?? h("code", {}, id) : h("span", { class: "muted" }, "Server");
+}
+
+/** @param {Record<string, string>} query */
+function filterForm(query) {
+  const options = [["", "Any"], ...Object.entries(session.account ? accountSubjects : subjects)];
+  if (query.action && !options.some(([value]) => value === query.action)) {
+    options.push([query.action, actionName(query.action)]);
+  }
+  /** @param {Record<string, string>} values */
+  const onSubmit = (values) => navigate(href("/audit",
+    Object.fromEntries(Object.entries(values).map(([name, value]) => [name, value.trim()]))));
+  const open = isFiltered(query) || matchMedia("(width >= 60rem)").matches;
+  return h("details", { class: "card filter-box", open },
+    h("summary", {}, "Filters"),
+    form({ class: "filters", "aria-label": "Filters", onSubmit },
+      select("Subject", { name: "action", value: query.action, options }),
+      input("Object", { name: "object", value: query.object, placeholder: "id, uid or name" }),
+      input("Changed by", { name: "actor", value: query.actor, placeholder: "a key's name or id" }),
+      rangeField("Time", query),
+      h("div", { class: "row" },
+        submitButton("Apply"),
+        isFiltered(query) && h("a", { class: "button", href: href("/audit") }, "Clear"))));
+}
+
+/** @param {Record<string, string>} query */
+const isFiltered = (query) => ["action", "object", "actor", "since", "until"].some((name) => query[name]);
+
+/** @param {Record<string, string>} query */
+async function entries(query) {
+  const { action, object, actor, cursor } = query;
+  /** @type {{data: Entry[], next_cursor: string | null, recording: boolean}} */
+  const page = await api.get("/audit", { action, object, actor, ...readRange(query), cursor, limit: pageSize });
+  const unfinished = page.next_cursor && page.data.length < pageSize;
+  const nothing = isFiltered(query) || cursor
+    ? empty("No changes match", "An object or key must be given in full. Text is case-sensitive.")
+    : empty("No changes yet", "Changes to keys, customers, endpoints and settings appear here.");
+  return [
+    !page.recording && notice("warn", "This server was upgraded, and records nothing until the operator runs ",
+      h("code", {}, "harepost audit start"), "."),
+    table({
+      label: "Audit trail",
+      rows: page.data,
+      columns: [
+        { title: "Time", cell: (entry) => time(entry.at) },
+        ...(session.account ? [] : [{ title: "Account", class: "wide", cell: accountCell }]),
+        { title: "Action", class: "wide", cell: actionCell },
+        { title: "Object", class: "wide", cell: objectCell },
+        { title: "Changes", class: "wide", cell: (entry) => entry.changes.map(changeLine) },
+        { title: "Changed by", class: "wide", cell: actorCell },
+      ],
+      empty: unfinished ? empty("No matches so far") : nothing,
+    }),
+    unfinished && notice("info",
+      h("span", {}, "A search reads 2,000 entries at a time. Older ones may match."),
+      h("a", { class: "button", href: href("/audit", { ...query, cursor: page.next_cursor }) }, "Continue searching")),
+    pager("/audit", query, !unfinished && page.next_cursor, ["Newest", "Older"]),
+  ];
+}
+
+/** @type {import("../shared/router.js").View} */
+export async function auditView({ query }) {
+  const list = await entries(query).catch((error) => {
+    if (error.status !== 400) throw error;
+    return notice("bad", error.message);
+  });
+  return [
+    pageHeader("Audit trail", {
+      description: `Who changed what in ${session.account?.name ?? "all accounts and on the server"}, newest first.`,
+    }),
+    filterForm(query),
+    list,
+  ];
+}

@@ -1,0 +1,80 @@
+// The list of an account's customers, which the API calls applications.
+
+import { path } from "../../shared/api.js";
+import { h } from "../../shared/dom.js";
+import { form, input, submitButton } from "../../shared/form.js";
+import { navigate } from "../../shared/router.js";
+import { table } from "../../shared/table.js";
+import { time } from "../../shared/time.js";
+import { button, empty, notice, pageHeader } from "../../shared/widgets.js";
+import { pager, shorten } from "../listing.js";
+import { nextStep } from "../next-step.js";
+import { api, fanOut, href, may } from "../session.js";
+import { createCustomer } from "./form.js";
+
+/** @typedef {Pick<import("./customer.js").Customer, "id" | "uid" | "name" | "createdAt">} Row */
+
+const pageSize = 50;
+
+/**
+ * @param {Row[]} rows
+ * @param {Node} nothing
+ */
+function customerTable(rows, nothing) {
+  return table({
+    label: "Customers",
+    rows,
+    columns: [
+      {
+        title: "Customer",
+        class: "wide",
+        cell: ({ id, name }) => h("a", { href: href(path`/apps/${id}`) }, shorten(name)),
+      },
+      { title: "UID", class: "wide", cell: ({ uid }) => uid && h("code", {}, uid) },
+      { title: "ID", cell: ({ id }) => h("code", { class: "muted" }, id) },
+      { title: "Created", cell: (row) => time(row.createdAt) },
+    ],
+    empty: nothing,
+  });
+}
+
+/** @param {Record<string, string>} query */
+async function newest(query) {
+  const page = await fanOut.get("/app", { order: "descending", limit: pageSize, iterator: query.cursor });
+  const nothing = query.cursor
+    ? empty("No older customers")
+    : empty("No customers yet", "Each customer has its own endpoints, messages and portal.", nextStep("customer"));
+  return [customerTable(page.data, nothing), pager("/apps", query, !page.done && page.iterator, ["Newest", "Older"])];
+}
+
+/** @param {string} text */
+async function matching(text) {
+  /** @type {{data: {application: Row, created_at: string}[], complete: boolean, more: boolean}} */
+  const { data, complete, more } = await api.get("/search", { q: text, kind: "application", limit: pageSize });
+  const rows = data.map(({ application, created_at }) => ({ ...application, createdAt: created_at }));
+  return [
+    customerTable(rows, empty("No customer matches", "Try the start of a word in the name, the uid or the id.")),
+    (more || !complete) && notice("info", "More customers may match. Type more of the name or uid."),
+  ];
+}
+
+/** @type {import("../../shared/router.js").View} */
+export async function customersView({ query }) {
+  /** @param {Record<string, string>} values */
+  const onSubmit = ({ filter }) => navigate(href("/apps", { filter: filter.trim() }));
+  const list = await (query.filter ? matching(query.filter) : newest(query)).catch((error) => {
+    if (error.status !== 400) throw error;
+    return notice("bad", error.message);
+  });
+  return [
+    pageHeader("Customers", {
+      description: `The API calls them applications. ${query.filter ? "Best match" : "Newest"} first.`,
+      actions: may("full") && button("Create customer", createCustomer, { class: "primary" }),
+    }),
+    form({ onSubmit, class: "one-filter", "aria-label": "Filter" },
+      input("Name, uid or id", { name: "filter", type: "search", value: query.filter }),
+      submitButton("Filter", ""),
+      query.filter && h("a", { class: "button", href: href("/apps") }, "Clear")),
+    list,
+  ];
+}

@@ -1,0 +1,82 @@
+// Creates, changes and deletes a customer.
+
+import { changes, metadataField, readJSON, withLabels } from "../../portal/fields.js";
+import { path } from "../../shared/api.js";
+import { formDialog } from "../../shared/dialog.js";
+import { h } from "../../shared/dom.js";
+import { input } from "../../shared/form.js";
+import { navigate } from "../../shared/router.js";
+import { toast } from "../../shared/widgets.js";
+import { fanOut, href } from "../session.js";
+
+/** @typedef {import("./customer.js").Customer} Customer */
+
+const labels = { name: "Name", uid: "UID", throttleRate: "Rate limit", metadata: "Metadata" };
+
+/**
+ * @param {{title: string, submit: string, save: (fields: Record<string, unknown>) => Promise<Customer>}} options
+ * @param {Partial<Customer>} customer
+ * @returns {Promise<Customer | undefined>}
+ */
+function customerDialog({ title, submit, save }, customer) {
+  /** @param {Record<string, string>} values */
+  const onSubmit = (values) => save({
+    name: values.name,
+    uid: values.uid.trim() || null,
+    throttleRate: Number(values.throttleRate) || null,
+    metadata: readJSON(labels.metadata, values.metadata),
+  }).catch(withLabels(labels));
+  return formDialog({ title, submit, onSubmit },
+    input(labels.name, {
+      name: "name", value: customer.name, required: true, hint: "The customer sees it in the portal.",
+    }),
+    input(labels.uid, {
+      name: "uid",
+      value: customer.uid,
+      hint: customer.uid
+        ? "Programs that use the present one stop finding the customer if you change it."
+        : "Optional. Your own id for the customer, such as shop-17. It works in every path and command.",
+    }),
+    input(labels.throttleRate, {
+      name: "throttleRate", type: "number", min: 1, max: 65535, value: customer.throttleRate,
+      hint: "Optional. Messages per second, for each endpoint without a limit of its own.",
+    }),
+    metadataField(customer.metadata));
+}
+
+/** Asks for a new customer, and opens it. */
+export async function createCustomer() {
+  const created = await customerDialog(
+    { title: "Create a customer", submit: "Create", save: (fields) => fanOut.post("/app", fields) }, {});
+  if (created) await navigate(href(path`/apps/${created.id}`));
+}
+
+/** @param {Customer} customer */
+export async function editCustomer(customer) {
+  const saved = await customerDialog({
+    title: "Edit the customer",
+    submit: "Save",
+    save: (fields) => fanOut.patch(path`/app/${customer.id}`, changes(customer, fields)),
+  }, customer);
+  if (!saved) return;
+  await navigate(href(path`/apps/${customer.id}/details`), { replace: true }); // the URL may have the old uid
+  toast("The customer is saved.");
+}
+
+/** @param {Customer} customer */
+export async function deleteCustomer({ id, uid, name }) {
+  const word = uid ?? id; // a name may be impossible to type
+  /** @param {Record<string, string>} values */
+  function onSubmit({ typed }) {
+    if (typed.trim() !== word) throw new Error(`The text does not match ${word}.`);
+    return fanOut.delete(path`/app/${id}`);
+  }
+  const deleted = await formDialog(
+    { title: "Delete this customer?", submit: "Delete customer", danger: true, onSubmit },
+    h("p", {}, "This deletes ", h("strong", {}, name), " with its endpoints and messages, and ends its ",
+      "waiting deliveries and portal links. It cannot be undone."),
+    input(`Type ${word} to confirm`, { name: "typed", required: true }));
+  if (!deleted) return;
+  await navigate(href("/apps"), { replace: true });
+  toast("The customer is deleted.");
+}

@@ -1,0 +1,133 @@
+// Creates, changes and archives an event type.
+
+import { changes, jsonField, readJSON, readNames, withLabels } from "../../portal/fields.js";
+import { path } from "../../shared/api.js";
+import { formDialog } from "../../shared/dialog.js";
+import { h } from "../../shared/dom.js";
+import { checkbox, input, textarea } from "../../shared/form.js";
+import { navigate, reload } from "../../shared/router.js";
+import { toast } from "../../shared/widgets.js";
+import { fanOut, href } from "../session.js";
+
+/**
+ * @typedef {object} EventType
+ * @property {string} name
+ * @property {string} description
+ * @property {string | null} groupName
+ * @property {string[] | null} featureFlags
+ * @property {Record<string, object> | null} schemas By version.
+ * @property {boolean} deprecated
+ * @property {boolean} archived
+ */
+
+const labels = {
+  name: "Name", description: "Description", groupName: "Group", featureFlags: "Feature flags", schemas: "Schema",
+};
+
+/** @param {string} version */
+const schemaLabel = (version) => `Schema, version ${version}`;
+
+/**
+ * A field for each version, and one for the next.
+ * @param {Record<string, object>} schemas
+ */
+function schemaFields(schemas) {
+  const versions = Object.keys(schemas);
+  /** @type {(version: string, hint: string) => HTMLElement} */
+  const field = (version, hint) =>
+    jsonField(schemaLabel(version), { name: `schema:${version}`, value: schemas[version], hint });
+  const next = field(String(Math.max(0, ...versions.map(Number).filter(Number.isSafeInteger)) + 1),
+    "Optional. A JSON Schema of the payload, with examples. Payloads are not checked against it.");
+  return versions.length === 0 ? next : [
+    versions.map((version) => field(version, "Empty it to remove this version.")),
+    h("details", {}, h("summary", {}, "Add a version"), next),
+  ];
+}
+
+/**
+ * @param {Record<string, string>} values
+ * @param {Record<string, object>} old
+ */
+function readSchemas(values, old) {
+  const schemas = Object.entries(values).flatMap(([name, text]) => {
+    const version = name.match(/^schema:(.*)/s)?.[1];
+    if (version === undefined) return [];
+    // The schema {} is shown as an empty field, and stays.
+    const isRemoved = text.trim() === "" && JSON.stringify(old[version]) !== "{}";
+    return isRemoved ? [] : [[version, readJSON(schemaLabel(version), text)]];
+  });
+  return schemas.length > 0 ? Object.fromEntries(schemas) : null;
+}
+
+/**
+ * @param {{title: string, submit: string, save: (fields: Record<string, unknown>) => Promise<EventType>}} options
+ * @param {Partial<EventType>} type
+ * @returns {Promise<EventType | undefined>}
+ */
+function typeDialog({ title, submit, save }, type) {
+  /** @param {Record<string, string>} values */
+  const onSubmit = (values) => save({
+    name: type.name ?? values.name.trim(),
+    description: values.description,
+    groupName: values.groupName.trim() || null,
+    featureFlags: readNames(values.featureFlags),
+    deprecated: "deprecated" in values,
+    schemas: readSchemas(values, type.schemas ?? {}),
+  }).catch(withLabels(labels));
+  return formDialog({ title, submit, onSubmit },
+    !type.name && input(labels.name, {
+      name: "name", required: true, placeholder: "order.paid", hint: "It cannot be changed later.",
+    }),
+    textarea(labels.description, {
+      name: "description", value: type.description, rows: 3, hint: "Markdown. Lists show its first line.",
+    }),
+    input(labels.groupName, {
+      name: "groupName", value: type.groupName, maxlength: 256, // the API would ignore a longer one
+      hint: "Optional. Its heading in the catalog; by default the name up to the first period.",
+    }),
+    input(labels.featureFlags, {
+      name: "featureFlags", value: type.featureFlags?.join(", "),
+      hint: "Optional. Only customers whose portal link has one of these flags see the type.",
+    }),
+    schemaFields(type.schemas ?? {}),
+    checkbox("Deprecated", {
+      name: "deprecated", checked: type.deprecated, hint: "The catalog advises against it. It is still delivered.",
+    }));
+}
+
+/** Asks for a new event type, and opens it. */
+export async function createEventType() {
+  const created = await typeDialog(
+    { title: "Create an event type", submit: "Create", save: (fields) => fanOut.post("/event-type", fields) }, {});
+  if (created) await navigate(href(path`/event-types/${created.name}`));
+}
+
+/** @param {EventType} type */
+export async function editEventType(type) {
+  const saved = await typeDialog({
+    title: `Edit ${type.name}`,
+    submit: "Save",
+    save: (fields) => fanOut.patch(path`/event-type/${type.name}`, changes(type, fields)),
+  }, type);
+  if (!saved) return;
+  await reload();
+  toast("The event type is saved.");
+}
+
+/** @param {EventType} type */
+export async function archiveEventType({ name }) {
+  const onSubmit = () => fanOut.delete(path`/event-type/${name}`);
+  const archived = await formDialog({ title: `Archive ${name}?`, submit: "Archive", danger: true, onSubmit },
+    h("p", {}, "It leaves the catalog, so endpoints can no longer choose it. Messages of this type are ",
+      "still accepted and delivered, and you can restore it."));
+  if (!archived) return;
+  await reload();
+  toast("The event type is archived.");
+}
+
+/** @param {EventType} type */
+export async function restoreEventType({ name }) {
+  await fanOut.patch(path`/event-type/${name}`, { archived: false });
+  await reload();
+  toast("The event type is restored.");
+}

@@ -1,0 +1,104 @@
+// The commands that fill an empty page.
+
+import { root } from "../shared/api.js";
+import { copyButton } from "../shared/copy.js";
+import { fill, h } from "../shared/dom.js";
+import { input } from "../shared/form.js";
+import { card, codeBlock } from "../shared/widgets.js";
+import { quote } from "./curl.js";
+import { api, fanOut, hasCustomers, may, operatorAccountID, session } from "./session.js";
+
+/** @typedef {"account" | "customer" | "eventType" | "endpoint" | "message" | "delivery"} Step */
+
+const isLocal = ["127.0.0.1", "localhost", "[::1]"].includes(location.hostname);
+const exampleTarget = isLocal ? "http://127.0.0.1:9000/" : "https://example.com/webhooks";
+
+/** The receiver's URL. It outlasts the updates of a live list, and serves the next step too. */
+let target = exampleTarget;
+
+/** @param {string} text */
+const word = (text) => (/^[\w.:/-]+$/.test(text) ? text : quote(text));
+
+const data = `--data '{"order":1}'`;
+
+/** @type {Record<Step, (app: string) => {name: string, values: string[], flags?: string}>} */
+const steps = {
+  account: () => ({ name: "accounts create", values: ["My company"], flags: "--trusted" }),
+  customer: () => ({ name: "apps create", values: ["Shop 17"], flags: "--uid shop-17" }),
+  eventType: () =>
+    ({ name: "event-types create", values: ["order.paid"], flags: "--description 'An order was paid'" }),
+  endpoint: (app) => ({ name: "endpoints create", values: [app, target] }),
+  message: (app) => ({ name: "messages send", values: [app, "order.paid"], flags: data }),
+  delivery: () => ({ name: "send", values: [target], flags: data }),
+};
+
+/**
+ * @param {Step} step
+ * @param {string} app
+ */
+function command(step, app) {
+  const { name, values, flags = [] } = steps[step](app);
+  const [words, options] = [values.map(word), [flags, "--url", word(location.origin + root)]];
+  const looksLikeFlag = values.some((value) => value.startsWith("-"));
+  return ["harepost", name, looksLikeFlag ? [options, "--", words] : [words, options]].flat(3).join(" ");
+}
+
+/** @param {() => string} text Returns the command. */
+function targetField(text) {
+  /** @param {{target: HTMLInputElement}} event */
+  function oninput({ target: field }) {
+    target = field.value.trim() || exampleTarget;
+    fill(field.closest(".next-step")?.querySelector("pre"), text());
+  }
+  return input("Your receiver's URL", {
+    value: target, inputmode: "url", autocapitalize: "off", oninput,
+    hint: isLocal
+      ? "The command harepost listen starts a receiver on port 9000, which a server with --dev may reach."
+      : "Unless the account is trusted, verify its domain under Settings first.",
+  });
+}
+
+/**
+ * Shows the command of a step, if the session could take that step.
+ * @param {Step} step
+ * @param {string} [app] The id or uid of the customer that it concerns.
+ */
+export function nextStep(step, app = "") {
+  if (!may("full")) return null;
+  const text = () => command(step, app);
+  const [variable, secret] = step === "account"
+    ? ["HAREPOST_ADMIN_TOKEN", "the admin token"]
+    : ["HAREPOST_API_KEY", `an API key of ${session.account?.name ?? "an account"}`];
+  return h("div", { class: "next-step stack tight" },
+    (step === "endpoint" || step === "delivery") && targetField(text),
+    h("div", { class: "copyable" },
+      codeBlock("Command", text()),
+      copyButton("Copy", text, { class: "small", "aria-label": "Copy the command" })),
+    h("small", {}, "Run it with ", secret, " in ", h("code", {}, variable), "."));
+}
+
+/** @returns {Promise<[string, Step, string?] | null>} */
+async function firstMissing() {
+  if (!session.account) {
+    const hasAccount = session.accounts.some(({ id }) => id !== operatorAccountID);
+    return hasAccount ? null : ["Create an account, which gets an API key.", "account"];
+  }
+  if (!hasCustomers()) return null;
+  const [deliveries, apps] = await Promise.all(
+    [api.get("/deliveries", { limit: 1 }), fanOut.get("/app", { limit: 1, order: "descending" })]);
+  if (deliveries.data.length > 0) return null;
+  if (apps.data.length === 0) return ["Create a customer, who then gets endpoints and messages.", "customer"];
+  const [{ id, uid, name }] = apps.data;
+  const endpoints = await fanOut.get(`/app/${id}/endpoint`, { limit: 1 });
+  return endpoints.data.length === 0
+    ? [`Give ${name} an endpoint: a URL that receives its messages.`, "endpoint", uid ?? id]
+    : [`Send ${name} a message.`, "message", uid ?? id];
+}
+
+/** Returns a card with the next step towards a first delivery, or null once there is one. */
+export async function nextStepCard() {
+  const missing = may("full") && await firstMissing();
+  if (!missing) return null;
+  const [description, step, app] = missing;
+  return card({ title: "Next step", description }, nextStep(step, app));
+}
