@@ -14,9 +14,9 @@ import (
 const benchEndpoints = 10
 
 // newBenchShop returns a shop whose connections, workers and pools are warm.
-func newBenchShop(t testing.TB) *shop {
+func newBenchShop(t testing.TB, options func(testing.TB) Options) *shop {
 	target, _ := rawReceiver(t)
-	s := newShop(t, func(o *Options) { *o = benchOptions(t) })
+	s := newShop(t, func(o *Options) { *o = options(t) })
 	for range benchEndpoints {
 		s.addEndpoint(fanout.Endpoint{Target: target})
 	}
@@ -47,7 +47,7 @@ func (s *shop) deliverMany(n int) {
 
 // BenchmarkMessageDelivery is BenchmarkDelivery for one of the ten deliveries of a message.
 func BenchmarkMessageDelivery(b *testing.B) {
-	s := newBenchShop(b)
+	s := newBenchShop(b, benchOptions)
 	b.ReportAllocs()
 	b.ResetTimer()
 	s.deliverMany(b.N)
@@ -59,7 +59,7 @@ func TestMessageDeliveryAllocations(t *testing.T) {
 		t.Skip("the race detector makes sync.Pool drop items")
 	}
 	const n, limit = 2000, 8
-	s := newBenchShop(t)
+	s := newBenchShop(t, allocationOptions)
 	got := testing.AllocsPerRun(5, func() { s.deliverMany(n) }) / n
 	t.Logf("%.1f allocations a delivery", got)
 	if got > limit {
