@@ -13,6 +13,7 @@ import (
 
 	"github.com/harepost/harepost/api/apitest"
 	"github.com/harepost/harepost/api/internal/console"
+	"github.com/harepost/harepost/api/internal/svix"
 )
 
 // Most tests send their requests over TCP to a complete server, which delivers to a loopback
@@ -52,7 +53,8 @@ func (s *testServer) do(method, path, key, body string, headers ...string) *resp
 	if err != nil {
 		s.t.Fatalf("%s %s: %v", method, path, err)
 	}
-	if !strings.HasPrefix(path, console.Root) { // the pages are not part of the API
+	// The pages are not part of the API, and the mirror has no document of its own.
+	if !strings.HasPrefix(path, console.Root) && !strings.HasPrefix(path, svix.MirrorRoot) {
 		checkDocumented(s.t, method, path, resp, b)
 	}
 	if isSvix(path) && resp.StatusCode < 300 {

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"github.com/valyala/fasthttp"
+
 	"github.com/harepost/harepost/api/internal/console"
 )
 
@@ -21,4 +23,20 @@ type ConsoleOptions struct {
 func (o ConsoleOptions) Validate() error {
 	_, err := console.New(console.Config(o))
 	return err
+}
+
+// isHome reports whether a request asks for the server's bare address, and the console is on.
+func (s *Server) isHome(ctx *fasthttp.RequestCtx) bool {
+	path := string(ctx.URI().PathOriginal())
+	return (path == "/" || path == s.env.PublicURL.Path) && (ctx.IsGet() || ctx.IsHead()) && !s.o.Console.Disabled
+}
+
+// redirectToConsole uses a relative link unless it knows the sub-path, which a proxy may have removed.
+func (s *Server) redirectToConsole(ctx *fasthttp.RequestCtx) {
+	location := console.Root[1:]
+	if path := s.env.PublicURL.Path; path != "" {
+		location = path + console.Root
+	}
+	ctx.Response.Header.Set(fasthttp.HeaderLocation, location)
+	ctx.SetStatusCode(fasthttp.StatusFound)
 }

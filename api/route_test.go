@@ -21,7 +21,6 @@ func TestRoutes(t *testing.T) {
 			s.do(method, path, key, "").refused(404, "not found")
 		}
 	}
-	notFound("/")
 	notFound("/v1")
 	notFound("/v1/")
 	notFound("/v2/send")

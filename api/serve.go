@@ -90,6 +90,9 @@ func (s *Server) dispatch(c *web.Call) (err error) {
 	}
 	ctx := c.HTTP
 	switch encoding := ctx.Request.Header.Peek(fasthttp.HeaderContentEncoding); {
+	case c.Resource == nil && s.isHome(ctx):
+		s.redirectToConsole(ctx)
+		return nil
 	case c.Resource == nil:
 		return notFound(ctx.URI().PathOriginal())
 	case c.Route == nil:

@@ -69,7 +69,7 @@ func TestRoutesAreAlsoServedBelowThePublicPath(t *testing.T) {
 			s.wantRaw(rawRequest("POST", prefix+portalAccess, portalAccessBody, key), 200, `"https://example.com/hooks/console/portal#`)
 			s.wantRaw(rawRequest("GET", prefix+"/api/v1/app", ""), 401, "authentication_failed")
 		}
-		for _, path := range []string{"/hooks/hooks/v1/keys", "/hooksv1/keys", "/hooks"} {
+		for _, path := range []string{"/hooks/hooks/v1/keys", "/hooksv1/keys"} {
 			s.wantRaw(rawRequest("GET", path, "", key), 404)
 		}
 	}
@@ -116,4 +116,16 @@ func TestSessionAcceptsThePublicOrigin(t *testing.T) {
 			t.Errorf("%s: %s", header, c)
 		}
 	}
+}
+
+func TestBareAddressLeadsToTheConsole(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{}, nil)
+	s.wantRaw(rawRequest("GET", "/", ""), 302, "Location: console\r\n")
+	s.wantRaw(rawRequest("POST", "/", ""), 404)
+	s = startServer(t, Options{PublicURL: "https://example.com/hooks"}, nil)
+	for _, path := range []string{"/", "/hooks", "/hooks/"} {
+		s.wantRaw(rawRequest("GET", path, ""), 302, "Location: /hooks/console\r\n")
+	}
+	startServer(t, Options{Console: ConsoleOptions{Disabled: true}}, nil).wantRaw(rawRequest("GET", "/", ""), 404)
 }
