@@ -267,7 +267,10 @@ func (sc *svixScene) probeParameter(op svixOperation, target string, p *openapi3
 	if p.Name == "iterator" || p.Name == "endpoint_id" { // these must name something
 		valid = nil
 	}
-	for i, value := range slices.Concat(valid, invalid, []any{"not!valid"}) {
+	if p.Name != "payload" { // that may be any text
+		invalid = append(invalid, "not!valid")
+	}
+	for i, value := range slices.Concat(valid, invalid) {
 		query := url.Values{p.Name: strings.Fields(strings.Trim(fmt.Sprint(value), "[]"))}
 		if a := sc.do(op.method, target+"?"+query.Encode(), sc.key, op.example()); a.want2xx() != (i < len(valid)) {
 			sc.t.Errorf("%s with %.100s: %d %.200s", op.name, query, a.status, a.body)

@@ -44,6 +44,9 @@ func appendHead(b []byte, req *Request, dest destination, userAgent string, sign
 	if req.IdempotencyKey != "" && validHeader("X-Harepost-Idempotency-Key", req.IdempotencyKey) {
 		b = appendHeader(b, "X-Harepost-Idempotency-Key", req.IdempotencyKey)
 	}
+	if req.Test {
+		b = append(b, "X-Harepost-Test: true\r\n"...)
+	}
 	body := bodyOf(req)
 	if req.MessageID != "" {
 		b = appendMessageSignatures(b, req.Secrets, req.MessageID, body, now)

@@ -43,6 +43,8 @@ type Request struct {
 	RetryOn []int
 	// NeverReject makes every 4xx status and a blocked address Failed instead of Rejected.
 	NeverReject bool
+	// Test adds the header "X-Harepost-Test: true".
+	Test bool
 
 	// MessageID makes the request a message to an endpoint. It is signed with this id in the svix-
 	// and webhook- headers, and Secrets may be Ed25519 keys (whsk_...). Result.Body keeps up to

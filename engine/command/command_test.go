@@ -9,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/lane"
 )
@@ -151,7 +152,7 @@ func samples() map[Kind][]byte {
 		KindMessage: AppendMessage(nil, &Message{
 			Idempotent: true, Hash: [16]byte{1}, Account: 5, ID: rec.ID, App: [20]byte{2}, ExpiresAt: 3, EventID: "evt-1",
 			EventType: "order.paid", Channels: []string{"eu"}, Records: [][]byte{{4}, {5}}, Raw: true, Sealed: true, Payload: []byte("x"),
-			Tracked: true, Missed: [][20]byte{{6}},
+			Tracked: true, Skipped: []fanout.Skip{{Endpoint: fanout.ID{6}, Reason: fanout.SkippedDisabled}},
 		}),
 		KindMessageAttempt: AppendAttempt(nil, &Attempt{
 			Account: 5, ID: rec.ID, Number: 2, Status: delivery.DeadLetter, URL: "https://a.example/", Response: []byte("busy"),

@@ -5,6 +5,8 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/skips"
 	"github.com/harepost/harepost/engine/wire"
 )
 
@@ -22,7 +24,7 @@ import (
 //	content type string, if flagged
 //	channels     count, then each
 //	tags         if flagged: count, then each
-//	missed       if tracked: count, then 20 bytes each
+//	skipped      if tracked: count, then 20 bytes of endpoint and a byte of reason each
 //	records      count, then each as a string; see package delivery
 //	payload      string
 type Message struct {
@@ -44,10 +46,9 @@ type Message struct {
 	// milliseconds; 0 for immediately. It needs protocol.Views.
 	ReplayFrom int64
 
-	// Tracked means that Missed is known: the endpoints that subscribe to the message, but were
-	// disabled. It needs protocol.Views.
+	// Tracked means that Skipped is known. It needs protocol.Views.
 	Tracked bool
-	Missed  [][20]byte
+	Skipped []fanout.Skip
 
 	// Pooled has the history index the message together with other event types, because its
 	// application has many. Its deliveries have the same flag. It needs protocol.Views.
@@ -118,10 +119,7 @@ func AppendMessage(dst []byte, m *Message) []byte {
 		dst = wire.AppendStrings(dst, m.Tags)
 	}
 	if m.Tracked {
-		dst = binary.AppendUvarint(dst, uint64(len(m.Missed)))
-		for i := range m.Missed {
-			dst = append(dst, m.Missed[i][:]...)
-		}
+		dst = skips.Append(dst, m.Skipped)
 	}
 	return wire.AppendBytes(appendList(dst, m.Records), m.Payload)
 }
@@ -153,11 +151,7 @@ func ReadMessage(r *wire.Reader) (m Message, err error) {
 		m.Tags = r.Strings(nil)
 	}
 	if m.Tracked = flags&messageTracked != 0; m.Tracked {
-		for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {
-			var endpoint [20]byte
-			copy(endpoint[:], r.Fixed(len(endpoint)))
-			m.Missed = append(m.Missed, endpoint)
-		}
+		m.Skipped = skips.Read(r)
 	}
 	m.Records = readList(r)
 	m.Payload = r.Bytes()

@@ -20,6 +20,7 @@ type MessagePart struct {
 	Channels  []string
 	Tags      []string
 	Pooled    bool // see command.Message
+	Test      bool // a test event or an example; it needs protocol.Views
 
 	ContentType string // see command.Message
 }
@@ -30,6 +31,7 @@ const (
 	messagePooled
 	messageHasContentType
 	messageHasTags
+	messageTest
 	messageFlagsEnd
 )
 
@@ -60,6 +62,9 @@ func appendMessagePart(dst []byte, m *MessagePart) []byte {
 	if len(m.Tags) > 0 {
 		flags |= messageHasTags
 	}
+	if m.Test {
+		flags |= messageTest
+	}
 	dst = wire.AppendString(append(dst, flags), m.EventType)
 	if len(m.Tags) > 0 {
 		dst = wire.AppendStrings(dst, m.Tags)
@@ -76,7 +81,7 @@ func readMessagePart(r *wire.Reader, m *MessagePart) {
 	copy(m.App[:], r.Fixed(len(m.App)))
 	copy(m.Endpoint[:], r.Fixed(len(m.Endpoint)))
 	flags := r.Byte()
-	m.Manual, m.Pooled = flags&messageManual != 0, flags&messagePooled != 0
+	m.Manual, m.Pooled, m.Test = flags&messageManual != 0, flags&messagePooled != 0, flags&messageTest != 0
 	m.EventType = r.String()
 	if flags&messageHasTags != 0 {
 		m.Tags = r.Strings(m.Tags)

@@ -20,6 +20,7 @@ type Message struct {
 	Payload []byte // the request body of its deliveries; read only on request
 	Raw     bool   // Payload is arbitrary text rather than a JSON object
 	Expired bool   // the payload has expired or was expunged
+	Test    bool   // a test event or an example, made for one endpoint; the engine sets it
 
 	// ContentType replaces application/json in its requests, unless it is empty. It must be a legal
 	// header value. It is dropped while a node of the cluster runs release 0.2.0.
@@ -47,6 +48,7 @@ type Attempt struct {
 	HTTPStatus int    // 0 if there was no response
 	Duration   time.Duration
 	Manual     bool      // caused by a resend or a recovery
+	Test       bool      // as its message
 	Next       time.Time // when the retry was planned for, or zero
 
 	Response []byte // the start of the response body, or the error; read only on request
@@ -63,6 +65,7 @@ type Progress struct {
 	Message  Message
 	Endpoint ID
 	Status   Status
+	Skipped  SkipReason // if not zero, the message has no delivery there, and the status is Fail
 
 	// If the status is Pending or Sending.
 	Next       time.Time // when the next attempt is due

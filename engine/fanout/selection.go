@@ -52,3 +52,10 @@ func (k SelectionKind) String() string {
 func TaskID(createdAt time.Time, job uint64) ID {
 	return IDOf(delivery.MakeID(delivery.Sequence(createdAt), job))
 }
+
+// A Count is the size of one part of a selection.
+type Count struct {
+	Sendable int
+	Expired  int         // selected, but their payload is gone
+	Next     delivery.ID // where the next part starts, with its time; zero after the last
+}

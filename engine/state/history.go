@@ -18,6 +18,7 @@ type (
 	HistoryReader   = history.Reader
 	HistoryQuery    = history.Query
 	HistorySelector = history.Selector
+	HistoryScan     = history.Scan
 	HistoryCutoffs  = history.Cutoffs
 	HistoryExtent   = history.Extent
 	StoredMessage   = history.Message
@@ -25,8 +26,12 @@ type (
 	StoredProgress  = history.Progress
 	AttemptStreak   = history.Streak
 	AttemptFailure  = history.Failure
+	StoredSummary   = history.Summary
 	WaitingMessage  = history.Waiting
 )
+
+// NeverReplayed is the ReplayFrom of a test event.
+const NeverReplayed = history.NeverReplayed
 
 // History returns the reader of messages and their attempts.
 func (s *State) History() HistoryReader { return history.NewFilteredReader(s.db, s.filter) }

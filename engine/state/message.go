@@ -105,7 +105,7 @@ func (mw *messageWriter) applyMessage(b *writeBatch, e *Entry) error {
 		Account: m.Account, ID: m.ID, App: m.App,
 		EventID: m.EventID, EventType: m.EventType, Channels: m.Channels, Tags: m.Tags,
 		ExpiresAt: m.ExpiresAt, Raw: m.Raw, Sealed: m.Sealed, ReplayFrom: m.ReplayFrom,
-		Tracked: m.Tracked, Missed: m.Missed, Pooled: m.Pooled, ContentType: m.ContentType,
+		Tracked: m.Tracked, Skipped: m.Skipped, Pooled: m.Pooled, ContentType: m.ContentType,
 	}, m.Payload)
 }
 
@@ -240,11 +240,11 @@ func (s *State) WaitingAt(a account.ID, endpoint fanout.ID) []WaitingMessage {
 	return s.young.waiting(a, func(y *Young) (fanout.ID, bool) { return endpoint, y.Accept.Destination == lane })
 }
 
-// WaitingWith returns the in-memory deliveries of a message.
-func (s *State) WaitingWith(a account.ID, message delivery.ID) []WaitingMessage {
+// WaitingWith returns the in-memory deliveries of an application's messages that pick selects.
+func (s *State) WaitingWith(a account.ID, app fanout.ID, pick func(message delivery.ID) bool) []WaitingMessage {
 	var rec delivery.Record
 	return s.young.waiting(a, func(y *Young) (fanout.ID, bool) {
-		if w := (delivery.Row{Record: y.Accept.Record}); y.message.ID != message || w.DecodeRecord(&rec) != nil {
+		if w := (delivery.Row{Record: y.Accept.Record}); y.message.App != app || !pick(y.message.ID) || w.DecodeRecord(&rec) != nil {
 			return fanout.ID{}, false
 		}
 		return rec.Message.Endpoint, true

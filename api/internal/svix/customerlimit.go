@@ -102,7 +102,7 @@ func newCountLimit(set *metrics.Set, requests string, burst, perSecond int64) co
 	}
 }
 
-func isRead(c *web.Call) bool { return c.Route.Method == fasthttp.MethodGet }
+func isRead(c *web.Call) bool { return c.Route.Method == fasthttp.MethodGet || rest.IsDryRun(c) }
 
 // count counts an authorized request of an application's token, or refuses it.
 func (l *customerLimits) count(c *rest.Call) error {

@@ -3,6 +3,8 @@ package svix
 import (
 	"strconv"
 
+	"github.com/valyala/fasthttp"
+
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
@@ -18,6 +20,15 @@ func dryRunRoutes() []rest.Route {
 		{Method: "PUT", Path: "/dry-run/import/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: dry(importApp), Flags: rest.OwnLookup},
 		{Method: "PUT", Path: "/dry-run/import/app/{app}/endpoint/{endpoint}", Access: rest.Organization, Scope: web.Full, Handler: checkEndpointImport, Flags: rest.OwnLookup},
 	}
+}
+
+// dryRunProtocol is the version from which every node knows the parameter dry_run. A leader that
+// runs release 0.2.0 would ignore it, and start the recovery.
+const dryRunProtocol = 4
+
+var errDryRunTooEarly = &rest.Error{
+	Status: fasthttp.StatusServiceUnavailable, Code: "upgrade_required",
+	Detail: "dry_run: a node of the cluster may run release 0.2.0, which would start the task: upgrade all nodes first",
 }
 
 func dry(h rest.Handler) rest.Handler {

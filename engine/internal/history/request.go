@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
@@ -113,23 +114,38 @@ func (r *request) openMessage(m *state.StoredMessage) (view fanout.Message, err 
 	if view = m.View(r.query.Now); !r.query.Filter.WithContent {
 		return view, nil
 	}
-	view.Payload, err = r.stored.PayloadOf(m, r.query.Now.UnixMilli())
-	if errors.Is(err, fanout.ErrPayloadGone) {
-		view.Expired = true
-		return view, nil
-	}
+	view.Payload, view.Expired, err = r.payload(m)
 	r.payloadBytes += len(view.Payload)
+	return view, err
+}
+
+// payload returns the decrypted payload of a message, unless it is gone.
+func (r *request) payload(m *state.StoredMessage) (payload []byte, gone bool, err error) {
+	payload, err = r.stored.PayloadOf(m, r.query.Now.UnixMilli())
+	if errors.Is(err, fanout.ErrPayloadGone) {
+		return nil, true, nil
+	}
 	if err == nil {
-		view.Payload, err = r.vault.OpenPayload(m.Account, m.ID, view.Payload, m.Sealed)
+		payload, err = r.vault.OpenPayload(m.Account, m.ID, payload, m.Sealed)
 	}
 	if err != nil {
-		return view, fmt.Errorf("payload of %s: %w", fanout.MessagePrefix.Format(view.ID), err)
+		return nil, false, fmt.Errorf("payload of %s: %w", fanout.MessagePrefix.Format(fanout.IDOf(m.ID)), err)
 	}
-	return view, nil
+	return payload, false, nil
+}
+
+// waitingWith returns the in-memory deliveries of a message.
+func (r *request) waitingWith(message delivery.ID) []state.WaitingMessage {
+	return r.state.WaitingWith(r.query.Account, r.query.App, func(id delivery.ID) bool { return id == message })
 }
 
 func (r *request) openAttempt(at *state.StoredAttempt) (view fanout.Attempt, err error) {
-	if view = at.Attempt; !at.Sealed || !r.query.Filter.WithContent {
+	view = at.Attempt
+	m, err := r.message(at.Message)
+	if err != nil && !errors.Is(err, fanout.ErrNotFound) { // retention may just have dropped it
+		return view, err
+	}
+	if view.Test = m.ReplayFrom == state.NeverReplayed; !at.Sealed || !r.query.Filter.WithContent {
 		return view, nil
 	}
 	cipher, err := r.vault.Sealer(r.query.Account, at.Delivery)
@@ -146,19 +162,20 @@ func (r *request) openAttempt(at *state.StoredAttempt) (view fanout.Attempt, err
 }
 
 func (r *request) openProgress(p *state.StoredProgress) (view fanout.Progress, err error) {
-	view = fanout.Progress{Endpoint: p.Endpoint, Status: p.Status, Next: p.Next}
-	if !p.Delivery.IsZero() {
-		if view.WaitingFor, err = r.reasonToWait(p); err != nil {
-			return view, err
-		}
+	view = fanout.Progress{Endpoint: p.Endpoint, Status: p.Status, Skipped: p.Skipped, Next: p.Next}
+	if view.WaitingFor, err = r.reasonToWait(p.Delivery, p.Next); err != nil {
+		return view, err
 	}
 	view.Message, err = r.openMessage(&p.Message)
 	return view, err
 }
 
-// reasonToWait returns why the next attempt of a pending delivery has not started.
-func (r *request) reasonToWait(p *state.StoredProgress) (string, error) {
-	found, err := r.state.Find(r.query.Account, p.Delivery)
+// reasonToWait returns why the next attempt of a pending delivery has not started. id may be zero.
+func (r *request) reasonToWait(id delivery.ID, due time.Time) (string, error) {
+	if id.IsZero() {
+		return "", nil
+	}
+	found, err := r.state.Find(r.query.Account, id)
 	if errors.Is(err, state.ErrNotFound) || err == nil && found.Status.Final() {
 		return "", nil // it has just finished
 	}
@@ -167,8 +184,8 @@ func (r *request) reasonToWait(p *state.StoredProgress) (string, error) {
 		err = found.Row.DecodeRecord(&rec)
 	}
 	if err != nil {
-		return "", fmt.Errorf("delivery %s: %w", p.Delivery, err)
+		return "", fmt.Errorf("delivery %s: %w", id, err)
 	}
-	why, _ := r.waitingFor(state.Lane{Account: r.query.Account, Destination: rec.Destination()}, rec.Target.URLHash(), p.Delivery, p.Next)
+	why, _ := r.waitingFor(state.Lane{Account: r.query.Account, Destination: rec.Destination()}, rec.Target.URLHash(), id, due)
 	return why, nil
 }

@@ -86,12 +86,24 @@ func (s *Service) MessagesOfEndpoint(_ context.Context, a account.ID, app, endpo
 
 // Destinations returns a page of the endpoints at which a message has a delivery, ordered by id.
 func (s *Service) Destinations(_ context.Context, a account.ID, app, message fanout.ID, c Cursor) (fanout.Page[fanout.Progress], error) {
+	return s.destinations(a, app, message, c, false)
+}
+
+// DestinationsAndSkipped is like Destinations, but also lists the endpoints that were skipped.
+func (s *Service) DestinationsAndSkipped(_ context.Context, a account.ID, app, message fanout.ID, c Cursor) (fanout.Page[fanout.Progress], error) {
+	return s.destinations(a, app, message, c, true)
+}
+
+func (s *Service) destinations(a account.ID, app, message fanout.ID, c Cursor, withSkipped bool) (fanout.Page[fanout.Progress], error) {
 	return readPage(s, a, app, fanout.Filter{}, c, (*request).openProgress, func(r *request) (page fanout.Page[state.StoredProgress], err error) {
 		m, err := r.message(message)
 		if err != nil {
 			return page, err
 		}
-		return r.stored.With(r.state.WaitingWith(a, m.ID)).Destinations(&m, r.query.Cursor)
+		if !withSkipped {
+			m.Skipped = nil
+		}
+		return r.stored.With(r.waitingWith(m.ID)).Destinations(&m, r.query.Cursor)
 	})
 }
 

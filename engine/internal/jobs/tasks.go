@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/budget"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state"
 )
 
 // Tasks starts and finds the jobs that resend or expunge messages. They are the background tasks
@@ -63,9 +65,7 @@ func (s *Service) startTask(ctx context.Context, term uint64, a account.ID, sel 
 		return job.Job{}, err
 	}
 	now := s.core.Timestamp()
-	if sel.Until.IsZero() || sel.Until.After(now) {
-		sel.Until = now
-	}
+	endBy(&sel, now)
 	j := job.Job{ID: id, Account: a, Kind: job.Resend, Messages: &sel, Status: job.Running, Matched: -1, CreatedAt: now, UpdatedAt: now}
 	if sel.Kind == fanout.Failed {
 		if queues, err := s.core.TryProtocol(protocol.Views); err != nil {
@@ -79,6 +79,43 @@ func (s *Service) startTask(ctx context.Context, term uint64, a account.ID, sel 
 		return job.Job{}, err
 	}
 	return s.enqueue(ctx, term, j)
+}
+
+// endBy lets the period of a selection end at now, or earlier.
+func endBy(sel *fanout.Selection, now time.Time) {
+	if sel.Until.IsZero() || sel.Until.After(now) {
+		sel.Until = now
+	}
+}
+
+// countSteps is how many bounded steps one call of Count makes.
+const countSteps = 2
+
+// Count counts the next part of the messages that Start would resend. from is zero, or the Next of
+// the previous part. It changes nothing, so it also works for a disabled endpoint.
+func (t Tasks) Count(a account.ID, sel fanout.Selection, from delivery.ID) (fanout.Count, error) {
+	s := t.s
+	ep, err := s.opts.Catalog.Endpoint(s.core.Context(), a, sel.App, fanout.EndpointPrefix.Format(sel.Endpoint))
+	if err != nil {
+		return fanout.Count{}, err
+	}
+	j, n := job.Job{Account: a, Messages: &sel, CreatedAt: s.core.Timestamp()}, fanout.Count{Next: from}
+	endBy(&sel, j.CreatedAt)
+	for range countSteps {
+		ids, next, err := s.selectMessages(&j, &ep, n.Next, countChunk)
+		if err != nil {
+			return n, err
+		}
+		err = s.core.Read(func(st *state.State) error {
+			sendable, err := st.History().CountPayloads(a, ids, j.CreatedAt)
+			n = fanout.Count{Sendable: n.Sendable + sendable, Expired: n.Expired + len(ids) - sendable, Next: next}
+			return err
+		})
+		if err != nil || next.IsZero() {
+			return n, err
+		}
+	}
+	return n, nil
 }
 
 // enqueue commits a job of messages behind the earlier ones of its endpoint or application.

@@ -3,7 +3,6 @@ package messages
 import (
 	"cmp"
 	"encoding/binary"
-	"math"
 	"net/http"
 	"sync"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/state"
 )
 
 // A draft is a message with its chosen endpoints, before it is in the log.
@@ -22,7 +22,7 @@ type draft struct {
 	app         fanout.ID
 	message     fanout.Message
 	endpoints   []*fanout.Endpoint
-	missed      [][20]byte    // the endpoints that subscribe, but are disabled
+	skipped     []fanout.Skip
 	retention   time.Duration // 0: defaultRetention
 	idempotency *[16]byte     // or nil
 	directed    bool          // a test or an example, which is meant for one endpoint
@@ -30,14 +30,11 @@ type draft struct {
 	types *catalog.TypeCounter // of the application, or nil
 }
 
-// neverReplayed is the command.Message.ReplayFrom of a directed message.
-const neverReplayed = math.MaxInt64
-
 // replayFrom returns command.Message.ReplayFrom.
 func (d *draft) replayFrom() int64 {
 	switch {
 	case d.directed:
-		return neverReplayed
+		return state.NeverReplayed
 	case !d.message.DeliverAt.IsZero():
 		return d.message.DeliverAt.UnixMilli()
 	}
@@ -67,7 +64,7 @@ func (d *draft) offer(ep *fanout.Endpoint) *draft {
 	switch {
 	case !ep.Subscribes(d.message.EventType, d.message.Channels):
 	case ep.Disabled:
-		d.missed = append(d.missed, ep.ID)
+		d.skipped = append(d.skipped, fanout.Skip{Endpoint: ep.ID, Reason: fanout.SkippedDisabled})
 	default:
 		d.endpoints = append(d.endpoints, ep)
 	}
@@ -82,13 +79,14 @@ func (s *Service) encode(d *draft) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.core.State().Protocol() < protocol.Views {
+	views := s.core.State().Protocol() >= protocol.Views
+	if m.Test = d.directed && views; !views {
 		m.ContentType, m.Tags = "", nil // release 0.2.0 accepts such a message too, and ignores these
 	}
 	list := recordLists.Get().(*recordList)
 	defer list.release()
 	rec := s.recordOf(d.account, id, m)
-	rec.Message.Pooled = d.pools() && s.core.State().Protocol() >= protocol.Views
+	rec.Message.Pooled = d.pools() && views
 	if !m.DeliverAt.IsZero() {
 		rec.NotBefore = m.DeliverAt.UnixMilli()
 	}
@@ -99,12 +97,12 @@ func (s *Service) encode(d *draft) ([]byte, error) {
 		Account: d.account, ID: id, App: d.app, ExpiresAt: m.ExpiresAt.UnixMilli(),
 		EventID: m.EventID, EventType: m.EventType, Channels: m.Channels, Tags: m.Tags,
 		Records: list.records, Raw: m.Raw, ContentType: m.ContentType, Sealed: rec.Sealed, Payload: payload,
-		Tracked: s.core.State().Protocol() >= protocol.Views, Missed: d.missed, Pooled: rec.Message.Pooled,
+		Tracked: views, Skipped: d.skipped, Pooled: rec.Message.Pooled,
 	}
 	if d.idempotency != nil {
 		c.Idempotent, c.Hash = true, *d.idempotency
 	}
-	if s.core.State().Protocol() >= protocol.Views {
+	if views {
 		c.ReplayFrom = d.replayFrom()
 	}
 	const usualHeadBytes = 256
@@ -124,6 +122,7 @@ func (s *Service) recordOf(a account.ID, id delivery.ID, m *fanout.Message) deli
 		Sealed:    s.vault.Enabled(),
 		Message: delivery.MessagePart{
 			ID: id, App: m.App, EventType: m.EventType, Channels: m.Channels, Tags: m.Tags, ContentType: m.ContentType,
+			Test: m.Test,
 		},
 	}
 }

@@ -125,7 +125,7 @@ func (m *Monitor) isOwed(at *Attempt) (owed bool) {
 	}
 	_ = m.service.core.Read(func(st *state.State) error { // an error only loses the refund
 		stored, err := st.History().Message(at.account(), id)
-		owed = err == nil && stored.ReplayFrom != neverReplayed
+		owed = err == nil && stored.ReplayFrom != state.NeverReplayed
 		return err
 	})
 	return owed

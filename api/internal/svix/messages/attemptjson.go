@@ -26,6 +26,7 @@ type attemptJSON struct {
 
 	// Svix lacks the rest.
 	Resent       bool   `json:"requestResent,omitzero"`
+	Test         bool   `json:"test,omitzero"`
 	Cause        string `json:"cause,omitzero"`
 	*detailsJSON        // nil if the attempt has no record
 }
@@ -85,7 +86,7 @@ func showAttempt(c *rest.Call, a *fanout.Attempt, shown content) attemptJSON {
 		ID: fanout.AttemptPrefix.Format(a.ID), MessageID: fanout.MessagePrefix.Format(a.Message),
 		Endpoint: fanout.EndpointPrefix.Format(a.Endpoint), Timestamp: rest.Time(a.ID.Time()), URL: a.URL,
 		statusJSON: statusJSON{a.Status, statusTexts[a.Status]}, HTTPStatus: a.HTTPStatus, Duration: a.Duration.Milliseconds(),
-		Resent:      record.Timing.Resent,
+		Resent: record.Timing.Resent, Test: a.Test,
 		detailsJSON: jsonenc.If(made.Number != 0, detailsJSON{record, rest.Time(made.StartedAt), rest.Time(made.NextAttemptAt)}),
 	}
 	v.Cause, _, _ = strings.Cut(made.Error, ":")

@@ -27,21 +27,23 @@ func contentFor(c *rest.Call) content {
 
 // messageJSON is a message. The hot route writes the same bytes with appendMessage.
 type messageJSON struct {
-	ID          string      `json:"id"`
-	EventID     *string     `json:"eventId"`
-	EventType   string      `json:"eventType"`
-	Channels    *[]string   `json:"channels"`
-	Tags        []string    `json:"tags,omitempty"`
-	Timestamp   rest.Time   `json:"timestamp"`
-	ContentType string      `json:"contentType,omitzero"`
-	Payload     jsonenc.Raw `json:"payload"`
+	ID          string       `json:"id"`
+	EventID     *string      `json:"eventId"`
+	EventType   string       `json:"eventType"`
+	Channels    *[]string    `json:"channels"`
+	Tags        []string     `json:"tags,omitempty"`
+	Timestamp   rest.Time    `json:"timestamp"`
+	ContentType string       `json:"contentType,omitzero"`
+	Payload     jsonenc.Raw  `json:"payload"`
+	Test        bool         `json:"test,omitzero"`
+	Delivery    *summaryJSON `json:"delivery,omitzero"`
 }
 
 func showMessage(m *fanout.Message, shown content) messageJSON {
 	return messageJSON{
 		ID: fanout.MessagePrefix.Format(m.ID), EventID: jsonenc.OrNull(m.EventID), EventType: m.EventType,
 		Channels: jsonenc.ListOrNull(m.Channels), Timestamp: rest.Time(m.ID.Time()), Payload: showPayload(m, shown),
-		ContentType: m.ContentType, Tags: m.Tags,
+		ContentType: m.ContentType, Tags: m.Tags, Test: m.Test,
 	}
 }
 
@@ -74,8 +76,28 @@ type progressJSON struct {
 	statusJSON
 	NextAttempt rest.Time `json:"nextAttempt"`
 	WaitingFor  *string   `json:"waitingFor"`
+	Skipped     string    `json:"skipped,omitzero"`
 }
 
 func showProgress(s fanout.Status, p *fanout.Progress) progressJSON {
-	return progressJSON{statusJSON{s, statusTexts[s]}, rest.Time(p.Next), jsonenc.OrNull(p.WaitingFor)}
+	return progressJSON{statusJSON{s, statusTexts[s]}, rest.Time(p.Next), jsonenc.OrNull(p.WaitingFor), p.Skipped.String()}
+}
+
+type summaryJSON struct {
+	Status      fanout.Outcome `json:"status"`
+	Counts      countsJSON     `json:"counts"`
+	Exact       bool           `json:"exact"`
+	NextAttempt rest.Time      `json:"nextAttemptAt"`
+	WaitingFor  *string        `json:"waitingFor"`
+}
+
+type countsJSON struct {
+	Delivered int `json:"delivered"`
+	Pending   int `json:"pending"`
+	Failed    int `json:"failed"`
+	Skipped   int `json:"skipped"`
+}
+
+func showSummary(s *fanout.Summary) summaryJSON {
+	return summaryJSON{s.Outcome(), countsJSON{s.Delivered, s.Pending, s.Failed, s.Skipped}, s.Exact, rest.Time(s.Next), jsonenc.OrNull(s.WaitingFor)}
 }

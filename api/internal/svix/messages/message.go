@@ -20,12 +20,20 @@ func findMessage(c *rest.Call, withPayload bool) (fanout.Message, error) {
 }
 
 func getMessage(c *rest.Call) error {
-	shown := readContent(c)
+	shown, withStatus := readContent(c), c.QueryBool("with_status", false)
 	m, err := findMessage(c, shown == withContent)
 	if err != nil {
 		return err
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showMessage(&m, shown))
+	v := showMessage(&m, shown)
+	if withStatus {
+		summary, err := c.Engine.History().Summary(c.Context, c.Account, c.App.ID, m.ID)
+		if err != nil {
+			return err
+		}
+		v.Delivery = new(showSummary(&summary))
+	}
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, v)
 }
 
 func expungePayload(c *rest.Call) error {
@@ -39,8 +47,12 @@ func expungePayload(c *rest.Call) error {
 func listMessages(c *rest.Call) error {
 	filter, shown := readFilter(c)
 	cursor := c.Cursor(fanout.MessagePrefix, true)
-	if err := c.Err(); err != nil {
+	search, err := readSearch(c)
+	if err != nil {
 		return err
+	}
+	if search != (fanout.Search{}) {
+		return searchMessages(c, filter, search, cursor, shown)
 	}
 	page, err := c.Engine.History().Messages(c.Context, c.Account, c.App.ID, filter, cursor)
 	if err != nil {
@@ -77,12 +89,15 @@ func listMessagesOfEndpoint(c *rest.Call) error {
 
 // listDestinations lists the endpoints at which a message has a delivery, including deleted ones.
 func listDestinations(c *rest.Call) error {
-	cursor := c.Cursor(fanout.EndpointPrefix, false)
+	cursor, list := c.Cursor(fanout.EndpointPrefix, false), c.Engine.History().Destinations
+	if c.QueryBool("with_skipped", false) {
+		list = c.Engine.History().DestinationsAndSkipped
+	}
 	m, err := findMessage(c, false)
 	if err != nil {
 		return err
 	}
-	page, err := c.Engine.History().Destinations(c.Context, c.Account, c.App.ID, m.ID, cursor)
+	page, err := list(c.Context, c.Account, c.App.ID, m.ID, cursor)
 	if err != nil {
 		return err
 	}
@@ -102,7 +117,8 @@ func listDestinations(c *rest.Call) error {
 		return struct {
 			endpoints.JSON
 			progressJSON
-		}{endpoints.Show(c, &e), showProgress(status, p)}
+			Deleted bool `json:"deleted,omitzero"`
+		}{endpoints.Show(c, &e), showProgress(status, p), e.Deleted}
 	})
 	return cmp.Or(lookupErr, err)
 }

@@ -76,10 +76,40 @@ type pageJSON struct {
 	Next     *string       `json:"iterator"`
 	Previous *string       `json:"prevIterator"`
 	Done     bool          `json:"done"`
+	Scanned  *scannedJSON  `json:"scanned,omitzero"`
+}
+
+type scannedJSON struct {
+	Messages int  `json:"messages"`
+	Until    Time `json:"until"`
 }
 
 // WritePage responds with one page of a list. key returns the id or name that it is sorted by.
 func WritePage[T, V any](c *Call, found fanout.Page[T], key func(*T) string, view func(*T) V) error {
+	v, _ := showPage(c, found, key, view)
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, v)
+}
+
+// WriteScan is WritePage for a bounded scan of messages. The list continues after the last message
+// that was examined, which need not be in the page.
+func WriteScan[V any](c *Call, s fanout.Search, found fanout.Page[fanout.Found], scanned fanout.Scanned, view func(*fanout.Found) V) error {
+	v, page := showPage(c, found, func(m *fanout.Found) string { return fanout.MessagePrefix.Format(m.ID) }, view)
+	switch last := fanout.MessagePrefix.Format(scanned.Last); {
+	case page.Cut && c.Backward:
+		scanned.Until = page.First.ID.Time()
+	case page.Cut:
+		scanned.Until = page.Last.ID.Time()
+	case v.Done || c.emptyPage:
+	case c.Backward:
+		v.Previous = new("-" + last)
+	default:
+		v.Next = &last
+	}
+	v.Scanned = jsonenc.If(s.Outcome != "" || s.Text != "", scannedJSON{scanned.Messages, Time(scanned.Until)})
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, v)
+}
+
+func showPage[T, V any](c *Call, found fanout.Page[T], key func(*T) string, view func(*T) V) (pageJSON, paging.Page[T]) {
 	if c.emptyPage {
 		found.Items, found.Done = nil, found.Done && len(found.Items) == 0
 	}
@@ -92,5 +122,5 @@ func WritePage[T, V any](c *Call, found fanout.Page[T], key func(*T) string, vie
 		}
 		v.Next, v.Previous = &next, new("-"+key(page.First))
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, v)
+	return v, page
 }

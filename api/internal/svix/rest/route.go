@@ -26,9 +26,20 @@ const (
 	OwnIdempotency
 	// LargeBody allows a body of the size of a batch.
 	LargeBody
+	// DryRun means that the route only reads if the parameter dry_run is true.
+	DryRun
 
 	LargeResponse = web.LargeResponse
 )
+
+// IsDryRun reports whether a call asks for a dry run. Its handler still has to validate the value.
+func IsDryRun(c *web.Call) bool {
+	if c.Route == nil || c.Route.Flags&DryRun == 0 {
+		return false
+	}
+	value := string(c.HTTP.QueryArgs().Peek("dry_run"))
+	return c.HTTP.QueryArgs().Has("dry_run") && value != "false" && value != "False"
+}
 
 // Access is a set of permissions.
 type Access = web.Access

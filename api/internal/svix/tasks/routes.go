@@ -14,9 +14,9 @@ func Routes() []rest.Route {
 		task     = "/background-task/{task}"
 	)
 	return []rest.Route{
-		{Method: "POST", Path: endpoint + "/recover", Access: rest.CreateAttempts, Scope: web.Support, Handler: recoverFailed},
-		{Method: "POST", Path: endpoint + "/replay-missing", Access: rest.CreateAttempts, Scope: web.Support, Handler: replayMissing},
-		{Method: "POST", Path: endpoint + "/bulk-replay", Access: rest.CreateAttempts, Scope: web.Support, Handler: bulkReplay},
+		{Method: "POST", Path: endpoint + "/recover", Access: rest.CreateAttempts, Scope: web.Support, Handler: recoverFailed, Flags: rest.DryRun},
+		{Method: "POST", Path: endpoint + "/replay-missing", Access: rest.CreateAttempts, Scope: web.Support, Handler: replayMissing, Flags: rest.DryRun},
+		{Method: "POST", Path: endpoint + "/bulk-replay", Access: rest.CreateAttempts, Scope: web.Support, Handler: bulkReplay, Flags: rest.DryRun},
 		{Method: "POST", Path: "/app/{app}/msg/expunge-all-contents", Access: rest.Organization, Scope: web.Full, Handler: expungeAll},
 		{Method: "GET", Path: "/background-task", Access: rest.ViewBase, Scope: web.Read, Handler: list},
 		{Method: "GET", Path: task, Access: rest.ViewBase, Scope: web.Read, Handler: get},

@@ -71,6 +71,7 @@ func readPeriod(in *rest.Object, kind fanout.SelectionKind) fanout.Selection {
 }
 
 func start(c *rest.Call, sel fanout.Selection) error {
+	isDry, from := readDryRun(c)
 	if err := c.Err(); err != nil {
 		return err
 	}
@@ -82,7 +83,9 @@ func start(c *rest.Call, sel fanout.Selection) error {
 	if err != nil {
 		return err
 	}
-	sel.App, sel.Endpoint = c.App.ID, e.ID
+	if sel.App, sel.Endpoint = c.App.ID, e.ID; isDry {
+		return count(c, sel, from)
+	}
 	j, err := c.Engine.Tasks().Start(c.Context, c.Account, sel)
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/skips"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/wire"
 )
@@ -30,11 +31,14 @@ type Message struct {
 	Pooled      bool   // the same
 	ContentType string // the same
 
-	// Tracked means that Missed is known: the endpoints that subscribed to the message, but were
-	// disabled. Only then can retention tell that the message has arrived everywhere.
+	// Tracked means that Skipped is known. Only then can retention tell that the message has arrived
+	// everywhere.
 	Tracked bool
-	Missed  [][endpointBytes]byte
+	Skipped []fanout.Skip
 }
+
+// NeverReplayed is the ReplayFrom of a test event, and marks it as such.
+const NeverReplayed = math.MaxInt64
 
 // The flags of a message.
 const (
@@ -69,10 +73,7 @@ func (m *Message) append(dst []byte) []byte {
 		dst = wire.AppendString(dst, m.ContentType)
 	}
 	if m.Tracked {
-		dst = binary.AppendUvarint(dst, uint64(len(m.Missed)))
-		for i := range m.Missed {
-			dst = append(dst, m.Missed[i][:]...)
-		}
+		dst = skips.Append(dst, m.Skipped)
 	}
 	if len(m.Tags) > 0 {
 		dst = wire.AppendStrings(dst, m.Tags)
@@ -101,11 +102,7 @@ func decodeMessage(a account.ID, id delivery.ID, value []byte) (Message, error) 
 		}
 	}
 	if m.Tracked = flags&messageTracked != 0; m.Tracked {
-		for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {
-			var endpoint [endpointBytes]byte
-			copy(endpoint[:], r.Fixed(endpointBytes))
-			m.Missed = append(m.Missed, endpoint)
-		}
+		m.Skipped = skips.Read(&r)
 	}
 	if flags&messageHasTags != 0 {
 		m.Tags = r.Strings(nil)
@@ -175,6 +172,7 @@ func (m *Message) View(now time.Time) fanout.Message {
 		ExpiresAt: time.UnixMilli(m.ExpiresAt).UTC(),
 		Raw:       m.Raw,
 		Expired:   m.payloadGone(now.UnixMilli()),
+		Test:      m.ReplayFrom == NeverReplayed,
 
 		ContentType: m.ContentType,
 	}

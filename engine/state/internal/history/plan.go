@@ -265,8 +265,8 @@ func (p *planner) planArrived(payloads [][]byte) {
 func (v *view) arrivedBefore(id, end delivery.ID) bool {
 	m, ok := v.message(id)
 	arrived := make(map[fanout.ID]bool)
-	for _, endpoint := range m.Missed {
-		arrived[endpoint] = false
+	for _, skip := range m.Skipped {
+		arrived[skip.Endpoint] = false
 	}
 	c := v.in(keys.SpaceAttempt)
 	for key := range c.under(withID(c.prefix, id)) {

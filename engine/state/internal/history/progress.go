@@ -2,7 +2,6 @@ package history
 
 import (
 	"bytes"
-	"cmp"
 	"slices"
 	"time"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/state/internal/keys"
-	"github.com/harepost/harepost/engine/wire"
 )
 
 // A class is the status of a message at an endpoint, as the index of that endpoint has it.
@@ -90,6 +88,7 @@ type Progress struct {
 	Message  Message
 	Endpoint fanout.ID
 	Status   fanout.Status
+	Skipped  fanout.SkipReason // see fanout.Progress
 
 	// Last is Success once the message has arrived, and Fail after other attempts.
 	//
@@ -127,9 +126,7 @@ func (v *view) progress(m *Message, endpoint fanout.ID, inMemory []Waiting) (Pro
 	}
 	var due int64
 	if holds := v.in(keys.SpaceHold); holds.find(inSpace(keys.SpaceHold, prefix)) {
-		r := wire.NewReader(holds.value())
-		p.Delivery, due = lastID(holds.key()), r.Varint()
-		if v.check(holds.key(), r.Err()); attempted {
+		if p.Delivery, due = lastID(holds.key()), holds.due(); attempted {
 			p.Status = fanout.Sending
 		}
 	} else if attempted {
@@ -140,7 +137,7 @@ func (v *view) progress(m *Message, endpoint fanout.ID, inMemory []Waiting) (Pro
 	} else {
 		return Progress{}, false
 	}
-	p.Next = time.UnixMilli(cmp.Or(due, m.ID.UnixMilli())).UTC()
+	p.Next = dueTime(m, due)
 	return p, true
 }
 
@@ -193,12 +190,17 @@ func selects(f *fanout.Filter, eventType string, channels, tags []string) bool {
 
 // Destinations returns a page of the endpoints at which a message has a delivery, ordered by id.
 // Pass the message's in-memory deliveries to With first.
+// Those in m.Skipped are in the list too.
 func (r Reader) Destinations(m *Message, at fanout.Cursor[fanout.ID]) (page fanout.Page[Progress], err error) {
 	err = r.read(m.Account, func(v *view) {
 		descending := at.Back != at.Descending
 		var endpoints []fanout.ID
 		for _, w := range r.inMemory {
 			endpoints = append(endpoints, w.Endpoint)
+		}
+		skipped := make(map[fanout.ID]fanout.SkipReason)
+		for _, skip := range m.Skipped {
+			endpoints, skipped[skip.Endpoint] = append(endpoints, skip.Endpoint), skip.Reason
 		}
 		for _, space := range [...]byte{keys.SpaceAttempt, keys.SpaceHold} {
 			endpoints = v.in(space).appendEndpoints(endpoints, m.ID, at.From, descending, at.Limit+1)
@@ -209,8 +211,12 @@ func (r Reader) Destinations(m *Message, at fanout.Cursor[fanout.ID]) (page fano
 		}
 		endpoints = slices.DeleteFunc(endpoints, func(e fanout.ID) bool { return !at.From.IsZero() && compare(e, at.From) <= 0 })
 		slices.SortFunc(endpoints, compare)
-		page = fillPage(slices.Values(slices.Compact(endpoints)), at.Limit, at.Back,
-			func(e fanout.ID) (Progress, bool) { return v.progress(m, e, r.inMemory) })
+		page = fillPage(slices.Values(slices.Compact(endpoints)), at.Limit, at.Back, func(e fanout.ID) (Progress, bool) {
+			if p, ok := v.progress(m, e, r.inMemory); ok || skipped[e] == 0 {
+				return p, ok
+			}
+			return Progress{Message: *m, Endpoint: e, Status: fanout.Fail, Last: fanout.Fail, Skipped: skipped[e]}, true
+		})
 	})
 	return page, err
 }

@@ -135,7 +135,7 @@ func (v *view) hits(s search, expected int) iter.Seq[hit] {
 	const maxRound = 1024
 	return func(yield func(hit) bool) {
 		for limit := expected; !s.empty(); limit = min(2*limit, maxRound) {
-			hits := v.firstHits(&s, limit)
+			hits := v.firstHits(limit, &s)
 			for _, h := range hits {
 				if s.pass(h.id); !yield(h) {
 					return
@@ -148,30 +148,41 @@ func (v *view) hits(s search, expected int) iter.Seq[hit] {
 	}
 }
 
-// firstHits merges the series of s. It reads them in turn, each only as long as its entries make
-// the ranking. So one Pebble iterator serves any number of series.
-func (v *view) firstHits(s *search, limit int) []hit {
-	c, best := v.in(s.space), ranking{limit: limit, ascending: s.ascending}
-	for day := range c.days(dayOf(s.lower), dayOf(s.upper), s.ascending) {
-		for prefix := range s.series(c, day) {
-			for key := range s.entries(c, prefix) {
-				h := hit{id: lastID(key)}
-				if s.space == keys.SpaceAttemptIndex {
-					h.message = c.idValue()
-				}
-				if !best.offer(h) {
-					break
-				}
-			}
+// firstHits merges the series of searches that have the same space and window. It reads them in
+// turn, each only as long as its entries make the ranking. So one Pebble iterator serves any number
+// of series.
+func (v *view) firstHits(limit int, searches ...*search) []hit {
+	w, c := searches[0].window, v.in(searches[0].space)
+	best := ranking{limit: limit, ascending: w.ascending}
+	for day := range c.days(dayOf(w.lower), dayOf(w.upper), w.ascending) {
+		for _, s := range searches {
+			s.rank(c, day, &best)
 		}
 		if len(best.hits) == limit {
 			break
 		}
 	}
-	for _, id := range s.unindexed {
-		if s.contains(id) {
-			best.offer(hit{id: id})
+	for _, s := range searches {
+		for _, id := range s.unindexed {
+			if s.contains(id) {
+				best.offer(hit{id: id})
+			}
 		}
 	}
 	return best.hits
+}
+
+// rank offers the entries of a day to a ranking.
+func (s *search) rank(c *cursor, day uint32, best *ranking) {
+	for prefix := range s.series(c, day) {
+		for key := range s.entries(c, prefix) {
+			h := hit{id: lastID(key)}
+			if s.space == keys.SpaceAttemptIndex {
+				h.message = c.idValue()
+			}
+			if !best.offer(h) {
+				break
+			}
+		}
+	}
 }

@@ -56,6 +56,18 @@ func (r Reader) Select(sel *Selector, inMemory func(message delivery.ID) bool) (
 	return messages, next, err
 }
 
+// CountPayloads returns how many of the messages still have their payload.
+func (r Reader) CountPayloads(a account.ID, messages []delivery.ID, now time.Time) (n int, err error) {
+	err = r.read(a, func(v *view) {
+		for _, id := range messages {
+			if m, ok := v.message(id); ok && !m.payloadGone(now.UnixMilli()) && v.in(keys.SpacePayload).find(m.appendPayloadKey(nil)) {
+				n++
+			}
+		}
+	})
+	return n, err
+}
+
 // rule returns the index entries to examine, and a test that yields an entry's message.
 func (sel *Selector) rule() (search, func(*view, hit) (delivery.ID, bool)) {
 	q := Query{App: sel.App}

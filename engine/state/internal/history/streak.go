@@ -84,7 +84,7 @@ type attemptsAt struct {
 // find returns the first attempts in w that have a status.
 func (at attemptsAt) find(w window, status fanout.Status, limit int) []hit {
 	s := search{window: w, space: keys.SpaceAttemptIndex, list: at.list, classes: attemptClasses(&fanout.Filter{Status: &status})}
-	return at.view.firstHits(&s, limit)
+	return at.view.firstHits(limit, &s)
 }
 
 // failure reads a failed attempt. It returns false unless that tells of the endpoint's health.

@@ -83,6 +83,17 @@ func (w *window) pass(id delivery.ID) {
 	}
 }
 
+// end returns the time at which reading the window ends.
+func (w *window) end(now time.Time) time.Time {
+	switch {
+	case !w.ascending:
+		return w.lower.Time()
+	case compareIDs(ceilID(now), w.upper) < 0:
+		return now
+	}
+	return w.upper.Time()
+}
+
 // reach shrinks the window so that id is read first.
 func (w *window) reach(id delivery.ID) {
 	if w.ascending {
