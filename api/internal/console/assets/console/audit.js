@@ -24,7 +24,6 @@ import { api, href, may, session } from "./session.js";
  * @property {string | null} application_id
  * @property {Change[]} changes
  * @property {Name} actor
- * @property {string | null} request_id
  * @property {string | null} address
  * @property {number} count
  * @property {string} first_at
@@ -100,26 +99,33 @@ function pageOf({ action, object: { type, id }, application_id: app }) {
   return pages[type];
 }
 
+/**
+ * Shortens a generated id. Its start is a time, so its end tells it from others.
+ * @param {string | null} id
+ */
+function shortID(id) {
+  return id && h("span", { title: id }, id.replace(/^([a-z]+_)[0-9A-Za-z]{14,}([0-9A-Za-z]{6})$/, "$1…$2"));
+}
+
 /** @param {Entry} entry */
 function objectCell(entry) {
   const { object: { id, name }, application_id: app, account_id } = entry;
-  /** @type {(text: string | null, page: [string, object?]) => HTMLElement} */
+  /** @type {(text: import("../shared/dom.js").Child, page: [string, object?]) => HTMLElement} */
   const link = (text, [route, query]) => h("a", {
     href: href(route, session.role === "operator" ? { ...query, account_id } : query),
   }, text);
-  const page = pageOf(entry);
+  const [text, page] = [name ?? shortID(id), pageOf(entry)];
   return [
-    page ? link(name ?? id, page) : name ?? id,
-    name && h("small", {}, id),
-    app && app !== id && h("small", {}, "of ", link(app, [path`/apps/${app}`])),
+    page ? link(text, page) : text,
+    app && app !== id && h("small", {}, "Customer ", link(shortID(app), [path`/apps/${app}`])),
   ];
 }
 
 /** @param {Entry} entry */
 function actorCell({ actor, address }) {
+  const text = actor.name ? shorten(actor.name) : [actorName(actor), actor.id && ` …${actor.id.slice(-6)}`];
   return [
-    h("a", { href: href("/audit", { actor: actor.id ?? actor.type }) }, actorName(actor)),
-    h("small", {}, actor.id),
+    h("a", { href: href("/audit", { actor: actor.id ?? actor.type }), title: actor.id }, text),
     h("small", {}, address),
   ];
 }
@@ -138,9 +144,9 @@ function actionCell({ action, count, first_at: first }) {
 }
 
 /** @param {Entry} entry */
-function accountCell({ account_id: id }) {
+function timeCell({ at, account_id: id }) {
   const name = session.accounts.find((account) => account.id === id)?.name;
-  return id ? name ?? h("code", {}, id) : h("span", { class: "muted" }, "Server");
+  return [time(at), !session.account && h("small", {}, id ? `Account ${name ?? id}` : "Server")];
 }
 
 /** @param {Record<string, string>} query */
@@ -184,9 +190,8 @@ async function entries(query) {
       label: "Audit trail",
       rows: page.data,
       columns: [
-        { title: "Time", cell: (entry) => time(entry.at) },
-        ...(session.account ? [] : [{ title: "Account", class: "wide", cell: accountCell }]),
-        { title: "Action", class: "wide", cell: actionCell },
+        { title: "Time", class: "wide", cell: timeCell },
+        { title: "Action", cell: actionCell },
         { title: "Object", class: "wide", cell: objectCell },
         { title: "Changes", class: "wide", cell: (entry) => entry.changes.map(changeLine) },
         { title: "Changed by", class: "wide", cell: actorCell },

@@ -6,26 +6,34 @@ import { h } from "../shared/dom.js";
 import { reload } from "../shared/router.js";
 import { button, card, codeBlock, toast } from "../shared/widgets.js";
 import { app, may } from "./context.js";
-import { shownURL } from "./endpoints.js";
 
 /** @typedef {{id: string, url: string, restricted: boolean}} Endpoint */
 
+/** @param {Endpoint} endpoint */
+async function loadHeaders({ id }) {
+  /** @type {{headers: Record<string, string>, sensitive: string[]}} */
+  const { headers, sensitive } = await app.get(path`/endpoint/${id}/headers`);
+  const pairs = [...Object.entries(headers), ...sensitive.map((name) => [name, "(hidden)"])];
+  return pairs.map((pair) => `\n${pair.join(": ")}`).sort().join("");
+}
+
 /**
- * The request repeats the URL that the user has seen, because the customer can change the stored one.
+ * The customer can change the endpoint while the dialog is open. So the request repeats the URL that
+ * the user has seen, and the headers are read again.
  * @param {Endpoint} endpoint
  */
 async function approve(endpoint) {
-  const route = path`/endpoint/${endpoint.id}`;
-  const { headers, sensitive } = await app.get(`${route}/headers`);
-  const lines = [
-    ...Object.entries(headers).map((pair) => pair.join(": ")),
-    ...sensitive.map((/** @type {string} */ name) => `${name}: (hidden)`),
-  ];
-  const onSubmit = () => app.patch(route, { url: endpoint.url, trustUrl: true });
+  const headers = await loadHeaders(endpoint);
+  async function onSubmit() {
+    if (await loadHeaders(endpoint) !== headers) {
+      throw new Error("The headers have changed meanwhile. Cancel, and review them again.");
+    }
+    await app.patch(path`/endpoint/${endpoint.id}`, { url: endpoint.url, trustUrl: true });
+  }
   const done = await formDialog({ title: "Approve this URL?", submit: "Approve", danger: true, onSubmit },
     h("p", {}, "These requests can then reach your own network, as far as the server allows. ",
       "Approve only a URL and headers that you trust."),
-    codeBlock("Request", [`POST ${shownURL(endpoint)}`, ...lines].join("\n")),
+    codeBlock("Request", `POST ${endpoint.url}${headers}`),
     h("p", {}, "If the customer changes either, the endpoint is restricted again."));
   if (!done) return;
   await reload();

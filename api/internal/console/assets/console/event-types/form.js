@@ -79,15 +79,15 @@ function typeDialog({ title, submit, save }, type) {
       name: "name", required: true, placeholder: "order.paid", hint: "It cannot be changed later.",
     }),
     textarea(labels.description, {
-      name: "description", value: type.description, rows: 3, hint: "Markdown. Lists show its first line.",
+      name: "description", value: type.description, rows: 3, hint: "It may use Markdown. The catalog lists its first line.",
     }),
     input(labels.groupName, {
       name: "groupName", value: type.groupName, maxlength: 256, // the API would ignore a longer one
-      hint: "Optional. Its heading in the catalog; by default the name up to the first period.",
+      hint: "Optional. Its heading in the catalog, in place of the name's first part.",
     }),
     input(labels.featureFlags, {
       name: "featureFlags", value: type.featureFlags?.join(", "),
-      hint: "Optional. Only customers whose portal link has one of these flags see the type.",
+      hint: "Optional. Customers then see it only if their portal link has one of these.",
     }),
     schemaFields(type.schemas ?? {}),
     checkbox("Deprecated", {

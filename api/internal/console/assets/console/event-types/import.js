@@ -87,6 +87,13 @@ export async function importEventTypes() {
     }
   }
 
+  // Otherwise the browser reports no change when the same file is chosen again after a repair.
+  /** @param {{target: HTMLInputElement & {form: HTMLFormElement}}} event */
+  function onclick(event) {
+    event.target.value = "";
+    onchange(event);
+  }
+
   function onSubmit() {
     if (!previewed) throw new Error("Nothing is imported until a preview shows what would change.");
     return send(previewed, false);
@@ -95,7 +102,7 @@ export async function importEventTypes() {
   /** @type {Result | undefined} */
   const result = await formDialog({ title: "Import from OpenAPI", submit: "Import", onSubmit },
     input("OpenAPI file", {
-      name: "file", type: "file", required: true, accept: ".json,.yaml,.yml", onchange,
+      name: "file", type: "file", required: true, accept: ".json,.yaml,.yml", onchange, onclick,
       hint: "JSON or YAML. Each entry of its webhooks or x-webhooks becomes an event type.",
     }),
     checkbox("Archive the event types that the file lacks", { name: "replaceAll", onchange }),

@@ -73,10 +73,12 @@ export async function keysCard(kind) {
   const [{ data: keys }, makers] = await Promise.all([kind.client.get(kind.route), loadMakers(kind)]);
   const auditLink = (text, query, attributes) =>
     h("a", { href: href("/audit", { ...kind.auditQuery, ...query }), ...attributes }, text);
-  const created = ({ id, created_at: at }) =>
-    [time(at), makers.has(id) && h("small", {}, "by ", auditLink(makers.get(id), { object: id }))];
+  function created({ id, created_at: at }) {
+    const [since, until] = [-1000, 2000].map((ms) => new Date(Date.parse(at) + ms).toISOString());
+    return [time(at), h("small", {}, auditLink(`by ${makers.get(id) ?? "whom?"}`, { since, until }))];
+  }
   const actions = (key) => [
-    auditLink("Changes", { actor: key.id }, { class: "button small", "aria-label": `Changes by ${key.prefix}` }),
+    auditLink("Activity", { actor: key.id }, { class: "button small", "aria-label": `Activity of ${key.prefix}` }),
     button("Revoke", () => revoke(kind, key, kind === apiKeys && keys.length === 1),
       { class: "small danger", "aria-label": `Revoke ${key.prefix}` }),
   ];
