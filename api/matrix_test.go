@@ -258,6 +258,9 @@ func (m *matrixRun) checkMarkers(r matrixRequest, response string) {
 		if marker.owner == m.home && (m.home != m.shop || marker.class == "names" && r.group == "session") {
 			continue // the caller's own data, or the name of the account that it has signed in to
 		}
+		if m.row.home == "operator" && slices.Contains(m.row.may, "inspect") && marker.class == "app" && strings.HasPrefix(r.target, "/v1/search") {
+			continue // the operator searches all accounts, each of which it could name
+		}
 		if slices.ContainsFunc(marker.spellings, func(s string) bool { return strings.Contains(response, s) }) {
 			class := m.classOf(marker)
 			m.seen[class] = true

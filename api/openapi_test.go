@@ -365,6 +365,8 @@ func (r *tour) refusedBackup(s, closed *testServer) {
 	r.ask(closed, 403, "GET", "/v1/backup", "", adminToken, "")
 	r.ask(closed, 403, "GET", "/v1/audit?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
 	r.ask(s, 404, "GET", "/v1/audit?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
+	r.ask(closed, 403, "GET", "/v1/search?q=a&account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
+	r.ask(s, 404, "GET", "/v1/search?q=a&account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
 	r.ask(closed, 403, "POST", "/v1/audit/start", "", adminToken, "")
 	r.ask(closed, 403, "POST", "/v1/scrub", "", adminToken, "")
 	r.ask(closed, 403, "POST", "/v1/scrub/node", "", adminToken, `{"index":0}`)

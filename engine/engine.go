@@ -21,6 +21,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/dispatch"
 	"github.com/harepost/harepost/engine/internal/erasure"
 	"github.com/harepost/harepost/engine/internal/events"
+	"github.com/harepost/harepost/engine/internal/finder"
 	"github.com/harepost/harepost/engine/internal/history"
 	"github.com/harepost/harepost/engine/internal/jobs"
 	"github.com/harepost/harepost/engine/internal/messages"
@@ -78,6 +79,7 @@ type Engine struct {
 	customers    *customers.Service
 	reads        *reads.Reader
 	history      *history.Service
+	finder       *finder.Service
 	jobs         *jobs.Service
 	retention    *retention.Service
 	events       *events.Reporter
@@ -200,6 +202,7 @@ func newEngine(dir string, o Options) *Engine {
 	})
 	e.destinations = destinations.New(e.core, inspect, o.SettingsPerAccount)
 	e.customers = customers.New(e.core, e.catalog, e.destinations)
+	e.finder = finder.New(e.core, e.destinations.Names)
 	e.reads = reads.New(e.core, e.vault, e.destinations.WaitingFor)
 	e.history = history.New(e.core, e.vault, e.destinations.WaitingFor)
 	e.events = events.New(e.core, o.Events, inspect, e.destinations.NameOf, catalog.AppOfEndpoint(e.catalog), e.sendEvent)

@@ -22,7 +22,7 @@ import (
 // so get the budget first. They expire sooner, so the same memory spares more lookups.
 func (s *State) newFilter() *keyfilter.Filter {
 	return keyfilter.New(s.db, s.opts.DuplicateFilterBytes,
-		keyfilter.Space{Letter: keys.SpaceIdempotency, PeriodAt: 1}, history.EventIDSpace)
+		keyfilter.Space{Letter: keys.SpaceIdempotency, PeriodAt: 1}, history.EventIDSpaces[0], history.EventIDSpaces[1])
 }
 
 // buildFilter keeps the filter built until stop is closed. Like compactions, it leaves the CPUs to

@@ -121,7 +121,8 @@ func awaitFilter(t testing.TB, s *State) {
 	if !eventually(func() bool {
 		_, _, idempotency := s.filter.Periods(keys.SpaceIdempotency)
 		_, _, eventIDs := s.filter.Periods(keys.SpaceEventID)
-		return idempotency && eventIDs
+		_, _, oldEventIDs := s.filter.Periods(keys.SpaceOldEventID)
+		return idempotency && eventIDs && oldEventIDs
 	}) {
 		t.Fatal("the filter was not built")
 	}

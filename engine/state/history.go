@@ -19,6 +19,8 @@ type (
 	HistoryQuery    = history.Query
 	HistorySelector = history.Selector
 	HistoryScan     = history.Scan
+	HistoryLookup   = history.Lookup
+	HistoryBudget   = history.Budget
 	HistoryCutoffs  = history.Cutoffs
 	HistoryExtent   = history.Extent
 	StoredMessage   = history.Message

@@ -94,6 +94,11 @@ func (r Records) Get(a account.ID, key []byte) ([]byte, error) {
 // Scan calls fn with the records in [lower, upper) until it returns false or an error. fn may keep
 // the value, but not the key.
 func (r Records) Scan(a account.ID, lower, upper []byte, descending bool, fn func(key, value []byte) (more bool, err error)) error {
+	return r.Visit(a, lower, upper, descending, func(key, value []byte) (bool, error) { return fn(key, bytes.Clone(value)) })
+}
+
+// Visit is like Scan, but fn may not keep the value either.
+func (r Records) Visit(a account.ID, lower, upper []byte, descending bool, fn func(key, value []byte) (more bool, err error)) error {
 	if !r.state.ownsRecords(a) {
 		return nil
 	}
@@ -108,7 +113,7 @@ func (r Records) Scan(a account.ID, lower, upper []byte, descending bool, fn fun
 	for more := first(); more; more = more && err == nil && next() {
 		var value []byte
 		if value, err = it.ValueAndErr(); err == nil {
-			more, err = fn(it.Key()[keys.RecordPrefixBytes:], bytes.Clone(value))
+			more, err = fn(it.Key()[keys.RecordPrefixBytes:], value)
 		}
 	}
 	return errors.Join(err, it.Close())

@@ -108,7 +108,7 @@ func (s *Service) ValidKey(a account.ID, id account.KeyID) (Key, error) {
 }
 
 // Keys returns the API keys of an account, oldest first.
-func (s *Service) Keys(a account.ID) []Key { return s.list(a, isAPIKey) }
+func (s *Service) Keys(a account.ID) []Key { return s.list(a, IsAPIKey) }
 
 // CreateKey creates an API key and returns its text, which is not stored.
 func (s *Service) CreateKey(ctx context.Context, a account.ID, o account.KeyOptions) (Key, string, error) {
@@ -120,7 +120,7 @@ func (s *Service) CreateKey(ctx context.Context, a account.ID, o account.KeyOpti
 		return Key{}, "", err
 	}
 	k.KeyOptions = o
-	return s.addKey(ctx, &k, text, isAPIKey, "an account has at most %d keys")
+	return s.addKey(ctx, &k, text, IsAPIKey, "an account has at most %d keys")
 }
 
 // checkOptions validates the options of a new key, and makes sure that every node can read them.
@@ -161,12 +161,12 @@ func (s *Service) addKey(ctx context.Context, k *account.Key, text string, isKin
 
 // RevokeKey revokes an API key with immediate effect.
 func (s *Service) RevokeKey(ctx context.Context, a account.ID, id account.KeyID) error {
-	return s.revoke(ctx, a, id, isAPIKey, false)
+	return s.revoke(ctx, a, id, IsAPIKey, false)
 }
 
 // RevokeSpareKey is like RevokeKey, but may return ErrLastKey.
 func (s *Service) RevokeSpareKey(ctx context.Context, a account.ID, id account.KeyID) error {
-	return s.revoke(ctx, a, id, isAPIKey, true)
+	return s.revoke(ctx, a, id, IsAPIKey, true)
 }
 
 func (s *Service) revoke(ctx context.Context, a account.ID, id account.KeyID, isKind func(account.Key) bool, onlySpare bool) error {
@@ -190,7 +190,8 @@ func (s *Service) revoke(ctx context.Context, a account.ID, id account.KeyID, is
 	return nil
 }
 
-func isAPIKey(k account.Key) bool { return !isFingerprint(k) && !isOperatorToken(k) }
+// IsAPIKey reports whether k is neither an operator token nor the fingerprint of the admin token.
+func IsAPIKey(k account.Key) bool { return !isFingerprint(k) && !isOperatorToken(k) }
 
 // list returns an account's keys of one kind, oldest first.
 func (s *Service) list(a account.ID, isKind func(account.Key) bool) []Key {

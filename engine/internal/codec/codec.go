@@ -69,6 +69,9 @@ func (c *Coder) Finish() ([]byte, error) {
 	return c.out, c.in.Err()
 }
 
+// Err returns the first error of a decoder that stops before the end of its input.
+func (c *Coder) Err() error { return cmp.Or(c.err, c.in.Err()) }
+
 // Encoded is Finish for an encoder without a cipher, which cannot fail.
 func (c *Coder) Encoded() []byte { return c.out }
 

@@ -178,25 +178,14 @@ func (q *DestinationQuery) selects(d *Destination, now time.Time) bool {
 // eachLane calls fn with an account's lanes above the ID after, ascending, until fn
 // returns false. They are the lanes with recent traffic or with settings.
 func (s *Service) eachLane(a account.ID, after uint64, fn func(*Destination) bool) {
-	l := state.Lane{Account: a, Destination: after}
-	for {
-		ids := append(s.inspect().LanesAfter(l), s.core.State().Directory().SettingsAfter(l, schedbridge.LanesPerLock)...)
-		if len(ids) == 0 {
-			return
+	for l := range s.lanesAfter(state.Lane{Account: a, Destination: after}) {
+		v, active := s.inspect().Lane(l)
+		d := s.destination(l, &v)
+		if d.Name == (lane.Name{}) || !active && d.Name.IsURL() {
+			continue
 		}
-		slices.Sort(ids)
-		ids = slices.Compact(ids)
-		// Beyond LanesPerLock, either source may have IDs that it has not returned yet.
-		for _, id := range ids[:min(len(ids), schedbridge.LanesPerLock)] {
-			l.Destination = id
-			v, active := s.inspect().Lane(l)
-			d := s.destination(l, &v)
-			if d.Name == (lane.Name{}) || !active && d.Name.IsURL() {
-				continue
-			}
-			if !fn(&d) {
-				return
-			}
+		if !fn(&d) {
+			return
 		}
 	}
 }

@@ -28,10 +28,22 @@ var OperationalApp = Declare(Kind[fanout.App]{
 	Prefix: 'h', Name: "application", Protocol: protocol.Records, Cached: true, Fields: appFields,
 })
 
-func appFields(c *codec.Coder, app *fanout.App) {
+// DecodeAppNames decodes only the id, uid and name, without allocating. They alias value.
+func DecodeAppNames(value []byte, app *fanout.App) error {
+	c := codec.Decoder(value, nil)
+	c.Version(version)
+	appNames(&c, app)
+	return c.Err()
+}
+
+func appNames(c *codec.Coder, app *fanout.App) {
 	c.Fixed(app.ID[:])
 	c.String(&app.UID)
 	c.String(&app.Name)
+}
+
+func appFields(c *codec.Coder, app *fanout.App) {
+	appNames(c, app)
 	c.Int(&app.Rate)
 	c.Map(&app.Metadata)
 	c.Time(&app.CreatedAt)

@@ -36,7 +36,15 @@ func EndpointOf(key []byte) (id fanout.ID, ok bool) {
 	return fanout.ID(key[1+idBytes:]), true
 }
 
-func endpointFields(c *codec.Coder, ep *fanout.Endpoint) {
+// DecodeEndpointNames is like DecodeAppNames for an endpoint's ids, uid, description and target.
+func DecodeEndpointNames(value []byte, ep *fanout.Endpoint) error {
+	c := codec.Decoder(value, nil)
+	c.Version(version)
+	endpointNames(&c, ep)
+	return c.Err()
+}
+
+func endpointNames(c *codec.Coder, ep *fanout.Endpoint) {
 	c.Fixed(ep.ID[:])
 	c.Fixed(ep.App[:])
 	c.String(&ep.UID)
@@ -46,6 +54,10 @@ func endpointFields(c *codec.Coder, ep *fanout.Endpoint) {
 	c.String(&ep.Target.Host)
 	c.Uint16(&ep.Target.Port)
 	c.String(&ep.Target.URI)
+}
+
+func endpointFields(c *codec.Coder, ep *fanout.Endpoint) {
+	endpointNames(c, ep)
 	c.Strings(&ep.EventTypes)
 	c.Strings(&ep.Channels)
 	c.Int(&ep.Rate)

@@ -13,7 +13,8 @@
 //	A message endpoint attempt   an attempt, with its response if that is short
 //	R message endpoint attempt   a longer response
 //	W message endpoint delivery  a hold: a pending delivery in Pebble; the value is its due time
-//	E period hash                an application's eventId; the value is the message's id
+//	D period hash                an application's eventId; the value is the message's id
+//	E period hash                the same from before protocol.Views, whose hash has no group
 //	L day list class type id     index of an application's messages
 //	I day list class type id     index of an endpoint's attempts; the value is the message's id
 //	G day list class type id     index of an endpoint's messages; the class mirrors their status
@@ -38,6 +39,9 @@
 // day, the leader marks its messages as pooled. Their items share the type 0, and are also in a
 // second list under their own types, which only a filter by type reads. Other applications are
 // spared those further keys.
+//
+// The hash of a tag or an eventId begins with a group that depends only on the name. So
+// [Reader.LookUp] finds a name in all applications, with one seek for each day or period.
 //
 // An in-memory delivery has no index entry, because most succeed within milliseconds. Lists and
 // counts of an endpoint merge them in; see [Waiting].

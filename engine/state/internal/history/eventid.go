@@ -16,22 +16,34 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// EventIDSpace describes the keys of eventIds to a filter.
-var EventIDSpace = keyfilter.Space{Letter: keys.SpaceEventID, PeriodAt: accountEnd}
+// EventIDSpaces describe the keys of eventIds to a filter: the current ones, and the ones of release
+// 0.2.0. The filter knows that a space is empty, so a store without the latter reads nothing there.
+var EventIDSpaces = [...]keyfilter.Space{
+	{Letter: keys.SpaceEventID, PeriodAt: accountEnd},
+	{Letter: keys.SpaceOldEventID, PeriodAt: accountEnd},
+}
 
 // maxSharedPeriods is the most periods that a lookup tries without asking which the account has.
 const maxSharedPeriods = 32
 
 // EventID returns the message of an application that has an eventId, or fanout.ErrNotFound.
 func (r Reader) EventID(a account.ID, app fanout.ID, eventID string) (Message, error) {
-	first, last, err := r.eventIDPeriods(a)
+	name := hashOf(app, fanout.ID{}, eventID)
+	m, err := r.eventIDIn(keys.SpaceEventID, a, name.inGroupOf(eventID))
+	if errors.Is(err, fanout.ErrNotFound) {
+		return r.eventIDIn(keys.SpaceOldEventID, a, name)
+	}
+	return m, err
+}
+
+func (r Reader) eventIDIn(space byte, a account.ID, name hash) (Message, error) {
+	first, last, err := r.eventIDPeriods(space, a)
 	if err != nil {
 		return Message{}, err
 	}
-	name := hashOf(app, fanout.ID{}, eventID)
 	var buf [listEnd]byte
 	for period := int64(last); period >= int64(first); period-- {
-		key := appendList(buf[:0], keys.SpaceEventID, a, uint32(period), name)
+		key := appendList(buf[:0], space, a, uint32(period), name)
 		if r.filter.Check(key) == keyfilter.Absent {
 			continue
 		}
@@ -42,23 +54,27 @@ func (r Reader) EventID(a account.ID, app fanout.ID, eventID string) (Message, e
 	return Message{}, fanout.ErrNotFound
 }
 
-// eventIDPeriods returns a range that includes the periods of an account's eventIds.
-func (r Reader) eventIDPeriods(a account.ID) (first, last uint32, err error) {
-	first, last, known := r.filter.Periods(keys.SpaceEventID)
+// eventIDPeriods returns a range that includes the periods of an account's eventIds in a space.
+func (r Reader) eventIDPeriods(space byte, a account.ID) (first, last uint32, err error) {
+	first, last, known := r.filter.Periods(space)
 	if known && int64(last)-int64(first) < maxSharedPeriods {
 		return first, last, nil
 	}
-	first, last = 1, 0
-	err = r.read(a, func(v *view) {
-		c := v.in(keys.SpaceEventID)
-		if c.first(c.prefix, nil) {
-			first = binary.BigEndian.Uint32(c.key()[accountEnd:])
-			if c.last(c.prefix, keys.Successor(c.prefix)) {
-				last = binary.BigEndian.Uint32(c.key()[accountEnd:])
-			}
-		}
-	})
+	err = r.read(a, func(v *view) { first, last = v.periodsOf(space) })
 	return first, last, err
+}
+
+// periodsOf returns the first and the last period in a space of eventIds, or 1 and 0 if it is empty.
+func (v *view) periodsOf(space byte) (first, last uint32) {
+	c := v.in(space)
+	if !c.first(c.prefix, nil) {
+		return 1, 0
+	}
+	first = binary.BigEndian.Uint32(c.key()[accountEnd:])
+	if c.last(c.prefix, keys.Successor(c.prefix)) {
+		last = binary.BigEndian.Uint32(c.key()[accountEnd:])
+	}
+	return first, last
 }
 
 // messageUnder returns the message that the key of an eventId leads to, or fanout.ErrNotFound.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
@@ -34,6 +36,7 @@ var keyBytes = [256]int{
 	keys.SpaceResponse:      endpointEnd + idBytes,
 	keys.SpaceHold:          endpointEnd + idBytes,
 	keys.SpaceEventID:       listEnd,
+	keys.SpaceOldEventID:    listEnd,
 	keys.SpaceMessageIndex:  seriesEnd + idBytes,
 	keys.SpaceAttemptIndex:  seriesEnd + idBytes,
 	keys.SpaceProgressIndex: seriesEnd + idBytes,
@@ -64,8 +67,29 @@ func hashOf(app, endpoint fanout.ID, name string) hash {
 
 // tagList returns the list of the items with a tag. It differs from the list of a channel of that name.
 func tagList(app, endpoint fanout.ID, tag string) hash {
-	h := hashOf(app, endpoint, tag)
+	h := hashOf(app, endpoint, tag).inGroupOf(tag)
 	h[len(h)-1] ^= 2
+	return h
+}
+
+// A group begins the hash of a tag or an eventId. It depends only on the name in lower case, so one
+// seek finds the name in all applications. The other 96 bits still separate them.
+type group [4]byte
+
+func groupOf(name string) (g group) {
+	var buf [256]byte
+	lower := append(buf[:0], name...)
+	for i, c := range lower {
+		if 'A' <= c && c <= 'Z' {
+			lower[i] = c - 'A' + 'a'
+		}
+	}
+	binary.BigEndian.PutUint32(g[:], uint32(xxhash.Sum64(lower)))
+	return g
+}
+
+func (h hash) inGroupOf(name string) hash {
+	*(*group)(h[:]) = groupOf(name)
 	return h
 }
 

@@ -155,7 +155,11 @@ func (m *Message) appendPayloadKey(dst []byte) []byte {
 }
 
 func (m *Message) appendEventIDKey(dst []byte) []byte {
-	return appendList(dst, keys.SpaceEventID, m.Account, dayOf(m.ID)/periodDays, hashOf(m.App, fanout.ID{}, m.EventID))
+	period, name := dayOf(m.ID)/periodDays, hashOf(m.App, fanout.ID{}, m.EventID)
+	if !m.Tracked { // it is from before protocol.Views
+		return appendList(dst, keys.SpaceOldEventID, m.Account, period, name)
+	}
+	return appendList(dst, keys.SpaceEventID, m.Account, period, name.inGroupOf(m.EventID))
 }
 
 func (m *Message) payloadGone(now int64) bool { return m.Expunged || now >= m.ExpiresAt }

@@ -110,7 +110,9 @@ func (p *planner) planIndexes() {
 			}
 		}
 	}
-	p.dropAlways(p.in(keys.SpaceEventID).prefix, appendDay(nil, keys.SpaceEventID, p.account, dayOf(p.forgotten)/periodDays))
+	for _, space := range EventIDSpaces {
+		p.dropAlways(p.in(space.Letter).prefix, appendDay(nil, space.Letter, p.account, dayOf(p.forgotten)/periodDays))
+	}
 }
 
 // planDaysWithPending drops the index of endpoints' messages up to the last day before end that has
@@ -158,7 +160,7 @@ func (p *planner) planMessages(prefixes [][]byte) {
 // addEventIDs adds the eventIds of the messages in [from, to), and returns the id at which it
 // stopped. They share a drop with their messages, so no newer message can own them yet.
 func (p *planner) addEventIDs(from, to delivery.ID) delivery.ID {
-	if c := p.in(keys.SpaceEventID); !c.find(c.prefix) {
+	if c, old := p.in(keys.SpaceEventID), p.in(keys.SpaceOldEventID); !c.find(c.prefix) && !old.find(old.prefix) {
 		return to
 	}
 	c := p.in(keys.SpaceMessage)

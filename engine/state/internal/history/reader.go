@@ -19,7 +19,7 @@ import (
 // belong to the caller.
 type Reader struct {
 	db     *pebbledb.DB
-	filter *keyfilter.Filter // of EventIDSpace, or nil
+	filter *keyfilter.Filter // of EventIDSpaces, or nil
 	moves  *int              // if not nil, counts the seeks and steps of cursors
 
 	inMemory []Waiting

@@ -65,7 +65,7 @@ func (vf *Verifier) verifyKey(v *view, c *cursor) {
 		}
 	case keys.SpaceCounter:
 		v.check(key, new(pebbledb.Counts).Add(c.value()))
-	case keys.SpaceEventID, keys.SpaceAttemptIndex, keys.SpaceHorizon:
+	case keys.SpaceEventID, keys.SpaceOldEventID, keys.SpaceAttemptIndex, keys.SpaceHorizon:
 		c.idValue()
 	}
 }

@@ -4,7 +4,8 @@ package keys
 const (
 	SpaceAttempt       = 'A'
 	SpaceCounter       = 'C'
-	SpaceEventID       = 'E'
+	SpaceEventID       = 'D'
+	SpaceOldEventID    = 'E'
 	SpaceProgressIndex = 'G'
 	SpaceHorizon       = 'H'
 	SpaceAttemptIndex  = 'I'
@@ -17,8 +18,8 @@ const (
 
 // HistorySpaces lists the key spaces of messages and their attempts.
 var HistorySpaces = []byte{
-	SpaceAttempt, SpaceCounter, SpaceEventID, SpaceProgressIndex, SpaceHorizon, SpaceAttemptIndex,
-	SpaceMessageIndex, SpaceMessage, SpacePayload, SpaceResponse, SpaceHold,
+	SpaceAttempt, SpaceCounter, SpaceEventID, SpaceOldEventID, SpaceProgressIndex, SpaceHorizon,
+	SpaceAttemptIndex, SpaceMessageIndex, SpaceMessage, SpacePayload, SpaceResponse, SpaceHold,
 }
 
 // IsHistoryIndex reports whether a space indexes messages or attempts. Such keys sort by the hash

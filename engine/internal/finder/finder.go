@@ -1,0 +1,194 @@
+package finder
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/keylock"
+	"github.com/harepost/harepost/internal/search"
+)
+
+// A budget is the work that a search may still do.
+type budget struct {
+	accounts int // whose contents are searched
+	rows     int // applications, endpoints, event types and destinations
+	history  state.HistoryBudget
+}
+
+// fullBudget covers 100,000 applications, each with an endpoint that is being sent to, and as many
+// objects again.
+var fullBudget = budget{accounts: 2000, rows: 600_000, history: state.HistoryBudget{Seeks: 20_000, TagSeeks: 3000, Rows: 100_000}}
+
+// A Service implements [search.Finder]. It is safe for concurrent use.
+type Service struct {
+	core      *core.Core
+	laneNames func(account.ID) iter.Seq[lane.Name]
+	budget    budget
+
+	running keylock.Locks[uint64] // an account's searches take turns, and so use one CPU at most
+}
+
+// New returns a Service. laneNames yields the names of an account's destinations.
+func New(c *core.Core, laneNames func(account.ID) iter.Seq[lane.Name]) *Service {
+	return &Service{core: c, laneNames: laneNames, budget: fullBudget}
+}
+
+// Find implements [search.Finder].
+func (s *Service) Find(ctx context.Context, q search.Query) (result search.Result, err error) {
+	if err := s.running.Lock(ctx, q.Account); err != nil {
+		return result, core.WaitError(err)
+	}
+	defer s.running.Unlock(q.Account)
+	err = s.core.Read(func(st *state.State) error {
+		r := s.newRun(st, q)
+		result, err = r.find()
+		return err
+	})
+	return result, err
+}
+
+// A run is one search. It keeps its first error and then finds nothing.
+type run struct {
+	*Service
+	state *state.State
+	query search.Query
+	text  text
+	left  budget
+
+	accounts []account.ID
+	app      fanout.ID // the only one to search, or zero
+
+	hits       ranking
+	customers  []customer // those that the words name best, the best first
+	incomplete bool
+	err        error
+}
+
+func (s *Service) newRun(st *state.State, q search.Query) *run {
+	return &run{Service: s, state: st, query: q, text: parse(q.Text), left: s.budget, hits: ranking{limit: q.Limit}}
+}
+
+func (r *run) find() (search.Result, error) {
+	r.chooseScope()
+	if !r.findIDs() && len(r.text.words) > 0 {
+		r.findAccounts()
+		if r.wants(search.Application) {
+			r.eachAccount(search.Application, r.findApps)
+		} else if len(r.text.words) > 1 { // for the customers that they name
+			r.eachAccount(search.Message, r.findApps)
+		}
+		if r.wants(search.Message) {
+			r.findMessages()
+		}
+		r.eachAccount(search.Endpoint, r.findEndpoints)
+		if r.app.IsZero() {
+			r.eachAccount(search.EventType, r.findEventTypes)
+			r.eachAccount(search.Key, r.findKeys)
+			r.eachAccount(search.Destination, r.findDestinations)
+		}
+	}
+	result := search.Result{Hits: r.withOwners(), More: r.hits.more, Complete: !r.incomplete}
+	return result, r.err
+}
+
+// chooseScope sets the accounts and the application to search.
+func (r *run) chooseScope() {
+	a := account.ID(r.query.Account)
+	if r.accounts = []account.ID{a}; a == 0 {
+		r.accounts = r.state.Directory().Accounts()
+	}
+	if len(r.accounts) > r.left.accounts {
+		r.accounts, r.incomplete = r.accounts[:r.left.accounts], true
+	}
+	if ref := r.query.App; ref != "" {
+		id, isID := fanout.AppPrefix.Parse(ref)
+		if !isID {
+			id = r.idUnder(a, record.AppUID.Named(ref))
+		}
+		if _, found := r.loadApp(a, id); !found {
+			r.check(fmt.Errorf("application %q: %w", ref, fanout.ErrNotFound))
+		}
+		r.app = id
+	}
+}
+
+// wants reports whether the search continues, and may return objects of a kind.
+func (r *run) wants(k search.Kind) bool { return r.err == nil && !slices.Contains(r.query.Hidden, k) }
+
+// covers reports whether the search includes an application. Zero stands for none.
+func (r *run) covers(app fanout.ID) bool { return r.app.IsZero() || r.app == app }
+
+func (r *run) eachAccount(k search.Kind, find func(account.ID)) {
+	for _, a := range r.accounts {
+		if r.wants(k) {
+			find(a)
+		}
+	}
+}
+
+// check keeps an error, and reports whether there is none so far.
+func (r *run) check(err error) bool {
+	if r.err == nil {
+		r.err = err
+	}
+	return r.err == nil
+}
+
+// found is check for a lookup, which may find nothing.
+func (r *run) found(err error) bool {
+	return !errors.Is(err, fanout.ErrNotFound) && !errors.Is(err, state.ErrNotFound) && r.check(err)
+}
+
+// idUnder returns the id in the record of an index, or zero.
+func (r *run) idUnder(a account.ID, key []byte) (id fanout.ID) {
+	value, err := r.state.Records().Get(a, key)
+	if r.check(err) && value != nil {
+		id, err = record.DecodeID(value)
+		r.check(err)
+	}
+	return id
+}
+
+// load returns an object without its encrypted fields.
+func load[T any](r *run, a account.ID, kind *record.Kind[T], key []byte) (v T, found bool) {
+	value, err := r.state.Records().Get(a, key)
+	if !r.check(err) || value == nil {
+		return v, false
+	}
+	v, err = kind.Decode(value, nil)
+	return v, r.check(err)
+}
+
+// loadApp finds neither a deleted application nor the hidden one.
+func (r *run) loadApp(a account.ID, id fanout.ID) (fanout.App, bool) {
+	return load(r, a, record.App, record.App.Key(id))
+}
+
+// withOwners returns the hits with the names of their accounts and applications.
+func (r *run) withOwners() (hits []search.Hit) {
+	for _, h := range r.hits.list {
+		owner, exists := r.state.Directory().Account(h.account)
+		if !exists {
+			continue
+		}
+		h.Exact, h.Account = h.rank == exact, search.Owner{ID: owner.ID.String(), Name: owner.Name}
+		if !h.app.IsZero() {
+			if app, exists := r.loadApp(h.account, h.app); exists {
+				h.Application = search.Owner{ID: fanout.AppPrefix.Format(app.ID), UID: app.UID, Name: app.Name}
+			} else if h.Kind != search.Delivery && h.Kind != search.Job { // these have pages without it
+				continue
+			}
+		}
+		hits = append(hits, h.Hit)
+	}
+	return hits
+}

@@ -1,0 +1,71 @@
+package finder
+
+import (
+	"cmp"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/search"
+)
+
+func accountHit(a *account.Account) hit {
+	id := a.ID.String()
+	return hit{account: a.ID, Hit: search.Hit{Kind: search.Account, ID: id, Title: cmp.Or(a.Name, id), CreatedAt: a.CreatedAt}}
+}
+
+func appHit(a account.ID, app *fanout.App) hit {
+	id := fanout.AppPrefix.Format(app.ID)
+	return hit{account: a, app: app.ID, Hit: search.Hit{
+		Kind: search.Application, ID: id, Title: cmp.Or(app.Name, app.UID, id), UID: app.UID, CreatedAt: app.CreatedAt,
+	}}
+}
+
+func endpointHit(a account.ID, ep *fanout.Endpoint) hit {
+	return hit{account: a, app: ep.App, Hit: search.Hit{
+		Kind: search.Endpoint, ID: fanout.EndpointPrefix.Format(ep.ID), Title: ep.Target.URL,
+		UID: ep.UID, URL: ep.Target.URL, CreatedAt: ep.CreatedAt,
+	}}
+}
+
+func messageHit(m *state.StoredMessage) hit {
+	id := fanout.MessagePrefix.Format(fanout.IDOf(m.ID))
+	return hit{account: m.Account, app: m.App, Hit: search.Hit{
+		Kind: search.Message, ID: id, Title: cmp.Or(m.EventID, id), EventType: m.EventType, CreatedAt: m.ID.Time(),
+	}}
+}
+
+func deliveryHit(rec *delivery.Record) hit {
+	id := rec.ID.String()
+	return hit{account: account.ID(rec.Account), app: rec.Message.App, Hit: search.Hit{
+		Kind: search.Delivery, ID: id, Title: id, URL: rec.Target.URL, EventType: rec.Message.EventType, CreatedAt: rec.ID.Time(),
+	}}
+}
+
+func eventTypeHit(a account.ID, t *fanout.EventType) hit {
+	return hit{account: a, Hit: search.Hit{Kind: search.EventType, ID: t.Name, Title: t.Name, EventType: t.Name, CreatedAt: t.CreatedAt}}
+}
+
+func destinationHit(a account.ID, name lane.Name) hit {
+	h := hit{account: a, Hit: search.Hit{Kind: search.Destination, ID: name.String(), Title: name.String()}}
+	if name.Kind == lane.Host {
+		h.URL = name.Text
+	}
+	return h
+}
+
+func jobHit(j *job.Job) hit {
+	h := hit{account: j.Account, Hit: search.Hit{Kind: search.Job, ID: j.ID.String(), Title: j.Kind.String(), CreatedAt: j.CreatedAt}}
+	if j.Messages != nil {
+		h.app, h.Title = j.Messages.App, j.Messages.Kind.String()
+	}
+	return h
+}
+
+func keyHit(k *account.Key) hit {
+	id := k.ID.String()
+	return hit{account: k.Account, Hit: search.Hit{Kind: search.Key, ID: id, Title: cmp.Or(k.Name, id), CreatedAt: k.CreatedAt}}
+}
