@@ -76,14 +76,6 @@ func benchOptions(t testing.TB) Options {
 	return o
 }
 
-// allocationOptions allow few attempts in flight. Otherwise their number depends on the Go scheduler,
-// and a burst can open a thousand connections, whose allocations would be counted.
-func allocationOptions(t testing.TB) Options {
-	o := benchOptions(t)
-	o.MaxInFlight = 64
-	return o
-}
-
 func benchKeyring(t testing.TB) *seal.Keyring {
 	line, err := seal.NewKeyLine(rand.Reader, "k1")
 	if err != nil {
@@ -178,7 +170,7 @@ func TestDeliveryAllocations(t *testing.T) {
 		"signed": {true, 21},
 	} {
 		target, received := rawReceiver(t)
-		e := openEngine(t, allocationOptions(t))
+		e := openEngine(t, benchOptions(t))
 		a := newAccount(t, e)
 		s := sendTo(target, benchBody())
 		s.Sign = c.sign

@@ -14,9 +14,12 @@ import (
 const benchEndpoints = 10
 
 // newBenchShop returns a shop whose connections, workers and pools are warm.
-func newBenchShop(t testing.TB, options func(testing.TB) Options) *shop {
+func newBenchShop(t testing.TB) *shop {
 	target, _ := rawReceiver(t)
-	s := newShop(t, func(o *Options) { *o = options(t) })
+	s := newShop(t, func(o *Options) {
+		*o = benchOptions(t)
+		o.MaxInFlight = 512 // the pool keeps 1,024 connections to a host, and each burst would dial the rest
+	})
 	for range benchEndpoints {
 		s.addEndpoint(fanout.Endpoint{Target: target})
 	}
@@ -47,7 +50,7 @@ func (s *shop) deliverMany(n int) {
 
 // BenchmarkMessageDelivery is BenchmarkDelivery for one of the ten deliveries of a message.
 func BenchmarkMessageDelivery(b *testing.B) {
-	s := newBenchShop(b, benchOptions)
+	s := newBenchShop(b)
 	b.ReportAllocs()
 	b.ResetTimer()
 	s.deliverMany(b.N)
@@ -59,7 +62,7 @@ func TestMessageDeliveryAllocations(t *testing.T) {
 		t.Skip("the race detector makes sync.Pool drop items")
 	}
 	const n, limit = 2000, 8
-	s := newBenchShop(t, allocationOptions)
+	s := newBenchShop(t)
 	got := testing.AllocsPerRun(5, func() { s.deliverMany(n) }) / n
 	t.Logf("%.1f allocations a delivery", got)
 	if got > limit {
