@@ -1,10 +1,19 @@
 package cmdline
 
 import (
+	"fmt"
+	"os"
+	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/nearest"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
+
+const variablePrefix = "HAREPOST_"
 
 // nameEnvironment assigns an environment variable to every flag whose tag names none:
 // HAREPOST_<FLAG> for serve, and HAREPOST_<COMMAND>_<FLAG> for other commands. The prefix keeps
@@ -37,5 +46,39 @@ func environmentName(n *kong.Node, flag string) string {
 			words = append([]string{n.Name}, words...)
 		}
 	}
-	return "HAREPOST_" + strings.ToUpper(strings.ReplaceAll(strings.Join(words, "_"), "-", "_"))
+	return variablePrefix + strings.ToUpper(strings.ReplaceAll(strings.Join(words, "_"), "-", "_"))
+}
+
+// warnOfVariables reports the variables that no command reads, if they are near one of this
+// command's. Others are not mistakes: Kubernetes, for one, sets HAREPOST_PORT.
+func warnOfVariables(sh *terminal.Shell, grammar any, command *kong.Node) {
+	var own []string
+	for _, f := range command.Flags {
+		if len(f.Envs) > 0 {
+			own = append(own, strings.TrimPrefix(f.Envs[0], variablePrefix))
+		}
+	}
+	for _, setting := range os.Environ() {
+		name, _, _ := strings.Cut(setting, "=")
+		rest, ok := strings.CutPrefix(name, variablePrefix)
+		if !ok || slices.Contains(own, rest) {
+			continue
+		}
+		if near := nearest.Mistyped(rest, own); len(near) > 0 && !isVariableOf(grammar, name) {
+			fmt.Fprintf(sh.Err, "warning: the variable %s is ignored%s\n", terminal.Printable(name), nearest.Question([]string{variablePrefix + near[0]}))
+		}
+	}
+}
+
+// isVariableOf reports whether any command reads a variable. It builds a model of its own, because
+// the parser's may have only one command.
+func isVariableOf(grammar any, name string) (found bool) {
+	whole := kong.Must(reflect.New(reflect.TypeOf(grammar).Elem()).Interface(), Options(&terminal.Shell{})...)
+	kong.Visit(whole.Model, func(node kong.Visitable, next kong.Next) error {
+		if f, ok := node.(*kong.Flag); ok && slices.Contains(f.Envs, name) {
+			found = true
+		}
+		return next(nil)
+	})
+	return found
 }

@@ -24,35 +24,59 @@ func Run(sh *terminal.Shell, grammar any, args []string, options ...kong.Option)
 		panic(fmt.Sprintf("harepost: command line definition: %v", err)) // a mistake in our own tags
 	}
 	args = orderArgs(parser.Model.Node, args)
-	kctx, err := parser.Parse(joinNegatives(args))
+	kctx, err := parse(parser, joinNegatives(args))
+	if !errors.Is(err, errHelpShown) {
+		warnOfVariables(sh, grammar, commandOf(parser.Model.Node, args))
+	}
 	switch {
 	case errors.Is(err, errHelpShown):
 		err = nil
 	case err != nil:
 		err = exit.AsUsage(suggestTarget(suggestCurrentNames(err), args))
 	default:
-		err = kctx.Run(sh)
+		err = runSelected(sh, kctx)
 	}
 	err = out.Result(err)
 	if err != nil && !exit.Silent(err) {
 		fmt.Fprintf(sh.Err, "harepost: %s\n", terminal.PrintableLines(maskArgs(err.Error(), args)))
 		if exit.StatusOf(err) == exit.Usage {
-			fmt.Fprintf(sh.Err, "Run \"%s --help\" for usage.\n", commandPath(parser.Model.Node, args))
+			fmt.Fprintf(sh.Err, "Run \"%s --help\" for usage.\n", commandPath(commandOf(parser.Model.Node, args)))
 		}
 	}
 	return exit.StatusOf(err)
 }
 
-// commandPath returns the longest valid command at the start of args, for the usage hint.
-func commandPath(node *kong.Node, args []string) string {
-	path := node.Name
+// A Wrapper is a command, or its embedded flags, with work to do before and after Run.
+type Wrapper interface {
+	AroundRun(sh *terminal.Shell, parsed *kong.Context, run func() error) error
+}
+
+func runSelected(sh *terminal.Shell, parsed *kong.Context) error {
+	run := func() error { return parsed.Run(sh) }
+	if w, ok := parsed.Selected().Target.Addr().Interface().(Wrapper); ok {
+		return w.AroundRun(sh, parsed, run)
+	}
+	return run()
+}
+
+// commandOf returns the longest valid command at the start of args.
+func commandOf(node *kong.Node, args []string) *kong.Node {
 	for _, a := range args {
-		if node = ChildNamed(node, a); node == nil {
+		child := ChildNamed(node, a)
+		if child == nil {
 			break
 		}
-		path += " " + node.Name
+		node = child
 	}
-	return path
+	return node
+}
+
+// commandPath returns a command's words. Kong's FullPath would add the aliases.
+func commandPath(node *kong.Node) string {
+	if node.Parent == nil {
+		return node.Name
+	}
+	return commandPath(node.Parent) + " " + node.Name
 }
 
 // Options configures kong to write to the shell, to read HAREPOST_ variables, and never to

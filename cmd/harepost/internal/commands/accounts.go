@@ -115,7 +115,7 @@ func printAccount(sh *terminal.Shell, api *remote.Session, a client.Account) err
 
 type accountsGetCmd struct {
 	remote.AdminFlags `embed:""`
-	ID                string `arg:"" help:"Account id (acc_...)."`
+	ID                string `arg:"" name:"account" names:"account" help:"Account id (acc_...) or name."`
 }
 
 // Run shows the account.
@@ -129,7 +129,7 @@ func (c *accountsGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 
 type accountsSetCmd struct {
 	remote.AdminFlags `embed:""`
-	ID                string  `arg:"" help:"Account id (acc_...)."`
+	ID                string  `arg:"" name:"account" names:"account" help:"Account id (acc_...) or name."`
 	Name              *string `name:"name" placeholder:"NAME" help:"New name of the account."`
 	RateLimit         *int    `name:"rate-limit" xor:"rate" placeholder:"N" help:"Maximum sends per minute. 0 means no limit."`
 	NoRate            bool    `name:"default-rate-limit" xor:"rate" help:"Use the server's --rate-limit again."`
@@ -173,7 +173,7 @@ func (c *accountsSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 
 type accountsDeleteCmd struct {
 	remote.AdminFlags `embed:""`
-	ID                string `arg:"" help:"Account id (acc_...)."`
+	ID                string `arg:"" name:"account" names:"account" help:"Account id (acc_...) or name."`
 	Yes               bool   `name:"yes" short:"y" help:"Skip the confirmation prompt. Required when not on a terminal."`
 }
 

@@ -38,7 +38,7 @@ func (c *auditListCmd) Validate() error { return listFlags{Limit: c.Limit}.Valid
 // ProvideSession returns a session with the credential that the selected trail needs.
 func (c *auditListCmd) ProvideSession() (*remote.Session, error) {
 	if c.AllAccounts {
-		return remote.AdminFlags{Flags: c.Flags, AdminToken: c.AdminToken, AdminTokenFile: c.AdminTokenFile}.ProvideSession()
+		return c.Operator().ProvideSession()
 	}
 	return c.accountOrAdminFlags.ProvideSession()
 }

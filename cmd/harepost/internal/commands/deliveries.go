@@ -38,21 +38,16 @@ type waitFlags struct {
 // Validate rejects --wait-timeout without --wait. It allows the environment variable, which may be
 // set for other invocations.
 func (w waitFlags) Validate(ctx *kong.Context) error {
-	if !w.Wait && isGiven(ctx, "wait-timeout") {
+	if !w.Wait && remote.IsGiven(ctx, "wait-timeout") {
 		return errors.New("--wait-timeout requires --wait")
 	}
 	return nil
 }
 
-// isGiven reports whether a flag is on the command line.
-func isGiven(ctx *kong.Context, flag string) bool {
-	return slices.ContainsFunc(ctx.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == flag })
-}
-
 type deliveriesGetCmd struct {
 	remote.AccountFlags `embed:""`
 	waitFlags           `embed:""`
-	QueueID             string `arg:"" name:"queue_id" help:"Delivery id (hr_...)."`
+	QueueID             string `arg:"" name:"queue_id" names:"delivery" help:"Delivery id (hr_...), or the id or event id of its message."`
 	Payload             bool   `name:"payload" help:"Also show the headers and body, if they are still retained."`
 }
 
@@ -216,7 +211,7 @@ func (c *deliveriesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 type deliveriesReplayCmd struct {
 	remote.AccountFlags `embed:""`
 	waitFlags           `embed:""`
-	QueueIDs            []string `arg:"" name:"queue_id" help:"Delivery ids (hr_...). A failure for one does not stop the others."`
+	QueueIDs            []string `arg:"" name:"queue_id" names:"delivery" help:"Delivery ids (hr_...), or ids of messages with one delivery. A failure for one does not stop the others."`
 }
 
 // Run replays the deliveries in order.
@@ -313,7 +308,7 @@ type deliveriesCancelCmd struct {
 	filterFlags         `embed:"" set:"statuses=queued, retrying"`
 	bulkFlags           `embed:""`
 	confirmFlags        `embed:""`
-	QueueIDs            []string `arg:"" optional:"" name:"queue_id" help:"Delivery ids (hr_...). Without ids, the filter flags select the deliveries."`
+	QueueIDs            []string `arg:"" optional:"" name:"queue_id" names:"delivery" help:"Delivery ids (hr_...), or ids of messages with one delivery. Without ids, the filter flags select the deliveries."`
 }
 
 // Validate rejects ids combined with the flags of a bulk operation.

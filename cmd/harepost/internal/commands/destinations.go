@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
@@ -25,26 +27,14 @@ type DestinationsCmd struct {
 	Set    destinationsSetCmd    `cmd:"" help:"Set a destination's rate and concurrency limits."`
 }
 
-// accountOrAdminFlags holds the flags of commands that accept an API key, or the admin token and an
-// account id.
+// accountOrAdminFlags are the flags of commands for which HAREPOST_ACCOUNT_ID precedes an API key.
 type accountOrAdminFlags struct {
 	remote.AccountFlags `embed:""`
-	AccountID           string `name:"account-id" env:"HAREPOST_ACCOUNT_ID" placeholder:"acc_..." help:"Act on this account, using the admin token instead of an API key."`
-	AdminToken          string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token, for --account-id. Prefer the environment variable."`
-
-	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File that contains the admin token."`
 }
 
-// ProvideSession returns a session that acts on the selected account.
-func (o accountOrAdminFlags) ProvideSession() (*remote.Session, error) {
-	if o.AccountID == "" {
-		return o.AccountFlags.ProvideSession()
-	}
-	s, err := remote.AdminFlags{Flags: o.Flags, AdminToken: o.AdminToken, AdminTokenFile: o.AdminTokenFile}.ProvideSession()
-	if err == nil {
-		s.Client = s.ForAccount(o.AccountID)
-	}
-	return s, err
+// AroundRun implements cmdline.Wrapper.
+func (o *accountOrAdminFlags) AroundRun(sh *terminal.Shell, parsed *kong.Context, run func() error) error {
+	return o.RunWithNames(sh, parsed, run)
 }
 
 type destinationsListCmd struct {
@@ -198,7 +188,7 @@ func numberText(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
 // destinationFlags holds the flags of commands that act on one destination.
 type destinationFlags struct {
 	accountOrAdminFlags `embed:""`
-	Destination         string `arg:"" help:"A host, host:port or scheme://host:port, or flow:KEY."`
+	Destination         string `arg:"" names:"destination" help:"A host, host:port or scheme://host:port, flow:KEY, or an endpoint's id."`
 	Path                string `name:"path" placeholder:"/PATH" help:"Act only on the URL with this path (no query string)."`
 }
 

@@ -54,7 +54,7 @@ func printRecord(sh *terminal.Shell, r client.Record) {
 
 type domainsVerifyCmd struct {
 	remote.AccountFlags `embed:""`
-	Domain              string `arg:"" help:"One of the account's domains."`
+	Domain              string `arg:"" names:"domain" help:"One of the account's domains."`
 }
 
 // Run verifies the domain.
@@ -98,7 +98,7 @@ func (c *domainsListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 
 type domainsGetCmd struct {
 	remote.AccountFlags `embed:""`
-	Domain              string `arg:"" help:"One of the account's domains."`
+	Domain              string `arg:"" names:"domain" help:"One of the account's domains."`
 }
 
 // Run shows the domain.
@@ -124,7 +124,7 @@ func (c *domainsGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 
 type domainsDeleteCmd struct {
 	remote.AccountFlags `embed:""`
-	Domain              string `arg:"" help:"One of the account's domains."`
+	Domain              string `arg:"" names:"domain" help:"One of the account's domains."`
 }
 
 // Run removes the domain.

@@ -23,7 +23,7 @@ type filterFlags struct {
 	Target         flagvalue.Selector `name:"target" placeholder:"PREFIX" help:"Only target URLs with this prefix."`
 	TargetContains flagvalue.Selector `name:"target-contains" placeholder:"TEXT" help:"Only target URLs that contain this text."`
 	Host           flagvalue.Selector `name:"host" placeholder:"HOST" help:"Only this host."`
-	Destination    flagvalue.Selector `name:"destination" placeholder:"NAME" help:"Only this destination: https://host:port or flow:KEY."`
+	Destination    flagvalue.Selector `name:"destination" names:"destination" placeholder:"NAME" help:"Only this destination: https://host:port or flow:KEY."`
 	Cause          flagvalue.Selector `name:"cause" placeholder:"CODE" help:"Only deliveries whose last attempt failed with this error code, such as timeout."`
 	ResponseStatus flagvalue.Selector `name:"response-status" placeholder:"STATUS" help:"Only deliveries whose last attempt got this response: 503, 5xx or none."`
 	Label          flagvalue.Selector `name:"label" placeholder:"LABEL" help:"Only deliveries with this label."`

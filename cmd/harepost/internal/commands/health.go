@@ -64,6 +64,9 @@ func (c *HealthCmd) Run(sh *terminal.Shell) error {
 		return exit.With(exit.Failed, fmt.Errorf("health: %w", err))
 	}
 	text := terminal.PrintableJSON(strings.TrimSpace(string(response)))
+	if resp.StatusCode != http.StatusOK && !json.Valid(response) {
+		return exit.With(exit.Failed, fmt.Errorf("health: %s is not ready: /readyz returned %s, and the response is not Harepost's: %s", weburl.Mask(base), terminal.Printable(resp.Status), proxyAdvice(resp.StatusCode)))
+	}
 	if resp.StatusCode != http.StatusOK {
 		return exit.With(exit.Failed, fmt.Errorf("health: %s is not ready: /readyz returned %s %s", weburl.Mask(base), resp.Status, terminal.Printable(text)))
 	}
@@ -76,6 +79,14 @@ func (c *HealthCmd) Run(sh *terminal.Shell) error {
 	}
 	_, err = fmt.Fprintln(sh.Out, text)
 	return err
+}
+
+// proxyAdvice explains a proxy's own response to /readyz.
+func proxyAdvice(status int) string {
+	if status >= http.StatusInternalServerError {
+		return "a proxy may have no server to pass the request to"
+	}
+	return "if a proxy does not pass /readyz, give the server's own address in --url, or run `harepost status`"
 }
 
 // readiness formats a /readyz response.

@@ -2,9 +2,10 @@ package commands
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"regexp"
+	"slices"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -61,7 +62,7 @@ func (c *keysCreateCmd) Run(sh *terminal.Shell, api *remote.Session, parsed *kon
 	if err != nil {
 		return c.Explain(err)
 	}
-	hasOptions := o != client.KeyOptions{} || isGiven(parsed, "scope")
+	hasOptions := o != client.KeyOptions{} || remote.IsGiven(parsed, "scope")
 	return printNewKey(sh, api, "keys", "key", k.Key, k.APIKey, hasOptions)
 }
 
@@ -98,16 +99,41 @@ func (c *keysListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return c.Explain(err)
 	}
-	return printKeys(sh, api, keys)
+	return printKeys(sh, api, keys, findCreators(sh.Ctx, api, keys))
 }
 
-// printKeys lists API keys or operator tokens.
-func printKeys(sh *terminal.Shell, api *remote.Session, keys []client.Key) error {
+// maxCreatorPages bounds the search of the audit trail for the creators of keys.
+const maxCreatorPages = 10
+
+// findCreators returns who created the keys, as far as the audit trail tells. Only the table shows them.
+func findCreators(ctx context.Context, api *remote.Session, keys []client.Key) map[string]string {
+	creators := map[string]string{}
+	f := client.AuditFilter{Action: "key.created", Limit: client.MaxPage}
+	isUnknown := func(k client.Key) bool { return creators[k.ID] == "" }
+	for n := 0; n < maxCreatorPages && !api.JSON && slices.ContainsFunc(keys, isUnknown); n++ {
+		page, err := api.AuditPage(ctx, f)
+		for _, e := range page.Data {
+			creators[e.Object.ID] = auditNameText(e.Actor)
+		}
+		if err != nil || page.NextCursor == nil { // a server before 0.3.0 has no trail
+			break
+		}
+		f.Cursor = *page.NextCursor
+	}
+	return creators
+}
+
+// printKeys lists API keys or, without creators, operator tokens. Only the admin token creates those.
+func printKeys(sh *terminal.Shell, api *remote.Session, keys []client.Key, creators map[string]string) error {
 	if api.JSON {
 		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	now := time.Now()
-	t := terminal.NewTable("ID", "PREFIX", "CREATED", "LAST USED", "SCOPE", "PAYLOADS", "EXPIRES", "NAME")
+	head := []string{"ID", "PREFIX", "CREATED", "LAST USED", "SCOPE", "PAYLOADS", "EXPIRES", "NAME"}
+	if len(creators) > 0 {
+		head = append(head, "CREATED BY")
+	}
+	t := terminal.NewTable(head...)
 	for _, k := range keys {
 		payloads, expires := "yes", terminal.TimeText(k.ExpiresAt)
 		if k.Payloads != nil && !*k.Payloads {
@@ -116,8 +142,12 @@ func printKeys(sh *terminal.Shell, api *remote.Session, keys []client.Key) error
 		if k.Expired {
 			expires = "expired"
 		}
-		t.Add(terminal.Plain(k.ID), terminal.Plain(k.Prefix), terminal.Plain(terminal.TimeText(&k.CreatedAt)), terminal.Plain(terminal.MomentText(k.LastUsedAt, now)),
-			terminal.Plain(cmp.Or(k.Scope, client.ScopeFull)), terminal.Plain(payloads), terminal.Plain(expires), terminal.Plain(cmp.Or(k.Name, "-")))
+		row := []terminal.Cell{
+			terminal.Plain(k.ID), terminal.Plain(k.Prefix), terminal.Plain(terminal.TimeText(&k.CreatedAt)), terminal.Plain(terminal.MomentText(k.LastUsedAt, now)),
+			terminal.Plain(cmp.Or(k.Scope, client.ScopeFull)), terminal.Plain(payloads), terminal.Plain(expires), terminal.Plain(cmp.Or(k.Name, "-")),
+			terminal.Plain(cmp.Or(creators[k.ID], "-")),
+		}
+		t.Add(row[:len(head)]...)
 	}
 	t.Write(sh.Out, terminal.PainterFor(sh.Out), "")
 	return nil
@@ -125,15 +155,12 @@ func printKeys(sh *terminal.Shell, api *remote.Session, keys []client.Key) error
 
 type keysRevokeCmd struct {
 	remote.AccountFlags `embed:""`
-	ID                  string `arg:"" help:"Key id (key_...), from keys list."`
+	ID                  string `arg:"" name:"key" names:"key" help:"The key's id (key_...) or name, from keys list."`
 	Force               bool   `name:"force" help:"Also revoke the account's last unrestricted key. Only the operator can then create another."`
 }
 
 // Run revokes the key.
 func (c *keysRevokeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	if err := checkKeyID("keys", "key", c.ID); err != nil {
-		return err
-	}
 	revoke := api.DeleteKey
 	if c.Force {
 		revoke = api.ForceDeleteKey
@@ -144,15 +171,4 @@ func (c *keysRevokeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 		return c.ExplainFor("key", c.ID, err)
 	}
 	return api.Printf(sh.Out, "%s is revoked\n", c.ID)
-}
-
-var keyID = regexp.MustCompile(`^key_[0-9A-Za-z]+$`)
-
-// checkKeyID refuses what is not an id, with the exit status of the server's 404. It may be a secret,
-// so it must appear neither in a request's path nor in the error.
-func checkKeyID(command, noun, id string) error {
-	if keyID.MatchString(id) {
-		return nil
-	}
-	return exit.With(exit.NotFound, fmt.Errorf("nothing was revoked: give the id (key_...) that `harepost %s list` shows, not the %s itself or its name", command, noun))
 }

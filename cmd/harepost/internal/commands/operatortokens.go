@@ -51,19 +51,16 @@ func (c *operatorTokensListCmd) Run(sh *terminal.Shell, api *remote.Session) err
 	if err != nil {
 		return c.Explain(err)
 	}
-	return printKeys(sh, api, tokens)
+	return printKeys(sh, api, tokens, nil)
 }
 
 type operatorTokensRevokeCmd struct {
 	remote.AdminFlags `embed:""`
-	ID                string `arg:"" help:"Token id (key_...), from operator-tokens list."`
+	ID                string `arg:"" name:"token" names:"operator-token" help:"The token's id (key_...) or name, from operator-tokens list."`
 }
 
 // Run revokes the token.
 func (c *operatorTokensRevokeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	if err := checkKeyID("operator-tokens", "token", c.ID); err != nil {
-		return err
-	}
 	if err := api.DeleteOperatorToken(sh.Ctx, c.ID); err != nil {
 		return c.ExplainFor("operator token", c.ID, err)
 	}

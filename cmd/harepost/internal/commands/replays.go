@@ -66,7 +66,7 @@ func matchedText(n *int64) string {
 
 type replaysGetCmd struct {
 	remote.AccountFlags `embed:""`
-	ID                  string `arg:"" help:"Operation id (job_...), from replays list."`
+	ID                  string `arg:"" names:"job" help:"Operation id (job_...), from replays list, or task id (qtask_...)."`
 }
 
 // Run shows the operation.
@@ -80,7 +80,7 @@ func (c *replaysGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 
 type replaysWatchCmd struct {
 	remote.AccountFlags `embed:""`
-	ID                  string `arg:"" help:"Operation id (job_...), from replays list."`
+	ID                  string `arg:"" names:"job" help:"Operation id (job_...), from replays list, or task id (qtask_...)."`
 }
 
 // Run watches the operation.
@@ -94,7 +94,7 @@ func (c *replaysWatchCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 
 type replaysCancelCmd struct {
 	remote.AccountFlags `embed:""`
-	ID                  string `arg:"" help:"Operation id (job_...), from replays list."`
+	ID                  string `arg:"" names:"job" help:"Operation id (job_...), from replays list, or task id (qtask_...)."`
 }
 
 // Run stops the operation.

@@ -1,7 +1,9 @@
 package flagvalue
 
 import (
+	"bytes"
 	"encoding/json"
+	"errors"
 	"os"
 	"strings"
 	"unicode/utf8"
@@ -31,6 +33,13 @@ func ReadText(sh *terminal.Shell, flag, value string) ([]byte, error) {
 	return text, nil
 }
 
+// ErrNotObject matches the error of ReadObject for a text that is not even meant as a JSON object.
+var ErrNotObject = errors.New("not a JSON object")
+
+type notObjectError struct{ error }
+
+func (e notObjectError) Unwrap() []error { return []error{e.error, ErrNotObject} }
+
 // ReadObject is ReadText for a JSON object. It keeps the object's bytes.
 func ReadObject(sh *terminal.Shell, flag, value string) (json.RawMessage, error) {
 	text, err := ReadText(sh, flag, value)
@@ -42,10 +51,14 @@ func ReadObject(sh *terminal.Shell, flag, value string) (json.RawMessage, error)
 		if _, statErr := os.Stat(value); statErr == nil {
 			return nil, exit.Usagef("%s is not JSON: to read the file, write @%s", flag, value)
 		}
-		return nil, exit.Usagef("%s is not JSON: %w", flag, err)
+		err = exit.Usagef("%s is not JSON: %w", flag, err)
+		if !bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) {
+			err = notObjectError{err}
+		}
+		return nil, err
 	}
 	if object[0] != '{' {
-		return nil, exit.Usagef("%s must be a JSON object", flag)
+		return nil, notObjectError{exit.Usagef("%s must be a JSON object", flag)}
 	}
 	return object, nil
 }

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/resolve"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
 	"github.com/harepost/harepost/internal/weburl"
 )
@@ -32,24 +34,14 @@ type Flags struct {
 
 	// Unchecked means that the server need not be Harepost, because it gets no key of Harepost.
 	Unchecked bool `kong:"-"`
+
+	accountID    string            // the account for which the operator acts
+	names        *resolve.Resolver // nil while it prepares the command, and for its own requests
+	hasSvixToken bool
 }
 
 // UserAgent returns the User-Agent of the commands' requests.
 func UserAgent() string { return "harepost-cli/" + version.Read().Version }
-
-// AccountFlags holds the flags of commands that need an account's API key.
-type AccountFlags struct {
-	Flags  `embed:""`
-	APIKey string `name:"api-key" env:"HAREPOST_API_KEY" placeholder:"hp_live_..." help:"The account's API key. Prefer the environment variable: other users can see command lines."`
-}
-
-// ProvideSession returns a session that uses the API key.
-func (k AccountFlags) ProvideSession() (*Session, error) {
-	if k.APIKey == "" {
-		return nil, exit.Usagef("no API key: set HAREPOST_API_KEY or --api-key (get one from `harepost accounts create NAME` or `harepost serve --dev`)")
-	}
-	return k.Flags.Dial(k.APIKey, "")
-}
 
 // AdminFlags holds the flags of commands that need the admin token.
 type AdminFlags struct {
@@ -59,21 +51,35 @@ type AdminFlags struct {
 	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File that contains the admin token."`
 }
 
+// HasToken reports whether a token or its file is given.
+func (o AdminFlags) HasToken() bool { return o.AdminToken != "" || o.AdminTokenFile != "" }
+
+func (o AdminFlags) requiredToken() (string, error) {
+	if !o.HasToken() {
+		return "", exit.Usagef("no admin token: set HAREPOST_ADMIN_TOKEN or --admin-token-file to the token that the server was started with")
+	}
+	token, err := flagvalue.ReadAdminToken(o.AdminToken, o.AdminTokenFile)
+	if err != nil {
+		return "", exit.With(exit.Usage, err)
+	}
+	return token, nil
+}
+
 // ProvideSession returns a session that uses the admin token.
 func (o AdminFlags) ProvideSession() (*Session, error) {
-	if o.AdminToken == "" && o.AdminTokenFile == "" {
-		return nil, exit.Usagef("no admin token: set HAREPOST_ADMIN_TOKEN or --admin-token-file to the token that the server was started with")
+	token, err := o.requiredToken()
+	if err != nil {
+		return nil, err
 	}
-	return o.DialOptional()
+	return o.Flags.Dial("", token)
 }
 
 // DialOptional is ProvideSession for a request that may not need the admin token.
 func (o AdminFlags) DialOptional() (*Session, error) {
-	token, err := flagvalue.ReadAdminToken(o.AdminToken, o.AdminTokenFile)
-	if err != nil {
-		return nil, exit.With(exit.Usage, err)
+	if !o.HasToken() {
+		return o.Flags.Dial("", "")
 	}
-	return o.Flags.Dial("", token)
+	return o.ProvideSession()
 }
 
 // Dial returns a session that uses the given credentials.
@@ -82,7 +88,7 @@ func (c Flags) Dial(apiKey, adminToken string) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := Session{Flags: c}
+	s := Session{Flags: c, base: base, http: h, bearer: cmp.Or(apiKey, adminToken)}
 	s.Client, err = client.New(base, apiKey, client.Options{
 		AdminToken: adminToken, HTTPClient: h, UserAgent: UserAgent(),
 		Answered: func(body []byte) { s.lastBody = body },
@@ -119,7 +125,27 @@ func (c Flags) HTTP() (base string, h *http.Client, err error) {
 	if c.isFromFlag() {
 		h.Transport = &guardedTransport{Transport: t, base: base, flag: "--" + c.Prefix + "url"}
 	}
+	if c.accountID != "" {
+		h.Transport = rewritingTransport{forAccount(base, c.accountID, h.Transport.RoundTrip), t}
+	}
+	if c.names != nil {
+		h.Transport = rewritingTransport{c.names.Transport(h.Transport.RoundTrip), t}
+	}
 	return base, h, nil
+}
+
+// roundTrip is the type of http.RoundTripper's method.
+type roundTrip = func(*http.Request) (*http.Response, error)
+
+// A rewritingTransport changes requests on their way to a transport.
+type rewritingTransport struct {
+	roundTrip roundTrip
+	*http.Transport
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t rewritingTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	return t.roundTrip(req)
 }
 
 // dialContext is the type of http.Transport.DialContext.

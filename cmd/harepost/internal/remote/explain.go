@@ -35,6 +35,8 @@ func (c Flags) Explain(err error) error {
 	switch {
 	case refused.Status == http.StatusUnauthorized && refused.RequestID == "" && !c.Unchecked:
 		err = fmt.Errorf("%w (the response is not Harepost's: if a proxy has its own sign-in, exempt the API from it, or use the server's own address in --%surl)", err, c.Prefix)
+	case refused.Status == http.StatusUnauthorized && c.hasSvixToken && refused.Message == "API key is missing or invalid":
+		err = fmt.Errorf("%w: %s", err, svixTokenAdvice)
 	case refused.Status == http.StatusUnauthorized:
 		err = fmt.Errorf("%w%s", err, adviceForUnauthorized(refused.Error()))
 	case refused.RequestID == "" && status != exit.Temporary && !c.Unchecked:
@@ -58,6 +60,9 @@ func (c Flags) ExplainFor(kind, id string, err error) error {
 func (c Flags) foreignAdvice() string {
 	return "is the server at " + weburl.Mask(c.URL) + "? see --" + c.Prefix + "url"
 }
+
+const svixTokenAdvice = "this is a Svix token, which works only for `harepost apps`, `endpoints`, `event-types` and `messages`; " +
+	"use an API key (hp_live_...), or the admin token with --account-id"
 
 const unauthorizedAdvice = "the server does not know this key or token, or it has expired or was revoked: check HAREPOST_API_KEY or HAREPOST_ADMIN_TOKEN; " +
 	"get a new key with `harepost keys create` (needs a valid key) or `harepost accounts create NAME`"

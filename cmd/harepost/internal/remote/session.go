@@ -2,12 +2,16 @@ package remote
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
+	"net/http"
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/apicall"
 )
 
 // A Session is a client that retains the last response body. --json prints that body, so fields
@@ -16,6 +20,34 @@ type Session struct {
 	*client.Client
 	Flags
 	lastBody []byte
+
+	base, bearer string
+	http         *http.Client
+}
+
+// maxResponseBytes limits a response of Get.
+const maxResponseBytes = 64 << 20
+
+// Get reads a path for which the client has no call into out, which may be nil. It does not retain
+// the body. A refusal is a *client.Error.
+func (s *Session) Get(ctx context.Context, path string, out any) error {
+	resp, err := apicall.Request{Method: http.MethodGet, URL: s.base + path, Bearer: s.bearer, UserAgent: UserAgent()}.Start(ctx, *s.http)
+	if err != nil {
+		return err
+	}
+	body, err := apicall.Read(resp, maxResponseBytes)
+	if err != nil {
+		return err
+	}
+	if resp.StatusCode == http.StatusOK {
+		return apicall.Decode(resp, body, out)
+	}
+	var text struct{ Error, Detail string }
+	_ = json.Unmarshal(body, &text) // a proxy's page has neither
+	return &client.Error{
+		Status: resp.StatusCode, Message: cmp.Or(text.Error, http.StatusText(resp.StatusCode)), Detail: text.Detail,
+		RetryAfter: apicall.RetryAfter(resp), RequestID: apicall.RequestID(resp), Body: body,
+	}
 }
 
 // Raw returns the last response body, or {} if it was not JSON.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/nearest"
 	"github.com/harepost/harepost/internal/textfile"
 )
 
@@ -49,6 +50,17 @@ func findFlag(node *kong.Node, name string) *kong.Flag {
 	return nil
 }
 
+// nearFlags returns the flags that a mistyped name, or a variable's name, may mean.
+func nearFlags(node *kong.Node, name string) []string {
+	var names []string
+	for _, f := range node.Flags {
+		if f.Name != "config" && !f.Hidden {
+			names = append(names, f.Name)
+		}
+	}
+	return nearest.Names(strings.TrimLeft(strings.TrimPrefix(name, "harepost-"), "-"), names)
+}
+
 // A setting is one "flag = value" line of a configuration file.
 type setting struct {
 	line  int
@@ -79,7 +91,7 @@ func parseConfigFile(text string, node *kong.Node) (map[string]setting, error) {
 		name := strings.ReplaceAll(strings.ToLower(written), "_", "-")
 		flag := findFlag(node, name)
 		if name == "config" || flag == nil {
-			return nil, fmt.Errorf("line %d: there is no flag %q", i+1, written)
+			return nil, fmt.Errorf("line %d: there is no flag %q%s", i+1, written, nearest.Question(nearFlags(node, name)))
 		}
 		if first, repeated := settings[flag.Name]; repeated {
 			names := strings.Join(append([]string{flag.Name}, flag.Aliases...), " or ")

@@ -24,7 +24,7 @@ type AppsCmd struct {
 // appArgs holds the connection flags and the argument that names an application.
 type appArgs struct {
 	apiFlags `embed:""`
-	App      ref `arg:"" help:"Application id (app_...) or uid."`
+	App      alias `arg:"" names:"application" help:"Application id (app_...), uid or name."`
 }
 
 func (a appArgs) appPath() string { return svixapi.AppPath(string(a.App)) }

@@ -149,7 +149,7 @@ func responseText(response string) string {
 
 type messagesAttemptsCmd struct {
 	messageArgs  `embed:""`
-	Endpoint     flagvalue.Selector `name:"endpoint" placeholder:"ENDPOINT" help:"Only attempts at the endpoint with this id or uid."`
+	Endpoint     flagvalue.Selector `name:"endpoint" names:"endpoint" placeholder:"ENDPOINT" help:"Only attempts at the endpoint with this id, uid or URL."`
 	attemptFlags `embed:""`
 }
 

@@ -38,7 +38,7 @@ type EndpointsCmd struct {
 // endpointArgs holds the connection flags and the arguments that name an endpoint.
 type endpointArgs struct {
 	appArgs  `embed:""`
-	Endpoint ref `arg:"" help:"Endpoint id (ep_...) or uid."`
+	Endpoint alias `arg:"" names:"endpoint" implies:"ep_" help:"Endpoint id (ep_...), uid or URL. An id needs no <app>."`
 }
 
 func (e endpointArgs) endpointPath() string {
@@ -49,7 +49,7 @@ func (e endpointArgs) endpointPath() string {
 // send to a disabled endpoint, and then sends nothing.
 func (e endpointArgs) readEnabled(sh *terminal.Shell) (found svixapi.Endpoint, err error) {
 	if _, err = e.call(sh, http.MethodGet, e.endpointPath(), nil, &found); err == nil && found.Disabled {
-		err = exit.With(exit.Conflict, fmt.Errorf("the endpoint is disabled: first run `harepost endpoints enable %s %s`", e.App, e.Endpoint))
+		err = exit.With(exit.Conflict, fmt.Errorf("the endpoint is disabled: first run `%s`", e.command("endpoints enable", e.App, e.Endpoint)))
 	}
 	return found, err
 }
@@ -251,7 +251,7 @@ func (c *endpointsDisableCmd) Run(sh *terminal.Shell) error {
 
 type endpointsTestCmd struct {
 	endpointArgs `embed:""`
-	EventType    string `arg:"" default:"svix.ping" help:"Send the first example in this event type's schema. Default: svix.ping, which needs no schema."`
+	EventType    string `arg:"" names:"event-type" default:"svix.ping" help:"Send the first example in this event type's schema. Default: svix.ping, which needs no schema."`
 }
 
 // Run sends the example, unless the endpoint's filters would drop it.

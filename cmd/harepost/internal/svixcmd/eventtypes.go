@@ -27,7 +27,7 @@ type EventTypesCmd struct {
 // eventTypeArgs holds the connection flags and the argument that names an event type.
 type eventTypeArgs struct {
 	apiFlags `embed:""`
-	Name     ref `arg:"" help:"Name of the event type, such as order.paid."`
+	Name     ref `arg:"" names:"event-type" help:"Name of the event type, such as order.paid."`
 }
 
 func (e eventTypeArgs) path() string { return svixapi.EventTypePath(string(e.Name)) }

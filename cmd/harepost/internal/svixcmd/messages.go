@@ -2,6 +2,7 @@ package svixcmd
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -9,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
@@ -32,22 +32,17 @@ type MessagesCmd struct {
 // messageArgs holds the connection flags and the arguments that name a message.
 type messageArgs struct {
 	appArgs `embed:""`
-	Message ref `arg:"" help:"Message id (msg_...) or event id."`
+	Message ref `arg:"" names:"message" implies:"msg_,hr_" help:"Message id (msg_...), event id, or the id of one of its deliveries (hr_...). An id needs no <app>."`
 }
 
 func (m messageArgs) messagePath() string {
 	return m.appPath() + "/msg/" + url.PathEscape(string(m.Message))
 }
 
-// printAccepted prints a new message's id, and how to follow it if the key can read.
+// printAccepted prints a new message's id, and how to follow it.
 func (a appArgs) printAccepted(sh *terminal.Shell, m svixapi.Message) {
 	printTitle(sh, m.ID, m.EventType)
-	if api, err := a.ProvideSession(); err == nil {
-		if scope, _ := api.Scope(sh.Ctx); scope == client.ScopeSend { // the message is accepted, so a failure does not matter
-			return
-		}
-	}
-	fmt.Fprintf(sh.Err, "To see the results: harepost messages attempts %s %s\n", a.App, terminal.Printable(m.ID))
+	fmt.Fprintln(sh.Err, "To see the results:", a.command("messages attempts", a.App, m.ID))
 }
 
 type messagesSendCmd struct {
@@ -69,7 +64,24 @@ func (c *messagesSendCmd) Run(sh *terminal.Shell) error {
 	if err != nil {
 		return err
 	}
-	return show(sh, c.apiFlags, http.MethodPost, c.appPath()+"/msg", body, c.printAccepted)
+	var m svixapi.Message
+	response, err := c.call(sh, http.MethodPost, c.appPath()+"/msg", body, &m)
+	if err != nil {
+		return err
+	}
+	warnings, canFollow := c.checkAccepted(sh, m)
+	switch {
+	case c.JSON:
+		err = terminal.PrintJSON(sh.Out, response)
+	case canFollow:
+		c.printAccepted(sh, m)
+	default:
+		printTitle(sh, m.ID, m.EventType)
+	}
+	for _, w := range warnings {
+		fmt.Fprintln(sh.Err, "warning:", terminal.Printable(w))
+	}
+	return err
 }
 
 func (c *messagesSendCmd) body(sh *terminal.Shell) (json.RawMessage, error) {
@@ -95,7 +107,9 @@ func (c *messagesSendCmd) body(sh *terminal.Shell) (json.RawMessage, error) {
 		return json.Marshal(f)
 	}
 	payload, err := flagvalue.ReadObject(sh, "--data", c.Data)
-	if err != nil {
+	if errors.Is(err, flagvalue.ErrNotObject) {
+		return nil, fmt.Errorf("%w; to send other text, such as XML, add --raw and --content-type", err)
+	} else if err != nil {
 		return nil, err
 	}
 	body, err := json.Marshal(f)
@@ -176,7 +190,7 @@ func (c *messagesEndpointsCmd) Run(sh *terminal.Shell) error {
 
 type messagesResendCmd struct {
 	messageArgs `embed:""`
-	Endpoint    ref `arg:"" help:"Endpoint id (ep_...) or uid."`
+	Endpoint    alias `arg:"" names:"endpoint" help:"Endpoint id (ep_...), uid or URL."`
 }
 
 // Run queues the attempt.
@@ -217,7 +231,9 @@ func (c *messagesExpungeAllCmd) Run(sh *terminal.Shell) error {
 		return err
 	}
 	return show(sh, c.apiFlags, http.MethodPost, c.appPath()+"/msg/expunge-all-contents", nil, func(sh *terminal.Shell, t task) {
-		say("the task %s expunges the messages of %s", t.ID, c.App)(sh, struct{}{})
+		if !c.hasJob(t) {
+			say("the task %s expunges the messages of %s", t.ID, c.App)(sh, struct{}{})
+		}
 		c.printJobHint(sh, t)
 	})
 }

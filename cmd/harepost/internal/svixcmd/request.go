@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
@@ -17,16 +19,39 @@ type apiFlags struct {
 	remote.AccountFlags `embed:""`
 }
 
+// AroundRun implements cmdline.Wrapper.
+func (f *apiFlags) AroundRun(sh *terminal.Shell, parsed *kong.Context, run func() error) error {
+	f.URL = withoutRoot(f.URL)
+	return f.AccountFlags.AroundRun(sh, parsed, run)
+}
+
+// withoutRoot returns a server's URL without /api/v1.
+func withoutRoot(url string) string {
+	return strings.TrimSuffix(strings.TrimRight(url, "/"), "/api/v1")
+}
+
+// command returns a command line to suggest, for the same account.
+func (f apiFlags) command(command string, args ...any) string {
+	for _, arg := range args {
+		command += " " + terminal.Word(fmt.Sprint(arg))
+	}
+	return "harepost " + command + f.AccountFlag()
+}
+
 func (f apiFlags) dial() (*svixapi.Client, error) {
 	if _, err := f.ProvideSession(); err != nil { // checks the key and the URL
 		return nil, err
 	}
-	return newClient(f.Flags, f.APIKey)
+	server, token, err := f.Credential()
+	if err != nil {
+		return nil, err
+	}
+	return newClient(server, token)
 }
 
 // newClient returns a client for a server, whose URL may end in /api/v1.
 func newClient(server remote.Flags, token string) (*svixapi.Client, error) {
-	server.URL = strings.TrimSuffix(strings.TrimRight(server.URL, "/"), "/api/v1")
+	server.URL = withoutRoot(server.URL)
 	base, h, err := server.HTTP()
 	if err != nil {
 		return nil, err

@@ -72,7 +72,7 @@ func (c *endpointsRotateCmd) Run(sh *terminal.Shell) error {
 		return err
 	}
 	if err := c.showSecret(sh); err != nil {
-		return fmt.Errorf("the secret was rotated, show it with `harepost endpoints secret %s %s`: %w", c.App, c.Endpoint, err)
+		return fmt.Errorf("the secret was rotated, show it with `%s`: %w", c.command("endpoints secret", c.App, c.Endpoint), err)
 	}
 	if !c.JSON && c.Overlap > 0 {
 		fmt.Fprintf(sh.Err, "The old secret signs for another %s. Update the receiver before then.\n", terminal.ShortDuration(c.Overlap))

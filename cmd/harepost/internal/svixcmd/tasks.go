@@ -3,7 +3,6 @@ package svixcmd
 import (
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
@@ -22,11 +21,13 @@ type task struct {
 	} `json:"data"`
 }
 
+// hasJob reports whether the command line can follow a task. "replays" calls /v1, which takes no JWT.
+func (a appArgs) hasJob(t task) bool { return t.Data.JobID != "" && !a.HasSvixToken() }
+
 // printJobHint prints how to follow a task, if the command line can.
 func (a appArgs) printJobHint(sh *terminal.Shell, t task) {
-	isJWT := strings.HasPrefix(a.APIKey, "eyJ") // "replays" calls /v1, which takes no JWT
-	if t.Data.JobID != "" && !isJWT {
-		fmt.Fprintln(sh.Out, "The job has started. To follow it: harepost replays watch", terminal.Printable(t.Data.JobID))
+	if a.hasJob(t) {
+		fmt.Fprintln(sh.Out, "The job has started. To follow it:", a.command("replays watch", t.Data.JobID))
 	}
 }
 
@@ -45,7 +46,7 @@ func (e endpointArgs) startTask(sh *terminal.Shell, route string, period periodF
 	}
 	return show(sh, e.apiFlags, http.MethodPost, e.endpointPath()+route, body, func(sh *terminal.Shell, t task) {
 		e.printJobHint(sh, t)
-		say("To see the results: harepost endpoints attempts %s %s", e.App, e.Endpoint)(sh, struct{}{})
+		say("To see the results: %s", e.command("endpoints attempts", e.App, e.Endpoint))(sh, struct{}{})
 	})
 }
 

@@ -23,7 +23,7 @@ type SvixCmd struct {
 type tokenCmd struct {
 	remote.AdminFlags `embed:""`
 	Org               *string            `arg:"" optional:"" help:"Organization id (org_...). Default: org_23rb8YdGqMT0qIzpgGwdXfHirMu, as in Svix's server."`
-	AccountID         flagvalue.Selector `name:"account-id" placeholder:"acc_..." help:"Print a token for this existing account. Always asks the server."`
+	AccountID         flagvalue.Selector `name:"account-id" names:"account" placeholder:"ACCOUNT" help:"Print a token for the account with this id or name. Always asks the server."`
 
 	Secret     string `name:"svix-jwt-secret" env:"HAREPOST_SVIX_JWT_SECRET" placeholder:"SECRET" help:"The server's JWT secret or private key. Prefer the environment variable or --svix-jwt-secret-file."`
 	SecretFile string `name:"svix-jwt-secret-file" env:"HAREPOST_SVIX_JWT_SECRET_FILE" placeholder:"FILE" type:"path" help:"File that contains the JWT secret or private key."`
@@ -82,7 +82,7 @@ func (c *tokenCmd) sign(secret string, org string) (token client.SvixToken, err 
 }
 
 func (c *tokenCmd) request(ctx context.Context, org string) (token client.SvixToken, err error) {
-	if c.AccountID == "" && c.AdminToken == "" && c.AdminTokenFile == "" {
+	if c.AccountID == "" && !c.HasToken() {
 		return token, exit.Usagef("set HAREPOST_ADMIN_TOKEN to ask the server for a token, or HAREPOST_SVIX_JWT_SECRET to sign one here; an API key also works as a token")
 	}
 	api, err := c.ProvideSession()

@@ -27,6 +27,19 @@ func (r *ref) UnmarshalText(text []byte) error {
 	return nil
 }
 
+// An alias is a ref that may also be any name or a URL, which the resolver replaces by an id.
+type alias string
+
+// UnmarshalText parses the argument.
+func (a *alias) UnmarshalText(text []byte) error {
+	s := pasted.Trim(string(text))
+	if s == "" || weburl.ChangesPath(s) {
+		return fmt.Errorf("%q is not an id, uid or name", s)
+	}
+	*a = alias(s)
+	return nil
+}
+
 // fields is the JSON body of a request. It has only the fields whose flags were given.
 type fields map[string]any
 

@@ -1,0 +1,28 @@
+package cmdline
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+type limited struct{ Limit int }
+
+func (*limited) Run() error { return nil }
+
+func TestVariableOfAnotherCommandIsNoMistake(t *testing.T) {
+	type program struct {
+		Get limited `cmd:""`
+		Set limited `cmd:""`
+	}
+	t.Setenv("HAREPOST_SET_LIMIT", "1")
+	t.Setenv("HAREPOST_GET_LIMT", "1")
+	var errs strings.Builder
+	Run(&terminal.Shell{Ctx: t.Context(), Out: &errs, Err: &errs}, new(program), []string{"get"}, kong.IgnoreFields(`^program\.Set$`))
+	if want := "warning: the variable HAREPOST_GET_LIMT is ignored; did you mean \"HAREPOST_GET_LIMIT\"?\n"; errs.String() != want {
+		t.Errorf("got %q, want %q", errs.String(), want)
+	}
+}

@@ -1,0 +1,106 @@
+package remote
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// AccountFlags holds the flags of commands that act on an account: with its API key, or as the
+// operator.
+type AccountFlags struct {
+	Flags      `embed:""`
+	APIKey     string `name:"api-key" env:"HAREPOST_API_KEY" placeholder:"hp_live_..." help:"The account's API key. Prefer the environment variable: other users can see command lines."`
+	AccountID  string `name:"account-id" env:"HAREPOST_ACCOUNT_ID" names:"account" placeholder:"ACCOUNT" help:"Act on the account with this id or name, using the admin token instead of an API key."`
+	AdminToken string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token, for --account-id. Prefer the environment variable."`
+
+	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File that contains the admin token."`
+}
+
+// Operator returns the flags for a request with the admin token that names no account.
+func (k AccountFlags) Operator() AdminFlags {
+	return AdminFlags{Flags: k.Flags, AdminToken: k.AdminToken, AdminTokenFile: k.AdminTokenFile}
+}
+
+// ProvideSession returns a session that acts on the selected account.
+func (k AccountFlags) ProvideSession() (*Session, error) {
+	server, token, err := k.Credential()
+	if err != nil {
+		return nil, err
+	}
+	return server.Dial(token, "")
+}
+
+// Credential returns the bearer token, and flags whose HTTP client acts on the selected account.
+func (k AccountFlags) Credential() (server Flags, token string, err error) {
+	server = k.Flags
+	switch {
+	case k.AccountID != "":
+		server.accountID = k.AccountID
+		token, err = k.Operator().requiredToken()
+	case k.APIKey != "":
+		token = k.APIKey
+	case k.Operator().HasToken():
+		err = exit.Usagef("no API key: set HAREPOST_API_KEY or --api-key, or use the admin token with --account-id NAME (see `harepost accounts list`)")
+	default:
+		err = exit.Usagef("no API key: set HAREPOST_API_KEY or --api-key (get one from `harepost accounts create NAME` or `harepost serve --dev`)")
+	}
+	return server, token, err
+}
+
+// AccountFlag returns what a suggested command needs to act on the same account, or "".
+func (k AccountFlags) AccountFlag() string {
+	if k.AccountID == "" {
+		return ""
+	}
+	return " --account-id " + terminal.Word(k.AccountID)
+}
+
+// HasSvixToken reports whether the command uses a JWT, which /v1 does not accept.
+func (k AccountFlags) HasSvixToken() bool {
+	return k.AccountID == "" && strings.HasPrefix(k.APIKey, "eyJ")
+}
+
+// AroundRun implements cmdline.Wrapper. An API key precedes HAREPOST_ACCOUNT_ID, because scripts
+// have set both since before most commands read that variable.
+func (k *AccountFlags) AroundRun(sh *terminal.Shell, parsed *kong.Context, run func() error) error {
+	switch isFlag := IsGiven(parsed, "account-id"); {
+	case isFlag && k.AccountID == "":
+		return exit.Usagef("--account-id must not be empty: leave it out to use the API key")
+	case !isFlag && k.APIKey != "":
+		k.AccountID = ""
+	}
+	return k.RunWithNames(sh, parsed, run)
+}
+
+// IsGiven reports whether a flag is on the command line.
+func IsGiven(parsed *kong.Context, flag string) bool {
+	return slices.ContainsFunc(parsed.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == flag })
+}
+
+// forAccount returns a transport that makes the operator's requests for an account. /api/v1 does not
+// accept the admin token, so its requests go to /v1/fan-out.
+func forAccount(base, id string, next roundTrip) roundTrip {
+	return func(req *http.Request) (*http.Response, error) {
+		address := req.URL.String()
+		if rest, ok := strings.CutPrefix(address, base+"/api/v1/"); ok {
+			address = base + "/v1/fan-out/" + rest
+		}
+		u, err := url.Parse(address)
+		if err != nil {
+			return nil, err
+		}
+		query := u.Query()
+		query.Set("account_id", id)
+		u.RawQuery = query.Encode()
+		req = req.Clone(req.Context())
+		req.URL = u
+		return next(req)
+	}
+}

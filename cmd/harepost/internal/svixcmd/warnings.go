@@ -1,0 +1,53 @@
+package svixcmd
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/nearest"
+	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// maxSuggestedTypes bounds the event types that are compared with an unknown one.
+const maxSuggestedTypes = 4 * svixapi.MaxPage
+
+// checkAccepted returns what is probably wrong with an accepted message, and whether it has attempts
+// that the key can follow. The message is accepted, so a failed request only ends the checks.
+func (a appArgs) checkAccepted(sh *terminal.Shell, m svixapi.Message) (warnings []string, canFollow bool) {
+	api, err := a.dial()
+	if err != nil {
+		return nil, false
+	}
+	defer api.HTTP.CloseIdleConnections()
+	var t svixapi.EventType
+	switch err := api.Get(sh.Ctx, svixapi.EventTypePath(m.EventType), &t); {
+	case svixapi.HasStatus(err, http.StatusNotFound):
+		warnings = append(warnings, a.unknownTypeWarning(sh, api, m.EventType))
+	case err != nil:
+		return nil, !svixapi.HasStatus(err, http.StatusForbidden)
+	case t.Archived:
+		warnings = append(warnings, fmt.Sprintf("the event type %s is archived; to restore it: %s --no-archived", m.EventType, a.command("event-types update", m.EventType)))
+	}
+	var endpoints svixapi.Page[struct{}]
+	err = api.Get(sh.Ctx, a.appPath()+"/msg/"+url.PathEscape(m.ID)+"/endpoint?limit=1", &endpoints)
+	if err == nil && endpoints.Done && len(endpoints.Data) == 0 {
+		return append(warnings, "the message is stored, but no enabled endpoint subscribes to it: "+a.command("endpoints list", a.App)), false
+	}
+	return warnings, true
+}
+
+func (a appArgs) unknownTypeWarning(sh *terminal.Shell, api *svixapi.Client, name string) string {
+	var names []string
+	for page := range svixapi.Pages[svixapi.EventType](sh.Ctx, api, "/event-type", nil, maxSuggestedTypes) {
+		for _, t := range page.Data {
+			names = append(names, t.Name)
+		}
+	}
+	warning := fmt.Sprintf("the event type %s is unknown, so only endpoints without a filter get it", name)
+	if near := nearest.Names(name, names); len(near) > 0 {
+		return warning + nearest.Question(near)
+	}
+	return warning + "; to add it: " + a.command("event-types create", name)
+}
