@@ -49,6 +49,7 @@ type Claims struct {
 	Capabilities []string // nil: all
 	Generation   uint64   // see fanout.App.TokenGeneration
 	Key          uint64   // the id of the restricted API key that made the token, or 0
+	NoPayloads   bool     // whether that key is barred from payloads; it only informs the portal
 }
 
 // OrgClaims returns the claims of an organization's token that is valid for ten years.
@@ -77,8 +78,9 @@ type payload struct {
 // A keyClaim replaces the claim "org" in a token that depends on an API key. A server that would
 // ignore the key's restrictions therefore refuses the token.
 type keyClaim struct {
-	Org string `json:"org"`
-	ID  uint64 `json:"id,string"`
+	Org        string `json:"org"`
+	ID         uint64 `json:"id,string"`
+	NoPayloads bool   `json:"no_payloads,omitzero"`
 }
 
 func (c *Claims) encode(now time.Time) *payload {
@@ -92,7 +94,7 @@ func (c *Claims) encode(now time.Time) *payload {
 	if c.IsApp() {
 		p.Org, p.Subject = new(p.Subject), string(ksuid.Append(nil, appPrefix, c.App))
 		if c.Key != 0 {
-			p.Org, p.Key = nil, &keyClaim{*p.Org, c.Key}
+			p.Org, p.Key = nil, &keyClaim{*p.Org, c.Key, c.NoPayloads}
 		}
 	}
 	return p
@@ -110,7 +112,7 @@ func (p *payload) decode(now time.Time) (Claims, error) {
 		c.ExpiresAt = p.ExpiresAt.Time
 	}
 	if p.Key != nil {
-		p.Org, c.Key = &p.Key.Org, p.Key.ID
+		p.Org, c.Key, c.NoPayloads = &p.Key.Org, p.Key.ID, p.Key.NoPayloads
 	}
 	c.Org = *cmp.Or(p.Org, &p.Subject)
 	_, ok := orgid.Parse(c.Org)

@@ -80,7 +80,7 @@ func (t *Tokens) limitToKey(c *rest.Call, claims *svixtoken.Claims) error {
 	if err != nil || !k.Restricted() {
 		return err
 	}
-	claims.Key = uint64(k.ID)
+	claims.Key, claims.NoPayloads = uint64(k.ID), k.NoPayloads
 	if !k.ExpiresAt.IsZero() && k.ExpiresAt.Before(claims.ExpiresAt) {
 		claims.ExpiresAt = k.ExpiresAt
 	}

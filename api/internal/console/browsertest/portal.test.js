@@ -53,6 +53,7 @@ test("a customer adds an endpoint, tests it and rotates its secret", async (t) =
   assert.deepEqual(JSON.parse(first.body), order);
   assert(isSignedBy(first, oldSecret));
   await see(page, "HTTP 200");
+  assert.equal(await page.locator("h1").textContent(), "order.paid Test");
 
   async function rotateAndTest(expiry) {
     await follow(page, url);
@@ -78,17 +79,15 @@ test("a customer adds an endpoint, tests it and rotates its secret", async (t) =
   assert(!isSignedBy(third.request, second.secret), "an expired secret does not sign");
 });
 
-test("the list of endpoints appears before their statistics", async (t) => {
+test("the list of endpoints takes one request, however many rows it has", async (t) => {
   const { open, addEndpoint } = await newCustomer(server);
-  const endpoint = await addEndpoint();
-  const page = await open(t, "/messages");
-  let release;
-  const released = new Promise((resolve) => (release = resolve));
-  await page.route("**/stats", (route) => released.then(() => route.continue()));
+  await Promise.all([addEndpoint(), addEndpoint(), addEndpoint()]);
+  const page = await open(t, "/event-types");
+  const requests = new Set();
+  page.on("request", (request) => requests.add(new URL(request.url()).pathname));
   await follow(page, "Endpoints");
-  await see(page, endpoint.url);
-  release();
-  await see(page, "No attempts");
+  assert.equal(await rows(page, "Endpoints").filter({ hasText: "No attempts" }).count(), 3);
+  assert.match([...requests].join(), /^\/api\/v1\/app\/\w+\/endpoint$/);
 });
 
 test("a customer sees why messages failed, resends one and recovers the rest", async (t) => {
@@ -101,9 +100,7 @@ test("a customer sees why messages failed, resends one and recovers the rest", a
   const failures = [await send({ eventId: "evt-1042" }), await send({ eventType: "order.shipped" })];
   const page = await open(t);
   await see(page, "33.3% succeeded");
-  await checkView(page, "portal-endpoints");
   await follow(page, endpoint.url);
-  await checkView(page, "portal-endpoint");
   await follow(page, "Attempts");
   await checkView(page, "portal-attempts");
   await field(page, "Response").selectOption("2xx");
@@ -113,17 +110,14 @@ test("a customer sees why messages failed, resends one and recovers the rest", a
   assert.equal(await applyFilters(page, "Messages"), 2);
   await follow(page, "order.paid");
   await see(page, "the database is down");
-  await see(page, /Next attempt in \d+ minutes/);
-  await checkView(page, "portal-message");
+  await see(page, /Next try in \d+ min/);
 
   receiver.respond = () => ({});
   await press(page, /^Resend msg_/);
   await see(page, "Delivered");
   await follow(page, endpoint.url);
   await press(page, "Recover failed messages");
-  await field(page, "Messages that failed").selectOption("Between dates");
-  await field(page, "From").fill(new Date(Date.now() - 86_400_000).toISOString().slice(0, 10));
-  await checkView(page, "portal-recover");
+  await see(page, "1 message will be sent");
   await press(page, "Recover");
   await rows(page, "Messages").getByText("Delivered").nth(2).waitFor();
   assert.deepEqual(receiver.requests.slice(3).map(({ headers }) => headers["webhook-id"]),
@@ -140,8 +134,10 @@ test("a customer replays missed messages, follows the progress and cancels", asy
   await checkView(page, "portal-replay");
   await press(page, "Replay");
   await see(tasks, /\d+ of 60 queued for sending/);
+  await see(tasks, /attempts? succeeded/);
   await press(page, "Replay messages");
   await field(page, "Which messages").selectOption("Sent before, even if they arrived");
+  await see(page.getByRole("dialog"), /^[1-9]\d? messages? will be sent/);
   await press(page, "Replay");
   await see(tasks, "Waiting for the one before");
   await checkView(page, "portal-tasks");
@@ -158,7 +154,7 @@ test("a test event that gets no response shows the reason", async (t) => {
   await press(page, "Send test event");
   await press(page, "Send");
   await see(page, "No retry is planned");
-  assert.match(await rows(page, "Attempts").textContent(), /Sent manually.*No response.*tls/i);
+  assert.match(await page.getByRole("listitem").textContent(), /manual.*no response.*tls/i);
   await checkView(page, "portal-message-failed");
 });
 
@@ -250,11 +246,12 @@ test("messages arrive live, and can be paged, filtered and found", async (t) => 
   assert.equal(await applyFilters(page, "Messages"), 0);
   await see(page, "No messages match");
 
-  await press(page, "Find by ID");
-  await field(page, "Message ID or event ID").fill("oldest");
-  await press(page, "Find");
+  await field(page, "Message or event ID").fill("older");
+  assert.equal(await applyFilters(page, "Messages"), 0);
+  await field(page, "Message or event ID").fill(" oldest ");
+  assert.equal(await applyFilters(page, "Messages"), 1);
+  await follow(page, "user.created");
   await see(page, "9007199254740993");
-  await checkView(page, "portal-message-unsent");
 });
 
 test("the catalog explains the event types that the token may see", async (t) => {
@@ -281,11 +278,10 @@ test("a message shows its tags, and an attempt its redirect and details", async 
   await page.getByRole("link", { name: "order.shipped" }).waitFor({ state: "detached" });
   await follow(page, "order.paid");
   await see(page, "project/7, b");
-  const attempts = rows(page, "Attempts");
+  const attempts = page.getByRole("listitem");
   await see(attempts, `${receiver.url}/hooks/`);
-  await attempts.getByText("Details").click();
   await see(attempts, "Location: /hooks/");
-  await see(attempts, "http_status: 308");
+  await see(attempts, "HTTP 308 Permanent Redirect");
   await see(attempts, "First byte");
   await checkView(page, "portal-attempt-details");
 });
@@ -338,5 +334,5 @@ test("the keyboard alone adds an endpoint and sends a test event", async (t) => 
   await use(button(page, "Send test event"));
   await use(button(page, "Send"));
   assert.deepEqual(JSON.parse((await receiver.next()).body), order);
-  await focusIsOn("order.paid");
+  await focusIsOn("order.paid Test");
 });

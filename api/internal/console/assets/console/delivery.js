@@ -8,7 +8,7 @@ import { h } from "../shared/dom.js";
 import { live } from "../shared/live.js";
 import { fromNow, time } from "../shared/time.js";
 import { button, card, codeBlock, facts, notice, pageHeader, toast } from "../shared/widgets.js";
-import { requestPane, timeline } from "./attempts.js";
+import { deliveryTimeline, requestPane } from "./attempts.js";
 import { curlCommand } from "./curl.js";
 import { destinationLink } from "./destinations.js";
 import { api, href, may, session } from "./session.js";
@@ -46,7 +46,7 @@ export async function deliveryView({ params, signal }) {
   function attempts(all, refresh) {
     if (all.length === 0) return card({ title: "No attempts" }, requestPane(request));
     return card({ title: "Attempts", description: "Newest first." },
-      timeline(request, all.slice(-shownAttempts).reverse()),
+      deliveryTimeline(request, all.slice(-shownAttempts).reverse()),
       all.length > shownAttempts && button("Show earlier attempts", () => {
         shownAttempts += attemptsPerPage;
         return refresh();

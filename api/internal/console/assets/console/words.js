@@ -2,6 +2,8 @@
 
 import { badge } from "../shared/widgets.js";
 
+export { causes, resultName, splitError } from "../shared/causes.js";
+
 /** The tone and name of each status of a delivery. */
 export const statuses = {
   queued: ["info", "Queued"],
@@ -12,35 +14,9 @@ export const statuses = {
   canceled: ["neutral", "Canceled"],
 };
 
-/** The name of each cause of a failed attempt. */
-export const causes = {
-  http_status: "HTTP error",
-  timeout: "Timeout",
-  dns_failure: "DNS failure",
-  connection_refused: "Connection refused",
-  connection_reset: "Connection reset",
-  tls_failure: "TLS failure",
-  invalid_response: "Invalid response",
-  address_blocked: "Address blocked",
-  expired: "Expired",
-  canceled: "Not sent",
-};
-
 /** Returns the badge of a delivery's status. */
 export function statusBadge(status) {
   return badge(...(statuses[status] ?? ["neutral", status]));
-}
-
-/** Names the result of an attempt: "HTTP 503", "Timeout". */
-export function resultName(cause, httpStatus) {
-  if (httpStatus && (!cause || cause === "http_status")) return `HTTP ${httpStatus}`;
-  return causes[cause] ?? cause;
-}
-
-/** Splits an attempt's error into its cause and its message. */
-export function splitError(error) {
-  const [cause, ...rest] = (error ?? "").split(": ");
-  return { cause, message: rest.join(": ") };
 }
 
 /** Explains why a delivery, or the first delivery of a destination, waits. */

@@ -1,67 +1,103 @@
-// The table of attempts, which endpoints and messages share.
+// The attempts of messages: in full for one message, and in short for an endpoint.
 
+import { path } from "../shared/api.js";
+import { headBlock, pane, responseBody, timeline } from "../shared/attempts.js";
+import { resultName, splitError } from "../shared/causes.js";
 import { h } from "../shared/dom.js";
 import { duration } from "../shared/format.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
-import { timingView } from "../shared/timing.js";
-import { badge, codeBlock, facts } from "../shared/widgets.js";
+import { badge } from "../shared/widgets.js";
+import { may } from "./context.js";
 import { nothingFound } from "./filters.js";
+import { href } from "./links.js";
+import { messageName, shownURL } from "./names.js";
 import { pager } from "./paging.js";
 import { succeeded } from "./status.js";
 
 const manualTrigger = 1;
+const excerptCharacters = 160;
 
-function when({ timestamp, triggerType, requestResent }) {
-  return [
-    time(timestamp),
-    triggerType === manualTrigger && h("small", {}, "Sent manually"),
-    requestResent && h("small", {}, "Sent twice: the first connection failed"),
-  ];
+/** Without a response, the API has the error in its place. */
+const errorOf = ({ error, response, responseStatusCode }) => error ?? (responseStatusCode ? null : response);
+
+/** Returns the URL of an attempt on its message's page. Without its id, the newest is open. */
+export function attemptURL({ id, msgId, endpointId }) {
+  return href(path`/messages/${msgId}`, { endpoint: endpointId, attempt: id });
 }
 
-function result({ status, response, responseStatusCode: code, responseDurationMs: ms }) {
-  if (!code && response.startsWith("canceled: ")) return badge("bad", "Not sent");
-  return [
-    status === succeeded ? badge("good", "Succeeded") : badge("bad", "Failed"),
-    h("small", {}, `${code ? `HTTP ${code}` : "No response"} · ${duration(ms)}`),
-  ];
+/** Says why a response's body cannot be shown, or returns null. */
+function withheld({ response }) {
+  if (!may("ViewPayloads")) return "Your access does not include responses.";
+  return response === "EXPUNGED" ? "The sender has deleted this response." : null;
 }
 
-function responseBody({ response, responseStatusCode }) {
-  if (response === "") return h("span", { class: "muted" }, "Empty body");
-  if (response === "EXPUNGED") return h("span", { class: "muted" }, "Deleted by the sender");
-  return responseStatusCode ? codeBlock("Response body", response) : response;
-}
-
-function details(attempt) {
-  const headers = Object.entries(attempt.responseHeaders ?? {}).map((pair) => pair.join(": "));
-  return h("details", {},
-    h("summary", {}, "Details"),
-    h("div", { class: "stack tight" },
-      facts([
-        ["Attempt", attempt.attempt],
-        ["Error", attempt.responseStatusCode > 0 && attempt.error],
-        ["Started", time(attempt.startedAt)],
-        ["Retry planned for", attempt.nextAttempt && time(attempt.nextAttempt)],
-      ]),
-      headers.length > 0 && codeBlock("Response headers", headers.join("\n")),
-      timingView(attempt.timing, attempt.responseDurationMs, attempt.remoteIp)));
+function requestPane(message, attempt) {
+  const headers = { "Content-Type": message.contentType ?? "application/json", "webhook-id": message.id };
+  return pane("Request",
+    headBlock("Request headers", `POST ${shownURL(attempt)}`, headers),
+    h("small", {}, "The body is the payload. Signatures and custom headers are not stored."));
 }
 
 function response(attempt) {
-  return h("div", { class: "stack tight" },
+  const reason = withheld(attempt);
+  return [
     attempt.location && h("p", {},
       "Redirects are not followed. If this URL is the right one, use it for the endpoint: ",
       h("code", {}, attempt.location)),
-    responseBody(attempt),
-    attempt.responseEncoding && h("small", {}, "The body is not text, and is shown in base64."),
-    attempt.responseTruncated && h("small", {}, "The response was longer; only its start is kept."),
-    attempt.timing && details(attempt));
+    reason
+      ? h("p", { class: "muted" }, reason)
+      : responseBody(attempt.response, attempt.responseEncoding, attempt.responseTruncated),
+  ];
 }
 
-/** Shows a page of attempts. subject is the column that names their message or endpoint. */
-export function attemptTable(page, query, subject, advice) {
+/** Shows a message's attempts at one endpoint, of which the one with openID is unfolded. */
+export function messageTimeline(message, attempts, openID) {
+  return timeline(attempts.map((attempt) => ({
+    key: attempt.id,
+    number: attempt.attempt,
+    open: attempt.id === openID,
+    manual: attempt.triggerType === manualTrigger,
+    delivered: attempt.status === succeeded,
+    sent: attempt.cause !== "canceled",
+    at: attempt.startedAt ?? attempt.timestamp,
+    request: requestPane(message, attempt),
+    error: errorOf(attempt),
+    status: attempt.responseStatusCode,
+    headers: attempt.responseHeaders,
+    body: response(attempt),
+    timing: attempt.timing && { ...attempt.timing, resent: attempt.requestResent },
+    latency: attempt.responseDurationMs,
+    address: attempt.remoteIp,
+  })));
+}
+
+function when(attempt) {
+  return [
+    h("a", { href: attemptURL(attempt) }, time(attempt.timestamp)),
+    attempt.triggerType === manualTrigger && h("small", {}, "Sent manually"),
+  ];
+}
+
+function result({ status, cause, responseStatusCode: code, responseDurationMs: ms }) {
+  return [
+    badge(status === succeeded ? "good" : "bad", resultName(cause, code) ?? "No response"),
+    cause !== "canceled" && h("small", {}, duration(ms)),
+  ];
+}
+
+function excerpt(attempt) {
+  const muted = (text) => h("span", { class: "muted" }, text);
+  const { response: text } = attempt;
+  if (!attempt.responseStatusCode) return splitError(text).message || text;
+  if (withheld(attempt)) return muted(withheld(attempt));
+  if (text === "" || attempt.responseEncoding) return muted(text ? "Not text" : "Empty body");
+  return h("code", {}, text.length > excerptCharacters ? `${text.slice(0, excerptCharacters)}…` : text);
+}
+
+/** Shows a page of an endpoint's attempts, which were read with their messages. */
+export function attemptTable(page, query) {
+  const message = ({ msg, msgId }) => [msg && messageName(msg), h("small", {}, msg?.eventId ?? msgId)];
   return [
     table({
       label: "Attempts",
@@ -69,11 +105,11 @@ export function attemptTable(page, query, subject, advice) {
       key: (attempt) => attempt.id,
       columns: [
         { title: "Time", cell: when },
-        subject,
+        { title: "Message", class: "wide", cell: message },
         { title: "Result", cell: result },
-        { title: "Response", class: "wide response", cell: response },
+        { title: "Response", class: "wide response", cell: excerpt },
       ],
-      empty: nothingFound(query, "attempts", advice),
+      empty: nothingFound(query, "attempts", "Each request to this endpoint appears here with its response."),
     }),
     pager(page, query),
   ];

@@ -2,78 +2,85 @@
 
 import { path } from "../shared/api.js";
 import { h, patch } from "../shared/dom.js";
-import { number, percent } from "../shared/format.js";
 import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
-import { button, figures, notice, pageHeader } from "../shared/widgets.js";
+import { shortTime, time } from "../shared/time.js";
+import { button, notice, pageHeader } from "../shared/widgets.js";
 import { attemptTable } from "./attempts.js";
 import { app, isSender, may } from "./context.js";
-import { shownURL } from "./endpoints.js";
 import {
   filterForm, listParams, messageFields, nothingFound, resultFields, statusField,
 } from "./filters.js";
 import { headersCard } from "./headers.js";
-import { href, link, tabs } from "./links.js";
+import { dayCard, stateLine, stateReason, states } from "./health.js";
+import { href, tabs } from "./links.js";
 import { messageColumns } from "./messages.js";
+import { shownURL } from "./names.js";
 import { pager } from "./paging.js";
-import { recoverDialog, replayDialog, resendButton } from "./resend.js";
+import { enableButton, recoverDialog, replayDialog, resendButton } from "./resend.js";
 import { restrictionCard } from "./restriction.js";
 import { secretCard } from "./secret.js";
-import { enableButton, settingsCard, stopCard } from "./settings.js";
+import { settingsCard, stopCard } from "./settings.js";
 import { deliveryStatus } from "./status.js";
 import { loadTasks, taskTable } from "./tasks.js";
 import { testEventDialog } from "./test-event.js";
 
-const disabledReasons = {
-  failing: "Its attempts kept failing.",
-  receiver: "Your server asked for that with the response header webhook-delivery: disable.",
-};
-
-const statsIntervalMs = 10_000;
 const advice = "A message appears here as soon as the sender creates it for this endpoint.";
+
+const loadEndpoint = (id) => app.get(path`/endpoint/${id}`, { with_health: true });
+
+/** Says what the endpoint's state means for its messages, and what helps. */
+function consequence({ state, lastSuccessAt, waitingFor, disabledReason }) {
+  const mayRecover = may("CreateAttempts");
+  switch (state) {
+    case "disabled":
+      return ["This endpoint is disabled and receives nothing. ",
+        !disabledReason && "If that was not intended, check its attempts for failures. ",
+        mayRecover && "Once it is enabled, you can send what it missed."];
+    case "failing":
+      return mayRecover && "Repair the server, then recover the failed messages to get them without waiting.";
+    case "paused":
+      return "Its messages wait until the sender resumes it.";
+    case "idle":
+      return "Nothing was sent to it in the last 24 hours.";
+    default:
+      return ["Last success: ", time(lastSuccessAt, shortTime) ?? "none yet", ".",
+        waitingFor === "due" && mayRecover && " Recover the messages that wait for a retry to get them now."];
+  }
+}
+
+function stateNotice(endpoint) {
+  const { health } = endpoint;
+  const reason = stateReason(endpoint, true);
+  const box = notice(endpoint.disabled ? "warn" : states[health.state][0],
+    h("div", {},
+      h("p", { class: "state" }, stateLine(health)),
+      reason && h("p", {}, reason),
+      h("p", {}, consequence(health))),
+    endpoint.disabled && may("ManageEndpoint") && enableButton(endpoint));
+  box.removeAttribute("role"); // a screen reader would announce every second of the countdown
+  return box;
+}
 
 function heading(endpoint, tab) {
   const route = path`/endpoints/${endpoint.id}`;
+  const isFailing = endpoint.health.state === "failing";
   return [
     pageHeader(shownURL(endpoint), {
       back: { href: href("/"), label: "All endpoints" },
       description: endpoint.description,
       actions: may("CreateAttempts") && !endpoint.disabled && [
-        button("Recover failed messages", () => recoverDialog(endpoint)),
+        button("Recover failed messages", () => recoverDialog(endpoint), { class: isFailing && "primary" }),
         button("Replay messages", () => replayDialog(endpoint)),
-        button("Send test event", () => testEventDialog(endpoint), { class: "primary" }),
+        may("SendTestEvents") &&
+          button("Send test event", () => testEventDialog(endpoint), { class: !isFailing && "primary" }),
       ],
     }),
-    endpoint.disabled && notice("warn",
-      h("span", {}, "This endpoint is disabled and receives nothing. ",
-        disabledReasons[endpoint.disabledReason]
-          ?? "If you did not disable it, check its attempts for repeated failures."),
-      may("ManageEndpoint") && enableButton(endpoint)),
+    stateNotice(endpoint),
     tabs("Endpoint",
       [[route, "Overview"], [`${route}/attempts`, "Attempts"], [`${route}/settings`, "Settings"]],
       route + tab),
   ];
-}
-
-/** Statistics cost the server more than a page of messages, so they are loaded less often. */
-function statsLoader(route) {
-  let last = { at: 0 };
-  return async () => {
-    if (Date.now() - last.at > statsIntervalMs) {
-      last = { stats: await app.get(`${route}/stats`), at: Date.now() };
-    }
-    return last.stats;
-  };
-}
-
-function statistics({ success, fail, pending, sending }) {
-  const total = success + fail;
-  return figures([
-    { label: "Succeeded", value: number(success) },
-    { label: "Failed", value: number(fail) },
-    { label: "Success rate", value: percent(total > 0 ? success / total : null) },
-    { label: "Waiting", value: number(pending + sending), note: "messages" },
-  ]);
 }
 
 const listHeading = (title, list) =>
@@ -94,62 +101,42 @@ function messageTable(endpoint, page, query) {
 }
 
 /** @type {import("../shared/router.js").View} */
-export async function endpointMessagesView({ params, query, signal }) {
-  const route = path`/endpoint/${params.id}`;
-  const [endpoint, fields] = await Promise.all([app.get(route), messageFields(query)]);
-  const stats = h("div");
-  const tasks = h("div", { class: "stack" });
-  const loadStats = statsLoader(route);
-  const list = await live({
+export async function endpointMessagesView({ params: { id }, query, signal }) {
+  const top = h("div", { class: "stack" });
+  const [fields, list] = await Promise.all([messageFields(query), live({
     signal,
     load: () => Promise.all([
-      app.get(`${route}/msg`, { ...listParams(query), with_content: false }),
-      loadStats(),
-      loadTasks(endpoint.id),
-    ]),
-    render([page, counts, recent], refresh) {
-      patch(tasks, taskTable(recent, refresh));
-      tasks.hidden = recent.length === 0;
-      patch(stats, statistics(counts));
+      loadEndpoint(id),
+      app.get(path`/endpoint/${id}/msg`, { ...listParams(query), with_content: false }),
+    ]).then(async ([endpoint, page]) => [endpoint, page, await loadTasks(endpoint.id)]),
+    render([endpoint, page, tasks], refresh) {
+      patch(top, heading(endpoint, ""), taskTable(tasks, refresh), dayCard(endpoint.health));
       return [messageTable(endpoint, page, query), pager(page, query)];
     },
-  });
-  return [
-    heading(endpoint, ""),
-    h("h2", {}, "Attempts in the last 28 days"),
-    stats,
-    tasks,
-    listHeading("Messages", list),
-    filterForm(query, statusField(query), fields),
-    list.element,
-  ];
+  })]);
+  return [top, listHeading("Messages", list), filterForm(query, statusField(query), fields), list.element];
 }
 
 /** @type {import("../shared/router.js").View} */
 export async function endpointAttemptsView({ params: { id }, query, signal }) {
-  const [endpoint, fields] =
-    await Promise.all([app.get(path`/endpoint/${id}`), messageFields(query)]);
-  const subject = {
-    title: "Message",
-    cell: ({ msgId }) => link(path`/messages/${msgId}`, h("code", {}, msgId)),
-  };
-  const list = await live({
+  const top = h("div", { class: "stack" });
+  const [fields, list] = await Promise.all([messageFields(query), live({
     signal,
-    load: () => app.get(path`/attempt/endpoint/${id}`, listParams(query)),
-    render: (page) => attemptTable(page, query, subject,
-      "Each request to this endpoint appears here with its response."),
-  });
-  return [
-    heading(endpoint, "/attempts"),
-    listHeading("Attempts", list),
-    filterForm(query, resultFields(query), fields),
-    list.element,
-  ];
+    load: () => Promise.all([
+      loadEndpoint(id),
+      app.get(path`/attempt/endpoint/${id}`, { ...listParams(query), with_msg: true }),
+    ]),
+    render([endpoint, page]) {
+      patch(top, heading(endpoint, "/attempts"));
+      return attemptTable(page, query);
+    },
+  })]);
+  return [top, listHeading("Attempts", list), filterForm(query, resultFields(query), fields), list.element];
 }
 
 /** @type {import("../shared/router.js").View} */
 export async function endpointSettingsView({ params: { id } }) {
-  const endpoint = await app.get(path`/endpoint/${id}`);
+  const endpoint = await loadEndpoint(id);
   return [
     heading(endpoint, "/settings"),
     settingsCard(endpoint),

@@ -1,19 +1,19 @@
-// The filters of messages and attempts. They stand in the URL under the API's names.
+// The filters of messages and attempts. They stand in the URL, most under the API's names.
 
 import { h } from "../shared/dom.js";
 import { form, input, select, submitButton } from "../shared/form.js";
 import { rangeField, readRange } from "../shared/range.js";
 import { navigate } from "../shared/router.js";
 import { empty } from "../shared/widgets.js";
-import { api } from "./context.js";
+import { api, may } from "./context.js";
 import { here } from "./links.js";
-import { loadAll, pageSize } from "./paging.js";
-import { failed, pending, retrying, succeeded } from "./status.js";
+import { pageSize } from "./paging.js";
+import { failed, messageStatuses, pending, retrying, succeeded } from "./status.js";
 
-const names = ["status", "status_code_class", "event_types", "channel", "tag"];
+const names = ["status", "status_code_class", "event_types", "channel", "tag", "payload"];
 const dayMs = 86_400_000;
 
-const isFiltered = (query) => [...names, "since", "until"].some((name) => query[name]);
+const isFiltered = (query) => [...names, "id", "since", "until"].some((name) => query[name]);
 
 function choice(label, name, query, pairs) {
   const options = [["", "Any"], ...pairs.map(([value, text]) => [String(value), text])];
@@ -24,6 +24,16 @@ function choice(label, name, query, pairs) {
 export function statusField(query) {
   return choice("Status", "status", query,
     [[succeeded, "Delivered"], [pending, "Pending"], [retrying, "Retrying"], [failed, "Failed"]]);
+}
+
+/** The fields that only the list of all messages has. */
+export function searchFields(query) {
+  const text = (label, name) => input(label, { name, value: query[name], placeholder: "Any", maxlength: 256 });
+  return [
+    text("Message or event ID", "id"),
+    may("ViewPayloads") && text("Payload contains", "payload"),
+    choice("Status", "status", query, Object.entries(messageStatuses).map(([status, [, name]]) => [status, name])),
+  ];
 }
 
 /** The fields for the result of an attempt. */
@@ -37,7 +47,7 @@ export function resultFields(query) {
 
 /** The fields for event type, tag, channel and time. A message's type need not be in the catalog. */
 export async function messageFields(query) {
-  const types = await loadAll(api, "/event-type");
+  const { data: types } = await api.get("/event-type", { limit: 250 }); // only suggestions
   const text = (label, name, attributes) => input(label, {
     name, value: query[name], placeholder: "Any", pattern: "[\\w.\\-]{1,256}",
     title: "Letters, digits, periods, hyphens and underscores", ...attributes,
@@ -55,7 +65,7 @@ export async function messageFields(query) {
 
 /** A form that puts its fields into the URL. On a narrow screen it is folded until it is used. */
 export function filterForm(query, ...fields) {
-  const onSubmit = (values) => navigate(here(values));
+  const onSubmit = (values) => navigate(here({ ...values, id: values.id?.trim() }));
   const open = isFiltered(query) || matchMedia("(width >= 60rem)").matches;
   return h("details", { class: "filter-box", open },
     h("summary", {}, "Filters"),
@@ -75,8 +85,8 @@ export function listParams(query) {
 }
 
 /** Stands in for an empty list. The advice is for a list without filters. */
-export function nothingFound(query, things, advice) {
+export function nothingFound(query, things, ...advice) {
   return isFiltered(query)
     ? empty(`No ${things} match these filters`, "Change or clear the filters to see more.")
-    : empty(`No ${things} yet`, advice);
+    : empty(`No ${things} yet`, ...advice);
 }

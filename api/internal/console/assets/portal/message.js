@@ -1,26 +1,33 @@
-// One message: its payload, its status at each endpoint, and its attempts.
+// One message: its payload, and its status and attempts at each endpoint.
 
 import { path } from "../shared/api.js";
 import { h, patch } from "../shared/dom.js";
 import { live } from "../shared/live.js";
-import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
-import { badge, card, facts, pageHeader } from "../shared/widgets.js";
-import { attemptTable } from "./attempts.js";
-import { app } from "./context.js";
-import { endpointLink, shownURL } from "./endpoints.js";
-import { filterForm, listParams, resultFields } from "./filters.js";
+import { badge, button, card, facts, notice, pageHeader } from "../shared/widgets.js";
+import { messageTimeline } from "./attempts.js";
+import { app, may } from "./context.js";
 import { jsonCard } from "./json.js";
 import { href } from "./links.js";
-import { loadAll } from "./paging.js";
-import { resendButton } from "./resend.js";
-import { deliveryStatus } from "./status.js";
+import { endpointLink, messageName, shownURL } from "./names.js";
+import { pager } from "./paging.js";
+import { enableButton, resendButton, sendToDialog } from "./resend.js";
+import { explainDelivery, failed, messageStatus } from "./status.js";
+
+const limit = 50;
 
 const isExpired = ({ payload }) => payload.expired === true && Object.keys(payload).length === 1;
 
-function summary(message) {
-  return h("div", { class: "columns" },
+function payloadCard(message) {
+  const reason = !may("ViewPayloads") ? "Your access does not include payloads."
+    : isExpired(message) && "The payload has expired or was deleted, so the message cannot be resent.";
+  return reason ? card({ title: "Payload" }, h("p", {}, reason)) : jsonCard("Payload", message.payload);
+}
+
+function summary(message, status) {
+  return h("div", { class: "columns message" },
     card({ title: "Details" }, facts([
+      ["Status", status],
       ["Message ID", h("code", {}, message.id)],
       ["Created", time(message.timestamp)],
       ["Event ID", message.eventId],
@@ -28,60 +35,114 @@ function summary(message) {
       ["Channels", message.channels?.join(", ")],
       ["Tags", message.tags?.join(", ")],
     ])),
-    isExpired(message)
-      ? card({ title: "Payload" },
-        h("p", {}, "The payload has expired or was deleted, so the message cannot be resent."))
-      : jsonCard("Payload", message.payload));
+    payloadCard(message));
 }
 
-// The API also lists deleted endpoints as destinations, and does not mark them.
-function destinationTable(message, destinations, endpoints) {
-  const exists = ({ id }) => endpoints.some((endpoint) => endpoint.id === id);
-  const name = (d) => (exists(d) ? endpointLink(d) : shownURL(d));
-  const status = (d) => deliveryStatus(exists(d) ? d : { status: d.status }, d);
-  function action(d) {
-    if (!exists(d)) return badge("neutral", "Endpoint deleted");
-    if (d.disabled) return badge("neutral", "Endpoint disabled");
-    return !isExpired(message) && resendButton(message, d);
+function unmatchedNotice(message, { exact }) {
+  return notice("warn",
+    h("span", {}, h("strong", {}, "This message matched no endpoint. "),
+      "When it was accepted, no ", exact === false && "enabled ",
+      "endpoint subscribed to its event type", message.channels && " in its channels", "."),
+    may("CreateAttempts") && !isExpired(message) && button("Send to an endpoint", () => sendToDialog(message)));
+}
+
+/**
+ * Collects a message's attempts. One request has the newest at all endpoints, which usually are
+ * all that there are. An endpoint's earlier ones are loaded on request.
+ */
+function attemptLog(messageID) {
+  const route = path`/attempt/msg/${messageID}`;
+  const byID = new Map();
+  const lastPages = new Map(); // by endpoint
+  let complete = false;
+  const add = (attempts) => attempts.forEach((attempt) => byID.set(attempt.id, attempt));
+  return {
+    async loadNewest() {
+      const page = await app.get(route, { limit });
+      add(page.data);
+      complete = page.done;
+    },
+    async loadEarlier(endpoint) {
+      const page = await app.get(route, { limit, endpoint_id: endpoint, iterator: lastPages.get(endpoint)?.iterator });
+      add(page.data);
+      lastPages.set(endpoint, page);
+    },
+    loadOne: async (id) => add([await app.get(path`/msg/${messageID}/attempt/${id}`)]),
+    hasMore: (endpoint) => !complete && !lastPages.get(endpoint)?.done,
+    at: (endpoint) => [...byID.values()].filter(({ endpointId }) => endpointId === endpoint)
+      .sort((a, b) => new Date(b.timestamp) - new Date(a.timestamp)),
+  };
+}
+
+function actions(message, endpoint) {
+  if (endpoint.deleted) return badge("neutral", "Endpoint deleted");
+  if (endpoint.disabled) {
+    return [badge("neutral", "Endpoint disabled"), may("ManageEndpoint") && enableButton(endpoint)];
   }
-  return [h("h2", {}, "Sent to"), table({
-    label: "Sent to",
-    rows: destinations,
-    key: (d) => d.id,
-    columns: [
-      { title: "Endpoint", class: "wide unlabelled", cell: name },
-      { title: "Status", cell: status },
-      { title: "Actions", class: "actions", cell: action },
-    ],
-  })];
+  return !isExpired(message) && resendButton(message, endpoint, endpoint.skipped ? "Send now" : "Resend");
+}
+
+/** Shows what has become of the message at an endpoint, which has the fields of its status too. */
+function endpointSection(message, endpoint, attempts, openID, more) {
+  const [tone, name, ...lines] =
+    explainDelivery(endpoint.deleted ? { ...endpoint, nextAttempt: null } : endpoint, endpoint);
+  return h("section", { class: "card stack", "aria-label": `${shownURL(endpoint)}, ${endpoint.id}`, "data-key": endpoint.id },
+    h("div", { class: "card-header" },
+      h("div", {},
+        h("h2", {}, endpoint.deleted ? shownURL(endpoint) : endpointLink(endpoint)),
+        h("p", { class: "muted" }, endpoint.description)),
+      h("div", { class: "row" }, actions(message, endpoint))),
+    h("p", {}, badge(tone, name), lines.map((line) => [" ", line, "."])),
+    attempts.length > 0 && messageTimeline(message, attempts, openID),
+    more && h("div", {}, button("Show more attempts", more, { class: "small" })));
+}
+
+/** Lists a page of the message's endpoints. The one that the query names is first, and unfolded. */
+function endpointSections(message, endpoints, log, query, refresh) {
+  const isWanted = (endpoint) => endpoint.id === query.endpoint;
+  return endpoints.toSorted((a, b) => isWanted(b) - isWanted(a)).map((endpoint) => {
+    const attempts = log.at(endpoint.id);
+    const unfold = isWanted(endpoint) || endpoints.length === 1 || attempts[0]?.status === failed;
+    const linked = attempts.find(({ id }) => id === query.attempt);
+    const more = !endpoint.skipped && log.hasMore(endpoint.id) &&
+      (() => log.loadEarlier(endpoint.id).then(refresh));
+    return endpointSection(message, endpoint, attempts, unfold && (linked ?? attempts[0])?.id, more);
+  });
 }
 
 /** @type {import("../shared/router.js").View} */
 export async function messageView({ params: { id }, query, signal }) {
-  const [message, endpoints] =
-    await Promise.all([app.get(path`/msg/${id}`), loadAll(app, "/endpoint")]);
-  const sentTo = h("div", { class: "stack" });
-  const attempts = await live({
+  const route = path`/msg/${id}`;
+  const log = attemptLog(id);
+  const status = h("div");
+  const warning = h("div");
+  // The payload can be large, so it is loaded once.
+  const once = Promise.all([app.get(route), query.attempt && log.loadOne(query.attempt)]);
+  const deliveries = await live({
     signal,
     load: () => Promise.all([
-      app.get(path`/attempt/msg/${id}`, listParams(query)),
-      loadAll(app, path`/msg/${id}/endpoint`),
+      once,
+      app.get(route, { with_status: true, with_content: false }),
+      app.get(`${route}/endpoint`, { with_skipped: true, limit, iterator: query.iterator }),
+      log.loadNewest(),
     ]),
-    render([page, destinations]) {
-      patch(sentTo, destinations.length > 0 && destinationTable(message, destinations, endpoints));
-      return attemptTable(page, query, { title: "URL", class: "wide", cell: shownURL },
-        "The first attempt has not finished, or no enabled endpoint subscribed to this message.");
+    render([[message], current, page], refresh) {
+      patch(status, messageStatus(current));
+      patch(warning, current.delivery.status === "unmatched" && unmatchedNotice(message, current.delivery));
+      return [
+        endpointSections(message, page.data, log, query, refresh),
+        pager(page, query, ["First endpoints", "More endpoints"]),
+      ];
     },
   });
+  const [message] = await once;
   return [
-    pageHeader(message.eventType, {
+    pageHeader(messageName(message), {
       back: { href: href("/messages"), label: "All messages" },
-      actions: attempts.toggle,
+      actions: deliveries.toggle,
     }),
-    summary(message),
-    sentTo,
-    h("h2", {}, "Attempts"),
-    filterForm(query, resultFields(query)),
-    attempts.element,
+    warning,
+    summary(message, status),
+    deliveries.element,
   ];
 }

@@ -15,12 +15,12 @@ export async function loadAll(client, route, query) {
   return items;
 }
 
-/** Links to the first and the next page of a list that starts with its newest item. */
-export function pager(page, query) {
+/** Links to the first and the next page of a list. */
+export function pager(page, query, [first, next] = ["Back to the newest", "Show older"]) {
   const to = (text, iterator) => h("a", {
     class: "button", href: here({ ...query, iterator }), onclick: () => scrollTo(0, 0),
   }, text);
   return h("div", { class: "row end" },
-    query.iterator && to("Back to the newest"),
-    !page.done && to("Show older", page.iterator));
+    query.iterator && to(first),
+    !page.done && to(next, page.iterator));
 }

@@ -2,47 +2,192 @@
 
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
-import { h } from "../shared/dom.js";
+import { fill, h } from "../shared/dom.js";
 import { select } from "../shared/form.js";
+import { count } from "../shared/format.js";
 import { rangeField, readRange } from "../shared/range.js";
-import { button, toast } from "../shared/widgets.js";
+import { navigate, reload } from "../shared/router.js";
+import { shortTime, time } from "../shared/time.js";
+import { button, notice, toast } from "../shared/widgets.js";
 import { app, may } from "./context.js";
-import { shownURL } from "./endpoints.js";
+import { href } from "./links.js";
+import { shownURL } from "./names.js";
+
+/** @typedef {{route: string, since?: string, until?: string}} Selection The request of a task. */
+
+const minuteMs = 60_000;
+const maxRecoveryDays = 14;
+
+// The server counts a bounded number of messages for each request.
+const maxCountRequests = 10;
+
+const resend = (message, endpointID) => app.post(path`/msg/${message.id}/endpoint/${endpointID}/resend`);
 
 /** A button that resends a message, if that is possible. */
-export function resendButton(message, endpoint) {
+export function resendButton(message, endpoint, label = "Resend") {
   if (!may("CreateAttempts") || endpoint.disabled) return null;
-  return button("Resend", async () => {
-    await app.post(path`/msg/${message.id}/endpoint/${endpoint.id}/resend`);
-    toast("The message is being sent again.");
-  }, { class: "small", "aria-label": `Resend ${message.id} to ${shownURL(endpoint)}` });
+  return button(label, async () => {
+    await resend(message, endpoint.id);
+    toast("The message is being sent.");
+  }, { class: "small", "aria-label": `${label} ${message.id} to ${shownURL(endpoint)}` });
 }
 
-const periodFields = (label) => rangeField(label, { since: "24h" }, { required: true, maxDays: 14 });
-
-const startTask = (id, route, values) => app.post(path`/endpoint/${id}/${route}`, readRange(values));
-
-/** Asks for a period, and resends the messages that failed in it. */
-export async function recoverDialog({ id }) {
-  const onSubmit = (values) => startTask(id, "recover", values);
-  const done = await formDialog({ title: "Recover failed messages", submit: "Recover", onSubmit },
-    h("p", {}, "Each message that failed and has never arrived is sent once more, ",
-      "so repair your server first."),
-    periodFields("Messages that failed"));
-  if (done) toast("Recovery has started. Its progress appears under Overview.");
+/** Asks for one of the newest endpoints, and sends it a message that its filters left out. */
+export async function sendToDialog(message) {
+  const { data } = await app.get("/endpoint", { limit: 250 });
+  const options = data.filter(({ disabled }) => !disabled).map((e) => [e.id, shownURL(e)]);
+  if (options.length === 0) throw new Error("There is no enabled endpoint. Add or enable one first.");
+  const onSubmit = ({ endpoint }) => resend(message, endpoint);
+  const done = await formDialog({ title: "Send this message", submit: "Send", onSubmit },
+    h("p", {}, "It is sent once, whatever event types and channels the endpoint receives."),
+    select("Endpoint", { name: "endpoint", options }));
+  if (done) await reload();
 }
 
-/** Asks for a period, and sends the messages of it that were missed, or else those that were sent. */
-export async function replayDialog({ id }) {
+/** Returns the start of the minute of a time, but at the earliest that of a recovery's period. */
+function recoveryStart(value) {
+  const earliest = Date.now() - maxRecoveryDays * 24 * 60 * minuteMs;
+  const start = Math.floor(new Date(value) / minuteMs) * minuteMs;
+  return start > earliest ? new Date(start).toISOString() : `${maxRecoveryDays}d`;
+}
+
+const post = ({ id }, { route, ...range }, params) =>
+  app.post(path`/endpoint/${id}/${route}`, readRange(range), params);
+
+/** A cluster with a node of release 0.2.0 can recover, but not count. */
+function countPage(endpoint, selection, iterator) {
+  return post(endpoint, selection, { dry_run: true, iterator }).catch((error) => {
+    if (error.body?.code !== "upgrade_required") throw error;
+    return { count: 0, expired: 0, exact: false };
+  });
+}
+
+/** Counts what selections would send, up to a limit. `routes` has those that may send any. */
+async function countMessages(endpoint, selections) {
+  const sum = { count: 0, expired: 0, exact: true, routes: new Set() };
+  for (const selection of selections) {
+    let page = {};
+    for (let requests = 0; requests < maxCountRequests; requests++) {
+      page = await countPage(endpoint, selection, page.iterator);
+      sum.count += page.count;
+      sum.expired += page.expired;
+      if (page.count > 0) sum.routes.add(selection.route);
+      if (page.exact || !page.iterator) break;
+    }
+    sum.exact &&= page.exact;
+    if (!page.exact) sum.routes.add(selection.route);
+  }
+  return sum;
+}
+
+const isNothing = (sum) => sum.routes.size === 0;
+
+function countNotice(sum) {
+  if (sum.count === 0 && !sum.exact) return notice("info", "The messages cannot be counted beforehand.");
+  return notice(isNothing(sum) ? "neutral" : "info",
+    isNothing(sum) ? "No message of this time needs to be sent." : [
+      h("strong", {}, sum.exact ? "" : "At least ", count(sum.count, "message")), " will be sent.",
+      !sum.exact && " The rest is counted after the start.",
+    ],
+    sum.expired > 0 && ` ${count(sum.expired, "message")} cannot be sent, because the payload is gone.`);
+}
+
+/**
+ * Says how many messages tasks would send, starts them, and goes to their progress.
+ * @param {object} options
+ * @param {Record<string, string>} options.initial The values of the fields at first.
+ * @param {(values: Record<string, string>) => Selection[]} options.selections
+ * @param {boolean} [options.optional] Whether to stay closed if there is nothing to send.
+ */
+async function taskDialog(endpoint, { initial, selections, optional, ...dialog }, ...fields) {
+  const summary = h("div", { role: "status" });
+  let counted; // for the present values of the fields
+  let turns = 0;
+
+  async function recount(values) {
+    const turn = ++turns;
+    counted = null;
+    fill(summary, notice("neutral", values ? "Counting…" : "Choose a time to count its messages."));
+    if (!values) return;
+    try {
+      const sum = await countMessages(endpoint, selections(values));
+      if (turn === turns) fill(summary, countNotice(counted = sum));
+    } catch (error) {
+      if (turn === turns) fill(summary, notice("bad", error.message));
+    }
+  }
+  let timer;
+  function oninput({ target: { form } }) {
+    recount(null);
+    clearTimeout(timer);
+    if (!form.checkValidity()) return;
+    fill(summary, notice("neutral", "Counting…"));
+    // Each digit of a year is a change.
+    timer = setTimeout(() => recount(Object.fromEntries(new FormData(form))), 200);
+  }
+  async function onSubmit(values) {
+    if (!counted) throw new Error("The messages have not been counted yet.");
+    if (isNothing(counted)) throw new Error("There is nothing to send. Choose another time, or cancel.");
+    const { routes } = counted;
+    for (const selection of selections(values)) {
+      if (routes.has(selection.route)) await post(endpoint, selection);
+    }
+  }
+
+  await recount(initial);
+  if (optional && counted && isNothing(counted)) return;
+  if (!(await formDialog({ ...dialog, onSubmit }, h("div", { class: "stack", oninput }, fields), summary))) return;
+  await navigate(href(path`/endpoints/${endpoint.id}`));
+  toast("Sending has started. It continues if you close this page.");
+}
+
+/** Resends the messages that have failed, by default since the endpoint began to fail. */
+export function recoverDialog(endpoint) {
+  const { failingSince, waiting } = endpoint.health;
+  // After a success the endpoint is not failing, but older messages may still wait for a retry.
+  const initial = { since: failingSince || waiting > 0 ? recoveryStart(failingSince) : "24h" };
+  const selections = (range) => [{ ...range, route: "recover" }];
+  return taskDialog(endpoint, { title: "Recover failed messages", submit: "Recover", initial, selections },
+    h("p", {}, "Each message that failed and has never arrived is sent now, even if it waits for a ",
+      "retry, so repair the server first.",
+      waiting > 0 && " Those that wait for their first attempt follow by themselves."),
+    rangeField("Messages that failed", initial, { required: true, maxDays: maxRecoveryDays }));
+}
+
+/** Sends the messages of a period that were missed, or else those that were sent. */
+export function replayDialog(endpoint) {
   const options = [
     ["replay-missing", "Missed: never sent to this endpoint"],
     ["bulk-replay", "Sent before, even if they arrived"],
   ];
-  const onSubmit = (values) => startTask(id, values.route, values);
-  const done = await formDialog({ title: "Replay messages", submit: "Replay", onSubmit },
+  const initial = { route: "replay-missing", since: "24h" };
+  const selections = (values) => [values];
+  return taskDialog(endpoint, { title: "Replay messages", submit: "Replay", initial, selections },
     h("p", {}, "Each message is sent once. An endpoint misses the messages that are created ",
       "before it is added, or while it is disabled."),
-    select("Which messages", { name: "route", value: "replay-missing", options }),
-    periodFields("Created"));
-  if (done) toast("The replay has started. Its progress appears under Overview.");
+    select("Which messages", { name: "route", value: initial.route, options }),
+    rangeField("Created", initial, { required: true }));
+}
+
+/** Offers the messages that have not reached an endpoint since it last worked. */
+function catchUpDialog(endpoint, { lastSuccessAt }) {
+  const since = lastSuccessAt ?? endpoint.createdAt;
+  const selections = () =>
+    [{ route: "recover", since: recoveryStart(since) }, { route: "replay-missing", since }];
+  return taskDialog(endpoint,
+    { title: "Send what it missed?", submit: "Send", dismiss: "Not now", initial: {}, selections, optional: true },
+    h("p", {}, "The endpoint is enabled. Since ", time(since, shortTime), ", some messages have failed ",
+      "or were accepted while it was disabled. You can also recover and replay them later."));
+}
+
+/** The button that enables a disabled endpoint, and then offers what it has missed. */
+export function enableButton(endpoint) {
+  const route = path`/endpoint/${endpoint.id}`;
+  return button("Enable", async () => {
+    const { health } = await app.get(route, { with_health: true });
+    await app.patch(route, { disabled: false });
+    await reload();
+    toast("The endpoint is enabled.");
+    if (may("CreateAttempts")) await catchUpDialog(endpoint, health);
+  });
 }

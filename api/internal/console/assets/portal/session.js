@@ -66,7 +66,7 @@ export function startSession(onExpired) {
 
 /** @param {import("./context.js").Permission} permission */
 function may(permission) {
-  if (permission === "ViewPayloads") return true; // the claims do not tell
+  if (permission === "ViewPayloads") return !claims.key?.no_payloads;
   const capability = permission === "SendTestEvents" ? "CreateAttempts" : permission;
   return claims.capabilities?.includes(capability) ?? true;
 }

@@ -1,4 +1,4 @@
-// Shows an endpoint's settings, and disables, enables or deletes it.
+// Shows an endpoint's settings, and disables or deletes it.
 
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
@@ -8,8 +8,8 @@ import { navigate, reload } from "../shared/router.js";
 import { time } from "../shared/time.js";
 import { button, card, facts, toast } from "../shared/widgets.js";
 import { app, isSender, may } from "./context.js";
-import { shownURL } from "./endpoints.js";
 import { href, link } from "./links.js";
+import { shownURL } from "./names.js";
 
 /** The card with the endpoint's filters and rate. */
 export function settingsCard({ id, uid, metadata, eventTypes, channels, throttleRate, createdAt }) {
@@ -25,21 +25,12 @@ export function settingsCard({ id, uid, metadata, eventTypes, channels, throttle
   ]));
 }
 
-/** The button that enables a disabled endpoint. */
-export function enableButton({ id }) {
-  return button("Enable", async () => {
-    await app.patch(path`/endpoint/${id}`, { disabled: false });
-    await reload();
-    toast("The endpoint is enabled.");
-  });
-}
-
 async function disable({ id }) {
   const done = await formDialog({
     title: "Disable this endpoint?", submit: "Disable", danger: true,
     onSubmit: () => app.patch(path`/endpoint/${id}`, { disabled: true }),
   }, h("p", {}, "It receives nothing until you enable it again. ",
-    "Messages and retries from the time in between are not sent afterwards."));
+    "You can then send the messages that it has missed."));
   if (!done) return;
   await reload();
   toast("The endpoint is disabled.");

@@ -1,37 +1,66 @@
-// The status of a message at one endpoint.
+// The status of a message: at one endpoint, and at all of them.
 
 import { h } from "../shared/dom.js";
-import { fromNow, time } from "../shared/time.js";
+import { number } from "../shared/format.js";
+import { countdown, shortTime, time } from "../shared/time.js";
 import { badge } from "../shared/widgets.js";
 
-// The API's values for `status`.
+// The API's values for `status` at one endpoint.
 export const succeeded = 0;
 export const pending = 1;
 export const failed = 2;
 export const retrying = 3;
+
+/** The tone and name of each status of a whole message. */
+export const messageStatuses = {
+  delivered: ["good", "Delivered"],
+  pending: ["warn", "Waiting"],
+  failed: ["bad", "Failed"],
+  skipped: ["neutral", "Endpoint was disabled"],
+  unmatched: ["neutral", "Matched no endpoint"],
+};
 
 /** @type {Record<string, string>} */
 const reasons = {
   turn: "Other messages are ahead",
   concurrency: "Other requests are in progress",
   rate: "The endpoint is at its rate limit",
-  retry_after: "Your server asked for a pause",
-  breaker: "Attempts are slowed while your server fails",
-  paused: "The sender has paused this endpoint",
-  suspended: "The sender has paused this endpoint",
+  retry_after: "The endpoint's server asked for a pause",
+  breaker: "Attempts are slowed while the endpoint fails",
+  paused: "The sender has paused the endpoint",
+  suspended: "The sender has paused the endpoint",
   proxy: "The sender has a network problem",
   resolver: "The sender has a network problem",
   sockets: "The sender has a network problem",
 };
 
-/** Shows whether a message has arrived, and otherwise when its next attempt is. */
-export function deliveryStatus({ status, nextAttempt, waitingFor }, endpoint) {
-  if (status === succeeded) return badge("good", "Delivered");
-  if (!nextAttempt) return [badge("bad", "Failed"), h("small", {}, "No retry is planned")];
-  const when = (value) => (new Date(value) > Date.now() ? fromNow(value) : "is due");
+/** Returns the tone and name of a message's status at one endpoint, and the lines that explain it. */
+export function explainDelivery({ status, skipped, nextAttempt, waitingFor }, endpoint) {
+  if (skipped) return ["neutral", "Not sent", "Accepted while this endpoint was disabled"];
+  if (status === succeeded) return ["good", "Delivered"];
+  if (!nextAttempt) return ["bad", "Failed", "No retry is planned"];
   return [
-    status === pending ? badge("neutral", "Pending") : badge("warn", "Retrying"),
-    h("small", {}, "Next attempt ", time(nextAttempt, when), endpoint.disabled && ", if enabled"),
+    ...(status === pending ? ["neutral", "Pending"] : ["warn", "Retrying"]),
+    ["Next try ", countdown(nextAttempt), " (", time(nextAttempt, shortTime), ")", endpoint.disabled && ", if enabled"],
+    reasons[waitingFor] ?? (status === pending && waitingFor === "due" && "The sender has scheduled it"),
+  ].filter(Boolean);
+}
+
+/** Shows whether a message has arrived at an endpoint, and otherwise when its next attempt is. */
+export function deliveryStatus(delivery, endpoint) {
+  const [tone, name, ...lines] = explainDelivery(delivery, endpoint);
+  return [badge(tone, name), lines.map((line) => h("small", {}, line))];
+}
+
+/** Shows the status of a message that was read with with_status. */
+export function messageStatus({ delivery: { status, counts, nextAttemptAt, waitingFor } }) {
+  const words = { delivered: "delivered", pending: "waiting", failed: "failed", skipped: "disabled" };
+  const parts = Object.entries(words).filter(([name]) => counts[name] > 0);
+  return [
+    badge(...messageStatuses[status]),
+    parts.length > 1 &&
+      h("small", {}, "Endpoints: ", parts.map(([name, word]) => `${number(counts[name])} ${word}`).join(", ")),
+    nextAttemptAt && h("small", {}, "Next try ", countdown(nextAttemptAt)),
     reasons[waitingFor] && h("small", {}, reasons[waitingFor]),
   ];
 }

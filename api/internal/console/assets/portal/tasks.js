@@ -2,11 +2,13 @@
 
 import { path } from "../shared/api.js";
 import { h } from "../shared/dom.js";
-import { number } from "../shared/format.js";
+import { count, number } from "../shared/format.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import { badge, button, toast } from "../shared/widgets.js";
-import { api, may } from "./context.js";
+import { api, app, may } from "./context.js";
+import { href } from "./links.js";
+import { failed } from "./status.js";
 
 /**
  * @typedef {object} Task
@@ -15,10 +17,12 @@ import { api, may } from "./context.js";
  * @property {keyof typeof names} task
  * @property {{messagesMatched: number | null, messagesSent: number, messagesSkipped: number,
  *   queued: boolean, throttled: boolean, error: string | null, since: string,
- *   createdAt: string}} data
+ *   createdAt: string, endpointId: string}} data
+ * @property {{data: {status: number}[], done: boolean}} [attempts] The newest since it was created.
  */
 
 const recentTasks = 3;
+const recentMs = 3_600_000;
 
 const names = {
   "endpoint.recover": "Failed messages",
@@ -27,13 +31,20 @@ const names = {
 };
 
 /**
- * Loads an endpoint's unfinished and most recent tasks.
+ * Loads an endpoint's unfinished and most recent tasks. A task ends when its messages are queued,
+ * so the newest one gets the attempts that have followed it.
  * @param {string} endpointID
  * @returns {Promise<Task[]>}
  */
 export async function loadTasks(endpointID) {
   /** @type {{data: Task[]}} */
   const page = await api.get("/background-task", { endpoint_id: endpointID, limit: 100 });
+  const [newest] = page.data;
+  if (newest && Date.now() - Date.parse(newest.data.createdAt) < recentMs) {
+    const before = new Date(Date.now() + recentMs).toISOString();
+    newest.attempts = await app.get(path`/attempt/endpoint/${endpointID}`,
+      { after: newest.data.createdAt, before, limit: 100, with_content: false });
+  }
   return page.data.filter((task, i) => i < recentTasks || task.status === "running");
 }
 
@@ -61,6 +72,17 @@ function progress({ status, data }) {
   ];
 }
 
+/** @param {Task} task */
+function result({ data: { endpointId, createdAt }, attempts }) {
+  if (!attempts?.data.length) return null;
+  const failures = attempts.data.filter(({ status }) => status === failed).length;
+  const url = href(path`/endpoints/${endpointId}/attempts`, { status: failed, since: createdAt });
+  return h("small", {},
+    attempts.done ? "Since its start, " : `Of the last ${attempts.data.length}, `,
+    `${count(attempts.data.length - failures, "attempt")} succeeded, `,
+    failures > 0 ? h("a", { href: url }, `${number(failures)} failed`) : "none failed");
+}
+
 /**
  * Shows tasks, or nothing if there are none.
  * @param {Task[]} tasks
@@ -82,9 +104,9 @@ export function taskTable(tasks, refresh) {
       key: (task) => task.id,
       columns: [
         { title: "Selection", class: "wide", cell: (task) => names[task.task] },
-        { title: "Since", cell: (task) => time(task.data.since) },
+        { title: "Messages from", cell: (task) => time(task.data.since) },
         { title: "Status", cell: state },
-        { title: "Progress", cell: progress },
+        { title: "Progress", class: "wide", cell: (task) => [progress(task), result(task)] },
         { title: "Actions", class: "actions", cell: cancelButton },
       ],
     }),

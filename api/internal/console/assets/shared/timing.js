@@ -33,7 +33,7 @@ export function timingView(timing, latency, address) {
   const total = Math.max(latency, sum(phases));
   /** @param {number} ms */
   const share = (ms) => `${total && (100 * ms) / total}%`;
-  /** @type {(name: string, start: number, ms: number) => unknown[]} */
+  /** @type {(name: string, start: number, ms: number) => HTMLElement[]} */
   const line = (name, start, ms) => [
     h("dt", {}, name),
     h("dd", { class: "number" }, duration(ms || null)),

@@ -1,0 +1,130 @@
+// Whether an endpoint works: its state in words, and its last day as a chart.
+
+import { resultName } from "../shared/causes.js";
+import { barChart, smallChart } from "../shared/chart.js";
+import { h } from "../shared/dom.js";
+import { count, number, percent } from "../shared/format.js";
+import { table } from "../shared/table.js";
+import { countdown, shortTime, time } from "../shared/time.js";
+import { badge, card } from "../shared/widgets.js";
+import { attemptURL } from "./attempts.js";
+
+/**
+ * @typedef {{start: string, success: number, fail: number}} Hour
+ * @typedef {import("../shared/widgets.js").Tone} Tone
+ *
+ * @typedef {object} Health
+ * @property {"healthy" | "failing" | "disabled" | "paused" | "idle"} state
+ * @property {string | null} failingSince
+ * @property {string | null} lastSuccessAt
+ * @property {{error: string, responseStatusCode: number, text: string, at: string, msgId: string,
+ *   attemptId?: string} | null} cause
+ * @property {number} waiting
+ * @property {boolean} waitingIsExact
+ * @property {string | null} nextAttemptAt
+ * @property {string | null} disabledReason
+ * @property {Hour[]} lastDay
+ *
+ * @typedef {{id: string, url: string, disabled: boolean, createdAt: string, health: Health}} Endpoint
+ */
+
+/** @type {Record<Health["state"], [Tone, string]>} */
+export const states = {
+  healthy: ["good", "Healthy"],
+  failing: ["bad", "Failing"],
+  disabled: ["neutral", "Disabled"],
+  paused: ["warn", "Paused"],
+  idle: ["neutral", "Idle"],
+};
+
+/** @type {Record<string, string>} */
+const disabledReasons = {
+  failing: "Its attempts kept failing.",
+  receiver: "Its server asked for that with the response header webhook-delivery: disable.",
+};
+
+const series = [
+  { field: "success", name: "Succeeded", tone: "good", format: number },
+  { field: "fail", name: "Failed", tone: "bad", format: number },
+];
+
+/**
+ * Returns a line such as "Failing since 14:02, 60 messages waiting, next try in 12 s".
+ * @param {Health} health
+ */
+export function stateLine({ state, failingSince, waiting, waitingIsExact, nextAttemptAt }) {
+  const isStopped = state === "disabled" || state === "paused";
+  const parts = [
+    state === "failing" && failingSince && ["since ", time(failingSince, shortTime)],
+    waiting > 0 && `${waitingIsExact ? "" : "at least "}${count(waiting, "message")} waiting`,
+    waiting > 0 && nextAttemptAt && !isStopped && ["next try ", countdown(nextAttemptAt)],
+  ].filter(Boolean);
+  return [badge(...states[state]), parts.map((part, i) => [i > 0 ? ", " : " ", part])];
+}
+
+/**
+ * Says why an endpoint is paused or disabled, and why its last attempt failed.
+ * @param {Endpoint} endpoint
+ * @param {boolean} [inFull] Whether to include the error's text.
+ */
+export function stateReason({ id, health: { state, cause, disabledReason } }, inFull = false) {
+  const failure = cause && [
+    "Last attempt: ",
+    h("a", { href: attemptURL({ id: cause.attemptId, msgId: cause.msgId, endpointId: id }) },
+      resultName(cause.error, cause.responseStatusCode) ?? "No response"),
+    inFull && cause.text && ` (${cause.text.replace(/^\d{3} /, "")})`,
+    ", ", time(cause.at, shortTime), ".",
+  ];
+  switch (state) {
+    case "paused": return "The sender has paused it.";
+    case "disabled": return disabledReason && [disabledReasons[disabledReason], " ", failure];
+    default: return failure;
+  }
+}
+
+/**
+ * Sums up the attempts of the last day in words.
+ * @param {Hour[]} hours
+ */
+function daySummary(hours) {
+  const success = hours.reduce((sum, hour) => sum + hour.success, 0);
+  const total = hours.reduce((sum, hour) => sum + hour.fail, success);
+  return total > 0 ? `${count(total, "attempt")}, ${percent(success / total)} succeeded` : null;
+}
+
+/**
+ * The last day, for a row of a table.
+ * @param {Health} health
+ */
+export function dayCell({ lastDay }) {
+  const summary = daySummary(lastDay);
+  if (!summary) return h("span", { class: "muted" }, "No attempts");
+  const lastFailure = lastDay.findLast((hour) => hour.fail > 0);
+  const label = lastFailure ? `the last failure in the hour from ${shortTime(lastFailure.start)}` : "no failures";
+  return [h("small", {}, summary), smallChart(`Attempts per hour, with ${label}`, lastDay, series)];
+}
+
+/**
+ * The last day as a chart, and as a table.
+ * @param {Health} health
+ */
+export function dayCard({ lastDay }) {
+  const summary = daySummary(lastDay);
+  /** @param {"success" | "fail"} field */
+  const figure = (field) => (/** @type {Hour} */ hour) => number(hour[field]);
+  return card({ title: "Last 24 hours", description: summary ?? "No attempts" }, summary && [
+    barChart("Attempts per hour", lastDay, series),
+    h("details", {},
+      h("summary", {}, "Show as a table"),
+      table({
+        label: "Attempts per hour",
+        rows: lastDay.toReversed(),
+        key: (hour) => hour.start,
+        columns: [
+          { title: "Hour from", cell: (hour) => time(hour.start) },
+          { title: "Succeeded", class: "number", cell: figure("success") },
+          { title: "Failed", class: "number", cell: figure("fail") },
+        ],
+      })),
+  ]);
+}

@@ -1,0 +1,48 @@
+// How the views name endpoints and messages.
+
+import { path } from "../shared/api.js";
+import { h } from "../shared/dom.js";
+import { badge } from "../shared/widgets.js";
+import { link } from "./links.js";
+
+/**
+ * Returns an endpoint's URL without its password, for places where others may see the screen.
+ * @param {{url: string}} endpoint
+ */
+export function shownURL({ url }) {
+  return url.replace(/^(\w+:\/\/)[^/]*@/, "$1***@");
+}
+
+/**
+ * A link to an endpoint's view.
+ * @param {{id: string, url: string}} endpoint
+ */
+export function endpointLink(endpoint) {
+  return link(path`/endpoints/${endpoint.id}`, shownURL(endpoint), {});
+}
+
+/** @typedef {{id: string, eventType: string, test?: boolean}} Message */
+
+/**
+ * Marks a test event.
+ * @param {Message} message
+ */
+export function testMark({ test }) {
+  return test && [" ", badge("info", "Test")];
+}
+
+/**
+ * A message's event type.
+ * @param {Message} message
+ */
+export function messageName(message) {
+  return h("span", {}, message.eventType, testMark(message));
+}
+
+/**
+ * A link to a message's view.
+ * @param {Message} message
+ */
+export function messageLink(message) {
+  return [link(path`/messages/${message.id}`, message.eventType, {}), testMark(message)];
+}

@@ -1,0 +1,90 @@
+// The timeline of attempts, of a send or of a message: each with its request, response and timing.
+
+import { bodyView, readBody } from "./body.js";
+import { resultName, splitError } from "./causes.js";
+import { h } from "./dom.js";
+import { time } from "./time.js";
+import { timingView } from "./timing.js";
+import { badge, codeBlock } from "./widgets.js";
+
+/**
+ * @typedef {import("./dom.js").Child} Child
+ *
+ * @typedef {object} Attempt
+ * @property {string | number} key
+ * @property {number} [number] Release 0.2.0 did not store it for messages.
+ * @property {boolean} [open] Whether it is unfolded at first.
+ * @property {boolean} manual
+ * @property {boolean} delivered
+ * @property {boolean} sent False if it ended before a request was tried.
+ * @property {string} at
+ * @property {Child} request
+ * @property {string | null} error Its cause, a colon and a message.
+ * @property {number | null} status The response's status.
+ * @property {Record<string, string>} [headers] The response's headers.
+ * @property {Child} body What to show below them.
+ * @property {import("./timing.js").Timing} [timing]
+ * @property {number} latency
+ * @property {string | null} address
+ */
+
+/**
+ * Shows the first line and the headers of a request or response.
+ * @param {string} label
+ * @param {string} first
+ * @param {Record<string, string>} [headers]
+ */
+export function headBlock(label, first, headers = {}) {
+  return codeBlock(label, [first, ...Object.entries(headers).map((pair) => pair.join(": "))].join("\n"));
+}
+
+/**
+ * Shows a response's body as the API has encoded it.
+ * @param {string | null} text
+ * @param {string} [encoding]
+ * @param {boolean} [truncated]
+ */
+export function responseBody(text, encoding, truncated) {
+  return [
+    bodyView("Response body", readBody(text, encoding)),
+    truncated && h("small", {}, "The response was longer; only its start is kept."),
+  ];
+}
+
+/** @type {(title: string, ...children: Child[]) => HTMLElement} */
+export const pane = (title, ...children) =>
+  h("div", { class: "stack tight" }, h("h3", {}, title), children);
+
+/** @param {Attempt} attempt */
+function responsePane({ error, status, headers, body, sent }) {
+  const { cause, message } = splitError(error);
+  if (!status) {
+    return pane("Response",
+      h("p", {}, sent ? "There was no response:" : "Nothing was sent:"),
+      codeBlock("Error", message || cause));
+  }
+  return pane("Response",
+    headBlock("Response headers", `HTTP ${cause === "http_status" ? message : status}`, headers),
+    error && cause !== "http_status" && codeBlock("Error", message || cause),
+    body);
+}
+
+/**
+ * Lists attempts in the given order.
+ * @param {Attempt[]} attempts
+ */
+export function timeline(attempts) {
+  return h("ol", { class: "timeline" }, attempts.map((attempt) => {
+    const { key, number, manual, timing } = attempt;
+    const tone = attempt.delivered ? "good" : "bad";
+    return h("li", { class: tone, "data-key": key },
+      h("details", { open: attempt.open },
+        h("summary", {},
+          h("strong", {}, `Attempt${number ? ` ${number}` : ""}${manual ? ", manual" : ""}`), " ",
+          badge(tone, resultName(splitError(attempt.error).cause, attempt.status)), " ",
+          time(attempt.at)),
+        h("div", { class: "stack" },
+          h("div", { class: "columns" }, attempt.request, responsePane(attempt)),
+          attempt.sent && timing && pane("Timing", timingView(timing, attempt.latency, attempt.address)))));
+  }));
+}
