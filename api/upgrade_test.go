@@ -57,6 +57,7 @@ func (r *tour) duringUpgrade() {
 	r.ask(s, 409, "POST", "/v1/deliveries/cancel", "", key, `{"filter":{"destination":"flow:a"}}`)
 	r.ask(s, 409, "DELETE", "/v1/dead-letters?response_status=5xx", "", key, "")
 	r.ask(s, 409, "DELETE", "/v1/dead-letters?target_contains=a", "", key, "")
+	r.ask(s, 409, "DELETE", "/v1/dead-letters?event_type=a", "", key, "").refused(409, "event_type", "n2")
 	r.ask(s, 200, "DELETE", "/v1/dead-letters?target_contains=a&dry_run=true", "", key, "")
 	r.ask(s, 202, "DELETE", "/v1/dead-letters?label=a", "", key, "")
 	r.ask(s, 200, "PATCH", "/v1/accounts/{id}", id, adminToken, `{"suspended":true}`)

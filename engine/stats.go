@@ -9,7 +9,7 @@ type (
 	StatsCounts = stats.Counts
 )
 
-// AllAccounts selects the statistics of the whole server.
+// AllAccounts selects the whole server in Stats, Deliveries, Failures and Destinations.
 const AllAccounts = stats.Server
 
 // Stats returns the statistics of an account, or of AllAccounts, as this node has counted them.

@@ -20,6 +20,9 @@ import (
 // lower-case base32.
 type ID uint64
 
+// All stands for all accounts together in lists and statistics. No account has this id.
+const All ID = 0
+
 // KeyID identifies an API key. Its text form is "key_" and 13 characters of
 // lower-case base32.
 type KeyID uint64

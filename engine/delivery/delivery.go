@@ -15,6 +15,8 @@ import (
 // strings and bytes alias immutable memory.
 type Delivery struct {
 	ID             ID
+	Account        uint64
+	Message        MessagePart // zero for a send
 	Status         Status
 	Target         string // the URL as given; for a message, the URL of its last attempt
 	Scheme         string
@@ -60,6 +62,8 @@ func View(status Status, w *Row) (Delivery, error) {
 	}
 	d := Delivery{
 		ID:             rec.ID,
+		Account:        rec.Account,
+		Message:        rec.Message,
 		Status:         status,
 		Target:         rec.Target.URL,
 		Scheme:         rec.Target.Scheme,
@@ -166,6 +170,11 @@ type Filter struct {
 	Destination    string // see Delivery.Destination
 	Cause          string // see Delivery.Cause
 	ResponseStatus string // of the last attempt: "503", a class such as "5xx", or NoResponse
+
+	App, Endpoint [20]byte // see MessagePart
+	EventType     string
+	UpdatedSince  time.Time // UpdatedSince <= UpdatedAt
+	FailedSince   time.Time // an attempt that failed has ended then or later
 }
 
 // NoResponse is the Filter.ResponseStatus of deliveries whose last attempt got no response.
@@ -190,10 +199,19 @@ func (f *Filter) Match(d *Delivery) bool {
 		!strings.Contains(d.Target, f.TargetContains),
 		f.Cause != "" && d.Cause() != f.Cause,
 		f.ResponseStatus != "" && !f.matchResponse(d),
+		f.App != [20]byte{} && d.Message.App != f.App,
+		f.Endpoint != [20]byte{} && d.Message.Endpoint != f.Endpoint,
+		f.EventType != "" && d.Message.EventType != f.EventType,
+		d.UpdatedAt.Before(f.UpdatedSince),
+		!f.FailedSince.IsZero() && !slices.ContainsFunc(d.Attempts, f.matchFailure),
 		f.Destination != "" && d.Destination() != f.Destination:
 		return false
 	}
 	return f.Label == "" || slices.Contains(d.Labels, f.Label)
+}
+
+func (f *Filter) matchFailure(a Attempt) bool {
+	return a.Error != "" && !a.CreatedAt.Before(f.FailedSince)
 }
 
 func (f *Filter) matchResponse(d *Delivery) bool {

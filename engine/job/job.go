@@ -135,6 +135,7 @@ const (
 	orderedVersion  = 2 // adds the ordering key to the filter's strings
 	extendedVersion = 3 // adds the fields of HasExtendedFilter at the end
 	resendVersion   = 4 // has Messages and Error instead of the filter
+	customerVersion = 5 // adds the fields of HasCustomerFilter to extendedVersion
 )
 
 // HasExtendedFilter reports whether the filter has a field that older releases lack. They
@@ -144,6 +145,12 @@ func (j *Job) HasExtendedFilter() bool {
 	return f.Failed || f.TargetContains != "" || f.Destination != "" || f.Cause != "" || f.ResponseStatus != ""
 }
 
+// HasCustomerFilter is HasExtendedFilter for the fields that release 0.2.0 lacks.
+func (j *Job) HasCustomerFilter() bool {
+	f := &j.Filter
+	return f.App != [20]byte{} || f.Endpoint != [20]byte{} || f.EventType != "" || !f.UpdatedSince.IsZero() || !f.FailedSince.IsZero()
+}
+
 // Append appends the encoding of j.
 func (j *Job) Append(dst []byte) []byte {
 	f := &j.Filter
@@ -151,6 +158,8 @@ func (j *Job) Append(dst []byte) []byte {
 	switch {
 	case j.Kind.OfMessages():
 		dst = append(dst, resendVersion)
+	case j.HasCustomerFilter():
+		dst, strings = append(dst, customerVersion), append(strings, f.OrderingKey)
 	case j.HasExtendedFilter():
 		dst, strings = append(dst, extendedVersion), append(strings, f.OrderingKey)
 	case f.OrderingKey != "":
@@ -178,19 +187,23 @@ func (j *Job) Append(dst []byte) []byte {
 		dst = wire.AppendString(dst, s)
 	}
 	dst = appendTime(appendTime(dst, f.Since), f.Until)
-	if !j.HasExtendedFilter() {
+	if !j.HasExtendedFilter() && !j.HasCustomerFilter() {
 		return dst
 	}
 	for _, s := range []string{f.TargetContains, f.Destination, f.Cause, f.ResponseStatus} {
 		dst = wire.AppendString(dst, s)
 	}
-	return wire.AppendBool(dst, f.Failed)
+	if dst = wire.AppendBool(dst, f.Failed); !j.HasCustomerFilter() {
+		return dst
+	}
+	dst = wire.AppendString(append(append(dst, f.App[:]...), f.Endpoint[:]...), f.EventType)
+	return appendTime(appendTime(dst, f.UpdatedSince), f.FailedSince)
 }
 
 // Read decodes a job from r. Strings alias r's input.
 func (j *Job) Read(r *wire.Reader) {
 	version := r.Byte()
-	if version < 1 || version > resendVersion {
+	if version < 1 || version > customerVersion {
 		r.Fail()
 	}
 	j.ID, j.Account = ID(r.Uint64()), account.ID(r.Uint64())
@@ -217,6 +230,11 @@ func (j *Job) Read(r *wire.Reader) {
 	if version >= extendedVersion {
 		f.TargetContains, f.Destination, f.Cause, f.ResponseStatus = r.String(), r.String(), r.String(), r.String()
 		f.Failed = r.Bool()
+	}
+	if version == customerVersion {
+		copy(f.App[:], r.Fixed(len(f.App)))
+		copy(f.Endpoint[:], r.Fixed(len(f.Endpoint)))
+		f.EventType, f.UpdatedSince, f.FailedSince = r.String(), readTime(r), readTime(r)
 	}
 }
 

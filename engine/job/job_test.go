@@ -49,6 +49,24 @@ func TestExtendedFilterIsKeptInItsOwnVersion(t *testing.T) {
 	}
 }
 
+// Release 0.2.0 reads versions up to extendedVersion, and would run these jobs with a wider filter.
+func TestCustomerFilterIsKeptInItsOwnVersion(t *testing.T) {
+	at := time.UnixMilli(1781101330000).UTC()
+	for _, f := range []delivery.Filter{
+		{App: [20]byte{1}}, {Endpoint: [20]byte{19: 1}}, {EventType: "a"}, {UpdatedSince: at}, {FailedSince: at},
+		{App: [20]byte{1}, Endpoint: [20]byte{2}, Cause: "timeout", OrderingKey: "k", Until: at},
+	} {
+		j := Job{ID: 1, Account: 2, Kind: Cancel, Status: Running, CreatedAt: at, UpdatedAt: at, Filter: f}
+		b := j.Append(nil)
+		var got Job
+		r := wire.NewReader(b)
+		got.Read(&r)
+		if b[0] != customerVersion || r.Err() != nil || len(r.Rest()) > 0 || got != j {
+			t.Errorf("%+v: version %d, got %+v, %v", f, b[0], got.Filter, r.Err())
+		}
+	}
+}
+
 // Logs show the same job id as the API.
 func TestIDsAreLoggedInTextForm(t *testing.T) {
 	var logs bytes.Buffer

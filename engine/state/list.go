@@ -2,6 +2,7 @@ package state
 
 import (
 	"bytes"
+	"container/heap"
 	"errors"
 	"fmt"
 
@@ -23,24 +24,12 @@ const (
 	minExamined      = 128
 )
 
-// List reads a page of an account's deliveries, newest first. It starts after the given id, or at
-// the newest delivery if after is zero. It examines a bounded number of rows, so a filtered page
-// may be short although more follow.
+// List reads a page of the deliveries of an account, or of account.All, newest first. It starts
+// after the given id, or at the newest delivery if after is zero. It examines a bounded number of
+// rows, so a filtered page may be short although more follow.
 func (s *State) List(a account.ID, f *delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
 	l := lister{filter: f, limit: limit}
-	l.bounds(after)
-	// Read memory before taking the snapshot. A delivery that moves to Pebble in between then
-	// appears in both, and is never missed.
-	if f.Wants(delivery.Queued) {
-		l.addYoung(&s.young, a)
-	}
-	snap := s.db.NewSnapshot()
-	defer snap.Close()
-	err := l.addStored(snap, a)
-	if err == nil {
-		err = l.run()
-	}
-	if err := errors.Join(err, l.close()); err != nil {
+	if err := l.list(s, a, after); err != nil {
 		return delivery.Page{}, fmt.Errorf("state: list: %w", err)
 	}
 	return l.page, nil
@@ -48,22 +37,43 @@ func (s *State) List(a account.ID, f *delivery.Filter, after delivery.ID, limit 
 
 // lister merges sorted sources, the largest id first.
 type lister struct {
-	filter  *delivery.Filter
-	limit   int
-	lower   delivery.ID // inclusive
-	upper   delivery.ID // exclusive
-	sources []*source
-	bytes   int // size of the stored rows examined
-	page    delivery.Page
+	filter *delivery.Filter
+	limit  int
+	lower  delivery.ID // inclusive
+	upper  delivery.ID // exclusive
+
+	snap    *pebble.Snapshot
+	sources sourceHeap
+	guide   *appGuide // nil if no index helps
+
+	examined int // rows, and other reads at their cost in rows
+	bytes    int // size of the stored rows examined
+	seeks    int // made to find the sources of all accounts
+	page     delivery.Page
 }
 
-// A source iterates over deliveries of one status by descending id, in Pebble or in memory.
-type source struct {
-	status delivery.Status
-	id     delivery.ID // the current delivery
-
-	it    *pebble.Iterator // nil for in-memory deliveries
-	young []delivery.Delivery
+func (l *lister) list(s *State, a account.ID, after delivery.ID) (err error) {
+	l.bounds(after)
+	l.guide = s.guideFor(a, l.filter)
+	// Read memory before taking the snapshot. A delivery that moves to Pebble in between then
+	// appears in both, and is never missed.
+	if l.filter.Wants(delivery.Queued) {
+		l.addYoung(&s.young, a)
+	}
+	l.snap = s.db.NewSnapshot()
+	defer l.snap.Close()
+	if a == account.All {
+		err = errors.Join(l.addSpace(s.dir, keys.SpaceRow), l.addSpace(s.dir, keys.SpaceLateRow))
+	} else {
+		err = l.addAccount(a)
+	}
+	if heap.Init(&l.sources); err == nil {
+		err = l.run()
+	}
+	for _, src := range l.sources {
+		err = errors.Join(err, src.close())
+	}
+	return err
 }
 
 var lastID = delivery.MakeID(1<<64-1, 1<<64-1)
@@ -83,185 +93,152 @@ func (l *lister) bounds(after delivery.ID) {
 	}
 }
 
-// addYoung adds a copy of the account's newest in-memory deliveries as a source. It copies one more
-// than maxExamined, so that run can detect that more follow.
+// lowerOf returns the smallest id that can pass the filter in the range of p, or lastID. The key of
+// a finished delivery says roughly when it last changed.
+func (l *lister) lowerOf(p *keys.Place) delivery.ID {
+	changed := l.filter.UpdatedSince
+	if l.filter.FailedSince.After(changed) {
+		changed = l.filter.FailedSince
+	}
+	switch accepted := delivery.FirstID(changed.Add(-keys.LateAfter)); {
+	case !l.filter.Wants(p.Status), p.Late && p.Day < keys.DayOf(changed.UnixMilli()):
+		return lastID
+	case p.Status.Final() && !p.Late && compareIDs(accepted, l.lower) > 0:
+		return accepted
+	}
+	return l.lower
+}
+
+// addYoung adds the newest in-memory deliveries of each selected account as a source.
 func (l *lister) addYoung(young *youngSet, a account.ID) {
-	var records []youngRecord
 	young.mu.RLock()
-	if list := young.lists[a]; list != nil {
-		for y := list.last; y != nil && len(records) <= maxExamined && compareIDs(y.ID, l.lower) >= 0; y = y.prev {
-			if compareIDs(y.ID, l.upper) < 0 {
-				records = append(records, youngRecord{y.ID, y.Accept.Record})
+	defer young.mu.RUnlock()
+	if a != account.All {
+		l.addYoungList(young.lists[a])
+		return
+	}
+	for _, list := range young.lists {
+		l.addYoungList(list)
+	}
+}
+
+// addYoungList copies one record more than maxExamined, so that run can detect that more follow.
+// It leaves out those that the guide would skip, which must not use up that number.
+func (l *lister) addYoungList(list *youngList) {
+	if list == nil {
+		return
+	}
+	var records []youngRecord
+	for y := list.last; y != nil && len(records) <= maxExamined && compareIDs(y.ID, l.lower) >= 0; y = y.prev {
+		if m := y.message; compareIDs(y.ID, l.upper) < 0 && (l.guide == nil || m != nil && l.guide.selects(m.App, m.EventType)) {
+			records = append(records, youngRecord{y.ID, y.Accept.Record})
+		}
+	}
+	if len(records) > 0 {
+		l.sources = append(l.sources, &source{place: keys.Place{Status: delivery.Queued, ID: records[0].id}, young: records})
+	}
+}
+
+// addAccount adds a source for each of an account's ranges that has rows for the list.
+func (l *lister) addAccount(a account.ID) error {
+	for _, st := range delivery.Statuses {
+		places := []keys.Place{{Account: a, Status: st}}
+		if st.Final() && l.filter.Wants(st) {
+			days, err := lateDays(l.snap, a, st)
+			if err != nil {
+				return err
+			}
+			for _, day := range days {
+				places = append(places, keys.Place{Account: a, Status: st, Late: true, Day: day})
 			}
 		}
-	}
-	young.mu.RUnlock()
-	src := &source{status: delivery.Queued}
-	for _, r := range records {
-		w := delivery.Row{UpdatedAt: r.id.UnixMilli(), Record: r.record}
-		d, err := delivery.View(delivery.Queued, &w)
-		if err != nil {
-			panic(fmt.Sprintf("state: in-memory delivery %s cannot be decoded: %v", r.id, err))
-		}
-		src.young = append(src.young, d)
-	}
-	if len(src.young) > 0 {
-		src.id = src.young[0].ID
-		l.sources = append(l.sources, src)
-	}
-}
-
-type youngRecord struct {
-	id     delivery.ID
-	record []byte
-}
-
-func (l *lister) addStored(snap *pebble.Snapshot, a account.ID) error {
-	for _, st := range delivery.Statuses {
-		if !l.filter.Wants(st) {
-			continue
-		}
-		if err := l.addRange(snap, keys.Place{Account: a, Status: st}); err != nil {
-			return err
-		}
-		if !st.Final() {
-			continue
-		}
-		days, err := lateDays(snap, a, st)
-		if err != nil {
-			return err
-		}
-		for _, day := range days {
-			if err := l.addRange(snap, keys.Place{Account: a, Status: st, Late: true, Day: day}); err != nil {
+		for _, p := range places {
+			src := &source{place: p, lower: l.lowerOf(&p)}
+			if ok, err := src.moveBelow(l.snap, l.upper); err != nil {
 				return err
+			} else if ok {
+				l.sources = append(l.sources, src)
 			}
 		}
 	}
 	return nil
 }
 
-func (l *lister) addRange(snap *pebble.Snapshot, p keys.Place) error {
-	prefix := p.AppendRowPrefix(nil)
-	it, err := snap.NewIter(&pebble.IterOptions{
-		LowerBound: append(bytes.Clone(prefix), l.lower[:]...),
-		UpperBound: append(bytes.Clone(prefix), l.upper[:]...),
-	})
+// addSpace is addAccount for all accounts, in one key space. A single iterator passes the ranges
+// that have rows, with one or two seeks for each. It reads no row, and an empty range costs nothing.
+func (l *lister) addSpace(dir *Directory, space byte) error {
+	it, err := l.snap.NewIter(&pebble.IterOptions{LowerBound: []byte{space}, UpperBound: []byte{space + 1}})
 	if err != nil {
 		return err
 	}
-	src := &source{status: p.Status, it: it}
-	if !src.loadID(it.Last()) {
-		return errors.Join(it.Error(), it.Close())
+	var target []byte
+	for ok := it.Last(); ok; ok = it.SeekLT(target) {
+		l.seeks++
+		p, valid := keys.ParseRow(it.Key())
+		if !valid {
+			return errors.Join(fmt.Errorf("key %x: malformed", it.Key()), it.Close())
+		}
+		target = p.AppendRowPrefix(target[:0])
+		switch lower := l.lowerOf(&p); {
+		case compareIDs(p.ID, lower) < 0, !dir.Has(p.Account): // a deleted account is swept in steps
+		case compareIDs(p.ID, l.upper) >= 0:
+			target = append(target, l.upper[:]...)
+		default:
+			l.sources = append(l.sources, &source{place: p, lower: lower})
+		}
 	}
-	l.sources = append(l.sources, src)
-	return nil
-}
-
-// loadID reads the id at the iterator's position if ok is true, and returns ok.
-func (s *source) loadID(ok bool) bool {
-	if ok {
-		key := s.it.Key()
-		copy(s.id[:], key[len(key)-len(s.id):])
-	}
-	return ok
-}
-
-// next advances the source and reports whether it has another delivery.
-func (s *source) next() bool {
-	if s.it != nil {
-		return s.loadID(s.it.Prev())
-	}
-	s.young = s.young[1:]
-	if len(s.young) == 0 {
-		return false
-	}
-	s.id = s.young[0].ID
-	return true
-}
-
-// view decodes the current delivery of a source.
-func (l *lister) view(s *source) (delivery.Delivery, error) {
-	if s.it == nil {
-		return s.young[0], nil
-	}
-	v, err := s.it.ValueAndErr()
-	if err != nil {
-		return delivery.Delivery{}, err
-	}
-	l.bytes += len(v)
-	w, err := delivery.DecodeRow(bytes.Clone(v))
-	if err != nil {
-		return delivery.Delivery{}, fmt.Errorf("row of %s: %w", s.id, err)
-	}
-	return delivery.View(s.status, &w)
+	return it.Close()
 }
 
 // run fills the page. It looks for one extra delivery to learn whether the page is the last.
 func (l *lister) run() error {
-	var last delivery.ID
-	for examined := 0; len(l.sources) > 0; examined++ {
-		if examined == maxExamined || examined >= minExamined && l.bytes > maxExaminedBytes {
-			l.page.Next = last
+	for ; len(l.sources) > 0; l.examined++ {
+		if l.examined >= maxExamined || l.examined >= minExamined && l.bytes > maxExaminedBytes {
+			l.page.Next = l.upper
 			return nil
 		}
-		i := l.largest()
-		src := l.sources[i]
-		last = src.id
-		d, err := l.view(src)
+		d, size, err := l.sources[0].view(l.snap)
 		if err != nil {
 			return err
 		}
+		l.upper, l.bytes = l.sources[0].place.ID, l.bytes+size
 		if l.filter.Match(&d) {
 			if len(l.page.Deliveries) == l.limit {
 				l.page.Next = l.page.Deliveries[l.limit-1].ID
 				return nil
 			}
 			l.page.Deliveries = append(l.page.Deliveries, d)
+		} else if l.guide != nil && !l.guide.selects(d.Message.App, d.Message.EventType) {
+			if err := l.guide.skip(l); err != nil {
+				return err
+			}
 		}
-		if err := l.skip(last); err != nil {
+		if err := l.advance(); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// largest returns the index of the source with the newest delivery. If that delivery is both in
-// memory and in the snapshot, the snapshot wins.
-func (l *lister) largest() int {
-	best := 0
-	for i, src := range l.sources[1:] {
-		if c := compareIDs(src.id, l.sources[best].id); c > 0 || c == 0 && src.it != nil {
-			best = i + 1
-		}
-	}
-	return best
-}
+// seekCost is the time of a seek, in rows.
+const seekCost = 3
 
-// skip advances every source that is positioned at id.
-func (l *lister) skip(id delivery.ID) error {
-	for i := 0; i < len(l.sources); {
-		src := l.sources[i]
-		if src.id != id || src.next() {
-			i++
-			continue
+// advance moves every source below l.upper.
+func (l *lister) advance() error {
+	for len(l.sources) > 0 && compareIDs(l.sources[0].place.ID, l.upper) >= 0 {
+		if l.sources[0].place.ID != l.upper {
+			l.examined += seekCost
 		}
-		l.sources = append(l.sources[:i], l.sources[i+1:]...)
-		if src.it != nil {
-			if err := errors.Join(src.it.Error(), src.it.Close()); err != nil {
-				return err
-			}
+		switch ok, err := l.sources[0].moveBelow(l.snap, l.upper); {
+		case err != nil:
+			return err
+		case ok:
+			heap.Fix(&l.sources, 0)
+		default:
+			heap.Pop(&l.sources)
 		}
 	}
 	return nil
-}
-
-func (l *lister) close() (err error) {
-	for _, src := range l.sources {
-		if src.it != nil {
-			err = errors.Join(err, src.it.Close())
-		}
-	}
-	return err
 }
 
 func compareIDs(a, b delivery.ID) int { return bytes.Compare(a[:], b[:]) }

@@ -2,6 +2,7 @@ package state
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // loaded returns the block bytes that iterators have loaded from disk or cache, excluding flushes
@@ -103,5 +105,80 @@ func TestListCostIsIndependentOfAccountSize(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// Shortcuts must not change a list: it has exactly the deliveries that pass its filter.
+func TestListEqualsFilteredDeliveriesOfItsAccounts(t *testing.T) {
+	const accounts, deleted = 4, 3
+	rng, w := rand.New(rand.NewPCG(1, 2)), newListWorld(t, accounts)
+	type sent struct {
+		account account.ID
+		id      delivery.ID
+	}
+	var log []sent
+	for range 400 {
+		w.now = w.now.Add(time.Duration(rng.IntN(20)) * time.Minute)
+		a, status := account.ID(1+rng.IntN(accounts)), delivery.Statuses[rng.IntN(len(delivery.Statuses))]
+		took := []time.Duration{0, 59 * time.Minute, 61 * time.Minute, 30 * time.Hour}[rng.IntN(4)]
+		log = append(log, sent{a, w.message(a, byte(1+rng.IntN(3)), []string{"a", "b"}[rng.IntN(2)], status, took)})
+	}
+	w.add(command.AppendDeleteAccount(nil, deleted, w.now.UnixMilli()))
+	w.apply()
+	middle := log[len(log)/2].id.Time()
+	for _, f := range []delivery.Filter{
+		{}, {Failed: true}, {Pending: true}, {Since: middle}, {Until: middle}, {EventType: "a"}, {Endpoint: [20]byte{2, 1}},
+		{App: [20]byte{2}}, {App: [20]byte{2}, EventType: "b"}, {App: [20]byte{3}, Dead: true, Since: middle}, {App: [20]byte{9}},
+		{UpdatedSince: middle}, {FailedSince: middle}, {FailedSince: middle, Dead: true, App: [20]byte{1}},
+	} {
+		for _, a := range []account.ID{account.All, 2} {
+			var want []delivery.ID
+			for _, s := range log {
+				if s.account == deleted || a != account.All && s.account != a {
+					continue
+				}
+				found, err := w.Find(s.account, s.id)
+				must.NoError(t, err)
+				if d, _ := delivery.View(found.Status, &found.Row); f.Match(&d) {
+					want = append(want, s.id)
+				}
+			}
+			if got := w.all(a, f, 23); !slices.Equal(got, want) || len(want) == 0 && f.App[0] != 9 {
+				t.Errorf("account %d, %+v: got %d deliveries, want %d", a, f, len(got), len(want))
+			}
+		}
+	}
+}
+
+// manyAccounts gives each account a number of deliveries, every fifth of them a dead letter.
+func manyAccounts(t testing.TB, accounts, each int) *listWorld {
+	w := newListWorld(t, accounts)
+	for i := range accounts * each {
+		status := delivery.Delivered
+		if i/accounts%5 == 0 {
+			status = delivery.DeadLetter
+		}
+		w.message(account.ID(1+i%accounts), 1, "a", status, 0)
+	}
+	w.apply()
+	return w
+}
+
+func TestListOfAllAccountsReadsOnlyTheRowsOfItsPage(t *testing.T) {
+	const accounts, ranges, limit = 100, 2 * 100, 25
+	w := manyAccounts(t, accounts, 10)
+	first := w.page(account.All, delivery.Filter{}, delivery.ID{}, limit)
+	for _, l := range []*lister{first, w.page(account.All, delivery.Filter{}, first.page.Next, limit)} {
+		if len(l.page.Deliveries) != limit || l.examined > limit || l.seeks > 2*ranges {
+			t.Errorf("%d deliveries cost %d rows and %d seeks", len(l.page.Deliveries), l.examined, l.seeks)
+		}
+	}
+}
+
+func BenchmarkListOfAllAccounts(b *testing.B) {
+	w := manyAccounts(b, 5000, 60)
+	must.NoError(b, w.Flush())
+	for b.Loop() {
+		w.page(account.All, delivery.Filter{}, delivery.ID{}, 50)
 	}
 }

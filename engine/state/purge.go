@@ -83,54 +83,50 @@ type purger struct {
 // walk purges the key ranges of at's account and day. It visits the deliveries in ids, and at most
 // one other delivery per gap between them.
 func (w *purger) walk(at keys.Place) (err error) {
-	var sources [len(deadStatuses)]*source
+	var its [len(deadStatuses)]*pebble.Iterator
 	defer func() {
-		for _, src := range sources {
-			if src != nil {
-				err = errors.Join(err, src.it.Close())
+		for _, it := range its {
+			if it != nil {
+				err = errors.Join(err, it.Close())
 			}
 		}
 	}()
-	var ok [len(deadStatuses)]bool
 	for i, st := range deadStatuses {
 		at.Status = st
 		prefix := at.AppendRowPrefix(nil)
-		it, err := w.applier.db.NewIter(&pebble.IterOptions{
+		its[i], err = w.applier.db.NewIter(&pebble.IterOptions{
 			LowerBound: append(bytes.Clone(prefix), w.ids[0][:]...),
 			UpperBound: append(append(bytes.Clone(prefix), w.ids[len(w.ids)-1][:]...), 0),
 		})
 		if err != nil {
 			return err
 		}
-		sources[i] = &source{status: st, it: it}
-		ok[i] = sources[i].loadID(it.First())
+		its[i].First()
 	}
 	ids := w.ids
-	for ok[0] || ok[1] {
+	for its[0].Valid() || its[1].Valid() {
 		i := 0
-		if !ok[0] || ok[1] && compareIDs(sources[1].id, sources[0].id) < 0 {
+		if !its[0].Valid() || its[1].Valid() && compareIDs(rowID(its[1]), rowID(its[0])) < 0 {
 			i = 1
 		}
-		src := sources[i]
-		n, listed := slices.BinarySearchFunc(ids, src.id, compareIDs)
+		it := its[i]
+		at.Status, at.ID = deadStatuses[i], rowID(it)
+		n, listed := slices.BinarySearchFunc(ids, at.ID, compareIDs)
 		if ids = ids[n:]; listed {
-			at.Status, at.ID = src.status, src.id
-			if err := w.addToRun(i, at, src.it); err != nil {
+			if err := w.addToRun(i, at, it); err != nil {
 				return err
 			}
-			ok[i] = src.loadID(src.it.Next())
+			it.Next()
 			continue
 		}
 		if err := w.endRun(); err != nil {
 			return err
 		}
-		at.Status, at.ID = src.status, ids[0] // the upper bound guarantees that ids is not empty
-		ok[i] = src.loadID(src.it.SeekGE(at.AppendRow(nil)))
+		at.ID = ids[0] // the upper bound guarantees that ids is not empty
+		it.SeekGE(at.AppendRow(nil))
 	}
-	for _, src := range sources {
-		if err := src.it.Error(); err != nil {
-			return err
-		}
+	if err := errors.Join(its[0].Error(), its[1].Error()); err != nil {
+		return err
 	}
 	return w.endRun()
 }

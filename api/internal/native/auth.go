@@ -25,6 +25,12 @@ const (
 	Admin                          // the admin token, for which an operator token can stand on all of these
 )
 
+// acrossAccounts flags the lists that the operator can get for all accounts together.
+const acrossAccounts = web.DialectFlag
+
+// allAccounts is the account_id that asks for that.
+const allAccounts = "all"
+
 var (
 	errAdminToken = &problem.Problem{
 		Status:  fasthttp.StatusUnauthorized,
@@ -69,6 +75,9 @@ func (h *Handlers) authorize(c *web.Call) (err error) {
 	}
 	named := len(accountParameter(c.HTTP.URI())) > 0
 	switch access := c.Route.Access; {
+	case c.Route.Flags&acrossAccounts != 0 && h.listsAllAccounts(c, key):
+		c.Account = engine.AllAccounts
+		c.Caller, err = h.authenticateOperator(key, errAdminClosed)
 	case access == Account:
 		c.Account, c.Caller, err = h.accountOf(key, c.HTTP.URI())
 	case (access == Owner || access == Overview) && named:
@@ -86,6 +95,18 @@ func (h *Handlers) authorize(c *web.Call) (err error) {
 		c.Caller, err = h.authenticateOperator(key, errAdminClosed)
 	}
 	return err
+}
+
+// listsAllAccounts reports whether a request for a list means all accounts. Without account_id, the
+// admin token as a bearer remains the API key of the operator's own account.
+func (h *Handlers) listsAllAccounts(c *web.Call, key []byte) bool {
+	if c.Route.Access == Account && !h.Console {
+		return false
+	}
+	if id := accountParameter(c.HTTP.URI()); len(id) > 0 {
+		return string(id) == allAccounts
+	}
+	return h.claimsOperator(key) && !h.IsAdmin(h.bearer(&c.HTTP.Request.Header))
 }
 
 // keyPrefix begins every API key and operator token.
@@ -183,8 +204,8 @@ func (h *Handlers) hideAccountParameter(handle web.Handler) web.Handler {
 	return func(c *web.Call) error {
 		if c.Caller.IsOperator() && h.Console && len(accountParameter(c.HTTP.URI())) > 0 {
 			args := c.HTTP.QueryArgs()
+			defer args.Set("account_id", string(args.Peek("account_id")))
 			args.Del("account_id")
-			defer args.Set("account_id", c.Account.String())
 		}
 		return handle(c)
 	}

@@ -2,7 +2,6 @@ package native
 
 import (
 	"context"
-	"strconv"
 
 	"github.com/valyala/fasthttp"
 
@@ -20,8 +19,8 @@ func (h *Handlers) ListDeadLetters(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	if f.Dead = true; f.Status != 0 && !f.Wants(f.Status) {
-		return problem.Invalid("status", strconv.Quote(f.Status.String()), "dead_letter or rejected")
+	if f.Dead = true; f.Pending || f.Status != 0 && !f.Wants(f.Status) {
+		return problem.Invalid("status", problem.Quote(c.HTTP.QueryArgs().Peek("status")), "dead_letter or rejected")
 	}
 	return h.writeDeliveries(c, q, f)
 }
@@ -85,9 +84,12 @@ func (h *Handlers) PurgeDeadLetters(c *web.Call) error {
 
 // startJob starts a job and responds with 202. For a dry run, it responds with 200 and a count.
 func (h *Handlers) startJob(c *web.Call, k *bulkRequest) error {
+	if err := h.resolve(&k.filter, c.Account); err != nil {
+		return err
+	}
 	if k.dryRun {
 		c.Reads = true
-		n, err := h.Engine.CountMatching(h.Context, c.Account, k.kind, k.filter)
+		n, err := h.Engine.CountMatching(h.Context, c.Account, k.kind, k.filter.Filter)
 		if err != nil {
 			return err
 		}
@@ -96,7 +98,7 @@ func (h *Handlers) startJob(c *web.Call, k *bulkRequest) error {
 			Matched int64 `json:"matched"`
 		}{true, n})
 	}
-	j, err := h.Engine.StartJob(c.Context, c.Account, k.kind, k.filter, k.rate)
+	j, err := h.Engine.StartJob(c.Context, c.Account, k.kind, k.filter.Filter, k.rate)
 	if err != nil {
 		return err
 	}

@@ -48,20 +48,20 @@ func (h *Handlers) GetDelivery(c *web.Call) error {
 
 // ListDeliveries handles GET /v1/deliveries, newest first.
 func (h *Handlers) ListDeliveries(c *web.Call) error {
-	q, filter, err := h.readDeliveryList(c)
+	q, f, err := h.readDeliveryList(c)
 	if err != nil {
 		return err
 	}
-	return h.writeDeliveries(c, q, filter)
+	return h.writeDeliveries(c, q, f)
 }
 
 // writeDeliveries responds with a page of the account's deliveries.
-func (h *Handlers) writeDeliveries(c *web.Call, q *listQuery[engine.DeliveryID], f engine.Filter) error {
-	found, err := h.Engine.Deliveries(h.Context, c.Account, f, q.From, q.Limit)
+func (h *Handlers) writeDeliveries(c *web.Call, q *listQuery[engine.DeliveryID], f filter) error {
+	found, err := h.Engine.Deliveries(h.Context, f.account, f.Filter, q.From, q.Limit)
 	if err != nil {
 		return err
 	}
-	page := paging.Fill(found.Deliveries, false, showListedDelivery)
+	page := paging.Fill(found.Deliveries, false, func(d *engine.Delivery) listedDeliveryJSON { return showListedDelivery(&c.Caller, d) })
 	if page.Cut {
 		found.Next = page.Last.ID
 	}
@@ -83,16 +83,20 @@ func showSearchEnd(next engine.DeliveryID) searchEndJSON {
 }
 
 // readDeliveryList reads the query of a list of deliveries.
-func (h *Handlers) readDeliveryList(c *web.Call) (q *listQuery[engine.DeliveryID], f engine.Filter, err error) {
+func (h *Handlers) readDeliveryList(c *web.Call) (q *listQuery[engine.DeliveryID], f filter, err error) {
 	q, err = readList(h, c, parseCursor, func(name, value string) (known bool, err error) {
 		if name != "status" {
-			return setFilterField(&f, name, value)
+			return f.set(name, value)
 		}
-		if f.Status, known = engine.ParseStatus(value); !known {
+		f.Pending, f.Dead = value == "pending", value == "dead"
+		if f.Status, known = engine.ParseStatus(value); !known && !f.Pending && !f.Dead {
 			err = problem.Invalid("status", problem.Quote([]byte(value)),
-				"one of queued, retrying, delivered, rejected, dead_letter, canceled")
+				"one of queued, retrying, delivered, rejected, dead_letter, canceled; or pending or dead for two of them")
 		}
 		return true, err
 	})
+	if err == nil {
+		err = h.resolve(&f, c.Account)
+	}
 	return q, f, err
 }

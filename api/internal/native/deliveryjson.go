@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -24,14 +25,22 @@ type deliveryHead struct {
 	IdempotencyKey *string   `json:"idempotency_key"`
 	CreatedAt      time.Time `json:"created_at"`
 	UpdatedAt      time.Time `json:"updated_at"`
+	Account        string    `json:"account_id,omitzero"`
+	Message        string    `json:"message_id,omitzero"`
+	EventType      string    `json:"event_type,omitzero"`
 }
 
-func showHead(d *engine.Delivery) deliveryHead {
-	return deliveryHead{
+func showHead(to *web.Caller, d *engine.Delivery) deliveryHead {
+	v := deliveryHead{
 		ID: d.ID.String(), Target: d.Target, Method: d.Method, Status: d.Status.String(),
 		LastStatus: jsonenc.OrNull(d.LastStatus), Cause: jsonenc.OrNull(d.Cause()), Destination: d.Destination(),
 		IdempotencyKey: jsonenc.OrNull(d.IdempotencyKey), CreatedAt: d.CreatedAt, UpdatedAt: d.UpdatedAt,
+		Account: showAccountTo(to, engine.AccountID(d.Account)), EventType: d.Message.EventType,
 	}
+	if !d.Message.ID.IsZero() {
+		v.Message = fanout.MessagePrefix.Format(fanout.IDOf(d.Message.ID))
+	}
+	return v
 }
 
 // listedDeliveryJSON is the short form of a delivery, in which attempts is a count.
@@ -41,8 +50,8 @@ type listedDeliveryJSON struct {
 	NextAttemptAt *time.Time `json:"next_attempt_at"`
 }
 
-func showListedDelivery(d *engine.Delivery) listedDeliveryJSON {
-	return listedDeliveryJSON{showHead(d), len(d.Attempts), jsonenc.TimeOrNull(d.NextAttemptAt)}
+func showListedDelivery(to *web.Caller, d *engine.Delivery) listedDeliveryJSON {
+	return listedDeliveryJSON{showHead(to, d), len(d.Attempts), jsonenc.TimeOrNull(d.NextAttemptAt)}
 }
 
 // deliveryJSON is a delivery with all its attempts. orderingJSON and payloadJSON may follow it.
@@ -64,7 +73,7 @@ type deliveryJSON struct {
 
 func showDelivery(to *web.Caller, d *engine.Delivery) deliveryJSON {
 	return deliveryJSON{
-		deliveryHead: showHead(d),
+		deliveryHead: showHead(to, d),
 		Attempts:     jsonenc.Each(d.Attempts, func(a *engine.Attempt) attemptview.Attempt { return attemptview.Show(to, a, d.Target) }),
 		Metadata:     d.Metadata, Labels: d.Labels, MaxAttempts: d.MaxAttempts,
 		NextAttemptAt: jsonenc.TimeOrNull(d.NextAttemptAt), ExpiresAt: jsonenc.TimeOrNull(d.ExpiresAt),

@@ -27,7 +27,7 @@ func (h *Handlers) ListDestinations(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	q.Limit, q.After = at.Limit, at.From
+	q.Limit, q.AfterAccount, q.After = at.Limit, at.From.account, at.From.id
 	if q.ByPending && q.After != 0 {
 		return problem.Refused("cursor", "a list that is sorted by pending has one page")
 	}
@@ -42,15 +42,31 @@ func (h *Handlers) ListDestinations(c *web.Call) error {
 		return writeDestinations(c, list, &at.warnings)
 	}
 	page := paging.Fill(list, false, destinationsFor(c))
-	if page.Cut {
-		next = page.Last.ID
+	var end nextJSON
+	if page.Cut || next != 0 {
+		last := &list[len(page.Data)-1]
+		end.NextCursor = new(fmt.Sprintf("%016x", last.ID))
+		if c.Account == engine.AllAccounts {
+			*end.NextCursor += "." + last.Account.String()
+		}
 	}
-	return writeList(c, page.Data, nextJSON{jsonenc.If(next != 0, fmt.Sprintf("%016x", next))}, &at.warnings)
+	return writeList(c, page.Data, end, &at.warnings)
 }
 
-func parseDestinationCursor(text string) (uint64, bool) {
-	id, err := strconv.ParseUint(text, 16, 64)
-	return id, err == nil && len(text) == 16
+// A destinationCursor names the last destination of a page. Only a list of all accounts has its
+// account.
+type destinationCursor struct {
+	id      uint64
+	account engine.AccountID
+}
+
+func parseDestinationCursor(text string) (at destinationCursor, ok bool) {
+	id, account, hasAccount := strings.Cut(text, ".")
+	var err error
+	if at.id, err = strconv.ParseUint(id, 16, 64); err == nil && hasAccount {
+		at.account, err = engine.ParseAccountID(account)
+	}
+	return at, err == nil && len(id) == 16
 }
 
 // destinationParameter reads one parameter of a list of destinations.
@@ -209,6 +225,7 @@ func writeDestinations(c *web.Call, list []engine.Destination, w *jsondec.Warnin
 
 type destinationJSON struct {
 	Name            string         `json:"destination"`
+	Account         string         `json:"account_id,omitzero"`
 	Kind            string         `json:"kind"`
 	Pending         int64          `json:"pending"`
 	InFlight        int            `json:"in_flight"`
@@ -250,6 +267,7 @@ type lastErrorJSON struct {
 	Code       string    `json:"code"`
 	HTTPStatus *int      `json:"http_status"`
 	At         time.Time `json:"at"`
+	Detail     string    `json:"detail,omitzero"`
 }
 
 type urlsJSON struct {
@@ -265,6 +283,7 @@ var breakerNames = [...]string{
 func destinationsFor(c *web.Call) func(*engine.Destination) destinationJSON {
 	return func(d *engine.Destination) destinationJSON {
 		v := showDestination(d)
+		v.Account = showAccountTo(&c.Caller, d.Account)
 		if b := d.Behind; b != nil {
 			v.Behind = &behindJSON{
 				Since: b.Since.UTC().Truncate(time.Millisecond), Limit: b.Limit, LimitSource: b.LimitSource(),
@@ -289,7 +308,7 @@ func showDestination(d *engine.Destination) destinationJSON {
 		SuccessRatio: jsonenc.If(attempts > 0, math.Round(10_000*float64(d.Successes)/float64(max(attempts, 1)))/10_000),
 		Throughput:   math.Round(d.Throughput*1000) / 1000,
 		P50:          jsonenc.MillisOrNull(d.P50), P99: jsonenc.MillisOrNull(d.P99), FailingSince: jsonenc.TimeOrNull(d.FailingSince),
-		LastError:  jsonenc.If(last.Code != "", lastErrorJSON{last.Code, jsonenc.OrNull(last.HTTPStatus), last.At}),
+		LastError:  jsonenc.If(last.Code != "", lastErrorJSON{last.Code, jsonenc.OrNull(last.HTTPStatus), last.At, last.Detail}),
 		WaitingFor: jsonenc.OrNull(d.WaitingFor), HeldBy: jsonenc.OrNull(d.HeldBy),
 	}
 	if d.Name.IsURL() {

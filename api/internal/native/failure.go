@@ -22,17 +22,18 @@ func (h *Handlers) ListFailures(c *web.Call) error {
 	if f.Failed = true; f.Status != 0 && !f.Wants(f.Status) {
 		return problem.Invalid("status", strconv.Quote(f.Status.String()), "retrying, dead_letter or rejected")
 	}
-	page, err := h.Engine.Failures(h.Context, c.Account, f, q.From)
+	page, err := h.Engine.Failures(h.Context, f.account, f.Filter, q.From)
 	if err != nil {
 		return err
 	}
 	// A page cannot be cut, because every group counts the deliveries up to page.Next.
-	groups := jsonenc.Each(page.Groups, func(g *engine.FailureGroup) failureJSON { return showFailure(g, f) })
+	groups := jsonenc.Each(page.Groups, func(g *engine.FailureGroup) failureJSON { return showFailure(&c.Caller, g, f.Filter) })
 	return writeList(c, groups, showSearchEnd(page.Next), &q.warnings)
 }
 
 type failureJSON struct {
 	Destination    string      `json:"destination"`
+	Account        string      `json:"account_id,omitzero"`
 	Cause          string      `json:"cause"`
 	ResponseStatus *int        `json:"response_status"`
 	DeadLetters    int         `json:"dead_letters"`
@@ -50,13 +51,13 @@ type exampleJSON struct {
 }
 
 // showFailure returns a group, with the request's filter narrowed to exactly that group.
-func showFailure(g *engine.FailureGroup, f engine.Filter) failureJSON {
+func showFailure(to *web.Caller, g *engine.FailureGroup, f engine.Filter) failureJSON {
 	f.Destination, f.Cause, f.ResponseStatus = g.Destination, g.Cause, engine.NoResponse
 	if g.ResponseStatus != 0 {
 		f.ResponseStatus = strconv.Itoa(g.ResponseStatus)
 	}
 	return failureJSON{
-		Destination: g.Destination, Cause: g.Cause, ResponseStatus: jsonenc.OrNull(g.ResponseStatus),
+		Destination: g.Destination, Account: showAccountTo(to, g.Account), Cause: g.Cause, ResponseStatus: jsonenc.OrNull(g.ResponseStatus),
 		DeadLetters: g.DeadLetters, Retrying: g.Retrying, FirstFailedAt: g.FirstFailedAt, LastFailedAt: g.LastFailedAt,
 		Example: exampleJSON{g.ExampleID.String(), g.ExampleTarget, g.ExampleError}, Filter: showFilter(&f),
 	}

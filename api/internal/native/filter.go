@@ -1,6 +1,7 @@
 package native
 
 import (
+	"errors"
 	"regexp"
 	"slices"
 	"strconv"
@@ -12,61 +13,22 @@ import (
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/targeturl"
-	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
-// A bulkRequest is a request to replay, cancel or purge deliveries by filter.
-//
-// A typo must not widen the filter, so parsing is stricter than elsewhere. An unknown, null, empty
-// or repeated field is a 400 instead of a warning, and matching everything must be explicit.
-type bulkRequest struct {
-	kind    engine.JobKind
-	filter  engine.Filter
-	given   bool // the request has a filter, possibly {}
-	dryRun  bool
-	rate    int // deliveries per second; 0 means unlimited
-	allDead bool
+// A filter selects the deliveries of a list or a bulk operation.
+type filter struct {
+	engine.Filter
+	app, endpoint string           // ids or uids, until resolve has looked them up
+	account       engine.AccountID // set by resolve
 }
 
-// MaxRatePerSecond is the highest rate of a job.
-const MaxRatePerSecond = 1_000_000
+// maxNameBytes bounds a uid or an event type.
+const maxNameBytes = 256
 
-// newBulkRequest returns a request that matches all deliveries to which the kind of job applies.
-func newBulkRequest(kind engine.JobKind) *bulkRequest {
-	return &bulkRequest{kind: kind, filter: engine.Filter{Dead: kind != engine.JobCancel, Pending: kind == engine.JobCancel}}
-}
-
-// statuses lists the allowed statuses, for error messages.
-func (k *bulkRequest) statuses() string {
-	if k.kind == engine.JobCancel {
-		return "queued or retrying"
-	}
-	return "dead_letter or rejected"
-}
-
-// setField sets one field of the filter.
-func (k *bulkRequest) setField(name, value string) (err error) {
-	f := &k.filter
-	if !isFilterField(name) {
-		return unknownFilterField(name)
-	}
-	if value == "" {
-		return problem.Refused("filter", "field "+problem.Quote([]byte(name))+" is empty; leave it out to mean any")
-	}
-	if name == "status" {
-		f.Status, err = k.status(value)
-		return err
-	}
-	known, err := setFilterField(f, name, value)
-	if !known {
-		return unknownFilterField(name) // ignoring it would widen the filter
-	}
-	return err
-}
-
-// setFilterField sets a field that lists and bulk operations share. known is false for other names.
-func setFilterField(f *engine.Filter, name, value string) (known bool, err error) {
+// set sets a field that lists and bulk operations share. known is false for other names.
+func (f *filter) set(name, value string) (known bool, err error) {
 	switch name {
 	case "target":
 		f.TargetPrefix = value
@@ -96,10 +58,77 @@ func setFilterField(f *engine.Filter, name, value string) (known bool, err error
 		f.Since, err = jsondec.ParseTime(name, value)
 	case "until":
 		f.Until, err = jsondec.ParseTime(name, value)
+	case "updated_since":
+		f.UpdatedSince, err = jsondec.ParseTime(name, value)
+	case "failed_since":
+		f.FailedSince, err = jsondec.ParseTime(name, value)
+	case "app":
+		f.app, err = value, checkFilterName(name, value)
+	case "endpoint":
+		f.endpoint, err = value, checkFilterName(name, value)
+	case "event_type":
+		f.EventType, err = value, checkFilterName(name, value)
 	default:
 		return false, nil
 	}
 	return true, err
+}
+
+func checkFilterName(field, value string) error {
+	if len(value) > maxNameBytes {
+		return problem.Invalid(field, problem.Quote([]byte(value)), "at most "+strconv.Itoa(maxNameBytes)+" characters")
+	}
+	return nil
+}
+
+// resolve looks up a filter's application and endpoint. In a list of all accounts, an application
+// narrows the list to its account.
+func (h *Handlers) resolve(f *filter, a engine.AccountID) (err error) {
+	if f.account = a; f.app != "" {
+		if f.account, f.App, err = h.findApp(a, f.app); err != nil {
+			return err
+		}
+	}
+	if id, isID := fanout.EndpointPrefix.Parse(f.endpoint); isID && !id.IsZero() || f.endpoint == "" {
+		f.Endpoint = id // that also serves for a deleted endpoint
+		return nil
+	}
+	if f.app == "" {
+		return problem.Invalid("endpoint", problem.Quote([]byte(f.endpoint)), "an id such as ep_..., or a uid together with app")
+	}
+	ep, err := h.Engine.Catalog().Endpoint(h.Context, f.account, f.App, f.endpoint)
+	if f.Endpoint = ep.ID; errors.Is(err, engine.ErrNotFound) {
+		return errUnknownName("endpoint", f.endpoint, "the application has no endpoint with this id or uid")
+	}
+	return err
+}
+
+// errUnknownName is the response to a filter that names an object which does not exist.
+func errUnknownName(field, value, detail string) error {
+	return &problem.Problem{Status: fasthttp.StatusNotFound, Message: field + " " + problem.Quote([]byte(value)) + " not found", Detail: detail}
+}
+
+// findApp returns the only application with an id or uid in an account, or in engine.AllAccounts.
+func (h *Handlers) findApp(a engine.AccountID, ref string) (owner engine.AccountID, id fanout.ID, err error) {
+	accounts := []engine.AccountID{a}
+	if a == engine.AllAccounts {
+		accounts = h.Engine.Accounts()
+	}
+	for _, a := range accounts {
+		switch app, err := h.Engine.Catalog().App(h.Context, a, ref); {
+		case errors.Is(err, engine.ErrNotFound):
+		case err != nil:
+			return 0, id, err
+		case !id.IsZero():
+			return 0, id, problem.RefusedValue("app", ref, "several accounts have such an application; choose one with account_id")
+		default:
+			owner, id = a, app.ID
+		}
+	}
+	if id.IsZero() {
+		err = errUnknownName("app", ref, "no application has this id or uid")
+	}
+	return owner, id, err
 }
 
 var (
@@ -119,7 +148,8 @@ func parseDestinationName(text string) (string, error) {
 
 var filterFields = []string{
 	"status", "target", "target_contains", "host", "destination", "cause", "response_status",
-	"label", "idempotency_key", "ordering_key", "since", "until",
+	"label", "idempotency_key", "ordering_key", "since", "until", "updated_since", "failed_since",
+	"app", "endpoint", "event_type",
 }
 
 func isFilterField(name string) bool { return slices.Contains(filterFields, name) }
@@ -127,140 +157,6 @@ func isFilterField(name string) bool { return slices.Contains(filterFields, name
 func unknownFilterField(name string) *problem.Problem {
 	return problem.Refused("filter", "unknown field "+problem.Quote([]byte(name))+
 		"; there are "+strings.Join(filterFields, ", "))
-}
-
-func (k *bulkRequest) status(value string) (engine.Status, error) {
-	status, ok := engine.ParseStatus(value)
-	if ok {
-		only := engine.Filter{Dead: k.filter.Dead, Pending: k.filter.Pending}
-		ok = only.Wants(status)
-	}
-	if !ok {
-		return 0, problem.Invalid("status", problem.Quote([]byte(value)), k.statuses())
-	}
-	return status, nil
-}
-
-// readMember reads one member of a bulk operation's body.
-func (k *bulkRequest) readMember(d *jsondec.Decoder, name []byte) (err error) {
-	switch string(name) {
-	case "filter":
-		return k.readFilter(d)
-	case "dry_run":
-		var given bool
-		if k.dryRun, given, err = d.ReadBool("dry_run"); err == nil && !given {
-			return problem.Invalid("dry_run", "null", "true or false")
-		}
-		return err
-	case "rate_per_second":
-		n, given, err := d.ReadInt("rate_per_second")
-		if err != nil || !given {
-			return err
-		}
-		return k.setRate(n)
-	}
-	return &problem.Problem{
-		Status:  fasthttp.StatusBadRequest,
-		Message: "unknown field " + problem.Quote(name),
-		Detail:  "the allowed fields are filter, dry_run and rate_per_second",
-	}
-}
-
-// readFilter reads the filter object.
-func (k *bulkRequest) readFilter(d *jsondec.Decoder) error {
-	if d.Peek() == 'n' {
-		return d.Refuse("filter", "an object; {} matches everything")
-	}
-	k.given = true
-	return d.ReadObject("filter", func(name []byte) error {
-		if !isFilterField(string(name)) { // report the name before the value's type
-			return unknownFilterField(string(name))
-		}
-		field := "filter." + problem.Clip(name)
-		value, given, err := d.ReadString(field)
-		if err != nil {
-			return err
-		}
-		if !given {
-			return problem.Invalid(field, "null", "a string; omit it to match any value")
-		}
-		return k.setField(string(name), string(value))
-	})
-}
-
-func (k *bulkRequest) setRate(n int64) error {
-	if n < 1 || n > MaxRatePerSecond {
-		return problem.Invalid("rate_per_second", strconv.FormatInt(n, 10), "from 1 to "+strconv.Itoa(MaxRatePerSecond))
-	}
-	k.rate = int(n)
-	return nil
-}
-
-// parseBody reads a bulk operation's body.
-func (k *bulkRequest) parseBody(h *Handlers, c *web.Call) error {
-	if _, err := jsondec.ParseObject(c.HTTP.PostBody(), h.MaxWarnings, k.readMember); err != nil {
-		return err
-	}
-	if !k.given {
-		return &problem.Problem{
-			Status:  fasthttp.StatusBadRequest,
-			Message: "filter is missing",
-			Detail:  "filter must be an object; {} matches everything",
-		}
-	}
-	return nil
-}
-
-// parseQuery parses a purge request. Its filter is in the query, because a proxy may drop the body
-// of a DELETE.
-func (k *bulkRequest) parseQuery(c *web.Call) error {
-	if len(c.HTTP.PostBody()) > 0 {
-		return &problem.Problem{
-			Status:  fasthttp.StatusBadRequest,
-			Message: "request has a body",
-			Detail:  "give the filter as query parameters",
-		}
-	}
-	seen := map[string]bool{}
-	for name, value := range c.HTTP.QueryArgs().All() {
-		if seen[string(name)] {
-			return problem.Refused(problem.Quote(name), "the parameter is there twice")
-		}
-		seen[string(name)] = true
-		if err := k.setParameter(string(name), string(value)); err != nil {
-			return err
-		}
-	}
-	switch {
-	case k.given && k.allDead:
-		return problem.Refused("all", "there is a filter beside it; give one of them")
-	case !k.given && !k.allDead:
-		return &problem.Problem{
-			Status:  fasthttp.StatusBadRequest,
-			Message: "filter is missing",
-			Detail:  "select dead letters with query parameters such as host or until, or pass all=true to delete all of them",
-		}
-	}
-	return nil
-}
-
-func (k *bulkRequest) setParameter(name, value string) (err error) {
-	switch name {
-	case "all":
-		k.allDead, err = parseBool(name, value)
-	case "dry_run":
-		k.dryRun, err = parseBool(name, value)
-	case "rate_per_second":
-		n, err := strconv.ParseInt(value, 10, 64)
-		if err != nil {
-			return problem.Invalid(name, problem.Quote([]byte(value)), "a whole number")
-		}
-		return k.setRate(n)
-	default:
-		k.given = true
-		err = k.setField(name, value)
-	}
-	return err
 }
 
 func parseBool(name, value string) (bool, error) {
@@ -284,6 +180,11 @@ type filterJSON struct {
 	OrderingKey    string `json:"ordering_key,omitzero"`
 	Since          string `json:"since,omitzero"`
 	Until          string `json:"until,omitzero"`
+	UpdatedSince   string `json:"updated_since,omitzero"`
+	FailedSince    string `json:"failed_since,omitzero"`
+	App            string `json:"app,omitzero"`
+	Endpoint       string `json:"endpoint,omitzero"`
+	EventType      string `json:"event_type,omitzero"`
 }
 
 func showFilter(f *engine.Filter) filterJSON {
@@ -291,11 +192,20 @@ func showFilter(f *engine.Filter) filterJSON {
 		Target: f.TargetPrefix, TargetContains: f.TargetContains, Host: f.Host, Destination: f.Destination,
 		Cause: f.Cause, ResponseStatus: f.ResponseStatus, Label: f.Label, IdempotencyKey: f.IdempotencyKey,
 		OrderingKey: f.OrderingKey, Since: filterTime(f.Since), Until: filterTime(f.Until),
+		UpdatedSince: filterTime(f.UpdatedSince), FailedSince: filterTime(f.FailedSince),
+		App: filterID(fanout.AppPrefix, f.App), Endpoint: filterID(fanout.EndpointPrefix, f.Endpoint), EventType: f.EventType,
 	}
 	if f.Status != 0 {
 		v.Status = f.Status.String()
 	}
 	return v
+}
+
+func filterID(p fanout.Prefix, id fanout.ID) string {
+	if id.IsZero() {
+		return ""
+	}
+	return p.Format(id)
 }
 
 func filterTime(t time.Time) string {

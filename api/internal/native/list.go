@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/api/internal/paging"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
 )
 
 // Page sizes of lists.
@@ -63,6 +64,14 @@ func mayBeEmpty(name string) bool {
 		return true
 	}
 	return name != "status" && isFilterField(name)
+}
+
+// showAccountTo returns the account_id of an item, which only the operator gets.
+func showAccountTo(to *web.Caller, a engine.AccountID) string {
+	if !to.IsOperator() {
+		return ""
+	}
+	return a.String()
 }
 
 type listJSON[V any] struct {

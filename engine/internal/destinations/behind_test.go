@@ -53,7 +53,7 @@ type flight struct {
 
 var firstLane = scheduler.LaneKey{Account: 7, Destination: 1}
 
-func newWorld(t *testing.T, tr traffic) *world {
+func newWorld(t testing.TB, tr traffic) *world {
 	w := &world{traffic: tr, core: coretest.New(t)}
 	w.options.LaneConcurrency = cmp.Or(tr.options.LaneConcurrency, 16)
 	w.lanes, w.urls = cmp.Or(tr.lanes, 1), cmp.Or(tr.urls, 1)

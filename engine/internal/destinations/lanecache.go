@@ -32,6 +32,7 @@ type laneNote struct {
 // A LaneError describes the last unsuccessful attempt of a lane.
 type LaneError struct {
 	Code       string    // such as "timeout"; empty if no attempt has failed since the start
+	Detail     string    // why there was no response; empty if there was one
 	HTTPStatus int       // 0: no response
 	At         time.Time // when it ended
 }
@@ -58,9 +59,12 @@ func (m *laneCache) failed(l state.Lane, name func() lane.Name, a *delivery.Atte
 	if !ok {
 		note.name = name()
 	}
-	code, _, _ := strings.Cut(a.Error, ":")
+	code, detail, _ := strings.Cut(a.Error, ": ")
 	if code != note.error.Code {
 		note.error.Code = strings.Clone(code)
+	}
+	if note.error.Detail = ""; a.HTTPStatus == 0 {
+		note.error.Detail = detail
 	}
 	note.error.HTTPStatus, note.error.At = a.HTTPStatus, a.CreatedAt
 	m.put(l, note)

@@ -17,6 +17,7 @@ import (
 // A Destination describes one lane: an account's traffic to one scheme, host and port, or with one
 // flow key.
 type Destination struct {
+	Account  account.ID
 	ID       uint64 // within the account
 	Name     lane.Name
 	Pending  int64 // in memory or on disk; includes InFlight, but not deliveries behind an ordering key
@@ -84,9 +85,11 @@ type DestinationQuery struct {
 	ByPending bool // return a single page, largest backlog first; the default order is by ID
 	After     uint64
 	Limit     int
+
+	AfterAccount account.ID // in a list of all accounts, the account of After
 }
 
-// Destinations returns a page of an account's destinations.
+// Destinations returns a page of the destinations of an account, or of account.All.
 func (s *Service) Destinations(a account.ID, q DestinationQuery) (page []Destination, next uint64, err error) {
 	st, err := s.core.BeginRead()
 	if err != nil {
@@ -94,14 +97,26 @@ func (s *Service) Destinations(a account.ID, q DestinationQuery) (page []Destina
 	}
 	defer s.core.EndRead()
 	p := destinationPage{query: q, now: s.core.Now()}
-	s.eachLane(a, q.After, func(d *Destination) bool {
-		p.add(d)
-		return q.ByPending || !p.more && len(p.list) <= q.Limit // one more shows that a page follows
-	})
+	accounts, first := []account.ID{a}, a
+	if a == account.All {
+		accounts, first = st.Directory().Accounts(), q.AfterAccount
+		i, _ := slices.BinarySearch(accounts, first)
+		accounts = accounts[i:]
+	}
+	for i := 0; i < len(accounts) && !p.isFull(); i++ {
+		from := state.Lane{Account: accounts[i]}
+		if from.Account == first {
+			from.Destination = q.After
+		}
+		s.eachLane(from, func(l state.Lane, v *scheduler.LaneView) bool { return s.mayJoin(&p, l, v) }, func(d *Destination) bool {
+			p.add(d)
+			return !p.isFull()
+		})
+	}
 	page, next = p.done()
 	if q.URLs {
 		for i := range page {
-			s.addURLs(st, a, &page[i])
+			s.addURLs(st, page[i].Account, &page[i])
 		}
 	}
 	return page, next, nil
@@ -113,6 +128,32 @@ type destinationPage struct {
 	now   time.Time
 	list  []Destination
 	more  bool
+}
+
+// isFull reports whether no later lane can join the page. One more shows that a page follows.
+func (p *destinationPage) isFull() bool {
+	return !p.query.ByPending && (p.more || len(p.list) > p.query.Limit)
+}
+
+// mayJoin rules out most lanes of a selective query without looking up their names and settings.
+func (s *Service) mayJoin(p *destinationPage, l state.Lane, v *scheduler.LaneView) bool {
+	switch q := &p.query; {
+	case q.State == PausedDestination && !s.isPaused(l),
+		q.State == BrokenDestination && v.Breaker == scheduler.Closed,
+		q.State == FailingDestination && v.FailingSince == 0,
+		q.State == WaitingDestination && !v.Waits,
+		q.State == BehindDestination && s.behind(v) == nil:
+		return false
+	case q.ByPending && p.more:
+		d := Destination{Account: l.Account, ID: l.Destination, Pending: s.pending(l, v)}
+		if v.Waits {
+			d.OldestDue = schedbridge.WallTimeOrZero(v.OldestDue)
+		}
+		return p.compare(&d, &p.list[q.Limit-1]) < 0
+	case q.Host != "" || q.Prefix != "":
+		return q.selectsName(s.NameOf(l))
+	}
+	return true
 }
 
 func (p *destinationPage) add(d *Destination) {
@@ -130,10 +171,11 @@ func (p *destinationPage) add(d *Destination) {
 
 // compare defines the order of the page.
 func (p *destinationPage) compare(x, y *Destination) int {
+	byID := cmp.Or(cmp.Compare(x.Account, y.Account), cmp.Compare(x.ID, y.ID))
 	if p.query.ByPending {
-		return cmp.Or(cmp.Compare(y.Pending, x.Pending), x.OldestDue.Compare(y.OldestDue), cmp.Compare(x.ID, y.ID))
+		return cmp.Or(cmp.Compare(y.Pending, x.Pending), x.OldestDue.Compare(y.OldestDue), byID)
 	}
-	return cmp.Compare(x.ID, y.ID)
+	return byID
 }
 
 // cut sorts the list and truncates it to one page.
@@ -153,11 +195,13 @@ func (p *destinationPage) done() (page []Destination, next uint64) {
 	return p.list, next
 }
 
+func (q *DestinationQuery) selectsName(name lane.Name) bool {
+	return (q.Host == "" || name.Host() == q.Host) &&
+		(strings.HasPrefix(name.Text, q.Prefix) || strings.HasPrefix(name.String(), q.Prefix))
+}
+
 func (q *DestinationQuery) selects(d *Destination, now time.Time) bool {
-	if q.Host != "" && d.Name.Host() != q.Host {
-		return false
-	}
-	if !strings.HasPrefix(d.Name.Text, q.Prefix) && !strings.HasPrefix(d.Name.String(), q.Prefix) {
+	if !q.selectsName(d.Name) {
 		return false
 	}
 	switch q.State {
@@ -175,11 +219,15 @@ func (q *DestinationQuery) selects(d *Destination, now time.Time) bool {
 	return true
 }
 
-// eachLane calls fn with an account's lanes above the ID after, ascending, until fn
-// returns false. They are the lanes with recent traffic or with settings.
-func (s *Service) eachLane(a account.ID, after uint64, fn func(*Destination) bool) {
-	for l := range s.lanesAfter(state.Lane{Account: a, Destination: after}) {
-		v, active := s.inspect().Lane(l)
+// eachLane calls fn with the lanes of from's account above from, ascending, until fn returns false.
+// They are the lanes with recent traffic or with settings, less those that consider rejects.
+func (s *Service) eachLane(from state.Lane, consider func(state.Lane, *scheduler.LaneView) bool, fn func(*Destination) bool) {
+	var v scheduler.LaneView // outside the loop, because it escapes
+	for l := range s.lanesAfter(from) {
+		var active bool
+		if v, active = s.inspect().Lane(l); !consider(l, &v) {
+			continue
+		}
 		d := s.destination(l, &v)
 		if d.Name == (lane.Name{}) || !active && d.Name.IsURL() {
 			continue
@@ -190,13 +238,31 @@ func (s *Service) eachLane(a account.ID, after uint64, fn func(*Destination) boo
 	}
 }
 
+func (s *Service) isPaused(l state.Lane) bool {
+	set, _ := s.core.State().Directory().Setting(l)
+	return set.Paused
+}
+
+// pending returns Destination.Pending.
+func (s *Service) pending(l state.Lane, v *scheduler.LaneView) int64 {
+	b, _ := s.core.State().Backlog(l)
+	return int64(v.Young) + b.Pending
+}
+
+// behind returns Destination.Behind, which the caller must not change.
+func (s *Service) behind(v *scheduler.LaneView) *Behind {
+	if scan := s.lastScan.Load(); scan != nil {
+		if b := scan.behind[v.Key]; b != nil && b.stillHolds(v, s.core.Now()) {
+			return b
+		}
+	}
+	return nil
+}
+
 // destination combines a lane's scheduler view, backlog, settings and last error.
 func (s *Service) destination(l state.Lane, v *scheduler.LaneView) Destination {
 	d := s.fromView(l, v)
-	d.ID, d.Name, d.Pending = l.Destination, s.NameOf(l), int64(v.Young)
-	if b, ok := s.core.State().Backlog(l); ok {
-		d.Pending += b.Pending
-	}
+	d.ID, d.Name, d.Pending = l.Destination, s.NameOf(l), s.pending(l, v)
 	if set, ok := s.core.State().Directory().Setting(l); ok {
 		d.Rate, d.Parallelism, d.Paused = set.Rate, set.Parallelism, set.Paused
 	}
@@ -206,10 +272,8 @@ func (s *Service) destination(l state.Lane, v *scheduler.LaneView) Destination {
 	if note, ok := s.lanes.get(l); ok {
 		d.LastError = note.error
 	}
-	if scan := s.lastScan.Load(); scan != nil {
-		if b := scan.behind[v.Key]; b != nil && b.stillHolds(v, s.core.Now()) {
-			d.Behind = new(*b)
-		}
+	if b := s.behind(v); b != nil {
+		d.Behind = new(*b)
 	}
 	return d
 }
@@ -217,7 +281,7 @@ func (s *Service) destination(l state.Lane, v *scheduler.LaneView) Destination {
 // fromView converts the scheduler's view of a lane, or of one of its URLs.
 func (s *Service) fromView(l state.Lane, v *scheduler.LaneView) Destination {
 	d := Destination{
-		InFlight: v.InFlight, Limit: v.Limit, Pace: v.Pace,
+		Account: l.Account, InFlight: v.InFlight, Limit: v.Limit, Pace: v.Pace,
 		Breaker: v.Breaker, ProbeAt: schedbridge.WallTimeOrZero(v.ProbeAt), RetryAfterUntil: schedbridge.WallTimeOrZero(v.HoldUntil), FailingSince: schedbridge.WallTimeOrZero(v.FailingSince),
 		Successes: v.Successes, Failures: v.Failures, Throughput: v.Throughput, P50: v.P50, P99: v.P99,
 	}

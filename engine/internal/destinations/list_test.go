@@ -1,10 +1,19 @@
 package destinations
 
 import (
+	"encoding/binary"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/scheduler"
+	"github.com/harepost/harepost/test/must"
 )
 
 // A page equals the start of the fully sorted list, for any input order.
@@ -27,5 +36,48 @@ func TestPageOfDestinations(t *testing.T) {
 		if !slices.Equal(got, want) || (next != 0) != (len(want) < len(all) && !p.query.ByPending) {
 			t.Fatalf("seed %d: page %v, next %d of %v", seed, got, next, all)
 		}
+	}
+}
+
+// withEndpoints returns a world whose lanes have names, and one pending delivery each.
+func withEndpoints(t testing.TB, n int) *world {
+	w := newWorld(t, traffic{lanes: n})
+	w.add(1)
+	for i := range uint64(n) {
+		rec := delivery.Record{FlowKey: fmt.Sprintf("ep_%027d", i)}
+		w.service.lanes.put(state.Lane{Account: account.ID(firstLane.Account), Destination: 1 + i}, laneNote{name: lane.NameOf(&rec)})
+	}
+	return w
+}
+
+func TestListSortedByPendingFindsLargestBacklogsAnywhere(t *testing.T) {
+	w := withEndpoints(t, 600)
+	want := []uint64{600, 1, 300, 2}
+	for i, id := range want[:3] {
+		for range 3 - i {
+			w.added++
+			it := scheduler.Item{Due: w.now(), Attempt: 1, URL: 1}
+			binary.BigEndian.PutUint64(it.ID[:], w.added)
+			w.sched.Add(scheduler.LaneKey{Account: firstLane.Account, Destination: id}, it, w.added, w.now())
+		}
+	}
+	page, _, err := w.service.Destinations(account.ID(firstLane.Account), DestinationQuery{ByPending: true, Limit: len(want)})
+	must.NoError(t, err)
+	if !slices.EqualFunc(page, want, func(d Destination, id uint64) bool { return d.ID == id }) {
+		t.Errorf("got %+v, want the ids %v", page, want)
+	}
+}
+
+func BenchmarkListOf100000Destinations(b *testing.B) {
+	w := withEndpoints(b, 100_000)
+	for name, q := range map[string]DestinationQuery{
+		"first page": {}, "failing": {State: FailingDestination}, "most pending": {ByPending: true}, "host": {Host: "a.example"},
+	} {
+		b.Run(name, func(b *testing.B) {
+			for q.Limit = 50; b.Loop(); {
+				_, _, err := w.service.Destinations(account.ID(firstLane.Account), q)
+				must.NoError(b, err)
+			}
+		})
 	}
 }

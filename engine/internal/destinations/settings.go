@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/scheduler"
 )
 
 // A DestinationRef selects a flow of an account, or its lanes to one host.
@@ -196,10 +197,11 @@ func (s *Service) resolve(a account.ID, ref *DestinationRef) (list []Destination
 		}
 	}
 	if ref.FlowKey == "" && ref.Port == 0 { // at other ports too
-		s.eachLane(a, 0, func(d *Destination) bool {
-			if !seen[d.ID] && d.Name.Host() == ref.Host {
-				list = append(list, *d)
-			}
+		onHost := func(l state.Lane, _ *scheduler.LaneView) bool {
+			return !seen[l.Destination] && s.NameOf(l).Host() == ref.Host
+		}
+		s.eachLane(state.Lane{Account: a}, onHost, func(d *Destination) bool {
+			list = append(list, *d)
 			return true
 		})
 	}

@@ -36,6 +36,15 @@ func describeStart(j *job.Job) *audit.Entry {
 	}
 	c.Value("since", time.Time{}, f.Since)
 	c.Value("until", time.Time{}, f.Until)
+	c.Value("updated_since", time.Time{}, f.UpdatedSince)
+	c.Value("failed_since", time.Time{}, f.FailedSince)
+	if app := fanout.ID(f.App); !app.IsZero() {
+		e.App = fanout.AppPrefix.Format(app)
+	}
+	if endpoint := fanout.ID(f.Endpoint); !endpoint.IsZero() {
+		c.Add("endpoint", "", fanout.EndpointPrefix.Format(endpoint))
+	}
+	c.Value("event_type", "", f.EventType)
 	c.Value("host", "", f.Host)
 	c.Value("destination", "", f.Destination)
 	c.Value("label", "", f.Label)

@@ -138,6 +138,12 @@ func (s *Service) StartJob(ctx context.Context, a account.ID, k job.Kind, f deli
 			return job.Job{}, err
 		}
 	}
+	if j.HasCustomerFilter() {
+		const feature = "a job with app, endpoint, event_type, updated_since or failed_since"
+		if err := s.core.RequireProtocol(protocol.Views, feature); err != nil {
+			return job.Job{}, err
+		}
+	}
 	running := len(s.core.State().JobsWhere(a, func(o *job.Job) bool { return !o.Kind.OfMessages() && o.Status == job.Running }))
 	if running >= s.opts.JobsPerAccount {
 		return job.Job{}, fmt.Errorf("%w: %d bulk operations of the account run already", core.ErrTooMany, running)

@@ -20,6 +20,7 @@ const (
 
 // A FailureGroup counts the deliveries to one destination whose last attempts failed alike.
 type FailureGroup struct {
+	Account        account.ID
 	Destination    string
 	Cause          string
 	ResponseStatus int // 0: no response
@@ -30,6 +31,7 @@ type FailureGroup struct {
 	// The group's newest delivery.
 	ExampleID                   delivery.ID
 	ExampleTarget, ExampleError string
+	App, Endpoint               [20]byte // zero for a send
 }
 
 // A FailurePage groups a bounded number of failed deliveries. A group can recur on later pages.
@@ -62,6 +64,7 @@ func (r *Reader) Failures(a account.ID, f delivery.Filter, after delivery.ID) (F
 }
 
 type failureKey struct {
+	account            account.ID
 	destination, cause string
 	status             int
 }
@@ -74,7 +77,7 @@ type grouper struct {
 
 // add counts a delivery. It returns false if that would need too many groups.
 func (g *grouper) add(d *delivery.Delivery) bool {
-	key := failureKey{d.Destination(), d.Cause(), d.LastStatus}
+	key := failureKey{account.ID(d.Account), d.Destination(), d.Cause(), d.LastStatus}
 	if key.cause == "" {
 		return true // replayed without having failed
 	}
@@ -87,6 +90,7 @@ func (g *grouper) add(d *delivery.Delivery) bool {
 		key.cause = strings.Clone(key.cause) // the strings of d would keep its whole row alive
 		g.index[key] = i
 		g.groups = append(g.groups, FailureGroup{
+			Account: key.account, App: d.Message.App, Endpoint: d.Message.Endpoint,
 			Destination: key.destination, Cause: key.cause, ResponseStatus: key.status,
 			FirstFailedAt: last.CreatedAt,
 			ExampleID:     d.ID, ExampleTarget: strings.Clone(d.Target), ExampleError: strings.Clone(last.Error),

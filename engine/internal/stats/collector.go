@@ -12,8 +12,8 @@ import (
 	"github.com/harepost/harepost/engine/state"
 )
 
-// Server stands for all accounts together. No account has this id.
-const Server account.ID = 0
+// Server stands for all accounts together.
+const Server = account.All
 
 // saveInterval is how often the pending deliveries are sampled and the counts are saved.
 const saveInterval = time.Minute

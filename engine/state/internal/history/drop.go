@@ -89,6 +89,14 @@ func (w *Writer) Drop(b *pebble.Batch, c *command.DropHistory, inMemory []delive
 	return b.Set(keys.AppendAccount(nil, keys.SpaceHorizon, c.Account), c.Before[:], nil)
 }
 
+// horizon returns the cutoff of the last pass that dropped data, or zero.
+func (v *view) horizon() delivery.ID {
+	if c := v.in(keys.SpaceHorizon); c.find(c.prefix) {
+		return c.idValue()
+	}
+	return delivery.ID{}
+}
+
 // deleteRange deletes a range, which must lie in one key space of the account's history.
 func deleteRange(b *pebble.Batch, a account.ID, r command.KeyRange) error {
 	prefix := keys.AppendAccount(nil, r.Lower[0], a)
@@ -121,11 +129,7 @@ func (r Reader) Extent(a account.ID, inMemory []delivery.ID) (e Extent, err erro
 			return
 		}
 		e.Newest = messageOf(c.key())
-		var horizon delivery.ID
-		if h := v.in(keys.SpaceHorizon); h.find(h.prefix) {
-			horizon = h.idValue()
-		}
-		payloads := v.payloadPrefixes()
+		horizon, payloads := v.horizon(), v.payloadPrefixes()
 		for _, w := range [...]window{{lower: horizon, upper: endOfTime}, {upper: horizon}} {
 			if first := p.firstFinished(v.contentPrefixes(payloads), w.lower, w.upper); first != w.upper {
 				e.Oldest, e.Prefixes = first, v.valuePrefixes(payloads)

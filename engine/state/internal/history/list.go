@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
@@ -41,6 +43,27 @@ func searchPage[T any](r Reader, q *Query, s search, load func(*view, hit) (T, b
 func (r Reader) Messages(q *Query) (fanout.Page[Message], error) {
 	s := q.search(keys.SpaceMessageIndex, fanout.ID{}, anyClass)
 	return searchPage(r, q, s, func(v *view, h hit) (Message, bool) { return v.message(h.id) })
+}
+
+// MessageIDs returns the ids of an application's newest messages in [lower, upper), of one event
+// type or of all. It reads only the index. Retention may have dropped the entries below horizon.
+func (r Reader) MessageIDs(a account.ID, app fanout.ID, eventType string, lower, upper delivery.ID, limit int) (ids []delivery.ID, horizon delivery.ID, err error) {
+	s := search{window: window{lower: lower, upper: upper}, space: keys.SpaceMessageIndex, list: hashOf(app, fanout.ID{}, ""), classes: anyClass}
+	if eventType != "" {
+		s.types = []typeHash{hashType(eventType)}
+	}
+	err = r.read(a, func(v *view) {
+		if horizon = v.horizon(); compareIDs(horizon, lower) > 0 {
+			s.lower = horizon
+		}
+		if s.empty() {
+			return
+		}
+		for _, h := range v.firstHits(limit, &s) {
+			ids = append(ids, h.id)
+		}
+	})
+	return ids, horizon, err
 }
 
 // AttemptsOfEndpoint returns a page of an endpoint's attempts.

@@ -74,11 +74,3 @@ func (c *cursor) due() int64 {
 func dueTime(m *Message, due int64) time.Time {
 	return time.UnixMilli(cmp.Or(due, m.ID.UnixMilli())).UTC()
 }
-
-// horizon returns the id before which retention has dropped attempts.
-func (v *view) horizon() (id delivery.ID) {
-	if c := v.in(keys.SpaceHorizon); c.find(c.prefix) {
-		return c.idValue()
-	}
-	return id
-}

@@ -123,6 +123,20 @@ func (p *Place) AppendRowPrefix(dst []byte) []byte {
 // AppendRow appends the key of the row.
 func (p *Place) AppendRow(dst []byte) []byte { return append(p.AppendRowPrefix(dst), p.ID[:]...) }
 
+// ParseRow reverses AppendRow.
+func ParseRow(key []byte) (p Place, ok bool) {
+	const statusEnd = 1 + 8 + 1
+	switch rest := len(key) - statusEnd - len(p.ID); {
+	case rest == 4 && key[0] == SpaceLateRow:
+		p.Late, p.Day = true, binary.BigEndian.Uint32(key[statusEnd:])
+	case rest != 0 || key[0] != SpaceRow:
+		return p, false
+	}
+	p.Account, p.Status = account.ID(binary.BigEndian.Uint64(key[1:])), delivery.Status(key[statusEnd-1])
+	p.ID = delivery.ID(key[len(key)-len(p.ID):])
+	return p, true
+}
+
 // AppendBody appends the key of a separately stored body.
 func (p *Place) AppendBody(dst []byte) []byte {
 	if !p.Late {

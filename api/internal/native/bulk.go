@@ -1,0 +1,195 @@
+package native
+
+import (
+	"strconv"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
+)
+
+// A bulkRequest is a request to replay, cancel or purge deliveries by filter.
+//
+// A typo must not widen the filter, so parsing is stricter than elsewhere. An unknown, null, empty
+// or repeated field is a 400 instead of a warning, and matching everything must be explicit.
+type bulkRequest struct {
+	kind    engine.JobKind
+	filter  filter
+	given   bool // the request has a filter, possibly {}
+	dryRun  bool
+	rate    int // deliveries per second; 0 means unlimited
+	allDead bool
+}
+
+// MaxRatePerSecond is the highest rate of a job.
+const MaxRatePerSecond = 1_000_000
+
+// newBulkRequest returns a request that matches all deliveries to which the kind of job applies.
+func newBulkRequest(kind engine.JobKind) *bulkRequest {
+	return &bulkRequest{kind: kind, filter: filter{Filter: engine.Filter{Dead: kind != engine.JobCancel, Pending: kind == engine.JobCancel}}}
+}
+
+// statuses lists the allowed statuses, for error messages.
+func (k *bulkRequest) statuses() string {
+	if k.kind == engine.JobCancel {
+		return "queued or retrying"
+	}
+	return "dead_letter or rejected"
+}
+
+// setField sets one field of the filter.
+func (k *bulkRequest) setField(name, value string) (err error) {
+	f := &k.filter
+	if !isFilterField(name) {
+		return unknownFilterField(name)
+	}
+	if value == "" {
+		return problem.Refused("filter", "field "+problem.Quote([]byte(name))+" is empty; leave it out to mean any")
+	}
+	if name == "status" {
+		f.Status, err = k.status(value)
+		return err
+	}
+	known, err := f.set(name, value)
+	if !known {
+		return unknownFilterField(name) // ignoring it would widen the filter
+	}
+	return err
+}
+
+func (k *bulkRequest) status(value string) (engine.Status, error) {
+	status, ok := engine.ParseStatus(value)
+	if ok {
+		only := engine.Filter{Dead: k.filter.Dead, Pending: k.filter.Pending}
+		ok = only.Wants(status)
+	}
+	if !ok {
+		return 0, problem.Invalid("status", problem.Quote([]byte(value)), k.statuses())
+	}
+	return status, nil
+}
+
+// readMember reads one member of a bulk operation's body.
+func (k *bulkRequest) readMember(d *jsondec.Decoder, name []byte) (err error) {
+	switch string(name) {
+	case "filter":
+		return k.readFilter(d)
+	case "dry_run":
+		var given bool
+		if k.dryRun, given, err = d.ReadBool("dry_run"); err == nil && !given {
+			return problem.Invalid("dry_run", "null", "true or false")
+		}
+		return err
+	case "rate_per_second":
+		n, given, err := d.ReadInt("rate_per_second")
+		if err != nil || !given {
+			return err
+		}
+		return k.setRate(n)
+	}
+	return &problem.Problem{
+		Status:  fasthttp.StatusBadRequest,
+		Message: "unknown field " + problem.Quote(name),
+		Detail:  "the allowed fields are filter, dry_run and rate_per_second",
+	}
+}
+
+// readFilter reads the filter object.
+func (k *bulkRequest) readFilter(d *jsondec.Decoder) error {
+	if d.Peek() == 'n' {
+		return d.Refuse("filter", "an object; {} matches everything")
+	}
+	k.given = true
+	return d.ReadObject("filter", func(name []byte) error {
+		if !isFilterField(string(name)) { // report the name before the value's type
+			return unknownFilterField(string(name))
+		}
+		field := "filter." + problem.Clip(name)
+		value, given, err := d.ReadString(field)
+		if err != nil {
+			return err
+		}
+		if !given {
+			return problem.Invalid(field, "null", "a string; omit it to match any value")
+		}
+		return k.setField(string(name), string(value))
+	})
+}
+
+func (k *bulkRequest) setRate(n int64) error {
+	if n < 1 || n > MaxRatePerSecond {
+		return problem.Invalid("rate_per_second", strconv.FormatInt(n, 10), "from 1 to "+strconv.Itoa(MaxRatePerSecond))
+	}
+	k.rate = int(n)
+	return nil
+}
+
+// parseBody reads a bulk operation's body.
+func (k *bulkRequest) parseBody(h *Handlers, c *web.Call) error {
+	if _, err := jsondec.ParseObject(c.HTTP.PostBody(), h.MaxWarnings, k.readMember); err != nil {
+		return err
+	}
+	if !k.given {
+		return &problem.Problem{
+			Status:  fasthttp.StatusBadRequest,
+			Message: "filter is missing",
+			Detail:  "filter must be an object; {} matches everything",
+		}
+	}
+	return nil
+}
+
+// parseQuery parses a purge request. Its filter is in the query, because a proxy may drop the body
+// of a DELETE.
+func (k *bulkRequest) parseQuery(c *web.Call) error {
+	if len(c.HTTP.PostBody()) > 0 {
+		return &problem.Problem{
+			Status:  fasthttp.StatusBadRequest,
+			Message: "request has a body",
+			Detail:  "give the filter as query parameters",
+		}
+	}
+	seen := map[string]bool{}
+	for name, value := range c.HTTP.QueryArgs().All() {
+		if seen[string(name)] {
+			return problem.Refused(problem.Quote(name), "the parameter is there twice")
+		}
+		seen[string(name)] = true
+		if err := k.setParameter(string(name), string(value)); err != nil {
+			return err
+		}
+	}
+	switch {
+	case k.given && k.allDead:
+		return problem.Refused("all", "there is a filter beside it; give one of them")
+	case !k.given && !k.allDead:
+		return &problem.Problem{
+			Status:  fasthttp.StatusBadRequest,
+			Message: "filter is missing",
+			Detail:  "select dead letters with query parameters such as host or until, or pass all=true to delete all of them",
+		}
+	}
+	return nil
+}
+
+func (k *bulkRequest) setParameter(name, value string) (err error) {
+	switch name {
+	case "all":
+		k.allDead, err = parseBool(name, value)
+	case "dry_run":
+		k.dryRun, err = parseBool(name, value)
+	case "rate_per_second":
+		n, err := strconv.ParseInt(value, 10, 64)
+		if err != nil {
+			return problem.Invalid(name, problem.Quote([]byte(value)), "a whole number")
+		}
+		return k.setRate(n)
+	default:
+		k.given = true
+		err = k.setField(name, value)
+	}
+	return err
+}
