@@ -153,6 +153,12 @@ func sendMany(t testing.TB, e *Engine, a AccountID, s *Send, keys []string, n, s
 	awaitCondition(t, "everything is delivered", func() bool { return e.state().Pending() == 0 })
 }
 
+// fewestAllocations calls f six times, and returns the lowest of three counts. New connections and
+// the engine's periodic work only add to a count.
+func fewestAllocations(f func()) float64 {
+	return min(testing.AllocsPerRun(1, f), testing.AllocsPerRun(1, f), testing.AllocsPerRun(1, f))
+}
+
 // This counts a delivery's allocations in all packages, from Send to the attempt's record. Syncs
 // are instant here, so almost every command has its own frame. That adds three or four allocations,
 // which commands share on a real disk.
@@ -177,8 +183,8 @@ func TestDeliveryAllocations(t *testing.T) {
 		s.Headers = []Header{{Name: "Content-Type", Value: "application/json"}}
 		sendMany(t, e, a, s, nil, 2*n, 256) // connections, workers, pools and maps
 		before := received.Load()
-		got := testing.AllocsPerRun(5, func() { sendMany(t, e, a, s, nil, n, 256) }) / n
-		if more := received.Load() - before; more != 6*n { // and once to warm up
+		got := fewestAllocations(func() { sendMany(t, e, a, s, nil, n, 256) }) / n
+		if more := received.Load() - before; more != 6*n {
 			t.Errorf("%s: %d requests were received, not %d", name, more, 6*n)
 		}
 		if got > c.limit {

@@ -63,7 +63,7 @@ func TestMessageDeliveryAllocations(t *testing.T) {
 	}
 	const n, limit = 2000, 8
 	s := newBenchShop(t)
-	got := testing.AllocsPerRun(5, func() { s.deliverMany(n) }) / n
+	got := fewestAllocations(func() { s.deliverMany(n) }) / n
 	t.Logf("%.1f allocations a delivery", got)
 	if got > limit {
 		t.Errorf("%.1f allocations a delivery, want at most %d", got, limit)
