@@ -32,8 +32,8 @@ type Options struct {
 	// negative, only the context applies.
 	Timeout time.Duration
 
-	// Retries is the maximum number of retries for reads and for sends with an idempotency key.
-	// They are retried after 429, 502, 503, 504 and 507, and if no complete response arrives.
+	// Retries is the maximum number of retries for reads, and for sends and messages with an
+	// idempotency key. They are retried after 429, 502, 503, 504 and 507, and if no complete response arrives.
 	// Default 0.
 	Retries int
 
@@ -46,8 +46,8 @@ type Options struct {
 	// return together. Default 30 s.
 	MaxRetryAfter time.Duration
 
-	// GenerateKeys assigns a random idempotency key to sends without one, so that they can be
-	// retried within the call. The target receives it like any other key. It does not protect
+	// GenerateKeys assigns a random idempotency key to sends and messages without one, so that
+	// they can be retried within the call. A send's target receives it like any other key. It does not protect
 	// against duplicates across restarts of your program; for that, derive a key from the event.
 	GenerateKeys bool
 
@@ -132,15 +132,16 @@ func (c *Client) CloseIdleConnections() { c.http.CloseIdleConnections() }
 
 // A call describes one API request.
 type call struct {
-	method, path string
-	bearer       string
-	in           any    // JSON request body; nil: none
-	body         []byte // request body that is encoded already, instead of in
-	contentType  string // the body's media type; default JSON
-	out          any    // receives the decoded 2xx response; may be nil
-	moreBytes    int64  // added to maxResponseBytes
-	retryable    bool   // the call is idempotent
-	spent        *int   // retry count shared by several requests; may be nil
+	method, path   string
+	bearer         string
+	in             any    // JSON request body; nil: none
+	body           []byte // request body that is encoded already, instead of in
+	contentType    string // the body's media type; default JSON
+	out            any    // receives the decoded 2xx response; may be nil
+	moreBytes      int64  // added to maxResponseBytes
+	retryable      bool   // the call is idempotent
+	idempotencyKey string // sent as a header
+	spent          *int   // retry count shared by several requests; may be nil
 }
 
 // do makes a call with the API key.
@@ -200,5 +201,8 @@ func (c *Client) try(ctx context.Context, k call) error {
 }
 
 func (c *Client) request(k call) apicall.Request {
-	return apicall.Request{Method: k.method, URL: c.base + k.path, Bearer: k.bearer, UserAgent: c.options.UserAgent, Body: k.body, ContentType: k.contentType}
+	return apicall.Request{
+		Method: k.method, URL: c.base + k.path, Bearer: k.bearer, UserAgent: c.options.UserAgent,
+		Body: k.body, ContentType: k.contentType, IdempotencyKey: k.idempotencyKey,
+	}
 }

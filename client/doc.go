@@ -21,6 +21,9 @@
 // [Client.DeliveriesPage]. Bulk replays, cancellations and purges run as jobs on the server; see
 // [Client.StartReplay] and [Client.WaitJob]. [Client.WaitDelivery] waits for one delivery.
 //
+// To send events to your customers' endpoints, see [Client.CreateApp], [Client.CreateEndpoint] and
+// [Client.SendMessage].
+//
 // Receivers verify signatures with the subpackage webhook.
 //
 // A Client is safe for concurrent use and starts no goroutines beyond those of its [http.Client]. A

@@ -13,7 +13,7 @@ import (
 
 // Sentinels that errors.Is matches against the status of an *Error.
 var (
-	ErrInvalid      = errors.New("invalid request")      // 400
+	ErrInvalid      = errors.New("invalid request")      // 400, or 422 for applications, endpoints and messages
 	ErrUnauthorized = errors.New("unauthorized")         // 401: key or token missing or wrong
 	ErrForbidden    = errors.New("forbidden")            // 403: insufficient scope, domain not verified, or account suspended
 	ErrNotFound     = errors.New("not found")            // 404: unknown, or owned by another account
@@ -26,6 +26,7 @@ var (
 
 var sentinels = map[int]error{
 	http.StatusBadRequest:            ErrInvalid,
+	http.StatusUnprocessableEntity:   ErrInvalid,
 	http.StatusUnauthorized:          ErrUnauthorized,
 	http.StatusForbidden:             ErrForbidden,
 	http.StatusNotFound:              ErrNotFound,
@@ -92,9 +93,9 @@ func newError(resp *http.Response, response []byte) *Error {
 		RequestID:  apicall.RequestID(resp),
 		Body:       response,
 	}
-	var text struct{ Error, Detail string }
+	var text struct{ Error string }
 	if json.Unmarshal(response, &text) == nil {
-		e.Message, e.Detail = text.Error, text.Detail
+		e.Message, e.Detail = text.Error, apicall.Detail(response)
 	}
 	if e.Message == "" { // a proxy's error page, or an empty body
 		e.Message = http.StatusText(resp.StatusCode)

@@ -35,6 +35,8 @@ type Request struct {
 	Body        []byte // nil: none
 	ContentType string // default JSON
 	Accept      string // default JSON
+
+	IdempotencyKey string // empty: no such header
 }
 
 // Start sends the request and returns the response with its body unread.
@@ -53,6 +55,9 @@ func (r Request) Start(ctx context.Context, h http.Client) (*http.Response, erro
 	}
 	if r.Bearer != "" {
 		req.Header.Set("Authorization", "Bearer "+r.Bearer)
+	}
+	if r.IdempotencyKey != "" {
+		req.Header.Set("Idempotency-Key", r.IdempotencyKey)
 	}
 	req.Header.Set("Accept", cmp.Or(r.Accept, "application/json"))
 	req.Header.Set("User-Agent", r.UserAgent)

@@ -2,11 +2,9 @@ package svixapi
 
 import (
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/internal/apicall"
@@ -15,37 +13,12 @@ import (
 
 // newRefusal describes a response other than 2xx.
 func newRefusal(resp *http.Response, body []byte) *client.Error {
-	e := &client.Error{Status: resp.StatusCode, Message: http.StatusText(resp.StatusCode), Detail: detailOf(body), Body: body}
+	e := &client.Error{Status: resp.StatusCode, Message: http.StatusText(resp.StatusCode), Detail: apicall.Detail(body), Body: body}
 	if location := resp.Header.Get("Location"); location != "" {
 		e.Detail = "the redirect to " + weburl.Mask(location) + " is not followed"
 	}
 	e.RetryAfter, e.RequestID = apicall.RetryAfter(resp), apicall.RequestID(resp)
 	return e
-}
-
-// detailOf returns an error's detail, which is a text or a list of invalid fields.
-func detailOf(body []byte) string {
-	var plain struct{ Detail string }
-	if json.Unmarshal(body, &plain) == nil {
-		return plain.Detail
-	}
-	var invalid struct {
-		Detail []struct {
-			Loc []string // "body" or "query", then the field's path
-			Msg string
-		}
-	}
-	if json.Unmarshal(body, &invalid) != nil {
-		return ""
-	}
-	var reasons []string
-	for _, field := range invalid.Detail {
-		if len(field.Loc) > 1 {
-			field.Msg = strings.Join(field.Loc[1:], ".") + ": " + field.Msg
-		}
-		reasons = append(reasons, field.Msg)
-	}
-	return strings.Join(reasons, "; ")
 }
 
 // HasStatus reports whether err is a refusal with one of the HTTP statuses.

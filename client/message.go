@@ -1,0 +1,158 @@
+package client
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// A NewMessage is an event for the endpoints of one application. EventType and Payload are required.
+type NewMessage struct {
+	EventType string `json:"eventType"`
+	Payload   any    `json:"payload"` // must encode as a JSON object
+
+	// EventID is your own id for the event, by which calls can name the message. A second message
+	// with it gets ErrConflict.
+	EventID   string    `json:"eventId,omitempty"`
+	Channels  []string  `json:"channels,omitempty"`
+	Tags      []string  `json:"tags,omitempty"`
+	DeliverAt time.Time `json:"deliverAt,omitzero"` // earliest time of the first attempts
+
+	// PayloadRetention is how long the payload is kept, in whole hours. Default and maximum 90 days.
+	PayloadRetention time.Duration `json:"-"`
+
+	// IdempotencyKey makes a repeated call return the first message, and so allows retries.
+	IdempotencyKey string `json:"-"`
+}
+
+// A Message is an accepted event.
+type Message struct {
+	ID          string          `json:"id"`
+	EventID     string          `json:"eventId"`
+	EventType   string          `json:"eventType"`
+	Channels    []string        `json:"channels"`
+	Tags        []string        `json:"tags"`
+	Timestamp   time.Time       `json:"timestamp"`
+	Payload     json.RawMessage `json:"payload"`     // nil unless it was asked for
+	ContentType string          `json:"contentType"` // empty: JSON
+	Test        bool            `json:"test"`
+
+	// Delivery is nil in the result of SendMessage, and from a server before 0.3.0.
+	Delivery *MessageDelivery `json:"delivery"`
+}
+
+// A MessageDelivery is the status of a message over all of its endpoints.
+type MessageDelivery struct {
+	// Status is the first of failed, pending, delivered and skipped that applies at an endpoint, or
+	// unmatched. A message is skipped by an endpoint that is disabled when it is accepted.
+	Status string         `json:"status"`
+	Counts map[string]int `json:"counts"` // the endpoints, by status
+
+	// Exact is false if "unmatched" may also mean "skipped", as for messages of release 0.2.0.
+	Exact bool `json:"exact"`
+}
+
+// SendMessage returns once a message is durable. It is then delivered to each of the application's
+// endpoints that subscribes to it.
+func (c *Client) SendMessage(ctx context.Context, app string, m NewMessage) (Message, error) {
+	if m.IdempotencyKey == "" && c.options.GenerateKeys {
+		m.IdempotencyKey = "gen_" + rand.Text()
+	}
+	if !sendable(m.IdempotencyKey) {
+		return Message{}, fmt.Errorf("client: the idempotency key %q has a control character", m.IdempotencyKey)
+	}
+	in := struct {
+		NewMessage
+		Hours int64 `json:"payloadRetentionHours,omitzero"`
+	}{m, roundUp(m.PayloadRetention, time.Hour)}
+	var out Message
+	k := c.fanOutCall(http.MethodPost, fanOutPath("/app/%s/msg?with_content=false", app), in, &out)
+	k.idempotencyKey, k.retryable = m.IdempotencyKey, m.IdempotencyKey != ""
+	err := c.roundTrip(ctx, k)
+	out.Payload = nil // the server's placeholder
+	return out, err
+}
+
+// Message returns one message with its payload, by its ID or its EventID.
+func (c *Client) Message(ctx context.Context, app, message string) (Message, error) {
+	return decoded[Message](ctx, c.doFanOut, http.MethodGet, fanOutPath("/app/%s/msg/%s?with_status=true", app, message), nil)
+}
+
+// A MessageFilter selects messages. Fields that are set must all match.
+type MessageFilter struct {
+	EventTypes   []string // any of them
+	Channel, Tag string
+	Since, Until time.Time // at most 90 days are listed
+
+	// These need a server of release 0.3.0 or later, which may have to read every message in the
+	// range of times. PayloadContains ignores the case of ASCII letters.
+	Status          string // see MessageDelivery
+	PayloadContains string
+
+	WithPayloads bool // fill in Message.Payload
+}
+
+func (f MessageFilter) query() url.Values {
+	if !f.Since.IsZero() && f.Until.IsZero() {
+		// With only a start, the list would begin at its oldest page. The server's clock may be ahead.
+		f.Until = time.Now().Add(time.Hour)
+	}
+	q := url.Values{"event_types": f.EventTypes, "with_status": {"true"}, "with_content": {fmt.Sprint(f.WithPayloads)}}
+	for name, value := range map[string]string{
+		"channel": f.Channel, "tag": f.Tag, "after": filterTime(f.Since), "before": filterTime(f.Until),
+		"status": f.Status, "payload": f.PayloadContains,
+	} {
+		if value != "" {
+			q.Set(name, value)
+		}
+	}
+	return q
+}
+
+var errCannotSearch = fmt.Errorf("client: list messages: %w: this server ignores Status and PayloadContains; upgrade it to 0.3.0 or later", errors.ErrUnsupported)
+
+// Messages iterates over an application's messages, newest first. Iteration stops after an error.
+func (c *Client) Messages(ctx context.Context, app string, f MessageFilter) iter.Seq2[Message, error] {
+	return func(yield func(Message, error) bool) {
+		for m, err := range fanOutItems[Message](ctx, c, fanOutPath("/app/%s/msg", app), f.query()) {
+			if err == nil && m.Delivery == nil && (f.Status != "" || f.PayloadContains != "") {
+				m, err = Message{}, errCannotSearch
+			}
+			if !f.WithPayloads {
+				m.Payload = nil // the server's placeholder
+			}
+			if !yield(m, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// A MessageAttempt is one request for a message to an endpoint.
+type MessageAttempt struct {
+	ID         string    `json:"id"`
+	MessageID  string    `json:"msgId"`
+	EndpointID string    `json:"endpointId"`
+	URL        string    `json:"url"`
+	Timestamp  time.Time `json:"timestamp"`
+	Status     string    `json:"statusText"`         // success or fail
+	HTTPStatus int       `json:"responseStatusCode"` // 0: no response
+	DurationMS int64     `json:"responseDurationMs"`
+	Response   string    `json:"response"` // the body, or the error
+}
+
+// MessageAttempts iterates over the attempts of a message at all endpoints, newest first.
+func (c *Client) MessageAttempts(ctx context.Context, app, message string) iter.Seq2[MessageAttempt, error] {
+	return fanOutItems[MessageAttempt](ctx, c, fanOutPath("/app/%s/attempt/msg/%s", app, message), nil)
+}
+
+// ResendMessage queues one more attempt of a message at an endpoint.
+func (c *Client) ResendMessage(ctx context.Context, app, message, endpoint string) error {
+	return c.doFanOut(ctx, http.MethodPost, fanOutPath("/app/%s/msg/%s/endpoint/%s/resend", app, message, endpoint), nil, nil)
+}
