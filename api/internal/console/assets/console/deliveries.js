@@ -7,10 +7,11 @@ import { input } from "../shared/form.js";
 import { navigate } from "../shared/router.js";
 import { table } from "../shared/table.js";
 import { fromNow, time } from "../shared/time.js";
-import { button, codeBlock, empty, notice, pageHeader } from "../shared/widgets.js";
+import { button, empty, notice, pageHeader } from "../shared/widgets.js";
 import { explainMissing } from "./delivery.js";
 import { filterForm, readFilter } from "./filters.js";
 import { liveList, pager, shorten } from "./listing.js";
+import { nextStep } from "./next-step.js";
 import { api, href } from "./session.js";
 import { resultName, statusBadge } from "./words.js";
 
@@ -92,8 +93,7 @@ function nothingFound(query) {
   if (Object.keys(readFilter(query)).length > 0) {
     return empty("No deliveries match", "Change or clear the filters. Text is case-sensitive.");
   }
-  return empty("No deliveries yet", "Send a webhook, and it appears here.",
-    codeBlock("Example command", `harepost send https://your-app.com/webhook --data '{}'`));
+  return empty("No deliveries yet", "Send a webhook, and it appears here.", nextStep("delivery"));
 }
 
 async function findByID() {

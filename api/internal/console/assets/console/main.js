@@ -13,6 +13,7 @@ import { destinationsView, destinationView } from "./destinations.js";
 import { eventTypeRoutes } from "./event-types/event-types.js";
 import { failuresView } from "./failures.js";
 import { isAccountPage, renderNavigation } from "./navigation.js";
+import { nextStep } from "./next-step.js";
 import { overviewView } from "./overview.js";
 import { base, hasCustomers, href, onSessionEnd, openSession, selectAccount, session } from "./session.js";
 import { settingsView } from "./settings/settings.js";
@@ -23,7 +24,7 @@ const outlet = document.querySelector("main");
 function needsAccount(view) {
   return (visit) => session.account ? view(visit) : [
     pageHeader("No accounts yet"),
-    empty("This page shows the data of an account", "Create an account to start sending.",
+    empty("This page shows the data of an account", "Create an account to start sending.", nextStep("account"),
       h("a", { class: "button primary", href: href("/accounts") }, "Go to accounts")),
   ];
 }

@@ -1,12 +1,13 @@
 // The commands that fill an empty page.
 
-import { root } from "../shared/api.js";
+import { path, root } from "../shared/api.js";
 import { copyButton } from "../shared/copy.js";
 import { fill, h } from "../shared/dom.js";
 import { input } from "../shared/form.js";
 import { card, codeBlock } from "../shared/widgets.js";
 import { quote } from "./curl.js";
-import { api, fanOut, hasCustomers, may, operatorAccountID, session } from "./session.js";
+import { shorten } from "./listing.js";
+import { api, fanOut, hasCustomers, href, may, operatorAccountID, session } from "./session.js";
 
 /** @typedef {"account" | "customer" | "eventType" | "endpoint" | "message" | "delivery"} Step */
 
@@ -77,7 +78,7 @@ export function nextStep(step, app = "") {
     h("small", {}, "Run it with ", secret, " in ", h("code", {}, variable), "."));
 }
 
-/** @returns {Promise<[string, Step, string?] | null>} */
+/** @returns {Promise<[import("../shared/dom.js").Child, Step, string?] | null>} */
 async function firstMissing() {
   if (!session.account) {
     const hasAccount = session.accounts.some(({ id }) => id !== operatorAccountID);
@@ -87,17 +88,20 @@ async function firstMissing() {
   const [deliveries, apps] = await Promise.all(
     [api.get("/deliveries", { limit: 1 }), fanOut.get("/app", { limit: 1, order: "descending" })]);
   if (deliveries.data.length > 0) return null;
-  if (apps.data.length === 0) return ["Create a customer, who then gets endpoints and messages.", "customer"];
+  if (apps.data.length === 0) {
+    return [["Create a customer, who then gets endpoints and messages. Or ",
+      h("a", { href: href("/deliveries") }, "send to a single URL"), "."], "customer"];
+  }
   const [{ id, uid, name }] = apps.data;
-  const endpoints = await fanOut.get(`/app/${id}/endpoint`, { limit: 1 });
+  const endpoints = await fanOut.get(path`/app/${id}/endpoint`, { limit: 1 });
   return endpoints.data.length === 0
-    ? [`Give ${name} an endpoint: a URL that receives its messages.`, "endpoint", uid ?? id]
-    : [`Send ${name} a message.`, "message", uid ?? id];
+    ? [`Give ${shorten(name)} an endpoint: a URL that receives its messages.`, "endpoint", uid ?? id]
+    : [`Send ${shorten(name)} a message.`, "message", uid ?? id];
 }
 
 /** Returns a card with the next step towards a first delivery, or null once there is one. */
 export async function nextStepCard() {
-  const missing = may("full") && await firstMissing();
+  const missing = may("full") && await firstMissing().catch(() => null); // the page is useful without it
   if (!missing) return null;
   const [description, step, app] = missing;
   return card({ title: "Next step", description }, nextStep(step, app));

@@ -7,6 +7,7 @@ import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import { card, figures, notice, pageHeader } from "../shared/widgets.js";
+import { nextStepCard } from "./next-step.js";
 import { clusterCard, diskCard } from "./server.js";
 import { api, serverAPI, session } from "./session.js";
 
@@ -28,12 +29,13 @@ const charts = {
 export async function overviewView({ signal }) {
   const needsServer = session.role === "operator" && session.account;
   const load = () => Promise.all([api.get("/stats"), needsServer && serverAPI.get("/stats")]);
-  const content = await live({ signal, load, render, interval: 5000 });
+  const [content, nextStep] = await Promise.all([live({ signal, load, render, interval: 5000 }), nextStepCard()]);
   return [
     pageHeader("Overview", {
       description: `The last 24 hours of ${session.account?.name ?? "all accounts"}.`,
       actions: content.toggle,
     }),
+    nextStep,
     content.element,
   ];
 }

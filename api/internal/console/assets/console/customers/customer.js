@@ -7,6 +7,7 @@ import { h } from "../../shared/dom.js";
 import { count } from "../../shared/format.js";
 import { time } from "../../shared/time.js";
 import { button, card, facts, pageHeader } from "../../shared/widgets.js";
+import { shorten } from "../listing.js";
 import { fanOut, href, may } from "../session.js";
 import { deleteCustomer, editCustomer } from "./form.js";
 import { mount } from "./mount.js";
@@ -22,7 +23,6 @@ import { openPortal, revokePortalLinks } from "./portal-links.js";
  * @property {number | null} throttleRate
  * @property {Record<string, string>} metadata
  * @property {string} createdAt
- * @property {string} updatedAt
  */
 
 const sections = [["/", "Endpoints"], ["/messages", "Messages"], ["/details", "Details"]];
@@ -38,7 +38,7 @@ function frame(customer, route, content) {
     h("section", { class: "customer-bar", "aria-label": "Customer" },
       h("div", {},
         h("a", { class: "back", href: href("/apps") }, "All customers"),
-        h("p", {}, h("strong", {}, customer.name), " ",
+        h("p", {}, h("strong", {}, shorten(customer.name)), " ",
           h("code", { class: "muted" }, customer.uid ?? customer.id))),
       button("Open portal", () => openPortal(customer), { class: "small" }),
       tabs("Customer's pages", sections, current)),

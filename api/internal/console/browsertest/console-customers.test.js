@@ -1,0 +1,219 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import {
+  button, createAccount, field, follow, link, loaded, openConsole, rows, see, seeRows,
+} from "./harness/console.js";
+import { checkView, MARKUP, startReceiver, startServer, until } from "./harness/index.js";
+
+const server = await startServer("--portal-egress-allow=127.0.0.1/32");
+const receiver = await startReceiver();
+
+const alert = (page, text) => see(page.getByRole("dialog").getByRole("alert"), text);
+const confirm = (page, name) => button(page.getByRole("dialog"), name).click();
+
+test("customers are paged, filtered, changed and deleted", async (t) => {
+  const account = await createAccount(server);
+  const { id } = await account.api("POST", "/api/v1/app", { name: `Zebra ${MARKUP}`, uid: "zebra" });
+  await Promise.all(Array.from({ length: 51 }, (_, i) =>
+    account.api("POST", "/api/v1/app", { name: `Shop ${i}`, uid: `shop-${i}` })));
+  const page = await openConsole(t, server, account.key, "/apps");
+  await seeRows(page, "Customers", 50);
+  await follow(link(page, "Older"));
+  await seeRows(page, "Customers", 2);
+  await checkView(page, "customers");
+  await field(page, "Name, uid or id").fill("zebr");
+  await page.keyboard.press("Enter");
+  await seeRows(page, "Customers", 1);
+  await follow(link(page, `Zebra ${MARKUP}`));
+  await page.goto("/console/apps/zebra/details");
+
+  await button(page, "Edit customer").click();
+  await field(page, "UID").fill("shop-1");
+  await confirm(page, "Save");
+  await alert(page, /uid/i);
+  await field(page, "UID").fill("two words");
+  await confirm(page, "Save");
+  await alert(page, "UID: ");
+  await field(page, "UID").fill("okapi");
+  await field(page, "Metadata").fill("{plan: pro}");
+  await confirm(page, "Save");
+  await alert(page, "Metadata is not valid JSON");
+  await field(page, "Metadata").fill('{"plan": "pro"}');
+  await field(page, "Rate limit").fill("5");
+  await checkView(page, "customer-edit");
+  await account.api("PATCH", `/api/v1/app/${id}`, { name: "Renamed meanwhile" });
+  await confirm(page, "Save");
+  await see(page, "The customer is saved.");
+  const saved = await account.api("GET", "/api/v1/app/okapi");
+  assert.deepEqual([saved.name, saved.throttleRate, saved.metadata], ["Renamed meanwhile", 5, { plan: "pro" }]);
+  await checkView(page, "customer-details");
+
+  const { token } = await account.api("POST", `/api/v1/auth/app-portal-access/${id}`, {});
+  await button(page, "Revoke portal links").click();
+  await confirm(page, "Revoke links");
+  await see(page, "The links are revoked.");
+  await assert.rejects(server.api("GET", `/api/v1/app/${id}`, undefined, token), /401/);
+
+  await button(page, "Delete customer").click();
+  await field(page, "Type okapi to confirm").fill("zebra");
+  await confirm(page, "Delete customer");
+  await alert(page, "does not match");
+  await field(page, "Type okapi to confirm").fill("okapi");
+  await confirm(page, "Delete customer");
+  await see(page, "The customer is deleted.");
+  await page.goto(`/console/apps/${id}/messages`);
+  await see(page, `This account has no customer ${id}`);
+});
+
+test("a customer's buttons are gone before the next customer has loaded", async (t) => {
+  const account = await createAccount(server);
+  for (const uid of ["first", "second"]) await account.api("POST", "/api/v1/app", { name: uid, uid });
+  const page = await openConsole(t, server, account.key, "/apps/first");
+  const asked = new Promise((resolve) => page.route("**/v1/fan-out/app/second", resolve));
+  await page.evaluate(() => {
+    history.pushState(null, "", "/console/apps/second");
+    dispatchEvent(new PopStateEvent("popstate"));
+  });
+  const route = await asked;
+  assert.equal(await page.locator("main :is(a, button)").count(), 0);
+  await route.continue();
+  await see(page.getByRole("region", { name: "Customer" }), "second");
+});
+
+test("the operator approves the URL that it was shown, and restricts it again", async (t) => {
+  const account = await createAccount(server);
+  const { token } = await account.api("POST", "/api/v1/auth/app-portal-access/acme",
+    { application: { name: "Acme", uid: "acme" } });
+  const { id } = await server.api("POST", "/api/v1/app/acme/endpoint",
+    { url: `${receiver.url}/shown`, headers: { "X-Route": "billing" } }, token);
+  const path = `/api/v1/app/acme/endpoint/${id}`;
+  const page = await openConsole(t, server, server.adminToken,
+    `/apps/acme/endpoints/${id}/settings?account_id=${account.id}`);
+  await button(page, "Approve URL").click();
+  await see(page.getByRole("dialog"), /\/shown\s+X-Route: billing/i);
+  if (process.env.SCREENSHOTS) await checkView(page, "customer-approve");
+  await server.api("PATCH", `${path}/headers`, { headers: { "X-Route": "admin" } }, token);
+  await confirm(page, "Approve");
+  await alert(page, "The headers have changed");
+  await confirm(page, "Cancel");
+  await button(page, "Approve URL").click();
+  await see(page.getByRole("dialog"), /X-Route: admin/i);
+  await server.api("PATCH", path, { url: `${receiver.url}/swapped` }, token);
+  await confirm(page, "Approve");
+  await see(page, "The URL is approved.");
+  const { url, restricted } = await account.api("GET", path);
+  assert.deepEqual([url, restricted], [`${receiver.url}/shown`, false]);
+  await button(page, "Restrict").click();
+  await button(page, "Approve URL").waitFor();
+
+  await follow(link(page, "Endpoints"));
+  await follow(link(page, "Add endpoint"));
+  await field(page, "Endpoint URL").fill(`${receiver.url}/pasted`);
+  await field(page, "The URL comes from the customer").check();
+  if (process.env.SCREENSHOTS) await checkView(page, "customer-new-endpoint");
+  await button(page, "Add endpoint").click();
+  await button(page, "Approve URL").waitFor();
+});
+
+test("an event type is changed, archived and restored", async (t) => {
+  const account = await createAccount(server);
+  const schema = '{"type":"object","examples":[{"id":9007199254740993}]}';
+  await account.api("POST", "/api/v1/event-type", `{"name":"order.paid","description":"Paid","schemas":{"1":${schema}}}`);
+  const page = await openConsole(t, server, account.key, "/event-types/order.paid");
+  await button(page, "Edit event type").click();
+  await field(page, "Description").fill("An order was paid");
+  await field(page, "Group").fill("Orders");
+  await field(page, "Feature flags").fill("beta, vip");
+  await field(page, "Deprecated").check();
+  await page.getByText("Add a version").click();
+  await field(page, "Schema, version 2").fill('{"type":"thing"}');
+  await confirm(page, "Save");
+  await alert(page, "Schema: ");
+  await checkView(page, "event-type-edit");
+  await field(page, "Schema, version 2").fill('{"type":"object"}');
+  await confirm(page, "Save");
+  await see(page, "The event type is saved.");
+  await see(page, "9007199254740993");
+  const type = await account.api("GET", "/api/v1/event-type/order.paid");
+  assert.deepEqual([type.description, type.groupName, type.featureFlags, type.deprecated, Object.keys(type.schemas)],
+    ["An order was paid", "Orders", ["beta", "vip"], true, ["1", "2"]]);
+
+  await button(page, "Archive").click();
+  await confirm(page, "Archive");
+  await see(page, "The event type is archived.");
+  if (process.env.SCREENSHOTS) await checkView(page, "event-type");
+  await follow(link(page, "All event types"));
+  await see(page, "No event types yet");
+  await follow(link(page, "1 archived type"));
+  await follow(link(page, "order.paid"));
+  await button(page, "Restore").click();
+  await until("the restored type", async () => (await account.api("GET", "/api/v1/event-type")).data.length === 1);
+});
+
+test("an import explains a bad file, and previews what it would archive", async (t) => {
+  const account = await createAccount(server);
+  await account.api("POST", "/api/v1/event-type", { name: "old.type", description: "" });
+  const page = await openConsole(t, server, account.key, "/event-types");
+  const choose = (name, text) =>
+    field(page, "OpenAPI file").setInputFiles({ name, mimeType: "text/plain", buffer: Buffer.from(text) });
+  await button(page, "Import OpenAPI").click();
+  await choose("empty.json", "");
+  await alert(page, "empty.json is empty");
+  await choose("broken.yaml", "webhooks:\n  a: [\n");
+  await alert(page, /broken\.yaml: .*line/);
+  await confirm(page, "Import");
+  await alert(page, "Nothing is imported");
+  if (process.env.SCREENSHOTS) await checkView(page, "import-error");
+
+  // The file is larger than other bodies under /v1 may be.
+  await choose("api.json", JSON.stringify({ info: "x".repeat(3 << 20), webhooks: { "new.type": { post: {} } } }));
+  await see(page.getByRole("group", { name: "Create" }), "new.type");
+  await field(page, "Archive the event types that the file lacks").check();
+  await see(page.getByRole("group", { name: "Archive" }), "old.type");
+  await confirm(page, "Import");
+  await see(page, "The import has changed 2 event types.");
+  assert.deepEqual((await account.api("GET", "/api/v1/event-type")).data.map(({ name }) => name), ["new.type"]);
+  if (process.env.SCREENSHOTS) await checkView(page, "event-types");
+});
+
+test("the audit trail covers all accounts, and keeps its filters in the URL", async (t) => {
+  const account = await createAccount(server, "Audited");
+  await account.api("POST", "/api/v1/app", { name: "Watched", uid: "watched" });
+  await account.api("POST", "/api/v1/app/watched/endpoint", { url: receiver.url });
+  const page = await openConsole(t, server, server.adminToken, "/audit");
+  await see(rows(page, "Audit trail").filter({ hasText: "Endpoint created" }).first(), "Audited");
+  if (process.env.SCREENSHOTS) await checkView(page, "audit-all");
+  await field(page, "Subject").selectOption("Customer");
+  await field(page, "Object").fill("watched");
+  await field(page, "Time").selectOption("Last hour");
+  await button(page, "Apply").click();
+  await seeRows(page, "Audit trail", 1);
+  assert.equal(new URL(page.url()).search, "?action=application&object=watched&since=1h");
+  await follow(link(page, "watched"));
+  await see(page.getByRole("region", { name: "Customer" }), "Watched");
+  await follow(link(page, "Show changes"));
+  await seeRows(page, "Audit trail", 2);
+  await page.goto("/console/audit?action=nothing");
+  await loaded(page);
+  await see(page.getByRole("alert"), "key.created");
+});
+
+test("the operator creates and revokes a token", async (t) => {
+  const page = await openConsole(t, server, server.adminToken, "/accounts");
+  await button(page, "Create token").click();
+  await field(page, "Name").fill("On call");
+  await field(page, "Expires").selectOption("On a date");
+  await field(page, "Expires on").fill("2099-01-31");
+  await confirm(page, "Create");
+  const token = await page.getByRole("dialog").getByText(/^hp_oper_/).textContent();
+  const { scope, key } = await server.api("GET", "/v1/session", undefined, token);
+  assert.deepEqual([scope, key.expires_at], ["read", "2099-02-01T05:00:00Z"]);
+  await confirm(page, "Close");
+  await see(rows(page, "Operator tokens"), "by Admin token");
+  await checkView(page, "operator-tokens");
+  await button(page, `Revoke ${key.prefix}`).click();
+  await confirm(page, "Revoke token");
+  await see(page, "No operator tokens");
+  await assert.rejects(server.api("GET", "/v1/session", undefined, token), /401/);
+});
