@@ -50,10 +50,8 @@ type Skip struct {
 // A SkipReason is the reason of a Skip. Zero means that the endpoint was not skipped.
 type SkipReason uint8
 
-// The reasons. Their numbers are part of the stored format.
-const (
-	SkippedDisabled SkipReason = 1
-)
+// SkippedDisabled means that the endpoint was disabled.
+const SkippedDisabled SkipReason = 1
 
 var skipReasons = map[SkipReason]string{SkippedDisabled: "disabled"}
 

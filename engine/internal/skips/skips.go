@@ -1,7 +1,8 @@
 // Package skips encodes the endpoints that a message has skipped, for its command and its row.
 //
-// The list is a count, and then 20 bytes of endpoint and one byte of reason for each. Its length is
-// bounded by the endpoints of an application. A new reason needs the newest protocol version.
+// The list is a count, and then 20 bytes for each endpoint, so the endpoints of an application bound
+// its size. It implies the reason fanout.SkippedDisabled. Another reason needs an encoding here, and
+// the newest protocol version; all readers already take the reason from fanout.Skip.
 package skips
 
 import (
@@ -15,7 +16,7 @@ import (
 func Append(dst []byte, list []fanout.Skip) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(list)))
 	for i := range list {
-		dst = append(append(dst, list[i].Endpoint[:]...), byte(list[i].Reason))
+		dst = append(dst, list[i].Endpoint[:]...)
 	}
 	return dst
 }
@@ -23,11 +24,8 @@ func Append(dst []byte, list []fanout.Skip) []byte {
 // Read decodes a list.
 func Read(r *wire.Reader) (list []fanout.Skip) {
 	for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {
-		var skip fanout.Skip
+		skip := fanout.Skip{Reason: fanout.SkippedDisabled}
 		copy(skip.Endpoint[:], r.Fixed(len(skip.Endpoint)))
-		if skip.Reason = fanout.SkipReason(r.Byte()); skip.Reason.String() == "" {
-			r.Fail()
-		}
 		list = append(list, skip)
 	}
 	return list
