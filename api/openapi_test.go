@@ -340,8 +340,10 @@ func (r *tour) particular() {
 	r.ask(s, 404, "POST", "/v1/svix/token", "", adminToken, `{"account_id":"acc_04t9qm2x7c3e0"}`)
 	r.refusedAdmin(s, closed)
 	r.refusedControl()
-	r.ask(closed, 403, "GET", "/v1/stats?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
-	r.ask(s, 404, "GET", "/v1/stats?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
+	for _, path := range []string{"/v1/stats", "/v1/top/applications", "/v1/top/failing-endpoints"} {
+		r.ask(closed, 403, "GET", path+"?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
+		r.ask(s, 404, "GET", path+"?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
+	}
 	r.refusedDestinations(s, closed, key)
 	r.refusedBackup(s, closed)
 	r.refusedCluster(s, closed)

@@ -69,6 +69,8 @@ func (r *tour) deliveries(s *testServer, key string) {
 	r.ask(s, 200, "GET", "/v1/dead-letters", "", key, "")
 	r.ask(s, 200, "GET", "/v1/failures", "", key, "")
 	r.ask(s, 200, "GET", "/v1/stats", "", key, "")
+	r.ask(s, 200, "GET", "/v1/top/applications", "", key, "")
+	r.ask(s, 200, "GET", "/v1/top/failing-endpoints", "", key, "")
 	pending := r.ask(s, 200, "GET", "/v1/deliveries?status=queued", "", key, "").want(200)
 	r.ask(s, 200, "POST", "/v1/deliveries/{id}/cancel", idsOf(pending)[0], key, "")
 }

@@ -201,8 +201,9 @@ func newEngine(dir string, o Options) *Engine {
 		CreateAccount:   e.accounts.CreateOrgAccount,
 	})
 	e.destinations = destinations.New(e.core, inspect, o.SettingsPerAccount)
-	e.customers = customers.New(e.core, e.catalog, e.destinations)
 	e.finder = finder.New(e.core, e.destinations.Names)
+	e.stats = stats.New(e.core, o.FS, o.FS.PathJoin(dir, statsDir))
+	e.customers = customers.New(e.core, e.catalog, e.destinations, e.stats)
 	e.reads = reads.New(e.core, e.vault, e.destinations.WaitingFor)
 	e.history = history.New(e.core, e.vault, e.destinations.WaitingFor)
 	e.events = events.New(e.core, o.Events, inspect, e.destinations.NameOf, catalog.AppOfEndpoint(e.catalog), e.sendEvent)
@@ -242,7 +243,6 @@ func newEngine(dir string, o Options) *Engine {
 		},
 	}
 	e.dispatching.Store(dispatch.New(&e.attempts, 0))
-	e.stats = stats.New(e.core, o.FS, o.FS.PathJoin(dir, statsDir))
 	e.registerGauges()
 	return e
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state/internal/history"
@@ -52,6 +53,9 @@ type Entry struct {
 	message *command.Message
 }
 
+// Message returns the command of a staged entry that accepts a message, or nil.
+func (e *Entry) Message() *command.Message { return e.message }
+
 // Attempted summarizes the record of an attempt.
 type Attempted struct {
 	Account   account.ID
@@ -60,6 +64,7 @@ type Attempted struct {
 	Latency   time.Duration   // 0 if no request was made
 	NextDue   int64           // Unix milliseconds, if Status is Retrying
 	Succeeded bool            // a delivery can also be delivered because an earlier attempt succeeded
+	Endpoint  fanout.ID       // zero for a send
 }
 
 // An applier turns log entries into Pebble batches. Only one goroutine may use it.
@@ -345,8 +350,9 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 			return err
 		}
 		succeeded := c.Status == delivery.Delivered
+		ap.messages.attempted = fanout.ID{}
 		e.Ignored, err = ap.applyAttempt(b, &c)
-		e.Attempted = Attempted{c.Account, c.Status, c.UpdatedAt, delivery.ReadLatency(c.Record), c.NextDue, succeeded}
+		e.Attempted = Attempted{c.Account, c.Status, c.UpdatedAt, delivery.ReadLatency(c.Record), c.NextDue, succeeded, ap.messages.attempted}
 		return err
 	case command.KindCreateAccount:
 		a, k, err := command.ReadCreateAccount(&r)

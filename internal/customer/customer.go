@@ -10,6 +10,8 @@ type Service interface {
 	OfEndpoint(account uint64, app, endpoint [20]byte) *Customer
 	OfDestination(account uint64, name string) *Customer
 	Health(account uint64, app, endpoint [20]byte) (Health, error)
+	BusiestApps(account uint64, limit int) (Top[BusyApp], error)
+	FailingEndpoints(account uint64, limit int) (Top[FailedEndpoint], error)
 }
 
 // ServiceOf returns the Service of an *engine.Engine. Package engine sets it, because a method would

@@ -38,11 +38,11 @@ func (h *Health) FailedAttempts() (n int64) {
 
 // A Cause describes a failed request. It has nothing of the response but the status.
 type Cause struct {
-	Code       string // such as "tls_failure"
-	Text       string // the server's explanation
-	HTTPStatus int    // 0: no response
-	At         time.Time
-	Message    string // the id of the message
+	Code             string // such as "tls_failure"
+	Text             string // the server's explanation
+	HTTPStatus       int    // 0: no response
+	At               time.Time
+	Attempt, Message string // ids
 }
 
 // An Hour counts the attempts of one hour.

@@ -73,6 +73,8 @@ func (h *Handlers) routes() []web.Route {
 		{Method: "GET", Path: "/v1/signing-secret", Access: Account, Scope: web.Full, Handle: h.GetSigningSecret},
 		{Method: "POST", Path: "/v1/signing-secret/rotate", Access: Account, Scope: web.Full, Handle: h.RotateSigningSecret},
 		{Method: "GET", Path: "/v1/search", Access: Overview, Scope: web.Read, Handle: h.search},
+		{Method: "GET", Path: "/v1/top/applications", Access: Overview, Scope: web.Read, Handle: h.listBusiestApps},
+		{Method: "GET", Path: "/v1/top/failing-endpoints", Access: Overview, Scope: web.Read, Handle: h.listFailingEndpoints},
 		{Method: "GET", Path: "/v1/audit", Access: Overview, Scope: web.Read, Handle: h.listAudit},
 		{Method: "POST", Path: "/v1/audit/start", Access: Admin, Scope: web.Full, Handle: h.startAudit},
 		{Method: "GET", Path: "/v1/accounts", Access: Signup, Scope: web.Read, Handle: h.ListAccounts},

@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/destinations"
+	"github.com/harepost/harepost/engine/internal/stats"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/weburl"
@@ -18,11 +19,12 @@ type Service struct {
 	core         *core.Core
 	catalog      *catalog.Service
 	destinations *destinations.Service
+	stats        *stats.Collector
 }
 
 // New returns a Service.
-func New(c *core.Core, cat *catalog.Service, d *destinations.Service) *Service {
-	return &Service{core: c, catalog: cat, destinations: d}
+func New(c *core.Core, cat *catalog.Service, d *destinations.Service, st *stats.Collector) *Service {
+	return &Service{core: c, catalog: cat, destinations: d, stats: st}
 }
 
 // OfEndpoint names an endpoint and its application. It returns nil if the endpoint is deleted, cannot

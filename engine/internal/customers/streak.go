@@ -63,6 +63,7 @@ func isUnreachable(f *state.AttemptFailure) bool {
 func causeOf(f *state.AttemptFailure) *customer.Cause {
 	code, text, _ := strings.Cut(cmp.Or(f.Error, string(transport.CodeHTTPStatus)+": "+strconv.Itoa(f.HTTPStatus)), ": ")
 	return &customer.Cause{
-		Code: code, Text: text, HTTPStatus: f.HTTPStatus, At: f.At, Message: fanout.MessagePrefix.Format(fanout.IDOf(f.Message)),
+		Code: code, Text: text, HTTPStatus: f.HTTPStatus, At: f.At,
+		Attempt: fanout.AttemptPrefix.Format(f.ID), Message: fanout.MessagePrefix.Format(fanout.IDOf(f.Message)),
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/state"
 )
@@ -59,19 +60,27 @@ func (c *Collector) Count(entries []state.Entry) {
 			if c.caughtUp || e.Index > s.loadedIndex {
 				s.index, c.dirty = e.Index, true
 				ev.addTo(s.at(hourOf(ev.At), c.core.TrustedNow))
+				if !ev.app.IsZero() || !ev.Endpoint.IsZero() {
+					c.countCustomers(s, &ev, s == own)
+				}
 			}
 		}
 	}
 }
 
-// An event is an attempt, or the acceptance of deliveries.
+// An event is an attempt, or the acceptance of a message or of deliveries.
 type event struct {
 	state.Attempted
 	accepted int64
+	app      fanout.ID // of an accepted message
 }
 
 // eventOf returns the event of an entry, or false if the entry has nothing to count.
 func eventOf(e *state.Entry) (ev event, ok bool) {
+	if m := e.Message(); m != nil {
+		ev.Account, ev.At, ev.accepted, ev.app = m.Account, m.ID.UnixMilli(), int64(len(e.Deliveries)), m.App
+		return ev, !e.Ignored
+	}
 	first, n := e.Young, 1
 	if len(e.Deliveries) > 0 {
 		first, n = e.Deliveries[0], len(e.Deliveries)

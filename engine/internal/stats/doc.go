@@ -10,4 +10,8 @@
 //
 // An account takes memory only if it had traffic or pending deliveries in the last 24 hours. Its
 // current hour is an array of counters, and its earlier hours stay encoded.
+//
+// A series with messages also ranks its applications by messages and its endpoints by failed
+// attempts, with a bounded number of counters for each hour. And it knows the endpoints whose last
+// attempt has failed, because an endpoint that is down may have too few attempts to be ranked.
 package stats

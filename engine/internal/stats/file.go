@@ -21,11 +21,12 @@ import (
 //
 //	version   byte
 //	since     zigzag milliseconds
-//	series    each: account (8 bytes), index (uvarint), current bucket, other buckets (string)
+//	series    each: account (8 bytes), index (uvarint), current bucket, other buckets (string),
+//	          and from version 2 on its customerCounts (string)
 //	checksum  CRC-32C of the bytes before, big endian
 const (
 	fileName    = "hours"
-	fileVersion = 1
+	fileVersion = 2
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -58,13 +59,21 @@ func (c *Collector) readFile(path string) error {
 // decode loads a file without its checksum. After an error, c is unchanged.
 func (c *Collector) decode(b []byte) error {
 	r := wire.NewReader(b)
-	if r.Byte() != fileVersion {
+	version := r.Byte()
+	if version < 1 || version > fileVersion {
 		return errors.New("the version is unknown")
 	}
 	since, all := time.UnixMilli(r.Varint()).UTC(), make(map[account.ID]*series)
 	for len(r.Rest()) > 0 && r.Err() == nil {
 		a, index := account.ID(r.Uint64()), r.Uvarint()
-		all[a] = &series{index: index, loadedIndex: index, current: readBucket(&r), others: bytes.Clone(r.Bytes())}
+		s := &series{index: index, loadedIndex: index, current: readBucket(&r), others: bytes.Clone(r.Bytes())}
+		if all[a] = s; version == 1 {
+			continue
+		}
+		var err error
+		if s.customers, err = decodeCustomers(r.Bytes()); err != nil {
+			return err
+		}
 	}
 	if r.Err() == nil {
 		c.since, c.series = since, all
@@ -114,7 +123,9 @@ func (c *Collector) encode(to io.Writer) error {
 		sum = crc32.Update(sum, castagnoli, b)
 		_, _ = w.Write(b) // Flush returns the error
 	}
-	hour, trusted := hourOf(c.core.Now().UnixMilli()), hourOf(c.core.TrustedNow().UnixMilli())
+	trustedNow := c.core.TrustedNow()
+	hour, trusted := hourOf(c.core.Now().UnixMilli()), hourOf(trustedNow.UnixMilli())
+	var customers []byte
 	c.mu.Lock()
 	b := binary.AppendVarint([]byte{fileVersion}, c.since.UnixMilli())
 	write(b) // only fills the buffer
@@ -122,13 +133,15 @@ func (c *Collector) encode(to io.Writer) error {
 	for a, live := range c.series {
 		s := *live
 		idle := s.isIdle(hour, trusted)
-		if idle {
+		if customers = customers[:0]; idle {
 			delete(c.series, a)
+		} else if s.customers != nil {
+			customers = s.customers.append(customers, trustedNow)
 		}
 		c.mu.Unlock()
 		if !idle {
 			b = binary.AppendUvarint(binary.BigEndian.AppendUint64(b[:0], uint64(a)), s.index)
-			b = wire.AppendBytes(s.current.append(b), s.others)
+			b = wire.AppendBytes(wire.AppendBytes(s.current.append(b), s.others), customers)
 			write(b)
 		}
 		c.mu.Lock()

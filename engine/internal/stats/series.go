@@ -12,6 +12,8 @@ type series struct {
 	current bucket // the last one used
 	others  []byte // encoded; replaced, never changed
 
+	customers *customerCounts // nil until it has a message
+
 	index       uint64 // the last entry counted
 	loadedIndex uint64 // index as read from the file
 }

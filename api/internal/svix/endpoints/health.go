@@ -33,6 +33,7 @@ type causeJSON struct {
 	Text       string    `json:"text"`
 	At         rest.Time `json:"at"`
 	MessageID  string    `json:"msgId"`
+	AttemptID  string    `json:"attemptId"`
 }
 
 type hourJSON struct {
@@ -67,7 +68,7 @@ func readHealth(c *rest.Call, e *fanout.Endpoint) (*healthJSON, error) {
 		}),
 	}
 	if cause := h.Cause; cause != nil {
-		v.Cause = &causeJSON{cause.Code, cause.HTTPStatus, cause.Text, rest.Time(cause.At), cause.Message}
+		v.Cause = &causeJSON{cause.Code, cause.HTTPStatus, cause.Text, rest.Time(cause.At), cause.Message, cause.Attempt}
 	}
 	return v, nil
 }

@@ -29,6 +29,7 @@ type Streak struct {
 
 // A Failure is a failed request.
 type Failure struct {
+	ID         fanout.ID
 	At         time.Time
 	Message    delivery.ID
 	URL        string
@@ -98,7 +99,7 @@ func (at attemptsAt) failure(h hit) (Failure, bool) {
 		return Failure{}, false
 	}
 	return Failure{
-		At: h.id.Time(), Message: h.message, URL: strings.Clone(made.URL),
+		ID: made.ID, At: h.id.Time(), Message: h.message, URL: strings.Clone(made.URL),
 		HTTPStatus: made.HTTPStatus, Error: strings.Clone(made.errorText()),
 	}, true
 }

@@ -1,0 +1,34 @@
+package native
+
+import (
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/internal/customer"
+)
+
+// customerJSON names the application and the endpoint to which something belongs.
+type customerJSON struct {
+	App      appJSON      `json:"application"`
+	Endpoint endpointJSON `json:"endpoint"`
+}
+
+type appJSON struct {
+	ID   string  `json:"id"`
+	UID  *string `json:"uid"`
+	Name string  `json:"name"`
+}
+
+type endpointJSON struct {
+	ID  string  `json:"id"`
+	UID *string `json:"uid"`
+	URL string  `json:"url"`
+}
+
+func showApp(app *customer.App) appJSON { return appJSON{app.ID, jsonenc.OrNull(app.UID), app.Name} }
+
+// showCustomer returns nil for nil.
+func showCustomer(c *customer.Customer) *customerJSON {
+	if c == nil {
+		return nil
+	}
+	return &customerJSON{showApp(&c.App), endpointJSON{c.Endpoint.ID, jsonenc.OrNull(c.Endpoint.UID), c.Endpoint.URL}}
+}

@@ -1,0 +1,198 @@
+package stats
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/wire"
+)
+
+// maxSuspects bounds the suspects of an account. Beyond it a new one displaces an arbitrary other.
+const maxSuspects = 1 << 17
+
+// customerCounts is the part of a series that counts by application and endpoint.
+type customerCounts struct {
+	messages ranking // by application
+	failures ranking // attempts by endpoint
+
+	// suspects has the endpoints whose last attempt has failed, however few their failures are. It is
+	// empty in the series of the server.
+	suspects map[fanout.ID]suspect
+}
+
+type suspect struct {
+	failures int64 // in a row
+	until    int64 // Unix milliseconds: a day after its last failure or planned retry
+	cleared  bool  // see Collector.SetCleared
+}
+
+// countCustomers adds an event of a message to a series.
+func (c *Collector) countCustomers(s *series, ev *event, isOwn bool) {
+	if s.customers == nil {
+		s.customers = new(customerCounts)
+	}
+	switch cc := s.customers; {
+	case !ev.app.IsZero():
+		cc.messages.add(Subject{ev.Account, ev.app}, hourOf(ev.At), c.core.TrustedNow)
+	case ev.Succeeded:
+		delete(cc.suspects, ev.Endpoint)
+	default:
+		cc.failures.add(Subject{ev.Account, ev.Endpoint}, hourOf(ev.At), c.core.TrustedNow)
+		if isOwn {
+			old := cc.suspects[ev.Endpoint]
+			until := max(ev.At, ev.NextDue) + Buckets*BucketLength.Milliseconds()
+			cc.putSuspect(ev.Endpoint, suspect{failures: old.failures + 1, until: max(old.until, until)})
+		}
+	}
+}
+
+func (cc *customerCounts) putSuspect(endpoint fanout.ID, s suspect) {
+	if cc.suspects == nil {
+		cc.suspects = make(map[fanout.ID]suspect)
+	}
+	if cc.suspects[endpoint] = s; len(cc.suspects) <= maxSuspects {
+		return
+	}
+	for other := range cc.suspects {
+		if other != endpoint {
+			delete(cc.suspects, other)
+			return
+		}
+	}
+}
+
+// append appends the encoding of cc: both rankings, and then each suspect's id, failures and until.
+// It drops the suspects that have expired.
+func (cc *customerCounts) append(dst []byte, trusted time.Time) []byte {
+	dst = cc.failures.append(cc.messages.append(dst))
+	for endpoint, s := range cc.suspects {
+		if s.until < trusted.UnixMilli() {
+			delete(cc.suspects, endpoint)
+			continue
+		}
+		dst = binary.AppendVarint(binary.AppendVarint(append(dst, endpoint[:]...), s.failures), s.until)
+	}
+	return dst
+}
+
+// decodeCustomers reverses customerCounts.append. It returns nil for no bytes.
+func decodeCustomers(encoded []byte) (*customerCounts, error) {
+	if len(encoded) == 0 {
+		return nil, nil
+	}
+	r := wire.NewReader(encoded)
+	cc := &customerCounts{messages: readRanking(&r), failures: readRanking(&r)}
+	for len(r.Rest()) > 0 && r.Err() == nil {
+		var endpoint fanout.ID
+		copy(endpoint[:], r.Fixed(len(endpoint)))
+		cc.putSuspect(endpoint, suspect{failures: r.Varint(), until: r.Varint()})
+	}
+	return cc, r.Err()
+}
+
+// A Top lists subjects by their counts in the last 24 hours. They may have been deleted since.
+type Top struct {
+	List         []Ranked // the highest count first
+	Exact        bool     // otherwise counts may be too low, and subjects with low counts missing
+	CountedSince time.Time
+}
+
+// A Ranked is an item of a Top.
+type Ranked struct {
+	Subject
+	Count int64
+
+	// For an endpoint.
+	FailuresInRow int64 // since its last success; 0 if it is no suspect
+	Cleared       bool  // see Collector.SetCleared
+}
+
+// BusiestApps ranks the applications of an account, or of Server, by their messages.
+func (c *Collector) BusiestApps(a account.ID) Top {
+	top, counts := c.sum(a, func(cc *customerCounts) *ranking { return &cc.messages })
+	return top.with(counts)
+}
+
+// FailedEndpoints ranks the endpoints of an account, or of Server, by their failed attempts. It also
+// lists every suspect, which is an endpoint whose last attempt has failed.
+func (c *Collector) FailedEndpoints(a account.ID) Top {
+	top, counts := c.sum(a, func(cc *customerCounts) *ranking { return &cc.failures })
+	c.eachSuspect(a, func(s Subject, found suspect) {
+		top.List = append(top.List, Ranked{s, cmp.Or(counts[s], found.failures), found.failures, found.cleared})
+		delete(counts, s)
+	})
+	return top.with(counts)
+}
+
+// SetCleared notes whether a suspect was found not to be down. The mark lasts until its next failure,
+// and is not saved.
+func (c *Collector) SetCleared(r *Ranked, cleared bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if s := c.series[r.Account]; s != nil && s.customers != nil {
+		if found, ok := s.customers.suspects[r.ID]; ok && found.failures == r.FailuresInRow {
+			found.cleared = cleared
+			s.customers.suspects[r.ID] = found
+		}
+	}
+}
+
+// sum returns an empty Top, and the counts of the last day in one ranking of a series.
+func (c *Collector) sum(a account.ID, of func(*customerCounts) *ranking) (top Top, counts map[Subject]int64) {
+	var current, past []byte
+	c.mu.Lock()
+	top.CountedSince = c.since
+	if s := c.series[a]; s != nil && s.customers != nil {
+		current, past = of(s.customers).appendHour(nil), of(s.customers).past
+	}
+	c.mu.Unlock()
+	counts, top.Exact = sumDay(append(current, past...), hourOf(c.core.Now().UnixMilli()))
+	return top, counts
+}
+
+// with adds counts to the list, and sorts it.
+func (t Top) with(counts map[Subject]int64) Top {
+	for s, n := range counts {
+		t.List = append(t.List, Ranked{Subject: s, Count: n})
+	}
+	slices.SortFunc(t.List, func(x, y Ranked) int {
+		if x.Count != y.Count {
+			return cmp.Compare(y.Count, x.Count)
+		}
+		return x.compare(&y.Subject)
+	})
+	return t
+}
+
+// stepsPerLock is how many series and suspects eachSuspect visits before it lets the applier run.
+const stepsPerLock = 1024
+
+// eachSuspect calls fn, under the lock, with the suspects of an account or of all.
+func (c *Collector) eachSuspect(a account.ID, fn func(Subject, suspect)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	steps := 0
+	step := func() {
+		if steps++; steps%stepsPerLock == 0 {
+			c.mu.Unlock()
+			c.mu.Lock()
+		}
+	}
+	selected := c.series
+	if a != Server {
+		selected = map[account.ID]*series{a: c.series[a]}
+	}
+	for owner, s := range selected {
+		if s != nil && s.customers != nil {
+			for endpoint, found := range s.customers.suspects {
+				fn(Subject{owner, endpoint}, found)
+				step()
+			}
+		}
+		step()
+	}
+}
