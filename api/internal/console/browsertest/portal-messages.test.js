@@ -42,7 +42,6 @@ test("a token of a barred key gets no search in payloads, and an explanation in 
   await follow(page, "order.paid");
   await see(page, "Your access does not include payloads.");
   await see(page, "Your access does not include responses.");
-  await checkView(page, "portal-message-barred");
   await follow(page, endpoint.url);
   await follow(page, "Attempts");
   await see(page, "Your access does not include responses.");

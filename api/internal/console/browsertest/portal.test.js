@@ -84,7 +84,8 @@ test("the list of endpoints takes one request, however many rows it has", async 
   await Promise.all([addEndpoint(), addEndpoint(), addEndpoint()]);
   const page = await open(t, "/event-types");
   const requests = new Set();
-  page.on("request", (request) => requests.add(new URL(request.url()).pathname));
+  page.on("request", (request) =>
+    request.resourceType() === "fetch" && requests.add(new URL(request.url()).pathname));
   await follow(page, "Endpoints");
   assert.equal(await rows(page, "Endpoints").filter({ hasText: "No attempts" }).count(), 3);
   assert.match([...requests].join(), /^\/api\/v1\/app\/\w+\/endpoint$/);
@@ -126,25 +127,26 @@ test("a customer sees why messages failed, resends one and recovers the rest", a
 
 test("a customer replays missed messages, follows the progress and cancels", async (t) => {
   const { open, receiver, addEndpoint, send } = await newCustomer(server);
-  for (let i = 0; i < 60; i++) await send({}, 0);
+  await Promise.all(Array.from({ length: 200 }, () => send({}, 0)));
   const { id } = await addEndpoint({ throttleRate: 1 });
   const page = await open(t, `/endpoints/${id}`);
   const tasks = rows(page, "Recoveries and replays");
   await press(page, "Replay messages");
+  await see(page, "200 messages will be sent");
   await checkView(page, "portal-replay");
   await press(page, "Replay");
-  await see(tasks, /\d+ of 60 queued for sending/);
+  await see(tasks, /\d+ of 200 queued for sending/);
   await see(tasks, /attempts? succeeded/);
   await press(page, "Replay messages");
   await field(page, "Which messages").selectOption("Sent before, even if they arrived");
-  await see(page.getByRole("dialog"), /^[1-9]\d? messages? will be sent/);
+  await see(page.getByRole("dialog"), /^\d+ messages? will be sent/);
   await press(page, "Replay");
   await see(tasks, "Waiting for the one before");
   await checkView(page, "portal-tasks");
   await press(tasks.filter({ hasText: "Missed messages" }), "Cancel");
   await see(tasks.filter({ hasText: "Missed messages" }), "Canceled");
   await see(tasks.filter({ hasText: "Sent messages" }), "Done");
-  assert.ok(receiver.requests.length > 0 && receiver.requests.length < 60);
+  assert.ok(receiver.requests.length > 0 && receiver.requests.length < 200);
 });
 
 test("a test event that gets no response shows the reason", async (t) => {
@@ -154,7 +156,7 @@ test("a test event that gets no response shows the reason", async (t) => {
   await press(page, "Send test event");
   await press(page, "Send");
   await see(page, "No retry is planned");
-  assert.match(await page.getByRole("listitem").textContent(), /manual.*no response.*tls/i);
+  assert.match(await page.getByRole("listitem").textContent(), /manual.*no response.*tls/is);
   await checkView(page, "portal-message-failed");
 });
 

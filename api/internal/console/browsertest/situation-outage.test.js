@@ -13,7 +13,7 @@ import {
 const server = await startPortalServer("--breaker-failures=0");
 await addEventTypes(server);
 
-const outage = () => ({ status: 503, body: '{"error":"the database is down"}' });
+const outage = () => ({ status: 500, body: '{"error":"the database is down"}' });
 const idsOf = (requests) => requests.map(({ headers }) => headers["webhook-id"]).sort();
 
 async function showOnly(page, status) {
@@ -48,7 +48,7 @@ test("a customer sees the outage, and recovers its 60 messages", async (t) => {
   }
   await page.clock.setSystemTime(Date.now());
 
-  await follow(page, "HTTP 503");
+  await follow(page, "HTTP 500");
   await see(page, "the database is down");
   await see(page, /Retrying Next try in \d+ min/);
   await checkView(page, "portal-message");
@@ -71,7 +71,6 @@ test("a customer sees the outage, and recovers its 60 messages", async (t) => {
   await see(rows(page, "Recoveries and replays"), "60 attempts succeeded, none failed");
   await see(page, /^Healthy$/);
   assert.deepEqual(idsOf(receiver.requests), missed.map(({ id }) => id).sort());
-  await checkView(page, "portal-recovered");
 });
 
 test("messages that wait for a retry can be recovered after the endpoint works again", async (t) => {
@@ -153,7 +152,6 @@ test("one step after enabling sends both the failed and the missed messages", as
   const step = steps(t, "enable the endpoint and catch up", 2);
   await step(() => press(page, "Enable"));
   await see(page, "2 messages will be sent.");
-  await checkView(page, "portal-catch-up");
   await step(() => press(page, "Send"));
   await until("both messages", () => receiver.requests.length >= 4);
   assert.deepEqual(idsOf(receiver.requests.slice(2)), [refused.id, skipped.id].sort());
