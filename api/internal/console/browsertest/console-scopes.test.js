@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import {
-  button, createAccount, field, loaded, openConsole, replyByPath, rows, see, seeRows, signIn,
+  button, createAccount, field, openConsole, replyByPath, rows, see, seeRows, signIn,
 } from "./harness/console.js";
-import { checkView, openPage, startReceiver, startServer } from "./harness/index.js";
+import { checkView, openPage, startReceiver, startServer, until } from "./harness/index.js";
 
 const server = await startServer();
 const { url } = await startReceiver(replyByPath);
@@ -15,48 +15,104 @@ const dead = await account.send("rejected", `${url}/410`);
 const pending = await account.send("queued", url, { delay_ms: 3_600_000 });
 await account.api("POST", "/v1/domains", { domain: "your-app.com" });
 
-/** The buttons that change nothing on the server. */
-const harmless = /^(Copy|Download|Pause updates|Find by id|Apply|Clear|More filters)/;
+const fanOut = (method, path, body) => account.api(method, `/api/v1${path}`, body);
+await fanOut("POST", "/event-type", { name: "order.paid", description: "", schemas: { 1: { examples: [{}] } } });
+await fanOut("POST", "/event-type", { name: "order.lost", description: "", archived: true });
+await fanOut("POST", "/app", { name: "Acme", uid: "acme" });
+await fanOut("POST", "/app/acme/endpoint", { url: `${url}/500`, uid: "erp", headers: { "X-Tenant": "7" } });
+const { id: message } = await fanOut("POST", "/app/acme/msg", { eventType: "order.paid", payload: { id: "ord_7" } });
+await until("an attempt", async () => (await fanOut("GET", `/app/acme/attempt/msg/${message}`)).data.length > 0);
+await fanOut("POST", "/app/acme/endpoint", { url, uid: "off", disabled: true, restricted: true });
 
-/** Opens every page, and returns the other buttons and the text of the dead letter's page. */
+const pages = [
+  "/deliveries", `/deliveries/${pending}`, `/deliveries/${dead}`, "/failures", "/destinations",
+  `/destinations/detail?name=${url}`, "/settings", "/audit", "/event-types", "/event-types/order.paid",
+  "/event-types/order.lost", "/apps", "/apps/acme", "/apps/acme/details", "/apps/acme/messages",
+  `/apps/acme/messages/${message}`, "/apps/acme/endpoints/erp", "/apps/acme/endpoints/erp/attempts",
+  "/apps/acme/endpoints/erp/settings", "/apps/acme/endpoints/off/settings", "/",
+];
+
+/** The buttons that send no request of their own. */
+const local = /^(Copy|Download|Pause updates|Apply|Filter)/;
+
+/**
+ * Opens every page, presses each kind of button, and submits its dialogs. No request may be refused.
+ * Returns the changes that were made, by the last word of their paths, and each page's text.
+ */
 async function tour(t, key, ...morePages) {
   const page = await openConsole(t, server, key);
-  const refused = [];
-  page.on("response", (response) => response.status() >= 400 && refused.push(response.url()));
-  const actions = new Set();
-  for (const path of [
-    "/", "/deliveries", `/deliveries/${pending}`, "/failures", "/destinations", "/settings",
-    `/destinations/detail?name=${url}`, ...morePages, `/deliveries/${dead}`,
-  ]) {
-    await page.goto(`/console${path}${path.includes("?") ? "&" : "?"}account_id=${account.id}`);
-    await loaded(page);
-    for (const label of await page.locator("main button").allTextContents()) {
-      if (!harmless.test(label)) actions.add(label);
+  const [refused, changes, text, pressed] = [[], new Set(), {}, new Set()];
+  page.on("response", (response) => {
+    const { pathname, searchParams } = new URL(response.url());
+    if (response.status() === 403 || response.status() >= 500) refused.push(pathname);
+    if (response.request().method() === "GET" || searchParams.has("dry_run")) return;
+    changes.add(pathname.split("/").findLast((part) => !part.includes("_")));
+  });
+  // A request counts until its body is read, so that one which follows from it leaves no gap.
+  await page.evaluate(() => {
+    const [send, read] = [fetch, Response.prototype.text];
+    window.requests = 0;
+    window.fetch = (...request) => (window.requests++, send(...request));
+    Response.prototype.text = function () {
+      return read.call(this).finally(() => window.requests--);
+    };
+  });
+  const settled = () => until("the page to settle", () => page.evaluate(() => window.requests === 0 &&
+    !document.querySelector(":is(main, form)[aria-busy], body:not(:has(dialog)) button[aria-busy]")));
+  async function open(path) {
+    await page.evaluate((address) => {
+      history.pushState(null, "", address);
+      dispatchEvent(new PopStateEvent("popstate"));
+    }, `/console${path}${path.includes("?") ? "&" : "?"}account_id=${account.id}`);
+    await settled();
+  }
+
+  for (const path of [...morePages, ...pages]) {
+    await open(path);
+    text[path] = await page.locator("main").textContent();
+    assert.doesNotMatch(text[path], /could not be loaded|Not found|not found/, path);
+    assert.deepEqual(await page.locator("main a[href*='/new'], main a[href*='/edit']").allTextContents(), [], path);
+    for (const label of new Set(await page.locator("main button").allTextContents())) {
+      const kind = label === "Open portal" ? label : `${path} ${label}`;
+      if (local.test(label) || pressed.has(kind)) continue;
+      pressed.add(kind);
+      await page.locator("main button").getByText(label, { exact: true }).first().dispatchEvent("click");
+      await settled();
+      // A dialog may count first, and act at the second submission.
+      for (let i = 0; i < 2; i++) {
+        await page.evaluate(() => document.querySelector("dialog[open] form")?.requestSubmit());
+        await settled();
+      }
+      await open(path);
     }
   }
   assert.deepEqual(refused, []);
-  return { actions: [...actions].sort(), text: await page.locator("main").textContent() };
+  return { changes: [...changes].sort(), text };
 }
 
-test("a read key sees every page, and is offered no action", async (t) => {
-  const { actions, text } = await tour(t, await createKey({ scope: "read" }));
-  assert.deepEqual(actions, []);
-  assert.match(text, /in_1042.*the database is read-only/s);
+test("a read key sees every page, and is offered only a portal link", async (t) => {
+  const { changes, text } = await tour(t, await createKey({ name: "Auditor", scope: "read" }));
+  assert.deepEqual(changes, ["app-portal-access"]);
+  assert.match(text[`/deliveries/${dead}`], /in_1042.*the database is read-only/s);
+  assert.match(text[`/apps/acme/messages/${message}`], /ord_7/);
+  assert.match(text["/apps/acme/messages"], /Payload contains/);
+  assert.match(text["/settings"], /Your key.*Auditor.*Read only/s);
 });
 
-test("a support key without payloads is offered replays, and sees no body", async (t) => {
-  const { actions, text } = await tour(t, await createKey({ scope: "support", payloads: false }));
-  assert.deepEqual(actions, ["Replay", "Replay all of these"]);
-  assert.match(text, /barred from payloads.*HTTP 410.*barred from receivers' responses/s);
-  assert.doesNotMatch(text, /The body is empty|Copy as curl/);
-});
-
-test("the operator's read token sees every account, and is offered no action", async (t) => {
+test("the operator's read token sees every account, and is offered only a portal link", async (t) => {
   const { token } =
     await server.api("POST", "/v1/operator-tokens", { scope: "read" }, server.adminToken);
-  const { actions, text } = await tour(t, token, "/accounts");
-  assert.deepEqual(actions, []);
-  assert.match(text, /in_1042/);
+  const { changes, text } = await tour(t, token, "/accounts");
+  assert.deepEqual(changes, ["app-portal-access"]);
+  assert.match(text[`/deliveries/${dead}`], /in_1042/);
+});
+
+test("a support key without payloads is offered replays and resends, and sees no body", async (t) => {
+  const { changes, text } = await tour(t, await createKey({ scope: "support", payloads: false }));
+  for (const change of ["replay", "resend", "recover"]) assert(changes.includes(change), `${change} in ${changes}`);
+  assert.match(text[`/deliveries/${dead}`], /barred from payloads.*HTTP 410.*barred from receivers' responses/s);
+  assert.doesNotMatch(Object.values(text).join(),
+    /The body is empty|Copy as curl|Payload contains|in_1042|ord_7|database is read-only|HIDDEN|"hidden"/);
 });
 
 test("a key that only sends is told why it cannot sign in", async (t) => {

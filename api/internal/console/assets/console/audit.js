@@ -104,7 +104,7 @@ function pageOf({ action, object: { type, id }, application_id: app }) {
  * @param {string | null} id
  */
 function shortID(id) {
-  return id && h("span", { title: id }, id.replace(/^([a-z]+_)[0-9A-Za-z]{14,}([0-9A-Za-z]{6})$/, "$1…$2"));
+  return id && h("span", { title: id }, id.replace(/^([a-z]+_)[0-9A-Za-z]{8,}([0-9A-Za-z]{6})$/, "$1…$2"));
 }
 
 /** @param {Entry} entry */
@@ -123,7 +123,7 @@ function objectCell(entry) {
 
 /** @param {Entry} entry */
 function actorCell({ actor, address }) {
-  const text = actor.name ? shorten(actor.name) : [actorName(actor), actor.id && ` …${actor.id.slice(-6)}`];
+  const text = actor.name ? shorten(actor.name) : [actorName(actor), actor.id && ` ${actor.id.slice(-6)}`];
   return [
     h("a", { href: href("/audit", { actor: actor.id ?? actor.type }), title: actor.id }, text),
     h("small", {}, address),
@@ -132,9 +132,11 @@ function actorCell({ actor, address }) {
 
 /** @param {Change} change */
 function changeLine({ field, from, to }) {
+  /** @param {string} text */
+  const value = (text) => (field === "expires_at" ? time(text) : shorten(text));
   const values = from === null && to === null
     ? "changed"
-    : [from !== null && `${shorten(from)} → `, to === null ? "none" : shorten(to)];
+    : [from !== null && [value(from), " → "], to === null ? "none" : value(to)];
   return h("div", {}, h("span", { class: "muted" }, `${field.replaceAll("_", " ")}: `), values);
 }
 

@@ -33,7 +33,7 @@ export function renderNavigation() {
       h("div", { class: "identity" },
         session.role === "operator" ? accountMenu() : h("span", {}, session.account.name),
         !may("full") && badge("neutral", scopeNames[session.scope]),
-        session.key?.name && h("span", { class: "key-name muted" }, session.key.name),
+        session.key?.name && h("span", { class: "key-name muted" }, "as ", session.key.name),
         button("Sign out", signOut, { class: "small" })),
       sectionLinks(),
     ]);

@@ -51,7 +51,7 @@ export async function headersCard({ id }) {
     may("ManageEndpoint") && [action("Change", edit, header), action("Remove", remove, header)];
   return card({
     title: "Custom headers",
-    description: "Sent with each request, for example to pass your server's authentication." +
+    description: "Sent with each request, for example to pass the receiver's authentication." +
       (sensitive.length > 0 && may("ManageEndpoint")
         ? " To change the endpoint's URL, remove the hidden ones first." : ""),
     actions: may("ManageEndpoint") && button("Add header", () => edit(route)),

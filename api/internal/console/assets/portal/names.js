@@ -10,7 +10,7 @@ import { link } from "./links.js";
  * @param {{url: string}} endpoint
  */
 export function shownURL({ url }) {
-  return url.replace(/^(\w+:\/\/)[^/]*@/, "$1***@");
+  return url.replace(/^(\w+:\/\/)[^/?#]*@/, "$1***@");
 }
 
 /**

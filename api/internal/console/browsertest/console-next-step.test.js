@@ -1,0 +1,68 @@
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { test } from "node:test";
+import { promisify } from "node:util";
+
+import { button, clipboard, createAccount, field, loaded, openConsole, see } from "./harness/console.js";
+import { checkView, startReceiver, startServer } from "./harness/index.js";
+
+const server = await startServer();
+const receiver = await startReceiver();
+
+async function open(page, path) {
+  await page.goto(`/console${path}`);
+  await loaded(page);
+}
+
+/** Copies the page's command, runs it with the one variable that the page names, and returns its output. */
+async function runCommand(page, variable, secret) {
+  await see(page, variable);
+  await button(page, "Copy the command").click();
+  await see(page, "Copied");
+  const command = await clipboard(page);
+  assert.equal(command, await page.getByRole("group", { name: "Command" }).textContent());
+  assert(command.includes(`--url ${server.url}`), command);
+  const env = { PROGRAM: process.env.HAREPOST_TEST_PROGRAM, [variable]: secret };
+  return (await promisify(execFile)("/bin/sh", ["-c", `harepost() { "$PROGRAM" "$@"; }\n${command}`], { env })).stdout;
+}
+
+test("the overview's commands lead from no account to a delivered message", async (t) => {
+  await server.api("DELETE", `/v1/accounts/${server.accountId}`, undefined, server.adminToken);
+  const page = await openConsole(t, server, server.adminToken);
+  const output = await runCommand(page, "HAREPOST_ADMIN_TOKEN", server.adminToken);
+  const [[id], [key]] = [output.match(/acc_\w+/), output.match(/hp_live_\w+/)];
+  const overview = () => open(page, `/?account_id=${id}`);
+
+  await overview();
+  await runCommand(page, "HAREPOST_API_KEY", key);
+  await overview();
+  await see(page, "Give Shop 17 an endpoint");
+  await checkView(page, "next-step-overview");
+  await field(page, "Your receiver's URL").fill(`${receiver.url}/hooks?a=1&b=$HOME`);
+  await runCommand(page, "HAREPOST_API_KEY", key);
+  await overview();
+  await runCommand(page, "HAREPOST_API_KEY", key);
+  const { path, body } = await receiver.next();
+  assert.deepEqual([path, body], ["/hooks?a=1&b=$HOME", '{"order":1}']);
+  await overview();
+  assert.equal(await button(page, "Copy the command").count(), 0);
+});
+
+test("each empty list shows the command that fills it", async (t) => {
+  const account = await createAccount(server);
+  const page = await openConsole(t, server, account.key);
+  async function fillList(path, expected) {
+    await open(page, path);
+    if (process.env.SCREENSHOTS) await checkView(page, `next-step${path.replaceAll("/", "-")}`);
+    for (const target of await field(page, "Your receiver's URL").all()) await target.fill(`${receiver.url}/list`);
+    await runCommand(page, "HAREPOST_API_KEY", account.key);
+    await open(page, path);
+    await see(page.locator("main").getByRole("link"), expected);
+  }
+  await fillList("/deliveries", "/list");
+  await fillList("/event-types", "order.paid");
+  await fillList("/apps", "Shop 17");
+  await account.api("POST", "/api/v1/app", { name: "A uid like a flag", uid: "--json" });
+  await fillList("/apps/--json", "/list");
+  await fillList("/apps/--json/messages", "order.paid");
+});
