@@ -39,6 +39,7 @@ var jsonOutputs = map[string]struct {
 	"offline.SalvageCmd.Run":        {"harepost salvage", offline.SalvageReport{}},
 	"svixcmd.importSvixCmd.Run":     {"harepost import svix", sviximport.Summary{}},
 	"svixcmd.listing[T].print":      {"harepost apps|endpoints|event-types|messages list", svixapi.Page[json.RawMessage]{}},
+	"svixcmd.taskArgs.count":        {"harepost endpoints recover|replay-missing|bulk-replay --dry-run", svixapi.Count{}},
 	"svixcmd.tokenCmd.Run":          {"harepost svix token", client.SvixToken{}},
 	"version.Cmd.Run":               {"harepost version", version.Info{}},
 }

@@ -9,6 +9,7 @@ import (
 	"math"
 	"net/url"
 	"strconv"
+	"time"
 
 	"github.com/harepost/harepost/internal/apicall"
 )
@@ -18,10 +19,17 @@ const MaxPage = 250
 
 // A Page is one page of a list. A short or empty page is not necessarily the last.
 type Page[T any] struct {
-	Data         []T     `json:"data"`
-	Iterator     *string `json:"iterator"` // not nil unless Done
-	PrevIterator *string `json:"prevIterator"`
-	Done         bool    `json:"done"`
+	Data         []T      `json:"data"`
+	Iterator     *string  `json:"iterator"` // not nil unless Done
+	PrevIterator *string  `json:"prevIterator"`
+	Done         bool     `json:"done"`
+	Scanned      *Scanned `json:"scanned,omitempty"` // only of a search of messages
+}
+
+// Scanned says how far a search has looked.
+type Scanned struct {
+	Messages int64     `json:"messages"`
+	Until    time.Time `json:"until"`
 }
 
 // Pages yields the pages of a list until it ends, or until they hold limit items if limit is above

@@ -90,6 +90,23 @@ type Message struct {
 	Payload     json.RawMessage `json:"payload"`
 	ContentType string          `json:"contentType"` // only in Harepost
 	Timestamp   time.Time       `json:"timestamp"`
+	Test        bool            `json:"test"`     // only in Harepost
+	Delivery    *Delivery       `json:"delivery"` // only in Harepost, on request
+}
+
+// A Delivery is the status of a message over all of its endpoints.
+type Delivery struct {
+	Status string         `json:"status"`
+	Counts map[string]int `json:"counts"` // the endpoints, by status
+	Exact  bool           `json:"exact"`
+}
+
+// A Count is the result of a dry run of a task.
+type Count struct {
+	Count    int64  `json:"count"`
+	Expired  int64  `json:"expired"` // selected, but without a payload
+	Exact    bool   `json:"exact"`
+	Iterator string `json:"iterator,omitempty"` // continues a count that is not exact
 }
 
 // An Attempt is one request for a message to an endpoint.
@@ -105,6 +122,7 @@ type Attempt struct {
 	ID         string    `json:"id"`
 	URL        string    `json:"url"`
 	Trigger    int       `json:"triggerType"` // 1: manual
+	Test       bool      `json:"test"`
 
 	// An attempt that release 0.2.0 has stored lacks the rest.
 	Number      int       `json:"attempt"`

@@ -46,6 +46,9 @@ func (f attemptFlags) listing(path string, filter url.Values, column string, val
 			if a.Resent {
 				response = strings.TrimSpace("(sent twice) " + response)
 			}
+			if a.Test {
+				response = strings.TrimSpace("(test) " + response)
+			}
 			return []terminal.Cell{
 				cell(value(a)), terminal.Painted(a.Status, p.Status), cell(terminal.StatusText(&a.HTTPStatus)),
 				cell(terminal.ShortDuration(time.Duration(a.DurationMS) * time.Millisecond)),
@@ -86,7 +89,9 @@ func printAttempt(sh *terminal.Shell, a svixapi.Attempt) {
 	printField(sh, "endpoint", a.EndpointID)
 	printField(sh, "url", weburl.Mask(a.URL))
 	printField(sh, "started", terminal.MomentText(&started, now))
-	if a.Trigger == 1 {
+	if a.Test {
+		printField(sh, "trigger", "test")
+	} else if a.Trigger == 1 {
 		printField(sh, "trigger", "manual")
 	}
 	if a.HTTPStatus != 0 {
@@ -161,6 +166,7 @@ func (c *messagesAttemptsCmd) Run(sh *terminal.Shell) error {
 	}
 	path := c.appPath() + "/attempt/msg/" + url.PathEscape(string(c.Message))
 	attempts := c.listing(path, filter, "ENDPOINT", func(a svixapi.Attempt) string { return a.EndpointID })
+	attempts.optional = []string{"LATENCY", "ENDPOINT", "TIME"} // the URL says more than the id
 	return attempts.print(sh, c.apiFlags, c.listFlags)
 }
 

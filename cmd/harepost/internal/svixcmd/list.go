@@ -3,6 +3,7 @@ package svixcmd
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"iter"
 	"maps"
@@ -37,7 +38,13 @@ type listing[T any] struct {
 
 	each  func(*terminal.Shell, T) // if not nil, prints an item in place of its row
 	first func(*terminal.Shell, T) // if not nil, prints more of the first item below a single page
+
+	isScan bool                                  // the filter makes each page a bounded scan
+	edit   func(json.RawMessage) json.RawMessage // if not nil, changes each item as it arrives
 }
+
+// maxScanned is the number of messages after which a search without --all reports what it has.
+const maxScanned = 100_000
 
 type rawPage = svixapi.Page[json.RawMessage]
 
@@ -56,11 +63,11 @@ func (l listing[T]) print(sh *terminal.Shell, f apiFlags, flags listFlags) error
 	table := terminal.NewTable(l.columns...)
 	table.Optional = l.optional
 	if flags.All {
-		return l.printAll(sh, f, table, svixapi.Pages[json.RawMessage](sh.Ctx, api, l.path, query, 0))
+		return l.printAll(sh, f, table, l.pages(sh, f, api, query, 0))
 	}
-	merged, err := mergePages(svixapi.Pages[json.RawMessage](sh.Ctx, api, l.path, query, flags.Limit))
+	merged, err := mergePages(l.pages(sh, f, api, query, flags.Limit))
 	if err != nil {
-		return f.Explain(err)
+		return err
 	}
 	if f.JSON {
 		return terminal.PrintJSON(sh.Out, merged)
@@ -73,10 +80,47 @@ func (l listing[T]) print(sh *terminal.Shell, f apiFlags, flags listFlags) error
 		_ = json.Unmarshal(merged.Data[0], &item) // the table has checked it
 		l.first(sh, item)
 	}
+	printScanned(sh, merged.Scanned)
 	if !merged.Done {
-		fmt.Fprintf(sh.Err, "More results: repeat the command with --all or --cursor %s\n", terminal.Printable(*merged.Iterator))
+		more := "More results"
+		if len(merged.Data) < flags.Limit {
+			more = "To search further"
+		}
+		fmt.Fprintf(sh.Err, "%s: repeat the command with --all or --cursor %s\n", more, terminal.Printable(*merged.Iterator))
 	}
 	return nil
+}
+
+var errNoScan = errors.New("the server cannot select messages by status or payload: upgrade it to 0.3.0")
+
+// pages is svixapi.Pages with explained errors. The Scanned of a page includes the earlier ones.
+func (l listing[T]) pages(sh *terminal.Shell, f apiFlags, api *svixapi.Client, query url.Values, limit int) iter.Seq2[rawPage, error] {
+	return func(yield func(rawPage, error) bool) {
+		var scanned int64
+		for page, err := range svixapi.Pages[json.RawMessage](sh.Ctx, api, l.path, query, limit) {
+			if err != nil {
+				err = f.Explain(err)
+			} else if page.Scanned != nil {
+				scanned += page.Scanned.Messages
+				page.Scanned.Messages = scanned
+			} else if l.isScan {
+				err = errNoScan
+			}
+			for i := 0; l.edit != nil && i < len(page.Data); i++ {
+				page.Data[i] = l.edit(page.Data[i])
+			}
+			if !yield(page, err) || limit > 0 && scanned >= maxScanned {
+				return
+			}
+		}
+	}
+}
+
+// printScanned reports how far a search has looked. s is nil for other lists.
+func printScanned(sh *terminal.Shell, s *svixapi.Scanned) {
+	if s != nil {
+		fmt.Fprintf(sh.Err, "Searched back to %s, and examined %s.\n", terminal.TimeText(&s.Until), terminal.Plural(s.Messages, "message", "messages"))
+	}
 }
 
 // mergePages joins short pages into one.
@@ -86,7 +130,7 @@ func mergePages(pages iter.Seq2[rawPage, error]) (rawPage, error) {
 		if err != nil {
 			return merged, err
 		}
-		merged.Data, merged.Done = append(merged.Data, page.Data...), page.Done
+		merged.Data, merged.Done, merged.Scanned = append(merged.Data, page.Data...), page.Done, page.Scanned
 		merged.Iterator = cmp.Or(page.Iterator, merged.Iterator)
 		merged.PrevIterator = cmp.Or(merged.PrevIterator, page.PrevIterator)
 	}
@@ -98,7 +142,7 @@ func (l listing[T]) printAll(sh *terminal.Shell, f apiFlags, table *terminal.Tab
 	for page, err := range pages {
 		switch {
 		case err != nil:
-			return f.Explain(err)
+			return err
 		case f.JSON:
 			for _, row := range page.Data {
 				if err := terminal.PrintJSONLine(sh.Out, row); err != nil {
@@ -109,7 +153,9 @@ func (l listing[T]) printAll(sh *terminal.Shell, f apiFlags, table *terminal.Tab
 			if err := l.printTable(sh, table, page.Data); err != nil {
 				return err
 			}
-			table = table.Next()
+			if table = table.Next(); page.Done {
+				printScanned(sh, page.Scanned)
+			}
 		}
 	}
 	return nil

@@ -1,6 +1,8 @@
 package svixcmd
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,15 +16,14 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/internal/weburl"
 )
 
 // MessagesCmd implements "harepost messages".
 type MessagesCmd struct {
 	Send       messagesSendCmd       `cmd:"" aliases:"create" help:"Send a message to the subscribed endpoints of an application."`
 	List       messagesListCmd       `cmd:"" help:"List an application's messages, newest first, within 90 days."`
-	Get        messagesGetCmd        `cmd:"" help:"Show a message with its payload."`
-	Endpoints  messagesEndpointsCmd  `cmd:"" help:"Show a message's last result and next attempt at each endpoint."`
+	Get        messagesGetCmd        `cmd:"" help:"Show a message with its status and payload."`
+	Endpoints  messagesEndpointsCmd  `cmd:"" help:"Show a message's status at each endpoint, and why it waits or was skipped."`
 	Attempts   messagesAttemptsCmd   `cmd:"" help:"List a message's attempts, newest first."`
 	Resend     messagesResendCmd     `cmd:"" help:"Make one more attempt at an endpoint. If it fails, the planned retries stay."`
 	Expunge    messagesExpungeCmd    `cmd:"" help:"Delete a message's payload and responses permanently, and drop its retries."`
@@ -124,28 +125,59 @@ type messagesListCmd struct {
 	appArgs     `embed:""`
 	filterFlags `embed:""`
 	listFlags   `embed:""`
-	Payload     bool `name:"payload" help:"Include the payloads in --json."`
+	Status      string             `name:"status" enum:",failed,pending,delivered,skipped,unmatched" default:"" placeholder:"STATUS" help:"Only this status: failed, pending, delivered, skipped (the endpoint was disabled) or unmatched. A message has the first that holds at any endpoint."`
+	Contains    flagvalue.Selector `name:"contains" placeholder:"TEXT" help:"Only messages with this text in their payload, whatever its case. Without --all, the search pauses after 100,000 messages."`
+	Payload     bool               `name:"payload" help:"Include the payloads in --json."`
 }
 
 // Run lists the messages.
 func (c *messagesListCmd) Run(sh *terminal.Shell) error {
 	if c.Payload && !c.JSON {
-		return exit.Usagef("--payload requires --json; `harepost messages get` shows one payload")
+		return exit.Usagef("--payload requires --json; `harepost messages get` shows one payload, and --contains TEXT searches them")
 	}
 	filter := c.filter(time.Now())
 	filter.Set("with_content", strconv.FormatBool(c.Payload))
-	return listing[svixapi.Message]{
+	filter.Set("with_status", "true")
+	if c.Status != "" {
+		filter.Set("status", c.Status)
+	}
+	if c.Contains != "" {
+		filter.Set("payload", string(c.Contains))
+	}
+	l := listing[svixapi.Message]{
 		path:     c.appPath() + "/msg",
 		filter:   filter,
-		columns:  []string{"ID", "EVENT ID", "CHANNELS", "TAGS", "ACCEPTED", "EVENT TYPE"},
+		isScan:   c.Status != "" || c.Contains != "",
+		columns:  []string{"ID", "STATUS", "EVENT ID", "CHANNELS", "TAGS", "ACCEPTED", "EVENT TYPE"},
 		optional: []string{"TAGS", "CHANNELS", "EVENT ID"},
-		cells: func(_ terminal.Painter, m svixapi.Message) []terminal.Cell {
+		cells: func(p terminal.Painter, m svixapi.Message) []terminal.Cell {
+			status := cell("")
+			if m.Delivery != nil {
+				status = terminal.Painted(m.Delivery.Status, p.Status)
+			}
 			return []terminal.Cell{
-				cell(m.ID), cell(m.EventID), cell(strings.Join(m.Channels, ",")), cell(strings.Join(m.Tags, ",")),
-				timeCell(m.Timestamp), cell(m.EventType),
+				cell(m.ID), status, cell(m.EventID), cell(strings.Join(m.Channels, ",")), cell(strings.Join(m.Tags, ",")),
+				timeCell(m.Timestamp), cell(typeText(&m)),
 			}
 		},
-	}.print(sh, c.apiFlags, c.listFlags)
+	}
+	if !c.Payload {
+		l.edit = dropPlaceholder
+	}
+	return l.print(sh, c.apiFlags, c.listFlags)
+}
+
+// dropPlaceholder removes the empty payload that Svix's libraries require of a message without
+// content. The text cannot occur in a string, where its quotes would be escaped.
+func dropPlaceholder(message json.RawMessage) json.RawMessage {
+	return bytes.Replace(message, []byte(`,"payload":{}`), nil, 1)
+}
+
+func typeText(m *svixapi.Message) string {
+	if m.Test {
+		return m.EventType + " (test)"
+	}
+	return m.EventType
 }
 
 type messagesGetCmd struct {
@@ -154,38 +186,18 @@ type messagesGetCmd struct {
 
 // Run shows the message.
 func (c *messagesGetCmd) Run(sh *terminal.Shell) error {
-	return show(sh, c.apiFlags, http.MethodGet, c.messagePath(), nil, func(sh *terminal.Shell, m svixapi.Message) {
-		printTitle(sh, m.ID, m.EventType)
+	var statusErr error
+	err := show(sh, c.apiFlags, http.MethodGet, c.messagePath()+"?with_status=true", nil, func(sh *terminal.Shell, m svixapi.Message) {
+		printTitle(sh, m.ID, typeText(&m))
 		printField(sh, "event id", m.EventID)
 		printField(sh, "channels", strings.Join(m.Channels, ","))
 		printField(sh, "tags", strings.Join(m.Tags, ","))
 		printField(sh, "content type", m.ContentType)
 		printField(sh, "accepted", terminal.MomentText(&m.Timestamp, time.Now()))
+		statusErr = c.printStatus(sh, m.Delivery)
 		fmt.Fprintf(sh.Out, "\n%s\n", terminal.BodyText(terminal.PainterFor(sh.Out), "", m.Payload, len(m.Payload)))
 	})
-}
-
-type messagesEndpointsCmd struct {
-	messageArgs `embed:""`
-	listFlags   `embed:""`
-}
-
-// Run lists the endpoints that get the message.
-func (c *messagesEndpointsCmd) Run(sh *terminal.Shell) error {
-	type progress struct {
-		ID, URL, StatusText, WaitingFor string
-		NextAttempt                     time.Time
-	}
-	return listing[progress]{
-		path:    c.messagePath() + "/endpoint",
-		columns: []string{"ENDPOINT", "STATUS", "NEXT ATTEMPT", "WAITS FOR", "TARGET"},
-		cells: func(p terminal.Painter, e progress) []terminal.Cell {
-			if e.StatusText == "fail" && !e.NextAttempt.IsZero() {
-				e.StatusText = "sending" // as in the other lists
-			}
-			return []terminal.Cell{cell(e.ID), terminal.Painted(e.StatusText, p.Status), timeCell(e.NextAttempt), cell(e.WaitingFor), cell(weburl.Mask(e.URL))}
-		},
-	}.print(sh, c.apiFlags, c.listFlags)
+	return cmp.Or(err, statusErr)
 }
 
 type messagesResendCmd struct {

@@ -1,11 +1,15 @@
 package svixcmd
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"time"
 
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/fanout"
 )
@@ -31,18 +35,27 @@ func (a appArgs) printJobHint(sh *terminal.Shell, t task) {
 	}
 }
 
-// startTask starts a task for a period. body has the request's other fields.
-func (e endpointArgs) startTask(sh *terminal.Shell, route string, period periodFlags, body fields) error {
+// taskArgs holds the arguments and flags of the commands that resend messages to an endpoint.
+type taskArgs struct {
+	endpointArgs `embed:""`
+	DryRun       bool `name:"dry-run" help:"Only count the messages that would be sent."`
+}
+
+// startTask starts a task for a period, or counts its messages. body has the request's other fields.
+func (e taskArgs) startTask(sh *terminal.Shell, route string, period periodFlags, body fields) error {
 	now := time.Now()
 	since, until := period.Since.Ago(now), period.Until.Ago(now)
 	if since.IsZero() {
 		return exit.Usagef("--since is required, for example --since 24h")
 	}
-	if _, err := e.readEnabled(sh); err != nil {
-		return err
-	}
 	if body["since"] = since.UTC(); !until.IsZero() {
 		body["until"] = until.UTC()
+	}
+	if e.DryRun {
+		return e.count(sh, route, body)
+	}
+	if _, err := e.readEnabled(sh); err != nil {
+		return err
 	}
 	return show(sh, e.apiFlags, http.MethodPost, e.endpointPath()+route, body, func(sh *terminal.Shell, t task) {
 		e.printJobHint(sh, t)
@@ -50,9 +63,45 @@ func (e endpointArgs) startTask(sh *terminal.Shell, route string, period periodF
 	})
 }
 
+// count prints how many messages a task would send. The server counts them in parts.
+func (e taskArgs) count(sh *terminal.Shell, route string, body fields) error {
+	api, err := e.dial()
+	if err != nil {
+		return err
+	}
+	defer api.HTTP.CloseIdleConnections()
+	// Release 0.2.0 lacks this list. It would ignore dry_run, and start the task.
+	var refusal *client.Error
+	if err := api.Get(sh.Ctx, "/background-task?limit=0", nil); errors.As(err, &refusal) && refusal.Status == http.StatusNotFound {
+		return errors.New("the server has no dry runs: upgrade it to 0.3.0")
+	} else if err != nil {
+		return e.Explain(err)
+	}
+	var sum svixapi.Count
+	for query := (url.Values{"dry_run": {"true"}}); !sum.Exact; {
+		var part svixapi.Count
+		if _, err := api.Do(sh.Ctx, http.MethodPost, e.endpointPath()+route+"?"+query.Encode(), body, &part); err != nil {
+			return e.Explain(err)
+		}
+		if !part.Exact && (part.Iterator == "" || part.Iterator == query.Get("iterator")) {
+			return errors.New("the response neither ends the count nor names its next part")
+		}
+		sum = svixapi.Count{Count: sum.Count + part.Count, Expired: sum.Expired + part.Expired, Exact: part.Exact}
+		query.Set("iterator", part.Iterator)
+	}
+	if e.JSON {
+		return terminal.PrintJSON(sh.Out, sum)
+	}
+	fmt.Fprintf(sh.Out, "This would send %s.\n", terminal.Plural(sum.Count, "message", "messages"))
+	if sum.Expired > 0 {
+		fmt.Fprintf(sh.Out, "It would skip %s without a payload.\n", terminal.Plural(sum.Expired, "message", "messages"))
+	}
+	return nil
+}
+
 type endpointsRecoverCmd struct {
-	endpointArgs `embed:""`
-	periodFlags  `embed:""`
+	taskArgs    `embed:""`
+	periodFlags `embed:""`
 }
 
 // Help returns the text that kong shows below the usage line.
@@ -66,8 +115,8 @@ func (c *endpointsRecoverCmd) Run(sh *terminal.Shell) error {
 }
 
 type endpointsReplayMissingCmd struct {
-	endpointArgs `embed:""`
-	periodFlags  `embed:""`
+	taskArgs    `embed:""`
+	periodFlags `embed:""`
 }
 
 // Help returns the text that kong shows below the usage line.
@@ -81,10 +130,10 @@ func (c *endpointsReplayMissingCmd) Run(sh *terminal.Shell) error {
 }
 
 type endpointsBulkReplayCmd struct {
-	endpointArgs `embed:""`
-	filterFlags  `embed:""`
-	Status       string `name:"status" enum:",success,fail,sending" default:"" placeholder:"STATUS" help:"Only messages with this status at the endpoint: success, fail or sending."`
-	Response     string `name:"response" enum:",none,1xx,2xx,3xx,4xx,5xx" default:"" placeholder:"CLASS" help:"Only messages whose last attempt got this response: 1xx to 5xx, or none."`
+	taskArgs    `embed:""`
+	filterFlags `embed:""`
+	Status      string `name:"status" enum:",success,fail,sending" default:"" placeholder:"STATUS" help:"Only messages with this status at the endpoint: success, fail or sending."`
+	Response    string `name:"response" enum:",none,1xx,2xx,3xx,4xx,5xx" default:"" placeholder:"CLASS" help:"Only messages whose last attempt got this response: 1xx to 5xx, or none."`
 }
 
 // Help returns the text that kong shows below the usage line.

@@ -1,0 +1,150 @@
+package svixcmd
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/weburl"
+)
+
+// reasons explain the API's words for why a message waits, or was skipped.
+var reasons = map[string]string{
+	"due":         "its planned time has not come",
+	"turn":        "others are ahead",
+	"concurrency": "the endpoint is at its limit of attempts in flight",
+	"rate":        "the endpoint is at its rate limit",
+	"retry_after": "the endpoint asked for a pause",
+	"breaker":     "the endpoint keeps failing",
+	"paused":      "its destination is paused",
+	"suspended":   "the account is suspended",
+	"proxy":       "the server's proxy is down",
+	"resolver":    "the server's name servers are down",
+	"sockets":     "the server is out of sockets",
+	"disabled":    "the endpoint was disabled at acceptance",
+}
+
+// reasonText returns a word of the API with its explanation.
+func reasonText(word string) string {
+	if reasons[word] == "" {
+		return word
+	}
+	return word + ": " + reasons[word]
+}
+
+// summaryText explains the status of a message over all of its endpoints.
+func summaryText(d *svixapi.Delivery) string {
+	var parts []string
+	for _, status := range [...]string{"failed", "pending", "delivered", "skipped"} {
+		if n := d.Counts[status]; n > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", n, status))
+		}
+	}
+	switch {
+	case len(parts) > 1:
+		return d.Status + " (" + strings.Join(parts, ", ") + ")"
+	case len(parts) == 1:
+		return d.Status
+	case d.Exact:
+		return d.Status + ": no endpoint subscribed to it at acceptance"
+	}
+	return d.Status + ": no endpoint subscribed to it, they were disabled, or its attempts are past their retention"
+}
+
+// A progress is an endpoint with the status of one message.
+type progress struct {
+	ID, UID, URL, StatusText, WaitingFor, Skipped string
+	Deleted                                       bool
+	NextAttempt                                   time.Time
+}
+
+// name returns the name that commands take for the endpoint. Another may have a deleted one's uid.
+func (e *progress) name() string {
+	if e.Deleted {
+		return e.ID + " (deleted)"
+	}
+	return cmp.Or(e.UID, e.ID)
+}
+
+// status returns the word under which the message's status counts the endpoint.
+func (e *progress) status() string {
+	switch {
+	case e.Skipped != "":
+		return "skipped"
+	case !e.NextAttempt.IsZero():
+		return "pending"
+	case e.StatusText == "success":
+		return "delivered"
+	}
+	return "failed"
+}
+
+func (e *progress) reason() string { return reasonText(cmp.Or(e.Skipped, e.WaitingFor)) }
+
+// maxShownEndpoints is how many endpoints "messages get" shows.
+const maxShownEndpoints = 10
+
+// printStatus prints the status of a message, and then its status at its first endpoints.
+func (m messageArgs) printStatus(sh *terminal.Shell, d *svixapi.Delivery) error {
+	if d == nil { // the server runs release 0.2.0
+		return nil
+	}
+	var page svixapi.Page[progress]
+	path := fmt.Sprintf("%s/endpoint?limit=%d&with_skipped=true", m.messagePath(), maxShownEndpoints)
+	if _, err := m.call(sh, http.MethodGet, path, nil, &page); err != nil {
+		return err
+	}
+	printField(sh, "status", summaryText(d))
+	for _, e := range page.Data {
+		printField(sh, "endpoint", e.name()+"  "+weburl.Mask(e.URL))
+		text := e.status()
+		if !e.NextAttempt.IsZero() {
+			text += ", next attempt " + terminal.MomentText(&e.NextAttempt, time.Now())
+		}
+		if e.reason() != "" {
+			text += ", " + e.reason()
+		}
+		printField(sh, "", text)
+	}
+	if !page.Done {
+		printField(sh, "", "and more: "+m.command("messages endpoints --all", m.App, m.Message))
+	}
+	return nil
+}
+
+type messagesEndpointsCmd struct {
+	messageArgs `embed:""`
+	listFlags   `embed:""`
+	Skipped     bool `name:"skipped" help:"Include the skipped endpoints in --json, as in the table."`
+}
+
+// Run lists the endpoints that subscribed to the message.
+func (c *messagesEndpointsCmd) Run(sh *terminal.Shell) error {
+	filter, listed := url.Values{}, false
+	if c.Skipped || !c.JSON {
+		filter.Set("with_skipped", "true")
+	}
+	err := listing[progress]{
+		path:     c.messagePath() + "/endpoint",
+		filter:   filter,
+		columns:  []string{"ENDPOINT", "STATUS", "NEXT ATTEMPT", "REASON", "TARGET"},
+		optional: []string{"NEXT ATTEMPT"},
+		cells: func(p terminal.Painter, e progress) []terminal.Cell {
+			listed = true
+			return []terminal.Cell{cell(e.name()), terminal.Painted(e.status(), p.Status), timeCell(e.NextAttempt), cell(e.reason()), cell(weburl.Mask(e.URL))}
+		},
+	}.print(sh, c.apiFlags, c.listFlags)
+	if err != nil || listed || c.JSON || c.Cursor != "" {
+		return err
+	}
+	var m svixapi.Message
+	if _, err = c.call(sh, http.MethodGet, c.messagePath()+"?with_content=false&with_status=true", nil, &m); err == nil && m.Delivery != nil {
+		fmt.Fprintln(sh.Err, "The message is", terminal.Printable(summaryText(m.Delivery)))
+	}
+	return err
+}
