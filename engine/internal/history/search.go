@@ -97,10 +97,9 @@ type searcher struct {
 	err           error
 }
 
-// visit implements state.HistoryScan.Visit. It looks one match ahead, so that the last page is
-// known as such.
+// visit implements state.HistoryScan.Visit.
 func (x *searcher) visit(m *state.StoredMessage, summarize func() state.StoredSummary) bool {
-	if x.searchedBytes > maxSearchedBytes {
+	if len(x.found) == x.query.Cursor.Limit || x.payloadBytes > maxPayloadBytes || x.searchedBytes > maxSearchedBytes {
 		return false
 	}
 	var summary state.StoredSummary
@@ -117,9 +116,6 @@ func (x *searcher) visit(m *state.StoredMessage, summarize func() state.StoredSu
 		if x.searchedBytes += len(payload); !x.text.isIn(payload) {
 			return true
 		}
-	}
-	if len(x.found) == x.query.Cursor.Limit || x.payloadBytes > maxPayloadBytes {
-		return false
 	}
 	var item fanout.Found
 	if item.Message, x.err = x.openMessage(m); x.err == nil && x.wanted.WithSummary {

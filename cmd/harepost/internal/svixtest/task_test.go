@@ -138,3 +138,39 @@ func TestTasksAreListedAndCanceledWithinTheirApplication(t *testing.T) {
 	ep.Patch("", `{"disabled":true}`).Is(200)
 	awaitTask(org, second).Has(`{"status":"failed"}`).Field("data").Has(`{"error":"the endpoint was disabled"}`)
 }
+
+func TestDryRunCountsWhatTheTaskThenSends(t *testing.T) {
+	s, org := serve(t, svixuser.Retries("1ms"))
+	app, ep, r := svixuser.Subscribe(org, 200, 500)
+	app.Deliver("a")
+	app.Deliver("a")
+	app.Deliver("a").Delete("/content").Is(204)
+	ep.Patch("", `{"disabled":true}`).Is(200)
+	for range 3 {
+		app.Send("a")
+	}
+	customer, arrivals := ep.As(app.CustomerToken()), len(r.Arrivals())
+	count := func(route string) svixuser.Response {
+		return customer.Post(route+"?dry_run=true", `{"since":%q}`, s.timeIn(-time.Hour)).Is(200).Has(`{"exact":true,"iterator":null}`)
+	}
+	count("/replay-missing").Has(`{"count":3,"expired":0}`) // although the endpoint is disabled
+	ep.Patch("", `{"disabled":false}`).Is(200)
+	for _, value := range []string{"", "1", "yes"} {
+		ep.Post("/recover?dry_run="+value, `{"since":%q}`, s.timeIn(-time.Hour)).Is(400)
+	}
+	count("/recover")
+	org.Read("/background-task").Count(0)
+
+	r.Respond(200)
+	for _, c := range []struct {
+		route         string
+		sent, expired int
+	}{{"/recover", 1, 1}, {"/replay-missing", 3, 0}, {"/bulk-replay", 5, 1}} {
+		count(c.route).Has(`{"count":%d,"expired":%d}`, c.sent, c.expired)
+		s.runTask(ep, c.route, "").Has(`{"messagesMatched":%d,"messagesSent":%d,"messagesSkipped":%d}`, c.sent+c.expired, c.sent, c.expired)
+		org.Settle()
+		if arrivals += c.sent; len(r.Arrivals()) != arrivals {
+			t.Fatalf("after %s the receiver has %d requests, want %d", c.route, len(r.Arrivals()), arrivals)
+		}
+	}
+}

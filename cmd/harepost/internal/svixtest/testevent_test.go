@@ -57,3 +57,29 @@ func TestTestEventsAreLimitedForEachApplication(t *testing.T) {
 	s.advance(6 * time.Second)
 	ep.Post("/send-test", ping).Is(202)
 }
+
+func TestTestEventsAreMarkedInEveryViewAndRequest(t *testing.T) {
+	_, org := serve(t)
+	app, ep, r := svixuser.Subscribe(org, 200)
+	marks := map[string]any{ // by message
+		app.Send("a").ID: nil,
+		ep.Post("/send-test", ping).Is(202).Has(`{"test":true}`).Text("id"):    true,
+		ep.Post("/send-example", ping).Is(200).Has(`{"test":true}`).Text("id"): true,
+	}
+	org.Settle()
+	for id := range marks {
+		app.Child("/msg", id).Resend(ep)
+	}
+	attempts := ep.AwaitAttempts(6).Items()
+	for _, a := range r.Arrivals() {
+		if got := a.Header.Get("X-Harepost-Test"); (got == "true") != (marks[a.ID()] == true) {
+			t.Errorf("%s has the mark %v, and arrived with the header %q", a.ID(), marks[a.ID()], got)
+		}
+	}
+	for _, m := range append(app.Read("/msg").Count(3).Items(), ep.Read("/msg").Count(3).Items()...) {
+		m.Require(m.Object["test"] == marks[m.Text("id")], "the message has the wrong mark")
+	}
+	for _, a := range attempts {
+		a.Require(a.Object["test"] == marks[a.Text("msgId")], "the attempt has the wrong mark")
+	}
+}

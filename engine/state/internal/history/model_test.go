@@ -358,6 +358,29 @@ func (m *model) checkListsOfMessage() {
 	if got, err := m.With(m.inMemory(func(p *pair) bool { return p.message == msg })).Destinations(&msg.Message, c); err != nil || !reflect.DeepEqual(got, want) {
 		m.t.Fatalf("Destinations(%+v) = %+v, %v; want %+v", c, got, err, want)
 	}
+	m.checkSummary(msg)
+}
+
+// checkSummary checks that the status of a message adds up its status at each endpoint.
+func (m *model) checkSummary(msg *modelMessage) {
+	var want fanout.Summary
+	for _, p := range msg.pairs {
+		if !p.isListed() {
+			continue
+		}
+		switch p.progress().Status {
+		case fanout.Success:
+			want.Delivered++
+		case fanout.Fail:
+			want.Failed++
+		default:
+			want.Pending++
+		}
+	}
+	got, err := m.With(m.inMemory(func(p *pair) bool { return p.message == msg })).Summarize(&msg.Message)
+	if want.Exact, want.Next = got.Exact, got.Next; err != nil || got.Summary != want {
+		m.t.Fatalf("Summarize = %+v, %v; want %+v", got, err, want)
+	}
 }
 
 func (m *model) checkStats() {

@@ -1,0 +1,45 @@
+package history
+
+import (
+	"encoding/json"
+	"testing"
+	"unicode/utf8"
+)
+
+func TestTextFinderIgnoresASCIICaseAndEscapes(t *testing.T) {
+	for _, c := range []struct {
+		payload, text string
+		want          bool
+	}{
+		{`{"id":"ORD_123"}`, "ord_123", true},
+		{`{"id":"ord_123"}`, `"ID":"Ord_1`, true},
+		{`{"id":"ord_123"}`, "ord_124", false},
+		{`"a@b"`, "a`b", false}, // they differ by the bit of the case
+		{`"Ü"`, "ü", false},
+		{`"M\u00FCller \u0026 \u0043o"`, "müller & co", true},
+		{`"M\u00fcller"`, `m\u00fc`, true},
+		{`"\ud83d\ude00"`, "😀", true},
+		{`"\ud83d\u0041"`, "a", true},
+		{`"{\"a\":\"x\/y\"}\n"`, "\"a\":\"x/y\"}\n", true},
+		{`"C:\\new"`, `c:\new`, true},
+		{`"C:\\new"`, "\n", false},
+		{`\x\u12\u00e9\`, `\x\u12é\`, true},
+		{"", "a", false},
+	} {
+		f, payload := newTextFinder(c.text), []byte(c.payload)
+		if got := f.isIn(payload); got != c.want || string(payload) != c.payload {
+			t.Errorf("%q in %s: %v, want %v; the payload is now %s", c.text, c.payload, got, c.want, payload)
+		}
+	}
+}
+
+func FuzzTextFinderFindsWhatJSONEncodes(f *testing.F) {
+	f.Add("<a href=\"/\">\\u0041\u2028\x00😀")
+	f.Fuzz(func(t *testing.T, text string) {
+		finder := newTextFinder(text)
+		payload, _ := json.Marshal(text)
+		if !finder.isIn([]byte(text)) || utf8.ValidString(text) && !finder.isIn(payload) {
+			t.Errorf("%q is not found in itself or in %s", text, payload)
+		}
+	})
+}
