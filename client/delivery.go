@@ -42,6 +42,8 @@ type Delivery struct {
 	Body         string            `json:"body,omitempty"`
 	BodyEncoding string            `json:"body_encoding,omitempty"`
 	BodyDropped  bool              `json:"body_dropped,omitempty"` // dropped by retention; the delivery cannot be replayed
+
+	Customer *Customer `json:"customer,omitempty"` // nil for a send, and once the endpoint is deleted
 }
 
 // ErrBodyDropped means that retention has deleted the delivery's body.

@@ -38,6 +38,9 @@ type Destination struct {
 	HeldBy              *string            `json:"held_by"`     // scope of WaitingFor: url, host, flow or nil
 	URLs                *DestinationURLs   `json:"urls,omitempty"`
 	Behind              *DestinationBehind `json:"behind,omitempty"`
+
+	Customer      *Customer `json:"customer,omitempty"`       // nil unless it is an endpoint
+	EndpointState string    `json:"endpoint_state,omitempty"` // with Customer; see FailingEndpoint.State
 }
 
 // DestinationBehind describes a healthy destination that falls behind because of its limit on

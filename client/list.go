@@ -27,6 +27,8 @@ type Summary struct {
 	Destination   string     `json:"destination,omitempty"`     // scheme://host:port or flow:KEY
 	Cause         string     `json:"cause,omitempty"`           // error code of the last attempt, if it failed
 	NextAttemptAt *time.Time `json:"next_attempt_at,omitempty"` // nil: no further attempt
+
+	Customer *Customer `json:"customer,omitempty"` // nil for a send, and once the endpoint is deleted
 }
 
 // A Page is one page of deliveries, newest first. A short or empty page is not necessarily the

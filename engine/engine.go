@@ -203,7 +203,8 @@ func newEngine(dir string, o Options) *Engine {
 	e.destinations = destinations.New(e.core, inspect, o.SettingsPerAccount)
 	e.finder = finder.New(e.core, e.destinations.Names)
 	e.stats = stats.New(e.core, o.FS, o.FS.PathJoin(dir, statsDir))
-	e.customers = customers.New(e.core, e.catalog, e.destinations, e.stats)
+	e.customers = customers.New(e.core, e.catalog, e.destinations, e.stats, customers.Options{ConsoleURL: o.ConsoleURL, NamesInMetrics: o.NamesInMetrics})
+	e.core.Customers = e.customers
 	e.reads = reads.New(e.core, e.vault, e.destinations.WaitingFor)
 	e.history = history.New(e.core, e.vault, e.destinations.WaitingFor)
 	e.events = events.New(e.core, o.Events, inspect, e.destinations.NameOf, catalog.AppOfEndpoint(e.catalog), e.sendEvent)

@@ -39,6 +39,7 @@ func (e *Engine) maintain() {
 			e.retention.SweepSoon() // retries a failed step
 		case <-lanes:
 			e.destinations.UpdateMetrics()
+			e.customers.UpdateMetrics()
 		case <-e.retention.SweepRequests():
 			e.core.WithState(e.retention.Sweep)
 		case done := <-e.expireRequests:

@@ -66,7 +66,7 @@ func (e *Engine) registerGauges() {
 
 // WriteMetrics writes the engine's metrics in Prometheus text format.
 func (e *Engine) WriteMetrics(w io.Writer) {
-	metricdoc.WriteWithFormerNames(w, e.core.Metrics.Set.WritePrometheus, e.destinations.WriteMetrics)
+	metricdoc.WriteWithFormerNames(w, e.core.Metrics.Set.WritePrometheus, e.destinations.WriteMetrics, e.customers.WriteMetrics)
 }
 
 // countOverload counts a refused send if err is ErrOverloaded or ErrStorageFull.

@@ -36,6 +36,14 @@ type Options struct {
 	// local development only.
 	DevLoopback bool
 
+	// ConsoleURL is where browsers reach the console, such as https://example.com/hooks/console. If it
+	// is set, log lines, operator events and metrics about an endpoint link to its page.
+	ConsoleURL string
+
+	// NamesInMetrics adds the names of applications and the URLs of endpoints to the metrics, which
+	// otherwise have only their ids.
+	NamesInMetrics bool
+
 	// MaxInFlight bounds the concurrent attempts. Each costs a goroutine and its buffers, about 20
 	// KiB. Default 4096.
 	MaxInFlight int

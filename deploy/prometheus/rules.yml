@@ -23,6 +23,18 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} healthy destinations fall behind because of --destination-concurrency; the log has the command that raises it"
+      - alert: HarepostEndpointFailing
+        # The labels customer and url need --metrics-customers, and console_url needs --public-url.
+        # Without the label instance, a new leader continues the same alert.
+        expr: >-
+          max without (instance) (
+            (harepost_endpoint_failing_seconds > 900)
+            * on (job, instance, account, destination) group_left (application, customer, url, console_url) harepost_endpoint_info
+          )
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ or $labels.url $labels.destination }} of customer {{ or $labels.customer $labels.application }} has been failing for {{ $value | humanizeDuration }}"
+          console: '{{ or $labels.console_url (printf "/console/search?q=%s" $labels.destination) }}'
       - alert: HarepostRefusesSends
         expr: sum by (instance, reason) (rate(harepost_sends_refused_total{reason=~"overload|storage"}[5m])) > 0
         for: 5m

@@ -4,14 +4,16 @@
 // It holds only values. Package engine/internal/customers computes them, and package api shows them.
 package customer
 
+import "strings"
+
 // A Service reports on the customers of an engine. Package engine/internal/customers documents its
 // methods. Accounts and ids have the underlying types of the engine's.
 type Service interface {
 	OfEndpoint(account uint64, app, endpoint [20]byte) *Customer
-	OfDestination(account uint64, name string) *Customer
+	OfDestination(account uint64, name string) *Report
 	Health(account uint64, app, endpoint [20]byte) (Health, error)
 	BusiestApps(account uint64, limit int) (Top[BusyApp], error)
-	FailingEndpoints(account uint64, limit int) (Top[FailedEndpoint], error)
+	FailingEndpoints(account uint64, limit int) (Top[Report], error)
 }
 
 // ServiceOf returns the Service of an *engine.Engine. Package engine sets it, because a method would
@@ -31,4 +33,30 @@ type App struct{ ID, UID, Name string }
 type Endpoint struct {
 	ID, UID string
 	URL     string // its user name and password are masked
+}
+
+// URLWithoutQuery returns the URL for logs, events and metrics, because a query often has a token.
+func (e *Endpoint) URLWithoutQuery() string {
+	url, _, _ := strings.Cut(e.URL, "?")
+	return url
+}
+
+// A Report describes an endpoint to the operator, or to its account.
+type Report struct {
+	Account Account
+	Customer
+	Health     Health
+	ConsoleURL string // the endpoint's page; empty if the server does not know its own URL
+}
+
+// LogArgs returns the attributes that name the customer in a log line. r may be nil.
+func (r *Report) LogArgs() []any {
+	if r == nil {
+		return nil
+	}
+	args := []any{"customer", r.App.Name, "url", r.Endpoint.URLWithoutQuery()}
+	if r.ConsoleURL != "" {
+		args = append(args, "console_url", r.ConsoleURL)
+	}
+	return args
 }

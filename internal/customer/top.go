@@ -25,10 +25,3 @@ type BusyApp struct {
 	App      App
 	Messages int64
 }
-
-// A FailedEndpoint is an endpoint that is failing, or has failed lately.
-type FailedEndpoint struct {
-	Account Account
-	Customer
-	Health Health
-}

@@ -52,7 +52,7 @@ func (h *Handlers) controlOne(c *web.Call, status int, do deliveryControl) error
 	if err != nil {
 		return err
 	}
-	return jsonenc.RespondLine(c.HTTP, status, showDelivery(&c.Caller, &d), showOrdering(&d), w)
+	return jsonenc.RespondLine(c.HTTP, status, showDelivery(c, &d), showOrdering(&d), w)
 }
 
 // CancelDeliveries handles POST /v1/deliveries/cancel.

@@ -2,6 +2,7 @@ package native
 
 import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/internal/customer"
 )
 
@@ -31,4 +32,12 @@ func showCustomer(c *customer.Customer) *customerJSON {
 		return nil
 	}
 	return &customerJSON{showApp(&c.App), endpointJSON{c.Endpoint.ID, jsonenc.OrNull(c.Endpoint.UID), c.Endpoint.URL}}
+}
+
+// customerOf returns the customer of a delivery's endpoint, or nil for a send or a deleted endpoint.
+func customerOf(c *web.Call, account uint64, app, endpoint [20]byte) *customerJSON {
+	if endpoint == [20]byte{} {
+		return nil
+	}
+	return showCustomer(customer.ServiceOf(c.Engine).OfEndpoint(account, app, endpoint))
 }

@@ -43,7 +43,7 @@ func (h *Handlers) GetDelivery(c *web.Call) error {
 	if o.Payload {
 		payload = showPayload(&c.Caller, &d)
 	}
-	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showDelivery(&c.Caller, &d), showOrdering(&d), payload)
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showDelivery(c, &d), showOrdering(&d), payload)
 }
 
 // ListDeliveries handles GET /v1/deliveries, newest first.
@@ -61,7 +61,7 @@ func (h *Handlers) writeDeliveries(c *web.Call, q *listQuery[engine.DeliveryID],
 	if err != nil {
 		return err
 	}
-	page := paging.Fill(found.Deliveries, false, func(d *engine.Delivery) listedDeliveryJSON { return showListedDelivery(&c.Caller, d) })
+	page := paging.Fill(found.Deliveries, false, func(d *engine.Delivery) listedDeliveryJSON { return showListedDelivery(c, d) })
 	if page.Cut {
 		found.Next = page.Last.ID
 	}

@@ -15,27 +15,29 @@ import (
 
 // deliveryHead has the fields that both forms of a delivery start with.
 type deliveryHead struct {
-	ID             string    `json:"queue_id"`
-	Target         string    `json:"target"`
-	Method         string    `json:"method"`
-	Status         string    `json:"status"`
-	LastStatus     *int      `json:"last_status"`
-	Cause          *string   `json:"cause"`
-	Destination    string    `json:"destination"`
-	IdempotencyKey *string   `json:"idempotency_key"`
-	CreatedAt      time.Time `json:"created_at"`
-	UpdatedAt      time.Time `json:"updated_at"`
-	Account        string    `json:"account_id,omitzero"`
-	Message        string    `json:"message_id,omitzero"`
-	EventType      string    `json:"event_type,omitzero"`
+	ID             string        `json:"queue_id"`
+	Target         string        `json:"target"`
+	Method         string        `json:"method"`
+	Status         string        `json:"status"`
+	LastStatus     *int          `json:"last_status"`
+	Cause          *string       `json:"cause"`
+	Destination    string        `json:"destination"`
+	IdempotencyKey *string       `json:"idempotency_key"`
+	CreatedAt      time.Time     `json:"created_at"`
+	UpdatedAt      time.Time     `json:"updated_at"`
+	Account        string        `json:"account_id,omitzero"`
+	Message        string        `json:"message_id,omitzero"`
+	EventType      string        `json:"event_type,omitzero"`
+	Customer       *customerJSON `json:"customer,omitzero"`
 }
 
-func showHead(to *web.Caller, d *engine.Delivery) deliveryHead {
+func showHead(c *web.Call, d *engine.Delivery) deliveryHead {
 	v := deliveryHead{
 		ID: d.ID.String(), Target: d.Target, Method: d.Method, Status: d.Status.String(),
 		LastStatus: jsonenc.OrNull(d.LastStatus), Cause: jsonenc.OrNull(d.Cause()), Destination: d.Destination(),
 		IdempotencyKey: jsonenc.OrNull(d.IdempotencyKey), CreatedAt: d.CreatedAt, UpdatedAt: d.UpdatedAt,
-		Account: showAccountTo(to, engine.AccountID(d.Account)), EventType: d.Message.EventType,
+		Account: showAccountTo(&c.Caller, engine.AccountID(d.Account)), EventType: d.Message.EventType,
+		Customer: customerOf(c, d.Account, d.Message.App, d.Message.Endpoint),
 	}
 	if !d.Message.ID.IsZero() {
 		v.Message = fanout.MessagePrefix.Format(fanout.IDOf(d.Message.ID))
@@ -50,8 +52,8 @@ type listedDeliveryJSON struct {
 	NextAttemptAt *time.Time `json:"next_attempt_at"`
 }
 
-func showListedDelivery(to *web.Caller, d *engine.Delivery) listedDeliveryJSON {
-	return listedDeliveryJSON{showHead(to, d), len(d.Attempts), jsonenc.TimeOrNull(d.NextAttemptAt)}
+func showListedDelivery(c *web.Call, d *engine.Delivery) listedDeliveryJSON {
+	return listedDeliveryJSON{showHead(c, d), len(d.Attempts), jsonenc.TimeOrNull(d.NextAttemptAt)}
 }
 
 // deliveryJSON is a delivery with all its attempts. orderingJSON and payloadJSON may follow it.
@@ -71,10 +73,10 @@ type deliveryJSON struct {
 	engine.Params // the json tag of a new parameter is all that it needs here
 }
 
-func showDelivery(to *web.Caller, d *engine.Delivery) deliveryJSON {
+func showDelivery(c *web.Call, d *engine.Delivery) deliveryJSON {
 	return deliveryJSON{
-		deliveryHead: showHead(to, d),
-		Attempts:     jsonenc.Each(d.Attempts, func(a *engine.Attempt) attemptview.Attempt { return attemptview.Show(to, a, d.Target) }),
+		deliveryHead: showHead(c, d),
+		Attempts:     jsonenc.Each(d.Attempts, func(a *engine.Attempt) attemptview.Attempt { return attemptview.Show(&c.Caller, a, d.Target) }),
 		Metadata:     d.Metadata, Labels: d.Labels, MaxAttempts: d.MaxAttempts,
 		NextAttemptAt: jsonenc.TimeOrNull(d.NextAttemptAt), ExpiresAt: jsonenc.TimeOrNull(d.ExpiresAt),
 		WaitingFor: d.WaitingFor, HeldBy: d.HeldBy, FlowKey: jsonenc.OrNull(d.FlowKey), BodyBytes: d.BodyBytes,

@@ -1,6 +1,7 @@
 package native
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strconv"
@@ -15,6 +16,7 @@ import (
 	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/pasted"
 )
 
@@ -226,6 +228,8 @@ func writeDestinations(c *web.Call, list []engine.Destination, w *jsondec.Warnin
 type destinationJSON struct {
 	Name            string         `json:"destination"`
 	Account         string         `json:"account_id,omitzero"`
+	Customer        *customerJSON  `json:"customer,omitzero"`
+	EndpointState   customer.State `json:"endpoint_state,omitzero"`
 	Kind            string         `json:"kind"`
 	Pending         int64          `json:"pending"`
 	InFlight        int            `json:"in_flight"`
@@ -279,11 +283,14 @@ var breakerNames = [...]string{
 	engine.BreakerClosed: "closed", engine.BreakerOpen: "open", engine.BreakerHalfOpen: "half_open",
 }
 
-// destinationsFor returns showDestination, extended by the command that suits the caller.
+// destinationsFor returns showDestination, extended by the customer and by the command that suits the caller.
 func destinationsFor(c *web.Call) func(*engine.Destination) destinationJSON {
 	return func(d *engine.Destination) destinationJSON {
 		v := showDestination(d)
 		v.Account = showAccountTo(&c.Caller, d.Account)
+		if r := customer.ServiceOf(c.Engine).OfDestination(uint64(d.Account), v.Name); r != nil {
+			addReport(&v, r)
+		}
 		if b := d.Behind; b != nil {
 			v.Behind = &behindJSON{
 				Since: b.Since.UTC().Truncate(time.Millisecond), Limit: b.Limit, LimitSource: b.LimitSource(),
@@ -293,6 +300,16 @@ func destinationsFor(c *web.Call) func(*engine.Destination) destinationJSON {
 			}
 		}
 		return v
+	}
+}
+
+// addReport adds the report on its endpoint to a destination. The history also knows the failures
+// from before the last start, which the scheduler does not.
+func addReport(v *destinationJSON, r *customer.Report) {
+	v.Customer, v.EndpointState = showCustomer(&r.Customer), r.Health.State
+	if cause := r.Health.Cause; r.Health.State == customer.Failing {
+		v.FailingSince = &r.Health.FailingSince
+		v.LastError = cmp.Or(v.LastError, &lastErrorJSON{cause.Code, jsonenc.OrNull(cause.HTTPStatus), cause.At, cause.Text})
 	}
 }
 

@@ -27,21 +27,22 @@ func (h *Handlers) ListFailures(c *web.Call) error {
 		return err
 	}
 	// A page cannot be cut, because every group counts the deliveries up to page.Next.
-	groups := jsonenc.Each(page.Groups, func(g *engine.FailureGroup) failureJSON { return showFailure(&c.Caller, g, f.Filter) })
+	groups := jsonenc.Each(page.Groups, func(g *engine.FailureGroup) failureJSON { return showFailure(c, g, f.Filter) })
 	return writeList(c, groups, showSearchEnd(page.Next), &q.warnings)
 }
 
 type failureJSON struct {
-	Destination    string      `json:"destination"`
-	Account        string      `json:"account_id,omitzero"`
-	Cause          string      `json:"cause"`
-	ResponseStatus *int        `json:"response_status"`
-	DeadLetters    int         `json:"dead_letters"`
-	Retrying       int         `json:"retrying"`
-	FirstFailedAt  time.Time   `json:"first_failed_at"`
-	LastFailedAt   time.Time   `json:"last_failed_at"`
-	Example        exampleJSON `json:"example"`
-	Filter         filterJSON  `json:"filter"`
+	Destination    string        `json:"destination"`
+	Account        string        `json:"account_id,omitzero"`
+	Customer       *customerJSON `json:"customer,omitzero"`
+	Cause          string        `json:"cause"`
+	ResponseStatus *int          `json:"response_status"`
+	DeadLetters    int           `json:"dead_letters"`
+	Retrying       int           `json:"retrying"`
+	FirstFailedAt  time.Time     `json:"first_failed_at"`
+	LastFailedAt   time.Time     `json:"last_failed_at"`
+	Example        exampleJSON   `json:"example"`
+	Filter         filterJSON    `json:"filter"`
 }
 
 type exampleJSON struct {
@@ -51,13 +52,14 @@ type exampleJSON struct {
 }
 
 // showFailure returns a group, with the request's filter narrowed to exactly that group.
-func showFailure(to *web.Caller, g *engine.FailureGroup, f engine.Filter) failureJSON {
+func showFailure(c *web.Call, g *engine.FailureGroup, f engine.Filter) failureJSON {
 	f.Destination, f.Cause, f.ResponseStatus = g.Destination, g.Cause, engine.NoResponse
 	if g.ResponseStatus != 0 {
 		f.ResponseStatus = strconv.Itoa(g.ResponseStatus)
 	}
 	return failureJSON{
-		Destination: g.Destination, Account: showAccountTo(to, g.Account), Cause: g.Cause, ResponseStatus: jsonenc.OrNull(g.ResponseStatus),
+		Destination: g.Destination, Account: showAccountTo(&c.Caller, g.Account), Cause: g.Cause, ResponseStatus: jsonenc.OrNull(g.ResponseStatus),
+		Customer:    customerOf(c, uint64(g.Account), g.App, g.Endpoint),
 		DeadLetters: g.DeadLetters, Retrying: g.Retrying, FirstFailedAt: g.FirstFailedAt, LastFailedAt: g.LastFailedAt,
 		Example: exampleJSON{g.ExampleID.String(), g.ExampleTarget, g.ExampleError}, Filter: showFilter(&f),
 	}

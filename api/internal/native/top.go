@@ -70,7 +70,7 @@ type causeJSON struct {
 	At         time.Time `json:"at"`
 }
 
-func showFailedEndpoint(e *customer.FailedEndpoint) failedEndpointJSON {
+func showFailedEndpoint(e *customer.Report) failedEndpointJSON {
 	h := &e.Health
 	v := failedEndpointJSON{
 		Account: accountNameJSON(e.Account), customerJSON: *showCustomer(&e.Customer),

@@ -36,6 +36,41 @@ tests:
         eval_time: 20m
         exp_samples: []
 
+  - name: a failing endpoint is named as far as the metrics allow
+    interval: 1m
+    input_series:
+      - series: 'harepost_endpoint_failing_seconds{job="harepost",instance="n1",account="acc_1",destination="flow:ep_1"}'
+        values: 0+60x20
+      - series: 'harepost_endpoint_info{job="harepost",instance="n1",account="acc_1",destination="flow:ep_1",application="app_1",customer="Acme",url="https://acme.example/hooks",console_url="https://hooks.example/console/apps/app_1/endpoints/ep_1?account_id=acc_1"}'
+        values: 1+0x20
+      - series: 'harepost_endpoint_failing_seconds{job="harepost",instance="n1",account="acc_1",destination="flow:ep_2"}'
+        values: 2400+60x20
+      - series: 'harepost_endpoint_info{job="harepost",instance="n1",account="acc_1",destination="flow:ep_2",application="app_2"}'
+        values: 1+0x20
+      - series: 'harepost_endpoint_failing_seconds{job="harepost",instance="n1",account="acc_1",destination="flow:ep_3"}'
+        values: 0+30x20
+      - series: 'harepost_endpoint_info{job="harepost",instance="n1",account="acc_1",destination="flow:ep_3",application="app_3"}'
+        values: 1+0x20
+    alert_rule_test:
+      - alertname: HarepostEndpointFailing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels:
+              {severity: ticket, job: harepost, account: acc_1, destination: "flow:ep_1", application: app_1, customer: Acme,
+               url: "https://acme.example/hooks", console_url: "https://hooks.example/console/apps/app_1/endpoints/ep_1?account_id=acc_1"}
+            exp_annotations:
+              summary: https://acme.example/hooks of customer Acme has been failing for 20m 0s
+              console: https://hooks.example/console/apps/app_1/endpoints/ep_1?account_id=acc_1
+          - exp_labels: {severity: ticket, job: harepost, account: acc_1, destination: "flow:ep_2", application: app_2}
+            exp_annotations:
+              summary: flow:ep_2 of customer app_2 has been failing for 1h 0m 0s
+              console: /console/search?q=flow:ep_2
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HarepostEndpointFailing"}', value: 2}
+
   - name: destinations fall behind, and only the default limit counts
     interval: 1m
     input_series:

@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/meter"
 	"github.com/harepost/harepost/engine/internal/outage"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/keylock"
 )
 
@@ -32,13 +33,14 @@ type Log interface {
 // Core is shared by the parts of one engine. Its methods are safe for concurrent use. Its fields
 // must not change once the engine runs.
 type Core struct {
-	Log     Log
-	Clock   *clock.Clock
-	Logger  *slog.Logger
-	Metrics *meter.Metrics
-	Trail   Trail // nil records nothing
-	Outages outage.Tracker
-	Keys    keylock.Locks[IdempotencyKey]
+	Log       Log
+	Clock     *clock.Clock
+	Logger    *slog.Logger
+	Metrics   *meter.Metrics
+	Trail     Trail            // nil records nothing
+	Customers customer.Service // nil names none
+	Outages   outage.Tracker
+	Keys      keylock.Locks[IdempotencyKey]
 
 	state *atomic.Pointer[state.State]
 	term  atomic.Uint64

@@ -2,12 +2,9 @@ package customers
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/stats"
 	"github.com/harepost/harepost/internal/customer"
 )
@@ -38,9 +35,9 @@ func (s *Service) BusiestApps(a uint64, limit int) (customer.Top[customer.BusyAp
 
 // FailingEndpoints returns the endpoints that are failing, and then others that have failed in the
 // last day. Each part begins with the most failed attempts. The account 0 stands for all.
-func (s *Service) FailingEndpoints(a uint64, limit int) (customer.Top[customer.FailedEndpoint], error) {
+func (s *Service) FailingEndpoints(a uint64, limit int) (customer.Top[customer.Report], error) {
 	counted := s.stats.FailedEndpoints(account.ID(a))
-	top := customer.Top[customer.FailedEndpoint]{Exact: counted.Exact, CountedSince: counted.CountedSince}
+	top := customer.Top[customer.Report]{Exact: counted.Exact, CountedSince: counted.CountedSince}
 	failing, complete, err := s.findFailing(counted.List, limit)
 	if top.Complete = complete; err != nil {
 		return top, err
@@ -51,7 +48,7 @@ func (s *Service) FailingEndpoints(a uint64, limit int) (customer.Top[customer.F
 		if err := s.countLastDay(e.account, e.endpoint, &e.Health); err != nil {
 			return err
 		}
-		top.List = append(top.List, e.FailedEndpoint)
+		top.List = append(top.List, e.Report)
 		return nil
 	}
 	for _, e := range failing {
@@ -74,10 +71,10 @@ func (s *Service) FailingEndpoints(a uint64, limit int) (customer.Top[customer.F
 			return top, err
 		}
 	}
-	top.List = slices.DeleteFunc(top.List, func(e customer.FailedEndpoint) bool {
+	top.List = slices.DeleteFunc(top.List, func(e customer.Report) bool {
 		return e.Health.State != customer.Failing && e.Health.FailedAttempts() == 0
 	})
-	slices.SortStableFunc(top.List, func(x, y customer.FailedEndpoint) int {
+	slices.SortStableFunc(top.List, func(x, y customer.Report) int {
 		if x.Health.FailingSince.IsZero() != y.Health.FailingSince.IsZero() {
 			return y.Health.FailingSince.Compare(x.Health.FailingSince) // the zero time comes last
 		}
@@ -115,44 +112,4 @@ func (s *Service) findFailing(list []stats.Ranked, limit int) (failing []*examin
 		}
 	}
 	return failing, true, nil
-}
-
-// An examined endpoint has its names, and its health without the last day.
-type examined struct {
-	customer.FailedEndpoint
-	account  account.ID
-	endpoint *fanout.Endpoint
-}
-
-// examine returns nil for an endpoint that is deleted or receives operational webhooks.
-func (s *Service) examine(endpoint stats.Subject) (*examined, error) {
-	a := endpoint.Account
-	owner, view, err := s.findApp(a, catalog.AppOfEndpoint(s.catalog)(a, endpoint.ID))
-	if view == nil {
-		return nil, err
-	}
-	ep := view.Endpoint(endpoint.ID)
-	if ep == nil {
-		return nil, nil
-	}
-	health, err := s.presentHealth(a, ep)
-	if err != nil {
-		return nil, err
-	}
-	names := customer.Customer{App: nameApp(&view.App), Endpoint: nameEndpoint(ep)}
-	return &examined{customer.FailedEndpoint{Account: owner, Customer: names, Health: health}, a, ep}, nil
-}
-
-// findApp returns an application with its account. The view is nil if either is deleted, or if it is
-// the hidden application.
-func (s *Service) findApp(a account.ID, app fanout.ID) (customer.Account, *catalog.View, error) {
-	owner, ok := s.core.State().Directory().Account(a)
-	if !ok || app.IsZero() {
-		return customer.Account{}, nil, nil
-	}
-	view, err := catalog.ViewByID(s.catalog, a, app)
-	if errors.Is(err, fanout.ErrNotFound) || err == nil && view.Operational {
-		return customer.Account{}, nil, nil
-	}
-	return customer.Account{ID: a.String(), Name: owner.Name}, view, err
 }

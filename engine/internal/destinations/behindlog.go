@@ -2,12 +2,12 @@ package destinations
 
 import (
 	"cmp"
-	"log/slog"
 	"maps"
 	"math"
 	"slices"
 	"time"
 
+	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/internal/quota"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -33,7 +33,7 @@ func newBehindLog() behindLog {
 
 // write logs the destinations whose turn it is. It begins with the busiest that have the default
 // limit, because a configured one may be meant to delay.
-func (l *behindLog) write(logger *slog.Logger, behind map[scheduler.LaneKey]*Behind, now time.Time) {
+func (l *behindLog) write(c *core.Core, behind map[scheduler.LaneKey]*Behind, now time.Time) {
 	keys := slices.SortedFunc(maps.Keys(behind), func(x, y scheduler.LaneKey) int {
 		a, b := behind[x], behind[y]
 		return cmp.Or(cmp.Compare(a.LimitSource(), b.LimitSource()), cmp.Compare(b.Arrivals, a.Arrivals))
@@ -53,6 +53,10 @@ func (l *behindLog) write(logger *slog.Logger, behind map[scheduler.LaneKey]*Beh
 		}
 		if b.NeedsSlots {
 			text += "; also raise --max-in-flight"
+		}
+		logger := c.Logger
+		if r := c.CustomerOf(b.account, b.name.String()); r != nil {
+			logger = logger.With("application", r.App.ID).With(r.LogArgs()...)
 		}
 		logger.Warn(text, "account", b.account, "destination", b.name.String(), "limit", b.Limit,
 			"arrivals_per_second", math.Round(b.Arrivals*10)/10, "attempts_per_second", math.Round(b.Throughput*10)/10,

@@ -86,7 +86,7 @@ func (s *Service) UpdateMetrics() {
 		w.top[i].name = s.NameOf(schedbridge.StateLane(w.top[i].key))
 	}
 	s.lastScan.Store(w)
-	s.behindLog.write(s.core.Logger, w.behind, at)
+	s.behindLog.write(s.core, w.behind, at)
 }
 
 func (w *laneScan) addBehind(key scheduler.LaneKey, b Behind, name lane.Name) {
@@ -131,6 +131,17 @@ func (w *laneScan) cut() {
 			cmp.Compare(x.key.Account, y.key.Account), cmp.Compare(x.key.Destination, y.key.Destination))
 	})
 	w.top = w.top[:min(len(w.top), TopLanes)]
+}
+
+// WithSeries iterates over the lanes that have their own metric series.
+func (s *Service) WithSeries(yield func(account.ID, lane.Name) bool) {
+	if w := s.lastScan.Load(); w != nil {
+		for _, l := range w.top {
+			if !yield(account.ID(l.key.Account), l.name) {
+				return
+			}
+		}
+	}
 }
 
 // WriteMetrics writes the metrics of lanes in Prometheus text format.

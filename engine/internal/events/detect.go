@@ -93,6 +93,7 @@ func (r *Reporter) lagging(kind string, l scheduler.LaneView, age time.Duration,
 	ev := event{Type: kind, At: now}
 	if l.Key != (scheduler.LaneKey{}) {
 		ev = event{Type: kind, At: now, AccountID: account.ID(l.Key.Account).String(), Destination: r.nameOf(schedbridge.StateLane(l.Key)).String(), WaitingFor: l.Reason.String()}
+		ev.describe(r.core.CustomerOf(account.ID(l.Key.Account), ev.Destination))
 	}
 	seconds := int64(age.Seconds())
 	ev.LagSeconds, ev.ThresholdSeconds = &seconds, int64(r.opts.Lag.Seconds())

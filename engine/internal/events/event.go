@@ -6,32 +6,65 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/customer"
 )
 
 // An event is the JSON body of a report to the operator.
 type event struct {
-	Type             string     `json:"type"`
-	At               time.Time  `json:"at"`
-	AccountID        string     `json:"account_id,omitempty"`
-	AppID            string     `json:"app_id,omitempty"`
-	Destination      string     `json:"destination,omitempty"` // as in https://host:port
-	FailingSince     *time.Time `json:"failing_since,omitempty"`
-	FailingSeconds   int64      `json:"failing_seconds,omitempty"`
-	Failures         *int       `json:"failures_last_minute,omitempty"`
-	Successes        *int       `json:"successes_last_minute,omitempty"`
-	ProbeAt          *time.Time `json:"probe_at,omitempty"`
-	LagSeconds       *int64     `json:"lag_seconds,omitempty"`
-	WaitingFor       string     `json:"waiting_for,omitempty"`
-	DeadLetters      *int       `json:"dead_letters_last_hour,omitempty"`
-	ThresholdSeconds int64      `json:"threshold_seconds,omitempty"`
-	Threshold        int        `json:"threshold,omitempty"`
-	LeapSeconds      int64      `json:"leap_seconds,omitempty"`
-	Cause            string     `json:"cause,omitempty"`
-	Detail           string     `json:"detail,omitempty"`
-	Count            int        `json:"count,omitempty"`
+	Type             string         `json:"type"`
+	At               time.Time      `json:"at"`
+	AccountID        string         `json:"account_id,omitempty"`
+	AppID            string         `json:"app_id,omitempty"`
+	Destination      string         `json:"destination,omitempty"` // as in https://host:port
+	Customer         *eventCustomer `json:"customer,omitempty"`
+	ConsoleURL       string         `json:"console_url,omitempty"`
+	FailingSince     *time.Time     `json:"failing_since,omitempty"`
+	FailingSeconds   int64          `json:"failing_seconds,omitempty"`
+	Failures         *int           `json:"failures_last_minute,omitempty"`
+	Successes        *int           `json:"successes_last_minute,omitempty"`
+	ProbeAt          *time.Time     `json:"probe_at,omitempty"`
+	LagSeconds       *int64         `json:"lag_seconds,omitempty"`
+	WaitingFor       string         `json:"waiting_for,omitempty"`
+	DeadLetters      *int           `json:"dead_letters_last_hour,omitempty"`
+	ThresholdSeconds int64          `json:"threshold_seconds,omitempty"`
+	Threshold        int            `json:"threshold,omitempty"`
+	LeapSeconds      int64          `json:"leap_seconds,omitempty"`
+	Cause            string         `json:"cause,omitempty"`
+	Detail           string         `json:"detail,omitempty"`
+	Count            int            `json:"count,omitempty"`
 
 	account account.ID // whose share it counts against, or 0
 	logOnly bool       // concerns the delivery of events, so it is only logged
+}
+
+// An eventCustomer names the application and the endpoint of a destination, as /v1 does.
+type eventCustomer struct {
+	App struct {
+		ID   string `json:"id"`
+		UID  string `json:"uid,omitempty"`
+		Name string `json:"name"`
+	} `json:"application"`
+	Endpoint struct {
+		ID  string `json:"id"`
+		UID string `json:"uid,omitempty"`
+		URL string `json:"url"`
+	} `json:"endpoint"`
+}
+
+// describe adds the report on an endpoint, if there is one, to an event about its destination.
+func (ev *event) describe(r *customer.Report) {
+	if r == nil {
+		return
+	}
+	ev.AppID, ev.ConsoleURL, ev.Customer = r.App.ID, r.ConsoleURL, new(eventCustomer)
+	app, endpoint := &ev.Customer.App, &ev.Customer.Endpoint
+	app.ID, app.UID, app.Name = r.App.ID, r.App.UID, r.App.Name
+	endpoint.ID, endpoint.UID, endpoint.URL = r.Endpoint.ID, r.Endpoint.UID, r.Endpoint.URLWithoutQuery()
+	if h := &r.Health; ev.FailingSince != nil && h.State == customer.Failing {
+		// The scheduler knows only the failures since this node became the leader.
+		ev.FailingSince, ev.FailingSeconds = &h.FailingSince, int64(ev.At.Sub(h.FailingSince).Seconds())
+		ev.Cause, ev.Detail = h.Cause.Code, h.Cause.Text
+	}
 }
 
 // The types of events.

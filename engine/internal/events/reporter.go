@@ -156,6 +156,7 @@ func (r *Reporter) reportLane(ev event, k scheduler.LaneKey, now time.Time) {
 		return app, true
 	}, now)
 	if ok {
+		ev.describe(r.core.CustomerOf(ev.account, ev.Destination))
 		r.report(ev)
 	} else {
 		r.drop(ev.account, over)

@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/budget"
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -240,6 +241,7 @@ func (m *Monitor) disable(at *Attempt, reason string, holds func(*fanout.Endpoin
 	c, ep := m.service.core, at.Endpoint
 	c.Metrics.EndpointsDisabled.Inc()
 	log := c.Logger.With("account", at.account(), "application", fanout.AppPrefix.Format(ep.App), "endpoint", fanout.EndpointPrefix.Format(ep.ID))
+	log = log.With(c.CustomerOf(at.account(), lane.FlowPrefix+at.Record.FlowKey).LogArgs()...)
 	if reason == fanout.DisabledFailing {
 		log.Warn("an endpoint was disabled because it kept failing", "since", since)
 	} else {

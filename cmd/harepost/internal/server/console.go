@@ -10,7 +10,7 @@ import (
 )
 
 type consoleFlags struct {
-	PublicURL            string   `name:"public-url" placeholder:"URL" help:"Where browsers reach this server, such as https://example.com/hooks, for the portal's links. Default: from the forwarded headers of each request."`
+	PublicURL            string   `name:"public-url" placeholder:"URL" help:"Where browsers reach this server, such as https://example.com/hooks, for the portal's links, and links to the console in alerts. Default: from the forwarded headers of each request."`
 	NoConsole            bool     `name:"no-console" help:"Turn off the web console, its sign-in, and the admin token's access to the deliveries, keys and secrets of accounts. The portal stays on."`
 	PortalLogo           string   `name:"portal-logo" placeholder:"FILE" type:"path" help:"Logo of the customers' portal: PNG, JPEG, GIF, WebP or SVG, at most 200 KiB."`
 	PortalFrameAncestors []string `name:"portal-frame-ancestors" sep:"," placeholder:"ORIGIN" help:"Sites that may embed the portal in a frame, such as https://app.example.com. Default: none."`
@@ -55,12 +55,17 @@ func readLogo(path string) ([]byte, error) {
 
 // ConsoleURL returns the console's address, or "" if it is off or browsers have no known way to it.
 func (srv *Server) ConsoleURL() string {
-	switch {
-	case srv.cfg.NoConsole:
-	case srv.cfg.public != publicurl.URL{}:
-		return srv.cfg.public.String() + "/console"
-	case srv.listeners.address().IsValid():
+	url := srv.publicConsoleURL()
+	if url == "" && !srv.cfg.NoConsole && srv.listeners.address().IsValid() {
 		return srv.URL() + "/console"
 	}
-	return ""
+	return url
+}
+
+// publicConsoleURL returns the console's address under --public-url, or "".
+func (srv *Server) publicConsoleURL() string {
+	if srv.cfg.NoConsole || srv.cfg.public == (publicurl.URL{}) {
+		return ""
+	}
+	return srv.cfg.public.String() + "/console"
 }

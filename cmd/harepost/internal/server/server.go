@@ -189,6 +189,8 @@ func (srv *Server) engineOptions() engine.Options {
 		MaxDataBytes:      srv.cfg.MaxDataBytes,
 		DrainTimeout:      max(srv.cfg.DrainTimeout-srv.requestDrain()-srv.transferBudget(), minDrain),
 		Events:            srv.cfg.events,
+		ConsoleURL:        srv.publicConsoleURL(),
+		NamesInMetrics:    srv.cfg.MetricsCustomers,
 		FanOut:            srv.cfg.fanOut,
 		AdminToken:        &srv.cfg.AdminToken,
 		Failed:            srv.fail,

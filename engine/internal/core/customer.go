@@ -1,0 +1,15 @@
+package core
+
+import (
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/internal/customer"
+)
+
+// CustomerOf reports on the endpoint that a destination's name stands for, or returns nil. It must not
+// be called inside a read.
+func (c *Core) CustomerOf(a account.ID, destination string) *customer.Report {
+	if c.Customers == nil {
+		return nil
+	}
+	return c.Customers.OfDestination(uint64(a), destination)
+}
