@@ -1,5 +1,6 @@
-// Fills a server with N deliveries, and reports how long each view takes to appear. It fails if the
-// median time after a click exceeds the goal. `make console-timing` runs it, the tests do not.
+// Fills a server with N deliveries and N/100 applications, and reports how long each view takes to
+// appear. It fails if the median time after a click exceeds the goal. `make console-timing` runs it,
+// the tests do not.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -15,6 +16,7 @@ const goalMs = 200;
 const visits = 7;
 const endpoints = 25; // a full page of the portal
 const size = Number(process.env.N);
+const customers = size / 100;
 const app = "/api/v1/app/shop";
 
 const keep = process.env.DATA ? [`--data-dir=${process.env.DATA}`] : [];
@@ -36,9 +38,24 @@ async function startSink() {
   return `http://127.0.0.1:${sink.address().port}`;
 }
 
-/** Stores `size` deliveries. One in fifty is a rejected send, and the others belong to messages. */
+/** Adds small customers, each with one endpoint and one message. One in a hundred fails. */
+async function addCustomers(sink) {
+  let next = 0;
+  async function add() {
+    for (let i = next++; i < customers; i = next++) {
+      const path = `/api/v1/app/c${i}`;
+      await server.api("PUT", path, { name: `Customer ${i} Ltd` });
+      await server.api("POST", `${path}/endpoint`, { url: `${sink}/${i % 100 ? "hooks" : "reject"}/c${i}` });
+      await server.api("POST", `${path}/msg`, { eventType: "order.paid", payload: order, eventId: `ord_${i}`, tags: [`cart_${i}`] });
+    }
+  }
+  await Promise.all(Array.from({ length: 64 }, add));
+}
+
+/** Stores `size` deliveries. One in fifty is a rejected send, and most belong to one large customer. */
 async function fill() {
   const sink = await startSink();
+  await addCustomers(sink);
   await server.api("POST", "/api/v1/app", { name: "Corner Shop", uid: "shop" });
   for (let i = 0; i < endpoints; i++) {
     await server.api("POST", `${app}/endpoint`, { url: `${sink}/hooks/${i}` });
@@ -47,7 +64,7 @@ async function fill() {
   const rejected = Array(step / 50).fill({ target: `${sink}/reject`, body: order });
   const messages = { length: (step - rejected.length) / endpoints };
   const send = () => server.api("POST", `${app}/msg`, { eventType: "order.paid", payload: order });
-  for (let stored = 0; stored < size; stored += step) {
+  for (let stored = customers; stored < size; stored += step) {
     await Promise.all([server.api("POST", "/v1/send/batch", rejected), ...Array.from(messages, send)]);
     await until("the deliveries", async () => !(await first("/v1/deliveries?status=queued&limit=1")));
   }
@@ -99,17 +116,38 @@ test("the store", async (t) => {
   t.diagnostic(`last 24 hours: ${JSON.stringify((await server.api("GET", "/v1/stats")).totals)}`);
 });
 
-test("the console's views", async (t) => {
-  const delivery = await first("/v1/deliveries?status=rejected");
+async function openConsole(t, key) {
   const page = await openPage(t, server);
   await page.addInitScript(watchPaint);
-  await page.goto("/console/settings");
-  await signIn(page, server.key);
+  await page.goto("/console/audit");
+  await signIn(page, key);
   await button(page, "Sign out").waitFor();
-  await timeViews(t, page, "/console", [
+  return page;
+}
+
+const search = (text) => `/search?q=${encodeURIComponent(text)}`;
+
+test("the console's views", async (t) => {
+  const delivery = await first("/v1/deliveries?status=rejected");
+  const failing = (await first("/api/v1/app/c100/endpoint")).id;
+  await timeViews(t, await openConsole(t, server.key), "/console", [
     "/", "/deliveries", "/deliveries?status=rejected", "/deliveries?target_contains=nowhere",
-    "/deliveries?response_status=5xx", "/deliveries?label=none", `/deliveries/${delivery.queue_id}`,
-    "/failures", "/destinations", "/settings",
+    "/deliveries?response_status=5xx", "/deliveries?label=none", "/deliveries?app=c7", "/deliveries?event_type=none",
+    `/deliveries/${delivery.queue_id}`, "/failures", "/destinations", "/settings", "/audit", "/event-types",
+    "/apps", "/apps?q=ltd", "/apps/shop", "/apps/shop/messages", `/apps/c100/endpoints/${failing}`,
+  ]);
+});
+
+test("the operator's views and searches", async (t) => {
+  const last = customers - 1;
+  const endpoint = await first(`/api/v1/app/c${last}/endpoint`);
+  const message = await first(`/api/v1/app/c${last}/msg`);
+  await timeViews(t, await openConsole(t, server.adminToken), "/console", [
+    "/", "/deliveries", "/failures", "/destinations",
+    ...[
+      `Customer ${last}`, "customer", `c${last}`, `ord_${last}`, `cart_${last}`, `c${last} ord_${last}`,
+      endpoint.id, endpoint.url, "127.0.0.1", message.id, "nothing like it",
+    ].map(search),
   ]);
 });
 
@@ -123,6 +161,7 @@ test("the portal's views", async (t) => {
   await loaded(page);
   await timeViews(t, page, new URL(url).pathname, [
     "/", endpoint, `${endpoint}/attempts`, `${endpoint}/attempts?status=2`,
-    "/messages", "/messages?event_types=none", `/messages/${message.id}`,
+    "/messages", "/messages?event_types=none", "/messages?status=failed", "/messages?payload=nowhere",
+    `/messages/${message.id}`,
   ]);
 });
