@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"net/http"
+	"net/url"
 	"os"
 	"regexp"
 	"strings"
@@ -113,6 +114,21 @@ func checkDemoLinks(t *testing.T, output string) {
 	for _, service := range []string{"/crm", "/mailer", "/analytics", "/search"} {
 		shows("/v1/dead-letters?limit=100", key, service)
 	}
+
+	// Each complaint has its cause where the printed search leads.
+	complaints := regexp.MustCompile(`(?s)search field:\s+(\S+ \S+) .*curl (\S+)`).FindStringSubmatch(output)
+	if complaints == nil {
+		t.Fatalf("no complaints in\n%s", output)
+	}
+	shows("/v1/search?q="+url.QueryEscape(complaints[1]), key, `"message"`)
+	shows("/api/v1/app/acme/msg?status=failed", key, "ord_123")
+	shows("/api/v1/app/birch/endpoint?with_health=true", key, `"state":"failing"`)
+	shows("/api/v1/app/cedar/msg?status=skipped", key, "ord_104")
+	shows("/api/v1/app/dune/msg?status=unmatched", key, "order.")
+	if _, _, err := exchange(t.Context(), closingClient, http.MethodGet, complaints[2], "", ""); err != nil {
+		t.Fatal(err)
+	}
+	shows("/api/v1/app/birch/msg?status=delivered", key, "ord_")
 }
 
 func TestDemoIgnoresEnvironment(t *testing.T) {

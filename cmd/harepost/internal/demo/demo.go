@@ -15,7 +15,6 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/commands"
 	"github.com/harepost/harepost/cmd/harepost/internal/listen"
 	"github.com/harepost/harepost/cmd/harepost/internal/server"
-	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine"
 )
@@ -113,7 +112,7 @@ func openServerDemo(sh *terminal.Shell, dir string) (*serverDemo, error) {
 // demoConfig returns the configuration of `harepost serve --dev`, ignoring the environment.
 func demoConfig(sh *terminal.Shell, dir string) (server.Config, error) {
 	serve, err := server.ParseFlags("--dev", "--listen", "127.0.0.1:0", "--data-dir", filepath.Join(dir, "data"), "--log-level", "error",
-		"--admin-token", rand.Text(), "--svix-retry-schedule", "5s", "--portal-egress-allow", "127.0.0.1/32")
+		"--admin-token", rand.Text(), "--svix-retry-schedule", "5s,1m,5m,30m", "--portal-egress-allow", "127.0.0.1/32")
 	if err != nil {
 		return server.Config{}, err
 	}
@@ -374,9 +373,7 @@ func (s *serverDemo) printNext(title string) {
 
 // stayUp sends sample traffic until the user stops the demo.
 func (s *serverDemo) stayUp() error {
-	web := &http.Client{Transport: &http.Transport{}, Timeout: deliveryTimeout}
-	defer web.CloseIdleConnections()
-	traffic := &samples{api: s.api, fanOut: &svixapi.Client{Base: s.server.URL(), Token: s.account.APIKey, HTTP: web}}
+	traffic := &samples{api: s.api}
 	defer traffic.close()
 	portalURL, err := traffic.start(s.sh.Ctx)
 	if err != nil {
@@ -384,6 +381,7 @@ func (s *serverDemo) stayUp() error {
 	}
 	s.printCommands()
 	s.printLinks(portalURL)
+	s.printComplaints(traffic.customers.repairURL)
 	s.printNext("Ctrl-C stops the demo and deletes its data. Next, start your own server:")
 	for {
 		select {
@@ -405,6 +403,16 @@ func (s *serverDemo) printLinks(portalURL string) {
 	fmt.Fprintf(out, "  %s  %s\n", p.Dim("sign in with the key"), s.account.APIKey)
 	fmt.Fprintf(out, "  %s  %s\n\n", p.Dim("or as the operator  "), s.adminToken)
 	fmt.Fprintf(out, "%s\n\n  %s\n\n", p.Bold("Open the portal, where a customer manages endpoints:"), portalURL)
+}
+
+// printComplaints prints the customers' troubles, and how to look for each.
+func (s *serverDemo) printComplaints(repairURL string) {
+	out, p := s.sh.Out, terminal.PainterFor(s.sh.Out)
+	fmt.Fprintf(out, "%s\n\n", p.Bold("Four customers complain. Find out why, with the console's search field:"))
+	for _, customer := range sampleCustomers {
+		fmt.Fprintf(out, "  %-14s%s\n", customer.search, p.Dim(customer.complaint))
+	}
+	fmt.Fprintf(out, "\n  %s  curl %s\n\n", p.Dim("to repair Birch's server:"), repairURL)
 }
 
 // printCommands prints requests to try.

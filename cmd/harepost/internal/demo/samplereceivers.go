@@ -65,16 +65,6 @@ func (s sampleService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// pathUnreliable is the customer's endpoint that fails for a third of its requests.
-const pathUnreliable = "/erp"
-
-// serveCustomer receives the messages of the sample application.
-func serveCustomer(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Path == pathUnreliable && rand.N(3) == 0 {
-		respondWith(http.StatusInternalServerError, "the ledger is locked")(w, r)
-	}
-}
-
 func respondWith(status int, message string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")

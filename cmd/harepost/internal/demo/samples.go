@@ -2,19 +2,17 @@ package demo
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
-	"net/http"
 	"time"
 
 	"github.com/harepost/harepost/client"
-	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 )
 
 const (
-	firstOrder    = 1001
+	firstOrder    = 101
 	initialOrders = 24              // sent before the console's address is printed
 	orderInterval = 5 * time.Second // between later orders
-	sampleApp     = "acme"          // uid of the application
 )
 
 var sampleEventTypes = []struct{ name, description string }{
@@ -35,10 +33,10 @@ type object = map[string]any
 // samples fills the console and the portal with the traffic of a made-up shop.
 type samples struct {
 	api     *client.Client
-	fanOut  *svixapi.Client
 	targets []string // one for each of sampleServices
 	orders  int      // sent so far
 
+	customers customerServers
 	receivers
 }
 
@@ -51,7 +49,7 @@ func (s *samples) start(ctx context.Context) (portalURL string, err error) {
 		}
 		s.targets = append(s.targets, url+"/webhooks/"+service.name)
 	}
-	if err := errors.Join(s.createEventTypes(ctx), s.createApplication(ctx)); err != nil {
+	if err := errors.Join(s.createEventTypes(ctx), s.createCustomers(ctx)); err != nil {
 		return "", err
 	}
 	for range initialOrders {
@@ -59,49 +57,31 @@ func (s *samples) start(ctx context.Context) (portalURL string, err error) {
 			return "", err
 		}
 	}
-	var access struct{ URL string }
-	_, err = s.fanOut.Do(ctx, http.MethodPost, "/auth/app-portal-access/"+sampleApp, object{}, &access)
-	return access.URL, err
+	link, err := s.api.CreatePortalLink(ctx, sampleApp, client.PortalOptions{})
+	return link.URL, err
 }
 
 func (s *samples) createEventTypes(ctx context.Context) error {
 	for _, t := range sampleEventTypes {
-		schema := object{
+		schema, err := json.Marshal(object{
 			"type": "object", "examples": []sampleEvent{{t.name, firstOrder, 4990}},
 			"properties": object{
 				"type":        object{"type": "string", "description": "The event type"},
 				"order":       object{"type": "integer", "description": "The order's number"},
 				"total_cents": object{"type": "integer", "description": "The total, including tax"},
 			},
+		})
+		if err == nil {
+			_, err = s.api.PutEventType(ctx, client.EventType{Name: t.name, Description: t.description, Schemas: map[string]json.RawMessage{"1": schema}})
 		}
-		if err := s.post(ctx, "/event-type", object{"name": t.name, "description": t.description, "schemas": object{"1": schema}}); err != nil {
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *samples) createApplication(ctx context.Context) error {
-	url, err := s.serve(http.HandlerFunc(serveCustomer))
-	if err != nil {
-		return err
-	}
-	if err := s.post(ctx, "/app", object{"name": "Acme Inc.", "uid": sampleApp}); err != nil {
-		return err
-	}
-	for _, endpoint := range []object{
-		{"url": url + "/staging", "description": "Staging", "disabled": true},
-		{"url": url + pathUnreliable, "description": "Accounting", "filterTypes": []string{"order.created", "invoice.paid"}},
-		{"url": url + "/events", "description": "Production"},
-	} {
-		if err := s.post(ctx, "/app/"+sampleApp+"/endpoint", endpoint); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// sendOrder sends the next order's event to every service and to the application.
+// sendOrder sends the next order's event to every service and to the customers.
 func (s *samples) sendOrder(ctx context.Context) error {
 	order := firstOrder + s.orders
 	s.orders++
@@ -119,10 +99,5 @@ func (s *samples) sendOrder(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.post(ctx, "/app/"+sampleApp+"/msg", object{"eventType": event.Type, "payload": event})
-}
-
-func (s *samples) post(ctx context.Context, path string, body object) error {
-	_, err := s.fanOut.Do(ctx, http.MethodPost, path, body, nil)
-	return err
+	return s.notifyCustomers(ctx, event)
 }
