@@ -12,7 +12,7 @@ import {
   filterForm, listParams, messageFields, nothingFound, resultFields, statusField,
 } from "./filters.js";
 import { headersCard } from "./headers.js";
-import { dayCard, stateLine, stateReason, states } from "./health.js";
+import { dayCard, stateLine, stateReason, states, withHealth } from "./health.js";
 import { href, tabs } from "./links.js";
 import { messageColumns } from "./messages.js";
 import { shownURL } from "./names.js";
@@ -27,7 +27,7 @@ import { testEventDialog } from "./test-event.js";
 
 const advice = "A message appears here as soon as the sender creates it for this endpoint.";
 
-const loadEndpoint = (id) => app.get(path`/endpoint/${id}`, { with_health: true });
+const loadEndpoint = (id) => app.get(path`/endpoint/${id}`, { with_health: true }).then(withHealth);
 
 /** Says what the endpoint's state means for its messages, and what helps. */
 function consequence({ state, lastSuccessAt, waitingFor, disabledReason }) {
@@ -43,9 +43,11 @@ function consequence({ state, lastSuccessAt, waitingFor, disabledReason }) {
       return "Its messages wait until the sender resumes it.";
     case "idle":
       return "Nothing was sent to it in the last 24 hours.";
-    default:
+    case "healthy":
       return ["Last success: ", time(lastSuccessAt, shortTime) ?? "none yet", ".",
         waitingFor === "due" && mayRecover && " Recover the messages that wait for a retry to get them now."];
+    default:
+      return null;
   }
 }
 

@@ -5,7 +5,7 @@ import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
 import { empty, pageHeader } from "../shared/widgets.js";
 import { app, isSender, may, nextStep } from "./context.js";
-import { dayCell, stateLine, stateReason } from "./health.js";
+import { dayCell, stateLine, stateReason, withHealth } from "./health.js";
 import { link } from "./links.js";
 import { endpointLink } from "./names.js";
 import { pager, pageSize } from "./paging.js";
@@ -35,7 +35,7 @@ export async function endpointsView({ query, signal }) {
     render: (page) => [
       table({
         label: "Endpoints",
-        rows: page.data,
+        rows: page.data.map(withHealth),
         key: (endpoint) => endpoint.id,
         columns,
         empty: empty("No endpoints yet", may("ManageEndpoint")

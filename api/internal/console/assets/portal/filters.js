@@ -13,7 +13,11 @@ import { failed, messageStatuses, pending, retrying, succeeded } from "./status.
 const names = ["status", "status_code_class", "event_types", "channel", "tag", "payload"];
 const dayMs = 86_400_000;
 
-const isFiltered = (query) => [...names, "id", "since", "until"].some((name) => query[name]);
+/** Links of release 0.2.0 have `after` and `before`. */
+const rangeOf = ({ after, before, since = after, until = before }) => ({ since, until });
+
+const isFiltered = (query) =>
+  [...names, "id"].some((name) => query[name]) || Object.values(rangeOf(query)).some(Boolean);
 
 function choice(label, name, query, pairs) {
   const options = [["", "Any"], ...pairs.map(([value, text]) => [String(value), text])];
@@ -59,7 +63,7 @@ export async function messageFields(query) {
       pattern: "[\\w.\\/\\\\#\\-]{1,128}", title: "Letters, digits and the characters - _ . / \\ #",
     }),
     text("Channel", "channel"),
-    rangeField("Time", query),
+    rangeField("Time", rangeOf(query)),
   ];
 }
 
@@ -78,7 +82,7 @@ export function filterForm(query, ...fields) {
 /** Returns the API's parameters for the page of a list that the URL's query describes. */
 export function listParams(query) {
   const params = Object.fromEntries(names.map((name) => [name, query[name]]));
-  const { since: after, until } = readRange(query);
+  const { since: after, until } = readRange(rangeOf(query));
   // With `after` alone, the API would start with the oldest page.
   const before = until ?? (after && new Date(Date.now() + dayMs).toISOString());
   return { ...params, after, before, limit: pageSize, iterator: query.iterator };

@@ -14,7 +14,7 @@ import { attemptURL } from "./attempts.js";
  * @typedef {import("../shared/widgets.js").Tone} Tone
  *
  * @typedef {object} Health
- * @property {"healthy" | "failing" | "disabled" | "paused" | "idle"} state
+ * @property {"healthy" | "failing" | "disabled" | "paused" | "idle" | "unknown"} state
  * @property {string | null} failingSince
  * @property {string | null} lastSuccessAt
  * @property {{error: string, responseStatusCode: number, text: string, at: string, msgId: string,
@@ -23,7 +23,7 @@ import { attemptURL } from "./attempts.js";
  * @property {boolean} waitingIsExact
  * @property {string | null} nextAttemptAt
  * @property {string | null} disabledReason
- * @property {Hour[]} lastDay
+ * @property {Hour[] | null} lastDay
  *
  * @typedef {{id: string, url: string, disabled: boolean, createdAt: string, health: Health}} Endpoint
  */
@@ -35,6 +35,7 @@ export const states = {
   disabled: ["neutral", "Disabled"],
   paused: ["warn", "Paused"],
   idle: ["neutral", "Idle"],
+  unknown: ["neutral", "Enabled"],
 };
 
 /** @type {Record<string, string>} */
@@ -47,6 +48,21 @@ const series = [
   { field: "success", name: "Succeeded", tone: "good", format: number },
   { field: "fail", name: "Failed", tone: "bad", format: number },
 ];
+
+/**
+ * Completes an endpoint that has come without its health, as from a leader of release 0.2.0.
+ * @param {Omit<Endpoint, "health"> & {health?: Health}} endpoint
+ * @returns {Endpoint}
+ */
+export function withHealth(endpoint) {
+  return {
+    ...endpoint,
+    health: endpoint.health ?? {
+      state: endpoint.disabled ? "disabled" : "unknown", failingSince: null, lastSuccessAt: null, cause: null,
+      waiting: 0, waitingIsExact: false, nextAttemptAt: null, disabledReason: null, lastDay: null,
+    },
+  };
+}
 
 /**
  * Returns a line such as "Failing since 14:02, 60 messages waiting, next try in 12 s".
@@ -97,6 +113,7 @@ function daySummary(hours) {
  * @param {Health} health
  */
 export function dayCell({ lastDay }) {
+  if (!lastDay) return null;
   const summary = daySummary(lastDay);
   if (!summary) return h("span", { class: "muted" }, "No attempts");
   const lastFailure = lastDay.findLast((hour) => hour.fail > 0);
@@ -109,6 +126,7 @@ export function dayCell({ lastDay }) {
  * @param {Health} health
  */
 export function dayCard({ lastDay }) {
+  if (!lastDay) return null;
   const summary = daySummary(lastDay);
   /** @param {"success" | "fail"} field */
   const figure = (field) => (/** @type {Hour} */ hour) => number(hour[field]);

@@ -128,7 +128,7 @@ export async function messageView({ params: { id }, query, signal }) {
     ]),
     render([[message], current, page], refresh) {
       patch(status, messageStatus(current));
-      patch(warning, current.delivery.status === "unmatched" && unmatchedNotice(message, current.delivery));
+      patch(warning, current.delivery?.status === "unmatched" && unmatchedNotice(message, current.delivery));
       return [
         endpointSections(message, page.data, log, query, refresh),
         pager(page, query, ["First endpoints", "More endpoints"]),

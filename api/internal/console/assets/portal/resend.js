@@ -170,7 +170,7 @@ export function replayDialog(endpoint) {
 }
 
 /** Offers the messages that have not reached an endpoint since it last worked. */
-function catchUpDialog(endpoint, { lastSuccessAt }) {
+function catchUpDialog(endpoint, lastSuccessAt) {
   const since = lastSuccessAt ?? endpoint.createdAt;
   const selections = () =>
     [{ route: "recover", since: recoveryStart(since) }, { route: "replay-missing", since }];
@@ -188,6 +188,6 @@ export function enableButton(endpoint) {
     await app.patch(route, { disabled: false });
     await reload();
     toast("The endpoint is enabled.");
-    if (may("CreateAttempts")) await catchUpDialog(endpoint, health);
+    if (may("CreateAttempts") && health) await catchUpDialog(endpoint, health.lastSuccessAt);
   });
 }

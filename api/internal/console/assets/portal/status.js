@@ -52,14 +52,16 @@ export function deliveryStatus(delivery, endpoint) {
   return [badge(tone, name), lines.map((line) => h("small", {}, line))];
 }
 
-/** Shows the status of a message that was read with with_status. */
-export function messageStatus({ delivery: { status, counts, nextAttemptAt, waitingFor } }) {
+/** Shows the status of a message that was read with with_status. Release 0.2.0 reports none. */
+export function messageStatus({ delivery }) {
+  if (!delivery) return h("span", { class: "muted" }, "Unknown");
+  const { status, counts, nextAttemptAt, waitingFor } = delivery;
   const words = { delivered: "delivered", pending: "waiting", failed: "failed", skipped: "disabled" };
   const parts = Object.entries(words).filter(([name]) => counts[name] > 0);
   return [
     badge(...messageStatuses[status]),
     parts.length > 1 &&
-      h("small", {}, "Endpoints: ", parts.map(([name, word]) => `${number(counts[name])} ${word}`).join(", ")),
+      h("small", {}, "Endpoints: ", parts.map(([name, word]) => `${number(counts[name])}\u00a0${word}`).join(", ")),
     nextAttemptAt && h("small", {}, "Next try ", countdown(nextAttemptAt)),
     reasons[waitingFor] && h("small", {}, reasons[waitingFor]),
   ];
