@@ -321,6 +321,17 @@ func TestAccountReadsOnlyItsOwnTrail(t *testing.T) {
 	s.do("GET", "/v1/audit?cursor=aud_1", key, "").refused(400, "cursor")
 }
 
+func TestTrailNamesApplicationWhileItExists(t *testing.T) {
+	t.Parallel()
+	s, key := startSvix(t, nil)
+	s.do("PATCH", shopPath, key, `{"name":"Renamed"}`).want(200)
+	for _, token := range []string{key, adminToken} {
+		s.do("GET", "/v1/audit?action=application.created", token, "").wantParts(200, `"uid":"shop","name":"Renamed"}`)
+	}
+	s.do("DELETE", shopPath, key, "").want(204)
+	s.do("GET", "/v1/audit?action=application.created", key, "").wantParts(200, `","changes":[]`)
+}
+
 func TestTrailSaysWhichPartOfURLChanged(t *testing.T) {
 	t.Parallel()
 	s, key := startSvix(t, nil)

@@ -38,7 +38,9 @@ func (h *Handlers) listAudit(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	page := paging.Fill(entries, false, showAuditEntry)
+	page := paging.Fill(entries, false, func(e *audit.Entry) auditEntryJSON {
+		return showAuditEntry(e, h.appOfEntry(c, e))
+	})
 	if page.Cut {
 		next = page.Last.ID
 	}
@@ -46,6 +48,19 @@ func (h *Handlers) listAudit(c *web.Call) error {
 		nextJSON
 		Recording bool `json:"recording"`
 	}{nextJSON{jsonenc.If(next != audit.ID{}, next.String())}, trail.IsRecording()}, &q.warnings)
+}
+
+// appOfEntry names an entry's application as it is today. It returns nil if that cannot be read,
+// because the trail must stay readable. Without the console, the operator reads no application.
+func (h *Handlers) appOfEntry(c *web.Call, e *audit.Entry) *appJSON {
+	if e.App == "" || c.Caller.IsOperator() && !h.Console {
+		return nil
+	}
+	app, err := h.Engine.Catalog().App(c.Context, engine.AccountID(e.Account), e.App)
+	if err != nil || fanout.AppPrefix.Format(app.ID) != e.App { // a uid may look like an id
+		return nil
+	}
+	return &appJSON{e.App, jsonenc.OrNull(app.UID), app.Name}
 }
 
 func setAuditField(f *audit.Filter, name, value string) (known bool, err error) {
@@ -87,7 +102,8 @@ type auditEntryJSON struct {
 	Account   *string           `json:"account_id"`
 	Action    audit.Action      `json:"action"`
 	Object    auditNameJSON     `json:"object"`
-	App       *string           `json:"application_id"`
+	AppID     *string           `json:"application_id"`
+	App       *appJSON          `json:"application,omitzero"`
 	Changes   []auditChangeJSON `json:"changes"`
 	Actor     auditNameJSON     `json:"actor"`
 	RequestID *string           `json:"request_id"`
@@ -108,11 +124,11 @@ type auditChangeJSON struct {
 	To    *string `json:"to"`
 }
 
-func showAuditEntry(e *audit.Entry) auditEntryJSON {
+func showAuditEntry(e *audit.Entry, app *appJSON) auditEntryJSON {
 	text := jsonenc.OrNull[string]
 	return auditEntryJSON{
 		ID: e.ID.String(), At: e.ID.Time(), Account: jsonenc.If(e.Account != 0, engine.AccountID(e.Account).String()),
-		Action: e.Action, Object: auditNameJSON{e.Object.Type, text(e.Object.ID), text(e.Object.Name)}, App: text(e.App),
+		Action: e.Action, Object: auditNameJSON{e.Object.Type, text(e.Object.ID), text(e.Object.Name)}, AppID: text(e.App), App: app,
 		Changes:   jsonenc.Each(e.Changes, func(c *audit.Change) auditChangeJSON { return auditChangeJSON{c.Field, text(c.From), text(c.To)} }),
 		Actor:     auditNameJSON{string(e.Actor.Type), text(e.Actor.ID), text(e.Actor.Name)},
 		RequestID: text(e.Actor.RequestID), Address: text(e.Actor.Address), Count: e.Count, FirstAt: e.First,

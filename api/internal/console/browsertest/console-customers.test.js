@@ -190,7 +190,7 @@ test("the audit trail covers all accounts, and keeps its filters in the URL", as
   await button(page, "Apply").click();
   await seeRows(page, "Audit trail", 1);
   assert.equal(new URL(page.url()).search, "?action=application&object=watched&since=1h");
-  await follow(link(page, "watched"));
+  await follow(link(page, "Watched"));
   await see(page.getByRole("region", { name: "Customer" }), "Watched");
   await follow(link(page, "Show changes"));
   await seeRows(page, "Audit trail", 2);

@@ -22,6 +22,7 @@ import { api, href, may, session } from "./session.js";
  * @property {string} action Such as "key.created".
  * @property {Name} object
  * @property {string | null} application_id
+ * @property {{name: string}} [application] Absent once it is deleted.
  * @property {Change[]} changes
  * @property {Name} actor
  * @property {string | null} address
@@ -81,8 +82,8 @@ function actionName(action) {
  * @param {Entry} entry
  * @returns {[string, object?] | undefined}
  */
-function pageOf({ action, object: { type, id }, application_id: app }) {
-  if (!id || /\.deleted$|^(key|operator_token)\.revoked$/.test(action)) return undefined;
+function pageOf({ action, object: { type, id }, application_id: app, application }) {
+  if (!id || (app && !application) || /\.deleted$|^(key|operator_token)\.revoked$/.test(action)) return undefined;
   /** @type {Record<string, [string, object?] | undefined>} */
   const pages = {
     application: [path`/apps/${id}/details`],
@@ -109,15 +110,16 @@ function shortID(id) {
 
 /** @param {Entry} entry */
 function objectCell(entry) {
-  const { object: { id, name }, application_id: app, account_id } = entry;
+  const { object: { id, name }, application_id: app, application, account_id } = entry;
   /** @type {(text: import("../shared/dom.js").Child, page: [string, object?]) => HTMLElement} */
   const link = (text, [route, query]) => h("a", {
     href: href(route, session.role === "operator" ? { ...query, account_id } : query),
   }, text);
-  const [text, page] = [name ?? shortID(id), pageOf(entry)];
+  const customer = application && shorten(application.name);
+  const [text, page] = [(app === id && customer) || (name ?? shortID(id)), pageOf(entry)];
   return [
     page ? link(text, page) : text,
-    app && app !== id && h("small", {}, "Customer ", link(shortID(app), [path`/apps/${app}`])),
+    app && app !== id && h("small", {}, "of ", customer ? link(customer, [path`/apps/${app}`]) : shortID(app)),
   ];
 }
 
