@@ -14,7 +14,7 @@ async function open(page, path) {
   await loaded(page);
 }
 
-/** Copies the page's command, runs it with the one variable that the page names, and returns its output. */
+/** Copies the page's command, runs it with the one variable that the page names. */
 async function runCommand(page, variable, secret) {
   await see(page, variable);
   await button(page, "Copy the command").click();
@@ -23,28 +23,25 @@ async function runCommand(page, variable, secret) {
   assert.equal(command, await page.getByRole("group", { name: "Command" }).textContent());
   assert(command.includes(`--url ${server.url}`), command);
   const env = { PROGRAM: process.env.HAREPOST_TEST_PROGRAM, [variable]: secret };
-  return (await promisify(execFile)("/bin/sh", ["-c", `harepost() { "$PROGRAM" "$@"; }\n${command}`], { env })).stdout;
+  await promisify(execFile)("/bin/sh", ["-c", `harepost() { "$PROGRAM" "$@"; }\n${command}`], { env });
 }
 
 test("the overview's commands lead from no account to a delivered message", async (t) => {
   await server.api("DELETE", `/v1/accounts/${server.accountId}`, undefined, server.adminToken);
   const page = await openConsole(t, server, server.adminToken);
-  const output = await runCommand(page, "HAREPOST_ADMIN_TOKEN", server.adminToken);
-  const [[id], [key]] = [output.match(/acc_\w+/), output.match(/hp_live_\w+/)];
-  const overview = () => open(page, `/?account_id=${id}`);
-
-  await overview();
-  await runCommand(page, "HAREPOST_API_KEY", key);
-  await overview();
+  async function next() {
+    await runCommand(page, "HAREPOST_ADMIN_TOKEN", server.adminToken);
+    await open(page, "/");
+  }
+  await next();
+  await next();
   await see(page, "Give Shop 17 an endpoint");
   await checkView(page, "next-step-overview");
   await field(page, "Your receiver's URL").fill(`${receiver.url}/hooks?a=1&b=$HOME`);
-  await runCommand(page, "HAREPOST_API_KEY", key);
-  await overview();
-  await runCommand(page, "HAREPOST_API_KEY", key);
+  await next();
+  await next();
   const { path, body } = await receiver.next();
   assert.deepEqual([path, body], ["/hooks?a=1&b=$HOME", '{"order":1}']);
-  await overview();
   assert.equal(await button(page, "Copy the command").count(), 0);
 });
 

@@ -17,6 +17,14 @@ const exampleTarget = isLocal ? "http://127.0.0.1:9000/" : "https://example.com/
 /** The receiver's URL. It outlasts the updates of a live list, and serves the next step too. */
 let target = exampleTarget;
 
+const ordinaryAccounts = () => session.accounts.filter(({ id }) => id !== operatorAccountID);
+
+/** Returns the account that is shown, or else the server's only one. */
+function chosenAccount() {
+  const accounts = ordinaryAccounts();
+  return session.account ?? (accounts.length === 1 ? accounts[0] : null);
+}
+
 /** @param {string} text */
 const word = (text) => (/^[\w.:/-]+$/.test(text) ? text : quote(text));
 
@@ -36,10 +44,12 @@ const steps = {
 /**
  * @param {Step} step
  * @param {string} app
+ * @param {string} [accountID] For the admin token.
  */
-function command(step, app) {
+function command(step, app, accountID) {
   const { name, values, flags = [] } = steps[step](app);
-  const [words, options] = [values.map(word), [flags, "--url", word(location.origin + root)]];
+  const words = values.map(word);
+  const options = [flags, accountID ? `--account-id ${accountID}` : [], "--url", word(location.origin + root)];
   const looksLikeFlag = values.some((value) => value.startsWith("-"));
   return ["harepost", name, looksLikeFlag ? [options, "--", words] : [words, options]].flat(3).join(" ");
 }
@@ -54,7 +64,7 @@ function targetField(text) {
   return input("Your receiver's URL", {
     value: target, inputmode: "url", autocapitalize: "off", oninput,
     hint: isLocal
-      ? "The command harepost listen starts a receiver on port 9000, which a server with --dev may reach."
+      ? [h("code", {}, "harepost listen"), " starts one on port 9000, which a development server may reach."]
       : "Unless the account is trusted, verify its domain under Settings first.",
   });
 }
@@ -66,10 +76,11 @@ function targetField(text) {
  */
 export function nextStep(step, app = "") {
   if (!may("full")) return null;
-  const text = () => command(step, app);
-  const [variable, secret] = step === "account"
+  const accountID = session.role === "operator" && step !== "account" ? chosenAccount()?.id : undefined;
+  const text = () => command(step, app, accountID);
+  const [variable, secret] = step === "account" || accountID
     ? ["HAREPOST_ADMIN_TOKEN", "the admin token"]
-    : ["HAREPOST_API_KEY", `an API key of ${session.account?.name ?? "an account"}`];
+    : ["HAREPOST_API_KEY", session.account ? "your API key" : "an account's API key"];
   return h("div", { class: "next-step stack tight" },
     (step === "endpoint" || step === "delivery") && targetField(text),
     h("div", { class: "copyable" },
@@ -80,20 +91,19 @@ export function nextStep(step, app = "") {
 
 /** @returns {Promise<[import("../shared/dom.js").Child, Step, string?] | null>} */
 async function firstMissing() {
-  if (!session.account) {
-    const hasAccount = session.accounts.some(({ id }) => id !== operatorAccountID);
-    return hasAccount ? null : ["Create an account, which gets an API key.", "account"];
-  }
+  const account = chosenAccount();
+  if (!account) return ordinaryAccounts().length > 0 ? null : ["Create an account, which gets an API key.", "account"];
   if (!hasCustomers()) return null;
-  const [deliveries, apps] = await Promise.all(
-    [api.get("/deliveries", { limit: 1 }), fanOut.get("/app", { limit: 1, order: "descending" })]);
+  const query = { limit: 1, ...(session.role === "operator" && { account_id: account.id }) };
+  const [deliveries, apps] =
+    await Promise.all([api.get("/deliveries", query), fanOut.get("/app", { ...query, order: "descending" })]);
   if (deliveries.data.length > 0) return null;
   if (apps.data.length === 0) {
     return [["Create a customer, who then gets endpoints and messages. Or ",
       h("a", { href: href("/deliveries") }, "send to a single URL"), "."], "customer"];
   }
   const [{ id, uid, name }] = apps.data;
-  const endpoints = await fanOut.get(path`/app/${id}/endpoint`, { limit: 1 });
+  const endpoints = await fanOut.get(path`/app/${id}/endpoint`, query);
   return endpoints.data.length === 0
     ? [`Give ${shorten(name)} an endpoint: a URL that receives its messages.`, "endpoint", uid ?? id]
     : [`Send ${shorten(name)} a message.`, "message", uid ?? id];
