@@ -25,6 +25,8 @@ type keyLog struct {
 	entries []Entry
 	// By the number of the message. An id is zero once retention has dropped its key.
 	byKey, byEventID []delivery.ID
+
+	mixed bool // half of the messages are written as by release 0.2.0
 }
 
 var (
@@ -71,6 +73,7 @@ func (l *keyLog) addMessages(s *State, at time.Time, count int) {
 		m := command.Message{
 			Account: keyOwner(n), ID: delivery.MakeID(delivery.Sequence(at), uint64(n)+1), App: keyApp, EventType: "a",
 			Idempotent: true, Hash: keyHash(n), EventID: fmt.Sprint(n), ExpiresAt: at.Add(keyDay).UnixMilli(),
+			Tracked: !l.mixed || n%4 < 2,
 		}
 		l.byKey, l.byEventID = append(l.byKey, m.ID), append(l.byEventID, m.ID)
 		commands = append(commands, command.AppendMessage(nil, &m))
@@ -142,6 +145,7 @@ func TestNoDuplicateIsMissed(t *testing.T) {
 		}
 		s, now := open(), keyStart
 		l := newKeyLog(t, s)
+		l.mixed = true
 		for step := range 100 {
 			l.addMessages(s, now, 1+rng.IntN(20))
 			now = now.Add(time.Duration(rng.IntN(180)) * time.Minute)
@@ -218,7 +222,7 @@ func TestNewKeysAreNotLookedUpInPebble(t *testing.T) {
 	if allocs := testing.AllocsPerRun(lookups, func() { n++; l.lookUp(s, n, now, keyDay) }); allocs > 8 {
 		t.Errorf("%v allocations to look for a new key and event id", allocs)
 	}
-	if st := s.filter.Stats(); st.Spared < 10*lookups || st.Passed > lookups/10 {
+	if st := s.filter.Stats(); st.Spared < 10*lookups || st.Spared > 15*lookups || st.Passed > lookups/10 {
 		t.Errorf("%d reads spared and %d made for %d messages", st.Spared, st.Passed, lookups)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/console"
 	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/paging"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
@@ -49,10 +50,11 @@ func (h *Handlers) search(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	return writeList(c, jsonenc.Each(found.Hits, showHit), struct {
+	page := paging.Fill(found.Hits, false, showHit)
+	return writeList(c, page.Data, struct {
 		More     bool `json:"more"`
 		Complete bool `json:"complete"`
-	}{found.More, found.Complete}, &list.warnings)
+	}{found.More || page.Cut, found.Complete}, &list.warnings)
 }
 
 func setSearchField(q *search.Query, name, value string) (known bool, err error) {

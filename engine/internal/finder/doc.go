@@ -1,7 +1,8 @@
 // Package finder searches the objects of one account, or of all, for a text that a user has typed.
 //
-// It keeps no index and starts no goroutine. Ids, uids, event ids and tags are looked up by key.
-// Names and URLs are matched in a scan of the records, which decodes only their first fields.
+// It keeps no index, and no goroutine outlives a search. Ids, uids, event ids and tags are
+// looked up by key. Names and URLs are matched in a scan of the records, which decodes only their
+// first fields.
 //
 // A text of several words is a name, or else a customer's name around an event id or a tag. The
 // scan then also scores how well the words name each application.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"sync"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
@@ -20,13 +21,12 @@ import (
 // A budget is the work that a search may still do.
 type budget struct {
 	accounts int // whose contents are searched
-	rows     int // applications, endpoints, event types and destinations
+	rows     int // endpoints; or applications, event types and destinations
 	history  state.HistoryBudget
 }
 
-// fullBudget covers 100,000 applications, each with an endpoint that is being sent to, and as many
-// objects again.
-var fullBudget = budget{accounts: 2000, rows: 600_000, history: state.HistoryBudget{Seeks: 20_000, TagSeeks: 3000, Rows: 100_000}}
+// fullBudget covers 100,000 applications, each with an endpoint that is being sent to, more than twice.
+var fullBudget = budget{accounts: 2000, rows: 500_000, history: state.HistoryBudget{Seeks: 20_000, TagSeeks: 3000, Rows: 50_000}}
 
 // A Service implements [search.Finder]. It is safe for concurrent use.
 type Service struct {
@@ -34,7 +34,7 @@ type Service struct {
 	laneNames func(account.ID) iter.Seq[lane.Name]
 	budget    budget
 
-	running keylock.Locks[uint64] // an account's searches take turns, and so use one CPU at most
+	running keylock.Locks[uint64] // an account's searches take turns
 }
 
 // New returns a Service. laneNames yields the names of an account's destinations.
@@ -56,7 +56,7 @@ func (s *Service) Find(ctx context.Context, q search.Query) (result search.Resul
 	return result, err
 }
 
-// A run is one search. It keeps its first error and then finds nothing.
+// A run is a search in one goroutine. It keeps its first error and then finds nothing.
 type run struct {
 	*Service
 	state *state.State
@@ -80,24 +80,42 @@ func (s *Service) newRun(st *state.State, q search.Query) *run {
 func (r *run) find() (search.Result, error) {
 	r.chooseScope()
 	if !r.findIDs() && len(r.text.words) > 0 {
-		r.findAccounts()
-		if r.wants(search.Application) {
-			r.eachAccount(search.Application, r.findApps)
-		} else if len(r.text.words) > 1 { // for the customers that they name
-			r.eachAccount(search.Message, r.findApps)
-		}
-		if r.wants(search.Message) {
-			r.findMessages()
-		}
-		r.eachAccount(search.Endpoint, r.findEndpoints)
-		if r.app.IsZero() {
-			r.eachAccount(search.EventType, r.findEventTypes)
-			r.eachAccount(search.Key, r.findKeys)
-			r.eachAccount(search.Destination, r.findDestinations)
-		}
+		// The endpoints take as long as all the rest, so a second run scans them meanwhile.
+		second := r.newRun(r.state, r.query)
+		second.accounts, second.app = r.accounts, r.app
+		var done sync.WaitGroup
+		done.Go(func() { second.eachAccount(search.Endpoint, second.findEndpoints) })
+		r.findOthers()
+		done.Wait()
+		r.merge(second)
 	}
 	result := search.Result{Hits: r.withOwners(), More: r.hits.more, Complete: !r.incomplete}
 	return result, r.err
+}
+
+func (r *run) findOthers() {
+	r.findAccounts()
+	if r.wants(search.Application) {
+		r.eachAccount(search.Application, r.findApps)
+	} else if len(r.text.words) > 1 { // for the customers that they name
+		r.eachAccount(search.Message, r.findApps)
+	}
+	if r.wants(search.Message) {
+		r.findMessages()
+	}
+	if r.app.IsZero() {
+		r.eachAccount(search.EventType, r.findEventTypes)
+		r.eachAccount(search.Key, r.findKeys)
+		r.eachAccount(search.Destination, r.findDestinations)
+	}
+}
+
+func (r *run) merge(other *run) {
+	for _, h := range other.hits.list {
+		r.hits.add(match{h.rank, h.Match}, h)
+	}
+	r.hits.more, r.incomplete = r.hits.more || other.hits.more, r.incomplete || other.incomplete
+	r.check(other.err)
 }
 
 // chooseScope sets the accounts and the application to search.

@@ -87,7 +87,7 @@ func TestFindUnderstandsWhatUsersType(t *testing.T) {
 		return q
 	}
 	f.want(inGlobex("ORD_123"), "message ord_123 of globex by event_id!")
-	f.want(inGlobex("order ord_123"), "message ord_123 of globex by event_id!")
+	f.want(inGlobex("acme ord_123"), "message ord_123 of globex by event_id") // another customer's may be meant
 	f.want(inGlobex("example"), "endpoint https://xn--bcher-kva.example/in/ of globex by url")
 	f.want(inGlobex(order))
 	f.want(inGlobex("acme"))
@@ -184,6 +184,12 @@ func TestFindSaysWhenItReachesABound(t *testing.T) {
 	f.message(last, "ord_1")
 	f.budget.rows = 10
 	f.want(f.query("tore"), append(stores[:10], "incomplete")...)
+	for range 10 {
+		f.endpoint(last, "", "https://other.example/")
+	}
+	onlyEndpoints := f.query("nothing")
+	onlyEndpoints.Hidden = []search.Kind{search.Application}
+	f.want(onlyEndpoints, "incomplete")
 	f.want(f.query("shop-19"), "application Store 19 by uid!", "incomplete")
 	f.want(f.query("shop-19 ord_1"), "message ord_1 of shop-19 by event_id!", "incomplete")
 	f.want(f.query(fanout.EndpointPrefix.Format(ep)), "endpoint https://hooks.example/ of shop-19 by id!")
@@ -215,7 +221,7 @@ func TestFindCostsNoMoreWithMoreMessages(t *testing.T) {
 		must.NoError(t, err)
 		full := fullBudget.history
 		rows, seeks, tagSeeks := fullBudget.rows-r.left.rows, full.Seeks-r.left.history.Seeks, full.TagSeeks-r.left.history.TagSeeks
-		if len(result.Hits) != 1 || rows != 2*apps || seeks > 6 || tagSeeks > 2*days+1 || r.left.history.Rows != full.Rows {
+		if len(result.Hits) != 1 || rows != apps || seeks > 6 || tagSeeks > 2*days+1 || r.left.history.Rows != full.Rows {
 			t.Errorf("%q finds %s with %d rows, %d seeks for event ids and %d for tags", text, describe(result), rows, seeks, tagSeeks)
 		}
 	}
@@ -245,7 +251,7 @@ func BenchmarkFind(b *testing.B) {
 	must.NoError(b, coretest.State(f.core).FlushContext(b.Context()))
 	for _, c := range [][2]string{
 		{"id", message}, {"name", "number 777 gmbh"}, {"common", "customer"}, {"host", "hooks.shop-777.example"},
-		{"eventID", "ord_777"}, {"oldEventID", "old_777"}, {"tag", "eu"}, {"both", "shop-777 ord_777"},
+		{"eventID", "ord_777"}, {"oldEventID", "old_77777"}, {"tag", "eu"}, {"both", "shop-777 ord_777"},
 		{"sentence", "Customer shop-777 says that order ord_777 never came."},
 	} {
 		b.Run(c[0], func(b *testing.B) {

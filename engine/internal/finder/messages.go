@@ -135,9 +135,9 @@ func (r *run) customersOf(a account.ID) (apps []fanout.ID) {
 	return apps
 }
 
-// pointsOf says how well the search names an application, without the word at the index except.
+// pointsOf says how well the text names an application, without the word at the index except.
 func (r *run) pointsOf(app *fanout.App, except int) int {
-	if app.ID == r.app || slices.Contains(r.text.ids(), fanout.AppPrefix.Format(app.ID)) {
+	if slices.Contains(r.text.ids(), fanout.AppPrefix.Format(app.ID)) {
 		return wholePoints
 	}
 	r.text.fold([]field{{value: app.UID}, {value: app.Name}})

@@ -2,6 +2,7 @@ package finder
 
 import (
 	"bytes"
+	"encoding/binary"
 	"net/url"
 	"slices"
 	"strconv"
@@ -85,23 +86,26 @@ func parseLink(address string) *link {
 	return l
 }
 
-// appendFolded appends s in the form in which texts are compared, without regard to case.
+// appendFolded appends s in the form in which texts are compared, without regard to case. It is most
+// of a scan's own work, so it converts eight ASCII characters at a time.
 func appendFolded(dst []byte, s string) []byte {
+	const ones, highBits = 0x0101010101010101, 0x8080808080808080
 	start := len(dst)
-	dst = append(dst, s...)
-	for i, c := range dst[start:] {
-		if c >= utf8.RuneSelf {
-			dst = dst[:start+i]
-			for _, r := range s[i:] {
+	dst = append(append(dst, s...), 0, 0, 0, 0, 0, 0, 0)
+	for rest := dst[start:]; len(rest) >= 8; rest = rest[8:] {
+		chars := binary.LittleEndian.Uint64(rest)
+		if chars&highBits != 0 {
+			dst = dst[:start]
+			for _, r := range s {
 				dst = utf8.AppendRune(dst, unicode.ToLower(unicode.ToUpper(r)))
 			}
-			break
+			return dst
 		}
-		if c-'A' <= 'Z'-'A' {
-			dst[start+i] = c + 'a' - 'A'
-		}
+		// The sums set a byte's high bit from 'A' on, and after 'Z'. Lower case has the bit 0x20.
+		isUpper := (chars + ones*(0x80-'A')) &^ (chars + ones*(0x80-'Z'-1)) & highBits
+		binary.LittleEndian.PutUint64(rest, chars|isUpper>>2)
 	}
-	return dst
+	return dst[:start+len(s)]
 }
 
 // A field is a text of an object, with the API's name for it.
@@ -109,28 +113,25 @@ type field struct{ name, value string }
 
 // match compares the text with up to three fields of an object.
 func (t *text) match(fields ...field) match {
-	best := match{rank: noMatch}
 	folded := t.fold(fields)
-	for i, value := range folded {
-		r := noMatch
-		if bytes.Equal(value, t.phrase) || len(t.words) == 1 && bytes.Equal(value, t.words[0].folded) {
-			r = exact
-		} else if bytes.HasPrefix(value, t.phrase) {
-			r = begins
+	var best match
+	for w := range t.words {
+		i := 0
+		for i < len(folded) && !bytes.Contains(folded[i], t.words[w].folded) {
+			i++
 		}
-		if r < best.rank {
-			best = match{r, fields[i].name}
-		}
-	}
-	if best.rank != noMatch {
-		return best
-	}
-	for _, w := range t.words {
-		i := slices.IndexFunc(folded, func(value []byte) bool { return bytes.Contains(value, w.folded) })
-		if i < 0 {
+		if i == len(folded) {
 			return match{rank: noMatch}
 		}
 		best = match{partial, fields[i].name}
+	}
+	for i, value := range folded {
+		if bytes.Equal(value, t.phrase) || len(t.words) == 1 && bytes.Equal(value, t.words[0].folded) {
+			return match{exact, fields[i].name}
+		}
+		if best.rank == partial && bytes.HasPrefix(value, t.phrase) {
+			best = match{begins, fields[i].name}
+		}
 	}
 	return best
 }
@@ -174,13 +175,13 @@ const (
 // score says how well the words name the object of the last call of fold or match, which must have
 // had two fields. It ignores the word at the index except.
 func (t *text) score(except int) (points int) {
-	for i, w := range t.words {
-		switch {
+	for i := range t.words {
+		switch w := t.words[i].folded; {
 		case i == except:
-		case bytes.Equal(t.fields[0], w.folded) || bytes.Equal(t.fields[1], w.folded):
+		case bytes.Equal(t.fields[0], w) || bytes.Equal(t.fields[1], w):
 			points += wholePoints
-		case len(w.folded) >= minPartBytes && (bytes.Contains(t.fields[0], w.folded) || bytes.Contains(t.fields[1], w.folded)):
-			points += len(w.folded)
+		case len(w) >= minPartBytes && (bytes.Contains(t.fields[0], w) || bytes.Contains(t.fields[1], w)):
+			points += len(w)
 		}
 	}
 	return points
