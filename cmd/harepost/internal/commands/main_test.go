@@ -23,6 +23,7 @@ func TestMain(m *testing.M) {
 func run(sh *terminal.Shell, args []string) int {
 	return cmdline.Run(sh, new(struct {
 		Backup BackupCmd `cmd:""`
+		Find   FindCmd   `cmd:""`
 		Send   SendCmd   `cmd:""`
 		Top    TopCmd    `cmd:""`
 	}), args)

@@ -1,0 +1,37 @@
+package commands
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/test/cmdtest"
+)
+
+func TestFindListsMatchesAndFailsWithoutOne(t *testing.T) {
+	const order = `{"kind":"message","id":"msg_1","match":"event_id","exact":true,"title":"ord_123","event_type":"order.paid",
+		"account":{"id":"acc_1","name":"Tea"},"application":{"id":"app_1","uid":"acme","name":"Acme"}}`
+	_, env := cmdtest.CannedAPI(t, map[string][]string{
+		"GET /v1/search?limit=25&q=acme+ord_123":            {`200 {"data":[` + order + `],"more":false,"complete":true}`},
+		"GET /v1/search?app=acme&kind=message&limit=1&q=eu": {`200 {"data":[` + order + `],"more":true,"complete":true}`},
+		"GET /v1/search?limit=25&q=nothing":                 {`200 {"data":[],"more":false,"complete":false}`},
+	})
+	for _, c := range []struct {
+		args           string
+		status         int
+		stdout, stderr string
+	}{
+		{"--api-key=k acme ord_123", exit.OK, "message msg_1 acme event_id ord_123 (order.paid)", ""},
+		{"--admin-token=t acme ord_123", exit.OK, "message msg_1 Tea acme event_id", ""},
+		{"--api-key=k --json acme ord_123", exit.OK, `"complete": true`, ""},
+		{"--api-key=k --app=acme --kind=message --limit=1 eu", exit.OK, "msg_1", "More matches"},
+		{"--api-key=k nothing", exit.NotFound, "", "too much to search"},
+		{"--api-key=k --json nothing", exit.NotFound, `"data": []`, "--contains"},
+		{"--admin-token=t --app=acme eu", exit.Usage, "", "--account-id"},
+	} {
+		status, stdout, stderr := runHere(t, append([]string{"find", "--url", strings.TrimPrefix(env[0], "HAREPOST_URL=")}, strings.Fields(c.args)...)...)
+		if status != c.status || !strings.Contains(strings.Join(strings.Fields(stdout), " "), c.stdout) || !strings.Contains(stderr, c.stderr) {
+			t.Errorf("find %s exits with %d:\n%s\n%s", c.args, status, stdout, stderr)
+		}
+	}
+}
