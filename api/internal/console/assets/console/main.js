@@ -15,6 +15,7 @@ import { failuresView } from "./failures.js";
 import { isAccountPage, renderNavigation } from "./navigation.js";
 import { nextStep } from "./next-step.js";
 import { overviewView } from "./overview.js";
+import { searchView } from "./search/results.js";
 import { base, hasCustomers, href, onSessionEnd, openSession, selectAccount, session } from "./session.js";
 import { settingsView } from "./settings/settings.js";
 import { signInView } from "./signin.js";
@@ -45,6 +46,7 @@ function routes() {
     "/destinations": needsAccount(destinationsView),
     "/destinations/detail": needsAccount(destinationView),
     "/settings": needsAccount(settingsView),
+    "/search": searchView,
     "/audit": auditView,
     ...Object.fromEntries(Object.entries({ "/apps": customersView, ...customerRoutes, ...eventTypeRoutes })
       .map(([route, view]) => [route, needsAccount(needsCustomers(view))])),

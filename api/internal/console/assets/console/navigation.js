@@ -3,6 +3,7 @@
 import { h, patch } from "../shared/dom.js";
 import { navigate } from "../shared/router.js";
 import { badge, button, skipLink } from "../shared/widgets.js";
+import { searchField } from "./search/field.js";
 import { base, href, may, session, signOut } from "./session.js";
 import { scopeNames } from "./words.js";
 
@@ -30,6 +31,7 @@ export function renderNavigation() {
     skipLink(),
     h("span", { class: "brand" }, h("img", { src: icon, alt: "" }), h("span", {}, "Harepost")),
     session.role && [
+      searchField(),
       h("div", { class: "identity" },
         session.role === "operator" ? accountMenu() : h("span", {}, session.account.name),
         !may("full") && badge("neutral", scopeNames[session.scope]),

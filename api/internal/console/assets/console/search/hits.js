@@ -1,0 +1,96 @@
+// The hits of a search: where each leads, and their tables.
+
+import { path } from "../../shared/api.js";
+import { h } from "../../shared/dom.js";
+import { table } from "../../shared/table.js";
+import { time } from "../../shared/time.js";
+import { card } from "../../shared/widgets.js";
+import { shorten } from "../listing.js";
+import { href, session } from "../session.js";
+
+/**
+ * @typedef {import("../../shared/dom.js").Child} Child
+ *
+ * @typedef {object} Hit As the API has it.
+ * @property {string} kind
+ * @property {string} id
+ * @property {string} match
+ * @property {boolean} exact
+ * @property {string} title
+ * @property {{id: string, name: string}} account
+ * @property {{id: string, uid: string | null, name: string} | null} application
+ * @property {string | null} uid
+ * @property {string | null} url
+ * @property {string | null} event_type
+ * @property {string | null} created_at
+ */
+
+/** @type {Record<string, {one: string, many: string, route: (hit: Hit) => string}>} */
+const kinds = {
+  account: { one: "Account", many: "Accounts", route: () => "/" },
+  application: { one: "Customer", many: "Customers", route: ({ id }) => path`/apps/${id}` },
+  message: { one: "Message", many: "Messages", route: (hit) => path`/apps/${hit.application?.id}/messages/${hit.id}` },
+  delivery: { one: "Delivery", many: "Deliveries", route: ({ id }) => path`/deliveries/${id}` },
+  endpoint: { one: "Endpoint", many: "Endpoints", route: (hit) => path`/apps/${hit.application?.id}/endpoints/${hit.id}` },
+  destination: { one: "Destination", many: "Destinations", route: () => "/destinations/detail" },
+  event_type: { one: "Event type", many: "Event types", route: ({ id }) => path`/event-types/${id}` },
+  job: { one: "Job", many: "Jobs", route: () => "/failures" },
+  key: { one: "API key", many: "API keys", route: () => "/settings" },
+};
+
+/** @type {Record<string, string>} */
+const fieldNames = { id: "ID", uid: "UID", event_id: "event ID", url: "URL" };
+
+/**
+ * Returns the URL of a route in a hit's account.
+ * @param {Hit} hit
+ * @param {string} route
+ * @param {object} [query]
+ */
+export function hrefIn({ account }, route, query) {
+  return href(route, { ...query, account_id: session.role === "operator" ? account.id : null });
+}
+
+/** @param {Hit} hit */
+export function pageOf(hit) {
+  return hrefIn(hit, kinds[hit.kind].route(hit), { name: hit.kind === "destination" ? hit.id : null });
+}
+
+/** @param {Hit} hit */
+function titleCell(hit) {
+  const details = [hit.event_type, hit.uid, hit.kind === "delivery" && hit.url, hit.id]
+    .filter((text) => text && text !== hit.title);
+  return [h("a", { href: pageOf(hit) }, shorten(hit.title)), details.map((text) => h("small", {}, text))];
+}
+
+/** @param {Hit} hit */
+function customerCell(hit) {
+  const { application: app } = hit;
+  return app && [h("a", { href: hrefIn(hit, path`/apps/${app.id}`) }, shorten(app.name)), app.uid && h("small", {}, app.uid)];
+}
+
+/**
+ * @param {string} kind
+ * @param {Hit[]} hits
+ */
+function group(kind, hits) {
+  const { one, many } = kinds[kind];
+  /** @type {(false | {title: string, cell: (hit: Hit) => Child, class?: string})[]} */
+  const columns = [
+    { title: one, class: "wide unlabelled", cell: titleCell },
+    kind !== "application" && hits.some((hit) => hit.application) && { title: "Customer", class: "wide", cell: customerCell },
+    kind !== "account" && session.role === "operator" && { title: "Account", cell: (hit) => hit.account.name },
+    { title: "Found by", cell: ({ match }) => fieldNames[match] ?? match },
+    kind !== "destination" && { title: "Created", cell: (hit) => hit.created_at && time(hit.created_at) },
+  ];
+  return card({ title: many }, table({ label: many, rows: hits, columns: columns.filter((column) => column !== false) }));
+}
+
+/**
+ * Returns a table for each kind, the kind of the best hit first.
+ * @param {Hit[]} hits
+ */
+export function hitGroups(hits) {
+  return [...new Set(hits.map(({ kind }) => kind))]
+    .map((kind) => group(kind, hits.filter((hit) => hit.kind === kind)));
+}

@@ -1,0 +1,110 @@
+// The results of a search.
+
+import { h } from "../../shared/dom.js";
+import { navigate } from "../../shared/router.js";
+import { empty, notice, pageHeader } from "../../shared/widgets.js";
+import { shorten } from "../listing.js";
+import { api, href, serverAPI, session } from "../session.js";
+import { showSearchText } from "./field.js";
+import { hitGroups, pageOf } from "./hits.js";
+import { payloadOffer, payloadText } from "./payloads.js";
+
+/**
+ * @typedef {import("./hits.js").Hit} Hit
+ * @typedef {{data: Hit[], more: boolean, complete: boolean}} Found
+ *
+ * @typedef {object} Extent Where a search has looked.
+ * @property {string} place
+ * @property {{label: string, query: object}} [wider] A search that covers more.
+ * @property {Hit} [customer] The one that it has preferred.
+ */
+
+const limit = 50;
+
+const searched = "IDs, UIDs, names, event IDs, tags, URLs and hosts";
+const advice = "A name or URL may be partial, but an ID, event ID or tag must be whole. " +
+  "To find one customer's message, add the customer: acme ord_123.";
+
+/**
+ * Searches the current account. If it has no hit, the operator gets the hits in all accounts.
+ * @param {string} q
+ * @returns {Promise<Found & Extent>}
+ */
+async function searchAccount(q) {
+  const { account, role } = session;
+  if (account) {
+    const found = await api.get("/search", { q, limit });
+    const place = `the account ${account.name}`;
+    if (role !== "operator") return { ...found, place };
+    const wider = { label: "Search all accounts", query: { account_id: null } };
+    if (found.data.length > 0) return { ...found, place, wider };
+  }
+  return { ...await serverAPI.get("/search", { q, limit }), place: "all accounts" };
+}
+
+/**
+ * Searches one customer first, and the others only if it has no exact hit.
+ * @param {string} q
+ * @param {string} [app]
+ * @returns {Promise<Found & Extent>}
+ */
+async function search(q, app) {
+  if (!app || !session.account) return searchAccount(q);
+  /** @type {Found[]} */
+  const [own, itself] = await Promise.all([
+    api.get("/search", { q, app, limit }),
+    api.get("/search", { q: app, app, kind: "application" }),
+  ]).catch((error) => {
+    if (error.status !== 404) throw error;
+    return []; // the customer was deleted
+  });
+  if (!own) return searchAccount(q);
+  const [customer] = itself.data;
+  const wider = { label: "Search all customers", query: {} };
+  if (own.data[0]?.exact) return { ...own, customer, wider, place: `the customer ${customer.title}` };
+  const all = await searchAccount(q);
+  const others = all.data.filter(({ id }) => !own.data.some((hit) => hit.id === id));
+  const data = [...others.filter(({ exact }) => exact), ...own.data, ...others.filter(({ exact }) => !exact)];
+  return { ...all, data, customer };
+}
+
+/** @type {import("../../shared/router.js").View} */
+export async function searchView({ query, signal }) {
+  const q = query.q?.trim();
+  if (!q) return [pageHeader("Search"), empty(`Search for ${searched}`, advice)];
+  showSearchText(q);
+  let found;
+  try {
+    found = await search(q, query.app);
+  } catch (error) {
+    const { status, message } = /** @type {import("../../shared/api.js").APIError} */ (error);
+    if (status !== 400) throw error;
+    return [pageHeader("Search"), notice("bad", message.replace(/^Q /, "The text ").replace(": q ", ". It "))];
+  }
+  const { data, more, complete, place, wider } = found;
+  const exact = data.filter((hit) => hit.exact);
+  if (exact.length === 1 && !query.list && !signal.aborted) {
+    // If there is more to see, Back leads to the list.
+    const replace = data.length === 1 && (!wider || exact[0].match === "id");
+    if (!replace) history.replaceState(null, "", href("/search", { ...query, list: 1 }));
+    await navigate(pageOf(exact[0]), { replace });
+    return null;
+  }
+
+  // A customer that only some of the words name is where the others may be.
+  const named = data.filter((hit) => hit.kind === "application" && payloadText(q, hit));
+  const lacksMessage = exact.length === 0 && named.length === 1;
+  const customer = lacksMessage ? named[0] : found.customer;
+  return [
+    pageHeader(`Search for “${shorten(q)}”`, {
+      description: `Searched ${searched} in ${place}.`,
+      actions: wider && h("a", { class: "button", href: href("/search", { q, list: 1, ...wider.query }) }, wider.label),
+    }),
+    !complete && notice("warn",
+      "There was too much to search completely. Add a customer's UID, or search from that customer's page."),
+    lacksMessage && complete && notice("info", `${named[0].title} has no message with that event ID or tag.`),
+    data.length === 0 ? empty("Nothing matches", advice) : hitGroups(data),
+    more && h("p", { class: "muted" }, `More matches follow the best ${limit}. Add a word to narrow the search.`),
+    session.payloads && (data.length === 0 || lacksMessage || customer && exact.length === 0) && payloadOffer(q, customer),
+  ];
+}
