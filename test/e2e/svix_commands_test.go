@@ -109,6 +109,9 @@ func TestSvixCommandsManageEndpoints(t *testing.T) {
 	if rotated := u.output("endpoints", "rotate-secret", "shop", "erp"); rotated == secret || rotated != u.output("endpoints", "secret", "shop", "erp") {
 		t.Errorf("the rotation printed %q, which is not the new secret", rotated)
 	}
+	if note := u.run(exitOK, "endpoints", "secret", "shop", "erp").Stderr; !strings.Contains(note, "The old secret also signs until") {
+		t.Errorf("after the rotation, standard error has %q", note)
+	}
 	u.prints("X-Region|X-New|Authorization  (hidden)", exitOK, "endpoints", "headers", "shop", "erp", "-H", "X-New: 1")
 	u.omits("X-Region", "endpoints", "headers", "shop", "erp", "--remove", "x-region")
 	u.prints("/new|paid|5/s", exitOK, "endpoints", "update", "shop", "erp", "--target", cmdtest.RefusingURL()+"/new")

@@ -7,6 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/svix/example"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/fanout"
@@ -86,14 +87,27 @@ func createEventType(c *rest.Call) error {
 }
 
 func getEventType(c *rest.Call) error {
-	t, err := c.EventType(c.PathValue("name"))
-	if err == nil {
-		err = c.ReserveResponse(len(t.Schemas))
+	withExample := c.QueryBool("with_example", false)
+	if err := c.Err(); err != nil {
+		return err
 	}
+	t, err := c.EventType(c.PathValue("name"))
 	if err != nil {
 		return err
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showEventType(&t))
+	size := len(t.Schemas)
+	if withExample {
+		size *= 2 // the example may be nearly all of the schemas
+	}
+	if err := c.ReserveResponse(size); err != nil {
+		return err
+	}
+	shown := showEventType(&t)
+	if withExample {
+		e := example.Of(t.Name, t.Schemas)
+		shown.Example = &exampleJSON{jsonenc.Raw(e.Payload), e.Source, e.Version}
+	}
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, shown)
 }
 
 func replaceEventType(c *rest.Call) error {
@@ -174,8 +188,16 @@ type eventTypeJSON struct {
 	Archived  bool      `json:"archived"`
 	CreatedAt rest.Time `json:"createdAt"`
 	UpdatedAt rest.Time `json:"updatedAt"`
+
+	Example *exampleJSON `json:"example,omitzero"`
+}
+
+type exampleJSON struct {
+	Payload jsonenc.Raw    `json:"payload"`
+	Source  example.Source `json:"source"`
+	Version string         `json:"version,omitzero"`
 }
 
 func showEventType(t *fanout.EventType) eventTypeJSON {
-	return eventTypeJSON{showImported(t), t.Archived, rest.Time(t.CreatedAt), rest.Time(t.UpdatedAt)}
+	return eventTypeJSON{showImported(t), t.Archived, rest.Time(t.CreatedAt), rest.Time(t.UpdatedAt), nil}
 }

@@ -41,15 +41,16 @@ type endpointJSON struct {
 	JSON
 	Metadata map[string]string `json:"metadata"`
 	Health   *healthJSON       `json:"health,omitzero"`
+	signingJSON
 }
 
 func showEndpoint(c *rest.Call, e *fanout.Endpoint) endpointJSON {
-	return endpointJSON{JSON: Show(c, e), Metadata: e.Metadata}
+	return endpointJSON{JSON: Show(c, e), Metadata: e.Metadata, signingJSON: showSigning(e, c.Now)}
 }
 
 // writePage responds with a page of endpoints. health may be nil.
 func writePage(c *rest.Call, page fanout.Page[fanout.Endpoint], health map[fanout.ID]*healthJSON) error {
 	return rest.WritePage(c, page,
 		func(e *fanout.Endpoint) string { return fanout.EndpointPrefix.Format(e.ID) },
-		func(e *fanout.Endpoint) endpointJSON { return endpointJSON{Show(c, e), e.Metadata, health[e.ID]} })
+		func(e *fanout.Endpoint) endpointJSON { return endpointJSON{Show(c, e), e.Metadata, health[e.ID], showSigning(e, c.Now)} })
 }

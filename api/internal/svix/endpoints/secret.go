@@ -1,6 +1,7 @@
 package endpoints
 
 import (
+	"strings"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -23,7 +24,27 @@ func getSecret(c *rest.Call) error {
 	}
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
 		Key string `json:"key"`
-	}{fanout.PublicSecret(e.Secrets[0].Text)})
+		signingJSON
+	}{fanout.PublicSecret(e.Secrets[0].Text), showSigning(&e, c.Now)})
+}
+
+// signingJSON says how an endpoint's requests are signed, and reveals no secret.
+type signingJSON struct {
+	KeyType         string    `json:"keyType"`
+	OldKeyExpiresAt rest.Time `json:"oldKeyExpiresAt,omitzero"` // the last of the replaced keys
+}
+
+func showSigning(e *fanout.Endpoint, now time.Time) signingJSON {
+	shown := signingJSON{KeyType: "hmac"}
+	for i, secret := range e.Secrets {
+		if i == 0 && strings.HasPrefix(secret.Text, "whsk_") {
+			shown.KeyType = "ed25519"
+		}
+		if i > 0 && secret.LiveAt(now) && secret.ExpiresAt.After(time.Time(shown.OldKeyExpiresAt)) {
+			shown.OldKeyExpiresAt = rest.Time(secret.ExpiresAt)
+		}
+	}
+	return shown
 }
 
 func rotateSecret(c *rest.Call) error {

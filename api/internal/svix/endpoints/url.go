@@ -27,6 +27,8 @@ func readURL(c *rest.Call, f rest.Field) (t engine.Target, userInfo string) {
 		f.Fail("is not a valid endpoint URL: " + err.Error() + "; its scheme must be http or https")
 	case err != nil:
 		f.Fail("is not a valid endpoint URL: " + err.Error())
+	case c.HTTPSOnly && t.Scheme != "https" && c.ByCustomer():
+		f.Fail("must begin with https:// (endpoint_https_only)")
 	case c.HTTPSOnly && t.Scheme != "https":
 		f.Fail("must begin with https:// (endpoint_https_only, the server's --svix-https-only)")
 	case !c.Engine.Trusted(c.Account):

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
+	"github.com/harepost/harepost/api/internal/svix/example"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine/fanout"
 )
@@ -51,23 +51,10 @@ func findExample(c *rest.Call, name string, index int) (jsontext.Value, error) {
 	if err != nil {
 		return nil, err
 	}
-	examples := examplesOf(&eventType)
-	if index >= len(examples) {
+	payload := example.Listed(eventType.Schemas, index)
+	if payload == nil {
 		return nil, rest.BadRequest("invalid_scheme",
 			fmt.Sprintf(`event type %q has no schemas["1"].examples[%d]: add it, or send %s`, name, index, pingType))
 	}
-	return examples[index], nil
-}
-
-// examplesOf returns the examples in version 1 of an event type's schema.
-func examplesOf(t *fanout.EventType) []jsontext.Value {
-	var schemas struct {
-		First struct {
-			Examples []jsontext.Value `json:"examples"`
-		} `json:"1"`
-	}
-	if json.Unmarshal(t.Schemas, &schemas, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)) != nil {
-		return nil
-	}
-	return schemas.First.Examples
+	return payload, nil
 }

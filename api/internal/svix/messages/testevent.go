@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
+	"github.com/harepost/harepost/api/internal/svix/example"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/quota"
@@ -20,9 +21,6 @@ const (
 	testBurst    = 10
 	testInterval = 6 * time.Second
 )
-
-// placeholderPayload is sent for an event type without an example.
-const placeholderPayload = `{"test":true}`
 
 // A tester sends test events. Unlike examples, they are open to customers and pass every filter.
 type tester struct {
@@ -63,7 +61,7 @@ func (t *tester) send(c *rest.Call) error {
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusAccepted, showMessage(&m, withoutContent))
 }
 
-// testPayload returns the first example of an event type, or a placeholder.
+// testPayload returns the payload of an event type's test events.
 func testPayload(c *rest.Call, name string) (jsontext.Value, error) {
 	if name == pingType {
 		return jsontext.Value(pingPayload), nil
@@ -72,8 +70,5 @@ func testPayload(c *rest.Call, name string) (jsontext.Value, error) {
 	if err != nil {
 		return nil, err
 	}
-	if examples := examplesOf(&eventType); len(examples) > 0 {
-		return examples[0], nil
-	}
-	return jsontext.Value(placeholderPayload), nil
+	return example.Of(eventType.Name, eventType.Schemas).Payload, nil
 }

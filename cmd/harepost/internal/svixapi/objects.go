@@ -49,7 +49,8 @@ type Endpoint struct {
 
 // A Secret verifies an endpoint's deliveries. For Ed25519 it is the public key (whpk_).
 type Secret struct {
-	Key string `json:"key"`
+	Key             string     `json:"key"`
+	OldKeyExpiresAt *time.Time `json:"oldKeyExpiresAt"` // nil if no replaced key signs
 }
 
 // Headers are the additional headers of an endpoint.

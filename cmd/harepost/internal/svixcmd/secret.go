@@ -33,10 +33,13 @@ func (s secretFlag) readSecret(sh *terminal.Shell) (*string, error) {
 	return &secret, nil
 }
 
-// showSecret prints only the secret, so that scripts can capture it.
+// showSecret prints only the secret to standard output, so that scripts can capture it.
 func (e endpointArgs) showSecret(sh *terminal.Shell) error {
 	return show(sh, e.apiFlags, http.MethodGet, e.endpointPath()+"/secret", nil, func(sh *terminal.Shell, s svixapi.Secret) {
 		fmt.Fprintln(sh.Out, terminal.Printable(s.Key))
+		if s.OldKeyExpiresAt != nil {
+			fmt.Fprintf(sh.Err, "The old secret also signs until %s. Update the receiver before then.\n", terminal.MomentText(s.OldKeyExpiresAt, time.Now()))
+		}
 	})
 }
 
@@ -73,9 +76,6 @@ func (c *endpointsRotateCmd) Run(sh *terminal.Shell) error {
 	}
 	if err := c.showSecret(sh); err != nil {
 		return fmt.Errorf("the secret was rotated, show it with `%s`: %w", c.command("endpoints secret", c.App, c.Endpoint), err)
-	}
-	if !c.JSON && c.Overlap > 0 {
-		fmt.Fprintf(sh.Err, "The old secret signs for another %s. Update the receiver before then.\n", terminal.ShortDuration(c.Overlap))
 	}
 	return nil
 }

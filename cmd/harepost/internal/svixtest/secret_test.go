@@ -157,3 +157,23 @@ func TestCase43SecretsAreEncryptedOnDisk(t *testing.T) {
 		})
 	}
 }
+
+func TestEndpointShowsUntilWhenItsOldKeySigns(t *testing.T) {
+	s, org := serve(t)
+	app, ep, _ := svixuser.Subscribe(org, 200)
+	reader := ep.As(app.CustomerToken(`"readOnly":true`))
+	hasNoOldKey := func() {
+		t.Helper()
+		reader.Read("").Has(`{"keyType":"hmac"}`)
+		must.Equal(t, "shows an old key", strings.Contains(string(reader.Read("").Body), "oldKeyExpiresAt"), false)
+	}
+	hasNoOldKey()
+	for _, grace := range []time.Duration{time.Hour, 2 * time.Hour} {
+		ep.Post("/secret/rotate", `{"gracePeriodSeconds":%d}`, int(grace.Seconds())).Is(204)
+		shown := reader.Read("")
+		must.Equal(t, "grace period", shown.Time("oldKeyExpiresAt").Sub(shown.Time("updatedAt")).Round(time.Hour), grace)
+		ep.Read("/secret").Has(`{"oldKeyExpiresAt":%q}`, shown.Text("oldKeyExpiresAt"))
+	}
+	s.advance(3 * time.Hour)
+	hasNoOldKey()
+}

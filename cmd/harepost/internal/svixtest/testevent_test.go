@@ -83,3 +83,15 @@ func TestTestEventsAreMarkedInEveryViewAndRequest(t *testing.T) {
 		a.Require(a.Object["test"] == marks[a.Text("msgId")], "the attempt has the wrong mark")
 	}
 }
+
+func TestTestEventSendsTheExampleThatItsTypeShows(t *testing.T) {
+	_, org := serve(t)
+	const schema = `{"$ref":"#/$defs/a","$defs":{"a":{"properties":{"id":{"example":"ord_1"},"n":{"type":"integer"}}}}}`
+	const want = `{"id":"ord_1","n":1}`
+	org.Post("/event-type", `{"name":"a","description":"d","schemas":{"1":%s}}`, schema).Is(201)
+	app, ep, r := svixuser.Subscribe(org, 200)
+	org.As(app.CustomerToken()).Read("/event-type/a?with_example=true").Has(`{"example":{"payload":%s,"source":"fields","version":"1"}}`, want)
+	org.Get("/event-type/a?with_example=maybe").Is(400).Mentions("with_example")
+	msg := app.Child("/msg", ep.Post("/send-test", `{"eventType":"a"}`).Is(202).Text("id"))
+	r.AwaitMessage(msg).JSON().Has("%s", want)
+}
