@@ -61,12 +61,16 @@ func New(cfg Config) (*Site, error) {
 		console:  page{name: "console.html", ancestors: noAncestors},
 		portal:   page{name: "portal.html", ancestors: ancestors},
 	}
+	if ancestors != noAncestors {
+		s.portal.attributes = ` data-hosts="` + ancestors + `"` // the origins that it exchanges messages with
+	}
 	if cfg.PortalLogo != nil {
 		contentType, err := logoType(cfg.PortalLogo)
 		if err != nil {
 			return nil, err
 		}
-		s.logo, s.portal.attributes = newFile(cfg.PortalLogo, contentType, filePolicy).compress(), " data-logo"
+		s.logo = newFile(cfg.PortalLogo, contentType, filePolicy).compress()
+		s.portal.attributes = " data-logo" + s.portal.attributes
 	}
 	return s, nil
 }

@@ -52,7 +52,7 @@ func TestSiteServesEachPathWithItsHeaders(t *testing.T) {
 	}
 	for _, path := range []string{"/console/portal", "/console/portal/endpoints", "/console/portal/../deliveries"} {
 		f(Config{Disabled: true}, path, current+"/portal/", "frame-ancestors 'none'", "!data-logo")
-		f(branded, path, "frame-ancestors https://a.example http://*.b.example:*\r", "!X-Frame-Options", "<html data-logo", "!unsafe")
+		f(branded, path, "frame-ancestors https://a.example http://*.b.example:*\r", "!X-Frame-Options", `<html data-logo data-hosts="https://a.example http://*.b.example:*"`, "!unsafe")
 	}
 	f(branded, logoPath, svgType, "sandbox;", "default-src 'none'", "nosniff")
 	f(Config{}, current+"/shared/dom.js", "text/javascript", "immutable")

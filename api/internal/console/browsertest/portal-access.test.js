@@ -76,7 +76,7 @@ test("the portal offers only what the token's capabilities allow", async (t) => 
       offered.push(...await actions());
       if (access.readOnly && name === "Settings") await checkView(page, "portal-read-only");
     }
-    assert.deepEqual(new Set(offered), new Set([...want, "Apply", "Pause updates"]));
+    assert.deepEqual(new Set(offered), new Set([...want, "Apply", "Pause updates", "Copy code"]));
   }
 });
 

@@ -260,10 +260,10 @@ test("the catalog explains the event types that the token may see", async (t) =>
   const page = await (await newCustomer(server)).open(t, "/event-types");
   assert.equal(await page.getByText("user.scored").count(), 0);
   await checkView(page, "portal-catalog");
-  await field(page, "Search").fill("order was");
+  await field(page, "Search").fill("order paid");
   assert.equal(await rows(page).count(), 1);
   await follow(page, "order.paid");
-  await see(rows(page, "Fields"), "lines[].sku");
+  await see(page.getByRole("listitem"), "sku");
   await see(field(page, "Example"), order.id);
   await checkView(page, "portal-event-type");
 });
@@ -303,7 +303,7 @@ test("markup stays text, and long values fit", async (t) => {
   await page.setViewportSize({ width: 360, height: 740 });
   for (const [name, places] of [
     ["Endpoints", 1], [url, 1], ["Attempts", 2], ["Settings", 2], ["Edit endpoint", 1],
-    ["Event catalog", 1], [eventType, 5], ["Messages", 0], [eventType, 3],
+    ["Event catalog", 1], [eventType, 4], ["Messages", 0], [eventType, 3],
   ]) {
     await follow(page, name);
     assert.equal(await page.getByText(MARKUP).count(), places + 1, `${name} and the top bar`);

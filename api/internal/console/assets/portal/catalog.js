@@ -3,22 +3,42 @@
 import { path } from "../shared/api.js";
 import { fill, h } from "../shared/dom.js";
 import { input } from "../shared/form.js";
+import { inline, markdown } from "../shared/markdown.js";
+import { currentURL, setURL } from "../shared/router.js";
 import { table } from "../shared/table.js";
-import { badge, empty, notice, pageHeader } from "../shared/widgets.js";
+import { badge, card, empty, notice, pageHeader } from "../shared/widgets.js";
+import { inBatches } from "./batches.js";
 import { api } from "./context.js";
+import { jsonBlock, jsonCard } from "./json.js";
 import { href, link } from "./links.js";
 import { loadAll } from "./paging.js";
-import { schemaSection } from "./schema.js";
+import { fieldTree } from "./schema.js";
+import { exampleNotes } from "./test-event.js";
 
-/** Returns the first line of an event type's description. */
+const batchTypes = 300;
+const batchVersions = 3;
+const maxSummaryChars = 300;
+const otherEvents = "Other events";
+
+/** Returns the first line of an event type's description, without its Markdown. */
 export function summaryOf({ description }) {
-  return description.trim().split("\n")[0];
+  const line = description.trim().split("\n", 1)[0].replace(/^#+ /, "");
+  const summary = line.length > maxSummaryChars ? `${line.slice(0, maxSummaryChars)}…` : line;
+  return h("span", {}, inline(summary)).textContent;
 }
 
-const groupOf = ({ name, groupName }) => groupName ?? name.match(/^([^.]+)\./)?.[1] ?? "Other events";
+/** Adds its group to each type, and sorts by that. A prefix before "_" or "-" must be shared. */
+function grouped(types) {
+  const firstWord = ({ name }) => name.match(/^[^_-]+/)?.[0];
+  const byFirstWord = Map.groupBy(types, firstWord);
+  const groupOf = (type) => type.groupName ?? type.name.match(/^([^.:]+)[.:]/)?.[1] ??
+    (byFirstWord.get(firstWord(type)).length > 1 && firstWord(type) || otherEvents);
+  return types
+    .map((type) => ({ ...type, group: groupOf(type) }))
+    .sort((a, b) => (a.group === otherEvents) - (b.group === otherEvents) || a.group.localeCompare(b.group));
+}
 
-function groups(types) {
-  if (types.length === 0) return empty("No event type matches", "Try another word.");
+function groupTables(types) {
   const name = (type) => h("div", { class: "row" },
     link(path`/event-types/${type.name}`, type.name),
     type.deprecated && badge("warn", "Deprecated"));
@@ -26,16 +46,34 @@ function groups(types) {
     { title: "Event type", class: "wide unlabelled", cell: name },
     { title: "Description", class: "wide unlabelled", cell: summaryOf },
   ];
-  return [...Map.groupBy(types, groupOf)].map(([label, rows]) =>
+  return [...Map.groupBy(types, ({ group }) => group)].map(([label, rows]) =>
     h("section", { class: "stack tight" }, h("h2", {}, label), table({ label, rows, columns })));
 }
 
 /** Lists event types in groups, below a field that searches them. */
 export function catalogList(types) {
-  const list = h("div", { class: "stack catalog" }, groups(types));
-  const oninput = ({ target }) => fill(list, groups(types.filter(({ name, description }) =>
-    `${name} ${description}`.toLowerCase().includes(target.value.toLowerCase()))));
-  return [h("div", { class: "short" }, input("Search", { type: "search", oninput })), list];
+  const all = grouped(types);
+  const list = h("div", { class: "stack catalog" });
+  function show(text) {
+    const words = text.toLowerCase().split(/\s+/);
+    const found = all.filter(({ name, group, description }) => {
+      const searched = `${name} ${group} ${description}`.toLowerCase();
+      return words.every((word) => searched.includes(word));
+    });
+    fill(list, found.length > 0
+      ? inBatches(found, batchTypes, groupTables)
+      : empty("No event type matches", "Try another word."));
+  }
+  function oninput({ target: { value } }) {
+    const url = currentURL();
+    if (value) url.searchParams.set("filter", value);
+    else url.searchParams.delete("filter");
+    show(value);
+    setURL(url.href, { replace: true });
+  }
+  const value = currentURL().searchParams.get("filter") ?? "";
+  show(value);
+  return [h("div", { class: "short" }, input("Search", { type: "search", value, oninput })), list];
 }
 
 /** @type {import("../shared/router.js").View} */
@@ -49,14 +87,39 @@ export async function catalogView() {
   ];
 }
 
+/** Shows a schema's source, which may be large, once the user asks for it. */
+function source(label, schema) {
+  const ontoggle = ({ target }) => target.childElementCount === 1 && target.append(jsonBlock(label, schema));
+  return h("details", { ontoggle }, h("summary", {}, label));
+}
+
+/** Shows one version of a schema. The suffix follows each heading. */
+function versionSection(schema, example, suffix) {
+  const note = exampleNotes[example.source];
+  return h("div", { class: "columns event-type" },
+    card({ title: `Fields${suffix}` },
+      fieldTree(schema) ?? h("p", { class: "muted" }, "The schema does not describe any."),
+      source(`JSON Schema${suffix}`, schema)),
+    example.payload !== undefined && jsonCard(`Example${suffix}`, example.payload, note));
+}
+
+/** Loads an event type for eventTypeDetails. */
+export function loadEventType(name) {
+  return api.get(path`/event-type/${name}`, { with_example: true });
+}
+
 /** Shows an event type's description and schemas. */
 export function eventTypeDetails(type) {
-  const versions = Object.entries(type.schemas ?? {}).reverse();
+  const { description, deprecated, schemas, example } = type;
+  const versions = Object.entries(schemas ?? {}).reverse();
+  const exampleOf = (version, schema) => version === example?.version && example.source !== "placeholder"
+    ? example
+    : { payload: schema.examples?.[0] };
   return [
-    h("p", { class: "paragraphs" }, type.description),
-    type.deprecated && notice("warn", "This event type is deprecated. Avoid it for new endpoints."),
-    versions.map(([version, schema]) =>
-      schemaSection(schema, versions.length > 1 ? `, version ${version}` : "")),
+    deprecated && notice("warn", "This event type is deprecated. Avoid it for new endpoints."),
+    description && [h("h2", { class: "visually-hidden" }, "Description"), markdown(description)],
+    inBatches(versions, batchVersions, (batch) => batch.map(([version, schema]) =>
+      versionSection(schema, exampleOf(version, schema), versions.length > 1 ? `, version ${version}` : ""))),
     versions.length === 0 &&
       empty("No schema is published", "Messages of this type show what its payload looks like."),
   ];
@@ -64,7 +127,7 @@ export function eventTypeDetails(type) {
 
 /** @type {import("../shared/router.js").View} */
 export async function eventTypeView({ params: { name } }) {
-  const type = await api.get(path`/event-type/${name}`);
+  const type = await loadEventType(name);
   return [
     pageHeader(type.name, {
       back: { href: href("/event-types"), label: "All event types" },

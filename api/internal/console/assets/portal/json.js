@@ -11,8 +11,8 @@ export function jsonBlock(label, value) {
 }
 
 /** A card with indented JSON, and a button to copy it. */
-export function jsonCard(title, value) {
+export function jsonCard(title, value, description) {
   const attributes = { class: "small", "aria-label": `Copy ${title}` };
   const actions = copyButton("Copy", () => indented(value), attributes);
-  return card({ title, actions }, jsonBlock(title, value));
+  return card({ title, description, actions }, jsonBlock(title, value));
 }

@@ -2,6 +2,7 @@
 
 import { queryString } from "../shared/api.js";
 import { h } from "../shared/dom.js";
+import { currentURL } from "../shared/router.js";
 import { keptQuery, pathOf } from "./context.js";
 
 /** Returns the URL of a route such as "/messages". */
@@ -11,7 +12,7 @@ export function href(route, query) {
 
 /** Returns the URL of the current view with another query. */
 export function here(query) {
-  return location.pathname + queryString({ ...keptQuery(), ...query });
+  return currentURL().pathname + queryString({ ...keptQuery(), ...query });
 }
 
 /** A link to a route. */

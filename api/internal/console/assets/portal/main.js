@@ -1,11 +1,12 @@
 // The portal, in which a customer manages the webhooks of one application.
 
 import { fill, h, patch } from "../shared/dom.js";
-import { startRouter, stopRouter } from "../shared/router.js";
+import { currentURL, isFramed, reload, setURL, startRouter, stopRouter } from "../shared/router.js";
 import { badge, empty, pageHeader, skipLink } from "../shared/widgets.js";
 import { catalogView, eventTypeView } from "./catalog.js";
 import { app } from "./context.js";
-import { tabs } from "./links.js";
+import { findVisiblePart, fitIntoFrame } from "./frame.js";
+import { href, tabs } from "./links.js";
 import { applicationRoutes } from "./routes.js";
 import { base, isReadOnly, startSession } from "./session.js";
 import { applyTheme, theme } from "./theme.js";
@@ -19,11 +20,16 @@ const sections = [["/", "Endpoints"], ["/messages", "Messages"], ["/event-types"
 
 const header = document.querySelector("header");
 const outlet = document.querySelector("main");
+const expired = h("div", { class: "expired", role: "alert" });
 let application;
+let isEdited = false; // the user has typed or chosen something in this view
+let focused;
+
+const advice = "Open the webhook settings again from the site that brought you here, or reload that site.";
 
 async function showHeader() {
   application ??= await app.get("");
-  const [current] = sections.findLast(([route]) => `${location.pathname}/`.startsWith(base + route));
+  const [current] = sections.findLast(([route]) => `${currentURL().pathname}/`.startsWith(base + route));
   const hasLogo = "logo" in document.documentElement.dataset;
   patch(header,
     skipLink(),
@@ -42,15 +48,49 @@ function showNoAccess(title, reason) {
   header.remove();
   document.title = title;
   outlet.removeAttribute("aria-busy");
-  fill(outlet, pageHeader(title), empty(reason,
-    "Open the webhook settings again from the site that brought you here, or reload that site."));
+  fill(outlet, pageHeader(title), empty(reason, advice));
   if (application) outlet.querySelector("h1").focus();
 }
 
+/** A frame only hides its content, because its host may still send a new token. */
+function onExpired() {
+  if (!isFramed) return showNoAccess("This link has expired", "You need a new link to continue");
+  focused = document.activeElement;
+  findVisiblePart();
+  document.body.append(expired);
+  fill(expired, empty("This link has expired", advice));
+}
+
+function onRenewed(accessChanged) {
+  expired.remove();
+  if (document.hasFocus()) focused?.focus({ preventScroll: true });
+  focused = null;
+  if (!accessChanged) return;
+  if (isEdited || document.querySelector("dialog[open]")) showHeader();
+  else reload();
+}
+
+/** Returns the URL of the first view: the parameter `next` if it is a path in the portal. */
+function firstURL() {
+  const next = currentURL().searchParams.get("next");
+  const url = new URL(next?.startsWith("/") ? base + next : currentURL(), location.origin);
+  if (!`${url.pathname}/`.startsWith(`${base}/`) || url.pathname.includes("//")) return href("/");
+  url.searchParams.delete("next");
+  const route = url.pathname.slice(base.length).replace(/^\/endpoints\/?$/, "/");
+  return href(route, { ...Object.fromEntries(url.searchParams), ...theme });
+}
+
+function onNavigate() {
+  isEdited = false;
+  return showHeader();
+}
+
 applyTheme();
-const onExpired = () => showNoAccess("This link has expired", "You need a new link to continue");
-if (startSession(onExpired)) {
-  startRouter({ base, routes, outlet, title: "Webhooks", onNavigate: showHeader });
+if (isFramed) fitIntoFrame();
+outlet.addEventListener("input", () => (isEdited = true));
+if (startSession({ onExpired, onRenewed })) {
+  setURL(firstURL(), { replace: true });
+  startRouter({ base, routes, outlet, title: "Webhooks", onNavigate });
 } else {
   showNoAccess("This page needs a link", "The address does not contain a valid access key");
 }

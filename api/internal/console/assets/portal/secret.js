@@ -3,10 +3,12 @@
 import { path } from "../shared/api.js";
 import { copyButton } from "../shared/copy.js";
 import { formDialog } from "../shared/dialog.js";
-import { h, patch } from "../shared/dom.js";
+import { fill, h, patch } from "../shared/dom.js";
 import { input, select } from "../shared/form.js";
-import { button, card, toast } from "../shared/widgets.js";
+import { fromNow, time } from "../shared/time.js";
+import { button, card, notice, toast } from "../shared/widgets.js";
 import { app, may } from "./context.js";
+import { verifyingCode } from "./verify.js";
 
 const gracePeriods = [
   ["3600", "In 1 hour"], ["86400", "In 24 hours"], ["604800", "In 7 days"], ["0", "Immediately"],
@@ -17,16 +19,27 @@ function rotateDialog(route) {
     app.post(`${route}/rotate`, { gracePeriodSeconds: Number(grace), key: key.trim() || null });
   return formDialog({ title: "Rotate the signing secret", submit: "Rotate", onSubmit },
     h("p", {}, "Until the old secret expires, each request is signed with both secrets. ",
-      "Give your server the new one in that time."),
+      "The receiving server needs the new one in that time."),
     select("The old secret expires", { name: "grace", value: "86400", options: gracePeriods }),
     input("New secret", {
       name: "key", placeholder: "whsec_…", hint: "Optional. Leave it empty to generate one.",
     }));
 }
 
+/** Says until when the old secret signs, and shows the code for the endpoint's kind of key. */
+function signing({ keyType, oldKeyExpiresAt }) {
+  return [
+    oldKeyExpiresAt && notice("info", "The old secret also signs until ", time(oldKeyExpiresAt),
+      ` (${fromNow(oldKeyExpiresAt)}). The receiving server needs the new one by then.`),
+    keyType === "ed25519" && h("small", {}, "Requests are signed with Ed25519, so this is a public key."),
+    verifyingCode(keyType !== "ed25519"),
+  ];
+}
+
 /** The card that reveals and rotates the secret. */
-export function secretCard({ id }) {
-  const route = path`/endpoint/${id}/secret`;
+export function secretCard(endpoint) {
+  const route = path`/endpoint/${endpoint.id}/secret`;
+  const usage = h("div", { class: "stack" }, signing(endpoint));
   const box = h("div", { class: "copyable secret" });
   const reveal = async () => show((await app.get(route)).key);
 
@@ -41,6 +54,7 @@ export function secretCard({ id }) {
   async function rotate() {
     if (!(await rotateDialog(route))) return;
     show(); // the old secret must disappear even if the new one fails to load
+    fill(usage, signing(await app.get(path`/endpoint/${endpoint.id}`)));
     if (may("ViewEndpointSecret")) await reveal();
     toast("The secret is rotated.");
   }
@@ -48,7 +62,7 @@ export function secretCard({ id }) {
   show();
   return card({
     title: "Signing secret",
-    description: "Your server uses it to verify each request, with a Standard Webhooks library.",
+    description: "The receiving server uses it to tell real requests from forged ones.",
     actions: may("ManageEndpointSecret") && button("Rotate secret", rotate),
-  }, may("ViewEndpointSecret") ? box : h("p", {}, "Your access does not include the secret."));
+  }, may("ViewEndpointSecret") ? box : h("p", {}, "Your access does not include the secret."), usage);
 }

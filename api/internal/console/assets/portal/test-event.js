@@ -13,16 +13,24 @@ import { loadAll } from "./paging.js";
 
 const ping = "svix.ping";
 
+/** Returns an event type's name for the reader. The built-in type has a label instead. */
+export function typeLabel(name) {
+  return name === ping ? "Connection test" : name;
+}
+
+/** What to know about an example, by its source. */
+export const exampleNotes = {
+  fields: "This example is built from the schema, so its values are made up.",
+  placeholder: "This event type has no example, so the payload is a placeholder.",
+};
+
 /** Shows the payload that the route send-test chooses for an event type. */
 async function preview(name) {
   if (name === ping) return jsonBlock("Payload", { success: true });
-  const { schemas } = await api.get(path`/event-type/${name}`);
-  const example = schemas?.["1"]?.examples?.[0];
-  if (example !== undefined) return jsonBlock("Payload", example);
-  return [
-    jsonBlock("Payload", { test: true }),
-    h("small", {}, "This event type has no example, so the payload is a placeholder."),
-  ];
+  const { example } = await api.get(path`/event-type/${name}`, { with_example: true });
+  if (!example) return null; // the server is of an older release
+  const note = exampleNotes[example.source];
+  return [jsonBlock("Payload", example.payload), note && h("small", {}, note)];
 }
 
 /** Asks for one of the endpoint's event types, sends it, and opens the new message. */
@@ -30,7 +38,7 @@ export async function testEventDialog({ id, eventTypes }) {
   const options = (await loadAll(api, "/event-type"))
     .filter(({ name }) => eventTypes?.includes(name) ?? true)
     .map(({ name }) => [name, name]);
-  options.push([ping, `${ping} (connection test)`]);
+  options.push([ping, typeLabel(ping)]);
   const payload = h("div", { class: "stack tight" }, await preview(options[0][0]));
 
   async function onchange({ target }) {
@@ -42,7 +50,8 @@ export async function testEventDialog({ id, eventTypes }) {
   const onSubmit = (values) => app.post(path`/endpoint/${id}/send-test`, values);
   const message = await formDialog({ title: "Send a test event", submit: "Send", onSubmit },
     h("p", {}, "The event goes once to this endpoint only. ",
-      "It is signed like a real event, so your server may act on it."),
+      "It is signed like a real event, so the server may act on it, but it has the header ",
+      h("code", {}, "X-Harepost-Test: true"), "."),
     select("Event type", { name: "eventType", options, onchange }),
     payload);
   if (message) await navigate(href(path`/messages/${message.id}`));

@@ -1,5 +1,7 @@
 // Applies the operator's looks, which come from the query of the portal's link.
 
+import { isFramed } from "../shared/router.js";
+
 const names = ["primaryColorLight", "primaryColorDark", "darkMode", "hideNavigation", "noGutters"];
 
 /** The theme's parameters. Every link repeats them, so that they survive a reload. */
@@ -56,8 +58,10 @@ function readableShade(color, background) {
 /** Sets the colours and the layout on <html>. */
 export function applyTheme() {
   const root = document.documentElement;
-  if (theme.darkMode === "true") root.dataset.theme = "dark";
-  if (theme.darkMode === "false") root.dataset.theme = "light";
+  // A frame cannot see its host's colours, and most sites are light whatever the system's theme is.
+  const darkMode = theme.darkMode ?? (isFramed ? "false" : "auto");
+  if (darkMode === "true") root.dataset.theme = "dark";
+  if (darkMode === "false") root.dataset.theme = "light";
   root.classList.toggle("no-gutters", theme.noGutters === "true");
 
   const light = parseColor(theme.primaryColorLight) ?? parseColor(theme.primaryColorDark);

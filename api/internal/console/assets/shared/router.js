@@ -16,6 +16,29 @@ import { button, empty, notice, pageHeader } from "./widgets.js";
 let config;
 let controller;
 let shownPath;
+let visited; // the path and query of the current view
+
+/**
+ * Whether another page embeds this one. A frame keeps its address, and has the view's URL in its
+ * history instead. So the host can change the address behind "#" without loading the page again.
+ */
+export const isFramed = parent !== window;
+
+const withoutFragment = (url) => url.pathname + url.search;
+
+/** Returns the URL of the current view. */
+export function currentURL() {
+  return new URL(isFramed && history.state || location.href, location.href);
+}
+
+/**
+ * Changes the URL of the current view, without loading it again.
+ * @param {string} url
+ */
+export function setURL(url, { replace = false } = {}) {
+  history[replace ? "replaceState" : "pushState"](isFramed ? url : null, "", isFramed ? null : url);
+  visited = withoutFragment(currentURL());
+}
 
 /**
  * Shows the current URL's view, and from then on follows links below base.
@@ -45,8 +68,8 @@ export function stopRouter() {
 
 /** Goes to a URL of this page. */
 export function navigate(url, { replace = false } = {}) {
-  const same = new URL(url, location.href).href === location.href;
-  history[replace || same ? "replaceState" : "pushState"](null, "", url);
+  const { href } = new URL(url, currentURL());
+  setURL(href, { replace: replace || href === currentURL().href });
   return reload();
 }
 
@@ -61,9 +84,11 @@ export async function reload() {
 }
 
 async function load(signal) {
+  visited = withoutFragment(currentURL());
   await config.onNavigate?.();
-  const path = location.pathname.slice(config.base.length).replace(/\/$/, "") || "/";
-  const query = Object.fromEntries(new URLSearchParams(location.search));
+  const { pathname, searchParams } = currentURL();
+  const path = pathname.slice(config.base.length).replace(/\/$/, "") || "/";
+  const query = Object.fromEntries(searchParams);
   for (const [pattern, view] of Object.entries(config.routes)) {
     const match = path.match(`^${pattern.replace(/:(\w+)/g, "(?<$1>[^/]+)")}$`);
     if (!match) continue;
@@ -88,7 +113,7 @@ const controlName = (element) => element.name || element.ariaLabel || element.te
 // which a screen reader then announces.
 function show(content) {
   const { outlet, title } = config;
-  const samePath = shownPath === location.pathname;
+  const samePath = shownPath === currentURL().pathname;
   const focused = document.activeElement;
   fill(outlet, content);
   outlet.removeAttribute("aria-busy");
@@ -99,12 +124,16 @@ function show(content) {
     (candidates.find((other) => controlName(other) === controlName(focused)) ?? heading)?.focus();
   } else if (!samePath && shownPath) {
     scrollTo(0, 0);
+    if (isFramed && document.hasFocus()) heading?.scrollIntoView({ block: "nearest" }); // scrolls the host
     heading?.focus({ preventScroll: true });
   }
-  shownPath = location.pathname;
+  shownPath = currentURL().pathname;
 }
 
 function followHistory() {
+  // A change behind "#" also comes here, with an entry that has no state. It keeps the view.
+  if (isFramed && !history.state) setURL(visited, { replace: true });
+  if (withoutFragment(currentURL()) === visited) return;
   document.querySelector("dialog[open]")?.close();
   reload();
 }

@@ -1,8 +1,7 @@
 // The account's event types: the portal's catalog, with the buttons that change it.
 
-import { catalogList, eventTypeDetails } from "../../portal/catalog.js";
+import { catalogList, eventTypeDetails, loadEventType } from "../../portal/catalog.js";
 import { loadAll } from "../../portal/paging.js";
-import { path } from "../../shared/api.js";
 import { h } from "../../shared/dom.js";
 import { count } from "../../shared/format.js";
 import { button, empty, notice, pageHeader } from "../../shared/widgets.js";
@@ -54,7 +53,7 @@ async function eventTypesView({ query }) {
 async function eventTypeView({ params: { name } }) {
   mount();
   /** @type {EventType} */
-  const type = await fanOut.get(path`/event-type/${name}`);
+  const type = await loadEventType(name);
   return portalView(
     pageHeader(type.name, {
       back: back(),
