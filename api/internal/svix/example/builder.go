@@ -76,11 +76,16 @@ func (b *builder) write(schemas []*node, depth int) bool {
 	if !ok || depth > maxDepth || b.keyword(s, "writeOnly").is('t') {
 		return false
 	}
-	if v := b.stated(s); v != nil {
-		b.out = append(b.out, v.raw...)
+	v, kind := b.stated(s), b.typeOf(s)
+	if v != nil {
+		if kind == "array" && !v.is('[') && !v.is('n') { // some documents list examples of the items
+			b.out = append(append(append(b.out, '['), v.raw...), ']')
+		} else {
+			b.out = append(b.out, v.raw...)
+		}
 		return true
 	}
-	switch b.typeOf(s) {
+	switch kind {
 	case "object":
 		b.writeObject(s, depth+1)
 	case "array":

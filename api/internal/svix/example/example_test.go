@@ -40,6 +40,7 @@ var cases = []struct {
 		Fields, `{"a":{"n":1},"b":{"n":1}}`},
 	{"one base twice", `{"allOf":[{"$ref":"#/$defs/x"}],"properties":{"a":{"$ref":"#/$defs/x"}},"$defs":{"x":{"properties":{"n":{"const":1}}}}}`,
 		Fields, `{"a":{"n":1},"n":1}`},
+	{"examples of items", `{"properties":{"a":{"type":"array","examples":["x","y"]},"b":{"type":"array","examples":[["x"]]}}}`, Fields, `{"a":["x"],"b":["x"]}`},
 	{"left out", `{"properties":{"no":false,"password":{"writeOnly":true},"far":{"$ref":"https://example.com/a.json"}}}`, Fields, `{"far":null}`},
 	{"only the required of too much", `{"required":["id"],"properties":{"id":{"const":1},"big":{"const":"` + strings.Repeat("x", maxBytes) + `"}}}`, Fields, `{"id":1}`},
 	{"nothing", `{"type":"object"}`, Placeholder, placeholder},
