@@ -117,8 +117,9 @@ test("a dialog is visible in a short frame and in a long one, and outlasts a new
   await press(frame, "Add header");
   await field(frame, "Name").fill("X-Region");
   await field(frame, "Value").fill("eu");
+  await awaitStates("valid");
   host.access = () => ({});
-  await revoke(customer);
+  await page.route("**/headers", (route) => revoke(customer).then(() => route.continue()), { times: 1 });
   await press(dialog, "Save");
   await see(frame, "This link has expired");
   assert.doesNotMatch(await frame.locator("body").innerText(), /Corner Shop|Save/);
@@ -142,21 +143,22 @@ test("a dialog is visible in a short frame and in a long one, and outlasts a new
 });
 
 test("a new #key keeps a form, a refused token is ignored, and another application's resets all", async (t) => {
-  const { customer, page, frame, heard } = await embed(t);
-  const stale = (await accessTo(customer)).token;
+  const { customer, page, frame, heard, awaitStates } = await embed(t);
+  await awaitStates("valid");
   await follow(frame, "Add endpoint");
   await field(frame, "Description").fill("Half done");
-  await revoke(customer);
-  await setKey(page, (await accessTo(customer)).token);
+  const { token } = await accessTo(customer);
+  await setKey(page, token);
   await until("the new token's report", async () => (await heard("expiry")).length === 2);
   const refusal = page.waitForResponse((response) => response.status() === 403);
-  await post(page, stale);
+  await post(page, `${token}forged`);
   await refusal;
   assert.equal(await field(frame, "Description").inputValue(), "Half done");
   await field(frame, "Endpoint URL").fill(customer.receiver.url);
+  const saving = page.waitForRequest((request) => request.method() === "POST");
   await press(frame, "Add endpoint");
+  assert.equal((await saving).headers()["x-harepost-token"], token);
   await see(frame, "Signing secret");
-  assert.deepEqual((await heard("expiry")).map(({ state }) => state), ["valid", "valid"]);
 
   await post(page, (await accessTo(customer, { readOnly: true })).token);
   await frame.getByRole("button", { name: "Rotate secret" }).waitFor({ state: "detached" });

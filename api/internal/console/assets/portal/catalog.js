@@ -94,11 +94,11 @@ function source(label, schema) {
 }
 
 /** Shows one version of a schema. The suffix follows each heading. */
-function versionSection(schema, example, suffix) {
+function versionSection(schema, description, example, suffix) {
   const note = exampleNotes[example.source];
   return h("div", { class: "columns event-type" },
     card({ title: `Fields${suffix}` },
-      fieldTree(schema) ?? h("p", { class: "muted" }, "The schema does not describe any."),
+      fieldTree(schema, description) ?? h("p", { class: "muted" }, "The schema does not describe any."),
       source(`JSON Schema${suffix}`, schema)),
     example.payload !== undefined && jsonCard(`Example${suffix}`, example.payload, note));
 }
@@ -119,7 +119,7 @@ export function eventTypeDetails(type) {
     deprecated && notice("warn", "This event type is deprecated. Avoid it for new endpoints."),
     description && [h("h2", { class: "visually-hidden" }, "Description"), markdown(description)],
     inBatches(versions, batchVersions, (batch) => batch.map(([version, schema]) =>
-      versionSection(schema, exampleOf(version, schema), versions.length > 1 ? `, version ${version}` : ""))),
+      versionSection(schema, description, exampleOf(version, schema), versions.length > 1 ? `, version ${version}` : ""))),
     versions.length === 0 &&
       empty("No schema is published", "Messages of this type show what its payload looks like."),
   ];

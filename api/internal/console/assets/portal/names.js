@@ -21,6 +21,17 @@ export function endpointLink(endpoint) {
   return link(path`/endpoints/${endpoint.id}`, shownURL(endpoint), {});
 }
 
+/** The built-in event type, with which a test event needs no other. */
+export const ping = "svix.ping";
+
+/**
+ * Returns an event type's name, or the label of the built-in type.
+ * @param {string} name
+ */
+export function typeLabel(name) {
+  return name === ping ? "Connection test" : name;
+}
+
 /** @typedef {{id: string, eventType: string, test?: boolean}} Message */
 
 /**
@@ -36,7 +47,7 @@ export function testMark({ test }) {
  * @param {Message} message
  */
 export function messageName(message) {
-  return h("span", {}, message.eventType, testMark(message));
+  return h("span", {}, typeLabel(message.eventType), testMark(message));
 }
 
 /**
@@ -44,5 +55,5 @@ export function messageName(message) {
  * @param {Message} message
  */
 export function messageLink(message) {
-  return [link(path`/messages/${message.id}`, message.eventType, {}), testMark(message)];
+  return [link(path`/messages/${message.id}`, typeLabel(message.eventType), {}), testMark(message)];
 }

@@ -174,17 +174,19 @@ function row({ label, schemas, isField, isOption, required }, place) {
 /**
  * Shows the fields of a payload, or returns null if the schema says nothing about them.
  * @param {Schema} root
+ * @param {string} shown The event type's description. Generators often repeat it in the schema.
  */
-export function fieldTree(root) {
+export function fieldTree(root, shown) {
   /** @type {Place} */
   const place = { root, around: [], levels: [] };
   const shape = resolve([root], root);
   const top = level(shape, place);
   if (top.rows === 0 && typesOf(shape).length === 0 && shape.unresolved.length === 0) return null;
   const description = keyword(shape, "description");
+  const isNew = typeof description === "string" && !shown.includes(description.trim());
   const tree = h("div", { class: "schema stack tight" }, top.rows === 0
     ? h("ul", { class: "fields" }, row({ label: "The payload", schemas: [root] }, place))
-    : [typeof description === "string" && markdown(clip(description, maxTextChars)), rulesOf(shape), top.render()]);
+    : [isNew && markdown(clip(description, maxTextChars)), rulesOf(shape), top.render()]);
   // Opening a level adds its own closed levels to the list.
   for (let i = 0, rows = top.rows; i < place.levels.length && rows < openRows; i++) {
     rows += place.levels[i](openRows - rows);

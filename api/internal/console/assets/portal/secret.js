@@ -29,9 +29,9 @@ function rotateDialog(route) {
 /** Says until when the old secret signs, and shows the code for the endpoint's kind of key. */
 function signing({ keyType, oldKeyExpiresAt }) {
   return [
+    keyType === "ed25519" && h("small", {}, "Requests are signed with Ed25519, so this is a public key."),
     oldKeyExpiresAt && notice("info", "The old secret also signs until ", time(oldKeyExpiresAt),
       ` (${fromNow(oldKeyExpiresAt)}). The receiving server needs the new one by then.`),
-    keyType === "ed25519" && h("small", {}, "Requests are signed with Ed25519, so this is a public key."),
     verifyingCode(keyType !== "ed25519"),
   ];
 }

@@ -17,7 +17,7 @@ const reminderMs = 30_000; // how often it is asked again
 /**
  * @typedef {object} Session What belongs to one token.
  * @property {string} token
- * @property {{sub: string, exp?: number, capabilities?: string[]}} claims
+ * @property {Record<string, any>} claims
  * @property {"valid" | "expiring" | "expired"} state
  * @property {number} [warnAt] By the browser's clock, like the next two.
  * @property {number} [endsAt]
@@ -66,6 +66,8 @@ function readClaims(token) {
     return null;
   }
 }
+
+const accessOf = ({ capabilities, feature_flags, key }) => JSON.stringify([capabilities, feature_flags, key]);
 
 function clientOf(token, prefix) {
   return createClient({
@@ -145,7 +147,7 @@ async function offer(token) {
   // A refused token would replace a working one, and would make the host send the next immediately.
   const refused = await clientOf(token, path`/api/v1/app/${claims.sub}`).get("").then(() => false, ({ status }) => status === 401);
   if (refused || token !== lastOffer) return;
-  const accessChanged = String(claims.capabilities) !== String(session.claims.capabilities);
+  const accessChanged = accessOf(claims) !== accessOf(session.claims);
   begin(store(token), claims);
   listeners.onRenewed(accessChanged);
 }
@@ -182,7 +184,7 @@ export function startSession(given) {
 
 /** @param {import("./context.js").Permission} permission */
 function may(permission) {
-  if (permission === "ViewPayloads") return !claims.key?.no_payloads;
+  if (permission === "ViewPayloads") return !session.claims.key?.no_payloads;
   const capability = permission === "SendTestEvents" ? "CreateAttempts" : permission;
   return session.claims.capabilities?.includes(capability) ?? true;
 }

@@ -9,18 +9,12 @@ import { notice } from "../shared/widgets.js";
 import { api, app } from "./context.js";
 import { jsonBlock } from "./json.js";
 import { href } from "./links.js";
+import { ping, typeLabel } from "./names.js";
 import { loadAll } from "./paging.js";
-
-const ping = "svix.ping";
-
-/** Returns an event type's name for the reader. The built-in type has a label instead. */
-export function typeLabel(name) {
-  return name === ping ? "Connection test" : name;
-}
 
 /** What to know about an example, by its source. */
 export const exampleNotes = {
-  fields: "This example is built from the schema, so its values are made up.",
+  fields: "It is built from the schema, with made-up values.",
   placeholder: "This event type has no example, so the payload is a placeholder.",
 };
 
