@@ -309,7 +309,11 @@ func addReport(v *destinationJSON, r *customer.Report) {
 	v.Customer, v.EndpointState = showCustomer(&r.Customer), r.Health.State
 	if cause := r.Health.Cause; r.Health.State == customer.Failing {
 		v.FailingSince = &r.Health.FailingSince
-		v.LastError = cmp.Or(v.LastError, &lastErrorJSON{cause.Code, jsonenc.OrNull(cause.HTTPStatus), cause.At, cause.Text})
+		last := lastErrorJSON{Code: cause.Code, HTTPStatus: jsonenc.OrNull(cause.HTTPStatus), At: cause.At}
+		if cause.HTTPStatus == 0 {
+			last.Detail = cause.Text
+		}
+		v.LastError = cmp.Or(v.LastError, &last)
 	}
 }
 

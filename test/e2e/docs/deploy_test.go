@@ -170,6 +170,9 @@ var conditionalMetrics = map[string]bool{
 	"harepost_lane_pending": true, "harepost_lane_in_flight": true, "harepost_lane_oldest_due_age_seconds": true,
 	"harepost_destination_pending": true, "harepost_destination_in_flight": true, "harepost_destination_oldest_due_age_seconds": true,
 
+	// These need a failing endpoint; package engine tests them.
+	"harepost_endpoint_failing_seconds": true, "harepost_endpoint_info": true,
+
 	// These need peers; see TestClusterMetrics.
 	"harepost_cluster_peer_lag_entries": true, "harepost_cluster_peer_lag_bytes": true, "harepost_cluster_peer_reachable": true,
 
