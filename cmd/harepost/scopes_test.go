@@ -49,7 +49,7 @@ func TestCommandsNeedOnlyTheScopeOfTheirJob(t *testing.T) {
 	for _, line := range []string{
 		"deliveries list", "deliveries get " + delivery, "dead-letters list", "replays list", "destinations list", "domains list", "audit list",
 		"apps list", "apps get shop", "apps portal shop", "event-types list", "endpoints list shop", "endpoints get shop erp",
-		"endpoints headers shop erp", "endpoints stats shop erp", "endpoints attempts shop erp",
+		"apps top", "endpoints failing", "endpoints failing --all-accounts", "endpoints headers shop erp", "endpoints stats shop erp", "endpoints attempts shop erp",
 		"messages list shop", "messages get shop one", "messages endpoints shop one", "messages attempts shop one",
 	} {
 		ok(line)

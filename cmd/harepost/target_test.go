@@ -111,9 +111,9 @@ func TestForeignResponseIsAnError(t *testing.T) {
 
 func TestEndpointCommandsShowAndLiftRestriction(t *testing.T) {
 	api := &cmdtest.CannedServer{ResponsesByRoute: map[string][]string{
-		"GET /api/v1/app/acme/endpoint/erp":      {"200 " + restrictedEndpoint},
-		"GET /api/v1/app/acme/endpoint?limit=25": {`200 {"data":[` + restrictedEndpoint + `],"done":true}`},
-		"PATCH /api/v1/app/acme/endpoint/erp":    {`200 {"id":"ep_1","restricted":false}`},
+		"GET /api/v1/app/acme/endpoint/erp?with_health=true":      {"200 " + restrictedEndpoint},
+		"GET /api/v1/app/acme/endpoint?limit=25&with_health=true": {`200 {"data":[` + restrictedEndpoint + `],"done":true}`},
+		"PATCH /api/v1/app/acme/endpoint/erp":                     {`200 {"id":"ep_1","restricted":false}`},
 	}}
 	t.Setenv("HAREPOST_URL", serveAt(t, api))
 	t.Setenv("HAREPOST_API_KEY", "hp_live_test")

@@ -45,6 +45,25 @@ type Endpoint struct {
 	Version        int               `json:"version,omitempty"`
 	Metadata       map[string]string `json:"metadata,omitempty"`
 	CreatedAt      time.Time         `json:"createdAt,omitzero"`
+	Health         *Health           `json:"health,omitempty"` // only in Harepost, with with_health
+}
+
+// Health describes how an endpoint has responded lately, and what waits for it.
+type Health struct {
+	State         string     `json:"state"`
+	FailingSince  *time.Time `json:"failingSince"`
+	LastSuccessAt *time.Time `json:"lastSuccessAt"`
+	Cause         *Cause     `json:"cause"`
+	Waiting       int64      `json:"waiting"`
+	NextAttemptAt *time.Time `json:"nextAttemptAt"`
+}
+
+// A Cause describes a failed request.
+type Cause struct {
+	Code       string `json:"error"`
+	HTTPStatus int    `json:"responseStatusCode"`
+	Text       string `json:"text"`
+	MessageID  string `json:"msgId"`
 }
 
 // A Secret verifies an endpoint's deliveries. For Ed25519 it is the public key (whpk_).

@@ -14,6 +14,7 @@ import (
 // AppsCmd implements "harepost apps".
 type AppsCmd struct {
 	List   appsListCmd   `cmd:"" help:"List the applications, oldest first."`
+	Top    appsTopCmd    `cmd:"" help:"List the applications with the most messages in the last 24 hours."`
 	Create appsCreateCmd `cmd:"" help:"Create an application for one customer."`
 	Get    appsGetCmd    `cmd:"" help:"Show one application."`
 	Update appsUpdateCmd `cmd:"" help:"Change an application's name, uid, metadata or rate."`

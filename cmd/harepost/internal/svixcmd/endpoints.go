@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"time"
 
@@ -18,8 +19,9 @@ import (
 // EndpointsCmd implements "harepost endpoints".
 type EndpointsCmd struct {
 	List          endpointsListCmd          `cmd:"" help:"List an application's endpoints, newest first."`
+	Failing       endpointsFailingCmd       `cmd:"" help:"List the endpoints that are failing, or failed most in the last 24 hours."`
 	Create        endpointsCreateCmd        `cmd:"" help:"Add an endpoint to an application."`
-	Get           endpointsGetCmd           `cmd:"" help:"Show one endpoint."`
+	Get           endpointsGetCmd           `cmd:"" help:"Show one endpoint, and whether it is failing."`
 	Update        endpointsUpdateCmd        `cmd:"" help:"Change an endpoint's URL, filters, rate or description."`
 	Delete        endpointsDeleteCmd        `cmd:"" help:"Delete an endpoint and drop its pending deliveries."`
 	Enable        endpointsEnableCmd        `cmd:"" help:"Send new messages to a disabled endpoint again."`
@@ -95,6 +97,7 @@ func printEndpoint(sh *terminal.Shell, e svixapi.Endpoint) {
 	printEndpointStatus(sh, e)
 	printField(sh, "target", weburl.Mask(e.URL))
 	printField(sh, "disabled", disabledReasons[e.DisabledReason])
+	printHealth(sh, e.Health)
 	if e.Restricted {
 		printField(sh, "restricted", "to public addresses; lift it with `endpoints update --target URL --trust-target`")
 	}
@@ -114,16 +117,21 @@ type endpointsListCmd struct {
 
 // Run lists the endpoints.
 func (c *endpointsListCmd) Run(sh *terminal.Shell) error {
+	var filter url.Values
+	if !c.JSON { // scripts that export endpoints compare their output
+		filter = url.Values{"with_health": {"true"}}
+	}
 	return listing[svixapi.Endpoint]{
+		filter:   filter,
 		path:     c.appPath() + "/endpoint",
-		columns:  []string{"ID", "UID", "STATUS", "REACH", "EVENT TYPES", "TARGET"},
+		columns:  []string{"ID", "UID", "STATUS", "HEALTH", "REACH", "EVENT TYPES", "TARGET"},
 		optional: []string{"EVENT TYPES", "UID", "REACH"},
 		cells: func(p terminal.Painter, e svixapi.Endpoint) []terminal.Cell {
 			status, reach := terminal.Painted(endpointStatus(e), p.Status), ""
 			if e.Restricted {
 				reach = "restricted"
 			}
-			return []terminal.Cell{cell(e.ID), cell(e.UID), status, cell(reach), cell(filterText(e.EventTypes)), cell(weburl.Mask(e.URL))}
+			return []terminal.Cell{cell(e.ID), cell(e.UID), status, healthCell(p, e.Health), cell(reach), cell(filterText(e.EventTypes)), cell(weburl.Mask(e.URL))}
 		},
 	}.print(sh, c.apiFlags, c.listFlags)
 }
@@ -159,7 +167,7 @@ type endpointsGetCmd struct {
 
 // Run shows the endpoint.
 func (c *endpointsGetCmd) Run(sh *terminal.Shell) error {
-	return show(sh, c.apiFlags, http.MethodGet, c.endpointPath(), nil, printEndpoint)
+	return show(sh, c.apiFlags, http.MethodGet, c.endpointPath()+"?with_health=true", nil, printEndpoint)
 }
 
 type endpointsUpdateCmd struct {

@@ -1,0 +1,73 @@
+package svixcmd
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// healthCell summarizes an endpoint's health. h is nil if the server does not report it.
+func healthCell(p terminal.Painter, h *svixapi.Health) terminal.Cell {
+	if h == nil || h.State == "disabled" {
+		return cell("")
+	}
+	text, paint := h.State, p.Status
+	if h.FailingSince != nil && h.Cause != nil {
+		text += " for " + terminal.ShortDuration(time.Since(*h.FailingSince)) + ", " + shortCause(h.Cause.Code, h.Cause.HTTPStatus)
+		paint = p.Red
+	}
+	if h.Waiting > 0 {
+		text += ", " + terminal.CountText(h.Waiting) + " waiting"
+	}
+	return terminal.Painted(text, paint)
+}
+
+// healthOf returns what an item of the ranking has of its endpoint's health.
+func healthOf(e *client.FailingEndpoint) *svixapi.Health {
+	h := &svixapi.Health{State: e.State, FailingSince: e.FailingSince, Waiting: e.Waiting}
+	if c := e.Cause; c != nil {
+		h.Cause = &svixapi.Cause{Code: c.Code, HTTPStatus: *cmp.Or(c.HTTPStatus, new(0))}
+	}
+	return h
+}
+
+// shortCause returns the HTTP status of a failure, or its code if there was no response.
+func shortCause(code string, status int) string {
+	if status != 0 {
+		return "HTTP " + strconv.Itoa(status)
+	}
+	return code
+}
+
+// printHealth prints the fields of an endpoint's health. h is nil if the server does not report it.
+func printHealth(sh *terminal.Shell, h *svixapi.Health) {
+	if h == nil {
+		return
+	}
+	now := time.Now()
+	switch {
+	case h.FailingSince != nil:
+		printField(sh, "health", "failing since "+terminal.MomentText(h.FailingSince, now))
+	case h.State == "healthy" && h.Cause != nil:
+		printField(sh, "health", "healthy, but some messages fail")
+	case h.State != "disabled":
+		printField(sh, "health", h.State)
+	}
+	if c := h.Cause; c != nil {
+		printField(sh, "last error", fmt.Sprintf("%s: %s (%s)", c.Code, c.Text, c.MessageID))
+	}
+	if h.Waiting > 0 {
+		printField(sh, "waiting", terminal.Plural(h.Waiting, "message", "messages"))
+	}
+	if h.NextAttemptAt != nil {
+		printField(sh, "next try", terminal.MomentText(h.NextAttemptAt, now))
+	}
+	if h.LastSuccessAt != nil {
+		printField(sh, "last success", terminal.MomentText(h.LastSuccessAt, now))
+	}
+}
