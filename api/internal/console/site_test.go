@@ -65,7 +65,7 @@ func TestSiteServesEachPathWithItsHeaders(t *testing.T) {
 func TestPageFindsItsAssetsUnderAnySubPath(t *testing.T) {
 	for _, path := range []string{"/console", "/console/", "/console/deliveries/hr_1?x=a/b", "/console/portal", "/console/portal/endpoints/ep_1/edit/"} {
 		links := reference.FindAllStringSubmatch(string(get(t, Config{}, path).Body()), -1)
-		if len(links) != 5 {
+		if len(links) != 6 {
 			t.Errorf("%s has the links %q", path, links)
 		}
 		for _, link := range links {

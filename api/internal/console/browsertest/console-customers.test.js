@@ -177,6 +177,16 @@ test("an import explains a bad file, and previews what it would archive", async 
   if (process.env.SCREENSHOTS) await checkView(page, "event-types");
 });
 
+test("many event types are paged", async (t) => {
+  const account = await createAccount(server);
+  const webhooks = Object.fromEntries(Array.from({ length: 1001 }, (_, i) => [`type.n${1000 + i}`, { post: {} }]));
+  await account.api("POST", "/api/v1/event-type/import/openapi", { spec: { webhooks } });
+  const page = await openConsole(t, server, account.key, "/event-types");
+  assert.equal(await page.locator("main a[href*='/type.n']").count(), 1000);
+  await follow(page.getByText("Next page"));
+  assert.deepEqual(await page.locator("main a[href*='/type.n']").allTextContents(), ["type.n2000"]);
+});
+
 test("the audit trail covers all accounts, and keeps its filters in the URL", async (t) => {
   const account = await createAccount(server, "Audited");
   await account.api("POST", "/api/v1/app", { name: "Watched", uid: "watched" });

@@ -1,7 +1,7 @@
 // The account's event types: the portal's catalog, with the buttons that change it.
 
 import { catalogList, eventTypeDetails, loadEventType } from "../../portal/catalog.js";
-import { loadAll } from "../../portal/paging.js";
+import { pager } from "../../portal/paging.js";
 import { h } from "../../shared/dom.js";
 import { count } from "../../shared/format.js";
 import { button, empty, notice, pageHeader } from "../../shared/widgets.js";
@@ -21,22 +21,42 @@ const back = () => ({ href: href("/event-types"), label: "All event types" });
 /** @param {import("../../shared/dom.js").Child[]} content */
 const portalView = (...content) => h("div", { class: "stack portal-view" }, content);
 
+/** An account can have 100,000 event types, so a page ends after this many requests. */
+const requestsPerPage = 4;
+
+/** @param {string} [iterator] */
+async function loadPage(iterator) {
+  /** @type {EventType[]} */
+  const types = [];
+  let done = false;
+  for (let i = 0; i < requestsPerPage && !done; i++) {
+    const page = await fanOut.get("/event-type", { include_archived: true, limit: 250, iterator });
+    types.push(...page.data);
+    ({ iterator, done } = page);
+  }
+  return { types, iterator, done };
+}
+
 /** @type {View} */
 async function eventTypesView({ query }) {
   mount();
-  /** @type {EventType[]} */
-  const types = await loadAll(fanOut, "/event-type", { include_archived: true });
+  const { types, ...page } = await loadPage(query.iterator);
+  const paging = (query.iterator || !page.done) && [
+    notice("info", "This page has a part of the event types. The search at the top finds any of them."),
+    pager(page, query, ["First page", "Next page"]),
+  ];
   const [current, archived] = [false, true].map((state) => types.filter((type) => type.archived === state));
   if (query.archived) {
     return portalView(
       pageHeader("Archived event types", { back: back(), description: "Customers do not see them." }),
-      archived.length > 0 ? catalogList(archived) : empty("No event type is archived"));
+      archived.length > 0 ? catalogList(archived) : empty("No event type is archived"),
+      paging);
   }
   return portalView(
     pageHeader("Event types", {
       description: "Your customers read them in the portal's catalog, and choose among them for each endpoint.",
       actions: [
-        archived.length > 0 && h("a", { class: "button", href: href("/event-types", { archived: true }) },
+        archived.length > 0 && h("a", { class: "button", href: href("/event-types", { ...query, archived: true }) },
           count(archived.length, "archived type")),
         may("full") && [
           button("Import OpenAPI", importEventTypes),
@@ -46,7 +66,8 @@ async function eventTypesView({ query }) {
     }),
     current.length > 0
       ? catalogList(current)
-      : empty("No event types yet", "An event type names and describes one kind of message.", nextStep("eventType")));
+      : empty("No event types yet", "An event type names and describes one kind of message.", nextStep("eventType")),
+    paging);
 }
 
 /** @type {View} */
