@@ -49,6 +49,9 @@ export function requestPane({ method, target, headers, content, body_dropped: dr
 
 function response(attempt) {
   if (!session.payloads) return barred("receivers' responses");
-  if (attempt.outcome === "delivered") return h("small", {}, "Response bodies are kept for failed attempts only.");
-  return responseBody(attempt.response_body, attempt.response_body_encoding, attempt.response_body_truncated);
+  return [
+    attempt.outcome !== "delivered" &&
+      responseBody(attempt.response_body, attempt.response_body_encoding, attempt.response_body_truncated),
+    h("small", {}, "Response bodies are kept for failed attempts only."),
+  ];
 }

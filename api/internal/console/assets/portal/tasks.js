@@ -32,7 +32,7 @@ const names = {
 
 /**
  * Loads an endpoint's unfinished and most recent tasks. A task ends when its messages are queued,
- * so the newest one gets the attempts that have followed it.
+ * so the newest that has started gets the attempts that have followed it.
  * @param {string} endpointID
  * @returns {Promise<Task[]>}
  */
@@ -42,7 +42,7 @@ export async function loadTasks(endpointID) {
     if (error.status !== 404) throw error;
     return { data: [] }; // a leader of release 0.2.0 has no tasks
   });
-  const [newest] = page.data;
+  const newest = page.data.find((task) => !task.data.queued);
   if (newest && Date.now() - Date.parse(newest.data.createdAt) < recentMs) {
     const before = new Date(Date.now() + recentMs).toISOString();
     newest.attempts = await app.get(path`/attempt/endpoint/${endpointID}`,
