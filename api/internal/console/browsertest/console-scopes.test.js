@@ -26,7 +26,8 @@ await fanOut("POST", "/app/acme/endpoint", { url, uid: "off", disabled: true, re
 
 const pages = [
   "/deliveries", `/deliveries/${pending}`, `/deliveries/${dead}`, "/failures", "/destinations",
-  `/destinations/detail?name=${url}`, "/settings", "/audit", "/event-types", "/event-types/order.paid",
+  `/destinations/detail?name=${url}`, "/settings", "/audit", "/search?q=o", "/apps?filter=ac",
+  "/event-types", "/event-types/order.paid",
   "/event-types/order.lost", "/apps", "/apps/acme", "/apps/acme/details", "/apps/acme/messages",
   `/apps/acme/messages/${message}`, "/apps/acme/endpoints/erp", "/apps/acme/endpoints/erp/attempts",
   "/apps/acme/endpoints/erp/settings", "/apps/acme/endpoints/off/settings", "/",
