@@ -37,6 +37,11 @@ type Delivery struct {
 	Destination    string          `json:"destination,omitempty"` // scheme://host:port or flow:KEY
 	Cause          string          `json:"cause,omitempty"`       // error code of the last attempt, if it failed
 
+	MessageID   string `json:"message_id,omitempty"` // empty for a send
+	EventType   string `json:"event_type,omitempty"`
+	AccountID   string `json:"account_id,omitempty"` // only for the operator
+	AccountName string `json:"account_name,omitempty"`
+
 	// Only from DeliveryWithPayload; see Payload for the body.
 	Headers      map[string]string `json:"headers,omitempty"`
 	Body         string            `json:"body,omitempty"`

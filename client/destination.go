@@ -41,6 +41,9 @@ type Destination struct {
 
 	Customer      *Customer `json:"customer,omitempty"`       // nil unless it is an endpoint
 	EndpointState string    `json:"endpoint_state,omitempty"` // with Customer; see FailingEndpoint.State
+
+	AccountID   string `json:"account_id,omitempty"` // only for the operator
+	AccountName string `json:"account_name,omitempty"`
 }
 
 // DestinationBehind describes a healthy destination that falls behind because of its limit on
@@ -69,6 +72,7 @@ type DestinationError struct {
 	Code       string    `json:"code"`
 	HTTPStatus *int      `json:"http_status"`
 	At         time.Time `json:"at"`
+	Detail     string    `json:"detail,omitempty"` // why there was no response
 }
 
 // A DestinationFilter selects destinations. Empty fields match everything.

@@ -129,6 +129,8 @@ func (b Bulk) check() error {
 	switch {
 	case b.Filter.Limit != 0 || b.Filter.Cursor != "":
 		return errors.New("the filter of a bulk operation must not set Limit or Cursor")
+	case b.Filter.AccountID != "":
+		return errors.New("the filter of a bulk operation must not set AccountID")
 	case conditions == 0 && !b.All:
 		return errors.New("the filter has no conditions: set Bulk.All to select everything")
 	case conditions > 0 && b.All:

@@ -29,6 +29,14 @@ type Summary struct {
 	NextAttemptAt *time.Time `json:"next_attempt_at,omitempty"` // nil: no further attempt
 
 	Customer *Customer `json:"customer,omitempty"` // nil for a send, and once the endpoint is deleted
+
+	// For the delivery of a message.
+	MessageID string `json:"message_id,omitempty"`
+	EventType string `json:"event_type,omitempty"`
+
+	// Only for the operator.
+	AccountID   string `json:"account_id,omitempty"`
+	AccountName string `json:"account_name,omitempty"`
 }
 
 // A Page is one page of deliveries, newest first. A short or empty page is not necessarily the
@@ -44,7 +52,7 @@ type Page struct {
 
 // A Filter selects deliveries. Fields that are set must all match.
 type Filter struct {
-	Status         string
+	Status         string // in a list also pending or dead, which stand for two statuses each
 	Target         string // prefix of the target URL
 	Host           string
 	Label          string
@@ -59,7 +67,18 @@ type Filter struct {
 	Destination    string // scheme://host:port or flow:KEY
 	Cause          string // error code of the last attempt, such as timeout
 	ResponseStatus string // of the last attempt: "503", a class such as "5xx", or "none"
+
+	App, Endpoint string // id or uid; the uid of an endpoint requires App
+	EventType     string
+	UpdatedSince  time.Time // last changed at or after this time
+	FailedSince   time.Time // an attempt failed at or after this time
+
+	// AccountID makes a list cover that account, or AllAccounts. It requires Options.AdminToken.
+	AccountID string
 }
+
+// AllAccounts is the Filter.AccountID, or the argument of ForAccount, for a list of all accounts.
+const AllAccounts = "all"
 
 // fields returns the conditions that are set, keyed by their API names.
 func (f Filter) fields() map[string]string {
@@ -68,6 +87,8 @@ func (f Filter) fields() map[string]string {
 		"status": f.Status, "target": f.Target, "host": f.Host, "label": f.Label, "idempotency_key": f.IdempotencyKey, "ordering_key": f.OrderingKey,
 		"target_contains": f.TargetContains, "destination": f.Destination, "cause": f.Cause, "response_status": f.ResponseStatus,
 		"since": filterTime(f.Since), "until": filterTime(f.Until),
+		"app": f.App, "endpoint": f.Endpoint, "event_type": f.EventType,
+		"updated_since": filterTime(f.UpdatedSince), "failed_since": filterTime(f.FailedSince),
 	} {
 		if value != "" {
 			fields[name] = value
@@ -76,13 +97,17 @@ func (f Filter) fields() map[string]string {
 	return fields
 }
 
-// query returns the filter as a URL query.
-func (f Filter) query() string {
-	q := url.Values{}
+// page returns one page of a list of deliveries.
+func (c *Client) page(ctx context.Context, path string, f Filter) (Page, error) {
+	call, q := c.do, url.Values{}
 	for name, value := range f.fields() {
 		q.Set(name, value)
 	}
-	return pageQuery(q, f.Limit, f.Cursor)
+	if f.AccountID != "" {
+		call = c.doAdmin
+		q.Set("account_id", f.AccountID)
+	}
+	return decoded[Page](ctx, call, http.MethodGet, path+pageQuery(q, f.Limit, f.Cursor), nil)
 }
 
 func pageQuery(q url.Values, limit int, cursor string) string {
@@ -103,7 +128,7 @@ const MaxPage = 100
 
 // DeliveriesPage returns one page of the account's deliveries.
 func (c *Client) DeliveriesPage(ctx context.Context, f Filter) (Page, error) {
-	return decoded[Page](ctx, c.do, http.MethodGet, "/v1/deliveries"+f.query(), nil)
+	return c.page(ctx, "/v1/deliveries", f)
 }
 
 // Deliveries iterates over the account's deliveries, newest first, starting at f.Cursor. It fetches
@@ -115,7 +140,7 @@ func (c *Client) Deliveries(ctx context.Context, f Filter) iter.Seq2[Summary, er
 // DeadLettersPage returns one page of the account's dead letters: deliveries
 // that ran out of attempts, or were rejected.
 func (c *Client) DeadLettersPage(ctx context.Context, f Filter) (Page, error) {
-	return decoded[Page](ctx, c.do, http.MethodGet, "/v1/dead-letters"+f.query(), nil)
+	return c.page(ctx, "/v1/dead-letters", f)
 }
 
 // DeadLetters is like Deliveries, but iterates over dead letters only.

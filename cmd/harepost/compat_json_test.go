@@ -30,6 +30,7 @@ var jsonOutputs = map[string]struct {
 }{
 	"commands.BackupCmd.Run":        {"harepost backup", backup.Manifest{}},
 	"commands.batchSender.report":   {"harepost send --batch", commands.BatchOutcome{}},
+	"commands.followDeliveries":     {"harepost deliveries list --follow", client.Summary{}},
 	"offline.CheckCmd.Run":          {"harepost check DIR", offline.CheckReport{}},
 	"offline.CheckCmd.checkBackup":  {"harepost check BACKUP", offline.BackupReport{}},
 	"offline.ClusterDetachCmd.Run":  {"harepost cluster detach", offline.DetachReport{}},

@@ -15,20 +15,20 @@ import (
 
 // deliveryHead has the fields that both forms of a delivery start with.
 type deliveryHead struct {
-	ID             string        `json:"queue_id"`
-	Target         string        `json:"target"`
-	Method         string        `json:"method"`
-	Status         string        `json:"status"`
-	LastStatus     *int          `json:"last_status"`
-	Cause          *string       `json:"cause"`
-	Destination    string        `json:"destination"`
-	IdempotencyKey *string       `json:"idempotency_key"`
-	CreatedAt      time.Time     `json:"created_at"`
-	UpdatedAt      time.Time     `json:"updated_at"`
-	Account        string        `json:"account_id,omitzero"`
-	Message        string        `json:"message_id,omitzero"`
-	EventType      string        `json:"event_type,omitzero"`
-	Customer       *customerJSON `json:"customer,omitzero"`
+	ID             string    `json:"queue_id"`
+	Target         string    `json:"target"`
+	Method         string    `json:"method"`
+	Status         string    `json:"status"`
+	LastStatus     *int      `json:"last_status"`
+	Cause          *string   `json:"cause"`
+	Destination    string    `json:"destination"`
+	IdempotencyKey *string   `json:"idempotency_key"`
+	CreatedAt      time.Time `json:"created_at"`
+	UpdatedAt      time.Time `json:"updated_at"`
+	ownerJSON
+	Message   string        `json:"message_id,omitzero"`
+	EventType string        `json:"event_type,omitzero"`
+	Customer  *customerJSON `json:"customer,omitzero"`
 }
 
 func showHead(c *web.Call, d *engine.Delivery) deliveryHead {
@@ -36,7 +36,7 @@ func showHead(c *web.Call, d *engine.Delivery) deliveryHead {
 		ID: d.ID.String(), Target: d.Target, Method: d.Method, Status: d.Status.String(),
 		LastStatus: jsonenc.OrNull(d.LastStatus), Cause: jsonenc.OrNull(d.Cause()), Destination: d.Destination(),
 		IdempotencyKey: jsonenc.OrNull(d.IdempotencyKey), CreatedAt: d.CreatedAt, UpdatedAt: d.UpdatedAt,
-		Account: showAccountTo(&c.Caller, engine.AccountID(d.Account)), EventType: d.Message.EventType,
+		ownerJSON: showOwner(c, engine.AccountID(d.Account)), EventType: d.Message.EventType,
 		Customer: customerOf(c, d.Account, d.Message.App, d.Message.Endpoint),
 	}
 	if !d.Message.ID.IsZero() {

@@ -226,8 +226,8 @@ func writeDestinations(c *web.Call, list []engine.Destination, w *jsondec.Warnin
 }
 
 type destinationJSON struct {
-	Name            string         `json:"destination"`
-	Account         string         `json:"account_id,omitzero"`
+	Name string `json:"destination"`
+	ownerJSON
 	Customer        *customerJSON  `json:"customer,omitzero"`
 	EndpointState   customer.State `json:"endpoint_state,omitzero"`
 	Kind            string         `json:"kind"`
@@ -287,7 +287,7 @@ var breakerNames = [...]string{
 func destinationsFor(c *web.Call) func(*engine.Destination) destinationJSON {
 	return func(d *engine.Destination) destinationJSON {
 		v := showDestination(d)
-		v.Account = showAccountTo(&c.Caller, d.Account)
+		v.ownerJSON = showOwner(c, d.Account)
 		if r := customer.ServiceOf(c.Engine).OfDestination(uint64(d.Account), v.Name); r != nil {
 			addReport(&v, r)
 		}

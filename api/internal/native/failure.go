@@ -32,8 +32,8 @@ func (h *Handlers) ListFailures(c *web.Call) error {
 }
 
 type failureJSON struct {
-	Destination    string        `json:"destination"`
-	Account        string        `json:"account_id,omitzero"`
+	Destination string `json:"destination"`
+	ownerJSON
 	Customer       *customerJSON `json:"customer,omitzero"`
 	Cause          string        `json:"cause"`
 	ResponseStatus *int          `json:"response_status"`
@@ -58,7 +58,7 @@ func showFailure(c *web.Call, g *engine.FailureGroup, f engine.Filter) failureJS
 		f.ResponseStatus = strconv.Itoa(g.ResponseStatus)
 	}
 	return failureJSON{
-		Destination: g.Destination, Account: showAccountTo(&c.Caller, g.Account), Cause: g.Cause, ResponseStatus: jsonenc.OrNull(g.ResponseStatus),
+		Destination: g.Destination, ownerJSON: showOwner(c, g.Account), Cause: g.Cause, ResponseStatus: jsonenc.OrNull(g.ResponseStatus),
 		Customer:    customerOf(c, uint64(g.Account), g.App, g.Endpoint),
 		DeadLetters: g.DeadLetters, Retrying: g.Retrying, FirstFailedAt: g.FirstFailedAt, LastFailedAt: g.LastFailedAt,
 		Example: exampleJSON{g.ExampleID.String(), g.ExampleTarget, g.ExampleError}, Filter: showFilter(&f),

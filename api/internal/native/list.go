@@ -66,12 +66,19 @@ func mayBeEmpty(name string) bool {
 	return name != "status" && isFilterField(name)
 }
 
-// showAccountTo returns the account_id of an item, which only the operator gets.
-func showAccountTo(to *web.Caller, a engine.AccountID) string {
-	if !to.IsOperator() {
-		return ""
+// ownerJSON names the account of an item.
+type ownerJSON struct {
+	AccountID   string `json:"account_id,omitzero"`
+	AccountName string `json:"account_name,omitzero"`
+}
+
+// showOwner returns the zero value unless the caller is the operator.
+func showOwner(c *web.Call, a engine.AccountID) ownerJSON {
+	if !c.Caller.IsOperator() {
+		return ownerJSON{}
 	}
-	return a.String()
+	owner, _ := c.Engine.Account(c.Context, a) // one that was just deleted has no name
+	return ownerJSON{a.String(), owner.Name}
 }
 
 type listJSON[V any] struct {

@@ -192,7 +192,7 @@ func printAttempts(w io.Writer, p terminal.Painter, indent string, d client.Deli
 		if a.Target != "" {
 			fmt.Fprintf(w, "%s%s %s\n", indent, p.Dim(fmt.Sprintf("attempt %d went to", a.Attempt)), terminal.Printable(a.Target))
 		}
-		if a.Timing.Resent {
+		if a.Timing.Resent && !strings.HasPrefix(terminal.ErrorText(a.Error), "connection_refused") {
 			fmt.Fprintf(w, "%s%s\n", indent, p.Dim(fmt.Sprintf("attempt %d was sent twice: the first connection failed before any response", a.Attempt)))
 		}
 	}
@@ -201,11 +201,34 @@ func printAttempts(w io.Writer, p terminal.Painter, indent string, d client.Deli
 type deliveriesListCmd struct {
 	remote.AccountFlags `embed:""`
 	listFlags           `embed:"" set:"statuses=queued, retrying, delivered, rejected, dead_letter, canceled"`
+	allAccountsFlag     `embed:""`
+	Follow              bool `name:"follow" help:"Print deliveries as they are accepted and as they end, from --since or now, until Ctrl-C. With --json, one per line."`
+}
+
+// Validate rejects the flags of pages together with --follow.
+func (c *deliveriesListCmd) Validate(ctx *kong.Context) error {
+	if c.Follow && (c.All || c.Cursor != "" || remote.IsGiven(ctx, "limit") || remote.IsGiven(ctx, "until")) {
+		return errors.New("--follow cannot be combined with --all, --cursor, --limit or --until")
+	}
+	return c.listFlags.Validate()
+}
+
+// ProvideSession returns a session for the selected accounts.
+func (c *deliveriesListCmd) ProvideSession() (*remote.Session, error) {
+	return c.session(c.AccountFlags)
 }
 
 // Run lists deliveries.
 func (c *deliveriesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	return c.list(sh, api, api.DeliveriesPage)
+	all := c.listsAll(c.AccountFlags)
+	if !c.Follow {
+		return c.list(sh, api, summaryLayout{accounts: all}, api.DeliveriesPage)
+	}
+	f := c.filter(time.Now())
+	if all {
+		f.AccountID = client.AllAccounts
+	}
+	return followDeliveries(sh, api, f)
 }
 
 type deliveriesReplayCmd struct {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -39,6 +40,7 @@ func (o *accountOrAdminFlags) AroundRun(sh *terminal.Shell, parsed *kong.Context
 
 type destinationsListCmd struct {
 	accountOrAdminFlags `embed:""`
+	allAccountsFlag     `embed:""`
 	Host                string `name:"host" placeholder:"HOST" help:"Only destinations on this host."`
 	Prefix              string `name:"prefix" placeholder:"TEXT" help:"Only destinations whose name has this prefix."`
 	State               string `name:"state" enum:",paused,breaker,failing,waiting,behind" default:"" placeholder:"WORD" help:"Only this state: paused, breaker (open or probing), failing, waiting (deliveries are due), or behind (its concurrency limit is too low)."`
@@ -55,12 +57,27 @@ func (c *destinationsListCmd) Validate() error {
 	return nil
 }
 
+// ProvideSession returns a session for the selected accounts.
+func (c *destinationsListCmd) ProvideSession() (*remote.Session, error) {
+	return c.session(c.AccountFlags)
+}
+
 // Run lists destinations.
 func (c *destinationsListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	f := client.DestinationFilter{Host: c.Host, Prefix: c.Prefix, State: c.State, URLs: c.URLs, ByPending: true, Limit: c.Limit}
+	t, add := newDestinationTable(), addDestinations
+	if c.listsAll(c.AccountFlags) {
+		api.Client = api.ForAccount(client.AllAccounts)
+		t, add = newDestinationTable("ACCOUNT"), addDestinationsOfAccounts
+	}
 	if c.All {
 		f.ByPending, f.Limit = false, client.MaxPage
-		return c.listAll(sh, api, f)
+		t.MinWidths = []int{len("1,000,000"), len("10.0 min"), len("10 of 160"), len("breaker open"), len("99.99 %"), len("100 ms"), len("100 ms")}
+		return printPages(sh, api, t, add, apicall.Pages("", func(cursor string) ([]client.Destination, *string, error) {
+			f.Cursor = cursor
+			page, err := api.DestinationsPage(sh.Ctx, f)
+			return page.Data, page.NextCursor, err
+		}))
 	}
 	page, err := api.DestinationsPage(sh.Ctx, f)
 	if err != nil {
@@ -70,49 +87,56 @@ func (c *destinationsListCmd) Run(sh *terminal.Shell, api *remote.Session) error
 		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	p := terminal.PainterFor(sh.Out)
-	t := newDestinationTable()
-	addDestinations(t, p, page.Data)
+	add(t, p, page.Data)
 	t.Write(sh.Out, p, "")
 	for _, d := range page.Data {
 		if d.Behind != nil {
-			fmt.Fprintf(sh.Out, "\n%s\n", p.Bold(terminal.Printable(d.Destination)))
+			fmt.Fprintf(sh.Out, "\n%s\n", p.Bold(nameText(&d)))
 			printBehind(sh.Out, d.Behind)
 		}
 	}
 	return nil
 }
 
-// listAll prints every page, keeping only one in memory.
-func (c *destinationsListCmd) listAll(sh *terminal.Shell, api *remote.Session, f client.DestinationFilter) error {
-	t := newDestinationTable()
-	t.MinWidths = []int{len("1,000,000"), len("10.0 min"), len("10 of 160"), len("breaker open"), len("99.99 %"), len("100 ms"), len("100 ms")}
-	return printPages(sh, api, t, addDestinations, apicall.Pages("", func(cursor string) ([]client.Destination, *string, error) {
-		f.Cursor = cursor
-		page, err := api.DestinationsPage(sh.Ctx, f)
-		return page.Data, page.NextCursor, err
-	}))
-}
-
-func newDestinationTable() *terminal.Table {
-	t := terminal.NewTable("PENDING", "OLDEST", "IN FLIGHT", "STATE", "OK", "P50", "P99", "DESTINATION")
+// newDestinationTable returns a table with further columns before the last.
+func newDestinationTable(more ...string) *terminal.Table {
+	t := terminal.NewTable(slices.Concat([]string{"PENDING", "OLDEST", "IN FLIGHT", "STATE", "OK", "P50", "P99"}, more, []string{"DESTINATION"})...)
 	t.Optional = []string{"P50", "P99", "IN FLIGHT", "OLDEST", "OK"}
 	return t
 }
 
 func addDestinations(t *terminal.Table, p terminal.Painter, list []client.Destination) {
 	for i := range list {
-		d := &list[i]
-		state := stateText(d)
-		t.Add(terminal.Plain(terminal.CountText(d.Pending)), terminal.Plain(ageText(d)), terminal.Plain(inFlightText(d)), terminal.Painted(state, stateColour(p, state)),
-			terminal.Plain(ratioText(d.SuccessRatio)), terminal.Plain(millisText(d.P50MS)), terminal.Plain(millisText(d.P99MS)), terminal.Plain(nameText(d)))
-		if d.URLs != nil {
-			addDestinations(t, p, d.URLs.Data)
+		addDestination(t, p, &list[i])
+	}
+}
+
+func addDestinationsOfAccounts(t *terminal.Table, p terminal.Painter, list []client.Destination) {
+	for i := range list {
+		addDestination(t, p, &list[i], terminal.Plain(list[i].AccountName))
+	}
+}
+
+// addDestination adds the rows of a destination and of its URLs.
+func addDestination(t *terminal.Table, p terminal.Painter, d *client.Destination, more ...terminal.Cell) {
+	state := stateText(d)
+	row := []terminal.Cell{
+		terminal.Plain(terminal.CountText(d.Pending)), terminal.Plain(ageText(d)), terminal.Plain(inFlightText(d)), terminal.Painted(state, stateColour(p, state)),
+		terminal.Plain(ratioText(d.SuccessRatio)), terminal.Plain(millisText(d.P50MS)), terminal.Plain(millisText(d.P99MS)),
+	}
+	t.Add(append(append(row, more...), terminal.Plain(nameText(d)))...)
+	if d.URLs != nil {
+		for i := range d.URLs.Data {
+			addDestination(t, p, &d.URLs.Data[i], more...)
 		}
 	}
 }
 
 // nameText returns a destination's name. For a URL it returns the path, indented below its host.
 func nameText(d *client.Destination) string {
+	if c := d.Customer; c != nil {
+		return terminal.Printable(customerPrefix(c) + c.Endpoint.URL + " (" + d.Destination + ")")
+	}
 	if d.Kind != "url" {
 		return terminal.Printable(d.Destination)
 	}
@@ -225,6 +249,10 @@ func printDestination(w io.Writer, d *client.Destination, now time.Time) {
 	state := stateText(d)
 	fmt.Fprintf(w, "%s  %s\n", p.Bold(terminal.Printable(d.Destination)), stateColour(p, state)(state))
 	line := func(name, text string) { fmt.Fprintf(w, "  %s %s\n", p.Dim(fmt.Sprintf("%-12s", name)), text) }
+	if c := d.Customer; c != nil {
+		line("customer", terminal.Printable(c.Application.Name+" ("+c.Application.ID+")"))
+		line("URL", terminal.Printable(c.Endpoint.URL))
+	}
 	line("pending", terminal.CountText(d.Pending))
 	line("in flight", inFlightText(d))
 	if d.OldestDueAt != nil {
@@ -261,6 +289,9 @@ func printDestination(w io.Writer, d *client.Destination, now time.Time) {
 		text := terminal.Printable(e.Code)
 		if e.HTTPStatus != nil {
 			text += " " + strconv.Itoa(*e.HTTPStatus)
+		}
+		if e.Detail != "" {
+			text += " (" + terminal.Printable(e.Detail) + ")"
 		}
 		line("last error", text+", "+terminal.MomentText(&e.At, now))
 	}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
-	"strconv"
 	"sync"
 	"time"
 
@@ -20,6 +18,9 @@ import (
 // ${statuses} for the help text.
 type filterFlags struct {
 	Status         flagvalue.Selector `name:"status" placeholder:"STATUS" complete:"statuses" help:"Only this status: ${statuses}."`
+	App            flagvalue.Selector `name:"app" names:"application" placeholder:"APP" help:"Only deliveries of the application with this id, uid or name."`
+	Endpoint       flagvalue.Selector `name:"endpoint" names:"endpoint" placeholder:"ENDPOINT" help:"Only deliveries to the endpoint with this id, or with --app this uid or URL."`
+	EventType      flagvalue.Selector `name:"event-type" placeholder:"TYPE" help:"Only deliveries of messages with this event type."`
 	Target         flagvalue.Selector `name:"target" placeholder:"PREFIX" help:"Only target URLs with this prefix."`
 	TargetContains flagvalue.Selector `name:"target-contains" placeholder:"TEXT" help:"Only target URLs that contain this text."`
 	Host           flagvalue.Selector `name:"host" placeholder:"HOST" help:"Only this host."`
@@ -31,13 +32,16 @@ type filterFlags struct {
 	OrderingKey    flagvalue.Selector `name:"ordering-key" placeholder:"KEY" help:"Only deliveries with this ordering key."`
 	Since          flagvalue.Moment   `name:"since" placeholder:"TIME" help:"Only deliveries accepted at or after this time: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes ago."`
 	Until          flagvalue.Moment   `name:"until" placeholder:"TIME" help:"Only deliveries accepted before this time. Same format as --since."`
+	UpdatedSince   flagvalue.Moment   `name:"updated-since" placeholder:"TIME" help:"Only deliveries that changed at or after this time."`
+	FailedSince    flagvalue.Moment   `name:"failed-since" placeholder:"TIME" help:"Only deliveries with an attempt that failed at or after this time."`
 }
 
 func (f filterFlags) filter(now time.Time) client.Filter {
 	return client.Filter{
 		Status: string(f.Status), Target: string(f.Target), Host: string(f.Host), Label: string(f.Label), IdempotencyKey: string(f.IdempotencyKey), OrderingKey: string(f.OrderingKey),
 		TargetContains: string(f.TargetContains), Destination: string(f.Destination), Cause: string(f.Cause), ResponseStatus: string(f.ResponseStatus),
-		Since: f.Since.Ago(now), Until: f.Until.Ago(now),
+		Since: f.Since.Ago(now), Until: f.Until.Ago(now), UpdatedSince: f.UpdatedSince.Ago(now), FailedSince: f.FailedSince.Ago(now),
+		App: string(f.App), Endpoint: string(f.Endpoint), EventType: string(f.EventType),
 	}
 }
 
@@ -61,11 +65,13 @@ func (l listFlags) Validate() error {
 type pager func(context.Context, client.Filter) (client.Page, error)
 
 // list prints one page or, with --all, each page as it arrives.
-func (l listFlags) list(sh *terminal.Shell, api *remote.Session, fetch pager) error {
+func (l listFlags) list(sh *terminal.Shell, api *remote.Session, layout summaryLayout, fetch pager) error {
 	f := l.filter(time.Now())
-	f.Limit, f.Cursor = l.Limit, l.Cursor
+	if f.Limit, f.Cursor = l.Limit, l.Cursor; layout.accounts {
+		f.AccountID = client.AllAccounts
+	}
 	if l.All {
-		return l.listAll(sh, api, f, fetch)
+		return l.listAll(sh, api, f, layout, fetch)
 	}
 	page, err := l.fetchFull(sh.Ctx, api, f, fetch)
 	if err != nil && page.NextCursor == nil { // nothing was read
@@ -78,7 +84,7 @@ func (l listFlags) list(sh *terminal.Shell, api *remote.Session, fetch pager) er
 	case api.JSON:
 		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
-	PrintDeliveries(sh.Out, terminal.PainterFor(sh.Out), "", page.Data)
+	layout.print(sh.Out, terminal.PainterFor(sh.Out), "", page.Data)
 	if page.NextCursor != nil {
 		fmt.Fprintf(sh.Err, "More results: repeat the command with --all or --cursor %s\n", *page.NextCursor)
 	}
@@ -122,10 +128,10 @@ func (l listFlags) fetchFull(ctx context.Context, api *remote.Session, f client.
 }
 
 // listAll prints every page, and the warnings of the first.
-func (l listFlags) listAll(sh *terminal.Shell, api *remote.Session, f client.Filter, fetch pager) error {
+func (l listFlags) listAll(sh *terminal.Shell, api *remote.Session, f client.Filter, layout summaryLayout, fetch pager) error {
 	f.Limit = client.MaxPage
 	var warn sync.Once
-	return printPages(sh, api, newSummaryTable(), addSummaries, apicall.Pages(f.Cursor, func(cursor string) ([]client.Summary, *string, error) {
+	return printPages(sh, api, layout.newTable(), layout.add, apicall.Pages(f.Cursor, func(cursor string) ([]client.Summary, *string, error) {
 		f.Cursor = cursor
 		page, err := fetch(sh.Ctx, f)
 		warn.Do(func() { printWarnings(sh, page.Warnings) })
@@ -138,24 +144,4 @@ func printWarnings(sh *terminal.Shell, warnings []string) {
 	for _, w := range warnings {
 		fmt.Fprintf(sh.Err, "warning: %s\n", terminal.Printable(w))
 	}
-}
-
-func newSummaryTable() *terminal.Table {
-	t := terminal.NewTable("QUEUE_ID", "STATUS", "LAST", "ATTEMPTS", "UPDATED", "TARGET")
-	t.Optional = []string{"UPDATED", "ATTEMPTS", "LAST"}
-	return t
-}
-
-func addSummaries(t *terminal.Table, p terminal.Painter, deliveries []client.Summary) {
-	for _, d := range deliveries {
-		t.Add(terminal.Plain(d.QueueID), terminal.Painted(d.Status, p.Status), terminal.Plain(terminal.StatusText(d.LastStatus)), terminal.Plain(strconv.Itoa(d.Attempts)),
-			terminal.Plain(terminal.TimeText(&d.UpdatedAt)), terminal.Plain(d.Method+" "+terminal.Printable(d.Target)))
-	}
-}
-
-// PrintDeliveries prints deliveries as a table.
-func PrintDeliveries(w io.Writer, p terminal.Painter, indent string, deliveries []client.Summary) {
-	t := newSummaryTable()
-	addSummaries(t, p, deliveries)
-	t.Write(w, p, indent)
 }

@@ -19,11 +19,11 @@ func TestTableLeavesOutLessImportantColumns(t *testing.T) {
 	f := func(width int, want string) {
 		t.Helper()
 		var out bytes.Buffer
-		tab := newSummaryTable()
-		addSummaries(tab, terminal.Painter(false), deliveries[:1])
+		tab := summaryLayout{}.newTable()
+		summaryLayout{}.add(tab, terminal.Painter(false), deliveries[:1])
 		tab.WriteWithin(width, &out, terminal.Painter(false), "")
 		tab = tab.Next()
-		addSummaries(tab, terminal.Painter(false), deliveries[1:])
+		summaryLayout{}.add(tab, terminal.Painter(false), deliveries[1:])
 		tab.WriteWithin(width, &out, terminal.Painter(false), "")
 		if out.String() != want {
 			t.Errorf("within %d:\n%swant\n%s", width, out.String(), want)

@@ -43,7 +43,7 @@ func (f attemptFlags) listing(path string, filter url.Values, column string, val
 			if a.Location != "" {
 				response = strings.TrimSpace("(redirect to " + a.Location + ") " + response)
 			}
-			if a.Resent {
+			if wasSentTwice(&a) {
 				response = strings.TrimSpace("(sent twice) " + response)
 			}
 			if a.Test {
@@ -125,6 +125,11 @@ func latencyText(a *svixapi.Attempt) string {
 	return text
 }
 
+// wasSentTwice reports whether an attempt's request went out on a second connection.
+func wasSentTwice(a *svixapi.Attempt) bool {
+	return a.Resent && !strings.HasPrefix(a.Error, "connection_refused")
+}
+
 func connectionText(a *svixapi.Attempt) string {
 	var parts []string
 	for _, fact := range [...]struct {
@@ -134,7 +139,7 @@ func connectionText(a *svixapi.Attempt) string {
 		{a.RemoteIP != "", "to " + a.RemoteIP},
 		{a.Timing.Reused, "reused"},
 		{a.Timing.Resumed, "TLS session resumed"},
-		{a.Resent, "sent twice: the first connection failed before any response"},
+		{wasSentTwice(a), "sent twice: the first connection failed before any response"},
 	} {
 		if fact.holds {
 			parts = append(parts, fact.text)

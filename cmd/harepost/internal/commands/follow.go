@@ -1,0 +1,39 @@
+package commands
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// followDeliveries prints deliveries as they are accepted and as they end, until it is interrupted.
+func followDeliveries(sh *terminal.Shell, api *remote.Session, f client.Filter) error {
+	layout := summaryLayout{accounts: f.AccountID != ""}
+	p, t := terminal.PainterFor(sh.Out), layout.newTable()
+	t.MinWidths = []int{0, len("dead_letter"), len("connection_refused")}
+	if terminal.IsTerminal(sh.Err) {
+		fmt.Fprintln(sh.Err, "Waiting for deliveries. Ctrl-C stops.")
+	}
+	for d, err := range api.FollowDeliveries(sh.Ctx, f) {
+		switch {
+		case sh.Ctx.Err() != nil:
+			return nil
+		case errors.Is(err, client.ErrFellBehind):
+			printWarnings(sh, []string{"there are too many deliveries to follow, so some are left out: narrow the filter"})
+		case err != nil:
+			return api.Explain(err)
+		case api.JSON:
+			if err := terminal.PrintJSONLine(sh.Out, d); err != nil {
+				return err
+			}
+		default:
+			layout.add(t, p, []client.Summary{d})
+			t.Write(sh.Out, p, "")
+			t = t.Next()
+		}
+	}
+	return nil
+}
