@@ -147,10 +147,7 @@ test("a search shows how far back it looked, and continues", async (t) => {
 test("a waiting delivery shows why and until when, and can be canceled", async (t) => {
   const account = await createAccount(server);
   const id = await account.send("queued", `${url}/later`, LATER);
-  const page = await openConsole(t, server, account.key, "/deliveries");
-  await button(page, "Find by id").click();
-  await field(page, "Delivery id").fill(id);
-  await button(page, "Open").click();
+  const page = await openConsole(t, server, account.key, `/deliveries/${id}`);
   await see(page, "The next attempt is not due yet");
   const due = new Date((await account.api("GET", `/v1/deliveries/${id}`)).next_attempt_at);
   const shown = page.getByText("Next attempt:").locator("time");

@@ -173,7 +173,7 @@ test("the operator creates, edits and deletes an account, and manages its keys",
   await link(page, "Globex").waitFor({ state: "detached" });
   await assert.rejects(listKeys(), /401/);
   await follow(link(page, "Deliveries"));
-  assert.match(page.url(), /deliveries\?account_id=acc_/);
+  assert.doesNotMatch(page.url(), /account_id/);
 });
 
 test("an account verifies a domain, rotates its secret and replaces its key", async (t) => {

@@ -6,7 +6,7 @@ import { h } from "../shared/dom.js";
 import { input } from "../shared/form.js";
 import { number } from "../shared/format.js";
 import { button, toast } from "../shared/widgets.js";
-import { api, may } from "./session.js";
+import { apiOf, may } from "./session.js";
 
 /** Returns limits in words, or "" if there are none. */
 export function describeLimits({ rate, parallelism }) {
@@ -17,10 +17,16 @@ export function describeLimits({ rate, parallelism }) {
   return limits.length > 0 ? `At most ${limits.join(" and ")}` : "";
 }
 
+/** Returns the URL of a customer's endpoint, or else the destination's own name. */
+export function nameOf({ destination, customer }) {
+  return customer?.endpoint.url ?? destination;
+}
+
 /** Returns the buttons for a destination, or for a URL of the destination parent. */
 export function controls(destination, refresh, { parent, size } = {}) {
-  const name = destination.destination;
-  const route = path`/destinations/${parent?.destination ?? name}`;
+  const name = nameOf(destination);
+  const api = apiOf(parent ?? destination);
+  const route = path`/destinations/${(parent ?? destination).destination}`;
   const query = parent && { path: name.slice(parent.destination.length) };
   if (!may("full") || query?.path === "/*") return null;
 
@@ -46,7 +52,7 @@ function limitDialog(destination, save) {
   }
   const field = (label, name, range) =>
     input(label, { name, type: "number", value: destination[name], ...range });
-  return formDialog({ title: `Limit ${destination.destination}`, submit: "Save limits", onSubmit },
+  return formDialog({ title: `Limit ${nameOf(destination)}`, submit: "Save limits", onSubmit },
     h("p", {}, "Deliveries above a limit wait. Leave a field empty to remove its limit."),
     field("Attempts per second", "rate", { min: 0.001, max: 100_000, step: "any" }),
     field("Concurrent attempts", "parallelism", { min: 1, max: 10_000 }));

@@ -1,18 +1,15 @@
 // The list of deliveries.
 
 import { path } from "../shared/api.js";
-import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
-import { input } from "../shared/form.js";
-import { navigate } from "../shared/router.js";
 import { table } from "../shared/table.js";
 import { fromNow, time } from "../shared/time.js";
-import { button, empty, notice, pageHeader } from "../shared/widgets.js";
-import { explainMissing } from "./delivery.js";
+import { empty, notice, pageHeader } from "../shared/widgets.js";
 import { filterForm, readFilter } from "./filters.js";
 import { liveList, pager, shorten } from "./listing.js";
+import { accountColumn, customerLink, endpointLink, hrefIn, messageLink } from "./names.js";
 import { nextStep } from "./next-step.js";
-import { api, href } from "./session.js";
+import { href, listAPI } from "./session.js";
 import { resultName, statusBadge } from "./words.js";
 
 const pageSize = 50;
@@ -21,19 +18,21 @@ const pageSize = 50;
 const maxRequestsPerPage = 5;
 
 const filters = [
-  "status", "destination", "target_contains", "label", "response_status", "cause", "since", "until",
+  "status", "app", "event_type", "destination", "target_contains", "label", "response_status", "cause", "since",
 ];
 
-const deliveryURL = (id) => href(path`/deliveries/${id}`);
 const whenDue = (at) => (new Date(at) > Date.now() ? fromNow(at) : "due");
 
-const columns = [
+const target = (row) => [
+  h("a", { href: hrefIn(row, path`/deliveries/${row.queue_id}`) }, shorten(row.target)),
+  row.customer && h("small", {},
+    customerLink(row), " · ", messageLink(row, row.event_type), " · ", endpointLink(row, "endpoint")),
+];
+
+const columns = () => [
   { title: "Status", cell: (row) => statusBadge(row.status) },
-  {
-    title: "Target",
-    class: "wide",
-    cell: (row) => h("a", { href: deliveryURL(row.queue_id) }, shorten(row.target)),
-  },
+  { title: "Target", class: "wide", cell: target },
+  ...accountColumn("/deliveries"),
   { title: "Last result", cell: (row) => resultName(row.cause, row.last_status) },
   { title: "Attempts", class: "number", cell: (row) => row.attempts },
   { title: "Next attempt", cell: (row) => time(row.next_attempt_at, whenDue) },
@@ -51,7 +50,7 @@ export async function deliveriesView({ query, signal }) {
   return [
     pageHeader("Deliveries", {
       description: query.cursor ? "Older deliveries, newest first." : "Newest first.",
-      actions: [list.toggle, button("Find by id", findByID)],
+      actions: list.toggle,
     }),
     filterForm("/deliveries", query, filters),
     list.element,
@@ -61,7 +60,7 @@ export async function deliveriesView({ query, signal }) {
 async function search(filter, cursor) {
   const rows = [];
   for (let requests = 1; ; requests++) {
-    const page = await api.get("/deliveries", { ...filter, cursor, limit: pageSize - rows.length });
+    const page = await listAPI.get("/deliveries", { ...filter, cursor, limit: pageSize - rows.length });
     rows.push(...page.data);
     cursor = page.next_cursor;
     if (!cursor || rows.length === pageSize || requests === maxRequestsPerPage) {
@@ -75,7 +74,7 @@ function results({ rows, cursor, searchedUntil }, query) {
   return [
     table({
       label: "Deliveries",
-      columns,
+      columns: columns(),
       rows,
       key: (row) => row.queue_id,
       empty: unfinished ? empty("No matches so far") : nothingFound(query),
@@ -94,16 +93,4 @@ function nothingFound(query) {
     return empty("No deliveries match", "Change or clear the filters. Text is case-sensitive.");
   }
   return empty("No deliveries yet", "Send a webhook, and it appears here.", nextStep("delivery"));
-}
-
-async function findByID() {
-  const onSubmit = ({ id }) => api.get(path`/deliveries/${id.trim()}`).catch(explainMissing);
-  const found = await formDialog({ title: "Find a delivery", submit: "Open", onSubmit },
-    input("Delivery id", {
-      name: "id",
-      required: true,
-      pattern: String.raw`\s*hr_\w+\s*`,
-      hint: "It starts with hr_. Receivers get it in the X-Harepost-Delivery header.",
-    }));
-  if (found) await navigate(deliveryURL(found.queue_id));
 }

@@ -10,7 +10,7 @@ import { fromNow, time } from "../shared/time.js";
 import { button, card, codeBlock, facts, notice, pageHeader, toast } from "../shared/widgets.js";
 import { deliveryTimeline, requestPane } from "./attempts.js";
 import { curlCommand } from "./curl.js";
-import { destinationLink } from "./destinations.js";
+import { customerLink, destinationLink, endpointLink, messageLink } from "./names.js";
 import { api, href, may, session } from "./session.js";
 import { statusBadge, statuses, waitingReason } from "./words.js";
 
@@ -19,7 +19,7 @@ const attemptsPerPage = 25;
 const isPending = ({ status }) => status === "queued" || status === "retrying";
 
 /** Throws the error of a request for a delivery, with the possible reasons for a 404. */
-export function explainMissing(error) {
+function explainMissing(error) {
   if (error.status === 404) {
     error.message = "This account has no such delivery. " +
       "It may belong to another account, or retention may have removed it.";
@@ -104,10 +104,16 @@ function state(delivery) {
 function details(delivery) {
   const filterLink = (name, value) =>
     value && h("a", { href: href("/deliveries", { [name]: value }) }, value);
-  const labels = delivery.labels.map((label) => filterLink("label", label));
+  const { customer, message_id: message } = delivery;
+  const labels = delivery.labels.filter((label) => !customer || label !== message)
+    .map((label) => filterLink("label", label));
   return h("div", { class: "card stack", "data-key": "details" },
     facts([
-      ["Destination", destinationLink(delivery.destination)],
+      ["Customer", customer && customerLink(delivery)],
+      ["Endpoint", customer && endpointLink(delivery, customer.endpoint.url)],
+      ["Message", customer && messageLink(delivery, message)],
+      ["Event type", filterLink("event_type", delivery.event_type)],
+      ["Destination", destinationLink(delivery, customer ? "The endpoint's queue" : delivery.destination)],
       ["Created", time(delivery.created_at)],
       ["Expires", time(delivery.expires_at)],
       ["Attempts allowed", `${delivery.max_attempts} per send or replay`],

@@ -11,10 +11,13 @@ import { time } from "../shared/time.js";
 import {
   badge, card, codeBlock, empty, facts, figures, notice, pageHeader,
 } from "../shared/widgets.js";
-import { controls, describeLimits } from "./controls.js";
+import { controls, describeLimits, nameOf } from "./controls.js";
 import { health, lastError } from "./health.js";
 import { liveList, pager } from "./listing.js";
-import { api, href } from "./session.js";
+import {
+  accountColumn, customerLink, destinationLink, endpointHref, receiverFilter, receiverName,
+} from "./names.js";
+import { api, href, listAPI } from "./session.js";
 
 const stateChoices = [
   ["", "Any"],
@@ -26,13 +29,10 @@ const stateChoices = [
 ];
 const sortChoices = [["", "All"], ["pending", "Most pending"]];
 
+// The server knows only the upper bound of the class that a latency is in.
+const medianLatency = (row) => (row.p50_ms === null ? "–" : `≤\u00a0${duration(row.p50_ms)}`);
 const tailLatency = (row) => row.p99_ms !== null && `99% within ${duration(row.p99_ms)}`;
 const throughput = (row) => `${number(Math.round(row.attempts_per_second * 100) / 100)}/s`;
-
-/** Returns a link to the console's page of a destination. */
-export function destinationLink(name) {
-  return h("a", { href: href("/destinations/detail", { name }) }, name);
-}
 
 /** @type {import("../shared/router.js").View} */
 export async function destinationsView({ query, signal }) {
@@ -44,7 +44,7 @@ export async function destinationsView({ query, signal }) {
       "A destination is listed while it has pending deliveries, recent attempts or settings.");
   const list = await liveList({
     signal,
-    load: () => api.get("/destinations", { ...byName, state, sort, cursor, limit: 50 }),
+    load: () => listAPI.get("/destinations", { ...byName, state, sort, cursor, limit: 50 }),
     render: ({ data, next_cursor: next }, refresh) => [
       data.length > 0 ? destinationTable(sort ? data : sortByName(data), refresh) : nothing(),
       pager("/destinations", query, next),
@@ -66,13 +66,14 @@ export async function destinationsView({ query, signal }) {
 }
 
 function sortByName(rows) {
-  return rows.toSorted((a, b) => a.destination.localeCompare(b.destination));
+  const name = (row) => `${row.customer?.application.name ?? ""} ${nameOf(row)}`;
+  return rows.toSorted((a, b) => name(a).localeCompare(name(b)));
 }
 
 // Lists destinations, or the URLs of parent.
 function destinationTable(rows, refresh, parent) {
   const name = (row) => {
-    if (!parent) return destinationLink(row.destination);
+    if (!parent) return [receiverName(row), row.customer && h("small", {}, destinationLink(row, "Queue and limits"))];
     const urlPath = row.destination.slice(parent.destination.length);
     return urlPath === "/*" ? "All other URLs" : urlPath;
   };
@@ -80,17 +81,18 @@ function destinationTable(rows, refresh, parent) {
     const [tone, title, reason] = health(row);
     return [badge(tone, title), h("small", {}, reason)];
   };
-  const latency = (row) => [duration(row.p50_ms), h("small", {}, tailLatency(row))];
+  const latency = (row) => [medianLatency(row), h("small", {}, tailLatency(row))];
   return table({
     label: parent ? "URLs" : "Destinations",
     rows,
-    key: (row) => row.destination,
+    key: (row) => `${row.account_id} ${row.destination}`,
     columns: [
       {
         title: parent ? "Path" : "Destination",
         class: "wide",
         cell: (row) => [name(row), h("small", {}, describeLimits(row))],
       },
+      ...(parent ? [] : accountColumn("/destinations")),
       { title: "State", class: "wide", cell: state },
       { title: "Pending", class: "number", cell: (row) => number(row.pending) },
       { title: "Attempts", class: "number", cell: throughput },
@@ -118,17 +120,21 @@ async function loadDestination(name) {
 /** @type {import("../shared/router.js").View} */
 export async function destinationView({ query: { name }, signal }) {
   if (!name) return navigate(href("/destinations"), { replace: true });
-  const listLink = (route, label) =>
-    h("a", { class: "button", href: href(route, { destination: name }) }, label);
-  const render = (destination, refresh) => [
-    pageHeader(name, {
+  const buttonLink = (label, url) => h("a", { class: "button", href: url }, label);
+  function header(item, refresh) {
+    return pageHeader(nameOf(item), {
       back: { href: href("/destinations"), label: "All destinations" },
+      description: item.customer && ["The queue of an endpoint of ", customerLink(item), "."],
       actions: [
-        listLink("/deliveries", "Show deliveries"),
-        listLink("/failures", "Show failures"),
-        controls(destination ?? { destination: name }, refresh),
+        item.customer && buttonLink("Open endpoint", endpointHref(item)),
+        buttonLink("Show deliveries", href("/deliveries", receiverFilter(item))),
+        buttonLink("Show failures", href("/failures", receiverFilter(item))),
+        controls(item, refresh),
       ],
-    }),
+    });
+  }
+  const render = (destination, refresh) => [
+    header(destination ?? { destination: name }, refresh),
     destination
       ? details(destination, refresh)
       : empty("This destination is idle", "It has no pending deliveries or recent attempts."),
@@ -154,7 +160,7 @@ function remedy(behind) {
 
 function details(destination, refresh) {
   const [tone, title, reason] = health(destination);
-  const { urls, pace, limit, p50_ms: p50, last_error: error } = destination;
+  const { urls, pace, limit, last_error: error } = destination;
   const inFlight = `${number(destination.in_flight)} in flight`;
   return [
     notice(tone, h("p", { class: "state" }, badge(tone, title), " ", reason)),
@@ -163,7 +169,7 @@ function details(destination, refresh) {
       { label: "Pending", value: number(destination.pending), note: inFlight },
       { label: "Attempts", value: throughput(destination), note: "in the last minute" },
       { label: "Success", value: percent(destination.success_ratio), note: "includes rejections" },
-      { label: "Median latency", value: duration(p50), note: tailLatency(destination) },
+      { label: "Median latency", value: medianLatency(destination), note: tailLatency(destination) },
     ]),
     h("div", { class: "card" }, facts([
       ["Your limits", describeLimits(destination) || "None"],

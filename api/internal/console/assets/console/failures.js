@@ -7,19 +7,23 @@ import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
 import { fromNow, time } from "../shared/time.js";
 import { button, empty, notice, pageHeader } from "../shared/widgets.js";
-import { destinationLink } from "./destinations.js";
 import { filterForm, readFilter } from "./filters.js";
-import { jobsCard, replayDialog } from "./jobs.js";
+import { jobsCard, loadJobs, replayDialog } from "./jobs.js";
 import { liveList, shorten } from "./listing.js";
-import { api, href, may } from "./session.js";
-import { resultName, splitError } from "./words.js";
+import { accountColumn, hrefIn, receiverFilter, receiverName } from "./names.js";
+import { listAPI, may, session } from "./session.js";
+import { failureDetail, resultName, splitError } from "./words.js";
 
-const groupKey = (group) => JSON.stringify([group.destination, group.cause, group.response_status]);
+const groupKey = (group) =>
+  JSON.stringify([group.account_id, group.destination, group.cause, group.response_status]);
 const groupSize = (group) => group.dead_letters + group.retrying;
 
 /** @type {import("../shared/router.js").View} */
 export async function failuresView({ query, signal }) {
-  const loadPage = (cursor) => api.get("/failures", { ...readFilter(query), cursor });
+  const loadPage = (cursor) => listAPI.get("/failures", { ...readFilter(query), cursor });
+
+  // Jobs are listed by account. Of all accounts, the page follows those in which it starts one.
+  const jobAccounts = new Map(session.account && [[session.account.id, {}]]);
 
   // Pages only add up if each continues the one before, so a continued count is not updated.
   let pages = [];
@@ -36,7 +40,9 @@ export async function failuresView({ query, signal }) {
     countMore: async () => setPages([...pages, await loadPage(pages.at(-1).next_cursor)]),
     countAgain: () => setPages([]),
     async replay(group) {
-      if (!(await replayDialog(group.filter))) return;
+      if (!(await replayDialog(group))) return;
+      const { account_id, account_name } = group;
+      if (!session.account) jobAccounts.set(account_id, { account_id, account_name });
       await Promise.all([jobs.refresh(), actions.countAgain()]);
       jobs.element.scrollIntoView({ block: "nearest" });
     },
@@ -49,14 +55,15 @@ export async function failuresView({ query, signal }) {
       interval: 4000,
       render: (loaded) => [coverage(loaded, actions), groupTable(loaded, query, actions)],
     }),
-    live({ signal, load: () => api.get("/jobs"), render: jobsCard, interval: 1000 }),
+    live({ signal, load: () => loadJobs([...jobAccounts.values()]), render: jobsCard, interval: 1000 }),
   ]);
   return [
     pageHeader("Failures", {
       description: "Dead letters wait for a replay. Retrying deliveries continue by themselves.",
       actions: groups.toggle,
     }),
-    filterForm("/failures", query, ["destination", "label", "since"]),
+    filterForm("/failures", query, ["app", "event_type", "destination", "label", "since"]),
+    query.failed_since && h("small", {}, "Deliveries that have since been replayed with success, or purged, are not listed."),
     groups.element,
     jobs.element,
   ];
@@ -91,19 +98,22 @@ function coverage(pages, { countMore, countAgain }) {
 function groupTable(pages, query, { replay }) {
   const partial = pages.at(-1).next_cursor;
   const amount = (value) => number(value) + (partial ? "+" : "");
-  const receiver = ({ destination, example }) => [
-    destinationLink(destination),
-    destination.startsWith("flow:") && h("small", {}, `such as ${shorten(example.target)}`),
+  const receiver = (group) => [
+    receiverName(group),
+    !group.customer && group.destination.startsWith("flow:") &&
+      h("small", {}, `such as ${shorten(group.example.target)}`),
   ];
-  const cause = ({ cause, response_status: status, example }) => [
-    h("a", { href: href(path`/deliveries/${example.queue_id}`), title: "Open an example" },
-      resultName(cause, status) ?? "Unknown"),
-    h("small", {}, shorten(splitError(example.error).message.replace(/^\d{3}\b ?/, ""))),
+  const cause = (group) => [
+    h("a", { href: hrefIn(group, path`/deliveries/${group.example.queue_id}`), title: "Open an example" },
+      resultName(group.cause, group.response_status) ?? "Unknown"),
+    h("small", {}, failureDetail(splitError(group.example.error).message)),
   ];
+  const deliveries = (group) =>
+    hrefIn(group, "/deliveries", { status: query.status, ...group.filter, ...receiverFilter(group) });
   const buttons = (group) => [
     may("support") && group.dead_letters > 0 &&
       button("Replay all of these", () => replay(group), { class: "small" }),
-    h("a", { class: "button small", href: href("/deliveries", group.filter) }, "Show deliveries"),
+    h("a", { class: "button small", href: deliveries(group) }, "Show deliveries"),
   ];
   return table({
     label: "Failures",
@@ -111,6 +121,7 @@ function groupTable(pages, query, { replay }) {
     key: groupKey,
     columns: [
       { title: "Destination", class: "wide", cell: receiver },
+      ...accountColumn("/failures"),
       { title: "Cause", class: "wide", cell: cause },
       { title: "Dead letters", class: "number", cell: (group) => amount(group.dead_letters) },
       { title: "Retrying", class: "number", cell: (group) => amount(group.retrying) },

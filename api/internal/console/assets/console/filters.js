@@ -2,14 +2,17 @@
 
 import { h } from "../shared/dom.js";
 import { form, input, select, submitButton } from "../shared/form.js";
-import { rangeField, readRange } from "../shared/range.js";
+import { rangeField, readRange, timeField } from "../shared/range.js";
 import { navigate } from "../shared/router.js";
 import { time } from "../shared/time.js";
-import { href } from "./session.js";
+import { api, href, session, unknownToLeader } from "./session.js";
 import { causes, statuses } from "./words.js";
 
 const labels = {
   status: "Status",
+  app: "Customer",
+  endpoint: "Endpoint",
+  event_type: "Event type",
   destination: "Destination",
   target_contains: "Target contains",
   label: "Label",
@@ -17,19 +20,31 @@ const labels = {
   cause: "Cause",
   since: "Created from",
   until: "Created before",
+  updated_since: "Changed since",
+  failed_since: "Failed since",
   target: "Target starts with",
   ordering_key: "Ordering key",
   idempotency_key: "Idempotency key",
 };
 
 const choices = {
-  status: Object.entries(statuses).map(([status, [, name]]) => [status, name]),
+  status: [
+    ...Object.entries(statuses).map(([status, [, name]]) => [status, name]),
+    ["pending", "Queued or retrying"],
+    ["dead", "Rejected or dead letter"],
+  ],
   cause: Object.entries(causes),
 };
 
-const placeholders = { destination: "host or flow:key", response_status: "503, 5xx or none" };
+const placeholders = {
+  app: "name, uid or id",
+  endpoint: "uid or id",
+  destination: "host or flow:key",
+  response_status: "503, 5xx or none",
+};
 
 const isTime = (name) => name === "since" || name === "until";
+const isMoment = (name) => name.endsWith("_since");
 
 /** Returns the API filter for a view's query. */
 export function readFilter(query) {
@@ -44,16 +59,28 @@ export function readFilter(query) {
 export function describeFilter(filter) {
   return Object.entries(filter).map(([name, value]) => [
     name === "host" ? "Host" : labels[name] ?? name,
-    isTime(name) ? time(value) : new Map(choices[name]).get(value) ?? value,
+    isTime(name) || isMoment(name) ? time(value) : new Map(choices[name]).get(value) ?? value,
   ]);
 }
 
 function field(name, query) {
   if (isTime(name)) return rangeField("Created", query);
   const [label, value] = [labels[name], query[name]];
+  if (isMoment(name)) return timeField(label, { name, value });
   const options = choices[name] && [["", "Any"], ...choices[name]];
   if (options) return select(label, { name, value, options });
   return input(label, { name, value, placeholder: placeholders[name] });
+}
+
+/** Returns the uid or id for the name of a customer. Other text is left for the server to judge. */
+async function findCustomer(text) {
+  const found = await api.get("/search", { q: text, kind: "application", limit: 5 }).catch(unknownToLeader);
+  const exact = found?.data.filter((hit) => hit.exact) ?? [];
+  const hits = (exact.length > 0 ? exact : found?.data ?? []).map((hit) => hit.application);
+  if (hits.length === 0 || hits.some(({ id, uid }) => text === id || text === uid)) return text;
+  if (hits.length === 1) return (session.account && hits[0].uid) || hits[0].id;
+  const names = hits.map(({ id, uid, name }) => `${name} (${uid ?? id})`).join(", ");
+  throw new Error(`Several customers match, such as ${names}. Enter the uid or id of one.`);
 }
 
 /** Returns a form with the named filters, and with any others that the query uses. */
@@ -61,8 +88,11 @@ export function filterForm(route, query, names) {
   // One field has both ends of the range.
   const fields = (list) => [...new Set(list.map((name) => (isTime(name) ? "since" : name)))];
   const active = fields(Object.keys(labels).filter((name) => query[name]));
-  const onSubmit = (values) => navigate(href(route, Object.fromEntries(
-    Object.entries(values).map(([name, value]) => [name, value.trim()]))));
+  async function onSubmit(values) {
+    const filter = Object.fromEntries(Object.entries(values).map(([name, value]) => [name, value.trim()]));
+    if (filter.app && filter.app !== query.app) filter.app = await findCustomer(filter.app);
+    await navigate(href(route, filter));
+  }
   const open = active.length > 0 || matchMedia("(width >= 60rem)").matches;
   return h("details", { class: "card filter-box", open },
     h("summary", {}, "Filters", active.length > 0 && ` (${active.length} in use)`),

@@ -6,9 +6,10 @@ import { resultName, waitingReason } from "./words.js";
 // The API's success_ratio counts rejections as successes, so only last_error reveals them.
 const failedRecently = ({ last_error: error }) => error && Date.now() - new Date(error.at) < 60_000;
 
-/** Names the most recent failure of a destination. */
+/** Names the most recent failure of a destination, with the reason if there was no response. */
 export function lastError({ last_error: error }) {
-  return error ? resultName(error.code, error.http_status) : "Errors";
+  if (!error) return "Errors";
+  return resultName(error.code, error.http_status) + (error.detail ? ` (${error.detail})` : "");
 }
 
 /** Returns the tone, the name and the reason of the most pressing state that applies. */
@@ -16,6 +17,7 @@ export function health(destination) {
   const { waiting_for: waitingFor, success_ratio: ratio, probe_at: probeAt } = destination;
   const error = lastError(destination);
   if (destination.paused) return ["warn", "Paused", "No attempt starts until you resume it."];
+  if (destination.endpoint_state === "disabled") return ["neutral", "Disabled", "The endpoint gets no messages."];
   if (destination.breaker !== "closed") {
     const probe = new Date(probeAt) > Date.now()
       ? ["Next test attempt ", time(probeAt, fromNow), "."]
@@ -32,7 +34,8 @@ export function health(destination) {
   if (waitingFor && waitingFor !== "due" && waitingFor !== "turn") {
     return ["warn", "Waiting", waitingReason(destination)];
   }
-  if (destination.failing_since) {
+  // Any failure sets failing_since, but an endpoint that fails only some messages is healthy.
+  if (destination.failing_since && destination.endpoint_state !== "healthy") {
     return ["bad", "Failing", [`${error}. Failing since `, time(destination.failing_since), "."]];
   }
   if (ratio === null) return ["neutral", "Idle", "No attempt ended in the last minute."];

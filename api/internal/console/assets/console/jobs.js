@@ -9,7 +9,8 @@ import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import { badge, button, card, facts, notice, toast } from "../shared/widgets.js";
 import { describeFilter } from "./filters.js";
-import { api, may } from "./session.js";
+import { hrefIn } from "./names.js";
+import { apiOf, may } from "./session.js";
 
 const defaultRate = 50;
 const recentJobs = 5;
@@ -26,9 +27,13 @@ const states = {
   canceled: ["neutral", "Canceled"],
 };
 
-/** Counts the dead letters that match filter, and asks for a rate. Resolves to true if started. */
-export function replayDialog(filter) {
-  const post = (options) => api.post("/dead-letters/replay", { filter, ...options });
+/** Counts the dead letters of a group of failures, and asks for a rate. Resolves to true if started. */
+export function replayDialog(group) {
+  const { filter, customer } = group;
+  const shown = customer
+    ? { ...filter, destination: null, app: customer.application.name, endpoint: customer.endpoint.url }
+    : filter;
+  const post = (options) => apiOf(group).post("/dead-letters/replay", { filter, ...options });
   const summary = h("div", { role: "status" }, notice("info", "Counting the dead letters…"));
   let matched;
   let rate = defaultRate;
@@ -55,7 +60,7 @@ export function replayDialog(filter) {
   }, (error) => fill(summary, notice("bad", error.message)));
 
   return formDialog({ title: "Replay dead letters", submit: "Start replay", onSubmit },
-    facts(describeFilter(filter)),
+    facts([["Account", group.account_name], ...describeFilter(shown)]),
     summary,
     input("Deliveries per second", {
       type: "number", min: 1, max: 1_000_000, value: rate, required: true, oninput,
@@ -63,10 +68,16 @@ export function replayDialog(filter) {
     }));
 }
 
-function subject({ kind, filter, resend, app_id: app }) {
+function subject(job) {
+  const { kind, filter, resend, app_id: app } = job;
   const conditions = describeFilter(filter);
-  if (app) conditions.unshift(["Application", app]);
-  if (resend) conditions.unshift(["Endpoint", resend.endpoint_id]);
+  const link = (route, id) => h("a", { href: hrefIn(job, route) }, id);
+  if (app) conditions.unshift(["Customer", link(path`/apps/${app}`, app)]);
+  if (resend) {
+    const { app_id: owner, endpoint_id: id } = resend;
+    conditions.unshift(["Endpoint", link(path`/apps/${owner}/endpoints/${id}`, id)]);
+  }
+  if (job.account_name) conditions.unshift(["Account", job.account_name]);
   return [
     h("strong", {}, tasks[resend?.task] ?? kinds[kind] ?? kind),
     h("small", {}, conditions.map(([name, value], i) =>
@@ -96,11 +107,18 @@ function progress({ status, kind, matched, done, skipped, resend, rate_per_secon
 const canCancel = ({ status, kind, resend }) =>
   status === "running" && may(resend || kind === "replay" ? "support" : "full");
 
-/** Shows the running and the most recent jobs of a response of GET /v1/jobs. */
-export function jobsCard({ data }, refresh) {
-  const rows = data.filter((job, i) => i < recentJobs || job.status === "running");
+/** Returns the jobs of accounts, newest first. Each job gets the fields of its account. */
+export async function loadJobs(accounts) {
+  const lists = await Promise.all(accounts.map(async (account) =>
+    (await apiOf(account).get("/jobs")).data.map((job) => ({ ...job, ...account }))));
+  return lists.flat().sort((a, b) => new Date(b.created_at) - new Date(a.created_at));
+}
+
+/** Shows the running and the most recent jobs. */
+export function jobsCard(jobs, refresh) {
+  const rows = jobs.filter((job, i) => i < recentJobs || job.status === "running");
   const cancelButton = (job) => canCancel(job) && button("Cancel job", async () => {
-    await api.post(path`/jobs/${job.job_id}/cancel`);
+    await apiOf(job).post(path`/jobs/${job.job_id}/cancel`);
     toast("The job is canceled. Its earlier changes stay.");
     await refresh();
   }, { class: "small danger" });

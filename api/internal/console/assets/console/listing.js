@@ -10,7 +10,7 @@ export async function liveList(options) {
   try {
     return await live(options);
   } catch (error) {
-    if (error.status !== 400) throw error;
+    if (error.status !== 400 && error.status !== 404) throw error;
     return { element: notice("bad", error.message) };
   }
 }

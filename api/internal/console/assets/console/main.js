@@ -1,10 +1,11 @@
 // Starts the console: the sign-in form without a session, and the views with one.
 
-import { fill, h } from "../shared/dom.js";
+import { fill } from "../shared/dom.js";
 import { startRouter, stopRouter } from "../shared/router.js";
 import { empty, pageHeader } from "../shared/widgets.js";
 import { accountsView } from "./accounts.js";
 import { auditView } from "./audit.js";
+import { needsAccount } from "./choose-account.js";
 import { customerRoutes } from "./customers/customer.js";
 import { customersView } from "./customers/customers.js";
 import { deliveriesView } from "./deliveries.js";
@@ -12,23 +13,14 @@ import { deliveryView } from "./delivery.js";
 import { destinationsView, destinationView } from "./destinations.js";
 import { eventTypeRoutes } from "./event-types/event-types.js";
 import { failuresView } from "./failures.js";
-import { isAccountPage, renderNavigation } from "./navigation.js";
-import { nextStep } from "./next-step.js";
+import { renderNavigation } from "./navigation.js";
 import { overviewView } from "./overview.js";
 import { searchView } from "./search/results.js";
-import { base, hasCustomers, href, onSessionEnd, openSession, selectAccount, session } from "./session.js";
+import { base, hasCustomers, onSessionEnd, openSession, selectAccount, session } from "./session.js";
 import { settingsView } from "./settings/settings.js";
 import { signInView } from "./signin.js";
 
 const outlet = document.querySelector("main");
-
-function needsAccount(view) {
-  return (visit) => session.account ? view(visit) : [
-    pageHeader("No accounts yet"),
-    empty("This page shows the data of an account", "Create an account to start sending.", nextStep("account"),
-      h("a", { class: "button primary", href: href("/accounts") }, "Go to accounts")),
-  ];
-}
 
 function needsCustomers(view) {
   return (visit) => hasCustomers() ? view(visit) : [
@@ -40,10 +32,10 @@ function needsCustomers(view) {
 function routes() {
   return {
     "/": overviewView,
-    "/deliveries": needsAccount(deliveriesView),
+    "/deliveries": deliveriesView,
     "/deliveries/:id": needsAccount(deliveryView),
-    "/failures": needsAccount(failuresView),
-    "/destinations": needsAccount(destinationsView),
+    "/failures": failuresView,
+    "/destinations": destinationsView,
     "/destinations/detail": needsAccount(destinationView),
     "/settings": needsAccount(settingsView),
     "/search": searchView,
@@ -61,7 +53,7 @@ let shownCustomer;
 // it must go immediately, because its buttons would act on the new one.
 function onNavigate() {
   const previous = session.account?.id;
-  const selected = selectAccount(isAccountPage()); // leaves the previous account before it waits
+  const selected = selectAccount(); // leaves the previous account before it waits
   const leavesCustomer = shownCustomer && shownCustomer !== customerInURL();
   shownCustomer = customerInURL();
   if (session.account?.id !== previous || leavesCustomer) fill(outlet);

@@ -18,11 +18,6 @@ const accountSections = {
 
 const currentSection = () => `/${location.pathname.slice(base.length).split("/")[1] ?? ""}`;
 
-/** Reports whether the current page can only show a single account. */
-export function isAccountPage() {
-  return currentSection() in accountSections;
-}
-
 /** Brings the bar up to date with the session and the URL. */
 export function renderNavigation() {
   const bar = document.querySelector(".topbar");
@@ -54,6 +49,6 @@ function sectionLinks() {
 function accountMenu() {
   const onchange = ({ target }) => navigate(href(currentSection(), { account_id: target.value }));
   return h("select", { class: "small", "aria-label": "Account", onchange },
-    h("option", { value: "", disabled: isAccountPage() }, "All accounts"),
+    h("option", { value: "" }, "All accounts"),
     session.accounts.map(({ id, name }) => h("option", { value: id }, name)));
 }

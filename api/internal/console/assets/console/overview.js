@@ -6,10 +6,15 @@ import { duration, number } from "../shared/format.js";
 import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
-import { card, figures, notice, pageHeader } from "../shared/widgets.js";
+import { card, figures, pageHeader } from "../shared/widgets.js";
 import { nextStepCard } from "./next-step.js";
+import { problemsNotice } from "./problems.js";
+import { busiestCustomersCard, failingEndpointsCard, loadRanking } from "./rankings.js";
 import { clusterCard, diskCard } from "./server.js";
-import { api, serverAPI, session } from "./session.js";
+import { api, href, listAPI, serverAPI, session } from "./session.js";
+
+// The server knows only the middle of the class that a latency is in.
+const estimate = (ms) => (ms ? `≈\u00a0${duration(Number(ms.toPrecision(2)))}` : duration(ms));
 
 /** @type {Record<string, import("../shared/chart.js").Series[]>} */
 const charts = {
@@ -19,7 +24,7 @@ const charts = {
     { field: "failed", name: "Failed", tone: "bad", format: number },
   ],
   "Pending deliveries": [{ field: "pending", name: "Peak pending", tone: "warn", format: number }],
-  "Latency of attempts": [
+  "Approximate latency of attempts": [
     { field: "p50_ms", name: "Median", tone: "info", format: duration },
     { field: "p99_ms", name: "99th percentile", tone: "neutral", format: duration },
   ],
@@ -27,8 +32,14 @@ const charts = {
 
 /** @type {import("../shared/router.js").View} */
 export async function overviewView({ signal }) {
-  const needsServer = session.role === "operator" && session.account;
-  const load = () => Promise.all([api.get("/stats"), needsServer && serverAPI.get("/stats")]);
+  const isOperator = session.role === "operator";
+  const load = () => Promise.all([
+    api.get("/stats"),
+    isOperator && session.account && serverAPI.get("/stats"),
+    loadRanking("failing-endpoints", isOperator),
+    loadRanking("applications", isOperator),
+    listAPI.get("/destinations", { state: "failing", limit: 100 }),
+  ]);
   const [content, nextStep] = await Promise.all([live({ signal, load, render, interval: 5000 }), nextStepCard()]);
   return [
     pageHeader("Overview", {
@@ -40,19 +51,23 @@ export async function overviewView({ signal }) {
   ];
 }
 
-function render([stats, serverStats]) {
+function render([stats, serverStats, endpoints, customers, destinations]) {
   const { disk, cluster } = serverStats || stats;
+  const since = stats.buckets[0].start;
+  const failedHref = href("/failures", { status: "dead", failed_since: since });
   const [traffic, ...others] = Object.entries(charts).map(([title, series]) =>
     card({ title }, barChart(title, stats.buckets, series)));
   return [
-    disk?.full &&
-      notice("bad", "Sends are refused, because the disk is full or the data is at its limit."),
-    (stats.outages ?? []).map(({ detail, since }) =>
-      notice("bad", "Deliveries have been waiting since ", time(since), `: ${detail}.`)),
-    totals(stats),
-    new Date(stats.counted_since) > new Date(stats.buckets[0].start) &&
+    problemsNotice({
+      outages: stats.outages ?? [], disk, cluster, endpoints: endpoints.rows, destinations,
+      failed: stats.totals.failed, failedHref,
+    }),
+    totals(stats, since, failedHref),
+    new Date(stats.counted_since) > new Date(since) &&
       h("small", {}, "Counting began on ", time(stats.counted_since), "."),
+    failingEndpointsCard(endpoints, since),
     traffic,
+    busiestCustomersCard(customers),
     h("div", { class: "columns", "data-key": "charts" }, others),
     hourlyTable(stats.buckets),
     disk && [diskCard(disk), clusterCard(cluster)],
@@ -66,24 +81,28 @@ function total(value) {
   return value < 1e6 ? number(value) : h("span", { title: number(value) }, compact.format(value));
 }
 
-function totals({ totals: sums, pending }) {
+// Each list counts from the start of the first hour, and by the same event as its figure.
+function totals({ totals: sums, pending }, since, failedHref) {
+  const figure = (label, value, note, query) =>
+    ({ label, value: total(value), note, href: href("/deliveries", query) });
   return figures([
-    { label: "Accepted", value: total(sums.accepted), note: "new deliveries" },
-    { label: "Delivered", value: total(sums.delivered), note: "got a 2xx response" },
-    { label: "Failed", value: total(sums.failed), note: "became dead letters" },
-    { label: "Pending", value: total(pending), note: "right now" },
-    { label: "Failed attempts", value: total(sums.failed_attempts), note: "including retries" },
+    figure("Accepted", sums.accepted, "new deliveries", { since }),
+    figure("Delivered", sums.delivered, "got a 2xx response", { status: "delivered", updated_since: since }),
+    { label: "Failed", value: total(sums.failed), note: "rejected or given up", href: failedHref },
+    figure("Pending", pending, "right now", { status: "pending" }),
+    figure("Failed attempts", sums.failed_attempts, "including retries", { failed_since: since }),
     {
       label: "Median latency",
-      value: duration(sums.p50_ms),
-      note: sums.p99_ms === null ? "no attempts" : `99% within ${duration(sums.p99_ms)}`,
+      value: estimate(sums.p50_ms),
+      note: sums.p99_ms === null ? "no attempts" : `99% within ${estimate(sums.p99_ms)}`,
+      href: href("/destinations"),
     },
   ]);
 }
 
 function hourlyTable(buckets) {
   const columns = Object.values(charts).flat().map(({ field, name, format }) =>
-    ({ title: name, class: "number", cell: (bucket) => format(bucket[field]) }));
+    ({ title: name, class: "number", cell: (bucket) => (format === duration ? estimate : format)(bucket[field]) }));
   return h("details", {},
     h("summary", {}, "Show the charts as a table"),
     table({

@@ -17,6 +17,8 @@ export const session = {
   account: null,
   /** @type {Account[]} The operator's menu: the first page of accounts, and those opened since. */
   accounts: [],
+  /** Whether accounts follow that first page. */
+  hasMoreAccounts: false,
 };
 
 /** The scopes that can use the console. Each includes those before it. */
@@ -65,6 +67,20 @@ export const serverAPI = createClient(clientOptions);
 /** The client for the data of session.account. */
 export const api = createClient({ ...clientOptions, query: accountQuery });
 
+/** The client for the lists that the operator can get for all accounts together. */
+export const listAPI = createClient({
+  ...clientOptions,
+  query: () => (session.account ? accountQuery() : { account_id: "all" }),
+});
+
+/**
+ * Returns the client for the account of an item of such a list.
+ * @param {{account_id?: string}} item
+ */
+export function apiOf({ account_id: id }) {
+  return id ? createClient({ ...clientOptions, query: () => ({ account_id: id }) }) : api;
+}
+
 /**
  * Returns a client for session.account's applications and event types, as /api/v1 has them.
  * @param {string} prefix
@@ -108,19 +124,13 @@ export async function openSession() {
 export async function loadAccounts() {
   const page = await serverAPI.get("/accounts", { limit: 100 });
   session.accounts = page.data.map(toAccount).sort((a, b) => a.name.localeCompare(b.name));
+  session.hasMoreAccounts = Boolean(page.next_cursor);
 }
 
-/**
- * Makes the operator act for the account in the URL. If one is required and the URL has none, the
- * first account is put there.
- */
-export async function selectAccount(required) {
+/** Makes the operator act for the account in the URL, or for all accounts if it names none. */
+export async function selectAccount() {
   if (session.role !== "operator") return;
   const url = new URL(location.href);
-  if (required && !url.searchParams.get("account_id") && session.accounts.length > 0) {
-    url.searchParams.set("account_id", session.accounts[0].id);
-    history.replaceState(null, "", url);
-  }
   const id = url.searchParams.get("account_id");
   session.account = session.accounts.find((account) => account.id === id) ?? null;
   if (!id || session.account) return;

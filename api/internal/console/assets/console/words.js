@@ -19,6 +19,11 @@ export function statusBadge(status) {
   return badge(...(statuses[status] ?? ["neutral", status]));
 }
 
+/** Returns what an error's message adds to resultName, which has the HTTP status already. */
+export function failureDetail(message) {
+  return message?.replace(/^\d{3}\b ?/, "");
+}
+
 /** Explains why a delivery, or the first delivery of a destination, waits. */
 export function waitingReason({ waiting_for: reason, held_by: heldBy }) {
   const holder =

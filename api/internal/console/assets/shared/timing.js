@@ -48,6 +48,8 @@ export function timingView(timing, latency, address) {
       (address || timing.reused) &&
         `${timing.reused ? "Reused" : "New"} connection${address ? ` to ${address}` : ""}. `,
       timing.resumed && "Its TLS session was resumed. ",
-      timing.resent && "Sent twice: the first connection failed before any response."),
+      timing.resent && (timing.firstByteMs > 0
+        ? "The first connection failed before any response, so the request may have arrived twice."
+        : "Two connections were tried, and neither brought a response.")),
   ];
 }

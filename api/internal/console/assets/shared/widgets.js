@@ -57,10 +57,10 @@ export function facts(pairs) {
     .map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value))));
 }
 
-/** A row of large figures, each {label, value, note}. */
+/** A row of large figures, each {label, value, note, href}. With href, a figure is a link. */
 export function figures(items) {
-  return h("dl", { class: "figures" }, items.map(({ label, value, note }) =>
-    h("div", {}, h("dt", {}, label), h("dd", {}, value, note && h("small", {}, note)))));
+  return h("dl", { class: "figures" }, items.map(({ label, value, note, href }) =>
+    h("div", {}, h("dt", {}, href ? h("a", { href }, label) : label), h("dd", {}, value, note && h("small", {}, note)))));
 }
 
 /** Preformatted text that scrolls, also with the keyboard. */

@@ -1,0 +1,103 @@
+// The overview's lists of the endpoints that fail most and of the customers that send most.
+
+import { resultName } from "../shared/causes.js";
+import { h } from "../shared/dom.js";
+import { number } from "../shared/format.js";
+import { table } from "../shared/table.js";
+import { shortTime, time } from "../shared/time.js";
+import { badge, card } from "../shared/widgets.js";
+import { accountColumn, customerLink, hrefIn, receiverName } from "./names.js";
+import { api, unknownToLeader } from "./session.js";
+import { failureDetail } from "./words.js";
+
+/**
+ * @typedef {import("./names.js").Customer} Customer
+ *
+ * @typedef {object} Counts
+ * @property {string} state
+ * @property {string | null} failing_since
+ * @property {{code: string, text: string, http_status: number | null} | null} cause
+ * @property {number} failed_attempts
+ * @property {number} waiting
+ * @property {number} messages
+ *
+ * @typedef {Counts & import("./names.js").Owned & {customer: Customer, destination: string}} Row
+ * @typedef {{rows: Row[], exact: boolean}} Ranking
+ */
+
+/** How many rows a ranking has at most. */
+export const rankingLength = 10;
+
+/**
+ * Loads a ranking, and gives its rows the shape of other lists' items.
+ * @param {"failing-endpoints" | "applications"} name
+ * @param {boolean} isOperator
+ * @returns {Promise<Ranking>}
+ */
+export async function loadRanking(name, isOperator) {
+  /** @type {{data: (Counts & Customer & {account: {id: string, name: string}})[], exact: boolean}} */
+  const { data, exact } = await api.get(`/top/${name}`, { limit: rankingLength }).catch(unknownToLeader)
+    ?? { data: [], exact: true };
+  const rows = data.map(({ account, application, endpoint, ...counts }) => ({
+    ...counts,
+    ...(isOperator && { account_id: account.id, account_name: account.name }),
+    customer: { application, endpoint },
+    destination: `flow:${endpoint?.id}`,
+  }));
+  return { rows, exact };
+}
+
+/** @param {Row} row */
+function state({ state: name, failing_since: since }) {
+  if (since) return [badge("bad", "Failing"), h("small", {}, "since ", time(since, shortTime))];
+  if (name === "disabled") return badge("neutral", "Disabled");
+  return name === "paused" ? badge("warn", "Paused") : badge("good", "Responding");
+}
+
+/** @param {Row} row */
+function lastFailure({ cause }) {
+  return cause && [resultName(cause.code, cause.http_status), h("small", {}, failureDetail(cause.text))];
+}
+
+/**
+ * @param {Ranking} ranking
+ * @param {string} since The start of the overview's period.
+ */
+export function failingEndpointsCard({ rows }, since) {
+  /** @type {(row: Row, value: number, query: object) => import("../shared/dom.js").Child} */
+  const deliveries = (row, value, query) => value === 0 ? "0" : h("a", {
+    href: hrefIn(row, "/deliveries", { app: row.customer.application.id, endpoint: row.customer.endpoint.id, ...query }),
+  }, number(value));
+  const title = "Endpoints that fail most";
+  return rows.length > 0 && card({ title }, table({
+    label: title,
+    rows,
+    key: (row) => row.customer.endpoint.id,
+    columns: [
+      { title: "Endpoint", class: "wide", cell: receiverName },
+      ...accountColumn("/"),
+      { title: "State", cell: state },
+      { title: "Last failure", class: "wide", cell: lastFailure },
+      { title: "Failed attempts", class: "number", cell: (row) => deliveries(row, row.failed_attempts, { failed_since: since }) },
+      { title: "Waiting", class: "number", cell: (row) => deliveries(row, row.waiting, { status: "pending" }) },
+    ],
+  }));
+}
+
+/** @param {Ranking} ranking */
+export function busiestCustomersCard({ rows, exact }) {
+  /** @param {Row} row */
+  const messages = (row) => h("a",
+    { href: hrefIn(row, `/apps/${row.customer.application.id}/messages`, { since: "24h" }) }, number(row.messages));
+  const title = "Customers with the most messages";
+  return rows.length > 0 && card({ title, description: !exact && "With so many customers, the counts are estimates." }, table({
+    label: title,
+    rows,
+    key: (row) => `${row.account_id} ${row.customer.application.id}`,
+    columns: [
+      { title: "Customer", class: "wide", cell: customerLink },
+      ...accountColumn("/"),
+      { title: "Messages", class: "number", cell: messages },
+    ],
+  }));
+}
