@@ -26,6 +26,14 @@ func TestAdminTokenOpensTheOperatorsAccount(t *testing.T) {
 	closed.do("GET", "/v1/deliveries", "", "").refused(401)
 }
 
+func TestAdminTokenForAnotherAccountNeverOpensTheOperatorsOwn(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{Console: ConsoleOptions{Disabled: true}}, func(o *engine.Options) { o.Events.Target = new(engine.Target) })
+	_, query := s.accountWithQuery()
+	s.do("POST", "/v1/keys"+query, adminToken, "").refused(403)
+	s.do("GET", "/v1/keys?account_id="+engine.OperatorAccount.String(), adminToken, "").want(200)
+}
+
 func TestKeyRequestOvertakenByTokenChangeGetsNoKey(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, Options{}, func(o *engine.Options) { o.Events.Target = new(engine.Target) })

@@ -133,10 +133,18 @@ func (h *Handlers) credential(header *fasthttp.RequestHeader) ([]byte, error) {
 // accountOf returns an API key's account, or the account that the operator names with account_id.
 // With an API key, account_id is left to the handler as an unknown parameter.
 func (h *Handlers) accountOf(key []byte, u *fasthttp.URI) (engine.AccountID, web.Caller, error) {
-	if len(accountParameter(u)) > 0 && h.Console && h.claimsOperator(key) {
+	if len(accountParameter(u)) == 0 || !h.claimsOperator(key) {
+		return h.authenticate(key)
+	}
+	if h.Console {
 		return h.namedAccount(key, u)
 	}
-	return h.authenticate(key)
+	a, caller, err := h.authenticate(key)
+	// A request for another account must not act on the operator's own instead.
+	if id := string(accountParameter(u)); err == nil && id != a.String() && id != allAccounts {
+		return 0, web.Caller{}, errAccountsClosed
+	}
+	return a, caller, err
 }
 
 var (
