@@ -28,9 +28,10 @@ type cli struct {
 	Completion completionCmd `cmd:"" task:"start" brief:"" help:"Print a completion script for bash, zsh or fish."`
 	Version    version.Cmd   `cmd:"" task:"start" brief:"" help:"Print the version."`
 
-	Find  commands.FindCmd  `cmd:"" task:"look" help:"Find anything by id, uid, name, event id, tag, URL or host."`
-	Top   commands.TopCmd   `cmd:"" task:"look" help:"Watch the destinations with the most pending deliveries."`
-	Audit commands.AuditCmd `cmd:"" task:"look" help:"List who changed what and when."`
+	Status commands.StatusCmd `cmd:"" task:"look" help:"Show who you are, and whether anything is wrong."`
+	Find   commands.FindCmd   `cmd:"" task:"look" help:"Find anything by id, uid, name, event id, tag, URL or host."`
+	Top    commands.TopCmd    `cmd:"" task:"look" help:"Watch the destinations with the most pending deliveries."`
+	Audit  commands.AuditCmd  `cmd:"" task:"look" help:"List who changed what and when."`
 
 	Send         commands.SendCmd         `cmd:"" task:"send" help:"Send a request to a target, or a batch from a file."`
 	Deliveries   commands.DeliveriesCmd   `cmd:"" task:"send" help:"Inspect, replay and cancel deliveries."`

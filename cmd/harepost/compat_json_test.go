@@ -29,6 +29,7 @@ var jsonOutputs = map[string]struct {
 	value   any
 }{
 	"commands.BackupCmd.Run":        {"harepost backup", backup.Manifest{}},
+	"commands.StatusCmd.Run":        {"harepost status", commands.StatusReport{}},
 	"commands.batchSender.report":   {"harepost send --batch", commands.BatchOutcome{}},
 	"commands.followDeliveries":     {"harepost deliveries list --follow", client.Summary{}},
 	"offline.CheckCmd.Run":          {"harepost check DIR", offline.CheckReport{}},

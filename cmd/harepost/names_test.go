@@ -230,6 +230,7 @@ func TestOperatorActsOnAnAccountByName(t *testing.T) {
 	s.run("keys list", exit.OK, "hp_live_")
 	s.hide("/v1/fan-out/")
 	s.run("apps get acme", exit.NotFound, "needs a server of 0.3.0")
+	s.run("apps list", exit.NotFound, "needs a server of 0.3.0")
 
 	t.Setenv("HAREPOST_ACCOUNT_ID", "")
 	s.run("apps list", exit.Usage, "--account-id NAME")
@@ -238,7 +239,13 @@ func TestOperatorActsOnAnAccountByName(t *testing.T) {
 func TestIDOfAnotherKindLeadsOn(t *testing.T) {
 	s := openShop(t)
 	delivery := s.id("deliveries get " + s.message)
-	s.run("messages get acme "+delivery, exit.OK, s.message)
+	s.run("deliveries get ord_1", exit.OK, delivery)
+	for _, ids := range []string{"acme " + delivery, delivery, "--json " + s.message} {
+		s.run("messages get "+ids, exit.OK, s.message)
+	}
+	s.run("endpoints get "+s.endpoint, exit.OK, s.targetURL)
+	s.run("messages resend "+s.message+" erp", exit.OK, "is queued")
+	s.run("messages get "+s.id("send "+s.targetURL+" --delay 1h"), exit.NotFound, "it is the id of a delivery; run: harepost deliveries get hr_")
 	s.run("destinations get "+s.endpoint, exit.OK, "flow:"+s.endpoint)
 	s.run("accounts get "+s.message, exit.NotFound, "run: harepost messages get "+s.message)
 
@@ -263,7 +270,7 @@ func TestSendWarnsOfAMessageThatIsProbablyWrong(t *testing.T) {
 	if _, _, stderr := runHere(t, "messages", "send", "acme", "order.paid", "-d", "{}"); strings.Contains(stderr, "warning") {
 		t.Errorf("a correct message: %s", stderr)
 	}
-	const unmatched = "warning: the message is stored, but no enabled endpoint subscribes to it: harepost endpoints list acme"
+	const unmatched = "warning: the message is stored, but no endpoint subscribes to it: harepost endpoints list acme"
 	if out := s.run("messages send acme order.payd -d {} --json", exit.OK, `order.payd is unknown`, `did you mean "order.paid"?`, unmatched); !json.Valid([]byte(out)) {
 		t.Errorf("--json printed %s", out)
 	}
@@ -271,6 +278,8 @@ func TestSendWarnsOfAMessageThatIsProbablyWrong(t *testing.T) {
 	s.run("event-types delete order.paid", exit.OK)
 	s.run("messages send acme order.paid -d {}", exit.OK, "warning: the event type order.paid is archived", "order.paid --no-archived")
 	s.run("event-types update order.paid --no-archived", exit.OK)
+	s.run("endpoints disable acme erp", exit.OK)
+	s.run("messages send acme order.paid -d {}", exit.OK, "every endpoint that subscribes to it is disabled")
 }
 
 func TestMistakesGetAdvice(t *testing.T) {

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -47,19 +48,7 @@ func (c *HealthCmd) Run(sh *terminal.Shell) error {
 		return err
 	}
 	defer h.CloseIdleConnections()
-	req, err := http.NewRequestWithContext(sh.Ctx, http.MethodGet, strings.TrimRight(base, "/")+"/readyz", nil)
-	if err != nil {
-		return exit.With(exit.Usage, err)
-	}
-	resp, err := h.Do(req)
-	if failed, ok := errors.AsType[*url.Error](err); ok {
-		failed.URL = weburl.Mask(failed.URL)
-	}
-	if err != nil {
-		return exit.With(exit.Failed, fmt.Errorf("health: %w", err))
-	}
-	defer resp.Body.Close()
-	response, err := io.ReadAll(io.LimitReader(resp.Body, maxHealthBytes))
+	resp, response, err := probe(sh.Ctx, h, base+"/readyz", maxHealthBytes)
 	if err != nil {
 		return exit.With(exit.Failed, fmt.Errorf("health: %w", err))
 	}
@@ -70,12 +59,12 @@ func (c *HealthCmd) Run(sh *terminal.Shell) error {
 	if resp.StatusCode != http.StatusOK {
 		return exit.With(exit.Failed, fmt.Errorf("health: %s is not ready: /readyz returned %s %s", weburl.Mask(base), resp.Status, terminal.Printable(text)))
 	}
-	var ready struct{ Status string }
+	var ready readiness
 	if json.Unmarshal(response, &ready) != nil || ready.Status != "ready" {
 		return exit.With(exit.Failed, fmt.Errorf("health: the response of %s is not Harepost's: see --url", weburl.Mask(base)))
 	}
 	if !c.JSON {
-		text = readiness(response)
+		text = ready.text()
 	}
 	_, err = fmt.Fprintln(sh.Out, text)
 	return err
@@ -89,29 +78,56 @@ func proxyAdvice(status int) string {
 	return "if a proxy does not pass /readyz, give the server's own address in --url, or run `harepost status`"
 }
 
-// readiness formats a /readyz response.
-func readiness(response []byte) string {
-	var ready struct {
-		AcceptingSends *bool  `json:"accepting_sends"` // nil from older servers
-		Detail         string `json:"detail"`
-		Outages        []struct{ Detail string }
-		Node           struct {
-			ID     string `json:"node_id"` // empty for a standalone server
-			Role   string
-			Leader string `json:"leader_id"`
-		}
+// probe requests a path that needs no key, and returns the start of the response's body.
+func probe(ctx context.Context, h *http.Client, address string, maxBytes int64) (*http.Response, []byte, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return nil, nil, err
 	}
+	resp, err := h.Do(req)
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		failed.URL = weburl.Mask(failed.URL)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxBytes))
+	return resp, body, err
+}
+
+// A readiness is the response of /readyz.
+type readiness struct {
+	Status         string
+	Error          string // instead of Status, if the server is not ready
+	Detail         string
+	AcceptingSends *bool `json:"accepting_sends"` // nil from older servers
+	Outages        []outage
+	Node           struct {
+		ID     string `json:"node_id"` // empty for a standalone server
+		Role   string
+		Leader string `json:"leader_id"`
+	}
+}
+
+// An outage is a failure on the server's side for which deliveries wait.
+type outage struct{ Detail string }
+
+func (r *readiness) refusesSends() bool { return r.AcceptingSends != nil && !*r.AcceptingSends }
+
+func (r *readiness) nodeText() string {
+	return terminal.Printable(fmt.Sprintf("node %s, %s, leader %s", r.Node.ID, r.Node.Role, r.Node.Leader))
+}
+
+func (r *readiness) text() string {
 	text := "ready"
-	if json.Unmarshal(response, &ready) != nil {
-		return text
+	if r.Node.ID != "" {
+		text += ": " + r.nodeText()
 	}
-	if n := ready.Node; n.ID != "" {
-		text += terminal.Printable(fmt.Sprintf(": node %s, %s, leader %s", n.ID, n.Role, n.Leader))
+	if r.refusesSends() {
+		text += ", but not accepting sends: " + terminal.Printable(r.Detail)
 	}
-	if ready.AcceptingSends != nil && !*ready.AcceptingSends {
-		text += ", but not accepting sends: " + terminal.Printable(ready.Detail)
-	}
-	for _, o := range ready.Outages {
+	for _, o := range r.Outages {
 		text += "\ndeliveries wait: " + terminal.Printable(o.Detail)
 	}
 	return text

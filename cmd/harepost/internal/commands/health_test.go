@@ -1,11 +1,16 @@
 package commands
 
-import "testing"
+import (
+	"encoding/json"
+	"testing"
+)
 
 func TestHealthDescribesNodeState(t *testing.T) {
 	f := func(want, answer string) {
 		t.Helper()
-		if got := readiness([]byte(answer)); got != want {
+		var ready readiness
+		_ = json.Unmarshal([]byte(answer), &ready)
+		if got := ready.text(); got != want {
 			t.Errorf("%s: %q, want %q", answer, got, want)
 		}
 	}

@@ -24,7 +24,7 @@ const (
 // Help describes the statuses for `harepost help exit-status`.
 const Help = `Exit status:
    0  success
-   1  failure, or check found damage
+   1  failure, check found damage, or status found an error
    2  invalid flags or arguments
    3  serve: storage failed
    4  the server refused the request; retrying will not help

@@ -50,9 +50,6 @@ func (c *Flags) runResolved(sh *terminal.Shell, names *resolve.Resolver, account
 		if errors.Is(err, resolve.ErrNoSearch) || exit.StatusOf(err) == exit.Usage {
 			return exit.AsUsage(err)
 		}
-		if accountFlag != "" && errors.Is(err, client.ErrNotFound) {
-			err = fmt.Errorf("%w (for applications, --account-id needs a server of 0.3.0 or later)", err)
-		}
 		return c.Explain(err)
 	}
 	warn := func(err error) { fmt.Fprintln(sh.Err, terminal.PrintableLines(explain(err).Error())) }
@@ -65,8 +62,11 @@ func (c *Flags) runResolved(sh *terminal.Shell, names *resolve.Resolver, account
 		return err
 	}
 	cause := names.All(sh.Ctx)
-	if _, isMiss := errors.AsType[*resolve.Error](cause); isMiss || accountFlag != "" && errors.Is(cause, client.ErrNotFound) {
+	if _, isMiss := errors.AsType[*resolve.Error](cause); isMiss {
 		return explain(cause)
+	}
+	if exit.StatusOf(cause) == exit.Usage { // the operator has listed all accounts
+		return fmt.Errorf("%w (finding a name needs --account-id)", err)
 	}
 	if errors.Is(cause, client.ErrForbidden) {
 		return fmt.Errorf("%w (give an id or uid: finding a name needs a key that may read)", err)

@@ -21,6 +21,7 @@ type Error struct {
 	text        string
 	application string // as typed; empty if the kind is not in one
 	found       listing
+	got404      bool // the server was asked for text itself
 }
 
 func (e *Error) Error() string {
@@ -36,6 +37,9 @@ func (e *Error) Error() string {
 		noun += " of " + e.application
 	}
 	miss := fmt.Sprintf("no %s has the %s %s", noun, k.names, text)
+	if e.got404 {
+		miss = "404 not found: " + miss
+	}
 	if e.found.isPartial {
 		miss += ", among those that were searched"
 	}

@@ -76,27 +76,20 @@ func readPages[T any](ctx context.Context, get Getter, path string, limit int, d
 	return l, nil
 }
 
-// A hit is a result of GET /v1/search.
-type hit struct {
-	ID, Match, Title string
-	Exact            bool
-	Application      struct{ ID, UID string }
-	CreatedAt        time.Time `json:"created_at"`
-}
-
 // searchLimit is the number of hits that a search asks for.
 const searchLimit = 50
 
-// search returns the hits of a kind, or of all kinds, exact ones first. It fails on a server before
-// 0.3.0, and with a Svix token.
-func search(ctx context.Context, get Getter, kind, text string) ([]hit, error) {
+// search returns the hits of a kind, or of all kinds, exact ones first, and whether exact ones may be
+// missing. It fails on a server before 0.3.0, and with a Svix token.
+func search(ctx context.Context, get Getter, kind, text string) (hits []client.SearchHit, isPartial bool, _ error) {
 	query := url.Values{"q": {text}, "limit": {strconv.Itoa(searchLimit)}}
 	if kind != "" {
 		query.Set("kind", kind)
 	}
-	var found struct{ Data []hit }
+	var found client.SearchResult
 	err := get(ctx, "/v1/search?"+query.Encode(), &found)
-	return found.Data, err
+	isComplete := found.Complete || kind == "account" // the bound on accounts applies only to their contents
+	return found.Data, !isComplete || found.More && !slices.ContainsFunc(found.Data, func(h client.SearchHit) bool { return !h.Exact }), err
 }
 
 // listOrSearch reads a list that may be long. The first page has names to suggest, and is often all.
@@ -105,15 +98,14 @@ func listOrSearch[T any](ctx context.Context, get Getter, path, kind, text strin
 	if err != nil || !l.isPartial {
 		return l, err
 	}
-	hits, err := search(ctx, get, kind, text)
+	hits, isPartial, err := search(ctx, get, kind, text)
 	if err != nil {
 		return readPages(ctx, get, path, maxPages, describe)
 	}
 	for _, h := range hits {
 		l.objects = append(l.objects, newObject(h.ID, h.Title, h.Application.UID, h.CreatedAt))
 	}
-	// Names that differ in case are exact hits too, and may have displaced a second match.
-	l.isPartial = len(hits) == searchLimit && hits[searchLimit-1].Exact
+	l.isPartial = isPartial
 	return l, nil
 }
 
@@ -161,13 +153,13 @@ var ErrNoSearch = errors.New("give the application before the id: finding it nee
 
 // findOwner finds the application of an endpoint, message or delivery.
 func findOwner(ctx context.Context, r *Resolver, id string) (listing, error) {
-	hits, err := search(ctx, r.get, "", id)
+	hits, _, err := search(ctx, r.get, "", id)
 	if errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrUnauthorized) {
 		return listing{}, ErrNoSearch
 	} else if err != nil {
 		return listing{}, err
 	}
-	if i := slices.IndexFunc(hits, func(h hit) bool { return h.ID == id && h.Application.ID != "" }); i >= 0 {
+	if i := slices.IndexFunc(hits, func(h client.SearchHit) bool { return h.ID == id && h.Application.ID != "" }); i >= 0 {
 		return only(hits[i].Application.ID, id), nil
 	}
 	child := r.first(tagMessage)
@@ -219,10 +211,11 @@ func listMessageOfDelivery(ctx context.Context, r *Resolver, text string) (listi
 func listDeliveries(ctx context.Context, r *Resolver, text string) (all listing, _ error) {
 	messages := []string{text}
 	if _, ok := fanout.MessagePrefix.Parse(text); !ok {
-		hits, err := search(ctx, r.get, "message", text)
-		if err != nil && !errors.Is(err, client.ErrNotFound) { // without a search, only ids are known
+		hits, isPartial, err := search(ctx, r.get, "message", text)
+		if err != nil && !errors.Is(err, client.ErrNotFound) && !errors.Is(err, client.ErrInvalid) { // no search, or no event id
 			return all, err
 		}
+		all.isPartial = isPartial && err == nil
 		for _, h := range hits {
 			if h.Exact && h.Match == "event_id" {
 				messages = append(messages, h.ID)

@@ -116,7 +116,8 @@ func (r *Resolver) resolve(ctx context.Context, ref *reference) error {
 
 // find returns what the API takes for the object that text names. An id or uid precedes a name.
 func (r *Resolver) find(ctx context.Context, k *kind, text string) (string, error) {
-	if k.path != nil && k.isDirect(r, text) {
+	isDirect := k.path != nil && k.isDirect(r, text)
+	if isDirect {
 		get := r.get
 		if k.tag == tagAccount {
 			get = r.getAsOperator
@@ -133,7 +134,7 @@ func (r *Resolver) find(ctx context.Context, k *kind, text string) (string, erro
 	if len(matches) == 1 && !found.isPartial {
 		return matches[0].id, nil
 	}
-	e := &Error{kind: k, text: text, found: found}
+	e := &Error{kind: k, text: text, found: found, got404: isDirect}
 	if app := r.first(tagApplication); app != nil && k.isInApplication {
 		e.application = app.typed
 	}

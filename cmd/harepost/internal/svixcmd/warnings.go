@@ -30,12 +30,16 @@ func (a appArgs) checkAccepted(sh *terminal.Shell, m svixapi.Message) (warnings 
 	case t.Archived:
 		warnings = append(warnings, fmt.Sprintf("the event type %s is archived; to restore it: %s --no-archived", m.EventType, a.command("event-types update", m.EventType)))
 	}
-	var endpoints svixapi.Page[struct{}]
-	err = api.Get(sh.Ctx, a.appPath()+"/msg/"+url.PathEscape(m.ID)+"/endpoint?limit=1", &endpoints)
-	if err == nil && endpoints.Done && len(endpoints.Data) == 0 {
-		return append(warnings, "the message is stored, but no enabled endpoint subscribes to it: "+a.command("endpoints list", a.App)), false
+	var stored struct {
+		ID       string
+		Delivery struct{ Status string } // a server before 0.3.0 has none
 	}
-	return warnings, true
+	_ = api.Get(sh.Ctx, a.appPath()+"/msg/"+url.PathEscape(m.ID)+"?with_content=false&with_status=true", &stored)
+	reason := map[string]string{"unmatched": "no endpoint subscribes to it", "skipped": "every endpoint that subscribes to it is disabled"}[stored.Delivery.Status]
+	if reason != "" {
+		warnings = append(warnings, "the message is stored, but "+reason+": "+a.command("endpoints list", a.App))
+	}
+	return warnings, reason == ""
 }
 
 func (a appArgs) unknownTypeWarning(sh *terminal.Shell, api *svixapi.Client, name string) string {
