@@ -4,6 +4,7 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { Agent, request } from "node:http";
 import { createServer } from "node:net";
 import { test } from "node:test";
 
@@ -38,15 +39,26 @@ async function startSink() {
   return `http://127.0.0.1:${sink.address().port}`;
 }
 
+const agent = new Agent({ keepAlive: true });
+atEnd(() => agent.destroy());
+
+/** Makes one request of the filling. The harness uses fetch, which costs ten times as much. */
+async function post(path, body) {
+  const headers = { Authorization: `Bearer ${server.key}`, "Content-Type": "application/json" };
+  const [response] = await once(request(server.url + path, { method: "POST", agent, headers }).end(JSON.stringify(body)), "response");
+  await once(response.resume(), "end");
+  assert(response.statusCode < 300, `POST ${path}: ${response.statusCode}`);
+}
+
 /** Adds small customers, each with one endpoint and one message. One in a hundred fails. */
 async function addCustomers(sink) {
   let next = 0;
   async function add() {
     for (let i = next++; i < customers; i = next++) {
       const path = `/api/v1/app/c${i}`;
-      await server.api("PUT", path, { name: `Customer ${i} Ltd` });
-      await server.api("POST", `${path}/endpoint`, { url: `${sink}/${i % 100 ? "hooks" : "reject"}/c${i}` });
-      await server.api("POST", `${path}/msg`, { eventType: "order.paid", payload: order, eventId: `ord_${i}`, tags: [`cart_${i}`] });
+      await post("/api/v1/app", { name: `Customer ${i} Ltd`, uid: `c${i}` });
+      await post(`${path}/endpoint`, { url: `${sink}/${i % 100 ? "hooks" : "reject"}/c${i}` });
+      await post(`${path}/msg`, { eventType: "order.paid", payload: order, eventId: `ord_${i}`, tags: [`cart_${i}`] });
     }
   }
   await Promise.all(Array.from({ length: 64 }, add));
@@ -63,7 +75,7 @@ async function fill() {
   const step = 5000;
   const rejected = Array(step / 50).fill({ target: `${sink}/reject`, body: order });
   const messages = { length: (step - rejected.length) / endpoints };
-  const send = () => server.api("POST", `${app}/msg`, { eventType: "order.paid", payload: order });
+  const send = () => post(`${app}/msg`, { eventType: "order.paid", payload: order });
   for (let stored = customers; stored < size; stored += step) {
     await Promise.all([server.api("POST", "/v1/send/batch", rejected), ...Array.from(messages, send)]);
     await until("the deliveries", async () => !(await first("/v1/deliveries?status=queued&limit=1")));
@@ -134,7 +146,7 @@ test("the console's views", async (t) => {
     "/", "/deliveries", "/deliveries?status=rejected", "/deliveries?target_contains=nowhere",
     "/deliveries?response_status=5xx", "/deliveries?label=none", "/deliveries?app=c7", "/deliveries?event_type=none",
     `/deliveries/${delivery.queue_id}`, "/failures", "/destinations", "/settings", "/audit", "/event-types",
-    "/apps", "/apps?q=ltd", "/apps/shop", "/apps/shop/messages", `/apps/c100/endpoints/${failing}`,
+    "/apps", "/apps?filter=ltd", "/apps/shop", "/apps/shop/messages", `/apps/c100/endpoints/${failing}`,
   ]);
 });
 
