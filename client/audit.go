@@ -70,15 +70,10 @@ type AuditFilter struct {
 // AuditPage returns one page of the audit trail of the client's account, or of the account that
 // ForAccount has named.
 func (c *Client) AuditPage(ctx context.Context, f AuditFilter) (AuditPage, error) {
-	do, account := c.do, c.account
-	if f.AllAccounts {
-		do, account = c.doAdmin, ""
-	} else if account != "" {
-		do = c.doAdmin
-	}
 	q := url.Values{}
+	do := c.doFor(f.AllAccounts, q)
 	for name, value := range map[string]string{
-		"account_id": account, "action": f.Action, "actor": f.Actor, "object": f.Object,
+		"action": f.Action, "actor": f.Actor, "object": f.Object,
 		"since": filterTime(f.Since), "until": filterTime(f.Until),
 	} {
 		if value != "" {

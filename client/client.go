@@ -33,8 +33,8 @@ type Options struct {
 	Timeout time.Duration
 
 	// Retries is the maximum number of retries for reads, and for sends and messages with an
-	// idempotency key. They are retried after 429, 502, 503, 504 and 507, and if no complete response arrives.
-	// Default 0.
+	// idempotency key. They are retried after 429, 502, 503, 504 and 507, and if no complete response
+	// arrives. Default 0.
 	Retries int
 
 	// RetryDelay is the delay before the first retry if there is no Retry-After. It doubles with
@@ -47,8 +47,9 @@ type Options struct {
 	MaxRetryAfter time.Duration
 
 	// GenerateKeys assigns a random idempotency key to sends and messages without one, so that
-	// they can be retried within the call. A send's target receives it like any other key. It does not protect
-	// against duplicates across restarts of your program; for that, derive a key from the event.
+	// they can be retried within the call. A send's target receives it like any other key. It does
+	// not protect against duplicates across restarts of your program; for that, derive a key from the
+	// event.
 	GenerateKeys bool
 
 	// HTTPClient makes the requests. If it is set, Timeout must be zero. The client is copied, and
@@ -152,6 +153,19 @@ func (c *Client) do(ctx context.Context, method, path string, in, out any) error
 // doAdmin makes a call with the admin token.
 func (c *Client) doAdmin(ctx context.Context, method, path string, in, out any) error {
 	return c.roundTrip(ctx, call{method: method, path: path, bearer: c.options.AdminToken, in: in, out: out})
+}
+
+// doFor returns Client.do, or Client.doAdmin for a call on all accounts or on the one that ForAccount
+// has named. It adds the latter to q.
+func (c *Client) doFor(allAccounts bool, q url.Values) func(context.Context, string, string, any, any) error {
+	switch {
+	case allAccounts:
+	case c.account != "":
+		q.Set("account_id", c.account)
+	default:
+		return c.do
+	}
+	return c.doAdmin
 }
 
 // decoded makes a call with do, which is Client.do or Client.doAdmin, and returns the response.

@@ -93,8 +93,9 @@ type DestinationPage struct {
 	Warnings   []string      `json:"warnings,omitempty"`
 }
 
-// ForAccount returns a client whose destination calls act on the account with the given id. They
-// authenticate with Options.AdminToken.
+// ForAccount returns a client that acts on the account with the given id, with Options.AdminToken.
+// That applies to destinations, applications, endpoints, event types, messages, rankings, searches and
+// the audit trail. All other calls still use the API key.
 func (c *Client) ForAccount(id string) *Client {
 	other := *c
 	other.account = id
@@ -196,13 +197,9 @@ func (c *Client) ChangeDestination(ctx context.Context, name string, change Dest
 
 // destinations makes a call below /v1/destinations.
 func (c *Client) destinations(ctx context.Context, method, path string, q url.Values, limit int, cursor string, in any) (p DestinationPage, err error) {
-	call := c.do
+	call := c.doFor(false, q)
 	if c.path != "" && path != "" {
 		q.Set("path", c.path)
-	}
-	if c.account != "" {
-		q.Set("account_id", c.account)
-		call = c.doAdmin
 	}
 	err = call(ctx, method, "/v1/destinations"+path+pageQuery(q, limit, cursor), in, &p)
 	return p, err

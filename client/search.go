@@ -33,33 +33,21 @@ type SearchHit struct {
 	Title       string      `json:"title"` // its name, URL, event id or id
 	Match       string      `json:"match"` // the field that matches, such as "uid"
 	Exact       bool        `json:"exact"` // the text names it, rather than a part of a field
-	Account     SearchOwner `json:"account"`
-	Application SearchOwner `json:"application"` // that it is or belongs to
+	Account     AccountName `json:"account"`
+	Application ApplicationName `json:"application"` // that it is or belongs to
 	UID         string      `json:"uid"`
 	URL         string      `json:"url"`
 	EventType   string      `json:"event_type"`
 	CreatedAt   time.Time   `json:"created_at"` // zero for a destination
 }
 
-// A SearchOwner is the account or the application of a hit.
-type SearchOwner struct {
-	ID   string `json:"id"`
-	UID  string `json:"uid"`
-	Name string `json:"name"`
-}
-
 // Search finds objects by id, uid, name, event id, tag, URL or host, in the client's account or in
 // the one that ForAccount has named. A customer's name beside an event id or a tag, as in
 // "acme ord_123", finds that customer's messages.
 func (c *Client) Search(ctx context.Context, text string, o SearchOptions) (SearchResult, error) {
-	do, account := c.do, c.account
-	if o.AllAccounts {
-		do, account = c.doAdmin, ""
-	} else if account != "" {
-		do = c.doAdmin
-	}
 	q := url.Values{}
-	for name, value := range map[string]string{"q": text, "account_id": account, "app": o.App, "kind": o.Kind} {
+	do := c.doFor(o.AllAccounts, q)
+	for name, value := range map[string]string{"q": text, "app": o.App, "kind": o.Kind} {
 		if value != "" {
 			q.Set(name, value)
 		}

@@ -16,14 +16,14 @@ type Customer struct {
 // An ApplicationName identifies an application.
 type ApplicationName struct {
 	ID   string  `json:"id"`
-	UID  *string `json:"uid"`
+	UID  string `json:"uid"`
 	Name string  `json:"name"`
 }
 
 // An EndpointName identifies an endpoint.
 type EndpointName struct {
 	ID  string  `json:"id"`
-	UID *string `json:"uid"`
+	UID string `json:"uid"`
 	URL string  `json:"url"` // its user name and password are masked
 }
 
@@ -88,12 +88,7 @@ func (c *Client) FailingEndpoints(ctx context.Context, o TopOptions) (Top[Failin
 }
 
 func top[T any](ctx context.Context, c *Client, path string, o TopOptions) (Top[T], error) {
-	do, q := c.do, url.Values{}
-	if o.AllAccounts {
-		do = c.doAdmin
-	} else if c.account != "" {
-		do = c.doAdmin
-		q.Set("account_id", c.account)
-	}
+	q := url.Values{}
+	do := c.doFor(o.AllAccounts, q)
 	return decoded[Top[T]](ctx, do, http.MethodGet, path+pageQuery(q, o.Limit, ""), nil)
 }

@@ -66,8 +66,9 @@ type DestinationRef = destinations.DestinationRef
 type DestinationChange = destinations.DestinationChange
 
 // Destinations returns a page of an account's destinations. next is q.After for the next page, or 0
-// on the last page. With AllAccounts, q.AfterAccount is the account of the last destination. A destination is listed while it has pending deliveries or settings, and for a
-// while after its last attempt.
+// on the last page. With AllAccounts, q.AfterAccount is the account of the last destination. A
+// destination is listed while it has pending deliveries or settings, and for a while after its last
+// attempt.
 func (e *Engine) Destinations(_ context.Context, a AccountID, q DestinationQuery) (page []Destination, next uint64, err error) {
 	return e.destinations.Destinations(a, q)
 }

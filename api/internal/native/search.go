@@ -116,31 +116,25 @@ func (h *Handlers) hiddenKinds(caller *web.Caller) (kinds []search.Kind) {
 }
 
 type hitJSON struct {
-	Kind        string             `json:"kind"`
-	ID          string             `json:"id"`
-	Match       string             `json:"match"`
-	Exact       bool               `json:"exact"`
-	Title       string             `json:"title"`
-	Account     sessionAccountJSON `json:"account"`
-	Application *hitAppJSON        `json:"application"`
-	UID         *string            `json:"uid"`
-	URL         *string            `json:"url"`
-	EventType   *string            `json:"event_type"`
-	CreatedAt   *time.Time         `json:"created_at"`
-}
-
-type hitAppJSON struct {
-	ID   string  `json:"id"`
-	UID  *string `json:"uid"`
-	Name string  `json:"name"`
+	Kind        string          `json:"kind"`
+	ID          string          `json:"id"`
+	Match       string          `json:"match"`
+	Exact       bool            `json:"exact"`
+	Title       string          `json:"title"`
+	Account     accountNameJSON `json:"account"`
+	Application *appJSON        `json:"application"`
+	UID         *string         `json:"uid"`
+	URL         *string         `json:"url"`
+	EventType   *string         `json:"event_type"`
+	CreatedAt   *time.Time      `json:"created_at"`
 }
 
 func showHit(h *search.Hit) hitJSON {
 	text, app := jsonenc.OrNull[string], &h.Application
 	return hitJSON{
 		Kind: h.Kind.String(), ID: h.ID, Match: h.Match, Exact: h.Exact, Title: h.Title,
-		Account:     sessionAccountJSON{h.Account.ID, h.Account.Name},
-		Application: jsonenc.If(app.ID != "", hitAppJSON{app.ID, text(app.UID), app.Name}),
+		Account:     accountNameJSON{h.Account.ID, h.Account.Name},
+		Application: jsonenc.If(app.ID != "", appJSON{app.ID, text(app.UID), app.Name}),
 		UID:         text(h.UID), URL: text(h.URL), EventType: text(h.EventType), CreatedAt: jsonenc.TimeOrNull(h.CreatedAt),
 	}
 }

@@ -87,16 +87,11 @@ func deleteSession(c *web.Call) error {
 
 // sessionJSON describes a caller.
 type sessionJSON struct {
-	Role     string              `json:"role"`
-	Account  *sessionAccountJSON `json:"account"`
-	Scope    web.Scope           `json:"scope"`
-	Payloads bool                `json:"payloads"`
-	Key      *keyJSON            `json:"key"` // null for the admin token
-}
-
-type sessionAccountJSON struct {
-	ID   string `json:"id"`
-	Name string `json:"name"`
+	Role     string           `json:"role"`
+	Account  *accountNameJSON `json:"account"`
+	Scope    web.Scope        `json:"scope"`
+	Payloads bool             `json:"payloads"`
+	Key      *keyJSON         `json:"key"` // null for the admin token
 }
 
 // writeSession describes the session of key. It returns unknown if there is no such key.
@@ -116,7 +111,7 @@ func (h *Handlers) writeSession(c *web.Call, key []byte, unknown error, w *jsond
 			if err != nil {
 				return ref, err
 			}
-			v.Role, v.Account = "account", &sessionAccountJSON{a.ID.String(), a.Name}
+			v.Role, v.Account = "account", &accountNameJSON{a.ID.String(), a.Name}
 		}
 	}
 	c.HTTP.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")

@@ -52,5 +52,7 @@ func showEndpoint(c *rest.Call, e *fanout.Endpoint) endpointJSON {
 func writePage(c *rest.Call, page fanout.Page[fanout.Endpoint], health map[fanout.ID]*healthJSON) error {
 	return rest.WritePage(c, page,
 		func(e *fanout.Endpoint) string { return fanout.EndpointPrefix.Format(e.ID) },
-		func(e *fanout.Endpoint) endpointJSON { return endpointJSON{Show(c, e), e.Metadata, health[e.ID], showSigning(e, c.Now)} })
+		func(e *fanout.Endpoint) endpointJSON {
+			return endpointJSON{Show(c, e), e.Metadata, health[e.ID], showSigning(e, c.Now)}
+		})
 }

@@ -42,10 +42,10 @@ func (s *Session) Get(ctx context.Context, path string, out any) error {
 	if resp.StatusCode == http.StatusOK {
 		return apicall.Decode(resp, body, out)
 	}
-	var text struct{ Error, Detail string }
-	_ = json.Unmarshal(body, &text) // a proxy's page has neither
+	var text struct{ Error string }
+	_ = json.Unmarshal(body, &text) // a proxy's page has none
 	return &client.Error{
-		Status: resp.StatusCode, Message: cmp.Or(text.Error, http.StatusText(resp.StatusCode)), Detail: text.Detail,
+		Status: resp.StatusCode, Message: cmp.Or(text.Error, http.StatusText(resp.StatusCode)), Detail: apicall.Detail(body),
 		RetryAfter: apicall.RetryAfter(resp), RequestID: apicall.RequestID(resp), Body: body,
 	}
 }

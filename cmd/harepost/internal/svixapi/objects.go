@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"net/url"
 	"time"
+
+	"github.com/harepost/harepost/client"
 )
 
 // AppPath returns the path of an application, given its id or uid.
@@ -45,25 +47,7 @@ type Endpoint struct {
 	Version        int               `json:"version,omitempty"`
 	Metadata       map[string]string `json:"metadata,omitempty"`
 	CreatedAt      time.Time         `json:"createdAt,omitzero"`
-	Health         *Health           `json:"health,omitempty"` // only in Harepost, with with_health
-}
-
-// Health describes how an endpoint has responded lately, and what waits for it.
-type Health struct {
-	State         string     `json:"state"`
-	FailingSince  *time.Time `json:"failingSince"`
-	LastSuccessAt *time.Time `json:"lastSuccessAt"`
-	Cause         *Cause     `json:"cause"`
-	Waiting       int64      `json:"waiting"`
-	NextAttemptAt *time.Time `json:"nextAttemptAt"`
-}
-
-// A Cause describes a failed request.
-type Cause struct {
-	Code       string `json:"error"`
-	HTTPStatus int    `json:"responseStatusCode"`
-	Text       string `json:"text"`
-	MessageID  string `json:"msgId"`
+	Health         *client.EndpointHealth           `json:"health,omitempty"` // only in Harepost, with with_health
 }
 
 // A Secret verifies an endpoint's deliveries. For Ed25519 it is the public key (whpk_).
@@ -98,27 +82,6 @@ type TypeImport struct {
 		Archived  []string `json:"archived"`
 		Unchanged int      `json:"unchanged"`
 	} `json:"data"`
-}
-
-// A Message is an event of one application.
-type Message struct {
-	ID          string          `json:"id"`
-	EventID     string          `json:"eventId"`
-	EventType   string          `json:"eventType"`
-	Channels    []string        `json:"channels"`
-	Tags        []string        `json:"tags"`
-	Payload     json.RawMessage `json:"payload"`
-	ContentType string          `json:"contentType"` // only in Harepost
-	Timestamp   time.Time       `json:"timestamp"`
-	Test        bool            `json:"test"`     // only in Harepost
-	Delivery    *Delivery       `json:"delivery"` // only in Harepost, on request
-}
-
-// A Delivery is the status of a message over all of its endpoints.
-type Delivery struct {
-	Status string         `json:"status"`
-	Counts map[string]int `json:"counts"` // the endpoints, by status
-	Exact  bool           `json:"exact"`
 }
 
 // A Count is the result of a dry run of a task.

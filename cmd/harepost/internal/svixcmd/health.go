@@ -12,7 +12,7 @@ import (
 )
 
 // healthCell summarizes an endpoint's health. h is nil if the server does not report it.
-func healthCell(p terminal.Painter, h *svixapi.Health) terminal.Cell {
+func healthCell(p terminal.Painter, h *client.EndpointHealth) terminal.Cell {
 	if h == nil || h.State == "disabled" {
 		return cell("")
 	}
@@ -28,10 +28,10 @@ func healthCell(p terminal.Painter, h *svixapi.Health) terminal.Cell {
 }
 
 // healthOf returns what an item of the ranking has of its endpoint's health.
-func healthOf(e *client.FailingEndpoint) *svixapi.Health {
-	h := &svixapi.Health{State: e.State, FailingSince: e.FailingSince, Waiting: e.Waiting}
+func healthOf(e *client.FailingEndpoint) *client.EndpointHealth {
+	h := &client.EndpointHealth{State: e.State, FailingSince: e.FailingSince, Waiting: e.Waiting}
 	if c := e.Cause; c != nil {
-		h.Cause = &svixapi.Cause{Code: c.Code, HTTPStatus: *cmp.Or(c.HTTPStatus, new(0))}
+		h.Cause = &client.EndpointFailure{Code: c.Code, HTTPStatus: *cmp.Or(c.HTTPStatus, new(0))}
 	}
 	return h
 }
@@ -45,7 +45,7 @@ func shortCause(code string, status int) string {
 }
 
 // printHealth prints the fields of an endpoint's health. h is nil if the server does not report it.
-func printHealth(sh *terminal.Shell, h *svixapi.Health) {
+func printHealth(sh *terminal.Shell, h *client.EndpointHealth) {
 	if h == nil {
 		return
 	}

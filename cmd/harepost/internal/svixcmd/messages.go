@@ -41,7 +41,7 @@ func (m messageArgs) messagePath() string {
 }
 
 // printAccepted prints a new message's id, and how to follow it.
-func (a appArgs) printAccepted(sh *terminal.Shell, m svixapi.Message) {
+func (a appArgs) printAccepted(sh *terminal.Shell, m client.Message) {
 	printTitle(sh, m.ID, m.EventType)
 	fmt.Fprintln(sh.Err, "To see the results:", a.command("messages attempts", a.App, m.ID))
 }
@@ -65,7 +65,7 @@ func (c *messagesSendCmd) Run(sh *terminal.Shell) error {
 	if err != nil {
 		return err
 	}
-	var m svixapi.Message
+	var m client.Message
 	response, err := c.call(sh, http.MethodPost, c.appPath()+"/msg", body, &m)
 	if err != nil {
 		return err
@@ -144,13 +144,13 @@ func (c *messagesListCmd) Run(sh *terminal.Shell) error {
 	if c.Contains != "" {
 		filter.Set("payload", string(c.Contains))
 	}
-	l := listing[svixapi.Message]{
+	l := listing[client.Message]{
 		path:     c.appPath() + "/msg",
 		filter:   filter,
 		isScan:   c.Status != "" || c.Contains != "",
 		columns:  []string{"ID", "STATUS", "EVENT ID", "CHANNELS", "TAGS", "ACCEPTED", "EVENT TYPE"},
 		optional: []string{"TAGS", "CHANNELS", "EVENT ID"},
-		cells: func(p terminal.Painter, m svixapi.Message) []terminal.Cell {
+		cells: func(p terminal.Painter, m client.Message) []terminal.Cell {
 			status := cell("")
 			if m.Delivery != nil {
 				status = terminal.Painted(m.Delivery.Status, p.Status)
@@ -173,7 +173,7 @@ func dropPlaceholder(message json.RawMessage) json.RawMessage {
 	return bytes.Replace(message, []byte(`,"payload":{}`), nil, 1)
 }
 
-func typeText(m *svixapi.Message) string {
+func typeText(m *client.Message) string {
 	if m.Test {
 		return m.EventType + " (test)"
 	}
@@ -187,7 +187,7 @@ type messagesGetCmd struct {
 // Run shows the message.
 func (c *messagesGetCmd) Run(sh *terminal.Shell) error {
 	var statusErr error
-	err := show(sh, c.apiFlags, http.MethodGet, c.messagePath()+"?with_status=true", nil, func(sh *terminal.Shell, m svixapi.Message) {
+	err := show(sh, c.apiFlags, http.MethodGet, c.messagePath()+"?with_status=true", nil, func(sh *terminal.Shell, m client.Message) {
 		printTitle(sh, m.ID, typeText(&m))
 		printField(sh, "event id", m.EventID)
 		printField(sh, "channels", strings.Join(m.Channels, ","))

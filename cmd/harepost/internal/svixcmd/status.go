@@ -38,7 +38,7 @@ func reasonText(word string) string {
 }
 
 // summaryText explains the status of a message over all of its endpoints.
-func summaryText(d *svixapi.Delivery) string {
+func summaryText(d *client.MessageDelivery) string {
 	var parts []string
 	for _, status := range [...]string{"failed", "pending", "delivered", "skipped"} {
 		if n := d.Counts[status]; n > 0 {
@@ -90,7 +90,7 @@ func (e *progress) reason() string { return reasonText(cmp.Or(e.Skipped, e.Waiti
 const maxShownEndpoints = 10
 
 // printStatus prints the status of a message, and then its status at its first endpoints.
-func (m messageArgs) printStatus(sh *terminal.Shell, d *svixapi.Delivery) error {
+func (m messageArgs) printStatus(sh *terminal.Shell, d *client.MessageDelivery) error {
 	if d == nil { // the server runs release 0.2.0
 		return nil
 	}
@@ -142,7 +142,7 @@ func (c *messagesEndpointsCmd) Run(sh *terminal.Shell) error {
 	if err != nil || listed || c.JSON || c.Cursor != "" {
 		return err
 	}
-	var m svixapi.Message
+	var m client.Message
 	if _, err = c.call(sh, http.MethodGet, c.messagePath()+"?with_content=false&with_status=true", nil, &m); err == nil && m.Delivery != nil {
 		fmt.Fprintln(sh.Err, "The message is", terminal.Printable(summaryText(m.Delivery)))
 	}

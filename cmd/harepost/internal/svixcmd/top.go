@@ -57,10 +57,7 @@ func printTop[T any](sh *terminal.Shell, api *remote.Session, f topFlags, top cl
 
 // appCell names an application by its uid, or else by its id.
 func appCell(app client.ApplicationName) terminal.Cell {
-	if app.UID != nil {
-		return cell(*app.UID)
-	}
-	return cell(app.ID)
+	return cell(cmp.Or(app.UID, app.ID))
 }
 
 type appsTopCmd struct {

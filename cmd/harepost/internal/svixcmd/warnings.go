@@ -15,7 +15,7 @@ const maxSuggestedTypes = 4 * svixapi.MaxPage
 
 // checkAccepted returns what is probably wrong with an accepted message, and whether it has attempts
 // that the key can follow. The message is accepted, so a failed request only ends the checks.
-func (a appArgs) checkAccepted(sh *terminal.Shell, m svixapi.Message) (warnings []string, canFollow bool) {
+func (a appArgs) checkAccepted(sh *terminal.Shell, m client.Message) (warnings []string, canFollow bool) {
 	api, err := a.dial()
 	if err != nil {
 		return nil, false

@@ -1,6 +1,7 @@
 // The list of deliveries.
 
 import { path } from "../shared/api.js";
+import { resultName } from "../shared/causes.js";
 import { h } from "../shared/dom.js";
 import { table } from "../shared/table.js";
 import { fromNow, time } from "../shared/time.js";
@@ -10,7 +11,7 @@ import { liveList, pager, shorten } from "./listing.js";
 import { accountColumn, customerLink, endpointLink, hrefIn, messageLink } from "./names.js";
 import { nextStep } from "./next-step.js";
 import { href, listAPI } from "./session.js";
-import { resultName, statusBadge } from "./words.js";
+import { statusBadge } from "./words.js";
 
 const pageSize = 50;
 

@@ -1,6 +1,7 @@
 // Failed deliveries, grouped by destination and cause.
 
 import { path } from "../shared/api.js";
+import { resultName, splitError } from "../shared/causes.js";
 import { h } from "../shared/dom.js";
 import { number } from "../shared/format.js";
 import { live } from "../shared/live.js";
@@ -12,7 +13,7 @@ import { jobsCard, loadJobs, replayDialog } from "./jobs.js";
 import { liveList, shorten } from "./listing.js";
 import { accountColumn, hrefIn, receiverFilter, receiverName } from "./names.js";
 import { listAPI, may, session } from "./session.js";
-import { failureDetail, resultName, splitError } from "./words.js";
+import { failureDetail } from "./words.js";
 
 const groupKey = (group) =>
   JSON.stringify([group.account_id, group.destination, group.cause, group.response_status]);

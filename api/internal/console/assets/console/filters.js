@@ -1,12 +1,13 @@
 // The filters of deliveries and failures. They live in the URL under the API's own names.
 
+import { causes } from "../shared/causes.js";
 import { h } from "../shared/dom.js";
 import { form, input, select, submitButton } from "../shared/form.js";
 import { rangeField, readRange, timeField } from "../shared/range.js";
 import { navigate } from "../shared/router.js";
 import { time } from "../shared/time.js";
 import { api, href, session, unknownToLeader } from "./session.js";
-import { causes, statuses } from "./words.js";
+import { statuses } from "./words.js";
 
 const labels = {
   status: "Status",

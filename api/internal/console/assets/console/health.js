@@ -1,7 +1,8 @@
 // Sums up a destination's state in a word, and gives the reason.
 
+import { resultName } from "../shared/causes.js";
 import { fromNow, time } from "../shared/time.js";
-import { resultName, waitingReason } from "./words.js";
+import { waitingReason } from "./words.js";
 
 // The API's success_ratio counts rejections as successes, so only last_error reveals them.
 const failedRecently = ({ last_error: error }) => error && Date.now() - new Date(error.at) < 60_000;

@@ -2,8 +2,6 @@
 
 import { badge } from "../shared/widgets.js";
 
-export { causes, resultName, splitError } from "../shared/causes.js";
-
 /** The tone and name of each status of a delivery. */
 export const statuses = {
   queued: ["info", "Queued"],

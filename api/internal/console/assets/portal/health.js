@@ -20,7 +20,6 @@ import { attemptURL } from "./attempts.js";
  * @property {{error: string, responseStatusCode: number, text: string, at: string, msgId: string,
  *   attemptId?: string} | null} cause
  * @property {number} waiting
- * @property {boolean} waitingIsExact
  * @property {string | null} nextAttemptAt
  * @property {string | null} disabledReason
  * @property {Hour[] | null} lastDay
@@ -59,7 +58,7 @@ export function withHealth(endpoint) {
     ...endpoint,
     health: endpoint.health ?? {
       state: endpoint.disabled ? "disabled" : "unknown", failingSince: null, lastSuccessAt: null, cause: null,
-      waiting: 0, waitingIsExact: false, nextAttemptAt: null, disabledReason: null, lastDay: null,
+      waiting: 0, nextAttemptAt: null, disabledReason: null, lastDay: null,
     },
   };
 }
@@ -68,11 +67,11 @@ export function withHealth(endpoint) {
  * Returns a line such as "Failing since 14:02, 60 messages waiting, next try in 12 s".
  * @param {Health} health
  */
-export function stateLine({ state, failingSince, waiting, waitingIsExact, nextAttemptAt }) {
+export function stateLine({ state, failingSince, waiting, nextAttemptAt }) {
   const isStopped = state === "disabled" || state === "paused";
   const parts = [
     state === "failing" && failingSince && ["since ", time(failingSince, shortTime)],
-    waiting > 0 && `${waitingIsExact ? "" : "at least "}${count(waiting, "message")} waiting`,
+    waiting > 0 && `${count(waiting, "message")} waiting`,
     waiting > 0 && nextAttemptAt && !isStopped && ["next try ", countdown(nextAttemptAt)],
   ].filter(Boolean);
   return [badge(...states[state]), parts.map((part, i) => [i > 0 ? ", " : " ", part])];
