@@ -109,10 +109,10 @@ func (c *Client) RotateEndpointSecret(ctx context.Context, app, endpoint string,
 
 // An EndpointHealth says whether an endpoint works.
 type EndpointHealth struct {
-	State         string    `json:"state"` // healthy, failing, disabled, paused or idle
+	State         string     `json:"state"` // healthy, failing, disabled, paused or idle
 	FailingSince  *time.Time `json:"failingSince"`
 	LastSuccessAt *time.Time `json:"lastSuccessAt"`
-	Waiting       int64     `json:"waiting"` // messages
+	Waiting       int64      `json:"waiting"` // messages
 	NextAttemptAt *time.Time `json:"nextAttemptAt"`
 
 	// Cause describes the last attempt if it has failed, and is nil otherwise.

@@ -29,16 +29,16 @@ type SearchHit struct {
 	// Kind is account, application, message, delivery, endpoint, destination, event_type, job or key.
 	Kind string `json:"kind"`
 
-	ID          string      `json:"id"`    // the name of an event type or a destination
-	Title       string      `json:"title"` // its name, URL, event id or id
-	Match       string      `json:"match"` // the field that matches, such as "uid"
-	Exact       bool        `json:"exact"` // the text names it, rather than a part of a field
-	Account     AccountName `json:"account"`
+	ID          string          `json:"id"`    // the name of an event type or a destination
+	Title       string          `json:"title"` // its name, URL, event id or id
+	Match       string          `json:"match"` // the field that matches, such as "uid"
+	Exact       bool            `json:"exact"` // the text names it, rather than a part of a field
+	Account     AccountName     `json:"account"`
 	Application ApplicationName `json:"application"` // that it is or belongs to
-	UID         string      `json:"uid"`
-	URL         string      `json:"url"`
-	EventType   string      `json:"event_type"`
-	CreatedAt   time.Time   `json:"created_at"` // zero for a destination
+	UID         string          `json:"uid"`
+	URL         string          `json:"url"`
+	EventType   string          `json:"event_type"`
+	CreatedAt   time.Time       `json:"created_at"` // zero for a destination
 }
 
 // Search finds objects by id, uid, name, event id, tag, URL or host, in the client's account or in

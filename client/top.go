@@ -15,16 +15,16 @@ type Customer struct {
 
 // An ApplicationName identifies an application.
 type ApplicationName struct {
-	ID   string  `json:"id"`
+	ID   string `json:"id"`
 	UID  string `json:"uid"`
-	Name string  `json:"name"`
+	Name string `json:"name"`
 }
 
 // An EndpointName identifies an endpoint.
 type EndpointName struct {
-	ID  string  `json:"id"`
+	ID  string `json:"id"`
 	UID string `json:"uid"`
-	URL string  `json:"url"` // its user name and password are masked
+	URL string `json:"url"` // its user name and password are masked
 }
 
 // An AccountName identifies an account.

@@ -32,22 +32,22 @@ type App struct {
 
 // An Endpoint receives the messages of an application.
 type Endpoint struct {
-	ID             string            `json:"id"`
-	UID            string            `json:"uid,omitempty"`
-	URL            string            `json:"url"`
-	Description    string            `json:"description"`
-	Disabled       bool              `json:"disabled"`
-	DisabledReason string            `json:"disabledReason,omitempty"` // only in Harepost
-	Restricted     bool              `json:"restricted,omitempty"`     // only in Harepost
-	EventTypes     []string          `json:"eventTypes,omitempty"`
-	FilterTypes    []string          `json:"filterTypes,omitempty"` // older name of EventTypes
-	Channels       []string          `json:"channels,omitempty"`
-	ThrottleRate   int               `json:"throttleRate,omitempty"`
-	RateLimit      int               `json:"rateLimit,omitempty"` // older name of ThrottleRate
-	Version        int               `json:"version,omitempty"`
-	Metadata       map[string]string `json:"metadata,omitempty"`
-	CreatedAt      time.Time         `json:"createdAt,omitzero"`
-	Health         *client.EndpointHealth           `json:"health,omitempty"` // only in Harepost, with with_health
+	ID             string                 `json:"id"`
+	UID            string                 `json:"uid,omitempty"`
+	URL            string                 `json:"url"`
+	Description    string                 `json:"description"`
+	Disabled       bool                   `json:"disabled"`
+	DisabledReason string                 `json:"disabledReason,omitempty"` // only in Harepost
+	Restricted     bool                   `json:"restricted,omitempty"`     // only in Harepost
+	EventTypes     []string               `json:"eventTypes,omitempty"`
+	FilterTypes    []string               `json:"filterTypes,omitempty"` // older name of EventTypes
+	Channels       []string               `json:"channels,omitempty"`
+	ThrottleRate   int                    `json:"throttleRate,omitempty"`
+	RateLimit      int                    `json:"rateLimit,omitempty"` // older name of ThrottleRate
+	Version        int                    `json:"version,omitempty"`
+	Metadata       map[string]string      `json:"metadata,omitempty"`
+	CreatedAt      time.Time              `json:"createdAt,omitzero"`
+	Health         *client.EndpointHealth `json:"health,omitempty"` // only in Harepost, with with_health
 }
 
 // A Secret verifies an endpoint's deliveries. For Ed25519 it is the public key (whpk_).

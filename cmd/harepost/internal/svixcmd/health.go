@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/client"
-	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 

@@ -1,6 +1,7 @@
 package svixcmd
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/harepost/harepost/client"
