@@ -41,7 +41,7 @@ func FuzzBulk(f *testing.F) {
 		}
 		again := func(was *bulkRequest) {
 			t.Helper()
-			text := jsonenc.Append(nil, showFilter(&was.filter))
+			text := jsonenc.Append(nil, showFilter(&was.filter.Filter))
 			if !json.Valid(text) {
 				t.Fatalf("not JSON: %s", text)
 			}
@@ -49,8 +49,10 @@ func FuzzBulk(f *testing.F) {
 			if _, err := jsondec.ParseObject([]byte(`{"filter":`+string(text)+`}`), h.MaxWarnings, is.readMember); err != nil {
 				t.Fatalf("%s: %v", text, err)
 			}
-			is.filter.Since, was.filter.Since = is.filter.Since.UTC(), was.filter.Since.UTC()
-			is.filter.Until, was.filter.Until = is.filter.Until.UTC(), was.filter.Until.UTC()
+			for _, f := range []*filter{&is.filter, &was.filter} {
+				f.Since, f.Until, f.UpdatedSince, f.FailedSince = f.Since.UTC(), f.Until.UTC(), f.UpdatedSince.UTC(), f.FailedSince.UTC()
+				f.app, f.endpoint = "", "" // they are shown once they have been looked up
+			}
 			if !reflect.DeepEqual(is.filter, was.filter) {
 				t.Fatalf("%+v came back as %+v", was.filter, is.filter)
 			}

@@ -53,7 +53,7 @@ func (s *survey) checkEndpoints() error {
 		}
 		s.reported["flow:"+e.Endpoint.ID] = true
 		if n++; n <= maxFindings {
-			app := terminal.Word(textOr(e.Application.UID, e.Application.ID))
+			app := terminal.Word(cmp.Or(e.Application.UID, e.Application.ID))
 			s.addWarning("endpoint", s.commandFor(e.Account.ID, "endpoints get", app, e.Endpoint.ID), "%s: %s%s", e.Application.Name, e.Endpoint.URL, text)
 		}
 	}
