@@ -22,7 +22,7 @@ test("customers are paged, filtered, changed and deleted", async (t) => {
   await follow(link(page, "Older"));
   await seeRows(page, "Customers", 2);
   await checkView(page, "customers");
-  await field(page, "Name, uid or id").fill("zebr");
+  await field(page, "Name, UID or ID").fill("zebr");
   await page.keyboard.press("Enter");
   await seeRows(page, "Customers", 1);
   await follow(link(page, `Zebra ${MARKUP}`));

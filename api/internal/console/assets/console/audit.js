@@ -135,7 +135,7 @@ function actorCell({ actor, address }) {
 /** @param {Change} change */
 function changeLine({ field, from, to }) {
   /** @param {string} text */
-  const value = (text) => (field === "expires_at" ? time(text) : shorten(text));
+  const value = (text) => (["expires_at", "since", "until"].includes(field) ? time(text) : shorten(text));
   const values = from === null && to === null
     ? "changed"
     : [from !== null && [value(from), " → "], to === null ? "none" : value(to)];
@@ -167,8 +167,8 @@ function filterForm(query) {
     h("summary", {}, "Filters"),
     form({ class: "filters", "aria-label": "Filters", onSubmit },
       select("Subject", { name: "action", value: query.action, options }),
-      input("Object", { name: "object", value: query.object, placeholder: "id, uid or name" }),
-      input("Changed by", { name: "actor", value: query.actor, placeholder: "a key's name or id" }),
+      input("Object", { name: "object", value: query.object, placeholder: "ID, UID or name" }),
+      input("Changed by", { name: "actor", value: query.actor, placeholder: "a key's name or ID" }),
       rangeField("Time", query),
       h("div", { class: "row" },
         submitButton("Apply"),

@@ -38,8 +38,8 @@ const choices = {
 };
 
 const placeholders = {
-  app: "name, uid or id",
-  endpoint: "uid or id",
+  app: "name, UID or ID",
+  endpoint: "UID or ID",
   destination: "host or flow:key",
   response_status: "503, 5xx or none",
 };

@@ -51,7 +51,7 @@ export async function loadRanking(name, isOperator) {
 function state({ state: name, failing_since: since }) {
   if (since) return [badge("bad", "Failing"), h("small", {}, "since ", time(since, shortTime))];
   if (name === "disabled") return badge("neutral", "Disabled");
-  return name === "paused" ? badge("warn", "Paused") : badge("good", "Responding");
+  return name === "paused" ? badge("warn", "Paused") : badge("good", "Healthy");
 }
 
 /** @param {Row} row */

@@ -81,7 +81,7 @@ function readSettings(values, data) {
 function senderFields({ id, uid, metadata }) {
   return [
     input(labels.uid, {
-      name: "uid", value: uid, hint: "Optional. Your own id for the endpoint, unique within the customer.",
+      name: "uid", value: uid, hint: "Optional. Your own ID for the endpoint, unique within the customer.",
     }),
     metadataField(metadata),
     !id && checkbox("The URL comes from the customer", {

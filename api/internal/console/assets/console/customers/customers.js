@@ -53,7 +53,7 @@ async function matching(text) {
   const { data, complete, more } = await api.get("/search", { q: text, kind: "application", limit: pageSize });
   const rows = data.map(({ application, created_at }) => ({ ...application, createdAt: created_at }));
   return [
-    customerTable(rows, empty("No customer matches", "Try the start of a word in the name, the uid or the id.")),
+    customerTable(rows, empty("No customer matches", "Try the start of a word in the name, the UID or the ID.")),
     (more || !complete) && notice("info", "More customers may match. Type more of the name or uid."),
   ];
 }
@@ -72,7 +72,7 @@ export async function customersView({ query }) {
       actions: may("full") && button("Create customer", createCustomer, { class: "primary" }),
     }),
     form({ onSubmit, class: "one-filter", "aria-label": "Filter" },
-      input("Name, uid or id", { name: "filter", type: "search", value: query.filter }),
+      input("Name, UID or ID", { name: "filter", type: "search", value: query.filter }),
       submitButton("Filter", ""),
       query.filter && h("a", { class: "button", href: href("/apps") }, "Clear")),
     list,

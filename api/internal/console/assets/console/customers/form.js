@@ -35,7 +35,7 @@ function customerDialog({ title, submit, save }, customer) {
       value: customer.uid,
       hint: customer.uid
         ? "Programs that use the present one stop finding the customer if you change it."
-        : "Optional. Your own id for the customer, such as shop-17. It works in every path and command.",
+        : "Optional. Your own ID for the customer, such as shop-17. It works in every path and command.",
     }),
     input(labels.throttleRate, {
       name: "throttleRate", type: "number", min: 1, max: 65535, value: customer.throttleRate,
