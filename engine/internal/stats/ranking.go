@@ -14,9 +14,9 @@ import (
 
 // The bounds of a ranking.
 const (
-	MaxRanked   = 512           // subjects of a past hour
-	maxCounters = 4 * MaxRanked // subjects of the current hour
-	maxPastHours = 2 * Buckets  // a wrong clock can add hours
+	MaxRanked    = 512           // subjects of a past hour
+	maxCounters  = 4 * MaxRanked // subjects of the current hour
+	maxPastHours = 2 * Buckets   // a wrong clock can add hours
 )
 
 // A Subject is an application or an endpoint.

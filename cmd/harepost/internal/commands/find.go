@@ -35,9 +35,7 @@ Example: harepost find acme ord_123`
 // Validate rejects a limit that the server would silently clamp.
 func (c *FindCmd) Validate() error { return listFlags{Limit: c.Limit}.Validate() }
 
-func (c *FindCmd) coversAll() bool {
-	return c.AllAccounts || c.APIKey == "" && c.AccountID == "" && c.Operator().HasToken()
-}
+func (c *FindCmd) coversAll() bool { return allAccountsFlag{c.AllAccounts}.listsAll(c.AccountFlags) }
 
 // ProvideSession returns a session with the credential that the search needs.
 func (c *FindCmd) ProvideSession() (*remote.Session, error) {
