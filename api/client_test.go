@@ -87,6 +87,9 @@ func isSvix(path string) bool { return strings.HasPrefix(strings.TrimLeft(path, 
 // checkDocumented checks a response against the OpenAPI document.
 func checkDocumented(t testing.TB, method, path string, resp *http.Response, body []byte) {
 	t.Helper()
+	if resp.StatusCode == http.StatusFound && resp.Header.Get("Location") == "console" {
+		return // the bare address is a page
+	}
 	if err := checkerOf(t, path).Check(method, path, resp.StatusCode, resp.Header, body); err != nil {
 		t.Error(err)
 	}

@@ -21,6 +21,7 @@ type (
 	HistoryScan     = history.Scan
 	HistoryLookup   = history.Lookup
 	HistoryBudget   = history.Budget
+	HistoryMatch    = history.Match
 	HistoryCutoffs  = history.Cutoffs
 	HistoryExtent   = history.Extent
 	StoredMessage   = history.Message

@@ -36,6 +36,9 @@ func TestCompatMetricsAreKept(t *testing.T) {
 		if strings.HasPrefix(name, "harepost_destination_") {
 			continue // per-lane metrics are covered by TestCompatLaneMetricsAreKept
 		}
+		if name == "harepost_endpoint_info" || name == "harepost_endpoint_failing_seconds" {
+			continue // they need a failing endpoint; see TestFailingEndpointIsNamedInEventsAndMetrics
+		}
 		shown := func(metric string) bool {
 			return metric == name || metric == name+"_count" || strings.HasSuffix(name, "_") && strings.HasPrefix(metric, name)
 		}
