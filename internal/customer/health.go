@@ -14,7 +14,7 @@ const (
 	Idle     State = "idle"    // it has had no request for a day
 )
 
-// Health describes how an endpoint has responded lately, and what waits for it.
+// Health describes how an endpoint has responded lately, and its backlog.
 type Health struct {
 	State        State
 	FailingSince time.Time // the first failure after the last success; zero unless it is Failing
