@@ -15,7 +15,8 @@ import (
 // shortMatrix has the credentials that are tried with -short.
 var shortMatrix = []string{
 	"none", "full key", "support key, no payloads", "read key", "send key", "stranger's key",
-	"admin token naming the shop", "operator's read token naming the shop", "portal, read-only", "sibling's portal token",
+	"admin token naming the shop", "operator's read token", "operator's read token naming the shop",
+	"portal, read-only", "sibling's portal token",
 }
 
 // Every credential tries every request, each on a server of its own. The expectations are in
@@ -253,13 +254,17 @@ func (m *matrixRun) try(r matrixRequest, ids map[string]string, statuses ...int)
 	return a
 }
 
+// listOfAllAccounts matches the lists that may cover all accounts for an operator who names none.
+var listOfAllAccounts = regexp.MustCompile(`^/v1/(search|deliveries|dead-letters|failures|destinations|audit|top/[a-z-]+)($|\?)`)
+
 func (m *matrixRun) checkMarkers(r matrixRequest, response string) {
 	for _, marker := range m.markers {
 		if marker.owner == m.home && (m.home != m.shop || marker.class == "names" && r.group == "session") {
 			continue // the caller's own data, or the name of the account that it has signed in to
 		}
-		if m.row.home == "operator" && slices.Contains(m.row.may, "inspect") && marker.class == "app" && strings.HasPrefix(r.target, "/v1/search") {
-			continue // the operator searches all accounts, each of which it could name
+		if m.row.home == "operator" && slices.Contains(m.row.may, "inspect") && listOfAllAccounts.MatchString(r.target) &&
+			(marker.class == "app" || marker.class == "account") {
+			continue // it could name each account; these lists still show no payload or secret
 		}
 		if slices.ContainsFunc(marker.spellings, func(s string) bool { return strings.Contains(response, s) }) {
 			class := m.classOf(marker)
