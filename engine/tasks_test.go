@@ -90,6 +90,24 @@ func TestTaskResendsOnceThroughPowerCuts(t *testing.T) {
 	})
 }
 
+func TestFinishedTaskAccountsForEveryMessageThatItCounted(t *testing.T) {
+	t.Parallel()
+	box := newPostbox(t, 200)
+	simulate(t, func(t *testing.T) {
+		s := newShop(t, onCrashableDisk)
+		s.createMany(9)
+		last := s.create("last")
+		ep := s.addEndpoint(fanout.Endpoint{Target: box.target, Rate: 2})
+		id := s.startTask(fanout.Missing, ep)
+		elapse(time.Second)
+		s.resend(last, ep) // it leaves the selection before the task reaches it
+		s.awaitJobs()
+		if j := s.job(id); j.Matched != 10 || j.Done != 9 || j.Skipped != 1 {
+			t.Errorf("the job is %+v, want 9 of 10 done and 1 skipped", j)
+		}
+	})
+}
+
 func TestDeprecatedRecoverStartsATask(t *testing.T) {
 	t.Parallel()
 	box := newPostbox(t, 200)

@@ -59,7 +59,9 @@ func (ap *applier) step(b *writeBatch, c *command.Control, visited int, change f
 	}
 	j.Done += int64(effect.Changed)
 	j.Skipped += int64(visited - effect.Changed)
-	j.After = c.After
+	if j.After = c.After; c.Last && j.Kind == job.Resend {
+		j.Skipped = max(j.Skipped, j.Matched-j.Done) // a retry has delivered the others since the count
+	}
 	return effect, b.putStep(&j, c.At, c.Last)
 }
 

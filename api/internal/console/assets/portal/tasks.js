@@ -68,7 +68,7 @@ function progress({ status, data }) {
     status === "running" &&
       h("progress", { "aria-label": "Progress", max: matched, value: sent + skipped }),
     h("small", {}, `${number(sent)} of ${number(matched)} queued for sending`,
-      skipped > 0 && `, ${number(skipped)} skipped`,
+      skipped > 0 && `, ${number(skipped)} skipped: already on their way, delivered or without a payload`,
       data.throttled && ". Slowed down, because many messages were sent again lately. " +
         "If your endpoint fails, repair it: failed messages then continue within minutes, " +
         "or sooner after a test event. Otherwise ask the sender to do this for you."),
