@@ -8,8 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/customer"
+	"github.com/harepost/harepost/internal/randtest"
 )
 
 // awaitHealth waits until an endpoint has a state and a number of waiting messages.
@@ -85,6 +88,26 @@ func TestHealthIsRightFromTheFirstFailureAndAfterARestart(t *testing.T) {
 	if h := s.awaitHealth(ep, customer.Healthy, 2); h.Cause != nil || !h.FailingSince.IsZero() {
 		t.Errorf("after a success: %+v", h)
 	}
+}
+
+func TestNextLeaderKnowsHealthAndRanking(t *testing.T) {
+	t.Parallel()
+	box, log := newPostbox(t, 500), newSharedLog(randtest.Seed(t))
+	first, second := log.member(), log.member()
+	s := &shop{t: t, e: openMember(t, first, vfs.NewMem())}
+	next := openMember(t, second, vfs.NewMem())
+	first.lead(t)
+	s.addApp()
+	ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
+	s.create("{}")
+	before := s.awaitHealth(ep, customer.Failing, 1)
+	first.follow(t)
+	s.e = next
+	second.lead(t)
+	if h := s.awaitHealth(ep, customer.Failing, 1); !h.FailingSince.Equal(before.FailingSince) {
+		t.Errorf("failing since %s, and since %s for the last leader", h.FailingSince, before.FailingSince)
+	}
+	s.awaitRanking(ep)
 }
 
 func TestEndpointThatFailsOneMessageIsNotDown(t *testing.T) {

@@ -88,7 +88,7 @@ func (at attemptsAt) find(w window, status fanout.Status, limit int) []hit {
 	return at.view.firstHits(limit, &s)
 }
 
-// failure reads a failed attempt. It returns false unless that tells of the endpoint's health.
+// failure reads a failed attempt. It returns false unless the attempt counts for the endpoint's health.
 func (at attemptsAt) failure(h hit) (Failure, bool) {
 	c := at.view.in(keys.SpaceAttempt)
 	if !c.find(withID(endpointPrefix(keys.SpaceAttempt, at.view.account, h.message, at.endpoint), h.id)) {
