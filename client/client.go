@@ -155,8 +155,8 @@ func (c *Client) doAdmin(ctx context.Context, method, path string, in, out any) 
 	return c.roundTrip(ctx, call{method: method, path: path, bearer: c.options.AdminToken, in: in, out: out})
 }
 
-// doFor returns Client.do, or Client.doAdmin for a call on all accounts or on the one that ForAccount
-// has named. It adds the latter to q.
+// doFor returns Client.do, or Client.doAdmin for a call on all accounts or on the account of
+// ForAccount. It adds the latter to q.
 func (c *Client) doFor(allAccounts bool, q url.Values) func(context.Context, string, string, any, any) error {
 	switch {
 	case allAccounts:

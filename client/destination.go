@@ -95,7 +95,7 @@ type DestinationPage struct {
 
 // ForAccount returns a client that acts on the account with the given id, with Options.AdminToken.
 // That applies to destinations, applications, endpoints, event types, messages, rankings, searches and
-// the audit trail. All other calls still use the API key.
+// the audit trail, and without an API key to jobs. All other calls still use the API key.
 func (c *Client) ForAccount(id string) *Client {
 	other := *c
 	other.account = id

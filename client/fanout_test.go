@@ -116,7 +116,7 @@ func TestEndpointsAreCreatedChangedAndDeleted(t *testing.T) {
 }
 
 func TestMessageFailsIsFoundAndIsRecovered(t *testing.T) {
-	c, _ := newShop(t)
+	c, operator := newShop(t)
 	ctx, start := t.Context(), time.Now().Add(-time.Minute)
 	const secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
 	var repaired atomic.Bool
@@ -169,9 +169,9 @@ func TestMessageFailsIsFoundAndIsRecovered(t *testing.T) {
 	}
 
 	repaired.Store(true)
-	job, err := c.RecoverEndpoint(ctx, "shop", e.ID, start)
+	job, err := operator.RecoverEndpoint(ctx, "shop", e.ID, start)
 	must.NoError(t, err)
-	_, err = c.WaitJob(ctx, client.Job{JobID: job, Status: client.JobRunning}, nil)
+	_, err = operator.WaitJob(ctx, client.Job{JobID: job, Status: client.JobRunning}, nil)
 	must.NoError(t, err)
 	await("e2", "delivered")
 	_, err = c.ReplayMissing(ctx, "shop", e.ID, start)

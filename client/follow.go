@@ -149,7 +149,7 @@ func (w *follower) listNew(ctx context.Context) (list []Summary, complete bool, 
 	return list, complete, nil
 }
 
-// round yields what has happened since the last round. It can be repeated after an error.
+// round yields the changes since the last round. It can be repeated after an error.
 func (w *follower) round(ctx context.Context) error {
 	next, err := w.nextFrom(ctx)
 	if err != nil {

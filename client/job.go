@@ -144,18 +144,27 @@ func (b Bulk) check() error {
 // Jobs lists the account's jobs, newest first.
 func (c *Client) Jobs(ctx context.Context) ([]Job, error) {
 	var list struct{ Data []Job }
-	err := c.do(ctx, http.MethodGet, "/v1/jobs", nil, &list)
+	err := c.doOnJob(ctx, http.MethodGet, "/v1/jobs", nil, &list)
 	return list.Data, err
 }
 
 // Job returns one job.
 func (c *Client) Job(ctx context.Context, id string) (Job, error) {
-	return decoded[Job](ctx, c.do, http.MethodGet, "/v1/jobs/"+url.PathEscape(id), nil)
+	return decoded[Job](ctx, c.doOnJob, http.MethodGet, "/v1/jobs/"+url.PathEscape(id), nil)
 }
 
 // CancelJob stops a job without undoing its changes.
 func (c *Client) CancelJob(ctx context.Context, id string) (Job, error) {
-	return decoded[Job](ctx, c.do, http.MethodPost, "/v1/jobs/"+url.PathEscape(id)+"/cancel", nil)
+	return decoded[Job](ctx, c.doOnJob, http.MethodPost, "/v1/jobs/"+url.PathEscape(id)+"/cancel", nil)
+}
+
+// doOnJob is Client.do, but a client without an API key acts on the account of ForAccount. Its
+// recoveries are jobs of that account.
+func (c *Client) doOnJob(ctx context.Context, method, path string, in, out any) error {
+	if c.key != "" || c.account == "" {
+		return c.do(ctx, method, path, in, out)
+	}
+	return c.doAdmin(ctx, method, path+"?account_id="+url.QueryEscape(c.account), in, out)
 }
 
 // WaitJob polls until the job is done or canceled and returns its final state. It calls progress,

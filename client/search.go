@@ -42,7 +42,7 @@ type SearchHit struct {
 }
 
 // Search finds objects by id, uid, name, event id, tag, URL or host, in the client's account or in
-// the one that ForAccount has named. A customer's name beside an event id or a tag, as in
+// the account of ForAccount. A customer's name beside an event id or a tag, as in
 // "acme ord_123", finds that customer's messages.
 func (c *Client) Search(ctx context.Context, text string, o SearchOptions) (SearchResult, error) {
 	q := url.Values{}
