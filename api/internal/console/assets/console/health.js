@@ -7,6 +7,17 @@ import { waitingReason } from "./words.js";
 // The API's success_ratio counts rejections as successes, so only last_error reveals them.
 const failedRecently = ({ last_error: error }) => error && Date.now() - new Date(error.at) < 60_000;
 
+/**
+ * Reports whether a destination is failing. Any failure sets failing_since, but a busy receiver
+ * fails single attempts, and an endpoint that fails only some messages is healthy.
+ * `harepost status` has the same rule.
+ * @param {{failing_since: string | null, success_ratio: number | null, endpoint_state?: string}} destination
+ */
+export function isFailing({ failing_since: since, success_ratio: ratio, endpoint_state: state }) {
+  if (!since || state === "healthy") return false;
+  return state === "failing" || !ratio || Date.now() - Date.parse(since) >= 60_000;
+}
+
 /** Names the most recent failure of a destination, with the reason if there was no response. */
 export function lastError({ last_error: error }) {
   if (!error) return "Errors";
@@ -35,8 +46,7 @@ export function health(destination) {
   if (waitingFor && waitingFor !== "due" && waitingFor !== "turn") {
     return ["warn", "Waiting", waitingReason(destination)];
   }
-  // Any failure sets failing_since, but an endpoint that fails only some messages is healthy.
-  if (destination.failing_since && destination.endpoint_state !== "healthy") {
+  if (isFailing(destination)) {
     return ["bad", "Failing", [`${error}. Failing since `, time(destination.failing_since), "."]];
   }
   if (ratio === null) return ["neutral", "Idle", "No attempt ended in the last minute."];

@@ -4,6 +4,7 @@ import { h } from "../shared/dom.js";
 import { bytes, count, number } from "../shared/format.js";
 import { shortTime, time } from "../shared/time.js";
 import { notice } from "../shared/widgets.js";
+import { isFailing } from "./health.js";
 import { destinationLink, endpointLink } from "./names.js";
 import { rankingLength } from "./rankings.js";
 import { href } from "./session.js";
@@ -20,7 +21,7 @@ import { href } from "./session.js";
  * @property {number | null} total_bytes
  *
  * @typedef {{leader_id: string | null, nodes: {node_id: string, reachable: boolean | null}[]}} Cluster
- * @typedef {{destination: string, failing_since: string, customer?: object}} Destination
+ * @typedef {{destination: string, failing_since: string, success_ratio: number | null, customer?: object}} Destination
  *
  * @typedef {object} Findings
  * @property {{detail: string, since: string}[]} outages
@@ -83,7 +84,7 @@ function more(total, isPartial, noun) {
  */
 function receiverProblems({ endpoints, destinations }) {
   const down = endpoints.filter((row) => row.failing_since);
-  const sends = destinations.data.filter((row) => !row.customer);
+  const sends = destinations.data.filter((row) => !row.customer && isFailing(row));
   const others = more(sends.length, destinations.next_cursor !== null, "destination");
   return [
     ...down.slice(0, 1).map((row) => failing(
