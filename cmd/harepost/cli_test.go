@@ -32,6 +32,8 @@ func TestUsageErrorsAreExplainedWithStatusTwo(t *testing.T) {
 	f(`Run "harepost version --help"`, "version", "--nope")
 	f(`Run "harepost domains add --help"`, "domains", "add")
 	f("expected \"<target>\"", "send")
+	f("uid or URL, from endpoints list", "endpoints", "get", "acme")
+	f(`must be one of "failed",`, "messages", "list", "acme", "--status", "faild")
 	f("must be whole seconds", "secret", "rotate", "--overlap", "1500ms")
 	f("nothing to change", "accounts", "set", "acc_1")
 	f("can't be used together", "accounts", "set", "acc_1", "--suspend", "--resume")

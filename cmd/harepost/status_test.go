@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -36,7 +37,7 @@ func TestStatusSaysWhoYouAreWithAnyCredential(t *testing.T) {
 	s.run("status --api-key "+jwt, exit.OK, "Svix token     org_")
 	s.run("status --api-key hp_live_wrong", exit.NotAllowed, "refused", "does not know this key")
 	s.run("status --api-key= --admin-token "+sender, exit.NotAllowed, "admin token    refused")
-	s.run("status --api-key=", exit.OK, "none: set HAREPOST_API_KEY", "Nothing is wrong in what was checked")
+	s.run("status --api-key=", exit.OK, "none: set HAREPOST_API_KEY", "These checks found nothing wrong")
 	s.run("status --url "+cmdtest.RefusingURL(), exit.Temporary, "no response")
 
 	s.hide("/readyz", "/healthz", "/metrics", "/v1/session", "/v1/top/") // a proxy in front of 0.2.0
@@ -55,6 +56,7 @@ func TestStatusListsEachTroubleWithACommand(t *testing.T) {
 			since + `,"waiting":60,"cause":{"text":"503 Service Unavailable"}}`
 		host = `{"account_id":"acc_1","destination":"https://a.example:443","pending":7,` + since + `,"last_error":{"code":"timeout"}}`
 	)
+	blip := `{"destination":"https://busy.example:443","success_ratio":0.99,"failing_since":"` + time.Now().Add(time.Hour).Format(time.RFC3339) + `"}`
 	list := func(items ...string) []string { return []string{`200 {"data":[` + strings.Join(items, ",") + `]}`} }
 	destinations := func(state string) string {
 		return "GET /v1/destinations?sort=pending&state=" + state + "&limit=100&account_id=all"
@@ -68,7 +70,7 @@ func TestStatusListsEachTroubleWithACommand(t *testing.T) {
 			`{"node_id":"n1"},{"node_id":"n2","reachable":false},{"node_id":"n3","reachable":true,"lag_entries":20000},{"node_id":"n4","version":"0.2.0"}]}}`},
 		"GET /v1/top/failing-endpoints?limit=100": list(endpoint, `{"state":"healthy","application":{"name":"Recovered"}}`, endpoint, endpoint, endpoint, endpoint, endpoint),
 
-		destinations("paused"): list(), destinations("breaker"): list(host, `{"destination":"flow:ep_1"}`), destinations("failing"): list(host),
+		destinations("paused"): list(), destinations("breaker"): list(host, `{"destination":"flow:ep_1"}`), destinations("failing"): list(host, blip),
 		destinations("behind"):                          list(`{"account_id":"acc_1","destination":"flow:a b"}`),
 		"GET /v1/dead-letters?limit=100&account_id=all": {`200 {"data":[{"updated_at":"2025-06-10T14:00:00Z"}],"next_cursor":"c"}`},
 	}}
@@ -84,7 +86,7 @@ func TestStatusListsEachTroubleWithACommand(t *testing.T) {
 		"error    node n2 is unreachable", "node n3 is behind by 20,000 entries", "node n4 runs version 0.2.0",
 		"warning  Acme: https://erp.example/ has been failing since", "503 Service Unavailable; 60 messages wait", "in all, 6 endpoints",
 		"https://a.example:443 has an open breaker: timeout; 7 deliveries wait", "destinations get 'flow:a b' --account-id acc_1", "at least 1 dead letter")
-	for text, want := range map[string]int{"the proxy is down": 1, "endpoints get acme ep_1": 5, "a.example:443 ": 2, "flow:ep_1": 0, "Recovered": 0, "of the cluster": 0} {
+	for text, want := range map[string]int{"the proxy is down": 1, "endpoints get acme ep_1": 5, "a.example:443 ": 2, "flow:ep_1": 0, "Recovered": 0, "busy.example": 0, "of the cluster": 0} {
 		if got := strings.Count(out, text); got != want {
 			t.Errorf("%q appears %d times, want %d:\n%s", text, got, want, out)
 		}

@@ -32,7 +32,7 @@ func Run(sh *terminal.Shell, grammar any, args []string, options ...kong.Option)
 	case errors.Is(err, errHelpShown):
 		err = nil
 	case err != nil:
-		err = exit.AsUsage(suggestTarget(suggestCurrentNames(err), args))
+		err = exit.AsUsage(suggestTarget(explainParseError(suggestCurrentNames(err), commandOf(parser.Model.Node, args)), args))
 	default:
 		err = runSelected(sh, kctx)
 	}

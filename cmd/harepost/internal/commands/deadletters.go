@@ -13,19 +13,19 @@ type DeadLettersCmd struct {
 }
 
 type deadLettersListCmd struct {
-	remote.AccountFlags `embed:""`
-	listFlags           `embed:"" set:"statuses=dead_letter, rejected"`
-	allAccountsFlag     `embed:""`
+	remote.AccountFlags    `embed:""`
+	listFlags              `embed:"" set:"statuses=dead_letter, rejected"`
+	remote.AllAccountsFlag `embed:""`
 }
 
 // ProvideSession returns a session for the selected accounts.
 func (c *deadLettersListCmd) ProvideSession() (*remote.Session, error) {
-	return c.session(c.AccountFlags)
+	return c.Session(c.AccountFlags)
 }
 
 // Run lists dead letters.
 func (c *deadLettersListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	return c.list(sh, api, summaryLayout{accounts: c.listsAll(c.AccountFlags)}, api.DeadLettersPage)
+	return c.list(sh, api, summaryLayout{accounts: c.CoversAll(c.AccountFlags)}, api.DeadLettersPage)
 }
 
 type deadLettersReplayCmd struct {

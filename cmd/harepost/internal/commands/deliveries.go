@@ -199,10 +199,10 @@ func printAttempts(w io.Writer, p terminal.Painter, indent string, d client.Deli
 }
 
 type deliveriesListCmd struct {
-	remote.AccountFlags `embed:""`
-	listFlags           `embed:"" set:"statuses=queued, retrying, delivered, rejected, dead_letter, canceled"`
-	allAccountsFlag     `embed:""`
-	Follow              bool `name:"follow" help:"Print deliveries as they are accepted and as they end, from --since or now, until Ctrl-C. With --json, one per line."`
+	remote.AccountFlags    `embed:""`
+	listFlags              `embed:"" set:"statuses=queued, retrying, delivered, rejected, dead_letter, canceled"`
+	remote.AllAccountsFlag `embed:""`
+	Follow                 bool `name:"follow" help:"Print deliveries as they are accepted and as they end, from --since or now, until Ctrl-C. With --json, one per line."`
 }
 
 // Validate rejects the flags of pages together with --follow.
@@ -215,12 +215,12 @@ func (c *deliveriesListCmd) Validate(ctx *kong.Context) error {
 
 // ProvideSession returns a session for the selected accounts.
 func (c *deliveriesListCmd) ProvideSession() (*remote.Session, error) {
-	return c.session(c.AccountFlags)
+	return c.Session(c.AccountFlags)
 }
 
 // Run lists deliveries.
 func (c *deliveriesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	all := c.listsAll(c.AccountFlags)
+	all := c.CoversAll(c.AccountFlags)
 	if !c.Follow {
 		return c.list(sh, api, summaryLayout{accounts: all}, api.DeliveriesPage)
 	}

@@ -39,14 +39,14 @@ func (o *accountOrAdminFlags) AroundRun(sh *terminal.Shell, parsed *kong.Context
 }
 
 type destinationsListCmd struct {
-	accountOrAdminFlags `embed:""`
-	allAccountsFlag     `embed:""`
-	Host                string `name:"host" placeholder:"HOST" help:"Only destinations on this host."`
-	Prefix              string `name:"prefix" placeholder:"TEXT" help:"Only destinations whose name has this prefix."`
-	State               string `name:"state" enum:",paused,breaker,failing,waiting,behind" default:"" placeholder:"WORD" help:"Only this state: paused, breaker (open or probing), failing, waiting (deliveries are due), or behind (its concurrency limit is too low)."`
-	URLs                bool   `name:"urls" help:"Also show each destination's URLs and their state."`
-	Limit               int    `name:"limit" default:"25" help:"Number of destinations to show, 1 to 100."`
-	All                 bool   `name:"all" help:"List all destinations, unsorted. With --json, one per line."`
+	accountOrAdminFlags    `embed:""`
+	remote.AllAccountsFlag `embed:""`
+	Host                   string `name:"host" placeholder:"HOST" help:"Only destinations on this host."`
+	Prefix                 string `name:"prefix" placeholder:"TEXT" help:"Only destinations whose name has this prefix."`
+	State                  string `name:"state" enum:",paused,breaker,failing,waiting,behind" default:"" placeholder:"WORD" help:"Only this state: paused, breaker (open or probing), failing, waiting (deliveries are due), or behind (its concurrency limit is too low)."`
+	URLs                   bool   `name:"urls" help:"Also show each destination's URLs and their state."`
+	Limit                  int    `name:"limit" default:"25" help:"Number of destinations to show, 1 to 100."`
+	All                    bool   `name:"all" help:"List all destinations, unsorted. With --json, one per line."`
 }
 
 // Validate rejects a page size that the server would silently clamp.
@@ -59,14 +59,14 @@ func (c *destinationsListCmd) Validate() error {
 
 // ProvideSession returns a session for the selected accounts.
 func (c *destinationsListCmd) ProvideSession() (*remote.Session, error) {
-	return c.session(c.AccountFlags)
+	return c.Session(c.AccountFlags)
 }
 
 // Run lists destinations.
 func (c *destinationsListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	f := client.DestinationFilter{Host: c.Host, Prefix: c.Prefix, State: c.State, URLs: c.URLs, ByPending: true, Limit: c.Limit}
 	t, add := newDestinationTable(), addDestinations
-	if c.listsAll(c.AccountFlags) {
+	if c.CoversAll(c.AccountFlags) {
 		api.Client = api.ForAccount(client.AllAccounts)
 		t, add = newDestinationTable("ACCOUNT"), addDestinationsOfAccounts
 	}

@@ -16,13 +16,13 @@ import (
 
 // FindCmd implements "harepost find".
 type FindCmd struct {
-	remote.AccountFlags `embed:""`
+	remote.AccountFlags    `embed:""`
+	remote.AllAccountsFlag `embed:""`
 
-	Text        []string           `arg:"" help:"An id, uid, name, event id, tag, URL or host. A customer's name may stand beside an event id or tag."`
-	AllAccounts bool               `name:"all-accounts" help:"Search all accounts, using the admin token. This is the default without an API key."`
-	App         flagvalue.Selector `name:"app" names:"application" placeholder:"APP" help:"Search only this application."`
-	Kind        string             `name:"kind" enum:",account,application,message,delivery,endpoint,destination,event_type,job,key" default:"" placeholder:"WORD" help:"Find only this kind: account, application, message, delivery, endpoint, destination, event_type, job or key."`
-	Limit       int                `name:"limit" default:"25" help:"Number of matches to show, 1 to 100."`
+	Text  []string           `arg:"" help:"An id, uid, name, event id, tag, URL or host. A customer's name may stand beside an event id or tag."`
+	App   flagvalue.Selector `name:"app" names:"application" placeholder:"APP" help:"Search only this application."`
+	Kind  string             `name:"kind" enum:",account,application,message,delivery,endpoint,destination,event_type,job,key" default:"" placeholder:"WORD" help:"Find only this kind: account, application, message, delivery, endpoint, destination, event_type, job or key."`
+	Limit int                `name:"limit" default:"25" help:"Number of matches to show, 1 to 100."`
 }
 
 // Help returns the text that kong shows below the usage line.
@@ -35,22 +35,17 @@ Example: harepost find acme ord_123`
 // Validate rejects a limit that the server would silently clamp.
 func (c *FindCmd) Validate() error { return listFlags{Limit: c.Limit}.Validate() }
 
-func (c *FindCmd) coversAll() bool { return allAccountsFlag{c.AllAccounts}.listsAll(c.AccountFlags) }
-
 // ProvideSession returns a session with the credential that the search needs.
 func (c *FindCmd) ProvideSession() (*remote.Session, error) {
-	if !c.coversAll() {
-		return c.AccountFlags.ProvideSession()
-	}
-	if c.App != "" {
+	if c.App != "" && c.CoversAll(c.AccountFlags) {
 		return nil, exit.Usagef("--app needs one account: give --account-id, or an API key without --all-accounts")
 	}
-	return c.Operator().ProvideSession()
+	return c.Session(c.AccountFlags)
 }
 
 // Run searches.
 func (c *FindCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	o := client.SearchOptions{AllAccounts: c.coversAll(), App: string(c.App), Kind: c.Kind, Limit: c.Limit}
+	o := client.SearchOptions{AllAccounts: c.CoversAll(c.AccountFlags), App: string(c.App), Kind: c.Kind, Limit: c.Limit}
 	found, err := api.Search(sh.Ctx, strings.Join(c.Text, " "), o)
 	if err != nil {
 		return c.Explain(err)
@@ -61,6 +56,9 @@ func (c *FindCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 		}
 	} else if len(found.Data) > 0 {
 		hitTable(found.Data, o.AllAccounts).Write(sh.Out, terminal.PainterFor(sh.Out), "")
+	}
+	if len(c.Text) > 1 && len(found.Data) > 0 && !found.Data[0].Exact {
+		fmt.Fprintln(sh.Err, "Nothing matches exactly. An event id or tag must be complete;", searchPayloads)
 	}
 	if found.More {
 		fmt.Fprintln(sh.Err, "More matches: add a word, --kind or --app, or raise --limit")
@@ -74,7 +72,9 @@ func (c *FindCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	return nil
 }
 
-var errNoMatch = errors.New("no id, uid, name, event id, tag, URL or host matches; to search an application's payloads, run: harepost messages list APP --contains TEXT")
+const searchPayloads = "to search an application's payloads, run: harepost messages list APP --contains TEXT"
+
+var errNoMatch = errors.New("no id, uid, name, event id, tag, URL or host matches; " + searchPayloads)
 
 func hitTable(hits []client.SearchHit, withAccount bool) *terminal.Table {
 	head := []string{"KIND", "ID", "ACCOUNT", "APPLICATION", "MATCH", "NAME"}

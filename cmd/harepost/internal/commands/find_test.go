@@ -14,6 +14,7 @@ func TestFindListsMatchesAndFailsWithoutOne(t *testing.T) {
 	_, env := cmdtest.CannedAPI(t, map[string][]string{
 		"GET /v1/search?limit=25&q=acme+ord_123":            {`200 {"data":[` + order + `],"more":false,"complete":true}`},
 		"GET /v1/search?app=acme&kind=message&limit=1&q=eu": {`200 {"data":[` + order + `],"more":true,"complete":true}`},
+		"GET /v1/search?limit=25&q=acme+123":                {`200 {"data":[{"kind":"application","id":"app_1","match":"name"}],"complete":true}`},
 		"GET /v1/search?limit=25&q=nothing":                 {`200 {"data":[],"more":false,"complete":false}`},
 	})
 	for _, c := range []struct {
@@ -25,6 +26,7 @@ func TestFindListsMatchesAndFailsWithoutOne(t *testing.T) {
 		{"--admin-token=t acme ord_123", exit.OK, "message msg_1 Tea acme event_id", ""},
 		{"--api-key=k --json acme ord_123", exit.OK, `"complete": true`, ""},
 		{"--api-key=k --app=acme --kind=message --limit=1 eu", exit.OK, "msg_1", "More matches"},
+		{"--api-key=k acme 123", exit.OK, "app_1", "Nothing matches exactly"},
 		{"--api-key=k nothing", exit.NotFound, "", "too much to search"},
 		{"--api-key=k --json nothing", exit.NotFound, `"data": []`, "--contains"},
 		{"--admin-token=t --app=acme eu", exit.Usage, "", "--account-id"},

@@ -133,7 +133,7 @@ func (s *survey) print(w io.Writer) {
 	switch {
 	case len(s.Findings) > 0:
 	case len(s.Unchecked) > 0:
-		fmt.Fprintln(w, p.Green("Nothing is wrong in what was checked."))
+		fmt.Fprintln(w, p.Green("These checks found nothing wrong."))
 	default:
 		fmt.Fprintln(w, p.Green("Nothing is wrong."))
 	}

@@ -106,7 +106,7 @@ func (s *survey) checkDestinations() error {
 			} else if kind.state == "failing" && d.EndpointState != "" && d.EndpointState != "failing" { // only some of its messages fail
 				continue
 			}
-			if s.reported[key] && kind.state != "paused" {
+			if s.reported[key] && kind.state != "paused" || kind.state == "failing" && isPassingFailure(&d.Destination, s.now) {
 				continue
 			}
 			s.reported[key] = true
@@ -118,7 +118,7 @@ func (s *survey) checkDestinations() error {
 				text = d.Customer.Application.Name + ": " + d.Customer.Endpoint.URL + " " + kind.one
 			}
 			if e := d.LastError; e != nil && d.FailingSince != nil {
-				text += ": " + e.Code + strings.TrimSuffix(" "+terminal.StatusText(e.HTTPStatus), " -")
+				text += ": " + terminal.CauseText(e.Code, *cmp.Or(e.HTTPStatus, new(0)))
 			}
 			if d.Pending > 0 {
 				text += "; " + terminal.Plural(d.Pending, "delivery waits", "deliveries wait")
@@ -130,6 +130,12 @@ func (s *survey) checkDestinations() error {
 		}
 	}
 	return nil
+}
+
+// isPassingFailure reports whether a destination has had successes in the last minute, and has failed
+// for less than that. A busy receiver fails single attempts. The console has the same rule.
+func isPassingFailure(d *client.Destination, now time.Time) bool {
+	return d.SuccessRatio != nil && *d.SuccessRatio > 0 && d.FailingSince != nil && now.Sub(*d.FailingSince) < time.Minute
 }
 
 // checkDeadLetters counts the newest page of dead letters.

@@ -112,7 +112,8 @@ const keyID = `^key_[0-9A-Za-z]+$`
 var isUID = matches(`^[0-9A-Za-z_.-]+$`)
 
 func matches(expr string) func(*Resolver, string) bool {
-	return func(_ *Resolver, text string) bool { return regexp.MustCompile(expr).MatchString(text) }
+	pattern := regexp.MustCompile(expr)
+	return func(_ *Resolver, text string) bool { return pattern.MatchString(text) }
 }
 
 func always(*Resolver, string) bool { return true }

@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/harepost/harepost/client"
@@ -185,7 +184,7 @@ func listDomains(ctx context.Context, r *Resolver, _ string) (listing, error) {
 	return readPages(ctx, r.get, "/v1/domains", 1, func(d client.Domain) object { return only(d.Domain, d.Domain).objects[0] })
 }
 
-// listMessageOfDelivery finds the message whose id labels a delivery.
+// listMessageOfDelivery finds the message of a delivery.
 func listMessageOfDelivery(ctx context.Context, r *Resolver, text string) (listing, error) {
 	if !isDeliveryID(text) {
 		return listing{}, nil
@@ -198,10 +197,8 @@ func listMessageOfDelivery(ctx context.Context, r *Resolver, text string) (listi
 	if err := r.get(ctx, "/v1/deliveries/"+text, &d); err != nil && !errors.Is(err, client.ErrNotFound) {
 		return listing{}, err
 	}
-	if d.FlowKey != nil && strings.HasPrefix(*d.FlowKey, string(fanout.EndpointPrefix)) && len(d.Labels) > 0 {
-		if _, ok := fanout.MessagePrefix.Parse(d.Labels[0]); ok {
-			return only(d.Labels[0], text), nil
-		}
+	if d.MessageID != "" {
+		return only(d.MessageID, text), nil
 	}
 	return listing{}, nil
 }

@@ -169,8 +169,7 @@ func (c *messagesAttemptsCmd) Run(sh *terminal.Shell) error {
 	if c.Endpoint != "" {
 		filter.Set("endpoint_id", string(c.Endpoint))
 	}
-	path := c.appPath() + "/attempt/msg/" + url.PathEscape(string(c.Message))
-	attempts := c.listing(path, filter, "ENDPOINT", func(a svixapi.Attempt) string { return a.EndpointID })
+	attempts := c.listing(c.attemptsPath(), filter, "ENDPOINT", func(a svixapi.Attempt) string { return a.EndpointID })
 	attempts.optional = []string{"LATENCY", "ENDPOINT", "TIME"} // the URL says more than the id
 	return attempts.print(sh, c.apiFlags, c.listFlags)
 }

@@ -40,7 +40,7 @@ type EndpointsCmd struct {
 // endpointArgs holds the connection flags and the arguments that name an endpoint.
 type endpointArgs struct {
 	appArgs  `embed:""`
-	Endpoint alias `arg:"" names:"endpoint" implies:"ep_" help:"Endpoint id (ep_...), uid or URL. An id needs no <app>."`
+	Endpoint alias `arg:"" names:"endpoint" implies:"ep_" help:"Endpoint id (ep_...), uid or URL, from endpoints list. An id needs no <app>."`
 }
 
 func (e endpointArgs) endpointPath() string {
@@ -167,7 +167,14 @@ type endpointsGetCmd struct {
 
 // Run shows the endpoint.
 func (c *endpointsGetCmd) Run(sh *terminal.Shell) error {
-	return show(sh, c.apiFlags, http.MethodGet, c.endpointPath()+"?with_health=true", nil, printEndpoint)
+	return show(sh, c.apiFlags, http.MethodGet, c.endpointPath()+"?with_health=true", nil, func(sh *terminal.Shell, e svixapi.Endpoint) {
+		printEndpoint(sh, e)
+		if e.Disabled {
+			printField(sh, "to enable", c.command("endpoints enable", c.App, c.Endpoint))
+		} else if h := e.Health; h != nil && h.FailingSince != nil {
+			printField(sh, "after repair", c.command("endpoints recover", c.App, c.Endpoint, "--since", h.FailingSince.UTC().Format(time.RFC3339)))
+		}
+	})
 }
 
 type endpointsUpdateCmd struct {

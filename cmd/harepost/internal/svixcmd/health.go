@@ -3,7 +3,6 @@ package svixcmd
 import (
 	"cmp"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/harepost/harepost/client"
@@ -17,7 +16,7 @@ func healthCell(p terminal.Painter, h *client.EndpointHealth) terminal.Cell {
 	}
 	text, paint := h.State, p.Status
 	if h.FailingSince != nil && h.Cause != nil {
-		text += " for " + terminal.ShortDuration(time.Since(*h.FailingSince)) + ", " + shortCause(h.Cause.Code, h.Cause.HTTPStatus)
+		text += " for " + terminal.ShortDuration(time.Since(*h.FailingSince)) + ", " + terminal.CauseText(h.Cause.Code, h.Cause.HTTPStatus)
 		paint = p.Red
 	}
 	if h.Waiting > 0 {
@@ -33,14 +32,6 @@ func healthOf(e *client.FailingEndpoint) *client.EndpointHealth {
 		h.Cause = &client.EndpointFailure{Code: c.Code, HTTPStatus: *cmp.Or(c.HTTPStatus, new(0))}
 	}
 	return h
-}
-
-// shortCause returns the HTTP status of a failure, or its code if there was no response.
-func shortCause(code string, status int) string {
-	if status != 0 {
-		return "HTTP " + strconv.Itoa(status)
-	}
-	return code
 }
 
 // printHealth prints the fields of an endpoint's health. h is nil if the server does not report it.

@@ -40,6 +40,10 @@ func (m messageArgs) messagePath() string {
 	return m.appPath() + "/msg/" + url.PathEscape(string(m.Message))
 }
 
+func (m messageArgs) attemptsPath() string {
+	return m.appPath() + "/attempt/msg/" + url.PathEscape(string(m.Message))
+}
+
 // printAccepted prints a new message's id, and how to follow it.
 func (a appArgs) printAccepted(sh *terminal.Shell, m client.Message) {
 	printTitle(sh, m.ID, m.EventType)
@@ -202,7 +206,7 @@ func (c *messagesGetCmd) Run(sh *terminal.Shell) error {
 
 type messagesResendCmd struct {
 	messageArgs `embed:""`
-	Endpoint    alias `arg:"" names:"endpoint" help:"Endpoint id (ep_...), uid or URL."`
+	Endpoint    alias `arg:"" names:"endpoint" help:"Endpoint id (ep_...), uid or URL, from messages endpoints."`
 }
 
 // Run queues the attempt.

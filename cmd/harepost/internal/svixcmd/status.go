@@ -111,10 +111,34 @@ func (m messageArgs) printStatus(sh *terminal.Shell, d *client.MessageDelivery) 
 			text += ", " + e.reason()
 		}
 		printField(sh, "", text)
+		if err := m.printFailure(sh, &e); err != nil {
+			return err
+		}
 	}
 	if !page.Done {
 		printField(sh, "", "and more: "+m.command("messages endpoints --all", m.App, m.Message))
 	}
+	return nil
+}
+
+// printFailure prints why a message has not arrived at an endpoint, if an attempt has failed.
+func (m messageArgs) printFailure(sh *terminal.Shell, e *progress) error {
+	if status := e.status(); status != "failed" && status != "pending" || e.Deleted {
+		return nil
+	}
+	var last svixapi.Page[svixapi.Attempt]
+	path := m.attemptsPath() + "?limit=1&with_content=true&endpoint_id=" + url.QueryEscape(e.ID)
+	if _, err := m.call(sh, http.MethodGet, path, nil, &last); err != nil || len(last.Data) == 0 || last.Data[0].Status != "fail" {
+		return err
+	}
+	a := &last.Data[0]
+	cause := cmp.Or(a.Error, responseText(a.Response))
+	if a.HTTPStatus != 0 {
+		cause = strings.TrimSuffix(terminal.CauseText("", a.HTTPStatus)+": "+responseText(a.Response), ": ")
+	}
+	printField(sh, "last error", cause)
+	printField(sh, "details", m.command("messages attempts", m.App, m.Message)+" --details")
+	printField(sh, "send again", m.command("messages resend", m.App, m.Message, e.name()))
 	return nil
 }
 

@@ -11,9 +11,9 @@ import (
 
 // topFlags holds the flags of commands that print a ranking.
 type topFlags struct {
-	apiFlags    `embed:""`
-	AllAccounts bool `name:"all-accounts" help:"Cover all accounts, using the admin token."`
-	Limit       int  `name:"limit" default:"25" help:"Number of items to show, 1 to 100."`
+	apiFlags               `embed:""`
+	remote.AllAccountsFlag `embed:""`
+	Limit                  int `name:"limit" default:"25" help:"Number of items to show, 1 to 100."`
 }
 
 // Validate rejects a limit that the server would silently clamp.
@@ -26,23 +26,20 @@ func (f topFlags) Validate() error {
 
 // ProvideSession returns a session with the credential that the selected accounts need.
 func (f topFlags) ProvideSession() (*remote.Session, error) {
-	if f.AllAccounts {
-		return f.Operator().ProvideSession()
-	}
-	return f.apiFlags.ProvideSession()
+	return f.Session(f.AccountFlags)
 }
 
 func (f topFlags) options() client.TopOptions {
-	return client.TopOptions{AllAccounts: f.AllAccounts, Limit: f.Limit}
+	return client.TopOptions{AllAccounts: f.CoversAll(f.AccountFlags), Limit: f.Limit}
 }
 
-// printTop prints a ranking. The first column is the account, which only --all-accounts shows.
+// printTop prints a ranking. The first column is the account, which is left out for one account.
 func printTop[T any](sh *terminal.Shell, api *remote.Session, f topFlags, top client.Top[T], columns []string, cells func(terminal.Painter, T) []terminal.Cell) error {
 	if f.JSON {
 		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	first := 1
-	if f.AllAccounts {
+	if f.CoversAll(f.AccountFlags) {
 		first = 0
 	}
 	p, table := terminal.PainterFor(sh.Out), terminal.NewTable(columns[first:]...)

@@ -102,6 +102,14 @@ func StatusText(status *int) string {
 	return strconv.Itoa(*status)
 }
 
+// CauseText returns the HTTP status of a failure, or its code if there was no response.
+func CauseText(code string, status int) string {
+	if status != 0 {
+		return "HTTP " + strconv.Itoa(status)
+	}
+	return code
+}
+
 // ErrorText formats an attempt's optional error.
 func ErrorText(text *string) string {
 	if text == nil {
