@@ -70,11 +70,12 @@ func TestSvixImportCopiesAnotherServer(t *testing.T) {
 	source.run(exitOK, "endpoints", "create", "shop", l.url, "--uid", "old", "--disabled")
 	source.run(exitOK, "event-types", "delete", "paid")
 	r := newImportRun(t, s.URL+"/api/v1/", windowsFile(t, s.devKey()+"\n"))
+	notCopied := regexp.MustCompile(`"updatedAt".*|,\s*"oldKeyExpiresAt".*`) // no API shows a replaced secret
 	compare := func() {
 		t.Helper()
 		for _, command := range []string{"event-types get paid", "apps list --json", "endpoints list shop --json", "endpoints secret shop erp", "endpoints headers shop erp"} {
 			read := func(u user) string {
-				return regexp.MustCompile(`"updatedAt".*`).ReplaceAllString(u.output(strings.Fields(command)...), "")
+				return notCopied.ReplaceAllString(u.output(strings.Fields(command)...), "")
 			}
 			if got, want := read(r.user), read(source); got != want {
 				t.Errorf("%s: got\n%s\nwant\n%s", command, got, want)
