@@ -6,13 +6,23 @@ import { chromium } from "./packages.js";
 import { WIDE } from "./view.js";
 import { TIMEOUT_MS } from "./wait.js";
 
+// Chromium obeys only the last --disable-features, so this list repeats Playwright's.
+const disabledFeatures = [
+  "AvoidUnnecessaryBeforeUnloadCheckSync", "DestroyProfileOnBrowserClose", "HttpsUpgrades",
+  "HttpsFirstBalancedModeAutoEnable", "LensOverlay", "MediaRouter", "PaintHolding",
+  "SuppressFullscreenFromUnfocusedView", "ThirdPartyStoragePartitioning", "AvoidCorsURLLoaderRestartOnRedirect",
+  "OptimizationHints", "NetworkTimeServiceQuerying", "AimEnabled", "PreconnectToSearch",
+  // Otherwise each test starts two more processes: one for the address bar's popups, and a spare.
+  "WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "SpareRendererForSitePerProcess",
+];
+
 let launched;
 
 async function launch() {
   const browser = await chromium.launch({
     executablePath: process.env.CHROMIUM,
     args: [
-      "--disable-gpu", "--disable-quic", "--no-proxy-server",
+      "--disable-gpu", "--disable-quic", "--no-proxy-server", `--disable-features=${disabledFeatures}`,
       "--host-resolver-rules=MAP localhost 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
     ],
   });
