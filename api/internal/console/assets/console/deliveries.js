@@ -5,7 +5,7 @@ import { resultName } from "../shared/causes.js";
 import { h } from "../shared/dom.js";
 import { table } from "../shared/table.js";
 import { fromNow, time } from "../shared/time.js";
-import { empty, notice, pageHeader } from "../shared/widgets.js";
+import { breakableURL, empty, notice, pageHeader } from "../shared/widgets.js";
 import { filterForm, readFilter } from "./filters.js";
 import { liveList, pager, shorten } from "./listing.js";
 import { accountColumn, customerLink, endpointLink, hrefIn, messageLink } from "./names.js";
@@ -25,7 +25,7 @@ const filters = [
 const whenDue = (at) => (new Date(at) > Date.now() ? fromNow(at) : "due");
 
 const target = (row) => [
-  h("a", { href: hrefIn(row, path`/deliveries/${row.queue_id}`) }, shorten(row.target)),
+  h("a", { href: hrefIn(row, path`/deliveries/${row.queue_id}`) }, breakableURL(shorten(row.target))),
   row.customer && h("small", {},
     customerLink(row), " · ", messageLink(row, row.event_type), " · ", endpointLink(row, "endpoint")),
 ];

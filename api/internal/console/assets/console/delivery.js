@@ -7,7 +7,7 @@ import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
 import { live } from "../shared/live.js";
 import { fromNow, time } from "../shared/time.js";
-import { button, card, codeBlock, facts, notice, pageHeader, toast } from "../shared/widgets.js";
+import { button, card, codeBlock, facts, idText, notice, pageHeader, toast } from "../shared/widgets.js";
 import { deliveryTimeline, requestPane } from "./attempts.js";
 import { curlCommand } from "./curl.js";
 import { customerLink, destinationLink, endpointLink, messageLink } from "./names.js";
@@ -111,7 +111,7 @@ function details(delivery) {
     facts([
       ["Customer", customer && customerLink(delivery)],
       ["Endpoint", customer && endpointLink(delivery, customer.endpoint.url)],
-      ["Message", customer && messageLink(delivery, message)],
+      ["Message", customer && messageLink(delivery, idText(message))],
       ["Event type", filterLink("event_type", delivery.event_type)],
       ["Destination", destinationLink(delivery, customer ? "The endpoint's queue" : delivery.destination)],
       ["Created", time(delivery.created_at)],

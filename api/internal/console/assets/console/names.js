@@ -2,6 +2,7 @@
 
 import { path } from "../shared/api.js";
 import { h } from "../shared/dom.js";
+import { breakableURL } from "../shared/widgets.js";
 import { shorten } from "./listing.js";
 import { href, session } from "./session.js";
 
@@ -50,12 +51,12 @@ export function endpointHref(item) {
  * @param {string} [text]
  */
 export function endpointLink(item, text = shorten(item.customer.endpoint.url)) {
-  return h("a", { href: endpointHref(item) }, text);
+  return h("a", { href: endpointHref(item) }, breakableURL(text));
 }
 
 /**
  * @param {Owned & {customer: Customer, message_id: string}} delivery
- * @param {string} text
+ * @param {import("../shared/dom.js").Child} text
  */
 export function messageLink(delivery, text) {
   const { application, endpoint } = delivery.customer;

@@ -7,7 +7,7 @@ import { h } from "../shared/dom.js";
 import { duration } from "../shared/format.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
-import { badge } from "../shared/widgets.js";
+import { badge, idText } from "../shared/widgets.js";
 import { may } from "./context.js";
 import { nothingFound } from "./filters.js";
 import { href } from "./links.js";
@@ -97,7 +97,7 @@ function excerpt(attempt) {
 
 /** Shows a page of an endpoint's attempts, which were read with their messages. */
 export function attemptTable(page, query) {
-  const message = ({ msg, msgId }) => [msg && messageName(msg), h("small", {}, msg?.eventId ?? msgId)];
+  const message = ({ msg, msgId }) => [msg && messageName(msg), h("small", {}, msg?.eventId ?? idText(msgId))];
   return [
     table({
       label: "Attempts",

@@ -4,7 +4,7 @@ import { path } from "../shared/api.js";
 import { h, patch } from "../shared/dom.js";
 import { live } from "../shared/live.js";
 import { time } from "../shared/time.js";
-import { badge, button, card, facts, notice, pageHeader } from "../shared/widgets.js";
+import { badge, button, card, facts, idText, notice, pageHeader } from "../shared/widgets.js";
 import { messageTimeline } from "./attempts.js";
 import { app, may } from "./context.js";
 import { jsonCard } from "./json.js";
@@ -28,7 +28,7 @@ function summary(message, status) {
   return h("div", { class: "columns message" },
     card({ title: "Details" }, facts([
       ["Status", status],
-      ["Message ID", h("code", {}, message.id)],
+      ["Message ID", idText(message.id)],
       ["Created", time(message.timestamp)],
       ["Event ID", message.eventId],
       ["Content type", message.contentType],

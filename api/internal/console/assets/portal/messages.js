@@ -6,7 +6,7 @@ import { count } from "../shared/format.js";
 import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
-import { button, empty, notice, pageHeader } from "../shared/widgets.js";
+import { button, empty, idText, notice, pageHeader } from "../shared/widgets.js";
 import { app, isSender, nextStep } from "./context.js";
 import { filterForm, listParams, messageFields, nothingFound, searchFields } from "./filters.js";
 import { messageLink } from "./names.js";
@@ -19,7 +19,7 @@ const maxRequestsPerClick = 20;
 const withStatus = { with_status: true, with_content: false };
 
 const identifiers = ({ id, eventId }) =>
-  [h("code", {}, id), eventId && h("small", {}, `Event ID: ${eventId}`)];
+  [idText(id), eventId && h("small", {}, `Event ID: ${eventId}`)];
 
 const labels = ({ channels, tags }) => [
   channels && h("small", {}, `Channels: ${channels.join(", ")}`),

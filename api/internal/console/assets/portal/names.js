@@ -2,7 +2,7 @@
 
 import { path } from "../shared/api.js";
 import { h } from "../shared/dom.js";
-import { badge } from "../shared/widgets.js";
+import { badge, breakableURL } from "../shared/widgets.js";
 import { link } from "./links.js";
 
 /**
@@ -18,7 +18,7 @@ export function shownURL({ url }) {
  * @param {{id: string, url: string}} endpoint
  */
 export function endpointLink(endpoint) {
-  return link(path`/endpoints/${endpoint.id}`, shownURL(endpoint), {});
+  return link(path`/endpoints/${endpoint.id}`, breakableURL(shownURL(endpoint)), {});
 }
 
 /** The built-in event type, with which a test event needs no other. */

@@ -6,7 +6,7 @@ import { h } from "../shared/dom.js";
 import { count } from "../shared/format.js";
 import { navigate, reload } from "../shared/router.js";
 import { time } from "../shared/time.js";
-import { button, card, facts, toast } from "../shared/widgets.js";
+import { button, card, facts, idText, toast } from "../shared/widgets.js";
 import { app, isSender, may } from "./context.js";
 import { href, link } from "./links.js";
 import { shownURL } from "./names.js";
@@ -19,7 +19,7 @@ export function settingsCard({ id, uid, metadata, eventTypes, channels, throttle
     ["Channels", channels?.join(", ") ?? "All"],
     ["Rate limit", throttleRate ? `${count(throttleRate, "message")} per second` : "None"],
     ["Created", time(createdAt)],
-    ["Endpoint ID", h("code", {}, id)],
+    ["Endpoint ID", idText(id)],
     ["UID", isSender && uid && h("code", {}, uid)],
     ["Metadata", isSender && Object.keys(metadata).length > 0 && h("code", {}, JSON.stringify(metadata))],
   ]));

@@ -63,6 +63,22 @@ export function figures(items) {
     h("div", {}, h("dt", {}, href ? h("a", { href }, label) : label), h("dd", {}, value, note && h("small", {}, note)))));
 }
 
+/**
+ * A generated id. It stays on one line, and is cut off where that is too short.
+ * @param {string} id
+ */
+export function idText(id) {
+  return h("code", { class: "id", title: id }, id);
+}
+
+/**
+ * A URL that wraps before a part of its path or query, rather than within a word.
+ * @param {string} url
+ */
+export function breakableURL(url) {
+  return url.split(/(?<![:/])(?=[/?&])/).map((part, i) => [i > 0 && h("wbr"), part]);
+}
+
 /** Preformatted text that scrolls, also with the keyboard. */
 export function codeBlock(label, text) {
   return h("pre", { tabindex: 0, role: "group", "aria-label": label }, text);

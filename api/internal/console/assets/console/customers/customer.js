@@ -6,7 +6,7 @@ import { path } from "../../shared/api.js";
 import { h } from "../../shared/dom.js";
 import { count } from "../../shared/format.js";
 import { time } from "../../shared/time.js";
-import { button, card, facts, pageHeader } from "../../shared/widgets.js";
+import { button, card, facts, idText, pageHeader } from "../../shared/widgets.js";
 import { shorten } from "../listing.js";
 import { fanOut, href, may } from "../session.js";
 import { deleteCustomer, editCustomer } from "./form.js";
@@ -90,7 +90,7 @@ async function detailsView({ params }) {
       ["UID", customer.uid ? h("code", {}, customer.uid) : "None"],
       ["Rate limit", rate ? `${count(rate, "message")} per second at each endpoint` : "None"],
       ["Created", time(customer.createdAt)],
-      ["Application ID", h("code", {}, id)],
+      ["Application ID", idText(id)],
     ])),
     metadata.length > 0 &&
       card({ title: "Metadata" }, facts(metadata.map(([name, value]) => [name, value || "(empty)"]))),

@@ -6,7 +6,7 @@ import { form, input, submitButton } from "../../shared/form.js";
 import { navigate } from "../../shared/router.js";
 import { table } from "../../shared/table.js";
 import { time } from "../../shared/time.js";
-import { button, empty, notice, pageHeader } from "../../shared/widgets.js";
+import { button, empty, idText, notice, pageHeader } from "../../shared/widgets.js";
 import { pager, shorten } from "../listing.js";
 import { nextStep } from "../next-step.js";
 import { api, fanOut, href, may } from "../session.js";
@@ -31,7 +31,7 @@ function customerTable(rows, nothing) {
         cell: ({ id, name }) => h("a", { href: href(path`/apps/${id}`) }, shorten(name)),
       },
       { title: "UID", class: "wide", cell: ({ uid }) => uid && h("code", {}, uid) },
-      { title: "ID", cell: ({ id }) => h("code", { class: "muted" }, id) },
+      { title: "ID", class: "muted", cell: ({ id }) => idText(id) },
       { title: "Created", cell: (row) => time(row.createdAt) },
     ],
     empty: nothing,

@@ -4,7 +4,7 @@ import { path } from "../../shared/api.js";
 import { h } from "../../shared/dom.js";
 import { table } from "../../shared/table.js";
 import { time } from "../../shared/time.js";
-import { card } from "../../shared/widgets.js";
+import { card, idText } from "../../shared/widgets.js";
 import { shorten } from "../listing.js";
 import { href, session } from "../session.js";
 
@@ -60,7 +60,10 @@ export function pageOf(hit) {
 function titleCell(hit) {
   const details = [hit.event_type, hit.uid, hit.kind === "delivery" && hit.url, hit.id]
     .filter((text) => text && text !== hit.title);
-  return [h("a", { href: pageOf(hit) }, shorten(hit.title)), details.map((text) => h("small", {}, text))];
+  return [
+    h("a", { href: pageOf(hit) }, shorten(hit.title)),
+    details.map((text) => h("small", {}, text === hit.id ? idText(text) : text)),
+  ];
 }
 
 /** @param {Hit} hit */
