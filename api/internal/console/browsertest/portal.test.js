@@ -107,7 +107,7 @@ test("a customer sees why messages failed, resends one and recovers the rest", a
   await field(page, "Response").selectOption("2xx");
   assert.equal(await applyFilters(page, "Attempts"), 1);
   await follow(page, "Overview");
-  await field(page, "Status").selectOption("Retrying");
+  await field(page, "Status").selectOption("Pending: retrying");
   assert.equal(await applyFilters(page, "Messages"), 2);
   await follow(page, "order.paid");
   await see(page, "the database is down");

@@ -50,7 +50,7 @@ test("a customer sees the outage, and recovers its 60 messages", async (t) => {
 
   await follow(page, "HTTP 500");
   await see(page, "the database is down");
-  await see(page, /Retrying Next try in \d+ min/);
+  await see(page, /Pending: retrying Next try in \d+ min/);
   await checkView(page, "portal-message");
   await follow(page, "Messages");
   await showOnly(page, "Delivered");
@@ -88,7 +88,7 @@ test("messages that wait for a retry can be recovered after the endpoint works a
   await field(page.getByRole("dialog"), "From").fill("2020-01-01");
   await see(page.getByRole("dialog"), "at most 14 days");
   await field(page.getByRole("dialog"), "Until").fill("2020-01-02");
-  await see(page, "No message of this time needs to be sent.");
+  await see(page, "This period has no such messages.");
   await field(page, "Messages that failed").selectOption("Last hour");
   await see(page, "1 message will be sent.");
   await press(page, "Recover");

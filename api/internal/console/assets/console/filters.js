@@ -30,8 +30,8 @@ const labels = {
 
 const choices = {
   status: [
+    ["pending", "Pending"],
     ...Object.entries(statuses).map(([status, [, name]]) => [status, name]),
-    ["pending", "Queued or retrying"],
     ["dead", "Rejected or dead letter"],
   ],
   cause: Object.entries(causes),

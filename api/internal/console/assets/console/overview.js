@@ -89,7 +89,7 @@ function totals({ totals: sums, pending }, since, failedHref) {
     figure("Accepted", sums.accepted, "new deliveries", { since }),
     figure("Delivered", sums.delivered, "got a 2xx response", { status: "delivered", updated_since: since }),
     { label: "Failed", value: total(sums.failed), note: "rejected or given up", href: failedHref },
-    figure("Pending", pending, "right now", { status: "pending" }),
+    figure("Pending", pending, "queued or retrying", { status: "pending" }),
     figure("Failed attempts", sums.failed_attempts, "including retries", { failed_since: since }),
     {
       label: "Median latency",

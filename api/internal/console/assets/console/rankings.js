@@ -55,8 +55,9 @@ function state({ state: name, failing_since: since }) {
 }
 
 /** @param {Row} row */
-function lastFailure({ cause }) {
-  return cause && [resultName(cause.code, cause.http_status), h("small", {}, failureDetail(cause.text))];
+function currentFailure({ cause }) {
+  if (!cause) return h("span", { class: "muted" }, "None");
+  return [resultName(cause.code, cause.http_status), h("small", {}, failureDetail(cause.text))];
 }
 
 /**
@@ -77,9 +78,9 @@ export function failingEndpointsCard({ rows }, since) {
       { title: "Endpoint", class: "wide", cell: receiverName },
       ...accountColumn("/"),
       { title: "State", cell: state },
-      { title: "Last failure", class: "wide", cell: lastFailure },
+      { title: "Current failure", class: "wide", cell: currentFailure },
       { title: "Failed attempts", class: "number", cell: (row) => deliveries(row, row.failed_attempts, { failed_since: since }) },
-      { title: "Waiting", class: "number", cell: (row) => deliveries(row, row.waiting, { status: "pending" }) },
+      { title: "Pending", class: "number", cell: (row) => deliveries(row, row.waiting, { status: "pending" }) },
     ],
   }));
 }

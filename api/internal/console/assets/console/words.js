@@ -4,8 +4,8 @@ import { badge } from "../shared/widgets.js";
 
 /** The tone and name of each status of a delivery. */
 export const statuses = {
-  queued: ["info", "Queued"],
-  retrying: ["warn", "Retrying"],
+  queued: ["info", "Pending: queued"],
+  retrying: ["warn", "Pending: retrying"],
   delivered: ["good", "Delivered"],
   rejected: ["bad", "Rejected"],
   dead_letter: ["bad", "Dead letter"],

@@ -27,7 +27,7 @@ function choice(label, name, query, pairs) {
 /** The field for the status of a message at one endpoint. */
 export function statusField(query) {
   return choice("Status", "status", query,
-    [[succeeded, "Delivered"], [pending, "Pending"], [retrying, "Retrying"], [failed, "Failed"]]);
+    [[succeeded, "Delivered"], [pending, "Pending: queued"], [retrying, "Pending: retrying"], [failed, "Failed"]]);
 }
 
 /** The fields that only the list of all messages has. */

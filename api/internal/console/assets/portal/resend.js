@@ -85,7 +85,7 @@ const isNothing = (sum) => sum.routes.size === 0;
 function countNotice(sum) {
   if (sum.count === 0 && !sum.exact) return notice("info", "The messages cannot be counted beforehand.");
   return notice(isNothing(sum) ? "neutral" : "info",
-    isNothing(sum) ? "No message of this time needs to be sent." : [
+    isNothing(sum) ? "This period has no such messages." : [
       h("strong", {}, sum.exact ? "" : "At least ", count(sum.count, "message")), " will be sent.",
       !sum.exact && " The rest is counted after the start.",
     ],

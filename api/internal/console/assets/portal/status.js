@@ -14,7 +14,7 @@ export const retrying = 3;
 /** The tone and name of each status of a whole message. */
 export const messageStatuses = {
   delivered: ["good", "Delivered"],
-  pending: ["warn", "Waiting"],
+  pending: ["warn", "Pending"],
   failed: ["bad", "Failed"],
   skipped: ["neutral", "Endpoint was disabled"],
   unmatched: ["neutral", "Matched no endpoint"],
@@ -40,7 +40,7 @@ export function explainDelivery({ status, skipped, nextAttempt, waitingFor }, en
   if (status === succeeded) return ["good", "Delivered"];
   if (!nextAttempt) return ["bad", "Failed", "No retry is planned"];
   return [
-    ...(status === pending ? ["neutral", "Pending"] : ["warn", "Retrying"]),
+    ...(status === pending ? ["info", "Pending: queued"] : ["warn", "Pending: retrying"]),
     ["Next try ", countdown(nextAttempt), " (", time(nextAttempt, shortTime), ")", endpoint.disabled && ", if enabled"],
     reasons[waitingFor] ?? (status === pending && waitingFor === "due" && "The sender has scheduled it"),
   ].filter(Boolean);
@@ -56,7 +56,7 @@ export function deliveryStatus(delivery, endpoint) {
 export function messageStatus({ delivery }) {
   if (!delivery) return h("span", { class: "muted" }, "Unknown");
   const { status, counts, nextAttemptAt, waitingFor } = delivery;
-  const words = { delivered: "delivered", pending: "waiting", failed: "failed", skipped: "disabled" };
+  const words = { delivered: "delivered", pending: "pending", failed: "failed", skipped: "disabled" };
   const parts = Object.entries(words).filter(([name]) => counts[name] > 0);
   return [
     badge(...messageStatuses[status]),
