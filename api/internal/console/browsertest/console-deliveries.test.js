@@ -277,6 +277,7 @@ test("a replay of messages is listed among the jobs", async (t) => {
   const page = await openConsole(t, server, key, "/failures");
   await see(rows(page, "Jobs").filter({ hasText: "Replay of missing messages" }), /\d+ of 60/);
   await see(rows(page, "Jobs").filter({ hasText: "Recovery" }), "Queued");
+  await see(rows(page, "Jobs"), `Customer: Shop · Endpoint: ${url}`);
   await api("PATCH", `${app}/endpoint/${id}`, { disabled: true });
   await see(rows(page, "Jobs"), "Because the endpoint was disabled.");
 });
@@ -333,6 +334,32 @@ test("a destination shows its state, and can be paused, resumed and limited", as
   const { paused, rate, urls } = await stored();
   assert.deepEqual([paused, rate, urls.data[0].paused], [false, null, true]);
   await checkView(page, "console-destination");
+
+  await account.send("delivered", `${url}/news`, { flow_key: "news" });
+  await follow(link(page, "Destinations"));
+  await follow(link(page, "flow:news"));
+  await see(rows(page, "URLs"), `${url}/news`);
+  assert.equal(await rows(page, "URLs").getByRole("button").count(), 0, "a flow's URL has no settings");
+});
+
+test("failing destinations come first, also from later pages, and updates keep the order", async (t) => {
+  const account = await createAccount(server);
+  await account.send("delivered", url);
+  const page = await openConsole(t, server, account.key, "/deliveries");
+  const [healthy] = (await account.api("GET", "/v1/destinations")).data;
+  const row = (name, fields) => ({ ...healthy, destination: `flow:${name}`, ...fields });
+  const failing = row("z", { failing_since: new Date(), success_ratio: 0 });
+  let data = [row("a"), row("b", { paused: true }), row("c")];
+  await page.route(/\/v1\/destinations/, (route) => route.fulfill({
+    json: route.request().url().includes("state=failing") ? { data: [failing] } : { data, next_cursor: "more" },
+  }));
+  const names = () => rows(page, "Destinations").getByRole("link").allTextContents();
+  await follow(link(page, "Destinations"));
+  assert.deepEqual(await names(), ["flow:z", "flow:b", "flow:a", "flow:c"]);
+  data = [row("a"), row("b"), row("c", { paused: true })];
+  await page.clock.runFor(2000);
+  await button(page, "Resume flow:c").waitFor();
+  assert.deepEqual(await names(), ["flow:z", "flow:b", "flow:a", "flow:c"]);
 });
 
 test("a destination that falls behind shows the command that raises its limit", async (t) => {

@@ -28,7 +28,8 @@ export function controls(destination, refresh, { parent, size } = {}) {
   const api = apiOf(parent ?? destination);
   const route = path`/destinations/${(parent ?? destination).destination}`;
   const query = parent && { path: name.slice(parent.destination.length) };
-  if (!may("full") || query?.path === "/*") return null;
+  // Only a host's URLs have settings of their own.
+  if (!may("full") || query?.path === "/*" || parent?.kind === "flow") return null;
 
   async function togglePause() {
     await api.post(`${route}/${destination.paused ? "resume" : "pause"}`, undefined, query);

@@ -9,7 +9,7 @@ import { navigate } from "../shared/router.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import {
-  badge, card, codeBlock, empty, facts, figures, notice, pageHeader,
+  badge, breakableURL, card, codeBlock, empty, facts, figures, notice, pageHeader,
 } from "../shared/widgets.js";
 import { controls, describeLimits, nameOf } from "./controls.js";
 import { health, lastError } from "./health.js";
@@ -42,11 +42,20 @@ export async function destinationsView({ query, signal }) {
     ? empty("No destinations match")
     : empty("No active destinations",
       "A destination is listed while it has pending deliveries, recent attempts or settings.");
+  const loadPage = (params) => listAPI.get("/destinations", { ...byName, ...params, limit: 50 });
+  // The server lists by name, so the first page also gets the failing destinations of later pages.
+  async function load() {
+    const page = await loadPage({ state, sort, cursor });
+    if (!page.next_cursor || state || sort || cursor) return page;
+    const rows = [...(await loadPage({ state: "failing" })).data, ...page.data];
+    return { ...page, data: [...new Map(rows.map((row) => [keyOf(row), row])).values()] };
+  }
+  const order = troubledFirst();
   const list = await liveList({
     signal,
-    load: () => listAPI.get("/destinations", { ...byName, state, sort, cursor, limit: 50 }),
+    load,
     render: ({ data, next_cursor: next }, refresh) => [
-      data.length > 0 ? destinationTable(sort ? data : sortByName(data), refresh) : nothing(),
+      data.length > 0 ? destinationTable(sort ? data : order(data), refresh) : nothing(),
       pager("/destinations", query, next),
     ],
   });
@@ -65,17 +74,28 @@ export async function destinationsView({ query, signal }) {
   ];
 }
 
-function sortByName(rows) {
+const keyOf = (row) => `${row.account_id} ${row.destination}`;
+
+/**
+ * Returns a function that sorts rows by their state, then by name. A row keeps the rank of its first
+ * state, so that an update does not move its buttons away from the pointer.
+ */
+function troubledFirst() {
+  const rankOf = (row) => ({ bad: 0, warn: 1 })[health(row)[0]] ?? 2;
   const name = (row) => `${row.customer?.application.name ?? ""} ${nameOf(row)}`;
-  return rows.toSorted((a, b) => name(a).localeCompare(name(b)));
+  let ranks = new Map();
+  return (rows) => {
+    ranks = new Map(rows.map((row) => [keyOf(row), ranks.get(keyOf(row)) ?? rankOf(row)]));
+    return rows.toSorted((a, b) => ranks.get(keyOf(a)) - ranks.get(keyOf(b)) || name(a).localeCompare(name(b)));
+  };
 }
 
 // Lists destinations, or the URLs of parent.
 function destinationTable(rows, refresh, parent) {
   const name = (row) => {
     if (!parent) return [receiverName(row), row.customer && h("small", {}, destinationLink(row, "Queue and limits"))];
-    const urlPath = row.destination.slice(parent.destination.length);
-    return urlPath === "/*" ? "All other URLs" : urlPath;
+    if (row.destination.endsWith("/*")) return "All other URLs";
+    return breakableURL(parent.kind === "flow" ? row.destination : row.destination.slice(parent.destination.length));
   };
   const state = (row) => {
     const [tone, title, reason] = health(row);
@@ -85,10 +105,10 @@ function destinationTable(rows, refresh, parent) {
   return table({
     label: parent ? "URLs" : "Destinations",
     rows,
-    key: (row) => `${row.account_id} ${row.destination}`,
+    key: keyOf,
     columns: [
       {
-        title: parent ? "Path" : "Destination",
+        title: parent ? "URL" : "Destination",
         class: "wide",
         cell: (row) => [name(row), h("small", {}, describeLimits(row))],
       },
@@ -124,7 +144,7 @@ export async function destinationView({ query: { name }, signal }) {
   function header(item, refresh) {
     return pageHeader(nameOf(item), {
       back: { href: href("/destinations"), label: "All destinations" },
-      description: item.customer && ["The queue of an endpoint of ", customerLink(item), "."],
+      description: item.customer && ["The queue and limits of an endpoint of ", customerLink(item)],
       actions: [
         item.customer && buttonLink("Open endpoint", endpointHref(item)),
         buttonLink("Show deliveries", href("/deliveries", receiverFilter(item))),
@@ -133,10 +153,11 @@ export async function destinationView({ query: { name }, signal }) {
       ],
     });
   }
+  const order = troubledFirst();
   const render = (destination, refresh) => [
     header(destination ?? { destination: name }, refresh),
     destination
-      ? details(destination, refresh)
+      ? details(destination, refresh, order)
       : empty("This destination is idle", "It has no pending deliveries or recent attempts."),
   ];
   return (await live({ signal, load: () => loadDestination(name), render })).element;
@@ -158,7 +179,7 @@ function remedy(behind) {
       h("p", {}, "That many also need a higher --max-in-flight on the server."));
 }
 
-function details(destination, refresh) {
+function details(destination, refresh, order) {
   const [tone, title, reason] = health(destination);
   const { urls, pace, limit, last_error: error } = destination;
   const inFlight = `${number(destination.in_flight)} in flight`;
@@ -174,12 +195,13 @@ function details(destination, refresh) {
     h("div", { class: "card" }, facts([
       ["Your limits", describeLimits(destination) || "None"],
       ["Automatic limits", describeLimits({ rate: pace, parallelism: limit }) || "None"],
-      ["First waiting delivery is due", time(destination.oldest_due_at)],
+      ["First pending delivery is due", time(destination.oldest_due_at)],
       ["Last failure", error && [lastError(destination), ", ", time(error.at)]],
     ])),
-    urls?.data.length > 0 && card(
-      { title: "URLs", description: "A URL's pending count leaves out deliveries on disk." },
-      destinationTable(sortByName(urls.data), refresh, destination),
+    // The row of an endpoint's only URL would repeat the figures above.
+    urls?.data.length > (destination.customer ? 1 : 0) && card(
+      { title: "URLs", description: "With a long queue, a URL can have more pending deliveries than shown." },
+      destinationTable(order(urls.data), refresh, destination),
       urls.more > 0 && h("small", {}, `Not shown: ${count(urls.more, "URL")}.`)),
   ];
 }

@@ -9,7 +9,7 @@ import { table } from "../shared/table.js";
 import { fromNow, time } from "../shared/time.js";
 import { button, empty, notice, pageHeader } from "../shared/widgets.js";
 import { filterForm, readFilter } from "./filters.js";
-import { jobsCard, loadJobs, replayDialog } from "./jobs.js";
+import { jobLoader, jobsCard, replayDialog } from "./jobs.js";
 import { liveList, shorten } from "./listing.js";
 import { accountColumn, hrefIn, receiverFilter, receiverName } from "./names.js";
 import { listAPI, may, session } from "./session.js";
@@ -25,6 +25,7 @@ export async function failuresView({ query, signal }) {
 
   // Jobs are listed by account. Of all accounts, the page follows those in which it starts one.
   const jobAccounts = new Map(session.account && [[session.account.id, {}]]);
+  const loadJobs = jobLoader();
 
   // Pages only add up if each continues the one before, so a continued count is not updated.
   let pages = [];

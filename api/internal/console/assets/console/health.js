@@ -50,6 +50,6 @@ export function health(destination) {
     return ["bad", "Failing", [`${error}. Failing since `, time(destination.failing_since), "."]];
   }
   if (ratio === null) return ["neutral", "Idle", "No attempt ended in the last minute."];
-  if (failedRecently(destination)) return ["warn", "Recent failure", `Last failure: ${error}.`];
+  if (failedRecently(destination)) return ["warn", "Recent failure", `${error}.`];
   return ["good", "Healthy", "The receiver is responding."];
 }

@@ -7,9 +7,9 @@ import { input } from "../shared/form.js";
 import { count, duration, number } from "../shared/format.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
-import { badge, button, card, facts, notice, toast } from "../shared/widgets.js";
+import { badge, button, card, facts, idText, notice, toast } from "../shared/widgets.js";
 import { describeFilter } from "./filters.js";
-import { hrefIn } from "./names.js";
+import { customerLink, endpointLink, hrefIn } from "./names.js";
 import { apiOf, may } from "./session.js";
 
 const defaultRate = 50;
@@ -69,11 +69,13 @@ export function replayDialog(group) {
 }
 
 function subject(job) {
-  const { kind, filter, resend, app_id: app } = job;
-  const conditions = describeFilter(filter);
-  const link = (route, id) => h("a", { href: hrefIn(job, route) }, id);
+  const { kind, filter, resend, app_id: app, customer } = job;
+  const conditions = describeFilter(customer ? { ...filter, destination: null } : filter).filter(([, value]) => value);
+  const link = (route, id) => h("a", { href: hrefIn(job, route) }, idText(id));
   if (app) conditions.unshift(["Customer", link(path`/apps/${app}`, app)]);
-  if (resend) {
+  if (customer) {
+    conditions.unshift(["Customer", customerLink(job)], ["Endpoint", endpointLink(job)]);
+  } else if (resend) {
     const { app_id: owner, endpoint_id: id } = resend;
     conditions.unshift(["Endpoint", link(path`/apps/${owner}/endpoints/${id}`, id)]);
   }
@@ -107,16 +109,37 @@ function progress({ status, kind, matched, done, skipped, resend, rate_per_secon
 const canCancel = ({ status, kind, resend }) =>
   status === "running" && may(resend || kind === "replay" ? "support" : "full");
 
-/** Returns the jobs of accounts, newest first. Each job gets the fields of its account. */
-export async function loadJobs(accounts) {
-  const lists = await Promise.all(accounts.map(async (account) =>
-    (await apiOf(account).get("/jobs")).data.map((job) => ({ ...job, ...account }))));
-  return lists.flat().sort((a, b) => new Date(b.created_at) - new Date(a.created_at));
+/** Finds the customer of the endpoint that a job is limited to. The job itself has only the id. */
+async function findCustomer(job) {
+  const id = job.resend?.endpoint_id ?? job.filter.destination?.match(/^flow:(ep_\w+)$/)?.[1];
+  if (!id) return null;
+  const found = await apiOf(job).get("/search", { q: id, kind: "endpoint", limit: 1 }).catch(() => null);
+  const hit = found?.data.find((endpoint) => endpoint.id === id);
+  return hit && { application: hit.application, endpoint: hit };
 }
 
-/** Shows the running and the most recent jobs. */
-export function jobsCard(jobs, refresh) {
-  const rows = jobs.filter((job, i) => i < recentJobs || job.status === "running");
+/**
+ * Returns a function that loads the running and the most recent jobs of accounts, newest first.
+ * Each job gets the fields of its account, and a recent one its customer, which is looked up once.
+ */
+export function jobLoader() {
+  const customers = new Map();
+  async function withCustomer(job, i) {
+    if (i < recentJobs && !customers.has(job.job_id)) customers.set(job.job_id, findCustomer(job));
+    return { ...job, customer: await customers.get(job.job_id) };
+  }
+  return async (accounts) => {
+    const lists = await Promise.all(accounts.map(async (account) =>
+      (await apiOf(account).get("/jobs")).data.map((job) => ({ ...job, ...account }))));
+    return Promise.all(lists.flat()
+      .sort((a, b) => new Date(b.created_at) - new Date(a.created_at))
+      .filter((job, i) => i < recentJobs || job.status === "running")
+      .map(withCustomer));
+  };
+}
+
+/** Shows jobs with their progress. */
+export function jobsCard(rows, refresh) {
   const cancelButton = (job) => canCancel(job) && button("Cancel job", async () => {
     await apiOf(job).post(path`/jobs/${job.job_id}/cancel`);
     toast("The job is canceled. Its earlier changes stay.");
