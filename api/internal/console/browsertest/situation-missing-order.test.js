@@ -98,6 +98,7 @@ test("an id, a tag and a URL open their page, and Back shows the other matches",
   ]) {
     await search(page, text);
     assert.equal(pathOf(page), path, text);
+    assert.equal(await searchField(page).inputValue(), "");
   }
   await follow(section(page, "Overview"));
   await search(page, "acme");
@@ -105,7 +106,9 @@ test("an id, a tag and a URL open their page, and Back shows the other matches",
   await seeRows(page, "Customers", 2);
   await seeRows(page, "Endpoints", 1);
   await checkView(page, "search-results");
+  assert.equal(await searchField(page).inputValue(), "acme");
   await follow(link(page, "Acme Europe"));
+  assert.equal(await searchField(page).inputValue(), "");
   await see(page.getByRole("region", { name: "Customer" }), "Acme Europe");
 });
 

@@ -33,12 +33,19 @@ export function searchField() {
 }
 
 /**
- * Puts a search's text into the field, unless the user is typing there.
+ * Keeps a search's text in the field until the user leaves its results. It does not disturb typing.
  * @param {string} text
+ * @param {AbortSignal} signal Aborted when the results are left.
  */
-export function showSearchText(text) {
+export function showSearchText(text, signal) {
   const field = currentField();
-  if (field && field !== document.activeElement) field.value = text;
+  if (!field) return;
+  if (field !== document.activeElement) field.value = text;
+  const searched = field.value;
+  signal.addEventListener("abort", () => {
+    const isTyping = field === document.activeElement && field.value !== searched;
+    if (!isResultPage() && !isTyping) field.value = "";
+  });
 }
 
 addEventListener("keydown", (event) => {

@@ -72,7 +72,7 @@ async function search(q, app) {
 export async function searchView({ query, signal }) {
   const q = query.q?.trim();
   if (!q) return [pageHeader("Search"), empty(`Search for ${searched}`, advice)];
-  showSearchText(q);
+  showSearchText(q, signal);
   let found;
   try {
     found = await search(q, query.app);
