@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { promisify } from "node:util";
 
-import { button, clipboard, createAccount, field, loaded, openConsole, see } from "./harness/console.js";
+import { button, clipboard, createAccount, field, loaded, openConsole, rows, see } from "./harness/console.js";
 import { checkView, startReceiver, startServer } from "./harness/index.js";
 
 const server = await startServer();
@@ -43,6 +43,12 @@ test("the overview's commands lead from no account to a delivered message", asyn
   const { path, body } = await receiver.next();
   assert.deepEqual([path, body], ["/hooks?a=1&b=$HOME", '{"order":1}']);
   assert.equal(await button(page, "Copy the command").count(), 0);
+
+  // With one account, the operator is not asked to choose, and can still see the whole server.
+  await open(page, "/apps");
+  await see(rows(page, "Customers"), "Shop 17");
+  await field(page, "Account").selectOption("All accounts");
+  await see(page, "The last 24 hours of all accounts");
 });
 
 test("each empty list shows the command that fills it", async (t) => {

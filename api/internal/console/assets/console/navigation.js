@@ -3,6 +3,7 @@
 import { h, patch } from "../shared/dom.js";
 import { navigate } from "../shared/router.js";
 import { badge, button, skipLink } from "../shared/widgets.js";
+import { onlyAccount } from "./choose-account.js";
 import { searchField } from "./search/field.js";
 import { base, href, may, session, signOut } from "./session.js";
 import { scopeNames } from "./words.js";
@@ -47,7 +48,11 @@ function sectionLinks() {
 }
 
 function accountMenu() {
-  const onchange = ({ target }) => navigate(href(currentSection(), { account_id: target.value }));
+  function onchange({ target: { value } }) {
+    // These sections would return to the only account.
+    const mustLeave = !value && onlyAccount() && ["/apps", "/event-types", "/settings"].includes(currentSection());
+    navigate(href(mustLeave ? "/" : currentSection(), { account_id: value }));
+  }
   return h("select", { class: "small", "aria-label": "Account", onchange },
     h("option", { value: "" }, "All accounts"),
     session.accounts.map(({ id, name }) => h("option", { value: id }, name)));
