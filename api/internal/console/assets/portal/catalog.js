@@ -15,7 +15,7 @@ import { loadAll } from "./paging.js";
 import { fieldTree } from "./schema.js";
 import { exampleNotes } from "./test-event.js";
 
-const batchTypes = 300;
+const batchTypes = 100;
 const batchVersions = 3;
 const maxSummaryChars = 300;
 const otherEvents = "Other events";
@@ -25,6 +25,15 @@ export function summaryOf({ description }) {
   const line = description.trim().split("\n", 1)[0].replace(/^#+ /, "");
   const summary = line.length > maxSummaryChars ? `${line.slice(0, maxSummaryChars)}…` : line;
   return h("span", {}, inline(summary)).textContent;
+}
+
+/** Returns the types that have each word of a text in their name, group or description. */
+export function matchingTypes(types, text) {
+  const words = text.toLowerCase().split(/\s+/);
+  return types.filter(({ name, groupName, description }) => {
+    const searched = `${name} ${groupName ?? ""} ${description}`.toLowerCase();
+    return words.every((word) => searched.includes(word));
+  });
 }
 
 /** Adds its group to each type, and sorts by that. A prefix before "_" or "-" must be shared. */
@@ -55,11 +64,7 @@ export function catalogList(types) {
   const all = grouped(types);
   const list = h("div", { class: "stack catalog" });
   function show(text) {
-    const words = text.toLowerCase().split(/\s+/);
-    const found = all.filter(({ name, group, description }) => {
-      const searched = `${name} ${group} ${description}`.toLowerCase();
-      return words.every((word) => searched.includes(word));
-    });
+    const found = matchingTypes(all, text);
     fill(list, found.length > 0
       ? inBatches(found, batchTypes, groupTables)
       : empty("No event type matches", "Try another word."));

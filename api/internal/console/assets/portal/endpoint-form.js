@@ -6,13 +6,15 @@ import { count } from "../shared/format.js";
 import { checkbox, form, input, submitButton } from "../shared/form.js";
 import { navigate } from "../shared/router.js";
 import { empty, pageHeader, toast } from "../shared/widgets.js";
-import { summaryOf } from "./catalog.js";
+import { inBatches } from "./batches.js";
+import { matchingTypes, summaryOf } from "./catalog.js";
 import { api, app, isSender, may } from "./context.js";
 import { changes, metadataField, readJSON, readNames, withLabels } from "./fields.js";
 import { href, link } from "./links.js";
 import { loadAll } from "./paging.js";
 
 const minTypesForSearch = 8;
+const batchTypes = 50;
 
 /** The labels of the API's fields. */
 const labels = {
@@ -25,41 +27,50 @@ const labels = {
   metadata: "Metadata",
 };
 
-function eventTypePicker(catalog, chosen) {
+function eventTypePicker(catalog, initial) {
+  const chosen = new Set(initial);
   // An endpoint keeps a type that is archived or hidden. Dropping it could mean "all types".
-  const unlisted = chosen.filter((name) => !catalog.some((type) => type.name === name))
+  const unlisted = initial.filter((name) => !catalog.some((type) => type.name === name))
     .map((name) => ({ name, description: "Not in the catalog" }));
-  const isChosen = (type) => chosen.includes(type.name);
-  const types = [...catalog, ...unlisted].sort((a, b) => isChosen(b) - isChosen(a));
-  const boxes = types.map((type) => checkbox(type.name, {
-    name: "eventTypes", value: type.name, checked: isChosen(type),
-    hint: (type.deprecated ? "Deprecated. " : "") + summaryOf(type),
-  }));
-  if (boxes.length === 0) return null;
-  const noMatch = h("p", { class: "muted", hidden: true }, "No event type matches.");
-  const list = h("div", { class: "choices stack tight", onchange: showCount }, boxes, noMatch);
+  const types = [...catalog, ...unlisted];
+  if (types.length === 0) return null;
+  const list = h("div", { class: "choices stack tight", onchange });
   const status = h("small", { role: "status" });
+  const values = h("div", { hidden: true }); // the list has only some of the chosen types
 
-  function showCount() {
-    const n = list.querySelectorAll(":checked").length;
-    fill(status, n > 0
-      ? `The endpoint receives ${count(n, "event type")}.`
+  const box = (type) => checkbox(type.name, {
+    value: type.name, checked: chosen.has(type.name),
+    hint: (type.deprecated ? "Deprecated. " : "") + summaryOf(type),
+  });
+  function showTypes(text) {
+    const found = matchingTypes(types, text).sort((a, b) => chosen.has(b.name) - chosen.has(a.name));
+    fill(list, found.length > 0
+      ? inBatches(found, batchTypes, (batch) => batch.map(box))
+      : h("p", { class: "muted" }, "No event type matches."));
+    list.scrollTop = 0;
+  }
+  function showChosen() {
+    fill(values, types.filter(({ name }) => chosen.has(name))
+      .map(({ name }) => h("input", { type: "hidden", name: "eventTypes", value: name })));
+    fill(status, chosen.size > 0
+      ? `The endpoint receives ${count(chosen.size, "event type")}.`
       : "With none selected, the endpoint receives all event types, including future ones.");
   }
-  function search({ target }) {
-    const text = target.value.toLowerCase();
-    for (const box of boxes) box.hidden = !box.textContent.toLowerCase().includes(text);
-    noMatch.hidden = boxes.some((box) => !box.hidden);
+  function onchange({ target }) {
+    chosen[target.checked ? "add" : "delete"](target.value);
+    showChosen();
   }
 
-  showCount();
+  showTypes("");
+  showChosen();
   return h("fieldset", { class: "stack tight" },
     h("legend", {}, labels.eventTypes),
-    boxes.length >= minTypesForSearch && h("input", {
-      type: "search", placeholder: "Search", "aria-label": "Search event types", oninput: search,
+    types.length >= minTypesForSearch && h("input", {
+      type: "search", placeholder: `Search ${count(types.length, "event type")}`, "aria-label": "Search event types",
+      oninput: ({ target }) => showTypes(target.value),
       onkeydown: (event) => event.key === "Enter" && event.preventDefault(),
     }),
-    list, status);
+    list, status, values);
 }
 
 function readSettings(values, data) {
