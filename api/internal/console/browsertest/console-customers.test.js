@@ -177,21 +177,36 @@ test("an import explains a bad file, and previews what it would archive", async 
   if (process.env.SCREENSHOTS) await checkView(page, "event-types");
 });
 
-test("many event types are paged", async (t) => {
+test("many event types are paged, and an endpoint can choose any of them", async (t) => {
   const account = await createAccount(server);
   const webhooks = Object.fromEntries(Array.from({ length: 1001 }, (_, i) => [`type.n${1000 + i}`, { post: {} }]));
   await account.api("POST", "/api/v1/event-type/import/openapi", { spec: { webhooks } });
   const page = await openConsole(t, server, account.key, "/event-types");
   await follow(page.getByText("Next page"));
   assert.deepEqual(await page.locator("main a[href*='/type.n']").allTextContents(), ["type.n2000"]);
+
+  await account.api("POST", "/api/v1/app", { name: "Shop", uid: "shop" });
+  const { id } = await account.api("POST", "/api/v1/app/shop/endpoint", { url: receiver.url, eventTypes: ["type.n1500"] });
+  await page.goto(`/console/apps/shop/endpoints/${id}/edit`);
+  await button(page, "Show more (951 left)").waitFor();
+  assert(await field(page, "type.n1500").isChecked());
+  for (const name of ["type.n2000", "type.n1999"]) {
+    await field(page, "Search event types").fill(name);
+    await field(page, name).check();
+  }
+  await button(page, "Save").click();
+  await see(page, "Signing secret");
+  const { eventTypes } = await account.api("GET", `/api/v1/app/shop/endpoint/${id}`);
+  assert.deepEqual(eventTypes.sort(), ["type.n1500", "type.n1999", "type.n2000"]);
 });
 
 test("the audit trail covers all accounts, and keeps its filters in the URL", async (t) => {
   const account = await createAccount(server, "Audited");
   await account.api("POST", "/api/v1/app", { name: "Watched", uid: "watched" });
-  await account.api("POST", "/api/v1/app/watched/endpoint", { url: receiver.url });
+  await account.api("POST", "/api/v1/app/watched/endpoint", { url: receiver.url, description: "Shop", disabled: true });
   const page = await openConsole(t, server, server.adminToken, "/audit");
-  await see(rows(page, "Audit trail").filter({ hasText: "Endpoint created" }).first(), "Audited");
+  const created = rows(page, "Audit trail").filter({ hasText: "Endpoint created" }).first();
+  for (const text of ["Audited", "disabled: true", "description: set"]) await see(created, text);
   if (process.env.SCREENSHOTS) await checkView(page, "audit-all");
   await field(page, "Subject").selectOption("Customer");
   await field(page, "Object").fill("watched");
@@ -212,6 +227,9 @@ test("the operator creates and revokes a token", async (t) => {
   const page = await openConsole(t, server, server.adminToken, "/accounts");
   await button(page, "Create token").click();
   await field(page, "Name").fill("On call");
+  await field(page, "Scope").selectOption("Backups only");
+  assert(await field(page, "No payloads").isHidden());
+  await field(page, "Scope").selectOption("Read only");
   await field(page, "Expires").selectOption("On a date");
   await field(page, "Expires on").fill("2099-01-31");
   await confirm(page, "Create");

@@ -8,7 +8,7 @@ import { rangeField, readRange } from "../shared/range.js";
 import { navigate } from "../shared/router.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
-import { empty, notice, pageHeader } from "../shared/widgets.js";
+import { empty, idText, notice, pageHeader } from "../shared/widgets.js";
 import { pager, shorten } from "./listing.js";
 import { api, href, may, session } from "./session.js";
 
@@ -132,14 +132,27 @@ function actorCell({ actor, address }) {
   ];
 }
 
-/** @param {Change} change */
-function changeLine({ field, from, to }) {
-  /** @param {string} text */
-  const value = (text) => (["expires_at", "since", "until"].includes(field) ? time(text) : shorten(text));
-  const values = from === null && to === null
-    ? "changed"
-    : [from !== null && [value(from), " → "], to === null ? "none" : value(to)];
-  return h("div", {}, h("span", { class: "muted" }, `${field.replaceAll("_", " ")}: `), values);
+/**
+ * @param {string} field
+ * @param {string} text
+ */
+function valueOf(field, text) {
+  if (["expires_at", "since", "until"].includes(field)) return time(text);
+  return /^(flow:)?(ep|app|msg)_[0-9A-Za-z]{27}$/.test(text) ? idText(text) : shorten(text);
+}
+
+/**
+ * Lists the changes. A new object has no earlier values, and the trail omits those that may be secret.
+ * @param {Entry} entry
+ */
+function changesCell({ action, changes }) {
+  const isNew = /\.(created|issued|started)$/.test(action);
+  return changes.map(({ field, from, to }) => {
+    const values = from === null && to === null
+      ? (isNew ? "set" : "changed")
+      : [from !== null && !isNew && [valueOf(field, from), " → "], to === null ? "none" : valueOf(field, to)];
+    return h("div", {}, h("span", { class: "muted" }, `${field.replaceAll("_", " ")}: `), values);
+  });
 }
 
 /** @param {Entry} entry */
@@ -197,7 +210,7 @@ async function entries(query) {
         { title: "Time", class: "wide", cell: timeCell },
         { title: "Action", cell: actionCell },
         { title: "Object", class: "wide", cell: objectCell },
-        { title: "Changes", class: "wide", cell: (entry) => entry.changes.map(changeLine) },
+        { title: "Changes", class: "wide", cell: changesCell },
         { title: "Changed by", class: "wide", cell: actorCell },
       ],
       empty: unfinished ? empty("No matches so far") : nothing,

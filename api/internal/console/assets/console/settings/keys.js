@@ -75,7 +75,8 @@ export async function keysCard(kind) {
     h("a", { href: href("/audit", { ...kind.auditQuery, ...query }), ...attributes }, text);
   function created({ id, created_at: at }) {
     const [since, until] = [-1000, 2000].map((ms) => new Date(Date.parse(at) + ms).toISOString());
-    return [time(at), h("small", {}, auditLink(`by ${makers.get(id) ?? "whom?"}`, { since, until }))];
+    const text = makers.has(id) ? `by ${makers.get(id)}` : "See the audit trail";
+    return [time(at), h("small", {}, auditLink(text, { since, until }))];
   }
   const actions = (key) => [
     auditLink("Activity", { actor: key.id }, { class: "button small", "aria-label": `Activity of ${key.prefix}` }),
@@ -136,18 +137,21 @@ async function create(kind) {
     payloads: barred ? false : undefined,
     expires_at: date ?? (days ? new Date(Date.now() + days * dayMs) : undefined),
   }).then((key) => checkRestricted(key, scope !== "full" || barred || days));
+  const noPayloads = h("fieldset", {}, checkbox("No payloads", {
+    name: "barred",
+    checked: !session.payloads,
+    disabled: !session.payloads, // a new key inherits the bar
+    hint: `The ${noun} cannot read payloads or receivers' responses.`,
+  }));
+  // A backup always has the payloads.
+  const onchange = ({ target }) => (noPayloads.hidden = noPayloads.disabled = target.value === "backup");
   const key = await formDialog({ title: `Create an ${fullNoun}`, submit: "Create", onSubmit },
     input("Name", { name: "name", maxlength: 128, hint: "Who or what uses it. Optional." }),
     select("Scope", {
-      name: "scope", options: kind.scopes.map((scope) => [scope, scopeNames[scope]]), hint: kind.scopeHint,
+      name: "scope", options: kind.scopes.map((scope) => [scope, scopeNames[scope]]), hint: kind.scopeHint, onchange,
     }),
     expiryFields(),
-    checkbox("No payloads", {
-      name: "barred",
-      checked: !session.payloads,
-      disabled: !session.payloads, // a new key inherits the bar
-      hint: `The ${noun} cannot read payloads or receivers' responses.`,
-    }));
+    noPayloads);
   if (!key) return;
   await showNewKey(`New ${fullNoun}`, key.api_key ?? key.token, fullNoun);
   await reload();
@@ -166,6 +170,7 @@ async function revoke({ client, route, noun }, key, isLast) {
     { title: `Revoke ${key.prefix}…?`, submit: `Revoke ${noun}`, danger: true, onSubmit },
     h("p", {}, "Programs and console sessions that use ",
       key.name ? h("strong", {}, key.name) : `this ${noun}`, " stop working immediately."),
+    key.id === session.key?.id && notice("warn", `You are signed in with this ${noun}, so your session ends too.`),
     isLast && notice("warn", "This is the account's only key. Create another one first."));
   if (!revoked) return;
   toast(`The ${noun} is revoked.`);
