@@ -36,6 +36,7 @@ func TestMalformedHTTP(t *testing.T) {
 	wantRefused("space in the method", "GE T /healthz HTTP/1.1\r\nHost: x\r\n\r\n")
 	wantRefused("control in the method", "GE\x01T /healthz HTTP/1.1\r\nHost: x\r\n\r\n")
 	wantRefused("space in the target", "GET /heal thz HTTP/1.1\r\nHost: x\r\n\r\n")
+	wantRefused("path that looks like a host", "GET //console/healthz?:// HTTP/1.1\r\nHost: x\r\n\r\n")
 	wantRefused("no host", "GET /healthz HTTP/1.1\r\n\r\n")
 	wantRefused("two hosts", "GET /healthz HTTP/1.1\r\nHost: x\r\nHost: y\r\n\r\n")
 	wantRefused("header without colon", post("X-A\r\n\r\n"))

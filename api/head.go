@@ -14,6 +14,12 @@ var tokenBytes = func() (table [256]bool) {
 	return table
 }()
 
+// ambiguousTarget reports whether fasthttp takes the first segment of a request's path for a host. A
+// proxy does not, and so would let //console/metrics?:// pass as a path below /console.
+func ambiguousTarget(target []byte) bool {
+	return bytes.HasPrefix(target, []byte("//")) && bytes.Contains(target, []byte("://"))
+}
+
 // ambiguousHead reports whether a proxy could parse the raw headers differently: they have a folded
 // line, an invalid name, or both Content-Length and Transfer-Encoding. fasthttp accepts these, as
 // RFC 9112 permits. Rejecting them, which it also permits, prevents request smuggling.

@@ -30,7 +30,7 @@ func (s *Server) serveCall(ctx *fasthttp.RequestCtx, forwarded bool) {
 	c.Forwarded = forwarded
 	var err error
 	// fasthttp reports an empty path for a request target with control characters.
-	if len(ctx.URI().PathOriginal()) == 0 || ambiguousHead(ctx.Request.Header.RawHeaders()) {
+	if len(ctx.URI().PathOriginal()) == 0 || ambiguousTarget(ctx.Request.Header.RequestURI()) || ambiguousHead(ctx.Request.Header.RawHeaders()) {
 		ctx.SetConnectionClose()
 		c.Resource, err = nil, errMalformedHTTP
 		if len(ctx.URI().PathOriginal()) == 0 {
