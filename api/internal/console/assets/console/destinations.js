@@ -43,7 +43,7 @@ export async function destinationsView({ query, signal }) {
     : empty("No active destinations",
       "A destination is listed while it has pending deliveries, recent attempts or settings.");
   const loadPage = (params) => listAPI.get("/destinations", { ...byName, ...params, limit: 50 });
-  // The server lists by name, so the first page also gets the failing destinations of later pages.
+  // The server does not sort by state, so the first page also gets the failing destinations of later pages.
   async function load() {
     const page = await loadPage({ state, sort, cursor });
     if (!page.next_cursor || state || sort || cursor) return page;
