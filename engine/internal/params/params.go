@@ -2,6 +2,8 @@
 package params
 
 import (
+	"time"
+
 	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/internal/protocol"
 )
@@ -11,10 +13,58 @@ import (
 // shows a field with a delivery, by its JSON tag. The fields are not encrypted.
 //
 // The earlier parameters stay fields of those three types, because programs name them in literals.
-type Params struct{}
+type Params struct {
+	// Queue names the queue in which the delivery takes its turn.
+	Queue string `json:"queue,omitzero"`
+
+	// RetryDelay is an expression for the delay before a retry. It replaces the policy's backoff.
+	RetryDelay string `json:"retry_delay,omitzero"`
+
+	// For the run of a schedule: its id, and the time for which the run was planned.
+	ScheduleID string    `json:"schedule_id,omitzero"`
+	PlannedAt  time.Time `json:"planned_at,omitzero"`
+
+	// CallbackOf is the id of the delivery whose attempt this one reports.
+	CallbackOf string `json:"callback_of,omitzero"`
+
+	QStash QStash `json:"-"`
+}
+
+// QStash holds the parameters that only QStash's API sets and shows.
+type QStash struct {
+	// Enabled gives the requests QStash's headers and signature, and its rules for responses.
+	Enabled bool
+
+	Group, Endpoint string // the URL group that the send was published to, and its endpoint's name
+	CallerIP        string
+	Redact          string // the fields that no API shows, as in the header Upstash-Redact-Fields
+	FlowValue       string // the flow's limits as the send gave them
+}
 
 // fields names each field of p with [codec.Coder.Optional].
-func fields(c *codec.Coder, p *Params) {}
+func fields(c *codec.Coder, p *Params) {
+	if c.Optional(1, protocol.Views, "queues", p.Queue != "") {
+		c.String(&p.Queue)
+	}
+	if c.Optional(2, protocol.Views, "retry_delay", p.RetryDelay != "") {
+		c.String(&p.RetryDelay)
+	}
+	if c.Optional(3, protocol.Views, "schedules", p.ScheduleID != "" || !p.PlannedAt.IsZero()) {
+		c.String(&p.ScheduleID)
+		c.Time(&p.PlannedAt)
+	}
+	if c.Optional(4, protocol.Views, "callbacks", p.CallbackOf != "") {
+		c.String(&p.CallbackOf)
+	}
+	if q := &p.QStash; c.Optional(5, protocol.Views, "QStash's API", *q != QStash{}) {
+		c.Bool(&q.Enabled)
+		c.String(&q.Group)
+		c.String(&q.Endpoint)
+		c.String(&q.CallerIP)
+		c.String(&q.Redact)
+		c.String(&q.FlowValue)
+	}
+}
 
 // Encode returns the stored form of p, and what the nodes of a cluster need to read it. If no field
 // is set, it returns nil and does not allocate.
