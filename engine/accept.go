@@ -85,6 +85,9 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (c
 	if s.Policy.RetryOn != (delivery.ClientErrors{}) {
 		need.Raise(protocol.Need{Version: protocol.Trust, Feature: "delivery.retry_on"})
 	}
+	if s.Callback != nil || s.FailureCallback != nil {
+		need.Raise(protocol.Need{Version: protocol.Views, Feature: "callbacks"})
+	}
 	if need.Version != 0 {
 		if err := e.core.RequireProtocol(need.Version, need.Feature); err != nil {
 			return core.Command{}, err
@@ -114,6 +117,7 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (c
 		BodyCRC:        delivery.BodyCRC(s.Body),
 		FlowKey:        s.Flow.Key,
 	}
+	rec.Callback, rec.FailureCallback = s.Callback, s.FailureCallback
 	if !s.ExpiresAt.IsZero() {
 		rec.ExpiresAt = s.ExpiresAt.UnixMilli()
 	}

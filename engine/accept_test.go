@@ -102,6 +102,8 @@ func setDifferent(v reflect.Value) {
 		*p += time.Second
 	case *Header:
 		p.Name = "x"
+	case **Callback:
+		*p = &Callback{Method: "PUT"}
 	case *ClientErrors:
 		p.Add(http.StatusConflict)
 	default:
@@ -171,7 +173,7 @@ func TestParametersAreRefusedWhileANodeCannotReadThem(t *testing.T) {
 	eachParameter(func(path string, s *Send) {
 		_, err := e.prepare(a, s, nil, e.Now())
 		upgrade, _ := errors.AsType[*UpgradeError](err)
-		if refused := upgrade != nil && upgrade.Node == "n2"; refused != (path == "Policy.RetryOn" || strings.HasPrefix(path, "Params.")) {
+		if refused := upgrade != nil && upgrade.Node == "n2"; refused != (path == "Policy.RetryOn" || strings.HasSuffix(path, "Callback") || strings.HasPrefix(path, "Params.")) {
 			t.Errorf("%s beside a node of the first release: %v", path, err)
 		}
 	})

@@ -113,6 +113,10 @@ type Send struct {
 	OrderingKey string    // deliveries of one key go out one after another; empty: none
 	SkipFailed  bool      // if the delivery fails for good, it does not block its ordering key
 	Flow        Flow      // zero: the lane is the target's
+
+	// Callback reports the end of the delivery, and FailureCallback its end as a dead letter. A
+	// cancellation is not reported. Either may be nil.
+	Callback, FailureCallback *Callback
 }
 
 // A Receipt confirms that a Send is durable.

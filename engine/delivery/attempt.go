@@ -48,6 +48,9 @@ type Attempt struct {
 	// URL is where the request went. An endpoint's URL can change while its deliveries wait. It is
 	// stored only if it differs from the delivery's target, and [View] fills it in.
 	URL string
+
+	// The deliveries that report this attempt, or zero.
+	CallbackID, FailureCallbackID ID
 }
 
 // AppendAttempt appends the encoding of a. Times are kept in milliseconds,
@@ -75,15 +78,19 @@ func AppendAttempt(dst []byte, a *Attempt) []byte {
 	b = wire.AppendBool(b, a.BodyTruncated)
 	b = wire.AppendBytes(b, a.ResponseBody)
 	// Each release ignores the fields after those that it knows.
-	flags := a.flags()
-	if len(a.ResponseHeaders) > 0 || flags != 0 || a.URL != "" {
+	flags, reported := a.flags(), !a.CallbackID.IsZero() || !a.FailureCallbackID.IsZero()
+	hasURL := a.URL != "" || reported
+	if len(a.ResponseHeaders) > 0 || flags != 0 || hasURL {
 		b = wire.AppendBytes(b, a.ResponseHeaders)
 	}
-	if flags != 0 || a.URL != "" {
+	if flags != 0 || hasURL {
 		b = append(b, flags)
 	}
-	if a.URL != "" {
+	if hasURL {
 		b = wire.AppendString(b, a.URL)
+	}
+	if reported {
+		b = append(append(b, a.CallbackID[:]...), a.FailureCallbackID[:]...)
 	}
 	return wire.AppendBytes(dst, b)
 }
@@ -150,6 +157,10 @@ func ReadAttempt(r *wire.Reader) Attempt {
 	}
 	if len(in.Rest()) > 0 {
 		a.URL = in.String()
+	}
+	if len(in.Rest()) > 0 {
+		copy(a.CallbackID[:], in.Fixed(len(ID{})))
+		copy(a.FailureCallbackID[:], in.Fixed(len(ID{})))
 	}
 	if in.Err() != nil || a.Number == 0 || a.Outcome < OutcomeDelivered || a.Outcome > OutcomeRejected {
 		r.Fail()

@@ -43,6 +43,9 @@ type Delivery struct {
 	WaitingFor    string // why the next attempt has not started; empty if in flight or final
 	HeldBy        string // scope of WaitingFor: "url", "host", "flow" or empty
 
+	// Callback and FailureCallback may be nil. They have their headers only together with Headers.
+	Callback, FailureCallback *Callback
+
 	// Set only on request.
 	Headers     []Header
 	Body        []byte
@@ -85,6 +88,7 @@ func View(status Status, w *Row) (Delivery, error) {
 		Headers:        rec.Headers,
 		Attempts:       attempts,
 	}
+	d.Callback, d.FailureCallback = rec.Callback, rec.FailureCallback
 	if rec.ExpiresAt != 0 {
 		d.ExpiresAt = time.UnixMilli(rec.ExpiresAt).UTC()
 	}

@@ -34,6 +34,9 @@
 //	retry on      if parts has flag 1: a string with one byte per status, minus 400
 //	message       if parts has flag 2: its id (16 bytes), application and endpoint (20 each),
 //	              manual (a byte), event type, and the count and names of its channels
+//	callbacks     if parts has flag 4: the callback and the failure callback, and their sealed
+//	              headers as a string. Each is a byte of flags, 0 if it is absent; then method,
+//	              target, headers, policy and retry on as above, retry expression, and delay
 //	params        version 4: a string with a tag and a value for each one that is set
 //
 // # Encoding of an attempt
@@ -52,8 +55,9 @@
 //	headers     string
 //	flags       byte: 1 manual, 2 TLS session resumed, 4 request resent
 //	URL         string
+//	callbacks   the ids of the callback and the failure callback, 16 bytes each; zero: none
 //
-// The last three fields are left out from the end while they are empty. A decoder skips unknown bytes
+// The last four fields are left out from the end while they are empty. A decoder skips unknown bytes
 // up to the length, so new fields can be appended without breaking the previous release.
 //
 // # Encoding of a row

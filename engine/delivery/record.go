@@ -102,10 +102,15 @@ type Record struct {
 	OrderingKey string
 	SkipFailed  bool
 
+	// Callback reports the end of the delivery, and FailureCallback its end as a dead letter. Either
+	// may be nil.
+	Callback, FailureCallback *Callback
+
 	// Sealed means that headers, body and stored responses are encrypted; see package seal. Headers
-	// is then empty until OpenHeaders is called.
-	Sealed        bool
-	SealedHeaders []byte
+	// and the headers of the callbacks are then empty until OpenHeaders is called.
+	Sealed                bool
+	SealedHeaders         []byte
+	sealedCallbackHeaders []byte
 
 	Params
 	Message MessagePart
@@ -130,23 +135,45 @@ func (r *Record) StoredBodyBytes() int {
 	return r.BodyBytes
 }
 
-// SealHeaders encrypts Headers into SealedHeaders and clears Headers.
+// SealHeaders encrypts Headers into SealedHeaders and clears Headers. It does the same for the
+// callbacks, which it replaces with copies.
 func (r *Record) SealHeaders(d seal.Delivery) {
 	r.Sealed = true
 	if len(r.Headers) > 0 {
 		r.SealedHeaders = d.Seal(seal.Headers, appendHeaders(nil, r.Headers))
 	}
 	r.Headers = nil
+	if first, second := r.Callback.headers(), r.FailureCallback.headers(); len(first)+len(second) > 0 {
+		r.sealedCallbackHeaders = d.Seal(seal.CallbackHeaders, appendHeaders(appendHeaders(nil, first), second))
+		r.Callback, r.FailureCallback = r.Callback.withHeaders(nil), r.FailureCallback.withHeaders(nil)
+	}
 }
 
-// OpenHeaders decrypts SealedHeaders into Headers.
+// OpenHeaders reverses SealHeaders, and keeps the encrypted forms.
 func (r *Record) OpenHeaders(d seal.Delivery) error {
+	if err := r.openCallbackHeaders(d); err != nil {
+		return err
+	}
 	plain, err := d.Open(seal.Headers, r.SealedHeaders)
 	if err != nil || len(plain) == 0 {
 		return err
 	}
 	in := wire.NewReader(plain)
 	r.Headers = readHeaders(&in, r.Headers[:0])
+	if len(in.Rest()) > 0 {
+		in.Fail()
+	}
+	return in.Err()
+}
+
+func (r *Record) openCallbackHeaders(d seal.Delivery) error {
+	plain, err := d.Open(seal.CallbackHeaders, r.sealedCallbackHeaders)
+	if err != nil || len(plain) == 0 {
+		return err
+	}
+	in := wire.NewReader(plain)
+	r.Callback = r.Callback.withHeaders(readHeaders(&in, nil))
+	r.FailureCallback = r.FailureCallback.withHeaders(readHeaders(&in, nil))
 	if len(in.Rest()) > 0 {
 		in.Fail()
 	}
@@ -180,8 +207,10 @@ const (
 
 // The optional parts of an extended record.
 const (
-	partRetryOn = 1 << iota // Policy.RetryOn: a string with a byte for each status, minus 400
-	partMessage             // Record.Message
+	partRetryOn   = 1 << iota // Policy.RetryOn: a string with a byte for each status, minus 400
+	partMessage               // Record.Message
+	partCallbacks             // Record.Callback and Record.FailureCallback; it needs protocol.Views
+	partsEnd
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -227,6 +256,9 @@ func appendRecord(dst []byte, r *Record, tagged []byte) []byte {
 	if r.OfMessage() {
 		parts |= partMessage
 	}
+	if r.HasCallbacks() {
+		parts |= partCallbacks
+	}
 	switch {
 	case len(tagged) > 0:
 		version = paramsVersion
@@ -249,20 +281,13 @@ func appendRecord(dst []byte, r *Record, tagged []byte) []byte {
 	}
 	dst = binary.AppendUvarint(dst, expires)
 	dst = wire.AppendString(dst, r.Method)
-	dst = wire.AppendString(dst, r.Target.Scheme)
-	dst = wire.AppendString(dst, r.Target.Host)
-	dst = binary.AppendUvarint(dst, uint64(r.Target.Port))
-	dst = wire.AppendString(dst, r.Target.URI)
-	dst = wire.AppendString(dst, r.Target.URL)
+	dst = appendTarget(dst, &r.Target)
 	if r.Sealed {
 		dst = wire.AppendBytes(dst, r.SealedHeaders)
 	} else {
 		dst = appendHeaders(dst, r.Headers)
 	}
-	dst = binary.AppendUvarint(dst, uint64(r.Policy.MaxAttempts))
-	dst = binary.AppendUvarint(dst, uint64(r.Policy.BaseDelay.Milliseconds()))
-	dst = binary.AppendUvarint(dst, uint64(r.Policy.MaxDelay.Milliseconds()))
-	dst = binary.AppendUvarint(dst, uint64(r.Policy.Timeout.Milliseconds()))
+	dst = appendPolicyNumbers(dst, &r.Policy)
 	dst = wire.AppendString(dst, r.IdempotencyKey)
 	dst = wire.AppendBytes(dst, r.Metadata)
 	dst = binary.AppendUvarint(dst, uint64(len(r.Labels)))
@@ -285,6 +310,13 @@ func appendRecord(dst []byte, r *Record, tagged []byte) []byte {
 	}
 	if parts&partMessage != 0 {
 		dst = appendMessagePart(dst, &r.Message)
+	}
+	if parts&partCallbacks != 0 {
+		first, second := r.Callback, r.FailureCallback
+		if r.Sealed { // OpenHeaders may have been called
+			first, second = first.withHeaders(nil), second.withHeaders(nil)
+		}
+		dst = wire.AppendBytes(appendCallback(appendCallback(dst, first), second), r.sealedCallbackHeaders)
 	}
 	if version == paramsVersion {
 		dst = wire.AppendBytes(dst, tagged)
@@ -310,7 +342,7 @@ func readRecord(r *wire.Reader, rec *Record) (tagged []byte) {
 	}
 	flags := r.Byte()
 	rec.Sealed = version == sealedVersion || version >= extendedVersion && flags&flagSealed != 0
-	rec.SealedHeaders = nil
+	rec.SealedHeaders, rec.sealedCallbackHeaders, rec.Callback, rec.FailureCallback = nil, nil, nil, nil
 	rec.Sign = flags&flagSign != 0
 	rec.Policy.RespectRetryAfter = flags&flagRespectRetryAfter != 0
 	rec.Policy.Backoff, rec.Policy.Jitter = Exponential, FullJitter
@@ -329,20 +361,13 @@ func readRecord(r *wire.Reader, rec *Record) (tagged []byte) {
 		rec.ExpiresAt = created + int64(v) - 1
 	}
 	rec.Method = r.String()
-	rec.Target.Scheme = r.String()
-	rec.Target.Host = r.String()
-	rec.Target.Port = uint16(r.Int(1<<16 - 1))
-	rec.Target.URI = r.String()
-	rec.Target.URL = r.String()
+	readTarget(r, &rec.Target)
 	if rec.Headers = rec.Headers[:0]; rec.Sealed {
 		rec.SealedHeaders = r.Bytes()
 	} else {
 		rec.Headers = readHeaders(r, rec.Headers)
 	}
-	rec.Policy.MaxAttempts = r.Int(1 << 20)
-	rec.Policy.BaseDelay = readMillis(r)
-	rec.Policy.MaxDelay = readMillis(r)
-	rec.Policy.Timeout = readMillis(r)
+	readPolicyNumbers(r, &rec.Policy)
 	rec.IdempotencyKey = r.String()
 	rec.Metadata = r.Bytes()
 	rec.Labels = rec.Labels[:0]
@@ -368,7 +393,10 @@ func readRecord(r *wire.Reader, rec *Record) (tagged []byte) {
 		if parts&partMessage != 0 {
 			readMessagePart(r, &rec.Message)
 		}
-		if parts > partRetryOn|partMessage {
+		if parts&partCallbacks != 0 {
+			rec.Callback, rec.FailureCallback, rec.sealedCallbackHeaders = readCallback(r), readCallback(r), r.Bytes()
+		}
+		if parts >= partsEnd {
 			r.Fail()
 		}
 	}
@@ -378,6 +406,28 @@ func readRecord(r *wire.Reader, rec *Record) (tagged []byte) {
 		}
 	}
 	return tagged
+}
+
+func appendTarget(dst []byte, t *Target) []byte {
+	dst = wire.AppendString(wire.AppendString(dst, t.Scheme), t.Host)
+	dst = binary.AppendUvarint(dst, uint64(t.Port))
+	return wire.AppendString(wire.AppendString(dst, t.URI), t.URL)
+}
+
+func readTarget(r *wire.Reader, t *Target) {
+	t.Scheme, t.Host, t.Port, t.URI, t.URL = r.String(), r.String(), uint16(r.Int(1<<16-1)), r.String(), r.String()
+}
+
+// appendPolicyNumbers appends the fields of a policy that are neither flags nor optional.
+func appendPolicyNumbers(dst []byte, p *Policy) []byte {
+	dst = binary.AppendUvarint(dst, uint64(p.MaxAttempts))
+	dst = binary.AppendUvarint(dst, uint64(p.BaseDelay.Milliseconds()))
+	dst = binary.AppendUvarint(dst, uint64(p.MaxDelay.Milliseconds()))
+	return binary.AppendUvarint(dst, uint64(p.Timeout.Milliseconds()))
+}
+
+func readPolicyNumbers(r *wire.Reader, p *Policy) {
+	p.MaxAttempts, p.BaseDelay, p.MaxDelay, p.Timeout = r.Int(1<<20), readMillis(r), readMillis(r), readMillis(r)
 }
 
 func appendHeaders(dst []byte, headers []Header) []byte {

@@ -37,10 +37,17 @@ func TestRecordVersionFollowsContent(t *testing.T) {
 		change  func(*Record)
 		version byte
 	}{
-		"plain":                  {func(*Record) {}, 1},
-		"sealed":                 {func(r *Record) { r.Sealed, r.SealedHeaders = true, []byte("sealed") }, 2},
-		"with retry_on":          {func(r *Record) { r.Policy.RetryOn = clientErrors(409, 423) }, 3},
-		"sealed, with retry_on":  {func(r *Record) { r.Sealed, r.Policy.RetryOn = true, clientErrors(499) }, 3},
+		"plain":                 {func(*Record) {}, 1},
+		"sealed":                {func(r *Record) { r.Sealed, r.SealedHeaders = true, []byte("sealed") }, 2},
+		"with retry_on":         {func(r *Record) { r.Policy.RetryOn = clientErrors(409, 423) }, 3},
+		"sealed, with retry_on": {func(r *Record) { r.Sealed, r.Policy.RetryOn = true, clientErrors(499) }, 3},
+		"with callbacks": {func(r *Record) {
+			r.FailureCallback = &Callback{Method: "POST"}
+			r.Callback = &Callback{
+				Target: Target{"u", "http", "h", 80, "/"}, Method: "PUT", Headers: []Header{{"A", "b"}}, RetryDelay: "5", Delay: 6e6, EachAttempt: true,
+				Policy: Policy{1, Fixed, NoJitter, 2e6, 3e6, 4e6, true, clientErrors(409)},
+			}
+		}, 3},
 		"retry_on has 429 alone": {func(r *Record) { r.Policy.RetryOn = clientErrors(429) }, 1},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -24,6 +24,7 @@ const (
 	Response        byte = 3 // the body of a response
 	ResponseHeaders byte = 4
 	Record          byte = 5 // the confidential part of a record, whose hashed key serves as the id
+	CallbackHeaders byte = 6
 )
 
 // Overhead is the number of bytes that sealing adds.

@@ -74,6 +74,7 @@ func (r *Reader) Delivery(a account.ID, id delivery.ID, o ReadOptions) (delivery
 		}
 		if !o.Payload {
 			d.Headers = nil
+			d.DropCallbackHeaders()
 			return d, r.vault.OpenView(a, &d, &found.Row, false)
 		}
 		d.Body, err = st.Body(&found)

@@ -272,7 +272,7 @@ func (v *Vault) OpenView(a account.ID, view *delivery.Delivery, w *delivery.Row,
 	if err := rec.OpenHeaders(d); err != nil {
 		return err
 	}
-	view.Headers = rec.Headers
+	view.Headers, view.Callback, view.FailureCallback = rec.Headers, rec.Callback, rec.FailureCallback
 	view.Body, err = d.Open(seal.Body, view.Body)
 	return err
 }
