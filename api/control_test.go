@@ -344,7 +344,7 @@ func TestJobEchoesItsFilter(t *testing.T) {
 	t.Parallel()
 	s, key := startDev(t)
 	const filter = `{"status":"rejected","target":"https://a.example/\"x","host":"a.example","label":"l","idempotency_key":"k","ordering_key":"o",` +
-		`"since":"2026-06-10T14:22:10Z","until":"2026-06-11T00:00:00Z"}`
+		`"since":"2026-06-10T14:22:10Z","until":"2026-06-11T00:00:00Z","queue":"q","schedule_id":"s","callback_of":"hr_06k3v9d0g1h2j3k4m5n6p7q8r8"}`
 	a := s.do("POST", "/v1/dead-letters/replay", key, `{"filter":`+filter+`}`)
 	a.want(202)
 	if !strings.Contains(a.body, `"filter":`+filter) {

@@ -73,6 +73,10 @@ type Filter struct {
 	UpdatedSince  time.Time // last changed at or after this time
 	FailedSince   time.Time // an attempt failed at or after this time
 
+	Queue      string // name of a queue
+	ScheduleID string // the runs of this schedule
+	CallbackOf string // the callbacks of the delivery with this id
+
 	// AccountID makes a list cover that account, or AllAccounts. It requires Options.AdminToken.
 	AccountID string
 }
@@ -88,6 +92,7 @@ func (f Filter) fields() map[string]string {
 		"target_contains": f.TargetContains, "destination": f.Destination, "cause": f.Cause, "response_status": f.ResponseStatus,
 		"since": filterTime(f.Since), "until": filterTime(f.Until),
 		"app": f.App, "endpoint": f.Endpoint, "event_type": f.EventType,
+		"queue": f.Queue, "schedule_id": f.ScheduleID, "callback_of": f.CallbackOf,
 		"updated_since": filterTime(f.UpdatedSince), "failed_since": filterTime(f.FailedSince),
 	} {
 		if value != "" {

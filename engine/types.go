@@ -76,7 +76,7 @@ const (
 	MaxParallelism = lane.MaxParallelism
 )
 
-// ParseDeliveryID parses a queue_id.
+// ParseDeliveryID parses a queue_id, or the messageId that QStash's API has for it.
 func ParseDeliveryID(s string) (DeliveryID, error) { return delivery.ParseID(s) }
 
 // ParseAccountID parses an account id as the API shows it.

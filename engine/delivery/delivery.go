@@ -29,11 +29,13 @@ type Delivery struct {
 	SkipFailed     bool   // as a dead letter it does not block its ordering key
 	CreatedAt      time.Time
 	UpdatedAt      time.Time
+	NotBefore      time.Time // earliest time of the first attempt
 	NextAttemptAt  time.Time // zero when final
 	ExpiresAt      time.Time // zero: never
 	MaxAttempts    int
-	FlowKey        string // empty: none
-	Lane           uint64 // within the account, see Record.Destination
+	Timeout        time.Duration // of an attempt
+	FlowKey        string        // empty: none
+	Lane           uint64        // within the account, see Record.Destination
 	BodyBytes      int
 	Metadata       []byte // raw JSON, nil: none
 	Labels         []string
@@ -78,7 +80,9 @@ func View(status Status, w *Row) (Delivery, error) {
 		SkipFailed:     rec.SkipFailed,
 		CreatedAt:      rec.ID.Time(),
 		UpdatedAt:      time.UnixMilli(w.UpdatedAt).UTC(),
+		NotBefore:      time.UnixMilli(rec.NotBefore).UTC(),
 		MaxAttempts:    rec.Policy.MaxAttempts,
+		Timeout:        rec.Policy.Timeout,
 		FlowKey:        rec.FlowKey,
 		Lane:           rec.Destination(),
 		BodyBytes:      rec.BodyBytes,
@@ -179,6 +183,8 @@ type Filter struct {
 	EventType     string
 	UpdatedSince  time.Time // UpdatedSince <= UpdatedAt
 	FailedSince   time.Time // an attempt that failed has ended then or later
+
+	Queue, ScheduleID, CallbackOf string // see Params
 }
 
 // NoResponse is the Filter.ResponseStatus of deliveries whose last attempt got no response.
@@ -206,6 +212,9 @@ func (f *Filter) Match(d *Delivery) bool {
 		f.App != [20]byte{} && d.Message.App != f.App,
 		f.Endpoint != [20]byte{} && d.Message.Endpoint != f.Endpoint,
 		f.EventType != "" && d.Message.EventType != f.EventType,
+		f.Queue != "" && d.Queue != f.Queue,
+		f.ScheduleID != "" && d.ScheduleID != f.ScheduleID,
+		f.CallbackOf != "" && d.CallbackOf != f.CallbackOf,
 		d.UpdatedAt.Before(f.UpdatedSince),
 		!f.FailedSince.IsZero() && !slices.ContainsFunc(d.Attempts, f.matchFailure),
 		f.Destination != "" && d.Destination() != f.Destination:

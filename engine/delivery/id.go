@@ -4,6 +4,7 @@ import (
 	"encoding/base32"
 	"encoding/binary"
 	"errors"
+	"strings"
 	"time"
 )
 
@@ -83,17 +84,22 @@ func (id ID) Append(dst []byte) []byte {
 	return append(dst, text[:]...)
 }
 
-// ParseID parses the text form, or returns [ErrInvalidID].
+// ParseID parses the text form, or returns [ErrInvalidID]. It also takes the form of QStash's API,
+// which has "msg_" in place of "hr_".
 func ParseID(s string) (ID, error) {
 	var id ID
-	if len(s) != len(idPrefix)+crockford.EncodedLen(len(id)) || s[:len(idPrefix)] != idPrefix {
+	text, ok := strings.CutPrefix(s, idPrefix)
+	if !ok {
+		text, ok = strings.CutPrefix(s, "msg_")
+	}
+	if !ok || len(text) != idChars {
 		return ID{}, ErrInvalidID
 	}
-	if n, err := crockford.Decode(id[:], []byte(s[len(idPrefix):])); err != nil || n != len(id) {
+	if n, err := crockford.Decode(id[:], []byte(text)); err != nil || n != len(id) {
 		return ID{}, ErrInvalidID
 	}
 	// 26 characters hold 130 bits. Reject non-canonical forms, whose last two bits are not zero.
-	if id.String() != s {
+	if id.String()[len(idPrefix):] != text {
 		return ID{}, ErrInvalidID
 	}
 	return id, nil

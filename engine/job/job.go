@@ -148,7 +148,8 @@ func (j *Job) HasExtendedFilter() bool {
 // HasCustomerFilter is HasExtendedFilter for the fields that release 0.2.0 lacks.
 func (j *Job) HasCustomerFilter() bool {
 	f := &j.Filter
-	return f.App != [20]byte{} || f.Endpoint != [20]byte{} || f.EventType != "" || !f.UpdatedSince.IsZero() || !f.FailedSince.IsZero()
+	return f.App != [20]byte{} || f.Endpoint != [20]byte{} || f.EventType != "" || !f.UpdatedSince.IsZero() || !f.FailedSince.IsZero() ||
+		f.Queue != "" || f.ScheduleID != "" || f.CallbackOf != ""
 }
 
 // Append appends the encoding of j.
@@ -196,7 +197,10 @@ func (j *Job) Append(dst []byte) []byte {
 	if dst = wire.AppendBool(dst, f.Failed); !j.HasCustomerFilter() {
 		return dst
 	}
-	dst = wire.AppendString(append(append(dst, f.App[:]...), f.Endpoint[:]...), f.EventType)
+	dst = append(append(dst, f.App[:]...), f.Endpoint[:]...)
+	for _, s := range []string{f.EventType, f.Queue, f.ScheduleID, f.CallbackOf} {
+		dst = wire.AppendString(dst, s)
+	}
 	return appendTime(appendTime(dst, f.UpdatedSince), f.FailedSince)
 }
 
@@ -234,7 +238,8 @@ func (j *Job) Read(r *wire.Reader) {
 	if version == customerVersion {
 		copy(f.App[:], r.Fixed(len(f.App)))
 		copy(f.Endpoint[:], r.Fixed(len(f.Endpoint)))
-		f.EventType, f.UpdatedSince, f.FailedSince = r.String(), readTime(r), readTime(r)
+		f.EventType, f.Queue, f.ScheduleID, f.CallbackOf = r.String(), r.String(), r.String(), r.String()
+		f.UpdatedSince, f.FailedSince = readTime(r), readTime(r)
 	}
 }
 

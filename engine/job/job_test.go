@@ -54,6 +54,7 @@ func TestCustomerFilterIsKeptInItsOwnVersion(t *testing.T) {
 	at := time.UnixMilli(1781101330000).UTC()
 	for _, f := range []delivery.Filter{
 		{App: [20]byte{1}}, {Endpoint: [20]byte{19: 1}}, {EventType: "a"}, {UpdatedSince: at}, {FailedSince: at},
+		{Queue: "q"}, {ScheduleID: "s"}, {CallbackOf: "hr_1"},
 		{App: [20]byte{1}, Endpoint: [20]byte{2}, Cause: "timeout", OrderingKey: "k", Until: at},
 	} {
 		j := Job{ID: 1, Account: 2, Kind: Cancel, Status: Running, CreatedAt: at, UpdatedAt: at, Filter: f}

@@ -1,16 +1,14 @@
 package native
 
 import (
-	"strings"
 	"time"
 
 	"github.com/harepost/harepost/api/internal/attemptview"
 	"github.com/harepost/harepost/api/internal/jsonenc"
-	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/payloadview"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/internal/weburl"
 )
 
 // deliveryHead has the fields that both forms of a delivery start with.
@@ -110,20 +108,16 @@ type payloadJSON struct {
 	Dropped  bool          `json:"body_dropped,omitzero"`
 }
 
-// showPayload masks credentials. Any header may be one, so only the full scope sees their values.
 func showPayload(to *web.Caller, d *engine.Delivery) *payloadJSON {
 	p := &payloadJSON{Dropped: d.BodyDropped, Headers: func(yield func(name, value string) bool) {
-		for _, h := range d.Headers {
-			if sendreq.IsCredential(h.Name) || to.Scope != web.Full && !strings.EqualFold(h.Name, "Content-Type") {
-				h.Value = weburl.Masked
-			}
+		for _, h := range payloadview.Headers(to, d.Headers, d.QStash.Redact) {
 			if !yield(h.Name, h.Value) {
 				return
 			}
 		}
 	}}
 	if !d.BodyDropped {
-		p.Body, p.Encoding = jsonenc.Bytes(d.Body)
+		p.Body, p.Encoding = jsonenc.Bytes(payloadview.Body(d.Body, &d.Params))
 	}
 	return p
 }

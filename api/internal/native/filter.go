@@ -24,7 +24,7 @@ type filter struct {
 	account       engine.AccountID // set by resolve
 }
 
-// maxNameBytes bounds a uid or an event type.
+// maxNameBytes bounds a uid, an event type, a queue's name or a schedule's id.
 const maxNameBytes = 256
 
 // set sets a field that lists and bulk operations share. known is false for other names.
@@ -68,6 +68,16 @@ func (f *filter) set(name, value string) (known bool, err error) {
 		f.endpoint, err = value, checkFilterName(name, value)
 	case "event_type":
 		f.EventType, err = value, checkFilterName(name, value)
+	case "queue":
+		f.Queue, err = value, checkFilterName(name, value)
+	case "schedule_id":
+		f.ScheduleID, err = value, checkFilterName(name, value)
+	case "callback_of":
+		id, err := engine.ParseDeliveryID(value)
+		if err != nil {
+			return true, problem.Invalid(name, problem.Quote([]byte(value)), "the id of a delivery, such as hr_...")
+		}
+		f.CallbackOf = id.String()
 	default:
 		return false, nil
 	}
@@ -149,7 +159,7 @@ func parseDestinationName(text string) (string, error) {
 var filterFields = []string{
 	"status", "target", "target_contains", "host", "destination", "cause", "response_status",
 	"label", "idempotency_key", "ordering_key", "since", "until", "updated_since", "failed_since",
-	"app", "endpoint", "event_type",
+	"app", "endpoint", "event_type", "queue", "schedule_id", "callback_of",
 }
 
 func isFilterField(name string) bool { return slices.Contains(filterFields, name) }
@@ -185,6 +195,9 @@ type filterJSON struct {
 	App            string `json:"app,omitzero"`
 	Endpoint       string `json:"endpoint,omitzero"`
 	EventType      string `json:"event_type,omitzero"`
+	Queue          string `json:"queue,omitzero"`
+	ScheduleID     string `json:"schedule_id,omitzero"`
+	CallbackOf     string `json:"callback_of,omitzero"`
 }
 
 func showFilter(f *engine.Filter) filterJSON {
@@ -194,6 +207,7 @@ func showFilter(f *engine.Filter) filterJSON {
 		OrderingKey: f.OrderingKey, Since: filterTime(f.Since), Until: filterTime(f.Until),
 		UpdatedSince: filterTime(f.UpdatedSince), FailedSince: filterTime(f.FailedSince),
 		App: filterID(fanout.AppPrefix, f.App), Endpoint: filterID(fanout.EndpointPrefix, f.Endpoint), EventType: f.EventType,
+		Queue: f.Queue, ScheduleID: f.ScheduleID, CallbackOf: f.CallbackOf,
 	}
 	if f.Status != 0 {
 		v.Status = f.Status.String()

@@ -45,6 +45,9 @@ func describeStart(j *job.Job) *audit.Entry {
 		c.Add("endpoint", "", fanout.EndpointPrefix.Format(endpoint))
 	}
 	c.Value("event_type", "", f.EventType)
+	c.Value("queue", "", f.Queue)
+	c.Value("schedule_id", "", f.ScheduleID)
+	c.Value("callback_of", "", f.CallbackOf)
 	c.Value("host", "", f.Host)
 	c.Value("destination", "", f.Destination)
 	c.Value("label", "", f.Label)

@@ -139,7 +139,7 @@ func (s *Service) StartJob(ctx context.Context, a account.ID, k job.Kind, f deli
 		}
 	}
 	if j.HasCustomerFilter() {
-		const feature = "a job with app, endpoint, event_type, updated_since or failed_since"
+		const feature = "a job with app, endpoint, event_type, queue, schedule_id, callback_of, updated_since or failed_since"
 		if err := s.core.RequireProtocol(protocol.Views, feature); err != nil {
 			return job.Job{}, err
 		}

@@ -30,6 +30,9 @@ type filterFlags struct {
 	Label          flagvalue.Selector `name:"label" placeholder:"LABEL" help:"Only deliveries with this label."`
 	IdempotencyKey flagvalue.Selector `name:"idempotency-key" placeholder:"KEY" help:"Only deliveries with this idempotency key."`
 	OrderingKey    flagvalue.Selector `name:"ordering-key" placeholder:"KEY" help:"Only deliveries with this ordering key."`
+	Queue          flagvalue.Selector `name:"queue" placeholder:"NAME" help:"Only deliveries in this queue."`
+	ScheduleID     flagvalue.Selector `name:"schedule-id" placeholder:"ID" help:"Only runs of this schedule."`
+	CallbackOf     flagvalue.Selector `name:"callback-of" names:"delivery" placeholder:"ID" help:"Only callbacks of this delivery."`
 	Since          flagvalue.Moment   `name:"since" placeholder:"TIME" help:"Only deliveries accepted at or after this time: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes ago."`
 	Until          flagvalue.Moment   `name:"until" placeholder:"TIME" help:"Only deliveries accepted before this time. Same format as --since."`
 	UpdatedSince   flagvalue.Moment   `name:"updated-since" placeholder:"TIME" help:"Only deliveries that changed at or after this time."`
@@ -42,6 +45,7 @@ func (f filterFlags) filter(now time.Time) client.Filter {
 		TargetContains: string(f.TargetContains), Destination: string(f.Destination), Cause: string(f.Cause), ResponseStatus: string(f.ResponseStatus),
 		Since: f.Since.Ago(now), Until: f.Until.Ago(now), UpdatedSince: f.UpdatedSince.Ago(now), FailedSince: f.FailedSince.Ago(now),
 		App: string(f.App), Endpoint: string(f.Endpoint), EventType: string(f.EventType),
+		Queue: string(f.Queue), ScheduleID: string(f.ScheduleID), CallbackOf: string(f.CallbackOf),
 	}
 }
 

@@ -72,7 +72,8 @@ func kinds() []*kind {
 		isDirect: always, path: under("/v1/domains/"), list: listDomains,
 	}, {
 		tag: "delivery", noun: "delivery", names: "id, message id or event id", prefixes: []string{"hr_"}, show: "deliveries get",
-		isDirect: matches(`^hr_`), list: listDeliveries,
+		isDirect: func(_ *Resolver, text string) bool { return strings.HasPrefix(text, "hr_") || isQStashID(text) },
+		list:     listDeliveries,
 	}, {
 		tag: "job", noun: "operation", names: "id", prefixes: []string{"job_", string(fanout.TaskPrefix)}, show: "replays get", listCommand: "replays list",
 		isDirect: matches(`^job_`), list: listJobOfTask,
@@ -119,8 +120,14 @@ func matches(expr string) func(*Resolver, string) bool {
 func always(*Resolver, string) bool { return true }
 
 func isDeliveryID(text string) bool {
-	_, err := delivery.ParseID(text)
-	return err == nil
+	id, err := delivery.ParseID(text)
+	return err == nil && id.String() == text
+}
+
+// isQStashID reports whether text is a delivery's id in the form of QStash's API.
+func isQStashID(text string) bool {
+	id, err := delivery.ParseID(text)
+	return err == nil && id.String() != text
 }
 
 func under(route string) func(*Resolver, string) string {

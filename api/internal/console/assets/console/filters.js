@@ -25,6 +25,9 @@ const labels = {
   failed_since: "Failed since",
   target: "Target starts with",
   ordering_key: "Ordering key",
+  queue: "Queue",
+  schedule_id: "Schedule",
+  callback_of: "Callback of",
   idempotency_key: "Idempotency key",
 };
 

@@ -1,0 +1,91 @@
+// Package payloadview decides what a caller sees of stored headers and bodies, for all dialects.
+//
+// A send can ask for redaction with a list such as "body,header[X-Token]". Such a value is shown as
+// "REDACTED:" and its SHA-256 in hexadecimal. The stored value stays, and is the one that is sent.
+//
+// A caller that is barred from payloads must get neither headers nor a body.
+package payloadview
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"strings"
+
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/weburl"
+)
+
+// Headers returns a copy of headers with the values that a caller may see. Any header may be a
+// credential, so only the full scope sees a value, or its hash.
+func Headers(to *web.Caller, headers []engine.Header, redact string) []engine.Header {
+	r, _ := parseRedaction(redact)
+	shown := make([]engine.Header, len(headers))
+	for i, h := range headers {
+		switch {
+		case to.Scope != web.Full && !strings.EqualFold(h.Name, "Content-Type"):
+			h.Value = weburl.Masked
+		case r.allHeaders || r.headers[strings.ToLower(h.Name)]:
+			h.Value = string(redacted([]byte(h.Value)))
+		case sendreq.IsCredential(h.Name):
+			h.Value = weburl.Masked
+		}
+		shown[i] = h
+	}
+	return shown
+}
+
+// Body returns the body of a send with these parameters, as it is shown. The body of a callback in
+// QStash's form is always redacted, because it repeats the headers and the body of another send.
+func Body(body []byte, p *engine.Params) []byte {
+	if r, _ := parseRedaction(p.QStash.Redact); len(body) > 0 && (r.body || p.QStash.Enabled && p.CallbackOf != "") {
+		return redacted(body)
+	}
+	return body
+}
+
+func redacted(value []byte) []byte { return fmt.Appendf(nil, "REDACTED:%x", sha256.Sum256(value)) }
+
+// maxRedactionBytes bounds the list of redacted fields, which is stored with each delivery.
+const maxRedactionBytes = 1024
+
+// CheckRedaction returns a 400 unless text is a valid value of the header Upstash-Redact-Fields.
+func CheckRedaction(text string) error {
+	if _, ok := parseRedaction(text); ok && len(text) <= maxRedactionBytes {
+		return nil
+	}
+	return problem.Invalid("Upstash-Redact-Fields", problem.Quote([]byte(text)),
+		fmt.Sprintf("a list of body, header and header[NAME], with commas and in at most %d bytes", maxRedactionBytes))
+}
+
+// A redaction names the fields of a send that are not shown.
+type redaction struct {
+	body, allHeaders bool
+	headers          map[string]bool // in lower case
+}
+
+// parseRedaction reads a list of fields. If it is invalid, the result redacts everything.
+func parseRedaction(text string) (r redaction, ok bool) {
+	for field := range strings.SplitSeq(strings.ToLower(text), ",") {
+		kind, rest, hasName := strings.Cut(strings.TrimSpace(field), "[")
+		name, isClosed := strings.CutSuffix(rest, "]")
+		name = strings.TrimSpace(name)
+		switch isHeader := kind == "header" || kind == "headers"; {
+		case !hasName && kind == "":
+		case !hasName && kind == "body":
+			r.body = true
+		case !hasName && isHeader:
+			r.allHeaders = true
+		case isHeader && isClosed && name != "" && !strings.ContainsAny(name, "[]\"' "):
+			if r.headers == nil {
+				r.headers = make(map[string]bool)
+			}
+			r.headers[name] = true
+		default:
+			return redaction{body: true, allHeaders: true}, false
+		}
+	}
+	return r, true
+}
