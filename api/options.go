@@ -61,6 +61,7 @@ type Options struct {
 	Warnings             int           // warnings listed in one response; 16
 	PrivateNames         []string      // host name suffixes that are refused as targets; DefaultPrivateNames
 	MaxDelay             time.Duration // how far in the future delay_ms and not_before may be; 365 days
+	MaxTimeout           time.Duration // of an attempt, 1 s to 2 h; 30 s under /v1, and 15 min under /v2
 	OverloadedRetryAfter time.Duration // Retry-After of a 503; 1 s
 
 	Connections     int           // open connections, the next displaces an idle one or gets 503; 4096
@@ -166,6 +167,8 @@ func (o Options) validate() error {
 	switch {
 	case o.ResponseBytes < 0:
 		return fmt.Errorf("api: option ResponseBytes is negative (%d)", o.ResponseBytes)
+	case o.MaxTimeout != 0 && (o.MaxTimeout < time.Second || o.MaxTimeout > 2*time.Hour):
+		return fmt.Errorf("api: MaxTimeout is %s; it must be from 1s to 2h", o.MaxTimeout)
 	case o.MetadataBytes > o.RequestBytes:
 		return fmt.Errorf("api: MetadataBytes (%d) is above RequestBytes (%d)", o.MetadataBytes, o.RequestBytes)
 	case o.AccountBodyBytes < int64(max(o.RequestBytes, o.BatchBytes)):

@@ -87,6 +87,7 @@ func newSendParser(e *engine.Engine, o *Options) *sendreq.Parser {
 		LabelChars:          o.LabelChars,
 		Warnings:            o.Warnings,
 		MaxDelay:            o.MaxDelay,
+		MaxTimeout:          o.MaxTimeout,
 		Targets: targeturl.Rules{
 			AllowHTTP: o.AllowHTTPTargets, Loopback: o.Dev, MaxChars: o.URLChars, PrivateNames: o.PrivateNames,
 		},

@@ -4,10 +4,14 @@ import (
 	"context"
 
 	"github.com/harepost/harepost/engine/internal/destinations"
+	"github.com/harepost/harepost/engine/lane"
 )
 
 // A Flow puts all sends with the same key into one lane, regardless of their targets.
 type Flow = destinations.Flow
+
+// A Quota allows a number of attempts in each period.
+type Quota = lane.Quota
 
 // limitFlow stores the flow limits of a send before it is accepted. Only a change costs a command.
 // It returns ErrTooMany if the account cannot store another setting.

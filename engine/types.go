@@ -74,6 +74,8 @@ const (
 	MinRate        = lane.MinRate
 	MaxRate        = lane.MaxRate
 	MaxParallelism = lane.MaxParallelism
+	MaxQuota       = lane.MaxQuota
+	MaxQuotaPeriod = lane.MaxQuotaPeriod
 )
 
 // ParseDeliveryID parses a queue_id, or the messageId that QStash's API has for it.

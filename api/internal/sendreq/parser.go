@@ -1,6 +1,7 @@
 package sendreq
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
@@ -19,11 +20,19 @@ type Parser struct {
 	LabelChars          int
 	Warnings            int
 	MaxDelay            time.Duration
+	MaxTimeout          time.Duration // 0: each API has its own
 
 	Targets        targeturl.Rules
 	TrustedTargets targeturl.Rules // for trusted accounts
 	Engine         *engine.Engine  // looks up accounts; if nil, none is trusted or has a default policy
 }
+
+// TimeoutLimit returns the longest timeout of an attempt under /v1. Programs rely on a larger value
+// being clamped to 30 s, so only the operator raises that.
+func (p *Parser) TimeoutLimit() time.Duration { return cmp.Or(p.MaxTimeout, 30*time.Second) }
+
+// QStashTimeout returns the longest timeout under /v2, which is also the default there.
+func (p *Parser) QStashTimeout() time.Duration { return cmp.Or(p.MaxTimeout, 15*time.Minute) }
 
 var requestPool = sync.Pool{New: func() any { return new(Request) }}
 

@@ -18,7 +18,7 @@ const (
 	minAttempts, MaxAttempts   = 1, 25
 	minBaseDelay, maxBaseDelay = 100, 60_000       // ms
 	minMaxDelay, maxMaxDelay   = 1_000, 43_200_000 // ms
-	minTimeout, maxTimeout     = 1_000, 30_000     // ms
+	minTimeout                 = 1_000             // ms; see also Parser.TimeoutLimit
 )
 
 var defaultPolicy = engine.Policy{
@@ -83,7 +83,7 @@ func (r *Request) readPolicyField(name []byte) (err error) {
 	case "max_delay_ms":
 		err = r.readMillis(r.path("delivery.max_delay_ms"), &p.MaxDelay, minMaxDelay, maxMaxDelay)
 	case "timeout_ms":
-		err = r.readMillis(r.path("delivery.timeout_ms"), &p.Timeout, minTimeout, maxTimeout)
+		err = r.readMillis(r.path("delivery.timeout_ms"), &p.Timeout, minTimeout, r.parser.TimeoutLimit().Milliseconds())
 	case "respect_retry_after":
 		var v, given bool
 		if v, given, err = r.ReadBool(r.path("delivery.respect_retry_after")); given {

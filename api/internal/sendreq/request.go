@@ -62,6 +62,7 @@ func (r *Request) Release() {
 func (r *Request) Decode(header []byte, now time.Time) error {
 	r.Send.Method = "POST"
 	r.Send.Policy = PolicyOrDefault(r.accountPolicy())
+	r.Send.Policy.Timeout = min(r.Send.Policy.Timeout, r.parser.TimeoutLimit()) // the limit may have been lowered
 	if err := r.ReadBody(r.readField); err != nil {
 		return err
 	}

@@ -21,6 +21,7 @@ type Flow struct {
 	// Limits set by an operator take precedence.
 	Rate        float64 // attempts started per second
 	Parallelism int     // concurrent attempts
+	Quota       lane.Quota
 }
 
 // settingLocks serialize changes to an account's lane settings. A lock is held from reading the

@@ -217,6 +217,8 @@ func (c *Cmd) checkNumbers() error {
 		return fmt.Errorf("--duplicate-filter-bytes must be above 0, not %d", c.DuplicateFilterBytes)
 	case c.MaxAddressConnections < 0:
 		return fmt.Errorf("--max-connections-per-address must not be negative (0 is no limit), not %d", c.MaxAddressConnections)
+	case c.MaxTimeout != 0 && (c.MaxTimeout < time.Second || c.MaxTimeout > 2*time.Hour):
+		return fmt.Errorf("--max-timeout must be from 1s to 2h (0 is 30s under /v1, and 15m under /v2), not %s", c.MaxTimeout)
 	case c.RetentionPayload < 0:
 		return fmt.Errorf("--retention-payload must not be negative (0 is as long as the delivery), not %s", c.RetentionPayload)
 	case c.MaxDataBytes != 0 && c.MaxDataBytes < MinDataBytes:

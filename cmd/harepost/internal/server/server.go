@@ -234,6 +234,7 @@ func (srv *Server) apiOptions() api.Options {
 		SpareConnections:    srv.descriptors.spareConns,
 		AddressConnections:  srv.cfg.MaxAddressConnections,
 		IdleTimeout:         srv.cfg.IdleTimeout,
+		MaxTimeout:          srv.cfg.MaxTimeout,
 		ResponseBytes:       srv.cfg.MaxResponseBytes,
 		Metrics:             srv.writeMetrics,
 		Logger:              srv.log,
