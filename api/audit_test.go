@@ -20,6 +20,7 @@ import (
 var unaudited = byPlace(map[string][]string{
 	"traffic, which has its own history": {
 		"POST /v1/send", "POST /v1/send/batch", "POST /api/v1/app/{app}/msg",
+		"POST /v2/publish/{destination...}",
 		"POST /api/v1/app/{app}/endpoint/{endpoint}/send-example", "POST /api/v1/app/{app}/endpoint/{endpoint}/send-test",
 	},
 	"affects one delivery, which shows it": {

@@ -82,6 +82,8 @@ func checkerOf(t testing.TB, path string) *apitest.Checker {
 	return c
 }
 
+func isQStash(path string) bool { return strings.HasPrefix(strings.TrimPrefix(path, "/hooks"), "/v2/") }
+
 func isSvix(path string) bool { return strings.HasPrefix(strings.TrimLeft(path, "/"), "api/v1/") }
 
 // checkDocumented checks a response against the OpenAPI document.
@@ -89,6 +91,9 @@ func checkDocumented(t testing.TB, method, path string, resp *http.Response, bod
 	t.Helper()
 	if resp.StatusCode == http.StatusFound && resp.Header.Get("Location") == "console" {
 		return // the bare address is a page
+	}
+	if isQStash(path) {
+		return // it has no OpenAPI document
 	}
 	if err := checkerOf(t, path).Check(method, path, resp.StatusCode, resp.Header, body); err != nil {
 		t.Error(err)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/console"
 	"github.com/harepost/harepost/api/internal/native"
+	"github.com/harepost/harepost/api/internal/qstash"
 	"github.com/harepost/harepost/api/internal/session"
 	"github.com/harepost/harepost/api/internal/svix"
 	"github.com/harepost/harepost/api/internal/web"
@@ -52,5 +53,6 @@ func (s *Server) newRouter() (*web.Router, error) {
 		{Method: "GET", Path: "/readyz", Scope: web.NoScope, Handle: s.health.readyz, Flags: probe},
 		{Method: "GET", Path: "/metrics", Scope: web.NoScope, Handle: s.writeMetrics, Flags: probe},
 	}
-	return web.NewRouter(own.Dialect(more...), fanOut.Dialect(), fanOut.Mirror(own), site.Dialect()), nil
+	v2 := &qstash.API{Env: s.env, Sends: s.sends, BatchSends: s.o.BatchSends}
+	return web.NewRouter(own.Dialect(more...), fanOut.Dialect(), fanOut.Mirror(own), v2.Dialect(), site.Dialect()), nil
 }

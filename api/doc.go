@@ -19,6 +19,7 @@
 //	sendreq    decoding and validation of sends
 //	native     the dialect of /v1
 //	svix       the dialect of /api/v1, which follows Svix's conventions instead of those below
+//	qstash     the dialect of /v2, which follows QStash's conventions
 //	console    the pages of the web console and the portal
 //	session    the console's cookie and its limit on failed sign-ins
 //	etag       entity tags of static responses

@@ -103,7 +103,7 @@ func newMatrixRun(t *testing.T, row matrixRow, inSession bool) *matrixRun {
 
 // tryAll first makes the requests that must change nothing, and then the others.
 func (m *matrixRun) tryAll(requests []matrixRequest) {
-	if len(m.row.apis) > 1 { // each change works only once, so the key's session tries the mirror
+	if slices.Contains(m.row.apis, "v1") && slices.Contains(m.row.apis, "api") { // each change works only once, so the key's session tries the mirror
 		requests = slices.DeleteFunc(slices.Clone(requests), matrixRequest.isMirrored)
 	}
 	entries := m.logEntries()

@@ -30,6 +30,9 @@ func (r matrixRequest) api() string {
 	if isSvix(r.target) {
 		return "api"
 	}
+	if isQStash(r.target) {
+		return "v2"
+	}
 	return "v1"
 }
 

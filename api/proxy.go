@@ -102,7 +102,7 @@ func newProxy(o *Options, set *metrics.Set) *proxy {
 // readConsistency parses the consistency parameter and removes it, so that handlers do not see it.
 // It reports whether the call may be served from this node's state.
 func readConsistency(c *web.Call) (stale bool, err error) {
-	if len(c.HTTP.URI().QueryString()) == 0 {
+	if len(c.HTTP.URI().QueryString()) == 0 || c.Route.Flags&web.ForeignQuery != 0 {
 		return false, nil
 	}
 	args := c.HTTP.QueryArgs()

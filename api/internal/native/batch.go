@@ -46,7 +46,7 @@ func (h *Handlers) sendBatch(c *web.Call) error {
 		return problem.Refused("header Idempotency-Key", "a batch has none; give each send its own idempotency_key")
 	}
 	// limitBody responds in the same way before it reads a large body.
-	if err := h.checkSuspended(c.Account); err != nil {
+	if err := h.CheckSuspended(c.Account); err != nil {
 		return err
 	}
 	if err := h.Engine.CheckLoad(c.Account); err != nil {
@@ -64,7 +64,7 @@ func (h *Handlers) sendBatch(c *web.Call) error {
 	results := make([]engine.SendResult, len(items))
 	for i := range items {
 		if key := items[i].send.Flow.Key; key != "" { // empty in an invalid send
-			items[i].err = authorizeFlow(c, key)
+			items[i].err = c.Caller.RequireFlow("flow_key", key)
 		}
 		if results[i].Err = items[i].err; items[i].err == nil {
 			sends[i] = &items[i].send

@@ -8,10 +8,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
-	"github.com/harepost/harepost/engine"
 )
 
 const (
@@ -133,9 +131,9 @@ func writeError(ctx *fasthttp.RequestCtx, err error, p *problem.Problem) {
 func (h *Handlers) limitBody(r *web.Resource, header *fasthttp.RequestHeader, u *fasthttp.URI) (limit web.BodyLimit, err error) {
 	switch {
 	case r != nil && r.Path == sendPath:
-		limit = web.BodyLimit{MaxBytes: h.RequestBytes, Flag: "--max-request-bytes"}
+		limit = h.SendLimit()
 	case r != nil && r.Path == batchPath:
-		limit = web.BodyLimit{MaxBytes: h.BatchBytes, Flag: "--max-batch-bytes"}
+		limit = h.BatchLimit()
 	default:
 		return limit, nil
 	}
@@ -144,22 +142,5 @@ func (h *Handlers) limitBody(r *web.Resource, header *fasthttp.RequestHeader, u 
 	if err == nil {
 		limit.Payer.Account, caller, err = h.accountOf(key, u)
 	}
-	if err == nil {
-		err = caller.Require(web.Send)
-	}
-	switch follower := h.IsFollower(); {
-	case follower && err != nil:
-		limit.Payer = conns.Anonymous
-		return limit, nil // the leader may know the key
-	case follower, err != nil:
-		return limit, err
-	}
-	return limit, h.checkSuspended(limit.Payer.Account)
-}
-
-func (h *Handlers) checkSuspended(id engine.AccountID) error {
-	if owner, err := h.Engine.Account(h.Context, id); err == nil && owner.Suspended {
-		return engine.ErrSuspended
-	}
-	return nil
+	return h.AllowSendBody(limit, &caller, err)
 }

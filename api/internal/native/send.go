@@ -4,10 +4,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
-	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/web"
-	"github.com/harepost/harepost/engine/fanout"
 )
 
 // send handles POST /v1/send, the hot path. The send aliases the request's bytes, which the engine
@@ -23,7 +21,7 @@ func (h *Handlers) send(c *web.Call) error {
 		return err
 	}
 	if r.Send.Flow.Key != "" {
-		if err := authorizeFlow(c, r.Send.Flow.Key); err != nil {
+		if err := c.Caller.RequireFlow("flow_key", r.Send.Flow.Key); err != nil {
 			return err
 		}
 	}
@@ -35,20 +33,4 @@ func (h *Handlers) send(c *web.Call) error {
 	var buf [256]byte
 	jsonenc.WriteCopy(c.HTTP, fasthttp.StatusAccepted, sendreq.AppendReceipt(buf[:0], r.Send.IdempotencyKey, receipt, &r.Warnings))
 	return nil
-}
-
-// authorizeFlow keeps a key with a smaller scope than full out of the endpoints' flows, because a
-// send sets its flow's limits.
-func authorizeFlow(c *web.Call, key string) error {
-	if c.Caller.Scope == web.Full {
-		return nil
-	}
-	if _, isEndpoint := fanout.EndpointPrefix.Parse(key); !isEndpoint {
-		return nil
-	}
-	return &problem.Problem{
-		Status:  fasthttp.StatusForbidden,
-		Message: "insufficient scope",
-		Detail:  `flow_key "` + key + `" is an endpoint's id, which needs the scope full; choose another flow key`,
-	}
 }

@@ -4,5 +4,8 @@
 //	defer r.Release()
 //	err := r.Decode(idempotencyKeyHeader, now) // fills r.Send and r.Warnings
 //
+// A dialect whose sends are not JSON fills a Request with its Set and Add methods. Their first
+// argument names the value in an error.
+//
 // This is the hot path. Requests are pooled, and the strings of r.Send alias the body.
 package sendreq

@@ -17,8 +17,13 @@ func (r *Request) readFlowKey() error {
 	if err != nil || !given {
 		return err
 	}
+	return r.SetFlowKey("flow_key", key)
+}
+
+// SetFlowKey validates and sets the flow key.
+func (r *Request) SetFlowKey(field string, key []byte) error {
 	if !IsFlowKey(key) {
-		return problem.RefusedValue("flow_key", string(key), "it must have 1 to "+strconv.Itoa(MaxFlowKeyChars)+
+		return problem.RefusedValue(field, string(key), "it must have 1 to "+strconv.Itoa(MaxFlowKeyChars)+
 			" printable characters, without a space at either end")
 	}
 	r.Send.Flow.Key = alias(key)

@@ -39,27 +39,47 @@ func isContentType(name string) bool {
 }
 
 func (r *Request) readHeaders() error {
-	total, count := 0, 0
 	return r.ReadObject("headers", func(name []byte) error {
 		value, given, err := r.headerValue(name)
 		if err != nil || !given {
 			return err
 		}
-		count++
-		total += len(name) + len(value)
-		if count > r.parser.Headers || total > r.parser.HeadersBytes {
-			return problem.Refused("headers", "more than "+strconv.Itoa(r.parser.Headers)+" of them, or more than "+
-				strconv.Itoa(r.parser.HeadersBytes)+" bytes together")
-		}
-		r.addHeader(alias(name), alias(value))
-		return nil
+		return r.addHeader("headers", alias(name), alias(value))
 	})
+}
+
+// AddHeader validates and adds a header. Like a send of /v1, it drops one that is not forwarded.
+func (r *Request) AddHeader(field string, name, value []byte) error {
+	if err := checkHeaderName(field, name); err != nil {
+		return err
+	}
+	if err := checkHeaderValue(field, name, value); err != nil {
+		return err
+	}
+	return r.addHeader(field, alias(name), alias(value))
+}
+
+// HasContentType reports whether one of the headers is Content-Type.
+func (r *Request) HasContentType() bool { return r.hasContentType }
+
+func checkHeaderName(field string, name []byte) error {
+	if err := pasted.CheckHeaderName(alias(name)); err != nil {
+		return explained(problem.Refused(field, problem.Quote(name)+" is not a legal header name"), err)
+	}
+	return nil
+}
+
+func checkHeaderValue(field string, name, value []byte) error {
+	if err := pasted.CheckHeaderValue(alias(value)); err != nil {
+		return explained(problem.Refused(field+"."+problem.Clip(name), "its value has a line break or another control character"), err)
+	}
+	return nil
 }
 
 // headerValue reads and checks one member of headers; false means null.
 func (r *Request) headerValue(name []byte) ([]byte, bool, error) {
-	if err := pasted.CheckHeaderName(alias(name)); err != nil {
-		return nil, false, explained(problem.Refused("headers", problem.Quote(name)+" is not a legal header name"), err)
+	if err := checkHeaderName("headers", name); err != nil {
+		return nil, false, err
 	}
 	v, err := r.Value()
 	if err != nil || v.Kind() == 'n' {
@@ -69,17 +89,29 @@ func (r *Request) headerValue(name []byte) ([]byte, bool, error) {
 		return nil, false, problem.Invalid("headers."+problem.Clip(name), jsondec.KindName(v), "a string")
 	}
 	value := r.Unquote(v)
-	if err := pasted.CheckHeaderValue(alias(value)); err != nil {
-		return nil, false, explained(problem.Refused("headers."+problem.Clip(name), "its value has a line break or another control character"), err)
-	}
-	return value, true, nil
+	return value, true, checkHeaderValue("headers", name, value)
 }
 
-func (r *Request) addHeader(name, value string) {
-	if isStripped(name) && !(IsCredential(name) && r.trusted()) {
+func (r *Request) addHeader(field, name, value string) error {
+	r.headerCount++
+	r.headerBytes += len(name) + len(value)
+	if r.headerCount > r.parser.Headers || r.headerBytes > r.parser.HeadersBytes {
+		return problem.Refused(field, "more than "+strconv.Itoa(r.parser.Headers)+" of them, or more than "+
+			strconv.Itoa(r.parser.HeadersBytes)+" bytes together")
+	}
+	if isStripped(name) && !r.mayForward(name) {
 		r.Warn("header " + problem.Quote([]byte(name)) + " is not forwarded")
-		return
+		return nil
 	}
 	r.hasContentType = r.hasContentType || isContentType(name)
 	r.Send.Headers = append(r.Send.Headers, engine.Header{Name: name, Value: value})
+	return nil
+}
+
+// mayForward reports whether this send keeps a header that others lose. QStash's requests have no
+// Webhook- headers of the server.
+func (r *Request) mayForward(name string) bool {
+	const prefix = "Webhook-"
+	return IsCredential(name) && r.trusted() ||
+		r.Send.QStash.Enabled && len(name) >= len(prefix) && strings.EqualFold(name[:len(prefix)], prefix)
 }

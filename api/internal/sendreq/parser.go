@@ -31,7 +31,7 @@ type Parser struct {
 // being clamped to 30 s, so only the operator raises that.
 func (p *Parser) TimeoutLimit() time.Duration { return cmp.Or(p.MaxTimeout, 30*time.Second) }
 
-// QStashTimeout returns the longest timeout under /v2, which is also the default there.
+// QStashTimeout returns the longest timeout under /v2.
 func (p *Parser) QStashTimeout() time.Duration { return cmp.Or(p.MaxTimeout, 15*time.Minute) }
 
 var requestPool = sync.Pool{New: func() any { return new(Request) }}

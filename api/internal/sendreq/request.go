@@ -33,6 +33,8 @@ type sendFields struct {
 	hasContentType bool // the caller set Content-Type
 	key            []byte
 
+	headerCount, headerBytes int // including the headers that are not forwarded
+
 	orderingKey    []byte
 	hasOrderingKey bool
 	hasOnFailure   bool
@@ -121,6 +123,11 @@ func (r *Request) readMethod() error {
 	if err != nil || !given {
 		return err
 	}
+	return r.SetMethod("method", v)
+}
+
+// SetMethod validates and sets the method.
+func (r *Request) SetMethod(field string, v []byte) error {
 	// Constants do not alias the request.
 	switch string(v) {
 	case "POST":
@@ -134,7 +141,7 @@ func (r *Request) readMethod() error {
 	case "GET":
 		r.Send.Method = "GET"
 	default:
-		return problem.Invalid("method", problem.Quote(v), "one of POST, PUT, PATCH, DELETE, GET")
+		return problem.Invalid(field, problem.Quote(v), "one of POST, PUT, PATCH, DELETE, GET")
 	}
 	return nil
 }
@@ -208,15 +215,20 @@ func (r *Request) readLabel() error {
 		return r.Refuse("labels["+strconv.Itoa(len(r.Send.Labels))+"]", "a string")
 	}
 	label, _, err := r.ReadString("labels")
-	chars, ok := jsondec.IsPrintable(label)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	return r.AddLabel("labels", label)
+}
+
+// AddLabel validates and adds a label.
+func (r *Request) AddLabel(field string, label []byte) error {
+	switch chars, ok := jsondec.IsPrintable(label); {
 	case !ok || chars == 0 || chars > r.parser.LabelChars:
-		return problem.Refused("labels", "each must be a string of 1 to "+strconv.Itoa(r.parser.LabelChars)+
+		return problem.Refused(field, "each must be a string of 1 to "+strconv.Itoa(r.parser.LabelChars)+
 			" printable characters, without a space at either end")
 	case len(r.Send.Labels) == r.parser.Labels:
-		return problem.Refused("labels", "there are more than "+strconv.Itoa(r.parser.Labels))
+		return problem.Refused(field, "there are more than "+strconv.Itoa(r.parser.Labels))
 	}
 	r.Send.Labels = append(r.Send.Labels, alias(label))
 	return nil
@@ -254,15 +266,8 @@ func (r *Request) finish(header []byte, now time.Time) error {
 	if !r.hasTarget {
 		return &problem.Problem{Status: 400, Message: "target is missing", Detail: "target must be an https URL"}
 	}
-	var err error
-	if r.Send.Target, err = r.parser.Targets.Parse(alias(r.target)); err != nil && r.trusted() {
-		r.Send.Target, err = r.trustedTarget(alias(r.target))
-	}
-	if err != nil {
-		if reason := errors.Unwrap(err); reason != nil {
-			return explained(problem.Refused("target", reason.Error()), err)
-		}
-		return problem.Refused("target", err.Error())
+	if err := r.SetTarget("target", alias(r.target)); err != nil {
+		return err
 	}
 	if r.Send.Method == "GET" {
 		if len(r.Send.Body) > 0 {
@@ -290,6 +295,20 @@ func (r *Request) finish(header []byte, now time.Time) error {
 	return r.setSchedule(now)
 }
 
+// SetTarget validates and sets the target. It must follow the headers.
+func (r *Request) SetTarget(field, raw string) (err error) {
+	if r.Send.Target, err = r.parser.Targets.Parse(raw); err != nil && r.trusted() {
+		r.Send.Target, err = r.trustedTarget(raw)
+	}
+	if err == nil {
+		return nil
+	}
+	if reason := errors.Unwrap(err); reason != nil {
+		return explained(problem.Refused(field, reason.Error()), err)
+	}
+	return problem.Refused(field, err.Error())
+}
+
 // setIdempotencyKey takes the key from the field or from the HTTP header, which must agree.
 func (r *Request) setIdempotencyKey(header []byte) error {
 	key := r.key
@@ -302,13 +321,18 @@ func (r *Request) setIdempotencyKey(header []byte) error {
 	case string(key) != string(bare):
 		return problem.Refused("idempotency_key", "the field and the header Idempotency-Key differ")
 	}
-	chars, ok := jsondec.IsPrintable(key)
-	if !ok || chars > r.parser.IdempotencyKeyChars {
-		return problem.RefusedValue("idempotency_key", string(key), "it must have at most "+strconv.Itoa(r.parser.IdempotencyKeyChars)+
-			" printable characters, without a space at either end")
-	}
 	if (r.key != nil || len(header) > 0) && len(key) == 0 {
 		r.Warn("idempotency_key is empty and was ignored: repeating the request creates another delivery")
+	}
+	return r.SetIdempotencyKey("idempotency_key", key)
+}
+
+// SetIdempotencyKey validates and sets the idempotency key. An empty key means none.
+func (r *Request) SetIdempotencyKey(field string, key []byte) error {
+	chars, ok := jsondec.IsPrintable(key)
+	if !ok || chars > r.parser.IdempotencyKeyChars {
+		return problem.RefusedValue(field, string(key), "it must have at most "+strconv.Itoa(r.parser.IdempotencyKeyChars)+
+			" printable characters, without a space at either end")
 	}
 	r.Send.IdempotencyKey = alias(key)
 	return nil

@@ -52,14 +52,19 @@ func (c *Call) Actor() audit.Actor {
 	case OrgToken, PortalToken:
 		a.ID = audit.TokenID(c.Unwrap(Bearer(&c.HTTP.Request.Header)))
 	}
-	address := PeerAddress(c.HTTP)
-	if c.Forwarded {
-		address, _ = netip.ParseAddr(string(c.HTTP.Request.Header.Peek(HeaderForwarded))) // zero for "true"
-	}
-	if address.IsValid() {
+	if address := c.Address(); address.IsValid() {
 		a.Address = address.String()
 	}
 	return a
+}
+
+// Address returns the client's address. It is zero for a Unix socket, and for a forwarded read.
+func (c *Call) Address() netip.Addr {
+	if !c.Forwarded {
+		return PeerAddress(c.HTTP)
+	}
+	address, _ := netip.ParseAddr(string(c.HTTP.Request.Header.Peek(HeaderForwarded))) // zero for "true"
+	return address
 }
 
 // PeerAddress returns the address of a request's connection. It is zero for a Unix socket.

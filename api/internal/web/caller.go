@@ -87,3 +87,19 @@ func (c *Caller) Require(need Scope) error {
 		Detail:  subject + " has the scope " + string(c.Scope) + ", and the request needs " + needed,
 	}
 }
+
+// RequireFlow keeps a key with a smaller scope than full out of the endpoints' flows, because a
+// send sets its flow's limits. field names the flow key in the error.
+func (c *Caller) RequireFlow(field, key string) error {
+	if c.Scope == Full {
+		return nil
+	}
+	if _, isEndpoint := fanout.EndpointPrefix.Parse(key); !isEndpoint {
+		return nil
+	}
+	return &problem.Problem{
+		Status:  fasthttp.StatusForbidden,
+		Message: "insufficient scope",
+		Detail:  field + ` "` + key + `" is an endpoint's id, which needs the scope full; choose another flow key`,
+	}
+}

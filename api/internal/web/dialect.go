@@ -61,7 +61,7 @@ type Handler func(*Call) error
 // A Route is one operation of a dialect.
 type Route struct {
 	Method string
-	Path   string // the whole path as documented, with parameters such as {id}
+	Path   string // the whole path as documented, with parameters such as {id}, and at its end {rest...}
 	Access Access
 	Scope  Scope // required; Call.Authenticate enforces it
 	Handle Handler
@@ -88,6 +88,8 @@ const (
 	Probe
 	// LargeResponse marks a GET whose response may contain payloads or responses of receivers.
 	LargeResponse
+	// ForeignQuery marks a route whose query is a part of the URL in its path, and has no parameters.
+	ForeignQuery
 	// DialectFlag is the first flag that a dialect may define for itself.
 	DialectFlag
 )

@@ -30,6 +30,7 @@ type Resource struct {
 type node struct {
 	children map[string]*node
 	param    *node // matches any element that is not empty
+	tail     *node // matches the rest of the path, as {name...} does
 	resource *Resource
 }
 
@@ -56,7 +57,7 @@ func (rt *Router) add(d *Dialect, route *Route) {
 	n, params := &rt.root, []string(nil)
 	for element := range strings.SplitSeq(route.Path[1:], "/") {
 		if name, ok := strings.CutPrefix(element, "{"); ok {
-			params = append(params, strings.TrimSuffix(name, "}"))
+			params = append(params, strings.TrimRight(name, ".}"))
 		}
 		n = n.child(element)
 	}
@@ -74,6 +75,12 @@ func (rt *Router) add(d *Dialect, route *Route) {
 
 // child returns the node for an element of a route's path, and creates it if necessary.
 func (n *node) child(element string) *node {
+	if strings.HasSuffix(element, "...}") {
+		if n.tail == nil {
+			n.tail = &node{}
+		}
+		return n.tail
+	}
 	if strings.HasPrefix(element, "{") {
 		if n.param == nil {
 			n.param = &node{}
@@ -119,7 +126,7 @@ type Match struct {
 }
 
 // Match returns the resource for an exact, undecoded path. A fixed element takes precedence over a
-// parameter.
+// parameter, and that over a tail.
 func (rt *Router) Match(path []byte) (m Match) {
 	if len(path) == 0 || path[0] != '/' || !rt.root.match(path[1:], &m, 0) {
 		return Match{}
@@ -134,16 +141,24 @@ func (n *node) match(path []byte, m *Match, params int) bool {
 		if next == nil || len(element) == 0 {
 			continue
 		}
+		below := params
 		if next == n.param {
 			m.values[params] = element
-			params++
+			below++
 		}
-		if m.Resource = next.resource; more && next.match(rest, m, params) || !more && m.Resource != nil {
+		if m.Resource = next.resource; more && next.match(rest, m, below) || !more && m.Resource != nil {
 			return true
 		}
 	}
-	return false
+	if n.tail == nil || len(path) == 0 {
+		return false
+	}
+	m.Resource, m.values[params] = n.tail.resource, path
+	return true
 }
+
+// LastRawValue returns the value of the last parameter as the client wrote it.
+func (m *Match) LastRawValue() []byte { return m.values[len(m.Resource.params)-1] }
 
 // PathValue returns the decoded value of a parameter, or "" if the path has none of that name. A
 // malformed value keeps its "%", and so names nothing.

@@ -11,7 +11,7 @@ func testRouter() *Router {
 	}
 	return NewRouter(
 		&Dialect{Routes: routes("/v1/a", "/v1/a/all", "/v1/a/{id}", "/v1/a/{id}/b", "/v1/a/{id}/b/{name}")},
-		&Dialect{Root: "/v2", Routes: routes("/v2/a")},
+		&Dialect{Root: "/v2", Routes: routes("/v2/a", "/v2/t/{id}", "/v2/t/{id}/b", "/v2/t/{name...}")},
 		&Dialect{Root: "/v2/beta", Routes: routes("/v2/beta/a")},
 	)
 }
@@ -33,6 +33,10 @@ func TestRouterFindsDialectResourceAndParameters(t *testing.T) {
 		"/v2":             {"/v2"},
 		"//v2/a":          {"/v2"},
 		"/v2/a":           {"/v2", "/v2/a"},
+		"/v2/t/":          {"/v2"},
+		"/v2/t/x":         {"/v2", "/v2/t/{id}", "x"},
+		"/v2/t/x/b":       {"/v2", "/v2/t/{id}/b", "x"},
+		"/v2/t/x://y/b/":  {"/v2", "/v2/t/{name...}", "", "x://y/b/"},
 		"/v2/beta/a":      {"/v2/beta", "/v2/beta/a"},
 	} {
 		d, m := rt.Find([]byte(path))

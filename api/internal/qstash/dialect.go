@@ -1,0 +1,72 @@
+package qstash
+
+import (
+	"strings"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/web"
+)
+
+const (
+	root      = "/v2"
+	batchPath = "/v2/batch"
+)
+
+// An API serves the routes under /v2. It is safe for concurrent use.
+type API struct {
+	*web.Env
+	Sends      *sendreq.Parser
+	BatchSends int // the limit of one batch
+}
+
+// Dialect returns the API for the router.
+func (a *API) Dialect() *web.Dialect {
+	routes := a.routes()
+	for i := range routes {
+		routes[i].Access = apiKey
+	}
+	return &web.Dialect{
+		Root: root, Routes: routes, LimitBody: a.limitBody, Begin: begin, Identify: a.identify, Authenticate: a.authenticate,
+		WriteError: a.writeError, LazyMetrics: true, Statuses: []int{fasthttp.StatusPreconditionFailed},
+	}
+}
+
+// message flags a route whose path ends in a destination, and whose body is a message's.
+const message = web.ForeignQuery
+
+func (a *API) routes() []web.Route {
+	return []web.Route{
+		{Method: "POST", Path: "/v2/publish/{destination...}", Scope: web.Send, Handle: a.publish, Flags: message},
+	}
+}
+
+// begin hides the token's parameter from the handlers, and refuses the routes of Upstash Workflow.
+func begin(c *web.Call) (done bool, err error) {
+	u := c.HTTP.URI()
+	if c.Resource == nil {
+		err = refuseWorkflowRoute(strings.TrimPrefix(string(u.PathOriginal()), root))
+	} else if len(u.QueryString()) > 0 {
+		u.QueryArgs().Del(tokenParameter)
+	}
+	return err != nil, err
+}
+
+// limitBody allows a large body only for the messages of an account that may send.
+func (a *API) limitBody(r *web.Resource, header *fasthttp.RequestHeader, _ *fasthttp.URI) (limit web.BodyLimit, err error) {
+	switch {
+	case r == nil:
+		return limit, nil
+	case r.Flags&message != 0:
+		limit = a.SendLimit()
+	case r.Path == batchPath:
+		limit = a.BatchLimit()
+	default:
+		return limit, nil
+	}
+	key, err := a.findKey(header)
+	caller := web.CallerOf(&key)
+	limit.Payer.Account = key.Account
+	return a.AllowSendBody(limit, &caller, err)
+}

@@ -1,0 +1,121 @@
+package qstash
+
+import (
+	"bytes"
+	"errors"
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/payloadview"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/sendreq"
+)
+
+// readHeader reads one header of a message, whose name is in canonical case. It ignores an unknown
+// header, such as the libraries' telemetry. name and value must stay valid until Release.
+func (d *draft) readHeader(name, value []byte) (err error) {
+	option, ours := bytes.CutPrefix(name, []byte("Upstash-"))
+	if !ours {
+		if string(name) == "Content-Type" {
+			d.contentType = value
+		}
+		return nil
+	}
+	if forwarded, ok := bytes.CutPrefix(option, []byte("Forward-")); ok {
+		return d.forward(forwarded, value)
+	}
+	if bytes.HasPrefix(option, []byte("Workflow-")) {
+		return errWorkflowHeader
+	}
+	if len(value) == 0 {
+		return nil
+	}
+	s := &d.Send
+	switch string(option) {
+	case "Method":
+		err = d.SetMethod("Upstash-Method", upper(value))
+	case "Timeout":
+		s.Policy.Timeout, err = d.api.readTimeout("Upstash-Timeout", value)
+	case "Retries":
+		s.Policy.MaxAttempts, err = readAttempts("Upstash-Retries", value)
+	case "Delay":
+		d.delay, err = readDuration("Upstash-Delay", value, 0, d.api.Sends.MaxDelay)
+	case "Not-Before":
+		d.notBefore, err = d.api.readNotBefore(value)
+	case "Label":
+		err = d.readLabels(value)
+	case "Deduplication-Id":
+		err = d.SetIdempotencyKey("Upstash-Deduplication-Id", value)
+	case "Flow-Control-Key":
+		err = d.readFlowKey(value)
+	case "Flow-Control-Value":
+		err = d.readFlowValue(value)
+	case "Redact-Fields":
+		s.QStash.Redact = d.Keep(value)
+		err = payloadview.CheckRedaction(s.QStash.Redact)
+	}
+	return err
+}
+
+// upper returns text in upper case, without allocating if it is.
+func upper(text []byte) []byte {
+	if bytes.ContainsFunc(text, func(r rune) bool { return r >= 'a' }) {
+		return bytes.ToUpper(text)
+	}
+	return text
+}
+
+// forward adds a header for the destination. /v2 has no warnings, so it refuses credentials that
+// /v1 would drop.
+func (d *draft) forward(name, value []byte) error {
+	if sendreq.IsCredential(string(name)) && !d.api.Engine.Trusted(d.call.Account) {
+		return &problem.Problem{
+			Status:  fasthttp.StatusForbidden,
+			Message: "only a trusted account can forward the header " + string(name),
+			Detail:  "remove it and verify Upstash-Signature instead, or " + trustAdvice,
+		}
+	}
+	return d.AddHeader("forwarded headers", name, value)
+}
+
+func (a *API) readTimeout(field string, value []byte) (time.Duration, error) {
+	timeout, err := readDuration(field, value, time.Second, a.Sends.QStashTimeout())
+	if p, ok := errors.AsType[*problem.Problem](err); ok {
+		p.Detail += "; the server's --max-timeout sets the limit"
+	}
+	return timeout, err
+}
+
+// readAttempts reads a number of retries, and returns the number of attempts.
+func readAttempts(field string, value []byte) (int, error) {
+	n, err := strconv.Atoi(string(value))
+	if err != nil || n < 0 || n >= sendreq.MaxAttempts {
+		return 0, problem.Invalid(field, problem.Quote(value), "a whole number from 0 to "+strconv.Itoa(sendreq.MaxAttempts-1))
+	}
+	return n + 1, nil
+}
+
+// readNotBefore reads Unix seconds, which may have a fraction.
+func (a *API) readNotBefore(value []byte) (time.Time, error) {
+	seconds, err := strconv.ParseFloat(string(value), 64)
+	if latest := a.Engine.Now().Add(a.Sends.MaxDelay); err != nil || !(seconds >= 0 && seconds <= float64(latest.Unix())) {
+		return time.Time{}, problem.Invalid("Upstash-Not-Before", problem.Quote(value),
+			"a Unix time in seconds, at most "+formatDuration(a.Sends.MaxDelay)+" ahead")
+	}
+	return time.UnixMilli(int64(math.Round(seconds * 1000))), nil
+}
+
+func (d *draft) readLabels(value []byte) error {
+	for label := range bytes.SplitSeq(value, []byte(",")) {
+		if label = bytes.TrimSpace(label); len(label) == 0 {
+			continue
+		}
+		if err := d.AddLabel("Upstash-Label", label); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,54 @@
+package qstash
+
+import (
+	"fmt"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
+)
+
+// publish handles POST /v2/publish/{destination...}, the hot path.
+func (a *API) publish(c *web.Call) error { return a.publishTo(c, "") }
+
+// publishTo publishes the request's message through a queue, or directly if queue is empty.
+func (a *API) publishTo(c *web.Call, queue string) error {
+	if err := a.Engine.CheckLoad(c.Account); err != nil {
+		return err
+	}
+	d := a.newDraft(c, nil)
+	defer d.Release()
+	if err := d.readRequest(); err != nil {
+		return err
+	}
+	d.Send.Queue = queue
+	if d.Send.QStash.Group != "" {
+		return fmt.Errorf("URL group %q: %w", d.Send.QStash.Group, engine.ErrNotFound)
+	}
+	receipt, err := a.Engine.Send(a.Context, c.Account, &d.Send)
+	if err != nil {
+		return err
+	}
+	status := fasthttp.StatusOK
+	if receipt.Duplicate {
+		status = fasthttp.StatusAccepted
+	}
+	c.BatchResponse()
+	var buf [96]byte
+	jsonenc.WriteCopy(c.HTTP, status, appendReceipt(buf[:0], receipt, ""))
+	return nil
+}
+
+// appendReceipt appends the response to an accepted message. url is set for a group's endpoint.
+func appendReceipt(b []byte, receipt engine.Receipt, url string) []byte {
+	b = append(appendMessageID(append(b, `{"messageId":"`...), receipt.ID), '"')
+	if url != "" {
+		b = jsonenc.AppendString(append(b, `,"url":`...), url)
+	}
+	if receipt.Duplicate {
+		b = append(b, `,"deduplicated":true`...)
+	}
+	return append(b, '}')
+}
