@@ -21,7 +21,7 @@ const youngDelay = 2 * time.Second
 //
 // A refused send returns a [*RateLimitedError], [*AddressBlockedError], [*DomainNotVerifiedError]
 // or [ErrSuspended]; [ErrUnauthorized] if the account was just deleted; [ErrTooMany] if the
-// account cannot store settings for another flow; [ErrTooLarge] if the send exceeds the log's
+// account cannot store another flow or queue; [ErrTooLarge] if the send exceeds the log's
 // limit; or an [*UpgradeError] if a node of the cluster cannot read a parameter.
 // [ErrOverloaded] means that it was not tried, and [ErrUnknown] that it may or may not have been
 // accepted.
@@ -93,6 +93,11 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (c
 			return core.Command{}, err
 		}
 	}
+	if s.Queue != "" {
+		if err := e.admitToQueue(a, s); err != nil {
+			return core.Command{}, err
+		}
+	}
 	id := e.ids.next(now)
 	due := id.UnixMilli()
 	if ms := s.NotBefore.UnixMilli(); !s.NotBefore.IsZero() && ms > due {
@@ -135,6 +140,8 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (c
 	}
 	if s.OrderingKey != "" {
 		c.Stored, c.Ordered, c.OrderHash = true, true, delivery.HashOrder(s.OrderingKey)
+	} else if s.Queue != "" {
+		c.Stored, c.Ordered = true, true
 	}
 	cmd, recordBytes := encodeAccept(c, &rec, body)
 	if len(cmd) > e.log.MostBytes() {

@@ -205,9 +205,9 @@ func (c *committer) startAccepted(entries []state.Entry, cookies []core.Cookie) 
 
 // finishesEarly reports whether the proposer may continue before the entry is written. A send with
 // an idempotency key waits until the key is in Pebble, where the next send looks it up. A
-// message waits too, because it is read from Pebble.
+// message and an ordered send wait too, because the message and the order are read from Pebble.
 func finishesEarly(entry *state.Entry) bool {
-	return entry.Young != nil && !entry.Young.Accept.Idempotent
+	return entry.Young != nil && !entry.Young.Accept.Idempotent && !entry.Young.Accept.Ordered
 }
 
 // followSettings passes a change of an account, a lane or records to the parts that cache them.

@@ -25,6 +25,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/history"
 	"github.com/harepost/harepost/engine/internal/jobs"
 	"github.com/harepost/harepost/engine/internal/messages"
+	"github.com/harepost/harepost/engine/internal/queues"
 	"github.com/harepost/harepost/engine/internal/reads"
 	"github.com/harepost/harepost/engine/internal/retention"
 	"github.com/harepost/harepost/engine/internal/schedbridge"
@@ -76,6 +77,7 @@ type Engine struct {
 	accounts     *accounts.Service
 	catalog      *catalog.Service
 	destinations *destinations.Service
+	queues       *queues.Service
 	customers    *customers.Service
 	reads        *reads.Reader
 	history      *history.Service
@@ -201,6 +203,7 @@ func newEngine(dir string, o Options) *Engine {
 		CreateAccount:   e.accounts.CreateOrgAccount,
 	})
 	e.destinations = destinations.New(e.core, inspect, o.SettingsPerAccount)
+	e.queues = queues.New(e.core, e.Ready)
 	e.finder = finder.New(e.core, e.destinations.Names)
 	e.stats = stats.New(e.core, o.FS, o.FS.PathJoin(dir, statsDir))
 	e.customers = customers.New(e.core, e.catalog, e.destinations, e.stats, customers.Options{ConsoleURL: o.ConsoleURL, NamesInMetrics: o.NamesInMetrics})

@@ -6,6 +6,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/destinations"
 	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/queues"
 	"github.com/harepost/harepost/engine/internal/retention"
 	"github.com/harepost/harepost/engine/state"
 )
@@ -40,6 +41,7 @@ func (e *Engine) maintain() {
 		case <-lanes:
 			e.destinations.UpdateMetrics()
 			e.customers.UpdateMetrics()
+			queues.UpdateMetrics(e.queues)
 		case <-e.retention.SweepRequests():
 			e.core.WithState(e.retention.Sweep)
 		case done := <-e.expireRequests:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/harepost/harepost/engine/internal/meter"
 	"github.com/harepost/harepost/engine/internal/outage"
+	"github.com/harepost/harepost/engine/internal/queues"
 	"github.com/harepost/harepost/internal/metricdoc"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -66,7 +67,8 @@ func (e *Engine) registerGauges() {
 
 // WriteMetrics writes the engine's metrics in Prometheus text format.
 func (e *Engine) WriteMetrics(w io.Writer) {
-	metricdoc.WriteWithFormerNames(w, e.core.Metrics.Set.WritePrometheus, e.destinations.WriteMetrics, e.customers.WriteMetrics)
+	metricdoc.WriteWithFormerNames(w, e.core.Metrics.Set.WritePrometheus, e.destinations.WriteMetrics, e.customers.WriteMetrics,
+		func(w io.Writer) { queues.WriteMetrics(e.queues, w) })
 }
 
 // countOverload counts a refused send if err is ErrOverloaded or ErrStorageFull.

@@ -91,7 +91,8 @@ func Alone(cmd []byte) bool {
 func OwnBatch(k Kind) bool {
 	switch k {
 	case KindCreateAccount, KindReplan, KindRetain, KindTrim, KindDropBodies, KindControl, KindErase,
-		KindDeleteAccount, KindSweepAccount, KindReleaseOrder, KindResend, KindExpunge, KindDropHistory,
+		KindDeleteAccount, KindSweepAccount, KindReleaseOrder, KindPutQueue,
+		KindResend, KindExpunge, KindDropHistory,
 		KindUseProtocol, KindRedeliver:
 		return true
 	}

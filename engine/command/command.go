@@ -70,6 +70,9 @@ const (
 	KindReleaseOrder Kind = 24 // unblock an ordering key whose dead letter was dropped
 	KindPutLane      Kind = 21 // set the limits of a lane, or pause it
 
+	KindPutQueue    Kind = 64 // create a named queue, or change its settings
+	KindDeleteQueue Kind = 65
+
 	KindReplan Kind = 44 // move attempts that a wrong clock has planned
 
 	kindAttached Kind = 50 // another command with records; see AppendAttached
@@ -114,6 +117,8 @@ var known = [256]bool{
 
 	KindReleaseOrder: true,
 	KindPutLane:      true,
+	KindPutQueue:     true,
+	KindDeleteQueue:  true,
 
 	KindReplan: true,
 }
@@ -147,13 +152,13 @@ func finish(r *wire.Reader) error {
 //
 //	flags        byte: 1 stored, 2 idempotent, 4 ordered, 8 body apart
 //	idempotency  16 bytes, if idempotent: hash of key, target, method and body
-//	order        16 bytes, if ordered: hash of the ordering key
+//	order        16 bytes, if ordered: hash of the ordering key; zero for a named queue
 //	destination  8 bytes: the lane within the account
 //	record       string, see package delivery
 //	body         the rest
 //
 // Stored sends the delivery directly to the disk queue. It is set if the first attempt is too far
-// off to be worth the memory, and for an ordering key, whose order is kept in Pebble.
+// off to be worth the memory, and for an ordering key or a named queue, which Pebble keeps in order.
 //
 // Apart stores even a short body outside the row, so that DropBodies can drop it. The flag is in
 // the command because all nodes must agree on which deliveries can still be replayed.

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/internal/queue"
 )
 
 var when = time.Date(2026, 6, 10, 14, 22, 10, 0, time.UTC)
@@ -104,6 +105,12 @@ func reencode(b []byte) ([]byte, error) {
 	case KindDeleteAccount:
 		a, at, err := ReadDeleteAccount(&r)
 		return AppendDeleteAccount(nil, a, at), err
+	case KindPutQueue:
+		c, err := ReadPutQueue(&r)
+		return AppendPutQueue(nil, &c), err
+	case KindDeleteQueue:
+		a, name, err := ReadDeleteQueue(&r)
+		return AppendDeleteQueue(nil, a, name), err
 	case KindReplan:
 		c, err := ReadReplan(&r)
 		return AppendReplan(nil, &c), err
@@ -194,6 +201,8 @@ func samples() map[Kind][]byte {
 		KindTouchKeys:     AppendTouchKeys(nil, []KeyUse{{5, 6, when.UnixMilli()}, {5, 7, -1}}),
 		KindDeleteAccount: AppendDeleteAccount(nil, 5, when.UnixMilli()),
 		KindSweepAccount:  AppendSweepAccount(nil, 5, 1000),
+		KindPutQueue:      AppendPutQueue(nil, &PutQueue{Account: 5, Name: "mail", At: 6, Change: queue.Change{Parallelism: 3, Paused: new(true)}}),
+		KindDeleteQueue:   AppendDeleteQueue(nil, 5, "mail"),
 		KindReplan:        AppendReplan(nil, &Replan{Account: 5, At: 6, Moves: []Move{{ID: rec.ID, From: 9, To: 7}}}),
 		KindReleaseOrder:  AppendReleaseOrder(nil, &ReleaseOrder{Account: 5, Number: 6, Hash: delivery.OrderHash{7}, At: -8}),
 	}

@@ -43,7 +43,7 @@ type Delivery struct {
 	Attempts      []Attempt
 	WaitsForOrder bool   // it waits behind another delivery of its key; not set in lists
 	WaitingFor    string // why the next attempt has not started; empty if in flight or final
-	HeldBy        string // scope of WaitingFor: "url", "host", "flow" or empty
+	HeldBy        string // scope of WaitingFor: "url", "host", "flow", "queue" or empty
 
 	// Callback and FailureCallback may be nil. They have their headers only together with Headers.
 	Callback, FailureCallback *Callback

@@ -48,7 +48,7 @@ type Row struct {
 	Base      int
 	ReplayDue int64 // Unix milliseconds
 
-	// OrderNumber orders the deliveries of an ordering key. It is 0 for a delivery without one.
+	// OrderNumber orders the deliveries of an ordering key or a named queue. It is 0 for others.
 	OrderNumber uint64
 
 	// An attempt that a wrong clock planned for MovedFrom is due at MovedTo instead. Both are Unix

@@ -118,7 +118,7 @@ func (ap *applier) sweepAccount(b *writeBatch, e *Entry, a account.ID, limit int
 // sweptSpaces are the per-account key spaces that deleteAccount leaves to the sweep.
 var sweptSpaces = append([]byte{
 	keys.SpaceRow, keys.SpaceLateRow, keys.SpaceBody, keys.SpaceLateBody, keys.SpaceQueue,
-	keys.SpaceBacklog, keys.SpaceOrder, keys.SpaceTurn, keys.SpaceHeld, keys.SpaceRecord,
+	keys.SpaceBacklog, keys.SpaceOrder, keys.SpaceTurn, keys.SpaceHeld, keys.SpaceNamedQueue, keys.SpaceRecord,
 }, keys.HistorySpaces...)
 
 // dropFirst drops up to limit keys with a prefix by one range tombstone, and returns their number.

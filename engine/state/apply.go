@@ -41,8 +41,8 @@ type Entry struct {
 	Set Lane
 	// Records is set by Apply to the command if it changed records.
 	Records *command.Records
-	// Effect is set by Apply for a control command, and for a command that unblocks deliveries
-	// with an ordering key. Otherwise it is nil.
+	// Effect is set by Apply for a control command, and for a command that unblocks or pauses
+	// ordered deliveries. Otherwise it is nil.
 	Effect *Effect
 	// Attempted is set by Apply for the record of an attempt.
 	Attempted Attempted
@@ -65,6 +65,7 @@ type Attempted struct {
 	NextDue   int64           // Unix milliseconds, if Status is Retrying
 	Succeeded bool            // a delivery can also be delivered because an earlier attempt succeeded
 	Endpoint  fanout.ID       // zero for a send
+	Paused    bool            // its named queue is paused, so a retry is in no disk queue
 }
 
 // An applier turns log entries into Pebble batches. Only one goroutine may use it.
@@ -76,7 +77,7 @@ type applier struct {
 
 	applied  uint64 // the last applied index
 	logBytes int64  // total size of the commands so far, for Options.YoungLogBytes
-	ordered  uint64 // the number of the last delivery with an ordering key
+	ordered  uint64 // the number of the last delivery with an ordering key or a named queue
 
 	stamp protocol.Stamp // including the current batch
 
@@ -227,7 +228,8 @@ type writeBatch struct {
 	// reader who sees a finished job also sees its effects.
 	stepped *job.Job
 
-	turns []Requeued // ordered deliveries unblocked since the last reportTurns
+	turns  []Requeued // ordered deliveries unblocked since the last reportTurns
+	paused bool       // the attempt being applied belongs to a paused queue
 
 	erases bool // it erases content, although its commands usually do not
 
@@ -254,8 +256,9 @@ func (b *writeBatch) reportTurns(e *Entry) {
 
 func (ap *applier) beginBatch() *writeBatch {
 	clear(ap.touched)
-	clear(ap.ordering.orders)
+	ap.ordering.beginBatch()
 	clear(ap.backlogs.changes)
+	clear(ap.backlogs.outside)
 	ap.young.storedLow = 0
 	return &writeBatch{Batch: ap.db.NewBatch()}
 }
@@ -263,6 +266,9 @@ func (ap *applier) beginBatch() *writeBatch {
 // commit writes the batch to Pebble together with the applied index.
 func (ap *applier) commit(b *writeBatch) error {
 	if err := ap.evict(b); err != nil {
+		return err
+	}
+	if err := ap.ordering.writeRows(b); err != nil {
 		return err
 	}
 	if err := ap.writeBacklogs(b); err != nil {
@@ -350,9 +356,9 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 			return err
 		}
 		succeeded := c.Status == delivery.Delivered
-		ap.messages.attempted = fanout.ID{}
+		ap.messages.attempted, b.paused = fanout.ID{}, false
 		e.Ignored, err = ap.applyAttempt(b, &c)
-		e.Attempted = Attempted{c.Account, c.Status, c.UpdatedAt, delivery.ReadLatency(c.Record), c.NextDue, succeeded, ap.messages.attempted}
+		e.Attempted = Attempted{c.Account, c.Status, c.UpdatedAt, delivery.ReadLatency(c.Record), c.NextDue, succeeded, ap.messages.attempted, b.paused}
 		return err
 	case command.KindCreateAccount:
 		a, k, err := command.ReadCreateAccount(&r)
@@ -423,6 +429,10 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 			return err
 		}
 		return ap.ordering.applyReleaseOrder(b, &c)
+	case command.KindPutQueue:
+		return ap.ordering.applyPutQueue(b, e)
+	case command.KindDeleteQueue:
+		return ap.ordering.applyDeleteQueue(e)
 	case command.KindRecords:
 		return ap.changeRecords(b, e)
 	case command.KindPutLane:
@@ -496,8 +506,8 @@ func (ap *applier) applyAccept(b *writeBatch, y *Young) error {
 	return nil
 }
 
-// store writes an in-memory delivery to the disk queue of its lane, or of its ordering key if it
-// must wait there.
+// store writes an in-memory delivery to the disk queue of its lane, or to its order if it must
+// wait there.
 func (ap *applier) store(b *writeBatch, y *Young) error {
 	w, body := y.row()
 	if y.Accept.Ordered {
@@ -512,9 +522,12 @@ func (ap *applier) store(b *writeBatch, y *Young) error {
 	ap.touched[y.ID] = pendingRow{status: delivery.Queued, row: row, body: body}
 	b.leave(y)
 	if y.Accept.Ordered {
-		return ap.ordering.joinOrder(b, Order{y.Account, y.Accept.OrderHash}, turn{
-			number: w.OrderNumber, id: y.ID, destination: y.Accept.Destination, due: y.Due, attempt: 1,
-		})
+		k, err := orderOfAccept(y)
+		if err != nil {
+			return err
+		}
+		t := turn{number: w.OrderNumber, id: y.ID, destination: y.Accept.Destination, due: y.Due, attempt: 1}
+		return ap.ordering.joinOrder(b, k, t, min(y.ID.UnixMilli(), y.Due))
 	}
 	if err := ap.messages.noteQueued(b, &w, y.Due, false); err != nil {
 		return err

@@ -97,15 +97,18 @@ func (ap *applier) recordStored(b *writeBatch, c *command.Attempt) (ignored bool
 	}
 	due := w.NextDue(&rec, attempts)
 	if w.OrderNumber != 0 {
-		var ok bool
-		if due, ok, err = ap.ordering.queuedAt(orderOf(c.Account, &rec), &w, due); err != nil || !ok {
+		o, err := ap.ordering.orderAt(orderOf(c.Account, &rec))
+		if err != nil || o.head(w.OrderNumber) == nil {
 			return true, err // cancelled and replayed during the attempt; it is waiting again
 		}
+		due, b.paused = o.head(w.OrderNumber).queuedAt(&w, due), o.queue.Paused
 	}
 	settleAttempt(&w, c)
 	lane := Lane{c.Account, rec.Destination()}
-	if err := ap.dequeue(b, Requeued{Lane: lane, Position: Position{due, c.ID, uint32(c.Number)}}); err != nil {
-		return false, err
+	if !b.paused {
+		if err := ap.dequeue(b, Requeued{Lane: lane, Position: Position{due, c.ID, uint32(c.Number)}}); err != nil {
+			return false, err
+		}
 	}
 	var body []byte // set only if the body must move
 	if c.Status.Final() && !w.HasBody {
@@ -171,6 +174,9 @@ func (ap *applier) writeAttemptResult(b *writeBatch, c *command.Attempt, w *deli
 		body = ap.touched[c.ID].body // the body does not move
 	}
 	ap.touched[c.ID] = pendingRow{status: c.Status, row: row, body: body}
+	if b.paused {
+		return nil // resuming the queue adds the retry to its lane
+	}
 	_, err := ap.enqueue(b, Lane{c.Account, destination}, Position{c.NextDue, c.ID, uint32(c.Number) + 1}, w.Record)
 	return err
 }

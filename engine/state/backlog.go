@@ -28,13 +28,14 @@ type Backlog struct {
 type backlogs struct {
 	mu   sync.RWMutex
 	m    map[Lane]Backlog
-	sums map[account.ID]int64 // of Pending in m
+	sums map[account.ID]int64 // of Pending in m, and of the deliveries that wait in named queues
 
 	writeAll bool // the next batch must write every row; see countBacklogs
 
 	// changes collects the changes of the current batch, so that each lane's row is written once
 	// per batch. Owned by the applier.
 	changes map[Lane]backlogChange
+	outside map[account.ID]int64 // the same for orderRow.outsideLanes
 }
 
 type backlogChange struct {
@@ -46,6 +47,7 @@ func (l *backlogs) init() {
 	l.m = make(map[Lane]Backlog)
 	l.sums = make(map[account.ID]int64)
 	l.changes = make(map[Lane]backlogChange)
+	l.outside = make(map[account.ID]int64)
 }
 
 // Backlog returns the backlog of a lane, or false if its disk queue is empty.
@@ -171,12 +173,15 @@ func (ap *applier) writeBacklogs(b *writeBatch) error {
 
 // publish makes the changes of a committed batch visible to readers.
 func (l *backlogs) publish() {
-	if len(l.changes) == 0 && !l.writeAll {
+	if len(l.changes) == 0 && len(l.outside) == 0 && !l.writeAll {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.writeAll = false
+	for a, n := range l.outside {
+		l.addToSum(a, n)
+	}
 	for k, c := range l.changes {
 		if c.pending != 0 {
 			l.set(k, Backlog{max(l.m[k].Pending+c.pending, 0), c.name})
@@ -186,15 +191,17 @@ func (l *backlogs) publish() {
 
 // set replaces the backlog of a lane. Once the state is open, the caller must hold mu.
 func (l *backlogs) set(k Lane, b Backlog) {
-	if sum := l.sums[k.Account] + b.Pending - l.m[k].Pending; sum == 0 {
-		delete(l.sums, k.Account)
-	} else {
-		l.sums[k.Account] = sum
-	}
+	l.addToSum(k.Account, b.Pending-l.m[k].Pending)
 	if b.Pending == 0 {
 		delete(l.m, k)
 	} else {
 		l.m[k] = b
+	}
+}
+
+func (l *backlogs) addToSum(a account.ID, n int64) {
+	if l.sums[a] += n; l.sums[a] == 0 {
+		delete(l.sums, a)
 	}
 }
 

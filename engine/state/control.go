@@ -15,8 +15,7 @@ import (
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
-// A Requeued is a delivery that entered the disk queue through a replay, or by becoming the head of
-// its ordering key.
+// A Requeued is a delivery that entered the disk queue through a replay, or as a head of its order.
 type Requeued struct {
 	Lane Lane
 	Position
@@ -143,6 +142,11 @@ func (ap *applier) replay(b *writeBatch, c *command.Control, id delivery.ID, eff
 	if err := w.DecodeRecord(&rec); err != nil {
 		return false, err
 	}
+	if w.OrderNumber != 0 {
+		if ok, err := ap.ordering.mayRejoin(orderOf(c.Account, &rec)); !ok || err != nil {
+			return false, err
+		}
+	}
 	if rec.OfMessage() && ap.mirrors() {
 		if c.Job != 0 {
 			if settled, err := ap.settleArrived(b, &f, &rec); settled || err != nil {
@@ -168,14 +172,14 @@ func (ap *applier) replay(b *writeBatch, c *command.Control, id delivery.ID, eff
 	if w.OrderNumber != 0 {
 		return true, ap.ordering.joinOrder(b, orderOf(c.Account, &rec), turn{
 			number: w.OrderNumber, id: id, destination: next.Lane.Destination, due: next.Due, attempt: next.Attempt,
-		})
+		}, next.Due)
 	}
 	effect.Requeued = append(effect.Requeued, next)
 	return true, nil
 }
 
-// putRetrying writes the row of a replayed or resent delivery. Unless that has an ordering key, it
-// also queues the next attempt and returns the URL hash.
+// putRetrying writes the row of a replayed or resent delivery. Unless that is ordered, it also
+// queues the next attempt and returns the URL hash.
 func (ap *applier) putRetrying(b *writeBatch, w *delivery.Row, body []byte, next Requeued) (url uint64, err error) {
 	p := keys.Place{Account: next.Lane.Account, Status: delivery.Retrying, ID: next.ID}
 	w.CutShort = false
@@ -208,16 +212,13 @@ func (ap *applier) cancel(b *writeBatch, c *command.Control, id delivery.ID, eff
 		effect.Canceled = append(effect.Canceled, b.take(y))
 		return true, ap.putCanceled(b, c, id, &w, body, fromMemory)
 	}
-	for _, st := range pendingStatuses {
-		f, err := findAt(ap.db, keys.Place{Account: c.Account, Status: st, ID: id})
-		if err == nil {
-			return true, ap.cancelStored(b, c, &f, effect)
-		}
-		if !errors.Is(err, pebble.ErrNotFound) {
-			return false, err
-		}
+	f, err := findUnfinished(ap.db, c.Account, id)
+	if errors.Is(err, pebble.ErrNotFound) {
+		return false, nil
+	} else if err != nil {
+		return false, err
 	}
-	return false, nil
+	return true, ap.cancelStored(b, c, &f, effect)
 }
 
 // youngOf returns an account's in-memory delivery that is not yet written, or nil.

@@ -38,16 +38,21 @@
 // in order. After a crash, Pebble therefore holds exactly the state as of some index, and replay of
 // the log continues from there.
 //
-// # Ordering keys
+// # Ordering keys and named queues
 //
-// Deliveries with an ordering key are numbered in log order and stored immediately. Only one
-// delivery per key, the head, is in the queue of its lane. The others wait as turns. When the head
-// finishes, the same batch makes the next turn the head. The order's row records that time as the
-// due time, which saves rewriting the delivery's row.
+// Both are orders: an ordering key is a queue with a parallelism of 1. Their deliveries are numbered
+// in log order and stored immediately. Only the heads, as many as the parallelism, are in the queues
+// of their lanes, so the scheduler knows nothing of orders. The others wait as turns. When a head
+// finishes, the same batch makes the next turn a head. The order's row records that time as the due
+// time, which saves rewriting the delivery's row. A replayed delivery keeps its number, and with it
+// its position among the turns.
 //
-// A head that becomes a dead letter remains the head, unless it has SkipFailed. The order is then
-// held until that delivery is replayed successfully or purged. A replayed delivery keeps its
-// number, and with it its position among the turns.
+// The row of a named queue also has its settings and its lag. While the queue is paused, no turn
+// becomes a head, and its heads are in no lane. An attempt that was in flight is still recorded. A
+// lower parallelism takes effect as heads finish.
+//
+// The head of an ordering key remains the head as a dead letter, unless it has SkipFailed. The order
+// is then held until that delivery is replayed successfully or purged.
 //
 // Retention drops ranges without reading them. [State.Abandoned] finds the orders whose dead letter
 // was dropped that way, so that a command can release them.

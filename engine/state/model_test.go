@@ -44,7 +44,7 @@ type modelLog struct {
 	control bool
 	jobs    map[account.ID]job.Job // the running job of each account
 
-	// For histories in which some deliveries have an ordering key.
+	// For histories in which some deliveries have an ordering key or a named queue.
 	ordered bool
 	orders  map[Order]*modelOrder
 	numbers uint64
@@ -68,8 +68,8 @@ type modelDelivery struct {
 	base      int
 	replayDue int64
 
-	number uint64 // number in its order; 0 without an ordering key
-	waits  bool   // it is not the head of its order
+	number uint64 // number in its order; 0 without one
+	waits  bool   // it is not a head of its order
 	turn   int64  // due time of the retry budget's first attempt
 }
 
@@ -227,6 +227,9 @@ func (h *modelLog) step() {
 	if h.ordered && h.rng.IntN(20) == 0 {
 		h.releaseStep()
 	}
+	if h.ordered && h.rng.IntN(10) == 0 {
+		h.queueStep()
+	}
 	if h.bodies && h.rng.IntN(30) == 0 {
 		h.dropBodies()
 	}
@@ -277,6 +280,9 @@ func (h *modelLog) accept() {
 		h.numbers++
 		m.number = h.numbers
 		m.rec.OrderingKey, m.rec.SkipFailed = fmt.Sprint("key-", h.rng.IntN(3)), h.rng.IntN(2) == 0
+		if h.rng.IntN(2) == 0 { // queues have the names of keys, with which they must not mix
+			m.rec.OrderingKey, m.rec.Queue = "", fmt.Sprint("key-", h.rng.IntN(2))
+		}
 	}
 	m.rec.BodyBytes, m.rec.BodyCRC = len(m.body), delivery.BodyCRC(m.body)
 	m.updated, m.due = m.rec.ID.UnixMilli(), m.rec.NotBefore
@@ -290,7 +296,7 @@ func (h *modelLog) accept() {
 	}
 	if c.Ordered {
 		c.OrderHash = delivery.HashOrder(m.rec.OrderingKey)
-		h.join(m)
+		h.join(m, m.rec.ID.UnixMilli())
 	}
 	m.apart = c.Apart && len(m.body) > 0 || len(m.body) > inlineBodyBytes
 	h.add(command.AppendAccept(nil, &c))
@@ -327,7 +333,7 @@ func (h *modelLog) attempt(m *modelDelivery) {
 	m.attempts, m.replayDue = append(m.attempts, record), 0
 	if status.Final() {
 		h.live = slices.DeleteFunc(h.live, func(l *modelDelivery) bool { return l == m })
-		if !(status.Dead() && !m.rec.SkipFailed) && !slices.Contains(h.deleted, c.Account) {
+		if !(status.Dead() && !m.rec.SkipFailed && m.rec.Queue == "") && !slices.Contains(h.deleted, c.Account) {
 			h.leave(m, h.now)
 		}
 	}
@@ -388,7 +394,7 @@ func (h *modelLog) controlOne(c *command.Control, m *modelDelivery) {
 		m.status, m.updated, m.due = delivery.Retrying, c.At, c.At
 		m.replayed, m.base, m.replayDue = true, len(m.attempts), c.At
 		h.live = append(h.live, m)
-		h.join(m)
+		h.join(m, c.At)
 	case c.Kind == job.Cancel && !m.status.Final():
 		m.status, m.updated = delivery.Canceled, c.At
 		h.live = slices.DeleteFunc(h.live, func(l *modelDelivery) bool { return l == m })
@@ -462,13 +468,13 @@ func (h *modelLog) dump() string {
 		if err != nil {
 			panic(err)
 		}
-		d.WaitsForOrder = m.waits
+		d.WaitsForOrder = m.waits && m.rec.Queue == ""
 		body := m.body
 		if m.dropped {
 			body = nil
 		}
 		lines = append(lines, dumpDelivery(account.ID(m.rec.Account), &d, body))
-		if !m.status.Final() && !m.waits {
+		if !m.status.Final() && h.inLane(m) {
 			lane := Lane{account.ID(m.rec.Account), m.rec.Destination()}
 			lines = append(lines, dumpQueued(lane, Position{m.queuedAt(), m.rec.ID, uint32(len(m.attempts)) + 1}))
 		}

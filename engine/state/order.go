@@ -2,10 +2,10 @@ package state
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -14,125 +14,32 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/state/internal/pebbledb"
-	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/internal/queue"
 )
-
-// An Order identifies the deliveries of an account that share an ordering key.
-type Order struct {
-	Account account.ID
-	Hash    delivery.OrderHash
-}
-
-func orderOf(a account.ID, rec *delivery.Record) Order {
-	return Order{a, delivery.HashOrder(rec.OrderingKey)}
-}
-
-func appendOrder(dst []byte, space byte, k Order) []byte {
-	return keys.AppendOrder(dst, space, k.Account, k.Hash)
-}
-
-func appendTurn(dst []byte, k Order, number uint64) []byte {
-	return keys.AppendTurn(dst, k.Account, k.Hash, number)
-}
-
-func parseOrder(key []byte) (k Order, err error) {
-	k.Account, k.Hash, err = keys.ParseOrder(key)
-	return k, err
-}
-
-// An orderHead is the stored row of an order. It names the head: the only delivery of the order
-// that is queued or in flight, or the dead letter that blocks the order. An order without a head
-// has no row and no waiting deliveries.
-//
-// The scheduler thus knows nothing of ordering keys, and a waiting delivery costs it nothing.
-// Deliveries are numbered when they are applied, because ids follow a clock that may step back.
-type orderHead struct {
-	number uint64
-	low    uint64 // lower bound for the numbers of waiting deliveries
-	id     delivery.ID
-	due    int64 // due time of the retry budget's first attempt, Unix milliseconds
-
-	held   bool            // the head is a dead letter that blocks the order
-	status delivery.Status // only if held
-	ended  int64           // only if held, Unix milliseconds
-}
-
-// place returns the place of a held head's row.
-func (h *orderHead) place(a account.ID) keys.Place { return keys.PlaceOf(a, h.status, h.id, h.ended) }
-
-func (h *orderHead) append(dst []byte) []byte {
-	dst = wire.AppendBool(dst, h.held)
-	dst = binary.AppendUvarint(dst, h.number)
-	dst = binary.AppendUvarint(dst, h.low)
-	dst = append(dst, h.id[:]...)
-	dst = binary.AppendVarint(dst, h.due)
-	if h.held {
-		dst = append(dst, byte(h.status))
-		dst = binary.AppendVarint(dst, h.ended)
-	}
-	return dst
-}
-
-func decodeOrderHead(b []byte) (h orderHead, err error) {
-	r := wire.NewReader(b)
-	h.held = r.Bool()
-	h.number, h.low = r.Uvarint(), r.Uvarint()
-	copy(h.id[:], r.Fixed(len(h.id)))
-	h.due = r.Varint()
-	if h.held {
-		h.status, h.ended = delivery.Status(r.Byte()), r.Varint()
-		if !h.status.Dead() {
-			r.Fail()
-		}
-	}
-	if len(r.Rest()) > 0 {
-		r.Fail()
-	}
-	return h, r.Err()
-}
-
-// A turn is a delivery waiting in an order, with the data needed to queue it in its lane.
-type turn struct {
-	number      uint64
-	id          delivery.ID
-	destination uint64
-	due         int64 // earliest due time, Unix milliseconds
-	attempt     uint32
-}
-
-func (t *turn) append(dst []byte) []byte {
-	dst = append(dst, t.id[:]...)
-	dst = binary.BigEndian.AppendUint64(dst, t.destination)
-	dst = binary.AppendVarint(dst, t.due)
-	return binary.AppendUvarint(dst, uint64(t.attempt))
-}
-
-func decodeTurn(number uint64, b []byte) (turn, error) {
-	r := wire.NewReader(b)
-	t := turn{number: number}
-	copy(t.id[:], r.Fixed(len(t.id)))
-	t.destination = r.Uint64()
-	t.due = r.Varint()
-	t.attempt = uint32(r.Int(1 << 20))
-	if len(r.Rest()) > 0 {
-		r.Fail()
-	}
-	return t, r.Err()
-}
 
 // An order is the state of an Order in the current batch, which Pebble shows only after the commit.
 type order struct {
 	Order
-	hasHead bool
-	head    orderHead
-	joined  []turn          // turns added by this batch, sorted by number
+	orderRow
+	exists  bool            // for a named queue
+	changed bool            // the batch must write the row
+	outside int64           // outsideLanes before the batch, for a named queue
+	joined  []turn          // turns written by this batch, sorted by number
 	removed map[uint64]bool // numbers of the turns removed by this batch
 }
 
-// An orderWriter maintains the heads and turns of ordering keys. It is part of the applier.
+// An orderWriter maintains the heads and turns of orders. It is part of the applier.
 type orderWriter struct {
 	*applier
-	orders map[Order]*order // orders used by the current batch
+
+	// For the current batch.
+	orders     map[Order]*order
+	freeQueues map[account.ID]int // see mayRejoin
+}
+
+func (ow *orderWriter) beginBatch() {
+	clear(ow.orders)
+	ow.freeQueues = nil
 }
 
 // orderAt returns an order as of this point in the batch.
@@ -142,9 +49,10 @@ func (ow *orderWriter) orderAt(k Order) (*order, error) {
 	}
 	o := &order{Order: k}
 	var err error
-	if o.head, o.hasHead, err = readOrderHead(ow.db, k); err != nil {
+	if o.orderRow, o.exists, err = readOrderRow(ow.db, k); err != nil {
 		return nil, err
 	}
+	o.outside = o.outsideLanes()
 	if ow.orders == nil {
 		ow.orders = make(map[Order]*order)
 	}
@@ -152,103 +60,88 @@ func (ow *orderWriter) orderAt(k Order) (*order, error) {
 	return o, nil
 }
 
-func readOrderHead(r pebble.Reader, k Order) (h orderHead, ok bool, err error) {
-	v, err := pebbledb.GetFrom(r, appendOrder(nil, keys.SpaceOrder, k))
-	if errors.Is(err, pebble.ErrNotFound) {
-		return h, false, nil
+// writeRows writes the rows of the orders that the batch has changed.
+func (ow *orderWriter) writeRows(b *writeBatch) (err error) {
+	for k, o := range ow.orders {
+		if !o.changed {
+			continue
+		}
+		if k.isQueue() {
+			ow.backlogs.outside[k.Account] += o.outsideLanes() - o.outside
+		} else {
+			o.exists = len(o.heads) > 0
+		}
+		if o.exists {
+			ow.buf = o.append(ow.buf[:0], k)
+			err = b.Set(k.rowKey(), ow.buf, nil)
+		} else {
+			err = b.Delete(k.rowKey(), nil)
+		}
+		if err != nil {
+			return err
+		}
 	}
-	if err == nil {
-		h, err = decodeOrderHead(v)
-	}
-	if err != nil {
-		return h, false, fmt.Errorf("ordering key %x of %s: %w", k.Hash, k.Account, err)
-	}
-	return h, true, nil
+	return nil
 }
 
-// joinOrder adds a delivery to its order. The delivery is queued immediately if the order has no
-// head, or if it is the held head being replayed. Otherwise it waits.
-func (ow *orderWriter) joinOrder(b *writeBatch, k Order, t turn) error {
+// orderOfAccept returns the order of an accepted delivery. Only the record names a queue.
+func orderOfAccept(y *Young) (Order, error) {
+	if !delivery.HasParts(y.Accept.Record) {
+		return Order{Account: y.Account, Hash: y.Accept.OrderHash}, nil
+	}
+	var rec delivery.Record
+	err := (&delivery.Row{Record: y.Accept.Record}).DecodeRecord(&rec)
+	return orderOf(y.Account, &rec), err
+}
+
+// joinOrder adds a delivery to its order at a time. The delivery is queued immediately if the order
+// has room, or if it is the blocking dead letter being replayed. Otherwise it waits.
+func (ow *orderWriter) joinOrder(b *writeBatch, k Order, t turn, at int64) error {
 	o, err := ow.orderAt(k)
 	if err != nil {
 		return err
 	}
-	if !o.hasHead {
-		return ow.makeHead(b, o, t, t.due, t.number+1)
-	}
-	if o.head.held && o.head.number == t.number {
+	if h := o.blocker(); h != nil && h.number == t.number {
 		if err := ow.unhold(b, o); err != nil {
 			return err
 		}
-		return ow.makeHead(b, o, t, t.due, o.head.low)
+		return ow.makeHead(b, o, t, at)
 	}
-	if err := b.Set(appendTurn(nil, k, t.number), t.append(nil), nil); err != nil {
-		return err
+	if k.isQueue() {
+		o.create(at) // it may have been deleted since the leader looked
+		if o.turns() == 0 {
+			o.low = t.number
+		}
+		o.queue.Lag++
+		o.changed = true
 	}
+	if o.hasRoom() {
+		o.low = t.number + 1
+		return ow.makeHead(b, o, t, at)
+	}
+	if t.number < o.low {
+		o.low, o.changed = t.number, true // a replayed delivery keeps its old number
+	}
+	return o.putTurn(b, t)
+}
+
+// create creates a named queue unless it exists.
+func (o *order) create(at int64) {
+	if !o.exists {
+		o.exists, o.changed, o.queue = true, true, queue.New(o.name, time.UnixMilli(at).UTC())
+	}
+}
+
+func (o *order) putTurn(b *writeBatch, t turn) error {
 	i, _ := slices.BinarySearchFunc(o.joined, t.number, compareTurn)
 	o.joined = slices.Insert(o.joined, i, t)
 	delete(o.removed, t.number)
-	if t.number > o.head.low {
-		return nil
-	}
-	o.head.low = t.number // a replayed delivery keeps its old number
-	return ow.putHead(b, o)
+	return b.Set(appendTurn(nil, o.Order, t.number), t.append(nil), nil)
 }
 
 func compareTurn(t turn, number uint64) int { return cmp.Compare(t.number, number) }
 
-// makeHead makes a delivery the head of its order and queues it in its lane.
-func (ow *orderWriter) makeHead(b *writeBatch, o *order, t turn, due int64, low uint64) error {
-	o.hasHead = true
-	o.head = orderHead{number: t.number, low: low, id: t.id, due: due}
-	if err := ow.putHead(b, o); err != nil {
-		return err
-	}
-	record, err := ow.pendingRecord(o.Account, t.id)
-	if err != nil {
-		return err
-	}
-	next := Requeued{Lane: Lane{o.Account, t.destination}, Position: Position{Due: due, ID: t.id, Attempt: t.attempt}}
-	if next.URL, err = ow.enqueue(b, next.Lane, next.Position, record); err != nil {
-		return err
-	}
-	b.turns = append(b.turns, next)
-	return nil
-}
-
-func (ow *orderWriter) putHead(b *writeBatch, o *order) error {
-	return b.Set(appendOrder(nil, keys.SpaceOrder, o.Order), o.head.append(nil), nil)
-}
-
-// leaveOrder removes a pending delivery from its order. If it was the head, the order advances.
-func (ow *orderWriter) leaveOrder(b *writeBatch, k Order, number uint64, at int64) error {
-	o, err := ow.orderAt(k)
-	if err != nil {
-		return err
-	}
-	if !o.hasHead || o.head.number != number {
-		return ow.removeTurn(b, o, number)
-	}
-	return ow.advance(b, o, at)
-}
-
-// advance replaces a finished head with the next waiting delivery, if any.
-func (ow *orderWriter) advance(b *writeBatch, o *order, at int64) error {
-	next, ok, err := o.nextTurn(ow.db)
-	if err != nil {
-		return err
-	}
-	if !ok {
-		o.hasHead = false
-		return b.Delete(appendOrder(nil, keys.SpaceOrder, o.Order), nil)
-	}
-	if err := ow.removeTurn(b, o, next.number); err != nil {
-		return err
-	}
-	return ow.makeHead(b, o, next, max(next.due, at), next.number+1)
-}
-
-func (ow *orderWriter) removeTurn(b *writeBatch, o *order, number uint64) error {
+func (o *order) removeTurn(b *writeBatch, number uint64) error {
 	if i, ok := slices.BinarySearchFunc(o.joined, number, compareTurn); ok {
 		o.joined = slices.Delete(o.joined, i, i+1)
 	}
@@ -261,63 +154,117 @@ func (ow *orderWriter) removeTurn(b *writeBatch, o *order, number uint64) error 
 
 // nextTurn returns the first waiting delivery as of this point in the batch.
 func (o *order) nextTurn(db *pebbledb.DB) (t turn, ok bool, err error) {
+	if o.isQueue() && o.turns() == 0 {
+		return t, false, nil
+	}
 	if len(o.joined) > 0 {
 		t, ok = o.joined[0], true
 	}
-	// Start at low to skip the tombstones of earlier turns, which stay until they are compacted.
-	it, err := db.NewIter(&pebble.IterOptions{
-		LowerBound: appendTurn(nil, o.Order, o.head.low),
-		UpperBound: keys.Successor(appendOrder(nil, keys.SpaceTurn, o.Order)),
+	err = eachTurn(db, o.Order, o.low, func(stored turn) bool {
+		if ok && t.number <= stored.number {
+			return false
+		}
+		if o.removed[stored.number] {
+			return true
+		}
+		t, ok = stored, true
+		return false
 	})
-	if err != nil {
-		return t, false, err
-	}
-	for valid := it.First(); valid; valid = it.Next() {
-		number := binary.BigEndian.Uint64(it.Key()[keys.OrderBytes:])
-		if ok && t.number <= number {
-			break
-		}
-		if o.removed[number] {
-			continue
-		}
-		var v []byte
-		if v, err = it.ValueAndErr(); err == nil {
-			t, err = decodeTurn(number, v)
-		}
-		ok = err == nil
-		break
-	}
-	return t, ok, errors.Join(err, it.Error(), it.Close())
+	return t, ok, err
 }
 
-// endOrdered updates an order whose head has finished. A dead letter blocks the order unless it has
-// SkipFailed. In all other cases the order advances.
+// maxTurnSkewMillis bounds how far turnTime moves a time. A larger difference is a wrong clock's.
+const maxTurnSkewMillis = 10_000
+
+// turnTime returns the time of a turn that a command with the time at gives. Commands enter the log
+// slightly out of the order of their times, and a lane starts its deliveries by due time. So a
+// named queue's turns never go back in time.
+func (o *order) turnTime(at int64) int64 {
+	if o.isQueue() && at < o.turned && o.turned-at <= maxTurnSkewMillis {
+		at = o.turned
+	}
+	o.turned = at
+	return at
+}
+
+// makeHead gives a delivery its turn at a time, and queues it in its lane.
+func (ow *orderWriter) makeHead(b *writeBatch, o *order, t turn, at int64) error {
+	due := max(t.due, o.turnTime(at))
+	o.heads, o.changed = append(o.heads, orderHead{number: t.number, id: t.id, due: due}), true
+	record, err := ow.pendingRecord(o.Account, t.id)
+	if err != nil {
+		return err
+	}
+	return ow.enterLane(b, Requeued{Lane: Lane{o.Account, t.destination}, Position: Position{due, t.id, t.attempt}}, record)
+}
+
+// enterLane adds a head's next attempt to the disk queue, and reports it to the scheduler.
+func (ow *orderWriter) enterLane(b *writeBatch, next Requeued, record []byte) (err error) {
+	next.URL, err = ow.enqueue(b, next.Lane, next.Position, record)
+	b.turns = append(b.turns, next)
+	return err
+}
+
+// leaveOrder removes a pending delivery from its order. If it was a head, the order advances.
+func (ow *orderWriter) leaveOrder(b *writeBatch, k Order, number uint64, at int64) error {
+	o, err := ow.orderAt(k)
+	if err != nil {
+		return err
+	}
+	if k.isQueue() {
+		o.queue.Lag--
+		o.changed = true
+	}
+	if o.head(number) == nil {
+		return o.removeTurn(b, number)
+	}
+	o.heads, o.changed = slices.DeleteFunc(o.heads, func(h orderHead) bool { return h.number == number }), true
+	return ow.advance(b, o, at)
+}
+
+// advance gives the next waiting deliveries their turns, while the order has room.
+func (ow *orderWriter) advance(b *writeBatch, o *order, at int64) error {
+	for o.hasRoom() {
+		next, ok, err := o.nextTurn(ow.db)
+		if err != nil || !ok {
+			return err
+		}
+		o.low = next.number + 1
+		if err := errors.Join(o.removeTurn(b, next.number), ow.makeHead(b, o, next, at)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// endOrdered updates an order whose head has finished. A dead letter blocks an ordering key unless
+// it has SkipFailed. In all other cases the order advances.
 func (ow *orderWriter) endOrdered(b *writeBatch, k Order, w *delivery.Row, rec *delivery.Record, status delivery.Status) error {
 	if !ow.dir.Has(k.Account) {
 		return nil // the account is being swept, and its orders with it
+	}
+	if !status.Dead() || rec.SkipFailed || k.isQueue() {
+		return ow.leaveOrder(b, k, w.OrderNumber, w.UpdatedAt)
 	}
 	o, err := ow.orderAt(k)
 	if err != nil {
 		return err
 	}
-	if !status.Dead() || rec.SkipFailed {
-		return ow.advance(b, o, w.UpdatedAt)
-	}
-	o.head.held, o.head.status, o.head.ended = true, status, w.UpdatedAt
-	if err := ow.putHead(b, o); err != nil {
-		return err
-	}
+	h := o.head(w.OrderNumber)
+	h.held, h.status, h.ended, o.changed = true, status, w.UpdatedAt, true
 	return b.Set(appendOrder(nil, keys.SpaceHeld, k), nil, nil)
 }
 
+// unhold removes the dead letter that blocks an order.
 func (ow *orderWriter) unhold(b *writeBatch, o *order) error {
+	o.heads, o.changed = o.heads[:0], true
 	return b.Delete(appendOrder(nil, keys.SpaceHeld, o.Order), nil)
 }
 
 // release advances an order if the dead letter with the given number blocks it.
 func (ow *orderWriter) release(b *writeBatch, k Order, number uint64, at int64) error {
 	o, err := ow.orderAt(k)
-	if err != nil || !o.hasHead || !o.head.held || o.head.number != number {
+	if err != nil || o.blocker() == nil || o.blocker().number != number {
 		return err
 	}
 	if err := ow.unhold(b, o); err != nil {
@@ -332,47 +279,60 @@ func (ow *orderWriter) applyReleaseOrder(b *writeBatch, c *command.ReleaseOrder)
 	if !ow.dir.Has(c.Account) {
 		return nil // the account was deleted, and its waiting deliveries may be swept
 	}
-	k := Order{c.Account, c.Hash}
+	k := Order{Account: c.Account, Hash: c.Hash}
 	o, err := ow.orderAt(k)
-	if err != nil || !o.hasHead || !o.head.held {
+	if err != nil || o.blocker() == nil {
 		return err
 	}
-	p := o.head.place(k.Account)
-	if _, err := findAt(ow.db, p); !errors.Is(err, pebble.ErrNotFound) {
+	if _, err := findAt(ow.db, o.blocker().place(k.Account)); !errors.Is(err, pebble.ErrNotFound) {
 		return err
 	}
 	return ow.release(b, k, c.Number, c.At)
 }
 
-// queuedAt returns the due time in the queue key of an ordered delivery's next attempt, or false if
-// the delivery is not the head. next is the due time according to its row.
-func (ow *orderWriter) queuedAt(k Order, w *delivery.Row, next int64) (due int64, ok bool, err error) {
+// queuedAt returns the due time of an ordered delivery's next attempt, and whether that attempt is
+// in its lane's disk queue. next is the due time according to its row.
+func (ow *orderWriter) queuedAt(k Order, w *delivery.Row, next int64) (due int64, inLane bool, err error) {
 	o, err := ow.orderAt(k)
-	if err != nil || !o.hasHead || o.head.number != w.OrderNumber {
+	if err != nil {
 		return 0, false, err
 	}
-	return o.head.queuedAt(w, next), true, nil
+	if h := o.head(w.OrderNumber); h != nil {
+		return h.queuedAt(w, next), !o.queue.Paused, nil
+	}
+	return next, false, nil
 }
 
-// queuedAt returns the due time in the head's queue key. The first attempt of a retry budget may
-// have waited in the order, and only the orderHead records that delay.
-func (h *orderHead) queuedAt(w *delivery.Row, next int64) int64 {
-	if w.Count == w.Base {
-		return h.due
+// retime stores a pending delivery's new lane and due time in its head or its turn. The caller
+// changes the row to match, and the disk queue.
+func (ow *orderWriter) retime(b *writeBatch, k Order, w *delivery.Row, destination uint64, due int64) error {
+	o, err := ow.orderAt(k)
+	if err != nil {
+		return err
 	}
-	return next
+	if h := o.head(w.OrderNumber); h != nil {
+		if w.Count == w.Base {
+			h.due, o.changed = due, true
+		}
+		return nil
+	}
+	var rec delivery.Record
+	if err := errors.Join(w.DecodeRecord(&rec), o.removeTurn(b, w.OrderNumber)); err != nil {
+		return err
+	}
+	return o.putTurn(b, turn{w.OrderNumber, rec.ID, destination, due, uint32(w.Count) + 1})
 }
 
 // WaitsForOrder reports whether the delivery f is waiting for another with the same ordering key.
 func (s *State) WaitsForOrder(a account.ID, f *Stored, orderingKey string) (bool, error) {
-	if f.Status.Final() || f.Row.OrderNumber == 0 {
+	if f.Status.Final() || f.Row.OrderNumber == 0 || orderingKey == "" {
 		return false, nil
 	}
-	h, ok, err := readOrderHead(s.db, Order{a, delivery.HashOrder(orderingKey)})
+	row, exists, err := readOrderRow(s.db, Order{Account: a, Hash: delivery.HashOrder(orderingKey)})
 	if err != nil {
 		return false, fmt.Errorf("state: %w", err)
 	}
-	return ok && h.number != f.Row.OrderNumber, nil
+	return exists && row.head(f.Row.OrderNumber) == nil, nil
 }
 
 // Abandoned finds ordering keys that are blocked by a dead letter that no longer exists. It returns
@@ -414,8 +374,9 @@ func (s *State) checkAbandoned(k Order) (c command.ReleaseOrder, lost bool, err 
 	if !s.dir.Has(k.Account) {
 		return c, false, nil // the sweep drops it
 	}
-	h, ok, err := readOrderHead(s.db, k)
-	if err != nil || !ok || !h.held {
+	row, _, err := readOrderRow(s.db, k)
+	h := row.blocker()
+	if err != nil || h == nil {
 		return c, false, err // the order changed after the iterator was created
 	}
 	_, err = findAt(s.db, h.place(k.Account))

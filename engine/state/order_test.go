@@ -3,6 +3,7 @@ package state
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,7 +28,8 @@ func newOrderFixture(t testing.TB) *orderFixture {
 	return &orderFixture{newFixture(t, Options{}), epoch.UnixMilli(), 0, make(map[delivery.ID]delivery.Record)}
 }
 
-// accept returns the command for a delivery with an ordering key that is due after a delay.
+// accept returns the command for a delivery with an ordering key that is due after a delay. The key
+// "queue:NAME" stands for a named queue.
 func (o *orderFixture) accept(key string, skip bool, host string, due time.Duration) (delivery.ID, []byte) {
 	o.n++
 	id := delivery.MakeID(delivery.Sequence(epoch)+o.n, 7)
@@ -35,6 +37,9 @@ func (o *orderFixture) accept(key string, skip bool, host string, due time.Durat
 		ID: id, NotBefore: id.UnixMilli() + due.Milliseconds(), Account: 1, Method: "POST", OrderingKey: key, SkipFailed: skip,
 		Target: delivery.Target{URL: "https://" + host + "/hook", Scheme: "https", Host: host, Port: 443, URI: "/hook"},
 		Policy: delivery.Policy{MaxAttempts: 1, Timeout: 10 * time.Second}, BodyCRC: delivery.BodyCRC(nil),
+	}
+	if name, ok := strings.CutPrefix(key, "queue:"); ok {
+		rec.OrderingKey, rec.Queue = "", name
 	}
 	o.records[id] = rec
 	return id, command.AppendAccept(nil, &command.Accept{
@@ -273,8 +278,8 @@ func TestMetaKeepsOrderNumber(t *testing.T) {
 }
 
 func TestVerifyFindsInconsistentOrders(t *testing.T) {
-	k := Order{1, delivery.HashOrder("k")}
-	held := Order{1, delivery.HashOrder("held")}
+	k := Order{Account: 1, Hash: delivery.HashOrder("k")}
+	held := Order{Account: 1, Hash: delivery.HashOrder("held")}
 	var o *orderFixture
 	for name, damage := range map[string]func(b *pebble.Batch) error{
 		"an order is gone": func(b *pebble.Batch) error { return b.Delete(appendOrder(nil, keys.SpaceOrder, k), nil) },
@@ -285,7 +290,7 @@ func TestVerifyFindsInconsistentOrders(t *testing.T) {
 		"a turn is malformed":   func(b *pebble.Batch) error { return b.Set(appendTurn(nil, k, 2), []byte{1}, nil) },
 		"an order is malformed": func(b *pebble.Batch) error { return b.Set(appendOrder(nil, keys.SpaceOrder, k), []byte{1}, nil) },
 		"an order of no account": func(b *pebble.Batch) error {
-			return b.Set(appendOrder(nil, keys.SpaceOrder, Order{Account: 99}), (&orderHead{}).append(nil), nil)
+			return b.Set(appendOrder(nil, keys.SpaceOrder, Order{Account: 99}), (&orderRow{heads: []orderHead{{}}}).append(nil, k), nil)
 		},
 		"a held order is not listed": func(b *pebble.Batch) error { return b.Delete(appendOrder(nil, keys.SpaceHeld, held), nil) },
 		"an order is listed as held": func(b *pebble.Batch) error { return b.Set(appendOrder(nil, keys.SpaceHeld, k), nil, nil) },
@@ -293,9 +298,9 @@ func TestVerifyFindsInconsistentOrders(t *testing.T) {
 			return b.Delete(appendOrder(nil, keys.SpaceOrder, held), nil)
 		},
 		"a turn is below the head's lower bound": func(b *pebble.Batch) error {
-			h, _, err := readOrderHead(o.state.db, k)
+			h, _, err := readOrderRow(o.state.db, k)
 			h.low = 3
-			return errors.Join(err, b.Set(appendOrder(nil, keys.SpaceOrder, k), h.append(nil), nil))
+			return errors.Join(err, b.Set(appendOrder(nil, keys.SpaceOrder, k), h.append(nil, k), nil))
 		},
 	} {
 		o = newOrderFixture(t)
@@ -318,12 +323,15 @@ func TestSweepDropsOrders(t *testing.T) {
 	first := o.send("k", false)
 	o.send("k", false)
 	o.end(o.send("held", false), 1, delivery.DeadLetter)
+	queued := o.send("queue:q", false)
+	o.send("queue:q", false)
 	o.apply(command.AppendDeleteAccount(nil, account.ID(1), o.now))
 	o.end(first, 1, delivery.Delivered) // its attempt was in flight
+	o.end(queued, 1, delivery.Delivered)
 	for o.state.dir.IsDeleted(1) {
 		o.apply(command.AppendSweepAccount(nil, 1, 1))
 	}
-	if n := o.countKeys(keys.SpaceOrder) + o.countKeys(keys.SpaceTurn) + o.countKeys(keys.SpaceHeld) + o.countKeys(keys.SpaceQueue); n != 0 {
+	if n := o.countKeys(keys.SpaceOrder) + o.countKeys(keys.SpaceTurn) + o.countKeys(keys.SpaceHeld) + o.countKeys(keys.SpaceQueue) + o.countKeys(keys.SpaceNamedQueue); n != 0 {
 		t.Errorf("%d keys are left", n)
 	}
 	if n := o.state.Pending(); n != 0 {

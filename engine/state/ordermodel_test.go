@@ -1,75 +1,134 @@
 package state
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/internal/queue"
 )
 
-// A modelOrder is the expected state of an ordering key.
+// A modelOrder is the expected state of an ordering key or a named queue.
 type modelOrder struct {
-	head    *modelDelivery // nil if the order is empty
+	heads   []*modelDelivery
 	waiting []*modelDelivery
+
+	queue  *queue.Queue // nil for an ordering key, and for a deleted queue; without Lag and Active
+	turned int64
 }
 
-func (o *modelOrder) held() bool { return o.head != nil && o.head.status.Dead() }
+func (o *modelOrder) held() bool { return len(o.heads) > 0 && o.heads[0].status.Dead() }
 
-func (h *modelLog) orderOf(m *modelDelivery) *modelOrder {
-	k := orderOf(account.ID(m.rec.Account), &m.rec)
+func (o *modelOrder) paused() bool { return o.queue != nil && o.queue.Paused }
+
+func (h *modelLog) orderAt(k Order) *modelOrder {
 	if h.orders[k] == nil {
 		h.orders[k] = new(modelOrder)
 	}
 	return h.orders[k]
 }
 
+func (h *modelLog) orderOf(m *modelDelivery) *modelOrder {
+	return h.orderAt(orderOf(account.ID(m.rec.Account), &m.rec))
+}
+
+// inLane reports whether a pending delivery is in its lane.
+func (h *modelLog) inLane(m *modelDelivery) bool {
+	return m.number == 0 || !m.waits && !h.orderOf(m).paused()
+}
+
 // join adds an accepted or replayed delivery to its order.
-func (h *modelLog) join(m *modelDelivery) {
-	if m.rec.OrderingKey == "" {
+func (h *modelLog) join(m *modelDelivery, at int64) {
+	if m.number == 0 {
 		return
 	}
 	o := h.orderOf(m)
-	if o.head == nil || o.head == m {
-		o.head, m.turn = m, m.due
+	if slices.Contains(o.heads, m) {
+		m.turn = m.due
 		return
+	}
+	if m.rec.Queue != "" && o.queue == nil {
+		o.queue = new(queue.New(m.rec.Queue, time.UnixMilli(at).UTC()))
 	}
 	m.waits = true
 	o.waiting = append(o.waiting, m)
 	slices.SortFunc(o.waiting, func(a, b *modelDelivery) int { return int(a.number) - int(b.number) })
+	o.advance(at)
 }
 
 // leave removes a finished or purged delivery from its order.
 func (h *modelLog) leave(m *modelDelivery, at int64) {
-	if m.rec.OrderingKey == "" {
+	if m.number == 0 {
 		return
 	}
-	o := h.orderOf(m)
-	if o.head != m {
-		m.waits = false
-		o.waiting = slices.DeleteFunc(o.waiting, func(w *modelDelivery) bool { return w == m })
-		return
-	}
-	if o.head = nil; len(o.waiting) == 0 {
-		return
-	}
-	o.head, o.waiting = o.waiting[0], o.waiting[1:]
-	o.head.waits, o.head.turn = false, max(o.head.due, at)
+	o, isM := h.orderOf(m), func(w *modelDelivery) bool { return w == m }
+	m.waits, o.heads, o.waiting = false, slices.DeleteFunc(o.heads, isM), slices.DeleteFunc(o.waiting, isM)
+	o.advance(at)
 }
 
-// headFor returns m, or the head that m waits for. It returns nil if that head is not pending.
+func (o *modelOrder) advance(at int64) {
+	for len(o.waiting) > 0 && (len(o.heads) == 0 || o.queue != nil && len(o.heads) < o.queue.Parallelism) && !o.paused() {
+		m := o.waiting[0]
+		o.heads, o.waiting = append(o.heads, m), o.waiting[1:]
+		m.waits, m.turn = false, max(m.due, o.turnAt(at))
+	}
+}
+
+func (o *modelOrder) turnAt(at int64) int64 {
+	if o.queue != nil {
+		at = max(at, o.turned) // no history has a wrong clock
+		o.turned = at
+	}
+	return at
+}
+
+// headFor returns m, or a head that m waits for. It returns nil if there is no pending one. The head
+// of a paused queue stands for an attempt that was in flight.
 func (h *modelLog) headFor(m *modelDelivery) *modelDelivery {
 	if !m.waits {
 		return m
 	}
-	if o := h.orderOf(m); !o.held() && slices.Contains(h.live, o.head) {
-		return o.head
+	if o := h.orderOf(m); len(o.heads) > 0 {
+		if head := o.heads[h.rng.IntN(len(o.heads))]; slices.Contains(h.live, head) {
+			return head
+		}
 	}
 	return nil
+}
+
+// queueStep adds a command that changes or deletes a named queue.
+func (h *modelLog) queueStep() {
+	a, name := h.accounts[h.rng.IntN(len(h.accounts))], fmt.Sprint("key-", h.rng.IntN(2))
+	o, now := h.orderAt(queueOrder(a, name)), time.UnixMilli(h.now).UTC()
+	if h.rng.IntN(4) == 0 {
+		if h.add(command.AppendDeleteQueue(nil, a, name)); len(o.heads)+len(o.waiting) == 0 {
+			*o = modelOrder{}
+		}
+		return
+	}
+	c := command.PutQueue{Account: a, Name: name, At: h.now, Change: queue.Change{Parallelism: h.rng.IntN(4)}}
+	if p := h.rng.IntN(4); p > 0 {
+		c.Change.Paused = new(p == 1)
+	}
+	h.add(command.AppendPutQueue(nil, &c))
+	o.queue = cmp.Or(o.queue, new(queue.New(name, now)))
+	wasPaused := o.paused()
+	if c.Change.ApplyTo(o.queue) {
+		o.queue.UpdatedAt = now
+	}
+	for _, m := range o.heads {
+		if wasPaused && !o.paused() {
+			m.turn = max(m.turn, o.turnAt(h.now))
+		}
+	}
+	o.advance(h.now)
 }
 
 // releaseStep adds a release command for a held order. It has no effect on the model, which never
@@ -78,7 +137,7 @@ func (h *modelLog) releaseStep() {
 	var held []*modelDelivery
 	for _, o := range h.orders {
 		if o.held() {
-			held = append(held, o.head)
+			held = append(held, o.heads[0])
 		}
 	}
 	if len(held) == 0 {
@@ -101,10 +160,18 @@ func dumpTurn(k Order, t turn) string { return fmt.Sprintf("order %+v turn %+v",
 
 func (h *modelLog) dumpOrders() (lines []string) {
 	for k, o := range h.orders {
-		if o.head == nil || slices.Contains(h.deleted, k.Account) || slices.Contains(h.gone, k.Account) {
+		if slices.Contains(h.deleted, k.Account) || slices.Contains(h.gone, k.Account) {
 			continue
 		}
-		lines = append(lines, dumpHead(k, o.head.number, o.head.rec.ID, o.head.turn, o.held()))
+		if o.queue != nil {
+			q := *o.queue
+			q.Active, q.Lag = len(o.heads), int64(len(o.heads)+len(o.waiting))
+			lines = append(lines, fmt.Sprintf("named queue of %s %+v", k.Account, q))
+		}
+		k.name = "" // the key of a turn has none
+		for _, m := range o.heads {
+			lines = append(lines, dumpHead(k, m.number, m.rec.ID, m.turn, o.held()))
+		}
 		for _, m := range o.waiting {
 			lines = append(lines, dumpTurn(k, turn{m.number, m.rec.ID, m.rec.Destination(), m.due, uint32(len(m.attempts)) + 1}))
 		}
@@ -128,14 +195,27 @@ func dumpOrders(t testing.TB, s *State) (lines []string) {
 			t.Fatal(err)
 		}
 	}
-	space(keys.SpaceOrder, func(k Order, _, value []byte) error {
-		head, err := decodeOrderHead(value)
-		lines = append(lines, dumpHead(k, head.number, head.id, head.due, head.held))
-		if head.held {
-			held++
+	dumpHeads := func(k Order, row *orderRow) {
+		for _, head := range row.heads {
+			if lines = append(lines, dumpHead(k, head.number, head.id, head.due, head.held)); head.held {
+				held++
+			}
 		}
+	}
+	space(keys.SpaceOrder, func(k Order, _, value []byte) error {
+		row, err := decodeOrderRow(k, value)
+		dumpHeads(k, &row)
 		return err
 	})
+	err := s.eachQueueRow([]byte{keys.SpaceNamedQueue}, func(k Order, row *orderRow) {
+		if !s.dir.IsDeleted(k.Account) {
+			lines = append(lines, fmt.Sprintf("named queue of %s %+v", k.Account, row.view()))
+			dumpHeads(Order{Account: k.Account, Hash: k.Hash}, row)
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 	space(keys.SpaceTurn, func(k Order, rest, value []byte) error {
 		w, err := decodeTurn(binary.BigEndian.Uint64(rest), value)
 		lines = append(lines, dumpTurn(k, w))

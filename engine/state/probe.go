@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/internal/queue"
 )
 
 // A command in the log must be applied. If that needs a damaged block, the server stops, and
@@ -42,23 +43,39 @@ func (s *State) probeDelivery(a account.ID, id delivery.ID) error {
 	return s.ProbeOrder(&rec)
 }
 
-// ProbeOrder reads the next waiting delivery of a record's ordering key.
-func (s *State) ProbeOrder(rec *delivery.Record) error {
-	k := orderOf(account.ID(rec.Account), rec)
-	head, ok, err := readOrderHead(s.db, k)
-	if err != nil || !ok {
+// ProbeOrder reads the next waiting delivery of a record's ordering key or named queue.
+func (s *State) ProbeOrder(rec *delivery.Record) (err error) {
+	o := order{Order: orderOf(account.ID(rec.Account), rec)}
+	if o.orderRow, o.exists, err = readOrderRow(s.db, o.Order); !o.exists {
 		return onlyDamage(err)
 	}
-	o := order{Order: k, head: head}
-	next, ok, err := o.nextTurn(s.db)
-	if err != nil || !ok {
-		return onlyDamage(err)
+	if o.isQueue() && o.turns() == 0 {
+		return nil
 	}
-	_, err = findAt(s.db, keys.Place{Account: k.Account, Status: delivery.Queued, ID: next.id})
-	if err != nil && onlyDamage(err) == nil {
-		_, err = findAt(s.db, keys.Place{Account: k.Account, Status: delivery.Retrying, ID: next.id})
+	// If the other heads finish first, a later turn follows this delivery. The rows between the first
+	// and the last of these turns are in few blocks, and reading each would cost every attempt too much.
+	var ahead []delivery.ID
+	left := o.queue.Parallelism
+	err = eachTurn(s.db, o.Order, o.low, func(t turn) bool {
+		ahead = append(ahead[:min(len(ahead), 1)], t.id)
+		left--
+		return left > 0
+	})
+	return s.probeRows(o.Account, ahead, err)
+}
+
+// probeRows reads the rows of pending deliveries, unless err already reports damage.
+func (s *State) probeRows(a account.ID, ids []delivery.ID, err error) error {
+	for i := 0; i < len(ids) && onlyDamage(err) == nil; i++ {
+		_, err = findUnfinished(s.db, a, ids[i])
 	}
 	return onlyDamage(err)
+}
+
+// ProbeQueue reads the deliveries that a change of a named queue may move.
+func (s *State) ProbeQueue(a account.ID, name string) error {
+	ids, _, err := s.Queues().Pending(a, name, 0, queue.MaxParallelism)
+	return s.probeRows(a, ids, err)
 }
 
 // ProbeSweep reads the rows that a sweep of up to limit deliveries counts.

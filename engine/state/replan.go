@@ -126,11 +126,11 @@ func (ms *moveSearch) add(w *delivery.Row) error {
 	}
 	from, to := due, due-shift
 	if mayHaveWaited {
-		head, ok, err := readOrderHead(ms.db, orderOf(ms.account, &rec))
+		row, _, err := readOrderRow(ms.db, orderOf(ms.account, &rec))
 		if err != nil {
 			return err
 		}
-		if ok && head.number == w.OrderNumber && head.due > due { // the time at which its turn came
+		if head := row.head(w.OrderNumber); head != nil && head.due > due { // the time at which its turn came
 			from, to = head.due, max(to, head.due-ms.shift(head.due, ms.now))
 		}
 	}
@@ -199,12 +199,17 @@ func (ap *applier) move(b *writeBatch, c *command.Replan, m command.Move, effect
 	_, planned, _ := decodeDue(&w) // before any earlier move
 	inLane := true
 	if w.OrderNumber != 0 {
-		if due, inLane, err = ap.ordering.moveInOrder(b, orderOf(c.Account, &rec), &w, due, m); err != nil {
+		if due, inLane, err = ap.ordering.queuedAt(orderOf(c.Account, &rec), &w, due); err != nil {
 			return err
 		}
 	}
 	if due != m.From {
 		return nil
+	}
+	if w.OrderNumber != 0 {
+		if err := ap.ordering.retime(b, orderOf(c.Account, &rec), &w, rec.Destination(), m.To); err != nil {
+			return err
+		}
 	}
 	w.UpdatedAt, w.MovedFrom, w.MovedTo = c.At, planned, m.To
 	if rs := &w.Resends; rs.Any() {
@@ -241,34 +246,4 @@ func (ap *applier) moveHold(b *writeBatch, w *delivery.Row, due int64) error {
 		return err
 	}
 	return ap.history.Hold(b.Batch, d, due)
-}
-
-// moveInOrder returns the due time of an ordered delivery, and whether it is the head. next is the
-// due time according to its row. If the result is m.From, it applies m to the head or the turn.
-func (ow *orderWriter) moveInOrder(b *writeBatch, k Order, w *delivery.Row, next int64, m command.Move) (due int64, isHead bool, err error) {
-	o, err := ow.orderAt(k)
-	if err != nil {
-		return 0, false, err
-	}
-	if o.hasHead && o.head.number == w.OrderNumber {
-		if due = o.head.queuedAt(w, next); due != m.From || w.Count != w.Base {
-			return due, true, nil
-		}
-		o.head.due = m.To
-		return due, true, ow.putHead(b, o)
-	}
-	if next != m.From {
-		return next, false, nil
-	}
-	key := appendTurn(nil, k, w.OrderNumber)
-	value, err := ow.db.GetCopy(key)
-	if err != nil {
-		return 0, false, err
-	}
-	t, err := decodeTurn(w.OrderNumber, value)
-	if err != nil {
-		return 0, false, err
-	}
-	t.due = m.To
-	return next, false, errors.Join(b.SingleDelete(key, nil), b.Set(key, t.append(nil), nil))
 }

@@ -18,7 +18,7 @@ type Report struct {
 	Bodies     int64                     // bodies stored separately from their rows
 	Queued     int64                     // attempts in the lanes' disk queues
 	Lanes      int64
-	Waiting    int64   // deliveries that wait for others with their ordering key
+	Waiting    int64   // deliveries that wait for their ordering key or in a named queue
 	Held       int64   // ordering keys that a dead letter blocks
 	Deleted    int64   // deleted accounts that are not fully swept
 	Leaving    int64   // deliveries of those accounts; in no other count
@@ -48,6 +48,9 @@ func (s *State) VerifyFiles() []error { return s.db.VerifyFiles() }
 type verifier struct {
 	*State
 	report Report
+
+	queueNames map[Order]string // by account and hash, which is all that a turn has
+	turnsDue   map[Order]int64  // the turns that each named queue counts, less those found
 }
 
 // Verify reads the whole state and checks its consistency. Every row must decode and match its key,
@@ -87,7 +90,7 @@ func (s *State) Verify() (Report, error) {
 		v.report.addFinding("%d pending deliveries are stored, but the total including in-memory deliveries is only %d", all, v.pending.Load())
 	}
 	if v.report.Queued+v.report.Waiting != stored {
-		v.report.addFinding("%d attempts are queued and %d wait on ordering keys, for %d stored pending deliveries", v.report.Queued, v.report.Waiting, stored)
+		v.report.addFinding("%d attempts are queued and %d wait on ordering keys or in named queues, for %d stored pending deliveries", v.report.Queued, v.report.Waiting, stored)
 	}
 	return v.report, nil
 }

@@ -15,54 +15,61 @@ import (
 // the due time according to its row.
 func (v *verifier) verifyOrdered(f *Stored, rec *delivery.Record, next int64) error {
 	k := orderOf(f.place.Account, rec)
-	h, hasHead, err := readOrderHead(v.db, k)
+	row, exists, err := readOrderRow(v.db, k)
 	if err != nil {
 		v.report.addFinding("%v", err)
 		return nil
 	}
-	isHead := hasHead && h.number == f.Row.OrderNumber
+	h := row.head(f.Row.OrderNumber)
 	switch {
-	case f.Status.Dead() && !rec.SkipFailed && !(isHead && h.held && h.place(k.Account) == f.place):
+	case f.Status.Dead() && !rec.SkipFailed && !k.isQueue() && (h == nil || !h.held || h.place(k.Account) != f.place):
 		v.report.addFinding("%s is a dead letter but does not block its ordering key", rec.ID)
 		return nil
 	case f.Status.Final():
 		return nil
-	case !hasHead || isHead && h.held:
-		v.report.addFinding("pending delivery %s is missing from its ordering key", rec.ID)
+	case !exists || h != nil && h.held:
+		v.report.addFinding("pending delivery %s is missing from %s", rec.ID, k.describe())
 		return nil
 	}
 	lane := Lane{k.Account, rec.Destination()}
 	attempt := uint32(f.Row.Count) + 1
-	if isHead {
-		key := appendQueue(nil, lane, Position{h.queuedAt(&f.Row, next), rec.ID, attempt})
-		if ok, err := v.db.Has(key); err != nil || ok {
-			return err
+	if h != nil {
+		queued, err := v.db.Has(appendQueue(nil, lane, Position{h.queuedAt(&f.Row, next), rec.ID, attempt}))
+		if err == nil && queued == row.queue.Paused {
+			v.report.addFinding("attempt %d of %s, a head of %s: queued is %t, and so is paused", attempt, rec.ID, k.describe(), queued)
 		}
-		v.report.addFinding("attempt %d of %s is not queued, although it is the head of its ordering key", attempt, rec.ID)
-		return nil
+		return err
 	}
 	want := turn{f.Row.OrderNumber, rec.ID, lane.Destination, next, attempt}
 	value, err := pebbledb.GetFrom(v.db, appendTurn(nil, k, f.Row.OrderNumber))
-	if errors.Is(err, pebble.ErrNotFound) || f.Row.OrderNumber < h.low {
-		v.report.addFinding("pending delivery %s is missing from the waiting list of its ordering key", rec.ID)
+	if errors.Is(err, pebble.ErrNotFound) || f.Row.OrderNumber < row.low {
+		v.report.addFinding("pending delivery %s is missing from the waiting list of %s", rec.ID, k.describe())
 		return nil
 	}
 	if err != nil {
 		return err
 	}
 	if t, err := decodeTurn(want.number, value); err != nil || t != want {
-		v.report.addFinding("%s has the waiting entry %+value, want %+value: %v", rec.ID, t, want, err)
+		v.report.addFinding("%s has the waiting entry %+v, want %+v: %v", rec.ID, t, want, err)
 	}
 	return nil
 }
 
-// verifyOrders counts heads and turns. It checks that every turn has a head, and that each refers
+// verifyOrders counts heads and turns. It checks that every turn has an order, and that each refers
 // to a delivery. verifyOrdered checks the opposite direction.
 func (v *verifier) verifyOrders() error {
+	v.turnsDue = make(map[Order]int64)
+	v.queueNames = make(map[Order]string)
 	err := errors.Join(
+		v.db.Scan([]byte{keys.SpaceNamedQueue}, []byte{keys.SpaceNamedQueue + 1}, v.verifyQueue),
 		v.db.Scan([]byte{keys.SpaceOrder}, []byte{keys.SpaceOrder + 1}, v.verifyHead),
 		v.db.Scan([]byte{keys.SpaceTurn}, []byte{keys.SpaceTurn + 1}, v.verifyTurn),
 	)
+	for k, n := range v.turnsDue {
+		if n != 0 {
+			v.report.addFinding("the lag of %s differs from its deliveries by %d", k.describe(), n)
+		}
+	}
 	held := int64(0)
 	err = errors.Join(err, v.db.Scan([]byte{keys.SpaceHeld}, []byte{keys.SpaceHeld + 1}, func(key, _ []byte) error {
 		if v.owned(key) {
@@ -76,6 +83,28 @@ func (v *verifier) verifyOrders() error {
 	return err
 }
 
+func (v *verifier) verifyQueue(key, value []byte) error {
+	if !v.owned(key) {
+		return nil
+	}
+	k, row, err := parseQueueRow(key, value)
+	if err != nil {
+		v.report.addFinding("%v", err)
+		return nil
+	}
+	v.queueNames[Order{Account: k.Account, Hash: k.Hash}], v.turnsDue[k] = k.name, row.turns()
+	if row.hasRoom() && row.turns() > 0 {
+		v.report.addFinding("%s has room, but %d deliveries wait", k.describe(), row.turns())
+	}
+	if row.queue.Paused {
+		v.report.Waiting += int64(len(row.heads))
+	}
+	for _, h := range row.heads {
+		err = errors.Join(err, v.verifyPending(key, k, h.id, h.number))
+	}
+	return err
+}
+
 func (v *verifier) verifyHead(key, value []byte) error {
 	if !v.owned(key) {
 		return nil
@@ -85,10 +114,12 @@ func (v *verifier) verifyHead(key, value []byte) error {
 		v.report.addFinding("%v", err)
 		return nil
 	}
-	h, err := decodeOrderHead(value)
-	switch {
-	case err != nil:
-		v.report.addFinding("ordering key %x: %v", key, err)
+	row, err := decodeOrderRow(k, value)
+	if err != nil {
+		v.report.addFinding("%v", err)
+		return nil
+	}
+	switch h := &row.heads[0]; {
 	case h.number > v.applier.ordered:
 		v.report.addFinding("ordering key %x: number %d exceeds the last assigned number %d", key, h.number, v.applier.ordered)
 	case h.held:
@@ -123,9 +154,13 @@ func (v *verifier) verifyTurn(key, value []byte) error {
 		v.report.addFinding("waiting entry %x: %v", key, err)
 		return nil
 	}
-	_, hasHead, err := readOrderHead(v.db, k)
-	if err == nil && !hasHead {
-		v.report.addFinding("waiting entry %x: its ordering key has no head", key)
+	if k.name = v.queueNames[k]; k.isQueue() {
+		v.turnsDue[k]--
+		return v.verifyPending(key, k, t.id, number)
+	}
+	_, exists, err := readOrderRow(v.db, k)
+	if err == nil && !exists {
+		v.report.addFinding("waiting entry %x: it has no queue, and no ordering key with a head", key)
 	}
 	if err != nil {
 		v.report.addFinding("waiting entry %x: %v", key, err)
@@ -136,15 +171,10 @@ func (v *verifier) verifyTurn(key, value []byte) error {
 
 // verifyPending checks that a head or turn refers to a pending delivery.
 func (v *verifier) verifyPending(key []byte, k Order, id delivery.ID, number uint64) error {
-	for _, st := range pendingStatuses {
-		f, err := findAt(v.db, keys.Place{Account: k.Account, Status: st, ID: id})
-		if err == nil && f.Row.OrderNumber == number {
-			return nil
-		}
-		if err != nil && !errors.Is(err, pebble.ErrNotFound) {
-			return err
-		}
+	f, err := findUnfinished(v.db, k.Account, id)
+	if errors.Is(err, pebble.ErrNotFound) || err == nil && f.Row.OrderNumber != number {
+		v.report.addFinding("key %x refers to %s, which is not pending", key, id)
+		return nil
 	}
-	v.report.addFinding("key %x refers to %s, which is not pending", key, id)
-	return nil
+	return err
 }

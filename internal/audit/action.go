@@ -17,6 +17,9 @@ const (
 	DomainVerified        Action = "domain.verified"
 	DomainDeleted         Action = "domain.deleted"
 	DestinationUpdated    Action = "destination.updated"
+	QueueCreated          Action = "queue.created"
+	QueueUpdated          Action = "queue.updated"
+	QueueDeleted          Action = "queue.deleted"
 	JobStarted            Action = "job.started"
 	JobCanceled           Action = "job.canceled"
 	AppCreated            Action = "application.created"
@@ -50,6 +53,7 @@ const (
 var Actions = []Action{
 	AccountCreated, AccountUpdated, AccountDeleted, KeyCreated, KeyRevoked, SigningSecretRotated,
 	DomainAdded, DomainVerified, DomainDeleted, DestinationUpdated, JobStarted, JobCanceled,
+	QueueCreated, QueueUpdated, QueueDeleted,
 	AppCreated, AppUpdated, AppDeleted, EndpointCreated, EndpointUpdated, EndpointSecretRotated, EndpointDeleted,
 	EventTypeCreated, EventTypeUpdated, EventTypeDeleted, EventTypesImported, MessageExpunged, AttemptExpunged,
 	PortalTokenIssued, PortalTokensRevoked, OrgTokenIssued, OperatorTokenCreated, OperatorTokenRevoked,

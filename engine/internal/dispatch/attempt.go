@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -200,8 +201,12 @@ func (w *attempter) load(a account.ID, id delivery.ID) error {
 				_, body, err = w.findAgain(st) // tells a cancellation from damage
 			}
 		}
-		if err != nil || rec.OrderingKey == "" {
+		if err != nil || w.found.Row.OrderNumber == 0 {
 			return err
+		}
+		if q, _, err := st.Queues().Get(a, rec.Queue); err != nil || q.Paused {
+			// A pause cannot take back an attempt that a worker holds. Resuming schedules it again.
+			return cmp.Or(err, state.ErrNotFound)
 		}
 		return st.ProbeOrder(rec)
 	})
@@ -239,7 +244,7 @@ func (w *attempter) reportUnreadable(err error) {
 	next := &w.next
 	c, a, id := w.opts.Core, account.ID(next.Lane.Account), delivery.ID(next.Item.ID)
 	switch file, damaged := state.DamagedFile(err); {
-	case errors.Is(err, state.ErrNotFound): // it has finished
+	case errors.Is(err, state.ErrNotFound): // it has finished, or its queue is paused
 	case errors.Is(err, errUndecided):
 		w.undecided = true
 	case errors.Is(err, errDeferred):

@@ -257,7 +257,7 @@ func (d *Dispatcher) Recorded(entries []state.Entry, cookies []core.Cookie, low 
 		}
 		retries += d.release(a.lane, a.id, entry.Ignored, now)
 		// A later entry of the commit may have deleted the account, which the scheduler has forgotten.
-		if at := &entry.Attempted; at.Status == delivery.Retrying && !entry.Ignored && dir.Has(at.Account) {
+		if at := &entry.Attempted; at.Status == delivery.Retrying && !at.Paused && !entry.Ignored && dir.Has(at.Account) {
 			d.sched.Add(a.lane, schedbridge.Item(state.Position{Due: at.NextDue, ID: a.id, Attempt: a.number + 1}, a.url), 0, now)
 			retries++
 		}
@@ -305,7 +305,7 @@ func (d *Dispatcher) applyEffect(effect *state.Effect, now scheduler.Time) int {
 
 func (d *Dispatcher) requeue(r state.Requeued, now scheduler.Time) {
 	it := schedbridge.Item(r.Position, r.URL)
-	if it.Class != scheduler.Fresh { // a fresh item only waited for its ordering key
+	if it.Class != scheduler.Fresh { // a fresh item only waited for its turn
 		it.Class = scheduler.Replay
 	}
 	d.sched.Add(schedbridge.LaneKey(r.Lane), it, 0, now)

@@ -25,7 +25,7 @@ type attemptResult struct {
 	id      delivery.ID
 	number  uint32
 	outcome delivery.Outcome
-	urgent  bool // deliveries with the same ordering key may be waiting for the record
+	urgent  bool // deliveries with the same ordering key or queue may be waiting for the record
 	paid    bool // see attempter.isPaid
 
 	webhooks [][]byte // commands of the operational webhooks about the attempt
@@ -36,7 +36,7 @@ func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, statu
 	rec := &w.record
 	done := attemptResults.Get().(*attemptResult)
 	done.lane, done.url, done.id, done.number = lane, w.url, rec.ID, uint32(made.Number)
-	done.outcome, done.urgent = made.Outcome, rec.OrderingKey != "" && status.Final()
+	done.outcome, done.urgent = made.Outcome, w.found.Row.OrderNumber != 0 && status.Final()
 	done.paid = w.isPaid()
 	c := command.Attempt{
 		Account: account.ID(rec.Account), ID: rec.ID, Number: made.Number, Status: status, UpdatedAt: made.CreatedAt.UnixMilli(),

@@ -197,8 +197,8 @@ func (d *Dispatcher) readPage(req scheduler.PageRequest) (page scheduler.Page, e
 // record queues an attempt's record for the log without waiting for the commit. If the record is
 // lost in a crash, or the log has failed or is closed, the attempt is repeated later.
 //
-// The final record of an ordered delivery is appended without delay, because the next delivery with
-// that ordering key waits for it.
+// The final record of an ordered delivery is appended without delay, because the next delivery of
+// its order waits for it.
 func (d *Dispatcher) record(done *attemptResult) {
 	done.by = d
 	c, term := d.opts.Core, d.term

@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/queues"
 	"github.com/harepost/harepost/engine/internal/reads"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state"
@@ -31,7 +33,12 @@ func (s *Service) Replay(ctx context.Context, a account.ID, id delivery.ID) (del
 			// delivery may look busy briefly, but the scheduler sees its record before the replay.
 			return fmt.Errorf("%w: an attempt is under way", core.ErrPending)
 		}
-		return s.reader.CheckBody(st, f)
+		var rec delivery.Record
+		err := f.Row.DecodeRecord(&rec)
+		if err == nil && rec.Queue != "" {
+			err = queues.CheckRoom(st, a, rec.Queue)
+		}
+		return cmp.Or(err, s.reader.CheckBody(st, f))
 	}, core.ErrPending)
 }
 

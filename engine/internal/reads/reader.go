@@ -57,15 +57,8 @@ func (r *Reader) Delivery(a account.ID, id delivery.ID, o ReadOptions) (delivery
 		if err != nil {
 			return delivery.Delivery{}, fmt.Errorf("engine: look up %s: %w", id, err)
 		}
-		if err := waitsForOrder(st, a, &found, &d); err != nil {
-			return delivery.Delivery{}, fmt.Errorf("engine: order of %s: %w", id, err)
-		}
-		if !d.Status.Final() && !d.WaitsForOrder {
-			url, err := delivery.ReadURLHash(found.Row.Record)
-			if err != nil {
-				return delivery.Delivery{}, fmt.Errorf("engine: look up %s: %w", id, err)
-			}
-			d.WaitingFor, d.HeldBy = r.waitingFor(state.Lane{Account: a, Destination: d.Lane}, url, id, d.NextAttemptAt)
+		if err := r.explainWait(st, a, &found, &d); err != nil {
+			return delivery.Delivery{}, fmt.Errorf("engine: look up %s: %w", id, err)
 		}
 		if orphan, err := ofDeletedApp(st, &found); err != nil {
 			return delivery.Delivery{}, fmt.Errorf("engine: application of %s: %w", id, err)
@@ -185,11 +178,22 @@ func (r *Reader) Deliveries(a account.ID, f delivery.Filter, after delivery.ID, 
 	return page, nil
 }
 
-// waitsForOrder sets d.WaitsForOrder.
-func waitsForOrder(st *state.State, a account.ID, found *state.Stored, d *delivery.Delivery) (err error) {
-	if d.OrderingKey == "" {
-		return nil
+// explainWait sets the fields of d that say why its next attempt has not started.
+func (r *Reader) explainWait(st *state.State, a account.ID, found *state.Stored, d *delivery.Delivery) (err error) {
+	if d.WaitsForOrder, err = st.WaitsForOrder(a, found, d.OrderingKey); err != nil || d.WaitsForOrder || d.Status.Final() {
+		return err
 	}
-	d.WaitsForOrder, err = st.WaitsForOrder(a, found, d.OrderingKey)
-	return err
+	var waits, paused bool
+	if d.Queue != "" {
+		waits, paused, err = st.Queues().Standing(a, d.Queue, found)
+	}
+	url, malformed := delivery.ReadURLHash(found.Row.Record)
+	d.WaitingFor, d.HeldBy = r.waitingFor(state.Lane{Account: a, Destination: d.Lane}, url, d.ID, d.NextAttemptAt)
+	switch inFlight := d.WaitingFor == ""; {
+	case paused && !inFlight:
+		d.WaitingFor, d.HeldBy = "paused", "queue"
+	case waits && !inFlight:
+		d.WaitingFor, d.HeldBy = "queue", "queue"
+	}
+	return errors.Join(err, malformed)
 }

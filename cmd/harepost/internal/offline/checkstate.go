@@ -26,7 +26,7 @@ type stateReport struct {
 	Queued     int64            `json:"queue_positions"`
 	Queues     int64            `json:"destination_queues"`
 	Lanes      int64            `json:"lanes"`              // the former name of Queues
-	Waiting    int64            `json:"waiting_for_order"`  // deliveries waiting for an earlier one with their ordering key
+	Waiting    int64            `json:"waiting_for_order"`  // deliveries waiting for their ordering key or in a queue
 	Held       int64            `json:"held_ordering_keys"` // ordering keys blocked by a dead letter
 
 	Messages        int64 `json:"messages,omitzero"`
@@ -95,7 +95,7 @@ func (r *stateReport) print(sh *terminal.Shell) {
 		r.Applied, r.Low, terminal.Plural(r.Accounts, "account", "accounts"), terminal.Plural(r.Queued, "attempt", "attempts"),
 		terminal.Plural(r.Queues, "destination queue", "destination queues"))
 	if r.Waiting > 0 || r.Held > 0 {
-		fmt.Fprintf(out, "       %s for others with the same ordering key; dead letters block %s\n",
+		fmt.Fprintf(out, "       %s for others with the same ordering key or queue; dead letters block %s\n",
 			terminal.Plural(r.Waiting, "delivery waits", "deliveries wait"), terminal.Plural(r.Held, "key", "keys"))
 	}
 	if r.Messages > 0 {

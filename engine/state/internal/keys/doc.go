@@ -20,8 +20,9 @@
 //	l account destination           a lane's setting; see package lane
 //	u account destination           a lane's backlog: its number of keys under q, and its name
 //	o account hash                  the head of an ordering key
-//	p account hash number           a turn: a delivery that waits behind the head
+//	p account hash number           a turn: a delivery that waits for an ordering key or a named queue
 //	h account hash                  marks an ordering key that a dead letter blocks
+//	v account name                  a named queue: its settings, its lag and its heads
 //	m                               Applied, Low, the pending count and the last order number
 //
 // Capital letters belong to package history.

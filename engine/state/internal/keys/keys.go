@@ -29,6 +29,7 @@ const (
 	SpaceOrder       = 'o'
 	SpaceTurn        = 'p'
 	SpaceHeld        = 'h'
+	SpaceNamedQueue  = 'v'
 	SpaceSetting     = 'l'
 	SpaceBacklog     = 'u'
 )

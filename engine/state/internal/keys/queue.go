@@ -62,3 +62,8 @@ func ParseOrder(key []byte) (a account.ID, hash delivery.OrderHash, err error) {
 func AppendTurn(dst []byte, a account.ID, hash delivery.OrderHash, number uint64) []byte {
 	return binary.BigEndian.AppendUint64(AppendOrder(dst, SpaceTurn, a, hash), number)
 }
+
+// AppendNamedQueue appends the key of a named queue's row.
+func AppendNamedQueue(dst []byte, a account.ID, name string) []byte {
+	return append(AppendAccount(dst, SpaceNamedQueue, a), name...)
+}

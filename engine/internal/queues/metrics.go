@@ -1,0 +1,58 @@
+package queues
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/queue"
+)
+
+// topQueues is the number of queues that get their own metric series.
+const topQueues = 10
+
+// A scan is the result of reading all queues.
+type scan struct {
+	queues, paused int
+	lag            int64
+	top            []ranked // the largest lag first
+}
+
+type ranked struct {
+	ref
+	lag int64
+}
+
+func (w *scan) add(a account.ID, q queue.Queue) {
+	w.queues++
+	if q.Paused {
+		w.paused++
+	}
+	if w.lag += q.Lag; q.Lag > 0 {
+		i, _ := slices.BinarySearchFunc(w.top, q.Lag, func(r ranked, lag int64) int { return cmp.Or(cmp.Compare(lag, r.lag), -1) })
+		w.top = slices.Insert(w.top, i, ranked{ref{a, q.Name}, q.Lag})
+		w.top = w.top[:min(len(w.top), topQueues)]
+	}
+}
+
+// UpdateMetrics reads the rows of all queues. A follower reports none, as for destinations.
+func UpdateMetrics(s *Service) {
+	w := new(scan)
+	if s.core.IsLeader() {
+		// The metrics then lack the queues in a damaged file, which has a metric of its own.
+		s.core.WithState(func(st *state.State) { _ = st.Queues().Each(account.All, w.add) })
+	}
+	s.lastScan.Store(w)
+}
+
+// WriteMetrics writes the metrics of the last update in Prometheus text format.
+func WriteMetrics(s *Service, out io.Writer) {
+	w := cmp.Or(s.lastScan.Load(), new(scan))
+	fmt.Fprintf(out, "harepost_queues %d\nharepost_queues_paused %d\nharepost_queues_lag %d\n", w.queues, w.paused, w.lag)
+	for _, q := range w.top {
+		fmt.Fprintf(out, "harepost_queue_lag{account=%q,queue=%q} %d\n", q.account.String(), q.name, q.lag)
+	}
+}

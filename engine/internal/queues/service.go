@@ -1,0 +1,156 @@
+// Package queues creates, changes and deletes named queues, and reports their metrics.
+//
+// The state gives the deliveries of a queue their turns, as it does for an ordering key. This
+// package only proposes commands and reads the queues' rows. It has no goroutine.
+package queues
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/keylock"
+	"github.com/harepost/harepost/internal/queue"
+)
+
+// A Service manages the named queues of all accounts. It is safe for concurrent use.
+type Service struct {
+	core  *core.Core
+	ready func() error
+
+	accounts keylock.Locks[account.ID] // held from reading an account's queues until a change is applied
+	emptying sync.Map                  // has the ref of each queue whose deliveries Delete is canceling
+	lastScan atomic.Pointer[scan]
+}
+
+type ref struct {
+	account account.ID
+	name    string
+}
+
+// New returns a Service. ready returns an error while nothing may be added to the disk.
+func New(c *core.Core, ready func() error) *Service { return &Service{core: c, ready: ready} }
+
+// Get returns a queue, or ErrNotFound.
+func (s *Service) Get(a account.ID, name string) (q queue.Queue, err error) {
+	err = s.core.Read(func(st *state.State) (err error) {
+		var exists bool
+		if q, exists, err = st.Queues().Get(a, name); err == nil && !exists {
+			return core.ErrNotFound
+		}
+		return err
+	})
+	return q, err
+}
+
+// List returns all queues of an account, by name.
+func (s *Service) List(a account.ID) (list []queue.Queue, err error) {
+	err = s.core.Read(func(st *state.State) error {
+		return st.Queues().Each(a, func(_ account.ID, q queue.Queue) { list = append(list, q) })
+	})
+	return list, err
+}
+
+// Change changes a queue's settings. With upsert it creates a missing queue, and otherwise returns
+// ErrNotFound. A creation can fail with ErrTooMany or the error of a full disk.
+func (s *Service) Change(ctx context.Context, a account.ID, name string, c queue.Change, upsert bool) (_ queue.Queue, created bool, err error) {
+	if err := s.checkNotEmptying(a, name); err != nil {
+		return queue.Queue{}, false, err
+	}
+	if created, err = s.put(ctx, a, name, c, upsert, describe); err != nil {
+		return queue.Queue{}, false, err
+	}
+	q, err := s.Get(a, name)
+	return q, created, err
+}
+
+// Admit creates the queue of a send, unless it exists. Like the send, that has no audit entry.
+func Admit(s *Service, a account.ID, name string) error {
+	if err := s.checkNotEmptying(a, name); err != nil {
+		return err
+	}
+	_, err := s.Get(a, name)
+	if errors.Is(err, core.ErrNotFound) {
+		_, err = s.put(s.core.Context(), a, name, queue.Change{}, true, func(account.ID, *queue.Queue, *queue.Queue) *audit.Entry { return nil })
+	}
+	return err
+}
+
+// put commits a change, with the audit entry that entryOf returns.
+func (s *Service) put(ctx context.Context, a account.ID, name string, c queue.Change, upsert bool,
+	entryOf func(a account.ID, old, q *queue.Queue) *audit.Entry,
+) (created bool, err error) {
+	if err := s.accounts.Lock(ctx, a); err != nil {
+		return false, core.WaitError(err)
+	}
+	defer s.accounts.Unlock(a)
+	term, now := s.core.Term(), s.core.Timestamp()
+	q, err := s.Get(a, name)
+	old := new(q)
+	if created = upsert && errors.Is(err, core.ErrNotFound); created {
+		q, old, err = queue.New(name, now), nil, s.checkNew(a, name)
+	}
+	if err != nil || !c.ApplyTo(&q) && !created {
+		return false, err
+	}
+	if q.Parallelism < 1 || q.Parallelism > queue.MaxParallelism {
+		return false, fmt.Errorf("engine: the parallelism of a queue is %d; it must be 1 to %d", q.Parallelism, queue.MaxParallelism)
+	}
+	cmd := command.PutQueue{Account: a, Name: name, At: now.UnixMilli(), Change: c}
+	if err := s.core.Read(func(st *state.State) error { return st.ProbeQueue(a, name) }); err != nil {
+		return false, err
+	}
+	r := s.core.SubmitChanges(ctx, term, []core.Change{{Cmd: command.AppendPutQueue(nil, &cmd), Entry: entryOf(a, old, &q)}})
+	if r.Ignored {
+		return false, core.ErrUnauthorized // the account was just deleted
+	}
+	return created, r.Err
+}
+
+// checkNew returns an error if the account cannot get a queue of that name now.
+func (s *Service) checkNew(a account.ID, name string) error {
+	if !queue.ValidName(name) {
+		return fmt.Errorf("engine: the name of a queue is %q; %s", name, queue.NameRule)
+	}
+	if err := s.ready(); err != nil {
+		return err
+	}
+	if err := s.core.RequireProtocol(protocol.Views, "queues"); err != nil {
+		return err
+	}
+	return s.core.Read(func(st *state.State) error { return CheckRoom(st, a, name) })
+}
+
+// CheckRoom returns ErrTooMany if a queue does not exist, and its account cannot have another.
+func CheckRoom(st *state.State, a account.ID, name string) error {
+	if _, exists, err := st.Queues().Get(a, name); exists || err != nil {
+		return err
+	}
+	free, err := st.Queues().Free(a)
+	if err == nil && free <= 0 {
+		return fmt.Errorf("%w: an account has at most %d queues, and %q would be another", core.ErrTooMany, queue.MaxPerAccount, name)
+	}
+	return err
+}
+
+// describe returns the audit entry of a change. old is nil for a creation.
+func describe(a account.ID, old, q *queue.Queue) *audit.Entry {
+	if old == nil {
+		e := audit.New(a, audit.QueueCreated, q.Name, "")
+		e.Changes.Value("parallelism", "", q.Parallelism)
+		e.Changes.Value("paused", false, q.Paused)
+		return e
+	}
+	e := audit.New(a, audit.QueueUpdated, q.Name, "")
+	e.Changes.Value("parallelism", old.Parallelism, q.Parallelism)
+	e.Changes.Value("paused", old.Paused, q.Paused)
+	return e
+}
