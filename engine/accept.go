@@ -38,7 +38,7 @@ func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error
 	if err := e.takeToken(a, now); err != nil {
 		return Receipt{}, err
 	}
-	waited, err := e.checkTarget(ctx, a, &s.Target)
+	waited, err := e.checkTargets(ctx, a, s)
 	if err != nil {
 		e.core.Metrics.CountRefusal(meter.RefusedTarget)
 		return Receipt{}, err
@@ -85,7 +85,7 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (c
 	if s.Policy.RetryOn != (delivery.ClientErrors{}) {
 		need.Raise(protocol.Need{Version: protocol.Trust, Feature: "delivery.retry_on"})
 	}
-	if s.Callback != nil || s.FailureCallback != nil {
+	if s.hasCallbacks() {
 		need.Raise(protocol.Need{Version: protocol.Views, Feature: "callbacks"})
 	}
 	if need.Version != 0 {
@@ -144,7 +144,7 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (c
 		c.Stored, c.Ordered = true, true
 	}
 	cmd, recordBytes := encodeAccept(c, &rec, body)
-	if len(cmd) > e.log.MostBytes() {
+	if most := e.log.MostBytes(); len(cmd) > most || s.hasCallbacks() && shortestReportBytes(recordBytes) > most {
 		return core.Command{}, ErrTooLarge // checked here, so that the rest of a batch is accepted
 	}
 	// Point into the command, so that the delivery keeps none of the caller's memory.

@@ -146,24 +146,43 @@ func (b *batch) takeTokens() {
 func (b *batch) checkTargets(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, checkWait)
 	defer cancel()
+	b.checkHosts(ctx, "", func(s *Send) *Target { return &s.Target })
+	if !slices.ContainsFunc(b.sends, func(s *Send) bool { return s != nil && s.hasCallbacks() }) {
+		return
+	}
+	for _, f := range callbackFields {
+		b.checkHosts(ctx, f.name, func(s *Send) *Target {
+			if c := f.of(s); c != nil {
+				return &c.Target
+			}
+			return nil
+		})
+	}
+}
+
+// checkHosts checks the targets in one field of the sends. targetOf returns nil if a send has none.
+func (b *batch) checkHosts(ctx context.Context, field string, targetOf func(*Send) *Target) {
 	type place struct {
 		host string
 		port uint16
 	}
 	hosts := make(map[place][]int)
 	b.eachUndecided(func(i int, s *Send) {
-		p := place{s.Target.Host, s.Target.Port}
-		hosts[p] = append(hosts[p], i)
+		if t := targetOf(s); t != nil {
+			p := place{t.Host, t.Port}
+			hosts[p] = append(hosts[p], i)
+		}
 	})
 	work := make(chan []int)
 	var checkers sync.WaitGroup
 	for range min(maxBatchLookups, len(hosts)) {
 		checkers.Go(func() {
 			for sends := range work {
-				_, err := b.engine.checkTarget(ctx, b.account, &b.sends[sends[0]].Target)
+				_, err := b.engine.checkTarget(ctx, b.account, targetOf(b.sends[sends[0]]))
 				if err == nil {
 					continue
 				}
+				nameField(err, field)
 				for _, i := range sends {
 					b.engine.core.Metrics.CountRefusal(meter.RefusedTarget)
 					b.results[i].Err = err

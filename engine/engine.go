@@ -236,12 +236,13 @@ func newEngine(dir string, o Options) *Engine {
 	e.catalog.OnEndpointChange(monitor)
 	e.attempts = dispatch.Options{
 		Core: e.core, Vault: e.vault, Catalog: e.catalog, Destinations: e.destinations, Reads: e.reads, Monitor: monitor,
-		Budgets:  budgets,
-		Refusals: &dispatch.Refusals{Core: e.core, Egress: o.Transport, Trusted: e.Trusted},
-		Egress:   o.Transport,
-		Covers:   e.covers,
-		Trusted:  e.Trusted,
-		Schedule: o.FanOut.RetrySchedule,
+		Budgets:   budgets,
+		Refusals:  &dispatch.Refusals{Core: e.core, Egress: o.Transport, Trusted: e.Trusted},
+		Egress:    o.Transport,
+		Callbacks: callbackIntake{e},
+		Covers:    e.covers,
+		Trusted:   e.Trusted,
+		Schedule:  o.FanOut.RetrySchedule,
 		Scheduler: scheduler.Options{
 			Slots: o.MaxInFlight, PayloadBytes: o.MaxPayloadBytesInFlight, LaneConcurrency: o.LaneConcurrency, TripAfter: o.BreakerFailures,
 		},

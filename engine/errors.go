@@ -28,7 +28,10 @@ var (
 )
 
 // A DomainNotVerifiedError reports that no verified domain of the account covers the target's host.
-type DomainNotVerifiedError struct{ Host string }
+type DomainNotVerifiedError struct {
+	Host  string
+	Field string // "callback" or "failure_callback"; empty for the target of the send
+}
 
 func (e *DomainNotVerifiedError) Error() string {
 	return fmt.Sprintf("no verified domain covers %s", e.Host)
@@ -37,7 +40,8 @@ func (e *DomainNotVerifiedError) Error() string {
 // An AddressBlockedError reports that the target is, or resolves to, an address
 // that the server does not connect to.
 type AddressBlockedError struct {
-	Host string
+	Host  string
+	Field string // see DomainNotVerifiedError
 
 	// Reason names the address and the flag that would allow it. It is for trusted
 	// accounts only: to others it would describe the server's own network.

@@ -12,6 +12,34 @@ import (
 // is accepted unchecked, because the attempt checks it again.
 const checkWait = 5 * time.Second
 
+// checkTargets is checkTarget for the target of a send and for its callbacks. With callbacks,
+// it reports that it may have waited.
+func (e *Engine) checkTargets(ctx context.Context, a AccountID, s *Send) (waited bool, err error) {
+	if !s.hasCallbacks() {
+		return e.checkTarget(ctx, a, &s.Target)
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkWait)
+	defer cancel()
+	_, err = e.checkTarget(ctx, a, &s.Target)
+	for _, f := range callbackFields {
+		if c := f.of(s); c != nil && err == nil {
+			_, err = e.checkTarget(ctx, a, &c.Target)
+			nameField(err, f.name)
+		}
+	}
+	return true, err
+}
+
+// nameField adds the name of a callback to an error of checkTarget.
+func nameField(err error, field string) {
+	switch err := err.(type) {
+	case *DomainNotVerifiedError:
+		err.Field = field
+	case *AddressBlockedError:
+		err.Field = field
+	}
+}
+
 // checkTarget checks that the account may send to the target and that its address is allowed. It
 // reports whether it waited for a DNS lookup.
 //

@@ -63,6 +63,31 @@ func (s *Scheduler) Admit(id ID, c Claim) bool {
 	return true
 }
 
+// Extend adds the bytes of a response to the claim of an attempt in flight, and reports whether it
+// could. The attempt must share its payload with no other. Release and Done free all its bytes.
+func (s *Scheduler) Extend(id ID, bytes int64) bool {
+	i := s.byID[id]
+	n := s.items.at(i)
+	if n.state != itemInFlight {
+		return false
+	}
+	u := s.urls.at(n.url)
+	old, holds := s.payloads.holds[i]
+	if holds {
+		s.payloads.release(i) // or it would fit as the payload that it has
+	}
+	h := holdOf(n.url, u, s.lanes.at(u.lane), &Claim{Payload: id, Bytes: old.bytes + bytes})
+	if !s.payloads.fits(&h) {
+		if holds {
+			s.payloads.take(i, &old)
+		}
+		return false
+	}
+	s.payloads.take(i, &h)
+	n.flags |= holdsPayload
+	return true
+}
+
 // Release reports that an attempt in flight no longer needs its payload.
 func (s *Scheduler) Release(id ID, now Time) {
 	s.now = now

@@ -113,6 +113,25 @@ func TestPayloadsLeaveSpaceAtEveryLevel(t *testing.T) {
 	}
 }
 
+func TestResponsesExtendClaimsWithinTheBound(t *testing.T) {
+	c := beginClaims(t, Options{PayloadBytes: 10_000})
+	c.post(home, 1, 2, Claim{Bytes: 10})
+	c.post(home, 1, 1, Claim{})
+	c.wantStarts("small payloads", 3)
+	extend := func(i int, want bool, wantBytes int64) {
+		t.Helper()
+		if got := c.s.Extend(c.flying[i].Item.ID, 20_000); got != want || c.s.Stats().PayloadBytes != wantBytes {
+			t.Fatalf("attempt %d: extended: %t, with %d bytes held", i, got, c.s.Stats().PayloadBytes)
+		}
+		c.checkInvariants()
+	}
+	extend(0, true, 20_020)
+	extend(1, false, 20_020)
+	extend(2, false, 20_020)
+	c.finish(2, time.Millisecond)
+	extend(0, true, 20_000)
+}
+
 func TestSharedPayloadCountsOnce(t *testing.T) {
 	c := beginClaims(t, Options{PayloadBytes: 100})
 	for n := range uint64(50) {

@@ -45,10 +45,10 @@
 //     connection is closed when they leave the end of the response in doubt. A response
 //     counts also if it comes before the end of the request (early.go).
 //   - Everything that a target controls is bounded: head 64 KiB (also each of at most 100
-//     interim ones), body 64 KiB and one second, of which 4 KiB are kept, addresses,
+//     interim ones), body 64 KiB and one second, of which 4 KiB are kept (but see [Capture]), addresses,
 //     aliases, cached names, TLS sessions, connections. Only the part of a body that is
 //     kept is decompressed, into 4 KiB (both 20,000 bytes for a message). No text in a Result
-//     comes from a target, except Body, Headers, the names in a refused certificate, and what a
+//     comes from a target, except Body, Headers, Response, the names in a refused certificate, and what a
 //     proxy gives as its reason (proxyverdict.go).
 //
 // # Idle connections

@@ -154,7 +154,9 @@ func (x *exchange) readBodyDuring(t *Transport, c *conn, req *Request, res *Resu
 	defer writing.Wait()
 	writing.Go(func() {
 		c.socket.awaitWrite(u.ended, t.stallTime, deadline)
-		c.readWithin(t.options.BodyDuration, time.Now(), deadline)
+		if !x.head.isCaptured() {
+			c.readWithin(t.options.BodyDuration, time.Now(), deadline)
+		}
 	})
 	if whole = x.readBody(c, req, res, now, deadline, deadline.Sub(now)); !whole {
 		x.discardEcho(u)

@@ -236,7 +236,7 @@ func (x *exchange) readHead(req *Request) *fault {
 			return faultGarbage
 		}
 	}
-	x.head.keepsSuccess = req.MessageID != ""
+	x.head.keepsSuccess, x.head.capturesFrom = req.MessageID != "", req.Capture.lowestStatus()
 	err := x.head.read(x.br, req.Method)
 	switch {
 	case err == nil:
@@ -256,6 +256,9 @@ func (x *exchange) readHead(req *Request) *fault {
 // keeps the beginning as keptBytes decides. The outcome does not depend on it.
 func (x *exchange) readBody(c *conn, req *Request, res *Result, now, deadline time.Time, bodyTime time.Duration) (whole bool) {
 	x.body = x.head.body(x.br)
+	if x.head.isCaptured() {
+		return x.captureBody(req, res, now, deadline)
+	}
 	kept := keptBytes(req, res)
 	limit, length := maxBodyBytes, x.head.length
 	if length > maxBodyBytes { // the connection cannot be used again

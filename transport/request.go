@@ -39,6 +39,9 @@ type Request struct {
 	// Secrets are the active signing secrets (whsec_...). Each adds a signature.
 	Secrets []string
 
+	// Capture, if set, asks for the whole response.
+	Capture *Capture
+
 	// RetryOn lists 4xx statuses that mean Failed instead of Rejected.
 	RetryOn []int
 	// NeverReject makes every 4xx status and a blocked address Failed instead of Rejected.

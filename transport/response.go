@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"math"
+	"net/http"
 	"unicode/utf8"
 )
 
@@ -41,6 +42,10 @@ type responseHead struct {
 
 	keepsSuccess bool // the body of a 2xx is kept too; set before read
 
+	capturesFrom  int // see Capture.lowestStatus; set before read
+	captured      http.Header
+	capturedBytes int // including the headers that did not fit
+
 	// These fields are set only for statuses other than 2xx, and as far as keepsSuccess needs them.
 	encoding   contentEncoding
 	retryAfter []byte // as the target sent it
@@ -69,7 +74,7 @@ var diagnosticHeaders = []string{
 // reset clears h and keeps its buffers.
 func (h *responseHead) reset() {
 	*h = responseHead{
-		length: -1, keepsSuccess: h.keepsSuccess, retryAfter: h.retryAfter[:0], headers: h.headers[:0],
+		length: -1, keepsSuccess: h.keepsSuccess, capturesFrom: h.capturesFrom, retryAfter: h.retryAfter[:0], headers: h.headers[:0],
 		mark: proxyMark{reason: h.mark.reason[:0]},
 	}
 }
@@ -170,6 +175,9 @@ func (h *responseHead) parseHeader(line []byte) {
 		return
 	}
 	name := trimBlanks(line[:colon])
+	if h.isCaptured() {
+		h.captureHeader(name, trimBlanks(line[colon+1:]))
+	}
 	switch len(name) {
 	case len("Connection"):
 		if equalFold(name, "Connection") {

@@ -98,6 +98,9 @@ type Result struct {
 	// of "Name: value" with a line feed, each name once. They hold no credentials.
 	Headers []byte
 
+	// Response is the whole response, if Request.Capture has asked for it.
+	Response *Response
+
 	RetryAfter    time.Duration // at most 12 h; only with HasRetryAfter
 	HasRetryAfter bool
 

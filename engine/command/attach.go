@@ -18,7 +18,7 @@ func AppendAttached(dst, cmd []byte, attached []Records) []byte {
 // ReadAttached returns the changes to records that are attached to a whole command, if any. They
 // alias it.
 func ReadAttached(cmd []byte) (attached []Records, err error) {
-	if !hasAttached(cmd) {
+	if !hasKind(cmd, kindAttached) {
 		return nil, nil
 	}
 	r := wire.NewReader(cmd[2:])
@@ -28,13 +28,12 @@ func ReadAttached(cmd []byte) (attached []Records, err error) {
 	return attached, r.Err()
 }
 
-func hasAttached(cmd []byte) bool {
-	return len(cmd) >= 2 && Kind(cmd[1]) == kindAttached && cmd[0] == version
-}
+// hasKind reports whether the outermost command has a kind.
+func hasKind(cmd []byte, k Kind) bool { return len(cmd) >= 2 && Kind(cmd[1]) == k && cmd[0] == version }
 
-// bare returns a command without its attached records. It is empty if cmd is malformed.
+// bare returns a command without its attached records or callbacks. It is empty if cmd is malformed.
 func bare(cmd []byte) []byte {
-	if !hasAttached(cmd) {
+	if !hasKind(cmd, kindAttached) && !hasKind(cmd, kindCallbacks) {
 		return cmd
 	}
 	r := wire.NewReader(cmd[2:])

@@ -32,7 +32,7 @@ func FuzzAttached(f *testing.F) {
 	f.Add(AppendAttached(nil, AppendRevokeKey(nil, 7, 1), []Records{{7, []RecordChange{{PutRecord, []byte("k"), []byte("v")}}}}))
 	f.Fuzz(func(t *testing.T, cmd []byte) {
 		attached, err := ReadAttached(cmd)
-		if err == nil && hasAttached(cmd) && !bytes.Equal(AppendAttached(nil, bare(cmd), attached), cmd) {
+		if err == nil && hasKind(cmd, kindAttached) && !bytes.Equal(AppendAttached(nil, bare(cmd), attached), cmd) {
 			t.Errorf("%x is accepted, but is not what the encoder writes", cmd)
 		}
 	})

@@ -75,7 +75,8 @@ const (
 
 	KindReplan Kind = 44 // move attempts that a wrong clock has planned
 
-	kindAttached Kind = 50 // another command with records; see AppendAttached
+	kindAttached  Kind = 50 // another command with records; see AppendAttached
+	kindCallbacks Kind = 62 // an attempt with its callbacks; see AppendCallbacks
 )
 
 const version = 1
@@ -254,6 +255,9 @@ type Attempt struct {
 	// For the history of a message. URL is empty for a send, and if the application was deleted.
 	URL      string // the endpoint's URL at the time of the attempt
 	Response []byte // the response body; Record has less of it, or none
+
+	// The deliveries that report the attempt, or nil. See AppendCallbacks and ReadCallbacks.
+	Callback, FailureCallback *Accept
 }
 
 // AppendAttempt appends the command for an attempt.

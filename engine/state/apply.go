@@ -41,11 +41,13 @@ type Entry struct {
 	Set Lane
 	// Records is set by Apply to the command if it changed records.
 	Records *command.Records
-	// Effect is set by Apply for a control command, and for a command that unblocks or pauses
-	// ordered deliveries. Otherwise it is nil.
+	// Effect is set by Apply for a control command, and for a command that creates callbacks, or
+	// unblocks or pauses ordered deliveries. Otherwise it is nil.
 	Effect *Effect
 	// Attempted is set by Apply for the record of an attempt.
 	Attempted Attempted
+	// Callbacks is set by Apply to the deliveries that an attempt has created. They are on disk.
+	Callbacks []*Young
 
 	// The parsed command, set by Stage.
 	kind    command.Kind
@@ -228,7 +230,7 @@ type writeBatch struct {
 	// reader who sees a finished job also sees its effects.
 	stepped *job.Job
 
-	turns  []Requeued // ordered deliveries unblocked since the last reportTurns
+	turns  []Requeued // callbacks created and ordered deliveries unblocked since the last reportTurns
 	paused bool       // the attempt being applied belongs to a paused queue
 
 	erases bool // it erases content, although its commands usually do not
@@ -242,7 +244,7 @@ func (b *writeBatch) leave(y *Young) {
 	b.leavingBytes += y.bytes()
 }
 
-// reportTurns adds the ordered deliveries that an entry unblocked to its Effect.
+// reportTurns adds the deliveries in b.turns to the Effect of an entry.
 func (b *writeBatch) reportTurns(e *Entry) {
 	if len(b.turns) == 0 {
 		return
@@ -352,6 +354,9 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 		return ap.applyRedeliver(b, e)
 	case command.KindAttempt, command.KindMessageAttempt:
 		c, err := readAttempt(e.kind, &r)
+		if err == nil {
+			c.Callback, c.FailureCallback, err = command.ReadCallbacks(e.Command)
+		}
 		if err != nil {
 			return err
 		}
@@ -359,7 +364,10 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 		ap.messages.attempted, b.paused = fanout.ID{}, false
 		e.Ignored, err = ap.applyAttempt(b, &c)
 		e.Attempted = Attempted{c.Account, c.Status, c.UpdatedAt, delivery.ReadLatency(c.Record), c.NextDue, succeeded, ap.messages.attempted, b.paused}
-		return err
+		if err != nil || e.Ignored {
+			return err
+		}
+		return ap.acceptCallbacks(b, e, &c)
 	case command.KindCreateAccount:
 		a, k, err := command.ReadCreateAccount(&r)
 		if err != nil {

@@ -104,6 +104,7 @@ func (ap *applier) recordStored(b *writeBatch, c *command.Attempt) (ignored bool
 		due, b.paused = o.head(w.OrderNumber).queuedAt(&w, due), o.queue.Paused
 	}
 	settleAttempt(&w, c)
+	settleCallbacks(c, &rec)
 	lane := Lane{c.Account, rec.Destination()}
 	if !b.paused {
 		if err := ap.dequeue(b, Requeued{Lane: lane, Position: Position{due, c.ID, uint32(c.Number)}}); err != nil {

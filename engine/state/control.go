@@ -15,7 +15,8 @@ import (
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
-// A Requeued is a delivery that entered the disk queue through a replay, or as a head of its order.
+// A Requeued is a delivery that entered the disk queue through a replay, as a callback, or as a head
+// of its order.
 type Requeued struct {
 	Lane Lane
 	Position
@@ -320,6 +321,7 @@ func (ap *applier) recordCanceled(b *writeBatch, c *command.Attempt) error {
 		return err
 	}
 	w := f.Row
+	dropCallbacks(c, false)
 	if err := ap.redactLate(c, &w); err != nil {
 		return err
 	}

@@ -22,8 +22,9 @@ import (
 type attempter struct {
 	opts       *Options
 	dispatcher *Dispatcher
-	written    func()      // releasePayload
-	restore    func() bool // restorePayload
+	written    func()             // releasePayload
+	restore    func() bool        // restorePayload
+	capture    *transport.Capture // see captureResponse
 
 	// The current attempt.
 	next    scheduler.Dispatch
@@ -39,6 +40,8 @@ type attempter struct {
 	claim   scheduler.Claim
 	holding bool           // the claim has a payload, which is not yet released
 	shared  *sharedPayload // that payload, if it is a message's
+
+	extended bool // the claim has the response too; guarded by Dispatcher.mu during the request
 
 	undecided bool // see errUndecided
 	deferred  bool // see errDeferred
@@ -84,7 +87,7 @@ var (
 // the delivery has finished, cannot be read, or waits for the clock, its claim or a connection.
 // now is approximately the time.
 func (w *attempter) attempt(now time.Time) *attemptResult {
-	w.ended, w.undecided, w.deferred = scheduler.Ended{}, false, false
+	w.ended, w.undecided, w.deferred, w.extended = scheduler.Ended{}, false, false, false
 	defer w.forget()
 	if err := w.resolve(now); err != nil {
 		w.reportUnreadable(err)

@@ -28,6 +28,9 @@ func (w *attempter) classify(made *delivery.Attempt) {
 		made.RemoteIP = w.remoteText
 	}
 	w.ended = verdict(rec, res)
+	if res.Response != nil {
+		w.ended.Took += res.Response.BodyDuration // it has kept its slot
+	}
 	o.Core.Metrics.ObserveAttempt(made, res.Connected)
 	if made.Outcome != delivery.OutcomeDelivered {
 		o.Destinations.NoteFailure(rec, w.url, made)

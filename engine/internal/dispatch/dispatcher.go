@@ -44,6 +44,8 @@ type Dispatcher struct {
 
 	undecided undecided
 
+	largeReports chan struct{} // a semaphore; see maxLargeReports
+
 	rearm     chan struct{} // signals runTimer that armed has moved to an earlier time
 	running   sync.WaitGroup
 	timing    sync.WaitGroup
@@ -75,6 +77,8 @@ func New(o *Options, term uint64) *Dispatcher {
 		payloads:  make(map[scheduler.ID]*sharedPayload),
 		rearm:     make(chan struct{}, 1),
 		stopTimer: make(chan struct{}),
+
+		largeReports: make(chan struct{}, maxLargeReports),
 	}
 	d.inspector = schedbridge.NewInspector(&d.mu, d.sched, o.Core.Now)
 	return d
@@ -305,7 +309,7 @@ func (d *Dispatcher) applyEffect(effect *state.Effect, now scheduler.Time) int {
 
 func (d *Dispatcher) requeue(r state.Requeued, now scheduler.Time) {
 	it := schedbridge.Item(r.Position, r.URL)
-	if it.Class != scheduler.Fresh { // a fresh item only waited for its turn
+	if it.Class != scheduler.Fresh { // a fresh item is a callback, or only waited for its turn
 		it.Class = scheduler.Replay
 	}
 	d.sched.Add(schedbridge.LaneKey(r.Lane), it, 0, now)

@@ -10,7 +10,7 @@
 //     delivery goes back to the scheduler too.
 //  3. Classify the result, for the delivery and for its destination.
 //  4. Ask the retry policy when to try again.
-//  5. Append the record to the log. The applier gives the delivery its status.
+//  5. Append the record to the log, with the send's callbacks. The applier gives the delivery its status.
 //
 // The applier calls the methods that say so. The others are safe for concurrent use.
 package dispatch

@@ -31,6 +31,7 @@ type Options struct {
 	Space        *space.Monitor
 	Budgets      *budget.Ledger
 	Refusals     *Refusals
+	Callbacks    CallbackIntake
 	Egress       Egress
 
 	// Covers reports whether an account may send to a host.

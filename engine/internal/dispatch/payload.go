@@ -93,6 +93,9 @@ func (w *attempter) releasePayload() {
 			delete(d.payloads, w.claim.Payload)
 		}
 	}
+	if w.extended {
+		return // an early response needs the claim until the attempt ends
+	}
 	before := d.sched.Stats().ReadyLanes
 	d.sched.Release(w.next.Item.ID, d.now())
 	d.kick(d.sched.Stats().ReadyLanes - before)

@@ -29,6 +29,10 @@ type attemptResult struct {
 	paid    bool // see attempter.isPaid
 
 	webhooks [][]byte // commands of the operational webhooks about the attempt
+
+	reported  bool // cmd has callbacks, and so the state may refer to it
+	truncated bool // they lack a part of a body
+	large     bool // it has a place in Dispatcher.largeReports
 }
 
 // encode returns the record of an attempt that gives its delivery the status.
@@ -58,7 +62,11 @@ func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, statu
 		made.ResponseHeaders = w.cipher.Seal(seal.ResponseHeaders, made.ResponseHeaders)
 		c.Response = w.cipher.Seal(seal.Response, c.Response)
 	}
-	done.cmd = command.AppendAttempt(done.cmd, &c, made)
+	if rec.HasCallbacks() {
+		w.encodeWithCallbacks(done, c, *made)
+	} else {
+		done.cmd = command.AppendAttempt(done.cmd, &c, made)
+	}
 	return done
 }
 
@@ -129,6 +137,10 @@ func (a *attemptResult) Applied(entry *state.Entry) {
 	}
 	m, status := a.by.opts.Core.Metrics, entry.Attempted.Status
 	m.CountAttempt(a.outcome, status)
+	for _, y := range entry.Callbacks {
+		m.CountCallback(a.truncated)
+		a.by.opts.Destinations.NotePending(y)
+	}
 	if status.Dead() && !a.paid && account.ID(a.lane.Account) != core.OperatorAccount {
 		m.Dead.Add(1)
 	}
@@ -140,7 +152,7 @@ func (a *attemptResult) Finish(error) { a.release() }
 // release returns a to the pool.
 func (a *attemptResult) release() {
 	cmd := a.cmd[:0]
-	if cap(cmd) > maxPooledCommandBytes {
+	if cap(cmd) > maxPooledCommandBytes || a.reported {
 		cmd = nil
 	}
 	*a = attemptResult{cmd: cmd}

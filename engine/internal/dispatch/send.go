@@ -22,6 +22,9 @@ func (w *attempter) resolveSend() (err error) {
 	if err := w.takePayload(); err != nil {
 		return err
 	}
+	if rec.HasCallbacks() {
+		w.captureResponse()
+	}
 	for _, h := range rec.Headers {
 		req.Headers = append(req.Headers, transport.Header(h))
 	}

@@ -201,6 +201,9 @@ func (d *Dispatcher) readPage(req scheduler.PageRequest) (page scheduler.Page, e
 // its order waits for it.
 func (d *Dispatcher) record(done *attemptResult) {
 	done.by = d
+	if done.large {
+		defer func() { <-d.largeReports }()
+	}
 	c, term := d.opts.Core, d.term
 	if done.urgent && c.Log.Append(term, done.cmd, done) == nil {
 		return

@@ -31,6 +31,9 @@ type Metrics struct {
 	OperationalLost   *metrics.Counter
 	EventsDropped     *metrics.Counter
 
+	CallbacksLost                      *metrics.Counter
+	wholeCallbacks, truncatedCallbacks *metrics.Counter
+
 	keptConns, resumedConns, newConns, resent *metrics.Counter
 
 	attemptSeconds *metrics.PrometheusHistogram
@@ -98,6 +101,10 @@ func New() *Metrics {
 		EndpointsDisabled: set.NewCounter("harepost_endpoints_disabled_total"),
 		OperationalLost:   set.NewCounter("harepost_operational_webhooks_lost_total"),
 		EventsDropped:     set.NewCounter("harepost_operator_events_dropped_total"),
+
+		wholeCallbacks:     set.NewCounter(`harepost_callbacks_total{result="whole"}`),
+		truncatedCallbacks: set.NewCounter(`harepost_callbacks_total{result="truncated"}`),
+		CallbacksLost:      set.NewCounter(`harepost_callbacks_total{result="lost"}`),
 
 		keptConns:    set.NewCounter(`harepost_attempt_connections_total{connection="kept"}`),
 		resumedConns: set.NewCounter(`harepost_attempt_connections_total{connection="resumed"}`),
@@ -171,6 +178,16 @@ func (m *Metrics) CountAttempt(outcome delivery.Outcome, status delivery.Status)
 	m.attempts[outcome].Inc()
 	if status.Final() {
 		m.finished[status].Inc()
+	}
+}
+
+// CountCallback counts a callback that was created, also as an accepted send.
+func (m *Metrics) CountCallback(truncated bool) {
+	m.Accepted.Inc()
+	if truncated {
+		m.truncatedCallbacks.Inc()
+	} else {
+		m.wholeCallbacks.Inc()
 	}
 }
 

@@ -86,7 +86,7 @@ func eventOf(e *state.Entry) (ev event, ok bool) {
 		first, n = e.Deliveries[0], len(e.Deliveries)
 	}
 	if first == nil {
-		return event{Attempted: e.Attempted}, e.Attempted.Account != 0 && !e.Ignored
+		return event{Attempted: e.Attempted, accepted: int64(len(e.Callbacks))}, e.Attempted.Account != 0 && !e.Ignored
 	}
 	ev.Account, ev.At, ev.accepted = first.Account, first.ID.UnixMilli(), int64(n)
 	return ev, true

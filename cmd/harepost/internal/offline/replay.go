@@ -2,6 +2,7 @@ package offline
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -157,6 +158,12 @@ func (r *replayer) examine(cmd []byte) (usable bool, err error) {
 			return false, err
 		}
 		return r.examineSend(&delivery.Row{Record: accept.Record})
+	case command.KindAttempt: // its source may be older than the data key
+		first, second, err := command.ReadCallbacks(cmd)
+		if callback := cmp.Or(first, second); callback != nil && err == nil {
+			return r.examineSend(&delivery.Row{Record: callback.Record})
+		}
+		return true, err
 	case command.KindMessage:
 		m, err := command.ReadMessage(&fields)
 		return err == nil && r.noteSend(m.Account, m.ID, m.Sealed), err
