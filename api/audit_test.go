@@ -25,6 +25,7 @@ var unaudited = byPlace(map[string][]string{
 	},
 	"affects one delivery, which shows it": {
 		"POST /v1/deliveries/{id}/cancel", "POST /v1/deliveries/{id}/replay", "POST /api/v1/app/{app}/msg/{msg}/endpoint/{endpoint}/resend",
+		"DELETE /v2/messages/{id}", "POST /v2/dlq/retry/{id}",
 	},
 	"stores nothing": {"POST /v1/session", "DELETE /v1/session", "POST /api/v1/auth/logout", "POST /api/v1/admin/redrive-dlq"},
 	"a dry run": {
@@ -117,6 +118,7 @@ func TestEveryChangingRouteIsAuditedOrExempt(t *testing.T) {
 	secrets = append(secrets, w.catalog()...)
 	w.as("api_key", key)
 	w.messages()
+	w.qstashMessages()
 	all := s.do("GET", "/v1/audit?limit=100", adminToken, "")
 	all.wantParts(200, `"next_cursor":null`, `"to":"https://hooks.example:443"`, `"to":"X-Token"`)
 	for _, secret := range secrets {

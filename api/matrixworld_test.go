@@ -132,6 +132,7 @@ func (w *matrixWorld) addAccount() *tenant {
 	a.ids["{dead}"] = w.post(a.key, "/v1/send", send+`}`)["queue_id"]
 	a.ids["{pending}"] = w.post(a.key, "/v1/send", send+`,"delay_ms":3600000}`)["queue_id"]
 	a.ids["{host}"] = host
+	w.addQStashMessages(a, host)
 	for _, label := range []string{"job", "replay", "purge"} {
 		labeled := send + `,"labels":["` + label + `"]}`
 		w.post(a.key, "/v1/send/batch", "["+strings.Repeat(labeled+",", 2)+labeled+"]")
@@ -147,6 +148,22 @@ func (w *matrixWorld) addAccount() *tenant {
 	w.post(a.key, "/api/v1/event-type", `{"name":"hidden","description":"`+mark("account", "a hidden event type")+`","featureFlags":["beta"]}`)
 	a.ids["{operational}"] = w.post(a.key, "/api/v1/operational-webhook/endpoint", w.endpoint(a, quietHost, "account", "account-secrets"))["id"]
 	return a
+}
+
+// addQStashMessages publishes a pending message, and two that fail.
+func (w *matrixWorld) addQStashMessages(a *tenant, host string) {
+	mark := func(class, place string) string { return w.plant(a, class, "a QStash message's "+place, rand.Text()) }
+	body := mark("account-payloads", "body")
+	headers := []string{"Upstash-Retries: 0", "Upstash-Forward-X-Tenant: " + mark("account-secrets", "header"),
+		"Upstash-Forward-Authorization: " + mark("nothing", "Authorization"),
+		"Upstash-Forward-X-Redacted: " + mark("nothing", "redacted header"), "Upstash-Redact-Fields: header[X-Redacted]"}
+	publish := func(more ...string) string {
+		return w.call(caller{token: a.key}, "POST", "/v2/publish/https://"+host, body, append(more, headers...)...).want(200)["messageId"].(string)
+	}
+	a.ids["{qstash-dead}"], a.ids["{qstash-retried}"] = publish()+"-1", publish()+"-1"
+	a.ids["{qstash-pending}"] = publish(inAnHour, "Upstash-Callback: https://"+quietHost,
+		"Upstash-Callback-Forward-X-Tenant: "+mark("account-secrets", "callback's header"),
+		"Upstash-Callback-Forward-Cookie: "+mark("nothing", "callback's cookie"))
 }
 
 // addApplication creates an application whose endpoint has failed a message.
@@ -232,13 +249,17 @@ type caller struct {
 }
 
 // call makes a request without a socket, which would stop the bubble's clock.
-func (w *matrixWorld) call(c caller, method, target, body string) *response {
+func (w *matrixWorld) call(c caller, method, target, body string, headers ...string) *response {
 	var ctx fasthttp.RequestCtx
 	ctx.Init2(&memoryConn{}, nil, false)
 	req := &ctx.Request
 	req.Header.SetMethod(method)
 	req.SetRequestURI("http://harepost" + target)
 	req.SetBodyString(body)
+	for _, header := range headers {
+		name, value, _ := strings.Cut(header, ": ")
+		req.Header.Set(name, value)
+	}
 	if c.account != "" {
 		req.URI().SetQueryString(strings.TrimPrefix(string(req.URI().QueryString())+"&account_id="+c.account, "&"))
 	}

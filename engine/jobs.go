@@ -20,6 +20,12 @@ func (e *Engine) StartJob(ctx context.Context, a AccountID, k JobKind, f Filter,
 	return e.jobs.StartJob(ctx, a, k, f, ratePerSecond)
 }
 
+// ControlDeliveries replays, cancels or purges up to 500 deliveries in one step, as a job would. It
+// skips those that a job would not select, and returns the ids of the others.
+func (e *Engine) ControlDeliveries(ctx context.Context, a AccountID, k JobKind, ids []DeliveryID) ([]DeliveryID, error) {
+	return e.jobs.Control(ctx, a, k, ids)
+}
+
 // Job returns a bulk operation of an account, or ErrNotFound.
 func (e *Engine) Job(_ context.Context, a AccountID, id JobID) (Job, error) {
 	return e.jobs.Job(a, id)

@@ -22,6 +22,9 @@ const (
 	QueueDeleted          Action = "queue.deleted"
 	JobStarted            Action = "job.started"
 	JobCanceled           Action = "job.canceled"
+	DeliveryCanceled      Action = "delivery.canceled"
+	DeliveryReplayed      Action = "delivery.replayed"
+	DeliveryPurged        Action = "delivery.purged"
 	AppCreated            Action = "application.created"
 	AppUpdated            Action = "application.updated"
 	AppDeleted            Action = "application.deleted"
@@ -54,6 +57,7 @@ var Actions = []Action{
 	AccountCreated, AccountUpdated, AccountDeleted, KeyCreated, KeyRevoked, SigningSecretRotated,
 	DomainAdded, DomainVerified, DomainDeleted, DestinationUpdated, JobStarted, JobCanceled,
 	QueueCreated, QueueUpdated, QueueDeleted,
+	DeliveryCanceled, DeliveryReplayed, DeliveryPurged,
 	AppCreated, AppUpdated, AppDeleted, EndpointCreated, EndpointUpdated, EndpointSecretRotated, EndpointDeleted,
 	EventTypeCreated, EventTypeUpdated, EventTypeDeleted, EventTypesImported, MessageExpunged, AttemptExpunged,
 	PortalTokenIssued, PortalTokensRevoked, OrgTokenIssued, OperatorTokenCreated, OperatorTokenRevoked,

@@ -29,7 +29,7 @@ func (a *API) Dialect() *web.Dialect {
 	}
 	return &web.Dialect{
 		Root: root, Routes: routes, LimitBody: a.limitBody, Begin: begin, Identify: a.identify, Authenticate: a.authenticate,
-		WriteError: a.writeError, LazyMetrics: true, Statuses: []int{fasthttp.StatusPreconditionFailed},
+		WriteError: a.writeError, LazyMetrics: true, Statuses: []int{fasthttp.StatusTemporaryRedirect, fasthttp.StatusPreconditionFailed},
 	}
 }
 
@@ -39,6 +39,17 @@ const message = web.ForeignQuery
 func (a *API) routes() []web.Route {
 	return []web.Route{
 		{Method: "POST", Path: "/v2/publish/{destination...}", Scope: web.Send, Handle: a.publish, Flags: message},
+		{Method: "GET", Path: "/v2/messages/{id}", Scope: web.Read, Handle: getMessage, Flags: web.LargeResponse},
+		{Method: "DELETE", Path: "/v2/messages/{id}", Scope: web.Full, Handle: cancelMessage},
+		{Method: "DELETE", Path: "/v2/messages", Scope: web.Full, Handle: cancelMessages},
+		{Method: "GET", Path: "/v2/dlq", Scope: web.Read, Handle: listDeadLetters, Flags: web.LargeResponse},
+		{Method: "GET", Path: "/v2/dlq/{id}", Scope: web.Read, Handle: getDeadLetter, Flags: web.LargeResponse},
+		{Method: "DELETE", Path: "/v2/dlq/{id}", Scope: web.Full, Handle: deleteDeadLetter},
+		{Method: "DELETE", Path: "/v2/dlq", Scope: web.Full, Handle: deleteDeadLetters},
+		{Method: "POST", Path: "/v2/dlq/retry/{id}", Scope: web.Support, Handle: retryDeadLetter},
+		{Method: "POST", Path: "/v2/dlq/retry", Scope: web.Support, Handle: retryDeadLetters},
+		{Method: "GET", Path: "/v2/logs", Scope: web.Read, Handle: listLog("logs"), Flags: web.LargeResponse},
+		{Method: "GET", Path: "/v2/events", Scope: web.Read, Handle: listLog("events"), Flags: web.LargeResponse},
 	}
 }
 

@@ -14,15 +14,13 @@ import (
 	"github.com/harepost/harepost/engine/internal/reads"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/audit"
 )
 
 // Replay queues a finished delivery again.
 func (s *Service) Replay(ctx context.Context, a account.ID, id delivery.ID) (delivery.Delivery, error) {
-	if err := s.opts.Ready(); err != nil {
+	if err := s.admitReplays(a); err != nil {
 		return delivery.Delivery{}, err
-	}
-	if owner, ok := s.core.State().Directory().Account(a); ok && owner.Suspended {
-		return delivery.Delivery{}, core.ErrSuspended
 	}
 	return s.controlOne(ctx, a, id, job.Replay, func(st *state.State, f *state.Stored) error {
 		switch {
@@ -40,6 +38,17 @@ func (s *Service) Replay(ctx context.Context, a account.ID, id delivery.ID) (del
 		}
 		return cmp.Or(err, s.reader.CheckBody(st, f))
 	}, core.ErrPending)
+}
+
+// admitReplays returns an error while the account's replays are refused, like its sends.
+func (s *Service) admitReplays(a account.ID) error {
+	if err := s.opts.Ready(); err != nil {
+		return err
+	}
+	if owner, ok := s.core.State().Directory().Account(a); ok && owner.Suspended {
+		return core.ErrSuspended
+	}
+	return nil
 }
 
 // Cancel cancels a pending delivery.
@@ -65,7 +74,7 @@ func (s *Service) controlOne(ctx context.Context, a account.ID, id delivery.ID, 
 		return delivery.Delivery{}, err
 	}
 	c := command.Control{Kind: k, Account: a, At: s.core.Timestamp().UnixMilli(), IDs: []delivery.ID{id}}
-	changed, err := s.proposeIfReadable(ctx, term, &c)
+	changed, err := s.proposeIfReadable(ctx, term, &c, nil)
 	if err != nil {
 		return delivery.Delivery{}, err
 	}
@@ -94,10 +103,11 @@ func (s *Service) checkDelivery(a account.ID, id delivery.ID, allowed func(*stat
 }
 
 // proposeIfReadable proposes a control command, unless its deliveries are in a damaged block.
-func (s *Service) proposeIfReadable(ctx context.Context, term uint64, c *command.Control) (changed int, err error) {
+// e is its entry in the audit trail, or nil.
+func (s *Service) proposeIfReadable(ctx context.Context, term uint64, c *command.Control, e *audit.Entry) (changed int, err error) {
 	if err := s.core.Read(func(st *state.State) error { return st.ProbeControl(c) }); err != nil {
 		return 0, err
 	}
-	result := s.core.Submit(ctx, term, core.Command{Data: command.AppendControl(nil, c)})
+	result := s.core.SubmitChanges(ctx, term, []core.Change{{Cmd: command.AppendControl(nil, c), Entry: e}})
 	return result.Changed, result.Err
 }

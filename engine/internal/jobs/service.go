@@ -107,11 +107,8 @@ func (s *Service) StartJob(ctx context.Context, a account.ID, k job.Kind, f deli
 		return job.Job{}, fmt.Errorf("engine: a job of the kind %s cannot change deliveries", k)
 	}
 	if k == job.Replay {
-		if err := s.opts.Ready(); err != nil {
+		if err := s.admitReplays(a); err != nil {
 			return job.Job{}, err
-		}
-		if owner, ok := s.core.State().Directory().Account(a); ok && owner.Suspended {
-			return job.Job{}, core.ErrSuspended
 		}
 	}
 	id, err := job.NewID()

@@ -146,7 +146,7 @@ func (s *Service) step(ctx context.Context, j *job.Job) (time.Time, error) {
 	for i := range page.Deliveries {
 		c.IDs = append(c.IDs, page.Deliveries[i].ID)
 	}
-	changed, err := s.proposeIfReadable(ctx, term, &c)
+	changed, err := s.proposeIfReadable(ctx, term, &c, nil)
 	if err != nil {
 		return time.Time{}, err
 	}

@@ -93,6 +93,9 @@ func IsKind(tag string) bool {
 
 // kindOfID returns the kind whose ids begin like text, or nil.
 func kindOfID(text string) *kind {
+	if id, err := delivery.ParseID(text); err == nil {
+		text = id.String() // QStash's form begins like the id of a message
+	}
 	for _, k := range kinds() {
 		if slices.ContainsFunc(k.prefixes, func(p string) bool { return strings.HasPrefix(text, p) }) {
 			return k

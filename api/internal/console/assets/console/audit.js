@@ -46,6 +46,7 @@ const accountSubjects = {
   domain: "Domain",
   destination: "Destination",
   job: "Job",
+  delivery: "Delivery",
   account: "Account",
 };
 

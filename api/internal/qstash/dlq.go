@@ -1,0 +1,167 @@
+package qstash
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/paging"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
+)
+
+// dlqID returns the id of a dead letter, whose number counts its attempts. A retried message keeps
+// its own id, and gets a new dlqId if it fails again.
+func dlqID(d *engine.Delivery) string { return position{d.ID, len(d.Attempts)}.String() }
+
+var errNoDeadLetter = &problem.Problem{
+	Status:  fasthttp.StatusNotFound,
+	Message: "message not found in the DLQ",
+	Detail:  "a dlqId is void once its message has been deleted or retried; GET /v2/dlq lists the current ones",
+}
+
+// findDeadLetter returns the dead letter in the path.
+func findDeadLetter(c *web.Call, o engine.ReadOptions) (engine.Delivery, error) {
+	p, _ := parsePosition(c.PathValue("id")) // no delivery has the zero id
+	d, err := c.Engine.Delivery(c.Context, c.Account, p.id, o)
+	if errors.Is(err, engine.ErrNotFound) || err == nil && (!d.QStash.Enabled || !d.Status.Dead() || len(d.Attempts) != p.n) {
+		err = errNoDeadLetter
+	}
+	return d, err
+}
+
+type deadLetterJSON struct {
+	messageJSON
+	DLQID              string              `json:"dlqId"`
+	ResponseStatus     int                 `json:"responseStatus"` // 0: no response
+	ResponseHeader     map[string][]string `json:"responseHeader,omitempty"`
+	ResponseBody       string              `json:"responseBody,omitzero"`
+	ResponseBodyBase64 []byte              `json:"responseBodyBase64,omitempty"`
+}
+
+func showDeadLetter(c *web.Call, d *engine.Delivery) deadLetterJSON {
+	v := deadLetterJSON{messageJSON: showMessage(c, d), DLQID: dlqID(d)}
+	if n := len(d.Attempts); n > 0 {
+		last := &d.Attempts[n-1]
+		headers, body := showResponse(c, last)
+		v.ResponseStatus, v.ResponseHeader = last.HTTPStatus, headers
+		v.ResponseBody, v.ResponseBodyBase64 = textOrBytes(body)
+	}
+	return v
+}
+
+// cursorJSON ends a response that may have a next page.
+type cursorJSON struct {
+	Cursor string `json:"cursor,omitzero"`
+}
+
+func showCursor(next engine.DeliveryID) cursorJSON { return cursorJSON{position{id: next}.String()} }
+
+// getDeadLetter handles GET /v2/dlq/{id}.
+func getDeadLetter(c *web.Call) error {
+	d, err := findDeadLetter(c, engine.ReadOptions{Payload: !c.Caller.NoPayloads})
+	if err != nil {
+		return err
+	}
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showDeadLetter(c, &d))
+}
+
+// listDeadLetters handles GET /v2/dlq.
+func listDeadLetters(c *web.Call) error {
+	f, err := readListFilter(c, defaultCount)
+	if err != nil {
+		return err
+	}
+	s := scan{filter: f, call: c, store: c.Engine, within: engine.Filter{Dead: true, Since: f.since, Until: f.until}, pages: listPages}
+	var found []engine.Delivery
+	next, err := s.run(func(d *engine.Delivery) (bool, error) {
+		if len(found) == f.count {
+			return false, nil
+		}
+		found = append(found, *d)
+		return true, nil
+	})
+	if err != nil {
+		return err
+	}
+	content := contentReader{call: c}
+	page := paging.Fill(found, false, func(d *engine.Delivery) deadLetterJSON { return showDeadLetter(c, content.read(d)) })
+	if content.err != nil {
+		return content.err
+	}
+	if page.Cut {
+		next = page.Last.ID
+	}
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
+		Messages []jsonenc.Raw `json:"messages"`
+	}{page.Data}, showCursor(next))
+}
+
+// deleteDeadLetter handles DELETE /v2/dlq/{id}.
+func deleteDeadLetter(c *web.Call) error {
+	d, err := findDeadLetter(c, engine.ReadOptions{})
+	if err != nil {
+		return err
+	}
+	deleted, err := c.Engine.ControlDeliveries(c.Context, c.Account, engine.JobPurge, []engine.DeliveryID{d.ID})
+	if err == nil && len(deleted) == 0 {
+		err = errNoDeadLetter
+	}
+	return err
+}
+
+type retriedJSON struct {
+	MessageID string `json:"messageId"`
+}
+
+// retryDeadLetter handles POST /v2/dlq/retry/{id}.
+func retryDeadLetter(c *web.Call) error {
+	d, err := findDeadLetter(c, engine.ReadOptions{})
+	if err == nil {
+		_, err = c.Engine.Replay(c.Context, c.Account, d.ID)
+	}
+	if errors.Is(err, engine.ErrPending) { // another request was first
+		return errNoDeadLetter
+	} else if err != nil {
+		return err
+	}
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusCreated, retriedJSON{messageID(d.ID)})
+}
+
+// maxDeadLetters bounds the dead letters that one request deletes or retries.
+const maxDeadLetters = 10_000
+
+// controlDeadLetters purges or replays the dead letters that a request selects. The cursor only moves
+// to older messages, so a loop ends even if they fail again.
+func controlDeadLetters(c *web.Call, kind engine.JobKind) (changed []engine.DeliveryID, next engine.DeliveryID, err error) {
+	s, err := newBulkScan(c, kind)
+	if err != nil {
+		return nil, next, err
+	}
+	return s.control(kind, min(cmp.Or(s.count, maxDeadLetters), maxDeadLetters))
+}
+
+// deleteDeadLetters handles DELETE /v2/dlq.
+func deleteDeadLetters(c *web.Call) error {
+	deleted, next, err := controlDeadLetters(c, engine.JobPurge)
+	if err != nil {
+		return err
+	}
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
+		Deleted int `json:"deleted"`
+	}{len(deleted)}, showCursor(next))
+}
+
+// retryDeadLetters handles POST /v2/dlq/retry.
+func retryDeadLetters(c *web.Call) error {
+	retried, next, err := controlDeadLetters(c, engine.JobReplay)
+	if err != nil {
+		return err
+	}
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusCreated, struct {
+		Responses []retriedJSON `json:"responses"`
+	}{jsonenc.Each(retried, func(id *engine.DeliveryID) retriedJSON { return retriedJSON{messageID(*id)} })}, showCursor(next))
+}

@@ -1,0 +1,155 @@
+package qstash
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/command"
+)
+
+// A position is a message's id with a number, written like "msg_...-3". A dlqId is one, and so is a
+// cursor, after which only older messages follow. Each route says what its number means.
+type position struct {
+	id engine.DeliveryID
+	n  int
+}
+
+// String returns the text form, which is empty without an id.
+func (p position) String() string {
+	if p.id.IsZero() {
+		return ""
+	}
+	return messageID(p.id) + "-" + strconv.Itoa(p.n)
+}
+
+func parsePosition(text string) (_ position, ok bool) {
+	head, tail, _ := strings.Cut(text, "-")
+	id, idErr := engine.ParseDeliveryID(head)
+	n, err := strconv.ParseUint(tail, 10, 30)
+	if idErr != nil || err != nil || id.IsZero() {
+		return position{}, false
+	}
+	return position{id, int(n)}, true
+}
+
+// above returns the next higher id. As a cursor, it makes a page begin with id.
+func above(id engine.DeliveryID) engine.DeliveryID {
+	for i := len(id) - 1; i >= 0; i-- {
+		if id[i]++; id[i] != 0 {
+			break
+		}
+	}
+	return id
+}
+
+// A messageStore is the part of the engine that scans use.
+type messageStore interface {
+	Delivery(context.Context, engine.AccountID, engine.DeliveryID, engine.ReadOptions) (engine.Delivery, error)
+	Deliveries(ctx context.Context, a engine.AccountID, f engine.Filter, after engine.DeliveryID, limit int) (engine.Page, error)
+	ControlDeliveries(context.Context, engine.AccountID, engine.JobKind, []engine.DeliveryID) ([]engine.DeliveryID, error)
+}
+
+// One of the engine's pages examines at most pageRows deliveries. A request reads a bounded number
+// of them, and then responds with a cursor.
+const (
+	pageRows  = 2000
+	listPages = 25
+	bulkPages = 250
+)
+
+// A scan visits the messages that match a filter, newest first.
+type scan struct {
+	*filter
+	call   *web.Call
+	store  messageStore
+	within engine.Filter // narrows the engine's list
+	pages  int
+}
+
+// run calls visit for one message after another, until visit declines one or the scan has read its
+// pages. It returns the cursor for the rest, or zero if no message is left.
+func (s *scan) run(visit func(*engine.Delivery) (taken bool, err error)) (next engine.DeliveryID, err error) {
+	next = s.cursor.id
+	limit := min(max(s.count, defaultCount)+1, pageRows) // most requests need no more
+	for range s.pages {
+		page, err := s.readPage(next, limit)
+		if err != nil {
+			return next, err
+		}
+		for i := range page.Deliveries {
+			if d := &page.Deliveries[i]; s.matches(d) {
+				if taken, err := visit(d); !taken || err != nil {
+					return above(d.ID), err
+				}
+			}
+		}
+		if next, limit = page.Next, pageRows; next.IsZero() {
+			break
+		}
+	}
+	return next, nil
+}
+
+// readPage returns the next deliveries that can match. Those that the filter names are one page.
+func (s *scan) readPage(after engine.DeliveryID, limit int) (page engine.Page, _ error) {
+	c := s.call
+	if s.ids == nil {
+		return s.store.Deliveries(c.Context, c.Account, s.within, after, limit)
+	}
+	slices.SortFunc(s.ids, func(a, b engine.DeliveryID) int { return bytes.Compare(b[:], a[:]) })
+	s.ids = slices.Compact(s.ids)
+	for _, id := range s.ids {
+		if !after.IsZero() && bytes.Compare(id[:], after[:]) >= 0 {
+			continue
+		}
+		switch d, err := s.store.Delivery(c.Context, c.Account, id, engine.ReadOptions{}); {
+		case errors.Is(err, engine.ErrNotFound):
+		case err != nil:
+			return page, err
+		case s.within.Match(&d):
+			page.Deliveries = append(page.Deliveries, d)
+		}
+	}
+	return page, nil
+}
+
+// control cancels, replays or purges the scan's messages, until it has changed limit of them. It
+// returns their ids, and the cursor for the rest. After an error, some may have been changed.
+func (s *scan) control(kind engine.JobKind, limit int) (changed []engine.DeliveryID, next engine.DeliveryID, err error) {
+	var step []engine.DeliveryID
+	commit := func() error {
+		done, err := s.store.ControlDeliveries(s.call.Context, s.call.Account, kind, step)
+		changed, step = append(changed, done...), nil
+		return err
+	}
+	next, err = s.run(func(d *engine.Delivery) (bool, error) {
+		if len(changed) >= limit {
+			return false, nil
+		}
+		// A message may finish before its step. Further ones then take its place.
+		if step = append(step, d.ID); len(step) == min(limit-len(changed), command.MaxControlled) {
+			return true, commit()
+		}
+		return true, nil
+	})
+	if err == nil && len(step) > 0 {
+		err = commit()
+	}
+	return changed, next, err
+}
+
+// newBulkScan reads the filter of a bulk operation on pending messages or dead letters.
+func newBulkScan(c *web.Call, kind engine.JobKind) (*scan, error) {
+	f, err := readBulkFilter(c)
+	if err != nil {
+		return nil, err
+	}
+	within := engine.Filter{Pending: kind == engine.JobCancel, Dead: kind != engine.JobCancel, Since: f.since, Until: f.until}
+	return &scan{filter: f, call: c, store: c.Engine, within: within, pages: bulkPages}, nil
+}
