@@ -1,0 +1,11 @@
+// Package cron parses cron expressions and computes their times. It has no clock and no goroutines.
+//
+// The dialect is Vixie cron's: five fields or a macro such as @daily. If both day fields are
+// restricted, a day matches either; a field that begins with "*" does not count as restricted.
+//
+// # Changes of the local time
+//
+// An expression whose minute or hour begins with "*" follows real time. It has no times in a skipped
+// hour, and all of them again in a repeated one. Any other names fixed times, and each occurs once:
+// a skipped one at the end of the gap, and a repeated one at its first occurrence.
+package cron
