@@ -27,7 +27,8 @@ var unaudited = byPlace(map[string][]string{
 		"POST /v1/deliveries/{id}/cancel", "POST /v1/deliveries/{id}/replay", "POST /api/v1/app/{app}/msg/{msg}/endpoint/{endpoint}/resend",
 		"DELETE /v2/messages/{id}", "POST /v2/dlq/retry/{id}",
 	},
-	"stores nothing": {"POST /v1/session", "DELETE /v1/session", "POST /api/v1/auth/logout", "POST /api/v1/admin/redrive-dlq"},
+	"the schedule lists the run": {"POST /v1/schedules/{id}/run"},
+	"stores nothing":             {"POST /v1/session", "DELETE /v1/session", "POST /api/v1/auth/logout", "POST /api/v1/admin/redrive-dlq"},
 	"a dry run": {
 		"PUT /api/v1/dry-run/event-type/{name}", "PUT /api/v1/dry-run/import/app/{app}", "PUT /api/v1/dry-run/import/app/{app}/endpoint/{endpoint}",
 	},
@@ -156,6 +157,8 @@ func (w *auditWalk) native() (secrets []string) {
 	w.ask("PATCH /v1/default-policy", `{"max_attempts":9,"jitter":"none"}`, 200, "account.updated default_policy.jitter")
 	w.ask("DELETE /v1/default-policy", "", 204, wholePolicy)
 	w.ask("DELETE /v1/default-policy", "", 204, "")
+
+	w.schedules()
 
 	const domain = `{"domain":"your-app.com"}`
 	record := w.ask("POST /v1/domains", domain, 201, "domain.added")["record"].(map[string]any)

@@ -131,6 +131,7 @@ func (w *matrixWorld) addAccount() *tenant {
 		`","Cookie":"` + mark("nothing", "a send's cookie") + `"}`
 	a.ids["{dead}"] = w.post(a.key, "/v1/send", send+`}`)["queue_id"]
 	a.ids["{pending}"] = w.post(a.key, "/v1/send", send+`,"delay_ms":3600000}`)["queue_id"]
+	a.ids["{schedule}"] = w.post(a.key, "/v1/schedules", `{"cron":"@yearly","send":`+send+`}}`)["id"]
 	a.ids["{host}"] = host
 	w.addQStashMessages(a, host)
 	for _, label := range []string{"job", "replay", "purge"} {

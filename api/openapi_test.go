@@ -149,6 +149,8 @@ func TestDocumentedBounds(t *testing.T) {
 	f(o.Warnings+1, "Warnings maxItems") // the last says how many more there were
 	f(sendreq.MaxAttempts, "Delivery properties max_attempts maximum")
 	f(native.MaxPage, "DeliveryPage properties data maxItems", "AccountPage properties data maxItems")
+	f(native.MaxDescriptionChars, "ScheduleRequest properties description maxLength", "Schedule properties description maxLength")
+	f(native.MaxPreviewTimes, "SchedulePreview properties next_runs maxItems")
 	f(native.MaxRatePerSecond, "Bulk properties rate_per_second maximum", "Job properties rate_per_second maximum")
 	f(native.MaxAccountNameChars, "AccountName properties name maxLength", "AccountChange properties name maxLength",
 		"Account properties name maxLength", "NewAccount properties name maxLength",
@@ -340,6 +342,7 @@ func (r *tour) particular() {
 	r.ask(s, 404, "POST", "/v1/svix/token", "", adminToken, `{"account_id":"acc_04t9qm2x7c3e0"}`)
 	r.refusedAdmin(s, closed)
 	r.refusedControl()
+	r.refusedSchedules()
 	for _, path := range []string{"/v1/stats", "/v1/top/applications", "/v1/top/failing-endpoints"} {
 		r.ask(closed, 403, "GET", path+"?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
 		r.ask(s, 404, "GET", path+"?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
@@ -359,6 +362,10 @@ func (r *tour) refusedStorage() {
 	key := s.account()
 	eventually(r.t, "the limit is noticed", func() bool { return strings.Contains(s.do("GET", "/readyz", "", "").body, `"accepting_sends":false`) })
 	r.ask(s, 507, "POST", "/v1/send", "", key, `{"target":"http://localhost:19999/"}`)
+	r.ask(s, 507, "POST", "/v1/schedules", "", key, rareSchedule)
+	r.ask(s, 507, "PUT", "/v1/schedules/{id}", "a", key, rareSchedule)
+	r.ask(s, 507, "PATCH", "/v1/schedules/{id}", "a", key, rareSchedule)
+	r.ask(s, 507, "POST", "/v1/schedules/{id}/run", "a", key, "")
 	r.ask(s, 507, "POST", "/v1/deliveries/{id}/replay", "hr_06h0nb0n4r000ey7c6ak1gjkk8", key, "")
 	r.ask(s, 507, "POST", "/v1/dead-letters/replay", "", key, `{"filter":{}}`)
 }

@@ -19,6 +19,7 @@ func (r *tour) successes() {
 	r.ask(s, 200, "POST", "/v1/svix/token", "", adminToken, "")
 	r.secrets(s, key)
 	r.domains(s, key)
+	r.schedules(s, key)
 	r.deliveries(s, key)
 	r.jobs(s, key)
 	r.destinations(s, key)

@@ -26,7 +26,7 @@ type SearchResult struct {
 
 // A SearchHit is an object that matches a search. A string is empty if it does not apply.
 type SearchHit struct {
-	// Kind is account, application, message, delivery, endpoint, destination, event_type, job or key.
+	// Kind is account, application, message, delivery, endpoint, destination, schedule, event_type, job or key.
 	Kind string `json:"kind"`
 
 	ID          string          `json:"id"`    // the name of an event type or a destination

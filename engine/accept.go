@@ -103,29 +103,8 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (c
 	if ms := s.NotBefore.UnixMilli(); !s.NotBefore.IsZero() && ms > due {
 		due = ms
 	}
-	rec := delivery.Record{
-		ID:             id,
-		Account:        uint64(a),
-		NotBefore:      due,
-		Method:         s.Method,
-		Target:         s.Target,
-		Headers:        s.Headers,
-		Policy:         s.Policy,
-		Sign:           s.Sign,
-		IdempotencyKey: s.IdempotencyKey,
-		Metadata:       s.Metadata,
-		Labels:         s.Labels,
-		Params:         s.Params,
-		OrderingKey:    s.OrderingKey,
-		SkipFailed:     s.SkipFailed,
-		BodyBytes:      len(s.Body),
-		BodyCRC:        delivery.BodyCRC(s.Body),
-		FlowKey:        s.Flow.Key,
-	}
-	rec.Callback, rec.FailureCallback = s.Callback, s.FailureCallback
-	if !s.ExpiresAt.IsZero() {
-		rec.ExpiresAt = s.ExpiresAt.UnixMilli()
-	}
+	rec := recordOf(s)
+	rec.ID, rec.Account, rec.NotBefore = id, uint64(a), due
 	body, err := e.vault.SealSend(a, &rec, s.Body)
 	if err != nil {
 		return core.Command{}, err
@@ -152,6 +131,31 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (c
 	c.Record, c.Body = cmd[bodyAt-recordBytes:bodyAt:bodyAt], cmd[bodyAt:]
 
 	return core.Command{Data: cmd, Young: state.NewYoung(id, a, due, c)}, nil
+}
+
+// recordOf returns the record of a send, without its id, account and due time.
+func recordOf(s *Send) delivery.Record {
+	rec := delivery.Record{
+		Method:         s.Method,
+		Target:         s.Target,
+		Headers:        s.Headers,
+		Policy:         s.Policy,
+		Sign:           s.Sign,
+		IdempotencyKey: s.IdempotencyKey,
+		Metadata:       s.Metadata,
+		Labels:         s.Labels,
+		Params:         s.Params,
+		OrderingKey:    s.OrderingKey,
+		SkipFailed:     s.SkipFailed,
+		BodyBytes:      len(s.Body),
+		BodyCRC:        delivery.BodyCRC(s.Body),
+		FlowKey:        s.Flow.Key,
+	}
+	rec.Callback, rec.FailureCallback = s.Callback, s.FailureCallback
+	if !s.ExpiresAt.IsZero() {
+		rec.ExpiresAt = s.ExpiresAt.UnixMilli()
+	}
+	return rec
 }
 
 // encodeAccept encodes c. The command ends with recordBytes of record, followed by the body.

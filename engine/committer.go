@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/state"
 )
@@ -205,9 +206,13 @@ func (c *committer) startAccepted(entries []state.Entry, cookies []core.Cookie) 
 
 // finishesEarly reports whether the proposer may continue before the entry is written. A send with
 // an idempotency key waits until the key is in Pebble, where the next send looks it up. A
-// message and an ordered send wait too, because the message and the order are read from Pebble.
+// message, an ordered send and a schedule's run wait too, because their state is read from Pebble.
 func finishesEarly(entry *state.Entry) bool {
-	return entry.Young != nil && !entry.Young.Accept.Idempotent && !entry.Young.Accept.Ordered
+	if entry.Young == nil || entry.Young.Accept.Idempotent || entry.Young.Accept.Ordered {
+		return false
+	}
+	attached, _ := command.ReadAttached(entry.Command) // writing the entry reports an error
+	return attached == nil
 }
 
 // followSettings passes a change of an account, a lane or records to the parts that cache them.
@@ -218,6 +223,7 @@ func (c *committer) followSettings(entry *state.Entry) {
 		// A follower may apply the deletion and the whole sweep in one commit.
 		if dir := e.state().Directory(); dir.IsDeleted(a) || !dir.Has(a) && dir.DataKey(a) == nil {
 			e.catalog.InvalidateAll()
+			e.schedules.Forget(a)
 		}
 		wasLocked := e.Locked()
 		if err := e.vault.SyncAccount(a, e.state().Directory()); err != nil && !wasLocked {

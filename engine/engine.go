@@ -29,6 +29,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/reads"
 	"github.com/harepost/harepost/engine/internal/retention"
 	"github.com/harepost/harepost/engine/internal/schedbridge"
+	"github.com/harepost/harepost/engine/internal/schedules"
 	"github.com/harepost/harepost/engine/internal/space"
 	"github.com/harepost/harepost/engine/internal/stats"
 	"github.com/harepost/harepost/engine/internal/timecheck"
@@ -83,6 +84,7 @@ type Engine struct {
 	history      *history.Service
 	finder       *finder.Service
 	jobs         *jobs.Service
+	schedules    *schedules.Service
 	retention    *retention.Service
 	events       *events.Reporter
 	compactor    *space.Compactor
@@ -126,6 +128,7 @@ func Open(dir string, o Options) (*Engine, error) {
 	e.commits.start()
 	e.background.Go(e.maintain)
 	e.background.Go(e.jobs.Run)
+	e.background.Go(e.schedules.Run)
 	e.background.Go(e.compactor.Run)
 	e.background.Go(e.scrubber.Run)
 	e.background.Go(e.appEraser.Run)
@@ -232,6 +235,7 @@ func newEngine(dir string, o Options) *Engine {
 		Budgets:        budgets,
 		Probe:          e.probeEndpoint,
 	})
+	e.schedules = schedules.New(e.core, e.catalog, intake{e})
 	monitor := messages.NewMonitor(e.messages, o.FanOut.DisableAfter)
 	e.catalog.OnEndpointChange(monitor)
 	e.attempts = dispatch.Options{

@@ -212,6 +212,7 @@ func (e *Engine) beginTerm(term uint64) error {
 	d.Start()
 	e.core.SetTerm(term)
 	e.jobs.Wake()
+	e.schedules.Wake()
 	e.retention.SweepSoon()
 	e.appEraser.Wake()
 	return nil
@@ -220,6 +221,7 @@ func (e *Engine) beginTerm(term uint64) error {
 // endTerm makes this node a follower. Attempts in flight run to completion.
 func (e *Engine) endTerm() error {
 	e.core.SetTerm(0)
+	e.schedules.Wake()
 	e.catalog.InvalidateAll()
 	e.replaceDispatcher(dispatch.New(&e.attempts, 0))
 	return nil

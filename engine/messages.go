@@ -18,7 +18,7 @@ type Messages = messages.Service
 // Messages returns the engine's service for messages.
 func (e *Engine) Messages() *Messages { return e.messages }
 
-// intake adapts the engine to the messages.Intake interface.
+// intake adapts the engine to the interfaces messages.Intake and schedules.Intake.
 type intake struct{ *Engine }
 
 func (in intake) Admit(a AccountID) error {

@@ -44,6 +44,10 @@ func appendHead(b []byte, req *Request, dest destination, userAgent string, sign
 	if req.IdempotencyKey != "" && validHeader("X-Harepost-Idempotency-Key", req.IdempotencyKey) {
 		b = appendHeader(b, "X-Harepost-Idempotency-Key", req.IdempotencyKey)
 	}
+	if req.ScheduleID != "" && validHeader("X-Harepost-Schedule", req.ScheduleID) {
+		b = appendHeader(b, "X-Harepost-Schedule", req.ScheduleID)
+		b = append(req.PlannedAt.UTC().AppendFormat(append(b, "X-Harepost-Planned-At: "...), time.RFC3339), "\r\n"...)
+	}
 	if req.Test {
 		b = append(b, "X-Harepost-Test: true\r\n"...)
 	}

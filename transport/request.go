@@ -36,6 +36,9 @@ type Request struct {
 	DeliveryID     string // X-Harepost-Delivery and webhook-id
 	Attempt        int    // X-Harepost-Attempt, counted from 1
 	IdempotencyKey string // X-Harepost-Idempotency-Key, when not empty
+	// For the run of a schedule: X-Harepost-Schedule and X-Harepost-Planned-At.
+	ScheduleID string
+	PlannedAt  time.Time
 	// Secrets are the active signing secrets (whsec_...). Each adds a signature.
 	Secrets []string
 

@@ -100,7 +100,10 @@ func OwnBatch(k Kind) bool {
 }
 
 // IsAccept reports whether cmd is an Accept command.
-func IsAccept(cmd []byte) bool { return len(cmd) >= 2 && Kind(cmd[1]) == KindAccept }
+func IsAccept(cmd []byte) bool {
+	cmd = bare(cmd)
+	return len(cmd) >= 2 && Kind(cmd[1]) == KindAccept
+}
 
 // IsMessage reports whether cmd is a Message command.
 func IsMessage(cmd []byte) bool { return len(cmd) >= 2 && Kind(cmd[1]) == KindMessage }

@@ -20,6 +20,9 @@ const (
 	QueueCreated          Action = "queue.created"
 	QueueUpdated          Action = "queue.updated"
 	QueueDeleted          Action = "queue.deleted"
+	ScheduleCreated       Action = "schedule.created"
+	ScheduleUpdated       Action = "schedule.updated"
+	ScheduleDeleted       Action = "schedule.deleted"
 	JobStarted            Action = "job.started"
 	JobCanceled           Action = "job.canceled"
 	DeliveryCanceled      Action = "delivery.canceled"
@@ -58,6 +61,7 @@ var Actions = []Action{
 	DomainAdded, DomainVerified, DomainDeleted, DestinationUpdated, JobStarted, JobCanceled,
 	QueueCreated, QueueUpdated, QueueDeleted,
 	DeliveryCanceled, DeliveryReplayed, DeliveryPurged,
+	ScheduleCreated, ScheduleUpdated, ScheduleDeleted,
 	AppCreated, AppUpdated, AppDeleted, EndpointCreated, EndpointUpdated, EndpointSecretRotated, EndpointDeleted,
 	EventTypeCreated, EventTypeUpdated, EventTypeDeleted, EventTypesImported, MessageExpunged, AttemptExpunged,
 	PortalTokenIssued, PortalTokensRevoked, OrgTokenIssued, OperatorTokenCreated, OperatorTokenRevoked,

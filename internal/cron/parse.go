@@ -20,6 +20,7 @@ type Expression struct {
 	eitherDay bool // a day needs to match only one of days and weekdays
 	fixed     bool // see the package comment
 	zone      *time.Location
+	text      string
 }
 
 // A set has a bit for each value of a field.
@@ -77,7 +78,7 @@ func Parse(text, zone string) (*Expression, error) {
 	if len(words) != len(fields) {
 		return refuse("it must have 5 fields (minute, hour, day of month, month, day of week), not %d", len(words))
 	}
-	e := &Expression{zone: location}
+	e := &Expression{zone: location, text: text}
 	for i, s := range [...]*set{&e.minutes, &e.hours, &e.days, &e.months, &e.weekdays} {
 		var err error
 		if *s, err = fields[i].parse(words[i]); err != nil {
@@ -106,6 +107,11 @@ func (e *Expression) hasDate() bool {
 
 // Zone returns the expression's time zone.
 func (e *Expression) Zone() *time.Location { return e.zone }
+
+// NoTimesError returns the error for an expression whose Next is zero.
+func (e *Expression) NoTimesError() error {
+	return &Error{Value: e.text, Reason: "it would never run: the clocks of " + e.zone.String() + " skip the times in its hour field"}
+}
 
 // A field describes one of the five fields.
 type field struct {

@@ -24,13 +24,14 @@ const (
 	Delivery
 	Endpoint
 	Destination
+	Schedule
 	EventType
 	Job
 	Key
 )
 
 // KindNames has the API's name for each kind.
-var KindNames = []string{"account", "application", "message", "delivery", "endpoint", "destination", "event_type", "job", "key"}
+var KindNames = []string{"account", "application", "message", "delivery", "endpoint", "destination", "schedule", "event_type", "job", "key"}
 
 func (k Kind) String() string { return KindNames[k] }
 

@@ -25,15 +25,8 @@ func (h *Handlers) GetDelivery(c *web.Call) error {
 		return problem.ErrNotFound
 	}
 	var o engine.ReadOptions
-	switch include := string(c.HTTP.QueryArgs().Peek("include")); include {
-	case "":
-	case "payload":
-		if c.Caller.NoPayloads {
-			return errNoPayloads
-		}
-		o.Payload = true
-	default:
-		return problem.Invalid("include", problem.Quote([]byte(include)), "payload")
+	if o.Payload, err = includesPayload(c); err != nil {
+		return err
 	}
 	d, err := h.Engine.Delivery(h.Context, c.Account, id, o)
 	if err != nil {
@@ -44,6 +37,19 @@ func (h *Handlers) GetDelivery(c *web.Call) error {
 		payload = showPayload(&c.Caller, &d)
 	}
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showDelivery(c, &d), showOrdering(&d), payload)
+}
+
+// includesPayload reads the parameter include.
+func includesPayload(c *web.Call) (bool, error) {
+	switch include := c.HTTP.QueryArgs().Peek("include"); {
+	case len(include) == 0:
+		return false, nil
+	case string(include) != "payload":
+		return false, problem.Invalid("include", problem.Quote(include), "payload")
+	case c.Caller.NoPayloads:
+		return false, errNoPayloads
+	}
+	return true, nil
 }
 
 // ListDeliveries handles GET /v1/deliveries, newest first.

@@ -16,6 +16,9 @@ const (
 	sendPath  = "/v1/send"
 	batchPath = "/v1/send/batch"
 
+	schedulesPath = "/v1/schedules"
+	schedulePath  = "/v1/schedules/{id}"
+
 	sessionPath = "/v1/session"
 )
 
@@ -55,6 +58,16 @@ func (h *Handlers) routes() []web.Route {
 		{Method: "GET", Path: "/v1/jobs", Access: Account, Scope: web.Read, Handle: h.ListJobs},
 		{Method: "GET", Path: "/v1/jobs/{id}", Access: Account, Scope: web.Read, Handle: h.GetJob},
 		{Method: "POST", Path: "/v1/jobs/{id}/cancel", Access: Account, Scope: web.Support, Handle: h.CancelJob},
+		{Method: "GET", Path: schedulesPath, Access: Account, Scope: web.Read, Handle: h.listSchedules},
+		{Method: "POST", Path: schedulesPath, Access: Account, Scope: web.Full, Handle: h.createSchedule},
+		{Method: "GET", Path: schedulePath, Access: Account, Scope: web.Read, Handle: h.getSchedule},
+		{Method: "PUT", Path: schedulePath, Access: Account, Scope: web.Full, Handle: h.putSchedule},
+		{Method: "PATCH", Path: schedulePath, Access: Account, Scope: web.Full, Handle: h.changeSchedule},
+		{Method: "DELETE", Path: schedulePath, Access: Account, Scope: web.Full, Handle: h.deleteSchedule},
+		{Method: "POST", Path: schedulePath + "/pause", Access: Account, Scope: web.Full, Handle: h.setSchedulePaused(true)},
+		{Method: "POST", Path: schedulePath + "/resume", Access: Account, Scope: web.Full, Handle: h.setSchedulePaused(false)},
+		{Method: "POST", Path: schedulePath + "/run", Access: Account, Scope: web.Full, Handle: h.runSchedule},
+		{Method: "GET", Path: "/v1/schedule-preview", Access: Account, Scope: web.Read, Handle: h.previewSchedule},
 		{Method: "GET", Path: "/v1/domains", Access: Account, Scope: web.Read, Handle: h.ListDomains},
 		{Method: "POST", Path: "/v1/domains", Access: Account, Scope: web.Full, Handle: h.AddDomain},
 		{Method: "POST", Path: "/v1/domains/verify", Access: Account, Scope: web.Full, Handle: h.VerifyDomain},
@@ -130,7 +143,7 @@ func writeError(ctx *fasthttp.RequestCtx, err error, p *problem.Problem) {
 // limitBody allows a large body only for the sends of an account that may send.
 func (h *Handlers) limitBody(r *web.Resource, header *fasthttp.RequestHeader, u *fasthttp.URI) (limit web.BodyLimit, err error) {
 	switch {
-	case r != nil && r.Path == sendPath:
+	case r != nil && (r.Path == sendPath || r.Path == schedulesPath || r.Path == schedulePath):
 		limit = h.SendLimit()
 	case r != nil && r.Path == batchPath:
 		limit = h.BatchLimit()

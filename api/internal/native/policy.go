@@ -42,7 +42,7 @@ func (h *Handlers) deleteDefaultPolicy(c *web.Call) error {
 }
 
 type policyJSON struct {
-	Source            string `json:"source"` // "account" or "server"
+	Source            string `json:"source,omitzero"` // "account" or "server"; empty in a schedule
 	MaxAttempts       int    `json:"max_attempts"`
 	Backoff           string `json:"backoff"`
 	BaseDelay         int64  `json:"base_delay_ms"`

@@ -44,6 +44,11 @@ func (o Objects[T]) List(a account.ID, c fanout.Cursor[string], keep func(*T) bo
 // Besides change's error, it returns ErrNotFound, ErrLimit, ErrOversize, a [*core.UpgradeError], or
 // the error of a full disk if the object grows.
 func (o Objects[T]) Update(ctx context.Context, a account.ID, id string, upsert bool, change func(v *T, now time.Time) error) (_ T, created bool, err error) {
+	return o.Edit(ctx, a, id, upsert, func(v *T, now time.Time, _ Edit) error { return change(v, now) })
+}
+
+// Edit is Update for a change that adds to its command.
+func (o Objects[T]) Edit(ctx context.Context, a account.ID, id string, upsert bool, change func(*T, time.Time, Edit) error) (_ T, created bool, err error) {
 	var v T
 	err = o.write(ctx, a, id, func(w *write, key []byte) (err error) {
 		var old *T
@@ -56,7 +61,7 @@ func (o Objects[T]) Update(ctx context.Context, a account.ID, id string, upsert 
 		if err != nil {
 			return err
 		}
-		if err := change(&v, w.now); err != nil {
+		if err := change(&v, w.now, Edit{o.store, w, id}); err != nil {
 			return err
 		}
 		if !bytes.Equal(o.kind.KeyOf(&v), key) {
@@ -74,6 +79,9 @@ func (o Objects[T]) Update(ctx context.Context, a account.ID, id string, upsert 
 func (o Objects[T]) Delete(ctx context.Context, a account.ID, id string) error {
 	return o.write(ctx, a, id, func(w *write, key []byte) error {
 		w.Delete(key)
+		for _, part := range o.kind.Parts {
+			w.Delete(part.Named(id))
+		}
 		w.counted = countOf(o.kind, key, -1)
 		old, err := o.Get(a, id)
 		describe(w, o.kind, &old, nil)

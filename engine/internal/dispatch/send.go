@@ -30,6 +30,7 @@ func (w *attempter) resolveSend() (err error) {
 	}
 	req.Credentials = len(req.Headers) > 0 && w.opts.Trusted(a)
 	req.IdempotencyKey = rec.IdempotencyKey
+	req.ScheduleID, req.PlannedAt = rec.ScheduleID, rec.PlannedAt
 	req.RetryOn = rec.Policy.RetryOn.Append(req.RetryOn)
 	if !rec.Sign {
 		return nil

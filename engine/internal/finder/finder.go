@@ -105,6 +105,7 @@ func (r *run) findOthers() {
 	}
 	if r.app.IsZero() {
 		r.eachAccount(search.EventType, r.findEventTypes)
+		r.eachAccount(search.Schedule, r.findSchedules)
 		r.eachAccount(search.Key, r.findKeys)
 		r.eachAccount(search.Destination, r.findDestinations)
 	}

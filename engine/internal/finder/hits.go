@@ -6,6 +6,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
@@ -55,6 +56,10 @@ func destinationHit(a account.ID, name lane.Name) hit {
 		h.URL = name.Text
 	}
 	return h
+}
+
+func scheduleHit(a account.ID, s *record.ScheduledSend) hit {
+	return hit{account: a, Hit: search.Hit{Kind: search.Schedule, ID: s.ID, Title: cmp.Or(s.Description, s.ID), URL: s.URL}}
 }
 
 func jobHit(j *job.Job) hit {

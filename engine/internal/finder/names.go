@@ -122,6 +122,22 @@ func (r *run) findEventTypes(a account.ID) {
 	})
 }
 
+func (r *run) findSchedules(a account.ID) {
+	r.scan(a, record.ScheduledSends.Prefix, func(key, value []byte) error {
+		s, err := record.ScheduledSends.Decode(value, nil)
+		m := r.text.matchTarget(s.Host, s.Port, field{"id", s.ID}, field{"url", s.URL}, field{"description", s.Description})
+		if m.rank == exact && m.field == "description" { // it is no name
+			m.rank = begins
+		}
+		if err == nil && r.hits.admits(m, search.Schedule) {
+			if kept, ok := load(r, a, record.ScheduledSends, key); ok {
+				r.hits.add(m, scheduleHit(a, &kept))
+			}
+		}
+		return err
+	})
+}
+
 func (r *run) findKeys(a account.ID) {
 	for _, k := range r.state.Directory().Keys(a) {
 		if m := r.text.match(field{"name", k.Name}); accounts.IsAPIKey(k) && r.hits.admits(m, search.Key) {

@@ -32,6 +32,9 @@ type Kind[T any] struct {
 	// ID returns the rest of an object's key. It is nil if an account has only one such object.
 	ID func(*T) string
 
+	// Parts are the kinds of further records that have an object's id, and are deleted with it.
+	Parts []Prefix
+
 	// Agrees, if not nil, returns an error if an object disagrees with other records.
 	Agrees func(*T, Getter) error
 

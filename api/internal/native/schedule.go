@@ -1,0 +1,200 @@
+package native
+
+import (
+	"cmp"
+	"encoding/base64"
+	"strconv"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/paging"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
+)
+
+// MaxDescriptionChars is the maximum length of a schedule's description.
+const MaxDescriptionChars = 255
+
+// createSchedule handles POST /v1/schedules.
+func (h *Handlers) createSchedule(c *web.Call) error {
+	return h.storeSchedule(c, h.Engine.Schedules().NewID(), true)
+}
+
+// putSchedule handles PUT /v1/schedules/{id}, which creates or replaces.
+func (h *Handlers) putSchedule(c *web.Call) error {
+	id := c.PathValue("id")
+	if err := sendreq.CheckScheduleID("id", id); err != nil {
+		return err
+	}
+	return h.storeSchedule(c, id, true)
+}
+
+// changeSchedule handles PATCH /v1/schedules/{id}. Omitted fields keep their values.
+func (h *Handlers) changeSchedule(c *web.Call) error {
+	return h.storeSchedule(c, c.PathValue("id"), false)
+}
+
+// A scheduleRequest has the fields of a body; nil stands for omitted.
+type scheduleRequest struct {
+	cron, zone, description *string
+	paused, skipIfPending   *bool
+	send                    []byte
+}
+
+func (q *scheduleRequest) readField(d *jsondec.Decoder, name []byte) (err error) {
+	text := func(to **string) error {
+		v, given, err := d.ReadString(string(name))
+		*to = jsonenc.If(given, string(v))
+		return err
+	}
+	flag := func(to **bool) error {
+		v, given, err := d.ReadBool(string(name))
+		*to = jsonenc.If(given, v)
+		return err
+	}
+	switch string(name) {
+	case "cron":
+		return text(&q.cron)
+	case "timezone":
+		return text(&q.zone)
+	case "description":
+		if err := text(&q.description); err != nil || q.description == nil {
+			return err
+		}
+		if chars, ok := jsondec.IsPrintable([]byte(*q.description)); !ok || chars > MaxDescriptionChars {
+			return problem.RefusedValue("description", *q.description,
+				"it must have at most "+strconv.Itoa(MaxDescriptionChars)+" printable characters, without a space at either end")
+		}
+		return nil
+	case "paused":
+		return flag(&q.paused)
+	case "skip_if_pending":
+		return flag(&q.skipIfPending)
+	case "send":
+		if d.Peek() != '{' {
+			return d.ReadObject("send", nil) // null, or an error
+		}
+		q.send, err = d.Value()
+		return err
+	}
+	return d.SkipUnknown(name)
+}
+
+// storeSchedule stores the request's fields. If it is whole, it replaces the schedule but for its
+// pause, so that a deployment does not resume what a person has paused.
+func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
+	var q scheduleRequest
+	w, err := jsondec.ParseObject(c.HTTP.PostBody(), h.MaxWarnings, q.readField)
+	switch {
+	case err != nil:
+		return err
+	case whole && q.cron == nil:
+		return missing("cron")
+	case whole && q.send == nil:
+		return &problem.Problem{Status: fasthttp.StatusBadRequest, Message: "send is missing", Detail: "send must be an object like the body of POST /v1/send"}
+	}
+	var send *engine.ScheduledSend
+	if q.send != nil {
+		r := h.Sends.Acquire(c.Account, q.send)
+		defer r.Release()
+		delay, err := r.DecodeScheduled(h.Engine.Now())
+		if err != nil {
+			return err
+		}
+		checked, err := h.Engine.ScheduledSend(h.Context, c.Account, &r.Send, delay)
+		if err != nil {
+			return err
+		}
+		send = &checked
+		for _, warning := range r.Warnings.Texts() {
+			w.Warn("send: " + warning)
+		}
+	}
+	s, created, err := h.Engine.Schedules().Update(c.Context, c.Account, id, whole, func(s *engine.ScheduleSettings) {
+		if whole {
+			*s = engine.ScheduleSettings{Paused: s.Paused}
+		}
+		s.Cron, s.Zone, s.Description = *cmp.Or(q.cron, &s.Cron), *cmp.Or(q.zone, &s.Zone), *cmp.Or(q.description, &s.Description)
+		s.Paused, s.SkipIfPending, s.Send = *cmp.Or(q.paused, &s.Paused), *cmp.Or(q.skipIfPending, &s.SkipIfPending), *cmp.Or(send, &s.Send)
+	})
+	if err != nil {
+		return sendreq.ExplainCron("cron", err)
+	}
+	status := fasthttp.StatusOK
+	if created {
+		status = fasthttp.StatusCreated
+	}
+	return jsonenc.RespondLine(c.HTTP, status, showSchedule(c, &s, false), w)
+}
+
+// getSchedule handles GET /v1/schedules/{id}.
+func (h *Handlers) getSchedule(c *web.Call) error {
+	payload, err := includesPayload(c)
+	if err != nil {
+		return err
+	}
+	s, err := h.Engine.Schedules().Get(h.Context, c.Account, c.PathValue("id"), engine.ScheduleReadOptions{Body: payload, AllRuns: true})
+	if err != nil {
+		return err
+	}
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showSchedule(c, &s, payload))
+}
+
+// listSchedules handles GET /v1/schedules, in the order of the ids.
+func (h *Handlers) listSchedules(c *web.Call) error {
+	parseCursor := func(text string) (string, bool) {
+		id, err := base64.RawURLEncoding.DecodeString(text)
+		return string(id), err == nil && sendreq.CheckScheduleID("", string(id)) == nil
+	}
+	q, err := readList(h, c, parseCursor, func(_, _ string) (known bool, _ error) { return false, nil })
+	if err != nil {
+		return err
+	}
+	list, next, err := h.Engine.Schedules().List(h.Context, c.Account, q.From, q.Limit, engine.ScheduleReadOptions{})
+	if err != nil {
+		return err
+	}
+	page := paging.Fill(list, false, showListedSchedule)
+	if page.Cut {
+		next = page.Last.ID
+	}
+	return writeList(c, page.Data, nextJSON{jsonenc.OrNull(base64.RawURLEncoding.EncodeToString([]byte(next)))}, &q.warnings)
+}
+
+// deleteSchedule handles DELETE /v1/schedules/{id} and returns 204.
+func (h *Handlers) deleteSchedule(c *web.Call) error {
+	return c.NoContent(h.Engine.Schedules().Delete(c.Context, c.Account, c.PathValue("id")))
+}
+
+// setSchedulePaused returns the handler of POST /v1/schedules/{id}/pause, or of /resume.
+func (h *Handlers) setSchedulePaused(paused bool) web.Handler {
+	return func(c *web.Call) error {
+		w, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), h.MaxWarnings)
+		if err != nil {
+			return err
+		}
+		s, err := h.Engine.Schedules().SetPaused(c.Context, c.Account, c.PathValue("id"), paused)
+		if err != nil {
+			return sendreq.ExplainCron("cron", err)
+		}
+		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showSchedule(c, &s, false), w)
+	}
+}
+
+// runSchedule handles POST /v1/schedules/{id}/run, and responds like a send.
+func (h *Handlers) runSchedule(c *web.Call) error {
+	w, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), h.MaxWarnings)
+	if err != nil {
+		return err
+	}
+	id, err := h.Engine.Schedules().RunNow(h.Context, c.Account, c.PathValue("id"))
+	if err != nil {
+		return err
+	}
+	jsonenc.Write(c.HTTP, fasthttp.StatusAccepted, sendreq.AppendReceipt(nil, "", engine.Receipt{ID: id, CreatedAt: id.Time()}, w))
+	return nil
+}

@@ -1,0 +1,122 @@
+package native
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
+)
+
+// listedScheduleJSON is the short form of a schedule.
+type listedScheduleJSON struct {
+	ID            string        `json:"id"`
+	Description   string        `json:"description"`
+	Cron          string        `json:"cron"`
+	Zone          string        `json:"timezone"`
+	Paused        bool          `json:"paused"`
+	SkipIfPending bool          `json:"skip_if_pending"`
+	Target        string        `json:"target"`
+	Method        string        `json:"method"`
+	CreatedAt     time.Time     `json:"created_at"`
+	UpdatedAt     time.Time     `json:"updated_at"`
+	NextRunAt     *time.Time    `json:"next_run_at"`
+	WaitingFor    string        `json:"waiting_for,omitzero"`
+	Runs          runCountsJSON `json:"runs"`
+	LastRun       *runJSON      `json:"last_run,omitzero"`
+}
+
+type runCountsJSON struct {
+	Made    int `json:"made"`
+	Skipped int `json:"skipped"`
+	Missed  int `json:"missed"`
+}
+
+type runJSON struct {
+	PlannedAt time.Time `json:"planned_at"`
+	Outcome   string    `json:"outcome"`
+	Count     int       `json:"count"`
+	Manual    bool      `json:"manual"`
+	Delivery  string    `json:"queue_id,omitzero"`
+	Status    string    `json:"status,omitzero"`
+	Reason    string    `json:"reason,omitzero"`
+}
+
+// scheduleJSON is a schedule with its send and its lists of runs.
+type scheduleJSON struct {
+	listedScheduleJSON
+	NextRuns   []localTimeJSON   `json:"next_runs"`
+	RecentRuns []runJSON         `json:"recent_runs"`
+	BodyBytes  int               `json:"body_bytes"`
+	Send       scheduledSendJSON `json:"send"`
+}
+
+// scheduledSendJSON has the form of the request.
+type scheduledSendJSON struct {
+	Target      string      `json:"target"`
+	Method      string      `json:"method"`
+	Policy      policyJSON  `json:"delivery"`
+	Sign        bool        `json:"sign"`
+	Metadata    jsonenc.Raw `json:"metadata,omitzero"`
+	Labels      []string    `json:"labels"`
+	Delay       int64       `json:"delay_ms,omitzero"`
+	OrderingKey string      `json:"ordering_key,omitzero"`
+	OnFailure   string      `json:"on_failure,omitzero"`
+	FlowKey     string      `json:"flow_key,omitzero"`
+	Rate        float64     `json:"rate,omitzero"`
+	Parallelism int         `json:"parallelism,omitzero"`
+	engine.Params
+
+	// Only with include=payload.
+	Headers  jsonenc.Pairs `json:"headers,omitzero"`
+	Body     *string       `json:"body,omitzero"`
+	Encoding string        `json:"body_encoding,omitzero"`
+}
+
+func showListedSchedule(s *engine.Schedule) listedScheduleJSON {
+	v := listedScheduleJSON{
+		ID: s.ID, Description: s.Description, Cron: s.Cron, Zone: s.Location.String(), Paused: s.Paused, SkipIfPending: s.SkipIfPending,
+		Target: cmp.Or(s.Send.Target.URL, "group:"+s.Send.QStash.Group), Method: s.Send.Method,
+		CreatedAt: s.CreatedAt, UpdatedAt: s.UpdatedAt, WaitingFor: s.WaitingFor, Runs: runCountsJSON{s.Made, s.Skipped, s.Missed},
+	}
+	if len(s.Upcoming) > 0 {
+		v.NextRunAt = &s.Upcoming[0]
+	}
+	if runs := showRuns(s); len(runs) > 0 {
+		v.LastRun = &runs[0]
+	}
+	return v
+}
+
+func showRuns(s *engine.Schedule) (runs []runJSON) {
+	for _, r := range s.Recent {
+		v := runJSON{PlannedAt: r.PlannedAt, Outcome: r.Outcome, Count: r.Count, Manual: r.Manual, Reason: r.Reason}
+		if !r.Delivery.IsZero() {
+			v.Delivery = r.Delivery.String()
+		}
+		if r.Status != 0 {
+			v.Status = r.Status.String()
+		}
+		runs = append(runs, v)
+	}
+	return runs
+}
+
+func showSchedule(c *web.Call, s *engine.Schedule, withPayload bool) scheduleJSON {
+	t, listed := &s.Send, showListedSchedule(s)
+	send := scheduledSendJSON{
+		Target: listed.Target, Method: t.Method, Policy: showPolicy(&t.Policy), Sign: t.Sign, Metadata: t.Metadata, Labels: t.Labels,
+		Delay: t.Delay.Milliseconds(), FlowKey: t.Flow.Key, Rate: t.Flow.Rate, Parallelism: t.Flow.Parallelism, Params: t.Params,
+	}
+	send.Policy.Source = ""
+	d := engine.Delivery{OrderingKey: t.OrderingKey, SkipFailed: t.SkipFailed, Headers: t.Headers, Body: t.Body, Params: t.Params}
+	if o := showOrdering(&d); o != nil {
+		send.OrderingKey, send.OnFailure = o.Key, o.OnFailure
+	}
+	if withPayload {
+		p := showPayload(&c.Caller, &d)
+		send.Headers, send.Body, send.Encoding = p.Headers, p.Body, p.Encoding
+	}
+	return scheduleJSON{listed, showLocalTimes(s.Upcoming, s.Location), showRuns(s), t.BodyBytes, send}
+}

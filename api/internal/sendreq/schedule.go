@@ -1,0 +1,52 @@
+package sendreq
+
+import (
+	"errors"
+	"regexp"
+	"strconv"
+	"time"
+
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/internal/cron"
+	"github.com/harepost/harepost/internal/weburl"
+)
+
+// MaxScheduleIDChars is the maximum length of a schedule's id, which is stored with each run.
+const MaxScheduleIDChars = 128
+
+var scheduleID = regexp.MustCompile(`^[\w.-]{1,` + strconv.Itoa(MaxScheduleIDChars) + `}$`)
+
+// CheckScheduleID returns a 400 unless a new schedule may have the id.
+func CheckScheduleID(field, id string) error {
+	if scheduleID.MatchString(id) && !weburl.ChangesPath(id) {
+		return nil
+	}
+	return problem.RefusedValue(field, id, "it must have 1 to "+strconv.Itoa(MaxScheduleIDChars)+` letters, digits, "-", "_" and ".", and not be "." or ".."`)
+}
+
+// ExplainCron converts the error of an expression or its zone to a 400. It returns any other as it is.
+func ExplainCron(field string, err error) error {
+	e, ok := errors.AsType[*cron.Error](err)
+	if !ok {
+		return err
+	}
+	if e.InZone {
+		field = "timezone"
+	}
+	return problem.RefusedValue(field, e.Value, e.Reason)
+}
+
+// DecodeScheduled is Decode for the send of a schedule. It returns the send's delay.
+func (r *Request) DecodeScheduled(now time.Time) (time.Duration, error) {
+	switch err := r.Decode(nil, now); {
+	case err != nil:
+		return 0, err
+	case r.Send.IdempotencyKey != "":
+		return 0, problem.Refused("send.idempotency_key", "every run would be a duplicate of the first: leave it out, since each run is made once anyway")
+	case !r.notBefore.IsZero():
+		return 0, problem.Refused("send.not_before", "a schedule has no single time: use delay_ms, which counts from each run's planned time")
+	case !r.expiresAt.IsZero():
+		return 0, problem.Refused("send.expires_at", "a schedule has no single time: limit delivery.max_attempts instead")
+	}
+	return r.delay, nil
+}

@@ -1,0 +1,73 @@
+package schedules
+
+import (
+	"slices"
+	"time"
+
+	"github.com/harepost/harepost/engine/internal/clock"
+	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/internal/cron"
+)
+
+const (
+	// maxRecent is the length of a schedule's list of runs. The list of deliveries has the earlier ones.
+	maxRecent = 10
+
+	// maxSetBack is how far the clock may go back while schedules just wait for their times. The
+	// engine does not doubt the clocks of two leaders that differ by as much.
+	maxSetBack = clock.MaxDowntime
+)
+
+// isAhead reports whether a time was read from a clock that has been set back since.
+func isAhead(read, now time.Time) bool { return read.Sub(now) > maxSetBack }
+
+// isDue reports whether a schedule's next time has come.
+func isDue(s *record.Schedule, now time.Time) bool { return !s.NextAt.IsZero() && !s.NextAt.After(now) }
+
+// plan sets a schedule's next time after now.
+func plan(s *record.Schedule, times *cron.Expression, now time.Time) {
+	if s.NextAt, s.PlannedFrom = (time.Time{}), now; !s.Paused {
+		s.NextAt = nextAfter(s, times, now)
+	}
+}
+
+// nextAfter is times.Next without the runs that a clock which was ahead has made.
+func nextAfter(s *record.Schedule, times *cron.Expression, after time.Time) time.Time {
+	next := times.Next(after)
+	for slices.ContainsFunc(s.Recent, func(r record.Run) bool { return r.Outcome == record.RunMade && !r.Manual && r.PlannedAt.Equal(next) }) {
+		next = times.Next(next)
+	}
+	return next
+}
+
+// note counts runs, and adds them to the schedule's list. It returns them.
+func note(s *record.Schedule, r record.Run) record.Run {
+	switch r.Outcome {
+	case record.RunMade:
+		s.Made, s.Last = s.Made+r.Count, r.Delivery
+	case record.RunSkipped:
+		s.Skipped += r.Count
+	case record.RunMissed:
+		s.Missed += r.Count
+	}
+	if len(s.Recent) > 0 && r.Outcome != record.RunMade && s.Recent[0].Outcome == r.Outcome && s.Recent[0].Reason == r.Reason {
+		s.Recent[0].Count += r.Count
+	} else {
+		s.Recent = slices.Insert(s.Recent[:min(len(s.Recent), maxRecent-1)], 0, r)
+	}
+	return r
+}
+
+// missDue counts the times that have passed as missed, before a change replaces them. It returns
+// their number.
+func missDue(s *record.Schedule, now time.Time, reason string) (missed int) {
+	if !isDue(s, now) {
+		return 0
+	}
+	missed = 1
+	if times, err := cron.Parse(s.Cron, s.Zone); err == nil { // otherwise this node lacks the zone
+		_, missed = times.Through(s.NextAt, now)
+	}
+	note(s, record.Run{PlannedAt: s.NextAt, Outcome: record.RunMissed, Count: missed, Reason: reason})
+	return missed
+}

@@ -1,0 +1,94 @@
+package schedules
+
+import (
+	"errors"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/state"
+)
+
+const (
+	// maxSleep bounds the wait for the next time, because timers do not notice a leap of the clock.
+	maxSleep = time.Second
+
+	// The waits after a refusal that may end soon, after a read that failed, and for a schedule's lock.
+	refusalWait = time.Second
+	errorWait   = time.Minute
+	lockWait    = 5 * time.Millisecond
+)
+
+// Run makes the due runs while this node is the leader, until the engine stops.
+func (s *Service) Run() {
+	stopped := s.core.Context().Done()
+	for {
+		var due <-chan time.Time
+		if wait, ok := s.step(); ok {
+			due = time.After(wait)
+		}
+		select {
+		case <-due:
+		case <-s.changed:
+		case <-stopped:
+			return
+		}
+	}
+}
+
+// step commits one batch of due runs. It returns the wait until the next step, unless only a change
+// can bring more work.
+func (s *Service) step() (wait time.Duration, ok bool) {
+	term, now := s.core.Term(), s.core.Now()
+	if !s.table.isValid(term, now) || !s.refillAt.IsZero() && !now.Before(s.refillAt) {
+		s.fill(term, now)
+		return 0, true
+	}
+	first, ok := s.table.firstTurn()
+	switch {
+	case !ok:
+		return maxSleep, !s.refillAt.IsZero()
+	case first.After(now):
+		return min(first.Sub(now), maxSleep), true
+	case s.intake.Ready() != nil:
+		return refusalWait, true
+	}
+	b := batch{service: s, term: term, now: now}
+	b.gather()
+	b.commit()
+	return 0, true
+}
+
+// fill replaces the timetable with the stored schedules. A follower's stays empty.
+func (s *Service) fill(term uint64, now time.Time) {
+	s.table.reset(term)
+	if s.refillAt = (time.Time{}); term == 0 {
+		return
+	}
+	for _, a := range s.core.State().Directory().Accounts() {
+		if err := s.fillAccount(a, now); err != nil && s.core.Err() == nil {
+			s.errors.Inc()
+			s.core.Logger.Error("some schedules cannot be read, so they do not run; trying again in a minute", "account", a, "error", err)
+			s.refillAt = now.Add(errorWait)
+		}
+	}
+}
+
+func (s *Service) fillAccount(a account.ID, now time.Time) error {
+	var malformed error
+	lower, upper := record.Schedules.Range()
+	err := s.core.Read(func(st *state.State) error {
+		if !st.Records().Used() {
+			return nil
+		}
+		return st.Records().Visit(a, lower, upper, false, func(_, value []byte) (bool, error) {
+			if v, err := record.Schedules.Decode(value, nil); err == nil {
+				s.table.add(key{a, v.ID}, &v, now)
+			} else {
+				malformed = err
+			}
+			return true, nil
+		})
+	})
+	return errors.Join(err, malformed)
+}
