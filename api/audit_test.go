@@ -20,7 +20,7 @@ import (
 var unaudited = byPlace(map[string][]string{
 	"traffic, which has its own history": {
 		"POST /v1/send", "POST /v1/send/batch", "POST /api/v1/app/{app}/msg",
-		"POST /v2/publish/{destination...}",
+		"POST /v2/publish/{destination...}", "POST /v2/enqueue/{queue}/{destination...}",
 		"POST /api/v1/app/{app}/endpoint/{endpoint}/send-example", "POST /api/v1/app/{app}/endpoint/{endpoint}/send-test",
 	},
 	"affects one delivery, which shows it": {
@@ -166,6 +166,17 @@ func (w *auditWalk) native() (secrets []string) {
 	w.setName(record["name"].(string), "TXT", record["value"].(string))
 	w.ask("POST /v1/domains/verify", domain, 200, "domain.verified")
 	w.ask("DELETE /v1/domains/your-app.com", "", 204, "domain.deleted")
+
+	w.ask("POST /v1/queues", `{"name":"mail"}`, 201, "queue.created parallelism")
+	w.ask("PATCH /v1/queues/mail", `{"parallelism":2}`, 200, "queue.updated parallelism")
+	w.ask("POST /v1/queues/mail/pause", "", 200, "queue.updated paused")
+	w.ask("POST /v1/queues/mail/pause", "", 200, "")
+	w.ask("POST /v1/queues/mail/resume", "", 200, "queue.updated paused")
+	w.ask("DELETE /v1/queues/mail", "", 200, "queue.deleted")
+	w.ask("POST /v2/queues", `{"queueName":"mail"}`, 200, "queue.created parallelism")
+	w.ask("POST /v2/queues/mail/pause", "", 200, "queue.updated paused")
+	w.ask("POST /v2/queues/mail/resume", "", 200, "queue.updated paused")
+	w.ask("DELETE /v2/queues/mail", "", 200, "queue.deleted")
 
 	const destination = "/v1/destinations/your-app.com"
 	w.ask("PATCH "+destination, `{"rate":5}`, 200, "destination.updated rate")

@@ -121,6 +121,9 @@ func (w *matrixWorld) addAccount() *tenant {
 	w.plant(a, "account-secrets", "the signing secret", created["signing_secret"])
 	a.ids["{key}"] = w.post(a.key, "/v1/keys", `{"name":"`+mark("names", "a key's name")+`"}`)["id"]
 
+	a.ids["{queue}"] = mark("account", "a queue's name")
+	w.call(caller{token: a.key}, "POST", "/v1/queues", `{"name":"`+a.ids["{queue}"]+`"}`).want(201)
+
 	a.ids["{domain}"] = strings.ToLower(rand.Text()) + ".example.com"
 	domain := w.call(caller{token: a.key}, "POST", "/v1/domains", `{"domain":"`+a.ids["{domain}"]+`"}`).want(201)
 	w.network.challenges.Store(domain["record"].(map[string]any)["value"], true)

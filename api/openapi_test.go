@@ -20,6 +20,7 @@ import (
 	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/queue"
 )
 
 // The documents have every route with its methods, and no other.
@@ -70,7 +71,7 @@ var unbounded = byPlace(map[string][]string{
 	"replaced when invalid, never refused":  {"parameters.RequestID"},
 	"an overlong value matches nothing":     {"Filter.target", "Filter.target_contains", "parameters.TargetContains", "Filter.label", "Filter.idempotency_key", "Filter.ordering_key", "parameters.OrderingKey", "parameters.Target", "parameters.Label", "parameters.IdempotencyKey", "GET /v1/openapi.json If-None-Match", "parameters.NamePrefix"},
 	"limited by the request size":           {"SignIn.key", "Send.body", "Policy.retry_on", "POST /v1/send/batch application/x-ndjson", "Delivery.body", "Delivery.body_bytes", "Delivery.headers", "Delivery.headers{}"},
-	"as many as the account has deliveries": {"Job.matched", "Job.done", "Job.skipped", "Job.remaining", "DryRun.matched", "Destination.pending", "Destination.in_flight", "Destination.limit"},
+	"as many as the account has deliveries": {"Job.matched", "Job.done", "Job.skipped", "Job.remaining", "DryRun.matched", "Queue.lag", "QueueDeleted.canceled", "Destination.pending", "Destination.in_flight", "Destination.limit"},
 	"as many as a host has ports in use":    {"DestinationPage.data"},
 	"as many as the account has called":     {"DestinationURLs.more"},
 	"measured":                              {"Attempt.latency_ms", "Timing.dns_ms", "Timing.connect_ms", "Timing.tls_ms", "Timing.first_byte_ms", "Destination.pace", "DestinationBehind.latency_ms", "Destination.oldest_due_age_seconds", "Destination.p50_ms", "Destination.p99_ms", "NodeStanding.leader_contact_ms", "ClusterStatus.leader_contact_ms", "ClusterNode.contact_ms"},
@@ -140,6 +141,9 @@ func TestDocumentedBounds(t *testing.T) {
 		"Delivery properties idempotency_key maxLength", "DeliveryItem properties idempotency_key maxLength")
 	f(sendreq.MaxOrderingKeyChars, "Send properties ordering_key maxLength", "Delivery properties ordering_key maxLength")
 	f(sendreq.MaxFlowKeyChars, "Send properties flow_key maxLength", "Delivery properties flow_key maxLength")
+	f(queue.MaxNameBytes, "QueueName maxLength")
+	f(queue.MaxParallelism, "QueueParallelism maximum")
+	f(queue.MaxPerAccount, "QueueList properties data maxItems")
 	f(engine.MaxRate, "Send properties rate maximum", "Destination properties rate maximum", "DestinationChange properties rate maximum")
 	f(engine.MaxParallelism, "Send properties parallelism maximum", "Destination properties parallelism maximum", "DestinationChange properties parallelism maximum")
 	f(o.Labels, "Send properties labels maxItems", "Delivery properties labels maxItems")
@@ -302,7 +306,7 @@ func allowsOrigins(in *bufio.Reader) bool {
 // the operation.
 func (r *tour) ask(s *testServer, status int, method, path, param, key, body string, headers ...string) *response {
 	r.t.Helper()
-	target := strings.NewReplacer("{id}", param, "{domain}", param, "{host}", param).Replace(path)
+	target := strings.NewReplacer("{id}", param, "{domain}", param, "{host}", param, "{name}", param).Replace(path)
 	a := s.do(method, target, key, body, headers...)
 	if a.status != status {
 		r.t.Fatalf("%s: %d %s, want %d", a.what, a.status, a.body, status)
@@ -362,6 +366,7 @@ func (r *tour) refusedStorage() {
 	key := s.account()
 	eventually(r.t, "the limit is noticed", func() bool { return strings.Contains(s.do("GET", "/readyz", "", "").body, `"accepting_sends":false`) })
 	r.ask(s, 507, "POST", "/v1/send", "", key, `{"target":"http://localhost:19999/"}`)
+	r.ask(s, 507, "POST", "/v1/queues", "", key, `{"name":"a"}`)
 	r.ask(s, 507, "POST", "/v1/schedules", "", key, rareSchedule)
 	r.ask(s, 507, "PUT", "/v1/schedules/{id}", "a", key, rareSchedule)
 	r.ask(s, 507, "PATCH", "/v1/schedules/{id}", "a", key, rareSchedule)

@@ -31,9 +31,10 @@ type Delivery struct {
 	FlowKey        *string         `json:"flow_key,omitempty"`
 	BodyBytes      int64           `json:"body_bytes"`
 	OrderingKey    string          `json:"ordering_key,omitempty"`
+	Queue          string          `json:"queue,omitempty"`
 	OnFailure      string          `json:"on_failure,omitempty"`  // block or skip, with an ordering key
 	WaitingFor     string          `json:"waiting_for,omitempty"` // why the next attempt has not started, such as due, breaker or order
-	HeldBy         string          `json:"held_by,omitempty"`     // scope of WaitingFor: url, host or flow
+	HeldBy         string          `json:"held_by,omitempty"`     // scope of WaitingFor: url, host, flow or queue
 	Destination    string          `json:"destination,omitempty"` // scheme://host:port or flow:KEY
 	Cause          string          `json:"cause,omitempty"`       // error code of the last attempt, if it failed
 

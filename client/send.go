@@ -47,6 +47,9 @@ type Send struct {
 	OrderingKey string `json:"ordering_key,omitempty"`
 	OnFailure   string `json:"on_failure,omitempty"`
 
+	// Queue names the [Queue] in which the send takes its turn. It excludes OrderingKey.
+	Queue string `json:"queue,omitempty"`
+
 	// FlowKey groups sends into one destination, regardless of their targets. Rate (attempts per
 	// second) and Parallelism (concurrent attempts) set the flow's limits; 0 leaves them unchanged.
 	FlowKey     string  `json:"flow_key,omitempty"`

@@ -108,6 +108,9 @@ func orderedSend(target Target, key string, n int) *Send {
 	s := sendTo(target, fmt.Sprint(key, " ", n))
 	s.OrderingKey = key
 	s.Policy.MaxAttempts, s.Policy.BaseDelay, s.Policy.MaxDelay = 25, time.Millisecond, 10*time.Millisecond
+	if key == "key-2" { // a named queue, whose order a dead letter would not keep
+		s.OrderingKey, s.Queue, s.Policy.MaxAttempts = "", key, 50_000
+	}
 	return s
 }
 

@@ -37,6 +37,7 @@ type cli struct {
 	Deliveries   commands.DeliveriesCmd   `cmd:"" task:"send" help:"Inspect, replay and cancel deliveries."`
 	DeadLetters  commands.DeadLettersCmd  `cmd:"" task:"send" help:"List, replay and purge dead letters."`
 	Destinations commands.DestinationsCmd `cmd:"" task:"send" help:"Inspect, pause, resume and limit destinations and flows."`
+	Queues       commands.QueuesCmd       `cmd:"" task:"send" brief:"" help:"Inspect, pause and resume named queues, and set their parallelism."`
 	Replays      commands.ReplaysCmd      `cmd:"" task:"send" brief:"" help:"Inspect and cancel bulk operations."`
 	Policy       commands.PolicyCmd       `cmd:"" task:"send" brief:"" help:"Show and change the account's default retry policy for sends."`
 	Domains      commands.DomainsCmd      `cmd:"" task:"send" brief:"" help:"Manage the domains that the account may send to."`

@@ -109,7 +109,7 @@ func TestEveryIDOfACommandIsResolved(t *testing.T) {
 	t.Parallel()
 	notResolved := []string{
 		"target", "file", "text", // not an object
-		"accounts create name", "apps create name", "domains add domain", "messages send event-type", "--event-id", "--uid", // a new one
+		"accounts create name", "apps create name", "domains add domain", "queues create name", "messages send event-type", "--event-id", "--uid", // a new one
 		"cluster remove id", "cluster transfer id", "svix token org", "--actor", "--object", // the server takes its only name
 	}
 	mentionsID := regexp.MustCompile(`\b(ids?|uid|app|APP|ENDPOINT|ACCOUNT)\b`)
@@ -139,10 +139,11 @@ func TestEveryCommandSuggestsTheNearestName(t *testing.T) {
 	s := openShop(t)
 	s.run("keys create --name deploy", exit.OK)
 	s.run("operator-tokens create --name nightly --scope read", exit.OK)
+	s.run("queues create mail", exit.OK)
 	s.run("domains add example.com", exit.OK)
 	names := map[string]string{
 		"account": "live", "key": "deploy", "operator-token": "nightly", "application": "Acme-Shop", "endpoint": s.targetURL,
-		"message": "ord_1", "event-type": "order.paid", "domain": "example.com", "target": s.targetURL,
+		"message": "ord_1", "event-type": "order.paid", "domain": "example.com", "queue": "mail", "target": s.targetURL,
 	}
 	hasNoList := []string{"message", "delivery", "job"}
 	needed := map[string]string{"yes": "--yes", "since": "--since=1h", "data": "--data={}", "suspend": "--suspend", "metadata": "--metadata={}", "group": "--group=a"}
@@ -164,6 +165,8 @@ func TestEveryCommandSuggestsTheNearestName(t *testing.T) {
 		for _, f := range command.Flags {
 			if flag := needed[f.Name]; flag != "" && kind != "delivery" {
 				args = append(args, flag)
+			} else if f.Required && f.Name == "parallelism" {
+				args = append(args, "--parallelism=2")
 			}
 		}
 		s.run(command.Parent.Name+" "+command.Name+" "+strings.Join(args, " "), exit.NotFound, want)

@@ -24,6 +24,7 @@ const (
 	Delivery
 	Endpoint
 	Destination
+	Queue
 	Schedule
 	EventType
 	Job
@@ -31,7 +32,7 @@ const (
 )
 
 // KindNames has the API's name for each kind.
-var KindNames = []string{"account", "application", "message", "delivery", "endpoint", "destination", "schedule", "event_type", "job", "key"}
+var KindNames = []string{"account", "application", "message", "delivery", "endpoint", "destination", "queue", "schedule", "event_type", "job", "key"}
 
 func (k Kind) String() string { return KindNames[k] }
 

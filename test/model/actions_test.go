@@ -21,6 +21,8 @@ type action struct {
 
 var actions = []action{
 	{4, (*world).send},
+	{4, (*world).enqueue},
+	{3, (*world).changeQueue},
 	{12, (*world).createMessage},
 	{10, (*world).changeHost},
 	{14, (*world).wait},
@@ -86,14 +88,19 @@ type created struct {
 	JobID   string `json:"job_id"`
 }
 
-func (w *world) send(rng *rand.Rand) {
+func (w *world) send(rng *rand.Rand) { w.sendWith(rng, nil) }
+
+// sendWith makes a send, which joins the queue unless t is nil.
+func (w *world) sendWith(rng *rand.Rand, t *turn) {
 	d := &entry{name: fmt.Sprint("send", len(w.entries)), host: oneOf(rng, w.hosts...), planned: true, budget: 1 + rng.IntN(4)}
 	d.body, d.date = d.name, w.server.engine.Now()
 	body := object{
 		"target": d.host.url(), "body": d.body, "delay_ms": oneOf(rng, 0, 0, 20_000),
 		"delivery": object{"max_attempts": d.budget, "base_delay_ms": 10_000, "max_delay_ms": 60_000},
 	}
-	if rng.IntN(4) == 0 && w.leap.Load() == 0 {
+	if d.turn = t; t != nil {
+		body["queue"] = "jobs" // and no expiry, of which the ledger learns only after the next turn has come
+	} else if rng.IntN(4) == 0 && w.leap.Load() == 0 {
 		d.expiresAt = time.Now().Add(45 * time.Second).Truncate(time.Second)
 		body["expires_at"] = d.expiresAt
 	}

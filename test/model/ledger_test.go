@@ -72,6 +72,7 @@ type entry struct {
 
 	host      *host     // of a send
 	expiresAt time.Time // of a send, or zero
+	turn      *turn     // of a send in the queue, or nil
 
 	final    string // "" while it is pending
 	planned  bool   // a first attempt or a retry is planned
@@ -195,7 +196,12 @@ func (d *entry) cancel() {
 }
 
 // replay starts a new plan.
-func (d *entry) replay() { d.final, d.planned, d.failures, d.requeued = "", true, 0, true }
+func (d *entry) replay() {
+	d.final, d.planned, d.failures, d.requeued = "", true, 0, true
+	if d.turn != nil {
+		d.turn.started = false
+	}
+}
 
 // resend adds a manual attempt.
 func (d *entry) resend() { d.final, d.resends, d.requeued = "", d.resends+1, true }

@@ -107,6 +107,7 @@ func (w *world) finish() {
 		h.behavior, h.latency = http.StatusOK, 0
 	}
 	w.step(w.respondNow)
+	w.setQueue(namedQueue{parallelism: 3})
 	for _, e := range w.endpoints {
 		if e.paused {
 			w.setPaused(e, false)

@@ -85,6 +85,7 @@ func (w *world) checkViews(all bool) {
 			w.checkEndpoint(e)
 		}
 	}
+	w.checkQueue()
 	w.checkPendingCount()
 	w.checkWebhooks()
 }

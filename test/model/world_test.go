@@ -46,6 +46,7 @@ type world struct {
 	endpoints []*endpoint
 	messages  []*message
 	entries   []*entry
+	queue     namedQueue
 	byID      map[string]*entry
 
 	webhooks        map[webhook]int // operational webhooks that have arrived
@@ -181,6 +182,9 @@ func (w *world) receive(r *request) {
 		w.failf("%s: attempt %d follows %d attempts", d.name, r.number, len(d.attempts))
 	case d.resends == 0 && time.Now().Before(d.due):
 		w.failf("%s is sent before its next_attempt_at", d.name)
+	}
+	if d.turn != nil {
+		w.checkTurn(d)
 	}
 	r.entry, r.lastChance, r.behavior, r.respondAt = d, d.isLastChance(), h.behavior, time.Now().Add(h.latency)
 	if r.behavior == picky {

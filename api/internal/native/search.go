@@ -107,7 +107,7 @@ func (h *Handlers) hiddenKinds(caller *web.Caller) (kinds []search.Kind) {
 	if !caller.IsOperator() {
 		kinds = append(kinds, search.Account)
 	} else if !h.Console { // the operator cannot act for an account
-		return []search.Kind{search.Application, search.Message, search.Delivery, search.Endpoint, search.Schedule, search.EventType, search.Job, search.Key}
+		return []search.Kind{search.Application, search.Message, search.Delivery, search.Endpoint, search.Queue, search.Schedule, search.EventType, search.Job, search.Key}
 	}
 	if caller.Scope != web.Full {
 		kinds = append(kinds, search.Key)

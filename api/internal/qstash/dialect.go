@@ -50,6 +50,13 @@ func (a *API) routes() []web.Route {
 		{Method: "POST", Path: "/v2/dlq/retry", Scope: web.Support, Handle: retryDeadLetters},
 		{Method: "GET", Path: "/v2/logs", Scope: web.Read, Handle: listLog("logs"), Flags: web.LargeResponse},
 		{Method: "GET", Path: "/v2/events", Scope: web.Read, Handle: listLog("events"), Flags: web.LargeResponse},
+		{Method: "POST", Path: "/v2/enqueue/{queue}/{destination...}", Scope: web.Send, Handle: a.enqueue, Flags: message},
+		{Method: "GET", Path: "/v2/queues", Scope: web.Read, Handle: a.listQueues},
+		{Method: "POST", Path: "/v2/queues", Scope: web.Full, Handle: a.upsertQueue},
+		{Method: "GET", Path: "/v2/queues/{name}", Scope: web.Read, Handle: a.getQueue},
+		{Method: "DELETE", Path: "/v2/queues/{name}", Scope: web.Full, Handle: a.deleteQueue},
+		{Method: "POST", Path: "/v2/queues/{name}/pause", Scope: web.Full, Handle: a.pauseQueue(true)},
+		{Method: "POST", Path: "/v2/queues/{name}/resume", Scope: web.Full, Handle: a.pauseQueue(false)},
 	}
 }
 

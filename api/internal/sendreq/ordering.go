@@ -35,6 +35,9 @@ func (r *Request) checkOrdering() error {
 		}
 		return nil
 	}
+	if r.Send.Queue != "" {
+		return problem.Refused("ordering_key", "a send with a queue takes its turn there: leave out one of the two")
+	}
 	chars, ok := jsondec.IsPrintable(r.orderingKey)
 	if !ok || chars == 0 || chars > MaxOrderingKeyChars {
 		return problem.RefusedValue("ordering_key", string(r.orderingKey), "it must have 1 to "+strconv.Itoa(MaxOrderingKeyChars)+

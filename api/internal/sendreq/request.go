@@ -92,6 +92,8 @@ func (r *Request) readField(name []byte) (err error) {
 		}
 	case "ordering_key":
 		r.orderingKey, r.hasOrderingKey, err = r.ReadString("ordering_key")
+	case "queue":
+		err = r.readQueue()
 	case "on_failure":
 		err = r.readOnFailure()
 	case "sign":

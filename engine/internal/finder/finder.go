@@ -108,6 +108,7 @@ func (r *run) findOthers() {
 		r.eachAccount(search.Schedule, r.findSchedules)
 		r.eachAccount(search.Key, r.findKeys)
 		r.eachAccount(search.Destination, r.findDestinations)
+		r.eachAccount(search.Queue, r.findQueues)
 	}
 }
 

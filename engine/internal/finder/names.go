@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/accounts"
 	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/internal/search"
 )
 
@@ -144,6 +145,17 @@ func (r *run) findKeys(a account.ID) {
 			r.hits.add(m, keyHit(&k))
 		}
 	}
+}
+
+func (r *run) findQueues(a account.ID) {
+	if r.incomplete && r.left.rows <= 0 {
+		return
+	}
+	r.check(r.state.Queues().Each(a, func(_ account.ID, q queue.Queue) {
+		if m := r.text.match(field{"name", q.Name}); r.spend(0) && r.hits.admits(m, search.Queue) {
+			r.hits.add(m, hit{account: a, Hit: search.Hit{Kind: search.Queue, ID: q.Name, Title: q.Name, CreatedAt: q.CreatedAt}})
+		}
+	}))
 }
 
 // findDestinations leaves out the destinations of endpoints, which are found as endpoints.

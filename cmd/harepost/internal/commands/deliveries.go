@@ -148,6 +148,9 @@ func printDelivery(sh *terminal.Shell, api *remote.Session, d client.Delivery) e
 	fmt.Fprintf(sh.Out, "%s %s\n", d.Method, terminal.Printable(d.Target))
 	now := time.Now()
 	fmt.Fprintf(sh.Out, "%s %s", p.Dim("accepted"), terminal.MomentText(&d.CreatedAt, now))
+	if d.Queue != "" {
+		fmt.Fprintf(sh.Out, "%s %s", p.Dim(", queue"), terminal.Printable(d.Queue))
+	}
 	if d.NextAttemptAt != nil {
 		fmt.Fprintf(sh.Out, "%s %s", p.Dim(", next attempt"), terminal.MomentText(d.NextAttemptAt, now))
 	}

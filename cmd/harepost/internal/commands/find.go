@@ -21,7 +21,7 @@ type FindCmd struct {
 
 	Text  []string           `arg:"" help:"An id, uid, name, event id, tag, URL or host. A customer's name may stand beside an event id or tag."`
 	App   flagvalue.Selector `name:"app" names:"application" placeholder:"APP" help:"Search only this application."`
-	Kind  string             `name:"kind" enum:",account,application,message,delivery,endpoint,destination,schedule,event_type,job,key" default:"" placeholder:"WORD" help:"Find only this kind: account, application, message, delivery, endpoint, destination, schedule, event_type, job or key."`
+	Kind  string             `name:"kind" enum:",account,application,message,delivery,endpoint,destination,queue,schedule,event_type,job,key" default:"" placeholder:"WORD" help:"Find only this kind: account, application, message, delivery, endpoint, destination, queue, schedule, event_type, job or key."`
 	Limit int                `name:"limit" default:"25" help:"Number of matches to show, 1 to 100."`
 }
 

@@ -42,6 +42,7 @@ type SendCmd struct {
 
 	OrderingKey string `name:"ordering-key" placeholder:"KEY" help:"Deliver sends with this key in the order in which they were accepted."`
 	OnFailure   string `name:"on-failure" enum:",block,skip" default:"" placeholder:"WORD" help:"block or skip: whether later sends with the ordering key wait if this one fails permanently. Default: block."`
+	Queue       string `name:"queue" placeholder:"NAME" help:"Take a turn in this named queue, which is created on first use."`
 
 	policyFlags `embed:""`
 
@@ -49,7 +50,7 @@ type SendCmd struct {
 	NotBefore flagvalue.Moment `name:"not-before" placeholder:"TIME" help:"Earliest time of the first attempt: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes from now."`
 	ExpiresAt flagvalue.Moment `name:"expires-at" placeholder:"TIME" help:"Time at which an undelivered send becomes a dead letter. Same format as --not-before."`
 
-	FlowKey     string  `name:"flow-key" placeholder:"KEY" help:"Share one queue and its limits among all sends with this key, regardless of their targets."`
+	FlowKey     string  `name:"flow-key" placeholder:"KEY" help:"Share one destination and its limits among all sends with this key, regardless of their targets."`
 	Rate        float64 `name:"rate" placeholder:"N" help:"Set the flow's maximum attempts per second, 0.001 to 100000. Default: unchanged."`
 	Parallelism int     `name:"parallelism" placeholder:"N" help:"Set the flow's maximum concurrent attempts, 1 to 10000. Default: unchanged."`
 }
@@ -181,7 +182,7 @@ func (c *SendCmd) build(sh *terminal.Shell, now time.Time) (client.Send, error) 
 	}
 	s := client.Send{
 		Target: c.Target, Method: c.Method, Headers: headers, IdempotencyKey: c.IdempotencyKey,
-		OrderingKey: c.OrderingKey, OnFailure: c.OnFailure,
+		OrderingKey: c.OrderingKey, OnFailure: c.OnFailure, Queue: c.Queue,
 		Sign: c.Sign, Labels: c.Labels, Delivery: c.policy(),
 		DelayMS: c.Delay.Milliseconds(), NotBefore: c.NotBefore.Ahead(now), ExpiresAt: c.ExpiresAt.Ahead(now),
 		FlowKey: c.FlowKey, Rate: c.Rate, Parallelism: c.Parallelism,

@@ -68,6 +68,9 @@ func kinds() []*kind {
 		tag: "event-type", noun: "event type", names: "name", listCommand: "event-types list",
 		isDirect: always, path: under("/api/v1/event-type/"), list: listEventTypes,
 	}, {
+		tag: "queue", noun: "queue", names: "name", listCommand: "queues list",
+		isDirect: always, path: under("/v1/queues/"), list: listQueues,
+	}, {
 		tag: "domain", noun: "domain", names: "name", listCommand: "domains list",
 		isDirect: always, path: under("/v1/domains/"), list: listDomains,
 	}, {

@@ -180,6 +180,10 @@ func listEventTypes(ctx context.Context, r *Resolver, _ string) (listing, error)
 	return readPages(ctx, r.get, "/api/v1/event-type?limit=250", maxPages, func(t named) object { return only(t.Name, t.Name).objects[0] })
 }
 
+func listQueues(ctx context.Context, r *Resolver, _ string) (listing, error) {
+	return readPages(ctx, r.get, "/v1/queues", 1, func(q client.Queue) object { return only(q.Name, q.Name).objects[0] })
+}
+
 func listDomains(ctx context.Context, r *Resolver, _ string) (listing, error) {
 	return readPages(ctx, r.get, "/v1/domains", 1, func(d client.Domain) object { return only(d.Domain, d.Domain).objects[0] })
 }

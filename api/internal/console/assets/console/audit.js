@@ -45,6 +45,7 @@ const accountSubjects = {
   signing_secret: "Signing secret",
   domain: "Domain",
   destination: "Destination",
+  queue: "Queue",
   job: "Job",
   delivery: "Delivery",
   account: "Account",

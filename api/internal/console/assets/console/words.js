@@ -25,7 +25,8 @@ export function failureDetail(message) {
 /** Explains why a delivery, or the first delivery of a destination, waits. */
 export function waitingReason({ waiting_for: reason, held_by: heldBy }) {
   const holder =
-    { url: "The URL", host: "The host", flow: "The flow" }[heldBy] ?? "The destination";
+    { url: "The URL", host: "The host", flow: "The flow", queue: "The queue" }[heldBy] ??
+    "The destination";
   return {
     due: "The next attempt is not due yet.",
     turn: "Other deliveries are ahead in the queue.",
@@ -34,6 +35,7 @@ export function waitingReason({ waiting_for: reason, held_by: heldBy }) {
     retry_after: "The receiver asked for a pause with Retry-After.",
     breaker: `${holder} keeps failing, so its circuit breaker delays attempts.`,
     order: "An earlier delivery with the same ordering key has not been delivered.",
+    queue: "Earlier deliveries of its queue have not finished.",
     paused: `${holder} is paused.`,
     suspended: "The account is suspended.",
     proxy: "The server's forward proxy is down, or rejects its credentials.",

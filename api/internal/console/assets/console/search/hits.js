@@ -33,6 +33,7 @@ const kinds = {
   delivery: { one: "Delivery", many: "Deliveries", route: ({ id }) => path`/deliveries/${id}` },
   endpoint: { one: "Endpoint", many: "Endpoints", route: (hit) => path`/apps/${hit.application?.id}/endpoints/${hit.id}` },
   destination: { one: "Destination", many: "Destinations", route: () => "/destinations/detail" },
+  queue: { one: "Queue", many: "Queues", route: () => "/deliveries" },
   event_type: { one: "Event type", many: "Event types", route: ({ id }) => path`/event-types/${id}` },
   job: { one: "Job", many: "Jobs", route: () => "/failures" },
   key: { one: "API key", many: "API keys", route: () => "/settings" },

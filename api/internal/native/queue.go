@@ -1,0 +1,102 @@
+package native
+
+import (
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/internal/queue"
+)
+
+// listQueues handles GET /v1/queues. The engine limits the queues per account, so there is no paging.
+func (h *Handlers) listQueues(c *web.Call) error {
+	list, err := h.Engine.Queues().List(c.Account)
+	if err != nil {
+		return err
+	}
+	return writeList(c, jsonenc.Each(list, showQueue), nil, h.warnOfParameters(c))
+}
+
+// getQueue handles GET /v1/queues/{name}.
+func (h *Handlers) getQueue(c *web.Call) error {
+	q, err := h.Engine.Queues().Get(c.Account, c.PathValue("name"))
+	if err != nil {
+		return err
+	}
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showQueue(&q))
+}
+
+// createQueue handles POST /v1/queues. A send may have created the queue already, so it then changes
+// the queue and responds with 200.
+func (h *Handlers) createQueue(c *web.Call) error {
+	name, change, w, err := sendreq.ParseQueue(c.HTTP.PostBody(), h.MaxWarnings, "name")
+	if err != nil {
+		return err
+	}
+	return h.putQueue(c, name, change, true, w)
+}
+
+// changeQueue handles PATCH /v1/queues/{name}.
+func (h *Handlers) changeQueue(c *web.Call) error {
+	_, change, w, err := sendreq.ParseQueue(c.HTTP.PostBody(), h.MaxWarnings, "")
+	if err != nil {
+		return err
+	}
+	return h.putQueue(c, c.PathValue("name"), change, false, w)
+}
+
+// pauseQueue returns the handler of POST /v1/queues/{name}/pause or /resume.
+func (h *Handlers) pauseQueue(paused bool) func(*web.Call) error {
+	return func(c *web.Call) error {
+		w, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), h.MaxWarnings)
+		if err != nil {
+			return err
+		}
+		return h.putQueue(c, c.PathValue("name"), queue.Change{Paused: &paused}, false, w)
+	}
+}
+
+func (h *Handlers) putQueue(c *web.Call, name string, change queue.Change, upsert bool, w *jsondec.Warnings) error {
+	q, created, err := h.Engine.Queues().Change(c.Context, c.Account, name, change, upsert)
+	if err != nil {
+		return err
+	}
+	status := fasthttp.StatusOK
+	if created {
+		status = fasthttp.StatusCreated
+	}
+	return jsonenc.RespondLine(c.HTTP, status, showQueue(&q), w)
+}
+
+// deleteQueue handles DELETE /v1/queues/{name}.
+func (h *Handlers) deleteQueue(c *web.Call) (err error) {
+	cancel := false
+	if args := c.HTTP.QueryArgs(); args.Has("cancel") {
+		if cancel, err = parseBool("cancel", string(args.Peek("cancel"))); err != nil {
+			return err
+		}
+	}
+	canceled, err := h.Engine.Queues().Delete(c.Context, c.Account, c.PathValue("name"), cancel)
+	if err != nil {
+		return err
+	}
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
+		Canceled int64 `json:"canceled"`
+	}{canceled}, h.warnOfParameters(c, "cancel"))
+}
+
+type queueJSON struct {
+	Name        string    `json:"name"`
+	Parallelism int       `json:"parallelism"`
+	Paused      bool      `json:"paused"`
+	Lag         int64     `json:"lag"`
+	Active      int       `json:"active"`
+	CreatedAt   time.Time `json:"created_at"`
+	UpdatedAt   time.Time `json:"updated_at"`
+}
+
+func showQueue(q *queue.Queue) queueJSON { return queueJSON(*q) }
