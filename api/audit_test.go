@@ -20,7 +20,7 @@ import (
 var unaudited = byPlace(map[string][]string{
 	"traffic, which has its own history": {
 		"POST /v1/send", "POST /v1/send/batch", "POST /api/v1/app/{app}/msg",
-		"POST /v2/publish/{destination...}", "POST /v2/enqueue/{queue}/{destination...}",
+		"POST /v2/publish/{destination...}", "POST /v2/enqueue/{queue}/{destination...}", "POST /v2/batch",
 		"POST /api/v1/app/{app}/endpoint/{endpoint}/send-example", "POST /api/v1/app/{app}/endpoint/{endpoint}/send-test",
 	},
 	"affects one delivery, which shows it": {
@@ -115,6 +115,7 @@ func TestEveryChangingRouteIsAuditedOrExempt(t *testing.T) {
 
 	w.as("api_key", key)
 	secrets = append(secrets, w.native()...)
+	secrets = append(secrets, w.qstashObjects()...)
 	w.as("org_token", org)
 	secrets = append(secrets, w.catalog()...)
 	w.as("api_key", key)
@@ -143,6 +144,18 @@ func TestEveryChangingRouteIsAuditedOrExempt(t *testing.T) {
 			t.Errorf("no request has caused %s", action)
 		}
 	}
+}
+
+// qstashObjects changes a URL group and the signing keys of /v2, and returns those keys.
+func (w *auditWalk) qstashObjects() (secrets []string) {
+	const endpoints = `{"endpoints":[{"url":"https://u:` + hidden + `@hooks.example/` + hidden + `"}]}`
+	w.ask("POST /v2/topics/g/endpoints", endpoints, 200, "url_group.created url")
+	w.ask("POST /v2/topics/g/endpoints", endpoints, 200, "")
+	w.ask("DELETE /v2/topics/g/endpoints", endpoints, 200, "url_group.updated url")
+	w.ask("DELETE /v2/topics/g", "", 200, "url_group.deleted")
+	w.ask("POST /v1/qstash-keys/rotate", "", 200, "qstash_keys.rotated")
+	keys := w.ask("POST /v2/keys/rotate", "", 200, "qstash_keys.rotated")
+	return []string{keys["current"].(string), keys["next"].(string)}
 }
 
 // native changes an account's objects under /v1, and returns the secrets that it has seen.

@@ -41,6 +41,8 @@ func (s *Server) newRouter() (*web.Router, error) {
 	more := []web.Route{
 		{Method: "GET", Path: "/v1/stats", Access: native.Overview, Scope: web.Read, Handle: getStats},
 		{Method: "POST", Path: "/v1/svix/token", Access: admin, Scope: web.Full, Handle: fanOut.CreateOrgToken},
+		{Method: "GET", Path: "/v1/qstash-keys", Access: native.Account, Scope: web.Full, Handle: qstash.GetKeys},
+		{Method: "POST", Path: "/v1/qstash-keys/rotate", Access: native.Account, Scope: web.Full, Handle: qstash.RotateKeys},
 		{Method: "GET", Path: "/v1/backup", Access: admin, Scope: web.Backup, Handle: s.getBackup, Flags: web.Local},
 		{Method: "POST", Path: "/v1/scrub", Access: admin, Scope: web.Full, Handle: s.scrub},
 		{Method: "POST", Path: "/v1/scrub/node", Access: admin, Scope: web.Full, Handle: s.scrubNode, Flags: web.Local},

@@ -123,6 +123,10 @@ func (w *matrixWorld) addAccount() *tenant {
 
 	a.ids["{queue}"] = mark("account", "a queue's name")
 	w.call(caller{token: a.key}, "POST", "/v1/queues", `{"name":"`+a.ids["{queue}"]+`"}`).want(201)
+	w.plant(a, "account-secrets", "a signing key of /v2", w.post(a.key, "/v2/keys/rotate", "")["next"])
+	a.ids["{group}"] = "grp_" + rand.Text()
+	w.post(a.key, "/v2/topics/"+a.ids["{group}"]+"/endpoints",
+		`{"endpoints":[{"url":"https://user:`+mark("nothing", "the password in a URL group")+`@`+quietHost+`/`+mark("account", "a path in a URL group")+`"}]}`)
 
 	a.ids["{domain}"] = strings.ToLower(rand.Text()) + ".example.com"
 	domain := w.call(caller{token: a.key}, "POST", "/v1/domains", `{"domain":"`+a.ids["{domain}"]+`"}`).want(201)

@@ -1,8 +1,20 @@
 package api
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/go-json-experiment/json"
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // publish publishes a message and returns its id.
@@ -73,5 +85,231 @@ func TestQStashTokenIsAnAPIKeyAndIsNeverShown(t *testing.T) {
 	}
 	if strings.Contains(s.log.String()+s.do("GET", "/metrics", "", "").body, key) {
 		t.Error("the log or the metrics have the token")
+	}
+}
+
+// verifyQStash checks a request's signature as QStash's receivers do.
+func verifyQStash(t *testing.T, got received, key, url string) {
+	t.Helper()
+	token := got.header.Get("Upstash-Signature")
+	parts := strings.Split(token, ".")
+	mac := hmac.New(sha256.New, []byte(key))
+	mac.Write([]byte(token[:max(strings.LastIndexByte(token, '.'), 0)]))
+	if len(parts) != 3 || parts[2] != base64.RawURLEncoding.EncodeToString(mac.Sum(nil)) {
+		t.Fatalf("the signature %q is not made with the key", token)
+	}
+	text, err := base64.RawURLEncoding.DecodeString(parts[1])
+	must.NoError(t, err)
+	var claims map[string]any
+	must.NoError(t, json.Unmarshal(text, &claims))
+	hash := sha256.Sum256([]byte(got.body))
+	if claims["iss"] != "Upstash" || claims["sub"] != url || claims["body"] != base64.URLEncoding.EncodeToString(hash[:]) {
+		t.Errorf("claims %s for %s", text, url)
+	}
+}
+
+func TestPublishedMessageArrivesSignedWithTheCurrentKey(t *testing.T) {
+	t.Parallel()
+	s, r := startServer(t, Options{}, nil), startReceiver(t, 200)
+	key, url := s.trustedKey(), r.url+"/hook?tenant=7"
+	id := s.publish(key, url, "\x00\xff", "Content-Type: image/png", "Upstash-Method: put", "X-Own: 1", "Upstash-Telemetry-Sdk: x",
+		"Upstash-Forward-X-Tenant: 7", "Upstash-Forward-Authorization: Basic eDp5", "Upstash-Forward-Webhook-Token: t", "Upstash-Forward-Host: a")
+	got := r.next(t)
+	for name, want := range map[string]string{
+		"Content-Type": "image/png", "User-Agent": "Upstash-QStash", "X-Tenant": "7", "Authorization": "Basic eDp5", "Webhook-Token": "t",
+		"Upstash-Message-Id": id, "Upstash-Retried": "0", "Upstash-Caller-Ip": "127.0.0.1", "X-Own": "", "Upstash-Method": "",
+	} {
+		if value := strings.Join(got.header[name], ","); value != want {
+			t.Errorf("%s is %q, want %q", name, value, want)
+		}
+	}
+	if got.method != "PUT" || got.path != "/hook?tenant=7" || got.body != "\x00\xff" {
+		t.Errorf("%+v", got)
+	}
+	keys := s.do("GET", "/v2/keys", key, "").want(200) // they are first read after the delivery
+	verifyQStash(t, got, keys["current"].(string), url)
+
+	rotated := s.do("POST", "/v2/keys/rotate", key, "").want(200)
+	if rotated["current"] != keys["next"] || s.do("GET", "/v1/qstash-keys", key, "").want(200)["next"] != rotated["next"] {
+		t.Errorf("%v became %v", keys, rotated)
+	}
+	s.publish(key, url, "dropped", "Upstash-Method: GET")
+	verifyQStash(t, r.next(t), keys["next"].(string), url)
+}
+
+func TestRefusedMessageIsRetriedByItsExpression(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	r := startReceiver(t, 404)
+	id := "hr_" + s.publish(key, r.url, "", "Upstash-Retries: 2", "Upstash-Retry-Delay: 1 + retried")[len("msg_"):]
+	for _, want := range []string{"0", "1", "2"} {
+		if got := r.next(t).header.Get("Upstash-Retried"); got != want {
+			t.Errorf("Upstash-Retried is %s, want %s", got, want)
+		}
+	}
+	if d := s.awaitFinal(key, id); d["status"] != "dead_letter" || len(d["attempts"].([]any)) != 3 {
+		t.Errorf("%v", d)
+	}
+}
+
+func TestRetryDelayOfASendReplacesItsBackoff(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	send := `{"target":"` + startReceiver(t, 500).url + `","retry_delay":`
+	s.do("POST", "/v1/send", key, send+`"2 ^ retried"}`).refused(400, "retry_delay", "at character 3", "2 ^ retried")
+	id := s.do("POST", "/v1/send", key, send+`"7200000 + retried"}`).want(202)["queue_id"].(string)
+	var d engine.Delivery
+	eventually(t, "the first attempt has ended", func() bool {
+		d = s.stored(key, id)
+		return len(d.Attempts) > 0
+	})
+	if delay := d.NextAttemptAt.Sub(d.UpdatedAt); delay != 2*time.Hour {
+		t.Errorf("the retry is planned after %s", delay)
+	}
+	s.do("GET", "/v1/deliveries/"+id, key, "").wantParts(200, `"retry_delay":"7200000 + retried"`)
+}
+
+// stored returns a delivery as the engine has it.
+func (s *testServer) stored(key, id string) engine.Delivery {
+	s.t.Helper()
+	a, err := s.engine.Authenticate([]byte(key))
+	must.NoError(s.t, err)
+	parsed, err := engine.ParseDeliveryID(id)
+	must.NoError(s.t, err)
+	d, err := s.engine.Delivery(s.t.Context(), a, parsed, engine.ReadOptions{Payload: true})
+	must.NoError(s.t, err)
+	return d
+}
+
+func TestPublishHeadersBecomeParameters(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	const url = "http://127.0.0.1:9999/"
+	d := s.stored(key, s.publish(key, url, "", "Upstash-Delay: 1d10h30m"))
+	if delay := d.NextAttemptAt.Sub(d.CreatedAt); d.MaxAttempts != 4 || d.Timeout != 15*time.Minute || delay > 34*time.Hour+30*time.Minute || delay < 34*time.Hour {
+		t.Errorf("%+v", d)
+	}
+	at := time.Now().Add(24 * time.Hour).Unix()
+	d = s.stored(key, s.publish(key, url, "", inAnHour, fmt.Sprint("Upstash-Not-Before: ", at, ".123"), "Upstash-Retries: 0", "Upstash-Timeout: 1.5s",
+		"Upstash-Label: a, b,", "Upstash-Flow-Control-Key: shop", "Upstash-Flow-Control-Value: period=1m,rate=10 , parallelism=5",
+		"Content-Type: text/plain", "Upstash-Forward-Content-Type: text/csv"))
+	got := fmt.Sprint(d.NextAttemptAt.UnixMilli()-1000*at, d.MaxAttempts, d.Timeout, d.Labels, d.Headers, d.FlowKey)
+	if want := "123 1 1.5s [a b] [{Content-Type text/csv}]shop"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	s.do("GET", "/v1/destinations/flow:shop", key, "").wantParts(200, `"parallelism":5`)
+
+	for limit, want := range map[time.Duration]time.Duration{time.Minute: time.Minute, 2 * time.Hour: 15 * time.Minute} {
+		s := startServer(t, Options{Dev: true, MaxTimeout: limit}, nil)
+		key := s.account()
+		s.publish(key, url, "", inAnHour, "Upstash-Timeout: "+limit.String())
+		if got := s.stored(key, s.publish(key, url, "", inAnHour)).Timeout; got != want {
+			t.Errorf("with --max-timeout %s, the default is %s", limit, got)
+		}
+	}
+}
+
+func TestPublishRefusalsSayWhatToDo(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	const publish = "/v2/publish/"
+	for header, words := range map[string]string{
+		"Upstash-Method: HEAD":                     "one of POST",
+		"Upstash-Timeout: 16m":                     "--max-timeout",
+		"Upstash-Retries: 25":                      "from 0 to 24",
+		"Upstash-Retries: -1":                      "from 0 to 24",
+		"Upstash-Retry-Delay: pow(2":               "at character 6",
+		"Upstash-Delay: 10":                        "with units",
+		"Upstash-Delay: 1d-1h":                     "with units",
+		"Upstash-Delay: 366d":                      "to 365d",
+		"Upstash-Not-Before: 1766073605123":        "in seconds",
+		"Upstash-Not-Before: NaN":                  "in seconds",
+		"Upstash-Label: 1,2,3,4,5,6,7,8,9":         "more than 8",
+		"Upstash-Content-Based-Deduplication: yes": "true or false",
+		"Upstash-Flow-Control-Value: rate=1":       "needs Upstash-Flow-Control-Key",
+		"Upstash-Flow-Control-Value: burst=1":      "like parallelism=5",
+		"Upstash-Flow-Control-Value: rate=0.5":     "a whole number",
+	} {
+		name, _, _ := strings.Cut(header, ":")
+		s.do("POST", publish+"http://127.0.0.1:9999/", key, "", header).refused(400, name, words)
+	}
+	s.do("POST", publish+"http://127.0.0.1:9999/", key, "", "Upstash-Forward-Authorization: x").refused(403, "Authorization", "--trusted")
+	s.do("POST", publish+"http://app:3000/", key, "").refused(400, "--trusted", "--egress-allow")
+	s.do("POST", publish+"https://hooks.example.com/", key, "").refused(403, "Verify hooks.example.com", "--trusted")
+	s.addVerifiedDomain(key, "example.com")
+	s.setName("app.example.com", "A", "10.1.2.3")
+	s.do("POST", publish+"https://app.example.com/", key, "").refused(400, "--egress-allow")
+	s.do("POST", publish+"https://app.example.com/", s.trustedKey(), "").refused(400, "--egress-allow 10.0.0.0/8")
+	s.do("POST", publish+"shop.example/hook", key, "").refused(400, "must begin with https://")
+	s.do("POST", publish+"orders", key, "").refused(404, "URL group", "orders")
+	for _, service := range []string{"api/llm", "api/email"} {
+		s.do("POST", publish+service, key, "").refused(400, service+" is not supported")
+	}
+}
+
+func TestWorkflowIsRefusedAsAWhole(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	const refusal, item = "Workflow is not supported", `{"destination":"http://127.0.0.1:9999/"`
+	s.do("POST", "/v2/publish/http://127.0.0.1:9999/", key, "", "Upstash-Workflow-RunId: wfr_1").refused(400, refusal)
+	s.do("POST", "/v2/batch", key, "["+item+"},"+item+`,"headers":{"upstash-forward-cookie":"a","upstash-workflow-runid":"wfr_1"}}]`).refused(400, refusal)
+	for _, path := range []string{"trigger/https://a.example/", "batch/trigger", "workflows/runs/wfr_1?cancel=true", "notify/a", "wait/a", "waiters/a"} {
+		s.do("POST", "/v2/"+path, key, "").refused(404, refusal)
+	}
+	s.do("GET", "/v1/deliveries", key, "").wantParts(200, `"data":[]`)
+}
+
+func TestDuplicateMessageGets202WithTheFirstID(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	for _, header := range []string{"Upstash-Deduplication-Id: a", "Upstash-Content-Based-Deduplication: true"} {
+		id := s.publish(key, "http://127.0.0.1:9999/", "x", inAnHour, header)
+		s.do("POST", "/v2/publish/http://127.0.0.1:9999/", key, "x", header).wantParts(202, `{"messageId":"`+id+`","deduplicated":true}`)
+	}
+}
+
+func TestRateLimitHasQStashHeaders(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	s := startServer(t, Options{Dev: true}, func(o *engine.Options) {
+		o.RatePerMinute, o.Now, o.Elapsed = 1, func() time.Time { return now }, func() time.Duration { return 0 }
+	})
+	key := s.account()
+	s.publish(key, "http://127.0.0.1:9999/", "", inAnHour)
+	for path, body := range map[string]string{"/v2/publish/http://127.0.0.1:9999/": "", "/v2/batch": `[{"destination":"http://127.0.0.1:9999/"}]`} {
+		a := s.do("POST", path, key, body)
+		a.refused(429, "rate limit")
+		for name, want := range map[string]any{
+			"Burst-RateLimit-Limit": 1, "Burst-RateLimit-Remaining": 0, "Burst-RateLimit-Reset": now.Unix() + 61, "RateLimit-Limit": "",
+		} {
+			if got := a.header.Get(name); got != fmt.Sprint(want) {
+				t.Errorf("%s: %s is %q, want %v", path, name, got, want)
+			}
+		}
+	}
+}
+
+// Like TestServeSendAllocations, this counts no attempt.
+func TestPublishAllocatesLittleMoreThanASend(t *testing.T) {
+	harnesstest.Long(t)
+	if raceEnabled {
+		t.Skip("the race detector makes sync.Pool drop items")
+	}
+	s := startServer(t, Options{Dev: true}, inMemory)
+	key := s.account()
+	count := func(ctx *fasthttp.RequestCtx, status int) float64 {
+		for range 500 { // warm up pools and maps
+			mustServe(t, s, ctx, status)
+		}
+		return testing.AllocsPerRun(500, func() { mustServe(t, s, ctx, status) })
+	}
+	send := count(parsedRequest(t, "POST /v1/send", key, `{"target":"http://127.0.0.1:18080/?a=1","body":{},"sign":true,"delay_ms":3600000}`), 202)
+	ctx := parsedRequest(t, "POST /v2/publish/http://127.0.0.1:18080/?a=1", key, "{}")
+	for name, value := range map[string]string{"Delay": "1h", "Method": "POST", "Retries": "5", "Label": "a,b", "Forward-X-Tenant": "7", "Retry-Delay": "pow(2, retried)"} {
+		ctx.Request.Header.Set("Upstash-"+name, value)
+	}
+	const params = 2 // their encodings
+	if got := count(ctx, 200); got > send+params {
+		t.Errorf("%.0f allocations, and %.0f for a send", got, send)
 	}
 }

@@ -37,6 +37,8 @@ func (r *tour) successes() {
 func (r *tour) secrets(s *testServer, key string) {
 	r.ask(s, 200, "GET", "/v1/signing-secret", "", key, "")
 	r.ask(s, 200, "POST", "/v1/signing-secret/rotate", "", key, "")
+	r.ask(s, 200, "GET", "/v1/qstash-keys", "", key, "")
+	r.ask(s, 200, "POST", "/v1/qstash-keys/rotate", "", key, "")
 	r.ask(s, 200, "PATCH", "/v1/default-policy", "", key, `{"max_attempts":9}`)
 	r.ask(s, 200, "GET", "/v1/default-policy", "", key, "")
 	r.ask(s, 204, "DELETE", "/v1/default-policy", "", key, "")

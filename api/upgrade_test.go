@@ -49,6 +49,12 @@ func (r *tour) duringUpgrade() {
 	for _, options := range []string{`{"name":"a"}`, `{"scope":"read"}`, `{"payloads":false}`, `{"expires_at":"9000-01-01T00:00:00Z"}`} {
 		r.ask(s, 409, "POST", "/v1/keys", "", key, options).refused(409, "n2", "upgrade")
 	}
+	r.ask(s, 409, "GET", "/v1/qstash-keys", "", key, "").refused(409, "n2", "upgrade")
+	r.ask(s, 409, "POST", "/v1/qstash-keys/rotate", "", key, "").refused(409, "n2", "upgrade")
+	r.ask(s, 409, "POST", "/v1/send", "", key, `{"target":"http://localhost:19999/","retry_delay":"1"}`).refused(409, "retry_delay", "n2")
+	s.do("POST", "/v2/publish/http://localhost:19999/", key, "").refused(409, "QStash", "n2")
+	s.do("POST", "/v2/batch", key, `[{"destination":"http://localhost:19999/"}]`).refused(409, "QStash", "n2")
+	s.do("POST", "/v2/topics/g/endpoints", key, `{"endpoints":[{"url":"http://localhost:19999/"}]}`).refused(409, "URL groups", "n2")
 	r.ask(s, 409, "PATCH", "/v1/default-policy", "", key, `{"max_attempts":9}`).refused(409, "n2", "upgrade")
 	r.ask(s, 409, "POST", "/v1/schedules", "", key, rareSchedule).refused(409, "schedules", "n2", "upgrade")
 	r.ask(s, 409, "PUT", "/v1/schedules/{id}", "a", key, rareSchedule)

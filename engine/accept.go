@@ -58,7 +58,7 @@ func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error
 		return Receipt{}, err
 	}
 	var r Receipt
-	if s.IdempotencyKey == "" {
+	if !s.isIdempotent() {
 		r, err = e.accept(a, s, nil, now, term)
 	} else {
 		r, err = e.acceptOnce(ctx, a, s, now, term)
@@ -95,6 +95,11 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (c
 	}
 	if s.Queue != "" {
 		if err := e.admitToQueue(a, s); err != nil {
+			return core.Command{}, err
+		}
+	}
+	if s.QStash.Enabled { // an attempt must not have to create the keys
+		if _, err := e.QStashKeys(e.core.Context(), a); err != nil {
 			return core.Command{}, err
 		}
 	}

@@ -34,9 +34,13 @@ func (e *Engine) admit(a AccountID) error {
 func (e *Engine) takeToken(a AccountID, now time.Time) error {
 	if wait := e.limiter.Take(a, now); wait > 0 {
 		e.core.Metrics.CountRefusal(meter.RefusedRate)
-		return &RateLimitedError{RetryAfter: wait}
+		return e.rateLimited(a, wait)
 	}
 	return nil
+}
+
+func (e *Engine) rateLimited(a AccountID, wait time.Duration) error {
+	return &RateLimitedError{RetryAfter: wait, PerMinute: e.ratePerMinute(a)}
 }
 
 // ratePerMinute returns an account's rate limit. Zero or less means no limit.

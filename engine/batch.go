@@ -137,7 +137,7 @@ func (b *batch) takeTokens() {
 	b.eachUndecided(func(i int, _ *Send) {
 		if taken--; taken < 0 {
 			b.engine.core.Metrics.CountRefusal(meter.RefusedRate)
-			b.results[i].Err = &RateLimitedError{RetryAfter: wait}
+			b.results[i].Err = b.engine.rateLimited(b.account, wait)
 		}
 	})
 }
@@ -202,7 +202,7 @@ func (b *batch) checkHosts(ctx context.Context, field string, targetOf func(*Sen
 func (b *batch) prepare(sends []int) {
 	for _, i := range sends {
 		s := b.sends[i]
-		if s.IdempotencyKey == "" {
+		if !s.isIdempotent() {
 			b.propose(i, s, nil)
 			continue
 		}

@@ -53,7 +53,10 @@ func (e *AddressBlockedError) Error() string {
 }
 
 // A RateLimitedError reports when the account may send again.
-type RateLimitedError struct{ RetryAfter time.Duration }
+type RateLimitedError struct {
+	RetryAfter time.Duration
+	PerMinute  int // the account's limit
+}
 
 func (e *RateLimitedError) Error() string {
 	return fmt.Sprintf("rate limit passed, retry after %s", e.RetryAfter)

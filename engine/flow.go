@@ -34,7 +34,7 @@ func (e *Engine) limitFlow(ctx context.Context, a AccountID, s *Send) error {
 
 // isDuplicate reports whether s repeats an accepted send. A duplicate must not change its flow.
 func (e *Engine) isDuplicate(a AccountID, s *Send) (bool, error) {
-	if s.IdempotencyKey == "" {
+	if !s.isIdempotent() {
 		return false, nil
 	}
 	hash := idempotencyHash(s)

@@ -1,17 +1,28 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/state"
 )
+
+// qstashWindow is how long a send with QStash.Enabled has duplicates.
+const qstashWindow = 10 * time.Minute
+
+// isIdempotent reports whether s can be the duplicate of another send.
+func (s *Send) isIdempotent() bool {
+	return s.IdempotencyKey != "" || s.QStash.Enabled && s.DeduplicateContent
+}
 
 // acceptOnce is accept for a send with an idempotency key. Concurrent sends with the same key,
 // target, method and body take turns, so the later ones find the first in the state. The leader
@@ -47,10 +58,14 @@ func (e *Engine) findDuplicate(a AccountID, s *Send, h *[16]byte) (Receipt, bool
 		return Receipt{}, false, err
 	}
 	defer e.core.EndRead()
-	id, found, err := e.findByEitherHash(st, a, h)
+	window := e.opts.IdempotencyWindow
+	if s.QStash.Enabled {
+		window = qstashWindow
+	}
+	id, found, err := e.findByEitherHash(st, a, h, window)
 	if s.FormerIdempotencyKey != "" && err == nil && !found {
 		former := hashWithKey(s, s.FormerIdempotencyKey)
-		id, found, err = e.findByEitherHash(st, a, &former)
+		id, found, err = e.findByEitherHash(st, a, &former, window)
 		if e.core.RequireProtocol(protocol.Trust, "idempotency keys without quotes") != nil {
 			*h = former // the next leader may run the previous release, which uses this hash
 		}
@@ -70,22 +85,22 @@ func (e *Engine) findDuplicate(a AccountID, s *Send, h *[16]byte) (Receipt, bool
 
 // findByEitherHash is findByHash for both the plain and the sealed hash. If it finds nothing, it
 // sets h to the hash under which to accept the send.
-func (e *Engine) findByEitherHash(st *state.State, a AccountID, h *[16]byte) (DeliveryID, bool, error) {
-	id, found, err := e.findByHash(st, a, *h)
+func (e *Engine) findByEitherHash(st *state.State, a AccountID, h *[16]byte, window time.Duration) (DeliveryID, bool, error) {
+	id, found, err := e.findByHash(st, a, *h, window)
 	if box := e.vault.Box(a); box != nil && err == nil && !found {
 		// The first send may be from before encryption was turned on.
 		*h = box.Hash(*h)
-		id, found, err = e.findByHash(st, a, *h)
+		id, found, err = e.findByHash(st, a, *h, window)
 	}
 	return id, found, err
 }
 
-// findByHash finds the delivery accepted under a hash within the idempotency window. It ignores a
+// findByHash finds the delivery accepted under a hash within a window. It ignores a
 // purged or dropped delivery, whose id could be neither read nor delivered.
 //
 // Its key is then free again, because delivering a send twice is better than losing it.
-func (e *Engine) findByHash(st *state.State, a AccountID, hash [16]byte) (DeliveryID, bool, error) {
-	since, until := e.core.Clock.Span(e.opts.IdempotencyWindow)
+func (e *Engine) findByHash(st *state.State, a AccountID, hash [16]byte, window time.Duration) (DeliveryID, bool, error) {
+	since, until := e.core.Clock.Span(window)
 	id, found, err := st.IdempotentBetween(a, hash, since, until)
 	if err != nil || !found {
 		return DeliveryID{}, false, err
@@ -98,18 +113,40 @@ func (e *Engine) findByHash(st *state.State, a AccountID, hash [16]byte) (Delive
 }
 
 // idempotencyHash returns the hash that duplicate sends have in common.
-func idempotencyHash(s *Send) [16]byte { return hashWithKey(s, s.IdempotencyKey) }
+func idempotencyHash(s *Send) [16]byte {
+	if !s.QStash.Enabled {
+		return hashWithKey(s, s.IdempotencyKey)
+	}
+	// The parts begin with "", which no other send's key is. Each endpoint of a group counts apart.
+	var buf [8]string
+	parts := append(buf[:0], "", s.IdempotencyKey)
+	if q := &s.QStash; q.Group != "" || s.IdempotencyKey == "" {
+		parts = append(parts, q.Group, q.Endpoint, s.Target.URL)
+	}
+	if s.IdempotencyKey != "" {
+		return hashParts(parts, nil)
+	}
+	parts = append(parts, s.Method, strconv.Itoa(len(s.Headers)))
+	for _, h := range slices.SortedStableFunc(slices.Values(s.Headers), func(a, b Header) int { return cmp.Compare(a.Name, b.Name) }) {
+		parts = append(parts, h.Name, h.Value)
+	}
+	return hashParts(parts, s.Body)
+}
 
-// hashWithKey is idempotencyHash as if the send had another key.
-func hashWithKey(s *Send, key string) (hash [16]byte) {
+// hashWithKey is idempotencyHash as if the send had another key, and not QStash.Enabled.
+func hashWithKey(s *Send, key string) [16]byte {
+	return hashParts([]string{key, s.Target.URL, s.Method}, s.Body)
+}
+
+func hashParts(parts []string, body []byte) (hash [16]byte) {
 	h := sha256.New()
 	var n [8]byte
-	for _, part := range [...]string{key, s.Target.URL, s.Method} {
+	for _, part := range parts {
 		binary.BigEndian.PutUint64(n[:], uint64(len(part)))
 		h.Write(n[:])
 		h.Write([]byte(part))
 	}
-	h.Write(s.Body)
+	h.Write(body)
 	copy(hash[:], h.Sum(nil))
 	return hash
 }

@@ -106,9 +106,12 @@ type Send struct {
 	// FormerIdempotencyKey is the key in the form that the previous release uses, or empty. A
 	// duplicate is found under either form.
 	FormerIdempotencyKey string
-	Sign                 bool
-	Metadata             []byte // raw JSON object, nil: none
-	Labels               []string
+	// DeduplicateContent makes a send without an idempotency key a duplicate of one with the same
+	// target, method, headers and body. It has an effect only with QStash.Enabled.
+	DeduplicateContent bool
+	Sign               bool
+	Metadata           []byte // raw JSON object, nil: none
+	Labels             []string
 	Params
 	NotBefore   time.Time // zero: now
 	ExpiresAt   time.Time // zero: never
@@ -126,6 +129,6 @@ type Receipt struct {
 	ID        DeliveryID
 	CreatedAt time.Time
 	// Duplicate is set if ID belongs to an earlier send with the same idempotency key, target,
-	// method and body.
+	// method and body. With QStash.Enabled the key alone counts, for ten minutes.
 	Duplicate bool
 }

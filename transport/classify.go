@@ -26,7 +26,8 @@ const httpDate = "Mon, 02 Jan 2006 15:04:05 GMT"
 //	1xx as the final one    fault: invalid_response
 //	anything else           fault: invalid_response
 //
-// The receiver of a message can also use the header Webhook-Delivery; see obey.
+// The receiver of a message can also use the header Webhook-Delivery; see obey. For
+// Request.QStash, see obeyQStash.
 func classify(head *responseHead, req *Request, res *Result, now time.Time) *fault {
 	status := head.status
 	res.Status = status
@@ -48,6 +49,9 @@ func classify(head *responseHead, req *Request, res *Result, now time.Time) *fau
 	res.Code, res.Detail = CodeHTTPStatus, statusDetails[status]
 	res.Headers = append(res.Headers, head.headers...)
 	obey(head, req, res)
+	if req.QStash.Enabled {
+		obeyQStash(res, now)
+	}
 	return nil
 }
 
@@ -86,34 +90,31 @@ var statusDetails = func() (list [600]string) {
 	return list
 }()
 
-// retryAfter parses a Retry-After value (RFC 9110 section 10.2.3): seconds, or a date in one of
-// HTTP's three formats. Fractions of a second are rounded up. Zero, negative, past and malformed
-// values count as absent. The result is capped at maxRetryAfter.
+// retryAfter parses a Retry-After value. Zero, negative, past and malformed values count as absent.
+// The result is capped at maxRetryAfter.
 func retryAfter(value string, now time.Time) (time.Duration, bool) {
+	wait := parseWait(value, now)
+	return min(max(wait, 0), maxRetryAfter), wait > 0
+}
+
+// parseWait parses seconds, or a date in one of HTTP's three formats (RFC 9110 section 10.2.3).
+// Fractions of a second are rounded up. It returns 0 for a malformed value.
+func parseWait(value string, now time.Time) time.Duration {
 	value = strings.TrimSpace(value)
 	if value == "" {
-		return 0, false
+		return 0
 	}
-	var wait time.Duration
 	if whole, fraction, _ := strings.Cut(value, "."); whole != "" && strings.Trim(whole+fraction, "0123456789") == "" {
-		seconds, err := strconv.ParseUint(whole, 10, 32)
+		seconds, _ := strconv.ParseUint(whole, 10, 32) // too many digits give the largest number
 		if strings.Trim(fraction, "0") != "" {
 			seconds++
 		}
-		if err != nil || seconds > uint64(maxRetryAfter/time.Second) {
-			return maxRetryAfter, true
-		}
-		wait = time.Duration(seconds) * time.Second
-	} else {
-		for _, layout := range []string{httpDate, time.RFC850, time.ANSIC} {
-			if at, err := time.Parse(layout, value); err == nil {
-				wait = min(at.Sub(now), maxRetryAfter)
-				break
-			}
+		return time.Duration(seconds) * time.Second
+	}
+	for _, layout := range []string{httpDate, time.RFC850, time.ANSIC} {
+		if at, err := time.Parse(layout, value); err == nil {
+			return at.Sub(now)
 		}
 	}
-	if wait <= 0 {
-		return 0, false
-	}
-	return wait, true
+	return 0
 }

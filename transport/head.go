@@ -23,6 +23,9 @@ func appendHead(b []byte, req *Request, dest destination, userAgent string, sign
 	b = append(b, " HTTP/1.1\r\nHost: "...)
 	b = appendHost(b, dest)
 	b = append(b, "\r\n"...)
+	if req.QStash.Enabled {
+		userAgent = qstashAgent
+	}
 	b = appendHeader(b, "User-Agent", agentOf(req, userAgent))
 	accepts := false
 	for i := range req.Headers {
@@ -54,6 +57,8 @@ func appendHead(b []byte, req *Request, dest destination, userAgent string, sign
 	body := bodyOf(req)
 	if req.MessageID != "" {
 		b = appendMessageSignatures(b, req.Secrets, req.MessageID, body, now)
+	} else if req.QStash.Enabled {
+		b = appendQStashHeaders(b, req, body, now)
 	} else if len(req.Secrets) > 0 {
 		b = signers.appendHeaders(b, req.Secrets, req.DeliveryID, body, now)
 	}
@@ -129,6 +134,9 @@ func forwards(req *Request, name string) bool {
 	if req.MessageID != "" && hasPrefixFold(name, "Webhook-") { // endpoints use names like Webhook-Token
 		part := name[len("Webhook-"):]
 		return !strings.EqualFold(part, "id") && !strings.EqualFold(part, "timestamp") && !strings.EqualFold(part, "signature")
+	}
+	if req.QStash.Enabled && (hasPrefixFold(name, "Upstash-") || hasPrefixFold(name, "Webhook-")) {
+		return !isQStashHeader(name)
 	}
 	return !reserved(name) || req.Credentials && credential(name)
 }

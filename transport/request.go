@@ -58,6 +58,9 @@ type Request struct {
 	// It is also tried again if a new connection is refused or closed within a second. The
 	// response header "Webhook-Delivery: abort-message" makes a failure Rejected.
 	MessageID string
+	// QStash, if enabled, implies NeverReject. Only status 489 with Upstash-NonRetryable-Error is
+	// Rejected.
+	QStash QStash
 	// Restricted applies Options.PortalEgressAllow instead of Options.EgressAllow, and refuses the
 	// ports of other protocols, such as 22 and 25.
 	Restricted bool
@@ -87,7 +90,7 @@ func (r *Request) deadline(res *Result) time.Time {
 
 // refused returns the outcome of a failure that is final unless the caller retries everything.
 func (r *Request) refused() Outcome {
-	if r.NeverReject || r.MessageID != "" {
+	if r.NeverReject || r.MessageID != "" || r.QStash.Enabled {
 		return Failed
 	}
 	return Rejected

@@ -101,7 +101,7 @@ type Result struct {
 	// Response is the whole response, if Request.Capture has asked for it.
 	Response *Response
 
-	RetryAfter    time.Duration // at most 12 h; only with HasRetryAfter
+	RetryAfter    time.Duration // at most 12 h, or a day with Request.QStash; only with HasRetryAfter
 	HasRetryAfter bool
 
 	// Disable is true if the receiver of a message responded with "Webhook-Delivery: disable". Headers

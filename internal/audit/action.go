@@ -13,6 +13,10 @@ const (
 	KeyCreated            Action = "key.created"
 	KeyRevoked            Action = "key.revoked"
 	SigningSecretRotated  Action = "signing_secret.rotated"
+	QStashKeysRotated     Action = "qstash_keys.rotated"
+	URLGroupCreated       Action = "url_group.created"
+	URLGroupUpdated       Action = "url_group.updated"
+	URLGroupDeleted       Action = "url_group.deleted"
 	DomainAdded           Action = "domain.added"
 	DomainVerified        Action = "domain.verified"
 	DomainDeleted         Action = "domain.deleted"
@@ -58,6 +62,7 @@ const (
 // Actions lists all actions.
 var Actions = []Action{
 	AccountCreated, AccountUpdated, AccountDeleted, KeyCreated, KeyRevoked, SigningSecretRotated,
+	QStashKeysRotated, URLGroupCreated, URLGroupUpdated, URLGroupDeleted,
 	DomainAdded, DomainVerified, DomainDeleted, DestinationUpdated, JobStarted, JobCanceled,
 	QueueCreated, QueueUpdated, QueueDeleted,
 	DeliveryCanceled, DeliveryReplayed, DeliveryPurged,

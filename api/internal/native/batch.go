@@ -23,20 +23,6 @@ type batchItem struct {
 	err      error
 }
 
-// batchResultBytes is the estimated size of one send's result.
-const batchResultBytes = 160
-
-// reserveForwardedBatch reserves a follower's memory for the leader's response. On the leader,
-// sendBatch knows the number of sends.
-func reserveForwardedBatch(c *web.Call, next web.Handler) error {
-	if c.IsFollower() {
-		if err := c.ReserveResponse(web.ReadResponseBytes); err != nil {
-			return err
-		}
-	}
-	return next(c)
-}
-
 // sendBatch handles POST /v1/send/batch, whose body is a JSON array of sends or NDJSON.
 //
 // The whole batch fails if it cannot be split into sends, if the account is suspended, or if an
@@ -56,7 +42,7 @@ func (h *Handlers) sendBatch(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	if err := c.ReserveResponse(batchResultBytes * len(raw)); err != nil {
+	if err := c.ReserveResponse(web.BatchResultBytes * len(raw)); err != nil {
 		return err
 	}
 	items := h.decodeBatch(c.Account, raw, h.Engine.Now())
@@ -70,16 +56,10 @@ func (h *Handlers) sendBatch(c *web.Call) error {
 			sends[i] = &items[i].send
 		}
 	}
-	term := h.Term() // in which the sends are checked
-	h.Engine.SendBatch(h.Context, c.Account, sends, results)
-	if allNotLeader(items, results) {
-		return engine.ErrNotLeader
-	}
-	if err := h.batchUnavailable(results); err != nil {
+	if err := c.SendBatch(sends, results); err != nil {
 		return err
 	}
-	h.withholdUncertain(c, term, items, results)
-	b := append(make([]byte, 0, 16+batchResultBytes*len(items)), `{"results":[`...)
+	b := append(make([]byte, 0, 16+web.BatchResultBytes*len(items)), `{"results":[`...)
 	for i := range items {
 		if i > 0 {
 			b = append(b, ',')
@@ -136,7 +116,7 @@ func (h *Handlers) appendBatchResult(b []byte, c *web.Call, item *batchItem, res
 		b = sendreq.AppendReceipt(b, item.send.IdempotencyKey, result.Receipt, &item.warnings)
 		return b[:len(b)-1] // drop the newline
 	}
-	p := h.itemProblem(result.Err)
+	p := h.ItemProblem(result.Err)
 	c.LogProblem(&p)
 	return jsonenc.Append(b, &p, struct {
 		Status     int   `json:"status"`

@@ -39,7 +39,7 @@ func (h *Handlers) Dialect(more ...web.Route) *web.Dialect {
 func (h *Handlers) routes() []web.Route {
 	return []web.Route{
 		{Method: "POST", Path: sendPath, Access: Account, Scope: web.Send, Handle: h.send},
-		{Method: "POST", Path: batchPath, Access: Account, Scope: web.Send, Handle: h.sendBatch, Around: reserveForwardedBatch},
+		{Method: "POST", Path: batchPath, Access: Account, Scope: web.Send, Handle: h.sendBatch, Around: web.ReserveForwardedBatch},
 		{Method: "GET", Path: "/v1/default-policy", Access: Account, Scope: web.Read, Handle: h.getDefaultPolicy},
 		{Method: "PATCH", Path: "/v1/default-policy", Access: Account, Scope: web.Full, Handle: h.changeDefaultPolicy},
 		{Method: "DELETE", Path: "/v1/default-policy", Access: Account, Scope: web.Full, Handle: h.deleteDefaultPolicy},

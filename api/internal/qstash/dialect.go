@@ -39,6 +39,14 @@ const message = web.ForeignQuery
 func (a *API) routes() []web.Route {
 	return []web.Route{
 		{Method: "POST", Path: "/v2/publish/{destination...}", Scope: web.Send, Handle: a.publish, Flags: message},
+		{Method: "POST", Path: batchPath, Scope: web.Send, Handle: a.publishBatch, Around: web.ReserveForwardedBatch},
+		{Method: "GET", Path: "/v2/topics", Scope: web.Read, Handle: a.listGroups, Flags: web.LargeResponse},
+		{Method: "GET", Path: "/v2/topics/{name}", Scope: web.Read, Handle: a.getGroup},
+		{Method: "DELETE", Path: "/v2/topics/{name}", Scope: web.Full, Handle: a.deleteGroup},
+		{Method: "POST", Path: "/v2/topics/{name}/endpoints", Scope: web.Full, Handle: a.addEndpoints},
+		{Method: "DELETE", Path: "/v2/topics/{name}/endpoints", Scope: web.Full, Handle: a.removeEndpoints},
+		{Method: "GET", Path: "/v2/keys", Scope: web.Full, Handle: GetKeys},
+		{Method: "POST", Path: "/v2/keys/rotate", Scope: web.Full, Handle: RotateKeys},
 		{Method: "GET", Path: "/v2/messages/{id}", Scope: web.Read, Handle: getMessage, Flags: web.LargeResponse},
 		{Method: "DELETE", Path: "/v2/messages/{id}", Scope: web.Full, Handle: cancelMessage},
 		{Method: "DELETE", Path: "/v2/messages", Scope: web.Full, Handle: cancelMessages},

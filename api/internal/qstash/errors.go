@@ -27,11 +27,12 @@ func (a *API) writeError(ctx *fasthttp.RequestCtx, err error, p *problem.Problem
 	if errors.Is(err, engine.ErrTooMany) && !errors.Is(err, fanout.ErrOversize) {
 		status = fasthttp.StatusPreconditionFailed
 	}
-	if _, ok := errors.AsType[*engine.RateLimitedError](err); ok {
+	if limited, ok := errors.AsType[*engine.RateLimitedError](err); ok {
 		// The libraries take the names without "Burst-" for a daily quota.
 		h := &ctx.Response.Header
+		h.Set("Burst-RateLimit-Limit", strconv.Itoa(limited.PerMinute))
 		h.Set("Burst-RateLimit-Remaining", "0")
-		h.Set("Burst-RateLimit-Reset", strconv.FormatInt(a.Engine.Now().Unix()+p.RetrySeconds(), 10))
+		h.Set("Burst-RateLimit-Reset", strconv.FormatInt(a.Engine.Now().Add(p.RetryAfter).Unix()+1, 10))
 	}
 	_ = jsonenc.Respond(ctx, status, errorJSON{Error: errorText(err, p)})
 }

@@ -41,6 +41,9 @@ func (d *draft) readHeader(name, value []byte) (err error) {
 		s.Policy.Timeout, err = d.api.readTimeout("Upstash-Timeout", value)
 	case "Retries":
 		s.Policy.MaxAttempts, err = readAttempts("Upstash-Retries", value)
+	case "Retry-Delay":
+		s.RetryDelay = d.Keep(value)
+		err = sendreq.CheckRetryDelay("Upstash-Retry-Delay", s.RetryDelay)
 	case "Delay":
 		d.delay, err = readDuration("Upstash-Delay", value, 0, d.api.Sends.MaxDelay)
 	case "Not-Before":
@@ -49,6 +52,10 @@ func (d *draft) readHeader(name, value []byte) (err error) {
 		err = d.readLabels(value)
 	case "Deduplication-Id":
 		err = d.SetIdempotencyKey("Upstash-Deduplication-Id", value)
+	case "Content-Based-Deduplication":
+		if s.DeduplicateContent, err = strconv.ParseBool(string(value)); err != nil {
+			err = problem.Invalid("Upstash-Content-Based-Deduplication", problem.Quote(value), "true or false")
+		}
 	case "Flow-Control-Key":
 		err = d.readFlowKey(value)
 	case "Flow-Control-Value":

@@ -1,9 +1,7 @@
 package qstash
 
 import (
-	"strings"
-
-	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -19,16 +17,5 @@ func messageID(id engine.DeliveryID) string {
 	return string(appendMessageID(buf[:0], id))
 }
 
-// maxNameChars limits the names that users choose.
-const maxNameChars = 128
-
-// checkName validates the name of a URL group, an endpoint or another object that a path can name.
-func checkName(field, name string) error {
-	stray := strings.ContainsFunc(name, func(r rune) bool {
-		return !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '-' || r == '_' || r == '.')
-	})
-	if stray || strings.Trim(name, ".") == "" || len(name) > maxNameChars {
-		return problem.RefusedValue(field, name, "it must have 1 to 128 letters, digits, hyphens, underscores or dots, and not only dots")
-	}
-	return nil
-}
+// checkName validates the name of a URL group or another object. They all have the rule of a queue's.
+func checkName(field, name string) error { return sendreq.CheckQueueName(field, name) }

@@ -1,8 +1,6 @@
 package qstash
 
 import (
-	"fmt"
-
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
@@ -25,7 +23,7 @@ func (a *API) publishTo(c *web.Call, queue string) error {
 	}
 	d.Send.Queue = queue
 	if d.Send.QStash.Group != "" {
-		return fmt.Errorf("URL group %q: %w", d.Send.QStash.Group, engine.ErrNotFound)
+		return a.publishToGroup(c, &d.Send)
 	}
 	receipt, err := a.Engine.Send(a.Context, c.Account, &d.Send)
 	if err != nil {

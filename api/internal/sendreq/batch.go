@@ -17,7 +17,7 @@ func SplitLines(body []byte, maxSends int) (raw [][]byte, err error) {
 			continue
 		}
 		if len(raw) == maxSends {
-			return nil, batchTooLong(maxSends)
+			return nil, BatchTooLong(maxSends)
 		}
 		raw = append(raw, line)
 	}
@@ -49,7 +49,7 @@ func SplitArray(body []byte, maxSends int) (raw [][]byte, err error) {
 	err = d.Elements(func() error {
 		v, err := d.Value()
 		if err == nil && len(raw) == maxSends {
-			return batchTooLong(maxSends)
+			return BatchTooLong(maxSends)
 		}
 		raw = append(raw, v)
 		return err
@@ -60,7 +60,8 @@ func SplitArray(body []byte, maxSends int) (raw [][]byte, err error) {
 	return raw, d.CloseBody("array")
 }
 
-func batchTooLong(maxSends int) *problem.Problem {
+// BatchTooLong returns the error for a batch with more than maxSends sends.
+func BatchTooLong(maxSends int) *problem.Problem {
 	return &problem.Problem{
 		Status:  fasthttp.StatusRequestEntityTooLarge,
 		Message: "batch is too large",

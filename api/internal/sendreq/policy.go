@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/retrydelay"
 )
 
 // Ranges of the delivery policy. Numbers outside are clamped with a warning, never an error.
@@ -171,4 +172,21 @@ func (r *Request) readRetryOn(p *engine.Policy) error {
 		p.RetryOn.Add(int(status))
 		return nil
 	})
+}
+
+func (r *Request) readRetryDelay() error {
+	text, given, err := r.ReadString("retry_delay")
+	if err != nil || !given {
+		return err
+	}
+	r.Send.RetryDelay = alias(text)
+	return CheckRetryDelay("retry_delay", r.Send.RetryDelay)
+}
+
+// CheckRetryDelay validates an expression for the delay before a retry.
+func CheckRetryDelay(field, text string) error {
+	if err := retrydelay.Check(text); err != nil {
+		return problem.RefusedValue(field, text, err.Error())
+	}
+	return nil
 }

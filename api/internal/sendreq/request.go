@@ -85,6 +85,8 @@ func (r *Request) readField(name []byte) (err error) {
 		err = r.readBodyEncoding()
 	case "delivery":
 		err = r.ReadObject("delivery", r.readPolicyField)
+	case "retry_delay":
+		err = r.readRetryDelay()
 	case "idempotency_key":
 		if r.key, _, err = r.ReadString("idempotency_key"); r.HalfPair && bytes.ContainsRune(r.key, utf8.RuneError) {
 			// Keys that differ only in the truncated character would collide.

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"sync"
@@ -37,6 +38,8 @@ type store struct {
 
 	views   cache[*View]  // by the application's key
 	lookups cache[[]byte] // small records that requests read often; nil for a missing record
+
+	keyPairs keyPairs
 }
 
 // stripes is large enough that hundreds of concurrent changes rarely wait for each other's sync.
@@ -197,6 +200,8 @@ func (s *store) Invalidate(c *command.Records) {
 				}
 				return nil, 0, false
 			})
+		} else if bytes.Equal(change.Key, keyPairKey) {
+			s.keyPairs.drop(c.Account, change.Key)
 		} else {
 			s.lookups.drop(c.Account, change.Key)
 		}
@@ -207,6 +212,7 @@ func (s *store) Invalidate(c *command.Records) {
 func (s *store) InvalidateAll() {
 	s.views.dropAll()
 	s.lookups.dropAll()
+	s.keyPairs.dropAll()
 }
 
 // checkPathName refuses a new name that cannot stand in a path. Stored names are not checked again.

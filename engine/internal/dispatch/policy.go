@@ -1,10 +1,12 @@
 package dispatch
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/internal/retrydelay"
 	"github.com/harepost/harepost/scheduler"
 	"github.com/harepost/harepost/transport"
 )
@@ -36,6 +38,22 @@ func (backoff) next(p *delivery.Policy, failures int, res *transport.Result, end
 }
 
 func (backoff) limitPause(asked, _ time.Duration) time.Duration { return asked }
+
+// A formula is the retry policy of a send with a retry expression, or with QStash's rules.
+type formula delivery.Record
+
+// qstashDelay is QStash's default: 12 s, 148 s, 30 min, 6 h, and then a day.
+const qstashDelay = "1000 * exp(2.5 * (retried + 1))"
+
+func (f *formula) next(p *delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status) {
+	delay := retrydelay.Delay(cmp.Or(f.RetryDelay, qstashDelay), failures-1)
+	if res.HasRetryAfter && p.RespectRetryAfter {
+		delay = res.RetryAfter + time.Millisecond - 1 // rounded up below
+	}
+	return time.UnixMilli(ended.UnixMilli() + delay.Milliseconds()).UTC(), delivery.Retrying
+}
+
+func (*formula) limitPause(asked, _ time.Duration) time.Duration { return asked }
 
 // A Schedule is the retry policy of messages. It lists the planned delays between the attempts of a message at one endpoint.
 type Schedule []time.Duration

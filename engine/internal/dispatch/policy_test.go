@@ -31,3 +31,30 @@ func TestScheduleDelay(t *testing.T) {
 		}
 	}
 }
+
+func TestFormulaDelay(t *testing.T) {
+	wish := transport.Result{RetryAfter: 20 * time.Hour, HasRetryAfter: true}
+	for _, c := range []struct {
+		expression string
+		failures   int
+		result     transport.Result
+		respects   bool
+		want       time.Duration
+	}{
+		{failures: 1, want: 12182 * time.Millisecond},
+		{failures: 2, want: 148413 * time.Millisecond},
+		{failures: 3, want: 1808042 * time.Millisecond},
+		{failures: 4, want: 22026466 * time.Millisecond},
+		{failures: 5, want: 24 * time.Hour},
+		{failures: 1, result: wish, respects: true, want: 20 * time.Hour},
+		{expression: "1000 * retried", failures: 1, want: 0},
+		{expression: "1000 * retried", failures: 4, result: wish, want: 3 * time.Second},
+	} {
+		var f formula
+		f.RetryDelay, f.Policy.RespectRetryAfter = c.expression, c.respects
+		ended := time.UnixMilli(1 << 40)
+		if due, _ := f.next(&f.Policy, c.failures, &c.result, ended); due.Sub(ended) != c.want {
+			t.Errorf("%q after %d failures: %s, want %s", c.expression, c.failures, due.Sub(ended), c.want)
+		}
+	}
+}

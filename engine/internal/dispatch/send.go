@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -9,7 +10,9 @@ import (
 func (w *attempter) resolveSend() (err error) {
 	c, rec, req := w.opts.Core, &w.record, &w.request
 	a := account.ID(rec.Account)
-	w.route.policy = backoff{}
+	if w.route.policy = (backoff{}); rec.RetryDelay != "" || rec.QStash.Enabled {
+		w.route.policy = (*formula)(rec)
+	}
 	// Read the clock anew, because queueing the previous record may have blocked.
 	if rec.ExpiresAt != 0 && !w.found.Row.Replayed {
 		if passed, certain := c.Clock.Passed(rec.ExpiresAt); certain {
@@ -32,6 +35,9 @@ func (w *attempter) resolveSend() (err error) {
 	req.IdempotencyKey = rec.IdempotencyKey
 	req.ScheduleID, req.PlannedAt = rec.ScheduleID, rec.PlannedAt
 	req.RetryOn = rec.Policy.RetryOn.Append(req.RetryOn)
+	if rec.QStash.Enabled {
+		return w.resolveQStash()
+	}
 	if !rec.Sign {
 		return nil
 	}
@@ -43,4 +49,18 @@ func (w *attempter) resolveSend() (err error) {
 		}
 	}
 	return nil
+}
+
+// resolveQStash gives the request QStash's headers, signed with the account's current key.
+func (w *attempter) resolveQStash() error {
+	rec, q := &w.record, &w.request.QStash
+	*q = transport.QStash{
+		Enabled: true, URL: rec.Target.URL, Retried: w.request.Attempt - 1 - w.found.Row.Base,
+		Group: rec.QStash.Group, Schedule: rec.ScheduleID, CallerIP: rec.QStash.CallerIP,
+	}
+	keys, err := catalog.FindQStashKeys(w.opts.Catalog, account.ID(rec.Account))
+	if keys != nil { // they exist from the send's acceptance until the account's deletion
+		q.Key = keys.Current
+	}
+	return err
 }

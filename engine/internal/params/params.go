@@ -69,7 +69,10 @@ func fields(c *codec.Coder, p *Params) {
 // Encode returns the stored form of p, and what the nodes of a cluster need to read it. If no field
 // is set, it returns nil and does not allocate.
 func Encode(p *Params) ([]byte, protocol.Need) {
-	var c codec.Coder
+	if *p == (Params{}) {
+		return nil, protocol.Need{}
+	}
+	c := codec.Encoder(make([]byte, 0, 96), nil)
 	fields(&c, p)
 	return c.Encoded(), c.Need
 }

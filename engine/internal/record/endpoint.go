@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/internal/protocol"
@@ -49,11 +50,15 @@ func endpointNames(c *codec.Coder, ep *fanout.Endpoint) {
 	c.Fixed(ep.App[:])
 	c.String(&ep.UID)
 	c.String(&ep.Description)
-	c.String(&ep.Target.URL)
-	c.String(&ep.Target.Scheme)
-	c.String(&ep.Target.Host)
-	c.Uint16(&ep.Target.Port)
-	c.String(&ep.Target.URI)
+	targetFields(c, &ep.Target)
+}
+
+func targetFields(c *codec.Coder, t *delivery.Target) {
+	c.String(&t.URL)
+	c.String(&t.Scheme)
+	c.String(&t.Host)
+	c.Uint16(&t.Port)
+	c.String(&t.URI)
 }
 
 func endpointFields(c *codec.Coder, ep *fanout.Endpoint) {

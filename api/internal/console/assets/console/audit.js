@@ -43,6 +43,8 @@ const accountSubjects = {
   key: "API key",
   org_token: "Organization token",
   signing_secret: "Signing secret",
+  qstash_keys: "QStash signing keys",
+  url_group: "URL group",
   domain: "Domain",
   destination: "Destination",
   queue: "Queue",

@@ -1,0 +1,217 @@
+package qstash
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"net/textproto"
+	"slices"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/textfile"
+)
+
+// A batch holds the sends of a request: one for a message to a URL, and several for one to a group.
+type batch struct {
+	call    *web.Call
+	items   []batchItem
+	sends   []*engine.Send
+	results []engine.SendResult
+}
+
+// A batchItem is one message, whose sends are batch.sends[from:to].
+type batchItem struct {
+	from, to int
+	isGroup  bool
+	err      error // why it has no sends
+}
+
+// publishToGroup publishes a message to the URL group s.QStash.Group. It fails if no endpoint gets it.
+func (a *API) publishToGroup(c *web.Call, s *engine.Send) error {
+	b := batch{call: c}
+	if err := b.add(s); err != nil {
+		return err
+	}
+	if err := b.send(); err != nil {
+		return err
+	}
+	if err := b.failure(); err != nil {
+		return err
+	}
+	status := fasthttp.StatusAccepted
+	if slices.ContainsFunc(b.results, func(r engine.SendResult) bool { return !r.Receipt.Duplicate }) {
+		status = fasthttp.StatusOK
+	}
+	jsonenc.Write(c.HTTP, status, b.appendItem(nil, &b.items[0]))
+	return nil
+}
+
+// publishBatch handles POST /v2/batch. An error affects only its own message. The libraries do not
+// look for such errors, so the request fails for a workflow, and if the server or the account
+// cannot accept any message now.
+func (a *API) publishBatch(c *web.Call) error {
+	if err := cmp.Or(a.CheckSuspended(c.Account), a.Engine.CheckLoad(c.Account)); err != nil {
+		return err
+	}
+	raw, err := sendreq.SplitArray(textfile.UTF8(c.HTTP.PostBody()), a.BatchSends)
+	if err != nil {
+		return err
+	}
+	b, term := batch{call: c}, c.Term()
+	for i := range raw {
+		s, err := a.readItem(c, i, raw[i])
+		if err == nil {
+			if err = b.add(s); a.Cluster != nil && !c.IsCurrent(term, err) {
+				return web.ErrUncertain // a new leader may know the group
+			}
+		}
+		switch {
+		case err == errWorkflowHeader:
+			return err
+		case err != nil:
+			b.items = append(b.items, batchItem{err: err})
+		case len(b.sends) > a.BatchSends:
+			return sendreq.BatchTooLong(a.BatchSends)
+		}
+	}
+	if err := b.send(); err != nil {
+		return err
+	}
+	if err := b.failure(); err != nil {
+		if status := a.Problem(err).Status; status >= 500 || status == fasthttp.StatusTooManyRequests || status == fasthttp.StatusConflict {
+			return err
+		}
+	}
+	text := []byte{'['}
+	for i := range b.items {
+		if i > 0 {
+			text = append(text, ',')
+		}
+		text = b.appendItem(text, &b.items[i])
+	}
+	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(text, ']'))
+	return nil
+}
+
+// readItem reads the message {"destination","headers","body","queue"}. The send aliases raw, or has
+// its own memory.
+func (a *API) readItem(c *web.Call, index int, raw []byte) (*engine.Send, error) {
+	d := a.newDraft(c, raw)
+	defer d.Release()
+	d.Item = index + 1
+	var destination, body, queue []byte
+	var refused error // the reading continues, because a later header may be a workflow's
+	err := d.ReadBody(func(member []byte) (err error) {
+		switch string(member) {
+		case "destination":
+			destination, _, err = d.ReadString("destination")
+		case "body":
+			body, _, err = d.ReadString("body")
+		case "queue":
+			queue, _, err = d.ReadString("queue")
+		case "headers":
+			err = d.ReadObject("headers", func(name []byte) error {
+				value, given, err := d.ReadString("headers." + problem.Clip(name))
+				if given {
+					err = d.readHeader([]byte(textproto.CanonicalMIMEHeaderKey(string(name))), bytes.Trim(value, " \t"))
+					if err != errWorkflowHeader {
+						refused, err = cmp.Or(refused, err), nil
+					}
+				}
+				return err
+			})
+		default:
+			err = d.SkipUnknown(member)
+		}
+		return err
+	})
+	if err = cmp.Or(err, refused); err == nil && len(queue) > 0 {
+		d.Send.Queue = string(queue)
+		err = sendreq.CheckQueueName("queue", d.Send.Queue)
+	}
+	if err == nil && len(body) > a.RequestBytes {
+		err = a.SendLimit().TooLarge(len(body))
+	}
+	if err == nil {
+		err = d.finish(string(destination), body)
+	}
+	if err != nil {
+		return nil, err
+	}
+	s, _ := d.Detach()
+	return &s, nil
+}
+
+// add adds a message, or returns the error of its group.
+func (b *batch) add(s *engine.Send) error {
+	item := batchItem{from: len(b.sends), isGroup: s.QStash.Group != ""}
+	if item.isGroup {
+		sends, err := b.call.Engine.GroupSends(b.call.Account, s)
+		if err != nil {
+			return err
+		}
+		b.sends = append(b.sends, sends...)
+	} else {
+		b.sends = append(b.sends, s)
+	}
+	item.to = len(b.sends)
+	b.items = append(b.items, item)
+	return nil
+}
+
+// send fills b.results, or returns an error if the batch fails as a whole.
+func (b *batch) send() error {
+	if err := b.call.ReserveResponse(web.BatchResultBytes * max(len(b.sends), len(b.items))); err != nil {
+		return err
+	}
+	b.results = make([]engine.SendResult, len(b.sends))
+	return b.call.SendBatch(b.sends, b.results)
+}
+
+// failure returns an error if there are sends, and none was accepted. An unknown outcome takes
+// precedence, because any other error means that the request can be repeated.
+func (b *batch) failure() (first error) {
+	for _, r := range b.results {
+		switch {
+		case r.Err == nil:
+			return nil
+		case first == nil, errors.Is(r.Err, engine.ErrUnknown):
+			first = r.Err
+		}
+	}
+	return first
+}
+
+// appendItem appends the result of a message, which for a group is a list.
+func (b *batch) appendItem(text []byte, item *batchItem) []byte {
+	switch {
+	case item.err != nil:
+		return b.appendError(text, item.err, "")
+	case !item.isGroup:
+		return b.appendResult(text, item.from, "")
+	}
+	separator := byte('[')
+	for i := item.from; i < item.to; i++ {
+		text, separator = b.appendResult(append(text, separator), i, b.sends[i].Target.URL), ','
+	}
+	return append(text, ']')
+}
+
+func (b *batch) appendResult(text []byte, i int, url string) []byte {
+	if err := b.results[i].Err; err != nil {
+		return b.appendError(text, err, url)
+	}
+	return appendReceipt(text, b.results[i].Receipt, url)
+}
+
+func (b *batch) appendError(text []byte, err error, url string) []byte {
+	p := b.call.ItemProblem(err)
+	b.call.LogProblem(&p)
+	return jsonenc.Append(text, errorJSON{Error: errorText(err, &p), URL: url})
+}

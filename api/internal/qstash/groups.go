@@ -1,0 +1,199 @@
+package qstash
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/fanout"
+)
+
+// maxGroupEndpoints bounds the sends that one message becomes.
+const maxGroupEndpoints = 100
+
+type groupJSON struct {
+	Name      string         `json:"name"`
+	CreatedAt int64          `json:"createdAt"`
+	UpdatedAt int64          `json:"updatedAt"`
+	Endpoints []endpointJSON `json:"endpoints"`
+}
+
+type endpointJSON struct {
+	Name string `json:"name,omitzero"`
+	URL  string `json:"url"`
+}
+
+func showGroup(g *engine.URLGroup) groupJSON {
+	return groupJSON{
+		Name: g.Name, CreatedAt: g.CreatedAt.UnixMilli(), UpdatedAt: g.UpdatedAt.UnixMilli(),
+		Endpoints: jsonenc.Each(g.Endpoints, func(ep *engine.GroupEndpoint) endpointJSON { return endpointJSON{ep.Name, ep.Target.URL} }),
+	}
+}
+
+// listGroups handles GET /v2/topics, which has no pages.
+func (a *API) listGroups(c *web.Call) error {
+	var groups []groupJSON
+	for cursor := (fanout.Cursor[string]{Limit: 100}); ; cursor.From = groups[len(groups)-1].Name {
+		page, err := a.Engine.URLGroups().List(c.Account, cursor, nil)
+		if err != nil {
+			return err
+		}
+		if groups = append(groups, jsonenc.Each(page.Items, showGroup)...); page.Done {
+			return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, groups)
+		}
+	}
+}
+
+// getGroup handles GET /v2/topics/{name}.
+func (a *API) getGroup(c *web.Call) error {
+	g, err := a.Engine.URLGroups().Get(c.Account, c.PathValue("name"))
+	if err != nil {
+		return err
+	}
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showGroup(&g))
+}
+
+// deleteGroup handles DELETE /v2/topics/{name}. Its pending messages are still delivered.
+func (a *API) deleteGroup(c *web.Call) error {
+	return respondRemoved(c, a.Engine.URLGroups().Delete(c.Context, c.Account, c.PathValue("name")))
+}
+
+// respondRemoved completes a removal, which also succeeds if the group does not exist.
+func respondRemoved(c *web.Call, err error) error {
+	if err != nil && !errors.Is(err, engine.ErrNotFound) {
+		return err
+	}
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct{}{})
+}
+
+// addEndpoints handles POST /v2/topics/{name}/endpoints, which also creates the group. An endpoint
+// replaces the one with its name. Without a name, it replaces the one with its URL.
+func (a *API) addEndpoints(c *web.Call) error {
+	name := c.PathValue("name")
+	if err := checkName("name of the URL group", name); err != nil {
+		return err
+	}
+	added, err := a.readEndpoints(c, true)
+	if err != nil {
+		return err
+	}
+	g, _, err := a.Engine.URLGroups().Update(c.Context, c.Account, name, true, func(g *engine.URLGroup, now time.Time) error {
+		if g.UpdatedAt = now; g.Name == "" {
+			g.Name, g.CreatedAt = name, now
+		}
+		for _, ep := range added {
+			if i := slices.IndexFunc(g.Endpoints, names(ep)); i < 0 {
+				g.Endpoints = append(g.Endpoints, ep)
+			} else {
+				g.Endpoints[i].Target, g.Endpoints[i].Authorization = ep.Target, ep.Authorization
+			}
+		}
+		if len(g.Endpoints) > maxGroupEndpoints {
+			return fmt.Errorf("%w: a URL group has at most %d endpoints", engine.ErrTooMany, maxGroupEndpoints)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showGroup(&g))
+}
+
+// removeEndpoints handles DELETE /v2/topics/{name}/endpoints.
+func (a *API) removeEndpoints(c *web.Call) error {
+	removed, err := a.readEndpoints(c, false)
+	if err != nil {
+		return err
+	}
+	_, _, err = a.Engine.URLGroups().Update(c.Context, c.Account, c.PathValue("name"), false, func(g *engine.URLGroup, now time.Time) error {
+		for _, ep := range removed {
+			g.Endpoints, g.UpdatedAt = slices.DeleteFunc(g.Endpoints, names(ep)), now
+		}
+		return nil
+	})
+	return respondRemoved(c, err)
+}
+
+// names returns a test for the stored endpoints that a request's endpoint stands for.
+func names(given engine.GroupEndpoint) func(engine.GroupEndpoint) bool {
+	return func(stored engine.GroupEndpoint) bool {
+		if given.Name != "" {
+			return stored.Name == given.Name
+		}
+		return stored.Target.URL == given.Target.URL
+	}
+}
+
+// readEndpoints reads the body {"endpoints":[{"url","name"}]}. Unless they are to be added, they
+// only have to identify stored ones, which the account may no longer be allowed to add.
+func (a *API) readEndpoints(c *web.Call, add bool) (endpoints []engine.GroupEndpoint, err error) {
+	_, err = jsondec.ParseObject(c.HTTP.PostBody(), 0, func(d *jsondec.Decoder, member []byte) error {
+		if string(member) != "endpoints" {
+			return d.SkipUnknown(member)
+		}
+		return d.ReadArray("endpoints", "an array of objects", func() error {
+			field := "endpoints[" + strconv.Itoa(len(endpoints)) + "]"
+			given, err := readEndpoint(d, field)
+			ep := engine.GroupEndpoint{Name: given.Name, Target: engine.Target{URL: given.URL}}
+			switch {
+			case err != nil:
+			case add:
+				err = a.checkEndpoint(c, field, &ep)
+			case given == endpointJSON{}:
+				err = problem.Refused(field, "it needs a name or a url")
+			default:
+				if t, _, refused := a.Sends.TrustedTargets.ParseWithCredentials(given.URL); refused == nil {
+					ep.Target = t // as it is stored
+				}
+			}
+			endpoints = append(endpoints, ep)
+			return err
+		})
+	})
+	if err == nil && len(endpoints) == 0 {
+		err = problem.Refused("endpoints", `it needs at least one, as in {"endpoints":[{"url":"https://example.com/hook"}]}`)
+	}
+	return endpoints, err
+}
+
+func readEndpoint(d *jsondec.Decoder, field string) (ep endpointJSON, err error) {
+	err = d.ReadObject(field, func(member []byte) error {
+		into := &ep.URL
+		if string(member) == "name" {
+			into = &ep.Name
+		} else if string(member) != "url" {
+			return d.SkipUnknown(member)
+		}
+		text, _, err := d.ReadString(field + "." + string(member))
+		*into = string(text)
+		return err
+	})
+	return ep, err
+}
+
+// checkEndpoint validates an endpoint's name, and parses its URL like a message's.
+func (a *API) checkEndpoint(c *web.Call, field string, ep *engine.GroupEndpoint) error {
+	if ep.Name != "" {
+		if err := checkName(field+".name", ep.Name); err != nil {
+			return err
+		}
+	}
+	d := a.newDraft(c, nil)
+	defer d.Release()
+	if err := d.setURL(field+".url", ep.Target.URL); err != nil {
+		return err
+	}
+	if ep.Target = d.Send.Target; len(d.Send.Headers) > 0 {
+		ep.Authorization = d.Send.Headers[0].Value
+	}
+	return nil
+}

@@ -1,0 +1,37 @@
+package qstash
+
+import (
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
+)
+
+// GetKeys handles GET /v2/keys, and GET /v1/qstash-keys.
+func GetKeys(c *web.Call) error {
+	keys, err := c.Engine.QStashKeys(c.Context, c.Account)
+	if err != nil {
+		return err
+	}
+	return writeKeys(c, keys)
+}
+
+// RotateKeys handles POST /v2/keys/rotate, and POST /v1/qstash-keys/rotate.
+func RotateKeys(c *web.Call) error {
+	keys, err := c.Engine.RotateQStashKeys(c.Context, c.Account)
+	if err != nil {
+		return err
+	}
+	return writeKeys(c, keys)
+}
+
+type keysJSON struct {
+	Current string `json:"current"`
+	Next    string `json:"next"`
+}
+
+func writeKeys(c *web.Call, keys engine.QStashKeys) error {
+	c.HTTP.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, keysJSON(keys))
+}

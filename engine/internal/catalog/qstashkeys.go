@@ -1,0 +1,82 @@
+package catalog
+
+import (
+	"context"
+	"crypto/rand"
+	"sync"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/internal/audit"
+)
+
+// keyPairs caches the signing keys for QStash's API, decrypted, because every attempt needs them.
+type keyPairs struct {
+	cache[*record.KeyPair] // nil for an account without keys
+
+	// changing is not one of nameLocks, because a send may create the keys while it holds one.
+	changing sync.Mutex
+}
+
+var keyPairKey = record.QStashKeys.Key()
+
+// FindQStashKeys returns an account's signing keys, or nil. The caller must not modify them.
+func FindQStashKeys(s *Service, a account.ID) (*record.KeyPair, error) {
+	return s.keyPairs.get(a, keyPairKey, func() (*record.KeyPair, int, error) {
+		keys, found, err := load(s.store, a, record.QStashKeys, keyPairKey)
+		if !found {
+			return nil, 0, err
+		}
+		return &keys, record.QStashKeys.MaxBytes, nil
+	})
+}
+
+// QStashKeys returns an account's signing keys. It creates them on first use, so that a server which
+// does not use them can go back to the previous release.
+func QStashKeys(ctx context.Context, s *Service, a account.ID) (record.KeyPair, error) {
+	if keys, err := FindQStashKeys(s, a); err != nil {
+		return record.KeyPair{}, err
+	} else if keys != nil {
+		return *keys, nil
+	}
+	return writeKeyPair(ctx, s, a, false)
+}
+
+// RotateQStashKeys makes the next key the current one, and creates a new next key.
+func RotateQStashKeys(ctx context.Context, s *Service, a account.ID) (record.KeyPair, error) {
+	return writeKeyPair(ctx, s, a, true)
+}
+
+func writeKeyPair(ctx context.Context, s *Service, a account.ID, rotate bool) (keys record.KeyPair, err error) {
+	s.keyPairs.changing.Lock()
+	defer s.keyPairs.changing.Unlock()
+	w, err := s.begin(ctx, a)
+	if err != nil {
+		return keys, err
+	}
+	old, err := FindQStashKeys(s, a)
+	switch {
+	case err != nil:
+		return keys, err
+	case old == nil:
+		keys = record.KeyPair{Current: newSigningKey(), Next: newSigningKey()}
+	case rotate:
+		keys = record.KeyPair{Current: old.Next, Next: newSigningKey()}
+	default:
+		return *old, nil
+	}
+	w.urgent = true // a read must work on a full disk, and an account has only one pair
+	if rotate {
+		w.entry = audit.New(a, audit.QStashKeysRotated, a.String(), "")
+	}
+	if err = put(s.store, w, record.QStashKeys, keyPairKey, old, &keys); err == nil {
+		err = s.commit(w)
+	}
+	if err != nil {
+		return record.KeyPair{}, err
+	}
+	return keys, nil
+}
+
+// newSigningKey returns a key with 260 random bits. HS256 asks for at least 256.
+func newSigningKey() string { return "sig_" + rand.Text() + rand.Text() }
