@@ -42,6 +42,8 @@ type Options struct {
 	Delivery string `json:"delivery,omitempty"`
 	// Sign requests signatures for every send. Messages are always signed.
 	Sign bool `json:"sign,omitempty"`
+	// Publish replaces sends with messages of QStash's API, which have only a target and a payload.
+	Publish bool `json:"publish,omitempty"`
 	// Idempotent gives every send a random idempotency key, as Repeat does. Messages always have one.
 	Idempotent bool `json:"idempotent,omitempty"`
 	// Applications, if positive, replaces sends with messages to that many applications of the first

@@ -13,7 +13,7 @@ import (
 type requestWriter struct {
 	options Options
 	zipf    *zipf    // nil without a Population
-	heads   [][]byte // headers up to the content length; per account, or per target if direct
+	heads   [][]byte // headers up to the content length; per account, per target if direct, or per both to publish
 	targets [][]byte // start of a send: `{"target":"…","body":`
 	tail    []byte   // end of a send, after its keys
 }
@@ -57,11 +57,20 @@ func newRequestWriter(o Options) (*requestWriter, error) {
 	if o.Batch > 0 {
 		path = "/v1/send/batch"
 	}
-	if len(o.Keys) == 0 {
-		w.heads = append(w.heads, requestHead(path, u.Host, ""))
+	paths, keys := []string{path}, o.Keys
+	if o.Publish {
+		paths = nil
+		for _, t := range o.Targets {
+			paths = append(paths, "/v2/publish/"+t)
+		}
 	}
-	for _, key := range o.Keys {
-		w.heads = append(w.heads, requestHead(path, u.Host, key))
+	if len(keys) == 0 {
+		keys = []string{""}
+	}
+	for _, path := range paths {
+		for _, key := range keys {
+			w.heads = append(w.heads, requestHead(path, u.Host, key))
+		}
 	}
 	for _, h := range w.heads {
 		if len(h) > headerSpace-maxVariableHeaderBytes {
@@ -91,6 +100,9 @@ func (w *requestWriter) write(b []byte, first uint32, count int, due clock.Momen
 	switch {
 	case w.options.Direct:
 		payload = w.options.Payload.of(first)
+		b = mark.AppendPayload(b, payload, m)
+	case w.options.Publish:
+		head, payload = w.heads[int(first)%len(w.heads)], w.options.Payload.of(first)
 		b = mark.AppendPayload(b, payload, m)
 	case w.options.sendsMessages():
 		payload = w.options.Payload.of(first)
