@@ -30,6 +30,7 @@ type Delivery struct {
 	ExpiresAt      *time.Time      `json:"expires_at,omitempty"`
 	FlowKey        *string         `json:"flow_key,omitempty"`
 	BodyBytes      int64           `json:"body_bytes"`
+	RetryDelay     string          `json:"retry_delay,omitempty"`
 	OrderingKey    string          `json:"ordering_key,omitempty"`
 	Queue          string          `json:"queue,omitempty"`
 	OnFailure      string          `json:"on_failure,omitempty"`  // block or skip, with an ordering key

@@ -36,6 +36,10 @@ type Send struct {
 	Metadata       json.RawMessage `json:"metadata,omitempty"` // an object, kept for the caller
 	Labels         []string        `json:"labels,omitempty"`
 
+	// RetryDelay is an expression for the milliseconds before a retry, such as
+	// "min(1000 * pow(2, retried), 60000)". It replaces the backoff of Delivery.
+	RetryDelay string `json:"retry_delay,omitempty"`
+
 	DelayMS   int64     `json:"delay_ms,omitempty"`  // delay of the first attempt
 	NotBefore time.Time `json:"not_before,omitzero"` // earliest time of the first attempt
 	ExpiresAt time.Time `json:"expires_at,omitzero"` // no attempt starts after this time

@@ -42,6 +42,7 @@ type cli struct {
 	Policy       commands.PolicyCmd       `cmd:"" task:"send" brief:"" help:"Show and change the account's default retry policy for sends."`
 	Domains      commands.DomainsCmd      `cmd:"" task:"send" brief:"" help:"Manage the domains that the account may send to."`
 	Secret       commands.SecretCmd       `cmd:"" task:"send" brief:"" help:"Show and rotate the secret that signs deliveries."`
+	Qstash       commands.QStashCmd       `cmd:"" task:"send" brief:"" help:"Print the variables for QStash's libraries, and rotate their signing keys."`
 
 	Apps       svixcmd.AppsCmd       `cmd:"" task:"fan-out" help:"Manage applications: the customers who receive messages."`
 	Endpoints  svixcmd.EndpointsCmd  `cmd:"" task:"fan-out" help:"Manage the URLs that receive an application's messages."`

@@ -154,6 +154,9 @@ func printDelivery(sh *terminal.Shell, api *remote.Session, d client.Delivery) e
 	if d.NextAttemptAt != nil {
 		fmt.Fprintf(sh.Out, "%s %s", p.Dim(", next attempt"), terminal.MomentText(d.NextAttemptAt, now))
 	}
+	if d.RetryDelay != "" {
+		fmt.Fprintf(sh.Out, "%s %s", p.Dim(", retry delay"), terminal.Printable(d.RetryDelay))
+	}
 	if d.WaitingFor != "" {
 		fmt.Fprintf(sh.Out, "%s %s", p.Dim(", reason for waiting:"), terminal.Printable(d.WaitingFor))
 		if d.HeldBy != "" {

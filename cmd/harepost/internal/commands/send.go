@@ -45,6 +45,7 @@ type SendCmd struct {
 	Queue       string `name:"queue" placeholder:"NAME" help:"Take a turn in this named queue, which is created on first use."`
 
 	policyFlags `embed:""`
+	RetryDelay  string `name:"retry-delay" placeholder:"EXPRESSION" help:"Milliseconds before a retry, in place of the backoff: 'min(1000 * pow(2, retried), 60000)'."`
 
 	Delay     time.Duration    `name:"delay" placeholder:"DURATION" help:"Delay before the first attempt."`
 	NotBefore flagvalue.Moment `name:"not-before" placeholder:"TIME" help:"Earliest time of the first attempt: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes from now."`
@@ -183,7 +184,7 @@ func (c *SendCmd) build(sh *terminal.Shell, now time.Time) (client.Send, error) 
 	s := client.Send{
 		Target: c.Target, Method: c.Method, Headers: headers, IdempotencyKey: c.IdempotencyKey,
 		OrderingKey: c.OrderingKey, OnFailure: c.OnFailure, Queue: c.Queue,
-		Sign: c.Sign, Labels: c.Labels, Delivery: c.policy(),
+		Sign: c.Sign, Labels: c.Labels, Delivery: c.policy(), RetryDelay: c.RetryDelay,
 		DelayMS: c.Delay.Milliseconds(), NotBefore: c.NotBefore.Ahead(now), ExpiresAt: c.ExpiresAt.Ahead(now),
 		FlowKey: c.FlowKey, Rate: c.Rate, Parallelism: c.Parallelism,
 	}

@@ -50,6 +50,9 @@ func (s *Session) Get(ctx context.Context, path string, out any) error {
 	}
 }
 
+// BaseURL returns the server's URL, without /v1 or a slash at the end.
+func (s *Session) BaseURL() string { return s.base }
+
 // Raw returns the last response body, or {} if it was not JSON.
 func (s *Session) Raw() json.RawMessage {
 	if !json.Valid(s.lastBody) {
