@@ -50,6 +50,15 @@ func TestQueueShowsItsLagAndWhyDeliveriesWait(t *testing.T) {
 	}
 }
 
+func TestRunOfScheduleTakesItsTurnInQueue(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	s.do("POST", "/v1/queues", key, `{"name":"mail","paused":true}`).want(201)
+	s.do("PUT", "/v1/schedules/leap", key, `{"cron":"0 0 29 2 *","send":{"target":"http://localhost:19999/","queue":"mail"}}`).want(201)
+	s.do("POST", "/v1/schedules/leap/run", key, "").want(202)
+	s.do("GET", "/v1/queues/mail", key, "").wantParts(200, `"lag":1,"active":0`)
+}
+
 func TestQueueRefusesBadInput(t *testing.T) {
 	t.Parallel()
 	s, key := startDev(t)

@@ -20,6 +20,7 @@ import (
 
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/wal"
 )
@@ -47,6 +48,9 @@ func dumpState(t testing.TB, e *Engine) string {
 		for _, a := range dir.Accounts() {
 			owner, _ := dir.Account(a)
 			line("%+v %+v", owner, dir.Keys(a))
+			if err := st.Queues().Each(a, func(_ AccountID, q queue.Queue) { line("%s %+v", a, q) }); err != nil {
+				return err
+			}
 			for after := (DeliveryID{}); ; {
 				page, err := st.List(a, &Filter{}, after, 100)
 				if err != nil {
@@ -155,9 +159,13 @@ func startTraffic(t *testing.T, e *Engine, seed uint64) (stop func()) {
 					_, err = e.Cancel(ctx, made.Account.ID, last)
 				case p < 15:
 					_, err = e.Replay(ctx, made.Account.ID, last)
+				case p < 18:
+					for _, paused := range []bool{true, false} {
+						_, _, err = e.Queues().Change(ctx, made.Account.ID, "q", queue.Change{Parallelism: 1 + rng.IntN(3), Paused: &paused}, true)
+					}
 				default:
 					s := sendTo(target, strings.Repeat("x", rng.IntN(2000)))
-					switch rng.IntN(5) {
+					switch rng.IntN(6) {
 					case 0:
 						s.OrderingKey = fmt.Sprint("order-", rng.IntN(3))
 					case 1:
@@ -166,6 +174,8 @@ func startTraffic(t *testing.T, e *Engine, seed uint64) (stop func()) {
 						s.NotBefore = time.Now().Add(time.Hour)
 					case 3:
 						s.IdempotencyKey = fmt.Sprint(rng.IntN(100))
+					case 4:
+						s.Queue = "q"
 					}
 					var r Receipt
 					if r, err = e.Send(ctx, made.Account.ID, s); err == nil {

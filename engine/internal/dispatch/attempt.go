@@ -207,9 +207,12 @@ func (w *attempter) load(a account.ID, id delivery.ID) error {
 		if err != nil || w.found.Row.OrderNumber == 0 {
 			return err
 		}
-		if q, _, err := st.Queues().Get(a, rec.Queue); err != nil || q.Paused {
-			// A pause cannot take back an attempt that a worker holds. Resuming schedules it again.
-			return cmp.Or(err, state.ErrNotFound)
+		if rec.Queue != "" {
+			// A pause or a cancellation cannot take back an attempt that a worker holds and then defers.
+			// The command that puts the delivery into its lane schedules it again.
+			if waits, paused, err := st.Queues().Standing(a, rec.Queue, &w.found); err != nil || waits || paused {
+				return cmp.Or(err, state.ErrNotFound)
+			}
 		}
 		return st.ProbeOrder(rec)
 	})
@@ -247,7 +250,7 @@ func (w *attempter) reportUnreadable(err error) {
 	next := &w.next
 	c, a, id := w.opts.Core, account.ID(next.Lane.Account), delivery.ID(next.Item.ID)
 	switch file, damaged := state.DamagedFile(err); {
-	case errors.Is(err, state.ErrNotFound): // it has finished, or its queue is paused
+	case errors.Is(err, state.ErrNotFound): // it has finished, or waits for its queue
 	case errors.Is(err, errUndecided):
 		w.undecided = true
 	case errors.Is(err, errDeferred):
