@@ -41,7 +41,7 @@ func TestQueueShowsItsLagAndWhyDeliveriesWait(t *testing.T) {
 	other := s.account()
 	s.do("GET", "/v1/queues", other, "").wantParts(200, `"data":[]`)
 	s.do("DELETE", "/v1/queues/mail?cancel=true", other, "").refused(404)
-	s.do("DELETE", "/v1/queues/mail", key, "").refused(409, " is 2", "cancel=true")
+	s.do("DELETE", "/v1/queues/mail", key, "").refused(409, "not empty", "cancel=true")
 	s.do("DELETE", "/v1/queues/mail?cancel=true", key, "").wantParts(200, `"canceled":2`)
 	s.do("GET", "/v1/deliveries/"+second, key, "").wantParts(200, `"status":"canceled"`)
 	for _, request := range []string{"GET ", "PATCH ", "DELETE ", "POST /pause", "POST /resume"} {

@@ -345,11 +345,11 @@ func (w *world) stopServer() {
 }
 
 // cutPower keeps the synced data and a random part of the rest. The attempts in flight are lost,
-// even one whose response has just arrived.
+// even one whose response has just arrived. In the queue, that one would be recorded immediately.
 func (w *world) cutPower(rng *rand.Rand) {
 	kept := oneOf(rng, 0, 50, 100)
 	w.logf("power cut that keeps %d%% of the unsynced data", kept)
-	if len(w.inFlight) > 0 && w.inFlight[0].result.succeeded() {
+	if len(w.inFlight) > 0 && w.inFlight[0].result.succeeded() && w.inFlight[0].entry.turn == nil {
 		w.inFlight[0].entry.everSucceeded = true
 		w.inFlight[0].response <- w.inFlight[0].behavior
 		synctest.Wait()
