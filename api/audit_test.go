@@ -195,6 +195,12 @@ func (w *auditWalk) native() (secrets []string) {
 	w.ask("PATCH "+destination, `{"rate":5}`, 200, "destination.updated rate")
 	w.ask("POST "+destination+"/pause?path=/"+hidden, "", 200, "destination.updated paused")
 	w.ask("POST "+destination+"/resume", "", 200, "")
+	const flow = "POST /v2/flowControl/shop/"
+	w.ask(flow+"pin?rate=5&period=3600&parallelism=2", "", 200, "destination.updated parallelism quota")
+	w.ask(flow+"unpin?rate=true", "", 200, "destination.updated quota")
+	w.ask(flow+"pause", "", 200, "destination.updated paused")
+	w.ask(flow+"resume", "", 200, "destination.updated paused")
+	w.ask(flow+"resetRate", "", 200, "destination.updated quota_used")
 	w.ask("POST "+destination+"/resume?path=/"+hidden, "", 200, "destination.updated paused")
 
 	w.createDeadLetters(w.t, w.key, 30, "") // enough that a job at one a second is still running

@@ -26,3 +26,33 @@ func TestFlowKeyIsShown(t *testing.T) {
 		}
 	}
 }
+
+func TestQuotaIsSetShownAndRemoved(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	target := startReceiver(t, 200).url
+	send := func(fields string) *response {
+		return s.do("POST", "/v1/send", key, fmt.Sprintf(`{"target":%q,%s}`, target, fields))
+	}
+	for fields, words := range map[string]string{
+		`"quota":{"limit":1,"period_seconds":1}`:                       "flow_key",
+		`"flow_key":"a","quota":5`:                                     "an object",
+		`"flow_key":"a","quota":{"limit":1}`:                           "period_seconds",
+		`"flow_key":"a","quota":{"limit":0,"period_seconds":1}`:        "quota.limit",
+		`"flow_key":"a","quota":{"limit":1,"period_seconds":31622401}`: "31622400",
+	} {
+		send(fields).refused(400, words)
+	}
+	s.awaitFinal(key, send(`"flow_key":"a","quota":{"limit":3,"period_seconds":604800}`).want(202)["queue_id"].(string))
+	for _, c := range [][2]string{
+		{`{}`, "3 604800 1 true"},
+		{`{"quota":{"limit":9,"period_seconds":3600,"used":0}}`, "9 3600 1 true"},
+		{`{"reset_quota":true}`, "9 3600 0 false"},
+		{`{"quota":null}`, "<nil> <nil> <nil> false"},
+	} {
+		q, _ := s.do("PATCH", "/v1/destinations/flow:a", key, c[0]).want(200)["data"].([]any)[0].(map[string]any)["quota"].(map[string]any)
+		if got := fmt.Sprint(q["limit"], q["period_seconds"], q["used"], q["period_ends_at"] != nil); got != c[1] {
+			t.Errorf("after %s the quota is %s, want %s", c[0], got, c[1])
+		}
+	}
+}

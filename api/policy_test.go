@@ -4,6 +4,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"testing"
+	"time"
+
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/test/must"
 )
 
 const serverPolicy = `{"source":"server","max_attempts":5,"backoff":"exponential","base_delay_ms":1000,"max_delay_ms":3600000,` +
@@ -66,4 +70,25 @@ func TestSendsStartFromTheDefaultPolicyAtTheirAcceptance(t *testing.T) {
 	}
 	s.do("POST", "/v1/send", key, body(keyed)).wantParts(202, waiting, `"duplicate":true`)
 	s.do("GET", "/v1/deliveries/"+waiting, key, "").wantParts(200, `"max_attempts":2`)
+}
+
+func TestOnlyTheOperatorRaisesTheLongestTimeout(t *testing.T) {
+	t.Parallel()
+	for limit, want := range map[time.Duration][2]time.Duration{
+		0: {30 * time.Second, 15 * time.Minute}, 2 * time.Hour: {2 * time.Hour, 15 * time.Minute}, 5 * time.Second: {5 * time.Second, 5 * time.Second},
+	} {
+		s := startServer(t, Options{Dev: true, MaxTimeout: limit}, nil)
+		key := s.account()
+		const target = "http://127.0.0.1:9999/"
+		sent := s.do("POST", "/v1/send", key, `{"target":"`+target+`","delay_ms":3600000,"delivery":{"timeout_ms":9000000}}`).want(202)
+		owner, err := s.engine.AuthenticateKey([]byte(key))
+		must.NoError(t, err)
+		for i, text := range []string{sent["queue_id"].(string), s.publish(key, target, "{}", inAnHour)} {
+			id, _ := engine.ParseDeliveryID(text)
+			d, err := s.engine.Delivery(t.Context(), owner.Account, id, engine.ReadOptions{})
+			if err != nil || d.Timeout != want[i] || sent["warnings"] == nil {
+				t.Errorf("limit %v: %s has the timeout %v, want %v: %v, %v", limit, text, d.Timeout, want[i], err, sent["warnings"])
+			}
+		}
+	}
 }

@@ -64,6 +64,9 @@ func (r *tour) duringUpgrade() {
 	r.ask(s, 201, "POST", "/v1/keys", "", key, `{"scope":"full","payloads":true}`)
 	r.ask(s, 409, "POST", "/v1/operator-tokens", "", adminToken, `{"scope":"backup"}`).refused(409, "n2", "upgrade")
 	r.ask(s, 409, "POST", "/v1/dead-letters/replay", "", key, `{"filter":{"cause":"timeout"}}`).refused(409, "n2", "upgrade")
+	const quota = `"quota":{"limit":5,"period_seconds":60}}`
+	r.ask(s, 409, "PATCH", "/v1/destinations/{host}", "flow:a", key, `{`+quota).refused(409, "quota", "n2", "upgrade")
+	r.ask(s, 409, "POST", "/v1/send", "", key, `{"target":"http://localhost:19999/","flow_key":"a",`+quota).refused(409, "quota", "n2", "upgrade")
 	r.ask(s, 409, "POST", "/v1/deliveries/cancel", "", key, `{"filter":{"destination":"flow:a"}}`)
 	r.ask(s, 409, "DELETE", "/v1/dead-letters?response_status=5xx", "", key, "")
 	r.ask(s, 409, "DELETE", "/v1/dead-letters?target_contains=a", "", key, "")

@@ -21,7 +21,8 @@ type Destination struct {
 	Limit               *int               `json:"limit"`       // adaptive concurrency limit; nil without recent traffic
 	Parallelism         *int               `json:"parallelism"` // configured concurrency limit
 	Rate                *float64           `json:"rate"`        // configured limit on attempts per second
-	Pace                *float64           `json:"pace"`        // adaptive limit on attempts per second
+	Quota               *QuotaUsage        `json:"quota,omitempty"`
+	Pace                *float64           `json:"pace"` // adaptive limit on attempts per second
 	Paused              bool               `json:"paused"`
 	Breaker             string             `json:"breaker"` // closed, open or half_open
 	ProbeAt             *time.Time         `json:"probe_at"`
@@ -44,6 +45,21 @@ type Destination struct {
 
 	AccountID   string `json:"account_id,omitempty"` // only for the operator
 	AccountName string `json:"account_name,omitempty"`
+}
+
+// A Quota allows Limit attempts in each period, all of them immediately. A period begins with the
+// first attempt after the previous one has ended.
+type Quota struct {
+	Limit         int   `json:"limit"`
+	PeriodSeconds int64 `json:"period_seconds"`
+}
+
+// A QuotaUsage is a destination's quota with its present period.
+type QuotaUsage struct {
+	Quota
+	Used            int        `json:"used"`
+	PeriodStartedAt *time.Time `json:"period_started_at"` // nil if no period has begun
+	PeriodEndsAt    *time.Time `json:"period_ends_at"`
 }
 
 // DestinationBehind describes a healthy destination that falls behind because of its limit on
@@ -171,11 +187,15 @@ type DestinationChange struct {
 	Parallelism *int     // concurrent attempts
 
 	NoRate, NoParallelism bool // remove the limit
+
+	Quota      *Quota
+	NoQuota    bool
+	ResetQuota bool // ends the present period
 }
 
 // MarshalJSON encodes the API request, in which null removes a limit.
 func (d DestinationChange) MarshalJSON() ([]byte, error) {
-	if d.NoRate && d.Rate != nil || d.NoParallelism && d.Parallelism != nil {
+	if d.NoRate && d.Rate != nil || d.NoParallelism && d.Parallelism != nil || d.NoQuota && d.Quota != nil {
 		return nil, errors.New("a limit cannot be both set and removed")
 	}
 	fields := make(map[string]any)
@@ -184,6 +204,12 @@ func (d DestinationChange) MarshalJSON() ([]byte, error) {
 	}
 	if d.NoParallelism || d.Parallelism != nil {
 		fields["parallelism"] = d.Parallelism
+	}
+	if d.NoQuota || d.Quota != nil {
+		fields["quota"] = d.Quota
+	}
+	if d.ResetQuota {
+		fields["reset_quota"] = true
 	}
 	return json.Marshal(fields)
 }

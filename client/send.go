@@ -55,10 +55,11 @@ type Send struct {
 	Queue string `json:"queue,omitempty"`
 
 	// FlowKey groups sends into one destination, regardless of their targets. Rate (attempts per
-	// second) and Parallelism (concurrent attempts) set the flow's limits; 0 leaves them unchanged.
+	// second), Parallelism (concurrent attempts) and Quota set the flow's limits; 0 leaves them unchanged.
 	FlowKey     string  `json:"flow_key,omitempty"`
 	Rate        float64 `json:"rate,omitempty"`
 	Parallelism int     `json:"parallelism,omitempty"`
+	Quota       Quota   `json:"quota,omitzero"`
 }
 
 // A Policy configures retries and timeouts. Zero fields use the account's [DefaultPolicy].

@@ -149,7 +149,7 @@ func TestEveryParameterOfASendIsStoredAndShown(t *testing.T) {
 		return rec, view
 	}
 	emptyRecord, emptyView := store(&Send{})
-	unstored := []string{"FormerIdempotencyKey", "DeduplicateContent", "Flow.Rate", "Flow.Parallelism"} // they act on acceptance
+	unstored := []string{"FormerIdempotencyKey", "DeduplicateContent", "Flow.Rate", "Flow.Parallelism", "Flow.Quota.Limit", "Flow.Quota.Period"} // they act on acceptance
 	eachParameter(func(path string, s *Send) {
 		rec, view := store(s)
 		if stored := !reflect.DeepEqual(rec, emptyRecord); stored == slices.Contains(unstored, path) {

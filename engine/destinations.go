@@ -73,6 +73,9 @@ func (e *Engine) Destinations(_ context.Context, a AccountID, q DestinationQuery
 	return e.destinations.Destinations(a, q)
 }
 
+// MaxInFlight returns the server's limit on concurrent attempts, including slow jobs.
+func (e *Engine) MaxInFlight() int { return e.opts.MaxInFlight + e.opts.MaxLongInFlight }
+
 // DestinationsOf returns the known destinations that match ref, sorted by name. It returns
 // ErrNotFound if there are none.
 func (e *Engine) DestinationsOf(_ context.Context, a AccountID, ref DestinationRef) ([]Destination, error) {
@@ -83,8 +86,8 @@ func (e *Engine) DestinationsOf(_ context.Context, a AccountID, ref DestinationR
 // creates one. The scheme then defaults to https, or http for port 80, and the port to that of the
 // scheme.
 //
-// It returns ErrTooMany at the limit of settings, ErrUnauthorized for a deleted account, or the
-// error of the commit.
+// It returns ErrTooMany at the limit of settings, ErrUnauthorized for a deleted account, an
+// [*UpgradeError] for a quota that a node cannot read, or the error of the commit.
 func (e *Engine) ChangeDestinations(ctx context.Context, a AccountID, ref DestinationRef, c DestinationChange) ([]Destination, error) {
 	return e.destinations.ChangeDestinations(ctx, a, ref, c)
 }

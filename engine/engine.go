@@ -248,7 +248,8 @@ func newEngine(dir string, o Options) *Engine {
 		Trusted:   e.Trusted,
 		Schedule:  o.FanOut.RetrySchedule,
 		Scheduler: scheduler.Options{
-			Slots: o.MaxInFlight, PayloadBytes: o.MaxPayloadBytesInFlight, LaneConcurrency: o.LaneConcurrency, TripAfter: o.BreakerFailures,
+			Slots: o.MaxInFlight, LongSlots: o.MaxLongInFlight, PayloadBytes: o.MaxPayloadBytesInFlight,
+			LaneConcurrency: o.LaneConcurrency, TripAfter: o.BreakerFailures,
 		},
 	}
 	e.dispatching.Store(dispatch.New(&e.attempts, 0))
@@ -417,9 +418,11 @@ func (e *Engine) shutdown() error {
 		// are on disk by now, even if the caller stops waiting for Close.
 		e.opts.Logger.Warn("attempts in flight exceeded the drain timeout; they will be repeated after the next start")
 	}
+	last.Abandon()
 	last.Wait()
 	if begun := e.dispatcher(); begun != last { // a term began meanwhile
 		begun.Stop(0)
+		begun.Abandon()
 		begun.Wait()
 	}
 	e.past.Wait()

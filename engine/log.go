@@ -85,7 +85,7 @@ type Machine interface {
 	// the term's first commands, so the log must keep reporting commits and losses meanwhile.
 	Lead(term uint64) error
 
-	// Follow undoes Lead. Attempts in flight run to their end and are not recorded.
+	// Follow undoes Lead. Attempts in flight are not recorded.
 	Follow() error
 
 	// Lost returns the cookies of commands whose outcome is unknown and will not be reported.

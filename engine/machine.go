@@ -218,7 +218,8 @@ func (e *Engine) beginTerm(term uint64) error {
 	return nil
 }
 
-// endTerm makes this node a follower. Attempts in flight run to completion.
+// endTerm makes this node a follower. Attempts in flight run to completion, unless they may take
+// hours: the next leader repeats them, and a receiver should not work on both.
 func (e *Engine) endTerm() error {
 	e.core.SetTerm(0)
 	e.schedules.Wake()
@@ -233,6 +234,7 @@ func (e *Engine) replaceDispatcher(d *dispatch.Dispatcher) {
 		old.Halt()
 		e.past.Go(func() {
 			old.Stop(0)
+			old.Abandon()
 			old.Wait()
 		})
 	}

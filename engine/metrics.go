@@ -57,6 +57,7 @@ func (e *Engine) registerGauges() {
 	count := func(name string, of func(scheduler.Stats) int64) {
 		gauge(name, func() float64 { return float64(of(e.dispatcher().Counts())) })
 	}
+	count("harepost_attempts_long", func(st scheduler.Stats) int64 { return int64(st.Long) })
 	count("harepost_destinations", func(st scheduler.Stats) int64 { return int64(st.Lanes) })
 	count("harepost_scheduler_items", func(st scheduler.Stats) int64 { return int64(st.Items) })
 	count("harepost_attempt_payload_bytes", func(st scheduler.Stats) int64 { return st.PayloadBytes })

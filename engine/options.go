@@ -48,6 +48,10 @@ type Options struct {
 	// KiB. Default 4096.
 	MaxInFlight int
 
+	// MaxLongInFlight bounds the further attempts of sends that take more than 30 s. Default
+	// MaxInFlight.
+	MaxLongInFlight int
+
 	// MaxPayloadBytesInFlight bounds the payloads above 16 KiB that attempts hold until their request
 	// is written. Further deliveries wait. Default 256 MiB.
 	MaxPayloadBytesInFlight int64
@@ -111,8 +115,8 @@ type Options struct {
 	// and 100.
 	DomainsPerAccount, KeysPerAccount int
 
-	// SettingsPerAccount bounds an account's destinations and flows that have a rate, a parallelism
-	// or a pause. Default 10,000.
+	// SettingsPerAccount bounds an account's destinations and flows that have a rate, a quota, a
+	// parallelism or a pause. Default 10,000.
 	SettingsPerAccount int
 
 	// JobsPerAccount bounds an account's concurrent bulk operations. Default 16.
@@ -205,6 +209,7 @@ func (o *Options) withDefaults() {
 	o.FanOut.withDefaults()
 	o.FanOut.BudgetBytes = cmp.Or(o.FanOut.BudgetBytes, budget.DefaultBytes(o.MaxDataBytes))
 	o.MaxInFlight = cmp.Or(o.MaxInFlight, 4096)
+	o.MaxLongInFlight = cmp.Or(o.MaxLongInFlight, o.MaxInFlight)
 	o.MaxPayloadBytesInFlight = cmp.Or(o.MaxPayloadBytesInFlight, 256<<20)
 	o.LaneConcurrency = cmp.Or(o.LaneConcurrency, 160)
 	o.BreakerFailures = cmp.Or(o.BreakerFailures, 10)

@@ -48,6 +48,7 @@ const (
 type breaker struct {
 	state        Breaker
 	erred        bool   // the last failure was Erred
+	failedLong   bool   // the last result was a failure after LongAfter
 	probes       uint8  // consecutive failed probes since the last long wait
 	streak       uint16 // failures in a row, of different deliveries
 	lastFailed   uint32 // hash of the delivery that failed last; 0: none
@@ -77,12 +78,7 @@ func (b *breaker) attemptStarted(now Time) {
 // chance is the destination's baseline failure rate.
 func (b *breaker) attemptEnded(id ID, v Verdict, tripAfter int, minTime Time, chance float32, begun, now Time) EventKind {
 	if !v.failed() {
-		b.streak, b.lastFailed, b.failingSince = 0, 0, 0
-		if b.state == HalfOpen || b.state == Open && b.erred {
-			b.state = Closed
-			return BreakerClosed
-		}
-		return 0
+		return b.succeeded()
 	}
 	repeated := b.repeats(id, v)
 	if b.failingSince == 0 {
@@ -98,6 +94,16 @@ func (b *breaker) attemptEnded(id ID, v Verdict, tripAfter int, minTime Time, ch
 	case b.state == Closed && !repeated && tripAfter > 0 && int(b.streak) >= tripAfter && now-min(begun, b.failingSince) >= minTime:
 		b.state, b.probes, b.probeAt = Open, 0, now+minOpen
 		return BreakerOpened
+	}
+	return 0
+}
+
+// succeeded ends the streak of failures, and returns BreakerClosed if that closes the breaker, or 0.
+func (b *breaker) succeeded() EventKind {
+	b.streak, b.lastFailed, b.failingSince = 0, 0, 0
+	if b.state == HalfOpen || b.state == Open && b.erred {
+		b.state = Closed
+		return BreakerClosed
 	}
 	return 0
 }

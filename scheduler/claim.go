@@ -77,6 +77,9 @@ func (s *Scheduler) Extend(id ID, bytes int64) bool {
 		s.payloads.release(i) // or it would fit as the payload that it has
 	}
 	h := holdOf(n.url, u, s.lanes.at(u.lane), &Claim{Payload: id, Bytes: old.bytes + bytes})
+	if n.flags&inLongSlot != 0 {
+		h = h.inBand(bandLong)
+	}
 	if !s.payloads.fits(&h) {
 		if holds {
 			s.payloads.take(i, &old)

@@ -101,7 +101,7 @@ func (c *control) attemptEnded(id ID, begun, now Time, maxInFlight int32, e Ende
 	if now < c.endedAt {
 		c.clockSetBack(now)
 	}
-	c.endedAt = now
+	c.endedAt, c.breaker.failedLong = now, e.Verdict.failed() && e.Took >= LongAfter
 	if c.breaker.state == HalfOpen {
 		c.latency = 0 // discard the latency measured before the probe
 	}
@@ -114,12 +114,13 @@ func (c *control) attemptEnded(id ID, begun, now Time, maxInFlight int32, e Ende
 	e.RetryAfter = min(e.RetryAfter, maxHold)
 	// While the oldest deliveries fail at any pace, their failures would only slow down the newest.
 	isExpected := c.tail != 0 && (e.Verdict == Overloaded || e.Verdict == Faulty) && e.RetryAfter == 0
-	if !isExpected && !c.breaker.repeats(id, e.Verdict) {
+	isCounted := c.expectsLong && Time(e.Took.Milliseconds()) >= slowAfter && e.Verdict != Throttled && e.RetryAfter == 0 // by jobRuns
+	if !isExpected && !isCounted && !c.breaker.repeats(id, e.Verdict) {
 		c.pacer.attemptEnded(now, &result{
 			ok:    e.Verdict.working() || e.Verdict == Erred && c.pacer.blame.isOnDeliveries(),
 			erred: e.Verdict == Erred, throttled: e.Verdict == Throttled || e.RetryAfter > 0, begun: begun,
 			latency: float32(e.Took.Seconds()), retryAfter: float32(e.RetryAfter.Seconds()),
-			windowFull: full, inFlight: c.inFlight, maxInFlight: float32(maxInFlight),
+			expectsLong: c.expectsLong, windowFull: full, inFlight: c.inFlight, maxInFlight: float32(maxInFlight),
 		})
 	}
 	if e.RetryAfter > 0 {
@@ -129,6 +130,12 @@ func (c *control) attemptEnded(id ID, begun, now Time, maxInFlight int32, e Ende
 		c.pacer.limitPace(startPace)
 	}
 	event := c.breaker.attemptEnded(id, e.Verdict, tripAfter, milliseconds(2*c.pacer.latency), c.pacer.chance, begun, now)
+	c.followBreaker(event, now)
+	return event
+}
+
+// followBreaker adapts the pacer to an event of the breaker, which may be 0.
+func (c *control) followBreaker(event EventKind, now Time) {
 	switch {
 	case c.breaker.erred: // first attempts continue, so the pacer needs no help
 	case event == BreakerOpened:
@@ -137,7 +144,28 @@ func (c *control) attemptEnded(id ID, begun, now Time, maxInFlight int32, e Ende
 		c.pacer.window = float32(c.inFlight + 1) // probes without a response are still in flight
 		c.resumed(now)
 	}
-	return event
+}
+
+// jobRuns counts a late attempt of a URL that expects long ones as a success for the pacer. Refusals
+// come immediately, and would otherwise be compared with successes that are hours away. While no limit
+// is known, it also lets twice as many attempts run as do now.
+func (c *control) jobRuns(begun, now Time, maxInFlight int32) {
+	c.pacer.attemptEnded(now, &result{
+		ok: true, begun: begun, latency: float32(slowAfter) / 1000, expectsLong: true,
+		windowFull: c.inFlight >= c.concurrency(maxInFlight), inFlight: c.inFlight - 1, maxInFlight: float32(maxInFlight),
+	})
+	if c.pacer.phase == climbing {
+		c.pacer.window = max(c.pacer.window, float32(min(2*c.inFlight, maxInFlight)))
+	}
+}
+
+// showsLife counts a running attempt as a success for the breaker, unless long attempts have been
+// failing. It reports whether it did.
+func (c *control) showsLife(now Time) bool {
+	if !c.breaker.failedLong {
+		c.followBreaker(c.breaker.succeeded(), now)
+	}
+	return !c.breaker.failedLong
 }
 
 // paced reports whether the pace delays the next attempt.

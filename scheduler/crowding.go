@@ -14,11 +14,11 @@ func (s *Scheduler) crowding(l *lane, r urlRef, why Reason, now Time) Crowding {
 		return Crowding{}
 	}
 	// While the pacer climbs, its window grows with every success, and so is no lasting limit.
-	heldByWindow := u.pacer.phase != climbing && u.control.concurrency(limit) < min(limit, u.flights+1)
+	heldByWindow := u.pacer.phase != climbing && u.concurrency(limit) < min(limit, u.flights+1)
 	if heldByWindow || u.pacer.slow() || u.isThrottled(now) || u.tail != 0 || u.breaker.state != Closed || l.breaker.state != Closed {
 		return Crowding{}
 	}
-	if !isNearlyFull(l.flights, s.laneLimit(l)) && !isNearlyFull(u.flights, min(limit, s.laneShare(u, l))) {
+	if !l.lacksLongSlots(u) && !isNearlyFull(l.flights, s.laneLimit(l)) && !isNearlyFull(u.flights, min(limit, s.laneShare(u, l))) {
 		return Crowding{}
 	}
 	return Crowding{Limit: int(limit), Spare: int(s.fair.spareSlots(l, u.band))}
@@ -31,7 +31,10 @@ func isNearlyFull(flights, limit int32) bool { return flights >= limit-limit/10 
 // nextTurn, hasSlot and groupHasSlot.
 func (q *fairQueue) spareSlots(l *lane, b band) int32 {
 	t := &q.turns[b]
-	spare := min(int32(q.opts.Slots-q.flights), t.maxFlights-t.flights+t.excess)
+	if b == bandLong {
+		return q.spareLongSlots(q.accounts.at(l.account).longSlots)
+	}
+	spare := min(int32(q.freeSlots()), t.maxFlights-t.flights+t.excess)
 	if b != bandFast {
 		spare = min(spare, q.maxNotFast()-q.turns[bandUnknown].flights-q.turns[bandSlow].flights)
 	}

@@ -101,6 +101,18 @@
 //
 // Within a URL, first attempts get four of every seven starts, retries two and replays one.
 //
+// # Long attempts
+//
+// No timeout tells how long an attempt will take, so attempts are sorted by their age. After
+// ExpectLong, one that outlasts [LongAfter] frees its slot and takes one of Options.LongSlots. If its
+// account has its share of those, Evicted returns it. The slots above thus turn over within LongAfter,
+// whatever receivers do. A URL with mostly or many long attempts is in a fourth band, which starts
+// them in long slots and so loses none.
+//
+// Such a URL is not throttled for being late: a late attempt counts as a success for its pace, only
+// failures give it a tail, and an attempt that becomes long closes its breaker. Refusals
+// beside long attempts limit only its concurrency, see the type jobLimit.
+//
 // # Claims
 //
 // Only a delivery's record has its payload's size and its lane's group, such as an application. The
@@ -112,7 +124,8 @@
 //
 // # Limits
 //
-// SetLimits and SetURLLimits configure rate, parallelism and pauses, which persist without traffic.
+// SetLimits and SetURLLimits configure rate, [Quota], parallelism and pauses, which persist without
+// traffic, as does a quota's usage.
 // All other limits adapt to the results passed to Done, see the type control. A lane has at most
 // Options.LaneConcurrency attempts in flight, besides some that hang, see laneLimit. If several
 // URLs are active, each leaves some of these slots to the others, see shareOfFree. Suspend pauses

@@ -61,7 +61,8 @@ func (q *fairQueue) joinGroup(l *lane, id uint64) {
 	l.group = r
 	for ur := l.firstURL; ur != 0; ur = q.urls.at(ur).next {
 		u := q.urls.at(ur)
-		q.countInGroup(g, u.band, u.flights)
+		q.countInGroup(g, u.band.ordinary(), u.flights-u.longSlots)
+		q.countInGroup(g, bandLong, u.longSlots)
 	}
 }
 

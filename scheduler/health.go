@@ -18,7 +18,9 @@ const (
 	// minCost is the minimum charge for an attempt in microseconds, which represents its CPU time.
 	// With 20 ms, a lane of fast attempts gets less than its share.
 	minCost = 200
-	maxCost = math.MaxUint32
+	// maxCost is the maximum charge, and the longest time that enters an average. One job of an hour
+	// would otherwise outweigh a hundred short ones.
+	maxCost = maxLag
 )
 
 // health counts how the latest attempts of a destination ended. Only Healthy is a success.
@@ -28,8 +30,8 @@ type health struct {
 	latency      uint32 // average worker time in microseconds; 0 before the first result
 	now, before  tally
 	beforeMillis uint16 // the period that before covers
-	times        latencies
-	slow         bool // its attempts take long
+	slow         bool   // its attempts take long
+	expectsLong  bool   // see ExpectLong; always false for a lane
 }
 
 // A tally counts ended attempts.
@@ -53,14 +55,17 @@ func (h *health) observe(e Ended, now Time) {
 		h.now.failed++
 		h.failingSince = cmp.Or(h.failingSince, now)
 	}
-	us := min(max(e.Took.Microseconds(), 1), maxCost)
+	h.addLatency(min(max(e.Took.Microseconds(), 1), maxCost))
+	h.slow = h.isUsuallySlow()
+}
+
+// addLatency adds a time in microseconds to the average.
+func (h *health) addLatency(us int64) {
 	if h.latency == 0 {
 		h.latency = uint32(us)
 	} else {
 		h.latency = uint32(max(1, int64(h.latency)+(us-int64(h.latency))/averageOver))
 	}
-	h.times.add(e.Took)
-	h.slow = h.isUsuallySlow()
 }
 
 func (h *health) isUsuallySlow() bool { return h.latency > uint32(slowAfter)*1000 }
@@ -86,9 +91,9 @@ func (h *health) cost() int64 {
 	return max(int64(h.latency), minCost)
 }
 
-// latencies is a histogram of worker times from 1 ms to 32 s, with two classes per power of two.
+// latencies is a histogram of worker times from 1 ms to 3 h, with two classes per power of two.
 // When a class saturates, all are halved, which favours recent samples.
-type latencies [32]uint8
+type latencies [48]uint8
 
 func (h *latencies) add(d time.Duration) {
 	i := latencyClass(d)

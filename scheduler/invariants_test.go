@@ -3,6 +3,7 @@ package scheduler
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 )
 
@@ -37,7 +38,8 @@ func invariants(s *Scheduler) error {
 		if u.isIdle {
 			idle++
 		}
-		banded[u.band] += int(u.flights)
+		banded[u.band.ordinary()] += int(u.flights - u.longSlots)
+		banded[bandLong] += int(u.longSlots)
 		if u.band == bandFast {
 			youngFast += int(u.young)
 		}
@@ -82,7 +84,42 @@ func invariants(s *Scheduler) error {
 			return fmt.Errorf("band %d counts %d flights, its URLs have %d", b, s.fair.turns[b].flights, banded[b])
 		}
 	}
-	return errors.Join(turnInvariants(s, ready), claimInvariants(s))
+	return errors.Join(turnInvariants(s, ready), claimInvariants(s), longInvariants(s))
+}
+
+// longInvariants checks the counts of long attempts and long slots.
+func longInvariants(s *Scheduler) error {
+	type counts struct{ long, slots, urls int32 }
+	byURL, byLane, byAccount := map[urlRef]counts{}, map[laneRef]counts{}, map[accountRef]int32{}
+	longLanes, watched, awaitLong := map[LaneKey]int32{}, int32(0), int32(0)
+	for _, i := range s.byID {
+		n := s.items.at(i)
+		c := byURL[n.url]
+		byURL[n.url] = counts{long: c.long + b2i(n.isLong()), slots: c.slots + b2i(n.flags&inLongSlot != 0)}
+		watched += b2i(n.flags&(isLate|mayBeLong) == isLate|mayBeLong)
+		awaitLong += b2i(n.flags&(isLate|mayBeLong|inLongSlot) == isLate|mayBeLong)
+	}
+	for _, r := range s.byURL {
+		u, c := s.urls.at(r), byURL[r]
+		if got := (counts{long: u.long, slots: u.longSlots}); got != c {
+			return fmt.Errorf("URL %d counts %+v, want %+v", r, got, c)
+		}
+		sum := byLane[u.lane]
+		byLane[u.lane] = counts{sum.long + c.long, sum.slots + c.slots, sum.urls + b2i(c.long > 0)}
+		if byAccount[s.lanes.at(u.lane).account] += c.slots; c.long > 0 {
+			longLanes[s.urlKeyOf(u)]++
+		}
+	}
+	for r, c := range byLane {
+		l := s.lanes.at(r)
+		if got, held := (counts{l.long, l.longSlots, l.longURLs}), s.accounts.at(l.account).longSlots; got != c || held != byAccount[l.account] {
+			return fmt.Errorf("lane %d counts %+v and its account %d, want %+v and %d", r, got, held, c, byAccount[l.account])
+		}
+	}
+	if !maps.Equal(longLanes, s.longLanes) || watched != s.watched.count || awaitLong != s.fair.awaitLong || s.Stats().Long > s.opts.LongSlots {
+		return fmt.Errorf("long lanes %v, want %v; %d watched, want %d; %d long slots in use", s.longLanes, longLanes, s.watched.count, watched, s.Stats().Long)
+	}
+	return nil
 }
 
 // claimInvariants checks the counts of groups, payloads and deferred items.
@@ -94,7 +131,8 @@ func claimInvariants(s *Scheduler) error {
 		g.id, g.paceAt, g.lanes = s.groups.at(l.group).id, s.groups.at(l.group).paceAt, g.lanes+1
 		for r := l.firstURL; r != 0; r = s.urls.at(r).next {
 			u := s.urls.at(r)
-			if g.flights[u.band] += u.flights; u.stopped && s.deferred.byURL[r] == nil {
+			g.flights[bandLong] += u.longSlots
+			if g.flights[u.band.ordinary()] += u.flights - u.longSlots; u.stopped && s.deferred.byURL[r] == nil {
 				return fmt.Errorf("URL %d is stopped, and nothing resumes it", r)
 			}
 		}
@@ -269,7 +307,7 @@ func urlInvariants(s *Scheduler, r urlRef, u *url, l *lane) error {
 		return fmt.Errorf("in band %d, belongs to %d", u.band, u.targetBand(l))
 	case !waits && u.busy == 0 && !inWheel:
 		return fmt.Errorf("nothing in it, and nothing wakes it")
-	case u.flights > lateShare*s.maxInFlight(l):
+	case u.flights-u.long > lateShare*s.maxInFlight(l):
 		return fmt.Errorf("%d in flight", u.flights)
 	case waits && !inHeap && !inWheel:
 		return fmt.Errorf("forgotten: first item is due at %d, now %d", due, s.now)
@@ -296,14 +334,15 @@ func turnInvariants(s *Scheduler, ready int) error {
 		t := &s.fair.turns[b]
 		before := seen
 		for i, e := range t.accounts.entries {
-			ash := &s.accounts.at(accountRef(e.ref)).shares[b]
-			if *t.places.at(e.ref) != uint32(i+1) || e.key != ash.tag || len(ash.ready.entries) == 0 || t.accounts.entries[max(i-1, 0)/4].key > e.key {
+			a := s.accounts.at(accountRef(e.ref))
+			ash := &a.shares[b]
+			if *t.places.at(e.ref) != uint32(i+1) || e.key != a.turnKey(band(b)) || len(ash.ready.entries) == 0 || t.accounts.entries[max(i-1, 0)/4].key > e.key {
 				return fmt.Errorf("band %d: account %d has an invalid fair-queue entry: %+v, %+v", b, e.ref, e, ash)
 			}
 			for j, e := range ash.ready.entries {
 				l := s.lanes.at(laneRef(e.ref))
 				sh := &l.shares[b]
-				if *s.fair.lanePlaces[b].at(e.ref) != uint32(j+1) || e.key != sh.tag || !l.open || len(sh.ready.entries) == 0 || ash.ready.entries[max(j-1, 0)/4].key > e.key {
+				if *s.fair.lanePlaces[b].at(e.ref) != uint32(j+1) || e.key != sh.tag || !l.isOpen(band(b)) || len(sh.ready.entries) == 0 || ash.ready.entries[max(j-1, 0)/4].key > e.key {
 					return fmt.Errorf("band %d: lane %d has an invalid fair-queue entry: %+v", b, e.ref, e)
 				}
 				seen += len(sh.ready.entries)
@@ -323,7 +362,7 @@ func turnInvariants(s *Scheduler, ready int) error {
 					return fmt.Errorf("band %d: URL %d has an invalid fair-queue entry: %+v", b, e.ref, e)
 				}
 				inLanes++
-				if l.open {
+				if l.isOpen(band(b)) {
 					inOpen++
 				}
 			}

@@ -25,7 +25,7 @@ type item struct {
 	url      urlRef
 
 	left, right, parent itemRef // in the URL's heap of waiting items
-	prev, next          itemRef // links in queueHeads.young, url.stored or Scheduler.flying
+	prev, next          itemRef // links in queueHeads.young, url.stored, Scheduler.flying or watched
 	rank                uint8   // leftist heap: steps to the nearest missing child, plus one
 	state               itemState
 	class               Class
@@ -41,7 +41,12 @@ const (
 	inShare                            // in flight, within its group's share of the slots
 	holdsPayload                       // in flight, with a hold in the payloadLedger
 	inRate                             // in flight, and counted against its lane's rate
+	mayBeLong                          // in flight, not yet for LongAfter; in Scheduler.watched if it is late
+	inLongSlot                         // in flight, in one of Options.LongSlots
 )
+
+// isLong reports whether an attempt has kept a slot beyond LongAfter.
+func (n *item) isLong() bool { return n.flags&(mayBeLong|inLongSlot) == inLongSlot }
 
 func (n *item) item(url uint64) Item {
 	return Item{ID: n.id, Due: n.due, Attempt: n.attempt, Class: n.class, URL: url}
@@ -51,7 +56,7 @@ func (n *item) item(url uint64) Item {
 // because no attempt takes seven weeks. cost is in microseconds.
 func (n *item) start(now Time, cost int64) {
 	n.state = itemInFlight
-	n.left, n.right = itemRef(uint32(now)), itemRef(uint32(min(cost, maxCost)))
+	n.left, n.right = itemRef(uint32(now)), itemRef(uint32(cost))
 }
 
 // begun returns when an item in flight was started, and at what cost.

@@ -22,6 +22,9 @@ type lane struct {
 	throttled int32  // URLs for which isThrottled holds
 	flights   int32  // attempts in flight
 	late      int32  // attempts in flight for longer than slowAfter
+	long      int32  // those of them that have kept a slot beyond LongAfter
+	longURLs  int32  // URLs with such an attempt
+	longSlots int32  // attempts in long slots
 	ended     uint32 // see LaneView.Ended
 
 	// restPage counts the pages requested for the shared queue. If missing is set, its cursor has
@@ -32,6 +35,7 @@ type lane struct {
 	missing     bool
 
 	open        bool     // the lane takes part in fair queueing
+	longFull    bool     // but not in the long band
 	blocked     bool     // waiting for the next probe; no pages are read
 	unreachable bool     // recent connections failed, so all URLs are in the slow band
 	group       groupRef // 0 until a claim names one
@@ -50,15 +54,31 @@ type account struct {
 	id        uint64
 	lanes     int32
 	young     int32 // in-memory items, see Young
+	longSlots int32 // attempts in long slots
 	suspended bool  // see Suspend
 	shares    [bands]share
 }
+
+// turnKey orders the accounts of a band. Long slots are held too long for tags to divide them, so
+// the account that holds the fewest is next.
+func (a *account) turnKey(b band) int64 {
+	if b == bandLong {
+		return int64(a.longSlots)
+	}
+	return a.shares[b].tag
+}
+
+// isOpen reports whether the lane takes part in the fair queue of a band.
+func (l *lane) isOpen(b band) bool { return l.open && (b != bandLong || !l.longFull) }
+
+// lacksLongSlots reports whether the lane's bound on long slots stops one of its URLs.
+func (l *lane) lacksLongSlots(u *url) bool { return l.longFull && u.band == bandLong }
 
 // refreshLane adds the lane to the fair queues if it may start an attempt, or removes it.
 func (s *Scheduler) refreshLane(r laneRef, l *lane) {
 	if s.isPaused(l) {
 		s.laneWheel.cancel(uint32(r))
-		s.fair.setOpen(r, l, false)
+		s.fair.setOpen(r, l, false, l.longFull)
 		return
 	}
 	held := Time(0)
@@ -73,7 +93,7 @@ func (s *Scheduler) refreshLane(r laneRef, l *lane) {
 		s.refreshURLs(r, l) // they may want pages, and belong to another band
 	}
 	l.blocked = blocked
-	s.fair.setOpen(r, l, held <= s.now && l.flights < s.laneLimit(l))
+	s.fair.setOpen(r, l, held <= s.now && l.flights < s.laneLimit(l), l.longSlots/lateShare >= s.maxInFlight(l))
 	if held > s.now && l.due > 0 {
 		s.laneWheel.set(uint32(r), held)
 	} else {

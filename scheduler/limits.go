@@ -7,6 +7,7 @@ type LaneLimits struct {
 	Parallelism int     // maximum attempts in flight; 0: Options.LaneConcurrency
 	Rate        float64 // maximum starts per second; 0: unlimited
 	Paused      bool    // nothing is started
+	Quota       Quota
 }
 
 // normalized returns l with invalid values replaced by zero.
@@ -15,6 +16,9 @@ func (l LaneLimits) normalized() LaneLimits {
 		l.Rate = 0
 	}
 	l.Parallelism = max(l.Parallelism, 0)
+	if l.Quota.Starts <= 0 || l.Quota.Seconds <= 0 {
+		l.Quota = Quota{}
+	}
 	return l
 }
 
@@ -53,6 +57,7 @@ func (s *Scheduler) SetLimits(k LaneKey, set LaneLimits, now Time) {
 	s.now = now
 	set = set.normalized()
 	keepLimits(s.limits, k, set)
+	s.dropUnusedUsage(k)
 	r, ok := s.byKey[k]
 	if !ok {
 		return
@@ -99,6 +104,7 @@ func (s *Scheduler) SetURLLimits(account, hash uint64, set LaneLimits, now Time)
 		return
 	}
 	keepLimits(s.urlLimits, key, set)
+	s.dropUnusedUsage(key)
 	s.eachURL(account, func(r urlRef, u *url) {
 		if u.hash != hash {
 			return
@@ -117,13 +123,13 @@ func (g *registry) isPaused(l *lane) bool {
 // when an item is due, see control.heldUntil.
 func (g *registry) laneHeldUntil(l *lane) Time {
 	l.resumeAt = min(l.resumeAt, g.now+maxHoldMs) // in case the clock was set back
-	return max(l.resumeAt, l.control.heldUntil(g.now), l.limits.heldUntil(g.now))
+	return max(l.resumeAt, l.control.heldUntil(g.now), l.limits.heldUntil(g.now), g.quotaHeldUntil(l.key, l.limits.set.Quota))
 }
 
 // urlHeldUntil returns the earliest start that the URL's time-based limits allow. Call it only when
 // an item is due, see control.heldUntil.
 func (g *registry) urlHeldUntil(u *url) Time {
-	return max(u.control.heldUntil(g.now), u.limits.heldUntil(g.now))
+	return max(u.control.heldUntil(g.now), u.limits.heldUntil(g.now), g.urlQuotaHeldUntil(u))
 }
 
 // maxInFlight returns the lane's concurrency limit while its host is healthy.
@@ -134,20 +140,21 @@ func (g *registry) maxInFlight(l *lane) int32 {
 	return int32(g.opts.LaneConcurrency)
 }
 
-// lateShare bounds a lane's attempts, including hanging ones, as a multiple of its limit.
+// lateShare bounds a lane's attempts, including hanging ones, as a multiple of its limit. The lane may
+// start as many in long slots.
 const lateShare = 4
 
 // laneLimit returns how many attempts of the lane may be in flight. Unless parallelism is
 // configured, hanging attempts do not count, up to lateShare. Otherwise a hundred unresponsive URLs
 // would block a host's other URLs until their attempts time out, and hanging deliveries would block
-// their URL's tail.
+// their URL's tail. Long attempts do not count at all.
 func (g *registry) laneLimit(l *lane) int32 {
 	limit := g.maxInFlight(l)
 	if l.breaker.state != Closed {
 		return l.control.concurrency(limit)
 	}
 	if l.limits.set.Parallelism == 0 {
-		limit += min(l.late, (lateShare-1)*limit)
+		limit += min(l.late-l.long, (lateShare-1)*limit) + l.long
 	}
 	return limit
 }
@@ -161,7 +168,7 @@ const shareOfFree = 3
 // urlLimit is how many attempts of the URL may be in flight.
 func (g *registry) urlLimit(u *url, l *lane) int32 {
 	maxInFlight := g.maxInFlight(l)
-	limit := u.control.concurrency(maxInFlight)
+	limit := u.concurrency(maxInFlight)
 	if u.tail != 0 {
 		if at, ok := g.extraAttemptAt(u, l); ok && at <= g.now {
 			limit = max(limit, u.flights+1)

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
@@ -33,6 +34,7 @@ type model struct {
 	flights map[LaneKey]int
 
 	suspended map[uint64]bool
+	quotas    map[LaneKey]*modelQuota
 
 	weighted []int // actions, repeated by weight
 	hot      int   // the lane that gets most sends; 4 and above: none
@@ -40,6 +42,18 @@ type model struct {
 
 	started, stale int // attempts; page entries that were finished or busy on arrival
 	tailItems      int // entries of reversed pages
+	usedUp, long   int // starts that used up a quota; long attempts that ended
+}
+
+// A modelQuota counts the requests of a lane's latest period.
+type modelQuota struct {
+	Quota
+	since Time
+	used  int32
+}
+
+func (q *modelQuota) isUsedUp(now Time) bool {
+	return q != nil && q.used >= q.Starts && now < q.since+Time(q.Seconds)*1000
 }
 
 type logged struct {
@@ -54,6 +68,7 @@ type delivery struct {
 	state    itemState // itemStored stands for waiting
 	returned bool      // out of log order, so it may be settled late
 	place    int       // in ids
+	begun    Time
 }
 
 type pageRead struct {
@@ -67,7 +82,7 @@ func newModel(o Options, pick func(int) int) *model {
 		s: New(o), pick: pick, now: 1_700_000_000_000, next: 1, written: 1,
 		disk: map[LaneKey]map[ID]Item{}, live: map[ID]*delivery{},
 		resume: map[LaneKey]Time{}, flights: map[LaneKey]int{},
-		suspended: map[uint64]bool{},
+		suspended: map[uint64]bool{}, quotas: map[LaneKey]*modelQuota{},
 	}
 }
 
@@ -192,11 +207,54 @@ func (m *model) startOne() error {
 		return fmt.Errorf("started %v of an account that is suspended", d)
 	case m.resume[d.Lane] > m.now:
 		return fmt.Errorf("started %v in a lane held until %d, now %d", d, m.resume[d.Lane], m.now)
-	case m.flights[d.Lane]-int(m.s.lanes.at(m.s.byKey[d.Lane]).late) >= m.s.opts.LaneConcurrency, m.flights[d.Lane] >= lateShare*m.s.opts.LaneConcurrency:
+	case m.quotas[d.Lane].isUsedUp(m.now):
+		return fmt.Errorf("started %v beyond its quota %+v, now %d", d, m.quotas[d.Lane], m.now)
+	case m.flights[d.Lane]-int(m.s.lanes.at(m.s.byKey[d.Lane]).late) >= m.s.opts.LaneConcurrency, m.flights[d.Lane]-int(m.s.lanes.at(m.s.byKey[d.Lane]).long) >= lateShare*m.s.opts.LaneConcurrency:
 		return fmt.Errorf("started %v over the limit of its lane", d)
 	}
-	l.state = itemInFlight
+	l.state, l.begun = itemInFlight, m.now
 	m.flights[d.Lane]++
+	if q := m.quotas[d.Lane]; q != nil {
+		if q.used == 0 || m.now >= q.since+Time(q.Seconds)*1000 {
+			q.since, q.used = m.now, 0
+		}
+		if q.used++; q.used == q.Starts {
+			m.usedUp++
+		}
+	}
+	return nil
+}
+
+// refund takes an attempt that made no request out of its lane's count.
+func (m *model) refund(d *delivery) {
+	if q := m.quotas[d.k]; q != nil && q.used > 0 && d.begun >= q.since {
+		q.used--
+	}
+}
+
+// limit sets, changes, resets or removes the quota of a lane.
+func (m *model) limit() error {
+	k := m.lane()
+	q := cmp.Or(m.quotas[k], new(modelQuota))
+	switch m.pick(4) {
+	case 0:
+		q.Quota, m.quotas[k] = Quota{Starts: int32(1 + m.pick(20)), Seconds: int32(1 + m.pick(100))}, q
+		m.s.SetLimits(k, LaneLimits{Quota: q.Quota}, m.now)
+	case 1:
+		q.used = 0
+		m.s.SetQuotaUsage(k, QuotaUsage{Period: m.s.QuotaUsage(k, m.now).Period + 1}, m.now)
+	default:
+		delete(m.quotas, k)
+		m.s.SetLimits(k, LaneLimits{}, m.now)
+	}
+	return nil
+}
+
+// expectLong gives an attempt in flight a long timeout.
+func (m *model) expectLong() error {
+	if d := m.some(itemInFlight); d != nil && d.k.Destination == 1 { // other lanes keep their tails
+		m.s.ExpectLong(d.item.ID, m.now)
+	}
 	return nil
 }
 
@@ -228,7 +286,11 @@ func (m *model) end() error {
 		if d := m.some(itemInFlight); d != nil {
 			d.state = itemUnrecorded
 			m.flights[d.k]--
-			m.s.Done(d.k, d.item.ID, m.ended(), m.now)
+			m.long += int(b2i(m.s.items.at(m.s.byID[d.item.ID]).isLong()))
+			e := m.ended()
+			if m.s.Done(d.k, d.item.ID, e, m.now); e == (Ended{}) {
+				m.refund(d)
+			}
 		}
 	}
 	return nil
@@ -296,6 +358,7 @@ func (m *model) claim() error {
 		if c.Handshake || c.Outage != 0 || !m.s.Admit(d.item.ID, c) {
 			d.state, d.returned = itemStored, true
 			m.flights[d.k]--
+			m.refund(d)
 			m.s.Defer(d.item.ID, c, m.now)
 		}
 	}
@@ -383,6 +446,10 @@ func (m *model) tick() error {
 	case 0:
 		m.behind = max(m.behind, m.now+2*tickMs)
 		m.now -= Time(m.pick(2000))
+		for k, q := range m.quotas { // the scheduler moves a period back when it next reads it
+			q.since = min(q.since, m.now)
+			m.s.QuotaUsage(k, m.now)
+		}
 	case 1:
 		m.now += Time(m.pick(40_000_000))
 	case 2, 3:
@@ -396,6 +463,12 @@ func (m *model) tick() error {
 
 func (m *model) wake() {
 	m.s.Wake(m.now)
+	for _, id := range m.s.Evicted() {
+		d := m.live[id]
+		d.state = itemUnrecorded
+		m.flights[d.k]--
+		m.s.Done(d.k, id, Ended{Took: LongAfter}, m.now)
+	}
 	for k, at := range m.resume {
 		if at <= m.now {
 			delete(m.resume, k) // expired; setting the clock back does not renew it
@@ -408,7 +481,7 @@ func (m *model) wake() {
 func (m *model) step() error {
 	actions := [...]func() error{
 		m.accept, m.apply, m.watermark, m.start, m.end, m.record,
-		m.giveBack, m.ask, m.read, m.answer, m.tick, m.suspend, m.claim,
+		m.giveBack, m.ask, m.read, m.answer, m.tick, m.suspend, m.claim, m.limit, m.expectLong,
 	}
 	if m.pick(60) == 0 || m.weighted == nil {
 		m.weighted = make([]int, 0, 64)
@@ -430,6 +503,11 @@ func (m *model) step() error {
 func (m *model) check() error {
 	if err := invariants(m.s); err != nil {
 		return err
+	}
+	for k, q := range m.quotas {
+		if got := m.s.usages[k]; got.Starts != q.used || q.used > 0 && got.Since != q.since {
+			return fmt.Errorf("the quota of %v has the usage %+v, want %+v", k, got, *q)
+		}
 	}
 	young := 0
 	for id, d := range m.live {
@@ -547,6 +625,10 @@ func (m *model) settle() error {
 		if m.s.items.at(m.s.byID[id]).state == itemDeferred || m.awaitsOffer(u) || m.awaitsOffer(rest) {
 			continue // drain shows that it resumes
 		}
+		if m.quotas[d.k] != nil && inWheel(m.s.laneWheel, uint32(m.s.byKey[d.k])) ||
+			max(u.band, rest.band) == bandLong && (l.longFull || m.s.fair.spareLongSlots(m.s.accounts.at(l.account).longSlots) == 0) {
+			continue // the same
+		}
 		if d.state == itemStored && late && !m.suspended[d.k.Account] && m.flights[d.k] < m.s.opts.LaneConcurrency && (u.flights == 0 || m.urls == 0) {
 			return fmt.Errorf("%x was due at %d, its lane has space, now %d: %+v; rest on disk %t from %d, page %d at %d, paged %d, missing %t from %d, rewound %d, held %d", id, d.item.Due, m.now, *u, rest.onDisk, rest.diskNext.Due, rest.page, rest.pageAt, rest.pagedAt, l.missing, l.missingFrom.Due, l.rewoundAt, rest.stored.count)
 		}
@@ -622,7 +704,7 @@ func (m *model) run(steps, checkEvery int) error {
 }
 
 // tight has limits low enough for a small model to reach them.
-var tight = Options{LaneConcurrency: 5, InitialConcurrency: 5, HeadItems: 16, PageItems: 6, MemoryItems: 60, URLs: 3, PayloadBytes: 40}
+var tight = Options{LaneConcurrency: 5, InitialConcurrency: 5, HeadItems: 16, PageItems: 6, MemoryItems: 60, URLs: 3, PayloadBytes: 40, LongSlots: 6}
 
 func TestEveryDeliveryIsStartedOnceAndNoneIsLost(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
@@ -643,8 +725,9 @@ func TestEveryDeliveryIsStartedOnceAtLength(t *testing.T) {
 	steps := randtest.Number(t, "HAREPOST_SCHEDULER_STEPS", 40_000)
 	seed := randtest.Seed(t)
 	const history = 4000
-	started, stale, tailItems := 0, 0, 0
-	for ; steps > 0; steps -= history {
+	started, stale, tailItems, usedUp, long := 0, 0, 0, 0, 0
+	isMissingCases := func() bool { return min(stale, tailItems, usedUp, long) == 0 }
+	for ; steps > 0 || isMissingCases() && steps > -100*history; steps -= history {
 		t.Logf("HAREPOST_SEED=%d", seed)
 		rnd := rand.New(rand.NewPCG(seed, 0))
 		o := tight
@@ -655,14 +738,16 @@ func TestEveryDeliveryIsStartedOnceAtLength(t *testing.T) {
 		o.URLs = 2 + rnd.IntN(6)
 		m := newModel(o, rnd.IntN)
 		m.urls = rnd.IntN(8)
-		if err := m.run(min(steps, history), 20); err != nil {
+		if err := m.run(history, 20); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 		started, stale, tailItems = started+m.started, stale+m.stale, tailItems+m.tailItems
+		usedUp, long = usedUp+m.usedUp, long+m.long
 		seed++
 	}
 	t.Logf("%d attempts started, %d stale entries in pages, %d entries in reversed pages", started, stale, tailItems)
-	if stale == 0 || tailItems == 0 {
-		t.Error("no page showed anything stale, or none was reversed: the model does not reach the hard cases")
+	t.Logf("%d quotas used up, %d long attempts", usedUp, long)
+	if isMissingCases() {
+		t.Error("one of these counts is 0: the model does not reach the hard cases")
 	}
 }

@@ -142,6 +142,7 @@ type result struct {
 	throttled           bool // it was refused for the pace: 429 or Retry-After
 	begun               Time
 	latency, retryAfter float32 // seconds
+	expectsLong         bool    // the latency depends on the job, and says nothing about the load
 	windowFull          bool    // the window was used up
 	inFlight            int32   // other attempts in flight
 	maxInFlight         float32
@@ -232,7 +233,9 @@ func (p *pacer) succeeded(now Time, r *result) {
 		p.latency, p.minLatency = r.latency, r.latency
 	}
 	p.latency += (r.latency - p.latency) / averageOver
-	p.minLatency = min(p.minLatency, p.latency)
+	if p.minLatency = min(p.minLatency, p.latency); r.expectsLong {
+		p.minLatency = p.latency
+	}
 	if p.phase != climbing {
 		return
 	}

@@ -38,6 +38,14 @@ func holdOf(r urlRef, u *url, l *lane, c *Claim) hold {
 	}
 }
 
+// inBand returns h with the holders of another band.
+func (h hold) inBand(b band) hold {
+	for level := 1; level < len(h.holders); level++ {
+		h.holders[level].band = b
+	}
+	return h
+}
+
 // A payloadLedger bounds the bytes of the payloads that attempts hold. Each holder counts a payload
 // once, however many of its attempts share it.
 //
@@ -94,6 +102,19 @@ func (p *payloadLedger) take(i itemRef, h *hold) {
 		}
 	}
 	p.bytes = p.held[holder{}]
+}
+
+// moveTo moves the item's hold to a band if it fits there, and reports whether it did.
+func (p *payloadLedger) moveTo(i itemRef, b band) bool {
+	old := p.holds[i]
+	moved := old.inBand(b)
+	p.release(i)
+	if !p.fits(&moved) {
+		p.take(i, &old)
+		return false
+	}
+	p.take(i, &moved)
+	return true
 }
 
 // release ends the item's hold.

@@ -25,6 +25,8 @@ type registry struct {
 	suspended map[uint64]struct{}    // accounts, with lanes or without
 	limits    map[LaneKey]LaneLimits // configured limits of lanes
 	urlLimits map[LaneKey]LaneLimits // by account and hash of the URL
+	usages    map[LaneKey]QuotaUsage // of the quotas in both
+	longLanes map[LaneKey]int32      // by account and hash of a URL: the lanes in which it has long attempts
 
 	due       keyHeap // URLs with due items, by earliest due time
 	duePlaces places

@@ -17,6 +17,9 @@ type Scheduler struct {
 	events []Event  // queue for NextEvent, at most maxEvents
 	flying itemList // attempts in flight in start order, except late ones
 
+	watched itemList // late attempts that may become long, in start order
+	evicted []ID     // see Evicted
+
 	pages                   map[urlRef]*page // requests being read
 	firstWanted, lastWanted urlRef           // queue for NextPage
 	pagesWanted             int
@@ -42,6 +45,8 @@ func New(o Options) *Scheduler {
 		suspended: make(map[uint64]struct{}),
 		limits:    make(map[LaneKey]LaneLimits),
 		urlLimits: make(map[LaneKey]LaneLimits),
+		usages:    make(map[LaneKey]QuotaUsage),
+		longLanes: make(map[LaneKey]int32),
 		wheel:     newWheel(0),
 		laneWheel: newWheel(0),
 	}}
@@ -54,6 +59,7 @@ func New(o Options) *Scheduler {
 	for b := range bands {
 		s.fair.turns[b].maxFlights = int32(b.partOf(int64(s.opts.Slots)))
 	}
+	s.fair.turns[bandLong].maxFlights = int32(s.opts.LongSlots)
 	s.laneOrder.init(&s.lanes)
 	return s
 }
@@ -117,6 +123,10 @@ func (s *Scheduler) Next(now Time) (Dispatch, bool) {
 		}
 		u := s.urls.at(r)
 		l := s.lanes.at(u.lane)
+		if len(s.longLanes) > 0 && s.presumeLong(u, l) {
+			s.refresh(r, u)
+			continue
+		}
 		if c, ok := s.heads.choose(u); ok && max(s.urlHeldUntil(u), s.laneHeldUntil(l)) <= now && u.flights < s.urlLimit(u, l) {
 			d := s.take(r, u, l, c)
 			s.refresh(r, u)
@@ -160,7 +170,13 @@ func (s *Scheduler) take(r urlRef, u *url, l *lane, c Class) Dispatch {
 	l.flights++
 	s.busy++
 	s.fair.flights++
-	s.fair.countFlights(l, u.band, +1)
+	s.fair.countFlights(l, u.band.ordinary(), +1)
+	if u.expectsLong || u.band == bandLong {
+		n.flags |= mayBeLong
+	}
+	if u.band == bandLong {
+		s.fair.moveToLongSlot(n, u, l)
+	}
 	u.control.attemptStarted(n.class, s.now)
 	u.watchdog.attemptStarted(s.now)
 	u.limits.attemptStarted(s.now)
@@ -172,7 +188,11 @@ func (s *Scheduler) take(r urlRef, u *url, l *lane, c Class) Dispatch {
 		s.spaceProbes(&u.control)
 	}
 	s.spaceProbes(&l.control)
-	return Dispatch{Lane: l.key, Item: n.item(u.hash), NewURL: u.endedAt == 0, InShare: n.flags&(inShare|inRate) == inShare}
+	inLaneQuota, inURLQuota := s.useQuota(l.key, l.limits.set.Quota), s.useQuota(LaneKey{l.key.Account, u.hash}, u.limits.set.Quota)
+	return Dispatch{
+		Lane: l.key, Item: n.item(u.hash), NewURL: u.endedAt == 0, InShare: n.flags&(inShare|inRate) == inShare,
+		ExpectsLong: u.expectsLong, HasQuota: inLaneQuota || inURLQuota,
+	}
 }
 
 // maxProbes limits the total probes per second of failing URLs and hosts. It has no effect below
@@ -231,11 +251,13 @@ func (s *Scheduler) conclude(i itemRef, e Ended) {
 	}
 	wasInRate := n.flags&inRate != 0
 	s.endAttempt(u, i)
-	s.fair.charge(r, u, l, max(e.Took.Microseconds(), minCost)-expected)
+	s.fair.charge(r, u, l, min(max(e.Took.Microseconds(), minCost), maxCost)-expected)
 	if e == (Ended{}) {
 		u.control.pacer.refund(begun)
 		u.limits.refund(begun)
 		l.control.pacer.refund(begun)
+		s.refundQuota(l.key, l.limits.set.Quota, begun)
+		s.refundQuota(s.urlKeyOf(u), u.limits.set.Quota, begun)
 		if wasInRate {
 			l.limits.refund(begun)
 		}
@@ -250,8 +272,16 @@ func (s *Scheduler) endAttempt(u *url, i itemRef) {
 	n, l := s.items.at(i), s.lanes.at(u.lane)
 	if n.flags&isLate == 0 {
 		s.items.unlink(&s.flying, i)
+	} else if l.late--; n.flags&mayBeLong != 0 {
+		s.unwatch(i)
+	}
+	if n.isLong() {
+		s.countLong(u, l, -1)
+	}
+	if n.flags&inLongSlot != 0 {
+		s.fair.countLongSlots(u, l, -1)
 	} else {
-		l.late--
+		s.fair.countFlights(l, u.band.ordinary(), -1)
 	}
 	if n.flags&holdsPayload != 0 {
 		s.payloads.release(i)
@@ -260,13 +290,16 @@ func (s *Scheduler) endAttempt(u *url, i itemRef) {
 	u.flights--
 	l.flights--
 	s.fair.flights--
-	s.fair.countFlights(l, u.band, -1)
 }
 
 // applyVerdict passes the result of an attempt to the controls of its URL and lane.
 func (s *Scheduler) applyVerdict(u *url, l *lane, id ID, begun Time, e Ended) {
 	if e.Verdict == Erred && Time(e.Took.Milliseconds()) >= slowAfter {
 		e.Verdict = Faulty // first attempts would hold slots as if they hung
+	}
+	if u.refusesJob(e) {
+		u.jobs.refused(begun, s.now, u.flights)
+		e.Verdict = Rejected // no concern of the pacer or the breaker
 	}
 	ofURL, ofLane := e, Ended{Took: e.Took}
 	switch {
@@ -287,9 +320,17 @@ func (s *Scheduler) applyVerdict(u *url, l *lane, id ID, begun Time, e Ended) {
 	u.control.attemptEnded(id, begun, s.now, limit, ofURL, &s.opts)
 	l.control.attemptEnded(id, begun, s.now, limit, ofLane, &s.opts)
 	u.watchdog.attemptEnded(ofURL.Verdict, u.flights, s.now)
+	if ofURL.Verdict != NoVerdict {
+		u.times.add(e.Took)
+	}
 	if e.Verdict == Throttled {
 		u.throttledAt = s.now
 	}
+	s.noteBreakers(u, l, was)
+}
+
+// noteBreakers follows a change of the controls of a URL and its lane. was is the breakerState before.
+func (s *Scheduler) noteBreakers(u *url, l *lane, was EventKind) {
 	s.broken += l.count(u, marks{tried: u.endedAt != 0, broken: u.breaker.state != Closed, throttled: u.isThrottled(s.now)})
 	if u.breaker.state == Open && u.breaker.holdsAll() || l.breaker.state == Open {
 		s.heads.shrink(u)
@@ -364,6 +405,7 @@ func (s *Scheduler) Wake(now Time) {
 	s.now = now
 	s.settle(settleItems)
 	s.markLate()
+	s.markLong()
 	s.resumeAll()
 	wakeUp(s.laneWheel, now, func(key uint32) {
 		s.refreshLane(laneRef(key), s.lanes.at(laneRef(key)))
@@ -403,7 +445,10 @@ func (s *Scheduler) NextWake() (Time, bool) {
 	if check := min(s.deferred.checkAt, s.now+resumePause); len(s.deferred.byURL) > 0 && (!ok || check < at) {
 		at, ok = check, true
 	}
-	if late, flying := s.nextLate(); flying && (!ok || late < at) {
+	if long, watched := s.reachesAge(&s.watched, longAfter); watched && (!ok || long < at) {
+		at, ok = long, true
+	}
+	if late, flying := s.reachesAge(&s.flying, slowAfter); flying && (!ok || late < at) {
 		return late, true
 	}
 	return at, ok
@@ -413,7 +458,7 @@ func (s *Scheduler) NextWake() (Time, bool) {
 // isolated before its attempts time out.
 func (s *Scheduler) markLate() {
 	for {
-		at, ok := s.nextLate()
+		at, ok := s.reachesAge(&s.flying, slowAfter)
 		if !ok || at > s.now {
 			return
 		}
@@ -422,19 +467,30 @@ func (s *Scheduler) markLate() {
 		s.items.unlink(&s.flying, i)
 		n.flags |= isLate
 		u := s.urls.at(n.url)
-		s.lanes.at(u.lane).late++
+		l := s.lanes.at(u.lane)
+		l.late++
 		u.slow = true
+		if n.flags&mayBeLong != 0 {
+			s.watch(i)
+		}
+		if begun, _ := n.begun(s.now); u.expectsLong && u.breaker.state == Closed {
+			u.control.jobRuns(begun, s.now, s.maxInFlight(l))
+			u.jobs.jobRuns(u.flights)
+		}
 		s.refresh(n.url, u)
 	}
 }
 
-// nextLate returns when the attempt that has taken longest becomes late.
-func (s *Scheduler) nextLate() (Time, bool) {
-	if s.flying.head == 0 {
+// reachesAge returns when the first attempt of a list will have been in flight for age.
+func (s *Scheduler) reachesAge(attempts *itemList, age Time) (Time, bool) {
+	if attempts.head == 0 {
 		return 0, false
 	}
-	begun, _ := s.items.at(s.flying.head).begun(s.now)
-	return begun + slowAfter, true
+	begun, _ := s.items.at(attempts.head).begun(s.now)
+	if begun > s.now+age { // the clock was set back, and the attempt must not hold up the list
+		return s.now, true
+	}
+	return begun + age, true
 }
 
 // Stats returns the present counts, in O(1).
@@ -450,6 +506,7 @@ func (s *Scheduler) Stats() Stats {
 		YoungSwift:  s.heads.youngFast,
 		Busy:        s.busy,
 		InFlight:    s.fair.flights,
+		Long:        int(s.fair.turns[bandLong].flights),
 		PagesWanted: s.pagesWanted,
 		PagesOut:    len(s.pages),
 

@@ -52,6 +52,7 @@ type simLane struct {
 	key      LaneKey
 	url      uint64 // of the deliveries that send adds
 	receiver receiver
+	hasJobs  bool // its timeouts are above LongAfter
 	limits   LaneLimits
 	disk     []Item // in order of their positions; some are stale
 	waiting  int    // deliveries that are not over and not busy
@@ -59,6 +60,7 @@ type simLane struct {
 	current  *simDelivery // the delivery that the receiver is called for
 
 	starts, healthy, refused, failed int
+	evicted                          int
 	worker                           int64   // worker time of finished attempts, in microseconds
 	waits                            []int64 // dispatch delays of first attempts, in microseconds
 
@@ -183,6 +185,13 @@ func (w *sim) pump() {
 			w.fail("Wake is asked for without end")
 		}
 		w.s.Wake(w.clock())
+	}
+	for _, id := range w.s.Evicted() {
+		d := w.live[id]
+		took := time.Duration(w.at-d.began) * time.Microsecond
+		d.began = -1 // its response no longer counts
+		d.lane.evicted++
+		w.ended(d, Ended{Took: took})
 	}
 	for w.reading < 8 {
 		p, ok := w.s.NextPage()
@@ -327,11 +336,14 @@ func (w *sim) started(got Dispatch) {
 	if w.onStart != nil {
 		w.onStart(l, d)
 	}
+	if l.hasJobs && !got.ExpectsLong {
+		w.s.ExpectLong(d.id, w.clock())
+	}
 	l.current = d
 	v, took, retryAfter := l.receiver(w, l)
-	incarnation := w.incarnation
+	incarnation, began := w.incarnation, d.began
 	w.in(took.Microseconds(), func() {
-		if incarnation == w.incarnation {
+		if incarnation == w.incarnation && began == d.began {
 			w.ended(d, Ended{Verdict: v, Took: took, RetryAfter: retryAfter, Unreachable: v == Faulty && took == refusedAfter})
 		}
 	})
@@ -390,18 +402,19 @@ func (w *sim) record(d *simDelivery, e Ended) {
 // mayStart checks the invariants of a start. It runs too often to afford a call of Helper.
 func (w *sim) mayStart(l *simLane, d *simDelivery) {
 	sl := w.s.urls.at(w.s.byURL[urlKey{l.key, 0}])
-	t := &w.s.fair.turns[sl.band]
+	t, long := &w.s.fair.turns[sl.band], int(w.s.fair.turns[bandLong].flights)
 	parallel := w.opts.LaneConcurrency
 	if l.limits.Parallelism > 0 {
 		parallel = l.limits.Parallelism
 	} else {
-		parallel += min(int(w.s.lanes.at(w.s.byKey[l.key]).late), (lateShare-1)*parallel) // attempts that hang do not count
+		lane := w.s.lanes.at(w.s.byKey[l.key])
+		parallel += min(int(lane.late-lane.long), (lateShare-1)*parallel) + int(lane.long) // attempts that hang do not count
 	}
 	switch {
 	case d.item.Due > w.clock():
 		w.fail("%v: started %d ms early", l.key, d.item.Due-w.clock())
-	case w.flights >= w.opts.Slots:
-		w.fail("more than %d in flight", w.opts.Slots)
+	case w.flights-long >= w.opts.Slots, long > w.opts.LongSlots:
+		w.fail("%d in flight, %d of them in long slots; there are %d and %d slots", w.flights+1, long, w.opts.Slots, w.opts.LongSlots)
 	case t.flights > t.maxFlights+1:
 		w.fail("band %d has %d of %d slots", sl.band, t.flights, t.maxFlights)
 	case l.flights >= parallel:

@@ -23,6 +23,7 @@ func (s *Scheduler) Forget(account uint64, now Time) {
 	s.now = now
 	maps.DeleteFunc(s.limits, func(k LaneKey, _ LaneLimits) bool { return k.Account == account })
 	maps.DeleteFunc(s.urlLimits, func(k LaneKey, _ LaneLimits) bool { return k.Account == account })
+	maps.DeleteFunc(s.usages, func(k LaneKey, _ QuotaUsage) bool { return k.Account == account })
 	s.eachURL(account, func(r urlRef, u *url) {
 		for c := range u.waiting {
 			for u.waiting[c] != 0 {

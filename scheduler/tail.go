@@ -85,7 +85,7 @@ func (s *Scheduler) refreshTail(r urlRef, u *url, l *lane) Time {
 	}
 	if u.tail == 0 {
 		if u.breaker.state == Closed {
-			if u.breaker.streak == 0 && l.late == 0 {
+			if u.breaker.streak == 0 && (l.late == 0 || u.expectsLong) {
 				return 0 // the usual case; markLate refreshes the URL
 			}
 			if at := u.stallsAt(); at == 0 || at > s.now {
@@ -125,7 +125,7 @@ func (g *registry) newestOf(t *tail) *item { return g.items.at(t.items[len(t.ite
 func (g *registry) extraAttemptAt(u *url, l *lane) (Time, bool) {
 	t := g.tails.at(u.tail)
 	switch startedAt := min(u.startedAt, g.now); {
-	case !g.hasNewest(t) || l.late == 0 || l.flights >= lateShare/2*g.maxInFlight(l):
+	case u.expectsLong || !g.hasNewest(t) || l.late == 0 || l.flights-l.long >= lateShare/2*g.maxInFlight(l):
 		return 0, false
 	case t.succeeded:
 		return startedAt, true
@@ -139,7 +139,7 @@ func (g *registry) extraAttemptAt(u *url, l *lane) (Time, bool) {
 // takeFromTail returns the newest item of the URL's tail if it is the tail's turn, or 0.
 func (s *Scheduler) takeFromTail(u *url, l *lane) itemRef {
 	t := s.tails.at(u.tail)
-	headsTurn := t.run >= tailRun && u.flights < u.control.concurrency(s.maxInFlight(l))
+	headsTurn := t.run >= tailRun && u.flights < u.concurrency(s.maxInFlight(l))
 	if t.headAt = min(t.headAt, s.now); l.late > 0 && s.now-t.headAt < newProbe {
 		headsTurn = false // its attempts would soon hold every slot
 	}

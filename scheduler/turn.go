@@ -8,11 +8,15 @@ const (
 	bandFast    band = iota // fast attempts; may use every slot
 	bandUnknown             // no finished attempt yet; half of the slots
 	bandSlow                // slow or failing attempts; a quarter of the slots
+	bandLong                // attempts beyond LongAfter; has the long slots instead
 	bands
 )
 
+// ordinary returns the band that counts a URL's attempts in ordinary slots.
+func (b band) ordinary() band { return min(b, bandSlow) }
+
 // partOf returns the band's part of the slots, or of the bytes of payloads.
-func (b band) partOf(total int64) int64 { return max(1, total/[bands]int64{1, 2, 4}[b]) }
+func (b band) partOf(total int64) int64 { return max(1, total/[bands]int64{1, 2, 4, 4}[b]) }
 
 // maxLag bounds how far a tag may run ahead of virtual time, in microseconds. This limits how long
 // a URL, lane or account is penalized for slow attempts.
@@ -52,17 +56,26 @@ type fairQueue struct {
 	urlPlaces  places        // heap indexes of URLs within their lanes
 	lanePlaces [bands]places // heap indexes of lanes within their accounts
 	flights    int           // attempts in flight in all bands
+	awaitLong  int32         // watched attempts without a long slot
 }
 
 // hasSlot reports whether a URL of the band may start an attempt. The slow band can exceed its
 // limit, because URLs move there with their attempts in flight. The combined check keeps the last
 // quarter of the slots for fast URLs.
 func (q *fairQueue) hasSlot(b band) bool {
-	if t := &q.turns[b]; t.flights-t.excess >= t.maxFlights {
+	t := &q.turns[b]
+	if b == bandLong {
+		a, ok := t.accounts.first()
+		return ok && q.spareLongSlots(int32(a.key)) > 0
+	}
+	if t.flights-t.excess >= t.maxFlights || q.freeSlots() <= 0 {
 		return false
 	}
 	return b == bandFast || q.turns[bandUnknown].flights+q.turns[bandSlow].flights < q.maxNotFast()
 }
+
+// freeSlots returns how many of Options.Slots are free.
+func (q *fairQueue) freeSlots() int { return q.opts.Slots - q.flights + int(q.turns[bandLong].flights) }
 
 // maxNotFast returns the slots of the unknown and the slow band together.
 func (q *fairQueue) maxNotFast() int32 { return int32(max(1, q.opts.Slots*3/4)) }
@@ -84,7 +97,7 @@ func (q *fairQueue) makeReady(r urlRef, u *url) {
 	sh := &l.shares[u.band]
 	u.tag = max(u.tag, sh.now)
 	sh.ready.set(&q.urlPlaces, uint32(r), u.tag)
-	if l.open {
+	if l.isOpen(u.band) {
 		q.turns[u.band].ready++
 		if len(sh.ready.entries) == 1 {
 			q.enterTurns(u.lane, l, u.band)
@@ -98,7 +111,7 @@ func (q *fairQueue) remove(r urlRef, u *url) {
 	l := q.lanes.at(u.lane)
 	sh := &l.shares[u.band]
 	sh.ready.remove(&q.urlPlaces, uint32(r))
-	if l.open {
+	if l.isOpen(u.band) {
 		q.turns[u.band].ready--
 		if len(sh.ready.entries) == 0 {
 			q.leaveTurns(u.lane, l, u.band)
@@ -107,21 +120,25 @@ func (q *fairQueue) remove(r urlRef, u *url) {
 }
 
 // setOpen adds a lane's ready URLs to the fair queues, or removes them.
-func (q *fairQueue) setOpen(r laneRef, l *lane, open bool) {
-	if l.open == open {
+func (q *fairQueue) setOpen(r laneRef, l *lane, open, longFull bool) {
+	if l.open == open && l.longFull == longFull {
 		return
 	}
-	l.open = open
-	for b := range l.shares {
+	var was [bands]bool
+	for b := range bands {
+		was[b] = l.isOpen(b)
+	}
+	l.open, l.longFull = open, longFull
+	for b := range bands {
 		n := len(l.shares[b].ready.entries)
 		switch {
-		case n == 0:
-		case open:
+		case n == 0, was[b] == l.isOpen(b):
+		case !was[b]:
 			q.turns[b].ready += n
-			q.enterTurns(r, l, band(b))
+			q.enterTurns(r, l, b)
 		default:
 			q.turns[b].ready -= n
-			q.leaveTurns(r, l, band(b))
+			q.leaveTurns(r, l, b)
 		}
 	}
 }
@@ -132,7 +149,7 @@ func (q *fairQueue) enterTurns(r laneRef, l *lane, b band) {
 	ash.ready.set(&q.lanePlaces[b], uint32(r), sh.tag)
 	if len(ash.ready.entries) == 1 {
 		ash.tag = max(ash.tag, t.now)
-		t.accounts.set(&t.places, uint32(l.account), ash.tag)
+		t.accounts.set(&t.places, uint32(l.account), q.accounts.at(l.account).turnKey(b))
 	}
 }
 
@@ -147,16 +164,10 @@ func (q *fairQueue) leaveTurns(r laneRef, l *lane, b band) {
 // nextTurn returns the next URL to serve. It rotates over the bands that have a ready URL and a
 // free slot.
 func (q *fairQueue) nextTurn() (urlRef, bool) {
-	if q.flights >= q.opts.Slots {
-		return 0, false
-	}
 	for range bands {
 		q.bandTurn = (q.bandTurn + 1) % bands
 		b := q.bandTurn
-		if !q.hasSlot(b) {
-			continue
-		}
-		if a, ok := q.turns[b].accounts.first(); ok {
+		if a, ok := q.turns[b].accounts.first(); ok && q.hasSlot(b) {
 			l, _ := q.accounts.at(accountRef(a.ref)).shares[b].ready.first()
 			u, _ := q.lanes.at(laneRef(l.ref)).shares[b].ready.first()
 			return urlRef(u.ref), true
@@ -184,22 +195,19 @@ func (q *fairQueue) charge(r urlRef, u *url, l *lane, cost int64) {
 	if u.ready {
 		sh.ready.set(&q.urlPlaces, uint32(r), u.tag)
 	}
-	if l.open && len(sh.ready.entries) > 0 {
+	if l.isOpen(b) && len(sh.ready.entries) > 0 {
 		ash.ready.set(&q.lanePlaces[b], uint32(u.lane), sh.tag)
 	}
 	if len(ash.ready.entries) > 0 {
-		t.accounts.set(&t.places, uint32(l.account), ash.tag)
+		t.accounts.set(&t.places, uint32(l.account), q.accounts.at(l.account).turnKey(b))
 	}
 }
 
 // startableURLs returns the number of URLs from which Next could take an item.
 func (q *fairQueue) startableURLs() int {
-	if q.flights >= q.opts.Slots {
-		return 0
-	}
 	n := 0
 	for b := range q.turns {
-		if q.hasSlot(band(b)) {
+		if q.turns[b].ready > 0 && q.hasSlot(band(b)) {
 			n += q.turns[b].ready
 		}
 	}

@@ -99,6 +99,12 @@ type Dispatch struct {
 	// InShare is true if the lane's group is known and had a slot, and the lane has no rate that a
 	// claim could lift. A Claim without Bytes and Rate then needs no call of Admit.
 	InShare bool
+
+	// ExpectsLong is true if the attempt needs no call of ExpectLong.
+	ExpectsLong bool
+
+	// HasQuota is true if the start has counted against a quota of its lane or URL.
+	HasQuota bool
 }
 
 // A PageRequest asks for the first Limit entries of the lane's queue on disk
@@ -139,6 +145,7 @@ type Stats struct {
 	YoungSwift  int // YoungItems of fast, healthy URLs
 	Busy        int // items taken by Next whose result is not recorded
 	InFlight    int // busy items whose attempt is running
+	Long        int // those of them in long slots
 	PagesWanted int // page requests waiting for NextPage
 	PagesOut    int // page requests being read
 
@@ -150,8 +157,11 @@ type Stats struct {
 
 // Options are the bounds of a scheduler. Zero fields take their defaults.
 type Options struct {
-	// Slots is how many attempts may be in flight in all. Default 4096.
+	// Slots is how many attempts may be in flight, besides those in long slots. Default 4096.
 	Slots int
+
+	// LongSlots is how many further attempts may be in flight, see [LongAfter]. Default Slots.
+	LongSlots int
 
 	// PayloadBytes bounds the claimed payloads in flight, see [Claim]. The last one admitted may
 	// exceed it. Default 256 MiB.
@@ -200,6 +210,7 @@ func (o Options) withDefaults() Options {
 		*v = max(*v, lower)
 	}
 	set(&o.Slots, 4096, 1)
+	set(&o.LongSlots, o.Slots, 1)
 	o.PayloadBytes = max(cmp.Or(o.PayloadBytes, 256<<20), 1)
 	set(&o.LaneConcurrency, 64, 1)
 	set(&o.InitialConcurrency, 2, 1)

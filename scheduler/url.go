@@ -25,13 +25,15 @@ type url struct {
 	lane       laneRef
 	prev, next urlRef // in the lane's list
 
-	waiting [classes]itemRef // heap roots of the waiting items
-	newest  itemRef          // an item in waiting[Fresh], or 0; see itemHeap.pushAfter
-	stored  itemList         // waiting items that are on disk
-	young   int32            // number of in-memory waiting items
-	busy    int32            // items that are busy or deferred
-	flights int32            // attempts in flight
-	turn    uint8            // index into classTurns
+	waiting         [classes]itemRef // heap roots of the waiting items
+	newest          itemRef          // an item in waiting[Fresh], or 0; see itemHeap.pushAfter
+	stored          itemList         // waiting items that are on disk
+	young           int32            // number of in-memory waiting items
+	busy            int32            // items that are busy or deferred
+	flights         int32            // attempts in flight
+	long, longSlots int32            // as in lane
+	turn            uint8            // index into classTurns
+	presumedLong    bool             // see presumeLong
 
 	// If onDisk is set, items at or past diskNext may exist only on disk. For the shared queue,
 	// this covers the items of every URL of the lane.
@@ -64,6 +66,8 @@ type url struct {
 	idlePrev, idleNext urlRef
 
 	limits limits
+	jobs   jobLimit
+	times  latencies
 	control
 	watchdog
 }
@@ -133,7 +137,7 @@ func (s *Scheduler) refreshDue(r urlRef, u *url, l *lane) {
 	if held <= s.now && !l.blocked { // a delayed URL needs no more items
 		wake = s.wantPage(r, u, l)
 	}
-	if wake <= s.now && ok && !isFree && u.flights < u.control.concurrency(s.maxInFlight(l)) {
+	if wake <= s.now && ok && !isFree && u.flights < u.concurrency(s.maxInFlight(l)) {
 		wake = s.now + sharePause
 	}
 	if held <= s.now && !ok {
@@ -172,8 +176,8 @@ func (s *Scheduler) reband(r urlRef, u *url) {
 		return
 	}
 	s.unready(r, u)
-	s.fair.countFlights(l, u.band, -u.flights)
-	s.fair.countFlights(l, b, u.flights)
+	s.fair.countFlights(l, u.band.ordinary(), u.longSlots-u.flights)
+	s.fair.countFlights(l, b.ordinary(), u.flights-u.longSlots)
 	if b == bandFast {
 		s.heads.youngFast += int(u.young)
 	} else if u.band == bandFast {
@@ -185,6 +189,8 @@ func (s *Scheduler) reband(r urlRef, u *url) {
 // targetBand returns the band that matches the URL's recent attempts.
 func (u *url) targetBand(l *lane) band {
 	switch {
+	case u.needsLongSlots():
+		return bandLong
 	case u.control.isSlow() || l.unreachable:
 		return bandSlow
 	case u.latency == 0, u.outage != 0: // the backlog of an outage does not wait for the CPU

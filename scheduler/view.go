@@ -8,6 +8,7 @@ type LaneView struct {
 	Young    int // waiting in memory, not known to be on disk
 	Held     int // waiting in memory, on disk too
 	InFlight int
+	Long     int        // those of them in long slots
 	Limit    int        // adaptive concurrency limit
 	Limits   LaneLimits // configured limits
 	Pace     float64    // adaptive limit on starts per second; 0: none
@@ -22,6 +23,7 @@ type LaneView struct {
 	Reason    Reason // why the first item has not started
 	HeldBy    Level  // the level at which Reason applies
 	Slow      bool
+	HasQuota  bool // a quota applies to the first item
 
 	FailingSince        Time    // the first failure after the last success; 0: none
 	Successes, Failures int     // in the last minute
@@ -50,7 +52,7 @@ const (
 	Due          Reason = iota // the item is not due yet
 	Turn                       // other items are ahead of it
 	Concurrency                // the concurrency limit is reached
-	Rate                       // the configured rate or adaptive pace delays it
+	Rate                       // the configured rate or quota, or the adaptive pace, delays it
 	RetryAfter                 // the receiver sent a Retry-After
 	BreakerOpen                // the circuit breaker is open
 	Paused                     // the destination is paused
@@ -106,6 +108,12 @@ func (s *Scheduler) WaitingForURL(k LaneKey, hash uint64, due, now Time) (Reason
 	if u.outage != 0 {
 		return u.outage, NoLevel
 	}
+	switch {
+	case s.quotaHeldUntil(k, l.limits.set.Quota) > now:
+		return Rate, LaneLevel
+	case s.urlQuotaHeldUntil(u) > now:
+		return Rate, URLLevel
+	}
 	if why := reasonOf(&l.control, &l.limits, l.flights, s.laneLimit(l), now); why != Turn {
 		return why, LaneLevel
 	}
@@ -114,6 +122,9 @@ func (s *Scheduler) WaitingForURL(k LaneKey, hash uint64, due, now Time) (Reason
 	}
 	if why := reasonOf(&u.control, &u.limits, u.flights, s.urlLimit(u, l), now); why != Turn {
 		return why, URLLevel
+	}
+	if l.lacksLongSlots(u) {
+		return Concurrency, LaneLevel
 	}
 	return Turn, NoLevel
 }
@@ -177,7 +188,7 @@ func (s *Scheduler) Lanes(from uint32, n int, now Time, visit func(LaneView)) (n
 
 // viewLane returns the view of a lane, and how many URLs it has looked at.
 func (s *Scheduler) viewLane(l *lane, now Time) (v LaneView, urls int) {
-	v = LaneView{Key: l.key, InFlight: int(l.flights), Limits: l.limits.set, FailingSince: l.failingSince, Ended: l.ended}
+	v = LaneView{Key: l.key, InFlight: int(l.flights), Long: int(l.longSlots), Limits: l.limits.set, FailingSince: l.failingSince, Ended: l.ended}
 	var times latencies
 	open, tried, paced, slow := 0, 0, 0, 0
 	var probeAt, holdUntil Time
@@ -194,7 +205,7 @@ func (s *Scheduler) viewLane(l *lane, now Time) (v LaneView, urls int) {
 		times.merge(&u.times)
 		if one.Waits && (!v.Waits || one.OldestDue < v.OldestDue) {
 			v.Waits, v.OldestDue, v.Reason, v.HeldBy = true, one.OldestDue, one.Reason, one.HeldBy
-			oldest = r
+			oldest, v.HasQuota = r, one.HasQuota
 		}
 		if one.Waits || u.busy > 0 {
 			v.URLs++
@@ -271,10 +282,11 @@ func earliest(a, b Time) Time {
 
 func (s *Scheduler) viewURL(r urlRef, u *url, l *lane, now Time) URLView {
 	v := URLView{URL: u.hash, LaneView: LaneView{
-		Key: l.key, Young: int(u.young), Held: s.heads.storedOf(u), InFlight: int(u.flights),
+		Key: l.key, Young: int(u.young), Held: s.heads.storedOf(u), InFlight: int(u.flights), Long: int(u.longSlots),
 		Limit: int(s.urlLimit(u, l)), Limits: u.limits.set, Pace: float64(u.pacer.pace),
-		Breaker: u.breaker.state, Slow: u.band == bandSlow, FailingSince: u.failingSince,
-		P50: u.times.quantile(0.5), P99: u.times.quantile(0.99),
+		Breaker: u.breaker.state, Slow: u.band >= bandSlow, FailingSince: u.failingSince,
+		HasQuota: u.limits.set.Quota != Quota{} || l.limits.set.Quota != Quota{},
+		P50:      u.times.quantile(0.5), P99: u.times.quantile(0.99),
 	}}
 	if u.breaker.state == Open {
 		v.ProbeAt = u.breaker.probeAt

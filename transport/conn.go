@@ -33,6 +33,7 @@ type conn struct {
 	forwarded bool          // the peer is an HTTP proxy that takes requests in absolute form
 	reused    bool
 	busy      bool // it was idle for less than busyIdle before this attempt
+	keptAlive bool // see keepAliveFor
 	quiet     bool // see checkTLSForBatch
 
 	wroteLarge bool          // the last request was large
@@ -46,7 +47,7 @@ type conn struct {
 // protocol returns the protocol that the server selected by ALPN; "" if none.
 func (c *conn) protocol() string { return c.tls.ConnectionState().NegotiatedProtocol }
 
-// An attempt may exceed its timeout by 1/deadlineGrain of it.
+// An attempt may exceed its timeout by 1/deadlineGrain of it, up to a second.
 const deadlineGrain = 64
 
 // endBy makes reads and writes fail after deadline, at most timeout/deadlineGrain later.
@@ -54,7 +55,7 @@ const deadlineGrain = 64
 // the next attempts on the connection, so a busy connection sets a few a second instead of
 // hundreds. HTTP/2 uses a context instead.
 func (c *conn) endBy(deadline time.Time, timeout time.Duration) error {
-	latest := deadline.Add(timeout / deadlineGrain)
+	latest := deadline.Add(min(timeout/deadlineGrain, time.Second))
 	if c.http2 != nil || !c.deadline.Before(deadline) && !c.deadline.After(latest) {
 		return nil
 	}

@@ -43,7 +43,7 @@ func newDialer(o Options, g *guard, r *resolver, h *handshaker) *dialer {
 		proxy:     newProxyDialer(o),
 		log:       o.Logger,
 	}
-	// No keep-alive probes, except for socket.probeWhileIdle.
+	// No keep-alive probes, except for socket.probeWhileIdle and conn.keepAliveFor.
 	d.net = net.Dialer{KeepAlive: -1, ControlContext: d.control}
 	return d
 }
@@ -196,7 +196,8 @@ func (d *dialer) open(dest destination, addrs []netip.Addr, protocols []string, 
 
 // openOnce makes one connection. refused reports that its server accepts nothing of the TLS offer.
 func (d *dialer) openOnce(dest destination, addrs []netip.Addr, protocols []string, q quirks, req *Request, res *Result) (_ *conn, _ *fault, refused bool) {
-	began, deadline := time.Now(), req.deadline(res)
+	began := time.Now()
+	deadline := req.setupDeadline(res, began)
 	tcp, addr, err := d.connect(dest, addrs, deadline)
 	connected := time.Now()
 	res.Timing.Connect += connected.Sub(began)

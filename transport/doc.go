@@ -59,6 +59,11 @@
 // systems send keep-alive probes instead. There, and behind a proxy, a drop can still cost a
 // timeout, which shortens the destination's idle time.
 //
+// # Long waits
+//
+// A request with a timeout above 30 s turns on TCP keep-alive, and unless it is a message must connect
+// within 20 s. An [Interrupt] ends its wait early (long.go).
+//
 // # Restrictions
 //
 // Names of private networks (single labels, .local, .internal, .svc) unless EgressAllow has

@@ -42,6 +42,8 @@ func (t *Transport) outageBehind(f *fault, req *Request, res *Result) *fault {
 	switch {
 	case f == faultNoResources:
 		return f
+	case f == faultInterrupted:
+		return nil
 	case f == faultLookup, f == faultLookupSilent, f == faultTimeoutDNS:
 		return t.resolver.outage(res.Started)
 	case t.dialer.proxy.serves(hostname.Normalize(req.Host), res.RemoteIP, req.Port):

@@ -32,6 +32,8 @@ type Request struct {
 	// Timeout runs from the start of the attempt, DNS included, to the end
 	// of the response head. Zero or less: 10 s.
 	Timeout time.Duration
+	// Interrupt, if set, can end the attempt earlier.
+	Interrupt *Interrupt
 
 	DeliveryID     string // X-Harepost-Delivery and webhook-id
 	Attempt        int    // X-Harepost-Attempt, counted from 1

@@ -132,7 +132,9 @@ type fault struct {
 
 func (f *fault) Error() string { return "transport: " + string(f.code) + ": " + f.detail }
 
-func (f *fault) isLocal() bool { return f == faultNoResources || f == faultClosed || f == faultNoCPU }
+func (f *fault) isLocal() bool {
+	return f == faultNoResources || f == faultClosed || f == faultNoCPU || f == faultInterrupted
+}
 
 var (
 	faultBlocked        = &fault{CodeAddressBlocked, "the target's address is not allowed"}
@@ -143,6 +145,7 @@ var (
 	faultTimeoutTLS     = &fault{CodeTimeout, "no TLS session within the timeout"}
 	faultTimeoutWrite   = &fault{CodeTimeout, "the target did not take the request within the timeout"}
 	faultTimeoutRead    = &fault{CodeTimeout, "no response within the timeout"}
+	faultInterrupted    = &fault{CodeTimeout, "the server stopped waiting, because too many slow jobs are running"}
 	faultRefused        = &fault{CodeConnectionRefused, "the target refused the connection"}
 	faultUnreachable    = &fault{CodeConnectionRefused, "the target's network or host cannot be reached"}
 	faultNoResources    = &fault{CodeConnectionRefused, "the server has run out of open files or local ports"}

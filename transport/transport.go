@@ -103,7 +103,7 @@ func (t *Transport) Close() {
 }
 
 // Do makes one attempt and overwrites res with the result. It returns by the attempt's deadline, or
-// at most 1/64 of its timeout later; a TLS handshake's wait for the CPU, up to 5 s, does not count.
+// at most 1/64 of its timeout or a second later; a TLS handshake's wait for the CPU, up to 5 s, does not count.
 // Nor does the control request after a failure that an Outage could have caused, some seconds at worst. Do recovers
 // from panics, so that a response cannot crash the process.
 func (t *Transport) Do(req *Request, res *Result) {
@@ -224,6 +224,10 @@ func (t *Transport) sendOn(c *conn, req *Request, res *Result) (f *fault, resend
 		}
 		x.release()
 	}()
+	if !req.Interrupt.attach(c) {
+		return faultInterrupted, false
+	}
+	c.keepAliveFor(req)
 	began := res.Started.Add(res.Timing.DNS)
 	if res.Timing.Reused && seesAcks {
 		c.watch.start(c.socket, began)
@@ -237,6 +241,11 @@ func (t *Transport) sendOn(c *conn, req *Request, res *Result) (f *fault, resend
 	if c.watch.stop(c.busy) {
 		if keep = false; f != nil {
 			f = faultSilent
+		}
+	}
+	if req.Interrupt.detach() {
+		if keep = false; f != nil {
+			return faultInterrupted, false
 		}
 	}
 	if c.tls != nil && t.dialerOf(c.dest).noteCertificateRequests(c, res) {

@@ -69,6 +69,7 @@ const (
 
 	KindReleaseOrder Kind = 24 // unblock an ordering key whose dead letter was dropped
 	KindPutLane      Kind = 21 // set the limits of a lane, or pause it
+	KindUseQuota     Kind = 66 // count attempts against a lane's quota
 
 	KindPutQueue    Kind = 64 // create a named queue, or change its settings
 	KindDeleteQueue Kind = 65
@@ -118,6 +119,7 @@ var known = [256]bool{
 
 	KindReleaseOrder: true,
 	KindPutLane:      true,
+	KindUseQuota:     true,
 	KindPutQueue:     true,
 	KindDeleteQueue:  true,
 

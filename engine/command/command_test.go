@@ -75,6 +75,9 @@ func reencode(b []byte) ([]byte, error) {
 	case KindRecords:
 		c, err := ReadRecords(&r)
 		return AppendRecords(nil, &c), err
+	case KindUseQuota:
+		c, err := ReadUseQuota(&r)
+		return AppendUseQuota(nil, &c), err
 	case KindPutLane:
 		s, err := ReadPutLane(&r)
 		return AppendPutLane(nil, &s), err
@@ -188,9 +191,11 @@ func samples() map[Kind][]byte {
 		}}),
 		KindPutLane: AppendPutLane(nil, &lane.Setting{
 			Account: 5, Destination: 9, Name: lane.Name{Kind: lane.Flow, Text: "shop"}, Rate: 0.5, Parallelism: 3, Paused: true, PinnedRate: true,
+			Quota: lane.Quota{Limit: 1000, Period: time.Hour}, Used: lane.Usage{Period: 2, Since: 3, Attempts: 4}, PinnedQuota: true, Expendable: true,
 		}),
-		KindExpunge: AppendExpunge(nil, &Expunge{Account: 5, Message: delivery.ID{6}, Attempt: delivery.ID{7}, At: 8}),
-		KindErase:   AppendErase(nil, &Erase{Account: 5, At: 8, Messages: []delivery.ID{{6}, {7}}, Deliveries: []delivery.ID{{9}}, Job: 3, Last: true}),
+		KindUseQuota: AppendUseQuota(nil, &UseQuota{Account: 5, Destination: 9, Used: lane.Usage{Period: 2, Since: 3, Attempts: 4}}),
+		KindExpunge:  AppendExpunge(nil, &Expunge{Account: 5, Message: delivery.ID{6}, Attempt: delivery.ID{7}, At: 8}),
+		KindErase:    AppendErase(nil, &Erase{Account: 5, At: 8, Messages: []delivery.ID{{6}, {7}}, Deliveries: []delivery.ID{{9}}, Job: 3, Last: true}),
 		KindDropHistory: AppendDropHistory(nil, &DropHistory{Account: 5, Before: delivery.ID{9}, Drops: []Drop{
 			{From: delivery.ID{6}, To: delivery.ID{7}, Ranges: []KeyRange{{Lower: []byte("a")}, {[]byte("b"), []byte("c")}}},
 		}}),

@@ -137,11 +137,20 @@ type Setting struct {
 
 	// A pinned value was set by an operator, and sends cannot override it.
 	PinnedRate, PinnedParallelism bool
+
+	// The fields below need protocol.Views.
+	Quota       Quota
+	Used        Usage // of Quota; it may lag in periods of one second
+	PinnedQuota bool
+
+	// Expendable lets the setting of an idle flow make space for another. It is for sends that always
+	// bring their flow's limits.
+	Expendable bool
 }
 
 // IsNothing reports whether the setting is empty and need not be stored.
 func (s *Setting) IsNothing() bool {
-	return s.Rate == 0 && s.Parallelism == 0 && !s.Paused && !s.PinnedRate && !s.PinnedParallelism
+	return s.Rate == 0 && s.Parallelism == 0 && !s.Paused && !s.PinnedRate && !s.PinnedParallelism && s.Quota == Quota{}
 }
 
 const settingVersion = 1
@@ -151,11 +160,14 @@ const (
 	flagPaused = 1 << iota
 	flagPinnedRate
 	flagPinnedParallelism
+	flagQuota
+	flagPinnedQuota
+	flagExpendable
 	flagEnd
 )
 
 // Append appends the encoding of s: version (1 byte), account and destination (8 bytes each), name,
-// flags (1 byte), rate (8 bytes, IEEE 754) and parallelism (uvarint).
+// flags (1 byte), rate (8 bytes, IEEE 754), parallelism (uvarint), and any quota with its usage.
 func (s *Setting) Append(dst []byte) []byte {
 	flags := byte(0)
 	if s.Paused {
@@ -167,13 +179,25 @@ func (s *Setting) Append(dst []byte) []byte {
 	if s.PinnedParallelism {
 		flags |= flagPinnedParallelism
 	}
+	if s.Quota != (Quota{}) {
+		flags |= flagQuota
+	}
+	if s.PinnedQuota {
+		flags |= flagPinnedQuota
+	}
+	if s.Expendable {
+		flags |= flagExpendable
+	}
 	dst = append(dst, settingVersion)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(s.Account))
 	dst = binary.BigEndian.AppendUint64(dst, s.Destination)
 	dst = s.Name.Append(dst)
 	dst = append(dst, flags)
 	dst = binary.BigEndian.AppendUint64(dst, math.Float64bits(s.Rate))
-	return binary.AppendUvarint(dst, uint64(s.Parallelism))
+	if dst = binary.AppendUvarint(dst, uint64(s.Parallelism)); flags&flagQuota != 0 {
+		dst = s.Used.Append(s.Quota.append(dst))
+	}
+	return dst
 }
 
 // Read decodes a setting from r. Its name aliases r's input.
@@ -194,4 +218,8 @@ func (s *Setting) Read(r *wire.Reader) {
 		r.Fail()
 	}
 	s.Parallelism = r.Int(MaxParallelism)
+	s.PinnedQuota, s.Expendable = flags&flagPinnedQuota != 0, flags&flagExpendable != 0
+	if flags&flagQuota != 0 {
+		s.Quota, s.Used = readQuota(r), ReadUsage(r)
+	}
 }

@@ -1,8 +1,11 @@
 package lane
 
 import (
+	"encoding/binary"
 	"fmt"
 	"time"
+
+	"github.com/harepost/harepost/engine/wire"
 )
 
 // The bounds of a Quota.
@@ -24,4 +27,41 @@ func (q Quota) String() string {
 		return "none"
 	}
 	return fmt.Sprintf("%d/%s", q.Limit, q.Period)
+}
+
+// A Usage counts the attempts in the latest period of a Quota.
+type Usage struct {
+	Period   uint64 // its number, which orders usages whatever the clock does
+	Since    int64  // Unix milliseconds
+	Attempts int    // 0: no period has begun
+}
+
+// Exceeds reports whether u is of a later period than other, or has more attempts in the same.
+func (u Usage) Exceeds(other Usage) bool {
+	return u.Period > other.Period || u.Period == other.Period && u.Attempts > other.Attempts
+}
+
+// Append appends the encoding of u: three varints.
+func (u Usage) Append(dst []byte) []byte {
+	return binary.AppendUvarint(binary.AppendVarint(binary.AppendUvarint(dst, u.Period), u.Since), uint64(u.Attempts))
+}
+
+// ReadUsage decodes a usage from r.
+func ReadUsage(r *wire.Reader) Usage { return Usage{r.Uvarint(), r.Varint(), r.Int(MaxQuota)} }
+
+func (q Quota) append(dst []byte) []byte {
+	return binary.AppendUvarint(binary.AppendUvarint(dst, uint64(q.Limit)), uint64(q.Period/time.Second))
+}
+
+func readQuota(r *wire.Reader) Quota {
+	q := Quota{r.Int(MaxQuota), time.Duration(r.Int(int(MaxQuotaPeriod/time.Second))) * time.Second}
+	if !q.Valid() {
+		r.Fail()
+	}
+	return q
+}
+
+// Valid reports whether q is a quota within the bounds.
+func (q Quota) Valid() bool {
+	return q.Limit >= 1 && q.Limit <= MaxQuota && q.Period >= time.Second && q.Period <= MaxQuotaPeriod && q.Period%time.Second == 0
 }

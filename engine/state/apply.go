@@ -449,6 +449,8 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 			return err
 		}
 		return ap.putLane(b, e, set)
+	case command.KindUseQuota:
+		return ap.useQuota(b, e)
 	case command.KindRetain:
 		c, err := command.ReadRetain(&r)
 		if err != nil {

@@ -8,18 +8,41 @@ import (
 	"github.com/RaduBerinde/btreemap"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
-// putLane replaces the setting of a lane.
+// putLane replaces the setting of a lane. Attempts may have used its quota since set was read.
 func (ap *applier) putLane(b *writeBatch, e *Entry, set lane.Setting) error {
 	if e.Ignored = !ap.dir.Has(set.Account); e.Ignored {
 		return nil
 	}
 	e.Set = Lane{set.Account, set.Destination}
+	if old, _ := ap.dir.Setting(e.Set); set.Quota != (lane.Quota{}) && old.Used.Exceeds(set.Used) {
+		set.Used = old.Used
+	}
+	return ap.writeSetting(b, set)
+}
+
+// useQuota raises the usage of a lane's quota.
+func (ap *applier) useQuota(b *writeBatch, e *Entry) error {
+	r := e.payload
+	c, err := command.ReadUseQuota(&r)
+	if err != nil {
+		return err
+	}
+	set, _ := ap.dir.Setting(Lane{c.Account, c.Destination})
+	if e.Ignored = set.Quota == (lane.Quota{}) || !c.Used.Exceeds(set.Used); e.Ignored {
+		return nil
+	}
+	set.Used = c.Used
+	return ap.writeSetting(b, set)
+}
+
+func (ap *applier) writeSetting(b *writeBatch, set lane.Setting) error {
 	ap.dir.putLane(set)
-	key := appendLane(nil, keys.SpaceSetting, e.Set)
+	key := appendLane(nil, keys.SpaceSetting, Lane{set.Account, set.Destination})
 	if set.IsNothing() {
 		return b.Delete(key, nil)
 	}

@@ -169,6 +169,14 @@ func destinationField(d *jsondec.Decoder, name []byte, change *engine.Destinatio
 		n, _, err := sendreq.ReadParallelism(d, "parallelism")
 		change.Parallelism = &n
 		return err
+	case "quota":
+		quota, err := sendreq.ReadQuota(d)
+		change.Quota = &quota
+		return err
+	case "reset_quota":
+		var err error
+		change.ResetQuota, _, err = d.ReadBool("reset_quota")
+		return err
 	}
 	return d.SkipUnknown(name)
 }
@@ -228,31 +236,46 @@ func writeDestinations(c *web.Call, list []engine.Destination, w *jsondec.Warnin
 type destinationJSON struct {
 	Name string `json:"destination"`
 	ownerJSON
-	Customer        *customerJSON  `json:"customer,omitzero"`
-	EndpointState   customer.State `json:"endpoint_state,omitzero"`
-	Kind            string         `json:"kind"`
-	Pending         int64          `json:"pending"`
-	InFlight        int            `json:"in_flight"`
-	Limit           *int           `json:"limit"`
-	Parallelism     *int           `json:"parallelism"`
-	Rate            *float64       `json:"rate"`
-	Pace            *float64       `json:"pace"`
-	Paused          bool           `json:"paused"`
-	Breaker         string         `json:"breaker"`
-	ProbeAt         *time.Time     `json:"probe_at"`
-	RetryAfterUntil *time.Time     `json:"retry_after_until"`
-	OldestDueAt     *time.Time     `json:"oldest_due_at"`
-	OldestDueAge    *float64       `json:"oldest_due_age_seconds"`
-	SuccessRatio    *float64       `json:"success_ratio"`
-	Throughput      float64        `json:"attempts_per_second"`
-	P50             *float64       `json:"p50_ms"`
-	P99             *float64       `json:"p99_ms"`
-	FailingSince    *time.Time     `json:"failing_since"`
-	LastError       *lastErrorJSON `json:"last_error"`
-	WaitingFor      *string        `json:"waiting_for"`
-	HeldBy          *string        `json:"held_by"`
-	Behind          *behindJSON    `json:"behind,omitzero"`
-	URLs            *urlsJSON      `json:"urls,omitzero"`
+	Customer        *customerJSON   `json:"customer,omitzero"`
+	EndpointState   customer.State  `json:"endpoint_state,omitzero"`
+	Kind            string          `json:"kind"`
+	Pending         int64           `json:"pending"`
+	InFlight        int             `json:"in_flight"`
+	Limit           *int            `json:"limit"`
+	Parallelism     *int            `json:"parallelism"`
+	Rate            *float64        `json:"rate"`
+	Quota           *quotaUsageJSON `json:"quota,omitzero"`
+	Pace            *float64        `json:"pace"`
+	Paused          bool            `json:"paused"`
+	Breaker         string          `json:"breaker"`
+	ProbeAt         *time.Time      `json:"probe_at"`
+	RetryAfterUntil *time.Time      `json:"retry_after_until"`
+	OldestDueAt     *time.Time      `json:"oldest_due_at"`
+	OldestDueAge    *float64        `json:"oldest_due_age_seconds"`
+	SuccessRatio    *float64        `json:"success_ratio"`
+	Throughput      float64         `json:"attempts_per_second"`
+	P50             *float64        `json:"p50_ms"`
+	P99             *float64        `json:"p99_ms"`
+	FailingSince    *time.Time      `json:"failing_since"`
+	LastError       *lastErrorJSON  `json:"last_error"`
+	WaitingFor      *string         `json:"waiting_for"`
+	HeldBy          *string         `json:"held_by"`
+	Behind          *behindJSON     `json:"behind,omitzero"`
+	URLs            *urlsJSON       `json:"urls,omitzero"`
+}
+
+type quotaJSON struct {
+	Limit   int   `json:"limit"`
+	Seconds int64 `json:"period_seconds"`
+}
+
+func showQuota(q engine.Quota) quotaJSON { return quotaJSON{q.Limit, int64(q.Period / time.Second)} }
+
+type quotaUsageJSON struct {
+	quotaJSON
+	Used      int        `json:"used"`
+	StartedAt *time.Time `json:"period_started_at"`
+	EndsAt    *time.Time `json:"period_ends_at"`
 }
 
 type behindJSON struct {
@@ -331,6 +354,11 @@ func showDestination(d *engine.Destination) destinationJSON {
 		P50:          jsonenc.MillisOrNull(d.P50), P99: jsonenc.MillisOrNull(d.P99), FailingSince: jsonenc.TimeOrNull(d.FailingSince),
 		LastError:  jsonenc.If(last.Code != "", lastErrorJSON{last.Code, jsonenc.OrNull(last.HTTPStatus), last.At, last.Detail}),
 		WaitingFor: jsonenc.OrNull(d.WaitingFor), HeldBy: jsonenc.OrNull(d.HeldBy),
+	}
+	if d.Quota.Limit != 0 {
+		v.Quota = &quotaUsageJSON{
+			showQuota(d.Quota), d.QuotaUsed, jsonenc.TimeOrNull(d.QuotaSince), jsonenc.If(d.QuotaUsed > 0, d.QuotaSince.Add(d.Quota.Period)),
+		}
 	}
 	if d.Name.IsURL() {
 		v.Kind = "url"

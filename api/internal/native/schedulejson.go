@@ -66,6 +66,7 @@ type scheduledSendJSON struct {
 	FlowKey     string      `json:"flow_key,omitzero"`
 	Rate        float64     `json:"rate,omitzero"`
 	Parallelism int         `json:"parallelism,omitzero"`
+	Quota       quotaJSON   `json:"quota,omitzero"`
 	engine.Params
 
 	// Only with include=payload.
@@ -107,7 +108,8 @@ func showSchedule(c *web.Call, s *engine.Schedule, withPayload bool) scheduleJSO
 	t, listed := &s.Send, showListedSchedule(s)
 	send := scheduledSendJSON{
 		Target: listed.Target, Method: t.Method, Policy: showPolicy(&t.Policy), Sign: t.Sign, Metadata: t.Metadata, Labels: t.Labels,
-		Delay: t.Delay.Milliseconds(), FlowKey: t.Flow.Key, Rate: t.Flow.Rate, Parallelism: t.Flow.Parallelism, Params: t.Params,
+		Delay: t.Delay.Milliseconds(), FlowKey: t.Flow.Key, Rate: t.Flow.Rate, Parallelism: t.Flow.Parallelism,
+		Quota: showQuota(t.Flow.Quota), Params: t.Params,
 	}
 	send.Policy.Source = ""
 	d := engine.Delivery{OrderingKey: t.OrderingKey, SkipFailed: t.SkipFailed, Headers: t.Headers, Body: t.Body, Params: t.Params}

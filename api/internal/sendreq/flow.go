@@ -3,6 +3,7 @@ package sendreq
 import (
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
@@ -11,6 +12,9 @@ import (
 
 // MaxFlowKeyChars is the maximum length of a flow key.
 const MaxFlowKeyChars = 255
+
+// FlowKeyRule explains why IsFlowKey refuses a key.
+var FlowKeyRule = "it must have 1 to " + strconv.Itoa(MaxFlowKeyChars) + " printable characters, without a space at either end"
 
 func (r *Request) readFlowKey() error {
 	key, given, err := r.ReadString("flow_key")
@@ -23,8 +27,7 @@ func (r *Request) readFlowKey() error {
 // SetFlowKey validates and sets the flow key.
 func (r *Request) SetFlowKey(field string, key []byte) error {
 	if !IsFlowKey(key) {
-		return problem.RefusedValue(field, string(key), "it must have 1 to "+strconv.Itoa(MaxFlowKeyChars)+
-			" printable characters, without a space at either end")
+		return problem.RefusedValue(field, string(key), FlowKeyRule)
 	}
 	r.Send.Flow.Key = alias(key)
 	return nil
@@ -36,7 +39,7 @@ func IsFlowKey(key []byte) bool {
 	return ok && chars > 0 && chars <= MaxFlowKeyChars
 }
 
-// checkFlow rejects rate and parallelism without a flow key. A destination's limits apply to all
+// checkFlow rejects limits without a flow key. A destination's limits apply to all
 // its sends and are set with PATCH.
 func (r *Request) checkFlow() error {
 	const reason = "it needs a flow_key; the limits of a destination are set with PATCH /v1/destinations/{host}"
@@ -47,6 +50,8 @@ func (r *Request) checkFlow() error {
 		return problem.Refused("rate", reason)
 	case r.hasParallelism:
 		return problem.Refused("parallelism", reason)
+	case r.Send.Flow.Quota != engine.Quota{}:
+		return problem.Refused("quota", reason)
 	}
 	return nil
 }
@@ -75,4 +80,34 @@ func ReadParallelism(d *jsondec.Decoder, field string) (n int, given bool, err e
 		err = problem.Invalid(field, strconv.FormatInt(v, 10), fmt.Sprintf("from 1 to %d", engine.MaxParallelism))
 	}
 	return int(v), given, err
+}
+
+// ReadQuota reads the field quota. Null is the zero Quota.
+func ReadQuota(d *jsondec.Decoder) (engine.Quota, error) {
+	var limit, seconds int64
+	isNull := d.Peek() == 'n'
+	read := func(field string, n *int64, highest int64) (err error) {
+		var given bool
+		if *n, given, err = d.ReadInt(field); err == nil && given && (*n < 1 || *n > highest) {
+			err = problem.Invalid(field, strconv.FormatInt(*n, 10), fmt.Sprintf("from 1 to %d", highest))
+		}
+		return err
+	}
+	err := d.ReadObject("quota", func(name []byte) error {
+		switch string(name) {
+		case "limit":
+			return read("quota.limit", &limit, engine.MaxQuota)
+		case "period_seconds":
+			return read("quota.period_seconds", &seconds, int64(engine.MaxQuotaPeriod/time.Second))
+		case "used", "period_started_at", "period_ends_at": // a client writes back what it has read
+		default:
+			d.UnknownField("quota.", name)
+		}
+		_, err := d.Value()
+		return err
+	})
+	if err == nil && !isNull && (limit == 0 || seconds == 0) {
+		err = problem.Refused("quota", `it needs both limit and period_seconds, as in {"limit":1000,"period_seconds":86400}`)
+	}
+	return engine.Quota{Limit: int(limit), Period: time.Duration(seconds) * time.Second}, err
 }

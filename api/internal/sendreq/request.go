@@ -114,6 +114,8 @@ func (r *Request) readField(name []byte) (err error) {
 		err = r.readFlowKey()
 	case "rate":
 		r.Send.Flow.Rate, r.hasRate, err = ReadRate(&r.Decoder, "rate")
+	case "quota":
+		r.Send.Flow.Quota, err = ReadQuota(&r.Decoder)
 	case "parallelism":
 		r.Send.Flow.Parallelism, r.hasParallelism, err = ReadParallelism(&r.Decoder, "parallelism")
 	default:

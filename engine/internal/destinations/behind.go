@@ -1,6 +1,7 @@
 package destinations
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"regexp"
@@ -148,6 +149,9 @@ func (w *watch) judge(v *scheduler.LaneView) {
 	}
 	latency := time.Duration(float64(v.InFlight) / throughput * float64(time.Second))
 	rate := v.Limits.Rate
+	if q := v.Limits.Quota; q.Starts != 0 {
+		rate = min(cmp.Or(rate, lane.MaxRate), float64(q.Starts)/float64(q.Seconds))
+	}
 	if latency > 2*v.P99 || rate != 0 && rate < max(arrivals, 1.1*throughput) {
 		w.behind = nil // the slots wait for the server, or the configured rate is too low anyway
 		return

@@ -30,8 +30,10 @@ type settingLocks [64]sync.Mutex
 
 func (l *settingLocks) of(a account.ID) *sync.Mutex { return &l[uint64(a)%uint64(len(l))] }
 
-// HasLimits reports whether f sets a rate or a parallelism.
-func HasLimits(f *Flow) bool { return f.Key != "" && (f.Rate != 0 || f.Parallelism != 0) }
+// HasLimits reports whether f sets a rate, a parallelism or a quota.
+func HasLimits(f *Flow) bool {
+	return f.Key != "" && (f.Rate != 0 || f.Parallelism != 0 || f.Quota != lane.Quota{})
+}
 
 // applyTo copies the nonzero limits of f to set, and reports whether set changed. Limits that an
 // operator has pinned are kept.
@@ -42,6 +44,9 @@ func (f *Flow) applyTo(set *lane.Setting) bool {
 	}
 	if f.Parallelism != 0 && !set.PinnedParallelism {
 		set.Parallelism = f.Parallelism
+	}
+	if f.Quota != (lane.Quota{}) && !set.PinnedQuota {
+		set.Quota = f.Quota
 	}
 	return *set != was
 }
@@ -93,24 +98,31 @@ func (c *FlowChanges) Close() {
 	}
 }
 
-// Add adds the limits of f to the changes. It locks the account's settings until Close.
-func (c *FlowChanges) Add(f *Flow) error {
+// Add adds the limits of f to the changes. It locks the account's settings until Close. If expendable
+// is set, a new setting is lane.Setting.Expendable, and may take the place of another such.
+func (c *FlowChanges) Add(f *Flow, expendable bool) error {
 	c.lock()
 	set, ok := c.settings[delivery.FlowDestination(f.Key)]
 	if !ok {
-		set, ok = c.service.flowSetting(c.account, f.Key)
+		set, _ = c.service.flowSetting(c.account, f.Key)
 	}
+	isNew := set.IsNothing()
 	if !f.applyTo(&set) {
 		return nil
 	}
-	if !ok {
-		if err := c.service.checkSettingLimit(c.account, c.created); err != nil {
-			return err
-		}
-		c.created++
+	set.Expendable = set.Expendable || isNew && expendable
+	if err := c.service.checkStorable(&set); err != nil {
+		return err
 	}
 	if c.settings == nil {
 		c.settings = make(map[uint64]lane.Setting)
+	}
+	if isNew {
+		if err := c.service.checkSettingLimit(c.account, c.created); err == nil {
+			c.created++
+		} else if !expendable || !c.evictNear(set.Destination) {
+			return err
+		}
 	}
 	c.settings[set.Destination] = set
 	return nil

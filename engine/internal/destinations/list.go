@@ -29,6 +29,12 @@ type Destination struct {
 	Paused      bool
 	Pace        float64 // adaptive limit of attempts per second, or 0
 
+	Quota      lane.Quota
+	QuotaUsed  int       // attempts in the present period
+	QuotaSince time.Time // when that began; zero if none has
+
+	PinnedParallelism, PinnedQuota bool // sends cannot change the limit
+
 	Breaker         scheduler.Breaker
 	ProbeAt         time.Time // zero unless the breaker is open
 	RetryAfterUntil time.Time // zero unless a Retry-After header is in effect
@@ -264,7 +270,7 @@ func (s *Service) destination(l state.Lane, v *scheduler.LaneView) Destination {
 	d := s.fromView(l, v)
 	d.ID, d.Name, d.Pending = l.Destination, s.NameOf(l), s.pending(l, v)
 	if set, ok := s.core.State().Directory().Setting(l); ok {
-		d.Rate, d.Parallelism, d.Paused = set.Rate, set.Parallelism, set.Paused
+		s.addSetting(&d, &set)
 	}
 	if v.Limits.Rate != 0 {
 		d.Rate = v.Limits.Rate // an endpoint's own rate may be below the setting

@@ -102,7 +102,7 @@ func (w *laneScan) addBehind(key scheduler.LaneKey, b Behind, name lane.Name) {
 // backlog says nothing about the server.
 func waitsForServer(v *scheduler.LaneView) bool {
 	dead := v.Breaker != scheduler.Closed || v.FailingSince != 0 && v.Successes == 0
-	limited := v.Limits.Rate != 0 || v.Pace != 0
+	limited := v.Limits.Rate != 0 || v.HasQuota || v.Pace != 0
 	return v.Reason == scheduler.Turn && !dead && !limited
 }
 

@@ -23,6 +23,9 @@ func (s *Service) Queue(l state.Lane) Queue {
 	q := Queue{Pending: d.Pending, Paused: d.Paused || v.Waits && v.Reason == scheduler.Suspended, WaitingFor: d.WaitingFor}
 	if v.Waits && !q.Paused {
 		q.NextAttempt = slices.MaxFunc([]time.Time{s.core.Timestamp(), d.OldestDue, d.ProbeAt, d.RetryAfterUntil}, time.Time.Compare)
+		if end := d.QuotaSince.Add(d.Quota.Period); d.QuotaUsed >= d.Quota.Limit && end.After(q.NextAttempt) {
+			q.NextAttempt = end
+		}
 	}
 	return q
 }

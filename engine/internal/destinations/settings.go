@@ -34,6 +34,12 @@ type DestinationChange struct {
 	Rate        *float64 // within the bounds of package lane, and overrides sends; 0 removes the limit
 	Parallelism *int     // like Rate
 	Paused      *bool
+
+	Quota      *lane.Quota // like Rate; the present period continues
+	ResetQuota bool        // ends the present period
+
+	// These keep the limit, but let the next send replace it.
+	UnpinParallelism, UnpinQuota bool
 }
 
 // DestinationsOf returns the known destinations that match ref, sorted by name.
@@ -86,9 +92,13 @@ func (s *Service) ChangeDestinations(ctx context.Context, a account.ID, ref Dest
 		if !ok {
 			set = lane.Setting{Account: a, Destination: l.Destination, Name: list[i].Name}
 		}
+		set.Used = s.usage(&set)
 		old := set
 		if !c.applyTo(&set) {
 			continue
+		}
+		if err := s.checkStorable(&set); err != nil {
+			return nil, err
 		}
 		if !ok {
 			if err := s.checkSettingLimit(a, created); err != nil {
@@ -128,6 +138,12 @@ func describe(old, set *lane.Setting) *audit.Entry {
 	if old.Parallelism != set.Parallelism || old.PinnedParallelism != set.PinnedParallelism {
 		e.Changes.Add("parallelism", fmt.Sprint(old.Parallelism), fmt.Sprint(set.Parallelism))
 	}
+	if old.Quota != set.Quota || old.PinnedQuota != set.PinnedQuota {
+		e.Changes.Add("quota", old.Quota.String(), set.Quota.String())
+	}
+	if set.Used.Period > old.Used.Period {
+		e.Changes.Add("quota_used", fmt.Sprint(old.Used.Attempts), "0")
+	}
 	e.Changes.Value("paused", old.Paused, set.Paused)
 	return e
 }
@@ -141,6 +157,13 @@ func (c *DestinationChange) applyTo(s *lane.Setting) bool {
 	if c.Parallelism != nil {
 		s.Parallelism, s.PinnedParallelism = *c.Parallelism, *c.Parallelism != 0
 	}
+	if c.Quota != nil {
+		s.Quota, s.PinnedQuota = *c.Quota, *c.Quota != lane.Quota{}
+	}
+	if c.ResetQuota && s.Quota != (lane.Quota{}) {
+		s.Used = lane.Usage{Period: s.Used.Period + 1}
+	}
+	s.PinnedParallelism, s.PinnedQuota = s.PinnedParallelism && !c.UnpinParallelism, s.PinnedQuota && !c.UnpinQuota
 	if c.Paused != nil {
 		s.Paused = *c.Paused
 	}

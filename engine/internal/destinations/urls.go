@@ -50,7 +50,8 @@ func (s *Service) urlDestination(l state.Lane, v *scheduler.URLView) Destination
 	d := s.fromView(l, &v.LaneView)
 	d.ID, d.Pending = v.URL, int64(v.Young+v.Held)
 	if set, ok := s.core.State().Directory().Setting(url); ok && v.URL != 0 {
-		d.Name, d.Rate, d.Parallelism, d.Paused = set.Name, set.Rate, set.Parallelism, set.Paused
+		d.Name = set.Name
+		s.addSetting(&d, &set)
 	}
 	if note, ok := s.urls.get(url); ok {
 		d.Name, d.LastError = note.name, note.error
@@ -103,7 +104,7 @@ func (s *Service) hasURLSetting(a account.ID, host lane.Name, path string) bool 
 // isUnknown reports whether a URL has no deliveries, recent attempts or settings.
 func (d *Destination) isUnknown() bool {
 	return d.Pending == 0 && d.InFlight == 0 && d.Successes+d.Failures == 0 && d.Rate == 0 && d.Parallelism == 0 &&
-		!d.Paused && d.LastError == (LaneError{}) && d.Breaker == scheduler.Closed
+		d.Quota == (lane.Quota{}) && !d.Paused && d.LastError == (LaneError{}) && d.Breaker == scheduler.Closed
 }
 
 // hostTarget returns the target for a path at a lane's host. ok is false for a flow.

@@ -43,6 +43,8 @@ type attempter struct {
 
 	extended bool // the claim has the response too; guarded by Dispatcher.mu during the request
 
+	interrupt transport.Interrupt // see allowLong
+
 	undecided bool // see errUndecided
 	deferred  bool // see errDeferred
 
@@ -108,7 +110,12 @@ func (w *attempter) attempt(now time.Time) *attemptResult {
 		made.Outcome, made.Error, made.StartedAt, made.CreatedAt = end.outcome, end.text, now, now
 		return w.encode(next.Lane, &made, end.status)
 	}
-	w.send()
+	if next.HasQuota && !w.commitQuotas() {
+		return nil
+	}
+	if w.send(); w.result.Local && w.dispatcher.abandoned.Load() {
+		return nil
+	}
 	if w.result.Postponed {
 		w.postpone()
 		return nil
@@ -265,6 +272,9 @@ func (w *attempter) reportUnreadable(err error) {
 
 // send makes the request.
 func (w *attempter) send() {
+	if w.request.Timeout > scheduler.LongAfter {
+		w.allowLong()
+	}
 	inFlight := &w.opts.Core.Metrics.InFlight
 	inFlight.Add(1)
 	defer inFlight.Add(-1)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -33,7 +34,7 @@ type Dispatcher struct {
 	requeued map[delivery.ID]state.Requeued  // requeued while busy; see applyEffect
 	payloads map[scheduler.ID]*sharedPayload // of the large messages being sent
 	idle     []*worker                       // most recently used last
-	workers  int
+	workers  map[*worker]struct{}
 	waking   int  // workers that were woken and have not looked for work yet
 	pages    int  // page reads in progress
 	behind   bool // attempts are paused because maxUnrecorded is reached
@@ -43,6 +44,7 @@ type Dispatcher struct {
 	stopping bool
 
 	undecided undecided
+	abandoned atomic.Bool // see Abandon
 
 	largeReports chan struct{} // a semaphore; see maxLargeReports
 
@@ -75,6 +77,7 @@ func New(o *Options, term uint64) *Dispatcher {
 		sched:     scheduler.New(o.Scheduler),
 		requeued:  make(map[delivery.ID]state.Requeued),
 		payloads:  make(map[scheduler.ID]*sharedPayload),
+		workers:   make(map[*worker]struct{}),
 		rearm:     make(chan struct{}, 1),
 		stopTimer: make(chan struct{}),
 
@@ -136,7 +139,8 @@ func (d *Dispatcher) SetQuiesced(on bool) {
 	d.kick(d.sched.Stats().ReadyLanes)
 }
 
-// Wait waits for the attempts that outlasted stop. Each is bounded by its own timeout.
+// Wait waits for the attempts that outlasted stop. Each is bounded by its own timeout, or
+// by Abandon.
 func (d *Dispatcher) Wait() { d.running.Wait() }
 
 // Accepted schedules the deliveries that the entries accept. It returns how many they are, and how
@@ -228,17 +232,14 @@ func (d *Dispatcher) SyncRates(c *command.Records) {
 // both are cleared. d.mu must be held.
 func (d *Dispatcher) setLimits(set *lane.Setting, l state.Lane, isGone bool) {
 	if isGone || set.Name.IsURL() {
-		d.sched.SetURLLimits(uint64(l.Account), l.Destination, laneLimits(set), d.now())
+		d.sched.SetURLLimits(uint64(l.Account), l.Destination, schedbridge.Limits(set), d.now())
 	}
 	if isGone || !set.Name.IsURL() {
-		limits := laneLimits(set)
+		limits := schedbridge.Limits(set)
 		limits.Rate = d.rates.Limit(l, set.Rate)
 		d.sched.SetLimits(schedbridge.LaneKey(l), limits, d.now())
 	}
-}
-
-func laneLimits(set *lane.Setting) scheduler.LaneLimits {
-	return scheduler.LaneLimits{Parallelism: set.Parallelism, Rate: set.Rate, Paused: set.Paused}
+	d.sched.SetQuotaUsage(schedbridge.LaneKey(l), schedbridge.QuotaUsage(set.Used), d.now())
 }
 
 // Recorded notifies the scheduler of the attempts that a commit has recorded. Deliveries accepted
@@ -375,9 +376,9 @@ func (d *Dispatcher) kick(n int) {
 			w := d.idle[k-1]
 			d.idle = d.idle[:k-1]
 			w.wake <- true
-		} else if d.workers < d.opts.Scheduler.Slots+maxPageReads {
-			d.workers++
+		} else if len(d.workers) < d.opts.Scheduler.Slots+d.opts.Scheduler.LongSlots+maxPageReads {
 			w := &worker{wake: make(chan bool, 1), attempter: attempter{opts: d.opts, dispatcher: d}}
+			d.workers[w] = struct{}{}
 			d.running.Go(func() { d.work(w) })
 		} else {
 			break
@@ -426,6 +427,7 @@ func (d *Dispatcher) runTimer() {
 		d.mu.Lock()
 		now := d.now()
 		d.sched.Wake(now)
+		d.endEvicted()
 		d.armed = never
 		next, ok := d.sched.NextWake()
 		if d.noLease && (!ok || next > now+leaseRetryMillis) {
@@ -532,5 +534,5 @@ type Activity struct {
 func (d *Dispatcher) Activity() Activity {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return Activity{d.workers, len(d.idle), d.noLease, d.quiesced, d.armed > d.now()}
+	return Activity{len(d.workers), len(d.idle), d.noLease, d.quiesced, d.armed > d.now()}
 }

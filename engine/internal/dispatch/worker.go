@@ -19,6 +19,8 @@ type worker struct {
 
 	now  time.Time // when next was assigned
 	page scheduler.PageRequest
+
+	interrupted bool // interrupt has fired; guarded by Dispatcher.mu
 }
 
 // An action is a worker's next step.
@@ -35,7 +37,7 @@ const (
 // work is a worker's loop. It holds no lock: take, finishAttempt and finishPage each hold d.mu for
 // their duration, and return the next action.
 func (d *Dispatcher) work(w *worker) {
-	defer d.removeWorker()
+	defer d.removeWorker(w)
 	for act := d.take(w, true); act != actionExit; {
 		switch act {
 		case actionTake:
@@ -63,10 +65,10 @@ func (d *Dispatcher) work(w *worker) {
 	}
 }
 
-func (d *Dispatcher) removeWorker() {
+func (d *Dispatcher) removeWorker(w *worker) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.workers--
+	delete(d.workers, w)
 }
 
 // take assigns work to w, or adds it to the idle workers. woken is set if kick has just woken or
@@ -102,7 +104,10 @@ func (d *Dispatcher) takeLocked(w *worker) action {
 // takeAttemptLocked assigns the next attempt to w, and reports whether there was one.
 func (d *Dispatcher) takeAttemptLocked(w *worker, now time.Time) (ok bool) {
 	if w.next, ok = d.next(now); ok {
-		w.now = now
+		if w.now = now; w.interrupted {
+			w.interrupted = false
+			w.interrupt.Reset()
+		}
 		d.kick(1) // another attempt may be ready for another worker
 	}
 	return ok

@@ -75,9 +75,9 @@ func (r *Reporter) checkLane(l scheduler.LaneView, now time.Time) {
 }
 
 // lags reports whether a lane waits for capacity, rather than for a breaker, a pause, Retry-After
-// or a configured rate.
+// or a configured rate or quota. Slow jobs are meant to wait for a configured parallelism too.
 func lags(l *scheduler.LaneView) bool {
-	if !l.Waits || account.ID(l.Key.Account) == core.OperatorAccount {
+	if !l.Waits || l.HasQuota || l.Long > 0 && l.Limits.Parallelism != 0 && l.Reason == scheduler.Concurrency || account.ID(l.Key.Account) == core.OperatorAccount {
 		return false
 	}
 	switch l.Reason {

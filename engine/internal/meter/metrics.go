@@ -79,7 +79,7 @@ var budgetParts = [...]string{BudgetRequests: "requests", BudgetTasks: "tasks", 
 func (p BudgetPart) String() string { return budgetParts[p] }
 
 var (
-	secondsBuckets     = []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30}
+	secondsBuckets     = []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300, 900, 3600, 7200}
 	syncBuckets        = []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 5}
 	commitEntryBuckets = []float64{1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 4096}
 	commitBytesBuckets = []float64{512, 4096, 16384, 65536, 262144, 1048576, 4194304}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -51,4 +52,15 @@ func Item(p state.Position, url uint64) scheduler.Item {
 		it.Class = scheduler.Retry
 	}
 	return it
+}
+
+// Limits converts a setting into the scheduler's limits.
+func Limits(set *lane.Setting) scheduler.LaneLimits {
+	quota := scheduler.Quota{Starts: int32(set.Quota.Limit), Seconds: int32(set.Quota.Period / time.Second)}
+	return scheduler.LaneLimits{Parallelism: set.Parallelism, Rate: set.Rate, Paused: set.Paused, Quota: quota}
+}
+
+// QuotaUsage converts a stored usage to the scheduler's type.
+func QuotaUsage(u lane.Usage) scheduler.QuotaUsage {
+	return scheduler.QuotaUsage{Period: u.Period, Since: scheduler.Time(u.Since), Starts: int32(u.Attempts)}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -51,6 +52,14 @@ func (in *Inspector) Lane(l state.Lane) (v scheduler.LaneView, ok bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	return in.sched.Lane(LaneKey(l), in.now())
+}
+
+// Usage returns the usage of the quota of a lane or URL.
+func (in *Inspector) Usage(l state.Lane) lane.Usage {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	u := in.sched.QuotaUsage(LaneKey(l), in.now())
+	return lane.Usage{Period: u.Period, Since: int64(u.Since), Attempts: int(u.Starts)}
 }
 
 // LanesAfter returns the IDs of the next lanes of l's account, at most LanesPerLock.

@@ -56,11 +56,11 @@ func readBucket(r *wire.Reader) (b bucket) {
 	return b
 }
 
-// A histogram counts durations up to about a minute, in two classes for each power of two.
+// A histogram counts durations up to about two hours, in two classes for each power of two.
 type histogram[N uint32 | uint64] [latencyClasses]N
 
 const (
-	latencyClasses = 40
+	latencyClasses = 54
 	latencyUnit    = 64 * time.Microsecond // the width of the first classes
 )
 

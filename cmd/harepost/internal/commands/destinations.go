@@ -25,7 +25,7 @@ type DestinationsCmd struct {
 	Get    destinationsGetCmd    `cmd:"" help:"Show a destination's state, limits and recent results."`
 	Pause  destinationsPauseCmd  `cmd:"" help:"Pause deliveries to a destination. Sends are still accepted."`
 	Resume destinationsResumeCmd `cmd:"" help:"Resume deliveries to a destination, ramping up gradually."`
-	Set    destinationsSetCmd    `cmd:"" help:"Set a destination's rate and concurrency limits."`
+	Set    destinationsSetCmd    `cmd:"" help:"Set a destination's rate, quota and concurrency limits."`
 }
 
 // accountOrAdminFlags are the flags of commands for which HAREPOST_ACCOUNT_ID precedes an API key.
@@ -261,6 +261,12 @@ func printDestination(w io.Writer, d *client.Destination, now time.Time) {
 	if d.Rate != nil {
 		line("rate", numberText(*d.Rate)+" per second (configured)")
 	}
+	if q := d.Quota; q != nil {
+		line("quota", quotaUsageText(q, now))
+		if q.PeriodEndsAt != nil {
+			line("period ends", terminal.MomentText(q.PeriodEndsAt, now))
+		}
+	}
 	if d.Parallelism != nil {
 		line("parallelism", strconv.Itoa(*d.Parallelism)+" (configured)")
 	}
@@ -361,6 +367,10 @@ type destinationsSetCmd struct {
 	NoRate           bool     `name:"no-rate" xor:"rate" help:"Remove the rate limit. A later send may set it again."`
 	Parallelism      *int     `name:"parallelism" xor:"parallelism" placeholder:"N" help:"Maximum concurrent attempts, 1 to 10000."`
 	NoParallelism    bool     `name:"no-parallelism" xor:"parallelism" help:"Remove the concurrency limit. A later send may set it again."`
+
+	Quota      quotaFlag `name:"quota" xor:"quota" placeholder:"N/PERIOD" help:"Maximum attempts in each period, such as 1000/1d. They may all start immediately."`
+	NoQuota    bool      `name:"no-quota" xor:"quota" help:"Remove the quota. A later send may set it again."`
+	ResetQuota bool      `name:"reset-quota" help:"End the present period, so that the whole quota is available again."`
 }
 
 // Validate requires at least one valid change.
@@ -369,18 +379,27 @@ func (c *destinationsSetCmd) Validate() error {
 		return err
 	}
 	switch {
-	case c.Rate == nil && c.Parallelism == nil && !c.NoRate && !c.NoParallelism:
-		return errors.New("nothing to change: give --rate, --no-rate, --parallelism or --no-parallelism")
+	case c.change() == client.DestinationChange{}:
+		return errors.New("nothing to change: give --rate, --no-rate, --parallelism, --no-parallelism, --quota, --no-quota or --reset-quota")
 	case c.Rate != nil && (math.IsNaN(*c.Rate) || math.IsInf(*c.Rate, 0)): // JSON cannot encode these
 		return fmt.Errorf("--rate must be a number from 0.001 to 100000, not %v", *c.Rate)
 	}
 	return nil
 }
 
+func (c *destinationsSetCmd) change() client.DestinationChange {
+	change := client.DestinationChange{
+		Rate: c.Rate, Parallelism: c.Parallelism, NoRate: c.NoRate, NoParallelism: c.NoParallelism, NoQuota: c.NoQuota, ResetQuota: c.ResetQuota,
+	}
+	if c.Quota != (quotaFlag{}) {
+		change.Quota = &c.Quota.quota
+	}
+	return change
+}
+
 // Run sets the limits.
 func (c *destinationsSetCmd) Run(sh *terminal.Shell) error {
-	change := client.DestinationChange{Rate: c.Rate, Parallelism: c.Parallelism, NoRate: c.NoRate, NoParallelism: c.NoParallelism}
 	return c.call(sh, func(api *client.Client, ctx context.Context, name string) ([]client.Destination, error) {
-		return api.ChangeDestination(ctx, name, change)
+		return api.ChangeDestination(ctx, name, c.change())
 	})
 }

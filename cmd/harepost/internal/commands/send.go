@@ -51,9 +51,10 @@ type SendCmd struct {
 	NotBefore flagvalue.Moment `name:"not-before" placeholder:"TIME" help:"Earliest time of the first attempt: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes from now."`
 	ExpiresAt flagvalue.Moment `name:"expires-at" placeholder:"TIME" help:"Time at which an undelivered send becomes a dead letter. Same format as --not-before."`
 
-	FlowKey     string  `name:"flow-key" placeholder:"KEY" help:"Share one destination and its limits among all sends with this key, regardless of their targets."`
-	Rate        float64 `name:"rate" placeholder:"N" help:"Set the flow's maximum attempts per second, 0.001 to 100000. Default: unchanged."`
-	Parallelism int     `name:"parallelism" placeholder:"N" help:"Set the flow's maximum concurrent attempts, 1 to 10000. Default: unchanged."`
+	FlowKey     string    `name:"flow-key" placeholder:"KEY" help:"Share one destination and its limits among all sends with this key, regardless of their targets."`
+	Rate        float64   `name:"rate" placeholder:"N" help:"Set the flow's maximum attempts per second, 0.001 to 100000. Default: unchanged."`
+	Parallelism int       `name:"parallelism" placeholder:"N" help:"Set the flow's maximum concurrent attempts, 1 to 10000. Default: unchanged."`
+	Quota       quotaFlag `name:"quota" placeholder:"N/PERIOD" help:"Set the flow's maximum attempts in each period, such as 1000/1d. Default: unchanged."`
 }
 
 // Validate requires either a target or --batch, and rejects per-send flags with --batch.
@@ -66,6 +67,8 @@ func (c *SendCmd) Validate(ctx *kong.Context) error {
 		return errors.New("expected \"<target>\", or --batch FILE")
 	case c.FlowKey == "" && (c.Rate != 0 || c.Parallelism != 0):
 		return errors.New("--rate and --parallelism require --flow-key")
+	case c.FlowKey == "" && c.Quota != quotaFlag{}:
+		return errors.New("--quota requires --flow-key")
 	case c.stdinReaders() > 1:
 		return errors.New("only one of --data, --data-file, --header and --metadata can read the standard input")
 	case c.Batch == "":
@@ -186,7 +189,7 @@ func (c *SendCmd) build(sh *terminal.Shell, now time.Time) (client.Send, error) 
 		OrderingKey: c.OrderingKey, OnFailure: c.OnFailure, Queue: c.Queue,
 		Sign: c.Sign, Labels: c.Labels, Delivery: c.policy(), RetryDelay: c.RetryDelay,
 		DelayMS: c.Delay.Milliseconds(), NotBefore: c.NotBefore.Ahead(now), ExpiresAt: c.ExpiresAt.Ahead(now),
-		FlowKey: c.FlowKey, Rate: c.Rate, Parallelism: c.Parallelism,
+		FlowKey: c.FlowKey, Rate: c.Rate, Parallelism: c.Parallelism, Quota: c.Quota.quota,
 	}
 	if c.Metadata != "" {
 		if s.Metadata, err = flagvalue.ReadText(sh, "--metadata", c.Metadata); err != nil {

@@ -59,7 +59,7 @@ type limitFlags struct {
 	RateLimit       int `name:"rate-limit" default:"0" help:"Maximum sends per minute for each account. 0 means no limit."`
 	LaneConcurrency int `name:"destination-concurrency" aliases:"lane-concurrency" default:"160" help:"Maximum concurrent attempts from one account to one destination. The actual limit adapts below this."`
 	BreakerFailures int `name:"breaker-failures" default:"10" help:"Consecutive failures of different deliveries that open a destination's circuit breaker. 0 disables the breaker."`
-	MaxInFlight     int `name:"max-in-flight" default:"4096" help:"Maximum concurrent attempts in total."`
+	MaxInFlight     int `name:"max-in-flight" default:"4096" help:"Maximum concurrent attempts in total. As many again may be slow jobs, which take more than 30s."`
 	MaxSends        int `name:"max-concurrent-sends" default:"0" help:"Maximum sends and batches being accepted concurrently. Up to 16 times as many wait for a second at most, then get 503. 0 means 64 per CPU, at least 256."`
 	MaxRequestBytes int `name:"max-request-bytes" default:"1048576" help:"Maximum size of a request body. Larger requests get 413."`
 	MaxBatchBytes   int `name:"max-batch-bytes" default:"16777216" help:"Maximum size of a batch request, at least --max-request-bytes. Larger batches get 413."`

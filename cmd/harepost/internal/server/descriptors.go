@@ -32,6 +32,7 @@ type descriptorPlan struct {
 	apiConns        int
 	spareConns      int // twice as many may be open
 	attempts        int
+	longAttempts    int
 	idleTargetConns int
 	lookups         int // two sockets each
 	clusterConns    int
@@ -39,7 +40,7 @@ type descriptorPlan struct {
 
 // total returns how many descriptors the process may use under the plan.
 func (d descriptorPlan) total() int {
-	return fixedFiles + d.stateFiles + d.apiConns + 2*d.spareConns + d.attempts + d.idleTargetConns + 2*d.lookups + d.clusterConns
+	return fixedFiles + d.stateFiles + d.apiConns + 2*d.spareConns + d.attempts + d.longAttempts + d.idleTargetConns + 2*d.lookups + d.clusterConns
 }
 
 // planAt returns the plan with at most n API connections and n attempts.
@@ -63,7 +64,10 @@ func (c *Config) planDescriptors(limit int) descriptorPlan {
 	stateFiles := min(max(limit/4, minStateFiles), maxStateFiles)
 	tooMany := sort.Search(limit, func(n int) bool { return c.planAt(stateFiles, n).total() > limit })
 	d := c.planAt(stateFiles, max(tooMany-1, minConcurrency))
-	d.idleTargetConns = min(d.idleTargetConns+max(limit-d.total(), 0), maxIdleTargetConns)
+	// Slow jobs share the rest with idle connections, so that they lower neither flag.
+	rest := d.idleTargetConns + max(limit-d.total(), 0)
+	d.longAttempts = max(min(d.attempts, rest/2), 1)
+	d.idleTargetConns = min(max(rest-d.longAttempts, 1), maxIdleTargetConns)
 	return d
 }
 

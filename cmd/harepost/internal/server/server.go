@@ -173,6 +173,7 @@ func (srv *Server) engineOptions() engine.Options {
 		DevLoopback: srv.cfg.Dev,
 		MaxInFlight: srv.cfg.MaxInFlight,
 
+		MaxLongInFlight:         srv.descriptors.longAttempts,
 		MaxPayloadBytesInFlight: srv.cfg.MaxPayloadBytes,
 
 		State:             state.Options{OpenFiles: srv.descriptors.stateFiles, DuplicateFilterBytes: srv.cfg.DuplicateFilterBytes},

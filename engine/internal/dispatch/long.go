@@ -1,0 +1,53 @@
+package dispatch
+
+import (
+	"github.com/harepost/harepost/scheduler"
+)
+
+// allowLong prepares an attempt whose timeout is above scheduler.LongAfter. Only a send is a job: the
+// endpoint of a message that keeps it waiting is in trouble, whatever the timeout.
+func (w *attempter) allowLong() {
+	w.request.Interrupt = &w.interrupt
+	if d := w.dispatcher; !w.next.ExpectsLong && !w.record.OfMessage() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.sched.ExpectLong(w.next.Item.ID, d.now())
+		d.kick(0)
+	}
+}
+
+// endEvicted interrupts the attempts that have got no long slot. They fail as timeouts. d.mu must be
+// held.
+func (d *Dispatcher) endEvicted() {
+	ids := d.sched.Evicted()
+	if len(ids) == 0 {
+		return
+	}
+	evicted := make(map[scheduler.ID]bool, len(ids))
+	for _, id := range ids {
+		evicted[id] = true
+	}
+	for w := range d.workers {
+		if evicted[w.next.Item.ID] {
+			w.fireInterrupt()
+		}
+	}
+}
+
+// Abandon interrupts the attempts with a long timeout, after Stop and once no record of the term can
+// be appended any more. The next leader repeats them.
+func (d *Dispatcher) Abandon() {
+	d.abandoned.Store(true)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for w := range d.workers {
+		w.fireInterrupt()
+	}
+}
+
+// fireInterrupt ends the worker's present attempt, if that has a long timeout. The dispatcher's mu
+// must be held.
+func (w *worker) fireInterrupt() {
+	w.interrupted = true
+	w.interrupt.Fire()
+}
