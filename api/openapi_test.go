@@ -82,6 +82,8 @@ var unbounded = byPlace(map[string][]string{
 	"a position in the log":                 {"Scrub.index", "ScrubRequest.index", "NodeScrubRequest.index"},
 	"as many as the cluster has nodes":      {"Scrub.nodes"},
 	"a filter of the audit trail":           {"parameters.AuditAction", "parameters.AuditActor", "parameters.AuditObject"},
+	"limited by the flags of a send":        {"Delivery.callback_headers", "Delivery.callback_headers{}", "Delivery.failure_callback_headers", "Delivery.failure_callback_headers{}"},
+	"as long as the attempt took":           {"CallbackBody.latency_ms"},
 	"as many as were merged":                {"AuditEntry.count"},
 	"an error's text":                       {"NodeScrub.detail"},
 	"a page or a stream, not a value":       {"GET /metrics 200 text/plain", "GET /v1/backup 200 application/x-tar"},

@@ -42,6 +42,8 @@ func (r *tour) duringUpgrade() {
 	r.ask(s, 409, "PATCH", "/v1/accounts/{id}", id, adminToken, `{"trusted":true}`).refused(409, "n2", "upgrade")
 	r.ask(s, 409, "POST", "/v1/send", "", created["api_key"].(string), `{"target":"http://localhost:19999/","delivery":{"retry_on":[409]}}`).
 		refused(409, "delivery.retry_on", "n2", "upgrade")
+	s.do("POST", "/v1/send", created["api_key"].(string), `{"target":"http://localhost:19999/","callback":{"target":"http://localhost:19999/"}}`).
+		refused(409, "callbacks", "n2", "upgrade")
 	r.ask(s, 409, "POST", "/v1/audit/start", "", adminToken, "").refused(409, "n2", "upgrade")
 	r.ask(s, 409, "POST", "/v1/svix/token", "", adminToken, "").refused(409, "n2", "upgrade")
 	s.do("POST", "/api/v1/app", created["api_key"].(string), `{"name":"a"}`).wantCode(503, "upgrade_required", "n2")

@@ -44,11 +44,19 @@ type Delivery struct {
 	AccountID   string `json:"account_id,omitempty"` // only for the operator
 	AccountName string `json:"account_name,omitempty"`
 
+	Callback        *DeliveryCallback `json:"callback,omitempty"`
+	FailureCallback *DeliveryCallback `json:"failure_callback,omitempty"`
+	CallbackOf      string            `json:"callback_of,omitempty"` // for a callback, the id of the delivery that it reports
+
 	// Only from DeliveryWithPayload; see Payload for the body.
 	Headers      map[string]string `json:"headers,omitempty"`
 	Body         string            `json:"body,omitempty"`
 	BodyEncoding string            `json:"body_encoding,omitempty"`
 	BodyDropped  bool              `json:"body_dropped,omitempty"` // dropped by retention; the delivery cannot be replayed
+
+	// Only from DeliveryWithPayload too.
+	CallbackHeaders        map[string]string `json:"callback_headers,omitempty"`
+	FailureCallbackHeaders map[string]string `json:"failure_callback_headers,omitempty"`
 
 	Customer *Customer `json:"customer,omitempty"` // nil for a send, and once the endpoint is deleted
 }

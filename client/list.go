@@ -27,6 +27,7 @@ type Summary struct {
 	Destination   string     `json:"destination,omitempty"`     // scheme://host:port or flow:KEY
 	Cause         string     `json:"cause,omitempty"`           // error code of the last attempt, if it failed
 	NextAttemptAt *time.Time `json:"next_attempt_at,omitempty"` // nil: no further attempt
+	CallbackOf    string     `json:"callback_of,omitempty"`     // for a callback, the id of the delivery that it reports
 
 	Customer *Customer `json:"customer,omitempty"` // nil for a send, and once the endpoint is deleted
 

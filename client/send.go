@@ -54,6 +54,11 @@ type Send struct {
 	// Queue names the [Queue] in which the send takes its turn. It excludes OrderingKey.
 	Queue string `json:"queue,omitempty"`
 
+	// Callback reports the end of the delivery with its response, and FailureCallback its end as a
+	// dead letter.
+	Callback        *Callback `json:"callback,omitempty"`
+	FailureCallback *Callback `json:"failure_callback,omitempty"`
+
 	// FlowKey groups sends into one destination, regardless of their targets. Rate (attempts per
 	// second), Parallelism (concurrent attempts) and Quota set the flow's limits; 0 leaves them unchanged.
 	FlowKey     string  `json:"flow_key,omitempty"`

@@ -98,7 +98,7 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (c
 			return core.Command{}, err
 		}
 	}
-	if s.QStash.Enabled { // an attempt must not have to create the keys
+	if s.QStash.Enabled && s.CallbackOf == "" { // an attempt must not have to create the keys
 		if _, err := e.QStashKeys(e.core.Context(), a); err != nil {
 			return core.Command{}, err
 		}

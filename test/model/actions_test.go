@@ -104,6 +104,7 @@ func (w *world) sendWith(rng *rand.Rand, t *turn) {
 		d.expiresAt = time.Now().Add(45 * time.Second).Truncate(time.Second)
 		body["expires_at"] = d.expiresAt
 	}
+	d.callbacks.addTo(body, rng)
 	w.logf("send %v", body)
 	d.id = decode[created](w, w.call("POST", "/v1/send", body, 202)).QueueID
 	w.add(d)

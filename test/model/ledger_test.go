@@ -73,6 +73,7 @@ type entry struct {
 	host      *host     // of a send
 	expiresAt time.Time // of a send, or zero
 	turn      *turn     // of a send in the queue, or nil
+	callbacks callbacks // of a send
 
 	final    string // "" while it is pending
 	planned  bool   // a first attempt or a retry is planned
@@ -165,6 +166,7 @@ func (d *entry) record(a attempt) {
 		d.finish(d.final)
 		return
 	}
+	defer d.expectCallbacks()
 	if a.manual {
 		d.resends = max(d.resends-1, 0)
 	} else {

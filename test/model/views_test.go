@@ -20,6 +20,8 @@ type deliveryView struct {
 		Target string `json:"target"` // if it is not the delivery's
 		Manual bool   `json:"manual"`
 	} `json:"attempts"`
+	Callback        callbackView `json:"callback"`
+	FailureCallback callbackView `json:"failure_callback"`
 }
 
 type listedDelivery struct {
@@ -141,6 +143,7 @@ func (w *world) checkDelivery(d *entry) {
 	if !d.pending() && !got.Next.IsZero() {
 		w.failf("%s is %s, but has a next_attempt_at", d.name, d.final)
 	}
+	w.checkCallbacks(d, &got)
 	d.shownNext = got.Next
 	switch {
 	case !d.planned || d.resends > 0 || w.isAhead():

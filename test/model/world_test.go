@@ -17,7 +17,7 @@ import (
 const (
 	app = "/api/v1/app/shop"
 
-	// operationalHost gets the operational webhooks. It always responds with 200.
+	// operationalHost gets the operational webhooks and the callbacks. It always responds with 200.
 	operationalHost = "company.example.com"
 )
 
@@ -157,6 +157,10 @@ func (w *world) receiveWaiting() (found bool) {
 
 // receive checks that the ledger allows a request, and chooses its response.
 func (w *world) receive(r *request) {
+	if r.host == operationalHost && r.messageID == "" {
+		w.receiveCallback(r)
+		return
+	}
 	if r.host == operationalHost {
 		w.receiveWebhook(r)
 		return

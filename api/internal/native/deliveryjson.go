@@ -48,10 +48,11 @@ type listedDeliveryJSON struct {
 	deliveryHead
 	Attempts      int        `json:"attempts"`
 	NextAttemptAt *time.Time `json:"next_attempt_at"`
+	CallbackOf    string     `json:"callback_of,omitzero"`
 }
 
 func showListedDelivery(c *web.Call, d *engine.Delivery) listedDeliveryJSON {
-	return listedDeliveryJSON{showHead(c, d), len(d.Attempts), jsonenc.TimeOrNull(d.NextAttemptAt)}
+	return listedDeliveryJSON{showHead(c, d), len(d.Attempts), jsonenc.TimeOrNull(d.NextAttemptAt), d.CallbackOf}
 }
 
 // deliveryJSON is a delivery with all its attempts. orderingJSON and payloadJSON may follow it.
@@ -68,17 +69,21 @@ type deliveryJSON struct {
 	FlowKey       *string               `json:"flow_key"`
 	BodyBytes     int                   `json:"body_bytes"`
 
+	Callback        *callbackJSON `json:"callback,omitzero"`
+	FailureCallback *callbackJSON `json:"failure_callback,omitzero"`
+
 	engine.Params // the json tag of a new parameter is all that it needs here
 }
 
 func showDelivery(c *web.Call, d *engine.Delivery) deliveryJSON {
+	callback, failureCallback := showCallbacks(d)
 	return deliveryJSON{
 		deliveryHead: showHead(c, d),
 		Attempts:     jsonenc.Each(d.Attempts, func(a *engine.Attempt) attemptview.Attempt { return attemptview.Show(&c.Caller, a, d.Target) }),
 		Metadata:     d.Metadata, Labels: d.Labels, MaxAttempts: d.MaxAttempts,
 		NextAttemptAt: jsonenc.TimeOrNull(d.NextAttemptAt), ExpiresAt: jsonenc.TimeOrNull(d.ExpiresAt),
 		WaitingFor: d.WaitingFor, HeldBy: d.HeldBy, FlowKey: jsonenc.OrNull(d.FlowKey), BodyBytes: d.BodyBytes,
-		Params: d.Params,
+		Callback: callback, FailureCallback: failureCallback, Params: d.Params,
 	}
 }
 
@@ -106,18 +111,32 @@ type payloadJSON struct {
 	Body     *string       `json:"body"`
 	Encoding string        `json:"body_encoding,omitzero"`
 	Dropped  bool          `json:"body_dropped,omitzero"`
+
+	CallbackHeaders        jsonenc.Pairs `json:"callback_headers,omitzero"`
+	FailureCallbackHeaders jsonenc.Pairs `json:"failure_callback_headers,omitzero"`
 }
 
 func showPayload(to *web.Caller, d *engine.Delivery) *payloadJSON {
-	p := &payloadJSON{Dropped: d.BodyDropped, Headers: func(yield func(name, value string) bool) {
-		for _, h := range payloadview.Headers(to, d.Headers, d.QStash.Redact) {
-			if !yield(h.Name, h.Value) {
-				return
-			}
-		}
-	}}
+	p := &payloadJSON{Dropped: d.BodyDropped, Headers: showHeaders(to, d.Headers, &d.Params)}
+	if d.Callback != nil {
+		p.CallbackHeaders = showHeaders(to, d.Callback.Headers, &d.Params)
+	}
+	if d.FailureCallback != nil {
+		p.FailureCallbackHeaders = showHeaders(to, d.FailureCallback.Headers, &d.Params)
+	}
 	if !d.BodyDropped {
 		p.Body, p.Encoding = jsonenc.Bytes(payloadview.Body(d.Body, &d.Params))
 	}
 	return p
+}
+
+// showHeaders returns the headers of a send or of its callback, as a caller may see them.
+func showHeaders(to *web.Caller, headers []engine.Header, p *engine.Params) jsonenc.Pairs {
+	return func(yield func(name, value string) bool) {
+		for _, h := range payloadview.Headers(to, headers, p.QStash.Redact) {
+			if !yield(h.Name, h.Value) {
+				return
+			}
+		}
+	}
 }

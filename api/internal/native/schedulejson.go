@@ -69,6 +69,9 @@ type scheduledSendJSON struct {
 	Quota       quotaJSON   `json:"quota,omitzero"`
 	engine.Params
 
+	Callback        *scheduledCallbackJSON `json:"callback,omitzero"`
+	FailureCallback *scheduledCallbackJSON `json:"failure_callback,omitzero"`
+
 	// Only with include=payload.
 	Headers  jsonenc.Pairs `json:"headers,omitzero"`
 	Body     *string       `json:"body,omitzero"`
@@ -112,6 +115,7 @@ func showSchedule(c *web.Call, s *engine.Schedule, withPayload bool) scheduleJSO
 		Quota: showQuota(t.Flow.Quota), Params: t.Params,
 	}
 	send.Policy.Source = ""
+	send.Callback, send.FailureCallback = showScheduledCallback(t.Callback), showScheduledCallback(t.FailureCallback)
 	d := engine.Delivery{OrderingKey: t.OrderingKey, SkipFailed: t.SkipFailed, Headers: t.Headers, Body: t.Body, Params: t.Params}
 	if o := showOrdering(&d); o != nil {
 		send.OrderingKey, send.OnFailure = o.Key, o.OnFailure
@@ -119,6 +123,12 @@ func showSchedule(c *web.Call, s *engine.Schedule, withPayload bool) scheduleJSO
 	if withPayload {
 		p := showPayload(&c.Caller, &d)
 		send.Headers, send.Body, send.Encoding = p.Headers, p.Body, p.Encoding
+		if t.Callback != nil {
+			send.Callback.Headers = showHeaders(&c.Caller, t.Callback.Headers, &t.Params)
+		}
+		if t.FailureCallback != nil {
+			send.FailureCallback.Headers = showHeaders(&c.Caller, t.FailureCallback.Headers, &t.Params)
+		}
 	}
 	return scheduleJSON{listed, showLocalTimes(s.Upcoming, s.Location), showRuns(s), t.BodyBytes, send}
 }

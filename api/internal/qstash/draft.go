@@ -20,6 +20,7 @@ type draft struct {
 	contentType []byte
 	delay       time.Duration // Upstash-Delay
 	notBefore   time.Time
+	callbacks   [len(callbackHeaders)]*callbackDraft
 }
 
 // QStash's defaults.
@@ -74,6 +75,9 @@ func (d *draft) finish(destination string, body []byte) error {
 	}
 	if s.NotBefore = d.notBefore; s.NotBefore.IsZero() && d.delay > 0 {
 		s.NotBefore = d.api.Engine.Now().Add(d.delay)
+	}
+	if err := d.finishCallbacks(); err != nil {
+		return err
 	}
 	return d.setDestination(destination)
 }

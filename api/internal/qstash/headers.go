@@ -30,6 +30,9 @@ func (d *draft) readHeader(name, value []byte) (err error) {
 	if bytes.HasPrefix(option, []byte("Workflow-")) {
 		return errWorkflowHeader
 	}
+	if found, err := d.readCallbackHeader(name, value); found {
+		return err
+	}
 	if len(value) == 0 {
 		return nil
 	}

@@ -39,12 +39,13 @@ func isContentType(name string) bool {
 }
 
 func (r *Request) readHeaders() error {
-	return r.ReadObject("headers", func(name []byte) error {
-		value, given, err := r.headerValue(name)
+	field := r.path("headers")
+	return r.ReadObject(field, func(name []byte) error {
+		value, given, err := r.headerValue(field, name)
 		if err != nil || !given {
 			return err
 		}
-		return r.addHeader("headers", alias(name), alias(value))
+		return r.addHeader(field, alias(name), alias(value))
 	})
 }
 
@@ -77,8 +78,8 @@ func checkHeaderValue(field string, name, value []byte) error {
 }
 
 // headerValue reads and checks one member of headers; false means null.
-func (r *Request) headerValue(name []byte) ([]byte, bool, error) {
-	if err := checkHeaderName("headers", name); err != nil {
+func (r *Request) headerValue(field string, name []byte) ([]byte, bool, error) {
+	if err := checkHeaderName(field, name); err != nil {
 		return nil, false, err
 	}
 	v, err := r.Value()
@@ -86,10 +87,10 @@ func (r *Request) headerValue(name []byte) ([]byte, bool, error) {
 		return nil, false, err
 	}
 	if v.Kind() != '"' {
-		return nil, false, problem.Invalid("headers."+problem.Clip(name), jsondec.KindName(v), "a string")
+		return nil, false, problem.Invalid(field+"."+problem.Clip(name), jsondec.KindName(v), "a string")
 	}
 	value := r.Unquote(v)
-	return value, true, checkHeaderValue("headers", name, value)
+	return value, true, checkHeaderValue(field, name, value)
 }
 
 func (r *Request) addHeader(field, name, value string) error {

@@ -65,7 +65,7 @@ func (r *Request) path(inSend string) string {
 	if r.onlyPolicy {
 		return strings.TrimPrefix(inSend, "delivery.")
 	}
-	return inSend
+	return r.prefix + inSend
 }
 
 func (r *Request) readPolicyField(name []byte) (err error) {
@@ -175,12 +175,12 @@ func (r *Request) readRetryOn(p *engine.Policy) error {
 }
 
 func (r *Request) readRetryDelay() error {
-	text, given, err := r.ReadString("retry_delay")
+	text, given, err := r.ReadString(r.path("retry_delay"))
 	if err != nil || !given {
 		return err
 	}
 	r.Send.RetryDelay = alias(text)
-	return CheckRetryDelay("retry_delay", r.Send.RetryDelay)
+	return CheckRetryDelay(r.path("retry_delay"), r.Send.RetryDelay)
 }
 
 // CheckRetryDelay validates an expression for the delay before a retry.

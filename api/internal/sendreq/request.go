@@ -45,7 +45,8 @@ type sendFields struct {
 
 	hasRate, hasParallelism bool
 
-	onlyPolicy bool // the body is a policy, not a send
+	prefix     string // of the fields' names, inside a callback
+	onlyPolicy bool   // the body is a policy, not a send
 }
 
 // Release drops all references to the request and returns r to the pool.
@@ -62,19 +63,23 @@ func (r *Request) Release() {
 // Decode reads the body and validates all of it. header is the value of the
 // HTTP header Idempotency-Key, nil when there was none.
 func (r *Request) Decode(header []byte, now time.Time) error {
-	r.Send.Method = "POST"
-	r.Send.Policy = PolicyOrDefault(r.accountPolicy())
-	r.Send.Policy.Timeout = min(r.Send.Policy.Timeout, r.parser.TimeoutLimit()) // the limit may have been lowered
+	r.setDefaults()
 	if err := r.ReadBody(r.readField); err != nil {
 		return err
 	}
 	return r.finish(header, now)
 }
 
+func (r *Request) setDefaults() {
+	r.Send.Method = "POST"
+	r.Send.Policy = PolicyOrDefault(r.accountPolicy())
+	r.Send.Policy.Timeout = min(r.Send.Policy.Timeout, r.parser.TimeoutLimit()) // the limit may have been lowered
+}
+
 func (r *Request) readField(name []byte) (err error) {
 	switch string(name) {
 	case "target":
-		r.target, r.hasTarget, err = r.ReadString("target")
+		r.target, r.hasTarget, err = r.ReadString(r.path("target"))
 	case "method":
 		err = r.readMethod()
 	case "headers":
@@ -84,7 +89,7 @@ func (r *Request) readField(name []byte) (err error) {
 	case "body_encoding":
 		err = r.readBodyEncoding()
 	case "delivery":
-		err = r.ReadObject("delivery", r.readPolicyField)
+		err = r.ReadObject(r.path("delivery"), r.readPolicyField)
 	case "retry_delay":
 		err = r.readRetryDelay()
 	case "idempotency_key":
@@ -98,6 +103,10 @@ func (r *Request) readField(name []byte) (err error) {
 		err = r.readQueue()
 	case "on_failure":
 		err = r.readOnFailure()
+	case "callback":
+		r.Send.Callback, err = r.readCallback("callback")
+	case "failure_callback":
+		r.Send.FailureCallback, err = r.readCallback("failure_callback")
 	case "sign":
 		r.Send.Sign, _, err = r.ReadBool("sign")
 	case "metadata":
@@ -125,11 +134,11 @@ func (r *Request) readField(name []byte) (err error) {
 }
 
 func (r *Request) readMethod() error {
-	v, given, err := r.ReadString("method")
+	v, given, err := r.ReadString(r.path("method"))
 	if err != nil || !given {
 		return err
 	}
-	return r.SetMethod("method", v)
+	return r.SetMethod(r.path("method"), v)
 }
 
 // SetMethod validates and sets the method.
@@ -241,12 +250,12 @@ func (r *Request) AddLabel(field string, label []byte) error {
 }
 
 func (r *Request) readDelay() error {
-	n, given, err := r.ReadInt("delay_ms")
+	n, given, err := r.ReadInt(r.path("delay_ms"))
 	if err != nil || !given {
 		return err
 	}
 	if n < 0 || n > r.parser.MaxDelay.Milliseconds() {
-		return problem.Invalid("delay_ms", strconv.FormatInt(n, 10), "from 0 to "+strconv.FormatInt(r.parser.MaxDelay.Milliseconds(), 10))
+		return problem.Invalid(r.path("delay_ms"), strconv.FormatInt(n, 10), "from 0 to "+strconv.FormatInt(r.parser.MaxDelay.Milliseconds(), 10))
 	}
 	r.delay = time.Duration(n) * time.Millisecond
 	return nil

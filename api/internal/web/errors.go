@@ -90,14 +90,14 @@ func (e *Env) Problem(err error) *problem.Problem {
 		return &problem.Problem{
 			Status:  fasthttp.StatusForbidden,
 			Message: "destination domain is not verified",
-			Detail: "Verify " + unverified.Host + " before sending to it: add the domain with POST /v1/domains, " +
+			Detail: inField(unverified.Field) + "Verify " + unverified.Host + " before sending to it: add the domain with POST /v1/domains, " +
 				"publish the TXT record that it returns, then POST /v1/domains/verify",
 		}
 	case errors.As(err, &blocked):
 		return &problem.Problem{
 			Status:  fasthttp.StatusBadRequest,
 			Message: "target resolves to an address that is not allowed",
-			Detail:  cmp.Or(blocked.Reason, blocked.Host+" must have public addresses only"),
+			Detail:  inField(blocked.Field) + cmp.Or(blocked.Reason, blocked.Host+" must have public addresses only"),
 		}
 	case errors.As(err, &limited):
 		return &problem.Problem{
@@ -144,6 +144,14 @@ func (e *Env) Problem(err error) *problem.Problem {
 		}
 	}
 	return &problem.Problem{Status: fasthttp.StatusInternalServerError, Message: "internal error", Cause: err}
+}
+
+// inField returns the beginning of a detail about a callback's target, or "" for a send's.
+func inField(field string) string {
+	if field == "" {
+		return ""
+	}
+	return field + ": "
 }
 
 // IsRefusal reports whether err is a 4xx. Such errors may depend on the state, as for an unknown

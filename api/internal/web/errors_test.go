@@ -48,6 +48,7 @@ func TestProblems(t *testing.T) {
 	f(&engine.RateLimitedError{RetryAfter: time.Microsecond}, 429, time.Second)
 	f(&engine.DomainNotVerifiedError{Host: "a.example"}, 403, 0, "Verify a.example")
 	f(&engine.AddressBlockedError{Host: "a.example"}, 400, 0, "a.example")
+	f(&engine.AddressBlockedError{Host: "a.example", Field: "callback"}, 400, 0, "callback: a.example")
 	p := env.Problem(fmt.Errorf("disk: /secret/path"))
 	if p.Status != 500 || strings.Contains(p.Error(), "secret") || p.Cause == nil {
 		t.Errorf("an unknown error: %+v", p)

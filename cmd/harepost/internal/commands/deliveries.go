@@ -164,6 +164,7 @@ func printDelivery(sh *terminal.Shell, api *remote.Session, d client.Delivery) e
 		}
 	}
 	fmt.Fprintln(sh.Out)
+	printCallbacks(sh.Out, p, &d)
 	if len(d.Attempts) > 0 {
 		fmt.Fprintln(sh.Out)
 		printAttempts(sh.Out, p, "", d)

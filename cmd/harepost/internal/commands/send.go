@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,6 +48,8 @@ type SendCmd struct {
 	policyFlags `embed:""`
 	RetryDelay  string `name:"retry-delay" placeholder:"EXPRESSION" help:"Milliseconds before a retry, in place of the backoff: 'min(1000 * pow(2, retried), 60000)'."`
 
+	callbackFlags `embed:""`
+
 	Delay     time.Duration    `name:"delay" placeholder:"DURATION" help:"Delay before the first attempt."`
 	NotBefore flagvalue.Moment `name:"not-before" placeholder:"TIME" help:"Earliest time of the first attempt: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes from now."`
 	ExpiresAt flagvalue.Moment `name:"expires-at" placeholder:"TIME" help:"Time at which an undelivered send becomes a dead letter. Same format as --not-before."`
@@ -83,7 +86,7 @@ func (c *SendCmd) Validate(ctx *kong.Context) error {
 
 // stdinReaders counts the values that name the standard input.
 func (c *SendCmd) stdinReaders() (n int) {
-	values := append([]string{c.DataFile, c.Metadata}, c.Headers...)
+	values := slices.Concat([]string{c.DataFile, c.Metadata}, c.Headers, c.CallbackOptions.Headers, c.FailureCallbackOptions.Headers)
 	if c.Data != nil {
 		values = append(values, *c.Data)
 	}
@@ -190,6 +193,9 @@ func (c *SendCmd) build(sh *terminal.Shell, now time.Time) (client.Send, error) 
 		Sign: c.Sign, Labels: c.Labels, Delivery: c.policy(), RetryDelay: c.RetryDelay,
 		DelayMS: c.Delay.Milliseconds(), NotBefore: c.NotBefore.Ahead(now), ExpiresAt: c.ExpiresAt.Ahead(now),
 		FlowKey: c.FlowKey, Rate: c.Rate, Parallelism: c.Parallelism, Quota: c.Quota.quota,
+	}
+	if err := c.callbackFlags.addTo(sh, &s); err != nil {
+		return client.Send{}, err
 	}
 	if c.Metadata != "" {
 		if s.Metadata, err = flagvalue.ReadText(sh, "--metadata", c.Metadata); err != nil {
