@@ -50,8 +50,9 @@ func (s *testServer) trail(key, query string) (page client.AuditPage) {
 // An auditWalk makes requests, and checks the entries that each adds.
 type auditWalk struct {
 	*testServer
-	key      string // for the next requests
-	actor    string // its type
+	key      string   // for the next requests
+	actor    string   // its type
+	headers  []string // for the next requests
 	requests int
 	routes   map[string]bool
 	actions  map[string]bool
@@ -66,7 +67,7 @@ func (w *auditWalk) ask(request, body string, status int, want string) (object m
 	w.requests++
 	id := fmt.Sprint("walk-", w.requests)
 	method, path, _ := strings.Cut(request, " ")
-	res := w.do(method, path, w.key, body, "X-Request-Id: "+id)
+	res := w.do(method, path, w.key, body, append([]string{"X-Request-Id: " + id}, w.headers...)...)
 	if res.status != status {
 		w.t.Fatalf("%s: %d %s, want %d", request, res.status, res.body, status)
 	}

@@ -239,7 +239,7 @@ func (m *matrixRun) try(r matrixRequest, ids map[string]string, statuses ...int)
 	if len(statuses) == 0 && strings.HasSuffix(r.target, "/auth/logout") {
 		statuses = []int{501}
 	}
-	a := m.call(c, r.method, m.fill(r.target, ids), m.fill(r.body, ids))
+	a := m.call(c, r.method, m.fill(r.target, ids), m.fill(r.body, ids), "Upstash-Cron: @yearly") // only one route reads it
 	if (a.status == 400 || a.status == 401) && c.account != "" && m.home == m.stranger {
 		statuses = []int{a.status} // some routes refuse a key's account_id, and the others ignore it
 	}

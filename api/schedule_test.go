@@ -48,6 +48,7 @@ func (w *auditWalk) schedules() {
 	w.ask("POST "+path+"/pause", "", 200, "")
 	w.ask("POST "+path+"/resume", "", 200, "schedule.updated paused")
 	w.ask("DELETE "+path, "", 204, "schedule.deleted")
+	w.qstashSchedules()
 }
 
 func TestScheduleKeepsItsSendThroughChanges(t *testing.T) {

@@ -39,6 +39,10 @@ type Delivery struct {
 	Destination    string          `json:"destination,omitempty"` // scheme://host:port or flow:KEY
 	Cause          string          `json:"cause,omitempty"`       // error code of the last attempt, if it failed
 
+	// For the run of a schedule.
+	ScheduleID string    `json:"schedule_id,omitempty"`
+	PlannedAt  time.Time `json:"planned_at,omitzero"`
+
 	MessageID   string `json:"message_id,omitempty"` // empty for a send
 	EventType   string `json:"event_type,omitempty"`
 	AccountID   string `json:"account_id,omitempty"` // only for the operator

@@ -1,8 +1,10 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"strconv"
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/core"
@@ -31,17 +33,26 @@ func (e *Engine) ScheduledSend(ctx context.Context, a AccountID, s *Send, delay 
 	if err := errors.Join(e.Ready(), e.admit(a)); err != nil {
 		return ScheduledSend{}, err
 	}
-	if _, err := e.checkTargets(ctx, a, s); err != nil {
+	t := templateOf(s, delay)
+	sends, err := e.sendsOfRun(a, sendOf(&t))
+	if err != nil {
+		return ScheduledSend{}, err
+	}
+	if _, err := e.checkTargets(ctx, a, sends[0]); err != nil {
 		e.core.Metrics.CountRefusal(meter.RefusedTarget)
 		return ScheduledSend{}, err
 	}
-	t := ScheduledSend{Record: recordOf(s), Body: s.Body, Flow: s.Flow, Delay: delay}
-	t.IdempotencyKey, t.ExpiresAt = "", 0
-	_, err := e.prepareRun(a, sendOf(&t), e.opts.Now())
+	_, err = e.prepareRun(a, sends[0], nil, e.opts.Now())
 	return t, err
 }
 
-// sendOf is the reverse of recordOf.
+func templateOf(s *Send, delay time.Duration) ScheduledSend {
+	t := ScheduledSend{Record: recordOf(s), Body: s.Body, Flow: s.Flow, Delay: delay}
+	t.IdempotencyKey, t.ExpiresAt, t.ScheduleID, t.PlannedAt = "", 0, "", time.Time{}
+	return t
+}
+
+// sendOf is the reverse of templateOf.
 func sendOf(t *ScheduledSend) *Send {
 	return &Send{
 		Target: t.Target, Method: t.Method, Headers: t.Headers, Body: t.Body, Policy: t.Policy, Sign: t.Sign,
@@ -50,9 +61,17 @@ func sendOf(t *ScheduledSend) *Send {
 	}
 }
 
+// sendsOfRun returns s, or a send for each endpoint of its URL group.
+func (e *Engine) sendsOfRun(a AccountID, s *Send) ([]*Send, error) {
+	if s.QStash.Group == "" {
+		return []*Send{s}, nil
+	}
+	return e.GroupSends(a, s)
+}
+
 // prepareRun is prepare for a command that must leave space for its schedule.
-func (e *Engine) prepareRun(a AccountID, s *Send, now time.Time) (core.Command, error) {
-	p, err := e.prepare(a, s, nil, now)
+func (e *Engine) prepareRun(a AccountID, s *Send, hash *[16]byte, now time.Time) (core.Command, error) {
+	p, err := e.prepare(a, s, hash, now)
 	if err == nil && len(p.Data)+schedules.AttachedBytes > e.log.MostBytes() {
 		err = ErrTooLarge
 	}
@@ -66,18 +85,63 @@ func (in intake) Prepare(ctx context.Context, term uint64, a AccountID, runs []*
 	for _, run := range runs {
 		s := sendOf(&run.Send)
 		s.ScheduleID, s.PlannedAt, s.NotBefore = run.ScheduleID, run.PlannedAt, run.PlannedAt.Add(run.Send.Delay)
+		if s.Method == "GET" {
+			s.Body = nil
+		}
 		b.sends = append(b.sends, s)
 	}
 	b.takeTokens()
 	b.limitFlows(ctx)
+	held := 0
 	for i, run := range runs {
-		var p core.Command
 		if run.Err = b.results[i].Err; run.Err == nil {
-			p, run.Err = in.prepareRun(a, b.sends[i], b.now)
-		}
-		if run.Err == nil {
-			in.chargeSpace(p)
-			run.Accepts = append(run.Accepts, p)
+			run.Err = b.addAccepts(ctx, run, b.sends[i], &held)
 		}
 	}
+}
+
+// maxHeldBytes bounds the commands that Prepare returns for URL groups. It commits further ones itself.
+const maxHeldBytes = 1 << 20
+
+// addAccepts sets the commands of a run. held counts the bytes of the batch's uncommitted commands.
+//
+// A crash can separate the deliveries of a URL group. So all but the last, which advances the schedule,
+// have an idempotency hash by which the next try finds them.
+func (b *batch) addAccepts(ctx context.Context, run *schedules.Order, s *Send, held *int) error {
+	e := b.engine
+	sends, err := e.sendsOfRun(b.account, s)
+	if err != nil {
+		return err
+	}
+	if len(sends) > 1 {
+		e.limiter.TakeUpTo(b.account, len(sends)-1, b.now) // a group above the limit would wait for ever
+	}
+	for i, s := range sends {
+		if *held > maxHeldBytes && len(run.Accepts) > 0 {
+			e.core.SubmitAll(ctx, b.term, run.Accepts, func(n int, r core.Result) bool {
+				*held, err = *held-len(run.Accepts[n].Data), cmp.Or(err, r.Err)
+				return true
+			})
+			if run.Accepts = nil; err != nil {
+				return err
+			}
+		}
+		var hash *[16]byte
+		if i < len(sends)-1 {
+			// No key of a send has a NUL.
+			hash = new(hashParts([]string{"\x00", run.ScheduleID, strconv.Itoa(run.Number), run.PlannedAt.UTC().String(), s.QStash.Endpoint, s.Target.URL}, nil))
+			if _, found, err := e.findDuplicate(b.account, &Send{}, hash); err != nil {
+				return err
+			} else if found {
+				continue
+			}
+		}
+		p, err := e.prepareRun(b.account, s, hash, b.now)
+		if err != nil {
+			return err
+		}
+		e.chargeSpace(p)
+		run.Accepts, *held = append(run.Accepts, p), *held+len(p.Data)
+	}
+	return nil
 }

@@ -34,6 +34,7 @@ type cli struct {
 	Audit  commands.AuditCmd  `cmd:"" task:"look" help:"List who changed what and when."`
 
 	Send         commands.SendCmd         `cmd:"" task:"send" help:"Send a request to a target, or a batch from a file."`
+	Schedules    commands.SchedulesCmd    `cmd:"" task:"send" brief:"" help:"Send at the times of a cron expression."`
 	Deliveries   commands.DeliveriesCmd   `cmd:"" task:"send" help:"Inspect, replay and cancel deliveries."`
 	DeadLetters  commands.DeadLettersCmd  `cmd:"" task:"send" help:"List, replay and purge dead letters."`
 	Destinations commands.DestinationsCmd `cmd:"" task:"send" help:"Inspect, pause, resume and limit destinations and flows."`

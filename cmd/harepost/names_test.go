@@ -108,9 +108,9 @@ func callsServer(command *kong.Node) bool {
 func TestEveryIDOfACommandIsResolved(t *testing.T) {
 	t.Parallel()
 	notResolved := []string{
-		"target", "file", "text", // not an object
-		"accounts create name", "apps create name", "domains add domain", "queues create name", "messages send event-type", "--event-id", "--uid", // a new one
-		"cluster remove id", "cluster transfer id", "svix token org", "--actor", "--object", // the server takes its only name
+		"target", "file", "text", "cron", // not an object
+		"accounts create name", "apps create name", "domains add domain", "queues create name", "messages send event-type", "--event-id", "--uid", "schedules create --id", // a new one
+		"cluster remove id", "cluster transfer id", "svix token org", "--actor", "--object", "--schedule-id", // the server takes its only name
 	}
 	mentionsID := regexp.MustCompile(`\b(ids?|uid|app|APP|ENDPOINT|ACCOUNT)\b`)
 	for _, command := range commandModel(t).Model.Leaves(true) {
@@ -141,12 +141,13 @@ func TestEveryCommandSuggestsTheNearestName(t *testing.T) {
 	s.run("operator-tokens create --name nightly --scope read", exit.OK)
 	s.run("queues create mail", exit.OK)
 	s.run("domains add example.com", exit.OK)
+	s.run("schedules create @yearly "+s.targetURL+" --id report --paused", exit.OK)
 	names := map[string]string{
 		"account": "live", "key": "deploy", "operator-token": "nightly", "application": "Acme-Shop", "endpoint": s.targetURL,
-		"message": "ord_1", "event-type": "order.paid", "domain": "example.com", "queue": "mail", "target": s.targetURL,
+		"message": "ord_1", "event-type": "order.paid", "domain": "example.com", "queue": "mail", "schedule": "report", "target": s.targetURL,
 	}
 	hasNoList := []string{"message", "delivery", "job"}
-	needed := map[string]string{"yes": "--yes", "since": "--since=1h", "data": "--data={}", "suspend": "--suspend", "metadata": "--metadata={}", "group": "--group=a"}
+	needed := map[string]string{"yes": "--yes", "since": "--since=1h", "data": "--data={}", "suspend": "--suspend", "metadata": "--metadata={}", "group": "--group=a", "cron": "--cron=@daily"}
 	for _, command := range commandModel(t).Model.Leaves(true) {
 		var args []string
 		last, kind := -1, ""

@@ -66,6 +66,21 @@ groups:
         labels: {severity: page}
         annotations:
           summary: The clock of {{ $labels.instance }} has leapt by {{ $value | humanizeDuration }}; deletion and expiry do not follow it for an hour; correct it if it is wrong
+      - alert: HarepostSchedulesLate
+        expr: harepost_schedule_lag_seconds > 60
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: A run of a schedule has been due for {{ $value | humanizeDuration }}
+      - alert: HarepostScheduledRunsMissed
+        # Runs are mostly missed at a start, before the first scrape, so a new series counts too.
+        expr: >
+          increase(harepost_schedule_runs_total{outcome="missed"}[15m]) > 0
+          or (harepost_schedule_runs_total{outcome="missed"} > 0 unless harepost_schedule_runs_total{outcome="missed"} offset 15m)
+          or increase(harepost_schedule_errors_total[15m]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: Schedules on {{ $labels.instance }} have missed runs, or cannot be read
       - alert: HarepostDataNearLimit
         # Without --max-data-bytes the limit is 0, and this alert never fires.
         expr: harepost_data_bytes / (harepost_data_limit_bytes > 0) > 0.9

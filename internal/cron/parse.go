@@ -55,7 +55,7 @@ func Parse(text, zone string) (*Expression, error) {
 		return refuse("it is longer than %d bytes", MaxBytes)
 	}
 	words, inZone := strings.Fields(text), true
-	if len(words) > 0 && (strings.HasPrefix(words[0], "CRON_TZ=") || strings.HasPrefix(words[0], "TZ=")) {
+	if hasZone(text) {
 		_, name, _ := strings.Cut(words[0], "=")
 		if name == "" || zone != "" && zone != name {
 			return refuse("its prefix names the time zone %q: remove the prefix, or make it %q", name, "CRON_TZ="+cmp.Or(zone, "UTC"))
@@ -92,6 +92,19 @@ func Parse(text, zone string) (*Expression, error) {
 		return refuse("it would never run: the day of month field begins at %d, and no month in the month field is that long", e.days.from(1))
 	}
 	return e, nil
+}
+
+func hasZone(text string) bool {
+	text = strings.TrimSpace(text)
+	return strings.HasPrefix(text, "CRON_TZ=") || strings.HasPrefix(text, "TZ=")
+}
+
+// WithZone returns one text for the two arguments of Parse.
+func WithZone(text, zone string) string {
+	if zone == "" || hasZone(text) {
+		return text
+	}
+	return "CRON_TZ=" + zone + " " + text
 }
 
 // hasDate reports whether one of the months has one of the days.

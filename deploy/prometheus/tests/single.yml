@@ -121,6 +121,22 @@ tests:
         exp_samples:
           - {labels: '{alertname="HarepostClockLeapt"}', value: 1}
 
+  - name: schedules that are late, and that missed runs before the first scrape
+    interval: 1m
+    input_series:
+      - series: 'harepost_schedule_lag_seconds{job="harepost",instance="n1"}'
+        values: 0+60x20
+      - series: 'harepost_schedule_runs_total{job="harepost",instance="n1",outcome="missed"}'
+        values: _x15 7+0x5
+      - series: 'harepost_schedule_runs_total{job="harepost",instance="n2",outcome="missed"}'
+        values: 7+0x20
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HarepostSchedulesLate",instance="n1"}', value: 1}
+          - {labels: '{alertname="HarepostScheduledRunsMissed",instance="n1"}', value: 1}
+
   - name: down
     interval: 1m
     input_series:

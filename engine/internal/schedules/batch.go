@@ -89,6 +89,12 @@ func (b *batch) takeTurn(a account.ID) {
 	if len(orders) > 0 {
 		s.intake.Prepare(s.core.Context(), b.term, a, orders)
 	}
+	for _, o := range orders {
+		b.bytes -= len(o.Send.Body) // a URL group multiplies it
+		for _, p := range o.Accepts {
+			b.bytes += len(p.Data)
+		}
+	}
 }
 
 // examine reads a schedule, and reports whether the step changes it. If not, it updates the timetable.
@@ -138,7 +144,7 @@ func (b *batch) advance(st *step) error {
 			return nil
 		}
 	}
-	st.order = &Order{ScheduleID: st.id, PlannedAt: planned}
+	st.order = &Order{ScheduleID: st.id, Number: v.Made, PlannedAt: planned}
 	st.order.Send, _, err = b.service.readSend(st.key, true)
 	return err
 }
@@ -230,11 +236,11 @@ func (s *Service) RunNow(ctx context.Context, a account.ID, id string) (made del
 		if st.schedule, err = s.schedules.Get(a, id); err != nil {
 			return err
 		}
-		st.order = &Order{ScheduleID: id, PlannedAt: s.core.Timestamp()}
+		st.order = &Order{ScheduleID: id, Number: st.schedule.Made, PlannedAt: s.core.Timestamp()}
 		if st.order.Send, _, err = s.readSend(st.key, true); err != nil {
 			return err
 		}
-		if s.intake.Prepare(ctx, term, a, []*Order{st.order}); st.order.Err != nil {
+		if s.intake.Prepare(s.core.Context(), term, a, []*Order{st.order}); st.order.Err != nil {
 			return st.order.Err
 		}
 		s.core.SubmitAll(s.core.Context(), term, st.commands(true), func(_ int, r core.Result) bool {

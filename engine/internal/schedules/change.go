@@ -142,7 +142,7 @@ func setTimes(v *record.Schedule, set *Settings, now time.Time) error {
 func describe(k key, old, set *Settings) *audit.Entry {
 	origin := func(s *Settings) string {
 		if s.Send.Target.Host == "" {
-			return ""
+			return s.Send.QStash.Group
 		}
 		return lane.HostName(&s.Send.Target).Text
 	}

@@ -26,6 +26,7 @@ type Intake interface {
 // An Order asks for the deliveries of one run.
 type Order struct {
 	ScheduleID string
+	Number     int // of the runs that were made before
 	PlannedAt  time.Time
 	Send       Template
 

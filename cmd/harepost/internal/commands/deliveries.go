@@ -165,6 +165,9 @@ func printDelivery(sh *terminal.Shell, api *remote.Session, d client.Delivery) e
 	}
 	fmt.Fprintln(sh.Out)
 	printCallbacks(sh.Out, p, &d)
+	if d.ScheduleID != "" {
+		fmt.Fprintf(sh.Out, "%s %s%s %s\n", p.Dim("schedule"), terminal.Printable(d.ScheduleID), p.Dim(", planned for"), terminal.TimeText(&d.PlannedAt))
+	}
 	if len(d.Attempts) > 0 {
 		fmt.Fprintln(sh.Out)
 		printAttempts(sh.Out, p, "", d)

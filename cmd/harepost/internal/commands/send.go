@@ -32,14 +32,22 @@ type SendCmd struct {
 	Target              string `arg:"" optional:"" help:"The URL to send to."`
 	Batch               string `name:"batch" placeholder:"FILE" help:"Send a file of JSON objects in the format of POST /v1/send: one per line, multi-line, or in an array. Use - for standard input."`
 
-	Method         string   `name:"method" short:"X" placeholder:"METHOD" help:"POST, PUT, PATCH, DELETE or GET. Default: POST."`
-	Data           *string  `name:"data" short:"d" xor:"data" placeholder:"TEXT" help:"Request body, sent unchanged. @FILE reads a file and - reads standard input. For JSON, Content-Type defaults to application/json."`
-	DataFile       string   `name:"data-file" xor:"data" placeholder:"FILE" help:"Read the body from a text or binary file, or - for standard input."`
-	Headers        []string `name:"header" short:"H" sep:"none" placeholder:"NAME:VALUE" help:"A header for the target; may be repeated. @FILE or - reads one header per line."`
-	IdempotencyKey string   `name:"idempotency-key" placeholder:"KEY" help:"Deduplication key: repeating the send with the same key queues it only once."`
-	Sign           bool     `name:"sign" help:"Sign the delivery with the account's secret."`
-	Metadata       string   `name:"metadata" placeholder:"JSON" help:"JSON object stored with the delivery and not sent to the target."`
-	Labels         []string `name:"label" sep:"none" placeholder:"LABEL" help:"A label for filtering deliveries; may be repeated."`
+	sendFlags `embed:""`
+
+	IdempotencyKey string           `name:"idempotency-key" placeholder:"KEY" help:"Deduplication key: repeating the send with the same key queues it only once."`
+	NotBefore      flagvalue.Moment `name:"not-before" placeholder:"TIME" help:"Earliest time of the first attempt: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes from now."`
+	ExpiresAt      flagvalue.Moment `name:"expires-at" placeholder:"TIME" help:"Time at which an undelivered send becomes a dead letter. Same format as --not-before."`
+}
+
+// sendFlags holds the flags that a send and a schedule share.
+type sendFlags struct {
+	Method   string   `name:"method" short:"X" placeholder:"METHOD" help:"POST, PUT, PATCH, DELETE or GET. Default: POST."`
+	Data     *string  `name:"data" short:"d" xor:"data" placeholder:"TEXT" help:"Request body, sent unchanged. @FILE reads a file and - reads standard input. For JSON, Content-Type defaults to application/json."`
+	DataFile string   `name:"data-file" xor:"data" placeholder:"FILE" help:"Read the body from a text or binary file, or - for standard input."`
+	Headers  []string `name:"header" short:"H" sep:"none" placeholder:"NAME:VALUE" help:"A header for the target; may be repeated. @FILE or - reads one header per line."`
+	Sign     bool     `name:"sign" help:"Sign the delivery with the account's secret."`
+	Metadata string   `name:"metadata" placeholder:"JSON" help:"JSON object stored with the delivery and not sent to the target."`
+	Labels   []string `name:"label" sep:"none" placeholder:"LABEL" help:"A label for filtering deliveries; may be repeated."`
 
 	OrderingKey string `name:"ordering-key" placeholder:"KEY" help:"Deliver sends with this key in the order in which they were accepted."`
 	OnFailure   string `name:"on-failure" enum:",block,skip" default:"" placeholder:"WORD" help:"block or skip: whether later sends with the ordering key wait if this one fails permanently. Default: block."`
@@ -50,9 +58,7 @@ type SendCmd struct {
 
 	callbackFlags `embed:""`
 
-	Delay     time.Duration    `name:"delay" placeholder:"DURATION" help:"Delay before the first attempt."`
-	NotBefore flagvalue.Moment `name:"not-before" placeholder:"TIME" help:"Earliest time of the first attempt: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes from now."`
-	ExpiresAt flagvalue.Moment `name:"expires-at" placeholder:"TIME" help:"Time at which an undelivered send becomes a dead letter. Same format as --not-before."`
+	Delay time.Duration `name:"delay" placeholder:"DURATION" help:"Delay before the first attempt."`
 
 	FlowKey     string    `name:"flow-key" placeholder:"KEY" help:"Share one destination and its limits among all sends with this key, regardless of their targets."`
 	Rate        float64   `name:"rate" placeholder:"N" help:"Set the flow's maximum attempts per second, 0.001 to 100000. Default: unchanged."`
@@ -65,17 +71,11 @@ func (c *SendCmd) Validate(ctx *kong.Context) error {
 	if err := c.waitFlags.Validate(ctx); err != nil {
 		return err
 	}
-	switch {
-	case c.Target == "" && c.Batch == "":
+	if c.Target == "" && c.Batch == "" {
 		return errors.New("expected \"<target>\", or --batch FILE")
-	case c.FlowKey == "" && (c.Rate != 0 || c.Parallelism != 0):
-		return errors.New("--rate and --parallelism require --flow-key")
-	case c.FlowKey == "" && c.Quota != quotaFlag{}:
-		return errors.New("--quota requires --flow-key")
-	case c.stdinReaders() > 1:
-		return errors.New("only one of --data, --data-file, --header and --metadata can read the standard input")
-	case c.Batch == "":
-		return nil
+	}
+	if err := c.check(); err != nil || c.Batch == "" {
+		return err
 	}
 	alone := SendCmd{AccountFlags: c.AccountFlags, waitFlags: waitFlags{WaitTimeout: c.WaitTimeout}, Batch: c.Batch}
 	if !reflect.DeepEqual(*c, alone) {
@@ -84,8 +84,21 @@ func (c *SendCmd) Validate(ctx *kong.Context) error {
 	return nil
 }
 
+// check rejects flags that do not go together.
+func (c *sendFlags) check() error {
+	switch {
+	case c.FlowKey == "" && (c.Rate != 0 || c.Parallelism != 0):
+		return errors.New("--rate and --parallelism require --flow-key")
+	case c.FlowKey == "" && c.Quota != quotaFlag{}:
+		return errors.New("--quota requires --flow-key")
+	case c.stdinReaders() > 1:
+		return errors.New("only one of --data, --data-file, --header and --metadata can read the standard input")
+	}
+	return nil
+}
+
 // stdinReaders counts the values that name the standard input.
-func (c *SendCmd) stdinReaders() (n int) {
+func (c *sendFlags) stdinReaders() (n int) {
 	values := slices.Concat([]string{c.DataFile, c.Metadata}, c.Headers, c.CallbackOptions.Headers, c.FailureCallbackOptions.Headers)
 	if c.Data != nil {
 		values = append(values, *c.Data)
@@ -103,7 +116,9 @@ func (c *SendCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if c.Batch != "" {
 		return c.runBatch(sh, api.Client)
 	}
-	send, err := c.build(sh, time.Now())
+	send, err := c.build(sh, c.Target)
+	now := time.Now()
+	send.IdempotencyKey, send.NotBefore, send.ExpiresAt = c.IdempotencyKey, c.NotBefore.Ahead(now), c.ExpiresAt.Ahead(now)
 	if sh.Ctx.Err() != nil {
 		return exit.ErrInterrupted
 	}
@@ -117,18 +132,27 @@ func (c *SendCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return c.Explain(err)
 	}
-	warnings := receipt.Warnings
+	printWarnings(sh, append(receipt.Warnings, c.bodyWarnings(sh, &send)...))
+	return c.follow(sh, api, c.Flags, receipt)
+}
+
+// bodyWarnings returns the warnings about the body of a send that the flags have built.
+func (c *sendFlags) bodyWarnings(sh *terminal.Shell, send *client.Send) (warnings []string) {
 	if c.Data == nil && c.DataFile == "" && send.Method != http.MethodGet && terminal.HasUnreadText(sh.In) {
 		warnings = append(warnings, "the standard input is not sent: use --data - to send it as the body")
 	}
-	if warning := bodyWarning(&send); warning != "" {
+	if warning := bodyWarning(send); warning != "" {
 		warnings = append(warnings, warning)
 	}
-	printWarnings(sh, warnings)
-	if c.Wait {
+	return warnings
+}
+
+// follow prints a receipt, or with --wait the result of its delivery.
+func (w waitFlags) follow(sh *terminal.Shell, api *remote.Session, c remote.Flags, receipt client.Receipt) error {
+	if w.Wait {
 		fmt.Fprintf(sh.Err, "%s is %s, waiting for the result\n", receipt.QueueID, receipt.Status)
-		d, waitErr := c.await(sh.Ctx, api.Client, client.Delivery{QueueID: receipt.QueueID, Status: receipt.Status})
-		return c.report(c.Flags, d, waitErr, func() error { return printDelivery(sh, api, d) })
+		d, waitErr := w.await(sh.Ctx, api.Client, client.Delivery{QueueID: receipt.QueueID, Status: receipt.Status})
+		return w.report(c, d, waitErr, func() error { return printDelivery(sh, api, d) })
 	}
 	if c.JSON {
 		return terminal.PrintJSON(sh.Out, api.Raw())
@@ -182,16 +206,16 @@ func (c *SendCmd) checkMayWait(ctx context.Context, api *remote.Session) error {
 }
 
 // build turns the flags into a send.
-func (c *SendCmd) build(sh *terminal.Shell, now time.Time) (client.Send, error) {
+func (c *sendFlags) build(sh *terminal.Shell, target string) (client.Send, error) {
 	headers, err := flagvalue.ReadHeaders(sh, c.Headers)
 	if err != nil {
 		return client.Send{}, err
 	}
 	s := client.Send{
-		Target: c.Target, Method: c.Method, Headers: headers, IdempotencyKey: c.IdempotencyKey,
+		Target: target, Method: c.Method, Headers: headers,
 		OrderingKey: c.OrderingKey, OnFailure: c.OnFailure, Queue: c.Queue,
 		Sign: c.Sign, Labels: c.Labels, Delivery: c.policy(), RetryDelay: c.RetryDelay,
-		DelayMS: c.Delay.Milliseconds(), NotBefore: c.NotBefore.Ahead(now), ExpiresAt: c.ExpiresAt.Ahead(now),
+		DelayMS: c.Delay.Milliseconds(),
 		FlowKey: c.FlowKey, Rate: c.Rate, Parallelism: c.Parallelism, Quota: c.Quota.quota,
 	}
 	if err := c.callbackFlags.addTo(sh, &s); err != nil {
@@ -217,7 +241,7 @@ func (c *SendCmd) build(sh *terminal.Shell, now time.Time) (client.Send, error) 
 }
 
 // body returns the body given by --data or --data-file.
-func (c *SendCmd) body(in io.Reader) (body string, given bool, err error) {
+func (c *sendFlags) body(in io.Reader) (body string, given bool, err error) {
 	switch {
 	case c.DataFile != "":
 		body, err = flagvalue.ReadBody(in, "--data-file", c.DataFile)

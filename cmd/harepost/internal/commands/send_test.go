@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
@@ -19,27 +18,27 @@ import (
 // The body is sent unchanged, from an argument, a file or standard input.
 func TestSendKeepsBodyUnchanged(t *testing.T) {
 	text := func(s string) *string { return &s }
-	f := func(name string, c SendCmd, stdin string, want any, contentType string) {
+	f := func(name string, c sendFlags, stdin string, want any, contentType string) {
 		t.Helper()
-		got, err := c.build(&terminal.Shell{Ctx: t.Context(), In: strings.NewReader(stdin)}, time.Now())
+		got, err := c.build(&terminal.Shell{Ctx: t.Context(), In: strings.NewReader(stdin)}, "")
 		if err != nil || got.Body != want || got.Headers["Content-Type"] != contentType {
 			t.Errorf("%s: %+v, %v; want body %q and Content-Type %q", name, got, err, want, contentType)
 		}
 	}
-	f("none", SendCmd{}, "unread", nil, "")
-	f("empty", SendCmd{Data: text("")}, "", "", "")
-	f("JSON with its blanks", SendCmd{Data: text(" {\"a\": 1}\n")}, "", " {\"a\": 1}\n", "application/json")
-	f("no JSON", SendCmd{Data: text("a=1")}, "", "a=1", "")
-	f("the caller's type", SendCmd{Data: text("{}"), Headers: []string{"content-type: text/x"}}, "", "{}", "")
+	f("none", sendFlags{}, "unread", nil, "")
+	f("empty", sendFlags{Data: text("")}, "", "", "")
+	f("JSON with its blanks", sendFlags{Data: text(" {\"a\": 1}\n")}, "", " {\"a\": 1}\n", "application/json")
+	f("no JSON", sendFlags{Data: text("a=1")}, "", "a=1", "")
+	f("the caller's type", sendFlags{Data: text("{}"), Headers: []string{"content-type: text/x"}}, "", "{}", "")
 	file := filepath.Join(t.TempDir(), "body")
 	cmdtest.WriteFile(t, file, []byte("[2]\n"))
-	f("a file", SendCmd{Data: text("@" + file)}, "", "[2]\n", "application/json")
-	f("standard input as data", SendCmd{Data: text("-")}, "[1]\n", "[1]\n", "application/json")
-	f("standard input with an @", SendCmd{Data: text("@-")}, "[1]\n", "[1]\n", "application/json")
-	f("standard input", SendCmd{DataFile: "-"}, "[1]\n", "[1]\n", "application/json")
+	f("a file", sendFlags{Data: text("@" + file)}, "", "[2]\n", "application/json")
+	f("standard input as data", sendFlags{Data: text("-")}, "[1]\n", "[1]\n", "application/json")
+	f("standard input with an @", sendFlags{Data: text("@-")}, "[1]\n", "[1]\n", "application/json")
+	f("standard input", sendFlags{DataFile: "-"}, "[1]\n", "[1]\n", "application/json")
 
-	f("bytes that are not text", SendCmd{DataFile: "-"}, "\x89PNG\r\n\x00\xff", "\x89PNG\r\n\x00\xff", "")
-	if _, err := (&SendCmd{DataFile: filepath.Join(t.TempDir(), "absent")}).build(&terminal.Shell{Ctx: t.Context()}, time.Now()); err == nil {
+	f("bytes that are not text", sendFlags{DataFile: "-"}, "\x89PNG\r\n\x00\xff", "\x89PNG\r\n\x00\xff", "")
+	if _, err := (&sendFlags{DataFile: filepath.Join(t.TempDir(), "absent")}).build(&terminal.Shell{Ctx: t.Context()}, ""); err == nil {
 		t.Error("a file that does not exist was accepted")
 	}
 }

@@ -74,6 +74,9 @@ func kinds() []*kind {
 		tag: "domain", noun: "domain", names: "name", listCommand: "domains list",
 		isDirect: always, path: under("/v1/domains/"), list: listDomains,
 	}, {
+		tag: "schedule", noun: "schedule", names: "id", prefixes: []string{"scd_"}, show: "schedules get", listCommand: "schedules list",
+		isDirect: always, path: under("/v1/schedules/"), list: listSchedules,
+	}, {
 		tag: "delivery", noun: "delivery", names: "id, message id or event id", prefixes: []string{"hr_"}, show: "deliveries get",
 		isDirect: func(_ *Resolver, text string) bool { return strings.HasPrefix(text, "hr_") || isQStashID(text) },
 		list:     listDeliveries,

@@ -188,6 +188,10 @@ func listDomains(ctx context.Context, r *Resolver, _ string) (listing, error) {
 	return readPages(ctx, r.get, "/v1/domains", 1, func(d client.Domain) object { return only(d.Domain, d.Domain).objects[0] })
 }
 
+func listSchedules(ctx context.Context, r *Resolver, _ string) (listing, error) {
+	return readPages(ctx, r.get, "/v1/schedules?limit=100", 1, func(s client.Schedule) object { return only(s.ID, s.ID).objects[0] })
+}
+
 // listMessageOfDelivery finds the message of a delivery.
 func listMessageOfDelivery(ctx context.Context, r *Resolver, text string) (listing, error) {
 	if !isDeliveryID(text) {

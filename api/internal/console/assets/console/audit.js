@@ -48,6 +48,7 @@ const accountSubjects = {
   domain: "Domain",
   destination: "Destination",
   queue: "Queue",
+  schedule: "Schedule",
   job: "Job",
   delivery: "Delivery",
   account: "Account",

@@ -1,0 +1,282 @@
+package commands
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// SchedulesCmd implements "harepost schedules".
+type SchedulesCmd struct {
+	Create  schedulesCreateCmd  `cmd:"" help:"Create a schedule, or with --id create or replace it."`
+	List    schedulesListCmd    `cmd:"" help:"List the schedules with their next and last runs."`
+	Get     schedulesGetCmd     `cmd:"" help:"Show a schedule with its next times and recent runs."`
+	Set     schedulesSetCmd     `cmd:"" help:"Change a schedule's times or options. Its send stays."`
+	Pause   schedulesPauseCmd   `cmd:"" help:"Stop the planned runs of a schedule."`
+	Resume  schedulesResumeCmd  `cmd:"" help:"Resume a schedule. The times of its pause are not made up."`
+	Run     schedulesRunCmd     `cmd:"" help:"Make a run now, besides the planned ones."`
+	Delete  schedulesDeleteCmd  `cmd:"" help:"Delete a schedule. The deliveries of its runs stay."`
+	Preview schedulesPreviewCmd `cmd:"" help:"Check a cron expression, and show its next times."`
+}
+
+// cronArgs name the times of a schedule.
+type cronArgs struct {
+	Cron     string `arg:"" help:"Five fields in quotes, such as '30 9 * * MON-FRI', or @hourly, @daily, @weekly, @monthly or @yearly."`
+	Timezone string `name:"timezone" placeholder:"ZONE" help:"IANA time zone of the expression, such as Europe/Berlin. Default: UTC."`
+}
+
+// scheduleArg names a stored schedule.
+type scheduleArg struct {
+	remote.AccountFlags `embed:""`
+	Schedule            string `arg:"" names:"schedule" help:"The schedule's id."`
+}
+
+type schedulesCreateCmd struct {
+	remote.AccountFlags `embed:""`
+	cronArgs            `embed:""`
+	Target              string `arg:"" help:"The URL to send to."`
+	ID                  string `name:"id" placeholder:"ID" help:"Your own id, of letters, digits, -, _ and dots. A schedule that has it is replaced. Default: a random one."`
+	Description         string `name:"description" placeholder:"TEXT" help:"What the schedule is for."`
+	SkipIfPending       bool   `name:"skip-if-pending" help:"Skip a run while the delivery of the last one is queued or retrying."`
+	Paused              bool   `name:"paused" help:"Make no planned runs until the schedule is resumed."`
+	sendFlags           `embed:""`
+}
+
+// Validate checks the flags of the send.
+func (c *schedulesCreateCmd) Validate() error { return c.sendFlags.check() }
+
+// Run stores the schedule.
+func (c *schedulesCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	send, err := c.build(sh, c.Target)
+	if sh.Ctx.Err() != nil {
+		return exit.ErrInterrupted
+	}
+	if err != nil {
+		return exit.With(exit.Usage, err)
+	}
+	spec := client.ScheduleSpec{Cron: c.Cron, Timezone: c.Timezone, Description: c.Description, Paused: c.Paused, SkipIfPending: c.SkipIfPending, Send: send}
+	var s client.Schedule
+	if c.ID == "" {
+		s, err = api.CreateSchedule(sh.Ctx, spec)
+	} else {
+		s, err = api.PutSchedule(sh.Ctx, c.ID, spec)
+	}
+	if err != nil {
+		return c.Explain(err)
+	}
+	printWarnings(sh, append(s.Warnings, c.bodyWarnings(sh, &send)...))
+	return printSchedule(sh, api, &s)
+}
+
+type schedulesListCmd struct {
+	remote.AccountFlags `embed:""`
+}
+
+// Run lists all schedules, with --json one per line.
+func (c *schedulesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	t := terminal.NewTable("ID", "CRON", "TIMEZONE", "NEXT RUN", "LAST RUN", "TARGET")
+	t.Optional = []string{"TIMEZONE"}
+	add := func(t *terminal.Table, p terminal.Painter, page []client.Schedule) {
+		for _, s := range page {
+			next, last := terminal.TimeText(s.NextRunAt), "-"
+			if s.Paused {
+				next = "paused"
+			}
+			if s.LastRun != nil {
+				last = cmp.Or(s.LastRun.Status, s.LastRun.Outcome)
+			}
+			t.Add(terminal.Plain(s.ID), terminal.Plain(s.Cron), terminal.Plain(s.Timezone), terminal.Plain(next), terminal.Painted(last, p.Status), terminal.Plain(s.Target))
+		}
+	}
+	return printPages(sh, api, t, add, func(yield func([]client.Schedule, error) bool) {
+		for cursor := new(""); cursor != nil; {
+			page, err := api.SchedulesPage(sh.Ctx, client.MaxPage, *cursor)
+			if cursor = page.NextCursor; !yield(page.Data, err) {
+				return
+			}
+		}
+	})
+}
+
+type schedulesGetCmd struct {
+	scheduleArg `embed:""`
+	Payload     bool `name:"payload" help:"Also show the headers and body of its send."`
+}
+
+// Run shows the schedule.
+func (c *schedulesGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	get := api.Schedule
+	if c.Payload {
+		get = api.ScheduleWithPayload
+	}
+	s, err := get(sh.Ctx, c.Schedule)
+	if err := c.show(sh, api, &s, err); err != nil || c.JSON || !c.Payload {
+		return err
+	}
+	body, _ := s.Send.Body.([]byte)
+	return printPayload(sh, client.Delivery{Headers: s.Send.Headers, Body: string(body)})
+}
+
+// show prints the result of a call.
+func (c *scheduleArg) show(sh *terminal.Shell, api *remote.Session, s *client.Schedule, err error) error {
+	if err != nil {
+		return c.ExplainFor("schedule", c.Schedule, err)
+	}
+	return printSchedule(sh, api, s)
+}
+
+type schedulesSetCmd struct {
+	scheduleArg   `embed:""`
+	Cron          *string `name:"cron" placeholder:"EXPRESSION" help:"Five fields in quotes, or a macro such as @daily."`
+	Timezone      *string `name:"timezone" placeholder:"ZONE" help:"IANA time zone of the expression, such as Europe/Berlin."`
+	Description   *string `name:"description" placeholder:"TEXT" help:"What the schedule is for."`
+	SkipIfPending *bool   `name:"skip-if-pending" negatable:"" help:"Skip a run while the delivery of the last one is queued or retrying."`
+}
+
+func (c *schedulesSetCmd) change() client.ScheduleChange {
+	return client.ScheduleChange{Cron: c.Cron, Timezone: c.Timezone, Description: c.Description, SkipIfPending: c.SkipIfPending}
+}
+
+// Validate requires something to change.
+func (c *schedulesSetCmd) Validate() error {
+	if c.change() == (client.ScheduleChange{}) {
+		return errors.New("nothing to change: give a value, such as --cron @daily; to change the send, use \"schedules create --id\"")
+	}
+	return nil
+}
+
+// Run changes the schedule.
+func (c *schedulesSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	s, err := api.ChangeSchedule(sh.Ctx, c.Schedule, c.change())
+	return c.show(sh, api, &s, err)
+}
+
+type schedulesPauseCmd struct {
+	scheduleArg `embed:""`
+}
+
+// Run pauses the schedule.
+func (c *schedulesPauseCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	s, err := api.PauseSchedule(sh.Ctx, c.Schedule)
+	return c.show(sh, api, &s, err)
+}
+
+type schedulesResumeCmd struct {
+	scheduleArg `embed:""`
+}
+
+// Run resumes the schedule.
+func (c *schedulesResumeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	s, err := api.ResumeSchedule(sh.Ctx, c.Schedule)
+	return c.show(sh, api, &s, err)
+}
+
+type schedulesRunCmd struct {
+	scheduleArg `embed:""`
+	waitFlags   `embed:""`
+}
+
+// Run makes a run and, with --wait, waits for its result.
+func (c *schedulesRunCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	receipt, err := api.RunSchedule(sh.Ctx, c.Schedule)
+	if err != nil {
+		return c.ExplainFor("schedule", c.Schedule, err)
+	}
+	return c.follow(sh, api, c.Flags, receipt)
+}
+
+type schedulesDeleteCmd struct {
+	scheduleArg `embed:""`
+}
+
+// Run deletes the schedule.
+func (c *schedulesDeleteCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	if err := api.DeleteSchedule(sh.Ctx, c.Schedule); err != nil {
+		return c.ExplainFor("schedule", c.Schedule, err)
+	}
+	return api.Printf(sh.Out, "%s is deleted\n", c.Schedule)
+}
+
+type schedulesPreviewCmd struct {
+	remote.AccountFlags `embed:""`
+	cronArgs            `embed:""`
+	Count               int              `name:"count" default:"5" help:"Number of times to show, 1 to 100."`
+	After               flagvalue.Moment `name:"after" placeholder:"TIME" help:"Show the times after this one: 2026-06-10T14:30:00Z, 2026-06-10, or 30d for 30 days from now. Default: now."`
+}
+
+// Run shows the times.
+func (c *schedulesPreviewCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	times, err := api.PreviewSchedule(sh.Ctx, c.Cron, c.Timezone, c.After.Ahead(time.Now()), c.Count)
+	if err != nil {
+		return c.Explain(err)
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.Raw())
+	}
+	for _, t := range times {
+		fmt.Fprintln(sh.Out, localText(t))
+	}
+	return nil
+}
+
+// localText returns a time as the clocks of its schedule's zone show it.
+func localText(t client.ScheduleTime) string {
+	local, err := time.Parse(time.RFC3339, t.Local)
+	if err != nil {
+		local = t.At
+	}
+	return local.Format("Mon 2006-01-02 15:04 -07:00")
+}
+
+func printSchedule(sh *terminal.Shell, api *remote.Session, s *client.Schedule) error {
+	if api.JSON {
+		return terminal.PrintJSON(sh.Out, api.Raw())
+	}
+	p := terminal.PainterFor(sh.Out)
+	line := func(name, text string) {
+		if text != "" {
+			fmt.Fprintf(sh.Out, "  %s %s\n", p.Dim(fmt.Sprintf("%-11s", name)), terminal.Printable(text))
+		}
+	}
+	state := "active"
+	if s.Paused {
+		state = "paused"
+	}
+	fmt.Fprintf(sh.Out, "%s  %s\n", p.Bold(terminal.Printable(s.ID)), p.Status(state))
+	line("description", s.Description)
+	line("sends", s.Method+" "+s.Target)
+	line("times", s.Cron+" in "+s.Timezone)
+	if s.SkipIfPending {
+		line("", "except while the last run is pending")
+	}
+	name := "next"
+	for _, t := range s.NextRuns {
+		line(name, localText(t))
+		name = ""
+	}
+	line("waiting for", s.WaitingFor)
+	if len(s.RecentRuns) == 0 {
+		return nil
+	}
+	line("runs", fmt.Sprintf("%d made, %d skipped, %d missed", s.Runs.Made, s.Runs.Skipped, s.Runs.Missed))
+	t := terminal.NewTable("PLANNED", "RUN", "STATUS", "DELIVERY OR REASON")
+	for _, r := range s.RecentRuns {
+		outcome := fmt.Sprint(r.Count, " ", r.Outcome)
+		if r.Manual {
+			outcome = "manual"
+		} else if r.QueueID != "" {
+			outcome = r.Outcome
+		}
+		t.Add(terminal.Plain(terminal.TimeText(&r.PlannedAt)), terminal.Plain(outcome), terminal.Painted(cmp.Or(r.Status, "-"), p.Status), terminal.Plain(cmp.Or(r.QueueID, r.Reason, "-")))
+	}
+	fmt.Fprintln(sh.Out)
+	t.Write(sh.Out, p, "")
+	return nil
+}

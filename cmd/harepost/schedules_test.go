@@ -1,0 +1,27 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+)
+
+func TestScheduleCommandsManageASchedule(t *testing.T) {
+	s := openShop(t)
+	const rarely = "'0 0 29 2 */7'" // no test meets a run
+	s.run("schedules create "+rarely+" "+s.targetURL+" --id nightly --timezone Asia/Tokyo --skip-if-pending -X PUT -H X-Job:report -d {} --max-attempts 1",
+		exit.OK, "nightly  active", "PUT "+s.targetURL, "in Asia/Tokyo", "except while", "-02-29 00:00 +09:00")
+	s.run("schedules get nightly --payload", exit.OK, "X-Job: report", "Content-Type: application/json", "{}")
+	s.run("schedules set nightly --description Report --no-skip-if-pending --json", exit.OK, `"description": "Report"`, `"skip_if_pending": false`, "Asia/Tokyo")
+	s.run("schedules pause nightly", exit.OK, "nightly  paused")
+	s.run("schedules run nightly --wait", exit.Undelivered, "dead_letter")
+	s.run("schedules list", exit.OK, "nightly", "paused", "dead_letter")
+	s.run("schedules resume nightly", exit.OK, "1 made, 0 skipped, 0 missed", "manual")
+	s.run("find nightly --kind schedule", exit.OK, "Report")
+	s.run("schedules delete nightly", exit.OK, "nightly is deleted")
+	s.run("schedules create "+rarely+" "+s.targetURL, exit.OK, "scd_")
+	s.run("schedules create @daily "+s.targetURL+" --rate 5", exit.Usage, "--flow-key")
+	s.run("schedules preview '30 2 * * *' --timezone America/New_York --after 2027-03-13T12:00:00Z --count 2", exit.OK,
+		"Sun 2027-03-14 03:00 -04:00\nMon 2027-03-15 02:30 -04:00\n")
+	s.run("schedules preview '0 24 * * *'", exit.Refused, "in the hour field")
+}
