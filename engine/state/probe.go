@@ -2,6 +2,7 @@ package state
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
@@ -49,7 +50,10 @@ func (s *State) ProbeOrder(rec *delivery.Record) (err error) {
 	if o.orderRow, o.exists, err = readOrderRow(s.db, o.Order); !o.exists {
 		return onlyDamage(err)
 	}
-	if o.isQueue() && o.turns() == 0 {
+	// Only the end of a head gives a turn. Seeking the next one can pass the tombstones of many
+	// canceled turns, which a bulk cancellation must not do for each delivery.
+	isHead := slices.ContainsFunc(o.heads, func(h orderHead) bool { return h.id == rec.ID })
+	if !isHead || o.queue.Paused || o.isQueue() && o.turns() == 0 {
 		return nil
 	}
 	// If the other heads finish first, a later turn follows this delivery. The rows between the first

@@ -169,6 +169,7 @@ var conditionalMetrics = map[string]bool{
 	// These need pending deliveries; package engine tests them.
 	"harepost_lane_pending": true, "harepost_lane_in_flight": true, "harepost_lane_oldest_due_age_seconds": true,
 	"harepost_destination_pending": true, "harepost_destination_in_flight": true, "harepost_destination_oldest_due_age_seconds": true,
+	"harepost_queue_lag": true,
 
 	// These need a failing endpoint; package engine tests them.
 	"harepost_endpoint_failing_seconds": true, "harepost_endpoint_info": true,
