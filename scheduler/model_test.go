@@ -653,6 +653,12 @@ func (m *model) drain() error {
 	}
 	clear(m.suspended)
 	for round := 0; len(m.live) > 0; round++ {
+		if round == 5000 { // a small quota takes many rounds for each delivery
+			for k := range m.quotas {
+				delete(m.quotas, k)
+				m.s.SetLimits(k, LaneLimits{}, m.now)
+			}
+		}
 		if round > 10_000 {
 			return fmt.Errorf("%d deliveries do not end", len(m.live))
 		}
