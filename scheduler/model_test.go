@@ -626,7 +626,7 @@ func (m *model) settle() error {
 			continue // drain shows that it resumes
 		}
 		if m.quotas[d.k] != nil && inWheel(m.s.laneWheel, uint32(m.s.byKey[d.k])) ||
-			max(u.band, rest.band) == bandLong && (l.longFull || m.s.fair.spareLongSlots(m.s.accounts.at(l.account).longSlots) == 0) {
+			max(u.band, rest.band) == bandLong && (u.stopped || rest.stopped || l.longFull || m.s.fair.spareLongSlots(m.s.accounts.at(l.account).longSlots) == 0) {
 			continue // the same
 		}
 		if d.state == itemStored && late && !m.suspended[d.k.Account] && m.flights[d.k] < m.s.opts.LaneConcurrency && (u.flights == 0 || m.urls == 0) {
