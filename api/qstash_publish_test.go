@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -298,18 +299,20 @@ func TestPublishAllocatesLittleMoreThanASend(t *testing.T) {
 	s := startServer(t, Options{Dev: true}, inMemory)
 	key := s.account()
 	count := func(ctx *fasthttp.RequestCtx, status int) float64 {
-		for range 500 { // warm up pools and maps
-			mustServe(t, s, ctx, status)
+		fewest := math.Inf(1)
+		for range 10 { // a round may include the warm-up, or a flush in the background
+			fewest = min(fewest, testing.AllocsPerRun(100, func() { mustServe(t, s, ctx, status) }))
 		}
-		return testing.AllocsPerRun(500, func() { mustServe(t, s, ctx, status) })
+		return fewest
 	}
-	send := count(parsedRequest(t, "POST /v1/send", key, `{"target":"http://127.0.0.1:18080/?a=1","body":{},"sign":true,"delay_ms":3600000}`), 202)
+	const same = `{"target":"http://127.0.0.1:18080/?a=1","body":{},"sign":true,"delay_ms":3600000,"labels":["a","b"],"headers":{"X-Tenant":"7"}}`
+	send := count(parsedRequest(t, "POST /v1/send", key, same), 202)
 	ctx := parsedRequest(t, "POST /v2/publish/http://127.0.0.1:18080/?a=1", key, "{}")
 	for name, value := range map[string]string{"Delay": "1h", "Method": "POST", "Retries": "5", "Label": "a,b", "Forward-X-Tenant": "7", "Retry-Delay": "pow(2, retried)"} {
 		ctx.Request.Header.Set("Upstash-"+name, value)
 	}
-	const params = 2 // their encodings
-	if got := count(ctx, 200); got > send+params {
+	const more = 3 // two encodings of Params, and the text of the delay
+	if got := count(ctx, 200); got > send+more {
 		t.Errorf("%.0f allocations, and %.0f for a send", got, send)
 	}
 }

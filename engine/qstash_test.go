@@ -89,7 +89,7 @@ func TestQStashKeysAndGroupCredentialsAreEncryptedAndBackedUp(t *testing.T) {
 		o.FS = vfs.NewMem()
 		unpack(t, o.FS, "data", &archive)
 		for _, secret := range []string{keys.Next[4:], markHeader} {
-			if found := holds(t, o.FS, "data", secret); (len(found) == 0) != encrypted {
+			if found := holds(t, o.FS, "data", secret[:10], secret[10:20]); (len(found) == 0) != encrypted { // compression may split a part
 				t.Errorf("encrypted %t: a secret is in %v", encrypted, found)
 			}
 		}
