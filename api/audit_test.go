@@ -209,6 +209,12 @@ func (w *auditWalk) native() (secrets []string) {
 		job := w.ask("POST /v1/dead-letters/replay", `{"filter":{},"rate_per_second":1}`, 202, "job.started until")
 		w.ask("POST "+path+job["job_id"].(string)+"/cancel", "", 200, "job.canceled")
 	}
+	pending := "/v1/deliveries/" + w.sendOK(w.key, later(startReceiver(w.t, 200).url, ""))
+	change := `{"target":"` + startReceiver(w.t, 200).url + `/` + hidden + `","headers":{"X-Key":"` + hidden + `"},"delivery":{"max_attempts":9},"expires_at":null}`
+	w.ask("PATCH "+pending, change, 200, "delivery.updated target headers delivery.max_attempts expires_at")
+	w.ask("POST "+pending+"/run", "", 202, "delivery.updated next_attempt_at")
+	w.ask("POST /v1/deliveries/change", `{"filter":{"label":"a"},"change":`+change+`}`, 202,
+		"job.started until label change.target change.headers change.delivery.max_attempts change.expires_at")
 	w.ask("POST /v1/deliveries/cancel", `{"filter":{},"dry_run":true}`, 200, "")
 	w.ask("POST /v1/deliveries/cancel", `{"filter":{"target_contains":"`+hidden+`"}}`, 202, "job.started until target_contains")
 	w.ask("DELETE /v1/dead-letters?label=a", "", 202, "job.started until label")

@@ -362,7 +362,7 @@ func (r *tour) refusedControl() {
 	s.awaitFinal(key, done)
 	job := s.do("POST", "/v1/dead-letters/replay", key, `{"filter":{}}`).want(202)["job_id"].(string)
 	s.awaitJob(key, job)
-	for _, route := range []string{"/v1/deliveries/{id}/replay", "/v1/deliveries/{id}/cancel", "/v1/replays/{id}/cancel", "/v1/jobs/{id}/cancel"} {
+	for _, route := range []string{"/v1/deliveries/{id}/replay", "/v1/deliveries/{id}/run", "/v1/deliveries/{id}/cancel", "/v1/replays/{id}/cancel", "/v1/jobs/{id}/cancel"} {
 		r.ask(s, 404, "POST", route, "x", key, "")
 	}
 	for _, route := range []string{"/v1/replays/{id}", "/v1/jobs/{id}"} {
@@ -370,6 +370,8 @@ func (r *tour) refusedControl() {
 	}
 	r.ask(s, 409, "POST", "/v1/deliveries/{id}/replay", pending, key, "")
 	r.ask(s, 409, "POST", "/v1/deliveries/{id}/cancel", done, key, "")
+	r.ask(s, 409, "POST", "/v1/deliveries/{id}/run", done, key, "")
+	r.ask(s, 404, "PATCH", "/v1/deliveries/{id}", "x", key, `{"delay_ms":0}`)
 	r.ask(s, 409, "POST", "/v1/replays/{id}/cancel", job, key, "")
 	r.ask(s, 409, "POST", "/v1/jobs/{id}/cancel", job, key, "")
 	s.do("PATCH", "/v1/accounts/"+created["account_id"].(string), adminToken, `{"suspended":true}`).want(200)

@@ -140,6 +140,7 @@ func (w *matrixWorld) addAccount() *tenant {
 	a.ids["{pending}"] = w.post(a.key, "/v1/send", send+`,"delay_ms":3600000}`)["queue_id"]
 	a.ids["{schedule}"] = w.post(a.key, "/v1/schedules", `{"cron":"@yearly","send":`+send+`}}`)["id"]
 	a.ids["{qstash-schedule}"] = w.post(a.key, "/v1/schedules", `{"cron":"@yearly","send":`+send+`}}`)["id"]
+	a.ids["{runnable}"] = w.post(a.key, "/v1/send", send+`,"delay_ms":3600000}`)["queue_id"]
 	a.ids["{host}"] = host
 	w.addQStashMessages(a, host)
 	for _, label := range []string{"job", "replay", "purge"} {

@@ -71,7 +71,7 @@ var unbounded = byPlace(map[string][]string{
 	"replaced when invalid, never refused":  {"parameters.RequestID"},
 	"an overlong value matches nothing":     {"Filter.target", "Filter.target_contains", "parameters.TargetContains", "Filter.label", "Filter.idempotency_key", "Filter.ordering_key", "parameters.OrderingKey", "parameters.Target", "parameters.Label", "parameters.IdempotencyKey", "GET /v1/openapi.json If-None-Match", "parameters.NamePrefix"},
 	"limited by the request size":           {"SignIn.key", "Send.body", "Policy.retry_on", "POST /v1/send/batch application/x-ndjson", "Delivery.body", "Delivery.body_bytes", "Delivery.headers", "Delivery.headers{}"},
-	"as many as the account has deliveries": {"Job.matched", "Job.done", "Job.skipped", "Job.remaining", "DryRun.matched", "Queue.lag", "QueueDeleted.canceled", "Destination.pending", "Destination.in_flight", "Destination.limit"},
+	"as many as the account has deliveries": {"Job.matched", "Job.done", "Job.skipped", "Job.remaining", "DryRun.matched", "DryRun.skipped", "Queue.lag", "QueueDeleted.canceled", "Destination.pending", "Destination.in_flight", "Destination.limit"},
 	"as many as a host has ports in use":    {"DestinationPage.data"},
 	"as many as the account has called":     {"DestinationURLs.more"},
 	"measured":                              {"Attempt.latency_ms", "Timing.dns_ms", "Timing.connect_ms", "Timing.tls_ms", "Timing.first_byte_ms", "Destination.pace", "DestinationBehind.latency_ms", "Destination.oldest_due_age_seconds", "Destination.p50_ms", "Destination.p99_ms", "NodeStanding.leader_contact_ms", "ClusterStatus.leader_contact_ms", "ClusterNode.contact_ms"},
@@ -85,7 +85,7 @@ var unbounded = byPlace(map[string][]string{
 	"limited by the flags of a send":        {"Delivery.callback_headers", "Delivery.callback_headers{}", "Delivery.failure_callback_headers", "Delivery.failure_callback_headers{}"},
 	"as long as the attempt took":           {"CallbackBody.latency_ms"},
 	"as many as were merged":                {"AuditEntry.count"},
-	"an error's text":                       {"NodeScrub.detail"},
+	"an error's text":                       {"DryRun.skip_reason", "NodeScrub.detail"},
 	"a page or a stream, not a value":       {"GET /metrics 200 text/plain", "GET /v1/backup 200 application/x-tar"},
 })
 
@@ -136,7 +136,7 @@ func TestDocumentedBounds(t *testing.T) {
 		}
 	}
 	o := Options{}.withDefaults()
-	f(o.URLChars, "Send properties target maxLength")
+	f(o.URLChars, "Send properties target maxLength", "Change properties target maxLength")
 	f(o.Headers, "Send properties headers maxProperties")
 	f(o.HeadersBytes, "Send properties headers additionalProperties maxLength")
 	f(o.IdempotencyKeyChars, "Send properties idempotency_key maxLength", "Receipt properties idempotency_key maxLength",
@@ -150,7 +150,7 @@ func TestDocumentedBounds(t *testing.T) {
 	f(engine.MaxParallelism, "Send properties parallelism maximum", "Destination properties parallelism maximum", "DestinationChange properties parallelism maximum")
 	f(o.Labels, "Send properties labels maxItems", "Delivery properties labels maxItems")
 	f(o.LabelChars, "Send properties labels items maxLength", "Delivery properties labels items maxLength")
-	f(int(o.MaxDelay.Milliseconds()), "Send properties delay_ms maximum")
+	f(int(o.MaxDelay.Milliseconds()), "Send properties delay_ms maximum", "Change properties delay_ms maximum")
 	f(o.BatchSends, "BatchResults properties results maxItems")
 	f(o.Warnings+1, "Warnings maxItems") // the last says how many more there were
 	f(sendreq.MaxAttempts, "Delivery properties max_attempts maximum")
@@ -375,6 +375,8 @@ func (r *tour) refusedStorage() {
 	r.ask(s, 507, "POST", "/v1/schedules/{id}/run", "a", key, "")
 	r.ask(s, 507, "POST", "/v1/deliveries/{id}/replay", "hr_06h0nb0n4r000ey7c6ak1gjkk8", key, "")
 	r.ask(s, 507, "POST", "/v1/dead-letters/replay", "", key, `{"filter":{}}`)
+	r.ask(s, 507, "PATCH", "/v1/deliveries/{id}", "hr_06h0nb0n4r000ey7c6ak1gjkk8", key, `{"delay_ms":0,"replay":true}`)
+	r.ask(s, 507, "POST", "/v1/deliveries/change", "", key, `{"filter":{},"change":{"delay_ms":0,"replay":true}}`)
 }
 
 func (r *tour) refusedBackup(s, closed *testServer) {

@@ -73,7 +73,7 @@ func TestRoutes(t *testing.T) {
 	allow("/v1/accounts/acc_x", "GET", "HEAD", "PATCH", "DELETE", "OPTIONS")
 	allow("/v1/signing-secret/rotate", "POST", "OPTIONS")
 	allow("/v1/deliveries", "GET", "HEAD", "OPTIONS")
-	allow("/v1/deliveries/hr_x", "GET", "HEAD", "OPTIONS")
+	allow("/v1/deliveries/hr_x", "GET", "HEAD", "PATCH", "OPTIONS")
 	allow("/v1/deliveries/cancel", "POST", "OPTIONS")
 	allow("/v1/deliveries/hr_x/cancel", "POST", "OPTIONS")
 	allow("/v1/deliveries/hr%2Fx/replay", "POST", "OPTIONS")

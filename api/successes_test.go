@@ -76,6 +76,10 @@ func (r *tour) deliveries(s *testServer, key string) {
 	r.ask(s, 200, "GET", "/v1/top/applications", "", key, "")
 	r.ask(s, 200, "GET", "/v1/top/failing-endpoints", "", key, "")
 	pending := r.ask(s, 200, "GET", "/v1/deliveries?status=queued", "", key, "").want(200)
+	r.ask(s, 200, "PATCH", "/v1/deliveries/{id}", idsOf(pending)[0], key, `{"delay_ms":7200000}`)
+	r.ask(s, 202, "POST", "/v1/deliveries/{id}/run", idsOf(pending)[1], key, "")
+	r.ask(s, 200, "POST", "/v1/deliveries/change", "", key, `{"filter":{},"change":{"delay_ms":0},"dry_run":true}`)
+	r.ask(s, 202, "POST", "/v1/deliveries/change", "", key, `{"filter":{"label":"none"},"change":{"delay_ms":0}}`)
 	r.ask(s, 200, "POST", "/v1/deliveries/{id}/cancel", idsOf(pending)[0], key, "")
 }
 

@@ -69,6 +69,9 @@ func (r *tour) duringUpgrade() {
 	const quota = `"quota":{"limit":5,"period_seconds":60}}`
 	r.ask(s, 409, "PATCH", "/v1/destinations/{host}", "flow:a", key, `{`+quota).refused(409, "quota", "n2", "upgrade")
 	r.ask(s, 409, "POST", "/v1/send", "", key, `{"target":"http://localhost:19999/","flow_key":"a",`+quota).refused(409, "quota", "n2", "upgrade")
+	pending := s.sendOK(key, later("http://localhost:19999/", ""))
+	r.ask(s, 409, "PATCH", "/v1/deliveries/{id}", pending, key, `{"delay_ms":0}`).refused(409, "n2", "upgrade")
+	r.ask(s, 409, "POST", "/v1/deliveries/change", "", key, `{"filter":{},"change":{"delay_ms":0}}`).refused(409, "n2", "upgrade")
 	r.ask(s, 409, "POST", "/v1/deliveries/cancel", "", key, `{"filter":{"destination":"flow:a"}}`)
 	r.ask(s, 409, "DELETE", "/v1/dead-letters?response_status=5xx", "", key, "")
 	r.ask(s, 409, "DELETE", "/v1/dead-letters?target_contains=a", "", key, "")

@@ -63,6 +63,8 @@ type Delivery struct {
 	FailureCallbackHeaders map[string]string `json:"failure_callback_headers,omitempty"`
 
 	Customer *Customer `json:"customer,omitempty"` // nil for a send, and once the endpoint is deleted
+
+	Warnings []string `json:"warnings,omitempty"` // only from Change
 }
 
 // ErrBodyDropped means that retention has deleted the delivery's body.
@@ -90,9 +92,8 @@ type Attempt struct {
 	Timing        Timing     `json:"timing"`
 	RemoteIP      *string    `json:"remote_ip"`
 
-	// For the delivery of a message.
 	Target string `json:"target,omitempty"` // where it went, if not to the delivery's Target
-	Manual bool   `json:"manual,omitempty"` // a resend or a recovery asked for it
+	Manual bool   `json:"manual,omitempty"` // a resend or a recovery of a message asked for it
 
 	// The response body of a failed attempt. Use Response to decode it.
 	ResponseBody          string `json:"response_body,omitempty"`

@@ -24,18 +24,19 @@ type Bulk struct {
 	// can without delaying sends.
 	RatePerSecond int
 
-	// DryRun only counts the matches. The returned Job has only Matched and DryRun set.
+	// DryRun only counts the matches. The returned Job has only Matched and DryRun set, and for a
+	// change Skipped, SkipReason and Warnings.
 	DryRun bool
 }
 
 // A Job is a bulk operation. It runs in small steps and resumes after a server restart.
 type Job struct {
 	JobID         string          `json:"job_id"`
-	Kind          string          `json:"kind"`            // replay, cancel, purge, resend or expunge
+	Kind          string          `json:"kind"`            // replay, cancel, change, purge, resend or expunge
 	Status        string          `json:"status"`          // running, done or canceled
 	Matched       *int64          `json:"matched"`         // nil: being counted
 	Done          int64           `json:"done"`            // deliveries changed
-	Skipped       int64           `json:"skipped"`         // deliveries that no longer matched
+	Skipped       int64           `json:"skipped"`         // deliveries that no longer matched, or that a change did not fit
 	Remaining     *int64          `json:"remaining"`       // nil: being counted
 	RatePerSecond *int            `json:"rate_per_second"` // nil: unlimited
 	Filter        json.RawMessage `json:"filter,omitempty"`
@@ -45,6 +46,11 @@ type Job struct {
 	Resend *JobResend `json:"resend,omitempty"`  // only for the kind resend
 	AppID  string     `json:"app_id,omitempty"`  // only for the kind expunge
 	DryRun bool       `json:"dry_run,omitempty"` // no job was started, see Bulk.DryRun
+
+	// Only for the kind change.
+	Change     json.RawMessage `json:"change,omitempty"`      // without the values of headers
+	SkipReason string          `json:"skip_reason,omitempty"` // in a dry run: why one of Skipped would be skipped
+	Warnings   []string        `json:"warnings,omitempty"`
 }
 
 // A JobResend describes a job that resends messages to an endpoint. Such jobs start under /api/v1.
@@ -67,15 +73,15 @@ const (
 
 // StartReplay starts a job that replays dead letters, each with a new budget of attempts.
 func (c *Client) StartReplay(ctx context.Context, b Bulk) (Job, error) {
-	return c.startBulk(ctx, "/v1/dead-letters/replay", b)
+	return c.startBulk(ctx, "/v1/dead-letters/replay", b, nil)
 }
 
 // CancelAll starts a job that cancels pending deliveries.
 func (c *Client) CancelAll(ctx context.Context, b Bulk) (Job, error) {
-	return c.startBulk(ctx, "/v1/deliveries/cancel", b)
+	return c.startBulk(ctx, "/v1/deliveries/cancel", b, nil)
 }
 
-func (c *Client) startBulk(ctx context.Context, path string, b Bulk) (Job, error) {
+func (c *Client) startBulk(ctx context.Context, path string, b Bulk, change *Change) (Job, error) {
 	if err := b.check(); err != nil {
 		return Job{}, fmt.Errorf("client: POST %s: %w", path, err)
 	}
@@ -83,7 +89,8 @@ func (c *Client) startBulk(ctx context.Context, path string, b Bulk) (Job, error
 		DryRun        bool              `json:"dry_run,omitempty"`
 		Filter        map[string]string `json:"filter"` // required; {} matches everything
 		RatePerSecond int               `json:"rate_per_second,omitempty"`
-	}{b.DryRun, b.Filter.fields(), b.RatePerSecond}
+		Change        *Change           `json:"change,omitempty"`
+	}{b.DryRun, b.Filter.fields(), b.RatePerSecond, change}
 	return c.startJob(ctx, http.MethodPost, path, in)
 }
 

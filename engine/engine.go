@@ -234,6 +234,12 @@ func newEngine(dir string, o Options) *Engine {
 		Messages:       e.messages,
 		Budgets:        budgets,
 		Probe:          e.probeEndpoint,
+
+		Vault:           e.vault,
+		ProbeLane:       func(l state.Lane) { e.dispatcher().Probe(l) },
+		NoteLane:        e.destinations.NoteLane,
+		Charge:          e.chargeSpace,
+		MaxCommandBytes: func() int { return e.log.MostBytes() },
 	})
 	e.schedules = schedules.New(e.core, e.catalog, intake{e})
 	monitor := messages.NewMonitor(e.messages, o.FanOut.DisableAfter)

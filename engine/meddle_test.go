@@ -43,7 +43,15 @@ func (m *meddler) step(ctx context.Context) error {
 		if r, err = e.Send(ctx, a, s); err == nil {
 			m.ids = append(m.ids, r.ID)
 		}
-	case p < 72:
+	case p < 68:
+		c := Change{Replay: rng.IntN(2) == 0, NextAttemptAt: e.Now().Add(time.Duration(rng.IntN(40)-10) * time.Millisecond)}
+		if rng.IntN(2) == 0 {
+			c.Target = m.mix.targets[rng.IntN(len(m.mix.targets))]
+		}
+		if _, err = e.Change(ctx, a, id, &c); isRefusedChange(err) {
+			return nil
+		}
+	case p < 76:
 		_, err = e.Cancel(ctx, a, id)
 	case p < 88:
 		_, err = e.Replay(ctx, a, id)

@@ -63,6 +63,7 @@ const (
 	JobReplay = job.Replay
 	JobCancel = job.Cancel
 	JobPurge  = job.Purge
+	JobChange = job.Change
 
 	JobRunning  = job.Running
 	JobDone     = job.Done

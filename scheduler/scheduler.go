@@ -357,9 +357,11 @@ func (s *Scheduler) Recorded(k LaneKey, id ID) {
 }
 
 // Cancel is like Recorded, but ignores a busy delivery. Its attempt continues and is Recorded as
-// usual.
+// usual, which may be in another lane than k if the delivery has moved meanwhile.
 func (s *Scheduler) Cancel(k LaneKey, id ID) {
-	if !s.Busy(id) {
+	if s.Busy(id) {
+		s.noteRecorded(k, id)
+	} else {
 		s.Recorded(k, id)
 	}
 }

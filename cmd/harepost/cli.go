@@ -35,7 +35,7 @@ type cli struct {
 
 	Send         commands.SendCmd         `cmd:"" task:"send" help:"Send a request to a target, or a batch from a file."`
 	Schedules    commands.SchedulesCmd    `cmd:"" task:"send" brief:"" help:"Send at the times of a cron expression."`
-	Deliveries   commands.DeliveriesCmd   `cmd:"" task:"send" help:"Inspect, replay and cancel deliveries."`
+	Deliveries   commands.DeliveriesCmd   `cmd:"" task:"send" help:"Inspect, replay, change and cancel deliveries."`
 	DeadLetters  commands.DeadLettersCmd  `cmd:"" task:"send" help:"List, replay and purge dead letters."`
 	Destinations commands.DestinationsCmd `cmd:"" task:"send" help:"Inspect, pause, resume and limit destinations and flows."`
 	Queues       commands.QueuesCmd       `cmd:"" task:"send" brief:"" help:"Inspect, pause and resume named queues, and set their parallelism."`

@@ -168,6 +168,8 @@ func TestEveryCommandSuggestsTheNearestName(t *testing.T) {
 				args = append(args, flag)
 			} else if f.Required && f.Name == "parallelism" {
 				args = append(args, "--parallelism=2")
+			} else if f.Name == "never-expires" { // something to change
+				args = append(args, "--never-expires")
 			}
 		}
 		s.run(command.Parent.Name+" "+command.Name+" "+strings.Join(args, " "), exit.NotFound, want)

@@ -90,7 +90,7 @@ func Alone(cmd []byte) bool {
 // matters because the accounts of sends are checked before the rest of their batch is applied.
 func OwnBatch(k Kind) bool {
 	switch k {
-	case KindCreateAccount, KindReplan, KindRetain, KindTrim, KindDropBodies, KindControl, KindErase,
+	case KindCreateAccount, KindAmend, KindRetain, KindTrim, KindDropBodies, KindControl, KindErase,
 		KindDeleteAccount, KindSweepAccount, KindReleaseOrder, KindPutQueue,
 		KindResend, KindExpunge, KindDropHistory,
 		KindUseProtocol, KindRedeliver:

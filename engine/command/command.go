@@ -74,7 +74,7 @@ const (
 	KindPutQueue    Kind = 64 // create a named queue, or change its settings
 	KindDeleteQueue Kind = 65
 
-	KindReplan Kind = 44 // move attempts that a wrong clock has planned
+	KindAmend Kind = 68 // change the time, target, headers or policy of deliveries
 
 	kindAttached  Kind = 50 // another command with records; see AppendAttached
 	kindCallbacks Kind = 62 // an attempt with its callbacks; see AppendCallbacks
@@ -123,7 +123,7 @@ var known = [256]bool{
 	KindPutQueue:     true,
 	KindDeleteQueue:  true,
 
-	KindReplan: true,
+	KindAmend: true,
 }
 
 // ErrUnknown means that a command has a version or kind that this program does not know.

@@ -114,9 +114,9 @@ func reencode(b []byte) ([]byte, error) {
 	case KindDeleteQueue:
 		a, name, err := ReadDeleteQueue(&r)
 		return AppendDeleteQueue(nil, a, name), err
-	case KindReplan:
-		c, err := ReadReplan(&r)
-		return AppendReplan(nil, &c), err
+	case KindAmend:
+		c, err := ReadAmend(&r)
+		return AppendAmend(nil, &c), err
 	case KindReleaseOrder:
 		c, err := ReadReleaseOrder(&r)
 		return AppendReleaseOrder(nil, &c), err
@@ -208,8 +208,11 @@ func samples() map[Kind][]byte {
 		KindSweepAccount:  AppendSweepAccount(nil, 5, 1000),
 		KindPutQueue:      AppendPutQueue(nil, &PutQueue{Account: 5, Name: "mail", At: 6, Change: queue.Change{Parallelism: 3, Paused: new(true)}}),
 		KindDeleteQueue:   AppendDeleteQueue(nil, 5, "mail"),
-		KindReplan:        AppendReplan(nil, &Replan{Account: 5, At: 6, Moves: []Move{{ID: rec.ID, From: 9, To: 7}}}),
-		KindReleaseOrder:  AppendReleaseOrder(nil, &ReleaseOrder{Account: 5, Number: 6, Hash: delivery.OrderHash{7}, At: -8}),
+		KindAmend: AppendAmend(nil, &Amend{
+			Account: 5, At: 6, Job: 7, After: rec.ID, Last: true, Skipped: 2, Replay: true,
+			Amendments: []Amendment{{ID: rec.ID, From: 9, Due: 7}, {ID: rec.ID, Edited: 3, Record: []byte("record")}},
+		}),
+		KindReleaseOrder: AppendReleaseOrder(nil, &ReleaseOrder{Account: 5, Number: 6, Hash: delivery.OrderHash{7}, At: -8}),
 	}
 }
 

@@ -58,7 +58,7 @@ func ReadControl(r *wire.Reader) (c Control, err error) {
 	copy(c.After[:], r.Fixed(len(c.After)))
 	c.Last = r.Bool()
 	n := len(r.Rest()) / len(delivery.ID{})
-	if !c.Kind.Valid() || c.Kind.OfMessages() || n > MaxControlled {
+	if c.Kind < job.Replay || c.Kind > job.Purge || n > MaxControlled {
 		r.Fail()
 	}
 	for r.Err() == nil && len(r.Rest()) > 0 {

@@ -46,8 +46,10 @@ type Attempt struct {
 	Manual bool // a resend or a recovery asked for it
 
 	// URL is where the request went. An endpoint's URL can change while its deliveries wait. It is
-	// stored only if it differs from the delivery's target, and [View] fills it in.
+	// stored only if it differs from the delivery's first target, and [View] fills it in.
 	URL string
+
+	Revision int // of the delivery when the attempt began; see [Amended]
 
 	// The deliveries that report this attempt, or zero.
 	CallbackID, FailureCallbackID ID
@@ -86,6 +88,9 @@ func AppendAttempt(dst []byte, a *Attempt) []byte {
 	if flags != 0 || hasURL {
 		b = append(b, flags)
 	}
+	if a.Revision != 0 {
+		b = binary.AppendUvarint(b, uint64(a.Revision))
+	}
 	if hasURL {
 		b = wire.AppendString(b, a.URL)
 	}
@@ -102,6 +107,7 @@ const (
 	attemptResumed
 	attemptResent
 	attemptHistoryTruncated
+	attemptRevised // Revision follows; it needs protocol.Views
 )
 
 func (a *Attempt) flags() (flags byte) {
@@ -116,6 +122,9 @@ func (a *Attempt) flags() (flags byte) {
 	}
 	if a.HistoryTruncated {
 		flags |= attemptHistoryTruncated
+	}
+	if a.Revision != 0 {
+		flags |= attemptRevised
 	}
 	return flags
 }
@@ -154,6 +163,9 @@ func ReadAttempt(r *wire.Reader) Attempt {
 		flags := in.Byte()
 		a.Manual, a.Timing.Resumed, a.Timing.Resent = flags&attemptManual != 0, flags&attemptResumed != 0, flags&attemptResent != 0
 		a.HistoryTruncated = flags&attemptHistoryTruncated != 0
+		if flags&attemptRevised != 0 {
+			a.Revision = in.Int(maxRevision)
+		}
 	}
 	if len(in.Rest()) > 0 {
 		a.URL = in.String()

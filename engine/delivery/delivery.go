@@ -98,9 +98,9 @@ func View(status Status, w *Row) (Delivery, error) {
 	}
 	for i := range attempts {
 		at := &attempts[i]
-		d.LastStatus, at.URL = at.HTTPStatus, cmp.Or(at.URL, rec.Target.URL)
+		d.LastStatus, at.URL = at.HTTPStatus, cmp.Or(at.URL, w.Amended.FirstURL, rec.Target.URL)
 	}
-	if n := len(attempts); n > 0 && attempts[n-1].URL != d.Target {
+	if n := len(attempts); n > 0 && rec.OfMessage() && attempts[n-1].URL != d.Target {
 		d.retarget(attempts[n-1].URL)
 	}
 	if !status.Final() {
@@ -171,7 +171,7 @@ type Filter struct {
 	OrderingKey    string
 	Since, Until   time.Time // Since <= CreatedAt < Until
 	Dead           bool      // dead letters only: dead_letter and rejected
-	Pending        bool      // queued and retrying only
+	Pending        bool      // queued and retrying only; together with Dead, either
 
 	Failed         bool // retrying deliveries and dead letters only
 	TargetContains string
@@ -192,7 +192,7 @@ const NoResponse = "none"
 
 // Wants reports whether deliveries of a status can pass the filter.
 func (f *Filter) Wants(s Status) bool {
-	return (f.Status == 0 || f.Status == s) && (!f.Dead || s.Dead()) && (!f.Pending || !s.Final()) &&
+	return (f.Status == 0 || f.Status == s) && (!f.Dead && !f.Pending || f.Dead && s.Dead() || f.Pending && !s.Final()) &&
 		(!f.Failed || s == Retrying || s.Dead())
 }
 

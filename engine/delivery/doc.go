@@ -53,7 +53,8 @@
 //	error, remote IP: strings
 //	body        flags byte (1 truncated), string
 //	headers     string
-//	flags       byte: 1 manual, 2 TLS session resumed, 4 request resent
+//	flags       byte: 1 manual, 2 TLS session resumed, 4 request resent; with 16, the revision
+//	            follows as a number
 //	URL         string
 //	callbacks   the ids of the callback and the failure callback, 16 bytes each; zero: none
 //
@@ -67,6 +68,7 @@
 //	updated     zigzag milliseconds since the Unix epoch
 //	base, due   if replayed: attempts before the replay; zigzag milliseconds since the Unix epoch
 //	order       if it has an ordering key: its number, see package state
+//	amended     with flag 128: the revisions of the record and of the time, and the first URL
 //	record      with its length
 //	attempts    count, then all of them as one string
 //	body        the rest, if inside

@@ -79,7 +79,7 @@ func FlowDestination(key string) uint64 {
 	return d.Sum64()
 }
 
-// A Record holds the parameters of an accepted send. It is immutable.
+// A Record holds the parameters of an accepted send. A change replaces it as a whole.
 type Record struct {
 	ID             ID
 	Account        uint64

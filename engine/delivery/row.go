@@ -11,6 +11,7 @@ const (
 	rowVersion = 1
 
 	maxAttempts = 1 << 16
+	maxRevision = 1 << 50
 )
 
 // The flags of a row.
@@ -22,7 +23,7 @@ const (
 	rowArrived
 	rowMoved // then MovedFrom and MovedTo, as varints
 	rowCutShort
-	rowFlagsEnd
+	rowAmended // then Amended: Edited, Timed and FirstURL
 )
 
 // The flags of Resends.
@@ -51,9 +52,11 @@ type Row struct {
 	// OrderNumber orders the deliveries of an ordering key or a named queue. It is 0 for others.
 	OrderNumber uint64
 
-	// An attempt that a wrong clock planned for MovedFrom is due at MovedTo instead. Both are Unix
+	// An attempt that was planned for MovedFrom is due at MovedTo instead. Both are Unix
 	// milliseconds, or 0. They do not apply once there are Resends, which have their own due time.
 	MovedFrom, MovedTo int64
+
+	Amended Amended
 
 	// For the delivery of a message.
 	Resends Resends
@@ -63,6 +66,19 @@ type Row struct {
 	// canceled delivery, an attempt may still be in flight.
 	CutShort bool
 }
+
+// Amended notes the changes that were requested for a delivery. They are numbered from 1, as its
+// revisions. An attempt stores the revision that it has read, so its record shows whether a change
+// has overtaken it.
+type Amended struct {
+	Edited int // the last revision that replaced the record, or 0
+	Timed  int // the last revision that moved the next attempt, or 0
+
+	FirstURL string // the target that was accepted; empty until that changes
+}
+
+// Revision returns the number of the last change, or 0.
+func (a *Amended) Revision() int { return max(a.Edited, a.Timed) }
 
 // Resends is the state of a delivery's manual attempts. They are made immediately, are not retried,
 // and do not count against the retry policy.
@@ -127,6 +143,9 @@ func AppendRow(dst []byte, w *Row) []byte {
 	if w.CutShort {
 		flags |= rowCutShort
 	}
+	if w.Amended.Revision() != 0 {
+		flags |= rowAmended
+	}
 	dst = slices.Grow(dst, len(w.Record)+len(w.Attempts)+len(w.Body)+32)
 	dst = append(dst, rowVersion, flags)
 	dst = binary.AppendVarint(dst, w.UpdatedAt)
@@ -142,6 +161,9 @@ func AppendRow(dst []byte, w *Row) []byte {
 	}
 	if w.MovedFrom != 0 {
 		dst = binary.AppendVarint(binary.AppendVarint(dst, w.MovedFrom), w.MovedTo)
+	}
+	if a := &w.Amended; flags&rowAmended != 0 {
+		dst = wire.AppendString(binary.AppendUvarint(binary.AppendUvarint(dst, uint64(a.Edited)), uint64(a.Timed)), a.FirstURL)
 	}
 	dst = wire.AppendBytes(dst, w.Record)
 	dst = binary.AppendUvarint(dst, uint64(w.Count))
@@ -159,9 +181,6 @@ func DecodeRow(b []byte) (Row, error) {
 		r.Fail()
 	}
 	flags := r.Byte()
-	if flags >= rowFlagsEnd {
-		r.Fail()
-	}
 	w := Row{UpdatedAt: r.Varint(), HasBody: flags&rowBody != 0, Replayed: flags&rowReplayed != 0}
 	w.Arrived, w.CutShort = flags&rowArrived != 0, flags&rowCutShort != 0
 	if w.Replayed {
@@ -179,6 +198,11 @@ func DecodeRow(b []byte) (Row, error) {
 	}
 	if flags&rowMoved != 0 {
 		if w.MovedFrom, w.MovedTo = r.Varint(), r.Varint(); w.MovedFrom == 0 {
+			r.Fail()
+		}
+	}
+	if flags&rowAmended != 0 {
+		if w.Amended = (Amended{r.Int(maxRevision), r.Int(maxRevision), r.String()}); w.Amended.Revision() == 0 {
 			r.Fail()
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/amend"
 	"github.com/harepost/harepost/engine/wire"
 )
 
@@ -51,6 +52,7 @@ const (
 	Purge   Kind = 3 // dead letters are removed
 	Resend  Kind = 4 // messages get one more attempt at an endpoint; see Job.Messages
 	Expunge Kind = 5 // the messages of an application lose their payloads and responses
+	Change  Kind = 6 // pending deliveries are changed; see Job.Change
 )
 
 // String returns the name used in the API.
@@ -66,12 +68,14 @@ func (k Kind) String() string {
 		return "resend"
 	case Expunge:
 		return "expunge"
+	case Change:
+		return "change"
 	}
 	return fmt.Sprintf("Kind(%d)", uint8(k))
 }
 
 // Valid reports whether k is a known kind.
-func (k Kind) Valid() bool { return k >= Replay && k <= Expunge }
+func (k Kind) Valid() bool { return k >= Replay && k <= Change }
 
 // OfMessages reports whether a job of this kind visits messages instead of deliveries.
 func (k Kind) OfMessages() bool { return k == Resend || k == Expunge }
@@ -115,6 +119,9 @@ type Job struct {
 	CreatedAt     time.Time
 	UpdatedAt     time.Time
 
+	// Change is set for that kind, without the values of its headers. It is shared and read-only.
+	Change *amend.Change
+
 	// Only a job of messages has these.
 	Messages  *fanout.Selection // takes the place of Filter; shared and read-only
 	Queued    bool              // it waits for an earlier job of its endpoint; not stored
@@ -154,6 +161,13 @@ func (j *Job) HasCustomerFilter() bool {
 
 // Append appends the encoding of j.
 func (j *Job) Append(dst []byte) []byte {
+	if dst = j.appendCommon(dst); j.Kind == Change { // older releases refuse the kind
+		dst = wire.AppendBytes(dst, amend.Encode(*j.Change, j.Status == Running))
+	}
+	return dst
+}
+
+func (j *Job) appendCommon(dst []byte) []byte {
 	f := &j.Filter
 	strings := []string{f.TargetPrefix, f.Host, f.Label, f.IdempotencyKey}
 	switch {
@@ -206,6 +220,15 @@ func (j *Job) Append(dst []byte) []byte {
 
 // Read decodes a job from r. Strings alias r's input.
 func (j *Job) Read(r *wire.Reader) {
+	if j.readCommon(r); j.Kind == Change {
+		var err error
+		if j.Change, err = amend.Decode(r.Bytes()); err != nil {
+			r.Fail()
+		}
+	}
+}
+
+func (j *Job) readCommon(r *wire.Reader) {
 	version := r.Byte()
 	if version < 1 || version > customerVersion {
 		r.Fail()

@@ -413,8 +413,8 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 		}
 		e.Effect, err = ap.applyControl(b, &c)
 		return err
-	case command.KindReplan:
-		return ap.applyReplan(b, e)
+	case command.KindAmend:
+		return ap.applyAmend(b, e)
 	case command.KindPutJob:
 		j, err := command.ReadPutJob(&r)
 		if err != nil {

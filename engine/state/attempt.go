@@ -103,6 +103,7 @@ func (ap *applier) recordStored(b *writeBatch, c *command.Attempt) (ignored bool
 		}
 		due, b.paused = o.head(w.OrderNumber).queuedAt(&w, due), o.queue.Paused
 	}
+	settleOvertaken(&w, c)
 	settleAttempt(&w, c)
 	settleCallbacks(c, &rec)
 	lane := Lane{c.Account, rec.Destination()}

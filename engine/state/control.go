@@ -101,7 +101,7 @@ func (ap *applier) controlAll(b *writeBatch, c *command.Control, effect *Effect)
 func (ap *applier) controlOne(b *writeBatch, c *command.Control, id delivery.ID, effect *Effect) (bool, error) {
 	switch c.Kind {
 	case job.Replay:
-		return ap.replay(b, c, id, effect)
+		return ap.replay(b, c, id, nil, effect)
 	case job.Cancel:
 		return ap.cancel(b, c, id, effect)
 	}
@@ -124,10 +124,11 @@ func (ap *applier) findFinished(a account.ID, id delivery.ID) (Stored, bool, err
 }
 
 // replay puts a finished delivery back into the disk queue, with the next attempt number and a
-// fresh retry budget. A job replays only dead letters.
-func (ap *applier) replay(b *writeBatch, c *command.Control, id delivery.ID, effect *Effect) (bool, error) {
+// fresh retry budget. m is a change to make with it, or nil. Jobs and changes replay only dead
+// letters.
+func (ap *applier) replay(b *writeBatch, c *command.Control, id delivery.ID, m *command.Amendment, effect *Effect) (bool, error) {
 	f, ok, err := ap.findFinished(c.Account, id)
-	if err != nil || !ok || c.Job != 0 && !f.Status.Dead() || f.Row.Count > maxReplayAttempts {
+	if err != nil || !ok || (c.Job != 0 || m != nil) && !f.Status.Dead() || f.Row.Count > maxReplayAttempts {
 		return false, err
 	}
 	w := f.Row
@@ -148,6 +149,13 @@ func (ap *applier) replay(b *writeBatch, c *command.Control, id delivery.ID, eff
 			return false, err
 		}
 	}
+	due := max(c.At, 0)
+	if m != nil {
+		if ok, err := replaceRecord(&w, &rec, m); !ok {
+			return false, err
+		}
+		due = max(due, m.Due)
+	}
 	if rec.OfMessage() && ap.mirrors() {
 		if c.Job != 0 {
 			if settled, err := ap.settleArrived(b, &f, &rec); settled || err != nil {
@@ -160,7 +168,7 @@ func (ap *applier) replay(b *writeBatch, c *command.Control, id delivery.ID, eff
 	if err := ap.remove(b, &f.place, !w.HasBody); err != nil {
 		return false, err
 	}
-	w.UpdatedAt, w.Replayed, w.Base, w.ReplayDue, w.Resends = c.At, true, w.Count, max(c.At, 0), delivery.Resends{}
+	w.UpdatedAt, w.Replayed, w.Base, w.ReplayDue, w.Resends = c.At, true, w.Count, due, delivery.Resends{}
 	w.MovedFrom, w.MovedTo = 0, 0
 	b.pending++
 	next := Requeued{

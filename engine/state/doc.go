@@ -32,6 +32,12 @@
 // From protocol 4 on, a message has one delivery at an endpoint, and the history mirrors its status.
 // A resend makes that delivery retrying and due, or creates it; see [delivery.Resends].
 //
+// # Changes
+//
+// A change rewrites the row of a pending delivery, and moves its queue key or its turn in the same
+// batch. It stores an in-memory delivery first. An attempt in flight keeps its number, so its record
+// finds the changed row; see settleOvertaken.
+//
 // # Durability
 //
 // Pebble runs without its own WAL. Every batch carries Applied, and memtables are flushed whole and

@@ -94,13 +94,18 @@ func (v *verifier) verifyHistory() error {
 }
 
 // verifyHold checks that a pending delivery protects its message, if it has one, from retention.
-func (v *verifier) verifyHold(rec *delivery.Record) error {
+// The history must show due as the time of its next attempt.
+func (v *verifier) verifyHold(rec *delivery.Record, due int64) error {
 	if !rec.OfMessage() {
 		return nil
 	}
-	held, err := history.NewReader(v.db).Held(account.ID(rec.Account), rec.Message.ID, fanout.ID(rec.Message.Endpoint))
-	if err == nil && !slices.Contains(held, rec.ID) {
+	shown, held, err := history.NewReader(v.db).HoldOf(account.ID(rec.Account), rec.Message.ID, fanout.ID(rec.Message.Endpoint), rec.ID)
+	switch {
+	case err != nil:
+	case !held:
 		v.report.addFinding("pending delivery %s does not hold its message", rec.ID)
+	case shown != 0 && shown != due:
+		v.report.addFinding("pending delivery %s is due at %d, but its message shows %d", rec.ID, due, shown)
 	}
 	return err
 }

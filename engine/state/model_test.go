@@ -68,6 +68,9 @@ type modelDelivery struct {
 	base      int
 	replayDue int64
 
+	amended delivery.Amended
+	sentTo  []string // the URL of each attempt
+
 	number uint64 // number in its order; 0 without one
 	waits  bool   // it is not a head of its order
 	turn   int64  // due time of the retry budget's first attempt
@@ -224,6 +227,9 @@ func (h *modelLog) step() {
 	if h.control && h.rng.IntN(10) == 0 {
 		h.controlStep()
 	}
+	if h.control && h.rng.IntN(6) == 0 {
+		h.amendStep()
+	}
 	if h.ordered && h.rng.IntN(20) == 0 {
 		h.releaseStep()
 	}
@@ -328,7 +334,16 @@ func (h *modelLog) attempt(m *modelDelivery) {
 		c.NextDue = h.now + h.rng.Int64N(5000)
 		record.NextAttemptAt = time.UnixMilli(c.NextDue).UTC()
 	}
-	h.add(command.AppendAttempt(nil, &c, &record))
+	if record.Revision = m.amended.Revision(); m.rec.Target.URL != cmp.Or(m.amended.FirstURL, m.rec.Target.URL) {
+		record.URL = m.rec.Target.URL
+	}
+	m.sentTo = append(m.sentTo, m.rec.Target.URL)
+	cmd := command.AppendAttempt(nil, &c, &record)
+	if h.control && h.rng.IntN(4) == 0 && !slices.Contains(h.deleted, c.Account) {
+		h.overtake(m, &c, &record)
+		status = c.Status
+	}
+	h.add(cmd)
 	m.status, m.updated, m.due = status, h.now, c.NextDue
 	m.attempts, m.replayDue = append(m.attempts, record), 0
 	if status.Final() {
@@ -467,6 +482,12 @@ func (h *modelLog) dump() string {
 		d, err := delivery.View(m.status, &w)
 		if err != nil {
 			panic(err)
+		}
+		for i := range d.Attempts {
+			d.Attempts[i].URL = m.sentTo[i]
+		}
+		if !m.status.Final() {
+			d.NextAttemptAt = time.UnixMilli(m.due).UTC()
 		}
 		d.WaitsForOrder = m.waits && m.rec.Queue == ""
 		body := m.body

@@ -116,7 +116,7 @@ func TestWrongClockIsCorrectedInPausedQueue(t *testing.T) {
 	if err != nil || len(moves) != 2 {
 		t.Fatalf("the moves are %v, %v; want the retry and the turn that came", moves, err)
 	}
-	o.want("the moves", turns(o.apply(command.AppendReplan(nil, &command.Replan{Account: 1, At: right, Moves: moves}))))
+	o.want("the moves", turns(o.apply(command.AppendAmend(nil, &command.Amend{Account: 1, At: right, Amendments: moves}))))
 	o.now = right
 	o.want("the resumption", o.change(resume), d[0], d[2])
 	rec := o.records[d[0]]

@@ -46,7 +46,7 @@ func (s *State) NewestBefore(limit int64) (newest int64, err error) {
 // with a nil cursor and continues at next, until that is nil.
 //
 // A call reads up to limit stored deliveries, and the first also those in memory.
-func (s *State) Misplanned(a account.ID, shift func(at, now int64) int64, now int64, cursor []byte, limit int) (moves []command.Move, next []byte, err error) {
+func (s *State) Misplanned(a account.ID, shift func(at, now int64) int64, now int64, cursor []byte, limit int) (moves []command.Amendment, next []byte, err error) {
 	search := moveSearch{db: s.db, account: a, shift: shift, now: now}
 	if cursor == nil { // first, because a delivery moves from memory to Pebble
 		for _, w := range s.youngRows(a) {
@@ -105,7 +105,7 @@ type moveSearch struct {
 	account account.ID
 	shift   func(at, now int64) int64
 	now     int64
-	moves   []command.Move
+	moves   []command.Amendment
 }
 
 // add adds a move if the delivery's next attempt is later than the right clock would have planned.
@@ -119,7 +119,8 @@ func (ms *moveSearch) add(w *delivery.Row) error {
 	if err != nil {
 		return err
 	}
-	if w.Count == 0 && !w.Replayed && !w.Resends.Any() && due-w.UpdatedAt >= shift {
+	moved := w.MovedFrom != 0 && w.Amended.Timed != 0
+	if (moved || w.Count == 0 && !w.Replayed && !w.Resends.Any()) && due-w.UpdatedAt >= shift {
 		// The sender may have named the time itself. A delay this long is less harmed by the leap
 		// than that time would be by a move.
 		shift = 0
@@ -135,7 +136,7 @@ func (ms *moveSearch) add(w *delivery.Row) error {
 		}
 	}
 	if to = max(to, ms.now, 0); to < from {
-		ms.moves = append(ms.moves, command.Move{ID: rec.ID, From: from, To: to})
+		ms.moves = append(ms.moves, command.Amendment{ID: rec.ID, From: from, Due: to})
 	}
 	return nil
 }
@@ -147,103 +148,4 @@ func decodeDue(w *delivery.Row) (rec delivery.Record, due int64, err error) {
 		return rec, 0, err
 	}
 	return rec, w.NextDue(&rec, attempts), nil
-}
-
-// applyReplan applies the command, which has a batch of its own.
-func (ap *applier) applyReplan(b *writeBatch, e *Entry) error {
-	r := e.payload
-	c, err := command.ReadReplan(&r)
-	if e.Ignored = !ap.dir.Has(c.Account); err != nil || e.Ignored {
-		return err
-	}
-	e.Effect = new(Effect)
-	for _, m := range c.Moves {
-		if err := ap.move(b, &c, m, e.Effect); err != nil {
-			return fmt.Errorf("replan %s: %w", m.ID, err)
-		}
-	}
-	return nil
-}
-
-// findRow returns a pending delivery's row and place. It stores an in-memory delivery first.
-func (ap *applier) findRow(b *writeBatch, a account.ID, id delivery.ID) (row []byte, p keys.Place, ok bool, err error) {
-	if y := ap.youngOf(a, id); y != nil {
-		b.storeThrough = max(b.storeThrough, y.index) // or Rebuild would bring back its old due time
-		if err := ap.store(b, y); err != nil {
-			return nil, p, false, err
-		}
-	}
-	for _, st := range pendingStatuses {
-		p = keys.Place{Account: a, Status: st, ID: id}
-		if row, ok, err = ap.pendingRow(&p); ok || err != nil {
-			break
-		}
-	}
-	return row, p, ok, err
-}
-
-func (ap *applier) move(b *writeBatch, c *command.Replan, m command.Move, effect *Effect) error {
-	row, p, ok, err := ap.findRow(b, c.Account, m.ID)
-	if !ok {
-		return err
-	}
-	w, err := delivery.DecodeRow(row)
-	if err != nil {
-		return err
-	}
-	rec, due, err := decodeDue(&w)
-	if err != nil {
-		return err
-	}
-	w.MovedFrom = 0
-	_, planned, _ := decodeDue(&w) // before any earlier move
-	inLane := true
-	if w.OrderNumber != 0 {
-		if due, inLane, err = ap.ordering.queuedAt(orderOf(c.Account, &rec), &w, due); err != nil {
-			return err
-		}
-	}
-	if due != m.From {
-		return nil
-	}
-	if w.OrderNumber != 0 {
-		if err := ap.ordering.retime(b, orderOf(c.Account, &rec), &w, rec.Destination(), m.To); err != nil {
-			return err
-		}
-	}
-	w.UpdatedAt, w.MovedFrom, w.MovedTo = c.At, planned, m.To
-	if rs := &w.Resends; rs.Any() {
-		rs.Due, rs.Plan = m.To, max(rs.Plan-(m.From-m.To), m.To)
-	}
-	row = delivery.AppendRow(nil, &w)
-	// A queued row may be set only once before each deletion.
-	if err := errors.Join(ap.removePending(b, &p, p.Status, false), ap.put(b, &p, row, nil)); err != nil {
-		return err
-	}
-	ap.touched[m.ID] = pendingRow{status: p.Status, row: row, body: ap.touched[m.ID].body}
-	effect.Changed++
-	if !inLane {
-		return nil
-	}
-	if err := ap.moveHold(b, &w, m.To); err != nil {
-		return err
-	}
-	at := Requeued{Lane{c.Account, rec.Destination()}, Position{m.From, m.ID, uint32(w.Count) + 1}, rec.Target.URLHash()}
-	if err := ap.dequeue(b, at); err != nil {
-		return err
-	}
-	effect.Canceled = append(effect.Canceled, at)
-	at.Due = m.To
-	effect.Requeued = append(effect.Requeued, at)
-	_, err = ap.enqueue(b, at.Lane, at.Position, w.Record)
-	return err
-}
-
-// moveHold updates the due time that the history shows for the delivery of a message.
-func (ap *applier) moveHold(b *writeBatch, w *delivery.Row, due int64) error {
-	d, err := ap.messages.describe(w.Record)
-	if d == nil {
-		return err
-	}
-	return ap.history.Hold(b.Batch, d, due)
 }

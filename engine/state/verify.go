@@ -5,11 +5,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/engine/wire"
 )
 
 // A Report is the result of Verify.
@@ -164,13 +166,16 @@ func (v *verifier) verifyRow(key, value []byte) error {
 	case delivery.BodyCRC(body) != rec.BodyCRC:
 		v.report.addFinding("the body of %s does not match its checksum", rec.ID)
 	}
+	if slices.ContainsFunc(attempts, func(at delivery.Attempt) bool { return at.Revision > w.Amended.Revision() }) {
+		v.report.addFinding("%s has an attempt of a later revision than its own, %d", rec.ID, w.Amended.Revision())
+	}
 	if w.OrderNumber != 0 {
 		return v.verifyOrdered(&f, &rec, w.NextDue(&rec, attempts))
 	}
 	if p.Status.Final() {
 		return nil
 	}
-	if err := v.verifyHold(&rec); err != nil {
+	if err := v.verifyHold(&rec, w.NextDue(&rec, attempts)); err != nil {
 		return err
 	}
 	at := Lane{p.Account, rec.Destination()}
@@ -185,7 +190,7 @@ func (v *verifier) verifyRow(key, value []byte) error {
 	return err
 }
 
-func (v *verifier) verifyQueued(key, _ []byte) error {
+func (v *verifier) verifyQueued(key, value []byte) error {
 	l, p, ok := parseQueue(key)
 	if ok {
 		v.report.queuedIn[l]++
@@ -198,16 +203,17 @@ func (v *verifier) verifyQueued(key, _ []byte) error {
 		v.report.addFinding("queue key %x: malformed", key)
 		return nil
 	}
-	at := placeBefore(l.Account, p.ID, int(p.Attempt))
-	pending, err := v.db.Has(at.AppendRow(nil))
-	if p.Attempt == 1 && err == nil && !pending { // replayed after an early cancellation
-		at.Status = delivery.Retrying
-		pending, err = v.db.Has(at.AppendRow(nil))
-	}
-	if err == nil && !pending {
+	url, err := queuedURL(v.db, l, p, nil) // from the record
+	switch {
+	case errors.Is(err, wire.ErrMalformed): // verifyRow reports it
+	case err != nil:
+		return err
+	case url == 0:
 		v.report.addFinding("attempt %d of %s is queued, and no such delivery is pending", p.Attempt, p.ID)
+	case len(value) == 8 && binary.BigEndian.Uint64(value) != url:
+		v.report.addFinding("attempt %d of %s is queued for another URL than its target", p.Attempt, p.ID)
 	}
-	return err
+	return nil
 }
 
 // verifyBacklogs compares the backlog rows with the counts from the disk queue. It skips a state

@@ -29,6 +29,7 @@ const (
 	ScheduleDeleted       Action = "schedule.deleted"
 	JobStarted            Action = "job.started"
 	JobCanceled           Action = "job.canceled"
+	DeliveryUpdated       Action = "delivery.updated"
 	DeliveryCanceled      Action = "delivery.canceled"
 	DeliveryReplayed      Action = "delivery.replayed"
 	DeliveryPurged        Action = "delivery.purged"
@@ -65,7 +66,7 @@ var Actions = []Action{
 	QStashKeysRotated, URLGroupCreated, URLGroupUpdated, URLGroupDeleted,
 	DomainAdded, DomainVerified, DomainDeleted, DestinationUpdated, JobStarted, JobCanceled,
 	QueueCreated, QueueUpdated, QueueDeleted,
-	DeliveryCanceled, DeliveryReplayed, DeliveryPurged,
+	DeliveryUpdated, DeliveryCanceled, DeliveryReplayed, DeliveryPurged,
 	ScheduleCreated, ScheduleUpdated, ScheduleDeleted,
 	AppCreated, AppUpdated, AppDeleted, EndpointCreated, EndpointUpdated, EndpointSecretRotated, EndpointDeleted,
 	EventTypeCreated, EventTypeUpdated, EventTypeDeleted, EventTypesImported, MessageExpunged, AttemptExpunged,

@@ -47,6 +47,9 @@ func (w *world) setLeap(leap time.Duration) {
 	for _, d := range w.entries {
 		d.due, d.checked = time.Time{}, ""
 	}
+	for _, r := range w.inFlight {
+		r.result.movedTo = time.Time{}
+	}
 	for _, e := range w.endpoints {
 		e.streak = period{}
 	}

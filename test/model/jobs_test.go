@@ -14,22 +14,22 @@ func (w *world) replayDeadLetters(future bool) {
 	if future {
 		filter["since"] = w.server.engine.Now().Add(2 * time.Minute)
 	}
-	w.runJob("/v1/dead-letters/replay", filter, (*entry).dead, (*entry).replay)
+	w.runJob("/v1/dead-letters/replay", object{"filter": filter}, (*entry).dead, (*entry).replay)
 }
 
 func (w *world) cancelAll(rng *rand.Rand) {
 	if e := w.pickEndpoint(rng); e != nil {
 		selects := func(d *entry) bool { return d.endpoint == e && d.pending() }
-		w.runJob("/v1/deliveries/cancel", object{"destination": "flow:" + e.id}, selects, (*entry).cancel)
+		w.runJob("/v1/deliveries/cancel", object{"filter": object{"destination": "flow:" + e.id}}, selects, (*entry).cancel)
 	}
 }
 
 // runJob runs a bulk job of /v1, which takes no time, and applies its change to the ledger.
-func (w *world) runJob(path string, filter object, selects func(*entry) bool, change func(*entry)) {
-	w.logf("%s %v", path, filter)
-	id := decode[created](w, w.call("POST", path, object{"filter": filter}, 202)).JobID
+func (w *world) runJob(path string, body object, selects func(*entry) bool, change func(*entry)) {
+	w.logf("%s %v", path, body)
+	id := decode[created](w, w.call("POST", path, body, 202)).JobID
 	synctest.Wait()
-	since, future := filter["since"].(time.Time)
+	since, future := body["filter"].(object)["since"].(time.Time)
 	want := jobView{Status: "done"}
 	for _, d := range w.entries {
 		if inPeriod := future && !d.date.Before(since) || !future && !d.date.After(w.server.engine.Now()); inPeriod && selects(d) {

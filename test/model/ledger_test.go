@@ -57,6 +57,10 @@ type attempt struct {
 	manual bool
 
 	final string // the status that it gives to a delivery whatever retries are left, or ""
+
+	// Changes that were made while it was in flight.
+	outdated bool      // of the target or the policy, so its failure ends nothing
+	movedTo  time.Time // of the time; zero if there was none, or if the time is not known
 }
 
 func (a attempt) succeeded() bool { return a.cause == "" }
@@ -171,7 +175,7 @@ func (d *entry) record(a attempt) {
 		d.resends = max(d.resends-1, 0)
 	} else {
 		d.failures++
-		d.planned, d.due = d.planned && a.final == "" && d.failures < d.budget, time.Time{}
+		d.planned, d.due = d.planned && (a.outdated || a.final == "" && d.failures < d.budget), a.movedTo
 	}
 	switch d.planned = d.planned && !a.succeeded(); {
 	case d.planned || d.resends > 0:

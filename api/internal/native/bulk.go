@@ -11,7 +11,7 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// A bulkRequest is a request to replay, cancel or purge deliveries by filter.
+// A bulkRequest is a request to replay, cancel, change or purge deliveries by filter.
 //
 // A typo must not widen the filter, so parsing is stricter than elsewhere. An unknown, null, empty
 // or repeated field is a 400 instead of a warning, and matching everything must be explicit.
@@ -22,6 +22,7 @@ type bulkRequest struct {
 	dryRun  bool
 	rate    int // deliveries per second; 0 means unlimited
 	allDead bool
+	change  []byte // of that kind, still as JSON
 }
 
 // MaxRatePerSecond is the highest rate of a job.
@@ -29,13 +30,16 @@ const MaxRatePerSecond = 1_000_000
 
 // newBulkRequest returns a request that matches all deliveries to which the kind of job applies.
 func newBulkRequest(kind engine.JobKind) *bulkRequest {
-	return &bulkRequest{kind: kind, filter: filter{Filter: engine.Filter{Dead: kind != engine.JobCancel, Pending: kind == engine.JobCancel}}}
+	return &bulkRequest{kind: kind, filter: filter{Filter: engine.Filter{Dead: kind != engine.JobCancel, Pending: kind == engine.JobCancel || kind == engine.JobChange}}}
 }
 
 // statuses lists the allowed statuses, for error messages.
 func (k *bulkRequest) statuses() string {
-	if k.kind == engine.JobCancel {
+	switch k.kind {
+	case engine.JobCancel:
 		return "queued or retrying"
+	case engine.JobChange:
+		return "queued or retrying, or with change.replay also dead_letter or rejected"
 	}
 	return "dead_letter or rejected"
 }
@@ -74,6 +78,12 @@ func (k *bulkRequest) status(value string) (engine.Status, error) {
 
 // readMember reads one member of a bulk operation's body.
 func (k *bulkRequest) readMember(d *jsondec.Decoder, name []byte) (err error) {
+	fields := "filter"
+	if k.kind == engine.JobChange {
+		if fields = "filter, change"; string(name) == "change" {
+			return k.readChange(d)
+		}
+	}
 	switch string(name) {
 	case "filter":
 		return k.readFilter(d)
@@ -93,8 +103,16 @@ func (k *bulkRequest) readMember(d *jsondec.Decoder, name []byte) (err error) {
 	return &problem.Problem{
 		Status:  fasthttp.StatusBadRequest,
 		Message: "unknown field " + problem.Quote(name),
-		Detail:  "the allowed fields are filter, dry_run and rate_per_second",
+		Detail:  "the allowed fields are " + fields + ", dry_run and rate_per_second",
 	}
+}
+
+func (k *bulkRequest) readChange(d *jsondec.Decoder) (err error) {
+	if d.Peek() != '{' {
+		return d.Refuse("change", "an object")
+	}
+	k.change, err = d.Value()
+	return err
 }
 
 // readFilter reads the filter object.

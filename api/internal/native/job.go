@@ -64,7 +64,8 @@ func (h *Handlers) stopJob(c *web.Call, shown func(*engine.Job) bool) error {
 	if err != nil {
 		return err
 	}
-	if !isReplay(&j) && j.Kind != job.Resend { // a smaller scope stops only the jobs that it can start
+	// A smaller scope stops only the jobs that it can start.
+	if !isReplay(&j) && j.Kind != job.Resend && (j.Change == nil || j.Change.ChangesSend()) {
 		if err := c.Caller.Require(web.Full); err != nil {
 			return err
 		}
@@ -98,6 +99,7 @@ type jobJSON struct {
 	Remaining *int64      `json:"remaining"`
 	Rate      *int        `json:"rate_per_second"`
 	Filter    filterJSON  `json:"filter"`
+	Change    *changeJSON `json:"change,omitzero"`
 	Resend    *resendJSON `json:"resend,omitzero"`
 	App       string      `json:"app_id,omitzero"` // of a job that expunges
 	CreatedAt time.Time   `json:"created_at"`
@@ -123,6 +125,9 @@ func showJob(j *engine.Job) jobJSON {
 	}
 	if isReplay(j) {
 		v.ReplayID = v.ID
+	}
+	if j.Change != nil {
+		v.Change = showChange(j.Change)
 	}
 	if v.Matched != nil {
 		v.Remaining = jsonenc.CountOrNull(j.Remaining())

@@ -81,9 +81,12 @@ func (e *Env) Problem(err error) *problem.Problem {
 	var limited *engine.RateLimitedError
 	var upgrade *engine.UpgradeError
 	var expired *engine.KeyExpiredError
+	var unchanged *engine.ChangeRefusedError
 	switch {
 	case errors.As(err, &p):
 		return p
+	case errors.As(err, &unchanged):
+		return &problem.Problem{Status: fasthttp.StatusConflict, Message: "delivery cannot be changed", Detail: unchanged.Reason}
 	case errors.As(err, &expired):
 		return &problem.Problem{Status: fasthttp.StatusUnauthorized, Message: "key has expired", Detail: expired.Error() + "; replace it with a new one"}
 	case errors.As(err, &unverified):

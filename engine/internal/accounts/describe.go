@@ -41,7 +41,7 @@ func describeAccount(old, a *account.Account) *audit.Entry {
 	e.Changes.Value("rate_limit_per_minute", rateOf(old), rateOf(a))
 	e.Changes.Value("suspended", old.Suspended, a.Suspended)
 	e.Changes.Value("trusted", old.Trusted, a.Trusted)
-	describePolicy(&e.Changes, old.DefaultPolicy, a.DefaultPolicy)
+	DescribePolicy(&e.Changes, "default_policy.", old.DefaultPolicy, a.DefaultPolicy)
 	return e.IfChanged()
 }
 

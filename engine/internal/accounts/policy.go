@@ -27,15 +27,15 @@ func (s *Service) ChangeDefaultPolicy(ctx context.Context, id account.ID, change
 	return err
 }
 
-// describePolicy adds the changes of a default policy, under the names that the API has.
-func describePolicy(c *audit.Changes, old, p *delivery.Policy) {
+// DescribePolicy adds the changes of a policy, under the names that the API has after the prefix.
+func DescribePolicy(c *audit.Changes, prefix string, old, p *delivery.Policy) {
 	from, to := policyValues(old), policyValues(p)
 	for i, name := range [...]string{"max_attempts", "backoff", "base_delay_ms", "max_delay_ms", "jitter", "timeout_ms", "respect_retry_after", "retry_on"} {
-		c.Value("default_policy."+name, from[i], to[i])
+		c.Value(prefix+name, from[i], to[i])
 	}
 }
 
-// policyValues returns the values for describePolicy, which are empty without a policy.
+// policyValues returns the values for DescribePolicy, which are empty without a policy.
 func policyValues(p *delivery.Policy) [8]any {
 	if p == nil {
 		return [...]any{"", "", "", "", "", "", "", ""}

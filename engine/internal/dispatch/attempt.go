@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -102,8 +103,9 @@ func (w *attempter) attempt(now time.Time) *attemptResult {
 	if next.NewURL {
 		w.opts.Destinations.NoteURL(account.ID(w.record.Account), w.url, &w.record.Target)
 	}
-	made := delivery.Attempt{Number: int(next.Item.Attempt), Manual: w.isManual()}
-	if w.route.target.URL != w.record.Target.URL {
+	amended := &w.found.Row.Amended
+	made := delivery.Attempt{Number: int(next.Item.Attempt), Manual: w.isManual(), Revision: amended.Revision()}
+	if w.route.target.URL != cmp.Or(amended.FirstURL, w.record.Target.URL) {
 		made.URL = w.route.target.URL
 	}
 	if end := w.route.ending; end != nil {
@@ -203,6 +205,11 @@ func (w *attempter) load(a account.ID, id delivery.ID) error {
 		if w.found, err = st.FindPendingRow(a, id, w.next.Item.Attempt); err != nil {
 			return err
 		}
+		if w.found.Row.Amended.Revision() != 0 {
+			if err := w.checkPlace(); err != nil {
+				return err
+			}
+		}
 		if err := w.decodeRecord(); err != nil {
 			return err
 		}
@@ -234,6 +241,20 @@ func (w *attempter) load(a account.ID, id delivery.ID) error {
 	return err
 }
 
+// checkPlace returns state.ErrNotFound if a change has moved the delivery to another URL or a later
+// time since the scheduler chose it. The effect of that change schedules it again.
+func (w *attempter) checkPlace() error {
+	row, rec, it := &w.found.Row, &w.record, &w.next.Item
+	attempts, err := row.DecodeAttempts()
+	if err := errors.Join(err, row.DecodeRecord(rec)); err != nil {
+		return err
+	}
+	if rec.Destination() != w.next.Lane.Destination || it.URL != 0 && it.URL != rec.Target.URLHash() || row.NextDue(rec, attempts) > int64(it.Due) {
+		return state.ErrNotFound
+	}
+	return nil
+}
+
 // maxKeptAttemptBytes is how much of a row's earlier attempts may stay in memory during the next.
 const maxKeptAttemptBytes = 2 << 10
 
@@ -249,6 +270,7 @@ func (w *attempter) decodeRecord() error {
 		w.found = state.Stored{Status: w.found.Status, Row: *row} // without the in-memory message
 	}
 	row.Record, row.Body, row.Attempts = bytes.Clone(row.Record), bytes.Clone(row.Body), nil
+	row.Amended.FirstURL = strings.Clone(row.Amended.FirstURL)
 	return row.DecodeRecord(&w.record)
 }
 
@@ -257,7 +279,7 @@ func (w *attempter) reportUnreadable(err error) {
 	next := &w.next
 	c, a, id := w.opts.Core, account.ID(next.Lane.Account), delivery.ID(next.Item.ID)
 	switch file, damaged := state.DamagedFile(err); {
-	case errors.Is(err, state.ErrNotFound): // it has finished, or waits for its queue
+	case errors.Is(err, state.ErrNotFound): // it has finished or moved, or waits for its queue
 	case errors.Is(err, errUndecided):
 		w.undecided = true
 	case errors.Is(err, errDeferred):

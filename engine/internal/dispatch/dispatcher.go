@@ -260,10 +260,14 @@ func (d *Dispatcher) Recorded(entries []state.Entry, cookies []core.Cookie, low 
 		if !ok || a.by != d {
 			continue
 		}
+		lane, url := a.lane, a.url
+		if r, ok := d.requeued[a.id]; ok { // a change may have given it another target
+			lane, url = schedbridge.LaneKey(r.Lane), r.URL
+		}
 		retries += d.release(a.lane, a.id, entry.Ignored, now)
 		// A later entry of the commit may have deleted the account, which the scheduler has forgotten.
 		if at := &entry.Attempted; at.Status == delivery.Retrying && !at.Paused && !entry.Ignored && dir.Has(at.Account) {
-			d.sched.Add(a.lane, schedbridge.Item(state.Position{Due: at.NextDue, ID: a.id, Attempt: a.number + 1}, a.url), 0, now)
+			d.sched.Add(lane, schedbridge.Item(state.Position{Due: at.NextDue, ID: a.id, Attempt: a.number + 1}, url), 0, now)
 			retries++
 		}
 	}
@@ -299,7 +303,7 @@ func (d *Dispatcher) applyEffect(effect *state.Effect, now scheduler.Time) int {
 	}
 	for _, r := range effect.Requeued {
 		if d.sched.Busy(scheduler.ID(r.ID)) {
-			// A resend has moved it during an attempt, or a page read found it first.
+			// A resend or a change has moved it during an attempt, or a page read found it first.
 			d.requeued[r.ID] = r
 		} else {
 			d.requeue(r, now)
@@ -324,7 +328,12 @@ func (d *Dispatcher) release(l scheduler.LaneKey, id delivery.ID, unrecorded boo
 		return 0
 	}
 	r, ok := d.requeued[id]
-	if delete(d.requeued, id); !ok || !unrecorded {
+	if !ok {
+		return 0
+	}
+	delete(d.requeued, id)
+	// A page of its new lane may show the attempt that has just ended.
+	if d.sched.Recorded(schedbridge.LaneKey(r.Lane), scheduler.ID(id)); !unrecorded {
 		return 0
 	}
 	d.requeue(r, now)

@@ -169,3 +169,24 @@ func TestRetryOnIsNoVerdictAgainstURL(t *testing.T) {
 		}
 	}
 }
+
+// A change can be applied after the scheduler has chosen a delivery, and before its worker reads it.
+func TestWorkerLeavesADeliveryThatHasMovedSinceItWasChosen(t *testing.T) {
+	t.Parallel()
+	f := func(what string, change func(*delivery.Record, *delivery.Row), want error) {
+		t.Helper()
+		rec := delivery.Record{NotBefore: 5, Target: delivery.Target{Scheme: "https", Host: "a.example", Port: 443, URI: "/"}}
+		var w attempter
+		w.next.Lane.Destination, w.next.Item = rec.Destination(), scheduler.Item{Due: 5, URL: rec.Target.URLHash()}
+		change(&rec, &w.found.Row)
+		w.found.Row.Record = delivery.AppendRecord(nil, &rec)
+		if err := w.checkPlace(); err != want {
+			t.Errorf("%s: %v, want %v", what, err, want)
+		}
+	}
+	f("another policy", func(r *delivery.Record, _ *delivery.Row) { r.Policy.MaxAttempts = 2 }, nil)
+	f("an earlier time", func(_ *delivery.Record, w *delivery.Row) { w.MovedFrom, w.MovedTo = 5, 4 }, nil)
+	f("a later time", func(_ *delivery.Record, w *delivery.Row) { w.MovedFrom, w.MovedTo = 5, 6 }, state.ErrNotFound)
+	f("another host", func(r *delivery.Record, _ *delivery.Row) { r.Target.Host = "b.example" }, state.ErrNotFound)
+	f("another path", func(r *delivery.Record, _ *delivery.Row) { r.Target.URI = "/b" }, state.ErrNotFound)
+}

@@ -1,10 +1,15 @@
 package jobs
 
 import (
+	"slices"
 	"time"
 
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/accounts"
+	"github.com/harepost/harepost/engine/internal/amend"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/internal/audit"
 )
 
@@ -57,5 +62,45 @@ func describeStart(j *job.Job) *audit.Entry {
 	c.Hidden("target_contains", f.TargetContains != "")
 	c.Hidden("idempotency_key", f.IdempotencyKey != "")
 	c.Hidden("ordering_key", f.OrderingKey != "")
+	if j.Change != nil {
+		describeChange(c, "change.", j.Change, nil)
+	}
 	return e
+}
+
+// describeChange adds the fields of a change, after a prefix. old is the delivery's record, or nil
+// for a job. Of a URL it adds only the origin, and of a header only the name.
+func describeChange(c *audit.Changes, prefix string, change *amend.Change, old *delivery.Record) {
+	from, policy := &change.From, (*delivery.Policy)(nil)
+	if old != nil {
+		from, policy = &old.Target, &old.Policy
+	}
+	if change.Target.Host != "" {
+		c.Add(prefix+"target", originOf(from), originOf(&change.Target))
+	}
+	var set []string
+	for _, h := range change.SetHeaders {
+		set = append(set, h.Name)
+	}
+	c.Value(prefix+"headers", "", slices.Concat(set, change.RemoveHeaders))
+	var all audit.Changes
+	accounts.DescribePolicy(&all, "", policy, &change.Policy)
+	for _, field := range all {
+		if slices.Contains(change.PolicyFields, field.Field) {
+			c.Add(prefix+"delivery."+field.Field, field.From, field.To)
+		}
+	}
+	c.Value(prefix+"next_attempt_at", "", change.NextAttemptAt)
+	c.Value(prefix+"expires_at", "", change.ExpiresAt)
+	if change.SetsExpiry && change.ExpiresAt.IsZero() {
+		c.Add(prefix+"expires_at", "", "never")
+	}
+	c.Value(prefix+"replay", false, change.Replay)
+}
+
+func originOf(t *delivery.Target) string {
+	if t.Host == "" {
+		return ""
+	}
+	return lane.HostName(t).Text
 }

@@ -1,5 +1,5 @@
-// Package jobs replays, cancels and purges deliveries, singly or in bulk, and resends or expunges
-// messages in bulk.
+// Package jobs replays, cancels, changes and purges deliveries, singly or in bulk, and resends or
+// expunges messages in bulk.
 //
 // A bulk operation is a job. Jobs are stored in the state, so they resume after a restart or a
 // change of leader. [Service.Run] advances them in turn and waits for each step to commit. At most

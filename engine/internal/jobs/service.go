@@ -20,6 +20,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/messages"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/reads"
+	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/audit"
@@ -40,6 +41,13 @@ type Options struct {
 	Messages       *messages.Service
 	Budgets        *budget.Ledger
 	Probe          func(a account.ID, endpoint fanout.ID) // see messages.Options.Probe
+
+	// For changes.
+	Vault           *vault.Vault
+	ProbeLane       func(state.Lane)                  // ends a lane's waits for a probe or a Retry-After
+	NoteLane        func(l state.Lane, record []byte) // see destinations.Service.NoteLane
+	Charge          func(core.Command)                // counts a command against the free space
+	MaxCommandBytes func() int
 }
 
 // A Service changes deliveries and runs jobs. It is safe for concurrent use.
@@ -58,6 +66,7 @@ type Service struct {
 	stuck   map[job.ID]bool // jobs whose failure has been logged
 	tallies map[job.ID]tally
 	plans   map[job.ID]erasePlan
+	probed  map[jobKey][]state.Lane
 	shares  shares
 }
 
@@ -65,29 +74,34 @@ type Service struct {
 func New(c *core.Core, reader *reads.Reader, o Options) *Service {
 	return &Service{
 		core: c, reader: reader, opts: o, pacer: newPacer(), wake: make(chan struct{}, 1),
-		tallies: make(map[job.ID]tally), plans: make(map[job.ID]erasePlan),
+		tallies: make(map[job.ID]tally), plans: make(map[job.ID]erasePlan), probed: make(map[jobKey][]state.Lane),
 	}
 }
 
 // countChunk is how many deliveries are counted at a time.
 const countChunk = 2000
 
-// count returns the number of matching deliveries. It can be interrupted between chunks.
-func (s *Service) count(ctx context.Context, a account.ID, f delivery.Filter) (n int64, err error) {
+// each calls visit for every matching delivery. It can be interrupted between chunks.
+func (s *Service) each(ctx context.Context, a account.ID, f delivery.Filter, visit func(*delivery.Delivery) error) error {
 	var after delivery.ID
 	for {
 		page, err := s.reader.Deliveries(a, f, after, countChunk)
-		if err != nil {
-			return 0, err
+		for i := 0; i < len(page.Deliveries) && err == nil; i++ {
+			err = visit(&page.Deliveries[i])
 		}
-		n += int64(len(page.Deliveries))
-		if after = page.Next; after.IsZero() {
-			return n, nil
+		if after = page.Next; err != nil || after.IsZero() {
+			return err
 		}
 		if err := errors.Join(ctx.Err(), s.core.Err()); err != nil {
-			return 0, err
+			return err
 		}
 	}
+}
+
+// count returns the number of matching deliveries.
+func (s *Service) count(ctx context.Context, a account.ID, f delivery.Filter) (n int64, err error) {
+	err = s.each(ctx, a, f, func(*delivery.Delivery) error { n++; return nil })
+	return n, err
 }
 
 // narrow restricts a filter to the deliveries that a kind of job can change.
@@ -103,29 +117,41 @@ func (s *Service) CountMatching(ctx context.Context, a account.ID, k job.Kind, f
 
 // StartJob starts a bulk operation on the matching deliveries accepted so far.
 func (s *Service) StartJob(ctx context.Context, a account.ID, k job.Kind, f delivery.Filter, ratePerSecond int) (job.Job, error) {
-	if !k.Valid() || k.OfMessages() {
-		return job.Job{}, fmt.Errorf("engine: a job of the kind %s cannot change deliveries", k)
+	if k < job.Replay || k > job.Purge {
+		return job.Job{}, fmt.Errorf("engine: a job of the kind %s cannot start with only a filter", k)
 	}
 	if k == job.Replay {
 		if err := s.admitReplays(a); err != nil {
 			return job.Job{}, err
 		}
 	}
+	j, err := s.newJob(a, k, narrow(k, f), ratePerSecond)
+	if err != nil {
+		return job.Job{}, err
+	}
+	return s.start(ctx, j)
+}
+
+// newJob returns a job for the matching deliveries accepted so far.
+func (s *Service) newJob(a account.ID, k job.Kind, f delivery.Filter, ratePerSecond int) (job.Job, error) {
 	id, err := job.NewID()
 	if err != nil {
 		return job.Job{}, err
 	}
 	now := s.core.Timestamp()
-	f = narrow(k, f)
 	// Ids have millisecond precision, so include the current millisecond. A period that begins later
 	// is meant for the deliveries that a wrong clock has dated.
 	if until := now.Add(time.Millisecond); !f.Since.After(now.Add(futureSince)) && (f.Until.IsZero() || f.Until.After(until)) {
 		f.Until = until
 	}
-	j := job.Job{
+	return job.Job{
 		ID: id, Account: a, Kind: k, Filter: f, RatePerSecond: ratePerSecond,
 		Status: job.Running, Matched: -1, CreatedAt: now, UpdatedAt: now,
-	}
+	}, nil
+}
+
+// start commits a result of newJob, if the cluster can read it and the account may run another job.
+func (s *Service) start(ctx context.Context, j job.Job) (job.Job, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	term := s.core.Term()
@@ -141,7 +167,7 @@ func (s *Service) StartJob(ctx context.Context, a account.ID, k job.Kind, f deli
 			return job.Job{}, err
 		}
 	}
-	running := len(s.core.State().JobsWhere(a, func(o *job.Job) bool { return !o.Kind.OfMessages() && o.Status == job.Running }))
+	running := len(s.core.State().JobsWhere(j.Account, func(o *job.Job) bool { return !o.Kind.OfMessages() && o.Status == job.Running }))
 	if running >= s.opts.JobsPerAccount {
 		return job.Job{}, fmt.Errorf("%w: %d bulk operations of the account run already", core.ErrTooMany, running)
 	}

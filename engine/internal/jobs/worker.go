@@ -8,7 +8,9 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/wake"
 )
 
@@ -48,6 +50,10 @@ func (s *Service) stepAll(ctx context.Context) (next time.Time) {
 	maps.DeleteFunc(s.plans, func(id job.ID, p erasePlan) bool {
 		j, _ := s.core.State().Job(p.account, id)
 		return j.Status != job.Running || p.term != s.core.Term()
+	})
+	maps.DeleteFunc(s.probed, func(key jobKey, _ []state.Lane) bool {
+		j, _ := s.core.State().Job(key.account, key.id)
+		return j.Status != job.Running
 	})
 	if !s.core.IsLeader() {
 		return time.Time{}
@@ -142,21 +148,33 @@ func (s *Service) step(ctx context.Context, j *job.Job) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
-	c := command.Control{Kind: current.Kind, Account: current.Account, At: s.core.Timestamp().UnixMilli(), Job: current.ID, After: page.Next, Last: page.Next.IsZero()}
-	for i := range page.Deliveries {
-		c.IDs = append(c.IDs, page.Deliveries[i].ID)
+	step := s.stepControl
+	if current.Kind == job.Change {
+		step = s.stepChange
 	}
-	changed, err := s.proposeIfReadable(ctx, term, &c, nil)
+	visited, last, err := step(ctx, term, &current, page)
 	if err != nil {
 		return time.Time{}, err
 	}
-	s.pacer.charge(current.ID, len(c.IDs))
-	s.core.Metrics.CountControl(current.Kind, changed, len(c.IDs)-changed)
-	if c.Last {
+	if s.pacer.charge(current.ID, visited); last {
 		s.jobEnded(current.Account, current.ID)
 		return time.Time{}, nil
 	}
 	return s.core.Now(), nil
+}
+
+// stepControl replays, cancels or purges the deliveries of a page. It returns their number, and
+// whether the job has ended. The caller holds mu.
+func (s *Service) stepControl(ctx context.Context, term uint64, j *job.Job, page delivery.Page) (visited int, last bool, err error) {
+	c := command.Control{Kind: j.Kind, Account: j.Account, At: s.core.Timestamp().UnixMilli(), Job: j.ID, After: page.Next, Last: page.Next.IsZero()}
+	for i := range page.Deliveries {
+		c.IDs = append(c.IDs, page.Deliveries[i].ID)
+	}
+	changed, err := s.proposeIfReadable(ctx, term, &c, nil)
+	if err == nil {
+		s.core.Metrics.CountControl(j.Kind, changed, len(c.IDs)-changed)
+	}
+	return len(c.IDs), c.Last, err
 }
 
 func (s *Service) jobEnded(a account.ID, id job.ID) {
@@ -170,6 +188,17 @@ func (s *Service) jobEnded(a account.ID, id job.ID) {
 // countJob commits the number of deliveries that match a job's filter.
 func (s *Service) countJob(ctx context.Context, j *job.Job) error {
 	term := s.core.Term()
+	if j.Kind == job.Change {
+		c, err := s.changeOf(j)
+		if err != nil {
+			return err
+		}
+		n, err := s.CountChanges(ctx, j.Account, j.Filter, c)
+		if err != nil {
+			return err
+		}
+		return s.commitCount(ctx, term, j, n.Matched)
+	}
 	n, err := s.count(ctx, j.Account, j.Filter)
 	if err != nil {
 		return err

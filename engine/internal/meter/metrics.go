@@ -20,7 +20,7 @@ type Metrics struct {
 	refusals   [RefusedStorage + 1]*metrics.Counter
 	attempts   [delivery.OutcomeRejected + 1]*metrics.Counter
 	finished   [delivery.Canceled + 1]*metrics.Counter
-	control    [job.Purge + 1]struct{ changed, skipped *metrics.Counter }
+	control    [job.Change + 1]struct{ changed, skipped *metrics.Counter }
 	dropped    [DroppedBodies + 1]struct{ passes, bytes *metrics.Counter }
 	overBudget [len(budgetParts)]*metrics.Counter
 	InFlight   atomic.Int64
@@ -120,7 +120,7 @@ func New() *Metrics {
 	for s := delivery.Delivered; s <= delivery.Canceled; s++ {
 		m.finished[s] = set.NewCounter(fmt.Sprintf(`harepost_deliveries_finished_total{status=%q}`, s))
 	}
-	for k := job.Replay; k <= job.Purge; k++ {
+	for _, k := range []job.Kind{job.Replay, job.Cancel, job.Purge, job.Change} {
 		m.control[k].changed = set.NewCounter(fmt.Sprintf(`harepost_deliveries_controlled_total{kind=%q,result="changed"}`, k))
 		m.control[k].skipped = set.NewCounter(fmt.Sprintf(`harepost_deliveries_controlled_total{kind=%q,result="skipped"}`, k))
 	}
@@ -140,7 +140,7 @@ func (m *Metrics) CountOverBudget(p BudgetPart) { m.overBudget[p].Inc() }
 // CountRefusal counts a refused send.
 func (m *Metrics) CountRefusal(r Refusal) { m.refusals[r].Inc() }
 
-// CountControl counts the deliveries affected by a replay, a cancellation or a purge.
+// CountControl counts the deliveries affected by a replay, a cancellation, a purge or a change.
 func (m *Metrics) CountControl(k job.Kind, changed, skipped int) {
 	m.control[k].changed.Add(changed)
 	m.control[k].skipped.Add(skipped)

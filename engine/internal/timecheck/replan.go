@@ -75,7 +75,7 @@ func (s *Service) replanAll(term uint64, leap clock.Leap) (moved int, err error)
 func (s *Service) replan(term uint64, a account.ID, leap clock.Leap) (moved int, err error) {
 	c := s.core
 	for cursor := []byte(nil); ; {
-		var moves []command.Move
+		var moves []command.Amendment
 		now := c.Now().UnixMilli()
 		err := c.Read(func(st *state.State) (err error) {
 			moves, cursor, err = st.Misplanned(a, leap.Shift, now, cursor, stepDeliveries)
@@ -88,7 +88,7 @@ func (s *Service) replan(term uint64, a account.ID, leap clock.Leap) (moved int,
 			return moved, err
 		}
 		for part := range slices.Chunk(moves, movesPerCommand) {
-			cmd := command.AppendReplan(nil, &command.Replan{Account: a, At: now, Moves: part})
+			cmd := command.AppendAmend(nil, &command.Amend{Account: a, At: now, Amendments: part})
 			r := c.Submit(c.Context(), term, core.Command{Data: cmd})
 			if r.Err != nil {
 				return moved, r.Err

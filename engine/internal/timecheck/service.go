@@ -66,7 +66,7 @@ func latest(entries []state.Entry) (at int64) {
 	return at
 }
 
-// timeOf returns when the leader accepted, attempted or replayed an entry's deliveries, or 0.
+// timeOf returns when the leader accepted, attempted, replayed or changed an entry's deliveries, or 0.
 func timeOf(e *state.Entry) int64 {
 	switch {
 	case e.Young != nil:
@@ -77,6 +77,9 @@ func timeOf(e *state.Entry) int64 {
 		switch kind, r, _ := command.Parse(e.Command); kind { // valid, since it has been applied
 		case command.KindControl:
 			c, _ := command.ReadControl(&r)
+			return c.At
+		case command.KindAmend:
+			c, _ := command.ReadAmend(&r)
 			return c.At
 		case command.KindRedeliver:
 			c, _ := command.ReadRedeliver(&r)

@@ -26,6 +26,8 @@ type DeliveriesCmd struct {
 	Get    deliveriesGetCmd    `cmd:"" help:"Show a delivery with its attempts."`
 	List   deliveriesListCmd   `cmd:"" help:"List deliveries, newest first."`
 	Replay deliveriesReplayCmd `cmd:"" help:"Retry finished deliveries, each with a new budget of attempts."`
+	RunNow deliveriesRunCmd    `cmd:"" name:"run" help:"Attempt pending deliveries now, by id or by filter."`
+	Change deliveriesChangeCmd `cmd:"" help:"Change the time, target, headers or policy of pending deliveries, by id or by filter."`
 	Cancel deliveriesCancelCmd `cmd:"" help:"Cancel pending deliveries by id or by filter."`
 }
 
@@ -336,7 +338,8 @@ func printChanged(sh *terminal.Shell, api *remote.Session, d client.Delivery) er
 	return err
 }
 
-type deliveriesCancelCmd struct {
+// pendingFlags select pending deliveries by id or by filter.
+type pendingFlags struct {
 	remote.AccountFlags `embed:""`
 	filterFlags         `embed:"" set:"statuses=queued, retrying"`
 	bulkFlags           `embed:""`
@@ -345,21 +348,30 @@ type deliveriesCancelCmd struct {
 }
 
 // Validate rejects ids combined with the flags of a bulk operation.
-func (c *deliveriesCancelCmd) Validate() error {
+func (c *pendingFlags) Validate() error {
 	if len(c.QueueIDs) > 0 && (c.filterFlags != filterFlags{} || c.DryRun || c.bulkFlags != bulkFlags{}) {
 		return errors.New("ids cannot be combined with a filter, --all, --dry-run, --rate or --detach")
 	}
 	return c.bulkFlags.Validate()
 }
 
+// apply calls one for each id. Without ids, it runs op for the filter.
+func (c *pendingFlags) apply(sh *terminal.Shell, api *remote.Session, one func(context.Context, string) (client.Delivery, error), op operation) error {
+	if len(c.QueueIDs) == 0 {
+		op.confirmation = c.confirmFlags
+		return c.run(sh, api, c.filterFlags, op)
+	}
+	return changeEach(sh, c.Flags, c.QueueIDs, one, func(d client.Delivery) error {
+		printWarnings(sh, d.Warnings)
+		return printChanged(sh, api, d)
+	})
+}
+
+type deliveriesCancelCmd struct {
+	pendingFlags `embed:""`
+}
+
 // Run cancels the deliveries. Attempts in flight are not interrupted.
 func (c *deliveriesCancelCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	if len(c.QueueIDs) > 0 {
-		return changeEach(sh, c.Flags, c.QueueIDs, api.Cancel, func(d client.Delivery) error {
-			return printChanged(sh, api, d)
-		})
-	}
-	return c.run(sh, api, c.filterFlags, operation{
-		verb: "cancel", past: "cancelled", confirmation: c.confirmFlags, call: api.CancelAll,
-	})
+	return c.apply(sh, api, api.Cancel, operation{verb: "cancel", past: "cancelled", call: api.CancelAll})
 }

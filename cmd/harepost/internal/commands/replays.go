@@ -12,10 +12,10 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
-// ReplaysCmd manages bulk operations: replays, cancellations, purges, and resends and expunges
-// of messages.
+// ReplaysCmd manages bulk operations: replays, cancellations, changes, purges, and resends and
+// expunges of messages.
 type ReplaysCmd struct {
-	List   replaysListCmd   `cmd:"" help:"List bulk replays, cancellations, purges, resends and expunges, newest first."`
+	List   replaysListCmd   `cmd:"" help:"List bulk replays, cancellations, changes, purges, resends and expunges, newest first."`
 	Get    replaysGetCmd    `cmd:"" help:"Show an operation's progress."`
 	Watch  replaysWatchCmd  `cmd:"" help:"Follow an operation until it finishes. Exits with status 1 if it is canceled."`
 	Cancel replaysCancelCmd `cmd:"" help:"Stop an operation. Completed changes are not undone."`
@@ -175,7 +175,10 @@ func (b bulkFlags) run(sh *terminal.Shell, api *remote.Session, flags filterFlag
 		if err != nil {
 			return api.Explain(err)
 		}
-		n := *counted.Matched
+		n := *counted.Matched - counted.Skipped
+		if printWarnings(sh, counted.Warnings); counted.Skipped > 0 {
+			printWarnings(sh, []string{deliveriesText(counted.Skipped) + " would be skipped, such as " + counted.SkipReason})
+		}
 		if op.confirmation.DryRun {
 			return api.Printf(sh.Out, "%s would be %s\n", deliveriesText(n), op.past)
 		}
@@ -189,6 +192,9 @@ func (b bulkFlags) run(sh *terminal.Shell, api *remote.Session, flags filterFlag
 	j, err := op.call(sh.Ctx, work)
 	if err != nil {
 		return api.Explain(err)
+	}
+	if op.confirmation.Yes { // otherwise the count has shown them
+		printWarnings(sh, j.Warnings)
 	}
 	if b.Detach {
 		return printJob(sh, api, j)
@@ -209,6 +215,9 @@ func follow(sh *terminal.Shell, api *remote.Session, j client.Job) error {
 	}
 	if err := printJob(sh, api, j); err != nil {
 		return err
+	}
+	if j.Change != nil && j.Skipped > 0 {
+		printWarnings(sh, []string{"some deliveries were skipped: the same change with --dry-run shows why, unless they had finished"})
 	}
 	if j.Status != client.JobDone {
 		return exit.With(exit.Failed, fmt.Errorf("%s was %s before it finished", j.JobID, j.Status))

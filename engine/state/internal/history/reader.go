@@ -107,6 +107,17 @@ func (r Reader) Held(a account.ID, message delivery.ID, endpoint fanout.ID) (ids
 	return ids, err
 }
 
+// HoldOf returns the due time that a pending delivery has in the history, or false if it has no hold.
+func (r Reader) HoldOf(a account.ID, message delivery.ID, endpoint fanout.ID, id delivery.ID) (due int64, held bool, err error) {
+	err = r.read(a, func(v *view) {
+		holds := v.in(keys.SpaceHold)
+		if held = holds.find(withID(endpointPrefix(keys.SpaceHold, a, message, endpoint), id)); held {
+			due = holds.due()
+		}
+	})
+	return due, held, err
+}
+
 func (v *view) message(id delivery.ID) (Message, bool) {
 	c := v.in(keys.SpaceMessage)
 	if !c.find(withID(c.prefix, id)) {

@@ -1,0 +1,127 @@
+package native
+
+import (
+	"context"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
+)
+
+// runDelivery handles POST /v1/deliveries/{id}/run, and returns 202 with the delivery.
+func (h *Handlers) runDelivery(c *web.Call) error {
+	return h.controlOne(c, fasthttp.StatusAccepted, func(_ context.Context, a engine.AccountID, id engine.DeliveryID) (engine.Delivery, error) {
+		return h.Engine.Change(c.Context, a, id, &engine.Change{NextAttemptAt: h.Engine.Now()})
+	})
+}
+
+// changeDelivery handles PATCH /v1/deliveries/{id}.
+func (h *Handlers) changeDelivery(c *web.Call) error {
+	id, err := engine.ParseDeliveryID(c.PathValue("id"))
+	if err != nil {
+		return problem.ErrNotFound
+	}
+	change, warnings, err := h.readChange(c, c.HTTP.PostBody())
+	if err != nil {
+		return err
+	}
+	d, err := h.Engine.Change(c.Context, c.Account, id, change)
+	if err != nil {
+		return err
+	}
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showDelivery(c, &d), showOrdering(&d), warnings)
+}
+
+// changeDeliveries handles POST /v1/deliveries/change. It responds like startJob.
+func (h *Handlers) changeDeliveries(c *web.Call) error {
+	k := newBulkRequest(engine.JobChange)
+	if err := k.parseBody(h, c); err != nil {
+		return err
+	}
+	if k.change == nil {
+		return &problem.Problem{Status: fasthttp.StatusBadRequest, Message: "change is missing", Detail: `change must be an object, such as {"delay_ms":0}`}
+	}
+	change, warnings, err := h.readChange(c, k.change)
+	if err != nil {
+		return err
+	}
+	if status := k.filter.Status; status.Dead() && !change.Replay {
+		return problem.Invalid("status", problem.Quote([]byte(status.String())), k.statuses())
+	}
+	if err := h.resolve(&k.filter, c.Account); err != nil {
+		return err
+	}
+	if k.dryRun {
+		c.Reads = true
+		n, err := h.Engine.CountChanges(h.Context, c.Account, k.filter.Filter, change)
+		if err != nil {
+			return err
+		}
+		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
+			DryRun  bool   `json:"dry_run"`
+			Matched int64  `json:"matched"`
+			Skipped int64  `json:"skipped"`
+			Reason  string `json:"skip_reason,omitzero"`
+		}{true, n.Matched, n.Skipped, n.Reason}, warnings)
+	}
+	j, err := h.Engine.StartChange(c.Context, c.Account, k.filter.Filter, change, k.rate)
+	if err != nil {
+		return err
+	}
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusAccepted, showJob(&j), warnings)
+}
+
+var errChangeNeedsPayloads = &problem.Problem{
+	Status:  fasthttp.StatusForbidden,
+	Message: "this key is barred from payloads",
+	Detail:  "a new target or new headers could reveal them; use a key that may read them",
+}
+
+// readChange reads a change that the caller may make. The route's scope covers only a new time.
+func (h *Handlers) readChange(c *web.Call, body []byte) (*engine.Change, *jsondec.Warnings, error) {
+	change, warnings, err := h.Sends.ReadChange(c.Account, body, h.Engine.Now())
+	if err == nil && change.ChangesSend() {
+		err = c.Caller.Require(web.Full)
+	}
+	if err == nil && change.ChangesRequest() && c.Caller.NoPayloads {
+		err = errChangeNeedsPayloads
+	}
+	return &change, &warnings, err
+}
+
+// changeJSON is the change of a job, with the names of its headers.
+type changeJSON struct {
+	Target        string      `json:"target,omitzero"`
+	Prefix        *prefixJSON `json:"replace_prefix,omitzero"`
+	SetHeaders    []string    `json:"set_headers,omitzero"`
+	RemoveHeaders []string    `json:"removed_headers,omitzero"`
+	PolicyFields  []string    `json:"delivery_fields,omitzero"`
+	NotBefore     time.Time   `json:"not_before,omitzero"`
+	ExpiresAt     time.Time   `json:"expires_at,omitzero"`
+	NeverExpires  bool        `json:"never_expires,omitzero"`
+	Replay        bool        `json:"replay,omitzero"`
+}
+
+type prefixJSON struct {
+	From string `json:"from"`
+	To   string `json:"to"`
+}
+
+func showChange(c *engine.Change) *changeJSON {
+	v := &changeJSON{
+		Target: c.Target.URL, RemoveHeaders: c.RemoveHeaders, PolicyFields: c.PolicyFields,
+		NotBefore: c.NextAttemptAt, ExpiresAt: c.ExpiresAt, NeverExpires: c.SetsExpiry && c.ExpiresAt.IsZero(), Replay: c.Replay,
+	}
+	if c.From.Host != "" {
+		v.Target, v.Prefix = "", &prefixJSON{c.From.URL, c.Target.URL}
+	}
+	for _, h := range c.SetHeaders {
+		v.SetHeaders = append(v.SetHeaders, h.Name)
+	}
+	return v
+}
