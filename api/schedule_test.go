@@ -9,7 +9,7 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// rarely is an expression whose next time is decades away, so that no test meets a run.
+// rarely is an expression whose next time is years away, so that no test meets a run.
 const rarely = "0 0 29 2 */7"
 
 const rareSchedule = `{"cron":"` + rarely + `","send":{"target":"http://localhost:19999/"}}`

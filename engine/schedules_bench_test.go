@@ -20,7 +20,7 @@ func BenchmarkSchedules(b *testing.B) {
 	}
 	target, received := rawReceiver(b)
 	var clock wallClock
-	start := time.Now().Truncate(time.Hour)
+	start := stamp("2027-01-01 00:00Z")
 	clock.set(time.Until(start))
 	o, dir := testOptions(b, nil), b.TempDir()
 	o.LogSegmentBytes, o.State, o.Now = 0, state.Options{}, clock.now
@@ -38,7 +38,7 @@ func BenchmarkSchedules(b *testing.B) {
 		creating.Go(func() {
 			for i := first; i < stored; i += creators {
 				succeeds(b)(e.Schedules().Update(b.Context(), a, e.Schedules().NewID(), true, func(s *ScheduleSettings) {
-					if s.Cron, s.Zone, s.Send = "0 0 29 2 */7", "UTC", send; i < due {
+					if s.Cron, s.Zone, s.Send = "0 0 1 7 *", "UTC", send; i < due {
 						s.Cron, s.Zone = "0 * * * *", "America/New_York"
 					}
 				}))

@@ -81,7 +81,10 @@ func (e *Expression) countMinutes(from, to int) (last, count int) {
 func (e *Expression) firstWall(from, end int64) (wall int64, ok bool) {
 	midnight := from - mod(from, daySeconds)
 	for minute := int(from-midnight+59) / 60; midnight < end; midnight, minute = midnight+daySeconds, 0 {
-		if !e.matchesDay(time.Unix(midnight, 0).UTC()) {
+		if date := time.Unix(midnight, 0).UTC(); !e.matchesDay(date) {
+			if _, month, day := date.Date(); day < 28 && !e.months.has(int(month)) {
+				midnight += int64(28-day) * daySeconds // every month has these days
+			}
 			continue
 		}
 		for hour := e.hours.from(minute / 60); hour < 24; hour = e.hours.from(hour + 1) {

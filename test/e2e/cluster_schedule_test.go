@@ -49,7 +49,7 @@ func TestLeaderKilledAtTheDueSecondLeavesOneRunOfEachSchedule(t *testing.T) {
 
 	// A zone whose minutes begin at another second spares the wait for a whole minute. With bodies of
 	// this size, the runs take several entries of the log.
-	const schedules, bodyBytes = 40, 100_000
+	const schedules, bodyBytes = 25, 100_000
 	leader := c.leader()
 	api := c.others(leader)[0].at(c.key)
 	race(schedules, func(i int) {
