@@ -143,7 +143,7 @@ func apiErrors(t *testing.T) []apiError {
 	t.Helper()
 	var found []apiError
 	err := filepath.WalkDir(root+"/api", func(path string, _ fs.DirEntry, err error) error {
-		if filepath.Base(path) == "svix" {
+		if dialect := filepath.Base(path); dialect == "svix" || dialect == "qstash" {
 			return fs.SkipDir // errors under /api/v1 have other shapes
 		}
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
