@@ -27,7 +27,9 @@ func TestChangedDeliveryGoesOutWithItsChanges(t *testing.T) {
 	must.Equal(t, "the status", s.awaitFinal(key, id)["status"], "delivered")
 	must.Equal(t, "the repeated send", s.sendOK(key, send), id)
 	const metric = `harepost_deliveries_controlled_total{kind="change",result="changed"} 2`
-	must.Equal(t, metric, strings.Contains(s.do("GET", "/metrics", "", "").body, metric), true)
+	var page strings.Builder
+	s.engine.WriteMetrics(&page)
+	must.Equal(t, metric, strings.Contains(page.String(), metric), true)
 }
 
 func TestChangeRevealsNoCredentialOrPayload(t *testing.T) {
