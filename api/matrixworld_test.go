@@ -160,7 +160,7 @@ func (w *matrixWorld) addAccount() *tenant {
 	return a
 }
 
-// addQStashMessages publishes a pending message, and two that fail.
+// addQStashMessages publishes two delayed messages, and two that fail.
 func (w *matrixWorld) addQStashMessages(a *tenant, host string) {
 	mark := func(class, place string) string { return w.plant(a, class, "a QStash message's "+place, rand.Text()) }
 	body := mark("account-payloads", "body")
@@ -171,6 +171,7 @@ func (w *matrixWorld) addQStashMessages(a *tenant, host string) {
 		return w.call(caller{token: a.key}, "POST", "/v2/publish/https://"+host, body, append(more, headers...)...).want(200)["messageId"].(string)
 	}
 	a.ids["{qstash-dead}"], a.ids["{qstash-retried}"] = publish()+"-1", publish()+"-1"
+	a.ids["{qstash-later}"] = publish(inAnHour)
 	a.ids["{qstash-pending}"] = publish(inAnHour, "Upstash-Callback: https://"+quietHost,
 		"Upstash-Callback-Forward-X-Tenant: "+mark("account-secrets", "callback's header"),
 		"Upstash-Callback-Forward-Cookie: "+mark("nothing", "callback's cookie"))

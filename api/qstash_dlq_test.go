@@ -99,4 +99,5 @@ func (w *auditWalk) qstashMessages() {
 	}
 	w.ask("DELETE /v2/messages?label=later", "", 200, "delivery.canceled further_deliveries")
 	w.ask("DELETE /v2/messages?label=later", "", 200, "")
+	w.ask("POST /v2/messages/"+w.publish(w.key, startReceiver(w.t, 200).url, "", inAnHour)+"/retry", "", 200, "delivery.updated next_attempt_at")
 }

@@ -56,6 +56,16 @@ func TestQStashMessageIsReadBackAndCanceled(t *testing.T) {
 	s.do("GET", "/v2/messages/nonsense", key, "").refused(404, "message not found")
 }
 
+func TestQStashMessageRunsNowWhileItIsPending(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	id := s.publish(key, startReceiver(t, 200).url, "", inAnHour)
+	if a := s.do("POST", "/v2/messages/"+id+"/retry", key, ""); a.status != 200 || s.awaitFinal(key, id)["status"] != "delivered" {
+		t.Errorf("%d %s", a.status, a.body)
+	}
+	s.do("POST", "/v2/messages/"+id+"/retry", key, "").refused(404, "not pending")
+}
+
 func TestQStashFiltersTakeAnyValueOfEveryField(t *testing.T) {
 	t.Parallel()
 	s, key := startSealed(t)

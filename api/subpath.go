@@ -6,6 +6,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/qstash"
 )
 
 // A reverse proxy may serve the API under a path such as /hooks, and remove that path or not. In
@@ -41,6 +42,9 @@ var errUnknownSubPath = &problem.Problem{
 // notFound returns the error for an unknown path.
 func notFound(path []byte) *problem.Problem {
 	path = bytes.TrimLeft(path, "/")
+	if string(path) == qstash.ChatPath {
+		return qstash.ErrChat
+	}
 	if !bytes.HasPrefix(path, []byte("v1/")) && (bytes.Contains(path, []byte("/console")) || bytes.Contains(path, []byte("/v1/"))) {
 		return errUnknownSubPath
 	}

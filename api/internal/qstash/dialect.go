@@ -57,6 +57,7 @@ func (a *API) routes() []web.Route {
 		{Method: "POST", Path: "/v2/schedules/{id}/resume", Scope: web.Full, Handle: setSchedulePaused(false)},
 		{Method: "PATCH", Path: "/v2/schedules/{id}/resume", Scope: web.Full, Handle: setSchedulePaused(false)},
 		{Method: "GET", Path: "/v2/messages/{id}", Scope: web.Read, Handle: getMessage, Flags: web.LargeResponse},
+		{Method: "POST", Path: "/v2/messages/{id}/retry", Scope: web.Support, Handle: runMessage},
 		{Method: "DELETE", Path: "/v2/messages/{id}", Scope: web.Full, Handle: cancelMessage},
 		{Method: "DELETE", Path: "/v2/messages", Scope: web.Full, Handle: cancelMessages},
 		{Method: "GET", Path: "/v2/dlq", Scope: web.Read, Handle: listDeadLetters, Flags: web.LargeResponse},

@@ -39,6 +39,18 @@ func findMessage(c *web.Call, o engine.ReadOptions) (engine.Delivery, error) {
 // errNotPending has the status that QStash has for a finished message, which it deletes.
 var errNotPending = &problem.Problem{Status: fasthttp.StatusNotFound, Message: "message is not pending", Detail: "it has been delivered, has failed or was canceled"}
 
+// runMessage handles POST /v2/messages/{id}/retry, which makes the next attempt due immediately.
+func runMessage(c *web.Call) error {
+	d, err := findMessage(c, engine.ReadOptions{})
+	if err == nil {
+		_, err = c.Engine.Change(c.Context, c.Account, d.ID, &engine.Change{NextAttemptAt: c.Engine.Now()})
+	}
+	if _, finished := errors.AsType[*engine.ChangeRefusedError](err); finished {
+		return errNotPending
+	}
+	return err
+}
+
 type cancelledJSON struct {
 	Cancelled int `json:"cancelled"`
 }

@@ -31,7 +31,7 @@ type filterFlags struct {
 	IdempotencyKey flagvalue.Selector `name:"idempotency-key" placeholder:"KEY" help:"Only deliveries with this idempotency key."`
 	OrderingKey    flagvalue.Selector `name:"ordering-key" placeholder:"KEY" help:"Only deliveries with this ordering key."`
 	Queue          flagvalue.Selector `name:"queue" placeholder:"NAME" help:"Only deliveries in this queue."`
-	ScheduleID     flagvalue.Selector `name:"schedule-id" placeholder:"ID" help:"Only runs of this schedule."`
+	ScheduleID     flagvalue.Selector `name:"schedule-id" names:"schedule" placeholder:"ID" help:"Only runs of this schedule."`
 	CallbackOf     flagvalue.Selector `name:"callback-of" names:"delivery" placeholder:"ID" help:"Only callbacks of this delivery."`
 	Since          flagvalue.Moment   `name:"since" placeholder:"TIME" help:"Only deliveries accepted at or after this time: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes ago."`
 	Until          flagvalue.Moment   `name:"until" placeholder:"TIME" help:"Only deliveries accepted before this time. Same format as --since."`

@@ -15,7 +15,7 @@ import { until } from "./wait.js";
  */
 export async function startServer(...flags) {
   const program = process.env.HAREPOST_TEST_PROGRAM;
-  assert(program, "HAREPOST_TEST_PROGRAM is not set: run `make browser-test`");
+  assert(program, "HAREPOST_TEST_PROGRAM is not set: run the tests with make");
   const kept = flags.find((flag) => flag.startsWith("--data-dir="))?.replace("--data-dir=", "");
   const dir = kept ?? mkdtempSync(join(tmpdir(), "harepost-browser-"));
   const adminToken = randomUUID();
