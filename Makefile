@@ -250,6 +250,10 @@ lint-js: ## ESLint and strict type checks of the JavaScript that tools/jscheck/e
 svix-clients: program ## run Svix's client libraries and their own tests against a server; SVIX_CHECKOUT=path adds Python
 	tools/svix-clients/run.sh $(TESTFLAGS)
 
+.PHONY: qstash-client
+qstash-client: program ## call every method of QStash's client library against a server, with npm
+	tools/qstash-client/run.sh $(TESTFLAGS)
+
 .PHONY: browser-test
 browser-test: program ## test the console and the portal in Chromium, with npm; SCREENSHOTS=out/shots keeps pictures
 	SCREENSHOTS=$(abspath $(SCREENSHOTS)) api/internal/console/browsertest/run.sh $(TESTFLAGS)
@@ -262,4 +266,4 @@ api-docs: ## generate docs/api-reference.md from api/openapi.json
 	go run -C tools ./apidocs ../api/openapi.json > docs/api-reference.md
 
 clean: ## remove build and test output
-	rm -rf bin out tools/jscheck/node_modules tools/openapi-client/node_modules tools/openapi-client/out tools/svix-clients/javascript/node_modules
+	rm -rf bin out tools/jscheck/node_modules tools/openapi-client/node_modules tools/openapi-client/out tools/qstash-client/node_modules tools/svix-clients/javascript/node_modules
