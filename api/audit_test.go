@@ -123,9 +123,18 @@ func TestEveryChangingRouteIsAuditedOrExempt(t *testing.T) {
 	w.messages()
 	w.qstashMessages()
 	all := s.do("GET", "/v1/audit?limit=100", adminToken, "")
-	all.wantParts(200, `"next_cursor":null`, `"to":"https://hooks.example:443"`, `"to":"X-Token"`)
+	text := all.body
+	for all.want(200)["next_cursor"] != nil {
+		all = s.do("GET", "/v1/audit?limit=100&cursor="+all.want(200)["next_cursor"].(string), adminToken, "")
+		text += all.body
+	}
+	for _, part := range []string{`"to":"https://hooks.example:443"`, `"to":"X-Token"`} {
+		if !strings.Contains(text, part) {
+			t.Errorf("the trail lacks %s", part)
+		}
+	}
 	for _, secret := range secrets {
-		if strings.Contains(all.body, secret) {
+		if strings.Contains(text, secret) {
 			t.Errorf("the trail has the secret %q", secret)
 		}
 	}
