@@ -6,6 +6,7 @@ import (
 	"github.com/harepost/harepost/api/internal/attemptview"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/payloadview"
+	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
@@ -68,6 +69,7 @@ type deliveryJSON struct {
 	HeldBy        string                `json:"held_by,omitzero"`
 	FlowKey       *string               `json:"flow_key"`
 	BodyBytes     int                   `json:"body_bytes"`
+	LongTimeout   int64                 `json:"timeout_ms,omitzero"`
 
 	Callback        *callbackJSON `json:"callback,omitzero"`
 	FailureCallback *callbackJSON `json:"failure_callback,omitzero"`
@@ -75,12 +77,20 @@ type deliveryJSON struct {
 	engine.Params // the json tag of a new parameter is all that it needs here
 }
 
+// longTimeout returns a timeout in milliseconds if only a slow job can have it, and otherwise 0.
+func longTimeout(timeout time.Duration) int64 {
+	if timeout <= sendreq.DefaultTimeoutLimit {
+		return 0
+	}
+	return timeout.Milliseconds()
+}
+
 func showDelivery(c *web.Call, d *engine.Delivery) deliveryJSON {
 	callback, failureCallback := showCallbacks(d)
 	return deliveryJSON{
 		deliveryHead: showHead(c, d),
 		Attempts:     jsonenc.Each(d.Attempts, func(a *engine.Attempt) attemptview.Attempt { return attemptview.Show(&c.Caller, a, d.Target) }),
-		Metadata:     d.Metadata, Labels: d.Labels, MaxAttempts: d.MaxAttempts,
+		Metadata:     d.Metadata, Labels: d.Labels, MaxAttempts: d.MaxAttempts, LongTimeout: longTimeout(d.Timeout),
 		NextAttemptAt: jsonenc.TimeOrNull(d.NextAttemptAt), ExpiresAt: jsonenc.TimeOrNull(d.ExpiresAt),
 		WaitingFor: d.WaitingFor, HeldBy: d.HeldBy, FlowKey: jsonenc.OrNull(d.FlowKey), BodyBytes: d.BodyBytes,
 		Callback: callback, FailureCallback: failureCallback, Params: d.Params,

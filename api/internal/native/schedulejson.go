@@ -50,6 +50,7 @@ type scheduleJSON struct {
 	RecentRuns []runJSON         `json:"recent_runs"`
 	BodyBytes  int               `json:"body_bytes"`
 	Send       scheduledSendJSON `json:"send"`
+	QStash     bool              `json:"qstash,omitzero"`
 }
 
 // scheduledSendJSON has the form of the request.
@@ -130,5 +131,5 @@ func showSchedule(c *web.Call, s *engine.Schedule, withPayload bool) scheduleJSO
 			send.FailureCallback.Headers = showHeaders(&c.Caller, t.FailureCallback.Headers, &t.Params)
 		}
 	}
-	return scheduleJSON{listed, showLocalTimes(s.Upcoming, s.Location), showRuns(s), t.BodyBytes, send}
+	return scheduleJSON{listed, showLocalTimes(s.Upcoming, s.Location), showRuns(s), t.BodyBytes, send, t.QStash.Enabled}
 }

@@ -27,9 +27,12 @@ type Parser struct {
 	Engine         *engine.Engine  // looks up accounts; if nil, none is trusted or has a default policy
 }
 
+// DefaultTimeoutLimit is the longest timeout under /v1, unless the operator sets another.
+const DefaultTimeoutLimit = 30 * time.Second
+
 // TimeoutLimit returns the longest timeout of an attempt under /v1. Programs rely on a larger value
 // being clamped to 30 s, so only the operator raises that.
-func (p *Parser) TimeoutLimit() time.Duration { return cmp.Or(p.MaxTimeout, 30*time.Second) }
+func (p *Parser) TimeoutLimit() time.Duration { return cmp.Or(p.MaxTimeout, DefaultTimeoutLimit) }
 
 // QStashTimeout returns the longest timeout under /v2.
 func (p *Parser) QStashTimeout() time.Duration { return cmp.Or(p.MaxTimeout, 15*time.Minute) }
