@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { promisify } from "node:util";
 
 import { button, clipboard, createAccount, field, loaded, openConsole, rows, see } from "./harness/console.js";
-import { checkView, startReceiver, startServer } from "./harness/index.js";
+import { checkView, screenshot, startReceiver, startServer } from "./harness/index.js";
 
 const server = await startServer();
 const receiver = await startReceiver();
@@ -56,13 +56,15 @@ test("each empty list shows the command that fills it", async (t) => {
   const page = await openConsole(t, server, account.key);
   async function fillList(path, expected) {
     await open(page, path);
-    if (process.env.SCREENSHOTS) await checkView(page, `next-step${path.replaceAll("/", "-")}`);
+    await screenshot(page, `next-step${path.replaceAll("/", "-")}`);
     for (const target of await field(page, "Your receiver's URL").all()) await target.fill(`${receiver.url}/list`);
     await runCommand(page, "HAREPOST_API_KEY", account.key);
     await open(page, path);
     await see(page.locator("main").getByRole("link"), expected);
   }
   await fillList("/deliveries", "/list");
+  await fillList("/schedules", "daily");
+  await fillList("/queues", "Show deliveries");
   await fillList("/event-types", "order.paid");
   await fillList("/apps", "Shop 17");
   await account.api("POST", "/api/v1/app", { name: "A uid like a flag", uid: "--json" });

@@ -12,7 +12,9 @@ const account = await createAccount(server);
 const createKey = async (fields) => (await account.api("POST", "/v1/keys", fields)).api_key;
 
 const dead = await account.send("rejected", `${url}/410`);
-const pending = await account.send("queued", url, { delay_ms: 3_600_000 });
+await account.api("POST", "/v1/queues", { name: "imports", paused: true });
+const pending = await account.send("queued", url, { queue: "imports" });
+await account.api("PUT", "/v1/schedules/report", { cron: "0 0 29 2 *", send: { target: url, body: "in_1042" } });
 await account.api("POST", "/v1/domains", { domain: "your-app.com" });
 
 const fanOut = (method, path, body) => account.api(method, `/api/v1${path}`, body);
@@ -27,6 +29,7 @@ await fanOut("POST", "/app/acme/endpoint", { url, uid: "off", disabled: true, re
 const pages = [
   "/deliveries", `/deliveries/${pending}`, `/deliveries/${dead}`, "/failures", "/destinations",
   `/destinations/detail?name=${url}`, "/settings", "/audit", "/search?q=o", "/apps?filter=ac",
+  "/schedules", "/schedules/report", "/queues",
   "/event-types", "/event-types/order.paid",
   "/event-types/order.lost", "/apps", "/apps/acme", "/apps/acme/details", "/apps/acme/messages",
   `/apps/acme/messages/${message}`, "/apps/acme/endpoints/erp", "/apps/acme/endpoints/erp/attempts",
@@ -110,7 +113,7 @@ test("the operator's read token sees every account, and is offered only a portal
 
 test("a support key without payloads is offered replays and resends, and sees no body", async (t) => {
   const { changes, text } = await tour(t, await createKey({ scope: "support", payloads: false }));
-  for (const change of ["replay", "resend", "recover"]) assert(changes.includes(change), `${change} in ${changes}`);
+  for (const change of ["replay", "resend", "recover", "run"]) assert(changes.includes(change), `${change} in ${changes}`);
   assert.match(text[`/deliveries/${dead}`], /barred from payloads.*HTTP 410.*barred from receivers' responses/s);
   assert.doesNotMatch(Object.values(text).join(),
     /The body is empty|Copy as curl|Payload contains|in_1042|ord_7|database is read-only|HIDDEN|"hidden"/);

@@ -34,7 +34,11 @@ export function deliveryTimeline(request, attempts) {
   })));
 }
 
-/** Shows a delivery's request. Its content is the result of readBody. */
+/**
+ * Shows the request of a delivery or a schedule.
+ * @param {{method: string, target: string, headers?: Record<string, string>, body_dropped?: boolean,
+ *   content: import("../shared/body.js").Body | null}} request
+ */
 export function requestPane({ method, target, headers, content, body_dropped: dropped }) {
   const head = headBlock("Request headers", `${method} ${target}`, headers);
   if (!session.payloads) return pane("Request", head, barred("payloads"));

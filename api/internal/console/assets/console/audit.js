@@ -96,6 +96,9 @@ function pageOf({ action, object: { type, id }, application_id: app, application
     message: app ? [path`/apps/${app}/messages/${id}`] : undefined,
     event_type: [path`/event-types/${id}`],
     destination: ["/destinations/detail", { name: id }],
+    queue: ["/queues", { name: id }],
+    schedule: [path`/schedules/${id}`],
+    delivery: action === "delivery.purged" ? undefined : [path`/deliveries/${id}`],
     job: ["/failures"],
     domain: ["/settings"],
     account: ["/"],
@@ -142,7 +145,7 @@ function actorCell({ actor, address }) {
  * @param {string} text
  */
 function valueOf(field, text) {
-  if (["expires_at", "since", "until"].includes(field)) return time(text);
+  if (/(_at|since|until)$/.test(field) && /^\d{4}-/.test(text)) return time(text);
   return /^(flow:)?(ep|app|msg)_[0-9A-Za-z]{27}$/.test(text) ? idText(text) : shorten(text);
 }
 
@@ -204,7 +207,7 @@ async function entries(query) {
   const unfinished = page.next_cursor && page.data.length < pageSize;
   const nothing = isFiltered(query) || cursor
     ? empty("No changes match", "An object or key must be given in full. Text is case-sensitive.")
-    : empty("No changes yet", "Changes to keys, customers, endpoints and settings appear here.");
+    : empty("No changes yet", "Changes to keys, customers, endpoints, schedules, queues and settings appear here.");
   return [
     !page.recording && notice("warn", "This server was upgraded, and records nothing until the operator runs ",
       h("code", {}, "harepost audit start"), "."),

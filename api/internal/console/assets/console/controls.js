@@ -6,12 +6,18 @@ import { h } from "../shared/dom.js";
 import { input } from "../shared/form.js";
 import { number } from "../shared/format.js";
 import { button, toast } from "../shared/widgets.js";
+import { requireNewLeader } from "./old-leader.js";
+import { describeQuota, quotaFields, readQuota, resetDialog } from "./quota.js";
 import { apiOf, may } from "./session.js";
 
-/** Returns limits in words, or "" if there are none. */
-export function describeLimits({ rate, parallelism }) {
+/**
+ * Returns limits in words, or "" if there are none.
+ * @param {{rate?: number, parallelism?: number, quota?: import("./quota.js").Limit}} limits
+ */
+export function describeLimits({ rate, parallelism, quota }) {
   const limits = [
     rate && `${number(rate)} per second`,
+    quota && describeQuota(quota),
     parallelism && `${number(parallelism)} at a time`,
   ].filter(Boolean);
   return limits.length > 0 ? `At most ${limits.join(" and ")}` : "";
@@ -35,20 +41,28 @@ export function controls(destination, refresh, { parent, size } = {}) {
     await api.post(`${route}/${destination.paused ? "resume" : "pause"}`, undefined, query);
     toast(destination.paused ? `Resumed ${name}.` : `Paused ${name}. Sends are still accepted.`);
   }
-  const control = (label, action) =>
-    button(label, () => action().then(refresh), { class: size, "aria-label": `${label} ${name}` });
+  const control = (label, action, key) =>
+    button(label, () => action().then(refresh), { class: size, "data-key": key, "aria-label": `${label} ${name}` });
+  const save = (change) => api.patch(route, change, query);
   return [
+    destination.quota?.used > 0 && (parent || !size) && // a list of destinations has no space for it
+      control("Reset quota", () => resetDialog(destination.quota, () => save({ reset_quota: true })), "reset"),
     control(destination.paused ? "Resume" : "Pause", togglePause),
-    control("Limit", () => limitDialog(destination, (change) => api.patch(route, change, query))),
+    control("Limit", () => limitDialog(destination, save)),
   ];
 }
 
 function limitDialog(destination, save) {
   // An unchanged limit is not saved: it may come from sends, which could then no longer change it.
   async function onSubmit(values) {
-    const changes = Object.entries(values)
-      .map(([name, value]) => [name, value === "" ? null : Number(value)])
+    const changes = ["rate", "parallelism"]
+      .map((name) => [name, values[name] === "" ? null : Number(values[name])])
       .filter(([name, value]) => value !== (destination[name] ?? null));
+    const quota = readQuota(values);
+    if (["limit", "period_seconds"].some((name) => quota?.[name] !== destination.quota?.[name])) {
+      await requireNewLeader("set a quota"); // it would ignore the field
+      changes.push(["quota", quota]);
+    }
     if (changes.length > 0) await save(Object.fromEntries(changes));
   }
   const field = (label, name, range) =>
@@ -56,5 +70,6 @@ function limitDialog(destination, save) {
   return formDialog({ title: `Limit ${nameOf(destination)}`, submit: "Save limits", onSubmit },
     h("p", {}, "Deliveries above a limit wait. Leave a field empty to remove its limit."),
     field("Attempts per second", "rate", { min: 0.001, max: 100_000, step: "any" }),
-    field("Concurrent attempts", "parallelism", { min: 1, max: 10_000 }));
+    field("Concurrent attempts", "parallelism", { min: 1, max: 10_000 }),
+    quotaFields(destination.quota));
 }

@@ -5,11 +5,13 @@ import { resultName } from "../shared/causes.js";
 import { h } from "../shared/dom.js";
 import { table } from "../shared/table.js";
 import { fromNow, time } from "../shared/time.js";
-import { breakableURL, empty, notice, pageHeader } from "../shared/widgets.js";
+import { breakableURL, empty, idText, notice, pageHeader } from "../shared/widgets.js";
+import { canChangeInBulk } from "./bulk-change.js";
 import { filterForm, readFilter } from "./filters.js";
 import { liveList, pager, shorten } from "./listing.js";
 import { accountColumn, customerLink, endpointLink, hrefIn, messageLink } from "./names.js";
 import { nextStep } from "./next-step.js";
+import { requireNewLeader } from "./old-leader.js";
 import { href, listAPI } from "./session.js";
 import { statusBadge } from "./words.js";
 
@@ -19,7 +21,8 @@ const pageSize = 50;
 const maxRequestsPerPage = 5;
 
 const filters = [
-  "status", "app", "event_type", "destination", "target_contains", "label", "response_status", "cause", "since",
+  "status", "app", "event_type", "destination", "target_contains", "label", "response_status", "cause", "queue",
+  "schedule_id", "since",
 ];
 
 const whenDue = (at) => (new Date(at) > Date.now() ? fromNow(at) : "due");
@@ -28,6 +31,8 @@ const target = (row) => [
   h("a", { href: hrefIn(row, path`/deliveries/${row.queue_id}`) }, breakableURL(shorten(row.target))),
   row.customer && h("small", {},
     customerLink(row), " · ", messageLink(row, row.event_type), " · ", endpointLink(row, "endpoint")),
+  row.callback_of && h("small", {},
+    "Callback of ", h("a", { href: hrefIn(row, path`/deliveries/${row.callback_of}`) }, idText(row.callback_of))),
 ];
 
 const columns = () => [
@@ -51,7 +56,11 @@ export async function deliveriesView({ query, signal }) {
   return [
     pageHeader("Deliveries", {
       description: query.cursor ? "Older deliveries, newest first." : "Newest first.",
-      actions: list.toggle,
+      actions: [
+        list.toggle,
+        canChangeInBulk(query) &&
+          h("a", { class: "button", href: href("/deliveries/change", { ...query, cursor: null }) }, "Change in bulk"),
+      ],
     }),
     filterForm("/deliveries", query, filters),
     list.element,
@@ -62,6 +71,10 @@ async function search(filter, cursor) {
   const rows = [];
   for (let requests = 1; ; requests++) {
     const page = await listAPI.get("/deliveries", { ...filter, cursor, limit: pageSize - rows.length });
+    // An older leader warns of these filters, and ignores them.
+    if (page.warnings && (filter.queue || filter.schedule_id || filter.callback_of)) {
+      await requireNewLeader("filter by queue, schedule or callback");
+    }
     rows.push(...page.data);
     cursor = page.next_cursor;
     if (!cursor || rows.length === pageSize || requests === maxRequestsPerPage) {

@@ -5,12 +5,16 @@ import { readBody } from "../shared/body.js";
 import { copyButton } from "../shared/copy.js";
 import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
+import { duration } from "../shared/format.js";
 import { live } from "../shared/live.js";
 import { fromNow, time } from "../shared/time.js";
 import { button, card, codeBlock, facts, idText, notice, pageHeader, toast } from "../shared/widgets.js";
 import { deliveryTimeline, requestPane } from "./attempts.js";
+import { callbacksCard } from "./callbacks.js";
+import { changeButtons } from "./change.js";
 import { curlCommand } from "./curl.js";
-import { customerLink, destinationLink, endpointLink, messageLink } from "./names.js";
+import { loadDestination } from "./destinations.js";
+import { customerLink, destinationLink, endpointLink, messageLink, queueLink } from "./names.js";
 import { api, href, may, session } from "./session.js";
 import { statusBadge, statuses, waitingReason } from "./words.js";
 
@@ -27,6 +31,17 @@ function explainMissing(error) {
   throw error;
 }
 
+/** Adds the quota of the destination or URL whose limit holds a delivery, if that has one. */
+async function withQuota(delivery) {
+  if (delivery.waiting_for !== "rate") return delivery;
+  const destination = await loadDestination(delivery.destination);
+  const url = delivery.destination + delivery.target.replace(/^[^/]*\/\/[^/?]*|\?.*/g, "");
+  const holder = delivery.held_by === "url"
+    ? destination?.urls?.data.find((row) => row.destination === url)
+    : destination;
+  return { ...delivery, quota: holder?.quota };
+}
+
 /** @type {import("../shared/router.js").View} */
 export async function deliveryView({ params, signal }) {
   const route = path`/deliveries/${params.id}`;
@@ -34,13 +49,15 @@ export async function deliveryView({ params, signal }) {
   let shownAttempts = attemptsPerPage;
   let wasPending = false;
 
-  // The payload can be large and never changes, so only the first load includes it.
+  // The payload can be large, so it is read again only when the target or headers may have changed.
   async function load() {
-    if (request) return api.get(route);
-    const include = session.payloads ? "payload" : null;
-    const delivery = await api.get(route, { include }).catch(explainMissing);
-    request = { ...delivery, content: readBody(delivery.body, delivery.body_encoding) };
-    return delivery;
+    let delivery = request && await api.get(route);
+    if (!request || delivery.updated_at !== request.updated_at) {
+      const include = session.payloads ? "payload" : null;
+      delivery = await api.get(route, { include }).catch(explainMissing);
+      request = { ...delivery, content: readBody(delivery.body, delivery.body_encoding) };
+    }
+    return withQuota(delivery);
   }
 
   function attempts(all, refresh) {
@@ -56,8 +73,10 @@ export async function deliveryView({ params, signal }) {
   function action(delivery, refresh) {
     if (isPending(delivery)) {
       wasPending = true;
-      return may("full") &&
-        button("Cancel delivery", () => cancel(route).then(refresh), { class: "danger" });
+      return [
+        changeButtons({ ...delivery, headers: request.headers }, refresh),
+        may("full") && button("Cancel delivery", () => cancel(route).then(refresh), { class: "danger" }),
+      ];
     }
     return may("support") && !request.body_dropped &&
       button("Replay", () => replay(route, delivery, wasPending).then(refresh), { class: "primary" });
@@ -75,6 +94,7 @@ export async function deliveryView({ params, signal }) {
     }),
     state(delivery),
     details(delivery),
+    callbacksCard(delivery),
     attempts(delivery.attempts, refresh),
   ];
   return (await live({ signal, load, render, interval: 1000 })).element;
@@ -104,7 +124,7 @@ function state(delivery) {
 function details(delivery) {
   const filterLink = (name, value) =>
     value && h("a", { href: href("/deliveries", { [name]: value }) }, value);
-  const { customer, message_id: message } = delivery;
+  const { customer, message_id: message, schedule_id: schedule, callback_of: source } = delivery;
   const labels = delivery.labels.filter((label) => !customer || label !== message)
     .map((label) => filterLink("label", label));
   return h("div", { class: "card stack", "data-key": "details" },
@@ -114,9 +134,15 @@ function details(delivery) {
       ["Message", customer && messageLink(delivery, idText(message))],
       ["Event type", filterLink("event_type", delivery.event_type)],
       ["Destination", destinationLink(delivery, customer ? "The endpoint's queue" : delivery.destination)],
+      ["Queue", delivery.queue && queueLink(delivery.queue)],
+      ["Schedule", schedule && h("a", { href: href(path`/schedules/${schedule}`) }, schedule)],
+      ["Planned for", time(delivery.planned_at)],
+      ["Callback of", source && h("a", { href: href(path`/deliveries/${source}`) }, idText(source))],
       ["Created", time(delivery.created_at)],
       ["Expires", time(delivery.expires_at)],
       ["Attempts allowed", `${delivery.max_attempts} per send or replay`],
+      ["Timeout", delivery.timeout_ms && `${duration(delivery.timeout_ms)} per attempt`],
+      ["Retry delay in ms", delivery.retry_delay && h("code", {}, delivery.retry_delay)],
       ["Labels", labels.length > 0 && h("span", { class: "row" }, labels)],
       ["Idempotency key", delivery.idempotency_key],
       ["Ordering key", filterLink("ordering_key", delivery.ordering_key)],

@@ -17,6 +17,7 @@ import { liveList, pager } from "./listing.js";
 import {
   accountColumn, customerLink, destinationLink, endpointHref, receiverFilter, receiverName,
 } from "./names.js";
+import { describeUse, quotaCard } from "./quota.js";
 import { api, href, listAPI } from "./session.js";
 
 const stateChoices = [
@@ -110,7 +111,7 @@ function destinationTable(rows, refresh, parent) {
       {
         title: parent ? "URL" : "Destination",
         class: "wide",
-        cell: (row) => [name(row), h("small", {}, describeLimits(row))],
+        cell: (row) => [name(row), h("small", {}, describeLimits(row)), row.quota && h("small", {}, describeUse(row.quota))],
       },
       ...(parent ? [] : accountColumn("/destinations")),
       { title: "State", class: "wide", cell: state },
@@ -127,8 +128,8 @@ function destinationTable(rows, refresh, parent) {
   });
 }
 
-// Returns null for a destination that has been idle for so long that the server dropped it.
-async function loadDestination(name) {
+/** Returns null for a destination that has been idle for so long that the server dropped it. */
+export async function loadDestination(name) {
   try {
     return (await api.get(path`/destinations/${name}`, { urls: true })).data[0];
   } catch (error) {
@@ -192,6 +193,7 @@ function details(destination, refresh, order) {
       { label: "Success", value: percent(destination.success_ratio), note: "includes rejections" },
       { label: "Median latency", value: medianLatency(destination), note: tailLatency(destination) },
     ]),
+    destination.quota && quotaCard(destination.quota),
     h("div", { class: "card" }, facts([
       ["Your limits", describeLimits(destination) || "None"],
       ["Automatic limits", describeLimits({ rate: pace, parallelism: limit }) || "None"],

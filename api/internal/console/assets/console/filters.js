@@ -44,6 +44,8 @@ const placeholders = {
   app: "name, UID or ID",
   endpoint: "UID or ID",
   destination: "host or flow:key",
+  queue: "name",
+  schedule_id: "ID",
   response_status: "503, 5xx or none",
 };
 

@@ -1,4 +1,4 @@
-// Bulk jobs: starting a replay, following its progress, and canceling it.
+// Bulk jobs: starting a replay, and following and canceling any job.
 
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
@@ -15,7 +15,7 @@ import { apiOf, may } from "./session.js";
 const defaultRate = 50;
 const recentJobs = 5;
 
-const kinds = { replay: "Replay", cancel: "Cancellation", purge: "Purge", expunge: "Expunge" };
+const kinds = { replay: "Replay", cancel: "Cancellation", change: "Change", purge: "Purge", expunge: "Expunge" };
 const tasks = {
   "endpoint.recover": "Recovery",
   "endpoint.replay": "Replay of missing messages",
@@ -68,6 +68,20 @@ export function replayDialog(group) {
     }));
 }
 
+/** Returns the parts of a job's change, as pairs of a label and a value. */
+function describeChange(change) {
+  const { replace_prefix: prefix } = change;
+  return [
+    ["URL", prefix ? `${prefix.from} → ${prefix.to}` : change.target],
+    ["Sets", change.set_headers?.join(", ")],
+    ["Removes", change.removed_headers?.join(", ")],
+    ["Policy", change.delivery_fields?.join(", ")],
+    ["Next attempt", time(change.not_before)],
+    ["Expires", change.never_expires ? "never" : time(change.expires_at)],
+    ["Dead letters", change.replay && "replayed"],
+  ].filter(([, value]) => value);
+}
+
 function subject(job) {
   const { kind, filter, resend, app_id: app, customer } = job;
   const conditions = describeFilter(customer ? { ...filter, destination: null } : filter).filter(([, value]) => value);
@@ -80,10 +94,11 @@ function subject(job) {
     conditions.unshift(["Endpoint", link(path`/apps/${owner}/endpoints/${id}`, id)]);
   }
   if (job.account_name) conditions.unshift(["Account", job.account_name]);
+  const line = (pairs) => h("small", {}, pairs.map(([name, value], i) => [i > 0 && " · ", `${name}: `, value]));
   return [
     h("strong", {}, tasks[resend?.task] ?? kinds[kind] ?? kind),
-    h("small", {}, conditions.map(([name, value], i) =>
-      [i > 0 && " · ", `${name}: `, value])),
+    line(conditions),
+    job.change && line(describeChange(job.change)),
   ];
 }
 
@@ -106,8 +121,10 @@ function progress({ status, kind, matched, done, skipped, resend, rate_per_secon
   ];
 }
 
-const canCancel = ({ status, kind, resend }) =>
-  status === "running" && may(resend || kind === "replay" ? "support" : "full");
+const onlyMoves = (change) => change && Object.keys(change).every((name) => name === "not_before" || name === "replay");
+
+const canCancel = ({ status, kind, resend, change }) =>
+  status === "running" && may(resend || kind === "replay" || onlyMoves(change) ? "support" : "full");
 
 /** Finds the customer of the endpoint that a job is limited to. The job itself has only the id. */
 async function findCustomer(job) {

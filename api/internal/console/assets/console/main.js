@@ -5,6 +5,7 @@ import { startRouter, stopRouter } from "../shared/router.js";
 import { empty, pageHeader } from "../shared/widgets.js";
 import { accountsView } from "./accounts.js";
 import { auditView } from "./audit.js";
+import { bulkChangeView } from "./bulk-change.js";
 import { needsAccount } from "./choose-account.js";
 import { customerRoutes } from "./customers/customer.js";
 import { customersView } from "./customers/customers.js";
@@ -14,7 +15,12 @@ import { destinationsView, destinationView } from "./destinations.js";
 import { eventTypeRoutes } from "./event-types/event-types.js";
 import { failuresView } from "./failures.js";
 import { renderNavigation } from "./navigation.js";
+import { needsNewLeader } from "./old-leader.js";
 import { overviewView } from "./overview.js";
+import { queuesView } from "./queues.js";
+import { editScheduleView, newScheduleView } from "./schedules/form.js";
+import { schedulesView } from "./schedules/list.js";
+import { scheduleView } from "./schedules/schedule.js";
 import { searchView } from "./search/results.js";
 import { base, hasCustomers, onSessionEnd, openSession, selectAccount, session } from "./session.js";
 import { settingsView } from "./settings/settings.js";
@@ -33,10 +39,16 @@ function routes() {
   return {
     "/": overviewView,
     "/deliveries": deliveriesView,
+    "/deliveries/change": needsAccount(needsNewLeader("Deliveries", bulkChangeView)),
     "/deliveries/:id": needsAccount(deliveryView),
     "/failures": failuresView,
     "/destinations": destinationsView,
     "/destinations/detail": needsAccount(destinationView),
+    "/schedules": needsAccount(schedulesView),
+    "/schedules/-/new": needsAccount(needsNewLeader("Schedules", newScheduleView)), // "new" can be an id
+    "/schedules/:id": needsAccount(needsNewLeader("Schedules", scheduleView)),
+    "/schedules/:id/edit": needsAccount(needsNewLeader("Schedules", editScheduleView)),
+    "/queues": needsAccount(needsNewLeader("Queues", queuesView)),
     "/settings": needsAccount(settingsView),
     "/search": searchView,
     "/audit": auditView,

@@ -73,6 +73,11 @@ export function destinationLink(item, text = item.destination) {
   return h("a", { href: hrefIn(item, "/destinations/detail", { name: item.destination }) }, text);
 }
 
+/** @param {string} name */
+export function queueLink(name) {
+  return h("a", { href: href("/queues", { name }) }, name);
+}
+
 /**
  * Names where an item goes: a customer's endpoint, or else a destination.
  * @param {Owned & {destination: string, customer?: Customer}} item

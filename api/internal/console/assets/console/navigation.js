@@ -14,6 +14,8 @@ const accountSections = {
   "/deliveries": "Deliveries",
   "/failures": "Failures",
   "/destinations": "Destinations",
+  "/schedules": "Schedules",
+  "/queues": "Queues",
   "/settings": "Settings",
 };
 
@@ -50,7 +52,8 @@ function sectionLinks() {
 function accountMenu() {
   function onchange({ target: { value } }) {
     // These sections would return to the only account.
-    const mustLeave = !value && onlyAccount() && ["/apps", "/event-types", "/settings"].includes(currentSection());
+    const ofOneAccount = ["/apps", "/event-types", "/schedules", "/queues", "/settings"];
+    const mustLeave = !value && onlyAccount() && ofOneAccount.includes(currentSection());
     navigate(href(mustLeave ? "/" : currentSection(), { account_id: value }));
   }
   return h("select", { class: "small", "aria-label": "Account", onchange },

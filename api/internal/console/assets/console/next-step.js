@@ -9,7 +9,7 @@ import { quote } from "./curl.js";
 import { shorten } from "./listing.js";
 import { api, fanOut, hasCustomers, href, may, operatorAccountID, session } from "./session.js";
 
-/** @typedef {"account" | "customer" | "eventType" | "endpoint" | "message" | "delivery"} Step */
+/** @typedef {"account" | "customer" | "eventType" | "endpoint" | "message" | "delivery" | "schedule" | "queue"} Step */
 
 const isLocal = ["127.0.0.1", "localhost", "[::1]"].includes(location.hostname);
 const exampleTarget = isLocal ? "http://127.0.0.1:9000/" : "https://example.com/webhooks";
@@ -39,6 +39,8 @@ const steps = {
   endpoint: (app) => ({ name: "endpoints create", values: [app, target] }),
   message: (app) => ({ name: "messages send", values: [app, "order.paid"], flags: data }),
   delivery: () => ({ name: "send", values: [target], flags: data }),
+  schedule: () => ({ name: "schedules create", values: ["0 9 * * *", target], flags: `--id daily ${data}` }),
+  queue: () => ({ name: "send", values: [target], flags: `--queue imports ${data}` }),
 };
 
 /**
@@ -82,7 +84,7 @@ export function nextStep(step, app = "") {
     ? ["HAREPOST_ADMIN_TOKEN", "the admin token"]
     : ["HAREPOST_API_KEY", session.account ? "your API key" : "an account's API key"];
   return h("div", { class: "next-step stack tight" },
-    (step === "endpoint" || step === "delivery") && targetField(text),
+    ["endpoint", "delivery", "schedule", "queue"].includes(step) && targetField(text),
     h("div", { class: "copyable" },
       codeBlock("Command", text()),
       copyButton("Copy", text, { class: "small", "aria-label": "Copy the command" })),

@@ -67,6 +67,9 @@ export const serverAPI = createClient(clientOptions);
 /** The client for the data of session.account. */
 export const api = createClient({ ...clientOptions, query: accountQuery });
 
+/** Like api, for data that is written back: it keeps the digits of large numbers. */
+export const exactAPI = createClient({ ...clientOptions, query: accountQuery, reviver: keepDigits });
+
 /** The client for the lists that the operator can get for all accounts together. */
 export const listAPI = createClient({
   ...clientOptions,

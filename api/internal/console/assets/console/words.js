@@ -1,6 +1,8 @@
 // The words and colours for the API's codes. A code that is not known here is shown as it is.
 
+import { time } from "../shared/time.js";
 import { badge } from "../shared/widgets.js";
+import { describeQuota, isUsedUp } from "./quota.js";
 
 /** The tone and name of each status of a delivery. */
 export const statuses = {
@@ -22,16 +24,22 @@ export function failureDetail(message) {
   return message?.replace(/^\d{3}\b ?/, "");
 }
 
-/** Explains why a delivery, or the first delivery of a destination, waits. */
-export function waitingReason({ waiting_for: reason, held_by: heldBy }) {
+/**
+ * Explains why a delivery, or the first delivery of a destination, waits.
+ * @param {{waiting_for?: string, held_by?: string, quota?: import("./quota.js").Quota}} waiting
+ */
+export function waitingReason({ waiting_for: reason, held_by: heldBy, quota }) {
   const holder =
     { url: "The URL", host: "The host", flow: "The flow", queue: "The queue" }[heldBy] ??
     "The destination";
+  if (reason === "rate" && isUsedUp(quota)) {
+    return [`${holder} has used its quota of ${describeQuota(quota)}, until `, time(quota.period_ends_at), "."];
+  }
   return {
     due: "The next attempt is not due yet.",
-    turn: "Other deliveries are ahead in the queue.",
+    turn: "Other deliveries to its destination are ahead.",
     concurrency: `${holder} is at its limit of concurrent attempts.`,
-    rate: `${holder} is at its rate limit.`,
+    rate: `${holder} is at its rate limit or quota.`,
     retry_after: "The receiver asked for a pause with Retry-After.",
     breaker: `${holder} keeps failing, so its circuit breaker delays attempts.`,
     order: "An earlier delivery with the same ordering key has not been delivered.",

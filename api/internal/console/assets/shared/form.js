@@ -53,6 +53,28 @@ export function checkbox(label, { hint, ...attributes }) {
   return labelled(label, h("input", { type: "checkbox", ...attributes }), hint, "check");
 }
 
+/** An error that a form shows at the field with a name. */
+export class FieldError extends Error {
+  /**
+   * @param {string} field
+   * @param {string} message
+   */
+  constructor(field, message) {
+    super(message);
+    this.field = field;
+  }
+}
+
+/** Shows an error below the control of a field. An empty message removes it. */
+export function markField(control, message) {
+  const shown = control.parentNode.querySelector(".field-error");
+  if ((shown?.textContent ?? "") === message) return;
+  shown?.remove();
+  if (message) control.after(h("small", { id: `${control.id}-error`, class: "field-error" }, message));
+  control.ariaInvalid = message ? "true" : null;
+  control.setAttribute("aria-describedby", [...control.parentNode.querySelectorAll("small")].map(({ id }) => id).join(" "));
+}
+
 /** The button that submits a form. */
 export function submitButton(label, className = "primary") {
   return h("button", { type: "submit", class: className }, label);
@@ -71,16 +93,28 @@ export function form({ onSubmit, ...attributes }, ...children) {
     if (element.ariaBusy) return;
     element.ariaBusy = "true";
     fill(problem);
+    for (const control of element.querySelectorAll("[aria-invalid]")) markField(control, "");
     try {
       const data = new FormData(element);
       await onSubmit(Object.fromEntries(data), data);
     } catch (error) {
       if (error instanceof TypeError) reportError(error);
-      fill(problem, notice("bad", error.message));
-      problem.scrollIntoView({ block: "nearest" });
+      showError(error);
     } finally {
       element.ariaBusy = null;
     }
+  }
+  function showError(error) {
+    const control = error instanceof FieldError && element.elements.namedItem(error.field);
+    if (!control?.id) {
+      fill(problem, notice("bad", error.message));
+      problem.scrollIntoView({ block: "nearest" });
+      return;
+    }
+    markField(control, error.message);
+    control.closest("details")?.setAttribute("open", "");
+    control.blur(); // so that a screen reader reads the description, also after Enter in this field
+    control.focus();
   }
   return element;
 }

@@ -115,10 +115,10 @@ export function button(label, action, attributes = {}) {
 
 const toasts = document.body.appendChild(h("div", { class: "toasts", role: "status" }));
 
-/** Reports the result of an action. An error stays until it is dismissed or replaced. */
+/** Reports the result of an action. An error or a warning stays until it is dismissed or replaced. */
 export function toast(text, tone = "good") {
   const message = h("div", { class: `notice ${tone}` }, h("span", {}, text));
-  if (tone === "bad") message.append(button("Dismiss", () => message.remove(), { class: "small" }));
+  if (tone !== "good") message.append(button("Dismiss", () => message.remove(), { class: "small" }));
   else setTimeout(() => message.remove(), 5000);
   fill(toasts, message);
 }

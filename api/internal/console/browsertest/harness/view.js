@@ -45,6 +45,11 @@ export async function checkView(page, name) {
   assert(faults.length === 0, faults.join("\n"));
 }
 
+/** Like checkView, but only if screenshots are wanted: for a view that differs little from a checked one. */
+export async function screenshot(page, name) {
+  if (process.env.SCREENSHOTS) await checkView(page, name);
+}
+
 /** Runs in the page. */
 async function findFaults(runOnly) {
   const { violations } = await axe.run({ runOnly, preload: false, resultTypes: ["violations"] });

@@ -33,7 +33,8 @@ const kinds = {
   delivery: { one: "Delivery", many: "Deliveries", route: ({ id }) => path`/deliveries/${id}` },
   endpoint: { one: "Endpoint", many: "Endpoints", route: (hit) => path`/apps/${hit.application?.id}/endpoints/${hit.id}` },
   destination: { one: "Destination", many: "Destinations", route: () => "/destinations/detail" },
-  queue: { one: "Queue", many: "Queues", route: () => "/deliveries" },
+  queue: { one: "Queue", many: "Queues", route: () => "/queues" },
+  schedule: { one: "Schedule", many: "Schedules", route: ({ id }) => path`/schedules/${id}` },
   event_type: { one: "Event type", many: "Event types", route: ({ id }) => path`/event-types/${id}` },
   job: { one: "Job", many: "Jobs", route: () => "/failures" },
   key: { one: "API key", many: "API keys", route: () => "/settings" },
@@ -54,12 +55,12 @@ export function hrefIn({ account }, route, query) {
 
 /** @param {Hit} hit */
 export function pageOf(hit) {
-  return hrefIn(hit, kinds[hit.kind].route(hit), { name: hit.kind === "destination" ? hit.id : null });
+  return hrefIn(hit, kinds[hit.kind].route(hit), { name: ["destination", "queue"].includes(hit.kind) ? hit.id : null });
 }
 
 /** @param {Hit} hit */
 function titleCell(hit) {
-  const details = [hit.event_type, hit.uid, hit.kind === "delivery" && hit.url, hit.id]
+  const details = [hit.event_type, hit.uid, ["delivery", "schedule"].includes(hit.kind) && hit.url, hit.id]
     .filter((text) => text && text !== hit.title);
   return [
     h("a", { href: pageOf(hit) }, shorten(hit.title)),
@@ -85,7 +86,7 @@ function group(kind, hits) {
     kind !== "application" && hits.some((hit) => hit.application) && { title: "Customer", class: "wide", cell: customerCell },
     kind !== "account" && session.role === "operator" && { title: "Account", cell: (hit) => hit.account.name },
     { title: "Found by", cell: ({ match }) => fieldNames[match] ?? match },
-    kind !== "destination" && { title: "Created", cell: (hit) => hit.created_at && time(hit.created_at) },
+    hits.some((hit) => hit.created_at) && { title: "Created", cell: (hit) => hit.created_at && time(hit.created_at) },
   ];
   return card({ title: many }, table({ label: many, rows: hits, columns: columns.filter((column) => column !== false) }));
 }

@@ -1,0 +1,180 @@
+// Creates and changes a schedule.
+//
+// The API replaces a send as a whole. So the form holds every field of it, those without a control
+// of their own as JSON, and saves the send only if it was edited.
+
+import { jsonField, readJSON } from "../../portal/fields.js";
+import { path } from "../../shared/api.js";
+import { h } from "../../shared/dom.js";
+import { checkbox, FieldError, form, input, select, submitButton, textarea } from "../../shared/form.js";
+import { navigate } from "../../shared/router.js";
+import { card, empty, pageHeader } from "../../shared/widgets.js";
+import {
+  atField, headersField, isHidden, readHeaders, refuseHiddenHeaders, refuseHiddenURL, toastSaved,
+} from "../send-fields.js";
+import { api, exactAPI, href, may, session } from "../session.js";
+import { timesFields } from "./times-form.js";
+
+/**
+ * @typedef {import("./runs.js").Schedule} Schedule
+ * @typedef {Record<string, string>} Values
+ */
+
+const methods = ["POST", "PUT", "PATCH", "DELETE", "GET"];
+
+/** The fields of a send that have a control. The field "options" has all others. */
+const sendNames = ["target", "method", "headers", "body", "queue", "sign"];
+const settingNames = ["id", "description", "cron", "timezone"];
+
+const withFields = atField((name) => {
+  const [first] = name.split(".");
+  return [...sendNames, ...settingNames].includes(first) ? first : "options";
+});
+
+/** @param {Schedule["send"]} send */
+function sendFields(send) {
+  const options = Object.fromEntries(Object.entries(send)
+    .filter(([name, value]) => !sendNames.includes(name) && value?.length !== 0));
+  return [
+    input("Target URL", { name: "target", value: send.target, required: true, inputmode: "url", autocapitalize: "off" }),
+    h("div", { class: "fields-row" },
+      select("Method", { name: "method", value: send.method, options: methods.map((method) => [method, method]) }),
+      input("Queue", { name: "queue", value: send.queue, placeholder: "none", autocapitalize: "off" })),
+    headersField("Headers", send.headers, Object.values(send.headers ?? {}).some(isHidden)
+      ? "*** hides a credential. It stays unless you edit the send; then you must enter it again."
+      : "One on each line."),
+    textarea("Body", { name: "body", value: send.body, rows: 4, hint: send.body_encoding && "In base64, because it is binary." }),
+    checkbox("Sign each request", { name: "sign", checked: send.sign }),
+    h("details", {},
+      h("summary", {}, "Retries, timeout, callbacks and other options"),
+      jsonField("Other options", {
+        name: "options", value: options, rows: 12,
+        placeholder: '{\n  "delivery": {"max_attempts": 3, "timeout_ms": 30000},\n  "failure_callback": {"target": "https://your-app.com/failed"},\n  "labels": ["reports"]\n}',
+        hint: "A JSON object with any other field of POST /v1/send.",
+      })),
+  ];
+}
+
+/**
+ * @param {string} text
+ * @returns {Record<string, any>}
+ */
+function readOptions(text) {
+  let options;
+  try {
+    options = readJSON("This", text);
+  } catch (error) {
+    throw new FieldError("options", /** @type {Error} */ (error).message);
+  }
+  if (options?.constructor !== Object) throw new FieldError("options", "This must be a JSON object, in braces.");
+  const own = sendNames.find((name) => name in options);
+  if (own) throw new FieldError("options", `Remove ${own}, which has its own field above.`);
+  return options;
+}
+
+/**
+ * Returns the send of a form, or throws a FieldError.
+ * @param {Values} values
+ * @param {string} body
+ */
+function readSend(values, body) {
+  const [target, headers, options] = [values.target.trim(), readHeaders(values.headers), readOptions(values.options)];
+  refuseHiddenURL("target", target);
+  refuseHiddenHeaders("headers", headers);
+  for (const callback of [options.callback, options.failure_callback]) {
+    refuseHiddenURL("options", callback?.target);
+    refuseHiddenHeaders("options", callback?.headers);
+  }
+  const queue = values.queue.trim() || undefined;
+  return { ...options, target, method: values.method, headers, body, queue, sign: "sign" in values };
+}
+
+/** @param {Values} values */
+function readSettings(values) {
+  const [description, cron, timezone] = [values.description, values.cron, values.timezone].map((text) => text.trim());
+  return { description, cron, timezone, skip_if_pending: "skip_if_pending" in values };
+}
+
+/** @param {Values} values */
+async function create(values) {
+  const [id, request] = [values.id.trim(), { ...readSettings(values), send: readSend(values, values.body) }];
+  if (!id) return api.post("/schedules", request);
+  const route = path`/schedules/${id}`;
+  const existing = await api.get(route).catch((error) => {
+    if (error.status !== 404) throw error;
+  });
+  if (existing) throw new FieldError("id", "A schedule with this ID exists already."); // PUT would replace it
+  return api.put(route, request);
+}
+
+/**
+ * Saves only what was edited, which keeps hidden values and the concurrent changes of others.
+ * @param {Schedule} schedule
+ * @param {Values} values
+ * @param {Values} initial
+ */
+function change({ id, send }, values, initial) {
+  /** @param {string[]} names */
+  const edited = (...names) => names.some((name) => values[name] !== initial[name]);
+  const { description, cron, timezone, skip_if_pending } = readSettings(values);
+  return api.patch(path`/schedules/${id}`, {
+    ...(edited("description") && { description }),
+    ...(edited("cron", "timezone") && { cron, timezone }),
+    ...(edited("skip_if_pending") && { skip_if_pending }),
+    // A text area changes line endings, so an unedited body is taken from the schedule.
+    ...(edited(...sendNames, "options") && { send: readSend(values, edited("body") ? values.body : send.body) }),
+  });
+}
+
+/**
+ * Says why the form cannot hold a schedule's send.
+ * @param {Schedule} schedule
+ */
+function whyFixed({ qstash }) {
+  if (qstash) return "This schedule was made through QStash's API, which signs and retries by its own rules. Change its send there.";
+  return !session.payloads && "Your key is barred from payloads, so it cannot edit the send. The send stays as it is.";
+}
+
+/** @param {Schedule} [schedule] Absent for a new one. */
+async function scheduleForm(schedule) {
+  const back = schedule
+    ? { href: href(path`/schedules/${schedule.id}`), label: schedule.id }
+    : { href: href("/schedules"), label: "All schedules" };
+  const header = pageHeader(schedule ? "Edit the schedule" : "Create a schedule", { back });
+  if (!may("full")) return [header, empty("Your key cannot change schedules", "That needs the scope full.")];
+
+  /** @param {Values} values */
+  async function onSubmit(values) {
+    const saved = await (schedule ? change(schedule, values, initial) : create(values)).catch(withFields);
+    await navigate(href(path`/schedules/${saved.id}`), { replace: true });
+    toastSaved("The schedule is saved.", saved);
+  }
+  const times = await timesFields(schedule ?? { cron: "0 9 * * *", timezone: Intl.DateTimeFormat().resolvedOptions().timeZone });
+  const fixed = schedule && whyFixed(schedule);
+  const element = /** @type {HTMLFormElement} */ (form({ onSubmit },
+    h("div", { class: "card columns" },
+      !schedule && input("ID", {
+        name: "id", autocapitalize: "off", hint: "Optional, such as nightly-report. It cannot be changed later.",
+      }),
+      input("Description", { name: "description", value: schedule?.description, hint: "Optional." })),
+    h("div", { class: "columns" },
+      card({ title: "When" }, times, checkbox("Skip a run while the previous one is pending", {
+        name: "skip_if_pending", checked: schedule?.skip_if_pending,
+      })),
+      card({ title: "What each run sends" }, fixed
+        ? h("p", {}, fixed)
+        : sendFields(schedule?.send ?? { headers: { "Content-Type": "application/json" } }))),
+    h("div", { class: "row" },
+      submitButton(schedule ? "Save" : "Create"),
+      h("a", { class: "button", href: back.href }, "Cancel"))));
+  const initial = /** @type {Values} */ (Object.fromEntries(new FormData(element)));
+  return [header, element];
+}
+
+/** @type {import("../../shared/router.js").View} */
+export const newScheduleView = () => scheduleForm();
+
+/** @type {import("../../shared/router.js").View} */
+export async function editScheduleView({ params }) {
+  return scheduleForm(await exactAPI.get(path`/schedules/${params.id}`, { include: session.payloads ? "payload" : null }));
+}

@@ -1,0 +1,124 @@
+// The list of an account's schedules.
+
+import { path } from "../../shared/api.js";
+import { h } from "../../shared/dom.js";
+import { form, input, submitButton } from "../../shared/form.js";
+import { navigate } from "../../shared/router.js";
+import { table } from "../../shared/table.js";
+import { fromNow, time } from "../../shared/time.js";
+import { badge, breakableURL, empty, notice, pageHeader } from "../../shared/widgets.js";
+import { liveList, pager, shorten } from "../listing.js";
+import { nextStep } from "../next-step.js";
+import { explainOldLeader } from "../old-leader.js";
+import { api, href, may } from "../session.js";
+import { runResult, stateOf } from "./runs.js";
+
+/**
+ * @typedef {import("./runs.js").ListedSchedule} Row
+ * @typedef {{data: Row[], next_cursor?: string | null, isPartial?: boolean}} Page
+ */
+
+const pageSize = 50;
+
+// A hit has no state, so each costs a request at every update.
+const maxHits = 20;
+
+/** @param {Row} row */
+function nameCell({ id, description, method, target }) {
+  return [
+    h("a", { href: href(path`/schedules/${id}`) }, id),
+    description && h("div", {}, shorten(description)),
+    h("small", {}, `${method} `, breakableURL(shorten(target))),
+  ];
+}
+
+/** @param {Row} row */
+function stateCell(row) {
+  const [tone, name, reason] = stateOf(row);
+  return [badge(tone, name), !row.paused && reason && h("small", {}, reason)];
+}
+
+/** @param {Row} row */
+function nextCell({ next_run_at: at }) {
+  return at && [time(at, fromNow), h("small", {}, time(at))];
+}
+
+/** @param {Row} row */
+function lastCell({ last_run: run }) {
+  if (!run) return h("span", { class: "muted" }, "No run yet");
+  return [runResult(run), h("small", {}, run.count > 1 && "from ", time(run.planned_at))];
+}
+
+/**
+ * @param {Page} page
+ * @param {Record<string, string>} query
+ */
+function results({ data, next_cursor: next, isPartial }, query) {
+  const nothing = query.filter
+    ? empty("No schedule matches", "Try a part of its ID, description or URL.")
+    : empty("No schedules yet", "A schedule makes a send at the times of a cron expression.", nextStep("schedule"));
+  return [
+    table({
+      label: "Schedules",
+      rows: data,
+      key: (row) => row.id,
+      columns: [
+        { title: "Schedule", class: "wide", cell: nameCell },
+        { title: "Times", class: "wide", cell: (row) => [h("code", {}, shorten(row.cron)), h("small", {}, row.timezone)] },
+        { title: "State", class: "name", cell: stateCell },
+        { title: "Next run", cell: nextCell },
+        { title: "Last result", cell: lastCell },
+      ],
+      empty: query.cursor ? empty("No further schedules") : nothing,
+    }),
+    isPartial && notice("info", "More schedules may match. Type more of the ID, description or URL."),
+    pager("/schedules", query, next),
+  ];
+}
+
+/**
+ * Returns a function that loads the schedules that match a text. It searches only once.
+ * @param {string} text
+ * @returns {() => Promise<Page>}
+ */
+function matching(text) {
+  /** @type {{data: {id: string}[], more: boolean, complete: boolean} | undefined} */
+  let found;
+  /** @param {{id: string}} hit */
+  const read = ({ id }) => api.get(path`/schedules/${id}`).catch((error) => {
+    if (error.status !== 404) throw error;
+    return []; // deleted since the search
+  });
+  return async () => {
+    const { data, more, complete } = found ??= await api.get("/search", { q: text, kind: "schedule", limit: maxHits });
+    return { data: (await Promise.all(data.map(read))).flat(), isPartial: more || !complete };
+  };
+}
+
+/** @type {import("../../shared/router.js").View} */
+export async function schedulesView({ query, signal }) {
+  const { filter, cursor } = query;
+  const load = filter ? matching(filter) : () => api.get("/schedules", { cursor, limit: pageSize });
+  const list = await liveList({
+    signal,
+    interval: 5000,
+    load: () => load().catch(explainOldLeader("serve schedules")),
+    render: (/** @type {Page} */ page) => results(page, query),
+  });
+  /** @param {Record<string, string>} values */
+  const onSubmit = (values) => navigate(href("/schedules", { filter: values.filter.trim() }));
+  return [
+    pageHeader("Schedules", {
+      description: `${filter ? "Best match first" : "In the order of their IDs"}. Next and last runs are in your time zone.`,
+      actions: [
+        "toggle" in list && list.toggle,
+        may("full") && h("a", { class: "button primary", href: href("/schedules/-/new") }, "Create schedule"),
+      ],
+    }),
+    form({ onSubmit, class: "one-filter", "aria-label": "Filter" },
+      input("ID, description or URL", { name: "filter", type: "search", value: filter }),
+      submitButton("Filter", ""),
+      filter && h("a", { class: "button", href: href("/schedules") }, "Clear")),
+    list.element,
+  ];
+}

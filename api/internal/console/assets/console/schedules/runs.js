@@ -1,0 +1,104 @@
+// The state of a schedule, its coming times and its past runs.
+
+import { path } from "../../shared/api.js";
+import { h } from "../../shared/dom.js";
+import { number } from "../../shared/format.js";
+import { fromNow, shortTime, time } from "../../shared/time.js";
+import { badge } from "../../shared/widgets.js";
+import { href } from "../session.js";
+import { statusBadge } from "../words.js";
+
+/**
+ * @typedef {object} Run One run that was made, or consecutive ones that were not.
+ * @property {string} planned_at
+ * @property {"made" | "skipped" | "missed"} outcome
+ * @property {number} count
+ * @property {boolean} manual
+ * @property {string} [queue_id]
+ * @property {string} [status] Absent once retention has removed the delivery.
+ * @property {string} [reason]
+ *
+ * @typedef {object} ListedSchedule
+ * @property {string} id
+ * @property {string} description
+ * @property {string} cron
+ * @property {string} timezone
+ * @property {boolean} paused
+ * @property {boolean} skip_if_pending
+ * @property {string} target
+ * @property {string} method
+ * @property {string} created_at
+ * @property {string} updated_at
+ * @property {string | null} next_run_at
+ * @property {string} [waiting_for]
+ * @property {{made: number, skipped: number, missed: number}} runs
+ * @property {Run} [last_run]
+ *
+ * @typedef {{at: string, local: string}} Planned A time, and its reading in the schedule's zone.
+ *
+ * @typedef {ListedSchedule & {next_runs: Planned[], recent_runs: Run[], send: Record<string, any>, qstash?: true}} Schedule
+ */
+
+/** @type {Record<string, string>} */
+const waitingReasons = {
+  suspension: "The account is suspended.",
+  storage: "The server's storage is full.",
+  turn: "It waits behind other runs, or for the account's rate limit.",
+};
+
+/**
+ * Returns the tone and the name of a schedule's state, and why no run is made.
+ * @param {ListedSchedule} schedule
+ * @returns {[import("../../shared/widgets.js").Tone, string, string?]}
+ */
+export function stateOf({ paused, waiting_for: reason, next_run_at: next }) {
+  if (paused) return ["warn", "Paused", "No planned run is made until you resume it."];
+  if (reason) return ["warn", "Waiting", `A run is due. ${waitingReasons[reason] ?? reason}`];
+  return next ? ["good", "Active"] : ["neutral", "Stopped", "Its expression has no further time."];
+}
+
+/**
+ * Shows what became of a run, as a link if it has a delivery.
+ * @param {Run} run
+ */
+export function runResult({ outcome, count, status, queue_id: id = "" }) {
+  const times = count > 1 ? ` ${number(count)} times` : "";
+  if (outcome === "skipped") return badge("neutral", `Skipped${times}`);
+  if (outcome === "missed") return badge("warn", `Missed${times}`);
+  return status ? h("a", { href: href(path`/deliveries/${id}`) }, statusBadge(status)) : badge("neutral", "Made");
+}
+
+/** @type {Intl.DateTimeFormatOptions} */
+const fields = { weekday: "short", year: "numeric", month: "short", day: "numeric", hour: "2-digit", minute: "2-digit" };
+
+/**
+ * Returns a function that formats times in a zone. It uses UTC if the browser lacks the zone.
+ * @param {string} timeZone
+ * @returns {(value: string) => string}
+ */
+export function inZone(timeZone) {
+  /** @type {Intl.DateTimeFormat} */
+  let format;
+  try {
+    format = new Intl.DateTimeFormat(undefined, { ...fields, timeZone });
+  } catch {
+    format = new Intl.DateTimeFormat(undefined, { ...fields, timeZone: "UTC", timeZoneName: "short" });
+  }
+  return (value) => format.format(new Date(value));
+}
+
+/**
+ * Lists coming times as the server reads them in the schedule's zone, whose rules the browser may
+ * lack. The viewer's own time follows where it differs.
+ * @param {Planned[]} times
+ */
+export function nextTimes(times) {
+  const clock = inZone("UTC");
+  return h("ol", { class: "next-times", "aria-label": "Next times" }, times.map(({ at, local }) => {
+    const [reading, offset] = [`${local.slice(0, 19)}Z`, local.slice(19).replace("Z", "")];
+    const differs = Date.parse(at) - Date.parse(reading) !== new Date(at).getTimezoneOffset() * 60_000;
+    return h("li", {},
+      h("span", {}, time(at, () => clock(reading)), " ", h("span", { class: "muted" }, `UTC${offset}`)),
+      h("small", {}, fromNow(at), differs && ` · your time: ${shortTime(at)}`));
+  }));
+}
