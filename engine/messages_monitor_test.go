@@ -9,6 +9,8 @@ import (
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/transport"
 )
 
 // listen subscribes a postbox to the account's operational webhooks.
@@ -65,6 +67,40 @@ func TestEndpointIsDisabledByLastingFailures(t *testing.T) {
 		if got := s.endpoint(id).DisabledReason; got != fanout.DisabledFailing || operator.count(fanout.EndpointDisabled, got) != 1 {
 			t.Errorf("the reason is %q, and the operational webhooks are %q", got, operator.received())
 		}
+	})
+}
+
+func TestSuccessDuringShutdownKeepsAnEndpointEnabled(t *testing.T) {
+	t.Parallel()
+	box := newPostbox(t, 500)
+	simulate(t, func(t *testing.T) {
+		var s *shop
+		stopped := make(chan struct{})
+		s = newShop(t, func(o *Options) {
+			o.Transport = hookedEgress{o.Transport, func(*transport.Result) bool {
+				if box.status.Load() == 200 {
+					s.e.core.Stop()
+					close(stopped)
+				}
+				return true
+			}}
+		})
+		id := s.addEndpoint(fanout.Endpoint{Target: box.target})
+		failAfter := func(d time.Duration) (disabled bool) {
+			s.skip(d)
+			box.status.Store(500)
+			s.create("{}")
+			s.drain()
+			return s.endpoint(id).Disabled
+		}
+		failAfter(0)
+		s.skip(100 * time.Hour)
+		box.status.Store(200)
+		_, _, _ = s.tryCreate("{}", "", nil) // the engine may stop before it responds
+		<-stopped
+		s.restart()
+		must.Equal(t, "disabled 21 hours after a success", failAfter(21*time.Hour), false)
+		must.Equal(t, "disabled after the whole period", failAfter(121*time.Hour), true)
 	})
 }
 

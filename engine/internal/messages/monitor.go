@@ -1,6 +1,7 @@
 package messages
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -179,10 +180,32 @@ func (m *Monitor) noteFailure(at *Attempt) (reported bool) {
 			}
 			return m.encode(fanout.AttemptFailing, at)
 		}) && reported
-	case m.isOverdue(at.Endpoint) && m.failsLately(at, now.Sub(since)):
+	case m.isOverdue(at.Endpoint) && m.failsLately(at, now.Sub(since)) && !m.noteMissedSuccess(at):
 		m.disable(at, fanout.DisabledFailing, m.isOverdue)
 	}
 	return false
+}
+
+// noteMissedSuccess reports whether the history has a success since the endpoint's FailingSince, and
+// then corrects that time. An attempt that ends during a shutdown is recorded, but cannot change
+// its endpoint.
+func (m *Monitor) noteMissedSuccess(at *Attempt) bool {
+	ep, now := at.Endpoint, at.Made.CreatedAt
+	var streak state.AttemptStreak
+	_ = m.service.core.Read(func(st *state.State) (err error) { // without the history, FailingSince decides
+		streak, err = st.History().Streak(at.account(), ep.App, ep.ID, ep.FailingSince, now)
+		return err
+	})
+	if !streak.LastSuccess.After(ep.FailingSince) {
+		return false
+	}
+	m.updateHealth(at, func(current *fanout.Endpoint) [][]byte {
+		if current.FailingSince.Equal(ep.FailingSince) {
+			current.FailingSince = cmp.Or(streak.Since, now)
+		}
+		return nil
+	})
+	return true
 }
 
 // noteAfter returns how long failures must last before they are stored.
