@@ -30,6 +30,7 @@ type fakeCluster struct {
 	certain   func() // called by Certain, if set
 
 	transferring func() // called by Transfer, if set
+	otherVersion string // of the node n2
 }
 
 // leading returns the cluster of the leader n1.
@@ -103,7 +104,7 @@ func (f *fakeCluster) Status() ClusterStatus {
 		Standing: f.Standing(), ClusterID: "8f0c", Last: 101, SnapshotIndex: 50, SnapshotAt: time.Unix(1_800_000_000, 0),
 		Members: []Member{
 			{ID: "n1", Address: "127.0.0.1:7401", API: "http://127.0.0.1:8081", Version: "1", Voter: true, Known: true, Reachable: true, LagBytes: 0},
-			{ID: "n2", Address: "127.0.0.1:7402", Voter: true, Known: true, Contact: 3 * time.Second, LagEntries: 70_000, LagBytes: 9_000_000},
+			{ID: "n2", Address: "127.0.0.1:7402", Version: f.otherVersion, Voter: true, Known: true, Contact: 3 * time.Second, LagEntries: 70_000, LagBytes: 9_000_000},
 			{ID: "n3", Address: "127.0.0.1:7403"},
 		},
 	}

@@ -174,7 +174,10 @@ func (s *Server) handleOnLeader(c *web.Call) error {
 			}
 		} else if leader != "" && !self && leader != tried && !c.Forwarded {
 			answered, err := s.proxy.forward(s.env.Context, leader, c.HTTP)
-			if answered || err != nil && !errors.Is(err, ErrNotSent) {
+			if answered {
+				return s.explainMissingRoute(c, leader)
+			}
+			if err != nil && !errors.Is(err, ErrNotSent) {
 				return err
 			}
 			tried, sendErr = leader, err
@@ -191,6 +194,32 @@ func (s *Server) handleOnLeader(c *web.Call) error {
 			return err
 		}
 		tried, sendErr = "", nil
+	}
+}
+
+// explainMissingRoute returns an error if the leader has refused a forwarded call because its release
+// lacks the route. The status stays, because clients fall back on it.
+func (s *Server) explainMissingRoute(c *web.Call, leader string) error {
+	status := c.HTTP.Response.StatusCode()
+	if status != fasthttp.StatusNotFound && status != fasthttp.StatusMethodNotAllowed {
+		return nil
+	}
+	cluster, versions := s.o.Cluster.Status(), map[string]string{}
+	for _, m := range cluster.Members {
+		versions[m.ID] = m.Version
+	}
+	if v := versions[leader]; v == "" || v == versions[cluster.Node] {
+		return nil
+	}
+	if status == fasthttp.StatusNotFound { // or only the object is missing
+		if status, _ := s.askLeader(nil, fasthttp.MethodOptions, string(c.HTTP.URI().PathOriginal())); status != fasthttp.StatusNotFound {
+			return nil
+		}
+	}
+	return &problem.Problem{
+		Status:  status,
+		Message: "the leader's release lacks this route",
+		Detail:  "nothing was done; upgrade node " + leader + ", and try again when all nodes are upgraded",
 	}
 }
 

@@ -8,12 +8,16 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/test/must"
 )
 
 // A peer receives forwarded requests over TCP. The real cluster port is tested in raftstore.
@@ -170,6 +174,39 @@ func TestProxyForwardsRequestTargetUnchanged(t *testing.T) {
 }
 
 // A follower forwards a large body even if it does not know the key. The leader checks the key.
+func TestProxyNamesALeaderThatLacksTheRoute(t *testing.T) {
+	t.Parallel()
+	c := following("n2")
+	c.otherVersion = "0.2.0"
+	c.reply = func(_ context.Context, req *fasthttp.Request, resp *fasthttp.Response) error {
+		switch resp.SetBodyString(`{"error":"not found"}`); {
+		case !strings.HasPrefix(string(req.Header.RequestURI()), "/v1/deliveries/"):
+			resp.SetStatusCode(404)
+		case req.Header.IsOptions():
+			resp.SetStatusCode(204)
+		case req.Header.IsPatch():
+			resp.SetStatusCode(405)
+		default:
+			resp.SetStatusCode(404)
+		}
+		resp.Header.SetContentType("application/json")
+		resp.Header.SetBytesV(web.HeaderRequestID, req.Header.Peek(web.HeaderRequestID))
+		return nil
+	}
+	s := startFollower(t, c)
+	const delivery = "/v1/deliveries/hr_06h0nb0n4r000ey7c6ak1gjkk8"
+	s.do("GET", "/v1/schedules/a", "key", "").refused(404, "upgrade node n2")
+	s.do("GET", "/v2/queues", "key", "").refused(404, "upgrade node n2")
+	req, _ := http.NewRequest("PATCH", "http://"+s.addr+delivery, nil) // the document of this release has no 405 here
+	resp, err := s.client.Do(req)
+	must.NoError(t, err)
+	defer resp.Body.Close()
+	if body, _ := io.ReadAll(resp.Body); resp.StatusCode != 405 || !strings.Contains(string(body), "upgrade node n2") {
+		t.Errorf("PATCH: %d %s", resp.StatusCode, body)
+	}
+	s.do("GET", delivery, "key", "").refused(404, "not found")
+}
+
 func TestProxyLargeBatch(t *testing.T) {
 	t.Parallel()
 	_, follower, _, p := startPair(t)
