@@ -239,7 +239,11 @@ func (m *matrixRun) try(r matrixRequest, ids map[string]string, statuses ...int)
 	if len(statuses) == 0 && strings.HasSuffix(r.target, "/auth/logout") {
 		statuses = []int{501}
 	}
-	a := m.call(c, r.method, m.fill(r.target, ids), m.fill(r.body, ids), "Upstash-Cron: @yearly") // only one route reads it
+	var headers []string
+	if strings.HasPrefix(r.target, "/v2/schedules/") {
+		headers = append(headers, "Upstash-Cron: @yearly")
+	}
+	a := m.call(c, r.method, m.fill(r.target, ids), m.fill(r.body, ids), headers...)
 	if (a.status == 400 || a.status == 401) && c.account != "" && m.home == m.stranger {
 		statuses = []int{a.status} // some routes refuse a key's account_id, and the others ignore it
 	}

@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/test/must"
 )
 
 var messageIDs = regexp.MustCompile(`msg_\w{26}`)
@@ -89,8 +92,16 @@ func TestBatchRefusesOnlyItsBadMessages(t *testing.T) {
 	s := startServer(t, Options{Dev: true, BatchSends: 8, RequestBytes: 20_000}, nil)
 	key := s.account()
 	const url, unverified = "http://127.0.0.1:9999/", "https://a.example.com/"
+	trust := func(on bool) {
+		a, err := s.engine.AuthenticateKey([]byte(key))
+		must.NoError(t, err)
+		_, err = s.engine.ChangeAccount(t.Context(), a.Account, engine.AccountChange{Trusted: &on})
+		must.NoError(t, err)
+	}
+	trust(true)
 	s.do("POST", "/v2/topics/g/endpoints", key, `{"endpoints":[{"url":"`+url+`"},{"url":"`+unverified+`"}]}`).want(200)
 	s.do("POST", "/v2/topics/bad/endpoints", key, `{"endpoints":[{"url":"`+unverified+`"}]}`).want(200)
+	trust(false)
 	s.do("POST", "/v2/publish/bad", key, "").refused(403, "not verified")
 	to := func(destination, rest string) string { return `{"destination":"` + destination + `"` + rest + `}` }
 	const later = `,"headers":{"upstash-delay":"1h"}`

@@ -225,6 +225,12 @@ func TestPublishRefusalsSayWhatToDo(t *testing.T) {
 		"Upstash-Delay: 366d":                      "to 365d",
 		"Upstash-Not-Before: 1766073605123":        "in seconds",
 		"Upstash-Not-Before: NaN":                  "in seconds",
+		"Upstash-Cron: @daily":                     "/v2/schedules",
+		"Upstash-Retry: 5":                         "did you mean Upstash-Retr",
+		"Upstash-Dealy: 5s":                        "did you mean Upstash-Delay",
+		"Upstash-Calback: http://127.0.0.1:9999/":  "did you mean Upstash-Callback",
+		"Upstash-Callback-Retires: 1":              "did you mean Upstash-Callback-Retries",
+		"Upstash-Retry-Delay: 5s":                  "give milliseconds",
 		"Upstash-Label: 1,2,3,4,5,6,7,8,9":         "more than 8",
 		"Upstash-Content-Based-Deduplication: yes": "true or false",
 		"Upstash-Flow-Control-Value: rate=1":       "needs Upstash-Flow-Control-Key",
@@ -234,6 +240,9 @@ func TestPublishRefusalsSayWhatToDo(t *testing.T) {
 		name, _, _ := strings.Cut(header, ":")
 		s.do("POST", publish+"http://127.0.0.1:9999/", key, "", header).refused(400, name, words)
 	}
+	s.publish(key, "http://127.0.0.1:9999/", "", "Upstash-Delay: 1h", "Upstash-Retried: 1", "Upstash-Schedule-Id: a", "Upstash-Telemetry-Sdk: js", "Upstash-Feature-Set: x")
+	s.do("POST", "/v2/queues", key, `{"queueName":"q","paralelism":2}`).refused(400, "paralelism", "there are queueName")
+	s.do("POST", "/v2/topics/g/endpoints", s.trustedKey(), `{"endpoints":[{"url":"https://10.1.2.3/"}]}`).refused(400, "--egress-allow")
 	s.do("POST", publish+"http://127.0.0.1:9999/", key, "", "Upstash-Forward-Authorization: x").refused(403, "Authorization", "--trusted")
 	s.do("POST", publish+"http://app:3000/", key, "").refused(400, "--trusted", "--egress-allow")
 	s.do("POST", publish+"https://hooks.example.com/", key, "").refused(403, "Verify hooks.example.com", "--trusted")

@@ -19,6 +19,7 @@ func (r *tour) schedules(s *testServer, key string) {
 	r.ask(s, 201, "PUT", "/v1/schedules/{id}", "a", key, rareSchedule)
 	r.ask(s, 200, "PUT", "/v1/schedules/{id}", "a", key, `{"cron":"`+rarely+`","send":{"target":"`+startReceiver(r.t, 200).url+`"}}`)
 	r.ask(s, 200, "PATCH", "/v1/schedules/{id}", "a", key, `{"timezone":"Asia/Tokyo"}`)
+	r.ask(s, 409, "PATCH", "/v1/schedules/{id}", "a", key, `{"send_change":{"replace_prefix":{"from":"http://localhost:1","to":"http://localhost:19999"}}}`)
 	r.ask(s, 200, "POST", "/v1/schedules/{id}/pause", "a", key, "")
 	r.ask(s, 200, "POST", "/v1/schedules/{id}/resume", "a", key, "")
 	s.awaitFinal(key, r.ask(s, 202, "POST", "/v1/schedules/{id}/run", "a", key, "").want(202)["queue_id"].(string))
@@ -88,6 +89,37 @@ func TestScheduleKeepsItsSendThroughChanges(t *testing.T) {
 	s.do("GET", path, key, "").refused(404)
 	s.do("PATCH", path, key, rareSchedule).refused(404)
 	s.do("GET", "/v1/deliveries/"+id, key, "").want(200)
+}
+
+func TestScheduleFollowsItsReceiver(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{Dev: true}, nil)
+	key, target := s.trustedKey(), startReceiver(t, 200)
+	const old, path = "http://localhost:19999", "/v1/schedules/nightly"
+	s.do("POST", "/v2/schedules/"+old+"/job", key, "report", "Upstash-Cron: "+rarely, "Upstash-Schedule-Id: nightly",
+		"Upstash-Callback: "+old+"/done", "Upstash-Forward-Authorization: old").want(200)
+	to := strings.TrimSuffix(target.url, "/")
+	move := `"replace_prefix":{"from":"` + old + `","to":"` + to + `"}`
+	dryRun := func() *response {
+		return s.do("POST", "/v1/deliveries/change", key, `{"filter":{},"dry_run":true,"change":{`+move+`}}`)
+	}
+	dryRun().wantParts(200, "schedules still send to the old prefix, 1 in all", "schedules set nightly")
+
+	s.do("PATCH", path, key, `{"description":"x","send_change":{`+move+`}}`).refused(409, "Authorization does not follow")
+	s.do("PATCH", path, key, `{"send_change":{"target":"https://10.1.2.3/"}}`).refused(400, "--egress-allow")
+	s.do("PATCH", path, key, `{"send_change":{"delay_ms":0}}`).refused(400, "no single time")
+	s.do("PATCH", path, key, `{"send_change":{`+move+`,"headers":{"Authorization":"new"}}}`).
+		wantParts(200, `"description":""`, `"target":"`+to+`/job"`, `"target":"`+to+`/done"`, `"qstash":true`)
+	if body := dryRun().body; strings.Contains(body, "schedules") {
+		t.Errorf("after the move: %s", body)
+	}
+	id := s.do("POST", path+"/run", key, "").want(202)["queue_id"].(string)
+	if got := target.next(t); got.body != "report" || got.header.Get("Authorization") != "new" || got.header.Get("Upstash-Signature") == "" {
+		t.Errorf("the receiver got %q with %v", got.body, got.header)
+	}
+	target.next(t) // the callback
+	s.do("GET", "/v1/deliveries/"+id, key, "").wantParts(200, `"timeout_ms":900000`)
+	s.do("PUT", path, key, rareSchedule).wantParts(200, "no longer have QStash's headers")
 }
 
 func TestScheduleIsRefusedWithTheNameOfItsField(t *testing.T) {

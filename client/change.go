@@ -18,7 +18,8 @@ type Change struct {
 	NotBefore time.Time
 
 	// Target is the new URL. With FromPrefix, it replaces only that beginning of the URL, such as
-	// "https://old.example.com" or "https://example.com/v1". Other URLs stay as they are.
+	// "https://old.example.com" or "https://example.com/v1". Callbacks with that beginning
+	// follow their deliveries, and other URLs stay as they are.
 	Target     string
 	FromPrefix string
 

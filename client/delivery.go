@@ -26,7 +26,8 @@ type Delivery struct {
 	Metadata       json.RawMessage `json:"metadata,omitempty"`
 	Labels         []string        `json:"labels,omitempty"`
 	MaxAttempts    int             `json:"max_attempts"`
-	NextAttemptAt  *time.Time      `json:"next_attempt_at"` // nil: no further attempt
+	TimeoutMS      int64           `json:"timeout_ms,omitempty"` // of each attempt, if it is above 30 s
+	NextAttemptAt  *time.Time      `json:"next_attempt_at"`      // nil: no further attempt
 	ExpiresAt      *time.Time      `json:"expires_at,omitempty"`
 	FlowKey        *string         `json:"flow_key,omitempty"`
 	BodyBytes      int64           `json:"body_bytes"`

@@ -33,16 +33,19 @@ type ScheduleChange struct {
 	Description   *string `json:"description,omitempty"`
 	SkipIfPending *bool   `json:"skip_if_pending,omitempty"`
 	Send          *Send   `json:"send,omitempty"` // replaces the whole send
+	// SendChange changes the target, headers or policy of the send, and keeps the rest.
+	SendChange *Change `json:"send_change,omitempty"`
 }
 
-// A Schedule is a stored ScheduleSpec with its runs. In a list it has no Send, NextRuns, RecentRuns
-// or BodyBytes.
+// A Schedule is a stored ScheduleSpec with its runs. In a list it has no Send, NextRuns, RecentRuns,
+// BodyBytes or QStash.
 type Schedule struct {
 	ID string `json:"id"`
 	ScheduleSpec
 	Target    string    `json:"target"`
 	Method    string    `json:"method"`
 	BodyBytes int64     `json:"body_bytes"`
+	QStash    bool      `json:"qstash,omitempty"` // it was created under /v2
 	CreatedAt time.Time `json:"created_at"`
 	UpdatedAt time.Time `json:"updated_at"`
 
@@ -55,8 +58,9 @@ type Schedule struct {
 		Skipped int64 `json:"skipped"`
 		Missed  int64 `json:"missed"`
 	} `json:"runs"`
-	LastRun    *ScheduleRun  `json:"last_run,omitempty"`
-	RecentRuns []ScheduleRun `json:"recent_runs,omitempty"` // newest first
+	LastMissedAt time.Time     `json:"last_missed_at,omitzero"` // when a run was last counted as missed
+	LastRun      *ScheduleRun  `json:"last_run,omitempty"`
+	RecentRuns   []ScheduleRun `json:"recent_runs,omitempty"` // newest first
 
 	Warnings []string `json:"warnings,omitempty"`
 }
@@ -69,7 +73,7 @@ type ScheduleRun struct {
 	Manual    bool      `json:"manual"`             // see RunSchedule
 	QueueID   string    `json:"queue_id,omitempty"` // of its delivery, if it was made
 	Status    string    `json:"status,omitempty"`   // of that delivery, until retention removes it
-	Reason    string    `json:"reason,omitempty"`   // why it was missed, unless a later time overtook it
+	Reason    string    `json:"reason,omitempty"`   // why it was missed
 }
 
 // A ScheduleTime is a planned time.

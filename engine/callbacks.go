@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/amend"
 	"github.com/harepost/harepost/engine/internal/core"
 )
 
@@ -37,7 +38,7 @@ type callbackIntake struct{ e *Engine }
 func (in callbackIntake) Prepare(source *delivery.Record, c *Callback, body []byte, now time.Time) (core.Command, error) {
 	s := Send{Target: c.Target, Method: c.Method, Headers: c.Headers, Policy: c.Policy, NotBefore: now.Add(c.Delay)}
 	s.RetryDelay, s.CallbackOf = c.RetryDelay, source.ID.String()
-	s.QStash.Enabled, s.QStash.CallerIP, s.QStash.Redact = source.QStash.Enabled, source.QStash.CallerIP, source.QStash.Redact
+	s.QStash.Enabled, s.QStash.CallerIP, s.QStash.Redact = source.QStash.Enabled, source.QStash.CallerIP, amend.CallbackRedaction(source)
 	s.Sign = !s.QStash.Enabled // which has its own signature
 	if s.Method != http.MethodGet {
 		s.Body = body

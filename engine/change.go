@@ -52,9 +52,9 @@ func (e *Engine) CountChanges(ctx context.Context, a AccountID, f Filter, c *Cha
 }
 
 // checkChange checks the new target of a change, if it has one.
-func (e *Engine) checkChange(ctx context.Context, a AccountID, c *Change) (err error) {
-	if c.Target.Host != "" {
-		_, err = e.checkTarget(ctx, a, &c.Target)
+func (e *Engine) checkChange(ctx context.Context, a AccountID, c *Change) error {
+	if c.Target.Host == "" {
+		return nil
 	}
-	return err
+	return e.CheckTarget(ctx, a, &c.Target)
 }

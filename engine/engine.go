@@ -411,6 +411,7 @@ func (e *Engine) shutdown() error {
 	e.background.Wait()
 	last := e.dispatcher()
 	drained := last.Stop(e.opts.DrainTimeout)
+	unfinished := last.Counts().InFlight
 	e.accounts.SaveLastUseAtClose()
 	err := e.log.Close()
 	e.commits.close()
@@ -422,7 +423,7 @@ func (e *Engine) shutdown() error {
 	if !drained {
 		// Their records cannot be appended, so the attempts will be repeated. Finished attempts
 		// are on disk by now, even if the caller stops waiting for Close.
-		e.opts.Logger.Warn("attempts in flight exceeded the drain timeout; they will be repeated after the next start")
+		e.opts.Logger.Warn("attempts in flight exceeded the drain timeout; they will be repeated after the next start", "attempts", unfinished)
 	}
 	last.Abandon()
 	last.Wait()

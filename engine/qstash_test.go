@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -30,6 +31,7 @@ func TestQStashDuplicatesLastTenMinutes(t *testing.T) {
 		byID, byContent := func(s *Send) { s.IdempotencyKey = "k" }, func(s *Send) { s.DeduplicateContent = true }
 		firstByID, firstByContent := send(byID), send(byContent)
 		time.Sleep(qstashWindow - time.Second)
+		synctest.Wait()
 		for name, c := range map[string]struct {
 			change          func(*Send)
 			byID, byContent bool // whether it is a duplicate
@@ -52,6 +54,7 @@ func TestQStashDuplicatesLastTenMinutes(t *testing.T) {
 			}
 		}
 		time.Sleep(2 * time.Second)
+		synctest.Wait()
 		for _, by := range []func(*Send){byID, byContent} {
 			if fresh, again := send(by), send(by); fresh.Duplicate || again.ID != fresh.ID {
 				t.Errorf("after ten minutes: %+v, and then %+v", fresh, again)

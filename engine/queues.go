@@ -4,10 +4,17 @@ import (
 	"errors"
 
 	"github.com/harepost/harepost/engine/internal/queues"
+	"github.com/harepost/harepost/internal/queue"
 )
 
 // Queues manages named queues. A send joins one with Params.Queue.
 type Queues = queues.Service
+
+// Types that the methods of Queues take or return.
+type (
+	Queue       = queue.Queue
+	QueueChange = queue.Change
+)
 
 // Queues returns the named queues of all accounts.
 func (e *Engine) Queues() *Queues { return e.queues }

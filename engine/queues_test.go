@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -132,6 +133,7 @@ func TestPausedQueueStartsNoAttempt(t *testing.T) {
 			ids := enqueue(t, e, a, target, 50, nil)
 			for range 2 {
 				time.Sleep(5 * time.Second)
+				synctest.Wait()
 				if items := e.dispatcher().Counts().Items; starts.Load() != 1 || items != 0 {
 					t.Fatalf("postponed %t: %d attempts have started, and the scheduler holds %d", postponed, starts.Load(), items)
 				}

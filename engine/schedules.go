@@ -18,6 +18,7 @@ type Schedules = schedules.Service
 // Types that the methods of Schedules take or return.
 type (
 	Schedule            = schedules.Schedule
+	ScheduleRun         = schedules.Run
 	ScheduleSettings    = schedules.Settings
 	ScheduleReadOptions = schedules.ReadOptions
 	ScheduledSend       = schedules.Template

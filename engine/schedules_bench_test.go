@@ -37,10 +37,11 @@ func BenchmarkSchedules(b *testing.B) {
 	for first := range creators {
 		creating.Go(func() {
 			for i := first; i < stored; i += creators {
-				succeeds(b)(e.Schedules().Update(b.Context(), a, e.Schedules().NewID(), true, func(s *ScheduleSettings) {
+				succeeds(b)(e.Schedules().Update(b.Context(), a, e.Schedules().NewID(), true, func(s *ScheduleSettings) error {
 					if s.Cron, s.Zone, s.Send = "0 0 1 7 *", "UTC", send; i < due {
 						s.Cron, s.Zone = "0 * * * *", "America/New_York"
 					}
+					return nil
 				}))
 			}
 		})

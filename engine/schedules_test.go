@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -98,7 +99,7 @@ func (p *planner) store(id string, s *Send, delay time.Duration, change func(*Sc
 	p.t.Helper()
 	send, err := p.e.ScheduledSend(p.t.Context(), p.a, s, delay)
 	must.NoError(p.t, err)
-	_, _, err = p.e.Schedules().Update(p.t.Context(), p.a, id, true, func(s *ScheduleSettings) { s.Send = send; change(s) })
+	_, _, err = p.e.Schedules().Update(p.t.Context(), p.a, id, true, func(s *ScheduleSettings) error { s.Send = send; change(s); return nil })
 	must.NoError(p.t, err)
 }
 
@@ -225,7 +226,10 @@ func TestAfterDowntimeTheLatestRunIsMadeAndTheOthersAreCounted(t *testing.T) {
 		p.reopen()
 		p.expect("minutely", "01 09:00", 0, 365*24*60-1)
 		p.expect("daily", "31 09:30", 0, 364)
-		must.Equal(t, "missed runs", p.get("daily").Recent[1].Run, record.Run{PlannedAt: stamp("2027-01-01 09:30Z"), Outcome: record.RunMissed, Count: 364})
+		must.Equal(t, "missed runs", p.get("daily").Recent[1], ScheduleRun{
+			PlannedAt: stamp("2027-01-01 09:30Z"), Outcome: record.RunMissed, Count: 364, Reason: "a later time came before the run could be made, as after downtime",
+		})
+		must.Equal(t, "when they were counted", p.get("daily").MissedAt.Year(), 2028)
 		must.Equal(t, "their metric", p.metric(`harepost_schedule_runs_total{outcome="missed"}`), 365*24*60-1+364)
 		p.reopen()
 		p.expect("daily", "31 09:30", 0, 364)
@@ -415,7 +419,7 @@ func TestNoRunFollowsAnAcknowledgedChange(t *testing.T) {
 		"pause":    func(p *planner) { p.pause("s", true) },
 		"deletion": func(p *planner) { succeeds(p.t)(p.e.Schedules().Delete(p.t.Context(), p.a, "s")) },
 		"new time": func(p *planner) {
-			succeeds(p.t)(p.e.Schedules().Update(p.t.Context(), p.a, "s", false, func(s *ScheduleSettings) { s.Cron = "@yearly" }))
+			succeeds(p.t)(p.e.Schedules().Update(p.t.Context(), p.a, "s", false, func(s *ScheduleSettings) error { s.Cron = "@yearly"; return nil }))
 		},
 	} {
 		for runs := range 2 {
@@ -492,7 +496,7 @@ func TestRunsWaitOnAFullDisk(t *testing.T) {
 		}
 		p.pause("paused", true)
 		must.NoError(t, p.e.Schedules().Delete(t.Context(), p.a, "deleted"))
-		succeeds(t)(p.e.Schedules().Update(t.Context(), p.a, "respelled", false, func(s *ScheduleSettings) { s.Cron = "@hourly" }))
+		succeeds(t)(p.e.Schedules().Update(t.Context(), p.a, "respelled", false, func(s *ScheduleSettings) error { s.Cron = "@hourly"; return nil }))
 		d.free.Store(1 << 29)
 		settleRuns()
 		settleRuns()
@@ -592,7 +596,7 @@ func TestScheduleStoresEveryParameterOfASend(t *testing.T) {
 	withPlanner(t, "2027-01-01 09:00Z", nil, func(t *testing.T, p *planner) {
 		forOneSend := []string{"IdempotencyKey", "FormerIdempotencyKey", "DeduplicateContent", "NotBefore", "ExpiresAt", "Params.ScheduleID", "Params.PlannedAt"}
 		eachParameter(func(path string, s *Send) {
-			_, _, err := p.e.Schedules().Update(t.Context(), p.a, "s", true, func(set *ScheduleSettings) { set.Cron, set.Send = "@yearly", templateOf(s, 0) })
+			_, _, err := p.e.Schedules().Update(t.Context(), p.a, "s", true, func(set *ScheduleSettings) error { set.Cron, set.Send = "@yearly", templateOf(s, 0); return nil })
 			must.NoError(t, err)
 			stored := p.get("s").Send
 			if got := sendOf(&stored); reflect.DeepEqual(got, s) == slices.Contains(forOneSend, path) {
@@ -633,4 +637,42 @@ func TestScheduledPayloadIsEncryptedAndErased(t *testing.T) {
 			must.Equal(t, "it is on the disk after a scrub", slices.ContainsFunc(secrets, onDisk), false)
 		})
 	}
+}
+
+func TestEncryptedBackupKeepsSchedulesQueuesAndCallbacks(t *testing.T) {
+	t.Parallel()
+	withPlanner(t, "2027-01-01 08:30Z", func(o *Options) { o.Keyring = newKeyring(t, newKeyLine(t, "k1")) }, func(t *testing.T, p *planner) {
+		secret, s := marker.New(), p.send()
+		s.Queue, s.Body = "q", []byte(secret)
+		s.Callback = &Callback{Target: s.Target, Method: "POST", Policy: s.Policy, Headers: []Header{{Name: "X-Token", Value: secret}}}
+		changeQueue(t, p.e, p.a, QueueChange{Parallelism: 2, Paused: new(true)})
+		p.store("s", s, 0, func(s *ScheduleSettings) { s.Cron = "@hourly" })
+		p.stepTo("2027-01-01 09:00Z")
+
+		var archive bytes.Buffer
+		b, err := p.e.Backup(t.Context())
+		must.NoError(t, err)
+		must.NoError(t, errors.Join(b.Write(t.Context(), &archive), b.Close(), p.e.Close()))
+		p.opts.FS = vfs.NewMem()
+		unpack(t, p.opts.FS, "data", &archive)
+		files, err := marker.Files(p.opts.FS, "data", secret)
+		must.NoError(t, err)
+		must.Equal(t, "files with clear text", len(files), 0)
+
+		p.e = openEngine(t, p.opts)
+		p.stepTo("2027-01-01 10:00Z")
+		if q := changeQueue(t, p.e, p.a, QueueChange{}); q.Lag != 2 || q.Parallelism != 2 || !q.Paused {
+			t.Errorf("the restored queue is %+v", q)
+		}
+		changeQueue(t, p.e, p.a, QueueChange{Paused: new(false)})
+		settleRuns()
+		runs := p.get("s").Recent
+		must.Equal(t, "runs", len(runs), 2)
+		for _, run := range runs {
+			d, err := p.e.Delivery(t.Context(), p.a, run.Delivery, ReadOptions{})
+			if err != nil || d.Status != StatusDelivered || d.Attempts[0].CallbackID.IsZero() {
+				t.Errorf("the run of %v is %+v, %v", run.PlannedAt, d, err)
+			}
+		}
+	})
 }

@@ -12,6 +12,13 @@ import (
 // is accepted unchecked, because the attempt checks it again.
 const checkWait = 5 * time.Second
 
+// CheckTarget returns the error that a send to t would get for its domain or address. It is for
+// targets that are stored for later sends.
+func (e *Engine) CheckTarget(ctx context.Context, a AccountID, t *Target) error {
+	_, err := e.checkTarget(ctx, a, t)
+	return err
+}
+
 // checkTargets is checkTarget for the target of a send and for its callbacks. With callbacks,
 // it reports that it may have waited.
 func (e *Engine) checkTargets(ctx context.Context, a AccountID, s *Send) (waited bool, err error) {

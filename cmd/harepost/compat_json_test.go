@@ -32,6 +32,7 @@ var jsonOutputs = map[string]struct {
 	"commands.StatusCmd.Run":        {"harepost status", commands.StatusReport{}},
 	"commands.batchSender.report":   {"harepost send --batch", commands.BatchOutcome{}},
 	"commands.followDeliveries":     {"harepost deliveries list --follow", client.Summary{}},
+	"commands.variableFlags.print":  {"harepost qstash env|rotate", map[string]string{}},
 	"offline.CheckCmd.Run":          {"harepost check DIR", offline.CheckReport{}},
 	"offline.CheckCmd.checkBackup":  {"harepost check BACKUP", offline.BackupReport{}},
 	"offline.ClusterDetachCmd.Run":  {"harepost cluster detach", offline.DetachReport{}},

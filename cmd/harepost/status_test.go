@@ -48,6 +48,25 @@ func TestStatusSaysWhoYouAreWithAnyCredential(t *testing.T) {
 	}
 }
 
+func TestStatusReportsQueuesAndSchedules(t *testing.T) {
+	const old = `"2025-06-10T14:00:00Z"`
+	server := httptest.NewServer(&cmdtest.CannedServer{ResponsesByRoute: map[string][]string{
+		"GET /readyz":     {`200 {"status":"ready"}`},
+		"GET /v1/session": {`200 {"role":"account","scope":"full","account":{"id":"acc_1"}}`},
+		"GET /v1/queues":  {`200 {"data":[{"name":"running","lag":3},{"name":"mail","paused":true,"lag":7}]}`},
+		"GET /v1/schedules?limit=100": {`200 {"next_cursor":"c","data":[{"id":"recovered","last_missed_at":` + old + `},` +
+			`{"id":"stuck","waiting_for":"storage","next_run_at":` + old + `},{"id":"nightly","last_missed_at":"` + time.Now().Format(time.RFC3339) + `"}]}`},
+	}})
+	defer server.Close()
+	t.Setenv("HAREPOST_URL", server.URL)
+	t.Setenv("HAREPOST_API_KEY", "hp_live_key")
+	out := (&shop{t: t}).run("status", exit.OK, "queue mail is paused; 7 deliveries wait", "harepost queues resume mail",
+		"schedule stuck is late by", "waiting for storage", "schedule nightly has missed runs", "harepost schedules get nightly", "further schedules")
+	if strings.Contains(out, "running") || strings.Contains(out, "recovered") {
+		t.Errorf("it reports what is healthy:\n%s", out)
+	}
+}
+
 func TestStatusListsEachTroubleWithACommand(t *testing.T) {
 	const (
 		since    = `"failing_since":"2025-06-10T14:02:00Z"`

@@ -119,6 +119,9 @@ type Record struct {
 // Params holds further parameters of a send. Its zero value sets none.
 type Params = params.Params
 
+// QStashParams are the parameters that only QStash's API sets and shows.
+type QStashParams = params.QStash
+
 // Destination identifies the lane within the account, by the flow key or else by the target.
 func (r *Record) Destination() uint64 {
 	if r.FlowKey != "" {

@@ -55,6 +55,7 @@ func Parse(text, zone string) (*Expression, error) {
 		return refuse("it is longer than %d bytes", MaxBytes)
 	}
 	words, inZone := strings.Fields(text), true
+	zone = strings.TrimSpace(zone) // as from a file with Windows line ends
 	if hasZone(text) {
 		_, name, _ := strings.Cut(words[0], "=")
 		if name == "" || zone != "" && zone != name {
@@ -101,7 +102,7 @@ func hasZone(text string) bool {
 
 // WithZone returns one text for the two arguments of Parse.
 func WithZone(text, zone string) string {
-	if zone == "" || hasZone(text) {
+	if zone = strings.TrimSpace(zone); zone == "" || hasZone(text) {
 		return text
 	}
 	return "CRON_TZ=" + zone + " " + text

@@ -52,6 +52,9 @@ func evaluate(text string, retried int) (float64, error) {
 	p := parser{text: text, retried: float64(retried)}
 	value := p.sum()
 	if p.skipSpace(); p.at < len(text) {
+		if _, err := time.ParseDuration(text); err == nil {
+			return 0, errors.New("it has a unit: give milliseconds, such as 5000")
+		}
 		p.expect("an operator")
 	}
 	return value, p.err

@@ -38,7 +38,7 @@ func TestErrorNamesThePosition(t *testing.T) {
 		"":                              "at character 1, the text ends where a number",
 		"1000 *":                        "at character 7, the text ends where a number",
 		"2 ^ retried":                   "at character 3, it has '^' where an operator belongs",
-		"1000ms":                        "at character 5, it has 'm' where an operator belongs",
+		"1000ms":                        "it has a unit: give milliseconds, such as 5000",
 		"2 × 3":                         "at character 3, it has '×'",
 		"10 * retries":                  `at character 6, it has the unknown name "retries"`,
 		"(1 + 2":                        "at character 7, the text ends where an operator or ')' belongs",

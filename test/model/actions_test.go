@@ -23,6 +23,7 @@ var actions = []action{
 	{4, (*world).send},
 	{4, (*world).enqueue},
 	{3, (*world).changeQueue},
+	{3, (*world).runSchedule},
 	{12, (*world).createMessage},
 	{10, (*world).changeHost},
 	{14, (*world).wait},

@@ -88,6 +88,7 @@ func (w *world) checkViews(all bool) {
 		}
 	}
 	w.checkQueue()
+	w.checkSchedule()
 	w.checkPendingCount()
 	w.checkWebhooks()
 }

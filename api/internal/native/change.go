@@ -2,6 +2,7 @@ package native
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -56,6 +57,9 @@ func (h *Handlers) changeDeliveries(c *web.Call) error {
 	if err := h.resolve(&k.filter, c.Account); err != nil {
 		return err
 	}
+	if err := h.warnOfSchedules(c.Account, change, warnings); err != nil {
+		return err
+	}
 	if k.dryRun {
 		c.Reads = true
 		n, err := h.Engine.CountChanges(h.Context, c.Account, k.filter.Filter, change)
@@ -74,6 +78,18 @@ func (h *Handlers) changeDeliveries(c *web.Call) error {
 		return err
 	}
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusAccepted, showJob(&j), warnings)
+}
+
+// warnOfSchedules warns if schedules would continue to send to the prefix that a change replaces.
+func (h *Handlers) warnOfSchedules(a engine.AccountID, change *engine.Change, w *jsondec.Warnings) error {
+	if change.From.Host == "" {
+		return nil
+	}
+	n, first, err := h.Engine.Schedules().Matching(a, change)
+	if n > 0 {
+		w.Warn(fmt.Sprintf("schedules still send to the old prefix, %d in all: change each, as with `harepost schedules set %s --from OLD --to NEW`", n, first))
+	}
+	return err
 }
 
 var errChangeNeedsPayloads = &problem.Problem{

@@ -3,6 +3,7 @@ package native
 import (
 	"cmp"
 	"encoding/base64"
+	"errors"
 	"strconv"
 
 	"github.com/valyala/fasthttp"
@@ -42,10 +43,10 @@ func (h *Handlers) changeSchedule(c *web.Call) error {
 type scheduleRequest struct {
 	cron, zone, description *string
 	paused, skipIfPending   *bool
-	send                    []byte
+	send, sendChange        []byte
 }
 
-func (q *scheduleRequest) readField(d *jsondec.Decoder, name []byte) (err error) {
+func (q *scheduleRequest) readField(d *jsondec.Decoder, name []byte) error {
 	text := func(to **string) error {
 		v, given, err := d.ReadString(string(name))
 		*to = jsonenc.If(given, string(v))
@@ -54,6 +55,13 @@ func (q *scheduleRequest) readField(d *jsondec.Decoder, name []byte) (err error)
 	flag := func(to **bool) error {
 		v, given, err := d.ReadBool(string(name))
 		*to = jsonenc.If(given, v)
+		return err
+	}
+	object := func(to *[]byte) (err error) {
+		if d.Peek() != '{' {
+			return d.ReadObject(string(name), nil) // null, or an error
+		}
+		*to, err = d.Value()
 		return err
 	}
 	switch string(name) {
@@ -75,11 +83,9 @@ func (q *scheduleRequest) readField(d *jsondec.Decoder, name []byte) (err error)
 	case "skip_if_pending":
 		return flag(&q.skipIfPending)
 	case "send":
-		if d.Peek() != '{' {
-			return d.ReadObject("send", nil) // null, or an error
-		}
-		q.send, err = d.Value()
-		return err
+		return object(&q.send)
+	case "send_change":
+		return object(&q.sendChange)
 	}
 	return d.SkipUnknown(name)
 }
@@ -96,6 +102,12 @@ func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 		return missing("cron")
 	case whole && q.send == nil:
 		return &problem.Problem{Status: fasthttp.StatusBadRequest, Message: "send is missing", Detail: "send must be an object like the body of POST /v1/send"}
+	case q.send != nil && q.sendChange != nil:
+		return problem.Refused("send_change", "there is a send beside it; give one of them")
+	}
+	change, err := h.readSendChange(c, q.sendChange, w)
+	if err != nil {
+		return err
 	}
 	var send *engine.ScheduledSend
 	if q.send != nil {
@@ -114,13 +126,23 @@ func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 			w.Warn("send: " + warning)
 		}
 	}
-	s, created, err := h.Engine.Schedules().Update(c.Context, c.Account, id, whole, func(s *engine.ScheduleSettings) {
+	s, created, err := h.Engine.Schedules().Update(c.Context, c.Account, id, whole, func(s *engine.ScheduleSettings) error {
+		if send != nil && s.Send.QStash.Enabled {
+			w.Warn("the schedule came from /v2, and its runs no longer have QStash's headers, signature and redaction; send_change keeps them")
+		}
 		if whole {
 			*s = engine.ScheduleSettings{Paused: s.Paused}
 		}
 		s.Cron, s.Zone, s.Description = *cmp.Or(q.cron, &s.Cron), *cmp.Or(q.zone, &s.Zone), *cmp.Or(q.description, &s.Description)
 		s.Paused, s.SkipIfPending, s.Send = *cmp.Or(q.paused, &s.Paused), *cmp.Or(q.skipIfPending, &s.SkipIfPending), *cmp.Or(send, &s.Send)
+		if change == nil {
+			return nil
+		}
+		return s.Send.Apply(change)
 	})
+	if refused, ok := errors.AsType[*engine.ChangeRefusedError](err); ok {
+		return &problem.Problem{Status: fasthttp.StatusConflict, Message: "the schedule's send cannot be changed", Detail: refused.Reason}
+	}
 	if err != nil {
 		return sendreq.ExplainCron("cron", err)
 	}
@@ -129,6 +151,26 @@ func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 		status = fasthttp.StatusCreated
 	}
 	return jsonenc.RespondLine(c.HTTP, status, showSchedule(c, &s, false), w)
+}
+
+// readSendChange reads the change of a schedule's send, or returns nil if body is.
+func (h *Handlers) readSendChange(c *web.Call, body []byte, w *jsondec.Warnings) (*engine.Change, error) {
+	if body == nil {
+		return nil, nil
+	}
+	change, warnings, err := h.readChange(c, body)
+	switch {
+	case err != nil:
+		return nil, err
+	case !change.NextAttemptAt.IsZero() || change.SetsExpiry || change.Replay:
+		return nil, problem.Refused("send_change", "a schedule has no single time: leave out delay_ms, not_before, expires_at and replay")
+	case change.Target.Host != "":
+		err = h.Engine.CheckTarget(h.Context, c.Account, &change.Target)
+	}
+	for _, warning := range warnings.Texts() {
+		w.Warn("send_change: " + warning)
+	}
+	return change, err
 }
 
 // getSchedule handles GET /v1/schedules/{id}.

@@ -24,6 +24,7 @@ type listedScheduleJSON struct {
 	NextRunAt     *time.Time    `json:"next_run_at"`
 	WaitingFor    string        `json:"waiting_for,omitzero"`
 	Runs          runCountsJSON `json:"runs"`
+	MissedAt      time.Time     `json:"last_missed_at,omitzero"`
 	LastRun       *runJSON      `json:"last_run,omitzero"`
 }
 
@@ -83,7 +84,7 @@ func showListedSchedule(s *engine.Schedule) listedScheduleJSON {
 	v := listedScheduleJSON{
 		ID: s.ID, Description: s.Description, Cron: s.Cron, Zone: s.Location.String(), Paused: s.Paused, SkipIfPending: s.SkipIfPending,
 		Target: cmp.Or(s.Send.Target.URL, "group:"+s.Send.QStash.Group), Method: s.Send.Method,
-		CreatedAt: s.CreatedAt, UpdatedAt: s.UpdatedAt, WaitingFor: s.WaitingFor, Runs: runCountsJSON{s.Made, s.Skipped, s.Missed},
+		CreatedAt: s.CreatedAt, UpdatedAt: s.UpdatedAt, WaitingFor: s.WaitingFor, Runs: runCountsJSON{s.Made, s.Skipped, s.Missed}, MissedAt: s.MissedAt,
 	}
 	if len(s.Upcoming) > 0 {
 		v.NextRunAt = &s.Upcoming[0]

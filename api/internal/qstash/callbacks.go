@@ -53,6 +53,8 @@ func (c *callbackDraft) readOption(field string, option, value []byte) (err erro
 		err = sendreq.CheckRetryDelay(field, s.RetryDelay)
 	case "-Delay":
 		c.delay, err = readDuration(field, value, 0, c.api.Sends.MaxDelay)
+	default:
+		err = checkSpelling([]byte(field), option, callbackOptions)
 	}
 	return err
 }

@@ -13,8 +13,9 @@ import (
 // Send.QStash.Group is set, the send has no target yet.
 type draft struct {
 	*sendreq.Request
-	api  *API
-	call *web.Call
+	api       *API
+	call      *web.Call
+	scheduled bool // it is a schedule's message
 
 	// Headers that take effect in finish.
 	contentType []byte

@@ -1,6 +1,7 @@
 package qstash
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -86,6 +87,9 @@ func (a *API) addEndpoints(c *web.Call) error {
 	if err != nil {
 		return err
 	}
+	if err := a.checkTargets(c, added); err != nil {
+		return err
+	}
 	g, _, err := a.Engine.URLGroups().Update(c.Context, c.Account, name, true, func(g *engine.URLGroup, now time.Time) error {
 		if g.UpdatedAt = now; g.Name == "" {
 			g.Name, g.CreatedAt = name, now
@@ -106,6 +110,21 @@ func (a *API) addEndpoints(c *web.Call) error {
 		return err
 	}
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showGroup(&g))
+}
+
+// maxCheckTime bounds the wait for the endpoints' addresses. Each attempt checks them again.
+const maxCheckTime = 5 * time.Second
+
+// checkTargets refuses endpoints to which every message would be refused.
+func (a *API) checkTargets(c *web.Call, endpoints []engine.GroupEndpoint) error {
+	ctx, cancel := context.WithTimeout(a.Context, maxCheckTime)
+	defer cancel()
+	for i := range endpoints[:min(len(endpoints), maxGroupEndpoints)] {
+		if err := a.Engine.CheckTarget(ctx, c.Account, &endpoints[i].Target); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // removeEndpoints handles DELETE /v2/topics/{name}/endpoints.

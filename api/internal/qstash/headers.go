@@ -14,8 +14,8 @@ import (
 	"github.com/harepost/harepost/api/internal/sendreq"
 )
 
-// readHeader reads one header of a message, whose name is in canonical case. It ignores an unknown
-// header, such as the libraries' telemetry. name and value must stay valid until Release.
+// readHeader reads one header of a message, whose name is in canonical case. name and value
+// must stay valid until Release.
 func (d *draft) readHeader(name, value []byte) (err error) {
 	option, ours := bytes.CutPrefix(name, []byte("Upstash-"))
 	if !ours {
@@ -66,6 +66,12 @@ func (d *draft) readHeader(name, value []byte) (err error) {
 	case "Redact-Fields":
 		s.QStash.Redact = d.Keep(value)
 		err = payloadview.CheckRedaction(s.QStash.Redact)
+	case "Cron", "Queue-Name":
+		if !d.scheduled {
+			err = problem.Refused(string(name), "it is a header of POST /v2/schedules/{destination}; a queue takes a message at POST /v2/enqueue/{queue}/{destination}")
+		}
+	default:
+		err = checkSpelling(name, option, messageOptions)
 	}
 	return err
 }

@@ -3,10 +3,12 @@ package qstash
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
@@ -24,9 +26,12 @@ func (a *API) enqueue(c *web.Call) error {
 
 // upsertQueue handles POST /v2/queues.
 func (a *API) upsertQueue(c *web.Call) error {
-	name, change, _, err := sendreq.ParseQueue(c.HTTP.PostBody(), 0, "queueName")
+	name, change, w, err := sendreq.ParseQueue(c.HTTP.PostBody(), 1, "queueName")
 	if err != nil {
 		return err
+	}
+	if len(w.List) > 0 { // /v2 has no warnings
+		return problem.Refused("queue", strings.TrimSuffix(w.List[0], " ignored")+"; there are queueName, parallelism and paused")
 	}
 	q, _, err := a.Engine.Queues().Change(c.Context, c.Account, name, change, true)
 	return respondQueue(c, &q, err)

@@ -27,6 +27,7 @@ func (a *API) createSchedule(c *web.Call) error {
 		return err
 	}
 	d := a.newDraft(c, nil)
+	d.scheduled = true
 	defer d.Release()
 	if err := d.readRequest(); err != nil {
 		return err
@@ -41,7 +42,10 @@ func (a *API) createSchedule(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	_, _, err = a.Engine.Schedules().Update(c.Context, c.Account, id, true, func(s *engine.ScheduleSettings) { s.Cron, s.Zone, s.Send = times, "", send })
+	_, _, err = a.Engine.Schedules().Update(c.Context, c.Account, id, true, func(s *engine.ScheduleSettings) error {
+		s.Cron, s.Zone, s.Send = times, "", send
+		return nil
+	})
 	if err != nil {
 		return sendreq.ExplainCron("Upstash-Cron", err)
 	}

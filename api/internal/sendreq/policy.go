@@ -105,7 +105,11 @@ func (r *Request) readClamped(field string, n *int64, lowest, highest int64) err
 	if given {
 		*n = min(max(v, lowest), highest)
 		if *n != v {
-			r.Warn(fmt.Sprintf("%s is treated as %d: the range is %d to %d", field, *n, lowest, highest))
+			text := fmt.Sprintf("%s is treated as %d: the range is %d to %d", field, *n, lowest, highest)
+			if v > highest && strings.HasSuffix(field, "timeout_ms") {
+				text += ", which the server's --max-timeout sets"
+			}
+			r.Warn(text)
 		}
 	}
 	return err

@@ -318,7 +318,7 @@ func (r *Request) SetTarget(field, raw string) (err error) {
 	if err == nil {
 		return nil
 	}
-	if reason := errors.Unwrap(err); reason != nil {
+	if reason := errors.Unwrap(err); reason != nil && field == "target" { // whose texts are released
 		return explained(problem.Refused(field, reason.Error()), err)
 	}
 	return problem.Refused(field, err.Error())

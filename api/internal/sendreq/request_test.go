@@ -184,7 +184,7 @@ func TestSendBody(t *testing.T) {
 func TestSendWarnsOnlyOfClampedNumbers(t *testing.T) {
 	for policy, want := range map[string]string{
 		`{"max_attempts":-1}`:  "delivery.max_attempts is treated as 1: the range is 1 to 25",
-		`{"timeout_ms":30001}`: "delivery.timeout_ms is treated as 30000: the range is 1000 to 30000",
+		`{"timeout_ms":30001}`: "delivery.timeout_ms is treated as 30000: the range is 1000 to 30000, which the server's --max-timeout sets",
 		`{"max_attempts":25,"base_delay_ms":100,"timeout_ms":null}`: "",
 	} {
 		if got := strings.Join(mustDecode(t, with(`"delivery":`+policy)).Texts(), "; "); got != want {

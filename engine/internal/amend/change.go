@@ -22,7 +22,8 @@ type Change struct {
 	NextAttemptAt time.Time
 
 	// Target is the new URL. If From is set, Target replaces only that prefix of the URL, which must
-	// end with a whole segment of the path. Neither may then have a query.
+	// end with a whole segment of the path. Neither may then have a query. The delivery's callbacks
+	// follow if they have that prefix too.
 	Target, From delivery.Target
 
 	SetHeaders    []delivery.Header // they replace the headers with their names, in any case

@@ -29,6 +29,9 @@ func TestPrefixIsReplacedByWholeSegments(t *testing.T) {
 		if want == "" && !errors.Is(err, ErrOtherURL) || want != "" && (err != nil || rec.Target != targetOf(want)) {
 			t.Errorf("%s with %s for %s: %+v, %v; want %q", old, to, from, rec.Target, err, want)
 		}
+		if o := targetOf(old); HasPrefix(&Change{From: targetOf(from), Target: targetOf(to)}, old, o.Host, o.Port) != (want != "") {
+			t.Errorf("HasPrefix disagrees about %s for %s", old, from)
+		}
 	}
 	f("https://a.example", "https://b.example", "https://a.example/x/y?q=1", "https://b.example/x/y?q=1")
 	f("https://a.example", "https://b.example:8443/v2", "https://a.example/x", "https://b.example:8443/v2/x")
@@ -40,6 +43,32 @@ func TestPrefixIsReplacedByWholeSegments(t *testing.T) {
 	f("https://a.example", "https://b.example", "https://a.example.org/", "")
 	f("https://a.example", "https://b.example", "https://a.example:8443/", "")
 	f("https://a.example", "https://b.example", "http://a.example/", "")
+}
+
+func TestCallbacksFollowTheirReceiver(t *testing.T) {
+	own := &delivery.Callback{Target: targetOf("https://a.example/done"), Headers: []delivery.Header{{Name: "authorization", Value: "old"}, {Name: "X-A"}}}
+	other := &delivery.Callback{Target: targetOf("https://c.example/failed"), Headers: own.Headers}
+	apply := func(c Change) (delivery.Record, error) {
+		rec := delivery.Record{Target: targetOf("https://a.example/x"), Callback: own, FailureCallback: other}
+		err := Apply(&c, &rec, false)
+		return rec, err
+	}
+	move := Change{From: targetOf("https://a.example"), Target: targetOf("https://b.example")}
+	if _, err := apply(move); err == nil || !strings.Contains(err.Error(), "authorization does not follow") {
+		t.Errorf("the callback's credential: %v", err)
+	}
+	move.SetHeaders = []delivery.Header{{Name: "Authorization", Value: "new"}, {Name: "X-B"}}
+	rec, err := apply(move)
+	must.NoError(t, err)
+	must.Equal(t, "the callback", *rec.Callback, delivery.Callback{
+		Target: targetOf("https://b.example/done"), Headers: []delivery.Header{{Name: "Authorization", Value: "new"}, {Name: "X-A"}},
+	})
+	if rec.FailureCallback != other || own.Target.Host != "a.example" || own.Headers[0].Value != "old" {
+		t.Errorf("another callback, or the shared one, has changed: %+v, %+v", rec.FailureCallback, own)
+	}
+	if rec, err = apply(Change{Target: move.Target}); err != nil || rec.Callback != own {
+		t.Errorf("a whole new target has moved the callback: %+v, %v", rec.Callback, err)
+	}
 }
 
 func TestChangeThatDoesNotFitIsRefused(t *testing.T) {
@@ -64,7 +93,17 @@ func TestChangeThatDoesNotFitIsRefused(t *testing.T) {
 	f("", Change{Target: away, RemoveHeaders: []string{"Cookie"}}, cookie)
 	f("", Change{Target: targetOf("https://a.example/other")}, cookie)
 	f("redacted", Change{Target: away}, func(r *delivery.Record) { r.QStash.Redact = "body" })
-	f("redacted", Change{Target: away}, func(r *delivery.Record) { r.QStash.Enabled, r.CallbackOf = true, "hr_1" })
+	callbackOf := func(edit func(*delivery.Record)) func(*delivery.Record) {
+		return func(r *delivery.Record) {
+			source := delivery.Record{Headers: []delivery.Header{{Name: "X-A"}}}
+			source.QStash.Enabled = true
+			edit(&source)
+			r.QStash.Enabled, r.CallbackOf, r.QStash.Redact = true, "hr_1", CallbackRedaction(&source)
+		}
+	}
+	f("", Change{Target: away}, callbackOf(plain))
+	f("repeats a message", Change{Target: away}, callbackOf(cookie))
+	f("repeats a message", Change{Target: away}, callbackOf(func(r *delivery.Record) { r.QStash.Redact = "header" }))
 	f("follow an expression", Change{PolicyFields: []string{"jitter"}}, func(r *delivery.Record) { r.QStash.Enabled = true })
 	f("change the endpoint", Change{Target: away}, message)
 	f("retry schedule", Change{PolicyFields: []string{"max_attempts"}}, message)

@@ -25,6 +25,7 @@ type Schedule struct {
 	PlannedFrom time.Time // the leader's time when it computed NextAt
 
 	Made, Skipped, Missed int         // the numbers of runs
+	MissedAt              time.Time   // when Missed last grew
 	Last                  delivery.ID // of the last run that was made
 	Recent                []Run       // newest first
 }
@@ -112,6 +113,7 @@ func scheduleFields(c *codec.Coder, s *Schedule) {
 	c.Int(&s.Made)
 	c.Int(&s.Skipped)
 	c.Int(&s.Missed)
+	c.Time(&s.MissedAt)
 	c.Fixed(s.Last[:])
 	for i := range codec.List(c, &s.Recent) {
 		r := &s.Recent[i]

@@ -35,6 +35,7 @@ type batch struct {
 // A step is what a batch does to one schedule.
 type step struct {
 	key
+	now      time.Time
 	due      time.Time       // in the timetable
 	schedule record.Schedule // as it will be stored
 	noted    []record.Run    // what the step adds to it
@@ -42,7 +43,7 @@ type step struct {
 	err      error
 }
 
-func (st *step) note(r record.Run) { st.noted = append(st.noted, note(&st.schedule, r)) }
+func (st *step) note(r record.Run) { st.noted = append(st.noted, note(&st.schedule, r, st.now)) }
 
 // gather lets the accounts take turns until the batch is full, or no schedule is due.
 func (b *batch) gather() {
@@ -77,7 +78,7 @@ func (b *batch) takeTurn(a account.ID) {
 			s.table.lookAt(k, b.now.Add(lockWait))
 			continue
 		}
-		st := &step{key: k, due: due}
+		st := &step{key: k, now: b.now, due: due}
 		if !b.examine(st) {
 			s.locks.Unlock(k)
 			continue
@@ -208,6 +209,24 @@ func (b *batch) commit() {
 			s.table.postpone(st.account, s.core.Now().Add(refusalWait))
 		}
 	}
+	b.logMissed()
+}
+
+// logMissed logs one line for the missed runs of the batch, which after downtime has hundreds.
+func (b *batch) logMissed() {
+	var example []any
+	runs := 0
+	for _, st := range b.steps {
+		for _, r := range st.noted {
+			if st.err == nil && r.Outcome == record.RunMissed {
+				runs += r.Count
+				example = []any{"account", st.account, "schedule", st.id, "reason", reasonOf(&r)}
+			}
+		}
+	}
+	if runs > 0 {
+		b.service.core.Logger.Warn("scheduled runs were missed", append([]any{"runs", runs}, example...)...)
+	}
 }
 
 func errorOf(r core.Result) error {
@@ -227,7 +246,7 @@ func (s *Service) count(st *step) {
 // RunNow makes a run besides the planned ones, also if the schedule is paused or its last run is
 // pending. Its errors are ErrNotFound, and those of a send.
 func (s *Service) RunNow(ctx context.Context, a account.ID, id string) (made delivery.ID, err error) {
-	st := &step{key: key{a, id}}
+	st := &step{key: key{a, id}, now: s.core.Now()}
 	err = s.withLock(ctx, st.key, func() (err error) {
 		term := s.core.Term()
 		if err := cmp.Or(s.intake.Ready(), s.admit(a)); err != nil {

@@ -32,7 +32,7 @@ func (*Service) NewID() string { return "scd_" + strings.ToLower(rand.Text()) }
 // zero settings. Its runs so far stay, and so does a due time that the new expression has too.
 //
 // Besides the errors of [catalog.Objects.Update], it returns a [*cron.Error].
-func (s *Service) Update(ctx context.Context, a account.ID, id string, upsert bool, change func(*Settings)) (_ Schedule, created bool, err error) {
+func (s *Service) Update(ctx context.Context, a account.ID, id string, upsert bool, change func(*Settings) error) (_ Schedule, created bool, err error) {
 	k := key{a, id}
 	return s.edit(ctx, k, upsert, func(v *record.Schedule, now time.Time, e catalog.Edit) (err error) {
 		old, isNew := settingsOf(v), v.ID == ""
@@ -42,7 +42,9 @@ func (s *Service) Update(ctx context.Context, a account.ID, id string, upsert bo
 			return err
 		}
 		set := old
-		change(&set)
+		if err := change(&set); err != nil {
+			return err
+		}
 		set.Cron = strings.TrimSpace(set.Cron)
 		if err := setTimes(v, &set, now); err != nil {
 			return err
@@ -91,7 +93,7 @@ func (s *Service) edit(ctx context.Context, k key, upsert bool, change func(*rec
 	err = s.withLock(ctx, k, func() error {
 		term, missed := s.core.Term(), 0
 		var v record.Schedule
-		v, created, err = s.schedules.Edit(ctx, k.account, k.id, upsert, func(v *record.Schedule, now time.Time, e catalog.Edit) error {
+		v, created, err = catalog.EditObject(ctx, s.schedules, k.account, k.id, upsert, func(v *record.Schedule, now time.Time, e catalog.Edit) error {
 			missed, v.UpdatedAt = v.Missed, now
 			return change(v, now, e)
 		})

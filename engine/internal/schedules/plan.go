@@ -41,14 +41,14 @@ func nextAfter(s *record.Schedule, times *cron.Expression, after time.Time) time
 }
 
 // note counts runs, and adds them to the schedule's list. It returns them.
-func note(s *record.Schedule, r record.Run) record.Run {
+func note(s *record.Schedule, r record.Run, now time.Time) record.Run {
 	switch r.Outcome {
 	case record.RunMade:
 		s.Made, s.Last = s.Made+r.Count, r.Delivery
 	case record.RunSkipped:
 		s.Skipped += r.Count
 	case record.RunMissed:
-		s.Missed += r.Count
+		s.Missed, s.MissedAt = s.Missed+r.Count, now
 	}
 	if len(s.Recent) > 0 && r.Outcome != record.RunMade && s.Recent[0].Outcome == r.Outcome && s.Recent[0].Reason == r.Reason {
 		s.Recent[0].Count += r.Count
@@ -68,6 +68,6 @@ func missDue(s *record.Schedule, now time.Time, reason string) (missed int) {
 	if times, err := cron.Parse(s.Cron, s.Zone); err == nil { // otherwise this node lacks the zone
 		_, missed = times.Through(s.NextAt, now)
 	}
-	note(s, record.Run{PlannedAt: s.NextAt, Outcome: record.RunMissed, Count: missed, Reason: reason})
+	note(s, record.Run{PlannedAt: s.NextAt, Outcome: record.RunMissed, Count: missed, Reason: reason}, now)
 	return missed
 }

@@ -3,11 +3,13 @@ package schedules
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/amend"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/engine/state"
@@ -25,13 +27,19 @@ type Schedule struct {
 	WaitingFor string      // for a run that waits: "suspension", "storage" or "turn"
 
 	Made, Skipped, Missed int
-	Recent                []Run // newest first
+	MissedAt              time.Time // when a run was last counted as missed
+	Recent                []Run     // newest first
 }
 
 // A Run is an entry of a schedule's list of runs.
 type Run struct {
-	record.Run
-	Status delivery.Status // of its delivery; 0 if it has none, or that is no longer kept
+	PlannedAt time.Time // of the first, if it stands for several
+	Outcome   string    // "made", "skipped" or "missed"
+	Count     int
+	Manual    bool
+	Delivery  delivery.ID     // if it was made
+	Reason    string          // if it was missed
+	Status    delivery.Status // of its delivery; 0 if it has none, or that is no longer kept
 }
 
 // ReadOptions select the optional parts of a schedule.
@@ -88,7 +96,7 @@ func (s *Service) List(ctx context.Context, a account.ID, after string, limit in
 func (s *Service) view(k key, v *record.Schedule, o ReadOptions) (view Schedule, err error) {
 	view = Schedule{
 		ID: v.ID, Settings: settingsOf(v), Location: time.FixedZone(v.Zone, 0), CreatedAt: v.CreatedAt, UpdatedAt: v.UpdatedAt,
-		WaitingFor: s.waitingFor(k.account, v), Made: v.Made, Skipped: v.Skipped, Missed: v.Missed,
+		WaitingFor: s.waitingFor(k.account, v), Made: v.Made, Skipped: v.Skipped, Missed: v.Missed, MissedAt: v.MissedAt,
 	}
 	if view.Send, view.Description, err = s.readSend(k, o.Body); err != nil {
 		return Schedule{}, err
@@ -110,11 +118,38 @@ func (s *Service) view(k key, v *record.Schedule, o ReadOptions) (view Schedule,
 		if err != nil {
 			return Schedule{}, err
 		}
-		if view.Recent = append(view.Recent, Run{r, status}); r.Outcome == record.RunMade && !o.AllRuns {
+		view.Recent = append(view.Recent, Run{r.PlannedAt, r.Outcome, r.Count, r.Manual, r.Delivery, reasonOf(&r), status})
+		if r.Outcome == record.RunMade && !o.AllRuns {
 			break
 		}
 	}
 	return view, nil
+}
+
+// reasonOf returns why a run was missed, or "".
+func reasonOf(r *record.Run) string {
+	if r.Outcome == record.RunMissed && r.Reason == "" {
+		return "a later time came before the run could be made, as after downtime"
+	}
+	return r.Reason
+}
+
+// Matching returns the number of schedules whose targets c would change by their prefix, and the id of
+// the first.
+func (s *Service) Matching(a account.ID, c *amend.Change) (n int, first string, err error) {
+	lower, upper := record.ScheduledSends.Range()
+	err = s.core.Read(func(st *state.State) error {
+		return st.Records().Visit(a, lower, upper, false, func(_, value []byte) (bool, error) {
+			send, err := record.ScheduledSends.Decode(value, nil)
+			if err == nil && amend.HasPrefix(c, send.URL, send.Host, send.Port) {
+				if n++; n == 1 {
+					first = strings.Clone(send.ID)
+				}
+			}
+			return true, err
+		})
+	})
+	return n, first, err
 }
 
 func maxTime(a, b time.Time) time.Time {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/amend"
 	"github.com/harepost/harepost/engine/internal/destinations"
 	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/engine/wire"
@@ -17,6 +18,14 @@ type Template struct {
 	Body            []byte
 	Flow            destinations.Flow
 	Delay           time.Duration // from the planned time to the first attempt
+}
+
+// Apply makes a change that has no times, or returns an [*amend.RefusedError].
+func (t *Template) Apply(c *amend.Change) error {
+	if t.QStash.Group != "" && c.Target.Host != "" {
+		return amend.Refuse("it publishes to the URL group %q: change the endpoints of that group", t.QStash.Group)
+	}
+	return amend.Apply(c, &t.Record, false)
 }
 
 // parts are the records of a schedule that a run does not change.

@@ -32,7 +32,8 @@ func Run(sh *terminal.Shell, grammar any, args []string, options ...kong.Option)
 	case errors.Is(err, errHelpShown):
 		err = nil
 	case err != nil:
-		err = exit.AsUsage(suggestTarget(explainParseError(suggestCurrentNames(err), commandOf(parser.Model.Node, args)), args))
+		err = explainParseError(suggestCurrentNames(err), commandOf(parser.Model.Node, args))
+		err = exit.AsUsage(suggestCron(suggestTarget(err, args), args))
 	default:
 		err = runSelected(sh, kctx)
 	}

@@ -1,6 +1,7 @@
 package cmdline
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -15,6 +16,22 @@ func suggestTarget(err error, args []string) error {
 	isURLFlag := func(arg string) bool { return arg == "--url" || strings.HasPrefix(arg, "--url=") }
 	if strings.Contains(err.Error(), "<target>") && slices.ContainsFunc(args, isURLFlag) {
 		return fmt.Errorf("%w: --url names the server; give the target as an argument, without --url", err)
+	}
+	return err
+}
+
+// suggestCron adds advice to the error about a cron expression that was typed as a flag, or without
+// quotes, so that the shell has split it and replaced its stars.
+func suggestCron(err error, args []string) error {
+	if len(args) < 2 || args[0] != "schedules" || args[1] != "create" && args[1] != "preview" {
+		return err
+	}
+	const advice = "give the expression as the first argument, in quotes: '30 9 * * *'"
+	switch text := err.Error(); {
+	case strings.Contains(text, "unknown flag --cron"):
+		return errors.New("unknown flag --cron: " + advice)
+	case strings.Contains(text, "unexpected argument"):
+		return fmt.Errorf("%w: %s", err, advice)
 	}
 	return err
 }

@@ -3,11 +3,11 @@ package commands
 import (
 	"errors"
 	"fmt"
-	"io"
 	"time"
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
@@ -61,8 +61,9 @@ func (o *callbackOptions) build(sh *terminal.Shell, flag, url string) (*client.C
 	return c, nil
 }
 
-// printCallbacks prints the links between a delivery and its callbacks.
-func printCallbacks(w io.Writer, p terminal.Painter, d *client.Delivery) {
+// printCallbacks prints the links between a delivery and its callbacks, and how the last of each stands.
+func printCallbacks(sh *terminal.Shell, api *remote.Session, d *client.Delivery) {
+	w, p := sh.Out, terminal.PainterFor(sh.Out)
 	if d.CallbackOf != "" {
 		fmt.Fprintf(w, "%s %s\n", p.Dim("callback of"), terminal.Printable(d.CallbackOf))
 	}
@@ -71,8 +72,14 @@ func printCallbacks(w io.Writer, p terminal.Painter, d *client.Delivery) {
 			return
 		}
 		fmt.Fprintf(w, "%s %s\n", p.Dim(name), terminal.Printable(c.Method+" "+c.Target))
-		for _, report := range c.Deliveries {
-			fmt.Fprintf(w, "  %s %s\n", p.Dim(fmt.Sprintf("attempt %d is reported by", report.Attempt)), terminal.Printable(report.QueueID))
+		for i, report := range c.Deliveries {
+			fmt.Fprintf(w, "  %s %s", p.Dim(fmt.Sprintf("attempt %d is reported by", report.Attempt)), terminal.Printable(report.QueueID))
+			if i == len(c.Deliveries)-1 {
+				if last, err := api.Delivery(sh.Ctx, report.QueueID); err == nil { // it may be purged
+					fmt.Fprint(w, "  ", p.Status(last.Status))
+				}
+			}
+			fmt.Fprintln(w)
 		}
 	}
 	show("callback", d.Callback)

@@ -43,7 +43,7 @@ func TestSendHasCallbacksAndShowsThem(t *testing.T) {
 			t.Errorf("%s alone: status %d, %s", flag, status, output)
 		}
 	}
-	const links = "callback of hr_0\nfailure callback PUT https://c.example/\n  attempt 2 is reported by hr_2\n"
+	const links = "callback of hr_0\nfailure callback PUT https://c.example/\n  attempt 2 is reported by hr_2  delivered\n"
 	if _, output := harepost("send https://a.example/ --wait"); !strings.Contains(output, links) {
 		t.Errorf("the delivery is shown as %s", output)
 	}

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"reflect"
@@ -40,44 +41,60 @@ type changeFlags struct {
 	Delay     *time.Duration   `name:"delay" placeholder:"DURATION" help:"Make the next attempt after this delay; 0 for now."`
 	NotBefore flagvalue.Moment `name:"not-before" placeholder:"TIME" help:"Make the next attempt at this time: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes from now."`
 
-	From      string `name:"from" placeholder:"PREFIX" help:"The origin or URL prefix that a receiver has left. Only deliveries to it are changed."`
-	To        string `name:"to" placeholder:"PREFIX" help:"The origin or URL prefix that replaces --from. The rest of each URL stays."`
+	requestFlags `embed:""`
+
+	ExpiresAt    flagvalue.Moment `name:"expires-at" xor:"expiry" placeholder:"TIME" help:"Time at which an undelivered send becomes a dead letter. Same format as --not-before."`
+	NeverExpires bool             `name:"never-expires" xor:"expiry" help:"Remove the time at which a send expires."`
+}
+
+// requestFlags holds the new target, headers and policy of a delivery, or of a schedule's send.
+type requestFlags struct {
+	From      string `name:"from" placeholder:"PREFIX" help:"The origin or URL prefix that a receiver has left. Only sends to it are changed."`
+	To        string `name:"to" placeholder:"PREFIX" help:"The origin or URL prefix that replaces --from, also in callbacks. The rest of each URL stays."`
 	NewTarget string `name:"new-target" placeholder:"URL" help:"Replace the whole target URL."`
 
 	Headers       []string `name:"header" short:"H" sep:"none" placeholder:"NAME:VALUE" help:"Set a header; may be repeated. @FILE or - reads one header per line."`
 	RemoveHeaders []string `name:"remove-header" placeholder:"NAME" help:"Remove a header; may be repeated."`
 
 	policyFlags `embed:""`
+}
 
-	ExpiresAt    flagvalue.Moment `name:"expires-at" xor:"expiry" placeholder:"TIME" help:"Time at which an undelivered send becomes a dead letter. Same format as --not-before."`
-	NeverExpires bool             `name:"never-expires" xor:"expiry" help:"Remove the time at which a send expires."`
+// check requires at most one form of a new target.
+func (f *requestFlags) check() error {
+	switch {
+	case (f.From == "") != (f.To == ""):
+		return errors.New("--from and --to require each other; --new-target replaces a whole URL")
+	case f.From != "" && f.NewTarget != "":
+		return errors.New("--new-target cannot be combined with --from and --to")
+	}
+	return nil
+}
+
+func (f *requestFlags) build(sh *terminal.Shell) (client.Change, error) {
+	headers, err := flagvalue.ReadHeaders(sh, f.Headers)
+	if err != nil {
+		return client.Change{}, exit.With(exit.Usage, err)
+	}
+	return client.Change{Target: f.To + f.NewTarget, FromPrefix: f.From, Headers: headers, RemoveHeaders: f.RemoveHeaders, Delivery: f.policy()}, nil
 }
 
 // Validate requires something to change, and one form of a new target.
 func (c *deliveriesChangeCmd) Validate() error {
-	switch {
-	case reflect.ValueOf(c.changeFlags).IsZero():
+	if reflect.ValueOf(c.changeFlags).IsZero() {
 		return errors.New("nothing to change: give a value, such as --delay 1h, or --from OLD --to NEW")
-	case (c.From == "") != (c.To == ""):
-		return errors.New("--from and --to require each other; --new-target replaces a whole URL")
-	case c.From != "" && c.NewTarget != "":
-		return errors.New("--new-target cannot be combined with --from and --to")
 	}
-	return c.pendingFlags.Validate()
+	return cmp.Or(c.requestFlags.check(), c.pendingFlags.Validate())
 }
 
 // Run changes the deliveries. Attempts in flight are not interrupted.
 func (c *deliveriesChangeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	headers, err := flagvalue.ReadHeaders(sh, c.Headers)
+	change, err := c.requestFlags.build(sh)
 	if err != nil {
-		return exit.With(exit.Usage, err)
+		return err
 	}
 	now := time.Now()
-	change := client.Change{
-		Delay: c.Delay, NotBefore: c.NotBefore.Ahead(now), Target: c.To + c.NewTarget, FromPrefix: c.From,
-		Headers: headers, RemoveHeaders: c.RemoveHeaders, Delivery: c.policy(),
-		ExpiresAt: c.ExpiresAt.Ahead(now), NeverExpires: c.NeverExpires, Replay: c.Replay,
-	}
+	change.Delay, change.NotBefore = c.Delay, c.NotBefore.Ahead(now)
+	change.ExpiresAt, change.NeverExpires, change.Replay = c.ExpiresAt.Ahead(now), c.NeverExpires, c.Replay
 	one := func(ctx context.Context, id string) (client.Delivery, error) { return api.Change(ctx, id, change) }
 	return c.apply(sh, api, one, changeAll(api, "change", "changed", change))
 }

@@ -153,7 +153,9 @@ func printDelivery(sh *terminal.Shell, api *remote.Session, d client.Delivery) e
 	if d.Queue != "" {
 		fmt.Fprintf(sh.Out, "%s %s", p.Dim(", queue"), terminal.Printable(d.Queue))
 	}
-	if d.NextAttemptAt != nil {
+	if d.NextAttemptAt != nil && d.WaitingFor == "" && !d.NextAttemptAt.After(now) {
+		fmt.Fprint(sh.Out, p.Dim(", an attempt is running"))
+	} else if d.NextAttemptAt != nil {
 		fmt.Fprintf(sh.Out, "%s %s", p.Dim(", next attempt"), terminal.MomentText(d.NextAttemptAt, now))
 	}
 	if d.RetryDelay != "" {
@@ -166,7 +168,7 @@ func printDelivery(sh *terminal.Shell, api *remote.Session, d client.Delivery) e
 		}
 	}
 	fmt.Fprintln(sh.Out)
-	printCallbacks(sh.Out, p, &d)
+	printCallbacks(sh, api, &d)
 	if d.ScheduleID != "" {
 		fmt.Fprintf(sh.Out, "%s %s%s %s\n", p.Dim("schedule"), terminal.Printable(d.ScheduleID), p.Dim(", planned for"), terminal.TimeText(&d.PlannedAt))
 	}

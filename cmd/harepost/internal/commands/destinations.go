@@ -148,7 +148,7 @@ func nameText(d *client.Destination) string {
 // stateColour returns the function that colours a destination's state.
 func stateColour(p terminal.Painter, state string) func(string) string {
 	switch state {
-	case "idle", "turn", "due":
+	case "idle", "sending", "turn", "due":
 		return terminal.Printable
 	case "paused", "breaker open":
 		return p.Red
@@ -167,12 +167,16 @@ func stateText(d *client.Destination) string {
 		return "probing"
 	case d.Behind != nil:
 		return "behind"
+	case d.WaitingFor != nil && *d.WaitingFor == "rate" && d.Quota != nil && d.Quota.Used >= d.Quota.Limit:
+		return "quota"
 	case d.WaitingFor != nil && *d.WaitingFor != "due" && *d.WaitingFor != "turn":
 		return terminal.Printable(strings.ReplaceAll(*d.WaitingFor, "_", " "))
 	case d.FailingSince != nil:
 		return "failing"
 	case d.WaitingFor != nil:
 		return terminal.Printable(*d.WaitingFor)
+	case d.InFlight > 0:
+		return "sending"
 	}
 	return "idle"
 }

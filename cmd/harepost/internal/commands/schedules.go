@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"reflect"
 	"time"
 
 	"github.com/harepost/harepost/client"
@@ -18,7 +19,7 @@ type SchedulesCmd struct {
 	Create  schedulesCreateCmd  `cmd:"" help:"Create a schedule, or with --id create or replace it."`
 	List    schedulesListCmd    `cmd:"" help:"List the schedules with their next and last runs."`
 	Get     schedulesGetCmd     `cmd:"" help:"Show a schedule with its next times and recent runs."`
-	Set     schedulesSetCmd     `cmd:"" help:"Change a schedule's times or options. Its send stays."`
+	Set     schedulesSetCmd     `cmd:"" help:"Change a schedule's times or options, or the target, headers or policy of its send."`
 	Pause   schedulesPauseCmd   `cmd:"" help:"Stop the planned runs of a schedule."`
 	Resume  schedulesResumeCmd  `cmd:"" help:"Resume a schedule. The times of its pause are not made up."`
 	Run     schedulesRunCmd     `cmd:"" help:"Make a run now, besides the planned ones."`
@@ -81,7 +82,7 @@ type schedulesListCmd struct {
 
 // Run lists all schedules, with --json one per line.
 func (c *schedulesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	t := terminal.NewTable("ID", "CRON", "TIMEZONE", "NEXT RUN", "LAST RUN", "TARGET")
+	t := terminal.NewTable("ID", "CRON", "TIMEZONE", "NEXT RUN", "LAST RUN", "MISSED", "TARGET")
 	t.Optional = []string{"TIMEZONE"}
 	add := func(t *terminal.Table, p terminal.Painter, page []client.Schedule) {
 		for _, s := range page {
@@ -92,7 +93,8 @@ func (c *schedulesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 			if s.LastRun != nil {
 				last = cmp.Or(s.LastRun.Status, s.LastRun.Outcome)
 			}
-			t.Add(terminal.Plain(s.ID), terminal.Plain(s.Cron), terminal.Plain(s.Timezone), terminal.Plain(next), terminal.Painted(last, p.Status), terminal.Plain(s.Target))
+			t.Add(terminal.Plain(s.ID), terminal.Plain(s.Cron), terminal.Plain(s.Timezone), terminal.Plain(next), terminal.Painted(last, p.Status),
+				terminal.Plain(terminal.CountText(s.Runs.Missed)), terminal.Plain(s.Target))
 		}
 	}
 	return printPages(sh, api, t, add, func(yield func([]client.Schedule, error) bool) {
@@ -138,7 +140,10 @@ type schedulesSetCmd struct {
 	Timezone      *string `name:"timezone" placeholder:"ZONE" help:"IANA time zone of the expression, such as Europe/Berlin."`
 	Description   *string `name:"description" placeholder:"TEXT" help:"What the schedule is for."`
 	SkipIfPending *bool   `name:"skip-if-pending" negatable:"" help:"Skip a run while the delivery of the last one is queued or retrying."`
+	requestFlags  `embed:""`
 }
+
+func (c *schedulesSetCmd) changesSend() bool { return !reflect.ValueOf(c.requestFlags).IsZero() }
 
 func (c *schedulesSetCmd) change() client.ScheduleChange {
 	return client.ScheduleChange{Cron: c.Cron, Timezone: c.Timezone, Description: c.Description, SkipIfPending: c.SkipIfPending}
@@ -146,15 +151,24 @@ func (c *schedulesSetCmd) change() client.ScheduleChange {
 
 // Validate requires something to change.
 func (c *schedulesSetCmd) Validate() error {
-	if c.change() == (client.ScheduleChange{}) {
-		return errors.New("nothing to change: give a value, such as --cron @daily; to change the send, use \"schedules create --id\"")
+	if c.change() == (client.ScheduleChange{}) && !c.changesSend() {
+		return errors.New("nothing to change: give a value, such as --cron @daily or --new-target URL; \"schedules create --id\" replaces the whole send")
 	}
-	return nil
+	return c.requestFlags.check()
 }
 
 // Run changes the schedule.
 func (c *schedulesSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	s, err := api.ChangeSchedule(sh.Ctx, c.Schedule, c.change())
+	change := c.change()
+	if c.changesSend() {
+		send, err := c.requestFlags.build(sh)
+		if err != nil {
+			return err
+		}
+		change.SendChange = &send
+	}
+	s, err := api.ChangeSchedule(sh.Ctx, c.Schedule, change)
+	printWarnings(sh, s.Warnings)
 	return c.show(sh, api, &s, err)
 }
 
@@ -252,6 +266,13 @@ func printSchedule(sh *terminal.Shell, api *remote.Session, s *client.Schedule) 
 	fmt.Fprintf(sh.Out, "%s  %s\n", p.Bold(terminal.Printable(s.ID)), p.Status(state))
 	line("description", s.Description)
 	line("sends", s.Method+" "+s.Target)
+	line("queue", s.Send.Queue)
+	if c := s.Send.Callback; c != nil {
+		line("callback", c.Target)
+	}
+	if c := s.Send.FailureCallback; c != nil {
+		line("on failure", c.Target)
+	}
 	line("times", s.Cron+" in "+s.Timezone)
 	if s.SkipIfPending {
 		line("", "except while the last run is pending")

@@ -234,7 +234,7 @@ func (c *sendFlags) build(sh *terminal.Shell, target string) (client.Send, error
 		return s, err
 	}
 	s.Body = body
-	if !flagvalue.HasHeader(s.Headers, "Content-Type") && json.Valid([]byte(body)) {
+	if !flagvalue.HasHeader(s.Headers, "Content-Type") && json.Valid([]byte(strings.TrimPrefix(body, "\ufeff"))) {
 		s.Headers["Content-Type"] = "application/json"
 	}
 	return s, nil

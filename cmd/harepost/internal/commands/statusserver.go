@@ -98,6 +98,10 @@ func (s *survey) checkMetrics(text string) {
 		case "harepost_clock_leap_seconds":
 			leap := time.Duration(value * float64(time.Second)).Abs()
 			s.addError("clock", "", "the server's clock has leapt by %s: if it is wrong, correct it within the hour", terminal.ShortDuration(leap))
+		case "harepost_queues_paused":
+			s.pausedQueues = int(value)
+		case "harepost_schedule_lag_seconds":
+			s.scheduleLag = time.Duration(value * float64(time.Second))
 		case "harepost_state_damaged_files":
 			s.addError("disk", "harepost check --help", "the server has met damaged files, which its log names")
 		case "harepost_tls_certificate_not_after_timestamp_seconds", "harepost_cluster_certificate_not_after_timestamp_seconds":

@@ -25,6 +25,10 @@ type survey struct {
 	isHarepost bool            // a response has shown it
 	reported   map[string]bool // destinations that have a finding, by account and name
 
+	// From the metrics, for an operator who asks about all accounts.
+	pausedQueues int
+	scheduleLag  time.Duration
+
 	// The credential that sees most. api is nil without a valid one.
 	api        *remote.Session
 	isOperator bool
@@ -52,6 +56,7 @@ func (s *survey) run(parsed *kong.Context) error {
 		run     func() error
 	}{
 		{"deliveries", s.checkStats}, {"endpoints", s.checkEndpoints}, {"destinations", s.checkDestinations}, {"dead letters", s.checkDeadLetters},
+		{"queues", s.checkQueues}, {"schedules", s.checkSchedules},
 	} {
 		var err error
 		if mayContinue {

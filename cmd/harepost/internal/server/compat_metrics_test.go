@@ -39,6 +39,9 @@ func TestCompatMetricsAreKept(t *testing.T) {
 		if name == "harepost_endpoint_info" || name == "harepost_endpoint_failing_seconds" {
 			continue // they need a failing endpoint; see TestFailingEndpointIsNamedInEventsAndMetrics
 		}
+		if name == "harepost_queue_lag" {
+			continue // it needs a pending delivery in a queue; see engine/queues_test.go
+		}
 		shown := func(metric string) bool {
 			return metric == name || metric == name+"_count" || strings.HasSuffix(name, "_") && strings.HasPrefix(metric, name)
 		}

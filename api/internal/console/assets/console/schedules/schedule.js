@@ -68,7 +68,7 @@ function state(schedule) {
 function runDetails({ outcome, manual, reason, status, queue_id: id = "" }) {
   if (outcome === "skipped") return "The delivery of the previous run was still pending.";
   if (outcome === "missed") {
-    return reason ? `Because ${reason}.` : "A later time came before the run could be made, as after downtime.";
+    return `Because ${reason}.`;
   }
   return [
     status ? h("a", { href: href(path`/deliveries/${id}`) }, idText(id)) : "Its delivery is no longer kept.",
