@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/internal/nearest"
 )
 
 // The ends of the headers that a message and a callback can have.
@@ -21,22 +22,12 @@ func checkSpelling(header, option []byte, known []string) error {
 	if bytes.HasPrefix(option, []byte("Telemetry-")) || string(option) == "Retried" {
 		return nil
 	}
-	for _, name := range known {
-		if isNear(string(option), name, 2) || len(option) >= len("Retry") && strings.HasPrefix(name, string(option)) {
-			meant := string(header[:len(header)-len(option)]) + name
-			return problem.Refused("header "+problem.Quote(header), "it is unknown; did you mean "+meant+"?")
-		}
+	meant := nearest.Mistyped(string(option), known)
+	if len(meant) == 0 && string(option) == "Retry" {
+		meant = []string{"Retries"}
 	}
-	return nil
-}
-
-// isNear reports whether at most edits insertions, deletions and replacements turn a into b.
-func isNear(a, b string, edits int) bool {
-	for a != "" && b != "" && a[0]|0x20 == b[0]|0x20 { // in any case
-		a, b = a[1:], b[1:]
+	if len(meant) == 0 {
+		return nil
 	}
-	if a == "" || b == "" {
-		return len(a)+len(b) <= edits
-	}
-	return edits > 0 && (isNear(a[1:], b, edits-1) || isNear(a, b[1:], edits-1) || isNear(a[1:], b[1:], edits-1))
+	return problem.Refused("header "+problem.Quote(header), "it is unknown; did you mean "+string(header[:len(header)-len(option)])+meant[0]+"?")
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/nearest"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/nearest"
 )
 
 const variablePrefix = "HAREPOST_"

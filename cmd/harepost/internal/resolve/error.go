@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/nearest"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/nearest"
 	"github.com/harepost/harepost/internal/weburl"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
-	"github.com/harepost/harepost/cmd/harepost/internal/nearest"
+	"github.com/harepost/harepost/internal/nearest"
 	"github.com/harepost/harepost/internal/textfile"
 )
 

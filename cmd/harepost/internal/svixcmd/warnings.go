@@ -6,9 +6,9 @@ import (
 	"net/url"
 
 	"github.com/harepost/harepost/client"
-	"github.com/harepost/harepost/cmd/harepost/internal/nearest"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/nearest"
 )
 
 // maxSuggestedTypes bounds the event types that are compared with an unknown one.
