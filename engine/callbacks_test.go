@@ -283,6 +283,16 @@ func TestCallbackIsCreatedOnceThroughDuplicatesAndPowerCuts(t *testing.T) {
 	})
 }
 
+func TestLastAttemptThatAChangeOvertakesIsReportedAsRetrying(t *testing.T) {
+	simulateCallbacks(t, nil, func(t *testing.T, s *callbackShop) {
+		id := s.post("/500/0/held", func(send *Send) { send.Callback.EachAttempt, send.Policy.MaxAttempts = true, 1 })
+		succeeds(t)(s.e.Change(t.Context(), s.a, id, &Change{Target: s.at(1, "/200")}))
+		s.egress.release()
+		s.after(time.Second)
+		s.wantReports(id, "retrying 1 retrying 500", "ended 2 delivered 200")
+	})
+}
+
 func TestCallbackIsCreatedOnceThroughAChangeOfLeader(t *testing.T) {
 	simulateCallbacks(t, nil, func(t *testing.T, s *callbackShop) {
 		l := newSharedLog(1)

@@ -103,9 +103,11 @@ func (ap *applier) recordStored(b *writeBatch, c *command.Attempt) (ignored bool
 		}
 		due, b.paused = o.head(w.OrderNumber).queuedAt(&w, due), o.queue.Paused
 	}
+	givenUp := c.Status.Final()
 	settleOvertaken(&w, c)
-	settleAttempt(&w, c)
-	settleCallbacks(c, &rec)
+	if settleAttempt(&w, c); givenUp && !c.Status.Final() {
+		dropCallbacks(c) // they report an end
+	}
 	lane := Lane{c.Account, rec.Destination()}
 	if !b.paused {
 		if err := ap.dequeue(b, Requeued{Lane: lane, Position: Position{due, c.ID, uint32(c.Number)}}); err != nil {

@@ -38,23 +38,14 @@ func (ap *applier) acceptCallbacks(b *writeBatch, e *Entry, c *command.Attempt) 
 	return nil
 }
 
-// settleCallbacks drops the callbacks that report the end of a delivery, if that continues although
-// its worker has given it up.
-func settleCallbacks(c *command.Attempt, rec *delivery.Record) {
-	if !c.Status.Final() {
-		dropCallbacks(c, rec.Callback != nil && rec.Callback.EachAttempt)
-	}
-}
-
 // dropCallbacks removes the callbacks from the command and from the attempt that it records.
-func dropCallbacks(c *command.Attempt, onlyFailure bool) {
-	if c.FailureCallback == nil && (c.Callback == nil || onlyFailure) {
+func dropCallbacks(c *command.Attempt) {
+	if c.Callback == nil && c.FailureCallback == nil {
 		return
 	}
 	r := wire.NewReader(c.Record)
 	made := delivery.ReadAttempt(&r)
-	if c.FailureCallback, made.FailureCallbackID = nil, (delivery.ID{}); !onlyFailure {
-		c.Callback, made.CallbackID = nil, delivery.ID{}
-	}
+	c.Callback, made.CallbackID = nil, delivery.ID{}
+	c.FailureCallback, made.FailureCallbackID = nil, delivery.ID{}
 	c.Record = delivery.AppendAttempt(nil, &made)
 }

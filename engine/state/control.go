@@ -329,7 +329,7 @@ func (ap *applier) recordCanceled(b *writeBatch, c *command.Attempt) error {
 		return err
 	}
 	w := f.Row
-	dropCallbacks(c, false)
+	dropCallbacks(c)
 	if err := ap.redactLate(c, &w); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/report"
+	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -65,6 +66,10 @@ func (w *attempter) claimResponse(bytes int, deadline time.Time) bool {
 // copies, so that the originals stay on the stack of attempts without callbacks.
 func (w *attempter) encodeWithCallbacks(done *attemptResult, c command.Attempt, made delivery.Attempt) {
 	rec, intake := &w.record, w.opts.Callbacks
+	if c.Status.Dead() && rec.Callback != nil && rec.Callback.EachAttempt && w.isOvertaken(&made) {
+		// The applier would plan this retry too, but could only drop the report.
+		c.Status, c.NextDue, made.NextAttemptAt = delivery.Retrying, c.UpdatedAt, made.CreatedAt
+	}
 	var due [2]*delivery.Callback
 	if rec.Callback != nil && (c.Status.Final() || rec.Callback.EachAttempt) {
 		due[0] = rec.Callback
@@ -97,6 +102,16 @@ func (w *attempter) encodeWithCallbacks(done *attemptResult, c command.Attempt, 
 		}
 		return
 	}
+}
+
+// isOvertaken reports whether the send was changed during an attempt, whose failure then does not end it.
+func (w *attempter) isOvertaken(made *delivery.Attempt) (changed bool) {
+	_ = w.opts.Core.Read(func(st *state.State) error { // the applier decides in any case
+		found, _, err := w.findAgain(st)
+		changed = err == nil && found.Row.Amended.Edited > made.Revision
+		return err
+	})
+	return changed
 }
 
 // beginReport returns the report of the current attempt. A large one takes a place in
