@@ -29,15 +29,20 @@ const maxBatchLookups = admission.LookupsPerAccount
 // Idempotency keys also detect duplicates within the batch.
 func (e *Engine) SendBatch(ctx context.Context, a AccountID, sends []*Send, results []SendResult) {
 	b := batch{engine: e, account: a, term: e.core.Term(), sends: sends, results: results, now: e.opts.Now()}
-	if err := errors.Join(e.Ready(), e.admit(a)); err != nil {
+	b.run(ctx)
+}
+
+func (b *batch) run(ctx context.Context) {
+	e := b.engine
+	if err := errors.Join(e.Ready(), e.admit(b.account)); err != nil {
 		b.refuse(err)
 	} else {
 		b.takeTokens()
 		b.checkTargets(ctx)
 		b.accept(ctx)
 	}
-	for i := range results {
-		e.countOverload(results[i].Err)
+	for i := range b.results {
+		e.countOverload(b.results[i].Err)
 	}
 }
 
@@ -49,6 +54,7 @@ type batch struct {
 	sends   []*Send
 	results []SendResult
 	now     time.Time
+	wrap    func(i int, cmd []byte) []byte // if set, returns the command to commit in place of cmd
 
 	// The remaining fields describe the part being accepted.
 	proposals []core.Command
@@ -69,10 +75,6 @@ func (b *batch) eachUndecided(fn func(i int, s *Send)) {
 func (b *batch) refuse(err error) {
 	b.eachUndecided(func(i int, _ *Send) { b.results[i].Err = err })
 }
-
-// maxPartUnits bounds the part of a batch that is committed together: 512 small sends. A frame
-// holding all of a large batch would delay every send behind it.
-const maxPartUnits = 32
 
 // accept commits the undecided sends, part by part.
 func (b *batch) accept(ctx context.Context) {
@@ -98,7 +100,7 @@ func (b *batch) part(sends []int) (n, units int) {
 	bytes := 0
 	for _, i := range sends {
 		more := admission.UnitsOf(n+1, bytes+len(b.sends[i].Body))
-		if n > 0 && more > maxPartUnits {
+		if n > 0 && more > admission.MaxPartUnits {
 			break
 		}
 		n, units, bytes = n+1, more, bytes+len(b.sends[i].Body)
@@ -212,18 +214,26 @@ func (b *batch) prepare(sends []int) {
 			continue
 		}
 		b.held = append(b.held, key)
-		hash := key.Hash
-		r, found, err := b.engine.acceptedBefore(b.account, s, &hash)
-		if err != nil || found {
-			b.results[i] = SendResult{r, err}
-			continue
-		}
-		b.propose(i, s, &hash)
+		b.proposeOnce(i, s, key.Hash)
 	}
+}
+
+// proposeOnce is propose, unless the send is a duplicate. The batch holds its key.
+func (b *batch) proposeOnce(i int, s *Send, hash [16]byte) {
+	if r, found, err := b.engine.acceptedBefore(b.account, s, &hash); err != nil || found {
+		b.results[i] = SendResult{r, err}
+		return
+	}
+	b.propose(i, s, &hash)
 }
 
 func (b *batch) propose(i int, s *Send, hash *[16]byte) {
 	p, err := b.engine.prepare(b.account, s, hash, b.now)
+	if err == nil && b.wrap != nil {
+		if p.Data = b.wrap(i, p.Data); len(p.Data) > b.engine.log.MostBytes() {
+			err = ErrTooLarge
+		}
+	}
 	if err != nil {
 		b.results[i].Err = err
 		return
@@ -250,7 +260,14 @@ func (b *batch) follow(ctx context.Context) {
 			b.results[i].Err = err
 			continue
 		}
-		r, err := b.engine.acceptOnce(ctx, b.account, b.sends[i], b.now, b.term)
-		b.results[i] = SendResult{r, err}
+		key := core.IdempotencyKey{Account: b.account, Hash: idempotencyHash(b.sends[i])}
+		if err := b.engine.core.Keys.Lock(ctx, key); err != nil {
+			b.results[i].Err = core.WaitError(err)
+			continue
+		}
+		b.proposals, b.at = b.proposals[:0], b.at[:0]
+		b.proposeOnce(i, b.sends[i], key.Hash)
+		b.commit()
+		b.engine.core.Keys.Unlock(key)
 	}
 }

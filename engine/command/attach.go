@@ -6,7 +6,7 @@ import "github.com/harepost/harepost/engine/wire"
 // is ignored. Two commands could be separated by a crash or a change of leader. The payload is cmd
 // as a string, followed by the payload of each Records. It needs protocol.Views.
 //
-// [Parse] returns the kind and the payload of cmd, which must not accept a message.
+// [Parse] returns the kind and the payload of cmd.
 func AppendAttached(dst, cmd []byte, attached []Records) []byte {
 	dst = wire.AppendBytes(head(dst, kindAttached), cmd)
 	for i := range attached {

@@ -106,4 +106,7 @@ func IsAccept(cmd []byte) bool {
 }
 
 // IsMessage reports whether cmd is a Message command.
-func IsMessage(cmd []byte) bool { return len(cmd) >= 2 && Kind(cmd[1]) == KindMessage }
+func IsMessage(cmd []byte) bool {
+	cmd = bare(cmd)
+	return len(cmd) >= 2 && Kind(cmd[1]) == KindMessage
+}

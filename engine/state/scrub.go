@@ -36,7 +36,7 @@ func (ap *applier) noteErasure(b *writeBatch, e *Entry) {
 		command.KindSweepAccount, command.KindExpunge, command.KindErase:
 		erased = erased || !b.Empty() // each has a batch of its own
 	case command.KindRecords:
-		erased = erased || e.Records != nil && (record.ExpiresAudit(e.Records) || record.ErasesSchedule(e.Records))
+		erased = erased || e.Records != nil && (record.ExpiresAudit(e.Records) || record.ErasesPayload(e.Records))
 	case command.KindAccept, command.KindMessage, command.KindAttempt, command.KindMessageAttempt:
 		erased = e.Ignored // it may have arrived after an erasure, and is in the log
 	}

@@ -70,6 +70,10 @@ const (
 	sendsPerProcessor = 64
 )
 
+// MaxPartUnits bounds the part of a batch that is committed together: 512 small sends. A frame
+// holding all of a large batch would delay every send behind it.
+const MaxPartUnits = 32
+
 // DefaultSendsAtOnce returns the default size of a gate on this machine.
 func DefaultSendsAtOnce() int {
 	return max(minSendsAtOnce, sendsPerProcessor*runtime.GOMAXPROCS(0))

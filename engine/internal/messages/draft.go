@@ -28,6 +28,8 @@ type draft struct {
 	directed    bool          // a test or an example, which is meant for one endpoint
 
 	types *catalog.TypeCounter // of the application, or nil
+
+	holdsKey, holdsEventID bool // see Service.prepare
 }
 
 // replayFrom returns command.Message.ReplayFrom.

@@ -150,35 +150,64 @@ func (s *Service) create(ctx context.Context, term uint64, d *draft) (m fanout.M
 		return m, false, err
 	}
 	defer s.opts.Gate.Leave(permit)
-	if d.idempotency != nil {
-		key := core.IdempotencyKey{Account: d.account, Hash: *d.idempotency}
-		if err := s.core.Keys.Lock(ctx, key); err != nil {
-			return m, false, core.WaitError(err)
-		}
-		defer s.core.Keys.Unlock(key)
-		if m, replayed, err = s.findDuplicate(key, d); replayed || err != nil {
-			return m, replayed, err
-		}
-	}
-	if d.message.EventID != "" {
-		key := eventKey{d.account, d.app, d.message.EventID}
-		if err := s.eventIDs.Lock(ctx, key); err != nil {
-			return m, false, core.WaitError(err)
-		}
-		defer s.eventIDs.Unlock(key)
-		if err := s.checkEventID(key); err != nil {
-			return m, false, err
-		}
-	}
-	cmd, err := s.encode(d)
-	if err != nil {
-		return m, false, err
+	defer s.release(d)
+	cmd, m, err := s.prepare(ctx, d, func() {})
+	if cmd == nil {
+		return m, err == nil, err
 	}
 	if _, err := s.commit(term, cmd); err != nil {
 		return m, false, err
 	}
 	s.core.Metrics.Messages.Inc()
 	return d.message, false, nil
+}
+
+// prepare locks the keys of a message, and returns its command, or else the message that it repeats.
+// It calls beforeWait if another message holds a key. The caller must call release.
+func (s *Service) prepare(ctx context.Context, d *draft, beforeWait func()) (cmd []byte, repeated fanout.Message, err error) {
+	if d.idempotency != nil {
+		key := core.IdempotencyKey{Account: d.account, Hash: *d.idempotency}
+		if err := lock(ctx, &s.core.Keys, key, beforeWait); err != nil {
+			return nil, repeated, err
+		}
+		d.holdsKey = true
+		if m, found, err := s.findDuplicate(key, d); found || err != nil {
+			return nil, m, err
+		}
+	}
+	if d.message.EventID != "" {
+		key := eventKey{d.account, d.app, d.message.EventID}
+		if err := lock(ctx, &s.eventIDs, key, beforeWait); err != nil {
+			return nil, repeated, err
+		}
+		d.holdsEventID = true
+		if err := s.checkEventID(key); err != nil {
+			return nil, repeated, err
+		}
+	}
+	cmd, err = s.encode(d)
+	return cmd, repeated, err
+}
+
+func lock[K comparable](ctx context.Context, locks *keylock.Locks[K], key K, beforeWait func()) error {
+	if locks.TryLock(key) {
+		return nil
+	}
+	beforeWait()
+	if err := locks.Lock(ctx, key); err != nil {
+		return core.WaitError(err)
+	}
+	return nil
+}
+
+// release unlocks the keys that prepare has locked.
+func (s *Service) release(d *draft) {
+	if d.holdsEventID {
+		s.eventIDs.Unlock(eventKey{d.account, d.app, d.message.EventID})
+	}
+	if d.holdsKey {
+		s.core.Keys.Unlock(core.IdempotencyKey{Account: d.account, Hash: *d.idempotency})
+	}
 }
 
 // commit waits until a command is applied, and returns how many deliveries it changed. The wait
@@ -189,10 +218,14 @@ func (s *Service) commit(term uint64, cmd []byte) (changed int, err error) {
 	}
 	s.opts.Intake.Charge(cmd)
 	r := s.core.Submit(context.Background(), term, core.Command{Data: cmd})
+	return r.Changed, errorOf(r)
+}
+
+func errorOf(r core.Result) error {
 	if r.Err == nil && r.Ignored {
-		return 0, core.ErrUnauthorized // the account was just deleted
+		return core.ErrUnauthorized // the account was just deleted
 	}
-	return r.Changed, r.Err
+	return r.Err
 }
 
 // findDuplicate returns the message that was created with a key. If retention has dropped it, the

@@ -3,11 +3,9 @@ package record
 import (
 	"errors"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/internal/protocol"
@@ -141,11 +139,4 @@ func scheduledSendFields(c *codec.Coder, s *ScheduledSend) {
 	c.Int(&s.Quota)
 	c.Int(&s.QuotaSeconds)
 	c.Secret(func(c *codec.Coder) { c.Rest(&s.Record) })
-}
-
-// ErasesSchedule reports whether c deletes or replaces the body of a schedule.
-func ErasesSchedule(c *command.Records) bool {
-	return slices.ContainsFunc(c.Changes, func(change command.RecordChange) bool {
-		return change.Op == command.DeleteRecord && Prefix(change.Key[0]) == ScheduledBodies.Prefix
-	})
 }

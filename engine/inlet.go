@@ -1,0 +1,145 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/catalog"
+	"github.com/harepost/harepost/engine/internal/messages"
+	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/state"
+)
+
+// An Inlet accepts the batches of one source, such as an outbox table, within one term. It is for one
+// goroutine.
+//
+// The command that accepts a request also stores its receipt, by which the source can remove it. A
+// receipt has no expiry: it stays in its slot until a later batch overwrites it. Each request is thus
+// accepted once, if the caller keeps two rules:
+//
+//   - Before the first batch, it removes the requests that [Inlet.Receipts] names.
+//   - Before each further batch, the source has confirmed the removal of the accepted ones.
+type Inlet struct {
+	engine  *Engine
+	account AccountID
+	source  string
+	term    uint64
+}
+
+// An InletRequest is a send, or a message to App.
+type InletRequest struct {
+	Send *Send
+
+	App       string
+	Message   *fanout.Message
+	Retention time.Duration // of the message's payload
+
+	// Key is the idempotency key, unless the send has its own. It covers a source that loses a
+	// confirmed removal, as in its own failover.
+	Key     string
+	Receipt []byte // nil: none is stored
+
+	Err error // the result; see [Engine.Send]. It is nil for a duplicate.
+}
+
+// The refused requests of sources that cannot keep them.
+type (
+	SourceRefusal  = record.Refusal
+	SourceRefusals = catalog.Objects[SourceRefusal]
+)
+
+// SourceRefusals returns the refused requests of all accounts.
+func (e *Engine) SourceRefusals() SourceRefusals {
+	return catalog.ObjectsOf(e.catalog, record.Refusals)
+}
+
+// OpenInlet returns the inlet of a source, whose name must have no slash. Its errors are
+// [ErrNotLeader] and [*UpgradeError].
+func (e *Engine) OpenInlet(a AccountID, source string) (*Inlet, error) {
+	in := &Inlet{engine: e, account: a, source: source, term: e.core.Term()}
+	if err := in.Err(); err != nil {
+		return nil, err
+	}
+	return in, e.core.RequireProtocol(protocol.Views, "sources")
+}
+
+// Err returns [ErrNotLeader] once the inlet's term has ended, and the engine's error once it has stopped.
+func (in *Inlet) Err() error {
+	if err := in.engine.core.Err(); err != nil || in.term != 0 && in.term == in.engine.core.Term() {
+		return err
+	}
+	return ErrNotLeader
+}
+
+// Receipts returns the receipts of accepted requests that the source may still have.
+func (in *Inlet) Receipts() (receipts [][]byte, err error) {
+	lower, upper := record.Receipts.Named(in.source+"/"), record.Receipts.Named(in.source+string('/'+1))
+	err = in.engine.core.Read(func(st *state.State) error {
+		return st.Records().Scan(in.account, lower, upper, false, func(_, value []byte) (bool, error) {
+			r, err := record.Receipts.Decode(value, nil)
+			receipts = append(receipts, r.Data)
+			return true, err
+		})
+	})
+	if err != nil {
+		return nil, fmt.Errorf("engine: read the receipts of source %s: %w", in.source, err)
+	}
+	return receipts, nil
+}
+
+// Accept accepts the sends in order, and then the messages, and returns when they are durable. It
+// skips the requests that have an Err. The longest batch decides the number of stored receipts.
+func (in *Inlet) Accept(ctx context.Context, requests []InletRequest) {
+	e := in.engine
+	b := batch{
+		engine: e, account: in.account, term: in.term, now: e.opts.Now(),
+		sends: make([]*Send, len(requests)), results: make([]SendResult, len(requests)),
+		wrap: func(i int, cmd []byte) []byte { return in.attach(cmd, i, requests[i].Receipt) },
+	}
+	var created []*messages.Request
+	var createdAt []int
+	for i := range requests {
+		switch r := &requests[i]; {
+		case r.Err != nil:
+		case r.Send != nil:
+			r.Send.IdempotencyKey = cmp.Or(r.Send.IdempotencyKey, r.Key)
+			b.sends[i] = r.Send
+		default:
+			sum := sha256.Sum256([]byte("source\x00" + r.Key + "\x00" + r.App))
+			created, createdAt = append(created, &messages.Request{
+				App: r.App, Message: r.Message, Retention: r.Retention, Idempotency: new([16]byte(sum[:16])),
+				Wrap: func(cmd []byte) []byte { return b.wrap(i, cmd) },
+			}), append(createdAt, i)
+		}
+	}
+	b.run(ctx)
+	for i, s := range b.sends {
+		if s != nil {
+			requests[i].Err = b.results[i].Err
+		}
+	}
+	if len(created) > 0 {
+		messages.CreateBatch(ctx, e.messages, in.term, in.account, created)
+	}
+	for n, i := range createdAt {
+		requests[i].Err = created[n].Err
+	}
+}
+
+// attach returns cmd with a receipt for a slot.
+func (in *Inlet) attach(cmd []byte, slot int, receipt []byte) []byte {
+	if receipt == nil {
+		return cmd
+	}
+	key := binary.BigEndian.AppendUint32(record.Receipts.Named(in.source+"/"), uint32(slot))
+	changes := command.Records{Account: in.account}
+	changes.Put(key, record.Receipts.Clear(&record.Receipt{Data: receipt}))
+	return command.AppendAttached(make([]byte, 0, len(cmd)+len(key)+len(receipt)+32), cmd, []command.Records{changes})
+}
