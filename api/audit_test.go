@@ -102,7 +102,7 @@ func TestEveryChangingRouteIsAuditedOrExempt(t *testing.T) {
 	cluster := leading()
 	cluster.reply = func(context.Context, *fasthttp.Request, *fasthttp.Response) error { return ErrNotSent }
 	cluster.transferring = func() { cluster.change(func() { cluster.standing.Leader = "n2" }) }
-	s := startServer(t, Options{Dev: true, Cluster: cluster, NodeID: "n1"}, nil)
+	s := startServer(t, Options{Dev: true, Cluster: cluster, NodeID: "n1", Sources: []string{downStream(t, "feeder")}}, nil)
 	w := &auditWalk{testServer: s, routes: map[string]bool{}, actions: map[string]bool{}}
 	s.accountWithoutRequest() // as on an upgraded server
 	w.as("admin_token", adminToken)
@@ -326,6 +326,9 @@ func (w *auditWalk) operator(account string) {
 	if got := w.trail(adminToken, "actor=nightly").Data; len(got) != 1 {
 		w.t.Errorf("the name of a revoked token finds %+v", got)
 	}
+	w.ask("POST /v1/accounts", `{"name":"feeder"}`, 201, "account.created key")
+	w.ask("POST /v1/sources/S/refused/retry", "", 200, "source.retried requests")
+	w.ask("DELETE /v1/sources/S/refused", "", 200, "source.purged requests")
 	w.ask("POST /v1/scrub", "", 200, "scrub.started")
 	w.ask("DELETE /v1/cluster/nodes/needed", "", 409, "")
 	w.ask("DELETE /v1/cluster/nodes/needed?force=true", "", 204, "node.removed force")

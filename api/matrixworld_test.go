@@ -92,7 +92,10 @@ func newMatrixWorld(t *testing.T) *matrixWorld {
 	t.Cleanup(func() { must.NoError(t, e.Close()) })
 	cluster := leading()
 	cluster.reply = func(context.Context, *fasthttp.Request, *fasthttp.Response) error { return context.DeadlineExceeded }
+	_, err = e.CreateAccount(t.Context(), "feeder")
+	must.NoError(t, err)
 	w.server, err = New(e, Options{
+		Sources:    []string{"nats://unused.invalid?stream=S&account=feeder"}, // only Serve would connect
 		AdminToken: adminToken, Svix: SvixOptions{JWTSecret: jwtSecret}, Cluster: cluster, NodeID: "n1", Logger: logger,
 		customerWork: svix.WorkLimit{Burst: time.Hour, PerSecond: time.Hour, Wait: time.Hour}, // it counts real processor time
 	})

@@ -108,6 +108,7 @@ func (s *Server) writeMetrics(c *web.Call) error {
 	c.HTTP.SetStatusCode(fasthttp.StatusOK)
 	w := new(bytes.Buffer)
 	s.metrics.set.WritePrometheus(w)
+	s.sources.WriteMetrics(w)
 	if s.o.Metrics != nil {
 		s.o.Metrics(w)
 	}

@@ -85,7 +85,9 @@ var unbounded = byPlace(map[string][]string{
 	"limited by the flags of a send":        {"Delivery.callback_headers", "Delivery.callback_headers{}", "Delivery.failure_callback_headers", "Delivery.failure_callback_headers{}"},
 	"as long as the attempt took":           {"CallbackBody.latency_ms"},
 	"as many as were merged":                {"AuditEntry.count"},
-	"an error's text":                       {"DryRun.skip_reason", "NodeScrub.detail"},
+	"an error's text":                       {"DryRun.skip_reason", "NodeScrub.detail", "Source.reason"},
+	"as the operator has set it":            {"Source.address", "SourceList.data"},
+	"as large as a source":                  {"Source.lag_seconds", "Source.pending", "Source.refused", "Source.accepted", "RefusedRequest.bytes", "RefusedRequest.key", "RefusedCount.count"},
 	"a page or a stream, not a value":       {"GET /metrics 200 text/plain", "GET /v1/backup 200 application/x-tar"},
 })
 
@@ -386,6 +388,10 @@ func (r *tour) refusedBackup(s, closed *testServer) {
 	r.ask(closed, 403, "GET", "/v1/search?q=a&account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
 	r.ask(s, 404, "GET", "/v1/search?q=a&account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
 	r.ask(closed, 403, "POST", "/v1/audit/start", "", adminToken, "")
+	r.ask(closed, 403, "GET", "/v1/sources", "", adminToken, "")
+	r.ask(closed, 403, "GET", "/v1/sources/{name}/refused", "S", adminToken, "")
+	r.ask(closed, 403, "POST", "/v1/sources/{name}/refused/retry", "S", adminToken, "")
+	r.ask(closed, 403, "DELETE", "/v1/sources/{name}/refused", "S", adminToken, "")
 	r.ask(closed, 403, "POST", "/v1/scrub", "", adminToken, "")
 	r.ask(closed, 403, "POST", "/v1/scrub/node", "", adminToken, `{"index":0}`)
 	b, err := s.engine.Backup(s.env.Context)

@@ -76,6 +76,10 @@ type Options struct {
 	SpareConnections   int   // connections above the limits, for probes and the 503; twice as many may be open; 64
 	ResponseBytes      int64 // responses above 16 KiB in memory, a quarter for one account and for its customers; further requests wait, then get 503; 64 MiB
 
+	// Sources are the URLs of the outbox tables and streams to read; see docs/sources.md. They are read
+	// from the first Serve until Drain. A wrong URL is no error of New: that source reports it.
+	Sources []string
+
 	// Cluster is this node's cluster and NodeID its id. Both are unset on a standalone server.
 	Cluster        Cluster
 	NodeID         string

@@ -14,6 +14,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/source"
 	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
@@ -30,6 +31,7 @@ type Server struct {
 	cancel    context.CancelFunc // cancels env.Context
 	router    *web.Router
 	sends     *sendreq.Parser
+	sources   *source.Set
 	health    *health
 	metrics   *apiMetrics
 	proxy     *proxy
@@ -62,6 +64,7 @@ func New(e *engine.Engine, o Options) (*Server, error) {
 		PublicURL: publicURL,
 	}
 	s.SetAdminToken(o.AdminToken)
+	s.sources = source.NewSet(s.env, s.sends, o.Sources)
 	if s.router, err = s.newRouter(); err != nil {
 		return nil, err
 	}
@@ -125,6 +128,7 @@ func (s *Server) SetAdminToken(token string) {
 // Serve serves requests on ln until Shutdown, then closes ln and returns nil. For TLS, pass a TLS
 // listener. Serve may be called for several listeners.
 func (s *Server) Serve(ln net.Listener) error {
+	s.sources.Start()
 	if err := s.conns.Serve(ln, s.serveConn); err != nil {
 		return fmt.Errorf("api: serve on %s: %w", ln.Addr(), err)
 	}
@@ -147,8 +151,11 @@ func (s *Server) Handler() fasthttp.RequestHandler {
 func (s *Server) PeerHandler() fasthttp.RequestHandler { return s.servePeer }
 
 // Drain makes GET /readyz fail and closes each connection after its next response, so that load
-// balancers switch to other servers. Requests are still served.
-func (s *Server) Drain() { s.draining.Store(true) }
+// balancers switch to other servers. Requests are still served, but no source is read further.
+func (s *Server) Drain() {
+	s.draining.Store(true)
+	s.sources.Stop()
+}
 
 // Shutdown stops listening, waits for running requests and closes idle connections. If ctx ends
 // first, it cancels the context of running engine calls without waiting for them, closes all
@@ -162,6 +169,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		s.cancel()
 	}
 	s.conns.CloseAll()
+	defer context.AfterFunc(ctx, s.cancel)()
+	s.sources.Wait()
 	if err != nil {
 		return fmt.Errorf("api: shut down: %w", err)
 	}

@@ -31,6 +31,7 @@ func (r *tour) successes() {
 	r.ask(s, 200, "POST", "/v1/scrub", "", adminToken, "")
 	r.ask(s, 200, "POST", "/v1/scrub/node", "", adminToken, `{"index":0}`)
 	r.ask(s, 204, "DELETE", "/v1/accounts/{id}", id, adminToken, "")
+	r.sources()
 	r.cluster()
 }
 

@@ -180,7 +180,7 @@ func (b *Measurement) StopLoad(after time.Duration) bool {
 // drain waits until all accepted sends have arrived or none has for DrainWait. It then waits for
 // the system to become idle, which also catches late duplicates.
 func (b *Measurement) drain(ctx context.Context) error {
-	if err := b.Testbed.drain(ctx, b.Generated.Accepted, b.Testbed.Options.DrainWait); err != nil {
+	if err := b.Testbed.Drain(ctx, b.Generated.Accepted, b.Testbed.Options.DrainWait); err != nil {
 		return err
 	}
 	if err := b.Testbed.System.Settle(ctx, b.Testbed.Options.SettleWait); err != nil {

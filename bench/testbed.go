@@ -221,8 +221,8 @@ func (s *Testbed) WithReceiver(ctx context.Context, o target.Options) (*Testbed,
 	return &own, nil
 }
 
-// drain waits for the given number of arrivals, giving up after wait without progress.
-func (s *Testbed) drain(ctx context.Context, arrivals uint64, wait time.Duration) error {
+// Drain waits for the given number of arrivals, giving up after wait without progress.
+func (s *Testbed) Drain(ctx context.Context, arrivals uint64, wait time.Duration) error {
 	last, err := s.Counts()
 	progress := last.At
 	for err == nil && last.Arrived < arrivals && last.At.Sub(progress) < wait {

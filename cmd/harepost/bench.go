@@ -30,6 +30,7 @@ type benchCmd struct {
 	Payload       benchAgainstCmd[scenario.Payload]       `cmd:"" help:"Measure throughput and cost for payloads of 0.1 to 256 KiB."`
 	Messages      benchAgainstCmd[scenario.Messages]      `cmd:"" help:"Measure messages with idempotency keys and event ids to a thousand applications."`
 	Publish       benchScenarioCmd[scenario.Publish]      `cmd:"" help:"Compare QStash's publish under /v2 with signed sends."`
+	Outbox        benchScenarioCmd[scenario.Outbox]       `cmd:"" help:"Compare the drain of a PostgreSQL outbox with batches, and measure the time from commit to arrival."`
 	FanOut        benchScenarioCmd[scenario.FanOut]       `cmd:"" help:"Compare one message to ten endpoints with ten single sends."`
 	Applications  benchScenarioCmd[scenario.Applications] `cmd:"" help:"Measure memory, start time and message latency with a hundred thousand applications."`
 	DeadLetters   benchDeadLettersCmd                     `cmd:"" help:"Count, replay and purge a million dead letters, and measure the effect on fresh sends."`

@@ -56,6 +56,8 @@ type cli struct {
 	Keys           commands.KeysCmd           `cmd:"" task:"operate" help:"Create, list and revoke the account's API keys."`
 	Backup         commands.BackupCmd         `cmd:"" task:"operate" help:"Back up a running server to a file. Needs a backup token or the admin token."`
 	Cluster        clusterCmd                 `cmd:"" task:"operate" help:"Inspect and manage a cluster."`
+	Outbox         commands.OutboxCmd         `cmd:"" task:"operate" brief:"" help:"Print the SQL of a table from which the server sends."`
+	Sources        commands.SourcesCmd        `cmd:"" task:"operate" brief:"" help:"Inspect outbox tables and streams, and their refused requests (needs the admin token)."`
 	OperatorTokens commands.OperatorTokensCmd `cmd:"" task:"operate" brief:"" help:"Manage tokens that only read or only take backups (needs the admin token)."`
 	Health         commands.HealthCmd         `cmd:"" task:"operate" brief:"" help:"Check whether a server is ready, for container health checks."`
 	Check          offline.CheckCmd           `cmd:"" task:"operate" brief:"" help:"Verify a backup or a stopped server's data directory. Read-only."`

@@ -109,6 +109,7 @@ func TestEveryIDOfACommandIsResolved(t *testing.T) {
 	t.Parallel()
 	notResolved := []string{
 		"target", "file", "text", "cron", // not an object
+		"sources refused name", "sources retry name", "sources purge name", // it has only a name, for which they suggest the nearest
 		"accounts create name", "apps create name", "domains add domain", "queues create name", "messages send event-type", "--event-id", "--uid", "schedules create --id", // a new one
 		"cluster remove id", "cluster transfer id", "svix token org", "--actor", "--object", "--schedule-id", // the server takes its only name
 	}

@@ -81,6 +81,27 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: Schedules on {{ $labels.instance }} have missed runs, or cannot be read
+      - alert: HarepostSourceDown
+        # Followers do not read. The second part finds a leader that was not given the source.
+        expr: >-
+          (harepost_source_up == 0 unless on (job, instance) harepost_cluster_leads == 0)
+          or on (job, source) max by (job, source) (harepost_source_up) == 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: The source {{ $labels.source }} is not being read
+      - alert: HarepostSourceLags
+        expr: harepost_source_lag_seconds > 60 and harepost_source_up == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: A request has waited at the source {{ $labels.source }} for {{ $value | humanizeDuration }}
+      - alert: HarepostSourceRefusesRequests
+        expr: max without (instance) (harepost_source_refused) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: The source {{ $labels.source }} has {{ $value }} requests that can never be accepted
       - alert: HarepostDataNearLimit
         # Without --max-data-bytes the limit is 0, and this alert never fires.
         expr: harepost_data_bytes / (harepost_data_limit_bytes > 0) > 0.9

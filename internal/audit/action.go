@@ -53,6 +53,8 @@ const (
 	OperatorTokenRevoked  Action = "operator_token.revoked"
 	AdminTokenReplaced    Action = "admin_token.replaced"
 	BackupTaken           Action = "backup.taken"
+	SourceRetried         Action = "source.retried"
+	SourcePurged          Action = "source.purged"
 	ScrubStarted          Action = "scrub.started"
 	LeadershipTransferred Action = "node.leadership_transferred"
 	NodeAdded             Action = "node.added"
@@ -71,7 +73,7 @@ var Actions = []Action{
 	AppCreated, AppUpdated, AppDeleted, EndpointCreated, EndpointUpdated, EndpointSecretRotated, EndpointDeleted,
 	EventTypeCreated, EventTypeUpdated, EventTypeDeleted, EventTypesImported, MessageExpunged, AttemptExpunged,
 	PortalTokenIssued, PortalTokensRevoked, OrgTokenIssued, OperatorTokenCreated, OperatorTokenRevoked,
-	AdminTokenReplaced, BackupTaken, ScrubStarted, LeadershipTransferred, NodeAdded, NodeRemoved, TrailStarted,
+	AdminTokenReplaced, BackupTaken, SourceRetried, SourcePurged, ScrubStarted, LeadershipTransferred, NodeAdded, NodeRemoved, TrailStarted,
 }
 
 // Subject returns the part of the name before the dot.

@@ -9,7 +9,9 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/source"
 	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/internal/audit"
 )
 
 const (
@@ -103,6 +105,10 @@ func (h *Handlers) routes() []web.Route {
 		{Method: "GET", Path: "/v1/accounts/{id}", Access: Admin, Scope: web.Read, Handle: h.GetAccount},
 		{Method: "PATCH", Path: "/v1/accounts/{id}", Access: Admin, Scope: web.Full, Handle: h.ChangeAccount},
 		{Method: "DELETE", Path: "/v1/accounts/{id}", Access: Admin, Scope: web.Full, Handle: h.DeleteAccount},
+		{Method: "GET", Path: "/v1/sources", Access: Admin, Scope: web.Read, Handle: h.listSources},
+		{Method: "GET", Path: "/v1/sources/{name}/refused", Access: Admin, Scope: web.Read, Handle: h.listRefused},
+		{Method: "DELETE", Path: "/v1/sources/{name}/refused", Access: Admin, Scope: web.Full, Handle: h.changeRefused(audit.SourcePurged, (*source.Source).Purge)},
+		{Method: "POST", Path: "/v1/sources/{name}/refused/retry", Access: Admin, Scope: web.Full, Handle: h.changeRefused(audit.SourceRetried, (*source.Source).Retry)},
 		{Method: "GET", Path: "/v1/operator-tokens", Access: Admin, Scope: web.Full, Handle: h.ListOperatorTokens},
 		{Method: "POST", Path: "/v1/operator-tokens", Access: Admin, Scope: web.Full, Handle: h.CreateOperatorToken},
 		{Method: "DELETE", Path: "/v1/operator-tokens/{id}", Access: Admin, Scope: web.Full, Handle: h.DeleteOperatorToken},

@@ -7,6 +7,7 @@ package native
 import (
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/session"
+	"github.com/harepost/harepost/api/internal/source"
 	"github.com/harepost/harepost/api/internal/web"
 )
 
@@ -14,6 +15,7 @@ import (
 type Handlers struct {
 	*web.Env
 	Sends      *sendreq.Parser
+	Sources    *source.Set
 	SignIns    *session.Limiter
 	BatchSends int // the limit of one batch
 

@@ -137,6 +137,46 @@ tests:
           - {labels: '{alertname="HarepostSchedulesLate",instance="n1"}', value: 1}
           - {labels: '{alertname="HarepostScheduledRunsMissed",instance="n1"}', value: 1}
 
+  - name: sources that fail, that the leader lacks, that lag, and that work
+    interval: 1m
+    input_series:
+      - series: 'harepost_cluster_leads{job="harepost",instance="n1"}'
+        values: 1+0x20
+      - series: 'harepost_cluster_leads{job="harepost",instance="n2"}'
+        values: 0+0x20
+      - series: 'harepost_source_up{job="harepost",instance="n1",source="fails"}'
+        values: 0+0x20
+      - series: 'harepost_source_up{job="harepost",instance="n2",source="fails"}'
+        values: 0+0x20
+      - series: 'harepost_source_up{job="harepost",instance="n1",source="works"}'
+        values: 1+0x20
+      - series: 'harepost_source_up{job="harepost",instance="n2",source="works"}'
+        values: 0+0x20
+      - series: 'harepost_source_up{job="harepost",instance="n1",source="lags"}'
+        values: 1+0x20
+      - series: 'harepost_source_up{job="harepost",instance="n2",source="lags"}'
+        values: 0+0x20
+      - series: 'harepost_source_up{job="harepost",instance="n2",source="unread"}'
+        values: 0+0x20
+      - series: 'harepost_source_lag_seconds{job="harepost",instance="n1",source="fails"}'
+        values: 0+60x20
+      - series: 'harepost_source_lag_seconds{job="harepost",instance="n1",source="lags"}'
+        values: 0+60x20
+      - series: 'harepost_source_lag_seconds{job="harepost",instance="n1",source="works"}'
+        values: 1+0x20
+      - series: 'harepost_source_refused{job="harepost",instance="n1",source="lags"}'
+        values: 3+0x20
+      - series: 'harepost_source_refused{job="harepost",instance="n1",source="works"}'
+        values: 0+0x20
+    promql_expr_test:
+      - expr: count by (alertname, source) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HarepostSourceDown",source="fails"}', value: 1}
+          - {labels: '{alertname="HarepostSourceDown",source="unread"}', value: 1}
+          - {labels: '{alertname="HarepostSourceLags",source="lags"}', value: 1}
+          - {labels: '{alertname="HarepostSourceRefusesRequests",source="lags"}', value: 1}
+
   - name: down
     interval: 1m
     input_series:

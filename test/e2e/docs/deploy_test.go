@@ -171,6 +171,12 @@ var conditionalMetrics = map[string]bool{
 	"harepost_destination_pending": true, "harepost_destination_in_flight": true, "harepost_destination_oldest_due_age_seconds": true,
 	"harepost_queue_lag": true,
 
+	// These need a source; package api tests them.
+	"harepost_source_up": true, "harepost_source_lag_seconds": true, "harepost_source_pending": true, "harepost_source_refused": true,
+	"harepost_source_accepted_total": true, "harepost_source_errors_total": true,
+
+	"harepost_outbox": true, // a table
+
 	// These need a failing endpoint; package engine tests them.
 	"harepost_endpoint_failing_seconds": true, "harepost_endpoint_info": true,
 

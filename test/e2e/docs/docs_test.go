@@ -15,6 +15,7 @@
 //	go                    a whole file that must compile
 //
 // A page that links to the quickstart's section "Set up" begins with that section's blocks.
+// A page that uses $DATABASE_URL gets a new PostgreSQL database.
 // The comment <!-- stop --> stops the document's terminals as Ctrl-C would.
 //
 // Exported variables persist between blocks. A key, secret or id that ends in "..." (hp_live_...,
@@ -86,6 +87,9 @@ func TestCommands(t *testing.T) {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			t.Parallel()
 			r := newReader(t)
+			if strings.Contains(readText(t, file), "$DATABASE_URL") {
+				r.env = append(r.env, "DATABASE_URL="+harnesstest.Postgres(t).URL())
+			}
 			if slices.Contains(links(readText(t, file)), "quickstart.md#set-up") {
 				r.follow("quickstart.md", setUp)
 			}

@@ -59,7 +59,7 @@ func (r *reader) environment() []string {
 		"HAREPOST_LISTEN_ADDR=127.0.0.1:"+r.ports["9000"],
 		// The documents name the leader, so avoid spurious elections on a busy machine.
 		"HAREPOST_ELECTION_TIMEOUT=5s",
-		"GOPROXY=off", "GOFLAGS=-mod=mod", "GOWORK=off", "LC_ALL=C.UTF-8")
+		"GOPROXY=off", "GOFLAGS=-mod=mod -trimpath", "GOWORK=off", "LC_ALL=C.UTF-8")
 }
 
 // prepareDir creates the files that the documents assume: bin/harepost and a Go module that

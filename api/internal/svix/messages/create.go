@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/fanout"
 )
 
@@ -55,6 +56,20 @@ func create(c *rest.Call) error {
 	var buf [1024]byte
 	jsonenc.WriteCopy(c.HTTP, fasthttp.StatusAccepted, appendMessage(buf[:0], &m, shown))
 	return nil
+}
+
+// Read validates the body of a message that did not come over HTTP, and returns how long to keep its
+// payload. Like the route, it creates the application that the body describes.
+func Read(call *web.Call, app string, body []byte, now time.Time) (fanout.Message, time.Duration, error) {
+	c := &rest.Call{Call: call, Grant: rest.Grant{Access: rest.Organization}, Now: now}
+	in := c.ParseBody(body)
+	m, retention := readMessage(in, now)
+	described := in.Field("application").App()
+	err := c.Err()
+	if err == nil && described != nil {
+		_, err = c.EnsureAppAt(app, described)
+	}
+	return m, retention, err
 }
 
 // appendMessage appends a messageJSON without allocating.

@@ -38,7 +38,11 @@ func (f Field) App() *fanout.App {
 // EnsureApp returns the application of the path. If the path has an unknown uid, it creates the
 // application from the request's field "application", which may be nil. That needs the full scope.
 func (c *Call) EnsureApp(given *fanout.App) (fanout.App, error) {
-	ref := c.PathValue("app")
+	return c.EnsureAppAt(c.PathValue("app"), given)
+}
+
+// EnsureAppAt is EnsureApp for an id or uid that is in no path.
+func (c *Call) EnsureAppAt(ref string, given *fanout.App) (fanout.App, error) {
 	app, err := c.Engine.Catalog().App(c.Context, c.Account, ref)
 	if given == nil || !errors.Is(err, fanout.ErrNotFound) || strings.HasPrefix(ref, string(fanout.AppPrefix)) {
 		return app, err

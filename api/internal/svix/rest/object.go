@@ -26,9 +26,10 @@ type member struct{ name, value []byte }
 var bodyLocation = []string{"body"}
 
 // Body parses the request's body, which must be a JSON object.
-func (c *Call) Body() *Object {
-	return c.parseObject(c.HTTP.PostBody(), bodyLocation)
-}
+func (c *Call) Body() *Object { return c.ParseBody(c.HTTP.PostBody()) }
+
+// ParseBody is Body for bytes that did not come over HTTP.
+func (c *Call) ParseBody(raw []byte) *Object { return c.parseObject(raw, bodyLocation) }
 
 // OptionalBody is like Body, but treats an empty body and null as an empty object.
 func (c *Call) OptionalBody() *Object {

@@ -90,6 +90,7 @@ func (s *survey) checkClock(date, asked, received time.Time) {
 func (s *survey) checkMetrics(text string) {
 	for line := range strings.Lines(text) {
 		name, number, _ := strings.Cut(strings.TrimSpace(line), " ")
+		s.hasSources = s.hasSources || strings.HasPrefix(name, "harepost_source_up")
 		value, err := strconv.ParseFloat(number, 64)
 		if err != nil || value == 0 {
 			continue

@@ -22,6 +22,7 @@ type survey struct {
 	flags remote.AccountFlags
 	now   time.Time
 
+	hasSources bool            // the metrics have shown some
 	isHarepost bool            // a response has shown it
 	reported   map[string]bool // destinations that have a finding, by account and name
 
@@ -56,7 +57,7 @@ func (s *survey) run(parsed *kong.Context) error {
 		run     func() error
 	}{
 		{"deliveries", s.checkStats}, {"endpoints", s.checkEndpoints}, {"destinations", s.checkDestinations}, {"dead letters", s.checkDeadLetters},
-		{"queues", s.checkQueues}, {"schedules", s.checkSchedules},
+		{"queues", s.checkQueues}, {"schedules", s.checkSchedules}, {"sources", s.checkSources},
 	} {
 		var err error
 		if mayContinue {

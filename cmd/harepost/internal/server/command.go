@@ -43,6 +43,8 @@ type Cmd struct {
 	DNSRate           int      `name:"dns-lookups-per-second" default:"10000" help:"Maximum DNS lookups per second, each of two queries. Further lookups wait."`
 	DNSResolver       string   `name:"dns-resolver" placeholder:"HOST:PORT" help:"DNS server for all lookups. Default: the servers in resolv.conf."`
 
+	Sources []string `name:"source" sep:" " placeholder:"URL" help:"Read sends and messages from this outbox table or stream: postgres://user@host/db?account=NAME, or nats://host:4222?account=NAME&stream=NAME. Repeat it, or separate several by spaces."`
+
 	PortableSockets bool `name:"portable-sockets" help:"Use Go's ordinary socket calls, as on macOS and Windows, instead of raw system calls and batched writes. Uses more CPU time."`
 
 	limitFlags  `embed:"" group:"Limits"`

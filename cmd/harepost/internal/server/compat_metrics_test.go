@@ -39,6 +39,9 @@ func TestCompatMetricsAreKept(t *testing.T) {
 		if name == "harepost_endpoint_info" || name == "harepost_endpoint_failing_seconds" {
 			continue // they need a failing endpoint; see TestFailingEndpointIsNamedInEventsAndMetrics
 		}
+		if name == "harepost_outbox" {
+			continue // a table
+		}
 		if name == "harepost_queue_lag" {
 			continue // it needs a pending delivery in a queue; see engine/queues_test.go
 		}
@@ -62,7 +65,7 @@ func metricsPage(t *testing.T) string {
 	cert, key, ca := filepath.Join(dir, "n1.pem"), filepath.Join(dir, "n1-key.pem"), filepath.Join(dir, "ca.pem")
 	c := mustParseServe(t, "--data-dir", filepath.Join(dir, "data"), "--listen", "127.0.0.1:0", "--tls-cert", cert, "--tls-key", key,
 		"--node-id", "n1", "--cluster-addr", "127.0.0.1:0", "--bootstrap-expect", "1", "--election-timeout", "100ms",
-		"--cluster-cert", cert, "--cluster-key", key, "--cluster-ca", ca)
+		"--cluster-cert", cert, "--cluster-key", key, "--cluster-ca", ca, "--source", "wrong")
 	var logs harness.Output
 	cfg, err := c.Load(&logs)
 	if err != nil {

@@ -71,7 +71,7 @@ type setting struct {
 // parseConfigFile parses "flag = value" lines. Empty lines are skipped. A # at the start of a line
 // or after white space begins a comment, except inside quotes. Names are case-insensitive and may
 // use underscores for dashes. An unknown flag is an error, as is a flag that is set twice, by
-// either of its names.
+// either of its names; only source adds up.
 //
 // Kong's TOML and YAML loaders cannot replace this: existing files have unquoted values and are
 // valid in neither format. Values are validated here so that errors can name the line.
@@ -93,7 +93,8 @@ func parseConfigFile(text string, node *kong.Node) (map[string]setting, error) {
 		if name == "config" || flag == nil {
 			return nil, fmt.Errorf("line %d: there is no flag %q%s", i+1, written, nearest.Question(nearFlags(node, name)))
 		}
-		if first, repeated := settings[flag.Name]; repeated {
+		first, repeated := settings[flag.Name]
+		if repeated && flag.Name != "source" {
 			names := strings.Join(append([]string{flag.Name}, flag.Aliases...), " or ")
 			return nil, fmt.Errorf("line %d: %s is set twice, first in line %d", i+1, names, first.line)
 		}
@@ -107,6 +108,9 @@ func parseConfigFile(text string, node *kong.Node) (map[string]setting, error) {
 		}
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %s: %w", i+1, name, err)
+		}
+		if repeated {
+			value = first.value + " " + value
 		}
 		settings[flag.Name] = setting{i + 1, value, strings.TrimSpace(whole)}
 	}

@@ -49,6 +49,14 @@ func TestConfigFileIsReadInEveryForm(t *testing.T) {
 
 // An earlier release read a trailing comment as part of the directory name and stored its data
 // there.
+func TestConfigFileMayHaveSeveralSources(t *testing.T) {
+	t.Parallel()
+	c, err := ParseFlags("--config", cmdtest.TempFile(t, "data-dir = data\nsource = postgres://a:1,b:2/db?account=x # both\nsource = 'nats://c nats://d'\n"))
+	if err != nil || strings.Join(c.Sources, "|") != "postgres://a:1,b:2/db?account=x|nats://c|nats://d" {
+		t.Errorf("%q, %v", c.Sources, err)
+	}
+}
+
 func TestServeRefusesDataDirWhoseDataIsUnderFormerName(t *testing.T) {
 	t.Parallel()
 	data := filepath.Join(t.TempDir(), "data")

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"strings"
 	"sync"
 	"time"
 
@@ -237,6 +238,7 @@ func (srv *Server) apiOptions() api.Options {
 		IdleTimeout:         srv.cfg.IdleTimeout,
 		MaxTimeout:          srv.cfg.MaxTimeout,
 		ResponseBytes:       srv.cfg.MaxResponseBytes,
+		Sources:             strings.Fields(strings.Join(srv.cfg.Sources, " ")),
 		Metrics:             srv.writeMetrics,
 		Logger:              srv.log,
 	}

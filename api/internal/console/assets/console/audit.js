@@ -61,6 +61,7 @@ const subjects = {
   admin_token: "Admin token",
   backup: "Backup",
   scrub: "Scrub",
+  source: "Source",
   node: "Node",
   audit: "Audit trail",
 };
@@ -100,6 +101,7 @@ function pageOf({ action, object: { type, id }, application_id: app, application
     schedule: [path`/schedules/${id}`],
     delivery: action === "delivery.purged" ? undefined : [path`/deliveries/${id}`],
     job: ["/failures"],
+    source: [path`/sources/${id}`],
     domain: ["/settings"],
     account: ["/"],
     key: may("full") ? ["/settings"] : undefined,

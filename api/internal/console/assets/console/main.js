@@ -25,6 +25,7 @@ import { searchView } from "./search/results.js";
 import { base, hasCustomers, onSessionEnd, openSession, selectAccount, session } from "./session.js";
 import { settingsView } from "./settings/settings.js";
 import { signInView } from "./signin.js";
+import { sourceView } from "./sources.js";
 
 const outlet = document.querySelector("main");
 
@@ -54,7 +55,7 @@ function routes() {
     "/audit": auditView,
     ...Object.fromEntries(Object.entries({ "/apps": customersView, ...customerRoutes, ...eventTypeRoutes })
       .map(([route, view]) => [route, needsAccount(needsCustomers(view))])),
-    ...(session.role === "operator" && { "/accounts": accountsView }),
+    ...(session.role === "operator" && { "/accounts": accountsView, "/sources/:name": sourceView }),
   };
 }
 

@@ -12,6 +12,7 @@ import { problemsNotice } from "./problems.js";
 import { busiestCustomersCard, failingEndpointsCard, loadRanking } from "./rankings.js";
 import { clusterCard, diskCard } from "./server.js";
 import { api, href, listAPI, serverAPI, session } from "./session.js";
+import { loadSources, sourcesCard } from "./sources.js";
 
 // The server knows only the middle of the class that a latency is in.
 const estimate = (ms) => (ms ? `≈\u00a0${duration(Number(ms.toPrecision(2)))}` : duration(ms));
@@ -39,6 +40,7 @@ export async function overviewView({ signal }) {
     loadRanking("failing-endpoints", isOperator),
     loadRanking("applications", isOperator),
     listAPI.get("/destinations", { state: "failing", limit: 100 }),
+    isOperator ? loadSources(session.account?.id) : [],
   ]);
   const [content, nextStep] = await Promise.all([live({ signal, load, render, interval: 5000 }), nextStepCard()]);
   return [
@@ -51,7 +53,7 @@ export async function overviewView({ signal }) {
   ];
 }
 
-function render([stats, serverStats, endpoints, customers, destinations]) {
+function render([stats, serverStats, endpoints, customers, destinations, sources]) {
   const { disk, cluster } = serverStats || stats;
   const since = stats.buckets[0].start;
   const failedHref = href("/failures", { status: "dead", failed_since: since });
@@ -59,7 +61,7 @@ function render([stats, serverStats, endpoints, customers, destinations]) {
     card({ title }, barChart(title, stats.buckets, series)));
   return [
     problemsNotice({
-      outages: stats.outages ?? [], disk, cluster, endpoints: endpoints.rows, destinations,
+      outages: stats.outages ?? [], disk, cluster, endpoints: endpoints.rows, destinations, sources,
       failed: stats.totals.failed, failedHref,
     }),
     totals(stats, since, failedHref),
@@ -70,6 +72,7 @@ function render([stats, serverStats, endpoints, customers, destinations]) {
     busiestCustomersCard(customers),
     h("div", { class: "columns", "data-key": "charts" }, others),
     hourlyTable(stats.buckets),
+    sourcesCard(sources),
     disk && [diskCard(disk), clusterCard(cluster)],
   ];
 }

@@ -8,6 +8,7 @@ import { isFailing } from "./health.js";
 import { destinationLink, endpointLink } from "./names.js";
 import { rankingLength } from "./rankings.js";
 import { href } from "./session.js";
+import { sourceProblems } from "./sources.js";
 
 /**
  * @typedef {import("../shared/dom.js").Child} Child
@@ -29,6 +30,7 @@ import { href } from "./session.js";
  * @property {Cluster | null} cluster
  * @property {import("./rankings.js").Row[]} endpoints Those that fail most.
  * @property {{data: Destination[], next_cursor: string | null}} destinations Those that fail now.
+ * @property {import("./sources.js").Source[]} sources
  * @property {number} failed Dead letters of the last 24 hours.
  * @property {string} failedHref Their list.
  */
@@ -108,6 +110,7 @@ export function problemsNotice(findings) {
       /** @type {Problem} */ (["bad", "Deliveries have been waiting since ", time(since), `: ${detail}.`])),
     ...(disk ? diskProblems(disk) : []),
     ...(cluster ? clusterProblems(cluster) : []),
+    ...sourceProblems(findings.sources),
     ...receiverProblems(findings),
   ];
   if (failed > 0) {

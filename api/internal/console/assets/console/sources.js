@@ -1,0 +1,171 @@
+// The outbox tables and streams that the server reads, for the operator.
+
+import { path } from "../shared/api.js";
+import { formDialog } from "../shared/dialog.js";
+import { h } from "../shared/dom.js";
+import { bytes, count, duration, number } from "../shared/format.js";
+import { live } from "../shared/live.js";
+import { table } from "../shared/table.js";
+import { shortTime, time } from "../shared/time.js";
+import { badge, button, card, empty, facts, notice, pageHeader, toast } from "../shared/widgets.js";
+import { pager } from "./listing.js";
+import { href, may, serverAPI, unknownToLeader } from "./session.js";
+
+/**
+ * @typedef {object} Source
+ * @property {string} name
+ * @property {string} [address]
+ * @property {string} [account_id]
+ * @property {string} [account_name]
+ * @property {"reading" | "waiting" | "failing" | "standby"} state
+ * @property {string} [reason]
+ * @property {string} since
+ * @property {number} lag_seconds
+ * @property {number} pending
+ * @property {number} refused
+ *
+ * @typedef {{id: string, key: string, app?: string, bytes: number, created_at: string, error: string}} Refusal
+ * @typedef {{data: Refusal[], next_cursor?: string | null, failure?: string}} RefusalPage
+ */
+
+/** The lag from which a source needs attention, as in `harepost status`. */
+const maxLagSeconds = 60;
+
+/** The server counts a table's rows up to this number. */
+const maxCount = 100_000;
+
+/** @type {Record<string, ["good" | "warn" | "bad" | "neutral", string]>} */
+const states = {
+  reading: ["good", "Reading"], waiting: ["warn", "Waiting"], failing: ["bad", "Failing"], standby: ["neutral", "Connecting"],
+};
+
+/**
+ * Returns the sources of an account, or all. One whose account is not found may be anyone's.
+ * @param {string} [accountID]
+ * @returns {Promise<Source[]>}
+ */
+export async function loadSources(accountID) {
+  /** @type {Source[]} */
+  const all = (await serverAPI.get("/sources").catch(unknownToLeader))?.data ?? [];
+  return all.filter((source) => !accountID || (source.account_id ?? accountID) === accountID);
+}
+
+/** @param {Source} source */
+const sourceLink = ({ name }) => h("a", { href: href(path`/sources/${name}`) }, name);
+
+/** @param {Source} source */
+const stateBadge = ({ state }) => badge(states[state][0], states[state][1]);
+
+/** @param {Source} source */
+const lagText = ({ lag_seconds: seconds }) => (seconds > 0 ? duration(seconds * 1000) : "None");
+
+/** @param {number} n */
+const countText = (n) => `${number(n)}${n === maxCount ? " or more" : ""}`;
+
+/**
+ * @param {Source[]} sources
+ * @returns {import("./problems.js").Problem[]}
+ */
+export function sourceProblems(sources) {
+  /** @type {import("./problems.js").Problem[]} */
+  const problems = [];
+  for (const source of sources) {
+    if (source.state === "failing") {
+      problems.push(["bad", "The source ", sourceLink(source), " has been failing since ", time(source.since, shortTime), "."]);
+    } else if (source.lag_seconds > maxLagSeconds) {
+      problems.push(["warn", "The source ", sourceLink(source), ` has a lag of ${lagText(source)}.`]);
+    }
+    if (source.refused > 0) problems.push(["warn", "The source ", sourceLink(source), ` has ${count(source.refused, "refused request")}.`]);
+  }
+  return problems;
+}
+
+/** @param {Source[]} rows */
+function sourceTable(rows) {
+  return table({
+    label: "Sources",
+    rows,
+    key: (source) => source.name,
+    columns: [
+      { title: "Source", class: "wide", cell: (source) => [sourceLink(source), h("small", {}, source.address)] },
+      { title: "State", cell: stateBadge },
+      { title: "Lag", class: "number", cell: lagText },
+      { title: "Pending", class: "number", cell: (source) => countText(source.pending) },
+      { title: "Refused", class: "number", cell: (source) => countText(source.refused) },
+    ],
+  });
+}
+
+/** @param {Source[]} sources */
+export const sourcesCard = (sources) => sources.length > 0 && card({ title: "Sources" }, sourceTable(sources));
+
+/** @param {string} name */
+async function retry(name) {
+  const result = await serverAPI.post(path`/sources/${name}/refused/retry`);
+  toast(`Offered ${count(result.count, "request")} again.`);
+}
+
+/** @param {string} name */
+async function purge(name) {
+  const onSubmit = () => serverAPI.delete(path`/sources/${name}/refused`);
+  const result = await formDialog({ title: `Delete all refused requests of ${name}?`, submit: "Delete them", dismiss: "Keep them", danger: true, onSubmit },
+    h("p", {}, "They will never be sent, and cannot be restored."));
+  if (result) toast(`Deleted ${count(result.count, "request")}.`);
+}
+
+/** @param {RefusalPage} page */
+function refusalTable({ data: rows, failure }) {
+  if (failure) return notice("warn", `They cannot be listed now: ${failure}`);
+  if (rows.length === 0) return empty("No refused requests", "A request that the API would refuse is listed here, with its error.");
+  return table({
+    label: "Refused requests",
+    rows,
+    key: (row) => row.id + row.key,
+    columns: [
+      { title: "Error", class: "wide", cell: (row) => [row.error, h("small", {}, `Key ${row.key}`)] },
+      { title: "Id", class: "number", cell: (row) => row.id },
+      { title: "Customer", class: "wide", cell: (row) => row.app ?? "None" },
+      { title: "Size", class: "number", cell: (row) => bytes(row.bytes) },
+      { title: "Created", cell: (row) => time(row.created_at, shortTime) },
+    ],
+  });
+}
+
+/** @type {import("../shared/router.js").View} */
+export async function sourceView({ params: { name }, query, signal }) {
+  /** @returns {Promise<[Source[], RefusalPage]>} */
+  const load = () => Promise.all([
+    loadSources(),
+    serverAPI.get(path`/sources/${name}/refused`, { cursor: query.cursor, limit: 50 }).catch((error) => {
+      if (error.status !== 503) throw error;
+      return { data: [], failure: error.message };
+    }),
+  ]);
+  /**
+   * @param {[Source[], RefusalPage]} loaded
+   * @param {() => Promise<void>} refresh
+   */
+  function render([sources, page], refresh) {
+    const source = sources.find((other) => other.name === name);
+    if (!source) return empty("The leader does not read this source");
+    const actions = may("full") && page.data.length > 0 && [
+      button("Retry all", () => retry(name).then(refresh)),
+      button("Delete all", () => purge(name).then(refresh)),
+    ];
+    return [
+      source.reason && notice(source.state === "failing" ? "bad" : "warn", "Its requests have been waiting since ", time(source.since), `: ${source.reason}`),
+      card({ title: "Status" }, facts([
+        ["State", stateBadge(source)],
+        ["Address", source.address ?? "Unknown"],
+        ["Account", source.account_name ?? "Unknown"],
+        ["Lag", lagText(source)],
+        ["Pending", countText(source.pending)],
+        ["Refused", countText(source.refused)],
+      ])),
+      card({ title: "Refused requests", description: "They block no others. Fix the cause, and retry them.", actions },
+        refusalTable(page), pager(path`/sources/${name}`, query, page.next_cursor)),
+    ];
+  }
+  const content = await live({ signal, load, render, interval: 5000 });
+  return [pageHeader(name, { description: "A source of sends and messages.", actions: content.toggle }), content.element];
+}

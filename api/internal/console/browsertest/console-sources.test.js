@@ -1,0 +1,65 @@
+import { spawn } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { connect } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+
+import { button, follow, link, openConsole, see } from "./harness/console.js";
+import { checkView, startServer, until } from "./harness/index.js";
+
+/** Starts nats-server with the stream HOOKS, and returns its port and a function that publishes. */
+async function startBroker(t) {
+  const dir = mkdtempSync(join(tmpdir(), "harepost-nats-"));
+  const child = spawn("nats-server", ["--jetstream", "--addr", "127.0.0.1", "--port", "-1", "--store_dir", dir], {
+    stdio: ["ignore", "ignore", "pipe"], env: { PATH: `${process.env.PATH}:/usr/sbin` },
+  });
+  const closed = new Promise((resolve) => child.on("close", resolve));
+  async function stop() {
+    child.kill("SIGKILL");
+    await closed;
+    rmSync(dir, { recursive: true, force: true });
+  }
+  t.after(stop);
+  let log = "";
+  child.stderr.on("data", (text) => (log += text));
+  const port = await until("nats-server to start", () => log.includes("Server is ready") && log.match(/connections on 127.0.0.1:(\d+)/)[1]);
+  const socket = connect(port, "127.0.0.1").on("error", () => {}); // it is reset when the server is killed
+  let replies = "";
+  socket.on("data", (text) => (replies += text)).write('CONNECT {"verbose":false}\r\nSUB reply 1\r\n');
+  async function publish(subject, text) {
+    replies = "";
+    socket.write(`PUB ${subject} reply ${text.length}\r\n${text}\r\n`);
+    await until("its reply", () => replies.includes("MSG reply"));
+  }
+  await publish("$JS.API.STREAM.CREATE.HOOKS", '{"name":"HOOKS","subjects":["hooks"]}');
+  return { port, publish, stop };
+}
+
+test("the operator finds a source's refused requests, retries and deletes them, and sees its outage", async (t) => {
+  const broker = await startBroker(t);
+  const server = await startServer(`--source=nats://127.0.0.1:${broker.port}?account=dev&stream=HOOKS`);
+  const source = async () => (await server.api("GET", "/v1/sources", undefined, server.adminToken)).data[0];
+  await broker.publish("hooks", '{"app":"acme","request":{"eventType":"paid","payload":{}}}');
+  await broker.publish("hooks", '{"request":{"target":"<b>nowhere</b>"}}');
+  await until("two refusals", async () => (await source()).refused === 2);
+
+  const page = await openConsole(t, server, server.adminToken);
+  await see(page, "has 2 refused requests");
+  await checkView(page, "overview-sources");
+  await follow(link(page, "HOOKS").first());
+  await see(page, "invalid target");
+  await checkView(page, "source");
+  await server.api("POST", "/api/v1/app", { name: "Acme", uid: "acme" });
+  await button(page, "Retry all").click();
+  await see(page, "Offered 2 requests again");
+  await button(page, "Delete all").click();
+  await button(page, "Delete them").click();
+  await see(page, "Deleted 1 request");
+  await see(page, "No refused requests");
+
+  await broker.stop();
+  await until("the failure", async () => (await source()).reason?.includes("connect to"));
+  await page.reload();
+  await see(page, /have been waiting since .*connect to nats/);
+});

@@ -1,0 +1,16 @@
+// Package source reads sends and messages from PostgreSQL tables and NATS JetStream, and passes them
+// in batches to the intake of the API, with its validation, limits and guard.
+//
+// # Exactly once
+//
+// The leader reads a source in sessions, each with one connection and one [engine.Inlet]. A session
+// first removes the requests whose receipts the engine holds. It then repeats three steps: read a
+// batch, accept it durably with its receipts, and remove it from the source. Any failure ends the
+// session, so no batch is read while an accepted request may still be at the source. The inlet's term
+// keeps a former leader from accepting what it has read.
+//
+// # Goroutines
+//
+// A [Set] has one goroutine for each source, from Start to Stop. Its other methods may be called
+// concurrently.
+package source

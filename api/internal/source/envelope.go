@@ -1,0 +1,48 @@
+package source
+
+import (
+	"strconv"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/internal/textfile"
+)
+
+// maxKeyChars bounds an envelope's key and app.
+const maxKeyChars = 256
+
+// readEnvelope reads a JSON object that has an outbox's columns: request, and optionally app and key.
+// The item aliases data.
+func readEnvelope(data []byte, defaultKey string) (it item) {
+	it.key = defaultKey
+	_, it.flaw = jsondec.ParseObject(textfile.UTF8(data), 0, func(d *jsondec.Decoder, name []byte) (err error) {
+		to := &it.key
+		switch string(name) {
+		case "request":
+			it.request, err = d.Value()
+			return err
+		case "app":
+			to = &it.app
+		case "key":
+		default:
+			return &problem.Problem{
+				Status: fasthttp.StatusBadRequest, Message: "invalid envelope",
+				Detail: "it has the field " + problem.Quote(name) + `; it must be like {"request":{...}}, with "app" for a message`,
+			}
+		}
+		text, _, err := d.ReadString(string(name))
+		if chars, ok := jsondec.IsPrintable(text); err == nil && (!ok || chars > maxKeyChars) {
+			return problem.RefusedValue(string(name), string(text), "it must have at most "+strconv.Itoa(maxKeyChars)+" printable characters, without a space at either end")
+		}
+		if len(text) > 0 {
+			*to = string(text)
+		}
+		return err
+	})
+	if it.size = len(it.request); it.flaw == nil && it.size == 0 {
+		it.flaw = &problem.Problem{Status: fasthttp.StatusBadRequest, Message: "request is missing", Detail: "request must be the JSON of a send or a message"}
+	}
+	return it
+}

@@ -1,0 +1,189 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/svix/messages"
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/nearest"
+)
+
+// An intake validates and accepts the requests of one source, within one term. They have the rights
+// of a full key of the account.
+type intake struct {
+	call   web.Call
+	sends  *sendreq.Parser
+	source string
+	inlet  *engine.Inlet
+}
+
+// openIntake returns engine.ErrNotLeader on a follower.
+func openIntake(env *web.Env, sends *sendreq.Parser, c *config) (*intake, error) {
+	if env.IsFollower() {
+		return nil, engine.ErrNotLeader
+	}
+	in := &intake{sends: sends, source: c.name}
+	account, err := findAccount(env, c.account)
+	if err == nil {
+		in.inlet, err = env.Engine.OpenInlet(account, c.name)
+	}
+	ctx := audit.WithActor(env.Context, audit.Actor{Type: audit.Server, Name: "source " + c.name})
+	in.call = web.Call{Env: env, Context: ctx, Account: account, Caller: web.Caller{Scope: web.Full}}
+	return in, err
+}
+
+// findAccount returns the account with an id, or the only one with a name.
+func findAccount(env *web.Env, ref string) (engine.AccountID, error) {
+	var found []engine.AccountID
+	var names []string
+	for _, id := range env.Engine.Accounts() {
+		a, err := env.Engine.Account(env.Context, id)
+		if err != nil || id == engine.OperatorAccount {
+			continue
+		}
+		if id.String() == ref {
+			return id, nil
+		}
+		if names = append(names, a.Name); a.Name == ref {
+			found = append(found, id)
+		}
+	}
+	switch len(found) {
+	case 0:
+		return 0, fmt.Errorf("there is no account %q, see `harepost accounts list`%s", ref, nearest.Question(nearest.Mistyped(ref, names)))
+	case 1:
+		return found[0], nil
+	}
+	return 0, fmt.Errorf("%d accounts have the name %q: give account= the id of one", len(found), ref)
+}
+
+// A verdict sums up a batch.
+type verdict struct {
+	accepted, refused int
+	firstLeft         *item
+	wait              time.Duration // before it is offered again
+	warning           string        // of an accepted request, if any had one
+}
+
+// accept sets the outcome of each item. After an error, the intake must not be used again.
+func (in *intake) accept(ctx context.Context, batch []item) (v verdict, err error) {
+	defer web.Recover(&err)
+	if len(batch) == 0 {
+		return v, nil
+	}
+	requests, now := make([]engine.InletRequest, len(batch)), in.call.Engine.Now()
+	for i := range batch {
+		r := &requests[i]
+		r.Key, r.Receipt = batch[i].key, batch[i].receipt
+		r.Err = in.decode(&batch[i], r, now, &v)
+	}
+	in.inlet.Accept(ctx, requests)
+	// A refusal rests on this node's state, which a new leader may have changed.
+	certain := in.inlet.Err() == nil && (in.call.Cluster == nil || in.call.Cluster.Certain())
+	for i := range batch {
+		it, failure := &batch[i], requests[i].Err
+		if errors.Is(failure, engine.ErrUnknown) || errors.Is(failure, engine.ErrUnauthorized) {
+			err = failure
+		}
+		var p *problem.Problem
+		switch it.outcome, p = in.judge(failure); {
+		case it.outcome == accepted:
+			v.accepted++
+		case it.outcome == refused && certain:
+			it.reason, v.refused = reasonOf(p), v.refused+1
+		default:
+			if it.outcome, it.reason = left, p.Message; v.firstLeft == nil {
+				v.firstLeft, v.wait = it, p.RetryAfter
+			}
+		}
+	}
+	if errors.Is(err, engine.ErrUnauthorized) {
+		err = errors.New("its account was deleted")
+	}
+	return v, err
+}
+
+// decode validates an item as the API's route for it does, and completes r.
+func (in *intake) decode(it *item, r *engine.InletRequest, now time.Time, v *verdict) (err error) {
+	switch {
+	case it.flaw != nil:
+		return it.flaw
+	case it.size > in.call.RequestBytes:
+		return &problem.Problem{
+			Status: fasthttp.StatusRequestEntityTooLarge, Message: "request is too large",
+			Detail: fmt.Sprintf("it has %d bytes; the limit is %d bytes (the server's --max-request-bytes)", it.size, in.call.RequestBytes),
+		}
+	case it.app != "":
+		m, retention, err := messages.Read(&in.call, it.app, it.request, now)
+		r.App, r.Message, r.Retention = it.app, &m, retention
+		return err
+	}
+	parsed := in.sends.Acquire(in.call.Account, it.request)
+	defer parsed.Release()
+	if err := parsed.Decode(nil, now); err != nil {
+		if slices.ContainsFunc(parsed.Warnings.List, func(w string) bool { return strings.Contains(w, `"eventType"`) }) {
+			return &problem.Problem{Status: fasthttp.StatusBadRequest, Message: "app is missing", Detail: "a message needs the id or uid of its application"}
+		}
+		return err
+	}
+	send, warnings := parsed.Detach()
+	if r.Send = &send; len(warnings.List) > 0 {
+		v.warning = warnings.List[0]
+	}
+	return nil
+}
+
+// judge returns the outcome of a request, and the API's response if it is not accepted.
+func (in *intake) judge(err error) (outcome, *problem.Problem) {
+	if err == nil {
+		return accepted, nil
+	}
+	p := in.call.Problem(rest.Translate(err))
+	switch {
+	case errors.Is(err, engine.ErrSuspended), p.Status == fasthttp.StatusUnauthorized, p.Status == fasthttp.StatusTooManyRequests:
+		return left, p
+	case p.Status >= fasthttp.StatusInternalServerError:
+		if general := in.call.Problem(err); errors.Is(err, engine.ErrOverloaded) && strings.Contains(general.Detail, "disk is full") {
+			return left, &problem.Problem{Message: "the disk is full", RetryAfter: p.RetryAfter}
+		}
+		return left, p
+	}
+	return refused, p
+}
+
+// maxReasonBytes bounds the error that a refused request keeps.
+const maxReasonBytes = 1000
+
+// reasonOf returns the text of a refusal in printable ASCII, which any database can store.
+func reasonOf(p *problem.Problem) string {
+	var b strings.Builder
+	for _, r := range p.Error() {
+		switch {
+		case b.Len() >= maxReasonBytes:
+			return b.String() + "..."
+		case r >= ' ' && r <= '~':
+			b.WriteRune(r)
+		default:
+			fmt.Fprintf(&b, `\u%04x`, r)
+		}
+	}
+	return b.String()
+}
+
+// Summary returns the beginning of a refusal's error, which quotes no part of a payload.
+func Summary(reason string) string {
+	summary, _, _ := strings.Cut(reason, ": ")
+	return summary
+}

@@ -1,0 +1,313 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/targeturl"
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/transport"
+)
+
+// A memoryTable is a source whose removals can fail. The tests in test/e2e/sources use real ones.
+type memoryTable struct {
+	rows      []item
+	refusals  []string
+	settleErr error
+}
+
+var errDrained = errors.New("the table is empty")
+
+func (m *memoryTable) open(context.Context, *intake) (reader, error)   { return m, nil }
+func (*memoryTable) close()                                            {}
+func (*memoryTable) count(context.Context, bool) (_, _ int64, _ error) { return 0, 0, nil }
+
+func (*memoryTable) withRefusals(_ context.Context, in *intake, fn func(refusals) error) error {
+	return fn(storedRefusals{in})
+}
+
+func (m *memoryTable) remove(_ context.Context, receipts [][]byte) error {
+	m.rows = slices.DeleteFunc(m.rows, func(it item) bool {
+		return slices.ContainsFunc(receipts, func(r []byte) bool { return string(r) == string(it.receipt) })
+	})
+	return nil
+}
+
+func (m *memoryTable) read(_ context.Context, limit int) ([]item, bool, error) {
+	if len(m.rows) == 0 {
+		return nil, false, errDrained
+	}
+	return slices.Clone(m.rows[:min(limit, len(m.rows))]), true, nil
+}
+
+func (m *memoryTable) settle(ctx context.Context, batch []item) error {
+	if m.settleErr != nil {
+		return m.settleErr
+	}
+	var gone [][]byte
+	for _, it := range batch {
+		if it.outcome == refused {
+			m.refusals = append(m.refusals, it.reason)
+		}
+		if it.outcome != left {
+			gone = append(gone, it.receipt)
+		}
+	}
+	return m.remove(ctx, gone)
+}
+
+// A shop is an engine with the account "shop", its application "acme", and a source.
+type shop struct {
+	t       *testing.T
+	fs      *vfs.MemFS
+	options engine.Options
+	account engine.AccountID
+	table   memoryTable
+	inserts uint64
+	*Source
+}
+
+func openShop(t *testing.T) *shop {
+	t.Parallel()
+	quiet := slog.New(slog.DiscardHandler)
+	tr, err := transport.New(transport.Options{EgressAllow: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Logger: quiet})
+	must.NoError(t, err)
+	t.Cleanup(tr.Close)
+	s := &shop{t: t, fs: vfs.NewCrashableMem(), options: engine.Options{Transport: tr, DevLoopback: true, Logger: quiet, LogSegmentBytes: 1 << 20}}
+	s.open()
+	made, err := s.env.Engine.CreateAccount(t.Context(), "shop")
+	must.NoError(t, err)
+	s.account = made.Account.ID
+	_, _, err = s.env.Engine.Catalog().CreateApp(t.Context(), s.account, fanout.App{Name: "Acme", UID: "acme"}, false)
+	must.NoError(t, err)
+	return s
+}
+
+func (s *shop) open() {
+	s.options.FS = s.fs
+	e, err := engine.Open("data", s.options)
+	must.NoError(s.t, err)
+	s.t.Cleanup(func() { must.NoError(s.t, e.Close()) })
+	env := &web.Env{Engine: e, Log: s.options.Logger, Context: s.t.Context(), RequestBytes: 1000}
+	sends := &sendreq.Parser{
+		Headers: 8, HeadersBytes: 1000, IdempotencyKeyChars: 255, Warnings: 4, MaxDelay: 24 * time.Hour,
+		Targets: targeturl.Rules{Loopback: true, MaxChars: 100}, Engine: e,
+	}
+	s.Source = newSource(env, sends, config{name: "orders", account: "shop", poll: time.Millisecond, driver: &s.table}, nil)
+}
+
+// cutPower continues with what was synced.
+func (s *shop) cutPower() {
+	s.fs = s.fs.CrashClone(vfs.CrashCloneCfg{})
+	s.open()
+}
+
+func (s *shop) insert(app, request string) {
+	s.inserts++
+	key := fmt.Sprint("key-", s.inserts)
+	s.table.rows = append(s.table.rows, item{position: s.inserts, key: key, app: app, request: []byte(request), size: len(request), receipt: []byte(key)})
+}
+
+// drain runs a session until the table is empty.
+func (s *shop) drain() {
+	s.t.Helper()
+	if _, err := s.session(s.t.Context()); err != errDrained {
+		s.t.Fatal(err)
+	}
+}
+
+// keys returns the idempotency keys of the deliveries, the oldest first.
+func (s *shop) keys() (keys []string) {
+	page, err := s.env.Engine.Deliveries(s.t.Context(), s.account, engine.Filter{}, engine.DeliveryID{}, 100)
+	must.NoError(s.t, err)
+	for _, d := range slices.Backward(page.Deliveries) {
+		keys = append(keys, d.IdempotencyKey)
+	}
+	return keys
+}
+
+// No test meets an attempt.
+const (
+	send    = `{"target":"http://127.0.0.1:9999/","delay_ms":3600000`
+	message = `{"eventType":"paid","payload":{}`
+)
+
+// Without its receipt, a row would be offered again, and only the idempotency window would find it.
+func TestAcceptedRowsAreRemovedAfterACrashWithoutBeingOfferedAgain(t *testing.T) {
+	s := openShop(t)
+	for range 5 {
+		s.insert("", send+"}")
+		s.insert("acme", message+"}")
+	}
+	s.insert("", send+`,"idempotency_key":"own"}`)
+	s.table.settleErr = errors.New("the connection is lost")
+	if _, err := s.session(t.Context()); err != s.table.settleErr {
+		t.Fatal(err)
+	}
+	must.Equal(t, "accepted before the crash", s.Status().Accepted, 11)
+
+	s.cutPower()
+	s.table.settleErr = nil
+	s.insert("", send+"}")
+	s.drain()
+	must.Equal(t, "accepted after the crash", s.Status().Accepted, 1)
+	must.Equal(t, "the sends", s.keys(), strings.Fields("key-1 key-3 key-5 key-7 key-9 own key-12"))
+}
+
+// The database has lost a confirmed deletion, and the slots were used again.
+func TestRowsThatComeBackAreDuplicates(t *testing.T) {
+	s := openShop(t)
+	s.insert("", send+"}")
+	s.insert("acme", message+`,"eventId":"e1"}`) // a second message would be refused
+	before := slices.Clone(s.table.rows)
+	s.drain()
+	s.insert("", send+"}")
+	s.insert("", send+"}")
+	s.drain()
+	s.table.rows = before
+	s.drain()
+	must.Equal(t, "the sends", s.keys(), strings.Fields("key-1 key-3 key-4"))
+	must.Equal(t, "refusals", len(s.table.refusals), 0)
+}
+
+func TestBadRowsAreRefusedWithTheErrorsOfTheAPI(t *testing.T) {
+	s := openShop(t)
+	cases := []struct{ app, request, want string }{
+		{"", `{"target":"https://10.1.2.3/"}`, "target"},
+		{"", `{"target":"https://shop.example/"}`, "domain is not verified"},
+		{"", send + `,"method":"FÜR"}`, `invalid method: method is "F\u00dcR"`},
+		{"", send + `,"body":"` + strings.Repeat("x", 1000) + `"}`, "--max-request-bytes"},
+		{"", `"{}"`, "object"},
+		{"", message + "}", "app is missing"},
+		{"nobody", message + "}", "not found"},
+		{"acme", `{"payload":{}}`, "eventType"},
+		{"acme", message + `,"eventId":"e1"}`, ""},
+		{"acme", message + `,"eventId":"e1"}`, `eventId "e1"`},
+		{"new", message + `,"application":{"name":"New","uid":"new"}}`, ""},
+		{"", send + `,"idempotency_key":"a"}`, ""},
+		{"", send + `,"idempotency_key":"a"}`, ""},
+	}
+	for _, c := range cases {
+		s.insert(c.app, c.request)
+	}
+	s.drain()
+	got := s.table.refusals
+	for _, c := range cases {
+		if c.want == "" {
+			continue
+		}
+		if len(got) == 0 || !strings.Contains(got[0], c.want) {
+			t.Fatalf("%s: the next refusals are %q, want %q", c.request, got, c.want)
+		}
+		got = got[1:]
+	}
+	must.Equal(t, "further refusals", len(got), 0)
+	must.Equal(t, "the sends", s.keys(), []string{"a"})
+}
+
+func TestRowsWaitInOrderForARateLimitOrASuspension(t *testing.T) {
+	s := openShop(t)
+	for range 3 {
+		s.insert("", send+"}")
+		s.insert("acme", message+"}")
+	}
+	transfer := func(change engine.AccountChange, wantLeft int, reason string) {
+		t.Helper()
+		_, err := s.env.Engine.ChangeAccount(t.Context(), s.account, change)
+		must.NoError(t, err)
+		in, err := s.openIntake()
+		must.NoError(t, err)
+		v, _, err := s.transfer(in, &s.table, 100)
+		must.NoError(t, err)
+		s.report(&v)
+		if st := s.Status(); len(s.table.rows) != wantLeft || st.Reason != reason || (st.State == Waiting) != (reason != "") || len(s.table.refusals) > 0 {
+			t.Errorf("%d rows are left, %q are refused, and the status is %+v", len(s.table.rows), s.table.refusals, st)
+		}
+	}
+	transfer(engine.AccountChange{Suspended: new(true)}, 6, "account is suspended")
+	transfer(engine.AccountChange{Suspended: new(false), RatePerMinute: new(4)}, 2, "rate limit exceeded")
+	must.Equal(t, "the rows that wait", []string{s.table.rows[0].key, s.table.rows[1].key}, []string{"key-4", "key-6"})
+	transfer(engine.AccountChange{RatePerMinute: new(-1)}, 0, "")
+}
+
+func TestStoredRefusalsAreListedRetriedAndPurged(t *testing.T) {
+	s := openShop(t)
+	in, err := s.openIntake()
+	must.NoError(t, err)
+	for position := range uint64(20) {
+		data := fmt.Appendf(nil, `{"app":"later%d","request":%s}}`, position%2, message)
+		it := readEnvelope(data, fmt.Sprint("k", position))
+		it.position, it.reason = position+1, "earlier"
+		must.NoError(t, storedRefusals{in}.record(t.Context(), &it, "1", data))
+	}
+	_, _, err = s.env.Engine.Catalog().CreateApp(t.Context(), s.account, fanout.App{Name: "Later", UID: "later0"}, false)
+	must.NoError(t, err)
+	s.cutPower()
+	n, err := s.Retry(t.Context())
+	must.NoError(t, err)
+	must.Equal(t, "retried", n, 20)
+	list, err := s.Refusals(t.Context(), 16, 100)
+	if err != nil || len(list) != 2 || list[0].Position != 18 || list[0].App != "later1" || !strings.Contains(list[0].Error, "not found") {
+		t.Errorf("after 16: %+v, %v", list, err)
+	}
+	n, err = s.Purge(t.Context())
+	must.NoError(t, err)
+	must.Equal(t, "purged", n, 10)
+}
+
+func TestEnvelopeHasTheColumnsOfATable(t *testing.T) {
+	it := readEnvelope([]byte("\ufeff"+`{"app":"acme","key":null,"request": {"a": 1e2}}`), "default")
+	if it.flaw != nil || it.app != "acme" || it.key != "default" || string(it.request) != `{"a": 1e2}` {
+		t.Errorf("%+v", it)
+	}
+	for data, want := range map[string]string{
+		``: "empty", `{`: "malformed JSON", `{}`: "request is missing", `{"target":"x"}`: "invalid envelope",
+		`{"key":1,"request":{}}`: "invalid key", `{"app":"a\nb","request":{}}`: "invalid app",
+	} {
+		if flaw := readEnvelope([]byte(data), "").flaw; flaw == nil || !strings.Contains(flaw.Error(), want) {
+			t.Errorf("%s: %v, want %q", data, flaw, want)
+		}
+	}
+}
+
+func TestWrongURLGivesAFailingSourceAndShowsNoPassword(t *testing.T) {
+	const nats = "nats://u:hush@h:4222?account=a&stream=S"
+	cases := []struct{ url, name, want string }{
+		{"postgres://u:hush@a:1,b:2/db?account=a&sslmode=require&password=hush", "harepost_outbox", ""},
+		{"postgresql://u:hush@h/db?account=a", "source-2", "add another with name="},
+		{"postgres://u:hush@h/db?name=n", "n", "add account="},
+		{"postgres://u:hush@h/db?account=a&tabel=t&name=t", "t", `did you mean "table"`},
+		{"postgres://u:hush@h/db?account=a&table=a-b", "source-5", "SCHEMA.NAME"},
+		{"postgres://u:hush?x@h/db?account=a", "source-6", "%3F"},
+		{"host=h password=hush", "source-7", "begins with postgres://"},
+		{"mysql://u:hush@h/db?account=a", "source-8", "its scheme"},
+		{nats, "S", ""},
+		{nats + "&name=p&poll=1", "p", "from 10ms to 10s"},
+		{nats + "&name=q&durable=d", "q", "there are name, poll, account, stream"},
+		{nats + "&name=a/b", "source-12", "set name="},
+		{"tls://u:hush@h?account=a", "source-13", "stream is"},
+	}
+	var urls []string
+	for _, c := range cases {
+		urls = append(urls, c.url)
+	}
+	for i, s := range NewSet(&web.Env{Log: slog.Default()}, nil, urls).All {
+		c, text := cases[i], fmt.Sprint(s.flaw, s.Status())
+		if s.name != c.name || (s.flaw == nil) != (c.want == "") || !strings.Contains(text, c.want) || strings.Contains(text, "hush") {
+			t.Errorf("%s: %s, want %s with %q", c.url, text, c.name, c.want)
+		}
+	}
+}
