@@ -73,18 +73,20 @@ ifeq ($(origin PKG),file)
 	$(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) ./test/e2e/torture # alone: its load is fixed, and the other packages can take the disk and the CPUs
 endif
 
+# These start no goroutines, and take many times as long under the race detector.
+SEQUENTIAL := ./scheduler ./engine/state/internal/history ./bench/report ./test/wording
 test-long: no-race program ## the tests of all packages or PKG=./wal in full size, under the race detector
 ifneq ($(PKG),./...)
 	$(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) $(PKG)
 else
-	@GORACE=atexit_sleep_ms=0 $(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) $(filter-out %/scheduler,$(QUICK))
-	$(GOTEST) $(TESTFLAGS) ./scheduler # has no goroutines, and takes ten times as long under the race detector
+	@GORACE=atexit_sleep_ms=0 $(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) $(filter-out $(subst ./,%/,$(SEQUENTIAL)),$(QUICK))
+	$(GOTEST) $(TESTFLAGS) $(SEQUENTIAL)
 	go test -count=1 ./internal/tcp # uses different system calls under the race detector
 	go test -count=1 -run TestNodeReusesAnotherNodesAddress ./raftstore/internal/membership # raft has a race there
 	go test -C tools -count=1 ./... # they read files outside their module, which the cache does not see
 endif
 
-.PHONY: cross test-portable
+.PHONY: cross cross-types test-portable
 # `go list -export` compiles the tests without linking them. The results are never run, so
 # optimisation and debug information are left out, for speed.
 PLATFORMS  ?= darwin/arm64 windows/amd64
@@ -95,6 +97,13 @@ cross: ## compile the program and all tests for macOS and Windows, or PLATFORMS=
 		export CGO_ENABLED=0 GOOS=$${platform%/*} GOARCH=$${platform#*/}; \
 		go list $(CROSSFLAGS) -export -test ./... >/dev/null; \
 		go build $(CROSSFLAGS) -ldflags='-s -w' -o /dev/null ./cmd/harepost; \
+	done
+
+cross-types: ## only type-check them, in a fraction of the time
+	@go build -C tools -o ../bin/typecheck ./typecheck
+	@set -e; for platform in $(PLATFORMS); do \
+		echo "type-check for $$platform"; \
+		CGO_ENABLED=0 GOOS=$${platform%/*} GOARCH=$${platform#*/} GOGC=300 bin/typecheck; \
 	done
 
 test-portable: export HAREPOST_TEST_PROGRAM := $(CURDIR)/bin/test/portable/harepost
@@ -163,6 +172,10 @@ cluster-torture: ## inject N=200 kills, pauses, partitions and disk faults into 
 	@mkdir -p out
 	HAREPOST_TORTURE_N=$(call GIVEN,N,200) HAREPOST_TORTURE_OTHER=$(abspath $(OTHER)) HAREPOST_TORTURE_JSON=$(CURDIR)/out/cluster-torture.json \
 		go test -count=1 -timeout 0 -v -run TestClusterLosesNothing $(TESTFLAGS) ./test/e2e/torture
+
+.PHONY: outbox-torture
+outbox-torture: program ## kill the leader N=200 times while it reads an outbox, with faults of PostgreSQL and PgBouncer between
+	HAREPOST_OUTBOX_N=$(call GIVEN,N,200) go test -count=1 -timeout 0 -v -run TestOutboxLosesAndRepeatsNothing $(TESTFLAGS) ./test/e2e/sources
 
 cluster-catchup: ## test snapshot catch-up after N=1000000 missed sends, under load and with either side killed (2 GB in TMPDIR, 2 GB of memory, 15 minutes)
 	@mkdir -p out
