@@ -211,16 +211,17 @@ func (s *Server) explainMissingRoute(c *web.Call, leader string) error {
 	if v := versions[leader]; v == "" || v == versions[cluster.Node] {
 		return nil
 	}
-	if status == fasthttp.StatusNotFound { // or only the object is missing
-		if status, _ := s.askLeader(nil, fasthttp.MethodOptions, string(c.HTTP.URI().PathOriginal())); status != fasthttp.StatusNotFound {
-			return nil
-		}
-	}
-	return &problem.Problem{
-		Status:  status,
+	missing := &problem.Problem{
+		Status:  fasthttp.StatusMethodNotAllowed,
 		Message: "the leader's release lacks this route",
 		Detail:  "nothing was done; upgrade node " + leader + ", and try again when all nodes are upgraded",
 	}
+	if status == fasthttp.StatusNotFound { // or only the object is missing
+		if missing.Status, _ = s.askLeader(nil, fasthttp.MethodOptions, string(c.HTTP.URI().PathOriginal())); missing.Status != status {
+			return nil
+		}
+	}
+	return missing
 }
 
 // leaderUnreachable returns the error for a leader that is known but cannot be reached. It logs the

@@ -54,5 +54,8 @@ func SQL(table, role string) (string, error) {
 	if !roleName.MatchString(role) {
 		return "", fmt.Errorf("the role is %q; it must have 1 to 63 letters, digits and characters of _@.-", role)
 	}
+	if schema, _, ok := strings.Cut(quoted, "."); ok {
+		text += fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO \"%s\";\n", schema, role)
+	}
 	return text + fmt.Sprintf("GRANT SELECT, DELETE, UPDATE (error) ON %s TO \"%s\";\n", quoted, role), nil
 }

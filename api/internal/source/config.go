@@ -33,6 +33,13 @@ type location struct {
 	known                         []string   // the names that were asked for
 }
 
+var (
+	hostList      = regexp.MustCompile(`^((\[[\w:.%]+\]|[^\[\]:,&=]*)(:\d+)?(,|$))*$`)
+	parameterList = regexp.MustCompile(`^((\w[\w.]*=[^&?@]*)?(&|$))*$`)
+)
+
+const escapeAdvice = "; in a password or a value, write a space and # % & / ; ? @ as %20 and %23 %25 %26 %2F %3B %3F %40"
+
 func parseLocation(text string) (l *location, err error) {
 	l = new(location)
 	text, query, _ := strings.Cut(pasted.Unquote(text), "?")
@@ -47,9 +54,13 @@ func parseLocation(text string) (l *location, err error) {
 	if l.hosts, l.path, ok = strings.Cut(rest, "/"); ok {
 		l.path = "/" + l.path
 	}
-	// In libpq's URLs a plus is no space. An @ may end a password with a question mark, so no error quotes the text.
-	if l.parameters, err = url.ParseQuery(strings.ReplaceAll(query, "+", "%2B")); err != nil || strings.Contains(query, "@") {
-		return nil, errors.New("its parameters must be NAME=VALUE, joined by &; write %, ;, ? and @ in a value or a password as %25, %3B, %3F and %40")
+	// After a slip in the punctuation, any part may hold a password, so no error quotes the text.
+	if !hostList.MatchString(l.hosts) || strings.ContainsAny(l.userinfo, "/#") {
+		return nil, errors.New("its hosts must be HOST or HOST:PORT, joined by commas" + escapeAdvice)
+	}
+	l.parameters, err = url.ParseQuery(strings.ReplaceAll(query, "+", "%2B")) // in libpq's URLs a plus is no space
+	if err != nil || !parameterList.MatchString(query) || strings.ContainsAny(l.path, "&=") {
+		return nil, errors.New("its parameters must follow one ?, as NAME=VALUE, joined by &" + escapeAdvice)
 	}
 	return l, nil
 }
@@ -64,7 +75,7 @@ func (l *location) take(name string) string {
 // checkRest returns an error for a parameter that was not taken. With passOn, that is only a mistyped one.
 func (l *location) checkRest(passOn bool) error {
 	for _, name := range slices.Sorted(maps.Keys(l.parameters)) {
-		if meant := nearest.Mistyped(name, l.known); len(meant) > 0 {
+		if meant := nearest.Mistyped(name, l.known); len(meant) > 0 && !slices.Contains(l.known, name) {
 			return fmt.Errorf("it has no parameter %q%s", name, nearest.Question(meant))
 		} else if !passOn {
 			return fmt.Errorf("it has no parameter %q; there are %s", name, strings.Join(l.known, ", "))
@@ -82,7 +93,7 @@ func parseConfig(text string) (c config, err error) {
 		return c, err
 	}
 	name, poll := l.take("name"), l.take("poll")
-	c.account, c.address = l.take("account"), l.scheme+"://"+l.hosts+l.path
+	c.account = l.take("account")
 	switch l.scheme {
 	case "postgres", "postgresql":
 		c.kind = "postgres"
@@ -101,9 +112,11 @@ func parseConfig(text string) (c config, err error) {
 	switch {
 	case err != nil:
 	case c.account == "":
-		err = errors.New("it has no account: add account= with the id or name of the account that sends")
+		err = errors.New("it has no account: add account= with the id or name of the account that sends; in a shell, put the URL in quotes")
 	case c.poll < 10*time.Millisecond || c.poll > 10*time.Second:
 		err = fmt.Errorf("poll is %q; it must be from 10ms to 10s", poll)
+	default: // in a wrong URL, the host may be a user with the beginning of a password
+		c.address = l.scheme + "://" + l.hosts + l.path
 	}
 	return c, err
 }

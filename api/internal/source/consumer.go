@@ -105,7 +105,10 @@ func (c *consumer) read(ctx context.Context, limit int) (batch []item, more bool
 		if err != nil {
 			return nil, false, fmt.Errorf("pull: %w", err)
 		}
-		it := readEnvelope(m.Data, c.stream+"/"+c.created+"/"+strconv.FormatUint(meta.Sequence.Stream, 10))
+		// The message's time tells it from one of an earlier stream with that name, which may have been
+		// replaced between two pulls.
+		it := readEnvelope(m.Data, fmt.Sprintf("%s/%d/%d", c.stream, meta.Sequence.Stream, meta.Timestamp.UnixNano()))
+		it.storedAt = meta.Timestamp
 		it.position, it.age, it.receipt = meta.Sequence.Stream, time.Since(meta.Timestamp), []byte(c.created+" "+m.Reply)
 		batch = append(batch, it)
 	}
@@ -151,7 +154,7 @@ func (c *consumer) settle(ctx context.Context, batch []item) error {
 		it, m := &batch[i], c.held[i]
 		var err error
 		if it.outcome == refused {
-			err, c.counted = c.refusals.record(ctx, it, c.created, m.Data), false
+			err, c.counted = c.refusals.record(ctx, it, m.Data), false
 		}
 		switch {
 		case it.outcome == left:

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,6 +45,19 @@ func openIntake(env *web.Env, sends *sendreq.Parser, c *config) (*intake, error)
 	return in, err
 }
 
+// err returns an error once the intake's term has ended or its account is deleted.
+func (in *intake) err() error {
+	if err := in.inlet.Err(); err != nil {
+		return err
+	}
+	if _, err := in.call.Engine.Account(in.call.Context, in.call.Account); err != nil {
+		return errAccountDeleted
+	}
+	return nil
+}
+
+var errAccountDeleted = errors.New("its account was deleted")
+
 // findAccount returns the account with an id, or the only one with a name.
 func findAccount(env *web.Env, ref string) (engine.AccountID, error) {
 	var found []engine.AccountID
@@ -75,6 +89,7 @@ type verdict struct {
 	firstLeft         *item
 	wait              time.Duration // before it is offered again
 	warning           string        // of an accepted request, if any had one
+	warnedKey         string        // that request's idempotency key
 }
 
 // accept sets the outcome of each item. After an error, the intake must not be used again.
@@ -90,8 +105,8 @@ func (in *intake) accept(ctx context.Context, batch []item) (v verdict, err erro
 		r.Err = in.decode(&batch[i], r, now, &v)
 	}
 	in.inlet.Accept(ctx, requests)
-	// A refusal rests on this node's state, which a new leader may have changed.
-	certain := in.inlet.Err() == nil && (in.call.Cluster == nil || in.call.Cluster.Certain())
+	// A refusal rests on this node's state, which a new leader may have changed, and on the account's trust.
+	certain := in.err() == nil && (in.call.Cluster == nil || in.call.Cluster.Certain())
 	for i := range batch {
 		it, failure := &batch[i], requests[i].Err
 		if errors.Is(failure, engine.ErrUnknown) || errors.Is(failure, engine.ErrUnauthorized) {
@@ -110,7 +125,7 @@ func (in *intake) accept(ctx context.Context, batch []item) (v verdict, err erro
 		}
 	}
 	if errors.Is(err, engine.ErrUnauthorized) {
-		err = errors.New("its account was deleted")
+		err = errAccountDeleted
 	}
 	return v, err
 }
@@ -136,11 +151,16 @@ func (in *intake) decode(it *item, r *engine.InletRequest, now time.Time, v *ver
 		if slices.ContainsFunc(parsed.Warnings.List, func(w string) bool { return strings.Contains(w, `"eventType"`) }) {
 			return &problem.Problem{Status: fasthttp.StatusBadRequest, Message: "app is missing", Detail: "a message needs the id or uid of its application"}
 		}
+		if p, ok := errors.AsType[*problem.Problem](err); ok && len(parsed.Warnings.List) > 0 { // such as url for target
+			explained := *p
+			explained.Detail += "; " + parsed.Warnings.List[0]
+			return &explained
+		}
 		return err
 	}
 	send, warnings := parsed.Detach()
 	if r.Send = &send; len(warnings.List) > 0 {
-		v.warning = warnings.List[0]
+		v.warning, v.warnedKey = warnings.List[0], cmp.Or(send.IdempotencyKey, it.key)
 	}
 	return nil
 }
@@ -156,7 +176,9 @@ func (in *intake) judge(err error) (outcome, *problem.Problem) {
 		return left, p
 	case p.Status >= fasthttp.StatusInternalServerError:
 		if general := in.call.Problem(err); errors.Is(err, engine.ErrOverloaded) && strings.Contains(general.Detail, "disk is full") {
-			return left, &problem.Problem{Message: "the disk is full", RetryAfter: p.RetryAfter}
+			full := *p
+			full.Message = "the disk is full"
+			return left, &full
 		}
 		return left, p
 	}
@@ -168,8 +190,12 @@ const maxReasonBytes = 1000
 
 // reasonOf returns the text of a refusal in printable ASCII, which any database can store.
 func reasonOf(p *problem.Problem) string {
+	text := p.Error()
+	if field, flaw, ok := strings.Cut(p.Message, ": "); ok && strings.HasPrefix(p.Detail, flaw) {
+		text = field + ": " + p.Detail
+	}
 	var b strings.Builder
-	for _, r := range p.Error() {
+	for _, r := range text {
 		switch {
 		case b.Len() >= maxReasonBytes:
 			return b.String() + "..."

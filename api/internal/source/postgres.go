@@ -32,6 +32,7 @@ func newPostgres(l *location) (_ driver, name string, err error) {
 		return nil, "", err
 	}
 	p.url = "postgres://" + l.userinfo + l.hosts + l.path + "?" + strings.ReplaceAll(l.parameters.Encode(), "+", "%20")
+	l.known = append(l.known, "password", "sslmode", "sslrootcert")
 	return p, name, l.checkRest(true)
 }
 

@@ -18,6 +18,7 @@ type item struct {
 	request  []byte // nil if it is too large to be read
 	size     int    // of the request
 	age      time.Duration
+	storedAt time.Time // of a message, by its stream's clock
 	receipt  []byte
 	flaw     error // why its envelope cannot be read, or nil
 

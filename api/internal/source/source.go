@@ -98,15 +98,17 @@ func (s *Source) enter(state, reason string) (previous string) {
 }
 
 // warn logs a message, unless it has done so lately.
-func (s *Source) warn(message string, args ...any) {
-	if time.Since(s.logged[message]) >= logInterval {
+func (s *Source) warn(message string, args ...any) (logged bool) {
+	if logged = time.Since(s.logged[message]) >= logInterval; logged {
 		s.logged[message] = time.Now()
 		s.log.Warn(message, args...)
 	}
+	return logged
 }
 
 // run makes one session after another, until stop is done.
 func (s *Source) run(stop context.Context) {
+	var loggedCause string
 	for wait := minRetry; stop.Err() == nil; pause(stop, wait) {
 		worked, err := s.session(stop)
 		if worked {
@@ -118,12 +120,14 @@ func (s *Source) run(stop context.Context) {
 			s.enter(Standby, "")
 			wait = minRetry
 		default:
-			if s.Status().Reason != err.Error() && wait == maxRetry {
-				delete(s.logged, failingMessage) // the cause has changed
+			if loggedCause != err.Error() && wait == maxRetry {
+				delete(s.logged, failingMessage)
 			}
 			s.enter(Failing, err.Error())
 			s.update(func(st *Status) { st.Errors++ })
-			s.warn(failingMessage, web.ErrorAttrs(err)...)
+			if s.warn(failingMessage, web.ErrorAttrs(err)...) {
+				loggedCause = err.Error()
+			}
 			wait = min(2*wait, maxRetry)
 		}
 	}
@@ -205,7 +209,7 @@ func (s *Source) connect(stop context.Context, in *intake) (reader, error) {
 
 // transfer moves one batch. A stop lets it finish.
 func (s *Source) transfer(in *intake, r reader, limit int) (v verdict, more bool, err error) {
-	if err := in.inlet.Err(); err != nil {
+	if err := in.err(); err != nil {
 		return v, false, err
 	}
 	ctx, cancel := context.WithTimeout(in.call.Context, callTimeout)
@@ -255,7 +259,7 @@ func (s *Source) report(v *verdict) {
 		s.log.Info("reading a source", "address", s.address)
 	}
 	if v.warning != "" {
-		s.warn("a request of a source was accepted with a warning", "warning", v.warning)
+		s.warn("a request of a source was accepted with a warning", "key", v.warnedKey, "warning", v.warning)
 	}
 }
 

@@ -191,6 +191,8 @@ func TestBadRowsAreRefusedWithTheErrorsOfTheAPI(t *testing.T) {
 		{"", send + `,"method":"FÜR"}`, `invalid method: method is "F\u00dcR"`},
 		{"", send + `,"body":"` + strings.Repeat("x", 1000) + `"}`, "--max-request-bytes"},
 		{"", `"{}"`, "object"},
+		{"", `{"url":"https://shop.example/"}`, `"url"`},
+		{"", `{"target":"shop"}`, "invalid target: it does not begin with https://; write"},
 		{"", message + "}", "app is missing"},
 		{"nobody", message + "}", "not found"},
 		{"acme", `{"payload":{}}`, "eventType"},
@@ -243,6 +245,21 @@ func TestRowsWaitInOrderForARateLimitOrASuspension(t *testing.T) {
 	transfer(engine.AccountChange{RatePerMinute: new(-1)}, 0, "")
 }
 
+// Without the account's trust, the row would be refused for its target.
+func TestRowsOfADeletedAccountWait(t *testing.T) {
+	s := openShop(t)
+	in, err := s.openIntake()
+	must.NoError(t, err)
+	must.NoError(t, s.env.Engine.DeleteAccount(t.Context(), s.account))
+	s.insert("", `{"target":"https://192.0.2.1/"}`)
+	if v, _ := in.accept(t.Context(), slices.Clone(s.table.rows)); v.firstLeft == nil {
+		t.Errorf("a batch that was read before the deletion: %+v", v)
+	}
+	if _, _, err := s.transfer(in, &s.table, 1); err != errAccountDeleted {
+		t.Errorf("the next batch: %v", err)
+	}
+}
+
 func TestStoredRefusalsAreListedRetriedAndPurged(t *testing.T) {
 	s := openShop(t)
 	in, err := s.openIntake()
@@ -251,7 +268,7 @@ func TestStoredRefusalsAreListedRetriedAndPurged(t *testing.T) {
 		data := fmt.Appendf(nil, `{"app":"later%d","request":%s}}`, position%2, message)
 		it := readEnvelope(data, fmt.Sprint("k", position))
 		it.position, it.reason = position+1, "earlier"
-		must.NoError(t, storedRefusals{in}.record(t.Context(), &it, "1", data))
+		must.NoError(t, storedRefusals{in}.record(t.Context(), &it, data))
 	}
 	_, _, err = s.env.Engine.Catalog().CreateApp(t.Context(), s.account, fanout.App{Name: "Later", UID: "later0"}, false)
 	must.NoError(t, err)
@@ -299,6 +316,14 @@ func TestWrongURLGivesAFailingSourceAndShowsNoPassword(t *testing.T) {
 		{nats + "&name=q&durable=d", "q", "there are name, poll, account, stream"},
 		{nats + "&name=a/b", "source-12", "set name="},
 		{"tls://u:hush@h?account=a", "source-13", "stream is"},
+		{"postgres://u@h/db&password=hush&account=a", "source-14", "follow one ?"},
+		{"postgres://u@h/db?account=a?password=hush", "source-15", "follow one ?"},
+		{"postgres://u@h/db?account=a&password=a&hush", "source-16", "%26"},
+		{"postgres://u:hush", "source-17", "%20"}, // the rest follows a space
+		{"postgres://u:1/hush@h/db?account=a", "source-18", "%2F"},
+		{"postgres://u@h/db?account=a&pasword=hush&name=w", "w", `did you mean "password"`},
+		{"postgres://[::1]:1,db_1/db?account=a&name=v6&options=-c%20a=b&", "v6", ""},
+		{"postgres:///db?host=/run/postgresql&account=a&name=socket", "socket", ""},
 	}
 	var urls []string
 	for _, c := range cases {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"strconv"
 	"strings"
 	"time"
 
@@ -21,9 +22,9 @@ func (s storedRefusals) idOf(position uint64) string {
 	return fmt.Sprintf("%s/%020d/", s.in.source, position)
 }
 
-// record stores a refused message of the stream that was created at a time.
-func (s storedRefusals) record(ctx context.Context, it *item, created string, data []byte) error {
-	c, id := &s.in.call, s.idOf(it.position)+created
+// record stores a refused message.
+func (s storedRefusals) record(ctx context.Context, it *item, data []byte) error {
+	c, id := &s.in.call, s.idOf(it.position)+strconv.FormatInt(it.storedAt.UnixNano(), 10)
 	_, _, err := c.Engine.SourceRefusals().Update(ctx, c.Account, id, true, func(r *engine.SourceRefusal, now time.Time) error {
 		*r = engine.SourceRefusal{ID: id, Position: it.position, CreatedAt: now.Add(-it.age), Key: it.key, App: it.app, Error: it.reason, Data: data}
 		return nil

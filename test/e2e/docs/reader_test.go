@@ -73,6 +73,12 @@ func (r *reader) prepareDir() {
 		module := "module example\n\ngo 1.26.0\n\nrequire github.com/harepost/harepost v0.0.0\n\nreplace github.com/harepost/harepost => " + repository + "\n"
 		err = os.WriteFile(filepath.Join(r.dir, "go.mod"), []byte(module), 0o600)
 	}
+	if err == nil { // without a network, the sums of a program's other imports must be known
+		var sums []byte
+		if sums, err = os.ReadFile(filepath.Join(repository, "go.sum")); err == nil {
+			err = os.WriteFile(filepath.Join(r.dir, "go.sum"), sums, 0o600)
+		}
+	}
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -153,6 +153,23 @@ func TestJetStreamDeliversAndRecordsUnreadableMessages(t *testing.T) {
 	}
 }
 
+// The session does not notice the replacement, and the new stream repeats a sequence number and a body.
+func TestStreamThatIsReplacedBetweenTwoPullsLosesNothing(t *testing.T) {
+	t.Parallel()
+	in, b := newInbox(t), newBroker(t, nil)
+	b.addStream()
+	b.publish("hooks.a", envelope(in.send(1)))
+	n := startNode(t, b.source("&poll=1s"))
+	n.awaitSource("has begun its pause", func(s *client.Source) bool { return s.State == "reading" && s.Accepted == 1 })
+	must.NoError(t, b.js.DeleteStream(t.Context(), "HOOKS"))
+	_, err := b.addStream().CreateOrUpdateConsumer(t.Context(), jetstream.ConsumerConfig{Durable: "harepost"})
+	must.NoError(t, err)
+	b.publish("hooks.a", envelope(in.send(1)))
+	b.awaitEmpty()
+	n.awaitIdle()
+	must.Equal(t, "the deliveries", in.counts(), map[string]int{"1": 2})
+}
+
 func TestServersTakeASubjectEach(t *testing.T) {
 	t.Parallel()
 	b, in := newBroker(t, nil), newInbox(t)

@@ -128,10 +128,10 @@ func (c *sourcesRefusedCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	}
 	add := func(t *terminal.Table, _ terminal.Painter, page []client.RefusedRequest) {
 		for _, r := range page {
-			t.Add(terminal.Plain(r.ID), terminal.Plain(terminal.TimeText(&r.CreatedAt)), terminal.Plain(cmp.Or(r.App, "-")), terminal.Plain(r.Error))
+			t.Add(terminal.Plain(r.ID), terminal.Plain(terminal.TimeText(&r.CreatedAt)), terminal.Plain(r.Key), terminal.Plain(cmp.Or(r.App, "-")), terminal.Plain(r.Error))
 		}
 	}
-	return printPages(sh, api, terminal.NewTable("ID", "CREATED", "APP", "ERROR"), add, apicall.Pages("", func(cursor string) ([]client.RefusedRequest, *string, error) {
+	return printPages(sh, api, terminal.NewTable("ID", "CREATED", "KEY", "APP", "ERROR"), add, apicall.Pages("", func(cursor string) ([]client.RefusedRequest, *string, error) {
 		page, err := api.RefusedPage(sh.Ctx, c.Name, client.MaxPage, cursor)
 		return page.Data, page.NextCursor, err
 	}))

@@ -84,7 +84,8 @@ func parseConfigFile(text string, node *kong.Node) (map[string]setting, error) {
 			continue
 		}
 		written, whole, ok := strings.Cut(line, "=")
-		if !ok {
+		if words := strings.Fields(written); !ok || strings.Contains(written, "://") || len(words) > 1 && findFlag(node, words[0]) != nil {
+			// The equals sign may be part of a secret, so the line is not quoted.
 			return nil, fmt.Errorf("line %d is not \"flag = value\"", i+1)
 		}
 		written = strings.TrimSpace(written)
@@ -99,7 +100,7 @@ func parseConfigFile(text string, node *kong.Node) (map[string]setting, error) {
 			return nil, fmt.Errorf("line %d: %s is set twice, first in line %d", i+1, names, first.line)
 		}
 		value, err := configValue(whole)
-		if err != nil && (flag.PlaceHolder == "SECRET" || flag.PlaceHolder == "TOKEN") {
+		if err != nil && (flag.PlaceHolder == "SECRET" || flag.PlaceHolder == "TOKEN" || flag.Name == "source") {
 			err = errors.New("put one pair of quotes around the whole value") // err would show the secret
 		}
 		if err == nil {

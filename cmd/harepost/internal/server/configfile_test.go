@@ -47,8 +47,6 @@ func TestConfigFileIsReadInEveryForm(t *testing.T) {
 	}
 }
 
-// An earlier release read a trailing comment as part of the directory name and stored its data
-// there.
 func TestConfigFileMayHaveSeveralSources(t *testing.T) {
 	t.Parallel()
 	c, err := ParseFlags("--config", cmdtest.TempFile(t, "data-dir = data\nsource = postgres://a:1,b:2/db?account=x # both\nsource = 'nats://c nats://d'\n"))
@@ -57,6 +55,17 @@ func TestConfigFileMayHaveSeveralSources(t *testing.T) {
 	}
 }
 
+func TestMistypedConfigLineShowsNoSecret(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"source: postgres://u:hush@h/db?account=a", "source = 'postgres://u:hush@h", "admin-token hush=="} {
+		if _, err := ParseFlags("--config", cmdtest.TempFile(t, line)); err == nil || !strings.Contains(err.Error(), "line 1") || strings.Contains(err.Error(), "hush") {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
+}
+
+// An earlier release read a trailing comment as part of the directory name and stored its data
+// there.
 func TestServeRefusesDataDirWhoseDataIsUnderFormerName(t *testing.T) {
 	t.Parallel()
 	data := filepath.Join(t.TempDir(), "data")
