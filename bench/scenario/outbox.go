@@ -76,7 +76,7 @@ func (o *Outbox) Execute(ctx context.Context, s *bench.Session) (err error) {
 	if err := s.Interleave(ctx, filled, batches); err != nil {
 		return err
 	}
-	if err := s.MeasureRound(ctx, steady, 1); err != nil {
+	if err := s.Interleave(ctx, steady); err != nil {
 		return err
 	}
 	addRatio(s, "delivered/s, outbox against batches with keys", report.Higher,
