@@ -107,6 +107,8 @@ func newMatrixWorld(t *testing.T) *matrixWorld {
 	for _, owner := range []*tenant{w.shop, w.sibling, w.stranger} {
 		w.addApplication(owner)
 	}
+	_, err = e.QStashKeys(t.Context(), engine.OperatorAccount) // the first read creates them
+	must.NoError(t, err)
 	created := w.post(adminToken, "/v1/operator-tokens", `{"scope":"read"}`)
 	w.shop.ids["{operator-token}"] = created["id"]
 	w.plant(w.shop, "nothing", "an operator token", created["token"])
