@@ -75,12 +75,16 @@ endif
 
 # These start no goroutines, and take many times as long under the race detector.
 SEQUENTIAL := ./scheduler ./engine/state/internal/history ./bench/report ./test/wording
-test-long: no-race program ## the tests of all packages or PKG=./wal in full size, under the race detector
+# In full size, these take longer under the race detector than all others together.
+LARGE := ./api ./engine ./engine/state
+test-long: export GOGC := 400
+test-long: no-race program ## the tests of all packages or PKG=./wal in full size, and under the race detector
 ifneq ($(PKG),./...)
 	$(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) $(PKG)
 else
-	@GORACE=atexit_sleep_ms=0 $(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) $(filter-out $(subst ./,%/,$(SEQUENTIAL)),$(QUICK))
-	$(GOTEST) $(TESTFLAGS) $(SEQUENTIAL)
+	@GORACE=atexit_sleep_ms=0 $(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) $(filter-out $(subst ./,%/harepost/,$(SEQUENTIAL) $(LARGE)),$(QUICK))
+	$(GOTEST) $(RACE) -short -parallel 4 -timeout 30m $(TESTFLAGS) $(LARGE)
+	$(GOTEST) -parallel 4 $(TESTFLAGS) $(LARGE) $(SEQUENTIAL)
 	go test -count=1 ./internal/tcp # uses different system calls under the race detector
 	go test -count=1 -run TestNodeReusesAnotherNodesAddress ./raftstore/internal/membership # raft has a race there
 	go test -C tools -count=1 ./... # they read files outside their module, which the cache does not see
