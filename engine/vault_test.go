@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"errors"
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -44,15 +46,16 @@ func holds(t *testing.T, fs vfs.FS, dir string, marks ...string) (found []string
 	for _, name := range names {
 		path := fs.PathJoin(dir, name)
 		info, err := fs.Stat(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if info.IsDir() {
+		var f vfs.File
+		if err == nil && info.IsDir() {
 			found = append(found, holds(t, fs, path, marks...)...)
 			continue
+		} else if err == nil {
+			f, err = fs.Open(path)
 		}
-		f, err := fs.Open(path)
-		if err != nil {
+		if errors.Is(err, os.ErrNotExist) { // a running engine has removed it
+			continue
+		} else if err != nil {
 			t.Fatal(err)
 		}
 		content, err := io.ReadAll(f)
