@@ -53,6 +53,9 @@ func TestSilentlyDroppedConnectionIsReplaced(t *testing.T) {
 		older := tr.pool.get(dest)
 		do(tr, req)
 		newer := tr.pool.get(dest)
+		// A delayed acknowledgement, as of HTTP/2's last frame, would show that the receiver is alive.
+		awaitAcks(older.socket.Control)
+		awaitAcks(newer.socket.Control)
 		for range 2 {
 			peer := <-peers
 			arrived(t, peer)

@@ -26,9 +26,14 @@ func arrived(t *testing.T, c net.Conn) {
 		t.Error(err)
 		return
 	}
+	awaitAcks(raw.Control)
+}
+
+// awaitAcks is arrived for the socket with this Control method.
+func awaitAcks(control func(func(fd uintptr)) error) {
 	for unacknowledged := 1; unacknowledged > 0; runtime.Gosched() {
 		var ioctlErr error
-		err := raw.Control(func(fd uintptr) {
+		err := control(func(fd uintptr) {
 			if unacknowledged, ioctlErr = unix.IoctlGetInt(int(fd), unix.SIOCOUTQ); socketHungUp(fd) {
 				unacknowledged = 0
 			}
