@@ -172,11 +172,8 @@ func encodeAccept(c command.Accept, rec *delivery.Record, body []byte) (cmd []by
 
 // receipt converts the result of an accept command into the result of its send.
 func receipt(p core.Command, r core.Result) (Receipt, error) {
-	if r.Err != nil {
-		return Receipt{}, r.Err
-	}
-	if r.Ignored {
-		return Receipt{}, ErrUnauthorized
+	if err := r.Failure(); err != nil {
+		return Receipt{}, err
 	}
 	id := p.Young.ID
 	return Receipt{ID: id, CreatedAt: id.Time()}, nil

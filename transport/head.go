@@ -8,6 +8,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/harepost/harepost/internal/pasted"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // appendHead appends the request head to b in wire format, signed at time now. It does not use
@@ -138,16 +139,11 @@ func forwards(req *Request, name string) bool {
 	if req.QStash.Enabled && (hasPrefixFold(name, "Upstash-") || hasPrefixFold(name, "Webhook-")) {
 		return !isQStashHeader(name)
 	}
-	return !reserved(name) || req.Credentials && credential(name)
+	return !reserved(name) || req.Credentials && weburl.IsCredential(name)
 }
 
 func hasPrefixFold(name, prefix string) bool {
 	return len(name) >= len(prefix) && strings.EqualFold(name[:len(prefix)], prefix)
-}
-
-// credential reports whether a reserved header is sent with Request.Credentials.
-func credential(name string) bool {
-	return strings.EqualFold(name, "Authorization") || strings.EqualFold(name, "Cookie")
 }
 
 func reserved(name string) bool {

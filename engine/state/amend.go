@@ -68,7 +68,7 @@ func (ap *applier) amend(b *writeBatch, c *command.Control, m *command.Amendment
 		next.Due = min(next.Due, was.Due)
 	}
 	if m.From != 0 && m.From != was.Due || m.From == 0 && m.Due > c.At && w.Resends.Waiting > 0 {
-		return false, nil // its next attempt is no longer the one that the leader has seen
+		return false, nil // its next attempt has changed since the leader read it
 	}
 	if ok, err := replaceRecord(&w, &rec, m); !ok || len(m.Record) == 0 && next == was {
 		return ok, err

@@ -5,6 +5,12 @@ import "strings"
 // Masked replaces a credential wherever it is shown.
 const Masked = "***"
 
+// IsCredential reports whether a header carries credentials. Only trusted accounts may send these,
+// and no API shows them.
+func IsCredential(header string) bool {
+	return strings.EqualFold(header, "Authorization") || strings.EqualFold(header, "Cookie")
+}
+
 // Mask returns a URL with Masked in place of its user name and password.
 //
 // The URL need not be valid, because errors quote URLs that are not: it may lack the scheme, and the

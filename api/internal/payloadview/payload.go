@@ -1,7 +1,7 @@
 // Package payloadview decides what a caller sees of stored headers and bodies, for all dialects.
 //
 // A send can ask for redaction with a list such as "body,header[X-Token]". Such a value is shown as
-// "REDACTED:" and its SHA-256 in hexadecimal. The stored value stays, and is the one that is sent.
+// "REDACTED:" and its SHA-256 in hexadecimal. The receiver still gets the stored value.
 //
 // A caller that is barred from payloads must get neither headers nor a body.
 package payloadview
@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/weburl"
@@ -29,7 +28,7 @@ func Headers(to *web.Caller, headers []engine.Header, redact string) []engine.He
 			h.Value = weburl.Masked
 		case r.allHeaders || r.headers[strings.ToLower(h.Name)]:
 			h.Value = string(redacted([]byte(h.Value)))
-		case sendreq.IsCredential(h.Name):
+		case weburl.IsCredential(h.Name):
 			h.Value = weburl.Masked
 		}
 		shown[i] = h

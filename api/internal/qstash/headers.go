@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/api/internal/payloadview"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // readHeader reads one header of a message, whose name is in canonical case. name and value
@@ -87,7 +88,7 @@ func upper(text []byte) []byte {
 // forward adds a header for the destination. /v2 has no warnings, so it refuses credentials that
 // /v1 would drop.
 func (d *draft) forward(name, value []byte) error {
-	if sendreq.IsCredential(string(name)) && !d.api.Engine.Trusted(d.call.Account) {
+	if weburl.IsCredential(string(name)) && !d.api.Engine.Trusted(d.call.Account) {
 		return &problem.Problem{
 			Status:  fasthttp.StatusForbidden,
 			Message: "only a trusted account can forward the header " + string(name),

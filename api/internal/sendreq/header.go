@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/pasted"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // isStripped reports whether a sender's header is removed from the delivery. That applies to
@@ -113,6 +114,6 @@ func (r *Request) addHeader(field, name, value string) error {
 // Webhook- headers of the server.
 func (r *Request) mayForward(name string) bool {
 	const prefix = "Webhook-"
-	return IsCredential(name) && r.trusted() ||
+	return weburl.IsCredential(name) && r.trusted() ||
 		r.Send.QStash.Enabled && len(name) >= len(prefix) && strings.EqualFold(name[:len(prefix)], prefix)
 }

@@ -10,11 +10,6 @@ import (
 // engine.Account. Only sends that need this pay for the lookup.
 func (r *Request) trusted() bool { return r.parser.Engine != nil && r.parser.Engine.Trusted(r.account) }
 
-// IsCredential reports whether a header carries credentials. Only trusted accounts may send these.
-func IsCredential(name string) bool {
-	return strings.EqualFold(name, "Authorization") || strings.EqualFold(name, "Cookie")
-}
-
 // trustedTarget parses the target of a trusted account. A user name and password in the
 // URL become the header Authorization, unless the send has one.
 func (r *Request) trustedTarget(raw string) (engine.Target, error) {

@@ -19,6 +19,7 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/nearest"
+	"github.com/harepost/harepost/internal/syserr"
 )
 
 // An intake validates and accepts the requests of one source, within one term. They have the rights
@@ -175,7 +176,7 @@ func (in *intake) judge(err error) (outcome, *problem.Problem) {
 	case errors.Is(err, engine.ErrSuspended), p.Status == fasthttp.StatusUnauthorized, p.Status == fasthttp.StatusTooManyRequests:
 		return left, p
 	case p.Status >= fasthttp.StatusInternalServerError:
-		if general := in.call.Problem(err); errors.Is(err, engine.ErrOverloaded) && strings.Contains(general.Detail, "disk is full") {
+		if errors.Is(err, engine.ErrOverloaded) && syserr.DiskFull(err) {
 			full := *p
 			full.Message = "the disk is full"
 			return left, &full

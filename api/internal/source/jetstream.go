@@ -43,11 +43,11 @@ func newJetStream(l *location) (_ driver, name string, err error) {
 	if err == nil {
 		j.password, err = url.PathUnescape(password)
 	}
-	switch {
+	switch unknown := l.checkRest(false); {
 	case err != nil:
 		err = errors.New("write % in its user or password as %25")
-	case l.checkRest(false) != nil:
-		err = l.checkRest(false)
+	case unknown != nil:
+		err = unknown
 	case l.hosts == "" || len(l.path) > 1:
 		err = errors.New("it must have a host and no path, as in nats://nats:4222?stream=WEBHOOKS")
 	case !jetStreamName.MatchString(j.stream):

@@ -109,7 +109,7 @@ func (s *shop) open() {
 	s.Source = newSource(env, sends, config{name: "orders", account: "shop", poll: time.Millisecond, driver: &s.table}, nil)
 }
 
-// cutPower continues with what was synced.
+// cutPower reopens the engine with only the synced data.
 func (s *shop) cutPower() {
 	s.fs = s.fs.CrashClone(vfs.CrashCloneCfg{})
 	s.open()

@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // targetFor returns the new target of a delivery, or false if old does not begin with c.From.
@@ -82,7 +83,7 @@ func (c *Change) moveCallback(rec *delivery.Record, old *delivery.Callback) (*de
 	moved := *old
 	moved.Target, moved.Headers = t, nil
 	for _, h := range old.Headers {
-		if !isCredential(h.Name) || !c.namesHeader(h.Name) {
+		if !weburl.IsCredential(h.Name) || !c.namesHeader(h.Name) {
 			moved.Headers = append(moved.Headers, h)
 		} else if i := slices.IndexFunc(c.SetHeaders, func(set delivery.Header) bool { return strings.EqualFold(set.Name, h.Name) }); i >= 0 {
 			moved.Headers = append(moved.Headers, c.SetHeaders[i])
@@ -106,22 +107,18 @@ func (c *Change) checkMove(rec *delivery.Record, from, to *delivery.Target, head
 		return Refuse("it has redacted fields, which another host would reveal: cancel it and send it again")
 	}
 	for _, h := range headers {
-		if isCredential(h.Name) && !c.namesHeader(h.Name) {
+		if weburl.IsCredential(h.Name) && !c.namesHeader(h.Name) {
 			return Refuse("its header %s does not follow it to another host: set or remove that header in the same change", h.Name)
 		}
 	}
 	return nil
 }
 
-func isCredential(header string) bool {
-	return strings.EqualFold(header, "Authorization") || strings.EqualFold(header, "Cookie")
-}
-
 // CallbackRedaction returns the redacted fields of a callback of source. In QStash's form its body
 // repeats the source's headers, so credentials among them must keep it from moving to another host.
 func CallbackRedaction(source *delivery.Record) string {
 	q := &source.QStash
-	if q.Enabled && q.Redact == "" && slices.ContainsFunc(source.Headers, func(h delivery.Header) bool { return isCredential(h.Name) }) {
+	if q.Enabled && q.Redact == "" && slices.ContainsFunc(source.Headers, func(h delivery.Header) bool { return weburl.IsCredential(h.Name) }) {
 		return "body"
 	}
 	return q.Redact

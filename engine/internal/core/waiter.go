@@ -25,6 +25,15 @@ type Result struct {
 	Changed int   // deliveries that a control command changed
 }
 
+// Failure returns Err, or ErrUnauthorized if the command was ignored. It is for commands that the
+// state ignores only after their account's deletion.
+func (r Result) Failure() error {
+	if r.Err == nil && r.Ignored {
+		return ErrUnauthorized
+	}
+	return r.Err
+}
+
 func (w *waiter) Delivery() *state.Young { return w.young }
 
 func (w *waiter) Applied(entry *state.Entry) {

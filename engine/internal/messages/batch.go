@@ -116,7 +116,7 @@ func (b *batch) commit() {
 	s := b.service
 	s.core.SubmitAll(context.Background(), b.term, b.commands, func(i int, r core.Result) bool {
 		it := b.prepared[i]
-		if it.Err = errorOf(r); it.Err == nil {
+		if it.Err = r.Failure(); it.Err == nil {
 			s.core.Metrics.Messages.Inc()
 		}
 		s.release(it.draft)

@@ -218,14 +218,7 @@ func (s *Service) commit(term uint64, cmd []byte) (changed int, err error) {
 	}
 	s.opts.Intake.Charge(cmd)
 	r := s.core.Submit(context.Background(), term, core.Command{Data: cmd})
-	return r.Changed, errorOf(r)
-}
-
-func errorOf(r core.Result) error {
-	if r.Err == nil && r.Ignored {
-		return core.ErrUnauthorized // the account was just deleted
-	}
-	return r.Err
+	return r.Changed, r.Failure()
 }
 
 // findDuplicate returns the message that was created with a key. If retention has dropped it, the

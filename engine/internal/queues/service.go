@@ -109,10 +109,7 @@ func (s *Service) put(ctx context.Context, a account.ID, name string, c queue.Ch
 		return false, err
 	}
 	r := s.core.SubmitChanges(ctx, term, []core.Change{{Cmd: command.AppendPutQueue(nil, &cmd), Entry: entryOf(a, old, &q)}})
-	if r.Ignored {
-		return false, core.ErrUnauthorized // the account was just deleted
-	}
-	return created, r.Err
+	return created, r.Failure()
 }
 
 // checkNew returns an error if the account cannot get a queue of that name now.

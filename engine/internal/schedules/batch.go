@@ -192,7 +192,7 @@ func (b *batch) commit() {
 	}
 	// Once the context has ended, the engine refuses the changes that the locks would keep out.
 	s.core.SubmitAll(s.core.Context(), b.term, cmds, func(i int, r core.Result) bool {
-		owners[i].err = cmp.Or(owners[i].err, errorOf(r))
+		owners[i].err = cmp.Or(owners[i].err, r.Failure())
 		return true
 	})
 	for _, st := range b.steps {
@@ -229,13 +229,6 @@ func (b *batch) logMissed() {
 	}
 }
 
-func errorOf(r core.Result) error {
-	if r.Ignored {
-		return core.ErrUnauthorized // the account was deleted
-	}
-	return r.Err
-}
-
 // count adds a committed step to the metrics.
 func (s *Service) count(st *step) {
 	for _, r := range st.noted {
@@ -263,7 +256,7 @@ func (s *Service) RunNow(ctx context.Context, a account.ID, id string) (made del
 			return st.order.Err
 		}
 		s.core.SubmitAll(s.core.Context(), term, st.commands(true), func(_ int, r core.Result) bool {
-			err = cmp.Or(err, errorOf(r))
+			err = cmp.Or(err, r.Failure())
 			return true
 		})
 		return err

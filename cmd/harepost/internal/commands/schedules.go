@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/apicall"
 )
 
 // SchedulesCmd implements "harepost schedules".
@@ -97,14 +98,10 @@ func (c *schedulesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 				terminal.Plain(terminal.CountText(s.Runs.Missed)), terminal.Plain(s.Target))
 		}
 	}
-	return printPages(sh, api, t, add, func(yield func([]client.Schedule, error) bool) {
-		for cursor := new(""); cursor != nil; {
-			page, err := api.SchedulesPage(sh.Ctx, client.MaxPage, *cursor)
-			if cursor = page.NextCursor; !yield(page.Data, err) {
-				return
-			}
-		}
-	})
+	return printPages(sh, api, t, add, apicall.Pages("", func(cursor string) ([]client.Schedule, *string, error) {
+		page, err := api.SchedulesPage(sh.Ctx, client.MaxPage, cursor)
+		return page.Data, page.NextCursor, err
+	}))
 }
 
 type schedulesGetCmd struct {

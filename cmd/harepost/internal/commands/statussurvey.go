@@ -26,7 +26,7 @@ type survey struct {
 	isHarepost bool            // a response has shown it
 	reported   map[string]bool // destinations that have a finding, by account and name
 
-	// From the metrics, for an operator who asks about all accounts.
+	// These come from the metrics, for a status of all accounts.
 	pausedQueues int
 	scheduleLag  time.Duration
 
