@@ -11,7 +11,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/svix"
-	"github.com/harepost/harepost/api/internal/targeturl"
+	"github.com/harepost/harepost/internal/targeturl"
 	"github.com/harepost/harepost/engine"
 )
 

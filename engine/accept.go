@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/meter"
 	"github.com/harepost/harepost/engine/internal/params"
 	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/receivers"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -90,6 +91,11 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (c
 	}
 	if need.Version != 0 {
 		if err := e.core.RequireProtocol(need.Version, need.Feature); err != nil {
+			return core.Command{}, err
+		}
+	}
+	if s.Credential != "" {
+		if err := receivers.CheckUse(e.catalog, a, s.Credential, s.Target); err != nil {
 			return core.Command{}, err
 		}
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/messages"
 	"github.com/harepost/harepost/engine/internal/queues"
 	"github.com/harepost/harepost/engine/internal/reads"
+	"github.com/harepost/harepost/engine/internal/receivers"
 	"github.com/harepost/harepost/engine/internal/retention"
 	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/internal/schedules"
@@ -34,9 +35,11 @@ import (
 	"github.com/harepost/harepost/engine/internal/stats"
 	"github.com/harepost/harepost/engine/internal/timecheck"
 	"github.com/harepost/harepost/engine/internal/trail"
+	"github.com/harepost/harepost/engine/internal/transform"
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/script"
 	"github.com/harepost/harepost/scheduler"
 )
 
@@ -80,6 +83,8 @@ type Engine struct {
 	destinations *destinations.Service
 	queues       *queues.Service
 	customers    *customers.Service
+	receivers    *receivers.Service
+	certificates *receivers.Watcher
 	reads        *reads.Reader
 	history      *history.Service
 	finder       *finder.Service
@@ -136,6 +141,7 @@ func Open(dir string, o Options) (*Engine, error) {
 	e.background.Go(e.stats.Run)
 	e.background.Go(e.timecheck.Run)
 	e.background.Go(e.trail.Run)
+	e.background.Go(e.certificates.Run)
 	if err := e.log.Start(); err != nil {
 		return nil, errors.Join(err, e.Close())
 	}
@@ -242,6 +248,9 @@ func newEngine(dir string, o Options) *Engine {
 		MaxCommandBytes: func() int { return e.log.MostBytes() },
 	})
 	e.schedules = schedules.New(e.core, e.catalog, intake{e})
+	scripts := &transform.Transformer{Pool: script.NewPool(o.FanOut.ScriptProgram, o.FanOut.ScriptProcesses), Metrics: e.core.Metrics, Covers: e.covers}
+	e.receivers = receivers.New(receivers.Options{Core: e.core, Catalog: e.catalog, History: e.history, Messages: e.messages, Jobs: e.jobs, Scripts: scripts})
+	e.certificates = receivers.NewWatcher(e.receivers, e.events)
 	monitor := messages.NewMonitor(e.messages, o.FanOut.DisableAfter)
 	e.catalog.OnEndpointChange(monitor)
 	e.attempts = dispatch.Options{
@@ -249,6 +258,7 @@ func newEngine(dir string, o Options) *Engine {
 		Budgets:   budgets,
 		Refusals:  &dispatch.Refusals{Core: e.core, Egress: o.Transport, Trusted: e.Trusted},
 		Egress:    o.Transport,
+		Scripts:   scripts,
 		Callbacks: callbackIntake{e},
 		Covers:    e.covers,
 		Trusted:   e.Trusted,
@@ -433,6 +443,7 @@ func (e *Engine) shutdown() error {
 		begun.Wait()
 	}
 	e.past.Wait()
+	e.attempts.Scripts.Pool.Close()
 	e.core.CloseReads()
 	return errors.Join(err, e.state().Close())
 }

@@ -68,7 +68,7 @@ func (e *Engine) registerGauges() {
 
 // WriteMetrics writes the engine's metrics in Prometheus text format.
 func (e *Engine) WriteMetrics(w io.Writer) {
-	metricdoc.WriteWithFormerNames(w, e.core.Metrics.Set.WritePrometheus, e.destinations.WriteMetrics, e.customers.WriteMetrics,
+	metricdoc.WriteWithFormerNames(w, e.core.Metrics.Set.WritePrometheus, e.destinations.WriteMetrics, e.customers.WriteMetrics, e.certificates.WriteMetrics,
 		func(w io.Writer) { queues.WriteMetrics(e.queues, w) })
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"math"
+	"runtime"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -191,6 +192,14 @@ type FanOutOptions struct {
 	// every 30 days; see WithCustomer. Its tasks get one more attempt every five minutes. Default
 	// 256 MiB, or 1/32 of MaxDataBytes if that is less.
 	BudgetBytes int64
+
+	// ScriptProgram is the path of a harepost binary of this release, which runs the scripts of
+	// endpoints in child processes. Default empty: scripts cannot be set, and their attempts fail.
+	ScriptProgram string
+
+	// ScriptProcesses is how many of those processes run well-behaved scripts. Half as many and one
+	// more run the others. Default: the number of processors, at most 8.
+	ScriptProcesses int
 }
 
 func (o *FanOutOptions) withDefaults() {
@@ -202,6 +211,7 @@ func (o *FanOutOptions) withDefaults() {
 	o.Timeout = cmp.Or(o.Timeout, 30*time.Second)
 	o.DisableAfter = cmp.Or(o.DisableAfter, 120*time.Hour)
 	o.RetainMessages = cmp.Or(o.RetainMessages, 90*24*time.Hour)
+	o.ScriptProcesses = cmp.Or(o.ScriptProcesses, min(runtime.GOMAXPROCS(0), 8))
 	o.EndpointsPerApp = cmp.Or(o.EndpointsPerApp, 1000)
 }
 

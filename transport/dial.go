@@ -213,7 +213,7 @@ func (d *dialer) openOnce(dest destination, addrs []netip.Addr, protocols []stri
 	c := &conn{Conn: s, socket: s, dest: dest, remote: addr, made: connected}
 	c.forwarded = d.proxy.serves(dest.host, addr, dest.port) && d.proxy.forwards(dest)
 	if dest.tls {
-		waited, err := d.tls.handshake(c, req.tenant(), deadline, protocols, q)
+		waited, err := d.tls.handshake(c, req, deadline, protocols, q)
 		res.Started = res.Started.Add(waited)
 		res.Timing.TLS += time.Since(connected) - waited
 		offeredBoth := len(protocols) > 1

@@ -75,7 +75,9 @@
 //
 // An identity holds the roots, and the sessions and verified chains that rest on them (identity.go,
 // session.go). None of these, and no kept connection, outlives the roots or a certificate of its
-// path. Handshakes take turns on a part of the processors (cpuqueue.go), and the deadline of an
+// path, or serves a request with another [TLSCredential].
+//
+// Handshakes take turns on a part of the processors (cpuqueue.go), and the deadline of an
 // attempt moves by its wait. So do renegotiations (renegotiation.go). A server that refuses the
 // first handshake gets a second, wider offer (legacytls.go).
 //

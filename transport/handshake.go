@@ -27,14 +27,14 @@ func newHandshaker(o Options) *handshaker {
 // handshake starts TLS on c, and HTTP/2 if the server selects it. SNI and certificate verification
 // use the target's host name, not the dialled address. waited is the time spent waiting for the CPU,
 // by which the deadline was extended.
-func (h *handshaker) handshake(c *conn, t tenant, deadline time.Time, protocols []string, q quirks) (waited time.Duration, err error) {
-	c.trust = &serverTrust{identity: h.identity.Load(), tenant: t, host: c.dest.host, port: c.dest.port}
+func (h *handshaker) handshake(c *conn, req *Request, deadline time.Time, protocols []string, q quirks) (waited time.Duration, err error) {
+	c.trust = &serverTrust{identity: h.identity.Load().with(req.TLS), tenant: req.tenant(), host: c.dest.host, port: c.dest.port}
 	if a, ok := ParseLiteral(c.dest.host); ok {
 		c.trust.host = a.Unmap().String()
 	}
 	config := c.trust.identity.config(c.trust.host, protocols)
 	config.VerifyConnection, config.ClientSessionCache = c.trust.verify, c.trust
-	config.GetClientCertificate = c.trust.noCertificate
+	config.GetClientCertificate = c.trust.clientCertificate
 	if q.apply(config); q&legacyTLS != 0 && !h.legacy {
 		config.VerifyConnection = c.trust.verifyCurrent
 	}

@@ -186,7 +186,7 @@ func (x *exchange) runHTTP2(t *Transport, c *conn, req *Request, res *Result, de
 			return false, faultStale
 		}
 		if c.trust.requiresCertificate(err) {
-			return false, faultClientCertificate
+			return false, c.trust.certificateRefusal(err)
 		}
 		return false, http2Fault(err, ctx.Err() != nil, body.sent())
 	}

@@ -25,11 +25,13 @@ type identity struct {
 	sessions *tlsCache      // by host and port
 	chains   *tlsCache      // periods, by chainKey
 	now      func() time.Time
-	replaced atomic.Bool
+	replaced *atomic.Bool
+
+	credential *TLSCredential // nil except in the results of with
 }
 
 func newIdentity(roots *x509.CertPool) *identity {
-	return &identity{roots: roots, sessions: newTLSCache(sessionCacheBytes), chains: newTLSCache(chainCacheBytes), now: time.Now}
+	return &identity{roots: roots, sessions: newTLSCache(sessionCacheBytes), chains: newTLSCache(chainCacheBytes), now: time.Now, replaced: new(atomic.Bool)}
 }
 
 // SetRootCAs replaces Options.RootCAs. No later attempt uses a connection, a TLS session or a
@@ -62,7 +64,7 @@ func (id *identity) config(host string, protocols []string) *tls.Config {
 // Nothing is remembered across hosts. An issuer that served as a root in its own right would escape
 // the constraints of the certificates above it.
 func (id *identity) verify(sent []*x509.Certificate, host string, t tenant) (period, error) {
-	key, now := chainKey(sent, host), id.now()
+	key, now := chainKey(sent, host, id.credential), id.now()
 	valid, _ := cutPeriod(id.chains.get(key, now))
 	var err error
 	if !valid.contains(now) {
@@ -106,8 +108,9 @@ func (id *identity) verifyPath(sent []*x509.Certificate, host string, now time.T
 const systemVerifierMemory = 10 * time.Minute
 
 // chainKey identifies the question that verifyPath answers.
-func chainKey(sent []*x509.Certificate, host string) (key digest) {
+func chainKey(sent []*x509.Certificate, host string, c *TLSCredential) (key digest) {
 	h := sha256.New()
+	h.Write(appendCredential(key[:0], c))
 	h.Write(append(binary.AppendUvarint(key[:0], uint64(len(host))), host...))
 	for _, cert := range sent {
 		h.Write(cert.Raw) // begins with its length

@@ -34,6 +34,7 @@ type destination struct {
 
 	// restricted separates the connections of Restricted requests, which pass a different guard.
 	restricted bool
+	credential uint64 // see TLSCredential
 }
 
 // pool keeps idle connections, newest first: a destination that needs few

@@ -53,7 +53,7 @@ func (s *steppedSocket) beginRenegotiation() error {
 func (t *serverTrust) explainReadFault(f *fault, err error) *fault {
 	switch {
 	case f == faultTLSAlert && t.requiresCertificate(err):
-		return faultClientCertificate
+		return t.certificateRefusal(err)
 	case f == faultCertificateChanged && t.resumed:
 		// The session has no certificate to compare, see cutCertificates. Giving up before the
 		// ClientHello would be quicker, but Apache then processes the request.
@@ -82,7 +82,7 @@ func (d *dialer) noteCertificateRequests(c *conn, res *Result) (needsTLS12 bool)
 		d.protocols.addQuirks(c.dest, onlyTLS12|renegotiates, time.Now())
 	}
 	if needsTLS12 || c.trust.certificateRequested {
-		res.Detail += "; the target asked for a client certificate, and Harepost has none"
+		res.Detail += c.trust.certificateHint(time.Now())
 		c.trust.forgetSession() // a resumed session would hide the cause
 	}
 	return needsTLS12

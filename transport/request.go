@@ -44,6 +44,9 @@ type Request struct {
 	// Secrets are the active signing secrets (whsec_...). Each adds a signature.
 	Secrets []string
 
+	// TLS, if set, has a client certificate, or other roots, for an https request.
+	TLS *TLSCredential
+
 	// Capture, if set, asks for the whole response.
 	Capture *Capture
 

@@ -53,17 +53,12 @@ func (t *serverTrust) verify(state tls.ConnectionState) (err error) {
 	return err
 }
 
-// noCertificate is the GetClientCertificate of crypto/tls.
-func (t *serverTrust) noCertificate(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-	t.certificateRequested = true
-	return new(tls.Certificate), nil
-}
-
 // forgetSession makes the next handshake with the host a full one.
 func (t *serverTrust) forgetSession() { t.identity.sessions.remove(t.sessionKey()) }
 
 func (t *serverTrust) sessionKey() digest {
-	return sha256.Sum256(append(binary.BigEndian.AppendUint16(make([]byte, 0, 64), t.port), t.host...))
+	key := appendCredential(make([]byte, 0, 80), t.identity.credential)
+	return sha256.Sum256(append(binary.BigEndian.AppendUint16(key, t.port), t.host...))
 }
 
 // Get returns the host's session while the path that was verified for it is valid.

@@ -48,7 +48,7 @@ func (t *serverTrust) handshakeFault(err error, host string) *fault {
 	case errors.As(err, &invalid), errors.As(err, &verify):
 		return faultTLSCertificate
 	case t.requiresCertificate(err), t.certificateRequested && closedByPeer(err):
-		return faultClientCertificate
+		return t.certificateRefusal(err)
 	case t.leaf == nil && isAlert(err, alertHandshakeFailure, alertInsufficientSecurity):
 		return faultTLSNoSuite
 	case remoteAlert(err) != nil:
@@ -64,11 +64,16 @@ func (t *serverTrust) handshakeFault(err error, host string) *fault {
 
 // Alerts of RFC 8446, section 6.
 const (
-	alertHandshakeFailure      tls.AlertError = 40
-	alertBadCertificate        tls.AlertError = 42
-	alertInsufficientSecurity  tls.AlertError = 71
-	alertCertificateRequired   tls.AlertError = 116
-	alertNoApplicationProtocol tls.AlertError = 120
+	alertHandshakeFailure       tls.AlertError = 40
+	alertBadCertificate         tls.AlertError = 42
+	alertUnsupportedCertificate tls.AlertError = 43
+	alertCertificateRevoked     tls.AlertError = 44
+	alertCertificateExpired     tls.AlertError = 45
+	alertCertificateUnknown     tls.AlertError = 46
+	alertUnknownCA              tls.AlertError = 48
+	alertInsufficientSecurity   tls.AlertError = 71
+	alertCertificateRequired    tls.AlertError = 116
+	alertNoApplicationProtocol  tls.AlertError = 120
 )
 
 // remoteAlert returns the alert with which the peer has ended a connection; nil if err is none.
@@ -89,10 +94,11 @@ func closedByPeer(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || reset(err)
 }
 
-// requiresCertificate reports whether err is the server's refusal of a client without a certificate.
-// With TLS 1.3 it comes after the handshake.
+// requiresCertificate reports whether err is the server's refusal of the client's certificate, or of
+// a client without one. With TLS 1.3 it comes after the handshake.
 func (t *serverTrust) requiresCertificate(err error) bool {
-	return t != nil && t.certificateRequested && isAlert(err, alertHandshakeFailure, alertBadCertificate, alertCertificateRequired)
+	return t != nil && t.certificateRequested && isAlert(err, alertHandshakeFailure, alertBadCertificate, alertCertificateRequired,
+		alertUnsupportedCertificate, alertCertificateRevoked, alertCertificateExpired, alertCertificateUnknown, alertUnknownCA)
 }
 
 func certificateFault(format string, args ...any) *fault {

@@ -150,7 +150,7 @@ func (t *Transport) attempt(req *Request, res *Result) *fault {
 	if req.Restricted && weburl.IsBadPort(req.Port) {
 		return faultBlocked
 	}
-	dest := destination{host: hostname.Normalize(req.Host), port: req.Port, tls: req.Scheme == "https", restricted: req.Restricted}
+	dest := destination{host: hostname.Normalize(req.Host), port: req.Port, tls: req.Scheme == "https", restricted: req.Restricted, credential: req.TLS.id()}
 
 	f, resend := t.send(dest, req, res)
 	if resend && time.Now().Before(req.deadline(res)) && req.restoreBody() {

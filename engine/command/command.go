@@ -242,7 +242,8 @@ func ReadAccept(r *wire.Reader) (Accept, error) {
 //	status       byte: the delivery's new status
 //	updated      zigzag milliseconds
 //	next         zigzag milliseconds: when the next attempt is due, if retrying
-//	record       the rest, see delivery.AppendAttempt
+//	record       see delivery.AppendAttempt
+//	request      only with a Request: zigzag milliseconds of its expiry, and then the rest
 //
 // With a URL, the kind is KindMessageAttempt, and URL and Response precede the payload as strings.
 type Attempt struct {
@@ -257,6 +258,11 @@ type Attempt struct {
 	// For the history of a message. URL is empty for a send, and if the application was deleted.
 	URL      string // the endpoint's URL at the time of the attempt
 	Response []byte // the response body; Record has less of it, or none
+
+	// Request is what a transformation has made of the request, or nil. It is kept like a payload that
+	// expires at RequestExpiresAt. It needs protocol.Views.
+	Request          []byte
+	RequestExpiresAt int64
 
 	// The deliveries that report the attempt, or nil. See AppendCallbacks and ReadCallbacks.
 	Callback, FailureCallback *Accept
@@ -275,7 +281,10 @@ func AppendAttempt(dst []byte, a *Attempt, record *delivery.Attempt) []byte {
 	dst = append(dst, byte(a.Status))
 	dst = binary.AppendVarint(dst, a.UpdatedAt)
 	dst = binary.AppendVarint(dst, a.NextDue)
-	return delivery.AppendAttempt(dst, record)
+	if dst = delivery.AppendAttempt(dst, record); len(a.Request) == 0 {
+		return dst
+	}
+	return append(binary.AppendVarint(dst, a.RequestExpiresAt), a.Request...)
 }
 
 // ReadAttempt decodes the payload. Record aliases it.
@@ -293,7 +302,14 @@ func ReadAttempt(r *wire.Reader) (Attempt, error) {
 	a.Record = r.Rest()
 	check := wire.NewReader(a.Record)
 	delivery.ReadAttempt(&check)
-	if finish(&check) != nil {
+	if rest := len(check.Rest()); rest > 0 {
+		a.Record = a.Record[:len(a.Record)-rest]
+		a.RequestExpiresAt, a.Request = check.Varint(), check.Rest()
+		if len(a.Request) == 0 {
+			r.Fail()
+		}
+	}
+	if check.Err() != nil {
 		r.Fail()
 	}
 	return a, r.Err()

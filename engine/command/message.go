@@ -24,7 +24,7 @@ import (
 //	content type string, if flagged
 //	channels     count, then each
 //	tags         if flagged: count, then each
-//	skipped      if tracked: count, then 20 bytes each
+//	skipped      if tracked: see package skips
 //	records      count, then each as a string; see package delivery
 //	payload      string
 type Message struct {

@@ -33,7 +33,7 @@ type Attempt struct {
 	NextAttemptAt time.Time // zero: no further attempt
 	Timing        Timing
 	RemoteIP      string
-	ResponseBody  []byte // failures only
+	ResponseBody  []byte // failures only; without HTTPStatus, the exception of a transformation
 	BodyTruncated bool   // the response had more than ResponseBody holds
 
 	// HistoryTruncated is BodyTruncated for the history of a message, which keeps more of a body.
@@ -43,7 +43,8 @@ type Attempt struct {
 	// transport.Result.
 	ResponseHeaders []byte
 
-	Manual bool // a resend or a recovery asked for it
+	Manual   bool // a resend or a recovery asked for it
+	Withheld bool // the endpoint's transformation has canceled the request
 
 	// URL is where the request went. An endpoint's URL can change while its deliveries wait. It is
 	// stored only if it differs from the delivery's first target, and [View] fills it in.
@@ -108,6 +109,7 @@ const (
 	attemptResent
 	attemptHistoryTruncated
 	attemptRevised // Revision follows; it needs protocol.Views
+	attemptWithheld
 )
 
 func (a *Attempt) flags() (flags byte) {
@@ -125,6 +127,9 @@ func (a *Attempt) flags() (flags byte) {
 	}
 	if a.Revision != 0 {
 		flags |= attemptRevised
+	}
+	if a.Withheld {
+		flags |= attemptWithheld
 	}
 	return flags
 }
@@ -162,7 +167,7 @@ func ReadAttempt(r *wire.Reader) Attempt {
 	if len(in.Rest()) > 0 {
 		flags := in.Byte()
 		a.Manual, a.Timing.Resumed, a.Timing.Resent = flags&attemptManual != 0, flags&attemptResumed != 0, flags&attemptResent != 0
-		a.HistoryTruncated = flags&attemptHistoryTruncated != 0
+		a.HistoryTruncated, a.Withheld = flags&attemptHistoryTruncated != 0, flags&attemptWithheld != 0
 		if flags&attemptRevised != 0 {
 			a.Revision = in.Int(maxRevision)
 		}

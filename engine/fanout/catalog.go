@@ -60,6 +60,8 @@ type Endpoint struct {
 	// DisabledReason is DisabledFailing or DisabledByReceiver if the server has disabled the endpoint.
 	// It is not stored while a node of the cluster runs release 0.2.0.
 	DisabledReason string
+
+	Handling
 }
 
 // The reasons for which the server disables an endpoint.

@@ -25,6 +25,10 @@ type Message struct {
 	// ContentType replaces application/json in its requests, unless it is empty. It must be a legal
 	// header value. It is dropped while a node of the cluster runs release 0.2.0.
 	ContentType string
+
+	// ScriptParams is the JSON object that transformations get as transformationsParams, or nil. It is
+	// kept and erased with the payload, and is not read back with the message.
+	ScriptParams []byte
 }
 
 // Status is the result of an attempt, or the progress of a message at an endpoint.
@@ -35,7 +39,8 @@ const (
 	Success Status = iota
 	Pending        // waits for its first attempt
 	Fail
-	Sending // waits for a further attempt
+	Sending  // waits for a further attempt
+	Canceled // the endpoint's transformation has canceled the request
 )
 
 // An Attempt is one request for a message to an endpoint. Its id contains its time.
@@ -44,7 +49,7 @@ type Attempt struct {
 	Message    ID
 	Endpoint   ID
 	URL        string
-	Status     Status // Success or Fail
+	Status     Status // Success, Fail or Canceled
 	HTTPStatus int    // 0 if there was no response
 	Duration   time.Duration
 	Manual     bool      // caused by a resend or a recovery
@@ -53,6 +58,10 @@ type Attempt struct {
 
 	Response []byte // the start of the response body, or the error; read only on request
 	Expunged bool
+
+	// Request is what a transformation has made of the request, or nil. It is read with Response, for
+	// as long as the message has its payload.
+	Request *SentRequest
 
 	// Record is the attempt as its delivery has it, without the URL and the body, which stand above.
 	// Its headers are read with Response. It is zero if release 0.2.0 has stored the attempt, or if a
@@ -65,7 +74,7 @@ type Progress struct {
 	Message  Message
 	Endpoint ID
 	Status   Status
-	Skipped  SkipReason // if not zero, the message has no delivery there, and the status is Fail
+	Skipped  SkipReason // if not zero, the message has no delivery there, and the status is Fail or Canceled
 
 	// If the status is Pending or Sending.
 	Next       time.Time // when the next attempt is due
@@ -76,4 +85,5 @@ type Progress struct {
 type Stats struct {
 	Success, Fail    int64 // attempts
 	Pending, Sending int64 // messages
+	Canceled         int64 // attempts
 }

@@ -10,7 +10,7 @@ const (
 	OutcomeFailed    Outcome = "failed"    // it has not arrived, and no attempt is planned
 	OutcomePending   Outcome = "pending"   // it waits for an attempt
 	OutcomeDelivered Outcome = "delivered" // it has arrived
-	OutcomeSkipped   Outcome = "skipped"   // the endpoint was left out; see Skip
+	OutcomeSkipped   Outcome = "skipped"   // the endpoint was left out, see Skip, or its transformation canceled it
 	OutcomeUnmatched Outcome = "unmatched" // no endpoint subscribed to it
 )
 
@@ -50,10 +50,13 @@ type Skip struct {
 // A SkipReason is the reason of a Skip. Zero means that the endpoint was not skipped.
 type SkipReason uint8
 
-// SkippedDisabled means that the endpoint was disabled.
-const SkippedDisabled SkipReason = 1
+// The reasons. Their numbers are stored.
+const (
+	SkippedDisabled SkipReason = 1 // the endpoint was disabled
+	SkippedFiltered SkipReason = 2 // the message did not pass its payload filter
+)
 
-var skipReasons = map[SkipReason]string{SkippedDisabled: "disabled"}
+var skipReasons = map[SkipReason]string{SkippedDisabled: "disabled", SkippedFiltered: "filter"}
 
 // String returns the API's name for the reason, or "" if there is none.
 func (r SkipReason) String() string { return skipReasons[r] }

@@ -81,6 +81,13 @@ func (ap *applier) amend(b *writeBatch, c *command.Control, m *command.Amendment
 		return false, err
 	}
 	effect.Canceled = append(effect.Canceled, was) // the scheduler may still have it from before a pause
+	if d, err := ap.messages.describe(w.Record); err != nil {
+		return false, err
+	} else if d != nil {
+		if err := ap.history.Hold(b.Batch, d, next.Due); err != nil {
+			return false, err
+		}
+	}
 	if w.OrderNumber != 0 {
 		if err := ap.ordering.retime(b, orderOf(c.Account, &rec), &w, next.Lane.Destination, next.Due); err != nil || !inLane {
 			return true, err
@@ -154,19 +161,13 @@ func (ap *applier) rewrite(b *writeBatch, p *keys.Place, w *delivery.Row) error 
 	return errors.Join(ap.removePending(b, p, p.Status, false), ap.put(b, p, row, nil))
 }
 
-// requeue moves an attempt within the disk queues, and in the history if it belongs to a message.
+// requeue moves an attempt within the disk queues.
 func (ap *applier) requeue(b *writeBatch, w *delivery.Row, was, next Requeued) error {
 	if err := ap.dequeue(b, was); err != nil {
 		return err
 	}
-	if _, err := ap.enqueue(b, next.Lane, next.Position, w.Record); err != nil {
-		return err
-	}
-	d, err := ap.messages.describe(w.Record)
-	if d == nil {
-		return err
-	}
-	return ap.history.Hold(b.Batch, d, next.Due)
+	_, err := ap.enqueue(b, next.Lane, next.Position, w.Record)
+	return err
 }
 
 // settleOvertaken corrects the worker's plan in c if the delivery was changed during the attempt.

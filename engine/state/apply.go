@@ -531,6 +531,9 @@ func (ap *applier) store(b *writeBatch, y *Young) error {
 	}
 	ap.touched[y.ID] = pendingRow{status: delivery.Queued, row: row, body: body}
 	b.leave(y)
+	if err := ap.messages.noteQueued(b, &w, y.Due, false); err != nil {
+		return err
+	}
 	if y.Accept.Ordered {
 		k, err := orderOfAccept(y)
 		if err != nil {
@@ -538,9 +541,6 @@ func (ap *applier) store(b *writeBatch, y *Young) error {
 		}
 		t := turn{number: w.OrderNumber, id: y.ID, destination: y.Accept.Destination, due: y.Due, attempt: 1}
 		return ap.ordering.joinOrder(b, k, t, min(y.ID.UnixMilli(), y.Due))
-	}
-	if err := ap.messages.noteQueued(b, &w, y.Due, false); err != nil {
-		return err
 	}
 	_, err := ap.enqueue(b, y.Lane(), Position{Due: y.Due, ID: y.ID, Attempt: 1}, y.Accept.Record)
 	return err

@@ -194,10 +194,10 @@ func (ap *applier) putRetrying(b *writeBatch, w *delivery.Row, body []byte, next
 	w.CutShort = false
 	row := delivery.AppendRow(nil, w)
 	ap.touched[next.ID] = pendingRow{status: p.Status, row: row, body: body}
-	if err := ap.put(b, &p, row, body); err != nil || w.OrderNumber != 0 {
+	if err := ap.put(b, &p, row, body); err != nil {
 		return 0, err
 	}
-	if err := ap.messages.noteQueued(b, w, next.Due, true); err != nil {
+	if err := ap.messages.noteQueued(b, w, next.Due, true); err != nil || w.OrderNumber != 0 {
 		return 0, err
 	}
 	return ap.enqueue(b, next.Lane, next.Position, w.Record)

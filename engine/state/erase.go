@@ -175,7 +175,7 @@ func (ap *applier) redactLate(c *command.Attempt, w *delivery.Row) error {
 	r := wire.NewReader(c.Record)
 	at := delivery.ReadAttempt(&r) // validated with the command
 	eraseResponse(&at)
-	c.Record, c.Response = delivery.AppendAttempt(nil, &at), nil
+	c.Record, c.Response, c.Request = delivery.AppendAttempt(nil, &at), nil, nil
 	return nil
 }
 

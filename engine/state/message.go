@@ -27,6 +27,15 @@ func (s *State) Payload(f *Stored, rec *delivery.Record, now time.Time) (payload
 	return s.History().Payload(account.ID(rec.Account), rec.Message.ID, now.UnixMilli())
 }
 
+// PayloadExpiry returns when the payload of a delivery's message expires, in Unix milliseconds.
+func (s *State) PayloadExpiry(f *Stored, rec *delivery.Record) (int64, error) {
+	if f.message != nil {
+		return f.message.ExpiresAt, nil
+	}
+	m, err := s.History().Message(account.ID(rec.Account), rec.Message.ID)
+	return m.ExpiresAt, err
+}
+
 // EventID returns the event id of a delivery's message. It looks in memory first, because a first
 // attempt can end before the message is written.
 func (s *State) EventID(rec *delivery.Record) (string, error) {
@@ -86,12 +95,14 @@ func (mw *messageWriter) decodeDeliveries(e *Entry, a account.ID, records [][]by
 			Accept:  command.Accept{Destination: mw.record.Destination(), Record: record},
 			message: e.message, index: e.Index, position: mw.applier.logBytes,
 		}
+		all[i].Accept.Ordered = mw.record.OrderingKey != ""
 		e.Deliveries[i] = &all[i]
 	}
 	return nil
 }
 
-// applyMessage stores a message with its idempotency key. Its deliveries stay in memory.
+// applyMessage stores a message with its idempotency key. Its deliveries stay in memory, unless they
+// are ordered.
 func (mw *messageWriter) applyMessage(b *writeBatch, e *Entry) error {
 	if e.Ignored {
 		return nil
@@ -103,12 +114,18 @@ func (mw *messageWriter) applyMessage(b *writeBatch, e *Entry) error {
 			return err
 		}
 	}
-	return ap.history.PutMessage(b.Batch, &history.Message{
+	err := ap.history.PutMessage(b.Batch, &history.Message{
 		Account: m.Account, ID: m.ID, App: m.App,
 		EventID: m.EventID, EventType: m.EventType, Channels: m.Channels, Tags: m.Tags,
 		ExpiresAt: m.ExpiresAt, Raw: m.Raw, Sealed: m.Sealed, ReplayFrom: m.ReplayFrom,
 		Tracked: m.Tracked, Skipped: m.Skipped, Pooled: m.Pooled, ContentType: m.ContentType,
 	}, m.Payload)
+	for _, y := range e.Deliveries {
+		if y.Accept.Ordered && err == nil {
+			err = ap.store(b, y)
+		}
+	}
+	return err
 }
 
 // applyResend applies a resend of release 0.2.0. It cancels the original deliveries, and writes the
@@ -234,6 +251,11 @@ func (mw *messageWriter) noteAttempt(b *writeBatch, c *command.Attempt, w *deliv
 	attempt := delivery.ReadAttempt(&r) // validated with the command
 	attempt.ResponseBody, attempt.NextAttemptAt = c.Response, time.UnixMilli(c.NextDue).UTC()
 	retrying := c.Status == delivery.Retrying && from != fromCanceled
+	if len(c.Request) > 0 {
+		if err := mw.applier.history.PutRequest(b.Batch, d, &attempt, c.Request, c.RequestExpiresAt); err != nil {
+			return err
+		}
+	}
 	return mw.applier.history.PutAttempt(b.Batch, d, c.URL, &attempt, retrying)
 }
 

@@ -238,12 +238,13 @@ func (ow *orderWriter) advance(b *writeBatch, o *order, at int64) error {
 }
 
 // endOrdered updates an order whose head has finished. A dead letter blocks an ordering key unless
-// it has SkipFailed. In all other cases the order advances.
+// it has SkipFailed. A message that is rejected does not: its endpoint is disabled, or does not want
+// it. In all other cases the order advances.
 func (ow *orderWriter) endOrdered(b *writeBatch, k Order, w *delivery.Row, rec *delivery.Record, status delivery.Status) error {
 	if !ow.dir.Has(k.Account) {
 		return nil // the account is being swept, and its orders with it
 	}
-	if !status.Dead() || rec.SkipFailed || k.isQueue() {
+	if !status.Dead() || rec.SkipFailed || k.isQueue() || rec.OfMessage() && status == delivery.Rejected {
 		return ow.leaveOrder(b, k, w.OrderNumber, w.UpdatedAt)
 	}
 	o, err := ow.orderAt(k)
@@ -273,8 +274,8 @@ func (ow *orderWriter) release(b *writeBatch, k Order, number uint64, at int64) 
 	return ow.advance(b, o, at)
 }
 
-// applyReleaseOrder advances an order if its blocking dead letter no longer exists. The command has
-// a batch of its own, so Pebble is up to date for that check.
+// applyReleaseOrder advances an order if its blocking dead letter no longer exists, or carries a
+// message. The command has a batch of its own, so Pebble is up to date for that check.
 func (ow *orderWriter) applyReleaseOrder(b *writeBatch, c *command.ReleaseOrder) error {
 	if !ow.dir.Has(c.Account) {
 		return nil // the account was deleted, and its waiting deliveries may be swept
@@ -284,7 +285,11 @@ func (ow *orderWriter) applyReleaseOrder(b *writeBatch, c *command.ReleaseOrder)
 	if err != nil || o.blocker() == nil {
 		return err
 	}
-	if _, err := findAt(ow.db, o.blocker().place(k.Account)); !errors.Is(err, pebble.ErrNotFound) {
+	if f, err := findAt(ow.db, o.blocker().place(k.Account)); err == nil {
+		if d, err := ow.messages.describe(f.Row.Record); d == nil {
+			return err
+		}
+	} else if !errors.Is(err, pebble.ErrNotFound) {
 		return err
 	}
 	return ow.release(b, k, c.Number, c.At)
@@ -335,8 +340,8 @@ func (s *State) WaitsForOrder(a account.ID, f *Stored, orderingKey string) (bool
 	return exists && row.head(f.Row.OrderNumber) == nil, nil
 }
 
-// Abandoned finds ordering keys that are blocked by a dead letter that no longer exists. It returns
-// a command to release each, in which the caller must set At. It examines up to limit blocked keys
+// Abandoned finds ordering keys that are blocked by a dead letter that no longer exists, or whose
+// endpoint no longer waits for it. It returns a command to release each, in which the caller must set At. It examines up to limit blocked keys
 // after the given one, or from the start if after is zero. next is the cursor for the following
 // call, and zero at the end.
 func (s *State) Abandoned(after Order, limit int) (gone []command.ReleaseOrder, next Order, err error) {
@@ -379,9 +384,14 @@ func (s *State) checkAbandoned(k Order) (c command.ReleaseOrder, lost bool, err 
 	if err != nil || h == nil {
 		return c, false, err // the order changed after the iterator was created
 	}
-	_, err = findAt(s.db, h.place(k.Account))
+	c = command.ReleaseOrder{Account: k.Account, Number: h.number, Hash: k.Hash}
+	f, err := findAt(s.db, h.place(k.Account))
+	if err == nil {
+		lost, err = s.isUnwanted(&f)
+		return c, lost, err
+	}
 	if !errors.Is(err, pebble.ErrNotFound) {
 		return c, false, err
 	}
-	return command.ReleaseOrder{Account: k.Account, Number: h.number, Hash: k.Hash}, true, nil
+	return c, true, nil
 }

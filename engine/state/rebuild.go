@@ -42,7 +42,7 @@ func (s *State) Rebuild(e Entry) error {
 			return fmt.Errorf("state: index %d: message: %w", e.Index, err)
 		}
 		if !e.Ignored {
-			ap.young.add(e.Deliveries)
+			ap.young.add(slices.DeleteFunc(e.Deliveries, func(y *Young) bool { return y.Accept.Ordered }))
 		}
 	case command.KindAttempt, command.KindMessageAttempt:
 		c, err := readAttempt(kind, &r)

@@ -3,6 +3,7 @@ package state
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
@@ -54,7 +55,7 @@ func (ap *applier) redeliver(b *writeBatch, c *command.Control, record []byte, b
 	} else if err != nil {
 		return err
 	}
-	was, pending, err := ap.takeForResend(b, c.Account, &rec, &w)
+	was, pending, inLane, err := ap.takeForResend(b, c.Account, &rec, &w)
 	if err != nil {
 		return fmt.Errorf("resend %s: %w", rec.ID, err)
 	}
@@ -62,6 +63,7 @@ func (ap *applier) redeliver(b *writeBatch, c *command.Control, record []byte, b
 	if !pending {
 		w.Resends.Waiting, w.Resends.HasPlan = 0, false
 		b.pending++
+		ap.restartOrdered(&w, &rec, next.Due)
 	} else if next.Due = min(next.Due, was.Due); w.Resends.Waiting == 0 {
 		w.Resends.HasPlan, w.Resends.Plan = true, was.Due
 	}
@@ -70,42 +72,80 @@ func (ap *applier) redeliver(b *writeBatch, c *command.Control, record []byte, b
 	if next.URL, err = ap.putRetrying(b, &w, nil, next); err != nil {
 		return err
 	}
-	effect.Changed++
-	if pending {
+	if effect.Changed++; inLane {
 		effect.Canceled = append(effect.Canceled, was)
 	}
-	effect.Requeued = append(effect.Requeued, next)
-	return nil
+	if w.OrderNumber == 0 {
+		effect.Requeued = append(effect.Requeued, next)
+		return nil
+	}
+	if err := w.DecodeRecord(&rec); err != nil {
+		return err
+	}
+	k := orderOf(c.Account, &rec)
+	if !pending {
+		return ap.ordering.joinOrder(b, k, turn{w.OrderNumber, rec.ID, next.Lane.Destination, next.Due, next.Attempt}, next.Due)
+	}
+	if err := ap.ordering.retime(b, k, &w, next.Lane.Destination, next.Due); err != nil || !inLane {
+		return err // it keeps its place in the order
+	}
+	return ap.ordering.enterLane(b, next, w.Record)
+}
+
+// restartOrdered prepares the row of a finished delivery for a resend, if either is ordered. A row
+// that has a number keeps it, so the resend goes before the later messages that still wait.
+func (ap *applier) restartOrdered(w *delivery.Row, resend *delivery.Record, due int64) {
+	if w.OrderNumber == 0 && resend.OrderingKey != "" {
+		ap.ordered++
+		w.OrderNumber, w.Record = ap.ordered, delivery.AppendRecord(nil, resend)
+	}
+	if w.OrderNumber != 0 { // as after a replay, the order then has the attempt's due time
+		w.Replayed, w.Base, w.ReplayDue, w.Resends.Made = true, w.Count, due, 0
+	}
 }
 
 // takeForResend removes the delivery of rec from wherever it is, and sets w to its row. w stays as
-// it is if there is none. If the delivery was pending, the result is its place in the queue.
-func (ap *applier) takeForResend(b *writeBatch, a account.ID, rec *delivery.Record, w *delivery.Row) (was Requeued, pending bool, err error) {
+// it is if there is none. If the delivery was pending, the result is its place in the queue. An
+// ordered delivery stays in its order, and may not have been in its lane.
+func (ap *applier) takeForResend(b *writeBatch, a account.ID, rec *delivery.Record, w *delivery.Row) (was Requeued, pending, inLane bool, err error) {
 	if y := ap.youngOf(a, rec.ID); y != nil {
 		*w, _ = y.row()
-		return b.take(y), true, nil
+		return b.take(y), true, true, nil
 	}
 	f, err := findStored(ap.db, a, rec.ID)
 	switch {
 	case errors.Is(err, ErrNotFound):
 	case err != nil:
-		return was, false, err
+		return was, false, false, err
 	case !f.Status.Final():
 		*w = f.Row
-		if was, _, err = queuedAs(a, w); err != nil {
-			return was, false, err
-		}
-		return was, true, errors.Join(ap.dequeue(b, was), ap.removePending(b, &f.place, delivery.Retrying, false))
+		was, inLane, err = ap.takePending(b, a, &f)
+		return was, true, inLane, err
 	default:
 		if f.Row.Count < MaxResends {
 			*w = f.Row
+		} else if f.Row.OrderNumber != 0 {
+			w.OrderNumber, w.Record = f.Row.OrderNumber, f.Row.Record // it may block its order
 		}
 		if err := ap.remove(b, &f.place, false); err != nil {
-			return was, false, err
+			return was, false, false, err
 		}
 	}
 	w.Arrived, err = ap.messages.hasArrived(rec)
-	return was, false, err
+	return was, false, false, err
+}
+
+// takePending removes the row of a stored delivery of a message, and its attempt if that is in its lane.
+func (ap *applier) takePending(b *writeBatch, a account.ID, f *Stored) (was Requeued, inLane bool, err error) {
+	was, rec, err := queuedAs(a, &f.Row)
+	if inLane = true; err == nil && f.Row.OrderNumber != 0 {
+		was.Due, inLane, err = ap.ordering.queuedAt(orderOf(a, &rec), &f.Row, was.Due)
+		b.turns = slices.DeleteFunc(b.turns, func(r Requeued) bool { return r == was }) // this command may have unblocked it
+	}
+	if err == nil && inLane {
+		err = ap.dequeue(b, was)
+	}
+	return was, inLane, errors.Join(err, ap.removePending(b, &f.place, delivery.Retrying, false))
 }
 
 // settleAttempt decides what follows an attempt of a message's delivery that was resent or has

@@ -12,7 +12,7 @@ import (
 // contentSpaces are the key spaces that hold bodies, payloads, responses or the audit trail.
 var contentSpaces = []byte{
 	keys.SpaceRow, keys.SpaceLateRow, keys.SpaceBody, keys.SpaceLateBody,
-	keys.SpacePayload, keys.SpaceAttempt, keys.SpaceResponse, keys.SpaceRecord,
+	keys.SpacePayload, keys.SpaceAttempt, keys.SpaceResponse, keys.SpaceRequest, keys.SpaceRecord,
 }
 
 // Erased returns the index of the last entry that may have erased a body, a payload or a response.

@@ -22,7 +22,7 @@ func (v *verifier) verifyOrdered(f *Stored, rec *delivery.Record, next int64) er
 	}
 	h := row.head(f.Row.OrderNumber)
 	switch {
-	case f.Status.Dead() && !rec.SkipFailed && !k.isQueue() && (h == nil || !h.held || h.place(k.Account) != f.place):
+	case f.Status.Dead() && !rec.SkipFailed && !k.isQueue() && !rec.OfMessage() && (h == nil || !h.held || h.place(k.Account) != f.place):
 		v.report.addFinding("%s is a dead letter but does not block its ordering key", rec.ID)
 		return nil
 	case f.Status.Final():

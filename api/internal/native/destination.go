@@ -13,11 +13,11 @@ import (
 	"github.com/harepost/harepost/api/internal/paging"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/sendreq"
-	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/pasted"
+	"github.com/harepost/harepost/internal/targeturl"
 )
 
 // ListDestinations handles GET /v1/destinations.
@@ -222,9 +222,11 @@ func parseDestination(text string) (ref engine.DestinationRef, err error) {
 		}
 		ref.Scheme, text = scheme, strings.TrimSuffix(rest, "/")
 	}
-	if err := targeturl.ParseAuthority(&ref, text); err != nil {
+	t := targeturl.Target{Scheme: ref.Scheme}
+	if err := targeturl.ParseAuthority(&t, text); err != nil {
 		return ref, problem.RefusedValue("host", text, err.Error())
 	}
+	ref.Host, ref.Port = t.Host, t.Port
 	return ref, nil
 }
 

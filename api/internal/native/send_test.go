@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/api/internal/sendreq"
-	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/internal/targeturl"
 )
 
 const benchSend = `{"target":"https://hooks.example.com/v1/orders","headers":{"X-Event":"order.paid","X-Tenant":"t_4711"},` +

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/harepost/harepost/api/internal/targeturl"
+	"github.com/harepost/harepost/internal/targeturl"
 	"github.com/harepost/harepost/engine"
 )
 

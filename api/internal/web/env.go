@@ -11,7 +11,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"github.com/harepost/harepost/api/internal/targeturl"
+	"github.com/harepost/harepost/internal/targeturl"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/publicurl"

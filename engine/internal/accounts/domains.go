@@ -13,12 +13,13 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/targeturl"
 	"github.com/harepost/harepost/transport"
 )
 
 // Prefixes of the name and the value of the TXT record that proves ownership of a domain.
 const (
-	ChallengeLabel  = "_harepost-challenge."
+	ChallengeLabel  = targeturl.ChallengeLabel
 	ChallengePrefix = "harepost-verify="
 )
 

@@ -136,6 +136,9 @@ func (s *endpoints) check(w *write, app *View, old, ep *fanout.Endpoint, importe
 		return &fanout.FieldError{Field: "url", Reason: fmt.Sprintf(
 			"the host %q is outside the account's verified domains: verify its domain, or ask the operator to make the account trusted", ep.Target.Host)}
 	}
+	if err := s.checkCredential(a, old, ep); err != nil {
+		return err
+	}
 	for _, name := range ep.EventTypes {
 		if imported || old != nil && slices.Contains(old.EventTypes, name) {
 			continue
@@ -156,9 +159,9 @@ const (
 
 // checkTotalSize refuses an edit that makes the endpoints of an application too large.
 func (s *endpoints) checkTotalSize(app *View, old, ep *fanout.Endpoint) error {
-	growth := len(record.Endpoint.Clear(ep))
+	growth := len(record.Endpoint.Clear(ep)) + ep.Filter.MemoryBytes()
 	if old != nil {
-		growth -= len(record.Endpoint.Clear(old))
+		growth -= len(record.Endpoint.Clear(old)) + old.Filter.MemoryBytes()
 	}
 	if limit := max(minTotalBytes, averageBytes*s.opts.EndpointsPerApp); growth > 0 && app.Endpoints.storedBytes+growth > limit {
 		return fmt.Errorf("%w: the endpoints of an application may take %d bytes together: delete or shorten some", fanout.ErrOversize, limit)
@@ -187,10 +190,11 @@ func (s *endpoints) checkEventType(a account.ID, app *View, name string) error {
 	return err
 }
 
-// commitEndpoint commits an endpoint together with its rate. old is nil for a new endpoint.
+// commitEndpoint commits an endpoint together with its indexes. old is nil for a new endpoint.
 func (s *endpoints) commitEndpoint(w *write, old, ep *fanout.Endpoint) error {
-	oldRate := 0
+	oldRate, oldExpiry := 0, []byte(nil)
 	if old != nil {
+		oldExpiry = record.ExpiryOf(old)
 		// A new URL, secret or header is often what lets the backlog drain from a full disk.
 		oldRate, w.urgent = old.Rate, labelBytes(ep) <= labelBytes(old)
 	} else {
@@ -204,12 +208,20 @@ func (s *endpoints) commitEndpoint(w *write, old, ep *fanout.Endpoint) error {
 	} else if ep.Rate != oldRate {
 		w.Delete(record.RateKey(ep.ID))
 	}
+	if expiry := record.ExpiryOf(ep); expiry == nil && oldExpiry != nil {
+		w.Delete(record.Expiry.Key(ep.App, ep.ID))
+	} else if !bytes.Equal(expiry, oldExpiry) {
+		w.Put(record.Expiry.Key(ep.App, ep.ID), expiry)
+	}
 	return s.commit(w)
 }
 
-// labelBytes returns the size of the fields that have no effect on an endpoint's deliveries.
+// labelBytes returns the size of the fields that a backlog does not need in order to drain.
 func labelBytes(ep *fanout.Endpoint) int {
-	n := len(ep.UID) + len(ep.Description)
+	n := len(ep.UID) + len(ep.Description) + ep.Filter.MemoryBytes()
+	if ep.Script != nil {
+		n += len(ep.Script.Code)
+	}
 	for name, value := range ep.Metadata {
 		n += len(name) + len(value)
 	}
@@ -222,5 +234,8 @@ func (w *write) deleteEndpoint(ep *fanout.Endpoint) {
 	w.Delete(record.EndpointApp.Key(ep.ID))
 	if ep.Rate > 0 {
 		w.Delete(record.RateKey(ep.ID))
+	}
+	if ep.Credential.TLS != nil {
+		w.Delete(record.Expiry.Key(ep.App, ep.ID))
 	}
 }

@@ -15,7 +15,7 @@ type EndpointList struct {
 	chunks [][]listed // none is empty
 	count  int
 
-	storedBytes int // of the records
+	storedBytes int // of the records, and of their compiled filters
 	memoryBytes int // an estimate
 }
 
@@ -30,7 +30,7 @@ type listed struct {
 }
 
 func newListed(ep *fanout.Endpoint, storedBytes int) listed {
-	return listed{ep, hashUID(ep.UID), int32(storedBytes)}
+	return listed{ep, hashUID(ep.UID), int32(storedBytes + ep.Filter.MemoryBytes())}
 }
 
 func hashUID(uid string) uint32 { return uint32(xxhash.Sum64String(uid)) }

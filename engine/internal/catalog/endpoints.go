@@ -101,7 +101,8 @@ func (s *endpoints) CreateEndpointWithReply(ctx context.Context, a account.ID, a
 }
 
 // ImportEndpoint creates or replaces the endpoint with ep's id. It does not check the event types,
-// because an endpoint keeps the names of types that were archived or expunged later.
+// because an endpoint keeps the names of types that were archived or expunged later. A replaced
+// endpoint keeps its Handling.
 func (s *endpoints) ImportEndpoint(ctx context.Context, a account.ID, app fanout.ID, ep fanout.Endpoint) (_ fanout.Endpoint, created bool, err error) {
 	ref := fanout.EndpointPrefix.Format(ep.ID)
 	return s.edit(ctx, a, app, endpointEdit{ref: ref, upsert: true, imported: true, change: replaceWith(ep)})
@@ -109,7 +110,9 @@ func (s *endpoints) ImportEndpoint(ctx context.Context, a account.ID, app fanout
 
 func replaceWith(ep fanout.Endpoint) func(*fanout.Endpoint) error {
 	return func(dst *fanout.Endpoint) error {
+		handling := dst.Handling // a repeated import must not send what a script removes
 		*dst = cloneEndpoint(ep)
+		dst.Handling = handling
 		return nil
 	}
 }
@@ -133,23 +136,28 @@ func (s *endpoints) RotateSecret(ctx context.Context, a account.ID, app fanout.I
 		return &fanout.FieldError{Field: "key", Reason: err.Error()}
 	}
 	_, _, err = s.UpdateEndpoint(ctx, a, app, ref, false, func(ep *fanout.Endpoint) error {
-		now := s.core.Timestamp()
-		secrets := []account.Secret{{Text: key, CreatedAt: now}}
-		for _, old := range ep.Secrets {
-			if end := now.Add(grace); old.LiveAt(end) {
-				old.ExpiresAt = end
-			}
-			if old.LiveAt(now) && old.Text != key {
-				secrets = append(secrets, old)
-			}
-		}
-		if len(secrets) > 1+fanout.MaxOldSecrets {
-			return fmt.Errorf("%w: %d earlier secrets still sign: wait until one expires, or rotate without a grace period", fanout.ErrLimit, fanout.MaxOldSecrets)
-		}
-		ep.Secrets, ep.ByCustomer = secrets, ep.ByCustomer || byCustomer
-		return nil
+		ep.ByCustomer = ep.ByCustomer || byCustomer
+		ep.Secrets, err = Rotated(ep.Secrets, key, s.core.Timestamp(), grace)
+		return err
 	})
 	return err
+}
+
+// Rotated returns key, followed by the earlier secrets, which expire within grace.
+func Rotated(earlier []account.Secret, key string, now time.Time, grace time.Duration) ([]account.Secret, error) {
+	secrets := []account.Secret{{Text: key, CreatedAt: now}}
+	for _, old := range earlier {
+		if end := now.Add(grace); old.LiveAt(end) {
+			old.ExpiresAt = end
+		}
+		if old.LiveAt(now) && old.Text != key {
+			secrets = append(secrets, old)
+		}
+	}
+	if len(secrets) > 1+fanout.MaxOldSecrets {
+		return nil, fmt.Errorf("%w: %d earlier secrets still sign: wait until one expires, or rotate without a grace period", fanout.ErrLimit, fanout.MaxOldSecrets)
+	}
+	return secrets, nil
 }
 
 // UpdateHealth stores the values that change gives to FailingSince, Disabled and DisabledReason, if
@@ -167,7 +175,7 @@ func UpdateHealth(ctx context.Context, s *Service, a account.ID, app, id fanout.
 		ep.Disabled, ep.FailingSince = changed.Disabled, changed.FailingSince
 		if ep.Disabled != old.Disabled {
 			ep.UpdatedAt, ep.DisabledReason = w.now, changed.DisabledReason
-			if s.core.State().Protocol() < protocol.Views || len(record.Endpoint.Clear(&ep)) > record.Endpoint.MaxBytes {
+			if s.core.State().Protocol() < protocol.Views || len(record.Endpoint.Clear(record.Endpoint.OwnLimits(&ep))) > record.Endpoint.MaxBytes {
 				ep.DisabledReason = "" // or the change would be refused
 			}
 		} else if ep.FailingSince.Equal(old.FailingSince) {
@@ -190,7 +198,7 @@ func (s *endpoints) DeleteEndpoint(ctx context.Context, a account.ID, app fanout
 		}
 		deleted := *ep
 		deleted.Deleted, deleted.UpdatedAt = true, w.now
-		deleted.Description, deleted.Metadata = "", nil
+		deleted.Description, deleted.Metadata, deleted.Handling = "", nil, fanout.Handling{}
 		w.payer = budget.Payer{} // its creation has paid for this
 		w.deleteEndpoint(ep)
 		describe(w, record.Endpoint, ep, nil)

@@ -103,6 +103,19 @@ func (o Objects[T]) write(ctx context.Context, a account.ID, id string, decide f
 	return o.store.commit(w)
 }
 
+// Shared returns an object from a cache of decrypted ones, or nil. It is for those that every attempt
+// needs. The caller must not modify it.
+func Shared[T any](s *Service, a account.ID, kind *record.Kind[T], id string) (*T, error) {
+	v, err := s.shared.get(a, kind.Named(id), func() (any, int, error) {
+		v, found, err := load(s.store, a, kind, kind.Named(id))
+		if !found {
+			return (*T)(nil), 0, err
+		}
+		return &v, appBytes + len(kind.Clear(&v)), nil
+	})
+	return v.(*T), err
+}
+
 // load reads and decrypts an object.
 func load[T any](s *store, a account.ID, kind *record.Kind[T], key []byte) (v T, found bool, err error) {
 	var value []byte
@@ -126,6 +139,9 @@ func put[T any](s *store, w *write, kind *record.Kind[T], key []byte, old, v *T)
 		added = size - len(kind.Clear(old))
 	}
 	if added > 0 {
+		if kind.OwnLimits != nil {
+			size = len(kind.Clear(kind.OwnLimits(v)))
+		}
 		if kind.MaxBytes > 0 && size > kind.MaxBytes {
 			return fmt.Errorf("%w: the fields of %s may take %d bytes, not %d", fanout.ErrOversize, kind.One(), kind.MaxBytes, size)
 		}

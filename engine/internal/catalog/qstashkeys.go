@@ -3,32 +3,17 @@ package catalog
 import (
 	"context"
 	"crypto/rand"
-	"sync"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/internal/audit"
 )
 
-// keyPairs caches the signing keys for QStash's API, decrypted, because every attempt needs them.
-type keyPairs struct {
-	cache[*record.KeyPair] // nil for an account without keys
-
-	// changing is not one of nameLocks, because a send may create the keys while it holds one.
-	changing sync.Mutex
-}
-
 var keyPairKey = record.QStashKeys.Key()
 
 // FindQStashKeys returns an account's signing keys, or nil. The caller must not modify them.
 func FindQStashKeys(s *Service, a account.ID) (*record.KeyPair, error) {
-	return s.keyPairs.get(a, keyPairKey, func() (*record.KeyPair, int, error) {
-		keys, found, err := load(s.store, a, record.QStashKeys, keyPairKey)
-		if !found {
-			return nil, 0, err
-		}
-		return &keys, record.QStashKeys.MaxBytes, nil
-	})
+	return Shared(s, a, record.QStashKeys, "")
 }
 
 // QStashKeys returns an account's signing keys. It creates them on first use, so that a server which
@@ -48,8 +33,8 @@ func RotateQStashKeys(ctx context.Context, s *Service, a account.ID) (record.Key
 }
 
 func writeKeyPair(ctx context.Context, s *Service, a account.ID, rotate bool) (keys record.KeyPair, err error) {
-	s.keyPairs.changing.Lock()
-	defer s.keyPairs.changing.Unlock()
+	s.changingKeys.Lock()
+	defer s.changingKeys.Unlock()
 	w, err := s.begin(ctx, a)
 	if err != nil {
 		return keys, err

@@ -46,6 +46,6 @@ func New(c *core.Core, v *vault.Vault, o Options) *Service {
 	st := &store{core: c, vault: v, opts: o, maxAccounts: maxAccounts}
 	st.views.generationBytes = viewGenerationBytes
 	st.lookups.generationBytes = lookupGenerationBytes
-	st.keyPairs.generationBytes = lookupGenerationBytes
+	st.shared.generationBytes = lookupGenerationBytes
 	return &Service{st, apps{st}, endpoints{store: st}, eventTypes{st}, orgs{st}, blobs{st}}
 }

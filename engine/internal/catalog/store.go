@@ -1,10 +1,10 @@
 package catalog
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -39,7 +39,12 @@ type store struct {
 	views   cache[*View]  // by the application's key
 	lookups cache[[]byte] // small records that requests read often; nil for a missing record
 
-	keyPairs keyPairs
+	shared cache[any] // see Shared
+
+	// changingKeys is not one of nameLocks, because a send may create QStash's keys while it holds one.
+	changingKeys sync.Mutex
+
+	certificateChanges atomic.Uint64 // see CertificateChanges
 }
 
 // stripes is large enough that hundreds of concurrent changes rarely wait for each other's sync.
@@ -200,10 +205,12 @@ func (s *store) Invalidate(c *command.Records) {
 				}
 				return nil, 0, false
 			})
-		} else if bytes.Equal(change.Key, keyPairKey) {
-			s.keyPairs.drop(c.Account, change.Key)
-		} else {
-			s.lookups.drop(c.Account, change.Key)
+			continue
+		}
+		s.lookups.drop(c.Account, change.Key)
+		s.shared.drop(c.Account, change.Key)
+		if p := record.Prefix(change.Key[0]); p == record.Expiry || p == record.Credentials.Prefix {
+			s.certificateChanges.Add(1)
 		}
 	}
 }
@@ -212,7 +219,8 @@ func (s *store) Invalidate(c *command.Records) {
 func (s *store) InvalidateAll() {
 	s.views.dropAll()
 	s.lookups.dropAll()
-	s.keyPairs.dropAll()
+	s.shared.dropAll()
+	s.certificateChanges.Add(1)
 }
 
 // checkPathName refuses a new name that cannot stand in a path. Stored names are not checked again.

@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/catalog"
+	"github.com/harepost/harepost/engine/internal/inorder"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/customer"
 )
@@ -45,8 +46,11 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 		until = ep.UpdatedAt // the end of its backlog would hide the cause
 	}
 	var streak state.AttemptStreak
+	var line inorder.Line
 	err = s.core.Read(func(st *state.State) error {
-		streak, err = st.History().Streak(a, ep.App, ep.ID, now.Add(-lookBack), until)
+		if streak, err = st.History().Streak(a, ep.App, ep.ID, now.Add(-lookBack), until); err == nil && ep.Ordered {
+			line, err = st.OrderOfEndpoint(a, ep.ID)
+		}
 		return err
 	})
 	if err != nil {
@@ -56,8 +60,10 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 		streak.Failures = nil // the present URL has not been tried
 	}
 	queue := s.destinations.Queue(state.Lane{Account: a, Destination: delivery.FlowDestination(fanout.EndpointPrefix.Format(ep.ID))})
-	h = customer.Health{LastSuccess: streak.LastSuccess, Waiting: queue.Pending}
-	if !ep.Disabled {
+	h = customer.Health{LastSuccess: streak.LastSuccess, Waiting: queue.Pending + int64(line.Waiting)}
+	if line.Blocked {
+		h.WaitingFor = inorder.Reason
+	} else if !ep.Disabled {
 		h.NextAttempt, h.WaitingFor = queue.NextAttempt, queue.WaitingFor
 	}
 	lastRequest := streak.LastSuccess
@@ -70,7 +76,7 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 		h.State = customer.Disabled
 	case queue.Paused:
 		h.State = customer.Paused
-	case isDown(&streak) && (isRecent || h.Waiting > 0):
+	case isDown(&streak) && (isRecent || h.Waiting > 0), line.Blocked && h.Cause != nil:
 		h.State, h.FailingSince = customer.Failing, streak.Since
 		if stored := ep.FailingSince; streak.LastSuccess.IsZero() && !stored.IsZero() && stored.Before(now.Add(-lookBack)) {
 			h.FailingSince = stored

@@ -13,8 +13,10 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/catalog"
+	"github.com/harepost/harepost/engine/internal/tokens"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/scheduler"
 	"github.com/harepost/harepost/transport"
 )
@@ -38,6 +40,11 @@ type attempter struct {
 	result  transport.Result
 	ended   scheduler.Ended // feedback for the scheduler
 
+	// Set by prepare.
+	refusal *refusal
+	script  transformed
+	token   *tokens.Token
+
 	claim   scheduler.Claim
 	holding bool           // the claim has a payload, which is not yet released
 	shared  *sharedPayload // that payload, if it is a message's
@@ -59,6 +66,8 @@ type route struct {
 	target *delivery.Target
 	policy retryPolicy
 	ending *ending // if not nil, no request is made
+
+	credential *credential.Credential // or nil
 
 	// For a message whose application and endpoint exist.
 	app      *catalog.View
@@ -84,6 +93,7 @@ var (
 	appDeleted       = &ending{delivery.Canceled, delivery.OutcomeRejected, "canceled: the application was deleted"}
 	endpointDeleted  = &ending{delivery.Canceled, delivery.OutcomeRejected, "canceled: the endpoint was deleted"}
 	payloadGone      = &ending{delivery.Canceled, delivery.OutcomeRejected, "canceled: the payload has expired or was expunged"}
+	withheld         = &ending{delivery.Canceled, delivery.OutcomeRejected, "canceled: the transformation canceled the request"}
 )
 
 // attempt makes the attempt in w.next and returns its record. It returns nil without an attempt if
@@ -105,17 +115,22 @@ func (w *attempter) attempt(now time.Time) *attemptResult {
 	}
 	amended := &w.found.Row.Amended
 	made := delivery.Attempt{Number: int(next.Item.Attempt), Manual: w.isManual(), Revision: amended.Revision()}
-	if w.route.target.URL != cmp.Or(amended.FirstURL, w.record.Target.URL) {
-		made.URL = w.route.target.URL
+	if url := w.ownURL(); url != cmp.Or(amended.FirstURL, w.record.Target.URL) {
+		made.URL = url
 	}
 	if end := w.route.ending; end != nil {
 		made.Outcome, made.Error, made.StartedAt, made.CreatedAt = end.outcome, end.text, now, now
+		made.Withheld = end == withheld
 		return w.encode(next.Lane, &made, end.status)
 	}
-	if next.HasQuota && !w.commitQuotas() {
+	if w.refusal != nil {
+		w.fail(now)
+	} else if next.HasQuota && !w.commitQuotas() {
 		return nil
+	} else if w.send(); w.token != nil {
+		w.renewIfRefused()
 	}
-	if w.send(); w.result.Local && w.dispatcher.abandoned.Load() {
+	if w.result.Local && w.dispatcher.abandoned.Load() {
 		return nil
 	}
 	if w.result.Postponed {
@@ -124,6 +139,15 @@ func (w *attempter) attempt(now time.Time) *attemptResult {
 	}
 	w.classify(&made)
 	return w.encode(next.Lane, &made, w.plan(&made))
+}
+
+// ownURL returns the URL before any script. A script's URL can have secrets or parts of the payload, so
+// only the transformed request stores it.
+func (w *attempter) ownURL() string {
+	if w.script.moved {
+		return w.route.endpoint.Target.URL
+	}
+	return w.route.target.URL
 }
 
 // postpone gives the delivery back to the scheduler, without a record.
@@ -148,6 +172,7 @@ func (w *attempter) forget() {
 	w.releasePayload()
 	rec, req := &w.record, &w.request
 	w.found, w.route, w.result = state.Stored{}, route{}, transport.Result{}
+	w.refusal, w.script, w.token = nil, transformed{}, nil
 	*rec = delivery.Record{
 		Headers: emptied(rec.Headers), Labels: emptied(rec.Labels),
 		Message: delivery.MessagePart{Channels: emptied(rec.Message.Channels), Tags: emptied(rec.Message.Tags)},
@@ -192,7 +217,7 @@ func (w *attempter) resolve(now time.Time) error {
 	case !w.opts.Covers(a, t.Host):
 		w.route.ending = domainRemoved
 	default:
-		req.Scheme, req.Host, req.Port, req.URI = t.Scheme, t.Host, t.Port, t.URI
+		return w.prepare()
 	}
 	return err
 }
@@ -280,6 +305,7 @@ func (w *attempter) reportUnreadable(err error) {
 	c, a, id := w.opts.Core, account.ID(next.Lane.Account), delivery.ID(next.Item.ID)
 	switch file, damaged := state.DamagedFile(err); {
 	case errors.Is(err, state.ErrNotFound): // it has finished or moved, or waits for its queue
+	case errors.Is(err, fanout.ErrPayloadGone), errors.Is(err, fanout.ErrNotFound): // it was canceled while its script was prepared
 	case errors.Is(err, errUndecided):
 		w.undecided = true
 	case errors.Is(err, errDeferred):

@@ -28,6 +28,11 @@ func (w *attempter) classify(made *delivery.Attempt) {
 		made.RemoteIP = w.remoteText
 	}
 	w.ended = verdict(rec, res)
+	if r := w.refusal; r != nil {
+		w.ended = scheduler.Ended{Took: res.Latency, Verdict: r.verdict, RetryAfter: r.pause}
+	} else {
+		w.ended.Took += w.script.took
+	}
 	if res.Response != nil {
 		w.ended.Took += res.Response.BodyDuration // it has kept its slot
 	}

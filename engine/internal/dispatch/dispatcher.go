@@ -7,15 +7,19 @@ import (
 	"sync/atomic"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/schedbridge"
+	"github.com/harepost/harepost/engine/internal/tokens"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
+	"github.com/harepost/harepost/transport"
 )
 
 // A Dispatcher runs the workers that make the attempts chosen by the scheduler. A worker finishes
@@ -28,6 +32,10 @@ type Dispatcher struct {
 	term      uint64
 	inspector *schedbridge.Inspector
 	rates     catalog.Rates // of endpoints; owned by the applier
+
+	// Another leader may replace a refresh token, so these end with the term.
+	tokens       *tokens.Cache
+	certificates *tlsCredentials
 
 	mu       sync.Mutex
 	sched    *scheduler.Scheduler
@@ -83,6 +91,11 @@ func New(o *Options, term uint64) *Dispatcher {
 
 		largeReports: make(chan struct{}, maxLargeReports),
 	}
+	d.tokens = tokens.New(func(req *transport.Request, res *transport.Result) {
+		o.Egress.Do(req, res)
+		o.Core.Metrics.CountTokenRequest(res.Outcome == transport.Delivered)
+	})
+	d.certificates, _ = lru.New[tlsKey, *transport.TLSCredential](maxTLSCredentials) // fails only for a size below 1
 	d.inspector = schedbridge.NewInspector(&d.mu, d.sched, o.Core.Now)
 	return d
 }
@@ -157,7 +170,9 @@ func (d *Dispatcher) Accepted(entries []state.Entry) (accepted, waiting int) {
 			accepted++
 		}
 		for _, y := range entries[i].Deliveries {
-			d.addYoung(y, entries[i].Index, now)
+			if !y.Accept.Ordered {
+				d.addYoung(y, entries[i].Index, now)
+			}
 			accepted++
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/reads"
+	"github.com/harepost/harepost/engine/internal/transform"
+	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -39,7 +41,9 @@ func (w *attempter) resolveMessage(now time.Time) error {
 		w.route.ending = unsubscribed
 		return nil
 	}
-	req.Owner = groupOf(part.App)
+	if req.Owner = transform.OwnerOf(part.App); ep.Credential != (credential.Credential{}) {
+		w.route.credential = &ep.Credential
+	}
 	if err = w.takePayload(); errors.Is(err, fanout.ErrPayloadGone) {
 		w.route.ending = payloadGone
 		return nil

@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/messages"
 	"github.com/harepost/harepost/engine/internal/reads"
 	"github.com/harepost/harepost/engine/internal/space"
+	"github.com/harepost/harepost/engine/internal/transform"
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/scheduler"
 	"github.com/harepost/harepost/transport"
@@ -33,6 +34,7 @@ type Options struct {
 	Refusals     *Refusals
 	Callbacks    CallbackIntake
 	Egress       Egress
+	Scripts      *transform.Transformer
 
 	// Covers reports whether an account may send to a host.
 	Covers func(a account.ID, host string) bool

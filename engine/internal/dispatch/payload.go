@@ -5,11 +5,8 @@ import (
 	"math"
 	"sync"
 
-	"github.com/cespare/xxhash/v2"
-
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
@@ -74,9 +71,6 @@ func (w *attempter) inheritedRate() uint16 {
 	}
 	return uint16(min(max(w.route.app.Rate, 0), math.MaxUint16))
 }
-
-// groupOf returns the scheduler's name for an application.
-func groupOf(app fanout.ID) uint64 { return max(xxhash.Sum64(app[:]), 1) }
 
 // releasePayload drops a large payload. The transport calls it once the request is written, so an
 // attempt that only waits for its response holds none.

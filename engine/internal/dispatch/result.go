@@ -28,6 +28,8 @@ type attemptResult struct {
 	urgent  bool // deliveries with the same ordering key or queue may be waiting for the record
 	paid    bool // see attempter.isPaid
 
+	withheld bool // a script has canceled the request, which is no failure
+
 	webhooks [][]byte // commands of the operational webhooks about the attempt
 
 	reported  bool // cmd has callbacks, and so the state may refer to it
@@ -41,7 +43,7 @@ func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, statu
 	done := attemptResults.Get().(*attemptResult)
 	done.lane, done.url, done.id, done.number = lane, w.url, rec.ID, uint32(made.Number)
 	done.outcome, done.urgent = made.Outcome, w.found.Row.OrderNumber != 0 && status.Final()
-	done.paid = w.isPaid()
+	done.paid, done.withheld = w.isPaid(), made.Withheld
 	c := command.Attempt{
 		Account: account.ID(rec.Account), ID: rec.ID, Number: made.Number, Status: status, UpdatedAt: made.CreatedAt.UnixMilli(),
 	}
@@ -49,9 +51,12 @@ func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, statu
 		c.NextDue = made.NextAttemptAt.UnixMilli()
 	}
 	if w.route.app != nil {
-		c.URL, c.Response = w.route.target.URL, w.splitResponse(made)
+		c.URL, c.Response = w.ownURL(), w.splitResponse(made)
 	}
-	if w.route.endpoint != nil {
+	if w.script.sent != nil && w.refusal == nil {
+		w.keepRequest(&c, made)
+	}
+	if w.route.endpoint != nil && !made.Withheld {
 		done.webhooks = w.opts.Monitor.AttemptEnded(&messages.Attempt{
 			App: w.route.app, Endpoint: w.route.endpoint, Row: &w.found.Row, Record: rec, Made: made, Status: status,
 			Sent: w.route.ending == nil, Paid: done.paid, Disable: w.result.Disable,
@@ -112,14 +117,20 @@ func (w *attempter) affordsResponse(made *delivery.Attempt) bool {
 	return w.opts.Budgets.PayResponse(budget.Payer{Account: account.ID(w.record.Account), App: ep.App}, int64(n), made.CreatedAt)
 }
 
-// cutResponse limits a response body to maxBytes, without splitting a character.
+// cutResponse limits a response body to maxBytes.
 func cutResponse(record *delivery.Attempt, maxBytes int) {
-	if n := maxBytes; len(record.ResponseBody) > n {
-		for n > maxBytes-utf8.UTFMax && !utf8.RuneStart(record.ResponseBody[n]) {
-			n--
-		}
-		record.ResponseBody, record.BodyTruncated = record.ResponseBody[:n], true
+	if len(record.ResponseBody) > maxBytes {
+		record.ResponseBody, record.BodyTruncated = cutText(record.ResponseBody, maxBytes), true
 	}
+}
+
+// cutText returns up to maxBytes of text, without splitting a character.
+func cutText(text []byte, maxBytes int) []byte {
+	n := min(maxBytes, len(text))
+	for n < len(text) && n > maxBytes-utf8.UTFMax && !utf8.RuneStart(text[n]) {
+		n--
+	}
+	return text[:n]
 }
 
 // attemptResults saves an allocation for each attempt.
@@ -136,7 +147,11 @@ func (a *attemptResult) Applied(entry *state.Entry) {
 		return
 	}
 	m, status := a.by.opts.Core.Metrics, entry.Attempted.Status
-	m.CountAttempt(a.outcome, status)
+	if a.withheld {
+		m.CountEnd(status)
+	} else {
+		m.CountAttempt(a.outcome, status)
+	}
 	for _, y := range entry.Callbacks {
 		m.CountCallback(a.truncated)
 		a.by.opts.Destinations.NotePending(y)

@@ -25,6 +25,11 @@ func (w *attempter) resolveSend() (err error) {
 	if err := w.takePayload(); err != nil {
 		return err
 	}
+	if rec.Credential != "" {
+		if err := w.resolveCredential(); err != nil {
+			return err
+		}
+	}
 	if rec.HasCallbacks() {
 		w.captureResponse()
 	}

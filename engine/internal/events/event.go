@@ -31,6 +31,8 @@ type event struct {
 	LeapSeconds      int64          `json:"leap_seconds,omitempty"`
 	Cause            string         `json:"cause,omitempty"`
 	Detail           string         `json:"detail,omitempty"`
+	Credential       string         `json:"credential,omitempty"`
+	ExpiresAt        *time.Time     `json:"expires_at,omitempty"`
 	Count            int            `json:"count,omitempty"`
 
 	account account.ID // whose share it counts against, or 0
@@ -81,6 +83,7 @@ const (
 	eventClockTrusted       = "clock.trusted"
 	eventOutageBegan        = "outage.began"
 	eventOutageEnded        = "outage.ended"
+	eventCertificate        = "certificate.expiring"
 	eventDropped            = "events.dropped"
 )
 

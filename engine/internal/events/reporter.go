@@ -143,8 +143,21 @@ func (r *Reporter) drop(a account.ID, over fanout.ID) {
 	r.dropped[a] = drops{d.count + 1, cmp.Or(over, d.app)}
 }
 
-// reportLane is report for an event about a lane, which it drops beyond the lane's shares.
-func (r *Reporter) reportLane(ev event, k scheduler.LaneKey, now time.Time) {
+// ReportCertificate reports the expiry of the certificates of an endpoint, or else of a stored credential.
+// It returns false if the event was dropped.
+func (r *Reporter) ReportCertificate(a account.ID, endpoint fanout.ID, credential string, expiresAt time.Time) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	ev := event{Type: eventCertificate, At: r.core.Now(), AccountID: a.String(), Credential: credential, ExpiresAt: &expiresAt}
+	if credential == "" {
+		ev.Destination = lane.FlowPrefix + fanout.EndpointPrefix.Format(endpoint)
+	}
+	return r.reportLane(ev, scheduler.LaneKey{Account: uint64(a)}, ev.At)
+}
+
+// reportLane is report for an event about a lane. Beyond the lane's shares it drops the event, and
+// returns false.
+func (r *Reporter) reportLane(ev event, k scheduler.LaneKey, now time.Time) bool {
 	ev.account = account.ID(k.Account)
 	ok, over := r.shares.take(ev.account, func() (fanout.ID, bool) {
 		endpoint, isEndpoint := fanout.EndpointPrefix.Parse(strings.TrimPrefix(ev.Destination, lane.FlowPrefix))
@@ -161,6 +174,7 @@ func (r *Reporter) reportLane(ev event, k scheduler.LaneKey, now time.Time) {
 	} else {
 		r.drop(ev.account, over)
 	}
+	return ok
 }
 
 // report logs and queues an event. Those about the server need no share: their alarms do not flap.

@@ -9,6 +9,8 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/inorder"
+	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
 )
@@ -126,7 +128,7 @@ func (r *request) payload(m *state.StoredMessage) (payload []byte, gone bool, er
 		return nil, true, nil
 	}
 	if err == nil {
-		payload, err = r.vault.OpenPayload(m.Account, m.ID, payload, m.Sealed)
+		payload, _, err = r.vault.OpenPayload(m.Account, m.ID, payload, m.Sealed)
 	}
 	if err != nil {
 		return nil, false, fmt.Errorf("payload of %s: %w", fanout.MessagePrefix.Format(fanout.IDOf(m.ID)), err)
@@ -145,6 +147,11 @@ func (r *request) openAttempt(at *state.StoredAttempt) (view fanout.Attempt, err
 	if err != nil && !errors.Is(err, fanout.ErrNotFound) { // retention may just have dropped it
 		return view, err
 	}
+	if err == nil && r.query.Filter.WithContent {
+		if view.Request, err = r.sentRequest(&m, at); err != nil {
+			return view, fmt.Errorf("request of %s: %w", fanout.AttemptPrefix.Format(view.ID), err)
+		}
+	}
 	if view.Test = m.ReplayFrom == state.NeverReplayed; !at.Sealed || !r.query.Filter.WithContent {
 		return view, nil
 	}
@@ -159,6 +166,18 @@ func (r *request) openAttempt(at *state.StoredAttempt) (view fanout.Attempt, err
 		return view, fmt.Errorf("response of %s: %w", fanout.AttemptPrefix.Format(view.ID), err)
 	}
 	return view, nil
+}
+
+// sentRequest returns what a transformation has made of an attempt's request, or nil.
+func (r *request) sentRequest(m *state.StoredMessage, at *state.StoredAttempt) (*fanout.SentRequest, error) {
+	stored, err := r.stored.Request(m, at, r.query.Now.UnixMilli())
+	if stored == nil {
+		return nil, err
+	}
+	id := m.ID.ForEndpoint(at.Endpoint)
+	sent, err := record.SentRequests.Decode(stored, r.vault.RecordCipher(m.Account, id[:]))
+	r.payloadBytes += len(sent.Body)
+	return &sent, err
 }
 
 func (r *request) openProgress(p *state.StoredProgress) (view fanout.Progress, err error) {
@@ -185,6 +204,9 @@ func (r *request) reasonToWait(id delivery.ID, due time.Time) (string, error) {
 	}
 	if err != nil {
 		return "", fmt.Errorf("delivery %s: %w", id, err)
+	}
+	if waits, err := r.state.WaitsForOrder(r.query.Account, &found, rec.OrderingKey); waits || err != nil {
+		return inorder.Reason, err
 	}
 	why, _ := r.waitingFor(state.Lane{Account: r.query.Account, Destination: rec.Destination()}, rec.Target.URLHash(), id, due)
 	return why, nil

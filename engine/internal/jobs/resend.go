@@ -112,6 +112,9 @@ func (s *Service) selectMessages(j *job.Job, ep *fanout.Endpoint, after delivery
 		ids, next, err = st.SelectMessages(&state.HistorySelector{
 			Selection: j.Messages, Account: j.Account, Receiver: ep, Now: j.CreatedAt, After: after, Limit: limit,
 		})
+		if err == nil && j.Messages.Kind == fanout.Missing && ep.Filter != nil {
+			ids, err = messages.Passing(s.opts.Messages, st, j.Account, ep.Filter, ids)
+		}
 		return err
 	})
 	return ids, next, err

@@ -36,7 +36,7 @@ func CreateBatch(ctx context.Context, s *Service, term uint64, a account.ID, req
 			continue
 		}
 		d := &draft{account: a, app: app.ID, message: *r.Message, retention: r.Retention, idempotency: r.Idempotency, types: app.Types}
-		if d.choose(&app.Endpoints); !b.fits(d) {
+		if d.choose(&app.Endpoints, s.core); !b.fits(d) {
 			refusal = b.createPart(ctx)
 		}
 		if refusal == nil {
@@ -117,7 +117,7 @@ func (b *batch) commit() {
 	s.core.SubmitAll(context.Background(), b.term, b.commands, func(i int, r core.Result) bool {
 		it := b.prepared[i]
 		if it.Err = r.Failure(); it.Err == nil {
-			s.core.Metrics.Messages.Inc()
+			s.count(it.draft)
 		}
 		s.release(it.draft)
 		return true

@@ -3,7 +3,9 @@ package messages
 import (
 	"cmp"
 	"encoding/binary"
+	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -12,8 +14,12 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/catalog"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/inorder"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/filter"
+	"github.com/harepost/harepost/internal/script"
 )
 
 // A draft is a message with its chosen endpoints, before it is in the log.
@@ -26,6 +32,9 @@ type draft struct {
 	retention   time.Duration // 0: defaultRetention
 	idempotency *[16]byte     // or nil
 	directed    bool          // a test or an example, which is meant for one endpoint
+
+	event    *filter.Event // nil until a filter needs it
+	filtered int           // of skipped
 
 	types *catalog.TypeCounter // of the application, or nil
 
@@ -50,10 +59,10 @@ func (d *draft) pools() bool {
 }
 
 // choose selects the endpoints whose filters the message passes, and returns d.
-func (d *draft) choose(endpoints *catalog.EndpointList) *draft {
+func (d *draft) choose(endpoints *catalog.EndpointList, c *core.Core) *draft {
 	d.endpoints = make([]*fanout.Endpoint, 0, min(endpoints.Len(), usualEndpoints))
 	for ep := range endpoints.All {
-		d.offer(ep)
+		d.offer(ep, c)
 	}
 	return d
 }
@@ -62,9 +71,14 @@ func (d *draft) choose(endpoints *catalog.EndpointList) *draft {
 const usualEndpoints = 1024
 
 // offer selects an endpoint if the message passes its filters, and returns d.
-func (d *draft) offer(ep *fanout.Endpoint) *draft {
+func (d *draft) offer(ep *fanout.Endpoint, c *core.Core) *draft {
+	if ep.Filter != nil && d.event == nil {
+		d.event = EventOf(&d.message, c.Now())
+	}
 	switch {
 	case !ep.Subscribes(d.message.EventType, d.message.Channels):
+	case ep.Filter != nil && !ep.Filter.Match(d.event):
+		d.skipped, d.filtered = append(d.skipped, fanout.Skip{Endpoint: ep.ID, Reason: fanout.SkippedFiltered}), d.filtered+1
 	case ep.Disabled:
 		d.skipped = append(d.skipped, fanout.Skip{Endpoint: ep.ID, Reason: fanout.SkippedDisabled})
 	default:
@@ -77,11 +91,15 @@ func (d *draft) offer(ep *fanout.Endpoint) *draft {
 func (s *Service) encode(d *draft) ([]byte, error) {
 	m, id := &d.message, s.opts.Intake.NextID(s.core.Now())
 	m.ID, m.App, m.ExpiresAt = fanout.IDOf(id), d.app, id.Time().Add(cmp.Or(d.retention, defaultRetention))
-	payload, err := s.vault.SealPayload(d.account, id, m.Payload)
+	views := s.core.State().Protocol() >= protocol.Views
+	params, err := d.scriptParams(views)
 	if err != nil {
 		return nil, err
 	}
-	views := s.core.State().Protocol() >= protocol.Views
+	payload, err := s.vault.SealPayload(d.account, id, m.Payload, params)
+	if err != nil {
+		return nil, err
+	}
 	if m.Test = d.directed && views; !views {
 		m.ContentType, m.Tags = "", nil // release 0.2.0 accepts such a message too, and ignores these
 	}
@@ -93,7 +111,8 @@ func (s *Service) encode(d *draft) ([]byte, error) {
 		rec.NotBefore = m.DeliverAt.UnixMilli()
 	}
 	for _, ep := range d.endpoints {
-		list.add(&rec, id.ForEndpoint(ep.ID), ep)
+		// A scheduled message would block all that follow it until its time.
+		list.add(&rec, id.ForEndpoint(ep.ID), ep, !m.DeliverAt.After(id.Time().Add(time.Second)))
 	}
 	c := command.Message{
 		Account: d.account, ID: id, App: d.app, ExpiresAt: m.ExpiresAt.UnixMilli(),
@@ -110,6 +129,19 @@ func (s *Service) encode(d *draft) ([]byte, error) {
 	const usualHeadBytes = 256
 	size := usualHeadBytes + len(list.buf) + binary.MaxVarintLen16*len(list.records) + len(payload)
 	return command.AppendMessage(make([]byte, 0, size), &c), nil
+}
+
+// scriptParams returns the parameters to store. Those above the limit are refused only if a script is
+// about to need them, because earlier releases accept any.
+func (d *draft) scriptParams(views bool) ([]byte, error) {
+	params := d.message.ScriptParams
+	switch {
+	case views && len(params) <= script.MaxParamsBytes:
+		return params, nil
+	case slices.ContainsFunc(d.endpoints, (*fanout.Endpoint).Transforms):
+		return nil, &fanout.FieldError{Field: "transformationsParams", Reason: fmt.Sprintf("has %d bytes without rawPayload; the limit for an endpoint with a transformation is %d", len(params), script.MaxParamsBytes)}
+	}
+	return nil, nil
 }
 
 // recordOf returns the fields that all deliveries of a message share. The label lets lists of
@@ -137,8 +169,12 @@ type recordList struct {
 
 var recordLists = sync.Pool{New: func() any { return new(recordList) }}
 
-// add completes rec as a delivery to an endpoint, and encodes it.
-func (l *recordList) add(rec *delivery.Record, id delivery.ID, ep *fanout.Endpoint) {
+// add completes rec as a delivery to an endpoint, and encodes it. A test event takes no turn, so that
+// it reaches an endpoint whose order is blocked.
+func (l *recordList) add(rec *delivery.Record, id delivery.ID, ep *fanout.Endpoint, mayBeOrdered bool) {
+	if rec.OrderingKey, rec.SkipFailed = "", false; ep.Ordered && mayBeOrdered && !rec.Message.Test {
+		rec.OrderingKey, rec.SkipFailed = inorder.KeyOf(ep.ID), ep.SkipFailed
+	}
 	rec.ID, rec.Target, rec.Message.Endpoint = id, ep.Target, ep.ID
 	rec.FlowKey = fanout.EndpointPrefix.Format(ep.ID)
 	start := len(l.buf)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/budget"
@@ -57,9 +58,20 @@ func (m *Monitor) announce(a account.ID, ev *event) [][]byte {
 }
 
 // Changed implements catalog.EndpointHook. It probes the endpoint, because pending retries share
-// the breaker of its earlier URL.
+// the breaker of its earlier URL. It also releases an order that the endpoint no longer keeps.
 func (m *Monitor) Changed(a account.ID, endpoint fanout.ID) {
 	m.service.opts.Probe(a, endpoint)
+	c := m.service.core
+	var release *command.ReleaseOrder
+	term := c.Term()
+	_ = c.Read(func(st *state.State) (err error) { // after any error, retention releases it a little later
+		release, err = st.UnwantedBlock(a, endpoint)
+		return err
+	})
+	if release != nil {
+		release.At = c.Timestamp().UnixMilli()
+		_ = c.Propose(c.Context(), term, command.AppendReleaseOrder(nil, release))
+	}
 }
 
 // An Attempt is an attempt of a message that has ended, but is not recorded yet.

@@ -109,7 +109,7 @@ func (s *Service) managementListener(a account.ID) (owner account.ID, app *catal
 // appendEvent appends the command that sends an event to the subscribers in owner's application.
 func (s *Service) appendEvent(cmds [][]byte, ev *event, owner account.ID, app *catalog.View) (_ [][]byte, err error) {
 	d := draft{account: owner, app: app.ID, message: fanout.Message{EventType: ev.Type, DeliverAt: ev.deliverAt}}
-	if d.choose(&app.Endpoints); len(d.endpoints) == 0 {
+	if d.choose(&app.Endpoints, s.core); len(d.endpoints) == 0 {
 		return cmds, nil
 	}
 	if d.message.Payload, err = s.marshalEvent(ev); err != nil {

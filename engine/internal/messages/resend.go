@@ -131,7 +131,7 @@ func (r *resends) add(id delivery.ID, maxPending int) error {
 		if r.separate {
 			rec.Message.Manual, rec.Policy.MaxAttempts, deliveryID = true, 1, r.opts.Intake.NextID(r.core.Now())
 		}
-		r.list.add(&rec, deliveryID, r.endpoint)
+		r.list.add(&rec, deliveryID, r.endpoint, true)
 		r.tagBytes += budget.TagBytes(m.Tags)
 		return nil
 	})

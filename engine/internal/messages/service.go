@@ -102,7 +102,7 @@ func (s *Service) Create(ctx context.Context, a account.ID, appRef string, m *fa
 		return created, false, err
 	}
 	d := draft{account: a, app: app.ID, message: *m, retention: retention, idempotency: idempotency, types: app.Types}
-	return s.create(ctx, term, d.choose(&app.Endpoints))
+	return s.create(ctx, term, d.choose(&app.Endpoints, s.core))
 }
 
 // SendExample is like Create, but considers only one endpoint.
@@ -113,7 +113,7 @@ func (s *Service) SendExample(ctx context.Context, a account.ID, app, endpoint f
 		return created, err
 	}
 	d := draft{account: a, app: app, message: *m, directed: true}
-	created, _, err = s.create(ctx, term, d.offer(ep))
+	created, _, err = s.create(ctx, term, d.offer(ep, s.core))
 	if err == nil {
 		s.opts.Probe(a, endpoint)
 	}
@@ -158,8 +158,15 @@ func (s *Service) create(ctx context.Context, term uint64, d *draft) (m fanout.M
 	if _, err := s.commit(term, cmd); err != nil {
 		return m, false, err
 	}
-	s.core.Metrics.Messages.Inc()
+	s.count(d)
 	return d.message, false, nil
+}
+
+// count counts a message that was accepted.
+func (s *Service) count(d *draft) {
+	if s.core.Metrics.Messages.Inc(); d.filtered > 0 {
+		s.core.Metrics.Filtered.Add(d.filtered)
+	}
 }
 
 // prepare locks the keys of a message, and returns its command, or else the message that it repeats.
@@ -271,7 +278,7 @@ func (s *Service) readMessage(st *state.State, a account.ID, id delivery.ID) (_ 
 		return m, stored.Pooled, nil
 	}
 	if err == nil {
-		m.Payload, err = s.vault.OpenPayload(a, id, payload, sealed)
+		m.Payload, m.ScriptParams, err = s.vault.OpenPayload(a, id, payload, sealed)
 	}
 	return m, stored.Pooled, err
 }

@@ -1,6 +1,7 @@
 package meter
 
 import (
+	"errors"
 	"fmt"
 	"sync/atomic"
 
@@ -8,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/internal/script"
 	"github.com/harepost/harepost/wal"
 )
 
@@ -27,12 +29,16 @@ type Metrics struct {
 	Dead       atomic.Int64 // dead letters and rejected deliveries, excluding the operator's events and customers' resends
 
 	Messages          *metrics.Counter
+	Filtered          *metrics.Counter // endpoints that a message has skipped for their payload filter
 	EndpointsDisabled *metrics.Counter
 	OperationalLost   *metrics.Counter
 	EventsDropped     *metrics.Counter
 
 	CallbacksLost                      *metrics.Counter
 	wholeCallbacks, truncatedCallbacks *metrics.Counter
+
+	scriptsSent, scriptsCanceled, scriptsFailed, scriptsOverrun, scriptsBusy *metrics.Counter
+	tokensIssued, tokensFailed                                               *metrics.Counter
 
 	keptConns, resumedConns, newConns, resent *metrics.Counter
 
@@ -106,6 +112,15 @@ func New() *Metrics {
 		truncatedCallbacks: set.NewCounter(`harepost_callbacks_total{result="truncated"}`),
 		CallbacksLost:      set.NewCounter(`harepost_callbacks_total{result="lost"}`),
 
+		Filtered:        set.NewCounter("harepost_deliveries_filtered_total"),
+		scriptsSent:     set.NewCounter(`harepost_transformations_total{result="applied"}`),
+		scriptsCanceled: set.NewCounter(`harepost_transformations_total{result="canceled"}`),
+		scriptsFailed:   set.NewCounter(`harepost_transformations_total{result="failed"}`),
+		scriptsOverrun:  set.NewCounter(`harepost_transformations_total{result="over_limit"}`),
+		scriptsBusy:     set.NewCounter(`harepost_transformations_total{result="deferred"}`),
+		tokensIssued:    set.NewCounter(`harepost_token_requests_total{result="success"}`),
+		tokensFailed:    set.NewCounter(`harepost_token_requests_total{result="failure"}`),
+
 		keptConns:    set.NewCounter(`harepost_attempt_connections_total{connection="kept"}`),
 		resumedConns: set.NewCounter(`harepost_attempt_connections_total{connection="resumed"}`),
 		newConns:     set.NewCounter(`harepost_attempt_connections_total{connection="new"}`),
@@ -176,8 +191,38 @@ func (m *Metrics) ObserveCommit(c wal.Commit) {
 // CountAttempt counts a recorded attempt, and its delivery if the new status is final.
 func (m *Metrics) CountAttempt(outcome delivery.Outcome, status delivery.Status) {
 	m.attempts[outcome].Inc()
+	m.CountEnd(status)
+}
+
+// CountEnd counts a delivery if its new status is final.
+func (m *Metrics) CountEnd(status delivery.Status) {
 	if status.Final() {
 		m.finished[status].Inc()
+	}
+}
+
+// CountScript counts the run of an endpoint's script that has ended with err.
+func (m *Metrics) CountScript(canceled bool, err error) {
+	switch failure, _ := errors.AsType[*script.Failure](err); {
+	case errors.Is(err, script.ErrBusy):
+		m.scriptsBusy.Inc()
+	case failure != nil && failure.Overruns > 0:
+		m.scriptsOverrun.Inc()
+	case err != nil:
+		m.scriptsFailed.Inc()
+	case canceled:
+		m.scriptsCanceled.Inc()
+	default:
+		m.scriptsSent.Inc()
+	}
+}
+
+// CountTokenRequest counts a request to an OAuth2 server.
+func (m *Metrics) CountTokenRequest(succeeded bool) {
+	if succeeded {
+		m.tokensIssued.Inc()
+	} else {
+		m.tokensFailed.Inc()
 	}
 }
 

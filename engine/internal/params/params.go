@@ -27,6 +27,9 @@ type Params struct {
 	// CallbackOf is the id of the delivery whose attempt this one reports.
 	CallbackOf string `json:"callback_of,omitzero"`
 
+	// Credential names the stored credential with which the requests are made.
+	Credential string `json:"credential,omitzero"`
+
 	QStash QStash `json:"-"`
 }
 
@@ -63,6 +66,9 @@ func fields(c *codec.Coder, p *Params) {
 		c.String(&q.CallerIP)
 		c.String(&q.Redact)
 		c.String(&q.FlowValue)
+	}
+	if c.Optional(6, protocol.Views, "stored credentials", p.Credential != "") {
+		c.String(&p.Credential)
 	}
 }
 

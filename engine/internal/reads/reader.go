@@ -143,7 +143,20 @@ func (r *Reader) Payload(st *state.State, found *state.Stored, rec *delivery.Rec
 	if err != nil {
 		return nil, err
 	}
-	return r.vault.OpenPayload(account.ID(rec.Account), rec.Message.ID, stored, sealed)
+	payload, _, err := r.vault.OpenPayload(account.ID(rec.Account), rec.Message.ID, stored, sealed)
+	return payload, err
+}
+
+// ScriptParams is Payload for the parameters of scripts. It also returns when the payload expires.
+func (r *Reader) ScriptParams(st *state.State, found *state.Stored, rec *delivery.Record) (params []byte, expiresAt int64, err error) {
+	stored, sealed, err := st.Payload(found, rec, r.core.TrustedNow())
+	if err == nil {
+		_, params, err = r.vault.OpenPayload(account.ID(rec.Account), rec.Message.ID, stored, sealed)
+	}
+	if err == nil {
+		expiresAt, err = st.PayloadExpiry(found, rec)
+	}
+	return params, expiresAt, err
 }
 
 // CheckBody returns core.ErrPayloadGone if a delivery's body is no longer kept.

@@ -91,6 +91,7 @@ func endpointChanges(old, ep *fanout.Endpoint) (c audit.Changes) {
 	c.Value("version", old.Version, ep.Version)
 	c.Hidden("description", old.Description != ep.Description)
 	c.Hidden("metadata", !maps.Equal(old.Metadata, ep.Metadata))
+	describeHandling(&c, &old.Handling, &ep.Handling)
 	return c
 }
 

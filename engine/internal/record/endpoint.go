@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/codec"
@@ -18,6 +19,11 @@ var Endpoint = Declare(Kind[fanout.Endpoint]{
 	Fields: endpointFields, ID: endpointID,
 	Agrees:   func(ep *fanout.Endpoint, get Getter) error { return checkEndpoint(ep, false, get) },
 	Describe: describeEndpoint,
+	OwnLimits: func(ep *fanout.Endpoint) *fanout.Endpoint {
+		plain := *ep
+		plain.Handling = fanout.Handling{}
+		return &plain
+	},
 })
 
 // DeletedEndpoint is a deleted endpoint, without its credentials.
@@ -85,6 +91,7 @@ func endpointFields(c *codec.Coder, ep *fanout.Endpoint) {
 	if c.Optional(2, protocol.Views, "the reason for disabling an endpoint", ep.DisabledReason != "") {
 		c.String(&ep.DisabledReason)
 	}
+	handlingFields(c, &ep.Handling)
 }
 
 func credentialFields(c *codec.Coder, ep *fanout.Endpoint) {
@@ -94,10 +101,15 @@ func credentialFields(c *codec.Coder, ep *fanout.Endpoint) {
 		c.String(&ep.Headers[i].Name)
 		c.String(&ep.Headers[i].Value)
 	}
-	for i := range codec.List(c, &ep.Secrets) {
-		c.String(&ep.Secrets[i].Text)
-		c.Time(&ep.Secrets[i].CreatedAt)
-		c.Time(&ep.Secrets[i].ExpiresAt)
+	secretFields(c, &ep.Secrets)
+}
+
+func secretFields(c *codec.Coder, secrets *[]account.Secret) {
+	list := codec.List(c, secrets)
+	for i := range list {
+		c.String(&list[i].Text)
+		c.Time(&list[i].CreatedAt)
+		c.Time(&list[i].ExpiresAt)
 	}
 }
 
@@ -116,6 +128,8 @@ func checkEndpoint(ep *fanout.Endpoint, deleted bool, get Getter) error {
 		return errors.New("the endpoint's id does not lead to its application")
 	case !bytes.Equal(get(RateKey(ep.ID)), rate):
 		return fmt.Errorf("the endpoint's destination does not have its rate of %d", ep.Rate)
+	case !bytes.Equal(get(Expiry.Key(ep.App, ep.ID)), ExpiryOf(ep)):
+		return errors.New("the expiry of the endpoint's certificates is not indexed")
 	}
 	return nil
 }

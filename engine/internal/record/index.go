@@ -17,6 +17,7 @@ const (
 	ErasedApp   Prefix = 'x' // see Erasure
 	EndpointApp Prefix = 'p' // by endpoint: its application's id, which keeps imported ids unique
 	Rate        Prefix = 'l' // by RateKey: an endpoint's rate, if it has one
+	Expiry      Prefix = 'y' // by application and endpoint: when its certificates expire, in Unix seconds
 	AccountOrg  Prefix = 'o' // the id of the organization for which the account was created
 	OrgAccount  Prefix = 'g' // by organization: its account; belongs to command.ServerAccount
 )
@@ -24,7 +25,7 @@ const (
 func init() {
 	for p, check := range map[Prefix]func(key, value []byte, get Getter) error{
 		AppUID: checkAppUID, EndpointApp: checkEndpointApp, ErasedApp: checkErasure, AccountOrg: checkID,
-		Revocation: checkNumber, Rate: checkNumber, OrgAccount: checkNumber,
+		Revocation: checkNumber, Rate: checkNumber, OrgAccount: checkNumber, Expiry: checkNumber,
 	} {
 		register(p, rules{check: check})
 	}

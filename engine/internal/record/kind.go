@@ -23,6 +23,9 @@ type Kind[T any] struct {
 	MaxCount int // in one account
 	MaxBytes int // of one object, without encryption
 
+	// OwnLimits, if not nil, returns a copy of an object without the fields that MaxBytes does not count.
+	OwnLimits func(*T) *T
+
 	// Cached keeps recently read objects in memory. It is for small ones that sends or attempts read.
 	Cached bool
 

@@ -15,7 +15,8 @@ type Repairer struct {
 	HasDataKey bool
 }
 
-// Prune deletes a record that depends on a lost record or data key. It also deletes all rates.
+// Prune deletes a record that depends on a lost record or data key. It also deletes all rates
+// and expiries.
 func (r *Repairer) Prune(key, value []byte) {
 	isSealed := kinds[key[0]].isSealed
 	useless := !r.HasDataKey && isSealed != nil && isSealed(value)
@@ -25,7 +26,7 @@ func (r *Repairer) Prune(key, value []byte) {
 		useless = useless || err == nil && !HasApp(ep.App, r.Get)
 	case AppUID, EndpointApp, Schedules.Prefix: // all sort after the records that they name
 		useless = Check(key, value, r.Get) != nil
-	case Rate:
+	case Rate, Expiry:
 		useless = true
 	}
 	if useless {
@@ -49,8 +50,13 @@ func (r *Repairer) Reindex(key, value []byte) {
 		}
 		if !r.claim(EndpointApp.Key(ep.ID), ep.App[:]) {
 			r.Changes.Delete(key)
-		} else if ep.Rate > 0 {
+			return
+		}
+		if ep.Rate > 0 {
 			r.Changes.Put(RateKey(ep.ID), EncodeNumber(uint64(ep.Rate)))
+		}
+		if expiry := ExpiryOf(&ep); expiry != nil {
+			r.Changes.Put(Expiry.Key(ep.App, ep.ID), expiry)
 		}
 	}
 }

@@ -44,7 +44,7 @@ func (s *Service) proposeReleases(term uint64, gone []command.ReleaseOrder) erro
 		}
 	}
 	if len(gone) > 0 {
-		s.core.Logger.Info("ordering keys released because retention has dropped their dead letters", "keys", len(gone))
+		s.core.Logger.Info("ordering keys released because their dead letters were dropped, or their endpoints no longer wait", "keys", len(gone))
 	}
 	return nil
 }

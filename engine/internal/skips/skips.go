@@ -1,31 +1,46 @@
 // Package skips encodes the endpoints that a message has skipped, for its command and its row.
 //
 // The list is a count, and then 20 bytes for each endpoint, so the endpoints of an application bound
-// its size. It implies the reason fanout.SkippedDisabled. Another reason needs an encoding here, and
-// the newest protocol version; all readers already take the reason from fanout.Skip.
+// its size. If any reason is not fanout.SkippedDisabled, the count has a flag, and each endpoint is
+// followed by its reason.
 package skips
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/wire"
 )
 
+// withReasons is set in the count, which is far smaller.
+const withReasons = 1 << 24
+
 // Append appends a list.
 func Append(dst []byte, list []fanout.Skip) []byte {
-	dst = binary.AppendUvarint(dst, uint64(len(list)))
+	count := uint64(len(list))
+	if slices.ContainsFunc(list, func(s fanout.Skip) bool { return s.Reason != fanout.SkippedDisabled }) {
+		count |= withReasons
+	}
+	dst = binary.AppendUvarint(dst, count)
 	for i := range list {
-		dst = append(dst, list[i].Endpoint[:]...)
+		if dst = append(dst, list[i].Endpoint[:]...); count&withReasons != 0 {
+			dst = append(dst, byte(list[i].Reason))
+		}
 	}
 	return dst
 }
 
 // Read decodes a list.
 func Read(r *wire.Reader) (list []fanout.Skip) {
-	for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {
+	count := r.Int(2*withReasons - 1)
+	for n := count &^ withReasons; n > 0 && r.Err() == nil; n-- {
 		skip := fanout.Skip{Reason: fanout.SkippedDisabled}
-		copy(skip.Endpoint[:], r.Fixed(len(skip.Endpoint)))
+		if copy(skip.Endpoint[:], r.Fixed(len(skip.Endpoint))); count&withReasons != 0 {
+			if skip.Reason = fanout.SkipReason(r.Byte()); skip.Reason.String() == "" {
+				r.Fail()
+			}
+		}
 		list = append(list, skip)
 	}
 	return list

@@ -189,31 +189,6 @@ func (v *Vault) SealSend(a account.ID, rec *delivery.Record, body []byte) ([]byt
 	return body, nil
 }
 
-// SealPayload returns the payload of a message in its stored form.
-func (v *Vault) SealPayload(a account.ID, message delivery.ID, payload []byte) ([]byte, error) {
-	box, err := v.toWrite(a)
-	if err != nil || box == nil {
-		return payload, err
-	}
-	d, err := box.Delivery(message)
-	if err != nil {
-		return nil, fmt.Errorf("engine: seal %s: %w", message, err)
-	}
-	return d.Seal(seal.Body, payload), nil
-}
-
-// OpenPayload decrypts the stored payload of a message, if it is sealed.
-func (v *Vault) OpenPayload(a account.ID, message delivery.ID, stored []byte, sealed bool) ([]byte, error) {
-	if !sealed {
-		return stored, nil
-	}
-	d, err := v.Sealer(a, message)
-	if err != nil {
-		return nil, err
-	}
-	return d.Open(seal.Body, stored)
-}
-
 var errNoDataKey = errors.New("the account has no data key")
 
 // Sealer returns the cipher of a sealed delivery.

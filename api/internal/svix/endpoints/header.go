@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/pasted"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // The limits on the headers of one endpoint.
@@ -28,28 +29,6 @@ var sensitiveHeaders = []string{"authorization", "www-authenticate", "x-api-key"
 // credentialWords mark further headers that are listed by name only for every token of a customer.
 var credentialWords = []string{
 	"auth", "bearer", "cookie", "credential", "jwt", "key", "pass", "pwd", "secret", "session", "signature", "token",
-}
-
-// An endpoint cannot set headers that describe the connection, the body or the signature, or that
-// address caches and cloud platforms. These lists include every header that the transport drops.
-var (
-	reservedHeaders = []string{
-		"connection", "expect", "host", "keep-alive", "te", "trailer", "trailers", "transfer-encoding", "upgrade",
-		"content-encoding", "content-language", "content-length", "content-location", "content-type",
-		"user-agent", "webhook-id", "webhook-signature", "webhook-timestamp",
-		"age", "cache-control", "clear-site-data", "expires", "pragma", "warning",
-	}
-	reservedPrefixes = []string{
-		"proxy-", "svix-", "x-harepost-", "x-svix-",
-		"x-amz-", "x-amzn-", "x-azure-", "x-fd-", "x-gfe", "x-goog-", "x-google",
-	}
-)
-
-func isReserved(name string) bool {
-	name = strings.ToLower(name)
-	return slices.Contains(reservedHeaders, name) || slices.ContainsFunc(reservedPrefixes, func(p string) bool {
-		return strings.HasPrefix(name, p)
-	})
 }
 
 // isHidden reports whether the caller may not read the value of a header. Any header may be a
@@ -142,7 +121,7 @@ func readHeaders(f rest.Field, partial bool) *headerChange {
 		}
 		name, value := headerName(field, name), pasted.Trim(field.NotNull().AnyText())
 		switch err := pasted.CheckHeaderValue(value); {
-		case isReserved(name):
+		case weburl.IsReservedHeader(name):
 			field.Fail("is a reserved header, which an endpoint cannot set")
 		case err != nil:
 			field.Fail("must not contain a line break or another control character: " + err.Error())

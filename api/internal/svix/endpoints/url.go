@@ -9,9 +9,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/harepost/harepost/api/internal/svix/rest"
-	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/targeturl"
 	"github.com/harepost/harepost/internal/weburl"
 )
 

@@ -3,7 +3,7 @@ package endpoints
 import (
 	"testing"
 
-	"github.com/harepost/harepost/api/internal/targeturl"
+	"github.com/harepost/harepost/internal/targeturl"
 )
 
 var trustedRules = &targeturl.Rules{Trusted: true, MaxChars: 128}

@@ -43,8 +43,13 @@ func (at *Attempt) hasResponse() bool {
 	return at.apart || len(at.Response) > 0 || len(at.Record.ResponseHeaders) > 0
 }
 
+// hasException reports whether the response is the exception of a transformation.
+func (at *Attempt) hasException() bool {
+	return at.HTTPStatus == 0 && at.hasRecord() && at.hasResponse()
+}
+
 func (at *Attempt) append(dst []byte) []byte {
-	dst = append(dst, flagIf(at.Status == fanout.Fail, attemptFailed)|flagIf(at.Manual, attemptManual)|
+	dst = append(dst, flagIf(at.Status != fanout.Success, attemptFailed)|flagIf(at.Manual, attemptManual)|
 		flagIf(at.Expunged, attemptExpunged)|flagIf(at.Sealed, attemptSealed)|flagIf(at.apart, attemptApart)|
 		flagIf(!at.Next.IsZero(), attemptHasNext)|flagIf(!at.Delivery.IsZero(), attemptHasDelivery)|
 		flagIf(at.hasRecord(), attemptHasRecord))
@@ -86,7 +91,9 @@ func decodeAttempt(key, value []byte) (at Attempt, err error) {
 		copy(at.Delivery[:], r.Fixed(idBytes))
 	}
 	if flags&attemptHasRecord != 0 {
-		at.Record = delivery.ReadAttempt(&r)
+		if at.Record = delivery.ReadAttempt(&r); at.Record.Withheld {
+			at.Status = fanout.Canceled
+		}
 	}
 	if len(r.Rest()) > 0 {
 		if at.apart {
@@ -100,8 +107,14 @@ func decodeAttempt(key, value []byte) (at Attempt, err error) {
 // class returns the attempt's class in the index: the first digit of the HTTP status, and a bit
 // for failure. That bit is also the attempt's position in a counter.
 func (at *Attempt) class() byte {
+	if at.Status == fanout.Canceled {
+		return canceledClass
+	}
 	return byte(min(at.HTTPStatus/100, 9))<<1 | flagIf(at.Status == fanout.Fail, attemptFailed)
 }
+
+// canceledClass is above the classes of requests.
+const canceledClass = 10 << 1
 
 // attemptClasses returns a test for the classes of the attempts that f selects.
 func attemptClasses(f *fanout.Filter) func(class byte) bool {
@@ -109,6 +122,8 @@ func attemptClasses(f *fanout.Filter) func(class byte) bool {
 		status := fanout.Success
 		if class&attemptFailed != 0 {
 			status = fanout.Fail
+		} else if class == canceledClass {
+			status, class = fanout.Canceled, 0
 		}
 		return (f.Status == nil || *f.Status == status) && (f.StatusClass == nil || *f.StatusClass == int(class>>1)*100)
 	}

@@ -12,6 +12,7 @@
 //	P period message             its payload, under the days or hours for which it is kept (2 bytes)
 //	A message endpoint attempt   an attempt, with its response if that is short
 //	R message endpoint attempt   a longer response
+//	T period message endpoint attempt   the request that a transformation has made; kept like the payload
 //	W message endpoint delivery  a hold: a pending delivery in Pebble; the value is its due time
 //	D period hash                an application's eventId; the value is the message's id
 //	E period hash                the same from before protocol.Views, whose hash has no group

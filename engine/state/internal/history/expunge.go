@@ -23,7 +23,7 @@ func (w *Writer) ExpungePayload(b *pebble.Batch, a account.ID, message delivery.
 	}
 	again, m.Expunged = m.Expunged, true
 	return again, errors.Join(
-		b.Delete(m.appendPayloadKey(nil), nil),
+		b.Delete(m.appendPayloadKey(nil), nil), w.expungeRequests(b, &m),
 		b.Set(appendMessageKey(nil, keys.SpaceMessage, a, message), m.append(nil), nil),
 	)
 }
@@ -61,13 +61,13 @@ func (r Reader) Responses(a account.ID, message delivery.ID) (n int, rows []deli
 }
 
 // eachResponse calls fn with the attempts of a message that have a response. Those without an
-// HTTP status hold an error text instead, which comes from this server.
+// HTTP status hold an error text instead, which comes from this server unless it is an exception.
 func (r Reader) eachResponse(a account.ID, message delivery.ID, fn func(key []byte, at *Attempt) error) (rows []delivery.ID, err error) {
 	err = r.read(a, func(v *view) {
 		c := v.in(keys.SpaceAttempt)
 		for key := range c.under(withID(c.prefix, message)) {
 			at := c.attempt()
-			if at.HTTPStatus == 0 || at.Expunged {
+			if at.HTTPStatus == 0 && !at.hasException() || at.Expunged {
 				continue
 			}
 			if at.hasResponse() {

@@ -34,6 +34,7 @@ var keyBytes = [256]int{
 	keys.SpacePayload:       keptEnd + idBytes,
 	keys.SpaceAttempt:       endpointEnd + idBytes,
 	keys.SpaceResponse:      endpointEnd + idBytes,
+	keys.SpaceRequest:       keptEnd + idBytes + endpointBytes + idBytes,
 	keys.SpaceHold:          endpointEnd + idBytes,
 	keys.SpaceEventID:       listEnd,
 	keys.SpaceOldEventID:    listEnd,
@@ -96,6 +97,12 @@ func (h hash) inGroupOf(name string) hash {
 // byType returns the list that has the pooled items of h, each under its own event type.
 func (h hash) byType() hash {
 	h[len(h)-1] ^= 1
+	return h
+}
+
+// ofCanceled returns the list whose counters have the canceled attempts of h.
+func (h hash) ofCanceled() hash {
+	h[len(h)-1] ^= 4
 	return h
 }
 

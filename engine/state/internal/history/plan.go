@@ -56,10 +56,13 @@ func (r Reader) PlanDrop(a account.ID, c Cutoffs, inMemory []delivery.ID, commit
 	return diskBytes, err
 }
 
-// payloadPrefixes returns a prefix for each period for which payloads are kept.
-func (v *view) payloadPrefixes() [][]byte {
-	c := v.in(keys.SpacePayload)
-	return slices.Collect(c.groups(c.prefix, keptEnd))
+// payloadPrefixes returns a prefix for each period for which payloads or requests are kept.
+func (v *view) payloadPrefixes() (prefixes [][]byte) {
+	for _, space := range [...]byte{keys.SpacePayload, keys.SpaceRequest} {
+		c := v.in(space)
+		prefixes = slices.AppendSeq(prefixes, c.groups(c.prefix, keptEnd))
+	}
+	return prefixes
 }
 
 // valuePrefixes returns the prefixes under which a message's data follows its id.
@@ -236,7 +239,7 @@ func (p *planner) planExpired(payloads [][]byte) {
 // planArrived drops the runs of payloads whose messages have arrived everywhere. Each pass reads the
 // attempts of the messages that have failed or were missed again.
 func (p *planner) planArrived(payloads [][]byte) {
-	c, end := p.in(keys.SpacePayload), firstID(p.cutoffs.Arrived)
+	end := firstID(p.cutoffs.Arrived)
 	for _, prefix := range payloads {
 		if periodOf(prefix)&trackedPeriod == 0 {
 			continue
@@ -247,8 +250,8 @@ func (p *planner) planArrived(payloads [][]byte) {
 			}
 			to := p.firstPending(from, end)
 			next := to
-			for key := range c.scan(withID(prefix, from), withID(prefix, to), true) {
-				if id := lastID(key); !p.arrivedBefore(id, end) {
+			for key := range p.in(prefix[0]).scan(withID(prefix, from), withID(prefix, to), true) {
+				if id := delivery.ID(key[keptEnd:]); !p.arrivedBefore(id, end) {
 					to, next = id, nextID(id)
 					break
 				}
@@ -264,16 +267,17 @@ func (p *planner) planArrived(payloads [][]byte) {
 
 // arrivedBefore reports whether a message has a successful attempt before end at each endpoint that
 // it has attempts at or was missed by. A delivery that ends without a request leaves a failed one.
+// An endpoint whose filter or transformation has declined the message does not miss it.
 func (v *view) arrivedBefore(id, end delivery.ID) bool {
 	m, ok := v.message(id)
 	arrived := make(map[fanout.ID]bool)
 	for _, skip := range m.Skipped {
-		arrived[skip.Endpoint] = false
+		arrived[skip.Endpoint] = skip.Reason == fanout.SkippedFiltered
 	}
 	c := v.in(keys.SpaceAttempt)
 	for key := range c.under(withID(c.prefix, id)) {
 		at := c.attempt()
-		arrived[at.Endpoint] = arrived[at.Endpoint] || at.Status == fanout.Success && compareIDs(lastID(key), end) < 0
+		arrived[at.Endpoint] = arrived[at.Endpoint] || at.Status != fanout.Fail && compareIDs(lastID(key), end) < 0
 	}
 	for _, has := range arrived {
 		ok = ok && has

@@ -23,10 +23,12 @@ const (
 	sending                      // its delivery waits for a further attempt
 	failed                       // its delivery has ended, and no attempt has succeeded
 	succeeded
+	canceled // by the transformation, and no attempt has succeeded
 )
 
 var statusOfClass = [...]fanout.Status{
 	unattempted: fanout.Pending, sending: fanout.Sending, failed: fanout.Fail, succeeded: fanout.Success,
+	canceled: fanout.Canceled,
 }
 
 // progressClasses returns a test for the classes that f selects.
@@ -73,7 +75,7 @@ func (w *Writer) findClass(d *Delivery) (class, error) {
 	}
 	e := entry{keys.SpaceProgressIndex, d.Account, 0, d.Message}
 	at := appendPlaces(make([]place, 0, 2), list, hashType(d.EventType), d.Pooled)[0]
-	for c := succeeded; c > absent; c-- {
+	for _, c := range [...]class{succeeded, failed, sending, unattempted, canceled} {
 		e.class = byte(c)
 		w.key = e.appendKey(w.key[:0], at)
 		if found, err := w.db.Has(w.key); found || err != nil {
@@ -118,12 +120,8 @@ type Waiting struct {
 func (v *view) progress(m *Message, endpoint fanout.ID, inMemory []Waiting) (Progress, bool) {
 	p := Progress{Message: *m, Endpoint: endpoint, Status: fanout.Pending}
 	prefix := endpointPrefix(keys.SpaceAttempt, v.account, m.ID, endpoint)
-	attempted, arrived := v.outcome(prefix)
-	if p.Last = fanout.Pending; arrived {
-		p.Last = fanout.Success
-	} else if attempted {
-		p.Last = fanout.Fail
-	}
+	p.Last = v.outcome(prefix)
+	attempted := p.Last != fanout.Pending
 	var due int64
 	if holds := v.in(keys.SpaceHold); holds.find(inSpace(keys.SpaceHold, prefix)) {
 		if p.Delivery, due = lastID(holds.key()), holds.due(); attempted {
@@ -141,20 +139,25 @@ func (v *view) progress(m *Message, endpoint fanout.ID, inMemory []Waiting) (Pro
 	return p, true
 }
 
-// outcome reports whether there is an attempt under a prefix, and whether one has succeeded.
-func (v *view) outcome(prefix []byte) (attempted, arrived bool) {
-	c := v.in(keys.SpaceAttempt)
+// outcome returns Success if an attempt under a prefix has succeeded, or else the status of the last,
+// or Pending if there is none.
+func (v *view) outcome(prefix []byte) fanout.Status {
+	c, last := v.in(keys.SpaceAttempt), fanout.Pending
 	for range c.scan(prefix, keys.Successor(prefix), false) {
-		if attempted = true; c.attempt().Status == fanout.Success {
-			return true, true
+		if status := c.attempt().Status; status == fanout.Success {
+			return status
+		} else if last == fanout.Pending {
+			last = status
 		}
 	}
-	return attempted, false
+	return last
 }
 
 // Arrived reports whether an attempt of a message at an endpoint has succeeded.
 func (r Reader) Arrived(a account.ID, message delivery.ID, endpoint fanout.ID) (arrived bool, err error) {
-	err = r.read(a, func(v *view) { _, arrived = v.outcome(endpointPrefix(keys.SpaceAttempt, a, message, endpoint)) })
+	err = r.read(a, func(v *view) {
+		arrived = v.outcome(endpointPrefix(keys.SpaceAttempt, a, message, endpoint)) == fanout.Success
+	})
 	return arrived, err
 }
 
@@ -215,7 +218,11 @@ func (r Reader) Destinations(m *Message, at fanout.Cursor[fanout.ID]) (page fano
 			if p, ok := v.progress(m, e, r.inMemory); ok || skipped[e] == 0 {
 				return p, ok
 			}
-			return Progress{Message: *m, Endpoint: e, Status: fanout.Fail, Last: fanout.Fail, Skipped: skipped[e]}, true
+			status := fanout.Fail
+			if skipped[e] == fanout.SkippedFiltered {
+				status = fanout.Canceled
+			}
+			return Progress{Message: *m, Endpoint: e, Status: status, Last: status, Skipped: skipped[e]}, true
 		})
 	})
 	return page, err

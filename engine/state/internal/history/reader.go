@@ -142,7 +142,7 @@ func (v *view) attempt(key []byte, withResponse bool) (Attempt, bool) {
 	at, err := decodeAttempt(key, bytes.Clone(c.value()))
 	if !withResponse {
 		at.Response, at.Record.ResponseHeaders = nil, nil
-	} else if at.HTTPStatus == 0 && at.hasRecord() && !at.Expunged {
+	} else if at.HTTPStatus == 0 && at.hasRecord() && !at.Expunged && !at.hasException() {
 		at.Response = []byte(at.Record.Error)
 	} else if at.apart {
 		if responses := v.in(keys.SpaceResponse); responses.find(inSpace(keys.SpaceResponse, key)) {

@@ -21,14 +21,15 @@ func (r Reader) Stats(a account.ID, app, endpoint fanout.ID, since, until time.T
 	wholeFrom := min((from+minuteMillis-1)/minuteMillis*minuteMillis, to)
 	wholeTo := max(to/minuteMillis*minuteMillis, wholeFrom)
 	list := hashOf(app, endpoint, "")
-	var sum pebbledb.Counts
+	var sum, withheld pebbledb.Counts
 	err = r.read(a, func(v *view) {
-		v.countEntries(&sum, list, from, wholeFrom)
+		v.countEntries(&sum, &withheld, list, from, wholeFrom)
+		v.countMinutes(list.ofCanceled(), wholeFrom, wholeTo, func(int64) *pebbledb.Counts { return &withheld })
 		v.countMinutes(list, wholeFrom, wholeTo, func(int64) *pebbledb.Counts { return &sum })
-		v.countEntries(&sum, list, wholeTo, to)
+		v.countEntries(&sum, &withheld, list, wholeTo, to)
 		v.countWaiting(&stats, list, w, endpoint, r.inMemory)
 	})
-	stats.Success, stats.Fail = int64(sum[0]), int64(sum[attemptFailed])
+	stats.Success, stats.Fail, stats.Canceled = int64(sum[0]), int64(sum[attemptFailed]), int64(withheld[0])
 	return stats, err
 }
 
@@ -49,7 +50,7 @@ func (r Reader) Hours(a account.ID, app, endpoint fanout.ID, first time.Time, n 
 }
 
 // countEntries adds the attempts in [from, to), which lies within one minute.
-func (v *view) countEntries(sum *pebbledb.Counts, list hash, from, to int64) {
+func (v *view) countEntries(sum, withheld *pebbledb.Counts, list hash, from, to int64) {
 	if from >= to {
 		return
 	}
@@ -57,7 +58,11 @@ func (v *view) countEntries(sum *pebbledb.Counts, list hash, from, to int64) {
 	c := v.in(s.space)
 	for prefix := range s.series(c, keys.DayOf(from)) {
 		for range c.scan(withID(prefix, firstID(from)), withID(prefix, firstID(to)), true) {
-			sum[prefix[listEnd]&attemptFailed]++
+			if class := prefix[listEnd]; class == canceledClass {
+				withheld[0]++
+			} else {
+				sum[class&attemptFailed]++
+			}
 		}
 	}
 }

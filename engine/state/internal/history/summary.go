@@ -31,8 +31,10 @@ func (v *view) summarize(m *Message, inMemory []Waiting) (s Summary) {
 		endpoint := fanout.ID(key[messageEnd:])
 		if r := wire.NewReader(attempts.value()); r.Byte()&attemptFailed == 0 && v.check(key, r.Err()) {
 			counts[endpoint] = &s.Delivered
-		} else if counts[endpoint] == nil {
-			counts[endpoint] = &s.Failed
+		} else if counts[endpoint] != &s.Delivered {
+			if counts[endpoint] = &s.Failed; attempts.attempt().Status == fanout.Canceled {
+				counts[endpoint] = &s.Skipped
+			}
 		}
 	}
 	wait := func(endpoint fanout.ID, id delivery.ID, due int64) {

@@ -50,6 +50,10 @@ func (vf *Verifier) verifyKey(v *view, c *cursor) {
 		if v.err == nil && (!ok || m.Expunged || !bytes.Equal(m.appendPayloadKey(nil), key)) {
 			vf.Finding("payload %x belongs to no message, or was expunged", key)
 		}
+	case keys.SpaceRequest:
+		if m, _ := v.message(delivery.ID(key[keptEnd:])); m.Expunged {
+			vf.Finding("request %x belongs to a message that was expunged", key)
+		}
 	case keys.SpaceAttempt:
 		vf.Attempts++
 		if at := c.attempt(); at.apart && !v.in(keys.SpaceResponse).find(inSpace(keys.SpaceResponse, key)) && v.err == nil {

@@ -93,6 +93,8 @@ func (w *Writer) PutAttempt(b *pebble.Batch, d *Delivery, url string, made *deli
 		next = succeeded
 	case retrying:
 		next, at.Next = sending, made.NextAttemptAt
+	case at.Status == fanout.Canceled:
+		next = canceled
 	}
 	at.Record.NextAttemptAt = at.Next
 	id, _ := fanout.AttemptID(d.ID, made).Short()
@@ -106,7 +108,11 @@ func (w *Writer) PutAttempt(b *pebble.Batch, d *Delivery, url string, made *deli
 	}
 	var n pebbledb.Counts
 	n[at.class()&attemptFailed]++
-	w.key, w.value = appendCounterKey(w.key[:0], d.Account, w.places[0].list, id.UnixMilli()), n.Append(w.value[:0])
+	list := w.places[0].list
+	if at.Status == fanout.Canceled {
+		list = list.ofCanceled()
+	}
+	w.key, w.value = appendCounterKey(w.key[:0], d.Account, list, id.UnixMilli()), n.Append(w.value[:0])
 	if err := b.Merge(w.key, w.value, nil); err != nil {
 		return err
 	}
@@ -140,7 +146,9 @@ func (w *Writer) PutUnlisted(b *pebble.Batch, d *Delivery, url string, made *del
 
 func newAttempt(d *Delivery, url string, made *delivery.Attempt) (at Attempt) {
 	at.URL, at.HTTPStatus, at.Duration, at.Manual = url, made.HTTPStatus, made.Latency, d.Manual || made.Manual
-	if made.Outcome != delivery.OutcomeDelivered {
+	if made.Withheld {
+		at.Status = fanout.Canceled
+	} else if made.Outcome != delivery.OutcomeDelivered {
 		at.Status = fanout.Fail
 	}
 	if d.Mirrored && made.Number != 0 { // release 0.2.0 cannot read a record
@@ -148,11 +156,11 @@ func newAttempt(d *Delivery, url string, made *delivery.Attempt) (at Attempt) {
 		at.Record.URL, at.Record.ResponseBody = "", nil
 		at.Record.BodyTruncated, at.Record.HistoryTruncated = made.HistoryTruncated, false
 	}
-	if made.HTTPStatus != 0 {
+	if made.HTTPStatus != 0 || at.hasRecord() {
 		if at.Response = made.ResponseBody; at.hasResponse() {
 			at.Delivery, at.Sealed = d.ID, d.Sealed
 		}
-	} else if !at.hasRecord() {
+	} else {
 		at.Response = []byte(made.Error)
 	}
 	at.apart = len(at.Response) > inlineResponseBytes

@@ -13,13 +13,14 @@ const (
 	SpaceMessage       = 'M'
 	SpacePayload       = 'P'
 	SpaceResponse      = 'R'
+	SpaceRequest       = 'T'
 	SpaceHold          = 'W'
 )
 
 // HistorySpaces lists the key spaces of messages and their attempts.
 var HistorySpaces = []byte{
 	SpaceAttempt, SpaceCounter, SpaceEventID, SpaceOldEventID, SpaceProgressIndex, SpaceHorizon,
-	SpaceAttemptIndex, SpaceMessageIndex, SpaceMessage, SpacePayload, SpaceResponse, SpaceHold,
+	SpaceAttemptIndex, SpaceMessageIndex, SpaceMessage, SpacePayload, SpaceResponse, SpaceRequest, SpaceHold,
 }
 
 // IsHistoryIndex reports whether a space indexes messages or attempts. Such keys sort by the hash

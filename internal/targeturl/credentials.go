@@ -6,13 +6,12 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
 // ParseWithCredentials is like Parse, but accepts a user name and password. It masks them in the
 // target's URL, and returns them as the value of an Authorization header, "" if there are none.
-func (r *Rules) ParseWithCredentials(raw string) (t engine.Target, authorization string, err error) {
+func (r *Rules) ParseWithCredentials(raw string) (t Target, authorization string, err error) {
 	if !strings.Contains(raw, "@") {
 		t, err = r.Parse(raw)
 		return t, "", err
@@ -34,7 +33,7 @@ func (r *Rules) ParseWithCredentials(raw string) (t engine.Target, authorization
 
 // ParseEndpoint is like Parse, but drops a fragment and accepts a user name and password. It returns
 // them percent-encoded, apart from the target.
-func (r *Rules) ParseEndpoint(raw string) (t engine.Target, userInfo string, err error) {
+func (r *Rules) ParseEndpoint(raw string) (t Target, userInfo string, err error) {
 	p, err := r.split(raw)
 	if err != nil {
 		return t, "", err

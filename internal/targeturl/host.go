@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/net/idna"
 
-	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/weburl"
 )
@@ -182,7 +181,7 @@ func ParseHost(value string) (string, error) {
 }
 
 // ParseAuthority sets the host and port of ref from "host" or "host:port".
-func ParseAuthority(ref *engine.DestinationRef, authority string) error {
+func ParseAuthority(ref *Target, authority string) error {
 	if strings.Count(authority, ":") > 1 && !strings.HasPrefix(authority, "[") {
 		authority = "[" + authority + "]" // an IPv6 address without a port
 	}

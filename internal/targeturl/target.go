@@ -8,9 +8,14 @@ import (
 	"strings"
 	"sync/atomic"
 	"unicode/utf8"
-
-	"github.com/harepost/harepost/engine"
 )
+
+// A Target is assignable to the engine's, which documents the fields.
+type Target = struct {
+	URL, Scheme, Host string
+	Port              uint16
+	URI               string
+}
 
 // DefaultPrivateNames is the usual value of Rules.PrivateNames.
 var DefaultPrivateNames = []string{"localhost", "local", "internal", "svc", "cluster.local"}
@@ -28,7 +33,7 @@ type Rules struct {
 
 // targetCache is a lock-free, direct-mapped cache of parsed targets, since senders reuse the same
 // URLs. It holds at most cacheSlots URLs of up to maxCachedBytes each.
-type targetCache [cacheSlots]atomic.Pointer[engine.Target]
+type targetCache [cacheSlots]atomic.Pointer[Target]
 
 const (
 	cacheSlots     = 2048
@@ -38,7 +43,7 @@ const (
 var targetSeed = maphash.MakeSeed()
 
 // Parse parses and validates a target URL, using the cache. The result may alias raw.
-func (r *Rules) Parse(raw string) (engine.Target, error) {
+func (r *Rules) Parse(raw string) (Target, error) {
 	if len(raw) > maxCachedBytes {
 		return parseTarget(raw, r)
 	}
@@ -56,16 +61,16 @@ func (r *Rules) Parse(raw string) (engine.Target, error) {
 var errCredentials = errors.New("it has a user name or password; put credentials into a header")
 
 // parseTarget parses and validates a target URL, which may have neither credentials nor a fragment.
-func parseTarget(raw string, rules *Rules) (engine.Target, error) {
+func parseTarget(raw string, rules *Rules) (Target, error) {
 	p, err := rules.split(raw)
 	if err == nil {
 		err = p.checkNoFragment()
 	}
 	if err != nil {
-		return engine.Target{}, err
+		return Target{}, err
 	}
 	if p.userInfo != "" {
-		return engine.Target{}, errCredentials
+		return Target{}, errCredentials
 	}
 	return p.target(rules)
 }
@@ -79,10 +84,10 @@ func (p *parts) checkNoFragment() error {
 
 // target checks the parts against the rules. The request is made from the fields of the result and
 // never from its URL, so no second parser can find a host that was not checked.
-func (p *parts) target(rules *Rules) (engine.Target, error) {
-	t := engine.Target{URL: p.plain(), Scheme: p.scheme, Port: 443}
+func (p *parts) target(rules *Rules) (Target, error) {
+	t := Target{URL: p.plain(), Scheme: p.scheme, Port: 443}
 	if len(t.URL) > rules.MaxChars && utf8.RuneCountInString(t.URL) > rules.MaxChars {
-		return engine.Target{}, rules.errTooLong()
+		return Target{}, rules.errTooLong()
 	}
 	if t.URI = requestURI(p.rest); t.Scheme == "http" {
 		t.Port = 80
@@ -96,10 +101,10 @@ func (p *parts) target(rules *Rules) (engine.Target, error) {
 		t.Host, isLoopback, err = targetHost(host, rules)
 	}
 	if err != nil {
-		return engine.Target{}, p.explain(err)
+		return Target{}, p.explain(err)
 	}
 	if t.Scheme == "http" && !rules.AllowHTTP && !rules.Trusted && !isLoopback {
-		return engine.Target{}, ErrOnlyHTTPS
+		return Target{}, ErrOnlyHTTPS
 	}
 	return t, nil
 }
@@ -209,15 +214,15 @@ func isURIByte(c byte) bool {
 
 // ParseOperator parses a target from the server's configuration. It accepts any host, but http
 // only on loopback or with AllowHTTP.
-func ParseOperator(raw string, allowHTTP bool, maxChars int) (engine.Target, error) {
+func ParseOperator(raw string, allowHTTP bool, maxChars int) (Target, error) {
 	t, userInfo, err := (&Rules{Trusted: true, MaxChars: maxChars}).ParseEndpoint(raw)
 	switch {
 	case err != nil:
-		return engine.Target{}, err
+		return Target{}, err
 	case userInfo != "":
-		return engine.Target{}, errCredentials
+		return Target{}, errCredentials
 	case t.Scheme == "http" && !allowHTTP && !isLoopbackHost(t.Host):
-		return engine.Target{}, ErrOnlyHTTPS
+		return Target{}, ErrOnlyHTTPS
 	}
 	return t, nil
 }

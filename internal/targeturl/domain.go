@@ -7,9 +7,11 @@ import (
 
 	"golang.org/x/net/publicsuffix"
 
-	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/pasted"
 )
+
+// ChallengeLabel precedes a domain in the name of the record that verifies it.
+const ChallengeLabel = "_harepost-challenge."
 
 // ParseDomain returns the canonical form of a domain that an account can verify.
 //
@@ -46,7 +48,7 @@ func ParseDomain(text string) (string, error) {
 	if suffix, _ := publicsuffix.PublicSuffix(name); suffix == name {
 		return "", errors.New(name + " is a public suffix, which many people have names under")
 	}
-	if len(engine.ChallengeLabel)+len(name) > MaxHostBytes {
+	if len(ChallengeLabel)+len(name) > MaxHostBytes {
 		return "", errors.New("it is too long to have the challenge record below it")
 	}
 	return name, nil

@@ -1,0 +1,141 @@
+// Package transform turns a message into the request that its endpoint's script asks for. Attempts
+// and previews both use it, so a preview fails exactly when an attempt would.
+package transform
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/meter"
+	"github.com/harepost/harepost/internal/pasted"
+	"github.com/harepost/harepost/internal/script"
+	"github.com/harepost/harepost/internal/targeturl"
+	"github.com/harepost/harepost/internal/weburl"
+)
+
+// The limits of what a script returns.
+const (
+	maxHeaders      = 64
+	maxHeadersBytes = 16 << 10
+	maxURLChars     = 8 << 10
+)
+
+// A Transformer runs scripts. It is safe for concurrent use.
+type Transformer struct {
+	Pool    *script.Pool
+	Metrics *meter.Metrics
+	Covers  func(a account.ID, host string) bool // reports whether an account may send to a host
+}
+
+// An Input is a message at an endpoint.
+type Input struct {
+	Account  account.ID
+	Endpoint *fanout.Endpoint
+	Script   *script.Script
+	Preview  bool
+
+	EventType       string
+	Payload, Params []byte
+}
+
+// An Output is a valid request, unless Cancel is set.
+type Output struct {
+	script.Result
+	Target   delivery.Target
+	UserInfo string
+	Moved    bool // Target is not the endpoint's
+}
+
+// OwnerOf returns an application's name for the scheduler, the transport and the pool of scripts.
+func OwnerOf(app fanout.ID) uint64 { return max(xxhash.Sum64(app[:]), 1) }
+
+var anyURL = &targeturl.Rules{Trusted: true, MaxChars: maxURLChars}
+
+// Apply runs the script. It has the errors of [script.Pool.Run].
+func (t *Transformer) Apply(stop <-chan struct{}, in *Input) (out Output, err error) {
+	ep := in.Endpoint
+	job := script.Job{Owner: OwnerOf(ep.App), Code: in.Script.Code, Payload: in.Payload}
+	if !in.Preview {
+		job.Key = in.Account.String() + string(ep.ID[:])
+	}
+	if len(in.Params) == 0 {
+		in.Params = []byte("{}")
+	}
+	job.Webhook, err = json.Marshal(struct {
+		Method    string            `json:"method"`
+		URL       string            `json:"url"`
+		EventType string            `json:"eventType"`
+		Headers   struct{}          `json:"headers"`
+		Env       map[string]string `json:"env"`
+		Params    jsontext.Value    `json:"transformationsParams"`
+	}{Method: http.MethodPost, URL: ep.Target.URL, EventType: in.EventType, Env: in.Script.Variables, Params: in.Params},
+		jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
+	if err != nil {
+		return out, &script.Failure{Reason: "the message's transformationsParams are not valid JSON"}
+	}
+	if out.Result, err = t.Pool.Run(stop, &job); err == nil && !out.Cancel {
+		if message := cmp.Or(out.setMethod(), t.setTarget(&out, in), checkHeaders(out.Headers)); message != "" {
+			err = &script.Failure{Reason: "the transformation returned an invalid request", Message: message, Logs: out.Logs}
+		}
+	}
+	if !in.Preview {
+		t.Metrics.CountScript(out.Cancel, err)
+	}
+	return out, err
+}
+
+func (out *Output) setMethod() (problem string) {
+	out.Method = strings.ToUpper(cmp.Or(out.Method, http.MethodPost))
+	if out.Method != http.MethodPost && out.Method != http.MethodPut && out.Method != http.MethodPatch {
+		return fmt.Sprintf("method must be POST, PUT or PATCH, not %.20q", out.Method)
+	}
+	return ""
+}
+
+func (t *Transformer) setTarget(out *Output, in *Input) (problem string) {
+	own := in.Endpoint.Target
+	if out.Target = own; out.URL == "" || out.URL == own.URL {
+		return ""
+	}
+	target, userInfo, err := anyURL.ParseEndpoint(out.URL)
+	switch {
+	case err != nil:
+		return "url is not valid: " + err.Error()
+	case target.Scheme != "https" && own.Scheme == "https":
+		return "url must use https, as the endpoint does"
+	case !t.Covers(in.Account, target.Host):
+		return fmt.Sprintf("url has the host %q, which is outside the account's verified domains", target.Host)
+	}
+	if own.URL = target.URL; own != target || userInfo != "" { // another spelling is no change
+		out.Target, out.UserInfo, out.Moved = target, userInfo, true
+	}
+	return ""
+}
+
+func checkHeaders(headers map[string]string) (problem string) {
+	size := 0
+	for _, name := range slices.Sorted(maps.Keys(headers)) {
+		err := cmp.Or(pasted.CheckHeaderName(name), pasted.CheckHeaderValue(headers[name]))
+		if size += len(name) + len(headers[name]); err != nil {
+			return fmt.Sprintf("the header %.60q is not legal: %v", name, err)
+		}
+		if weburl.IsReservedHeader(name) && !strings.EqualFold(name, "Content-Type") && !strings.EqualFold(name, "User-Agent") {
+			return fmt.Sprintf("the header %.60s is reserved, so a script cannot set it", name)
+		}
+	}
+	if len(headers) > maxHeaders || size > maxHeadersBytes {
+		return fmt.Sprintf("headers may have %d entries and %d bytes, not %d and %d", maxHeaders, maxHeadersBytes, len(headers), size)
+	}
+	return ""
+}

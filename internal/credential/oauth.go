@@ -1,0 +1,208 @@
+package credential
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/base64"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/harepost/harepost/internal/pasted"
+	"github.com/harepost/harepost/internal/targeturl"
+)
+
+// The grants, and the ways in which a client authenticates itself. They are stored.
+const (
+	ClientCredentials = "client_credentials"
+	RefreshToken      = "refresh_token"
+
+	SecretBasic = "client_secret_basic"
+	SecretPost  = "client_secret_post"
+	SignedJWT   = "client_secret_jwt" // Svix's name for what RFC 7523 calls private_key_jwt
+)
+
+// OAuth is a client of a token server.
+type OAuth struct {
+	Scope
+	TokenURL          targeturl.Target
+	ClientID          string
+	Grant, AuthMethod string
+	Scopes            []string
+
+	// The rest is encrypted at rest.
+	ClientSecret, RefreshToken string
+	Params, Headers            map[string]string // of token requests
+	JWTKey                     string            // RSA, as PKCS #1
+	JWTKeyID                   string
+	JWTSeconds                 int
+}
+
+// OAuthInput is what a user gives for an OAuth.
+type OAuthInput struct {
+	TokenURL     string            `json:"token_url"`
+	ClientID     string            `json:"client_id"`
+	ClientSecret string            `json:"client_secret"`
+	GrantType    string            `json:"grant_type"`
+	AuthMethod   string            `json:"auth_method"`
+	Scopes       []string          `json:"scopes"`
+	RefreshToken string            `json:"refresh_token"`
+	ExtraParams  map[string]string `json:"extra_params"`
+	ExtraHeaders map[string]string `json:"extra_headers"`
+	JWTParams    *JWTInput         `json:"jwt_params"`
+}
+
+// JWTInput describes the key that signs a client's assertions.
+type JWTInput struct {
+	SecretBase64     string `json:"secret_base64"`
+	SigningAlgorithm string `json:"signing_algorithm"`
+	SecretID         string `json:"secret_id"`
+	TokenExpirySecs  int    `json:"token_expiry_secs"`
+}
+
+// The limits of an OAuth.
+const (
+	MaxTokenBytes = 12 << 10 // of a secret, a refresh token or an access token
+	maxNameBytes  = 1024     // of a client id, a key id, or all scopes
+	maxExtras     = 16       // parameters, or headers
+	maxExtraBytes = 4096     // of all parameters, or all headers
+
+	defaultJWTSeconds, maxJWTSeconds = 300, 3600
+)
+
+// NewOAuth validates a client. parseURL applies the caller's rules to the token URL, and returns an
+// error that continues the field's name.
+func NewOAuth(in *OAuthInput, origins Origins, byCustomer bool, parseURL func(string) (targeturl.Target, error)) (o *OAuth, err error) {
+	o = &OAuth{
+		Scope: newScope(origins, byCustomer), ClientID: pasted.Trim(in.ClientID), Scopes: strings.Fields(strings.Join(in.Scopes, " ")),
+		ClientSecret: pasted.Trim(in.ClientSecret), RefreshToken: pasted.Trim(in.RefreshToken), Params: in.ExtraParams, Headers: in.ExtraHeaders,
+	}
+	if in.TokenURL == "" {
+		return nil, invalid("token_url", "is required")
+	}
+	if o.TokenURL, err = parseURL(in.TokenURL); err != nil {
+		return nil, invalid("token_url", "%v", err)
+	}
+	if o.Grant, err = choose("grant_type", in.GrantType, ClientCredentials, RefreshToken); err != nil {
+		return nil, err
+	}
+	if o.AuthMethod, err = choose("auth_method", in.AuthMethod, SecretBasic, SecretPost, SignedJWT); err != nil {
+		return nil, err
+	}
+	if o.AuthMethod == SignedJWT {
+		err = o.setJWT(in.JWTParams)
+	}
+	if err = cmp.Or(err, o.checkValues(), checkExtras("extra_params", o.Params, checkParam), checkExtras("extra_headers", o.Headers, checkHeader)); err != nil {
+		return nil, err
+	}
+	return o, nil
+}
+
+// choose returns the choice that text names in snake or camel case, or the first if text is empty.
+func choose(field, text string, choices ...string) (string, error) {
+	for _, c := range choices {
+		if text == "" || text == c || text == CamelCase(c) {
+			return c, nil
+		}
+	}
+	return "", invalid(field, "must be one of %s, not %.40q", strings.Join(choices, ", "), text)
+}
+
+// CamelCase converts a name from snake case, for Svix's API.
+func CamelCase(name string) string {
+	words := strings.Split(name, "_")
+	for i, w := range words {
+		if i > 0 && w != "" {
+			words[i] = strings.ToUpper(w[:1]) + w[1:]
+		}
+	}
+	return strings.Join(words, "")
+}
+
+func (o *OAuth) checkValues() error {
+	const notKept = "is required, also for a change: the stored one is never used with new settings"
+	switch {
+	case o.ClientID == "":
+		return invalid("client_id", "is required")
+	case o.Grant == RefreshToken && o.RefreshToken == "":
+		return invalid("refresh_token", notKept)
+	case o.Grant != RefreshToken && o.RefreshToken != "":
+		return invalid("refresh_token", "needs the grant type %s", RefreshToken)
+	case o.Grant == ClientCredentials && o.AuthMethod != SignedJWT && o.ClientSecret == "":
+		return invalid("client_secret", notKept)
+	}
+	return cmp.Or(checkSize("client_id", len(o.ClientID), maxNameBytes), checkSize("scopes", len(strings.Join(o.Scopes, " ")), maxNameBytes),
+		checkSize("client_secret", len(o.ClientSecret), MaxTokenBytes), checkSize("refresh_token", len(o.RefreshToken), MaxTokenBytes))
+}
+
+func checkSize(field string, size, limit int) error {
+	if size > limit {
+		return invalid(field, "has %d bytes; the limit is %d", size, limit)
+	}
+	return nil
+}
+
+func checkExtras(field string, extras map[string]string, check func(name, value string) string) error {
+	if len(extras) > maxExtras {
+		return invalid(field, "has %d entries; the limit is %d", len(extras), maxExtras)
+	}
+	size := 0
+	for _, name := range slices.Sorted(maps.Keys(extras)) {
+		if reason := check(name, extras[name]); reason != "" {
+			return invalid(field, "cannot have %.60q: %s", name, reason)
+		}
+		size += len(name) + len(extras[name])
+	}
+	return checkSize(field, size, maxExtraBytes)
+}
+
+func checkParam(name, _ string) string {
+	if slices.Contains([]string{"grant_type", "client_id", "client_secret", "refresh_token", "client_assertion", "client_assertion_type"}, name) {
+		return "it comes from the other fields"
+	}
+	return ""
+}
+
+func checkHeader(name, value string) string {
+	if err := cmp.Or(pasted.CheckHeaderName(name), pasted.CheckHeaderValue(value)); err != nil {
+		return "it is not a legal header"
+	}
+	if slices.Contains([]string{"authorization", "content-type", "content-length", "host", "accept-encoding"}, strings.ToLower(name)) {
+		return "the server decides on that header"
+	}
+	return ""
+}
+
+func (o *OAuth) setJWT(in *JWTInput) error {
+	const field = "jwt_params.secret_base64"
+	switch {
+	case in == nil || in.SecretBase64 == "":
+		return invalid(field, "is required with %s: give an RSA private key as PEM, or as the base64 of PEM or DER", SignedJWT)
+	case in.SigningAlgorithm != "" && in.SigningAlgorithm != "RS256":
+		return invalid("jwt_params.signing_algorithm", "must be RS256, not %.40q", in.SigningAlgorithm)
+	case in.TokenExpirySecs < 0 || in.TokenExpirySecs > maxJWTSeconds:
+		return invalid("jwt_params.token_expiry_secs", "must be from 1 to %d, not %d", maxJWTSeconds, in.TokenExpirySecs)
+	}
+	if err := cmp.Or(checkSize(field, len(in.SecretBase64), MaxTokenBytes), checkSize("jwt_params.secret_id", len(in.SecretID), maxNameBytes)); err != nil {
+		return err
+	}
+	der, err := base64.StdEncoding.DecodeString(pasted.Trim(in.SecretBase64))
+	if err != nil {
+		der = []byte(in.SecretBase64)
+	}
+	if bytes.Contains(der, []byte("-----BEGIN")) {
+		_, keys, err := decodePEM(field, string(der))
+		if err != nil {
+			return err
+		}
+		der = slices.Concat(keys...)
+	}
+	key, ok := parseKey(der).(*rsa.PrivateKey)
+	if !ok {
+		return invalid(field, "must be one RSA private key as PEM, or as the base64 of PEM or DER")
+	}
+	o.JWTKey, o.JWTKeyID, o.JWTSeconds = string(x509.MarshalPKCS1PrivateKey(key)), in.SecretID, cmp.Or(in.TokenExpirySecs, defaultJWTSeconds)
+	return checkKeySize(field, key)
+}

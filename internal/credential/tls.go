@@ -1,0 +1,255 @@
+package credential
+
+import (
+	"crypto"
+	"crypto/rsa"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/hex"
+	"encoding/pem"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/internal/pasted"
+)
+
+// TLS is a client certificate, the authorities that a receiver's certificate must come from, or both.
+type TLS struct {
+	Scope
+	Chain []string // DER, the client's own certificate first
+	Key   string   // PKCS #8; encrypted at rest
+	CAs   []string // DER; they replace the server's roots
+
+	// ExpiresAt is when the first certificate of Chain expires, or the last of CAs if that is earlier.
+	ExpiresAt time.Time
+}
+
+// TLSInput is what a user gives for a TLS.
+type TLSInput struct {
+	Identity string `json:"identity"` // PEM: the private key, the certificate and its intermediates, in any order
+	CA       string `json:"ca"`       // PEM
+}
+
+// The limits of a TLS. A larger RSA key would let one customer use much of the server's processor.
+const (
+	MaxPEMBytes            = 32 << 10
+	minRSABits, maxRSABits = 2048, 4096
+)
+
+// ExpiryWarning is how long before its expiry a certificate is reported.
+const ExpiryWarning = 30 * 24 * time.Hour
+
+// NewTLS validates certificates at a time.
+func NewTLS(in *TLSInput, origins Origins, byCustomer bool, now time.Time) (*TLS, error) {
+	t := &TLS{Scope: newScope(origins, byCustomer)}
+	if in.Identity == "" && in.CA == "" {
+		return nil, invalid("identity", "is required unless ca is given: put the private key and the certificate into one PEM text")
+	}
+	if i := slices.IndexFunc(origins, func(o string) bool { return !strings.HasPrefix(o, "https:") }); i >= 0 {
+		return nil, invalid("origins", "must use https for a certificate, unlike %s", origins[i])
+	}
+	if in.Identity != "" {
+		if err := t.setIdentity(in.Identity, now); err != nil {
+			return nil, err
+		}
+	}
+	if in.CA != "" {
+		if err := t.setCAs(in.CA, now); err != nil {
+			return nil, err
+		}
+	}
+	return t, nil
+}
+
+func (t *TLS) setIdentity(text string, now time.Time) error {
+	const field = "identity"
+	certs, keys, err := decodePEM(field, text)
+	switch {
+	case err != nil:
+		return err
+	case len(keys) != 1:
+		return invalid(field, "must have one private key beside the certificate, not %d", len(keys))
+	case len(certs) == 0:
+		return invalid(field, "has a private key, but no certificate: put both into one text")
+	}
+	key := parseKey(keys[0])
+	if key == nil {
+		return invalid(field, "has a private key that cannot be read: it must be RSA, ECDSA or Ed25519")
+	}
+	if err := checkKeySize(field, key); err != nil {
+		return err
+	}
+	own := slices.IndexFunc(certs, func(c *x509.Certificate) bool {
+		return key.Public().(interface{ Equal(crypto.PublicKey) bool }).Equal(c.PublicKey)
+	})
+	if own < 0 {
+		return invalid(field, "has a private key that belongs to none of its certificates")
+	}
+	der, _ := x509.MarshalPKCS8PrivateKey(key) // parseKey returns only supported kinds
+	t.Key, t.Chain = string(der), []string{string(certs[own].Raw)}
+	for i, c := range certs {
+		if c.NotAfter.Before(now) {
+			return invalid(field, "has the certificate of %.100q, which expired on %s: renew or remove it", c.Subject, day(c.NotAfter))
+		}
+		if t.noteExpiry(c.NotAfter); i != own {
+			t.Chain = append(t.Chain, string(c.Raw))
+		}
+	}
+	return nil
+}
+
+func (t *TLS) setCAs(text string, now time.Time) error {
+	certs, keys, err := decodePEM("ca", text)
+	if err != nil {
+		return err
+	}
+	if len(keys) > 0 || len(certs) == 0 {
+		return invalid("ca", "must have certificates, and no private key")
+	}
+	last := slices.MaxFunc(certs, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }).NotAfter
+	if last.Before(now) {
+		return invalid("ca", "expired on %s: ask the receiver for its current authority", day(last))
+	}
+	for _, c := range certs {
+		t.CAs = append(t.CAs, string(c.Raw))
+	}
+	t.noteExpiry(last)
+	return nil
+}
+
+func (t *TLS) noteExpiry(at time.Time) {
+	if t.ExpiresAt.IsZero() || at.Before(t.ExpiresAt) {
+		t.ExpiresAt = at.UTC()
+	}
+}
+
+func day(t time.Time) string { return t.UTC().Format(time.DateOnly) }
+
+// decodePEM returns the certificates and the private keys of a text as it was saved or pasted.
+func decodePEM(field, text string) (certs []*x509.Certificate, keys [][]byte, err error) {
+	if err := checkSize(field, len(text), MaxPEMBytes); err != nil {
+		return nil, nil, err
+	}
+	var rest []byte
+	// Joining files that lack a last line break puts two markers into one line.
+	for line := range strings.Lines(strings.NewReplacer("-----BEGIN", "\n-----BEGIN", "\r", "\n", `\n`, "\n").Replace(text)) {
+		if line = pasted.Trim(line); line != "" {
+			rest = append(append(rest, line...), '\n')
+		}
+	}
+	blocks := 0
+	for block, rest := pem.Decode(rest); block != nil; block, rest = pem.Decode(rest) {
+		switch blocks++; {
+		case strings.Contains(block.Type, "ENCRYPTED") || block.Headers["DEK-Info"] != "":
+			return nil, nil, invalid(field, "has a private key with a password: remove that with openssl pkey -in FILE")
+		case strings.HasSuffix(block.Type, "PRIVATE KEY"):
+			keys = append(keys, block.Bytes)
+		case block.Type == "CERTIFICATE":
+			cert, err := x509.ParseCertificate(block.Bytes)
+			if err != nil {
+				return nil, nil, invalid(field, "has a certificate that cannot be read: %v", err)
+			}
+			certs = append(certs, cert)
+		}
+	}
+	switch begun := strings.Count(text, "-----BEGIN"); {
+	case begun == 0:
+		return nil, nil, invalid(field, "must be PEM text, with lines such as -----BEGIN CERTIFICATE-----: convert a .p12 or .pfx file with openssl pkcs12 -nodes -in FILE")
+	case begun > blocks:
+		return nil, nil, invalid(field, "has a PEM block that is cut short or changed, so copy it again")
+	}
+	return certs, keys, nil
+}
+
+// parseKey returns nil unless der is a key that can sign.
+func parseKey(der []byte) crypto.Signer {
+	if key, err := x509.ParsePKCS1PrivateKey(der); err == nil {
+		return key
+	}
+	if key, err := x509.ParseECPrivateKey(der); err == nil {
+		return key
+	}
+	key, _ := x509.ParsePKCS8PrivateKey(der)
+	signer, _ := key.(crypto.Signer)
+	return signer
+}
+
+func checkKeySize(field string, key crypto.Signer) error {
+	if k, ok := key.(*rsa.PrivateKey); ok && (k.N.BitLen() < minRSABits || k.N.BitLen() > maxRSABits) {
+		return invalid(field, "has an RSA key of %d bits; it must have %d to %d", k.N.BitLen(), minRSABits, maxRSABits)
+	}
+	return nil
+}
+
+// Certificate returns the client's certificate for crypto/tls, or nil.
+func (t *TLS) Certificate() *tls.Certificate {
+	if len(t.Chain) == 0 {
+		return nil
+	}
+	c := &tls.Certificate{PrivateKey: parseKey([]byte(t.Key))}
+	for _, der := range t.Chain {
+		c.Certificate = append(c.Certificate, []byte(der))
+	}
+	c.Leaf, _ = x509.ParseCertificate(c.Certificate[0]) // NewTLS has parsed it
+	return c
+}
+
+// Roots returns the authorities, or nil for the server's own.
+func (t *TLS) Roots() *x509.CertPool {
+	if len(t.CAs) == 0 {
+		return nil
+	}
+	roots := x509.NewCertPool()
+	for _, c := range parseAll(t.CAs) {
+		roots.AddCert(c)
+	}
+	return roots
+}
+
+func parseAll(ders []string) (certs []*x509.Certificate) {
+	for _, der := range ders {
+		if c, err := x509.ParseCertificate([]byte(der)); err == nil {
+			certs = append(certs, c)
+		}
+	}
+	return certs
+}
+
+// A Summary describes a certificate to its owner.
+type Summary struct {
+	Subject, Issuer string
+	Fingerprint     string // SHA-256
+	ExpiresAt       time.Time
+}
+
+// Summarize describes certificates of a TLS.
+func Summarize(ders []string) []Summary {
+	summaries := make([]Summary, 0, len(ders))
+	for _, c := range parseAll(ders) {
+		sum := sha256.Sum256(c.Raw)
+		summaries = append(summaries, Summary{c.Subject.String(), c.Issuer.String(), hex.EncodeToString(sum[:]), c.NotAfter.UTC()})
+	}
+	return summaries
+}
+
+// Warnings returns the reasons why receivers refuse the certificates at a time, or soon will.
+func (t *TLS) Warnings(now time.Time) (warnings []string) {
+	if left := t.ExpiresAt.Sub(now); left < 0 {
+		warnings = append(warnings, fmt.Sprintf("a certificate expired on %s: replace it", day(t.ExpiresAt)))
+	} else if left < ExpiryWarning {
+		warnings = append(warnings, fmt.Sprintf("a certificate expires on %s: replace it before then", day(t.ExpiresAt)))
+	}
+	for _, c := range parseAll(t.Chain[:min(len(t.Chain), 1)]) {
+		usages := c.ExtKeyUsage
+		if len(usages)+len(c.UnknownExtKeyUsage) > 0 && !slices.Contains(usages, x509.ExtKeyUsageClientAuth) && !slices.Contains(usages, x509.ExtKeyUsageAny) {
+			warnings = append(warnings, "the certificate lacks the usage for client authentication, so most receivers refuse it: get one from a private authority")
+		}
+		if now.Before(c.NotBefore) {
+			warnings = append(warnings, "the certificate is not valid before "+c.NotBefore.UTC().Format(time.RFC3339))
+		}
+	}
+	return warnings
+}

@@ -1,0 +1,77 @@
+package script
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"time"
+)
+
+// A child is a worker process. Only the job that has taken it from its class uses it.
+type child struct {
+	process *os.Process
+	in      io.Writer // closed by the process's exit
+	pipe    *os.File
+	out     *bufio.Reader // of pipe
+	exited  chan struct{}
+	buf     []byte
+	idle    *time.Timer // guarded by class.mu
+}
+
+// hardDeadline is added to a job's time for the moment at which the server kills a child. A child
+// stops itself at the limit of its processor time, so this only ends one that is stuck or starved.
+const hardDeadline = 5 * time.Second
+
+// maxKeptBufferBytes bounds the buffer that a child keeps between jobs.
+const maxKeptBufferBytes = 256 << 10
+
+var errDeadline = errors.New("script: the child did not respond")
+
+func startChild(program string, args ...string) (*child, error) {
+	cmd := exec.Command(program, args...)
+	cmd.Args[0], cmd.Env = "harepost", []string{}
+	in, err := cmd.StdinPipe()
+	if err != nil {
+		return nil, err
+	}
+	out, childOut, err := os.Pipe() // Wait would close a StdoutPipe before its last reply is read
+	if err != nil {
+		return nil, errors.Join(err, in.Close())
+	}
+	defer childOut.Close()
+	cmd.Stdout = childOut
+	if err := cmd.Start(); err != nil {
+		return nil, errors.Join(fmt.Errorf("start a process for scripts: %w", err), out.Close())
+	}
+	c := &child{process: cmd.Process, in: in, pipe: out, out: bufio.NewReaderSize(out, 16<<10), exited: make(chan struct{})}
+	go func() {
+		defer close(c.exited)
+		_ = cmd.Wait() // a job notices the closed pipe
+	}()
+	return c, nil
+}
+
+// run runs a job. After an error or the status Killed, the child must be stopped.
+func (c *child) run(j *Job, l *Limits) (r Reply, err error) {
+	deadline := time.AfterFunc(l.Time+hardDeadline, func() { _ = c.process.Kill() })
+	if c.buf, err = writeJob(c.in, c.buf, j, l); err == nil {
+		r, err = readReply(c.out)
+	}
+	if cap(c.buf) > maxKeptBufferBytes {
+		c.buf = nil
+	}
+	if !deadline.Stop() {
+		return r, errDeadline
+	}
+	return r, err
+}
+
+// stop kills the process, and waits for its exit.
+func (c *child) stop() {
+	_ = c.process.Kill() // fails if it has exited
+	<-c.exited
+	_ = c.pipe.Close()
+}

@@ -1,0 +1,106 @@
+// Package script runs the transformations of endpoints, which customers write in JavaScript.
+//
+// No JavaScript engine can be bounded inside the server: some built-in functions never check a
+// deadline. So a [Pool] sends each [Job] to a child process, which package worker implements, and
+// kills a child that does not respond. Only that package links the engine.
+//
+// A job runs in its caller's goroutine. The pool has one timer for each idle child, and one
+// goroutine for each child that waits for its exit. Close ends them.
+package script
+
+import (
+	"errors"
+	"fmt"
+	"time"
+)
+
+// The limits of a script. Those of code and variables are checked when they are stored.
+const (
+	MinCodeChars      = 10
+	MaxCodeChars      = 51_200
+	MaxVariablesBytes = 16 << 10 // as JSON
+	MaxParamsBytes    = 16 << 10
+	MaxPayloadBytes   = 4 << 20 // before and after the script
+
+	baseTime, timePerMiB      = 100 * time.Millisecond, time.Second // of the processor
+	baseMemory, memoryPerByte = 32 << 20, 32
+)
+
+// A Script is the transformation of an endpoint. It is not modified once it is stored.
+type Script struct {
+	Code      string
+	Enabled   bool
+	Variables map[string]string
+	UpdatedAt time.Time
+}
+
+// A Job is one call of a script's handler.
+type Job struct {
+	// Owner names the customer, for fair turns. Key names the endpoint, whose jobs may share an
+	// interpreter. A job without a Key gets a new one, and its calls of console.log are kept.
+	Owner uint64
+	Key   string
+
+	Code string
+
+	// Webhook is the handler's argument as JSON, without its payload. If it is empty, the job only
+	// checks that the code defines a handler.
+	Webhook []byte
+	Payload []byte
+}
+
+// A Result is what a handler has returned.
+type Result struct {
+	Method  string            `json:"method"`
+	URL     string            `json:"url"`
+	Headers map[string]string `json:"headers"`
+	Cancel  bool              `json:"cancel"`
+	Logs    []string          `json:"logs"`
+
+	Body      []byte `json:"-"`
+	Unchanged bool   `json:"-"` // the job's own payload is to be sent, and Body is nil
+}
+
+// A Failure is the fault of a script.
+type Failure struct {
+	Reason string // by this server, and without any data
+
+	// Message comes from the script, and so may contain parts of the payload or of variables.
+	Message string
+	Logs    []string
+
+	Overruns int // how many jobs in a row have exceeded a limit, including this one
+}
+
+func (f *Failure) Error() string {
+	if f.Message == "" {
+		return f.Reason
+	}
+	return f.Reason + ": " + f.Message
+}
+
+// Errors that are not the fault of a script.
+var (
+	ErrBusy     = errors.New("all processes for scripts are busy")
+	ErrDisabled = errors.New("this server runs no scripts: ask its operator to raise --script-processes")
+)
+
+// A Status is how a job has ended in a child.
+type Status byte
+
+// The statuses.
+const (
+	Returned Status = iota
+	Unchanged
+	Threw
+	OutOfTime
+	OutOfMemory
+	Killed // by its own watchdog, for OutOfTime; the child exits
+)
+
+func (s Status) failure(limits *Limits) *Failure {
+	if s == OutOfMemory {
+		return &Failure{Reason: fmt.Sprintf("the transformation needed more than %d MiB of memory", limits.MemoryBytes>>20)}
+	}
+	return &Failure{Reason: fmt.Sprintf("the transformation was stopped after %d ms", limits.Time.Milliseconds())}
+}

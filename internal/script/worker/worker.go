@@ -1,0 +1,74 @@
+// Package worker is the child process of a script.Pool. It runs one job at a time in QuickJS.
+//
+// An interpreter has no functions for files, the network or the environment. The process also gives
+// those up where the system allows it, in case a script breaks out of the interpreter.
+package worker
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"os"
+	"os/signal"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
+	"github.com/harepost/harepost/internal/script"
+)
+
+// keptInterpreters bounds a child's memory, together with the limit of each.
+const keptInterpreters = 64
+
+// Main serves the jobs on standard input until that ends, and returns the exit status.
+func Main(args []string) int {
+	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // the server still needs it while it drains
+	runtime.GOMAXPROCS(2)                                        // for the script and the watchdog
+	debug.SetGCPercent(400)
+	time.Local = time.UTC
+	confine(slices.Contains(args, script.LowPriority))
+
+	kept, _ := simplelru.NewLRU(keptInterpreters, func(_ string, in *interpreter) { in.close() }) // fails only for a size below 1
+	in, dog := bufio.NewReaderSize(os.Stdin, 64<<10), newWatchdog(os.Stdout)
+	// The first job of a process pays for page faults, which no script should be blamed for.
+	serve(&script.Job{Code: "function handler(w) { return w }", Webhook: []byte(`{"transformationsParams":{}}`), Payload: []byte("{ }")},
+		&script.Limits{Time: time.Second, MemoryBytes: 4 << 20}, kept, dog)
+	var buf []byte
+	for {
+		job, limits, err := script.ReadJob(in)
+		if errors.Is(err, io.EOF) {
+			return 0
+		} else if err != nil {
+			return 1
+		}
+		reply := serve(&job, &limits, kept, dog)
+		if buf, err = reply.Write(os.Stdout, buf); err != nil {
+			return 1
+		}
+	}
+}
+
+func serve(job *script.Job, limits *script.Limits, kept *simplelru.LRU[string, *interpreter], dog *watchdog) script.Reply {
+	in, found := kept.Get(job.Key)
+	if !found || in.code != job.Code {
+		kept.Remove(job.Key)
+		var err error
+		if in, err = newInterpreter(job.Code, limits.MemoryBytes); err != nil {
+			return script.Reply{Status: script.OutOfMemory}
+		}
+		kept.Add(job.Key, in)
+	}
+	dog.watch(in.vm.Interrupt, limits.Time)
+	reply := in.run(job)
+	if dog.release() {
+		reply = script.Reply{Status: script.OutOfTime}
+	}
+	if !limits.Reuse || reply.Status > script.Threw {
+		kept.Remove(job.Key)
+	}
+	return reply
+}
