@@ -17,10 +17,10 @@ import (
 	"github.com/harepost/harepost/api/internal/native"
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/svix"
-	"github.com/harepost/harepost/internal/targeturl"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/queue"
+	"github.com/harepost/harepost/internal/targeturl"
 )
 
 // The documents have every route with its methods, and no other.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/svix"
-	"github.com/harepost/harepost/internal/targeturl"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/targeturl"
 )
 
 // Options configure a Server. A zero field selects the default at the end of its comment.

@@ -15,11 +15,11 @@ import (
 	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/source"
-	"github.com/harepost/harepost/internal/targeturl"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/publicurl"
+	"github.com/harepost/harepost/internal/targeturl"
 )
 
 // A Server serves the API of one engine. Its methods may be called

@@ -7,11 +7,11 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/admission"
+	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/meter"
 	"github.com/harepost/harepost/engine/internal/params"
 	"github.com/harepost/harepost/engine/internal/protocol"
-	"github.com/harepost/harepost/engine/internal/receivers"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -95,7 +95,7 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (c
 		}
 	}
 	if s.Credential != "" {
-		if err := receivers.CheckUse(e.catalog, a, s.Credential, s.Target); err != nil {
+		if err := catalog.CheckCredentialUse(e.catalog, a, s.Credential, s.Target); err != nil {
 			return core.Command{}, err
 		}
 	}

@@ -5,6 +5,7 @@
 package attemptview
 
 import (
+	"strings"
 	"time"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
@@ -60,7 +61,9 @@ func Show(to *web.Caller, a *engine.Attempt, target string) Attempt {
 	if to.NoPayloads {
 		return v
 	}
-	if len(a.ResponseBody) > 0 {
+	if len(a.ResponseBody) > 0 && a.HTTPStatus == 0 { // a script's exception, which can repeat the payload
+		v.Error = new(a.Error + ": " + strings.ToValidUTF8(string(a.ResponseBody), ""))
+	} else if len(a.ResponseBody) > 0 {
 		v.Body, v.Encoding = jsonenc.Bytes(a.ResponseBody)
 		v.Truncated = &a.BodyTruncated
 	}

@@ -1,6 +1,7 @@
 package native
 
 import (
+	"strings"
 	"time"
 
 	"github.com/harepost/harepost/api/internal/attemptview"
@@ -105,7 +106,7 @@ type orderingJSON struct {
 
 // showOrdering returns nil for a delivery without an ordering key.
 func showOrdering(d *engine.Delivery) *orderingJSON {
-	o := orderingJSON{Key: d.OrderingKey, OnFailure: "block"}
+	o := orderingJSON{Key: strings.TrimSpace(d.OrderingKey), OnFailure: "block"}
 	if d.SkipFailed {
 		o.OnFailure = "skip"
 	}

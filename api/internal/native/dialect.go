@@ -95,6 +95,14 @@ func (h *Handlers) routes() []web.Route {
 		{Method: "DELETE", Path: "/v1/keys/{id}", Access: Account, Scope: web.Full, Handle: h.DeleteKey},
 		{Method: "GET", Path: "/v1/signing-secret", Access: Account, Scope: web.Full, Handle: h.GetSigningSecret},
 		{Method: "POST", Path: "/v1/signing-secret/rotate", Access: Account, Scope: web.Full, Handle: h.RotateSigningSecret},
+		{Method: "GET", Path: "/v1/signature-format", Access: Account, Scope: web.Read, Handle: h.getSignatureFormat},
+		{Method: "PUT", Path: "/v1/signature-format", Access: Account, Scope: web.Full, Handle: h.putSignatureFormat},
+		{Method: "DELETE", Path: "/v1/signature-format", Access: Account, Scope: web.Full, Handle: h.deleteSignatureFormat},
+		{Method: "GET", Path: "/v1/credentials", Access: Account, Scope: web.Read, Handle: h.listCredentials, Flags: web.LargeResponse},
+		{Method: "GET", Path: credentialPath, Access: Account, Scope: web.Read, Handle: h.getCredential},
+		{Method: "PUT", Path: credentialPath, Access: Account, Scope: web.Full, Handle: h.putCredential},
+		{Method: "DELETE", Path: credentialPath, Access: Account, Scope: web.Full, Handle: h.deleteCredential},
+		{Method: "GET", Path: "/v1/certificates", Access: Overview, Scope: web.Read, Handle: h.listCertificates},
 		{Method: "GET", Path: "/v1/search", Access: Overview, Scope: web.Read, Handle: h.search},
 		{Method: "GET", Path: "/v1/top/applications", Access: Overview, Scope: web.Read, Handle: h.listBusiestApps},
 		{Method: "GET", Path: "/v1/top/failing-endpoints", Access: Overview, Scope: web.Read, Handle: h.listFailingEndpoints},
@@ -156,10 +164,10 @@ func writeError(ctx *fasthttp.RequestCtx, err error, p *problem.Problem) {
 	problem.Write(ctx, p)
 }
 
-// limitBody allows a large body only for the sends of an account that may send.
+// limitBody allows a large body only for the sends and credentials of an account that may send.
 func (h *Handlers) limitBody(r *web.Resource, header *fasthttp.RequestHeader, u *fasthttp.URI) (limit web.BodyLimit, err error) {
 	switch {
-	case r != nil && (r.Path == sendPath || r.Path == schedulesPath || r.Path == schedulePath):
+	case r != nil && (r.Path == sendPath || r.Path == schedulesPath || r.Path == schedulePath || r.Path == credentialPath):
 		limit = h.SendLimit()
 	case r != nil && r.Path == batchPath:
 		limit = h.BatchLimit()

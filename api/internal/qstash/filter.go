@@ -11,9 +11,9 @@ import (
 
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/internal/targeturl"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/targeturl"
 	"github.com/harepost/harepost/internal/weburl"
 )
 

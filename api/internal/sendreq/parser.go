@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/harepost/harepost/internal/targeturl"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/targeturl"
 )
 
 // A Parser holds the limits and rules for sends. It is safe for concurrent use.

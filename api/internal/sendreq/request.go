@@ -101,6 +101,8 @@ func (r *Request) readField(name []byte) (err error) {
 		r.orderingKey, r.hasOrderingKey, err = r.ReadString("ordering_key")
 	case "queue":
 		err = r.readQueue()
+	case "credential":
+		err = r.readCredential()
 	case "on_failure":
 		err = r.readOnFailure()
 	case "callback":

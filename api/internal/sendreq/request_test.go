@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/internal/targeturl"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/targeturl"
 )
 
 var testNow = time.Date(2026, 6, 10, 14, 22, 10, 0, time.UTC)

@@ -14,10 +14,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/api/internal/sendreq"
-	"github.com/harepost/harepost/internal/targeturl"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/targeturl"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/transport"
 )

@@ -34,7 +34,7 @@ const bodyBytes = 2 << 20
 var errNoRoute = &rest.Error{
 	Status: fasthttp.StatusNotFound,
 	Detail: "Harepost has no such route. It serves the routes of Svix's open source server; if a client library " +
-		"made this request, the method is probably a feature of Svix's cloud, such as transformations, Stream or Ingest",
+		"made this request, the method is probably a feature of Svix's cloud, such as connectors, Stream or Ingest",
 }
 
 // Config configures an API. api.SvixOptions describes the fields.

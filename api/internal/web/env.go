@@ -11,10 +11,10 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"github.com/harepost/harepost/internal/targeturl"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/publicurl"
+	"github.com/harepost/harepost/internal/targeturl"
 )
 
 // An Env is the part of a Call that is the same for all requests. api.Options describes the limits.

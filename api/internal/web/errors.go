@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/internal/syserr"
 )
@@ -82,9 +83,12 @@ func (e *Env) Problem(err error) *problem.Problem {
 	var upgrade *engine.UpgradeError
 	var expired *engine.KeyExpiredError
 	var unchanged *engine.ChangeRefusedError
+	var unusable *credential.FieldError
 	switch {
 	case errors.As(err, &p):
 		return p
+	case errors.As(err, &unusable):
+		return problem.Refused(unusable.Field, "it "+unusable.Reason)
 	case errors.As(err, &unchanged):
 		return &problem.Problem{Status: fasthttp.StatusConflict, Message: "delivery cannot be changed", Detail: unchanged.Reason}
 	case errors.As(err, &expired):

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/amend"
 	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/internal/credential"
 )
@@ -27,6 +29,32 @@ func (s *endpoints) checkCredential(a account.ID, old, ep *fanout.Endpoint) erro
 			"has the host %q, which is outside the account's verified domains: verify its domain, or ask the operator to make the account trusted", o.TokenURL.Host)}
 	}
 	return nil
+}
+
+// CheckCredentialUse returns a [*credential.FieldError] unless a send to a target can use a credential.
+func CheckCredentialUse(s *Service, a account.ID, name string, target delivery.Target) error {
+	stored, err := Shared(s, a, record.Credentials, name)
+	switch {
+	case err != nil:
+		return err
+	case stored == nil:
+		return &credential.FieldError{Field: "credential", Reason: "names no stored credential: list them with GET /v1/credentials"}
+	case !stored.Allows(target):
+		return &credential.FieldError{Field: "credential", Reason: fmt.Sprintf("names %q, which may not reach %s: add that to its origins", name, credential.OriginOf(target))}
+	}
+	return nil
+}
+
+// CheckCredentialMove refuses a change that has given a send a target which its credential may not reach.
+func CheckCredentialMove(s *Service, a account.ID, moved *delivery.Record) error {
+	if moved.Credential == "" {
+		return nil
+	}
+	stored, err := Shared(s, a, record.Credentials, moved.Credential)
+	if stored != nil && !stored.Allows(moved.Target) {
+		return amend.Refuse("its credential %q may not reach %s: add that to its origins first", moved.Credential, credential.OriginOf(moved.Target))
+	}
+	return err
 }
 
 // A Holder is the endpoint that has a credential, or else the name of a stored credential.

@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/amend"
+	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/reads"
@@ -119,7 +120,10 @@ func (s *Service) changeRecord(c *amend.Change, rec *delivery.Record, replayed b
 			return fmt.Errorf("engine: headers of %s: %w", rec.ID, err)
 		}
 	}
-	switch err := amend.Apply(c, rec, replayed); {
+	if err = amend.Apply(c, rec, replayed); err == nil && c.Target.Host != "" {
+		err = catalog.CheckCredentialMove(s.opts.Catalog, account.ID(rec.Account), rec)
+	}
+	switch {
 	case err != nil:
 		return err
 	case reseals:

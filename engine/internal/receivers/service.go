@@ -8,11 +8,9 @@ package receivers
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
@@ -72,20 +70,6 @@ func (s *Service) PutCredential(ctx context.Context, a account.ID, name string, 
 // DeleteCredential deletes a credential. The attempts of pending sends that name it fail.
 func (s *Service) DeleteCredential(ctx context.Context, a account.ID, name string) error {
 	return s.credentials().Delete(ctx, a, name)
-}
-
-// CheckUse returns a [*credential.FieldError] unless a send to a target can use a credential.
-func CheckUse(c *catalog.Service, a account.ID, name string, target delivery.Target) error {
-	stored, err := catalog.Shared(c, a, record.Credentials, name)
-	switch {
-	case err != nil:
-		return err
-	case stored == nil:
-		return &credential.FieldError{Field: "credential", Reason: fmt.Sprintf("%q does not exist: create it with PUT /v1/credentials/%s", name, name)}
-	case !stored.Allows(target):
-		return &credential.FieldError{Field: "credential", Reason: fmt.Sprintf("%q may not reach %s: add that to its origins", name, credential.OriginOf(target))}
-	}
-	return nil
 }
 
 func (s *Service) formats() catalog.Objects[record.SignatureFormat] {

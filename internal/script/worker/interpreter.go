@@ -118,8 +118,10 @@ func statusOf(exception string) script.Status {
 	return script.Threw
 }
 
-var stackFrame = regexp.MustCompile(`\n\s+at .*`)
-var lineOfFrame = regexp.MustCompile(`<eval>:(\d+)`)
+var (
+	stackFrame  = regexp.MustCompile(`\n\s+(at .*|at?$)`) // the last may be cut off
+	lineOfFrame = regexp.MustCompile(`<eval>:(\d+)`)
+)
 
 // withLine replaces an exception's stack with the line in which it was thrown.
 func withLine(exception string) string {

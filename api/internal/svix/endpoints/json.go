@@ -22,6 +22,7 @@ type JSON struct {
 	Disabled       bool      `json:"disabled"`
 	DisabledReason string    `json:"disabledReason,omitzero"`
 	Restricted     bool      `json:"restricted"`
+	Features       []string  `json:"features,omitempty"`
 	CreatedAt      rest.Time `json:"createdAt"`
 	UpdatedAt      rest.Time `json:"updatedAt"`
 }
@@ -32,7 +33,7 @@ func Show(c *rest.Call, e *fanout.Endpoint) JSON {
 	return JSON{
 		ID: fanout.EndpointPrefix.Format(e.ID), UID: jsonenc.OrNull(e.UID), URL: shownURL(c, e), Description: e.Description,
 		EventTypes: types, FilterTypes: types, Channels: jsonenc.ListOrNull(e.Channels), ThrottleRate: rate, RateLimit: rate,
-		Version: e.Version, Disabled: e.Disabled, DisabledReason: e.DisabledReason, Restricted: e.ByCustomer,
+		Version: e.Version, Disabled: e.Disabled, DisabledReason: e.DisabledReason, Restricted: e.ByCustomer, Features: featuresOf(&e.Handling),
 		CreatedAt: rest.Time(e.CreatedAt), UpdatedAt: rest.Time(e.UpdatedAt),
 	}
 }

@@ -12,14 +12,18 @@ import (
 // restrictIfSteered restricts an endpoint after a change that the company has not approved.
 //
 // A customer's change counts if it can steer the request: servers route by headers too, and a uid
-// attracts the requests that the company means for another endpoint. An approval covers one URL.
+// attracts the requests that the company means for another endpoint. A script chooses the whole
+// request. An approval covers one URL.
 func restrictIfSteered(c *rest.Call, old, e *fanout.Endpoint) {
 	moved := e.Target != old.Target
-	steered := moved || e.UserInfo != old.UserInfo || e.UID != old.UID && e.UID != "" || !sameHeaders(old, e)
+	steered := moved || e.UserInfo != old.UserInfo || e.UID != old.UID && e.UID != "" || !sameHeaders(old, e) ||
+		e.Transforms() && e.Script != old.Script || isNew(old.Credential.OAuth, e.Credential.OAuth) || isNew(old.Credential.TLS, e.Credential.TLS)
 	if c.ByCustomer() && steered || old.Approved && moved {
 		e.ByCustomer, e.Approved = true, false
 	}
 }
+
+func isNew[T any](old, current *T) bool { return current != nil && current != old }
 
 // sameHeaders reports whether two endpoints have the same headers, in any order. A value that
 // release 0.2.0 has stored in a equals its trimmed form in b.

@@ -1,5 +1,5 @@
-// Package endpoints handles the routes under /api/v1 that manage endpoints, their secrets and their
-// headers. The endpoints of operational webhooks use the same handlers.
+// Package endpoints handles the routes under /api/v1 that manage endpoints, their secrets, their
+// headers and their handling. The endpoints of operational webhooks use the same handlers.
 //
 // An endpoint whose requests a customer may have steered is restricted to public addresses, until
 // the company approves its URL with "trustUrl"; see restriction.go. So is an imported endpoint.
@@ -20,7 +20,7 @@ func Routes() []rest.Route {
 		allOperational = "/operational-webhook/endpoint"
 		oneOperational = allOperational + "/{endpoint}"
 	)
-	return []rest.Route{
+	return append(handlingRoutes(one), []rest.Route{
 		{Method: "GET", Path: all, Access: rest.ViewBase, Scope: web.Read, Handler: list, Flags: rest.LargeResponse},
 		{Method: "POST", Path: all, Access: rest.ManageEndpoint, Scope: web.Full, Handler: create},
 		{Method: "GET", Path: one, Access: rest.ViewBase, Scope: web.Read, Handler: get},
@@ -44,7 +44,7 @@ func Routes() []rest.Route {
 		{Method: "POST", Path: oneOperational + "/secret/rotate", Access: rest.Organization, Scope: web.Full, Handler: operational(rotateSecret)},
 		{Method: "GET", Path: oneOperational + "/headers", Access: rest.Organization, Scope: web.Read, Handler: operational(getHeaders)},
 		{Method: "PUT", Path: oneOperational + "/headers", Access: rest.Organization, Scope: web.Full, Handler: operational(replaceHeaders)},
-	}
+	}...)
 }
 
 // operational runs h on the account's hidden application, which the first POST or PUT creates.

@@ -49,10 +49,7 @@ func showSigning(e *fanout.Endpoint, now time.Time) signingJSON {
 
 func rotateSecret(c *rest.Call) error {
 	in := c.OptionalBody()
-	key, grace := readSecret(in.Field("key")), defaultGrace
-	if f := in.Field("gracePeriodSeconds"); f.Given() {
-		grace = time.Duration(f.Int(0, maxGraceSeconds)) * time.Second
-	}
+	key, grace := readSecret(in.Field("key")), readGrace(in)
 	if err := c.Err(); err != nil {
 		return err
 	}

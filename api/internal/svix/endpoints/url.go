@@ -1,6 +1,7 @@
 package endpoints
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -20,25 +21,34 @@ func readURL(c *rest.Call, f rest.Field) (t engine.Target, userInfo string) {
 	if !f.Given() {
 		return t, ""
 	}
-	t, userInfo, err := parseURL(f.AnyText(), c.EndpointURLs)
+	t, userInfo, reason := checkURL(c, f.AnyText())
+	if reason != "" {
+		f.Fail(reason)
+	}
+	return t, userInfo
+}
+
+// checkURL parses a URL that the server is to call. The reason for refusing it continues a field's name.
+func checkURL(c *rest.Call, raw string) (t engine.Target, userInfo, reason string) {
+	t, userInfo, err := parseURL(raw, c.EndpointURLs)
 	switch {
 	// Programs search a 422 for two phrases of Svix's server, which stand in these messages.
 	case errors.Is(err, targeturl.ErrScheme):
-		f.Fail("is not a valid endpoint URL: " + err.Error() + "; its scheme must be http or https")
+		reason = "is not a valid endpoint URL: " + err.Error() + "; its scheme must be http or https"
 	case err != nil:
-		f.Fail("is not a valid endpoint URL: " + err.Error())
+		reason = "is not a valid endpoint URL: " + err.Error()
 	case c.HTTPSOnly && t.Scheme != "https" && c.ByCustomer():
-		f.Fail("must begin with https:// (endpoint_https_only)")
+		reason = "must begin with https:// (endpoint_https_only)"
 	case c.HTTPSOnly && t.Scheme != "https":
-		f.Fail("must begin with https:// (endpoint_https_only, the server's --svix-https-only)")
+		reason = "must begin with https:// (endpoint_https_only, the server's --svix-https-only)"
 	case !c.Engine.Trusted(c.Account):
 		if _, err := c.Targets.Parse(strings.TrimSuffix(t.URL, t.URI)); errors.Is(err, targeturl.ErrOnlyHTTPS) {
-			f.Fail("needs a trusted account: " + err.Error() + " (endpoint_https_only)")
+			reason = "needs a trusted account: " + err.Error() + " (endpoint_https_only)"
 		} else if err != nil {
-			f.Fail("needs a trusted account: " + err.Error())
+			reason = "needs a trusted account: " + err.Error()
 		}
 	}
-	return t, userInfo
+	return t, userInfo, reason
 }
 
 // parseURL returns a URL in normal form, and separately its user name and password.
@@ -88,5 +98,5 @@ func setURL(c *rest.Call, e *fanout.Endpoint, t engine.Target, userInfo string) 
 		return rest.Invalid(fmt.Sprintf("has the port %d, which belongs to another protocol: use one such as 443 or 8443", t.Port), "body", "url")
 	}
 	e.Target = t
-	return checkMove(c, e.Headers)
+	return cmp.Or(checkMove(c, e.Headers), checkCredentialMove(c, e))
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 type attemptJSON struct {
@@ -25,10 +26,20 @@ type attemptJSON struct {
 	Message    *messageJSON `json:"msg,omitzero"`
 
 	// Svix lacks the rest.
-	Resent       bool   `json:"requestResent,omitzero"`
-	Test         bool   `json:"test,omitzero"`
-	Cause        string `json:"cause,omitzero"`
-	*detailsJSON        // nil if the attempt has no record
+	Resent       bool         `json:"requestResent,omitzero"`
+	Test         bool         `json:"test,omitzero"`
+	Cause        string       `json:"cause,omitzero"`
+	Request      *requestJSON `json:"request,omitzero"`
+	*detailsJSON              // nil if the attempt has no record
+}
+
+// requestJSON is a request as a transformation has changed it.
+type requestJSON struct {
+	Method    string   `json:"method"`
+	URL       string   `json:"url"`
+	Headers   []string `json:"headerNames"`
+	Body      *string  `json:"body"` // nil: the message's payload
+	Truncated bool     `json:"bodyTruncated,omitzero"`
 }
 
 // detailsJSON has the times of a record in milliseconds, like all times of this API.
@@ -70,7 +81,8 @@ type recordJSON struct {
 
 func showAttempt(c *rest.Call, a *fanout.Attempt, shown content) attemptJSON {
 	made := a.Record
-	if a.HTTPStatus != 0 {
+	hasException := a.HTTPStatus == 0 && made.Number != 0 && len(a.Response) > 0 && string(a.Response) != made.Error
+	if a.HTTPStatus != 0 || hasException {
 		made.ResponseBody = a.Response
 	} else if made.Error == "" { // without a record, the response is the error
 		made.Error = string(a.Response)
@@ -93,6 +105,12 @@ func showAttempt(c *rest.Call, a *fanout.Attempt, shown content) attemptJSON {
 	if a.Manual {
 		v.Trigger = 1
 	}
+	if r := a.Request; r != nil && shown == withContent {
+		if v.Request = (&requestJSON{r.Method, r.URL, r.Headers, jsonenc.If(r.BodyChanged, string(r.Body)), r.BodyTruncated}); !c.MayReadScripts() && r.URL != a.URL {
+			v.Request.URL = weburl.Masked // a script's URL often comes from its variables
+		}
+		v.URL = v.Request.URL
+	}
 	switch {
 	case shown == withoutContent:
 		v.Response = "{}"
@@ -100,6 +118,8 @@ func showAttempt(c *rest.Call, a *fanout.Attempt, shown content) attemptJSON {
 		v.Response = "HIDDEN"
 	case a.Expunged:
 		v.Response = "EXPUNGED"
+	case hasException:
+		v.Response = *record.Error
 	case record.Body != nil:
 		v.Response = *record.Body
 	default: // empty, or the server's own error

@@ -69,7 +69,7 @@ type statusJSON struct {
 }
 
 var statusTexts = [...]string{
-	fanout.Success: "success", fanout.Pending: "pending", fanout.Fail: "fail", fanout.Sending: "sending",
+	fanout.Success: "success", fanout.Pending: "pending", fanout.Fail: "fail", fanout.Sending: "sending", fanout.Canceled: "canceled",
 }
 
 type progressJSON struct {

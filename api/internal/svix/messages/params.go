@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine/fanout"
@@ -12,15 +13,25 @@ import (
 // maxContentTypeBytes is small because each delivery of a message stores a copy.
 const maxContentTypeBytes = 256
 
-// readParams reads a message's raw payload and content type from transformationsParams. The other
-// members are free-form input for transformations, so even "headers" may have any type.
+// readParams reads a message's raw payload and content type from transformationsParams. Its members
+// are free-form input for transformations, so even "headers" may have any type.
 func readParams(f rest.Field, m *fanout.Message) {
 	if !f.Given() {
 		return
 	}
 	params := f.Object()
+	if m.ScriptParams = f.RawObject(); len(m.ScriptParams) <= len("{}") {
+		m.ScriptParams = nil
+	}
 	if raw := params.Field("rawPayload"); raw.Given() {
 		m.Payload, m.Raw = []byte(raw.AnyText()), true
+		m.ScriptParams = []byte(`{"rawPayload":true`) // a script gets the payload in place of true
+		for name, value := range params.All() {
+			if name != "rawPayload" {
+				m.ScriptParams = append(append(jsonenc.AppendString(append(m.ScriptParams, ','), name), ':'), value.Raw...)
+			}
+		}
+		m.ScriptParams = append(m.ScriptParams, '}')
 	}
 	if headers := params.Field("headers"); headers.Given() && headers.Raw[0] == '{' {
 		for name, value := range headers.Object().All() {

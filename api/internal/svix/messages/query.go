@@ -57,7 +57,7 @@ func readAttemptFilter(c *rest.Call) (fanout.Filter, content) {
 }
 
 func readStatus(c *rest.Call) *fanout.Status {
-	return readChoice(c, "status", fanout.Success, fanout.Pending, fanout.Fail, fanout.Sending, rest.Canceled)
+	return readChoice(c, "status", fanout.Success, fanout.Pending, fanout.Fail, fanout.Sending, fanout.Canceled)
 }
 
 // readChoice reads a parameter that must be one of a few numbers. It returns nil if it is absent.

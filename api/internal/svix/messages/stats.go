@@ -44,5 +44,5 @@ func getStats(c *rest.Call) error {
 		Sending  int64 `json:"sending"`
 		Fail     int64 `json:"fail"`
 		Canceled int64 `json:"canceled"`
-	}{stats.Success, stats.Pending, stats.Sending, stats.Fail, 0})
+	}{stats.Success, stats.Pending, stats.Sending, stats.Fail, stats.Canceled})
 }

@@ -16,10 +16,6 @@ const (
 	maxLimit     = 250
 )
 
-// Canceled is a status of Svix's cloud. As a filter it selects nothing, because a canceled message
-// counts as failed.
-const Canceled = fanout.Sending + 1
-
 // Cursor reads the parameters limit and iterator of a list that is sorted by id.
 func (c *Call) Cursor(p fanout.Prefix, descending bool) fanout.Cursor[fanout.ID] {
 	return readCursor(c, p.Parse, descending)

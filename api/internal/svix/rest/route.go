@@ -79,5 +79,10 @@ type Grant struct {
 // May reports whether the caller has all of the permissions.
 func (g *Grant) May(a Access) bool { return g.Access&a == a }
 
+// MayReadScripts reports whether the caller may read an endpoint's script, which can hold secrets.
+func (g *Grant) MayReadScripts() bool {
+	return g.May(ManageTransformations) || g.May(ViewEndpointSecret)
+}
+
 // ByCustomer reports whether the caller has an application's token.
 func (g *Grant) ByCustomer() bool { return !g.May(Organization) }

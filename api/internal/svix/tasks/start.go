@@ -46,7 +46,7 @@ func bulkReplay(c *rest.Call) error {
 		types.Fail(fmt.Sprintf("must have at most %d characters in all", maxEventTypeBytes))
 	}
 	if status := in.Field("status"); status.Given() {
-		sel.Status = new(fanout.Status(status.Int(int(fanout.Success), int(rest.Canceled))))
+		sel.Status = new(fanout.Status(status.Int(int(fanout.Success), int(fanout.Canceled))))
 	}
 	if class := in.Field("statusCodeClass"); class.Given() {
 		if sel.StatusClass = new(class.Int(0, 500)); *sel.StatusClass%100 != 0 {

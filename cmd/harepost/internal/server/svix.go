@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"time"
 
@@ -22,6 +23,7 @@ type svixFlags struct {
 	SvixHTTPSOnly     bool          `name:"svix-https-only" help:"Refuse http URLs for endpoints, even for trusted accounts."`
 	RetainMessages    time.Duration `name:"retention-messages" aliases:"retain-messages" default:"2160h" help:"How long to keep messages and their attempts."`
 	EndpointsPerApp   int           `name:"endpoints-per-app" default:"1000" help:"Maximum endpoints of one application, at most 10000."`
+	ScriptProcesses   int           `name:"script-processes" default:"-1" help:"Child processes for the transformations of endpoints, at most 64. Half as many and one more run new and slow scripts. -1 means one per CPU, at most 8. 0 turns transformations off."`
 	PortalBudgetBytes int64         `name:"portal-budget-bytes" default:"0" help:"Data that one application's customer may cause immediately, and again every 30 days. 0 means 256 MiB, or 1/32 of --max-data-bytes if that is less."`
 	PortalEgressAllow []string      `name:"portal-egress-allow" sep:"," placeholder:"CIDR" help:"Blocked address ranges to allow for restricted endpoints, such as the ones that customers create. --egress-allow does not apply to those."`
 }
@@ -32,6 +34,7 @@ const (
 	maxRetryDelay      = 30 * 24 * time.Hour
 	maxSvixTimeout     = 5 * time.Minute
 	maxEndpointsPerApp = 10_000
+	maxScriptProcesses = 64
 
 	minBudgetBytes, maxBudgetBytes int64 = 1 << 20, 1 << 50
 )
@@ -69,13 +72,31 @@ func (f *svixFlags) fanOutOptions() (o engine.FanOutOptions, err error) {
 		return o, fmt.Errorf("--endpoints-per-app must be from 1 to %d, not %d", maxEndpointsPerApp, o.EndpointsPerApp)
 	case o.BudgetBytes != 0 && (o.BudgetBytes < minBudgetBytes || o.BudgetBytes > maxBudgetBytes):
 		return o, fmt.Errorf("--portal-budget-bytes must be 0 (automatic) or from %d to %d, not %d", minBudgetBytes, maxBudgetBytes, o.BudgetBytes)
+	case f.ScriptProcesses < -1 || f.ScriptProcesses > maxScriptProcesses:
+		return o, fmt.Errorf("--script-processes must be -1 (automatic), 0 (off) or up to %d, not %d", maxScriptProcesses, f.ScriptProcesses)
 	case o.DisableAfter < 0:
 		return o, fmt.Errorf("--svix-disable-after must not be negative (0 is never), not %s", o.DisableAfter)
 	case o.DisableAfter == 0:
 		o.DisableAfter = -1 // for the engine, 0 selects the default
 	}
+	if f.ScriptProcesses != 0 {
+		o.ScriptProgram, o.ScriptProcesses = ownProgram(), max(f.ScriptProcesses, 0)
+	}
 	o.RetrySchedule, err = parseRetrySchedule(f.SvixRetrySchedule)
 	return o, err
+}
+
+// ownProgram returns a path that starts this binary. Linux has one that still does after an upgrade
+// has replaced the file.
+func ownProgram() string {
+	const running = "/proc/self/exe"
+	if _, err := os.Stat(running); err == nil {
+		return running
+	}
+	if path, err := os.Executable(); err == nil {
+		return path
+	}
+	return os.Args[0] // a root directory without /proc
 }
 
 // parseRetrySchedule reads --svix-retry-schedule. For "none", the result is empty but not nil.

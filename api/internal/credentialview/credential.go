@@ -1,0 +1,111 @@
+// Package credentialview reads credentials from requests, and decides what a caller sees of them, for
+// all dialects. No view has a secret.
+//
+// A dialect with other names converts a view to a struct that differs only in its tags.
+package credentialview
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/harepost/harepost/internal/credential"
+	"github.com/harepost/harepost/internal/weburl"
+)
+
+// Decode reads a JSON object into a struct. Its names may be in snake or camel case. With strict, an
+// unknown one is an error. A [*credential.FieldError] never repeats a value, which may be a secret.
+func Decode(body []byte, into any, strict bool) error {
+	if !bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) {
+		return &credential.FieldError{Field: "body", Reason: "must be one JSON object"}
+	}
+	err := json.Unmarshal(body, into, json.MatchCaseInsensitiveNames(true), json.RejectUnknownMembers(strict))
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		reason := "is not valid JSON: a line break in a string must be written as \\n"
+		if errors.Is(err, jsontext.ErrDuplicateName) {
+			reason = "is given twice"
+		}
+		return &credential.FieldError{Field: fieldOf(syntax.JSONPointer), Reason: reason}
+	}
+	wrong, ok := errors.AsType[*json.SemanticError](err)
+	switch {
+	case !ok:
+		return err
+	case errors.Is(err, json.ErrUnknownName):
+		return &credential.FieldError{Field: fieldOf(wrong.JSONPointer), Reason: "is not a known field: correct or remove it"}
+	}
+	kinds := map[reflect.Kind]string{reflect.String: "a string", reflect.Slice: "a list of strings", reflect.Int: "a whole number", reflect.Bool: "true or false"}
+	return &credential.FieldError{Field: fieldOf(wrong.JSONPointer), Reason: "must be " + cmp.Or(kinds[wrong.GoType.Kind()], "an object")}
+}
+
+func fieldOf(p jsontext.Pointer) string {
+	field := strings.Join(slices.Collect(p.Tokens()), ".")
+	return cmp.Or(strings.ToValidUTF8(field[:min(len(field), 100)], ""), "body")
+}
+
+// OAuth is an OAuth2 client as a caller sees it, with the names of /v1.
+type OAuth struct {
+	TokenURL     string            `json:"token_url"`
+	ClientID     string            `json:"client_id"`
+	GrantType    string            `json:"grant_type"`
+	AuthMethod   string            `json:"auth_method"`
+	Scopes       []string          `json:"scopes"`
+	ExtraParams  map[string]string `json:"extra_params"`
+	ExtraHeaders map[string]string `json:"extra_headers"`
+}
+
+// publicParams are the parameters that name what a token is for. Any other may be a secret.
+var publicParams = []string{"audience", "resource", "scope"}
+
+// ShowOAuth returns the view of o, which is nil if o is.
+func ShowOAuth(o *credential.OAuth) *OAuth {
+	if o == nil {
+		return nil
+	}
+	return &OAuth{o.TokenURL.URL, o.ClientID, o.Grant, o.AuthMethod, o.Scopes, masked(o.Params, publicParams), masked(o.Headers, nil)}
+}
+
+func masked(values map[string]string, public []string) map[string]string {
+	shown := maps.Clone(values)
+	for name := range shown {
+		if !slices.Contains(public, name) {
+			shown[name] = weburl.Masked
+		}
+	}
+	return shown
+}
+
+// CheckUnmasked refuses an input that writes back the masked values of a view.
+func CheckUnmasked(in *credential.OAuthInput) error {
+	for field, values := range map[string]map[string]string{"extra_params": in.ExtraParams, "extra_headers": in.ExtraHeaders} {
+		if slices.Contains(slices.Collect(maps.Values(values)), weburl.Masked) {
+			return &credential.FieldError{Field: field, Reason: "has " + weburl.Masked + " in place of a value: give the value again"}
+		}
+	}
+	return nil
+}
+
+// A Certificate is a certificate as a caller sees it, with the names of /v1.
+type Certificate struct {
+	Subject     string    `json:"subject"`
+	Issuer      string    `json:"issuer"`
+	Fingerprint string    `json:"fingerprint"`
+	ExpiresAt   time.Time `json:"expires_at"`
+}
+
+// ShowCertificates returns the views of a TLS's chain or authorities. C is Certificate with any tags.
+func ShowCertificates[C any](ders []string, convert func(Certificate) C) []C {
+	var shown []C
+	for _, s := range credential.Summarize(ders) {
+		shown = append(shown, convert(Certificate(s)))
+	}
+	return shown
+}

@@ -1,0 +1,197 @@
+package native
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/credentialview"
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/paging"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/credential"
+	"github.com/harepost/harepost/internal/customer"
+	"github.com/harepost/harepost/internal/targeturl"
+)
+
+const credentialPath = "/v1/credentials/{name}"
+
+type credentialJSON struct {
+	Name      string                `json:"name"`
+	Origins   []string              `json:"origins"`
+	OAuth     *credentialview.OAuth `json:"oauth"`
+	MTLS      *mtlsJSON             `json:"mtls"`
+	CreatedAt time.Time             `json:"created_at"`
+	UpdatedAt time.Time             `json:"updated_at"`
+}
+
+type mtlsJSON struct {
+	Certificates []credentialview.Certificate `json:"certificates"`
+	CA           []credentialview.Certificate `json:"ca"`
+	ExpiresAt    time.Time                    `json:"expires_at"`
+	Warnings     []string                     `json:"warnings"`
+}
+
+func (h *Handlers) showCredential(s *credential.Stored) credentialJSON {
+	v := credentialJSON{Name: s.Name, OAuth: credentialview.ShowOAuth(s.OAuth), CreatedAt: s.CreatedAt, UpdatedAt: s.UpdatedAt}
+	if s.OAuth != nil {
+		v.Origins = s.OAuth.Origins
+	}
+	if t := s.TLS; t != nil {
+		same := func(c credentialview.Certificate) credentialview.Certificate { return c }
+		v.Origins = t.Origins
+		v.MTLS = &mtlsJSON{credentialview.ShowCertificates(t.Chain, same), credentialview.ShowCertificates(t.CAs, same), t.ExpiresAt, t.Warnings(h.Engine.Now())}
+	}
+	return v
+}
+
+// listCredentials handles GET /v1/credentials.
+func (h *Handlers) listCredentials(c *web.Call) error {
+	parseCursor := func(name string) (string, bool) { return name, sendreq.CheckCredentialName("", name) == nil }
+	q, err := readList(h, c, parseCursor, func(_, _ string) (known bool, _ error) { return false, nil })
+	if err != nil {
+		return err
+	}
+	list, err := h.Engine.Receivers().Credentials(c.Account, fanout.Cursor[string]{From: q.From, Limit: q.Limit})
+	if err != nil {
+		return err
+	}
+	page, next := paging.Fill(list.Items, false, h.showCredential), ""
+	if page.Cut || !list.Done {
+		next = page.Last.Name
+	}
+	return writeList(c, page.Data, nextJSON{jsonenc.OrNull(next)}, &q.warnings)
+}
+
+// getCredential handles GET /v1/credentials/{name}.
+func (h *Handlers) getCredential(c *web.Call) error {
+	s, err := h.Engine.Receivers().Credential(c.Account, c.PathValue("name"))
+	if err != nil {
+		return err
+	}
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, h.showCredential(&s))
+}
+
+// putCredential handles PUT /v1/credentials/{name}. It replaces all of a credential, so that adding an
+// origin needs its secrets.
+func (h *Handlers) putCredential(c *web.Call) error {
+	name := c.PathValue("name")
+	if err := sendreq.CheckCredentialName("name", name); err != nil {
+		return err
+	}
+	parts, err := h.readCredential(c)
+	if err != nil {
+		return err
+	}
+	s, created, err := h.Engine.Receivers().PutCredential(c.Context, c.Account, name, parts)
+	if err != nil {
+		return err
+	}
+	status := fasthttp.StatusOK
+	if created {
+		status = fasthttp.StatusCreated
+	}
+	return jsonenc.RespondLine(c.HTTP, status, h.showCredential(&s))
+}
+
+func (h *Handlers) readCredential(c *web.Call) (parts credential.Credential, err error) {
+	var in struct {
+		Origins []string               `json:"origins"`
+		OAuth   *credential.OAuthInput `json:"oauth"`
+		MTLS    *credential.TLSInput   `json:"mtls"`
+	}
+	if err := credentialview.Decode(c.HTTP.PostBody(), &in, true); err != nil {
+		return parts, err
+	}
+	origins, err := credential.ParseOrigins(in.Origins)
+	switch {
+	case err != nil:
+		return parts, err
+	case in.OAuth == nil && in.MTLS == nil:
+		return parts, problem.Refused("body", "it needs oauth, mtls or both")
+	case in.MTLS != nil:
+		if parts.TLS, err = credential.NewTLS(in.MTLS, origins, false, h.Engine.Now()); err != nil {
+			return parts, within("mtls", err)
+		}
+	}
+	if in.OAuth == nil {
+		return parts, nil
+	}
+	if err = credentialview.CheckUnmasked(in.OAuth); err == nil {
+		parts.OAuth, err = credential.NewOAuth(in.OAuth, origins, false, func(raw string) (targeturl.Target, error) {
+			rules := h.Targets
+			if h.Engine.Trusted(c.Account) {
+				rules = h.EndpointURLs
+			}
+			t, err := rules.Parse(raw)
+			if err != nil {
+				err = fmt.Errorf("is not a valid URL: %w", err)
+			}
+			return t, err
+		})
+	}
+	if err != nil {
+		return parts, within("oauth", err)
+	}
+	return parts, h.Engine.CheckTarget(c.Context, c.Account, (*engine.Target)(&parts.OAuth.TokenURL))
+}
+
+// within puts the name of an object before the field of an error about its content.
+func within(object string, err error) error {
+	if invalid, ok := errors.AsType[*credential.FieldError](err); ok && invalid.Field != "origins" {
+		invalid.Field = object + "." + invalid.Field
+	}
+	return err
+}
+
+// deleteCredential handles DELETE /v1/credentials/{name} and returns 204.
+func (h *Handlers) deleteCredential(c *web.Call) error {
+	return c.NoContent(h.Engine.Receivers().DeleteCredential(c.Context, c.Account, c.PathValue("name")))
+}
+
+const maxExpiryDays = 36_500
+
+// listCertificates handles GET /v1/certificates. It has one page, with those that expire first.
+func (h *Handlers) listCertificates(c *web.Call) error {
+	within := credential.ExpiryWarning
+	noCursor := func(string) (struct{}, bool) { return struct{}{}, false }
+	q, err := readList(h, c, noCursor, func(name, value string) (bool, error) {
+		if name != "within_days" {
+			return name == "account_id", nil
+		}
+		days, err := strconv.Atoi(value)
+		if within = time.Duration(days) * 24 * time.Hour; err != nil || days < 0 || days > maxExpiryDays {
+			return true, problem.Invalid(name, problem.Quote([]byte(value)), "from 0 to "+strconv.Itoa(maxExpiryDays))
+		}
+		return true, nil
+	})
+	if err != nil {
+		return err
+	}
+	list, total, err := h.Engine.Receivers().Certificates(c.Account, h.Engine.Now().Add(within), q.Limit)
+	if err != nil {
+		return err
+	}
+	type certificateJSON struct {
+		AccountID  string        `json:"account_id"`
+		Credential *string       `json:"credential"`
+		Customer   *customerJSON `json:"customer"`
+		ExpiresAt  time.Time     `json:"expires_at"`
+	}
+	return writeList(c, jsonenc.Each(list, func(cert *engine.Certificate) certificateJSON {
+		v := certificateJSON{AccountID: cert.Account.String(), Credential: jsonenc.OrNull(cert.Name), ExpiresAt: cert.ExpiresAt}
+		if cert.Name == "" {
+			v.Customer = showCustomer(customer.ServiceOf(h.Engine).OfEndpoint(uint64(cert.Account), cert.App, cert.Endpoint))
+		}
+		return v
+	}), struct {
+		Total int `json:"total"`
+	}{total}, &q.warnings)
+}

@@ -1,0 +1,83 @@
+package endpoints
+
+import (
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/engine/fanout"
+)
+
+type orderJSON struct {
+	Ordered      bool       `json:"ordered"`
+	OnFailure    string     `json:"onFailure"`
+	First        *firstJSON `json:"first"`
+	Waiting      int        `json:"waiting"`
+	WaitingExact bool       `json:"waitingExact"`
+}
+
+// firstJSON is the message whose turn it is.
+type firstJSON struct {
+	MessageID   string    `json:"msgId"`
+	EventType   string    `json:"eventType"`
+	Timestamp   rest.Time `json:"timestamp"`
+	State       string    `json:"state"`
+	Attempts    int       `json:"attempts"`
+	Error       *string   `json:"error"`
+	NextAttempt rest.Time `json:"nextAttempt"`
+}
+
+func getOrder(c *rest.Call, e *fanout.Endpoint) error {
+	o, err := c.Engine.Receivers().Order(c.Account, e.ID)
+	if err != nil {
+		return err
+	}
+	v := orderJSON{Ordered: e.Ordered, OnFailure: "block", Waiting: o.Waiting, WaitingExact: !o.More}
+	if e.SkipFailed {
+		v.OnFailure = "skip"
+	}
+	if d := o.Head; d != nil {
+		id := fanout.IDOf(d.Message.ID)
+		v.First = &firstJSON{
+			MessageID: fanout.MessagePrefix.Format(id), EventType: d.Message.EventType, Timestamp: rest.Time(id.Time()),
+			State: "pending", Attempts: len(d.Attempts), NextAttempt: rest.Time(d.NextAttemptAt),
+		}
+		if n := len(d.Attempts); n > 0 && d.Attempts[n-1].Error != "" {
+			v.First.State, v.First.Error = "retrying", &d.Attempts[n-1].Error
+		}
+		if o.Blocked {
+			v.First.State = "failed"
+		}
+	}
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, v)
+}
+
+func putOrder(c *rest.Call) error {
+	in := c.Body()
+	ordered, field := in.Field("ordered").Required().Bool(), in.Field("onFailure")
+	onFailure := field.AnyText()
+	if onFailure != "" && onFailure != "block" && onFailure != "skip" {
+		field.Fail("must be block or skip, not " + problem.Quote([]byte(onFailure)))
+	}
+	return changeHandling(c, func(e *fanout.Endpoint) error {
+		e.Ordered, e.SkipFailed = ordered, ordered && onFailure == "skip"
+		return nil
+	})
+}
+
+// skipFirst needs the message's id, so that a repeated request cannot skip the next one too.
+func skipFirst(c *rest.Call, e *fanout.Endpoint) error {
+	ref := c.Body().Field("msgId").Required().Name()
+	if err := c.Err(); err != nil {
+		return err
+	}
+	m, err := c.Engine.History().Message(c.Context, c.Account, e.App, ref, false)
+	if id, ok := fanout.MessagePrefix.Parse(ref); ok { // its delivery can outlive it
+		m.ID, err = id, nil
+	}
+	if err != nil {
+		return err
+	}
+	return c.NoContent(c.Engine.Receivers().Skip(c.Context, c.Account, e, m.ID))
+}

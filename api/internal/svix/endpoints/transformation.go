@@ -1,0 +1,143 @@
+package endpoints
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/script"
+	"github.com/harepost/harepost/internal/weburl"
+)
+
+// scriptOf returns a copy of an endpoint's script, which may be zero.
+func scriptOf(e *fanout.Endpoint) script.Script {
+	if e.Script == nil {
+		return script.Script{}
+	}
+	return *e.Script
+}
+
+func getTransformation(c *rest.Call, e *fanout.Endpoint) error {
+	s := scriptOf(e)
+	v := struct {
+		Code      *string           `json:"code"`
+		Enabled   bool              `json:"enabled"`
+		Variables map[string]string `json:"variables"`
+		UpdatedAt rest.Time         `json:"updatedAt,omitzero"`
+		Hidden    bool              `json:"hidden,omitzero"`
+	}{jsonenc.OrNull(s.Code), s.Enabled, s.Variables, rest.Time(s.UpdatedAt), false}
+	if e.Script != nil && !c.MayReadScripts() {
+		v.Code, v.Variables, v.Hidden = nil, nil, true
+	}
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, v)
+}
+
+// readScript returns a function that applies the request's code, enabled and variables to a script.
+func readScript(in *rest.Object) (apply func(*script.Script)) {
+	codeField, variablesField, enabledField := in.Field("code"), in.Field("variables"), in.Field("enabled")
+	code, enabled := strings.TrimPrefix(codeField.AnyText(), "\ufeff"), enabledField.Bool()
+	if n := utf8.RuneCountInString(code); codeField.Given() && (n < script.MinCodeChars || n > script.MaxCodeChars) {
+		codeField.Fail(fmt.Sprintf("must have %d to %d characters, not %d; null removes it", script.MinCodeChars, script.MaxCodeChars, n))
+	}
+	variables := map[string]string{}
+	for name, value := range variablesField.Object().All() {
+		variables[name] = value.NotNull().AnyText()
+	}
+	if n := len(jsonenc.Append(nil, variables)); n > script.MaxVariablesBytes {
+		variablesField.Fail(fmt.Sprintf("has %d bytes as JSON; the limit is %d", n, script.MaxVariablesBytes))
+	}
+	return func(s *script.Script) {
+		rest.Patch(in, &s.Code, code, "code")
+		rest.Patch(in, &s.Variables, variables, "variables")
+		if s.Enabled = s.Enabled && s.Code != ""; enabledField.Given() {
+			s.Enabled = enabled
+		}
+	}
+}
+
+func patchTransformation(c *rest.Call) error {
+	in := c.Body()
+	apply := readScript(in)
+	e, err := Find(c)
+	if err := cmp.Or(c.Err(), err); err != nil {
+		return err
+	}
+	given := scriptOf(&e)
+	if apply(&given); given.Code != "" && (in.Has("code") || in.Field("enabled").Bool()) {
+		err := c.Engine.Receivers().CheckScript(c.Context, e.App, given.Code)
+		if failure, ok := errors.AsType[*script.Failure](err); ok {
+			return rest.Invalid("cannot be run: "+failure.Error(), "body", "code")
+		} else if err != nil {
+			return explainPool(err)
+		}
+	}
+	return changeHandling(c, func(e *fanout.Endpoint) error {
+		old := scriptOf(e)
+		s := old
+		switch apply(&s); {
+		case s.Enabled && s.Code == "":
+			return rest.Invalid("needs code: send it in the same request", "body", "enabled")
+		case s.Code == "" && len(s.Variables) == 0:
+			e.Script = nil
+		case s.Code != old.Code || s.Enabled != old.Enabled || !maps.Equal(s.Variables, old.Variables):
+			s.UpdatedAt, e.Script = c.Now.UTC().Truncate(time.Millisecond), &s
+		}
+		return nil
+	})
+}
+
+// explainPool converts the errors that are not the fault of a script.
+func explainPool(err error) error {
+	switch {
+	case errors.Is(err, script.ErrBusy):
+		return &problem.Problem{Status: fasthttp.StatusServiceUnavailable, Message: err.Error() + ": try again", RetryAfter: time.Second}
+	case errors.Is(err, script.ErrDisabled):
+		return rest.BadRequest("transformations_disabled", err.Error())
+	}
+	return err
+}
+
+func simulateTransformation(c *rest.Call, e *fanout.Endpoint) error {
+	in, s := c.Body(), scriptOf(e)
+	if readScript(in)(&s); s.Code == "" {
+		in.Field("code").Required()
+	}
+	m, err := readSample(c, in)
+	if err != nil {
+		return err
+	}
+	out, err := c.Engine.Receivers().TryScript(c.Context, c.Account, e, &s, &m)
+	if failure, ok := errors.AsType[*script.Failure](err); ok {
+		return rest.BadRequest("transformation_failed", strings.Join(append([]string{failure.Error()}, failure.Logs...), "\n"))
+	} else if err != nil {
+		return explainPool(err)
+	}
+	if out.Cancel {
+		out.Target, out.Method = e.Target, fasthttp.MethodPost
+	}
+	if out.Unchanged {
+		out.Body = m.Payload
+	}
+	if out.UserInfo != "" {
+		out.UserInfo = weburl.Masked
+	}
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
+		URL     string            `json:"url"`
+		Method  string            `json:"method"`
+		Payload string            `json:"payload"`
+		Cancel  bool              `json:"cancel"`
+		Headers map[string]string `json:"headers"`
+		Moved   bool              `json:"moved"`
+		Logs    []string          `json:"logs"`
+	}{joinURL(out.Target.URL, out.UserInfo), out.Method, string(out.Body), out.Cancel, out.Headers, out.Moved, out.Logs})
+}
