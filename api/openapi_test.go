@@ -72,6 +72,7 @@ var unbounded = byPlace(map[string][]string{
 	"an overlong value matches nothing":     {"Filter.target", "Filter.target_contains", "parameters.TargetContains", "Filter.label", "Filter.idempotency_key", "Filter.ordering_key", "parameters.OrderingKey", "parameters.Target", "parameters.Label", "parameters.IdempotencyKey", "GET /v1/openapi.json If-None-Match", "parameters.NamePrefix"},
 	"limited by the request size":           {"SignIn.key", "Send.body", "Policy.retry_on", "POST /v1/send/batch application/x-ndjson", "Delivery.body", "Delivery.body_bytes", "Delivery.headers", "Delivery.headers{}"},
 	"as many as the account has deliveries": {"Job.matched", "Job.done", "Job.skipped", "Job.remaining", "DryRun.matched", "DryRun.skipped", "Queue.lag", "QueueDeleted.canceled", "Destination.pending", "Destination.in_flight", "Destination.limit"},
+	"as many as there are endpoints":        {"ExpiringCertificates.total"},
 	"as many as a host has ports in use":    {"DestinationPage.data"},
 	"as many as the account has called":     {"DestinationURLs.more"},
 	"measured":                              {"Attempt.latency_ms", "Timing.dns_ms", "Timing.connect_ms", "Timing.tls_ms", "Timing.first_byte_ms", "Destination.pace", "DestinationBehind.latency_ms", "Destination.oldest_due_age_seconds", "Destination.p50_ms", "Destination.p99_ms", "NodeStanding.leader_contact_ms", "ClusterStatus.leader_contact_ms", "ClusterNode.contact_ms"},
