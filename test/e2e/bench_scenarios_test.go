@@ -58,6 +58,8 @@ func TestBenchScenariosRun(t *testing.T) {
 	check("throughput", 2, "--connections", "8", "--accounts", "2", "--hosts", "2", "--payload", "uniform:100-1000", "--repeat", "0.2", "--systems", "engine,direct")
 	check("throughput", 3, "--connections", "4", "--sign", "--idempotency-keys")
 	check("messages", 3, "--connections", "4", "--applications", "10")
+	check("handling", 3, "--connections", "4", "--applications", "4")
+	check("hostile-scripts", 2, "--script", "index-of", "--rate", "50", "--healthy-scripts")
 	check("publish", 2, "--connections", "4", "--accounts", "2", "--hosts", "2")
 	check("batch", 6, "--batch", "10", "--connections", "2", "--single-connections", "4")
 	check("latency", 4, "--rate", "100..300", "--poisson", "--saturation", "1000", "--shares", "20")

@@ -19,8 +19,8 @@ import (
 	"github.com/harepost/harepost/bench/internal/mark"
 )
 
-// A SvixAPI prepares and removes the applications of a load. It uses only routes and fields that
-// Svix's own server has. It is safe for concurrent use.
+// A SvixAPI prepares and removes the applications of a load. Creating and sending use only
+// what Svix's own server has. It is safe for concurrent use.
 type SvixAPI struct {
 	url, key string
 	client   *fasthttp.HostClient
@@ -67,9 +67,20 @@ func (a *SvixAPI) Recognize() error {
 func (a *SvixAPI) Create(ctx context.Context, uid string, targets []string) error {
 	err := a.call(ctx, fasthttp.MethodPost, "/api/v1/app", fmt.Appendf(nil, `{"name":%q,"uid":%[1]q}`, uid), fasthttp.StatusCreated)
 	for i := 0; i < len(targets) && err == nil; i++ {
-		err = a.call(ctx, fasthttp.MethodPost, "/api/v1/app/"+uid+"/endpoint", fmt.Appendf(nil, `{"url":%q}`, targets[i]), fasthttp.StatusCreated)
+		err = a.call(ctx, fasthttp.MethodPost, "/api/v1/app/"+uid+"/endpoint", fmt.Appendf(nil, `{"url":%q,"uid":"e%d"}`, targets[i], i), fasthttp.StatusCreated)
 	}
 	return err
+}
+
+// SetFilter gives an application's first endpoint a filter, which only Harepost has.
+func (a *SvixAPI) SetFilter(ctx context.Context, uid, filter string) error {
+	return a.call(ctx, fasthttp.MethodPut, "/api/v1/app/"+uid+"/endpoint/e0/filter", []byte(`{"filter":`+filter+`}`), fasthttp.StatusNoContent)
+}
+
+// SetScript gives an application's first endpoint a handler with these statements, which may change w.
+func (a *SvixAPI) SetScript(ctx context.Context, uid, statements string) error {
+	body := fmt.Appendf(nil, `{"enabled":true,"code":%q}`, "function handler(w) { "+statements+"; return w }")
+	return a.call(ctx, fasthttp.MethodPatch, "/api/v1/app/"+uid+"/endpoint/e0/transformation", body, fasthttp.StatusNoContent)
 }
 
 // Send creates a message with the smallest payload.

@@ -46,6 +46,18 @@ func CPUTime(pid int) (time.Duration, error) {
 	return u.CPU, err
 }
 
+// ChildrenRSS returns the memory of a process's children, without the pages of the program that they share.
+func ChildrenRSS(pid int) (bytes uint64, err error) {
+	all, err := procfs.AllProcs()
+	for _, p := range all {
+		if stat, err := p.Stat(); err == nil && stat.PPID == pid {
+			status, _ := p.NewStatus() // it may just have exited
+			bytes += status.RssAnon
+		}
+	}
+	return bytes, err
+}
+
 // MachineCPU holds the seconds that all CPUs have spent since the machine started.
 type MachineCPU struct{ Busy, Idle float64 }
 
