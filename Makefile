@@ -269,7 +269,11 @@ svix-clients: program ## run Svix's client libraries and their own tests against
 
 .PHONY: qstash-client
 qstash-client: program ## call every method of QStash's client library against a server, with npm
-	tools/qstash-client/run.sh $(TESTFLAGS)
+	tools/npm-test.sh qstash-client $(TESTFLAGS)
+
+.PHONY: receivers
+receivers: program ## test OAuth2 with oidc-provider, and the signature presets with their companies' libraries, with npm
+	tools/npm-test.sh receivers $(TESTFLAGS)
 
 .PHONY: browser-test
 browser-test: program ## test the console and the portal in Chromium, with npm; SCREENSHOTS=out/shots keeps pictures
@@ -283,4 +287,4 @@ api-docs: ## generate docs/api-reference.md from api/openapi.json
 	go run -C tools ./apidocs ../api/openapi.json > docs/api-reference.md
 
 clean: ## remove build and test output
-	rm -rf bin out tools/jscheck/node_modules tools/openapi-client/node_modules tools/openapi-client/out tools/qstash-client/node_modules tools/svix-clients/javascript/node_modules
+	rm -rf bin out tools/jscheck/node_modules tools/openapi-client/node_modules tools/openapi-client/out tools/qstash-client/node_modules tools/receivers/node_modules tools/svix-clients/javascript/node_modules

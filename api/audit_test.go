@@ -13,6 +13,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/audit"
 )
 
@@ -30,6 +31,7 @@ var unaudited = byPlace(map[string][]string{
 	"the schedule lists the run": {"POST /v1/schedules/{id}/run"},
 	"stores nothing":             {"POST /v1/session", "DELETE /v1/session", "POST /api/v1/auth/logout", "POST /api/v1/admin/redrive-dlq"},
 	"a dry run": {
+		"POST /api/v1/app/{app}/endpoint/{endpoint}/filter/simulate", "POST /api/v1/app/{app}/endpoint/{endpoint}/transformation/simulate",
 		"PUT /api/v1/dry-run/event-type/{name}", "PUT /api/v1/dry-run/import/app/{app}", "PUT /api/v1/dry-run/import/app/{app}/endpoint/{endpoint}",
 	},
 	"changes no data":          {"POST /v1/cluster/snapshot"},
@@ -102,7 +104,8 @@ func TestEveryChangingRouteIsAuditedOrExempt(t *testing.T) {
 	cluster := leading()
 	cluster.reply = func(context.Context, *fasthttp.Request, *fasthttp.Response) error { return ErrNotSent }
 	cluster.transferring = func() { cluster.change(func() { cluster.standing.Leader = "n2" }) }
-	s := startServer(t, Options{Dev: true, Cluster: cluster, NodeID: "n1", Sources: []string{downStream(t, "feeder")}}, nil)
+	s := startServer(t, Options{Dev: true, Cluster: cluster, NodeID: "n1", Sources: []string{downStream(t, "feeder")}},
+		func(o *engine.Options) { o.FanOut.RetrySchedule = []time.Duration{} })
 	w := &auditWalk{testServer: s, routes: map[string]bool{}, actions: map[string]bool{}}
 	s.accountWithoutRequest() // as on an upgraded server
 	w.as("admin_token", adminToken)
@@ -120,6 +123,7 @@ func TestEveryChangingRouteIsAuditedOrExempt(t *testing.T) {
 	w.as("org_token", org)
 	secrets = append(secrets, w.catalog()...)
 	w.as("api_key", key)
+	w.handling()
 	w.messages()
 	w.qstashMessages()
 	all := s.do("GET", "/v1/audit?limit=100", adminToken, "")
@@ -182,6 +186,7 @@ func (w *auditWalk) native() (secrets []string) {
 	w.ask("DELETE /v1/default-policy", "", 204, "")
 
 	w.schedules()
+	w.credentials()
 
 	const domain = `{"domain":"your-app.com"}`
 	record := w.ask("POST /v1/domains", domain, 201, "domain.added")["record"].(map[string]any)

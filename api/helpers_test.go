@@ -327,3 +327,8 @@ func (r *receiver) next(t testing.TB) received {
 	}
 	panic("not reached")
 }
+
+// withScripts lets a server run the scripts of endpoints.
+func withScripts(t testing.TB) func(*engine.Options) {
+	return func(o *engine.Options) { o.FanOut.ScriptProgram = harnesstest.Program(t) }
+}

@@ -67,7 +67,8 @@ func (r matrixRequest) isOnlyRecorded() bool {
 
 // changesData reports whether the request is meant to change the server's data.
 func (r matrixRequest) changesData() bool {
-	return r.method != "GET" && r.target != "/v1/session" && !strings.HasSuffix(r.target, "/auth/logout") && !r.isOnlyRecorded()
+	return r.method != "GET" && r.target != "/v1/session" && !strings.HasSuffix(r.target, "/auth/logout") &&
+		!strings.HasSuffix(r.target, "/simulate") && !r.isOnlyRecorded()
 }
 
 // A matrixRun tries the requests with one credential.
@@ -229,6 +230,10 @@ func (m *matrixRun) fill(text string, ids map[string]string) string {
 	})
 }
 
+// allowedRefusals are the statuses of requests that fail after their permission is checked. A child
+// process would stop the bubble's clock, so this server runs no scripts.
+var allowedRefusals = map[string]int{"/auth/logout": 501, "/transformation/simulate": 400, "/order/skip": 409}
+
 // try makes a request, and checks its status and the markers in its response. Without statuses, it
 // must succeed.
 func (m *matrixRun) try(r matrixRequest, ids map[string]string, statuses ...int) *response {
@@ -236,8 +241,10 @@ func (m *matrixRun) try(r matrixRequest, ids map[string]string, statuses ...int)
 	if r.api() != "v1" {
 		c.account = ""
 	}
-	if len(statuses) == 0 && strings.HasSuffix(r.target, "/auth/logout") {
-		statuses = []int{501}
+	for suffix, status := range allowedRefusals {
+		if len(statuses) == 0 && strings.HasSuffix(r.target, suffix) {
+			statuses = []int{status}
+		}
 	}
 	var headers []string
 	if strings.HasPrefix(r.target, "/v2/schedules/") {
@@ -259,7 +266,7 @@ func (m *matrixRun) try(r matrixRequest, ids map[string]string, statuses ...int)
 }
 
 // listOfAllAccounts matches the lists that may cover all accounts for an operator who names none.
-var listOfAllAccounts = regexp.MustCompile(`^/v1/(search|deliveries|dead-letters|failures|destinations|audit|top/[a-z-]+)($|\?)`)
+var listOfAllAccounts = regexp.MustCompile(`^/v1/(search|deliveries|dead-letters|failures|destinations|audit|certificates|top/[a-z-]+)($|\?)`)
 
 func (m *matrixRun) checkMarkers(r matrixRequest, response string) {
 	for _, marker := range m.markers {

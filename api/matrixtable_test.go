@@ -128,7 +128,7 @@ func TestPermissionMatrixKeepsThePromisesOfScopes(t *testing.T) {
 		}
 		sees := strings.Join(row.sees, " ")
 		limited := is("send key", "read key", "support key", "read token", "backup token")
-		if limited && strings.Contains(sees, "secrets") || is("no payloads") && strings.Contains(sees, "payloads") || strings.Contains(sees, "nothing") {
+		if limited && (strings.Contains(sees, "secrets") || strings.Contains(sees, "scripts")) || is("no payloads") && strings.Contains(sees, "payloads") || strings.Contains(sees, "nothing") {
 			t.Errorf("%s sees %s", row.name, sees)
 		}
 		makerName, byKey := strings.CutPrefix(row.name, "portal by ")
@@ -138,7 +138,7 @@ func TestPermissionMatrixKeepsThePromisesOfScopes(t *testing.T) {
 			case !row.allows(r):
 			case is("read key", "read token", "backup token", "read-only") && r.changesData():
 				t.Errorf("%s may change data with %s", row.name, r)
-			case limited && (strings.Contains(r.target, "secret") || strings.Contains(r.target, "/keys") || strings.Contains(r.body, `"url"`)):
+			case limited && (strings.Contains(r.target, "secret") && r.group != "view" || strings.Contains(r.target, "/keys") || strings.Contains(r.body, `"url"`)):
 				t.Errorf("%s may call %s, which concerns secrets, keys or URLs", row.name, r)
 			case maker >= 0 && !rows[maker].allows(r):
 				t.Errorf("%s exceeds its key with %s", row.name, r)

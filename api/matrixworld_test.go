@@ -109,6 +109,7 @@ func newMatrixWorld(t *testing.T) *matrixWorld {
 	}
 	_, err = e.QStashKeys(t.Context(), engine.OperatorAccount) // the first read creates them
 	must.NoError(t, err)
+	w.call(caller{token: adminToken}, "PUT", "/v1/signature-format", `{"preset":"github"}`).want(200)
 	created := w.post(adminToken, "/v1/operator-tokens", `{"scope":"read"}`)
 	w.shop.ids["{operator-token}"] = created["id"]
 	w.plant(w.shop, "nothing", "an operator token", created["token"])
@@ -129,6 +130,9 @@ func (w *matrixWorld) addAccount() *tenant {
 	a.ids["{queue}"] = mark("account", "a queue's name")
 	w.call(caller{token: a.key}, "POST", "/v1/queues", `{"name":"`+a.ids["{queue}"]+`"}`).want(201)
 	w.plant(a, "account-secrets", "a signing key of /v2", w.post(a.key, "/v2/keys/rotate", "")["next"])
+	a.ids["{credential}"] = mark("account", "a credential's name")
+	w.call(caller{token: a.key}, "PUT", "/v1/credentials/"+a.ids["{credential}"], `{"origins":["https://`+quietHost+`"],"oauth":`+w.oauthClient(a)+`}`).want(201)
+	w.call(caller{token: a.key}, "PUT", "/v1/signature-format", `{"preset":"stripe","secret":"`+mark("nothing", "a format's secret")+`"}`).want(200)
 	a.ids["{group}"] = "grp_" + rand.Text()
 	w.post(a.key, "/v2/topics/"+a.ids["{group}"]+"/endpoints",
 		`{"endpoints":[{"url":"https://user:`+mark("nothing", "the password in a URL group")+`@`+quietHost+`/`+mark("account", "a path in a URL group")+`"}]}`)
@@ -195,6 +199,23 @@ func (w *matrixWorld) addApplication(a *tenant) {
 	deliveries := w.call(caller{token: a.key}, "GET", "/v1/deliveries?destination=flow:"+a.ids["{endpoint}"], "").want(200)
 	a.ids["{delivery}"] = idsOf(deliveries)[0]
 	a.ids["{task}"] = w.post(a.key, app+"/endpoint/"+a.ids["{endpoint}"]+"/replay-missing", `{"since":"2030-03-01T00:00:00Z"}`)["id"]
+
+	a.ids["{secured}"] = w.post(a.key, app+"/endpoint", `{"url":"https://`+quietHost+`/","disabled":true}`)["id"]
+	set := func(method, setting, body string) {
+		if got := w.call(caller{token: a.key}, method, app+"/endpoint/"+a.ids["{secured}"]+setting, body); !got.want2xx() {
+			w.t.Fatalf("%s: %s", got.what, got.body)
+		}
+	}
+	set("PUT", "/oauth", w.oauthClient(a))
+	set("PUT", "/signature-secret", `{"secret":"`+w.plant(a, "nothing", "an endpoint's secret for a format", rand.Text())+`"}`)
+	set("PATCH", "/transformation", `{"variables":{"a":"`+w.plant(a, "scripts", "a script's variable", rand.Text())+`"}}`)
+}
+
+// oauthClient returns the JSON of a client whose secrets no response may have.
+func (w *matrixWorld) oauthClient(owner *tenant) string {
+	mark := func(place string) string { return w.plant(owner, "nothing", "an OAuth2 client's "+place, rand.Text()) }
+	return `{"token_url":"https://` + quietHost + `/","client_id":"a","client_secret":"` + mark("secret") + `","grant_type":"refresh_token","refresh_token":"` +
+		mark("refresh token") + `","extra_params":{"a":"` + mark("parameter") + `"},"extra_headers":{"A":"` + mark("header") + `"}}`
 }
 
 // addReceiver returns a new host, whose responses have a marker.

@@ -352,7 +352,7 @@ func (r *tour) particular() {
 	r.refusedAdmin(s, closed)
 	r.refusedControl()
 	r.refusedSchedules()
-	for _, path := range []string{"/v1/stats", "/v1/top/applications", "/v1/top/failing-endpoints"} {
+	for _, path := range []string{"/v1/stats", "/v1/top/applications", "/v1/top/failing-endpoints", "/v1/certificates"} {
 		r.ask(closed, 403, "GET", path+"?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
 		r.ask(s, 404, "GET", path+"?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
 	}
@@ -372,6 +372,8 @@ func (r *tour) refusedStorage() {
 	eventually(r.t, "the limit is noticed", func() bool { return strings.Contains(s.do("GET", "/readyz", "", "").body, `"accepting_sends":false`) })
 	r.ask(s, 507, "POST", "/v1/send", "", key, `{"target":"http://localhost:19999/"}`)
 	r.ask(s, 507, "POST", "/v1/queues", "", key, `{"name":"a"}`)
+	r.ask(s, 507, "PUT", "/v1/credentials/{name}", "a", key, loopbackCredential)
+	r.ask(s, 507, "PUT", "/v1/signature-format", "", key, `{"preset":"github"}`)
 	r.ask(s, 507, "POST", "/v1/schedules", "", key, rareSchedule)
 	r.ask(s, 507, "PUT", "/v1/schedules/{id}", "a", key, rareSchedule)
 	r.ask(s, 507, "PATCH", "/v1/schedules/{id}", "a", key, rareSchedule)

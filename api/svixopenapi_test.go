@@ -17,6 +17,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // A svixOperation is an operation in the document of /api/v1.
@@ -87,6 +88,7 @@ func (s *testServer) newSvixScene() *svixScene {
 		sc.ids[kind] = post(201, path, `{"url":"https://your-app.com/","uid":"erp"}`)
 		sc.others[kind] = post(201, path, `{"url":"https://your-app.com/","disabled":true}`)
 	}
+	s.do("PUT", "/api/v1/app/shop/endpoint/erp/order", sc.key, `{"ordered":true}`).wantParts(204)
 	sc.ids["msg"] = post(202, "/app/shop/msg", `{"eventType":"order.paid","eventId":"order-1","payload":{}}`)
 	sc.ids["task"] = post(202, "/app/shop/endpoint/erp/replay-missing", `{"since":"2020-01-01T00:00:00Z"}`)
 	eventually(s.t, "the message is attempted", func() bool {
@@ -157,7 +159,12 @@ func TestEveryDocumentedSvixResponse(t *testing.T) {
 	c := checkerOf(t, "/api/v1/")
 	r := newTour(t, c)
 	r.general("/api/v1", slices.Sorted(maps.Keys(c.Operations())))
-	startServer(t, Options{}, nil).newSvixScene().visit(r)
+	scene := startServer(t, Options{}, withScripts(t)).newSvixScene()
+	for _, path := range []string{"/filter/simulate", "/transformation/simulate", "/order/skip"} { // the visit expunges the message first
+		body := `{"msgId":"order-1","code":"function handler(w) { return w }"}`
+		r.saw("POST", "/api/v1/app/{app}/endpoint/{endpoint}"+path, scene.do("POST", shopPath+"/endpoint/erp"+path, scene.key, body).status)
+	}
+	scene.visit(r)
 
 	var disk vfs.FS
 	before := startServer(t, Options{}, func(o *engine.Options) { disk = o.FS }).newSvixScene()
@@ -166,7 +173,9 @@ func TestEveryDocumentedSvixResponse(t *testing.T) {
 		t.Fatal(err)
 	}
 	full := *before
-	full.testServer = startServer(t, Options{}, func(o *engine.Options) { o.FS, o.MaxDataBytes = disk, 1 })
+	full.testServer = startServer(t, Options{}, func(o *engine.Options) {
+		o.FS, o.MaxDataBytes, o.FanOut.ScriptProgram = disk, 1, harnesstest.Program(t)
+	})
 	eventually(t, "the limit is noticed", func() bool { return errors.Is(full.engine.Ready(), engine.ErrStorageFull) })
 	full.visit(r)
 	full.requestAll(r, newcomer) // some operations create their application
@@ -190,7 +199,8 @@ func (r *tour) refusedSvixCallers() {
 		}
 	}
 	powerless := signClaims(r.t, jwt.MapClaims{"sub": foreignAppID, "org": defaultOrgID, "capabilities": []string{"ManageTransformations"}})
-	for _, token := range []string{"", powerless, exhausted, key} {
+	viewer := signClaims(r.t, jwt.MapClaims{"sub": foreignAppID, "org": defaultOrgID, "capabilities": []string{"ViewBase"}})
+	for _, token := range []string{"", powerless, viewer, exhausted, key} {
 		s.requestAll(r, token)
 	}
 }
@@ -242,7 +252,7 @@ func probes(s *openapi3.Schema) (valid, invalid []any) {
 // The server reads every documented field and parameter, and has the documented limits.
 func TestDocumentedSvixLimits(t *testing.T) {
 	t.Parallel()
-	sc := startServer(t, Options{}, nil).newSvixScene()
+	sc := startServer(t, Options{}, withScripts(t)).newSvixScene()
 	for _, op := range svixOperations(t) {
 		target := sc.target(op, "", nil)
 		for _, p := range op.Parameters {
@@ -250,7 +260,8 @@ func TestDocumentedSvixLimits(t *testing.T) {
 				sc.probeParameter(op, target, p.Value)
 			}
 		}
-		if op.RequestBody == nil {
+		// These stop at the first invalid field. Package credential tests their limits.
+		if op.RequestBody == nil || op.OperationID == "setEndpointOAuth" || op.OperationID == "setEndpointMTLS" {
 			continue
 		}
 		for _, name := range op.bodySchema().Required {
@@ -284,8 +295,12 @@ func (sc *svixScene) probeField(op svixOperation, target, name string, s *openap
 	switch {
 	case !s.Type.Includes("null") && len(s.AnyOf) == 0:
 		invalid = append(invalid, nil)
+	case op.OperationID == "simulateEndpointTransformation" && name == "code": // the endpoint has none
 	case op.OperationID != "patchEndpointHeaders": // it needs one of its two fields
 		valid = append(valid, nil)
+	}
+	if name == "code" { // it must compile, and a handler does not fit into the shortest
+		valid = slices.DeleteFunc(valid, func(v any) bool { text, _ := v.(string); return len(text) == int(s.MinLength) })
 	}
 	for i, value := range slices.Concat(valid, invalid, []any{[]any{[]any{}}}) {
 		body, _ := json.Marshal(map[string]any{name: value})

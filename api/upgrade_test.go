@@ -63,6 +63,8 @@ func (r *tour) duringUpgrade() {
 	r.ask(s, 204, "DELETE", "/v1/default-policy", "", key, "")
 	r.ask(s, 409, "POST", "/v1/queues", "", key, `{"name":"a"}`).refused(409, "queues", "n2")
 	r.ask(s, 409, "POST", "/v1/send", "", key, `{"target":"http://localhost:19999/","queue":"a"}`).refused(409, "queues", "n2")
+	r.ask(s, 409, "PUT", "/v1/credentials/{name}", "a", key, loopbackCredential).refused(409, "credentials", "n2")
+	r.ask(s, 409, "PUT", "/v1/signature-format", "", key, `{"preset":"github"}`).refused(409, "signature format", "n2")
 	r.ask(s, 201, "POST", "/v1/keys", "", key, `{"scope":"full","payloads":true}`)
 	r.ask(s, 409, "POST", "/v1/operator-tokens", "", adminToken, `{"scope":"backup"}`).refused(409, "n2", "upgrade")
 	r.ask(s, 409, "POST", "/v1/dead-letters/replay", "", key, `{"filter":{"cause":"timeout"}}`).refused(409, "n2", "upgrade")

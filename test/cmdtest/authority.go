@@ -58,6 +58,23 @@ func newKey(t testing.TB) *ecdsa.PrivateKey {
 // Sign returns a certificate for host that is valid until the given time.
 func (a *Authority) Sign(host string, until time.Time) tls.Certificate {
 	a.t.Helper()
+	return a.sign(host, until, x509.ExtKeyUsageServerAuth)
+}
+
+// Identity returns a client's private key and its certificate as one PEM text.
+func (a *Authority) Identity(name string, until time.Time) string {
+	a.t.Helper()
+	cert, key := a.PairFor(a.sign(name, until, x509.ExtKeyUsageClientAuth))
+	return string(key) + string(cert)
+}
+
+// Demanding returns the settings of a server on 127.0.0.1 that asks its clients for certificates of a.
+func (a *Authority) Demanding(how tls.ClientAuthType) *tls.Config {
+	return &tls.Config{Certificates: []tls.Certificate{a.Valid("127.0.0.1")}, ClientAuth: how, ClientCAs: a.Pool()}
+}
+
+func (a *Authority) sign(host string, until time.Time, usage x509.ExtKeyUsage) tls.Certificate {
+	a.t.Helper()
 	key := newKey(a.t)
 	serial, err := rand.Int(rand.Reader, big.NewInt(1<<62))
 	if err != nil {
@@ -70,7 +87,7 @@ func (a *Authority) Sign(host string, until time.Time) tls.Certificate {
 		NotBefore:    time.Now().Add(-2 * time.Hour),
 		NotAfter:     until,
 		KeyUsage:     x509.KeyUsageDigitalSignature,
-		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+		ExtKeyUsage:  []x509.ExtKeyUsage{usage},
 	}
 	if ip := net.ParseIP(host); ip != nil {
 		template.DNSNames, template.IPAddresses = nil, []net.IP{ip}

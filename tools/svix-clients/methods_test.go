@@ -61,6 +61,7 @@ func TestGoLibraryCallsEveryMethod(t *testing.T) {
 		c.secretsAndHeaders()
 		c.attempts(c.messages())
 		c.recovery()
+		c.transformation()
 		c.portal()
 		c.deletion()
 	})
@@ -180,6 +181,27 @@ func (c *tour) recovery() {
 	c.equal(string(must(api.BulkReplay(c.ctx, app, endpoint, models.BulkReplayIn{Since: later}, nil)).Task), "endpoint.bulk-replay")
 	c.equal(must(c.BackgroundTask.Get(c.ctx, task.Id)).Data["messagesSent"], any(1.0))
 	c.equal(len(must(c.BackgroundTask.List(c.ctx, &svix.BackgroundTaskListOptions{Task: &task.Task})).Data) > 0, true)
+}
+
+func (c *tour) transformation() {
+	const code = `function handler(webhook) {
+		webhook.cancel = webhook.payload.order === "none";
+		webhook.payload = { text: webhook.env.prefix + webhook.payload.order };
+		return webhook;
+	}`
+	api, variables := c.Endpoint, map[string]string{"prefix": "Order "}
+	check(api.PatchTransformation(c.ctx, app, endpoint, models.EndpointTransformationPatch{
+		Code: utils.NewNullable(code), Enabled: new(true), Variables: utils.NewNullable(variables),
+	}))
+	stored := must(api.TransformationGet(c.ctx, app, endpoint))
+	c.equal([]any{*stored.Code, *stored.Enabled, *stored.Variables}, []any{code, true, variables})
+	send := func(order string) string {
+		return must(c.Message.Create(c.ctx, app, models.MessageIn{EventType: eventType, Payload: map[string]any{"order": order}}, nil)).Id
+	}
+	c.equal(c.receive(send("7")), `{"text":"Order 7"}`)
+	c.equal(c.awaitAttempt(send("none"), 1).Status, models.MessageStatus(4))
+	check(api.TransformationPartialUpdate(c.ctx, app, endpoint, models.EndpointTransformationIn{Enabled: new(false)}))
+	c.equal(c.receive(send("8")), `{"order":"8"}`)
 }
 
 func (c *tour) portal() {

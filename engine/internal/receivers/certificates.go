@@ -52,7 +52,7 @@ func (s *Service) certificates(a account.ID, after, before time.Time, limit int)
 }
 
 const (
-	checkInterval = 15 * time.Second // for a changed certificate
+	checkInterval = 5 * time.Second  // for a changed certificate
 	scanInterval  = 10 * time.Minute // otherwise
 
 	maxWatched = 1000 // certificates that are reported

@@ -45,6 +45,11 @@ func (s *Service) Update(ctx context.Context, a account.ID, id string, upsert bo
 		if err := change(&set); err != nil {
 			return err
 		}
+		if set.Send.Target != old.Send.Target {
+			if err := catalog.CheckCredentialMove(s.catalog, a, &set.Send.Record); err != nil {
+				return err
+			}
+		}
 		set.Cron = strings.TrimSpace(set.Cron)
 		if err := setTimes(v, &set, now); err != nil {
 			return err

@@ -44,6 +44,7 @@ type Service struct {
 	core   *core.Core
 	intake Intake
 
+	catalog   *catalog.Service
 	schedules catalog.Objects[record.Schedule]
 	sends     catalog.Objects[record.ScheduledSend]
 	bodies    catalog.Objects[record.Blob]
@@ -62,6 +63,7 @@ type Service struct {
 func New(c *core.Core, objects *catalog.Service, in Intake) *Service {
 	s := &Service{
 		core: c, intake: in, changed: make(chan struct{}, 1), runs: make(map[string]*metrics.Counter),
+		catalog:   objects,
 		schedules: catalog.ObjectsOf(objects, record.Schedules),
 		sends:     catalog.ObjectsOf(objects, record.ScheduledSends),
 		bodies:    catalog.ObjectsOf(objects, record.ScheduledBodies),

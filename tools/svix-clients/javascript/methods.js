@@ -141,6 +141,19 @@ equal((await endpoint.recover("shop", "erp", { since: shop.createdAt })).task, "
 equal((await awaitAttempt(failed.id, 2, example)).status, 0);
 equal(await endpoint.getStats("shop", "erp"), { success: 3, fail: 1, pending: 0, sending: 0, canceled: 0 });
 
+// Transformations. Version 2.x has a group for them, which the recording client does not follow.
+const scripts = library === "svix1"
+  ? { get: endpoint.transformationGet, patch: endpoint.patchTransformation }
+  : new Svix(token, { serverUrl }).endpoint.transformation;
+const code = "function handler(w) { w.cancel = !w.payload.order; w.payload = { text: w.env.prefix + w.payload.order }; return w; }";
+await scripts.patch("shop", "erp", { code, enabled: true, variables: { prefix: "Order " } });
+const script = await scripts.get("shop", "erp");
+equal([script.code, script.enabled, script.variables], [code, true, { prefix: "Order " }]);
+const transformed = await message.create("shop", { eventType: "order.paid", payload: { order: 7 } });
+equal((await awaitAttempt(transformed.id, 1, { text: "Order 7" })).status, 0);
+await scripts.patch("shop", "erp", { code: null });
+equal((await scripts.get("shop", "erp")).enabled, false);
+
 // A customer's token. Version 1.x keeps the slash, and requests //api/v1.
 const customer = connect((await authentication.appPortalAccess("shop", {})).token, `${serverUrl}/`);
 equal(ids(await customer.endpoint.list("shop")), [erp.id]);

@@ -29,6 +29,9 @@ type Config struct {
 	// Elapsed is the engine's monotonic clock. It is nil except in tests.
 	Elapsed func() time.Duration
 
+	// Program is the binary whose processes run scripts. It is this one, except in tests.
+	Program string
+
 	egressAllow []netip.Prefix
 	rootCAs     *x509.CertPool   // nil: the system's CAs
 	egressProxy *transport.Proxy // nil: connections are made directly

@@ -193,7 +193,7 @@ func (srv *Server) engineOptions() engine.Options {
 		Events:            srv.cfg.events,
 		ConsoleURL:        srv.publicConsoleURL(),
 		NamesInMetrics:    srv.cfg.MetricsCustomers,
-		FanOut:            srv.cfg.fanOut,
+		FanOut:            srv.cfg.withScripts(),
 		AdminToken:        &srv.cfg.AdminToken,
 		Failed:            srv.fail,
 		Logger:            srv.log,

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"strings"
@@ -79,11 +80,17 @@ func (f *svixFlags) fanOutOptions() (o engine.FanOutOptions, err error) {
 	case o.DisableAfter == 0:
 		o.DisableAfter = -1 // for the engine, 0 selects the default
 	}
-	if f.ScriptProcesses != 0 {
-		o.ScriptProgram, o.ScriptProcesses = ownProgram(), max(f.ScriptProcesses, 0)
-	}
 	o.RetrySchedule, err = parseRetrySchedule(f.SvixRetrySchedule)
 	return o, err
+}
+
+// withScripts returns the options for the engine, with the processes for scripts unless they are off.
+func (c *Config) withScripts() engine.FanOutOptions {
+	o := c.fanOut
+	if c.ScriptProcesses != 0 {
+		o.ScriptProgram, o.ScriptProcesses = cmp.Or(c.Program, ownProgram()), max(c.ScriptProcesses, 0)
+	}
+	return o
 }
 
 // ownProgram returns a path that starts this binary. Linux has one that still does after an upgrade

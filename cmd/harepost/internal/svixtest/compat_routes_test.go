@@ -80,6 +80,9 @@ func compatRoutes() []route {
 		endpoint    = app + "/endpoint/{endpoint}"
 		message     = app + "/msg/{msg}"
 		operational = " /operational-webhook/endpoint"
+
+		script = `"code":"function handler(w) { return w }","variables":{"a":"b"}`
+		sample = `"eventType":"a","payload":{"order":1},"channels":["eu"],"transformationsParams":{}`
 	)
 	rotation := []string{`{"key":` + exampleSecret + `,"gracePeriodSeconds":60}`, ``}
 	headers := []string{`{` + exampleHeaders + `}`}
@@ -108,6 +111,28 @@ func compatRoutes() []route {
 		{name: "GET" + endpoint + "/headers"},
 		{name: "PUT" + endpoint + "/headers", bodies: headers},
 		{name: "PATCH" + endpoint + "/headers", bodies: append(headers, `{"deleteHeaders":["X-Tenant"]}`)},
+		{name: "GET" + endpoint + "/filter"},
+		{name: "PUT" + endpoint + "/filter", bodies: []string{`{"filter":{"topic":"a"}}`}},
+		{name: "DELETE" + endpoint + "/filter"},
+		{name: "POST" + endpoint + "/filter/simulate", bodies: []string{`{"filter":{"topic":"b"},` + sample + `}`, `{"msgId":"{msg}"}`}},
+		{name: "GET" + endpoint + "/transformation"},
+		{name: "PATCH" + endpoint + "/transformation", bodies: []string{`{` + script + `,"enabled":true}`}},
+		{name: "POST" + endpoint + "/transformation/simulate", bodies: []string{`{` + script + `,` + sample + `}`, `{` + script + `,"msgId":"{msg}"}`}},
+		{name: "GET" + endpoint + "/oauth"},
+		{name: "PUT" + endpoint + "/oauth", bodies: []string{
+			`{"tokenUrl":"` + svixuser.UnusedURL + `","clientId":"a","clientSecret":"b","grantType":"refreshToken","refreshToken":"c",` +
+				`"authMethod":"clientSecretPost","scopes":["d"],"extraParams":{"e":"f"},"extraHeaders":{"G":"h"}}`,
+		}},
+		{name: "DELETE" + endpoint + "/oauth"},
+		{name: "GET" + endpoint + "/mtls"},
+		{name: "PUT" + endpoint + "/mtls", bodies: []string{`{"identity":"a","ca":"b","origins":["https://a.example"]}`}, status: 422}, // the endpoint has no TLS
+		{name: "DELETE" + endpoint + "/mtls"},
+		{name: "GET" + endpoint + "/signature-secret"},
+		{name: "PUT" + endpoint + "/signature-secret", bodies: []string{`{"secret":"a","gracePeriodSeconds":60}`}},
+		{name: "DELETE" + endpoint + "/signature-secret"},
+		{name: "GET" + endpoint + "/order"},
+		{name: "PUT" + endpoint + "/order", bodies: []string{`{"ordered":true,"onFailure":"skip"}`}},
+		{name: "POST" + endpoint + "/order/skip", bodies: []string{`{"msgId":"{msg}"}`}, status: 409},
 		{name: "PUT /dry-run/event-type/{name}", bodies: []string{`{"description":"Paid"}`}},
 		{name: "PUT /dry-run/import/app/{app}", bodies: []string{`{"name":"Shop"}`}},
 		{name: "PUT /dry-run/import/app/{app}/endpoint/{endpoint}", query: "earlier=1", bodies: []string{`{` + exampleURL + `}`}},

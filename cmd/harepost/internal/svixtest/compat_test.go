@@ -60,7 +60,7 @@ func TestCompatKnowsEverySvixRoute(t *testing.T) {
 const compatEndpointsPerApp = 3
 
 // opaqueFields hold the user's own names and values.
-var opaqueFields = []string{"headers", "metadata", "payload", "schemas", "spec"}
+var opaqueFields = []string{"extraHeaders", "extraParams", "filter", "headers", "metadata", "payload", "schemas", "spec", "variables"}
 
 // An observer makes requests, and records what the responses show.
 type observer struct {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/cmd/harepost/internal/offline"
 	"github.com/harepost/harepost/cmd/harepost/internal/server"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
@@ -66,6 +67,7 @@ func (s *testServer) start(flags ...string) {
 	must.NoError(s.t, err)
 	started := s.now()
 	cfg.Now, cfg.Elapsed = s.now, func() time.Duration { return s.now().Sub(started) }
+	cfg.Program = harnesstest.Program(s.t)
 	srv, err := server.Open(s.t.Context(), cfg)
 	must.NoError(s.t, err)
 	ctx, cancel := context.WithCancel(s.t.Context())
@@ -84,6 +86,13 @@ func (s *testServer) restart(flags ...string) {
 	s.t.Helper()
 	s.stop()
 	s.start(flags...)
+}
+
+// stopAndCheck stops the server, and verifies its data.
+func (s *testServer) stopAndCheck() {
+	s.t.Helper()
+	s.stop()
+	run(s.t, &offline.CheckCmd{Path: s.dir})
 }
 
 func (s *testServer) now() time.Time { return time.Now().Add(time.Duration(s.offset.Load())) }

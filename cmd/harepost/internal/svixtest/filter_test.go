@@ -1,0 +1,52 @@
+package svixtest
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/test/svixuser"
+)
+
+// sendPayload creates a message with a payload, and further members of the request.
+func sendPayload(app svixuser.Resource, payload string, members ...string) svixuser.Resource {
+	app.T.Helper()
+	return app.Create("/msg", 202, append(members, `"eventType":"a"`, `"payload":`+payload)...)
+}
+
+func TestFilterSkipsAnEndpointAndTheMessageSaysWhy(t *testing.T) {
+	s, org := serve(t)
+	app, ep, r := svixuser.Subscribe(org, 200)
+	const filter = `{"data":{"id":9007199254740993}}`
+	ep.Put("/filter", `{"filter":%s}`, filter).Is(204)
+	ep.Put("", `{"url":%q}`, r.URL).Is(200).Has(`{"features":["filter"]}`) // as Svix's libraries replace it
+	passing, neighbor := sendPayload(app, `{"id":9007199254740993}`), sendPayload(app, `{"id":9007199254740992}`)
+	org.Settle()
+	must.Equal(t, "filtered", org.Metric("harepost_deliveries_filtered_total"), 1)
+	s.restart()
+
+	r.Got(passing)
+	ep.Read("/filter").Mentions(filter)
+	wantStatus(app, neighbor, "skipped", `{"skipped":1}`)
+	neighbor.Read("/endpoint?with_skipped=true").Only().Has(`{"id":%q,"skipped":"filter"}`, ep.ID)
+	ep.Post("/filter/simulate", `{"msgId":%q}`, neighbor.ID).Is(200).Has(`{"matches":false,"field":"data.id"}`)
+	ep.Post("/filter/simulate", `{"msgId":%q,"filter":{"topic":"a"}}`, neighbor.ID).Is(200).Has(`{"matches":true,"field":null}`)
+
+	s.runTask(ep, "/replay-missing", "")
+	org.Settle()
+	r.Got(passing)
+	ep.Delete("/filter").Is(204)
+	s.runTask(ep, "/replay-missing", "")
+	org.Settle()
+	r.Got(passing, neighbor)
+}
+
+func TestInvalidFilterLeavesTheStoredOne(t *testing.T) {
+	_, org := serve(t)
+	ep := org.NewApp().NewEndpoint(svixuser.UnusedURL)
+	ep.Put("/filter", `{"filter":{"topic":"a"}}`).Is(204)
+	ep.Put("/filter", `{"filter":{"data":{"n":{"$gtee":1}}}}`).Invalid("body", "filter").Mentions("did you mean $gte?")
+	ep.Put("/filter", `{"filter":{"topic":%q}}`, strings.Repeat("a", 9000)).Invalid("body", "filter").Mentions("8192")
+	ep.Put("/filter", `{"topic":"b"}`).Invalid("body", "filter")
+	ep.Read("/filter").Has(`{"filter":{"topic":"a"}}`)
+}
