@@ -115,6 +115,12 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: The API's certificate expires in {{ $value | humanizeDuration }}
+      - alert: HarepostReceiverCertificateExpires
+        expr: min by (job, account, holder) (harepost_certificate_expiry_seconds) < 14 * 86400
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: A certificate of {{ $labels.holder }} in {{ $labels.account }} expires within 14 days, or has expired
       - alert: HarepostClusterCertificateExpires
         expr: harepost_cluster_certificate_not_after_timestamp_seconds - time() < 14 * 86400
         for: 1h

@@ -251,6 +251,19 @@ tests:
           - {labels: '{alertname="HarepostDeadLetters"}', value: 1}
           - {labels: '{alertname="HarepostManyFailedAttempts"}', value: 1}
 
+  - name: one client certificate has a week left, and another three
+    interval: 1m
+    input_series:
+      - series: 'harepost_certificate_expiry_seconds{job="harepost",instance="n1",account="acc_1",holder="credential:erp"}'
+        values: 604800-60x70
+      - series: 'harepost_certificate_expiry_seconds{job="harepost",instance="n1",account="acc_1",holder="ep_1"}'
+        values: 1814400-60x70
+    promql_expr_test:
+      - expr: count by (alertname, holder) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="HarepostReceiverCertificateExpires",holder="credential:erp"}', value: 1}
+
   - name: the certificate has a week left
     interval: 1m
     input_series:
