@@ -56,15 +56,15 @@ func (a appFlags) fields(sh *terminal.Shell) (fields, error) {
 
 func printRate(sh *terminal.Shell, rate int) {
 	if rate > 0 {
-		printField(sh, "rate", terminal.CountText(int64(rate))+"/s")
+		terminal.PrintField(sh, "rate", terminal.CountText(int64(rate))+"/s")
 	}
 }
 
 func printApp(sh *terminal.Shell, a svixapi.App) {
-	printTitle(sh, a.ID, a.Name)
-	printField(sh, "uid", a.UID)
+	terminal.PrintTitle(sh, a.ID, a.Name)
+	terminal.PrintField(sh, "uid", a.UID)
 	printRate(sh, a.ThrottleRate)
-	printField(sh, "created", terminal.MomentText(&a.CreatedAt, time.Now()))
+	terminal.PrintField(sh, "created", terminal.MomentText(&a.CreatedAt, time.Now()))
 	printMetadata(sh, a.Metadata)
 }
 

@@ -84,31 +84,31 @@ func responseOf(a *svixapi.Attempt) *terminal.Response {
 // printAttempt prints all that is known of an attempt.
 func printAttempt(sh *terminal.Shell, a svixapi.Attempt) {
 	now, started := time.Now(), cmp.Or(a.StartedAt, a.Timestamp)
-	printTitle(sh, a.ID, a.Status)
-	printField(sh, "message", a.MessageID)
-	printField(sh, "endpoint", a.EndpointID)
-	printField(sh, "url", weburl.Mask(a.URL))
-	printField(sh, "started", terminal.MomentText(&started, now))
+	terminal.PrintTitle(sh, a.ID, a.Status)
+	terminal.PrintField(sh, "message", a.MessageID)
+	terminal.PrintField(sh, "endpoint", a.EndpointID)
+	terminal.PrintField(sh, "url", weburl.Mask(a.URL))
+	terminal.PrintField(sh, "started", terminal.MomentText(&started, now))
 	if a.Test {
-		printField(sh, "trigger", "test")
+		terminal.PrintField(sh, "trigger", "test")
 	} else if a.Trigger == 1 {
-		printField(sh, "trigger", "manual")
+		terminal.PrintField(sh, "trigger", "manual")
 	}
 	if a.HTTPStatus != 0 {
-		printField(sh, "http status", strconv.Itoa(a.HTTPStatus))
-		printField(sh, "error", a.Error)
+		terminal.PrintField(sh, "http status", strconv.Itoa(a.HTTPStatus))
+		terminal.PrintField(sh, "error", a.Error)
 	} else {
-		printField(sh, "error", cmp.Or(a.Error, a.Response))
+		terminal.PrintField(sh, "error", cmp.Or(a.Error, a.Response))
 	}
-	printField(sh, "latency", latencyText(&a))
-	printField(sh, "connection", connectionText(&a))
+	terminal.PrintField(sh, "latency", latencyText(&a))
+	terminal.PrintField(sh, "connection", connectionText(&a))
 	if !a.NextAttempt.IsZero() {
-		printField(sh, "next attempt", terminal.MomentText(&a.NextAttempt, now))
+		terminal.PrintField(sh, "next attempt", terminal.MomentText(&a.NextAttempt, now))
 	}
 	if a.Number != 0 {
 		responseOf(&a).Print(sh.Out, terminal.PainterFor(sh.Out), len(a.Response))
 	} else if a.HTTPStatus != 0 {
-		printField(sh, "response", responseText(a.Response))
+		terminal.PrintField(sh, "response", responseText(a.Response))
 	}
 	fmt.Fprintln(sh.Out)
 }

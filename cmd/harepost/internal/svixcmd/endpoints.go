@@ -90,23 +90,23 @@ var disabledReasons = map[string]string{
 }
 
 func printEndpointStatus(sh *terminal.Shell, e svixapi.Endpoint) {
-	printTitle(sh, e.ID, endpointStatus(e))
+	terminal.PrintTitle(sh, e.ID, endpointStatus(e))
 }
 
 func printEndpoint(sh *terminal.Shell, e svixapi.Endpoint) {
 	printEndpointStatus(sh, e)
-	printField(sh, "target", weburl.Mask(e.URL))
-	printField(sh, "disabled", disabledReasons[e.DisabledReason])
+	terminal.PrintField(sh, "target", weburl.Mask(e.URL))
+	terminal.PrintField(sh, "disabled", disabledReasons[e.DisabledReason])
 	printHealth(sh, e.Health)
 	if e.Restricted {
-		printField(sh, "restricted", "to public addresses; lift it with `endpoints update --target URL --trust-target`")
+		terminal.PrintField(sh, "restricted", "to public addresses; lift it with `endpoints update --target URL --trust-target`")
 	}
-	printField(sh, "uid", e.UID)
-	printField(sh, "description", e.Description)
-	printField(sh, "event types", filterText(e.EventTypes))
-	printField(sh, "channels", filterText(e.Channels))
+	terminal.PrintField(sh, "uid", e.UID)
+	terminal.PrintField(sh, "description", e.Description)
+	terminal.PrintField(sh, "event types", filterText(e.EventTypes))
+	terminal.PrintField(sh, "channels", filterText(e.Channels))
 	printRate(sh, e.ThrottleRate)
-	printField(sh, "created", terminal.MomentText(&e.CreatedAt, time.Now()))
+	terminal.PrintField(sh, "created", terminal.MomentText(&e.CreatedAt, time.Now()))
 	printMetadata(sh, e.Metadata)
 }
 
@@ -170,9 +170,9 @@ func (c *endpointsGetCmd) Run(sh *terminal.Shell) error {
 	return show(sh, c.apiFlags, http.MethodGet, c.endpointPath()+"?with_health=true", nil, func(sh *terminal.Shell, e svixapi.Endpoint) {
 		printEndpoint(sh, e)
 		if e.Disabled {
-			printField(sh, "to enable", c.command("endpoints enable", c.App, c.Endpoint))
+			terminal.PrintField(sh, "to enable", c.command("endpoints enable", c.App, c.Endpoint))
 		} else if h := e.Health; h != nil && h.FailingSince != nil {
-			printField(sh, "after repair", c.command("endpoints recover", c.App, c.Endpoint, "--since", h.FailingSince.UTC().Format(time.RFC3339)))
+			terminal.PrintField(sh, "after repair", c.command("endpoints recover", c.App, c.Endpoint, "--since", h.FailingSince.UTC().Format(time.RFC3339)))
 		}
 	})
 }

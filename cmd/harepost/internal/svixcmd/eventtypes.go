@@ -69,14 +69,14 @@ func eventTypeStatus(e svixapi.EventType) string {
 }
 
 func printEventType(sh *terminal.Shell, e svixapi.EventType) {
-	printTitle(sh, e.Name, eventTypeStatus(e))
-	printField(sh, "description", e.Description)
-	printField(sh, "feature flag", strings.Join(e.FeatureFlags, ","))
-	printField(sh, "group", e.GroupName)
+	terminal.PrintTitle(sh, e.Name, eventTypeStatus(e))
+	terminal.PrintField(sh, "description", e.Description)
+	terminal.PrintField(sh, "feature flag", strings.Join(e.FeatureFlags, ","))
+	terminal.PrintField(sh, "group", e.GroupName)
 	for _, number := range slices.Sorted(maps.Keys(e.Schemas)) {
 		var schema bytes.Buffer
 		json.Compact(&schema, e.Schemas[number]) // valid, because it was decoded
-		printField(sh, "schema "+number, schema.String())
+		terminal.PrintField(sh, "schema "+number, schema.String())
 	}
 }
 

@@ -2,7 +2,6 @@ package svixcmd
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -16,23 +15,9 @@ func cell(text string) terminal.Cell { return terminal.Plain(cmp.Or(text, "-")) 
 
 func timeCell(t time.Time) terminal.Cell { return terminal.Plain(terminal.TimeText(&t)) }
 
-// printTitle prints the first line of an object.
-func printTitle(sh *terminal.Shell, id, text string) {
-	p := terminal.PainterFor(sh.Out)
-	fmt.Fprintf(sh.Out, "%s  %s\n", p.Bold(id), p.Status(text))
-}
-
-// printField prints one field of an object, unless it is empty.
-func printField(sh *terminal.Shell, label, value string) {
-	if value != "" {
-		label = terminal.PainterFor(sh.Out).Dim(fmt.Sprintf("%-12s", label))
-		fmt.Fprintf(sh.Out, "  %s  %s\n", label, terminal.Printable(value))
-	}
-}
-
 func printMetadata(sh *terminal.Shell, metadata map[string]string) {
 	for _, key := range slices.Sorted(maps.Keys(metadata)) {
-		printField(sh, "metadata", key+"="+metadata[key])
+		terminal.PrintField(sh, "metadata", key+"="+metadata[key])
 	}
 }
 

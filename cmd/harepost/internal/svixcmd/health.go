@@ -42,22 +42,22 @@ func printHealth(sh *terminal.Shell, h *client.EndpointHealth) {
 	now := time.Now()
 	switch {
 	case h.FailingSince != nil:
-		printField(sh, "health", "failing since "+terminal.MomentText(h.FailingSince, now))
+		terminal.PrintField(sh, "health", "failing since "+terminal.MomentText(h.FailingSince, now))
 	case h.State == "healthy" && h.Cause != nil:
-		printField(sh, "health", "healthy, but some messages fail")
+		terminal.PrintField(sh, "health", "healthy, but some messages fail")
 	case h.State != "disabled":
-		printField(sh, "health", h.State)
+		terminal.PrintField(sh, "health", h.State)
 	}
 	if c := h.Cause; c != nil {
-		printField(sh, "last error", fmt.Sprintf("%s: %s (%s)", c.Code, c.Text, c.MessageID))
+		terminal.PrintField(sh, "last error", fmt.Sprintf("%s: %s (%s)", c.Code, c.Text, c.MessageID))
 	}
 	if h.Waiting > 0 {
-		printField(sh, "waiting", terminal.Plural(h.Waiting, "message", "messages"))
+		terminal.PrintField(sh, "waiting", terminal.Plural(h.Waiting, "message", "messages"))
 	}
 	if h.NextAttemptAt != nil {
-		printField(sh, "next try", terminal.MomentText(h.NextAttemptAt, now))
+		terminal.PrintField(sh, "next try", terminal.MomentText(h.NextAttemptAt, now))
 	}
 	if h.LastSuccessAt != nil {
-		printField(sh, "last success", terminal.MomentText(h.LastSuccessAt, now))
+		terminal.PrintField(sh, "last success", terminal.MomentText(h.LastSuccessAt, now))
 	}
 }

@@ -46,7 +46,7 @@ func (m messageArgs) attemptsPath() string {
 
 // printAccepted prints a new message's id, and how to follow it.
 func (a appArgs) printAccepted(sh *terminal.Shell, m client.Message) {
-	printTitle(sh, m.ID, m.EventType)
+	terminal.PrintTitle(sh, m.ID, m.EventType)
 	fmt.Fprintln(sh.Err, "To see the results:", a.command("messages attempts", a.App, m.ID))
 }
 
@@ -81,7 +81,7 @@ func (c *messagesSendCmd) Run(sh *terminal.Shell) error {
 	case canFollow:
 		c.printAccepted(sh, m)
 	default:
-		printTitle(sh, m.ID, m.EventType)
+		terminal.PrintTitle(sh, m.ID, m.EventType)
 	}
 	for _, w := range warnings {
 		fmt.Fprintln(sh.Err, "warning:", terminal.Printable(w))
@@ -192,12 +192,12 @@ type messagesGetCmd struct {
 func (c *messagesGetCmd) Run(sh *terminal.Shell) error {
 	var statusErr error
 	err := show(sh, c.apiFlags, http.MethodGet, c.messagePath()+"?with_status=true", nil, func(sh *terminal.Shell, m client.Message) {
-		printTitle(sh, m.ID, typeText(&m))
-		printField(sh, "event id", m.EventID)
-		printField(sh, "channels", strings.Join(m.Channels, ","))
-		printField(sh, "tags", strings.Join(m.Tags, ","))
-		printField(sh, "content type", m.ContentType)
-		printField(sh, "accepted", terminal.MomentText(&m.Timestamp, time.Now()))
+		terminal.PrintTitle(sh, m.ID, typeText(&m))
+		terminal.PrintField(sh, "event id", m.EventID)
+		terminal.PrintField(sh, "channels", strings.Join(m.Channels, ","))
+		terminal.PrintField(sh, "tags", strings.Join(m.Tags, ","))
+		terminal.PrintField(sh, "content type", m.ContentType)
+		terminal.PrintField(sh, "accepted", terminal.MomentText(&m.Timestamp, time.Now()))
 		statusErr = c.printStatus(sh, m.Delivery)
 		fmt.Fprintf(sh.Out, "\n%s\n", terminal.BodyText(terminal.PainterFor(sh.Out), "", m.Payload, len(m.Payload)))
 	})

@@ -100,9 +100,9 @@ func (m messageArgs) printStatus(sh *terminal.Shell, d *client.MessageDelivery) 
 	if _, err := m.call(sh, http.MethodGet, path, nil, &page); err != nil {
 		return err
 	}
-	printField(sh, "status", summaryText(d))
+	terminal.PrintField(sh, "status", summaryText(d))
 	for _, e := range page.Data {
-		printField(sh, "endpoint", e.name()+"  "+weburl.Mask(e.URL))
+		terminal.PrintField(sh, "endpoint", e.name()+"  "+weburl.Mask(e.URL))
 		text := e.status()
 		if !e.NextAttempt.IsZero() {
 			text += ", next attempt " + terminal.MomentText(&e.NextAttempt, time.Now())
@@ -110,13 +110,13 @@ func (m messageArgs) printStatus(sh *terminal.Shell, d *client.MessageDelivery) 
 		if e.reason() != "" {
 			text += ", " + e.reason()
 		}
-		printField(sh, "", text)
+		terminal.PrintField(sh, "", text)
 		if err := m.printFailure(sh, &e); err != nil {
 			return err
 		}
 	}
 	if !page.Done {
-		printField(sh, "", "and more: "+m.command("messages endpoints --all", m.App, m.Message))
+		terminal.PrintField(sh, "", "and more: "+m.command("messages endpoints --all", m.App, m.Message))
 	}
 	return nil
 }
@@ -136,9 +136,9 @@ func (m messageArgs) printFailure(sh *terminal.Shell, e *progress) error {
 	if a.HTTPStatus != 0 {
 		cause = strings.TrimSuffix(terminal.CauseText("", a.HTTPStatus)+": "+responseText(a.Response), ": ")
 	}
-	printField(sh, "last error", cause)
-	printField(sh, "details", m.command("messages attempts", m.App, m.Message)+" --details")
-	printField(sh, "send again", m.command("messages resend", m.App, m.Message, e.name()))
+	terminal.PrintField(sh, "last error", cause)
+	terminal.PrintField(sh, "details", m.command("messages attempts", m.App, m.Message)+" --details")
+	terminal.PrintField(sh, "send again", m.command("messages resend", m.App, m.Message, e.name()))
 	return nil
 }
 
