@@ -54,6 +54,9 @@ type Send struct {
 	// Queue names the [Queue] in which the send takes its turn. It excludes OrderingKey.
 	Queue string `json:"queue,omitempty"`
 
+	// Credential names the stored [Credential] whose token or certificate the request gets.
+	Credential string `json:"credential,omitempty"`
+
 	// Callback reports the end of the delivery with its response, and FailureCallback its end as a
 	// dead letter.
 	Callback        *Callback `json:"callback,omitempty"`

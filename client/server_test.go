@@ -44,6 +44,8 @@ func TestRealServerUnderstandsEveryCall(t *testing.T) {
 	t.Run("domains", func(t *testing.T) { checkDomains(t, c) })
 	t.Run("deliveries", func(t *testing.T) { checkDeliveries(t, c) })
 	t.Run("jobs", func(t *testing.T) { checkJobs(t, c) })
+	t.Run("credentials", func(t *testing.T) { checkCredentials(t, operator, c) })
+	t.Run("signature format", func(t *testing.T) { checkSignatureFormat(t, c) })
 	t.Run("accounts", func(t *testing.T) { checkAccounts(t, operator, c, made) })
 	t.Run("backup", func(t *testing.T) {
 		var b bytes.Buffer
