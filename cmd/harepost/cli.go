@@ -33,21 +33,23 @@ type cli struct {
 	Top    commands.TopCmd    `cmd:"" task:"look" help:"Watch the destinations with the most pending deliveries."`
 	Audit  commands.AuditCmd  `cmd:"" task:"look" help:"List who changed what and when."`
 
-	Send         commands.SendCmd         `cmd:"" task:"send" help:"Send a request to a target, or a batch from a file."`
-	Schedules    commands.SchedulesCmd    `cmd:"" task:"send" brief:"" help:"Send at the times of a cron expression."`
-	Deliveries   commands.DeliveriesCmd   `cmd:"" task:"send" help:"Inspect, replay, change and cancel deliveries."`
-	DeadLetters  commands.DeadLettersCmd  `cmd:"" task:"send" help:"List, replay and purge dead letters."`
-	Destinations commands.DestinationsCmd `cmd:"" task:"send" help:"Inspect, pause, resume and limit destinations and flows."`
-	Queues       commands.QueuesCmd       `cmd:"" task:"send" brief:"" help:"Inspect, pause and resume named queues, and set their parallelism."`
-	Replays      commands.ReplaysCmd      `cmd:"" task:"send" brief:"" help:"Inspect and cancel bulk operations."`
-	Policy       commands.PolicyCmd       `cmd:"" task:"send" brief:"" help:"Show and change the account's default retry policy for sends."`
-	Domains      commands.DomainsCmd      `cmd:"" task:"send" brief:"" help:"Manage the domains that the account may send to."`
-	Secret       commands.SecretCmd       `cmd:"" task:"send" brief:"" help:"Show and rotate the secret that signs deliveries."`
-	Qstash       commands.QStashCmd       `cmd:"" task:"send" brief:"" help:"Print the variables for QStash's libraries, and rotate their signing keys."`
+	Send            commands.SendCmd            `cmd:"" task:"send" help:"Send a request to a target, or a batch from a file."`
+	Schedules       commands.SchedulesCmd       `cmd:"" task:"send" brief:"" help:"Send at the times of a cron expression."`
+	Deliveries      commands.DeliveriesCmd      `cmd:"" task:"send" help:"Inspect, replay, change and cancel deliveries."`
+	DeadLetters     commands.DeadLettersCmd     `cmd:"" task:"send" help:"List, replay and purge dead letters."`
+	Destinations    commands.DestinationsCmd    `cmd:"" task:"send" help:"Inspect, pause, resume and limit destinations and flows."`
+	Queues          commands.QueuesCmd          `cmd:"" task:"send" brief:"" help:"Inspect, pause and resume named queues, and set their parallelism."`
+	Replays         commands.ReplaysCmd         `cmd:"" task:"send" brief:"" help:"Inspect and cancel bulk operations."`
+	Policy          commands.PolicyCmd          `cmd:"" task:"send" brief:"" help:"Show and change the account's default retry policy for sends."`
+	Domains         commands.DomainsCmd         `cmd:"" task:"send" brief:"" help:"Manage the domains that the account may send to."`
+	Secret          commands.SecretCmd          `cmd:"" task:"send" brief:"" help:"Show and rotate the secret that signs deliveries."`
+	Credentials     commands.CredentialsCmd     `cmd:"" task:"send" brief:"" help:"Store the OAuth2 clients and certificates that receivers demand."`
+	SignatureFormat commands.SignatureFormatCmd `cmd:"" task:"send" brief:"" help:"Sign requests in your own format too, or in that of Stripe, GitHub or Shopify."`
+	Qstash          commands.QStashCmd          `cmd:"" task:"send" brief:"" help:"Print the variables for QStash's libraries, and rotate their signing keys."`
 
 	Apps       svixcmd.AppsCmd       `cmd:"" task:"fan-out" help:"Manage applications: the customers who receive messages."`
 	Endpoints  svixcmd.EndpointsCmd  `cmd:"" task:"fan-out" help:"Manage the URLs that receive an application's messages."`
-	EventTypes svixcmd.EventTypesCmd `cmd:"" task:"fan-out" help:"Manage the event types that endpoints subscribe to."`
+	EventTypes svixcmd.EventTypesCmd `cmd:"" task:"fan-out" brief:"" help:"Manage the event types that endpoints subscribe to."`
 	Messages   svixcmd.MessagesCmd   `cmd:"" task:"fan-out" help:"Send, inspect and resend an application's messages."`
 	Import     svixcmd.ImportCmd     `cmd:"" task:"fan-out" brief:"" help:"Copy data from another webhook service."`
 	Svix       svixcmd.SvixCmd       `cmd:"" task:"fan-out" brief:"" help:"Create tokens for the Svix-compatible API."`

@@ -110,7 +110,8 @@ func TestEveryIDOfACommandIsResolved(t *testing.T) {
 	notResolved := []string{
 		"target", "file", "text", "cron", // not an object
 		"sources refused name", "sources retry name", "sources purge name", // it has only a name, for which they suggest the nearest
-		"accounts create name", "apps create name", "domains add domain", "queues create name", "messages send event-type", "--event-id", "--uid", "schedules create --id", // a new one
+		"accounts create name", "apps create name", "domains add domain", "queues create name", "messages send event-type", "--event-id", "--uid", "schedules create --id", "credentials set name", // a new one
+		"--client-id", "--jwt-key-id", // of a token server
 		"cluster remove id", "cluster transfer id", "svix token org", "--actor", "--object", "--schedule-id", // the server takes its only name
 	}
 	mentionsID := regexp.MustCompile(`\b(ids?|uid|app|APP|ENDPOINT|ACCOUNT)\b`)
@@ -142,13 +143,15 @@ func TestEveryCommandSuggestsTheNearestName(t *testing.T) {
 	s.run("operator-tokens create --name nightly --scope read", exit.OK)
 	s.run("queues create mail", exit.OK)
 	s.run("domains add example.com", exit.OK)
+	s.run("credentials set bank --origin https://127.0.0.1:9 --ca "+cmdtest.TempFile(t, string(cmdtest.NewAuthority(t).PEM)), exit.OK)
 	s.run("schedules create @yearly "+s.targetURL+" --id report --paused", exit.OK)
 	names := map[string]string{
 		"account": "live", "key": "deploy", "operator-token": "nightly", "application": "Acme-Shop", "endpoint": s.targetURL,
-		"message": "ord_1", "event-type": "order.paid", "domain": "example.com", "queue": "mail", "schedule": "report", "target": s.targetURL,
+		"message": "ord_1", "event-type": "order.paid", "domain": "example.com", "queue": "mail", "credential": "bank", "schedule": "report", "target": s.targetURL,
 	}
 	hasNoList := []string{"message", "delivery", "job"}
 	needed := map[string]string{"yes": "--yes", "since": "--since=1h", "data": "--data={}", "suspend": "--suspend", "metadata": "--metadata={}", "group": "--group=a", "cron": "--cron=@daily"}
+	required := map[string]string{"parallelism": "2", "filter": "{}", "secret": "-"}
 	for _, command := range commandModel(t).Model.Leaves(true) {
 		var args []string
 		last, kind := -1, ""
@@ -167,13 +170,16 @@ func TestEveryCommandSuggestsTheNearestName(t *testing.T) {
 		for _, f := range command.Flags {
 			if flag := needed[f.Name]; flag != "" && kind != "delivery" {
 				args = append(args, flag)
-			} else if f.Required && f.Name == "parallelism" {
-				args = append(args, "--parallelism=2")
+			} else if f.Required {
+				args = append(args, "--"+f.Name+"="+required[f.Name])
 			} else if f.Name == "never-expires" { // something to change
 				args = append(args, "--never-expires")
 			}
 		}
-		s.run(command.Parent.Name+" "+command.Name+" "+strings.Join(args, " "), exit.NotFound, want)
+		for n := command; n.Parent != nil; n = n.Parent {
+			args = slices.Insert(args, 0, n.Name)
+		}
+		s.run(strings.Join(args, " "), exit.NotFound, want)
 	}
 }
 

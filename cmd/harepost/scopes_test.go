@@ -50,6 +50,9 @@ func TestCommandsNeedOnlyTheScopeOfTheirJob(t *testing.T) {
 		"deliveries list", "deliveries get " + delivery, "dead-letters list", "replays list", "destinations list", "queues list", "domains list", "audit list",
 		"apps list", "apps get shop", "apps portal shop", "event-types list", "endpoints list shop", "endpoints get shop erp",
 		"apps top", "endpoints failing", "endpoints failing --all-accounts", "endpoints headers shop erp", "endpoints stats shop erp", "endpoints attempts shop erp",
+		"credentials list", "credentials expiring", "endpoints filter show shop erp", "endpoints filter try shop erp --event-type paid --data {}",
+		"endpoints transformation show shop erp", "endpoints oauth show shop erp", "endpoints mtls show shop erp", "endpoints order show shop erp",
+		"endpoints signature-secret show shop erp",
 		"messages list shop", "messages get shop one", "messages endpoints shop one", "messages attempts shop one",
 	} {
 		ok(line)

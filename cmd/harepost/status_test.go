@@ -89,6 +89,9 @@ func TestStatusListsEachTroubleWithACommand(t *testing.T) {
 			`{"node_id":"n1"},{"node_id":"n2","reachable":false},{"node_id":"n3","reachable":true,"lag_entries":20000},{"node_id":"n4","version":"0.2.0"}]}}`},
 		"GET /v1/top/failing-endpoints?limit=100": list(endpoint, `{"state":"healthy","application":{"name":"Recovered"}}`, endpoint, endpoint, endpoint, endpoint, endpoint),
 
+		"GET /v1/certificates?limit=5": {`200 {"total":9,"data":[{"account_id":"acc_1","credential":"bank","expires_at":"2025-06-10T14:00:00Z"},` +
+			`{"account_id":"acc_1","customer":{"application":{"id":"app_2","name":"Shop"},"endpoint":{"id":"ep_2","url":"https://b.example/"}},"expires_at":"2999-01-01T00:00:00Z"}]}`},
+
 		destinations("paused"): list(), destinations("breaker"): list(host, `{"destination":"flow:ep_1"}`), destinations("failing"): list(host, blip),
 		destinations("behind"):                          list(`{"account_id":"acc_1","destination":"flow:a b"}`),
 		"GET /v1/dead-letters?limit=100&account_id=all": {`200 {"data":[{"updated_at":"2025-06-10T14:00:00Z"}],"next_cursor":"c"}`},
@@ -104,7 +107,9 @@ func TestStatusListsEachTroubleWithACommand(t *testing.T) {
 		"clock has leapt by 2.0 h", "behind this machine's", "damaged files", "certificate of the API expires", "of --max-data-bytes", "has only 1 B free",
 		"error    node n2 is unreachable", "node n3 is behind by 20,000 entries", "node n4 runs version 0.2.0",
 		"warning  Acme: https://erp.example/ has been failing since", "503 Service Unavailable; 60 messages wait", "in all, 6 endpoints",
-		"https://a.example:443 has an open breaker: timeout; 7 deliveries wait", "destinations get 'flow:a b' --account-id acc_1", "at least 1 dead letter")
+		"https://a.example:443 has an open breaker: timeout; 7 deliveries wait", "destinations get 'flow:a b' --account-id acc_1", "at least 1 dead letter",
+		"credential bank has a certificate that expired 2025", "credentials get bank --account-id acc_1", "Shop: https://b.example/ has a certificate that expires 2999",
+		"endpoints mtls show app_2 ep_2 --account-id acc_1", "in all, 9 certificates", "credentials expiring --all-accounts")
 	for text, want := range map[string]int{"the proxy is down": 1, "endpoints get acme ep_1": 5, "a.example:443 ": 2, "flow:ep_1": 0, "Recovered": 0, "busy.example": 0, "of the cluster": 0} {
 		if got := strings.Count(out, text); got != want {
 			t.Errorf("%q appears %d times, want %d:\n%s", text, got, want, out)

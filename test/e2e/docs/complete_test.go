@@ -65,8 +65,8 @@ func TestCommandLinePageMatchesHelp(t *testing.T) {
 	for _, row := range matchesInFile(t, manual+"command-line.md", "(?m)^\\| (?:(`[a-z][^|]*)|(\\d+)) \\|") {
 		group := ""
 		for _, name := range codeSpans(row[1]) {
-			if first, rest, ok := strings.Cut(name, " "); ok {
-				group, name = first+" ", rest
+			if i := strings.LastIndexByte(name, ' '); i >= 0 {
+				group, name = name[:i+1], name[i+1:]
 			}
 			got = append(got, group+name)
 		}

@@ -53,6 +53,9 @@ type Wrapper interface {
 }
 
 func runSelected(sh *terminal.Shell, parsed *kong.Context) error {
+	if err := flagvalue.CheckSecrets(parsed); err != nil {
+		return err
+	}
 	run := func() error { return parsed.Run(sh) }
 	if w, ok := parsed.Selected().Target.Addr().Interface().(Wrapper); ok {
 		return w.AroundRun(sh, parsed, run)

@@ -43,6 +43,9 @@ var secretKey = regexp.MustCompile(`(hp_(?:live|oper)_[0-9A-Za-z]{4})[0-9A-Za-z]
 // or not.
 func maskArgs(text string, args []string) string {
 	for _, arg := range args {
+		if strings.Contains(arg, "PRIVATE KEY-----") && strings.Contains(text, "-----BEGIN") && strings.Contains(text, "PRIVATE KEY") { // kong takes it for a flag
+			return "a private key must not stand on the command line: give the name of its file, or set the flag's variable"
+		}
 		if strings.HasPrefix(arg, "-") {
 			_, arg, _ = strings.Cut(arg, "=")
 		}

@@ -153,6 +153,9 @@ func printDelivery(sh *terminal.Shell, api *remote.Session, d client.Delivery) e
 	if d.Queue != "" {
 		fmt.Fprintf(sh.Out, "%s %s", p.Dim(", queue"), terminal.Printable(d.Queue))
 	}
+	if d.Credential != "" {
+		fmt.Fprintf(sh.Out, "%s %s", p.Dim(", credential"), terminal.Printable(d.Credential))
+	}
 	if d.NextAttemptAt != nil && d.WaitingFor == "" && !d.NextAttemptAt.After(now) {
 		fmt.Fprint(sh.Out, p.Dim(", an attempt is running"))
 	} else if d.NextAttemptAt != nil {
@@ -177,7 +180,19 @@ func printDelivery(sh *terminal.Shell, api *remote.Session, d client.Delivery) e
 		printAttempts(sh.Out, p, "", d)
 		printLastResponse(sh.Out, p, d.Attempts[len(d.Attempts)-1])
 	}
+	if advice := failureOf(&d).Advice(); advice != "" {
+		fmt.Fprintf(sh.Out, "\n%s\n", p.Dim(advice))
+	}
 	return nil
+}
+
+// failureOf describes the last attempt of a delivery.
+func failureOf(d *client.Delivery) remote.Failure {
+	f := remote.Failure{Cause: d.Cause, Credential: d.Credential, Message: d.MessageID, AccountFlag: remote.AccountFlags{AccountID: d.AccountID}.AccountFlag()}
+	if d.Customer != nil {
+		f.Endpoint = d.Customer.Endpoint.ID
+	}
+	return f
 }
 
 // printLastResponse prints the retained headers and body of the last attempt's response.

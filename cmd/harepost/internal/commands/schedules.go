@@ -264,6 +264,7 @@ func printSchedule(sh *terminal.Shell, api *remote.Session, s *client.Schedule) 
 	line("description", s.Description)
 	line("sends", s.Method+" "+s.Target)
 	line("queue", s.Send.Queue)
+	line("credential", s.Send.Credential)
 	if c := s.Send.Callback; c != nil {
 		line("callback", c.Target)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
@@ -34,10 +35,7 @@ type secretRotateCmd struct {
 
 // Validate rejects an overlap that is negative or would be rounded.
 func (c *secretRotateCmd) Validate() error {
-	if c.Overlap < 0 || c.Overlap%time.Second != 0 {
-		return fmt.Errorf("--overlap %s must be whole seconds and not negative", c.Overlap)
-	}
-	return nil
+	return flagvalue.CheckOverlap(c.Overlap)
 }
 
 // Run rotates the secret.

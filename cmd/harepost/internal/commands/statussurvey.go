@@ -57,7 +57,7 @@ func (s *survey) run(parsed *kong.Context) error {
 		run     func() error
 	}{
 		{"deliveries", s.checkStats}, {"endpoints", s.checkEndpoints}, {"destinations", s.checkDestinations}, {"dead letters", s.checkDeadLetters},
-		{"queues", s.checkQueues}, {"schedules", s.checkSchedules}, {"sources", s.checkSources},
+		{"queues", s.checkQueues}, {"schedules", s.checkSchedules}, {"certificates", s.checkCertificates}, {"sources", s.checkSources},
 	} {
 		var err error
 		if mayContinue {

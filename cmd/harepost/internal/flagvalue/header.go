@@ -1,6 +1,7 @@
 package flagvalue
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -9,6 +10,9 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/pasted"
 )
+
+// ErrNotHeader matches the error of ReadHeaders that repeats a malformed line.
+var ErrNotHeader = errors.New("is not NAME:VALUE")
 
 // ReadHeaders reads the values of --header as curl does: "Name: value", "Name;" for an empty value,
 // or a file with one of them on each line. Names must be unique, because the API takes headers as a
@@ -42,7 +46,7 @@ func addHeader(headers map[string]string, line string) error {
 		name, ok = strings.CutSuffix(line, ";")
 	}
 	if name = pasted.Trim(name); !ok || name == "" {
-		return fmt.Errorf("--header %q is not NAME:VALUE", line)
+		return fmt.Errorf("--header %q %w", line, ErrNotHeader)
 	}
 	if HasHeader(headers, name) {
 		return fmt.Errorf("--header %s is given twice: join the values with a comma", name)

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -61,4 +63,23 @@ func ReadObject(sh *terminal.Shell, flag, value string) (json.RawMessage, error)
 		return nil, notObjectError{exit.Usagef("%s must be a JSON object", flag)}
 	}
 	return object, nil
+}
+
+// ReadStrings is ReadObject for an object whose values are strings.
+func ReadStrings(sh *terminal.Shell, flag, value string) (map[string]string, error) {
+	object, err := ReadObject(sh, flag, value)
+	if err != nil {
+		return nil, err
+	}
+	var members map[string]any
+	_ = json.Unmarshal(object, &members) // only a huge number fails, and that is no string
+	values := make(map[string]string, len(members))
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		text, ok := members[name].(string)
+		if !ok {
+			return nil, exit.Usagef("%s: the value of %q must be a string: put it into double quotes", flag, name)
+		}
+		values[name] = text
+	}
+	return values, nil
 }

@@ -71,6 +71,9 @@ func kinds() []*kind {
 		tag: "queue", noun: "queue", names: "name", listCommand: "queues list",
 		isDirect: always, path: under("/v1/queues/"), list: listQueues,
 	}, {
+		tag: "credential", noun: "credential", names: "name", listCommand: "credentials list",
+		isDirect: always, path: under("/v1/credentials/"), list: listCredentials,
+	}, {
 		tag: "domain", noun: "domain", names: "name", listCommand: "domains list",
 		isDirect: always, path: under("/v1/domains/"), list: listDomains,
 	}, {

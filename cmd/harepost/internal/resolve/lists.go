@@ -184,6 +184,10 @@ func listQueues(ctx context.Context, r *Resolver, _ string) (listing, error) {
 	return readPages(ctx, r.get, "/v1/queues", 1, func(q client.Queue) object { return only(q.Name, q.Name).objects[0] })
 }
 
+func listCredentials(ctx context.Context, r *Resolver, _ string) (listing, error) {
+	return readPages(ctx, r.get, "/v1/credentials?limit=100", 1, func(c client.Credential) object { return only(c.Name, c.Name).objects[0] })
+}
+
 func listDomains(ctx context.Context, r *Resolver, _ string) (listing, error) {
 	return readPages(ctx, r.get, "/v1/domains", 1, func(d client.Domain) object { return only(d.Domain, d.Domain).objects[0] })
 }

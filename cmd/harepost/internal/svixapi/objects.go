@@ -39,6 +39,7 @@ type Endpoint struct {
 	Disabled       bool                   `json:"disabled"`
 	DisabledReason string                 `json:"disabledReason,omitempty"` // only in Harepost
 	Restricted     bool                   `json:"restricted,omitempty"`     // only in Harepost
+	Features       []string               `json:"features,omitempty"`       // only in Harepost: the settings in effect
 	EventTypes     []string               `json:"eventTypes,omitempty"`
 	FilterTypes    []string               `json:"filterTypes,omitempty"` // older name of EventTypes
 	Channels       []string               `json:"channels,omitempty"`
@@ -121,4 +122,6 @@ type Attempt struct {
 	Truncated bool              `json:"responseTruncated"`
 	Headers   map[string]string `json:"responseHeaders"`
 	Location  string            `json:"location"`
+
+	Request *SentRequest `json:"request"` // nil unless a transformation has changed it
 }

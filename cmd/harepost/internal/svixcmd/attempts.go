@@ -22,14 +22,14 @@ const maxResponseChars = 200
 
 // attemptFlags holds the flags of commands that list attempts.
 type attemptFlags struct {
-	Status    string `name:"status" enum:",success,fail" default:"" placeholder:"STATUS" help:"Only this status: success or fail."`
-	Details   bool   `name:"details" help:"Show each attempt in full: error, timings, connection, and the response's headers and body."`
+	Status    string `name:"status" enum:",success,fail,canceled" default:"" placeholder:"STATUS" help:"Only this status: success, fail or canceled (by a script)."`
+	Details   bool   `name:"details" help:"Show each attempt in full: error, timings, connection, a transformed request, and the response's headers and body."`
 	listFlags `embed:""`
 }
 
 // listing returns a list of attempts whose first column has the given name and value.
-func (f attemptFlags) listing(path string, filter url.Values, column string, value func(svixapi.Attempt) string) listing[svixapi.Attempt] {
-	if status, given := map[string]fanout.Status{"success": fanout.Success, "fail": fanout.Fail}[f.Status]; given {
+func (f attemptFlags) listing(api apiFlags, path string, filter url.Values, column string, value func(svixapi.Attempt) string) listing[svixapi.Attempt] {
+	if status, given := map[string]fanout.Status{"success": fanout.Success, "fail": fanout.Fail, "canceled": fanout.Canceled}[f.Status]; given {
 		filter.Set("status", strconv.Itoa(int(status)))
 	}
 	filter.Set("with_content", "true")
@@ -46,6 +46,9 @@ func (f attemptFlags) listing(path string, filter url.Values, column string, val
 			if wasSentTwice(&a) {
 				response = strings.TrimSpace("(sent twice) " + response)
 			}
+			if a.Request != nil {
+				response = strings.TrimSpace("(transformed) " + response)
+			}
 			if a.Test {
 				response = strings.TrimSpace("(test) " + response)
 			}
@@ -57,7 +60,7 @@ func (f attemptFlags) listing(path string, filter url.Values, column string, val
 		},
 	}
 	if f.Details {
-		l.each = printAttempt
+		l.each = api.printAttempt
 	} else {
 		l.first = printFailure
 	}
@@ -82,7 +85,7 @@ func responseOf(a *svixapi.Attempt) *terminal.Response {
 }
 
 // printAttempt prints all that is known of an attempt.
-func printAttempt(sh *terminal.Shell, a svixapi.Attempt) {
+func (f apiFlags) printAttempt(sh *terminal.Shell, a svixapi.Attempt) {
 	now, started := time.Now(), cmp.Or(a.StartedAt, a.Timestamp)
 	terminal.PrintTitle(sh, a.ID, a.Status)
 	terminal.PrintField(sh, "message", a.MessageID)
@@ -100,17 +103,37 @@ func printAttempt(sh *terminal.Shell, a svixapi.Attempt) {
 	} else {
 		terminal.PrintField(sh, "error", cmp.Or(a.Error, a.Response))
 	}
+	f.printAdvice(sh, a.Error, a.EndpointID, a.MessageID)
 	terminal.PrintField(sh, "latency", latencyText(&a))
 	terminal.PrintField(sh, "connection", connectionText(&a))
 	if !a.NextAttempt.IsZero() {
 		terminal.PrintField(sh, "next attempt", terminal.MomentText(&a.NextAttempt, now))
 	}
+	printRequest(sh, a.Request)
 	if a.Number != 0 {
 		responseOf(&a).Print(sh.Out, terminal.PainterFor(sh.Out), len(a.Response))
 	} else if a.HTTPStatus != 0 {
 		terminal.PrintField(sh, "response", responseText(a.Response))
 	}
 	fmt.Fprintln(sh.Out)
+}
+
+// printRequest prints what a script has made of a request. r may be nil.
+func printRequest(sh *terminal.Shell, r *svixapi.SentRequest) {
+	if r == nil {
+		return
+	}
+	terminal.PrintField(sh, "transformed", r.Method+" "+weburl.Mask(r.URL))
+	terminal.PrintField(sh, "with headers", strings.Join(r.HeaderNames, ", "))
+	if r.Body == nil {
+		terminal.PrintField(sh, "with body", "the message's payload")
+		return
+	}
+	p := terminal.PainterFor(sh.Out)
+	fmt.Fprintf(sh.Out, "\n%s\n%s\n", p.Dim("transformed body"), terminal.BodyText(p, "  ", []byte(*r.Body), len(*r.Body)))
+	if r.BodyTruncated {
+		fmt.Fprintf(sh.Out, "  %s\n", p.Dim("(the body was longer; only its start is kept)"))
+	}
 }
 
 // latencyText returns the duration of an attempt, and of the phases that it had.
@@ -169,7 +192,7 @@ func (c *messagesAttemptsCmd) Run(sh *terminal.Shell) error {
 	if c.Endpoint != "" {
 		filter.Set("endpoint_id", string(c.Endpoint))
 	}
-	attempts := c.listing(c.attemptsPath(), filter, "ENDPOINT", func(a svixapi.Attempt) string { return a.EndpointID })
+	attempts := c.listing(c.apiFlags, c.attemptsPath(), filter, "ENDPOINT", func(a svixapi.Attempt) string { return a.EndpointID })
 	attempts.optional = []string{"LATENCY", "ENDPOINT", "TIME"} // the URL says more than the id
 	return attempts.print(sh, c.apiFlags, c.listFlags)
 }
@@ -183,7 +206,7 @@ type endpointsAttemptsCmd struct {
 // Run lists the endpoint's attempts.
 func (c *endpointsAttemptsCmd) Run(sh *terminal.Shell) error {
 	path := c.appPath() + "/attempt/endpoint/" + url.PathEscape(string(c.Endpoint))
-	attempts := c.listing(path, c.filter(time.Now()), "MESSAGE", func(a svixapi.Attempt) string { return a.MessageID })
+	attempts := c.listing(c.apiFlags, path, c.filter(time.Now()), "MESSAGE", func(a svixapi.Attempt) string { return a.MessageID })
 	return attempts.print(sh, c.apiFlags, c.listFlags)
 }
 
@@ -204,6 +227,9 @@ func (c *endpointsStatsCmd) Run(sh *terminal.Shell) error {
 	setTime(query, "until", c.Until.Ago(now))
 	return show(sh, c.apiFlags, http.MethodGet, c.endpointPath()+"/stats?"+query.Encode(), nil, func(sh *terminal.Shell, s fanout.Stats) {
 		fmt.Fprintf(sh.Out, "%s succeeded, %s failed\n", terminal.Plural(s.Success, "attempt", "attempts"), terminal.CountText(s.Fail))
+		if s.Canceled > 0 {
+			fmt.Fprintf(sh.Out, "canceled by the script: %s\n", terminal.Plural(s.Canceled, "attempt", "attempts"))
+		}
 		if s.Pending+s.Sending > 0 {
 			fmt.Fprintf(sh.Out, "waiting: %s for the first attempt, %s for a retry\n", terminal.Plural(s.Pending, "message", "messages"), terminal.CountText(s.Sending))
 		}

@@ -7,8 +7,10 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
@@ -35,6 +37,13 @@ type EndpointsCmd struct {
 	ReplayMissing endpointsReplayMissingCmd `cmd:"" help:"Send the messages that an endpoint has missed, as while it was disabled."`
 	BulkReplay    endpointsBulkReplayCmd    `cmd:"" help:"Resend the messages that were sent to an endpoint, even if they arrived."`
 	Test          endpointsTestCmd          `cmd:"" help:"Send a test message to one endpoint."`
+
+	Filter          endpointsFilterCmd          `cmd:"" help:"Select an endpoint's messages by their payloads."`
+	Transformation  endpointsTransformationCmd  `cmd:"" help:"Change an endpoint's requests with a script."`
+	OAuth           endpointsOAuthCmd           `cmd:"" name:"oauth" help:"Send an endpoint's requests with an OAuth2 token."`
+	MTLS            endpointsMTLSCmd            `cmd:"" name:"mtls" help:"Give an endpoint a client certificate, or its own CAs."`
+	Order           endpointsOrderCmd           `cmd:"" help:"Send an endpoint's messages one at a time, and see what blocks them."`
+	SignatureSecret endpointsSignatureSecretCmd `cmd:"" help:"Set an endpoint's secret for the account's own signature format."`
 }
 
 // endpointArgs holds the connection flags and the arguments that name an endpoint.
@@ -105,6 +114,7 @@ func printEndpoint(sh *terminal.Shell, e svixapi.Endpoint) {
 	terminal.PrintField(sh, "description", e.Description)
 	terminal.PrintField(sh, "event types", filterText(e.EventTypes))
 	terminal.PrintField(sh, "channels", filterText(e.Channels))
+	terminal.PrintField(sh, "features", strings.Join(e.Features, ", "))
 	printRate(sh, e.ThrottleRate)
 	terminal.PrintField(sh, "created", terminal.MomentText(&e.CreatedAt, time.Now()))
 	printMetadata(sh, e.Metadata)
@@ -169,6 +179,12 @@ type endpointsGetCmd struct {
 func (c *endpointsGetCmd) Run(sh *terminal.Shell) error {
 	return show(sh, c.apiFlags, http.MethodGet, c.endpointPath()+"?with_health=true", nil, func(sh *terminal.Shell, e svixapi.Endpoint) {
 		printEndpoint(sh, e)
+		if h := e.Health; h != nil && h.Cause != nil {
+			c.printAdvice(sh, h.Cause.Code, e.ID, h.Cause.MessageID)
+		}
+		if h := e.Health; h != nil && h.Waiting > 0 && slices.Contains(e.Features, "order") {
+			terminal.PrintField(sh, "its order", c.command("endpoints order show", c.App, c.Endpoint))
+		}
 		if e.Disabled {
 			terminal.PrintField(sh, "to enable", c.command("endpoints enable", c.App, c.Endpoint))
 		} else if h := e.Health; h != nil && h.FailingSince != nil {
@@ -271,7 +287,8 @@ type endpointsTestCmd struct {
 
 // Run sends the example, unless the endpoint's filters would drop it.
 func (c *endpointsTestCmd) Run(sh *terminal.Shell) error {
-	switch e, err := c.readEnabled(sh); {
+	e, err := c.readEnabled(sh)
+	switch {
 	case err != nil:
 		return err
 	case len(e.Channels) > 0:
@@ -279,5 +296,19 @@ func (c *endpointsTestCmd) Run(sh *terminal.Shell) error {
 	case len(e.EventTypes) > 0 && !slices.Contains(e.EventTypes, c.EventType):
 		return exit.With(exit.Conflict, fmt.Errorf("the endpoint does not subscribe to %s: name one of its event types (%s)", c.EventType, filterText(e.EventTypes)))
 	}
-	return show(sh, c.apiFlags, http.MethodPost, c.endpointPath()+"/send-example", fields{"eventType": c.EventType}, c.printAccepted)
+	var m client.Message
+	response, err := c.call(sh, http.MethodPost, c.endpointPath()+"/send-example", fields{"eventType": c.EventType}, &m)
+	if err != nil {
+		return err
+	}
+	// Only the server knows the example, so a filter on payloads is checked afterwards.
+	if slices.Contains(e.Features, "filter") && slices.Contains(c.skipReasons(sh, m.ID), "filter") {
+		return exit.With(exit.Conflict, fmt.Errorf("nothing was sent, because the test message does not pass the endpoint's filter: see why with `%s`, "+
+			"and send a payload that passes with `harepost messages send`", c.command("endpoints filter try", c.App, c.Endpoint, "--message", m.ID)))
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, response)
+	}
+	c.printAccepted(sh, m)
+	return nil
 }

@@ -58,10 +58,7 @@ type endpointsRotateCmd struct {
 
 // Validate rejects an overlap that is negative or would be rounded.
 func (c *endpointsRotateCmd) Validate() error {
-	if c.Overlap < 0 || c.Overlap%time.Second != 0 {
-		return fmt.Errorf("--overlap %s must be whole seconds and not negative", c.Overlap)
-	}
-	return nil
+	return flagvalue.CheckOverlap(c.Overlap)
 }
 
 // Run rotates the secret and prints the new one.

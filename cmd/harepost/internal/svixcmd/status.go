@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/weburl"
@@ -28,6 +29,9 @@ var reasons = map[string]string{
 	"resolver":    "the server's name servers are down",
 	"sockets":     "the server is out of sockets",
 	"disabled":    "the endpoint was disabled at acceptance",
+	"filter":      "the message did not pass the endpoint's filter",
+	"order":       "the endpoint is ordered, and an earlier message is not finished",
+	"canceled":    "the endpoint's script canceled the request",
 }
 
 // reasonText returns a word of the API with its explanation.
@@ -75,7 +79,7 @@ func (e *progress) name() string {
 // status returns the word under which the message's status counts the endpoint.
 func (e *progress) status() string {
 	switch {
-	case e.Skipped != "":
+	case e.Skipped != "", e.StatusText == "canceled":
 		return "skipped"
 	case !e.NextAttempt.IsZero():
 		return "pending"
@@ -85,7 +89,15 @@ func (e *progress) status() string {
 	return "failed"
 }
 
-func (e *progress) reason() string { return reasonText(cmp.Or(e.Skipped, e.WaitingFor)) }
+// reasonWord returns the key of reasons for why the message waits or was skipped, or "".
+func (e *progress) reasonWord() string {
+	if e.Skipped == "" && e.StatusText == "canceled" {
+		return e.StatusText
+	}
+	return cmp.Or(e.Skipped, e.WaitingFor)
+}
+
+func (e *progress) reason() string { return reasonText(e.reasonWord()) }
 
 // maxShownEndpoints is how many endpoints "messages get" shows.
 const maxShownEndpoints = 10
@@ -111,6 +123,11 @@ func (m messageArgs) printStatus(sh *terminal.Shell, d *client.MessageDelivery) 
 			text += ", " + e.reason()
 		}
 		terminal.PrintField(sh, "", text)
+		if word := e.reasonWord(); word == "filter" && !e.Deleted {
+			terminal.PrintField(sh, "to see why", m.command("endpoints filter try", m.App, e.name(), "--message", m.Message))
+		} else if word == "order" && !e.Deleted {
+			terminal.PrintField(sh, "to see why", m.command("endpoints order show", m.App, e.name()))
+		}
 		if err := m.printFailure(sh, &e); err != nil {
 			return err
 		}
@@ -137,9 +154,15 @@ func (m messageArgs) printFailure(sh *terminal.Shell, e *progress) error {
 		cause = strings.TrimSuffix(terminal.CauseText("", a.HTTPStatus)+": "+responseText(a.Response), ": ")
 	}
 	terminal.PrintField(sh, "last error", cause)
+	m.printAdvice(sh, a.Error, e.ID, a.MessageID)
 	terminal.PrintField(sh, "details", m.command("messages attempts", m.App, m.Message)+" --details")
 	terminal.PrintField(sh, "send again", m.command("messages resend", m.App, m.Message, e.name()))
 	return nil
+}
+
+// printAdvice says what to do about a failure that an endpoint's script or credential has caused.
+func (f apiFlags) printAdvice(sh *terminal.Shell, cause, endpoint, message string) {
+	terminal.PrintField(sh, "advice", remote.Failure{Cause: cause, Endpoint: endpoint, Message: message, AccountFlag: f.AccountFlag()}.Advice())
 }
 
 type messagesEndpointsCmd struct {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
@@ -37,10 +38,27 @@ func (a appArgs) checkAccepted(sh *terminal.Shell, m client.Message) (warnings [
 	}
 	_ = api.Get(sh.Ctx, a.appPath()+"/msg/"+url.PathEscape(m.ID)+"?with_content=false&with_status=true", &stored)
 	reason := map[string]string{"unmatched": "no endpoint subscribes to it", "skipped": "every endpoint that subscribes to it is disabled"}[stored.Delivery.Status]
+	if stored.Delivery.Status == "skipped" && slices.ContainsFunc(a.skipReasons(sh, m.ID), func(r string) bool { return r != "disabled" }) {
+		return append(warnings, "the message is stored, but every endpoint that subscribes to it has skipped it: "+a.command("messages endpoints", a.App, m.ID)), false
+	}
 	if reason != "" {
 		warnings = append(warnings, "the message is stored, but "+reason+": "+a.command("endpoints list", a.App))
 	}
 	return warnings, reason == ""
+}
+
+// skipReasons returns why the first endpoints of an accepted message have skipped it, or nil if the
+// key cannot read that.
+func (a appArgs) skipReasons(sh *terminal.Shell, message string) (words []string) {
+	var page svixapi.Page[progress]
+	path := fmt.Sprintf("%s/endpoint?limit=%d&with_skipped=true", messageArgs{a, ref(message)}.messagePath(), svixapi.MaxPage)
+	_, _ = a.call(sh, http.MethodGet, path, nil, &page)
+	for _, e := range page.Data {
+		if e.status() == "skipped" {
+			words = append(words, e.reasonWord())
+		}
+	}
+	return words
 }
 
 func (a appArgs) unknownTypeWarning(sh *terminal.Shell, api *svixapi.Client, name string) string {

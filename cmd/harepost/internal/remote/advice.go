@@ -1,0 +1,40 @@
+package remote
+
+import (
+	"strings"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// A Failure is a failed attempt, with the objects whose settings may have caused it.
+type Failure struct {
+	Cause             string // a code, or an error that begins with one
+	Credential        string // of a send
+	Endpoint, Message string // ids
+	AccountFlag       string // ends the suggested command
+}
+
+// Advice says what to do about an attempt that a script or a credential has ended before its request.
+// It returns "" for any other.
+func (f Failure) Advice() string {
+	code, _, _ := strings.Cut(f.Cause, ":")
+	show := "credentials get " + terminal.Word(f.Credential)
+	var text string
+	switch {
+	case f.Credential == "" && f.Endpoint == "":
+		return ""
+	case code == "script_error":
+		text, show = "the endpoint's script failed, so nothing was sent; to run it on this message", "endpoints transformation try "+f.Endpoint+" --message "+f.Message
+	case code == "oauth_failure":
+		if text = "the server got no token, so nothing was sent; check the token URL, and the client's id and secret"; f.Credential == "" {
+			show = "endpoints oauth show " + f.Endpoint
+		}
+	case code == "credential_error":
+		if text = "the credential is deleted or may not reach the target, so nothing was sent; check its origins"; f.Credential == "" {
+			show = "endpoints get " + f.Endpoint
+		}
+	default:
+		return ""
+	}
+	return text + ": harepost " + show + f.AccountFlag
+}

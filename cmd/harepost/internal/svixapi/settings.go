@@ -1,0 +1,125 @@
+package svixapi
+
+import (
+	"encoding/json"
+	"time"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/internal/credential"
+)
+
+// A Filter selects an endpoint's messages by their content.
+type Filter struct {
+	Filter *json.RawMessage `json:"filter"` // or nil
+}
+
+// A Transformation is an endpoint's script.
+type Transformation struct {
+	Code      string            `json:"code"`
+	Enabled   bool              `json:"enabled"`
+	Variables map[string]string `json:"variables"`
+	Hidden    bool              `json:"hidden,omitempty"` // the caller may not read Code and Variables
+}
+
+// A Setting is the response for a setting that an endpoint may lack.
+type Setting[T any] struct {
+	Enabled bool `json:"enabled"`
+	Config  T    `json:"config"`
+}
+
+// OAuth is an endpoint's OAuth2 client. A response has no secrets.
+type OAuth struct {
+	TokenURL   string   `json:"tokenUrl"`
+	ClientID   string   `json:"clientId"`
+	GrantType  string   `json:"grantType"`
+	AuthMethod string   `json:"authMethod"`
+	Scopes     []string `json:"scopes,omitempty"`
+	Origins    []string `json:"origins,omitempty"` // only in Harepost
+	OAuthSecrets
+}
+
+// OAuthSecrets are the fields of an OAuth that a response omits, or may mask.
+type OAuthSecrets struct {
+	ClientSecret string            `json:"clientSecret,omitempty"`
+	RefreshToken string            `json:"refreshToken,omitempty"`
+	JWT          *JWTKey           `json:"jwtParams,omitempty"`
+	ExtraParams  map[string]string `json:"extraParams,omitempty"`
+	ExtraHeaders map[string]string `json:"extraHeaders,omitempty"`
+}
+
+// A JWTKey signs the assertions of an OAuth2 client.
+type JWTKey struct {
+	Key           string `json:"secretBase64"`
+	Algorithm     string `json:"signingAlgorithm,omitempty"`
+	KeyID         string `json:"secretId,omitempty"`
+	ExpirySeconds int    `json:"tokenExpirySecs,omitempty"`
+}
+
+// OAuthOf converts a client from the names of /v1.
+func OAuthOf(o *client.OAuthSpec, origins []string) OAuth {
+	secrets := OAuthSecrets{ClientSecret: o.ClientSecret, RefreshToken: o.RefreshToken, ExtraParams: o.ExtraParams, ExtraHeaders: o.ExtraHeaders}
+	if k := o.JWT; k != nil {
+		secrets.JWT = &JWTKey{k.Key, "RS256", k.KeyID, k.ExpirySeconds}
+	}
+	return OAuth{o.TokenURL, o.ClientID, credential.CamelCase(o.GrantType), credential.CamelCase(o.AuthMethod), o.Scopes, origins, secrets}
+}
+
+// Native converts the client to the names of /v1, which the flags have too.
+func (o *OAuth) Native() *client.OAuthClient {
+	snakeCase := func(name string) string {
+		for _, known := range []string{credential.ClientCredentials, credential.RefreshToken, credential.SecretBasic, credential.SecretPost, credential.SignedJWT} {
+			if credential.CamelCase(known) == name {
+				return known
+			}
+		}
+		return name
+	}
+	return &client.OAuthClient{
+		TokenURL: o.TokenURL, ClientID: o.ClientID, GrantType: snakeCase(o.GrantType), AuthMethod: snakeCase(o.AuthMethod),
+		Scopes: o.Scopes, ExtraParams: o.ExtraParams, ExtraHeaders: o.ExtraHeaders,
+	}
+}
+
+// An MTLSSpec sets an endpoint's certificates.
+type MTLSSpec struct {
+	client.MTLSSpec
+	Origins []string `json:"origins,omitempty"`
+}
+
+// MTLS describes an endpoint's certificates. Svix responds with none of its fields.
+type MTLS struct {
+	Certificates, CA  []Certificate
+	ExpiresAt         time.Time
+	Origins, Warnings []string
+}
+
+// A Certificate is client.Certificate with the names of this API.
+type Certificate struct {
+	Subject, Issuer, Fingerprint string
+	ExpiresAt                    time.Time
+}
+
+// Native converts the description to that of /v1.
+func (t *MTLS) Native() *client.MTLS {
+	convert := func(certificates []Certificate) (converted []client.Certificate) {
+		for _, c := range certificates {
+			converted = append(converted, client.Certificate(c))
+		}
+		return converted
+	}
+	return &client.MTLS{Certificates: convert(t.Certificates), CA: convert(t.CA), ExpiresAt: t.ExpiresAt, Warnings: t.Warnings}
+}
+
+// An Order says whether an endpoint gets its messages one at a time.
+type Order struct {
+	Ordered   bool   `json:"ordered"`
+	OnFailure string `json:"onFailure,omitempty"` // block or skip
+}
+
+// A SentRequest is a request as a transformation has changed it.
+type SentRequest struct {
+	Method, URL   string
+	HeaderNames   []string
+	Body          *string // nil: the message's payload
+	BodyTruncated bool
+}

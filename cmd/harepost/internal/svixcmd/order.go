@@ -1,0 +1,110 @@
+package svixcmd
+
+import (
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+type endpointsOrderCmd struct {
+	Show   orderShowCmd   `cmd:"" help:"Show whether an endpoint is ordered, and the message for which the others wait."`
+	Set    orderSetCmd    `cmd:"" help:"Send an endpoint's new messages one at a time, in order."`
+	Remove orderRemoveCmd `cmd:"" help:"Send an endpoint's new messages concurrently again."`
+	Skip   orderSkipCmd   `cmd:"" help:"Give up the first message in an endpoint's order, so that the others continue."`
+}
+
+// An order is an endpoint's setting, with the messages that take turns.
+type order struct {
+	svixapi.Order
+	First *struct {
+		MsgID, EventType, State, Error string
+		Attempts                       int
+		NextAttempt                    time.Time
+	}
+	Waiting      int
+	WaitingExact bool
+}
+
+var orderSetting = setting[order]{"order", printOrder}
+
+func printOrder(sh *terminal.Shell, e endpointArgs, o order) {
+	if printState(sh, "order", o.Ordered); o.Ordered {
+		terminal.PrintField(sh, "on failure", o.OnFailure)
+	}
+	first := o.First // messages keep their turns after the setting is removed
+	if first == nil {
+		return
+	}
+	terminal.PrintField(sh, "first", first.MsgID+"  "+first.EventType)
+	state := first.State + ", " + terminal.Plural(first.Attempts, "attempt", "attempts")
+	if first.State == "failed" {
+		state += "; it blocks the endpoint"
+	} else if !first.NextAttempt.IsZero() {
+		state += ", next " + terminal.MomentText(&first.NextAttempt, time.Now())
+	}
+	terminal.PrintField(sh, "", state)
+	terminal.PrintField(sh, "last error", first.Error)
+	waiting := terminal.Plural(o.Waiting, "message", "messages")
+	if !o.WaitingExact {
+		waiting = "at least " + waiting
+	}
+	terminal.PrintField(sh, "waiting", waiting)
+	if first.State != "pending" {
+		terminal.PrintField(sh, "send again", e.command("messages resend", e.App, first.MsgID, e.Endpoint))
+		terminal.PrintField(sh, "give it up", e.command("endpoints order skip", e.App, e.Endpoint, "--message", first.MsgID))
+	}
+}
+
+type orderShowCmd struct {
+	endpointArgs `embed:""`
+}
+
+// Run shows the order.
+func (c *orderShowCmd) Run(sh *terminal.Shell) error { return orderSetting.show(sh, c.endpointArgs) }
+
+type orderSetCmd struct {
+	endpointArgs `embed:""`
+	OnFailure    string `name:"on-failure" enum:"block,skip" default:"block" help:"block or skip: whether later messages wait if one fails permanently."`
+}
+
+// Run makes the endpoint ordered.
+func (c *orderSetCmd) Run(sh *terminal.Shell) error {
+	return orderSetting.change(sh, c.endpointArgs, http.MethodPut, svixapi.Order{Ordered: true, OnFailure: c.OnFailure})
+}
+
+type orderRemoveCmd struct {
+	endpointArgs `embed:""`
+}
+
+// Run ends the order for new messages.
+func (c *orderRemoveCmd) Run(sh *terminal.Shell) error {
+	return orderSetting.change(sh, c.endpointArgs, http.MethodPut, svixapi.Order{})
+}
+
+type orderSkipCmd struct {
+	endpointArgs `embed:""`
+	confirmFlags `embed:""`
+	Message      ref `name:"message" names:"message" placeholder:"MESSAGE" help:"Skip only if the first message has this id (msg_...) or event id, so that a repeated command skips no other."`
+}
+
+// Run skips the first message after the user has confirmed it.
+func (c *orderSkipCmd) Run(sh *terminal.Shell) error {
+	path := orderSetting.path(c.endpointArgs)
+	if c.Message == "" {
+		var o order
+		if _, err := c.call(sh, http.MethodGet, path, nil, &o); err != nil {
+			return err
+		} else if o.First == nil {
+			return exit.With(exit.Conflict, errors.New("nothing to skip: no message waits in the endpoint's order"))
+		}
+		c.Message = ref(o.First.MsgID)
+	}
+	if err := c.confirm(sh, "This would give up %s at the endpoint, and send the messages that follow it.", c.Message); err != nil {
+		return err
+	}
+	return show(sh, c.apiFlags, http.MethodPost, path+"/skip", fields{"msgId": c.Message}, say("%s is skipped", c.Message))
+}

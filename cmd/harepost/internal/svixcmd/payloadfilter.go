@@ -1,0 +1,104 @@
+package svixcmd
+
+import (
+	"fmt"
+	"net/http"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+type endpointsFilterCmd struct {
+	Show   filterShowCmd   `cmd:"" help:"Print an endpoint's filter on payloads."`
+	Set    filterSetCmd    `cmd:"" help:"Send an endpoint only the messages that pass a filter."`
+	Remove filterRemoveCmd `cmd:"" help:"Remove an endpoint's filter on payloads."`
+	Try    filterTryCmd    `cmd:"" help:"Check whether a message passes a filter. Nothing is sent or stored."`
+}
+
+// The output is only the filter, so that "set" can read it back.
+var filterSetting = setting[svixapi.Filter]{"filter", func(sh *terminal.Shell, _ endpointArgs, f svixapi.Filter) {
+	if f.Filter == nil {
+		fmt.Fprintln(sh.Err, "The endpoint has no filter on payloads.")
+	} else {
+		fmt.Fprintln(sh.Out, terminal.PrintableJSON(string(*f.Filter)))
+	}
+}}
+
+type filterShowCmd struct {
+	endpointArgs `embed:""`
+}
+
+// Run prints the filter.
+func (c *filterShowCmd) Run(sh *terminal.Shell) error { return filterSetting.show(sh, c.endpointArgs) }
+
+type filterSetCmd struct {
+	endpointArgs `embed:""`
+	Filter       string `name:"filter" required:"" placeholder:"JSON" help:"The filter, a JSON object. @FILE reads a file and - reads standard input."`
+}
+
+// Help returns the text that kong shows below the usage line.
+func (c *filterSetCmd) Help() string {
+	return `A filter mirrors the event, whose payload is "data". Single quotes keep the shell from replacing the operators:
+
+  harepost endpoints filter set shop erp --filter '{"data":{"amount":{"$gte":100}}}'`
+}
+
+// Run replaces the filter.
+func (c *filterSetCmd) Run(sh *terminal.Shell) error {
+	f := fields{}
+	if err := f.setObject(sh, "filter", "--filter", &c.Filter); err != nil {
+		return err
+	}
+	return filterSetting.change(sh, c.endpointArgs, http.MethodPut, f)
+}
+
+type filterRemoveCmd struct {
+	endpointArgs `embed:""`
+}
+
+// Run removes the filter.
+func (c *filterRemoveCmd) Run(sh *terminal.Shell) error {
+	return filterSetting.change(sh, c.endpointArgs, http.MethodDelete, nil)
+}
+
+type filterTryCmd struct {
+	endpointArgs `embed:""`
+	sampleFlags  `embed:""`
+	Filter       *string `name:"filter" placeholder:"JSON" help:"Try this filter in place of the stored one. @FILE reads a file and - reads standard input."`
+}
+
+// Help returns the text that kong shows below the usage line.
+func (c *filterTryCmd) Help() string {
+	return `The exit status is 1 if the message does not pass. The endpoint's event types and channels are not checked.`
+}
+
+// Run prints the result, and fails unless the message passes.
+func (c *filterTryCmd) Run(sh *terminal.Shell) error {
+	f, err := c.fields(sh)
+	if err != nil {
+		return err
+	}
+	if err := f.setObject(sh, "filter", "--filter", c.Filter); err != nil {
+		return err
+	}
+	var result struct {
+		Matches bool
+		Field   string
+	}
+	response, err := c.call(sh, http.MethodPost, filterSetting.path(c.endpointArgs)+"/simulate", f, &result)
+	switch {
+	case err != nil:
+		return err
+	case c.JSON:
+		err = terminal.PrintJSON(sh.Out, response)
+	case result.Matches:
+		fmt.Fprintln(sh.Out, "the message passes")
+	default:
+		fmt.Fprintf(sh.Out, "the message is skipped: %s does not match\n", terminal.Printable(result.Field))
+	}
+	if err == nil && !result.Matches {
+		return exit.With(exit.Failed, nil)
+	}
+	return err
+}
