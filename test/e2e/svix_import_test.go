@@ -214,15 +214,15 @@ func TestSvixImportContinuesAfterProblemsWithSingleObjects(t *testing.T) {
 			w.WriteHeader(http.StatusInternalServerError)
 		case strings.HasSuffix(path, "4/secret"):
 			io.WriteString(w, `{}`) // must not lead to a generated secret
-		case strings.HasSuffix(path, "5/transformation"):
-			io.WriteString(w, `{"enabled":true,"code":"f()"}`)
+		case strings.HasSuffix(path, "5/mtls-config"):
+			io.WriteString(w, `{"enabled":true}`)
 		default:
 			return false
 		}
 		return true
 	}), "token")
 	r.run(exitOK, "apps", "create", "Taken", "--uid", "shop-0")
-	const problems = " refused refused unreadable unreadable unreadable refused transformation disabled"
+	const problems = " refused refused unreadable unreadable unreadable refused mtls disabled"
 	r.check(exitFailed, "{3 0 4}"+problems, "--retries", "0", "--dry-run")
 	r.omits("shop-5", "apps", "list")
 	r.check(exitFailed, "{3 0 4}"+problems, "--retries", "0")
@@ -256,6 +256,9 @@ func TestSvixImportReportsAllThatItDoesNotCopy(t *testing.T) {
 		"0/oauth":       `{"grantType":"clientCredentials","clientId":"a"}`,
 		"1/mtls":        `{}`,
 		"2/ca":          `{"cert":"-----BEGIN CERTIFICATE-----"}`,
+		"3/oauth":       `{"enabled":false}`,
+		"3/mtls-config": `{"enabled":false,"config":null}`,
+		"3/mtls":        `{}`,
 		"3/ca":          `{"cert":null}`,
 		"3/destination": page(`{"id":"sink_1","type":"fifoEndpoint","uid":"erp"},{"id":"sink_2","type":"pollingEndpoint"}`),
 		"4/integration": page(`{"id":"integ_1","name":"Zapier"}`),

@@ -44,13 +44,14 @@ const maxImportConcurrency = 64
 
 // Help returns the text that kong shows below the usage line.
 func (c *importSvixCmd) Help() string {
-	return `Ids, uids, secrets and headers are kept; messages are not copied. Svix is only read. To resume an import, run it again.
+	return `Ids, uids, secrets, headers, scripts, CAs, filters and order are kept; messages are not copied. Svix is only read. To resume an import, run it again.
 
 A customer may have entered an endpoint's URL. Without --trust-urls, copies therefore reach only public addresses and those of the server's --portal-egress-allow.
 
-Whatever is not copied is listed with what to do, and the exit status is 1. An endpoint is copied disabled if it uses a transformation, OAuth, a client certificate or its own CA, or if Svix hides one of its values: a sensitive header or an Ed25519 private key. If you have the values, put them into the file of --secrets:
+Whatever is not copied is listed with what to do, and the exit status is 1. An endpoint is copied disabled if Harepost refuses its script, or if Svix hides one of its values: a sensitive header, an Ed25519 private key, the secret of an OAuth client, or a client certificate. If you have the values, put them into the file of --secrets:
 
-  {"ep_...": {"headers": {"Authorization": "Bearer ..."}, "secret": "whsk_..."}}`
+  {"ep_...": {"headers": {"Authorization": "Bearer ..."}, "secret": "whsk_...",
+              "oauth": {"clientSecret": "..."}, "mtls": {"identity": "-----BEGIN ..."}}}`
 }
 
 // Validate checks the ranges of the numbers.

@@ -3,6 +3,7 @@ package sviximport
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -21,15 +22,33 @@ type endpoint struct {
 	TrustURL bool              `json:"trustUrl,omitempty"`
 
 	hiddenHeaders []string // names of the headers whose values are unknown
-	lost          []*setting
+	settings      settings
+	lacking       []part // the settings that the copy does not have
 }
 
 // hasHiddenKey reports whether Secret is only the public half of an Ed25519 key.
 func (e *endpoint) hasHiddenKey() bool { return strings.HasPrefix(e.Secret, "whpk_") }
 
+// hasHiddenFields reports whether the import's request for e lacks a value.
+func (e *endpoint) hasHiddenFields() bool { return e.hasHiddenKey() || len(e.hiddenHeaders) > 0 }
+
 // isComplete reports whether a copy of e would make the same requests as the source.
 func (e *endpoint) isComplete() bool {
-	return !e.hasHiddenKey() && len(e.hiddenHeaders) == 0 && len(e.lost) == 0
+	return !e.hasHiddenFields() && !slices.ContainsFunc(e.lacking, isRequired)
+}
+
+// unfinishedMark is the key in the metadata of a copy that is disabled until it has its settings.
+const unfinishedMark = "harepost-import"
+
+func isUnfinished(e *svixapi.Endpoint) bool { return e != nil && e.Metadata[unfinishedMark] != "" }
+
+// marked returns a copy of metadata with or without unfinishedMark.
+func marked(metadata map[string]string, unfinished bool) map[string]string {
+	metadata = maps.Collect(maps.All(metadata))
+	if delete(metadata, unfinishedMark); unfinished {
+		metadata[unfinishedMark] = "unfinished"
+	}
+	return metadata
 }
 
 // readEndpoint adds the secret and headers to an endpoint of a list, and resolves old field names.
@@ -50,16 +69,16 @@ func readEndpoint(ctx context.Context, server *svixapi.Client, app string, e svi
 	if len(e.EventTypes) == 0 {
 		e.EventTypes = e.FilterTypes
 	}
-	e.FilterTypes = nil
+	e.FilterTypes, e.Metadata = nil, marked(e.Metadata, false)
 	key, _ := secret["key"].(string)
 	return &endpoint{Endpoint: e, Secret: key, Headers: headers.Headers, hiddenHeaders: sorted(headers.Sensitive)}, nil
 }
 
-// readSource is readEndpoint for the source. It also looks for the settings that are not copied.
+// readSource is readEndpoint for the source. It also reads the settings.
 func (im *importer) readSource(ctx context.Context, app string, listed svixapi.Endpoint) (*endpoint, error) {
 	e, err := readEndpoint(ctx, im.Source, app, listed)
 	if err == nil {
-		e.lost, err = im.readSettings(ctx, svixapi.EndpointPath(app, e.ID))
+		e.settings, err = readSettings(ctx, im.Source, app, &listed, im.reportWithheldSetting)
 	}
 	return e, err
 }
@@ -95,7 +114,7 @@ func (im *importer) copyEndpoint(ctx context.Context, app string, listed svixapi
 	keep := present != nil && !im.Overwrite
 	if keep && !present.Disabled { // an earlier run leaves an incomplete endpoint disabled
 		im.count(s, Counts{Kept: 1})
-		return false, nil
+		return false, im.finish(ctx, s, present, false)
 	}
 	e, err := im.readSource(ctx, app, listed)
 	// A lasting 500, such as for a secret that cannot be decrypted, must not block the others.
@@ -105,24 +124,36 @@ func (im *importer) copyEndpoint(ctx context.Context, app string, listed svixapi
 	} else if err != nil {
 		return false, fromSource(listed.ID, err)
 	}
-	if keep && e.isComplete() {
-		im.count(s, Counts{Kept: 1})
-		return false, nil
+	had, err := im.readPresent(ctx, app, present)
+	if err != nil {
+		return false, err
 	}
-	filled := im.Secrets.fill(*e)
-	if present != nil && !filled.isComplete() {
-		return false, im.review(ctx, s, e, *present)
+	if im.Overwrite {
+		im.reportSurplus(s, &e.settings, &had)
 	}
-	return im.writeEndpoint(ctx, s, filled, added)
+	var pending []part
+	pending, e.lacking = im.divide(s, e.parts(&had, im.Secrets[e.ID]))
+	switch filled := im.Secrets.fill(*e); {
+	case present != nil && !filled.isComplete():
+		return false, im.review(ctx, s, e, present, pending)
+	case !keep || e.hasHiddenFields():
+		return im.writeEndpoint(ctx, s, filled, present, pending, added)
+	case isUnfinished(present) || slices.ContainsFunc(pending, func(p part) bool { return p.supplied }):
+		return false, im.resume(ctx, s, e, present, pending)
+	}
+	// The user may have disabled the copy, and removed settings from it.
+	im.reportParts(s, slices.DeleteFunc(pending, func(p part) bool { return p.optional }))
+	im.count(s, Counts{Kept: 1})
+	return false, nil
 }
 
-func (im *importer) writeEndpoint(ctx context.Context, s Subject, e *endpoint, added int) (written bool, err error) {
+// writeEndpoint creates or replaces an endpoint with its pending parts. present may be nil.
+func (im *importer) writeEndpoint(ctx context.Context, s Subject, e *endpoint, present *svixapi.Endpoint, pending []part, added int) (written bool, err error) {
 	if err := im.ensureEventTypes(ctx, e.EventTypes); err != nil {
 		return false, err
 	}
 	request := *e
-	request.TrustURL = im.TrustURLs
-	request.Disabled = e.Disabled || !e.isComplete()
+	request.TrustURL, request.Features = im.TrustURLs, nil
 	if e.hasHiddenKey() {
 		request.Secret = fanout.NewSecret(true)
 	}
@@ -130,20 +161,88 @@ func (im *importer) writeEndpoint(ctx context.Context, s Subject, e *endpoint, a
 	if im.DryRun {
 		path += "?earlier=" + strconv.Itoa(added)
 	}
-	if written, err = im.write(ctx, s, path, request); written && !e.isComplete() {
-		im.reportIncomplete(s, e)
+	// A copy that keeps its URL can take the parts as it is, and so misses no message.
+	if len(pending) > 0 && (present == nil || present.URL != e.URL) {
+		request.Disabled, request.Metadata = true, marked(e.Metadata, true)
+		if written, err = im.put(ctx, s, path, request); !written {
+			return false, err
+		}
+	}
+	refused, err := im.writeParts(ctx, s, pending)
+	if err != nil {
+		return false, err
+	}
+	e.lacking = append(e.lacking, refused...)
+	request.Disabled, request.Metadata = e.Disabled || !e.isComplete(), marked(e.Metadata, slices.ContainsFunc(e.lacking, isRequired))
+	if written, err = im.write(ctx, s, path, request); written {
+		im.reportResult(s, e)
 	}
 	return written, err
 }
 
-// review reports the work that is left for the earlier copy of an incomplete endpoint.
-func (im *importer) review(ctx context.Context, s Subject, e *endpoint, listed svixapi.Endpoint) error {
-	present, err := readEndpoint(ctx, im.Destination, s.App, listed)
+// resume gives a disabled copy its pending parts and enables it. It keeps the copy's own fields.
+func (im *importer) resume(ctx context.Context, s Subject, e *endpoint, present *svixapi.Endpoint, pending []part) (err error) {
+	if e.lacking, err = im.writeParts(ctx, s, pending); err != nil {
+		return err
+	}
+	counts := Counts{Kept: 1}
+	if e.isComplete() {
+		if err := im.finish(ctx, s, present, !e.Disabled); err != nil {
+			return err
+		}
+		counts = Counts{Copied: 1}
+	}
+	im.count(s, counts)
+	im.reportResult(s, e)
+	return nil
+}
+
+// finish removes the mark from a copy, if it has one, and can enable it in the same request.
+func (im *importer) finish(ctx context.Context, s Subject, present *svixapi.Endpoint, enable bool) error {
+	change := map[string]any{}
+	if isUnfinished(present) {
+		change["metadata"] = marked(present.Metadata, false)
+	}
+	if enable {
+		change["disabled"] = false
+	}
+	if len(change) == 0 || im.DryRun {
+		return nil
+	}
+	path := svixapi.EndpointPath(s.App, s.Endpoint)
+	if _, err := im.Destination.Do(ctx, http.MethodPatch, path, change, nil); err != nil {
+		return fmt.Errorf("PATCH %s: %w", path, err)
+	}
+	return nil
+}
+
+// review reports the work that is left for the earlier copy of an incomplete endpoint. An unfinished
+// copy first gets its pending parts.
+func (im *importer) review(ctx context.Context, s Subject, e *endpoint, listed *svixapi.Endpoint, pending []part) error {
+	present, err := readEndpoint(ctx, im.Destination, s.App, *listed)
 	if err != nil {
 		return err
 	}
+	if isUnfinished(listed) && listed.Disabled {
+		refused, err := im.writeParts(ctx, s, pending)
+		if e.lacking, pending = append(e.lacking, refused...), nil; err == nil && !slices.ContainsFunc(e.lacking, isRequired) {
+			err = im.finish(ctx, s, listed, false)
+		}
+		if err != nil {
+			return err
+		}
+	}
 	im.count(s, Counts{Kept: 1})
-	if changed := differences(e, present); im.Overwrite && len(changed) > 0 {
+	changed := differences(e, present)
+	for _, p := range pending {
+		if !p.present && !p.optional {
+			e.lacking = append(e.lacking, p)
+		}
+		if !p.present || p.differs || !p.supplied { // the others cannot be compared
+			changed = append(changed, p.name)
+		}
+	}
+	if im.Overwrite && len(changed) > 0 {
 		im.report(s, notReplaced, "not replaced, because it cannot be copied whole; the source differs in: "+strings.Join(changed, ", "),
 			"make these changes with `harepost endpoints`, or give all its hidden values in --secrets")
 	}

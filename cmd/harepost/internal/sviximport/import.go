@@ -145,19 +145,31 @@ func (im *importer) copyApp(ctx context.Context, app svixapi.App) error {
 
 // write stores and counts one object. A refusal of only this object is reported, and no error.
 func (im *importer) write(ctx context.Context, s Subject, path string, object any) (written bool, err error) {
+	if written, err = im.put(ctx, s, path, object); written {
+		im.count(s, Counts{Copied: 1})
+	}
+	return written, err
+}
+
+// put is like write, but counts the object only if it is refused.
+func (im *importer) put(ctx context.Context, s Subject, path string, object any) (written bool, err error) {
 	if im.DryRun {
 		path = "/dry-run" + path
 	}
 	switch _, err = im.Destination.Do(ctx, http.MethodPut, path, object, nil); {
 	case im.DryRun && isAbsent(err): // release 0.2.0
 		im.reportUnchecked("the destination is too old to check what it would refuse", "upgrade Harepost, and run this again")
-	case errors.Is(err, apicall.ErrPath),
-		svixapi.HasStatus(err, http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity):
+	case isRefusal(err):
 		im.fail(s, refused, err)
 		return false, nil
 	case err != nil:
 		return false, fmt.Errorf("PUT %s: %w", path, err)
 	}
-	im.count(s, Counts{Copied: 1})
 	return true, nil
+}
+
+// isRefusal reports whether the destination has refused a request for its content.
+func isRefusal(err error) bool {
+	return errors.Is(err, apicall.ErrPath) ||
+		svixapi.HasStatus(err, http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity)
 }

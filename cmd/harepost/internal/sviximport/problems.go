@@ -19,23 +19,27 @@ type Problem struct {
 
 // The kinds of problems. Scripts read them in --json.
 const (
-	hiddenHeader   = "hidden_header"
-	hiddenKey      = "hidden_key"
-	transformation = "transformation"
-	oauth          = "oauth"
-	mutualTLS      = "mtls"
-	serverCA       = "server_ca"
-	destination    = "destination"
-	integration    = "integration"
-	connector      = "connector"
-	stream         = "stream"
-	operational    = "operational_endpoint"
-	unchecked      = "unchecked"
-	disabled       = "disabled"
-	notReplaced    = "not_replaced"
-	notInSource    = "not_in_source"
-	refused        = "refused"
-	unreadable     = "unreadable"
+	hiddenHeader    = "hidden_header"
+	hiddenKey       = "hidden_key"
+	transformation  = "transformation"
+	oauth           = "oauth"
+	mutualTLS       = "mtls"
+	serverCA        = "server_ca"
+	payloadFilter   = "filter"
+	order           = "order"
+	signatureSecret = "signature_secret"
+	signatureFormat = "signature_format"
+	destination     = "destination"
+	integration     = "integration"
+	connector       = "connector"
+	stream          = "stream"
+	operational     = "operational_endpoint"
+	unchecked       = "unchecked"
+	disabled        = "disabled"
+	notReplaced     = "not_replaced"
+	notInSource     = "not_in_source"
+	refused         = "refused"
+	unreadable      = "unreadable"
 )
 
 // A Subject names an event type, an application, or an endpoint of an application. The zero value
@@ -90,6 +94,15 @@ func (im *importer) reportUnchecked(detail, action string) {
 	}
 }
 
+// reportResult lists what the copy of e lacks after a write.
+func (im *importer) reportResult(s Subject, e *endpoint) {
+	if e.isComplete() {
+		im.reportParts(s, e.lacking)
+	} else {
+		im.reportIncomplete(s, e)
+	}
+}
+
 // reportIncomplete lists the steps that make the disabled copy of e work.
 func (im *importer) reportIncomplete(s Subject, e *endpoint) {
 	im.reportHeaders(s, e)
@@ -100,9 +113,7 @@ func (im *importer) reportIncomplete(s Subject, e *endpoint) {
 		}
 		im.report(s, hiddenKey, detail, "give the receiver the public key from "+s.command("secret", "")+", or put the old private key into --secrets")
 	}
-	for _, lost := range e.lost {
-		im.report(s, lost.kind, "Harepost does not use the endpoint's "+lost.name, lost.action)
-	}
+	im.reportParts(s, e.lacking)
 	if !e.Disabled {
 		im.report(s, disabled, "the copy is disabled and gets no messages", "when it is complete, run "+s.command("enable", ""))
 	}

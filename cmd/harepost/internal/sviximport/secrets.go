@@ -9,13 +9,21 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/engine/fanout"
 )
 
 // Secrets holds values that the source hides and the user supplies, by endpoint id.
-type Secrets map[string]struct {
-	Secret  string            `json:"secret"` // an Ed25519 private key
-	Headers map[string]string `json:"headers"`
+type Secrets map[string]Supplied
+
+// Supplied has the hidden values of one endpoint.
+type Supplied struct {
+	Secret          string               `json:"secret"` // an Ed25519 private key
+	Headers         map[string]string    `json:"headers"`
+	OAuth           svixapi.OAuthSecrets `json:"oauth"`
+	MTLS            client.MTLSSpec      `json:"mtls"`
+	SignatureSecret string               `json:"signatureSecret"`
 }
 
 // ParseSecrets parses and checks the JSON form of Secrets. Its errors contain no secret.
@@ -24,7 +32,9 @@ func ParseSecrets(text json.RawMessage) (Secrets, error) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&secrets); err != nil {
-		return nil, errors.New(`the format is {"ep_...": {"headers": {"NAME": "VALUE"}, "secret": "whsk_..."}}`)
+		return nil, errors.New(`the format is {"ep_...": {"headers": {"NAME": "VALUE"}, "secret": "whsk_...", "signatureSecret": "...", ` +
+			`"mtls": {"identity": "PEM", "ca": "PEM"}, "oauth": {"clientSecret": "...", "refreshToken": "...", "jwtParams": {"secretBase64": "..."}, ` +
+			`"extraParams": {}, "extraHeaders": {}}}}, in which each field is optional`)
 	}
 	for id, given := range secrets {
 		if _, ok := fanout.EndpointPrefix.Parse(id); !ok {
@@ -51,13 +61,21 @@ func (s Secrets) fill(e endpoint) *endpoint {
 	}
 	e.Headers = maps.Collect(maps.All(e.Headers))
 	e.hiddenHeaders = slices.DeleteFunc(slices.Clone(e.hiddenHeaders), func(hidden string) bool {
-		for name, value := range given.Headers {
-			if strings.EqualFold(name, hidden) && value != "" {
-				e.Headers[hidden] = value
-				return true
-			}
+		value := valueFold(given.Headers, hidden)
+		if value != "" {
+			e.Headers[hidden] = value
 		}
-		return false
+		return value != ""
 	})
 	return &e
+}
+
+// valueFold returns a value that is not empty, and whose name is equal to name in any case; or "".
+func valueFold(values map[string]string, name string) string {
+	for n, value := range values {
+		if strings.EqualFold(n, name) && value != "" {
+			return value
+		}
+	}
+	return ""
 }

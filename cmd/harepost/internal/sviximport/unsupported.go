@@ -7,56 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 )
-
-// A setting is a feature of Svix's cloud that changes an endpoint's requests, and that is not copied.
-type setting struct {
-	kind   string
-	path   string // below the endpoint
-	isSet  func(map[string]any) bool
-	name   string
-	action string
-	option string // the organization's setting that offers it
-}
-
-// exists is for a route that responds with 404 unless the endpoint has the setting.
-func exists(map[string]any) bool { return true }
-
-func hasText(object map[string]any, field string) bool {
-	text, _ := object[field].(string)
-	return text != ""
-}
-
-var settings = []setting{
-	{transformation, "/transformation", func(o map[string]any) bool { return o["enabled"] == true && hasText(o, "code") },
-		"transformation", "make the receiver accept the unchanged payload", "enableTransformations"},
-	{oauth, "/oauth", exists,
-		"OAuth client", "make the receiver check the signature or a fixed Authorization header instead", "enableEndpointOauthConfig"},
-	{mutualTLS, "/mtls", exists,
-		"client certificate", "make the receiver check the signature instead", "enableEndpointMtlsConfig"},
-	{serverCA, "/ca", func(o map[string]any) bool { return hasText(o, "cert") },
-		"own CA", "give the receiver a certificate from a public CA, or trust this CA for all receivers with the server's --egress-ca", "enableEndpointMtlsConfig"},
-}
-
-// readSettings returns the settings that an endpoint of the source has.
-func (im *importer) readSettings(ctx context.Context, path string) (found []*setting, err error) {
-	for i := range settings {
-		s, object := &settings[i], map[string]any{}
-		switch err := im.Source.Get(ctx, path+s.path, &object); {
-		case isAbsent(err):
-		case isWithheld(err):
-			if im.options()[s.option] != false {
-				im.reportWithheld("an endpoint's " + s.name)
-			}
-		case err != nil:
-			return nil, err
-		case s.isSet(object):
-			found = append(found, s)
-		}
-	}
-	return found, nil
-}
 
 // readOptions returns the organization's settings, or nil if the source does not show them.
 func (im *importer) readOptions(ctx context.Context) (options map[string]any) {
@@ -82,6 +35,14 @@ func (im *importer) reportWithheld(what string) {
 	im.reportUnchecked("the source refuses to show "+what, "check in Svix's dashboard that you use none, because it would not be copied")
 }
 
+// reportWithheldSetting is reportWithheld for an endpoint's setting, unless the organization's option
+// for it is off.
+func (im *importer) reportWithheldSetting(name, option string) {
+	if im.options()[option] != false {
+		im.reportWithheld("an endpoint's " + name)
+	}
+}
+
 // A collection is a list of Svix's cloud whose objects are not copied.
 type collection struct {
 	kind   string
@@ -92,7 +53,7 @@ type collection struct {
 
 var (
 	appCollections = []collection{
-		{destination, "/destination", "destination", "replace it with an endpoint, or keep sending this application's messages to Svix too"},
+		{destination, "/destination", "destination", "replace it with an endpoint, which `harepost endpoints order set` makes FIFO, or keep sending this application's messages to Svix too"},
 		{integration, "/integration", "integration", "give its user a token from `harepost apps portal`"},
 	}
 	organizationCollections = []collection{
@@ -108,6 +69,10 @@ type listed struct{ ID, UID, Name, Type, URL string }
 
 // reportOrganization reports the objects outside applications that are not copied.
 func (im *importer) reportOrganization(ctx context.Context) error {
+	if f := signatureFormatOf(ctx, im.Source); f != "" && f != signatureFormatOf(ctx, im.Destination) {
+		im.report(Subject{}, signatureFormat, "the signature format with the header "+f+" is not copied",
+			"show it in the source with `harepost signature-format get`, and set it with `harepost signature-format set`")
+	}
 	for _, c := range organizationCollections {
 		if err := im.reportCollection(ctx, Subject{}, c, nil); err != nil {
 			return err
@@ -118,6 +83,17 @@ func (im *importer) reportOrganization(ctx context.Context) error {
 		return err
 	}
 	return im.reportCollection(ctx, Subject{}, operationalEndpoints, present)
+}
+
+// signatureFormatOf returns the header of an account's own signature format. It returns "" without
+// one, and for a server or a token that does not show it.
+func signatureFormatOf(ctx context.Context, server *svixapi.Client) string {
+	api, err := client.New(server.Base, server.Token, client.Options{HTTPClient: server.HTTP, UserAgent: server.UserAgent})
+	if err != nil {
+		return ""
+	}
+	f, _ := api.SignatureFormat(ctx)
+	return f.Header
 }
 
 // reportCollection reports each object of c, unless one of present has its URL.
