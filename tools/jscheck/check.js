@@ -16,13 +16,14 @@ import ts from "typescript";
 const EXEMPT_LIST = "tools/jscheck/exempt.txt";
 const BROWSER_FOLDER = "api/internal/console/assets/";
 const BROWSER_TEST_FOLDER = "api/internal/console/browsertest/";
+const QUICKJS_FOLDER = "internal/script/worker/";
 const TEST_FOLDERS = [BROWSER_TEST_FOLDER, "tools/svix-clients/"];
 const OUTPUT_FOLDERS = ["bin", "out", "tools/openapi-client/out"];
 
 /** @type {import("eslint").Linter.Config[]} */
 const LINT_CONFIG = [
   js.configs.recommended,
-  { ignores: [`${BROWSER_FOLDER}**`], languageOptions: { globals: globals.nodeBuiltin } },
+  { ignores: [`${BROWSER_FOLDER}**`, `${QUICKJS_FOLDER}**`], languageOptions: { globals: globals.nodeBuiltin } },
   { files: ["**/*.cjs"], languageOptions: { globals: globals.node } },
   // Browser tests run in Node, and pass functions to the page.
   { files: [`${BROWSER_FOLDER}**`, `${BROWSER_TEST_FOLDER}**`], languageOptions: { globals: globals.browser } },
@@ -30,6 +31,7 @@ const LINT_CONFIG = [
 
 const COMMON_OPTIONS = { allowJs: true, checkJs: true, strict: true, noEmit: true, target: "es2023", moduleDetection: "force" };
 const BROWSER_OPTIONS = { module: "esnext", moduleResolution: "bundler", lib: ["es2023", "dom", "dom.iterable"], types: [] };
+const QUICKJS_OPTIONS = { module: "esnext", moduleResolution: "bundler", lib: ["es2024"], types: [] }; // only the language itself
 const NODE_OPTIONS = {
   module: "nodenext",
   lib: ["es2023"],
@@ -107,7 +109,8 @@ async function check(root) {
     ...stale,
     ...(await lint(root, checked)),
     ...checkTypes(root, sources.filter((file) => file.startsWith(BROWSER_FOLDER)), BROWSER_OPTIONS),
-    ...checkTypes(root, sources.filter((file) => !file.startsWith(BROWSER_FOLDER)), NODE_OPTIONS),
+    ...checkTypes(root, sources.filter((file) => file.startsWith(QUICKJS_FOLDER)), QUICKJS_OPTIONS),
+    ...checkTypes(root, sources.filter((file) => !file.startsWith(BROWSER_FOLDER) && !file.startsWith(QUICKJS_FOLDER)), NODE_OPTIONS),
   ];
 }
 

@@ -96,3 +96,8 @@ test("only files of commit 7bdc293 are exempt", (t) => {
   const exempt = readFileSync(path.join(HERE, "exempt.txt"), "utf8").match(/^[^#\s].*/gm) ?? [];
   assert.deepEqual(exempt.filter((file) => !released.includes(file)), [], "a new file must pass the checks");
 });
+
+test("code for QuickJS has the language of 2024, and nothing of Node", () => {
+  const name = "internal/script/worker/a.js";
+  expectFindings({ [name]: '"text".toWellFormed();\nprocess.exit();\n' }, [`${name}:2 no-undef`, `${name}:2 TS2591`]);
+});
