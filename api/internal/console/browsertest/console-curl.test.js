@@ -1,14 +1,13 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { promisify } from "node:util";
 
 import { startReceiver } from "./harness/receiver.js";
 
-// The assets have no package.json that would mark them as modules for Node.
-const source = readFileSync(new URL("../assets/console/curl.js", import.meta.url), "base64");
-const { curlCommand } = await import(`data:text/javascript;base64,${source}`);
+import { importAsset } from "./harness/asset.js";
+
+const { curlCommand } = await importAsset("console/curl.js");
 
 const receiver = await startReceiver();
 const SHELL_SYNTAX = 'it\'s "$(echo a)" `echo b` \\\' $HOME !! %s; echo c #';

@@ -114,7 +114,7 @@ test("messages say why they were not sent, and enabling an endpoint offers what 
   await see(page, "This message matched no endpoint.");
   await checkView(page, "portal-message-unmatched");
   await follow(page, "Messages");
-  await showOnly(page, "Endpoint was disabled");
+  await showOnly(page, "Not sent");
   assert.equal(await rows(page, "Messages").count(), 3);
   await follow(page, "order.paid");
   await see(page, "Accepted while this endpoint was disabled");

@@ -1,6 +1,6 @@
 // Changes the deliveries that match a filter: first a count, then a job.
 
-import { readNames } from "../portal/fields.js";
+import { atField, readNames } from "../portal/fields.js";
 import { fill, h } from "../shared/dom.js";
 import { checkbox, FieldError, form, input, submitButton } from "../shared/form.js";
 import { count, duration, number } from "../shared/format.js";
@@ -9,7 +9,7 @@ import { button, card, empty, facts, notice, pageHeader, toast } from "../shared
 import { describeFilter, readFilter } from "./filters.js";
 import { jobLoader, jobsCard } from "./jobs.js";
 import { requireNewLeader } from "./old-leader.js";
-import { atField, headersField, readHeaders, refuseHiddenHeaders } from "./send-fields.js";
+import { headersField, readHeaders, refuseHiddenHeaders } from "./send-fields.js";
 import { api, href, may, session } from "./session.js";
 
 /** @typedef {{matched: number, skipped: number, skip_reason?: string, warnings?: string[]}} Count */

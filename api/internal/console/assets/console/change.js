@@ -1,5 +1,6 @@
 // Runs, moves and changes one pending delivery.
 
+import { atField } from "../portal/fields.js";
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
@@ -7,7 +8,7 @@ import { input, select } from "../shared/form.js";
 import { timeField } from "../shared/range.js";
 import { button, toast } from "../shared/widgets.js";
 import { explainOldLeader } from "./old-leader.js";
-import { atField, headersField, readHeaders, refuseHiddenHeaders, refuseHiddenURL, toastSaved } from "./send-fields.js";
+import { headersField, readHeaders, refuseHiddenHeaders, refuseHiddenURL, toastSaved } from "./send-fields.js";
 import { api, may, session } from "./session.js";
 import { waitingReason } from "./words.js";
 

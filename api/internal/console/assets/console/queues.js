@@ -1,5 +1,6 @@
 // The named queues of an account.
 
+import { atField } from "../portal/fields.js";
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
@@ -11,7 +12,6 @@ import { table } from "../shared/table.js";
 import { badge, button, empty, pageHeader, toast } from "../shared/widgets.js";
 import { pager } from "./listing.js";
 import { nextStep } from "./next-step.js";
-import { atField } from "./send-fields.js";
 import { api, href, may } from "./session.js";
 
 /** @typedef {{name: string, parallelism: number, paused: boolean, lag: number, active: number}} Queue */

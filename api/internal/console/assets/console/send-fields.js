@@ -1,6 +1,5 @@
-// What the forms that write a send have in common: headers, hidden values, errors and warnings.
+// What the forms that write a send have in common: headers, hidden values and warnings.
 
-import { APIError } from "../shared/api.js";
 import { FieldError, textarea } from "../shared/form.js";
 import { toast } from "../shared/widgets.js";
 
@@ -58,25 +57,6 @@ export function refuseHiddenHeaders(field, headers) {
  */
 export function refuseHiddenURL(field, url) {
   if (isHidden(url)) throw new FieldError(field, "Replace *** with the user name and password, or remove ***@.");
-}
-
-/**
- * Returns a function that throws an error again, as a FieldError if the server names a field.
- * @param {(name: string) => string | undefined} [fieldOf] Finds the form's field for the API's name.
- * @returns {(error: unknown) => never}
- */
-export function atField(fieldOf = (name) => name) {
-  return (error) => {
-    if (!(error instanceof APIError) || error.status !== 400) throw error;
-    const [, name, reason] = error.body?.error?.match(/^invalid (?:send\.)?([\w.]+)(?:: (.*))?/s) ?? [];
-    const field = name && fieldOf(name);
-    if (!field) throw error;
-    // A field with several values needs the name as well. Most details only repeat the value.
-    const { detail = "" } = error.body;
-    if (field !== name || !reason) throw new FieldError(field, error.message);
-    const text = detail.includes(reason) ? detail : reason;
-    throw new FieldError(field, `${text[0].toUpperCase()}${text.slice(1)}.`);
-  };
 }
 
 /**

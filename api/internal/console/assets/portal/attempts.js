@@ -2,18 +2,20 @@
 
 import { path } from "../shared/api.js";
 import { headBlock, pane, responseBody, timeline } from "../shared/attempts.js";
-import { resultName, splitError } from "../shared/causes.js";
+import { bodyView, readBody } from "../shared/body.js";
+import { remedies, resultName, splitError } from "../shared/causes.js";
 import { h } from "../shared/dom.js";
 import { duration } from "../shared/format.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import { badge, idText } from "../shared/widgets.js";
+import { advancedLink } from "./advanced/setting.js";
 import { may } from "./context.js";
 import { nothingFound } from "./filters.js";
 import { href } from "./links.js";
 import { messageName, shownURL } from "./names.js";
 import { pager } from "./paging.js";
-import { succeeded } from "./status.js";
+import { canceled, succeeded } from "./status.js";
 
 const manualTrigger = 1;
 const excerptCharacters = 160;
@@ -32,11 +34,35 @@ function withheld({ response }) {
   return response === "EXPUNGED" ? "The sender has deleted this response." : null;
 }
 
+const wasSent = ({ cause }) => cause !== "canceled" && !remedies[cause];
+
+/** Shows a request that the endpoint's script has changed. The values of its headers are not stored. */
+function transformedPane(headers, { method, url, headerNames, body, bodyTruncated }) {
+  const isOwn = (name) => headerNames?.some((own) => own.toLowerCase() === name.toLowerCase());
+  return pane("Request, as the script changed it",
+    headBlock("Request headers", `${method} ${shownURL({ url })}`, Object.fromEntries([
+      ...Object.entries(headers).filter(([name]) => !isOwn(name)),
+      ...(headerNames ?? []).map((name) => [name, "(set by the script)"]),
+    ])),
+    body !== null && (body || !bodyTruncated) && bodyView("Request body", readBody(body)),
+    h("small", {}, body === null && "The body is the payload. ", bodyTruncated && "The body was longer; only its start is kept. ",
+      "Signatures and custom headers are not stored."));
+}
+
 function requestPane(message, attempt) {
+  if (remedies[attempt.cause] || attempt.status === canceled) return pane("Request", h("p", {}, "No request was made."));
   const headers = { "Content-Type": message.contentType ?? "application/json", "webhook-id": message.id };
+  if (attempt.request) return transformedPane(headers, attempt.request);
   return pane("Request",
     headBlock("Request headers", `POST ${shownURL(attempt)}`, headers),
-    h("small", {}, "The body is the payload. Signatures and custom headers are not stored."));
+    h("small", {}, may("ViewPayloads") ? "The body is the payload." : "Your access does not include the body, or a script's changes.",
+      " Signatures and custom headers are not stored."));
+}
+
+function remedyLink({ cause, msgId, endpointId: id }) {
+  if (cause !== "script_error") return advancedLink({ id }, "Open the endpoint's settings");
+  return may("ManageTransformations") &&
+    h("a", { href: href(path`/endpoints/${id}/transformation`, { msg: msgId }) }, "Open the script");
 }
 
 function response(attempt) {
@@ -59,13 +85,15 @@ export function messageTimeline(message, attempts, openID) {
     open: attempt.id === openID,
     manual: attempt.triggerType === manualTrigger,
     delivered: attempt.status === succeeded,
-    sent: attempt.cause !== "canceled",
+    canceled: attempt.status === canceled,
+    sent: wasSent(attempt),
     at: attempt.startedAt ?? attempt.timestamp,
     request: requestPane(message, attempt),
     error: errorOf(attempt),
     status: attempt.responseStatusCode,
     headers: attempt.responseHeaders,
     body: response(attempt),
+    remedyLink: remedyLink(attempt),
     timing: attempt.timing && { ...attempt.timing, resent: attempt.requestResent },
     latency: attempt.responseDurationMs,
     address: attempt.remoteIp,
@@ -80,9 +108,10 @@ function when(attempt) {
 }
 
 function result({ status, cause, responseStatusCode: code, responseDurationMs: ms }) {
+  if (status === canceled) return badge("neutral", "Canceled");
   return [
     badge(status === succeeded ? "good" : "bad", resultName(cause, code) ?? "No response"),
-    cause !== "canceled" && h("small", {}, duration(ms)),
+    wasSent({ cause }) && h("small", {}, duration(ms)),
   ];
 }
 

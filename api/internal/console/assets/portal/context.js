@@ -2,8 +2,8 @@
 
 /**
  * @typedef {ReturnType<typeof import("../shared/api.js").createClient>} Client
- * @typedef {"ViewEndpointSecret" | "ManageEndpointSecret" | "ManageEndpoint" | "CreateAttempts" |
- *   "SendTestEvents" | "ViewPayloads"} Permission The first four are a token's capabilities.
+ * @typedef {"ViewEndpointSecret" | "ManageEndpointSecret" | "ManageEndpoint" | "ManageTransformations" |
+ *   "CreateAttempts" | "SendTestEvents" | "ViewPayloads"} Permission The first five are a token's capabilities.
  *
  * @typedef {object} Context
  * @property {Client} api

@@ -1,11 +1,15 @@
 // One endpoint, with tabs for its messages, attempts and settings.
 
 import { path } from "../shared/api.js";
+import { remedies } from "../shared/causes.js";
 import { h, patch } from "../shared/dom.js";
 import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
 import { shortTime, time } from "../shared/time.js";
 import { button, notice, pageHeader } from "../shared/widgets.js";
+import { advancedCards } from "./advanced/cards.js";
+import { certificateNotice } from "./advanced/credentials.js";
+import { blockedNotice, loadOrder } from "./advanced/order.js";
 import { attemptTable } from "./attempts.js";
 import { app, isSender, may } from "./context.js";
 import {
@@ -30,7 +34,7 @@ const advice = "A message appears here as soon as the sender creates it for this
 const loadEndpoint = (id) => app.get(path`/endpoint/${id}`, { with_health: true }).then(withHealth);
 
 /** Says what the endpoint's state means for its messages, and what helps. */
-function consequence({ state, lastSuccessAt, waitingFor, disabledReason }) {
+function consequence({ state, cause, lastSuccessAt, waitingFor, disabledReason }) {
   const mayRecover = may("CreateAttempts");
   switch (state) {
     case "disabled":
@@ -38,6 +42,8 @@ function consequence({ state, lastSuccessAt, waitingFor, disabledReason }) {
         !disabledReason && "If that was not intended, check its attempts for failures. ",
         mayRecover && "Once it is enabled, you can send what it missed."];
     case "failing":
+      if (remedies[cause?.error]) return remedies[cause.error];
+      if (waitingFor === "order") return "Repair the server, then retry or skip the message that blocks the order.";
       return mayRecover && "Repair the server, then recover the failed messages to get them without waiting.";
     case "paused":
       return "Its messages wait until the sender resumes it.";
@@ -79,9 +85,9 @@ function heading(endpoint, tab) {
       ],
     }),
     stateNotice(endpoint),
-    tabs("Endpoint",
-      [[route, "Overview"], [`${route}/attempts`, "Attempts"], [`${route}/settings`, "Settings"]],
-      route + tab),
+    tabs("Endpoint", [
+      [route, "Overview"], [`${route}/attempts`, "Attempts"], [`${route}/settings`, "Settings"], [`${route}/advanced`, "Advanced"],
+    ], route + tab),
   ];
 }
 
@@ -110,9 +116,13 @@ export async function endpointMessagesView({ params: { id }, query, signal }) {
     load: () => Promise.all([
       loadEndpoint(id),
       app.get(path`/endpoint/${id}/msg`, { ...listParams(query), with_content: false }),
-    ]).then(async ([endpoint, page]) => [endpoint, page, await loadTasks(endpoint.id)]),
-    render([endpoint, page, tasks], refresh) {
-      patch(top, heading(endpoint, ""), taskTable(tasks, refresh), dayCard(endpoint.health));
+    ]).then(([endpoint, page]) => Promise.all([
+      endpoint, page, loadTasks(endpoint.id), endpoint.features?.includes("order") && loadOrder(endpoint),
+      certificateNotice(endpoint),
+    ])),
+    render([endpoint, page, tasks, order, expiry], refresh) {
+      patch(top, heading(endpoint, ""), order && blockedNotice(endpoint, order, refresh), expiry,
+        taskTable(tasks, refresh), dayCard(endpoint.health));
       return [messageTable(endpoint, page, query), pager(page, query)];
     },
   })]);
@@ -147,4 +157,10 @@ export async function endpointSettingsView({ params: { id } }) {
     await headersCard(endpoint),
     may("ManageEndpoint") && stopCard(endpoint),
   ];
+}
+
+/** @type {import("../shared/router.js").View} */
+export async function endpointAdvancedView({ params: { id }, signal }) {
+  const endpoint = await loadEndpoint(id);
+  return [heading(endpoint, "/advanced"), await advancedCards(endpoint, signal)];
 }

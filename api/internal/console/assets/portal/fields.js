@@ -1,7 +1,7 @@
 // What the forms of applications, endpoints and event types have in common.
 
 import { APIError, keepDigits } from "../shared/api.js";
-import { textarea } from "../shared/form.js";
+import { FieldError, textarea } from "../shared/form.js";
 
 /**
  * A field for a JSON object. It is empty for an empty object.
@@ -25,6 +25,36 @@ export function readJSON(label, text) {
   } catch (error) {
     throw new Error(`${label} is not valid JSON: ${/** @type {Error} */ (error).message}`, { cause: error });
   }
+}
+
+/**
+ * Parses a field that holds a JSON object, or throws a FieldError.
+ * @param {string} field
+ * @param {string} text
+ * @returns {Record<string, any>}
+ */
+export function readObject(field, text) {
+  let object;
+  try {
+    object = readJSON("This", text);
+  } catch (error) {
+    throw new FieldError(field, /** @type {Error} */ (error).message);
+  }
+  if (!/^\s*(\{|$)/.test(text)) throw new FieldError(field, "This must be a JSON object, in braces.");
+  return object;
+}
+
+/**
+ * Like readObject, for an object whose values are all strings.
+ * @param {string} field
+ * @param {string} text
+ * @returns {Record<string, string>}
+ */
+export function readStrings(field, text) {
+  const object = readObject(field, text);
+  const wrong = Object.keys(object).find((name) => typeof object[name] !== "string");
+  if (wrong !== undefined) throw new FieldError(field, `The value of ${wrong} must be text, in quotes.`);
+  return object;
 }
 
 /** @param {object} [value] */
@@ -59,9 +89,39 @@ export function changes(old, fields) {
  */
 export function withLabels(labels) {
   /** @param {{loc: string[], msg: string}} problem */
-  const sentence = ({ loc: [, field], msg }) => `${labels[field] ?? field}: ${msg}`;
+  const describe = ({ loc: [, field], msg }) => `${labels[field] ?? field}: ${msg}`;
   return (error) => {
     if (!(error instanceof APIError) || error.status !== 422) throw error;
-    throw new Error(error.body.detail.map(sentence).join("; "));
+    throw new Error(error.body.detail.map(describe).join("; "));
+  };
+}
+
+/**
+ * Makes a sentence of a text from the server.
+ * @param {string} text
+ */
+export const sentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}${/[.?]$/.test(text) ? "" : "."}`;
+
+/**
+ * Returns a function that throws an error again, as a FieldError if either API names a field.
+ * @param {(name: string) => string | undefined} [fieldOf] Finds the form's field for the API's name.
+ * @returns {(error: unknown) => never}
+ */
+export function atField(fieldOf = (name) => name) {
+  return (error) => {
+    if (!(error instanceof APIError)) throw error;
+    if (error.status === 422 && Array.isArray(error.body?.detail)) {
+      const [{ loc, msg }] = error.body.detail;
+      const field = fieldOf(loc.slice(1).join("."));
+      throw field ? new FieldError(field, sentence(/^(must|is|has|cannot|needs|expired) /.test(msg) ? `it ${msg}` : msg)) : error;
+    }
+    if (error.status !== 400) throw error;
+    const [, name, reason] = error.body?.error?.match(/^invalid (?:send\.)?([\w.]+)(?:: (.*))?/s) ?? [];
+    const field = name && fieldOf(name);
+    if (!field) throw error;
+    // A field with several values needs the name as well. Most details only repeat the value.
+    const { detail = "" } = error.body;
+    if (field !== name || !reason) throw new FieldError(field, error.message);
+    throw new FieldError(field, sentence(detail.includes(reason) ? detail : reason));
   };
 }

@@ -8,7 +8,7 @@ import { empty } from "../shared/widgets.js";
 import { api, may } from "./context.js";
 import { here } from "./links.js";
 import { pageSize } from "./paging.js";
-import { failed, messageStatuses, pending, retrying, succeeded } from "./status.js";
+import { canceled, failed, messageStatuses, pending, retrying, succeeded } from "./status.js";
 
 const names = ["status", "status_code_class", "event_types", "channel", "tag", "payload"];
 const dayMs = 86_400_000;
@@ -26,8 +26,9 @@ function choice(label, name, query, pairs) {
 
 /** The field for the status of a message at one endpoint. */
 export function statusField(query) {
-  return choice("Status", "status", query,
-    [[succeeded, "Delivered"], [pending, "Pending: queued"], [retrying, "Pending: retrying"], [failed, "Failed"]]);
+  return choice("Status", "status", query, [
+    [succeeded, "Delivered"], [pending, "Pending: queued"], [retrying, "Pending: retrying"], [failed, "Failed"], [canceled, "Canceled"],
+  ]);
 }
 
 /** The fields that only the list of all messages has. */
@@ -43,7 +44,7 @@ export function searchFields(query) {
 /** The fields for the result of an attempt. */
 export function resultFields(query) {
   return [
-    choice("Result", "status", query, [[succeeded, "Succeeded"], [failed, "Failed"]]),
+    choice("Result", "status", query, [[succeeded, "Succeeded"], [failed, "Failed"], [canceled, "Canceled"]]),
     choice("Response", "status_code_class", query,
       [[200, "2xx"], [300, "3xx"], [400, "4xx"], [500, "5xx"], [0, "No response"]]),
   ];

@@ -5,6 +5,8 @@ import { h, patch } from "../shared/dom.js";
 import { live } from "../shared/live.js";
 import { time } from "../shared/time.js";
 import { badge, button, card, facts, idText, notice, pageHeader } from "../shared/widgets.js";
+import { skipReasons } from "./advanced/filter.js";
+import { advancedLink } from "./advanced/setting.js";
 import { messageTimeline } from "./attempts.js";
 import { app, may } from "./context.js";
 import { jsonCard } from "./json.js";
@@ -83,7 +85,7 @@ function actions(message, endpoint) {
 }
 
 /** Shows what has become of the message at an endpoint, which has the fields of its status too. */
-function endpointSection(message, endpoint, attempts, openID, more) {
+function endpointSection(message, endpoint, attempts, openID, more, skipReason) {
   const [tone, name, ...lines] =
     explainDelivery(endpoint.deleted ? { ...endpoint, nextAttempt: null } : endpoint, endpoint);
   return h("section", { class: "card stack", "aria-label": `${shownURL(endpoint)}, ${endpoint.id}`, "data-key": endpoint.id },
@@ -93,12 +95,14 @@ function endpointSection(message, endpoint, attempts, openID, more) {
         h("p", { class: "muted" }, endpoint.description)),
       h("div", { class: "row" }, actions(message, endpoint))),
     h("p", {}, badge(tone, name), lines.map((line) => [" ", line, "."])),
+    skipReason,
+    endpoint.waitingFor === "order" && !endpoint.deleted && h("p", {}, advancedLink(endpoint, "Show what it waits for")),
     attempts.length > 0 && messageTimeline(message, attempts, openID),
     more && h("div", {}, button("Show more attempts", more, { class: "small" })));
 }
 
 /** Lists a page of the message's endpoints. The one that the query names is first, and unfolded. */
-function endpointSections(message, endpoints, log, query, refresh) {
+function endpointSections(message, endpoints, log, skips, query, refresh) {
   const isWanted = (endpoint) => endpoint.id === query.endpoint;
   return endpoints.toSorted((a, b) => isWanted(b) - isWanted(a)).map((endpoint) => {
     const attempts = log.at(endpoint.id);
@@ -106,7 +110,7 @@ function endpointSections(message, endpoints, log, query, refresh) {
     const linked = attempts.find(({ id }) => id === query.attempt);
     const more = !endpoint.skipped && log.hasMore(endpoint.id) &&
       (() => log.loadEarlier(endpoint.id).then(refresh));
-    return endpointSection(message, endpoint, attempts, unfold && (linked ?? attempts[0])?.id, more);
+    return endpointSection(message, endpoint, attempts, unfold && (linked ?? attempts[0])?.id, more, skips.show(endpoint));
   });
 }
 
@@ -114,6 +118,7 @@ function endpointSections(message, endpoints, log, query, refresh) {
 export async function messageView({ params: { id }, query, signal }) {
   const route = path`/msg/${id}`;
   const log = attemptLog(id);
+  const skips = skipReasons(id);
   const status = h("div");
   const warning = h("div");
   // The payload can be large, so it is loaded once.
@@ -123,14 +128,15 @@ export async function messageView({ params: { id }, query, signal }) {
     load: () => Promise.all([
       once,
       app.get(route, { with_status: true, with_content: false }),
-      app.get(`${route}/endpoint`, { with_skipped: true, limit, iterator: query.iterator }),
+      app.get(`${route}/endpoint`, { with_skipped: true, limit, iterator: query.iterator })
+        .then((page) => skips.load(page.data).then(() => page)),
       log.loadNewest(),
     ]),
     render([[message], current, page], refresh) {
       patch(status, messageStatus(current));
       patch(warning, current.delivery?.status === "unmatched" && unmatchedNotice(message, current.delivery));
       return [
-        endpointSections(message, page.data, log, query, refresh),
+        endpointSections(message, page.data, log, skips, query, refresh),
         pager(page, query, ["First endpoints", "More endpoints"]),
       ];
     },

@@ -18,23 +18,36 @@ async function loadHeaders({ id }) {
 }
 
 /**
+ * Returns the script that chooses the endpoint's requests with its variables, or "".
+ * @param {Endpoint} endpoint
+ */
+async function loadScript({ id }) {
+  const script = await app.get(path`/endpoint/${id}/transformation`).catch((error) => {
+    if (error.status !== 404) throw error; // a leader of release 0.2.0 runs no scripts
+  });
+  return script?.enabled ? `// webhook.env = ${JSON.stringify(script.variables ?? {})}\n${script.code}` : "";
+}
+
+/**
  * The customer can change the endpoint while the dialog is open. So the request repeats the URL that
- * the user has seen, and the headers are read again.
+ * the user has seen, and the headers and the script are read again.
  * @param {Endpoint} endpoint
  */
 async function approve(endpoint) {
-  const headers = await loadHeaders(endpoint);
+  const [headers, script] = await Promise.all([loadHeaders(endpoint), loadScript(endpoint)]);
   async function onSubmit() {
     if (await loadHeaders(endpoint) !== headers) {
       throw new Error("The headers have changed meanwhile. Cancel, and review them again.");
     }
+    if (await loadScript(endpoint) !== script) throw new Error("The script has changed meanwhile. Cancel, and review it again.");
     await app.patch(path`/endpoint/${endpoint.id}`, { url: endpoint.url, trustUrl: true });
   }
   const done = await formDialog({ title: "Approve this URL?", submit: "Approve", danger: true, onSubmit },
     h("p", {}, "These requests can then reach your own network, as far as the server allows. ",
       "Approve only a URL and headers that you trust."),
     codeBlock("Request", `POST ${endpoint.url}${headers}`),
-    h("p", {}, "If the customer changes either, the endpoint is restricted again."));
+    script && [h("p", {}, "This script chooses their method, headers and body:"), codeBlock("Script", script)],
+    h("p", {}, "If the customer changes any of this, the endpoint is restricted again."));
   if (!done) return;
   await reload();
   toast("The URL is approved.");

@@ -1,7 +1,9 @@
 // The views of an application, by their routes. The portal and the console both show them.
 
+import { filterView } from "./advanced/filter-form.js";
+import { transformationView } from "./advanced/transformation-form.js";
 import { editEndpointView, newEndpointView } from "./endpoint-form.js";
-import { endpointAttemptsView, endpointMessagesView, endpointSettingsView } from "./endpoint.js";
+import { endpointAdvancedView, endpointAttemptsView, endpointMessagesView, endpointSettingsView } from "./endpoint.js";
 import { endpointsView } from "./endpoints.js";
 import { messageView } from "./message.js";
 import { messagesView } from "./messages.js";
@@ -13,6 +15,9 @@ export const applicationRoutes = {
   "/endpoints/:id": endpointMessagesView,
   "/endpoints/:id/attempts": endpointAttemptsView,
   "/endpoints/:id/settings": endpointSettingsView,
+  "/endpoints/:id/advanced": endpointAdvancedView,
+  "/endpoints/:id/filter": filterView,
+  "/endpoints/:id/transformation": transformationView,
   "/endpoints/:id/edit": editEndpointView,
   "/messages": messagesView,
   "/messages/:id": messageView,

@@ -10,7 +10,8 @@ import { button, card, notice, toast } from "../shared/widgets.js";
 import { app, may } from "./context.js";
 import { verifyingCode } from "./verify.js";
 
-const gracePeriods = [
+/** The choices for how long an old secret still signs. */
+export const gracePeriods = [
   ["3600", "In 1 hour"], ["86400", "In 24 hours"], ["604800", "In 7 days"], ["0", "Immediately"],
 ];
 

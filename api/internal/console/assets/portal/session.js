@@ -191,5 +191,5 @@ function may(permission) {
 
 /** Reports whether the token can change nothing. */
 export function isReadOnly() {
-  return !["ManageEndpoint", "ManageEndpointSecret", "CreateAttempts"].some(may);
+  return !["ManageEndpoint", "ManageEndpointSecret", "ManageTransformations", "CreateAttempts"].some(may);
 }

@@ -7,17 +7,20 @@ import { count } from "../shared/format.js";
 import { navigate, reload } from "../shared/router.js";
 import { time } from "../shared/time.js";
 import { button, card, facts, idText, toast } from "../shared/widgets.js";
+import { featuresLink } from "./advanced/cards.js";
 import { app, isSender, may } from "./context.js";
 import { href, link } from "./links.js";
 import { shownURL } from "./names.js";
 
 /** The card with the endpoint's filters and rate. */
-export function settingsCard({ id, uid, metadata, eventTypes, channels, throttleRate, createdAt }) {
+export function settingsCard(endpoint) {
+  const { id, uid, metadata, eventTypes, channels, throttleRate, createdAt } = endpoint;
   const edit = link(path`/endpoints/${id}/edit`, "Edit endpoint", { class: "button" });
   return card({ title: "Details", actions: may("ManageEndpoint") && edit }, facts([
     ["Event types", eventTypes?.join(", ") ?? "All"],
     ["Channels", channels?.join(", ") ?? "All"],
     ["Rate limit", throttleRate ? `${count(throttleRate, "message")} per second` : "None"],
+    ["Also uses", featuresLink(endpoint)],
     ["Created", time(createdAt)],
     ["Endpoint ID", idText(id)],
     ["UID", isSender && uid && h("code", {}, uid)],
@@ -41,7 +44,7 @@ async function remove(endpoint) {
     title: "Delete this endpoint?", submit: "Delete", danger: true,
     onSubmit: () => app.delete(path`/endpoint/${endpoint.id}`),
   }, h("p", {}, h("strong", {}, shownURL(endpoint)),
-    " receives nothing more, and its secret and headers are deleted. This cannot be undone."));
+    " receives nothing more, and its secrets and settings are deleted. This cannot be undone."));
   if (!done) return;
   await navigate(href("/"), { replace: true });
   toast("The endpoint is deleted.");

@@ -10,19 +10,21 @@ export const succeeded = 0;
 export const pending = 1;
 export const failed = 2;
 export const retrying = 3;
+export const canceled = 4;
 
 /** The tone and name of each status of a whole message. */
 export const messageStatuses = {
   delivered: ["good", "Delivered"],
   pending: ["warn", "Pending"],
   failed: ["bad", "Failed"],
-  skipped: ["neutral", "Endpoint was disabled"],
+  skipped: ["neutral", "Not sent"],
   unmatched: ["neutral", "Matched no endpoint"],
 };
 
 /** @type {Record<string, string>} */
 const reasons = {
   turn: "Other messages are ahead",
+  order: "An earlier message of this ordered endpoint has not arrived",
   concurrency: "Other requests are in progress",
   rate: "The endpoint is at its rate limit",
   retry_after: "The endpoint's server asked for a pause",
@@ -36,8 +38,11 @@ const reasons = {
 
 /** Returns the tone and name of a message's status at one endpoint, and the lines that explain it. */
 export function explainDelivery({ status, skipped, nextAttempt, waitingFor }, endpoint) {
+  if (skipped === "filter") return ["neutral", "Filtered out", "It did not match this endpoint's payload filter"];
   if (skipped) return ["neutral", "Not sent", "Accepted while this endpoint was disabled"];
   if (status === succeeded) return ["good", "Delivered"];
+  if (waitingFor === "order") return ["info", "Pending: in order", reasons.order];
+  if (status === canceled && !nextAttempt) return ["neutral", "Canceled", "The endpoint's script chose not to send it"];
   if (!nextAttempt) return ["bad", "Failed", "No retry is planned"];
   return [
     ...(status === pending ? ["info", "Pending: queued"] : ["warn", "Pending: retrying"]),
@@ -56,13 +61,13 @@ export function deliveryStatus(delivery, endpoint) {
 export function messageStatus({ delivery }) {
   if (!delivery) return h("span", { class: "muted" }, "Unknown");
   const { status, counts, nextAttemptAt, waitingFor } = delivery;
-  const words = { delivered: "delivered", pending: "pending", failed: "failed", skipped: "disabled" };
+  const words = { delivered: "delivered", pending: "pending", failed: "failed", skipped: "not\u00a0sent" };
   const parts = Object.entries(words).filter(([name]) => counts[name] > 0);
   return [
     badge(...messageStatuses[status]),
     parts.length > 1 &&
       h("small", {}, "Endpoints: ", parts.map(([name, word]) => `${number(counts[name])}\u00a0${word}`).join(", ")),
-    nextAttemptAt && h("small", {}, "Next try ", countdown(nextAttemptAt)),
+    nextAttemptAt && waitingFor !== "order" && h("small", {}, "Next try ", countdown(nextAttemptAt)),
     reasons[waitingFor] && h("small", {}, reasons[waitingFor]),
   ];
 }

@@ -59,7 +59,7 @@ const maxRetryAfterMs = 5000;
 
 /**
  * Returns a client whose methods resolve to the response's JSON, or throw an APIError. It repeats
- * a read that gets a 429 with a short Retry-After.
+ * a read that gets a 429 with a short Retry-After. A body that is a string is sent as it is.
  * @param {object} options
  * @param {string} options.base The prefix of every path, after root.
  * @param {Record<string, string>} options.headers
@@ -79,7 +79,7 @@ export function createClient(options) {
       method,
       cache: "no-store",
       headers: { ...own, "X-Harepost-Avoid-401": "1", ...(body && { "Content-Type": "application/json" }) },
-      body: body && JSON.stringify(body),
+      body: typeof body === "string" ? body : body && JSON.stringify(body),
       signal: method === "GET" ? AbortSignal.timeout(30_000) : undefined,
     });
     let response, text;

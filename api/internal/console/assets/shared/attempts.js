@@ -1,7 +1,7 @@
 // The timeline of attempts, of a send or of a message: each with its request, response and timing.
 
 import { bodyView, readBody } from "./body.js";
-import { resultName, splitError } from "./causes.js";
+import { remedies, resultName, splitError } from "./causes.js";
 import { h } from "./dom.js";
 import { time } from "./time.js";
 import { timingView } from "./timing.js";
@@ -16,6 +16,7 @@ import { badge, codeBlock } from "./widgets.js";
  * @property {boolean} [open] Whether it is unfolded at first.
  * @property {boolean} manual
  * @property {boolean} delivered
+ * @property {boolean} [canceled] By the endpoint's script, which is no failure.
  * @property {boolean} sent False if it ended before a request was tried.
  * @property {string} at
  * @property {Child} request
@@ -23,6 +24,7 @@ import { badge, codeBlock } from "./widgets.js";
  * @property {number | null} status The response's status.
  * @property {Record<string, string>} [headers] The response's headers.
  * @property {Child} body What to show below them.
+ * @property {Child} [remedyLink] Leads to the setting that the remedy of its cause is about.
  * @property {import("./timing.js").Timing} [timing]
  * @property {number} latency
  * @property {string | null} address
@@ -56,12 +58,20 @@ export const pane = (title, ...children) =>
   h("div", { class: "stack tight" }, h("h3", {}, title), children);
 
 /** @param {Attempt} attempt */
-function responsePane({ error, status, headers, body, sent }) {
+const wasSent = ({ sent, error }) => sent && !remedies[splitError(error).cause];
+
+/** @param {Attempt} attempt */
+function responsePane(attempt) {
+  const { error, status, headers, body } = attempt;
   const { cause, message } = splitError(error);
+  if (attempt.canceled) {
+    return pane("Response", h("p", {}, "The endpoint's script canceled this request, so nothing was sent. No retry follows."));
+  }
   if (!status) {
     return pane("Response",
-      h("p", {}, sent ? "There was no response:" : "Nothing was sent:"),
-      codeBlock("Error", message || cause));
+      h("p", {}, wasSent(attempt) ? "There was no response:" : "Nothing was sent:"),
+      codeBlock("Error", message || cause),
+      remedies[cause] && h("p", {}, remedies[cause], " ", attempt.remedyLink));
   }
   return pane("Response",
     headBlock("Response headers", `HTTP ${cause === "http_status" ? message : status}`, headers),
@@ -76,15 +86,15 @@ function responsePane({ error, status, headers, body, sent }) {
 export function timeline(attempts) {
   return h("ol", { class: "timeline" }, attempts.map((attempt) => {
     const { key, number, manual, timing } = attempt;
-    const tone = attempt.delivered ? "good" : "bad";
+    const tone = attempt.delivered ? "good" : attempt.canceled ? "neutral" : "bad";
     return h("li", { class: tone, "data-key": key },
       h("details", { open: attempt.open },
         h("summary", {},
           h("strong", {}, `Attempt${number ? ` ${number}` : ""}${manual ? ", manual" : ""}`), " ",
-          badge(tone, resultName(splitError(attempt.error).cause, attempt.status)), " ",
+          badge(tone, attempt.canceled ? "Canceled" : resultName(splitError(attempt.error).cause, attempt.status)), " ",
           time(attempt.at)),
         h("div", { class: "stack" },
           h("div", { class: "columns" }, attempt.request, responsePane(attempt)),
-          attempt.sent && timing && pane("Timing", timingView(timing, attempt.latency, attempt.address)))));
+          wasSent(attempt) && timing && pane("Timing", timingView(timing, attempt.latency, attempt.address)))));
   }));
 }

@@ -46,7 +46,7 @@ function isJSON(text) {
  * Changes only white space. JSON.stringify would round large numbers and drop repeated keys.
  * @param {string} text
  */
-function indentJSON(text) {
+export function indentJSON(text) {
   let depth = 0;
   /** @param {number} level */
   const newline = (level) => `\n${"  ".repeat(Math.min(level, maxIndentLevels))}`;

@@ -10,8 +10,21 @@ export const causes = {
   tls_failure: "TLS failure",
   invalid_response: "Invalid response",
   address_blocked: "Address blocked",
+  script_error: "Script error",
+  oauth_failure: "No OAuth2 token",
+  credential_error: "Credential unusable",
   expired: "Expired",
   canceled: "Not sent",
+};
+
+/** @type {Record<string, string>} What helps with the causes that end an attempt before its request. */
+export const remedies = {
+  script_error: "The endpoint's script failed, and the original payload is never sent in its place. " +
+    "Preview the script on the message, and correct it. A retry uses the new script.",
+  oauth_failure: "The token server gave no access token, so the receiver was not called. " +
+    "Check that it is up, and check the token URL, client ID, secret and scopes. A refresh token may have expired.",
+  credential_error: "The token or certificate is not allowed for this URL, or its credential was deleted. " +
+    "Save it again with the URL's origin, or change the URL back.",
 };
 
 /**

@@ -53,6 +53,28 @@ export function checkbox(label, { hint, ...attributes }) {
   return labelled(label, h("input", { type: "checkbox", ...attributes }), hint, "check");
 }
 
+/** @type {WeakMap<Element, (values: Record<string, string>) => boolean>} */
+const conditions = new WeakMap();
+
+/**
+ * Fields that a form shows, validates and submits only while a condition holds.
+ * @param {(values: Record<string, string>) => boolean} condition Gets the form's values.
+ * @param {...import("./dom.js").Child} fields
+ */
+export function onlyIf(condition, ...fields) {
+  const group = h("fieldset", { class: "stack" }, fields);
+  conditions.set(group, condition);
+  return group;
+}
+
+// The values are read again for each group, because one can hold the field that a later one tests.
+function applyConditions(element) {
+  for (const group of element.querySelectorAll("fieldset")) {
+    const condition = conditions.get(group);
+    if (condition) group.hidden = group.disabled = !condition(Object.fromEntries(new FormData(element)));
+  }
+}
+
 /** An error that a form shows at the field with a name. */
 export class FieldError extends Error {
   /**
@@ -88,6 +110,8 @@ export function submitButton(label, className = "primary") {
 export function form({ onSubmit, ...attributes }, ...children) {
   const problem = h("div", { class: "form-error" });
   const element = h("form", { class: "stack", onsubmit, ...attributes }, problem, children);
+  element.addEventListener("change", () => applyConditions(element));
+  applyConditions(element);
   async function onsubmit(event) {
     event.preventDefault();
     if (element.ariaBusy) return;
@@ -95,7 +119,7 @@ export function form({ onSubmit, ...attributes }, ...children) {
     fill(problem);
     for (const control of element.querySelectorAll("[aria-invalid]")) markField(control, "");
     try {
-      const data = new FormData(element);
+      const data = new FormData(element, event.submitter);
       await onSubmit(Object.fromEntries(data), data);
     } catch (error) {
       if (error instanceof TypeError) reportError(error);

@@ -7,6 +7,8 @@
 // ASSETS=disk            serves the assets of the working tree instead of the embedded ones
 
 export { openPage, tabTo } from "./browser.js";
+export { makeCertificate } from "./certificate.js";
+export { faultAt } from "./form.js";
 export { startReceiver, startSite } from "./receiver.js";
 export { startServer } from "./server.js";
 export { steps } from "./steps.js";

@@ -1,19 +1,21 @@
 import { once } from "node:events";
-import { createServer } from "node:http";
+import http from "node:http";
+import https from "node:https";
 
 import { atEnd } from "./cleanup.js";
 import { until } from "./wait.js";
 
 /**
- * @typedef {{method: string, path: string, headers: object, bytes: Buffer, body: string}} Received
+ * @typedef {{method: string, path: string, headers: object, bytes: Buffer, body: string, client?: string}} Received
  * @typedef {{status?: number, headers?: Record<string, string>, body?: string}} Reply
  */
 
 /**
  * Starts a webhook receiver that records its requests. A test may replace `respond`.
  * @param {(request: Received) => Reply | Promise<Reply>} [respond] by default, 200
+ * @param {import("node:https").ServerOptions} [tls] serves HTTPS; `client` then names the client's certificate
  */
-export async function startReceiver(respond = () => ({})) {
+export async function startReceiver(respond = () => ({}), tls = undefined) {
   let taken = 0;
   const receiver = {
     url: "",
@@ -26,13 +28,14 @@ export async function startReceiver(respond = () => ({})) {
       return until(`request ${index + 1} at the receiver`, () => receiver.requests[index]);
     },
   };
-  const server = createServer((incoming, response) => {
+  const server = (tls ? https : http).createServer({ ...tls }, (incoming, response) => {
     const { method, url: path, headers } = incoming;
     const chunks = [];
     incoming.on("data", (chunk) => chunks.push(chunk));
     incoming.on("end", async () => {
       const bytes = Buffer.concat(chunks);
-      const request = { method, path, headers, bytes, body: bytes.toString() };
+      const client = incoming.socket.getPeerCertificate?.().subject?.CN;
+      const request = { method, path, headers, bytes, body: bytes.toString(), client };
       receiver.requests.push(request);
       const reply = await receiver.respond(request);
       response.writeHead(reply.status ?? 200, reply.headers).end(reply.body);
@@ -40,7 +43,7 @@ export async function startReceiver(respond = () => ({})) {
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   atEnd(() => server.close().closeAllConnections());
-  receiver.url = `http://127.0.0.1:${server.address().port}`;
+  receiver.url = `${tls ? "https" : "http"}://127.0.0.1:${server.address().port}`;
   return receiver;
 }
 

@@ -3,15 +3,13 @@
 // The API replaces a send as a whole. So the form holds every field of it, those without a control
 // of their own as JSON, and saves the send only if it was edited.
 
-import { jsonField, readJSON } from "../../portal/fields.js";
+import { atField, jsonField, readObject } from "../../portal/fields.js";
 import { path } from "../../shared/api.js";
 import { h } from "../../shared/dom.js";
 import { checkbox, FieldError, form, input, select, submitButton, textarea } from "../../shared/form.js";
 import { navigate } from "../../shared/router.js";
 import { card, empty, pageHeader } from "../../shared/widgets.js";
-import {
-  atField, headersField, isHidden, readHeaders, refuseHiddenHeaders, refuseHiddenURL, toastSaved,
-} from "../send-fields.js";
+import { headersField, isHidden, readHeaders, refuseHiddenHeaders, refuseHiddenURL, toastSaved } from "../send-fields.js";
 import { api, exactAPI, href, may, session } from "../session.js";
 import { timesFields } from "./times-form.js";
 
@@ -23,7 +21,7 @@ import { timesFields } from "./times-form.js";
 const methods = ["POST", "PUT", "PATCH", "DELETE", "GET"];
 
 /** The fields of a send that have a control. The field "options" has all others. */
-const sendNames = ["target", "method", "headers", "body", "queue", "sign"];
+const sendNames = ["target", "method", "headers", "body", "queue", "credential", "sign"];
 const settingNames = ["id", "description", "cron", "timezone"];
 
 const withFields = atField((name) => {
@@ -39,7 +37,8 @@ function sendFields(send) {
     input("Target URL", { name: "target", value: send.target, required: true, inputmode: "url", autocapitalize: "off" }),
     h("div", { class: "fields-row" },
       select("Method", { name: "method", value: send.method, options: methods.map((method) => [method, method]) }),
-      input("Queue", { name: "queue", value: send.queue, placeholder: "none", autocapitalize: "off" })),
+      input("Queue", { name: "queue", value: send.queue, placeholder: "none", autocapitalize: "off" }),
+      input("Credential", { name: "credential", value: send.credential, placeholder: "none", autocapitalize: "off" })),
     headersField("Headers", send.headers, Object.values(send.headers ?? {}).some(isHidden)
       ? "*** hides a credential. It stays unless you edit the send; then you must enter it again."
       : "One on each line."),
@@ -60,13 +59,7 @@ function sendFields(send) {
  * @returns {Record<string, any>}
  */
 function readOptions(text) {
-  let options;
-  try {
-    options = readJSON("This", text);
-  } catch (error) {
-    throw new FieldError("options", /** @type {Error} */ (error).message);
-  }
-  if (options?.constructor !== Object) throw new FieldError("options", "This must be a JSON object, in braces.");
+  const options = readObject("options", text);
   const own = sendNames.find((name) => name in options);
   if (own) throw new FieldError("options", `Remove ${own}, which has its own field above.`);
   return options;
@@ -85,8 +78,8 @@ function readSend(values, body) {
     refuseHiddenURL("options", callback?.target);
     refuseHiddenHeaders("options", callback?.headers);
   }
-  const queue = values.queue.trim() || undefined;
-  return { ...options, target, method: values.method, headers, body, queue, sign: "sign" in values };
+  const [queue, credential] = [values.queue, values.credential].map((name) => name.trim() || undefined);
+  return { ...options, target, method: values.method, headers, body, queue, credential, sign: "sign" in values };
 }
 
 /** @param {Values} values */

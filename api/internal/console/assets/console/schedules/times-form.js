@@ -1,8 +1,8 @@
 // The fields of a schedule's times, with a preview that follows the typing.
 
+import { atField } from "../../portal/fields.js";
 import { fill, h } from "../../shared/dom.js";
 import { FieldError, input, markField } from "../../shared/form.js";
-import { atField } from "../send-fields.js";
 import { api } from "../session.js";
 import { nextTimes } from "./runs.js";
 

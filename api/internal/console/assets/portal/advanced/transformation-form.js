@@ -1,0 +1,96 @@
+// The page that edits an endpoint's script, and previews it.
+
+import { APIError, path } from "../../shared/api.js";
+import { formDialog } from "../../shared/dialog.js";
+import { fill, h } from "../../shared/dom.js";
+import { checkbox, FieldError, form, markField, submitButton, textarea } from "../../shared/form.js";
+import { button, card, empty } from "../../shared/widgets.js";
+import { app, may } from "../context.js";
+import { atField, jsonField, readStrings } from "../fields.js";
+import { failureView, previewView, selectLine } from "./preview.js";
+import { readyScripts, startingScript } from "./ready-scripts.js";
+import { sampleFields, tryButton, withSample } from "./sample.js";
+import { advancedLink, editorHeader, leaveEditor, routeOf } from "./setting.js";
+import { explainDisabled } from "./transformation.js";
+
+/** @typedef {Record<string, string>} Values */
+
+/** @param {Values} values */
+function readScript({ code, variables }) {
+  if (!/\bhandler\b/.test(code)) throw new FieldError("code", "The script must define a function named handler.");
+  return { code, variables: readStrings("variables", variables) };
+}
+
+/**
+ * The buttons that put a ready script into the editor. They ask before they replace the user's own.
+ * @param {HTMLTextAreaElement} editor
+ */
+function readyButtons(editor) {
+  /** @param {string} name */
+  async function use(name) {
+    const isOwn = !["", startingScript, ...Object.values(readyScripts)].includes(editor.value);
+    if (isOwn && !(await formDialog({ title: `Use the script for ${name}?`, submit: "Replace", onSubmit: () => true },
+      h("p", {}, "It replaces the text in the editor. The saved script stays until you save.")))) return;
+    editor.value = readyScripts[name];
+    markField(editor, "");
+    editor.dispatchEvent(new Event("input", { bubbles: true }));
+  }
+  return h("div", { class: "row", role: "group", "aria-label": "Ready scripts" },
+    h("span", { class: "muted" }, "Start from a script for"),
+    Object.keys(readyScripts).map((name) => button(name, () => use(name), { class: "small" })));
+}
+
+/** @type {import("../../shared/router.js").View} */
+export async function transformationView({ params, query }) {
+  const endpoint = await app.get(path`/endpoint/${params.id}`);
+  const header = editorHeader(endpoint, "Transformation");
+  if (!may("ManageTransformations")) return [header, empty("Your access does not allow you to edit scripts")];
+  const route = routeOf(endpoint, "transformation");
+  const [script, sample] = await Promise.all([app.get(route), sampleFields(endpoint, query.msg)]);
+  const codeField = textarea("Script", {
+    name: "code", value: script.code ?? startingScript, rows: 20, wrap: "off", autocapitalize: "off", class: "editor",
+    hint: "JavaScript without network or modules. If it throws, the attempt fails, and nothing is sent.",
+  });
+  const editor = /** @type {HTMLTextAreaElement} */ (codeField.querySelector("textarea"));
+  const result = h("div", { class: "stack", role: "status" });
+  const outdated = h("p", { class: "muted", hidden: true }, "This preview is from before your last change.");
+
+  /** @param {Values} values */
+  async function preview(values) {
+    fill(result);
+    outdated.hidden = true;
+    const { code, variables } = readScript(values);
+    try {
+      const members = { code: JSON.stringify(code), variables: JSON.stringify(variables) };
+      fill(result, previewView(await withSample(`${route}/simulate`, values, members)));
+    } catch (error) {
+      if (!(error instanceof APIError) || error.body?.code !== "transformation_failed") throw error;
+      fill(result, failureView(error.message, editor));
+    }
+  }
+
+  /** @param {Values} values */
+  async function save(values) {
+    await app.patch(route, { ...readScript(values), enabled: "enabled" in values }).catch((error) => {
+      selectLine(editor, error.message);
+      throw error;
+    });
+    await leaveEditor(endpoint, "The script is saved.");
+  }
+
+  /** @param {Values} values */
+  const onSubmit = (values) => (values.try ? preview : save)(values)
+    .catch(atField((name) => (name in values ? name : undefined))).catch(explainDisabled);
+  return [header, form({ onSubmit, oninput: () => (outdated.hidden = !result.hasChildNodes()) },
+    h("div", { class: "columns editing" },
+      h("div", { class: "card stack" },
+        readyButtons(editor),
+        codeField,
+        jsonField("Variables", {
+          name: "variables", value: script.variables, rows: 3, placeholder: '{"CHANNEL": "orders"}',
+          hint: "Optional. A JSON object of strings, which the script reads as webhook.env. Anyone who may read the script can read them.",
+        }),
+        checkbox("Run the script before each attempt", { name: "enabled", checked: script.enabled || !script.code })),
+      card({ title: "Preview", description: "Nothing is sent or saved." }, sample, tryButton("Preview"), outdated, result)),
+    h("div", { class: "row" }, submitButton("Save script"), advancedLink(endpoint, "Cancel", { class: "button" })))];
+}
