@@ -17,6 +17,9 @@ const pending = await account.send("queued", url, { queue: "imports" });
 await account.api("PUT", "/v1/schedules/report", { cron: "0 0 29 2 *", send: { target: url, body: "in_1042" } });
 await account.api("POST", "/v1/domains", { domain: "your-app.com" });
 
+await account.api("PUT", "/v1/signature-format", { preset: "github" });
+await account.api("PUT", "/v1/credentials/erp", { origins: [url], oauth: { token_url: url, client_id: "a", client_secret: "b" } });
+
 const fanOut = (method, path, body) => account.api(method, `/api/v1${path}`, body);
 await fanOut("POST", "/event-type", { name: "order.paid", description: "", schemas: { 1: { examples: [{}] } } });
 await fanOut("POST", "/event-type", { name: "order.lost", description: "", archived: true });
@@ -33,7 +36,8 @@ const pages = [
   "/event-types", "/event-types/order.paid",
   "/event-types/order.lost", "/apps", "/apps/acme", "/apps/acme/details", "/apps/acme/messages",
   `/apps/acme/messages/${message}`, "/apps/acme/endpoints/erp", "/apps/acme/endpoints/erp/attempts",
-  "/apps/acme/endpoints/erp/settings", "/apps/acme/endpoints/off/settings", "/",
+  "/apps/acme/endpoints/erp/settings", "/apps/acme/endpoints/off/settings", "/apps/acme/endpoints/erp/advanced",
+  "/settings/credentials", "/settings/credentials/erp", "/",
 ];
 
 /** The buttons that send no request of their own. */

@@ -36,10 +36,10 @@ export function deliveryTimeline(request, attempts) {
 
 /**
  * Shows the request of a delivery or a schedule.
- * @param {{method: string, target: string, headers?: Record<string, string>, body_dropped?: boolean,
+ * @param {{method: string, target: string, headers?: Record<string, string>, body_dropped?: boolean, customer?: object,
  *   content: import("../shared/body.js").Body | null}} request
  */
-export function requestPane({ method, target, headers, content, body_dropped: dropped }) {
+export function requestPane({ method, target, headers, content, body_dropped: dropped, customer }) {
   const head = headBlock("Request headers", `${method} ${target}`, headers);
   if (!session.payloads) return pane("Request", head, barred("payloads"));
   return pane("Request",
@@ -48,7 +48,8 @@ export function requestPane({ method, target, headers, content, body_dropped: dr
       ? h("p", {}, "The body is no longer retained, so this delivery cannot be replayed.")
       : bodyView("Request body", content),
     h("small", {},
-      "Harepost's own headers and signatures are not stored. Credentials appear as ***."));
+      "Harepost's own headers and signatures are not stored. Credentials appear as ***.",
+      customer && " If the endpoint has a script, the message's page shows what that sent."));
 }
 
 function response(attempt) {

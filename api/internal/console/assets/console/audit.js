@@ -43,6 +43,8 @@ const accountSubjects = {
   key: "API key",
   org_token: "Organization token",
   signing_secret: "Signing secret",
+  signature_format: "Signature format",
+  credential: "Credential",
   qstash_keys: "QStash signing keys",
   url_group: "URL group",
   domain: "Domain",
@@ -69,6 +71,9 @@ const subjects = {
 /** @type {Record<string, string>} */
 const actorTypes = { ...subjects, api_key: "API key", anonymous: "Open sign-up", server: "The server" };
 
+/** @type {Record<string, string>} The changed fields whose names are not plain words. */
+const fieldNames = { oauth: "OAuth2", mtls: "mutual TLS", skip_failed: "skips failed messages" };
+
 /**
  * Names an actor in a few words.
  * @param {Name} actor
@@ -79,6 +84,7 @@ export function actorName({ type, name }) {
 
 /** @param {string} action */
 function actionName(action) {
+  if (action === "message.skipped") return "Message skipped in its order";
   const [subject, verb = ""] = action.split(".");
   return `${subjects[subject] ?? subject} ${verb.replaceAll("_", " ")}`;
 }
@@ -103,6 +109,8 @@ function pageOf({ action, object: { type, id }, application_id: app, application
     job: ["/failures"],
     source: [path`/sources/${id}`],
     domain: ["/settings"],
+    signature_format: ["/settings"],
+    credential: [path`/settings/credentials/${id}`],
     account: ["/"],
     key: may("full") ? ["/settings"] : undefined,
     operator_token: may("full") ? ["/accounts"] : undefined,
@@ -161,7 +169,7 @@ function changesCell({ action, changes }) {
     const values = from === null && to === null
       ? (isNew ? "set" : "changed")
       : [from !== null && !isNew && [valueOf(field, from), " → "], to === null ? "none" : valueOf(field, to)];
-    return h("div", {}, h("span", { class: "muted" }, `${field.replaceAll("_", " ")}: `), values);
+    return h("div", {}, h("span", { class: "muted" }, `${fieldNames[field] ?? field.replaceAll("_", " ")}: `), values);
   });
 }
 

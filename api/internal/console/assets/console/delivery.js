@@ -14,7 +14,7 @@ import { callbacksCard } from "./callbacks.js";
 import { changeButtons } from "./change.js";
 import { curlCommand } from "./curl.js";
 import { loadDestination } from "./destinations.js";
-import { customerLink, destinationLink, endpointLink, messageLink, queueLink } from "./names.js";
+import { credentialLink, customerLink, destinationLink, endpointLink, messageLink, queueLink } from "./names.js";
 import { api, href, may, session } from "./session.js";
 import { statusBadge, statuses, waitingReason } from "./words.js";
 
@@ -135,6 +135,7 @@ function details(delivery) {
       ["Event type", filterLink("event_type", delivery.event_type)],
       ["Destination", destinationLink(delivery, customer ? "The endpoint's queue" : delivery.destination)],
       ["Queue", delivery.queue && queueLink(delivery.queue)],
+      ["Credential", delivery.credential && credentialLink({}, delivery.credential)],
       ["Schedule", schedule && h("a", { href: href(path`/schedules/${schedule}`) }, schedule)],
       ["Planned for", time(delivery.planned_at)],
       ["Callback of", source && h("a", { href: href(path`/deliveries/${source}`) }, idText(source))],
@@ -145,7 +146,7 @@ function details(delivery) {
       ["Retry delay in ms", delivery.retry_delay && h("code", {}, delivery.retry_delay)],
       ["Labels", labels.length > 0 && h("span", { class: "row" }, labels)],
       ["Idempotency key", delivery.idempotency_key],
-      ["Ordering key", filterLink("ordering_key", delivery.ordering_key)],
+      ["Ordering key", customer ? delivery.ordering_key && "The endpoint's order" : filterLink("ordering_key", delivery.ordering_key)],
     ]),
     delivery.metadata && h("details", {},
       h("summary", {}, "Metadata"),

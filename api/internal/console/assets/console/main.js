@@ -23,7 +23,10 @@ import { schedulesView } from "./schedules/list.js";
 import { scheduleView } from "./schedules/schedule.js";
 import { searchView } from "./search/results.js";
 import { base, hasCustomers, onSessionEnd, openSession, selectAccount, session } from "./session.js";
+import { editCredentialView, newCredentialView } from "./settings/credential-form.js";
+import { credentialsView, credentialView } from "./settings/credentials.js";
 import { settingsView } from "./settings/settings.js";
+import { formatView } from "./settings/signature-format.js";
 import { signInView } from "./signin.js";
 import { sourceView } from "./sources.js";
 
@@ -51,6 +54,11 @@ function routes() {
     "/schedules/:id/edit": needsAccount(needsNewLeader("Schedules", editScheduleView)),
     "/queues": needsAccount(needsNewLeader("Queues", queuesView)),
     "/settings": needsAccount(settingsView),
+    "/settings/credentials": needsAccount(needsNewLeader("Credentials", credentialsView)),
+    "/settings/credentials/-/new": needsAccount(newCredentialView),
+    "/settings/credentials/:name": needsAccount(needsNewLeader("Credentials", credentialView)),
+    "/settings/credentials/:name/edit": needsAccount(needsNewLeader("Credentials", editCredentialView)),
+    "/settings/signature-format/edit": needsAccount(formatView),
     "/search": searchView,
     "/audit": auditView,
     ...Object.fromEntries(Object.entries({ "/apps": customersView, ...customerRoutes, ...eventTypeRoutes })

@@ -79,6 +79,14 @@ export function queueLink(name) {
 }
 
 /**
+ * @param {Owned} owner
+ * @param {string} name
+ */
+export function credentialLink(owner, name) {
+  return h("a", { href: hrefIn(owner, path`/settings/credentials/${name}`) }, name);
+}
+
+/**
  * Names where an item goes: a customer's endpoint, or else a destination.
  * @param {Owned & {destination: string, customer?: Customer}} item
  */

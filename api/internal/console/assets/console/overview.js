@@ -7,6 +7,7 @@ import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import { card, figures, pageHeader } from "../shared/widgets.js";
+import { loadExpiring } from "./certificates.js";
 import { nextStepCard } from "./next-step.js";
 import { problemsNotice } from "./problems.js";
 import { busiestCustomersCard, failingEndpointsCard, loadRanking } from "./rankings.js";
@@ -34,6 +35,7 @@ const charts = {
 /** @type {import("../shared/router.js").View} */
 export async function overviewView({ signal }) {
   const isOperator = session.role === "operator";
+  const certificates = loadExpiring(); // once, because the server reads every expiry for it
   const load = () => Promise.all([
     api.get("/stats"),
     isOperator && session.account && serverAPI.get("/stats"),
@@ -41,6 +43,7 @@ export async function overviewView({ signal }) {
     loadRanking("applications", isOperator),
     listAPI.get("/destinations", { state: "failing", limit: 100 }),
     isOperator ? loadSources(session.account?.id) : [],
+    certificates,
   ]);
   const [content, nextStep] = await Promise.all([live({ signal, load, render, interval: 5000 }), nextStepCard()]);
   return [
@@ -53,7 +56,7 @@ export async function overviewView({ signal }) {
   ];
 }
 
-function render([stats, serverStats, endpoints, customers, destinations, sources]) {
+function render([stats, serverStats, endpoints, customers, destinations, sources, certificates]) {
   const { disk, cluster } = serverStats || stats;
   const since = stats.buckets[0].start;
   const failedHref = href("/failures", { status: "dead", failed_since: since });
@@ -61,7 +64,7 @@ function render([stats, serverStats, endpoints, customers, destinations, sources
     card({ title }, barChart(title, stats.buckets, series)));
   return [
     problemsNotice({
-      outages: stats.outages ?? [], disk, cluster, endpoints: endpoints.rows, destinations, sources,
+      outages: stats.outages ?? [], disk, cluster, endpoints: endpoints.rows, destinations, sources, certificates,
       failed: stats.totals.failed, failedHref,
     }),
     totals(stats, since, failedHref),

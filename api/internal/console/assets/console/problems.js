@@ -4,6 +4,7 @@ import { h } from "../shared/dom.js";
 import { bytes, count, number } from "../shared/format.js";
 import { shortTime, time } from "../shared/time.js";
 import { notice } from "../shared/widgets.js";
+import { certificateProblems } from "./certificates.js";
 import { isFailing } from "./health.js";
 import { destinationLink, endpointLink } from "./names.js";
 import { rankingLength } from "./rankings.js";
@@ -31,6 +32,7 @@ import { sourceProblems } from "./sources.js";
  * @property {import("./rankings.js").Row[]} endpoints Those that fail most.
  * @property {{data: Destination[], next_cursor: string | null}} destinations Those that fail now.
  * @property {import("./sources.js").Source[]} sources
+ * @property {import("./certificates.js").Expiring} certificates
  * @property {number} failed Dead letters of the last 24 hours.
  * @property {string} failedHref Their list.
  */
@@ -112,6 +114,7 @@ export function problemsNotice(findings) {
     ...(cluster ? clusterProblems(cluster) : []),
     ...sourceProblems(findings.sources),
     ...receiverProblems(findings),
+    ...certificateProblems(findings.certificates),
   ];
   if (failed > 0) {
     problems.push(["warn", h("a", { href: failedHref }, count(failed, "delivery", "deliveries")), " failed for good in the last 24 hours."]);

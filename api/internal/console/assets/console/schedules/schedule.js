@@ -12,7 +12,7 @@ import { fromNow, time } from "../../shared/time.js";
 import { badge, breakableURL, button, card, facts, figures, idText, notice, pageHeader, toast } from "../../shared/widgets.js";
 import { requestPane } from "../attempts.js";
 import { describeLimits } from "../controls.js";
-import { queueLink } from "../names.js";
+import { credentialLink, queueLink } from "../names.js";
 import { api, href, may, session } from "../session.js";
 import { inZone, nextTimes, runResult, stateOf } from "./runs.js";
 
@@ -118,6 +118,7 @@ function sendCard({ send, qstash, updated_at: changed }, request) {
       ["Retry delay in ms", send.retry_delay && h("code", {}, send.retry_delay)],
       ["Delay", send.delay_ms ? duration(send.delay_ms) : null],
       ["Queue", send.queue && queueLink(send.queue)],
+      ["Credential", send.credential && credentialLink({}, send.credential)],
       ["Ordering key", send.ordering_key],
       ["Flow", send.flow_key && [send.flow_key, h("small", {}, describeLimits(send))]],
       ["Labels", send.labels.join(", ")],

@@ -10,7 +10,9 @@ import { api } from "../session.js";
 
 const hour = 3600;
 const day = 24 * hour;
-const overlaps = [
+
+/** The choices for how long an old secret still signs. */
+export const overlaps = [
   [0, "Immediately"],
   [hour, "In 1 hour"],
   [day, "In 24 hours"],
