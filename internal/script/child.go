@@ -7,10 +7,11 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"sync/atomic"
 	"time"
 )
 
-// A child is a worker process. Only the job that has taken it from its class uses it.
+// A child is a worker process. Only the call that has taken it from its class uses it.
 type child struct {
 	process *os.Process
 	in      io.Writer // closed by the process's exit
@@ -28,7 +29,11 @@ const hardDeadline = 5 * time.Second
 // maxKeptBufferBytes bounds the buffer that a child keeps between jobs.
 const maxKeptBufferBytes = 256 << 10
 
-var errDeadline = errors.New("script: the child did not respond")
+var (
+	errDeadline = errors.New("script: the child did not respond")
+	errCrashed  = errors.New("script: the child has exited")
+	errNotRun   = errors.New("script: the child has exited during an earlier job")
+)
 
 func startChild(program string, args ...string) (*child, error) {
 	cmd := exec.Command(program, args...)
@@ -54,19 +59,39 @@ func startChild(program string, args ...string) (*child, error) {
 	return c, nil
 }
 
-// run runs a job. After an error or the status Killed, the child must be stopped.
-func (c *child) run(j *Job, l *Limits) (r Reply, err error) {
-	deadline := time.AfterFunc(l.Time+hardDeadline, func() { _ = c.process.Kill() })
-	if c.buf, err = writeJob(c.in, c.buf, j, l); err == nil {
-		r, err = readReply(c.out)
+// run runs calls in order, and passes each to done with its reply or its error. It reports false if
+// the child must be stopped.
+func (c *child) run(calls []*call, done func(*call)) (usable bool) {
+	allowed := hardDeadline
+	for _, one := range calls {
+		allowed += one.limits.Time
 	}
+	var isLate atomic.Bool
+	defer time.AfterFunc(allowed, func() { isLate.Store(true); _ = c.process.Kill() }).Stop()
+	c.buf = appendJobs(c.buf[:0], calls)
+	_, err := c.in.Write(c.buf)
 	if cap(c.buf) > maxKeptBufferBytes {
 		c.buf = nil
 	}
-	if !deadline.Stop() {
-		return r, errDeadline
+	usable = true
+	for _, one := range calls {
+		if usable && err == nil {
+			one.reply, err = readReply(c.out)
+		}
+		switch {
+		case !usable:
+			one.err = errNotRun
+		case err == nil:
+			one.err = nil
+		case isLate.Load():
+			one.err = errDeadline
+		default:
+			one.err = errCrashed
+		}
+		usable = one.err == nil && one.reply.Status != Killed
+		done(one)
 	}
-	return r, err
+	return usable
 }
 
 // stop kills the process, and waits for its exit.

@@ -11,58 +11,74 @@ const (
 	idleTime = time.Minute      // after which a child exits
 )
 
-// A class is a set of children with their waiting jobs. The owners of those jobs take turns.
+// A call is a job with its limits, and later with its reply.
+type call struct {
+	job    *Job
+	limits Limits
+	cost   time.Duration // what the script has used lately
+
+	turn chan *child // closed instead, once the call that has the turn has run this one too
+
+	reply Reply
+	err   error
+}
+
+// A class is a set of children with their waiting calls. The owners of those calls take turns.
 type class struct {
 	mu      sync.Mutex
-	free    int      // places that no job has; idle children occupy some of them
+	free    int      // places that no call has; idle children occupy some of them
 	idle    []*child // the most recently used last
-	waiting map[uint64][]chan *child
+	waiting map[uint64][]*call
 	turns   []uint64 // the owners in waiting
 	closed  bool
 }
 
-// take waits for a place, and returns its child, or nil if one must be started. Unless it returns
-// ErrBusy, the caller must call give.
-func (c *class) take(owner uint64, stop <-chan struct{}) (*child, error) {
+// take waits for a place, and returns its child, or nil if one must be started. The caller must then
+// call give. If it reports false, own has a reply or an error instead.
+func (c *class) take(own *call, stop <-chan struct{}) (_ *child, ok bool) {
 	c.mu.Lock()
-	if c.closed {
+	if own.err = ErrBusy; c.closed {
 		c.mu.Unlock()
-		return nil, ErrBusy
+		return nil, false
 	}
 	if c.free > 0 {
 		defer c.mu.Unlock()
 		if c.free--; len(c.idle) == 0 {
-			return nil, nil
+			return nil, true
 		}
 		taken := c.idle[len(c.idle)-1]
 		c.idle = c.idle[:len(c.idle)-1]
 		taken.idle.Stop()
-		return taken, nil
+		return taken, true
 	}
-	turn := make(chan *child, 1)
-	if c.waiting[owner] = append(c.waiting[owner], turn); len(c.waiting[owner]) == 1 {
+	owner := own.job.Owner
+	own.turn = make(chan *child, 1)
+	if c.waiting[owner] = append(c.waiting[owner], own); len(c.waiting[owner]) == 1 {
 		c.turns = append(c.turns, owner)
 	}
 	c.mu.Unlock()
 	timeout := time.NewTimer(maxWait)
 	defer timeout.Stop()
 	select {
-	case taken := <-turn:
-		return taken, nil
+	case taken, ok := <-own.turn:
+		return taken, ok
 	case <-stop:
 	case <-timeout.C:
 	}
-	if !c.leave(owner, turn) {
-		c.give(<-turn)
+	if !c.leave(own) {
+		if taken, ok := <-own.turn; ok {
+			c.give(taken)
+		}
 	}
-	return nil, ErrBusy
+	return nil, false
 }
 
-// leave removes a waiting job. It reports false if the job has already got its turn.
-func (c *class) leave(owner uint64, turn chan *child) bool {
+// leave removes a waiting call. It reports false if the call has already got its turn.
+func (c *class) leave(own *call) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	i := slices.Index(c.waiting[owner], turn)
+	owner := own.job.Owner
+	i := slices.Index(c.waiting[owner], own)
 	if i < 0 {
 		return false
 	}
@@ -73,20 +89,50 @@ func (c *class) leave(owner uint64, turn chan *child) bool {
 	return true
 }
 
+// next removes the call whose turn it is. c.mu must be held, and a call must be waiting.
+func (c *class) next() *call {
+	owner := c.turns[0]
+	queue := c.waiting[owner]
+	if c.turns = c.turns[1:]; len(queue) == 1 {
+		delete(c.waiting, owner)
+	} else {
+		c.waiting[owner], c.turns = queue[1:], append(c.turns, owner)
+	}
+	first := queue[0]
+	queue[0] = nil
+	return first
+}
+
+// The bounds of a batch. In a busy server a goroutine waits for milliseconds to be scheduled, and a
+// child that got one job at a time would be idle for that long after each.
+const (
+	batchTime  = 4 * time.Millisecond
+	batchBytes = 128 << 10
+	batchCalls = 64
+)
+
+// batch returns first, followed by the next waiting calls if all are expected to end soon.
+func (c *class) batch(first *call) []*call {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	calls, cost, bytes := []*call{first}, first.cost, first.job.bytes()
+	for len(c.turns) > 0 && len(calls) < batchCalls {
+		head := c.waiting[c.turns[0]][0]
+		if cost, bytes = cost+head.cost, bytes+head.job.bytes(); cost > batchTime || bytes > batchBytes {
+			break
+		}
+		calls = append(calls, c.next())
+	}
+	return calls
+}
+
 // give frees a place. kept is its child, or nil if that was stopped.
 func (c *class) give(kept *child) {
 	c.mu.Lock()
 	closed := c.closed
 	switch {
 	case len(c.turns) > 0:
-		owner := c.turns[0]
-		queue := c.waiting[owner]
-		if c.turns = c.turns[1:]; len(queue) == 1 {
-			delete(c.waiting, owner)
-		} else {
-			c.waiting[owner], c.turns = queue[1:], append(c.turns, owner)
-		}
-		queue[0] <- kept
+		c.next().turn <- kept
 		kept = nil
 	case kept == nil, closed:
 		c.free++

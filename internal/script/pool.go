@@ -16,7 +16,7 @@ import (
 //
 // Its children form three classes, so that a script cannot delay well-behaved ones:
 //
-//	proven  scripts whose last job was quick; they keep their interpreters
+//	proven  scripts whose last job was quick; they keep their interpreters, and run in batches
 //	trial   new scripts and previews
 //	slow    large payloads, and scripts that have overrun lately; at the lowest priority
 //
@@ -33,7 +33,8 @@ type Pool struct {
 
 // A standing is the recent behavior of an endpoint's script.
 type standing struct {
-	proven    uint64 // the hash of the code that was quick
+	proven    uint64        // the hash of the code that was quick
+	cost      time.Duration // a maximum of its quick jobs that decays
 	slowUntil time.Time
 	overruns  int
 }
@@ -57,7 +58,7 @@ func NewPool(program string, children int) *Pool {
 	p := &Pool{program: program}
 	p.proven.free, p.trial.free, p.slow.free = children, 1, max(children/2, 1)
 	for _, c := range p.classes() {
-		c.waiting = make(map[uint64][]chan *child)
+		c.waiting = make(map[uint64][]*call)
 	}
 	p.scripts, _ = simplelru.NewLRU[string, standing](rememberedScripts, nil) // fails only for a size below 1
 	p.owners, _ = simplelru.NewLRU[uint64, time.Time](rememberedScripts, nil)
@@ -83,16 +84,17 @@ func (p *Pool) Run(stop <-chan struct{}, j *Job) (Result, error) {
 		return Result{}, &Failure{Reason: fmt.Sprintf("the payload has %d bytes; a transformation takes at most %d", len(j.Payload), MaxPayloadBytes)}
 	}
 	code, forPayload := maphash.String(codeSeed, j.Code), timePerMiB*time.Duration(len(j.Payload))>>20
-	if c := p.classOf(j, code); c != &p.slow {
-		r, err := p.runIn(c, stop, j, &Limits{quickTime + forPayload, quickMemory, c == &p.proven})
+	if c, cost := p.classOf(j, code); c != &p.slow {
+		began := time.Now()
+		r, err := p.runIn(c, stop, &call{job: j, limits: Limits{quickTime + forPayload, quickMemory, c == &p.proven}, cost: cost})
 		if errors.Is(err, ErrBusy) {
 			return Result{}, err
 		}
 		if err == nil && r.Status <= Threw {
-			if c != &p.proven {
-				p.note(j, func(s *standing) { *s = standing{proven: code} })
-			}
-			return decodeResult(&r)
+			p.note(j, func(s *standing) { *s = standing{proven: code, cost: max(r.Used, s.cost*3/4)} })
+			res, err := decodeResult(&r)
+			res.Queued = max(time.Since(began)-r.Used, 0)
+			return res, err
 		}
 		if err == nil { // otherwise the child may have been killed while it was idle
 			p.demote(j)
@@ -102,9 +104,9 @@ func (p *Pool) Run(stop <-chan struct{}, j *Job) (Result, error) {
 }
 
 func (p *Pool) runSlowly(stop <-chan struct{}, j *Job, limits *Limits) (Result, error) {
-	r, err := p.runIn(&p.slow, stop, j, limits)
+	r, err := p.runIn(&p.slow, stop, &call{job: j, limits: *limits})
 	if errors.Is(err, errCrashed) {
-		r, err = p.runIn(&p.slow, stop, j, limits)
+		r, err = p.runIn(&p.slow, stop, &call{job: j, limits: *limits})
 	}
 	var failure *Failure
 	switch {
@@ -126,48 +128,58 @@ func (p *Pool) runSlowly(stop <-chan struct{}, j *Job, limits *Limits) (Result, 
 	return Result{}, failure
 }
 
-var errCrashed = errors.New("script: the child has exited")
-
-// runIn runs a job in a child of a class.
-func (p *Pool) runIn(c *class, stop <-chan struct{}, j *Job, limits *Limits) (Reply, error) {
-	taken, err := c.take(j.Owner, stop)
-	if err != nil {
-		return Reply{}, err
+// runIn runs a call in a child of a class.
+func (p *Pool) runIn(c *class, stop <-chan struct{}, own *call) (Reply, error) {
+	for {
+		if taken, ok := c.take(own, stop); ok {
+			c.give(p.runWith(c, taken, own))
+		}
+		if own.err != errNotRun {
+			return own.reply, own.err
+		}
 	}
-	defer func() { c.give(taken) }()
+}
+
+// runWith runs a call that has its turn, and returns the child to keep. Either child may be nil.
+func (p *Pool) runWith(c *class, taken *child, own *call) *child {
 	if taken == nil {
 		args := []string{WorkerCommand}
 		if c == &p.slow {
 			args = append(args, LowPriority)
 		}
-		if taken, err = startChild(p.program, args...); err != nil {
-			return Reply{}, err
+		if taken, own.err = startChild(p.program, args...); own.err != nil {
+			return nil
 		}
 	}
-	r, err := taken.run(j, limits)
-	if err != nil || r.Status == Killed {
+	calls := []*call{own}
+	if c == &p.proven {
+		calls = c.batch(own)
+	}
+	usable := taken.run(calls, func(ended *call) {
+		if ended != own {
+			close(ended.turn)
+		}
+	})
+	if !usable {
 		taken.stop()
-		taken = nil
+		return nil
 	}
-	if err != nil && err != errDeadline {
-		err = errCrashed
-	}
-	return r, err
+	return taken
 }
 
-func (p *Pool) classOf(j *Job, code uint64) *class {
+func (p *Pool) classOf(j *Job, code uint64) (_ *class, cost time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s, _ := p.scripts.Get(j.Key)
 	if len(j.Payload) > quickPayloadBytes {
-		return &p.slow
+		return &p.slow, 0
 	} else if s.proven == code {
-		return &p.proven
+		return &p.proven, s.cost
 	}
 	if ownerUntil, _ := p.owners.Get(j.Owner); time.Until(s.slowUntil) > 0 || time.Until(ownerUntil) > 0 {
-		return &p.slow
+		return &p.slow, 0
 	}
-	return &p.trial
+	return &p.trial, 0
 }
 
 // note changes the standing of a job's script. A preview has none.

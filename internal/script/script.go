@@ -4,7 +4,7 @@
 // deadline. So a [Pool] sends each [Job] to a child process, which package worker implements, and
 // kills a child that does not respond. Only that package links the engine.
 //
-// A job runs in its caller's goroutine. The pool has one timer for each idle child, and one
+// A job runs in its caller's goroutine, or in that of an earlier job. The pool has one timer for each idle child, and one
 // goroutine for each child that waits for its exit. Close ends them.
 package script
 
@@ -49,6 +49,8 @@ type Job struct {
 	Payload []byte
 }
 
+func (j *Job) bytes() int { return len(j.Code) + len(j.Webhook) + len(j.Payload) }
+
 // A Result is what a handler has returned.
 type Result struct {
 	Method  string            `json:"method"`
@@ -59,6 +61,9 @@ type Result struct {
 
 	Body      []byte `json:"-"`
 	Unchanged bool   `json:"-"` // the job's own payload is to be sent, and Body is nil
+
+	// Queued is how long a quick job has taken beyond its processor time, which says nothing about its script.
+	Queued time.Duration `json:"-"`
 }
 
 // A Failure is the fault of a script.

@@ -26,15 +26,15 @@ const maxFrameBytes = MaxPayloadBytes + 1<<20
 
 var errFrame = errors.New("script: malformed frame")
 
-// writeFrame writes its length, and then each field with its own.
-func writeFrame(w io.Writer, buf []byte, fields ...[]byte) ([]byte, error) {
-	buf = append(buf[:0], 0, 0, 0, 0)
+// appendFrame appends its length, and then each field with its own.
+func appendFrame(buf []byte, fields ...[]byte) []byte {
+	start := len(buf)
+	buf = append(buf, 0, 0, 0, 0)
 	for _, f := range fields {
 		buf = append(binary.BigEndian.AppendUint32(buf, uint32(len(f))), f...)
 	}
-	binary.BigEndian.PutUint32(buf, uint32(len(buf)-4))
-	_, err := w.Write(buf)
-	return buf, err
+	binary.BigEndian.PutUint32(buf[start:], uint32(len(buf)-start-4))
+	return buf
 }
 
 // readFrame reads a frame into a new buffer, and sets the fields.
@@ -61,51 +61,70 @@ func readFrame(r io.Reader, fields ...*[]byte) error {
 	return nil
 }
 
-const jobNumbersBytes = 8 + 4 + 1
+// A job's numbers are its time, its memory, Limits.Reuse, and whether another job of the batch follows.
+const jobNumbersBytes = 8 + 4 + 1 + 1
 
-func writeJob(w io.Writer, buf []byte, j *Job, l *Limits) ([]byte, error) {
-	var numbers [jobNumbersBytes]byte
-	binary.BigEndian.PutUint64(numbers[:], uint64(l.Time))
-	binary.BigEndian.PutUint32(numbers[8:], uint32(l.MemoryBytes))
-	if l.Reuse {
-		numbers[12] = 1
+func appendJobs(buf []byte, calls []*call) []byte {
+	for i, c := range calls {
+		var numbers [jobNumbersBytes]byte
+		binary.BigEndian.PutUint64(numbers[:], uint64(c.limits.Time))
+		binary.BigEndian.PutUint32(numbers[8:], uint32(c.limits.MemoryBytes))
+		if c.limits.Reuse {
+			numbers[12] = 1
+		}
+		if i < len(calls)-1 {
+			numbers[13] = 1
+		}
+		buf = appendFrame(buf, numbers[:], []byte(c.job.Key), []byte(c.job.Code), c.job.Webhook, c.job.Payload)
 	}
-	return writeFrame(w, buf, numbers[:], []byte(j.Key), []byte(j.Code), j.Webhook, j.Payload)
+	return buf
 }
 
-// ReadJob reads a job in a child.
-func ReadJob(r io.Reader) (j Job, l Limits, err error) {
-	var numbers, key, code []byte
-	if err := readFrame(r, &numbers, &key, &code, &j.Webhook, &j.Payload); err != nil {
-		return j, l, err
+// A Task is a job as a child gets it.
+type Task struct {
+	Job
+	Limits
+}
+
+// ReadBatch reads the next jobs in a child. The server reads no reply until it has written all of them.
+func ReadBatch(r io.Reader) (batch []Task, err error) {
+	for more := true; more; {
+		var t Task
+		var numbers, key, code []byte
+		if err := readFrame(r, &numbers, &key, &code, &t.Webhook, &t.Payload); err != nil {
+			return nil, err
+		}
+		if len(numbers) != jobNumbersBytes {
+			return nil, errFrame
+		}
+		t.Key, t.Code, more = string(key), string(code), numbers[13] == 1
+		t.Limits = Limits{time.Duration(binary.BigEndian.Uint64(numbers)), int(binary.BigEndian.Uint32(numbers[8:])), numbers[12] == 1}
+		batch = append(batch, t)
 	}
-	if len(numbers) != jobNumbersBytes {
-		return j, l, errFrame
-	}
-	j.Key, j.Code = string(key), string(code)
-	return j, Limits{time.Duration(binary.BigEndian.Uint64(numbers)), int(binary.BigEndian.Uint32(numbers[8:])), numbers[12] == 1}, nil
+	return batch, nil
 }
 
 // A Reply is a child's response to a job.
 type Reply struct {
 	Status Status
-	Head   []byte // a Result as JSON
-	Body   []byte // the new payload, or the exception
+	Used   time.Duration // of the processor
+	Head   []byte        // a Result as JSON
+	Body   []byte        // the new payload, or the exception
 }
 
-// Write writes the reply, and returns buf for reuse.
-func (r *Reply) Write(w io.Writer, buf []byte) ([]byte, error) {
-	return writeFrame(w, buf, []byte{byte(r.Status)}, r.Head, r.Body)
+// Append appends the reply's frame.
+func (r *Reply) Append(buf []byte) []byte {
+	return appendFrame(buf, binary.BigEndian.AppendUint32([]byte{byte(r.Status)}, uint32(r.Used.Microseconds())), r.Head, r.Body)
 }
 
 func readReply(from io.Reader) (r Reply, err error) {
-	var status []byte
-	if err := readFrame(from, &status, &r.Head, &r.Body); err != nil {
+	var numbers []byte
+	if err := readFrame(from, &numbers, &r.Head, &r.Body); err != nil {
 		return r, err
 	}
-	if len(status) != 1 || Status(status[0]) > Killed {
+	if len(numbers) != 1+4 || Status(numbers[0]) > Killed {
 		return r, errFrame
 	}
-	r.Status = Status(status[0])
+	r.Status, r.Used = Status(numbers[0]), time.Duration(binary.BigEndian.Uint32(numbers[1:]))*time.Microsecond
 	return r, nil
 }

@@ -8,12 +8,8 @@ import (
 
 // A script that has broken out of its interpreter chooses all bytes of a reply.
 func FuzzReply(f *testing.F) {
-	for _, r := range []Reply{{Returned, []byte(`{"url":"a"}`), []byte("{}")}, {Threw, nil, bytes.Repeat([]byte("é"), 1000)}} {
-		var frame bytes.Buffer
-		if _, err := r.Write(&frame, nil); err != nil {
-			f.Fatal(err)
-		}
-		f.Add(frame.Bytes())
+	for _, r := range []Reply{{Status: Returned, Head: []byte(`{"url":"a"}`), Body: []byte("{}")}, {Status: Threw, Body: bytes.Repeat([]byte("é"), 1000)}} {
+		f.Add(r.Append(nil))
 	}
 	f.Add([]byte{255, 255, 255, 255})
 	f.Fuzz(func(t *testing.T, frame []byte) {

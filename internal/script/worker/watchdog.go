@@ -18,10 +18,10 @@ type watchdog struct {
 	out   io.Writer
 	timer *time.Timer
 
-	mu          sync.Mutex
-	interrupt   func()        // nil between jobs
-	deadline    time.Duration // of processTime
-	interrupted bool
+	mu              sync.Mutex
+	interrupt       func()        // nil between jobs
+	began, deadline time.Duration // of processTime
+	interrupted     bool
 }
 
 func newWatchdog(out io.Writer) *watchdog {
@@ -34,16 +34,17 @@ func newWatchdog(out io.Writer) *watchdog {
 func (w *watchdog) watch(interrupt func(), limit time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.interrupt, w.deadline, w.interrupted = interrupt, processTime()+limit, false
+	w.began = processTime()
+	w.interrupt, w.deadline, w.interrupted = interrupt, w.began+limit, false
 	w.timer.Reset(limit)
 }
 
-// release ends the job, and reports whether it was interrupted.
-func (w *watchdog) release() bool {
+// release ends the job, and returns its processor time.
+func (w *watchdog) release() (used time.Duration, interrupted bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.interrupt = nil
-	return w.interrupted
+	return processTime() - w.began, w.interrupted
 }
 
 // check interrupts a script at its deadline. If a built-in function ignores that, it ends the process.
@@ -59,7 +60,7 @@ func (w *watchdog) check() {
 		w.interrupted, w.deadline = true, processTime()+grace
 		w.timer.Reset(grace)
 	default:
-		_, _ = (&script.Reply{Status: script.Killed}).Write(w.out, nil)
+		_, _ = w.out.Write((&script.Reply{Status: script.Killed}).Append(nil))
 		os.Exit(1)
 	}
 }

@@ -35,39 +35,44 @@ func Main(args []string) int {
 	kept, _ := simplelru.NewLRU(keptInterpreters, func(_ string, in *interpreter) { in.close() }) // fails only for a size below 1
 	in, dog := bufio.NewReaderSize(os.Stdin, 64<<10), newWatchdog(os.Stdout)
 	// The first job of a process pays for page faults, which no script should be blamed for.
-	serve(&script.Job{Code: "function handler(w) { return w }", Webhook: []byte(`{"transformationsParams":{}}`), Payload: []byte("{ }")},
-		&script.Limits{Time: time.Second, MemoryBytes: 4 << 20}, kept, dog)
+	serve(&script.Task{
+		Job:    script.Job{Code: "function handler(w) { return w }", Webhook: []byte(`{"transformationsParams":{}}`), Payload: []byte("{ }")},
+		Limits: script.Limits{Time: time.Second, MemoryBytes: 4 << 20},
+	}, kept, dog)
 	var buf []byte
 	for {
-		job, limits, err := script.ReadJob(in)
+		batch, err := script.ReadBatch(in)
 		if errors.Is(err, io.EOF) {
 			return 0
-		} else if err != nil {
-			return 1
 		}
-		reply := serve(&job, &limits, kept, dog)
-		if buf, err = reply.Write(os.Stdout, buf); err != nil {
+		for i := 0; i < len(batch) && err == nil; i++ {
+			reply := serve(&batch[i], kept, dog)
+			buf = reply.Append(buf[:0])
+			_, err = os.Stdout.Write(buf)
+		}
+		if err != nil {
 			return 1
 		}
 	}
 }
 
-func serve(job *script.Job, limits *script.Limits, kept *simplelru.LRU[string, *interpreter], dog *watchdog) script.Reply {
+func serve(job *script.Task, kept *simplelru.LRU[string, *interpreter], dog *watchdog) script.Reply {
 	in, found := kept.Get(job.Key)
 	if !found || in.code != job.Code {
 		kept.Remove(job.Key)
 		var err error
-		if in, err = newInterpreter(job.Code, limits.MemoryBytes); err != nil {
+		if in, err = newInterpreter(job.Code, job.MemoryBytes); err != nil {
 			return script.Reply{Status: script.OutOfMemory}
 		}
 		kept.Add(job.Key, in)
 	}
-	dog.watch(in.vm.Interrupt, limits.Time)
-	reply := in.run(job)
-	if dog.release() {
+	dog.watch(in.vm.Interrupt, job.Time)
+	reply := in.run(&job.Job)
+	used, interrupted := dog.release()
+	if reply.Used = used; interrupted {
 		reply = script.Reply{Status: script.OutOfTime}
 	}
-	if !limits.Reuse || reply.Status > script.Threw {
+	if !job.Reuse || reply.Status > script.Threw {
 		kept.Remove(job.Key)
 	}
 	return reply
