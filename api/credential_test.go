@@ -58,6 +58,7 @@ func (w *auditWalk) handling() {
 		w.ask("PUT "+one+"/"+setting, body, 204, entry)
 		w.ask("DELETE "+one+"/"+setting, "", 204, entry)
 	}
+	w.ask("PUT "+one+"/ca", fmt.Sprintf(`{"cert":%q}`, cmdtest.NewAuthority(w.t).PEM), 204, "endpoint.updated mtls")
 	w.ask("PATCH "+one+"/transformation", `{"variables":{"a":"`+hidden+`"}}`, 204, "endpoint.updated transformation_variables")
 	w.ask("PUT "+one+"/order", `{"ordered":true}`, 204, "endpoint.updated ordered")
 
@@ -147,6 +148,7 @@ func TestInvalidCredentialOrFormatNamesItsField(t *testing.T) {
 	s.do("PUT", "/v1/signature-format", key, `{"preset":"strip"}`).refused(400, "github, shopify, stripe")
 	s.do("PUT", "/v1/signature-format", key, `{"preset":"github","signed_text":"{id}"}`).refused(400, "signed_text", "{body}")
 	s.do("GET", "/v1/signature-format", key, "").refused(404)
+	s.do("PUT", "/v1/signature-format", key, `{"preset":"stripe","separator":""}`).wantParts(200, `"separator":""`)
 	read := s.do("PUT", "/v1/signature-format", key, `{"preset":"github","secret":"`+hidden+`"}`)
 	s.do("PUT", "/v1/signature-format", key, read.body).wantParts(200, `"has_secret":true`, "X-GitHub-Event")
 }

@@ -330,5 +330,5 @@ func (r *receiver) next(t testing.TB) received {
 
 // withScripts lets a server run the scripts of endpoints.
 func withScripts(t testing.TB) func(*engine.Options) {
-	return func(o *engine.Options) { o.FanOut.ScriptProgram = harnesstest.Program(t) }
+	return func(o *engine.Options) { o.FanOut.ScriptProgram = harnesstest.ScriptProgram(t) }
 }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/svix"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/transport"
 )
@@ -207,6 +209,9 @@ func (w *matrixWorld) addApplication(a *tenant) {
 		}
 	}
 	set("PUT", "/oauth", w.oauthClient(a))
+	identity := cmdtest.NewAuthority(w.t).Identity("shop", time.Now().Add(time.Hour))
+	w.plant(a, "nothing", "a private key", strings.Split(identity, "\n")[2])
+	set("PUT", "/mtls", `{"identity":`+strconv.Quote(identity)+`}`)
 	set("PUT", "/signature-secret", `{"secret":"`+w.plant(a, "nothing", "an endpoint's secret for a format", rand.Text())+`"}`)
 	set("PATCH", "/transformation", `{"variables":{"a":"`+w.plant(a, "scripts", "a script's variable", rand.Text())+`"}}`)
 }

@@ -174,7 +174,7 @@ func TestEveryDocumentedSvixResponse(t *testing.T) {
 	}
 	full := *before
 	full.testServer = startServer(t, Options{}, func(o *engine.Options) {
-		o.FS, o.MaxDataBytes, o.FanOut.ScriptProgram = disk, 1, harnesstest.Program(t)
+		o.FS, o.MaxDataBytes, o.FanOut.ScriptProgram = disk, 1, harnesstest.ScriptProgram(t)
 	})
 	eventually(t, "the limit is noticed", func() bool { return errors.Is(full.engine.Ready(), engine.ErrStorageFull) })
 	full.visit(r)
@@ -260,8 +260,8 @@ func TestDocumentedSvixLimits(t *testing.T) {
 				sc.probeParameter(op, target, p.Value)
 			}
 		}
-		// These stop at the first invalid field. Package credential tests their limits.
-		if op.RequestBody == nil || op.OperationID == "setEndpointOAuth" || op.OperationID == "setEndpointMTLS" {
+		// These need real keys, or stop at the first invalid field. Package credential tests their limits.
+		if op.RequestBody == nil || slices.Contains([]string{"setEndpointOAuth", "setEndpointMTLS", "setEndpointCA"}, op.OperationID) {
 			continue
 		}
 		for _, name := range op.bodySchema().Required {

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/internal/credential"
 )
 
 // A panickingLog is a single node's log whose next Append panics once it is armed.
@@ -134,11 +135,18 @@ func eachParameter(fn func(path string, s *Send)) {
 	visit("", nil, reflect.TypeFor[Send]())
 }
 
+// storeCredentialX stores the credential that eachParameter names. Without parts, it allows any target.
+func storeCredentialX(t *testing.T, e *Engine, a AccountID) {
+	_, _, err := e.Receivers().PutCredential(t.Context(), a, "x", credential.Credential{})
+	succeeds(t)(err)
+}
+
 // A field that is added to Send or Params must not be dropped on its way to the stored delivery.
 func TestEveryParameterOfASendIsStoredAndShown(t *testing.T) {
 	t.Parallel()
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a, now := newAccount(t, e), time.Now().Add(time.Minute).Truncate(time.Second)
+	storeCredentialX(t, e, a)
 	store := func(s *Send) (rec delivery.Record, view Delivery) {
 		p, err := e.prepare(a, s, nil, now)
 		succeeds(t)(err)

@@ -203,7 +203,7 @@ func (f *Filter) Match(d *Delivery) bool {
 		!strings.HasPrefix(d.Target, f.TargetPrefix),
 		f.Host != "" && d.Host != f.Host,
 		f.IdempotencyKey != "" && d.IdempotencyKey != f.IdempotencyKey,
-		f.OrderingKey != "" && d.OrderingKey != f.OrderingKey,
+		f.OrderingKey != "" && strings.TrimSpace(d.OrderingKey) != f.OrderingKey, // an endpoint's ends with a space
 		!f.Since.IsZero() && d.CreatedAt.Before(f.Since),
 		!f.Until.IsZero() && !d.CreatedAt.Before(f.Until),
 		!strings.Contains(d.Target, f.TargetContains),

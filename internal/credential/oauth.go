@@ -122,7 +122,7 @@ func CamelCase(name string) string {
 }
 
 func (o *OAuth) checkValues() error {
-	const notKept = "is required, also for a change: the stored one is never used with new settings"
+	const notKept = "is required; new settings never use a stored one"
 	switch {
 	case o.ClientID == "":
 		return invalid("client_id", "is required")

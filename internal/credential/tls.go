@@ -64,6 +64,31 @@ func NewTLS(in *TLSInput, origins Origins, byCustomer bool, now time.Time) (*TLS
 	return t, nil
 }
 
+// WithCA returns t with other authorities, or with none for "". It returns nil if nothing is left.
+func (t *TLS) WithCA(text string, now time.Time) (*TLS, error) {
+	changed := &TLS{Scope: newScope(t.Origins, t.ByCustomer), Chain: t.Chain, Key: t.Key}
+	for _, c := range parseAll(t.Chain) {
+		changed.noteExpiry(c.NotAfter)
+	}
+	switch {
+	case text != "":
+		return changed, changed.setCAs(text, now)
+	case len(t.Chain) == 0:
+		return nil, nil
+	}
+	return changed, nil
+}
+
+// CAText returns the authorities as PEM. t may be nil.
+func (t *TLS) CAText() (text string) {
+	if t != nil {
+		for _, der := range t.CAs {
+			text += string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte(der)}))
+		}
+	}
+	return text
+}
+
 func (t *TLS) setIdentity(text string, now time.Time) error {
 	const field = "identity"
 	certs, keys, err := decodePEM(field, text)

@@ -130,11 +130,11 @@ func TestSvixImportCopiesTheSettingsOfAnotherHarepost(t *testing.T) {
 	}
 	r := newImportRun(t, s.URL, s.devKey())
 	source.run(exitOK, "signature-format", "set", "--preset", "stripe")
-	r.check(exitFailed, "{1 0 0} signature_format oauth server_ca signature_secret disabled")
+	r.check(exitFailed, "{1 0 0} signature_format oauth signature_secret disabled")
 	r.run(exitOK, "signature-format", "set", "--preset", "stripe")
-	r.prints("oauth.refreshToken and oauth.extraHeaders.X-Key|mtls.ca|signatureSecret", exitFailed, r.with()...)
+	r.prints("oauth.refreshToken and oauth.extraHeaders.X-Key|signatureSecret", exitFailed, r.with()...)
 	r.check(exitOK, "{1 0 0}", "--secrets", windowsFile(t, fmt.Sprintf(
-		`{%q:{"oauth":{"refreshToken":"r","extraHeaders":{"x-key":"1"}},"mtls":{"ca":%q},"signatureSecret":"s"}}`, id, ca)))
+		`{%q:{"oauth":{"refreshToken":"r","extraHeaders":{"x-key":"1"}},"signatureSecret":"s"}}`, id)))
 	r.prints("enabled", exitOK, "endpoints", "get", id)
 	for name := range settings {
 		if got, want := r.output("endpoints", name, "show", id, "--json"), source.output("endpoints", name, "show", id, "--json"); got != want {

@@ -25,6 +25,13 @@ func Program(t testing.TB) string {
 	return path
 }
 
+// ScriptProgram is [Program] for a server in the test's process that runs scripts. Quick tests may use
+// it, because such a child starts within milliseconds.
+func ScriptProgram(t testing.TB) string {
+	t.Helper()
+	return Program(t)
+}
+
 // program builds the program once, unless programVariable names it.
 var program = sync.OnceValues(func() (string, error) {
 	path := os.Getenv(programVariable)

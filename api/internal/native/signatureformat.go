@@ -64,6 +64,7 @@ func readSignatureFormat(body []byte) (_ sigformat.Format, secret *engine.Secret
 		formatJSON
 		formatStateJSON // so that a client can write back what it has read
 
+		Separator      *string `json:"separator"` // an empty one removes the preset's
 		Preset         string  `json:"preset"`
 		Secret         *string `json:"secret"`
 		OverlapSeconds *int    `json:"overlap_seconds"`
@@ -77,7 +78,7 @@ func readSignatureFormat(body []byte) (_ sigformat.Format, secret *engine.Secret
 	}
 	f = sigformat.Format{
 		Header: cmp.Or(in.Header, f.Header), SignedText: cmp.Or(in.SignedText, f.SignedText, "{body}"), Hash: cmp.Or(in.Hash, f.Hash, "sha256"),
-		Encoding: cmp.Or(in.Encoding, f.Encoding, "hex"), Layout: cmp.Or(in.Layout, f.Layout, "{signature}"), Separator: cmp.Or(in.Separator, f.Separator),
+		Encoding: cmp.Or(in.Encoding, f.Encoding, "hex"), Layout: cmp.Or(in.Layout, f.Layout, "{signature}"), Separator: *cmp.Or(in.Separator, &f.Separator),
 		Headers: f.Headers,
 	}
 	if in.Headers != nil {

@@ -15,6 +15,10 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/internal/credential"
+	"github.com/harepost/harepost/internal/filter"
+	"github.com/harepost/harepost/internal/script"
+	"github.com/harepost/harepost/internal/sigformat"
 )
 
 var (
@@ -56,11 +60,13 @@ func TestEveryFieldRoundTrips(t *testing.T) {
 	app, endpoint := sampleApp, sampleEndpoint
 	app.FreedCustomerUID, endpoint.Approved = true, true // release 0.2.0 lacks these
 	endpoint.DisabledReason = fanout.DisabledFailing
+	endpoint.Handling = sampleHandling(t)
+	parts := endpoint.Credential
 	deleted := endpoint
 	deleted.Deleted = true
 	grouped := sampleType
 	grouped.MoreFeatureFlags, grouped.GroupName = []string{"a", "b"}, "orders"
-	for _, sample := range []any{app, deleted, grouped} {
+	for _, sample := range []any{app, deleted, grouped, endpoint.Handling, *endpoint.Script, *parts.OAuth, *parts.TLS, parts.TLS.Scope} {
 		for field, value := range reflect.ValueOf(sample).Fields() {
 			if value.IsZero() {
 				t.Errorf("%T.%s is not in the sample: encode it and add it", sample, field.Name)
@@ -75,6 +81,29 @@ func TestEveryFieldRoundTrips(t *testing.T) {
 	roundTrip(t, DeletedEndpoint, deletedEndpoint())
 	roundTrip(t, EventType, sampleType)
 	roundTrip(t, EventType, grouped)
+	roundTrip(t, Credentials, credential.Stored{Name: "erp", Credential: parts, CreatedAt: early, UpdatedAt: late})
+	format := SignatureFormat{sigformat.Presets["github"], sampleEndpoint.Secrets, late}
+	format.Separator = ","
+	roundTrip(t, SignatureFormats, format)
+}
+
+func sampleHandling(t *testing.T) fanout.Handling {
+	f, err := filter.Parse([]byte(`{"topic":"paid"}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	scope, extras := credential.Scope{Revision: [16]byte{7}, Origins: credential.Origins{"https://a.example"}, ByCustomer: true}, map[string]string{"f": "g"}
+	return fanout.Handling{
+		Filter: f, Script: &script.Script{Code: "code", Enabled: true, Variables: extras, UpdatedAt: late},
+		FormatSecrets: sampleEndpoint.Secrets, Ordered: true, SkipFailed: true,
+		Credential: credential.Credential{
+			OAuth: &credential.OAuth{
+				Scope: scope, TokenURL: sampleEndpoint.Target, ClientID: "id", Grant: "grant", AuthMethod: "method", Scopes: []string{"scope"},
+				ClientSecret: "secret", RefreshToken: "token", Params: extras, Headers: map[string]string{"H": "i"}, JWTKey: "key", JWTKeyID: "kid", JWTSeconds: 8,
+			},
+			TLS: &credential.TLS{Scope: scope, Chain: []string{"own"}, Key: "private", CAs: []string{"ca"}, ExpiresAt: late},
+		},
+	}
 }
 
 // records are the records of one account.

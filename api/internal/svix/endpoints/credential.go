@@ -15,14 +15,26 @@ import (
 	"github.com/harepost/harepost/internal/targeturl"
 )
 
-// settingJSON is Svix's shape for a setting that an endpoint may lack.
-type settingJSON[T any] struct {
-	Enabled bool `json:"enabled"`
-	Config  *T   `json:"config,omitzero"`
+// getSetting returns the handler that responds with a setting, or with 404 if the endpoint lacks it.
+func getSetting[T any](show func(*rest.Call, *fanout.Endpoint) *T) func(*rest.Call, *fanout.Endpoint) error {
+	return func(c *rest.Call, e *fanout.Endpoint) error {
+		config := show(c, e)
+		if config == nil {
+			return &rest.Error{Status: fasthttp.StatusNotFound, Detail: "the endpoint does not have this setting"}
+		}
+		return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, config)
+	}
 }
 
-func respondSetting[T any](c *rest.Call, config *T) error {
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, settingJSON[T]{config != nil, config})
+// getSettingState is getSetting for Svix's other shape, which says whether the endpoint has it.
+func getSettingState[T any](show func(*rest.Call, *fanout.Endpoint) *T) func(*rest.Call, *fanout.Endpoint) error {
+	return func(c *rest.Call, e *fanout.Endpoint) error {
+		config := show(c, e)
+		return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
+			Enabled bool `json:"enabled"`
+			Config  *T   `json:"config"`
+		}{config != nil, config})
+	}
 }
 
 // oauthJSON is credentialview.OAuth with the names of this API.
@@ -36,18 +48,19 @@ type oauthJSON struct {
 	ExtraHeaders map[string]string `json:"extraHeaders"`
 }
 
-func getOAuth(c *rest.Call, e *fanout.Endpoint) error {
-	type config struct {
-		oauthJSON
-		Origins []string `json:"origins"`
-	}
+type oauthConfigJSON struct {
+	oauthJSON
+	Origins []string `json:"origins"`
+}
+
+func showOAuth(_ *rest.Call, e *fanout.Endpoint) *oauthConfigJSON {
 	o := e.Credential.OAuth
 	if o == nil {
-		return respondSetting[config](c, nil)
+		return nil
 	}
 	v := oauthJSON(*credentialview.ShowOAuth(o))
 	v.GrantType, v.AuthMethod = credential.CamelCase(v.GrantType), credential.CamelCase(v.AuthMethod)
-	return respondSetting(c, &config{v, o.Origins})
+	return &oauthConfigJSON{v, o.Origins}
 }
 
 func putOAuth(c *rest.Call) error {
@@ -83,39 +96,76 @@ type certificateJSON struct {
 	ExpiresAt   time.Time `json:"expiresAt"`
 }
 
-func getMTLS(c *rest.Call, e *fanout.Endpoint) error {
-	type config struct {
-		Certificates []certificateJSON `json:"certificates"`
-		CA           []certificateJSON `json:"ca"`
-		ExpiresAt    time.Time         `json:"expiresAt"`
-		Origins      []string          `json:"origins"`
-		Warnings     []string          `json:"warnings"`
-	}
+type mtlsConfigJSON struct {
+	Certificates []certificateJSON `json:"certificates"`
+	CA           []certificateJSON `json:"ca"`
+	ExpiresAt    time.Time         `json:"expiresAt"`
+	Origins      []string          `json:"origins"`
+	Warnings     []string          `json:"warnings"`
+}
+
+func showMTLS(c *rest.Call, e *fanout.Endpoint) *mtlsConfigJSON {
 	t := e.Credential.TLS
 	if t == nil {
-		return respondSetting[config](c, nil)
+		return nil
 	}
 	show := func(ders []string) []certificateJSON {
 		return credentialview.ShowCertificates(ders, func(v credentialview.Certificate) certificateJSON { return certificateJSON(v) })
 	}
-	return respondSetting(c, &config{show(t.Chain), show(t.CAs), t.ExpiresAt, t.Origins, t.Warnings(c.Now)})
+	return &mtlsConfigJSON{show(t.Chain), show(t.CAs), t.ExpiresAt, t.Origins, t.Warnings(c.Now)}
 }
 
+const needsHTTPS = "needs an endpoint whose URL begins with https://"
+
+// putMTLS keeps the authorities if the request has none, because Svix sets them only with putCA.
 func putMTLS(c *rest.Call) error {
 	var in struct {
-		credential.TLSInput
-		Origins []string `json:"origins"`
+		Identity string   `json:"identity"`
+		CA       *string  `json:"ca"`
+		Origins  []string `json:"origins"`
 	}
 	return putPart(c, &in, &in.Origins, func(e *fanout.Endpoint, origins credential.Origins) (err error) {
 		if e.Target.Scheme != "https" {
-			return rest.Invalid("needs an endpoint whose URL begins with https://", "body", "identity")
+			return rest.Invalid(needsHTTPS, "body", "identity")
 		}
-		e.Credential.TLS, err = credential.NewTLS(&in.TLSInput, origins, c.ByCustomer(), c.Now)
+		given := credential.TLSInput{Identity: in.Identity}
+		if in.CA != nil {
+			given.CA = *in.CA
+		} else if in.Identity != "" {
+			given.CA = e.Credential.TLS.CAText()
+		}
+		e.Credential.TLS, err = credential.NewTLS(&given, origins, c.ByCustomer(), c.Now)
 		return err
 	})
 }
 
 func deleteMTLS(e *fanout.Endpoint) { e.Credential.TLS = nil }
+
+func getCA(c *rest.Call, e *fanout.Endpoint) error {
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
+		Cert *string `json:"cert"`
+	}{jsonenc.OrNull(e.Credential.TLS.CAText())})
+}
+
+// putCA changes only the authorities, so it needs no private key.
+func putCA(c *rest.Call) error {
+	text := c.Body().Field("cert").AnyText()
+	return changeHandling(c, func(e *fanout.Endpoint) (err error) {
+		switch t := e.Credential.TLS; {
+		case t != nil:
+			e.Credential.TLS, err = t.WithCA(text, c.Now)
+		case text == "":
+		case e.Target.Scheme != "https":
+			return rest.Invalid(needsHTTPS, "body", "cert")
+		default:
+			e.Credential.TLS, err = credential.NewTLS(&credential.TLSInput{CA: text}, credential.Origins{credential.OriginOf(e.Target)}, c.ByCustomer(), c.Now)
+		}
+		if invalid, ok := errors.AsType[*credential.FieldError](err); ok {
+			return rest.Invalid(invalid.Reason, "body", "cert")
+		}
+		return err
+	})
+}
 
 // putPart decodes the body into in, and calls set with the origins in it, or else with the endpoint's.
 func putPart(c *rest.Call, in any, given *[]string, set func(*fanout.Endpoint, credential.Origins) error) error {

@@ -39,6 +39,9 @@ func TestCompatMetricsAreKept(t *testing.T) {
 		if name == "harepost_endpoint_info" || name == "harepost_endpoint_failing_seconds" {
 			continue // they need a failing endpoint; see TestFailingEndpointIsNamedInEventsAndMetrics
 		}
+		if name == "harepost_certificate_expiry_seconds" {
+			continue // it needs a certificate; see TestExpiringCertificateIsAnEventAndAMetric
+		}
 		if name == "harepost_outbox" {
 			continue // a table
 		}

@@ -82,8 +82,9 @@ func (o *OAuth) Native() *client.OAuthClient {
 
 // An MTLSSpec sets an endpoint's certificates.
 type MTLSSpec struct {
-	client.MTLSSpec
-	Origins []string `json:"origins,omitempty"`
+	Identity string   `json:"identity,omitempty"`
+	CA       string   `json:"ca"` // the server would keep an omitted one
+	Origins  []string `json:"origins,omitempty"`
 }
 
 // MTLS describes an endpoint's certificates. Svix responds with none of its fields.

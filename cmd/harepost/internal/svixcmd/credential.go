@@ -102,7 +102,7 @@ func (c *mtlsSetCmd) Run(sh *terminal.Shell) error {
 	if err != nil {
 		return err
 	}
-	return credentialcmd.NameFlag(mtlsSetting.change(sh, c.endpointArgs, http.MethodPut, svixapi.MTLSSpec{MTLSSpec: *spec, Origins: c.Origins}))
+	return credentialcmd.NameFlag(mtlsSetting.change(sh, c.endpointArgs, http.MethodPut, svixapi.MTLSSpec{Identity: spec.Identity, CA: spec.CA, Origins: c.Origins}))
 }
 
 type mtlsRemoveCmd struct {

@@ -19,7 +19,11 @@ func (s setting[T]) path(e endpointArgs) string { return e.endpointPath() + "/" 
 
 // show prints the setting.
 func (s setting[T]) show(sh *terminal.Shell, e endpointArgs) error {
-	return show(sh, e.apiFlags, http.MethodGet, s.path(e), nil, func(sh *terminal.Shell, v T) { s.print(sh, e, v) })
+	path := s.path(e)
+	if s.name == "oauth" || s.name == "mtls" { // their own routes respond with 404 without the setting
+		path += "-config"
+	}
+	return show(sh, e.apiFlags, http.MethodGet, path, nil, func(sh *terminal.Shell, v T) { s.print(sh, e, v) })
 }
 
 // change makes a request to the setting's route, and prints the setting afterwards.

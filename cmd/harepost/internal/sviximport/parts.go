@@ -60,7 +60,7 @@ func (e *endpoint) parts(present *settings, given Supplied) (parts []part) {
 	if s.oauth != nil {
 		parts = append(parts, e.oauthPart(present, &given.OAuth))
 	}
-	if s.hasIdentity || s.hasCA {
+	if s.hasIdentity || s.ca != "" {
 		parts = append(parts, e.tlsPart(present, given))
 	}
 	if s.hasSignatureSecret {
@@ -134,8 +134,8 @@ func (p *part) unmask(prefix, flag string, shown, given map[string]string) map[s
 // tlsPart has the client certificate and the CA, because one request replaces both.
 func (e *endpoint) tlsPart(present *settings, given Supplied) part {
 	s, spec := &e.settings, svixapi.MTLSSpec{Origins: e.origins(e.settings.tlsOrigins)}
-	p := part{kind: serverCA, name: "own CA", route: "mtls", present: (present.hasIdentity || !s.hasIdentity) && (present.hasCA || !s.hasCA)}
-	p.differs = p.present && s.hasCA && !slices.Equal(s.caFingerprints, present.caFingerprints)
+	p := part{kind: serverCA, name: "own CA", route: "mtls", present: (present.hasIdentity || !s.hasIdentity) && (present.ca != "" || s.ca == "")}
+	p.differs = p.present && s.ca != "" && !slices.Equal(s.caFingerprints, present.caFingerprints)
 	p.same = p.present && !p.differs && !s.hasIdentity
 	if s.hasIdentity {
 		p.kind, p.name, p.flags = mutualTLS, "client certificate", "--cert FILE --key FILE"
@@ -143,12 +143,8 @@ func (e *endpoint) tlsPart(present *settings, given Supplied) part {
 	} else if present.hasIdentity { // the request would delete the certificate that the user has entered
 		spec.Identity, p.flags = p.need("mtls.identity", given.MTLS.Identity), "--cert FILE --key FILE"
 	}
-	if spec.CA = s.ca; s.hasCA {
-		if p.flags = strings.TrimSpace(p.flags + " --ca FILE"); s.ca == "" {
-			spec.CA = p.need("mtls.ca", given.MTLS.CA)
-		}
-	} else if present.hasCA { // likewise
-		spec.CA, p.flags = p.need("mtls.ca", given.MTLS.CA), p.flags+" --ca FILE"
+	if spec.CA = cmp.Or(s.ca, present.ca); spec.CA != "" {
+		p.flags = strings.TrimSpace(p.flags + " --ca FILE")
 	}
 	p.body = spec
 	return p
@@ -232,7 +228,7 @@ func (im *importer) reportSurplus(s Subject, source, present *settings) {
 	}{
 		{"transformation", present.script.Enabled && source.script.Code == ""},
 		{"oauth", present.oauth != nil && source.oauth == nil},
-		{"mtls", (present.hasIdentity || present.hasCA) && !source.hasIdentity && !source.hasCA},
+		{"mtls", (present.hasIdentity || present.ca != "") && !source.hasIdentity && source.ca == ""},
 	} {
 		if setting.isSurplus {
 			im.report(s, notInSource, "the copy keeps its setting "+setting.route+", which the source does not have",

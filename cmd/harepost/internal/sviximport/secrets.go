@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/engine/fanout"
 )
@@ -19,11 +18,11 @@ type Secrets map[string]Supplied
 
 // Supplied has the hidden values of one endpoint.
 type Supplied struct {
-	Secret          string               `json:"secret"` // an Ed25519 private key
-	Headers         map[string]string    `json:"headers"`
-	OAuth           svixapi.OAuthSecrets `json:"oauth"`
-	MTLS            client.MTLSSpec      `json:"mtls"`
-	SignatureSecret string               `json:"signatureSecret"`
+	Secret          string                    `json:"secret"` // an Ed25519 private key
+	Headers         map[string]string         `json:"headers"`
+	OAuth           svixapi.OAuthSecrets      `json:"oauth"`
+	MTLS            struct{ Identity string } `json:"mtls"`
+	SignatureSecret string                    `json:"signatureSecret"`
 }
 
 // ParseSecrets parses and checks the JSON form of Secrets. Its errors contain no secret.
@@ -33,7 +32,7 @@ func ParseSecrets(text json.RawMessage) (Secrets, error) {
 	d.DisallowUnknownFields()
 	if err := d.Decode(&secrets); err != nil {
 		return nil, errors.New(`the format is {"ep_...": {"headers": {"NAME": "VALUE"}, "secret": "whsk_...", "signatureSecret": "...", ` +
-			`"mtls": {"identity": "PEM", "ca": "PEM"}, "oauth": {"clientSecret": "...", "refreshToken": "...", "jwtParams": {"secretBase64": "..."}, ` +
+			`"mtls": {"identity": "PEM"}, "oauth": {"clientSecret": "...", "refreshToken": "...", "jwtParams": {"secretBase64": "..."}, ` +
 			`"extraParams": {}, "extraHeaders": {}}}}, in which each field is optional`)
 	}
 	for id, given := range secrets {

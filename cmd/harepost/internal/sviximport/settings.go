@@ -21,10 +21,10 @@ type settings struct {
 	order  svixapi.Order
 	oauth  *svixapi.OAuth
 
-	hasIdentity, hasCA bool
-	ca                 string   // PEM; Svix shows it, and Harepost does not
-	caFingerprints     []string // sorted
-	tlsOrigins         []string
+	hasIdentity    bool
+	ca             string   // PEM
+	caFingerprints []string // sorted
+	tlsOrigins     []string
 
 	hasSignatureSecret bool
 }
@@ -92,15 +92,12 @@ func readSettings(ctx context.Context, server *svixapi.Client, app string, e *sv
 	}
 	var tls wrapped[svixapi.MTLS]
 	if r.get(ctx, &tls, "client certificate", "enableEndpointMtlsConfig", "/mtls-config", "/mtls") && tls.enabled {
-		s.hasCA, s.tlsOrigins = len(tls.config.CA) > 0, tls.config.Origins
-		s.hasIdentity = len(tls.config.Certificates) > 0 || !s.hasCA
-		for _, c := range tls.config.CA {
-			s.caFingerprints = append(s.caFingerprints, c.Fingerprint)
-		}
+		// Svix shows no field, and Harepost also enables the setting for a CA alone.
+		s.hasIdentity, s.tlsOrigins = len(tls.config.Certificates) > 0 || len(tls.config.CA) == 0, tls.config.Origins
 	}
 	var ca struct{ Cert string }
 	if r.get(ctx, &ca, "own CA", "enableEndpointMtlsConfig", "/ca") && ca.Cert != "" {
-		s.hasCA, s.ca = true, ca.Cert
+		s.ca = ca.Cert
 		for block, rest := pem.Decode(textfile.PEM([]byte(s.ca))); block != nil; block, rest = pem.Decode(rest) {
 			s.caFingerprints = append(s.caFingerprints, fmt.Sprintf("%x", sha256.Sum256(block.Bytes)))
 		}

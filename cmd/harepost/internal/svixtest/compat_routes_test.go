@@ -118,13 +118,17 @@ func compatRoutes() []route {
 		{name: "GET" + endpoint + "/transformation"},
 		{name: "PATCH" + endpoint + "/transformation", bodies: []string{`{` + script + `,"enabled":true}`}},
 		{name: "POST" + endpoint + "/transformation/simulate", bodies: []string{`{` + script + `,` + sample + `}`, `{` + script + `,"msgId":"{msg}"}`}},
-		{name: "GET" + endpoint + "/oauth"},
+		{name: "GET" + endpoint + "/oauth", status: 404},
+		{name: "GET" + endpoint + "/oauth-config"},
 		{name: "PUT" + endpoint + "/oauth", bodies: []string{
 			`{"tokenUrl":"` + svixuser.UnusedURL + `","clientId":"a","clientSecret":"b","grantType":"refreshToken","refreshToken":"c",` +
 				`"authMethod":"clientSecretPost","scopes":["d"],"extraParams":{"e":"f"},"extraHeaders":{"G":"h"}}`,
 		}},
 		{name: "DELETE" + endpoint + "/oauth"},
-		{name: "GET" + endpoint + "/mtls"},
+		{name: "GET" + endpoint + "/ca"},
+		{name: "PUT" + endpoint + "/ca", bodies: []string{`{"cert":null}`}},
+		{name: "GET" + endpoint + "/mtls", status: 404},
+		{name: "GET" + endpoint + "/mtls-config"},
 		{name: "PUT" + endpoint + "/mtls", bodies: []string{`{"identity":"a","ca":"b","origins":["https://a.example"]}`}, status: 422}, // the endpoint has no TLS
 		{name: "DELETE" + endpoint + "/mtls"},
 		{name: "GET" + endpoint + "/signature-secret"},

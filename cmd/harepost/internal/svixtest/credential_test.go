@@ -130,6 +130,25 @@ func TestSessionsAndChainsAreKeptApartByIdentity(t *testing.T) {
 	deliver("a").Has(`{"response":"anonymous false"}`)
 }
 
+func TestCertificateAndAuthorityAreSetApartAsInSvix(t *testing.T) {
+	_, org := serve(t, svixuser.Retries("none"))
+	ca, app := cmdtest.NewAuthority(t), org.NewApp()
+	ep := app.NewEndpoint(listenTLS(t, ca.Demanding(tls.RequireAndVerifyClientCert)))
+	deliver := func() svixuser.Response { return app.Send("a").AwaitAttempts(1).Only() }
+	ep.Get("/mtls").NotFound()
+	ep.Read("/mtls-config").Has(`{"enabled":false,"config":null}`)
+	ep.Put("/ca", `{"cert":%q}`, ca.PEM).Is(204)
+	deliver().Mentions("requires a client certificate")
+	ep.Put("/mtls", `{"identity":%q}`, ca.Identity("a", time.Now().Add(time.Hour))).Is(204)
+	ep.Put("/ca", `{"cert":"wrong"}`).Invalid("body", "cert")
+	ep.Read("/ca").Has(`{"cert":%q}`, ca.PEM)
+	deliver().Has(`{"response":"a false"}`)
+	ep.Put("/ca", `{"cert":null}`).Is(204)
+	deliver().Mentions("not a trusted authority")
+	ep.Put("/ca", `{"cert":%q}`, ca.PEM).Is(204)
+	deliver().Has(`{"response":"a false"}`)
+}
+
 func TestExpiringCertificateIsListedUntilItIsRemoved(t *testing.T) {
 	s, _ := serve(t)
 	org, ca := s.newAccount(), cmdtest.NewAuthority(t)
@@ -139,7 +158,7 @@ func TestExpiringCertificateIsListedUntilItIsRemoved(t *testing.T) {
 		endpoints[len(endpoints)-1].Put("/mtls", `{"identity":%q}`, ca.Identity("a", time.Now().Add(left))).Is(204)
 	}
 	endpoints[0].Read("/mtls").Mentions("replace it before then")
-	endpoints[3].Read("/mtls").Field("config").Has(`{"warnings":[]}`)
+	endpoints[3].Read("/mtls-config").Field("config").Has(`{"warnings":[]}`)
 	org.Root().Read("/v1/certificates?limit=1").Has(`{"total":3}`).Mentions(endpoints[0].ID)
 	s.newAccount().Root().Read("/v1/certificates").Has(`{"total":0}`)
 

@@ -67,7 +67,7 @@ func (s *testServer) start(flags ...string) {
 	must.NoError(s.t, err)
 	started := s.now()
 	cfg.Now, cfg.Elapsed = s.now, func() time.Duration { return s.now().Sub(started) }
-	cfg.Program = harnesstest.Program(s.t)
+	cfg.Program = harnesstest.ScriptProgram(s.t)
 	srv, err := server.Open(s.t.Context(), cfg)
 	must.NoError(s.t, err)
 	ctx, cancel := context.WithCancel(s.t.Context())

@@ -119,7 +119,7 @@ func (m *model) attempt(p *pair, d *Delivery, number int, mayRetry bool) time.Ti
 		ID: fanout.AttemptID(d.ID, &made), Message: fanout.IDOf(d.Message), Endpoint: d.Endpoint,
 		URL: testURL, HTTPStatus: made.HTTPStatus, Duration: made.Latency, Manual: made.Manual, Response: body,
 	}
-	if made.HTTPStatus == 0 {
+	if made.HTTPStatus == 0 && body == nil { // otherwise it is the exception of a script
 		want.Response = []byte(made.Error)
 	}
 	if made.HTTPStatus/100 != 2 {

@@ -55,7 +55,7 @@ function requestPane(message, attempt) {
   if (attempt.request) return transformedPane(headers, attempt.request);
   return pane("Request",
     headBlock("Request headers", `POST ${shownURL(attempt)}`, headers),
-    h("small", {}, may("ViewPayloads") ? "The body is the payload." : "Your access does not include the body, or a script's changes.",
+    h("small", {}, may("ViewPayloads") ? "The body is the payload. A script's changes are shown while the payload is kept." : "Your access does not include the body, or a script's changes.",
       " Signatures and custom headers are not stored."));
 }
 

@@ -57,7 +57,7 @@ export function loadCredential(name) {
   });
 }
 
-/** The card in the settings that leads to the list. */
+/** The card in the settings with a link to the list. */
 export function credentialsCard() {
   const actions = h("a", { class: "button", href: href(credentialsRoute) }, "Show credentials");
   return card({ title: "Credentials", description: purpose, actions });

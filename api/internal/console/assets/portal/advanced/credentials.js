@@ -43,7 +43,7 @@ function originsField({ url }, origins = []) {
 /** @param {Endpoint} endpoint */
 export async function oauthCard(endpoint) {
   const route = routeOf(endpoint, "oauth");
-  const { config } = await app.get(route);
+  const { config } = await app.get(`${route}-config`);
   /** @param {Record<string, string>} values */
   const onSubmit = (values) =>
     app.put(route, { ...readOAuth(values), origins: readNames(values.origins) }).catch(withFields("oauth", values));
@@ -63,13 +63,13 @@ export async function oauthCard(endpoint) {
 /** @param {Endpoint} endpoint */
 export async function mtlsCard(endpoint) {
   const route = routeOf(endpoint, "mtls");
-  const { config } = await app.get(route);
+  const { config } = await app.get(`${route}-config`);
   const isSecure = /^https:/i.test(endpoint.url);
   /** @param {Record<string, string>} values */
   function onSubmit(values) {
     const tls = readTLS(values);
     if (!tls) throw new FieldError("with_identity", "Choose a client certificate, an authority, or both.");
-    return app.put(route, { ...tls, origins: readNames(values.origins) }).catch(withFields("mtls", values));
+    return app.put(route, { ...tls, ca: tls.ca ?? "", origins: readNames(values.origins) }).catch(withFields("mtls", values));
   }
   const edit = () => afterDialog(
     formDialog({ title: "Mutual TLS", submit: "Save", onSubmit }, tlsFields(config, true), originsField(endpoint, config?.origins)),
@@ -92,7 +92,7 @@ export async function mtlsCard(endpoint) {
  */
 export async function certificateNotice(endpoint) {
   /** @type {string[] | undefined} */
-  const warnings = endpoint.features?.includes("mtls") && (await app.get(routeOf(endpoint, "mtls"))).config?.warnings;
+  const warnings = endpoint.features?.includes("mtls") && (await app.get(routeOf(endpoint, "mtls-config"))).config?.warnings;
   return warnings && warnings.length > 0 &&
     notice("warn", h("span", {}, warnings.map(sentence).join(" ")), advancedLink(endpoint, "Show certificates", { class: "button" }));
 }
