@@ -1,15 +1,43 @@
 package engine
 
-import "github.com/harepost/harepost/engine/internal/receivers"
+import (
+	"github.com/harepost/harepost/engine/internal/catalog"
+	"github.com/harepost/harepost/engine/internal/receivers"
+	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/transform"
+	"github.com/harepost/harepost/internal/credential"
+	"github.com/harepost/harepost/internal/filter"
+	"github.com/harepost/harepost/internal/script"
+	"github.com/harepost/harepost/internal/sigformat"
+)
 
 // Receivers manages stored credentials and signature formats, previews scripts and filters, and shows
 // the order of an endpoint. It serves the API.
 type Receivers = receivers.Service
 
-// Types that the methods of Receivers take or return.
+// Types that the methods of Receivers take or return, and that an endpoint has.
 type (
-	SecretChange = receivers.SecretChange
-	Certificate  = receivers.Certificate
+	SecretChange      = receivers.SecretChange
+	Certificate       = receivers.Certificate
+	CertificateHolder = catalog.Holder
+	EndpointOrder     = receivers.Order
+
+	StoredCredential  = credential.Stored
+	Credential        = credential.Credential
+	CredentialScope   = credential.Scope
+	CredentialOrigins = credential.Origins
+	OAuthCredential   = credential.OAuth
+	TLSCredential     = credential.TLS
+
+	StoredSignatureFormat = record.SignatureFormat
+	SignatureFormat       = sigformat.Format
+	SignedRequest         = sigformat.Request
+
+	PayloadFilter = filter.Filter
+	FilterEvent   = filter.Event
+	Script        = script.Script
+	ScriptResult  = script.Result
+	ScriptOutput  = transform.Output
 )
 
 // Receivers returns the engine's Receivers.

@@ -87,6 +87,9 @@ func TestCertificatesAreReadAsTheyWereSaved(t *testing.T) {
 	s.run("endpoints mtls set acme erp --cert "+both, exit.Refused, "https://")
 	s.run("endpoints create acme "+origin+" --uid tls", exit.OK)
 	s.run("endpoints mtls set acme tls --cert "+both+" --key "+both, exit.OK, fingerprints[0], "warning: a certificate expires", "origins       "+origin)
+	s.run("endpoints mtls set acme tls --ca "+file(string(authority.PEM)), exit.OK, fingerprints...) // each keeps the other
+	s.run("endpoints mtls set acme tls --cert "+both, exit.OK, fingerprints...)
+	s.run("endpoints mtls set acme tls --ca "+both, exit.Refused, "no private key", "--ca")
 	s.run("endpoints get acme tls", exit.OK, "features      mtls")
 	s.run("credentials expiring", exit.OK, "bank", "acme", "tls")
 	s.run("credentials expiring --all-accounts", exit.OK, "bank", s.account)

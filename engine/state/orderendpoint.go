@@ -8,6 +8,9 @@ import (
 	"github.com/harepost/harepost/engine/internal/record"
 )
 
+// An EndpointOrder is the state of an endpoint's ordered messages.
+type EndpointOrder = inorder.Line
+
 // OrderOfEndpoint returns the state of an endpoint's ordered messages.
 func (s *State) OrderOfEndpoint(a account.ID, endpoint [20]byte) (line inorder.Line, err error) {
 	k := Order{Account: a, Hash: delivery.HashOrder(inorder.KeyOf(endpoint))}

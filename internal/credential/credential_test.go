@@ -123,3 +123,23 @@ func TestWarningsOfUsageAndExpiry(t *testing.T) {
 		}
 	}
 }
+
+func TestRotatedRefreshTokenIsInheritedOnlyByTheSameClient(t *testing.T) {
+	client := func(url, id, token string) *OAuth {
+		o, err := NewOAuth(&OAuthInput{TokenURL: url, ClientID: id, GrantType: RefreshToken, RefreshToken: token}, nil, false, anyHost.Parse)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return o
+	}
+	const url = "https://a.example/token"
+	old := client(url, "a", "first")
+	old.RefreshToken = "current"
+	for o, want := range map[*OAuth]string{
+		client(url, "a", "first"): "current", client(url, "a", "new"): "new", client(url, "b", "first"): "first", client(url+"2", "a", "first"): "first",
+	} {
+		if o.Inherit(old); o.RefreshToken != want {
+			t.Errorf("%s at %s has %q, want %q", o.ClientID, o.TokenURL.URL, o.RefreshToken, want)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/rsa"
+	"crypto/subtle"
 	"crypto/x509"
 	"encoding/base64"
 	"maps"
@@ -34,6 +35,7 @@ type OAuth struct {
 
 	// The rest is encrypted at rest.
 	ClientSecret, RefreshToken string
+	GivenRefreshToken          string            // by the user, before the token server has replaced it
 	Params, Headers            map[string]string // of token requests
 	JWTKey                     string            // RSA, as PKCS #1
 	JWTKeyID                   string
@@ -79,7 +81,7 @@ func NewOAuth(in *OAuthInput, origins Origins, byCustomer bool, parseURL func(st
 		Scope: newScope(origins, byCustomer), ClientID: pasted.Trim(in.ClientID), Scopes: strings.Fields(strings.Join(in.Scopes, " ")),
 		ClientSecret: pasted.Trim(in.ClientSecret), RefreshToken: pasted.Trim(in.RefreshToken), Params: in.ExtraParams, Headers: in.ExtraHeaders,
 	}
-	if in.TokenURL == "" {
+	if o.GivenRefreshToken = o.RefreshToken; in.TokenURL == "" {
 		return nil, invalid("token_url", "is required")
 	}
 	if o.TokenURL, err = parseURL(in.TokenURL); err != nil {
@@ -98,6 +100,15 @@ func NewOAuth(in *OAuthInput, origins Origins, byCustomer bool, parseURL func(st
 		return nil, err
 	}
 	return o, nil
+}
+
+// Inherit takes over the current refresh token of old, if o repeats the one that old was given, for the
+// same client. The user does not know its successors. Either may be nil, and o must not be stored yet.
+func (o *OAuth) Inherit(old *OAuth) {
+	if o != nil && old != nil && o.TokenURL == old.TokenURL && o.ClientID == old.ClientID &&
+		subtle.ConstantTimeCompare([]byte(o.GivenRefreshToken), []byte(old.GivenRefreshToken)) == 1 {
+		o.RefreshToken = old.RefreshToken
+	}
 }
 
 // choose returns the choice that text names in snake or camel case, or the first if text is empty.

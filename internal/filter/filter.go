@@ -159,6 +159,9 @@ func (c *compiler) member(name string, v *value, parent string, depth int) condi
 	if parent == "" && !slices.Contains(eventFields, name) {
 		c.fail(`has the field %.60q, but an event has only id, topic, time, metadata and data: the payload's fields belong under "data"`, name)
 	}
+	if parent == "metadata" && name != "channels" && name != "tags" {
+		c.fail("has the field %.60q under metadata, which has only channels and tags", name)
+	}
 	path := strings.TrimPrefix(parent+"."+name, ".")
 	return condition{op: opMember, path: path, name: name, parts: []condition{c.compile(v, path, depth)}}
 }

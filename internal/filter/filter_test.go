@@ -76,7 +76,7 @@ func TestFieldsOfTheEvent(t *testing.T) {
 func TestParseNamesWhatIsWrong(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"data":`: "not valid JSON", `[]`: "must be an object", `{"topic":"a","topic":"b"}`: "duplicate",
-		`{"amount":1}`: `belong under "data"`, `{"$gt":1}`: "outside of a field", `{"$or":[]}`: "a list of conditions",
+		`{"metadata":{"channel":"a"}}`: "only channels and tags", `{"amount":1}`: `belong under "data"`, `{"$gt":1}`: "outside of a field", `{"$or":[]}`: "a list of conditions",
 		`{"data":{"a":{"$exists":true}}}`: "did you mean $exist?", `{"data":{"a":{"$gt":true}}}`: "a number or a string for $gt at data.a",
 		`{"data":` + strings.Repeat(`{"a":`, MaxDepth) + `1` + strings.Repeat(`}`, MaxDepth+1): "16 levels",
 		`{"data":{"$eq":` + strings.Repeat(`[`, 100) + strings.Repeat(`]`, 100) + `}}`:         "16 levels",

@@ -64,13 +64,14 @@ async function subscribe(clientId, more) {
   });
   const app = `/api/v1/app/${(await server.api("POST", "/api/v1/app", { name: clientId })).id}`;
   await server.api("POST", `${app}/endpoint`, { url: receiver.url, uid: "e" });
-  await server.api("PUT", `${app}/endpoint/e/oauth`, { tokenUrl: `${issuer}/token`, clientId, clientSecret, scopes: ["hooks"], ...more });
+  const set = () => server.api("PUT", `${app}/endpoint/e/oauth`, { tokenUrl: `${issuer}/token`, clientId, clientSecret, scopes: ["hooks"], ...more });
+  await set();
   const deliver = async () => {
     const { id } = await server.api("POST", `${app}/msg`, { eventType: "a", payload: {} });
     return until("the attempt", async () => (await server.api("GET", `${app}/attempt/msg/${id}`)).data[0]);
   };
   const revoke = async () => (await tokenOf(receiver.requests.at(-1))).destroy();
-  return { statuses, deliver, revoke };
+  return { statuses, set, deliver, revoke };
 }
 
 test("tokens of three seconds are renewed, and every message arrives", async () => {
@@ -102,13 +103,13 @@ test("a wrong secret fails the attempt with the token server's reason, and nothi
   match(attempt.error, /the token server http:\/\/127\.0\.0\.1:\d+ responded with 401.*invalid_client/);
 });
 
-test("a rotated refresh token outlasts a killed server", async () => {
+test("a rotated refresh token outlasts a killed server, and settings that repeat the first one", async () => {
   const grant = new provider.Grant({ accountId: "user", clientId: "refresh" });
   grant.addOIDCScope("hooks offline_access");
   const refreshToken = await new provider.RefreshToken({
     accountId: "user", client: await provider.Client.find("refresh"), grantId: await grant.save(), scope: "hooks offline_access", gty: "authorization_code",
   }).save();
-  const { deliver, revoke } = await subscribe("refresh", { grantType: "refreshToken", refreshToken });
+  const { set, deliver, revoke } = await subscribe("refresh", { grantType: "refreshToken", refreshToken });
   equal((await deliver()).error, null);
   await revoke();
   equal((await deliver()).error, null);
@@ -116,4 +117,6 @@ test("a rotated refresh token outlasts a killed server", async () => {
   await server.stop();
   server = await start();
   equal([(await deliver()).error, grants.refresh], [null, 3]);
+  await set();
+  equal([(await deliver()).error, grants.refresh], [null, 4]);
 });

@@ -22,7 +22,7 @@ func (s *endpoints) checkCredential(a account.ID, old, ep *fanout.Endpoint) erro
 			return &fanout.FieldError{Field: "origins", Reason: "must include " + origin + ", the origin of the endpoint's URL"}
 		}
 		return &fanout.FieldError{Field: "url", Reason: "has the origin " + origin + ", which the endpoint's OAuth2 or mTLS settings may not reach: " +
-			"delete them, or set them again with that origin"}
+			"delete them, or first set them again with both origins"}
 	}
 	if o := ep.Credential.OAuth; o != nil && (old == nil || old.Credential.OAuth != o) && !s.opts.Covers(a, o.TokenURL.Host) {
 		return &fanout.FieldError{Field: "tokenUrl", Reason: fmt.Sprintf(
@@ -38,7 +38,7 @@ func CheckCredentialUse(s *Service, a account.ID, name string, target delivery.T
 	case err != nil:
 		return err
 	case stored == nil:
-		return &credential.FieldError{Field: "credential", Reason: "names no stored credential: list them with GET /v1/credentials"}
+		return &credential.FieldError{Field: "credential", Reason: "names no stored credential: list them with harepost credentials list, or GET /v1/credentials"}
 	case !stored.Allows(target):
 		return &credential.FieldError{Field: "credential", Reason: fmt.Sprintf("names %q, which may not reach %s: add that to its origins", name, credential.OriginOf(target))}
 	}

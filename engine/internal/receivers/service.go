@@ -62,6 +62,7 @@ func (s *Service) PutCredential(ctx context.Context, a account.ID, name string, 
 		} else {
 			e.AllowOnFullDisk()
 		}
+		c.OAuth.Inherit(stored.OAuth)
 		stored.Credential, stored.UpdatedAt = c, now
 		return nil
 	})

@@ -69,6 +69,7 @@ func oauthFields(c *codec.Coder, o *credential.OAuth) {
 	c.Secret(func(c *codec.Coder) {
 		c.String(&o.ClientSecret)
 		c.String(&o.RefreshToken)
+		c.String(&o.GivenRefreshToken)
 		c.Map(&o.Params)
 		c.Map(&o.Headers)
 		c.String(&o.JWTKey)

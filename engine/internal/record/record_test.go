@@ -99,7 +99,7 @@ func sampleHandling(t *testing.T) fanout.Handling {
 		Credential: credential.Credential{
 			OAuth: &credential.OAuth{
 				Scope: scope, TokenURL: sampleEndpoint.Target, ClientID: "id", Grant: "grant", AuthMethod: "method", Scopes: []string{"scope"},
-				ClientSecret: "secret", RefreshToken: "token", Params: extras, Headers: map[string]string{"H": "i"}, JWTKey: "key", JWTKeyID: "kid", JWTSeconds: 8,
+				ClientSecret: "secret", RefreshToken: "token", GivenRefreshToken: "first", Params: extras, Headers: map[string]string{"H": "i"}, JWTKey: "key", JWTKeyID: "kid", JWTSeconds: 8,
 			},
 			TLS: &credential.TLS{Scope: scope, Chain: []string{"own"}, Key: "private", CAs: []string{"ca"}, ExpiresAt: late},
 		},

@@ -4,6 +4,7 @@ package transform
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -91,8 +92,25 @@ func (t *Transformer) Apply(stop <-chan struct{}, in *Input) (out Output, err er
 	}
 	if !in.Preview {
 		t.Metrics.CountScript(out.Cancel, err)
+		maskVariables(err, in.Script.Variables)
 	}
 	return out, err
+}
+
+// minSecretBytes is the length from which a variable's value may be a secret.
+const minSecretBytes = 8
+
+// maskVariables removes their values from an exception, which has more readers than the script.
+func maskVariables(err error, variables map[string]string) {
+	failure, ok := errors.AsType[*script.Failure](err)
+	if !ok {
+		return
+	}
+	for _, value := range slices.SortedFunc(maps.Values(variables), func(a, b string) int { return len(b) - len(a) }) {
+		if len(value) >= minSecretBytes {
+			failure.Message = strings.ReplaceAll(failure.Message, value, weburl.Masked)
+		}
+	}
 }
 
 func (out *Output) setMethod() (problem string) {

@@ -72,6 +72,7 @@ func putOAuth(c *rest.Call) error {
 		if err := credentialview.CheckUnmasked(&in.OAuthInput); err != nil {
 			return err
 		}
+		old := e.Credential.OAuth
 		e.Credential.OAuth, err = credential.NewOAuth(&in.OAuthInput, origins, c.ByCustomer(), func(raw string) (targeturl.Target, error) {
 			t, userInfo, reason := checkURL(c, raw)
 			if userInfo != "" {
@@ -82,6 +83,7 @@ func putOAuth(c *rest.Call) error {
 			}
 			return t, nil
 		})
+		e.Credential.OAuth.Inherit(old)
 		return err
 	})
 }

@@ -122,7 +122,7 @@ func (f *MTLSFlags) Read(sh *terminal.Shell) (*client.MTLSSpec, error) {
 var flagsByField = map[string]string{
 	"origins": "--origin", "tokenUrl": "--token-url", "clientId": "--client-id", "clientSecret": "--client-secret",
 	"refreshToken": "--refresh-token", "scopes": "--scope", "extraParams": "--params", "extraHeaders": "--header",
-	"secretBase64": "--jwt-key", "secretId": "--jwt-key-id", "tokenExpirySecs": "--jwt-expiry", "identity": "--cert and --key", "ca": "--ca",
+	"secretBase64": "--jwt-key", "secretId": "--jwt-key-id", "tokenExpirySecs": "--jwt-expiry", "identity": "--cert and --key", "ca": "--ca", "cert": "--ca",
 }
 
 var word = regexp.MustCompile(`\w+`)

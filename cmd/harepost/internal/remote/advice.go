@@ -24,9 +24,15 @@ func (f Failure) Advice() string {
 	case f.Credential == "" && f.Endpoint == "":
 		return ""
 	case code == "script_error":
-		text, show = "the endpoint's script failed, so nothing was sent; to run it on this message", "endpoints transformation try "+f.Endpoint+" --message "+f.Message
-	case code == "oauth_failure":
-		if text = "the server got no token, so nothing was sent; check the token URL, and the client's id and secret"; f.Credential == "" {
+		text, show = "the endpoint's script failed, so nothing was sent; to run it on this message, with a full key", "endpoints transformation try "+f.Endpoint+" --message "+f.Message
+	case code == "tls_failure" && f.Credential == "" && (strings.Contains(f.Cause, "client certificate") || strings.Contains(f.Cause, "trusted authority")):
+		text, show = "the receiver needs a client certificate or its own CA; check the endpoint's", "endpoints mtls show "+f.Endpoint
+	case code == "oauth_failure", strings.Contains(f.Cause, "no new token"): // after a 401
+		text = "the server got no token; check the token URL, and the client's id and secret"
+		if strings.Contains(f.Cause, "invalid_grant") {
+			text = "the token server has refused the refresh token; set a new one"
+		}
+		if f.Credential == "" {
 			show = "endpoints oauth show " + f.Endpoint
 		}
 	case code == "credential_error":

@@ -83,7 +83,7 @@ func (o *OAuth) Native() *client.OAuthClient {
 // An MTLSSpec sets an endpoint's certificates.
 type MTLSSpec struct {
 	Identity string   `json:"identity,omitempty"`
-	CA       string   `json:"ca"` // the server would keep an omitted one
+	CA       string   `json:"ca,omitempty"` // with an Identity, empty keeps the stored one
 	Origins  []string `json:"origins,omitempty"`
 }
 

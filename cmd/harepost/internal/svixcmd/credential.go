@@ -72,7 +72,7 @@ func (c *oauthRemoveCmd) Run(sh *terminal.Shell) error {
 
 type endpointsMTLSCmd struct {
 	Show   mtlsShowCmd   `cmd:"" help:"Show an endpoint's client certificate and CAs."`
-	Set    mtlsSetCmd    `cmd:"" help:"Set an endpoint's client certificate, its CAs or both. It replaces both."`
+	Set    mtlsSetCmd    `cmd:"" help:"Set an endpoint's client certificate, its CAs or both. The other stays, unless --ca comes alone with --origin."`
 	Remove mtlsRemoveCmd `cmd:"" help:"Delete an endpoint's client certificate and CAs."`
 }
 
@@ -96,11 +96,17 @@ type mtlsSetCmd struct {
 	originFlag   `embed:""`
 }
 
-// Run replaces the certificates.
+// Run replaces the given certificates.
 func (c *mtlsSetCmd) Run(sh *terminal.Shell) error {
 	spec, err := c.MTLS.Read(sh)
 	if err != nil {
 		return err
+	}
+	if spec.Identity == "" && spec.CA != "" && len(c.Origins) == 0 { // this route keeps the client certificate
+		if _, err := c.call(sh, http.MethodPut, c.endpointPath()+"/ca", fields{"cert": spec.CA}, nil); err != nil {
+			return credentialcmd.NameFlag(err)
+		}
+		return mtlsSetting.show(sh, c.endpointArgs)
 	}
 	return credentialcmd.NameFlag(mtlsSetting.change(sh, c.endpointArgs, http.MethodPut, svixapi.MTLSSpec{Identity: spec.Identity, CA: spec.CA, Origins: c.Origins}))
 }

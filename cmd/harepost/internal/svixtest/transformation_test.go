@@ -83,9 +83,10 @@ func TestExceptionIsWithheldLikeAPayload(t *testing.T) {
 	s, _ := serve(t, svixuser.Retries("none"))
 	org := s.newAccount()
 	app, ep, _ := svixuser.Subscribe(org, 200)
-	setScript(ep, `throw w.payload.invoice`)
+	ep.Patch("/transformation", `{"variables":{"token":"a long secret"}}`).Is(204)
+	setScript(ep, `throw w.payload.invoice + " with " + w.env.token`)
 	msg := app.Send("a")
-	msg.AwaitAttempts(1).Mentions("in_1")
+	msg.AwaitAttempts(1).Mentions("in_1 with ***")
 	wantHidden := func(reader svixuser.Resource) {
 		t.Helper()
 		for _, path := range []string{msg.Attempts().Path, ep.Path + "/health", "/v1/deliveries", "/v1/failures"} {

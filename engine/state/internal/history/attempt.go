@@ -45,7 +45,7 @@ func (at *Attempt) hasResponse() bool {
 
 // hasException reports whether the response is the exception of a transformation.
 func (at *Attempt) hasException() bool {
-	return at.HTTPStatus == 0 && at.hasRecord() && at.hasResponse()
+	return at.HTTPStatus == 0 && at.hasRecord() && (at.apart || len(at.Response) > 0)
 }
 
 func (at *Attempt) append(dst []byte) []byte {
