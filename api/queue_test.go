@@ -3,6 +3,7 @@ package api
 import (
 	"strings"
 	"testing"
+	"time"
 )
 
 // queues provokes the responses of /v1/queues.
@@ -47,6 +48,19 @@ func TestQueueShowsItsLagAndWhyDeliveriesWait(t *testing.T) {
 	for _, request := range []string{"GET ", "PATCH ", "DELETE ", "POST /pause", "POST /resume"} {
 		method, verb, _ := strings.Cut(request, " ")
 		s.do(method, "/v1/queues/mail"+verb, key, "{}").refused(404)
+	}
+}
+
+func TestDelayedReplayCreatesItsQueueInThePresent(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	id := s.sendOK(key, `{"target":"`+startReceiver(t, 410).url+`","queue":"mail"}`)
+	s.awaitFinal(key, id)
+	s.do("DELETE", "/v1/queues/mail", key, "").want(200)
+	s.do("PATCH", "/v1/deliveries/"+id, key, `{"delay_ms":3600000,"replay":true}`).want(200)
+	text := s.do("GET", "/v1/queues/mail", key, "").want(200)["created_at"].(string)
+	if created, err := time.Parse(time.RFC3339, text); err != nil || created.After(time.Now()) {
+		t.Errorf("the queue was created at %s, %v", text, err)
 	}
 }
 

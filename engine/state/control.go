@@ -181,7 +181,7 @@ func (ap *applier) replay(b *writeBatch, c *command.Control, id delivery.ID, m *
 	if w.OrderNumber != 0 {
 		return true, ap.ordering.joinOrder(b, orderOf(c.Account, &rec), turn{
 			number: w.OrderNumber, id: id, destination: next.Lane.Destination, due: next.Due, attempt: next.Attempt,
-		}, next.Due)
+		}, max(c.At, 0)) // not next.Due, which a change can put into the future
 	}
 	effect.Requeued = append(effect.Requeued, next)
 	return true, nil
