@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -255,13 +256,16 @@ func TestDocumentedSvixLimits(t *testing.T) {
 	sc := startServer(t, Options{}, withScripts(t)).newSvixScene()
 	for _, op := range svixOperations(t) {
 		target := sc.target(op, "", nil)
+		// These need real keys, or stop at the first invalid field. Package credential tests their limits.
+		if slices.Contains([]string{"oauth", "mtls", "ca"}, path.Base(op.path)) {
+			continue
+		}
 		for _, p := range op.Parameters {
 			if p.Value.In == openapi3.ParameterInQuery {
 				sc.probeParameter(op, target, p.Value)
 			}
 		}
-		// These need real keys, or stop at the first invalid field. Package credential tests their limits.
-		if op.RequestBody == nil || slices.Contains([]string{"setEndpointOAuth", "setEndpointMTLS", "setEndpointCA"}, op.OperationID) {
+		if op.RequestBody == nil {
 			continue
 		}
 		for _, name := range op.bodySchema().Required {

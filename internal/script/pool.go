@@ -18,7 +18,7 @@ import (
 //
 //	proven  scripts whose last job was quick; they keep their interpreters, and run in batches
 //	trial   new scripts and previews
-//	slow    large payloads, and scripts that have overrun lately; at the lowest priority
+//	slow    large payloads, and scripts that have overrun lately; at a lower priority
 //
 // The first two give a job only a small part of its limits. A job that needs more starts again in
 // the third, which it can because a script has no effects.

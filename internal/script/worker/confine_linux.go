@@ -14,6 +14,10 @@ import (
 // maxDataBytes bounds the process, in case an interpreter's own limit fails.
 const maxDataBytes = 768 << 20
 
+// lowNice gives a slow script a third of another thread's share. At the lowest priority, large payloads
+// would get no processor at all in a busy server.
+const lowNice = 5
+
 // confine limits the memory, and gives up all system calls that computing does not need. Each step is
 // a further barrier behind the interpreter, so a kernel or container that refuses one is no error.
 func confine(lowPriority bool) {
@@ -22,7 +26,7 @@ func confine(lowPriority bool) {
 		threads, _ := os.ReadDir("/proc/self/task") // a policy belongs to a thread, and new ones inherit it
 		for _, t := range threads {
 			id, _ := strconv.Atoi(t.Name())
-			_ = unix.SchedSetAttr(id, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_IDLE}, 0)
+			_ = unix.SchedSetAttr(id, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_BATCH, Nice: lowNice}, 0)
 		}
 	}
 	for resource, limit := range map[int]uint64{unix.RLIMIT_DATA: maxDataBytes, unix.RLIMIT_CORE: 0, unix.RLIMIT_FSIZE: 0} {
