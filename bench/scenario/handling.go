@@ -52,6 +52,9 @@ func (h *Handling) Execute(ctx context.Context, s *bench.Session) error {
 	for _, system := range h.Systems {
 		plans = append(plans, plan(system, "plain"))
 	}
+	if err := s.MeasureCeiling(ctx, plans[0].Generator); err != nil {
+		return err
+	}
 	if err := s.Interleave(ctx, plans...); err != nil {
 		return err
 	}

@@ -80,6 +80,9 @@ func (h *HostileScripts) Execute(ctx context.Context, s *bench.Session) error {
 		}
 		plans = append(plans, p)
 	}
+	if err := s.MeasureCeiling(ctx, plans[0].Generator); err != nil {
+		return err
+	}
 	if err := s.Interleave(ctx, plans...); err != nil {
 		return err
 	}

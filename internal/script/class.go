@@ -14,6 +14,7 @@ const (
 // A call is a job with its limits, and later with its reply.
 type call struct {
 	job    *Job
+	code   uint64 // the hash of the job's code
 	limits Limits
 	cost   time.Duration // what the script has used lately
 

@@ -84,21 +84,23 @@ func (p *Pool) Run(stop <-chan struct{}, j *Job) (Result, error) {
 		return Result{}, &Failure{Reason: fmt.Sprintf("the payload has %d bytes; a transformation takes at most %d", len(j.Payload), MaxPayloadBytes)}
 	}
 	code, forPayload := maphash.String(codeSeed, j.Code), timePerMiB*time.Duration(len(j.Payload))>>20
-	if c, cost := p.classOf(j, code); c != &p.slow {
+	for c, cost := p.classOf(j, code); c != &p.slow; c, cost = p.classOf(j, code) {
 		began := time.Now()
-		r, err := p.runIn(c, stop, &call{job: j, limits: Limits{quickTime + forPayload, quickMemory, c == &p.proven}, cost: cost})
-		if errors.Is(err, ErrBusy) {
+		r, err := p.runIn(c, stop, &call{job: j, code: code, limits: Limits{quickTime + forPayload, quickMemory, c == &p.proven}, cost: cost})
+		switch {
+		case errors.Is(err, errMoved):
+			continue
+		case errors.Is(err, ErrBusy):
 			return Result{}, err
-		}
-		if err == nil && r.Status <= Threw {
+		case err == nil && r.Status <= Threw:
 			p.note(j, func(s *standing) { *s = standing{proven: code, cost: max(r.Used, s.cost*3/4)} })
 			res, err := decodeResult(&r)
 			res.Queued = max(time.Since(began)-r.Used, 0)
 			return res, err
-		}
-		if err == nil { // otherwise the child may have been killed while it was idle
+		case err == nil: // otherwise the child may have been killed while it was idle
 			p.demote(j)
 		}
+		break
 	}
 	return p.runSlowly(stop, j, &Limits{Time: baseTime + forPayload, MemoryBytes: baseMemory + memoryPerByte*len(j.Payload)})
 }
@@ -128,6 +130,8 @@ func (p *Pool) runSlowly(stop <-chan struct{}, j *Job, limits *Limits) (Result, 
 	return Result{}, failure
 }
 
+var errMoved = errors.New("script: the job belongs to another class by now")
+
 // runIn runs a call in a child of a class.
 func (p *Pool) runIn(c *class, stop <-chan struct{}, own *call) (Reply, error) {
 	for {
@@ -142,6 +146,12 @@ func (p *Pool) runIn(c *class, stop <-chan struct{}, own *call) (Reply, error) {
 
 // runWith runs a call that has its turn, and returns the child to keep. Either child may be nil.
 func (p *Pool) runWith(c *class, taken *child, own *call) *child {
+	if c == &p.trial { // an earlier job of a script decides for those that wait behind it
+		if now, _ := p.classOf(own.job, own.code); now != c {
+			own.err = errMoved
+			return taken
+		}
+	}
 	if taken == nil {
 		args := []string{WorkerCommand}
 		if c == &p.slow {

@@ -180,6 +180,9 @@ var conditionalMetrics = map[string]bool{
 	// These need a failing endpoint; package engine tests them.
 	"harepost_endpoint_failing_seconds": true, "harepost_endpoint_info": true,
 
+	// This needs a client certificate; see TestExpiringCertificateIsAnEventAndAMetric.
+	"harepost_certificate_expiry_seconds": true,
+
 	// These need peers; see TestClusterMetrics.
 	"harepost_cluster_peer_lag_entries": true, "harepost_cluster_peer_lag_bytes": true, "harepost_cluster_peer_reachable": true,
 

@@ -55,7 +55,7 @@ func productLiterals(t *testing.T) []string {
 		}
 		return nil
 	}
-	for _, dir := range []string{"api", "client", "cmd", "engine", "raftstore", "transport", "wal"} {
+	for _, dir := range []string{"api", "client", "cmd", "engine", "internal", "raftstore", "transport", "wal"} {
 		if err := filepath.WalkDir(filepath.Join(root, dir), collect); err != nil {
 			t.Fatal(err)
 		}
