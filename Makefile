@@ -50,7 +50,7 @@ demo-cluster: build ## kill the leader of three nodes under load, and show that 
 	bin/harepost demo --cluster
 
 build: ## build bin/harepost
-	@echo "Building bin/harepost. The first build takes one to three minutes on two cores."
+	@echo "Building bin/harepost. The first build takes a few minutes on two cores."
 	@stamp=$$(tools/version.sh) && tools/progress.sh go build -pgo=$(PGO) -ldflags="$$stamp" -o bin/harepost ./cmd/harepost
 
 .PHONY: dist

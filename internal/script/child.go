@@ -24,7 +24,7 @@ type child struct {
 
 // hardDeadline is added to a job's time for the moment at which the server kills a child. A child
 // stops itself at the limit of its processor time, so this only ends one that is stuck or starved.
-const hardDeadline = 10 * time.Second
+const hardDeadline = 20 * time.Second
 
 // maxKeptBufferBytes bounds the buffer that a child keeps between jobs.
 const maxKeptBufferBytes = 256 << 10

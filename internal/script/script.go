@@ -100,12 +100,16 @@ const (
 	Threw
 	OutOfTime
 	OutOfMemory
+	OutOfStack
 	Killed // by its own watchdog, for OutOfTime; the child exits
 )
 
 func (s Status) failure(limits *Limits) *Failure {
-	if s == OutOfMemory {
+	switch s {
+	case OutOfMemory:
 		return &Failure{Reason: fmt.Sprintf("the transformation needed more than %d MiB of memory", limits.MemoryBytes>>20)}
+	case OutOfStack:
+		return &Failure{Reason: "the transformation overflowed its stack: look for a function that calls itself without end"}
 	}
 	return &Failure{Reason: fmt.Sprintf("the transformation was stopped after %d ms", limits.Time.Milliseconds())}
 }

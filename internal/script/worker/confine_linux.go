@@ -14,9 +14,9 @@ import (
 // maxDataBytes bounds the process, in case an interpreter's own limit fails.
 const maxDataBytes = 768 << 20
 
-// lowNice gives a slow script a third of another thread's share. At the lowest priority, large payloads
+// lowNice gives a slow script a sixth of another thread's share. At the lowest priority, large payloads
 // would get no processor at all in a busy server.
-const lowNice = 5
+const lowNice = 8
 
 // confine limits the memory, and gives up all system calls that computing does not need. Each step is
 // a further barrier behind the interpreter, so a kernel or container that refuses one is no error.

@@ -112,8 +112,11 @@ func failed(err error) script.Reply {
 
 // statusOf classifies an exception. Without memory for an error, QuickJS throws null.
 func statusOf(exception string) script.Status {
-	if first, _, _ := strings.Cut(exception, "\n"); first == "InternalError: out of memory" || first == "null" {
+	switch first, _, _ := strings.Cut(exception, "\n"); first {
+	case "InternalError: out of memory", "null":
 		return script.OutOfMemory
+	case "InternalError: stack overflow":
+		return script.OutOfStack
 	}
 	return script.Threw
 }
