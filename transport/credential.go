@@ -11,7 +11,7 @@ import (
 
 // A TLSCredential is a client certificate, the roots for a receiver, or both. Requests with different
 // credentials share no connection, TLS session or verified chain: a server that resumes a session
-// takes the client for the one that made it.
+// assumes the certificate of the session's first client.
 type TLSCredential struct {
 	number      uint64 // unique in the process, and never 0
 	certificate *tls.Certificate

@@ -102,7 +102,7 @@ func NewOAuth(in *OAuthInput, origins Origins, byCustomer bool, parseURL func(st
 	return o, nil
 }
 
-// Inherit takes over the current refresh token of old, if o repeats the one that old was given, for the
+// Inherit takes over the current refresh token of old, if o repeats old's GivenRefreshToken for the
 // same client. The user does not know its successors. Either may be nil, and o must not be stored yet.
 func (o *OAuth) Inherit(old *OAuth) {
 	if o != nil && old != nil && o.TokenURL == old.TokenURL && o.ClientID == old.ClientID &&

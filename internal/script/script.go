@@ -4,8 +4,8 @@
 // deadline. So a [Pool] sends each [Job] to a child process, which package worker implements, and
 // kills a child that does not respond. Only that package links the engine.
 //
-// A job runs in its caller's goroutine, or in that of an earlier job. The pool has one timer for each idle child, and one
-// goroutine for each child that waits for its exit. Close ends them.
+// A job runs in its caller's goroutine, or in an earlier job's batch. The pool has one timer for each
+// idle child, and one goroutine for each child that waits for its exit. Close ends them.
 package script
 
 import (

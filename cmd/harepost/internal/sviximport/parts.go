@@ -80,7 +80,7 @@ func (p *part) need(field, value string) string {
 	return value
 }
 
-// origins returns the origins of a credential. The default is that of the source's URL, never of the
+// origins returns the origins of a credential. The default comes from the source's URL, never from the
 // copy's, which a customer may have changed.
 func (e *endpoint) origins(shown []string) []string {
 	if u, err := weburl.Parse(e.URL); err == nil && len(shown) == 0 {

@@ -22,7 +22,7 @@ func (m *Message) requestKey(endpoint fanout.ID, attempt delivery.ID) []byte {
 	return append(append(m.requestPrefix(), endpoint[:]...), attempt[:]...)
 }
 
-// PutRequest stores the request of an attempt. expiresAt is that of the message's payload.
+// PutRequest stores the request of an attempt. expiresAt is when the message's payload expires.
 func (w *Writer) PutRequest(b *pebble.Batch, d *Delivery, made *delivery.Attempt, request []byte, expiresAt int64) error {
 	id, _ := fanout.AttemptID(d.ID, made).Short()
 	m := Message{Account: d.Account, ID: d.Message, ExpiresAt: expiresAt}
