@@ -89,7 +89,7 @@ func (s *strictSvix) deleteApp(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *strictSvix) createEndpoint(w http.ResponseWriter, r *http.Request) {
-	var endpoint struct{ URL string }
+	var endpoint struct{ URL, UID string }
 	s.accept(w, r, &endpoint, http.StatusCreated)
 	s.endpoints[r.PathValue("app")] = append(s.endpoints[r.PathValue("app")], endpoint.URL)
 }
