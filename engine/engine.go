@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/admission"
 	"github.com/harepost/harepost/engine/internal/budget"
 	"github.com/harepost/harepost/engine/internal/catalog"
+	"github.com/harepost/harepost/engine/internal/census"
 	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/customers"
@@ -85,6 +86,7 @@ type Engine struct {
 	customers    *customers.Service
 	receivers    *receivers.Service
 	certificates *receivers.Watcher
+	census       *census.Census
 	reads        *reads.Reader
 	history      *history.Service
 	finder       *finder.Service
@@ -142,6 +144,7 @@ func Open(dir string, o Options) (*Engine, error) {
 	e.background.Go(e.timecheck.Run)
 	e.background.Go(e.trail.Run)
 	e.background.Go(e.certificates.Run)
+	e.background.Go(e.census.Run)
 	if err := e.log.Start(); err != nil {
 		return nil, errors.Join(err, e.Close())
 	}
@@ -251,6 +254,7 @@ func newEngine(dir string, o Options) *Engine {
 	scripts := &transform.Transformer{Pool: script.NewPool(o.FanOut.ScriptProgram, o.FanOut.ScriptProcesses), Metrics: e.core.Metrics, Covers: e.covers}
 	e.receivers = receivers.New(receivers.Options{Core: e.core, Catalog: e.catalog, History: e.history, Messages: e.messages, Jobs: e.jobs, Scripts: scripts})
 	e.certificates = receivers.NewWatcher(e.receivers, e.events)
+	e.census = census.New(e.core, e.countEndpoints, e.countFailingEndpoints, e.countFailingSchedules)
 	monitor := messages.NewMonitor(e.messages, o.FanOut.DisableAfter)
 	e.catalog.OnEndpointChange(monitor)
 	e.attempts = dispatch.Options{

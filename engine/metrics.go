@@ -4,9 +4,13 @@ import (
 	"errors"
 	"io"
 
+	"github.com/harepost/harepost/engine/internal/catalog"
+	"github.com/harepost/harepost/engine/internal/census"
+	"github.com/harepost/harepost/engine/internal/customers"
 	"github.com/harepost/harepost/engine/internal/meter"
 	"github.com/harepost/harepost/engine/internal/outage"
 	"github.com/harepost/harepost/engine/internal/queues"
+	"github.com/harepost/harepost/engine/internal/schedules"
 	"github.com/harepost/harepost/internal/metricdoc"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -66,10 +70,35 @@ func (e *Engine) registerGauges() {
 	count(`harepost_attempts_deferred{reason="handshake"}`, func(st scheduler.Stats) int64 { return int64(st.DeferredForHandshake) })
 }
 
+// countEndpoints is a census.Count.
+func (e *Engine) countEndpoints() ([]census.Gauge, error) {
+	n, err := catalog.CountEndpoints(e.catalog)
+	return []census.Gauge{
+		{Series: `harepost_endpoints{state="enabled"}`, Value: n.Enabled},
+		{Series: `harepost_endpoints{state="disabled"}`, Value: n.Disabled},
+		{Series: "harepost_applications_with_endpoints", Value: n.Apps},
+	}, err
+}
+
+// countFailingEndpoints is a census.Count.
+func (e *Engine) countFailingEndpoints() ([]census.Gauge, error) {
+	endpoints, apps, err := customers.CountFailing(e.customers)
+	return []census.Gauge{
+		{Series: "harepost_endpoints_failing", Value: endpoints},
+		{Series: "harepost_applications_failing", Value: apps},
+	}, err
+}
+
+// countFailingSchedules is a census.Count.
+func (e *Engine) countFailingSchedules() ([]census.Gauge, error) {
+	n, err := schedules.CountFailing(e.schedules)
+	return []census.Gauge{{Series: "harepost_schedules_failing", Value: n}}, err
+}
+
 // WriteMetrics writes the engine's metrics in Prometheus text format.
 func (e *Engine) WriteMetrics(w io.Writer) {
 	metricdoc.WriteWithFormerNames(w, e.core.Metrics.Set.WritePrometheus, e.destinations.WriteMetrics, e.customers.WriteMetrics, e.certificates.WriteMetrics,
-		func(w io.Writer) { queues.WriteMetrics(e.queues, w) })
+		e.census.WriteMetrics, func(w io.Writer) { queues.WriteMetrics(e.queues, w) })
 }
 
 // countOverload counts a refused send if err is ErrOverloaded or ErrStorageFull.

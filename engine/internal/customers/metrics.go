@@ -1,6 +1,7 @@
 package customers
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -64,6 +65,26 @@ func (s *Service) WriteMetrics(out io.Writer) {
 			fmt.Fprintf(out, "harepost_endpoint_failing_seconds{%s} %d\n", key, age)
 		}
 	}
+}
+
+// CountFailing returns the numbers of failing endpoints, and of the applications that have one. It
+// reads the health of each endpoint whose last attempt has failed.
+func CountFailing(s *Service) (endpoints, apps int, err error) {
+	failingApps := make(map[stats.Subject]bool)
+	for _, r := range s.stats.FailedEndpoints(stats.Server).List {
+		if r.FailuresInRow == 0 {
+			continue
+		}
+		e, err := s.examine(r.Subject)
+		if err = errors.Join(err, s.core.Err()); err != nil {
+			return 0, 0, fmt.Errorf("count the failing endpoints: %w", err)
+		}
+		if e != nil && e.Health.State == customer.Failing {
+			endpoints++
+			failingApps[stats.Subject{Account: e.account, ID: e.endpoint.App}] = true
+		}
+	}
+	return endpoints, len(failingApps), nil
 }
 
 // labelEscapes has the only escapes that Prometheus accepts, which are fewer than Go's.

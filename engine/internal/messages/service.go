@@ -164,8 +164,14 @@ func (s *Service) create(ctx context.Context, term uint64, d *draft) (m fanout.M
 
 // count counts a message that was accepted.
 func (s *Service) count(d *draft) {
-	if s.core.Metrics.Messages.Inc(); d.filtered > 0 {
-		s.core.Metrics.Filtered.Add(d.filtered)
+	m := s.core.Metrics
+	if m.Messages.Inc(); len(d.endpoints) > 0 {
+		m.MessageDeliveries.Add(len(d.endpoints))
+	} else {
+		m.Unsent.Inc()
+	}
+	if d.filtered > 0 {
+		m.Filtered.Add(d.filtered)
 	}
 }
 

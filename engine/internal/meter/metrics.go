@@ -29,6 +29,8 @@ type Metrics struct {
 	Dead       atomic.Int64 // dead letters and rejected deliveries, excluding the operator's events and customers' resends
 
 	Messages          *metrics.Counter
+	MessageDeliveries *metrics.Counter
+	Unsent            *metrics.Counter // messages that were accepted without a delivery
 	Filtered          *metrics.Counter // endpoints that a message has skipped for their payload filter
 	EndpointsDisabled *metrics.Counter
 	OperationalLost   *metrics.Counter
@@ -104,6 +106,8 @@ func New() *Metrics {
 		commitBytes:    set.NewPrometheusHistogramExt("harepost_log_commit_bytes", commitBytesBuckets),
 
 		Messages:          set.NewCounter("harepost_messages_accepted_total"),
+		MessageDeliveries: set.NewCounter("harepost_message_deliveries_total"),
+		Unsent:            set.NewCounter("harepost_messages_without_deliveries_total"),
 		EndpointsDisabled: set.NewCounter("harepost_endpoints_disabled_total"),
 		OperationalLost:   set.NewCounter("harepost_operational_webhooks_lost_total"),
 		EventsDropped:     set.NewCounter("harepost_operator_events_dropped_total"),

@@ -67,7 +67,15 @@ func targetFields(c *codec.Coder, t *delivery.Target) {
 	c.String(&t.URI)
 }
 
-func endpointFields(c *codec.Coder, ep *fanout.Endpoint) {
+// DecodeEndpointState is like DecodeEndpointNames for all fields up to Disabled.
+func DecodeEndpointState(value []byte, ep *fanout.Endpoint) error {
+	c := codec.Decoder(value, nil)
+	c.Version(version)
+	endpointState(&c, ep)
+	return c.Err()
+}
+
+func endpointState(c *codec.Coder, ep *fanout.Endpoint) {
 	endpointNames(c, ep)
 	c.Strings(&ep.EventTypes)
 	c.Strings(&ep.Channels)
@@ -75,6 +83,10 @@ func endpointFields(c *codec.Coder, ep *fanout.Endpoint) {
 	c.Int(&ep.Version)
 	c.Map(&ep.Metadata)
 	c.Bool(&ep.Disabled)
+}
+
+func endpointFields(c *codec.Coder, ep *fanout.Endpoint) {
+	endpointState(c, ep)
 	c.Bool(&ep.Deleted)
 	c.Bool(&ep.ByCustomer)
 	c.Time(&ep.CreatedAt)

@@ -42,6 +42,9 @@ func TestCompatMetricsAreKept(t *testing.T) {
 		if name == "harepost_certificate_expiry_seconds" {
 			continue // it needs a certificate; see TestExpiringCertificateIsAnEventAndAMetric
 		}
+		if strings.HasPrefix(name, "harepost_applications_") || name == "harepost_endpoints" || name == "harepost_endpoints_failing" || name == "harepost_schedules_failing" {
+			continue // the leader counts them after some seconds; see engine/census_test.go
+		}
 		if name == "harepost_outbox" {
 			continue // a table
 		}
