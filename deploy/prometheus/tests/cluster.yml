@@ -48,6 +48,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: harepost, instance: n1, severity: page}
             exp_annotations:
+              runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostnoleader
               summary: "The node has had no leader for 30 s; sends and deliveries have stopped"
 
   - name: the leader's disk is full
@@ -76,6 +77,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: harepost, instance: n1, severity: page}
             exp_annotations:
+              runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#hareposttakesnosends
               summary: "Sends are refused for lack of space: the disk is full, or the data is at --max-data-bytes; /readyz says which"
 
   - name: a follower does not catch up
@@ -169,3 +171,19 @@ tests:
         eval_time: 70m
         exp_samples:
           - {labels: '{alertname="HarepostClusterCertificateExpires"}', value: 1}
+
+  - name: a follower restarts, one election follows, and certificates have 15 days left
+    interval: 1m
+    input_series:
+      - series: 'harepost_cluster_peer_reachable{job="harepost",instance="n1",node="n2"}'
+        values: 1+0x68 0 0
+      - series: 'harepost_cluster_peer_lag_entries{job="harepost",instance="n1",node="n2"}'
+        values: 0+0x65 20000+0x4
+      - series: 'harepost_cluster_elections_won_total{job="harepost",instance="n1"}'
+        values: 1+0x68 2 2
+      - series: 'harepost_cluster_certificate_not_after_timestamp_seconds{job="harepost",instance="n1"}'
+        values: 1296000+0x70
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples: []

@@ -59,10 +59,12 @@ tests:
               {severity: ticket, job: harepost, account: acc_1, destination: "flow:ep_1", application: app_1, customer: Acme,
                url: "https://acme.example/hooks", console_url: "https://hooks.example/console/apps/app_1/endpoints/ep_1?account_id=acc_1"}
             exp_annotations:
+              runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostendpointfailing
               summary: https://acme.example/hooks of customer Acme has been failing for 20m 0s
               console: https://hooks.example/console/apps/app_1/endpoints/ep_1?account_id=acc_1
           - exp_labels: {severity: ticket, job: harepost, account: acc_1, destination: "flow:ep_2", application: app_2}
             exp_annotations:
+              runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostendpointfailing
               summary: flow:ep_2 of customer app_2 has been failing for 1h 0m 0s
               console: /console/search?q=flow:ep_2
     promql_expr_test:
@@ -235,6 +237,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: harepost, instance: n1, severity: page}
             exp_annotations:
+              runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#hareposttakesnosends
               summary: "Sends are refused for lack of space: the disk is full, or the data is at --max-data-bytes; /readyz says which"
 
   - name: all attempts fail
@@ -306,3 +309,49 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="HarepostSlowDisk"}', value: 1}
+
+  - name: values that stay just short of their alerts
+    interval: 1m
+    input_series:
+      - series: 'harepost_endpoint_failing_seconds{job="harepost",instance="n1",account="acc_1",destination="flow:ep_1"}'
+        values: _x60 0+60x10
+      - series: 'harepost_endpoint_info{job="harepost",instance="n1",account="acc_1",destination="flow:ep_1",application="app_1"}'
+        values: _x60 1+0x10
+      - series: 'harepost_destinations_behind{job="harepost",instance="n1",limit="default"}'
+        values: 0+0x64 1+0x5
+      - series: 'harepost_outage{job="harepost",instance="n1",cause="proxy"}'
+        values: 0+0x69 1
+      - series: 'harepost_state_damaged_files{job="harepost",instance="n1"}'
+        values: 0+0x70
+      - series: 'harepost_clock_leap_seconds{job="harepost",instance="n1"}'
+        values: 0+0x70
+      - series: 'harepost_schedule_lag_seconds{job="harepost",instance="n1"}'
+        values: 59+0x70
+      - series: 'harepost_schedule_runs_total{job="harepost",instance="n1",outcome="missed"}'
+        values: 3+0x70
+      - series: 'harepost_schedule_runs_total{job="harepost",instance="n1",outcome="skipped"}'
+        values: 0+1x70
+      - series: 'harepost_schedule_errors_total{job="harepost",instance="n1"}'
+        values: 0+0x70
+      - series: 'harepost_tls_certificate_not_after_timestamp_seconds{job="harepost",instance="n1"}'
+        values: 1296000+0x70
+      - series: 'harepost_certificate_expiry_seconds{job="harepost",instance="n1",account="acc_1",holder="ep_1"}'
+        values: 1296000-60x70
+      - series: 'harepost_api_requests_total{job="harepost",instance="n1",route="/v1/send",code="500"}'
+        values: 2+0x70
+      - series: 'harepost_api_requests_total{job="harepost",instance="n1",route="/v1/send",code="400"}'
+        values: 0+9x70
+      - series: 'harepost_api_connections_refused_total{job="harepost",instance="n1"}'
+        values: 0+0x67 5+0x2
+      - series: 'harepost_api_large_bodies_refused_total{job="harepost",instance="n1"}'
+        values: 0+0x67 5+0x2
+      - series: 'harepost_log_sync_duration_seconds_bucket{job="harepost",instance="n1",le="0.25"}'
+        values: 0+999x70
+      - series: 'harepost_log_sync_duration_seconds_bucket{job="harepost",instance="n1",le="1"}'
+        values: 0+1000x70
+      - series: 'harepost_log_sync_duration_seconds_bucket{job="harepost",instance="n1",le="+Inf"}'
+        values: 0+1000x70
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples: []

@@ -19,17 +19,6 @@ func readText(t *testing.T, file string) string {
 	return string(text)
 }
 
-func TestAlertRulesPassTheirUnitTests(t *testing.T) {
-	const single, cluster = root + "/deploy/prometheus/tests/single.yml", root + "/deploy/prometheus/tests/cluster.yml"
-	tests := readText(t, single) + readText(t, cluster)
-	for _, m := range alertName.FindAllStringSubmatch(readText(t, root+"/deploy/prometheus/rules.yml"), -1) {
-		if !strings.Contains(tests, `alertname="`+m[1]+`"`) {
-			t.Errorf("no test in deploy/prometheus/tests makes %s fire", m[1])
-		}
-	}
-	runTool(t, "promtool", "test", "rules", single, cluster)
-}
-
 // TestDashboardQueriesCountClusterOnce puts the dashboard's queries into the promtool tests
 // of testdata/dashboard.yml, which names each as <panel title/refId>.
 func TestDashboardQueriesCountClusterOnce(t *testing.T) {

@@ -1,0 +1,300 @@
+# Alerts of endpoints, schedules and sources. Each test lists all alerts that fire.
+rule_files: [../rules.yml]
+evaluation_interval: 1m
+tests:
+  - name: one customer has hundreds of failing endpoints
+    interval: 1m
+    input_series:
+      - series: 'harepost_applications_failing{job="harepost",instance="n1"}'
+        values: 0+0x30 1+0x30
+      - series: 'harepost_endpoints_failing{job="harepost",instance="n1"}'
+        values: 0+0x30 500+0x30
+      - series: 'harepost_applications_with_endpoints{job="harepost",instance="n1"}'
+        values: 2+0x61
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: []
+
+  - name: a large platform always has some failing customers
+    interval: 1m
+    input_series:
+      - series: 'harepost_applications_failing{job="harepost",instance="n1"}'
+        values: 80+1x60
+      - series: 'harepost_applications_with_endpoints{job="harepost",instance="n1"}'
+        values: 5000+0x60
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples: []
+
+  - name: a surge of failing customers, although most are idle
+    interval: 1m
+    input_series:
+      - series: 'harepost_applications_failing{job="harepost",instance="n1"}'
+        values: 20+0x59 200+0x19 20+0x10
+      - series: 'harepost_applications_with_endpoints{job="harepost",instance="n1"}'
+        values: 5000+0x90
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 69m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="HarepostManyEndpointsFailing"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 81m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: HarepostManyEndpointsFailing
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {job: harepost, severity: page}
+            exp_annotations:
+              runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostmanyendpointsfailing
+              summary: Endpoints of 200 customers are failing; look for a cause that they share
+
+  - name: a third of the customers fail through a failover
+    interval: 1m
+    input_series:
+      - series: 'harepost_applications_failing{job="harepost",instance="n1"}'
+        values: 30+0x14 stale
+      - series: 'harepost_applications_with_endpoints{job="harepost",instance="n1"}'
+        values: 90+0x14 stale
+      - series: 'harepost_applications_failing{job="harepost",instance="n2"}'
+        values: _x17 30+0x13
+      - series: 'harepost_applications_with_endpoints{job="harepost",instance="n2"}'
+        values: _x17 90+0x13
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 14m
+        exp_samples:
+          - {labels: '{alertname="HarepostManyEndpointsFailing"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="HarepostManyEndpointsFailing"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 18m
+        exp_samples:
+          - {labels: '{alertname="HarepostManyEndpointsFailing"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="HarepostManyEndpointsFailing"}', value: 1}
+
+  - name: two leaders in a row do not add up
+    interval: 1m
+    input_series:
+      - series: 'harepost_applications_failing{job="harepost",instance="n1"}'
+        values: 6+0x14
+      - series: 'harepost_applications_with_endpoints{job="harepost",instance="n1"}'
+        values: 10+0x14
+      - series: 'harepost_applications_failing{job="harepost",instance="n2"}'
+        values: _x13 6+0x17
+      - series: 'harepost_applications_with_endpoints{job="harepost",instance="n2"}'
+        values: _x13 10+0x17
+      - series: 'harepost_endpoints{job="harepost",instance="n1",state="disabled"}'
+        values: 400+0x14
+      - series: 'harepost_endpoints{job="harepost",instance="n1",state="enabled"}'
+        values: 100+0x14
+      - series: 'harepost_endpoints{job="harepost",instance="n2",state="disabled"}'
+        values: _x13 400+0x17
+      - series: 'harepost_endpoints{job="harepost",instance="n2",state="enabled"}'
+        values: _x13 100+0x17
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 14m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
+
+  - name: endpoints are disabled in bulk, across a failover
+    interval: 1m
+    input_series:
+      - series: 'harepost_endpoints{job="harepost",instance="n1",state="disabled"}'
+        values: 40+0x9 46+0x4 stale
+      - series: 'harepost_endpoints{job="harepost",instance="n1",state="enabled"}'
+        values: 500+0x14 stale
+      - series: 'harepost_endpoints{job="harepost",instance="n2",state="disabled"}'
+        values: _x17 52+0x70
+      - series: 'harepost_endpoints{job="harepost",instance="n2",state="enabled"}'
+        values: _x17 488+0x70
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HarepostManyEndpointsDisabled"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 80m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: HarepostManyEndpointsDisabled
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: harepost, severity: ticket}
+            exp_annotations:
+              runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostmanyendpointsdisabled
+              summary: 12 endpoints were disabled within an hour, and get no messages
+
+  - name: a large platform disables an endpoint each minute, and restarts
+    interval: 1m
+    input_series:
+      - series: 'harepost_endpoints{job="harepost",instance="n1",state="disabled"}'
+        values: 900+1x30 stale _x2 934+1x30
+      - series: 'harepost_endpoints{job="harepost",instance="n1",state="enabled"}'
+        values: 50000+0x30 stale _x2 50000+0x30
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 35m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples: []
+
+  - name: an operational webhook is lost after a restart
+    interval: 1m
+    input_series:
+      - series: 'harepost_operational_webhooks_lost_total{job="harepost",instance="n1"}'
+        values: 3+0x19 0+0x4 1+0x20
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 22m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 26m
+        exp_samples:
+          - {labels: '{alertname="HarepostOperationalWebhooksLost"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 45m
+        exp_samples: []
+
+  - name: schedules fail through a failover, and recover
+    interval: 1m
+    input_series:
+      - series: 'harepost_schedules_failing{job="harepost",instance="n1"}'
+        values: 2+0x9 stale
+      - series: 'harepost_schedules_failing{job="harepost",instance="n2"}'
+        values: _x12 2+0x12 0+0x5
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 14m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="HarepostSchedulesFailing"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 26m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: HarepostSchedulesFailing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: harepost, severity: ticket}
+            exp_annotations:
+              runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostschedulesfailing
+              summary: The runs of 2 schedules do not arrive
+
+  - name: a source accepts nothing, although its lag is unknown
+    interval: 1m
+    input_series:
+      - series: 'harepost_cluster_leads{job="harepost",instance="n1"}'
+        values: 1+0x30
+      - series: 'harepost_source_up{job="harepost",instance="n1",source="outbox"}'
+        values: 1+0x30
+      - series: 'harepost_source_lag_seconds{job="harepost",instance="n1",source="outbox"}'
+        values: 0+0x30
+      - series: 'harepost_source_pending{job="harepost",instance="n1",source="outbox"}'
+        values: 70+0x30
+      - series: 'harepost_source_accepted_total{job="harepost",instance="n1",source="outbox"}'
+        values: 0+100x10 1000+0x19
+      - series: 'harepost_cluster_leads{job="harepost",instance="n2"}'
+        values: 0+0x30
+      - series: 'harepost_source_up{job="harepost",instance="n2",source="outbox"}'
+        values: 0+0x30
+      - series: 'harepost_source_pending{job="harepost",instance="n2",source="outbox"}'
+        values: 0+0x30
+      - series: 'harepost_source_accepted_total{job="harepost",instance="n2",source="outbox"}'
+        values: 0+0x30
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="HarepostSourceStuck"}', value: 1}
+    alert_rule_test:
+      - alertname: HarepostSourceStuck
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {job: harepost, source: outbox, severity: page}
+            exp_annotations:
+              runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostsourcestuck
+              summary: 70 requests wait at the source outbox, and none has been accepted for ten minutes
+
+  - name: a busy source moves to a new leader
+    interval: 1m
+    input_series:
+      - series: 'harepost_cluster_leads{job="harepost",instance="n1"}'
+        values: 1+0x9 0+0x20
+      - series: 'harepost_source_up{job="harepost",instance="n1",source="outbox"}'
+        values: 1+0x9 0+0x20
+      - series: 'harepost_source_pending{job="harepost",instance="n1",source="outbox"}'
+        values: 70+0x9 0+0x20
+      - series: 'harepost_source_lag_seconds{job="harepost",instance="n1",source="outbox"}'
+        values: 2+0x9 0+0x20
+      - series: 'harepost_source_refused{job="harepost",instance="n1",source="outbox"}'
+        values: 0+0x30
+      - series: 'harepost_source_accepted_total{job="harepost",instance="n1",source="outbox"}'
+        values: 0+100x9 900+0x20
+      - series: 'harepost_cluster_leads{job="harepost",instance="n2"}'
+        values: 0+0x9 1+0x20
+      - series: 'harepost_source_up{job="harepost",instance="n2",source="outbox"}'
+        values: 0+0x10 1+0x19
+      - series: 'harepost_source_pending{job="harepost",instance="n2",source="outbox"}'
+        values: 0+0x10 70+0x19
+      - series: 'harepost_source_accepted_total{job="harepost",instance="n2",source="outbox"}'
+        values: 0+0x10 100+100x19
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
+
+  - name: an idle source
+    interval: 1m
+    input_series:
+      - series: 'harepost_source_up{job="harepost",instance="n1",source="outbox"}'
+        values: 1+0x30
+      - series: 'harepost_source_pending{job="harepost",instance="n1",source="outbox"}'
+        values: 0+0x30
+      - series: 'harepost_source_accepted_total{job="harepost",instance="n1",source="outbox"}'
+        values: 5+0x30
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
+
+  - name: a source that cannot be read is not also stuck
+    interval: 1m
+    input_series:
+      - series: 'harepost_source_up{job="harepost",instance="n1",source="outbox"}'
+        values: 0+0x30
+      - series: 'harepost_source_pending{job="harepost",instance="n1",source="outbox"}'
+        values: 70+0x30
+      - series: 'harepost_source_accepted_total{job="harepost",instance="n1",source="outbox"}'
+        values: 5+0x30
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="HarepostSourceDown"}', value: 1}
