@@ -230,6 +230,8 @@ func (n *Node) checkConsistency() error {
 		return fmt.Errorf("raftstore: the newest snapshot requires index %d, but the log ends at %d and the state at %d: both are older than the snapshot. Remove this node from the cluster, empty its directory and let it join again", newest.Applied, last, applied)
 	case first > covered+1:
 		return fmt.Errorf("raftstore: the log begins at %d and the state ends at %d: entries are missing. Remove this node from the cluster, empty its directory and let it join again", first, applied)
+	case n.cfg.Single && last == 0:
+		// A restored backup has an empty log if its state has every entry. The conversion begins there.
 	case applied > max(last, newest.Index, newest.Applied):
 		return fmt.Errorf("raftstore: the state ends at %d and the log at %d: the log has lost acknowledged entries. Remove this node from the cluster, empty its directory and let it join again", applied, last)
 	}
