@@ -286,5 +286,9 @@ console-timing: program ## store N=10000000 deliveries, and time the console and
 api-docs: ## generate docs/api-reference.md from api/openapi.json
 	go run -C tools ./apidocs ../api/openapi.json > docs/api-reference.md
 
+.PHONY: manifests
+manifests: ## generate deploy/kubernetes from the Helm chart, and copy the alerts and the dashboard into it
+	tools/manifests.sh
+
 clean: ## remove build and test output
 	rm -rf bin out tools/jscheck/node_modules tools/openapi-client/node_modules tools/openapi-client/out tools/qstash-client/node_modules tools/receivers/node_modules tools/svix-clients/javascript/node_modules

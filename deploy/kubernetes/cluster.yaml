@@ -8,11 +8,26 @@
 #	kubectl apply -f deploy/kubernetes/cluster.yaml
 #
 # Clients use the service harepost. Every node accepts every request.
+#
+# Generated from deploy/helm/harepost by `make manifests`. Edit only a copy.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: harepost
+  labels:
+    app.kubernetes.io/name: harepost
+spec:
+  # A drain takes one node at a time, so the others stay a majority.
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: harepost}
+---
 apiVersion: v1
 kind: Service
 metadata:
   name: harepost
-  labels: {app.kubernetes.io/name: harepost}
+  labels:
+    app.kubernetes.io/name: harepost
 spec:
   selector: {app.kubernetes.io/name: harepost}
   ports:
@@ -25,7 +40,8 @@ apiVersion: v1
 kind: Service
 metadata:
   name: harepost-nodes
-  labels: {app.kubernetes.io/name: harepost}
+  labels:
+    app.kubernetes.io/name: harepost
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -39,7 +55,8 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: harepost
-  labels: {app.kubernetes.io/name: harepost}
+  labels:
+    app.kubernetes.io/name: harepost
 spec:
   serviceName: harepost-nodes
   replicas: 3
@@ -51,17 +68,18 @@ spec:
     matchLabels: {app.kubernetes.io/name: harepost}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: harepost}
+      labels:
+        app.kubernetes.io/name: harepost
       annotations:
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "8080"
         prometheus.io/path: /metrics
+        prometheus.io/port: "8080"
+        prometheus.io/scrape: "true"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false # service links would set HAREPOST_ variables
-      # --drain-delay, --drain-timeout, plus 2 s of possible overrun.
+      # --drain-delay, --drain-timeout, plus 2 s of possible overrun and a margin.
       terminationGracePeriodSeconds: 50
-      # Each pod gets its own machine if there are three that it may run on. With fewer, pods share
+      # Each pod gets its own machine if there are enough that it may run on. With fewer, pods share
       # one, and its loss stops the cluster.
       topologySpreadConstraints:
         - maxSkew: 1
@@ -71,12 +89,13 @@ spec:
           labelSelector:
             matchLabels: {app.kubernetes.io/name: harepost}
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: harepost
           image: harepost:latest # replace with your image, pinned by digest
@@ -94,16 +113,18 @@ spec:
             - {name: HAREPOST_CLUSTER_CA, value: /certs/ca.pem}
             - name: HAREPOST_JOIN_TOKEN
               valueFrom:
-                secretKeyRef: {name: harepost, key: join-token}
+                secretKeyRef: {name: "harepost", key: "join-token"}
+            # 96 MiB. Each follower may forward the same amount to the leader.
+            - {name: HAREPOST_MAX_BODY_BYTES_IN_FLIGHT, value: "100663296"}
             - {name: HAREPOST_DATA_DIR, value: /data/harepost}
             - {name: HAREPOST_LISTEN, value: ":8080"}
             - {name: HAREPOST_LOG_FORMAT, value: json}
             - {name: HAREPOST_DRAIN_DELAY, value: 5s}
-            # 96 MiB. Each follower may forward the same amount to the leader.
-            - {name: HAREPOST_MAX_BODY_BYTES_IN_FLIGHT, value: "100663296"}
+            - {name: HAREPOST_DRAIN_TIMEOUT, value: 30s}
             - name: HAREPOST_ADMIN_TOKEN
               valueFrom:
-                secretKeyRef: {name: harepost, key: admin-token}
+                secretKeyRef: {name: "harepost", key: "admin-token"}
+            # About nine tenths of the memory limit.
             - {name: GOMEMLIMIT, value: 900MiB}
           ports:
             - {name: http, containerPort: 8080}
@@ -112,31 +133,36 @@ spec:
           # receives a snapshot.
           startupProbe:
             httpGet: {path: /readyz, port: http}
-            periodSeconds: 2
             failureThreshold: 450
+            periodSeconds: 2
           # Every node is briefly unready during an election. Three failed probes
           # take longer than that.
           readinessProbe:
             httpGet: {path: /readyz, port: http}
-            periodSeconds: 2
             failureThreshold: 3
+            periodSeconds: 2
           livenessProbe:
             httpGet: {path: /healthz, port: http}
-            periodSeconds: 10
             failureThreshold: 6
+            periodSeconds: 10
           resources:
-            requests: {cpu: 500m, memory: 512Mi}
-            limits: {memory: 1Gi}
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 500m
+              memory: 512Mi
           securityContext:
             allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: certs, mountPath: /certs, readOnly: true}
       volumes:
         - name: certs
-          secret: {secretName: harepost-nodes, defaultMode: 288} # 0440
+          secret: {secretName: "harepost-nodes", defaultMode: 288} # 0440
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -144,13 +170,3 @@ spec:
         accessModes: [ReadWriteOncePod]
         resources:
           requests: {storage: 20Gi}
----
-# Two of three are a majority: a drain takes one node at a time.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: harepost
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app.kubernetes.io/name: harepost}

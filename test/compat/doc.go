@@ -19,7 +19,7 @@
 //  3. Put data directories that it wrote into test/e2e/testdata, with a test that opens them.
 //     `make compat` runs the tests named TestServerOpensDataOf...
 //  4. Date its heading in CHANGELOG.md. Put the next version above it, and into
-//     cmd/harepost/internal/version.
+//     cmd/harepost/internal/version and deploy/helm/harepost/Chart.yaml.
 //
 // Only tests use this package.
 package compat

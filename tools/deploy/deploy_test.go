@@ -104,9 +104,15 @@ func (m *manifests) clustered() map[string]any {
 
 func readManifests(t *testing.T, name string, into map[string]any) {
 	t.Helper()
-	r := yaml.NewDocumentDecoder(io.NopCloser(bytes.NewReader(file(t, "kubernetes", name))))
+	decodeManifests(t, file(t, "kubernetes", name), into)
+}
+
+// decodeManifests requires exactly the documents that into lists, and only fields of their types.
+func decodeManifests(t *testing.T, documents []byte, into map[string]any) {
+	t.Helper()
+	r := yaml.NewDocumentDecoder(io.NopCloser(bytes.NewReader(bytes.TrimPrefix(documents, []byte("---\n")))))
 	defer r.Close()
-	for text := make([]byte, 64<<10); ; {
+	for text := make([]byte, len(documents)); ; {
 		n, err := r.Read(text)
 		if errors.Is(err, io.EOF) {
 			break
