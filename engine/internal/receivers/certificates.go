@@ -103,6 +103,7 @@ func (w *Watcher) Check() {
 	now, changes := c.Now(), catalog.CertificateChanges(w.service.opts.Catalog)
 	if !c.IsLeader() {
 		w.expiring.Store(nil)
+		w.scanned = time.Time{} // so that its next term begins with a scan
 		return
 	}
 	if changes == w.changes && now.Sub(w.scanned).Abs() < scanInterval {
