@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/erasure"
 	"github.com/harepost/harepost/engine/state"
 )
@@ -73,6 +74,12 @@ func (e *Engine) Backup(ctx context.Context) (*Backup, error) {
 		return nil, errors.Join(fmt.Errorf("engine: backup: %w", err), b.Close())
 	}
 	return b, nil
+}
+
+// StoreID returns the identity of the engine's data, which all nodes of a cluster and all later backups
+// have. The first call creates it. Its errors include [ErrNotLeader] and [*UpgradeError].
+func (e *Engine) StoreID(ctx context.Context) (string, error) {
+	return catalog.EnsureStoreID(ctx, e.catalog)
 }
 
 // stage scrubs the state and copies it. The scrub also moves the state past the log entries with
@@ -138,6 +145,10 @@ func (b *Backup) collect(ctx context.Context, st *state.State) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	storeID, err := catalog.ReadStoreID(st)
+	if err != nil {
+		return err
+	}
 	_, low, err := st.Checkpoint(fs.PathJoin(dir, stateDir))
 	if err != nil {
 		return err
@@ -146,7 +157,7 @@ func (b *Backup) collect(ctx context.Context, st *state.State) error {
 	if err != nil {
 		return err
 	}
-	b.Manifest = backup.Manifest{CreatedAt: e.core.Timestamp(), Index: last, Encrypted: e.opts.Keyring != nil}
+	b.Manifest = backup.Manifest{CreatedAt: e.core.Timestamp(), Index: last, Encrypted: e.opts.Keyring != nil, StoreID: storeID}
 	return errors.Join(b.list(fs, dir, stateDir, backup.StateDir), b.list(fs, dir, walDir, backup.LogDir))
 }
 

@@ -89,6 +89,10 @@ func (e *Engine) Resume() { e.dispatcher().SetQuiesced(false) }
 // set back.
 func (e *Engine) Now() time.Time { return e.core.Now() }
 
+// ClockLeap returns how far the system clock has leapt ahead, or back if it is negative, for the hour
+// in which the engine doubts it. Otherwise it returns 0.
+func (e *Engine) ClockLeap() time.Duration { return e.core.Clock.Lead() }
+
 // DiskUsage describes the storage of this node.
 type DiskUsage struct {
 	DataBytes             int64 // log and state

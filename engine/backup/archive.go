@@ -54,6 +54,9 @@ type Manifest struct {
 	// Index is the last log index in the backup. It holds exactly the entries up to that index.
 	Index     uint64 `json:"log_index"`
 	Encrypted bool   `json:"encrypted"` // the data can be read only with the key file
+
+	// StoreID identifies the data of one server or cluster. It is empty before its first scheduled backup.
+	StoreID string `json:"store_id,omitempty"`
 }
 
 // bytes returns the encoded manifest.

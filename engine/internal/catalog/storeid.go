@@ -1,0 +1,39 @@
+package catalog
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/state"
+)
+
+// ReadStoreID returns the identity of a state, or "" if it has none.
+func ReadStoreID(st *state.State) (string, error) {
+	value, err := st.Records().Get(command.ServerAccount, record.StoreIdentity.Key())
+	if err != nil || value == nil {
+		return "", err
+	}
+	identity, err := record.StoreIdentity.Decode(value, nil)
+	return identity.ID, err
+}
+
+// EnsureStoreID returns the identity of the store, and creates it if there is none. It needs the leader.
+func EnsureStoreID(ctx context.Context, s *Service) (id string, err error) {
+	key := record.StoreIdentity.Key()
+	defer s.store.nameLocks.lock(command.ServerAccount, key).Unlock()
+	w, err := s.store.begin(ctx, command.ServerAccount)
+	if err == nil {
+		err = s.store.core.Read(func(st *state.State) (err error) { id, err = ReadStoreID(st); return err })
+	}
+	if err != nil || id != "" {
+		return id, err
+	}
+	id, w.urgent = fmt.Sprintf("%016x", rand.Uint64()), true // a nearly full disk needs its backup too
+	if err := put(s.store, w, record.StoreIdentity, key, nil, &record.Identity{ID: id}); err != nil {
+		return "", err
+	}
+	return id, s.store.commit(w)
+}
