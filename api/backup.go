@@ -23,6 +23,14 @@ var errBackupNoSpace = &problem.Problem{
 	RetryAfter: web.StorageRetryAfter,
 }
 
+// showBackups returns the status of scheduled backups, or nil if there are none.
+func (s *Server) showBackups() any {
+	if s.o.Backups == nil {
+		return nil
+	}
+	return s.o.Backups()
+}
+
 // getBackup handles GET /v1/backup, which streams all data as a tar archive. An error after the
 // response's head truncates the stream: the final chunk and the checksums are missing.
 //

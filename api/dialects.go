@@ -34,7 +34,7 @@ func (s *Server) newRouter() (*web.Router, error) {
 		Env: s.env, Sends: s.sends, Sources: s.sources, SignIns: session.NewLimiter(), BatchSends: s.o.BatchSends,
 		OpenSignup: s.o.OpenSignup, TrustedAccounts: s.o.TrustedAccounts, Console: !s.o.Console.Disabled,
 	}
-	getStats := func(c *web.Call) error { return own.GetStats(c, s.showCluster) }
+	getStats := func(c *web.Call) error { return own.GetStats(c, s.showCluster, s.showBackups) }
 
 	// These routes follow the conventions of /v1, but their handlers belong to the server.
 	const admin, probe = native.Admin, web.Local | web.Probe

@@ -88,6 +88,9 @@ type Options struct {
 	ProxyTimeout   time.Duration // time for the leader to respond to a forwarded request; 30 s
 	ReadyLag       uint64        // entries that a ready node may be behind; 1000
 
+	// Backups, if set, returns the member backups of the operator's GET /v1/stats, or nil.
+	Backups func() any
+
 	// Metrics, if set, writes additional metrics for GET /metrics in Prometheus text format. It
 	// runs on the request's goroutine.
 	Metrics func(io.Writer)

@@ -35,6 +35,7 @@ type Delivery struct {
 	OrderingKey    string          `json:"ordering_key,omitempty"`
 	Queue          string          `json:"queue,omitempty"`
 	Credential     string          `json:"credential,omitempty"`  // the name of a stored one
+	Traceparent    string          `json:"traceparent,omitempty"` // its trace, if the server traces
 	OnFailure      string          `json:"on_failure,omitempty"`  // block or skip, with an ordering key
 	WaitingFor     string          `json:"waiting_for,omitempty"` // why the next attempt has not started, such as due, breaker or order
 	HeldBy         string          `json:"held_by,omitempty"`     // scope of WaitingFor: url, host, flow or queue

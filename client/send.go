@@ -57,6 +57,10 @@ type Send struct {
 	// Credential names the stored [Credential] whose token or certificate the request gets.
 	Credential string `json:"credential,omitempty"`
 
+	// Traceparent is the W3C trace context that the delivery continues, if the server traces. A
+	// [Batcher] needs it, because one request has the sends of many callers.
+	Traceparent string `json:"traceparent,omitempty"`
+
 	// Callback reports the end of the delivery with its response, and FailureCallback its end as a
 	// dead letter.
 	Callback        *Callback `json:"callback,omitempty"`

@@ -27,6 +27,15 @@ const youngDelay = 2 * time.Second
 // [ErrOverloaded] means that it was not tried, and [ErrUnknown] that it may or may not have been
 // accepted.
 func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error) {
+	s, span := e.beginTrace(s)
+	r, err := e.send(ctx, a, s)
+	if span != nil {
+		e.endTrace(span, a, s, r, err)
+	}
+	return r, err
+}
+
+func (e *Engine) send(ctx context.Context, a AccountID, s *Send) (Receipt, error) {
 	term := e.core.Term() // first, so that all checks belong to this term
 	if err := e.Ready(); err != nil {
 		e.countOverload(err)

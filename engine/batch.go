@@ -33,7 +33,7 @@ func (e *Engine) SendBatch(ctx context.Context, a AccountID, sends []*Send, resu
 }
 
 func (b *batch) run(ctx context.Context) {
-	e := b.engine
+	e, spans := b.engine, b.beginTraces()
 	if err := errors.Join(e.Ready(), e.admit(b.account)); err != nil {
 		b.refuse(err)
 	} else {
@@ -43,6 +43,9 @@ func (b *batch) run(ctx context.Context) {
 	}
 	for i := range b.results {
 		e.countOverload(b.results[i].Err)
+	}
+	for i, span := range spans {
+		e.endTrace(span, b.account, b.sends[i], b.results[i].Receipt, b.results[i].Err)
 	}
 }
 

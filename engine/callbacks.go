@@ -37,7 +37,7 @@ type callbackIntake struct{ e *Engine }
 // and its labels and schedule, by which filters would take the callback for its source.
 func (in callbackIntake) Prepare(source *delivery.Record, c *Callback, body []byte, now time.Time) (core.Command, error) {
 	s := Send{Target: c.Target, Method: c.Method, Headers: c.Headers, Policy: c.Policy, NotBefore: now.Add(c.Delay)}
-	s.RetryDelay, s.CallbackOf = c.RetryDelay, source.ID.String()
+	s.RetryDelay, s.CallbackOf, s.Traceparent = c.RetryDelay, source.ID.String(), source.Traceparent
 	s.QStash.Enabled, s.QStash.CallerIP, s.QStash.Redact = source.QStash.Enabled, source.QStash.CallerIP, amend.CallbackRedaction(source)
 	s.Sign = !s.QStash.Enabled // which has its own signature
 	if s.Method != http.MethodGet {

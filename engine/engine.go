@@ -157,6 +157,7 @@ func newEngine(dir string, o Options) *Engine {
 	o.Now = clk.Now
 	e := &Engine{opts: o, dir: dir, started: make(chan struct{}), expireRequests: make(chan chan struct{})}
 	e.core = core.New(&e.current, clk, o.Logger, e.onFailure)
+	e.core.Tracer = o.Tracer
 	e.timecheck = timecheck.New(e.core, o.FS, o.FS.PathJoin(dir, clockFile), timecheck.Hooks{
 		WentBack: func() { e.dispatcher().EndWaits() },
 		Certain:  e.resumeUndecided,

@@ -162,6 +162,10 @@ type Options struct {
 	// acknowledged sends.
 	Failed func(error)
 
+	// Tracer records the spans of acceptances and attempts. Default nil: none are recorded, and no
+	// traceparent is stored.
+	Tracer *Tracer
+
 	Logger *slog.Logger // default slog.Default()
 }
 

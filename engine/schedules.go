@@ -28,8 +28,8 @@ type (
 func (e *Engine) Schedules() *Schedules { return e.schedules }
 
 // ScheduledSend checks s like [Engine.Send], and returns it for the settings of a schedule. Each
-// run's first attempt follows its planned time after delay. The times and the idempotency key of s
-// are left out. The result shares memory with s.
+// run's first attempt follows its planned time after delay. The times, the idempotency key and the
+// traceparent of s are left out. The result shares memory with s.
 func (e *Engine) ScheduledSend(ctx context.Context, a AccountID, s *Send, delay time.Duration) (ScheduledSend, error) {
 	if err := errors.Join(e.Ready(), e.admit(a)); err != nil {
 		return ScheduledSend{}, err
@@ -49,7 +49,7 @@ func (e *Engine) ScheduledSend(ctx context.Context, a AccountID, s *Send, delay 
 
 func templateOf(s *Send, delay time.Duration) ScheduledSend {
 	t := ScheduledSend{Record: recordOf(s), Body: s.Body, Flow: s.Flow, Delay: delay}
-	t.IdempotencyKey, t.ExpiresAt, t.ScheduleID, t.PlannedAt = "", 0, "", time.Time{}
+	t.IdempotencyKey, t.ExpiresAt, t.ScheduleID, t.PlannedAt, t.Traceparent = "", 0, "", time.Time{}, ""
 	return t
 }
 

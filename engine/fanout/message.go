@@ -29,6 +29,9 @@ type Message struct {
 	// ScriptParams is the JSON object that transformations get as transformationsParams, or nil. It is
 	// kept and erased with the payload, and is not read back with the message.
 	ScriptParams []byte
+
+	// Traceparent is the caller's W3C trace context, or empty. Only the deliveries store a trace.
+	Traceparent string
 }
 
 // Status is the result of an attempt, or the progress of a message at an endpoint.

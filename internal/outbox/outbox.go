@@ -29,12 +29,13 @@ func QuoteTable(name string) (string, error) {
 // all tables needs the primary key to delete. Rows live briefly, so vacuum must not wait for a share
 // of the table to die.
 const create = `CREATE TABLE IF NOT EXISTS %[1]s (
-  id         bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
-  key        uuid NOT NULL DEFAULT gen_random_uuid(),
-  app        text,           -- the id or uid of a message's application; NULL for a send
-  request    json NOT NULL,  -- the body of the API's request
-  created_at timestamptz NOT NULL DEFAULT clock_timestamp(),
-  error      text            -- why Harepost has refused the row; set it to NULL to try again
+  id          bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+  key         uuid NOT NULL DEFAULT gen_random_uuid(),
+  app         text,           -- the id or uid of a message's application; NULL for a send
+  request     json NOT NULL,  -- the body of the API's request
+  traceparent text,           -- the trace of the transaction, if it has one
+  created_at  timestamptz NOT NULL DEFAULT clock_timestamp(),
+  error       text            -- why Harepost has refused the row; set it to NULL to try again
 ) WITH (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 10000);
 CREATE INDEX IF NOT EXISTS "%[2]s_pending" ON %[1]s (id) WHERE error IS NULL;
 CREATE INDEX IF NOT EXISTS "%[2]s_refused" ON %[1]s (id) WHERE error IS NOT NULL;

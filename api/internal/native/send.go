@@ -1,6 +1,7 @@
 package native
 
 import (
+	"cmp"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
@@ -25,6 +26,7 @@ func (h *Handlers) send(c *web.Call) error {
 			return err
 		}
 	}
+	r.Send.Traceparent = cmp.Or(r.Send.Traceparent, c.Traceparent())
 	receipt, err := h.Engine.Send(h.Context, c.Account, &r.Send)
 	if err != nil {
 		return err

@@ -11,8 +11,8 @@ import (
 )
 
 // GetStats handles GET /v1/stats. A call without an account is the operator's, and gets the whole
-// server. cluster returns the status of the cluster, or nil.
-func (h *Handlers) GetStats(c *web.Call, cluster func() any) error {
+// server. cluster and backups return their status, or nil.
+func (h *Handlers) GetStats(c *web.Call, cluster, backups func() any) error {
 	stats := h.Engine.Stats(c.Account)
 	v := statsJSON{
 		Scope: "account", CountedSince: stats.CountedSince, Pending: stats.Pending,
@@ -26,7 +26,7 @@ func (h *Handlers) GetStats(c *web.Call, cluster func() any) error {
 		if err != nil {
 			return err
 		}
-		v.Scope, v.Cluster = "server", cluster()
+		v.Scope, v.Cluster, v.Backups = "server", cluster(), backups()
 		v.Disk = &diskJSON{
 			Data: d.DataBytes, Limit: jsonenc.If(d.LimitBytes > 0, d.LimitBytes),
 			Free: jsonenc.CountOrNull(d.FreeBytes), Total: jsonenc.CountOrNull(d.TotalBytes), Full: d.Full,
@@ -39,6 +39,7 @@ type statsJSON struct {
 	Scope         string       `json:"scope"`
 	Disk          *diskJSON    `json:"disk"`
 	Cluster       any          `json:"cluster"`
+	Backups       any          `json:"backups,omitzero"`
 	Outages       []OutageJSON `json:"outages,omitempty"`
 	CountedSince  time.Time    `json:"counted_since"`
 	Pending       int64        `json:"pending"`

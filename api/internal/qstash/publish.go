@@ -21,7 +21,7 @@ func (a *API) publishTo(c *web.Call, queue string) error {
 	if err := d.readRequest(); err != nil {
 		return err
 	}
-	d.Send.Queue = queue
+	d.Send.Queue, d.Send.Traceparent = queue, c.Traceparent()
 	if d.Send.QStash.Group != "" {
 		return a.publishToGroup(c, &d.Send)
 	}

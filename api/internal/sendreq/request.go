@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/tracing"
 )
 
 // A Request decodes one send. The result aliases the request body or the decoder's scratch
@@ -103,6 +104,8 @@ func (r *Request) readField(name []byte) (err error) {
 		err = r.readQueue()
 	case "credential":
 		err = r.readCredential()
+	case tracing.Header:
+		err = r.readTraceparent()
 	case "on_failure":
 		err = r.readOnFailure()
 	case "callback":

@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/tracing"
 )
 
 const (
@@ -108,6 +109,8 @@ func (c *consumer) read(ctx context.Context, limit int) (batch []item, more bool
 		// The message's time tells it from one of an earlier stream with that name, which may have been
 		// replaced between two pulls.
 		it := readEnvelope(m.Data, fmt.Sprintf("%s/%d/%d", c.stream, meta.Sequence.Stream, meta.Timestamp.UnixNano()))
+		// The names of NATS's headers are case-sensitive, and Go's propagator for HTTP capitalizes them.
+		it.traceparent = cmp.Or(it.traceparent, m.Header.Get(tracing.Header), m.Header.Get("Traceparent"))
 		it.storedAt = meta.Timestamp
 		it.position, it.age, it.receipt = meta.Sequence.Stream, time.Since(meta.Timestamp), []byte(c.created+" "+m.Reply)
 		batch = append(batch, it)

@@ -8,13 +8,14 @@ import (
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/internal/textfile"
+	"github.com/harepost/harepost/internal/tracing"
 )
 
 // maxKeyChars bounds an envelope's key and app.
 const maxKeyChars = 256
 
-// readEnvelope reads a JSON object that has an outbox's columns: request, and optionally app and key.
-// The item aliases data.
+// readEnvelope reads a JSON object that has an outbox's columns: request, and optionally app, key and
+// traceparent. The item aliases data.
 func readEnvelope(data []byte, defaultKey string) (it item) {
 	it.key = defaultKey
 	_, it.flaw = jsondec.ParseObject(textfile.UTF8(data), 0, func(d *jsondec.Decoder, name []byte) (err error) {
@@ -22,6 +23,10 @@ func readEnvelope(data []byte, defaultKey string) (it item) {
 		switch string(name) {
 		case "request":
 			it.request, err = d.Value()
+			return err
+		case tracing.Header:
+			text, _, err := d.ReadString(tracing.Header)
+			it.traceparent = string(text)
 			return err
 		case "app":
 			to = &it.app

@@ -143,7 +143,7 @@ func (in *intake) decode(it *item, r *engine.InletRequest, now time.Time, v *ver
 		}
 	case it.app != "":
 		m, retention, err := messages.Read(&in.call, it.app, it.request, now)
-		r.App, r.Message, r.Retention = it.app, &m, retention
+		r.App, r.Message, r.Retention, m.Traceparent = it.app, &m, retention, it.traceparent
 		return err
 	}
 	parsed := in.sends.Acquire(in.call.Account, it.request)
@@ -160,6 +160,7 @@ func (in *intake) decode(it *item, r *engine.InletRequest, now time.Time, v *ver
 		return err
 	}
 	send, warnings := parsed.Detach()
+	send.Traceparent = cmp.Or(send.Traceparent, it.traceparent)
 	if r.Send = &send; len(warnings.List) > 0 {
 		v.warning, v.warnedKey = warnings.List[0], cmp.Or(send.IdempotencyKey, it.key)
 	}

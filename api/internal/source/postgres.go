@@ -79,7 +79,8 @@ type table struct {
 	conn            *pgconn.PgConn
 	name            string
 	maxRequestBytes int
-	fitting         int // about twice the rows that the last batch had space for
+	fitting         int    // about twice the rows that the last batch had space for
+	selectBatch     string // empty before the first read
 }
 
 // A statement is SQL, in which TABLE stands for the table, with its parameters.
@@ -135,19 +136,38 @@ func (t *table) start(ctx context.Context, statements ...statement) ([]*pgconn.R
 const createdAt = `least(greatest(created_at, 'epoch'), clock_timestamp())`
 
 // selectBatch reads a request only if it is within the limit, and stops after maxBatchBytes.
-const selectBatch = `SELECT id, key, app, size, CASE WHEN size <= $2 THEN request END, extract(epoch FROM clock_timestamp() - ` + createdAt + `)
+const selectBatch = `SELECT id, key, app, size, CASE WHEN size <= $2 THEN request END, extract(epoch FROM clock_timestamp() - ` + createdAt + `), trace
 	FROM (SELECT *, sum(least(size, $2)) OVER (ORDER BY id ROWS UNBOUNDED PRECEDING) - least(size, $2) AS before
-		FROM (SELECT id, key, left(app, 300) AS app, request, octet_length(request::text) AS size, created_at
+		FROM (SELECT id, key, left(app, 300) AS app, request, octet_length(request::text) AS size, created_at, TRACE AS trace
 			FROM TABLE WHERE error IS NULL ORDER BY id LIMIT $1) AS oldest) AS summed
 	WHERE before < $3 ORDER BY id`
+
+// prepareSelect completes selectBatch for this table, whose column traceparent is optional.
+func (t *table) prepareSelect(ctx context.Context) error {
+	results, err := t.run(ctx, sql(`SELECT FROM pg_attribute WHERE attrelid = $1::regclass AND attname = 'traceparent'`, t.name))
+	if err != nil {
+		return err
+	}
+	trace := "NULL::text"
+	if results[0].CommandTag.RowsAffected() > 0 {
+		trace = "left(traceparent::text, 100)"
+	}
+	t.selectBatch = strings.Replace(selectBatch, "TRACE", trace, 1)
+	return nil
+}
 
 // read leaves its transaction open. Its lock keeps the rows from a second reader, such as a server
 // that was given the same table by mistake.
 func (t *table) read(ctx context.Context, limit int) (batch []item, more bool, err error) {
 	limit = min(limit, t.fitting) // the database measures each row up to the limit
+	if t.selectBatch == "" {
+		if err := t.prepareSelect(ctx); err != nil {
+			return nil, false, err
+		}
+	}
 	results, err := t.start(ctx,
 		sql(`SELECT pg_advisory_xact_lock(hashtext('harepost'), $1::regclass::oid::int)`, t.name),
-		sql(selectBatch, strconv.Itoa(limit), strconv.Itoa(t.maxRequestBytes), strconv.Itoa(maxBatchBytes)))
+		sql(t.selectBatch, strconv.Itoa(limit), strconv.Itoa(t.maxRequestBytes), strconv.Itoa(maxBatchBytes)))
 	if err != nil {
 		return nil, false, err
 	}
@@ -158,6 +178,7 @@ func (t *table) read(ctx context.Context, limit int) (batch []item, more bool, e
 		batch[i] = item{
 			position: id, key: string(row[1]), app: string(row[2]), size: int(number(row[3])), request: row[4],
 			age: time.Duration(number(row[5]) * float64(time.Second)), receipt: bytes.Join(row[:2], []byte(" ")),
+			traceparent: string(row[6]),
 		}
 		total += min(batch[i].size, t.maxRequestBytes)
 	}

@@ -22,6 +22,8 @@ type item struct {
 	receipt  []byte
 	flaw     error // why its envelope cannot be read, or nil
 
+	traceparent string // not validated
+
 	outcome outcome
 	reason  string // unless it is accepted
 }

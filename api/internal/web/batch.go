@@ -22,9 +22,16 @@ func ReserveForwardedBatch(c *Call, next Handler) error {
 	return next(c)
 }
 
-// SendBatch is Engine.SendBatch for the call's account. It returns an error if the batch fails as a
+// SendBatch is Engine.SendBatch for the call's account and trace. It returns an error if the batch fails as a
 // whole, in which case no send was accepted.
 func (c *Call) SendBatch(sends []*engine.Send, results []engine.SendResult) error {
+	if traceparent := c.Traceparent(); traceparent != "" {
+		for _, s := range sends {
+			if s != nil && s.Traceparent == "" {
+				s.Traceparent = traceparent
+			}
+		}
+	}
 	term := c.Term() // in which the sends are checked
 	c.Engine.SendBatch(c.Env.Context, c.Account, sends, results)
 	if allNotLeader(sends, results) {

@@ -3,6 +3,7 @@ package web
 import (
 	"bytes"
 	"context"
+	"unsafe"
 
 	"github.com/valyala/fasthttp"
 
@@ -71,6 +72,15 @@ func (c *Call) ForwardScheme() {
 	if !c.Forwarded && (c.Conn.IsTLS() || c.HTTP.IsTLS()) {
 		c.HTTP.Request.Header.Set(fasthttp.HeaderXForwardedProto, "https")
 	}
+}
+
+// Traceparent returns the caller's trace context, if tracing is on. It is not validated, and aliases the request.
+func (c *Call) Traceparent() string {
+	if !c.Engine.IsTracing() {
+		return ""
+	}
+	value := c.HTTP.Request.Header.Peek("Traceparent")
+	return unsafe.String(unsafe.SliceData(value), len(value))
 }
 
 // ReadResponseBytes is the estimated size of an ordinary read's response.

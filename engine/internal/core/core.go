@@ -15,6 +15,7 @@ import (
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/keylock"
+	"github.com/harepost/harepost/internal/tracing"
 )
 
 // OperatorAccount is the reserved account that sends operator events.
@@ -39,6 +40,7 @@ type Core struct {
 	Metrics   *meter.Metrics
 	Trail     Trail            // nil records nothing
 	Customers customer.Service // nil names none
+	Tracer    *tracing.Tracer  // nil traces nothing
 	Outages   outage.Tracker
 	Keys      keylock.Locks[IdempotencyKey]
 

@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/credential"
+	"github.com/harepost/harepost/internal/tracing"
 	"github.com/harepost/harepost/scheduler"
 	"github.com/harepost/harepost/transport"
 )
@@ -44,6 +45,8 @@ type attempter struct {
 	refusal *refusal
 	script  transformed
 	token   *tokens.Token
+
+	span *tracing.Span // nil unless the attempt is sampled
 
 	claim   scheduler.Claim
 	holding bool           // the claim has a payload, which is not yet released
@@ -105,6 +108,9 @@ func (w *attempter) attempt(now time.Time) *attemptResult {
 	if err := w.resolve(now); err != nil {
 		w.reportUnreadable(err)
 		return nil
+	}
+	if t := w.opts.Core.Tracer; t != nil {
+		w.beginTrace(t, now)
 	}
 	next := &w.next
 	if w.url = next.Item.URL; w.url == 0 {
@@ -172,7 +178,7 @@ func (w *attempter) forget() {
 	w.releasePayload()
 	rec, req := &w.record, &w.request
 	w.found, w.route, w.result = state.Stored{}, route{}, transport.Result{}
-	w.refusal, w.script, w.token = nil, transformed{}, nil
+	w.refusal, w.script, w.token, w.span = nil, transformed{}, nil, nil
 	*rec = delivery.Record{
 		Headers: emptied(rec.Headers), Labels: emptied(rec.Labels),
 		Message: delivery.MessagePart{Channels: emptied(rec.Message.Channels), Tags: emptied(rec.Message.Tags)},

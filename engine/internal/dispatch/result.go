@@ -39,6 +39,9 @@ type attemptResult struct {
 
 // encode returns the record of an attempt that gives its delivery the status.
 func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, status delivery.Status) *attemptResult {
+	if w.span != nil {
+		w.endTrace(made, status)
+	}
 	rec := &w.record
 	done := attemptResults.Get().(*attemptResult)
 	done.lane, done.url, done.id, done.number = lane, w.url, rec.ID, uint32(made.Number)

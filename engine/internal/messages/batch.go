@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/admission"
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/internal/tracing"
 )
 
 // A Request is one message of a batch, with the arguments of [Service.Create].
@@ -43,7 +44,7 @@ func CreateBatch(ctx context.Context, s *Service, term uint64, a account.ID, req
 			refusal = s.opts.Intake.TakeToken(a)
 		}
 		if r.Err = refusal; refusal == nil {
-			b.add(item{r, d})
+			b.add(item{Request: r, draft: d, span: s.beginTrace(d)})
 		}
 	}
 	_ = b.createPart(ctx) // the requests have its error
@@ -55,6 +56,7 @@ func CreateBatch(ctx context.Context, s *Service, term uint64, a account.ID, req
 type item struct {
 	*Request
 	draft *draft
+	span  *tracing.Span // nil unless it is sampled
 }
 
 // A batch holds the part of the requests that passes the gate together.
@@ -89,19 +91,21 @@ func (b *batch) createPart(ctx context.Context) error {
 	if err != nil {
 		for _, it := range part {
 			it.Err = err
+			s.endTrace(it.span, it.draft, fanout.ID{}, false, err)
 		}
 		return err
 	}
 	defer s.opts.Gate.Leave(permit)
 	for _, it := range part {
 		// A batch that waited for a key while it held others could deadlock, even with itself.
-		cmd, _, err := s.prepare(ctx, it.draft, b.commit)
+		cmd, repeated, err := s.prepare(ctx, it.draft, b.commit)
 		if cmd != nil {
 			cmd = it.Wrap(cmd)
 			err = s.opts.Intake.Fits(cmd)
 		}
 		if it.Err = err; err != nil || cmd == nil {
 			s.release(it.draft)
+			s.endTrace(it.span, it.draft, repeated.ID, err == nil, err)
 			continue
 		}
 		s.opts.Intake.Charge(cmd)
@@ -120,6 +124,7 @@ func (b *batch) commit() {
 			s.count(it.draft)
 		}
 		s.release(it.draft)
+		s.endTrace(it.span, it.draft, it.draft.message.ID, false, it.Err)
 		return true
 	})
 	b.prepared, b.commands = nil, nil

@@ -154,6 +154,7 @@ func (s *Service) recordOf(a account.ID, id delivery.ID, m *fanout.Message) deli
 		Labels:    []string{fanout.MessagePrefix.Format(m.ID)},
 		BodyBytes: len(m.Payload),
 		Sealed:    s.vault.Enabled(),
+		Params:    delivery.Params{Traceparent: m.Traceparent},
 		Message: delivery.MessagePart{
 			ID: id, App: m.App, EventType: m.EventType, Channels: m.Channels, Tags: m.Tags, ContentType: m.ContentType,
 			Test: m.Test,

@@ -142,6 +142,9 @@ func (s *Service) admitTo(a account.ID, app, endpoint fanout.ID) (term uint64, e
 }
 
 func (s *Service) create(ctx context.Context, term uint64, d *draft) (m fanout.Message, replayed bool, err error) {
+	if span := s.beginTrace(d); span != nil {
+		defer func() { s.endTrace(span, d, m.ID, replayed, err) }()
+	}
 	if err := s.opts.Intake.TakeToken(d.account); err != nil {
 		return m, false, err
 	}

@@ -30,6 +30,10 @@ type Params struct {
 	// Credential names the stored credential with which the requests are made.
 	Credential string `json:"credential,omitzero"`
 
+	// Traceparent is a W3C trace context. A send has its caller's, and a delivery has the context of
+	// the span that accepted it, or the caller's if that was not sampled.
+	Traceparent string `json:"traceparent,omitzero"`
+
 	QStash QStash `json:"-"`
 }
 
@@ -69,6 +73,9 @@ func fields(c *codec.Coder, p *Params) {
 	}
 	if c.Optional(6, protocol.Views, "stored credentials", p.Credential != "") {
 		c.String(&p.Credential)
+	}
+	if c.Optional(7, protocol.Views, "traces", p.Traceparent != "") {
+		c.String(&p.Traceparent)
 	}
 }
 
