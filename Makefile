@@ -67,11 +67,16 @@ GOTEST := go test -vet=off
 test: program ## the quick tests of all packages or PKG=./wal, and smoke tests of the program
 	@GOGC=400 $(GOTEST) -short -p 4 -parallel 8 $(TESTFLAGS) $(call GIVEN,PKG,$(QUICK))
 
-test-e2e: no-race program ## the tests of test/e2e: real servers, crashes, clusters, upgrades, benchmarks and the docs
+test-e2e: no-race program collector ## the tests of test/e2e: real servers, crashes, clusters, upgrades, benchmarks and the docs
 	$(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) $(call GIVEN,PKG,$(E2E))
 ifeq ($(origin PKG),file)
 	$(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) ./test/e2e/torture # alone: its load is fixed, and the other packages can take the disk and the CPUs
 endif
+
+# The tests of traces link it themselves, from the packages that this has compiled.
+.PHONY: collector
+collector:
+	go build -C tools/collector -o /dev/null .
 
 # These start no goroutines, and take many times as long under the race detector.
 SEQUENTIAL := ./scheduler ./engine/state/internal/history ./bench/report ./test/wording
@@ -147,6 +152,7 @@ format:
 vet:
 	go vet ./...
 	go vet -C tools ./...
+	go vet -C tools/collector .
 
 staticcheck:
 	$(TOOL) staticcheck ./...

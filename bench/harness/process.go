@@ -35,10 +35,12 @@ type Command struct {
 	Group bool
 }
 
-// Environment returns this process's environment without HAREPOST_ variables, so that
+// Environment returns this process's environment without HAREPOST_, OTEL_ and AWS_ variables, so that
 // a developer's own settings change no server under test.
 func Environment() []string {
-	return slices.DeleteFunc(os.Environ(), func(e string) bool { return strings.HasPrefix(e, "HAREPOST_") })
+	return slices.DeleteFunc(os.Environ(), func(e string) bool {
+		return strings.HasPrefix(e, "HAREPOST_") || strings.HasPrefix(e, "OTEL_") || strings.HasPrefix(e, "AWS_")
+	})
 }
 
 // A Process is one run of a program. All methods may be called concurrently.

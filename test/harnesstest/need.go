@@ -52,7 +52,7 @@ func Need(t testing.TB, commands ...string) {
 		}
 	}
 	if len(missing) > 0 {
-		Missing(t, "install %s (.ci/run lists the Debian packages)", strings.Join(missing, ", "))
+		Missing(t, "install %s (.ci/run lists the packages)", strings.Join(missing, ", "))
 	}
 }
 

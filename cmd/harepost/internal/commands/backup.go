@@ -28,7 +28,7 @@ type BackupCmd struct {
 func (c *BackupCmd) Help() string {
 	return `The server keeps running during the backup, which contains everything acknowledged before it began. FILE appears only after the whole backup has been received, verified and synced to disk.
 
-A scheduled backup does not need the admin token: set HAREPOST_ADMIN_TOKEN to a token from "harepost operator-tokens create --scope backup".
+The server can make backups by itself: see --backup-to in "harepost serve --help". A job of your own does not need the admin token: set HAREPOST_ADMIN_TOKEN to a token from "harepost operator-tokens create --scope backup".
 
 --timeout limits the wait for the backup to start, not the transfer.
 

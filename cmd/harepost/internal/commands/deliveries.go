@@ -19,6 +19,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/tracing"
 )
 
 // DeliveriesCmd implements "harepost deliveries".
@@ -155,6 +156,9 @@ func printDelivery(sh *terminal.Shell, api *remote.Session, d client.Delivery) e
 	}
 	if d.Credential != "" {
 		fmt.Fprintf(sh.Out, "%s %s", p.Dim(", credential"), terminal.Printable(d.Credential))
+	}
+	if trace := tracing.Parse(d.Traceparent); trace.IsValid() {
+		fmt.Fprintf(sh.Out, "%s %x", p.Dim(", trace"), trace.Trace)
 	}
 	if d.NextAttemptAt != nil && d.WaitingFor == "" && !d.NextAttemptAt.After(now) {
 		fmt.Fprint(sh.Out, p.Dim(", an attempt is running"))

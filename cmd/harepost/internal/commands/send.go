@@ -49,7 +49,8 @@ type sendFlags struct {
 	Metadata string   `name:"metadata" placeholder:"JSON" help:"JSON object stored with the delivery and not sent to the target."`
 	Labels   []string `name:"label" sep:"none" placeholder:"LABEL" help:"A label for filtering deliveries; may be repeated."`
 
-	Credential flagvalue.Selector `name:"credential" placeholder:"NAME" help:"Send with the OAuth2 token or client certificate of this stored credential, from credentials list."`
+	Traceparent string             `name:"traceparent" placeholder:"CONTEXT" help:"Continue this W3C trace, if the server traces."`
+	Credential  flagvalue.Selector `name:"credential" placeholder:"NAME" help:"Send with the OAuth2 token or client certificate of this stored credential, from credentials list."`
 
 	OrderingKey string `name:"ordering-key" placeholder:"KEY" help:"Deliver sends with this key in the order in which they were accepted."`
 	OnFailure   string `name:"on-failure" enum:",block,skip" default:"" placeholder:"WORD" help:"block or skip: whether later sends with the ordering key wait if this one fails permanently. Default: block."`
@@ -215,7 +216,7 @@ func (c *sendFlags) build(sh *terminal.Shell, target string) (client.Send, error
 	}
 	s := client.Send{
 		Target: target, Method: c.Method, Headers: headers,
-		OrderingKey: c.OrderingKey, OnFailure: c.OnFailure, Queue: c.Queue, Credential: string(c.Credential),
+		OrderingKey: c.OrderingKey, OnFailure: c.OnFailure, Queue: c.Queue, Credential: string(c.Credential), Traceparent: c.Traceparent,
 		Sign: c.Sign, Labels: c.Labels, Delivery: c.policy(), RetryDelay: c.RetryDelay,
 		DelayMS: c.Delay.Milliseconds(),
 		FlowKey: c.FlowKey, Rate: c.Rate, Parallelism: c.Parallelism, Quota: c.Quota.quota,

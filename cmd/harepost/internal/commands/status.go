@@ -38,6 +38,8 @@ type StatusReport struct {
 	LastDay     *statusDay   `json:"last_day"` // nil if no credential may read it
 	Findings    []finding    `json:"findings"`
 	Unchecked   []string     `json:"unchecked"` // what the credentials or the server's version do not show
+
+	Backups *statusBackups `json:"backups,omitempty"` // nil unless the server schedules them
 }
 
 type statusServer struct {
@@ -71,7 +73,7 @@ type finding struct {
 // Run checks the server and prints the report.
 func (c *StatusCmd) Run(sh *terminal.Shell, parsed *kong.Context) error {
 	s := &survey{ctx: sh.Ctx, flags: c.AccountFlags, now: time.Now()}
-	s.StatusReport = StatusReport{statusServer{URL: weburl.Mask(c.URL)}, []credential{}, nil, []finding{}, []string{}}
+	s.StatusReport = StatusReport{statusServer{URL: weburl.Mask(c.URL)}, []credential{}, nil, []finding{}, []string{}, nil}
 	if err := s.run(parsed); err != nil {
 		return err
 	}
@@ -115,6 +117,9 @@ func (s *survey) print(w io.Writer) {
 			scope = "in all accounts"
 		}
 		row("last 24 hours", count(d.Accepted, "accepted"), count(d.Delivered, "delivered"), count(d.Failed, "failed"), count(d.Pending, "pending"), scope)
+	}
+	if s.Backups != nil {
+		row("last backup", s.Backups.facts(s.now)...)
 	}
 	if len(s.Unchecked) > 0 {
 		row("not checked", s.Unchecked...)

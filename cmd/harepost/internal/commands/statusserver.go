@@ -122,6 +122,7 @@ func (s *survey) checkStats() error {
 		Outages []outage
 		Cluster *client.ClusterStatus
 		Disk    *diskUsage
+		Backups *statusBackups
 	}
 	var own stats
 	if err := s.api.Get(s.ctx, "/v1/stats", &own); err != nil {
@@ -135,6 +136,9 @@ func (s *survey) checkStats() error {
 		return nil
 	}
 	s.checkDisk(own.Disk)
+	if own.Backups != nil {
+		s.checkBackups(own.Backups)
+	}
 	if own.Cluster != nil {
 		s.checkCluster(own.Cluster)
 	}

@@ -27,13 +27,16 @@ const (
 // Cluster exists only in the data directory of a cluster node.
 const Cluster = raftstore.ClusterDir
 
+// BackupStaging has the files of an open backup, in the layout of a data directory.
+const BackupStaging = "backup.tmp"
+
 // LostFound is in the root of a new volume, and belongs to the file system.
 const LostFound = "lost+found"
 
 // The entries that a server creates. A cluster node has a second state while it installs a snapshot.
 var (
 	stores     = []string{WAL, State, Cluster, State + ".new", State + ".old"}
-	byProducts = []string{DevAccountFile, "backup.tmp", "stats", "clock"}
+	byProducts = []string{DevAccountFile, BackupStaging, "stats", "clock"}
 )
 
 // Prepare creates the data directory. It first rejects a directory with unrelated files, so

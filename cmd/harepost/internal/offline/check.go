@@ -11,6 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/backups"
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
@@ -21,14 +22,14 @@ import (
 
 // CheckCmd implements "harepost check".
 type CheckCmd struct {
-	Path    string `arg:"" optional:"" help:"Backup file or data directory."`
+	Path    string `arg:"" optional:"" help:"Backup file or data directory. A directory or s3://BUCKET/PREFIX of scheduled backups stands for the newest."`
 	DataDir string `name:"data-dir" env:"HAREPOST_DATA_DIR" placeholder:"DIR" help:"Data directory to check if no path is given."`
 	JSON    bool   `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
 }
 
 // Help returns the text that kong shows below the usage line.
 func (c *CheckCmd) Help() string {
-	return `Reads every log entry and every block of the state, and counts the accounts and deliveries that a server would have after starting. A backup is verified against its checksums and then read in the same way, without being unpacked.
+	return `Reads every log entry and every block of the state, and counts the accounts and deliveries that a server would have after starting. A backup is verified against its checksums and then read in the same way, without being unpacked. One in a bucket is first copied to a temporary file.
 
 Stop the server before checking its directory. Exits with status 1 if it finds damage.`
 }
@@ -72,17 +73,15 @@ func (c *CheckCmd) Run(sh *terminal.Shell) error {
 		return exit.Usagef("nothing to check: name a backup or a data directory")
 	}
 	if c.Path != "" { // HAREPOST_DATA_DIR may be set for the server
-		f, err := os.Open(c.Path)
-		if err != nil {
-			return fmt.Errorf("check: %w", err)
-		}
-		defer f.Close()
-		info, err := f.Stat()
-		if err != nil {
-			return fmt.Errorf("check: %w", err)
-		}
-		if !info.IsDir() {
-			return c.checkBackup(sh, f)
+		if !datadir.Has(c.Path, datadir.WAL) && !datadir.RestoreInterrupted(c.Path) {
+			in, err := openInput(sh, c.Path)
+			if err == nil {
+				defer in.Close()
+				return c.checkBackup(sh, in)
+			}
+			if backups.IsURL(c.Path) || !errors.Is(err, backups.ErrNone) {
+				return fmt.Errorf("check: %w", err)
+			}
 		}
 		c.DataDir = c.Path
 	}

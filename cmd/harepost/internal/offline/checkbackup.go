@@ -25,8 +25,8 @@ type BackupReport struct {
 }
 
 // checkBackup checks a backup file and prints the report.
-func (c *CheckCmd) checkBackup(sh *terminal.Shell, f *os.File) error {
-	report, err := inspectBackup(sh.Ctx, f)
+func (c *CheckCmd) checkBackup(sh *terminal.Shell, in *input) error {
+	report, err := inspectBackup(sh.Ctx, in)
 	if sh.Ctx.Err() != nil {
 		return exit.ErrInterrupted
 	}
@@ -39,6 +39,7 @@ func (c *CheckCmd) checkBackup(sh *terminal.Shell, f *os.File) error {
 		report.print(sh)
 	}
 	if len(report.Damage) > 0 {
+		in.suggestPrevious(sh)
 		return errors.Join(err, exit.With(exit.Failed, nil))
 	}
 	return err
@@ -46,20 +47,25 @@ func (c *CheckCmd) checkBackup(sh *terminal.Shell, f *os.File) error {
 
 // inspectBackup verifies the archive's checksums, then reads its data in place as restore does.
 // The checksums alone also match a file that was already damaged on the server.
-func inspectBackup(ctx context.Context, f *os.File) (BackupReport, error) {
-	r := BackupReport{File: f.Name()}
-	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		pipe := f
-		if f, err = os.CreateTemp("", "harepost-check-"); err == nil {
-			defer os.Remove(f.Name())
-			defer f.Close()
-			_, err = io.Copy(f, terminal.Interruptible(ctx, pipe))
-		}
+func inspectBackup(ctx context.Context, in *input) (BackupReport, error) {
+	r := BackupReport{File: in.name}
+	f, ok := in.ReadCloser.(seekable)
+	if ok {
+		_, err := f.Seek(0, io.SeekStart)
+		ok = err == nil
+	}
+	if !ok {
+		copied, err := os.CreateTemp("", "harepost-check-")
 		if err == nil {
+			defer os.Remove(copied.Name())
+			defer copied.Close()
+			_, err = io.Copy(copied, terminal.Interruptible(ctx, in))
+		}
+		if f = copied; err == nil {
 			_, err = f.Seek(0, io.SeekStart)
 		}
 		if err != nil {
-			return r, fmt.Errorf("copy the pipe %s to a temporary file: %w: name a file, or set TMPDIR", r.File, err)
+			return r, fmt.Errorf("copy %s to a temporary file: %w: name a file, or set TMPDIR", r.File, err)
 		}
 	}
 	summary, err := backup.Read(terminal.Interruptible(ctx, f), nil)
@@ -93,4 +99,10 @@ func (r BackupReport) print(sh *terminal.Shell) {
 		terminal.BytesText(r.Bytes), r.Files, r.Manifest.Index, r.Manifest.CreatedAt.Format(time.RFC3339), r.Manifest.Version)
 	r.State.print(sh)
 	fmt.Fprintf(sh.Out, "\n%s: every file matches its checksum, and a server can start on the data\n", p.Green("sound"))
+}
+
+// A seekable is a backup that can be read in place.
+type seekable interface {
+	io.ReadSeeker
+	io.ReaderAt
 }

@@ -19,7 +19,7 @@ import (
 
 // RestoreCmd implements "harepost restore".
 type RestoreCmd struct {
-	File    string `arg:"" help:"Backup file, or - for standard input."`
+	File    string `arg:"" help:"Backup file, or - for standard input. A directory or s3://BUCKET/PREFIX of scheduled backups stands for the newest."`
 	Dir     string `arg:"" help:"Data directory to create. If it exists, it must be empty except for lost+found, unless --replace is set."`
 	Replace bool   `name:"replace" help:"Restore into a directory that has data. The old data is kept in DIR/replaced-TIME, so the disk needs room for both."`
 	JSON    bool   `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
@@ -28,6 +28,8 @@ type RestoreCmd struct {
 // Help returns the text that kong shows below the usage line.
 func (c *RestoreCmd) Help() string {
 	return `The data appears in DIR only after the whole backup has been unpacked, verified and synced to disk. Until then it is staged in DIR/.restoring if DIR exists, or else in DIR.restoring. If a restore is interrupted, run it again; a server does not start on an incomplete restore.
+
+A bucket is read with the credentials, region and endpoint of the AWS_ variables. If it has the backups of several stores, restore lists them and asks you to name one.
 
 Run restore as the server's user. Then run "harepost serve --data-dir DIR", with the original --encryption-key-file if there was one. Deliveries that were pending at the time of the backup are sent again.`
 }
@@ -41,9 +43,11 @@ func (c *RestoreCmd) Run(sh *terminal.Shell) error {
 	if err != nil {
 		return err
 	}
-	in, err := openInput(sh, c.File)
-	if err != nil {
-		return fmt.Errorf("restore: %w", err)
+	in := &input{ReadCloser: io.NopCloser(sh.In)}
+	if c.File != "-" {
+		if in, err = openInput(sh, c.File); err != nil {
+			return fmt.Errorf("restore: %w", err)
+		}
 	}
 	defer in.Close()
 	if r.replaces {
@@ -63,6 +67,9 @@ func (c *RestoreCmd) Run(sh *terminal.Shell) error {
 		err = errors.Join(fmt.Errorf("restore: %w", err), os.RemoveAll(r.staging))
 		if sh.Ctx.Err() != nil {
 			return fmt.Errorf("%w: nothing was restored", exit.ErrInterrupted)
+		}
+		if errors.Is(err, backup.ErrDamaged) {
+			in.suggestPrevious(sh)
 		}
 		return err
 	}
@@ -97,13 +104,6 @@ func (c *RestoreCmd) plan(dir string) (restoration, error) {
 		err = fmt.Errorf("%w; --replace sets it aside", err)
 	}
 	return r, err
-}
-
-func openInput(sh *terminal.Shell, file string) (io.ReadCloser, error) {
-	if file == "-" {
-		return io.NopCloser(sh.In), nil
-	}
-	return os.Open(file)
 }
 
 // A restoration creates a data directory atomically. An existing directory is filled rather than

@@ -51,6 +51,7 @@ type Cmd struct {
 	policyFlags `embed:"" group:"Deliveries"`
 	logFlags    `embed:"" group:"Shutdown and logging"`
 	eventFlags  `embed:"" group:"Operator events"`
+	backupFlags `embed:"" group:"Backups"`
 	svixFlags   `embed:"" group:"Fan-out (Svix API)"`
 
 	consoleFlags `embed:"" group:"Console and portal"`
@@ -100,11 +101,12 @@ type policyFlags struct {
 }
 
 type logFlags struct {
-	DrainDelay   time.Duration `name:"drain-delay" default:"0s" help:"On SIGTERM, how long to report not ready before refusing connections."`
-	DrainTimeout time.Duration `name:"drain-timeout" default:"30s" help:"On SIGTERM, how long to wait for requests and attempts. Unfinished attempts are retried after the next start."`
-	LogLevel     string        `name:"log-level" default:"info" enum:"debug,info,warn,error" help:"Minimum log level: debug, info, warn or error."`
-	LogFormat    string        `name:"log-format" default:"auto" enum:"auto,text,json" help:"Log format: text, json, or auto (text on a terminal, otherwise JSON)."`
-	Pprof        string        `name:"pprof" placeholder:"HOST:PORT" help:"Serve Go's profiler on this loopback address."`
+	DrainDelay     time.Duration `name:"drain-delay" default:"0s" help:"On SIGTERM, how long to report not ready before refusing connections."`
+	DrainTimeout   time.Duration `name:"drain-timeout" default:"30s" help:"On SIGTERM, how long to wait for requests and attempts. Unfinished attempts are retried after the next start."`
+	LogLevel       string        `name:"log-level" default:"info" enum:"debug,info,warn,error" help:"Minimum log level: debug, info, warn or error."`
+	LogFormat      string        `name:"log-format" default:"auto" enum:"auto,text,json" help:"Log format: text, json, or auto (text on a terminal, otherwise JSON)."`
+	TraceReceivers bool          `name:"trace-receivers" help:"Send the header traceparent with traced deliveries. Tracing itself is set by the OTEL_ variables."`
+	Pprof          string        `name:"pprof" placeholder:"HOST:PORT" help:"Serve Go's profiler on this loopback address."`
 }
 
 // Help returns the text that kong shows below the usage line.
@@ -114,6 +116,8 @@ func (c *Cmd) Help() string {
 SIGTERM or SIGINT shuts the server down gracefully with status 0. A second signal exits immediately. No accepted send is lost either way.
 
 SIGHUP reloads certificates, CAs, tokens and the events secret from their files. On a terminal it stops the server.
+
+OTEL_EXPORTER_OTLP_ENDPOINT turns on traces, with the other standard OTEL_ variables.
 
 GOGC and GOMEMLIMIT work as in any Go program.`
 }

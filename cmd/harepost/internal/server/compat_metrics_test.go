@@ -45,6 +45,9 @@ func TestCompatMetricsAreKept(t *testing.T) {
 		if strings.HasPrefix(name, "harepost_applications_") || name == "harepost_endpoints" || name == "harepost_endpoints_failing" || name == "harepost_schedules_failing" {
 			continue // the leader counts them after some seconds; see engine/census_test.go
 		}
+		if strings.HasPrefix(name, "harepost_backup_") || name == "harepost_scheduled_backups_total" || name == "harepost_trace_spans_total" {
+			continue // they need a bucket or a collector; see test/e2e/thirdparty
+		}
 		if name == "harepost_outbox" {
 			continue // a table
 		}

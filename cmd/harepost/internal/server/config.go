@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/api"
+	"github.com/harepost/harepost/cmd/harepost/internal/backups"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/engine"
@@ -29,7 +30,7 @@ type Config struct {
 	// Elapsed is the engine's monotonic clock. It is nil except in tests.
 	Elapsed func() time.Duration
 
-	// Program is the binary whose processes run scripts. It is this one, except in tests.
+	// Program is the binary whose processes run scripts and check backups. It is this one, except in tests.
 	Program string
 
 	egressAllow []netip.Prefix
@@ -45,6 +46,7 @@ type Config struct {
 	public      publicurl.URL
 	fanOut      engine.FanOutOptions
 	portalAllow []netip.Prefix
+	backups     backups.Options // without a target if they are off
 }
 
 // Load validates the flags and reads the files that they name. The server will log to logs.
@@ -69,6 +71,7 @@ func (c *Cmd) Load(logs io.Writer) (Config, error) {
 			cfg.AdminToken, err = flagvalue.ReadAdminToken(c.AdminToken, c.AdminTokenFile)
 			return err
 		},
+		func() (err error) { cfg.backups, err = c.backupOptions(); return err },
 		c.checkCluster,
 		func() (err error) { cfg.joinToken, err = c.joinToken(); return err },
 		func() (err error) { cfg.rootCAs, err = flagvalue.ReadCAs("--egress-ca", c.EgressCA); return err },

@@ -24,6 +24,6 @@
 //
 // # Goroutines
 //
-// [Server.Run] owns the API's accept loops and the node monitor. [Server.Close] stops the profiler,
-// the engine and the cluster.
+// [Server.Run] owns the API's accept loops, the node monitor and the scheduled backups.
+// [Server.Close] stops the profiler, the engine, the cluster and the exporter of traces.
 package server

@@ -15,6 +15,10 @@ func (srv *Server) writeMetrics(w io.Writer) {
 	metrics.WriteGaugeUint64(w, "harepost_target_connections", uint64(max(conns.OpenConns, 0)))
 	metrics.WriteGaugeUint64(w, "harepost_target_connections_idle", uint64(max(conns.IdleConns, 0)))
 	metrics.WriteProcessMetrics(w)
+	srv.traces.WriteMetrics(w)
+	if srv.backups != nil {
+		srv.backups.WriteMetrics(w)
+	}
 	if srv.cluster != nil {
 		srv.cluster.node.WriteMetrics(w)
 		if certs := srv.cluster.certs; certs != nil {

@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/api"
+	"github.com/harepost/harepost/cmd/harepost/internal/backups"
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/otlp"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/state"
@@ -38,6 +40,8 @@ type Server struct {
 	cluster   *clusterNode // nil for a standalone server
 	engine    *engine.Engine
 	api       *api.Server
+	backups   *backups.Scheduler // nil without --backup-to
+	traces    *otlp.Exporter     // nil if tracing is off
 
 	failed    chan error // receives the engine's fatal error; capacity 1
 	closeOnce sync.Once
@@ -82,11 +86,16 @@ func Open(ctx context.Context, cfg Config) (_ *Server, err error) {
 	if srv.transport, err = transport.New(srv.transportOptions()); err != nil {
 		return nil, err
 	}
+	srv.traces, err = otlp.Open(otlp.Options{Version: version.Read().Version, Node: cfg.NodeID, ToReceivers: cfg.TraceReceivers, Logger: srv.log})
+	if err != nil {
+		return nil, err
+	}
 	began := time.Now()
 	if srv.engine, err = srv.openEngine(); err != nil {
 		return nil, err
 	}
 	srv.log.Info("data directory open", "dir", cfg.DataDir, "took", time.Since(began))
+	srv.backups = srv.newBackups()
 	if srv.api, err = api.New(srv.engine, srv.apiOptions()); err != nil {
 		return nil, err
 	}
@@ -196,6 +205,7 @@ func (srv *Server) engineOptions() engine.Options {
 		FanOut:            srv.cfg.withScripts(),
 		AdminToken:        &srv.cfg.AdminToken,
 		Failed:            srv.fail,
+		Tracer:            srv.traces.Tracer(),
 		Logger:            srv.log,
 	}
 }
@@ -239,6 +249,7 @@ func (srv *Server) apiOptions() api.Options {
 		MaxTimeout:          srv.cfg.MaxTimeout,
 		ResponseBytes:       srv.cfg.MaxResponseBytes,
 		Sources:             strings.Fields(strings.Join(srv.cfg.Sources, " ")),
+		Backups:             srv.backupStatus,
 		Metrics:             srv.writeMetrics,
 		Logger:              srv.log,
 	}
@@ -268,6 +279,7 @@ func (srv *Server) Run(ctx context.Context) error {
 	if srv.cluster != nil {
 		stopped = srv.cluster.stopped
 	}
+	defer srv.runBackups(ctx)()
 	stopMonitor := srv.monitorNode()
 	defer stopMonitor()
 	select {
@@ -339,6 +351,7 @@ const closeGrace = 2 * time.Second
 // unfinished attempts. It is idempotent.
 func (srv *Server) Close() error {
 	srv.closeOnce.Do(func() {
+		defer srv.traces.Close() // after the last attempt
 		srv.gcTuner.stop()
 		srv.listeners.close() // already closed by the API, if it ran
 		srv.profiler.close()

@@ -57,14 +57,14 @@ export async function overviewView({ signal }) {
 }
 
 function render([stats, serverStats, endpoints, customers, destinations, sources, certificates]) {
-  const { disk, cluster } = serverStats || stats;
+  const { disk, cluster, backups } = serverStats || stats;
   const since = stats.buckets[0].start;
   const failedHref = href("/failures", { status: "dead", failed_since: since });
   const [traffic, ...others] = Object.entries(charts).map(([title, series]) =>
     card({ title }, barChart(title, stats.buckets, series)));
   return [
     problemsNotice({
-      outages: stats.outages ?? [], disk, cluster, endpoints: endpoints.rows, destinations, sources, certificates,
+      outages: stats.outages ?? [], disk, cluster, backups, endpoints: endpoints.rows, destinations, sources, certificates,
       failed: stats.totals.failed, failedHref,
     }),
     totals(stats, since, failedHref),
@@ -76,7 +76,7 @@ function render([stats, serverStats, endpoints, customers, destinations, sources
     h("div", { class: "columns", "data-key": "charts" }, others),
     hourlyTable(stats.buckets),
     sourcesCard(sources),
-    disk && [diskCard(disk), clusterCard(cluster)],
+    disk && [diskCard(disk, backups), clusterCard(cluster)],
   ];
 }
 

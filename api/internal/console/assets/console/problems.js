@@ -4,6 +4,7 @@ import { h } from "../shared/dom.js";
 import { bytes, count, number } from "../shared/format.js";
 import { shortTime, time } from "../shared/time.js";
 import { notice } from "../shared/widgets.js";
+import { backupProblems } from "./backups.js";
 import { certificateProblems } from "./certificates.js";
 import { isFailing } from "./health.js";
 import { destinationLink, endpointLink } from "./names.js";
@@ -29,6 +30,7 @@ import { sourceProblems } from "./sources.js";
  * @property {{detail: string, since: string}[]} outages
  * @property {Disk | null} disk Only the operator knows it, and the cluster.
  * @property {Cluster | null} cluster
+ * @property {import("./backups.js").Backups} [backups]
  * @property {import("./rankings.js").Row[]} endpoints Those that fail most.
  * @property {{data: Destination[], next_cursor: string | null}} destinations Those that fail now.
  * @property {import("./sources.js").Source[]} sources
@@ -112,6 +114,7 @@ export function problemsNotice(findings) {
       /** @type {Problem} */ (["bad", "Deliveries have been waiting since ", time(since), `: ${detail}.`])),
     ...(disk ? diskProblems(disk) : []),
     ...(cluster ? clusterProblems(cluster) : []),
+    ...backupProblems(findings.backups),
     ...sourceProblems(findings.sources),
     ...receiverProblems(findings),
     ...certificateProblems(findings.certificates),

@@ -1,0 +1,110 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/osfile"
+)
+
+// A directory is a Target in the file system.
+type directory string
+
+// unfinishedPrefix begins the name of a file that is being written.
+const unfinishedPrefix = ".unfinished-"
+
+func (d directory) Locate(name string) string {
+	return filepath.Join(string(d), filepath.FromSlash(name))
+}
+
+func (d directory) list(_ context.Context, folder, prefix string) (files []file, _ error) {
+	entries, err := os.ReadDir(d.Locate(folder))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, e := range entries {
+		if !strings.HasPrefix(e.Name(), prefix) {
+			continue
+		}
+		if info, err := os.Stat(d.Locate(path.Join(folder, e.Name()))); err == nil {
+			files = append(files, file{e.Name(), info.Size(), info.IsDir()})
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+	}
+	return files, err
+}
+
+func (d directory) put(_ context.Context, name string, size int64, write func(io.Writer) error) error {
+	final := d.Locate(name)
+	dir := filepath.Dir(final)
+	if err := datadir.MakeDir(dir); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	if err := checkSpace(dir, size); err != nil {
+		return err
+	}
+	f, err := os.CreateTemp(dir, unfinishedPrefix) // mode 0600
+	if err != nil {
+		return err
+	}
+	if err = write(f); err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = os.Rename(f.Name(), final)
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	if written, err := osfile.FS.Open(final); err == nil { // so that the check reads the disk
+		osfile.DropCache(written)
+		_ = written.Close() // it was only read
+	}
+	return datadir.SyncDir(dir)
+}
+
+// A backup leaves this part of its disk free, up to maxSpareBytes. The server may share the disk, and
+// refuses sends at half of that.
+const sparePart, maxSpareBytes = 5, 2 << 30
+
+// checkSpace returns an error if size bytes would nearly fill the disk of dir.
+func checkSpace(dir string, size int64) error {
+	disk, err := osfile.FS.GetDiskUsage(dir)
+	if err != nil || size == 0 { // some file systems do not report it
+		return nil
+	}
+	if spare := min(int64(disk.TotalBytes/sparePart), maxSpareBytes); int64(disk.AvailBytes) < size+spare {
+		return fmt.Errorf("%s has %s free, but the backup takes %s and must leave %s: free some space, and keep fewer backups", dir,
+			terminal.BytesText(int64(disk.AvailBytes)), terminal.BytesText(size), terminal.BytesText(spare))
+	}
+	return nil
+}
+
+func (d directory) open(_ context.Context, name string) (io.ReadCloser, error) {
+	return os.Open(d.Locate(name))
+}
+
+func (d directory) remove(_ context.Context, name string) error {
+	if err := os.Remove(d.Locate(name)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+func (d directory) removeUnfinished(ctx context.Context, folder string) error {
+	files, err := d.list(ctx, folder, unfinishedPrefix)
+	for _, f := range files {
+		err = errors.Join(err, d.remove(ctx, path.Join(folder, f.name)))
+	}
+	return err
+}

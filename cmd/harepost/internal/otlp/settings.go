@@ -1,0 +1,123 @@
+package otlp
+
+import (
+	"cmp"
+	"log/slog"
+	"net/url"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// settings are the variables that the libraries do not read for us.
+type settings struct {
+	collector    string // scheme and host, for the log
+	grpc         bool
+	ratio        float64
+	followParent bool
+
+	queueSpans, batchSpans int
+	delay, timeout         time.Duration
+}
+
+// maxQueueSpans bounds the queue at about a gigabyte.
+const maxQueueSpans = 1 << 20
+
+// An environment reads variables. As the standard asks, it warns of a value that it cannot use and
+// does not fail: a platform may set these for all its programs.
+type environment struct{ log *slog.Logger }
+
+// first returns the first of the variables that is set.
+func (environment) first(names ...string) (name, value string) {
+	for _, name := range names {
+		if value := strings.TrimSpace(os.Getenv(name)); value != "" {
+			return name, value
+		}
+	}
+	return "", ""
+}
+
+func (e environment) ignore(name, value, want string) {
+	e.log.Warn("a variable of OpenTelemetry is ignored", "variable", name, "value", value, "must_be", want)
+}
+
+// choice returns one of the choices, of which the first is the default.
+func (e environment) choice(choices []string, names ...string) string {
+	name, value := e.first(names...)
+	if lower := strings.ToLower(value); slices.Contains(choices, lower) {
+		return lower
+	} else if value != "" {
+		e.ignore(name, value, "one of "+strings.Join(choices, ", "))
+	}
+	return choices[0]
+}
+
+func (e environment) number(name string, usual, limit int) int {
+	_, value := e.first(name)
+	if n, err := strconv.Atoi(value); err == nil && n >= 1 && n <= limit {
+		return n
+	} else if value != "" {
+		e.ignore(name, value, "from 1 to "+strconv.Itoa(limit))
+	}
+	return usual
+}
+
+// readSettings returns false if tracing is off. Unlike an SDK, it is off without a variable that asks for it.
+func (e environment) readSettings() (s settings, on bool) {
+	if e.choice([]string{"false", "true"}, "OTEL_SDK_DISABLED") == "true" {
+		return s, false
+	}
+	_, exporters := e.first("OTEL_TRACES_EXPORTER")
+	isOTLP := func(name string) bool { return strings.EqualFold(strings.TrimSpace(name), "otlp") }
+	if exporters != "" && !slices.ContainsFunc(strings.Split(exporters, ","), isOTLP) {
+		if !strings.EqualFold(exporters, "none") {
+			e.log.Warn("tracing is off, because the only exporter is otlp", "OTEL_TRACES_EXPORTER", exporters)
+		}
+		return s, false
+	}
+	name, endpoint := e.first("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT")
+	if endpoint == "" && exporters == "" {
+		return s, false
+	}
+	s.grpc = e.choice([]string{"http/protobuf", "grpc"}, "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "OTEL_EXPORTER_OTLP_PROTOCOL") == "grpc"
+	if endpoint != "" {
+		u, err := url.Parse(endpoint)
+		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" { // the value may have a password
+			e.log.Warn("tracing is off, because the collector's address is not a URL such as http://collector:4318", "variable", name)
+			return s, false
+		}
+		s.collector = u.Scheme + "://" + u.Host
+	}
+	s.ratio, s.followParent = e.readSampler()
+	// The standard's queue of 2,048 spans would last for 20 ms at full load.
+	s.queueSpans = e.number("OTEL_BSP_MAX_QUEUE_SIZE", 16384, maxQueueSpans)
+	s.batchSpans = min(e.number("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", 512, maxQueueSpans), s.queueSpans)
+	const hourMillis = 3_600_000
+	s.delay = time.Duration(e.number("OTEL_BSP_SCHEDULE_DELAY", 5000, hourMillis)) * time.Millisecond
+	s.timeout = time.Duration(e.number("OTEL_BSP_EXPORT_TIMEOUT", 30_000, hourMillis)) * time.Millisecond
+	return s, true
+}
+
+func (e environment) readSampler() (ratio float64, followParent bool) {
+	sampler, followParent := strings.CutPrefix(e.choice([]string{
+		"parentbased_always_on", "parentbased_always_off", "parentbased_traceidratio", "always_on", "always_off", "traceidratio",
+	}, "OTEL_TRACES_SAMPLER"), "parentbased_")
+	name, value := e.first("OTEL_TRACES_SAMPLER_ARG")
+	if sampler != "traceidratio" {
+		if value != "" {
+			e.ignore(name, value, "used with OTEL_TRACES_SAMPLER=parentbased_traceidratio or traceidratio")
+		}
+		if sampler == "always_off" {
+			return 0, followParent
+		}
+		return 1, followParent
+	}
+	ratio, err := strconv.ParseFloat(cmp.Or(value, "1"), 64)
+	if err != nil || !(ratio >= 0 && ratio <= 1) {
+		e.ignore(name, value, "from 0 to 1, such as 0.01")
+		ratio = 1
+	}
+	return ratio, followParent
+}

@@ -1,0 +1,58 @@
+package server
+
+import (
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/backups"
+	"github.com/harepost/harepost/internal/cron"
+)
+
+type backupFlags struct {
+	BackupTo        string `name:"backup-to" placeholder:"DIR|URL" help:"Make scheduled backups into this directory, or into s3://BUCKET/PREFIX with the credentials, region and endpoint of the AWS_ variables."`
+	BackupSchedule  string `name:"backup-schedule" default:"0 3 * * *" help:"Cron expression for the times of backups, in UTC unless it begins with CRON_TZ=ZONE."`
+	BackupKeepLast  int    `name:"backup-keep-last" default:"3" help:"Keep this many of the newest backups, at least 1."`
+	BackupKeepDays  int    `name:"backup-keep-days" default:"7" help:"Also keep the newest backup of each of this many days."`
+	BackupKeepWeeks int    `name:"backup-keep-weeks" default:"4" help:"Also keep the newest backup of each of this many weeks."`
+}
+
+// maxKeptBackups bounds each of the flags that keep backups.
+const maxKeptBackups = 10_000
+
+// backupOptions validates and converts the flags. The result has no target if backups are off.
+func (c *Cmd) backupOptions() (o backups.Options, err error) {
+	o.Keep = backups.Keep{Last: c.BackupKeepLast, Days: c.BackupKeepDays, Weeks: c.BackupKeepWeeks}
+	for _, n := range []struct {
+		flag       string
+		value, min int
+	}{{"last", o.Keep.Last, 1}, {"days", o.Keep.Days, 0}, {"weeks", o.Keep.Weeks, 0}} {
+		if n.value < n.min || n.value > maxKeptBackups {
+			return o, fmt.Errorf("--backup-keep-%s must be from %d to %d, not %d", n.flag, n.min, maxKeptBackups, n.value)
+		}
+	}
+	if o.Schedule, err = cron.Parse(c.BackupSchedule, ""); err == nil && o.Schedule.Next(time.Now()).IsZero() {
+		err = o.Schedule.NoTimesError()
+	}
+	if err != nil {
+		return o, fmt.Errorf("--backup-schedule %w", err)
+	}
+	if c.BackupTo == "" {
+		return o, nil
+	}
+	if !backups.IsURL(c.BackupTo) && isWithin(c.BackupTo, c.DataDir) {
+		return o, fmt.Errorf("--backup-to %s is inside --data-dir %s, and would be lost with it: choose a directory on another disk, or a bucket", c.BackupTo, c.DataDir)
+	}
+	if o.Target, err = backups.ParseTarget(c.BackupTo); err != nil {
+		return o, fmt.Errorf("--backup-to: %w", err)
+	}
+	return o, nil
+}
+
+// isWithin reports whether path is dir or below it, going by their names.
+func isWithin(path, dir string) bool {
+	path, _ = filepath.Abs(path) // without a working directory, Rel fails too
+	dir, _ = filepath.Abs(dir)
+	relative, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(relative)
+}

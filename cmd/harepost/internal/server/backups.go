@@ -1,0 +1,130 @@
+package server
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os/exec"
+	"path/filepath"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/backups"
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/version"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/internal/audit"
+)
+
+// newBackups returns the scheduler of backups, or nil if they are off.
+func (srv *Server) newBackups() *backups.Scheduler {
+	o := srv.cfg.backups
+	if o.Target == nil {
+		return nil
+	}
+	o.Source, o.Logger = backupSource{srv.engine, &srv.cfg}, srv.log
+	return backups.New(o)
+}
+
+// backupStatus returns the member backups of GET /v1/stats.
+func (srv *Server) backupStatus() any {
+	if srv.backups == nil {
+		return nil
+	}
+	return srv.backups.Status()
+}
+
+// runBackups makes scheduled backups until ctx ends or stop is called.
+func (srv *Server) runBackups(ctx context.Context) (stop func()) {
+	if srv.backups == nil {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		srv.backups.Run(ctx)
+	}()
+	return func() {
+		cancel()
+		select {
+		case <-done:
+		case <-time.After(closeGrace): // a network file system can block for ever
+			srv.log.Warn("abandoning a backup whose target does not respond")
+		}
+	}
+}
+
+// backupSource adapts the engine to backups.Source.
+type backupSource struct {
+	*engine.Engine
+	cfg *Config
+}
+
+func (s backupSource) IsLeader() bool { return !errors.Is(s.Ready(), engine.ErrNotLeader) }
+
+// StoreID waits briefly for a new leader to learn the releases of the other nodes, which is no failure.
+func (s backupSource) StoreID(ctx context.Context) (string, error) {
+	const poll, patience = 100 * time.Millisecond, 5 * time.Second
+	for began := time.Now(); ; {
+		id, err := s.Engine.StoreID(ctx)
+		if _, mixed := errors.AsType[*engine.UpgradeError](err); !mixed || time.Since(began) > patience {
+			return id, err
+		}
+		select {
+		case <-time.After(poll):
+		case <-ctx.Done():
+			return "", ctx.Err()
+		}
+	}
+}
+
+func (s backupSource) Stage(ctx context.Context, send func(backup.Manifest, int64, func(io.Writer) error) error) (err error) {
+	b, err := s.Backup(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, b.Close()) }()
+	if err := s.checkStaged(ctx); err != nil {
+		return err
+	}
+	b.Manifest.Version = version.Read().Version
+	if err := send(b.Manifest, b.Bytes(), func(w io.Writer) error { return b.Write(ctx, w) }); err != nil {
+		return err
+	}
+	e := audit.OfServer(audit.BackupTaken, "")
+	e.Changes.Value("node", "", s.cfg.NodeID)
+	e.Changes.Value("index", "", b.Manifest.Index)
+	audit.TrailOf(s.Engine).Note(audit.WithActor(ctx, audit.Actor{Type: audit.Server, Name: "scheduled backup"}), e)
+	return nil
+}
+
+// checkStaged runs "harepost check" on the files of the open backup. The archive's checksums would
+// also match a file that is already damaged, and such backups would displace the sound ones.
+//
+// It takes a child process, because Pebble panics at some kinds of damage, and so that the check can
+// yield the CPU to deliveries.
+func (s backupSource) checkStaged(ctx context.Context) error {
+	dir, err := filepath.Abs(filepath.Join(s.cfg.DataDir, datadir.BackupStaging))
+	if err != nil {
+		return err
+	}
+	var report, complaint bytes.Buffer
+	check := exec.CommandContext(ctx, cmp.Or(s.cfg.Program, ownProgram()), "check", "--json", dir)
+	check.Env, check.Stdout, check.Stderr = []string{"GOMAXPROCS=1"}, &report, &complaint
+	if err = startInBackground(check); err == nil {
+		err = check.Wait()
+	}
+	if err == nil {
+		return nil
+	}
+	var found struct{ Damage []string }
+	if json.Unmarshal(report.Bytes(), &found) == nil && len(found.Damage) > 0 {
+		return fmt.Errorf("the server's own data is damaged: %.300s; stop it and run `harepost check %s`", found.Damage[0], s.cfg.DataDir)
+	}
+	return fmt.Errorf("check the data for the backup: %w: %.300s", err, bytes.TrimSpace(complaint.Bytes()))
+}
