@@ -27,12 +27,10 @@ const youngDelay = 2 * time.Second
 // [ErrOverloaded] means that it was not tried, and [ErrUnknown] that it may or may not have been
 // accepted.
 func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error) {
-	s, span := e.beginTrace(s)
-	r, err := e.send(ctx, a, s)
-	if span != nil {
-		e.endTrace(span, a, s, r, err)
+	if e.IsTracing() || s.Traceparent != "" {
+		return e.traceSend(ctx, a, s)
 	}
-	return r, err
+	return e.send(ctx, a, s)
 }
 
 func (e *Engine) send(ctx context.Context, a AccountID, s *Send) (Receipt, error) {

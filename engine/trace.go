@@ -1,6 +1,12 @@
 package engine
 
-import "github.com/harepost/harepost/internal/tracing"
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/harepost/harepost/internal/tracing"
+)
 
 // The types of tracing.
 type (
@@ -16,15 +22,21 @@ type (
 // IsTracing reports whether the engine has a Tracer. Otherwise it ignores every traceparent.
 func (e *Engine) IsTracing() bool { return e.core.Tracer != nil }
 
-// beginTrace returns s with the traceparent that its delivery stores, and its span if that is sampled.
-// The result may be a copy, because s belongs to the caller.
-func (e *Engine) beginTrace(s *Send) (*Send, *Span) {
-	a := e.core.BeginAcceptance(s.Traceparent)
-	if a.Traceparent != s.Traceparent {
-		s = new(*s)
-		s.Traceparent = a.Traceparent
+// sendCopies saves an allocation for each traced send.
+var sendCopies = sync.Pool{New: func() any { return new(Send) }}
+
+// traceSend is Send for a copy of s with the traceparent that its delivery stores, since s is the caller's.
+func (e *Engine) traceSend(ctx context.Context, a AccountID, s *Send) (Receipt, error) {
+	trace, own := e.core.BeginAcceptance(s.Traceparent), sendCopies.Get().(*Send)
+	*own = *s
+	own.Traceparent = trace.Traceparent
+	r, err := e.send(ctx, a, own)
+	if trace.Span != nil {
+		e.endTrace(trace.Span, a, s, r, err)
 	}
-	return s, a.Span
+	*own = Send{}
+	sendCopies.Put(own)
+	return r, err
 }
 
 // endTrace records the span of a send.
@@ -33,22 +45,21 @@ func (e *Engine) endTrace(span *Span, a AccountID, s *Send, r Receipt, err error
 	e.core.EndAcceptance(span, "send", a, r.ID.String(), r.Duplicate, err)
 }
 
-// beginTraces is beginTrace for the sends of a batch. It replaces b.sends, whose array belongs to the caller.
+// beginTraces gives the sends of a batch the traceparents that their deliveries store, and returns the
+// sampled spans by index. It changes only copies, since the sends and their list are the caller's.
 func (b *batch) beginTraces() (spans map[int]*Span) {
-	given := b.sends
+	var copies []Send
 	b.eachUndecided(func(i int, s *Send) {
-		traced, span := b.engine.beginTrace(s)
-		if traced != s {
-			if &b.sends[0] == &given[0] {
-				b.sends = append([]*Send(nil), given...)
-			}
-			b.sends[i] = traced
+		trace := b.engine.core.BeginAcceptance(s.Traceparent)
+		if trace.Traceparent == s.Traceparent && trace.Span == nil {
+			return
 		}
-		if span != nil {
-			if spans == nil {
-				spans = make(map[int]*Span)
-			}
-			spans[i] = span
+		if copies == nil {
+			b.sends, copies, spans = slices.Clone(b.sends), make([]Send, len(b.sends)), make(map[int]*Span)
+		}
+		copies[i], b.sends[i] = *s, &copies[i]
+		if copies[i].Traceparent = trace.Traceparent; trace.Span != nil {
+			spans[i] = trace.Span
 		}
 	})
 	return spans

@@ -87,11 +87,11 @@ func TestTraceCoversAcceptanceAndAttempts(t *testing.T) {
 			letPass(time.Minute)
 		}, []string{"POST < accept send type=500", "POST ~ accept send resend_count=1", "accept send < caller"}},
 
-		"an unsampled trace is stored, and has no spans": {func(p *planner) {
+		"an unsampled trace is neither stored nor recorded": {func(p *planner) {
 			unsampled := callerTrace[:53] + "00"
 			d, err := p.e.Delivery(p.t.Context(), p.a, send(p, p.tracedSend(unsampled)), ReadOptions{})
 			must.NoError(p.t, err)
-			must.Equal(p.t, "the stored trace", d.Traceparent, unsampled)
+			must.Equal(p.t, "the stored trace", d.Traceparent, "")
 		}, nil},
 
 		"an invalid traceparent begins a trace": {func(p *planner) {

@@ -17,8 +17,8 @@ type Context struct {
 	Sampled bool
 }
 
-// TextBytes is the length of version 00: version, trace id, span id and flags.
-const TextBytes = 2 + 1 + 32 + 1 + 16 + 1 + 2
+// textBytes is the length of version 00: version, trace id, span id and flags.
+const textBytes = 2 + 1 + 32 + 1 + 16 + 1 + 2
 
 // maxTextBytes bounds a later version.
 const maxTextBytes = 512
@@ -26,12 +26,12 @@ const maxTextBytes = 512
 // Parse returns the Context in a traceparent, or the zero Context if that is invalid. A later version
 // may have further fields.
 func Parse(text string) (c Context) {
-	if len(text) < TextBytes || len(text) > maxTextBytes || text[2] != '-' || text[35] != '-' || text[52] != '-' {
+	if len(text) < textBytes || len(text) > maxTextBytes || text[2] != '-' || text[35] != '-' || text[52] != '-' {
 		return Context{}
 	}
 	var version, flags [1]byte
-	ok := decode(version[:], text[:2]) && decode(c.Trace[:], text[3:35]) && decode(c.Span[:], text[36:52]) && decode(flags[:], text[53:TextBytes])
-	if rest := text[TextBytes:]; !ok || version[0] == 0xff || rest != "" && (version[0] == 0 || rest[0] != '-') || c.Trace == [16]byte{} || c.Span == [8]byte{} {
+	ok := decode(version[:], text[:2]) && decode(c.Trace[:], text[3:35]) && decode(c.Span[:], text[36:52]) && decode(flags[:], text[53:textBytes])
+	if rest := text[textBytes:]; !ok || version[0] == 0xff || rest != "" && (version[0] == 0 || rest[0] != '-') || c.Trace == [16]byte{} || c.Span == [8]byte{} {
 		return Context{}
 	}
 	c.Sampled = flags[0]&1 != 0
@@ -40,9 +40,21 @@ func Parse(text string) (c Context) {
 
 // decode reads hexadecimal digits, which the standard allows only in lower case.
 func decode(dst []byte, text string) bool {
-	_, err := hex.Decode(dst, []byte(text))
-	return err == nil && !strings.ContainsAny(text, "ABCDEF")
+	var seen byte
+	for i := range dst {
+		high, low := digitValues[text[2*i]], digitValues[text[2*i+1]]
+		dst[i], seen = high<<4|low, seen|high|low
+	}
+	return seen < 16
 }
+
+// digitValues has 0xff for the bytes that are no digit.
+var digitValues = func() (values [256]byte) {
+	for c := range values {
+		values[c] = byte(strings.IndexByte("0123456789abcdef", byte(c)))
+	}
+	return values
+}()
 
 // IsValid reports whether c identifies a span.
 func (c Context) IsValid() bool { return c.Span != [8]byte{} }
@@ -52,11 +64,11 @@ func (c Context) String() string {
 	if !c.IsValid() {
 		return ""
 	}
-	b := append(make([]byte, 0, TextBytes), "00-"...)
+	b := append(make([]byte, 0, textBytes), "00-"...)
 	b = append(hex.AppendEncode(b, c.Trace[:]), '-')
 	b = append(hex.AppendEncode(b, c.Span[:]), "-00"...)
 	if c.Sampled {
-		b[TextBytes-1] = '1'
+		b[textBytes-1] = '1'
 	}
 	return string(b)
 }

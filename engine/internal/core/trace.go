@@ -25,18 +25,15 @@ func (c *Core) BeginAcceptance(traceparent string) (a Acceptance) {
 	}
 	parent := tracing.Parse(traceparent)
 	own := c.Tracer.Begin(parent)
-	if !own.IsValid() {
+	// Only receivers have a use for an unsampled trace. Storing all would slow every send.
+	if !own.IsValid() || !own.Sampled && !c.Tracer.ToReceivers {
 		return a
 	}
 	if own.Sampled {
 		a.Span = &tracing.Span{Context: own, Parent: parent, Kind: tracing.Producer, Start: c.Now()}
 	}
 	// A trace is no reason to refuse a send in a cluster with an older node. The commit meets any other error again.
-	switch usable, _ := c.TryProtocol(protocol.Views); {
-	case !usable:
-	case own == parent && len(traceparent) == tracing.TextBytes: // as for most sends, which then allocate nothing
-		a.Traceparent = traceparent
-	default:
+	if usable, _ := c.TryProtocol(protocol.Views); usable {
 		a.Traceparent = own.String()
 	}
 	return a

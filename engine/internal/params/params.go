@@ -31,7 +31,7 @@ type Params struct {
 	Credential string `json:"credential,omitzero"`
 
 	// Traceparent is a W3C trace context. A send has its caller's, and a delivery has the context of
-	// the span that accepted it, or the caller's if that was not sampled.
+	// the span that accepted it. An unsampled trace is stored only to be sent to the receiver.
 	Traceparent string `json:"traceparent,omitzero"`
 
 	QStash QStash `json:"-"`
