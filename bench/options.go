@@ -38,10 +38,11 @@ type Options struct {
 	ReceiverListen string   `name:"receiver-listen" placeholder:"HOST[:PORT]" help:"Address for the receiver to listen on. Default: 127.0.0.1."`
 	ReceiverURL    string   `name:"receiver-url" placeholder:"URL" help:"Target URL for the server at --url, if it reaches the receiver through a TLS proxy on a verified domain."`
 
-	Engine       []string        `kong:"-"`                       // command that runs harepost; default: this program
-	Child        []string        `kong:"-"`                       // command that calls RunChild; default: this program's "bench child"
-	Against      *report.Program `kong:"-"`                       // another build to measure
-	AgainstFlags []string        `kong:"-"`                       // if any, replace EngineFlags for Against; "" is skipped
+	Engine       []string        `kong:"-"` // command that runs harepost; default: this program
+	Child        []string        `kong:"-"` // command that calls RunChild; default: this program's "bench child"
+	Against      *report.Program `kong:"-"` // another build to measure
+	AgainstFlags []string        `kong:"-"` // if any, replace EngineFlags for Against; "" is skipped
+	engineEnv    []string        // see Plan.Env
 	DrainWait    time.Duration   `kong:"-" default:"30s"`         // without arrivals, before the rest counts as lost
 	SettleWait   time.Duration   `kong:"-" full:"10s" quick:"2s"` // for the system to become idle
 	ProfileDir   string          `kong:"-"`                       // if set, receives a CPU profile of each system
@@ -154,7 +155,7 @@ func (o *Options) validate() error {
 
 // Config returns the options for starting a system.
 func (o *Options) Config() system.Config {
-	return system.Config{Engine: o.Engine, EngineFlags: o.EngineFlags, Child: o.Child, CA: string(o.CA), Pprof: o.ProfileDir != ""}
+	return system.Config{Engine: o.Engine, EngineFlags: o.EngineFlags, Env: o.engineEnv, Child: o.Child, CA: string(o.CA), Pprof: o.ProfileDir != ""}
 }
 
 // againstRounds is the default number of rounds with --against. After four rounds the order has

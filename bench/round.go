@@ -20,6 +20,7 @@ import (
 type Plan struct {
 	System    string
 	Flags     []string // extra engine flags
+	Env       []string // extra variables of the engine
 	Label     string   // replaces the system's name in the report, if set
 	Load      report.Load
 	Generator load.Options // completed by Testbed.StartLoad
@@ -70,7 +71,7 @@ func (s *Session) measure(ctx context.Context, p Plan, number int) (r report.Rou
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	o := s.Options.For(p.System)
-	o.EngineFlags = slices.Concat(o.EngineFlags, p.Flags)
+	o.EngineFlags, o.engineEnv = slices.Concat(o.EngineFlags, p.Flags), p.Env
 	st, err := NewTestbed(ctx, o, TestbedOptions{
 		System: p.System, Receiver: p.Receiver, Accounts: p.Accounts, Workers: p.Generator.Connections, Store: p.Store,
 	})

@@ -38,6 +38,7 @@ type benchCmd struct {
 	BlackHoles     benchScenarioCmd[scenario.BlackHoles]     `cmd:"" help:"Measure a healthy destination while other hosts accept connections and never respond."`
 	NoisyTenant    benchScenarioCmd[scenario.NoisyTenant]    `cmd:"" help:"Measure quiet accounts while another account floods the server."`
 	NoisyCustomer  benchAgainstCmd[scenario.NoisyCustomer]   `cmd:"" help:"Measure messages and customers' reads while one portal token makes its most expensive requests."`
+	Tracing        benchAgainstCmd[scenario.Tracing]         `cmd:"" help:"Compare sends without tracing and with 1% sampled."`
 	Handling       benchAgainstCmd[scenario.Handling]        `cmd:"" help:"Compare plain endpoints with those that have a filter or a script."`
 	HostileScripts benchScenarioCmd[scenario.HostileScripts] `cmd:"" help:"Measure healthy endpoints beside twenty whose scripts exhaust their limits."`
 	ManyHosts      benchScenarioCmd[scenario.ManyHosts]      `cmd:"" help:"Measure deliveries to a hundred thousand destinations."`

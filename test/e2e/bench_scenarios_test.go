@@ -58,6 +58,7 @@ func TestBenchScenariosRun(t *testing.T) {
 	check("throughput", 2, "--connections", "8", "--accounts", "2", "--hosts", "2", "--payload", "uniform:100-1000", "--repeat", "0.2", "--systems", "engine,direct")
 	check("throughput", 3, "--connections", "4", "--sign", "--idempotency-keys")
 	check("messages", 3, "--connections", "4", "--applications", "10")
+	check("tracing", 2, "--connections", "4")
 	check("handling", 3, "--connections", "4", "--applications", "4")
 	check("hostile-scripts", 2, "--script", "index-of", "--rate", "50", "--healthy-scripts")
 	check("publish", 2, "--connections", "4", "--accounts", "2", "--hosts", "2")

@@ -46,6 +46,8 @@ type Options struct {
 	Publish bool `json:"publish,omitempty"`
 	// Idempotent gives every send a random idempotency key, as Repeat does. Messages always have one.
 	Idempotent bool `json:"idempotent,omitempty"`
+	// Traceparents gives every single send a traceparent header.
+	Traceparents bool `json:"traceparents,omitempty"`
 	// Applications, if positive, replaces sends with messages to that many applications of the first
 	// account; see CreateApplications. A message counts as one send for each target, and its mark
 	// has the first of their sequence numbers.

@@ -124,7 +124,9 @@ func (w *requestWriter) write(b []byte, first uint32, count int, due clock.Momen
 		b = append(b, ']')
 	default:
 		head = w.heads[int(first)%len(w.heads)]
-		b, payload = w.appendItem(b, m)
+		if b, payload = w.appendItem(b, m); w.options.Traceparents {
+			head = appendTracedHead(b[:0], head, m)
+		}
 	}
 	length := len(b) - headerSpace
 	var number [24]byte

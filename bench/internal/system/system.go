@@ -22,6 +22,7 @@ import (
 type Config struct {
 	Engine      []string // command that runs harepost
 	EngineFlags []string // extra flags for serve
+	Env         []string // extra variables for serve
 	Child       []string // command that runs a child process
 	CA          string   // extra PEM roots for the forwarder
 	Pprof       bool     // make the engine serve profiles
@@ -140,7 +141,7 @@ func StartEngine(ctx context.Context, name string, o Config, accounts int, dir s
 		}
 		server.Flags = append(server.Flags, "--pprof", pprofAddr)
 	}
-	server.Flags = append(server.Flags, o.EngineFlags...)
+	server.Flags, server.Env = append(server.Flags, o.EngineFlags...), o.Env
 	if err := server.Begin(); err != nil {
 		return nil, err
 	}
