@@ -80,13 +80,22 @@ func (w *attempter) endTrace(made *delivery.Attempt, status delivery.Status) {
 	w.opts.Core.Tracer.Record(s)
 }
 
+// phaseOfFailure has the errors that only one phase can cause.
+var phaseOfFailure = map[transport.Code]string{
+	transport.CodeDNSFailure: "dns", transport.CodeConnectionRefused: "connect", transport.CodeTLSFailure: "tls",
+}
+
 // recordPhases records a child of w.span for each phase that the attempt has had. Only their
 // durations are measured, so the connection's phases are placed after each other, and the wait at the end.
 func (w *attempter) recordPhases() {
 	s, res := w.span, &w.result
 	record := func(name string, start time.Time, took time.Duration) (end time.Time) {
 		if end = start.Add(took); took > 0 {
-			w.opts.Core.Tracer.Record(&tracing.Span{Context: s.Child(), Parent: s.Context, Name: name, Kind: tracing.Internal, Start: start, End: end})
+			phase := &tracing.Span{Context: s.Child(), Parent: s.Context, Name: name, Kind: tracing.Internal, Start: start, End: end}
+			if phaseOfFailure[res.Code] == name {
+				phase.Fail(string(res.Code))
+			}
+			w.opts.Core.Tracer.Record(phase)
 		}
 		return end
 	}

@@ -32,6 +32,10 @@ func TestSettingsFollowTheStandardVariables(t *testing.T) {
 		on + "EXPORTER_OTLP_PROTOCOL=http/json":                                          {"grpc=false ratio=1 parent=true queue=16384", "http/protobuf, grpc"},
 		on + "TRACES_SAMPLER=parentbased_traceidratio TRACES_SAMPLER_ARG=0.01":           {"grpc=false ratio=0.01 parent=true queue=16384", ""},
 		on + "TRACES_SAMPLER=traceidratio TRACES_SAMPLER_ARG=NaN BSP_MAX_QUEUE_SIZE=100": {"grpc=false ratio=1 parent=false queue=100", "from 0 to 1"},
+		on + "EXPORTER_OTLP_COMPRESSION=zstd":                                            {"grpc=false ratio=1 parent=true queue=16384", "none, gzip"},
+		on + "BSP_SCHEDULE_DELAY=5s":                                                     {"grpc=false ratio=1 parent=true queue=16384", "milliseconds"},
+		"EXPORTER_OLTP_ENDPOINT=http://user:hunter2@collector":                           {"off", "OTEL_EXPORTER_OLTP_ENDPOINT"},
+		"EXPORTER_OTLP_METRICS_ENDPOINT=http://collector":                                {"off", ""},
 		on + "TRACES_SAMPLER_ARG=0.01":                                                   {"grpc=false ratio=1 parent=true queue=16384", "parentbased_traceidratio"},
 		on + "TRACES_SAMPLER=always_off BSP_MAX_QUEUE_SIZE=0":                            {"grpc=false ratio=0 parent=false queue=16384", "from 1 to 1048576"},
 	} {

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,12 +55,12 @@ func (e environment) choice(choices []string, names ...string) string {
 	return choices[0]
 }
 
-func (e environment) number(name string, usual, limit int) int {
+func (e environment) number(name string, usual, limit int, unit string) int {
 	_, value := e.first(name)
 	if n, err := strconv.Atoi(value); err == nil && n >= 1 && n <= limit {
 		return n
 	} else if value != "" {
-		e.ignore(name, value, "from 1 to "+strconv.Itoa(limit))
+		e.ignore(name, value, "from 1 to "+strconv.Itoa(limit)+" "+unit)
 	}
 	return usual
 }
@@ -69,6 +70,7 @@ func (e environment) readSettings() (s settings, on bool) {
 	if e.choice([]string{"false", "true"}, "OTEL_SDK_DISABLED") == "true" {
 		return s, false
 	}
+	e.warnOfMisspelling()
 	_, exporters := e.first("OTEL_TRACES_EXPORTER")
 	isOTLP := func(name string) bool { return strings.EqualFold(strings.TrimSpace(name), "otlp") }
 	if exporters != "" && !slices.ContainsFunc(strings.Split(exporters, ","), isOTLP) {
@@ -92,12 +94,28 @@ func (e environment) readSettings() (s settings, on bool) {
 	}
 	s.ratio, s.followParent = e.readSampler()
 	// The standard's queue of 2,048 spans would last for 20 ms at full load.
-	s.queueSpans = e.number("OTEL_BSP_MAX_QUEUE_SIZE", 16384, maxQueueSpans)
-	s.batchSpans = min(e.number("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", 512, maxQueueSpans), s.queueSpans)
+	s.queueSpans = e.number("OTEL_BSP_MAX_QUEUE_SIZE", 16384, maxQueueSpans, "spans")
+	s.batchSpans = min(e.number("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", 512, maxQueueSpans, "spans"), s.queueSpans)
 	const hourMillis = 3_600_000
-	s.delay = time.Duration(e.number("OTEL_BSP_SCHEDULE_DELAY", 5000, hourMillis)) * time.Millisecond
-	s.timeout = time.Duration(e.number("OTEL_BSP_EXPORT_TIMEOUT", 30_000, hourMillis)) * time.Millisecond
+	s.delay = time.Duration(e.number("OTEL_BSP_SCHEDULE_DELAY", 5000, hourMillis, "milliseconds")) * time.Millisecond
+	s.timeout = time.Duration(e.number("OTEL_BSP_EXPORT_TIMEOUT", 30_000, hourMillis, "milliseconds")) * time.Millisecond
+	// The library reads this one, and ignores other values in silence.
+	e.choice([]string{"none", "gzip"}, "OTEL_EXPORTER_OTLP_TRACES_COMPRESSION", "OTEL_EXPORTER_OTLP_COMPRESSION")
 	return s, true
+}
+
+// exporterVariable matches the standard's variables for exporters. Those for metrics and logs are other programs'.
+var exporterVariable = regexp.MustCompile(`^OTEL_EXPORTER_(ZIPKIN_.*|JAEGER_.*|PROMETHEUS_.*|OTLP_((METRICS|LOGS|PROFILES|METRIC|SPAN)_.*|` +
+	`(TRACES_)?(ENDPOINT|PROTOCOL|HEADERS|COMPRESSION|TIMEOUT|INSECURE|CERTIFICATE|CLIENT_CERTIFICATE|CLIENT_KEY)))$`)
+
+// warnOfMisspelling reports the variables that are meant for the exporter and do not exist.
+func (e environment) warnOfMisspelling() {
+	for _, pair := range os.Environ() {
+		name, value, _ := strings.Cut(pair, "=")
+		if strings.HasPrefix(name, "OTEL_EXPORT") && value != "" && !exporterVariable.MatchString(name) {
+			e.log.Warn("a variable of OpenTelemetry is unknown: check its spelling, as in OTEL_EXPORTER_OTLP_ENDPOINT", "variable", name)
+		}
+	}
 }
 
 func (e environment) readSampler() (ratio float64, followParent bool) {
