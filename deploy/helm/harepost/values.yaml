@@ -91,7 +91,10 @@ ingress:
 backup:
   # s3://bucket/prefix, or a directory. Empty: no backups.
   to: ""
+  # Five cron fields or a name such as @daily, in UTC unless CRON_TZ=ZONE comes first.
   schedule: "0 3 * * *"
+  # The newest backups, and the newest of each of that many days and weeks.
+  keepLast: 3
   keepDays: 7
   keepWeeks: 4
   # A claim to mount at the directory. A cluster needs one with ReadWriteMany.

@@ -64,6 +64,7 @@
 {{- define "harepost.backupEnv" }}
 - {name: HAREPOST_BACKUP_TO, value: {{ quote .to }}}
 - {name: HAREPOST_BACKUP_SCHEDULE, value: {{ quote .schedule }}}
+- {name: HAREPOST_BACKUP_KEEP_LAST, value: {{ quote .keepLast }}}
 - {name: HAREPOST_BACKUP_KEEP_DAYS, value: {{ quote .keepDays }}}
 - {name: HAREPOST_BACKUP_KEEP_WEEKS, value: {{ quote .keepWeeks }}}
 {{- with .s3.endpoint }}

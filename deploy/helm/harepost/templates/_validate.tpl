@@ -5,6 +5,9 @@
 {{- if and $v.cluster.enabled (eq (mod $v.cluster.nodes 2) 0) -}}
 {{- fail (printf "cluster.nodes is %v, which tolerates no more failures than one node fewer: set it to 3 or 5" $v.cluster.nodes) -}}
 {{- end -}}
+{{- if and (not $v.cluster.enabled) (gt (int $v.cluster.nodes) 3) -}}
+{{- fail (printf "cluster.nodes is %v, but there would be one server: set cluster.enabled" $v.cluster.nodes) -}}
+{{- end -}}
 {{- if and $v.ingress.enabled (not $v.ingress.host) -}}
 {{- fail "the ingress has no host: set ingress.host to the name that customers use, such as webhooks.example.com" -}}
 {{- end -}}
@@ -19,6 +22,9 @@
 {{- with $v.tracing -}}
 {{- if and (not .endpoint) (or .receivers .sampler) -}}
 {{- fail "traces have no collector: set tracing.endpoint" -}}
+{{- end -}}
+{{- if and (toString .samplerArg) (not (hasSuffix "traceidratio" .sampler)) -}}
+{{- fail "tracing.samplerArg has no effect: set tracing.sampler to parentbased_traceidratio or traceidratio" -}}
 {{- end -}}
 {{- end -}}
 {{- with $v.monitoring -}}
@@ -44,6 +50,9 @@
 {{- define "harepost.validateBackup" -}}
 {{- with .Values.backup -}}
 {{- $isDirectory := hasPrefix "/" .to -}}
+{{- if not (regexMatch `^((CRON_)?TZ=\S+\s+)?(@.+|\S+(\s+\S+){4})$` (trim .schedule)) -}}
+{{- fail (printf "backup.schedule is %q: write five cron fields, such as \"0 3 * * *\"" .schedule) -}}
+{{- end -}}
 {{- if and (or .s3.endpoint .s3.region .s3.existingSecret) (not (hasPrefix "s3://" .to)) -}}
 {{- fail "backup.s3 has no effect: set backup.to to s3://bucket/prefix" -}}
 {{- end -}}

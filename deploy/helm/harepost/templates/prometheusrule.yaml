@@ -18,7 +18,7 @@
   {{- $_ := set $group "rules" $rules -}}
 {{- end -}}
 {{- with $unknown -}}
-{{- fail (printf "monitoring.prometheusRule.disabled has %s, which is no alert: docs/monitor.md lists the names" (first .)) -}}
+{{- fail (printf "monitoring.prometheusRule.disabled has %s, which is no alert: docs/alerts.md lists the names" (first .)) -}}
 {{- end -}}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
