@@ -184,7 +184,7 @@ groups:
             A scheduled backup is overdue by {{ $value | humanizeDuration }};
             {{ with printf "min(last_over_time(harepost_backup_age_seconds{job='%s'}[5m]))" $labels.job | query -}}
             the newest is {{ . | first | value | humanizeDuration }} old
-            {{- else }}there is none yet{{ end }}
+            {{- else }}none is known{{ end }}
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostbackupold
       - alert: HarepostBackupFailing
         # A failed backup is retried at least every 30 minutes. The last line covers a success that
@@ -198,6 +198,13 @@ groups:
         annotations:
           summary: Scheduled backups have been failing for half an hour or more; harepost status has the error
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostbackupfailing
+      - alert: HarepostBackupsNotDeleted
+        expr: max by (job) (harepost_backup_deletion_blocked) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: Another server writes into this one's backups, or old ones cannot be deleted; harepost status says which
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostbackupsnotdeleted
       - alert: HarepostSpansDropped
         expr: >-
           sum by (job, instance) (rate(harepost_trace_spans_total{result="dropped"}[5m]))

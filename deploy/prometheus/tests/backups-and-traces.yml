@@ -64,6 +64,23 @@ tests:
               runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostbackupold
               summary: A scheduled backup is overdue by 2h 30m 0s; the newest is 1d 2h 30m 0s old
 
+  - name: a restored copy writes into the same folder until it is stopped
+    interval: 1m
+    input_series:
+      - series: 'harepost_backup_deletion_blocked{job="harepost",instance="n1"}'
+        values: 0+0x10 1+0x10 0+0x10
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HarepostBackupsNotDeleted"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
+
   - name: there has never been a backup
     interval: 1m
     input_series:
@@ -81,7 +98,7 @@ tests:
           - exp_labels: {job: harepost, severity: ticket}
             exp_annotations:
               runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostbackupold
-              summary: A scheduled backup is overdue by 2h 30m 0s; there is none yet
+              summary: A scheduled backup is overdue by 2h 30m 0s; none is known
 
   - name: every retry fails, until one succeeds
     interval: 1m

@@ -35,7 +35,7 @@ func (v *Vault) Enabled() bool { return v.keys != nil }
 // Locked reports whether any stored data key cannot be unwrapped.
 func (v *Vault) Locked() bool { return v.locked.Load() }
 
-var errNoKeyFile = errors.New("the data is encrypted: start with the key file that it was encrypted with")
+var errNoKeyFile = errors.New("the data is encrypted: start with the key file that it was encrypted with (--encryption-key-file)")
 
 // Unlock unwraps every data key, so that a wrong key file is detected early. It runs on the
 // applier, or before the applier starts.

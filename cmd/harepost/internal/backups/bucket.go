@@ -132,7 +132,7 @@ func (b *bucket) explain(err error) error {
 	case minio.AccessDenied:
 		advice = "check the credentials, and that they may list, read, write and delete in the bucket"
 	case minio.NoSuchBucket:
-		advice = "create the bucket " + b.name
+		advice = "check the name, or create the bucket " + b.name
 	case minio.AuthorizationHeaderMalformed, minio.InvalidRegion, "PermanentRedirect":
 		advice = "set AWS_REGION to the bucket's region"
 	case "RequestTimeTooSkewed":

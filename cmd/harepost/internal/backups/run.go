@@ -18,7 +18,6 @@ type run struct {
 	*Scheduler
 	storeID string
 	series  series
-	warning string // what failed after the backup was checked
 }
 
 // backUp makes a backup, unless the latest scheduled time has one.
@@ -30,28 +29,58 @@ func (r *run) backUp(ctx context.Context) (err error) {
 	if r.series, err = readSeries(ctx, r.Target, storePrefix+r.storeID); err != nil {
 		return err
 	}
-	if checked := r.series.checked(); len(checked) > 0 {
+	r.countOtherStores(ctx)
+	foreign := r.findForeign()
+	if checked := r.series.checked(); len(checked) > 0 && foreign == "" {
 		if r.noteLast(checked[0]); r.covers(checked[0], r.Source.Now()) {
 			return nil
 		}
 	}
-	began := time.Now()
-	if resumed, err := r.resume(ctx); err != nil {
+	began, resumed := time.Now(), false
+	if foreign == "" {
+		resumed, err = r.resume(ctx)
+	}
+	if err == nil && !resumed {
+		err = r.create(ctx)
+	}
+	if err != nil {
 		return err
-	} else if !resumed {
-		if err := r.create(ctx); err != nil {
-			return err
-		}
 	}
 	newest, took := r.series.entries[0], time.Since(began)
 	r.noteLast(newest)
-	r.update(func(p *progress) { p.took, r.succeeded = took, r.succeeded+1 })
 	r.Logger.Info("backup stored and checked", "backup", r.Target.Locate(newest.name), "bytes", newest.bytes, "took", took)
-	if err := r.prune(ctx); err != nil {
-		r.warning = err.Error()
-		r.Logger.Warn("an old backup was not deleted; the next backup tries again", "error", err)
+	var blocked error
+	if foreign == "" {
+		blocked = r.prune(ctx)
+	} else {
+		blocked = fmt.Errorf("another server with a copy of this data has written %s, so nothing is deleted: give the copy another --backup-to, and delete its backups", r.Target.Locate(foreign))
 	}
+	if blocked != nil {
+		r.Logger.Warn("old backups were not deleted; the next backup tries again", "error", blocked)
+	}
+	r.update(func(p *progress) {
+		p.took, p.blocked, p.known, r.succeeded = took, blocked, r.series.names(), r.succeeded+1
+	})
 	return nil
+}
+
+// findForeign returns a backup that another server has written while this one was the leader, or "".
+// A restored server has the identity of its original, which may still run. Neither may then rely on
+// the other's backups, or delete them.
+func (r *run) findForeign() (name string) {
+	r.update(func(p *progress) {
+		if p.known == nil {
+			p.known = r.series.names()
+		}
+		for _, e := range r.series.entries {
+			isReplaced := e.name == p.last.name && e.bytes != p.last.bytes // both chose the same number and second
+			if !p.known[e.name] || isReplaced {
+				name = e.name
+				return
+			}
+		}
+	})
+	return name
 }
 
 // resume checks a backup that an earlier try has stored, and reports whether that replaces a new one.
@@ -71,14 +100,12 @@ func (r *run) resume(ctx context.Context) (resumed bool, _ error) {
 
 // create stores a new backup and checks it.
 func (r *run) create(ctx context.Context) error {
-	if len(r.series.entries) == 0 {
-		r.warnOfOtherStores(ctx)
-	}
 	if err := r.Target.removeUnfinished(ctx, r.series.folder); err != nil {
 		r.Logger.Warn("the remains of interrupted backups were not removed", "error", err)
 	}
 	err := r.Source.Stage(ctx, func(m backup.Manifest, size int64, write func(io.Writer) error) error {
 		e := newEntry(r.series.folder, r.series.nextNumber(), m.CreatedAt)
+		r.update(func(p *progress) { p.known[e.name] = true }) // also a put that fails may have stored it
 		if err := r.Target.put(ctx, e.name, size, write); err != nil {
 			return fmt.Errorf("write %s: %w", r.Target.Locate(e.name), err)
 		}
@@ -91,9 +118,12 @@ func (r *run) create(ctx context.Context) error {
 	return r.checkNewest(ctx)
 }
 
-// warnOfOtherStores tells the operator whose server has lost its disk that the old backups are still there.
-func (r *run) warnOfOtherStores(ctx context.Context) {
-	if stores, _ := readStores(ctx, r.Target); len(stores) > 0 { // the backup itself reports a failing target
+// countOtherStores tells the operator whose server has lost its disk that the old backups are still there.
+func (r *run) countOtherStores(ctx context.Context) {
+	stores, _ := readStores(ctx, r.Target) // the backup itself reports a failing target
+	stores = slices.DeleteFunc(stores, func(s series) bool { return s.folder == r.series.folder })
+	r.update(func(p *progress) { p.otherStores = len(stores) })
+	if len(stores) > 0 && len(r.series.entries) == 0 {
 		r.Logger.Warn("this data has no backups yet, but the target has those of other stores, which stay as they are; if this server should have one's data, stop it and run harepost restore",
 			"target", r.Target.Locate(""), "store_id", r.storeID, "other_stores", len(stores))
 	}

@@ -66,7 +66,11 @@ type progress struct {
 	dueAt    time.Time     // of the next backup
 	running  bool
 
-	problem    string // of the last try, or empty
+	known       map[string]bool // the backups that it has found at first, or made; nil before the first listing
+	otherStores int             // in the target
+
+	failure    error // of the last try
+	blocked    error // why the last backup has deleted no older one
 	retryDelay time.Duration
 	retryAt    time.Time // by the monotonic clock; zero unless the last try has failed
 }
@@ -137,12 +141,12 @@ func (s *Scheduler) try(ctx context.Context) {
 	p := &s.progress
 	switch p.running = false; {
 	case err == nil:
-		p.problem, p.retryDelay, p.retryAt = r.warning, 0, time.Time{}
+		p.failure, p.retryDelay, p.retryAt = nil, 0, time.Time{}
 	case ctx.Err() != nil || !s.Source.IsLeader(): // the next leader makes it
 		*p = progress{}
 	default:
 		s.failed++
-		p.problem, p.retryDelay = err.Error(), min(max(2*p.retryDelay, minRetryDelay), maxRetryDelay)
+		p.failure, p.retryDelay = err, min(max(2*p.retryDelay, minRetryDelay), maxRetryDelay)
 		p.retryAt = time.Now().Add(p.retryDelay)
 		s.Logger.Error("the scheduled backup failed and will be retried; no older backup was deleted", "error", err, "retry_in", p.retryDelay)
 	}

@@ -213,7 +213,7 @@ func TestFailedDeletionIsReportedAndMadeUpFor(t *testing.T) {
 		s.deniesDeletes.Store(true)
 		s.passDays(1)
 		s.expect("27-03-01 27-03-02 27-03-03 27-03-04")
-		s.expectMetrics(`{result="failed"} 0`, "harepost_backup_overdue_seconds 0")
+		s.expectMetrics(`{result="failed"} 0`, "harepost_backup_overdue_seconds 0", "harepost_backup_deletion_blocked 1")
 		must.Equal(t, "the error names the backup", strings.Contains(s.Status().Error, "harepost-000001-"), true)
 		s.deniesDeletes.Store(false)
 		s.passDays(1)
@@ -228,6 +228,7 @@ func TestServerOnAnEmptyDiskLeavesTheOldStoreAlone(t *testing.T) {
 		s.passDays(40)
 		s.expect("27-04-10 27-04-11 27-04-12")
 		old.expect("27-03-01 27-03-02 27-03-03")
+		must.Equal(t, "the other stores that each has seen", []int{old.Status().OtherStores, s.Status().OtherStores}, []int{0, 1})
 
 		_, err := Find(t.Context(), dir)
 		if err == nil || !strings.Contains(err.Error(), "store-a  3 backups; the newest is of 2027-03-03") || !strings.Contains(err.Error(), "store-b") {
@@ -304,5 +305,40 @@ func TestFindPrefersTheNewestCheckedBackup(t *testing.T) {
 		must.Equal(t, "the choice", []string{filepath.Base(found.Location)[:15], filepath.Base(found.Unchecked)[:15]}, []string{"harepost-000003", "harepost-000004"})
 		_, err = Find(t.Context(), t.TempDir())
 		must.Equal(t, "an empty directory has none", errors.Is(err, ErrNone), true)
+	})
+}
+
+func TestServersThatShareAStoreBothBackUpAndDeleteNothing(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, original *server, dir string) {
+		restored := startServer(t, dir, "a", "2027-03-03")
+		restored.passDays(1)
+		restored.expect("27-03-02 27-03-03 27-03-04")
+
+		const all = "27-03-02 27-03-03 27-03-04 27-03-04 27-03-05 27-03-05"
+		original.passDays(1)
+		restored.passDays(1)
+		original.passDays(1)
+		original.expect(all)
+		for _, s := range []*server{original, restored} {
+			s.expectMetrics("harepost_backup_deletion_blocked 1", "harepost_backup_overdue_seconds 0")
+			if got := s.Status().Error; !strings.Contains(got, "another server with a copy of this data") {
+				t.Errorf("the error is %q", got)
+			}
+		}
+		must.Equal(t, "the original's last backup", filepath.Base(original.Status().Last.Location)[:15], "harepost-000007")
+
+		restored.stop()
+		original.passDays(1)
+		original.expect("27-03-04 27-03-05 27-03-06")
+		original.expectMetrics("harepost_backup_deletion_blocked 0")
+	})
+}
+
+func TestBackupThatAnotherServerHasReplacedIsNoticed(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, s *server, _ string) {
+		must.NoError(t, os.WriteFile(s.Status().Last.Location, []byte("of the same second"), 0o600))
+		s.passDays(1)
+		s.expect("27-03-01 27-03-02 27-03-03 27-03-04")
+		s.expectMetrics("harepost_backup_deletion_blocked 1")
 	})
 }

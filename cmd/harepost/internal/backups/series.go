@@ -78,6 +78,15 @@ func (s *series) checked() []entry {
 	return slices.DeleteFunc(slices.Clone(s.entries), func(e entry) bool { return !e.checked })
 }
 
+// names returns the set of the backups' names.
+func (s *series) names() map[string]bool {
+	names := make(map[string]bool, len(s.entries))
+	for _, e := range s.entries {
+		names[e.name] = true
+	}
+	return names
+}
+
 // nextNumber returns the number for a new backup.
 func (s *series) nextNumber() int64 {
 	if len(s.entries) == 0 {

@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"time"
@@ -17,6 +18,8 @@ type Status struct {
 	Overdue int64       `json:"overdue_seconds"`
 	Running bool        `json:"running"`
 	Error   string      `json:"error,omitzero"`
+
+	OtherStores int `json:"other_stores,omitzero"`
 }
 
 // A LastBackup is the newest checked backup.
@@ -32,7 +35,10 @@ func (s *Scheduler) Status() Status {
 	p := s.progress
 	s.mu.Unlock()
 	now := s.Source.Now()
-	st := Status{Target: s.Target.Locate(""), StoreID: p.storeID, NextAt: now, Overdue: int64(p.overdue(now).Seconds()), Running: p.running, Error: fmt.Sprintf("%.2000s", p.problem)}
+	st := Status{Target: s.Target.Locate(""), StoreID: p.storeID, NextAt: now, Overdue: int64(p.overdue(now).Seconds()), Running: p.running, OtherStores: p.otherStores}
+	if err := cmp.Or(p.failure, p.blocked); err != nil {
+		st.Error = fmt.Sprintf("%.2000s", err)
+	}
 	if wait := time.Until(p.retryAt); wait > 0 {
 		st.NextAt = now.Add(wait)
 	} else if p.dueAt.After(now) {
@@ -61,6 +67,7 @@ func (s *Scheduler) WriteMetrics(w io.Writer) {
 	now := s.Source.Now()
 	if p.isLeader {
 		metrics.WriteGaugeUint64(w, "harepost_backup_overdue_seconds", uint64(p.overdue(now).Seconds()))
+		metrics.WriteGaugeUint64(w, "harepost_backup_deletion_blocked", map[bool]uint64{true: 1}[p.blocked != nil])
 	}
 	if p.last.checked {
 		metrics.WriteGaugeUint64(w, "harepost_backup_age_seconds", uint64(max(now.Sub(p.last.time), 0).Seconds()))

@@ -54,6 +54,8 @@ func ParseTarget(text string) (Target, error) {
 		return nil, fmt.Errorf("it has %d bytes; the limit is %d", len(text), maxTargetBytes)
 	case strings.TrimSpace(text) == "":
 		return nil, errors.New("it is empty; give a directory, or a URL such as s3://bucket/prefix")
+	case text == "~" || strings.HasPrefix(text, "~/"):
+		return nil, fmt.Errorf("it is %q, but only a shell expands ~; write the whole path", text)
 	case IsURL(text):
 		return parseBucket(strings.TrimSpace(text))
 	}

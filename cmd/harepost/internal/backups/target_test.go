@@ -27,7 +27,8 @@ func TestParseTargetReadsURLsAndExplainsMistakes(t *testing.T) {
 		"s3://bucket?endpoint=host:9000":          `endpoint is "host:9000"`,
 		"s3://bucket?endpoint=http://k:hunter2@h": "must not have credentials",
 		"s3://bucket/" + strings.Repeat("x", 800): "the limit is 800",
-		" ": "it is empty",
+		" ":         "it is empty",
+		"~/backups": "write the whole path",
 	} {
 		target, err := ParseTarget(text)
 		if err == nil {

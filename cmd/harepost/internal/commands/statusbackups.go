@@ -21,18 +21,23 @@ type statusBackups struct {
 	Overdue int64     `json:"overdue_seconds"`
 	Running bool      `json:"running"`
 	Error   string    `json:"error,omitempty"`
+
+	OtherStores int `json:"other_stores,omitempty"`
 }
 
 // facts returns the parts of the report's row.
 func (b *statusBackups) facts(now time.Time) []string {
-	last, next := "none yet", "next "+terminal.MomentText(&b.NextAt, now)
+	last, place, next := "none known", "in "+b.Target, "next "+terminal.MomentText(&b.NextAt, now)
+	if b.OtherStores > 0 {
+		place += " beside " + terminal.Plural(b.OtherStores, "other store", "other stores")
+	}
 	if b.Last != nil {
 		last = terminal.MomentText(&b.Last.CreatedAt, now) + ", " + terminal.BytesText(b.Last.Bytes)
 	}
 	if b.Running {
 		next = "one is running"
 	}
-	return []string{last, "in " + b.Target, next}
+	return []string{last, place, next}
 }
 
 func (s *survey) checkBackups(b *statusBackups) {

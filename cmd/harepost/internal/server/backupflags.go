@@ -49,10 +49,29 @@ func (c *Cmd) backupOptions() (o backups.Options, err error) {
 	return o, nil
 }
 
-// isWithin reports whether path is dir or below it, going by their names.
+// isWithin reports whether path is dir or below it. Neither needs to exist.
 func isWithin(path, dir string) bool {
-	path, _ = filepath.Abs(path) // without a working directory, Rel fails too
-	dir, _ = filepath.Abs(dir)
-	relative, err := filepath.Rel(dir, path)
+	relative, err := filepath.Rel(realPath(dir), realPath(path))
 	return err == nil && filepath.IsLocal(relative)
+}
+
+// realPath returns an absolute path without the symbolic links of the part that exists.
+func realPath(path string) string {
+	path, _ = filepath.Abs(path) // without a working directory, Rel fails too
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	}
+	if parent := filepath.Dir(path); parent != path {
+		return filepath.Join(realPath(parent), filepath.Base(path))
+	}
+	return path
+}
+
+// warnOfBackupFlags reports settings of backups that do not happen. That is no error, because several
+// servers may share their settings and differ only in the target.
+func (srv *Server) warnOfBackupFlags() {
+	defaults := backupFlags{BackupSchedule: "0 3 * * *", BackupKeepLast: 3, BackupKeepDays: 7, BackupKeepWeeks: 4}
+	if f := srv.cfg.backupFlags; f.BackupTo == "" && f != defaults {
+		srv.log.Warn("no backups are made, although they have a schedule or a number to keep: set --backup-to")
+	}
 }

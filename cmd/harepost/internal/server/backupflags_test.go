@@ -2,8 +2,13 @@ package server
 
 import (
 	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/harepost/harepost/test/must"
 )
 
 func TestWrongBackupFlagsAreExplained(t *testing.T) {
@@ -22,5 +27,25 @@ func TestWrongBackupFlagsAreExplained(t *testing.T) {
 	}
 	if _, err := mustParseServe(t, "--data-dir", "data", "--backup-to", "data-backups").Load(io.Discard); err != nil {
 		t.Errorf("a directory beside the data: %v", err)
+	}
+}
+
+func TestBackupsAreNotPutIntoTheDataThroughALink(t *testing.T) {
+	data, link := t.TempDir(), filepath.Join(t.TempDir(), "link")
+	must.NoError(t, os.Symlink(data, link))
+	for dir, to := range map[string]string{data: link, link: data} {
+		_, err := mustParseServe(t, "--data-dir", dir, "--backup-to", filepath.Join(to, "not", "yet")).Load(io.Discard)
+		if err == nil || !strings.Contains(err.Error(), "is inside --data-dir") {
+			t.Errorf("--data-dir %s: %v", dir, err)
+		}
+	}
+}
+
+func TestSettingsOfBackupsWithoutATargetAreReported(t *testing.T) {
+	for flags, want := range map[string]bool{"": false, "--backup-keep-days=30": true, "--backup-schedule=@hourly": true, "--backup-keep-days=30 --backup-to=elsewhere": false} {
+		var log strings.Builder
+		srv := &Server{cfg: Config{Cmd: *mustParseServe(t, strings.Fields("--data-dir=data "+flags)...)}, log: slog.New(slog.NewTextHandler(&log, nil))}
+		srv.warnOfBackupFlags()
+		must.Equal(t, "a warning for "+flags, strings.Contains(log.String(), "set --backup-to"), want)
 	}
 }

@@ -12,6 +12,7 @@ import { time } from "../shared/time.js";
  * @property {number} overdue_seconds
  * @property {boolean} running
  * @property {string} [error]
+ * @property {number} [other_stores]
  */
 
 /** How late a backup may be, in seconds. The alert in deploy/prometheus has the same. */
@@ -23,10 +24,11 @@ const maxDelay = 2 * 3600;
  */
 export function backupFact(backups) {
   if (!backups) return ["Last backup", ["Not scheduled", h("small", {}, "The server's --backup-to schedules backups.")]];
-  const { last, target, running, next_at: next } = backups;
+  const { last, target, running, next_at: next, other_stores: others } = backups;
+  const beside = others ? `, beside ${others} other ${others === 1 ? "store" : "stores"}` : "";
   return ["Last backup", [
-    last ? [time(last.created_at), `, ${bytes(last.bytes)}`] : "None yet",
-    h("small", {}, `In ${target}. `, running ? "One is running." : ["Next: ", time(next), "."]),
+    last ? [time(last.created_at), `, ${bytes(last.bytes)}`] : "None known",
+    h("small", {}, `In ${target}${beside}. `, running ? "One is running." : ["Next: ", time(next), "."]),
   ]];
 }
 
