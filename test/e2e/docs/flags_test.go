@@ -9,8 +9,8 @@ import (
 )
 
 var (
-	helpFlag    = regexp.MustCompile(`(?ms)^ {2,6}--([a-z0-9-]+)(?:=(\S+))?.*?\(\$(HAREPOST_\w+)\)`)
-	placeholder = regexp.MustCompile(`^[A-Z:,.]+$`)
+	helpFlag    = regexp.MustCompile(`(?ms)^ {2,6}--([a-z0-9-]+)(?:=("[^"]*"|\S+))?.*?\(\$(HAREPOST_\w+)\)`)
+	placeholder = regexp.MustCompile(`^[A-Z:,.|]+$`)
 	limitName   = regexp.MustCompile(`^(max|min|retention)-|-(window|per-second|per-app)$`)
 )
 

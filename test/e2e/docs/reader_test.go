@@ -69,8 +69,13 @@ func (r *reader) prepareDir() {
 	if err == nil {
 		err = errors.Join(os.Mkdir(filepath.Join(r.dir, "bin"), 0o700), os.Symlink(harnesstest.Program(r.t), filepath.Join(r.dir, "bin", "harepost")))
 	}
+	var own []byte
+	if err == nil { // with all requirements listed, go needs no go.mod that a build has not downloaded
+		own, err = os.ReadFile(filepath.Join(repository, "go.mod"))
+	}
 	if err == nil {
-		module := "module example\n\ngo 1.26.0\n\nrequire github.com/harepost/harepost v0.0.0\n\nreplace github.com/harepost/harepost => " + repository + "\n"
+		module := strings.Replace(string(own), "module github.com/harepost/harepost", "module example", 1) +
+			"\nrequire github.com/harepost/harepost v0.0.0\n\nreplace github.com/harepost/harepost => " + repository + "\n"
 		err = os.WriteFile(filepath.Join(r.dir, "go.mod"), []byte(module), 0o600)
 	}
 	if err == nil { // without a network, the sums of a program's other imports must be known
