@@ -88,12 +88,16 @@ ifneq ($(PKG),./...)
 	$(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) $(PKG)
 else
 	@GORACE=atexit_sleep_ms=0 $(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) $(filter-out $(subst ./,%/harepost/,$(SEQUENTIAL) $(LARGE)),$(QUICK))
-	$(GOTEST) $(RACE) -short -parallel 4 -timeout 30m $(TESTFLAGS) $(LARGE)
 	$(GOTEST) -parallel 4 $(TESTFLAGS) $(LARGE) $(SEQUENTIAL)
 	go test -count=1 ./internal/tcp # uses different system calls under the race detector
 	go test -count=1 -run TestNodeReusesAnotherNodesAddress ./raftstore/internal/membership # raft has a race there
 	go test -C tools -count=1 ./... # they read files outside their module, which the cache does not see
 endif
+
+.PHONY: test-race-large
+test-race-large: export GOGC := 400
+test-race-large: no-race program ## the quick tests of api, engine and engine/state under the race detector, which test-long runs without it
+	$(GOTEST) $(RACE) -short -parallel 4 -timeout 30m $(TESTFLAGS) $(LARGE)
 
 .PHONY: cross cross-types test-portable
 # `go list -export` compiles the tests without linking them. The results are never run, so
