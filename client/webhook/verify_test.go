@@ -13,7 +13,6 @@ import (
 	"time"
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
-	"pgregory.net/rapid"
 
 	"github.com/harepost/harepost/client/webhook"
 )
@@ -240,22 +239,28 @@ func TestReferenceLibraryAgrees(t *testing.T) {
 	now := time.Now()
 	good := standardSignature(t, secret, "hr_1", now, body)
 	accepted := 0
-	rapid.Check(t, func(rt *rapid.T) {
-		pick := func(name string, choices ...string) string { return rapid.SampledFrom(choices).Draw(rt, name) }
-		h := http.Header{}
-		h.Set("webhook-id", pick("id", "hr_1", "hr_1", "hr_1", "hr_2"))
-		h.Set("webhook-timestamp", pick("time", fmt.Sprint(now.Unix()), fmt.Sprint(now.Unix()), "1", "abc"))
-		entries := rapid.SliceOfN(rapid.SampledFrom([]string{good, good, "v1,AAAA", "v2," + good, "v1a,x", good[:20], "x"}), 1, 4).Draw(rt, "entries")
-		h.Set("webhook-signature", strings.Join(entries, " "))
-		want := reference.Verify(body, h)
-		got := webhook.VerifyStandard(h, body, []string{secret}, 0, now)
-		if (got == nil) != (want == nil) {
-			rt.Fatalf("%v: we say %v, the reference says %v", h, got, want)
+	entries := []string{good, "v1,AAAA", "v2," + good, "v1a,x", good[:20], "x"}
+	lists := append([]string(nil), entries...)
+	for i := 0; strings.Count(lists[i], " ") < 3; i++ { // all lists of up to four entries
+		for _, entry := range entries {
+			lists = append(lists, lists[i]+" "+entry)
 		}
-		if got == nil {
-			accepted++
+	}
+	for _, id := range []string{"hr_1", "hr_2"} {
+		for _, at := range []string{fmt.Sprint(now.Unix()), "1", "abc"} {
+			for _, list := range lists {
+				h := http.Header{"Webhook-Id": {id}, "Webhook-Timestamp": {at}, "Webhook-Signature": {list}}
+				want := reference.Verify(body, h)
+				got := webhook.VerifyStandard(h, body, []string{secret}, 0, now)
+				if (got == nil) != (want == nil) {
+					t.Fatalf("%v: we say %v, the reference says %v", h, got, want)
+				}
+				if got == nil {
+					accepted++
+				}
+			}
 		}
-	})
+	}
 	if accepted == 0 {
 		t.Error("nothing was accepted: nothing was compared")
 	}
