@@ -1,7 +1,7 @@
 // What the overview says about scheduled backups.
 
 import { h } from "../shared/dom.js";
-import { bytes, duration } from "../shared/format.js";
+import { bytes, count, duration } from "../shared/format.js";
 import { time } from "../shared/time.js";
 
 /**
@@ -25,7 +25,7 @@ const maxDelay = 2 * 3600;
 export function backupFact(backups) {
   if (!backups) return ["Last backup", ["Not scheduled", h("small", {}, "The server's --backup-to schedules backups.")]];
   const { last, target, running, next_at: next, other_stores: others } = backups;
-  const beside = others ? `, beside ${others} other ${others === 1 ? "store" : "stores"}` : "";
+  const beside = others ? `, beside ${count(others, "other store")}` : "";
   return ["Last backup", [
     last ? [time(last.created_at), `, ${bytes(last.bytes)}`] : "None known",
     h("small", {}, `In ${target}${beside}. `, running ? "One is running." : ["Next: ", time(next), "."]),
