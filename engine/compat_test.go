@@ -1,36 +1,32 @@
 package engine
 
 import (
-	"bytes"
-	"maps"
 	"strings"
 	"testing"
+	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
+	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/test/compat"
+	"github.com/harepost/harepost/test/must"
 )
 
-// TestCompatLaneMetricsAreKept covers the metrics that appear only while deliveries are pending.
-// TestCompatMetricsAreKept covers the others.
-func TestCompatLaneMetricsAreKept(t *testing.T) {
-	e := openEngine(t, testOptions(t, vfs.NewMem()))
-	a := newAccount(t, e)
-	paused := true
-	if _, err := e.ChangeDestinations(t.Context(), a, DestinationRef{FlowKey: "flow"}, DestinationChange{Paused: &paused}); err != nil {
-		t.Fatal(err)
-	}
-	target := Target{URL: "http://127.0.0.1:9/", Scheme: "http", Host: "127.0.0.1", Port: 9, URI: "/"}
-	if _, err := e.Send(t.Context(), a, inFlow(target, Flow{Key: "flow"})); err != nil {
-		t.Fatal(err)
-	}
-	e.destinations.UpdateMetrics()
-	var page bytes.Buffer
-	e.WriteMetrics(&page)
+// The engine has a failing endpoint, a queue with a backlog and an expiring certificate, without
+// which some metrics are absent.
+func TestCompatEngineMetricsAreKept(t *testing.T) {
+	t.Parallel()
+	withAllLabels := func(o *Options) { o.ConsoleURL, o.NamesInMetrics = "https://hooks.example/console", true }
+	var page strings.Builder
+	withPlanner(t, "2027-01-01 09:00Z", withAllLabels, func(t *testing.T, p *planner) {
+		p.egress.failing.Store(true)
+		p.addCustomer("broken", 1, 0)
+		p.sendMessage("broken", "order.paid", "1")
+		enqueue(t, p.e, p.a, p.send().Target, 1, func(s *Send) { s.NotBefore = p.e.Now().Add(time.Hour) })
+		_, _, err := p.e.Receivers().PutCredential(t.Context(), p.a, "bank", credential.Credential{TLS: &credential.TLS{ExpiresAt: p.e.Now().Add(time.Hour)}})
+		must.NoError(t, err)
+		letPass(countTime)
+		p.e.WriteMetrics(&page)
+	})
 	items := compat.Items{}
 	items.AddMetrics(page.String())
-	maps.DeleteFunc(items, func(name string, _ []string) bool {
-		return !strings.HasPrefix(name, "harepost_destination_") && !strings.HasPrefix(name, "harepost_lane_")
-	})
-	compat.Keep(t, "metrics-lanes", items)
+	compat.KeepMetrics(t, "metrics-engine", items)
 }

@@ -20,6 +20,7 @@ type outer struct {
 	Words   map[string]string `json:"words"`
 	Last    *inner            `json:"last"`
 	Raw     json.RawMessage   `json:"raw"`
+	Millis  int64             `json:"millis,string"`
 	Share   float64
 	Skipped bool `json:"-"`
 	hidden  bool
@@ -34,6 +35,7 @@ show .count: integer
 show .data: string
 show .last: may be null, object
 show .last.count: integer
+show .millis: string
 show .name: may be absent, string
 show .parts: array
 show .parts[]: object

@@ -88,5 +88,8 @@ func (items Items) addField(name string, field reflect.StructField, within []ref
 	if strings.Contains(options, "omit") {
 		items.Add(strings.TrimSpace(name), "may be absent")
 	}
+	if slices.Contains(strings.Split(options, ","), "string") {
+		field.Type = reflect.TypeFor[string]()
+	}
 	items.addJSON(name, field.Type, within)
 }

@@ -1,9 +1,7 @@
 package compat
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -13,39 +11,14 @@ import (
 )
 
 // Keep fails the test if items lacks an item of any release, unless exceptions.txt allows that.
-// list names the file in each release's folder, without its extension. With HAREPOST_COMPAT=write,
-// Keep first writes the last release's file if that is missing.
+// list names the file in each release's folder, without its extension.
 func Keep(t testing.TB, list string, items Items) {
 	t.Helper()
-	versions := releases(t)
-	if os.Getenv("HAREPOST_COMPAT") == "write" {
-		if err := writeNewList(testdata(t, versions[len(versions)-1], list+".txt"), items); err != nil {
-			t.Fatal(err)
-		}
-	}
 	breaks := map[string][]Break{}
-	for i, version := range versions {
-		text, err := os.ReadFile(testdata(t, version, list+".txt"))
-		if errors.Is(err, fs.ErrNotExist) && len(breaks) == 0 && i < len(versions)-1 {
-			continue // the interface is newer than this release
-		}
-		if err != nil {
-			t.Fatalf("%v (HAREPOST_COMPAT=write makes the last release's lists)", err)
-		}
-		breaks[version] = Breaks(parseItems(string(text)), items)
+	for version, text := range Released(t, list+".txt", items.String()) {
+		breaks[version] = Breaks(parseItems(text), items)
 	}
 	report(t, list, breaks)
-}
-
-// writeNewList writes a list unless it exists: later code must not change what a release promised.
-func writeNewList(file string, items Items) error {
-	if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-		return err
-	}
-	return os.WriteFile(file, []byte(items.String()), 0o644)
 }
 
 // report fails the test if there are breaks that exceptions.txt does not accept, or

@@ -25,7 +25,7 @@ func TestCompatAPIIsKept(t *testing.T) {
 	Keep(t, "api", items)
 }
 
-// Release 0.2.0 had no document of /api/v1. TestCompatSvixAPIIsKept holds what its server did.
+// TestCompatSvixAPIIsKept holds what the server does, also for 0.2.0, which had no document.
 func TestCompatSvixDocumentIsKept(t *testing.T) {
 	checker, err := apitest.Svix()
 	if err != nil {
@@ -39,9 +39,7 @@ func TestCompatSvixDocumentIsKept(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if versions := releases(t); versions[len(versions)-1] != "0.2.0" {
-		Keep(t, "svix-document", items)
-	}
+	Keep(t, "svix-document", items)
 }
 
 // `make compat` builds tools/gochanges, and names the program in HAREPOST_GOCHANGES.
@@ -135,7 +133,7 @@ func TestListsAreOfKnownReleases(t *testing.T) {
 func TestWrittenListIsNotReplaced(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "1.0.0", "commands.txt")
 	for _, command := range []string{"send", "post"} {
-		if err := writeNewList(file, Items{command: nil}); err != nil {
+		if err := writeNewFile(file, command+"\n"); err != nil {
 			t.Fatal(err)
 		}
 	}

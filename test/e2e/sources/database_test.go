@@ -24,12 +24,19 @@ type database struct {
 
 const relayPassword = "p@ss word/?"
 
-func newDatabase(t *testing.T) *database {
+func newDatabase(t *testing.T) *database { return databaseWith(t, outboxSQL(t)) }
+
+// databaseWith returns a database in which the statements have created the table.
+func databaseWith(t *testing.T, statements string) *database {
 	db := &database{harnesstest.Postgres(t), t}
-	table, err := exec.Command(harnesstest.Program(t), "outbox", "sql", "--role", "relay").Output()
-	must.NoError(t, err)
-	db.exec(`CREATE ROLE relay LOGIN PASSWORD '` + relayPassword + `';` + string(table))
+	db.exec(`CREATE ROLE relay LOGIN PASSWORD '` + relayPassword + `';` + statements)
 	return db
+}
+
+func outboxSQL(t *testing.T) string {
+	text, err := exec.Command(harnesstest.Program(t), "outbox", "sql", "--role", "relay").Output()
+	must.NoError(t, err)
+	return string(text)
 }
 
 // write writes a file that the servers can read, and returns its path.
@@ -48,17 +55,9 @@ func (db *database) connect() *pgconn.PgConn {
 	return conn
 }
 
-// exec runs statements on a new connection, and returns the first column of the last one's rows.
 func (db *database) exec(sql string) (column []string) {
 	db.t.Helper()
-	conn := db.connect()
-	defer conn.Close(db.t.Context())
-	results, err := conn.Exec(db.t.Context(), sql).ReadAll()
-	must.NoError(db.t, err)
-	for _, row := range results[len(results)-1].Rows {
-		column = append(column, string(row[0]))
-	}
-	return column
+	return harnesstest.SQL(db.t, db.URL(), sql)
 }
 
 func insert(app, request string) string {
