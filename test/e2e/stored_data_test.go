@@ -62,6 +62,9 @@ func forEachStored(t *testing.T, folder string, open func(t *testing.T, name, di
 		t.Parallel()
 		dir := cmdtest.Extract(t, folder+"/backup.tar.gz")
 		file, restored := filepath.Join(dir, "backup.tar"), filepath.Join(dir, "restored")
+		if _, err := os.Stat(file); err != nil {
+			file = filepath.Join(dir, "backups") // scheduled ones
+		}
 		operator := user{t, nil}
 		operator.prints("sound", exitOK, "check", file)
 		operator.prints("as of log index", exitOK, "restore", file, restored)

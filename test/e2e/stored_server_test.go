@@ -1,0 +1,187 @@
+package e2e
+
+import (
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/harepost/harepost/test/must"
+)
+
+// A storedServer is a server on one data directory of release 0.2.0 or later, with the contents
+// that expected.json describes for all of these.
+type storedServer struct {
+	t      *testing.T
+	w      *world
+	now    time.Time
+	killed bool
+
+	APIKey        string `json:"api_key"`
+	PortalToken   string `json:"portal_token"`
+	PayloadsUntil int64  `json:"payloads_until"` // in Unix seconds
+	Paused        []string
+	Reads         []storedRequest
+	Deliveries    map[string]map[string]any // by id
+	Acknowledged  []string                  // ids of messages under load
+}
+
+// A storedRequest is a request, with the response of the release that wrote the data.
+type storedRequest struct {
+	Method   string // "": GET
+	Path     string
+	Key      string // "": the account's API key
+	Send     json.RawMessage
+	Status   int
+	Body     any
+	Timeless bool // see storedFanOut
+}
+
+// newStoredServer returns the part of the expectations that is not in expected.json.
+func newStoredServer(t *testing.T, name string) storedServer {
+	return storedServer{t: t, now: time.Now(), killed: name == "killed"}
+}
+
+// An age says whether something with a limited life has expired.
+type age int
+
+const (
+	live     age = iota
+	expiring     // it may expire during the test, so either result is right
+	expired
+)
+
+func (s *storedServer) ageAt(end time.Time) age {
+	const margin = 15 * time.Minute
+	switch {
+	case s.now.Before(end.Add(-margin)):
+		return live
+	case s.now.Before(end.Add(margin)):
+		return expiring
+	}
+	return expired
+}
+
+func (s *storedServer) payloadAge() age { return s.ageAt(time.Unix(s.PayloadsUntil, 0)) }
+
+// tokenAge returns the age of a JWT. Other keys do not expire.
+func (s *storedServer) tokenAge(token string) age {
+	parts := strings.Split(token, ".")
+	if len(parts) != 3 {
+		return live
+	}
+	var claims struct{ Exp int64 }
+	text, err := base64.RawURLEncoding.DecodeString(parts[1])
+	must.NoError(s.t, err)
+	must.NoError(s.t, json.Unmarshal(text, &claims))
+	return s.ageAt(time.Unix(claims.Exp, 0))
+}
+
+// call makes a request with the account's API key.
+func (s *storedServer) call(method, path, body string, status int) map[string]any {
+	s.t.Helper()
+	return exchangeJSON(s.t, s.w, method, path, s.APIKey, body, status)
+}
+
+func (s *storedServer) get(path string) map[string]any {
+	s.t.Helper()
+	return s.call(http.MethodGet, path, "", http.StatusOK)
+}
+
+// send makes a stored request.
+func (s *storedServer) send(r storedRequest) (status int, body []byte) {
+	s.t.Helper()
+	resp, body, err := exchange(s.t.Context(), s.w.client, cmp.Or(r.Method, http.MethodGet), s.w.server.URL+r.Path, cmp.Or(r.Key, s.APIKey), string(r.Send), jsonContent)
+	must.NoError(s.t, err)
+	return resp.StatusCode, body
+}
+
+// reread repeats a stored request, and checks its status. If that is 200, it returns the body, and
+// ages the payloads in r.Body.
+func (s *storedServer) reread(r storedRequest, payloads age) (got any, ok bool) {
+	s.t.Helper()
+	switch s.tokenAge(r.Key) {
+	case expiring:
+		return nil, false
+	case expired:
+		r.Status = http.StatusUnauthorized
+	}
+	status, body := s.send(r)
+	if err := strictJSON(body, &got); err != nil || status != r.Status {
+		s.t.Fatalf("%s: %d, want %d: %v\n%s\n%s", r.Path, status, r.Status, err, body, s.w.server.logs())
+	}
+	if strings.HasPrefix(r.Path, "/api/v1/") {
+		agePayloads(r.Body, payloads)
+	}
+	return got, status == http.StatusOK
+}
+
+// agePayloads changes the payloads in a stored response to what the server must return by now.
+func agePayloads(stored any, a age) {
+	switch stored := stored.(type) {
+	case []any:
+		for _, item := range stored {
+			agePayloads(item, a)
+		}
+	case map[string]any:
+		agePayloads(stored["data"], a)
+		if a != live {
+			delete(stored, "request") // what a script has made of the payload
+		}
+		switch payload, _ := stored["payload"].(map[string]any); {
+		case len(payload) == 0: // not a message, or one without content
+		case a == expiring:
+			delete(stored, "payload")
+		case a == expired:
+			stored["payload"] = map[string]any{"expired": true}
+		}
+	}
+}
+
+// compareAccount checks what the stored requests do not show.
+func (s *storedServer) compareAccount() {
+	s.reread(storedRequest{Path: "/api/v1/app/shop-17/endpoint", Key: s.PortalToken, Status: http.StatusOK}, live)
+	for _, id := range s.Acknowledged {
+		s.wantPending("/api/v1/app/load/msg/" + id)
+		path := "/v1/deliveries?label=" + id
+		wantUnchanged(s.t, path, []any{map[string]any{"status": "queued"}}, s.get(path)["data"])
+	}
+	must.Equal(s.t, "the paused destinations", (&tenant{w: s.w, key: s.APIKey}).paused(s.t), s.Paused)
+	s.call(http.MethodPost, "/api/v1/app/shop-17/msg", `{"eventType":"order.paid","eventId":"order-0","payload":{}}`, http.StatusConflict)
+}
+
+// wantPending checks that a message waits at its first endpoint, which is paused.
+func (s *storedServer) wantPending(message string) {
+	path := message + "/endpoint?limit=1"
+	wantUnchanged(s.t, path, []any{map[string]any{"statusText": "pending", "waitingFor": "paused"}}, s.get(path)["data"])
+}
+
+// listDeliveries returns the ids of the account's deliveries that pass a filter.
+func (s *storedServer) listDeliveries(filter url.Values) []string {
+	filter.Set("limit", "100")
+	return (&tenant{w: s.w, key: s.APIKey}).list(s.t, filter, nothingBetween)
+}
+
+// compareDeliveries checks that the listed deliveries are the stored ones, and reads each.
+func (s *storedServer) compareDeliveries(listed []string) {
+	// After the kill there are also the deliveries of the load, and any whose 202 was lost.
+	if want := len(s.Deliveries) + len(s.Acknowledged); len(listed) < want || !s.killed && len(listed) > want {
+		s.t.Fatalf("%d deliveries are listed, not the %d that are stored", len(listed), want)
+	}
+	for id, stored := range s.Deliveries {
+		if !slices.Contains(listed, id) {
+			s.t.Fatalf("delivery %s is not listed", id)
+		}
+		path := "/v1/deliveries/" + id + "?include=payload"
+		got := s.get(path)
+		if _, counted := stored["attempts"].(float64); counted { // by release 0.2.0
+			got["attempts"] = float64(len(got["attempts"].([]any)))
+		}
+		wantUnchanged(s.t, path, stored, got)
+	}
+}
