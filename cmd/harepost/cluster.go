@@ -3,6 +3,7 @@ package main
 import (
 	"github.com/harepost/harepost/cmd/harepost/internal/commands"
 	"github.com/harepost/harepost/cmd/harepost/internal/offline"
+	"github.com/harepost/harepost/cmd/harepost/internal/podupdate"
 )
 
 // clusterCmd implements "harepost cluster".
@@ -14,4 +15,6 @@ type clusterCmd struct {
 	Certs    offline.ClusterCertsCmd     `cmd:"" help:"Generate a CA and certificates for the nodes."`
 	Detach   offline.ClusterDetachCmd    `cmd:"" help:"Convert the last node's data directory for a standalone server. Offline."`
 	Recover  offline.ClusterRecoverCmd   `cmd:"" help:"Rebuild a cluster from surviving nodes after losing its majority. Offline."`
+
+	UpdatePods podupdate.Cmd `cmd:"" help:"Replace outdated pods in Kubernetes without losing the majority."`
 }

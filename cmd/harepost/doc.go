@@ -9,6 +9,7 @@
 //	svixcmd   commands for the Svix-compatible API
 //	offline   commands that work on data directories, backups and keys
 //	listen    a receiver for development
+//	podupdate rolling updates in Kubernetes
 //	demo      the single-server and cluster demos
 //	agedstore the store of bench messages --aged
 //	version   build information
