@@ -1,6 +1,6 @@
 #!/bin/sh
-# Generates the plain Kubernetes manifests from the Helm chart, and copies the alerts and the
-# dashboard into the chart, which cannot read files outside its folder.
+# Generates the plain Kubernetes manifests from the Helm chart, and copies the alerts, the dashboard
+# and the default values into the chart's files, which are all that a template can read.
 # `tools/manifests.sh DIR` writes below DIR instead of deploy.
 set -eu
 cd "$(dirname "$0")/../deploy"
@@ -9,6 +9,10 @@ out=${1:-.}
 files=$out/helm/harepost/files
 mkdir -p "$out/kubernetes" "$files"
 cp prometheus/rules.yml grafana/dashboard.json "$files"
+{
+	echo '# Generated from values.yaml by `make manifests`.'
+	sed -e '/^ *#/d' -e '/^$/d' helm/harepost/values.yaml
+} >"$files/defaults.yaml"
 
 # render FILE [FLAG...] writes the comment on standard input, and the objects without Helm's marks.
 render() {
@@ -21,6 +25,7 @@ render() {
 		echo '# Generated from deploy/helm/harepost by `make manifests`. Edit only a copy.'
 		printf '%s\n' "$objects" | sed -e 1d -e '/^$/d' -e '/^# Source: /d' \
 			-e '/helm\.sh\/chart:/d' -e '/app\.kubernetes\.io\/managed-by:/d' -e '/app\.kubernetes\.io\/instance:/d' \
+			-e '/^ *annotations: {checksum\/statefulset:/d' -e 's/name: "\([A-Z_]*\)"/name: \1/' \
 			-e 's/image: harepost:latest$/& # replace with your image, pinned by digest/'
 	} >"$file"
 }
@@ -41,6 +46,8 @@ render cluster.yaml --set cluster.enabled=true <<'END'
 #	kubectl create secret generic harepost --from-literal=admin-token=$(openssl rand -hex 24) \
 #	  --from-literal=join-token=$(openssl rand -hex 24)
 #	kubectl apply -f deploy/kubernetes/cluster.yaml
+#	kubectl rollout status deployment/harepost-updater
 #
+# Name your image in two places: the updater, which restarts the pods after a change, needs it too.
 # Clients use the service harepost. Every node accepts every request.
 END

@@ -6,7 +6,9 @@
 #	kubectl create secret generic harepost --from-literal=admin-token=$(openssl rand -hex 24) \
 #	  --from-literal=join-token=$(openssl rand -hex 24)
 #	kubectl apply -f deploy/kubernetes/cluster.yaml
+#	kubectl rollout status deployment/harepost-updater
 #
+# Name your image in two places: the updater, which restarts the pods after a change, needs it too.
 # Clients use the service harepost. Every node accepts every request.
 #
 # Generated from deploy/helm/harepost by `make manifests`. Edit only a copy.
@@ -21,6 +23,35 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels: {app.kubernetes.io/name: harepost}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: harepost-updater
+  labels:
+    app.kubernetes.io/name: harepost
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: harepost-updater
+  labels:
+    app.kubernetes.io/name: harepost
+rules:
+  - {apiGroups: [apps], resources: [statefulsets], verbs: [get], resourceNames: [harepost]}
+  - {apiGroups: [apps], resources: [statefulsets/status], verbs: [patch], resourceNames: [harepost]}
+  - {apiGroups: [""], resources: [pods], verbs: [get, delete], resourceNames: [harepost-0, harepost-1, harepost-2, harepost-3, harepost-4, harepost-5, harepost-6, harepost-7, harepost-8]}
+  - {apiGroups: [""], resources: [pods/eviction], verbs: [create], resourceNames: [harepost-0, harepost-1, harepost-2, harepost-3, harepost-4, harepost-5, harepost-6, harepost-7, harepost-8]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: harepost-updater
+  labels:
+    app.kubernetes.io/name: harepost
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: harepost-updater}
+subjects:
+  - {kind: ServiceAccount, name: harepost-updater}
 ---
 apiVersion: v1
 kind: Service
@@ -51,6 +82,58 @@ spec:
       port: 7400
       targetPort: cluster
 ---
+# The updater replaces an outdated pod while all others are ready. It is itself ready only while
+# all pods are updated and ready, so its rollout ends when theirs does.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: harepost-updater
+  labels:
+    app.kubernetes.io/name: harepost
+spec:
+  replicas: 1
+  strategy: {type: Recreate}
+  # The StatefulSet's change may arrive after this one.
+  minReadySeconds: 10
+  progressDeadlineSeconds: 3600
+  selector:
+    matchLabels: {app.kubernetes.io/name: harepost-updater}
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: harepost-updater
+    spec:
+      serviceAccountName: harepost-updater
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: updater
+          image: harepost:latest # replace with your image, pinned by digest
+          args: [cluster, update-pods, harepost]
+          readinessProbe:
+            httpGet: {path: /readyz, port: 8080}
+            periodSeconds: 2
+            failureThreshold: 1
+          resources:
+            limits:
+              memory: 128Mi
+            requests:
+              cpu: 10m
+              memory: 64Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -64,6 +147,11 @@ spec:
   podManagementPolicy: Parallel
   # A rolling update continues when the updated node has caught up.
   minReadySeconds: 10
+  # Kubernetes would restart a pod while another is down. A partition above all pods leaves the
+  # restarts to the updater.
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate: {partition: 1000}
   selector:
     matchLabels: {app.kubernetes.io/name: harepost}
   template:
@@ -103,29 +191,31 @@ spec:
           env:
             - name: HAREPOST_NODE_ID
               valueFrom:
-                fieldRef: {fieldPath: metadata.name}
+                fieldRef:
+                  fieldPath: metadata.name
             - {name: HAREPOST_CLUSTER_ADDR, value: ":7400"}
             - {name: HAREPOST_CLUSTER_ADVERTISE, value: "$(HAREPOST_NODE_ID).harepost-nodes:7400"}
             - {name: HAREPOST_JOIN, value: "harepost-0.harepost-nodes:7400,harepost-1.harepost-nodes:7400,harepost-2.harepost-nodes:7400"}
             - {name: HAREPOST_BOOTSTRAP_EXPECT, value: "3"}
-            - {name: HAREPOST_CLUSTER_CERT, value: /certs/$(HAREPOST_NODE_ID).pem}
-            - {name: HAREPOST_CLUSTER_KEY, value: /certs/$(HAREPOST_NODE_ID)-key.pem}
-            - {name: HAREPOST_CLUSTER_CA, value: /certs/ca.pem}
+            - {name: HAREPOST_CLUSTER_CERT, value: "/certs/$(HAREPOST_NODE_ID).pem"}
+            - {name: HAREPOST_CLUSTER_KEY, value: "/certs/$(HAREPOST_NODE_ID)-key.pem"}
+            - {name: HAREPOST_CLUSTER_CA, value: "/certs/ca.pem"}
             - name: HAREPOST_JOIN_TOKEN
               valueFrom:
-                secretKeyRef: {name: "harepost", key: "join-token"}
-            # 96 MiB. Each follower may forward the same amount to the leader.
+                secretKeyRef:
+                  key: join-token
+                  name: harepost
             - {name: HAREPOST_MAX_BODY_BYTES_IN_FLIGHT, value: "100663296"}
-            - {name: HAREPOST_DATA_DIR, value: /data/harepost}
+            - {name: HAREPOST_DATA_DIR, value: "/data/harepost"}
             - {name: HAREPOST_LISTEN, value: ":8080"}
-            - {name: HAREPOST_LOG_FORMAT, value: json}
-            - {name: HAREPOST_DRAIN_DELAY, value: 5s}
-            - {name: HAREPOST_DRAIN_TIMEOUT, value: 30s}
+            - {name: HAREPOST_LOG_FORMAT, value: "json"}
+            - {name: HAREPOST_DRAIN_DELAY, value: "5s"}
+            - {name: HAREPOST_DRAIN_TIMEOUT, value: "30s"}
             - name: HAREPOST_ADMIN_TOKEN
               valueFrom:
-                secretKeyRef: {name: "harepost", key: "admin-token"}
-            # About nine tenths of the memory limit.
-            - {name: GOMEMLIMIT, value: 900MiB}
+                secretKeyRef:
+                  key: admin-token
+                  name: harepost
           ports:
             - {name: http, containerPort: 8080}
             - {name: cluster, containerPort: 7400}

@@ -67,16 +67,16 @@ spec:
           image: harepost:latest # replace with your image, pinned by digest
           args: [serve]
           env:
-            - {name: HAREPOST_DATA_DIR, value: /data/harepost}
+            - {name: HAREPOST_DATA_DIR, value: "/data/harepost"}
             - {name: HAREPOST_LISTEN, value: ":8080"}
-            - {name: HAREPOST_LOG_FORMAT, value: json}
-            - {name: HAREPOST_DRAIN_DELAY, value: 5s}
-            - {name: HAREPOST_DRAIN_TIMEOUT, value: 30s}
+            - {name: HAREPOST_LOG_FORMAT, value: "json"}
+            - {name: HAREPOST_DRAIN_DELAY, value: "5s"}
+            - {name: HAREPOST_DRAIN_TIMEOUT, value: "30s"}
             - name: HAREPOST_ADMIN_TOKEN
               valueFrom:
-                secretKeyRef: {name: "harepost", key: "admin-token"}
-            # About nine tenths of the memory limit.
-            - {name: GOMEMLIMIT, value: 900MiB}
+                secretKeyRef:
+                  key: admin-token
+                  name: harepost
           ports:
             - {name: http, containerPort: 8080}
           # Allow time for recovery, which replays the log before the server responds.

@@ -3,6 +3,7 @@ package deploy
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -111,6 +112,7 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 	}
 	for _, name := range []string{
 		"kubernetes/harepost.yaml", "kubernetes/cluster.yaml", "helm/harepost/files/rules.yml", "helm/harepost/files/dashboard.json",
+		"helm/harepost/files/defaults.yaml",
 	} {
 		if want, err := os.ReadFile(filepath.Join(dir, name)); err != nil || !bytes.Equal(file(t, name), want) {
 			t.Errorf("deploy/%s is not current: run make manifests (%v)", name, err)
@@ -144,7 +146,9 @@ func TestManifestsAndChartKeepIdentityOfRelease020(t *testing.T) {
 			t.Fatal(err)
 		}
 		var old, plain, release manifests
-		decodeManifests(t, text, objects(&old))
+		released := objects(&old)
+		maps.DeleteFunc(released, func(name string, _ any) bool { return strings.HasSuffix(name, "-updater") })
+		decodeManifests(t, text, released)
 		readManifests(t, name, objects(&plain))
 		into := objects(&release)
 		into["ServiceAccount/harepost"] = &corev1.ServiceAccount{}
@@ -189,20 +193,20 @@ type platform struct {
 func renderPlatform(t *testing.T) *platform {
 	t.Helper()
 	var p platform
-	render(t, "eu", map[string]any{
+	render(t, "eu", p.withUpdater("eu-harepost", map[string]any{
 		"StatefulSet/eu-harepost": &p.set, "Service/eu-harepost": &p.service, "Service/eu-harepost-nodes": &p.headless,
 		"PodDisruptionBudget/eu-harepost": &p.budget, "ServiceAccount/eu-harepost": &p.account, "Ingress/eu-harepost": &p.ingress,
 		"ConfigMap/eu-harepost-dashboard": &p.dashboard, "ServiceMonitor/eu-harepost": &p.monitor, "PrometheusRule/eu-harepost": &p.rules,
-	}, "--values", chart+"/ci/platform-values.yaml")
+	}), "--values", chart+"/ci/platform-values.yaml")
 	return &p
 }
 
 func TestChartRendersEveryValue(t *testing.T) {
 	p := renderPlatform(t)
-	pod := p.set.Spec.Template.Spec
+	pod, updater := p.set.Spec.Template.Spec, p.updater.Spec.Template.Spec
 	server, rule := pod.Containers[0], p.ingress.Spec.Rules[0]
 	for name, want := range map[string]string{
-		"HAREPOST_BOOTSTRAP_EXPECT": "5", "HAREPOST_DRAIN_TIMEOUT": "120s", "GOMEMLIMIT": "1350MiB",
+		"HAREPOST_BOOTSTRAP_EXPECT": "5", "HAREPOST_DRAIN_TIMEOUT": "120s", "GOMEMLIMIT": "",
 		"HAREPOST_ADMIN_TOKEN": "eu-harepost/admin-token", "HAREPOST_EGRESS_CA": "/egress/ca.pem",
 		"HAREPOST_PUBLIC_URL": "https://webhooks.example.com",
 		"HAREPOST_BACKUP_TO":  "s3://backups/harepost", "HAREPOST_BACKUP_SCHEDULE": "30 */6 * * *",
@@ -228,6 +232,9 @@ func TestChartRendersEveryValue(t *testing.T) {
 		"pod annotations":    {p.set.Spec.Template.Annotations, map[string]string{"example.com/owner": "platform"}},
 		"image":              {strings.HasPrefix(server.Image, "registry.example.com/harepost@sha256:"), true},
 		"pull secret":        {pod.ImagePullSecrets[0].Name, "registry"},
+		"updater's image":    {updater.Containers[0].Image, "registry.example.com/harepost:0.4.0"},
+		"updater's memory":   {updater.Containers[0].Resources.Limits.Memory().String(), "256Mi"},
+		"updater's machines": {[]any{updater.NodeSelector, updater.Tolerations, updater.Affinity, updater.ImagePullSecrets}, []any{pod.NodeSelector, pod.Tolerations, pod.Affinity, pod.ImagePullSecrets}},
 		"args":               {server.Args, []string{"serve"}},
 		"envFrom":            {server.EnvFrom[0].SecretRef.Name, "settings"},
 		"storage class":      {*p.set.Spec.VolumeClaimTemplates[0].Spec.StorageClassName, "fast"},

@@ -24,6 +24,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/util/yaml"
 	kubejson "sigs.k8s.io/json"
 	strict "sigs.k8s.io/yaml"
@@ -89,6 +90,7 @@ type manifests struct {
 	headless corev1.Service // from cluster.yaml
 	set      appsv1.StatefulSet
 	budget   policyv1.PodDisruptionBudget
+	updater  appsv1.Deployment // from cluster.yaml
 }
 
 // alone and clustered list the expected documents of the two files by kind and name.
@@ -99,6 +101,16 @@ func (m *manifests) alone() map[string]any {
 func (m *manifests) clustered() map[string]any {
 	into := m.alone()
 	into["Service/harepost-nodes"] = &m.headless
+	return m.withUpdater("harepost", into)
+}
+
+// withUpdater adds the documents of a cluster's updater.
+func (m *manifests) withUpdater(name string, into map[string]any) map[string]any {
+	for kind, object := range map[string]any{
+		"Deployment": &m.updater, "ServiceAccount": &corev1.ServiceAccount{}, "Role": &rbacv1.Role{}, "RoleBinding": &rbacv1.RoleBinding{},
+	} {
+		into[kind+"/"+name+"-updater"] = object
+	}
 	return into
 }
 
@@ -179,6 +191,10 @@ func TestKubernetesAcceptsClusterManifests(t *testing.T) {
 	must(spec.PodManagementPolicy == appsv1.ParallelPodManagement, "the first node waits for others that wait for it")
 	must(m.headless.Spec.ClusterIP == "None" && m.headless.Spec.PublishNotReadyAddresses, "nodes are found only when they are ready")
 	must(spec.ServiceName == m.headless.Name && subset(m.headless.Spec.Selector, spec.Template.Labels), "the nodes have no names")
+	updater := m.updater.Spec.Template
+	must(!subset(spec.Selector.MatchLabels, updater.Labels), "the services and the budget take the updater for a node")
+	must(updater.Spec.Containers[0].Image == spec.Template.Spec.Containers[0].Image, "the updater has another image")
+	must(*updater.Spec.SecurityContext.RunAsNonRoot && *updater.Spec.Containers[0].SecurityContext.ReadOnlyRootFilesystem, "the updater is not confined")
 	must(m.budget.Spec.MaxUnavailable.IntValue() == 1, "more than one node may be away")
 	must(len(spec.Template.Spec.TopologySpreadConstraints) == 1, "two nodes may be on one machine")
 	taints := spec.Template.Spec.TopologySpreadConstraints[0].NodeTaintsPolicy

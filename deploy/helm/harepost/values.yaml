@@ -1,4 +1,5 @@
 # The defaults run one server. docs/kubernetes.md has the steps.
+# An empty value means its default, but removes resources, podSecurityContext and securityContext.
 
 # The name of the objects. Default: the release's name, with -harepost unless it contains that.
 # The claims are data-NAME-0 and so on, so a new name starts with empty volumes.
@@ -7,7 +8,7 @@ fullnameOverride: ""
 commonLabels: {}
 
 image:
-  # Build deploy/Dockerfile, and push it to your registry.
+  # Build deploy/Dockerfile, and push it to your registry. The name may end with a tag or digest.
   repository: harepost
   # Default: the chart's appVersion.
   tag: ""
@@ -31,6 +32,17 @@ cluster:
   nodes: 3
   # The Secret with ca.pem, and POD.pem and POD-key.pem for each pod. Default: NAME-nodes.
   existingSecret: ""
+
+# A cluster's updater, which replaces an outdated pod only while all others are ready. It is one more
+# pod, with a Role for the cluster's pods.
+updater:
+  # Without it, Kubernetes restarts a pod even while another is down.
+  enabled: true
+  # A whole name with a tag, of 0.4.0 or later. Default: the servers' image.
+  image: ""
+  resources:
+    requests: {cpu: 10m, memory: 64Mi}
+    limits: {memory: 128Mi}
 
 # Each pod has a volume of its own, which outlives the release. Kubernetes refuses changes to size,
 # storageClass and accessMode; docs/kubernetes.md shows how to grow a volume.
@@ -61,8 +73,8 @@ tls:
 #     valueFrom:
 #       secretKeyRef: {name: harepost, key: jwt-secret}
 #
-# It also replaces the chart's HAREPOST_LOG_FORMAT, HAREPOST_MAX_BODY_BYTES_IN_FLIGHT,
-# HAREPOST_PUBLIC_URL and GOMEMLIMIT.
+# It also replaces the chart's HAREPOST_LOG_FORMAT, HAREPOST_MAX_BODY_BYTES_IN_FLIGHT and
+# HAREPOST_PUBLIC_URL. A variable, or a value such as tracing.endpoint, may use another as $(NAME).
 env: {}
 # Such as [{secretRef: {name: harepost-settings}}]. The chart's variables and env take precedence.
 envFrom: []
@@ -145,7 +157,7 @@ monitoring:
     labels: {grafana_dashboard: "1"}
     annotations: {}
 
-# GOMEMLIMIT follows the memory limit.
+# The server reads the memory limit, and divides it between itself and its script processes.
 resources:
   requests: {cpu: 500m, memory: 512Mi}
   limits: {memory: 1Gi}

@@ -6,6 +6,7 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: [{name: registry}]
 cluster: {enabled: true, nodes: 5, existingSecret: node-certs}
+updater: {image: "registry.example.com/harepost:0.4.0", resources: {limits: {memory: 256Mi}}}
 persistence: {size: 100Gi, storageClass: fast, accessMode: ReadWriteOnce}
 tls: {existingSecret: api-tls}
 envFrom: [{secretRef: {name: settings}}]

@@ -15,8 +15,11 @@
 - {name: HAREPOST_CLUSTER_ADVERTISE, value: "$(HAREPOST_NODE_ID).{{ $name }}-nodes:7400"}
 - {name: HAREPOST_JOIN, value: {{ join "," $join | quote }}}
 - {name: HAREPOST_BOOTSTRAP_EXPECT, value: {{ quote .Values.cluster.nodes }}}
-- {name: HAREPOST_CLUSTER_CERT, value: /certs/$(HAREPOST_NODE_ID).pem}
-- {name: HAREPOST_CLUSTER_KEY, value: /certs/$(HAREPOST_NODE_ID)-key.pem}
+# When a cluster of one grows, the new pods first get this template, with which each could found a
+# cluster of its own. With the first pod's certificate they exit instead, and the updater replaces them.
+{{- $owner := ternary (printf "%s-0" $name) "$(HAREPOST_NODE_ID)" (eq (int .Values.cluster.nodes) 1) }}
+- {name: HAREPOST_CLUSTER_CERT, value: /certs/{{ $owner }}.pem}
+- {name: HAREPOST_CLUSTER_KEY, value: /certs/{{ $owner }}-key.pem}
 - {name: HAREPOST_CLUSTER_CA, value: /certs/ca.pem}
 - name: HAREPOST_JOIN_TOKEN
   valueFrom:
@@ -37,9 +40,9 @@
   valueFrom:
     secretKeyRef: {name: {{ quote $secret }}, key: {{ quote .Values.auth.adminTokenKey }}}
 {{- $memory := dig "limits" "memory" "" (.Values.resources | default dict) }}
-{{- if and $memory (not (hasKey $env "GOMEMLIMIT")) }}
-# About nine tenths of the memory limit.
-- {name: GOMEMLIMIT, value: {{ div (mul (include "harepost.mebibytes" $memory) 900) 1024 }}MiB}
+{{- if and $memory (include "harepost.hasOldImage" .) (not (hasKey $env "GOMEMLIMIT")) }}
+# These servers do not read the memory limit themselves.
+- {name: GOMEMLIMIT, value: {{ div (mul (div (int64 (float64 (include "harepost.quantity" $memory))) 1048576) 900) 1024 }}MiB}
 {{- end }}
 {{- if .Values.tls.existingSecret }}
 - {name: HAREPOST_TLS_CERT, value: /tls/tls.crt}
@@ -99,25 +102,53 @@
 {{- end }}
 {{- end -}}
 
-{{/* The variables of the value env. References come first, so that a text can use one as $(NAME). */}}
-{{- define "harepost.userEnv" -}}
-{{- range $name, $value := .Values.env }}
-{{- if kindIs "map" $value }}
-- name: {{ quote $name }}
-  {{- toYaml $value | nindent 2 }}
-{{- end }}
-{{- end }}
-{{- range $name, $value := .Values.env }}
-{{- if not (kindIs "map" $value) }}
-{{- /* toJson writes a large number without an exponent. */}}
-- {name: {{ quote $name }}, value: {{ ternary $value (toJson $value) (kindIs "string" $value) | quote }}}
-{{- end }}
-{{- end }}
+{{/*
+All variables of the server. Kubernetes replaces $(NAME) only with an earlier variable, so each
+follows those that it names.
+*/}}
+{{- define "harepost.env" -}}
+{{- $variables := include "harepost.chartEnv" . | fromYamlArray -}}
+{{- range $name, $value := .Values.env -}}
+  {{- if kindIs "map" $value -}}
+    {{- $variables = append $variables (merge (dict "name" $name) $value) -}}
+  {{- else -}}
+    {{- /* toJson writes a large number without an exponent. */ -}}
+    {{- $variables = append $variables (dict "name" $name "value" (ternary $value (toJson $value) (kindIs "string" $value))) -}}
+  {{- end -}}
+{{- end -}}
+{{- $unwritten := dict -}}
+{{- range $variables }}{{ $_ := set $unwritten .name . }}{{ end -}}
+{{- range $variables -}}
+  {{- include "harepost.variable" (dict "name" .name "unwritten" $unwritten "users" list) -}}
+{{- end -}}
 {{- end -}}
 
-{{/* Converts a quantity of memory, such as 1.5Gi, to MiB. */}}
-{{- define "harepost.mebibytes" -}}
-{{- $units := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
-{{- $unit := regexFind "[kKMGT]i?$" (toString .) -}}
-{{- divf (mulf (trimSuffix $unit (toString .)) (get $units $unit)) 1048576 | int64 -}}
+{{/* Writes a variable once, after those that it names. users are the variables that wait for it. */}}
+{{- define "harepost.variable" -}}
+{{- with get .unwritten .name -}}
+  {{- $users := append $.users .name -}}
+  {{- if has .name $.users -}}
+    {{- fail (printf "the variables %s refer to each other: remove one $(NAME) from env" (join " -> " $users)) -}}
+  {{- end -}}
+  {{- /* A variable's own name stands for its value in envFrom. */ -}}
+  {{- range without (include "harepost.references" (.value | default "") | fromJsonArray) .name -}}
+    {{- include "harepost.variable" (dict "name" . "unwritten" $.unwritten "users" $users) -}}
+  {{- end -}}
+  {{- $_ := unset $.unwritten .name -}}
+  {{- if hasKey . "valueFrom" }}
+- name: {{ quote .name }}
+  {{- pick . "valueFrom" | toYaml | nindent 2 }}
+  {{- else }}
+- {name: {{ quote .name }}, value: {{ quote .value }}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The names that a text uses as $(NAME), as a JSON list. $$ is an escaped $. */}}
+{{- define "harepost.references" -}}
+{{- $names := list -}}
+{{- range regexFindAll `\$\$|\$\([^)]*\)` . -1 -}}
+  {{- if ne . "$$" }}{{ $names = append $names (trimPrefix "$(" . | trimSuffix ")") }}{{ end -}}
+{{- end -}}
+{{- toJson $names -}}
 {{- end -}}

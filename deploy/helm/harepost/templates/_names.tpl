@@ -12,32 +12,21 @@ manifests have only this label. Its value therefore tells the releases in a name
 app.kubernetes.io/name: {{ include "harepost.name" . }}
 {{- end -}}
 
-{{- define "harepost.labels" -}}
-{{ include "harepost.selector" . }}
-app.kubernetes.io/instance: {{ .Release.Name | quote }}
-app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
-{{- with .Values.commonLabels }}
-{{ toYaml . }}
-{{- end }}
-{{- end -}}
-
-{{/* The metadata of an object. It takes a dict of root, and optionally suffix, labels and annotations. */}}
+{{/* The metadata of an object. It takes a dict of root, and optionally name, suffix, labels and annotations. */}}
 {{- define "harepost.metadata" -}}
+{{- $own := dict
+  "app.kubernetes.io/name" (include "harepost.name" .root)
+  "app.kubernetes.io/instance" .root.Release.Name
+  "app.kubernetes.io/managed-by" .root.Release.Service
+  "helm.sh/chart" (printf "%s-%s" .root.Chart.Name .root.Chart.Version | replace "+" "_") -}}
 metadata:
-  name: {{ include "harepost.name" .root }}{{ .suffix | default "" }}
+  name: {{ .name | default (include "harepost.name" .root) }}{{ .suffix | default "" }}
   labels:
-    {{- include "harepost.labels" .root | fromYaml | merge (deepCopy (.labels | default dict)) | toYaml | nindent 4 }}
+    {{- merge dict (.labels | default dict) .root.Values.commonLabels $own | toYaml | nindent 4 }}
   {{- with .annotations }}
   annotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-{{- end -}}
-
-{{- define "harepost.image" -}}
-{{- with .Values.image -}}
-{{ .repository }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}
-{{- end -}}
 {{- end -}}
 
 {{- define "harepost.authSecret" -}}

@@ -1,9 +1,13 @@
-{{/* Refuses combinations of values that cannot work. values.schema.json checks each value alone. */}}
+{{/* Refuses values that cannot work. values.schema.json checks only their names and types. */}}
 {{- define "harepost.validate" -}}
 {{- $v := .Values -}}
+{{- include "harepost.validateForms" . -}}
 
 {{- if and $v.cluster.enabled (eq (mod $v.cluster.nodes 2) 0) -}}
 {{- fail (printf "cluster.nodes is %v, which tolerates no more failures than one node fewer: set it to 3 or 5" $v.cluster.nodes) -}}
+{{- end -}}
+{{- if and $v.cluster.enabled (gt (int $v.cluster.nodes) 9) -}}
+{{- fail (printf "cluster.nodes is %v, but a cluster has at most 9: set it to 3 or 5" $v.cluster.nodes) -}}
 {{- end -}}
 {{- if and (not $v.cluster.enabled) (gt (int $v.cluster.nodes) 3) -}}
 {{- fail (printf "cluster.nodes is %v, but there would be one server: set cluster.enabled" $v.cluster.nodes) -}}
@@ -37,6 +41,9 @@
 {{- end -}}
 {{- include "harepost.validateBackup" . -}}
 {{- include "harepost.validateEnv" . -}}
+{{- include "harepost.validatePod" . -}}
+{{- include "harepost.validateResources" (dict "path" "resources" "resources" $v.resources) -}}
+{{- include "harepost.validateResources" (dict "path" "updater.resources" "resources" $v.updater.resources) -}}
 
 {{- /* Kubernetes would refuse this change only after Helm has applied the other objects. */ -}}
 {{- $name := include "harepost.name" . -}}
@@ -44,20 +51,25 @@
 {{- if ne .spec.serviceName (include "harepost.governingService" $) -}}
 {{- fail (printf "the StatefulSet %s cannot change between one server and a cluster: set cluster.enabled=%t, or follow \"Convert a server to a cluster\" in docs/kubernetes.md" $name (not $v.cluster.enabled)) -}}
 {{- end -}}
+{{- /* The new pods could each found a cluster: see HAREPOST_CLUSTER_CERT in _env.tpl. */ -}}
+{{- $env := toJson (first .spec.template.spec.containers).env -}}
+{{- if and (include "harepost.hasUpdater" $) (contains `"HAREPOST_BOOTSTRAP_EXPECT","value":"1"` $env) (contains "$(HAREPOST_NODE_ID).pem" $env) -}}
+{{- fail (printf "the StatefulSet %s is a cluster of one node from an earlier chart: upgrade with cluster.nodes=1 first, and then add nodes" $name) -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 
 {{- define "harepost.validateBackup" -}}
 {{- with .Values.backup -}}
 {{- $isDirectory := hasPrefix "/" .to -}}
-{{- if not (regexMatch `^((CRON_)?TZ=\S+\s+)?(@.+|\S+(\s+\S+){4})$` (trim .schedule)) -}}
-{{- fail (printf "backup.schedule is %q: write five cron fields, such as \"0 3 * * *\"" .schedule) -}}
-{{- end -}}
 {{- if and (or .s3.endpoint .s3.region .s3.existingSecret) (not (hasPrefix "s3://" .to)) -}}
 {{- fail "backup.s3 has no effect: set backup.to to s3://bucket/prefix" -}}
 {{- end -}}
 {{- if and .existingClaim (not $isDirectory) -}}
 {{- fail "backup.existingClaim is not mounted: set backup.to to a directory, such as /backups" -}}
+{{- end -}}
+{{- if and .existingClaim (contains "$(" .to) -}}
+{{- fail (printf "backup.to is %s, but the path of a mount cannot use a variable: remove it, or mount the parent with extraVolumeMounts" .to) -}}
 {{- end -}}
 {{- if $isDirectory -}}
 {{- $directory := printf "%s/" (clean .to) -}}
@@ -86,6 +98,9 @@
   "^HAREPOST_BACKUP_TO$" "backup.to"
   "^HAREPOST_(NODE_ID|JOIN|BOOTSTRAP_EXPECT|CLUSTER_(ADDR|ADVERTISE|CERT|KEY|CA))$" "cluster" -}}
 {{- range $name, $value := .Values.env -}}
+{{- if not (regexMatch `^[A-Z_][A-Z0-9_]*$|^[a-z]+_proxy$` $name) -}}
+{{- fail (printf "env.%s is no variable's name: use capitals, digits and _, such as HAREPOST_EGRESS_ALLOW for --egress-allow" $name) -}}
+{{- end -}}
 {{- range $pattern, $instead := $valueFor -}}
 {{- if regexMatch $pattern $name -}}
 {{- fail (printf "env.%s belongs to the chart: use the value %s" $name $instead) -}}
@@ -95,9 +110,47 @@
 {{- fail (printf "env.%s would be readable in the StatefulSet: put it into a Secret, and use valueFrom.secretKeyRef" $name) -}}
 {{- end -}}
 {{- end -}}
-{{- range include "harepost.chartEnv" . | fromYamlArray -}}
+{{- $variables := include "harepost.chartEnv" . | fromYamlArray -}}
+{{- $known := keys .Values.env -}}
+{{- range $variables }}{{ $known = append $known .name }}{{ end -}}
+{{- range $variable := $variables -}}
+{{- range include "harepost.references" (.value | default "") | fromJsonArray -}}
+{{- if not (or (has . $known) $.Values.envFrom) -}}
+{{- fail (printf "%s uses the variable %s, which is not set: add it to env" $variable.value .) -}}
+{{- end -}}
+{{- end -}}
 {{- if hasKey $.Values.env .name -}}
 {{- fail (printf "env.%s is also set by the value backup, tracing or encryption: remove it from env" .name) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Refuses additions to the pod that collide with the chart's own, or lack their volume. */}}
+{{- define "harepost.validatePod" -}}
+{{- $v := .Values -}}
+{{- $paths := dict "data" "/data" -}}
+{{- if $v.cluster.enabled }}{{ $_ := set $paths "certs" "/certs" }}{{ end -}}
+{{- if $v.tls.existingSecret }}{{ $_ := set $paths "tls" "/tls" }}{{ end -}}
+{{- if $v.encryption.existingSecret }}{{ $_ := set $paths "encryption" "/encryption" }}{{ end -}}
+{{- if $v.backup.existingClaim }}{{ $_ := set $paths "backups" (clean $v.backup.to) }}{{ end -}}
+{{- $volumes := keys $paths -}}
+{{- range $v.extraVolumes -}}
+{{- if has .name $volumes -}}
+{{- fail (printf "extraVolumes has %s, but the pod already has a volume of that name: rename it" .name) -}}
+{{- end -}}
+{{- $volumes = append $volumes .name -}}
+{{- end -}}
+{{- range $v.extraVolumeMounts -}}
+{{- if not (has .name $volumes) -}}
+{{- fail (printf "extraVolumeMounts has %v, which is no volume: add it to extraVolumes" .name) -}}
+{{- end -}}
+{{- if has .mountPath (values $paths) -}}
+{{- fail (printf "extraVolumeMounts has %s, where the chart mounts a volume: choose another path" .mountPath) -}}
+{{- end -}}
+{{- end -}}
+{{- range concat $v.initContainers $v.extraContainers -}}
+{{- if eq (toString .name) "harepost" -}}
+{{- fail "initContainers or extraContainers has harepost, which is the server's container: rename it" -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -1,3 +1,4 @@
+{{- include "harepost.applyDefaults" . -}}
 {{- with .Values.monitoring.dashboard -}}
 {{- if .enabled -}}
 apiVersion: v1

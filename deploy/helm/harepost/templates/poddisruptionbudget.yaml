@@ -1,3 +1,4 @@
+{{- include "harepost.applyDefaults" . -}}
 {{- if .Values.podDisruptionBudget.enabled -}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget

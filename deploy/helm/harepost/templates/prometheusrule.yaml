@@ -1,3 +1,4 @@
+{{- include "harepost.applyDefaults" . -}}
 {{- $values := .Values.monitoring.prometheusRule -}}
 {{- if $values.enabled -}}
 {{- /* Every selector gets this scope, or each release would also alert for the others. */ -}}

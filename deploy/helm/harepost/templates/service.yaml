@@ -1,3 +1,4 @@
+{{- include "harepost.applyDefaults" . -}}
 apiVersion: v1
 kind: Service
 {{ include "harepost.metadata" (dict "root" . "annotations" .Values.service.annotations) }}

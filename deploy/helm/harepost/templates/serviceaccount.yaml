@@ -1,13 +1,7 @@
+{{- include "harepost.applyDefaults" . -}}
 {{- if .Values.serviceAccount.create -}}
 apiVersion: v1
 kind: ServiceAccount
-metadata:
-  name: {{ include "harepost.serviceAccount" . | quote }}
-  labels:
-    {{- include "harepost.labels" . | nindent 4 }}
-  {{- with .Values.serviceAccount.annotations }}
-  annotations:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
+{{ include "harepost.metadata" (dict "root" . "name" (include "harepost.serviceAccount" . | quote) "annotations" .Values.serviceAccount.annotations) }}
 automountServiceAccountToken: false
 {{- end }}

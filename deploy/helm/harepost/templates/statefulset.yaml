@@ -1,3 +1,4 @@
+{{- include "harepost.applyDefaults" . -}}
 {{- include "harepost.validate" . -}}
 {{- $v := .Values -}}
 {{- $isCluster := $v.cluster.enabled -}}
@@ -19,6 +20,13 @@ spec:
   podManagementPolicy: Parallel
   # A rolling update continues when the updated node has caught up.
   minReadySeconds: 10
+  {{- if include "harepost.hasUpdater" . }}
+  # Kubernetes would restart a pod while another is down. A partition above all pods leaves the
+  # restarts to the updater.
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate: {partition: 1000}
+  {{- end }}
   {{- else }}
   # Replicas stay at 1: servers that are not a cluster share no data.
   replicas: 1
@@ -75,7 +83,7 @@ spec:
           {{- end }}
           args: [serve]
           env:
-            {{- print (include "harepost.chartEnv" .) (include "harepost.userEnv" .) | trim | nindent 12 }}
+            {{- include "harepost.env" . | trim | nindent 12 }}
           {{- with $v.envFrom }}
           envFrom:
             {{- toYaml . | nindent 12 }}
