@@ -4,22 +4,26 @@
 #
 # Version and commit come from the source. To override them, add
 # --build-arg VERSION=1.2.0 --build-arg COMMIT=<hash>.
-FROM golang:1.26 AS build
+ARG GO_VERSION=1.26
+# Go builds for another platform without emulation. Docker's legacy builder sets no platform.
+FROM --platform=${BUILDPLATFORM:-linux} golang:${GO_VERSION} AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 ARG VERSION
 ARG COMMIT
-RUN stamp=$(sh tools/version.sh) && CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags="-s -w $stamp" -o /out/harepost ./cmd/harepost \
- && mkdir -p /out/root && mkdir -m 0700 /out/root/data
+ARG TARGETARCH
+RUN GOARCH=$TARGETARCH tools/build.sh /out/harepost
+RUN mkdir -p /out/root /out/system && mkdir -m 0700 /out/root/data && mkdir -m 1777 /out/system/tmp
 
-# The image contains only the program, the CA certificates and an empty data directory
-# owned by the runtime user.
+# The image contains only the program, the CA certificates, a temporary folder and an empty
+# data directory owned by the runtime user.
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /out/harepost /harepost
-# Copy the parent, because some builders do not apply the mode to the top directory.
+# Copy the parents, because some builders do not apply the mode to the top directory.
+COPY --from=build /out/system /
 COPY --from=build --chown=65532:65532 /out/root /
 USER 65532:65532
 ENV HAREPOST_DATA_DIR=/data \

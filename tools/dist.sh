@@ -1,23 +1,22 @@
 #!/bin/sh
 # Builds release archives and their SHA256SUMS: tools/dist.sh DIR, relative to the repository.
-# Earlier archives in DIR are replaced. PLATFORMS selects the platforms, PGO=off builds faster,
-# and VERSION and COMMIT are those of version.sh.
+# Earlier archives in DIR are replaced. PLATFORMS selects the platforms; the other variables are
+# those of build.sh.
 set -eu
 cd "$(dirname "$0")/.."
 
 out=${1:?usage: tools/dist.sh DIR}
-stamp=$(tools/version.sh)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 trap 'exit 1' INT TERM
 umask 022
 
-# Without cgo, the Linux program is static. COPYFILE_DISABLE keeps macOS from archiving ._ files.
-export CGO_ENABLED="${CGO_ENABLED:-0}" COPYFILE_DISABLE=1
+# Keeps macOS from archiving ._ files.
+export COPYFILE_DISABLE=1
 
 # build PLATFORM FILE
 build() {
-	GOOS=${1%/*} GOARCH=${1#*/} go build -trimpath -pgo="${PGO:-auto}" -ldflags="-s -w $stamp" -o "$2" ./cmd/harepost
+	GOOS=${1%/*} GOARCH=${1#*/} tools/build.sh "$2"
 }
 
 # A build for this machine supplies the version and the completion scripts.

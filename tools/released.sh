@@ -62,7 +62,7 @@ if [ "$result" != source ]; then
 	# With -trimpath and without PGO, unchanged packages come from the work tree's build cache.
 	pgo=off
 	if [ "$result" = harepost-pgo ]; then pgo=$(echo cmd/harepost/*.pgo); fi # its name depends on the commit
-	go build -trimpath -buildvcs=true -pgo="$pgo" -o "$new/$result" ./cmd/harepost
+	CGO_ENABLED=0 go build -trimpath -buildvcs=true -pgo="$pgo" -o "$new/$result" ./cmd/harepost
 	mv "$new/$result" "$dir/"
 fi
 echo "$dir/$result"

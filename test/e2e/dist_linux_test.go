@@ -10,16 +10,18 @@ import (
 
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 )
 
-func TestDistArchiveIsCompleteAndReportsVersion(t *testing.T) {
+func TestDistArchiveIsCompleteAndHasTheProgramOfImageAndTests(t *testing.T) {
+	t.Parallel()
 	harnesstest.Need(t, "sh", "tar", "sha256sum")
 	out := t.TempDir()
 	run := func(dir, script string) string {
 		t.Helper()
 		cmd := exec.CommandContext(t.Context(), "sh", "-ec", script)
 		cmd.Dir = dir
-		cmd.Env = append(harness.Environment(), "LC_ALL=C", "OUT="+out,
+		cmd.Env = append(harness.Environment(), "LC_ALL=C", "OUT="+out, pgoOfTestedProgram(t),
 			"PLATFORMS=linux/"+runtime.GOARCH, "VERSION=v1.2.0", "COMMIT="+exampleCommit)
 		text, err := cmd.CombinedOutput()
 		if err != nil {
@@ -28,8 +30,7 @@ func TestDistArchiveIsCompleteAndReportsVersion(t *testing.T) {
 		return strings.Join(strings.Fields(string(text)), " ")
 	}
 	run(out, "touch harepost_1.1.0_linux_amd64.tar.gz") // an earlier run's archive must not be listed
-	// With the tests' settings for cgo and PGO, the packages are in the build cache.
-	run("../..", `CGO_ENABLED=$(go env CGO_ENABLED) PGO=off tools/dist.sh "$OUT"`)
+	run("../..", `tools/dist.sh "$OUT"`)
 
 	name := "harepost_1.2.0_linux_" + runtime.GOARCH
 	if got := run(out, "sha256sum -c SHA256SUMS"); got != name+".tar.gz: OK" {
@@ -46,8 +47,17 @@ func TestDistArchiveIsCompleteAndReportsVersion(t *testing.T) {
 		t.Errorf("version: %s", got)
 	}
 
+	shipped := filepath.Join(dir, "harepost")
+	settings := buildSettings(t, shipped)
+	must.Equal(t, "CGO_ENABLED of the archive's program", settings["CGO_ENABLED"], "0")
+	must.Equal(t, "build settings of the tested program", buildSettings(t, harnesstest.Program(t)), settings)
+	inImage, output := buildAsInImage(t, map[string]string{"VERSION": "v1.2.0", "COMMIT": exampleCommit})
+	if err := exec.CommandContext(t.Context(), "cmp", shipped, inImage).Run(); err != nil {
+		t.Errorf("the image and the archive have different programs: %v\n%s", err, output)
+	}
+
 	s := newServer(t)
-	s.Program = []string{filepath.Join(dir, "harepost")}
+	s.Program = []string{shipped}
 	s.start()
 	const health = `{"status":"ok","version":"1.2.0","revision":"` + exampleCommit + `"}`
 	if _, got := s.request(http.MethodGet, "/healthz", "", ""); strings.TrimSpace(got) != health {

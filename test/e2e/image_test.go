@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"debug/buildinfo"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,37 +13,64 @@ import (
 
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 )
 
 const exampleCommit = "0123456789abcdef0123456789abcdef01234567"
 
-// The test runs the Dockerfile's build command, with the arguments that it declares.
-func TestImageBuildReportsVersionAndCommit(t *testing.T) {
+// buildSettings returns the flags and variables with which a program was built.
+func buildSettings(t *testing.T, program string) map[string]string {
+	t.Helper()
+	info, err := buildinfo.ReadFile(program)
+	must.NoError(t, err)
+	settings := map[string]string{}
+	for _, s := range info.Settings {
+		settings[s.Key] = s.Value
+	}
+	return settings
+}
+
+// pgoOfTestedProgram returns the variable with which a build finds its packages in the cache.
+// `make test-e2e` tests a program with PGO, and plain `go test` one without.
+func pgoOfTestedProgram(t *testing.T) string {
+	t.Helper()
+	if buildSettings(t, harnesstest.Program(t))["-pgo"] == "" {
+		return "PGO=off"
+	}
+	return "PGO="
+}
+
+// buildAsInImage runs the Dockerfile's build command, with those arguments that it declares. The
+// output is that of a failed build, or else of `harepost version`.
+func buildAsInImage(t *testing.T, arguments map[string]string) (program, output string) {
+	t.Helper()
 	harnesstest.Need(t, "sh", "git")
 	dockerfile, err := os.ReadFile("../../deploy/Dockerfile")
-	if err != nil {
-		t.Fatal(err)
-	}
-	command := regexp.MustCompile(`(?m)^RUN (.*go build .*) \\$`).FindSubmatch(dockerfile)
+	must.NoError(t, err)
+	command := regexp.MustCompile(`(?m)^RUN (.*) /out/harepost$`).FindSubmatch(dockerfile)
 	if command == nil {
-		t.Fatal("the Dockerfile has no line with go build")
+		t.Fatal("the Dockerfile has no line that builds /out/harepost")
 	}
-	// With the tests' settings for cgo and PGO, the packages are in the build cache.
-	script := strings.NewReplacer("CGO_ENABLED=0 go build", "go build -pgo=off", "/out/harepost", `"$0"`).Replace(string(command[1]))
+	program = filepath.Join(t.TempDir(), "harepost")
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", string(command[1])+` "$0" && "$0" version`, program)
+	cmd.Dir, cmd.Env = "../..", append(harness.Environment(), "VERSION=", "COMMIT=", "TARGETARCH=", "CGO_ENABLED=1", pgoOfTestedProgram(t))
+	for name, value := range arguments {
+		if bytes.Contains(dockerfile, []byte("\nARG "+name+"\n")) {
+			cmd.Env = append(cmd.Env, name+"="+value)
+		}
+	}
+	text, _ := cmd.CombinedOutput() // callers check the text
+	return program, string(text)
+}
+
+func TestImageBuildReportsCommitAndRefusesBadVersion(t *testing.T) {
+	t.Parallel()
 	f := func(want string, arguments map[string]string) {
 		t.Helper()
-		cmd := exec.CommandContext(t.Context(), "sh", "-c", script+` && "$0" version`, filepath.Join(t.TempDir(), "harepost"))
-		cmd.Dir, cmd.Env = "../..", append(harness.Environment(), "VERSION=", "COMMIT=")
-		for name, value := range arguments {
-			if bytes.Contains(dockerfile, []byte("\nARG "+name+"\n")) {
-				cmd.Env = append(cmd.Env, name+"="+value)
-			}
-		}
-		if out, err := cmd.CombinedOutput(); !strings.Contains(string(out), want) {
-			t.Errorf("arguments %v: %q, %v; want %q", arguments, out, err, want)
+		if _, output := buildAsInImage(t, arguments); !strings.Contains(output, want) {
+			t.Errorf("arguments %v: %q; want %q", arguments, output, want)
 		}
 	}
-	f("harepost 1.2.0 0123456789ab (", map[string]string{"VERSION": "v1.2.0", "COMMIT": exampleCommit})
 	f("may contain only", map[string]string{"VERSION": "1.2 beta"})
 	if head, err := exec.Command("git", "--git-dir=../../.git", "rev-parse", "HEAD").Output(); err == nil {
 		f(string(head[:12]), nil)

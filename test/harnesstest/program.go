@@ -64,8 +64,8 @@ func build() (path string, err error) {
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(temporary)) }()
 	fresh := filepath.Join(temporary, "harepost")
-	cmd := exec.Command("go", "build", "-pgo=off", "-o", fresh, "./cmd/harepost")
-	cmd.Dir = root
+	cmd := exec.Command(filepath.Join(root, "tools", "build.sh"), fresh)
+	cmd.Env = append(os.Environ(), "PGO=off", "COMMIT=test") // as in `make program`
 	if text, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, text)
 	}
