@@ -1,0 +1,52 @@
+# A tag such as v1.2.0 makes a release. CONTRIBUTING.md has the steps before and after it.
+name: release
+
+on:
+  push:
+    tags: ["v[0-9]*"]
+
+permissions:
+  contents: write
+  packages: write
+
+defaults:
+  run:
+    shell: bash # with pipefail
+
+jobs:
+  release:
+    runs-on: ubuntu-24.04 # has buildah, helm and gh
+    timeout-minutes: 90
+    env:
+      TAG: ${{ github.ref_name }}
+      # The repository of the image, with its registry. Without it, nothing is pushed.
+      IMAGE: ${{ vars.IMAGE }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache: false
+
+      - name: Check the tag
+        run: tools/release.sh notes "$TAG"
+      - name: Test the program that is shipped
+        run: |
+          make build
+          HAREPOST_TEST_PROGRAM="$PWD/bin/harepost" CGO_ENABLED=0 go test -trimpath -pgo=off ./test/smoke
+      - name: Build the archives, the image and the chart
+        run: tools/release.sh build "$TAG"
+
+      - name: Push the image and the chart
+        if: env.IMAGE != ''
+        env:
+          REGISTRY_USER: ${{ vars.REGISTRY_USER || github.actor }}
+          REGISTRY_TOKEN: ${{ secrets.REGISTRY_TOKEN || github.token }}
+        run: tools/release.sh push "$TAG"
+      - name: Publish the release
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: tools/release.sh notes "$TAG" | gh release create "$TAG" --verify-tag --title "Harepost ${TAG#v}" --notes-file - out/dist/*
