@@ -26,6 +26,14 @@ type cluster struct {
 
 func startCluster(t *testing.T, program string, flags ...string) cluster {
 	t.Helper()
+	c := newCluster(t, program, flags...)
+	must.NoError(t, c.Start(cmdtest.Context(t)))
+	return c
+}
+
+// newCluster returns a cluster that has not been started.
+func newCluster(t *testing.T, program string, flags ...string) cluster {
+	t.Helper()
 	flags = append(flags, "--election-timeout", electionTimeout.String())
 	c, err := harness.NewCluster(harness.ClusterOptions{
 		Program: []string{program}, Dir: t.TempDir(), AdminToken: svixuser.AdminToken, Flags: append(svixuser.CommonFlags(t), flags...),
@@ -37,7 +45,6 @@ func startCluster(t *testing.T, program string, flags ...string) cluster {
 		}
 		c.Kill()
 	})
-	must.NoError(t, c.Start(cmdtest.Context(t)))
 	return cluster{c, t}
 }
 
