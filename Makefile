@@ -17,21 +17,22 @@ PGO        ?= auto
 NEW        ?= out/bench.txt
 
 # -trimpath lets clones share the build cache.
-# PGO would compile every package a second time, so only `make build` and `make dist` use it.
+# PGO would compile every package a second time, so only tools/build.sh uses it.
 export GOFLAGS := $(shell go env GOFLAGS) -trimpath -pgo=off
+# The program is shipped without cgo, where Pebble has another allocator. Tests get the same.
+export CGO_ENABLED := 0
+export PGO
 
 # $(call GIVEN,N,200) is N if the caller has set it, and otherwise 200.
 GIVEN = $(if $(filter file,$(origin $(1))),$(2),$($(1)))
 
 TOOL := go tool -modfile=tools/go.mod
 
-# The race detector needs cgo and a C compiler. Without them, tests run with a warning.
-HAVE_RACE := $(shell test "$$(go env CGO_ENABLED)" = 1 && command -v $$(go env CC) >/dev/null 2>&1 && echo yes)
-ifeq ($(HAVE_RACE),yes)
-RACE := -race
-else
-RACE :=
-endif
+# The race detector needs cgo and a C compiler. Without one, tests run with a warning.
+# The tag spares the compilation of zstd's C sources.
+HAVE_RACE := $(shell command -v $$(go env CC) >/dev/null 2>&1 && echo yes)
+GOTEST    := go test -vet=off
+RACETEST  := $(if $(HAVE_RACE),CGO_ENABLED=1 $(GOTEST) -race -tags pebblegozstd,$(GOTEST))
 
 .DEFAULT_GOAL := help
 .PHONY: compat demo-cluster dead-letters retention openapi-client api-docs help demo build test race lint fuzz crash torture model bench profile microbench microbench-smoke benchstat vuln clean no-race program test-long test-e2e format vet staticcheck signs cluster-torture cluster-catchup
@@ -39,7 +40,7 @@ endif
 help: ## list the targets
 	@awk -F ' ## ' '/^[a-z0-9-]+:.* ## / { sub(/:.*/, "", $$1); printf "  %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 	@echo
-	@echo "Variables: PKG=./wal  TESTFLAGS='-run Torn -v'  FUZZTIME=30s  PGO=off (build, dist)"
+	@echo "Variables: PKG=./wal  TESTFLAGS='-run Torn -v'  FUZZTIME=30s  PGO=off (faster builds)"
 	@echo "           N=30 (crash, torture)  N=200 (cluster-torture)  N=1000 (delivery-model)  N=1000000 (retention, cluster-catchup)  STEPS=1000000 (model)  COUNT=5 (race)  COUNT=10 (microbench)"
 	@echo "           BENCH=Apply (microbench)  OLD=before.txt NEW=out/bench.txt (benchstat)  BENCHFLAGS='--rounds 5 --html out/report.html'"
 
@@ -51,7 +52,7 @@ demo-cluster: build ## kill the leader of three nodes under load, and show that 
 
 build: ## build bin/harepost
 	@echo "Building bin/harepost. The first build takes a few minutes on two cores."
-	@stamp=$$(tools/version.sh) && tools/progress.sh go build -pgo=$(PGO) -ldflags="$$stamp" -o bin/harepost ./cmd/harepost
+	@tools/progress.sh tools/build.sh bin/harepost
 
 .PHONY: dist
 dist: ## build archives for Linux and macOS, or PLATFORMS=linux/arm64, with checksums in out/dist
@@ -61,16 +62,20 @@ dist: ## build archives for Linux and macOS, or PLATFORMS=linux/arm64, with chec
 # or processes, so more of them run at a time than there are CPUs. `make lint` runs vet.
 E2E     = $(filter-out %/torture,$(shell go list ./test/e2e/...))
 QUICK   = $(shell go list ./... | grep -v '/test/e2e\(/\|$$\)')
-GOTEST := go test -vet=off
 
 # Less garbage collection in the linker and the tests saves about a fifth of the time.
 test: program ## the quick tests of all packages or PKG=./wal, and smoke tests of the program
 	@GOGC=400 $(GOTEST) -short -p 4 -parallel 8 $(TESTFLAGS) $(call GIVEN,PKG,$(QUICK))
 
-test-e2e: no-race program collector ## the tests of test/e2e: real servers, crashes, clusters, upgrades, benchmarks and the docs
-	$(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) $(call GIVEN,PKG,$(E2E))
+# These test the program as it is shipped.
+SHIPPED := test-e2e compat crash full-disk cluster-torture outbox-torture cluster-catchup openapi-client svix-clients qstash-client receivers browser-test console-timing
+$(SHIPPED): build
+$(SHIPPED): export HAREPOST_TEST_PROGRAM := $(CURDIR)/bin/harepost
+
+test-e2e: collector ## the tests of test/e2e: real servers, crashes, clusters, upgrades, benchmarks and the docs
+	$(GOTEST) -parallel 4 -timeout 30m $(TESTFLAGS) $(call GIVEN,PKG,$(E2E))
 ifeq ($(origin PKG),file)
-	$(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) ./test/e2e/torture # alone: its load is fixed, and the other packages can take the disk and the CPUs
+	$(GOTEST) -parallel 4 -timeout 30m $(TESTFLAGS) ./test/e2e/torture # alone: its load is fixed, and the other packages can take the disk and the CPUs
 endif
 
 # The tests of traces link it themselves, from the packages that this has compiled.
@@ -81,23 +86,22 @@ collector:
 # These start no goroutines, and take many times as long under the race detector.
 SEQUENTIAL := ./scheduler ./engine/state/internal/history ./bench/report ./test/wording
 # In full size, these take longer under the race detector than all others together.
+# Of both groups, test-long runs only the tests that `make test` skips or shrinks.
 LARGE := ./api ./engine ./engine/state
 test-long: export GOGC := 400
 test-long: no-race program ## the tests of all packages or PKG=./wal in full size, and under the race detector
 ifneq ($(PKG),./...)
-	$(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) $(PKG)
+	$(RACETEST) -parallel 4 -timeout 30m $(TESTFLAGS) $(PKG)
 else
-	@GORACE=atexit_sleep_ms=0 $(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) $(filter-out $(subst ./,%/harepost/,$(SEQUENTIAL) $(LARGE)),$(QUICK))
-	$(GOTEST) -parallel 4 $(TESTFLAGS) $(LARGE) $(SEQUENTIAL)
-	go test -count=1 ./internal/tcp # uses different system calls under the race detector
-	go test -count=1 -run TestNodeReusesAnotherNodesAddress ./raftstore/internal/membership # raft has a race there
+	@GORACE=atexit_sleep_ms=0 $(RACETEST) -parallel 4 -timeout 30m $(TESTFLAGS) $(filter-out $(subst ./,%/harepost/,$(SEQUENTIAL) $(LARGE)),$(QUICK))
+	sized=$$(tools/sized-tests.sh $(LARGE) $(SEQUENTIAL)) && $(GOTEST) -parallel 4 -run "$$sized" $(TESTFLAGS) $(LARGE) $(SEQUENTIAL)
 	go test -C tools -count=1 ./... # they read files outside their module, which the cache does not see
 endif
 
 .PHONY: test-race-large
 test-race-large: export GOGC := 400
-test-race-large: no-race program ## the quick tests of api, engine and engine/state under the race detector, which test-long runs without it
-	$(GOTEST) $(RACE) -short -parallel 4 -timeout 30m $(TESTFLAGS) $(LARGE)
+test-race-large: no-race program ## the quick tests of api, engine and engine/state under the race detector
+	$(RACETEST) -short -parallel 4 -timeout 30m $(TESTFLAGS) $(LARGE)
 
 .PHONY: cross cross-types test-portable
 # `go list -export` compiles the tests without linking them. The results are never run, so
@@ -121,28 +125,28 @@ cross-types: ## only type-check them, in a fraction of the time
 
 test-portable: export HAREPOST_TEST_PROGRAM := $(CURDIR)/bin/test/portable/harepost
 test-portable: ## the socket and file code of macOS and Windows, tested here with the build tag portable
-	go build -tags portable -o "$$HAREPOST_TEST_PROGRAM" ./cmd/harepost
+	go build -tags portable -ldflags=-w -o "$$HAREPOST_TEST_PROGRAM" ./cmd/harepost
 	go test -tags portable -short $(TESTFLAGS) ./internal/osfile ./internal/tcp ./transport ./wal
 	go test -tags portable -run 'TestDemo|TestClusterDemoLoses|TestKilledServers|TestRestoreFills' $(TESTFLAGS) ./test/e2e ./cmd/harepost/internal/demo
 
-# The binary that tests run. An unchanged binary keeps its modification time, so that cached
-# test results stay valid.
+# The binary that the packages' tests run: without PGO, it shares their compiled code. An unchanged
+# binary keeps its modification time, so that cached test results stay valid.
 export HAREPOST_TEST_PROGRAM := $(CURDIR)/bin/test/harepost
 program:
 	@mkdir -p bin/test
-	@go build -trimpath -o bin/test/new ./cmd/harepost
+	@PGO=off COMMIT=test tools/build.sh bin/test/new
 	@if cmp -s bin/test/new bin/test/harepost; then rm bin/test/new; else mv bin/test/new bin/test/harepost; fi
 
-race: ## run the tests COUNT=5 times under the race detector
+race: program ## run the tests COUNT=5 times under the race detector
 ifneq ($(HAVE_RACE),yes)
-	@echo "make race needs cgo and a C compiler (CGO_ENABLED=$$(go env CGO_ENABLED), CC=$$(go env CC))" >&2; exit 1
+	@echo "make race needs a C compiler (CC=$$(go env CC))" >&2; exit 1
 endif
-	go test -race -count=$(COUNT) -timeout 0 $(TESTFLAGS) $(PKG)
+	$(RACETEST) -count=$(COUNT) -timeout 0 $(TESTFLAGS) $(PKG)
 
 no-race:
 ifneq ($(HAVE_RACE),yes)
 	@echo
-	@echo "*** NOT LOOKING FOR DATA RACES: no C compiler, or CGO_ENABLED=0."
+	@echo "*** NOT LOOKING FOR DATA RACES: there is no C compiler."
 	@echo "*** The tests run without -race. Install gcc to enable it."
 	@echo
 	@test "$$CI" != true
@@ -166,11 +170,15 @@ signs:
 	@go build -C tools -o ../bin/signs ./signs
 	bin/signs .
 
-# The other tests whose names begin with TestCompat run in `make test` as well.
-compat: program ## check compatibility with every release: Go names, commands, config, routes, JSON, metrics, stored data
+# All but compat-names is a selection from `make test` and `make test-e2e`.
+.PHONY: compat-names
+compat: compat-names ## check compatibility with every release: Go names, commands, config, routes, JSON, metrics, the outbox, the chart, stored data
+	$(GOTEST) -count=1 -run 'TestCompat|TestServerOpensDataOf|TestStoredApplicationsOpen' -skip TestCompatGoNames \
+		$(shell git grep -lE '^func (TestCompat|TestServerOpensDataOf|TestStoredApplicationsOpen)' -- '*_test.go' ':!tools' | xargs -n1 dirname | sort -u | sed 's|^|./|')
+
+compat-names:
 	@go build -C tools -o ../bin/gochanges ./gochanges
-	HAREPOST_GOCHANGES=$(CURDIR)/bin/gochanges go test -count=1 -run 'TestCompat|TestServerOpensDataOf|TestStoredApplicationsOpen' \
-		./test/compat ./engine ./cmd/harepost/... ./test/e2e
+	HAREPOST_GOCHANGES=$(CURDIR)/bin/gochanges $(GOTEST) -count=1 -run TestCompatGoNames ./test/compat
 
 fuzz: ## run every fuzz target for FUZZTIME=30s
 	tools/fuzz.sh $(FUZZTIME)
@@ -188,7 +196,7 @@ cluster-torture: ## inject N=200 kills, pauses, partitions and disk faults into 
 		go test -count=1 -timeout 0 -v -run TestClusterLosesNothing $(TESTFLAGS) ./test/e2e/torture
 
 .PHONY: outbox-torture
-outbox-torture: program ## kill the leader N=200 times while it reads an outbox, with faults of PostgreSQL and PgBouncer between
+outbox-torture: ## kill the leader N=200 times while it reads an outbox, with faults of PostgreSQL and PgBouncer between
 	HAREPOST_OUTBOX_N=$(call GIVEN,N,200) go test -count=1 -timeout 0 -v -run TestOutboxLosesAndRepeatsNothing $(TESTFLAGS) ./test/e2e/sources
 
 cluster-catchup: ## test snapshot catch-up after N=1000000 missed sends, under load and with either side killed (2 GB in TMPDIR, 2 GB of memory, 15 minutes)
@@ -203,7 +211,7 @@ model: ## check the scheduler and its wheel against their models for STEPS=10000
 	HAREPOST_SCHEDULER_STEPS=$(STEPS) HAREPOST_WHEEL_STEPS=$(STEPS) go test -count=1 -timeout 0 -v -run 'AtLength' $(TESTFLAGS) ./scheduler/...
 
 .PHONY: delivery-model
-delivery-model: ## play N=1000 random scripts of sends, messages and faults, and compare all views with a ledger
+delivery-model: program ## play N=1000 random scripts of sends, messages and faults, and compare all views with a ledger
 	go test -count=1 -timeout 0 -v $(TESTFLAGS) ./test/model -rapid.checks=$(call GIVEN,N,1000)
 
 bench: build ## compare throughput with a log-only and a stateless forwarder; bin/harepost bench has more scenarios
@@ -248,15 +256,15 @@ profile: build ## one round of bench, with CPU profiles of server and forwarders
 BENCHED = $(shell grep -rl --include='*_test.go' --exclude-dir=tools --exclude-dir=out '^func Benchmark' . | xargs -n1 dirname | sort -u)
 
 # tee hides the exit status of go test, so microbench.ok records success.
-microbench: ## Go benchmarks matching BENCH=. of all packages or PKG=./wal, COUNT=10 times each, into out/bench.txt
+microbench: program ## Go benchmarks matching BENCH=. of all packages or PKG=./wal, COUNT=10 times each, into out/bench.txt
 	@mkdir -p out
 	@rm -f out/microbench.ok
 	@(go test -run '^$$' -bench '$(BENCH)' -benchmem -count=$(call GIVEN,COUNT,10) -timeout 0 $(TESTFLAGS) $(call GIVEN,PKG,$(BENCHED)) \
 		&& touch out/microbench.ok) | tee out/bench.txt
 	@rm out/microbench.ok 2>/dev/null || { echo "*** a benchmark failed: see above" >&2; exit 1; }
 
-microbench-smoke: ## run every Go benchmark once, and the allocation tests without -race
-	go test -count=1 -run Alloc -bench . -benchtime 1x -benchmem $(TESTFLAGS) $(call GIVEN,PKG,$(BENCHED))
+microbench-smoke: program ## run every Go benchmark once
+	$(GOTEST) -count=1 -run '^$$' -bench . -benchtime 1x -benchmem $(TESTFLAGS) $(call GIVEN,PKG,$(BENCHED))
 
 benchstat: ## compare OLD=before.txt with NEW=out/bench.txt
 	@if [ ! -f "$(OLD)" ] || [ ! -f "$(NEW)" ]; then \
@@ -269,28 +277,33 @@ vuln: ## check reachable code against the Go vulnerability database
 openapi-client: ## generate clients from the OpenAPI documents with npm and run them against a server
 	tools/openapi-client/run.sh
 
+.PHONY: lint-release
+lint-release: ## actionlint and shellcheck on the release's workflow and scripts
+	actionlint .github/workflows/*.yml
+	shellcheck tools/build.sh tools/release.sh tools/sized-tests.sh
+
 .PHONY: lint-js
 lint-js: ## ESLint and strict type checks of the JavaScript that tools/jscheck/exempt.txt does not list, with npm
 	tools/jscheck/run.sh
 
 .PHONY: svix-clients
-svix-clients: program ## run Svix's client libraries and their own tests against a server; SVIX_CHECKOUT=path adds Python
+svix-clients: ## run Svix's client libraries and their own tests against a server; SVIX_CHECKOUT=path adds Python
 	tools/svix-clients/run.sh $(TESTFLAGS)
 
 .PHONY: qstash-client
-qstash-client: program ## call every method of QStash's client library against a server, with npm
+qstash-client: ## call every method of QStash's client library against a server, with npm
 	tools/npm-test.sh qstash-client $(TESTFLAGS)
 
 .PHONY: receivers
-receivers: program ## test OAuth2 with oidc-provider, and the signature presets with their companies' libraries, with npm
+receivers: ## test OAuth2 with oidc-provider, and the signature presets with their companies' libraries, with npm
 	tools/npm-test.sh receivers $(TESTFLAGS)
 
 .PHONY: browser-test
-browser-test: program ## test the console and the portal in Chromium, with npm; SCREENSHOTS=out/shots keeps pictures
+browser-test: ## test the console and the portal in Chromium, with npm; SCREENSHOTS=out/shots keeps pictures
 	SCREENSHOTS=$(abspath $(SCREENSHOTS)) api/internal/console/browsertest/run.sh $(TESTFLAGS)
 
 .PHONY: console-timing
-console-timing: program ## store N=10000000 deliveries, and time the console and the portal in Chromium; DATA=dir keeps the store for the next run
+console-timing: ## store N=10000000 deliveries, and time the console and the portal in Chromium; DATA=dir keeps the store for the next run
 	N=$(call GIVEN,N,10000000) DATA=$(abspath $(DATA)) api/internal/console/browsertest/run.sh timing.js
 
 api-docs: ## generate docs/api-reference.md from api/openapi.json
