@@ -313,5 +313,9 @@ api-docs: ## generate docs/api-reference.md from api/openapi.json
 manifests: ## generate deploy/kubernetes from the Helm chart, and copy the alerts and the dashboard into it
 	tools/manifests.sh
 
+.PHONY: zones
+zones: ## renew the built-in time zone rules from IANA, or FROM=2026f, or FROM=/usr/share/zoneinfo
+	tools/zones.sh "$(FROM)"
+
 clean: ## remove build and test output
 	rm -rf bin out tools/jscheck/node_modules tools/openapi-client/node_modules tools/openapi-client/out tools/qstash-client/node_modules tools/receivers/node_modules tools/svix-clients/javascript/node_modules

@@ -14,12 +14,14 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/script"
 	"github.com/harepost/harepost/internal/script/worker"
+	"github.com/harepost/harepost/internal/timezone"
 )
 
 func main() {
 	if len(os.Args) > 1 && os.Args[1] == script.WorkerCommand {
 		os.Exit(worker.Main(os.Args[2:]))
 	}
+	timezone.SetLocal()
 	ctx, stop := context.WithCancel(context.Background())
 	sh := &terminal.Shell{Ctx: ctx, In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Signals: terminal.HandleSignals(stop)}
 	status := run(sh, os.Args[1:])

@@ -34,6 +34,9 @@ func (e *Expression) Next(after time.Time) time.Time {
 	return time.Time{}
 }
 
+// Has reports whether t is one of the times.
+func (e *Expression) Has(t time.Time) bool { return e.Next(t.Add(-time.Second)).Equal(t) }
+
 // Upcoming returns the next n times after the given one, or as many as there are.
 func (e *Expression) Upcoming(after time.Time, n int) (times []time.Time) {
 	for len(times) < n {
@@ -46,7 +49,7 @@ func (e *Expression) Upcoming(after time.Time, n int) (times []time.Time) {
 }
 
 // Through returns the last time up to and including until, and the number of times from first to
-// that one. first must be a time of the expression, and not after until. The work grows with the
+// that one. first counts as a time, and must not be after until. The work grows with the
 // days between them, not with the times.
 func (e *Expression) Through(first, until time.Time) (last time.Time, count int) {
 	for next := first; !next.IsZero() && !next.After(until); next = e.Next(last) {

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/harepost/harepost/internal/timezone"
 )
 
 // MaxBytes is the length of the longest expression. It has space for every minute in a list.
@@ -63,7 +65,7 @@ func Parse(text, zone string) (*Expression, error) {
 		}
 		words, zone, inZone = words[1:], name, false
 	}
-	location, known := loadZone(zone)
+	location, known := timezone.Current().Load(zone)
 	if !known && inZone {
 		return nil, &Error{InZone: true, Value: zone, Reason: zoneRule}
 	} else if !known {
@@ -99,6 +101,9 @@ func hasZone(text string) bool {
 	text = strings.TrimSpace(text)
 	return strings.HasPrefix(text, "CRON_TZ=") || strings.HasPrefix(text, "TZ=")
 }
+
+// NamesZone reports whether one of the two arguments of Parse names a zone.
+func NamesZone(text, zone string) bool { return zone != "" || hasZone(text) }
 
 // WithZone returns one text for the two arguments of Parse.
 func WithZone(text, zone string) string {

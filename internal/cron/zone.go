@@ -2,46 +2,26 @@ package cron
 
 import (
 	"math"
-	"regexp"
-	"strings"
-	"sync"
+	"slices"
 	"time"
-	_ "time/tzdata" // the container image has no zone files
 )
 
 const zoneRule = "it must be a name from the IANA database with its capitals, such as Europe/Berlin or UTC"
 
-// zoneName excludes the files that only some machines have, such as localtime and posix/Japan.
-var zoneName = regexp.MustCompile(`^[A-Z][\w+-]{0,20}(/[A-Z][\w+-]{0,20}){0,2}$`)
+// offsetYears is how far Shifts looks back. Rules that are out of date continue an earlier offset.
+const offsetYears = 5
 
-// maxZones bounds the cache. The database has about 600 names, but some file systems ignore case.
-const maxZones = 2048
-
-// zones caches the loaded zones, because time.LoadLocation reads a file each time.
-var zones = struct {
-	sync.Mutex
-	byName map[string]*time.Location
-}{byName: make(map[string]*time.Location)}
-
-// loadZone returns the zone with a name, or UTC for "".
-func loadZone(name string) (_ *time.Location, known bool) {
-	if name == "" {
-		return time.UTC, true
+// Shifts returns how far the zone's other recent offsets are ahead of the one at t. If other rules
+// have put a wall time at t, these rules put it one of those durations later.
+func (e *Expression) Shifts(t time.Time) (shifts []time.Duration) {
+	own, since := periodAt(e.zone, t.Unix()), t.AddDate(-offsetYears, 0, 0).Unix()
+	for p := own; p.start > since; {
+		p = periodAt(e.zone, p.start-1)
+		if shift := time.Duration(p.offset-own.offset) * time.Second; shift != 0 && !slices.Contains(shifts, shift) {
+			shifts = append(shifts, shift)
+		}
 	}
-	zones.Lock()
-	zone := zones.byName[name]
-	zones.Unlock()
-	if zone != nil || name == "Local" || !zoneName.MatchString(name) {
-		return zone, zone != nil
-	}
-	name = strings.Clone(name) // it may be a part of a request
-	zone, err := time.LoadLocation(name)
-	zones.Lock()
-	defer zones.Unlock()
-	if err == nil && len(zones.byName) < maxZones {
-		zones.byName[name] = zone
-	}
-	return zone, err == nil
+	return shifts
 }
 
 // A period is a span of time in which a zone has one offset. All fields are seconds.

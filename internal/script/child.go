@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"sync/atomic"
 	"time"
+
+	"github.com/harepost/harepost/internal/timezone"
 )
 
 // A child is a worker process. Only the call that has taken it from its class uses it.
@@ -37,7 +39,7 @@ var (
 
 func startChild(program string, args ...string) (*child, error) {
 	cmd := exec.Command(program, args...)
-	cmd.Args[0], cmd.Env = "harepost", []string{}
+	cmd.Args[0], cmd.Env = "harepost", timezone.Current().Environ()
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@
 //     time.Sleep, or a wait for only a new timer, such as <-time.After(d). A timeout in a select
 //     with other cases is allowed.
 //   - Only tests below the folder test run the program, through harnesstest.Program or Released.
+//   - Only internal/timezone calls time.LoadLocation.
 //   - Imports between top-level folders run one way, and only tests import the folder test.
 //
 // Usage: signs DIR. It reads every Go file below DIR, except in testdata, vendor, hidden

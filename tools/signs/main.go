@@ -93,6 +93,9 @@ func (c *checker) file(path string) error {
 	if !strings.HasPrefix(path, filepath.Join(c.root, "test")+string(filepath.Separator)) {
 		c.programRuns(file)
 	}
+	if filepath.Dir(path) != filepath.Join(c.root, "internal", "timezone") {
+		c.zoneLoads(file)
+	}
 	c.importDirection(path, file)
 	c.unfinished(file)
 	c.vagueWording(file)
@@ -190,6 +193,15 @@ func (c *checker) programRuns(file *ast.File) {
 		}
 		if pkg, ok := s.X.(*ast.Ident); ok && pkg.Name == "harnesstest" {
 			c.report(s.Pos(), "a test that runs the program: move it to test/e2e")
+		}
+	}
+}
+
+// zoneLoads reports calls of time.LoadLocation, whose rules are the machine's, however old.
+func (c *checker) zoneLoads(file *ast.File) {
+	for n := range ast.Preorder(file) {
+		if callsTime(n, "LoadLocation") {
+			c.report(n.Pos(), "a zone from the machine: use timezone.Current().Load")
 		}
 	}
 }

@@ -55,6 +55,8 @@ func TestFindings(t *testing.T) {
 		check("an import against the direction", importing(pair[0], pair[1]),
 			pair[0]+":4: "+from+" must not import "+pair[1]+": imports between top-level folders run one way")
 	}
+	const load = "// Package p is documented.\npackage p\n\nimport \"time\"\n\nvar z, _ = time.LoadLocation(\"CET\")\n"
+	check("a zone from the machine", "== a.go\n"+load+"== internal/timezone/a.go\n"+load, "a.go:6: a zone from the machine: use timezone.Current().Load")
 	const sleep = "package p\n\nimport \"time\"\n\nfunc f() { time.Sleep(1) }\n"
 	check("a test that sleeps", doc+"== a_test.go\n"+sleep,
 		"a_test.go:5: a test that sleeps: step a clock, use testing/synctest, or wait for a condition")

@@ -27,6 +27,7 @@ const keptInterpreters = 64
 // Main serves the jobs on standard input until that ends, and returns the exit status.
 func Main(args []string) int {
 	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // the server still needs it while it drains
+	useZoneRules()                                               // while files can be read
 	runtime.GOMAXPROCS(2)                                        // for the script and the watchdog
 	debug.SetGCPercent(400)
 	time.Local = time.UTC
