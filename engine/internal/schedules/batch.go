@@ -102,7 +102,7 @@ func (b *batch) takeTurn(a account.ID) {
 func (b *batch) examine(st *step) (changes bool) {
 	s := b.service
 	var err error
-	st.schedule, err = s.schedules.Get(st.account, st.id)
+	st.schedule, err = s.read(st.key)
 	switch v := &st.schedule; {
 	case isGone(err):
 		return false

@@ -106,6 +106,7 @@ func (s *Service) edit(ctx context.Context, k key, upsert bool, change func(*rec
 			return err // an unknown result ends the term
 		}
 		s.runs[record.RunMissed].Add(v.Missed - missed)
+		applyZoneRules(&v)
 		if s.table.replace(term, k, &v, s.core.Now()); s.core.Term() != term {
 			s.table.add(k, &v, s.core.Now()) // the catalog may have used the next term
 		}
@@ -128,6 +129,7 @@ func setTimes(v *record.Schedule, set *Settings, now time.Time) error {
 	if sameTimes && set.Paused == v.Paused {
 		return nil
 	}
+	applyZoneRules(v)
 	times, err := cron.Parse(set.Cron, set.Zone)
 	switch {
 	case sameTimes && set.Paused: // also if this node lacks the zone
@@ -135,7 +137,7 @@ func setTimes(v *record.Schedule, set *Settings, now time.Time) error {
 		return err
 	case times.Next(now).IsZero():
 		return times.NoTimesError()
-	case !set.Paused && isDue(v, now) && times.Next(v.NextAt.Add(-time.Second)).Equal(v.NextAt):
+	case !set.Paused && isDue(v, now) && times.Has(v.NextAt):
 		v.Cron, v.Zone = set.Cron, set.Zone
 		return nil
 	}

@@ -19,6 +19,12 @@
 // Runs follow core.Now, since a leap ahead cannot be told from downtime. If that time goes back by
 // more than maxSetBack, the schedules continue from the new time and leave out their recent runs.
 //
+// # Zone rules
+//
+// A stored next time may come from other rules: those of an earlier release, or of another node.
+// The leader corrects it whenever it reads the schedule, and stores only the time that follows the
+// run. So a start writes nothing, and a leader with the other rules finds the time that it expects.
+//
 // # Goroutines
 //
 // The engine runs [Service.Run] in one goroutine. It finds the due schedules in a timetable in

@@ -34,11 +34,19 @@ func plan(s *record.Schedule, times *cron.Expression, now time.Time) {
 // nextAfter is times.Next without the runs that a clock which was ahead has made.
 func nextAfter(s *record.Schedule, times *cron.Expression, after time.Time) time.Time {
 	next := times.Next(after)
-	for slices.ContainsFunc(s.Recent, func(r record.Run) bool { return r.Outcome == record.RunMade && !r.Manual && r.PlannedAt.Equal(next) }) {
+	for hasRun(s, next) {
 		next = times.Next(next)
 	}
 	return next
 }
+
+// hasRun reports whether one of a schedule's recent runs was made for a time.
+func hasRun(s *record.Schedule, at time.Time) bool {
+	return slices.ContainsFunc(s.Recent, func(r record.Run) bool { return isPlannedRun(&r) && r.PlannedAt.Equal(at) })
+}
+
+// isPlannedRun reports whether a run was made, and not on request.
+func isPlannedRun(r *record.Run) bool { return r.Outcome == record.RunMade && !r.Manual }
 
 // note counts runs, and adds them to the schedule's list. It returns them.
 func note(s *record.Schedule, r record.Run, now time.Time) record.Run {

@@ -55,13 +55,22 @@ const upcomingTimes = 5
 func (s *Service) Get(ctx context.Context, a account.ID, id string, o ReadOptions) (view Schedule, err error) {
 	k := key{a, id}
 	err = s.withLock(ctx, k, func() error { // so that its records belong together
-		v, err := s.schedules.Get(a, id)
+		v, err := s.read(k)
 		if err == nil {
 			view, err = s.view(k, &v, o)
 		}
 		return err
 	})
 	return view, err
+}
+
+// read returns a stored schedule, with its next time by this node's zone rules.
+func (s *Service) read(k key) (record.Schedule, error) {
+	v, err := s.schedules.Get(k.account, k.id)
+	if err == nil {
+		applyZoneRules(&v)
+	}
+	return v, err
 }
 
 // maxPageBytes ends a page with large bodies early.

@@ -7,6 +7,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/timezone"
 )
 
 const (
@@ -65,24 +66,33 @@ func (s *Service) fill(term uint64, now time.Time) {
 	if s.refillAt = (time.Time{}); term == 0 {
 		return
 	}
+	moved := 0
 	for _, a := range s.core.State().Directory().Accounts() {
-		if err := s.fillAccount(a, now); err != nil && s.core.Err() == nil {
+		n, err := s.fillAccount(a, now)
+		if moved += n; err != nil && s.core.Err() == nil {
 			s.errors.Inc()
 			s.core.Logger.Error("some schedules cannot be read, so they do not run; trying again in a minute", "account", a, "error", err)
 			s.refillAt = now.Add(errorWait)
 		}
 	}
+	if moved > 0 {
+		s.core.Logger.Info("schedules were planned with other time zone rules, and their next runs have moved", "schedules", moved, "zone_rules", timezone.Current().Version)
+	}
 }
 
-func (s *Service) fillAccount(a account.ID, now time.Time) error {
+// fillAccount adds an account's schedules, and returns how many of them the zone rules have moved.
+func (s *Service) fillAccount(a account.ID, now time.Time) (moved int, err error) {
 	var malformed error
 	lower, upper := record.Schedules.Range()
-	err := s.core.Read(func(st *state.State) error {
+	err = s.core.Read(func(st *state.State) error {
 		if !st.Records().Used() {
 			return nil
 		}
 		return st.Records().Visit(a, lower, upper, false, func(_, value []byte) (bool, error) {
 			if v, err := record.Schedules.Decode(value, nil); err == nil {
+				if applyZoneRules(&v) {
+					moved++
+				}
 				s.table.add(key{a, v.ID}, &v, now)
 			} else {
 				malformed = err
@@ -90,5 +100,5 @@ func (s *Service) fillAccount(a account.ID, now time.Time) error {
 			return true, nil
 		})
 	})
-	return errors.Join(err, malformed)
+	return moved, errors.Join(err, malformed)
 }
