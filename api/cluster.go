@@ -105,6 +105,8 @@ type Member struct {
 	Version string // its Harepost version; empty if unknown
 	Voter   bool
 
+	ZoneRules string // the release of its time zone rules; empty if unknown
+
 	// Known reports whether the fields below are set. The leader knows them for every node, a
 	// follower only for itself.
 	Known      bool

@@ -183,9 +183,9 @@ func TestClusterStatus(t *testing.T) {
 	s.do("GET", "/v1/cluster", adminToken, "").wantBody(`{"node_id":"n1","role":"leader","term":3,"leader_id":"n1",` +
 		`"commit_index":100,"applied_index":100,"lag_entries":0,"leader_contact_ms":0,"cluster_id":"8f0c","version":"",` +
 		`"last_index":101,"snapshot_index":50,"snapshot_at":"TIME","nodes":\[` +
-		`{"node_id":"n1","address":"127.0.0.1:7401","api_url":"http://127.0.0.1:8081","version":"1","voter":true,"reachable":true,"contact_ms":0,"lag_entries":0,"lag_bytes":0},` +
-		`{"node_id":"n2","address":"127.0.0.1:7402","api_url":null,"version":null,"voter":true,"reachable":false,"contact_ms":3000,"lag_entries":70000,"lag_bytes":9000000},` +
-		`{"node_id":"n3","address":"127.0.0.1:7403","api_url":null,"version":null,"voter":false,"reachable":null,"contact_ms":null,"lag_entries":null,"lag_bytes":null}\]}`)
+		`{"node_id":"n1","address":"127.0.0.1:7401","api_url":"http://127.0.0.1:8081","version":"1","zone_rules":null,"voter":true,"reachable":true,"contact_ms":0,"lag_entries":0,"lag_bytes":0},` +
+		`{"node_id":"n2","address":"127.0.0.1:7402","api_url":null,"version":null,"zone_rules":null,"voter":true,"reachable":false,"contact_ms":3000,"lag_entries":70000,"lag_bytes":9000000},` +
+		`{"node_id":"n3","address":"127.0.0.1:7403","api_url":null,"version":null,"zone_rules":null,"voter":false,"reachable":null,"contact_ms":null,"lag_entries":null,"lag_bytes":null}\]}`)
 	if !s.do("DELETE", "/v1/cluster/nodes/needed?force=true", adminToken, "").want2xx() {
 		t.Error("a forced removal is refused")
 	}

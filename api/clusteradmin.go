@@ -136,6 +136,7 @@ type memberJSON struct {
 	Address    string  `json:"address"`
 	API        *string `json:"api_url"`
 	Version    *string `json:"version"`
+	ZoneRules  *string `json:"zone_rules"`
 	Voter      bool    `json:"voter"`
 	Reachable  *bool   `json:"reachable"`
 	Contact    *int64  `json:"contact_ms"`
@@ -144,7 +145,7 @@ type memberJSON struct {
 }
 
 func showMember(m *Member) memberJSON {
-	v := memberJSON{ID: m.ID, Address: m.Address, API: jsonenc.OrNull(m.API), Version: jsonenc.OrNull(m.Version), Voter: m.Voter}
+	v := memberJSON{ID: m.ID, Address: m.Address, API: jsonenc.OrNull(m.API), Version: jsonenc.OrNull(m.Version), ZoneRules: jsonenc.OrNull(m.ZoneRules), Voter: m.Voter}
 	if m.Known {
 		v.Reachable, v.LagEntries, v.LagBytes = &m.Reachable, &m.LagEntries, &m.LagBytes
 		v.Contact = jsonenc.If(m.Contact >= 0, m.Contact.Milliseconds())

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/timezone"
 )
 
 // health reports liveness and readiness.
@@ -21,13 +22,16 @@ type health struct {
 	draining *atomic.Bool // set by Server.Drain
 }
 
-// healthz handles GET /healthz: the process is alive. The response identifies the build.
+// healthz handles GET /healthz: the process is alive. The response identifies the build and its zone rules.
 func (h *health) healthz(c *web.Call) error {
+	rules := timezone.Current()
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
-		Status   string  `json:"status"`
-		Version  *string `json:"version"`
-		Revision *string `json:"revision"`
-	}{"ok", jsonenc.OrNull(h.o.Version), jsonenc.OrNull(h.o.Revision)})
+		Status          string  `json:"status"`
+		Version         *string `json:"version"`
+		Revision        *string `json:"revision"`
+		ZoneRules       string  `json:"zone_rules"`
+		ZoneRulesOrigin string  `json:"zone_rules_origin"`
+	}{"ok", jsonenc.OrNull(h.o.Version), jsonenc.OrNull(h.o.Revision), rules.Version, rules.Origin})
 }
 
 // readyz handles GET /readyz.

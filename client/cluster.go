@@ -32,6 +32,7 @@ type ClusterNode struct {
 	Address    string   `json:"address"`
 	APIURL     *string  `json:"api_url"`
 	Version    *string  `json:"version"`
+	ZoneRules  *string  `json:"zone_rules"` // the release of its time zone rules
 	Voter      bool     `json:"voter"`
 	Reachable  *bool    `json:"reachable"`
 	ContactMS  *float64 `json:"contact_ms"` // time since its last response

@@ -67,13 +67,14 @@ type Schedule struct {
 
 // A ScheduleRun is a run that was made, or consecutive ones that were not.
 type ScheduleRun struct {
-	PlannedAt time.Time `json:"planned_at"` // of the first
-	Outcome   string    `json:"outcome"`    // made, skipped or missed
-	Count     int64     `json:"count"`
-	Manual    bool      `json:"manual"`             // see RunSchedule
-	QueueID   string    `json:"queue_id,omitempty"` // of its delivery, if it was made
-	Status    string    `json:"status,omitempty"`   // of that delivery, until retention removes it
-	Reason    string    `json:"reason,omitempty"`   // why it was missed
+	PlannedAt    time.Time `json:"planned_at"`              // of the first
+	PlannedLocal string    `json:"planned_local,omitempty"` // the same in the schedule's zone, as RFC 3339
+	Outcome      string    `json:"outcome"`                 // made, skipped or missed
+	Count        int64     `json:"count"`
+	Manual       bool      `json:"manual"`             // see RunSchedule
+	QueueID      string    `json:"queue_id,omitempty"` // of its delivery, if it was made
+	Status       string    `json:"status,omitempty"`   // of that delivery, until retention removes it
+	Reason       string    `json:"reason,omitempty"`   // why it was missed
 }
 
 // A ScheduleTime is a planned time.

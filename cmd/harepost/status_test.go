@@ -82,11 +82,11 @@ func TestStatusListsEachTroubleWithACommand(t *testing.T) {
 	}
 	api := &cmdtest.CannedServer{ResponsesByRoute: map[string][]string{
 		"GET /readyz":     {`200 {"status":"ready","accepting_sends":false,"detail":"storage is full",` + outages + `,"node":{"node_id":"n1","role":"leader","leader_id":"n1"}}`},
-		"GET /healthz":    {`200 {"version":"0.3.0"}`},
+		"GET /healthz":    {`200 {"version":"0.3.0","zone_rules":"2026f"}`},
 		"GET /metrics":    {"200 harepost_clock_leap_seconds -7200\nharepost_state_damaged_files 1\nharepost_tls_certificate_not_after_timestamp_seconds 1.7e+09\nharepost_cluster_certificate_not_after_timestamp_seconds 9e+09\n"},
 		"GET /v1/session": {`200 {"role":"operator","scope":"full"}`},
 		"GET /v1/stats": {`200 {"pending":67,"totals":{"accepted":1000},` + outages + `,"disk":{"data_bytes":95,"limit_bytes":100,"free_bytes":1,"total_bytes":100},"cluster":{"node_id":"n1","version":"0.3.0","nodes":[` +
-			`{"node_id":"n1"},{"node_id":"n2","reachable":false},{"node_id":"n3","reachable":true,"lag_entries":20000},{"node_id":"n4","version":"0.2.0"}]}}`},
+			`{"node_id":"n1","zone_rules":"2026f"},{"node_id":"n2","reachable":false,"zone_rules":"2027a"},{"node_id":"n3","reachable":true,"lag_entries":20000},{"node_id":"n4","version":"0.2.0"}]}}`},
 		"GET /v1/top/failing-endpoints?limit=100": list(endpoint, `{"state":"healthy","application":{"name":"Recovered"}}`, endpoint, endpoint, endpoint, endpoint, endpoint),
 
 		"GET /v1/certificates?limit=5": {`200 {"total":9,"data":[{"account_id":"acc_1","credential":"bank","expires_at":"2025-06-10T14:00:00Z"},` +
@@ -103,14 +103,15 @@ func TestStatusListsEachTroubleWithACommand(t *testing.T) {
 	defer server.Close()
 	t.Setenv("HAREPOST_URL", server.URL)
 	t.Setenv("HAREPOST_ADMIN_TOKEN", "t")
-	out := (&shop{t: t}).run("status", exit.Failed, "version 0.3.0, node n1, leader", "1,000 accepted", "does not accept sends: storage is full",
+	out := (&shop{t: t}).run("status", exit.Failed, "version 0.3.0, zone rules 2026f, node n1, leader", "1,000 accepted", "does not accept sends: storage is full",
 		"clock has leapt by 2.0 h", "behind this machine's", "damaged files", "certificate of the API expires", "of --max-data-bytes", "has only 1 B free",
 		"error    node n2 is unreachable", "node n3 is behind by 20,000 entries", "node n4 runs version 0.2.0",
+		"node n1 has the time zone rules 2026f, and another node 2027a",
 		"warning  Acme: https://erp.example/ has been failing since", "503 Service Unavailable; 60 messages wait", "in all, 6 endpoints",
 		"https://a.example:443 has an open breaker: timeout; 7 deliveries wait", "destinations get 'flow:a b' --account-id acc_1", "at least 1 dead letter",
 		"credential bank has a certificate that expired 2025", "credentials get bank --account-id acc_1", "Shop: https://b.example/ has a certificate that expires 2999",
 		"endpoints mtls show app_2 ep_2 --account-id acc_1", "in all, 9 certificates", "credentials expiring --all-accounts")
-	for text, want := range map[string]int{"the proxy is down": 1, "endpoints get acme ep_1": 5, "a.example:443 ": 2, "flow:ep_1": 0, "Recovered": 0, "busy.example": 0, "of the cluster": 0} {
+	for text, want := range map[string]int{"the proxy is down": 1, "endpoints get acme ep_1": 5, "a.example:443 ": 2, "flow:ep_1": 0, "Recovered": 0, "busy.example": 0, "of the cluster": 0, "has the time zone rules": 1} {
 		if got := strings.Count(out, text); got != want {
 			t.Errorf("%q appears %d times, want %d:\n%s", text, got, want, out)
 		}

@@ -59,8 +59,8 @@ func TestDistArchiveIsCompleteAndHasTheProgramOfImageAndTests(t *testing.T) {
 	s := newServer(t)
 	s.Program = []string{shipped}
 	s.start()
-	const health = `{"status":"ok","version":"1.2.0","revision":"` + exampleCommit + `"}`
-	if _, got := s.request(http.MethodGet, "/healthz", "", ""); strings.TrimSpace(got) != health {
+	const health = `{"status":"ok","version":"1.2.0","revision":"` + exampleCommit + `","zone_rules":"`
+	if _, got := s.request(http.MethodGet, "/healthz", "", ""); !strings.HasPrefix(got, health) {
 		t.Errorf("/healthz: %s, want %s", got, health)
 	}
 }

@@ -36,6 +36,7 @@ type runCountsJSON struct {
 
 type runJSON struct {
 	PlannedAt time.Time `json:"planned_at"`
+	Local     string    `json:"planned_local"`
 	Outcome   string    `json:"outcome"`
 	Count     int       `json:"count"`
 	Manual    bool      `json:"manual"`
@@ -97,7 +98,7 @@ func showListedSchedule(s *engine.Schedule) listedScheduleJSON {
 
 func showRuns(s *engine.Schedule) (runs []runJSON) {
 	for _, r := range s.Recent {
-		v := runJSON{PlannedAt: r.PlannedAt, Outcome: r.Outcome, Count: r.Count, Manual: r.Manual, Reason: r.Reason}
+		v := runJSON{PlannedAt: r.PlannedAt, Local: r.PlannedAt.In(s.Location).Format(time.RFC3339), Outcome: r.Outcome, Count: r.Count, Manual: r.Manual, Reason: r.Reason}
 		if !r.Delivery.IsZero() {
 			v.Delivery = r.Delivery.String()
 		}

@@ -31,6 +31,7 @@ type Member struct {
 	ID, Address string
 	API         string // empty before its first hello
 	Version     string // its program's version
+	ZoneRules   string // the release of its time zone rules; empty if unknown
 	Voter       bool
 	Self        bool
 	Leader      bool
@@ -46,9 +47,9 @@ func (m *Membership) Members() []Member {
 	for _, s := range c.servers {
 		n := Member{ID: string(s.ID), Address: string(s.Address), Voter: s.Suffrage == raft.Voter, Leader: string(s.ID) == me.LeaderID}
 		if n.ID == me.NodeID {
-			n.Self, n.API, n.Version, n.LastIndex, n.Heard = true, me.API, me.Version, me.LastIndex, m.o.Now()
+			n.Self, n.API, n.Version, n.ZoneRules, n.LastIndex, n.Heard = true, me.API, me.Version, me.ZoneRules, me.LastIndex, m.o.Now()
 		} else if k, ok := m.peers.get(n.ID); ok {
-			n.API, n.Version, n.LastIndex, n.Heard = k.API, k.version, k.last, k.heard
+			n.API, n.Version, n.ZoneRules, n.LastIndex, n.Heard = k.API, k.version, k.zoneRules, k.last, k.heard
 		}
 		list = append(list, n)
 	}

@@ -27,6 +27,9 @@ type Hello struct {
 	Protocol int    `json:"protocol"`
 	Version  string `json:"version"` // the program's version, for display
 
+	// ZoneRules is the release of the node's time zone rules, for display. 0.3.0 does not send it.
+	ZoneRules string `json:"zone_rules,omitempty"`
+
 	// Commands is the node's engine.Protocol. Nodes below version 3 neither send nor read this
 	// field; their commands have the version in Protocol.
 	Commands int `json:"commands,omitempty"`

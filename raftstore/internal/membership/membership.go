@@ -19,6 +19,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/internal/timezone"
 	"github.com/harepost/harepost/internal/wake"
 	"github.com/harepost/harepost/raftstore/internal/peernet"
 )
@@ -312,7 +313,7 @@ func (m *Membership) consensus() Consensus {
 func (m *Membership) hello() Hello {
 	me := m.identity.get()
 	h := Hello{
-		Protocol: Protocol, Commands: commandVersion, Version: m.o.Version,
+		Protocol: Protocol, Commands: commandVersion, Version: m.o.Version, ZoneRules: timezone.Current().Version,
 		ClusterID: me.ClusterID, NodeID: me.NodeID, Directory: me.Directory, Since: me.Since, Lives: me.Lives,
 		Address: m.o.Address, API: m.o.API, Promise: me.Promise,
 		Peers: m.peers.addresses(),

@@ -30,14 +30,15 @@ type peer struct {
 	Address     string `json:"address"`
 	API         string `json:"api,omitempty"`
 
-	admitted bool      // verified since this node started
-	unsaved  bool      // its incarnation is not on disk yet, so Admit refuses it
-	version  string    // its program's version
-	protocol int       // see Hello.Commands
-	unfit    string    // why it should not lead; empty if it may
-	last     uint64    // the last log index that it reported
-	heard    time.Time // time of its last hello or AppendEntries response
-	answered time.Time // time of its last AppendEntries response
+	admitted  bool      // verified since this node started
+	unsaved   bool      // its incarnation is not on disk yet, so Admit refuses it
+	version   string    // its program's version
+	zoneRules string    // see Hello.ZoneRules
+	protocol  int       // see Hello.Commands
+	unfit     string    // why it should not lead; empty if it may
+	last      uint64    // the last log index that it reported
+	heard     time.Time // time of its last hello or AppendEntries response
+	answered  time.Time // time of its last AppendEntries response
 }
 
 // peers holds the peer records, stored in DIR/cluster/peers.json. Losing the file only loses the
@@ -133,7 +134,7 @@ func (p *peers) trust(h *Hello, now time.Time) error {
 	}
 	k.Since, k.Incarnation, k.Life, k.Address, k.API = h.Since, incarnation.Incarnation, incarnation.ID, h.Address, h.API
 	k.admitted, k.version, k.protocol, k.unfit, k.heard = true, h.Version, h.commandVersion(), h.Unfit, now
-	k.last = max(k.last, h.LastIndex)
+	k.zoneRules, k.last = h.ZoneRules, max(k.last, h.LastIndex)
 	if fresh {
 		k.last = h.LastIndex
 	}

@@ -125,7 +125,7 @@ test("the overview shows a busy day, a full disk and a lagging node", async (t) 
   await follow(link(page, "Overview"));
   await see(page.getByRole("alert"), "Sends are refused");
   const [first, , third] = await rows(page, "Nodes").allTextContents();
-  assert.match(first, /n1.*Leader.*Up to date/);
+  assert.match(first, /n1.*Leader.*Up to date.*2026f/);
   assert.match(third, /n3.*Follower.*Unreachable.*1,200 entries/);
   await checkView(page, "console-overview-cluster");
 });

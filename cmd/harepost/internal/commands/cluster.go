@@ -38,12 +38,12 @@ func printCluster(sh *terminal.Shell, s *client.ClusterStatus) {
 		leader = "leader " + p.Bold(terminal.Printable(*s.LeaderID))
 	}
 	fmt.Fprintf(out, "cluster %s   %s, term %d\n\n", terminal.Printable(s.ClusterID), leader, s.Term)
-	t := terminal.NewTable("NODE", "ROLE", "STATE", "BEHIND", "ADDRESS", "API", "VERSION")
+	t := terminal.NewTable("NODE", "ROLE", "STATE", "BEHIND", "ADDRESS", "API", "VERSION", "ZONE RULES")
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		state := nodeState(s, n)
 		t.Add(terminal.Plain(terminal.Printable(n.NodeID)), terminal.Plain(nodeRole(s, n)), terminal.Painted(state, nodeColour(p, state)), terminal.Plain(behindText(n)),
-			terminal.Plain(terminal.Printable(n.Address)), terminal.Plain(textOr(n.APIURL, "-")), terminal.Plain(textOr(n.Version, "-")))
+			terminal.Plain(terminal.Printable(n.Address)), terminal.Plain(textOr(n.APIURL, "-")), terminal.Plain(textOr(n.Version, "-")), terminal.Plain(textOr(n.ZoneRules, "-")))
 	}
 	t.Write(out, p, "")
 	fmt.Fprintf(out, "\nreported by %s: %s, last index %s, committed %s, %s not applied yet, snapshot %s\n", terminal.Printable(s.NodeID), s.Role,

@@ -46,6 +46,8 @@ type statusServer struct {
 	URL     string `json:"url"`
 	Version string `json:"version,omitempty"`
 	Node    string `json:"node,omitempty"`
+
+	ZoneRules string `json:"zone_rules,omitempty"`
 }
 
 type statusDay struct {
@@ -100,7 +102,7 @@ func (s *survey) print(w io.Writer) {
 		parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" })
 		fmt.Fprintf(w, "%s %s\n", p.Dim(fmt.Sprintf("%-14s", label)), terminal.Printable(strings.Join(parts, ", ")))
 	}
-	row("server", s.Server.URL, labeled("version", s.Server.Version), s.Server.Node)
+	row("server", s.Server.URL, labeled("version", s.Server.Version), labeled("zone rules", s.Server.ZoneRules), s.Server.Node)
 	for _, c := range s.Credentials {
 		if c.Account != nil {
 			row("account", c.Account.text())

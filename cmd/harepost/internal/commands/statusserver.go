@@ -43,9 +43,9 @@ func (s *survey) checkServer() error {
 		s.checkClock(date, asked, time.Now())
 	}
 	if _, body, err := probe(s.ctx, h, base+"/healthz", maxHealthBytes); err == nil {
-		var build struct{ Version string }
-		_ = json.Unmarshal(body, &build) // the version is optional
-		s.Server.Version = build.Version
+		var build statusServer
+		_ = json.Unmarshal(body, &build) // the versions are optional
+		s.Server.Version, s.Server.ZoneRules = build.Version, build.ZoneRules
 	}
 	if resp, body, err := probe(s.ctx, h, base+"/metrics", maxMetricsBytes); err == nil && resp.StatusCode == http.StatusOK {
 		s.checkMetrics(string(body))
@@ -169,8 +169,19 @@ func (s *survey) checkDisk(d *diskUsage) {
 
 func (s *survey) checkCluster(c *client.ClusterStatus) {
 	const command = "harepost cluster status"
+	newestRules := ""
+	for _, n := range c.Nodes {
+		if n.ZoneRules != nil {
+			newestRules = max(newestRules, *n.ZoneRules)
+		}
+	}
 	for i := range c.Nodes {
-		switch n := &c.Nodes[i]; {
+		n := &c.Nodes[i]
+		if n.ZoneRules != nil && *n.ZoneRules != newestRules {
+			s.addWarning("cluster", command, "node %s has the time zone rules %s, and another node %s: schedules follow the leader's, so update its tzdata and restart it",
+				n.NodeID, *n.ZoneRules, newestRules)
+		}
+		switch {
 		case n.NodeID == c.NodeID:
 		case n.Reachable != nil && !*n.Reachable:
 			s.addError("cluster", command, "node %s is %s", n.NodeID, nodeState(c, n))

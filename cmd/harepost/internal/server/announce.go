@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
+	"github.com/harepost/harepost/internal/timezone"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -26,6 +28,7 @@ func (srv *Server) announce() {
 	if url := srv.ConsoleURL(); url != "" {
 		srv.log.Info("the web console is ready: sign in with an API key or the admin token", "console", url)
 	}
+	srv.announceZoneRules(timezone.Current())
 	warnOfPlatform(srv.log, runtime.GOOS)
 	srv.announceProxy(os.Getenv)
 	srv.warnOfExposure()
@@ -35,6 +38,14 @@ func (srv *Server) announce() {
 	if datadir.WasReplaced(srv.cfg.DataDir) {
 		srv.log.Warn("a restore has set old data aside, which no erasure or retention reaches: delete it when you no longer need it",
 			"folders", datadir.ReplacedPattern(srv.cfg.DataDir))
+	}
+}
+
+// announceZoneRules logs the time zone rules, and why the machine's are not or not wholly used.
+func (srv *Server) announceZoneRules(rules *timezone.Rules) {
+	srv.log.Info("using time zone rules", "zone_rules", rules.Version, "origin", cmp.Or(rules.Path, rules.Origin))
+	for _, problem := range rules.Problems {
+		srv.log.Warn("some of the machine's time zone rules cannot be used", "error", problem)
 	}
 }
 

@@ -45,7 +45,7 @@ func newFakeCluster(role raft.RaftState, leader raft.ServerID) *clusterAdapter {
 				{ID: "n3", Address: "a3:1"},
 			},
 		}},
-		memberInfo: func(id string) (string, string) { return "http://" + id, "v1" },
+		memberInfo: func(id string) raftstore.Member { return raftstore.Member{API: "http://" + id, Version: "v1"} },
 		clusterID:  func() string { return "c1" },
 	}
 }

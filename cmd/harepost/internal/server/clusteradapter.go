@@ -33,8 +33,8 @@ type clusterAdapter struct {
 	log clusterLog
 
 	forward    func(ctx context.Context, address string, req *fasthttp.Request, resp *fasthttp.Response) error
-	memberInfo func(id string) (api, version string) // API URL and version reported by a node
-	clusterID  func() string                         // id of the cluster
+	memberInfo func(id string) raftstore.Member // what a node has reported; zero if unknown
+	clusterID  func() string                    // id of the cluster
 	remove     func(ctx context.Context, id string, force bool) error
 	transfer   func(ctx context.Context, id string) error
 
@@ -126,8 +126,8 @@ func (d *clusterAdapter) Status() api.ClusterStatus {
 }
 
 func (d *clusterAdapter) member(st *raftstore.Status, p *raftstore.PeerStatus) api.Member {
-	m := api.Member{ID: string(p.ID), Address: string(p.Address), Voter: p.Voter}
-	m.API, m.Version = d.memberInfo(m.ID)
+	info := d.memberInfo(string(p.ID))
+	m := api.Member{ID: string(p.ID), Address: string(p.Address), Voter: p.Voter, API: info.API, Version: info.Version, ZoneRules: info.ZoneRules}
 	if m.ID != d.id && st.Role != raft.Leader {
 		return m
 	}

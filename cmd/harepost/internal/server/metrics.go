@@ -7,6 +7,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/harepost/harepost/api"
+	"github.com/harepost/harepost/internal/timezone"
 )
 
 func (srv *Server) writeMetrics(w io.Writer) {
@@ -16,6 +17,8 @@ func (srv *Server) writeMetrics(w io.Writer) {
 	metrics.WriteGaugeUint64(w, "harepost_target_connections_idle", uint64(max(conns.IdleConns, 0)))
 	metrics.WriteProcessMetrics(w)
 	srv.traces.WriteMetrics(w)
+	rules := timezone.Current()
+	fmt.Fprintf(w, "harepost_zone_rules_info{version=%q,origin=%q} 1\n", rules.Version, rules.Origin)
 	if srv.backups != nil {
 		srv.backups.WriteMetrics(w)
 	}

@@ -164,13 +164,13 @@ func explainNode(dir string, err error) error {
 func (c *clusterNode) newAdapter(nodeID string) *clusterAdapter {
 	return &clusterAdapter{
 		id: nodeID, log: c.node, forward: c.client.Do, clusterID: c.identity.ClusterID,
-		memberInfo: func(id string) (api, version string) {
+		memberInfo: func(id string) raftstore.Member {
 			for _, m := range c.members.Members() {
 				if m.ID == id {
-					return m.API, m.Version
+					return m
 				}
 			}
-			return "", ""
+			return raftstore.Member{}
 		},
 		remove:   c.members.Remove,
 		transfer: c.members.Transfer,

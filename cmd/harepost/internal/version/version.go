@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/timezone"
 )
 
 // number is the version of this source: the first heading of CHANGELOG.md.
@@ -31,6 +32,10 @@ type Info struct {
 	Time     string `json:"time"`     // of the commit, RFC 3339, empty when unknown
 	Go       string `json:"go"`
 	Platform string `json:"platform"`
+
+	// Only the command sets these, because they depend on the machine.
+	ZoneRules       string `json:"zone_rules"`        // such as "2026f"
+	ZoneRulesOrigin string `json:"zone_rules_origin"` // "built-in" or "machine"
 }
 
 // Read returns the running program's build information.
@@ -106,12 +111,16 @@ type Cmd struct {
 	JSON bool `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
 }
 
-// Run prints the version.
+// Run prints the version. Scripts take the second word of the output, so it stays one line.
 func (c *Cmd) Run(sh *terminal.Shell) error {
-	b := Read()
+	b, rules := Read(), timezone.Current()
+	b.ZoneRules, b.ZoneRulesOrigin = rules.Version, rules.Origin
+	for _, problem := range rules.Problems {
+		fmt.Fprintln(sh.Err, "warning:", problem)
+	}
 	if c.JSON {
 		return terminal.PrintJSON(sh.Out, b)
 	}
-	fmt.Fprintln(sh.Out, b)
+	fmt.Fprintf(sh.Out, "%s, zone rules %s (%s)\n", b, rules.Version, cmp.Or(rules.Path, rules.Origin))
 	return nil
 }

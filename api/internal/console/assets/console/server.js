@@ -63,6 +63,7 @@ export function clusterCard(cluster) {
       { title: "Lag", cell: lag },
       { title: "Address", class: "wide", cell: (node) => node.address },
       { title: "Version", class: "wide", cell: (node) => node.version ?? "Unknown" },
+      { title: "Zone rules", cell: (node) => node.zone_rules ?? "Unknown" },
     ],
   }));
 }

@@ -11,6 +11,7 @@ import { statusBadge } from "../words.js";
 /**
  * @typedef {object} Run One run that was made, or consecutive ones that were not.
  * @property {string} planned_at
+ * @property {string} [planned_local] Absent if the leader is 0.3.0.
  * @property {"made" | "skipped" | "missed"} outcome
  * @property {number} count
  * @property {boolean} manual
@@ -68,37 +69,29 @@ export function runResult({ outcome, count, status, queue_id: id = "" }) {
   return status ? h("a", { href: href(path`/deliveries/${id}`) }, statusBadge(status)) : badge("neutral", "Made");
 }
 
-/** @type {Intl.DateTimeFormatOptions} */
-const fields = { weekday: "short", year: "numeric", month: "short", day: "numeric", hour: "2-digit", minute: "2-digit" };
+const clock = new Intl.DateTimeFormat(undefined, {
+  weekday: "short", year: "numeric", month: "short", day: "numeric", hour: "2-digit", minute: "2-digit", timeZone: "UTC",
+});
+
+/** @param {string} local */
+const withoutOffset = (local) => new Date(`${local.slice(0, 19)}Z`);
 
 /**
- * Returns a function that formats times in a zone. It uses UTC if the browser lacks the zone.
- * @param {string} timeZone
- * @returns {(value: string) => string}
+ * Shows a time as the server reads it in the schedule's zone. The browser may have other rules.
+ * @param {Planned} planned
  */
-export function inZone(timeZone) {
-  /** @type {Intl.DateTimeFormat} */
-  let format;
-  try {
-    format = new Intl.DateTimeFormat(undefined, { ...fields, timeZone });
-  } catch {
-    format = new Intl.DateTimeFormat(undefined, { ...fields, timeZone: "UTC", timeZoneName: "short" });
-  }
-  return (value) => format.format(new Date(value));
-}
+export const zonedTime = ({ at, local }) => time(at, () => clock.format(withoutOffset(local)));
 
 /**
- * Lists coming times as the server reads them in the schedule's zone, whose rules the browser may
- * lack. The viewer's own time follows where it differs.
+ * Lists coming times in the schedule's zone. The viewer's own time follows where it differs.
  * @param {Planned[]} times
  */
 export function nextTimes(times) {
-  const clock = inZone("UTC");
   return h("ol", { class: "next-times", "aria-label": "Next times" }, times.map(({ at, local }) => {
-    const [reading, offset] = [`${local.slice(0, 19)}Z`, local.slice(19).replace("Z", "")];
-    const differs = Date.parse(at) - Date.parse(reading) !== new Date(at).getTimezoneOffset() * 60_000;
+    const offset = local.slice(19).replace("Z", "");
+    const differs = Date.parse(at) - withoutOffset(local).getTime() !== new Date(at).getTimezoneOffset() * 60_000;
     return h("li", {},
-      h("span", {}, time(at, () => clock(reading)), " ", h("span", { class: "muted" }, `UTC${offset}`)),
+      h("span", {}, zonedTime({ at, local }), " ", h("span", { class: "muted" }, `UTC${offset}`)),
       h("small", {}, fromNow(at), differs && ` · your time: ${shortTime(at)}`));
   }));
 }

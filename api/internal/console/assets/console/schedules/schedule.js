@@ -14,7 +14,7 @@ import { requestPane } from "../attempts.js";
 import { describeLimits } from "../controls.js";
 import { credentialLink, queueLink } from "../names.js";
 import { api, href, may, session } from "../session.js";
-import { inZone, nextTimes, runResult, stateOf } from "./runs.js";
+import { nextTimes, runResult, stateOf, zonedTime } from "./runs.js";
 
 /** @typedef {import("./runs.js").Schedule} Schedule */
 
@@ -76,9 +76,13 @@ function runDetails({ outcome, manual, reason, status, queue_id: id = "" }) {
   ];
 }
 
+/** @param {import("./runs.js").Run} run */
+function plannedFor({ planned_at: at, planned_local: local, count }) {
+  return [local ? zonedTime({ at, local }) : time(at), count > 1 && h("small", {}, "and later")];
+}
+
 /** @param {Schedule} schedule */
 function recentRuns({ id, timezone, recent_runs: rows }) {
-  const format = inZone(timezone);
   return card({
     title: "Recent runs",
     description: rows.length > 0 && `Newest first, in ${timezone}.`,
@@ -88,7 +92,7 @@ function recentRuns({ id, timezone, recent_runs: rows }) {
     rows,
     key: (run) => run.queue_id ?? run.planned_at,
     columns: [
-      { title: "Planned for", cell: (run) => [time(run.planned_at, format), run.count > 1 && h("small", {}, "and later")] },
+      { title: "Planned for", cell: plannedFor },
       { title: "Result", cell: runResult },
       { title: "Details", class: "wide", cell: runDetails },
     ],
