@@ -2,6 +2,7 @@ package otlp
 
 import (
 	"context"
+	"strings"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/sdk/resource"
@@ -31,20 +32,23 @@ func encodeAttribute(a tracing.Attribute) *commonpb.KeyValue {
 	value := new(commonpb.AnyValue)
 	switch v := a.Value.(type) {
 	case string:
-		value.Value = &commonpb.AnyValue_StringValue{StringValue: v}
+		value.Value = &commonpb.AnyValue_StringValue{StringValue: validText(v)}
 	case int64:
 		value.Value = &commonpb.AnyValue_IntValue{IntValue: v}
 	case bool:
 		value.Value = &commonpb.AnyValue_BoolValue{BoolValue: v}
 	}
-	return &commonpb.KeyValue{Key: a.Key, Value: value}
+	return &commonpb.KeyValue{Key: validText(a.Key), Value: value}
 }
+
+// validText replaces what is not UTF-8, for which protobuf would refuse the whole batch.
+func validText(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
 
 // encodeSpan returns a message that shares memory with s.
 func encodeSpan(s *tracing.Span) *tracepb.Span {
 	const sampled = 1
 	out := &tracepb.Span{
-		TraceId: s.Trace[:], SpanId: s.Span[:], Flags: sampled, Name: s.Name, Kind: tracepb.Span_SpanKind(s.Kind),
+		TraceId: s.Trace[:], SpanId: s.Span[:], Flags: sampled, Name: validText(s.Name), Kind: tracepb.Span_SpanKind(s.Kind),
 		StartTimeUnixNano: uint64(s.Start.UnixNano()), EndTimeUnixNano: uint64(s.Start.UnixNano() + int64(s.End.Sub(s.Start))),
 		Attributes: make([]*commonpb.KeyValue, len(s.Attributes)),
 	}

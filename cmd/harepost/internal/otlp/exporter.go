@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"regexp"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,7 +36,7 @@ const (
 	// flushTimeout is how long the last spans may delay a shutdown.
 	flushTimeout = 2 * time.Second
 
-	// warnInterval is the shortest time between two warnings of failed exports.
+	// warnInterval is the shortest time between two warnings of one kind.
 	warnInterval = time.Minute
 )
 
@@ -49,7 +51,11 @@ type Exporter struct {
 	queue             chan *tracing.Span // a span that finds it full is dropped
 	full              chan struct{}      // signals that the queue has a batch; capacity 1
 	exported, dropped atomic.Uint64
-	warnedAt          time.Time // belongs to run
+	overflowed        atomic.Uint64 // the part of dropped that found the queue full
+
+	// These belong to run.
+	warnedAt       map[string]time.Time // by message
+	overflowLogged uint64
 
 	ctx           context.Context // of exports
 	cancel        context.CancelFunc
@@ -68,7 +74,7 @@ func Open(o Options) (*Exporter, error) {
 	}
 	// The libraries log the variables that they cannot read with their values, which may be keys.
 	otel.SetLogger(funcr.New(func(_, problem string) { o.Logger.Warn("a setting of OpenTelemetry is ignored", "problem", problem) },
-		funcr.Options{RenderArgsHook: func([]any) []any { return nil }}))
+		funcr.Options{RenderArgsHook: keepVariableName}))
 	client := newClient(s)
 	if err := client.Start(context.Background()); err != nil {
 		return nil, fmt.Errorf("start the exporter of traces: %w", err)
@@ -77,22 +83,34 @@ func Open(o Options) (*Exporter, error) {
 	return start(o, s, client), nil
 }
 
-func newClient(s settings) otlptrace.Client {
-	// For its default address the library would use TLS, which the standard does not.
-	switch {
-	case s.grpc && s.collector == "":
-		return otlptracegrpc.NewClient(otlptracegrpc.WithInsecure())
-	case s.grpc:
-		return otlptracegrpc.NewClient()
-	case s.collector == "":
-		return otlptracehttp.NewClient(otlptracehttp.WithInsecure())
+// keepVariableName returns the name of the variable among the keys and values of a library's log line.
+func keepVariableName(pairs []any) []any {
+	for i := 0; i+1 < len(pairs); i += 2 {
+		if pairs[i] == "environment variable" {
+			return pairs[i : i+2]
+		}
 	}
-	return otlptracehttp.NewClient()
+	return nil
+}
+
+func newClient(s settings) otlptrace.Client {
+	var forGRPC []otlptracegrpc.Option
+	var forHTTP []otlptracehttp.Option
+	if s.collector == "" { // for its default address the library would use TLS, which the standard does not
+		forGRPC, forHTTP = append(forGRPC, otlptracegrpc.WithInsecure()), append(forHTTP, otlptracehttp.WithInsecure())
+	}
+	if s.headers != nil {
+		forGRPC, forHTTP = append(forGRPC, otlptracegrpc.WithHeaders(s.headers)), append(forHTTP, otlptracehttp.WithHeaders(s.headers))
+	}
+	if s.grpc {
+		return otlptracegrpc.NewClient(forGRPC...)
+	}
+	return otlptracehttp.NewClient(forHTTP...)
 }
 
 func start(o Options, s settings, client otlptrace.Client) *Exporter {
 	x := &Exporter{
-		settings: s, log: o.Logger, client: client,
+		settings: s, log: o.Logger, client: client, warnedAt: map[string]time.Time{},
 		queue: make(chan *tracing.Span, s.queueSpans), full: make(chan struct{}, 1), closing: make(chan struct{}), done: make(chan struct{}),
 	}
 	x.tracer = tracing.Tracer{Ratio: s.ratio, FollowParent: s.followParent, ToReceivers: o.ToReceivers, Record: x.record}
@@ -118,6 +136,7 @@ func (x *Exporter) record(s *tracing.Span) {
 	case x.queue <- s:
 	default:
 		x.dropped.Add(1)
+		x.overflowed.Add(1)
 	}
 	if len(x.queue) >= x.batchSpans {
 		select {
@@ -143,6 +162,9 @@ func (x *Exporter) run() {
 			for len(x.queue) > 0 && x.ctx.Err() == nil {
 				x.exportBatch()
 			}
+			if left := len(x.queue); left > 0 {
+				x.log.Warn("the collector has not taken the last spans before the shutdown", "dropped_so_far", x.dropped.Add(uint64(left)))
+			}
 			return
 		}
 	}
@@ -150,6 +172,7 @@ func (x *Exporter) run() {
 
 // exportBatch sends the oldest spans, if there are any. The client retries until the timeout.
 func (x *Exporter) exportBatch() {
+	x.warnOfOverflow()
 	spans := make([]*tracepb.Span, min(len(x.queue), x.batchSpans))
 	if len(spans) == 0 {
 		return
@@ -163,14 +186,52 @@ func (x *Exporter) exportBatch() {
 		Resource:   x.resource,
 		ScopeSpans: []*tracepb.ScopeSpans{{Scope: &commonpb.InstrumentationScope{Name: "github.com/harepost/harepost"}, Spans: spans}},
 	}})
+	lost, isPartial := lostSpans(err, len(spans))
+	x.exported.Add(uint64(len(spans) - lost))
+	dropped := x.dropped.Add(uint64(lost))
+	switch {
+	case lost > 0 && isPartial:
+		x.warn("the collector has rejected some spans, and accepted the others", "error", err, "dropped_so_far", dropped)
+	case lost > 0:
+		x.warn("spans are dropped, and deliveries continue: check the collector, its port and OTEL_EXPORTER_OTLP_PROTOCOL", "error", err, "dropped_so_far", dropped)
+	case isPartial:
+		x.warn("the collector has accepted all spans, with a warning", "warning", err)
+	}
+}
+
+// partialSuccess matches the libraries' error for a batch that the collector has accepted in part, or
+// with a warning. The error's type is internal, so only its text has the number.
+var partialSuccess = regexp.MustCompile(`(?s)^OTLP partial success: .* \((-?\d+) spans rejected\)$`)
+
+// lostSpans returns how many spans of a batch an export with this result has lost.
+func lostSpans(err error, batch int) (lost int, isPartial bool) {
 	if err == nil {
-		x.exported.Add(uint64(len(spans)))
-		return
+		return 0, false
 	}
-	if dropped := x.dropped.Add(uint64(len(spans))); time.Since(x.warnedAt) >= warnInterval {
-		x.warnedAt = time.Now()
-		x.log.Warn("spans are dropped, and deliveries continue: check the collector, its port and OTEL_EXPORTER_OTLP_PROTOCOL", "error", err, "dropped_so_far", dropped)
+	found := partialSuccess.FindStringSubmatch(err.Error())
+	if found == nil {
+		return batch, false
 	}
+	rejected, _ := strconv.Atoi(found[1]) // out of range, it is the nearest number
+	return min(max(rejected, 0), batch), true
+}
+
+// warnOfOverflow reports the spans that found the queue full, if their number has grown.
+func (x *Exporter) warnOfOverflow() {
+	if n := x.overflowed.Load(); n > x.overflowLogged &&
+		x.warn("the queue of spans is full, and deliveries continue: check the collector, or trace fewer requests", "dropped_so_far", x.dropped.Load()) {
+		x.overflowLogged = n
+	}
+}
+
+// warn logs a message, unless it has done so within warnInterval.
+func (x *Exporter) warn(message string, pairs ...any) (logged bool) {
+	if time.Since(x.warnedAt[message]) < warnInterval {
+		return false
+	}
+	x.warnedAt[message] = time.Now()
+	x.log.Warn(message, pairs...)
+	return true
 }
 
 // WriteMetrics writes the counts of spans in Prometheus text format.

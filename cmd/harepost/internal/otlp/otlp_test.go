@@ -17,6 +17,19 @@ import (
 	"github.com/harepost/harepost/test/must"
 )
 
+// setVariables replaces the OTEL_ variables with a list of NAME=VALUE, whose names lack that prefix.
+func setVariables(t *testing.T, variables string) {
+	for _, own := range os.Environ() {
+		if name, _, _ := strings.Cut(own, "="); strings.HasPrefix(name, "OTEL_") {
+			t.Setenv(name, "")
+		}
+	}
+	for pair := range strings.FieldsSeq(variables) {
+		name, value, _ := strings.Cut(pair, "=")
+		t.Setenv("OTEL_"+name, value)
+	}
+}
+
 func TestSettingsFollowTheStandardVariables(t *testing.T) {
 	const on = "EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:4318 "
 	for variables, c := range map[string]struct{ want, warning string }{
@@ -27,28 +40,27 @@ func TestSettingsFollowTheStandardVariables(t *testing.T) {
 		on + "SDK_DISABLED=TRUE":      {"off", ""},
 		on + "TRACES_EXPORTER=none":   {"off", ""},
 		on + "TRACES_EXPORTER=zipkin": {"off", "zipkin"},
-		"EXPORTER_OTLP_TRACES_ENDPOINT=user:hunter2@collector:4318":                      {"off", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"},
-		on + "EXPORTER_OTLP_PROTOCOL=http/protobuf EXPORTER_OTLP_TRACES_PROTOCOL=grpc":   {"grpc=true ratio=1 parent=true queue=16384", ""},
-		on + "EXPORTER_OTLP_PROTOCOL=http/json":                                          {"grpc=false ratio=1 parent=true queue=16384", "http/protobuf, grpc"},
-		on + "TRACES_SAMPLER=parentbased_traceidratio TRACES_SAMPLER_ARG=0.01":           {"grpc=false ratio=0.01 parent=true queue=16384", ""},
-		on + "TRACES_SAMPLER=traceidratio TRACES_SAMPLER_ARG=NaN BSP_MAX_QUEUE_SIZE=100": {"grpc=false ratio=1 parent=false queue=100", "from 0 to 1"},
-		on + "EXPORTER_OTLP_COMPRESSION=zstd":                                            {"grpc=false ratio=1 parent=true queue=16384", "none, gzip"},
-		on + "BSP_SCHEDULE_DELAY=5s":                                                     {"grpc=false ratio=1 parent=true queue=16384", "milliseconds"},
-		"EXPORTER_OLTP_ENDPOINT=http://user:hunter2@collector":                           {"off", "OTEL_EXPORTER_OLTP_ENDPOINT"},
-		"EXPORTER_OTLP_METRICS_ENDPOINT=http://collector":                                {"off", ""},
-		on + "TRACES_SAMPLER_ARG=0.01":                                                   {"grpc=false ratio=1 parent=true queue=16384", "parentbased_traceidratio"},
-		on + "TRACES_SAMPLER=always_off BSP_MAX_QUEUE_SIZE=0":                            {"grpc=false ratio=0 parent=false queue=16384", "from 1 to 1048576"},
+		"EXPORTER_OTLP_TRACES_ENDPOINT=user:hunter2@collector:4318":                             {"off", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"},
+		on + "EXPORTER_OTLP_PROTOCOL=http/protobuf EXPORTER_OTLP_TRACES_PROTOCOL=grpc":          {"grpc=true ratio=1 parent=true queue=16384", ""},
+		on + "EXPORTER_OTLP_PROTOCOL=http/json":                                                 {"grpc=false ratio=1 parent=true queue=16384", "http/protobuf, grpc"},
+		on + "TRACES_SAMPLER=parentbased_traceidratio TRACES_SAMPLER_ARG=0.01":                  {"grpc=false ratio=0.01 parent=true queue=16384", ""},
+		on + "TRACES_SAMPLER=traceidratio TRACES_SAMPLER_ARG=NaN BSP_MAX_QUEUE_SIZE=100":        {"grpc=false ratio=1 parent=false queue=100", "from 0 to 1"},
+		on + "EXPORTER_OTLP_COMPRESSION=zstd":                                                   {"grpc=false ratio=1 parent=true queue=16384", "none, gzip"},
+		on + "BSP_SCHEDULE_DELAY=5s":                                                            {"grpc=false ratio=1 parent=true queue=16384", "milliseconds"},
+		"EXPORTER_OLTP_ENDPOINT=http://user:hunter2@collector":                                  {"off", "OTEL_EXPORTER_OLTP_ENDPOINT"},
+		"EXPORTER_OTLP_METRICS_ENDPOINT=http://collector":                                       {"off", ""},
+		"EXPORTER_OTLP_ENDPOINT=http://c:4318?key=hunter2":                                      {"off", "has a query"},
+		"EXPORTER_OTLP_ENDPOINT=http://c:4318#hunter2":                                          {"off", "has a fragment"},
+		"EXPORTER_OTLP_ENDPOINT=http://user:1/hunter2@c":                                        {"off", "%2F"},
+		"EXPORTER_OTLP_ENDPOINT=http://c/otlp EXPORTER_OTLP_PROTOCOL=grpc":                      {"off", "has a path"},
+		"EXPORTER_OTLP_ENDPOINT=http://c/v1/traces EXPORTER_OTLP_PROTOCOL=grpc":                 {"grpc=true ratio=1 parent=true queue=16384", ""},
+		"EXPORTER_OTLP_ENDPOINT=http://u:hunter2@c EXPORTER_OTLP_HEADERS=Authorization=hunter2": {"grpc=false ratio=1 parent=true queue=16384", "are not sent"},
+		on + `EXPORTER_OTLP_HEADERS=key="hunter2"`:                                              {"grpc=false ratio=1 parent=true queue=16384", "has quotes"},
+		on + "TRACES_SAMPLER_ARG=0.01":                                                          {"grpc=false ratio=1 parent=true queue=16384", "parentbased_traceidratio"},
+		on + "TRACES_SAMPLER=always_off BSP_MAX_QUEUE_SIZE=0":                                   {"grpc=false ratio=0 parent=false queue=16384", "from 1 to 1048576"},
 	} {
 		t.Run(variables, func(t *testing.T) {
-			for _, own := range os.Environ() {
-				if name, _, _ := strings.Cut(own, "="); strings.HasPrefix(name, "OTEL_") {
-					t.Setenv(name, "")
-				}
-			}
-			for pair := range strings.FieldsSeq(variables) {
-				name, value, _ := strings.Cut(pair, "=")
-				t.Setenv("OTEL_"+name, value)
-			}
+			setVariables(t, variables)
 			var log strings.Builder
 			got := "off"
 			if s, on := (environment{slog.New(slog.NewTextHandler(&log, nil))}).readSettings(); on {
@@ -106,6 +118,7 @@ func TestExporterDropsBeyondItsQueueAndRecovers(t *testing.T) {
 		pass(time.Minute)
 		must.Equal(t, "exported and dropped", []uint64{x.exported.Load(), x.dropped.Load()}, []uint64{25 + 80, 890 + 30})
 		must.Equal(t, "warnings", strings.Count(log.String(), "spans are dropped"), 1)
+		must.Equal(t, "warnings of the queue", strings.Count(log.String(), "queue of spans is full"), 1)
 
 		record(3)
 		x.Close()
@@ -125,5 +138,6 @@ func TestCloseDoesNotWaitForACollectorThatHangs(t *testing.T) {
 		began := time.Now()
 		x.Close()
 		must.Equal(t, "the wait", time.Since(began), flushTimeout)
+		must.Equal(t, "dropped spans", x.dropped.Load(), 100)
 	})
 }

@@ -2,6 +2,8 @@ package otlp
 
 import (
 	"cmp"
+	"encoding/base64"
+	"errors"
 	"log/slog"
 	"net/url"
 	"os"
@@ -10,11 +12,15 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/harepost/harepost/internal/pasted"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // settings are the variables that the libraries do not read for us.
 type settings struct {
-	collector    string // scheme and host, for the log
+	collector    string            // scheme and host, for the log
+	headers      map[string]string // replace those of the variables; nil unless the URL has credentials
 	grpc         bool
 	ratio        float64
 	followParent bool
@@ -84,14 +90,19 @@ func (e environment) readSettings() (s settings, on bool) {
 		return s, false
 	}
 	s.grpc = e.choice([]string{"http/protobuf", "grpc"}, "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "OTEL_EXPORTER_OTLP_PROTOCOL") == "grpc"
+	var user *url.Userinfo
 	if endpoint != "" {
-		u, err := url.Parse(endpoint)
-		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" { // the value may have a password
-			e.log.Warn("tracing is off, because the collector's address is not a URL such as http://collector:4318", "variable", name)
+		u, err := parseCollector(endpoint, s.grpc)
+		if err != nil {
+			e.log.Warn("tracing is off, because the collector's address "+err.Error(), "variable", name)
 			return s, false
 		}
-		s.collector = u.Scheme + "://" + u.Host
+		s.collector, user = u.Scheme+"://"+u.Host, u.User
+		if user != nil {
+			s.collector = u.Scheme + "://" + weburl.Masked + "@" + u.Host
+		}
 	}
+	s.headers = e.readHeaders(user)
 	s.ratio, s.followParent = e.readSampler()
 	// The standard's queue of 2,048 spans would last for 20 ms at full load.
 	s.queueSpans = e.number("OTEL_BSP_MAX_QUEUE_SIZE", 16384, maxQueueSpans, "spans")
@@ -102,6 +113,52 @@ func (e environment) readSettings() (s settings, on bool) {
 	// The library reads this one, and ignores other values in silence.
 	e.choice([]string{"none", "gzip"}, "OTEL_EXPORTER_OTLP_TRACES_COMPRESSION", "OTEL_EXPORTER_OTLP_COMPRESSION")
 	return s, true
+}
+
+// parseCollector refuses the parts of a URL that the libraries would drop. Its errors do not repeat the
+// text, which may have a password.
+func parseCollector(text string, grpc bool) (*url.URL, error) {
+	u, err := url.Parse(text)
+	switch {
+	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
+		return nil, errors.New("is not a URL such as http://collector:4318")
+	case u.RawQuery != "":
+		return nil, errors.New("has a query, which the exporter cannot send: put a key into OTEL_EXPORTER_OTLP_HEADERS, and write ? in a password as %3F")
+	case u.Fragment != "":
+		return nil, errors.New("has a fragment, which no request would carry: remove it, and write # in a password as %23")
+	case u.User == nil && u.Port() != "" && strings.Contains(u.EscapedPath(), "@"):
+		return nil, errors.New("has an @ after a slash: write / in a password as %2F, and @ in a path as %40")
+	case grpc && !slices.Contains([]string{"", "v1/traces"}, strings.Trim(u.Path, "/")):
+		return nil, errors.New("has a path, which gRPC cannot use: remove it, or set OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf")
+	}
+	return u, nil
+}
+
+// readHeaders returns the configured headers and basic authentication as user. It returns nil if the
+// libraries' own reading is enough. They also report malformed headers.
+func (e environment) readHeaders(user *url.Userinfo) map[string]string {
+	name, list := e.first("OTEL_EXPORTER_OTLP_TRACES_HEADERS", "OTEL_EXPORTER_OTLP_HEADERS")
+	headers := map[string]string{}
+	for pair := range strings.SplitSeq(list, ",") {
+		key, text, found := strings.Cut(pair, "=")
+		key = strings.ToLower(strings.TrimSpace(key))
+		if value, err := url.PathUnescape(strings.TrimSpace(text)); found && err == nil && pasted.CheckHeaderName(key) == nil {
+			headers[key] = value
+			if pasted.Unquote(text) != pasted.Trim(text) {
+				e.log.Warn("the value of a header for the collector has quotes around it, which are sent as a part of it", "variable", name, "header", key)
+			}
+		}
+	}
+	if user == nil {
+		return nil
+	}
+	if _, taken := headers["authorization"]; taken {
+		e.log.Warn("the user and password in the collector's URL are not sent, because the header Authorization is set too: remove one", "variable", name)
+		return nil
+	}
+	password, _ := user.Password()
+	headers["authorization"] = "Basic " + base64.StdEncoding.EncodeToString([]byte(user.Username()+":"+password))
+	return headers
 }
 
 // exporterVariable matches the standard's variables for exporters. Those for metrics and logs are other programs'.
