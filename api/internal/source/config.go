@@ -62,7 +62,21 @@ func parseLocation(text string) (l *location, err error) {
 	if err != nil || !parameterList.MatchString(query) || strings.ContainsAny(l.path, "&=") {
 		return nil, errors.New("its parameters must follow one ?, as NAME=VALUE, joined by &" + escapeAdvice)
 	}
+	if strings.Contains(l.hosts+l.path, "#") {
+		return nil, errors.New("it must have no fragment" + escapeAdvice)
+	}
+	for _, name := range slices.Sorted(maps.Keys(l.parameters)) {
+		if len(slices.Compact(slices.Clone(l.parameters[name]))) > 1 {
+			return nil, fmt.Errorf("it has the parameter %q twice: remove one", name)
+		}
+	}
 	return l, nil
+}
+
+// hasPassword reports whether a password follows the user.
+func (l *location) hasPassword() bool {
+	_, password, _ := strings.Cut(strings.TrimSuffix(l.userinfo, "@"), ":")
+	return password != ""
 }
 
 // take removes a parameter, and returns its value.

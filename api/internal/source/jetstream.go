@@ -54,6 +54,12 @@ func newJetStream(l *location) (_ driver, name string, err error) {
 		err = fmt.Errorf("stream is %q; it must have 1 to 100 letters, digits, hyphens and underscores", j.stream)
 	case !jetStreamName.MatchString(j.consumer):
 		err = fmt.Errorf("consumer is %q; it must have 1 to 100 letters, digits, hyphens and underscores", j.consumer)
+	case j.tokenFile != "" && j.credsFile != "", l.userinfo != "" && j.tokenFile+j.credsFile != "":
+		err = errors.New("it has two ways to sign in: give only one of a user, token_file and creds_file")
+	case l.hasPassword() && j.passwordFile != "":
+		err = errors.New("it has two passwords: give one, after the user or as password_file")
+	case j.user == "" && (l.hasPassword() || j.passwordFile != ""):
+		err = errors.New("it has a password without a user: write USER@ or USER:PASSWORD@ before the host, or give a token as token_file")
 	case (j.certFile == "") != (j.keyFile == ""):
 		err = errors.New("cert_file and key_file require each other")
 	}

@@ -31,6 +31,9 @@ func newPostgres(l *location) (_ driver, name string, err error) {
 	if p.table, err = outbox.QuoteTable(name); err != nil {
 		return nil, "", err
 	}
+	if inQuery := l.parameters.Has("password"); l.hasPassword() && inQuery || p.passwordFile != "" && (l.hasPassword() || inQuery) {
+		return nil, name, errors.New("it has two passwords: give one, after the user, as password or as password_file")
+	}
 	p.url = "postgres://" + l.userinfo + l.hosts + l.path + "?" + strings.ReplaceAll(l.parameters.Encode(), "+", "%20")
 	l.known = append(l.known, "password", "sslmode", "sslrootcert")
 	return p, name, l.checkRest(true)

@@ -303,7 +303,7 @@ func TestEnvelopeHasTheColumnsOfATable(t *testing.T) {
 func TestWrongURLGivesAFailingSourceAndShowsNoPassword(t *testing.T) {
 	const nats = "nats://u:hush@h:4222?account=a&stream=S"
 	cases := []struct{ url, name, want string }{
-		{"postgres://u:hush@a:1,b:2/db?account=a&sslmode=require&password=hush", "harepost_outbox", ""},
+		{"postgres://u@a:1,b:2/db?account=a&sslmode=require&password=hush", "harepost_outbox", ""},
 		{"postgresql://u:hush@h/db?account=a", "source-2", "add another with name="},
 		{"postgres://u:hush@h/db?name=n", "n", "add account="},
 		{"postgres://u:hush@h/db?account=a&tabel=t&name=t", "t", `did you mean "table"`},
@@ -324,6 +324,17 @@ func TestWrongURLGivesAFailingSourceAndShowsNoPassword(t *testing.T) {
 		{"postgres://u@h/db?account=a&pasword=hush&name=w", "w", `did you mean "password"`},
 		{"postgres://[::1]:1,db_1/db?account=a&name=v6&options=-c%20a=b&", "v6", ""},
 		{"postgres:///db?host=/run/postgresql&account=a&name=socket", "socket", ""},
+
+		// No part is dropped.
+		{"postgres://u:hush@h/db#hush?account=a&sslmode=verify-full", "source-22", "no fragment"},
+		{"postgres://u:hush@h/db?account=a&account=b", "source-23", `"account" twice`},
+		{"postgres://u:hush@h/db?account=a&name=p1&password=hush2", "p1", "two passwords"},
+		{"postgres://u:hush@h/db?account=a&name=p2&password_file=f", "p2", "two passwords"},
+		{nats + "&name=n1&password_file=f", "n1", "two passwords"},
+		{nats + "&name=n2&token_file=f", "n2", "two ways to sign in"},
+		{"nats://h?account=a&stream=n3&token_file=f&creds_file=g", "n3", "two ways to sign in"},
+		{"nats://:hush@h?account=a&stream=n4", "n4", "without a user"},
+		{"nats://h?account=a&stream=n5&password_file=f", "n5", "without a user"},
 	}
 	var urls []string
 	for _, c := range cases {
