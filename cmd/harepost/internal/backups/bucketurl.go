@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -33,12 +34,15 @@ func parseBucket(text string) (*bucket, error) {
 	}
 	b := &bucket{name: name, prefix: path.Clean("/" + prefix)[1:], query: query}
 	parameters, err := url.ParseQuery(query)
-	if err != nil {
+	if err != nil || strings.Contains(query, "#") {
 		return nil, errors.New("its parameters are malformed: write ?endpoint=https://HOST&region=NAME")
 	}
-	for name := range parameters {
+	for name, values := range parameters {
 		if name != "endpoint" && name != "region" {
 			return nil, fmt.Errorf("it has the parameter %.40q; only endpoint and region exist", name)
+		}
+		if len(slices.Compact(values)) > 1 {
+			return nil, fmt.Errorf("it has the parameter %s twice: remove one", name)
 		}
 	}
 	b.region = cmp.Or(parameters.Get("region"), variable("AWS_REGION"), variable("AWS_DEFAULT_REGION"))
@@ -63,8 +67,11 @@ func parseEndpoint(text string) (*url.URL, error) {
 	if strings.Contains(text, "@") {
 		return nil, fmt.Errorf("%s must not have credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", source)
 	}
+	if strings.ContainsAny(strings.TrimRight(text, "?#"), "?#") {
+		return nil, fmt.Errorf("%s has a query or a fragment, which no request would carry: write a URL such as https://s3.example.com", source)
+	}
 	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" {
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" {
 		return nil, fmt.Errorf("%s is %.100q; it must be a URL without a path, such as https://s3.example.com", source, text)
 	}
 	return u, nil
