@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // Content security policies.
@@ -45,7 +47,7 @@ func frameAncestors(origins []string) (string, error) {
 	for i, origin := range origins {
 		sources[i] = strings.TrimSuffix(strings.TrimSpace(origin), "/")
 		if !originPattern.MatchString(sources[i]) {
-			return "", fmt.Errorf("%q is not an origin such as https://app.example.com or https://*.example.com", origin)
+			return "", fmt.Errorf("%q is not an origin such as https://app.example.com or https://*.example.com", weburl.Mask(origin))
 		}
 	}
 	return strings.Join(sources, " "), nil
