@@ -31,16 +31,19 @@ func isVisibleASCII(c byte) bool { return ' ' < c && c < 0x7f }
 // as a pair, because languages differ in which one opens.
 const quotes = "\"'`“”„‘’‚«»‹›"
 
+// IsQuote reports whether r is a quotation mark.
+func IsQuote(r rune) bool { return strings.ContainsRune(quotes, r) }
+
 // Unquote is like Trim, and also removes the quotation marks around text.
 func Unquote(text string) string {
 	for {
 		text = Trim(text)
 		first, start := utf8.DecodeRuneInString(text)
-		if unicode.IsLetter(first) || !strings.ContainsRune(quotes, first) {
+		if unicode.IsLetter(first) || !IsQuote(first) {
 			return text
 		}
 		last, size := utf8.DecodeLastRuneInString(text[start:])
-		if !strings.ContainsRune(quotes, last) {
+		if !IsQuote(last) {
 			return text
 		}
 		text = text[start : len(text)-size]

@@ -9,6 +9,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/envvar"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/nearest"
 )
@@ -49,6 +50,22 @@ func environmentName(n *kong.Node, flag string) string {
 	return variablePrefix + strings.ToUpper(strings.ReplaceAll(strings.Join(words, "_"), "-", "_"))
 }
 
+// usersOfVariables has the commands that read the variables with a prefix. All read the others.
+var usersOfVariables = map[string][]string{"AWS_": {"serve", "check", "restore"}, "OTEL_": {"serve"}, "PG": {"serve"}}
+
+// printWarnings prints the warnings that concern a command.
+func printWarnings(sh *terminal.Shell, warnings []envvar.Warning, command *kong.Node) {
+	for _, w := range warnings {
+		concerns := true
+		for prefix, commands := range usersOfVariables {
+			concerns = concerns && (!strings.HasPrefix(w.Variable, prefix) || slices.Contains(commands, command.Name))
+		}
+		if concerns {
+			fmt.Fprintf(sh.Err, "warning: %s %s\n", terminal.Printable(w.Variable), w.Text)
+		}
+	}
+}
+
 // warnOfVariables reports the variables that no command reads, if they are near one of this
 // command's. Others are not mistakes: Kubernetes, for one, sets HAREPOST_PORT.
 func warnOfVariables(sh *terminal.Shell, grammar any, command *kong.Node) {
@@ -61,7 +78,7 @@ func warnOfVariables(sh *terminal.Shell, grammar any, command *kong.Node) {
 	for _, setting := range os.Environ() {
 		name, _, _ := strings.Cut(setting, "=")
 		rest, ok := strings.CutPrefix(name, variablePrefix)
-		if !ok || slices.Contains(own, rest) {
+		if !ok || slices.Contains(own, strings.TrimSpace(rest)) { // envvar.Tidy reports a space
 			continue
 		}
 		if near := nearest.Mistyped(rest, own); len(near) > 0 && !isVariableOf(grammar, name) {

@@ -3,15 +3,23 @@ package cmdline
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/alecthomas/kong"
 )
 
-// explainParseError improves two of kong's errors. A missing argument gets its help, and a list of
-// choices loses the empty one, which stands for a flag that is not given.
+// variableInError matches the end of kong's error about a variable, which repeats the value.
+var variableInError = regexp.MustCompile(`( \(from envar \w+)=".*"\)$`)
+
+// explainParseError improves three of kong's errors. A missing argument gets its help, a variable loses
+// its value, which may be a secret, and a list of choices loses the empty one, which stands for a flag
+// that is not given.
 func explainParseError(err error, command *kong.Node) error {
 	text := err.Error()
+	if variableInError.MatchString(text) {
+		return errors.New(variableInError.ReplaceAllString(text, "$1)"))
+	}
 	if strings.Contains(text, `must be one of "",`) {
 		return errors.New(strings.Replace(text, `one of "",`, "one of ", 1))
 	}

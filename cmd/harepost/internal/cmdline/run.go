@@ -7,14 +7,16 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/envvar"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
 // Run parses args into grammar, runs the selected command and returns the exit status. It keeps no
-// state, so tests may call it repeatedly.
+// state but what [envvar.Tidy] corrects, so tests may call it repeatedly.
 func Run(sh *terminal.Shell, grammar any, args []string, options ...kong.Option) int {
+	warnings := envvar.Tidy()
 	ctx, stop := context.WithCancel(sh.Ctx)
 	defer stop()
 	out := terminal.NewOutput(sh.Out, stop)
@@ -26,6 +28,7 @@ func Run(sh *terminal.Shell, grammar any, args []string, options ...kong.Option)
 	args = orderArgs(parser.Model.Node, args)
 	kctx, err := parse(parser, joinNegatives(args))
 	if !errors.Is(err, errHelpShown) {
+		printWarnings(sh, warnings, commandOf(parser.Model.Node, args))
 		warnOfVariables(sh, grammar, commandOf(parser.Model.Node, args))
 	}
 	switch {

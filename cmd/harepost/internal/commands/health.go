@@ -10,10 +10,10 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/envvar"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
@@ -139,7 +139,7 @@ func (c *HealthCmd) HTTP() (base string, h *http.Client, err error) {
 	if c.URL != "" {
 		return to.HTTP()
 	}
-	if to.URL, err = localURL(os.LookupEnv); err != nil {
+	if to.URL, err = localURL(func(name string) (string, bool) { return envvar.Lookup(name, envvar.Word) }); err != nil {
 		return "", nil, err
 	}
 	if base, h, err = to.HTTP(); err == nil {

@@ -5,13 +5,16 @@ import (
 	"net"
 	"net/netip"
 	"strconv"
+	"strings"
+
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // SplitAddress splits HOST:PORT and validates the port. Errors name the flag.
 func SplitAddress(flag, address string) (host, port string, err error) {
 	host, port, err = net.SplitHostPort(address)
-	if err != nil {
-		return "", "", fmt.Errorf("%s %q is not HOST:PORT (as in 127.0.0.1:8080 or [::1]:8080)", flag, address)
+	if err != nil || strings.ContainsAny(address, "/?#@") {
+		return "", "", fmt.Errorf("%s %q is not HOST:PORT (as in 127.0.0.1:8080 or [::1]:8080)", flag, weburl.Mask(address))
 	}
 	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
 		return "", "", fmt.Errorf("%s %q: the port must be a number from 0 to 65535", flag, address)

@@ -1,87 +1,152 @@
 package flagvalue
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"reflect"
-	"strconv"
+	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/envvar"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/pasted"
 )
 
-// AcceptPasted makes kong read sizes, numbers, URLs and keys as people paste them, from arguments,
-// variables and the config file alike. A flag's name and type decide, so a new flag needs no tag.
-var AcceptPasted = kong.PostBuild(func(k *kong.Kong) error {
+// AcceptPasted makes kong read flags as people write them, and print warnings to its standard error.
+//
+// Every variable follows its [envvar.Rule]. So do the arguments and the config file of serve, which
+// come from manifests too. The arguments of other commands come from a shell.
+var AcceptPasted = kong.OptionFunc(func(k *kong.Kong) error {
+	r := &reading{kong: k}
+	return errors.Join(
+		kong.PostBuild(r.wrapMappers).Apply(k),
+		kong.WithBeforeReset(func(ctx *kong.Context) error { r.resetting = ctx; return nil }).Apply(k),
+		kong.WithBeforeResolve(func() error { r.resetting = nil; return nil }).Apply(k),
+	)
+})
+
+// A reading is the state that the mappers of one parser share.
+type reading struct {
+	kong      *kong.Kong
+	resetting *kong.Context // set while kong reads the variables and defaults of all commands
+}
+
+func (r *reading) wrapMappers(k *kong.Kong) error {
 	return kong.Visit(k.Model, func(node kong.Visitable, next kong.Next) error {
-		if f, ok := node.(*kong.Flag); ok {
-			if clean := cleanerOf(f); clean != nil {
-				f.Mapper = cleaningMapper{f.Mapper, clean}
+		if n, ok := node.(*kong.Node); ok {
+			for _, f := range n.Flags {
+				f.Mapper = &settingMapper{Mapper: f.Mapper, reading: r, command: n, flag: f, isBool: f.IsBool()}
 			}
 		}
 		return next(nil)
 	})
-})
-
-// cleanerOf returns nil for a flag whose value is taken as it is. That includes the admin token and
-// the JWT secret, of which any character can be a part.
-func cleanerOf(f *kong.Flag) func(string) (string, error) {
-	switch {
-	case f.Target.CanInt() && strings.Contains(f.Name, "bytes"):
-		return plainSize
-	case f.Target.Type() == reflect.TypeFor[[]int]() && f.PlaceHolder == "BYTES":
-		return plainSizes
-	case f.Target.CanInt(), f.Target.CanUint(), f.Target.CanFloat(), f.Enum != "":
-		return func(text string) (string, error) { return pasted.Unquote(text), nil }
-	case f.Target.Kind() != reflect.String:
-		return nil
-	case strings.HasSuffix(f.Name, "url"), f.PlaceHolder == "URL":
-		return pasted.Link
-	case strings.HasSuffix(f.Name, "api-key"), f.Name == "token":
-		return func(text string) (string, error) { return pasted.Token(text), nil }
-	}
-	return nil
 }
 
-// plainSize converts a size with a unit to a number of bytes.
-func plainSize(text string) (string, error) {
-	if _, err := strconv.ParseInt(text, 0, 64); err == nil {
-		return text, nil
-	}
-	n, err := pasted.Bytes(text)
-	if err != nil {
-		return "", fmt.Errorf("%q: %w", text, err)
-	}
-	return strconv.FormatFloat(n, 'f', 0, 64), nil
-}
-
-func plainSizes(text string) (_ string, err error) {
-	sizes := strings.Split(text, ",")
-	for i := 0; i < len(sizes) && err == nil; i++ {
-		if sizes[i] != "" {
-			sizes[i], err = plainSize(sizes[i])
-		}
-	}
-	return strings.Join(sizes, ","), err
-}
-
-// A cleaningMapper rewrites a value before the flag's own mapper reads it.
-type cleaningMapper struct {
+// A settingMapper rewrites a value before the flag's own mapper reads it.
+type settingMapper struct {
 	kong.Mapper
-	clean func(string) (string, error)
+	*reading
+	command *kong.Node
+	flag    *kong.Flag
+	isBool  bool
+	isTrial bool // see Try
 }
+
+// Try returns the error that kong's mapper has for a value that may be overridden. It prints no warning.
+func Try(f *kong.Flag, value string) error {
+	mapper := f.Mapper
+	if m, ok := mapper.(*settingMapper); ok {
+		trial := *m
+		trial.isTrial, mapper = true, &trial
+	}
+	scan := kong.ScanFromTokens(kong.Token{Type: kong.FlagValueToken, Value: value})
+	return mapper.Decode(&kong.DecodeContext{Value: f.Value, Scan: scan}, reflect.New(f.Target.Type()).Elem())
+}
+
+// IsBool implements kong.BoolMapper.
+func (m *settingMapper) IsBool() bool { return m.isBool }
 
 // Decode implements kong.Mapper.
-func (m cleaningMapper) Decode(ctx *kong.DecodeContext, target reflect.Value) error {
+func (m *settingMapper) Decode(ctx *kong.DecodeContext, target reflect.Value) error {
 	token := ctx.Scan.Peek()
-	if text, ok := token.Value.(string); ok && token.IsValue() {
-		clean, err := m.clean(text)
-		if err != nil {
-			return err
-		}
+	text, ok := token.Value.(string)
+	if !ok || !token.IsValue() || m.isBool && token.Type != kong.FlagValueToken {
+		return m.Mapper.Decode(ctx, target)
+	}
+	value, err := m.read(text)
+	if clean := cleanerOf(m.flag); clean != nil && err == nil {
+		value, err = clean(value)
+	}
+	if err != nil {
+		return err
+	}
+	if value != text {
 		ctx.Scan.Pop()
-		ctx.Scan.PushTyped(clean, kong.FlagValueToken)
+		ctx.Scan.PushTyped(value, kong.FlagValueToken)
 	}
 	return m.Mapper.Decode(ctx, target)
+}
+
+// read applies the flag's rule to a value that has one. It reports only what the command will use.
+func (m *settingMapper) read(text string) (string, error) {
+	ofServer := m.command.Name == "serve"
+	rule, name := ruleOf(m.flag, ofServer), "--"+m.flag.Name
+	if m.resetting != nil {
+		i := slices.IndexFunc(m.flag.Envs, func(name string) bool { _, set := os.LookupEnv(name); return set })
+		if i < 0 {
+			return text, nil // the default
+		}
+		name = m.flag.Envs[i]
+	} else if rule.Parsed = true; !ofServer {
+		return text, nil
+	}
+	value, warning, err := m.apply(rule, text)
+	if err == nil && value == "" && ofServer && rule.Kind == envvar.Path && (m.flag.Required || m.flag.Tag.Type == "path") {
+		err = errEmptyPath // kong would make it the working directory
+	}
+	switch {
+	case m.isTrial, m.resetting != nil && !m.usesVariable():
+		return value, nil
+	case err != nil && m.flag.Name == "source": // a wrong source fails alone, and the server starts
+		warning = err.Error()
+	case err != nil:
+		return "", fmt.Errorf("%s %w", m.describe(rule, text), err)
+	}
+	if warning != "" {
+		fmt.Fprintf(m.kong.Stderr, "warning: %s %s\n", name, terminal.Printable(warning))
+	}
+	return value, nil
+}
+
+func (m *settingMapper) apply(rule envvar.Rule, text string) (value, warning string, err error) {
+	switch {
+	case m.flag.Name == "backup-to":
+		return readBackupTarget(rule, text)
+	case rule.Kind == envvar.Path:
+		return readPath(m.flag, rule, text)
+	case rule.Kind == envvar.URL && rule.Separator == "":
+		if _, err := pasted.Link(text); err != nil {
+			return text, "", nil // the cleaner refuses it, which needs the quotes
+		}
+	}
+	return rule.Read(text)
+}
+
+// describe returns the subject of an error: the value, unless that may have a secret.
+func (m *settingMapper) describe(rule envvar.Rule, text string) string {
+	if m.command.Name != "serve" || rule.Kind == envvar.URL || m.flag.PlaceHolder == "SECRET" || strings.ContainsAny(text, "@?") {
+		return "the value"
+	}
+	return fmt.Sprintf("%#.200q", text)
+}
+
+// usesVariable reports whether the flag belongs to the selected command, and no argument overrides it.
+// The path of "check PATH" overrides the data directory.
+func (m *settingMapper) usesVariable() bool {
+	return slices.Contains(m.resetting.Flags(), m.flag) && !slices.ContainsFunc(m.resetting.Path, func(p *kong.Path) bool {
+		return p.Flag == m.flag || p.Positional != nil && m.flag.Name == "data-dir"
+	})
 }

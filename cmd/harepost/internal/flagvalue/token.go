@@ -19,7 +19,7 @@ func ReadToken(flag, file string) (string, error) {
 		return "", fmt.Errorf("%s: %w", flag, err)
 	}
 	token := strings.TrimSpace(string(text))
-	if token == "" {
+	if token == "" || token == `""` || token == "''" {
 		return "", fmt.Errorf("%s: %s is empty", flag, file)
 	}
 	return token, nil

@@ -156,7 +156,9 @@ func (c Flags) endpoint() (base string, dialer dialContext, err error) {
 	u, err := url.Parse(c.URL)
 	switch {
 	case err != nil:
-	case u.Scheme == "unix" && u.Host == "" && u.Path != "":
+	case strings.ContainsAny(c.URL, "?#"): // not quoted, because a query may have a key
+		return "", nil, exit.Usagef("--%surl has a query or a fragment, which no request would carry: --%[1]surl names the server; %s", c.Prefix, targetAdvice)
+	case u.Scheme == "unix" && u.User == nil && u.Host == "" && u.Path != "":
 		return "http://localhost", func(ctx context.Context, _, _ string) (net.Conn, error) {
 			var d net.Dialer
 			return d.DialContext(ctx, "unix", u.Path)

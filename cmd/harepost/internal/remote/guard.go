@@ -9,13 +9,13 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/envvar"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/apicall"
 	"github.com/harepost/harepost/internal/weburl"
@@ -26,7 +26,13 @@ const targetAdvice = "a target is given as an argument or with a flag such as --
 // isFromFlag reports whether the server's network address was typed as --url. A user may have meant
 // that as a target, but not HAREPOST_URL.
 func (c Flags) isFromFlag() bool {
-	return !c.Unchecked && !strings.HasPrefix(c.URL, "unix:") && !sameServer(c.URL, os.Getenv("HAREPOST_URL")) && !sameServer(c.URL, defaultURL)
+	return !c.Unchecked && !strings.HasPrefix(c.URL, "unix:") && !sameServer(c.URL, variableURL()) && !sameServer(c.URL, defaultURL)
+}
+
+// variableURL returns the value of HAREPOST_URL.
+func variableURL() string {
+	url, _ := envvar.Lookup("HAREPOST_URL", envvar.URL)
+	return url
 }
 
 // sameServer reports whether two URLs differ at most in the root of an API.
@@ -41,7 +47,7 @@ var apiRoot = regexp.MustCompile(`(/+(api/)?v1)?/*$`)
 // can imitate the responses that guardedTransport checks.
 func (c Flags) MayNameTarget() bool {
 	u, err := url.Parse(apiRoot.ReplaceAllString(c.URL, ""))
-	return c.isFromFlag() && err == nil && u.Host != "" && (u.RequestURI() != "/" || os.Getenv("HAREPOST_URL") != "")
+	return c.isFromFlag() && err == nil && u.Host != "" && (u.RequestURI() != "/" || variableURL() != "")
 }
 
 // A guardedTransport sends no request before the server has shown that it is Harepost.
@@ -121,6 +127,9 @@ func RefuseOtherServer(ctx context.Context, serverURL string, caPEM []byte) erro
 	_, h, err := c.HTTP()
 	if err != nil {
 		return err
+	}
+	if masked := weburl.Mask(serverURL); masked != serverURL {
+		return exit.Usagef("--url %s has credentials, but requests carry the key in their place: remove them", masked)
 	}
 	t, guarded := h.Transport.(*guardedTransport)
 	if !guarded {

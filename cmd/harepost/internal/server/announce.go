@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/envvar"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
 	"github.com/harepost/harepost/internal/timezone"
 	"github.com/harepost/harepost/transport"
@@ -33,6 +34,7 @@ func (srv *Server) announce() {
 	srv.announceProxy(os.Getenv)
 	srv.warnOfExposure()
 	srv.warnOfSignUp()
+	srv.warnOfSecretFiles()
 	srv.warnOfEvents()
 	srv.warnOfBackupFlags()
 	if datadir.WasReplaced(srv.cfg.DataDir) {
@@ -157,5 +159,18 @@ func (srv *Server) warnOfSignUp() {
 	}
 	if _, err := os.Stat(filepath.Join(srv.cfg.DataDir, datadir.DevAccountFile)); err == nil {
 		srv.log.Warn("this directory was used with --dev and stores an API key in plain text: revoke the key and delete the file", "file", datadir.DevAccountFile)
+	}
+}
+
+// warnOfSecretFiles warns of quotes and the like in the files of secrets, which keep their bytes.
+func (srv *Server) warnOfSecretFiles() {
+	for _, s := range []struct{ flag, file, secret string }{
+		{"--admin-token-file", srv.cfg.AdminTokenFile, srv.cfg.AdminToken},
+		{"--join-token-file", srv.cfg.JoinTokenFile, srv.cfg.joinToken},
+		{"--svix-jwt-secret-file", srv.cfg.SvixJWTSecretFile, srv.cfg.svix.JWTSecret},
+	} {
+		if _, warning, _ := (envvar.Rule{Kind: envvar.Token}).Read(s.secret); s.file != "" && warning != "" {
+			srv.log.Warn(s.flag+" "+warning, "file", s.file)
+		}
 	}
 }

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -13,7 +11,9 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/internal/nearest"
+	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/textfile"
 )
 
@@ -100,7 +100,7 @@ func parseConfigFile(text string, node *kong.Node) (map[string]setting, error) {
 			return nil, fmt.Errorf("line %d: %s is set twice, first in line %d", i+1, names, first.line)
 		}
 		value, err := configValue(whole)
-		if err != nil && (flag.PlaceHolder == "SECRET" || flag.PlaceHolder == "TOKEN" || flag.Name == "source") {
+		if err != nil && (flag.PlaceHolder == "SECRET" || flag.PlaceHolder == "TOKEN" || strings.Contains(whole, "://") || strings.Contains(whole, "@")) {
 			err = errors.New("put one pair of quotes around the whole value") // err would show the secret
 		}
 		if err == nil {
@@ -145,11 +145,11 @@ func withoutComment(text string) string {
 	return text
 }
 
-// enumValue returns the flag's own spelling of a value that differs in case only.
+// enumValue returns the flag's own spelling of a value that differs only in case or quotes.
 func enumValue(flag *kong.Flag, value string) string {
 	if flag.Enum != "" {
 		for _, word := range flag.EnumSlice() {
-			if strings.EqualFold(word, value) {
+			if strings.EqualFold(word, pasted.Unquote(value)) {
 				return word
 			}
 		}
@@ -162,8 +162,7 @@ func checkConfigValue(flag *kong.Flag, value string) error {
 	if flag.Enum != "" && !slices.Contains(flag.EnumSlice(), value) {
 		return fmt.Errorf("it must be one of %s, not %q", strings.Join(flag.EnumSlice(), ", "), value)
 	}
-	scan := kong.ScanFromTokens(kong.Token{Type: kong.FlagValueToken, Value: value})
-	return flag.Mapper.Decode(&kong.DecodeContext{Value: flag.Value, Scan: scan}, reflect.New(flag.Target.Type()).Elem())
+	return flagvalue.Try(flag, value)
 }
 
 // A configFile gives kong the file's values for flags that neither the command
@@ -198,15 +197,10 @@ func (c configFile) Resolve(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any
 // checkFormerDataDir prevents an empty start after an upgrade. Releases without trailing comments
 // treated the comment as part of the directory's name, so the data may be stored under that name.
 func (s setting) checkFormerDataDir() error {
-	if s.raw == s.value {
+	if s.raw == s.value || !datadir.HasData(s.raw) {
 		return nil
 	}
-	for _, sub := range []string{datadir.WAL, datadir.State} {
-		if _, err := os.Stat(filepath.Join(s.raw, sub)); err == nil {
-			return fmt.Errorf("data-dir is %q, and the rest of the line is a comment. But the directory %q holds data of an earlier release, "+
-				"for which the comment was a part of the name. Rename that directory to %q, or write its whole name in quotes",
-				s.value, s.raw, s.value)
-		}
-	}
-	return nil
+	return fmt.Errorf("data-dir is %q, and the rest of the line is a comment. But the directory %q holds data of an earlier release, "+
+		"for which the comment was a part of the name. Rename that directory to %q, or write its whole name in quotes",
+		s.value, s.raw, s.value)
 }

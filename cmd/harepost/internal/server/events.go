@@ -67,6 +67,9 @@ func (c *Cmd) eventTarget() (*engine.Target, error) {
 	if c.EventsURL == "" {
 		return nil, nil
 	}
+	if strings.Contains(c.EventsURL, "#") {
+		return nil, errors.New("--events-url has a fragment, which no request would carry: remove it, or write # as %23")
+	}
 	t, err := api.OperatorTarget(c.EventsURL, c.AllowHTTPTargets)
 	if err != nil {
 		return nil, fmt.Errorf("--events-url: %w", err)

@@ -15,6 +15,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // apiFlags holds the flags of commands that call /api/v1. The key may also be a token.
@@ -62,6 +63,9 @@ func newClient(server remote.Flags, token string) (*svixapi.Client, error) {
 	base, h, err := server.HTTP()
 	if err != nil {
 		return nil, err
+	}
+	if masked := weburl.Mask(base); masked != base {
+		return nil, exit.Usagef("--%surl %s has credentials, but requests carry the token in their place: remove them", server.Prefix, masked)
 	}
 	return &svixapi.Client{Base: base, Token: token, HTTP: h, UserAgent: remote.UserAgent()}, nil
 }
