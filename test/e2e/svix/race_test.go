@@ -78,7 +78,8 @@ func TestMixedLoadOnInstrumentedClusterHasNoDataRace(t *testing.T) {
 	endpoint := app.NewEndpoint(target)
 	app.NewEndpoint(target+"/ordered").Put("/order", `{"ordered":true}`).Is(204)
 	app.NewEndpoint(target+"/filtered").Put("/filter", `{"filter":{"data":{"number":{"$neq":3}}}}`).Is(204)
-	app.NewEndpoint(target+"/scripted").Patch("/transformation", wrappingScript).Is(204)
+	scripted := app.NewEndpoint(target + "/scripted")
+	scripted.Patch("/transformation", wrappingScript).Is(204)
 	user.Post("/v1/queues", `{"name":"jobs","parallelism":4}`).Is(201)
 	user.Patch("/v1/default-policy", `{"max_attempts":20,"base_delay_ms":100}`).Is(200)
 	schedule := user.Post("/v1/schedules", `{"cron":"@yearly","send":{"target":%q}}`, target).Is(201).Text("id")
@@ -96,7 +97,7 @@ func TestMixedLoadOnInstrumentedClusterHasNoDataRace(t *testing.T) {
 		{user, "POST", "/v1/send", send(`,"sign":true,"idempotency_key":"key-#"`)},
 		{user, "POST", "/v1/send", send(`,"ordering_key":"a"`)},
 		{user, "POST", "/v1/send", send(`,"queue":"jobs"`)},
-		{user, "POST", "/v1/send", send(`,"delay_ms":50,"callback":{"url":` + strconv.Quote(target) + `}`)},
+		{user, "POST", "/v1/send", send(`,"delay_ms":50,"callback":{"target":` + strconv.Quote(target) + `}`)},
 		{user, "POST", "/v1/send/batch", "[" + send("") + "," + send("") + "]"},
 		{user, "POST", "/v2/publish/" + target, `{"number":#}`},
 		{app, "POST", "/msg", `{"eventType":"a","eventId":"event-#","payload":{"number":#}}`},
@@ -137,7 +138,7 @@ func TestMixedLoadOnInstrumentedClusterHasNoDataRace(t *testing.T) {
 		disturb()
 	}
 	play(func() {
-		org.Admin().Read("/v1/backup")
+		svixuser.WaitFor(t, "a backup after the scheduled one", func() bool { return org.Admin().Get("/v1/backup").Status == 200 })
 		for _, n := range c.Nodes {
 			must.NoError(t, n.Process.Signal(syscall.SIGHUP))
 		}
@@ -153,6 +154,7 @@ func TestMixedLoadOnInstrumentedClusterHasNoDataRace(t *testing.T) {
 		count++
 		svixuser.WaitFor(t, fmt.Sprint("number ", number), func() bool { _, found := receiver.received.Load(number); return found })
 	}
+	svixuser.WaitFor(t, "a script's result", func() bool { return scripted.Read("/stats").Object["success"] != 0.0 })
 	must.Equal(t, "sends were accepted and spans exported", count >= senders*rounds*7 && exports.Load() > 0, true)
 	must.NoError(t, c.Stop(cmdtest.Context(t)))
 }
