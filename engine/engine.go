@@ -252,7 +252,8 @@ func newEngine(dir string, o Options) *Engine {
 		MaxCommandBytes: func() int { return e.log.MostBytes() },
 	})
 	e.schedules = schedules.New(e.core, e.catalog, intake{e})
-	scripts := &transform.Transformer{Pool: script.NewPool(o.FanOut.ScriptProgram, o.FanOut.ScriptProcesses), Metrics: e.core.Metrics, Covers: e.covers}
+	pool := script.NewPool(script.Options{Program: o.FanOut.ScriptProgram, Children: o.FanOut.ScriptProcesses, Memory: o.Memory, Logger: o.Logger})
+	scripts := &transform.Transformer{Pool: pool, Metrics: e.core.Metrics, Covers: e.covers}
 	e.receivers = receivers.New(receivers.Options{Core: e.core, Catalog: e.catalog, History: e.history, Messages: e.messages, Jobs: e.jobs, Scripts: scripts})
 	e.certificates = receivers.NewWatcher(e.receivers, e.events)
 	e.census = census.New(e.core, e.countEndpoints, e.countFailingEndpoints, e.countFailingSchedules)

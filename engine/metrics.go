@@ -37,6 +37,7 @@ func (e *Engine) registerGauges() {
 	gauge("harepost_duplicate_filter_bytes", func() float64 { n, _, _ := e.state().DuplicateFilter(); return float64(n) })
 	gauge(`harepost_duplicate_lookups_total{result="spared"}`, func() float64 { _, n, _ := e.state().DuplicateFilter(); return float64(n) })
 	gauge(`harepost_duplicate_lookups_total{result="read"}`, func() float64 { _, _, n := e.state().DuplicateFilter(); return float64(n) })
+	gauge("harepost_script_processes_lost_total", func() float64 { return float64(e.attempts.Scripts.Pool.Lost()) })
 	gauge("harepost_clock_leap_seconds", func() float64 { return e.ClockLeap().Seconds() })
 	gauge("harepost_erased_data_age_seconds", func() float64 { return e.scrubber.Age().Seconds() })
 	gauge("harepost_audit_recording", func() float64 {

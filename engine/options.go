@@ -5,7 +5,6 @@ import (
 	"context"
 	"log/slog"
 	"math"
-	"runtime"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -15,7 +14,9 @@ import (
 	"github.com/harepost/harepost/engine/internal/space"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/memory"
 	"github.com/harepost/harepost/internal/osfile"
+	"github.com/harepost/harepost/internal/script"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -143,6 +144,10 @@ type Options struct {
 	// engine.
 	State state.Options
 
+	// Memory is the budget of "harepost serve", which the processes for scripts and the default sizes
+	// in State follow. Other programs leave it nil.
+	Memory *memory.Budget
+
 	// Replica opens a replicated log. Default nil: a single node's log.
 	Replica Replica
 
@@ -215,7 +220,7 @@ func (o *FanOutOptions) withDefaults() {
 	o.Timeout = cmp.Or(o.Timeout, 30*time.Second)
 	o.DisableAfter = cmp.Or(o.DisableAfter, 120*time.Hour)
 	o.RetainMessages = cmp.Or(o.RetainMessages, 90*24*time.Hour)
-	o.ScriptProcesses = cmp.Or(o.ScriptProcesses, min(runtime.GOMAXPROCS(0), 8))
+	o.ScriptProcesses = cmp.Or(o.ScriptProcesses, script.DefaultChildren())
 	o.EndpointsPerApp = cmp.Or(o.EndpointsPerApp, 1000)
 }
 
@@ -243,12 +248,17 @@ func (o *Options) withDefaults() {
 }
 
 // fitSizes sets the default sizes of the log and the memtables. They leave most of MaxDataBytes, or
-// of a disk below 4 GiB, for deliveries. It returns the number of bytes to keep free on the disk.
-// dir must exist.
+// of a disk below 4 GiB, for deliveries, and most of a memory budget below 1 GiB. It returns the
+// number of bytes to keep free on the disk. dir must exist.
 func (o *Options) fitSizes(dir string) (reserve int64) {
 	// Smaller memtables cost writes: with payloads of 300 bytes, 8 MiB wrote 3.0 to 5.2 bytes
 	// for each byte of payload, and 32 MiB wrote 2.6 to 2.8 (bench throughput --connections 64).
 	capacity, memTable := int64(math.MaxInt64), int64(32<<20)
+	young := int64(32 << 20)
+	if total := o.Memory.Division().TotalBytes; total > 0 && total < 1<<30 {
+		memTable = max(total/32, 2<<20)
+		young, o.State.CacheBytes = memTable, cmp.Or(o.State.CacheBytes, 2*memTable)
+	}
 	if o.MaxDataBytes > 0 {
 		capacity = o.MaxDataBytes
 	}
@@ -265,6 +275,6 @@ func (o *Options) fitSizes(dir string) (reserve int64) {
 	o.State.MemTableBytes = cmp.Or(o.State.MemTableBytes, min(part, memTable))
 	// In-memory deliveries pin log entries, and must not pin more than LogBytes.
 	o.State.YoungLogBytes = cmp.Or(o.State.YoungLogBytes, min(o.LogBytes/2, 128<<20))
-	o.State.YoungBytes = cmp.Or(o.State.YoungBytes, min(o.LogBytes/4, 32<<20))
+	o.State.YoungBytes = cmp.Or(o.State.YoungBytes, min(o.LogBytes/4, young))
 	return reserve
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -20,8 +21,11 @@ type child struct {
 	pipe    *os.File
 	out     *bufio.Reader // of pipe
 	exited  chan struct{}
+	bytes   int64 // its size
 	buf     []byte
 	idle    *time.Timer // guarded by class.mu
+
+	dismissed atomic.Bool // its end is expected
 }
 
 // hardDeadline is added to a job's time for the moment at which the server kills a child. A child
@@ -37,9 +41,13 @@ var (
 	errNotRun   = errors.New("script: the child has exited during an earlier job")
 )
 
-func startChild(program string, args ...string) (*child, error) {
-	cmd := exec.Command(program, args...)
-	cmd.Args[0], cmd.Env = "harepost", timezone.Current().Environ()
+// startChild starts a child of that size, which it takes from the budget until the child exits.
+func (p *Pool) startChild(bytes int64, lowPriority bool) (*child, error) {
+	cmd := exec.Command(p.opts.Program, WorkerCommand, strconv.FormatInt(bytes, 10))
+	if lowPriority {
+		cmd.Args = append(cmd.Args, LowPriority)
+	}
+	cmd.Args[0], cmd.Env = "harepost", timezone.Current().Environ() // without the server's secrets, and its GOMEMLIMIT
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -50,15 +58,30 @@ func startChild(program string, args ...string) (*child, error) {
 	}
 	defer childOut.Close()
 	cmd.Stdout = childOut
+	release := p.opts.Memory.Reserve(bytes)
 	if err := cmd.Start(); err != nil {
+		release()
 		return nil, errors.Join(fmt.Errorf("start a process for scripts: %w", err), out.Close())
 	}
-	c := &child{process: cmd.Process, in: in, pipe: out, out: bufio.NewReaderSize(out, 16<<10), exited: make(chan struct{})}
+	c := &child{process: cmd.Process, in: in, pipe: out, out: bufio.NewReaderSize(out, 16<<10), exited: make(chan struct{}), bytes: bytes}
 	go func() {
 		defer close(c.exited)
-		_ = cmd.Wait() // a job notices the closed pipe
+		err := cmd.Wait() // a job notices the closed pipe
+		release()
+		if !c.dismissed.Load() && cmd.ProcessState.ExitCode() != ExitAnnounced {
+			p.noteLoss(cmd.Process.Pid, err)
+		}
 	}()
 	return c, nil
+}
+
+func (c *child) hasExited() bool {
+	select {
+	case <-c.exited:
+		return true
+	default:
+		return false
+	}
 }
 
 // run runs calls in order, and passes each to done with its reply or its error. It reports false if
@@ -81,7 +104,7 @@ func (c *child) run(calls []*call, done func(*call)) (usable bool) {
 			one.reply, err = readReply(c.out)
 		}
 		switch {
-		case !usable:
+		case !usable, err == nil && one.reply.Status == Full:
 			one.err = errNotRun
 		case err == nil:
 			one.err = nil
@@ -90,10 +113,19 @@ func (c *child) run(calls []*call, done func(*call)) (usable bool) {
 		default:
 			one.err = errCrashed
 		}
+		if err == nil && one.reply.Status >= Full {
+			c.dismissed.Store(true)
+		}
 		usable = one.err == nil && one.reply.Status != Killed
 		done(one)
 	}
 	return usable
+}
+
+// dismiss stops a child that still works.
+func (c *child) dismiss() {
+	c.dismissed.Store(true)
+	c.stop()
 }
 
 // stop kills the process, and waits for its exit.

@@ -27,7 +27,8 @@ type call struct {
 // A class is a set of children with their waiting calls. The owners of those calls take turns.
 type class struct {
 	mu      sync.Mutex
-	free    int      // places that no call has; idle children occupy some of them
+	places  int
+	free    int      // places that no call has; idle children occupy some of them. Negative after a resize
 	idle    []*child // the most recently used last
 	waiting map[uint64][]*call
 	turns   []uint64 // the owners in waiting
@@ -130,12 +131,12 @@ func (c *class) batch(first *call) []*call {
 // give frees a place. kept is its child, or nil if that was stopped.
 func (c *class) give(kept *child) {
 	c.mu.Lock()
-	closed := c.closed
+	surplus := c.closed || c.free < 0
 	switch {
-	case len(c.turns) > 0:
+	case len(c.turns) > 0 && c.free >= 0:
 		c.next().turn <- kept
 		kept = nil
-	case kept == nil, closed:
+	case kept == nil, surplus:
 		c.free++
 	default:
 		c.free, c.idle = c.free+1, append(c.idle, kept)
@@ -146,9 +147,26 @@ func (c *class) give(kept *child) {
 		}
 	}
 	c.mu.Unlock()
-	if closed && kept != nil {
-		kept.stop()
+	if surplus && kept != nil {
+		kept.dismiss()
 	}
+}
+
+// resize sets the number of places, and returns the idle children that the caller must retire: those
+// without a place, or above maxBytes. Busy children follow when their jobs end.
+func (c *class) resize(places int, maxBytes int64) (surplus []*child) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.free, c.places = c.free+places-c.places, places
+	for ; c.free > 0 && len(c.turns) > 0; c.free-- {
+		c.next().turn <- nil
+	}
+	for i, one := range c.idle {
+		if i < len(c.idle)-c.free || one.bytes > maxBytes {
+			surplus = append(surplus, one)
+		}
+	}
+	return surplus
 }
 
 // retire stops a child if it is idle.
@@ -161,7 +179,7 @@ func (c *class) retire(old *child) {
 	}
 	c.mu.Unlock()
 	if i >= 0 {
-		old.stop()
+		old.dismiss()
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 
 func TestOwnersTakeTurnsAndGiveUpAfterTheirWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &NewPool("unused", 1).proven
+		c := &NewPool(Options{Program: "unused", Children: 1}).proven
 		c.take(&call{job: &Job{}}, nil)
 		served, refused := make(chan uint64, 10), make(chan uint64, 10)
 		for _, owner := range []uint64{1, 1, 1, 1, 2, 2, 3} {
@@ -38,7 +38,7 @@ func TestOwnersTakeTurnsAndGiveUpAfterTheirWait(t *testing.T) {
 
 func TestBatchTakesTurnsAndEndsBeforeACostlyCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, first, stop := &NewPool("unused", 1).proven, &call{job: &Job{}}, make(chan struct{})
+		c, first, stop := &NewPool(Options{Program: "unused", Children: 1}).proven, &call{job: &Job{}}, make(chan struct{})
 		c.take(first, nil)
 		for _, one := range []*call{{job: &Job{Owner: 1}}, {job: &Job{Owner: 1}, cost: 2 * batchTime}, {job: &Job{Owner: 2}}, {job: &Job{Owner: 2}}} {
 			go c.take(one, stop)

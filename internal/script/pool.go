@@ -4,12 +4,17 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
+	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-json-experiment/json"
 	"github.com/hashicorp/golang-lru/v2/simplelru"
+	"golang.org/x/time/rate"
+
+	"github.com/harepost/harepost/internal/memory"
 )
 
 // A Pool runs jobs in child processes, which it starts on first use. It is safe for concurrent use.
@@ -23,8 +28,12 @@ import (
 // The first two give a job only a small part of its limits. A job that needs more starts again in
 // the third, which it can because a script has no effects.
 type Pool struct {
-	program             string
+	opts                Options
 	proven, trial, slow class
+
+	plan     atomic.Pointer[Plan] // written under mu
+	lost     atomic.Uint64
+	lossLogs rate.Sometimes
 
 	mu      sync.Mutex
 	scripts *simplelru.LRU[string, standing]  // by Job.Key
@@ -51,18 +60,59 @@ const (
 
 var codeSeed = maphash.MakeSeed()
 
-// NewPool returns a pool with that many children for proven scripts, half as many for slow ones, and
-// one for trials. program must run package worker for the argument WorkerCommand. If it is empty,
-// every job fails with ErrDisabled.
-func NewPool(program string, children int) *Pool {
-	p := &Pool{program: program}
-	p.proven.free, p.trial.free, p.slow.free = children, 1, max(children/2, 1)
+// Options configure a Pool.
+type Options struct {
+	// Program must run package worker for the argument WorkerCommand. If it is empty, every job fails
+	// with ErrDisabled.
+	Program string
+
+	// Children is the number of children for proven scripts, as far as Memory allows. There are half as
+	// many for slow ones, and one for trials.
+	Children int
+
+	Memory *memory.Budget // may be nil
+	Logger *slog.Logger
+}
+
+// NewPool returns a pool without any child yet.
+func NewPool(o Options) *Pool {
+	p := &Pool{opts: o, lossLogs: rate.Sometimes{Interval: time.Minute}}
+	p.plan.Store(new(Plan))
 	for _, c := range p.classes() {
 		c.waiting = make(map[uint64][]*call)
 	}
 	p.scripts, _ = simplelru.NewLRU[string, standing](rememberedScripts, nil) // fails only for a size below 1
 	p.owners, _ = simplelru.NewLRU[uint64, time.Time](rememberedScripts, nil)
+	p.followBudget()
 	return p
+}
+
+// followBudget resizes the classes if the budget calls for another plan.
+func (p *Pool) followBudget() {
+	plan := PlanFor(p.opts.Children, p.opts.Memory.ScriptBytes())
+	if plan == *p.plan.Load() {
+		return
+	}
+	p.mu.Lock()
+	p.plan.Store(new(plan))
+	surplus := [...][]*child{p.proven.resize(plan.Proven, quickChildBytes), p.trial.resize(plan.Trial, quickChildBytes), p.slow.resize(plan.Slow, plan.SlowBytes)}
+	p.mu.Unlock()
+	for i, c := range p.classes() {
+		for _, old := range surplus[i] {
+			c.retire(old)
+		}
+	}
+}
+
+// Lost returns the number of children that have died unexpectedly.
+func (p *Pool) Lost() uint64 { return p.lost.Load() }
+
+func (p *Pool) noteLoss(pid int, err error) {
+	total := p.lost.Add(1)
+	p.lossLogs.Do(func() {
+		p.opts.Logger.Warn("a process for scripts has died, and its work starts again in another: if the kernel has killed it, raise the memory limit",
+			"pid", pid, "error", err, "total", total)
+	})
 }
 
 func (p *Pool) classes() [3]*class { return [...]*class{&p.proven, &p.trial, &p.slow} }
@@ -77,12 +127,13 @@ func (p *Pool) Close() {
 // Run runs a job. The error is a *Failure if the script is at fault. It is ErrBusy if the job has
 // not had its turn within ten seconds, or before stop is closed.
 func (p *Pool) Run(stop <-chan struct{}, j *Job) (Result, error) {
-	if p.program == "" {
+	if p.opts.Program == "" {
 		return Result{}, ErrDisabled
 	}
 	if len(j.Payload) > MaxPayloadBytes {
 		return Result{}, &Failure{Reason: fmt.Sprintf("the payload has %d bytes; a transformation takes at most %d", len(j.Payload), MaxPayloadBytes)}
 	}
+	p.followBudget()
 	code, forPayload := maphash.String(codeSeed, j.Code), timePerMiB*time.Duration(len(j.Payload))>>20
 	for c, cost := p.classOf(j, code); c != &p.slow; c, cost = p.classOf(j, code) {
 		began := time.Now()
@@ -97,12 +148,12 @@ func (p *Pool) Run(stop <-chan struct{}, j *Job) (Result, error) {
 			res, err := decodeResult(&r)
 			res.Queued = max(time.Since(began)-r.Used, 0)
 			return res, err
-		case err == nil: // otherwise the child may have been killed while it was idle
+		case err == nil: // otherwise the child has died, perhaps for another reason
 			p.demote(j)
 		}
 		break
 	}
-	return p.runSlowly(stop, j, &Limits{Time: baseTime + forPayload, MemoryBytes: baseMemory + memoryPerByte*len(j.Payload)})
+	return p.runSlowly(stop, j, &Limits{Time: baseTime + forPayload, MemoryBytes: min(memoryFor(len(j.Payload)), p.plan.Load().MaxScriptBytes())})
 }
 
 func (p *Pool) runSlowly(stop <-chan struct{}, j *Job, limits *Limits) (Result, error) {
@@ -152,12 +203,16 @@ func (p *Pool) runWith(c *class, taken *child, own *call) *child {
 			return taken
 		}
 	}
+	bytes := int64(quickChildBytes)
+	if c == &p.slow {
+		bytes = p.plan.Load().SlowBytes
+	}
+	if taken != nil && (taken.hasExited() || taken.bytes != bytes) {
+		taken.dismiss()
+		taken = nil
+	}
 	if taken == nil {
-		args := []string{WorkerCommand}
-		if c == &p.slow {
-			args = append(args, LowPriority)
-		}
-		if taken, own.err = startChild(p.program, args...); own.err != nil {
+		if taken, own.err = p.startChild(bytes, c == &p.slow); own.err != nil {
 			return nil
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 func TestWaitingJobLeavesTheTrialOnceItsScriptIsKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p, job, ended := NewPool("unused", 1), &Job{Owner: 1, Key: "a"}, make(chan error)
+		p, job, ended := NewPool(Options{Program: "unused", Children: 1}), &Job{Owner: 1, Key: "a"}, make(chan error)
 		p.trial.take(&call{job: job}, nil)
 		p.slow.take(&call{job: job}, nil)
 		go func() { _, err := p.Run(nil, job); ended <- err }()

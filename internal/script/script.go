@@ -4,6 +4,8 @@
 // deadline. So a [Pool] sends each [Job] to a child process, which package worker implements, and
 // kills a child that does not respond. Only that package links the engine.
 //
+// The number and size of the children follow the server's memory budget; see [Plan].
+//
 // A job runs in its caller's goroutine, or in an earlier job's batch. The pool has one timer for each
 // idle child, and one goroutine for each child that waits for its exit. Close ends them.
 package script
@@ -101,6 +103,7 @@ const (
 	OutOfTime
 	OutOfMemory
 	OutOfStack
+	Full   // earlier jobs have left too little memory, so this one was not run; the child exits
 	Killed // by its own watchdog, for OutOfTime; the child exits
 )
 

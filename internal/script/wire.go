@@ -8,11 +8,15 @@ import (
 	"time"
 )
 
-// The arguments of a child. The number in WorkerCommand changes with the frames.
+// The arguments of a child are WorkerCommand, its size in bytes, and optionally LowPriority. The number
+// in WorkerCommand changes with the frames.
 const (
-	WorkerCommand = "script-worker-1"
+	WorkerCommand = "script-worker-2"
 	LowPriority   = "low-priority"
 )
+
+// ExitAnnounced is the exit status of a child whose last reply was Full or Killed.
+const ExitAnnounced = 3
 
 // Limits bound one job.
 type Limits struct {

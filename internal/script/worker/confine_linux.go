@@ -3,24 +3,27 @@
 package worker
 
 import (
+	"cmp"
 	"os"
 	"runtime"
+	"runtime/debug"
+	"slices"
 	"strconv"
+	"strings"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
 
-// maxDataBytes bounds the process, in case an interpreter's own limit fails.
-const maxDataBytes = 768 << 20
-
 // lowNice gives a slow script a sixth of another thread's share. At the lowest priority, large payloads
 // would get no processor at all in a busy server.
 const lowNice = 8
 
-// confine limits the memory, and gives up all system calls that computing does not need. Each step is
-// a further barrier behind the interpreter, so a kernel or container that refuses one is no error.
-func confine(lowPriority bool) {
+// confine lets the process grow by growthBytes, and gives up all system calls that computing does not
+// need. Each step is a further barrier behind the interpreter, so a kernel or container that refuses
+// one is no error. spareBytes returns what is left of the growth.
+func confine(growthBytes int64, lowPriority bool) (spareBytes func() int64) {
+	spareBytes = limitGrowth(growthBytes)
 	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0) // the kernel must not choose the server
 	if lowPriority {
 		threads, _ := os.ReadDir("/proc/self/task") // a policy belongs to a thread, and new ones inherit it
@@ -29,9 +32,8 @@ func confine(lowPriority bool) {
 			_ = unix.SchedSetAttr(id, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_BATCH, Nice: lowNice}, 0)
 		}
 	}
-	for resource, limit := range map[int]uint64{unix.RLIMIT_DATA: maxDataBytes, unix.RLIMIT_CORE: 0, unix.RLIMIT_FSIZE: 0} {
-		_ = unix.Setrlimit(resource, &unix.Rlimit{Cur: limit, Max: limit})
-	}
+	_ = unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{})
+	_ = unix.Setrlimit(unix.RLIMIT_FSIZE, &unix.Rlimit{})
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	if unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == nil {
@@ -39,11 +41,43 @@ func confine(lowPriority bool) {
 		program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
 		_, _, _ = unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_TSYNC, uintptr(unsafe.Pointer(&program)))
 	}
+	return spareBytes
+}
+
+// Mapped memory that a process hardly touches, and that therefore does not count towards its size.
+const (
+	startMappedBytes = 128 << 20 // assumed if /proc does not show it
+	cgoMappedBytes   = 256 << 20 // the stacks of the C library's threads, and the race detector's tables
+)
+
+// limitGrowth makes the kernel refuse writable memory beyond bytes more than the process has now.
+func limitGrowth(bytes int64) (spareBytes func() int64) {
+	statm, _ := unix.Open("/proc/self/statm", unix.O_RDONLY, 0) // stays open, because the filter forbids opening
+	end := cmp.Or(mappedBytes(statm), startMappedBytes) + bytes
+	limit := uint64(end)
+	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "CGO_ENABLED", Value: "1"}) {
+		limit += cgoMappedBytes
+	}
+	_ = unix.Setrlimit(unix.RLIMIT_DATA, &unix.Rlimit{Cur: limit, Max: limit})
+	return func() int64 { return end - mappedBytes(statm) }
+}
+
+// mappedBytes returns the memory that counts towards RLIMIT_DATA, or 0 if it is unknown.
+func mappedBytes(statm int) int64 {
+	const dataField = 5
+	var buf [160]byte
+	n, _ := unix.Pread(statm, buf[:], 0)
+	fields := strings.Fields(string(buf[:max(n, 0)]))
+	if len(fields) <= dataField {
+		return 0
+	}
+	pages, _ := strconv.ParseInt(fields[dataField], 10, 64)
+	return pages * int64(os.Getpagesize())
 }
 
 // allowedCalls are those of the Go runtime, and of the C library's threads in a build with cgo.
 var allowedCalls = []uint32{
-	unix.SYS_READ, unix.SYS_WRITE, unix.SYS_FUTEX, unix.SYS_GETRUSAGE, unix.SYS_CLOSE,
+	unix.SYS_READ, unix.SYS_PREAD64, unix.SYS_WRITE, unix.SYS_FUTEX, unix.SYS_GETRUSAGE, unix.SYS_CLOSE,
 	unix.SYS_MMAP, unix.SYS_MUNMAP, unix.SYS_MREMAP, unix.SYS_MADVISE, unix.SYS_MPROTECT, unix.SYS_BRK,
 	unix.SYS_CLONE, unix.SYS_EXIT, unix.SYS_EXIT_GROUP, unix.SYS_SET_ROBUST_LIST, unix.SYS_RSEQ,
 	unix.SYS_RT_SIGACTION, unix.SYS_RT_SIGPROCMASK, unix.SYS_RT_SIGRETURN, unix.SYS_SIGALTSTACK, unix.SYS_RESTART_SYSCALL,

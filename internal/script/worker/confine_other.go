@@ -2,5 +2,9 @@
 
 package worker
 
+import "math"
+
 // confine does nothing here. The interpreter's own limits and the watchdog still apply.
-func confine(bool) {}
+func confine(int64, bool) (spareBytes func() int64) {
+	return func() int64 { return math.MaxInt64 }
+}

@@ -81,15 +81,16 @@ func (in *interpreter) run(job *script.Job) script.Reply {
 	text, _ := result.(string)
 	kind, text, _ := strings.Cut(text, "\n")
 	head, body, _ := strings.Cut(text, "\n")
-	r := script.Reply{Status: script.Returned, Head: []byte(head), Body: []byte(body)}
-	switch {
-	case kind == "threw":
-		r.Status, r.Body = statusOf(body), []byte(withLine(body))
+	switch { // before any copy, because the text may be as large as the script's memory
 	case len(head) > maxHeadBytes:
-		r = threw("the URL and the headers have more than %d bytes", maxHeadBytes)
+		return threw("the URL and the headers have more than %d bytes", maxHeadBytes)
+	case kind == "threw":
+		return script.Reply{Status: statusOf(body), Head: []byte(head), Body: []byte(withLine(body))}
 	case len(body) > script.MaxPayloadBytes:
-		r = threw("the new payload has %d bytes; the limit is %d", len(body), script.MaxPayloadBytes)
-	case kind == "same", kind == "json" && isSameJSON(r.Body, job.Payload):
+		return threw("the new payload has %d bytes; the limit is %d", len(body), script.MaxPayloadBytes)
+	}
+	r := script.Reply{Status: script.Returned, Head: []byte(head), Body: []byte(body)}
+	if kind == "same" || kind == "json" && isSameJSON(r.Body, job.Payload) {
 		r.Status, r.Body = script.Unchanged, nil
 	}
 	return r

@@ -61,6 +61,6 @@ func (w *watchdog) check() {
 		w.timer.Reset(grace)
 	default:
 		_, _ = w.out.Write((&script.Reply{Status: script.Killed}).Append(nil))
-		os.Exit(1)
+		os.Exit(script.ExitAnnounced)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"slices"
+	"strconv"
 	"syscall"
 	"time"
 
@@ -21,17 +22,22 @@ import (
 	"github.com/harepost/harepost/internal/script"
 )
 
-// keptInterpreters bounds a child's memory, together with the limit of each.
+// keptInterpreters is the number of endpoints whose interpreters a child keeps.
 const keptInterpreters = 64
 
 // Main serves the jobs on standard input until that ends, and returns the exit status.
 func Main(args []string) int {
+	size, err := strconv.ParseInt(append(args, "")[0], 10, 64)
+	if err != nil {
+		return 1
+	}
 	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // the server still needs it while it drains
 	useZoneRules()                                               // while files can be read
 	runtime.GOMAXPROCS(2)                                        // for the script and the watchdog
 	debug.SetGCPercent(400)
+	debug.SetMemoryLimit(size / 2)
 	time.Local = time.UTC
-	confine(slices.Contains(args, script.LowPriority))
+	spareBytes := confine(size-script.OwnBytes, slices.Contains(args, script.LowPriority))
 
 	kept, _ := simplelru.NewLRU(keptInterpreters, func(_ string, in *interpreter) { in.close() }) // fails only for a size below 1
 	in, dog := bufio.NewReaderSize(os.Stdin, 64<<10), newWatchdog(os.Stdout)
@@ -41,12 +47,18 @@ func Main(args []string) int {
 		Limits: script.Limits{Time: time.Second, MemoryBytes: 4 << 20},
 	}, kept, dog)
 	var buf []byte
-	for {
+	for isUsed := false; ; {
 		batch, err := script.ReadBatch(in)
 		if errors.Is(err, io.EOF) {
 			return 0
 		}
 		for i := 0; i < len(batch) && err == nil; i++ {
+			// Freed memory stays mapped, so only a new process is sure to give the job its limit.
+			if isUsed && spareBytes() < batch[i].ProcessBytes() {
+				_, _ = os.Stdout.Write((&script.Reply{Status: script.Full}).Append(nil))
+				return script.ExitAnnounced
+			}
+			isUsed = true
 			reply := serve(&batch[i], kept, dog)
 			buf = reply.Append(buf[:0])
 			_, err = os.Stdout.Write(buf)

@@ -3,6 +3,7 @@ package offline
 import (
 	"fmt"
 	"log/slog"
+	"runtime/debug"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -39,7 +40,11 @@ func openStateInMemory(disk vfs.FS, dir string) (st *state.State, files vfs.FS, 
 	if files, err = overlayfs.OfDir(disk, disk.PathJoin(dir, datadir.State), datadir.State); err != nil {
 		return nil, nil, fmt.Errorf("state: %w", err)
 	}
-	st, err = state.Open(datadir.State, state.Options{FS: files, MustExist: true, NoCompactions: true, Logger: slog.New(slog.DiscardHandler)})
+	o := state.Options{FS: files, MustExist: true, NoCompactions: true, Logger: slog.New(slog.DiscardHandler)}
+	if limit := debug.SetMemoryLimit(-1); limit < 512<<20 { // as for a server's check of its backup; the caches are on the heap
+		o.CacheBytes, o.MemTableBytes = max(limit/8, 8<<20), max(limit/16, 4<<20)
+	}
+	st, err = state.Open(datadir.State, o)
 	return st, files, datadir.NameDamagedFile(err)
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/memory"
 )
 
 // newBackups returns the scheduler of backups, or nil if they are off.
@@ -26,7 +27,7 @@ func (srv *Server) newBackups() *backups.Scheduler {
 	if o.Target == nil {
 		return nil
 	}
-	o.Source, o.Logger = backupSource{srv.engine, &srv.cfg}, srv.log
+	o.Source, o.Logger = backupSource{srv.engine, &srv.cfg, srv.memory.budget}, srv.log
 	return backups.New(o)
 }
 
@@ -62,7 +63,8 @@ func (srv *Server) runBackups(ctx context.Context) (stop func()) {
 // backupSource adapts the engine to backups.Source.
 type backupSource struct {
 	*engine.Engine
-	cfg *Config
+	cfg    *Config
+	memory *memory.Budget
 }
 
 func (s backupSource) IsLeader() bool { return !errors.Is(s.Ready(), engine.ErrNotLeader) }
@@ -103,6 +105,9 @@ func (s backupSource) Stage(ctx context.Context, send func(backup.Manifest, int6
 	return nil
 }
 
+// checkBytes is the part of the memory budget that the check of a backup takes while it runs.
+const checkBytes = 128 << 20
+
 // checkStaged runs "harepost check" on the files of the open backup. The archive's checksums would
 // also match a file that is already damaged, and such backups would displace the sound ones.
 //
@@ -116,6 +121,10 @@ func (s backupSource) checkStaged(ctx context.Context) error {
 	var report, complaint bytes.Buffer
 	check := exec.CommandContext(ctx, cmp.Or(s.cfg.Program, ownProgram()), "check", "--json", dir)
 	check.Env, check.Stdout, check.Stderr = []string{"GOMAXPROCS=1"}, &report, &complaint
+	if s.memory.Division().TotalBytes > 0 {
+		check.Env = append(check.Env, fmt.Sprint("GOMEMLIMIT=", checkBytes/8*7))
+	}
+	defer s.memory.Reserve(checkBytes)()
 	if err = startInBackground(check); err == nil {
 		err = check.Wait()
 	}

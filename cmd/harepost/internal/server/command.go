@@ -45,6 +45,8 @@ type Cmd struct {
 
 	Sources []string `name:"source" sep:" " placeholder:"URL" help:"Read sends and messages from this outbox table or stream: postgres://user@host/db?account=NAME, or nats://host:4222?account=NAME&stream=NAME. Repeat it, or separate several by spaces."`
 
+	MemoryBudgetBytes int64 `name:"memory-budget-bytes" default:"0" help:"Memory for the server and its child processes together, such as 2GiB. 0 means the limit of the container or unit, if it has one."`
+
 	PortableSockets bool `name:"portable-sockets" help:"Use Go's ordinary socket calls, as on macOS and Windows, instead of raw system calls and batched writes. Uses more CPU time."`
 
 	limitFlags  `embed:"" group:"Limits"`
@@ -119,7 +121,7 @@ SIGHUP reloads certificates, CAs, tokens and the events secret from their files.
 
 OTEL_EXPORTER_OTLP_ENDPOINT turns on traces, with the other standard OTEL_ variables.
 
-GOGC and GOMEMLIMIT work as in any Go program.`
+GOGC and GOMEMLIMIT work as in any Go program, but the memory budget may lower the limit.`
 }
 
 // Run serves until it is interrupted or the storage fails.

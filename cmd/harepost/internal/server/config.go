@@ -217,6 +217,8 @@ func (c *Cmd) checkNumbers() error {
 		}
 	}
 	switch {
+	case c.MemoryBudgetBytes != 0 && c.MemoryBudgetBytes < minMemoryBytes:
+		return fmt.Errorf("--memory-budget-bytes must be 0 (the limit of the container or unit) or at least %dMiB, not %d bytes", minMemoryBytes>>20, c.MemoryBudgetBytes)
 	case c.MaxResponseBytes <= 0:
 		return fmt.Errorf("--max-response-bytes-in-flight must be above 0, not %d", c.MaxResponseBytes)
 	case c.DuplicateFilterBytes <= 0:

@@ -9,6 +9,10 @@
 // backlog. A cluster node also waits until it belongs to a cluster, which provides the engine's
 // log.
 //
+// # Memory
+//
+// One goroutine refreshes the memory budget, which sets Go's soft limit and the processes for scripts.
+//
 // # Shutdown
 //
 // On SIGTERM or SIGINT the server reports not ready, waits --drain-delay, stops accepting

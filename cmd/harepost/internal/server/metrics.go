@@ -16,6 +16,7 @@ func (srv *Server) writeMetrics(w io.Writer) {
 	metrics.WriteGaugeUint64(w, "harepost_target_connections", uint64(max(conns.OpenConns, 0)))
 	metrics.WriteGaugeUint64(w, "harepost_target_connections_idle", uint64(max(conns.IdleConns, 0)))
 	metrics.WriteProcessMetrics(w)
+	srv.memory.writeMetrics(w)
 	srv.traces.WriteMetrics(w)
 	rules := timezone.Current()
 	fmt.Fprintf(w, "harepost_zone_rules_info{version=%q,origin=%q} 1\n", rules.Version, rules.Origin)

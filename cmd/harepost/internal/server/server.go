@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"os"
 	"strings"
 	"sync"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/memory"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/syserr"
 	"github.com/harepost/harepost/internal/tcp"
@@ -32,6 +34,7 @@ type Server struct {
 	log *slog.Logger
 
 	descriptors descriptorPlan
+	memory      *memoryWatcher
 
 	listeners listeners
 	lock      *osfile.DirLock // locks the data directory
@@ -62,6 +65,7 @@ func Open(ctx context.Context, cfg Config) (_ *Server, err error) {
 		tcp.UsePortable()
 	}
 	srv.descriptors = srv.cfg.fitDescriptors(srv.log)
+	srv.memory = watchMemory(&srv.cfg, memory.FindCgroup(os.DirFS("/")))
 	if srv.listeners, err = openListeners(cfg); err != nil {
 		return nil, err
 	}
@@ -187,6 +191,7 @@ func (srv *Server) engineOptions() engine.Options {
 		MaxPayloadBytesInFlight: srv.cfg.MaxPayloadBytes,
 
 		State:             state.Options{OpenFiles: srv.descriptors.stateFiles, DuplicateFilterBytes: srv.cfg.DuplicateFilterBytes},
+		Memory:            srv.memory.budget,
 		LaneConcurrency:   srv.cfg.LaneConcurrency,
 		BreakerFailures:   srv.cfg.breakerFailures(),
 		SendsAtOnce:       srv.cfg.MaxSends,
@@ -352,6 +357,7 @@ const closeGrace = 2 * time.Second
 func (srv *Server) Close() error {
 	srv.closeOnce.Do(func() {
 		defer srv.traces.Close() // after the last attempt
+		defer srv.memory.stop()
 		srv.gcTuner.stop()
 		srv.listeners.close() // already closed by the API, if it ran
 		srv.profiler.close()

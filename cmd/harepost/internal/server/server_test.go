@@ -21,7 +21,7 @@ func TestFlagsReachTheirOwnSettings(t *testing.T) {
 		"--max-metadata-bytes", "10", "--idempotency-window", "11s", "--retention-finished", "12s", "--retention-dead", "13s", "--retention-audit", "21s",
 		"--retention-payload", "14s", "--max-data-bytes", fmt.Sprint(MinDataBytes+15), "--max-idempotency-key-chars", "16",
 		"--idle-timeout", "17s", "--max-connections-per-address", "18", "--max-response-bytes-in-flight", "19")
-	srv := &Server{cfg: Config{Cmd: *c}}
+	srv := &Server{memory: new(memoryWatcher), cfg: Config{Cmd: *c}}
 	e, a := srv.engineOptions(), srv.apiOptions()
 	f := func(setting string, got, want any) {
 		t.Helper()

@@ -1,0 +1,160 @@
+// Package memory divides one budget between a server and its child processes.
+//
+// The budget is the limit of the process's [Cgroup], or a smaller one that the operator states. A
+// tenth is left to the kernel and the program's code. The rest is Go's soft limit, less what each
+// running child has reserved, so a server without children loses nothing to them.
+//
+// The package has no goroutines: its user calls [Budget.Refresh] regularly.
+package memory
+
+import (
+	"math"
+	"runtime/debug"
+	"runtime/metrics"
+	"sync"
+	"sync/atomic"
+)
+
+// Options configure a Budget.
+type Options struct {
+	Cgroup      Cgroup
+	StatedBytes int64 // 0: none
+
+	// MaxGoBytes is the operator's own soft limit, or 0. With math.MaxInt64 Go gets none.
+	MaxGoBytes int64
+
+	// FavorScripts gives scripts all that the server does not need, instead of a fixed part.
+	FavorScripts bool
+
+	// OtherChildBytes is what the children that run no scripts may reserve.
+	OtherChildBytes int64
+}
+
+// A Division is the state of a Budget.
+type Division struct {
+	TotalBytes int64  // 0: there is no budget
+	LimitBytes int64  // of the cgroup, or 0
+	LimitFile  string // that has LimitBytes
+
+	NeededBytes   int64 // by the server itself, as measured
+	ReservedBytes int64 // by running children
+	ScriptBytes   int64 // what the processes for scripts may reserve; math.MaxInt64 without a budget
+	GoBytes       int64 // the soft limit; math.MaxInt64 for none
+}
+
+// UsableBytes returns what the server and its children may use together.
+func (d Division) UsableBytes() int64 { return d.TotalBytes - d.TotalBytes/10 }
+
+// IsShort reports whether the server needs more than its running children leave.
+func (d Division) IsShort() bool {
+	return d.TotalBytes > 0 && d.NeededBytes+d.ReservedBytes > d.UsableBytes()
+}
+
+// divide sets the fields of d that follow from its limit, its need and its reservations.
+func (o *Options) divide(d *Division) {
+	d.TotalBytes, d.ScriptBytes, d.GoBytes = d.LimitBytes, math.MaxInt64, math.MaxInt64
+	if o.StatedBytes > 0 && (d.LimitBytes == 0 || o.StatedBytes < d.LimitBytes) {
+		d.TotalBytes = o.StatedBytes
+	}
+	if usable := d.UsableBytes(); usable > 0 {
+		d.ScriptBytes = max(usable-max(d.NeededBytes, d.TotalBytes/4)-o.OtherChildBytes, 0)
+		if !o.FavorScripts {
+			d.ScriptBytes = min(d.ScriptBytes, d.TotalBytes/16*7)
+		}
+		// Below the need, Go would spend half of the CPU on collections that free nothing.
+		d.GoBytes = min(max(usable-d.ReservedBytes, d.NeededBytes), usable)
+	}
+	if o.MaxGoBytes > 0 && o.MaxGoBytes < d.GoBytes || o.MaxGoBytes == math.MaxInt64 {
+		d.GoBytes = o.MaxGoBytes
+	}
+}
+
+// A Budget sets Go's soft limit, so a process has one. It is safe for concurrent use. A nil Budget
+// has no bound, and must not be refreshed.
+type Budget struct {
+	opts        Options
+	scriptBytes atomic.Int64
+
+	mu       sync.Mutex
+	division Division
+}
+
+// NewBudget reads the limit, and applies it.
+func NewBudget(o Options) *Budget {
+	b := &Budget{opts: o}
+	b.Refresh()
+	return b
+}
+
+// Refresh reads the cgroup's limit and the server's need again, and applies them.
+func (b *Budget) Refresh() Division {
+	limit, file, err := b.opts.Cgroup.Limit()
+	return b.update(func(d *Division) {
+		if err == nil { // otherwise the last limit stays
+			d.LimitBytes, d.LimitFile = limit, file
+		}
+	})
+}
+
+// Division returns the state after the last change.
+func (b *Budget) Division() Division {
+	if b == nil {
+		return Division{}
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.division
+}
+
+// ScriptBytes returns that field of the Division, without a lock.
+func (b *Budget) ScriptBytes() int64 {
+	if b == nil {
+		return math.MaxInt64
+	}
+	return b.scriptBytes.Load()
+}
+
+// Reserve takes memory from the server for a child that is about to start. The caller must call
+// release when the child has exited.
+func (b *Budget) Reserve(bytes int64) (release func()) {
+	if b == nil {
+		return func() {}
+	}
+	b.update(func(d *Division) { d.ReservedBytes += bytes })
+	return func() { b.update(func(d *Division) { d.ReservedBytes -= bytes }) }
+}
+
+func (b *Budget) update(change func(*Division)) Division {
+	needed, held := measure()
+	b.mu.Lock()
+	before := b.division.GoBytes
+	b.division.NeededBytes = needed
+	change(&b.division)
+	b.opts.divide(&b.division)
+	d := b.division
+	b.scriptBytes.Store(d.ScriptBytes)
+	if d.GoBytes != before {
+		debug.SetMemoryLimit(d.GoBytes)
+	}
+	b.mu.Unlock()
+	if d.GoBytes < before && d.GoBytes < held {
+		debug.FreeOSMemory() // Go would return the difference more slowly than a child can take it
+	}
+	return d
+}
+
+// needStepBytes rounds the need up, so that the division does not change with each collection.
+const needStepBytes = 32 << 20
+
+// measure returns the memory in which the server can work, and the memory that it holds.
+func measure() (needed, held int64) {
+	samples := []metrics.Sample{
+		{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"},
+		{Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/live:bytes"},
+	}
+	metrics.Read(samples)
+	at := func(i int) int64 { return int64(samples[i].Value.Uint64()) }
+	held = at(0) - at(1)
+	besideHeap, live := held-at(2)-at(3), at(4)
+	return ((besideHeap+live+live/8)/needStepBytes + 1) * needStepBytes, held
+}

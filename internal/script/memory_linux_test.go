@@ -1,0 +1,135 @@
+//go:build amd64 || arm64
+
+package script
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"runtime/debug"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/harepost/harepost/internal/memory"
+	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
+)
+
+// newRealPool returns a pool of real children in a cgroup with that limit, and a way to change it.
+func newRealPool(t *testing.T, limitMiB int) (p *Pool, setLimit func(mebibytes int)) {
+	before := debug.SetMemoryLimit(-1)
+	root := fstest.MapFS{"proc/self/cgroup": {Data: []byte("0::/")}, "proc/self/mountinfo": {Data: []byte("1 1 0:1 / /c rw - cgroup2 none rw")}}
+	budget := memory.NewBudget(memory.Options{Cgroup: memory.FindCgroup(root)})
+	setLimit = func(mebibytes int) {
+		root["c/memory.max"] = &fstest.MapFile{Data: fmt.Append(nil, mebibytes<<20)}
+		budget.Refresh()
+	}
+	setLimit(limitMiB)
+	p = NewPool(Options{Program: harnesstest.ScriptProgram(t), Children: 1, Memory: budget, Logger: slog.New(slog.DiscardHandler)})
+	t.Cleanup(func() {
+		p.Close()
+		must.Equal(t, "reserved bytes after Close", budget.Division().ReservedBytes, 0)
+		debug.SetMemoryLimit(before)
+	})
+	return p, setLimit
+}
+
+func jobOf(key, statements, payload string) *Job {
+	return &Job{Key: key, Code: "function handler(w) {" + statements + "; return w }", Webhook: []byte(`{"transformationsParams":{}}`), Payload: []byte(payload)}
+}
+
+// procValue returns the number after a label in a file of a child's directory in /proc.
+func procValue(t *testing.T, c *child, file, label string) (n int64) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", c.process.Pid, file))
+	must.NoError(t, err)
+	_, rest, _ := strings.Cut(string(text), label)
+	_, err = fmt.Sscan(rest, &n)
+	must.NoError(t, err)
+	return n
+}
+
+func TestScriptsThatHoardMemoryNeitherOutgrowTheirChildNorFail(t *testing.T) {
+	p, _ := newRealPool(t, 1024)
+	pids := map[int]bool{}
+	for i := range 30 {
+		job := jobOf(fmt.Sprint(i), `globalThis.kept = [0, 0, 0].map(() => new Uint8Array(1e6).fill(1))`, "{}")
+		r, err := p.runIn(&p.proven, nil, &call{job: job, limits: Limits{baseTime, quickMemory, true}})
+		if err != nil || r.Status != Unchanged {
+			t.Fatalf("script %d: status %d, %v", i, r.Status, err)
+		}
+		c := p.proven.idle[0]
+		pids[c.process.Pid] = true
+		if used := procValue(t, c, "status", "RssAnon:") << 10; used > quickChildBytes {
+			t.Fatalf("after %d scripts the child has %d bytes", i, used)
+		}
+	}
+	if len(pids) < 2 || len(pids) > 6 || p.Lost() != 0 {
+		t.Errorf("the scripts took %d children, of which %d were lost", len(pids), p.Lost())
+	}
+}
+
+func TestChildKeepsAllInterpretersOfOrdinaryScripts(t *testing.T) {
+	p, _ := newRealPool(t, 1024)
+	var first *child
+	for i := range 100 {
+		job := jobOf(fmt.Sprint(i), `w.payload = {total: (1200).toLocaleString()}`, "{}")
+		_, err := p.runIn(&p.proven, nil, &call{job: job, limits: Limits{baseTime, quickMemory, true}})
+		must.NoError(t, err)
+		if i == 0 {
+			first = p.proven.idle[0]
+		}
+	}
+	must.Equal(t, "the first child still runs", p.proven.idle[0] == first, true)
+}
+
+func TestSlowChildAndItsScriptsLimitFollowTheBudget(t *testing.T) {
+	p, setLimit := newRealPool(t, 4096)
+	job := jobOf("a", `w.payload = [0, 0, 0, 0, 0].map(() => new ArrayBuffer(8e6)).length`, `"`+strings.Repeat("a", 1<<20)+`"`)
+	r, err := p.Run(nil, job)
+	if string(r.Body) != "5" {
+		t.Fatalf("with a large budget: %q, %v", r.Body, err)
+	}
+	large := procValue(t, p.slow.idle[0], "limits", "Max data size")
+
+	setLimit(512)
+	_, err = p.Run(nil, job)
+	if f, ok := errors.AsType[*Failure](err); !ok || !strings.Contains(f.Reason, "more than 32 MiB") {
+		t.Errorf("with a small budget: %v", err)
+	}
+	if small := procValue(t, p.slow.idle[0], "limits", "Max data size"); large-small < 240<<20 {
+		t.Errorf("the kernel's limit went from %d to %d", large, small)
+	}
+	must.Equal(t, "reserved bytes", p.opts.Memory.Division().ReservedBytes, slowChildBytes(0))
+}
+
+// The kernel's limit must not strike before the interpreter's, which names the cause.
+func TestJobsAtTheirLimitsDoNotCrashAChildOfTheirSize(t *testing.T) {
+	p, _ := newRealPool(t, 512)
+	for _, statements := range []string{
+		`(function again() { again() })()`,
+		`(function again() { [0].map(again) })()`,
+		`JSON.parse("[".repeat(1e5))`,
+		`eval("(".repeat(1e5))`,
+		`w.rawPayload = "x".repeat(7e6)`,
+		`w.rawPayload = "x".repeat(15e6)`,
+		`for (const all = []; ;) all.push("x".repeat(2e4) + all.length)`,
+	} {
+		for c, bytes := range map[*class]int{&p.trial: quickMemory, &p.slow: baseMemory} {
+			if _, err := p.runIn(c, nil, &call{job: jobOf("", statements, "{}"), code: 1, limits: Limits{Time: timePerMiB, MemoryBytes: bytes}}); err != nil {
+				t.Errorf("%s in %d bytes: %v", statements, bytes, err)
+			}
+		}
+	}
+}
+
+func TestLargestPayloadOfSmallObjectsIsTransformed(t *testing.T) {
+	harnesstest.Long(t)
+	p, _ := newRealPool(t, 1024)
+	const item = `{"id":123456,"name":"a customer"},`
+	r, err := p.Run(nil, jobOf("a", `w.payload.pop()`, "["+strings.Repeat(item, MaxPayloadBytes/len(item)-1)+"0]"))
+	if err != nil || len(r.Body) < MaxPayloadBytes-100 || p.Lost() != 0 {
+		t.Errorf("%d bytes, %v; %d children were lost", len(r.Body), err, p.Lost())
+	}
+}
