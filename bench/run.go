@@ -67,6 +67,18 @@ func hasEmptyRound(r *report.Report) bool {
 // errNeedsLinux is the error of Measure on other operating systems.
 var errNeedsLinux = errors.New("bench: cannot measure on " + runtime.GOOS + ", which has no /proc: run it on Linux, for instance in a container")
 
+// prepareDir creates dir, and checks that scenarios can create their own directories in it.
+func prepareDir(dir string) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	probe, err := os.MkdirTemp(dir, "bench-*")
+	if err != nil {
+		return err
+	}
+	return os.Remove(probe)
+}
+
 // Measure runs a scenario and returns the report. If only profiling fails, it returns both the
 // report and an error. It leaves the calling process with the scheduling policy SCHED_BATCH.
 func Measure(ctx context.Context, sc Scenario) (_ *report.Report, err error) {
@@ -77,8 +89,8 @@ func Measure(ctx context.Context, sc Scenario) (_ *report.Report, err error) {
 		return nil, err
 	}
 	o := sc.Common()
-	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
-		return nil, fmt.Errorf("bench: create --dir: %w", err)
+	if err := prepareDir(o.Dir); err != nil {
+		return nil, fmt.Errorf("bench: create --dir: %w: name a writable directory on the disk to measure, such as /data in the image", err)
 	}
 	machine := system.DescribeMachine(o.Dir)
 	machine.LoadPolicy = system.SetLoadPolicy()

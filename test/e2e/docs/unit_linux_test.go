@@ -85,3 +85,52 @@ func TestUnitSettingsAllowBacklogSocketAndReload(t *testing.T) {
 		t.Errorf("no reload: %v\n%s", err, server.Stderr.String())
 	}
 }
+
+// TestUnitWritesBackupsAsDocumented starts the server with the unit's read-only view of the machine,
+// and with all or a part of the manual's steps for a directory of backups.
+func TestUnitWritesBackupsAsDocumented(t *testing.T) {
+	harnesstest.NeedMounts(t)
+	harnesstest.Need(t, "setpriv", "useradd")
+	steps := matchesInFile(t, manual+"backup.md", "(?s)systemctl stop harepost\n(useradd .*?)```.*?```ini\n(.*?)```")[0]
+	setting := func(name string) string {
+		return regexp.MustCompile(name + `=(.*)`).FindStringSubmatch(steps[2])[1]
+	}
+	writable, target := setting("ReadWritePaths"), setting("HAREPOST_BACKUP_TO")
+	text, err := os.ReadFile(root + "/deploy/systemd/harepost.service")
+	if err != nil || !strings.Contains(string(text), "\nOOMPolicy=continue\n") {
+		t.Errorf("systemd would stop the unit when the kernel kills a child: %v", err)
+	}
+	for _, c := range []struct{ commands, writable, want string }{
+		{steps[1], writable, "backup stored and checked"},
+		{"mkdir -p " + target, writable, "permission denied: under systemd"},
+		{steps[1], "", "read-only file system: under systemd"},
+	} {
+		// The users exist only in the namespace's own /etc. systemd takes a permanent user if there is one.
+		script := fmt.Sprintf(`exec 3<"$0"
+			for dir in /etc /run /mnt /var/log; do mount -n -t tmpfs -o mode=755 none $dir; done
+			touch /etc/passwd /etc/group
+			cat <&3 >/run/program
+			chmod 755 /run/program
+			%s
+			user=$(id -u harepost 2>/dev/null || echo 61184) group=$(id -g harepost 2>/dev/null || echo 61184)
+			install -d -o $user -g $group -m 700 /run/harepost
+			for dir in %s; do mount -n --bind $dir $dir; done
+			mount -n -o remount,ro,bind /mnt
+			umask 077
+			export STATE_DIRECTORY=/run/harepost HAREPOST_BACKUP_TO=%s
+			exec setpriv --reuid $user --regid $group --clear-groups --pdeathsig KILL \
+				/run/program serve --listen '' --unix-socket /run/harepost/api.sock --data-dir /run/harepost/data --max-data-bytes 64MiB`,
+			c.commands, c.writable, target)
+		server, err := harness.Start(harness.Command{Args: []string{"unshare", "-m", "-n", "sh", "-ec", script, harnesstest.Program(t)}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		logged := func() (bool, error) { return strings.Contains(server.Stderr.String(), c.want), nil }
+		if err := harness.Poll(ctx, 10*time.Millisecond, logged); err != nil {
+			t.Errorf("%+v: %v\n%s", c, err, server.Stderr.String())
+		}
+		cancel()
+		server.Kill()
+	}
+}

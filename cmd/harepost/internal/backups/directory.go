@@ -38,24 +38,24 @@ func (d directory) list(_ context.Context, folder, prefix string) (files []file,
 		if info, err := os.Stat(d.Locate(path.Join(folder, e.Name()))); err == nil {
 			files = append(files, file{e.Name(), info.Size(), info.IsDir()})
 		} else if !errors.Is(err, fs.ErrNotExist) {
-			return nil, err
+			return nil, datadir.ExplainDenied(err)
 		}
 	}
-	return files, err
+	return files, datadir.ExplainDenied(err)
 }
 
 func (d directory) put(_ context.Context, name string, size int64, write func(io.Writer) error) error {
 	final := d.Locate(name)
 	dir := filepath.Dir(final)
 	if err := datadir.MakeDir(dir); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
+		return datadir.ExplainDenied(err)
 	}
 	if err := checkSpace(dir, size); err != nil {
 		return err
 	}
 	f, err := os.CreateTemp(dir, unfinishedPrefix) // mode 0600
 	if err != nil {
-		return err
+		return datadir.ExplainDenied(err)
 	}
 	if err = write(f); err == nil {
 		err = f.Sync()
@@ -73,19 +73,11 @@ func (d directory) put(_ context.Context, name string, size int64, write func(io
 	return datadir.SyncDir(dir)
 }
 
-// A backup leaves this part of its disk free, up to maxSpareBytes. The server may share the disk, and
-// refuses sends at half of that.
-const sparePart, maxSpareBytes = 5, 2 << 30
-
 // checkSpace returns an error if size bytes would nearly fill the disk of dir.
 func checkSpace(dir string, size int64) error {
-	disk, err := osfile.FS.GetDiskUsage(dir)
-	if err != nil || size == 0 { // some file systems do not report it
-		return nil
-	}
-	if spare := min(int64(disk.TotalBytes/sparePart), maxSpareBytes); int64(disk.AvailBytes) < size+spare {
+	if free, spare, known := datadir.Space(dir); known && size > 0 && free < size+spare {
 		return fmt.Errorf("%s has %s free, but the backup takes %s and must leave %s: free some space, and keep fewer backups", dir,
-			terminal.BytesText(int64(disk.AvailBytes)), terminal.BytesText(size), terminal.BytesText(spare))
+			terminal.BytesText(free), terminal.BytesText(size), terminal.BytesText(spare))
 	}
 	return nil
 }

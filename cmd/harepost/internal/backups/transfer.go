@@ -119,6 +119,7 @@ type download struct {
 
 	body   io.ReadCloser
 	etag   string
+	size   int64
 	offset int64
 	losses int // of connections, since the last byte
 }
@@ -132,10 +133,13 @@ func (d *download) request() error {
 	}
 	body, info, _, err := d.session.GetObject(d.ctx, d.bucket.name, d.key, o)
 	if err == nil {
-		d.body, d.etag = body, info.ETag
+		d.body, d.etag, d.size = body, info.ETag, max(d.size, info.Size)
 	}
 	return d.bucket.explain(err)
 }
+
+// Size returns the size of the object, or 0 if the server has not sent it.
+func (d *download) Size() int64 { return d.size }
 
 func (d *download) Read(p []byte) (int, error) {
 	for {

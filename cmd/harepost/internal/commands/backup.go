@@ -68,7 +68,7 @@ func (c *BackupCmd) save(sh *terminal.Shell) (summary backup.Summary, err error)
 	dir := filepath.Dir(c.File)
 	f, err := createUnfinished(c.File)
 	if err != nil {
-		return summary, fmt.Errorf("backup: %w", err)
+		return summary, fmt.Errorf("backup: %w", datadir.ExplainDenied(err))
 	}
 	if summary, err = c.fetch(sh, f); err != nil {
 		return summary, errors.Join(err, osfile.Release(f, os.Remove))

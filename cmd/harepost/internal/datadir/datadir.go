@@ -54,7 +54,7 @@ func Prepare(dir string) error {
 			continue // the engine reports any problem with it
 		}
 		if err := MakeDir(sub); err != nil {
-			return fmt.Errorf("--data-dir: %w", err)
+			return fmt.Errorf("--data-dir: %w", ExplainDenied(err))
 		}
 	}
 	return nil
@@ -67,7 +67,7 @@ func checkDataDir(dir string) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("--data-dir: %w", err)
+		return fmt.Errorf("--data-dir: %w", ExplainDenied(err))
 	}
 	if RestoreInterrupted(dir) {
 		return fmt.Errorf("--data-dir: %w", IncompleteRestoreError(dir))
@@ -138,7 +138,7 @@ func ExplainOpen(dir string, err error) error {
 	case syserr.DiskFull(err):
 		advice = "the disk is full: free some space and start again; nothing was lost"
 	case errors.Is(err, fs.ErrPermission):
-		advice = "this user may not read or write the directory: check its owner and permissions"
+		advice = "this user may not read or write the directory: check its owner and permissions, and those of its files if root has run a server on it"
 	default:
 		advice = fmt.Sprintf("run `harepost check --data-dir %s` to inspect the directory", dir)
 	}

@@ -30,9 +30,9 @@ const (
 
 // runCluster shows a cluster of three processes whose leader is killed.
 func (c *Cmd) runCluster(sh *terminal.Shell) (err error) {
-	dir, err := os.MkdirTemp("", "harepost-demo-")
+	dir, err := makeTempDir()
 	if err != nil {
-		return fmt.Errorf("demo: %w", err)
+		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	d, err := openClusterDemo(sh, dir)

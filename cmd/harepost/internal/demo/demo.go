@@ -36,14 +36,22 @@ func (c *Cmd) Help() string {
 	return `Starts a development server and a receiver on free loopback ports, sends four webhooks, replays one, and shows their history as reported by the API. It then stays open with sample traffic, and prints the addresses of the web console and the portal. Data is stored in a temporary directory that is removed on exit. Exits with status 1 if any result is unexpected.`
 }
 
+func makeTempDir() (string, error) {
+	dir, err := os.MkdirTemp("", "harepost-demo-")
+	if err != nil {
+		return "", fmt.Errorf("demo: %w: set TMPDIR to a writable directory, which is /data in the image", err)
+	}
+	return dir, nil
+}
+
 // Run runs the demo and removes its data.
 func (c *Cmd) Run(sh *terminal.Shell) (err error) {
 	if c.Cluster {
 		return c.runCluster(sh)
 	}
-	dir, err := os.MkdirTemp("", "harepost-demo-")
+	dir, err := makeTempDir()
 	if err != nil {
-		return fmt.Errorf("demo: %w", err)
+		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 

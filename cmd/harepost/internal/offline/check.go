@@ -29,7 +29,7 @@ type CheckCmd struct {
 
 // Help returns the text that kong shows below the usage line.
 func (c *CheckCmd) Help() string {
-	return `Reads every log entry and every block of the state, and counts the accounts and deliveries that a server would have after starting. A backup is verified against its checksums and then read in the same way, without being unpacked. One in a bucket is first copied to a temporary file.
+	return `Reads every log entry and every block of the state, and counts the accounts and deliveries that a server would have after starting. A backup is verified against its checksums and then read in the same way, without being unpacked. One in a bucket is first copied to TMPDIR, or else to the disk of --data-dir.
 
 Stop the server before checking its directory. Exits with status 1 if it finds damage.`
 }

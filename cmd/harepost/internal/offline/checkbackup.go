@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
@@ -26,7 +25,7 @@ type BackupReport struct {
 
 // checkBackup checks a backup file and prints the report.
 func (c *CheckCmd) checkBackup(sh *terminal.Shell, in *input) error {
-	report, err := inspectBackup(sh.Ctx, in)
+	report, err := inspectBackup(sh.Ctx, in, c.DataDir)
 	if sh.Ctx.Err() != nil {
 		return exit.ErrInterrupted
 	}
@@ -47,7 +46,7 @@ func (c *CheckCmd) checkBackup(sh *terminal.Shell, in *input) error {
 
 // inspectBackup verifies the archive's checksums, then reads its data in place as restore does.
 // The checksums alone also match a file that was already damaged on the server.
-func inspectBackup(ctx context.Context, in *input) (BackupReport, error) {
+func inspectBackup(ctx context.Context, in *input, dataDir string) (BackupReport, error) {
 	r := BackupReport{File: in.name}
 	f, ok := in.ReadCloser.(seekable)
 	if ok {
@@ -55,17 +54,17 @@ func inspectBackup(ctx context.Context, in *input) (BackupReport, error) {
 		ok = err == nil
 	}
 	if !ok {
-		copied, err := os.CreateTemp("", "harepost-check-")
+		var size int64
+		if sized, ok := in.ReadCloser.(interface{ Size() int64 }); ok {
+			size = sized.Size()
+		}
+		copied, err := copyToTemp(terminal.Interruptible(ctx, in), size, tempPlaces(dataDir))
 		if err == nil {
-			defer os.Remove(copied.Name())
 			defer copied.Close()
-			_, err = io.Copy(copied, terminal.Interruptible(ctx, in))
+			_, err = copied.Seek(0, io.SeekStart)
 		}
-		if f = copied; err == nil {
-			_, err = f.Seek(0, io.SeekStart)
-		}
-		if err != nil {
-			return r, fmt.Errorf("copy %s to a temporary file: %w: name a file, or set TMPDIR", r.File, err)
+		if f = copied; err != nil {
+			return r, fmt.Errorf("copy %s to a temporary file: %w", r.File, err)
 		}
 	}
 	summary, err := backup.Read(terminal.Interruptible(ctx, f), nil)

@@ -58,7 +58,7 @@ func (c *ClusterDetachCmd) Run(sh *terminal.Shell) (err error) {
 	if err != nil {
 		return fmt.Errorf("cluster detach: %w", err)
 	}
-	defer func() { err = errors.Join(err, lock.Close()) }()
+	defer func() { err = errors.Join(err, datadir.KeepOwner(c.DataDir), lock.Close()) }()
 	if err := raftstore.Detach(osfile.FS, c.DataDir, datadir.WAL, datadir.State, c.Force); err != nil {
 		return fmt.Errorf("cluster detach: %w", err)
 	}
@@ -162,7 +162,7 @@ func (c *ClusterRecoverCmd) recover(sh *terminal.Shell, o raftstore.RecoverOptio
 	if err != nil {
 		return r, err
 	}
-	defer func() { err = errors.Join(err, lock.Close()) }()
+	defer func() { err = errors.Join(err, datadir.KeepOwner(c.DataDir), lock.Close()) }()
 	o.Logger = slog.New(slog.NewTextHandler(sh.Err, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	unused, err := transport.New(transport.Options{Logger: o.Logger})
 	if err != nil {

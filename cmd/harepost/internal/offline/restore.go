@@ -31,7 +31,7 @@ func (c *RestoreCmd) Help() string {
 
 A bucket is read with the credentials, region and endpoint of the AWS_ variables. If it has the backups of several stores, restore lists them and asks you to name one.
 
-Run restore as the server's user. Then run "harepost serve --data-dir DIR", with the original --encryption-key-file if there was one. Deliveries that were pending at the time of the backup are sent again.`
+Run restore as the server's user, or as root if DIR exists and belongs to that user. Then run "harepost serve --data-dir DIR", with the original --encryption-key-file if there was one. Deliveries that were pending at the time of the backup are sent again.`
 }
 
 // Run creates a data directory from the backup.
@@ -158,7 +158,7 @@ func (r restoration) begin() (lock *osfile.DirLock, err error) {
 	info, err := os.Lstat(r.staging)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		err = datadir.MakeDir(r.staging)
+		err = datadir.ExplainDenied(datadir.MakeDir(r.staging))
 	case err == nil && !info.IsDir():
 		err = fmt.Errorf("%s is not a directory", r.staging)
 	}
@@ -242,7 +242,7 @@ func (r restoration) finish() error {
 			return err
 		}
 	}
-	if err := os.Remove(r.staging); err != nil {
+	if err := errors.Join(os.Remove(r.staging), datadir.KeepOwner(r.dir)); err != nil {
 		return err
 	}
 	return datadir.SyncDir(r.dir)

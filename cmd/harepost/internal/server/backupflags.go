@@ -2,10 +2,13 @@ package server
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/backups"
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/internal/cron"
 )
 
@@ -67,11 +70,21 @@ func realPath(path string) string {
 	return path
 }
 
+// isTemporary reports whether path is in a service's private temporary directories or its runtime
+// directory. Those are the only ones beside its data that the unit may write to by default.
+func isTemporary(path string) bool {
+	return datadir.UnderSystemd() && slices.ContainsFunc([]string{"/tmp", "/var/tmp", os.Getenv("RUNTIME_DIRECTORY")},
+		func(dir string) bool { return dir != "" && isWithin(path, dir) })
+}
+
 // warnOfBackupFlags reports settings of backups that do not happen. That is no error, because several
 // servers may share their settings and differ only in the target.
 func (srv *Server) warnOfBackupFlags() {
 	defaults := backupFlags{BackupSchedule: "0 3 * * *", BackupKeepLast: 3, BackupKeepDays: 7, BackupKeepWeeks: 4}
 	if f := srv.cfg.backupFlags; f.BackupTo == "" && f != defaults {
 		srv.log.Warn("no backups are made, although they have a schedule or a number to keep: set --backup-to")
+	}
+	if to := srv.cfg.BackupTo; to != "" && !backups.IsURL(to) && isTemporary(to) {
+		srv.log.Warn("--backup-to is in a directory that systemd deletes when the service stops: choose one on another disk", "backup_to", to)
 	}
 }

@@ -49,3 +49,15 @@ func TestSettingsOfBackupsWithoutATargetAreReported(t *testing.T) {
 		must.Equal(t, "a warning for "+flags, strings.Contains(log.String(), "set --backup-to"), want)
 	}
 }
+
+func TestBackupDirectoryThatSystemdDeletesIsRecognized(t *testing.T) {
+	t.Setenv("RUNTIME_DIRECTORY", "/run/harepost")
+	for _, state := range []string{"/var/lib/harepost", ""} {
+		t.Setenv("STATE_DIRECTORY", state)
+		for path, want := range map[string]bool{"/var/tmp/b": true, "/tmp": true, "/run/harepost/b": true, "/mnt/tmp": false} {
+			if got := isTemporary(path); got != (want && state != "") {
+				t.Errorf("%s with the state in %q: temporary is %t", path, state, got)
+			}
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/internal/syserr"
 )
@@ -104,7 +105,7 @@ func listenUnix(path string) (net.Listener, error) {
 		if errors.Is(err, syscall.EINVAL) {
 			return nil, fmt.Errorf("%w (a socket path is limited to 107 bytes, and this one has %d)", err, len(path))
 		}
-		return nil, err
+		return nil, datadir.ExplainDenied(err)
 	}
 	if err := os.Chmod(path, unixSocketMode); err != nil {
 		ln.Close()
