@@ -1,4 +1,5 @@
-//go:build amd64 || arm64
+// The race detector would change the size and the speed of the children.
+//go:build (amd64 || arm64) && !race
 
 package script
 
@@ -13,8 +14,6 @@ import (
 	"testing/fstest"
 
 	"github.com/harepost/harepost/internal/memory"
-	"github.com/harepost/harepost/test/harnesstest"
-	"github.com/harepost/harepost/test/must"
 )
 
 // newRealPool returns a pool of real children in a cgroup with that limit, and a way to change it.
@@ -27,10 +26,12 @@ func newRealPool(t *testing.T, limitMiB int) (p *Pool, setLimit func(mebibytes i
 		budget.Refresh()
 	}
 	setLimit(limitMiB)
-	p = NewPool(Options{Program: harnesstest.ScriptProgram(t), Children: 1, Memory: budget, Logger: slog.New(slog.DiscardHandler)})
+	p = NewPool(Options{Program: "/proc/self/exe", Children: 1, Memory: budget, Logger: slog.New(slog.DiscardHandler)})
 	t.Cleanup(func() {
 		p.Close()
-		must.Equal(t, "reserved bytes after Close", budget.Division().ReservedBytes, 0)
+		if reserved := budget.Division().ReservedBytes; reserved != 0 {
+			t.Errorf("%d bytes are reserved after Close", reserved)
+		}
 		debug.SetMemoryLimit(before)
 	})
 	return p, setLimit
@@ -43,10 +44,14 @@ func jobOf(key, statements, payload string) *Job {
 // procValue returns the number after a label in a file of a child's directory in /proc.
 func procValue(t *testing.T, c *child, file, label string) (n int64) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", c.process.Pid, file))
-	must.NoError(t, err)
+	if err != nil {
+		t.Fatal(err)
+	}
 	_, rest, _ := strings.Cut(string(text), label)
 	_, err = fmt.Sscan(rest, &n)
-	must.NoError(t, err)
+	if err != nil {
+		t.Fatal(err)
+	}
 	return n
 }
 
@@ -76,12 +81,16 @@ func TestChildKeepsAllInterpretersOfOrdinaryScripts(t *testing.T) {
 	for i := range 100 {
 		job := jobOf(fmt.Sprint(i), `w.payload = {total: (1200).toLocaleString()}`, "{}")
 		_, err := p.runIn(&p.proven, nil, &call{job: job, limits: Limits{baseTime, quickMemory, true}})
-		must.NoError(t, err)
+		if err != nil {
+			t.Fatal(err)
+		}
 		if i == 0 {
 			first = p.proven.idle[0]
 		}
 	}
-	must.Equal(t, "the first child still runs", p.proven.idle[0] == first, true)
+	if p.proven.idle[0] != first {
+		t.Error("the child was replaced")
+	}
 }
 
 func TestSlowChildAndItsScriptsLimitFollowTheBudget(t *testing.T) {
@@ -101,7 +110,9 @@ func TestSlowChildAndItsScriptsLimitFollowTheBudget(t *testing.T) {
 	if small := procValue(t, p.slow.idle[0], "limits", "Max data size"); large-small < 240<<20 {
 		t.Errorf("the kernel's limit went from %d to %d", large, small)
 	}
-	must.Equal(t, "reserved bytes", p.opts.Memory.Division().ReservedBytes, slowChildBytes(0))
+	if reserved := p.opts.Memory.Division().ReservedBytes; reserved != slowChildBytes(0) {
+		t.Errorf("%d bytes are reserved", reserved)
+	}
 }
 
 // The kernel's limit must not strike before the interpreter's, which names the cause.
@@ -125,7 +136,6 @@ func TestJobsAtTheirLimitsDoNotCrashAChildOfTheirSize(t *testing.T) {
 }
 
 func TestLargestPayloadOfSmallObjectsIsTransformed(t *testing.T) {
-	harnesstest.Long(t)
 	p, _ := newRealPool(t, 1024)
 	const item = `{"id":123456,"name":"a customer"},`
 	r, err := p.Run(nil, jobOf("a", `w.payload.pop()`, "["+strings.Repeat(item, MaxPayloadBytes/len(item)-1)+"0]"))

@@ -10,7 +10,6 @@ import (
 	"testing/synctest"
 
 	"github.com/harepost/harepost/internal/memory"
-	"github.com/harepost/harepost/test/must"
 )
 
 func TestPlanFitsItsBytesOrIsTheSmallest(t *testing.T) {
@@ -58,7 +57,9 @@ func TestResizedClassRunsAsManyCallsAsItHasPlaces(t *testing.T) {
 func TestManualShowsThePlans(t *testing.T) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1))
 	manual, err := os.ReadFile("../../docs/sizing.md")
-	must.NoError(t, err)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for name, bytes := range map[string]int64{"512 MiB": 512 << 20, "1 GiB": 1 << 30, "2 GiB": 2 << 30, "4 GiB": 4 << 30} {
 		p := PlanFor(8, memory.NewBudget(memory.Options{StatedBytes: bytes}).ScriptBytes())
 		if row := fmt.Sprintf("| %s | %d | %d MiB | %d MiB |", name, p.Processes(), p.Bytes()>>20, p.MaxScriptBytes()>>20); !strings.Contains(string(manual), row) {
