@@ -10,6 +10,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/textfile"
 )
 
 // FuzzSendBatch mixes valid sends with arbitrary items. The server must not return a 5xx, must
@@ -55,7 +56,10 @@ func FuzzSendBatch(f *testing.F) {
 				ctx.Request.SetBody(item)
 			}
 		}
-		body := string(ctx.Request.Body())
+		body := string(textfile.UTF8(ctx.Request.Body()))
+		if !strings.Contains(body, valid) { // the first item has made it UTF-16
+			clear(taken)
+		}
 		s.serve(&ctx)
 		checkBatch(t, body, lines, taken, len(items), ctx.Response.StatusCode(), ctx.Response.Body())
 	})

@@ -24,16 +24,18 @@ import (
 const utf8Mark = "\xef\xbb\xbf"
 
 // utf16Of returns the encoding of a text that begins with head, nil if that is not
-// UTF-16. Without a mark, the zero byte beside the first character shows it: all
-// text that this program reads begins with ASCII, and none with U+0000.
+// UTF-16. Without a mark, the zero bytes beside the first two characters show it: all
+// text that this program reads begins with ASCII, and none with U+0000. One zero alone may be damage
+// in a first line, which must not make the others unreadable.
 func utf16Of(head []byte) encoding.Encoding {
 	if len(head) < 2 {
 		return nil
 	}
+	zeroAt := func(i int) bool { return head[i] == 0 && (len(head) < 4 || head[i+2] == 0) }
 	switch a, b := head[0], head[1]; {
-	case a == 0xff && b == 0xfe, a != 0 && b == 0:
+	case a == 0xff && b == 0xfe, a != 0 && zeroAt(1):
 		return unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)
-	case a == 0xfe && b == 0xff, a == 0 && b != 0:
+	case a == 0xfe && b == 0xff, b != 0 && zeroAt(0):
 		return unicode.UTF16(unicode.BigEndian, unicode.UseBOM)
 	}
 	return nil
@@ -54,7 +56,7 @@ func UTF8(text []byte) []byte {
 }
 
 // NewReader returns a reader of the text of r in UTF-8 without a byte order mark. Its
-// first Read waits for three bytes of r, or for the end.
+// first Read waits for three bytes of r, four if one is zero, or for the end.
 func NewReader(r io.Reader) io.Reader { return &reader{from: r} }
 
 // A reader detects the encoding at its first Read.
@@ -68,6 +70,9 @@ func (r *reader) Read(p []byte) (int, error) {
 	if r.text == nil {
 		b := bufio.NewReader(r.from)
 		head, _ := b.Peek(len(utf8Mark)) // an error comes again with the next read
+		if bytes.IndexByte(head, 0) >= 0 {
+			head, _ = b.Peek(4)
+		}
 		r.text = b
 		if e := utf16Of(head); e != nil {
 			r.text = transform.NewReader(b, e.NewDecoder())

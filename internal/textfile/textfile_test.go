@@ -52,6 +52,15 @@ func TestEveryEncodingGivesTheSameText(t *testing.T) {
 	}
 }
 
+func TestStrayZeroByteIsNoUTF16(t *testing.T) {
+	for _, text := range []string{"\x00\n{}\n", "x\x00\n{}\n"} {
+		read, err := io.ReadAll(NewReader(iotest.OneByteReader(strings.NewReader(text))))
+		if got := UTF8([]byte(text)); string(got) != text || string(read) != text || err != nil {
+			t.Errorf("%q became %q, and was read as %q, %v", text, got, read, err)
+		}
+	}
+}
+
 // A reader returns the data read so far, then the underlying reader's error.
 func TestReaderReturnsErrors(t *testing.T) {
 	broken := io.MultiReader(strings.NewReader("{}"), iotest.ErrReader(os.ErrDeadlineExceeded))
