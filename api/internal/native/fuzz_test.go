@@ -33,6 +33,7 @@ func FuzzBulk(f *testing.F) {
 	f.Add([]byte(``), "host=%5B::1%25e%1b%d7%5D", true) // a zone
 	f.Add([]byte(`{"filter":{},"x":1}`), "host=%5B::1%5D&status=dead_letter&rate_per_second=5", false)
 	f.Add([]byte(`{"filter":{"label":"\u00e9","idempotency_key":"k"}}`), "label=%ff&since=0000-01-01T00:00:00-01:00", true)
+	f.Add([]byte(``), strings.Repeat("\x19", 300), true) // the error escapes each byte
 	h := &Handlers{Env: &web.Env{MaxWarnings: 16}}
 	f.Fuzz(func(t *testing.T, body []byte, query string, cancel bool) {
 		kind := engine.JobPurge

@@ -38,9 +38,13 @@ func RefusedValue(field, value, reason string) *Problem {
 	return p
 }
 
+// clipBytes is how much of a client's text an error message repeats.
+const clipBytes = 200
+
 // Clip shortens a client's text for use in an error message.
-func Clip(b []byte) string {
-	const limit = 200
+func Clip(b []byte) string { return clip(b, clipBytes) }
+
+func clip(b []byte, limit int) string {
 	if len(b) <= limit {
 		return string(b)
 	}
@@ -48,4 +52,9 @@ func Clip(b []byte) string {
 }
 
 // Quote shortens and quotes a client's text for use in an error message.
-func Quote(b []byte) string { return strconv.Quote(Clip(b)) }
+func Quote(b []byte) string {
+	if quoted := strconv.Quote(Clip(b)); len(quoted) <= 2*clipBytes {
+		return quoted
+	}
+	return strconv.Quote(clip(b, clipBytes/2)) // an escape takes up to four bytes for one
+}
