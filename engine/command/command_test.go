@@ -68,7 +68,10 @@ func reencode(b []byte) ([]byte, error) {
 		return AppendControl(nil, &c), err
 	case KindPutJob:
 		j, err := ReadPutJob(&r)
-		return AppendPutJob(nil, &j), err
+		if err != nil {
+			return nil, err // half a job cannot be encoded
+		}
+		return AppendPutJob(nil, &j), nil
 	case KindPutDataKey:
 		a, wrapped, err := ReadPutDataKey(&r)
 		return AppendPutDataKey(nil, a, wrapped), err

@@ -62,10 +62,10 @@ func (r *Reader) Fail() {
 	}
 }
 
-// Uvarint reads an unsigned varint.
+// Uvarint reads an unsigned varint. One that is padded with zeros is malformed: no encoder writes it.
 func (r *Reader) Uvarint() uint64 {
 	v, n := binary.Uvarint(r.b)
-	if n <= 0 {
+	if n <= 0 || n > 1 && r.b[n-1] == 0 {
 		r.Fail()
 		return 0
 	}
@@ -85,13 +85,8 @@ func (r *Reader) Int(limit int) int {
 
 // Varint reads a zigzag varint.
 func (r *Reader) Varint() int64 {
-	v, n := binary.Varint(r.b)
-	if n <= 0 {
-		r.Fail()
-		return 0
-	}
-	r.b = r.b[n:]
-	return v
+	v := r.Uvarint()
+	return int64(v>>1) ^ -int64(v&1)
 }
 
 // Uint64 reads eight bytes, big-endian.
