@@ -31,7 +31,7 @@
   "backup.existingClaim" $name
   "backup.s3.endpoint" (list `(https?://|\$\().+` "a URL, such as https://s3.example.com")
   "backup.s3.existingSecret" $name
-  "tracing.endpoint" (list `(https?://|\$\().+` "a URL, also for grpc, such as http://collector:4318")
+  "tracing.endpoint" (list `(https?://|\$\()[^?#]+` "a URL without a query or fragment, also for grpc, such as http://collector:4318")
   "tracing.samplerArg" (list `0?\.\d+|0|1(\.0+)?|[1-9](\.\d+)?e-\d+` "a share from 0 to 1, such as 0.01")
   "monitoring.serviceMonitor.interval" (list `(\d+(ms|s|m|h))+` "a duration with its unit, such as 30s")
   "serviceAccount.name" $name
@@ -42,6 +42,12 @@
   {{- if and (toString $value) (not (regexMatch (printf "^(%s)$" (first $form)) (toString $value))) -}}
     {{- fail (printf "%s is %q: write %s" $path (toString $value) (last $form)) -}}
   {{- end -}}
+  {{- if contains "${" (toString $value) -}}
+    {{- fail (printf "%s is %q, but Kubernetes expands only $(NAME): write that, or the value itself" $path (toString $value)) -}}
+  {{- end -}}
+{{- end -}}
+{{- if include "harepost.isOldImage" .Values.updater.image -}}
+  {{- fail (printf "updater.image %s has no updater: name an image of 0.4.0 or later" .Values.updater.image) -}}
 {{- end -}}
 
 {{- $objects := include "harepost.name" . -}}

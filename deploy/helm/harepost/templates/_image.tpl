@@ -21,9 +21,14 @@
 {{- end -}}
 {{- end -}}
 
-{{/* Not empty if the image's tag names a release without the updater and the memory budget. */}}
+{{/* Not empty if an image's tag names a release without the updater and the memory budget. */}}
+{{- define "harepost.isOldImage" -}}
+{{- if regexMatch `:v?0\.[123]\.0([-@][^/]*)?$` . }}true{{ end -}}
+{{- end -}}
+
+{{/* The same for the servers' image. */}}
 {{- define "harepost.hasOldImage" -}}
-{{- if regexMatch `:v?0\.[123]\.0([-@][^/]*)?$` (include "harepost.image" .) }}true{{ end -}}
+{{- include "harepost.isOldImage" (include "harepost.image" .) -}}
 {{- end -}}
 
 {{/* Not empty if the updater, and not Kubernetes, restarts the pods after a change. */}}
