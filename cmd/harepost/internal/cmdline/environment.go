@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -81,10 +82,29 @@ func warnOfVariables(sh *terminal.Shell, grammar any, command *kong.Node) {
 		if !ok || slices.Contains(own, strings.TrimSpace(rest)) { // envvar.Tidy reports a space
 			continue
 		}
-		if near := nearest.Mistyped(rest, own); len(near) > 0 && !isVariableOf(grammar, name) {
-			fmt.Fprintf(sh.Err, "warning: the variable %s is ignored%s\n", terminal.Printable(name), nearest.Question([]string{variablePrefix + near[0]}))
+		near := nearest.Mistyped(rest, own)
+		if near = near[:min(len(near), 1)]; len(near) == 0 && command.Name == "serve" && !serviceLink.MatchString(rest) {
+			near = withSameStart(rest, own)
+		}
+		if len(near) > 0 && !isVariableOf(grammar, name) {
+			for i := range near {
+				near[i] = variablePrefix + near[i]
+			}
+			fmt.Fprintf(sh.Err, "warning: the variable %s is ignored%s\n", terminal.Printable(name), nearest.Question(near))
 		}
 	}
+}
+
+// serviceLink matches the variables that Kubernetes sets for a service such as harepost-cluster.
+var serviceLink = regexp.MustCompile(`(^|_)(PORT|SERVICE)(_|$)`)
+
+// withSameStart returns up to three names that share the most leading words with name, at least one.
+func withSameStart(name string, names []string) (found []string) {
+	for words := strings.Split(name, "_"); len(words) > 0 && len(found) == 0; words = words[:len(words)-1] {
+		start := strings.Join(words, "_") + "_"
+		found = slices.DeleteFunc(slices.Clone(names), func(n string) bool { return !strings.HasPrefix(n+"_", start) })
+	}
+	return found[:min(len(found), 3)]
 }
 
 // isVariableOf reports whether any command reads a variable. It builds a model of its own, because

@@ -115,6 +115,9 @@ func (m *settingMapper) read(text string) (string, error) {
 	case err != nil:
 		return "", fmt.Errorf("%s %w", m.describe(rule, text), err)
 	}
+	if warning != "" && value != "" && ofServer && m.flag.Name == "admin-token" {
+		warning += "; a changed admin token revokes the operator tokens and the keys of the operator's account"
+	}
 	if warning != "" {
 		fmt.Fprintf(m.kong.Stderr, "warning: %s %s\n", name, terminal.Printable(warning))
 	}

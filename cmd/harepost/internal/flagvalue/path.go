@@ -6,12 +6,14 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/envvar"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/weburl"
 )
@@ -19,6 +21,7 @@ import (
 var (
 	errEmptyPath = errors.New("is empty: give a path")
 	errNotLocal  = errors.New("looks like a URL or a remote path: give a path on this machine, with ./ before a name that has a colon")
+	errSwitch    = errors.New("names a directory or a bucket, and is no switch: leave it empty for no backups, or write ./ before the name of such a directory")
 	errNoTarget  = errors.New("is neither a directory nor a bucket: write s3://BUCKET/PREFIX, or ./ before the name of such a directory")
 )
 
@@ -28,6 +31,20 @@ var remotePath = regexp.MustCompile(`(?i)^([^./\\][^/\\]+:[/\\]|s3\W*//|arn:|[\w
 
 // bucketURL matches the texts that package backups reads or refuses as URLs.
 var bucketURL = regexp.MustCompile(`(?i)^(\w[\w+]+://|s3:)`)
+
+// switchWord matches the words that turn other programs' settings on or off.
+var switchWord = regexp.MustCompile(`(?i)^(on|off|true|false|yes|no|none|null|disabled?)$`)
+
+// formerSpellings returns the names that a path had if a release up to 0.3.0 read it from Docker's file.
+func formerSpellings(path string) []string {
+	return []string{`"` + path + `"`, "'" + path + "'", "“" + path + "”", path + "\r", path + " "}
+}
+
+// moveAdvice says how to move the content of a directory. The target may exist, as a volume does.
+func moveAdvice(from, to string) string {
+	from, to = terminal.ShellWord(absolute(from)), terminal.ShellWord(absolute(to))
+	return fmt.Sprintf("with the server stopped, run `mkdir -p %s && mv %s/* %s`", to, from, to)
+}
 
 // readPath is Rule.Read for a path. Releases up to 0.3.0 took the text literally, so a file or directory
 // that exists under that name stays in use.
@@ -43,6 +60,12 @@ func readPath(f *kong.Flag, rule envvar.Rule, text string) (value, warning strin
 		err = errNotLocal
 	}
 	literalHasData := f.Name == "data-dir" && datadir.HasData(text)
+	if f.Name == "data-dir" && err == nil && !literalHasData && !datadir.HasData(value) {
+		if i := slices.IndexFunc(formerSpellings(value), datadir.HasData); i >= 0 {
+			former := formerSpellings(value)[i]
+			return "", "", fmt.Errorf("has no data, but a release that took the setting literally has left some; %s", moveAdvice(former, value))
+		}
+	}
 	switch {
 	case err == nil && value == text, !exists(text):
 		return value, "", err
@@ -51,9 +74,10 @@ func readPath(f *kong.Flag, rule envvar.Rule, text string) (value, warning strin
 	case literalHasData && value != "" && datadir.HasData(value) && !isSame(text, value):
 		return "", "", fmt.Errorf("stands for %q, but %q has data too, from a release that took the setting literally: "+
 			"compare them with `harepost check DIR`, and move the one that you do not need away", absolute(value), absolute(text))
+	case literalHasData && value != "":
+		return text, fmt.Sprintf("stands for %q, but is taken literally, because that path has the data; %s", value, moveAdvice(text, value)), nil
 	case literalHasData, f.Name != "data-dir" && !exists(value):
-		return text, fmt.Sprintf("stands for %q, but is taken literally, because the data is in %q: "+
-			"stop the server, and move the data to the first path", value, absolute(text)), nil
+		return text, fmt.Sprintf("stands for %q, but is taken literally, because %q exists: stop the server, move that, and correct the setting", value, absolute(text)), nil
 	}
 	return value, "", nil
 }
@@ -67,6 +91,12 @@ func readBackupTarget(rule envvar.Rule, text string) (value, warning string, err
 	value, warning, err = rule.Read(text)
 	if err == nil && remotePath.MatchString(value) && !bucketURL.MatchString(value) {
 		err = errNoTarget
+	} else if err == nil && switchWord.MatchString(value) && !exists(value) {
+		err = errSwitch
+	}
+	isOther := func(path string) bool { return exists(path) && !isSame(path, value) } // Windows ignores a final space
+	if i := slices.IndexFunc(formerSpellings(value), isOther); i >= 0 && err == nil && value == text {
+		text = formerSpellings(value)[i] // the operator has corrected the setting
 	}
 	switch {
 	case err == nil && value == text, !exists(text):

@@ -50,6 +50,7 @@ func TestSettingsFollowTheStandardVariables(t *testing.T) {
 		"EXPORTER_OLTP_ENDPOINT=http://user:hunter2@collector":                                  {"off", "OTEL_EXPORTER_OLTP_ENDPOINT"},
 		"EXPORTER_OTLP_METRICS_ENDPOINT=http://collector":                                       {"off", ""},
 		"EXPORTER_OTLP_ENDPOINT=http://c:4318?key=hunter2":                                      {"off", "has a query"},
+		"EXPORTER_OTLP_ENDPOINT=http://c:431818":                                                {"off", "above 65535"},
 		"EXPORTER_OTLP_ENDPOINT=http://c:4318#hunter2":                                          {"off", "has a fragment"},
 		"EXPORTER_OTLP_ENDPOINT=http://user:1/hunter2@c":                                        {"off", "%2F"},
 		"EXPORTER_OTLP_ENDPOINT=http://c/otlp EXPORTER_OTLP_PROTOCOL=grpc":                      {"off", "has a path"},

@@ -122,6 +122,8 @@ func parseCollector(text string, grpc bool) (*url.URL, error) {
 	switch {
 	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
 		return nil, errors.New("is not a URL such as http://collector:4318")
+	case len(u.Port()) > 5 || len(u.Port()) == 5 && u.Port() > "65535":
+		return nil, errors.New("has a port above 65535: a collector's is usually 4318, or 4317 for gRPC")
 	case u.RawQuery != "":
 		return nil, errors.New("has a query, which the exporter cannot send: put a key into OTEL_EXPORTER_OTLP_HEADERS, and write ? in a password as %3F")
 	case u.Fragment != "":

@@ -16,6 +16,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/envvar"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
 	"github.com/harepost/harepost/internal/timezone"
 	"github.com/harepost/harepost/transport"
@@ -66,12 +67,12 @@ func (srv *Server) addresses() []string {
 func (srv *Server) curl(path string) string {
 	const curl = "curl -sS "
 	if a := srv.listeners.address(); !a.IsValid() {
-		return curl + "--unix-socket " + shellWord(srv.listeners.unix.Addr().String()) + " http://localhost" + path
+		return curl + "--unix-socket " + terminal.ShellWord(srv.listeners.unix.Addr().String()) + " http://localhost" + path
 	}
 	if srv.listeners.cert == nil {
 		return curl + srv.URL() + path
 	}
-	options := "--cacert " + shellWord(srv.cfg.TLSCert) + " "
+	options := "--cacert " + terminal.ShellWord(srv.cfg.TLSCert) + " "
 	url, err := neturl.Parse(srv.URL())
 	leaf := srv.listeners.cert.current.Load().Leaf
 	if err == nil && leaf.VerifyHostname(url.Hostname()) != nil && len(leaf.DNSNames) > 0 {
@@ -80,17 +81,6 @@ func (srv *Server) curl(path string) string {
 		url.Host = net.JoinHostPort(host, url.Port())
 	}
 	return curl + options + url.String() + path
-}
-
-// shellWord quotes s if a shell would split or expand it.
-func shellWord(s string) string {
-	odd := func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("/._-:@%+=,", r)
-	}
-	if s != "" && !strings.ContainsFunc(s, odd) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
 // announceProxy logs the egress proxy, and warns of settings that do less than they seem to.

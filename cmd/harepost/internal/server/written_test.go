@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -48,6 +49,56 @@ func TestServerNeverStartsEmptyWhereTheLiteralPathHasData(t *testing.T) {
 				t.Errorf("status %d: %s", status, log)
 			}
 		})
+	}
+}
+
+func TestServerRefusesToStartEmptyAfterTheQuotesAreRemoved(t *testing.T) {
+	for _, form := range []string{`"%s"`, `'%s'`, "%s\r"} {
+		t.Run(form, func(t *testing.T) {
+			inNewDirectory(t)
+			meant := t.TempDir()
+			former := strings.Replace(form, "%s", meant, 1)
+			must.NoError(t, os.MkdirAll(filepath.Join(former, datadir.WAL), 0o700))
+			t.Setenv("HAREPOST_DATA_DIR", meant)
+			status, log := startAndStop(t)
+			_, advice, found := strings.Cut(log, "with the server stopped, run `")
+			if status != exit.Usage || !found || datadir.HasData(meant) {
+				t.Fatalf("status %d: %s", status, log)
+			}
+			if strings.Contains(form, "\r") {
+				return // the message shows it as an escape
+			}
+			advice, _, _ = strings.Cut(advice, "`")
+			if out, err := exec.CommandContext(t.Context(), "sh", "-c", advice).CombinedOutput(); err != nil || !datadir.HasData(meant) {
+				t.Fatalf("%s: %v: %s", advice, err, out)
+			}
+			if status, log := startAndStop(t); status != exit.OK || strings.Contains(log, "warning:") {
+				t.Errorf("after the move: status %d: %s", status, log)
+			}
+		})
+	}
+}
+
+func TestServerWarnsOfGuessedVariablesAndOfWhatACorrectionChanges(t *testing.T) {
+	inNewDirectory(t)
+	must.NoError(t, os.Mkdir(`"backups"`, 0o700))
+	for name, value := range map[string]string{
+		"MEMORY_LIMIT": "1GiB", "BACKUP_DIR": "/backups", "CLUSTER_SERVICE_HOST": "127.0.0.1", "CLUSTER_PORT_80_TCP": "tcp://127.0.0.1:80",
+		"BACKUP_TO": "backups", "ADMIN_TOKEN": `"a-token-that-is-long-enough"`,
+	} {
+		t.Setenv("HAREPOST_"+name, value)
+	}
+	_, log := startAndStop(t, "--data-dir=data")
+	for text, want := range map[string]bool{
+		`HAREPOST_MEMORY_LIMIT is ignored; did you mean "HAREPOST_MEMORY_BUDGET_BYTES"`: true,
+		`HAREPOST_BACKUP_DIR is ignored; did you mean "HAREPOST_BACKUP_TO"`:             true,
+		"HAREPOST_BACKUP_TO was taken literally":                                        true,
+		"revokes the operator tokens":                                                   true,
+		"HAREPOST_CLUSTER_":                                                             false,
+	} {
+		if strings.Contains(log, text) != want {
+			t.Errorf("the log has %q: want %t\n%s", text, want, log)
+		}
 	}
 }
 
@@ -111,7 +162,7 @@ func TestBackupTargetIsNoLocalDirectoryByMistake(t *testing.T) {
 	}
 	for text := range strings.FieldsSeq(`"s3://bucket/p s3://bucket/p" s3:/bucket s3:bucket s3//bucket s3;//bucket s3:\\bucket <s3://bucket> s3a://bucket gs://bucket gs:/bucket
 		https://host/bucket https:/host file:///backups user@host:/backups arn:aws:s3:::bucket bucket.s3.amazonaws.com/p
-		HAREPOST_BACKUP_TO=s3://bucket s3://$BUCKET/p $BACKUPS ${BACKUPS}/p ~/backups`) {
+		HAREPOST_BACKUP_TO=s3://bucket s3://$BUCKET/p $BACKUPS ${BACKUPS}/p ~/backups off False none`) {
 		if _, err := load(text); err == nil || !strings.Contains(err.Error(), "--backup-to") {
 			t.Errorf("%s: %v", text, err)
 		}
