@@ -5,8 +5,9 @@
 # Version and commit come from the source. To override them, add
 # --build-arg VERSION=1.2.0 --build-arg COMMIT=<hash>.
 ARG GO_VERSION=1.26
-# Go builds for another platform without emulation. Docker's legacy builder sets no platform.
-FROM --platform=${BUILDPLATFORM:-linux} golang:${GO_VERSION} AS build
+ARG BUILDPLATFORM
+# Go builds for another platform without emulation. Old builders do not set the argument.
+FROM --platform=${BUILDPLATFORM:-linux/amd64} golang:${GO_VERSION} AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
