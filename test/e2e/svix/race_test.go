@@ -34,21 +34,25 @@ func raceProgram(t *testing.T) string {
 	return program
 }
 
-// A numberReceiver records the numbers in bodies. It fails every tenth request.
+// A numberReceiver records the numbers in bodies. It fails the first request with every tenth number.
 type numberReceiver struct {
-	requests atomic.Int64
-	received sync.Map // by number
+	seen, received sync.Map // by number
 }
 
 var numberInBody = regexp.MustCompile(`"number":(\d+)`)
 
 func (r *numberReceiver) handle(w http.ResponseWriter, req *http.Request) {
 	body, err := io.ReadAll(req.Body)
-	if err != nil || r.requests.Add(1)%10 == 0 {
-		w.WriteHeader(http.StatusInternalServerError)
-	} else if m := numberInBody.FindSubmatch(body); m != nil {
-		r.received.Store(string(m[1]), true)
+	m := numberInBody.FindSubmatch(body)
+	if err != nil || m == nil {
+		return
 	}
+	number := string(m[1])
+	if _, again := r.seen.LoadOrStore(number, true); !again && strings.HasSuffix(number, "0") {
+		w.WriteHeader(http.StatusInternalServerError)
+		return
+	}
+	r.received.Store(number, true)
 }
 
 // The packages' tests look for races in each part. This one looks at the parts as the program wires them.
@@ -124,7 +128,7 @@ func TestMixedLoadOnInstrumentedClusterHasNoDataRace(t *testing.T) {
 				for i := range rounds * len(mix) {
 					r, number := mix[(i+sender)%len(mix)], fmt.Sprint(numbers.Add(1))
 					fill := strings.NewReplacer("#", number).Replace
-					res, err := r.as.Via(c.Nodes[sender%len(c.Nodes)].Address).Try(r.method, fill(r.path), fill(r.body))
+					res, err := r.as.Via(c.Nodes[sender%len(c.Nodes)].Address).Try(r.method, fill(r.path), fill(r.body), "Upstash-Retry-Delay", "100")
 					switch {
 					case err != nil || res.Status >= 300 && res.Status != 429 && res.Status != 503:
 						t.Errorf("%s: %d %s, %v", res.Request, res.Status, res.Body, err)
