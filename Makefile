@@ -263,8 +263,8 @@ microbench: program ## Go benchmarks matching BENCH=. of all packages or PKG=./w
 		&& touch out/microbench.ok) | tee out/bench.txt
 	@rm out/microbench.ok 2>/dev/null || { echo "*** a benchmark failed: see above" >&2; exit 1; }
 
-microbench-smoke: program ## run every Go benchmark once
-	$(GOTEST) -count=1 -run '^$$' -bench . -benchtime 1x -benchmem $(TESTFLAGS) $(call GIVEN,PKG,$(BENCHED))
+microbench-smoke: program ## run every Go benchmark once, and the long tests of memory, which the race detector skips
+	$(GOTEST) -count=1 -run 'Estimate' -bench . -benchtime 1x -benchmem $(TESTFLAGS) $(call GIVEN,PKG,$(BENCHED))
 
 benchstat: ## compare OLD=before.txt with NEW=out/bench.txt
 	@if [ ! -f "$(OLD)" ] || [ ! -f "$(NEW)" ]; then \
