@@ -250,7 +250,7 @@ func TestHTTP2ResetIsReportedByReadOnly(t *testing.T) {
 	if _, err := frames.Read(make([]byte, 1)); !reset(err) {
 		t.Fatalf("read: %v", err)
 	}
-	if _, err := frames.Write([]byte("x")); err != nil {
-		t.Errorf("write: %v", err)
+	if _, err := frames.Write([]byte("x")); err != nil || !frames.wasReset.Load() {
+		t.Errorf("write: %v, and the reset is noted: %t", err, frames.wasReset.Load())
 	}
 }

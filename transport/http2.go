@@ -3,7 +3,6 @@ package transport
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -111,6 +110,7 @@ func looksLikeHTTP2(b []byte) bool {
 // http2Conn is the HTTP/2 side of a conn.
 type http2Conn struct {
 	*http.ClientConn
+	frames *smallFrames
 	cancel context.CancelFunc // cancels the current attempt
 	timer  *time.Timer        // cancels its response body; nil: none
 }
@@ -129,7 +129,7 @@ type tlsConnKey struct{}
 // because they are wrapped.
 var http2Client = &http.Transport{
 	DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return &smallFrames{Conn: ctx.Value(tlsConnKey{}).(*tls.Conn)}, nil
+		return ctx.Value(tlsConnKey{}).(*smallFrames), nil
 	},
 	Protocols:              http2Protocol(),
 	DisableCompression:     true,
@@ -147,11 +147,12 @@ func http2Protocol() *http.Protocols {
 
 // startHTTP2 begins HTTP/2 on c, whose TLS handshake has selected it.
 func (c *conn) startHTTP2(ctx context.Context) error {
-	client, err := http2Client.NewClientConn(context.WithValue(ctx, tlsConnKey{}, c.tls), "http", "unused:80")
+	frames := &smallFrames{Conn: c.tls}
+	client, err := http2Client.NewClientConn(context.WithValue(ctx, tlsConnKey{}, frames), "http", "unused:80")
 	if err != nil {
 		return err
 	}
-	c.http2 = &http2Conn{ClientConn: client}
+	c.http2 = &http2Conn{ClientConn: client, frames: frames}
 	return c.socket.SetDeadline(time.Time{}) // net/http reads continuously
 }
 
@@ -209,7 +210,7 @@ func (x *exchange) runHTTP2(t *Transport, c *conn, req *Request, res *Result, de
 		return false, f
 	}
 	whole := x.readBodyAfter(t, c, req, res, u, now, deadline)
-	return whole && body.sent(), nil
+	return whole && body.sent() && !c.http2.frames.wasReset.Load(), nil
 }
 
 // http2Request converts an HTTP/1.1 request head to an http.Request. head must be a copy, because

@@ -3,6 +3,7 @@ package transport
 import (
 	"encoding/binary"
 	"net"
+	"sync/atomic"
 )
 
 // http2FrameBytes bounds the frames of HTTP/2 in both directions. It is the size that every peer
@@ -26,6 +27,8 @@ type smallFrames struct {
 	have    int    // bytes of header seen
 	at      int    // bytes of the frame's payload seen
 	setting uint16 // the identifier of the current setting
+
+	wasReset atomic.Bool // Write has hidden a reset, so the connection must not be kept
 }
 
 // Read implements net.Conn, and replaces the value of SETTINGS_MAX_FRAME_SIZE.
@@ -53,6 +56,7 @@ func (c *smallFrames) Read(p []byte) (int, error) {
 func (c *smallFrames) Write(p []byte) (int, error) {
 	n, err := c.Conn.Write(p)
 	if reset(err) {
+		c.wasReset.Store(true)
 		return len(p), nil
 	}
 	return n, err
