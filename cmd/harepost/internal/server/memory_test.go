@@ -1,6 +1,8 @@
 package server
 
 import (
+	"os"
+	"path/filepath"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -14,16 +16,17 @@ import (
 )
 
 // watchContainer starts a watcher in a container with that limit.
-func watchContainer(t *testing.T, limit string, flags ...string) (cfg Config, limitFile *fstest.MapFile, logs *harness.Output) {
-	limitFile, logs = &fstest.MapFile{Data: []byte(limit)}, new(harness.Output)
-	cfg, err := mustParseServe(t, append(flags, "--data-dir", "x", "--log-format", "text")...).Load(logs)
-	must.NoError(t, err)
-	t.Cleanup(watchMemory(&cfg, memory.FindCgroup(fstest.MapFS{
+func watchContainer(t *testing.T, limit string, flags ...string) (cfg Config, limitFile string, logs *harness.Output) {
+	root, logs := t.TempDir(), new(harness.Output)
+	must.NoError(t, os.CopyFS(root, fstest.MapFS{
 		"proc/self/cgroup":         {Data: []byte("0::/")},
 		"proc/self/mountinfo":      {Data: []byte("1 1 0:1 / /sys/fs/cgroup rw - cgroup2 none rw")},
-		"sys/fs/cgroup/memory.max": limitFile,
-	})).stop)
-	return cfg, limitFile, logs
+		"sys/fs/cgroup/memory.max": {Data: []byte(limit)},
+	}))
+	cfg, err := mustParseServe(t, append(flags, "--data-dir", "x", "--log-format", "text")...).Load(logs)
+	must.NoError(t, err)
+	t.Cleanup(watchMemory(&cfg, memory.FindCgroup(os.DirFS(root))).stop)
+	return cfg, filepath.Join(root, "sys/fs/cgroup/memory.max"), logs
 }
 
 const gibibyte = "1073741824"
@@ -81,7 +84,7 @@ func TestServerNoticesAResizeWhileItRuns(t *testing.T) {
 	t.Setenv("GOMEMLIMIT", "")
 	synctest.Test(t, func(t *testing.T) {
 		_, limitFile, logs := watchContainer(t, gibibyte)
-		limitFile.Data = []byte("3000000000")
+		must.NoError(t, os.WriteFile(limitFile, []byte("3000000000"), 0o600))
 		time.Sleep(memoryInterval)
 		synctest.Wait()
 		must.Equal(t, "Go's limit", debug.SetMemoryLimit(-1), 2_700_000_000)
