@@ -28,6 +28,9 @@ type Egress interface {
 	LookupTXT(ctx context.Context, name string) ([]string, error)
 }
 
+// A MemoryBudget divides memory between the engine and its processes for scripts.
+type MemoryBudget = memory.Source
+
 // Options configure an Engine. The zero value of a field selects its default.
 type Options struct {
 	// Transport makes the attempts: a *transport.Transport. The engine uses it and does
@@ -146,7 +149,7 @@ type Options struct {
 
 	// Memory is the budget of "harepost serve", which the processes for scripts and the default sizes
 	// in State follow. Other programs leave it nil.
-	Memory *memory.Budget
+	Memory MemoryBudget
 
 	// Replica opens a replicated log. Default nil: a single node's log.
 	Replica Replica
@@ -255,7 +258,7 @@ func (o *Options) fitSizes(dir string) (reserve int64) {
 	// for each byte of payload, and 32 MiB wrote 2.6 to 2.8 (bench throughput --connections 64).
 	capacity, memTable := int64(math.MaxInt64), int64(32<<20)
 	young := int64(32 << 20)
-	if total := o.Memory.Division().TotalBytes; total > 0 && total < 1<<30 {
+	if total := cmp.Or(o.Memory, memory.Unlimited).TotalBytes(); total > 0 && total < 1<<30 {
 		memTable = max(total/32, 2<<20)
 		young, o.State.CacheBytes = memTable, cmp.Or(o.State.CacheBytes, 2*memTable)
 	}

@@ -69,6 +69,19 @@ func (o *Options) divide(d *Division) {
 	}
 }
 
+// A Source is a budget as the engine and its processes for scripts use it. It is safe for concurrent use.
+type Source interface {
+	// TotalBytes returns the size of the budget, or 0 if there is none.
+	TotalBytes() int64
+	// ScriptBytes returns what the processes for scripts may reserve. Each job calls it.
+	ScriptBytes() int64
+	// Reserve takes memory for a child that is about to start, until release is called.
+	Reserve(bytes int64) (release func())
+}
+
+// Unlimited is the Source without a bound.
+var Unlimited Source = (*Budget)(nil)
+
 // A Budget sets Go's soft limit, so a process has one. It is safe for concurrent use. A nil Budget
 // has no bound, and must not be refreshed.
 type Budget struct {
@@ -105,6 +118,9 @@ func (b *Budget) Division() Division {
 	defer b.mu.Unlock()
 	return b.division
 }
+
+// TotalBytes returns that field of the Division.
+func (b *Budget) TotalBytes() int64 { return b.Division().TotalBytes }
 
 // ScriptBytes returns that field of the Division, without a lock.
 func (b *Budget) ScriptBytes() int64 {

@@ -110,7 +110,7 @@ func TestSlowChildAndItsScriptsLimitFollowTheBudget(t *testing.T) {
 	if small := procValue(t, p.slow.idle[0], "limits", "Max data size"); large-small < 240<<20 {
 		t.Errorf("the kernel's limit went from %d to %d", large, small)
 	}
-	if reserved := p.opts.Memory.Division().ReservedBytes; reserved != slowChildBytes(0) {
+	if reserved := p.opts.Memory.(*memory.Budget).Division().ReservedBytes; reserved != slowChildBytes(0) {
 		t.Errorf("%d bytes are reserved", reserved)
 	}
 }

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/maphash"
@@ -70,12 +71,13 @@ type Options struct {
 	// many for slow ones, and one for trials.
 	Children int
 
-	Memory *memory.Budget // may be nil
+	Memory memory.Source // may be nil
 	Logger *slog.Logger
 }
 
 // NewPool returns a pool without any child yet.
 func NewPool(o Options) *Pool {
+	o.Memory = cmp.Or(o.Memory, memory.Unlimited)
 	p := &Pool{opts: o, lossLogs: rate.Sometimes{Interval: time.Minute}}
 	p.plan.Store(new(Plan))
 	for _, c := range p.classes() {
