@@ -40,6 +40,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/script"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -101,6 +102,7 @@ type Engine struct {
 	timecheck    *timecheck.Service
 	trail        *trail.Service
 	backups      backups
+	conditions   *condition.Board
 
 	expireRequests chan chan struct{} // to the maintenance loop, which closes each when it is served
 
@@ -275,6 +277,7 @@ func newEngine(dir string, o Options) *Engine {
 		},
 	}
 	e.dispatching.Store(dispatch.New(&e.attempts, 0))
+	e.conditions = e.newBoard()
 	e.registerGauges()
 	return e
 }

@@ -1,0 +1,215 @@
+package condition
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+)
+
+// A Reach says where a Reporter runs.
+type Reach uint8
+
+// The reaches.
+const (
+	Node     Reach = iota // on every node; the reporter must be cheap
+	Server                // on the leader, for the operator
+	Accounts              // on the leader, for one account or all
+	Apps                  // like Accounts, and also for some applications
+)
+
+const (
+	// A result for which more than maxFresh objects were examined is reused for restFactor times as
+	// long as it took, which limits a reporter to 2% of a core. Counting objects, not time, keeps
+	// the list of a small server current when the machine is busy.
+	maxFresh   = 1000
+	restFactor = 50
+	maxRest    = 5 * time.Minute
+)
+
+// Options connect a Board to its engine. All are required.
+type Options struct {
+	Now         func() time.Time
+	Term        func() uint64 // 0 unless this node is the leader
+	AccountName func(account uint64) string
+	Logger      *slog.Logger
+}
+
+// A Board combines the reporters of a server. It is safe for concurrent use.
+type Board struct {
+	opts Options
+
+	mu        sync.Mutex // guards the fields below
+	node      string
+	reporters []registered
+	costly    map[costlyKey]*costlyResult
+	failures  map[string]string    // the last logged error of each reporter
+	firstSeen map[string]time.Time // by id, for the conditions that have no stored start
+	watched   map[*Kind]int        // the totals of the last Watch
+	term      uint64               // of the last Watch
+}
+
+type registered struct {
+	name   string
+	reach  Reach
+	report Reporter
+}
+
+type costlyKey struct {
+	reporter string
+	account  uint64
+}
+
+type costlyResult struct {
+	survey *Survey
+	term   uint64
+	until  time.Time // by the monotonic clock
+}
+
+// BoardOf returns the board of an *engine.Engine. Package engine sets it, because a method would
+// export the types of this package for ever.
+var BoardOf func(engine any) *Board
+
+// NewBoard returns a Board without reporters.
+func NewBoard(o Options) *Board {
+	return &Board{opts: o, costly: make(map[costlyKey]*costlyResult), failures: make(map[string]string)}
+}
+
+// Register adds a reporter, or replaces the one with its name. The name says what it examines,
+// such as "schedules".
+func (b *Board) Register(name string, reach Reach, r Reporter) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	others := slices.DeleteFunc(slices.Clone(b.reporters), func(old registered) bool { return old.name == name })
+	b.reporters = append(others, registered{name, reach, r})
+}
+
+// SetNode names this node of a cluster in its local conditions.
+func (b *Board) SetNode(id string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.node = id
+}
+
+// List returns the present conditions in a scope. A follower has only its local ones.
+func (b *Board) List(scope Scope) List { return b.list(scope, b.opts.Term(), nil) }
+
+// Local returns the conditions of this node alone.
+func (b *Board) Local() List { return b.list(Scope{Operator: true}, 0, nil) }
+
+// Watch returns all conditions, and keeps their totals for the metric. The engine calls it periodically.
+func (b *Board) Watch() List {
+	term, seen := b.opts.Term(), make(map[string]time.Time)
+	l := b.list(Scope{Operator: true}, term, seen)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.firstSeen, b.watched, b.term = seen, l.Totals, term
+	for key, r := range b.costly {
+		if time.Since(r.until) > maxRest {
+			delete(b.costly, key)
+		}
+	}
+	return l
+}
+
+// list asks the reporters that apply to a scope and a term. It notes the starts that it supplies in seen.
+func (b *Board) list(scope Scope, term uint64, seen map[string]time.Time) List {
+	b.mu.Lock()
+	reporters, node, firstSeen := b.reporters, b.node, b.firstSeen
+	b.mu.Unlock()
+	l := List{Totals: make(map[*Kind]int)}
+	for _, r := range reporters {
+		if r.reach != Node && term == 0 || r.reach == Server && !scope.Operator || r.reach != Apps && len(scope.Apps) > 0 {
+			continue
+		}
+		s := b.survey(r, &scope, term)
+		for kind, found := range s.byKind {
+			for _, c := range found {
+				if !scope.shows(&c) && kind != CheckFailed {
+					continue
+				}
+				if kind.Local {
+					c.Subject.Node = cmp.Or(c.Subject.Node, node)
+				}
+				if c.Subject.Account != 0 {
+					c.Subject.AccountName = b.opts.AccountName(c.Subject.Account)
+				}
+				if c.Since.IsZero() {
+					id := c.ID()
+					if c.Since = cmp.Or(firstSeen[id], s.Now); seen != nil {
+						seen[id] = c.Since
+					}
+				}
+				c.Since, c.Count = c.Since.UTC().Truncate(time.Millisecond), max(c.Count, 1)
+				l.Conditions = append(l.Conditions, c)
+				l.Totals[kind]++
+			}
+			if omitted := s.totals[kind] - len(found); omitted > 0 && l.Totals[kind] > 0 {
+				l.Totals[kind] += omitted
+			}
+		}
+	}
+	slices.SortFunc(l.Conditions, compare)
+	return l
+}
+
+// survey calls a reporter, unless its last result was costly. The caller must not change the result.
+func (b *Board) survey(r registered, scope *Scope, term uint64) *Survey {
+	key, began := costlyKey{r.name, scope.Account}, time.Now()
+	mayReuse := len(scope.Apps) == 0
+	b.mu.Lock()
+	if last := b.costly[key]; mayReuse && last != nil && last.term == term {
+		if began.Before(last.until) {
+			b.mu.Unlock()
+			return last.survey
+		}
+		last.until = began.Add(maxRest) // other callers need not repeat the work meanwhile
+	}
+	b.mu.Unlock()
+
+	s := &Survey{Account: scope.Account, Apps: scope.Apps, Now: b.opts.Now()}
+	err := r.report(s)
+	if err != nil { // its text may name another account
+		s.Add(Condition{Kind: CheckFailed, Subject: Subject{Type: OfServer, ID: r.name}, Cause: "The server could not check its " + r.name + "."})
+	}
+	for kind, found := range s.byKind {
+		s.byKind[kind] = first(found)
+	}
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if err != nil && b.failures[r.name] != err.Error() {
+		b.failures[r.name] = err.Error()
+		b.opts.Logger.Error("a check for conditions failed, so their list is incomplete", "check", r.name, "error", err)
+	}
+	if mayReuse && s.examined > maxFresh {
+		b.costly[key] = &costlyResult{s, term, time.Now().Add(min(restFactor*time.Since(began), maxRest))}
+	} else if mayReuse {
+		delete(b.costly, key)
+	}
+	return s
+}
+
+// WriteMetrics writes the number of conditions of each kind in Prometheus text format. Each node
+// counts its own local kinds. The others are absent until the leader has counted them in its term,
+// because a zero would look like a recovery.
+func (b *Board) WriteMetrics(out io.Writer) {
+	local, term := b.Local().Totals, b.opts.Term()
+	b.mu.Lock()
+	watched, isCurrent := b.watched, term != 0 && b.term == term
+	b.mu.Unlock()
+	for _, k := range Kinds {
+		n := watched[k]
+		if k == CheckFailed && isCurrent { // the leader's own checks can fail too
+			n = max(n, local[k])
+		} else if k.Local {
+			n = local[k]
+		} else if !isCurrent {
+			continue
+		}
+		fmt.Fprintf(out, "harepost_conditions{kind=%q,severity=%q} %d\n", k.Name, k.Severity, n)
+	}
+}

@@ -1,0 +1,93 @@
+package condition
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/internal/phrase"
+)
+
+// A Condition is one thing that is wrong, or that waits for a person.
+type Condition struct {
+	Kind    *Kind
+	Subject Subject
+	Since   time.Time // if the reporter has no stored time, the board sets when it first saw the condition
+	Count   int64     // of what the kind counts, such as waiting deliveries; at least 1 in a list
+
+	// Cause is a whole sentence that names the subject. It has no relative time, no payload, no part
+	// of a response but its status, and no query or credentials of a URL.
+	Cause string
+	// Command is the next step without --account-id, as [Command] returns it. It is empty if the
+	// step is outside Harepost.
+	Command string
+
+	// Released operator events show these.
+	Code      string    // of the last failure, or the cause of an outage
+	Detail    string    // the server's explanation of Code
+	ExpiresAt time.Time // of a certificate
+}
+
+// A Subject is the thing that a condition is about.
+type Subject struct {
+	Type SubjectType
+	ID   string // as the routes of its type take it; empty for the server
+	Node string // the node that has the condition; the board sets it for a local kind
+
+	Account     uint64 // 0 if it belongs to none
+	AccountName string // set by the board
+	App         App    // zero unless it belongs to an application
+}
+
+// An App names an application.
+type App struct{ ID, UID, Name string }
+
+// A SubjectType says what a subject's ID names.
+type SubjectType string
+
+// The types of subjects.
+const (
+	OfServer      SubjectType = "server" // the ID may name a part, such as "proxy"
+	OfNode        SubjectType = "node"
+	OfTask        SubjectType = "task"
+	OfBackups     SubjectType = "backups"
+	OfSource      SubjectType = "source"
+	OfAccount     SubjectType = "account"
+	OfDestination SubjectType = "destination"
+	OfEndpoint    SubjectType = "endpoint"
+	OfDelivery    SubjectType = "delivery"
+	OfQueue       SubjectType = "queue"
+	OfSchedule    SubjectType = "schedule"
+	OfCredential  SubjectType = "credential"
+	OfJob         SubjectType = "job"
+)
+
+// ID returns an id that stays the same for as long as the kind and the subject do.
+func (c *Condition) ID() string {
+	s := &c.Subject
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %q %s %s", c.Kind.Name, s.Account, s.Node, s.Type, s.ID))
+	return fmt.Sprintf("cond_%x", sum[:10])
+}
+
+// compare orders conditions as a list does: by severity and kind, and then the oldest first.
+func compare(x, y Condition) int {
+	a, b := &x.Subject, &y.Subject
+	return cmp.Or(x.Kind.compare(y.Kind), x.Since.Compare(y.Since),
+		cmp.Compare(a.Account, b.Account), cmp.Compare(a.Node, b.Node), cmp.Compare(a.ID, b.ID))
+}
+
+// Command returns a command line, such as Command("queues resume", name). It quotes the arguments,
+// but not the verb, which may end with flags.
+func Command(verb string, args ...string) string {
+	words := []string{"harepost", verb}
+	if slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }) {
+		words = append(words, "--")
+	}
+	for _, arg := range args {
+		words = append(words, phrase.Word(arg))
+	}
+	return strings.Join(words, " ")
+}

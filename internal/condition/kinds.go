@@ -1,0 +1,149 @@
+package condition
+
+import (
+	"cmp"
+	"slices"
+)
+
+// A Severity says whose trouble a condition is.
+type Severity string
+
+// The severities. OK is only the verdict on an empty list.
+const (
+	Error   Severity = "error"   // the server's own trouble
+	Warning Severity = "warning" // a receiver's or an account's, or something that will need attention
+	Notice  Severity = "notice"  // a person's choice, which raises no alert and no event
+	OK      Severity = "ok"
+)
+
+var severities = []Severity{Error, Warning, Notice}
+
+// An Audience says who may see a kind besides the operator.
+type Audience uint8
+
+// The audiences.
+const (
+	OperatorOnly Audience = iota
+	AllAccounts           // every account, because it delays all of them
+	Account               // the subject's account
+	Customer              // that account, and the portal of the subject's application
+)
+
+// A Kind is a class of conditions. Its name is released with it.
+type Kind struct {
+	Name     string
+	Severity Severity
+	Audience Audience
+	Local    bool   // each node has its own; the others are the leader's
+	Check    string // the name of its group in `harepost status --json`
+	Title    string // a few words, for a badge or a count of subjects
+	Advice   string // the next step, in a sentence
+}
+
+// Kinds lists all kinds, in the order of their declaration.
+var Kinds []*Kind
+
+func declare(k Kind) *Kind {
+	Kinds = append(Kinds, &k)
+	return &k
+}
+
+// Find returns the kind with a name, or nil.
+func Find(name string) *Kind {
+	if i := slices.IndexFunc(Kinds, func(k *Kind) bool { return k.Name == name }); i >= 0 {
+		return Kinds[i]
+	}
+	return nil
+}
+
+func (k *Kind) compare(other *Kind) int {
+	return cmp.Or(cmp.Compare(slices.Index(severities, k.Severity), slices.Index(severities, other.Severity)), cmp.Compare(k.Name, other.Name))
+}
+
+// The conditions of a node.
+var (
+	StorageFull = declare(Kind{"storage_full", Error, AllAccounts, true, "disk", "Storage full",
+		"Purge dead letters, or give the server more disk space or a higher --max-data-bytes."})
+	StorageLow = declare(Kind{"storage_low", Warning, OperatorOnly, true, "disk", "Storage nearly full",
+		"Purge dead letters, shorten the retention, or give the server more disk space or a higher --max-data-bytes."})
+	StateDamaged = declare(Kind{"state_damaged", Error, OperatorOnly, true, "disk", "Damaged files",
+		"Stop the server and check its data directory; its log names the files."})
+	ClockLeapt = declare(Kind{"clock_leapt", Error, AllAccounts, true, "clock", "Clock has leapt",
+		"If the clock is wrong, correct it within the hour."})
+	Outage = declare(Kind{"outage", Error, AllAccounts, true, "outage", "Outage",
+		"Repair the part that fails; the deliveries then resume without having used attempts."})
+	TaskStalled = declare(Kind{"task_stalled", Error, OperatorOnly, true, "task", "Background task stalled",
+		"Read the server's log about the task, and remove the cause; the task then resumes."})
+	CheckFailed = declare(Kind{"check_failed", Error, AllAccounts, true, "server", "Check failed",
+		"Read the server's log about the check; until it works, this list is incomplete."})
+	KeysMissing = declare(Kind{"encryption_keys_missing", Error, OperatorOnly, true, "cluster", "Encryption keys missing",
+		"Start the node with the key file that the other nodes have."})
+	MemoryShort = declare(Kind{"memory_short", Warning, OperatorOnly, true, "server", "Short of memory",
+		"Raise the memory limit or --memory-budget-bytes."})
+	ServerCertificate = declare(Kind{"server_certificate_expiring", Warning, OperatorOnly, true, "expiry", "Server certificate expires",
+		"Renew the certificate, and reload the server."})
+)
+
+// The conditions of the whole server.
+var (
+	NodeUnreachable = declare(Kind{"node_unreachable", Error, OperatorOnly, false, "cluster", "Node unreachable",
+		"Start the node, or remove it from the cluster."})
+	NodeBehind = declare(Kind{"node_behind", Warning, OperatorOnly, false, "cluster", "Node behind",
+		"If the node does not catch up, check its disk and its network."})
+	NodeDiffers = declare(Kind{"node_differs", Warning, OperatorOnly, false, "cluster", "Nodes differ",
+		"Give all nodes the same release and time zone rules, and restart them one at a time."})
+	BackupOverdue = declare(Kind{"backup_overdue", Error, OperatorOnly, false, "backup", "Backup overdue",
+		"Remove the cause, and back up now."})
+	BackupFailing = declare(Kind{"backup_failing", Warning, OperatorOnly, false, "backup", "Backup failed",
+		"Remove the cause, and back up now."})
+	NoBackups = declare(Kind{"no_backups", Notice, OperatorOnly, false, "backup", "No backups",
+		"Start the server with --backup-to, unless you take backups in another way."})
+	SourceFailing = declare(Kind{"source_failing", Error, OperatorOnly, false, "source", "Source unreadable",
+		"Repair the connection or the source's URL; its requests wait there."})
+	SourceLagging = declare(Kind{"source_lagging", Warning, OperatorOnly, false, "source", "Source lags",
+		"Find out why its requests are not accepted, or not fast enough."})
+	SourceRefused = declare(Kind{"source_refused", Warning, OperatorOnly, false, "source", "Requests refused",
+		"Read the reasons; then correct and retry the requests, or purge them."})
+)
+
+// The conditions of an account's deliveries.
+var (
+	AccountSuspended = declare(Kind{"account_suspended", Notice, Account, false, "account", "Account suspended",
+		"The operator can resume the account."})
+	DestinationPaused = declare(Kind{"destination_paused", Notice, Customer, false, "destination", "Paused",
+		"Its deliveries start when the destination is resumed."})
+	DestinationFailing = declare(Kind{"destination_failing", Warning, Account, false, "destination", "Destination failing",
+		"Repair the receiver; its deliveries are retried until they run out of attempts."})
+	DestinationBehind = declare(Kind{"destination_behind", Warning, Account, false, "destination", "Falling behind",
+		"Raise its parallelism, if the receiver can handle more."})
+	DeliveriesOverdue = declare(Kind{"deliveries_overdue", Warning, Account, false, "destination", "Deliveries overdue",
+		"Look at what the oldest delivery waits for."})
+	OrderBlocked = declare(Kind{"order_blocked", Warning, Account, false, "order", "Order blocked",
+		"Replay the failed delivery, or purge it to let the others go."})
+	DeadLetters = declare(Kind{"dead_letters", Warning, Account, false, "dead_letters", "Dead letters",
+		"Replay them once the receiver works, or purge them."})
+	QueuePaused = declare(Kind{"queue_paused", Notice, Account, false, "queue", "Queue paused",
+		"Its deliveries start when the queue is resumed."})
+	JobStalled = declare(Kind{"job_stalled", Warning, Account, false, "job", "Job stalled",
+		"Remove the cause, or cancel the job."})
+	ScheduleLate = declare(Kind{"schedule_late", Warning, Account, false, "schedule", "Schedule late",
+		"Remove what the run waits for."})
+	ScheduleMissed = declare(Kind{"schedule_missed", Warning, Account, false, "schedule", "Run missed",
+		"Run the schedule now, if the missed work is still needed."})
+	ScheduleFailing = declare(Kind{"schedule_failing", Warning, Account, false, "schedule", "Schedule failing",
+		"Repair the receiver, and then run the schedule."})
+)
+
+// The conditions of endpoints and credentials.
+var (
+	EndpointFailing = declare(Kind{"endpoint_failing", Warning, Customer, false, "endpoint", "Failing",
+		"Repair the receiver or correct the URL; waiting messages are retried."})
+	EndpointBlocked = declare(Kind{"endpoint_blocked", Warning, Customer, false, "endpoint", "Blocked",
+		"Resend the failed message, or skip it to let the others go."})
+	EndpointDisabled = declare(Kind{"endpoint_disabled", Warning, Customer, false, "endpoint", "Disabled after failures",
+		"Repair the receiver, enable the endpoint, and recover its messages."})
+	EndpointFiltered = declare(Kind{"endpoint_filtered", Notice, Customer, false, "endpoint", "Filter drops all",
+		"Try the filter on a message that should pass."})
+	CertificateExpiring = declare(Kind{"certificate_expiring", Warning, Customer, false, "credential_certificate", "Certificate expires",
+		"Replace the certificate."})
+)

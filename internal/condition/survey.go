@@ -1,0 +1,86 @@
+package condition
+
+import (
+	"slices"
+	"time"
+)
+
+// MaxPerKind bounds the conditions of one kind in a list. The others are only counted.
+const MaxPerKind = 10_000
+
+// A Scope selects the conditions that a caller may see, and has asked for.
+type Scope struct {
+	Operator bool
+	Portal   bool       // the caller has an application's token
+	Account  uint64     // 0: all accounts, which needs Operator
+	Apps     [][20]byte // if set, only these applications of Account
+}
+
+// shows reports whether a scope without applications includes c.
+func (s *Scope) shows(c *Condition) bool {
+	owner, audience := c.Subject.Account, c.Kind.Audience
+	switch {
+	case s.Portal:
+		return audience == Customer && owner == s.Account
+	case s.Operator:
+		return s.Account == 0 || owner == 0 || owner == s.Account
+	}
+	return audience == AllAccounts || audience != OperatorOnly && owner == s.Account
+}
+
+// A Reporter adds the conditions of one service to a survey. It may be called concurrently, never
+// inside a read of the state, and must not scan deliveries. The board drops what the scope may not
+// see, so only a reporter with the reach Apps must keep to the survey's applications.
+type Reporter func(*Survey) error
+
+// A Survey collects the result of one call of a Reporter.
+type Survey struct {
+	Account uint64     // the only account to examine, or 0 for all
+	Apps    [][20]byte // if set, the only applications of Account to examine
+	Now     time.Time
+
+	byKind   map[*Kind][]Condition
+	totals   map[*Kind]int
+	examined int
+}
+
+// Add adds a condition.
+func (s *Survey) Add(c Condition) {
+	if s.byKind == nil {
+		s.byKind, s.totals = make(map[*Kind][]Condition), make(map[*Kind]int)
+	}
+	s.totals[c.Kind]++
+	list := append(s.byKind[c.Kind], c)
+	if len(list) == 2*MaxPerKind {
+		list = first(list)
+	}
+	s.byKind[c.Kind] = list
+}
+
+// Examined counts objects that the reporter has looked at. The board reuses a costly result for a while.
+func (s *Survey) Examined(objects int) { s.examined += objects }
+
+// first sorts the conditions of a kind, and returns those that a list keeps.
+func first(list []Condition) []Condition {
+	slices.SortFunc(list, compare)
+	return slices.Delete(list, min(len(list), MaxPerKind), len(list))
+}
+
+// A List is the conditions in a scope.
+type List struct {
+	Conditions []Condition   // errors first, then by kind, then the oldest first
+	Totals     map[*Kind]int // including those beyond MaxPerKind
+}
+
+// Verdict returns the highest severity in the list, or OK.
+func (l *List) Verdict() Severity {
+	if len(l.Conditions) == 0 {
+		return OK
+	}
+	return l.Conditions[0].Kind.Severity
+}
+
+// Of returns the conditions of a kind.
+func (l *List) Of(k *Kind) []Condition {
+	return slices.DeleteFunc(slices.Clone(l.Conditions), func(c Condition) bool { return c.Kind != k })
+}
