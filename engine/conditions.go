@@ -22,6 +22,7 @@ func (e *Engine) newBoard() *condition.Board {
 	// Endpoints and orders.
 
 	// Background work.
+	b.Register("background tasks", condition.Node, e.run.Report)
 
 	return b
 }

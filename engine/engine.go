@@ -30,6 +30,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/reads"
 	"github.com/harepost/harepost/engine/internal/receivers"
 	"github.com/harepost/harepost/engine/internal/retention"
+	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/internal/schedules"
 	"github.com/harepost/harepost/engine/internal/space"
@@ -61,6 +62,7 @@ type Engine struct {
 	dir  string
 	core *core.Core
 	log  Log
+	run  *runner.Runner
 
 	current atomic.Pointer[state.State] // see state
 
@@ -132,9 +134,11 @@ func Open(dir string, o Options) (*Engine, error) {
 	} else if err != nil {
 		return nil, errors.Join(err, e.log.Close(), e.state().Close())
 	}
+	e.addTasks()
 	e.space.Init(e.state()) // the first periodic check is a second away
 	close(e.started)
 	e.commits.start()
+	e.run.Start()
 	e.background.Go(e.maintain)
 	e.background.Go(e.jobs.Run)
 	e.background.Go(e.schedules.Run)
@@ -160,6 +164,7 @@ func newEngine(dir string, o Options) *Engine {
 	e := &Engine{opts: o, dir: dir, started: make(chan struct{}), expireRequests: make(chan chan struct{})}
 	e.core = core.New(&e.current, clk, o.Logger, e.onFailure)
 	e.core.Tracer = o.Tracer
+	e.run = runner.New(e.core, func() bool { return e.space.IsShort() })
 	e.timecheck = timecheck.New(e.core, o.FS, o.FS.PathJoin(dir, clockFile), timecheck.Hooks{
 		WentBack: func() { e.dispatcher().EndWaits() },
 		Certain:  e.resumeUndecided,
@@ -428,6 +433,7 @@ func (e *Engine) Close() error {
 func (e *Engine) shutdown() error {
 	e.core.Stop()
 	e.background.Wait()
+	e.run.Wait()
 	last := e.dispatcher()
 	drained := last.Stop(e.opts.DrainTimeout)
 	unfinished := last.Counts().InFlight

@@ -211,6 +211,7 @@ func (e *Engine) beginTerm(term uint64) error {
 	e.replaceDispatcher(d)
 	d.Start()
 	e.core.SetTerm(term)
+	e.run.TermChanged()
 	e.jobs.Wake()
 	e.schedules.Wake()
 	e.retention.SweepSoon()
@@ -222,6 +223,7 @@ func (e *Engine) beginTerm(term uint64) error {
 // hours: the next leader repeats them, and a receiver should not work on both.
 func (e *Engine) endTerm() error {
 	e.core.SetTerm(0)
+	e.run.TermChanged()
 	e.schedules.Wake()
 	e.catalog.InvalidateAll()
 	e.replaceDispatcher(dispatch.New(&e.attempts, 0))

@@ -1,0 +1,61 @@
+package runner
+
+import (
+	"context"
+	"time"
+)
+
+// A Task is one kind of background work. Its functions, except Progress, run on one goroutine.
+type Task struct {
+	Name  string        // in the log, the metric and the condition, such as "disk_check"
+	Every time.Duration // the pause before the first step, and after one that returns Idle
+
+	// A leader's task runs only on the leader, and makes its first step when a term begins.
+	Leader bool
+
+	// Step does a bounded part of the work. Its context ends with the engine, and for a leader's
+	// task with the term. While a part of the work keeps failing, every step must return an error:
+	// a step that returns nil counts as a recovery.
+	Step func(context.Context) (Next, error)
+
+	// The other fields are optional.
+
+	Wake    <-chan struct{} // starts a step early; see package wake
+	EndTerm func()          // drops what a leader's task has kept for the term
+
+	// Progress returns a number that changes while a step waits for work that is advancing
+	// elsewhere, such as a compaction. It must not block. See also [Advanced].
+	Progress func() uint64
+}
+
+// Next says when a task's next step is due. It also applies after an error.
+type Next time.Duration
+
+// The usual results of a step.
+const (
+	Idle  Next = 0  // after Task.Every
+	Again Next = -1 // immediately, because work is left
+)
+
+// In returns the Next that is due after d.
+func In(d time.Duration) Next {
+	if d <= 0 {
+		return Again
+	}
+	return Next(d)
+}
+
+// Periodic returns a Step that calls fn, and is next due after Task.Every.
+func Periodic(fn func(context.Context) error) func(context.Context) (Next, error) {
+	return func(ctx context.Context) (Next, error) { return Idle, fn(ctx) }
+}
+
+type advancesKey struct{}
+
+// Advanced notes that the step with this context has completed a part of its work, and so does not
+// hang. A step that may take a minute must call it. It ignores other contexts.
+func Advanced(ctx context.Context) {
+	if t, ok := ctx.Value(advancesKey{}).(*task); ok {
+		t.advances.Add(1)
+	}
+}
