@@ -36,12 +36,14 @@ func (s *Server) relayNote(ctx context.Context, note []byte) error {
 
 // servePeer handles a request on the cluster port.
 func (s *Server) servePeer(ctx *fasthttp.RequestCtx) {
-	if string(ctx.URI().PathOriginal()) != notePath || HandedOn(ctx) {
+	switch path := ctx.URI().PathOriginal(); {
+	case HandedOn(ctx) || string(path) != notePath && string(path) != conditionsPath:
 		s.serveCall(ctx, true)
-		return
-	}
-	ctx.SetStatusCode(fasthttp.StatusNoContent)
-	if audit.TrailOf(s.engine).Accept(s.env.Context, ctx.PostBody()) != nil { // the sender logs it and retries
+	case string(path) == conditionsPath:
+		s.serveConditions(ctx)
+	case audit.TrailOf(s.engine).Accept(s.env.Context, ctx.PostBody()) != nil: // the sender logs it and retries
 		ctx.SetStatusCode(fasthttp.StatusServiceUnavailable)
+	default:
+		ctx.SetStatusCode(fasthttp.StatusNoContent)
 	}
 }

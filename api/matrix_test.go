@@ -266,7 +266,7 @@ func (m *matrixRun) try(r matrixRequest, ids map[string]string, statuses ...int)
 }
 
 // listOfAllAccounts matches the lists that may cover all accounts for an operator who names none.
-var listOfAllAccounts = regexp.MustCompile(`^/v1/(search|deliveries|dead-letters|failures|destinations|audit|certificates|top/[a-z-]+)($|\?)`)
+var listOfAllAccounts = regexp.MustCompile(`^/v1/(search|deliveries|dead-letters|failures|destinations|audit|certificates|conditions|top/[a-z-]+)($|\?)`)
 
 func (m *matrixRun) checkMarkers(r matrixRequest, response string) {
 	for _, marker := range m.markers {

@@ -352,7 +352,7 @@ func (r *tour) particular() {
 	r.refusedAdmin(s, closed)
 	r.refusedControl()
 	r.refusedSchedules()
-	for _, path := range []string{"/v1/stats", "/v1/top/applications", "/v1/top/failing-endpoints", "/v1/certificates"} {
+	for _, path := range []string{"/v1/stats", "/v1/top/applications", "/v1/top/failing-endpoints", "/v1/certificates", "/v1/conditions"} {
 		r.ask(closed, 403, "GET", path+"?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
 		r.ask(s, 404, "GET", path+"?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
 	}

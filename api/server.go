@@ -77,6 +77,9 @@ func New(e *engine.Engine, o Options) (*Server, error) {
 	if o.Cluster != nil {
 		audit.TrailOf(e).SetRelay(s.relayNote)
 	}
+	if e != nil { // nil is enough to list the routes
+		s.registerReporters()
+	}
 	return s, nil
 }
 

@@ -1,6 +1,12 @@
 package engine
 
-import "github.com/harepost/harepost/internal/condition"
+import (
+	"errors"
+	"fmt"
+
+	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/phrase"
+)
 
 func init() {
 	condition.BoardOf = func(e any) *condition.Board { return e.(*Engine).conditions }
@@ -16,6 +22,7 @@ func (e *Engine) newBoard() *condition.Board {
 		},
 	})
 	// The node.
+	b.Register("node", condition.Node, e.reportNode)
 
 	// Destinations, queues and schedules.
 
@@ -25,4 +32,45 @@ func (e *Engine) newBoard() *condition.Board {
 	b.Register("background tasks", condition.Node, e.run.Report)
 
 	return b
+}
+
+// maxStorageShare is the used share of the disk, or of the data's limit, from which storage is low.
+const maxStorageShare = 0.9
+
+// reportNode reports the trouble of this node's storage, keys, clock and network.
+func (e *Engine) reportNode(s *condition.Survey) error {
+	server := condition.Subject{Type: condition.OfServer}
+	add := func(kind *condition.Kind, count int, command, format string, args ...any) {
+		s.Add(condition.Condition{Kind: kind, Subject: server, Count: int64(count), Command: command, Cause: fmt.Sprintf(format, args...)})
+	}
+	if n := e.DamagedFiles(); n > 0 {
+		add(condition.StateDamaged, n, condition.Command("check --help"), "Reads have met %s, so some deliveries cannot be read.", phrase.Plural(n, "damaged file", "damaged files"))
+	}
+	if e.Locked() {
+		add(condition.KeysMissing, 1, "", "The node lacks keys of the encrypted data, so it exits if it is elected.")
+	}
+	if leap := e.ClockLeap(); leap != 0 {
+		add(condition.ClockLeapt, 1, "", "The server's clock has leapt by %s.", phrase.Duration(leap.Abs()))
+	}
+	for _, o := range e.Outages() {
+		s.Add(condition.Condition{
+			Kind: condition.Outage, Subject: condition.Subject{Type: condition.OfServer, ID: string(o.Cause)}, Since: o.Since,
+			Cause: "Deliveries wait: " + o.Detail + ".", Command: condition.Command("top"), Code: string(o.Cause), Detail: o.Detail,
+		})
+	}
+	purge := condition.Command("dead-letters purge --help")
+	switch d, err := e.DiskUsage(); {
+	case errors.Is(err, ErrClosed):
+	case err != nil:
+		return err
+	case e.space.IsShort():
+		add(condition.StorageFull, 1, purge, "The disk is full, so sends are refused.")
+	case d.Full:
+		add(condition.StorageFull, 1, purge, "The data is at the server's limit, so sends are refused.")
+	case d.TotalBytes > 0 && float64(d.TotalBytes-d.FreeBytes) > maxStorageShare*float64(d.TotalBytes):
+		add(condition.StorageLow, 1, purge, "The disk has only %s free of %s.", phrase.Bytes(d.FreeBytes), phrase.Bytes(d.TotalBytes))
+	case d.LimitBytes > 0 && float64(d.DataBytes) > maxStorageShare*float64(d.LimitBytes):
+		add(condition.StorageLow, 1, purge, "The data takes %s of --max-data-bytes %s, above which finished deliveries are deleted early.", phrase.Bytes(d.DataBytes), phrase.Bytes(d.LimitBytes))
+	}
+	return nil
 }

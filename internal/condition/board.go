@@ -131,8 +131,8 @@ func (b *Board) list(scope Scope, term uint64, seen map[string]time.Time) List {
 				if !scope.shows(&c) && kind != CheckFailed {
 					continue
 				}
-				if kind.Local {
-					c.Subject.Node = cmp.Or(c.Subject.Node, node)
+				if kind.Local && node != "" && c.Subject.Node == "" && !scope.Portal {
+					c.Subject.Node, c.Cause = node, "Node "+node+": "+c.Cause
 				}
 				if c.Subject.Account != 0 {
 					c.Subject.AccountName = b.opts.AccountName(c.Subject.Account)

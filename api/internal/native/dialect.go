@@ -103,6 +103,7 @@ func (h *Handlers) routes() []web.Route {
 		{Method: "PUT", Path: credentialPath, Access: Account, Scope: web.Full, Handle: h.putCredential},
 		{Method: "DELETE", Path: credentialPath, Access: Account, Scope: web.Full, Handle: h.deleteCredential},
 		{Method: "GET", Path: "/v1/certificates", Access: Overview, Scope: web.Read, Handle: h.listCertificates},
+		{Method: "GET", Path: "/v1/conditions", Access: Overview, Scope: web.Read, Handle: h.listConditions, Flags: web.LargeResponse},
 		{Method: "GET", Path: "/v1/search", Access: Overview, Scope: web.Read, Handle: h.search},
 		{Method: "GET", Path: "/v1/top/applications", Access: Overview, Scope: web.Read, Handle: h.listBusiestApps},
 		{Method: "GET", Path: "/v1/top/failing-endpoints", Access: Overview, Scope: web.Read, Handle: h.listFailingEndpoints},

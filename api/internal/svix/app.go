@@ -3,6 +3,7 @@ package svix
 import (
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/conditionview"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
@@ -14,6 +15,7 @@ func appRoutes() []rest.Route {
 		{Method: "GET", Path: "/app", Access: rest.Organization, Scope: web.Read, Handler: listApps},
 		{Method: "POST", Path: "/app", Access: rest.Organization, Scope: web.Full, Handler: createApp},
 		{Method: "GET", Path: "/app/{app}", Access: rest.ViewBase, Scope: web.Read, Handler: getApp},
+		{Method: "GET", Path: "/app/{app}/conditions", Access: rest.ViewBase, Scope: web.Read, Handler: listConditions},
 		{Method: "PUT", Path: "/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: replaceApp, Flags: rest.OwnLookup},
 		{Method: "PATCH", Path: "/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: patchApp, Flags: rest.OwnLookup},
 		{Method: "DELETE", Path: "/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: deleteApp, Flags: rest.OwnLookup},
@@ -31,6 +33,20 @@ func listApps(c *rest.Call) error {
 		return err
 	}
 	return rest.WritePage(c, page, func(app *fanout.App) string { return fanout.AppPrefix.Format(app.ID) }, showApp)
+}
+
+// listConditions is GET /v1/conditions for one application. Proxies open only /api/v1 to customers.
+func listConditions(c *rest.Call) error {
+	q := conditionview.Query{Apps: [][20]byte{c.App.ID}}
+	for k, v := range c.HTTP.QueryArgs().All() {
+		if _, invalid := q.Read(string(k), string(v)); invalid != nil {
+			c.InvalidQuery(string(k), invalid.Detail)
+		}
+	}
+	if err := c.Err(); err != nil {
+		return err
+	}
+	return q.Respond(c.Call, nil)
 }
 
 func createApp(c *rest.Call) error {

@@ -100,6 +100,7 @@ func Open(ctx context.Context, cfg Config) (_ *Server, err error) {
 	}
 	srv.log.Info("data directory open", "dir", cfg.DataDir, "took", time.Since(began))
 	srv.backups = srv.newBackups()
+	srv.registerReporters()
 	if srv.api, err = api.New(srv.engine, srv.apiOptions()); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,109 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/phrase"
+)
+
+const (
+	// conditionsPath is where the leader reads another node's own conditions. It exists only on the
+	// cluster port, and not for forwarded requests.
+	conditionsPath = "/conditions"
+	// conditionsTimeout is how long a node may take to respond there.
+	conditionsTimeout = 2 * time.Second
+	// maxLagEntries is how far a node may be behind the leader without a condition.
+	maxLagEntries = 10_000
+)
+
+// registerReporters adds the conditions of the sources and the cluster to the engine's.
+func (s *Server) registerReporters() {
+	board := condition.BoardOf(s.engine)
+	board.Register("sources", condition.Server, s.sources.ReportConditions)
+	if s.o.Cluster != nil {
+		board.SetNode(s.o.NodeID)
+		board.Register("nodes", condition.Server, s.reportNodes)
+	}
+}
+
+// reportNodes reports the trouble of the other nodes, which it asks concurrently for their own.
+func (s *Server) reportNodes(survey *condition.Survey) error {
+	st := s.o.Cluster.Status()
+	newestRules := ""
+	for _, m := range st.Members {
+		newestRules = max(newestRules, m.ZoneRules)
+	}
+	found := make([][]condition.Condition, len(st.Members))
+	var asking sync.WaitGroup
+	for i, m := range st.Members {
+		asking.Go(func() { found[i] = s.conditionsOfNode(&m, newestRules) })
+	}
+	asking.Wait()
+	for _, c := range slices.Concat(found...) {
+		survey.Add(c)
+	}
+	return nil
+}
+
+func (s *Server) conditionsOfNode(m *Member, newestRules string) (list []condition.Condition) {
+	add := func(kind *condition.Kind, count uint64, format string, args ...any) {
+		list = append(list, condition.Condition{
+			Kind: kind, Subject: condition.Subject{Type: condition.OfNode, ID: m.ID}, Count: int64(count),
+			Cause: "Node " + m.ID + " " + fmt.Sprintf(format, args...) + ".", Command: condition.Command("cluster status"),
+		})
+	}
+	if m.ID != s.o.NodeID && m.Known {
+		var err error
+		if m.Reachable {
+			list, err = s.askConditions(m.ID)
+		}
+		switch {
+		case !m.Reachable || err != nil:
+			add(condition.NodeUnreachable, 1, "does not respond to the leader")
+			return list
+		case m.LagEntries > maxLagEntries:
+			add(condition.NodeBehind, m.LagEntries, "is %s behind the leader", phrase.Plural(m.LagEntries, "entry", "entries"))
+		}
+	}
+	switch {
+	case m.ID != s.o.NodeID && m.Version != "" && m.Version != s.o.Version:
+		add(condition.NodeDiffers, 1, "runs version %s, and the leader %s", m.Version, s.o.Version)
+	case m.ZoneRules != "" && m.ZoneRules != newestRules:
+		add(condition.NodeDiffers, 1, "has the time zone rules %s, and another node %s; schedules follow the leader's", m.ZoneRules, newestRules)
+	}
+	return list
+}
+
+// askConditions returns the local conditions of another node. A node of release 0.3.0 has none.
+func (s *Server) askConditions(node string) (list []condition.Condition, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), conditionsTimeout)
+	defer cancel()
+	var req fasthttp.Request
+	var resp fasthttp.Response
+	req.SetRequestURI(conditionsPath)
+	req.Header.SetHost("localhost")
+	if err = s.o.Cluster.Ask(ctx, node, &req, &resp); err != nil || resp.StatusCode() != fasthttp.StatusOK {
+		return nil, err
+	}
+	err = json.Unmarshal(resp.Body(), &list)
+	list = slices.DeleteFunc(list, func(c condition.Condition) bool { return c.Kind == nil })
+	for i := range list { // a newer node's kind stays as it has described it
+		if known := condition.Find(list[i].Kind.Name); known != nil {
+			list[i].Kind = known
+		}
+	}
+	return list, err
+}
+
+// serveConditions responds to askConditions.
+func (s *Server) serveConditions(ctx *fasthttp.RequestCtx) {
+	_ = json.NewEncoder(ctx).Encode(condition.BoardOf(s.engine).Local().Conditions) // plain values, into memory
+}

@@ -1,0 +1,84 @@
+// Package conditionview serves the list of conditions, for every dialect.
+package conditionview
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/nearest"
+)
+
+// The bounds of the parameter limit, which counts the conditions of each kind.
+const (
+	defaultLimit = 20
+	maxLimit     = 1000
+)
+
+// A Query selects the part of the list that a response has.
+type Query struct {
+	Apps [][20]byte
+
+	kind  *condition.Kind
+	limit int
+}
+
+// Read reads the parameters kind and limit. It reports whether name is one of them.
+func (q *Query) Read(name, value string) (known bool, err *problem.Problem) {
+	switch name {
+	case "kind":
+		if q.kind = condition.Find(value); q.kind == nil {
+			names := jsonenc.Each(condition.Kinds, func(k **condition.Kind) string { return (*k).Name })
+			if near := nearest.Names(value, names); len(near) > 0 {
+				names = near
+			}
+			err = problem.Invalid(name, problem.Quote([]byte(value)), "a kind of condition, such as "+strings.Join(names, ", "))
+		}
+	case "limit":
+		if q.limit, _ = strconv.Atoi(value); value != "" && q.limit < 1 || q.limit > maxLimit {
+			err = problem.Invalid(name, problem.Quote([]byte(value)), "a whole number, from 1 to "+strconv.Itoa(maxLimit))
+		}
+	default:
+		return false, nil
+	}
+	return true, err
+}
+
+type listJSON struct {
+	Verdict condition.Severity `json:"verdict"`
+	Data    []condition.View   `json:"data"`
+	Kinds   []kindJSON         `json:"kinds"`
+}
+
+type kindJSON struct {
+	Kind     string             `json:"kind"`
+	Severity condition.Severity `json:"severity"`
+	Title    string             `json:"title"`
+	Total    int                `json:"total"`
+}
+
+// Respond writes the conditions that the caller may see. warnings is nil, or follows the list.
+func (q *Query) Respond(c *web.Call, warnings any) error {
+	scope := condition.Scope{Operator: c.Caller.IsOperator(), Portal: c.Caller.Kind == web.PortalToken, Account: uint64(c.Account), Apps: q.Apps}
+	all := condition.BoardOf(c.Engine).List(scope)
+	v, listed := listJSON{Verdict: all.Verdict()}, make(map[string]int)
+	for i := range all.Conditions {
+		found := &all.Conditions[i]
+		k := found.Kind
+		if !slices.ContainsFunc(v.Kinds, func(seen kindJSON) bool { return seen.Kind == k.Name }) {
+			v.Kinds = append(v.Kinds, kindJSON{k.Name, k.Severity, k.Title, all.Totals[k]})
+		}
+		if listed[k.Name]++; listed[k.Name] <= cmp.Or(q.limit, defaultLimit) && (q.kind == nil || q.kind == k) {
+			v.Data = append(v.Data, found.Show(&scope, engine.AccountID(found.Subject.Account).String()))
+		}
+	}
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, v, warnings)
+}
