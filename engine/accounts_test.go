@@ -159,14 +159,14 @@ func TestLastUseIsKeptOverARestart(t *testing.T) {
 	if since := clock.now().Sub(first); since < 0 || since > time.Minute {
 		t.Errorf("a key used now was used %s ago", since)
 	}
-	e.accounts.SaveLastUseIfDue()
+	e.accounts.SaveLastUseIfDue(t.Context())
 	clock.set(time.Hour - time.Second)
-	e.accounts.SaveLastUseIfDue()
+	e.accounts.SaveLastUseIfDue(t.Context())
 	clock.set(time.Hour)
-	e.accounts.SaveLastUseIfDue()
+	e.accounts.SaveLastUseIfDue(t.Context())
 	clock.set(2 * time.Hour)
 	before := e.log.(walLog).Log.LastIndex()
-	e.accounts.SaveLastUseIfDue()
+	e.accounts.SaveLastUseIfDue(t.Context())
 	if after := e.log.(walLog).Log.LastIndex(); after != before {
 		t.Errorf("an hour without requests wrote %d entries to the log", after-before)
 	}
@@ -482,7 +482,7 @@ func TestLastUseIsOneEntryAnHour(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.accounts.SaveLastUseIfDue() // starts the hour
+	e.accounts.SaveLastUseIfDue(t.Context()) // starts the hour
 	entries := func() (n int) {
 		logged(t, e, func(uint64, command.Kind, []byte) { n++ })
 		return n
@@ -495,13 +495,13 @@ func TestLastUseIsOneEntryAnHour(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		e.accounts.SaveLastUseIfDue()
+		e.accounts.SaveLastUseIfDue(t.Context())
 	}
 	if n := entries() - before; n != 0 {
 		t.Errorf("1000 requests within an hour put %d entries into the log", n)
 	}
 	clock.set(time.Hour)
-	e.accounts.SaveLastUseIfDue()
+	e.accounts.SaveLastUseIfDue(t.Context())
 	if n, touched := entries()-before, countLogged(t, e, command.KindTouchKeys); n != 1 || touched != 1 {
 		t.Errorf("an hour of requests put %d entries into the log, want 1", n)
 	}

@@ -1,5 +1,18 @@
 package engine
 
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/harepost/harepost/engine/internal/catalog"
+	"github.com/harepost/harepost/engine/internal/destinations"
+	"github.com/harepost/harepost/engine/internal/queues"
+	"github.com/harepost/harepost/engine/internal/retention"
+	"github.com/harepost/harepost/engine/internal/runner"
+	"github.com/harepost/harepost/engine/internal/schedules"
+)
+
 // addTasks gives the runner all background work of the engine.
 func (e *Engine) addTasks() {
 	// Jobs.
@@ -7,4 +20,27 @@ func (e *Engine) addTasks() {
 	// Operator events.
 
 	// Upkeep.
+	e.run.Add(
+		runner.Task{Name: "disk_check", Every: checkInterval, Step: runner.Periodic(e.checkDisk)},
+		runner.Task{Name: "protocol_upgrade", Every: time.Second, Leader: true, Step: runner.Periodic(e.upgradeFanOut)},
+		runner.Task{Name: "record_retention", Every: retention.Interval, Leader: true, Step: runner.Reading(e.core, catalog.NewExpirer(e.catalog).Step)},
+		runner.Task{Name: "key_use", Every: time.Minute, Step: runner.Periodic(e.accounts.SaveLastUseIfDue)},
+		runner.Task{Name: "admission", Every: time.Second, Step: runner.Infallible(e.gate.Tidy)},
+		runner.Task{Name: "idle_workers", Every: time.Minute, Step: runner.Infallible(func() { e.dispatcher().Trim() })},
+		e.quota.Task(), e.compactor.Task(e.compacted.Load), e.scrubber.Task(), schedules.Task(e.schedules),
+	)
+	e.run.Add(slices.Concat(e.retention.Tasks(), e.trail.Tasks(), e.timecheck.Tasks())...)
+
+	// Metrics and statistics.
+	e.run.Add(
+		runner.Task{Name: "destination_scan", Every: destinations.MetricsInterval, Step: runner.Infallible(func() {
+			e.destinations.UpdateMetrics()
+			e.customers.UpdateMetrics()
+		})},
+		runner.Task{Name: "queue_scan", Every: destinations.MetricsInterval, Step: runner.Periodic(func(context.Context) error { return queues.UpdateMetrics(e.queues) })},
+		e.census.Task("endpoint_count", e.countEndpoints),
+		e.census.Task("failing_endpoint_count", e.countFailingEndpoints),
+		e.census.Task("failing_schedule_count", e.countFailingSchedules),
+		e.stats.Task(),
+	)
 }

@@ -220,7 +220,7 @@ func TestCatalogWritesNothingUntilUsedAndSupported(t *testing.T) {
 	a, c, ctx := newAccount(t, e), e.Catalog(), t.Context()
 	before := m.last()
 	succeeds(t)(c.OrgOf(ctx, a))
-	catalog.NewExpirer(c).Step(e.state())
+	catalog.NewExpirer(c).Step(t.Context(), e.state())
 
 	m.older.Store("n2")
 	refused := func(results ...any) {

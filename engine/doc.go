@@ -22,15 +22,9 @@
 //	applier           is the only goroutine that changes the state
 //	workers           make attempts and read disk queues; started on demand
 //	dispatch timer    wakes the scheduler at its next deadline
-//	maintenance loop  checks disk space every second, and runs retention every minute
-//	job worker        advances bulk operations
-//	schedule runner   makes the runs of schedules when they are due
-//	audit retrier     stores the audit entries that found no leader
-//	compactor         frees space when storage is full
-//	event reporter    looks for problems to report to the operator
-//	statistics saver  writes the counts of the last 24 hours to a file every minute
+//	tasks             do all background work, one goroutine each; background.go lists them
 //
-// All of them exit before Close returns. The last seven share a context, which is canceled when the
+// All of them exit before Close returns. The tasks share a context, which is canceled when the
 // engine is closed or fails.
 //
 // # Overload and failure

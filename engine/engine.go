@@ -106,7 +106,7 @@ type Engine struct {
 	backups      backups
 	conditions   *condition.Board
 
-	expireRequests chan chan struct{} // to the maintenance loop, which closes each when it is served
+	compacted atomic.Uint64 // files that compactions have created
 
 	started    chan struct{}  // closed when Open is done with the stores
 	background sync.WaitGroup // goroutines that exit when the core's context ends
@@ -139,18 +139,10 @@ func Open(dir string, o Options) (*Engine, error) {
 	close(e.started)
 	e.commits.start()
 	e.run.Start()
-	e.background.Go(e.maintain)
 	e.background.Go(e.jobs.Run)
-	e.background.Go(e.schedules.Run)
-	e.background.Go(e.compactor.Run)
-	e.background.Go(e.scrubber.Run)
 	e.background.Go(e.appEraser.Run)
 	e.background.Go(e.events.Run)
-	e.background.Go(e.stats.Run)
-	e.background.Go(e.timecheck.Run)
-	e.background.Go(e.trail.Run)
 	e.background.Go(e.certificates.Run)
-	e.background.Go(e.census.Run)
 	if err := e.log.Start(); err != nil {
 		return nil, errors.Join(err, e.Close())
 	}
@@ -161,7 +153,7 @@ func Open(dir string, o Options) (*Engine, error) {
 func newEngine(dir string, o Options) *Engine {
 	clk := clock.New(o.Now, o.Elapsed)
 	o.Now = clk.Now
-	e := &Engine{opts: o, dir: dir, started: make(chan struct{}), expireRequests: make(chan chan struct{})}
+	e := &Engine{opts: o, dir: dir, started: make(chan struct{})}
 	e.core = core.New(&e.current, clk, o.Logger, e.onFailure)
 	e.core.Tracer = o.Tracer
 	e.run = runner.New(e.core, func() bool { return e.space.IsShort() })
@@ -191,6 +183,7 @@ func newEngine(dir string, o Options) *Engine {
 		Settle:      machine{e}.Settle,
 		ScrubLog:    e.scrubLog,
 		CheckCopies: e.backups.checkScrubbed,
+		Compacted:   e.compacted.Load,
 		DiskShort:   func() bool { return e.space.IsShort() },
 	})
 	e.retention = retention.New(e.core, retention.Periods{
@@ -263,7 +256,7 @@ func newEngine(dir string, o Options) *Engine {
 	scripts := &transform.Transformer{Pool: pool, Metrics: e.core.Metrics, Covers: e.covers}
 	e.receivers = receivers.New(receivers.Options{Core: e.core, Catalog: e.catalog, History: e.history, Messages: e.messages, Jobs: e.jobs, Scripts: scripts})
 	e.certificates = receivers.NewWatcher(e.receivers, e.events)
-	e.census = census.New(e.core, e.countEndpoints, e.countFailingEndpoints, e.countFailingSchedules)
+	e.census = census.New(e.core)
 	monitor := messages.NewMonitor(e.messages, o.FanOut.DisableAfter)
 	e.catalog.OnEndpointChange(monitor)
 	e.attempts = dispatch.Options{
@@ -316,9 +309,9 @@ func (e *Engine) openStores(dir string) error {
 	reserve := e.opts.fitSizes(dir)
 	e.space = space.NewMonitor(e.core, e.opts.FS, dir, reserve, e.compactor)
 	e.attempts.Space = e.space
-	e.quota = retention.NewQuota(e.core, e.opts.MaxDataBytes, e.opts.LogBytes, e.opts.IdempotencyWindow, e.compactor.RequestAll)
+	e.quota = e.retention.NewQuota(e.opts.MaxDataBytes, e.opts.LogBytes, e.opts.IdempotencyWindow, e.compactor.RequestAll)
 	so := &e.opts.State
-	so.FS = space.LimitCompactions(e.opts.FS, min(e.opts.LogSegmentBytes+2*so.MemTableBytes, reserve))
+	so.FS = space.LimitCompactions(e.opts.FS, min(e.opts.LogSegmentBytes+2*so.MemTableBytes, reserve), &e.compacted)
 	so.Logger, so.Durable = e.opts.Logger, e.release
 	so.Failed = e.core.Fail
 	st, err := state.Open(e.opts.FS.PathJoin(dir, stateDir), *so)
@@ -442,8 +435,9 @@ func (e *Engine) shutdown() error {
 	e.commits.close()
 	if e.core.Err() == ErrClosed { // not failed
 		err = errors.Join(err, e.flushAtClose())
-		e.stats.Save()
-		e.timecheck.Save()
+		if err := errors.Join(e.stats.Save(), e.timecheck.Save()); err != nil {
+			e.opts.Logger.Warn("a file was not saved at shutdown", "error", err)
+		}
 	}
 	if !drained {
 		// Their records cannot be appended, so the attempts will be repeated. Finished attempts

@@ -153,7 +153,7 @@ func TestErasureOfApplicationFindsWhatRetentionHasUnlisted(t *testing.T) {
 	pending, _, err := s.e.Messages().Create(t.Context(), s.a, "shop", &m, 0, nil)
 	s.check(err)
 	s.skip(3 * time.Hour)
-	if s.e.retention.DropExpired(s.e.state()); s.holdsPayload(dead) || !s.holdsPayload(pending.ID) {
+	if s.e.retention.DropExpired(t.Context(), s.e.state()); s.holdsPayload(dead) || !s.holdsPayload(pending.ID) {
 		t.Fatal("retention must drop only the finished message")
 	}
 	s.check(s.e.Catalog().DeleteApp(t.Context(), s.a, "shop"))

@@ -63,7 +63,7 @@ func TestIdempotencyWindowEnds(t *testing.T) {
 		if again := send("just inside of 24 hours", true); again != first {
 			t.Errorf("restart %t: %s, not %s", restart, again, first)
 		}
-		e.retention.DropExpired(e.state()) // must keep unexpired keys
+		e.retention.DropExpired(t.Context(), e.state()) // must keep unexpired keys
 		if again := send("just inside of 24 hours, after a retention pass", true); again != first {
 			t.Errorf("restart %t: %s, not %s", restart, again, first)
 		}
@@ -79,7 +79,7 @@ func TestIdempotencyWindowEnds(t *testing.T) {
 			t.Errorf("restart %t: the first key is gone already", restart)
 		}
 		now.Store(began.Add(window + 8*time.Hour).UnixMilli()) // keys are dropped in six-hour buckets
-		e.retention.DropExpired(e.state())
+		e.retention.DropExpired(t.Context(), e.state())
 		if known(began) {
 			t.Errorf("restart %t: the row of a key that is past its window is kept", restart)
 		}
@@ -87,7 +87,7 @@ func TestIdempotencyWindowEnds(t *testing.T) {
 			t.Errorf("restart %t: the second key is gone with the first", restart)
 		}
 		now.Store(began.Add(3 * window).UnixMilli())
-		e.retention.DropExpired(e.state())
+		e.retention.DropExpired(t.Context(), e.state())
 		if known(second.Time()) {
 			t.Errorf("restart %t: the row of the second key is kept", restart)
 		}

@@ -17,7 +17,7 @@ type machine struct{ *Engine }
 
 // Commit implements Machine. It blocks the log while the applier is commitsAhead batches behind.
 func (m machine) Commit(batch []Committed) {
-	// The maintenance loop checks only once a second, and a fast sender can fill the rest of a
+	// The disk is checked only once a second, and a fast sender can fill the rest of a
 	// segment in that time.
 	if m.log.NoSpace() != nil {
 		m.space.MarkShort()
@@ -34,7 +34,7 @@ func (m machine) Lead(term uint64) error {
 	if err := m.vault.EnsureDataKeys(ctx, term); err != nil {
 		return err
 	}
-	m.upgradeFanOut()
+	_ = m.upgradeFanOut(ctx) // its task tries again
 	return m.accounts.SyncOperator(ctx, term)
 }
 
@@ -213,8 +213,6 @@ func (e *Engine) beginTerm(term uint64) error {
 	e.core.SetTerm(term)
 	e.run.TermChanged()
 	e.jobs.Wake()
-	e.schedules.Wake()
-	e.retention.SweepSoon()
 	e.appEraser.Wake()
 	return nil
 }
@@ -224,7 +222,6 @@ func (e *Engine) beginTerm(term uint64) error {
 func (e *Engine) endTerm() error {
 	e.core.SetTerm(0)
 	e.run.TermChanged()
-	e.schedules.Wake()
 	e.catalog.InvalidateAll()
 	e.replaceDispatcher(dispatch.New(&e.attempts, 0))
 	return nil

@@ -346,7 +346,7 @@ func TestNodesWithDifferentOptionsReachSameState(t *testing.T) {
 	inline, long := send(second, "short"), send(second, noise(1, 5000))
 	change(n1)
 	ahead.Store(int64(4 * time.Hour))
-	first.retention.DropExpired(first.state())
+	first.retention.DropExpired(t.Context(), first.state())
 	replay := func(e *Engine) {
 		t.Helper()
 		for _, id := range []DeliveryID{apart, long} {
@@ -786,7 +786,7 @@ func TestReadsContinueDuringRestore(t *testing.T) {
 		return err
 	})
 	read("background tasks", func() (err error) {
-		second.core.WithState(func(st *state.State) { _, err = st.Finished() })
+		err = second.core.LongRead(func(st *state.State) error { _, err := st.Finished(); return err })
 		return err
 	})
 	read("accounts", func() error {

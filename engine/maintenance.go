@@ -1,64 +1,32 @@
 package engine
 
 import (
+	"context"
 	"time"
 
-	"github.com/harepost/harepost/engine/internal/catalog"
-	"github.com/harepost/harepost/engine/internal/destinations"
 	"github.com/harepost/harepost/engine/internal/protocol"
-	"github.com/harepost/harepost/engine/internal/queues"
-	"github.com/harepost/harepost/engine/internal/retention"
 	"github.com/harepost/harepost/engine/state"
 )
 
 // checkInterval is how often the free disk space and the data limit are checked.
 const checkInterval = time.Second
 
-// maintain is the maintenance loop. It runs periodic tasks until the engine stops.
-func (e *Engine) maintain() {
-	check := time.Tick(checkInterval)
-	retain := time.Tick(retention.Interval)
-	lanes := time.Tick(destinations.MetricsInterval)
-	expirer := catalog.NewExpirer(e.catalog)
-	for {
-		select {
-		case <-check:
-			e.core.WithState(e.space.Check)
-			e.core.WithState(func(st *state.State) { e.quota.Check(st, checkInterval) })
-			e.gate.Tidy()
-			e.upgradeFanOut()
-			e.trail.StartIfDue()
-		case <-retain:
-			if e.core.IsLeader() {
-				e.core.WithState(e.retention.DropExpired)
-				e.core.WithState(expirer.Step)
-				e.core.WithState(e.trail.DropExpired)
-			}
-			e.core.WithState(e.retention.ReleaseOrders)
-			e.accounts.SaveLastUseIfDue()
-			e.dispatcher().Trim()
-			e.retention.SweepSoon() // retries a failed step
-		case <-lanes:
-			e.destinations.UpdateMetrics()
-			e.customers.UpdateMetrics()
-			queues.UpdateMetrics(e.queues)
-		case <-e.retention.SweepRequests():
-			e.core.WithState(e.retention.Sweep)
-		case done := <-e.expireRequests:
-			e.core.WithState(e.retention.DropExpiredPayloads)
-			close(done)
-		case <-e.core.Context().Done():
-			return
-		}
-	}
+// checkDisk decides whether sends are refused for lack of space. It commits nothing, and its short
+// read waits for no other task.
+func (e *Engine) checkDisk(context.Context) error {
+	return e.core.Read(func(st *state.State) error {
+		e.quota.Measure(st)
+		return e.space.Check(st)
+	})
 }
 
 // upgradeFanOut puts protocol.Views into effect on a server that has applications, as soon as
 // all nodes support it. Until then, messages behave as in the previous release.
-func (e *Engine) upgradeFanOut() {
-	if e.core.IsLeader() && e.state().Records().Used() {
-		_, _ = e.core.TryProtocol(protocol.Views) // the maintenance loop tries again
+func (e *Engine) upgradeFanOut(context.Context) (err error) {
+	if e.state().Records().Used() {
+		_, err = e.core.TryProtocol(protocol.Views)
 	}
+	return err
 }
 
 // release truncates the log below low. The state calls it after each flush.

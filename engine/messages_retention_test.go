@@ -31,7 +31,7 @@ func TestRetainMessagesDropsOnlyOlderMessages(t *testing.T) {
 	s.skip(3 * time.Hour)
 	recent := s.create("recent")
 	s.skip(2 * time.Hour)
-	s.e.retention.DropExpired(s.e.state())
+	s.e.retention.DropExpired(t.Context(), s.e.state())
 	if got := s.storedPayload(old) + s.storedPayload(recent); got != "recent" {
 		t.Errorf("kept %q, want only the recent message", got)
 	}
@@ -68,7 +68,7 @@ func TestPendingDeliveryOutlivesItsPayloadsRetention(t *testing.T) {
 			if c.restart {
 				s.restart()
 			}
-			s.e.retention.DropExpired(s.e.state())
+			s.e.retention.DropExpired(t.Context(), s.e.state())
 			if s.holdsPayload(unwanted) || !s.holdsPayload(msg) {
 				t.Fatal("retention must drop exactly the payload without a pending delivery")
 			}
@@ -81,7 +81,7 @@ func TestPendingDeliveryOutlivesItsPayloadsRetention(t *testing.T) {
 			if got := box.received(); got[len(got)-1] != "pending" {
 				t.Errorf("received %q", got)
 			}
-			if s.e.retention.DropExpired(s.e.state()); s.holdsPayload(msg) {
+			if s.e.retention.DropExpired(t.Context(), s.e.state()); s.holdsPayload(msg) {
 				t.Error("the payload outlived its last pending delivery")
 			}
 			s.verify()
@@ -94,7 +94,7 @@ func (s *shop) trimAll() {
 	s.t.Helper()
 	for step, left := 0, true; left; step++ {
 		var err error
-		if left, err = s.e.quota.Trim(s.e.state(), 1); err != nil || step > 10 {
+		if left, err = s.e.quota.Trim(s.t.Context(), s.e.state(), 1); err != nil || step > 10 {
 			s.t.Fatalf("step %d of trimming: %v", step, err)
 		}
 	}
@@ -181,7 +181,7 @@ func TestRetainPayloadDropsPayloadsThatHaveArrivedEverywhere(t *testing.T) {
 	after := func(d time.Duration, want ...string) {
 		t.Helper()
 		s.skip(d)
-		s.e.retention.DropExpired(s.e.state())
+		s.e.retention.DropExpired(t.Context(), s.e.state())
 		for name, id := range ids {
 			if got := s.storedPayload(id) != ""; got != slices.Contains(want, name) {
 				t.Errorf("message %q has its payload: %v", name, got)
@@ -253,7 +253,7 @@ func TestQuotaFreesTheSpaceOfMessages(t *testing.T) {
 			awaitSpace(t, "space for a message", func() bool {
 				_, _, err := s.tryCreate(noise(i, 32<<10), fmt.Sprint("event-", i), nil)
 				if errors.Is(err, ErrStorageFull) {
-					s.e.quota.Check(s.e.state(), time.Minute)
+					s.e.quota.Check(t.Context(), s.e.state(), time.Minute)
 					return false
 				}
 				s.check(err)

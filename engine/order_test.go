@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/retention"
 	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/must"
 )
@@ -366,7 +367,7 @@ func TestDroppedDeadLetterReleasesOrderingKey(t *testing.T) {
 	if d := await(t, e, a, ids[0]); !d.Status.Dead() {
 		t.Fatalf("ended as %s", d.Status)
 	}
-	e.retention.ReleaseOrders(e.state())
+	retention.New(e.core, retention.Periods{}).ReleaseOrders(t.Context(), e.state())
 	if d, err := e.Delivery(ctx, a, ids[1], ReadOptions{}); err != nil || d.Status.Final() {
 		t.Fatalf("while the dead letter is there: %+v, %v", d, err)
 	}
@@ -374,7 +375,7 @@ func TestDroppedDeadLetterReleasesOrderingKey(t *testing.T) {
 	if err := e.core.Propose(ctx, 1, command.AppendTrim(nil, &command.Trim{Last: 1<<64 - 1, Accepted: until})); err != nil {
 		t.Fatal(err)
 	}
-	e.retention.ReleaseOrders(e.state())
+	retention.New(e.core, retention.Periods{}).ReleaseOrders(t.Context(), e.state())
 	if d := await(t, e, a, ids[1]); d.Status != StatusDelivered {
 		t.Errorf("once it is dropped: %s", d.Status)
 	}
@@ -405,7 +406,7 @@ func TestCancelDeliveryBehindOrderingKey(t *testing.T) {
 	}
 }
 
-// Releases share commits, because a sync for each key would stall the maintenance loop.
+// Releases share commits, because a sync for each key would take far too long.
 func TestOrderingKeyReleasesShareCommits(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
@@ -432,7 +433,7 @@ func TestOrderingKeyReleasesShareCommits(t *testing.T) {
 		t.Fatal(err)
 	}
 	before := metric(t, e, "harepost_log_commit_entries_count")
-	e.retention.ReleaseOrders(e.state())
+	retention.New(e.core, retention.Periods{}).ReleaseOrders(t.Context(), e.state())
 	if n := metric(t, e, "harepost_log_commit_entries_count") - before; n > keys/10 {
 		t.Errorf("%v commits for %d keys", n, keys)
 	}

@@ -55,7 +55,7 @@ func TestQuota(t *testing.T) {
 			return r.ID, err
 		}
 		step := func() { // runs the next step without its pause
-			e.quota.Check(e.state(), time.Minute)
+			e.quota.Check(t.Context(), e.state(), time.Minute)
 		}
 		nextArrival := func() string { // polls, because the channel is from outside the bubble
 			awaitCondition(t, "a delivery to arrive", func() bool { return len(arrived) > 0 })
@@ -191,7 +191,7 @@ func TestPinnedLogDropsNoFinishedDeliveries(t *testing.T) {
 			}
 			await(t, e, a, r.ID)
 			if i%20 == 0 {
-				e.quota.Check(e.state(), checkInterval)
+				e.quota.Check(t.Context(), e.state(), checkInterval)
 			}
 		}
 		if n, limit := e.log.Bytes(), e.opts.LogBytes*5/4+4*e.opts.LogSegmentBytes; n > limit {
@@ -240,7 +240,7 @@ func TestALeapDoesNotMakeTrimsLarger(t *testing.T) {
 		if err := e.state().Flush(); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := e.quota.Trim(e.state(), e.quota.DataBytes(e.state())); err != nil {
+		if _, err := e.quota.Trim(t.Context(), e.state(), e.quota.DataBytes(e.state())); err != nil {
 			t.Fatal(err)
 		}
 		left := 0
@@ -304,10 +304,10 @@ func TestRetainPayload(t *testing.T) {
 			}
 		}
 	}
-	e.retention.DropExpired(e.state())
+	e.retention.DropExpired(t.Context(), e.state())
 	check(false)
 	ahead.Store(int64(4 * time.Hour))
-	e.retention.DropExpired(e.state())
+	e.retention.DropExpired(t.Context(), e.state())
 	check(true)
 	if _, err := e.Replay(ctx, a, all[0].id); !errors.Is(err, ErrPayloadGone) {
 		t.Errorf("replay without a body: %v", err)

@@ -42,7 +42,7 @@ func TestRetentionPassIsCountedAndLogged(t *testing.T) {
 	if err := e.state().Flush(); err != nil { // unflushed rows have no size on disk
 		t.Fatal(err)
 	}
-	e.retention.DropExpired(e.state())
+	e.retention.DropExpired(t.Context(), e.state())
 	if n, b := metric(t, e, passes), metric(t, e, bytes); n != 0 || b != 0 {
 		t.Errorf("nothing was dropped: %v passes of %v bytes are counted", n, b)
 	}
@@ -50,7 +50,7 @@ func TestRetentionPassIsCountedAndLogged(t *testing.T) {
 		t.Errorf("nothing was dropped, and it is logged: %s", line)
 	}
 	clock.set(e.opts.RetainFinished + 3*time.Hour)
-	e.retention.DropExpired(e.state())
+	e.retention.DropExpired(t.Context(), e.state())
 	if n, b := metric(t, e, passes), metric(t, e, bytes); n != 1 || b < 50*4000/2 {
 		t.Errorf("%v passes of %v bytes are counted, want one of some 200,000", n, b)
 	}
@@ -63,7 +63,7 @@ func TestRetentionPassIsCountedAndLogged(t *testing.T) {
 	if _, err := e.Delivery(ctx, a, ids[0], ReadOptions{}); !errors.Is(err, ErrNotFound) {
 		t.Errorf("the delivery was reported as dropped but still exists: %v", err)
 	}
-	e.retention.DropExpired(e.state())
+	e.retention.DropExpired(t.Context(), e.state())
 	if n := metric(t, e, passes); n != 1 {
 		t.Errorf("%v passes are counted, and the second dropped nothing", n)
 	}
@@ -112,7 +112,7 @@ func TestRetentionNeverBlocksSends(t *testing.T) {
 		}
 		before := taken.Load()
 		clock.set(time.Duration(pass) * 3 * time.Hour)
-		e.retention.DropExpired(e.state())
+		e.retention.DropExpired(t.Context(), e.state())
 		awaitCondition(t, "sends to continue during retention", func() bool { return taken.Load() > before+2 || t.Failed() })
 	}
 	close(stop)
@@ -141,21 +141,21 @@ func TestRetentionReachesEveryAccount(t *testing.T) {
 	for a, id := range delivered {
 		await(t, e, a, id)
 	}
-	e.retention.DropExpired(e.state())
+	e.retention.DropExpired(t.Context(), e.state())
 	for a, id := range delivered {
 		if _, err := e.Delivery(ctx, a, id, ReadOptions{}); err != nil {
 			t.Fatalf("a pass when nothing is old dropped %s: %v", id, err)
 		}
 	}
 	ahead.Store(int64(e.opts.RetainFinished + 3*time.Hour))
-	e.retention.DropExpired(e.state())
+	e.retention.DropExpired(t.Context(), e.state())
 	for a, id := range delivered {
 		if _, err := e.Delivery(ctx, a, id, ReadOptions{}); !errors.Is(err, ErrNotFound) {
 			t.Fatalf("%s of %s is still there: %v", id, a, err)
 		}
 	}
 	before := e.log.(walLog).Log.LastIndex()
-	e.retention.DropExpired(e.state())
+	e.retention.DropExpired(t.Context(), e.state())
 	if after := e.log.(walLog).Log.LastIndex(); after != before {
 		t.Errorf("a second pass with the same bounds wrote %d entries to the log", after-before)
 	}

@@ -14,20 +14,12 @@ import (
 // for tasks that expunge. On the leader it also drops the payloads that have expired since
 // retention's last pass.
 func (e *Engine) PrepareScrub(ctx context.Context) (index uint64, err error) {
-	if e.core.IsLeader() {
-		done := make(chan struct{})
-		select {
-		case e.expireRequests <- done:
-			select {
-			case <-done:
-			case <-ctx.Done():
-			}
-		case <-ctx.Done():
-		case <-e.core.Context().Done():
-		}
-	}
+	expiry := e.retention.DropExpiredPayloads(ctx)
 	if err := cmp.Or(e.core.Err(), ctx.Err()); err != nil {
 		return 0, err
+	}
+	if expiry != nil { // a backup must be possible on a full disk too
+		e.opts.Logger.Warn("the payloads that have expired within the last hour were not dropped before a scrub or a backup", "error", expiry)
 	}
 	err = e.appEraser.Await(ctx)
 	return e.state().Erased(), err

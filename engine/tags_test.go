@@ -55,7 +55,7 @@ func TestTagsFollowAMessageFromMemoryToRetention(t *testing.T) {
 	want("resent and expunged", [3]int{1, 1, 2})
 	s.verify()
 	s.skip(3 * time.Hour)
-	s.e.retention.DropExpired(s.e.state())
+	s.e.retention.DropExpired(t.Context(), s.e.state())
 	want("after retention", [3]int{})
 	s.verify()
 }

@@ -344,35 +344,47 @@ func (s *State) WaitsForOrder(a account.ID, f *Stored, orderingKey string) (bool
 // endpoint no longer waits for it. It returns a command to release each, in which the caller must set At. It examines up to limit blocked keys
 // after the given one, or from the start if after is zero. next is the cursor for the following
 // call, and zero at the end.
+//
+// An error hides only the rest of its account's keys: the other results are valid with it.
 func (s *State) Abandoned(after Order, limit int) (gone []command.ReleaseOrder, next Order, err error) {
-	lower := []byte{keys.SpaceHeld}
-	if after != (Order{}) {
-		lower = append(appendOrder(nil, keys.SpaceHeld, after), 0)
-	}
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: []byte{keys.SpaceHeld + 1}})
-	if err != nil {
-		return nil, next, fmt.Errorf("state: held ordering keys: %w", err)
-	}
-	n := 0
-	for ok := it.First(); ok && err == nil; ok = it.Next() {
-		var k Order
-		if k, err = parseOrder(it.Key()); err != nil {
-			break
+	var accounts []account.ID
+	for {
+		lower := []byte{keys.SpaceHeld}
+		if after != (Order{}) {
+			lower = append(appendOrder(nil, keys.SpaceHeld, after), 0)
 		}
-		var c command.ReleaseOrder
-		var lost bool
-		if c, lost, err = s.checkAbandoned(k); lost {
-			gone = append(gone, c)
+		enough := errors.New("the limit is reached")
+		failure := s.db.Scan(lower, []byte{keys.SpaceHeld + 1}, func(key, _ []byte) error {
+			k, err := parseOrder(key)
+			if err != nil {
+				return err
+			}
+			after = k
+			c, lost, err := s.checkAbandoned(k)
+			if lost && err == nil {
+				gone = append(gone, c)
+			}
+			if limit--; limit == 0 {
+				return cmp.Or(err, enough)
+			}
+			return err
+		})
+		if failure == nil {
+			return gone, Order{}, err
+		} else if errors.Is(failure, enough) {
+			return gone, after, err
 		}
-		if n++; n == limit {
-			next = k
-			break
+		if err == nil {
+			err, accounts = fmt.Errorf("state: held ordering keys: %w", failure), s.dir.Accounts()
+		}
+		i, _ := slices.BinarySearch(accounts, after.Account+1)
+		if i == len(accounts) {
+			return gone, Order{}, err
+		}
+		if after, limit = (Order{Account: accounts[i]}), limit-1; limit <= 0 {
+			return gone, after, err
 		}
 	}
-	if err := errors.Join(err, it.Error(), it.Close()); err != nil {
-		return nil, next, fmt.Errorf("state: held ordering keys: %w", err)
-	}
-	return gone, next, nil
 }
 
 func (s *State) checkAbandoned(k Order) (c command.ReleaseOrder, lost bool, err error) {

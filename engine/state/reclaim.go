@@ -1,9 +1,11 @@
 package state
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
@@ -15,15 +17,27 @@ func (s *State) Reclaim(ctx context.Context) error {
 	if err := s.FlushContext(ctx); err != nil {
 		return err
 	}
-	for _, a := range s.dir.Accounts() {
+	return s.eachAccount(func(a account.ID) error {
 		for _, space := range sweptSpaces {
 			prefix := keys.AppendAccount(nil, space, a)
 			if err := s.db.Reclaim(ctx, prefix, keys.Successor(prefix)); err != nil {
 				return fmt.Errorf("state: reclaim space of %s: %w", a, err)
 			}
 		}
+		return nil
+	})
+}
+
+// eachAccount calls fn for each account, and returns the last error. It continues after a damaged
+// file, which is the only error that the next account would not have too.
+func (s *State) eachAccount(fn func(account.ID) error) (last error) {
+	for _, a := range s.dir.Accounts() {
+		err := fn(a)
+		if last = cmp.Or(err, last); err != nil && onlyDamage(err) == nil {
+			break
+		}
 	}
-	return nil
+	return last
 }
 
 // ReclaimPending frees the space that finished deliveries took while they were pending.
@@ -58,7 +72,7 @@ func (s *State) MeasurePending() (sum int64, err error) {
 
 // eachPendingRange calls fn with each key range that holds pending deliveries only.
 func (s *State) eachPendingRange(fn func(lower, upper []byte) error) error {
-	for _, a := range s.dir.Accounts() {
+	return s.eachAccount(func(a account.ID) error {
 		for _, prefix := range [...][]byte{
 			append(keys.AppendAccount(nil, keys.SpaceBody, a), byte(keys.ClassPending)),
 			append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(delivery.Queued)),
@@ -69,6 +83,6 @@ func (s *State) eachPendingRange(fn func(lower, upper []byte) error) error {
 				return fmt.Errorf("state: pending deliveries of %s: %w", a, err)
 			}
 		}
-	}
-	return nil
+		return nil
+	})
 }

@@ -22,7 +22,7 @@ const (
 // lastUse tracks in memory when each key was last used, so that a request costs no write.
 type lastUse struct {
 	m     sync.Map  // KeyID to *keyUse
-	saved time.Time // owned by the maintenance loop
+	saved time.Time // owned by the caller of SaveLastUseIfDue
 }
 
 type keyUse struct {
@@ -87,18 +87,19 @@ func (s *Service) saveLastUse(ctx context.Context) error {
 }
 
 // SaveLastUseIfDue stores the keys' last-use times, at most once an hour.
-func (s *Service) SaveLastUseIfDue() {
+func (s *Service) SaveLastUseIfDue(ctx context.Context) error {
 	now := s.core.Now()
 	if s.lastUse.saved.IsZero() {
 		s.lastUse.saved = now
 	}
 	if now.Sub(s.lastUse.saved).Abs() < lastUseEvery {
-		return
+		return nil
 	}
-	s.lastUse.saved = now
-	if err := s.saveLastUse(s.core.Context()); err != nil && s.core.Err() == nil {
-		s.core.Logger.Error("storing the last-use times of API keys failed and will be retried", "error", err)
+	err := s.saveLastUse(ctx)
+	if err == nil {
+		s.lastUse.saved = now
 	}
+	return err
 }
 
 // SaveLastUseAtClose stores the keys' last-use times at shutdown. A failure is only logged, since

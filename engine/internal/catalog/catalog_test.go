@@ -263,7 +263,7 @@ func TestResponseLastsTwelveHours(t *testing.T) {
 	after := func(d time.Duration, want string, records int) {
 		t.Helper()
 		coretest.Advance(f.core, d)
-		NewExpirer(f.Service).Step(coretest.State(f.core))
+		NewExpirer(f.Service).Step(t.Context(), coretest.State(f.core))
 		equal(t, string(must2(f.Response(ctx, f.a, [16]byte{1}))), want)
 		equal(t, f.count(record.Response.Range()), records)
 	}
@@ -286,11 +286,11 @@ func TestDeletedEndpointsExpireInBoundedSteps(t *testing.T) {
 	}
 	coretest.Commit(t, f.core, command.AppendRecords(nil, &recent))
 	x := NewExpirer(f.Service)
-	x.Step(coretest.State(f.core))
+	x.Step(t.Context(), coretest.State(f.core))
 	if ep := must(f.EndpointOrDeleted(ctx, f.a, app, id)); !ep.Deleted || ep.UID != "e" || ep.Secrets != nil {
 		t.Errorf("the deleted endpoint is %+v", ep)
 	}
-	x.Step(coretest.State(f.core))
+	x.Step(t.Context(), coretest.State(f.core))
 	wantErr(t, errOf(f.EndpointOrDeleted(ctx, f.a, app, id)), fanout.ErrNotFound)
 	equal(t, f.count(record.DeletedEndpoint.Range()), stepEndpoints)
 }

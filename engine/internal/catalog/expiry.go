@@ -2,13 +2,17 @@ package catalog
 
 import (
 	"bytes"
+	"cmp"
+	"context"
+	"fmt"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/state"
 )
 
-// The bounds of one step, which keep it from delaying the maintenance loop.
+// The bounds of one step.
 const (
 	stepAccounts  = 1024
 	stepEndpoints = 4096
@@ -23,6 +27,7 @@ type Expirer struct {
 	// continues with the deleted endpoint at the key resume.
 	after, partial account.ID
 	resume         []byte
+	round          runner.Round
 }
 
 // NewExpirer returns an Expirer for the records of s.
@@ -30,40 +35,45 @@ func NewExpirer(s *Service) *Expirer { return &Expirer{store: s.store} }
 
 // Step continues the pass over all accounts, or begins the next. It writes to the log only if a
 // record has expired.
-func (x *Expirer) Step(st *state.State) {
-	c := x.store.core
-	if err := x.step(st); err != nil && c.Err() == nil && c.IsLeader() {
-		c.Logger.Error("dropping expired responses and deleted endpoints failed and will be retried", "error", err)
+func (x *Expirer) Step(ctx context.Context, st *state.State) error {
+	var failure error
+	for accounts, endpoints, commits := 0, 0, 0; accounts < stepAccounts && endpoints < stepEndpoints && commits < stepCommits && ctx.Err() == nil; accounts++ {
+		a, found, err := st.Records().NextOwner(x.after)
+		if err != nil { // the first record of the next account is damaged
+			next, _ := st.Directory().AccountsAfter(x.after, 1)
+			if found = len(next) > 0; found {
+				a = next[0].ID
+			}
+		}
+		if x.after = a; !found {
+			return x.round.Note(cmp.Or(failure, err), true)
+		}
+		read, committed, err := x.expire(ctx, a, stepEndpoints-endpoints)
+		if endpoints += read; committed {
+			commits++
+		}
+		if err != nil && failure == nil {
+			failure = fmt.Errorf("%s: %w", a, err)
+		}
 	}
+	return x.round.Note(failure, false)
 }
 
-func (x *Expirer) step(st *state.State) error {
+// expire drops an account's old responses, and those of up to limit deleted endpoints that are old.
+func (x *Expirer) expire(ctx context.Context, a account.ID, limit int) (read int, committed bool, err error) {
 	s := x.store
-	for accounts, endpoints, commits := 0, 0, 0; accounts < stepAccounts && endpoints < stepEndpoints && commits < stepCommits; accounts++ {
-		a, found, err := st.Records().NextOwner(x.after)
-		x.after = a // an error in one account does not block the others
-		if err != nil || !found {
-			return err
-		}
-		w, err := s.begin(s.core.Context(), a)
-		if err != nil {
-			return err
-		}
-		oldestLive := record.ResponseKey(s.core.TrustedNow().Add(-record.ResponseWindow), [16]byte{})
-		if err := s.dropRange(w, record.Response.Key(), oldestLive); err != nil {
-			return err
-		}
-		read, err := x.dropEndpoints(w, stepEndpoints-endpoints)
-		endpoints += read
-		if err == nil && len(w.Changes) > 0 {
-			commits++
-			err = s.commit(w)
-		}
-		if err != nil {
-			return err
-		}
+	w, err := s.begin(ctx, a)
+	if err != nil {
+		return 0, false, err
 	}
-	return nil
+	oldestLive := record.ResponseKey(s.core.TrustedNow().Add(-record.ResponseWindow), [16]byte{})
+	if err := s.dropRange(w, record.Response.Key(), oldestLive); err != nil {
+		return 0, false, err
+	}
+	if read, err = x.dropEndpoints(w, limit); err != nil || len(w.Changes) == 0 {
+		return read, false, err
+	}
+	return read, true, s.commit(w)
 }
 
 // dropEndpoints reads up to limit deleted endpoints, and adds the deletion of expired ones to w.

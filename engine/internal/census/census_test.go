@@ -14,10 +14,8 @@ import (
 
 // start runs a census on a leader. It must be called in a bubble.
 func start(t *testing.T, count Count) *Census {
-	c := New(coretest.New(t), count)
-	c.core.SetTerm(1)
-	go c.Run()
-	t.Cleanup(c.core.Stop)
+	c := New(coretest.New(t))
+	coretest.Run(t, c.core, c.Task("count", count))
 	return c
 }
 
@@ -40,7 +38,7 @@ func TestSlowCountIsRepeatedLessOften(t *testing.T) {
 		})
 		must.Equal(t, "after a minute", pageAfter(c, time.Minute), "counts 1\n")
 		must.Equal(t, "ten minutes after the slow count was due", pageAfter(c, 10*time.Minute), "counts 2\n")
-		must.Equal(t, "a little later", pageAfter(c, 2*checkInterval), "counts 3\n")
+		must.Equal(t, "a little later", pageAfter(c, 20*time.Second), "counts 3\n")
 	})
 }
 
@@ -53,7 +51,7 @@ func TestFailedCountHasNoSeriesUntilItSucceeds(t *testing.T) {
 			}
 			return []Gauge{{"objects", 7}}, nil
 		})
-		must.Equal(t, "at first", pageAfter(c, checkInterval), "objects 7\n")
+		must.Equal(t, "at first", pageAfter(c, firstDelay), "objects 7\n")
 		fails.Store(true)
 		must.Equal(t, "after a failure", pageAfter(c, minInterval), "")
 		fails.Store(false)

@@ -58,7 +58,7 @@ type Core struct {
 	// Long reads have their own lock, so that short reads continue while Exclusive waits for one.
 	longReads   sync.RWMutex
 	reads       sync.RWMutex
-	readsClosed bool // guarded by reads
+	readsClosed bool // guarded by either
 }
 
 // New returns the core of a follower. The caller must set its log, and owns the current state: once

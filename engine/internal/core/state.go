@@ -7,7 +7,7 @@ import (
 )
 
 // Memory is the part of a [state.State] that needs no Pebble, and so works after a snapshot has
-// replaced and closed that state. Only BeginRead, Read and WithState give access to the rows.
+// replaced and closed that state. Only BeginRead, Read and LongRead give access to the rows.
 type Memory interface {
 	Directory() *state.Directory
 	Backlog(state.Lane) (state.Backlog, bool)
@@ -51,19 +51,24 @@ func (c *Core) Read(fn func(*state.State) error) error {
 
 // CloseReads waits for the running reads and refuses new ones, so that the state can be closed.
 func (c *Core) CloseReads() {
-	c.reads.Lock()
-	defer c.reads.Unlock()
-	c.readsClosed = true
+	_ = c.Exclusive(func() error {
+		c.readsClosed = true
+		return nil
+	})
 }
 
-// WithState runs a background task, and prevents the state from being replaced meanwhile.
-func (c *Core) WithState(task func(*state.State)) {
+// LongRead is Read for work that may take long, or commit. It waits while Exclusive does, and so for
+// other long reads.
+func (c *Core) LongRead(fn func(*state.State) error) error {
 	c.longReads.RLock()
 	defer c.longReads.RUnlock()
-	task(c.state.Load())
+	if c.readsClosed {
+		return ErrClosed
+	}
+	return fn(c.state.Load())
 }
 
-// Exclusive calls fn while no read or background task is running.
+// Exclusive calls fn while no read is running.
 func (c *Core) Exclusive(fn func() error) error {
 	c.longReads.Lock()
 	defer c.longReads.Unlock()

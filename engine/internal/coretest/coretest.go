@@ -16,6 +16,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
@@ -54,6 +55,18 @@ func NewWithMemTable(t testing.TB, bytes int64) *core.Core {
 		}
 	})
 	return c
+}
+
+// Run runs tasks until the test ends.
+func Run(t testing.TB, c *core.Core, tasks ...runner.Task) *runner.Runner {
+	r := runner.New(c, func() bool { return false })
+	r.Add(tasks...)
+	r.Start()
+	t.Cleanup(func() {
+		c.Stop()
+		r.Wait()
+	})
+	return r
 }
 
 // State returns the whole state of a test core, which is never replaced.

@@ -6,5 +6,5 @@
 //
 // An [AppEraser] commits the commands that erase the messages of deleted applications.
 //
-// The engine calls the Run method of each in a goroutine of its own.
+// Each has a task in the engine's runner.
 package erasure

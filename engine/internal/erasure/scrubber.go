@@ -7,10 +7,13 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 const (
@@ -21,8 +24,12 @@ const (
 	// startDelay replaces Delay after a start, because the age of the erased data is unknown then.
 	startDelay = 15 * time.Minute
 
-	// checkInterval is how often Run checks whether a scrub is due, or retries one.
+	// checkInterval is how often the task checks whether a scrub is due, or retries one.
 	checkInterval = time.Minute
+
+	// maxAge is the age of erased data up to which a scrub may wait for a leader, for other nodes, or
+	// for the transfer of a backup, without counting as stalled.
+	maxAge = 20 * time.Hour
 
 	// shortInterval is the time between scrubs of the state that free space on a full disk.
 	shortInterval = 10 * time.Minute
@@ -61,18 +68,24 @@ type Options struct {
 
 	// DiskShort reports whether sends are refused for lack of disk space.
 	DiskShort func() bool
+
+	// Compacted returns how many files compactions have created.
+	Compacted func() uint64
 }
 
 // A Scrubber removes erased data from the files of one node. It is safe for concurrent use.
 type Scrubber struct {
 	core   *core.Core
 	opts   Options
-	queued chan *round
+	queued chan struct{}
+
+	plan      schedule    // owned by the task
+	rewriting atomic.Bool // the state is being scrubbed
 
 	mu       sync.Mutex
 	rounds   []*round // running or queued
 	progress progress
-	since    time.Time // when Run first saw the erased data that is in the files, or zero
+	since    time.Time // when the task first saw the erased data that is in the files, or zero
 }
 
 // progress has, for each step, the index up to which it has removed the erased data.
@@ -89,9 +102,9 @@ type round struct {
 	err   error
 }
 
-// NewScrubber returns a Scrubber. Requests wait until Run is called.
+// NewScrubber returns a Scrubber. Requests wait until its task runs.
 func NewScrubber(c *core.Core, o Options) *Scrubber {
-	return &Scrubber{core: c, opts: o, queued: make(chan *round, maxRounds)}
+	return &Scrubber{core: c, opts: o, queued: make(chan struct{}, 1)}
 }
 
 // Scrub removes the data that was erased up to a log index. If ctx ends first, the work continues,
@@ -126,7 +139,7 @@ func (s *Scrubber) request(index uint64, scope Scope) (*round, error) {
 	}
 	r := &round{index: index, scope: scope, done: make(chan struct{})}
 	s.rounds = append(s.rounds, r)
-	s.queued <- r // it has space for all rounds
+	wake.Signal(s.queued)
 	return r, nil
 }
 
@@ -147,36 +160,51 @@ func (s *Scrubber) Age() time.Duration {
 	return max(s.core.Now().Sub(s.since), 0)
 }
 
-// Run serves requests, and scrubs when that is due, until the engine stops.
-func (s *Scrubber) Run() {
-	check := time.Tick(checkInterval)
-	plan := schedule{delay: Delay}
+// Task returns the task that serves requests, and scrubs when that is due. The state must be open.
+func (s *Scrubber) Task() runner.Task {
+	s.plan = schedule{delay: Delay, checkAt: time.Now().Add(checkInterval)}
 	if s.noteErased() {
-		plan.delay = startDelay
+		s.plan.delay = startDelay
 	}
-	for {
-		select {
-		case r := <-s.queued:
-			r.err = s.scrub(r.index, r.scope)
-			s.mu.Lock()
-			s.rounds = slices.Delete(s.rounds, 0, 1)
-			s.mu.Unlock()
-			close(r.done)
-		case <-check:
-			if err := s.scrubIfDue(&plan); err != nil && s.core.Err() == nil {
-				s.core.Logger.Warn("removing erased data from the disk failed and will be retried", "error", err)
-			}
-		case <-s.core.Context().Done():
-			return
+	return runner.Task{Name: "scrub", Every: checkInterval, Step: s.step, Wake: s.queued, Progress: func() uint64 {
+		if s.rewriting.Load() {
+			return s.opts.Compacted()
 		}
-	}
+		return 0
+	}}
 }
 
-// A schedule decides when Run scrubs unasked.
+// step serves a request, whose error goes to its callers, and makes the scrub that is due.
+func (s *Scrubber) step(context.Context) (runner.Next, error) {
+	s.mu.Lock()
+	rounds := s.rounds
+	s.mu.Unlock()
+	if len(rounds) > 0 {
+		r := rounds[0]
+		r.err = s.scrub(r.index, r.scope)
+		s.mu.Lock()
+		s.rounds = s.rounds[1:]
+		s.mu.Unlock()
+		close(r.done)
+	}
+	plan := &s.plan
+	if !time.Now().Before(plan.checkAt) {
+		plan.err = s.scrubIfDue(plan)
+		plan.checkAt = time.Now().Add(checkInterval)
+	}
+	if len(rounds) > 1 {
+		return runner.Again, plan.err
+	}
+	return runner.In(time.Until(plan.checkAt)), plan.err
+}
+
+// A schedule decides when the task scrubs unasked.
 type schedule struct {
 	delay   time.Duration
 	index   uint64    // of the scrub that is being retried, which then repeats only the failed step
 	freedAt time.Time // when the last scrub to free space began
+	checkAt time.Time
+	err     error // of the last check
 }
 
 func (s *Scrubber) scrubIfDue(plan *schedule) error {
@@ -185,7 +213,7 @@ func (s *Scrubber) scrubIfDue(plan *schedule) error {
 	case s.Age() >= plan.delay:
 		plan.index = cmp.Or(plan.index, s.core.State().Erased())
 		if err := s.scrub(plan.index, AllFiles); err != nil {
-			return err
+			return s.excuse(err, plan.index)
 		}
 	case s.opts.DiskShort() && time.Since(plan.freedAt) > shortInterval:
 		plan.freedAt = time.Now()
@@ -195,6 +223,18 @@ func (s *Scrubber) scrubIfDue(plan *schedule) error {
 	}
 	plan.delay, plan.index = Delay, 0
 	return nil
+}
+
+// excuse marks the error of a scrub as a wait, if only the steps that depend on others are left and
+// there is still time.
+func (s *Scrubber) excuse(err error, index uint64) error {
+	s.mu.Lock()
+	stateIsClean := s.progressLocked().state >= index
+	s.mu.Unlock()
+	if stateIsClean && s.Age() < maxAge {
+		return runner.Waiting(err)
+	}
+	return err
 }
 
 // noteErased reports whether the files hold erased data, and notes since when.
@@ -253,7 +293,7 @@ var errReplaced = errors.New("the state was replaced by a snapshot meanwhile")
 // scrubState is the first step of a scrub. It reads the applied index first, so it may cover more
 // than it reports.
 func (s *Scrubber) scrubState(p *progress, index uint64) error {
-	applied, err := s.opts.Settle() // outside WithState, for which the applier may be waiting
+	applied, err := s.opts.Settle() // outside LongRead, for which the applier may be waiting
 	for end := time.Now().Add(behindWait); err == nil && applied < index && time.Now().Before(end) && s.core.Err() == nil; {
 		time.Sleep(behindWait / 10)
 		applied, err = s.opts.Settle()
@@ -264,10 +304,13 @@ func (s *Scrubber) scrubState(p *progress, index uint64) error {
 	if applied < index {
 		return fmt.Errorf("%w: it is at %d of %d", errBehind, applied, index)
 	}
-	s.core.WithState(func(st *state.State) {
-		if err = errReplaced; st == p.of {
-			err = st.Scrub(s.core.Context())
+	err = s.core.LongRead(func(st *state.State) error {
+		if st != p.of {
+			return errReplaced
 		}
+		s.rewriting.Store(true)
+		defer s.rewriting.Store(false)
+		return st.Scrub(s.core.Context())
 	})
 	if err == nil {
 		p.state = applied

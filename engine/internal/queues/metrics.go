@@ -39,13 +39,13 @@ func (w *scan) add(a account.ID, q queue.Queue) {
 }
 
 // UpdateMetrics reads the rows of all queues. A follower reports none, as for destinations.
-func UpdateMetrics(s *Service) {
+func UpdateMetrics(s *Service) (err error) {
 	w := new(scan)
 	if s.core.IsLeader() {
-		// The metrics then lack the queues in a damaged file, which has a metric of its own.
-		s.core.WithState(func(st *state.State) { _ = st.Queues().Each(account.All, w.add) })
+		err = s.core.LongRead(func(st *state.State) error { return st.Queues().Each(account.All, w.add) })
 	}
 	s.lastScan.Store(w)
+	return err
 }
 
 // WriteMetrics writes the metrics of the last update in Prometheus text format.

@@ -1,6 +1,8 @@
 package retention
 
 import (
+	"context"
+	"errors"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -18,11 +20,13 @@ const (
 	AccountsPerCommand = 256
 )
 
-// DropExpired drops the data that is older than its retention period. The leader calls it
-// every Interval.
-func (s *Service) DropExpired(st *state.State) {
+// DropExpired drops the data that is older than its retention period.
+func (s *Service) DropExpired(ctx context.Context, st *state.State) error {
 	now := s.core.TrustedNow()
-	s.dropExpiredHistory(st, now)
+	return errors.Join(s.dropExpiredHistory(ctx, st, now), s.dropExpiredDeliveries(ctx, st, now))
+}
+
+func (s *Service) dropExpiredDeliveries(ctx context.Context, st *state.State, now time.Time) error {
 	bound := func(age time.Duration) int64 { return now.Add(-age).Truncate(retainStep).UnixMilli() }
 	pass := cutoffs{
 		finished:    bound(s.periods.Finished),
@@ -32,25 +36,23 @@ func (s *Service) DropExpired(st *state.State) {
 	if s.periods.Payload > 0 {
 		pass.bodies = bound(s.periods.Payload)
 	}
-	if pass == s.retained {
-		return
+	if pass == s.retained.Load() {
+		return nil
 	}
-	if err := s.dropBefore(st, pass); err != nil {
-		if s.core.Err() == nil {
-			s.core.Logger.Error("retention failed and will be retried", "error", err)
-		}
-		return
+	err := s.dropBefore(ctx, st, pass)
+	if err == nil {
+		s.retained.Store(pass)
 	}
-	s.retained = pass
+	return err
 }
 
 // cutoffs are the times before which a pass drops data, in Unix milliseconds.
 type cutoffs struct{ finished, dead, idempotency, bodies int64 }
 
-func (s *Service) dropBefore(st *state.State, pass cutoffs) error {
+func (s *Service) dropBefore(ctx context.Context, st *state.State, pass cutoffs) error {
 	term := s.core.Term()
 	rows, bodies := int64(-1), int64(-1) // bytes dropped; -1 if no command was needed
-	err := eachSpan(s.core, func(first, last account.ID) error {
+	err := eachSpan(ctx, s.core, func(first, last account.ID) error {
 		c := command.Retain{First: first, Last: last, Finished: pass.finished, Dead: pass.dead}
 		if first == 0 {
 			c.Idempotency = pass.idempotency
@@ -60,18 +62,18 @@ func (s *Service) dropBefore(st *state.State, pass cutoffs) error {
 			return err
 		}
 		rows = max(rows, 0) + bytes
-		return s.core.Propose(s.core.Context(), term, command.AppendRetain(nil, &c))
+		return s.core.Propose(ctx, term, command.AppendRetain(nil, &c))
 	})
-	if err == nil && pass.bodies > 0 {
-		err = eachSpan(s.core, func(first, last account.ID) error {
+	if pass.bodies > 0 {
+		err = errors.Join(err, eachSpan(ctx, s.core, func(first, last account.ID) error {
 			c := command.DropBodies{First: first, Last: last, Before: pass.bodies}
 			needed, bytes, err := st.NeedsDropBodies(c)
 			if err != nil || !needed {
 				return err
 			}
 			bodies = max(bodies, 0) + bytes
-			return s.core.Propose(s.core.Context(), term, command.AppendDropBodies(nil, &c))
-		})
+			return s.core.Propose(ctx, term, command.AppendDropBodies(nil, &c))
+		}))
 	}
 	if rows >= 0 {
 		reportDrop(s.core, meter.DroppedForAge, rows, time.UnixMilli(pass.finished), "dead_letters_until", time.UnixMilli(pass.dead).UTC())

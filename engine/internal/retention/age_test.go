@@ -23,7 +23,7 @@ func TestDropExpiredKeepsRecentAndPendingDeliveries(t *testing.T) {
 	}))
 	for pass, want := range []error{nil, state.ErrNotFound} {
 		coretest.Advance(c, day-time.Hour)
-		s.DropExpired(coretest.State(c))
+		s.DropExpired(t.Context(), coretest.State(c))
 		if _, err := coretest.State(c).Find(a, finished); !errors.Is(err, want) {
 			t.Errorf("pass %d: finished delivery: %v, want %v", pass, err, want)
 		}

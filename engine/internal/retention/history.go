@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/meter"
 	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -18,7 +20,7 @@ func canDropHistory(c *core.Core) bool {
 }
 
 // dropExpiredHistory drops old messages with their attempts, and expired payloads.
-func (s *Service) dropExpiredHistory(st *state.State, now time.Time) {
+func (s *Service) dropExpiredHistory(ctx context.Context, st *state.State, now time.Time) error {
 	const day = 24 * time.Hour
 	pass := state.HistoryCutoffs{Expired: now.Truncate(retainStep).UnixMilli()}
 	if s.periods.Payload > 0 {
@@ -29,46 +31,62 @@ func (s *Service) dropExpiredHistory(st *state.State, now time.Time) {
 	} else if period > 0 {
 		pass.Before, pass.EventIDs = now.Add(-period).Truncate(retainStep).UnixMilli(), true
 	}
-	if pass != s.retainedHistory && canDropHistory(s.core) && s.runHistoryPass(st, pass) {
-		s.retainedHistory = pass
+	if pass == s.retainedHistory.Load() || !canDropHistory(s.core) {
+		return nil
 	}
+	err := s.runHistoryPass(ctx, st, pass)
+	if err == nil {
+		s.retainedHistory.Store(pass)
+	}
+	return err
 }
 
-// runHistoryPass calls dropHistory, logs the result, and reports whether the pass is complete.
-func (s *Service) runHistoryPass(st *state.State, pass state.HistoryCutoffs) bool {
-	dropped, diskBytes, err := dropHistory(st, s.core, s.core.State().Directory().Accounts(), pass)
+// runHistoryPass drops the messages of all accounts, and counts and logs the result.
+func (s *Service) runHistoryPass(ctx context.Context, st *state.State, pass state.HistoryCutoffs) error {
+	var dropped bool
+	var diskBytes int64
+	err := runner.EachAccount(ctx, st.Directory().Accounts(), func(a account.ID) error {
+		some, n, err := s.dropHistory(ctx, st, a, pass)
+		dropped, diskBytes = dropped || some, diskBytes+n
+		return err
+	})
 	if dropped {
 		s.core.Metrics.CountDrop(meter.DroppedForAge, diskBytes)
 		s.core.Logger.Info("retention dropped expired messages or payloads",
 			"until", time.UnixMilli(pass.Before).UTC(), "bytes_about", diskBytes)
 	}
-	if err != nil && s.core.Err() == nil {
-		s.core.Logger.Error("retention of messages failed and will be retried", "error", err)
-	}
-	return err == nil
+	return err
 }
 
 // DropExpiredPayloads drops the payloads that have expired since the last pass, whose cutoff is a
 // whole hour. It does nothing unless this node is the leader.
-func (s *Service) DropExpiredPayloads(st *state.State) {
-	if s.core.IsLeader() && canDropHistory(s.core) {
-		s.runHistoryPass(st, state.HistoryCutoffs{Expired: s.core.TrustedNow().UnixMilli()})
+func (s *Service) DropExpiredPayloads(ctx context.Context) error {
+	if !s.core.IsLeader() || !canDropHistory(s.core) {
+		return nil
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.core.Context(), cancel)()
+	return s.core.LongRead(func(st *state.State) error {
+		return s.runHistoryPass(ctx, st, state.HistoryCutoffs{Expired: s.core.TrustedNow().UnixMilli()})
+	})
 }
 
-// dropHistory makes a pass over accounts. It commits nothing if there is nothing to drop.
-func dropHistory(st *state.State, c *core.Core, accounts []account.ID, pass state.HistoryCutoffs) (dropped bool, diskBytes int64, err error) {
-	term := c.Term()
-	for _, a := range accounts {
-		n, err := st.PlanDropHistory(a, pass, func(cmd *command.DropHistory) error {
-			err := c.Propose(c.Context(), term, command.AppendDropHistory(nil, cmd))
-			dropped = dropped || err == nil
-			return err
-		})
-		if err != nil {
-			return dropped, diskBytes, fmt.Errorf("messages of %s: %w", a, err)
-		}
-		diskBytes += n
+// dropHistory drops messages of an account. It commits nothing if there is nothing to drop.
+func (s *Service) dropHistory(ctx context.Context, st *state.State, a account.ID, pass state.HistoryCutoffs) (dropped bool, diskBytes int64, err error) {
+	if err := s.dropping.Lock(ctx, a); err != nil {
+		return false, 0, err
+	}
+	defer s.dropping.Unlock(a)
+	term := s.core.Term()
+	diskBytes, err = st.PlanDropHistory(a, pass, func(cmd *command.DropHistory) error {
+		err := s.core.Propose(ctx, term, command.AppendDropHistory(nil, cmd))
+		dropped = dropped || err == nil
+		runner.Advanced(ctx)
+		return err
+	})
+	if err != nil {
+		return dropped, 0, fmt.Errorf("drop messages: %w", err)
 	}
 	return dropped, diskBytes, nil
 }

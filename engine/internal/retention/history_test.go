@@ -37,7 +37,7 @@ func TestDropExpiredDropsPayloadsAndThenMessages(t *testing.T) {
 	before := coretest.State(c).Applied()
 	for pass, want := range []string{"all", "row", "row", "nothing", "nothing"} {
 		coretest.Advance(c, 3*day)
-		if s.DropExpired(coretest.State(c)); kept(t, c, a, id) != want {
+		if s.DropExpired(t.Context(), coretest.State(c)); kept(t, c, a, id) != want {
 			t.Errorf("pass %d kept %s, want %s", pass, kept(t, c, a, id), want)
 		}
 	}
@@ -57,12 +57,12 @@ func TestRetentionOfMessagesWaitsForOlderNodes(t *testing.T) {
 	id, _ := coretest.AcceptMessage(t, c, a, nil, "x")
 	coretest.Advance(c, 3*time.Hour)
 	c.Log = mixedLog{log}
-	s.DropExpired(coretest.State(c))
-	if _, err := NewQuota(c, 1, 1, time.Hour, nil).Trim(coretest.State(c), 2); err != nil || kept(t, c, a, id) != "all" {
+	s.DropExpired(t.Context(), coretest.State(c))
+	if _, err := New(c, Periods{}).NewQuota(1, 1, time.Hour, nil).Trim(t.Context(), coretest.State(c), 2); err != nil || kept(t, c, a, id) != "all" {
 		t.Errorf("an older node got a command that it cannot read; trim: %v", err)
 	}
 	c.Log = log
-	if s.DropExpired(coretest.State(c)); kept(t, c, a, id) != "nothing" {
+	if s.DropExpired(t.Context(), coretest.State(c)); kept(t, c, a, id) != "nothing" {
 		t.Error("retention did not resume after the upgrade")
 	}
 }
@@ -82,10 +82,10 @@ func TestTrimDropsAllMessagesExceptPendingOnes(t *testing.T) {
 			coretest.FailAttempt(t, c, &records[0], nil, "busy")
 		}
 	}
-	q := NewQuota(c, 1, 1, time.Hour, nil)
+	q := New(c, Periods{}).NewQuota(1, 1, time.Hour, nil)
 	for step, left := 0, true; left; step++ {
 		var err error
-		if left, err = q.Trim(coretest.State(c), 2); err != nil || step > 3 {
+		if left, err = q.Trim(t.Context(), coretest.State(c), 2); err != nil || step > 3 {
 			t.Fatalf("step %d, for three messages to drop: %v", step, err)
 		}
 	}
@@ -104,7 +104,7 @@ func TestSweepDropsHistoryOfDeletedAccount(t *testing.T) {
 	coretest.FailAttempt(t, c, &records[0], nil, "busy")
 	coretest.Commit(t, c, command.AppendDeleteAccount(nil, a, c.Now().UnixMilli()))
 	coretest.Verify(t, c)
-	if New(c, Periods{}).Sweep(coretest.State(c)); kept(t, c, a, id) != "nothing" {
+	if New(c, Periods{}).sweep(t.Context()); kept(t, c, a, id) != "nothing" {
 		t.Error("the message outlived its account")
 	}
 	coretest.Verify(t, c) // reports any key without an account

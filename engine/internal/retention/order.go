@@ -1,6 +1,8 @@
 package retention
 
 import (
+	"context"
+	"errors"
 	"slices"
 
 	"github.com/harepost/harepost/engine/command"
@@ -13,33 +15,25 @@ const releaseScanKeys = 4096
 
 // ReleaseOrders unblocks the ordering keys whose dead letter was dropped by retention. Such a dead
 // letter can no longer be replayed or purged.
-func (s *Service) ReleaseOrders(st *state.State) {
+func (s *Service) ReleaseOrders(ctx context.Context, st *state.State) error {
 	term := s.core.Term()
-	if term == 0 {
-		return
-	}
 	gone, next, err := st.Abandoned(s.released, releaseScanKeys)
-	if err == nil {
-		s.released = next
-		err = s.proposeReleases(term, gone)
-	}
-	if err != nil && s.core.Err() == nil {
-		s.core.Logger.Error("releasing the ordering keys of dropped dead letters failed and will be retried", "error", err)
-	}
+	s.released = next
+	return s.releasing.Note(errors.Join(err, s.proposeReleases(ctx, term, gone)), next == state.Order{})
 }
 
 // releaseBatchKeys is how many releases share a commit, which takes the applier a few milliseconds.
-// A disk sync for each key would stall the maintenance loop.
+// A disk sync for each key would take far too long.
 const releaseBatchKeys = 256
 
-func (s *Service) proposeReleases(term uint64, gone []command.ReleaseOrder) error {
+func (s *Service) proposeReleases(ctx context.Context, term uint64, gone []command.ReleaseOrder) error {
 	for part := range slices.Chunk(gone, releaseBatchKeys) {
 		cmds := make([][]byte, len(part))
 		for i, c := range part {
 			c.At = s.core.Timestamp().UnixMilli()
 			cmds[i] = command.AppendReleaseOrder(nil, &c)
 		}
-		if err := s.core.ProposeAll(s.core.Context(), term, cmds); err != nil {
+		if err := s.core.ProposeAll(ctx, term, cmds); err != nil {
 			return err
 		}
 	}

@@ -1,29 +1,34 @@
 package retention
 
 import (
+	"cmp"
+	"context"
 	"math"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/meter"
+	"github.com/harepost/harepost/engine/internal/runner"
 )
 
 // eachSpan calls fn for ranges of AccountsPerCommand accounts, so that no command blocks the
-// applier for long. The last range has no upper bound.
-func eachSpan(c *core.Core, fn func(first, last account.ID) error) error {
-	accounts, first := c.State().Directory().Accounts(), account.ID(0)
-	for {
-		last, more := account.ID(math.MaxUint64), len(accounts) > AccountsPerCommand
-		if more {
-			last = accounts[AccountsPerCommand-1]
-			accounts = accounts[AccountsPerCommand:]
+// applier for long. The first range begins at 0, and the last has no upper bound. A range that fails
+// is repeated account by account.
+func eachSpan(ctx context.Context, c *core.Core, fn func(first, last account.ID) error) error {
+	accounts := append([]account.ID{0}, c.State().Directory().Accounts()...)
+	var singly []account.ID
+	for len(accounts) > 0 && ctx.Err() == nil {
+		span, last := accounts, account.ID(math.MaxUint64)
+		if len(span) > AccountsPerCommand {
+			span, last = span[:AccountsPerCommand], span[AccountsPerCommand]-1
 		}
-		if err := fn(first, last); err != nil || !more {
-			return err
+		if accounts = accounts[len(span):]; fn(span[0], last) != nil {
+			singly = append(singly, span...)
 		}
-		first = last + 1
+		runner.Advanced(ctx)
 	}
+	return cmp.Or(runner.EachAccount(ctx, singly, func(a account.ID) error { return fn(a, a) }), ctx.Err())
 }
 
 var dropWords = [...]string{

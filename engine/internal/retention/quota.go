@@ -1,12 +1,14 @@
 package retention
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -18,18 +20,19 @@ import (
 // the result. Steps are sized in bytes rather than time, since the clock may have leapt.
 type Quota struct {
 	core     *core.Core
+	service  *Service
 	compact  func()
 	logBytes int64
 	window   time.Duration // for which an eventId outlives its message
 	max      int64         // 0 means no limit
 
 	full  atomic.Bool  // sends are refused
-	used  atomic.Int64 // bytes on disk at the last check
-	since atomic.Int64 // bytes accepted since the last check
+	used  atomic.Int64 // bytes on disk at the last measurement
+	since atomic.Int64 // bytes accepted since then
 
-	mu     sync.Mutex    // held during a check; guards the rest
-	wait   time.Duration // until the next step
-	logged bool          // full, as last logged
+	mu   sync.Mutex    // held during a Check; guards the rest
+	wait time.Duration // until the next step
+	err  error         // of the last step
 }
 
 // trimPause is the time between steps, and trimUrgently the time while sends are refused.
@@ -38,8 +41,8 @@ const trimPause, trimUrgently = 5 * time.Second, 2 * time.Second
 // NewQuota returns a Quota of maxBytes, or without a limit if that is 0. logBytes is the intended
 // maximum size of the log. An eventId stays in use for the window, even if its message is trimmed.
 // compact requests a compaction and must not block.
-func NewQuota(c *core.Core, maxBytes, logBytes int64, window time.Duration, compact func()) *Quota {
-	return &Quota{core: c, max: maxBytes, logBytes: logBytes, window: window, compact: compact}
+func (s *Service) NewQuota(maxBytes, logBytes int64, window time.Duration, compact func()) *Quota {
+	return &Quota{core: s.core, service: s, max: maxBytes, logBytes: logBytes, window: window, compact: compact}
 }
 
 // Sends are refused above highWater, even while trimming, and accepted again at lowWater. The gap
@@ -50,47 +53,49 @@ func (q *Quota) lowWater() int64  { return q.max - q.max/50 }
 // DataBytes returns the size of the log and the state on disk.
 func (q *Quota) DataBytes(st *state.State) int64 { return q.core.Log.Bytes() + st.DiskBytes() }
 
-// Check measures the data and trims it if necessary. elapsed is the time since the last call.
-func (q *Quota) Check(st *state.State, elapsed time.Duration) {
+// Task returns the task that trims the data.
+func (q *Quota) Task() runner.Task {
+	const every = time.Second
+	return runner.Task{Name: "data_limit", Every: every, Leader: true,
+		Step: runner.Reading(q.core, func(ctx context.Context, st *state.State) error { return q.Check(ctx, st, every) })}
+}
+
+// Measure starts or stops refusing sends by the size of the data, and reports whether that needs
+// trimming. It does not wait for a Check.
+func (q *Quota) Measure(st *state.State) (used int64, tooLarge bool) {
 	if q.max == 0 {
-		return
+		return 0, false
 	}
+	used = q.DataBytes(st)
+	q.used.Store(used)
+	q.since.Store(0)
+	if used <= q.lowWater() || used > q.highWater() {
+		q.SetFull(used > q.highWater(), used)
+	}
+	return used, used > q.max || q.full.Load()
+}
+
+// Check measures the data and trims it if necessary. elapsed is the time since the last call.
+func (q *Quota) Check(ctx context.Context, st *state.State, elapsed time.Duration) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	used := q.DataBytes(st)
-	q.setUsed(used)
-	if used <= q.lowWater() {
-		q.SetFull(false, used)
-	}
-	if used <= q.max && !q.full.Load() {
-		q.wait = 0
-		return
-	}
-	left := true
-	if q.wait -= elapsed; q.wait < 0 && q.core.IsLeader() {
+	used, tooLarge := q.Measure(st)
+	if !tooLarge {
+		q.wait, q.err = 0, nil
+	} else if q.wait -= elapsed; q.wait < 0 {
 		if q.wait = trimPause; used > q.highWater() {
 			q.wait = trimUrgently
 		}
-		var err error
-		if left, err = q.Trim(st, used); err != nil && q.core.Err() == nil {
-			q.core.Logger.Error("trimming the data to --max-data-bytes failed and will be retried", "error", err)
+		var left bool
+		if left, q.err = q.Trim(ctx, st, used); !left {
+			q.compact() // dropped rows may still take space
+			q.SetFull(true, used)
 		}
 	}
-	if !left {
-		q.compact() // dropped rows may still take space
-	}
-	if !left || used > q.highWater() {
-		q.SetFull(true, used)
-	}
+	return q.err
 }
 
-// setUsed stores a new measurement.
-func (q *Quota) setUsed(used int64) {
-	q.used.Store(used)
-	q.since.Store(0)
-}
-
-// Charge counts a send until the next Check measures it.
+// Charge counts a send until the next measurement.
 func (q *Quota) Charge(bytes int) {
 	if q.max > 0 {
 		q.since.Add(int64(bytes))
@@ -102,14 +107,12 @@ func (q *Quota) IsFull() bool {
 	return q.full.Load() || q.max > 0 && q.used.Load()+q.since.Load() > q.highWater()
 }
 
-// SetFull starts or stops refusing sends, and logs a change. It must not run concurrently with a
-// Check that has a limit to enforce.
+// SetFull starts or stops refusing sends, and logs a change.
 func (q *Quota) SetFull(full bool, used int64) {
-	q.full.Store(full)
-	if q.logged == full {
+	if q.full.Swap(full) == full {
 		return
 	}
-	if q.logged = full; full {
+	if full {
 		q.core.Logger.Error("the data has reached its limit: sends are refused, deliveries continue; raise --max-data-bytes or cancel pending deliveries", "bytes", used, "limit", q.max)
 		return
 	}
@@ -118,9 +121,9 @@ func (q *Quota) SetFull(full bool, used int64) {
 
 // unpinLog commits an empty command if the log is too large. Applying it moves the in-memory
 // deliveries that pin the log to the disk queue.
-func (q *Quota) unpinLog() error {
+func (q *Quota) unpinLog(ctx context.Context) error {
 	if q.core.Log.Bytes() <= q.logBytes {
 		return nil
 	}
-	return q.core.Propose(q.core.Context(), q.core.Term(), command.AppendTrim(nil, &command.Trim{}))
+	return q.core.Propose(ctx, q.core.Term(), command.AppendTrim(nil, &command.Trim{}))
 }

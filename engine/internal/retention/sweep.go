@@ -1,41 +1,39 @@
 package retention
 
 import (
+	"context"
+
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/wake"
 )
 
-// sweepDeliveries is how many pending deliveries one step drops. That takes the applier a few
+// sweepDeliveries is how many pending deliveries one command drops. That takes the applier a few
 // milliseconds.
 const sweepDeliveries = 8192
 
-// SweepSoon asks the maintenance loop to sweep deleted accounts.
+// SweepSoon starts the sweep of deleted accounts.
 func (s *Service) SweepSoon() { wake.Signal(s.sweeping) }
 
-// Sweep drops a part of a deleted account's data, and requests the next step. Only one step is in
-// the log at a time, so sends, attempts and other maintenance run in between.
-func (s *Service) Sweep(st *state.State) {
-	deleted := s.core.State().Directory().Deleted()
-	term := s.core.Term()
-	if len(deleted) == 0 || term == 0 {
-		return
-	}
-	err := st.ProbeSweep(deleted[0], sweepDeliveries)
-	if err == nil {
-		err = s.core.Propose(s.core.Context(), term, command.AppendSweepAccount(nil, deleted[0], sweepDeliveries))
-	}
-	if err != nil {
-		if s.core.Err() == nil && s.core.IsLeader() {
-			s.core.Logger.Error("dropping a deleted account's data failed and will be retried", "account", deleted[0], "error", err)
+// sweep drops a part of each deleted account's data. Only one command is in the log at a time, so
+// sends and attempts run in between.
+func (s *Service) sweep(ctx context.Context) (runner.Next, error) {
+	next, term := runner.Idle, s.core.Term()
+	err := runner.EachAccount(ctx, s.core.State().Directory().Deleted(), func(a account.ID) error {
+		if err := s.core.Read(func(st *state.State) error { return st.ProbeSweep(a, sweepDeliveries) }); err != nil {
+			return err
 		}
-		return
-	}
-	if !s.core.State().Directory().IsDeleted(deleted[0]) {
-		s.core.Logger.Info("a deleted account's data was dropped", "account", deleted[0])
-	}
-	s.SweepSoon() // for the rest, or for another deleted account
+		if err := s.core.Propose(ctx, term, command.AppendSweepAccount(nil, a, sweepDeliveries)); err != nil {
+			return err
+		}
+		if s.core.State().Directory().IsDeleted(a) {
+			next = runner.Again
+		} else {
+			s.core.Logger.Info("a deleted account's data was dropped", "account", a)
+		}
+		return nil
+	})
+	return next, err
 }
-
-// SweepRequests returns a channel that receives a value when Sweep should be called.
-func (s *Service) SweepRequests() <-chan struct{} { return s.sweeping }

@@ -2,15 +2,16 @@ package retention
 
 import (
 	"cmp"
-	"fmt"
+	"context"
+	"errors"
 	"slices"
 	"sort"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/meter"
+	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -28,45 +29,49 @@ const (
 )
 
 // Trim drops the oldest finished deliveries and messages of the accounts that use most. It reports
-// false when there are none to drop.
-func (q *Quota) Trim(st *state.State, used int64) (left bool, err error) {
+// false when there are none to drop. An account with an error is left out.
+func (q *Quota) Trim(ctx context.Context, st *state.State, used int64) (left bool, err error) {
 	// A flush lets the log be truncated immediately.
 	if err := st.FlushSoon(); err != nil {
 		return true, err
 	}
 	t := trimStep{
-		core: q.core, state: st, term: q.core.Term(), withHistory: canDropHistory(q.core),
+		Service: q.service, state: st, term: q.core.Term(), withHistory: canDropHistory(q.core),
 		remembered: q.core.TrustedNow().Add(-q.window).UnixMilli(),
 	}
-	users, drained, err := t.measure()
-	if err != nil {
-		return true, err
+	users, drained, unmeasured := t.measure(ctx)
+	if ctx.Err() != nil {
+		return true, ctx.Err()
 	}
 	if users = withoutSmallest(users, used/sparedPart); len(users) == 0 {
 		if t.withHistory { // only rows may be left, which kept their eventIds
-			pass := state.HistoryCutoffs{Before: t.remembered, EventIDs: true}
-			if left, _, err = dropHistory(st, q.core, drained, pass); left || err != nil {
-				return true, err
-			}
+			err = runner.EachAccount(ctx, drained, func(a account.ID) error {
+				dropped, _, err := t.dropHistory(ctx, st, a, state.HistoryCutoffs{Before: t.remembered, EventIDs: true})
+				left = left || dropped
+				return err
+			})
 		}
-		return false, q.unpinLog()
+		if !left {
+			err = errors.Join(err, q.unpinLog(ctx))
+		}
+		return left, errors.Join(unmeasured, err)
 	}
 	var all int64
 	for _, u := range users {
 		all += u.finishedBytes
 	}
 	want := min(max(used-q.lowWater(), all/minTrimPart), all/maxTrimPart)
-	others, err := t.trimLargest(users, want)
-	// Pending messages between the finished ones make an estimate too high.
-	if err == nil && t.droppedBytes < want/2 && len(others) > 0 {
-		_, err = t.trimLargest(others, want-t.droppedBytes)
+	others, err := t.trimLargest(ctx, users, want)
+	// Pending messages between the finished ones make an estimate too high, and an account may fail.
+	if t.droppedBytes < want/2 && len(others) > 0 {
+		_, again := t.trimLargest(ctx, others, want-t.droppedBytes)
+		err = errors.Join(err, again)
 	}
-	if err != nil {
-		return true, fmt.Errorf("trim: %w", err)
+	if t.accounts > 0 {
+		reportDrop(q.core, meter.DroppedForSize, t.droppedBytes, time.UnixMilli(t.until),
+			"largest_account", users[0].account, "accounts", t.accounts, "bytes_before", used, "limit", q.max)
 	}
-	reportDrop(q.core, meter.DroppedForSize, t.droppedBytes, time.UnixMilli(t.until),
-		"largest_account", users[0].account, "accounts", t.accounts, "bytes_before", used, "limit", q.max)
-	return true, st.FlushSoon() // a deletion frees no space until it is flushed
+	return true, errors.Join(unmeasured, err, st.FlushSoon()) // a deletion frees no space until it is flushed
 }
 
 // A usage is the disk space of an account that has finished data.
@@ -82,7 +87,7 @@ func (u *usage) above(level int64) int64 { return min(max(u.bytes-level, 0), u.f
 
 // A trimStep is one call of Trim.
 type trimStep struct {
-	core        *core.Core
+	*Service
 	state       *state.State
 	term        uint64
 	withHistory bool
@@ -95,27 +100,28 @@ type trimStep struct {
 }
 
 // measure returns the accounts with finished data, the largest first, and the other accounts.
-func (t *trimStep) measure() (users []usage, drained []account.ID, err error) {
-	for _, a := range t.core.State().Directory().Accounts() {
+func (t *trimStep) measure(ctx context.Context) (users []usage, drained []account.ID, err error) {
+	err = runner.EachAccount(ctx, t.state.Directory().Accounts(), func(a account.ID) (err error) {
 		u := usage{account: a}
 		if u.finished, err = t.state.FinishedOf(a, t.withHistory); err != nil {
-			return nil, nil, err
+			return err
 		}
 		if u.finished == nil {
 			drained = append(drained, a)
-			continue
+			return nil
 		}
 		if u.finishedBytes, err = u.finished.DiskBytes(u.finished.Newest + 1); err != nil {
-			return nil, nil, err
+			return err
 		}
 		if u.bytes, err = t.state.DiskBytesOf(a); err != nil {
-			return nil, nil, err
+			return err
 		}
 		u.bytes = max(u.bytes, u.finishedBytes) // a compaction may lie between the two
 		users = append(users, u)
-	}
+		return nil
+	})
 	slices.SortStableFunc(users, func(x, y usage) int { return cmp.Compare(y.bytes, x.bytes) })
-	return users, drained, nil
+	return users, drained, err
 }
 
 // withoutSmallest removes the last users for as long as they take less than maxBytes together.
@@ -141,49 +147,50 @@ func levelFor(users []usage, want int64) int64 {
 
 // trimLargest drops about want bytes by bringing the largest users down to one level. It returns
 // those that it has left alone. The first is always trimmed, since unflushed data has no size yet.
-func (t *trimStep) trimLargest(users []usage, want int64) (others []usage, err error) {
+func (t *trimStep) trimLargest(ctx context.Context, users []usage, want int64) (others []usage, err error) {
 	level := levelFor(users, want)
-	var cmds [][]byte
-	for i := range users {
-		u := &users[i]
+	var largest []account.ID
+	usages := make(map[account.ID]usage)
+	for i, u := range users {
 		if i > 0 && u.above(level) == 0 {
-			others = append(others, *u)
-			continue
+			others = append(others, u)
+		} else {
+			largest, usages[u.account] = append(largest, u.account), u
 		}
+	}
+	var cmds [][]byte
+	var cmdBytes int64
+	failed := runner.EachAccount(ctx, largest, func(a account.ID) error {
+		u := usages[a]
 		until, err := trimUntil(u.finished, u.above(level))
 		if err != nil {
-			return nil, err
+			return err
 		}
-		c := command.Trim{First: u.account, Last: u.account, Accepted: until}
-		t.accounts, t.until = t.accounts+1, max(t.until, until)
+		c := command.Trim{First: a, Last: a, Accepted: until}
 		needed, bytes, err := t.state.NeedsTrim(c)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		if t.droppedBytes += bytes; needed {
+		if cmdBytes += bytes; needed {
 			cmds = append(cmds, command.AppendTrim(nil, &c))
 		}
-		if err := t.trimHistory(u.account, until); err != nil {
-			return nil, err
+		if t.withHistory {
+			_, bytes, err = t.dropHistory(ctx, t.state, a, state.HistoryCutoffs{Before: until, EventIDs: true, Remembered: t.remembered})
+			t.droppedBytes += bytes
 		}
-	}
+		if err == nil {
+			t.accounts, t.until = t.accounts+1, max(t.until, until)
+		}
+		return err
+	})
 	for part := range slices.Chunk(cmds, AccountsPerCommand) { // these share a sync
-		if err := t.core.ProposeAll(t.core.Context(), t.term, part); err != nil {
+		if err := t.core.ProposeAll(ctx, t.term, part); err != nil {
+			t.accounts = 0 // no drop is reported
 			return nil, err
 		}
 	}
-	return others, nil
-}
-
-// trimHistory drops an account's messages from before until, in Unix milliseconds.
-func (t *trimStep) trimHistory(a account.ID, until int64) error {
-	if !t.withHistory {
-		return nil
-	}
-	pass := state.HistoryCutoffs{Before: until, EventIDs: true, Remembered: t.remembered}
-	_, bytes, err := dropHistory(t.state, t.core, []account.ID{a}, pass)
-	t.droppedBytes += bytes
-	return err
+	t.droppedBytes += cmdBytes
+	return others, failed
 }
 
 // trimUntil returns the cutoff in Unix milliseconds before which the finished data has want bytes.

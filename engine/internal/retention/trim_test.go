@@ -79,8 +79,8 @@ func (s *store) trim() (left bool) {
 	if err := st.Flush(); err != nil {
 		s.t.Fatal(err)
 	}
-	q := NewQuota(s.core, 1, 1, time.Hour, nil)
-	left, err := q.Trim(st, q.DataBytes(st))
+	q := New(s.core, Periods{}).NewQuota(1, 1, time.Hour, nil)
+	left, err := q.Trim(s.t.Context(), st, q.DataBytes(st))
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -8,10 +8,11 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/syserr"
 	"github.com/harepost/harepost/internal/wake"
 )
 
@@ -163,10 +164,12 @@ func (r *Runner) step(ctx context.Context, t *task) Next {
 	return next
 }
 
-// isWaiting reports whether err has a cause that another condition names.
+// isWaiting reports whether err is a wait on purpose, or has a cause that another condition names.
 func (r *Runner) isWaiting(err error) bool {
+	_, marked := errors.AsType[waitError](err)
 	_, mixed := errors.AsType[*core.UpgradeError](err)
-	return mixed || errors.Is(err, core.ErrStorageFull) || errors.Is(err, core.ErrDiskFull) || errors.Is(err, syscall.ENOSPC) && r.diskFull()
+	noSpace := syserr.DiskFull(err) || errors.Is(err, state.ErrNoSpace)
+	return marked || mixed || errors.Is(err, core.ErrStorageFull) || errors.Is(err, core.ErrDiskFull) || noSpace && r.diskFull()
 }
 
 // log logs the first error of a task, and its recovery.

@@ -1,8 +1,12 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"time"
+
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/state"
 )
 
 // A Task is one kind of background work. Its functions, except Progress, run on one goroutine.
@@ -48,6 +52,44 @@ func In(d time.Duration) Next {
 // Periodic returns a Step that calls fn, and is next due after Task.Every.
 func Periodic(fn func(context.Context) error) func(context.Context) (Next, error) {
 	return func(ctx context.Context) (Next, error) { return Idle, fn(ctx) }
+}
+
+// Reading is Periodic for a function that needs the state for long.
+func Reading(c *core.Core, fn func(context.Context, *state.State) error) func(context.Context) (Next, error) {
+	return Periodic(func(ctx context.Context) error {
+		return c.LongRead(func(st *state.State) error { return fn(ctx, st) })
+	})
+}
+
+// Infallible is Periodic for a function that cannot fail.
+func Infallible(fn func()) func(context.Context) (Next, error) {
+	return Periodic(func(context.Context) error { fn(); return nil })
+}
+
+// Waiting marks the error of a step that waits on purpose. It is logged, but stalls no task. It
+// returns nil for nil.
+func Waiting(err error) error {
+	if err == nil {
+		return nil
+	}
+	return waitError{err}
+}
+
+type waitError struct{ error }
+
+func (w waitError) Unwrap() error { return w.error }
+
+// A Round keeps the error of work that takes several steps to come round to the same place. Without
+// it, the steps in between would count as a recovery.
+type Round struct{ current, last error }
+
+// Note takes a step's error, and whether that step has ended the round. It returns the error that
+// the step should return.
+func (r *Round) Note(err error, ended bool) error {
+	if r.current = cmp.Or(err, r.current); ended {
+		r.current, r.last = nil, r.current
+	}
+	return cmp.Or(r.current, r.last)
 }
 
 type advancesKey struct{}

@@ -27,7 +27,7 @@
 //
 // # Goroutines
 //
-// The engine runs [Service.Run] in one goroutine. It finds the due schedules in a timetable in
+// The engine's runner runs [Task] on the leader. It finds the due schedules in a timetable in
 // memory, which it fills at the start of each term. The timetable only says when to look: it may be
 // early, and the stored schedule decides.
 package schedules

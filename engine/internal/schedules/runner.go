@@ -1,11 +1,14 @@
 package schedules
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/timezone"
 )
@@ -20,29 +23,31 @@ const (
 	lockWait    = 5 * time.Millisecond
 )
 
-// Run makes the due runs while this node is the leader, until the engine stops.
-func (s *Service) Run() {
-	stopped := s.core.Context().Done()
-	for {
-		var due <-chan time.Time
-		if wait, ok := s.step(); ok {
-			due = time.After(wait)
-		}
-		select {
-		case <-due:
-		case <-s.changed:
-		case <-stopped:
-			return
-		}
+// Task returns the task that makes the due runs.
+func Task(s *Service) runner.Task {
+	return runner.Task{
+		Name: "schedules", Every: time.Minute, Leader: true, Wake: s.changed,
+		EndTerm: func() { s.table.reset(0) },
+		Step: func(ctx context.Context) (runner.Next, error) {
+			if wait, ok := s.step(ctx); ok {
+				return runner.In(wait), s.fillErr
+			}
+			return runner.Idle, s.fillErr
+		},
 	}
 }
 
+// Run returns when the engine stops.
+//
+// Deprecated: The engine makes the runs by itself.
+func (s *Service) Run() { <-s.core.Context().Done() }
+
 // step commits one batch of due runs. It returns the wait until the next step, unless only a change
 // can bring more work.
-func (s *Service) step() (wait time.Duration, ok bool) {
+func (s *Service) step(ctx context.Context) (wait time.Duration, ok bool) {
 	term, now := s.core.Term(), s.core.Now()
 	if !s.table.isValid(term, now) || !s.refillAt.IsZero() && !now.Before(s.refillAt) {
-		s.fill(term, now)
+		s.fill(ctx, term, now)
 		return 0, true
 	}
 	first, ok := s.table.firstTurn()
@@ -60,21 +65,20 @@ func (s *Service) step() (wait time.Duration, ok bool) {
 	return 0, true
 }
 
-// fill replaces the timetable with the stored schedules. A follower's stays empty.
-func (s *Service) fill(term uint64, now time.Time) {
+// fill replaces the timetable with the stored schedules.
+func (s *Service) fill(ctx context.Context, term uint64, now time.Time) {
 	s.table.reset(term)
-	if s.refillAt = (time.Time{}); term == 0 {
-		return
-	}
+	s.refillAt = time.Time{}
 	moved := 0
-	for _, a := range s.core.State().Directory().Accounts() {
+	s.fillErr = runner.EachAccount(ctx, s.core.State().Directory().Accounts(), func(a account.ID) error {
 		n, err := s.fillAccount(a, now)
-		if moved += n; err != nil && s.core.Err() == nil {
-			s.errors.Inc()
-			s.core.Logger.Error("some schedules cannot be read, so they do not run; trying again in a minute", "account", a, "error", err)
-			s.refillAt = now.Add(errorWait)
+		if moved += n; err == nil {
+			return nil
 		}
-	}
+		s.errors.Inc()
+		s.refillAt = now.Add(errorWait)
+		return fmt.Errorf("some schedules cannot be read, so they do not run: %w", err)
+	})
 	if moved > 0 {
 		s.core.Logger.Info("schedules were planned with other time zone rules, and their next runs have moved", "schedules", moved, "zone_rules", timezone.Current().Version)
 	}

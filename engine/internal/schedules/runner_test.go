@@ -53,8 +53,8 @@ func addAccount(t testing.TB, s *Service, n int, complete bool) account.ID {
 }
 
 func (s *Service) stepUntilIdle() {
-	for wait, ok := s.step(); ok && wait == 0; {
-		wait, ok = s.step()
+	for wait, ok := s.step(context.Background()); ok && wait == 0; {
+		wait, ok = s.step(context.Background())
 	}
 }
 
@@ -65,7 +65,7 @@ func TestIdleSchedulesCostNoWork(t *testing.T) {
 	}
 	s, in := newService(t)
 	s.stepUntilIdle()
-	if _, wakes := s.step(); wakes {
+	if _, wakes := s.step(context.Background()); wakes {
 		t.Error("the runner wakes without any schedule")
 	}
 	a := addAccount(t, s, n, false)
@@ -78,7 +78,7 @@ func TestIdleSchedulesCostNoWork(t *testing.T) {
 	applied, moves := coretest.State(s.core).Applied(), schedules.sets+s.table.turns.sets
 	for range 3599 {
 		coretest.Advance(s.core, time.Second)
-		if wait, _ := s.step(); wait != time.Second {
+		if wait, _ := s.step(context.Background()); wait != time.Second {
 			t.Fatalf("at %s the runner sleeps for %s", s.core.Now(), wait)
 		}
 	}
@@ -123,6 +123,6 @@ func BenchmarkIdleStep(b *testing.B) {
 	s.stepUntilIdle()
 	b.ReportAllocs()
 	for b.Loop() {
-		s.step()
+		s.step(context.Background())
 	}
 }

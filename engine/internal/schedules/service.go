@@ -51,9 +51,11 @@ type Service struct {
 
 	locks   keylock.Locks[key] // taken before the catalog's
 	table   timetable
-	changed chan struct{} // wakes Run
+	changed chan struct{} // wakes the task
 
-	refillAt time.Time // when Run tries again to read all schedules, or zero
+	// Owned by the task.
+	refillAt time.Time // when it tries again to read all schedules, or zero
+	fillErr  error     // why
 
 	runs   map[string]*metrics.Counter // by outcome
 	errors *metrics.Counter
@@ -102,7 +104,7 @@ func (s *Service) admit(a account.ID) error {
 	return nil
 }
 
-// Wake notifies Run that a term has begun or ended.
+// Wake makes the engine look for due runs.
 func (s *Service) Wake() { wake.Signal(s.changed) }
 
 // Forget frees the memory of a deleted account.

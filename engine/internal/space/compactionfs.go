@@ -2,6 +2,7 @@ package space
 
 import (
 	"fmt"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -19,10 +20,14 @@ const compactionWrites vfs.DiskWriteCategory = "pebble-compaction"
 type compactionFS struct {
 	vfs.FS
 	minFree int64
+	created *atomic.Uint64
 }
 
-// LimitCompactions wraps fs so that compactions wait while less than minFree bytes are free.
-func LimitCompactions(fs vfs.FS, minFree int64) vfs.FS { return compactionFS{fs, minFree} }
+// LimitCompactions wraps fs so that compactions wait while less than minFree bytes are free. It
+// counts their files in created, which shows that they advance.
+func LimitCompactions(fs vfs.FS, minFree int64, created *atomic.Uint64) vfs.FS {
+	return compactionFS{fs, minFree, created}
+}
 
 // Create refuses a compaction's next file while less than minFree is free.
 func (fs compactionFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
@@ -31,6 +36,7 @@ func (fs compactionFS) Create(name string, category vfs.DiskWriteCategory) (vfs.
 			return nil, fmt.Errorf("compaction delayed: %d bytes are free and %d are reserved for the log: %w",
 				usage.AvailBytes, fs.minFree, syscall.ENOSPC)
 		}
+		fs.created.Add(1)
 	}
 	return fs.FS.Create(name, category)
 }

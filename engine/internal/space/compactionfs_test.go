@@ -41,7 +41,7 @@ func TestCompactionsLeaveTheLastBytes(t *testing.T) {
 	} {
 		d := &disk{FS: vfs.NewMem()}
 		d.free.Store(c.free)
-		o := &pebble.Options{FS: LimitCompactions(d, limit), DisableAutomaticCompactions: true}
+		o := &pebble.Options{FS: LimitCompactions(d, limit, new(atomic.Uint64)), DisableAutomaticCompactions: true}
 		o.Experimental.SpanPolicyFunc = func(key []byte) (pebble.SpanPolicy, []byte, error) {
 			return pebble.SpanPolicy{}, []byte{key[0] + 1}, nil // a table for each key
 		}

@@ -2,9 +2,12 @@ package space
 
 import (
 	"context"
+	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/wake"
 )
@@ -16,7 +19,30 @@ import (
 // during a pause is dropped.
 type Compactor struct {
 	core         *core.Core
-	all, pending chan struct{} // requests
+	all, pending round
+	requested    chan struct{}
+	pause        time.Duration // after a round over all data; owned by the task
+}
+
+// A round is one kind of compaction. Only wanted is shared with other goroutines than the task's.
+type round struct {
+	wanted   atomic.Bool
+	wantedAt time.Time // when the task last saw a request
+	next     time.Time
+	err      error // of the last round, for as long as more are wanted
+}
+
+// isDue takes the round's request, if it has one, and reports whether to serve it.
+func (r *round) isDue() bool {
+	now := time.Now()
+	if r.wanted.Swap(false) {
+		r.wantedAt = now
+		return !now.Before(r.next)
+	}
+	if now.Sub(r.wantedAt) > compactPause {
+		r.err = nil
+	}
+	return false
 }
 
 const (
@@ -31,54 +57,40 @@ const (
 	pendingPause = 2
 )
 
-// NewCompactor returns a Compactor. Requests have no effect until Run is called.
+// NewCompactor returns a Compactor. Requests have no effect until its task runs.
 func NewCompactor(c *core.Core) *Compactor {
-	return &Compactor{core: c, all: make(chan struct{}, 1), pending: make(chan struct{}, 1)}
+	return &Compactor{core: c, requested: make(chan struct{}, 1), pause: compactPause}
 }
 
 // RequestAll asks for a compaction of all deliveries.
-func (c *Compactor) RequestAll() { wake.Signal(c.all) }
+func (c *Compactor) RequestAll() { c.request(&c.all) }
 
 // requestPending asks for a compaction of the backlog.
-func (c *Compactor) requestPending() { wake.Signal(c.pending) }
+func (c *Compactor) requestPending() { c.request(&c.pending) }
 
-// Run serves the compactor's requests until the engine stops.
-func (c *Compactor) Run() {
-	ctx := c.core.Context()
-	var nextAll, nextPending time.Time
-	pause := compactPause
-	for {
-		select {
-		case <-c.all:
-			if time.Now().Before(nextAll) {
-				continue
-			}
-			if pause = min(2*pause, maxCompactPause); c.compactRound(ctx, (*state.State).Reclaim) {
-				pause = compactPause
-			}
-			nextAll = time.Now().Add(pause)
-		case <-c.pending:
-			began := time.Now()
-			if began.Before(nextPending) {
-				continue
-			}
-			c.compactRound(ctx, (*state.State).ReclaimPending)
-			nextPending = time.Now().Add(pendingPause * time.Since(began))
-		case <-ctx.Done():
-			return
-		}
-	}
+func (c *Compactor) request(r *round) {
+	r.wanted.Store(true)
+	wake.Signal(c.requested)
 }
 
-// compactRound runs reclaim, and reports whether that freed 1/compactGain of the state.
-func (c *Compactor) compactRound(ctx context.Context, reclaim func(*state.State, context.Context) error) (freed bool) {
-	c.core.WithState(func(st *state.State) {
+// Task returns the task that serves the requests. compacted counts the files that compactions create.
+func (c *Compactor) Task(compacted func() uint64) runner.Task {
+	return runner.Task{Name: "compaction", Every: time.Minute, Step: runner.Reading(c.core, c.compact), Wake: c.requested, Progress: compacted}
+}
+
+func (c *Compactor) compact(ctx context.Context, st *state.State) error {
+	if r := &c.pending; r.isDue() {
+		began := time.Now()
+		r.err = st.ReclaimPending(ctx)
+		r.next = time.Now().Add(pendingPause * time.Since(began))
+	}
+	if r := &c.all; r.isDue() {
 		before := st.DiskBytes()
-		err := reclaim(st, ctx)
-		if err != nil && ctx.Err() == nil {
-			c.core.Logger.Error("compaction to free disk space failed and will be retried", "error", err)
+		r.err = st.Reclaim(ctx)
+		if c.pause = min(2*c.pause, maxCompactPause); r.err == nil && before-st.DiskBytes() >= before/compactGain {
+			c.pause = compactPause
 		}
-		freed = err == nil && before-st.DiskBytes() >= before/compactGain
-	})
-	return freed
+		r.next = time.Now().Add(c.pause)
+	}
+	return errors.Join(c.pending.err, c.all.err)
 }

@@ -135,7 +135,7 @@ func (m *Monitor) updateBacklog(st *state.State, free, accepted int64) {
 // Check refuses sends while the disk is too full, and works on freeing space.
 // A flush lets the log drop segments and makes purges take effect. A compaction removes
 // the pending copies of deliveries that have finished.
-func (m *Monitor) Check(st *state.State) {
+func (m *Monitor) Check(st *state.State) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	err := errors.Join(m.measure(st), m.core.Log.NoSpace(), st.NoSpace())
@@ -149,10 +149,8 @@ func (m *Monitor) Check(st *state.State) {
 	}
 	m.logged = err != nil
 	if err == nil {
-		return
-	}
-	if err := st.FlushSoon(); err != nil {
-		m.core.Logger.Error("flush to free disk space failed and will be retried", "error", err)
+		return nil
 	}
 	m.compactor.requestPending()
+	return st.FlushSoon()
 }

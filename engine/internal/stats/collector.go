@@ -1,6 +1,7 @@
 package stats
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -31,8 +33,6 @@ type Collector struct {
 	since    time.Time // see Report.CountedSince
 	caughtUp bool      // every further entry is new
 	dirty    bool      // changed since the last save
-
-	saveFailed bool // the last save failed, which has been logged
 }
 
 // New returns an empty Collector that keeps its file in dir.
@@ -133,18 +133,12 @@ func (c *Collector) MarkGap() {
 	c.since, c.dirty = c.core.Timestamp(), true
 }
 
-// Run samples and saves the statistics until the engine stops.
-func (c *Collector) Run() {
-	tick := time.Tick(saveInterval)
-	for {
-		select {
-		case <-tick:
-			c.samplePending()
-			c.Save()
-		case <-c.core.Context().Done():
-			return
-		}
-	}
+// Task returns the task that samples and saves the statistics.
+func (c *Collector) Task() runner.Task {
+	return runner.Task{Name: "statistics", Every: saveInterval, Step: runner.Periodic(func(context.Context) error {
+		c.samplePending()
+		return c.Save()
+	})}
 }
 
 // samplePending records the current number of pending deliveries.

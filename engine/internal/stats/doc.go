@@ -3,7 +3,7 @@
 // Every node counts the entries that it applies, at the times in the entries. So a new leader has
 // the same counts as the old one, and nothing is added to the log or the state.
 //
-// [Collector.Run] saves the counts to a local file every minute. Each series is saved with the last
+// [Collector.Task] saves the counts to a local file every minute. Each series is saved with the last
 // index that it includes, so entries that are applied again after a restart count once. A crash
 // loses the counts since the last save, unless the log replays their entries. A damaged file is
 // reported and ignored.

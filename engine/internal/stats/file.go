@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"io"
 	"time"
@@ -81,20 +82,22 @@ func (c *Collector) decode(b []byte) error {
 	return r.Err()
 }
 
-// Save writes the statistics if they have changed, and logs a failure. Calls must not overlap.
-func (c *Collector) Save() {
+// Save writes the statistics if they have changed. Calls must not overlap.
+func (c *Collector) Save() error {
 	c.mu.Lock()
 	dirty := c.dirty
 	c.dirty = false
 	c.mu.Unlock()
-	if !dirty && !c.saveFailed {
-		return
+	if !dirty {
+		return nil
 	}
-	err := c.writeFile()
-	if err != nil && !c.saveFailed {
-		c.core.Logger.Warn("the statistics cannot be saved; deliveries are not affected", "error", err)
+	if err := c.writeFile(); err != nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.dirty = true
+		return fmt.Errorf("the statistics cannot be saved, which does not affect deliveries: %w", err)
 	}
-	c.saveFailed = err != nil
+	return nil
 }
 
 func (c *Collector) writeFile() error {

@@ -169,7 +169,9 @@ func TestFailedSaveKeepsTheOldFileAndIsRetried(t *testing.T) {
 		}
 		return nil
 	}))
-	c.Save()
+	if c.Save() == nil {
+		t.Error("the failure is not returned")
+	}
 	wantDelivered(t, reopen(c), 7, 1)
 	c.fs = healthy
 	c.Save()

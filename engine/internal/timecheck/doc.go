@@ -4,6 +4,6 @@
 // that was ahead is corrected, the leader reads all pending deliveries once, and moves the attempts
 // that this clock has planned. Package clock explains the rules.
 //
-// The engine runs [Service.Run] on a goroutine of its own, so that the clock is checked while other
-// maintenance waits for the log.
+// The check, the save and the repair are separate tasks, so that the clock is checked while the
+// others wait for the disk or the log.
 package timecheck

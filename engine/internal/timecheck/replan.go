@@ -1,7 +1,7 @@
 package timecheck
 
 import (
-	"errors"
+	"context"
 	"slices"
 	"time"
 
@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -24,55 +25,39 @@ const (
 	retryAfter = 10 * time.Second
 )
 
-// runRepairs repairs each leap that the clock reports while this node is the leader.
-func (s *Service) runRepairs() {
-	c, failed := s.core, false
-	for {
-		select {
-		case <-s.repair:
-		case <-c.Context().Done():
-			return
-		}
-		term := c.Term()
-		leap, repaired, ok := c.Clock.Misplanned()
-		if term == 0 || !ok {
-			continue
-		}
-		moved, err := s.replanAll(term, leap)
-		if moved > 0 {
-			c.Logger.Info("attempts that a wrong clock had planned were moved", "deliveries", moved)
-		}
-		if err == nil {
-			repaired()
-			failed = false
-			continue
-		}
-		if !failed && c.Err() == nil && !errors.Is(err, core.ErrNotLeader) {
-			failed = true
-			c.Logger.Error("moving the attempts that a wrong clock has planned failed and will be retried", "error", err)
-		}
-		select {
-		case <-time.After(retryAfter):
-		case <-c.Context().Done():
-		}
+// repair moves the attempts of the leap that the clock reports, if any.
+func (s *Service) repair(ctx context.Context) (runner.Next, error) {
+	leap, repaired, ok := s.core.Clock.Misplanned()
+	if !ok {
+		return runner.Idle, nil
 	}
+	moved, err := s.replanAll(ctx, s.core.Term(), leap)
+	if moved > 0 {
+		s.core.Logger.Info("attempts that a wrong clock had planned were moved", "deliveries", moved)
+	}
+	if err != nil {
+		return runner.In(retryAfter), err
+	}
+	repaired()
+	return runner.Idle, nil
 }
 
-// replanAll makes one pass over all accounts. A damaged file ends only its account's part.
-func (s *Service) replanAll(term uint64, leap clock.Leap) (moved int, err error) {
-	for _, a := range s.core.State().Directory().Accounts() {
-		n, err := s.replan(term, a, leap)
+// replanAll makes one pass over all accounts. It gives up the deliveries in a damaged file, because
+// another pass would read all the others again, and fail again.
+func (s *Service) replanAll(ctx context.Context, term uint64, leap clock.Leap) (moved int, err error) {
+	err = runner.EachAccount(ctx, s.core.State().Directory().Accounts(), func(a account.ID) error {
+		n, err := s.replan(ctx, term, a, leap)
 		moved += n
 		if file, damaged := state.DamagedFile(err); damaged {
 			s.core.Logger.Error("some pending deliveries cannot be checked for a wrong clock", "account", a, "file", file)
-		} else if err != nil {
-			return moved, err
+			return nil
 		}
-	}
-	return moved, nil
+		return err
+	})
+	return moved, err
 }
 
-func (s *Service) replan(term uint64, a account.ID, leap clock.Leap) (moved int, err error) {
+func (s *Service) replan(ctx context.Context, term uint64, a account.ID, leap clock.Leap) (moved int, err error) {
 	c := s.core
 	for cursor := []byte(nil); ; {
 		var moves []command.Amendment
@@ -89,13 +74,14 @@ func (s *Service) replan(term uint64, a account.ID, leap clock.Leap) (moved int,
 		}
 		for part := range slices.Chunk(moves, movesPerCommand) {
 			cmd := command.AppendAmend(nil, &command.Amend{Account: a, At: now, Amendments: part})
-			r := c.Submit(c.Context(), term, core.Command{Data: cmd})
+			r := c.Submit(ctx, term, core.Command{Data: cmd})
 			if r.Err != nil {
 				return moved, r.Err
 			}
 			moved += r.Changed
 		}
-		if err := c.Err(); err != nil || cursor == nil {
+		runner.Advanced(ctx)
+		if err := ctx.Err(); err != nil || cursor == nil {
 			return moved, err
 		}
 	}

@@ -31,7 +31,7 @@ func TestReplanMovesALongBacklogOfAnUnknownLeapOnce(t *testing.T) {
 	const n = stepDeliveries + 10
 	s := afterLeap(t, n)
 	for _, want := range []int{n, 0} {
-		if moved, err := s.replanAll(1, clock.Leap{}); moved != want || err != nil {
+		if moved, err := s.replanAll(t.Context(), 1, clock.Leap{}); moved != want || err != nil {
 			t.Fatalf("moved %d, want %d: %v", moved, want, err)
 		}
 	}
@@ -54,7 +54,7 @@ func (mixedLog) OldestProtocol() (int, string) { return protocol.Records, "n2" }
 func TestReplanWaitsForAllNodesToBeUpgraded(t *testing.T) {
 	s := afterLeap(t, 1)
 	s.core.Log = mixedLog{s.core.Log}
-	moved, err := s.replanAll(1, clock.Leap{})
+	moved, err := s.replanAll(t.Context(), 1, clock.Leap{})
 	if _, ok := errors.AsType[*core.UpgradeError](err); !ok || moved != 0 {
 		t.Errorf("moved %d: %v", moved, err)
 	}

@@ -1,7 +1,8 @@
 package timecheck
 
 import (
-	"sync"
+	"context"
+	"fmt"
 	"time"
 
 	"github.com/cockroachdb/errors/oserror"
@@ -10,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/wake"
 )
@@ -19,7 +21,7 @@ const (
 	saveInterval  = time.Minute
 )
 
-// Hooks notify the dispatcher. Run calls them.
+// Hooks notify the dispatcher. The check calls them.
 type Hooks struct {
 	WentBack func() // after core.Now has gone back
 	Certain  func() // at each check while the clock is not doubted for being ahead
@@ -32,12 +34,9 @@ type Service struct {
 	path  string
 	hooks Hooks
 
-	changed chan struct{} // asks Run to check and save now
-	repair  chan struct{} // asks runRepairs to look for work
+	checkNow, saveNow, repairNow chan struct{}
 
-	// Owned by Run, and by Save after Run has returned.
-	lead       time.Duration // as last logged
-	saveFailed bool
+	lead time.Duration // as last logged; owned by the check
 }
 
 // New returns a Service, and loads the core's clock from the file at path.
@@ -45,7 +44,8 @@ func New(c *core.Core, fs vfs.FS, path string, h Hooks) *Service {
 	if err := c.Clock.Load(fs, path); err != nil && !oserror.IsNotExist(err) {
 		c.Logger.Warn("the saved time cannot be read, so the clock is compared with the newest delivery", "file", path, "error", err)
 	}
-	return &Service{core: c, fs: fs, path: path, hooks: h, changed: make(chan struct{}, 1), repair: make(chan struct{}, 1)}
+	return &Service{core: c, fs: fs, path: path, hooks: h,
+		checkNow: make(chan struct{}, 1), saveNow: make(chan struct{}, 1), repairNow: make(chan struct{}, 1)}
 }
 
 // Witness shows the clock the latest time in newly applied entries.
@@ -98,34 +98,21 @@ func (s *Service) BeginTerm(st *state.State) {
 		}
 		return newest
 	})
-	wake.Signal(s.changed)
+	wake.Signal(s.checkNow)
+	wake.Signal(s.saveNow)
 }
 
-// Run checks the clock and repairs after its leaps until the engine stops.
-func (s *Service) Run() {
-	var repairs sync.WaitGroup
-	defer repairs.Wait()
-	repairs.Go(s.runRepairs)
-	check, save := time.Tick(checkInterval), time.Tick(saveInterval)
-	for {
-		due := false
-		select {
-		case <-check:
-		case <-save:
-			due = true
-		case <-s.changed:
-			due = true
-		case <-s.core.Context().Done():
-			return
-		}
-		if s.check() || due {
-			s.Save()
-		}
+// Tasks returns the background work of the service.
+func (s *Service) Tasks() []runner.Task {
+	return []runner.Task{
+		{Name: "clock_check", Every: checkInterval, Step: runner.Infallible(s.check), Wake: s.checkNow},
+		{Name: "clock_save", Every: saveInterval, Step: runner.Periodic(func(context.Context) error { return s.Save() }), Wake: s.saveNow},
+		{Name: "clock_repair", Every: checkInterval, Leader: true, Step: s.repair, Wake: s.repairNow},
 	}
 }
 
-// check reacts to the clock's changes, and reports whether there were any.
-func (s *Service) check() (changed bool) {
+// check reacts to the clock's changes.
+func (s *Service) check() {
 	c := s.core
 	wentBack, lead := c.Clock.Check(), c.Clock.Lead()
 	leapt := (lead - s.lead).Abs() > clock.Tolerance
@@ -150,15 +137,16 @@ func (s *Service) check() (changed bool) {
 	if lead <= 0 {
 		s.hooks.Certain()
 	}
-	wake.Signal(s.repair)
-	return leapt || wentBack
+	if leapt || wentBack {
+		wake.Signal(s.saveNow)
+		wake.Signal(s.repairNow)
+	}
 }
 
-// Save writes the clock's file, and logs a failure. Apart from Run, only the shutdown may call it.
-func (s *Service) Save() {
-	err := s.core.Clock.Save(s.fs, s.path)
-	if err != nil && !s.saveFailed {
-		s.core.Logger.Warn("the time cannot be saved, so the next start may doubt the clock for an hour", "file", s.path, "error", err)
+// Save writes the clock's file. Apart from its task, only the shutdown may call it.
+func (s *Service) Save() error {
+	if err := s.core.Clock.Save(s.fs, s.path); err != nil {
+		return fmt.Errorf("the time cannot be saved, so the next start may doubt the clock for an hour: %w", err)
 	}
-	s.saveFailed = err != nil
+	return nil
 }

@@ -8,5 +8,5 @@
 // The trail needs protocol.Views, and never refuses a change. Until that version is in effect, the
 // entries go to the server's log.
 //
-// The engine runs [Service.Run] in one goroutine. All methods are safe for concurrent use.
+// The engine's runner runs [Service.Tasks]. All methods are safe for concurrent use.
 package trail

@@ -1,6 +1,7 @@
 package trail
 
 import (
+	"context"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -9,29 +10,26 @@ import (
 	"github.com/harepost/harepost/engine/state"
 )
 
-// The bounds of one pass, which keep it from delaying the maintenance loop.
+// The bounds of one pass.
 const (
 	commandEntries = 4096
 	passCommands   = 16
 )
 
-// DropExpired drops the entries that are older than Options.Retain, by whole hours. The leader calls
-// it every minute. It writes to the log only if an entry has expired.
-func (s *Service) DropExpired(st *state.State) {
+// DropExpired drops the entries that are older than Options.Retain, by whole hours. It writes to the
+// log only if an entry has expired.
+func (s *Service) DropExpired(ctx context.Context, st *state.State) error {
 	cutoff := s.core.TrustedNow().Add(-s.opts.Retain).Truncate(time.Hour)
 	for range passCommands {
-		n, err := s.dropOldest(st, cutoff)
-		if err != nil && s.core.Err() == nil && s.core.IsLeader() {
-			s.core.Logger.Error("retention of the audit trail failed and will be retried", "error", err)
-		}
-		if err != nil || n < commandEntries {
-			return
+		if n, err := s.dropOldest(ctx, st, cutoff); err != nil || n < commandEntries {
+			return err
 		}
 	}
+	return nil
 }
 
 // dropOldest drops up to commandEntries entries before cutoff, and returns their number.
-func (s *Service) dropOldest(st *state.State, cutoff time.Time) (n int, err error) {
+func (s *Service) dropOldest(ctx context.Context, st *state.State, cutoff time.Time) (n int, err error) {
 	term := s.core.Term()
 	var last record.AuditPlace
 	var owners []command.Records
@@ -60,5 +58,5 @@ func (s *Service) dropOldest(st *state.State, cutoff time.Time) (n int, err erro
 	}
 	index := command.Records{Account: command.ServerAccount}
 	dropThrough(&index, record.AuditIndex)
-	return n, s.core.Propose(s.core.Context(), term, command.AppendAttached(nil, command.AppendRecords(nil, &index), owners))
+	return n, s.core.Propose(ctx, term, command.AppendAttached(nil, command.AppendRecords(nil, &index), owners))
 }

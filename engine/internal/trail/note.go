@@ -7,7 +7,9 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 const (
@@ -22,7 +24,7 @@ const (
 func (s *Service) SetRelay(r audit.Relay) { s.relay.Store(&r) }
 
 // Note records an act that has no command, on any node. It waits a few seconds at most. If it cannot
-// store the entry, it logs it, and Run tries again.
+// store the entry, it logs it, and a task tries again.
 func (s *Service) Note(ctx context.Context, e *audit.Entry) {
 	var hasActor bool
 	if e.Actor, hasActor = audit.ActorOf(ctx); hasActor {
@@ -40,27 +42,29 @@ func (s *Service) Note(ctx context.Context, e *audit.Entry) {
 	if s.logInstead(e); !isLimited(e) {
 		select {
 		case s.waiting <- e:
+			wake.Signal(s.noted)
 		default:
 		}
 	}
 }
 
-// Run stores the notes that found no leader, until the engine stops.
-func (s *Service) Run() {
-	ctx := s.core.Context()
-	for {
+// storeWaiting stores a note that found no leader. A follower may wait for one without limit.
+func (s *Service) storeWaiting(ctx context.Context) (runner.Next, error) {
+	if s.retrying == nil {
 		select {
-		case e := <-s.waiting:
-			for s.store(ctx, e) != nil {
-				select {
-				case <-time.After(noteWait):
-				case <-ctx.Done():
-					return
-				}
-			}
-		case <-ctx.Done():
-			return
+		case s.retrying = <-s.waiting:
+		default:
+			return runner.Idle, nil
 		}
+	}
+	switch err := s.store(ctx, s.retrying); {
+	case err == nil:
+		s.retrying = nil
+		return runner.Again, nil
+	case s.core.IsLeader():
+		return runner.In(noteWait), err
+	default:
+		return runner.In(noteWait), runner.Waiting(err)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/keylock"
 )
@@ -30,7 +31,9 @@ type Service struct {
 	apps     keylock.Locks[appKey] // held from reading an application's allowance until the commit
 	startDue atomic.Bool           // see StartIfDue
 	relay    atomic.Pointer[audit.Relay]
-	waiting  chan *audit.Entry // to Run
+	waiting  chan *audit.Entry // the notes that found no leader
+	noted    chan struct{}     // wakes their task
+	retrying *audit.Entry      // the first of them; owned by that task
 
 	stored, merged, logged *metrics.Counter
 }
@@ -46,8 +49,17 @@ func New(c *core.Core, o Options) *Service {
 		return c.Metrics.Set.NewCounter(`harepost_audit_entries_total{result="` + result + `"}`)
 	}
 	return &Service{
-		core: c, opts: o, waiting: make(chan *audit.Entry, maxWaiting),
+		core: c, opts: o, waiting: make(chan *audit.Entry, maxWaiting), noted: make(chan struct{}, 1),
 		stored: counter("stored"), merged: counter("merged"), logged: counter("logged"),
+	}
+}
+
+// Tasks returns the background work of the service.
+func (s *Service) Tasks() []runner.Task {
+	return []runner.Task{
+		{Name: "audit_start", Every: time.Second, Leader: true, Step: runner.Infallible(s.StartIfDue), EndTerm: func() { s.startDue.Store(false) }},
+		{Name: "audit_notes", Every: time.Minute, Step: s.storeWaiting, Wake: s.noted},
+		{Name: "audit_retention", Every: time.Minute, Leader: true, Step: runner.Reading(s.core, s.DropExpired)},
 	}
 }
 
@@ -83,7 +95,7 @@ func (s *Service) startIfHarmless(cmd []byte) {
 }
 
 // StartIfDue repeats a start that has met a node whose release was not known yet, as in the first
-// moments of a new cluster. The maintenance loop calls it.
+// moments of a new cluster.
 func (s *Service) StartIfDue() {
 	if s.startDue.Load() {
 		err := s.core.RequireProtocol(protocol.Views, "") // a change meets any other error itself

@@ -182,11 +182,11 @@ func TestRetentionDropsOnlyOldEntriesAndLeavesNoRecord(t *testing.T) {
 	coretest.Advance(f.core, 30*day)
 	f.change(audit.APIKey, "", audit.KeyCreated, "key_1")
 	applied := st.Applied()
-	if f.DropExpired(st); st.Applied() != applied {
+	if f.DropExpired(t.Context(), st); st.Applied() != applied {
 		t.Error("retention has written a command before an entry expired")
 	}
 	coretest.Advance(f.core, time.Hour)
-	if f.DropExpired(st); f.records() != 2 || len(f.all(audit.Filter{Action: "key"})) != 1 {
+	if f.DropExpired(t.Context(), st); f.records() != 2 || len(f.all(audit.Filter{Action: "key"})) != 1 {
 		t.Errorf("%d records are left, want the new entry and its place", f.records())
 	}
 	if st.Erased() != st.Applied() {
@@ -268,7 +268,7 @@ func TestNoteWaitsForLeaderAndIsStoredOnce(t *testing.T) {
 			}
 			return leader.Accept(ctx, note)
 		})
-		go follower.Run()
+		coretest.Run(t, follower.core, follower.Tasks()...)
 		follower.Note(audit.WithActor(t.Context(), audit.Actor{Type: audit.AdminToken}), audit.OfServer(audit.BackupTaken, ""))
 		time.Sleep(time.Minute)
 		if got := leader.all(audit.Filter{Action: "backup", Actor: "admin_token"}); len(got) != 1 || tries.Load() != 3 {
