@@ -30,6 +30,7 @@ type Filter struct {
 	text  string
 	root  condition
 	bytes int
+	err   error // see Stored
 }
 
 // MemoryBytes estimates the memory of the compiled form. f may be nil.
@@ -101,6 +102,24 @@ func Parse(text []byte) (*Filter, error) {
 		return nil, c.err
 	}
 	return &Filter{text: string(compact), root: root, bytes: parsed.memoryBytes()}, nil
+}
+
+// Stored is Parse for a filter that has been accepted before, perhaps by another release. If it does not
+// parse, the result keeps the text, so that a person can read and replace it, and matches no event.
+func Stored(text string) *Filter {
+	f, err := Parse([]byte(text))
+	if err != nil {
+		return &Filter{text: text, err: err}
+	}
+	return f
+}
+
+// Err returns why a filter of [Stored] does not parse, or nil. f may be nil.
+func Err(f *Filter) error {
+	if f == nil {
+		return nil
+	}
+	return f.err
 }
 
 // A compiler keeps its first error.

@@ -77,6 +77,9 @@ func (f *Filter) Match(e *Event) bool { return f.Explain(e) == "" }
 
 // Explain returns the path of a field whose condition the event fails, or "" if it passes.
 func (f *Filter) Explain(e *Event) (path string) {
+	if f.err != nil {
+		return "$filter"
+	}
 	m := matcher{event: e}
 	if m.test(&f.root, nil) || !e.take(0) {
 		return ""

@@ -33,8 +33,9 @@ type draft struct {
 	idempotency *[16]byte     // or nil
 	directed    bool          // a test or an example, which is meant for one endpoint
 
-	event    *filter.Event // nil until a filter needs it
-	filtered int           // of skipped
+	event     *filter.Event // nil until a filter needs it
+	filtered  int           // of skipped
+	undecided error         // refuses the message, because a filter cannot be read
 
 	types *catalog.TypeCounter // of the application, or nil
 
@@ -79,6 +80,9 @@ func (d *draft) offer(ep *fanout.Endpoint, c *core.Core) *draft {
 	case !ep.Subscribes(d.message.EventType, d.message.Channels):
 	case ep.Filter != nil && !ep.Filter.Match(d.event):
 		d.skipped, d.filtered = append(d.skipped, fanout.Skip{Endpoint: ep.ID, Reason: fanout.SkippedFiltered}), d.filtered+1
+		if !ep.Disabled && d.undecided == nil {
+			d.undecided = checkFilter(ep)
+		}
 	case ep.Disabled:
 		d.skipped = append(d.skipped, fanout.Skip{Endpoint: ep.ID, Reason: fanout.SkippedDisabled})
 	default:

@@ -201,6 +201,9 @@ func (s *Service) prepare(ctx context.Context, d *draft, beforeWait func()) (cmd
 			return nil, repeated, err
 		}
 	}
+	if d.undecided != nil {
+		return nil, repeated, d.undecided
+	}
 	cmd, err = s.encode(d)
 	return cmd, repeated, err
 }

@@ -16,7 +16,7 @@ func handlingFields(c *codec.Coder, h *fanout.Handling) {
 	if c.Optional(3, protocol.Views, "payload filters", h.Filter != nil) {
 		text := filterText(h)
 		if c.String(&text); h.Filter == nil {
-			h.Filter, _ = filter.Parse([]byte(text)) // it was parsed before, and limits only grow
+			h.Filter = filter.Stored(text) // an error here would hide the endpoint from those who can mend it
 		}
 	}
 	if c.Optional(4, protocol.Views, "transformations", h.Script != nil) {

@@ -54,6 +54,9 @@ func simulateFilter(c *rest.Call, e *fanout.Endpoint) error {
 	if err != nil {
 		return err
 	}
+	if err := filter.Err(f); err != nil {
+		return &fanout.FieldError{Field: "filter", Reason: "the stored filter " + err.Error()}
+	}
 	failed := ""
 	if f != nil {
 		failed = c.Engine.Receivers().TryFilter(f, &m)
