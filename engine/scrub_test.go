@@ -156,6 +156,23 @@ func TestErasedDataLeavesTheDiskUnasked(t *testing.T) {
 	}
 }
 
+func TestScrubThatWaitsForABackupIsStalledOnlyWhenOverdue(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		s := newShop(t, nil)
+		erasures["expunged"](s, s.create("secret"))
+		s.e.backups.unscrubbed.Store(1) // as during a download
+		elapse(2 * time.Minute)
+		for _, overdue := range []bool{false, true} {
+			s.skip(13 * time.Hour)
+			elapse(10 * time.Minute)
+			if cause, stalled := stalledTasks(s.e)["scrub"]; stalled != overdue {
+				t.Errorf("after %s the condition says %q", s.e.scrubber.Age(), cause)
+			}
+		}
+	})
+}
+
 func TestBodiesOfDeletedAccountLeaveTheDisk(t *testing.T) {
 	t.Parallel()
 	secret, s := marker.New(), newShop(t, nil)

@@ -85,7 +85,7 @@ func TestABurstDoesNotFillTheDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// Each check by the maintenance loop renews the allowance, since the free space is constant.
+	// Each periodic check renews the allowance, since the free space is constant.
 	checks := int(d.checks.Load() - before)
 	if limit := checks * (6 << 20 / space.WriteFactor / 100_000); taken == 0 || taken > limit+checks {
 		t.Errorf("%d sends of 100 KB were accepted with 6 MiB to spare, want up to %d", taken, limit+checks)

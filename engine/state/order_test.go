@@ -220,6 +220,22 @@ func TestAttemptOfWaitingDeliveryIsIgnored(t *testing.T) {
 	o.want("the head is delivered", o.end(b, 1, delivery.Delivered), a)
 }
 
+func TestErrorOfOneAccountHidesNoAbandonedOrderOfAnother(t *testing.T) {
+	o := newOrderFixture(t)
+	dead := o.send("k", false)
+	o.send("k", false)
+	o.end(dead, 1, delivery.DeadLetter)
+	o.apply(command.AppendTrim(nil, &command.Trim{Last: 1<<64 - 1, Accepted: epoch.UnixMilli() + 1000}))
+	b := o.state.db.NewBatch()
+	defer b.Close()
+	if err := errors.Join(b.Set(keys.AppendAccount(nil, keys.SpaceHeld, 0), nil, nil), b.Commit(pebble.NoSync)); err != nil {
+		t.Fatal(err)
+	}
+	if gone, _, err := o.state.Abandoned(Order{}, 10); err == nil || len(gone) != 1 {
+		t.Errorf("%d abandoned orders after a malformed key, %v; want one and an error", len(gone), err)
+	}
+}
+
 // A held order can be released only after retention has dropped its dead letter.
 func TestOrderIsReleasedAfterDeadLetterIsDropped(t *testing.T) {
 	o := newOrderFixture(t)

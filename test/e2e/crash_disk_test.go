@@ -130,7 +130,7 @@ func TestPurgeFreesFullDisk(t *testing.T) {
 	s.start()
 	key := s.devKey()
 	accepted, lastAccepted := 0, time.Now()
-	// A refusal may be temporary: the maintenance loop checks the disk once a second.
+	// A refusal may be temporary: the server checks the disk once a second.
 	until(t, "sends have been refused for 2 s", func() (bool, string) {
 		body := sendBody(cmdtest.RefusingURL(), `"delivery":{"max_attempts":1},"body":"`+noise(400<<10)+`"`)
 		status, text := s.request(http.MethodPost, "/v1/send", key, body)

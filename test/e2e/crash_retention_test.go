@@ -105,7 +105,7 @@ func TestKillDuringRetention(t *testing.T) {
 			}
 		}
 	}
-	// The maintenance loop runs once a second, and drops within moments. Half of the kills
+	// The data limit is checked once a second, and drops within moments. Half of the kills
 	// come at any time after the limit was exceeded; the others right after a pass was
 	// logged, while files are being deleted.
 	s.repeatKill("the dropping of finished deliveries", 2, func(round int) (inside bool) {

@@ -48,7 +48,7 @@ func TestMaxDataBytesLimitsDirectory(t *testing.T) {
 	deadline := time.After(6 * cmdtest.Timeout) // for all waits together
 	wait := func(what string) {
 		select {
-		case <-time.After(200 * time.Millisecond): // the maintenance loop runs once a second, in another process
+		case <-time.After(200 * time.Millisecond): // the data limit is checked once a second, in another process
 		case <-deadline:
 			t.Fatalf("%s: timed out\n%s", what, s.logs())
 		}

@@ -31,7 +31,7 @@ func TestServeReportsFullDisk(t *testing.T) {
 	random := rand.NewChaCha8([32]byte{1})
 	payload := make([]byte, 600<<10)
 	accepted := 0
-	// Keep sending after the first refusal: the maintenance loop checks the disk once a second.
+	// Keep sending after the first refusal: the server checks the disk once a second.
 	until(t, "the disk is full", func() (bool, string) {
 		random.Read(payload)
 		body := sendBody(cmdtest.RefusingURL(), `"body":"`+base64.StdEncoding.EncodeToString(payload)+`"`)

@@ -273,6 +273,24 @@ func TestResponseLastsTwelveHours(t *testing.T) {
 	after(12*time.Hour, "", 0)
 }
 
+func TestErrorOfOneAccountDoesNotStopTheExpiry(t *testing.T) {
+	f := newFixture(t)
+	other := coretest.NewAccount(t, f.core)
+	broken := command.Records{Account: min(f.a, other)}
+	broken.Put(record.DeletedEndpoint.Key(fanout.ID{1}, fanout.ID{2}), []byte{0xff})
+	coretest.Commit(t, f.core, command.AppendRecords(nil, &broken))
+	f.a = max(f.a, other)
+	wantErr(t, f.SaveResponse(t.Context(), f.a, [16]byte{1}, []byte("data")), nil)
+	coretest.Advance(f.core, 48*time.Hour)
+	if NewExpirer(f.Service).Step(t.Context(), coretest.State(f.core)) == nil {
+		t.Error("the error is not returned")
+	}
+	equal(t, f.count(record.Response.Range()), 0)
+	broken.Changes = nil
+	broken.Delete(record.DeletedEndpoint.Key(fanout.ID{1}, fanout.ID{2}))
+	coretest.Commit(t, f.core, command.AppendRecords(nil, &broken))
+}
+
 func TestDeletedEndpointsExpireInBoundedSteps(t *testing.T) {
 	f, ctx := newFixture(t), t.Context()
 	app := f.newApp("")
