@@ -261,6 +261,7 @@ func (ap *applier) beginBatch() *writeBatch {
 	ap.ordering.beginBatch()
 	clear(ap.backlogs.changes)
 	clear(ap.backlogs.outside)
+	clear(ap.backlogs.turned)
 	ap.young.storedLow = 0
 	return &writeBatch{Batch: ap.db.NewBatch()}
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -30,12 +31,19 @@ type backlogs struct {
 	m    map[Lane]Backlog
 	sums map[account.ID]int64 // of Pending in m, and of the deliveries that wait in named queues
 
+	// turns counts the deliveries that wait behind ordering keys, and turnSums adds them up. Until
+	// turnsCounted is set they have only the changes since Open; see turnCount.
+	turns        map[Lane]int64
+	turnSums     map[account.ID]int64
+	turnsCounted bool
+
 	writeAll bool // the next batch must write every row; see countBacklogs
 
 	// changes collects the changes of the current batch, so that each lane's row is written once
 	// per batch. Owned by the applier.
 	changes map[Lane]backlogChange
 	outside map[account.ID]int64 // the same for orderRow.outsideLanes
+	turned  map[Lane]int64       // the same for turns
 }
 
 type backlogChange struct {
@@ -48,6 +56,7 @@ func (l *backlogs) init() {
 	l.sums = make(map[account.ID]int64)
 	l.changes = make(map[Lane]backlogChange)
 	l.outside = make(map[account.ID]int64)
+	l.turns, l.turnSums, l.turned = make(map[Lane]int64), make(map[account.ID]int64), make(map[Lane]int64)
 }
 
 // Backlog returns the backlog of a lane, or false if its disk queue is empty.
@@ -73,13 +82,38 @@ func (l *backlogs) sample(n int) (lanes []Lane) {
 	return lanes
 }
 
-// PendingOf returns the number of an account's pending deliveries, without those that wait behind
-// an ordering key. A delivery that is just moving to the disk queue may be counted twice.
+// PendingOf returns the number of an account's pending deliveries. A delivery that is just moving to
+// the disk queue may be counted twice. With very many behind ordering keys, those are missing for
+// some seconds after Open.
 func (s *State) PendingOf(a account.ID) int64 {
 	young := s.young.lenOf(a)
 	s.backlogs.mu.RLock()
 	defer s.backlogs.mu.RUnlock()
-	return young + s.backlogs.sums[a]
+	return young + s.backlogs.sums[a] + max(s.backlogs.turnSums[a], 0)
+}
+
+// turnsOf returns how many deliveries of a lane wait behind ordering keys, if that is known yet.
+func (l *backlogs) turnsOf(k Lane) (n int64, counted bool) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.turns[k], l.turnsCounted
+}
+
+// addCounted adds the result of a turnCount, except for the accounts that were swept meanwhile.
+func (l *backlogs) addCounted(turns map[Lane]int64, dir *Directory) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for k, n := range turns {
+		if dir.Has(k.Account) || dir.IsDeleted(k.Account) {
+			l.addTurns(k, n)
+		}
+	}
+	l.turnsCounted = true
+}
+
+func (l *backlogs) addTurns(k Lane, n int64) {
+	addTo(l.turns, k, n)
+	addTo(l.turnSums, k.Account, n)
 }
 
 // unwritten reports whether the rows are still to be written.
@@ -173,14 +207,17 @@ func (ap *applier) writeBacklogs(b *writeBatch) error {
 
 // publish makes the changes of a committed batch visible to readers.
 func (l *backlogs) publish() {
-	if len(l.changes) == 0 && len(l.outside) == 0 && !l.writeAll {
+	if len(l.changes) == 0 && len(l.outside) == 0 && len(l.turned) == 0 && !l.writeAll {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.writeAll = false
 	for a, n := range l.outside {
-		l.addToSum(a, n)
+		addTo(l.sums, a, n)
+	}
+	for k, n := range l.turned {
+		l.addTurns(k, n)
 	}
 	for k, c := range l.changes {
 		if c.pending != 0 {
@@ -191,7 +228,7 @@ func (l *backlogs) publish() {
 
 // set replaces the backlog of a lane. Once the state is open, the caller must hold mu.
 func (l *backlogs) set(k Lane, b Backlog) {
-	l.addToSum(k.Account, b.Pending-l.m[k].Pending)
+	addTo(l.sums, k.Account, b.Pending-l.m[k].Pending)
 	if b.Pending == 0 {
 		delete(l.m, k)
 	} else {
@@ -199,9 +236,10 @@ func (l *backlogs) set(k Lane, b Backlog) {
 	}
 }
 
-func (l *backlogs) addToSum(a account.ID, n int64) {
-	if l.sums[a] += n; l.sums[a] == 0 {
-		delete(l.sums, a)
+// addTo changes a count in a map that has no zeros.
+func addTo[K comparable](counts map[K]int64, k K, n int64) {
+	if counts[k] += n; counts[k] == 0 {
+		delete(counts, k)
 	}
 }
 
@@ -210,11 +248,9 @@ func (l *backlogs) forget(a account.ID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.sums, a)
-	for k := range l.m {
-		if k.Account == a {
-			delete(l.m, k)
-		}
-	}
+	delete(l.turnSums, a)
+	maps.DeleteFunc(l.m, func(k Lane, _ Backlog) bool { return k.Account == a })
+	maps.DeleteFunc(l.turns, func(k Lane, _ int64) bool { return k.Account == a })
 }
 
 // eachBacklog calls fn with every stored backlog row.

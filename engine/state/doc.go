@@ -4,7 +4,8 @@
 // [State.Rebuild], later entries with [State.Apply]. One goroutine, the applier, applies entries,
 // and any number may read. Besides Pebble's goroutines, the state runs one that calls
 // [Options.Durable], one that commits buffered batches, one that grants compactions, one that
-// builds the filter for duplicates, and one that drops finished bodies from the page cache.
+// builds the filter for duplicates, one that drops finished bodies from the page cache, and after
+// Open one that counts a large backlog behind ordering keys.
 //
 // # In-memory deliveries
 //

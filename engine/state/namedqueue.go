@@ -184,14 +184,16 @@ func parseQueueRow(key, value []byte) (k Order, row orderRow, err error) {
 	return k, row, err
 }
 
-// countOutsideLanes adds the deliveries that wait in named queues to the accounts' sums. A damaged
-// file does not prevent the start.
+// countOutsideLanes adds the deliveries that wait in orders to the accounts' sums. A damaged file
+// does not prevent the start.
 func (s *State) countOutsideLanes() error {
+	queues := make(map[Order]bool)
 	err := s.eachQueueRow([]byte{keys.SpaceNamedQueue}, func(k Order, row *orderRow) {
-		s.backlogs.addToSum(k.Account, row.outsideLanes())
+		addTo(s.backlogs.sums, k.Account, row.outsideLanes())
+		queues[Order{Account: k.Account, Hash: k.Hash}] = true
 	})
-	if _, damaged := DamagedFile(err); damaged {
-		return nil
+	if _, damaged := DamagedFile(err); err != nil && !damaged {
+		return err
 	}
-	return err
+	return s.countTurns(queues)
 }

@@ -122,7 +122,7 @@ func (ow *orderWriter) joinOrder(b *writeBatch, k Order, t turn, at int64) error
 	if t.number < o.low {
 		o.low, o.changed = t.number, true // a replayed delivery keeps its old number
 	}
-	return o.putTurn(b, t)
+	return ow.putTurn(b, o, t)
 }
 
 // create creates a named queue unless it exists.
@@ -132,7 +132,15 @@ func (o *order) create(at int64) {
 	}
 }
 
-func (o *order) putTurn(b *writeBatch, t turn) error {
+// countTurn notes a change in the number of an ordering key's turns. A named queue has its lag.
+func (ow *orderWriter) countTurn(o *order, t turn, n int64) {
+	if !o.isQueue() {
+		ow.backlogs.turned[Lane{o.Account, t.destination}] += n
+	}
+}
+
+func (ow *orderWriter) putTurn(b *writeBatch, o *order, t turn) error {
+	ow.countTurn(o, t, 1)
 	i, _ := slices.BinarySearchFunc(o.joined, t.number, compareTurn)
 	o.joined = slices.Insert(o.joined, i, t)
 	delete(o.removed, t.number)
@@ -141,15 +149,33 @@ func (o *order) putTurn(b *writeBatch, t turn) error {
 
 func compareTurn(t turn, number uint64) int { return cmp.Compare(t.number, number) }
 
-func (o *order) removeTurn(b *writeBatch, number uint64) error {
+// withdrawTurn is removeTurn for a caller that knows only the number, and not the lane.
+func (ow *orderWriter) withdrawTurn(b *writeBatch, o *order, number uint64) error {
+	t := turn{number: number}
 	if i, ok := slices.BinarySearchFunc(o.joined, number, compareTurn); ok {
+		t = o.joined[i]
+	} else if !o.isQueue() {
+		value, err := ow.db.GetCopy(appendTurn(nil, o.Order, number))
+		if err == nil {
+			t, err = decodeTurn(number, value)
+		}
+		if err != nil {
+			return fmt.Errorf("turn %d of %s: %w", number, o.describe(), err)
+		}
+	}
+	return ow.removeTurn(b, o, t)
+}
+
+func (ow *orderWriter) removeTurn(b *writeBatch, o *order, t turn) error {
+	ow.countTurn(o, t, -1)
+	if i, ok := slices.BinarySearchFunc(o.joined, t.number, compareTurn); ok {
 		o.joined = slices.Delete(o.joined, i, i+1)
 	}
 	if o.removed == nil {
 		o.removed = make(map[uint64]bool)
 	}
-	o.removed[number] = true
-	return b.SingleDelete(appendTurn(nil, o.Order, number), nil)
+	o.removed[t.number] = true
+	return b.SingleDelete(appendTurn(nil, o.Order, t.number), nil)
 }
 
 // nextTurn returns the first waiting delivery as of this point in the batch.
@@ -216,7 +242,7 @@ func (ow *orderWriter) leaveOrder(b *writeBatch, k Order, number uint64, at int6
 		o.changed = true
 	}
 	if o.head(number) == nil {
-		return o.removeTurn(b, number)
+		return ow.withdrawTurn(b, o, number)
 	}
 	o.heads, o.changed = slices.DeleteFunc(o.heads, func(h orderHead) bool { return h.number == number }), true
 	return ow.advance(b, o, at)
@@ -230,7 +256,7 @@ func (ow *orderWriter) advance(b *writeBatch, o *order, at int64) error {
 			return err
 		}
 		o.low = next.number + 1
-		if err := errors.Join(o.removeTurn(b, next.number), ow.makeHead(b, o, next, at)); err != nil {
+		if err := errors.Join(ow.removeTurn(b, o, next), ow.makeHead(b, o, next, at)); err != nil {
 			return err
 		}
 	}
@@ -322,10 +348,10 @@ func (ow *orderWriter) retime(b *writeBatch, k Order, w *delivery.Row, destinati
 		return nil
 	}
 	var rec delivery.Record
-	if err := errors.Join(w.DecodeRecord(&rec), o.removeTurn(b, w.OrderNumber)); err != nil {
+	if err := errors.Join(w.DecodeRecord(&rec), ow.withdrawTurn(b, o, w.OrderNumber)); err != nil {
 		return err
 	}
-	return o.putTurn(b, turn{w.OrderNumber, rec.ID, destination, due, uint32(w.Count) + 1})
+	return ow.putTurn(b, o, turn{w.OrderNumber, rec.ID, destination, due, uint32(w.Count) + 1})
 }
 
 // WaitsForOrder reports whether the delivery f is waiting for another with the same ordering key.

@@ -4,6 +4,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/inorder"
 	"github.com/harepost/harepost/engine/internal/record"
 )
@@ -20,10 +21,10 @@ func (s *State) OrderOfEndpoint(a account.ID, endpoint [20]byte) (line inorder.L
 	}
 	h := &row.heads[0]
 	line = inorder.Line{Head: h.id, Blocked: h.held, Release: command.ReleaseOrder{Account: a, Number: h.number, Hash: k.Hash}}
-	err = eachTurn(s.db, k, row.low, func(turn) bool {
-		line.Waiting++
-		return line.Waiting < inorder.MaxCounted
-	})
+	waiting, counted := s.backlogs.turnsOf(Lane{a, delivery.FlowDestination(fanout.EndpointPrefix.Format(endpoint))})
+	if line.Waiting = int(waiting); !counted {
+		line.Waiting, err = s.WaitingBehind(a, inorder.KeyOf(endpoint), inorder.MaxCounted)
+	}
 	return line, err
 }
 

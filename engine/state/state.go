@@ -131,7 +131,7 @@ func Open(dir string, o Options) (*State, error) {
 	s.backlogs.init()
 	s.applier.init(s)
 	if err = s.loadMeta(); err == nil { // the other rows of a newer release would look damaged
-		err = errors.Join(s.loadDirectory(), s.loadBacklogs(), s.countOutsideLanes(), s.loadRecordsUsed())
+		err = errors.Join(s.loadDirectory(), s.loadBacklogs(), s.loadRecordsUsed(), s.countOutsideLanes())
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("state: load %s: %w", dir, err), db.Close())

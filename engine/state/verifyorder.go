@@ -60,6 +60,7 @@ func (v *verifier) verifyOrdered(f *Stored, rec *delivery.Record, next int64) er
 func (v *verifier) verifyOrders() error {
 	v.turnsDue = make(map[Order]int64)
 	v.queueNames = make(map[Order]string)
+	v.keyTurns = make(map[Lane]int64)
 	err := errors.Join(
 		v.db.Scan([]byte{keys.SpaceNamedQueue}, []byte{keys.SpaceNamedQueue + 1}, v.verifyQueue),
 		v.db.Scan([]byte{keys.SpaceOrder}, []byte{keys.SpaceOrder + 1}, v.verifyHead),
@@ -70,6 +71,7 @@ func (v *verifier) verifyOrders() error {
 			v.report.addFinding("the lag of %s differs from its deliveries by %d", k.describe(), n)
 		}
 	}
+	v.verifyTurnCounts()
 	held := int64(0)
 	err = errors.Join(err, v.db.Scan([]byte{keys.SpaceHeld}, []byte{keys.SpaceHeld + 1}, func(key, _ []byte) error {
 		if v.owned(key) {
@@ -81,6 +83,20 @@ func (v *verifier) verifyOrders() error {
 		v.report.addFinding("%d ordering keys are listed as held, but %d are held", held, v.report.Held)
 	}
 	return err
+}
+
+// verifyTurnCounts compares the turns of ordering keys with their counts in memory.
+func (v *verifier) verifyTurnCounts() {
+	v.backlogs.mu.RLock()
+	defer v.backlogs.mu.RUnlock()
+	for l, n := range v.backlogs.turns {
+		addTo(v.keyTurns, l, -n)
+	}
+	for l, n := range v.keyTurns {
+		if v.backlogs.turnsCounted && v.dir.Has(l.Account) {
+			v.report.addFinding("the count behind ordering keys at destination %x of %s is off by %d", l.Destination, l.Account, -n)
+		}
+	}
 }
 
 func (v *verifier) verifyQueue(key, value []byte) error {
@@ -158,6 +174,7 @@ func (v *verifier) verifyTurn(key, value []byte) error {
 		v.turnsDue[k]--
 		return v.verifyPending(key, k, t.id, number)
 	}
+	v.keyTurns[Lane{k.Account, t.destination}]++
 	_, exists, err := readOrderRow(v.db, k)
 	if err == nil && !exists {
 		v.report.addFinding("waiting entry %x: it has no queue, and no ordering key with a head", key)

@@ -10,7 +10,8 @@ import (
 // Reason is why a message waits for an earlier one, as the API shows it.
 const Reason = "order"
 
-// MaxCounted bounds Line.Waiting, because each waiting message costs a step.
+// MaxCounted bounds a count in which each waiting delivery costs a step. Line.Waiting is such a count
+// in the first seconds of a server with a large backlog.
 const MaxCounted = 10_000
 
 // KeyOf returns the ordering key of an endpoint's messages. No send's key ends with a space.

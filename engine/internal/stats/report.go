@@ -30,7 +30,7 @@ type Hour struct {
 // A Report holds the statistics of an account or of the server.
 type Report struct {
 	CountedSince time.Time // this node may have missed earlier traffic
-	Pending      int64     // now; for an account, without deliveries behind an ordering key
+	Pending      int64     // now
 	Totals       Counts
 	Hours        [Buckets]Hour // oldest first; the last is the current hour
 }

@@ -1,0 +1,87 @@
+package state
+
+import (
+	"encoding/binary"
+	"errors"
+	"math"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/harepost/harepost/engine/state/internal/keys"
+)
+
+// turnsPerStep is how many turns Open counts itself, in a few milliseconds.
+const turnsPerStep = 10_000
+
+// A turnCount counts the turns of ordering keys that were stored when the state was opened.
+//
+// No row holds their number. The iterator shows the state as it was, and the applier counts its own
+// changes, so the two add up whenever the count ends.
+type turnCount struct {
+	it     *pebble.Iterator
+	queues map[Order]bool // without names; their rows count their turns
+	byLane map[Lane]int64
+}
+
+// countTurns counts the first turns, and the others in the background, so that the time of a start
+// does not follow the backlog. A damaged file does not prevent the start.
+func (s *State) countTurns(queues map[Order]bool) error {
+	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: []byte{keys.SpaceTurn}, UpperBound: []byte{keys.SpaceTurn + 1}})
+	if err != nil {
+		return err
+	}
+	c := turnCount{it, queues, make(map[Lane]int64)}
+	it.First()
+	if c.step(s) {
+		return nil
+	}
+	s.db.Go(func(stop <-chan struct{}) {
+		for !c.step(s) {
+			select {
+			case <-stop:
+				_ = it.Close() // the count is of no more use
+				return
+			default:
+			}
+		}
+	})
+	return nil
+}
+
+// step counts the next turns. After the last it adds the result to the backlogs, and returns true.
+func (c *turnCount) step(s *State) (done bool) {
+	var err error
+	for n := 0; c.it.Valid() && err == nil; n++ {
+		if n == turnsPerStep {
+			return false
+		}
+		err = c.countOne()
+	}
+	if err = errors.Join(err, c.it.Close()); err != nil {
+		s.opts.Logger.Error("state: cannot count the deliveries behind ordering keys; pending counts of accounts are too low until a restart", "error", err)
+		return true
+	}
+	s.backlogs.addCounted(c.byLane, s.dir)
+	return true
+}
+
+// countOne counts the turn at the iterator and moves on, or passes over a whole named queue.
+func (c *turnCount) countOne() error {
+	key := c.it.Key()
+	k, err := parseOrder(key[:max(len(key)-8, 0)])
+	if err != nil {
+		return err
+	}
+	if c.queues[k] {
+		c.it.SeekGE(appendTurn(nil, k, math.MaxUint64))
+		return nil
+	}
+	value, err := c.it.ValueAndErr()
+	if err != nil {
+		return err
+	}
+	t, err := decodeTurn(binary.BigEndian.Uint64(key[keys.OrderBytes:]), value)
+	c.byLane[Lane{k.Account, t.destination}]++
+	c.it.Next()
+	return err
+}
