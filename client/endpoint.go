@@ -115,7 +115,11 @@ type EndpointHealth struct {
 	Waiting       int64      `json:"waiting"` // messages
 	NextAttemptAt *time.Time `json:"nextAttemptAt"`
 
-	// Cause describes the last attempt if it has failed, and is nil otherwise.
+	// Filtered counts up to 100 messages of the last day that its filter has dropped, if it has passed none.
+	Filtered int64 `json:"filtered"`
+
+	// Cause describes the last attempt if it has failed, or the message that blocks its order. It is
+	// nil otherwise.
 	Cause *EndpointFailure `json:"cause"`
 }
 

@@ -27,6 +27,9 @@ func (e *Engine) newBoard() *condition.Board {
 	// Destinations, queues and schedules.
 
 	// Endpoints and orders.
+	b.Register("endpoints", condition.Apps, e.customers.ReportEndpoints)
+	b.Register("ordering keys", condition.Accounts, e.customers.ReportOrders)
+	b.Register("credentials", condition.Accounts, e.customers.ReportCredentials)
 
 	// Background work.
 	b.Register("background tasks", condition.Node, e.run.Report)

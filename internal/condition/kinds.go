@@ -119,7 +119,7 @@ var (
 	DeliveriesOverdue = declare(Kind{"deliveries_overdue", Warning, Account, false, "destination", "Deliveries overdue",
 		"Look at what the oldest delivery waits for."})
 	OrderBlocked = declare(Kind{"order_blocked", Warning, Account, false, "order", "Order blocked",
-		"Replay the failed delivery, or purge it to let the others go."})
+		"Repair the receiver and replay the failed delivery, or purge it to let the others go."})
 	DeadLetters = declare(Kind{"dead_letters", Warning, Account, false, "dead_letters", "Dead letters",
 		"Replay them once the receiver works, or purge them."})
 	QueuePaused = declare(Kind{"queue_paused", Notice, Account, false, "queue", "Queue paused",
@@ -140,7 +140,7 @@ var (
 		"Repair the receiver or correct the URL; waiting messages are retried."})
 	EndpointBlocked = declare(Kind{"endpoint_blocked", Warning, Customer, false, "endpoint", "Blocked",
 		"Resend the failed message, or skip it to let the others go."})
-	EndpointDisabled = declare(Kind{"endpoint_disabled", Warning, Customer, false, "endpoint", "Disabled after failures",
+	EndpointDisabled = declare(Kind{"endpoint_disabled", Warning, Customer, false, "endpoint", "Disabled by the server",
 		"Repair the receiver, enable the endpoint, and recover its messages."})
 	EndpointFiltered = declare(Kind{"endpoint_filtered", Notice, Customer, false, "endpoint", "Filter drops all",
 		"Try the filter on a message that should pass."})

@@ -9,7 +9,7 @@ type State string
 const (
 	Disabled State = "disabled"
 	Paused   State = "paused"  // its destination is paused, or its account suspended
-	Failing  State = "failing" // it fails whatever the message
+	Failing  State = "failing" // it fails whatever the message, or its order is blocked
 	Healthy  State = "healthy" // it may still fail some messages
 	Idle     State = "idle"    // it has had no request for a day
 )
@@ -19,13 +19,19 @@ type Health struct {
 	State        State
 	FailingSince time.Time // the first failure after the last success; zero unless it is Failing
 	LastSuccess  time.Time // zero if there was none in the last 28 days
-	Cause        *Cause    // nil unless the last request has failed
+	Cause        *Cause    // nil unless the last request has failed, or Blocked is set
 
-	Waiting     int64     // pending deliveries, including those in flight
+	// Blocked means that the message of Cause has failed for good, and later ones wait for it. That
+	// is a failure since BlockedSince, whatever has succeeded meanwhile, and also during a pause.
+	Blocked      bool
+	BlockedSince time.Time
+
+	Waiting     int64     // pending deliveries, including those in flight and in its order
 	NextAttempt time.Time // zero if none is planned
 	WaitingFor  string    // why that attempt has not started, as for a delivery
 
-	LastDay [24]Hour // oldest first; the last is the current hour
+	LastDay  [24]Hour // oldest first; the last is the current hour
+	Filtered int      // messages of the last day that its filter has dropped, if it has passed none; bounded
 }
 
 // FailedAttempts returns the failures of the last day.

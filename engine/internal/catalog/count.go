@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 
@@ -32,30 +33,53 @@ func CountEndpoints(s *Service) (n EndpointCounts, err error) {
 func (n *EndpointCounts) addAccount(s *store, a account.ID) error {
 	hidden, _, err := load(s, a, record.OperationalApp, record.OperationalApp.Key())
 	var lastApp fanout.ID // an application's endpoints are adjacent
+	return errors.Join(err, s.visitEndpoints(a, func(value []byte) error {
+		var ep fanout.Endpoint
+		switch err := record.DecodeEndpointState(value, &ep); {
+		case err != nil:
+			return err
+		case ep.App == hidden.ID:
+		case ep.Disabled:
+			n.Disabled++
+		default:
+			if n.Enabled++; ep.App != lastApp {
+				n.Apps, lastApp = n.Apps+1, ep.App
+			}
+		}
+		return nil
+	}))
+}
+
+// EachEndpoint calls fn with every endpoint of an account. It bypasses the cache, and decrypts none.
+func EachEndpoint(s *Service, a account.ID, fn func(*fanout.Endpoint)) error {
+	return s.visitEndpoints(a, func(value []byte) error {
+		ep, err := record.Endpoint.Decode(value, nil)
+		if err == nil {
+			fn(&ep)
+		}
+		return err
+	})
+}
+
+// visitEndpoints calls fn, outside a read, with a copy of the record of every endpoint of an account.
+func (s *store) visitEndpoints(a account.ID, fn func(value []byte) error) (err error) {
 	for from, upper := record.Endpoint.Range(); from != nil && err == nil; {
-		lower, left := from, endpointsPerRead
+		var page [][]byte
+		lower := from
 		from = nil
 		err = errors.Join(s.core.Err(), s.core.Read(func(st *state.State) error {
 			return st.Records().Visit(a, lower, upper, false, func(key, value []byte) (bool, error) {
-				if left--; left < 0 {
-					from = append(from, key...)
+				if len(page) == endpointsPerRead {
+					from = bytes.Clone(key)
 					return false, nil
 				}
-				var ep fanout.Endpoint
-				switch err := record.DecodeEndpointState(value, &ep); {
-				case err != nil:
-					return false, err
-				case ep.App == hidden.ID:
-				case ep.Disabled:
-					n.Disabled++
-				default:
-					if n.Enabled++; ep.App != lastApp {
-						n.Apps, lastApp = n.Apps+1, ep.App
-					}
-				}
+				page = append(page, bytes.Clone(value))
 				return true, nil
 			})
 		}))
+		for i := 0; i < len(page) && err == nil; i++ {
+			err = fn(page[i])
+		}
 	}
 	return err
 }

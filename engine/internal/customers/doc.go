@@ -1,9 +1,11 @@
 // Package customers names the customer behind a destination, reports the health of endpoints, and
-// ranks endpoints and applications.
+// ranks endpoints and applications. It also reports the conditions of endpoints, of ordering keys and
+// of certificates.
 //
 // It stores nothing. Names come from the catalog, past attempts from the history, waiting messages
-// from the endpoint's lane, and the candidates of a ranking from the statistics. Its results therefore
-// agree with the other views of these, and survive a restart as they do. It starts no goroutines.
+// from the endpoint's lane and order, and the candidates of a ranking from the statistics. Its results
+// therefore agree with the other views of these, and survive a restart as they do. It starts no
+// goroutines.
 //
 // The methods of a [Service] call core.Read, so none may be called inside another read.
 package customers

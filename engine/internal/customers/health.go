@@ -1,6 +1,7 @@
 package customers
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -35,7 +36,9 @@ func (s *Service) Health(a uint64, app, endpoint [20]byte) (customer.Health, err
 	if err == nil {
 		err = s.countLastDay(account.ID(a), ep, &h)
 	}
-	return h, err
+	dropped, filterErr := s.countFiltered(account.ID(a), ep)
+	h.Filtered = dropped.count
+	return h, cmp.Or(err, filterErr)
 }
 
 // presentHealth returns an endpoint's health without its last day.
@@ -47,9 +50,13 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 	}
 	var streak state.AttemptStreak
 	var line inorder.Line
+	var blocked *block
 	err = s.core.Read(func(st *state.State) error {
-		if streak, err = st.History().Streak(a, ep.App, ep.ID, now.Add(-lookBack), until); err == nil && ep.Ordered {
+		if streak, err = st.History().Streak(a, ep.App, ep.ID, now.Add(-lookBack), until); err == nil {
 			line, err = st.OrderOfEndpoint(a, ep.ID)
+		}
+		if err == nil {
+			blocked, err = blockOf(st, a, ep, &line)
 		}
 		return err
 	})
@@ -59,7 +66,7 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 	if len(streak.Failures) > 0 && streak.Failures[0].URL != ep.Target.URL {
 		streak.Failures = nil // the present URL has not been tried
 	}
-	queue := s.destinations.Queue(state.Lane{Account: a, Destination: delivery.FlowDestination(fanout.EndpointPrefix.Format(ep.ID))})
+	queue := s.destinations.Queue(laneOf(a, ep.ID))
 	h = customer.Health{LastSuccess: streak.LastSuccess, Waiting: queue.Pending + int64(line.Waiting)}
 	if line.Blocked {
 		h.WaitingFor = inorder.Reason
@@ -71,12 +78,17 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 		h.Cause = causeOf(&streak.Failures[0])
 		lastRequest = h.Cause.At
 	}
+	if h.Blocked = blocked != nil; h.Blocked {
+		h.Cause, h.BlockedSince = blocked.cause, blocked.since
+	}
 	switch isRecent := now.Sub(lastRequest) < day; {
 	case ep.Disabled:
 		h.State = customer.Disabled
 	case queue.Paused:
 		h.State = customer.Paused
-	case isDown(&streak) && (isRecent || h.Waiting > 0), line.Blocked && h.Cause != nil:
+	case h.Blocked:
+		h.State, h.FailingSince = customer.Failing, blocked.since
+	case isDown(&streak) && (isRecent || h.Waiting > 0):
 		h.State, h.FailingSince = customer.Failing, streak.Since
 		if stored := ep.FailingSince; streak.LastSuccess.IsZero() && !stored.IsZero() && stored.Before(now.Add(-lookBack)) {
 			h.FailingSince = stored
@@ -87,6 +99,10 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 		h.State = customer.Idle
 	}
 	return h, nil
+}
+
+func laneOf(a account.ID, endpoint fanout.ID) state.Lane {
+	return state.Lane{Account: a, Destination: delivery.FlowDestination(fanout.EndpointPrefix.Format(endpoint))}
 }
 
 // countLastDay sets h.LastDay.

@@ -1,12 +1,15 @@
 package customers
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
 	"time"
 
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/stats"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/internal/customer"
@@ -25,7 +28,8 @@ const (
 func (s *Service) UpdateMetrics() {
 	var reports []*customer.Report
 	if s.core.IsLeader() {
-		failing, _, _ := s.findFailing(s.stats.FailedEndpoints(stats.Server).List, maxFailingSeries) // the API reports an error
+		counted, _ := s.failedEndpoints(stats.Server) // the API and the conditions report an error
+		failing, _, _ := s.findFailing(counted.List, maxFailingSeries)
 		listed := make(map[[2]string]bool)
 		add := func(r *customer.Report) {
 			if key := [2]string{r.Account.ID, r.Endpoint.ID}; !listed[key] {
@@ -68,21 +72,25 @@ func (s *Service) WriteMetrics(out io.Writer) {
 }
 
 // CountFailing returns the numbers of failing endpoints, and of the applications that have one. It
-// reads the health of each endpoint whose last attempt has failed.
+// finds them as ReportEndpoints does.
 func CountFailing(s *Service) (endpoints, apps int, err error) {
 	failingApps := make(map[stats.Subject]bool)
-	for _, r := range s.stats.FailedEndpoints(stats.Server).List {
-		if r.FailuresInRow == 0 {
-			continue
-		}
-		e, err := s.examine(r.Subject)
-		if err = errors.Join(err, s.core.Err()); err != nil {
-			return 0, 0, fmt.Errorf("count the failing endpoints: %w", err)
-		}
-		if e != nil && e.Health.State == customer.Failing {
-			endpoints++
-			failingApps[stats.Subject{Account: e.account, ID: e.endpoint.App}] = true
-		}
+	err = s.eachAccount(account.All, func(a account.ID) (first error) {
+		err := catalog.EachEndpoint(s.catalog, a, func(ep *fanout.Endpoint) {
+			var e *examined
+			may, err := s.mayFail(a, ep)
+			if may {
+				e, err = s.examine(stats.Subject{Account: a, ID: ep.ID})
+			}
+			if first = cmp.Or(first, err); e != nil && e.Health.State == customer.Failing {
+				endpoints++
+				failingApps[stats.Subject{Account: a, ID: ep.App}] = true
+			}
+		})
+		return cmp.Or(err, first)
+	})
+	if err != nil {
+		return 0, 0, fmt.Errorf("count the failing endpoints: %w", err)
 	}
 	return endpoints, len(failingApps), nil
 }

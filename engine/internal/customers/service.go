@@ -3,6 +3,7 @@ package customers
 import (
 	"errors"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/harepost/harepost/engine/account"
@@ -24,7 +25,8 @@ type Service struct {
 	stats        *stats.Collector
 	opts         Options
 
-	measured atomic.Pointer[[]*customer.Report] // see UpdateMetrics
+	measured    atomic.Pointer[[]*customer.Report] // see UpdateMetrics
+	manyBlocked sync.Map                           // a blockedList by account.ID
 }
 
 // Options configure a Service. The fields of engine.Options with these names describe them.

@@ -36,8 +36,11 @@ func (s *Service) BusiestApps(a uint64, limit int) (customer.Top[customer.BusyAp
 // FailingEndpoints returns the endpoints that are failing, and then others that have failed in the
 // last day. Each part begins with the most failed attempts. The account 0 stands for all.
 func (s *Service) FailingEndpoints(a uint64, limit int) (customer.Top[customer.Report], error) {
-	counted := s.stats.FailedEndpoints(account.ID(a))
+	counted, err := s.failedEndpoints(account.ID(a))
 	top := customer.Top[customer.Report]{Exact: counted.Exact, CountedSince: counted.CountedSince}
+	if err != nil {
+		return top, err
+	}
 	failing, complete, err := s.findFailing(counted.List, limit)
 	if top.Complete = complete; err != nil {
 		return top, err

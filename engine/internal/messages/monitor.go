@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/budget"
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/inorder"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 )
@@ -115,7 +116,7 @@ func (m *Monitor) AttemptEnded(at *Attempt) [][]byte {
 	}
 	if at.Disable {
 		// A URL that was replaced during the attempt does not speak for the endpoint.
-		m.disable(at, fanout.DisabledByReceiver, func(ep *fanout.Endpoint) bool { return ep.Target == at.Endpoint.Target })
+		m.disableAfterAttempt(at, fanout.DisabledByReceiver, func(ep *fanout.Endpoint) bool { return ep.Target == at.Endpoint.Target })
 	}
 	switch {
 	case reported:
@@ -160,7 +161,7 @@ func (m *Monitor) encode(eventType string, at *Attempt) [][]byte {
 // noteSuccess ends an endpoint's failures. It reports whether it has sent an operational webhook.
 func (m *Monitor) noteSuccess(at *Attempt) (reported bool) {
 	m.streaks.end(at.account(), at.Endpoint.ID)
-	if at.Endpoint.FailingSince.IsZero() {
+	if at.Endpoint.FailingSince.IsZero() || m.isBlocked(at.account(), at.Endpoint) { // a test event passes a block
 		return false
 	}
 	defer m.service.opts.Budgets.EndpointRecovered()
@@ -193,9 +194,39 @@ func (m *Monitor) noteFailure(at *Attempt) (reported bool) {
 			return m.encode(fanout.AttemptFailing, at)
 		}) && reported
 	case m.isOverdue(at.Endpoint) && m.failsLately(at, now.Sub(since)) && !m.noteMissedSuccess(at):
-		m.disable(at, fanout.DisabledFailing, m.isOverdue)
+		m.disableAfterAttempt(at, fanout.DisabledFailing, m.isOverdue)
+	case at.givesUp() && at.Row.OrderNumber != 0 && !at.Row.Replayed && !at.Endpoint.FailingSince.IsZero():
+		m.noteMissedSuccess(at) // no later attempt would, if this one blocks the endpoint
 	}
 	return false
+}
+
+// isBlocked reports whether a message that has failed for good keeps an endpoint's others waiting.
+func (m *Monitor) isBlocked(a account.ID, ep *fanout.Endpoint) (blocked bool) {
+	if inorder.Blocks(ep) {
+		_ = m.service.core.Read(func(st *state.State) error { // an error only delays the disabling
+			line, err := st.OrderOfEndpoint(a, ep.ID)
+			blocked = line.Blocked
+			return err
+		})
+	}
+	return blocked
+}
+
+// DisableBlocked disables a blocked endpoint if it has been failing for too long. It gets no attempts,
+// so AttemptEnded never would, and its backlog would grow until the disk is full.
+func (m *Monitor) DisableBlocked(a account.ID, ep *fanout.Endpoint, since time.Time) error {
+	if m.disableAfter < 0 || m.age(since) <= m.disableAfter {
+		return nil
+	}
+	app, err := catalog.ViewByID(m.service.catalog, a, ep.App)
+	if err == nil {
+		err = m.disable(a, app, ep.ID, fanout.DisabledFailing, func(ep *fanout.Endpoint) (time.Time, bool) { return since, m.isBlocked(a, ep) })
+	}
+	if errors.Is(err, fanout.ErrNotFound) {
+		return nil
+	}
+	return err
 }
 
 // noteMissedSuccess reports whether the history has a success since the endpoint's FailingSince, and
@@ -252,47 +283,59 @@ func (m *Monitor) failsLately(at *Attempt, streak time.Duration) bool {
 	return streak >= m.disableAfter/5 || at.givesUp()
 }
 
-// disable disables the attempt's endpoint, if the reason holds for its current version.
-func (m *Monitor) disable(at *Attempt, reason string, holds func(*fanout.Endpoint) bool) {
+// disableAfterAttempt disables the attempt's endpoint, if the reason holds for its current version.
+func (m *Monitor) disableAfterAttempt(at *Attempt, reason string, holds func(*fanout.Endpoint) bool) {
+	m.logUnstored(at, m.disable(at.account(), at.App, at.Endpoint.ID, reason, func(ep *fanout.Endpoint) (time.Time, bool) {
+		return ep.FailingSince, holds(ep)
+	}))
+}
+
+// disable disables an endpoint, if check confirms the reason for its current version.
+func (m *Monitor) disable(a account.ID, app *catalog.View, endpoint fanout.ID, reason string, check func(*fanout.Endpoint) (failingSince time.Time, holds bool)) error {
 	var (
 		disabled bool // by this call
 		since    time.Time
 	)
-	updated := m.updateHealth(at, func(ep *fanout.Endpoint) [][]byte {
-		if disabled = !ep.Disabled && holds(ep); !disabled {
+	_, err := catalog.UpdateHealth(context.Background(), m.service.catalog, a, app.ID, endpoint, func(ep *fanout.Endpoint) [][]byte {
+		since, disabled = check(ep)
+		if disabled = disabled && !ep.Disabled; !disabled {
 			return nil
 		}
-		since, ep.FailingSince, ep.Disabled, ep.DisabledReason = ep.FailingSince, time.Time{}, true, reason
-		if at.App.Operational {
+		ep.FailingSince, ep.Disabled, ep.DisabledReason = time.Time{}, true, reason
+		if app.Operational {
 			return nil
 		}
-		ev := endpointEvent(fanout.EndpointDisabled, &at.App.App, ep)
+		ev := endpointEvent(fanout.EndpointDisabled, &app.App, ep)
 		ev.Data.FailSince, ev.Data.Reason = since.UTC(), reason
-		return m.announce(at.account(), ev)
+		return m.announce(a, ev)
 	})
-	if !updated || !disabled {
-		return
+	if err != nil || !disabled {
+		return err
 	}
-	c, ep := m.service.core, at.Endpoint
+	c, id := m.service.core, fanout.EndpointPrefix.Format(endpoint)
 	c.Metrics.EndpointsDisabled.Inc()
-	log := c.Logger.With("account", at.account(), "application", fanout.AppPrefix.Format(ep.App), "endpoint", fanout.EndpointPrefix.Format(ep.ID))
-	log = log.With(c.CustomerOf(at.account(), lane.FlowPrefix+at.Record.FlowKey).LogArgs()...)
+	log := c.Logger.With("account", a, "application", fanout.AppPrefix.Format(app.ID), "endpoint", id)
+	log = log.With(c.CustomerOf(a, lane.FlowPrefix+id).LogArgs()...)
 	if reason == fanout.DisabledFailing {
 		log.Warn("an endpoint was disabled because it kept failing", "since", since)
 	} else {
 		log.Info("an endpoint was disabled because its receiver responded with webhook-delivery: disable")
 	}
-	m.streaks.end(at.account(), ep.ID)
-	m.service.opts.Probe(at.account(), ep.ID) // its backlog can end now
+	m.streaks.end(a, endpoint)
+	m.Changed(a, endpoint) // its backlog can end now
+	return nil
 }
 
 // updateHealth reports whether the change was committed. If not, a later attempt makes it.
 func (m *Monitor) updateHealth(at *Attempt, change func(*fanout.Endpoint) [][]byte) bool {
-	c, ep := m.service.core, at.Endpoint
-	_, err := catalog.UpdateHealth(context.Background(), m.service.catalog, at.account(), ep.App, ep.ID, change)
-	if err != nil && !errors.Is(err, fanout.ErrNotFound) && !errors.Is(err, core.ErrNotLeader) && c.Err() == nil {
-		c.Logger.Warn("the health of an endpoint could not be stored",
-			"account", at.account(), "endpoint", fanout.EndpointPrefix.Format(ep.ID), "error", err)
-	}
+	_, err := catalog.UpdateHealth(context.Background(), m.service.catalog, at.account(), at.Endpoint.App, at.Endpoint.ID, change)
+	m.logUnstored(at, err)
 	return err == nil
+}
+
+func (m *Monitor) logUnstored(at *Attempt, err error) {
+	if c := m.service.core; err != nil && !errors.Is(err, fanout.ErrNotFound) && !errors.Is(err, core.ErrNotLeader) && c.Err() == nil {
+		c.Logger.Warn("the health of an endpoint could not be stored",
+			"account", at.account(), "endpoint", fanout.EndpointPrefix.Format(at.Endpoint.ID), "error", err)
+	}
 }

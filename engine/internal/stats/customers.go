@@ -128,6 +128,16 @@ func (c *Collector) FailedEndpoints(a account.ID) Top {
 	return top.with(counts)
 }
 
+// IsSuspect reports whether an endpoint's last attempt has failed.
+func (c *Collector) IsSuspect(endpoint Subject) (found bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if s := c.series[endpoint.Account]; s != nil && s.customers != nil {
+		_, found = s.customers.suspects[endpoint.ID]
+	}
+	return found
+}
+
 // SetCleared notes whether a suspect was found not to be down. The mark lasts until its next failure,
 // and is not saved.
 func (c *Collector) SetCleared(r *Ranked, cleared bool) {

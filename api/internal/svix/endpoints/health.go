@@ -20,6 +20,7 @@ type healthJSON struct {
 	LastSuccess    rest.Time      `json:"lastSuccessAt"`
 	Cause          *causeJSON     `json:"cause"`
 	Waiting        int64          `json:"waiting"`
+	Filtered       int            `json:"filtered"`
 	NextAttempt    rest.Time      `json:"nextAttemptAt"`
 	WaitingFor     *string        `json:"waitingFor"`
 	DisabledReason *string        `json:"disabledReason"`
@@ -60,7 +61,7 @@ func readHealth(c *rest.Call, e *fanout.Endpoint) (*healthJSON, error) {
 	}
 	v := &healthJSON{
 		State: h.State, FailingSince: rest.Time(h.FailingSince), LastSuccess: rest.Time(h.LastSuccess),
-		Waiting: h.Waiting, NextAttempt: rest.Time(h.NextAttempt), WaitingFor: jsonenc.OrNull(h.WaitingFor),
+		Waiting: h.Waiting, Filtered: h.Filtered, NextAttempt: rest.Time(h.NextAttempt), WaitingFor: jsonenc.OrNull(h.WaitingFor),
 		DisabledReason: jsonenc.OrNull(e.DisabledReason),
 		LastDay: jsonenc.Each(h.LastDay[:], func(hour *customer.Hour) hourJSON {
 			return hourJSON{rest.Time(hour.Start), hour.Success, hour.Fail}

@@ -22,6 +22,9 @@ func healthCell(p terminal.Painter, h *client.EndpointHealth) terminal.Cell {
 	if h.Waiting > 0 {
 		text += ", " + terminal.CountText(h.Waiting) + " waiting"
 	}
+	if h.Filtered > 0 {
+		text += ", filter drops all"
+	}
 	return terminal.Painted(text, paint)
 }
 
@@ -53,6 +56,9 @@ func printHealth(sh *terminal.Shell, h *client.EndpointHealth) {
 	}
 	if h.Waiting > 0 {
 		terminal.PrintField(sh, "waiting", terminal.Plural(h.Waiting, "message", "messages"))
+	}
+	if h.Filtered > 0 {
+		terminal.PrintField(sh, "filtered", "its filter has dropped the last "+terminal.Plural(h.Filtered, "message", "messages")+"; check it with `endpoints filter try`")
 	}
 	if h.NextAttemptAt != nil {
 		terminal.PrintField(sh, "next try", terminal.MomentText(h.NextAttemptAt, now))
