@@ -104,7 +104,7 @@ func TestEveryChangingRouteIsAuditedOrExempt(t *testing.T) {
 	cluster := leading()
 	cluster.reply = func(context.Context, *fasthttp.Request, *fasthttp.Response) error { return ErrNotSent }
 	cluster.transferring = func() { cluster.change(func() { cluster.standing.Leader = "n2" }) }
-	s := startServer(t, Options{Dev: true, Cluster: cluster, NodeID: "n1", Sources: []string{downStream(t, "feeder")}},
+	s := startServer(t, Options{Dev: true, Cluster: cluster, NodeID: "n1", Backups: runningBackup, BackUpNow: func() bool { return true }, Sources: []string{downStream(t, "feeder")}},
 		func(o *engine.Options) { o.FanOut.RetrySchedule = []time.Duration{} })
 	w := &auditWalk{testServer: s, routes: map[string]bool{}, actions: map[string]bool{}}
 	s.accountWithoutRequest() // as on an upgraded server
@@ -326,9 +326,10 @@ func (w *auditWalk) operator(account string) {
 	token := w.ask("POST /v1/operator-tokens", `{"scope":"backup","name":"nightly"}`, 201, "operator_token.created scope account.created")
 	w.as("operator_token", token["token"].(string))
 	w.ask("GET /v1/backup", "", 200, "backup.taken node index")
+	w.ask("POST /v1/backups", "", 202, "backup.requested")
 	w.as("admin_token", adminToken)
 	w.ask("DELETE /v1/operator-tokens/"+token["id"].(string), "", 204, "operator_token.revoked")
-	if got := w.trail(adminToken, "actor=nightly").Data; len(got) != 1 {
+	if got := w.trail(adminToken, "actor=nightly").Data; len(got) != 2 {
 		w.t.Errorf("the name of a revoked token finds %+v", got)
 	}
 	w.ask("POST /v1/accounts", `{"name":"feeder"}`, 201, "account.created key")

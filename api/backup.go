@@ -9,8 +9,11 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/audit"
 )
@@ -23,12 +26,45 @@ var errBackupNoSpace = &problem.Problem{
 	RetryAfter: web.StorageRetryAfter,
 }
 
+var errNoBackupTarget = &problem.Problem{
+	Status:  fasthttp.StatusConflict,
+	Message: "the server has no target for backups",
+	Detail:  "start it with --backup-to, or download a backup with `harepost backup FILE`",
+}
+
 // showBackups returns the status of scheduled backups, or nil if there are none.
 func (s *Server) showBackups() any {
 	if s.o.Backups == nil {
 		return nil
 	}
 	return s.o.Backups()
+}
+
+// getBackups handles GET /v1/backups, where a token that may not read statistics follows its request.
+func (s *Server) getBackups(c *web.Call) error {
+	status := s.showBackups()
+	if status == nil {
+		return errNoBackupTarget
+	}
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, status)
+}
+
+// requestBackup handles POST /v1/backups.
+func (s *Server) requestBackup(c *web.Call) error {
+	_, err := jsondec.ParseOptionalObject(c.HTTP.PostBody(), 0, func(_ *jsondec.Decoder, name []byte) error {
+		return problem.Refused("field "+problem.Quote(name), "this route takes none, and backs up into the server's --backup-to")
+	})
+	if err != nil {
+		return err
+	}
+	if s.o.BackUpNow == nil || s.showBackups() == nil {
+		return errNoBackupTarget
+	}
+	if !s.o.BackUpNow() {
+		return engine.ErrBackupRunning
+	}
+	c.Note(audit.OfServer(audit.BackupRequested, ""))
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusAccepted, s.showBackups())
 }
 
 // getBackup handles GET /v1/backup, which streams all data as a tar archive. An error after the

@@ -67,7 +67,7 @@ func (r matrixRequest) isOnlyRecorded() bool {
 
 // changesData reports whether the request is meant to change the server's data.
 func (r matrixRequest) changesData() bool {
-	return r.method != "GET" && r.target != "/v1/session" && !strings.HasSuffix(r.target, "/auth/logout") &&
+	return r.method != "GET" && r.group != "backup" && r.target != "/v1/session" && !strings.HasSuffix(r.target, "/auth/logout") &&
 		!strings.HasSuffix(r.target, "/simulate") && !r.isOnlyRecorded()
 }
 
@@ -259,7 +259,7 @@ func (m *matrixRun) try(r matrixRequest, ids map[string]string, statuses ...int)
 	} else if len(statuses) > 0 && !slices.Contains(statuses, a.status) {
 		m.t.Errorf("%s: want one of %v, got %d %.200s", r, statuses, a.status, a.body)
 	}
-	if r.group != "backup" || !a.want2xx() {
+	if r.target != "/v1/backup" || !a.want2xx() {
 		m.checkMarkers(r, fmt.Sprint(a.header)+a.body)
 	}
 	return a

@@ -386,6 +386,12 @@ func (r *tour) refusedStorage() {
 
 func (r *tour) refusedBackup(s, closed *testServer) {
 	r.ask(closed, 403, "GET", "/v1/backup", "", adminToken, "")
+	for _, method := range []string{"GET", "POST"} {
+		r.ask(closed, 403, method, "/v1/backups", "", adminToken, "")
+		r.ask(s, 409, method, "/v1/backups", "", adminToken, "").refused(409, "--backup-to")
+	}
+	busy := startServer(r.t, Options{Backups: runningBackup, BackUpNow: func() bool { return false }}, nil)
+	r.ask(busy, 409, "POST", "/v1/backups", "", adminToken, "").refused(409, "already running")
 	r.ask(closed, 403, "GET", "/v1/audit?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
 	r.ask(s, 404, "GET", "/v1/audit?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
 	r.ask(closed, 403, "GET", "/v1/search?q=a&account_id=acc_04t9qm2x7c3e0", "", adminToken, "")

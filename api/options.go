@@ -91,6 +91,10 @@ type Options struct {
 	// Backups, if set, returns the member backups of the operator's GET /v1/stats, or nil.
 	Backups func() any
 
+	// BackUpNow, if set, begins a backup for POST /v1/backups without waiting for it, or returns false
+	// because one is running. It is called on the leader, and only if Backups returns a status.
+	BackUpNow func() bool
+
 	// Metrics, if set, writes additional metrics for GET /metrics in Prometheus text format. It
 	// runs on the request's goroutine.
 	Metrics func(io.Writer)

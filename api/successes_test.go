@@ -4,7 +4,7 @@ import "strings"
 
 // successes provokes every documented success response.
 func (r *tour) successes() {
-	s := startServer(r.t, Options{Dev: true}, nil)
+	s := startServer(r.t, Options{Dev: true, Backups: runningBackup, BackUpNow: func() bool { return true }}, nil)
 	for _, path := range []string{"/healthz", "/readyz", "/metrics"} {
 		r.ask(s, 200, "GET", path, "", "", "")
 	}
@@ -29,11 +29,18 @@ func (r *tour) successes() {
 	r.ask(s, 200, "GET", "/v1/audit", "", key, "")
 	r.ask(s, 200, "GET", "/v1/search?q=localhost", "", key, "")
 	r.ask(s, 200, "GET", "/v1/backup", "", adminToken, "")
+	r.ask(s, 202, "POST", "/v1/backups", "", adminToken, "")
+	r.ask(s, 200, "GET", "/v1/backups", "", adminToken, "")
 	r.ask(s, 200, "POST", "/v1/scrub", "", adminToken, "")
 	r.ask(s, 200, "POST", "/v1/scrub/node", "", adminToken, `{"index":0}`)
 	r.ask(s, 204, "DELETE", "/v1/accounts/{id}", id, adminToken, "")
 	r.sources()
 	r.cluster()
+}
+
+// runningBackup is an Options.Backups.
+func runningBackup() any {
+	return map[string]any{"target": "/backups", "last": nil, "next_at": "2027-03-01T03:00:00Z", "overdue_seconds": 0, "running": true, "request": "running"}
 }
 
 func (r *tour) secrets(s *testServer, key string) {

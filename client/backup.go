@@ -15,6 +15,43 @@ import (
 // ErrBackupIncomplete means that the backup stream was truncated. Discard the output.
 var ErrBackupIncomplete = errors.New("backup is incomplete")
 
+// ErrBackupFailed means that the server has not made the backup that BackUpNow has requested.
+var ErrBackupFailed = errors.New("the backup failed")
+
+// A StoredBackup is a checked backup in the server's --backup-to.
+type StoredBackup struct {
+	Location  string    `json:"location"` // a path or URL for "harepost restore"
+	CreatedAt time.Time `json:"created_at"`
+	Bytes     int64     `json:"bytes"`
+	Warning   string    `json:"-"` // why it has deleted no older backup, if it should have
+}
+
+// BackUpNow has the server make a backup into its --backup-to, and waits for it. It requires
+// Options.AdminToken, which may be a token with ScopeBackup. It returns ErrConflict if the server
+// has no such target, or a backup is running. If ctx ends first, the server continues.
+func (c *Client) BackUpNow(ctx context.Context) (StoredBackup, error) {
+	type status struct {
+		Request, Error string
+		Last           StoredBackup
+	}
+	s, err := decoded[status](ctx, c.doAdmin, http.MethodPost, "/v1/backups", nil)
+	if err == nil {
+		s, err = poll(ctx, s, func(ctx context.Context) (status, error) {
+			return decoded[status](ctx, c.doAdmin, http.MethodGet, "/v1/backups", nil)
+		}, func(s status) bool { return s.Request != "running" })
+	}
+	switch {
+	case err != nil:
+		return StoredBackup{}, err
+	case s.Request == "failed":
+		return StoredBackup{}, fmt.Errorf("%w, and the server retries it: %s", ErrBackupFailed, s.Error)
+	case s.Request != "succeeded":
+		return StoredBackup{}, fmt.Errorf("%w: the server has restarted or its leader has changed; try again", ErrBackupFailed)
+	}
+	s.Last.Warning = s.Error
+	return s.Last, nil
+}
+
 // Backup writes a consistent copy of the server's data to w, as a tar stream for "harepost
 // restore". It requires Options.AdminToken, which may be a token with ScopeBackup. Options.Timeout
 // limits the wait for the response to start; after that only ctx applies. Backup checks that the

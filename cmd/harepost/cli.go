@@ -56,7 +56,7 @@ type cli struct {
 
 	Accounts       commands.AccountsCmd       `cmd:"" task:"operate" help:"Create and manage accounts. Needs the admin token."`
 	Keys           commands.KeysCmd           `cmd:"" task:"operate" help:"Create, list and revoke the account's API keys."`
-	Backup         commands.BackupCmd         `cmd:"" task:"operate" help:"Back up a running server to a file. Needs a backup token or the admin token."`
+	Backup         commands.BackupCmd         `cmd:"" task:"operate" help:"Back up a running server to a file or --backup-to. Needs a backup token or the admin token."`
 	Cluster        clusterCmd                 `cmd:"" task:"operate" help:"Inspect and manage a cluster."`
 	Outbox         commands.OutboxCmd         `cmd:"" task:"operate" brief:"" help:"Print the SQL of a table from which the server sends."`
 	Sources        commands.SourcesCmd        `cmd:"" task:"operate" brief:"" help:"Inspect outbox tables and streams, and their refused requests (needs the admin token)."`

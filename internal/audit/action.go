@@ -58,6 +58,7 @@ const (
 	OperatorTokenCreated   Action = "operator_token.created"
 	OperatorTokenRevoked   Action = "operator_token.revoked"
 	AdminTokenReplaced     Action = "admin_token.replaced"
+	BackupRequested        Action = "backup.requested"
 	BackupTaken            Action = "backup.taken"
 	SourceRetried          Action = "source.retried"
 	SourcePurged           Action = "source.purged"
@@ -80,7 +81,7 @@ var Actions = []Action{
 	AppCreated, AppUpdated, AppDeleted, EndpointCreated, EndpointUpdated, EndpointSecretRotated, EndpointDeleted,
 	EventTypeCreated, EventTypeUpdated, EventTypeDeleted, EventTypesImported, MessageExpunged, MessageSkipped, AttemptExpunged,
 	PortalTokenIssued, PortalTokensRevoked, OrgTokenIssued, OperatorTokenCreated, OperatorTokenRevoked,
-	AdminTokenReplaced, BackupTaken, SourceRetried, SourcePurged, ScrubStarted, LeadershipTransferred, NodeAdded, NodeRemoved, TrailStarted,
+	AdminTokenReplaced, BackupRequested, BackupTaken, SourceRetried, SourcePurged, ScrubStarted, LeadershipTransferred, NodeAdded, NodeRemoved, TrailStarted,
 }
 
 // Subject returns the part of the name before the dot.

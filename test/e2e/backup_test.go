@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/must"
 )
 
 const testAdminToken = "a-long-and-secret-token"
@@ -62,6 +63,31 @@ func TestBackupsUnderLoadHoldEverything(t *testing.T) {
 		t.Logf("backup %d has all of %d deliveries", i, len(hashes))
 		restored.stop()
 	}
+}
+
+func TestBackupNowWritesIntoTheTargetOrSaysWhyNot(t *testing.T) {
+	t.Parallel()
+	target := filepath.Join(t.TempDir(), "backups")
+	without := operatorOf(t, startServer(t, "--dev", "--admin-token", testAdminToken).URL)
+	without.prints("start it with --backup-to", exitConflict, "backup", "--now")
+	without.prints("takes no FILE", exitUsage, "backup", "--now", "a.tar")
+	without.prints("name the FILE", exitUsage, "backup")
+
+	s := startServer(t, "--dev", "--admin-token", testAdminToken, "--backup-to", target, "--backup-schedule", "0 0 29 2 *")
+	until(t, "the first backup has ended", func() (bool, string) {
+		_, status := s.request("GET", "/v1/backups", testAdminToken, "")
+		return strings.Contains(status, `"location"`) && strings.Contains(status, `"running":false`), status
+	})
+	admin := operatorOf(t, s.URL)
+	file := strings.Fields(admin.prints(target, exitOK, "backup", "--now").Stdout)[0]
+	admin.prints("sound", exitOK, "check", file)
+	if all, _ := filepath.Glob(filepath.Join(filepath.Dir(file), "*.tar")); len(all) != 2 || all[1] != file {
+		t.Errorf("the target has %v, and the command names %s", all, file)
+	}
+
+	must.NoError(t, os.RemoveAll(target))
+	must.NoError(t, os.WriteFile(target, nil, 0o600))
+	admin.prints("the backup failed", exitFailed, "backup", "--now")
 }
 
 func acknowledgedIDs(l *harness.Ledger) (hashes []uint64) {

@@ -16,11 +16,12 @@ import (
 // A run is one try to bring the target up to date.
 type run struct {
 	*Scheduler
-	storeID string
-	series  series
+	isRequested bool // so no earlier backup can stand for it
+	storeID     string
+	series      series
 }
 
-// backUp makes a backup, unless the latest scheduled time has one.
+// backUp makes a backup, unless the latest scheduled time has one and none is requested.
 func (r *run) backUp(ctx context.Context) (err error) {
 	if r.storeID, err = r.Source.StoreID(ctx); err != nil {
 		return err
@@ -32,7 +33,7 @@ func (r *run) backUp(ctx context.Context) (err error) {
 	r.countOtherStores(ctx)
 	foreign := r.findForeign()
 	if checked := r.series.checked(); len(checked) > 0 && foreign == "" {
-		if r.noteLast(checked[0]); r.covers(checked[0], r.Source.Now()) {
+		if r.noteLast(checked[0]); !r.isRequested && r.covers(checked[0], r.Source.Now()) {
 			return nil
 		}
 	}
@@ -40,7 +41,7 @@ func (r *run) backUp(ctx context.Context) (err error) {
 	if foreign == "" {
 		resumed, err = r.resume(ctx)
 	}
-	if err == nil && !resumed {
+	if err == nil && (!resumed || r.isRequested) {
 		err = r.create(ctx)
 	}
 	if err != nil {
@@ -195,7 +196,7 @@ func (r *run) prune(ctx context.Context) error {
 		return err == nil
 	}
 	marks := r.series.orphans
-	for _, e := range r.Keep.surplus(checked, r.Schedule.Zone()) {
+	for _, e := range r.Keep.surplus(checked, r.Schedule) {
 		if remove(e.name) { // first, because a backup without its mark would stay for ever
 			r.Logger.Info("old backup deleted", "backup", r.Target.Locate(e.name))
 			marks = append(marks, e.name+checkedSuffix)

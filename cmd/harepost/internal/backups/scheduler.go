@@ -66,6 +66,8 @@ type progress struct {
 	dueAt    time.Time     // of the next backup
 	running  bool
 
+	request request // the result of the latest Request
+
 	known       map[string]bool // the backups that it has found at first, or made; nil before the first listing
 	otherStores int             // in the target
 
@@ -74,6 +76,18 @@ type progress struct {
 	retryDelay time.Duration
 	retryAt    time.Time // by the monotonic clock; zero unless the last try has failed
 }
+
+// A request is the status of a backup that is made beyond the schedule. It is empty if there is none.
+type request string
+
+const (
+	requestRunning   request = "running"
+	requestSucceeded request = "succeeded"
+	requestFailed    request = "failed" // and retried like a scheduled backup
+)
+
+// isOwed reports whether the latest Request still lacks its backup.
+func (r request) isOwed() bool { return r == requestRunning || r == requestFailed }
 
 // New returns a Scheduler that has not started.
 func New(o Options) *Scheduler { return &Scheduler{Options: o} }
@@ -89,6 +103,17 @@ func (s *Scheduler) Run(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// Request has the leader begin a backup now, also during the delay after a failure. It returns false
+// while a backup is running. A change of the leader drops the request.
+func (s *Scheduler) Request() (accepted bool) {
+	s.update(func(p *progress) {
+		if accepted = !p.running && p.request != requestRunning; accepted {
+			p.request = requestRunning
+		}
+	})
+	return accepted
 }
 
 func (s *Scheduler) update(change func(p *progress)) {
@@ -108,7 +133,7 @@ func (s *Scheduler) isDue() (due bool) {
 		if !p.isLeader || p.dueAt.After(now) && p.last.time.Sub(now) > maxSkew { // the clock was set back
 			p.isLeader, p.dueAt = true, now
 		}
-		due = !now.Before(p.dueAt) && !time.Now().Before(p.retryAt)
+		due = p.request == requestRunning || (p.request.isOwed() || !now.Before(p.dueAt)) && !time.Now().Before(p.retryAt)
 	})
 	return due
 }
@@ -128,17 +153,22 @@ func (s *Scheduler) noteLast(e entry) {
 	})
 }
 
-// try makes a backup if the target lacks one, and records the result.
+// try makes a backup if the target lacks one or one is requested, and records the result.
 func (s *Scheduler) try(ctx context.Context) {
 	ctx, stop := s.whileLeader(ctx)
 	defer stop()
-	s.update(func(p *progress) { p.running = true })
 	r := run{Scheduler: s}
+	s.update(func(p *progress) { p.running, r.isRequested = true, p.request.isOwed() })
 	err := r.backUp(ctx)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := &s.progress
+	if r.isRequested {
+		if p.request = requestSucceeded; err != nil {
+			p.request = requestFailed
+		}
+	}
 	switch p.running = false; {
 	case err == nil:
 		p.failure, p.retryDelay, p.retryAt = nil, 0, time.Time{}

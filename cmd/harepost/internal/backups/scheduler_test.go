@@ -32,6 +32,7 @@ type server struct {
 	offset, leap atomic.Int64
 	follows      atomic.Bool
 	staged       atomic.Int64
+	takes        atomic.Int64 // the duration of a backup
 
 	damagesData, hangs                    atomic.Bool
 	flipsByte, deniesReads, deniesDeletes atomic.Bool
@@ -68,6 +69,7 @@ func (s *server) Stage(ctx context.Context, send func(backup.Manifest, int64, fu
 		return errors.New("the data is damaged")
 	}
 	m := backup.Manifest{CreatedAt: s.Now(), StoreID: s.store}
+	<-time.After(time.Duration(s.takes.Load()))
 	return send(m, 4, func(w io.Writer) error {
 		archive, err := backup.NewWriter(w, m)
 		if s.hangs.Load() {
@@ -340,5 +342,46 @@ func TestBackupThatAnotherServerHasReplacedIsNoticed(t *testing.T) {
 		s.passDays(1)
 		s.expect("27-03-01 27-03-02 27-03-03 27-03-04")
 		s.expectMetrics("harepost_backup_deletion_blocked 1")
+	})
+}
+
+// expectRequest compares the status of the latest request, and the number of backups that have begun.
+func (s *server) expectRequest(want request, staged int64) {
+	s.t.Helper()
+	st := s.Status()
+	must.Equal(s.t, "the request, whether it runs, and the backups begun", []any{st.Request, st.Running, s.staged.Load()}, []any{want, want == requestRunning, staged})
+}
+
+func TestRequestIsRefusedWhileABackupRuns(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, s *server, _ string) {
+		s.takes.Store(int64(time.Minute))
+		must.Equal(t, "two requests", []bool{s.Request(), s.Request()}, []bool{true, false})
+		s.expectRequest(requestRunning, 3)
+		pass(10 * time.Second)
+		must.Equal(t, "a request during the backup", s.Request(), false)
+		pass(time.Hour)
+		s.expectRequest(requestSucceeded, 4)
+		s.expect("27-03-01 27-03-02 27-03-03 27-03-03") // the day's scheduled backup stays
+		must.Equal(t, "the next backup", s.Status().NextAt.Format(time.RFC3339), "2027-03-04T03:00:00Z")
+	})
+}
+
+func TestRequestedBackupIsRetriedAndEndsTheRetryDelay(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, s *server, _ string) {
+		s.deniesReads.Store(true)
+		s.Request()
+		pass(time.Hour)
+		s.expectRequest(requestFailed, 4)
+		s.expectMetrics(`{result="failed"} 6`, "harepost_backup_overdue_seconds 0")
+		s.deniesReads.Store(false)
+		s.Request()
+		pass(pollInterval)
+		s.expectRequest(requestSucceeded, 5) // the first copy is an hour old
+		must.Equal(t, "the error", s.Status().Error, "")
+
+		s.Request()
+		s.follows.Store(true)
+		pass(pollInterval)
+		s.expectRequest("", 5)
 	})
 }

@@ -17,6 +17,7 @@ type Status struct {
 	NextAt  time.Time   `json:"next_at"` // of the next backup, or of the retry
 	Overdue int64       `json:"overdue_seconds"`
 	Running bool        `json:"running"`
+	Request request     `json:"request,omitzero"`
 	Error   string      `json:"error,omitzero"`
 
 	OtherStores int `json:"other_stores,omitzero"`
@@ -35,7 +36,7 @@ func (s *Scheduler) Status() Status {
 	p := s.progress
 	s.mu.Unlock()
 	now := s.Source.Now()
-	st := Status{Target: s.Target.Locate(""), StoreID: p.storeID, NextAt: now, Overdue: int64(p.overdue(now).Seconds()), Running: p.running, OtherStores: p.otherStores}
+	st := Status{Target: s.Target.Locate(""), StoreID: p.storeID, NextAt: now, Overdue: int64(p.overdue(now).Seconds()), Running: p.running || p.request == requestRunning, Request: p.request, OtherStores: p.otherStores}
 	if err := cmp.Or(p.failure, p.blocked); err != nil {
 		st.Error = fmt.Sprintf("%.2000s", err)
 	}

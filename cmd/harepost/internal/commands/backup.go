@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
@@ -20,7 +21,8 @@ import (
 // BackupCmd implements "harepost backup".
 type BackupCmd struct {
 	remote.AdminFlags `embed:""`
-	File              string `arg:"" help:"File to write, or - for standard output."`
+	File              string `arg:"" optional:"" help:"File to write, or - for standard output."`
+	Now               bool   `name:"now" help:"Have the server back up into its --backup-to instead, and wait for that."`
 	Force             bool   `name:"force" help:"Replace FILE if it exists."`
 }
 
@@ -28,7 +30,7 @@ type BackupCmd struct {
 func (c *BackupCmd) Help() string {
 	return `The server keeps running during the backup, which contains everything acknowledged before it began. FILE appears only after the whole backup has been received, verified and synced to disk.
 
-The server can make backups by itself: see --backup-to in "harepost serve --help". A job of your own does not need the admin token: set HAREPOST_ADMIN_TOKEN to a token from "harepost operator-tokens create --scope backup".
+The server can make backups by itself: see --backup-to in "harepost serve --help". With --now it makes one there immediately, and continues if this command is interrupted. A job of your own does not need the admin token: set HAREPOST_ADMIN_TOKEN to a token from "harepost operator-tokens create --scope backup".
 
 --timeout limits the wait for the backup to start, not the transfer.
 
@@ -37,7 +39,14 @@ Protect a backup as you protect the data directory. If the server uses --encrypt
 
 // Run takes the backup.
 func (c *BackupCmd) Run(sh *terminal.Shell) error {
-	if c.File == "-" {
+	switch {
+	case c.Now && (c.File != "" || c.Force):
+		return exit.Usagef("--now writes into the server's --backup-to, so it takes no FILE and no --force")
+	case c.Now:
+		return c.request(sh)
+	case c.File == "":
+		return exit.Usagef("name the FILE to write, or use --now to back up into the server's --backup-to")
+	case c.File == "-":
 		if terminal.IsTerminal(sh.Out) {
 			return exit.Usagef("cannot write a binary backup to a terminal: name a FILE or redirect standard output")
 		}
@@ -61,6 +70,25 @@ func (c *BackupCmd) Run(sh *terminal.Shell) error {
 	fmt.Fprintf(sh.Out, "%s  %s in %d files, as of log index %d, took %s\n", terminal.PainterFor(sh.Out).Bold(c.File),
 		terminal.BytesText(summary.Bytes), summary.Files, summary.Manifest.Index, time.Since(began).Round(time.Millisecond))
 	return nil
+}
+
+// request has the server make a backup, and waits for it.
+func (c *BackupCmd) request(sh *terminal.Shell) error {
+	api, err := c.ProvideSession()
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	b, err := api.BackUpNow(sh.Ctx)
+	if errors.Is(err, client.ErrBackupFailed) {
+		return err
+	} else if err != nil {
+		return c.Explain(err)
+	}
+	if b.Warning != "" {
+		fmt.Fprintln(sh.Err, "warning:", terminal.Printable(b.Warning))
+	}
+	return api.Printf(sh.Out, "%s  %s, took %s\n", terminal.PainterFor(sh.Out).Bold(b.Location), terminal.BytesText(b.Bytes), time.Since(began).Round(time.Millisecond))
 }
 
 // save downloads the backup to a temporary file, syncs it and renames it.

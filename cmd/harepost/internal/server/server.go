@@ -256,6 +256,7 @@ func (srv *Server) apiOptions() api.Options {
 		ResponseBytes:       srv.cfg.MaxResponseBytes,
 		Sources:             strings.Fields(strings.Join(srv.cfg.Sources, " ")),
 		Backups:             srv.backupStatus,
+		BackUpNow:           func() bool { return srv.backups.Request() },
 		Metrics:             srv.writeMetrics,
 		Logger:              srv.log,
 	}
