@@ -197,8 +197,8 @@ func (s *Server) handleOnLeader(c *web.Call) error {
 	}
 }
 
-// explainMissingRoute returns an error if the leader has refused a forwarded call because its release
-// lacks the route. The status stays, because clients fall back on it.
+// explainMissingRoute returns a 409 if the leader has refused a forwarded call because its release
+// lacks the route. With a 404, a client would take the call's object for deleted.
 func (s *Server) explainMissingRoute(c *web.Call, leader string) error {
 	status := c.HTTP.Response.StatusCode()
 	if status != fasthttp.StatusNotFound && status != fasthttp.StatusMethodNotAllowed {
@@ -211,17 +211,14 @@ func (s *Server) explainMissingRoute(c *web.Call, leader string) error {
 	if v := versions[leader]; v == "" || v == versions[cluster.Node] {
 		return nil
 	}
-	missing := &problem.Problem{
-		Status:  fasthttp.StatusMethodNotAllowed,
-		Message: "the leader's release lacks this route",
-		Detail:  "nothing was done; upgrade node " + leader + ", and try again when all nodes are upgraded",
-	}
 	if status == fasthttp.StatusNotFound { // or only the object is missing
-		if missing.Status, _ = s.askLeader(nil, fasthttp.MethodOptions, string(c.HTTP.URI().PathOriginal())); missing.Status != status {
+		// No route has this method, so a known path gets 405. Under /api/v1, OPTIONS succeeds for any path.
+		if probed, _ := s.askLeader(nil, fasthttp.MethodTrace, string(c.HTTP.URI().PathOriginal())); probed != status {
 			return nil
 		}
 	}
-	return missing
+	c.HTTP.Response.Header.Del(fasthttp.HeaderAllow)
+	return web.UpgradeNeeded("nothing was done, because the leader's release " + versions[leader] + " lacks this route: upgrade node " + leader)
 }
 
 // leaderUnreachable returns the error for a leader that is known but cannot be reached. It logs the

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -173,40 +174,63 @@ func TestProxyForwardsRequestTargetUnchanged(t *testing.T) {
 	}
 }
 
-// A follower forwards a large body even if it does not know the key. The leader checks the key.
+// The leader is a real server, from whose router some routes are removed.
 func TestProxyNamesALeaderThatLacksTheRoute(t *testing.T) {
 	t.Parallel()
-	c := following("n2")
-	c.otherVersion = "0.2.0"
-	c.reply = func(_ context.Context, req *fasthttp.Request, resp *fasthttp.Response) error {
-		switch resp.SetBodyString(`{"error":"not found"}`); {
-		case !strings.HasPrefix(string(req.Header.RequestURI()), "/v1/deliveries/"):
-			resp.SetStatusCode(404)
-		case req.Header.IsOptions():
-			resp.SetStatusCode(204)
-		case req.Header.IsPatch():
-			resp.SetStatusCode(405)
-		default:
-			resp.SetStatusCode(404)
+	leader, follower, c, _ := startPair(t)
+	key := follower.account()
+	lacking := []string{"GET /v1/schedules/{id}", "PUT /v1/schedules/{id}", "GET /v1/conditions", "GET /v2/logs",
+		"GET /api/v1/app/{app}/conditions", "GET /v1/fan-out/app/{app}/conditions", "PATCH /api/v1/app/{app}"}
+	dialects := map[*web.Dialect]bool{}
+	var older []*web.Dialect
+	for _, r := range leader.router.Resources {
+		if d := *r.Dialect; !dialects[r.Dialect] {
+			d.Routes = slices.DeleteFunc(slices.Clone(d.Routes), func(r web.Route) bool { return slices.Contains(lacking, r.Method+" "+r.Path) })
+			dialects[r.Dialect], older = true, append(older, &d)
 		}
-		resp.Header.SetContentType("application/json")
-		resp.Header.SetBytesV(web.HeaderRequestID, req.Header.Peek(web.HeaderRequestID))
-		return nil
 	}
-	s := startFollower(t, c)
-	const delivery = "/v1/deliveries/hr_06h0nb0n4r000ey7c6ak1gjkk8"
-	s.do("GET", "/v1/schedules/a", "key", "").refused(404, "upgrade node n2")
-	s.do("GET", "/v2/queues", "key", "").refused(404, "upgrade node n2")
-	req, _ := http.NewRequest("PATCH", "http://"+s.addr+delivery, nil) // the document of this release has no 405 here
-	resp, err := s.client.Do(req)
+	old, err := New(leader.env.Engine, leader.o)
 	must.NoError(t, err)
-	defer resp.Body.Close()
-	if body, _ := io.ReadAll(resp.Body); resp.StatusCode != 405 || !strings.Contains(string(body), "upgrade node n2") {
-		t.Errorf("PATCH: %d %s", resp.StatusCode, body)
+	t.Cleanup(func() { must.NoError(t, old.Shutdown(context.Background())) })
+	old.router = web.NewRouter(older...)
+	p := servePeers(t, &testServer{Server: old})
+	c.change(func() { c.otherVersion, c.reply = "0.3.0", p.reply })
+
+	const ours, svix = `{"error":"not possible before all nodes`, `{"code":"conflict","detail":"not possible before all nodes`
+	for _, want := range []struct {
+		request string
+		status  int
+		begins  string
+	}{
+		{"GET /v1/conditions", 409, ours},
+		{"PUT /v1/schedules/a", 409, ours},
+		{"GET /v2/logs", 409, ours},
+		{"GET /api/v1/app/a/conditions", 409, svix},
+		{"GET /v1/fan-out/app/a/conditions", 409, svix},
+		{"PATCH /api/v1/app/a", 409, svix},
+		{"DELETE /v1/schedules/a", 404, `{"error":"not found"`},
+		{"GET /v2/topics/a", 404, `{"error":`},
+		{"GET /api/v1/app/a", 404, `{"code":"not_found"`},
+		{"GET /v1/fan-out/app/a", 404, `{"code":"not_found"`},
+		{"GET /v1/nothing", 404, `{"error":"not found"`},
+		{"GET /v2/nothing", 404, `{"error":`},
+		{"GET /api/v1/nothing", 404, `{"code":"not_found","detail":"Harepost has no such route`},
+	} {
+		method, path, _ := strings.Cut(want.request, " ")
+		req, _ := http.NewRequest(method, "http://"+follower.addr+path, nil) // the documents have no 409 for these
+		req.Header.Set("Authorization", "Bearer "+key)
+		resp, err := follower.client.Do(req)
+		must.NoError(t, err)
+		body, _ := io.ReadAll(resp.Body)
+		resp.Body.Close()
+		if text := string(body); resp.StatusCode != want.status || !strings.HasPrefix(text, want.begins) ||
+			strings.Contains(text, "release 0.3.0 lacks this route: upgrade node n2") != (want.status == 409) || resp.Header.Get("Allow") != "" {
+			t.Errorf("%s: %d %v %s", want.request, resp.StatusCode, resp.Header, text)
+		}
 	}
-	s.do("GET", delivery, "key", "").refused(404, "not found")
 }
 
+// A follower forwards a large body even if it does not know the key. The leader checks the key.
 func TestProxyLargeBatch(t *testing.T) {
 	t.Parallel()
 	_, follower, _, p := startPair(t)

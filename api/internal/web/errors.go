@@ -114,11 +114,7 @@ func (e *Env) Problem(err error) *problem.Problem {
 			RetryAfter: max(limited.RetryAfter, time.Second),
 		}
 	case errors.As(err, &upgrade):
-		return &problem.Problem{
-			Status:  fasthttp.StatusConflict,
-			Message: "not possible before all nodes of the cluster are upgraded",
-			Detail:  upgrade.Error(),
-		}
+		return UpgradeNeeded(upgrade.Error())
 	case errors.Is(err, engine.ErrOverloaded) && syserr.DiskFull(err):
 		return &problem.Problem{
 			Status:     fasthttp.StatusServiceUnavailable,
@@ -151,6 +147,11 @@ func (e *Env) Problem(err error) *problem.Problem {
 		}
 	}
 	return &problem.Problem{Status: fasthttp.StatusInternalServerError, Message: "internal error", Cause: err}
+}
+
+// UpgradeNeeded returns the response to a request that an older node prevents. detail names the node.
+func UpgradeNeeded(detail string) *problem.Problem {
+	return &problem.Problem{Status: fasthttp.StatusConflict, Message: "not possible before all nodes of the cluster are upgraded", Detail: detail}
 }
 
 // inField returns the beginning of a detail about a callback's target, or "" for a send's.
