@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/harepost/harepost/engine"
 )
@@ -172,4 +174,23 @@ func TestSchedulePreviewShowsLocalTimes(t *testing.T) {
 	for query, want := range map[string]string{"+*": "invalid cron", "&timezone=x": "invalid timezone", "&count=101": "invalid count", "&after=9999-01-01T00:00:00Z": "invalid after"} {
 		s.do("GET", path+query, key, "").refused(400, want)
 	}
+}
+
+func TestSupportKeyRunsAScheduleOnceAfterAMissedRun(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newMatrixWorld(t)
+		support := caller{token: w.post(w.shop.key, "/v1/keys", `{"scope":"support"}`)["api_key"]}
+		run := "/v1/schedules/" + w.post(w.shop.key, "/v1/schedules", `{"cron":"* * * * *","send":{"target":"https://`+quietHost+`/"}}`)["id"] + "/run"
+		account := "/v1/accounts/" + w.shop.ids["{account}"]
+		for _, later := range []time.Duration{time.Minute, 11 * time.Minute} { // then the miss has left the list of runs
+			w.call(support, "POST", run, "").refused(403, "no missed run")
+			w.call(caller{token: adminToken}, "PATCH", account, `{"suspended":true}`).want(200)
+			time.Sleep(3 * time.Minute)
+			w.call(caller{token: adminToken}, "PATCH", account, `{"suspended":false}`).want(200)
+			time.Sleep(later)
+			w.call(support, "POST", run, "").want(202)
+		}
+		w.call(support, "POST", run, "").refused(403, "no missed run")
+	})
 }

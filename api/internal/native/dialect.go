@@ -71,7 +71,7 @@ func (h *Handlers) routes() []web.Route {
 		{Method: "DELETE", Path: schedulePath, Access: Account, Scope: web.Full, Handle: h.deleteSchedule},
 		{Method: "POST", Path: schedulePath + "/pause", Access: Account, Scope: web.Full, Handle: h.setSchedulePaused(true)},
 		{Method: "POST", Path: schedulePath + "/resume", Access: Account, Scope: web.Full, Handle: h.setSchedulePaused(false)},
-		{Method: "POST", Path: schedulePath + "/run", Access: Account, Scope: web.Full, Handle: h.runSchedule},
+		{Method: "POST", Path: schedulePath + "/run", Access: Account, Scope: web.Support, Handle: h.runSchedule},
 		{Method: "GET", Path: "/v1/schedule-preview", Access: Account, Scope: web.Read, Handle: h.previewSchedule},
 		{Method: "GET", Path: "/v1/domains", Access: Account, Scope: web.Read, Handle: h.ListDomains},
 		{Method: "POST", Path: "/v1/domains", Access: Account, Scope: web.Full, Handle: h.AddDomain},

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"encoding/base64"
 	"errors"
+	"slices"
 	"strconv"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -230,6 +232,9 @@ func (h *Handlers) setSchedulePaused(paused bool) web.Handler {
 // runSchedule handles POST /v1/schedules/{id}/run, and responds like a send.
 func (h *Handlers) runSchedule(c *web.Call) error {
 	w, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), h.MaxWarnings)
+	if err == nil && c.Caller.Scope != web.Full {
+		err = h.requireMissedRun(c)
+	}
 	if err != nil {
 		return err
 	}
@@ -239,4 +244,21 @@ func (h *Handlers) runSchedule(c *web.Call) error {
 	}
 	jsonenc.Write(c.HTTP, fasthttp.StatusAccepted, sendreq.AppendReceipt(nil, "", engine.Receipt{ID: id, CreatedAt: id.Time()}, w))
 	return nil
+}
+
+// requireMissedRun returns an error unless the schedule has missed a run since its last one on request.
+// The scope support makes up for a run, but adds none.
+func (h *Handlers) requireMissedRun(c *web.Call) error {
+	s, err := h.Engine.Schedules().Get(h.Context, c.Account, c.PathValue("id"), engine.ScheduleReadOptions{AllRuns: true})
+	if err != nil {
+		return err
+	}
+	isMissed := h.Engine.Now().Sub(s.MissedAt).Abs() < 24*time.Hour // frequent runs displace the entry sooner
+	for _, r := range slices.Backward(s.Recent) {
+		isMissed = !r.Manual && (isMissed || r.Outcome == "missed")
+	}
+	if isMissed {
+		return nil
+	}
+	return c.Caller.RequireBecause(web.Full, "the schedule has no missed run to make up for")
 }

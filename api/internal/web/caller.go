@@ -17,7 +17,7 @@ const (
 	NoScope Scope = "none"    // of a route that needs no credentials
 	Send    Scope = "send"    // sends and messages
 	Read    Scope = "read"    // reads, without secrets and credentials
-	Support Scope = "support" // Read, replays and resends
+	Support Scope = "support" // Read, replays, resends, and what ends a blocked order or a missed run
 	Backup  Scope = "backup"  // the operator's backups
 	Full    Scope = "full"
 )
@@ -67,7 +67,10 @@ func (c *Caller) IsOperator() bool { return c.Kind == AdminToken || c.Kind == Op
 
 // Require returns a 403 unless the caller's scope covers need. The server calls it with the route's
 // scope. A handler calls it for a part of a request that needs more.
-func (c *Caller) Require(need Scope) error {
+func (c *Caller) Require(need Scope) error { return c.RequireBecause(need, "") }
+
+// RequireBecause is Require with the reason why this request needs more than its route.
+func (c *Caller) RequireBecause(need Scope, reason string) error {
 	if c.Scope.Covers(need) {
 		return nil
 	}
@@ -80,6 +83,9 @@ func (c *Caller) Require(need Scope) error {
 		}
 	case PortalToken:
 		subject = "the key that made this token"
+	}
+	if reason != "" {
+		needed += ", because " + reason
 	}
 	return &problem.Problem{
 		Status:  fasthttp.StatusForbidden,

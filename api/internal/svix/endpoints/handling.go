@@ -45,7 +45,7 @@ func handlingRoutes(one string) []rest.Route {
 		get("/signature-secret", getFormatSecret), change("PUT", "/signature-secret", rest.ManageEndpointSecret, putFormatSecret),
 		remove("/signature-secret", rest.ManageEndpointSecret, func(e *fanout.Endpoint) { e.FormatSecrets = nil }),
 		get("/order", getOrder), change("PUT", "/order", rest.ManageEndpoint, putOrder),
-		change("POST", "/order/skip", rest.ManageEndpoint, withEndpoint(skipFirst)),
+		{Method: "POST", Path: one + "/order/skip", Access: rest.ManageEndpoint, Scope: web.Support, Handler: withEndpoint(skipFirst)},
 	}
 }
 

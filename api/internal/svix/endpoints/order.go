@@ -6,6 +6,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/fanout"
 )
 
@@ -76,8 +77,25 @@ func skipFirst(c *rest.Call, e *fanout.Endpoint) error {
 	if id, ok := fanout.MessagePrefix.Parse(ref); ok { // its delivery can outlive it
 		m.ID, err = id, nil
 	}
+	if err == nil && c.Caller.Scope != web.Full {
+		err = requireFailedFirst(c, e, m.ID)
+	}
 	if err != nil {
 		return err
 	}
 	return c.NoContent(c.Engine.Receivers().Skip(c.Context, c.Account, e, m.ID))
+}
+
+// requireFailedFirst returns an error unless a message is the first of its order and has failed. The
+// scope support could otherwise cancel a whole backlog, one message after the other.
+func requireFailedFirst(c *rest.Call, e *fanout.Endpoint, message fanout.ID) error {
+	switch o, err := c.Engine.Receivers().Order(c.Account, e.ID); {
+	case err != nil:
+		return err
+	case o.Head == nil || fanout.IDOf(o.Head.Message.ID) != message:
+		return &rest.Error{Status: fasthttp.StatusConflict, Detail: "nothing was skipped: the message is not the first in the endpoint's order, so read the order again"}
+	case !o.Blocked && o.Head.Cause() == "":
+		return c.Caller.RequireBecause(web.Full, "the message has not failed")
+	}
+	return nil
 }

@@ -87,6 +87,25 @@ func TestEachRemedyReleasesABlockedEndpoint(t *testing.T) {
 	s.stopAndCheck()
 }
 
+func TestSupportKeySkipsOnlyAMessageThatHasFailed(t *testing.T) {
+	s, _ := serve(t, svixuser.Retries("none"))
+	org := s.newAccount()
+	support := org.Root().Post("/v1/keys", `{"scope":"support"}`).Is(201).Text("api_key")
+	app, ep, r, m := blocked(org)
+	skip := func(msg svixuser.Resource) svixuser.Response {
+		return ep.As(support).Post("/order/skip", `{"msgId":%q}`, msg.ID)
+	}
+	org.Root().Post("/v1/destinations/flow:"+ep.ID+"/pause", "").Is(200)
+	skip(m[1]).Fails(409, "conflict")
+	ep.As(app.As(support).CustomerToken()).Post("/order/skip", `{"msgId":%q}`, m[0].ID).Is(403)
+	skip(m[0]).Is(204)
+	skip(m[0]).Fails(409, "conflict")
+	awaitFirst(ep, m[1], "pending")
+	skip(m[1]).Is(403).Mentions("has not failed")
+	org.Root().Post("/v1/destinations/flow:"+ep.ID+"/resume", "").Is(200)
+	wantOrder(r, m...)
+}
+
 func TestBlockedMessagesEndWithTheirEndpoint(t *testing.T) {
 	s, org := serve(t, svixuser.Retries("none"))
 	_, disabled, r, m := blocked(org)
@@ -105,13 +124,16 @@ func TestBlockedMessagesEndWithTheirEndpoint(t *testing.T) {
 }
 
 func TestRetryingMessageCanBeSkipped(t *testing.T) {
-	_, org := serve(t, svixuser.Retries("1h"))
-	app, ep, r := svixuser.Subscribe(org, 500, 200)
+	s, _ := serve(t, svixuser.Retries("1h"))
+	org := s.newAccount()
+	app, ep, r := svixuser.Subscribe(org, 500, 500, 200)
 	ep.Put("/order", `{"ordered":true}`).Is(204)
-	first, second := app.Send("a"), app.Send("a")
+	first, second, third := app.Send("a"), app.Send("a"), app.Send("a")
 	awaitFirst(ep, first, "retrying").Field("first").Time("nextAttempt")
 	ep.As(app.CustomerToken()).Post("/order/skip", `{"msgId":%q}`, first.ID).Is(204)
-	wantOrder(r, first, second)
+	awaitFirst(ep, second, "retrying")
+	ep.As(org.Root().Post("/v1/keys", `{"scope":"support"}`).Text("api_key")).Post("/order/skip", `{"msgId":%q}`, second.ID).Is(204)
+	wantOrder(r, first, second, third)
 }
 
 func TestOrderHoldsThroughFailuresResendsAndRestarts(t *testing.T) {
