@@ -4,6 +4,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/harepost/harepost/engine/internal/destinations"
+	"github.com/harepost/harepost/engine/internal/queues"
+	"github.com/harepost/harepost/engine/internal/schedules"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/phrase"
 )
@@ -25,6 +28,11 @@ func (e *Engine) newBoard() *condition.Board {
 	b.Register("node", condition.Node, e.reportNode)
 
 	// Destinations, queues and schedules.
+	b.Register("accounts", condition.Accounts, e.accounts.ReportSuspended)
+	b.Register("destinations", condition.Accounts, destinations.NewReporter(e.destinations, e.stats).Report)
+	b.Register("dead letters", condition.Accounts, e.reads.ReportDeadLetters)
+	b.Register("queues", condition.Accounts, queues.Reporter(e.queues))
+	b.Register("schedules", condition.Accounts, schedules.Reporter(e.schedules))
 
 	// Endpoints and orders.
 	b.Register("endpoints", condition.Apps, e.customers.ReportEndpoints)

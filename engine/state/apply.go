@@ -53,6 +53,20 @@ type Entry struct {
 	kind    command.Kind
 	payload wire.Reader
 	message *command.Message
+
+	attempt attemptRecords // set by Apply
+}
+
+// attemptRecords has the results of Entry.AttemptRecords.
+type attemptRecords struct {
+	destination       uint64
+	delivery, attempt []byte
+}
+
+// AttemptRecords returns the destination of an applied attempt, and the encoded records of its
+// delivery and of itself. The records are nil unless the delivery was pending. The caller must not keep them.
+func (e *Entry) AttemptRecords() (destination uint64, delivery, attempt []byte) {
+	return e.attempt.destination, e.attempt.delivery, e.attempt.attempt
 }
 
 // Message returns the command of a staged entry that accepts a message, or nil.
@@ -233,6 +247,8 @@ type writeBatch struct {
 	turns  []Requeued // callbacks created and ordered deliveries unblocked since the last reportTurns
 	paused bool       // the attempt being applied belongs to a paused queue
 
+	attempt attemptRecords // of the attempt being applied
+
 	erases bool // it erases content, although its commands usually do not
 
 	measure *int64 // in a dry run, sums the disk size of the ranges; otherwise nil
@@ -362,8 +378,9 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 			return err
 		}
 		succeeded := c.Status == delivery.Delivered
-		ap.messages.attempted, b.paused = fanout.ID{}, false
+		ap.messages.attempted, b.paused, b.attempt = fanout.ID{}, false, attemptRecords{}
 		e.Ignored, err = ap.applyAttempt(b, &c)
+		e.attempt = b.attempt
 		e.Attempted = Attempted{c.Account, c.Status, c.UpdatedAt, delivery.ReadLatency(c.Record), c.NextDue, succeeded, ap.messages.attempted, b.paused}
 		if err != nil || e.Ignored {
 			return err

@@ -162,6 +162,7 @@ func (ap *applier) removePending(b *writeBatch, was *keys.Place, next delivery.S
 // writeAttemptResult writes the row under its new status and queues the next attempt, if any.
 func (ap *applier) writeAttemptResult(b *writeBatch, c *command.Attempt, w *delivery.Row, body []byte, destination uint64) error {
 	p := keys.PlaceOf(c.Account, c.Status, c.ID, c.UpdatedAt)
+	b.attempt = attemptRecords{destination, w.Record, c.Record}
 	if c.Status.Final() {
 		b.pending--
 		ap.buf = delivery.AppendRow(ap.buf[:0], w)

@@ -116,6 +116,8 @@ var (
 		"Repair the receiver; its deliveries are retried until they run out of attempts."})
 	DestinationBehind = declare(Kind{"destination_behind", Warning, Account, false, "destination", "Falling behind",
 		"Raise its parallelism, if the receiver can handle more."})
+	DestinationLimited = declare(Kind{"destination_limited", Notice, Account, false, "destination", "Behind at its limit",
+		"Raise its parallelism, unless that limit is intended."})
 	DeliveriesOverdue = declare(Kind{"deliveries_overdue", Warning, Account, false, "destination", "Deliveries overdue",
 		"Look at what the oldest delivery waits for."})
 	OrderBlocked = declare(Kind{"order_blocked", Warning, Account, false, "order", "Order blocked",

@@ -61,10 +61,18 @@ func note(s *record.Schedule, r record.Run, now time.Time) record.Run {
 	if len(s.Recent) > 0 && r.Outcome != record.RunMade && s.Recent[0].Outcome == r.Outcome && s.Recent[0].Reason == r.Reason {
 		s.Recent[0].Count += r.Count
 	} else {
-		s.Recent = slices.Insert(s.Recent[:min(len(s.Recent), maxRecent-1)], 0, r)
+		older := s.Recent
+		s.Recent = slices.Concat([]record.Run{r}, older[:min(len(older), maxRecent-1)])
+		// The run that has made up for a miss must stay for as long as the miss would be reported.
+		if i := makeUpRun(older); i >= maxRecent-1 && now.Sub(s.MissedAt).Abs() < missedFor && !r.Manual && !isMissedRun(r) {
+			s.Recent = append(s.Recent, older[i])
+		}
 	}
 	return r
 }
+
+// listedRuns returns the consecutive runs in a schedule's list, without one that note has kept beyond them.
+func listedRuns(s *record.Schedule) []record.Run { return s.Recent[:min(len(s.Recent), maxRecent)] }
 
 // missDue counts the times that have passed as missed, before a change replaces them. It returns
 // their number.

@@ -122,7 +122,7 @@ func (s *Service) view(k key, v *record.Schedule, o ReadOptions) (view Schedule,
 			view.Upcoming = append(view.Upcoming, at)
 		}
 	}
-	for _, r := range v.Recent {
+	for _, r := range listedRuns(v) {
 		status, err := s.statusOf(k.account, r.Delivery)
 		if err != nil {
 			return Schedule{}, err

@@ -30,6 +30,7 @@ type Collector struct {
 	// The applier takes mu once for each commit. Other goroutines hold it for one series at a time.
 	mu       sync.Mutex
 	series   map[account.ID]*series
+	lanes    map[account.ID]*laneResults
 	since    time.Time // see Report.CountedSince
 	caughtUp bool      // every further entry is new
 	dirty    bool      // changed since the last save
@@ -37,7 +38,7 @@ type Collector struct {
 
 // New returns an empty Collector that keeps its file in dir.
 func New(c *core.Core, fs vfs.FS, dir string) *Collector {
-	return &Collector{core: c, fs: fs, dir: dir, series: make(map[account.ID]*series), since: c.Timestamp()}
+	return &Collector{core: c, fs: fs, dir: dir, series: make(map[account.ID]*series), lanes: make(map[account.ID]*laneResults), since: c.Timestamp()}
 }
 
 // Count counts applied entries. Entries with the same index must be passed together.
@@ -52,6 +53,9 @@ func (c *Collector) Count(entries []state.Entry) {
 		ev, ok := eventOf(e)
 		if !ok {
 			continue
+		}
+		if ev.Endpoint.IsZero() {
+			c.countResult(e)
 		}
 		if ev.Account != last {
 			last, own = ev.Account, c.seriesOf(ev.Account)

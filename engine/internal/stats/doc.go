@@ -14,4 +14,6 @@
 // A series with messages also ranks its applications by messages and its endpoints by failed
 // attempts, with a bounded number of counters for each hour. And it knows the endpoints whose last
 // attempt has failed, because an endpoint that is down may have too few attempts to be ranked.
+//
+// The destinations of sends have no history, so their runs of failures are kept here; see [FailingLane].
 package stats

@@ -34,13 +34,19 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Load reads the saved statistics, and logs a failure. Call it before any other method.
 func (c *Collector) Load() {
-	path := c.fs.PathJoin(c.dir, fileName)
-	if err := c.readFile(path); err != nil && !oserror.IsNotExist(err) {
-		c.core.Logger.Warn("the saved statistics cannot be read and start empty; deliveries are not affected", "file", path, "error", err)
+	for name, decode := range map[string]func([]byte) error{fileName: c.decode, lanesFileName: c.decodeLanes} {
+		path := c.fs.PathJoin(c.dir, name)
+		if err := c.readFile(path, decode); err != nil && !oserror.IsNotExist(err) {
+			c.core.Logger.Warn("the saved statistics cannot be read and start empty; deliveries are not affected", "file", path, "error", err)
+		}
 	}
 }
 
-func (c *Collector) readFile(path string) error {
+func appendChecksum(b []byte) []byte {
+	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
+}
+
+func (c *Collector) readFile(path string, decode func([]byte) error) error {
 	f, err := c.fs.Open(path)
 	if err != nil {
 		return err
@@ -54,7 +60,7 @@ func (c *Collector) readFile(path string) error {
 	if end < 0 || crc32.Checksum(b[:end], castagnoli) != binary.BigEndian.Uint32(b[end:]) {
 		return errors.New("the checksum does not match")
 	}
-	return c.decode(b[:end])
+	return decode(b[:end])
 }
 
 // decode loads a file without its checksum. After an error, c is unchanged.
@@ -85,13 +91,17 @@ func (c *Collector) decode(b []byte) error {
 // Save writes the statistics if they have changed. Calls must not overlap.
 func (c *Collector) Save() error {
 	c.mu.Lock()
-	dirty := c.dirty
+	dirty, hasLanes := c.dirty, len(c.lanes) > 0
 	c.dirty = false
 	c.mu.Unlock()
-	if !dirty {
-		return nil
+	var err error
+	if dirty {
+		err = c.writeFile(fileName, c.encode)
 	}
-	if err := c.writeFile(); err != nil {
+	if dirty || hasLanes { // lanes expire without a change
+		err = errors.Join(err, c.writeFile(lanesFileName, c.encodeLanes))
+	}
+	if err != nil {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.dirty = true
@@ -100,17 +110,17 @@ func (c *Collector) Save() error {
 	return nil
 }
 
-func (c *Collector) writeFile() error {
+func (c *Collector) writeFile(name string, encode func(io.Writer) error) error {
 	if err := c.fs.MkdirAll(c.dir, 0o700); err != nil {
 		return err
 	}
-	path := c.fs.PathJoin(c.dir, fileName)
+	path := c.fs.PathJoin(c.dir, name)
 	temporary := path + ".tmp"
 	f, err := c.fs.Create(temporary, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(c.encode(f), f.Sync(), f.Close()); err != nil {
+	if err := errors.Join(encode(f), f.Sync(), f.Close()); err != nil {
 		return errors.Join(err, c.fs.Remove(temporary))
 	}
 	if err := c.fs.Rename(temporary, path); err != nil {

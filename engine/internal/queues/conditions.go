@@ -1,0 +1,46 @@
+package queues
+
+import (
+	"fmt"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/phrase"
+	"github.com/harepost/harepost/internal/queue"
+)
+
+// Reporter returns the reporter of queues. It is no method, because package engine exports those.
+func Reporter(s *Service) condition.Reporter {
+	return func(survey *condition.Survey) error {
+		var failure error
+		for _, a := range s.core.AccountsOf(survey) {
+			list, err := s.List(a)
+			for i := range list {
+				report(survey, a, &list[i])
+			}
+			if err != nil {
+				failure = fmt.Errorf("read the queues of %s: %w", a, err)
+			}
+		}
+		return failure
+	}
+}
+
+// report adds the condition of a queue, if it has one. The batch that ends a turn gives the next, so
+// a backlog without a turn would never move.
+func report(survey *condition.Survey, a account.ID, q *queue.Queue) {
+	survey.Examined(1)
+	if !q.Paused && (q.Lag == 0 || q.Active > 0) {
+		return
+	}
+	c := condition.Condition{Subject: condition.Subject{Type: condition.OfQueue, ID: q.Name, Account: uint64(a)}, Count: q.Lag}
+	waiting := phrase.Plural(q.Lag, "delivery waits", "deliveries wait")
+	if q.Paused {
+		c.Kind, c.Since, c.Command = condition.QueuePaused, q.UpdatedAt, condition.Command("queues resume", q.Name)
+		c.Cause = fmt.Sprintf("The queue %s is paused; %s.", q.Name, waiting)
+	} else {
+		c.Kind, c.Command = condition.DeliveriesOverdue, condition.Command("queues get", q.Name)
+		c.Cause = fmt.Sprintf("No delivery of the queue %s has its turn; %s.", q.Name, waiting)
+	}
+	survey.Add(c)
+}

@@ -1,0 +1,270 @@
+package stats
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/engine/wire"
+)
+
+const (
+	// SuccessMemory is how long the last success of a lane without failures is known at least.
+	SuccessMemory = time.Minute
+
+	maxLanes      = 1 << 15 // of an account, in each map of its laneResults
+	maxURLStreaks = 8       // of a lane
+)
+
+// A Streak is a run of failed attempts without a success. Its times are Unix milliseconds.
+type Streak struct {
+	First, Last int64 // 0 if there is no failure
+	RetryAt     int64 // the latest retry that the failures have planned, or 0
+	Code        string
+	HTTPStatus  int // of the last failure, as is Code
+}
+
+func (s *Streak) add(at *state.Attempted, code string, status int) {
+	s.First, s.Last, s.HTTPStatus = min(cmp.Or(s.First, at.At), at.At), at.At, status
+	if at.Status == delivery.Retrying {
+		s.RetryAt = max(s.RetryAt, at.NextDue)
+	}
+	if code != s.Code {
+		s.Code = strings.Clone(code)
+	}
+}
+
+// isExpired reports whether a day has passed since the last failure and its retry.
+func (s *Streak) isExpired(now int64) bool {
+	return now-max(s.Last, s.RetryAt) > Buckets*BucketLength.Milliseconds()
+}
+
+// A URLStreak is the streak of one URL of a lane.
+type URLStreak struct {
+	Streak
+	URL      uint64 // its hash
+	Isolated bool   // another URL has succeeded between two of its failures
+}
+
+// A FailingLane is a lane of sends with a URL whose last attempt has failed.
+type FailingLane struct {
+	state.Lane
+	Name        lane.Name
+	LastSuccess int64  // Unix milliseconds; 0 if it is not known
+	Whole       Streak // since the last success of any URL
+	URLs        []URLStreak
+}
+
+// laneResults has the last results of an account's lanes of sends, by destination. Counting the end
+// of the log again leaves it as it is, so it needs no index.
+type laneResults struct {
+	succeededAt map[uint64]int64
+	failing     map[uint64]*FailingLane
+}
+
+func (c *Collector) resultsOf(a account.ID) *laneResults {
+	r := c.lanes[a]
+	if r == nil {
+		r = &laneResults{make(map[uint64]int64), make(map[uint64]*FailingLane)}
+		c.lanes[a] = r
+	}
+	return r
+}
+
+// countResult notes the attempt of a send. The caller holds mu.
+func (c *Collector) countResult(e *state.Entry) {
+	at := &e.Attempted
+	destination, record, attempt := e.AttemptRecords()
+	if record == nil {
+		return
+	}
+	r := c.resultsOf(at.Account)
+	f := r.failing[destination]
+	if at.Succeeded && f == nil {
+		r.noteSuccess(destination, at.At)
+		return
+	}
+	url, _ := delivery.ReadURLHash(record) // the attempt has decoded the record
+	isURL := func(s URLStreak) bool { return s.URL == url }
+	if at.Succeeded {
+		if f.LastSuccess, f.Whole, f.URLs = at.At, (Streak{}), slices.DeleteFunc(f.URLs, isURL); len(f.URLs) == 0 {
+			delete(r.failing, destination)
+			r.noteSuccess(destination, at.At)
+		}
+		return
+	}
+	made := delivery.ReadAttempt(new(wire.NewReader(attempt)))
+	code, _, _ := strings.Cut(made.Error, ":")
+	if code == "expired" || code == "canceled" { // no request was due
+		return
+	}
+	if f == nil {
+		f = r.beginFailing(state.Lane{Account: at.Account, Destination: destination}, record)
+	}
+	i := slices.IndexFunc(f.URLs, isURL)
+	if i < 0 {
+		i = f.addURL(url)
+	}
+	s := &f.URLs[i]
+	s.Isolated = s.Isolated || s.First != 0 && s.First < f.LastSuccess && f.LastSuccess <= at.At
+	s.add(at, code, made.HTTPStatus)
+	f.Whole.add(at, code, made.HTTPStatus)
+}
+
+func (r *laneResults) noteSuccess(destination uint64, at int64) {
+	makeSpace(r.succeededAt)
+	r.succeededAt[destination] = at
+}
+
+// beginFailing adds the lane of a delivery's record to the failing ones.
+func (r *laneResults) beginFailing(l state.Lane, record []byte) *FailingLane {
+	var rec delivery.Record
+	_ = (&delivery.Row{Record: record}).DecodeRecord(&rec) // the attempt has decoded it
+	makeSpace(r.failing)
+	r.failing[l.Destination] = &FailingLane{Lane: l, Name: lane.NameOf(&rec), LastSuccess: r.succeededAt[l.Destination]}
+	return r.failing[l.Destination]
+}
+
+// makeSpace deletes an arbitrary lane from a full map.
+func makeSpace[V any](m map[uint64]V) {
+	if len(m) < maxLanes {
+		return
+	}
+	for destination := range m {
+		delete(m, destination)
+		return
+	}
+}
+
+// addURL returns the index of a new streak. In a full list it replaces the one that is the least
+// likely to last.
+func (f *FailingLane) addURL(url uint64) int {
+	if len(f.URLs) == maxURLStreaks {
+		weakest := slices.MinFunc(f.URLs, func(x, y URLStreak) int {
+			return cmp.Or(cmp.Compare(x.Last-x.First, y.Last-y.First), cmp.Compare(y.Last, x.Last))
+		})
+		f.URLs = slices.DeleteFunc(f.URLs, func(s URLStreak) bool { return s.URL == weakest.URL })
+	}
+	f.URLs = append(f.URLs, URLStreak{URL: url})
+	return len(f.URLs) - 1
+}
+
+// FailingLanes returns the failing lanes of an account, or of all for Server.
+func (c *Collector) FailingLanes(a account.ID) (list []FailingLane) {
+	c.eachResults(a, func(_ account.ID, r *laneResults) {
+		for _, f := range r.failing {
+			list = append(list, *f)
+			list[len(list)-1].URLs = slices.Clone(f.URLs)
+		}
+	})
+	return list
+}
+
+// eachResults calls fn under the lock, and lets the applier run between two accounts.
+func (c *Collector) eachResults(a account.ID, fn func(account.ID, *laneResults)) {
+	accounts := []account.ID{a}
+	if a == Server {
+		c.mu.Lock()
+		accounts = slices.Collect(maps.Keys(c.lanes))
+		c.mu.Unlock()
+	}
+	for _, a := range accounts {
+		c.mu.Lock()
+		if r := c.lanes[a]; r != nil {
+			fn(a, r)
+		}
+		c.mu.Unlock()
+	}
+}
+
+// The lanes have a file of their own, which release 0.3.0 ignores. Its layout is:
+//
+//	version   byte
+//	lanes     each: account and destination (8 bytes each), last success, and the number of URL
+//	          streaks; unless that is 0, the name, the whole streak, and those of the URLs
+//	checksum  as in the other file
+const (
+	lanesFileName    = "destinations"
+	lanesFileVersion = 1
+)
+
+// encodeLanes writes the content of the file. It drops what has expired, and deleted accounts.
+func (c *Collector) encodeLanes(to io.Writer) error {
+	b, now, dir := []byte{lanesFileVersion}, c.core.TrustedNow().UnixMilli(), c.core.State().Directory()
+	c.eachResults(Server, func(a account.ID, r *laneResults) {
+		if r.dropExpired(now); !dir.Has(a) || len(r.succeededAt)+len(r.failing) == 0 {
+			delete(c.lanes, a)
+			return
+		}
+		begin := func(destination uint64, lastSuccess int64, urls int) {
+			b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, uint64(a)), destination)
+			b = append(binary.AppendVarint(b, lastSuccess), byte(urls))
+		}
+		for destination, at := range r.succeededAt {
+			begin(destination, at, 0)
+		}
+		for destination, f := range r.failing {
+			begin(destination, f.LastSuccess, len(f.URLs))
+			b = f.Whole.append(f.Name.Append(b))
+			for _, s := range f.URLs {
+				b = wire.AppendBool(binary.BigEndian.AppendUint64(s.append(b), s.URL), s.Isolated)
+			}
+		}
+	})
+	_, err := to.Write(appendChecksum(b))
+	return err
+}
+
+func (r *laneResults) dropExpired(now int64) {
+	maps.DeleteFunc(r.succeededAt, func(_ uint64, at int64) bool { return max(now-at, at-now) > 2*SuccessMemory.Milliseconds() })
+	maps.DeleteFunc(r.failing, func(_ uint64, f *FailingLane) bool {
+		f.URLs = slices.DeleteFunc(f.URLs, func(s URLStreak) bool { return s.isExpired(now) })
+		return len(f.URLs) == 0
+	})
+}
+
+func (s *Streak) append(dst []byte) []byte {
+	for _, n := range [...]int64{s.First, s.Last, s.RetryAt, int64(s.HTTPStatus)} {
+		dst = binary.AppendVarint(dst, n)
+	}
+	return wire.AppendString(dst, s.Code)
+}
+
+func readStreak(r *wire.Reader) Streak {
+	return Streak{First: r.Varint(), Last: r.Varint(), RetryAt: r.Varint(), HTTPStatus: int(r.Varint()), Code: strings.Clone(r.String())}
+}
+
+// decodeLanes loads the file without its checksum. After an error, c has no lanes.
+func (c *Collector) decodeLanes(b []byte) error {
+	r := wire.NewReader(b)
+	if r.Byte() != lanesFileVersion {
+		return errors.New("the version is unknown")
+	}
+	for len(r.Rest()) > 0 && r.Err() == nil {
+		f := &FailingLane{Lane: state.Lane{Account: account.ID(r.Uint64()), Destination: r.Uint64()}, LastSuccess: r.Varint()}
+		results, urls := c.resultsOf(f.Account), r.Int(maxURLStreaks)
+		if urls == 0 {
+			results.succeededAt[f.Destination] = f.LastSuccess
+			continue
+		}
+		f.Name, f.Whole = lane.ReadName(&r), readStreak(&r)
+		f.Name.Text = strings.Clone(f.Name.Text)
+		for range urls {
+			f.URLs = append(f.URLs, URLStreak{readStreak(&r), r.Uint64(), r.Bool()})
+		}
+		results.failing[f.Destination] = f
+	}
+	if r.Err() != nil {
+		clear(c.lanes)
+	}
+	return r.Err()
+}
