@@ -7,12 +7,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/customers"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/filter"
+	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -300,4 +303,44 @@ func TestFilterThatDropsAllRecentMessagesIsANotice(t *testing.T) {
 	s.skip(time.Second)
 	s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.Filter, _ = filter.Parse([]byte(`{"data":{"paid":false}}`)) })
 	s.awaitOnly(id, nil)
+}
+
+func TestNextLeaderHasTheSameConditionsOfEndpointsAndOrders(t *testing.T) {
+	t.Parallel()
+	box, log := newPostbox(t, 500), newSharedLog(randtest.Seed(t))
+	open := func(m *member) *Engine {
+		o := testOptions(t, vfs.NewMem())
+		o.Replica, o.FanOut.RetrySchedule = m, []time.Duration{}
+		return openEngine(t, o)
+	}
+	first, second := log.member(), log.member()
+	s, next := &shop{t: t, e: open(first)}, open(second)
+	first.lead(t)
+	s.addApp()
+	paid, err := filter.Parse([]byte(`{"data":{"paid":true}}`))
+	s.check(err)
+	filtered := s.addHandled(box.target, fanout.Handling{Filter: paid})
+	failing := s.addEndpoint(fanout.Endpoint{Target: box.target})
+	blocked, _ := s.block(box)
+	sends := []*Send{orderedSend(box.target, "k", 0), orderedSend(box.target, "k", 1)}
+	sends[0].Policy.MaxAttempts = 1
+	blocker := await(t, s.e, s.a, sendBatch(s.e, s.a, sends...)[0].Receipt.ID)
+	awaitCondition(t, "the last attempts", func() bool { return s.e.Stats(s.a).Pending == 5 })
+	s.check(s.e.Quiesce(t.Context()))
+
+	list := func() []condition.Condition {
+		return []condition.Condition{
+			s.awaitOnly(fanout.EndpointPrefix.Format(filtered), condition.EndpointFiltered),
+			s.awaitOnly(fanout.EndpointPrefix.Format(failing), condition.EndpointFailing),
+			s.awaitOnly(fanout.EndpointPrefix.Format(blocked), condition.EndpointBlocked),
+			s.awaitOnly(blocker.ID.String(), condition.OrderBlocked),
+		}
+	}
+	before := list()
+	first.follow(t)
+	s.e = next
+	second.lead(t)
+	must.Equal(t, "the next leader's conditions", list(), before)
+	must.Equal(t, "the account's pending deliveries", s.e.Stats(s.a).Pending, 5)
+	must.Equal(t, "the server's pending deliveries", s.e.state().Pending(), 5)
 }

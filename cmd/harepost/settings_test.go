@@ -28,6 +28,8 @@ func TestFilterIsTriedAndExplainsSkippedMessages(t *testing.T) {
 	s.run("endpoints test acme erp", exit.Conflict, "nothing was sent", "harepost endpoints filter try acme erp --message msg_")
 	s.run("messages send acme order.paid -d {} --event-id ord_2", exit.OK, "has skipped it")
 	s.run("messages get acme ord_2", exit.OK, "skipped, filter: the message did not pass", "harepost endpoints filter try acme erp --message ord_2")
+	s.run("endpoints get acme erp", exit.OK, "its filter has dropped the last")
+	s.run("endpoints list acme", exit.OK, "filter drops all")
 	s.run(`endpoints filter set acme erp --filter {"data":{"success":true}}`, exit.OK)
 	s.run("endpoints test acme erp", exit.OK, "svix.ping")
 	s.run("endpoints filter remove acme erp", exit.OK, "no filter")

@@ -128,6 +128,21 @@ func (s *stored030) compare() {
 	ticks := s.listDeliveries(url.Values{"schedule_id": {"tick"}})
 	s.compareDeliveries(slices.DeleteFunc(all, func(id string) bool { return slices.Contains(ticks, id) }))
 	s.compareAccount()
+	s.checkWaiting()
+}
+
+// checkWaiting checks what the release has not counted: the deliveries that wait for an order.
+func (s *stored030) checkWaiting() {
+	path := "/v1/conditions?kind=endpoint_blocked"
+	wantUnchanged(s.t, path, []any{map[string]any{"count": 2.0}}, s.get(path)["data"])
+	until(s.t, "the accounts' pending deliveries add up to the server's", func() (bool, string) {
+		sum := 0.0
+		for _, a := range fetchJSON(s.t, s.w, "/v1/accounts", s.adminToken)["data"].([]any) {
+			sum += fetchJSON(s.t, s.w, fmt.Sprint("/v1/stats?account_id=", a.(map[string]any)["account_id"]), s.adminToken)["pending"].(float64)
+		}
+		total := fetchJSON(s.t, s.w, "/v1/stats", s.adminToken)["pending"]
+		return sum == total, fmt.Sprint(sum, " of ", total)
+	})
 }
 
 // checkBackup checks that the store keeps its identity, and can be backed up.

@@ -55,6 +55,11 @@ func TestFailedMessageBlocksItsEndpointUntilItIsResent(t *testing.T) {
 	app.Org().NewEventTypes("a")
 	test := app.Child("/msg", ep.Post("/send-test", `{"eventType":"a"}`).Text("id"))
 	r.AwaitMessage(test)
+	ep.AwaitAttempts(2)
+	ep.Read("/health").Has(`{"state":"failing"}`)
+	root := app.Org().Root()
+	root.Read("/v1/stats").Has(`{"pending":2}`)
+	must.Equal(t, "the listed pending deliveries", len(root.Read("/v1/deliveries?status=pending&app="+app.ID).Items()), 2)
 	m[2].Resend(ep) // it keeps its place
 	m[0].Resend(ep)
 	app.Settle()
