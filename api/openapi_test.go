@@ -89,6 +89,7 @@ var unbounded = byPlace(map[string][]string{
 	"an error's text":                       {"DryRun.skip_reason", "NodeScrub.detail", "Source.reason"},
 	"as the operator has set it":            {"Source.address", "SourceList.data"},
 	"as large as a source":                  {"Source.lag_seconds", "Source.pending", "Source.refused", "Source.accepted", "RefusedRequest.bytes", "RefusedRequest.key", "RefusedCount.count"},
+	"grows with the kinds, or the trouble":  {"Conditions.data", "Conditions.kinds", "Conditions.kinds[].total", "Condition.count"},
 	"a page or a stream, not a value":       {"GET /metrics 200 text/plain", "GET /v1/backup 200 application/x-tar"},
 })
 

@@ -82,6 +82,7 @@ func (r *tour) deliveries(s *testServer, key string) {
 	r.ask(s, 200, "GET", "/v1/dead-letters", "", key, "")
 	r.ask(s, 200, "GET", "/v1/failures", "", key, "")
 	r.ask(s, 200, "GET", "/v1/stats", "", key, "")
+	r.ask(s, 200, "GET", "/v1/conditions", "", key, "")
 	r.ask(s, 200, "GET", "/v1/top/applications", "", key, "")
 	r.ask(s, 200, "GET", "/v1/top/failing-endpoints", "", key, "")
 	pending := r.ask(s, 200, "GET", "/v1/deliveries?status=queued", "", key, "").want(200)

@@ -47,6 +47,7 @@ func TestSvixOpenAPIIsComplete(t *testing.T) {
 			"AttemptTiming.dnsMs", "AttemptTiming.connectMs", "AttemptTiming.tlsMs", "AttemptTiming.firstByteMs"},
 		"human-readable text":           {"Error.detail", "Unread", "Unread{}", "Violation.msg", "TaskData.error", "Attempt.error"},
 		"limited by the kept headers":   {"Attempt.responseHeaders", "Attempt.responseHeaders{}", "Attempt.location"},
+		"grows with the trouble":        {"Conditions.data", "Conditions.kinds", "Conditions.kinds[].total", "Condition.count"},
 		"as deep as the request's JSON": {"Violation.loc", "Violation.loc[]"},
 	})) {
 		t.Error(gap)
@@ -165,6 +166,7 @@ func TestEveryDocumentedSvixResponse(t *testing.T) {
 		body := `{"msgId":"order-1","code":"function handler(w) { return w }"}`
 		r.saw("POST", "/api/v1/app/{app}/endpoint/{endpoint}"+path, scene.do("POST", shopPath+"/endpoint/erp"+path, scene.key, body).status)
 	}
+	r.saw("GET", "/api/v1/app/{app}/conditions", scene.do("GET", shopPath+"/conditions?kind=late", scene.key, "").status)
 	scene.visit(r)
 
 	var disk vfs.FS
