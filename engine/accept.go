@@ -39,6 +39,10 @@ func (e *Engine) send(ctx context.Context, a AccountID, s *Send) (Receipt, error
 		e.countOverload(err)
 		return Receipt{}, err
 	}
+	return e.sendInTerm(ctx, a, term, s)
+}
+
+func (e *Engine) sendInTerm(ctx context.Context, a AccountID, term uint64, s *Send) (Receipt, error) {
 	if err := e.admit(a); err != nil {
 		return Receipt{}, err
 	}

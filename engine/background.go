@@ -18,6 +18,7 @@ func (e *Engine) addTasks() {
 	// Jobs.
 
 	// Operator events.
+	e.run.Add(e.events.Task())
 
 	// Upkeep.
 	e.run.Add(

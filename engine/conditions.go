@@ -3,9 +3,11 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/harepost/harepost/engine/internal/destinations"
 	"github.com/harepost/harepost/engine/internal/queues"
+	"github.com/harepost/harepost/engine/internal/receivers"
 	"github.com/harepost/harepost/engine/internal/schedules"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/phrase"
@@ -43,6 +45,12 @@ func (e *Engine) newBoard() *condition.Board {
 	b.Register("background tasks", condition.Node, e.run.Report)
 
 	return b
+}
+
+func (e *Engine) writeConditionMetrics(out io.Writer) {
+	e.conditions.WriteMetrics(out)
+	watched, _ := e.conditions.Watched()
+	receivers.WriteCertificateMetrics(out, watched, e.core.Now())
 }
 
 // maxStorageShare is the used share of the disk, or of the data's limit, from which storage is low.

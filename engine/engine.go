@@ -88,7 +88,6 @@ type Engine struct {
 	queues       *queues.Service
 	customers    *customers.Service
 	receivers    *receivers.Service
-	certificates *receivers.Watcher
 	census       *census.Census
 	reads        *reads.Reader
 	history      *history.Service
@@ -141,8 +140,6 @@ func Open(dir string, o Options) (*Engine, error) {
 	e.run.Start()
 	e.background.Go(e.jobs.Run)
 	e.background.Go(e.appEraser.Run)
-	e.background.Go(e.events.Run)
-	e.background.Go(e.certificates.Run)
 	if err := e.log.Start(); err != nil {
 		return nil, errors.Join(err, e.Close())
 	}
@@ -223,7 +220,6 @@ func newEngine(dir string, o Options) *Engine {
 	e.core.Customers = e.customers
 	e.reads = reads.New(e.core, e.vault, e.destinations.WaitingFor)
 	e.history = history.New(e.core, e.vault, e.destinations.WaitingFor)
-	e.events = events.New(e.core, o.Events, inspect, e.destinations.NameOf, catalog.AppOfEndpoint(e.catalog), e.sendEvent)
 	e.messages = messages.New(e.core, e.vault, e.catalog, messages.Options{
 		Intake:   intake{e},
 		Gate:     e.gate,
@@ -255,7 +251,6 @@ func newEngine(dir string, o Options) *Engine {
 	pool := script.NewPool(script.Options{Program: o.FanOut.ScriptProgram, Children: o.FanOut.ScriptProcesses, Memory: o.Memory, Logger: o.Logger})
 	scripts := &transform.Transformer{Pool: pool, Metrics: e.core.Metrics, Covers: e.covers}
 	e.receivers = receivers.New(receivers.Options{Core: e.core, Catalog: e.catalog, History: e.history, Messages: e.messages, Jobs: e.jobs, Scripts: scripts})
-	e.certificates = receivers.NewWatcher(e.receivers, e.events)
 	e.census = census.New(e.core)
 	monitor := messages.NewMonitor(e.messages, o.FanOut.DisableAfter)
 	e.catalog.OnEndpointChange(monitor)
@@ -276,6 +271,9 @@ func newEngine(dir string, o Options) *Engine {
 	}
 	e.dispatching.Store(dispatch.New(&e.attempts, 0))
 	e.conditions = e.newBoard()
+	e.events = events.New(e.core, o.Events, events.Sources{
+		Board: e.conditions, Reads: e.reads, Inspect: inspect, NameOf: e.destinations.NameOf, AppOf: catalog.AppOfEndpoint(e.catalog),
+	}, e.sendEvent)
 	e.registerGauges()
 	return e
 }

@@ -98,7 +98,7 @@ func (e *Engine) countFailingSchedules() ([]census.Gauge, error) {
 
 // WriteMetrics writes the engine's metrics in Prometheus text format.
 func (e *Engine) WriteMetrics(w io.Writer) {
-	metricdoc.WriteWithFormerNames(w, e.core.Metrics.Set.WritePrometheus, e.run.WriteMetrics, e.destinations.WriteMetrics, e.customers.WriteMetrics, e.certificates.WriteMetrics, e.conditions.WriteMetrics,
+	metricdoc.WriteWithFormerNames(w, e.core.Metrics.Set.WritePrometheus, e.run.WriteMetrics, e.destinations.WriteMetrics, e.customers.WriteMetrics, e.writeConditionMetrics,
 		e.census.WriteMetrics, func(w io.Writer) { queues.WriteMetrics(e.queues, w) })
 }
 

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/core"
@@ -26,16 +27,21 @@ var eventPolicy = Policy{
 	MaxAttempts: 20, BaseDelay: time.Second, MaxDelay: time.Hour, Timeout: 10 * time.Second, RespectRetryAfter: true,
 }
 
-// sendEvent accepts an operator event as a signed delivery of OperatorAccount.
-func (e *Engine) sendEvent(ctx context.Context, eventType string, body []byte) error {
-	_, err := e.Send(ctx, OperatorAccount, &Send{
+// sendEvent accepts an operator event as a signed delivery of OperatorAccount. It does so at
+// the data's limit too, which the operator must hear of.
+func (e *Engine) sendEvent(ctx context.Context, body []byte, labels ...string) error {
+	term := e.core.Term()
+	if err := e.Ready(); err != nil && (!errors.Is(err, ErrStorageFull) || e.space.IsShort()) {
+		return err
+	}
+	_, err := e.sendInTerm(ctx, OperatorAccount, term, &Send{
 		Target:  *e.opts.Events.Target,
 		Method:  "POST",
 		Headers: []Header{{Name: "Content-Type", Value: "application/json"}},
 		Body:    body,
 		Policy:  eventPolicy,
 		Sign:    true,
-		Labels:  []string{eventType},
+		Labels:  labels,
 	})
 	return err
 }

@@ -134,7 +134,7 @@ func (w *watched) poll() { w.events.Poll(context.Background(), w.clock.now()) }
 // sendLagEvents sends n events without a cause.
 func (w *watched) sendLagEvents(n int) {
 	for range n {
-		if err := w.sendEvent(context.Background(), eventLag, []byte(`{"type":"`+eventLag+`"}`)); err != nil {
+		if err := w.sendEvent(context.Background(), []byte(`{"type":"`+eventLag+`"}`), eventLag); err != nil {
 			w.t.Fatal(err)
 		}
 	}
@@ -196,7 +196,9 @@ func TestEventsReportFailingDestination(t *testing.T) {
 		m.status.Store(200)
 		w.clock.set(4 * time.Hour)
 		w.arrives(eventBreakerClosed, 1)
-		awaitCondition(t, "everything is delivered", func() bool { return w.state().Pending() == 0 || w.log.count(eventRecovered) > 0 })
+		if ev := w.arrives(eventRecovered, 1); ev["account_id"] != a.String() || ev["successes_last_minute"] == float64(0) || ev["state"] != "cleared" {
+			t.Errorf("event %v", ev)
+		}
 		if n := len(w.box.of(eventBreakerOpened)); n != 1 {
 			t.Errorf("the open breaker was reported %d times, want 1", n)
 		}

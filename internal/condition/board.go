@@ -48,7 +48,7 @@ type Board struct {
 	costly    map[costlyKey]*costlyResult
 	failures  map[string]string    // the last logged error of each reporter
 	firstSeen map[string]time.Time // by id, for the conditions that have no stored start
-	watched   map[*Kind]int        // the totals of the last Watch
+	watched   List                 // of the last Watch
 	term      uint64               // of the last Watch
 }
 
@@ -94,25 +94,43 @@ func (b *Board) SetNode(id string) {
 	b.node = id
 }
 
+// Node returns the name that SetNode has given.
+func (b *Board) Node() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.node
+}
+
 // List returns the present conditions in a scope. A follower has only its local ones.
 func (b *Board) List(scope Scope) List { return b.list(scope, b.opts.Term(), nil) }
 
 // Local returns the conditions of this node alone.
 func (b *Board) Local() List { return b.list(Scope{Operator: true}, 0, nil) }
 
-// Watch returns all conditions, and keeps their totals for the metric. The engine calls it periodically.
+// Watch returns all conditions, and keeps them for the metrics. The engine calls it periodically.
 func (b *Board) Watch() List {
 	term, seen := b.opts.Term(), make(map[string]time.Time)
 	l := b.list(Scope{Operator: true}, term, seen)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.firstSeen, b.watched, b.term = seen, l.Totals, term
+	b.firstSeen, b.watched, b.term = seen, l, term
 	for key, r := range b.costly {
 		if time.Since(r.until) > maxRest {
 			delete(b.costly, key)
 		}
 	}
 	return l
+}
+
+// Watched returns the list of the last Watch in this node's present term as the leader, if there is one.
+func (b *Board) Watched() (_ List, isCurrent bool) {
+	term := b.opts.Term()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if term == 0 || b.term != term {
+		return List{}, false
+	}
+	return b.watched, true
 }
 
 // list asks the reporters that apply to a scope and a term. It notes the starts that it supplies in seen.
@@ -197,12 +215,10 @@ func (b *Board) survey(r registered, scope *Scope, term uint64) *Survey {
 // counts its own local kinds. The others are absent until the leader has counted them in its term,
 // because a zero would look like a recovery.
 func (b *Board) WriteMetrics(out io.Writer) {
-	local, term := b.Local().Totals, b.opts.Term()
-	b.mu.Lock()
-	watched, isCurrent := b.watched, term != 0 && b.term == term
-	b.mu.Unlock()
+	local := b.Local().Totals
+	watched, isCurrent := b.Watched()
 	for _, k := range Kinds {
-		n := watched[k]
+		n := watched.Totals[k]
 		if k == CheckFailed && isCurrent { // the leader's own checks can fail too
 			n = max(n, local[k])
 		} else if k.Local {

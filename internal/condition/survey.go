@@ -82,5 +82,11 @@ func (l *List) Verdict() Severity {
 
 // Of returns the conditions of a kind.
 func (l *List) Of(k *Kind) []Condition {
-	return slices.DeleteFunc(slices.Clone(l.Conditions), func(c Condition) bool { return c.Kind != k })
+	var found []Condition
+	for i := range l.Conditions {
+		if l.Conditions[i].Kind == k {
+			found = append(found, l.Conditions[i])
+		}
+	}
+	return found
 }

@@ -1,6 +1,7 @@
 package condition
 
 import (
+	"cmp"
 	"strings"
 	"time"
 )
@@ -65,6 +66,9 @@ func (c *Condition) Show(scope *Scope, accountID string) View {
 	}
 	return v
 }
+
+// Node returns the node that has the condition, or "".
+func (v *View) Node() string { return *cmp.Or(v.Subject.Node, new(string)) }
 
 func orNull(text string) *string {
 	if text == "" {

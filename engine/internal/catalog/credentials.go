@@ -101,9 +101,6 @@ func SaveRefreshToken(s *Service, h Holder, used *credential.OAuth, token string
 	return err
 }
 
-// CertificateChanges returns a number that grows whenever EachCertificate may have another result.
-func CertificateChanges(s *Service) uint64 { return s.certificateChanges.Load() }
-
 // EachCertificate calls fn with the holders of an account's certificates, and when those expire. fn
 // must not call the catalog.
 func EachCertificate(s *Service, a account.ID, fn func(Holder, time.Time)) error {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -43,8 +42,6 @@ type store struct {
 
 	// changingKeys is not one of nameLocks, because a send may create QStash's keys while it holds one.
 	changingKeys sync.Mutex
-
-	certificateChanges atomic.Uint64 // see CertificateChanges
 }
 
 // stripes is large enough that hundreds of concurrent changes rarely wait for each other's sync.
@@ -209,9 +206,6 @@ func (s *store) Invalidate(c *command.Records) {
 		}
 		s.lookups.drop(c.Account, change.Key)
 		s.shared.drop(c.Account, change.Key)
-		if p := record.Prefix(change.Key[0]); p == record.Expiry || p == record.Credentials.Prefix {
-			s.certificateChanges.Add(1)
-		}
 	}
 }
 
@@ -220,7 +214,6 @@ func (s *store) InvalidateAll() {
 	s.views.dropAll()
 	s.lookups.dropAll()
 	s.shared.dropAll()
-	s.certificateChanges.Add(1)
 }
 
 // checkPathName refuses a new name that cannot stand in a path. Stored names are not checked again.

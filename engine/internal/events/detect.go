@@ -5,7 +5,6 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/outage"
 	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -18,17 +17,16 @@ func (r *Reporter) takeBreakers(now time.Time) {
 		case !ok:
 			return
 		case ev.Kind == scheduler.BreakerOpened && r.breakers.opened(ev.Lane, now):
-			r.reportLane(r.laneEvent(eventBreakerOpened, view, schedbridge.WallTime(ev.At)), view.Key, now)
+			r.reportShared(r.laneEvent(eventBreakerOpened, view, schedbridge.WallTime(ev.At)), account.ID(view.Key.Account), now)
 		case ev.Kind == scheduler.BreakerClosed && r.breakers.closed(ev.Lane):
-			r.reportLane(r.laneEvent(eventBreakerClosed, view, schedbridge.WallTime(ev.At)), view.Key, now)
+			r.reportShared(r.laneEvent(eventBreakerClosed, view, schedbridge.WallTime(ev.At)), account.ID(view.Key.Account), now)
 		}
 	}
 }
 
-// scanLanes checks every lane for failures and lag.
+// scanLanes checks every lane for its breaker and its lag.
 func (r *Reporter) scanLanes(now time.Time) {
 	worst := scheduler.LaneView{OldestDue: schedbridge.Time(now)}
-	r.failing.begin()
 	r.inspect().EachLane(func(l *scheduler.LaneView) {
 		r.checkLane(*l, now)
 		r.breakers.visit(l.Key)
@@ -36,7 +34,6 @@ func (r *Reporter) scanLanes(now time.Time) {
 			worst = *l
 		}
 	})
-	r.failing.end()
 	r.breakers.prune(now)
 	age := now.Sub(schedbridge.WallTime(worst.OldestDue))
 	limit := r.opts.Lag
@@ -48,29 +45,14 @@ func (r *Reporter) scanLanes(now time.Time) {
 	}
 }
 
-// checkLane reports changes in a lane's breaker and health.
+// checkLane reports changes in a lane's breaker.
 func (r *Reporter) checkLane(l scheduler.LaneView, now time.Time) {
 	// takeBreakers misses a change if the scheduler dropped it, or it came during breakerPause.
 	switch {
 	case l.Breaker != scheduler.Closed && r.breakers.opened(l.Key, now):
-		r.reportLane(r.laneEvent(eventBreakerOpened, l, now), l.Key, now)
+		r.reportShared(r.laneEvent(eventBreakerOpened, l, now), account.ID(l.Key.Account), now)
 	case l.Breaker == scheduler.Closed && r.breakers.closed(l.Key):
-		r.reportLane(r.laneEvent(eventBreakerClosed, l, now), l.Key, now)
-	}
-	if l.FailingSince == 0 {
-		if r.failing.recovered(l.Key) {
-			r.reportLane(r.laneEvent(eventRecovered, l, now), l.Key, now)
-		}
-		return
-	}
-	since := now.Sub(schedbridge.WallTime(l.FailingSince))
-	if l.Reason.IsOutage() { // the receiver has no chance to show that it works
-		since = 0
-	}
-	if after := r.failing.failing(l.Key, since, r.opts.FailingAfter); after > 0 {
-		ev := r.laneEvent(eventFailing, l, now)
-		ev.ThresholdSeconds = int64(after.Seconds())
-		r.reportLane(ev, l.Key, now)
+		r.reportShared(r.laneEvent(eventBreakerClosed, l, now), account.ID(l.Key.Account), now)
 	}
 }
 
@@ -106,18 +88,21 @@ func (r *Reporter) laneEvent(kind string, l scheduler.LaneView, at time.Time) ev
 		Type: kind, At: at,
 		AccountID:   account.ID(l.Key.Account).String(),
 		Destination: r.nameOf(schedbridge.StateLane(l.Key)).String(),
-		Failures:    &l.Failures, Successes: &l.Successes,
-		logOnly: account.ID(l.Key.Account) == core.OperatorAccount,
+		logOnly:     account.ID(l.Key.Account) == core.OperatorAccount,
 	}
 	if l.FailingSince != 0 {
 		since := schedbridge.WallTime(l.FailingSince)
 		ev.FailingSince, ev.FailingSeconds = &since, int64(at.Sub(since).Seconds())
 	}
-	if l.Breaker == scheduler.Open {
-		probe := schedbridge.WallTime(l.ProbeAt)
-		ev.ProbeAt = &probe
-	}
+	ev.addCounts(&l)
 	return ev
+}
+
+// addCounts adds a lane's last minute and its next probe.
+func (ev *event) addCounts(l *scheduler.LaneView) {
+	if ev.Failures, ev.Successes = new(l.Failures), new(l.Successes); l.Breaker == scheduler.Open {
+		ev.ProbeAt = new(schedbridge.WallTime(l.ProbeAt))
+	}
 }
 
 // countDead reports when the last hour's dead letters cross the threshold.
@@ -134,34 +119,4 @@ func (r *Reporter) countDead(now time.Time) {
 		return
 	}
 	r.report(event{Type: kind, At: now, DeadLetters: &n, Threshold: limit})
-}
-
-// checkClock reports when the system clock is doubted, and when it is trusted again.
-func (r *Reporter) checkClock(now time.Time) {
-	lead := r.core.Clock.Lead()
-	if r.leapt == (lead != 0) {
-		return
-	}
-	kind := eventClockTrusted
-	if r.leapt = lead != 0; r.leapt {
-		kind = eventClockLeapt
-	}
-	r.report(event{Type: kind, At: now, LeapSeconds: int64(lead.Round(time.Second).Seconds())})
-}
-
-// checkOutages reports when deliveries begin to wait for an outage, and when none waits any more.
-func (r *Reporter) checkOutages(now time.Time) {
-	current := r.core.Outages.Current(now)
-	for _, o := range r.outages {
-		if outage.Index(current, o.Cause) < 0 {
-			since := o.Since.UTC().Truncate(time.Millisecond)
-			r.report(event{Type: eventOutageEnded, At: now, Cause: string(o.Cause), FailingSince: &since})
-		}
-	}
-	for _, o := range current {
-		if outage.Index(r.outages, o.Cause) < 0 {
-			r.report(event{Type: eventOutageBegan, At: o.Since, Cause: string(o.Cause), Detail: o.Detail})
-		}
-	}
-	r.outages = current
 }

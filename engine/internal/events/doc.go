@@ -1,5 +1,5 @@
-// Package events reports problems to the operator: open breakers, failing destinations, lagging
-// deliveries, bursts of dead letters, and outages on the server's side.
+// Package events tells the operator of changes in the list of conditions, and of three rates that
+// have flags of their own: failures that open a breaker, lag, and dead letters within an hour.
 //
-// [Reporter.Run] polls the scheduler once a second on the leader. No send or attempt waits for it.
+// [Reporter.Task] polls once a second on the leader. No send or attempt waits for it.
 package events

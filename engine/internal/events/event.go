@@ -6,37 +6,66 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/customer"
 )
 
 // An event is the JSON body of a report to the operator.
 type event struct {
-	Type             string         `json:"type"`
-	At               time.Time      `json:"at"`
-	AccountID        string         `json:"account_id,omitempty"`
-	AppID            string         `json:"app_id,omitempty"`
-	Destination      string         `json:"destination,omitempty"` // as in https://host:port
-	Customer         *eventCustomer `json:"customer,omitempty"`
-	ConsoleURL       string         `json:"console_url,omitempty"`
-	FailingSince     *time.Time     `json:"failing_since,omitempty"`
-	FailingSeconds   int64          `json:"failing_seconds,omitempty"`
-	Failures         *int           `json:"failures_last_minute,omitempty"`
-	Successes        *int           `json:"successes_last_minute,omitempty"`
-	ProbeAt          *time.Time     `json:"probe_at,omitempty"`
-	LagSeconds       *int64         `json:"lag_seconds,omitempty"`
-	WaitingFor       string         `json:"waiting_for,omitempty"`
-	DeadLetters      *int           `json:"dead_letters_last_hour,omitempty"`
-	ThresholdSeconds int64          `json:"threshold_seconds,omitempty"`
-	Threshold        int            `json:"threshold,omitempty"`
-	LeapSeconds      int64          `json:"leap_seconds,omitempty"`
-	Cause            string         `json:"cause,omitempty"`
-	Detail           string         `json:"detail,omitempty"`
-	Credential       string         `json:"credential,omitempty"`
-	ExpiresAt        *time.Time     `json:"expires_at,omitempty"`
-	Count            int            `json:"count,omitempty"`
+	Type             string          `json:"type"`
+	At               time.Time       `json:"at"`
+	AccountID        string          `json:"account_id,omitempty"`
+	AppID            string          `json:"app_id,omitempty"`
+	Destination      string          `json:"destination,omitempty"` // as in https://host:port
+	Customer         *eventCustomer  `json:"customer,omitempty"`
+	ConsoleURL       string          `json:"console_url,omitempty"`
+	FailingSince     *time.Time      `json:"failing_since,omitempty"`
+	FailingSeconds   int64           `json:"failing_seconds,omitempty"`
+	Failures         *int            `json:"failures_last_minute,omitempty"`
+	Successes        *int            `json:"successes_last_minute,omitempty"`
+	ProbeAt          *time.Time      `json:"probe_at,omitempty"`
+	LagSeconds       *int64          `json:"lag_seconds,omitempty"`
+	WaitingFor       string          `json:"waiting_for,omitempty"`
+	DeadLetters      *int            `json:"dead_letters_last_hour,omitempty"`
+	ThresholdSeconds int64           `json:"threshold_seconds,omitempty"`
+	Threshold        int             `json:"threshold,omitempty"`
+	LeapSeconds      int64           `json:"leap_seconds,omitempty"`
+	Cause            string          `json:"cause,omitempty"`
+	Detail           string          `json:"detail,omitempty"`
+	Credential       string          `json:"credential,omitempty"`
+	ExpiresAt        *time.Time      `json:"expires_at,omitempty"`
+	Count            int             `json:"count,omitempty"`
+	State            string          `json:"state,omitempty"` // "raised" or "cleared", with Condition
+	Condition        *condition.View `json:"condition,omitempty"`
 
 	account account.ID // whose share it counts against, or 0
 	logOnly bool       // concerns the delivery of events, so it is only logged
+	isRetry bool       // it has been counted as dropped
+}
+
+func (ev *event) accountID() account.ID {
+	a, _ := account.ParseID(ev.AccountID) // 0 if it has none
+	return a
+}
+
+// isOfCondition reports whether a stored event has the fields that its type has for a condition.
+func (ev *event) isOfCondition() bool {
+	return ev.Condition != nil && (ev.Type != eventCertificate || ev.ExpiresAt != nil) && (ev.Type != eventFailing || ev.FailingSince != nil)
+}
+
+// ending returns the event that clears the condition that ev has raised.
+func (ev *event) ending(now time.Time) event {
+	end := event{
+		Type: eventCleared, At: now, State: "cleared", Condition: ev.Condition,
+		AccountID: ev.AccountID, AppID: ev.AppID, Destination: ev.Destination, Credential: ev.Credential,
+	}
+	switch ev.Type {
+	case eventOutageBegan:
+		end.Type, end.Cause, end.FailingSince = eventOutageEnded, ev.Cause, &ev.Condition.Since
+	case eventClockLeapt:
+		end.Type = eventClockTrusted
+	}
+	return end
 }
 
 // An eventCustomer names the application and the endpoint of a destination, as /v1 does.
@@ -84,6 +113,8 @@ const (
 	eventOutageBegan        = "outage.began"
 	eventOutageEnded        = "outage.ended"
 	eventCertificate        = "certificate.expiring"
+	eventRaised             = "condition.raised"
+	eventCleared            = "condition.cleared"
 	eventDropped            = "events.dropped"
 )
 

@@ -71,67 +71,6 @@ func (b *reportedBreakers) prune(now time.Time) {
 	}
 }
 
-// reportedFailures tracks the lanes that were reported as failing. It has no more entries than
-// the scheduler has lanes.
-type reportedFailures struct {
-	lanes map[scheduler.LaneKey]*failureReport
-}
-
-type failureReport struct {
-	after time.Duration // highest threshold reported
-	seen  bool          // visited by the current scan
-}
-
-// begin starts a scan of all lanes. end then forgets the lanes that the scan did not visit.
-func (f *reportedFailures) begin() {
-	for _, reported := range f.lanes {
-		reported.seen = false
-	}
-}
-
-func (f *reportedFailures) end() {
-	for k, reported := range f.lanes {
-		if !reported.seen {
-			delete(f.lanes, k)
-		}
-	}
-}
-
-// failing returns the threshold in after to report now, or 0. since is how long the lane has been
-// failing.
-func (f *reportedFailures) failing(k scheduler.LaneKey, since time.Duration, after []time.Duration) time.Duration {
-	passed := time.Duration(0)
-	for _, d := range after {
-		if since >= d {
-			passed = d
-		}
-	}
-	reported := f.lanes[k]
-	if reported == nil {
-		if passed == 0 {
-			return 0
-		}
-		if f.lanes == nil {
-			f.lanes = make(map[scheduler.LaneKey]*failureReport)
-		}
-		reported = new(failureReport)
-		f.lanes[k] = reported
-	}
-	reported.seen = true
-	if passed <= reported.after {
-		return 0
-	}
-	reported.after = passed
-	return passed
-}
-
-// recovered forgets a lane, and returns true if it had been reported as failing.
-func (f *reportedFailures) recovered(k scheduler.LaneKey) bool {
-	_, reported := f.lanes[k]
-	delete(f.lanes, k)
-	return reported
-}
-
 // overLimit is an alarm that fires above a limit and clears at half the limit.
 type overLimit struct{ over bool }
 

@@ -45,51 +45,6 @@ func TestOpenBreakerIsReportedOnce(t *testing.T) {
 	}
 }
 
-// A failing lane is reported at the highest threshold that it has newly passed. Its recovery is
-// reported only if its failure was.
-func TestFailingLaneIsReportedOncePerThreshold(t *testing.T) {
-	var f reportedFailures
-	after := []time.Duration{time.Hour, 6 * time.Hour, 24 * time.Hour}
-	failing := func(hours float64, want time.Duration) {
-		t.Helper()
-		f.begin()
-		got := f.failing(laneOf(1), time.Duration(hours*float64(time.Hour)), after)
-		f.end()
-		if got != want {
-			t.Errorf("after %g hours: reported threshold %s, want %s", hours, got, want)
-		}
-	}
-	failing(0.9, 0)
-	if f.recovered(laneOf(1)) {
-		t.Error("a recovery was reported without a reported failure")
-	}
-	failing(1, time.Hour)
-	failing(5, 0)
-	failing(30, 24*time.Hour)
-	failing(100, 0)
-	if !f.recovered(laneOf(1)) || f.recovered(laneOf(1)) {
-		t.Error("the recovery was not reported exactly once")
-	}
-	failing(2, time.Hour)
-	f.begin()
-	f.end() // the lane has gone
-	failing(2, time.Hour)
-	if got := f.failing(laneOf(2), time.Hour, []time.Duration{}); got != 0 {
-		t.Errorf("reported threshold %s with no thresholds configured", got)
-	}
-}
-
-func TestManyFailingLanesHideNoOtherAccount(t *testing.T) {
-	var f reportedFailures
-	after := []time.Duration{time.Hour}
-	for i := range 10_000 {
-		f.failing(laneOf(i), time.Hour, after)
-	}
-	if f.failing(scheduler.LaneKey{Account: 8}, time.Hour, after) == 0 {
-		t.Error("the other account's lane is not reported")
-	}
-}
-
 func TestOverLimit(t *testing.T) {
 	var o overLimit
 	for i, c := range []struct {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -12,25 +13,27 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/outage"
+	"github.com/harepost/harepost/engine/internal/reads"
+	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/quota"
-	"github.com/harepost/harepost/scheduler"
 )
 
 // Reporter detects problems and reports them in the log and as signed webhooks.
 //
-// Its state is in memory, so a lasting problem may be reported again after a restart. An accepted
-// event is as durable as any delivery. Problems with delivering the events themselves are only
-// logged.
+// An accepted event is as durable as any delivery. Problems with delivering the events themselves
+// are only logged.
 //
 // Sending those as events would let one dead receiver cause events without end. Events are ordinary
 // deliveries of a reserved account, so there is no second outbound path to secure.
 type Reporter struct {
 	core    *core.Core
 	opts    Options
+	board   *condition.Board
+	reads   *reads.Reader
 	inspect func() *schedbridge.Inspector
 	nameOf  func(state.Lane) lane.Name
 	appOf   AppFunc
@@ -38,12 +41,11 @@ type Reporter struct {
 
 	mu       sync.Mutex // guards the fields below
 	breakers reportedBreakers
-	failing  reportedFailures
 	lag      overLimit
 	rate     deadRate
 	deadOver overLimit
-	leapt    bool            // the last event about the clock reported a leap
-	outages  []outage.Outage // reported as begun
+	followed map[string]*followed // by the condition's id; nil before the first poll of a term
+	watched  time.Time
 	scanned  time.Time
 	shares   shares
 	queue    []event // events not yet accepted as deliveries
@@ -72,32 +74,39 @@ const (
 type AppFunc func(a account.ID, endpoint fanout.ID) fanout.ID
 
 // A SendFunc accepts an encoded event for delivery.
-type SendFunc func(ctx context.Context, eventType string, body []byte) error
+type SendFunc func(ctx context.Context, body []byte, labels ...string) error
 
-// New returns a Reporter. inspect returns the current term's scheduler, and nameOf a lane's name.
-func New(c *core.Core, o Options, inspect func() *schedbridge.Inspector, nameOf func(state.Lane) lane.Name, appOf AppFunc, send SendFunc) *Reporter {
+// Sources are the parts of the engine that a Reporter reads.
+type Sources struct {
+	Board   *condition.Board
+	Reads   *reads.Reader
+	Inspect func() *schedbridge.Inspector // the current term's scheduler
+	NameOf  func(state.Lane) lane.Name
+	AppOf   AppFunc
+}
+
+// New returns a Reporter.
+func New(c *core.Core, o Options, s Sources, send SendFunc) *Reporter {
 	o.withDefaults()
 	return &Reporter{
-		core: c, opts: o, inspect: inspect, nameOf: nameOf, appOf: appOf, send: send,
+		core: c, opts: o, board: s.Board, reads: s.Reads, inspect: s.Inspect, nameOf: s.NameOf, appOf: s.AppOf, send: send,
 		shares: newShares(), dropped: make(map[account.ID]drops),
 		summaries: quota.New[source](quota.Rate{Burst: 1, Units: 1, Interval: time.Minute}),
 	}
 }
 
-// Run calls Poll periodically while this node is the leader, until the engine stops.
-func (r *Reporter) Run() {
-	ctx := r.core.Context()
-	tick := time.Tick(pollInterval)
-	for {
-		select {
-		case <-tick:
-			if r.core.IsLeader() {
-				r.Poll(ctx, r.core.Now())
-			}
-		case <-ctx.Done():
-			return
-		}
-	}
+// Task returns the leader's task, which calls Poll.
+func (r *Reporter) Task() runner.Task {
+	poll := func(ctx context.Context) error { r.Poll(ctx, r.core.Now()); return nil }
+	return runner.Task{Name: "operator_events", Every: pollInterval, Leader: true, Step: runner.Periodic(poll), EndTerm: r.forget}
+}
+
+// forget drops what is known of conditions, because another leader continues their events.
+func (r *Reporter) forget() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.followed, r.watched = nil, time.Time{}
+	r.queue = slices.DeleteFunc(r.queue, func(ev event) bool { return ev.Condition != nil })
 }
 
 // Poll detects new events and sends the queued ones.
@@ -110,8 +119,7 @@ func (r *Reporter) Poll(ctx context.Context, now time.Time) {
 		r.scanLanes(now)
 	}
 	r.countDead(now)
-	r.checkClock(now)
-	r.checkOutages(now)
+	r.followConditions(now)
 	r.reportDropped(now)
 	r.flush(ctx)
 }
@@ -136,29 +144,19 @@ func (r *Reporter) reportDropped(now time.Time) {
 	}
 }
 
-// drop counts an event that is not sent. The account is 0 for an event about the server.
-func (r *Reporter) drop(a account.ID, over fanout.ID) {
-	r.core.Metrics.EventsDropped.Inc()
-	d := r.dropped[a]
-	r.dropped[a] = drops{d.count + 1, cmp.Or(over, d.app)}
-}
-
-// ReportCertificate reports the expiry of the certificates of an endpoint, or else of a stored credential.
-// It returns false if the event was dropped.
-func (r *Reporter) ReportCertificate(a account.ID, endpoint fanout.ID, credential string, expiresAt time.Time) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	ev := event{Type: eventCertificate, At: r.core.Now(), AccountID: a.String(), Credential: credential, ExpiresAt: &expiresAt}
-	if credential == "" {
-		ev.Destination = lane.FlowPrefix + fanout.EndpointPrefix.Format(endpoint)
+// drop counts an event that is not sent.
+func (r *Reporter) drop(ev *event, over fanout.ID) {
+	if ev.isRetry {
+		return
 	}
-	return r.reportLane(ev, scheduler.LaneKey{Account: uint64(a)}, ev.At)
+	r.core.Metrics.EventsDropped.Inc()
+	d := r.dropped[ev.account]
+	r.dropped[ev.account] = drops{d.count + 1, cmp.Or(over, d.app)}
 }
 
-// reportLane is report for an event about a lane. Beyond the lane's shares it drops the event, and
-// returns false.
-func (r *Reporter) reportLane(ev event, k scheduler.LaneKey, now time.Time) bool {
-	ev.account = account.ID(k.Account)
+// reportShared is report for an event about an account. It drops the event beyond the shares.
+func (r *Reporter) reportShared(ev event, a account.ID, now time.Time) bool {
+	ev.account = a
 	ok, over := r.shares.take(ev.account, func() (fanout.ID, bool) {
 		endpoint, isEndpoint := fanout.EndpointPrefix.Parse(strings.TrimPrefix(ev.Destination, lane.FlowPrefix))
 		if !isEndpoint {
@@ -168,39 +166,46 @@ func (r *Reporter) reportLane(ev event, k scheduler.LaneKey, now time.Time) bool
 		ev.AppID = formatApp(app)
 		return app, true
 	}, now)
-	if ok {
-		ev.describe(r.core.CustomerOf(ev.account, ev.Destination))
-		r.report(ev)
-	} else {
-		r.drop(ev.account, over)
+	if !ok {
+		r.drop(&ev, over)
+		return false
 	}
-	return ok
+	ev.describe(r.core.CustomerOf(ev.account, ev.Destination))
+	return r.report(ev)
 }
 
-// report logs and queues an event. Those about the server need no share: their alarms do not flap.
-func (r *Reporter) report(ev event) {
+// report logs and queues an event, and returns false if the queue is full. Those about the server
+// need no share: their alarms do not flap.
+func (r *Reporter) report(ev event) bool {
 	ev.At = ev.At.UTC().Truncate(time.Millisecond)
 	r.core.Logger.Warn("operator event", "type", ev.Type, "event", json.RawMessage(ev.encode()))
 	switch {
 	case r.opts.Target == nil, ev.logOnly:
 	case len(r.queue) >= maxQueuedEvents:
-		r.drop(ev.account, fanout.ID{})
+		r.drop(&ev, fanout.ID{})
+		return false
 	default:
 		r.queue = append(r.queue, ev)
 	}
+	return true
 }
 
 // flush submits the queued events in order. After a temporary error they stay queued.
 func (r *Reporter) flush(ctx context.Context) {
 	for len(r.queue) > 0 {
-		err := r.send(ctx, r.queue[0].Type, r.queue[0].encode())
-		if errors.Is(err, core.ErrOverloaded) || errors.Is(err, core.ErrStorageFull) || errors.Is(err, core.ErrUnknown) || errors.Is(err, core.ErrNotLeader) || errors.Is(err, core.ErrClosed) {
+		labels := []string{r.queue[0].Type}
+		if r.queue[0].Condition != nil {
+			labels = append(labels, conditionLabel)
+		}
+		err := r.send(ctx, r.queue[0].encode(), labels...)
+		if ctx.Err() != nil && err != nil || errors.Is(err, core.ErrOverloaded) || errors.Is(err, core.ErrStorageFull) || errors.Is(err, core.ErrUnknown) || errors.Is(err, core.ErrNotLeader) || errors.Is(err, core.ErrClosed) {
 			return
 		}
 		if err != nil {
 			r.core.Logger.Error("an operator event cannot be sent; check the events URL", "type", r.queue[0].Type, "error", err)
 		}
 		r.queue = r.queue[1:]
+		runner.Advanced(ctx)
 	}
 	r.queue = nil
 }

@@ -10,8 +10,10 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/coretest"
+	"github.com/harepost/harepost/engine/internal/reads"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/scheduler"
 )
 
@@ -21,7 +23,7 @@ type outbox struct {
 	sent []map[string]any
 }
 
-func (o *outbox) send(_ context.Context, _ string, body []byte) error {
+func (o *outbox) send(_ context.Context, body []byte, _ ...string) error {
 	if o.err != nil {
 		return o.err
 	}
@@ -40,14 +42,15 @@ func newReporter(t *testing.T) (*Reporter, *outbox) {
 		return lane.Name{Kind: lane.Flow, Text: fanout.EndpointPrefix.Format(fanout.ID{byte(l.Destination)})}
 	}
 	appOf := func(_ account.ID, endpoint fanout.ID) fanout.ID { return endpoint }
-	return New(c, Options{Target: &coretest.Target}, inspect, nameOf, appOf, out.send), out
+	board := condition.NewBoard(condition.Options{Now: c.Now, Term: c.Term, Logger: c.Logger, AccountName: func(uint64) string { return "Shop" }})
+	return New(c, Options{Target: &coretest.Target}, Sources{board, reads.New(c, nil, nil), inspect, nameOf, appOf}, out.send), out
 }
 
 // flood reports n events about a destination, and returns how many are queued.
 func flood(r *Reporter, a, destination uint64, n int) int {
 	before, k := len(r.queue), scheduler.LaneKey{Account: a, Destination: destination}
 	for range n {
-		r.reportLane(r.laneEvent(eventBreakerOpened, scheduler.LaneView{Key: k}, coretest.Start), k, coretest.Start)
+		r.reportShared(r.laneEvent(eventBreakerOpened, scheduler.LaneView{Key: k}, coretest.Start), account.ID(a), coretest.Start)
 	}
 	return len(r.queue) - before
 }

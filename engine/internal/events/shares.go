@@ -8,7 +8,7 @@ import (
 	"github.com/harepost/harepost/internal/quota"
 )
 
-// The events about destinations that are reported in a minute. The others are only counted.
+// The events about accounts that are reported in a minute. The others are only counted.
 const (
 	appEventsPerMinute     = 10
 	accountEventsPerMinute = 60

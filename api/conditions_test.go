@@ -1,0 +1,110 @@
+package api
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/test/must"
+)
+
+// kindsAt returns the verdict of a list of conditions, followed by their kinds.
+func (s *testServer) kindsAt(path, key string) string {
+	s.t.Helper()
+	list := s.do("GET", path, key, "").want(200)
+	words := []string{list["verdict"].(string)}
+	for _, c := range list["data"].([]any) {
+		words = append(words, c.(map[string]any)["kind"].(string))
+	}
+	return strings.Join(words, " ")
+}
+
+func TestEveryKindReachesItsAudienceOnly(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{}, nil)
+	made, err := s.engine.CreateAccount(t.Context(), "Shop")
+	must.NoError(t, err)
+	stranger, ofStranger := s.accountWithQuery()
+	s.do("POST", "/api/v1/app", made.APIKey, `{"name":"Shop","uid":"shop"}`).want(201)
+	portal := s.portalToken(made.APIKey, "shop", "{}")
+	for _, k := range condition.Kinds {
+		c, reach := condition.Condition{Kind: k}, condition.Node
+		if k.Audience == condition.Account || k.Audience == condition.Customer {
+			c.Subject.Account, reach = uint64(made.Account.ID), condition.Apps
+		}
+		for _, isRaised := range []bool{true, false} {
+			condition.BoardOf(s.engine).Register("test", reach, func(survey *condition.Survey) error {
+				if isRaised {
+					survey.Add(c)
+				}
+				return nil
+			})
+			f := func(who, path, key string, sees bool) {
+				want := "ok"
+				if sees && isRaised {
+					want = string(k.Severity) + " " + k.Name
+				}
+				must.Equal(t, k.Name+" for "+who, s.kindsAt(path, key), want)
+			}
+			f("the operator", "/v1/conditions", adminToken, true)
+			f("the operator in another account", "/v1/conditions"+ofStranger, adminToken, reach == condition.Node)
+			f("its account", "/v1/conditions", made.APIKey, k.Audience != condition.OperatorOnly)
+			f("another account", "/v1/conditions", stranger, k.Audience == condition.AllAccounts)
+			f("the portal", "/api/v1/app/shop/conditions", portal, k.Audience == condition.Customer)
+		}
+	}
+}
+
+func TestConditionsAreSelectedAndBounded(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{}, nil)
+	condition.BoardOf(s.engine).Register("test", condition.Server, func(survey *condition.Survey) error {
+		survey.Add(condition.Condition{Kind: condition.BackupOverdue})
+		for _, name := range []string{"a", "b", "c"} {
+			survey.Add(condition.Condition{Kind: condition.SourceRefused, Subject: condition.Subject{ID: name}})
+		}
+		return nil
+	})
+	must.Equal(t, "limit", s.kindsAt("/v1/conditions?limit=1", adminToken), "error backup_overdue source_refused")
+	must.Equal(t, "kind", s.kindsAt("/v1/conditions?limit=2&kind=source_refused", adminToken), "error source_refused source_refused")
+	s.do("GET", "/v1/conditions?limit=1", adminToken, "").wantParts(200, `"total":3`)
+	s.do("GET", "/v1/conditions?kind=queue_pased", adminToken, "").refused(400, "queue_pased", "queue_paused")
+	s.do("GET", "/v1/conditions?limit=1001", adminToken, "").refused(400, "1001", "from 1 to 1000")
+	s.do("GET", "/v1/conditions?app_id=shop", s.account(), "").refused(400, "app_id", "shop")
+}
+
+func TestSourcesReportConditions(t *testing.T) {
+	t.Parallel()
+	s, key := startWithRefusals(t)
+	eventually(t, "the conditions", func() bool {
+		return s.kindsAt("/v1/conditions", adminToken) == "error source_failing source_failing source_refused"
+	})
+	if body := s.do("GET", "/v1/conditions", adminToken, "").body; strings.Contains(body, "hush") || !strings.Contains(body, "harepost sources refused S") {
+		t.Errorf("the conditions are %s", body)
+	}
+	must.Equal(t, "the account's", s.kindsAt("/v1/conditions", key), "ok")
+}
+
+// A reachedCluster is a fakeCluster whose node n2 responds.
+type reachedCluster struct{ *fakeCluster }
+
+func (c reachedCluster) Status() ClusterStatus {
+	st := c.fakeCluster.Status()
+	st.Members[1].Reachable = true
+	return st
+}
+
+func TestLeaderListsTheConditionsOfOtherNodes(t *testing.T) {
+	t.Parallel()
+	must.Equal(t, "a silent node", startNode(t, leading()).kindsAt("/v1/conditions", adminToken), "error node_unreachable")
+
+	other := startServer(t, Options{Cluster: following("n1"), NodeID: "n2"}, func(o *engine.Options) { o.MaxDataBytes = 1 })
+	c := leading()
+	c.reply, c.otherVersion = servePeers(t, other).reply, "0.3.0"
+	s := startServer(t, Options{Cluster: reachedCluster{c}, NodeID: "n1"}, nil)
+	eventually(t, "the conditions", func() bool {
+		return s.kindsAt("/v1/conditions", adminToken) == "error storage_full node_behind node_differs"
+	})
+	s.do("GET", "/v1/conditions", adminToken, "").wantParts(200, `"node":"n2"`, "Node n2: The data is at")
+}
