@@ -84,6 +84,9 @@ func (f *fakeCluster) Ask(ctx context.Context, id string, req *fasthttp.Request,
 	f.asked = append(f.asked, id)
 	reply := f.reply
 	f.mu.Unlock()
+	if reply == nil {
+		return ErrNotSent
+	}
 	return reply(ctx, req, resp)
 }
 

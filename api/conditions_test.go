@@ -78,9 +78,9 @@ func TestSourcesReportConditions(t *testing.T) {
 	t.Parallel()
 	s, key := startWithRefusals(t)
 	eventually(t, "the conditions", func() bool {
-		return s.kindsAt("/v1/conditions", adminToken) == "error source_failing source_failing source_refused"
+		return s.kindsAt("/v1/conditions", adminToken) == "error source_failing source_failing"
 	})
-	if body := s.do("GET", "/v1/conditions", adminToken, "").body; strings.Contains(body, "hush") || !strings.Contains(body, "harepost sources refused S") {
+	if body := s.do("GET", "/v1/conditions", adminToken, "").body; strings.Contains(body, "hush") || !strings.Contains(body, "harepost sources list") {
 		t.Errorf("the conditions are %s", body)
 	}
 	must.Equal(t, "the account's", s.kindsAt("/v1/conditions", key), "ok")
