@@ -2,6 +2,7 @@ package engine
 
 import (
 	"errors"
+	"net/http"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -12,7 +13,7 @@ import (
 // A new leader neither repeats an event nor forgets to clear it.
 func TestEventsOfConditionsContinueAfterRestart(t *testing.T) {
 	t.Parallel()
-	box := newMailbox(t)
+	box := &mailbox{target: receiver(t, func(http.ResponseWriter, *http.Request) {})} // a real one refuses the simulated time
 	simulate(t, func(t *testing.T) {
 		var lasting, ending atomic.Bool
 		var w *watched

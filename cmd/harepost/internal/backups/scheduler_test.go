@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/cron"
 	"github.com/harepost/harepost/test/must"
 )
@@ -178,6 +179,17 @@ func TestSchedulerFollowsItsScheduleThroughRestarts(t *testing.T) {
 	})
 }
 
+// expectCondition checks the only condition of the backups, or for nil that they have none.
+func (s *server) expectCondition(kind *condition.Kind, cause string) {
+	s.t.Helper()
+	b := condition.NewBoard(condition.Options{Now: s.Now, Term: func() uint64 { return 1 }})
+	b.Register("backups", condition.Server, s.ReportConditions)
+	got := b.Watch().Conditions
+	if kind == nil && len(got) > 0 || kind != nil && (len(got) != 1 || got[0].Kind != kind || !strings.Contains(got[0].Cause, cause)) {
+		s.t.Errorf("the conditions are %+v, want %v with %q", got, kind, cause)
+	}
+}
+
 func TestFailedBackupDeletesNothingAndIsRetried(t *testing.T) {
 	for name, c := range map[string]struct {
 		fault     func(*server) *atomic.Bool
@@ -201,8 +213,10 @@ func TestFailedBackupDeletesNothingAndIsRetried(t *testing.T) {
 				if !strings.Contains(st.Error, c.error) {
 					t.Errorf("the error is %q, want %q", st.Error, c.error)
 				}
+				s.expectCondition(condition.BackupOverdue, c.error)
 				c.fault(s).Store(false)
 				pass(time.Minute)
+				s.expectCondition(nil, "")
 				s.expect("27-03-02 27-03-03 27-03-04")
 				must.Equal(t, "the error and the delay after a success", []any{s.Status().Error, s.Status().Overdue}, []any{"", int64(0)})
 			})
@@ -217,8 +231,10 @@ func TestFailedDeletionIsReportedAndMadeUpFor(t *testing.T) {
 		s.expect("27-03-01 27-03-02 27-03-03 27-03-04")
 		s.expectMetrics(`{result="failed"} 0`, "harepost_backup_overdue_seconds 0", "harepost_backup_deletion_blocked 1")
 		must.Equal(t, "the error names the backup", strings.Contains(s.Status().Error, "harepost-000001-"), true)
+		s.expectCondition(condition.BackupFailing, "harepost-000001-")
 		s.deniesDeletes.Store(false)
 		s.passDays(1)
+		s.expectCondition(nil, "")
 		s.expect("27-03-03 27-03-04 27-03-05")
 	})
 }
