@@ -50,6 +50,12 @@ func checkCredentials(t *testing.T, operator, c *client.Client) {
 			t.Errorf("%+v: got %+v, %v", list.options, got, err)
 		}
 	}
+	for caller, all := range map[*client.Client]bool{c: false, operator: true} {
+		got, err := caller.Conditions(ctx, client.ConditionOptions{AllAccounts: all, Kind: "certificate_expiring", Limit: 1})
+		if err != nil || len(got.Data) != 1 || got.Data[0].Subject.ID != "bank" || got.Data[0].NextStep.Command == "" || len(got.Kinds) == 0 {
+			t.Errorf("the conditions (of all accounts: %t): got %+v, %v", all, got, err)
+		}
+	}
 
 	for stored, err := range c.Credentials(ctx) {
 		must.NoError(t, errors.Join(err, c.DeleteCredential(ctx, stored.Name)))
