@@ -2,18 +2,20 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/alecthomas/kong"
-
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdline"
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/commands"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
-	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/live"
 	"github.com/harepost/harepost/test/must"
@@ -24,108 +26,252 @@ func TestStatusSaysWhoYouAreWithAnyCredential(t *testing.T) {
 	secret := func(line string) string { return strings.Fields(s.run(line, exit.OK))[1] }
 	sender, monitor := secret("keys create --name shop --scope send --expires 3d"), secret("operator-tokens create --name pager --scope read")
 	jwt := strings.TrimSpace(s.run("svix token --account-id live", exit.OK))
-	paused, account := s.targetURL+" is paused; 1 delivery waits", "live ("+s.account+")"
+	paused, account := s.targetURL+" of Acme-Shop is paused; 1 message waits", "live ("+s.account+")"
 
-	s.run("status", exit.OK, account, "from HAREPOST_API_KEY", "from HAREPOST_ADMIN_TOKEN", "in all accounts", "Acme-Shop: "+paused,
-		"harepost destinations get flow:"+s.endpoint+" --account-id "+s.account)
+	s.run("status", exit.OK, account, "from HAREPOST_API_KEY", "from HAREPOST_ADMIN_TOKEN", "in all accounts", "notice   The endpoint "+paused,
+		"harepost destinations resume flow:"+s.endpoint+" --account-id "+s.account)
 	s.run("status --strict", exit.Failed, paused)
 	s.run("status --account-id live --admin-token-file "+cmdtest.TempFile(t, monitor)+" --admin-token=", exit.OK, account, "operator token pager (key_", "scope read", paused)
 
 	t.Setenv("HAREPOST_ADMIN_TOKEN", "")
-	s.run("status", exit.OK, "scope full", "1 accepted", "not checked    disk and cluster", paused, "get flow:"+s.endpoint+"\n")
-	s.run("status --api-key "+sender, exit.OK, "shop (key_", "scope send", "from --api-key", "the API key expires", "harepost keys create --scope send", "dead letters")
+	s.run("status", exit.OK, "scope full", "1 accepted", "not checked    disk and cluster", paused, "resume flow:"+s.endpoint+"\n")
+	s.run("status --api-key "+sender, exit.OK, "shop (key_", "scope send", "from --api-key", "The API key expires", "harepost keys create --scope send", "dead letters")
 	s.run("status --api-key "+jwt, exit.OK, "Svix token     org_")
 	s.run("status --api-key hp_live_wrong", exit.NotAllowed, "refused", "does not know this key")
 	s.run("status --api-key= --admin-token "+sender, exit.NotAllowed, "admin token    refused")
-	s.run("status --api-key=", exit.OK, "none: set HAREPOST_API_KEY", "These checks found nothing wrong")
+	s.run("status --api-key=", exit.OK, "none: set HAREPOST_API_KEY", "These checks found")
 	s.run("status --url "+cmdtest.RefusingURL(), exit.Temporary, "no response")
 
-	s.hide("/readyz", "/healthz", "/metrics", "/v1/session", "/v1/top/") // a proxy in front of 0.2.0
+	s.hide("/readyz", "/healthz", "/metrics", "/v1/session") // a proxy
 	var report commands.StatusReport
-	must.NoError(t, json.Unmarshal([]byte(s.run("status --json --admin-token "+live.AdminToken, exit.OK, `"readiness"`, `"endpoints"`, paused)), &report))
+	must.NoError(t, json.Unmarshal([]byte(s.run("status --json --admin-token "+live.AdminToken, exit.OK, `"readiness"`, paused)), &report))
 	if len(report.Credentials) != 2 || report.LastDay == nil || report.LastDay.Pending != 1 {
 		t.Errorf("%+v", report)
 	}
 }
 
-func TestStatusReportsQueuesAndSchedules(t *testing.T) {
-	const old = `"2025-06-10T14:00:00Z"`
-	server := httptest.NewServer(&cmdtest.CannedServer{ResponsesByRoute: map[string][]string{
-		"GET /readyz":     {`200 {"status":"ready"}`},
-		"GET /v1/session": {`200 {"role":"account","scope":"full","account":{"id":"acc_1"}}`},
-		"GET /v1/queues":  {`200 {"data":[{"name":"running","lag":3},{"name":"mail","paused":true,"lag":7}]}`},
-		"GET /v1/schedules?limit=100": {`200 {"next_cursor":"c","data":[{"id":"recovered","last_missed_at":` + old + `},` +
-			`{"id":"stuck","waiting_for":"storage","next_run_at":` + old + `},{"id":"nightly","last_missed_at":"` + time.Now().Format(time.RFC3339) + `"}]}`},
-	}})
-	defer server.Close()
-	t.Setenv("HAREPOST_URL", server.URL)
-	t.Setenv("HAREPOST_API_KEY", "hp_live_key")
-	out := (&shop{t: t}).run("status", exit.OK, "queue mail is paused; 7 deliveries wait", "harepost queues resume mail",
-		"schedule stuck is late by", "waiting for storage", "schedule nightly has missed runs", "harepost schedules get nightly", "further schedules")
-	if strings.Contains(out, "running") || strings.Contains(out, "recovered") {
-		t.Errorf("it reports what is healthy:\n%s", out)
+func TestStatusShowsOperatorEveryAccountsTroubleWithCommandsThatWork(t *testing.T) {
+	s := openShop(t)
+	s.run("accounts create other", exit.OK)
+	s.run("send "+s.targetURL+" --ordering-key cart --max-attempts 1 --account-id other", exit.OK)
+	s.run("schedules create @yearly "+s.targetURL+" --id report --max-attempts 1", exit.OK)
+	s.run("schedules run report", exit.OK)
+	s.run("queues create mail --account-id other", exit.OK)
+	s.run("queues pause mail --account-id other", exit.OK)
+	t.Setenv("HAREPOST_API_KEY", "")
+	for _, cause := range []string{`blocks the ordering key "cart"`, "The schedule report is failing", "The queue mail is paused", "The account other has 1 dead letter"} {
+		cmdtest.Eventually(t, cause, func() string { return s.run("status", exit.OK) })
+	}
+	if out := s.run("status --account-id live", exit.OK, "The schedule report"); strings.Contains(out, "cart") || strings.Contains(out, "queue mail") {
+		t.Errorf("it shows another account's conditions:\n%s", out)
+	}
+	for _, c := range s.statusJSON("", exit.OK).Conditions {
+		if c.Subject.Account != nil {
+			s.run(strings.TrimPrefix(c.NextStep.Command, "harepost "), exit.OK)
+		}
+	}
+	if out := s.run("status", exit.OK); strings.Contains(out, "is paused") {
+		t.Errorf("the next steps have not resumed the endpoint and the queue:\n%s", out)
 	}
 }
 
-func TestStatusListsEachTroubleWithACommand(t *testing.T) {
-	const (
-		since    = `"failing_since":"2025-06-10T14:02:00Z"`
-		outages  = `"outages":[{"detail":"the proxy is down"}]`
-		endpoint = `{"account":{"id":"acc_1"},"application":{"id":"app_1","uid":"acme","name":"Acme"},"endpoint":{"id":"ep_1","url":"https://erp.example/"},"state":"failing",` +
-			since + `,"waiting":60,"cause":{"text":"503 Service Unavailable"}}`
-		host = `{"account_id":"acc_1","destination":"https://a.example:443","pending":7,` + since + `,"last_error":{"code":"timeout"}}`
-	)
-	blip := `{"destination":"https://busy.example:443","success_ratio":0.99,"failing_since":"` + time.Now().Add(time.Hour).Format(time.RFC3339) + `"}`
-	list := func(items ...string) []string { return []string{`200 {"data":[` + strings.Join(items, ",") + `]}`} }
-	destinations := func(state string) string {
-		return "GET /v1/destinations?sort=pending&state=" + state + "&limit=100&account_id=all"
+// A stage is a server whose conditions the test raises. HAREPOST_ADMIN_TOKEN is its only credential.
+type stage struct {
+	*shop
+	server *live.Server
+}
+
+func openStage(t *testing.T) *stage {
+	server, err := live.Start()
+	must.NoError(t, err)
+	t.Cleanup(func() { must.NoError(t, server.Close()) })
+	t.Setenv("HAREPOST_URL", server.URL)
+	t.Setenv("HAREPOST_API_KEY", "")
+	t.Setenv("HAREPOST_ADMIN_TOKEN", live.AdminToken)
+	s := &stage{&shop{t: t}, server}
+	s.account = s.id("accounts get live")
+	s.raise()
+	return s
+}
+
+// raise replaces the conditions with one of each kind, which belongs to the stage's account if it can.
+// It also replaces the node's reporter, because this machine's disk may be nearly full.
+func (s *stage) raise(kinds ...*condition.Kind) {
+	account, err := engine.ParseAccountID(s.account)
+	must.NoError(s.t, err)
+	reporter := func(isLocal bool) condition.Reporter {
+		return func(survey *condition.Survey) error {
+			for i, k := range kinds {
+				c := condition.Condition{
+					Kind: k, Subject: condition.Subject{Type: condition.OfServer, ID: strconv.Itoa(i)}, Since: time.Unix(1_750_000_000+int64(i), 0),
+					Cause: fmt.Sprintf("Cause %d of %s.", i, k.Name), Command: "harepost top",
+				}
+				if k.Audience >= condition.Account {
+					c.Subject.Account = uint64(account)
+				}
+				if k.Local == isLocal {
+					survey.Add(c)
+				}
+			}
+			return nil
+		}
 	}
+	board := s.server.Conditions()
+	board.Register("node", condition.Node, reporter(true))
+	board.Register("stage", condition.Accounts, reporter(false))
+	board.Watch()
+}
+
+// statusJSON is the part of "harepost status --json" that describes what is wrong.
+type statusJSON struct {
+	Verdict    string
+	Findings   []findingJSON
+	Conditions []client.Condition
+	Unchecked  []string
+}
+
+type findingJSON struct{ Severity, Check, Text, Command string }
+
+func (s *shop) statusJSON(flags string, want int) (report statusJSON) {
+	s.t.Helper()
+	must.NoError(s.t, json.Unmarshal([]byte(s.run("status --json "+flags, want)), &report))
+	return report
+}
+
+func TestStatusShowsEveryKindRaisedAndCleared(t *testing.T) {
+	s := openStage(t)
+	const anonymous = "--admin-token="
+	s.run("accounts create other", exit.OK)
+	owner := anonymous + " --api-key " + s.server.APIKey
+	for _, k := range condition.Kinds {
+		t.Run(k.Name, func(t *testing.T) {
+			s.t = t
+			cause, total, command := "Cause 0 of "+k.Name+".", k.Title+" ("+k.Name+"): 1 in all", "harepost top"
+			if k.Audience >= condition.Account {
+				command += " --account-id " + s.account
+			}
+			status, strictStatus, findings := exit.OK, exit.Failed, []findingJSON{{"warning", k.Check, cause, command}}
+			switch {
+			case k.Severity == condition.Error:
+				status, findings[0].Severity = exit.Failed, "error"
+			case k.Severity == condition.Notice && k != condition.DestinationPaused && k != condition.QueuePaused && k != condition.AccountSuspended:
+				strictStatus, findings = exit.OK, nil
+			}
+
+			s.raise(k)
+			out := s.run("status", status, fmt.Sprintf("%-8s %s\n", k.Severity, cause), "since 2025-06-1", k.Advice, command+"\n")
+			if strings.Contains(out, "Nothing is wrong") || strings.Count(out, k.Name) != 1 {
+				t.Errorf("want the condition once:\n%s", out)
+			}
+			s.run("status --strict --kind "+k.Name, strictStatus, cause)
+			report := s.statusJSON("", status)
+			if report.Verdict != string(k.Severity) || !slices.Equal(report.Findings, findings) || len(report.Conditions) != 1 || report.Conditions[0].Kind != k.Name {
+				t.Errorf("--json has %+v, want the findings %+v", report, findings)
+			}
+			s.run("status "+anonymous, status, fmt.Sprintf("%-8s %s", k.Severity, total), k.Advice)
+			s.run("status --strict "+anonymous, strictStatus)
+			switch {
+			case k.Audience != condition.OperatorOnly:
+				s.run("status "+owner, status, cause, "harepost top\n")
+			case k.Local:
+				s.run("status "+owner, status, total)
+			default:
+				s.run("status --strict "+owner, exit.OK, "These checks found nothing wrong")
+			}
+			if k.Audience >= condition.Account {
+				s.run("status --strict --account-id other", exit.OK, "Nothing is wrong")
+			}
+
+			s.raise()
+			s.run("status --strict", exit.OK, "Nothing is wrong")
+			s.run("status --strict "+anonymous, exit.OK, "These checks found nothing wrong")
+			if report := s.statusJSON("", exit.OK); report.Verdict != "ok" || len(report.Findings)+len(report.Conditions)+len(report.Unchecked) > 0 {
+				t.Errorf("--json has %+v after the condition has cleared", report)
+			}
+		})
+	}
+}
+
+func TestStatusListsFiveOfAKindAndAllWithKind(t *testing.T) {
+	s := openStage(t)
+	s.raise(append(slices.Repeat([]*condition.Kind{condition.EndpointFailing}, 30), condition.TaskStalled)...)
+	out := s.run("status", exit.Failed, "Cause 4 of", "account live", "Failing (endpoint_failing): 30 in all.", "harepost status --kind endpoint_failing\n")
+	if strings.Count(out, "of endpoint_failing") != 5 || strings.Count(out, condition.EndpointFailing.Advice) != 1 || strings.Index(out, "error ") > strings.Index(out, "warning ") {
+		t.Errorf("want the error, and then five warnings with one advice:\n%s", out)
+	}
+	s.run("status --account-id live", exit.Failed, "harepost status --kind endpoint_failing --account-id ")
+	out = s.run("status --kind endpoint_failing", exit.Failed, "(task_stalled): 1 in all.")
+	must.Equal(t, "the conditions listed", strings.Count(out, "Cause "), 30)
+	s.run("status --kind dead_letters", exit.Failed, "no condition of the kind dead_letters")
+	s.run("status --kind endpoint_faling", exit.Usage, "is not a kind of condition", "endpoint_failing")
+	s.run("status --kind endpoint_faling --admin-token=", exit.Usage, "is not a kind of condition")
+
+	s.raise(slices.Repeat([]*condition.Kind{condition.EndpointFailing}, 1001)...)
+	s.run("status --kind endpoint_failing", exit.OK, "Cause 999 of", "1,001 in all; these are the oldest 1,000.")
+}
+
+// cannedStatus serves responses by path, whatever the query. The key "date" sets that header.
+func cannedStatus(t *testing.T, responses map[string]string) *shop {
 	api := &cmdtest.CannedServer{ResponsesByRoute: map[string][]string{
-		"GET /readyz":     {`200 {"status":"ready","accepting_sends":false,"detail":"storage is full",` + outages + `,"node":{"node_id":"n1","role":"leader","leader_id":"n1"}}`},
-		"GET /healthz":    {`200 {"version":"0.3.0","zone_rules":"2026f"}`},
-		"GET /metrics":    {"200 harepost_clock_leap_seconds -7200\nharepost_state_damaged_files 1\nharepost_tls_certificate_not_after_timestamp_seconds 1.7e+09\nharepost_cluster_certificate_not_after_timestamp_seconds 9e+09\n"},
+		"GET /readyz":     {`200 {"status":"ready"}`},
 		"GET /v1/session": {`200 {"role":"operator","scope":"full"}`},
-		"GET /v1/stats": {`200 {"pending":67,"totals":{"accepted":1000},` + outages + `,"disk":{"data_bytes":95,"limit_bytes":100,"free_bytes":1,"total_bytes":100},"cluster":{"node_id":"n1","version":"0.3.0","nodes":[` +
-			`{"node_id":"n1","zone_rules":"2026f"},{"node_id":"n2","reachable":false,"zone_rules":"2027a"},{"node_id":"n3","reachable":true,"lag_entries":20000},{"node_id":"n4","version":"0.2.0"}]}}`},
-		"GET /v1/top/failing-endpoints?limit=100": list(endpoint, `{"state":"healthy","application":{"name":"Recovered"}}`, endpoint, endpoint, endpoint, endpoint, endpoint),
-
-		"GET /v1/certificates?limit=5": {`200 {"total":9,"data":[{"account_id":"acc_1","credential":"bank","expires_at":"2025-06-10T14:00:00Z"},` +
-			`{"account_id":"acc_1","customer":{"application":{"id":"app_2","name":"Shop"},"endpoint":{"id":"ep_2","url":"https://b.example/"}},"expires_at":"2999-01-01T00:00:00Z"}]}`},
-
-		destinations("paused"): list(), destinations("breaker"): list(host, `{"destination":"flow:ep_1"}`), destinations("failing"): list(host, blip),
-		destinations("behind"):                          list(`{"account_id":"acc_1","destination":"flow:a b"}`),
-		"GET /v1/dead-letters?limit=100&account_id=all": {`200 {"data":[{"updated_at":"2025-06-10T14:00:00Z"}],"next_cursor":"c"}`},
+		"GET /v1/stats":   {`200 {"pending":67,"totals":{"accepted":1000}}`},
 	}}
+	for route, response := range responses {
+		api.ResponsesByRoute["GET "+route] = []string{response}
+	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Date", "Tue, 10 Jun 2025 14:00:00 GMT")
+		if date := responses["date"]; date != "" {
+			w.Header().Set("Date", date)
+		}
+		r.URL.RawQuery = ""
 		api.ServeHTTP(w, r)
 	}))
-	defer server.Close()
+	t.Cleanup(server.Close)
 	t.Setenv("HAREPOST_URL", server.URL)
+	t.Setenv("HAREPOST_API_KEY", "")
 	t.Setenv("HAREPOST_ADMIN_TOKEN", "t")
-	out := (&shop{t: t}).run("status", exit.Failed, "version 0.3.0, zone rules 2026f, node n1, leader", "1,000 accepted", "does not accept sends: storage is full",
-		"clock has leapt by 2.0 h", "behind this machine's", "damaged files", "certificate of the API expires", "of --max-data-bytes", "has only 1 B free",
-		"error    node n2 is unreachable", "node n3 is behind by 20,000 entries", "node n4 runs version 0.2.0",
-		"node n1 has the time zone rules 2026f, and another node 2027a",
-		"warning  Acme: https://erp.example/ has been failing since", "503 Service Unavailable; 60 messages wait", "in all, 6 endpoints",
-		"https://a.example:443 has an open breaker: timeout; 7 deliveries wait", "destinations get 'flow:a b' --account-id acc_1", "at least 1 dead letter",
-		"credential bank has a certificate that expired 2025", "credentials get bank --account-id acc_1", "Shop: https://b.example/ has a certificate that expires 2999",
-		"endpoints mtls show app_2 ep_2 --account-id acc_1", "in all, 9 certificates", "credentials expiring --all-accounts")
-	for text, want := range map[string]int{"the proxy is down": 1, "endpoints get acme ep_1": 5, "a.example:443 ": 2, "flow:ep_1": 0, "Recovered": 0, "busy.example": 0, "of the cluster": 0, "has the time zone rules": 1} {
-		if got := strings.Count(out, text); got != want {
-			t.Errorf("%q appears %d times, want %d:\n%s", text, got, want, out)
-		}
-	}
-	parser := kong.Must(new(cli), cmdline.Options(&terminal.Shell{})...)
-	for line := range strings.Lines(out) {
-		if command, ok := strings.CutPrefix(strings.TrimSpace(line), "harepost "); ok && !strings.HasSuffix(command, "--help") {
-			if _, err := parser.Parse(scriptWord.FindAllString(command, -1)); err != nil {
-				t.Errorf("the suggested command %q: %v", command, err)
-			}
-		}
-	}
+	return &shop{t: t}
+}
 
-	api.ResponsesByRoute["GET /readyz"] = []string{`503 {"error":"not ready","detail":"no leader is known"}`}
-	api.ResponsesByRoute["GET /v1/stats"] = []string{`503 {"error":"no leader"}`}
-	(&shop{t: t}).run("status", exit.Failed, "not ready: no leader is known", "could not be read: 503", "not checked    deliveries, endpoints, destinations, dead letters")
+func TestStatusSaysWhatAnOldServerDoesNotShow(t *testing.T) {
+	for _, refusal := range []string{`404 {"error":"no such route"}`, `409 {"error":"upgrade required","detail":"upgrade node n2"}`} {
+		s := cannedStatus(t, map[string]string{"/v1/conditions": refusal, "/metrics": "200 # HELP\nharepost_accepting_sends 1\n"})
+		for _, flags := range []string{"", "--admin-token="} {
+			out := s.run("status "+flags, exit.OK, "endpoints, destinations, dead letters", "cannot tell", "Upgrade a")
+			if strings.Contains(strings.ToLower(out), "nothing is wrong") || strings.Contains(out, "nothing wrong") {
+				t.Errorf("it gives a verdict without the conditions:\n%s", out)
+			}
+			s.run("status --strict "+flags, exit.Failed)
+		}
+		s.run("status", exit.OK, refusal[:3], "1,000 accepted")
+	}
+	s := cannedStatus(t, map[string]string{"/readyz": `200 {"status":"ready","accepting_sends":false,"detail":"storage is full","outages":[{"detail":"the proxy is down"}]}`})
+	s.run("status", exit.Failed, "does not accept sends: storage is full", "Deliveries wait: the proxy is down")
+}
+
+func TestStatusShowsTheKindsOfANewerServer(t *testing.T) {
+	s := cannedStatus(t, map[string]string{
+		"/v1/conditions": `200 {"verdict":"error","data":[{"kind":"flood","severity":"error","cause":"The cellar is wet.","next_step":{"text":"Pump it."}}],` +
+			`"kinds":[{"kind":"flood","severity":"error","total":1}]}`,
+		"/metrics": "200 # HELP\n" + `harepost_conditions{kind="flood",severity="error"} 2` + "\n",
+	})
+	s.run("status --kind flood", exit.Failed, "error    The cellar is wet.", "Pump it.")
+	s.run("status --admin-token=", exit.Failed, "(flood): 2 in all")
+}
+
+func TestStatusChecksTheClockAndTheReadinessOfItsNode(t *testing.T) {
+	s := cannedStatus(t, map[string]string{
+		"date":           "Tue, 10 Jun 2025 14:00:00 GMT",
+		"/readyz":        `200 {"status":"ready","node":{"node_id":"n1","role":"leader","leader_id":"n1"}}`,
+		"/healthz":       `200 {"version":"0.4.0","zone_rules":"2026f"}`,
+		"/v1/conditions": `200 {"verdict":"ok","data":[],"kinds":[]}`,
+	})
+	s.run("status --strict", exit.Failed, "version 0.4.0, zone rules 2026f, node n1, leader", "behind this machine's")
+
+	s = cannedStatus(t, map[string]string{"/readyz": `503 {"error":"not ready","detail":"no leader is known"}`, "/v1/conditions": `503 {"error":"no leader"}`})
+	s.run("status", exit.Failed, "not ready: no leader is known", "could not be read: 503", "deliveries, endpoints, destinations, dead letters")
+
+	s = cannedStatus(t, map[string]string{"/v1/conditions": `500 {"error":"internal error"}`})
+	s.run("status", exit.Failed, "error    The conditions could not be read: 500")
 }

@@ -97,6 +97,6 @@ func TestSchedulesFollowTheZoneRulesOfTheLeader(t *testing.T) {
 	}
 	u := newUser(t, c.leader().URL, c.key)
 	u.env = append(u.env, "HAREPOST_ADMIN_TOKEN="+worldAdminToken)
-	u.soonPrints("node "+older.ID+" has the time zone rules "+timezone.Current().Version+", and another node 9999a", "status")
+	u.soonPrints("Node "+older.ID+" has the time zone rules "+timezone.Current().Version+", and another node 9999a", "status")
 	u.prints("ZONE RULES|9999a", exitOK, "cluster", "status")
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/transport"
 )
@@ -69,7 +70,7 @@ func Start() (_ *Server, err error) {
 	}); err != nil {
 		return nil, err
 	}
-	if s.api, err = api.New(s.engine, api.Options{AdminToken: AdminToken, Dev: true, Logger: quiet}); err != nil {
+	if s.api, err = api.New(s.engine, api.Options{AdminToken: AdminToken, Dev: true, Logger: quiet, Metrics: s.engine.WriteMetrics}); err != nil {
 		return nil, err
 	}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -91,6 +92,9 @@ func (s *Server) signUp() error {
 	s.APIKey, s.Secret = made.APIKey, made.SigningSecret
 	return err
 }
+
+// Conditions returns the server's board, where a test may register a reporter.
+func (s *Server) Conditions() *condition.Board { return condition.BoardOf(s.engine) }
 
 // Close stops the server and removes its data.
 func (s *Server) Close() error {

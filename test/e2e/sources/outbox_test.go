@@ -81,7 +81,7 @@ func TestOutboxReportsEachMistakeAndRecoversFromIt(t *testing.T) {
 	n.awaitFailure("password_file")
 	cmdtest.WriteFile(t, password, []byte("hush\n"))
 	n.awaitFailure("connection refused")
-	n.run("status", 1, "source harepost_outbox has been failing since", "connection refused")
+	n.run("status", 1, "source harepost_outbox cannot be read", "connection refused")
 	must.NoError(t, db.Start(t.Context(), settings...))
 	n.awaitFailure("unknown authority")
 	cmdtest.WriteFile(t, roots, ca.PEM)

@@ -1,7 +1,7 @@
 package commands
 
 import (
-	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -13,20 +13,22 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
 // StatusCmd implements "harepost status".
 type StatusCmd struct {
 	remote.AccountFlags `embed:""`
-	Strict              bool `name:"strict" help:"Exit with status 1 for warnings too."`
+	Kind                string `name:"kind" placeholder:"KIND" help:"List all conditions of this kind, such as endpoint_failing, and only the totals of the others."`
+	Strict              bool   `name:"strict" help:"Exit with status 1 for warnings too, and for a paused destination, a paused queue or a suspended account."`
 }
 
 // Help returns the text that kong shows below the usage line.
 func (c *StatusCmd) Help() string {
-	return `An API key shows its account, the admin token all accounts or the one of --account-id. Without either, only the server is checked.
+	return `Shows the server's conditions, five of each kind. An API key gets those of its account, the admin token those of all accounts or of --account-id. Without either, it shows the totals in the metrics of the node at --url.
 
-An error is the server's own trouble, such as a full disk or an unreachable node. A warning is a receiver's, such as a failing endpoint or dead letters, or something that will need attention, such as a key that expires.
+An error is the server's own trouble, such as a full disk or an unreachable node. A warning is a receiver's, such as a failing endpoint or dead letters, or something that will need attention, such as a key that expires. A notice is a person's choice, such as a pause or no backups. Pauses and suspensions count as warnings for --strict and in the findings of --json; other notices never do.
 
 Exit status: 0 if there is no error, 1 if there is one, 5 if the server does not respond, 10 if it refuses a key or token.`
 }
@@ -39,6 +41,11 @@ type StatusReport struct {
 	Findings    []finding    `json:"findings"`
 	Unchecked   []string     `json:"unchecked"` // what the credentials or the server's version do not show
 
+	// Verdict is the highest severity of the server's conditions and this command's own checks. Without
+	// the server's list or its totals, it is "unknown" instead of "ok".
+	Verdict    condition.Severity `json:"verdict"`
+	Conditions []json.RawMessage  `json:"conditions"` // as the server has listed them
+
 	Backups *statusBackups `json:"backups,omitempty"` // nil unless the server schedules them
 }
 
@@ -50,53 +57,76 @@ type statusServer struct {
 	ZoneRules string `json:"zone_rules,omitempty"`
 }
 
-type statusDay struct {
-	AccountID string `json:"account_id,omitempty"` // empty: all accounts
-	Accepted  int64  `json:"accepted"`
-	Delivered int64  `json:"delivered"`
-	Failed    int64  `json:"failed"`
-	Pending   int64  `json:"pending"`
-}
-
-// The severities of findings.
-const (
-	severityError   = "error"
-	severityWarning = "warning"
-)
-
 // A finding is one thing that is wrong.
 type finding struct {
-	Severity string `json:"severity"`
-	Check    string `json:"check"`
-	Text     string `json:"text"`
-	Command  string `json:"command,omitempty"` // shows more, or helps
+	Severity condition.Severity `json:"severity"` // in a StatusReport an error or a warning
+	Check    string             `json:"check"`
+	Text     string             `json:"text"`
+	Command  string             `json:"command,omitempty"` // shows more, or helps
 }
+
+// An entry is a paragraph of the report: a finding or a notice.
+type entry struct {
+	finding
+	kind   string // empty unless it is a condition
+	facts  string // such as since when
+	advice string
+}
+
+// noticesThatWarn are findings, because release 0.3.0 reports them as warnings.
+var noticesThatWarn = []string{condition.DestinationPaused.Name, condition.QueuePaused.Name, condition.AccountSuspended.Name}
 
 // Run checks the server and prints the report.
 func (c *StatusCmd) Run(sh *terminal.Shell, parsed *kong.Context) error {
-	s := &survey{ctx: sh.Ctx, flags: c.AccountFlags, now: time.Now()}
-	s.StatusReport = StatusReport{statusServer{URL: weburl.Mask(c.URL)}, []credential{}, nil, []finding{}, []string{}, nil}
+	s := &survey{ctx: sh.Ctx, flags: c.AccountFlags, kind: c.Kind, now: time.Now()}
+	s.StatusReport = StatusReport{
+		Server:      statusServer{URL: weburl.Mask(c.URL)},
+		Credentials: []credential{}, Findings: []finding{}, Unchecked: []string{}, Conditions: []json.RawMessage{},
+	}
 	if err := s.run(parsed); err != nil {
 		return err
 	}
-	slices.SortStableFunc(s.Findings, func(a, b finding) int { return cmp.Compare(a.Severity, b.Severity) })
+	s.conclude()
 	if c.JSON {
 		if err := terminal.PrintJSON(sh.Out, s.StatusReport); err != nil {
 			return err
 		}
 	} else {
-		s.print(sh.Out)
+		s.printRows(sh.Out)
+		s.printEntries(sh.Out)
 	}
 	switch {
 	case slices.ContainsFunc(s.Credentials, func(c credential) bool { return c.Refused }):
 		return exit.With(exit.NotAllowed, nil)
-	case slices.ContainsFunc(s.Findings, func(f finding) bool { return c.Strict || f.Severity == severityError }):
+	case s.Verdict == condition.Error || c.Strict && len(s.Findings) > 0:
 		return exit.With(exit.Failed, nil)
 	}
 	return nil
 }
 
-func (s *survey) print(w io.Writer) {
+// conclude sorts the entries, and derives the findings and the verdict from them.
+func (s *survey) conclude() {
+	order := []condition.Severity{condition.Error, condition.Warning, condition.Notice}
+	slices.SortStableFunc(s.entries, func(a, b entry) int { return slices.Index(order, a.Severity) - slices.Index(order, b.Severity) })
+	for _, e := range s.entries {
+		if e.Severity == condition.Notice && slices.Contains(noticesThatWarn, e.kind) {
+			e.Severity = condition.Warning
+		}
+		if e.Severity != condition.Notice {
+			s.Findings = append(s.Findings, e.finding)
+		}
+	}
+	switch {
+	case len(s.entries) > 0:
+		s.Verdict = s.entries[0].Severity
+	case s.hasList || s.hasTotals:
+		s.Verdict = condition.OK
+	default:
+		s.Verdict = "unknown"
+	}
+}
+
+func (s *survey) printRows(w io.Writer) {
 	p := terminal.PainterFor(w)
 	row := func(label string, parts ...string) {
 		parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" })
@@ -126,23 +156,44 @@ func (s *survey) print(w io.Writer) {
 	if len(s.Unchecked) > 0 {
 		row("not checked", s.Unchecked...)
 	}
+	for _, reason := range s.reasons {
+		row("", reason)
+	}
 	fmt.Fprintln(w)
-	for _, f := range s.Findings {
-		paint := p.Yellow
-		if f.Severity == severityError {
-			paint = p.Red
-		}
-		fmt.Fprintf(w, "%s %s\n", paint(fmt.Sprintf("%-8s", f.Severity)), terminal.Printable(f.Text))
-		if f.Command != "" {
-			fmt.Fprintf(w, "%8s %s\n", "", p.Dim(terminal.Printable(f.Command)))
+}
+
+func (s *survey) printEntries(w io.Writer) {
+	p := terminal.PainterFor(w)
+	paint := map[condition.Severity]func(string) string{condition.Error: p.Red, condition.Warning: p.Yellow, condition.Notice: p.Dim}
+	line := func(text string, paint func(string) string) {
+		if text != "" {
+			fmt.Fprintf(w, "%8s %s\n", "", paint(terminal.Printable(text)))
 		}
 	}
-	switch {
-	case len(s.Findings) > 0:
-	case len(s.Unchecked) > 0:
-		fmt.Fprintln(w, p.Green("These checks found nothing wrong."))
-	default:
+	for i, e := range s.entries {
+		fmt.Fprintf(w, "%s %s\n", paint[e.Severity](fmt.Sprintf("%-8s", e.Severity)), terminal.Printable(e.Text))
+		line(e.facts, p.Dim)
+		if i == 0 || e.advice != s.entries[i-1].advice {
+			line(e.advice, p.Dim)
+		}
+		line(e.Command, p.Bold)
+	}
+	if len(s.entries) > 0 && s.Verdict == condition.Notice {
+		fmt.Fprintln(w)
+	}
+	if s.kind != "" && s.hasList && !s.shows(s.kind) {
+		fmt.Fprintf(w, "The list has no condition of the kind %s.\n", terminal.Printable(s.kind))
+	}
+	switch isComplete := len(s.Unchecked) == 0; {
+	case s.Verdict == condition.Error || s.Verdict == condition.Warning:
+	case s.Verdict == condition.Notice && isComplete:
+		fmt.Fprintln(w, p.Green("There are only notices: no error and no warning."))
+	case s.Verdict == condition.Notice:
+		fmt.Fprintln(w, p.Green("These checks found only notices."))
+	case isComplete:
 		fmt.Fprintln(w, p.Green("Nothing is wrong."))
+	default:
+		fmt.Fprintln(w, p.Green("These checks found nothing wrong."))
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
-// expiryNotice is how long before its expiry a key or certificate is reported.
+// expiryNotice is how long before its expiry a key or token is reported.
 const expiryNotice = 14 * 24 * time.Hour
 
 // The kinds of credentials.
@@ -114,7 +114,7 @@ func (s *survey) addCredential(c credential, dial func() (*remote.Session, error
 	switch {
 	case err != nil:
 		c.Refused = errors.Is(err, client.ErrUnauthorized) || errors.Is(err, client.ErrForbidden)
-		s.addError("credential", "", "the %s from %s: %v", c.label(), c.Source, s.flags.Explain(err))
+		s.addError("credential", "", "The %s from %s: %v", c.label(), c.Source, s.flags.Explain(err))
 	case c.Kind != svixToken && (s.api == nil || c.Scope != client.ScopeBackup):
 		s.api, s.isOperator, s.accountID = api, c.Kind != apiKey, ""
 		if c.Account != nil {
@@ -123,7 +123,7 @@ func (s *survey) addCredential(c credential, dial func() (*remote.Session, error
 	}
 	if err == nil && c.ExpiresAt != nil && c.ExpiresAt.Sub(s.now) < expiryNotice {
 		create := map[string]string{apiKey: "keys create --scope ", operatorToken: "operator-tokens create --scope ", svixToken: "svix token"}[c.Kind]
-		s.addWarning("expiry", "harepost "+create+c.Scope, "the %s expires %s", c.label(), terminal.MomentText(c.ExpiresAt, s.now))
+		s.addWarning("expiry", "harepost "+create+c.Scope, "The %s expires %s.", c.label(), terminal.MomentText(c.ExpiresAt, s.now))
 	}
 	s.Credentials = append(s.Credentials, c)
 	return nil
@@ -161,9 +161,7 @@ func (s *survey) describeKey(api *remote.Session, c *credential) error {
 		if err := api.Get(s.ctx, "/v1/accounts/"+id, &a); err != nil {
 			return fmt.Errorf("account %s: %w", id, err)
 		}
-		if c.Account = (&idAndName{id, a.Name}); a.Suspended {
-			s.addWarning("account", "harepost accounts set "+id+" --resume", "the account is suspended")
-		}
+		c.Account = &idAndName{id, a.Name}
 	}
 	return nil
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -13,6 +15,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/internal/apicall"
+	"github.com/harepost/harepost/internal/condition"
 )
 
 // A survey makes the requests of "harepost status", a fixed number whatever the server holds.
@@ -20,15 +23,17 @@ type survey struct {
 	StatusReport
 	ctx   context.Context
 	flags remote.AccountFlags
+	kind  string // of --kind
 	now   time.Time
 
-	hasSources bool            // the metrics have shown some
-	isHarepost bool            // a response has shown it
-	reported   map[string]bool // destinations that have a finding, by account and name
+	entries []entry
+	reasons []string // why something is unchecked, and what to do
 
-	// These come from the metrics, for a status of all accounts.
-	pausedQueues int
-	scheduleLag  time.Duration
+	ready      readiness // of the node at --url
+	isHarepost bool      // a response has shown it
+	hasList    bool      // the server has listed its conditions
+	hasTotals  bool      // the metric has stood in for the list, with the leader's kinds
+	listFailed bool      // the server could not list them, and the report says so
 
 	// The credential that sees most. api is nil without a valid one.
 	api        *remote.Session
@@ -36,9 +41,17 @@ type survey struct {
 	accountID  string // empty: all accounts
 }
 
+// listSubjects are unchecked without the server's list. Scripts know these words from release 0.3.0.
+var listSubjects = []string{"endpoints", "destinations", "dead letters", "queues", "schedules", "certificates", "sources"}
+
 // run fills the report. It fails only if the flags are wrong or the server does not respond.
 func (s *survey) run(parsed *kong.Context) error {
-	if err := s.checkServer(); err != nil {
+	base, h, err := s.flags.HTTP()
+	if err != nil {
+		return err
+	}
+	defer h.CloseIdleConnections()
+	if err := s.readNode(base, h); err != nil {
 		return err
 	}
 	if err := s.identify(parsed); err != nil {
@@ -49,32 +62,66 @@ func (s *survey) run(parsed *kong.Context) error {
 	}
 	if s.api != nil {
 		defer s.api.CloseIdleConnections()
-	}
-	s.reported = map[string]bool{}
-	mayContinue := s.api != nil
-	for _, check := range []struct {
-		subject string
-		run     func() error
-	}{
-		{"deliveries", s.checkStats}, {"endpoints", s.checkEndpoints}, {"destinations", s.checkDestinations}, {"dead letters", s.checkDeadLetters},
-		{"queues", s.checkQueues}, {"schedules", s.checkSchedules}, {"certificates", s.checkCertificates}, {"sources", s.checkSources},
-	} {
-		var err error
-		if mayContinue {
-			if err = check.run(); err == nil {
-				continue
-			}
-		}
-		s.Unchecked = append(s.Unchecked, check.subject)
-		if err != nil && !isWithheld(err) { // the other checks would only wait for the same failure
-			mayContinue = false
-			s.addError("server", "", "the %s could not be read: %v", check.subject, s.flags.Explain(err))
-		}
+		s.askServer()
+	} else {
+		s.reasons = append(s.reasons, "these need a valid API key in HAREPOST_API_KEY, or a token in HAREPOST_ADMIN_TOKEN")
 	}
 	if s.ctx.Err() != nil {
 		return exit.ErrInterrupted
 	}
+	if s.kind != "" && !s.hasList && condition.Find(s.kind) == nil { // a newer server may know more kinds
+		return unknownKind(s.kind)
+	}
+	// The list, /readyz and the metrics overlap. The first to have a kind shows it, with most detail.
+	s.addRefusalAndOutages()
+	hasSources := false
+	if !s.hasList || !s.isOperator {
+		hasSources = s.readMetrics(base, h)
+	}
+	s.addUnreadiness()
+	if s.LastDay == nil {
+		s.Unchecked = append(s.Unchecked, "deliveries")
+	}
+	if !s.hasList && !s.hasTotals {
+		s.Unchecked = append(s.Unchecked, listSubjects...)
+	} else if s.hasList && hasSources {
+		s.Unchecked = append(s.Unchecked, "sources")
+	}
+	if !s.hasTotals && (!s.hasList || !s.isOperator) {
+		s.Unchecked = append(s.Unchecked, "disk and cluster")
+	}
 	return nil
+}
+
+// askServer reads the conditions and the statistics, and explains what it cannot read.
+func (s *survey) askServer() {
+	err := s.readConditions()
+	switch {
+	case err == nil && !s.isOperator:
+		s.reasons = append(s.reasons, "only the operator sees all of the server's own conditions: set HAREPOST_ADMIN_TOKEN")
+	case err == nil:
+	case errors.Is(err, client.ErrForbidden) && strings.Contains(err.Error(), "insufficient scope"):
+		s.reasons = append(s.reasons, "these need a key or token with the scope read")
+	case isWithheld(err):
+		s.listFailed = true
+		s.add(entry{
+			finding: finding{condition.Warning, "server", fmt.Sprintf("The server does not list its conditions, so this command cannot tell what is wrong: %v", err), ""},
+			advice:  "Upgrade a server or leader of release 0.3.0 or older, or use its own `harepost status` until then. A proxy must pass GET /v1/conditions.",
+		})
+	case s.ready.Error != "": // addUnreadiness reports the cause
+		s.listFailed = true
+		s.reasons = append(s.reasons, fmt.Sprintf("the conditions could not be read: %v", s.flags.Explain(err)))
+		return
+	default: // the statistics would only wait for the same failure
+		s.listFailed = true
+		s.addError("server", "", "The conditions could not be read: %v", s.flags.Explain(err))
+		return
+	}
+	if err := s.readStats(); err != nil && !isWithheld(err) {
+		s.addError("server", "", "The statistics could not be read: %v", s.flags.Explain(err))
+	} else if err != nil && s.hasList {
+		s.reasons = append(s.reasons, fmt.Sprintf("GET /v1/stats was refused: %v", err))
+	}
 }
 
 // isWithheld reports whether err means that the credential, the server's version or a proxy does not
@@ -84,10 +131,17 @@ func isWithheld(err error) bool {
 	return ok && refused.Status < http.StatusInternalServerError && refused.Status != http.StatusTooManyRequests
 }
 
+// shows reports whether the report has a condition of a kind.
+func (s *survey) shows(kind string) bool {
+	return slices.ContainsFunc(s.entries, func(e entry) bool { return e.kind == kind })
+}
+
+func (s *survey) add(e entry) { s.entries = append(s.entries, e) }
+
 func (s *survey) addError(check, command, format string, args ...any) {
-	s.Findings = append(s.Findings, finding{severityError, check, fmt.Sprintf(format, args...), command})
+	s.add(entry{finding: finding{condition.Error, check, fmt.Sprintf(format, args...), command}})
 }
 
 func (s *survey) addWarning(check, command, format string, args ...any) {
-	s.Findings = append(s.Findings, finding{severityWarning, check, fmt.Sprintf(format, args...), command})
+	s.add(entry{finding: finding{condition.Warning, check, fmt.Sprintf(format, args...), command}})
 }

@@ -6,8 +6,13 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
-// maxBackupDelay is how late a scheduled backup may be. The alert in deploy/prometheus has the same.
-const maxBackupDelay = 2 * time.Hour
+type statusDay struct {
+	AccountID string `json:"account_id,omitempty"` // empty: all accounts
+	Accepted  int64  `json:"accepted"`
+	Delivered int64  `json:"delivered"`
+	Failed    int64  `json:"failed"`
+	Pending   int64  `json:"pending"`
+}
 
 // statusBackups is the part of GET /v1/stats about scheduled backups.
 type statusBackups struct {
@@ -40,14 +45,17 @@ func (b *statusBackups) facts(now time.Time) []string {
 	return []string{last, place, next}
 }
 
-func (s *survey) checkBackups(b *statusBackups) {
-	s.Backups = b
-	switch late := time.Duration(b.Overdue) * time.Second; {
-	case late > maxBackupDelay && b.Error != "":
-		s.addError("backup", "", "the scheduled backup is %s late: %s", terminal.ShortDuration(late), b.Error)
-	case late > maxBackupDelay:
-		s.addError("backup", "", "the scheduled backup is %s late, and still running", terminal.ShortDuration(late))
-	case b.Error != "":
-		s.addWarning("backup", "", "the last scheduled backup had an error: %s", b.Error)
+// readStats reads the last day and, for the operator, the last backup.
+func (s *survey) readStats() error {
+	var stats struct {
+		Pending int64
+		Totals  statusDay
+		Backups *statusBackups
 	}
+	if err := s.api.Get(s.ctx, "/v1/stats", &stats); err != nil {
+		return err
+	}
+	s.LastDay, s.Backups = &stats.Totals, stats.Backups
+	s.LastDay.AccountID, s.LastDay.Pending = s.accountID, stats.Pending
+	return nil
 }
