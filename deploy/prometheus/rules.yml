@@ -1,7 +1,241 @@
 # Urgent and non-urgent alerts for one job named harepost, which is one server or one
-# cluster. Each links to its section of docs/alerts.md, which says what to do.
+# cluster. Each links to its section of docs/alerts.md. They need Prometheus 2.42 or newer.
 # Unit tests: promtool test rules tests/*.yml
 groups:
+  # The server decides what is a condition; these alerts only say how long it may last. Those that
+  # can move with the leader have no label instance, and keep_firing_for bridges a restart or a
+  # failover. Notices raise nothing.
+  - name: harepost-conditions
+    rules:
+      - alert: HarepostTakesNoSends
+        expr: max by (job) (harepost_conditions{kind="storage_full"}) > 0
+        for: 2m
+        keep_firing_for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "Sends are refused for lack of space: a disk is full, or the data is at --max-data-bytes"
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#hareposttakesnosends
+      - alert: HarepostDataNearLimit
+        expr: max by (job) (harepost_conditions{kind="storage_low"}) > 0
+        for: 15m
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: A disk is nearly full, or the data is near --max-data-bytes
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostdatanearlimit
+      - alert: HarepostStateDamaged
+        expr: harepost_conditions{kind="state_damaged"} > 0
+        keep_firing_for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: A state file of {{ $labels.instance }} is damaged and some deliveries cannot be read; the log names the file
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepoststatedamaged
+      - alert: HarepostClockLeapt
+        expr: harepost_conditions{kind="clock_leapt"} > 0
+        for: 1m
+        keep_firing_for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: The clock of {{ $labels.instance }} has leapt; if it is wrong, correct it within the hour
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostclockleapt
+      - alert: HarepostOutage
+        expr: max by (job) (harepost_conditions{kind="outage"}) > 0
+        for: 2m
+        keep_firing_for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: Deliveries wait for the server's proxy, resolver or sockets, without using attempts
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostoutage
+      - alert: HarepostCertificateExpires
+        # The kind counts two certificates. The cluster's has the next alert.
+        expr: >-
+          harepost_conditions{kind="server_certificate_expiring"} > 1
+          or harepost_conditions{kind="server_certificate_expiring"} > 0
+          unless on (job, instance) harepost_cluster_certificate_not_after_timestamp_seconds - time() < 14 * 86400
+        for: 1h
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: The API's certificate of {{ $labels.instance }} expires soon, or has expired
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostcertificateexpires
+      - alert: HarepostClusterCertificateExpires
+        expr: >-
+          harepost_conditions{kind="server_certificate_expiring"} > 0
+          and on (job, instance) harepost_cluster_certificate_not_after_timestamp_seconds - time() < 14 * 86400
+        for: 1h
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: The cluster certificate of {{ $labels.instance }}, or its authority, expires soon; then other nodes refuse it
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostclustercertificateexpires
+      - alert: HarepostNodeAway
+        expr: max by (job) (harepost_conditions{kind="node_unreachable"}) > 0
+        for: 2m
+        keep_firing_for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: A node does not respond to the leader; a three-node cluster stops if another node fails
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostnodeaway
+      - alert: HarepostNodeFallsBehind
+        expr: max by (job) (harepost_conditions{kind="node_behind"}) > 0
+        for: 10m
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: A node is far behind the leader and does not catch up
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostnodefallsbehind
+      - alert: HarepostBackupOld
+        # The wait lets the backup finish that follows a long downtime.
+        expr: max by (job) (harepost_conditions{kind="backup_overdue"}) > 0
+        for: 10m
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: A scheduled backup is overdue
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostbackupold
+      - alert: HarepostBackupFailing
+        # The wait covers the first retries.
+        expr: max by (job) (harepost_conditions{kind="backup_failing"}) > 0 unless on (job) harepost_backup_deletion_blocked > 0
+        for: 30m
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: Scheduled backups have been failing for half an hour or more; harepost status has the error
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostbackupfailing
+      - alert: HarepostBackupsNotDeleted
+        expr: max by (job) (harepost_conditions{kind="backup_failing"}) > 0 and on (job) harepost_backup_deletion_blocked > 0
+        for: 5m
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: Another server writes into this one's backups, or old ones cannot be deleted; harepost status says which
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostbackupsnotdeleted
+      - alert: HarepostSourceDown
+        # The second part finds a leader that was not given a source, and so cannot report it.
+        expr: >-
+          max by (job) (harepost_conditions{kind="source_failing"}) > 0
+          or count by (job) (max by (job, source) (harepost_source_up) == 0)
+        for: 2m
+        keep_firing_for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $value }} sources are not being read"
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostsourcedown
+      - alert: HarepostSourceLags
+        expr: max by (job) (harepost_conditions{kind="source_lagging"}) > 0
+        for: 5m
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: Requests wait too long at {{ $value }} sources
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostsourcelags
+      - alert: HarepostSourceRefusesRequests
+        expr: max by (job) (harepost_conditions{kind="source_refused"}) > 0
+        for: 5m
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} sources have requests that can never be accepted"
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostsourcerefusesrequests
+      - alert: HarepostDestinationBehind
+        expr: max by (job) (harepost_conditions{kind="destination_behind"}) > 0
+        for: 10m
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} healthy destinations fall behind at their concurrency limit"
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostdestinationbehind
+      - alert: HarepostSchedulesLate
+        expr: max by (job) (harepost_conditions{kind="schedule_late"}) > 0
+        for: 2m
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: The runs of {{ $value }} schedules are late
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostscheduleslate
+      - alert: HarepostScheduledRunsMissed
+        expr: max by (job) (harepost_conditions{kind="schedule_missed"}) > 0
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} schedules have missed runs"
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostscheduledrunsmissed
+      - alert: HarepostSchedulesFailing
+        expr: max by (job) (harepost_conditions{kind="schedule_failing"}) > 0
+        for: 15m
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: The runs of {{ $value }} schedules do not arrive
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostschedulesfailing
+      - alert: HarepostEndpointFailing
+        # One alert for each endpoint that has a series, or else one for all. The labels customer and
+        # url need --metrics-customers, and console_url needs --public-url.
+        expr: >-
+          max without (instance) (
+            harepost_endpoint_failing_seconds
+            * on (job, instance, account, destination) group_left (application, customer, url, console_url) harepost_endpoint_info
+            and on (job) harepost_conditions{kind=~"endpoint_failing|endpoint_blocked"} > 0
+          )
+          or on (job) sum by (job) (harepost_conditions{kind=~"endpoint_failing|endpoint_blocked"}) > 0
+        for: 15m
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            {{ if $labels.destination -}}
+            {{ or $labels.url $labels.destination }} of customer {{ or $labels.customer $labels.application }} has been failing for {{ $value | humanizeDuration }}
+            {{- else }}{{ $value }} endpoints are failing or blocked{{ end }}
+          console: '{{ or $labels.console_url (printf "/console/search?q=%s" $labels.destination) }}'
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostendpointfailing
+      - alert: HarepostReceiverCertificateExpires
+        expr: max by (job) (harepost_conditions{kind="certificate_expiring"}) > 0
+        for: 1h
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} certificates of credentials or endpoints expire soon, or have expired"
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostreceivercertificateexpires
+      - alert: HarepostFailuresRemain
+        # These are everyday events on a large platform, so their owners get time to act. Surges have
+        # alerts of their own.
+        expr: max by (job, kind) (harepost_conditions{kind=~"dead_letters|destination_failing|endpoint_disabled"}) > 0
+        for: 4h
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.kind }} has lasted for hours; harepost status --kind {{ $labels.kind }} lists the {{ $value }} cases"
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostfailuresremain
+      - alert: HarepostError
+        # Every error that has no alert above, including those of later releases.
+        expr: >-
+          max by (job, kind) (harepost_conditions{
+            severity="error",
+            kind!~"storage_full|state_damaged|clock_leapt|outage|node_unreachable|backup_overdue|source_failing"
+          }) > 0
+        for: 5m
+        keep_firing_for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: The server reports the error {{ $labels.kind }}; harepost status --kind {{ $labels.kind }} has the cause
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#hareposterror
+      - alert: HarepostWarning
+        # The same for warnings. The wait covers a rolling upgrade.
+        expr: >-
+          max by (job, kind) (harepost_conditions{
+            severity="warning",
+            kind!~"storage_low|server_certificate_expiring|node_behind|backup_failing|source_lagging|source_refused",
+            kind!~"destination_behind|schedule_late|schedule_missed|schedule_failing|endpoint_failing|endpoint_blocked",
+            kind!~"certificate_expiring|dead_letters|destination_failing|endpoint_disabled"
+          }) > 0
+        for: 30m
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: The server reports the warning {{ $labels.kind }}; harepost status --kind {{ $labels.kind }} has the cause
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostwarning
+
+  # What only Prometheus can know: absence, rates, latencies and surges.
   - name: harepost
     rules:
       - alert: HarepostDown
@@ -11,6 +245,17 @@ groups:
         annotations:
           summary: Harepost does not respond on {{ $labels.instance }}
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostdown
+      - alert: HarepostConditionsMissing
+        # Only the leader counts no_backups, so that series stands for all of the leader's.
+        expr: >-
+          max by (job) (up{job="harepost"}) == 1
+          unless on (job) harepost_conditions{kind="no_backups"}
+          unless on (job) max by (job) (harepost_cluster_has_leader) == 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: No server or leader reports its conditions, so their alerts cannot fire
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostconditionsmissing
       - alert: HarepostFallsBehind
         expr: harepost_dispatch_lag_seconds > 60
         for: 5m
@@ -18,27 +263,6 @@ groups:
         annotations:
           summary: The server does not keep up; a delivery to a working destination has been due for {{ $value | humanizeDuration }}
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostfallsbehind
-      - alert: HarepostDestinationBehind
-        # A destination's own parallelism may be meant to delay it.
-        expr: harepost_destinations_behind{limit="default"} > 0
-        for: 10m
-        labels: {severity: ticket}
-        annotations:
-          summary: "{{ $value }} healthy destinations fall behind because of --destination-concurrency; the log has the command that raises it"
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostdestinationbehind
-      - alert: HarepostEndpointFailing
-        # The labels customer and url need --metrics-customers, and console_url needs --public-url.
-        # Without the label instance, a new leader continues the same alert.
-        expr: >-
-          max without (instance) (
-            (harepost_endpoint_failing_seconds > 900)
-            * on (job, instance, account, destination) group_left (application, customer, url, console_url) harepost_endpoint_info
-          )
-        labels: {severity: ticket}
-        annotations:
-          summary: "{{ or $labels.url $labels.destination }} of customer {{ or $labels.customer $labels.application }} has been failing for {{ $value | humanizeDuration }}"
-          console: '{{ or $labels.console_url (printf "/console/search?q=%s" $labels.destination) }}'
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostendpointfailing
       - alert: HarepostManyEndpointsFailing
         # It counts applications, so that one customer cannot cause it. The median of the last day
         # finds a surge where most applications are idle. Only the leader has these gauges, and
@@ -79,69 +303,6 @@ groups:
         annotations:
           summary: "Sends are refused for {{ $labels.reason }}: overload means too many concurrent sends or a full disk; storage means --max-data-bytes"
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostrefusessends
-      - alert: HarepostTakesNoSends
-        # A single server or a leader. Other nodes have HarepostNoLeader and HarepostNodeNotReady.
-        expr: harepost_accepting_sends == 0 unless harepost_cluster_leads == 0
-        for: 2m
-        labels: {severity: page}
-        annotations:
-          summary: "Sends are refused for lack of space: the disk is full, or the data is at --max-data-bytes; /readyz says which"
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#hareposttakesnosends
-      - alert: HarepostOutage
-        expr: harepost_outage == 1
-        for: 2m
-        labels: {severity: page}
-        annotations:
-          summary: "Deliveries wait because of the {{ $labels.cause }} of {{ $labels.instance }}, without using attempts; harepost health has the error"
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostoutage
-      - alert: HarepostStateDamaged
-        expr: harepost_state_damaged_files > 0
-        labels: {severity: page}
-        annotations:
-          summary: A state file is damaged and some deliveries cannot be read; the log names the file
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepoststatedamaged
-      - alert: HarepostClockLeapt
-        # The operator has one hour. A start after a long downtime looks the same.
-        expr: harepost_clock_leap_seconds != 0
-        for: 1m
-        labels: {severity: page}
-        annotations:
-          summary: The clock of {{ $labels.instance }} has leapt by {{ $value | humanizeDuration }}; deletion and expiry do not follow it for an hour; correct it if it is wrong
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostclockleapt
-      - alert: HarepostSchedulesLate
-        expr: harepost_schedule_lag_seconds > 60
-        for: 2m
-        labels: {severity: ticket}
-        annotations:
-          summary: A run of a schedule has been due for {{ $value | humanizeDuration }}
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostscheduleslate
-      - alert: HarepostScheduledRunsMissed
-        # Runs are mostly missed at a start, before the first scrape, so a new series counts too.
-        expr: >
-          increase(harepost_schedule_runs_total{outcome="missed"}[15m]) > 0
-          or (harepost_schedule_runs_total{outcome="missed"} > 0 unless harepost_schedule_runs_total{outcome="missed"} offset 15m)
-          or increase(harepost_schedule_errors_total[15m]) > 0
-        labels: {severity: ticket}
-        annotations:
-          summary: Schedules on {{ $labels.instance }} have missed runs, or cannot be read
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostscheduledrunsmissed
-      - alert: HarepostSchedulesFailing
-        expr: max by (job) (last_over_time(harepost_schedules_failing[5m])) > 0
-        for: 15m
-        labels: {severity: ticket}
-        annotations:
-          summary: The runs of {{ $value }} schedules do not arrive
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostschedulesfailing
-      - alert: HarepostSourceDown
-        # Followers do not read. The second part finds a leader that was not given the source.
-        expr: >-
-          (harepost_source_up == 0 unless on (job, instance) harepost_cluster_leads == 0)
-          or on (job, source) max by (job, source) (harepost_source_up) == 0
-        for: 2m
-        labels: {severity: page}
-        annotations:
-          summary: The source {{ $labels.source }} is not being read
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostsourcedown
       - alert: HarepostSourceStuck
         # A source that cannot be read has HarepostSourceDown.
         expr: >-
@@ -152,59 +313,6 @@ groups:
         annotations:
           summary: "{{ $value }} requests wait at the source {{ $labels.source }}, and none has been accepted for ten minutes"
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostsourcestuck
-      - alert: HarepostSourceLags
-        expr: harepost_source_lag_seconds > 60 and harepost_source_up == 1
-        for: 5m
-        labels: {severity: ticket}
-        annotations:
-          summary: A request has waited at the source {{ $labels.source }} for {{ $value | humanizeDuration }}
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostsourcelags
-      - alert: HarepostSourceRefusesRequests
-        expr: max without (instance) (harepost_source_refused) > 0
-        for: 5m
-        labels: {severity: ticket}
-        annotations:
-          summary: The source {{ $labels.source }} has {{ $value }} requests that can never be accepted
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostsourcerefusesrequests
-      - alert: HarepostDataNearLimit
-        # Without --max-data-bytes the limit is 0, and this alert never fires.
-        expr: harepost_data_bytes / (harepost_data_limit_bytes > 0) > 0.9
-        for: 15m
-        labels: {severity: ticket}
-        annotations:
-          summary: The data is at {{ $value | humanizePercentage }} of --max-data-bytes
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostdatanearlimit
-      - alert: HarepostBackupOld
-        # The wait lets the backup finish that follows a long downtime.
-        expr: max by (job) (last_over_time(harepost_backup_overdue_seconds[5m])) > 2 * 3600
-        for: 10m
-        labels: {severity: ticket}
-        annotations:
-          summary: >-
-            A scheduled backup is overdue by {{ $value | humanizeDuration }};
-            {{ with printf "min(last_over_time(harepost_backup_age_seconds{job='%s'}[5m]))" $labels.job | query -}}
-            the newest is {{ . | first | value | humanizeDuration }} old
-            {{- else }}none is known{{ end }}
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostbackupold
-      - alert: HarepostBackupFailing
-        # A failed backup is retried at least every 30 minutes. The last line covers a success that
-        # came before a node's first scrape.
-        expr: >-
-          sum by (job) (increase(harepost_scheduled_backups_total{result="failed"}[1h])) > 0
-          unless sum by (job) (increase(harepost_scheduled_backups_total{result="succeeded"}[1h])) > 0
-          unless max by (job) (harepost_backup_overdue_seconds) == 0
-        for: 30m
-        labels: {severity: ticket}
-        annotations:
-          summary: Scheduled backups have been failing for half an hour or more; harepost status has the error
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostbackupfailing
-      - alert: HarepostBackupsNotDeleted
-        expr: max by (job) (harepost_backup_deletion_blocked) > 0
-        for: 5m
-        labels: {severity: ticket}
-        annotations:
-          summary: Another server writes into this one's backups, or old ones cannot be deleted; harepost status says which
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostbackupsnotdeleted
       - alert: HarepostSpansDropped
         expr: >-
           sum by (job, instance) (rate(harepost_trace_spans_total{result="dropped"}[5m]))
@@ -214,27 +322,6 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} drops {{ $value | humanizePercentage }} of its spans, so traces are incomplete"
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostspansdropped
-      - alert: HarepostCertificateExpires
-        expr: harepost_tls_certificate_not_after_timestamp_seconds - time() < 14 * 86400
-        for: 1h
-        labels: {severity: ticket}
-        annotations:
-          summary: The API's certificate expires in {{ $value | humanizeDuration }}
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostcertificateexpires
-      - alert: HarepostReceiverCertificateExpires
-        expr: min by (job, account, holder) (harepost_certificate_expiry_seconds) < 14 * 86400
-        for: 1h
-        labels: {severity: ticket}
-        annotations:
-          summary: A certificate of {{ $labels.holder }} in {{ $labels.account }} expires within 14 days, or has expired
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostreceivercertificateexpires
-      - alert: HarepostClusterCertificateExpires
-        expr: harepost_cluster_certificate_not_after_timestamp_seconds - time() < 14 * 86400
-        for: 1h
-        labels: {severity: ticket}
-        annotations:
-          summary: The cluster certificate of {{ $labels.instance }}, or its authority, expires in {{ $value | humanizeDuration }}; then other nodes refuse it
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostclustercertificateexpires
       - alert: HarepostServerErrors
         expr: sum by (instance, route) (rate(harepost_api_requests_total{code="500"}[5m])) > 0
         labels: {severity: page}
@@ -291,20 +378,6 @@ groups:
         annotations:
           summary: Follower {{ $labels.instance }} knows the leader but is not ready for sends; /readyz says why
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostnodenotready
-      - alert: HarepostNodeAway
-        expr: harepost_cluster_peer_reachable == 0
-        for: 2m
-        labels: {severity: page}
-        annotations:
-          summary: Node {{ $labels.node }} has not responded to the leader for two minutes; a three-node cluster stops if another node fails
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostnodeaway
-      - alert: HarepostNodeFallsBehind
-        expr: harepost_cluster_peer_lag_entries > 10000
-        for: 10m
-        labels: {severity: ticket}
-        annotations:
-          summary: Node {{ $labels.node }} is {{ $value | humanize }} entries behind the leader and does not catch up
-          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostnodefallsbehind
       - alert: HarepostManyElections
         expr: sum by (job) (increase(harepost_cluster_elections_won_total[30m])) > 5
         labels: {severity: ticket}

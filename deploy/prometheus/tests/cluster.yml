@@ -28,9 +28,11 @@ tests:
         eval_time: 20m
         exp_samples: []
 
-  - name: no leader is not a lack of space
+  - name: no leader is one alert
     interval: 1m
     input_series:
+      - series: 'up{job="harepost",instance="n1"}'
+        values: 1+0x20
       - series: 'harepost_accepting_sends{job="harepost",instance="n1"}'
         values: 0+0x20
       - series: 'harepost_cluster_leads{job="harepost",instance="n1"}'
@@ -50,73 +52,6 @@ tests:
             exp_annotations:
               runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostnoleader
               summary: "The node has had no leader for 30 s; sends and deliveries have stopped"
-
-  - name: the leader's disk is full
-    interval: 1m
-    input_series:
-      - series: 'harepost_accepting_sends{job="harepost",instance="n1"}'
-        values: 0+0x20
-      - series: 'harepost_cluster_leads{job="harepost",instance="n1"}'
-        values: 1+0x20
-      - series: 'harepost_cluster_has_leader{job="harepost",instance="n1"}'
-        values: 1+0x20
-      - series: 'harepost_accepting_sends{job="harepost",instance="n2"}'
-        values: 1+0x20
-      - series: 'harepost_cluster_leads{job="harepost",instance="n2"}'
-        values: 0+0x20
-      - series: 'harepost_cluster_has_leader{job="harepost",instance="n2"}'
-        values: 1+0x20
-    promql_expr_test:
-      - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 20m
-        exp_samples:
-          - {labels: '{alertname="HarepostTakesNoSends"}', value: 1}
-    alert_rule_test:
-      - alertname: HarepostTakesNoSends
-        eval_time: 20m
-        exp_alerts:
-          - exp_labels: {job: harepost, instance: n1, severity: page}
-            exp_annotations:
-              runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#hareposttakesnosends
-              summary: "Sends are refused for lack of space: the disk is full, or the data is at --max-data-bytes; /readyz says which"
-
-  - name: a follower does not catch up
-    interval: 1m
-    input_series:
-      - series: 'harepost_accepting_sends{job="harepost",instance="n1"}'
-        values: 1+0x20
-      - series: 'harepost_cluster_leads{job="harepost",instance="n1"}'
-        values: 1+0x20
-      - series: 'harepost_cluster_has_leader{job="harepost",instance="n1"}'
-        values: 1+0x20
-      - series: 'harepost_accepting_sends{job="harepost",instance="n2"}'
-        values: 0+0x20
-      - series: 'harepost_cluster_leads{job="harepost",instance="n2"}'
-        values: 0+0x20
-      - series: 'harepost_cluster_has_leader{job="harepost",instance="n2"}'
-        values: 1+0x20
-      - series: 'harepost_cluster_peer_lag_entries{job="harepost",instance="n1",node="n2"}'
-        values: 20000+0x20
-    promql_expr_test:
-      - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 20m
-        exp_samples:
-          - {labels: '{alertname="HarepostNodeNotReady"}', value: 1}
-          - {labels: '{alertname="HarepostNodeFallsBehind"}', value: 1}
-
-  - name: a follower is down
-    interval: 1m
-    input_series:
-      - series: 'up{job="harepost",instance="n3"}'
-        values: 0+0x20
-      - series: 'harepost_cluster_peer_reachable{job="harepost",instance="n1",node="n3"}'
-        values: 0+0x20
-    promql_expr_test:
-      - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 20m
-        exp_samples:
-          - {labels: '{alertname="HarepostDown"}', value: 1}
-          - {labels: '{alertname="HarepostNodeAway"}', value: 1}
 
   - name: a burst of dead letters spans a change of leader
     interval: 1m
@@ -161,29 +96,95 @@ tests:
         exp_samples:
           - {labels: '{alertname="HarepostManyElections"}', value: 1}
 
-  - name: a node's certificate has a week left
+  - name: a follower restarts, and one election follows
     interval: 1m
     input_series:
-      - series: 'harepost_cluster_certificate_not_after_timestamp_seconds{job="harepost",instance="n1"}'
-        values: 604800+0x70
-    promql_expr_test:
-      - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 70m
-        exp_samples:
-          - {labels: '{alertname="HarepostClusterCertificateExpires"}', value: 1}
-
-  - name: a follower restarts, one election follows, and certificates have 15 days left
-    interval: 1m
-    input_series:
-      - series: 'harepost_cluster_peer_reachable{job="harepost",instance="n1",node="n2"}'
-        values: 1+0x68 0 0
-      - series: 'harepost_cluster_peer_lag_entries{job="harepost",instance="n1",node="n2"}'
-        values: 0+0x65 20000+0x4
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="node_unreachable",severity="error"}'
+        values: 0+0x68 1 1
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="node_behind",severity="warning"}'
+        values: 0+0x65 1+0x4
       - series: 'harepost_cluster_elections_won_total{job="harepost",instance="n1"}'
         values: 1+0x68 2 2
-      - series: 'harepost_cluster_certificate_not_after_timestamp_seconds{job="harepost",instance="n1"}'
-        values: 1296000+0x70
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 70m
         exp_samples: []
+
+  - name: a follower is not ready, and later far behind
+    interval: 1m
+    input_series:
+      - series: 'harepost_accepting_sends{job="harepost",instance="n2"}'
+        values: 0+0x40
+      - series: 'harepost_cluster_leads{job="harepost",instance="n2"}'
+        values: 0+0x40
+      - series: 'harepost_cluster_has_leader{job="harepost",instance="n2"}'
+        values: 1+0x40
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="node_behind",severity="warning"}'
+        values: 0+0x19 1+0x20
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="HarepostNodeNotReady"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="HarepostNodeNotReady"}', value: 1}
+          - {labels: '{alertname="HarepostNodeFallsBehind"}', value: 1}
+
+  - name: a follower is down, and then runs without reaching the leader
+    interval: 1m
+    input_series:
+      - series: 'up{job="harepost",instance="n3"}'
+        values: 0+0x20 1+0x19
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="no_backups",severity="notice"}'
+        values: 0+0x40
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="node_unreachable",severity="error"}'
+        values: 1+0x40
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HarepostDown"}', value: 1}
+          - {labels: '{alertname="HarepostNodeAway"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="HarepostNodeAway"}', value: 1}
+
+  - name: the leader lacks a source that a follower has
+    interval: 1m
+    input_series:
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="source_failing",severity="error"}'
+        values: 0+0x20
+      - series: 'harepost_source_up{job="harepost",instance="n2",source="outbox"}'
+        values: 0+0x20
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HarepostSourceDown"}', value: 1}
+
+  - name: the API's certificate expires on one node, the cluster's on another, and both on a third
+    interval: 1m
+    input_series:
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="server_certificate_expiring",severity="warning"}'
+        values: 1+0x70
+      - series: 'harepost_cluster_certificate_not_after_timestamp_seconds{job="harepost",instance="n1"}'
+        values: 1296000+0x70
+      - series: 'harepost_conditions{job="harepost",instance="n2",kind="server_certificate_expiring",severity="warning"}'
+        values: 1+0x70
+      - series: 'harepost_cluster_certificate_not_after_timestamp_seconds{job="harepost",instance="n2"}'
+        values: 604800+0x70
+      - series: 'harepost_conditions{job="harepost",instance="n3",kind="server_certificate_expiring",severity="warning"}'
+        values: 2+0x70
+      - series: 'harepost_cluster_certificate_not_after_timestamp_seconds{job="harepost",instance="n3"}'
+        values: 604800+0x70
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="HarepostCertificateExpires",instance="n1"}', value: 1}
+          - {labels: '{alertname="HarepostCertificateExpires",instance="n3"}', value: 1}
+          - {labels: '{alertname="HarepostClusterCertificateExpires",instance="n2"}', value: 1}
+          - {labels: '{alertname="HarepostClusterCertificateExpires",instance="n3"}', value: 1}

@@ -1,4 +1,4 @@
-# Alerts of endpoints, schedules and sources. Each test lists all alerts that fire.
+# Alerts of endpoints and sources. Each test lists all alerts that fire.
 rule_files: [../rules.yml]
 evaluation_interval: 1m
 tests:
@@ -174,33 +174,6 @@ tests:
         eval_time: 45m
         exp_samples: []
 
-  - name: schedules fail through a failover, and recover
-    interval: 1m
-    input_series:
-      - series: 'harepost_schedules_failing{job="harepost",instance="n1"}'
-        values: 2+0x9 stale
-      - series: 'harepost_schedules_failing{job="harepost",instance="n2"}'
-        values: _x12 2+0x12 0+0x5
-    promql_expr_test:
-      - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 14m
-        exp_samples: []
-      - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 15m
-        exp_samples:
-          - {labels: '{alertname="HarepostSchedulesFailing"}', value: 1}
-      - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 26m
-        exp_samples: []
-    alert_rule_test:
-      - alertname: HarepostSchedulesFailing
-        eval_time: 15m
-        exp_alerts:
-          - exp_labels: {job: harepost, severity: ticket}
-            exp_annotations:
-              runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostschedulesfailing
-              summary: The runs of 2 schedules do not arrive
-
   - name: a source accepts nothing, although its lag is unknown
     interval: 1m
     input_series:
@@ -208,8 +181,6 @@ tests:
         values: 1+0x30
       - series: 'harepost_source_up{job="harepost",instance="n1",source="outbox"}'
         values: 1+0x30
-      - series: 'harepost_source_lag_seconds{job="harepost",instance="n1",source="outbox"}'
-        values: 0+0x30
       - series: 'harepost_source_pending{job="harepost",instance="n1",source="outbox"}'
         values: 70+0x30
       - series: 'harepost_source_accepted_total{job="harepost",instance="n1",source="outbox"}'
@@ -248,10 +219,6 @@ tests:
         values: 1+0x9 0+0x20
       - series: 'harepost_source_pending{job="harepost",instance="n1",source="outbox"}'
         values: 70+0x9 0+0x20
-      - series: 'harepost_source_lag_seconds{job="harepost",instance="n1",source="outbox"}'
-        values: 2+0x9 0+0x20
-      - series: 'harepost_source_refused{job="harepost",instance="n1",source="outbox"}'
-        values: 0+0x30
       - series: 'harepost_source_accepted_total{job="harepost",instance="n1",source="outbox"}'
         values: 0+100x9 900+0x20
       - series: 'harepost_cluster_leads{job="harepost",instance="n2"}'
@@ -287,6 +254,8 @@ tests:
   - name: a source that cannot be read is not also stuck
     interval: 1m
     input_series:
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="source_failing",severity="error"}'
+        values: 1+0x30
       - series: 'harepost_source_up{job="harepost",instance="n1",source="outbox"}'
         values: 0+0x30
       - series: 'harepost_source_pending{job="harepost",instance="n1",source="outbox"}'
@@ -298,3 +267,31 @@ tests:
         eval_time: 30m
         exp_samples:
           - {labels: '{alertname="HarepostSourceDown"}', value: 1}
+
+  - name: an endpoint fails through a failover, and recovers
+    interval: 1m
+    input_series:
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="endpoint_failing",severity="warning"}'
+        values: 1+0x19 stale
+      - series: 'harepost_endpoint_failing_seconds{job="harepost",instance="n1",account="acc_1",destination="flow:ep_1"}'
+        values: 0+60x19 stale
+      - series: 'harepost_endpoint_info{job="harepost",instance="n1",account="acc_1",destination="flow:ep_1",application="app_1"}'
+        values: 1+0x19 stale
+      - series: 'harepost_conditions{job="harepost",instance="n2",kind="endpoint_failing",severity="warning"}'
+        values: _x21 1+0x9 0+0x10
+      - series: 'harepost_endpoint_failing_seconds{job="harepost",instance="n2",account="acc_1",destination="flow:ep_1"}'
+        values: _x22 1320+60x8 stale
+      - series: 'harepost_endpoint_info{job="harepost",instance="n2",account="acc_1",destination="flow:ep_1",application="app_1"}'
+        values: _x22 1+0x8 stale
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 21m
+        exp_samples:
+          - {labels: '{alertname="HarepostEndpointFailing"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="HarepostEndpointFailing"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: []

@@ -1,6 +1,8 @@
 package docs_test
 
 import (
+	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -9,6 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -17,14 +20,24 @@ const runbookURL = "https://github.com/harepost/harepost/blob/main/docs/alerts.m
 type alertRule struct {
 	Alert, Expr string
 	Annotations map[string]string
+
+	rendersConditions bool // it is in the group harepost-conditions
 }
 
 func readAlertRules(t *testing.T) (rules []alertRule) {
 	t.Helper()
-	var file struct{ Groups []struct{ Rules []alertRule } }
+	var file struct {
+		Groups []struct {
+			Name  string
+			Rules []alertRule
+		}
+	}
 	must.NoError(t, yaml.Unmarshal([]byte(readText(t, root+"/deploy/prometheus/rules.yml")), &file))
 	for _, group := range file.Groups {
-		rules = append(rules, group.Rules...)
+		for _, rule := range group.Rules {
+			rule.rendersConditions = group.Name == "harepost-conditions"
+			rules = append(rules, rule)
+		}
 	}
 	if len(rules) < 30 {
 		t.Fatalf("only %d alerts found", len(rules))
@@ -105,6 +118,9 @@ func TestEveryAlertFiresInOneUnitTestAndIsQuietInOne(t *testing.T) {
 		tests = append(tests, file.Tests...)
 	}
 	for _, rule := range readAlertRules(t) {
+		if rule.rendersConditions { // see TestEveryKindOfConditionRaisesOneAlert
+			continue
+		}
 		var fires, quiet bool
 		for _, test := range tests {
 			f, q := test.expects(rule)
@@ -117,4 +133,73 @@ func TestEveryAlertFiresInOneUnitTestAndIsQuietInOne(t *testing.T) {
 			t.Errorf("no test in deploy/prometheus/tests has the metric of %s and expects no alert", rule.Alert)
 		}
 	}
+}
+
+// TestEveryKindOfConditionRaisesOneAlert gives each kind a job of its name. The condition begins after
+// ten minutes. After five hours the leader fails, and its successor has no series for a minute and
+// then a zero, before it reports the condition for ten more minutes.
+func TestEveryKindOfConditionRaisesOneAlert(t *testing.T) {
+	t.Parallel()
+	type scene struct {
+		*condition.Kind
+		detail string // a metric that selects the kind's second alert
+	}
+	scenes := []scene{
+		{condition.BackupFailing, "harepost_backup_deletion_blocked"},
+		{condition.ServerCertificate, "harepost_cluster_certificate_not_after_timestamp_seconds"},
+	}
+	for _, k := range condition.Kinds {
+		scenes = append(scenes, scene{Kind: k})
+	}
+	for _, severity := range []condition.Severity{condition.Error, condition.Warning, condition.Notice} {
+		scenes = append(scenes, scene{Kind: &condition.Kind{Name: "future_" + string(severity), Severity: severity}})
+	}
+	type object = map[string]any
+	var inputs, oneEach, everyAlert, queries []object
+	for _, s := range scenes {
+		job := strings.TrimSpace(s.Name + " " + s.detail)
+		add := func(node, values string) {
+			labels := fmt.Sprintf("job=%q,instance=%q", job, node)
+			inputs = append(inputs, object{"series": fmt.Sprintf("harepost_conditions{%s,kind=%q,severity=%q}", labels, s.Name, s.Severity), "values": values})
+			if s.detail != "" {
+				inputs = append(inputs, object{"series": s.detail + "{" + labels + "}", "values": values})
+			}
+		}
+		const before, after = "0+0x9 1+0x289 stale", " _ 0 1+0x9 0+0x10"
+		if k := s.Kind; k == condition.StateDamaged || k == condition.ClockLeapt || k == condition.ServerCertificate { // these stay with their node
+			add("n1", before+after)
+		} else {
+			add("n1", before)
+			add("n2", "_x301"+after)
+		}
+		if s.Severity != condition.Notice {
+			oneEach = append(oneEach, object{"labels": fmt.Sprintf("{job=%q}", job), "value": 1})
+		}
+	}
+	for _, rule := range readAlertRules(t) {
+		if rule.rendersConditions {
+			everyAlert = append(everyAlert, object{"labels": fmt.Sprintf("{alertname=%q}", rule.Alert), "value": 1})
+		}
+	}
+	expect := func(minute int, query string, samples []object) {
+		queries = append(queries, object{"eval_time": fmt.Sprint(minute, "m"), "expr": query, "exp_samples": samples})
+	}
+	expect(9, `ALERTS`, nil)
+	expect(299, `group by (alertname) (ALERTS{alertstate="firing"})`, everyAlert)
+	for minute := 299; minute <= 312; minute++ {
+		expect(minute, `count by (job) (ALERTS{alertstate="firing"})`, oneEach)
+		expect(minute, `ALERTS{alertstate="pending"}`, nil)
+	}
+	expect(320, `ALERTS`, nil)
+
+	rules, err := filepath.Abs(root + "/deploy/prometheus/rules.yml")
+	must.NoError(t, err)
+	text, err := yaml.Marshal(object{
+		"rule_files": []string{rules}, "evaluation_interval": "1m",
+		"tests": []object{{"interval": "1m", "input_series": inputs, "promql_expr_test": queries}},
+	})
+	must.NoError(t, err)
+	file := filepath.Join(t.TempDir(), "kinds.yml")
+	must.NoError(t, os.WriteFile(file, text, 0o600))
+	runTool(t, "promtool", "test", "rules", file)
 }

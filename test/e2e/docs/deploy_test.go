@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/test/harnesstest"
 )
 
@@ -114,7 +115,8 @@ func TestAlertsMatchSeries(t *testing.T) {
 				}
 				for _, value := range strings.Split(l[3], "|") { // the =~ matchers use only alternation
 					found++
-					if !shown.values[m[1]+"{"+l[1]][value] && !conditionalSeries[m[1]+"{"+l[1]+"="+value+"}"] {
+					isKind := m[1] == "harepost_conditions" && l[1] == "kind" && condition.Find(value) != nil // the leader's appear after some seconds
+					if !shown.values[m[1]+"{"+l[1]][value] && !conditionalSeries[m[1]+"{"+l[1]+"="+value+"}"] && !isKind {
 						t.Errorf("%s: no series has %s{%s=%q}", file, m[1], l[1], value)
 					}
 				}

@@ -84,6 +84,20 @@ tests:
         eval_time: 1m
         exp_samples:
           - {labels: '{}', value: 0.5}
+  - name: conditions of two nodes and of the leader
+    interval: 1m
+    input_series:
+      - series: 'harepost_conditions{instance="n1",kind="storage_low",severity="warning"}'
+        values: 1
+      - series: 'harepost_conditions{instance="n2",kind="storage_low",severity="warning"}'
+        values: 1
+      - series: 'harepost_conditions{instance="n1",kind="dead_letters",severity="warning"}'
+        values: 0
+    promql_expr_test:
+      - expr: <Conditions/A>
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{kind="storage_low",severity="warning"}', value: 2}
   - name: no leader
     interval: 1m
     input_series:
