@@ -98,6 +98,7 @@ func compatRoutes() []route {
 		{name: "PUT" + app, bodies: appBodies("")},
 		{name: "PATCH" + app, bodies: appBodies("")},
 		{name: "DELETE" + app},
+		{name: "GET" + app + "/conditions", query: "kind=endpoint_failing&limit=1"},
 		{name: "PUT /import/app/{app}", bodies: appBodies(`,"createdAt":"{earlier}"`)},
 
 		{name: "GET" + app + "/endpoint", query: orderQuery},
