@@ -33,7 +33,8 @@ test("a customer sees the outage, and recovers its 60 messages", async (t) => {
 
   const page = await open(t);
   const row = rows(page, "Endpoints").filter({ hasText: endpoint.url });
-  await see(row, /Failing since .*\d:\d\d\s[AP]M, 60 messages waiting, next try in \d+ min/);
+  // The condition is raised a minute after the last success.
+  await see(row, /(Recent failure|Failing since .*\d:\d\d\s[AP]M), 60 messages waiting, next try in \d+ min/);
   await row.getByRole("img", { name: /^Attempts per hour, with the last failure/ }).waitFor();
   await see(row, "61 attempts, 1.6% succeeded");
   await see(rows(page, "Endpoints").filter({ hasText: "/billing" }), "Healthy");

@@ -50,7 +50,7 @@ function identity({ account_id, name }) {
 
 function status({ suspended, trusted }) {
   return [
-    suspended ? badge("bad", "Suspended") : badge("good", "Active"),
+    suspended ? badge("info", "Suspended") : badge("good", "Active"),
     trusted && [" ", badge("info", "Trusted")],
   ];
 }

@@ -1,22 +1,19 @@
-// What the overview says about scheduled backups.
+// The scheduled backups, in the overview.
 
 import { h } from "../shared/dom.js";
-import { bytes, count, duration } from "../shared/format.js";
+import { bytes, count } from "../shared/format.js";
 import { time } from "../shared/time.js";
+import { button, toast } from "../shared/widgets.js";
+import { may, serverAPI } from "./session.js";
 
 /**
  * @typedef {object} Backups
  * @property {string} target
  * @property {{created_at: string, bytes: number} | null} last
  * @property {string} next_at
- * @property {number} overdue_seconds
  * @property {boolean} running
- * @property {string} [error]
  * @property {number} [other_stores]
  */
-
-/** How late a backup may be, in seconds. The alert in deploy/prometheus has the same. */
-const maxDelay = 2 * 3600;
 
 /**
  * @param {Backups | undefined} backups
@@ -33,12 +30,13 @@ export function backupFact(backups) {
 }
 
 /**
- * @param {Backups | undefined} backups
- * @returns {import("./problems.js").Problem[]}
+ * The button that starts a backup into the server's target, if the session may.
+ * @param {() => Promise<void>} refresh
  */
-export function backupProblems(backups) {
-  if (!backups) return [];
-  const { overdue_seconds: late, error } = backups;
-  if (late > maxDelay) return [["bad", `The scheduled backup is ${duration(late * 1000)} late: ${error ?? "it is still running"}.`]];
-  return error ? [["warn", `The last scheduled backup had an error: ${error}.`]] : [];
+export function backUpButton(refresh) {
+  return may("full") && button("Back up now", async () => {
+    await serverAPI.post("/backups");
+    toast("The backup is requested. Its result appears here.");
+    await refresh();
+  }, { class: "small" });
 }

@@ -2,18 +2,22 @@
 
 import { path } from "../shared/api.js";
 import { readBody } from "../shared/body.js";
+import { loadConditions } from "../shared/conditions.js";
 import { copyButton } from "../shared/copy.js";
 import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
 import { duration } from "../shared/format.js";
 import { live } from "../shared/live.js";
+import { navigate } from "../shared/router.js";
 import { fromNow, time } from "../shared/time.js";
 import { button, card, codeBlock, facts, idText, notice, pageHeader, toast } from "../shared/widgets.js";
 import { deliveryTimeline, requestPane } from "./attempts.js";
 import { callbacksCard } from "./callbacks.js";
 import { changeButtons } from "./change.js";
+import { ofSubject, subjectConditions } from "./conditions.js";
 import { curlCommand } from "./curl.js";
 import { loadDestination } from "./destinations.js";
+import { purgeDialog } from "./jobs.js";
 import { credentialLink, customerLink, destinationLink, endpointLink, messageLink, queueLink } from "./names.js";
 import { api, href, may, session } from "./session.js";
 import { statusBadge, statuses, waitingReason } from "./words.js";
@@ -42,6 +46,15 @@ async function withQuota(delivery) {
   return { ...delivery, quota: holder?.quota };
 }
 
+/** Adds the conditions of ordering keys, and the id of the dead letter that a delivery waits for. */
+async function withOrder(delivery) {
+  const { ordering_key: key, customer, status, waiting_for: reason } = delivery;
+  if (!key || customer || (reason !== "order" && status !== "rejected" && status !== "dead_letter")) return delivery;
+  const conditions = await loadConditions(api, { kind: "order_blocked" });
+  const dead = reason === "order" && conditions.data.length > 0 ? (await api.get("/dead-letters", { ordering_key: key })).data : [];
+  return { ...delivery, conditions, blocker: dead.map((other) => other.queue_id).find((id) => ofSubject(conditions, "delivery", id).length > 0) };
+}
+
 /** @type {import("../shared/router.js").View} */
 export async function deliveryView({ params, signal }) {
   const route = path`/deliveries/${params.id}`;
@@ -57,7 +70,7 @@ export async function deliveryView({ params, signal }) {
       delivery = await api.get(route, { include }).catch(explainMissing);
       request = { ...delivery, content: readBody(delivery.body, delivery.body_encoding) };
     }
-    return withQuota(delivery);
+    return withOrder(await withQuota(delivery));
   }
 
   function attempts(all, refresh) {
@@ -78,8 +91,11 @@ export async function deliveryView({ params, signal }) {
         may("full") && button("Cancel delivery", () => cancel(route).then(refresh), { class: "danger" }),
       ];
     }
-    return may("support") && !request.body_dropped &&
-      button("Replay", () => replay(route, delivery, wasPending).then(refresh), { class: "primary" });
+    return [
+      may("support") && !request.body_dropped &&
+        button("Replay", () => replay(route, delivery, wasPending).then(refresh), { class: "primary" }),
+      may("full") && delivery.conditions && button("Purge", () => purge(delivery), { class: "danger" }),
+    ];
   }
 
   const render = (delivery, refresh) => [
@@ -93,6 +109,7 @@ export async function deliveryView({ params, signal }) {
       ],
     }),
     state(delivery),
+    delivery.conditions && subjectConditions(delivery.conditions, ofSubject(delivery.conditions, "delivery", delivery.queue_id)),
     details(delivery),
     callbacksCard(delivery),
     attempts(delivery.attempts, refresh),
@@ -111,11 +128,20 @@ function explanation(delivery) {
   }[delivery.status];
 }
 
+/** Leads to what a delivery waits for in its order. */
+function ahead(delivery) {
+  const { customer, blocker, ordering_key: key } = delivery;
+  if (customer) return endpointLink(delivery, "Show the message that it waits for");
+  if (!blocker) return h("a", { href: href("/deliveries", { ordering_key: key }) }, "Show the deliveries of this key");
+  return ["The dead letter ", h("a", { href: href(path`/deliveries/${blocker}`) }, idText(blocker)), " blocks it, until that is replayed or purged."];
+}
+
 function state(delivery) {
   const next = delivery.waiting_for && delivery.next_attempt_at;
   return notice(statuses[delivery.status]?.[0] ?? "neutral",
     h("p", { class: "state", role: "status" },
       statusBadge(delivery.status), " ", explanation(delivery)),
+    delivery.waiting_for === "order" && h("p", {}, ahead(delivery)),
     next && h("p", {},
       new Date(next) > Date.now() ? "Next attempt: " : "The next attempt has been due since ",
       time(next), ` (${fromNow(next)}).`));
@@ -165,6 +191,13 @@ function replay(route, { status }, replacedCancel) {
     h("p", {}, status === "delivered"
       ? "The receiver has already accepted it, and gets it again with the same id."
       : "It ended while this page was open. A replay sends it again."));
+}
+
+/** Purges a dead letter of an ordering key. No filter takes an id, so its key and its millisecond select it. */
+async function purge({ ordering_key: key, created_at: created }) {
+  const start = Date.parse(created);
+  const filter = { ordering_key: key, since: new Date(start).toISOString(), until: new Date(start + 1).toISOString() };
+  if (await purgeDialog({ filter })) await navigate(href("/deliveries", { ordering_key: key }), { replace: true });
 }
 
 function cancel(route) {

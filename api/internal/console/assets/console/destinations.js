@@ -1,6 +1,7 @@
 // The list of destinations, and one destination with its URLs.
 
 import { path } from "../shared/api.js";
+import { conditionLine, failureNotice, loadConditions, toneOf } from "../shared/conditions.js";
 import { h } from "../shared/dom.js";
 import { form, input, select, submitButton } from "../shared/form.js";
 import { count, duration, number, percent } from "../shared/format.js";
@@ -11,8 +12,9 @@ import { time } from "../shared/time.js";
 import {
   badge, breakableURL, card, codeBlock, empty, facts, figures, notice, pageHeader,
 } from "../shared/widgets.js";
+import { subjectConditions } from "./conditions.js";
 import { controls, describeLimits, nameOf } from "./controls.js";
-import { health, lastError } from "./health.js";
+import { activity, lastError, ofDestination, plainState } from "./health.js";
 import { liveList, pager } from "./listing.js";
 import {
   accountColumn, customerLink, destinationLink, endpointHref, receiverFilter, receiverName,
@@ -45,7 +47,7 @@ export async function destinationsView({ query, signal }) {
       "A destination is listed while it has pending deliveries, recent attempts or settings.");
   const loadPage = (params) => listAPI.get("/destinations", { ...byName, ...params, limit: 50 });
   // The server does not sort by state, so the first page also gets the failing destinations of later pages.
-  async function load() {
+  async function loadRows() {
     const page = await loadPage({ state, sort, cursor });
     if (!page.next_cursor || state || sort || cursor) return page;
     const rows = [...(await loadPage({ state: "failing" })).data, ...page.data];
@@ -54,9 +56,10 @@ export async function destinationsView({ query, signal }) {
   const order = troubledFirst();
   const list = await liveList({
     signal,
-    load,
-    render: ({ data, next_cursor: next }, refresh) => [
-      data.length > 0 ? destinationTable(sort ? data : order(data), refresh) : nothing(),
+    load: () => Promise.all([loadRows(), loadConditions(api)]),
+    render: ([{ data, next_cursor: next }, conditions], refresh) => [
+      failureNotice(conditions),
+      data.length > 0 ? destinationTable(sort ? data : order(data, conditions), conditions, refresh) : nothing(),
       pager("/destinations", query, next),
     ],
   });
@@ -82,24 +85,29 @@ const keyOf = (row) => `${row.account_id} ${row.destination}`;
  * state, so that an update does not move its buttons away from the pointer.
  */
 function troubledFirst() {
-  const rankOf = (row) => ({ bad: 0, warn: 1 })[health(row)[0]] ?? 2;
   const name = (row) => `${row.customer?.application.name ?? ""} ${nameOf(row)}`;
   let ranks = new Map();
-  return (rows) => {
+  return (rows, conditions) => {
+    function rankOf(row) {
+      const [worst] = ofDestination(conditions, row);
+      return { bad: 0, warn: 1, info: 2 }[worst ? toneOf(worst) : plainState(row, conditions)[0]] ?? 3;
+    }
     ranks = new Map(rows.map((row) => [keyOf(row), ranks.get(keyOf(row)) ?? rankOf(row)]));
     return rows.toSorted((a, b) => ranks.get(keyOf(a)) - ranks.get(keyOf(b)) || name(a).localeCompare(name(b)));
   };
 }
 
 // Lists destinations, or the URLs of parent.
-function destinationTable(rows, refresh, parent) {
+function destinationTable(rows, conditions, refresh, parent) {
   const name = (row) => {
     if (!parent) return [receiverName(row), row.customer && h("small", {}, destinationLink(row, "Queue and limits"))];
     if (row.destination.endsWith("/*")) return "All other URLs";
     return breakableURL(parent.kind === "flow" ? row.destination : row.destination.slice(parent.destination.length));
   };
   const state = (row) => {
-    const [tone, title, reason] = health(row);
+    const own = ofDestination(conditions, row);
+    if (own.length > 0) return [own.map((condition) => h("div", {}, conditionLine(condition))), h("small", {}, activity(row)?.[1])];
+    const [tone, title, reason] = plainState(row, conditions);
     return [badge(tone, title), h("small", {}, reason)];
   };
   const latency = (row) => [medianLatency(row), h("small", {}, tailLatency(row))];
@@ -155,13 +163,14 @@ export async function destinationView({ query: { name }, signal }) {
     });
   }
   const order = troubledFirst();
-  const render = (destination, refresh) => [
+  const render = ([destination, conditions], refresh) => [
     header(destination ?? { destination: name }, refresh),
+    subjectConditions(conditions, ofDestination(conditions, { destination: name })),
     destination
-      ? details(destination, refresh, order)
-      : empty("This destination is idle", "It has no pending deliveries or recent attempts."),
+      ? details(destination, conditions, refresh, order)
+      : empty("This destination is idle", "It has no recent attempts, and no delivery is ready for one."),
   ];
-  return (await live({ signal, load: () => loadDestination(name), render })).element;
+  return (await live({ signal, load: () => Promise.all([loadDestination(name), loadConditions(api)]), render })).element;
 }
 
 /** Explains why a destination falls behind, with the command that ends it. */
@@ -180,12 +189,14 @@ function remedy(behind) {
       h("p", {}, "That many also need a higher --max-in-flight on the server."));
 }
 
-function details(destination, refresh, order) {
-  const [tone, title, reason] = health(destination);
+function details(destination, conditions, refresh, order) {
+  const [tone, title, reason] = plainState(destination, conditions);
   const { urls, pace, limit, last_error: error } = destination;
   const inFlight = `${number(destination.in_flight)} in flight`;
   return [
-    notice(tone, h("p", { class: "state" }, badge(tone, title), " ", reason)),
+    ofDestination(conditions, destination).length > 0
+      ? activity(destination) && h("p", {}, reason)
+      : notice(tone, h("p", { class: "state" }, badge(tone, title), " ", reason)),
     destination.behind && remedy(destination.behind),
     figures([
       { label: "Pending", value: number(destination.pending), note: inFlight },
@@ -203,7 +214,7 @@ function details(destination, refresh, order) {
     // The row of an endpoint's only URL would repeat the figures above.
     urls?.data.length > (destination.customer ? 1 : 0) && card(
       { title: "URLs", description: "With a long queue, a URL can have more pending deliveries than shown." },
-      destinationTable(order(urls.data), refresh, destination),
+      destinationTable(order(urls.data, conditions), conditions, refresh, destination),
       urls.more > 0 && h("small", {}, `Not shown: ${count(urls.more, "URL")}.`)),
   ];
 }

@@ -9,7 +9,7 @@ import { table } from "../shared/table.js";
 import { fromNow, time } from "../shared/time.js";
 import { button, empty, notice, pageHeader } from "../shared/widgets.js";
 import { filterForm, readFilter } from "./filters.js";
-import { jobLoader, jobsCard, replayDialog } from "./jobs.js";
+import { jobLoader, jobsCard, purgeDialog, replayDialog } from "./jobs.js";
 import { liveList, shorten } from "./listing.js";
 import { accountColumn, hrefIn, receiverFilter, receiverName } from "./names.js";
 import { listAPI, may, session } from "./session.js";
@@ -41,8 +41,8 @@ export async function failuresView({ query, signal }) {
   const actions = {
     countMore: async () => setPages([...pages, await loadPage(pages.at(-1).next_cursor)]),
     countAgain: () => setPages([]),
-    async replay(group) {
-      if (!(await replayDialog(group))) return;
+    async startJob(dialog, group) {
+      if (!(await dialog(group))) return;
       const { account_id, account_name } = group;
       if (!session.account) jobAccounts.set(account_id, { account_id, account_name });
       await Promise.all([jobs.refresh(), actions.countAgain()]);
@@ -97,7 +97,7 @@ function coverage(pages, { countMore, countAgain }) {
     last.next_cursor ? button("Continue counting", countMore) : button("Count again", countAgain));
 }
 
-function groupTable(pages, query, { replay }) {
+function groupTable(pages, query, { startJob }) {
   const partial = pages.at(-1).next_cursor;
   const amount = (value) => number(value) + (partial ? "+" : "");
   const receiver = (group) => [
@@ -114,7 +114,8 @@ function groupTable(pages, query, { replay }) {
     hrefIn(group, "/deliveries", { status: query.status, ...group.filter, ...receiverFilter(group) });
   const buttons = (group) => [
     may("support") && group.dead_letters > 0 &&
-      button("Replay all of these", () => replay(group), { class: "small" }),
+      button("Replay all of these", () => startJob(replayDialog, group), { class: "small" }),
+    may("full") && group.dead_letters > 0 && button("Purge", () => startJob(purgeDialog, group), { class: "small danger" }),
     h("a", { class: "button small", href: deliveries(group) }, "Show deliveries"),
   ];
   return table({

@@ -1,4 +1,4 @@
-// Bulk jobs: starting a replay, and following and canceling any job.
+// Bulk jobs: starting a replay or a purge, and following and canceling any job.
 
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
@@ -27,12 +27,30 @@ const states = {
   canceled: ["neutral", "Canceled"],
 };
 
-/** Counts the dead letters of a group of failures, and asks for a rate. Resolves to true if started. */
-export function replayDialog(group) {
-  const { filter, customer } = group;
+/** Lists the account and the filter of a group of failures. */
+function groupFacts({ filter, customer, account_name: account }) {
   const shown = customer
     ? { ...filter, destination: null, app: customer.application.name, endpoint: customer.endpoint.url }
     : filter;
+  return facts([["Account", account], ...describeFilter(shown)]);
+}
+
+/** Counts the dead letters of a group of failures, and asks whether to delete them. Resolves to true if started. */
+export async function purgeDialog(group) {
+  const purge = (options) => apiOf(group).delete("/dead-letters", { ...group.filter, ...options });
+  const { matched } = await purge({ dry_run: true });
+  async function onSubmit() {
+    await purge();
+    toast("The purge has started.");
+  }
+  return formDialog({ title: `Purge ${count(matched, "dead letter")}?`, submit: "Purge", dismiss: "Keep", danger: true, onSubmit },
+    groupFacts(group),
+    h("p", {}, "A purged delivery is deleted for good, with its payload and attempts. Deliveries that wait for it continue."));
+}
+
+/** Counts the dead letters of a group of failures, and asks for a rate. Resolves to true if started. */
+export function replayDialog(group) {
+  const { filter } = group;
   const post = (options) => apiOf(group).post("/dead-letters/replay", { filter, ...options });
   const summary = h("div", { role: "status" }, notice("info", "Counting the dead letters…"));
   let matched;
@@ -60,7 +78,7 @@ export function replayDialog(group) {
   }, (error) => fill(summary, notice("bad", error.message)));
 
   return formDialog({ title: "Replay dead letters", submit: "Start replay", onSubmit },
-    facts([["Account", group.account_name], ...describeFilter(shown)]),
+    groupFacts(group),
     summary,
     input("Deliveries per second", {
       type: "number", min: 1, max: 1_000_000, value: rate, required: true, oninput,

@@ -1,18 +1,18 @@
 // The last 24 hours of an account or of the whole server.
 
 import { barChart } from "../shared/chart.js";
-import { h } from "../shared/dom.js";
+import { loadConditions, verdict } from "../shared/conditions.js";
+import { h, patch } from "../shared/dom.js";
 import { duration, number } from "../shared/format.js";
 import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import { card, figures, pageHeader } from "../shared/widgets.js";
-import { loadExpiring } from "./certificates.js";
+import { overviewExtras } from "./conditions.js";
 import { nextStepCard } from "./next-step.js";
-import { problemsNotice } from "./problems.js";
 import { busiestCustomersCard, failingEndpointsCard, loadRanking } from "./rankings.js";
 import { clusterCard, diskCard } from "./server.js";
-import { api, href, listAPI, serverAPI, session } from "./session.js";
+import { api, href, serverAPI, session } from "./session.js";
 import { loadSources, sourcesCard } from "./sources.js";
 
 // The server knows only the middle of the class that a latency is in.
@@ -35,16 +35,23 @@ const charts = {
 /** @type {import("../shared/router.js").View} */
 export async function overviewView({ signal }) {
   const isOperator = session.role === "operator";
-  const certificates = loadExpiring(); // once, because the server reads every expiry for it
-  const load = () => Promise.all([
+  const top = h("div");
+  const showVerdict = (list) => patch(top, verdict(list, (condition) => overviewExtras(condition, () => content.refresh())));
+  const loadFigures = () => Promise.all([
     api.get("/stats"),
     isOperator && session.account && serverAPI.get("/stats"),
     loadRanking("failing-endpoints", isOperator),
     loadRanking("applications", isOperator),
-    listAPI.get("/destinations", { state: "failing", limit: 100 }),
     isOperator ? loadSources(session.account?.id) : [],
-    certificates,
   ]);
+  // The verdict is shown even if the figures fail, so that an old "Nothing is wrong" never stays.
+  async function load() {
+    const [list, loaded] = await Promise.allSettled([loadConditions(api, { limit: 100 }), loadFigures()]);
+    if (list.status === "rejected") throw list.reason;
+    showVerdict(list.value);
+    if (loaded.status === "rejected") throw loaded.reason;
+    return [list.value, ...loaded.value];
+  }
   const [content, nextStep] = await Promise.all([live({ signal, load, render, interval: 5000 }), nextStepCard()]);
   return [
     pageHeader("Overview", {
@@ -52,31 +59,28 @@ export async function overviewView({ signal }) {
       actions: content.toggle,
     }),
     nextStep,
+    top,
     content.element,
   ];
 }
 
-function render([stats, serverStats, endpoints, customers, destinations, sources, certificates]) {
+function render([conditions, stats, serverStats, endpoints, customers, sources], refresh) {
   const { disk, cluster, backups } = serverStats || stats;
   const since = stats.buckets[0].start;
   const failedHref = href("/failures", { status: "dead", failed_since: since });
   const [traffic, ...others] = Object.entries(charts).map(([title, series]) =>
     card({ title }, barChart(title, stats.buckets, series)));
   return [
-    problemsNotice({
-      outages: stats.outages ?? [], disk, cluster, backups, endpoints: endpoints.rows, destinations, sources, certificates,
-      failed: stats.totals.failed, failedHref,
-    }),
     totals(stats, since, failedHref),
     new Date(stats.counted_since) > new Date(since) &&
       h("small", {}, "Counting began on ", time(stats.counted_since), "."),
-    failingEndpointsCard(endpoints, since),
+    failingEndpointsCard(endpoints, conditions, since),
     traffic,
     busiestCustomersCard(customers),
     h("div", { class: "columns", "data-key": "charts" }, others),
     hourlyTable(stats.buckets),
     sourcesCard(sources),
-    disk && [diskCard(disk, backups), clusterCard(cluster)],
+    disk && [diskCard(disk, backups, refresh), clusterCard(cluster)],
   ];
 }
 

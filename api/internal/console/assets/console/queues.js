@@ -104,7 +104,7 @@ function queueTable(rows, refresh) {
   }
   /** @param {Queue} queue */
   function state({ paused, lag }) {
-    if (paused) return badge("warn", "Paused");
+    if (paused) return badge("info", "Paused");
     return lag > 0 ? badge("good", "Running") : badge("neutral", "Empty");
   }
   return table({

@@ -1,11 +1,11 @@
 // The overview's lists of the endpoints that fail most and of the customers that send most.
 
+import { stateBadges } from "../portal/health.js";
 import { resultName } from "../shared/causes.js";
 import { h } from "../shared/dom.js";
 import { number } from "../shared/format.js";
 import { table } from "../shared/table.js";
-import { shortTime, time } from "../shared/time.js";
-import { badge, card } from "../shared/widgets.js";
+import { card } from "../shared/widgets.js";
 import { accountColumn, customerLink, hrefIn, receiverName } from "./names.js";
 import { api, unknownToLeader } from "./session.js";
 import { failureDetail } from "./words.js";
@@ -14,8 +14,7 @@ import { failureDetail } from "./words.js";
  * @typedef {import("./names.js").Customer} Customer
  *
  * @typedef {object} Counts
- * @property {string} state
- * @property {string | null} failing_since
+ * @property {import("../portal/health.js").Health["state"]} state
  * @property {{code: string, text: string, http_status: number | null} | null} cause
  * @property {number} failed_attempts
  * @property {number} waiting
@@ -26,7 +25,7 @@ import { failureDetail } from "./words.js";
  */
 
 /** How many rows a ranking has at most. */
-export const rankingLength = 10;
+const rankingLength = 10;
 
 /**
  * Loads a ranking, and gives its rows the shape of other lists' items.
@@ -48,13 +47,6 @@ export async function loadRanking(name, isOperator) {
 }
 
 /** @param {Row} row */
-function state({ state: name, failing_since: since }) {
-  if (since) return [badge("bad", "Failing"), h("small", {}, "since ", time(since, shortTime))];
-  if (name === "disabled") return badge("neutral", "Disabled");
-  return name === "paused" ? badge("warn", "Paused") : badge("good", "Healthy");
-}
-
-/** @param {Row} row */
 function currentFailure({ cause }) {
   if (!cause) return h("span", { class: "muted" }, "None");
   return [resultName(cause.code, cause.http_status), h("small", {}, failureDetail(cause.text))];
@@ -62,9 +54,10 @@ function currentFailure({ cause }) {
 
 /**
  * @param {Ranking} ranking
+ * @param {import("../shared/conditions.js").List} conditions
  * @param {string} since The start of the overview's period.
  */
-export function failingEndpointsCard({ rows }, since) {
+export function failingEndpointsCard({ rows }, conditions, since) {
   /** @type {(row: Row, value: number, query: object) => import("../shared/dom.js").Child} */
   const deliveries = (row, value, query) => value === 0 ? "0" : h("a", {
     href: hrefIn(row, "/deliveries", { app: row.customer.application.id, endpoint: row.customer.endpoint.id, ...query }),
@@ -77,7 +70,7 @@ export function failingEndpointsCard({ rows }, since) {
     columns: [
       { title: "Endpoint", class: "wide", cell: receiverName },
       ...accountColumn("/"),
-      { title: "State", cell: state },
+      { title: "State", class: "wide", cell: (row) => stateBadges(row.customer.endpoint, row.state, conditions) },
       { title: "Current failure", class: "wide", cell: currentFailure },
       { title: "Failed attempts", class: "number", cell: (row) => deliveries(row, row.failed_attempts, { failed_since: since }) },
       { title: "Pending", class: "number", cell: (row) => deliveries(row, row.waiting, { status: "pending" }) },

@@ -28,9 +28,6 @@ import { href, may, serverAPI, unknownToLeader } from "./session.js";
  * @typedef {{data: Refusal[], next_cursor?: string | null, failure?: string}} RefusalPage
  */
 
-/** The lag from which a source needs attention, as in `harepost status`. */
-const maxLagSeconds = 60;
-
 /** The server counts a table's rows up to this number. */
 const maxCount = 100_000;
 
@@ -61,24 +58,6 @@ const lagText = ({ lag_seconds: seconds }) => (seconds > 0 ? duration(seconds * 
 
 /** @param {number} n */
 const countText = (n) => `${number(n)}${n === maxCount ? " or more" : ""}`;
-
-/**
- * @param {Source[]} sources
- * @returns {import("./problems.js").Problem[]}
- */
-export function sourceProblems(sources) {
-  /** @type {import("./problems.js").Problem[]} */
-  const problems = [];
-  for (const source of sources) {
-    if (source.state === "failing") {
-      problems.push(["bad", "The source ", sourceLink(source), " has been failing since ", time(source.since, shortTime), "."]);
-    } else if (source.lag_seconds > maxLagSeconds) {
-      problems.push(["warn", "The source ", sourceLink(source), ` has a lag of ${lagText(source)}.`]);
-    }
-    if (source.refused > 0) problems.push(["warn", "The source ", sourceLink(source), ` has ${count(source.refused, "refused request")}.`]);
-  }
-  return problems;
-}
 
 /** @param {Source[]} rows */
 function sourceTable(rows) {

@@ -3,7 +3,7 @@
 /**
  * @typedef {ReturnType<typeof import("../shared/api.js").createClient>} Client
  * @typedef {"ViewEndpointSecret" | "ManageEndpointSecret" | "ManageEndpoint" | "ManageTransformations" |
- *   "CreateAttempts" | "SendTestEvents" | "ViewPayloads"} Permission The first five are a token's capabilities.
+ *   "CreateAttempts" | "SendTestEvents" | "SkipMessages" | "ViewPayloads"} Permission The first five are a token's capabilities.
  *
  * @typedef {object} Context
  * @property {Client} api

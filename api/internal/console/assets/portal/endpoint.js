@@ -2,22 +2,22 @@
 
 import { path } from "../shared/api.js";
 import { remedies } from "../shared/causes.js";
+import { conditionBox, failureNotice, loadConditions, ofEndpoint } from "../shared/conditions.js";
 import { h, patch } from "../shared/dom.js";
 import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
 import { shortTime, time } from "../shared/time.js";
-import { button, notice, pageHeader } from "../shared/widgets.js";
+import { badge, button, pageHeader } from "../shared/widgets.js";
 import { advancedCards } from "./advanced/cards.js";
-import { certificateNotice } from "./advanced/credentials.js";
-import { blockedNotice, loadOrder } from "./advanced/order.js";
+import { firstInLine, loadOrder } from "./advanced/order.js";
 import { attemptTable } from "./attempts.js";
 import { app, isSender, may } from "./context.js";
 import {
   filterForm, listParams, messageFields, nothingFound, resultFields, statusField,
 } from "./filters.js";
 import { headersCard } from "./headers.js";
-import { dayCard, stateLine, stateReason, states, withHealth } from "./health.js";
-import { href, tabs } from "./links.js";
+import { backlog, dayCard, plainState, stateReason, withHealth } from "./health.js";
+import { href, link, tabs } from "./links.js";
 import { messageColumns } from "./messages.js";
 import { shownURL } from "./names.js";
 import { pager } from "./paging.js";
@@ -31,60 +31,76 @@ import { testEventDialog } from "./test-event.js";
 
 const advice = "A message appears here as soon as the sender creates it for this endpoint.";
 
-const loadEndpoint = (id) => app.get(path`/endpoint/${id}`, { with_health: true }).then(withHealth);
+/** Loads an endpoint with its health, and its application's conditions. */
+async function loadEndpoint(id) {
+  const [endpoint, conditions] = await Promise.all([app.get(path`/endpoint/${id}`, { with_health: true }), loadConditions(app)]);
+  return { ...withHealth(endpoint), conditions };
+}
 
-/** Says what the endpoint's state means for its messages, and what helps. */
-function consequence({ state, cause, lastSuccessAt, waitingFor, disabledReason }) {
+/** Says what the endpoint's plain state means for its messages, and what helps. */
+function consequence({ state, lastSuccessAt, waitingFor }) {
   const mayRecover = may("CreateAttempts");
   switch (state) {
     case "disabled":
-      return ["This endpoint is disabled and receives nothing. ",
-        !disabledReason && "If that was not intended, check its attempts for failures. ",
-        mayRecover && "Once it is enabled, you can send what it missed."];
-    case "failing":
-      if (remedies[cause?.error]) return remedies[cause.error];
-      if (waitingFor === "order") return "Repair the server, then retry or skip the message that blocks the order.";
-      return mayRecover && "Repair the server, then recover the failed messages to get them without waiting.";
+      return ["This endpoint is disabled and receives nothing. ", mayRecover && "Once it is enabled, you can send what it missed."];
     case "paused":
       return "Its messages wait until the sender resumes it.";
     case "idle":
-      return "Nothing was sent to it in the last 24 hours.";
-    case "healthy":
+      return "No attempt was made in the last 24 hours.";
+    case "unknown":
+      return null;
+    default:
       return ["Last success: ", time(lastSuccessAt, shortTime) ?? "none yet", ".",
         waitingFor === "due" && mayRecover && " Recover the messages that wait for a retry to get them now."];
-    default:
-      return null;
   }
 }
 
-function stateNotice(endpoint) {
-  const { health } = endpoint;
-  const reason = stateReason(endpoint, true);
-  const box = notice(endpoint.disabled ? "warn" : states[health.state][0],
-    h("div", {},
-      h("p", { class: "state" }, stateLine(health)),
-      reason && h("p", {}, reason),
-      h("p", {}, consequence(health))),
-    endpoint.disabled && may("ManageEndpoint") && enableButton(endpoint));
-  box.removeAttribute("role"); // a screen reader would announce every second of the countdown
-  return box;
+/** Returns the link to a condition's next step, if that is on another tab. */
+function stepLink({ id }, { kind }) {
+  const style = { class: "button small" };
+  if (kind === "endpoint_filtered") return link(path`/endpoints/${id}/filter`, "Open the filter", style);
+  return kind === "certificate_expiring" && link(path`/endpoints/${id}/advanced`, "Show certificates", style);
 }
 
-function heading(endpoint, tab) {
+/** Shows the endpoint's conditions, or its plain state. The first box also has the facts about its messages. */
+function stateBoxes(endpoint, first) {
+  const { health, conditions } = endpoint;
+  const plain = plainState(endpoint, health.state, conditions);
+  const isOfCertificate = ({ kind }) => kind === "certificate_expiring";
+  const own = ofEndpoint(conditions, endpoint).toSorted((a, b) => isOfCertificate(a) - isOfCertificate(b));
+  const reason = stateReason(endpoint, true);
+  const detail = [reason && h("p", {}, reason, " ", remedies[health.cause?.error]), first];
+  const enable = endpoint.disabled && may("ManageEndpoint") && enableButton(endpoint);
+  return [
+    failureNotice(conditions),
+    plain && h("div", { class: `notice stack tight ${plain[0]}` },
+      h("p", { class: "state" }, badge(...plain), backlog(health)),
+      detail,
+      h("p", {}, consequence(health)),
+      enable && h("div", {}, enable)),
+    own.map((condition, i) => conditionBox(condition, {
+      ...(i === 0 && !plain && { facts: backlog(health), detail }),
+      actions: condition.kind === "endpoint_disabled" ? enable : stepLink(endpoint, condition),
+    })),
+  ];
+}
+
+/** The top of each tab. first describes the message that holds up an order. */
+function heading(endpoint, tab, first) {
   const route = path`/endpoints/${endpoint.id}`;
-  const isFailing = endpoint.health.state === "failing";
+  const shouldRecover = endpoint.health.state === "failing";
   return [
     pageHeader(shownURL(endpoint), {
       back: { href: href("/"), label: "All endpoints" },
       description: endpoint.description,
       actions: may("CreateAttempts") && !endpoint.disabled && [
-        button("Recover failed messages", () => recoverDialog(endpoint), { class: isFailing && "primary" }),
+        button("Recover failed messages", () => recoverDialog(endpoint), { class: shouldRecover && "primary" }),
         button("Replay messages", () => replayDialog(endpoint)),
         may("SendTestEvents") &&
-          button("Send test event", () => testEventDialog(endpoint), { class: !isFailing && "primary" }),
+          button("Send test event", () => testEventDialog(endpoint), { class: !shouldRecover && "primary" }),
       ],
     }),
-    stateNotice(endpoint),
+    stateBoxes(endpoint, first),
     tabs("Endpoint", [
       [route, "Overview"], [`${route}/attempts`, "Attempts"], [`${route}/settings`, "Settings"], [`${route}/advanced`, "Advanced"],
     ], route + tab),
@@ -118,11 +134,9 @@ export async function endpointMessagesView({ params: { id }, query, signal }) {
       app.get(path`/endpoint/${id}/msg`, { ...listParams(query), with_content: false }),
     ]).then(([endpoint, page]) => Promise.all([
       endpoint, page, loadTasks(endpoint.id), endpoint.features?.includes("order") && loadOrder(endpoint),
-      certificateNotice(endpoint),
     ])),
-    render([endpoint, page, tasks, order, expiry], refresh) {
-      patch(top, heading(endpoint, ""), order && blockedNotice(endpoint, order, refresh), expiry,
-        taskTable(tasks, refresh), dayCard(endpoint.health));
+    render([endpoint, page, tasks, order], refresh) {
+      patch(top, heading(endpoint, "", order && firstInLine(endpoint, order, refresh)), taskTable(tasks, refresh), dayCard(endpoint.health));
       return [messageTable(endpoint, page, query), pager(page, query)];
     },
   })]);

@@ -1,11 +1,13 @@
 // The list of endpoints.
 
+import { path } from "../shared/api.js";
+import { conditionList, destinationOf, failureNotice, loadConditions } from "../shared/conditions.js";
 import { h } from "../shared/dom.js";
 import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
 import { empty, pageHeader } from "../shared/widgets.js";
 import { app, isSender, may, nextStep } from "./context.js";
-import { dayCell, stateLine, stateReason, withHealth } from "./health.js";
+import { backlog, dayCell, stateBadges, stateReason, withHealth } from "./health.js";
 import { link } from "./links.js";
 import { endpointLink } from "./names.js";
 import { pager, pageSize } from "./paging.js";
@@ -19,9 +21,18 @@ function subscription({ eventTypes, channels }) {
   ];
 }
 
-const columns = [
+function extrasOf(condition) {
+  const id = destinationOf(condition)?.replace("flow:", "");
+  return { actions: id && link(path`/endpoints/${id}`, "Open endpoint", { class: "button small" }) };
+}
+
+const columns = (conditions) => [
   { title: "Endpoint", class: "wide unlabelled", cell: (e) => [endpointLink(e), h("small", {}, e.description)] },
-  { title: "State", class: "wide", cell: (e) => [stateLine(e.health), h("small", {}, stateReason(e))] },
+  {
+    title: "State",
+    class: "wide",
+    cell: (e) => [stateBadges(e, e.health.state, conditions), backlog(e.health), h("small", {}, stateReason(e))],
+  },
   { title: "Last 24 hours", cell: (e) => dayCell(e.health) },
   { title: "Receives", class: "wide", cell: subscription },
 ];
@@ -31,13 +42,17 @@ export async function endpointsView({ query, signal }) {
   const list = await live({
     signal,
     interval: 5000,
-    load: () => app.get("/endpoint", { with_health: true, limit: pageSize, iterator: query.iterator }),
-    render: (page) => [
+    load: () => Promise.all([
+      app.get("/endpoint", { with_health: true, limit: pageSize, iterator: query.iterator }), loadConditions(app),
+    ]),
+    render: ([page, conditions]) => [
+      failureNotice(conditions),
+      h("div", { class: "stack tight", "data-key": "conditions" }, conditionList(conditions, extrasOf)),
       table({
         label: "Endpoints",
         rows: page.data.map(withHealth),
         key: (endpoint) => endpoint.id,
-        columns,
+        columns: columns(conditions),
         empty: empty("No endpoints yet", may("ManageEndpoint")
           ? "Add an endpoint, and each new event is sent to it as a signed POST request."
           : "Your access does not allow adding one.", nextStep("endpoint")),

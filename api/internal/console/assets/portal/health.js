@@ -1,7 +1,8 @@
-// Whether an endpoint works: its state in words, and its last day as a chart.
+// An endpoint's state in words, and its last day as a chart.
 
 import { resultName } from "../shared/causes.js";
 import { barChart, smallChart } from "../shared/chart.js";
+import { conditionLine, isComplete, ofEndpoint } from "../shared/conditions.js";
 import { h } from "../shared/dom.js";
 import { count, number, percent } from "../shared/format.js";
 import { table } from "../shared/table.js";
@@ -12,6 +13,7 @@ import { attemptURL } from "./attempts.js";
 /**
  * @typedef {{start: string, success: number, fail: number}} Hour
  * @typedef {import("../shared/widgets.js").Tone} Tone
+ * @typedef {import("../shared/conditions.js").List} List
  *
  * @typedef {object} Health
  * @property {"healthy" | "failing" | "disabled" | "paused" | "idle" | "unknown"} state
@@ -27,12 +29,12 @@ import { attemptURL } from "./attempts.js";
  * @typedef {{id: string, url: string, disabled: boolean, createdAt: string, health: Health}} Endpoint
  */
 
-/** @type {Record<Health["state"], [Tone, string]>} */
-export const states = {
+/** @type {Record<Health["state"], [Tone, string]>} Only a condition says that something is wrong. */
+const states = {
   healthy: ["good", "Healthy"],
-  failing: ["bad", "Failing"],
+  failing: ["info", "Recent failure"],
   disabled: ["neutral", "Disabled"],
-  paused: ["warn", "Paused"],
+  paused: ["info", "Paused"],
   idle: ["neutral", "Idle"],
   unknown: ["neutral", "Enabled"],
 };
@@ -64,17 +66,36 @@ export function withHealth(endpoint) {
 }
 
 /**
- * Returns a line such as "Failing since 14:02, 60 messages waiting, next try in 12 s".
+ * Returns the tone and name of an endpoint's plain state, or null if a condition replaces it.
+ * @param {{id: string}} endpoint
+ * @param {Health["state"]} state
+ * @param {List} list
+ */
+export function plainState(endpoint, state, list) {
+  const own = ofEndpoint(list, endpoint);
+  if (state === "disabled") return own.some(({ kind }) => kind === "endpoint_disabled") ? null : states.disabled;
+  if (own.length > 0) return null;
+  return states[!isComplete(list) && (state === "healthy" || state === "idle") ? "unknown" : state];
+}
+
+/**
+ * Returns words such as "Failing since 14:02", from an endpoint's conditions or else its plain state.
+ * @param {{id: string}} endpoint
+ * @param {Health["state"]} state
+ * @param {List} list
+ */
+export function stateBadges(endpoint, state, list) {
+  const plain = plainState(endpoint, state, list);
+  return [...ofEndpoint(list, endpoint).map(conditionLine), ...(plain ? [badge(...plain)] : [])].map((part, i) => [i > 0 && ", ", part]);
+}
+
+/**
+ * Continues a state with words such as ", 60 messages waiting, next try in 12 s".
  * @param {Health} health
  */
-export function stateLine({ state, failingSince, waiting, nextAttemptAt }) {
+export function backlog({ state, waiting, nextAttemptAt }) {
   const isStopped = state === "disabled" || state === "paused";
-  const parts = [
-    state === "failing" && failingSince && ["since ", time(failingSince, shortTime)],
-    waiting > 0 && `${count(waiting, "message")} waiting`,
-    waiting > 0 && nextAttemptAt && !isStopped && ["next try ", countdown(nextAttemptAt)],
-  ].filter(Boolean);
-  return [badge(...states[state]), parts.map((part, i) => [i > 0 ? ", " : " ", part])];
+  return waiting > 0 && [`, ${count(waiting, "message")} waiting`, nextAttemptAt && !isStopped && [", next try ", countdown(nextAttemptAt)]];
 }
 
 /**

@@ -185,7 +185,7 @@ export function startSession(given) {
 /** @param {import("./context.js").Permission} permission */
 function may(permission) {
   if (permission === "ViewPayloads") return !session.claims.key?.no_payloads;
-  const capability = permission === "SendTestEvents" ? "CreateAttempts" : permission;
+  const capability = { SendTestEvents: "CreateAttempts", SkipMessages: "ManageEndpoint" }[permission] ?? permission;
   return session.claims.capabilities?.includes(capability) ?? true;
 }
 

@@ -1,12 +1,13 @@
 // The list of an account's customers, which the API calls applications.
 
 import { path } from "../../shared/api.js";
+import { conditionBox, failureNotice, isComplete, loadConditions, toneOf } from "../../shared/conditions.js";
 import { h } from "../../shared/dom.js";
 import { form, input, submitButton } from "../../shared/form.js";
 import { navigate } from "../../shared/router.js";
 import { table } from "../../shared/table.js";
 import { time } from "../../shared/time.js";
-import { button, empty, idText, notice, pageHeader } from "../../shared/widgets.js";
+import { badge, button, empty, idText, notice, pageHeader } from "../../shared/widgets.js";
 import { pager, shorten } from "../listing.js";
 import { nextStep } from "../next-step.js";
 import { api, fanOut, href, may } from "../session.js";
@@ -17,11 +18,28 @@ import { createCustomer } from "./form.js";
 const pageSize = 50;
 
 /**
+ * Shows each kind of a customer's conditions once, with their number.
+ * @param {Row} row
+ * @param {import("../../shared/conditions.js").List} list
+ */
+function conditionsCell({ id }, list) {
+  const own = list.data.filter(({ subject }) => subject.application?.id === id);
+  if (own.length === 0) return h("span", { class: "muted" }, isComplete(list) ? "None" : "Unknown");
+  return h("span", { class: "row" }, [...new Set(own.map(({ kind }) => kind))].map((kind) => {
+    const [first, ...others] = own.filter((condition) => condition.kind === kind);
+    return badge(toneOf(first), first.title + (others.length > 0 ? ` (${others.length + 1})` : ""));
+  }));
+}
+
+/**
  * @param {Row[]} rows
  * @param {Node} nothing
  */
-function customerTable(rows, nothing) {
-  return table({
+async function customerTable(rows, nothing) {
+  if (rows.length === 0) return nothing;
+  const list = await loadConditions(api, { app_id: rows.map(({ id }) => id).join() });
+  const ofServer = list.data.filter(({ subject }) => !subject.application);
+  return [failureNotice(list), ofServer.map((condition) => conditionBox(condition)), table({
     label: "Customers",
     rows,
     columns: [
@@ -30,12 +48,12 @@ function customerTable(rows, nothing) {
         class: "wide",
         cell: ({ id, name }) => h("a", { href: href(path`/apps/${id}`) }, shorten(name)),
       },
+      { title: "Conditions", class: "wide", cell: (row) => conditionsCell(row, list) },
       { title: "UID", class: "wide", cell: ({ uid }) => uid && h("code", {}, uid) },
       { title: "ID", class: "muted", cell: ({ id }) => idText(id) },
       { title: "Created", cell: (row) => time(row.createdAt) },
     ],
-    empty: nothing,
-  });
+  })];
 }
 
 /** @param {Record<string, string>} query */
@@ -44,7 +62,7 @@ async function newest(query) {
   const nothing = query.cursor
     ? empty("No older customers")
     : empty("No customers yet", "Each customer has its own endpoints, messages and portal.", nextStep("customer"));
-  return [customerTable(page.data, nothing), pager("/apps", query, !page.done && page.iterator, ["Newest", "Older"])];
+  return [await customerTable(page.data, nothing), pager("/apps", query, !page.done && page.iterator, ["Newest", "Older"])];
 }
 
 /** @param {string} text */
@@ -53,7 +71,7 @@ async function matching(text) {
   const { data, complete, more } = await api.get("/search", { q: text, kind: "application", limit: pageSize });
   const rows = data.map(({ application, created_at }) => ({ ...application, createdAt: created_at }));
   return [
-    customerTable(rows, empty("No customer matches", "Try the start of a word in the name, the UID or the ID.")),
+    await customerTable(rows, empty("No customer matches", "Try the start of a word in the name, the UID or the ID.")),
     (more || !complete) && notice("info", "More customers may match. Type more of the name or uid."),
   ];
 }

@@ -8,7 +8,7 @@ import { accountQuery, base, fanOut, fanOutClient, may, session } from "../sessi
 /** @param {import("../../portal/context.js").Permission} permission */
 function isPermitted(permission) {
   if (permission === "ViewPayloads") return session.payloads;
-  return may(permission === "CreateAttempts" ? "support" : "full");
+  return may(permission === "CreateAttempts" || permission === "SkipMessages" ? "support" : "full");
 }
 
 /**

@@ -1,12 +1,14 @@
 // The list of an account's schedules.
 
 import { path } from "../../shared/api.js";
+import { conditionLine, failureNotice, loadConditions } from "../../shared/conditions.js";
 import { h } from "../../shared/dom.js";
 import { form, input, submitButton } from "../../shared/form.js";
 import { navigate } from "../../shared/router.js";
 import { table } from "../../shared/table.js";
 import { fromNow, time } from "../../shared/time.js";
 import { badge, breakableURL, empty, notice, pageHeader } from "../../shared/widgets.js";
+import { ofSubject } from "../conditions.js";
 import { liveList, pager, shorten } from "../listing.js";
 import { nextStep } from "../next-step.js";
 import { explainOldLeader } from "../old-leader.js";
@@ -15,6 +17,7 @@ import { runResult, stateOf } from "./runs.js";
 
 /**
  * @typedef {import("./runs.js").ListedSchedule} Row
+ * @typedef {import("../../shared/conditions.js").List} Conditions
  * @typedef {{data: Row[], next_cursor?: string | null, isPartial?: boolean}} Page
  */
 
@@ -32,10 +35,14 @@ function nameCell({ id, description, method, target }) {
   ];
 }
 
-/** @param {Row} row */
-function stateCell(row) {
+/**
+ * @param {Row} row
+ * @param {Conditions} conditions
+ */
+function stateCell(row, conditions) {
   const [tone, name, reason] = stateOf(row);
-  return [badge(tone, name), !row.paused && reason && h("small", {}, reason)];
+  const own = ofSubject(conditions, "schedule", row.id).map((condition) => h("div", {}, conditionLine(condition)));
+  return [own, (own.length === 0 || row.paused) && badge(tone, name), !row.paused && reason && h("small", {}, reason)];
 }
 
 /** @param {Row} row */
@@ -50,14 +57,15 @@ function lastCell({ last_run: run }) {
 }
 
 /**
- * @param {Page} page
+ * @param {[Page, Conditions]} loaded
  * @param {Record<string, string>} query
  */
-function results({ data, next_cursor: next, isPartial }, query) {
+function results([{ data, next_cursor: next, isPartial }, conditions], query) {
   const nothing = query.filter
     ? empty("No schedule matches", "Try a part of its ID, description or URL.")
     : empty("No schedules yet", "A schedule makes a send at the times of a cron expression.", nextStep("schedule"));
   return [
+    failureNotice(conditions),
     table({
       label: "Schedules",
       rows: data,
@@ -65,7 +73,7 @@ function results({ data, next_cursor: next, isPartial }, query) {
       columns: [
         { title: "Schedule", class: "wide", cell: nameCell },
         { title: "Times", class: "wide", cell: (row) => [h("code", {}, shorten(row.cron)), h("small", {}, row.timezone)] },
-        { title: "State", class: "name", cell: stateCell },
+        { title: "State", class: "name", cell: (row) => stateCell(row, conditions) },
         { title: "Next run", cell: nextCell },
         { title: "Last result", cell: lastCell },
       ],
@@ -102,8 +110,8 @@ export async function schedulesView({ query, signal }) {
   const list = await liveList({
     signal,
     interval: 5000,
-    load: () => load().catch(explainOldLeader("serve schedules")),
-    render: (/** @type {Page} */ page) => results(page, query),
+    load: () => Promise.all([load().catch(explainOldLeader("serve schedules")), loadConditions(api)]),
+    render: (/** @type {[Page, Conditions]} */ loaded) => results(loaded, query),
   });
   /** @param {Record<string, string>} values */
   const onSubmit = (values) => navigate(href("/schedules", { filter: values.filter.trim() }));

@@ -53,9 +53,9 @@ const waitingReasons = {
  * @returns {[import("../../shared/widgets.js").Tone, string, string?]}
  */
 export function stateOf({ paused, waiting_for: reason, next_run_at: next }) {
-  if (paused) return ["warn", "Paused", "No planned run is made until you resume it."];
-  if (reason) return ["warn", "Waiting", `A run is due. ${waitingReasons[reason] ?? reason}`];
-  return next ? ["good", "Active"] : ["neutral", "Stopped", "Its expression has no further time."];
+  if (paused) return ["info", "Paused", "No planned run is made until you resume it."];
+  if (reason) return ["info", "Waiting", `A run is due. ${waitingReasons[reason] ?? reason}`];
+  return next ? ["neutral", "Active"] : ["neutral", "Stopped", "Its expression has no further time."];
 }
 
 /**

@@ -2,6 +2,7 @@
 
 import { path } from "../../shared/api.js";
 import { readBody } from "../../shared/body.js";
+import { loadConditions } from "../../shared/conditions.js";
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
 import { duration, number } from "../../shared/format.js";
@@ -11,6 +12,7 @@ import { table } from "../../shared/table.js";
 import { fromNow, time } from "../../shared/time.js";
 import { badge, breakableURL, button, card, facts, figures, idText, notice, pageHeader, toast } from "../../shared/widgets.js";
 import { requestPane } from "../attempts.js";
+import { ofSubject, subjectConditions } from "../conditions.js";
 import { describeLimits } from "../controls.js";
 import { credentialLink, queueLink } from "../names.js";
 import { api, href, may, session } from "../session.js";
@@ -48,11 +50,13 @@ function header(schedule, refresh) {
   return pageHeader(schedule.id, {
     back: { href: href("/schedules"), label: "All schedules" },
     description: schedule.description,
-    actions: may("full") && [
-      button("Run now", () => runNow(schedule).then(refresh)),
-      button(schedule.paused ? "Resume" : "Pause", () => togglePause(schedule).then(refresh)),
-      h("a", { class: "button", href: href(path`/schedules/${schedule.id}/edit`) }, "Edit"),
-      button("Delete", () => remove(schedule), { class: "danger" }),
+    actions: [
+      may("support") && button("Run now", () => runNow(schedule).then(refresh)),
+      may("full") && [
+        button(schedule.paused ? "Resume" : "Pause", () => togglePause(schedule).then(refresh)),
+        h("a", { class: "button", href: href(path`/schedules/${schedule.id}/edit`) }, "Edit"),
+        button("Delete", () => remove(schedule), { class: "danger" }),
+      ],
     ],
   });
 }
@@ -152,9 +156,10 @@ export async function scheduleView({ params, signal }) {
     return schedule;
   }
 
-  /** @type {(schedule: Schedule, refresh: () => Promise<void>) => unknown} */
-  const render = (schedule, refresh) => [
+  /** @type {(loaded: [Schedule, import("../../shared/conditions.js").List], refresh: () => Promise<void>) => unknown} */
+  const render = ([schedule, conditions], refresh) => [
     header(schedule, refresh),
+    subjectConditions(conditions, ofSubject(conditions, "schedule", schedule.id)),
     state(schedule),
     figures([
       { label: "Runs made", value: number(schedule.runs.made), note: ["since ", time(schedule.created_at)] },
@@ -164,5 +169,5 @@ export async function scheduleView({ params, signal }) {
     recentRuns(schedule),
     h("div", { class: "columns" }, timesCard(schedule), sendCard(schedule, payload.request)),
   ];
-  return (await live({ signal, load, render })).element;
+  return (await live({ signal, load: () => Promise.all([load(), loadConditions(api)]), render })).element;
 }

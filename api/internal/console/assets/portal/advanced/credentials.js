@@ -3,11 +3,11 @@
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
 import { FieldError, input } from "../../shared/form.js";
-import { button, card, facts, notice } from "../../shared/widgets.js";
+import { button, card, facts } from "../../shared/widgets.js";
 import { app, may } from "../context.js";
-import { atField, readNames, sentence } from "../fields.js";
+import { atField, readNames } from "../fields.js";
 import { oauthFacts, oauthFields, readOAuth } from "./oauth.js";
-import { advancedLink, afterDialog, removeButton, routeOf } from "./setting.js";
+import { afterDialog, removeButton, routeOf } from "./setting.js";
 import { readTLS, tlsFields, tlsSummary } from "./tls.js";
 
 /** @typedef {import("./setting.js").Endpoint} Endpoint */
@@ -84,15 +84,4 @@ export async function mtlsCard(endpoint) {
         "The private key is deleted.", () => app.delete(route)),
     ],
   }, config && [tlsSummary(config), facts([["Used only for", config.origins.join(", ")]])]);
-}
-
-/**
- * Repeats the warnings about an endpoint's certificates, for its overview.
- * @param {Endpoint} endpoint
- */
-export async function certificateNotice(endpoint) {
-  /** @type {string[] | undefined} */
-  const warnings = endpoint.features?.includes("mtls") && (await app.get(routeOf(endpoint, "mtls-config"))).config?.warnings;
-  return warnings && warnings.length > 0 &&
-    notice("warn", h("span", {}, warnings.map(sentence).join(" ")), advancedLink(endpoint, "Show certificates", { class: "button" }));
 }

@@ -8,7 +8,7 @@ import { checkbox, onlyIf, select } from "../../shared/form.js";
 import { count } from "../../shared/format.js";
 import { live } from "../../shared/live.js";
 import { countdown, shortTime, time } from "../../shared/time.js";
-import { button, card, notice, toast } from "../../shared/widgets.js";
+import { button, card, toast } from "../../shared/widgets.js";
 import { app, may } from "../context.js";
 import { href } from "../links.js";
 import { typeLabel } from "../names.js";
@@ -82,10 +82,10 @@ function describeError(error) {
  * @param {Order} order
  * @param {() => Promise<void>} refresh
  */
-export function blockedNotice(endpoint, { first, waiting, waitingExact }, refresh) {
+export function firstInLine(endpoint, { first, waiting, waitingExact }, refresh) {
   if (!first || first.state === "pending") return null;
   const isFailed = first.state === "failed";
-  return notice("warn", h("div", { class: "stack tight", "data-key": first.msgId },
+  return h("div", { class: "stack tight", "data-key": first.msgId },
     h("p", {}, h("strong", {}, isFailed ? "A failed message blocks the order." : "The order waits for a retry."),
       waiting > 0 ? ` ${waitingExact ? "" : "At least "}${count(waiting, "message waits", "messages wait")} behind it.` : " New messages will wait behind it."),
     h("p", {},
@@ -95,7 +95,7 @@ export function blockedNotice(endpoint, { first, waiting, waitingExact }, refres
       isFailed ? "No retry is planned." : first.nextAttempt && ["Next try ", countdown(first.nextAttempt), "."]),
     h("div", { class: "row" },
       resendButton({ id: first.msgId }, endpoint, "Retry now"),
-      may("ManageEndpoint") && button("Skip this message", () => skip(endpoint, first, refresh), { class: "small danger" }))));
+      may("SkipMessages") && button("Skip this message", () => skip(endpoint, first, refresh), { class: "small danger" })));
 }
 
 /** @param {Order} order */
@@ -124,7 +124,7 @@ export async function orderCard(endpoint, signal) {
       title: "Ordered delivery",
       description: describe(current),
       actions: may("ManageEndpoint") && button(current.ordered ? "Change order" : "Set up order", () => edit(endpoint, current)),
-    }, blockedNotice(endpoint, current, refresh) ?? progress(current)),
+    }, firstInLine(endpoint, current, refresh) ?? progress(current)),
   });
   return element;
 }

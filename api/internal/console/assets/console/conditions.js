@@ -1,0 +1,105 @@
+// Where each condition leads in the console: its subject's page, and the buttons that no page has.
+
+import { path } from "../shared/api.js";
+import { conditionBox, failureNotice } from "../shared/conditions.js";
+import { h } from "../shared/dom.js";
+import { button, toast } from "../shared/widgets.js";
+import { backUpButton } from "./backups.js";
+import { href, may, serverAPI, session } from "./session.js";
+
+/**
+ * @typedef {import("../shared/conditions.js").Condition} Condition
+ * @typedef {[label: string, route: string, query?: object]} Page
+ */
+
+/** @type {Page} */
+const deadLetters = ["Show dead letters", "/failures", { status: "dead" }];
+
+/**
+ * Returns the page of a subject, if its type has one.
+ * @param {Pick<Condition["subject"], "type" | "id" | "application">} subject
+ * @returns {Page | undefined}
+ */
+function subjectPage({ type, id, application: app }) {
+  switch (type) {
+    case "endpoint": // one for operational webhooks has no customer
+      return app ? ["Open endpoint", path`/apps/${app.id}/endpoints/${id}`] : subjectPage({ type: "destination", id: `flow:${id}`, application: null });
+    case "destination": return ["Open destination", "/destinations/detail", { name: id?.match(/^https?:\/\/[^/]+/)?.[0] ?? id }];
+    case "delivery": return ["Open delivery", path`/deliveries/${id}`];
+    case "queue": return ["Open queue", "/queues", { name: id }];
+    case "schedule": return ["Open schedule", path`/schedules/${id}`];
+    case "credential": return ["Open credential", path`/settings/credentials/${id}`];
+    case "job": return ["Show jobs", "/failures"];
+    case "source": return ["Open source", path`/sources/${id}`];
+    case "account": return session.role === "operator" ? ["Show accounts", "/accounts"] : undefined;
+    default: return undefined;
+  }
+}
+
+/**
+ * Returns the page with a condition's next step, if that is not its subject's.
+ * @param {Condition} condition
+ * @returns {Page | undefined}
+ */
+function stepPage({ kind, subject: { type, id, application: app } }) {
+  if (kind === "dead_letters" || kind === "storage_full" || kind === "storage_low") return deadLetters;
+  if (kind === "deliveries_overdue") {
+    return ["Show pending deliveries", "/deliveries", { status: "pending", ...(type === "destination" && { destination: id }) }];
+  }
+  if (type !== "endpoint" || !app) return undefined;
+  if (kind.startsWith("destination_")) return ["Queue and limits", "/destinations/detail", { name: `flow:${id}` }];
+  return kind === "certificate_expiring" ? ["Show certificates", path`/apps/${app.id}/endpoints/${id}/advanced`] : undefined;
+}
+
+/**
+ * @param {Condition} condition
+ * @param {() => Promise<void>} refresh
+ */
+function stepButton({ kind, subject: { account } }, refresh) {
+  if (kind === "backup_failing" || kind === "backup_overdue") return backUpButton(refresh);
+  return kind === "account_suspended" && account && session.role === "operator" && may("full") && button("Resume account", async () => {
+    await serverAPI.patch(path`/accounts/${account.id}`, { suspended: false });
+    toast(`Resumed ${account.name}.`);
+    await refresh();
+  }, { class: "small" });
+}
+
+/**
+ * Returns the owners, links and buttons of a condition in the overview.
+ * @param {Condition} condition
+ * @param {() => Promise<void>} refresh
+ * @returns {import("../shared/conditions.js").Extras}
+ */
+export function overviewExtras(condition, refresh) {
+  const { account, application: app, node } = condition.subject;
+  const owner = session.role === "operator" && account && { account_id: account.id };
+  /** @type {(page: Page, style?: string) => HTMLElement} */
+  const link = ([label, route, query], style) => h("a", { class: style, href: href(route, { ...query, ...owner }) }, label);
+  const actions = [
+    stepButton(condition, refresh),
+    ...[stepPage(condition), subjectPage(condition.subject)].map((page) => page && link(page, "button small")),
+  ].filter(Boolean);
+  return {
+    facts: [
+      app && [" · customer ", link([app.name, path`/apps/${app.id}`])],
+      account && !session.account && [" · account ", link([account.name, "/"])],
+      node && ` · node ${node}`,
+    ],
+    actions: actions.length > 0 && actions,
+  };
+}
+
+/**
+ * Returns the conditions of one subject.
+ * @param {import("../shared/conditions.js").List} list
+ * @param {string} type
+ * @param {string} id
+ */
+export const ofSubject = ({ data }, type, id) => data.filter(({ subject }) => subject.type === type && subject.id === id);
+
+/**
+ * Shows the conditions of a subject on its own page.
+ * @param {import("../shared/conditions.js").List} list
+ * @param {Condition[]} own
+ */
+export const subjectConditions = (list, own) => [failureNotice(list), own.map((condition) => conditionBox(condition))];
