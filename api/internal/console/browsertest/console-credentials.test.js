@@ -39,8 +39,8 @@ test("a credential is created, named by a delivery and a schedule, replaced and 
   await screenshot(page, "console-credential");
 
   await follow(link(page, "Overview"));
-  await see(page, "A certificate of the credential erp expires in 10 days.");
-  await follow(link(page, "erp"));
+  await see(page.locator("[data-kind=certificate_expiring]"), "erp");
+  await follow(link(page, "Open credential"));
   await follow(link(page, "Replace"));
   assert.equal(await field(page, "Client authentication").inputValue(), "clientSecretPost");
   await field(page, "Present a client certificate").uncheck();
@@ -128,8 +128,7 @@ test("the operator finds an endpoint's expiring certificate, and sees its script
   await api("PUT", "/shop/endpoint/erp/mtls", { identity: key + cert });
   await api("PATCH", "/shop/endpoint/erp", { restricted: true });
   const page = await openConsole(t, server, server.adminToken);
-  await see(page, "of Corner Shop expires in 3 days.");
-  await follow(page.locator(".problems").getByRole("link", { name: url }));
+  await follow(link(page.locator("[data-kind=certificate_expiring]").filter({ hasText: "Corner Shop" }), "Show certificates"));
   await see(rows(page, "Certificates"), "CN=shop");
   await follow(link(page, "Add script"));
   await press(page, "Teams");

@@ -310,7 +310,7 @@ test("a destination shows its state, and can be paused, resumed and limited", as
     await field(page, "Attempts per second").fill(rate);
     await button(page, "Save limits").click();
   }
-  await see(page, "HTTP 500. Failing since");
+  await see(rows(page, "Destinations").filter({ hasText: "billing/eu" }), /Failing since .*HTTP 500/);
   await button(page, `Pause ${url}`).click();
   await see(page, "No attempt starts until you resume it");
   await limit("2.5");
@@ -348,7 +348,9 @@ test("failing destinations come first, also from later pages, and updates keep t
   const page = await openConsole(t, server, account.key, "/deliveries");
   const [healthy] = (await account.api("GET", "/v1/destinations")).data;
   const row = (name, fields) => ({ ...healthy, destination: `flow:${name}`, ...fields });
-  const failing = row("z", { failing_since: new Date(), success_ratio: 0 });
+  const failing = row("z");
+  const condition = { kind: "destination_failing", severity: "warning", title: "Failing", subject: { type: "destination", id: "flow:z" } };
+  await page.route(/\/v1\/conditions/, (route) => route.fulfill({ json: { data: [condition], kinds: [{ ...condition, total: 1 }] } }));
   let data = [row("a"), row("b", { paused: true }), row("c")];
   await page.route(/\/v1\/destinations/, (route) => route.fulfill({
     json: route.request().url().includes("state=failing") ? { data: [failing] } : { data, next_cursor: "more" },

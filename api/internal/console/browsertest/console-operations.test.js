@@ -123,20 +123,10 @@ test("the overview shows a busy day, a full disk and a lagging node", async (t) 
   const page = await openConsole(t, server, server.adminToken, "/accounts");
   await page.route("**/v1/stats", (route) => route.fulfill({ json: stats }));
   await follow(link(page, "Overview"));
-  await see(page.getByRole("alert"), "Sends are refused");
   const [first, , third] = await rows(page, "Nodes").allTextContents();
   assert.match(first, /n1.*Leader.*Up to date.*2026f/);
   assert.match(third, /n3.*Follower.*Unreachable.*1,200 entries/);
   await checkView(page, "console-overview-cluster");
-});
-
-test("the overview names an outage", async (t) => {
-  const stats = await admin("GET", "/v1/stats");
-  [stats.outages] = (await admin("GET", "/v1/openapi.json")).components.schemas.Outages.examples;
-  const page = await openConsole(t, server, server.adminToken, "/accounts");
-  await page.route("**/v1/stats", (route) => route.fulfill({ json: stats }));
-  await follow(link(page, "Overview"));
-  await see(page.getByRole("alert"), "the egress proxy cannot be reached");
 });
 
 test("the operator creates, edits and deletes an account, and manages its keys", async (t) => {

@@ -180,7 +180,7 @@ test("a message without retries blocks the order until it is resent", async (t) 
   await send({ payload: { later: true } }, 0);
   const page = await open(t, `/endpoints/${id}`);
   await see(page, "A failed message blocks the order.");
-  await see(page, "retry or skip the message that blocks the order");
+  await see(page, "Resend the failed message, or skip it");
   await screenshot(page, "portal-order-blocked");
   receiver.respond = () => ({});
   await page.getByRole("button", { name: /^Retry now/ }).click();
@@ -257,7 +257,7 @@ test("OAuth2, certificates and the additional secret reach the receiver, and are
   await send({ eventType: "order.shipped" });
   assert.match((await tokens.next()).body, /(?=.*refresh_token=again)(?=.*client_assertion=ey)/);
   await follow(page, "Overview");
-  await see(page, /A certificate expires on/);
+  await see(page, "Certificate expires since");
   await follow(page, "order.shipped");
   await see(field(page, "Error"), "invalid_grant");
   await see(page, "The token server gave no access token");

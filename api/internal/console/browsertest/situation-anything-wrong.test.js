@@ -40,8 +40,9 @@ test("the operator finds the failures of all accounts, and replays them", async 
   await bank.send("queued", url, { delay_ms: 3_600_000 });
 
   const page = await openConsole(t, server, server.adminToken);
-  await see(page.getByRole("alert"), "3 deliveries failed for good");
-  await see(page.getByRole("alert"), /The destination http.* has been failing since/);
+  await see(page.getByRole("alert"), "Needs attention");
+  await see(page.locator("[data-kind=dead_letters]"), "Bank has 2 dead letters");
+  await see(page.locator("[data-kind=destination_failing]"), "HTTP 404");
   await see(rows(page, "Endpoints that fail most"), `Acme Corp${url}/acme/500`);
   const busiest = await rows(page, "Customers with the most messages").allTextContents();
   assert.deepEqual(busiest, ["GlobexBank3", "Acme CorpShop2", "InitechShop1"]);

@@ -82,7 +82,7 @@ test("messages that wait for a retry can be recovered after the endpoint works a
   receiver.respond = () => ({});
   await send();
   const page = await open(t, `/endpoints/${id}`);
-  await see(page, /Healthy 1 message waiting/);
+  await see(page, /Healthy, 1 message waiting/);
   await press(page, "Recover failed messages");
   await see(page, "1 message will be sent.");
   await field(page, "Messages that failed").selectOption("Between dates");

@@ -1,0 +1,142 @@
+// Takes every kind of condition through the views. Most are hard to provoke, so the list is intercepted.
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+
+import { button, clipboard, follow, link, openConsole, rows, see } from "./harness/console.js";
+import { checkView, MARKUP, until } from "./harness/index.js";
+import { newCustomer, startPortalServer } from "./portal-fixture.js";
+
+const source = readFileSync(new URL("../../../../internal/condition/kinds.go", import.meta.url), "utf8");
+const kinds = [...source.matchAll(/declare\(Kind\{"(\w+)", (\w+), (\w+), \w+, "(\w+)", "([^"]+)",\s+"([^"]+)"/g)]
+  .map(([, kind, severity, audience, check, title, text]) => ({ kind, severity: severity.toLowerCase(), audience, check, title, text }));
+assert.equal(kinds.length, source.match(/= declare\(/g).length, "the test cannot read some kinds of kinds.go");
+
+const server = await startPortalServer();
+const customer = await newCustomer(server);
+const endpoint = await customer.addEndpoint();
+await customer.send();
+
+const account = { id: server.accountId, name: "dev" };
+const application = { id: customer.id, uid: null, name: "Corner Shop" };
+const ofEndpoint = { type: "endpoint", id: endpoint.id, account, application };
+
+/** The subject of each group of kinds, and the page that it leads to. The others are the server's. */
+const subjects = {
+  account: [{ type: "account", id: account.id, account }, "/accounts"],
+  dead_letters: [{ type: "account", id: account.id, account }, "/failures"],
+  destination: [{ type: "destination", id: "https://example.com:443/a", account }, "/destinations/detail"],
+  order: [{ type: "delivery", id: "dlv_1", account }, "/deliveries/dlv_1"],
+  queue: [{ type: "queue", id: "imports", account }, "/queues"],
+  job: [{ type: "job", id: "job_1", account }, "/failures"],
+  schedule: [{ type: "schedule", id: "daily", account }, "/schedules/daily"],
+  source: [{ type: "source", id: "outbox", account }, "/sources/outbox"],
+};
+
+function conditionOf({ kind, severity, audience, check, title, text }, n = 0) {
+  const subject = audience === "Customer" ? ofEndpoint : subjects[check]?.[0] ?? { type: "server", id: null };
+  return {
+    id: `cond_${kind}${n}`, kind, severity, title, subject: { node: null, account: null, application: null, ...subject },
+    since: "2026-01-05T19:02:00Z", count: 1, cause: `The cause of ${kind} ${n} is ${MARKUP}.`, next_step: { text, command: `harepost mend ${kind}` },
+  };
+}
+
+/** Intercepts a page's lists, and returns a function that sets their conditions, which have one kind. */
+async function intercept(page) {
+  let json = { data: [], kinds: [] };
+  await page.route(/\/conditions\?/, (route) => route.fulfill({ json }));
+  return (data, total = data.length) => (json = { data, kinds: data.slice(0, 1).map((first) => ({ ...first, total })) });
+}
+
+/** Loads the current view again. */
+async function reload(page) {
+  await page.evaluate(async () => {
+    const { reload } = await import(new URL("../shared/router.js", document.querySelector("script[type=module]").src));
+    await reload();
+  });
+  return page.locator("main").innerText();
+}
+
+function assertShown(text, { kind, severity, title, cause, next_step: step }) {
+  for (const part of [`${title} since Jan 5`, severity[0].toUpperCase() + severity.slice(1), cause, step.text, step.command]) {
+    assert(text.includes(part), `${kind}: no “${part}” in:\n${text}`);
+  }
+}
+
+test("the overview shows every kind, with a link to its subject, until it is cleared", async (t) => {
+  const page = await openConsole(t, server, server.adminToken);
+  const set = await intercept(page);
+  for (const kind of [...kinds, { kind: "of_a_later_release", severity: "fatal", title: "New", text: "Wait." }]) {
+    const condition = conditionOf(kind);
+    if (!kind.check) Object.assign(condition, { severity: "warning", subject: { ...condition.subject, type: "moon", id: "m" } });
+    set([condition]);
+    const text = await reload(page);
+    assertShown(text, condition);
+    assert.doesNotMatch(text, /Nothing is wrong/, kind.kind);
+    assert.equal(await page.getByRole("alert").count(), kind.severity === "notice" ? 0 : 1, kind.kind);
+    const route = kind.audience === "Customer" ? `/apps/${customer.id}/endpoints/${endpoint.id}` : subjects[kind.check]?.[1];
+    if (route) assert(await page.locator(`.condition a[href^="/console${route}?"][href*="${account.id}"]`).count() > 0, kind.kind);
+    set([]);
+    assert.match(await reload(page), /Nothing is wrong/, kind.kind);
+  }
+});
+
+for (const [name, open, inFull] of [
+  ["list of customers", (t) => openConsole(t, server, server.key, "/apps")],
+  ["list of destinations", (t) => openConsole(t, server, server.key, "/destinations")],
+  ["page of a customer", (t) => openConsole(t, server, server.key, `/apps/${customer.id}`), true],
+  ["page of an endpoint", (t) => openConsole(t, server, server.key, `/apps/${customer.id}/endpoints/${endpoint.id}`), true],
+  ["portal's list", (t) => customer.open(t), true],
+  ["portal's page of an endpoint", (t) => customer.open(t, `/endpoints/${endpoint.id}`), true],
+]) {
+  test(`the ${name} shows every kind of a customer until it is cleared, and says if it cannot tell`, async (t) => {
+    await customer.send(); // a destination is healthy for a minute
+    const page = await open(t);
+    const set = await intercept(page);
+    const fine = /Healthy|Corner Shop\s+None/;
+    for (const kind of kinds.filter(({ audience }) => audience === "Customer")) {
+      const condition = conditionOf(kind);
+      set([condition]);
+      const text = await reload(page);
+      if (inFull) assertShown(text, condition);
+      else await see(page.locator("tbody"), kind.title);
+      assert.doesNotMatch(text, fine, kind.kind);
+      set([]);
+      assert.match(await reload(page), fine, kind.kind);
+      assert.equal(await page.locator(".condition").count(), 0, kind.kind);
+    }
+    await page.route(/\/conditions\?/, (route) => route.fulfill({ status: 404 }));
+    const text = await reload(page);
+    assert.match(text, /Cannot tell whether anything is wrong/);
+    assert.doesNotMatch(text, fine);
+  });
+}
+
+test("the overview folds many conditions of a kind, and copies a command", async (t) => {
+  const page = await openConsole(t, server, server.key);
+  const set = await intercept(page);
+  const kind = kinds.find(({ kind }) => kind === "endpoint_failing");
+  set(Array.from({ length: 5 }, (_, n) => conditionOf(kind, n)), 137);
+  assert.doesNotMatch(await reload(page), /endpoint_failing 3/);
+  await page.getByText("Failing: 137 in all").click();
+  await see(page, "endpoint_failing 4");
+  await see(page, "Only the oldest 5 are listed");
+  await button(page, "Copy the command harepost mend endpoint_failing").first().click();
+  await until("the command", async () => await clipboard(page) === "harepost mend endpoint_failing");
+  await checkView(page, "conditions-folded");
+
+  // The list is cut off, so an endpoint that it does not name may be failing too.
+  set([{ ...conditionOf(kind), subject: { ...ofEndpoint, id: "ep_other" } }], 137);
+  await follow(link(page.locator(".condition").first(), "Corner Shop"));
+  await see(rows(page, "Endpoints"), "Enabled");
+});
+
+test("the overview never keeps “Nothing is wrong” when it cannot read the list", async (t) => {
+  const page = await openConsole(t, server, server.key);
+  await see(page, "Nothing is wrong");
+  await page.route(/\/v1\/(conditions|stats)/, (route) => route.fulfill({ status: 409, json: { error: "upgrade node n2" } }));
+  await page.clock.runFor(5000);
+  await see(page, "Cannot tell whether anything is wrong. Upgrade node n2");
+  assert.doesNotMatch(await page.locator("main").innerText(), /Nothing is wrong/);
+});

@@ -1,0 +1,156 @@
+// Work waits for a person. The overview says so, and leads to the step that ends it.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { button, createAccount, follow, link, openConsole, replyByPath, rows, see } from "./harness/console.js";
+import { checkView, startReceiver, startServer, until } from "./harness/index.js";
+import { newCustomer } from "./portal-fixture.js";
+
+const server = await startServer("--portal-egress-allow=127.0.0.1/32", "--svix-retry-schedule=10ms");
+const receiver = await startReceiver(replyByPath);
+const { url } = receiver;
+
+const box = (page, kind) => page.locator(`.condition[data-kind=${kind}]`);
+
+/** Skips the page's waits for its next update, until a condition is shown or gone. */
+function waitFor(page, kind, isShown = true) {
+  return until(`${kind} to be ${isShown ? "raised" : "cleared"}`, async () => {
+    if ((await box(page, kind).count() > 0) === isShown) return true;
+    await page.clock.runFor(1000);
+  });
+}
+
+async function seeCleared(page, kind) {
+  await follow(link(page, "Overview").first());
+  await waitFor(page, kind, false);
+}
+
+/** Creates an account with one customer, who has one endpoint. */
+async function shop() {
+  const account = await createAccount(server);
+  await server.api("PATCH", `/v1/accounts/${account.id}`, { trusted: true }, server.adminToken);
+  const customer = await newCustomer({ ...server, api: account.api });
+  return { account, customer, endpoint: await customer.addEndpoint() };
+}
+
+test("a blocked endpoint never looks healthy, also after a test event, until support skips the message", async (t) => {
+  const { account, customer, endpoint } = await shop();
+  await customer.api("PUT", `/endpoint/${endpoint.id}/order`, { ordered: true });
+  customer.receiver.respond = ({ body }) => ({ status: body.includes("bad") ? 500 : 200 });
+  await customer.send({ payload: { bad: true } }, 2);
+  for (let i = 0; i < 4; i++) await customer.send({}, 0);
+  const { id: ping } = await customer.api("POST", `/endpoint/${endpoint.id}/send-test`, { eventType: "svix.ping" });
+  await until("the test event", async () => (await customer.api("GET", `/attempt/msg/${ping}`)).data[0]?.status === 0);
+
+  const portal = await customer.open(t);
+  await see(rows(portal, "Endpoints"), /Blocked since .*, 4 messages waiting/);
+  await checkView(portal, "portal-blocked-list");
+  await follow(link(portal, "Open endpoint"));
+  await see(box(portal, "endpoint_blocked"), "A failed message blocks the order.");
+  assert.doesNotMatch(await portal.locator("main").innerText(), /Healthy|harepost /);
+  await checkView(portal, "portal-blocked");
+
+  const { api_key: support } = await account.api("POST", "/v1/keys", { scope: "support" });
+  const page = await openConsole(t, server, support);
+  for (const list of ["Customers", "Destinations"]) {
+    await follow(link(page, list));
+    await see(rows(page, list), "Blocked");
+  }
+  await follow(link(page, "Overview"));
+  await checkView(page, "overview-blocked");
+  await follow(link(box(page, "endpoint_blocked"), "Open endpoint"));
+  await button(page, "Skip this message").click();
+  await button(page, "Skip").click();
+  await until("the waiting messages", () => customer.receiver.requests.length === 7);
+  await seeCleared(page, "endpoint_blocked");
+  await see(portal, /^Healthy$/);
+});
+
+test("an endpoint whose filter drops every message is not idle, until the filter lets one pass", async (t) => {
+  const { account, customer, endpoint } = await shop();
+  await customer.api("PUT", `/endpoint/${endpoint.id}/filter`, { filter: { data: { currency: "GBP" } } });
+  for (let i = 0; i < 25; i++) await customer.send({}, 0);
+  const page = await openConsole(t, server, account.key);
+  await waitFor(page, "endpoint_filtered");
+  await see(page, "No errors or warnings");
+  const portal = await customer.open(t, `/endpoints/${endpoint.id}`);
+  await box(portal, "endpoint_filtered").waitFor();
+  assert.doesNotMatch(await portal.locator("main").innerText(), /Idle|Nothing was sent/);
+
+  await follow(link(page, "Open endpoint"));
+  await follow(link(page, "Open the filter"));
+  await follow(link(page, "Advanced settings"));
+  await button(page, "Remove the filter").click();
+  await button(page, "Remove").click();
+  await see(page, "The filter is removed");
+  await seeCleared(page, "endpoint_filtered");
+});
+
+test("an endpoint that its receiver has disabled is enabled on its page", async (t) => {
+  const { account, customer } = await shop();
+  customer.receiver.respond = () => ({ status: 410, headers: { "webhook-delivery": "disable" } });
+  await customer.send();
+  const page = await openConsole(t, server, account.key);
+  await waitFor(page, "endpoint_disabled");
+  await follow(link(box(page, "endpoint_disabled"), "Open endpoint"));
+  await button(box(page, "endpoint_disabled"), "Enable").click();
+  await button(page, "Not now").click();
+  await seeCleared(page, "endpoint_disabled");
+});
+
+test("a paused queue and a paused destination are notices, until they are resumed", async (t) => {
+  const account = await createAccount(server);
+  await account.api("POST", "/v1/queues", { name: "imports", paused: true });
+  await account.sendMany(30, { target: `${url}/imports`, body: 1, queue: "imports" });
+  await account.api("POST", "/v1/destinations/flow:billing/pause");
+  await account.send("queued", url, { flow_key: "billing" });
+  const page = await openConsole(t, server, account.key);
+  await see(box(page, "queue_paused"), "30 deliveries");
+  await see(page, "No errors or warnings");
+  assert.equal(await page.getByRole("alert").count(), 0);
+  await checkView(page, "overview-notices");
+
+  await follow(link(page, "Open queue"));
+  await button(page, "Resume imports").click();
+  await seeCleared(page, "queue_paused");
+  await follow(link(page, "Open destination"));
+  await button(page, "Resume flow:billing").click();
+  await seeCleared(page, "destination_paused");
+  await see(page, "Nothing is wrong");
+});
+
+test("a waiting delivery names the dead letter that blocks its key, and a purge removes only that", async (t) => {
+  const account = await createAccount(server);
+  const skipped = await account.send("rejected", `${url}/410`, { ordering_key: "shop 7", on_failure: "skip" });
+  const blocker = await account.send("rejected", `${url}/404`, { ordering_key: "shop 7" });
+  const waiting = await account.send("queued", url, { ordering_key: "shop 7" });
+  const page = await openConsole(t, server, account.key, `/deliveries/${waiting}`);
+  await see(page, `The dead letter ${blocker} blocks it`);
+  await follow(link(page, "Overview"));
+  await follow(link(box(page, "order_blocked"), "Open delivery"));
+  await button(page, "Replay").waitFor();
+  await checkView(page, "console-order-blocked");
+  await button(page, "Purge").click();
+  await see(page, "Purge 1 dead letter?");
+  await button(page.getByRole("dialog"), "Purge").click();
+  await until("the delivery", async () => (await account.api("GET", `/v1/deliveries/${waiting}`)).status === "delivered");
+  assert.deepEqual((await account.api("GET", "/v1/dead-letters")).data.map((delivery) => delivery.queue_id), [skipped]);
+  await seeCleared(page, "order_blocked");
+
+  await follow(link(page, "Show dead letters"));
+  await button(page, "Purge").click();
+  await button(page.getByRole("dialog"), "Purge").click();
+  await seeCleared(page, "dead_letters");
+});
+
+test("the operator resumes a suspended account beside its condition", async (t) => {
+  const account = await createAccount(server);
+  await server.api("PATCH", `/v1/accounts/${account.id}`, { suspended: true }, server.adminToken);
+  const own = await openConsole(t, server, account.key);
+  await box(own, "account_suspended").waitFor();
+  assert.equal(await button(own, "Resume account").count(), 0);
+  const page = await openConsole(t, server, server.adminToken);
+  await button(page, "Resume account").click();
+  await waitFor(page, "account_suspended", false);
+});
