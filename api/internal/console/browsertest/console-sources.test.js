@@ -45,9 +45,9 @@ test("the operator finds a source's refused requests, retries and deletes them, 
   await until("two refusals", async () => (await source()).refused === 2);
 
   const page = await openConsole(t, server, server.adminToken);
-  await see(page, "has 2 refused requests");
+  await see(page.locator("[data-kind=source_refused]"), "has 2 refused requests");
   await checkView(page, "overview-sources");
-  await follow(link(page, "HOOKS").first());
+  await follow(link(page, "Open source"));
   await see(page, "invalid target");
   await checkView(page, "source");
   await server.api("POST", "/api/v1/app", { name: "Acme", uid: "acme" });

@@ -11,6 +11,16 @@ const server = await startServer("--portal-egress-allow=127.0.0.1/32", "--svix-r
 const receiver = await startReceiver(replyByPath);
 const { url } = receiver;
 
+// A run is missed at the next full minute, because its URL group is gone. The last test looks at it.
+const planner = await createAccount(server);
+const addGroup = () => planner.api("POST", "/v2/topics/reports/endpoints", { endpoints: [{ url: `${url}/report` }] });
+await addGroup();
+const created = await fetch(`${server.url}/v2/schedules/reports`, {
+  method: "POST", headers: { Authorization: `Bearer ${planner.key}`, "Upstash-Cron": "* * * * *", "Upstash-Schedule-Id": "report" },
+});
+assert(created.ok, await created.text());
+await planner.api("DELETE", "/v2/topics/reports");
+
 const box = (page, kind) => page.locator(`.condition[data-kind=${kind}]`);
 
 /** Skips the page's waits for its next update, until a condition is shown or gone. */
@@ -153,4 +163,20 @@ test("the operator resumes a suspended account beside its condition", async (t) 
   const page = await openConsole(t, server, server.adminToken);
   await button(page, "Resume account").click();
   await waitFor(page, "account_suspended", false);
+});
+
+test("a missed run is on the overview, until support makes up for it", async (t) => {
+  const { api_key: support } = await planner.api("POST", "/v1/keys", { scope: "support" });
+  const page = await openConsole(t, server, support);
+  await waitFor(page, "schedule_missed");
+  await planner.api("POST", "/v1/schedules/report/pause");
+  await addGroup();
+  await follow(link(box(page, "schedule_missed"), "Open schedule"));
+  await see(box(page, "schedule_missed"), "The schedule report has missed");
+  await checkView(page, "schedule-missed");
+  await button(page, "Run now").click();
+  await waitFor(page, "schedule_missed", false);
+  assert.equal(await button(page, "Run now").count(), 0, "the server would refuse a second run");
+  await seeCleared(page, "schedule_missed");
+  await see(page, "Nothing is wrong");
 });

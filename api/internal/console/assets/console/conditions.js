@@ -37,17 +37,18 @@ function subjectPage({ type, id, application: app }) {
 }
 
 /**
- * Returns the page with a condition's next step, if that is not its subject's.
+ * Returns a page that helps with a condition, besides its subject's.
  * @param {Condition} condition
  * @returns {Page | undefined}
  */
 function stepPage({ kind, subject: { type, id, application: app } }) {
   if (kind === "dead_letters" || kind === "storage_full" || kind === "storage_low") return deadLetters;
   if (kind === "deliveries_overdue") {
-    return ["Show pending deliveries", "/deliveries", { status: "pending", ...(type === "destination" && { destination: id }) }];
+    return ["Show pending deliveries", "/deliveries", { status: "pending", ...((type === "destination" || type === "queue") && { [type]: id }) }];
   }
+  if (type === "destination" && app) return subjectPage({ type: "endpoint", id: id?.replace("flow:", "") ?? null, application: app });
   if (type !== "endpoint" || !app) return undefined;
-  if (kind.startsWith("destination_")) return ["Queue and limits", "/destinations/detail", { name: `flow:${id}` }];
+  if (kind === "destination_paused") return ["Queue and limits", "/destinations/detail", { name: `flow:${id}` }];
   return kind === "certificate_expiring" ? ["Show certificates", path`/apps/${app.id}/endpoints/${id}/advanced`] : undefined;
 }
 

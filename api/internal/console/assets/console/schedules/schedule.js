@@ -44,14 +44,15 @@ async function remove({ id }) {
 
 /**
  * @param {Schedule} schedule
+ * @param {boolean} hasMissed A support key may only make up for a missed run.
  * @param {() => Promise<void>} refresh
  */
-function header(schedule, refresh) {
+function header(schedule, hasMissed, refresh) {
   return pageHeader(schedule.id, {
     back: { href: href("/schedules"), label: "All schedules" },
     description: schedule.description,
     actions: [
-      may("support") && button("Run now", () => runNow(schedule).then(refresh)),
+      may(hasMissed ? "support" : "full") && button("Run now", () => runNow(schedule).then(refresh)),
       may("full") && [
         button(schedule.paused ? "Resume" : "Pause", () => togglePause(schedule).then(refresh)),
         h("a", { class: "button", href: href(path`/schedules/${schedule.id}/edit`) }, "Edit"),
@@ -158,7 +159,7 @@ export async function scheduleView({ params, signal }) {
 
   /** @type {(loaded: [Schedule, import("../../shared/conditions.js").List], refresh: () => Promise<void>) => unknown} */
   const render = ([schedule, conditions], refresh) => [
-    header(schedule, refresh),
+    header(schedule, ofSubject(conditions, "schedule", schedule.id).some(({ kind }) => kind === "schedule_missed"), refresh),
     subjectConditions(conditions, ofSubject(conditions, "schedule", schedule.id)),
     state(schedule),
     figures([
