@@ -133,6 +133,8 @@ test("a paused queue and a paused destination are notices, until they are resume
 test("a waiting delivery names the dead letter that blocks its key, and a purge removes only that", async (t) => {
   const account = await createAccount(server);
   const skipped = await account.send("rejected", `${url}/410`, { ordering_key: "shop 7", on_failure: "skip" });
+  const second = Math.floor(Date.now() / 1000);
+  await until("the next second, by which a purge selects", () => Date.now() >= (second + 1) * 1000);
   const blocker = await account.send("rejected", `${url}/404`, { ordering_key: "shop 7" });
   const waiting = await account.send("queued", url, { ordering_key: "shop 7" });
   const page = await openConsole(t, server, account.key, `/deliveries/${waiting}`);

@@ -193,10 +193,10 @@ function replay(route, { status }, replacedCancel) {
       : "It ended while this page was open. A replay sends it again."));
 }
 
-/** Purges a dead letter of an ordering key. No filter takes an id, so its key and its millisecond select it. */
+/** Purges a dead letter of an ordering key. No filter takes an id, so the dialog counts those of its key and its second. */
 async function purge({ ordering_key: key, created_at: created }) {
   const start = Date.parse(created);
-  const filter = { ordering_key: key, since: new Date(start).toISOString(), until: new Date(start + 1).toISOString() };
+  const filter = { ordering_key: key, since: new Date(start).toISOString(), until: new Date(start + 1000).toISOString() };
   if (await purgeDialog({ filter })) await navigate(href("/deliveries", { ordering_key: key }), { replace: true });
 }
 

@@ -39,7 +39,7 @@ function conditionList() {
       renumber();
       addButton.focus();
     }
-    const row = h("div", { class: "condition", role: "group" },
+    const row = h("div", { class: "filter-row", role: "group" },
       input("Field", { name: `field-${n}`, value: field, placeholder: "customer.country", autocapitalize: "off" }),
       select("Comparison", { name: `operator-${n}`, value: operator, options: operatorOptions }),
       h("div", {}, onlyIf((values) => takesValue(values[`operator-${n}`] ?? "is"),
