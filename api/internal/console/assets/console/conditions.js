@@ -31,7 +31,6 @@ function subjectPage({ type, id, application: app }) {
     case "credential": return ["Open credential", path`/settings/credentials/${id}`];
     case "job": return ["Show jobs", "/failures"];
     case "source": return ["Open source", path`/sources/${id}`];
-    case "account": return session.role === "operator" ? ["Show accounts", "/accounts"] : undefined;
     default: return undefined;
   }
 }
@@ -43,6 +42,7 @@ function subjectPage({ type, id, application: app }) {
  */
 function stepPage({ kind, subject: { type, id, application: app } }) {
   if (kind === "dead_letters" || kind === "storage_full" || kind === "storage_low") return deadLetters;
+  if (kind === "account_suspended" && session.role === "operator") return ["Show accounts", "/accounts"];
   if (kind === "deliveries_overdue") {
     return ["Show pending deliveries", "/deliveries", { status: "pending", ...((type === "destination" || type === "queue") && { [type]: id }) }];
   }
