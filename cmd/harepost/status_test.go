@@ -154,7 +154,7 @@ func TestStatusShowsEveryKindRaisedAndCleared(t *testing.T) {
 			switch {
 			case k.Severity == condition.Error:
 				status, findings[0].Severity = exit.Failed, "error"
-			case k.Severity == condition.Notice && k != condition.DestinationPaused && k != condition.QueuePaused && k != condition.AccountSuspended:
+			case k.Severity == condition.Notice && k != condition.DestinationPaused && k != condition.QueuePaused && k != condition.AccountSuspended && k != condition.DestinationLimited:
 				strictStatus, findings = exit.OK, nil
 			}
 
@@ -248,6 +248,19 @@ func TestStatusSaysWhatAnOldServerDoesNotShow(t *testing.T) {
 	}
 	s := cannedStatus(t, map[string]string{"/readyz": `200 {"status":"ready","accepting_sends":false,"detail":"storage is full","outages":[{"detail":"the proxy is down"}]}`})
 	s.run("status", exit.Failed, "does not accept sends: storage is full", "Deliveries wait: the proxy is down")
+
+	for route, errors := range map[string]map[string]string{
+		"/v1/stats": {
+			`{"cluster":{"node_id":"n1","nodes":[{"node_id":"n2","reachable":false}]}}`: "Node n2 does not respond",
+			`{"disk":{"full":true}}`:               "The disk is full",
+			`{"backups":{"overdue_seconds":7201}}`: "two hours late",
+		},
+		"/metrics": {"#\nharepost_clock_leap_seconds -90\n": "has leapt", "#\nharepost_state_damaged_files 1\n": "damaged files"},
+	} {
+		for response, text := range errors {
+			cannedStatus(t, map[string]string{"/v1/conditions": `404 {"error":"no such route"}`, route: "200 " + response}).run("status", exit.Failed, text)
+		}
+	}
 }
 
 func TestStatusShowsTheKindsOfANewerServer(t *testing.T) {

@@ -145,6 +145,8 @@ var conditionalMetrics = map[string]bool{
 	"harepost_destination_pending": true, "harepost_destination_in_flight": true, "harepost_destination_oldest_due_age_seconds": true,
 	"harepost_queue_lag": true,
 
+	"harepost_task_last_success_timestamp_seconds": true, // after a task's first step; package runner tests it
+
 	// These need a source; package api tests them.
 	"harepost_source_up": true, "harepost_source_lag_seconds": true, "harepost_source_pending": true, "harepost_source_refused": true,
 	"harepost_source_accepted_total": true, "harepost_source_errors_total": true,

@@ -21,14 +21,14 @@ import (
 type StatusCmd struct {
 	remote.AccountFlags `embed:""`
 	Kind                string `name:"kind" placeholder:"KIND" help:"List all conditions of this kind, such as endpoint_failing, and only the totals of the others."`
-	Strict              bool   `name:"strict" help:"Exit with status 1 for warnings too, and for a paused destination, a paused queue or a suspended account."`
+	Strict              bool   `name:"strict" help:"Exit with status 1 for warnings too, and for a pause, a suspended account or a backlog at a configured limit."`
 }
 
 // Help returns the text that kong shows below the usage line.
 func (c *StatusCmd) Help() string {
 	return `Shows the server's conditions, five of each kind. An API key gets those of its account, the admin token those of all accounts or of --account-id. Without either, it shows the totals in the metrics of the node at --url.
 
-An error is the server's own trouble, such as a full disk or an unreachable node. A warning is a receiver's, such as a failing endpoint or dead letters, or something that will need attention, such as a key that expires. A notice is a person's choice, such as a pause or no backups. Pauses and suspensions count as warnings for --strict and in the findings of --json; other notices never do.
+An error is the server's own trouble, such as a full disk or an unreachable node. A warning is a receiver's, such as a failing endpoint or dead letters, or something that will need attention, such as a key that expires. A notice is a person's choice, such as a pause or no backups. Pauses, suspensions and a backlog at a configured limit count as warnings for --strict and in the findings of --json; other notices never do.
 
 Exit status: 0 if there is no error, 1 if there is one, 5 if the server does not respond, 10 if it refuses a key or token.`
 }
@@ -74,7 +74,7 @@ type entry struct {
 }
 
 // noticesThatWarn are findings, because release 0.3.0 reports them as warnings.
-var noticesThatWarn = []string{condition.DestinationPaused.Name, condition.QueuePaused.Name, condition.AccountSuspended.Name}
+var noticesThatWarn = []string{condition.DestinationPaused.Name, condition.QueuePaused.Name, condition.AccountSuspended.Name, condition.DestinationLimited.Name}
 
 // Run checks the server and prints the report.
 func (c *StatusCmd) Run(sh *terminal.Shell, parsed *kong.Context) error {

@@ -92,9 +92,10 @@ func (s *survey) readMetrics(base string, h *http.Client) (hasSources bool) {
 	series := conditionSeries.FindAllStringSubmatch(page, -1)
 	if len(series) == 0 {
 		s.Unchecked = append(s.Unchecked, "metrics")
+		s.readOldMetrics(page)
 		if !s.listFailed {
 			s.add(entry{
-				finding: finding{condition.Warning, "server", "The node at --url does not count its conditions, so this command cannot tell whether its clock, files and certificates are sound.", ""},
+				finding: finding{condition.Warning, "server", "The node at --url does not count its conditions, so this command cannot tell what is wrong with it.", ""},
 				advice:  "Upgrade a node of release 0.3.0 or older, or use its own `harepost status` until then.",
 			})
 		}

@@ -51,11 +51,15 @@ func (s *survey) readStats() error {
 		Pending int64
 		Totals  statusDay
 		Backups *statusBackups
+		oldStats
 	}
 	if err := s.api.Get(s.ctx, "/v1/stats", &stats); err != nil {
 		return err
 	}
 	s.LastDay, s.Backups = &stats.Totals, stats.Backups
 	s.LastDay.AccountID, s.LastDay.Pending = s.accountID, stats.Pending
+	if !s.hasList {
+		s.readOldStats(&stats.oldStats)
+	}
 	return nil
 }
