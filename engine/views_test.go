@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/internal/randtest"
 )
 
@@ -378,7 +379,7 @@ func TestViewsAgreeOnceTheLastNodeIsUpgraded(t *testing.T) {
 	}
 
 	leader.previous.Store(false)
-	awaitCondition(t, "the new protocol", func() bool { s.e.upgradeFanOut(t.Context()); return s.e.state().Protocol() == Protocol })
+	awaitCondition(t, "the new protocol", func() bool { s.e.upgradeFanOut(t.Context()); return s.e.state().Protocol() == protocol.Views })
 	want := map[fanout.Status]int{fanout.Success: 1, fanout.Pending: 3}
 	s.wantListed(ep, want)
 	follower.deliverUpTo(all)

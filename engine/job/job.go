@@ -104,7 +104,7 @@ func (s Status) String() string {
 }
 
 // A Job is one bulk operation. It visits each delivery that matches its filter and was accepted
-// before the job began, once and newest first. A job of messages visits them oldest first.
+// before the job began, once. A replay and a job of messages go oldest first, any other newest first.
 type Job struct {
 	ID            ID
 	Account       account.ID
@@ -115,7 +115,7 @@ type Job struct {
 	Matched       int64       // deliveries that matched at the start; -1 while being counted
 	Done          int64       // deliveries that the job changed
 	Skipped       int64       // deliveries that had changed before the job reached them
-	After         delivery.ID // the last delivery visited; zero if none. For Expunge, the first id to spare
+	After         delivery.ID // the cursor; zero at the start. For Expunge, the first id to spare
 	CreatedAt     time.Time
 	UpdatedAt     time.Time
 
@@ -127,6 +127,13 @@ type Job struct {
 	Queued    bool              // it waits for an earlier job of its endpoint; not stored
 	Throttled bool              // it waits for its customer's budget; not stored
 	Error     string            // why the server canceled it
+}
+
+// DeletesQueue reports whether the job cancels the deliveries of Filter.Queue until that is empty, and
+// then deletes it. No other cancellation has a period without both ends, so this needs no stored
+// field, and release 0.3.0 runs the job as a cancellation.
+func (j *Job) DeletesQueue() bool {
+	return j.Kind == Cancel && j.Filter.Queue != "" && j.Filter.Since.IsZero() && j.Filter.Until.IsZero()
 }
 
 // Remaining estimates how many matching deliveries the job has not visited.

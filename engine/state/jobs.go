@@ -35,11 +35,15 @@ type jobQueue struct {
 	subject    fanout.ID // the endpoint, or the application to expunge
 	byCustomer bool
 	job        job.ID
+	deleted    string // the named queue that the job deletes
 }
 
 func queueOfJob(j *job.Job) jobQueue {
 	if j.Kind.OfMessages() {
 		return jobQueue{account: j.Account, subject: cmp.Or(j.Messages.Endpoint, j.Messages.App), byCustomer: j.Messages.ByCustomer}
+	}
+	if j.DeletesQueue() {
+		return jobQueue{account: j.Account, deleted: j.Filter.Queue}
 	}
 	return jobQueue{account: j.Account, job: j.ID}
 }
@@ -136,6 +140,16 @@ func (s *State) JobsWhere(a account.ID, match func(*job.Job) bool) []job.Job {
 	}
 	s.jobs.mu.RUnlock()
 	return list
+}
+
+// QueueDeletion returns the running job that deletes a named queue, or 0. It costs one lookup in memory.
+func (s *State) QueueDeletion(a account.ID, name string) job.ID {
+	s.jobs.mu.RLock()
+	defer s.jobs.mu.RUnlock()
+	if running := s.jobs.queues[jobQueue{account: a, deleted: name}]; len(running) > 0 {
+		return running[0].ID
+	}
+	return 0
 }
 
 // CountRunningJobs returns the number of running jobs in all accounts, including queued ones.

@@ -28,19 +28,31 @@ const (
 // after the given id, or at the newest delivery if after is zero. It examines a bounded number of
 // rows, so a filtered page may be short although more follow.
 func (s *State) List(a account.ID, f *delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
-	l := lister{filter: f, limit: limit}
+	return s.listWith(lister{filter: f, limit: limit}, a, after)
+}
+
+// ListOldestFirst is List in the other direction, for one account.
+func (s *State) ListOldestFirst(a account.ID, f *delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
+	if a == account.All {
+		return delivery.Page{}, errors.New("state: a list of all accounts goes newest first")
+	}
+	return s.listWith(lister{filter: f, limit: limit, ascending: true}, a, after)
+}
+
+func (s *State) listWith(l lister, a account.ID, after delivery.ID) (delivery.Page, error) {
 	if err := l.list(s, a, after); err != nil {
 		return delivery.Page{}, fmt.Errorf("state: list: %w", err)
 	}
 	return l.page, nil
 }
 
-// lister merges sorted sources, the largest id first.
+// lister merges sorted sources. Its bounds narrow as it passes deliveries.
 type lister struct {
-	filter *delivery.Filter
-	limit  int
-	lower  delivery.ID // inclusive
-	upper  delivery.ID // exclusive
+	ascending bool
+	filter    *delivery.Filter
+	limit     int
+	lower     delivery.ID // inclusive
+	upper     delivery.ID // exclusive
 
 	snap    *pebble.Snapshot
 	sources sourceHeap
@@ -54,7 +66,9 @@ type lister struct {
 
 func (l *lister) list(s *State, a account.ID, after delivery.ID) (err error) {
 	l.bounds(after)
-	l.guide = s.guideFor(a, l.filter)
+	if !l.ascending {
+		l.guide = s.guideFor(a, l.filter)
+	}
 	// Read memory before taking the snapshot. A delivery that moves to Pebble in between then
 	// appears in both, and is never missed.
 	if l.filter.Wants(delivery.Queued) {
@@ -79,18 +93,35 @@ func (l *lister) list(s *State, a account.ID, after delivery.ID) (err error) {
 var lastID = delivery.MakeID(1<<64-1, 1<<64-1)
 
 func (l *lister) bounds(after delivery.ID) {
-	l.upper = lastID
-	if !after.IsZero() {
-		l.upper = after
+	if l.upper = lastID; !after.IsZero() {
+		l.pass(after)
 	}
 	if !l.filter.Until.IsZero() {
 		if u := delivery.FirstID(l.filter.Until); compareIDs(u, l.upper) < 0 {
 			l.upper = u
 		}
 	}
-	if !l.filter.Since.IsZero() {
-		l.lower = delivery.FirstID(l.filter.Since)
+	if since := delivery.FirstID(l.filter.Since); !l.filter.Since.IsZero() && compareIDs(since, l.lower) > 0 {
+		l.lower = since
 	}
+}
+
+// pass moves a bound beyond an id.
+func (l *lister) pass(id delivery.ID) {
+	if !l.ascending {
+		l.upper = id
+		return
+	}
+	for i := len(id) - 1; i >= 0 && id != lastID; i-- {
+		if id[i]++; id[i] != 0 {
+			break
+		}
+	}
+	l.lower = id
+}
+
+func (l *lister) contains(id delivery.ID) bool {
+	return compareIDs(id, l.lower) >= 0 && compareIDs(id, l.upper) < 0
 }
 
 // lowerOf returns the smallest id that can pass the filter in the range of p, or lastID. The key of
@@ -109,7 +140,7 @@ func (l *lister) lowerOf(p *keys.Place) delivery.ID {
 	return l.lower
 }
 
-// addYoung adds the newest in-memory deliveries of each selected account as a source.
+// addYoung adds the first in-memory deliveries of each selected account as a source.
 func (l *lister) addYoung(young *youngSet, a account.ID) {
 	young.mu.RLock()
 	defer young.mu.RUnlock()
@@ -129,13 +160,17 @@ func (l *lister) addYoungList(list *youngList) {
 		return
 	}
 	var records []youngRecord
-	for y := list.last; y != nil && len(records) <= maxExamined && compareIDs(y.ID, l.lower) >= 0; y = y.prev {
-		if m := y.message; compareIDs(y.ID, l.upper) < 0 && (l.guide == nil || m != nil && l.guide.selects(m.App, m.EventType)) {
+	y, next := list.last, func(y *Young) *Young { return y.prev }
+	if l.ascending {
+		y, next = list.first, func(y *Young) *Young { return y.next }
+	}
+	for ; y != nil && len(records) <= maxExamined && (l.ascending || compareIDs(y.ID, l.lower) >= 0); y = next(y) {
+		if m := y.message; l.contains(y.ID) && (l.guide == nil || m != nil && l.guide.selects(m.App, m.EventType)) {
 			records = append(records, youngRecord{y.ID, y.Accept.Record})
 		}
 	}
 	if len(records) > 0 {
-		l.sources = append(l.sources, &source{place: keys.Place{Status: delivery.Queued, ID: records[0].id}, young: records})
+		l.sources = append(l.sources, &source{place: keys.Place{Status: delivery.Queued, ID: records[0].id}, young: records, ascending: l.ascending})
 	}
 }
 
@@ -153,8 +188,8 @@ func (l *lister) addAccount(a account.ID) error {
 			}
 		}
 		for _, p := range places {
-			src := &source{place: p, lower: l.lowerOf(&p)}
-			if ok, err := src.moveBelow(l.snap, l.upper); err != nil {
+			src := &source{place: p, lower: l.lowerOf(&p), ascending: l.ascending}
+			if ok, err := src.moveInto(l); err != nil {
 				return err
 			} else if ok {
 				l.sources = append(l.sources, src)
@@ -192,16 +227,19 @@ func (l *lister) addSpace(dir *Directory, space byte) error {
 
 // run fills the page. It looks for one extra delivery to learn whether the page is the last.
 func (l *lister) run() error {
-	for ; len(l.sources) > 0; l.examined++ {
+	for last := (delivery.ID{}); len(l.sources) > 0; l.examined++ {
 		if l.examined >= maxExamined || l.examined >= minExamined && l.bytes > maxExaminedBytes {
-			l.page.Next = l.upper
+			if l.page.Next = l.upper; l.ascending {
+				l.page.Next = last
+			}
 			return nil
 		}
 		d, size, err := l.sources[0].view(l.snap)
 		if err != nil {
 			return err
 		}
-		l.upper, l.bytes = l.sources[0].place.ID, l.bytes+size
+		last, l.bytes = l.sources[0].place.ID, l.bytes+size
+		l.pass(last)
 		if l.filter.Match(&d) {
 			if len(l.page.Deliveries) == l.limit {
 				l.page.Next = l.page.Deliveries[l.limit-1].ID
@@ -223,13 +261,13 @@ func (l *lister) run() error {
 // seekCost is the time of a seek, in rows.
 const seekCost = 3
 
-// advance moves every source below l.upper.
+// advance moves every source into the bounds.
 func (l *lister) advance() error {
-	for len(l.sources) > 0 && compareIDs(l.sources[0].place.ID, l.upper) >= 0 {
-		if l.sources[0].place.ID != l.upper {
+	for len(l.sources) > 0 && !l.contains(l.sources[0].place.ID) {
+		if !l.ascending && l.sources[0].place.ID != l.upper {
 			l.examined += seekCost
 		}
-		switch ok, err := l.sources[0].moveBelow(l.snap, l.upper); {
+		switch ok, err := l.sources[0].moveInto(l); {
 		case err != nil:
 			return err
 		case ok:

@@ -146,6 +146,9 @@ func TestListEqualsFilteredDeliveriesOfItsAccounts(t *testing.T) {
 			if got := w.all(a, f, 23); !slices.Equal(got, want) || len(want) == 0 && f.App[0] != 9 {
 				t.Errorf("account %d, %+v: got %d deliveries, want %d", a, f, len(got), len(want))
 			}
+			if a != account.All {
+				must.Equal(t, "oldest first", w.allOldestFirst(a, f, 7), want)
+			}
 		}
 	}
 }

@@ -30,6 +30,7 @@ func TestListOfApplicationSkipsRowsOfOthers(t *testing.T) {
 	if want := guideCost + (len(small)+1)*(2+seekCost); len(l.page.Deliveries) != len(small) || !l.page.Next.IsZero() || l.examined > want {
 		t.Errorf("found %d of %d at the cost of %d rows, want at most %d; next is %v", len(l.page.Deliveries), len(small), l.examined, want, l.page.Next)
 	}
+	must.Equal(t, "oldest first, beyond the bound of a page", w.allOldestFirst(1, delivery.Filter{App: [20]byte{2}}, 50), small)
 	// The rows guide the index as well: without dead letters, it is not read at all.
 	if l := w.page(1, delivery.Filter{App: [20]byte{1}, Dead: true}, delivery.ID{}, 50); l.examined != 0 {
 		t.Errorf("an empty list costs %d rows", l.examined)

@@ -10,9 +10,10 @@ import (
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
-// A source iterates by descending id over one range of rows, or over in-memory deliveries.
+// A source iterates by id over one range of rows, or over in-memory deliveries.
 type source struct {
-	place keys.Place // of the current delivery
+	place     keys.Place // of the current delivery
+	ascending bool
 
 	young []youngRecord // nil for rows
 
@@ -25,25 +26,31 @@ type youngRecord struct {
 	record []byte
 }
 
-// moveBelow moves to the newest delivery below upper. If there is none, it closes the source.
-func (s *source) moveBelow(snap *pebble.Snapshot, upper delivery.ID) (ok bool, err error) {
+// moveInto moves to the first delivery within the bounds of l. If there is none, it closes the source.
+func (s *source) moveInto(l *lister) (ok bool, err error) {
 	if s.young != nil {
 		for ; len(s.young) > 0; s.young = s.young[1:] {
-			if s.place.ID = s.young[0].id; compareIDs(s.place.ID, upper) < 0 {
+			if s.place.ID = s.young[0].id; l.contains(s.place.ID) {
 				return true, nil
 			}
 		}
 		return false, nil
 	}
-	switch {
-	case compareIDs(s.lower, upper) >= 0:
-	case s.it == nil:
-		if err := s.open(snap); err != nil {
+	isNew := s.it == nil
+	if compareIDs(s.lower, l.upper) >= 0 {
+		return false, s.close()
+	} else if isNew {
+		if err := s.open(l.snap); err != nil {
 			return false, err
 		}
-		fallthrough
-	case s.place.ID != upper:
-		ok = s.it.SeekLT(s.key(upper))
+	}
+	switch {
+	case s.ascending && isNew:
+		ok = s.it.First() && l.contains(rowID(s.it))
+	case s.ascending:
+		ok = s.it.Next() && l.contains(rowID(s.it))
+	case isNew || s.place.ID != l.upper:
+		ok = s.it.SeekLT(s.key(l.upper))
 	default:
 		ok = s.it.Prev()
 	}
@@ -103,7 +110,7 @@ func (s *source) row(snap *pebble.Snapshot) (w delivery.Row, size int, err error
 	return w, len(v), err
 }
 
-// A sourceHeap has the source with the newest delivery on top. If that delivery is both in memory
+// A sourceHeap has the source with the first delivery on top. If that delivery is both in memory
 // and in the snapshot, the snapshot wins.
 type sourceHeap []*source
 
@@ -113,6 +120,9 @@ func (h *sourceHeap) Push(x any)   { *h = append(*h, x.(*source)) }
 
 func (h sourceHeap) Less(i, j int) bool {
 	c := compareIDs(h[i].place.ID, h[j].place.ID)
+	if h[i].ascending {
+		c = -c
+	}
 	return c > 0 || c == 0 && h[i].young == nil
 }
 

@@ -81,6 +81,20 @@ func (w *listWorld) page(a account.ID, f delivery.Filter, after delivery.ID, lim
 	return l
 }
 
+// allOldestFirst is all for ListOldestFirst.
+func (w *listWorld) allOldestFirst(a account.ID, f delivery.Filter, limit int) (ids []delivery.ID) {
+	for after := (delivery.ID{}); ; {
+		page, err := w.ListOldestFirst(a, &f, after, limit)
+		must.NoError(w.t, err)
+		for _, d := range page.Deliveries {
+			ids = append(ids, d.ID)
+		}
+		if after = page.Next; after.IsZero() {
+			return ids
+		}
+	}
+}
+
 // all follows a list to its end, and returns its ids, oldest first.
 func (w *listWorld) all(a account.ID, f delivery.Filter, limit int) (ids []delivery.ID) {
 	for after := (delivery.ID{}); ; {

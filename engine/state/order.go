@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/state/internal/pebbledb"
 	"github.com/harepost/harepost/internal/queue"
@@ -95,7 +96,8 @@ func orderOfAccept(y *Young) (Order, error) {
 }
 
 // joinOrder adds a delivery to its order at a time. The delivery is queued immediately if the order
-// has room, or if it is the blocking dead letter being replayed. Otherwise it waits.
+// has room, or if it is the blocking dead letter being replayed and no older one waits. Otherwise
+// it waits.
 func (ow *orderWriter) joinOrder(b *writeBatch, k Order, t turn, at int64) error {
 	o, err := ow.orderAt(k)
 	if err != nil {
@@ -105,7 +107,13 @@ func (ow *orderWriter) joinOrder(b *writeBatch, k Order, t turn, at int64) error
 		if err := ow.unhold(b, o); err != nil {
 			return err
 		}
-		return ow.makeHead(b, o, t, at)
+		if o.low > t.number || ow.stamp.Version < protocol.Turns {
+			return ow.makeHead(b, o, t, at)
+		}
+		if err := ow.putTurn(b, o, t); err != nil {
+			return err
+		}
+		return ow.advance(b, o, at)
 	}
 	if k.isQueue() {
 		o.create(at) // it may have been deleted since the leader looked
@@ -364,6 +372,40 @@ func (s *State) WaitsForOrder(a account.ID, f *Stored, orderingKey string) (bool
 		return false, fmt.Errorf("state: %w", err)
 	}
 	return exists && row.head(f.Row.OrderNumber) == nil, nil
+}
+
+// ReordersBlocked reports whether a replay of the deliveries, in this sequence, reaches the dead letter
+// that blocks an order while an older delivery waits there.
+func (s *State) ReordersBlocked(a account.ID, ids []delivery.ID) (bool, error) {
+	held, isBlocked := keys.AppendAccount(nil, keys.SpaceHeld, a), errors.New("an order is blocked")
+	if err := s.db.Scan(held, keys.Successor(held), func(_, _ []byte) error { return isBlocked }); !errors.Is(err, isBlocked) {
+		return false, err
+	}
+	hasOlder := make(map[Order]bool)
+	for _, id := range ids {
+		f, err := findStored(s.db, a, id)
+		if errors.Is(err, ErrNotFound) || err == nil && (!f.Status.Final() || f.Row.OrderNumber == 0) {
+			continue
+		}
+		var rec delivery.Record
+		if err == nil {
+			err = f.Row.DecodeRecord(&rec)
+		}
+		if err != nil {
+			return false, err
+		}
+		k, n := orderOf(a, &rec), f.Row.OrderNumber
+		row, _, err := readOrderRow(s.db, k)
+		switch h := row.blocker(); {
+		case err != nil:
+			return false, err
+		case h != nil && n < h.number:
+			hasOlder[k] = true
+		case h != nil && n == h.number && (hasOlder[k] || row.low <= n):
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // Abandoned finds ordering keys that are blocked by a dead letter that no longer exists, or whose

@@ -18,13 +18,14 @@ const (
 	Trust   = 2 // trusted accounts, Policy.RetryOn and idempotency keys without quotes
 	Records = 3 // records, messages and extended job filters
 	Views   = 4 // one delivery for a message at an endpoint, whose status the history mirrors
+	Turns   = 5 // a replayed dead letter that blocks its order goes after the older replayed ones
 
 	// Newest is the newest version that this program reads.
-	Newest = Views
+	Newest = Turns
 )
 
 // releases names the first release that reads each version that a command puts into effect.
-var releases = [Newest + 1]string{Views: "0.3.0"}
+var releases = [Newest + 1]string{Views: "0.3.0", Turns: "0.4.0"}
 
 // StampOf returns the stamp of a version. It is zero if no command puts the version into effect.
 func StampOf(version int) Stamp {
