@@ -277,12 +277,13 @@ func (o *qstashObserver) observeFilters() {
 // change uses the routes that change something, in an order in which each finds its object.
 func (o *qstashObserver) change() {
 	const period = "fromDate=1&toDate=99999999999999"
+	o.values["{dlqId}"] = o.values["{message}"] + "-2"
+	o.ask("DELETE /v2/dlq/{dlqId}", "")
+	o.failMessages(o.key, startReceiver(o.t, 500).url, "", 2) // so that each request leaves a cursor
 	o.ask("DELETE /v2/dlq?count=1&"+period, "")
 	o.values["{cursor}"] = o.ask("POST /v2/dlq/retry?count=1&"+period, "")["cursor"].(string)
 	o.values["{dlqId}"] = o.failMessages(o.key, startReceiver(o.t, 500).url, "", 1)[0] + "-1"
 	o.ask("POST /v2/dlq/retry/{dlqId}", "")
-	o.values["{dlqId}"] = o.values["{message}"] + "-2"
-	o.ask("DELETE /v2/dlq/{dlqId}", "")
 	o.ask("DELETE /v2/dlq?count=1&cursor={cursor}", "")
 	o.ask("POST /v2/dlq/retry?count=1&cursor={cursor}", "")
 	o.values["{message}"] = o.publish(o.key, o.values["{url}"], "", inAnHour)

@@ -78,6 +78,7 @@ func TestQStashLoopsHandleEachDeadLetterOnce(t *testing.T) {
 	f("GET", "/v2/dlq?count=1", 200, "messages", 4)
 	f("GET", "/v2/dlq?count=2&messageId="+strings.Join(ids, "&messageId="), 200, "messages", 2)
 	f("GET", "/v2/dlq?count=100", 200, "messages", 2) // the first page is full at three bodies
+	slices.Reverse(ids)                               // a retry goes oldest first
 	f("POST", "/v2/dlq/retry?count=2", 201, "responses", 2)
 	for _, id := range ids {
 		s.awaitFinal(key, id)
@@ -93,7 +94,7 @@ func (w *auditWalk) qstashMessages() {
 	ids := w.failMessages(w.key, startReceiver(w.t, 500).url, hidden, 3)
 	w.ask("DELETE /v2/dlq/"+ids[0]+"-1", "", 200, "delivery.purged")
 	w.ask("POST /v2/dlq/retry?count=1", "", 201, "delivery.replayed")
-	w.ask("DELETE /v2/dlq?messageId="+ids[2], "", 200, "delivery.purged")
+	w.ask("DELETE /v2/dlq?messageId="+ids[1], "", 200, "delivery.purged")
 	for range 2 {
 		w.publish(w.key, nowhere, "", inAnHour, "Upstash-Label: later")
 	}

@@ -47,6 +47,8 @@ type Job struct {
 	AppID  string     `json:"app_id,omitempty"`  // only for the kind expunge
 	DryRun bool       `json:"dry_run,omitempty"` // no job was started, see Bulk.DryRun
 
+	DeletesQueue bool `json:"deletes_queue,omitempty"` // a cancellation that then deletes the queue of its filter
+
 	// Only for the kind change.
 	Change     json.RawMessage `json:"change,omitempty"`      // without the values of headers
 	SkipReason string          `json:"skip_reason,omitempty"` // in a dry run: why one of Skipped would be skipped

@@ -52,7 +52,8 @@ func (c *Client) ChangeQueue(ctx context.Context, name string, change QueueChang
 }
 
 // DeleteQueue deletes a queue. With cancel, it cancels the queue's pending deliveries and returns
-// their number. Otherwise a queue that has any is kept, and the error is an *Error with status 409.
+// their number; a job does that, and continues if the call is interrupted. Otherwise a queue that has
+// any is kept, and the error is an *Error with status 409.
 func (c *Client) DeleteQueue(ctx context.Context, name string, cancel bool) (canceled int64, err error) {
 	path := queuePath(name)
 	if cancel {

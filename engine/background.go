@@ -16,6 +16,7 @@ import (
 // addTasks gives the runner all background work of the engine.
 func (e *Engine) addTasks() {
 	// Jobs.
+	e.run.Add(e.jobs.Task())
 
 	// Operator events.
 	e.run.Add(e.events.Task())

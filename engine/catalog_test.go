@@ -197,7 +197,7 @@ func TestCatalogIsTheSameOnEveryNode(t *testing.T) {
 				wg.Go(func() { churnCatalog(t, engines[leader], a, seed+3*round+i, 20) })
 			}
 			wg.Wait()
-			succeeds(t)(engines[leader].appEraser.Await(t.Context())) // or it may write between the two dumps
+			succeeds(t)(engines[leader].jobs.AwaitErasures(t.Context())) // or it may write between the two dumps
 			if round == 1 {
 				index := snapshot(t, nodes[leader])
 				copyState(t, nodes[leader], disks[leader], disks[follower])

@@ -42,6 +42,7 @@ func (e *Engine) newBoard() *condition.Board {
 	b.Register("credentials", condition.Accounts, e.customers.ReportCredentials)
 
 	// Background work.
+	b.Register("jobs", condition.Accounts, e.jobs.Report)
 	b.Register("background tasks", condition.Node, e.run.Report)
 
 	return b

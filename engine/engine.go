@@ -97,7 +97,6 @@ type Engine struct {
 	retention    *retention.Service
 	events       *events.Reporter
 	compactor    *space.Compactor
-	appEraser    *erasure.AppEraser
 	scrubber     *erasure.Scrubber
 	stats        *stats.Collector
 	timecheck    *timecheck.Service
@@ -107,11 +106,10 @@ type Engine struct {
 
 	compacted atomic.Uint64 // files that compactions have created
 
-	started    chan struct{}  // closed when Open is done with the stores
-	background sync.WaitGroup // goroutines that exit when the core's context ends
-	past       sync.WaitGroup // dispatchers of earlier terms with attempts in flight
-	closeOnce  sync.Once
-	closeErr   error
+	started   chan struct{}  // closed when Open is done with the stores
+	past      sync.WaitGroup // dispatchers of earlier terms with attempts in flight
+	closeOnce sync.Once
+	closeErr  error
 }
 
 // Open opens or creates the engine in dir. It returns when every acknowledged send is readable and
@@ -138,8 +136,6 @@ func Open(dir string, o Options) (*Engine, error) {
 	close(e.started)
 	e.commits.start()
 	e.run.Start()
-	e.background.Go(e.jobs.Run)
-	e.background.Go(e.appEraser.Run)
 	if err := e.log.Start(); err != nil {
 		return nil, errors.Join(err, e.Close())
 	}
@@ -175,7 +171,6 @@ func newEngine(dir string, o Options) *Engine {
 	})
 	e.core.Trail = e.trail
 	e.compactor = space.NewCompactor(e.core)
-	e.appEraser = erasure.NewAppEraser(e.core)
 	e.scrubber = erasure.NewScrubber(e.core, erasure.Options{
 		Settle:      machine{e}.Settle,
 		ScrubLog:    e.scrubLog,
@@ -207,13 +202,15 @@ func newEngine(dir string, o Options) *Engine {
 		NewID:           func() fanout.ID { return fanout.IDOf(e.ids.next(o.Now())) },
 		Covers:          e.covers,
 		Budgets:         budgets,
-		AppDeleted:      e.appEraser.Wake,
+		AppDeleted:      func(a AccountID) { e.jobs.AppDeleted(a) },
 		Ready:           e.Ready,
 		Charge:          e.chargeSpace,
 		CreateAccount:   e.accounts.CreateOrgAccount,
 	})
 	e.destinations = destinations.New(e.core, inspect, o.SettingsPerAccount)
-	e.queues = queues.New(e.core, e.Ready)
+	e.queues = queues.New(e.core, e.Ready, func(ctx context.Context, a AccountID, q *Queue) (int64, error) {
+		return e.jobs.DeleteQueue(ctx, a, q)
+	})
 	e.finder = finder.New(e.core, e.destinations.Names)
 	e.stats = stats.New(e.core, o.FS, o.FS.PathJoin(dir, statsDir))
 	e.customers = customers.New(e.core, e.catalog, e.destinations, e.stats, customers.Options{ConsoleURL: o.ConsoleURL, NamesInMetrics: o.NamesInMetrics})
@@ -239,6 +236,7 @@ func newEngine(dir string, o Options) *Engine {
 		Catalog:        e.catalog,
 		Messages:       e.messages,
 		Budgets:        budgets,
+		Queues:         e.queues,
 		Probe:          e.probeEndpoint,
 
 		Vault:           e.vault,
@@ -423,7 +421,6 @@ func (e *Engine) Close() error {
 
 func (e *Engine) shutdown() error {
 	e.core.Stop()
-	e.background.Wait()
 	e.run.Wait()
 	last := e.dispatcher()
 	drained := last.Stop(e.opts.DrainTimeout)

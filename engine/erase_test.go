@@ -35,7 +35,7 @@ func (s *shop) shows(msg, ep fanout.ID) string {
 
 func (s *shop) awaitErasures() {
 	s.t.Helper()
-	s.check(s.e.appEraser.Await(s.t.Context()))
+	s.check(s.e.jobs.AwaitErasures(s.t.Context()))
 }
 
 func TestErasureCoversResponsesAndSparesOtherApplications(t *testing.T) {
@@ -178,7 +178,7 @@ func TestSecondPassErasesLateMessageButSparesImportedApplication(t *testing.T) {
 		m := command.Message{Account: s.a, ID: late, App: s.app, ExpiresAt: late.UnixMilli() + 1e9, Payload: []byte("late")}
 		s.check(s.e.core.Propose(t.Context(), s.e.core.Term(), command.AppendMessage(nil, &m)))
 		s.skip(2 * time.Minute)
-		s.e.appEraser.Wake()
+		s.e.jobs.Wake()
 		lower, upper := record.ErasedApp.Range()
 		awaitCondition(t, "the record of the erasure to be deleted", func() bool {
 			return s.e.state().Records().Scan(s.a, lower, upper, false, func(_, _ []byte) (bool, error) { return false, errors.New("found") }) == nil

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/harepost/harepost/engine/internal/jobs"
+	"github.com/harepost/harepost/engine/job"
 )
 
 // CountMatching returns the number of deliveries that a job would process.
@@ -24,6 +25,13 @@ func (e *Engine) StartJob(ctx context.Context, a AccountID, k JobKind, f Filter,
 // skips those that a job would not select, and returns the ids of the others.
 func (e *Engine) ControlDeliveries(ctx context.Context, a AccountID, k JobKind, ids []DeliveryID) ([]DeliveryID, error) {
 	return e.jobs.Control(ctx, a, k, ids)
+}
+
+// ControlMatching replays, cancels or purges deliveries in the steps and the order of a job, and waits
+// for their ids. It examines up to 500,000 deliveries, and returns the cursor for the rest, or zero.
+// After an error, some may have been changed.
+func (e *Engine) ControlMatching(ctx context.Context, a AccountID, r job.Request) (changed []DeliveryID, next DeliveryID, err error) {
+	return e.jobs.ControlMatching(ctx, a, r)
 }
 
 // Job returns a bulk operation of an account, or ErrNotFound.

@@ -212,8 +212,6 @@ func (e *Engine) beginTerm(term uint64) error {
 	d.Start()
 	e.core.SetTerm(term)
 	e.run.TermChanged()
-	e.jobs.Wake()
-	e.appEraser.Wake()
 	return nil
 }
 

@@ -21,7 +21,7 @@ func (e *Engine) PrepareScrub(ctx context.Context) (index uint64, err error) {
 	if expiry != nil { // a backup must be possible on a full disk too
 		e.opts.Logger.Warn("the payloads that have expired within the last hour were not dropped before a scrub or a backup", "error", expiry)
 	}
-	err = e.appEraser.Await(ctx)
+	err = e.jobs.AwaitErasures(ctx)
 	return e.state().Erased(), err
 }
 

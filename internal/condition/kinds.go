@@ -127,7 +127,7 @@ var (
 	QueuePaused = declare(Kind{"queue_paused", Notice, Account, false, "queue", "Queue paused",
 		"Its deliveries start when the queue is resumed."})
 	JobStalled = declare(Kind{"job_stalled", Warning, Account, false, "job", "Job stalled",
-		"Remove the cause, or cancel the job."})
+		"Remove the cause, and the job resumes by itself; or cancel it."})
 	ScheduleLate = declare(Kind{"schedule_late", Warning, Account, false, "schedule", "Schedule late",
 		"Remove what the run waits for."})
 	ScheduleMissed = declare(Kind{"schedule_missed", Warning, Account, false, "schedule", "Run missed",

@@ -284,3 +284,38 @@ func TestKillDuringACancellation(t *testing.T) {
 	}
 	s.stopAndCheck()
 }
+
+// The deletion of a queue finishes after a kill, without another call.
+func TestKillDuringTheDeletionOfAQueue(t *testing.T) {
+	t.Parallel()
+	s := startCrashServer(t)
+	const n = 8000
+	s.repeatKill("the deletion of a queue", 1, func(round int) bool {
+		name := fmt.Sprintf("round-%d", round)
+		s.callUntil("POST", "/v1/queues", fmt.Sprintf(`{"name":%q,"paused":true}`, name), func(status int, _ map[string]any) bool { return status/100 == 2 })
+		for range 2 {
+			s.sendBatch(batchOf(n/2, s.target("/deleted"), func(i int) string { return fmt.Sprintf(`"body":"%d","queue":%q`, i, name) }))
+		}
+		var call sync.WaitGroup
+		call.Go(func() { s.call("DELETE", "/v1/queues/"+name+"?cancel=true", "") })
+		var jobs []any
+		for deadline := time.Now().Add(cmdtest.Timeout); len(jobs) <= round; jobs = s.get("/v1/jobs")["data"].([]any) {
+			if time.Now().After(deadline) {
+				t.Fatal("the deletion has started no job")
+			}
+		}
+		id := jobs[0].(map[string]any)["job_id"].(string)
+		job := &bulkJob{s: s, id: id, path: "/v1/jobs/" + id}
+		inside := job.killServer(time.Millisecond)
+		call.Wait()
+		job.waitDone(n)
+		if status, q := s.call("GET", "/v1/queues/"+name, ""); status != http.StatusNotFound || s.get(job.path)["deletes_queue"] != true {
+			t.Errorf("after %v, the queue is %d %v", s.get(job.path), status, q)
+		}
+		return inside
+	})
+	if n := s.deliveries(); n > 0 {
+		t.Errorf("%d deliveries of a deleted queue were sent", n)
+	}
+	s.stopAndCheck()
+}

@@ -89,21 +89,22 @@ func (h *Handlers) findJob(c *web.Call, shown func(*engine.Job) bool) (engine.Jo
 }
 
 type jobJSON struct {
-	ID        string      `json:"job_id"`
-	ReplayID  string      `json:"replay_id,omitzero"`
-	Kind      string      `json:"kind"`
-	Status    string      `json:"status"`
-	Matched   *int64      `json:"matched"` // null until the deliveries have been counted
-	Done      int64       `json:"done"`
-	Skipped   int64       `json:"skipped"`
-	Remaining *int64      `json:"remaining"`
-	Rate      *int        `json:"rate_per_second"`
-	Filter    filterJSON  `json:"filter"`
-	Change    *changeJSON `json:"change,omitzero"`
-	Resend    *resendJSON `json:"resend,omitzero"`
-	App       string      `json:"app_id,omitzero"` // of a job that expunges
-	CreatedAt time.Time   `json:"created_at"`
-	UpdatedAt time.Time   `json:"updated_at"`
+	ID           string      `json:"job_id"`
+	ReplayID     string      `json:"replay_id,omitzero"`
+	Kind         string      `json:"kind"`
+	Status       string      `json:"status"`
+	Matched      *int64      `json:"matched"` // null until the deliveries have been counted
+	Done         int64       `json:"done"`
+	Skipped      int64       `json:"skipped"`
+	Remaining    *int64      `json:"remaining"`
+	Rate         *int        `json:"rate_per_second"`
+	Filter       filterJSON  `json:"filter"`
+	Change       *changeJSON `json:"change,omitzero"`
+	Resend       *resendJSON `json:"resend,omitzero"`
+	App          string      `json:"app_id,omitzero"` // of a job that expunges
+	DeletesQueue bool        `json:"deletes_queue,omitzero"`
+	CreatedAt    time.Time   `json:"created_at"`
+	UpdatedAt    time.Time   `json:"updated_at"`
 }
 
 // resendJSON has the details of a job that resends messages.
@@ -121,7 +122,7 @@ func showJob(j *engine.Job) jobJSON {
 	v := jobJSON{
 		ID: j.ID.String(), Kind: j.Kind.String(), Status: j.Status.String(),
 		Matched: jsonenc.CountOrNull(j.Matched), Done: j.Done, Skipped: j.Skipped, Rate: jsonenc.OrNull(j.RatePerSecond),
-		Filter: showFilter(&j.Filter), CreatedAt: j.CreatedAt, UpdatedAt: j.UpdatedAt,
+		Filter: showFilter(&j.Filter), DeletesQueue: j.DeletesQueue(), CreatedAt: j.CreatedAt, UpdatedAt: j.UpdatedAt,
 	}
 	if isReplay(j) {
 		v.ReplayID = v.ID

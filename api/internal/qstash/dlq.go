@@ -134,10 +134,10 @@ func retryDeadLetter(c *web.Call) error {
 // maxDeadLetters bounds the dead letters that one request deletes or retries.
 const maxDeadLetters = 10_000
 
-// controlDeadLetters purges or replays the dead letters that a request selects. The cursor only moves
-// to older messages, so a loop ends even if they fail again.
+// controlDeadLetters purges or replays the dead letters that a request selects. The cursor moves in
+// one direction, so a loop ends even if they fail again.
 func controlDeadLetters(c *web.Call, kind engine.JobKind) (changed []engine.DeliveryID, next engine.DeliveryID, err error) {
-	s, err := newBulkScan(c, kind)
+	s, err := newBulkScan(c)
 	if err != nil {
 		return nil, next, err
 	}

@@ -71,7 +71,7 @@ func cancelMessage(c *web.Call) error {
 
 // cancelMessages handles DELETE /v2/messages.
 func cancelMessages(c *web.Call) error {
-	s, err := newBulkScan(c, engine.JobCancel)
+	s, err := newBulkScan(c)
 	if err != nil {
 		return err
 	}

@@ -10,11 +10,11 @@ import (
 
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/job"
 )
 
 // A position is a message's id with a number, written like "msg_...-3". A dlqId is one, and so is a
-// cursor, after which only older messages follow. Each route says what its number means.
+// cursor, after which a scan continues. Each route says what its number means.
 type position struct {
 	id engine.DeliveryID
 	n  int
@@ -52,15 +52,14 @@ func above(id engine.DeliveryID) engine.DeliveryID {
 type messageStore interface {
 	Delivery(context.Context, engine.AccountID, engine.DeliveryID, engine.ReadOptions) (engine.Delivery, error)
 	Deliveries(ctx context.Context, a engine.AccountID, f engine.Filter, after engine.DeliveryID, limit int) (engine.Page, error)
-	ControlDeliveries(context.Context, engine.AccountID, engine.JobKind, []engine.DeliveryID) ([]engine.DeliveryID, error)
+	ControlMatching(context.Context, engine.AccountID, job.Request) (changed []engine.DeliveryID, next engine.DeliveryID, err error)
 }
 
-// One of the engine's pages examines at most pageRows deliveries. A request reads a bounded number
+// One of the engine's pages examines at most pageRows deliveries. A list reads a bounded number
 // of them, and then responds with a cursor.
 const (
 	pageRows  = 2000
 	listPages = 25
-	bulkPages = 250
 )
 
 // A scan visits the messages that match a filter, newest first.
@@ -119,37 +118,19 @@ func (s *scan) readPage(after engine.DeliveryID, limit int) (page engine.Page, _
 	return page, nil
 }
 
-// control cancels, replays or purges the scan's messages, until it has changed limit of them. It
-// returns their ids, and the cursor for the rest. After an error, some may have been changed.
+// control cancels, replays or purges the scan's messages, until it has changed limit of them.
+// Replays go oldest first. It returns their ids, and the cursor for the rest.
 func (s *scan) control(kind engine.JobKind, limit int) (changed []engine.DeliveryID, next engine.DeliveryID, err error) {
-	var step []engine.DeliveryID
-	commit := func() error {
-		done, err := s.store.ControlDeliveries(s.call.Context, s.call.Account, kind, step)
-		changed, step = append(changed, done...), nil
-		return err
-	}
-	next, err = s.run(func(d *engine.Delivery) (bool, error) {
-		if len(changed) >= limit {
-			return false, nil
-		}
-		// A message may finish before its step. Further ones then take its place.
-		if step = append(step, d.ID); len(step) == min(limit-len(changed), command.MaxControlled) {
-			return true, commit()
-		}
-		return true, nil
+	return s.store.ControlMatching(s.call.Context, s.call.Account, job.Request{
+		Kind: kind, Filter: s.within, IDs: s.ids, Match: s.matches, After: s.cursor.id, Limit: limit,
 	})
-	if err == nil && len(step) > 0 {
-		err = commit()
-	}
-	return changed, next, err
 }
 
 // newBulkScan reads the filter of a bulk operation on pending messages or dead letters.
-func newBulkScan(c *web.Call, kind engine.JobKind) (*scan, error) {
+func newBulkScan(c *web.Call) (*scan, error) {
 	f, err := readBulkFilter(c)
 	if err != nil {
 		return nil, err
 	}
-	within := engine.Filter{Pending: kind == engine.JobCancel, Dead: kind != engine.JobCancel, Since: f.since, Until: f.until}
-	return &scan{filter: f, call: c, store: c.Engine, within: within, pages: bulkPages}, nil
+	return &scan{filter: f, call: c, store: c.Engine, within: engine.Filter{Since: f.since, Until: f.until}}, nil
 }

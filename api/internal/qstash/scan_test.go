@@ -2,7 +2,6 @@ package qstash
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"testing"
 
@@ -10,42 +9,23 @@ import (
 
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/test/must"
 )
 
-// A sparseStore is a backlog of many pages, of which few have a pending message.
+// A sparseStore is a backlog that takes several requests, each of which finds some pending messages.
 type sparseStore struct {
 	messageStore
-	pages     int
-	pending   []int // the pages that have one
-	finishing int   // the page whose message finishes just before it is canceled
-	reads     int
+	pending []int // of each request
 }
 
-func idOnPage(page int) engine.DeliveryID { return engine.DeliveryID{byte(page >> 8), byte(page), 1} }
-
-func pageOf(id engine.DeliveryID) int { return int(id[0])<<8 | int(id[1]) }
-
-func (s *sparseStore) Deliveries(_ context.Context, _ engine.AccountID, _ engine.Filter, after engine.DeliveryID, _ int) (p engine.Page, _ error) {
-	s.reads++
-	page := s.pages
-	if !after.IsZero() {
-		page = pageOf(after) - 1
+func (s *sparseStore) ControlMatching(_ context.Context, _ engine.AccountID, r job.Request) (changed []engine.DeliveryID, next engine.DeliveryID, _ error) {
+	i := r.After[0]
+	changed = make([]engine.DeliveryID, min(s.pending[i], r.Limit))
+	if s.pending[i] -= len(changed); int(i)+1 < len(s.pending) {
+		next[0] = i + 1
 	}
-	if slices.Contains(s.pending, page) {
-		d := engine.Delivery{ID: idOnPage(page)}
-		d.QStash.Enabled = true
-		p.Deliveries = append(p.Deliveries, d)
-	}
-	if page > 1 {
-		p.Next = idOnPage(page)
-	}
-	return p, nil
-}
-
-func (s *sparseStore) ControlDeliveries(_ context.Context, _ engine.AccountID, _ engine.JobKind, ids []engine.DeliveryID) ([]engine.DeliveryID, error) {
-	s.pending = slices.DeleteFunc(s.pending, func(page int) bool { return slices.Contains(ids, idOnPage(page)) })
-	return slices.DeleteFunc(ids, func(id engine.DeliveryID) bool { return pageOf(id) == s.finishing }), nil
+	return changed, next, nil
 }
 
 // cancel follows redirects as fetch does, and returns the last body and the number of requests.
@@ -57,10 +37,9 @@ func (s *sparseStore) cancel(t *testing.T, query string) (body string, requests 
 		c := &web.Call{HTTP: &ctx}
 		f, err := readBulkFilter(c)
 		must.NoError(t, err)
-		s.reads = 0
-		must.NoError(t, (&scan{filter: f, call: c, store: s, pages: bulkPages}).cancel())
-		if s.reads > bulkPages || requests > 20 {
-			t.Fatalf("request %d has read %d pages", requests, s.reads)
+		must.NoError(t, (&scan{filter: f, call: c, store: s}).cancel())
+		if requests > 20 {
+			t.Fatal("the redirects do not end")
 		}
 		if ctx.Response.StatusCode() != fasthttp.StatusTemporaryRedirect {
 			return string(ctx.Response.Body()), requests
@@ -72,16 +51,13 @@ func (s *sparseStore) cancel(t *testing.T, query string) (body string, requests 
 }
 
 func TestCancelIsBoundedAndReportsNoFalseEnd(t *testing.T) {
-	f := func(query string, finishing int, want string, wantRequests int, wantLeft ...int) {
+	f := func(query, want string, wantRequests int, wantLeft ...int) {
 		t.Helper()
-		s := &sparseStore{pages: 4 * bulkPages, pending: []int{3 * bulkPages, 3*bulkPages - 1, bulkPages + 1, 1}, finishing: finishing}
-		if got, requests := s.cancel(t, query); got != want || requests != wantRequests || !slices.Equal(s.pending, wantLeft) {
-			t.Errorf("%q: %s after %d requests, and %v are left; want %s after %d, and %v", query, got, requests, s.pending, want, wantRequests, wantLeft)
-		}
+		s := &sparseStore{pending: []int{0, 2, 2, 1}}
+		got, requests := s.cancel(t, query)
+		must.Equal(t, query, []any{got, requests, s.pending}, []any{want, wantRequests, wantLeft})
 	}
-	f("", 0, `{"cancelled":4}`, 4)
-	f("?count=100", 0, `{"cancelled":4}`, 4)
-	f("?count=3", 0, `{"cancelled":3}`, 3, 1)
-	f("?count=1", 3*bulkPages, `{"cancelled":1}`, 2, bulkPages+1, 1)
-	f("?label=none", 0, `{"cancelled":0}`, 4, 3*bulkPages, 3*bulkPages-1, bulkPages+1, 1)
+	f("", `{"cancelled":5}`, 4, 0, 0, 0, 0)
+	f("?count=100", `{"cancelled":5}`, 4, 0, 0, 0, 0)
+	f("?count=3", `{"cancelled":3}`, 3, 0, 0, 1, 1)
 }

@@ -169,7 +169,7 @@ func (s apps) commitApp(w *write, old, app *fanout.App, reply *fanout.Reply[fano
 // are erased in the background, unless a node of the cluster runs release 0.2.0.
 func (s apps) DeleteApp(ctx context.Context, a account.ID, ref string) error {
 	if s.opts.AppDeleted != nil {
-		defer s.opts.AppDeleted()
+		defer s.opts.AppDeleted(a)
 	}
 	return s.withAppRef(ctx, a, ref, func(w *write, app *View) error {
 		if erases, err := s.core.TryProtocol(protocol.Views); err != nil {

@@ -28,7 +28,7 @@ type Options struct {
 	CreateAccount func(ctx context.Context, term uint64, a account.ID, name string) error
 
 	// AppDeleted, if not nil, is called when an application may have been deleted. It must not block.
-	AppDeleted func()
+	AppDeleted func(account.ID)
 }
 
 // A Service is the catalog of all accounts. It is safe for concurrent use.

@@ -4,8 +4,11 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/state"
 )
 
 // ProtocolLog is implemented by a replicated Log, whose nodes may run neighboring releases.
@@ -57,6 +60,22 @@ func (c *Core) RequireProtocol(version int, feature string) error {
 		return nil
 	}
 	return c.Propose(c.Context(), term, command.AppendUseProtocol(nil, stamp.Version, stamp.Release))
+}
+
+// KeepOrder puts protocol.Turns into effect if the replay or resend of these deliveries needs it to
+// keep their order. While a node cannot read that version, the replay works as in release 0.3.0.
+func (c *Core) KeepOrder(a account.ID, ids []delivery.ID) error {
+	needed := false
+	err := c.Read(func(st *state.State) (err error) {
+		if st.Protocol() < protocol.Turns {
+			needed, err = st.ReordersBlocked(a, ids)
+		}
+		return err
+	})
+	if err == nil && needed {
+		_, err = c.TryProtocol(protocol.Turns)
+	}
+	return err
 }
 
 // TryProtocol is RequireProtocol for a caller that can do without the version. It reports whether

@@ -17,6 +17,7 @@ type Memory interface {
 	Jobs(account.ID) []job.Job
 	JobsWhere(account.ID, func(*job.Job) bool) []job.Job
 	RunningJobs() []job.Job
+	QueueDeletion(a account.ID, name string) job.ID
 	CheckJobCapacity(*job.Job) error
 	Protocol() int
 	Erased() uint64

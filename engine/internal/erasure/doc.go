@@ -4,7 +4,5 @@
 // tables. A [Scrubber] rewrites or deletes those files: by itself within [Delay], and on request for
 // a backup or the operator. Each node scrubs its own files, without a command in the log.
 //
-// An [AppEraser] commits the commands that erase the messages of deleted applications.
-//
-// Each has a task in the engine's runner.
+// It has a task in the engine's runner.
 package erasure

@@ -160,6 +160,11 @@ func (s *Service) commitChanges(ctx context.Context, term uint64, cmd *command.A
 	if err := s.core.Read(func(st *state.State) error { return st.ProbeControl(&probe) }); err != nil {
 		return 0, err
 	}
+	if cmd.Replay {
+		if err := s.prepareReplays(cmd.Account, probe.IDs); err != nil {
+			return 0, err
+		}
+	}
 	data := command.AppendAmend(nil, cmd)
 	s.opts.Charge(core.Command{Data: data})
 	result := s.core.SubmitChanges(ctx, term, []core.Change{{Cmd: data, Entry: e}})
@@ -208,20 +213,22 @@ type ChangeCount struct {
 }
 
 // CountChanges returns what a job would do with the matching deliveries.
-func (s *Service) CountChanges(ctx context.Context, a account.ID, f delivery.Filter, c *amend.Change) (n ChangeCount, err error) {
-	err = s.each(ctx, a, narrowTo(c, f), func(listed *delivery.Delivery) error {
-		_, refusal, err := s.decideListed(listed, c, s.core.Timestamp())
-		if err != nil || refusal == amend.ErrOtherURL {
-			return err
+func (s *Service) CountChanges(ctx context.Context, a account.ID, f delivery.Filter, c *amend.Change) (ChangeCount, error) {
+	return s.count(ctx, a, narrowTo(c, f), c)
+}
+
+// countChange adds one delivery to n.
+func (s *Service) countChange(listed *delivery.Delivery, c *amend.Change, n *ChangeCount) error {
+	_, refusal, err := s.decideListed(listed, c, s.core.Timestamp())
+	if err != nil || refusal == amend.ErrOtherURL {
+		return err
+	}
+	if n.Matched++; refusal != nil {
+		if n.Skipped++; n.Skipped == 1 {
+			n.Reason = listed.ID.String() + ": " + refusal.Error()
 		}
-		if n.Matched++; refusal != nil {
-			if n.Skipped++; n.Skipped == 1 {
-				n.Reason = listed.ID.String() + ": " + refusal.Error()
-			}
-		}
-		return nil
-	})
-	return n, err
+	}
+	return nil
 }
 
 // decideListed is decide for a job. It returns a reason to skip the delivery apart from failures.
@@ -241,7 +248,8 @@ const maxStepBytes = 256 << 10
 
 // stepChange changes the deliveries of a page, or its first ones if their records are large. It
 // returns how many have matched, and whether the job has ended. The caller holds mu.
-func (s *Service) stepChange(ctx context.Context, term uint64, j *job.Job, page delivery.Page) (matched int, last bool, err error) {
+func (s *Service) stepChange(ctx context.Context, term uint64, w *work, page delivery.Page) (matched int, last bool, err error) {
+	j := &w.job
 	c, err := s.changeOf(j)
 	if err != nil {
 		return 0, false, err
@@ -267,30 +275,27 @@ func (s *Service) stepChange(ctx context.Context, term uint64, j *job.Job, page 
 			cmd.Skipped++
 		}
 	}
+	if c.Replay {
+		slices.Reverse(decisions) // one command changes them all, so these can go oldest first
+	}
 	if _, err := s.commitChanges(ctx, term, &cmd, decisions, nil); err != nil {
 		return 0, false, err
 	}
 	for _, d := range decisions {
 		if d.Due == cmd.At {
-			s.probeOnce(j, d.lane)
+			s.probeOnce(w, d.lane)
 		}
 	}
 	return len(decisions) + cmd.Skipped, cmd.Last, nil
-}
-
-type jobKey struct {
-	account account.ID
-	id      job.ID
 }
 
 // maxProbedLanes bounds the lanes that one job probes. Further lanes wait for their own probes.
 const maxProbedLanes = 1024
 
 // probeOnce probes a lane once for each job, or its steps would override a breaker and Retry-After.
-func (s *Service) probeOnce(j *job.Job, l state.Lane) {
-	key := jobKey{j.Account, j.ID}
-	if lanes := s.probed[key]; len(lanes) < maxProbedLanes && !slices.Contains(lanes, l) {
-		s.probed[key] = append(lanes, l)
+func (s *Service) probeOnce(w *work, l state.Lane) {
+	if len(w.probed) < maxProbedLanes && !slices.Contains(w.probed, l) {
+		w.probed = append(w.probed, l)
 		s.opts.ProbeLane(l)
 	}
 }

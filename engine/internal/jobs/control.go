@@ -51,6 +51,14 @@ func (s *Service) admitReplays(a account.ID) error {
 	return nil
 }
 
+// prepareReplays must precede a command that replays deliveries. The caller holds mu.
+func (s *Service) prepareReplays(a account.ID, ids []delivery.ID) error {
+	if err := s.checkQueues(a, ids); err != nil {
+		return err
+	}
+	return s.core.KeepOrder(a, ids)
+}
+
 // Cancel cancels a pending delivery.
 func (s *Service) Cancel(ctx context.Context, a account.ID, id delivery.ID) (delivery.Delivery, error) {
 	return s.controlOne(ctx, a, id, job.Cancel, func(_ *state.State, f *state.Stored) error {
@@ -107,6 +115,11 @@ func (s *Service) checkDelivery(a account.ID, id delivery.ID, allowed func(*stat
 func (s *Service) proposeIfReadable(ctx context.Context, term uint64, c *command.Control, e *audit.Entry) (changed int, err error) {
 	if err := s.core.Read(func(st *state.State) error { return st.ProbeControl(c) }); err != nil {
 		return 0, err
+	}
+	if c.Kind == job.Replay {
+		if err := s.prepareReplays(c.Account, c.IDs); err != nil {
+			return 0, err
+		}
 	}
 	result := s.core.SubmitChanges(ctx, term, []core.Change{{Cmd: command.AppendControl(nil, c), Entry: e}})
 	return result.Changed, result.Err

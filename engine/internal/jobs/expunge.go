@@ -30,40 +30,45 @@ func (s *Service) startExpunge(ctx context.Context, term uint64, a account.ID, a
 	})
 }
 
-// An erasePlan is the position of a job that expunges. It is only in memory: a new plan starts
-// again, and skips the messages that are erased already.
+// An erasePlan is the position of an erasure. It is only in memory: a new plan starts again, and
+// skips the messages that are erased already.
 type erasePlan struct {
-	account account.ID
-	term    uint64
-	state   *state.State
-	next    func() (step command.Erase, more bool, err error)
+	state *state.State
+	next  func() (step command.Erase, more bool, err error)
 }
 
-// stepExpunge is step for a job that expunges messages. After the last step it asks for another
-// round, in which the application's next job starts.
-func (s *Service) stepExpunge(ctx context.Context, j *job.Job) (time.Time, error) {
-	term, plan := s.core.Term(), s.plans[j.ID]
-	delete(s.plans, j.ID) // after an error, it would be past a step that is not committed
+// erase passes the next step of erasing an application's messages in [since, until) to commit. It
+// reports whether the last step is committed.
+func (s *Service) erase(w *work, app fanout.ID, since, until delivery.ID, commit func(step *command.Erase, last bool) error) (last bool, _ error) {
+	plan := w.erasing
+	w.erasing = erasePlan{} // after an error, it would be past a step that is not committed
 	var step command.Erase
 	var more bool
 	err := s.core.Read(func(st *state.State) (err error) {
-		if plan.state != st || plan.term != term {
-			plan = erasePlan{j.Account, term, st, state.PlanErase(st, j.Account, j.Messages.App, delivery.ID{}, j.After)}
+		if plan.state != st {
+			plan = erasePlan{st, state.PlanErase(st, w.account, app, since, until)}
 		}
 		step, more, err = plan.next()
 		return err
 	})
-	if err != nil {
-		return time.Time{}, err
+	if step.At = s.core.Timestamp().UnixMilli(); err == nil {
+		err = commit(&step, !more)
 	}
-	step.At, step.Job, step.Last = s.core.Timestamp().UnixMilli(), j.ID, !more
-	if err := s.core.Propose(ctx, term, command.AppendErase(nil, &step)); err != nil {
-		return time.Time{}, err
+	if err == nil && more {
+		w.erasing = plan
 	}
-	if more {
-		s.plans[j.ID] = plan
-	} else {
+	return err == nil && !more, err
+}
+
+// stepExpunge is the step of a job that expunges messages.
+func (s *Service) stepExpunge(ctx context.Context, w *work) (time.Time, error) {
+	term, j := s.core.Term(), &w.job
+	last, err := s.erase(w, j.Messages.App, delivery.ID{}, j.After, func(step *command.Erase, last bool) error {
+		step.Job, step.Last = j.ID, last
+		return s.core.Propose(ctx, term, command.AppendErase(nil, step))
+	})
+	if last {
 		s.jobEnded(j.Account, j.ID)
 	}
-	return s.core.Now(), nil
+	return s.core.Now(), err
 }

@@ -1,9 +1,12 @@
 package jobs
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -36,9 +39,9 @@ func payerOf(j *job.Job) budget.Payer {
 // maxBudgetWait is how soon a job that waits for its budget notices a deleted or disabled endpoint.
 const maxBudgetWait = 10 * time.Second
 
-// stepResend is step for a job that resends messages. It cancels a job that cannot continue.
-func (s *Service) stepResend(ctx context.Context, j *job.Job) (time.Time, error) {
-	due, err := s.advanceResend(ctx, j.Account, j.ID)
+// stepResend is the step of a job that resends messages. It cancels a job that cannot continue.
+func (s *Service) stepResend(ctx context.Context, w *work) (time.Time, error) {
+	due, err := s.advanceResend(ctx, w)
 	var reason string
 	switch {
 	case errors.Is(err, fanout.ErrDisabled):
@@ -50,16 +53,15 @@ func (s *Service) stepResend(ctx context.Context, j *job.Job) (time.Time, error)
 	default:
 		return due, err
 	}
-	if _, err = s.cancelJob(ctx, j.Account, j.ID, reason); errors.Is(err, core.ErrFinished) || errors.Is(err, core.ErrNotFound) {
+	if _, err = s.cancelJob(ctx, w.account, w.job.ID, reason); errors.Is(err, core.ErrFinished) || errors.Is(err, core.ErrNotFound) {
 		err = nil
 	}
 	return s.core.Now(), err
 }
 
-// advanceResend counts or resends the next messages of a job. After the last step it asks for
-// another round, in which the endpoint's next job starts.
-func (s *Service) advanceResend(ctx context.Context, a account.ID, id job.ID) (time.Time, error) {
-	term := s.core.Term()
+// advanceResend counts or resends the next messages of a job.
+func (s *Service) advanceResend(ctx context.Context, w *work) (time.Time, error) {
+	term, a, id := s.core.Term(), w.account, w.job.ID
 	j, ok := s.core.State().Job(a, id) // its cursor must be read within the term
 	if !ok || j.Status != job.Running {
 		s.pacer.forget(id)
@@ -70,7 +72,11 @@ func (s *Service) advanceResend(ctx context.Context, a account.ID, id job.ID) (t
 		return time.Time{}, err
 	}
 	if j.Matched < 0 {
-		return s.core.Now(), s.countMessages(ctx, term, &j, ep)
+		ids, next, err := s.selectMessages(&j, ep, w.countedTo, countChunk)
+		if err == nil {
+			err = s.noteCount(ctx, term, w, ChangeCount{Matched: w.counted.Matched + int64(len(ids))}, next)
+		}
+		return s.core.Now(), err
 	}
 	// Keeping to the endpoint's rate builds no backlog, which a cancellation could not stop.
 	app, err := catalog.ViewByID(s.opts.Catalog, a, ep.App)
@@ -90,6 +96,16 @@ func (s *Service) advanceResend(ctx context.Context, a account.ID, id job.ID) (t
 		return s.core.Now().Add(min(wait, maxBudgetWait)), nil
 	}
 	ids, next, err := s.selectMessages(&j, ep, j.After, limit)
+	if err == nil && ep.Ordered {
+		var n int
+		if n, err = s.countInOrder(w, ep, ids); err == nil && n < len(ids) {
+			if n == 0 {
+				return s.core.Now().Add(orderWait), nil
+			}
+			ids, next, err = s.selectMessages(&j, ep, j.After, n)
+		}
+		slices.SortFunc(ids, compareIDs) // a recovery selects by the time of the failure
+	}
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -97,6 +113,9 @@ func (s *Service) advanceResend(ctx context.Context, a account.ID, id job.ID) (t
 	resent, err := messages.ResendAll(ctx, s.opts.Messages, term, payerOf(&j), ep.App, ep.ID, ids, step)
 	if err != nil {
 		return time.Time{}, err
+	}
+	if resent > 0 {
+		w.resent = ids
 	}
 	if j.Done == 0 && resent > 0 {
 		s.opts.Probe(a, ep.ID)
@@ -120,26 +139,41 @@ func (s *Service) selectMessages(j *job.Job, ep *fanout.Endpoint, after delivery
 	return ids, next, err
 }
 
-// A tally is the unfinished count of a job's messages. A new leader starts it again.
-type tally struct {
-	account account.ID
-	after   delivery.ID
-	n       int64
-}
+// orderWait is how often a job checks whether its earlier resends have left an endpoint's order.
+const orderWait = 250 * time.Millisecond
 
-// countMessages counts one chunk of a job's messages, and commits the sum after the last.
-func (s *Service) countMessages(ctx context.Context, term uint64, j *job.Job, ep *fanout.Endpoint) error {
-	t := s.tallies[j.ID]
-	ids, next, err := s.selectMessages(j, ep, t.after, countChunk)
-	if err != nil {
-		return err
-	}
-	if t = (tally{j.Account, next, t.n + int64(len(ids))}); !next.IsZero() {
-		s.tallies[j.ID] = t
+func compareIDs(a, b delivery.ID) int { return bytes.Compare(a[:], b[:]) }
+
+// countInOrder returns how many of the messages an ordered endpoint can get now, without one passing
+// an older one of the job. A message returns to its place in the order. One that has none, such as
+// after retention, joins the end, so the next message with a place must wait until it has gone. At a
+// blocked endpoint nothing waits, because the job may have to resend the blocking message.
+func (s *Service) countInOrder(w *work, ep *fanout.Endpoint, messages []delivery.ID) (n int, err error) {
+	err = s.core.Read(func(st *state.State) error {
+		var last uint64 // the highest place so far
+		var holder delivery.ID
+		for i, id := range slices.Concat(w.resent, messages) {
+			f, err := st.Find(w.account, id.ForEndpoint(ep.ID))
+			if err != nil && !errors.Is(err, state.ErrNotFound) {
+				return err
+			}
+			place := cmp.Or(f.Row.OrderNumber, math.MaxUint64)
+			switch n = i - len(w.resent); {
+			case n < 0 && (err != nil || f.Status.Final() || f.Row.OrderNumber == 0): // it has left the order
+			case place >= last:
+				last, holder = place, id
+			case n >= 0 && compareIDs(id, holder) > 0:
+				line, err := st.OrderOfEndpoint(w.account, ep.ID)
+				if line.Blocked {
+					n = len(messages)
+				}
+				return err
+			}
+		}
+		n = len(messages)
 		return nil
-	}
-	delete(s.tallies, j.ID)
-	return s.commitCount(ctx, term, j, t.n)
+	})
+	return n, err
 }
 
 // maxRecoveredNow bounds the messages of recoverNow, as in release 0.2.0.

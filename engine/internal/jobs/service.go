@@ -14,11 +14,13 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/amend"
 	"github.com/harepost/harepost/engine/internal/budget"
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/messages"
 	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/queues"
 	"github.com/harepost/harepost/engine/internal/reads"
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/job"
@@ -40,6 +42,7 @@ type Options struct {
 	Catalog        *catalog.Service
 	Messages       *messages.Service
 	Budgets        *budget.Ledger
+	Queues         *queues.Service
 	Probe          func(a account.ID, endpoint fanout.ID) // see messages.Options.Probe
 
 	// For changes.
@@ -58,50 +61,51 @@ type Service struct {
 
 	mu    sync.Mutex // held from checking deliveries or jobs until their change is committed
 	pacer *pacer
-	wake  chan struct{}
 
 	recoveries keylock.Locks[appKey] // see recoverNow
+	deleters   sync.Map              // by queueKey, the audit.Actor of the request that waits for a deletion
 
-	// Owned by Run.
-	stuck   map[job.ID]bool // jobs whose failure has been logged
-	tallies map[job.ID]tally
-	plans   map[job.ID]erasePlan
-	probed  map[jobKey][]state.Lane
-	shares  shares
+	worker worker
 }
 
-// New returns a Service. Jobs make no progress until Run is called.
+// New returns a Service. Jobs make no progress until its Task runs.
 func New(c *core.Core, reader *reads.Reader, o Options) *Service {
 	return &Service{
-		core: c, reader: reader, opts: o, pacer: newPacer(), wake: make(chan struct{}, 1),
-		tallies: make(map[job.ID]tally), plans: make(map[job.ID]erasePlan), probed: make(map[jobKey][]state.Lane),
+		core: c, reader: reader, opts: o, pacer: newPacer(),
+		worker: worker{wake: make(chan struct{}, 1), works: make(map[any]*work), roundEnd: make(chan struct{})},
 	}
 }
 
-// countChunk is how many deliveries are counted at a time.
-const countChunk = 2000
+// countChunk is how many deliveries are counted at a time. A change reads each again, and takes fewer.
+const (
+	countChunk       = 2000
+	countChangeChunk = 250
+)
 
-// each calls visit for every matching delivery. It can be interrupted between chunks.
-func (s *Service) each(ctx context.Context, a account.ID, f delivery.Filter, visit func(*delivery.Delivery) error) error {
-	var after delivery.ID
-	for {
-		page, err := s.reader.Deliveries(a, f, after, countChunk)
-		for i := 0; i < len(page.Deliveries) && err == nil; i++ {
-			err = visit(&page.Deliveries[i])
-		}
-		if after = page.Next; err != nil || after.IsZero() {
-			return err
+// countPage adds the matching deliveries of the page after a cursor to n. c is nil except for a change.
+func (s *Service) countPage(a account.ID, f *delivery.Filter, c *amend.Change, n ChangeCount, after delivery.ID) (_ ChangeCount, next delivery.ID, err error) {
+	if c == nil {
+		page, err := s.page(walk{}, a, f, after, countChunk)
+		n.Matched += int64(len(page.Deliveries))
+		return n, page.Next, err
+	}
+	page, err := s.page(walk{}, a, f, after, countChangeChunk)
+	for i := 0; i < len(page.Deliveries) && err == nil; i++ {
+		err = s.countChange(&page.Deliveries[i], c, &n)
+	}
+	return n, page.Next, err
+}
+
+// count counts all pages, for a dry run. It can be interrupted between them.
+func (s *Service) count(ctx context.Context, a account.ID, f delivery.Filter, c *amend.Change) (n ChangeCount, err error) {
+	for after := (delivery.ID{}); ; {
+		if n, after, err = s.countPage(a, &f, c, n, after); err != nil || after.IsZero() {
+			return n, err
 		}
 		if err := errors.Join(ctx.Err(), s.core.Err()); err != nil {
-			return err
+			return n, err
 		}
 	}
-}
-
-// count returns the number of matching deliveries.
-func (s *Service) count(ctx context.Context, a account.ID, f delivery.Filter) (n int64, err error) {
-	err = s.each(ctx, a, f, func(*delivery.Delivery) error { n++; return nil })
-	return n, err
 }
 
 // narrow restricts a filter to the deliveries that a kind of job can change.
@@ -112,7 +116,8 @@ func narrow(k job.Kind, f delivery.Filter) delivery.Filter {
 
 // CountMatching returns the number of deliveries that a job would process.
 func (s *Service) CountMatching(ctx context.Context, a account.ID, k job.Kind, f delivery.Filter) (int64, error) {
-	return s.count(ctx, a, narrow(k, f))
+	n, err := s.count(ctx, a, narrow(k, f), nil)
+	return n.Matched, err
 }
 
 // StartJob starts a bulk operation on the matching deliveries accepted so far.
@@ -167,7 +172,7 @@ func (s *Service) start(ctx context.Context, j job.Job) (job.Job, error) {
 			return job.Job{}, err
 		}
 	}
-	running := len(s.core.State().JobsWhere(j.Account, func(o *job.Job) bool { return !o.Kind.OfMessages() && o.Status == job.Running }))
+	running := len(s.core.State().JobsWhere(j.Account, func(o *job.Job) bool { return !o.Kind.OfMessages() && !o.DeletesQueue() && o.Status == job.Running }))
 	if running >= s.opts.JobsPerAccount {
 		return job.Job{}, fmt.Errorf("%w: %d bulk operations of the account run already", core.ErrTooMany, running)
 	}
@@ -177,6 +182,7 @@ func (s *Service) start(ctx context.Context, j job.Job) (job.Job, error) {
 // create commits a new job. The caller holds mu.
 func (s *Service) create(ctx context.Context, term uint64, j job.Job) (job.Job, error) {
 	if err := s.core.ProposeChange(ctx, term, command.AppendPutJob(nil, &j), describeStart(&j)); err != nil {
+		time.AfterFunc(jobRetry, s.Wake) // if only the caller has given up, the job still starts
 		return job.Job{}, err
 	}
 	stored, ok := s.core.State().Job(j.Account, j.ID)

@@ -1,213 +1,252 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/queues"
+	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/wake"
 )
 
-// Wake makes Run look for work, as after a job has started or this node has become the leader.
-func (s *Service) Wake() { wake.Signal(s.wake) }
+const (
+	// jobRetry is the delay before a failed step is retried.
+	jobRetry = time.Second
 
-// jobRetry is the delay before a failed step is retried.
-const jobRetry = time.Second
+	// An account's turn in a round ends with the step that takes it beyond turnTime.
+	turnTime = 20 * time.Millisecond
 
-// Run advances the running jobs until the engine stops.
-func (s *Service) Run() {
-	ctx := s.core.Context()
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-timer.C:
-		case <-s.wake:
-		case <-s.core.Context().Done():
-			return
-		}
-		if next := s.stepAll(ctx); !next.IsZero() {
-			timer.Reset(max(next.Sub(s.core.Now()), 0))
-		}
+	// maxIdle is the longest pause between two rounds.
+	maxIdle = time.Minute
+)
+
+// A stepFunc makes one bounded step. It returns when the next is due, or zero after the last. A time
+// in the future means that it waits on purpose; it may be called earlier all the same.
+type stepFunc func(context.Context, *work) (due time.Time, err error)
+
+// A work is one long change, as the worker knows it during a term.
+type work struct {
+	account account.ID
+	name    string // in the log and in its condition
+	step    stepFunc
+
+	// Guarded by worker.mu, and written only by the worker, except for again.
+	job       job.Job   // as of the round's start; zero unless it is a job
+	err       error     // of the last step
+	healthyAt time.Time // of the last step that succeeded; before that, its stored start or progress
+	again     bool      // it was added again since its step began
+
+	// Owned by the worker.
+	turn    uint64    // the number of its last step that did not just wait
+	retryAt time.Time // by the monotonic clock
+	progress
+}
+
+// progress is the part of a change's position that is only in memory. A new leader does without.
+type progress struct {
+	counted   ChangeCount
+	countedTo delivery.ID
+	erasing   erasePlan
+	probed    []state.Lane  // see probeOnce
+	resent    []delivery.ID // the messages of the last step that has resent any
+	nextTurn  uint64        // in the queue to delete
+	fruitless int           // steps in a row that have canceled nothing there
+}
+
+type jobKey struct {
+	account account.ID
+	id      job.ID
+}
+
+// A worker holds the long changes of the present term.
+type worker struct {
+	wake chan struct{}
+
+	mu         sync.Mutex    // guards the fields below, of which the worker may read roundBegan without it
+	works      map[any]*work // a job is under its jobKey
+	roundEnd   chan struct{} // closed and replaced after each round
+	roundBegan time.Time     // by the monotonic clock; zero between rounds
+
+	// Owned by the worker's goroutine.
+	steps  uint64
+	shares shares
+}
+
+// Task returns the worker, for the engine's runner. The failure of one change is not the worker's:
+// it is logged, and becomes the condition job_stalled.
+func (s *Service) Task() runner.Task {
+	return runner.Task{
+		Name: "jobs", Every: maxIdle, Leader: true, Wake: s.worker.wake,
+		Step: func(ctx context.Context) (runner.Next, error) {
+			if !s.worker.has(allErasures{}) {
+				s.add(allErasures{}, s.searchErasures())
+			}
+			return runner.In(s.stepAll(ctx)), nil
+		},
+		EndTerm: func() {
+			s.worker.mu.Lock()
+			clear(s.worker.works)
+			s.worker.mu.Unlock()
+			s.worker.endRound()
+		},
 	}
 }
 
-// stepAll runs one step of every running job. It returns when to call it again, or zero if no job
-// is running.
-func (s *Service) stepAll(ctx context.Context) (next time.Time) {
-	earlier := func(t time.Time) {
-		if next.IsZero() || t.Before(next) {
-			next = t
-		}
+// Wake makes the worker start a round, as after a job has started.
+func (s *Service) Wake() { wake.Signal(s.worker.wake) }
+
+// add gives the worker a change that is not a job. If it has one with that key, that gets another step.
+func (s *Service) add(key any, w *work) {
+	s.worker.mu.Lock()
+	defer s.worker.mu.Unlock()
+	if known := s.worker.works[key]; known != nil {
+		known.again = true
+	} else {
+		w.healthyAt, s.worker.works[key] = cmp.Or(w.healthyAt, s.core.Now()), w
 	}
-	var stuck map[job.ID]bool
-	maps.DeleteFunc(s.plans, func(id job.ID, p erasePlan) bool {
-		j, _ := s.core.State().Job(p.account, id)
-		return j.Status != job.Running || p.term != s.core.Term()
-	})
-	maps.DeleteFunc(s.probed, func(key jobKey, _ []state.Lane) bool {
-		j, _ := s.core.State().Job(key.account, key.id)
-		return j.Status != job.Running
-	})
-	if !s.core.IsLeader() {
-		return time.Time{}
-	}
-	start := time.Now() // shares measure elapsed time, whatever the engine's clock does
-	defer s.shares.endRound(start)
-	maps.DeleteFunc(s.tallies, func(id job.ID, t tally) bool {
-		j, _ := s.core.State().Job(t.account, id)
-		return j.Status != job.Running
-	})
-	// The job that has waited longest goes first, so that an application's tasks share its trials.
-	running := s.core.State().RunningJobs()
-	slices.SortStableFunc(running, func(a, b job.Job) int { return a.UpdatedAt.Compare(b.UpdatedAt) })
+	s.Wake()
+}
+
+func (k *worker) has(key any) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.works[key] != nil
+}
+
+func (k *worker) remove(key any) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	delete(k.works, key)
+}
+
+type keyedWork struct {
+	key any
+	*work
+}
+
+// beginRound brings the jobs up to date, and returns all changes. Those that have waited longest
+// come first, so that an account's changes share its turns, and an application's its trials.
+func (s *Service) beginRound(now time.Time) (round []keyedWork) {
+	k, running := &s.worker, s.core.State().RunningJobs()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.roundBegan = now
+	isRunning := make(map[jobKey]bool, len(running))
 	for _, j := range running {
-		if s.core.Err() != nil || !s.core.IsLeader() {
-			return time.Time{}
+		key := jobKey{j.Account, j.ID}
+		if isRunning[key] = true; k.works[key] == nil {
+			k.works[key] = &work{account: j.Account, name: j.ID.String(), step: s.stepJob, healthyAt: j.UpdatedAt}
 		}
-		due, err := s.stepInShare(ctx, &j, start)
-		wasStuck := s.stuck[j.ID]
-		switch {
-		case err != nil && s.core.Err() == nil:
-			if !wasStuck {
-				s.core.Logger.Error("a job step failed and will be retried every second", "job", j.ID, "error", err)
-			}
-			if stuck == nil {
-				stuck = make(map[job.ID]bool)
-			}
-			stuck[j.ID] = true
-			earlier(s.core.Now().Add(jobRetry))
-		case err == nil:
-			if wasStuck {
-				s.core.Logger.Info("job resumed", "job", j.ID)
-			}
-			if !due.IsZero() {
-				earlier(due)
-			}
-		}
+		k.works[key].job = j
 	}
-	s.stuck = stuck
-	return next
+	maps.DeleteFunc(k.works, func(key any, w *work) bool { return w.job.ID != 0 && !isRunning[key.(jobKey)] })
+	for key, w := range k.works {
+		w.again, round = false, append(round, keyedWork{key, w})
+	}
+	slices.SortFunc(round, func(a, b keyedWork) int {
+		return cmp.Or(cmp.Compare(a.turn, b.turn), a.job.UpdatedAt.Compare(b.job.UpdatedAt), a.job.CreatedAt.Compare(b.job.CreatedAt))
+	})
+	return round
 }
 
-// stepInShare is step, unless the job's application was resting when the round began.
-func (s *Service) stepInShare(ctx context.Context, j *job.Job, round time.Time) (time.Time, error) {
-	if !j.Kind.OfMessages() {
-		return s.step(ctx, j)
-	}
-	app, start := appKey{j.Account, j.Messages.App, j.Messages.ByCustomer}, time.Now()
-	if wait := s.shares.wait(app, round); wait > 0 {
-		return s.core.Now().Add(wait), nil
-	}
-	step := s.stepResend
-	if j.Kind == job.Expunge {
-		step = s.stepExpunge
-	}
-	due, err := step(ctx, j)
-	took := time.Since(start)
-	if app.byCustomer {
-		took = max(took, customerStepTime)
-	}
-	s.shares.charge(app, took)
-	return due, err
+func (k *worker) endRound() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	close(k.roundEnd)
+	k.roundEnd, k.roundBegan = make(chan struct{}), time.Time{}
 }
 
-// step runs one step of a job that changes deliveries. It returns when the next is due, or zero after the last step.
-//
-// One command changes the deliveries and advances the job's cursor and counts, so a crash between
-// steps loses and repeats nothing. The cursor only moves to older ids, so a job never meets a
-// delivery that it has already replayed.
-func (s *Service) step(ctx context.Context, j *job.Job) (time.Time, error) {
-	if j.Matched < 0 {
-		return s.core.Now(), s.countJob(ctx, j)
-	}
-	if j.Kind == job.Replay {
-		if err := s.opts.Ready(); err != nil {
-			return time.Time{}, err // replays would add data to a full disk
+// stepAll makes one round, in which each account has a turn. It returns the time until the next.
+func (s *Service) stepAll(ctx context.Context) time.Duration {
+	start := time.Now() // turns and shares measure elapsed time, whatever the engine's clock does
+	defer s.worker.endRound()
+	defer s.worker.shares.endRound(start)
+	next, spent := start.Add(maxIdle), make(map[account.ID]time.Duration)
+	for _, w := range s.beginRound(start) {
+		if ctx.Err() != nil || s.core.Err() != nil || !s.core.IsLeader() {
+			break
+		}
+		due := w.retryAt
+		if began := time.Now(); !due.After(began) && spent[w.account] <= turnTime {
+			var waits bool
+			if due, waits = s.advance(ctx, w); !waits {
+				s.worker.steps++
+				w.turn, spent[w.account] = s.worker.steps, spent[w.account]+time.Since(began)
+			}
+			runner.Advanced(ctx)
+		}
+		if due.Before(next) {
+			next = due
 		}
 	}
-	limit, due := s.pacer.allowance(j, s.core.Now())
-	if limit == 0 {
-		return due, nil
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	term := s.core.Term()
-	current, ok := s.core.State().Job(j.Account, j.ID)
-	if !ok || current.Status != job.Running {
-		s.pacer.forget(j.ID) // canceled, or its account was deleted
-		return time.Time{}, nil
-	}
-	page, err := s.reader.Deliveries(current.Account, current.Filter, current.After, limit)
-	if err != nil {
-		return time.Time{}, err
-	}
-	step := s.stepControl
-	if current.Kind == job.Change {
-		step = s.stepChange
-	}
-	visited, last, err := step(ctx, term, &current, page)
-	if err != nil {
-		return time.Time{}, err
-	}
-	if s.pacer.charge(current.ID, visited); last {
-		s.jobEnded(current.Account, current.ID)
-		return time.Time{}, nil
-	}
-	return s.core.Now(), nil
+	return max(time.Until(next), 0)
 }
 
-// stepControl replays, cancels or purges the deliveries of a page. It returns their number, and
-// whether the job has ended. The caller holds mu.
-func (s *Service) stepControl(ctx context.Context, term uint64, j *job.Job, page delivery.Page) (visited int, last bool, err error) {
-	c := command.Control{Kind: j.Kind, Account: j.Account, At: s.core.Timestamp().UnixMilli(), Job: j.ID, After: page.Next, Last: page.Next.IsZero()}
-	for i := range page.Deliveries {
-		c.IDs = append(c.IDs, page.Deliveries[i].ID)
+// advance makes one step of a change, and notes its result. It returns when the next is due, by the
+// monotonic clock, and whether the change has only waited.
+func (s *Service) advance(ctx context.Context, w keyedWork) (_ time.Time, waits bool) {
+	due, err := w.step(ctx, w.work)
+	now := s.core.Now()
+	switch {
+	case errors.Is(err, queues.ErrDeleting): // a replay continues when the queue is gone
+		due, err = now.Add(jobRetry), nil
+	case err != nil && (ctx.Err() != nil || s.core.Err() != nil || errors.Is(err, core.ErrNotLeader)):
+		return time.Now().Add(jobRetry), false // the term has ended
+	case err != nil && w.err == nil:
+		s.core.Logger.Error("a job step failed and will be retried every second", "job", w.name, "account", w.account, "error", err)
+	case err == nil && w.err != nil:
+		s.core.Logger.Info("job resumed", "job", w.name)
 	}
-	changed, err := s.proposeIfReadable(ctx, term, &c, nil)
-	if err == nil {
-		s.core.Metrics.CountControl(j.Kind, changed, len(c.IDs)-changed)
+	s.worker.mu.Lock()
+	defer s.worker.mu.Unlock()
+	if w.err = err; err != nil {
+		w.retryAt = time.Now().Add(jobRetry)
+		return w.retryAt, false
 	}
-	return len(c.IDs), c.Last, err
+	if w.healthyAt = now; due.IsZero() && !w.again {
+		delete(s.worker.works, w.key)
+	}
+	if !due.After(now) {
+		return time.Now(), false // after a job's last step, the next of its queue starts
+	}
+	return time.Now().Add(due.Sub(now)), true
 }
 
-func (s *Service) jobEnded(a account.ID, id job.ID) {
-	s.pacer.forget(id)
-	if j, ok := s.core.State().Job(a, id); ok {
-		s.core.Logger.Log(s.core.Context(), logLevel(&j), "job ended", "job", j.ID, "account", j.Account, "kind", j.Kind.String(),
-			"status", j.Status.String(), "matched", j.Matched, "done", j.Done, "skipped", j.Skipped, "reason", j.Error)
-	}
-}
-
-// countJob commits the number of deliveries that match a job's filter.
-func (s *Service) countJob(ctx context.Context, j *job.Job) error {
-	term := s.core.Term()
-	if j.Kind == job.Change {
-		c, err := s.changeOf(j)
-		if err != nil {
+// await calls ended after each round until it returns true, and returns its error. It gives up if
+// ctx or the term ends, or if the last step of the change with that key has failed.
+func (s *Service) await(ctx context.Context, term uint64, key any, ended func() (bool, error)) error {
+	for {
+		var failure error
+		s.worker.mu.Lock()
+		roundEnd := s.worker.roundEnd
+		if w := s.worker.works[key]; w != nil {
+			failure = w.err
+		}
+		s.worker.mu.Unlock()
+		if done, err := ended(); done {
 			return err
 		}
-		n, err := s.CountChanges(ctx, j.Account, j.Filter, c)
-		if err != nil {
+		if err := cmp.Or(s.core.Err(), failure); err != nil {
 			return err
 		}
-		return s.commitCount(ctx, term, j, n.Matched)
+		if term == 0 || s.core.Term() != term {
+			return core.ErrNotLeader
+		}
+		select {
+		case <-roundEnd:
+		case <-time.After(jobRetry): // a short term may have no round
+		case <-ctx.Done():
+			return core.WaitError(ctx.Err())
+		}
 	}
-	n, err := s.count(ctx, j.Account, j.Filter)
-	if err != nil {
-		return err
-	}
-	return s.commitCount(ctx, term, j, n)
-}
-
-func (s *Service) commitCount(ctx context.Context, term uint64, j *job.Job, n int64) error {
-	counted := *j
-	counted.Matched, counted.UpdatedAt = n, s.core.Timestamp()
-	return s.core.Propose(ctx, term, command.AppendPutJob(nil, &counted))
 }

@@ -91,7 +91,8 @@ type resends struct {
 	account  account.ID
 	endpoint *fanout.Endpoint
 	list     recordList
-	tagBytes int64 // the price of the messages' tags
+	ids      []delivery.ID // of the deliveries in list
+	tagBytes int64         // the price of the messages' tags
 
 	byCustomer bool
 
@@ -132,6 +133,7 @@ func (r *resends) add(id delivery.ID, maxPending int) error {
 			rec.Message.Manual, rec.Policy.MaxAttempts, deliveryID = true, 1, r.opts.Intake.NextID(r.core.Now())
 		}
 		r.list.add(&rec, deliveryID, r.endpoint, true)
+		r.ids = append(r.ids, deliveryID)
 		r.tagBytes += budget.TagBytes(m.Tags)
 		return nil
 	})
@@ -166,6 +168,9 @@ func (r *resends) commit(ctx context.Context, term uint64, step JobStep, skipped
 	records := r.list.records
 	if len(records) == 0 && step.Job == 0 {
 		return 0, nil
+	}
+	if err := r.core.KeepOrder(r.account, r.ids); err != nil {
+		return 0, err
 	}
 	permit, err := r.opts.Gate.Enter(ctx, r.account, admission.UnitsOf(len(records), len(r.list.buf)))
 	if err != nil {

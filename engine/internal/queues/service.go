@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 
 	"github.com/harepost/harepost/engine/account"
@@ -23,11 +22,11 @@ import (
 
 // A Service manages the named queues of all accounts. It is safe for concurrent use.
 type Service struct {
-	core  *core.Core
-	ready func() error
+	core        *core.Core
+	ready       func() error
+	deleteByJob DeleteFunc
 
 	accounts keylock.Locks[account.ID] // held from reading an account's queues until a change is applied
-	emptying sync.Map                  // has the ref of each queue whose deliveries Delete is canceling
 	lastScan atomic.Pointer[scan]
 }
 
@@ -36,8 +35,13 @@ type ref struct {
 	name    string
 }
 
+// A DeleteFunc cancels the deliveries of a queue and deletes it; see jobs.Service.DeleteQueue.
+type DeleteFunc func(context.Context, account.ID, *queue.Queue) (canceled int64, err error)
+
 // New returns a Service. ready returns an error while nothing may be added to the disk.
-func New(c *core.Core, ready func() error) *Service { return &Service{core: c, ready: ready} }
+func New(c *core.Core, ready func() error, deleteByJob DeleteFunc) *Service {
+	return &Service{core: c, ready: ready, deleteByJob: deleteByJob}
+}
 
 // Get returns a queue, or ErrNotFound.
 func (s *Service) Get(a account.ID, name string) (q queue.Queue, err error) {
@@ -62,7 +66,7 @@ func (s *Service) List(a account.ID) (list []queue.Queue, err error) {
 // Change changes a queue's settings. With upsert it creates a missing queue, and otherwise returns
 // ErrNotFound. A creation can fail with ErrTooMany or the error of a full disk.
 func (s *Service) Change(ctx context.Context, a account.ID, name string, c queue.Change, upsert bool) (_ queue.Queue, created bool, err error) {
-	if err := s.checkNotEmptying(a, name); err != nil {
+	if err := s.checkNotDeleting(a, name); err != nil {
 		return queue.Queue{}, false, err
 	}
 	if created, err = s.put(ctx, a, name, c, upsert, describe); err != nil {
@@ -74,7 +78,7 @@ func (s *Service) Change(ctx context.Context, a account.ID, name string, c queue
 
 // Admit creates the queue of a send, unless it exists. Like the send, that has no audit entry.
 func Admit(s *Service, a account.ID, name string) error {
-	if err := s.checkNotEmptying(a, name); err != nil {
+	if err := s.checkNotDeleting(a, name); err != nil {
 		return err
 	}
 	_, err := s.Get(a, name)

@@ -148,7 +148,7 @@ func (c *queuesResumeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 
 type queuesDeleteCmd struct {
 	queueArg `embed:""`
-	Cancel   bool `name:"cancel" help:"Cancel the queue's pending deliveries first."`
+	Cancel   bool `name:"cancel" help:"Cancel the queue's pending deliveries first, in a job that continues after Ctrl-C."`
 }
 
 // Run deletes the queue.

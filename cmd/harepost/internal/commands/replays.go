@@ -2,6 +2,7 @@ package commands
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -37,11 +38,20 @@ func (c *replaysListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	p := terminal.PainterFor(sh.Out)
 	t := terminal.NewTable("ID", "KIND", "STATUS", "MATCHED", "DONE", "SKIPPED", "CREATED")
 	for _, j := range jobs {
-		t.Add(terminal.Plain(j.JobID), terminal.Plain(j.Kind), terminal.Painted(statusText(j), p.Status), terminal.Plain(matchedText(j.Matched)), terminal.Plain(terminal.CountText(j.Done)),
+		t.Add(terminal.Plain(j.JobID), terminal.Plain(kindText(j)), terminal.Painted(statusText(j), p.Status), terminal.Plain(matchedText(j.Matched)), terminal.Plain(terminal.CountText(j.Done)),
 			terminal.Plain(terminal.CountText(j.Skipped)), terminal.Plain(terminal.TimeText(&j.CreatedAt)))
 	}
 	t.Write(sh.Out, p, "")
 	return nil
+}
+
+// kindText returns an operation's kind, or names the queue that it deletes.
+func kindText(j client.Job) string {
+	var filter struct{ Queue string }
+	if j.DeletesQueue && json.Unmarshal(j.Filter, &filter) == nil {
+		return "delete queue " + terminal.Printable(filter.Queue)
+	}
+	return j.Kind
 }
 
 // statusText returns an operation's status, or "queued" while it waits for another, or "throttled"
@@ -112,7 +122,7 @@ func printJob(sh *terminal.Shell, api *remote.Session, j client.Job) error {
 	}
 	p := terminal.PainterFor(sh.Out)
 	now := time.Now()
-	fmt.Fprintf(sh.Out, "%s  %s  %s\n", p.Bold(j.JobID), j.Kind, p.Status(statusText(j)))
+	fmt.Fprintf(sh.Out, "%s  %s  %s\n", p.Bold(j.JobID), kindText(j), p.Status(statusText(j)))
 	if j.AppID != "" {
 		fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("application"), terminal.Printable(j.AppID))
 	}

@@ -114,7 +114,7 @@ function subject(job) {
   if (job.account_name) conditions.unshift(["Account", job.account_name]);
   const line = (pairs) => h("small", {}, pairs.map(([name, value], i) => [i > 0 && " · ", `${name}: `, value]));
   return [
-    h("strong", {}, tasks[resend?.task] ?? kinds[kind] ?? kind),
+    h("strong", {}, job.deletes_queue ? "Deletion of a queue" : tasks[resend?.task] ?? kinds[kind] ?? kind),
     line(conditions),
     job.change && line(describeChange(job.change)),
   ];

@@ -1,0 +1,214 @@
+package engine
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/jobs"
+	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/test/must"
+)
+
+// bulkReplays has the ways to replay all dead letters of an account.
+var bulkReplays = map[string]func(*shop){
+	"replay": func(s *shop) { succeeds(s.t)(s.e.StartJob(s.t.Context(), s.a, JobReplay, Filter{}, 0)) },
+	"requests": func(s *shop) {
+		for r := (job.Request{Kind: JobReplay, Limit: 50}); ; {
+			_, next, err := s.e.ControlMatching(s.t.Context(), s.a, r)
+			if s.check(err); next.IsZero() {
+				return
+			}
+			r.After = next
+		}
+	},
+}
+
+// wantInOrder waits until nothing is left to do, and checks the requests after the first skipped ones.
+func (s *shop) wantInOrder(box *postbox, skipped, n int) {
+	s.t.Helper()
+	s.awaitJobs()
+	s.drain()
+	var want []string
+	for i := range n {
+		want = append(want, fmt.Sprintf("%05d", i))
+	}
+	must.Equal(s.t, "the requests", box.received()[skipped:], want)
+	s.verify()
+}
+
+// failInOrder sends n numbered deliveries with one attempt each, and waits for the end of the first dead.
+func (s *shop) failInOrder(box *postbox, n, dead int, change func(int, *Send)) {
+	var sends []*Send
+	for i := range n {
+		sends = append(sends, sendTo(box.target, fmt.Sprintf("%05d", i)))
+		sends[i].Policy.MaxAttempts = 1
+		change(i, sends[i])
+	}
+	box.status.Store(500)
+	results := sendBatch(s.e, s.a, sends...)
+	await(s.t, s.e, s.a, results[dead-1].Receipt.ID)
+	box.status.Store(200)
+}
+
+func withoutBreaker(o *Options) { o.BreakerFailures = 1 << 20 }
+
+func TestBulkReplayOfSendsGoesOldestFirst(t *testing.T) {
+	t.Parallel()
+	const dead = 2*jobs.MaxStepDeliveries + 2
+	for name, replay := range bulkReplays {
+		for order, n := range map[string]int{"queue": dead, "key": dead, "blocked key": dead + 2} {
+			box := newPostbox(t, 500)
+			t.Run(name+"/"+order, func(t *testing.T) {
+				simulate(t, func(t *testing.T) {
+					s := newShop(t, withoutBreaker)
+					s.failInOrder(box, n, dead, func(i int, send *Send) {
+						if order == "queue" {
+							send.Queue = "q"
+						} else {
+							send.OrderingKey, send.SkipFailed = "k", order == "key" || i < dead-1
+						}
+					})
+					replay(s)
+					s.wantInOrder(box, dead, n)
+					must.Equal(t, "the new protocol is in effect", s.e.RequiredProtocol() > protocol.Views, order == "blocked key")
+				})
+			})
+		}
+	}
+}
+
+// blockEndpoint gives an ordered endpoint skipped dead letters, one that blocks, and two waiting messages.
+func (s *shop) blockEndpoint(box *postbox, skipped int) fanout.ID {
+	ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
+	s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.Ordered, ep.SkipFailed = true, true })
+	for i := range skipped + 3 {
+		if i == skipped {
+			s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.SkipFailed = false })
+		}
+		if msg := s.create(fmt.Sprintf("%05d", i)); i <= skipped {
+			s.awaitStatus(msg, ep, StatusDeadLetter)
+		}
+	}
+	box.status.Store(200)
+	return ep
+}
+
+func TestBulkReplayAtBlockedEndpointGoesOldestFirst(t *testing.T) {
+	t.Parallel()
+	ways := map[string]func(*shop, fanout.ID){
+		"recover":     func(s *shop, ep fanout.ID) { s.startTask(fanout.Failed, ep) },
+		"bulk-replay": func(s *shop, ep fanout.ID) { s.startTask(fanout.Attempted, ep) },
+	}
+	for name, replay := range bulkReplays {
+		ways[name] = func(s *shop, _ fanout.ID) { replay(s) }
+	}
+	for name, replay := range ways {
+		for _, skipped := range []int{1, jobs.MaxStepDeliveries + 1} {
+			box := newPostbox(t, 500)
+			t.Run(fmt.Sprint(name, "/", skipped), func(t *testing.T) {
+				simulate(t, func(t *testing.T) {
+					s := newShop(t, withoutBreaker)
+					replay(s, s.blockEndpoint(box, skipped))
+					s.wantInOrder(box, skipped+1, skipped+3)
+				})
+			})
+		}
+	}
+}
+
+func TestReplayOfMissingMessagesGoesOldestFirst(t *testing.T) {
+	t.Parallel()
+	box := newPostbox(t, 200)
+	simulate(t, func(t *testing.T) {
+		s := newShop(t, nil)
+		n := len(s.createMany(jobs.MaxStepDeliveries + 2))
+		ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
+		s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.Ordered = true })
+		s.startTask(fanout.Missing, ep)
+		s.wantInOrder(box, 0, n)
+	})
+}
+
+// The older messages have no place in the order, as after retention has dropped their deliveries.
+func TestBulkReplaySendsMessagesFromBeforeTheOrderFirst(t *testing.T) {
+	t.Parallel()
+	for _, older := range []int{3, jobs.MaxStepDeliveries} {
+		box := newPostbox(t, 200)
+		simulate(t, func(t *testing.T) {
+			s := newShop(t, nil)
+			ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
+			s.createMany(older)
+			s.drain()
+			s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.Ordered = true })
+			s.create(fmt.Sprintf("%05d", older))
+			s.drain()
+			s.setPaused(ep, true)
+			s.startTask(fanout.Attempted, ep)
+			elapse(5 * time.Second)
+			s.setPaused(ep, false)
+			s.wantInOrder(box, older+1, older+1)
+		})
+	}
+}
+
+// A node of release 0.3.0 gives a replayed blocker the turn, so all nodes do until that is upgraded.
+func TestReplayedBlockerKeepsItsTurnUntilAllNodesAreUpgraded(t *testing.T) {
+	t.Parallel()
+	box := newPostbox(t, 500)
+	l := newSharedLog(1)
+	first, second := l.member(), l.member()
+	s, follower := &shop{t: t, e: openMember(t, first, vfs.NewMem())}, openMember(t, second, vfs.NewMem())
+	first.lead(t)
+	s.a = newAccount(t, s.e)
+	replay := func(key string) []string {
+		s.failInOrder(box, 3, 2, func(i int, send *Send) { send.OrderingKey, send.SkipFailed = key, i == 0 })
+		before := len(box.received())
+		bulkReplays["replay"](s)
+		s.awaitJobs()
+		s.drain()
+		return slices.Clone(box.received()[before:])
+	}
+	first.views.Store(true)
+	must.Equal(t, "in a mixed cluster", replay("mixed"), []string{"00001", "00000", "00002"})
+	must.Equal(t, "the new protocol is in effect", s.e.RequiredProtocol() > protocol.Views, false)
+
+	first.follow(t)
+	second.lead(t)
+	s.e, follower = follower, s.e
+	must.Equal(t, "after the upgrade", replay("upgraded"), []string{"00000", "00001", "00002"})
+	first.deliverUpTo(all)
+	assertSame(t, "the follower", dumpState(t, follower), dumpState(t, s.e))
+}
+
+func TestSingleReplaysAtBlockedKeyNeedNewProtocolOnlyForTheBlocker(t *testing.T) {
+	t.Parallel()
+	box := newPostbox(t, 500)
+	simulate(t, func(t *testing.T) {
+		s := newShop(t, nil)
+		s.failInOrder(box, 3, 2, func(i int, send *Send) { send.OrderingKey, send.SkipFailed = "k", i == 0 })
+		dead, err := s.e.state().ListOldestFirst(s.a, &Filter{Dead: true}, DeliveryID{}, 2)
+		s.check(err)
+		for i, want := range []bool{false, true} {
+			succeeds(t)(s.e.Replay(t.Context(), s.a, dead.Deliveries[i].ID))
+			must.Equal(t, "the new protocol is in effect", s.e.RequiredProtocol() > protocol.Views, want)
+		}
+		s.wantInOrder(box, 2, 3)
+	})
+}
+
+func TestChangeReplaysTheDeadLettersOfOneStepOldestFirst(t *testing.T) {
+	t.Parallel()
+	box := newPostbox(t, 500)
+	simulate(t, func(t *testing.T) {
+		s := newShop(t, nil)
+		s.failInOrder(box, 3, 2, func(i int, send *Send) { send.OrderingKey, send.SkipFailed = "k", i == 0 })
+		succeeds(t)(s.e.StartChange(t.Context(), s.a, Filter{}, &Change{Replay: true, NextAttemptAt: s.e.Now()}, 0))
+		s.wantInOrder(box, 2, 3)
+	})
+}
