@@ -1,9 +1,15 @@
 package api
 
 import (
+	"fmt"
 	"net/url"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // kindsFound returns the kinds of a search's hits.
@@ -83,6 +89,7 @@ func TestSearchExplainsBadInput(t *testing.T) {
 		"q=" + strings.Repeat("a+", 17):  "17 words",
 		"q=" + strings.Repeat("a", 2049): "2049 bytes",
 		"q=a&kind=customer":              "application",
+		"q=a&cursor=7":                   "next_cursor",
 	} {
 		s.do("GET", "/v1/search?"+query, key, "").refused(400, want)
 	}
@@ -97,4 +104,53 @@ func TestFollowerForwardsASearch(t *testing.T) {
 	if got := follower.kindsFound(key, "tea shop", ""); got != "application" {
 		t.Errorf("a follower finds %q", got)
 	}
+}
+
+func TestSearchFindsASendByItsMarksInItsOwnAccount(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{Dev: true}, nil)
+	key, stranger := s.account(), s.account()
+	s.do("POST", "/v1/send", key, `{"target":"http://localhost:19999/","delay_ms":3600000,"idempotency_key":"Order/7","ordering_key":"cus_1","labels":["night run","acme"]}`).want(202)
+	s.do("POST", "/api/v1/app", key, `{"name":"Shop","uid":"acme"}`).want(201)
+	for text, want := range map[string]string{
+		"order/7": "idempotency_key true", "cus_1": "ordering_key true", `"Night Run"`: "label true", "where is Order/7?": "idempotency_key false",
+	} {
+		hits := s.do("GET", "/v1/search?q="+url.QueryEscape(text), key, "").want(200)["data"].([]any)
+		if len(hits) != 1 || fmt.Sprint(hits[0].(map[string]any)["match"], " ", hits[0].(map[string]any)["exact"]) != want {
+			t.Errorf("%q finds %v, want a hit by %s", text, hits, want)
+		}
+		must.Equal(t, "the operator and a stranger find", []string{s.kindsFound(adminToken, text, ""), s.kindsFound(stranger, text, "")}, []string{"delivery", ""})
+	}
+	must.Equal(t, "a label that is a uid too finds", []string{s.kindsFound(key, "acme", ""), s.kindsFound(key, "acme", "&kind=delivery")}, []string{"application", "delivery"})
+	must.Equal(t, "a part of a key, or a key in an application, finds", s.kindsFound(key, "order/", "")+s.kindsFound(key, "cus_1", "&app=acme"), "")
+
+	nothing := s.do("GET", "/v1/search?q=4bf92f3577b34da6a3ce929d0e0e4736", key, "").want(200)
+	for field, place := range map[string]string{"searched": "trace ids of deliveries]", "not_searched": "while tracing is off"} {
+		if !strings.Contains(fmt.Sprint(nothing[field]), place) || nothing["complete"] != true {
+			t.Errorf("%s lacks %q: %v", field, place, nothing)
+		}
+	}
+}
+
+// The server examines 50,000 deliveries for one request.
+func TestSearchContinuesWithOlderDeliveries(t *testing.T) {
+	t.Parallel()
+	harnesstest.Long(t)
+	s := startServer(t, Options{Dev: true}, func(o *engine.Options) { o.RatePerMinute = engine.NoRateLimit })
+	key := s.account()
+	const send = `{"target":"http://localhost:19999/","delay_ms":3600000,"labels":["all"]`
+	s.do("POST", "/v1/send", key, send+`,"idempotency_key":"oldest"}`).want(202)
+	for range 51 {
+		s.do("POST", "/v1/send/batch", key, "["+strings.Repeat(send+"},", 999)+send+"}]").want(202)
+	}
+	began := time.Now()
+	first := s.do("GET", "/v1/search?q=oldest", key, "").want(200)
+	t.Log("a search took", time.Since(began))
+	if len(first["data"].([]any)) > 0 || first["complete"] != false || !strings.Contains(fmt.Sprint(first["not_searched"]), "the deliveries before 2") {
+		t.Fatalf("the first search: %v", first)
+	}
+	second := s.do("GET", fmt.Sprint("/v1/search?q=oldest&cursor=", first["next_cursor"]), key, "").want(200)
+	must.Equal(t, "the second search", []any{len(second["data"].([]any)), second["complete"], second["next_cursor"]}, []any{1, true, nil})
+	common := s.do("GET", "/v1/search?q=all", key, "").want(200)
+	must.Equal(t, "a common label", []any{len(common["data"].([]any)), common["more"], common["complete"]}, []any{25, true, true})
 }

@@ -211,7 +211,7 @@ func newEngine(dir string, o Options) *Engine {
 	e.queues = queues.New(e.core, e.Ready, func(ctx context.Context, a AccountID, q *Queue) (int64, error) {
 		return e.jobs.DeleteQueue(ctx, a, q)
 	})
-	e.finder = finder.New(e.core, e.destinations.Names)
+	e.finder = finder.New(e.core, e.destinations.Names, max(o.IdempotencyWindow, messages.IdempotencyWindow))
 	e.stats = stats.New(e.core, o.FS, o.FS.PathJoin(dir, statsDir))
 	e.customers = customers.New(e.core, e.catalog, e.destinations, e.stats, customers.Options{ConsoleURL: o.ConsoleURL, NamesInMetrics: o.NamesInMetrics})
 	e.core.Customers = e.customers

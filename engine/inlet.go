@@ -3,7 +3,6 @@ package engine
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/catalog"
+	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/messages"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/record"
@@ -112,9 +112,8 @@ func (in *Inlet) Accept(ctx context.Context, requests []InletRequest) {
 			r.Send.IdempotencyKey = cmp.Or(r.Send.IdempotencyKey, r.Key)
 			b.sends[i] = r.Send
 		default:
-			sum := sha256.Sum256([]byte("source\x00" + r.Key + "\x00" + r.App))
 			created, createdAt = append(created, &messages.Request{
-				App: r.App, Message: r.Message, Retention: r.Retention, Idempotency: new([16]byte(sum[:16])),
+				App: r.App, Message: r.Message, Retention: r.Retention, Idempotency: new(core.SourceHash(r.Key, r.App)),
 				Wrap: func(cmd []byte) []byte { return b.wrap(i, cmd) },
 			}), append(createdAt, i)
 		}

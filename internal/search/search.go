@@ -1,9 +1,10 @@
 // Package search defines what a search asks for and what it finds. The engine's package finder
-// implements it.
+// implements it, and the API adds the requests that are still at their sources.
 package search
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
@@ -29,10 +30,11 @@ const (
 	EventType
 	Job
 	Key
+	SourceRequest // refused or waiting
 )
 
 // KindNames has the API's name for each kind.
-var KindNames = []string{"account", "application", "message", "delivery", "endpoint", "destination", "queue", "schedule", "event_type", "job", "key"}
+var KindNames = []string{"account", "application", "message", "delivery", "endpoint", "destination", "queue", "schedule", "event_type", "job", "key", "source_request"}
 
 func (k Kind) String() string { return KindNames[k] }
 
@@ -43,6 +45,9 @@ type Query struct {
 	App     string // if not empty, the id or uid of the only application to search; needs Account
 	Limit   int
 	Hidden  []Kind // the kinds to leave out
+
+	Before  [16]byte // if not zero, a Result.Next: the deliveries from this id on are left out
+	Sourced []uint64 // the accounts that have a source
 }
 
 // A Hit is an object that matches a search.
@@ -61,6 +66,13 @@ type Hit struct {
 	URL       string // without user name and password
 	EventType string
 	CreatedAt time.Time
+	Request   *Request
+}
+
+// A Request describes a SourceRequest.
+type Request struct {
+	Source, Key, App string
+	Error            string // empty while it waits
 }
 
 // An Owner is an account or an application.
@@ -70,7 +82,31 @@ type Owner struct{ ID, UID, Name string }
 type Result struct {
 	Hits     []Hit // the best first
 	More     bool  // there are more hits than the limit
-	Complete bool  // no bound has ended the search early
+	Complete bool  // no bound or failure has ended the search early
+
+	// Searched and NotSearched name the places where it has looked and could not look, for a person.
+	Searched, NotSearched []string
+
+	Next  [16]byte // if older deliveries are left, the Query.Before that continues with them
+	Terms Terms    // of the text
+}
+
+// Merge adds the result of another place, and keeps up to limit hits.
+func (r *Result) Merge(other Result, limit int) {
+	firstPartial := slices.IndexFunc(r.Hits, func(h Hit) bool { return !h.Exact })
+	if firstPartial < 0 {
+		firstPartial = len(r.Hits)
+	}
+	for _, h := range other.Hits {
+		if h.Exact {
+			r.Hits, firstPartial = slices.Insert(r.Hits, firstPartial, h), firstPartial+1
+		} else {
+			r.Hits = append(r.Hits, h)
+		}
+	}
+	r.More, r.Complete = r.More || other.More || len(r.Hits) > limit, r.Complete && other.Complete
+	r.Hits = r.Hits[:min(len(r.Hits), limit)]
+	r.Searched, r.NotSearched = append(r.Searched, other.Searched...), append(r.NotSearched, other.NotSearched...)
 }
 
 // A Finder searches. An unknown Query.App is an error.

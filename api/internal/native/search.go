@@ -1,6 +1,7 @@
 package native
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,8 +14,10 @@ import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/paging"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/source"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/search"
 )
@@ -31,8 +34,11 @@ func (h *Handlers) search(c *web.Call) error {
 	if c.Account != engine.AllAccounts {
 		q.Account = uint64(c.Account)
 	}
-	noCursor := func(string) (cursor struct{}, ok bool) { return cursor, false }
-	list, err := readList(h, c, noCursor, func(name, value string) (bool, error) { return setSearchField(&q, name, value) })
+	parseCursor := func(text string) (engine.DeliveryID, bool) {
+		id, err := engine.ParseDeliveryID(text)
+		return id, err == nil
+	}
+	list, err := readList(h, c, parseCursor, func(name, value string) (bool, error) { return setSearchField(&q, name, value) })
 	if err != nil {
 		return err
 	}
@@ -45,16 +51,67 @@ func (h *Handlers) search(c *web.Call) error {
 	case q.App != "" && c.Caller.IsOperator() && !h.Console: // not even whether it exists
 		return console.ErrDisabled
 	}
-	q.Limit = list.Limit
+	q.Limit, q.Before, q.Sourced = list.Limit, list.From, h.Sources.Accounts()
 	found, err := search.FinderOf(h.Engine).Find(h.Context, q)
+	if err == nil {
+		err = h.searchSources(c, &q, &found)
+	}
 	if err != nil {
 		return err
 	}
-	page := paging.Fill(found.Hits, false, showHit)
+	// Of several words, some name a customer even if the object is not found.
+	if len(found.Hits) == 0 || !found.Hits[0].Exact && len(strings.Fields(q.Text)) > 1 {
+		found.NotSearched = append(found.NotSearched, h.unsearchable(c, &q, found.Terms)...)
+	}
+	next := engine.DeliveryID(found.Next)
+	page := paging.Fill(found.Hits, false, func(hit *search.Hit) hitJSON { return showHit(hit, c.Caller.NoPayloads) })
 	return writeList(c, page.Data, struct {
-		More     bool `json:"more"`
-		Complete bool `json:"complete"`
-	}{found.More || page.Cut, found.Complete}, &list.warnings)
+		More        bool     `json:"more"`
+		Complete    bool     `json:"complete"`
+		Searched    []string `json:"searched"`
+		NotSearched []string `json:"not_searched"`
+		NextCursor  *string  `json:"next_cursor"`
+	}{found.More || page.Cut, found.Complete, found.Searched, found.NotSearched, jsonenc.If(!next.IsZero(), next.String())}, &list.warnings)
+}
+
+// searchSources adds the requests that are still at their sources, unless the text is an object's id or
+// name. A message does not end the search, because a refused request can have the same event id.
+func (h *Handlers) searchSources(c *web.Call, q *search.Query, found *search.Result) error {
+	isNamed := func(hit search.Hit) bool {
+		return hit.Exact && (hit.Match == "id" || hit.Kind != search.Message && hit.Kind != search.Delivery)
+	}
+	if slices.Contains(q.Hidden, search.SourceRequest) || slices.ContainsFunc(found.Hits, isNamed) {
+		return nil
+	}
+	var apps []string
+	if q.App != "" {
+		app, err := h.Engine.Catalog().App(h.Context, c.Account, q.App)
+		if err != nil {
+			return err
+		}
+		id := fanout.AppPrefix.Format(app.ID)
+		apps = []string{id, cmp.Or(app.UID, id)}
+	}
+	h.Sources.Search(h.Context, q, apps, found)
+	return nil
+}
+
+// unsearchable names the places where no search of this caller can look.
+func (h *Handlers) unsearchable(c *web.Call, q *search.Query, terms search.Terms) (places []string) {
+	if c.Caller.IsOperator() && !h.Console {
+		return []string{"the accounts' own objects, because the server runs with --no-console: use an account's key"}
+	}
+	if !c.Caller.IsOperator() && slices.Contains(q.Sourced, q.Account) {
+		places = append(places, "the refused and waiting requests of sources, which need an operator's token")
+	}
+	switch {
+	case !slices.ContainsFunc(terms, func(t search.Term) bool { return t.TraceID != "" }):
+	case h.Engine.IsTracing():
+		places = append(places, "unsampled traces, and the traces that retries begin, which are not stored")
+	default:
+		places = append(places, "traces, which are not stored while tracing is off")
+	}
+	return append(places, "the Idempotency-Key of a message, which is stored only as a hash", "what retention or a purge has removed")
 }
 
 func setSearchField(q *search.Query, name, value string) (known bool, err error) {
@@ -97,7 +154,7 @@ func checkSearchText(text string) error {
 	return &problem.Problem{
 		Status:  fasthttp.StatusBadRequest,
 		Message: "q " + flaw,
-		Detail: fmt.Sprintf("q must be an id, uid, name, event id, tag, URL or host, in at most %d words and %d bytes",
+		Detail: fmt.Sprintf("q must be an id, uid, name, key, label, event id, tag, trace id, URL or host, in at most %d words and %d bytes",
 			search.MaxWords, search.MaxTextBytes),
 	}
 }
@@ -105,7 +162,7 @@ func checkSearchText(text string) error {
 // hiddenKinds returns the kinds of objects that no other route shows to a caller.
 func (h *Handlers) hiddenKinds(caller *web.Caller) (kinds []search.Kind) {
 	if !caller.IsOperator() {
-		kinds = append(kinds, search.Account)
+		kinds = append(kinds, search.Account, search.SourceRequest)
 	} else if !h.Console { // the operator cannot act for an account
 		return []search.Kind{search.Application, search.Message, search.Delivery, search.Endpoint, search.Queue, search.Schedule, search.EventType, search.Job, search.Key}
 	}
@@ -116,25 +173,39 @@ func (h *Handlers) hiddenKinds(caller *web.Caller) (kinds []search.Kind) {
 }
 
 type hitJSON struct {
-	Kind        string          `json:"kind"`
-	ID          string          `json:"id"`
-	Match       string          `json:"match"`
-	Exact       bool            `json:"exact"`
-	Title       string          `json:"title"`
-	Account     accountNameJSON `json:"account"`
-	Application *appJSON        `json:"application"`
-	UID         *string         `json:"uid"`
-	URL         *string         `json:"url"`
-	EventType   *string         `json:"event_type"`
-	CreatedAt   *time.Time      `json:"created_at"`
+	Kind        string             `json:"kind"`
+	ID          string             `json:"id"`
+	Match       string             `json:"match"`
+	Exact       bool               `json:"exact"`
+	Title       string             `json:"title"`
+	Account     accountNameJSON    `json:"account"`
+	Application *appJSON           `json:"application"`
+	UID         *string            `json:"uid"`
+	URL         *string            `json:"url"`
+	EventType   *string            `json:"event_type"`
+	CreatedAt   *time.Time         `json:"created_at"`
+	Request     *sourceRequestJSON `json:"request,omitzero"`
 }
 
-func showHit(h *search.Hit) hitJSON {
+type sourceRequestJSON struct {
+	Source string  `json:"source"`
+	Key    string  `json:"key"`
+	App    *string `json:"app"`
+	Error  *string `json:"error"`
+}
+
+func showHit(h *search.Hit, noPayloads bool) hitJSON {
 	text, app := jsonenc.OrNull[string], &h.Application
+	var request *sourceRequestJSON
+	if r := h.Request; r != nil {
+		if request = (&sourceRequestJSON{r.Source, r.Key, text(r.App), text(r.Error)}); noPayloads {
+			request.Error = text(source.Summary(r.Error))
+		}
+	}
 	return hitJSON{
 		Kind: h.Kind.String(), ID: h.ID, Match: h.Match, Exact: h.Exact, Title: h.Title,
 		Account:     accountNameJSON{h.Account.ID, h.Account.Name},
 		Application: jsonenc.If(app.ID != "", appJSON{app.ID, text(app.UID), app.Name}),
-		UID:         text(h.UID), URL: text(h.URL), EventType: text(h.EventType), CreatedAt: jsonenc.TimeOrNull(h.CreatedAt),
+		UID:         text(h.UID), URL: text(h.URL), EventType: text(h.EventType), CreatedAt: jsonenc.TimeOrNull(h.CreatedAt), Request: request,
 	}
 }

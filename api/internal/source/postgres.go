@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -13,6 +14,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/harepost/harepost/internal/outbox"
+	"github.com/harepost/harepost/internal/phrase"
+	"github.com/harepost/harepost/internal/search"
 )
 
 // postgres is the driver of an outbox table.
@@ -145,18 +148,17 @@ const selectBatch = `SELECT id, key, app, size, CASE WHEN size <= $2 THEN reques
 			FROM TABLE WHERE error IS NULL ORDER BY id LIMIT $1) AS oldest) AS summed
 	WHERE before < $3 ORDER BY id`
 
-// prepareSelect completes selectBatch for this table, whose column traceparent is optional.
-func (t *table) prepareSelect(ctx context.Context) error {
+// withTrace completes a statement for this table, whose column traceparent is optional.
+func (t *table) withTrace(ctx context.Context, text string) (string, error) {
 	results, err := t.run(ctx, sql(`SELECT FROM pg_attribute WHERE attrelid = $1::regclass AND attname = 'traceparent'`, t.name))
 	if err != nil {
-		return err
+		return "", err
 	}
 	trace := "NULL::text"
 	if results[0].CommandTag.RowsAffected() > 0 {
 		trace = "left(traceparent::text, 100)"
 	}
-	t.selectBatch = strings.Replace(selectBatch, "TRACE", trace, 1)
-	return nil
+	return strings.ReplaceAll(text, "TRACE", trace), nil
 }
 
 // read leaves its transaction open. Its lock keeps the rows from a second reader, such as a server
@@ -164,7 +166,7 @@ func (t *table) prepareSelect(ctx context.Context) error {
 func (t *table) read(ctx context.Context, limit int) (batch []item, more bool, err error) {
 	limit = min(limit, t.fitting) // the database measures each row up to the limit
 	if t.selectBatch == "" {
-		if err := t.prepareSelect(ctx); err != nil {
+		if t.selectBatch, err = t.withTrace(ctx, selectBatch); err != nil {
 			return nil, false, err
 		}
 	}
@@ -305,6 +307,67 @@ func (t *table) list(ctx context.Context, after uint64, limit int) (list []Refus
 		list = append(list, Refusal{id, string(row[1]), string(row[2]), string(row[3]), int(number(row[4])), time.UnixMilli(int64(number(row[5]) * 1000))})
 	}
 	return list, nil
+}
+
+// maxScanned bounds the refused rows that a search examines, and the waiting ones.
+const maxScanned = 10_000
+
+// selectMarked only looks for patterns in a request's text, because the JSON operators fail on some
+// valid requests, such as with \u0000.
+const selectMarked = `SELECT id, key, left(app, 256), left(error, 1100), left(request::text, $3), octet_length(request::text), trace,
+		extract(epoch FROM ` + createdAt + `)
+	FROM ((SELECT id, key, app, error, request, created_at, TRACE AS trace FROM TABLE WHERE error IS NOT NULL ORDER BY id DESC LIMIT $2) UNION ALL
+		(SELECT id, key, app, error, request, created_at, TRACE FROM TABLE WHERE error IS NULL ORDER BY id LIMIT $2)) AS examined
+	WHERE lower(concat('"', key, '"', trace, request::text) COLLATE "C") LIKE ANY ($1::text[])`
+
+// patternsOf returns patterns of LIKE that match at least the rows with one of the terms. A character
+// that JSON may escape becomes a wildcard.
+func patternsOf(terms search.Terms) (patterns array) {
+	for _, t := range terms {
+		patterns.add([]byte(`%"` + escapable.ReplaceAllString(strings.ToLower(t.Text), "%") + `"%`))
+		if t.TraceID != "" {
+			patterns.add([]byte("%-" + t.TraceID + "-%"))
+		}
+	}
+	return patterns
+}
+
+var escapable = regexp.MustCompile(`[^a-z0-9 _.:-]+`)
+
+// scan holds one row at a time.
+func (t *table) scan(ctx context.Context, terms search.Terms, _ int64, visit func(*item) bool) (unread string, _ error) {
+	text, err := t.withTrace(ctx, selectMarked)
+	if err == nil { // the end of ctx only closes the connection
+		_, err = t.start(ctx, sql(`SELECT set_config('statement_timeout', $1, true)`, strconv.FormatInt(searchTimeout.Milliseconds(), 10)))
+	}
+	if err != nil {
+		return "", err
+	}
+	args := [][]byte{[]byte(patternsOf(terms).String()), []byte(strconv.Itoa(maxScanned)), []byte(strconv.Itoa(t.maxRequestBytes))}
+	rows := t.conn.ExecParams(ctx, strings.ReplaceAll(text, "TABLE", t.name), args, nil, nil, nil)
+	for rows.NextRow() {
+		row := rows.Values()
+		id, _ := strconv.ParseUint(string(row[0]), 10, 64) // it is only shown
+		it := item{
+			position: id, key: string(row[1]), app: string(row[2]), reason: string(row[3]), request: row[4], size: int(number(row[5])),
+			traceparent: string(row[6]), storedAt: time.UnixMilli(int64(number(row[7]) * 1000)),
+		}
+		if !visit(&it) && it.size > len(it.request) {
+			unread = "the end of its row " + string(row[0]) + ", which is too large and may have the text"
+		}
+	}
+	if _, err := rows.Close(); err != nil {
+		return "", err
+	}
+	pending, refused, err := t.count(ctx, false)
+	if err != nil {
+		return "", err
+	}
+	if max(pending, refused) > maxScanned {
+		unread = "its rows beyond the newest " + phrase.Count(maxScanned) + " refused ones and as many of the oldest waiting ones"
+	}
+	_, err = t.run(ctx, commit)
+	return unread, err
 }
 
 func (t *table) retry(ctx context.Context) (int64, error) {

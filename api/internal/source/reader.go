@@ -3,6 +3,8 @@ package source
 import (
 	"context"
 	"time"
+
+	"github.com/harepost/harepost/internal/search"
 )
 
 // The bounds of a batch. The request that crosses maxBatchBytes is its last.
@@ -18,7 +20,7 @@ type item struct {
 	request  []byte // nil if it is too large to be read
 	size     int    // of the request
 	age      time.Duration
-	storedAt time.Time // of a message, by its stream's clock
+	storedAt time.Time // by its source's clock; a row has it only in a scan
 	receipt  []byte
 	flaw     error // why its envelope cannot be read, or nil
 
@@ -62,6 +64,10 @@ type reader interface {
 type refusals interface {
 	// list returns up to limit of them, in order and after a position.
 	list(ctx context.Context, after uint64, limit int) ([]Refusal, error)
+	// scan visits at least the requests that have one of the terms as a mark, with their reasons. It
+	// includes the waiting ones if it can; waiting is their last known number. visit reports whether a
+	// request matches. unread describes the requests that were left out, if any.
+	scan(ctx context.Context, terms search.Terms, waiting int64, visit func(*item) bool) (unread string, err error)
 	// retry offers all to the intake again, and purge deletes all. Both return their number.
 	retry(context.Context) (int64, error)
 	purge(context.Context) (int64, error)

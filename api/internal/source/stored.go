@@ -11,6 +11,7 @@ import (
 
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/search"
 )
 
 // storedRefusals keeps the refused messages of a stream in the engine, whole: a work queue deletes a
@@ -82,6 +83,19 @@ func (s storedRefusals) list(_ context.Context, after uint64, limit int) (list [
 		list = append(list, Refusal{r.Position, strings.Clone(r.Key), strings.Clone(r.App), strings.Clone(r.Error), len(r.Data), r.CreatedAt})
 	}
 	return list, nil
+}
+
+func (s storedRefusals) scan(ctx context.Context, _ search.Terms, waiting int64, visit func(*item) bool) (unread string, _ error) {
+	_, err := s.each(func(r *engine.SourceRefusal) error {
+		it := readEnvelope(r.Data, r.Key)
+		it.position, it.key, it.app, it.reason, it.storedAt = r.Position, r.Key, r.App, r.Error, r.CreatedAt
+		visit(&it)
+		return ctx.Err()
+	})
+	if waiting > 0 {
+		unread = "the messages that wait in its stream"
+	}
+	return unread, err
 }
 
 func (s storedRefusals) delete(ctx context.Context, r *engine.SourceRefusal) error {

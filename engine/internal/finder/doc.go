@@ -7,5 +7,9 @@
 // A text of several words is a name, or else a customer's name around an event id or a tag. The
 // scan then also scores how well the words name each application.
 //
-// Every step has a bound. A search that reaches one returns what it has found, marked incomplete.
+// Without an exact hit, the text may be a mark of a request. The key of a source's message is stored
+// only in a hash with its application, so that hash is looked up for each application. The marks of
+// sends have no index, so the newest deliveries are scanned, and a cursor continues with older ones.
+//
+// Every step has a bound. A search that reaches one returns what it has found, and names what is left.
 package finder

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
@@ -23,23 +24,26 @@ type budget struct {
 	accounts int // whose contents are searched
 	rows     int // endpoints; or applications, event types and destinations
 	history  state.HistoryBudget
+	pages    int // of deliveries
 }
 
 // fullBudget covers 100,000 applications, each with an endpoint that is being sent to, more than twice.
-var fullBudget = budget{accounts: 2000, rows: 500_000, history: state.HistoryBudget{Seeks: 20_000, TagSeeks: 3000, Rows: 50_000}}
+var fullBudget = budget{accounts: 2000, rows: 500_000, pages: 25, history: state.HistoryBudget{Seeks: 20_000, TagSeeks: 3000, Rows: 50_000}}
 
 // A Service implements [search.Finder]. It is safe for concurrent use.
 type Service struct {
 	core      *core.Core
 	laneNames func(account.ID) iter.Seq[lane.Name]
+	keyWindow time.Duration
 	budget    budget
 
 	running keylock.Locks[uint64] // an account's searches take turns
 }
 
-// New returns a Service. laneNames yields the names of an account's destinations.
-func New(c *core.Core, laneNames func(account.ID) iter.Seq[lane.Name]) *Service {
-	return &Service{core: c, laneNames: laneNames, budget: fullBudget}
+// New returns a Service. laneNames yields the names of an account's destinations, and keyWindow is how
+// long idempotency hashes are kept.
+func New(c *core.Core, laneNames func(account.ID) iter.Seq[lane.Name], keyWindow time.Duration) *Service {
+	return &Service{core: c, laneNames: laneNames, keyWindow: keyWindow, budget: fullBudget}
 }
 
 // Find implements [search.Finder].
@@ -70,6 +74,7 @@ type run struct {
 	hits       ranking
 	customers  []customer // those that the words name best, the best first
 	incomplete bool
+	result     search.Result // what is known of it so far
 	err        error
 }
 
@@ -79,6 +84,7 @@ func (s *Service) newRun(st *state.State, q search.Query) *run {
 
 func (r *run) find() (search.Result, error) {
 	r.chooseScope()
+	r.result = search.Result{Searched: []string{"ids"}, Terms: r.text.terms()}
 	if !r.findIDs() && len(r.text.words) > 0 {
 		// The endpoints take as long as all the rest, so a second run scans them meanwhile.
 		second := r.newRun(r.state, r.query)
@@ -88,12 +94,23 @@ func (r *run) find() (search.Result, error) {
 		r.findOthers()
 		done.Wait()
 		r.merge(second)
+		r.findByMarks()
 	}
-	result := search.Result{Hits: r.withOwners(), More: r.hits.more, Complete: !r.incomplete}
+	result := r.result
+	result.Hits, result.More, result.Complete = r.withOwners(), r.hits.more, !r.incomplete && result.Next == [16]byte{}
+	if r.incomplete {
+		result.NotSearched = append(result.NotSearched, "some objects, because there are too many: search one account or application")
+	}
 	return result, r.err
 }
 
+// noteSearched names a place where the search has looked.
+func (r *run) noteSearched(place string) { r.result.Searched = append(r.result.Searched, place) }
+
 func (r *run) findOthers() {
+	if slices.ContainsFunc(namedKinds, r.wants) {
+		r.noteSearched("uids, names, URLs and hosts")
+	}
 	r.findAccounts()
 	if r.wants(search.Application) {
 		r.eachAccount(search.Application, r.findApps)
@@ -101,6 +118,7 @@ func (r *run) findOthers() {
 		r.eachAccount(search.Message, r.findApps)
 	}
 	if r.wants(search.Message) {
+		r.noteSearched("the event ids and tags of messages")
 		r.findMessages()
 	}
 	if r.app.IsZero() {

@@ -37,7 +37,7 @@ type fixture struct {
 
 func newFixture(t testing.TB, c *core.Core) *fixture {
 	f := &fixture{t: t, core: c, account: coretest.NewAccount(t, c)}
-	f.Service = New(c, func(account.ID) iter.Seq[lane.Name] { return slices.Values(f.lanes) })
+	f.Service = New(c, func(account.ID) iter.Seq[lane.Name] { return slices.Values(f.lanes) }, 24*time.Hour)
 	return f
 }
 

@@ -13,6 +13,11 @@ import (
 	"github.com/harepost/harepost/internal/search"
 )
 
+// namedKinds are the kinds of objects that have names.
+var namedKinds = []search.Kind{
+	search.Account, search.Application, search.Endpoint, search.Destination, search.Queue, search.Schedule, search.EventType, search.Key,
+}
+
 // rowBytes is the size for which a record counts as one more row.
 const rowBytes = 512
 

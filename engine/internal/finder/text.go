@@ -60,6 +60,17 @@ func parse(typed string) text {
 	return t
 }
 
+// terms returns the text and its words, as they could be marks of a request.
+func (t *text) terms() (terms search.Terms) {
+	terms.Add(t.typed, true)
+	for _, w := range t.words {
+		for _, form := range w.forms {
+			terms.Add(form, len(t.words) == 1)
+		}
+	}
+	return terms
+}
+
 func surroundsWord(r rune) bool { return r == '`' || r == '<' || r == '>' || unicode.IsPunct(r) }
 
 // parseLink drops the user name and password, which no search may compare.

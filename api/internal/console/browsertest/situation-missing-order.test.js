@@ -138,6 +138,29 @@ test("what is only in a payload is found within a customer and a time range", as
   await see(page, /[Ss]earched/);
 });
 
+test("a send is found by its idempotency key or label, and a miss says where the search has looked", async (t) => {
+  const page = await openConsole(t, server, await newKey({ scope: "read" }));
+  const send = (key) => shop.api("POST", "/v1/send", { target: receiver.url, delay_ms: 3600000, idempotency_key: key, labels: ["nightly"] });
+  const [first] = [await send("inv-1"), await send("inv-2")];
+  await search(page, "INV-1");
+  assert.equal(pathOf(page), `/console/deliveries/${first.queue_id}`);
+  await search(page, "nightly");
+  await seeRows(page, "Deliveries", 2);
+  await search(page, "inv-3");
+  await see(page.getByRole("list", { name: "Searched", exact: true }), "labels and trace ids of deliveries");
+  await see(page.getByRole("list", { name: "Not searched" }), "what retention or a purge has removed");
+
+  // The server stops only after 50,000 deliveries. The cursor is the second send, which is then left out.
+  const [second] = (await shop.api("GET", "/v1/deliveries?label=nightly")).data;
+  const stopped = { data: [], complete: false, searched: ["ids"], not_searched: ["the deliveries before noon"], next_cursor: second.queue_id };
+  await page.route("**/v1/search?*", (route) => route.fulfill({ json: stopped }), { times: 1 });
+  await search(page, "nightly");
+  await see(page, "the deliveries before noon");
+  await follow(link(page, "Search older deliveries"));
+  await seeRows(page, "Deliveries", 1);
+  await see(rows(page, "Deliveries"), first.queue_id);
+});
+
 test("a key that is barred from payloads is not offered their search", async (t) => {
   const page = await openConsole(t, server, await newKey({ scope: "support", payloads: false }));
   await search(page, "acme pcl_77");

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -19,15 +20,18 @@ type FindCmd struct {
 	remote.AccountFlags    `embed:""`
 	remote.AllAccountsFlag `embed:""`
 
-	Text  []string           `arg:"" help:"An id, uid, name, event id, tag, URL or host. A customer's name may stand beside an event id or tag."`
-	App   flagvalue.Selector `name:"app" names:"application" placeholder:"APP" help:"Search only this application."`
-	Kind  string             `name:"kind" enum:",account,application,message,delivery,endpoint,destination,queue,schedule,event_type,job,key" default:"" placeholder:"WORD" help:"Find only this kind: account, application, message, delivery, endpoint, destination, queue, schedule, event_type, job or key."`
-	Limit int                `name:"limit" default:"25" help:"Number of matches to show, 1 to 100."`
+	Text   []string           `arg:"" help:"An id, uid, name, event id, tag, URL, host, idempotency key, ordering key, label, trace id, or an outbox row's key. A customer's name may stand beside an event id or tag."`
+	App    flagvalue.Selector `name:"app" names:"application" placeholder:"APP" help:"Search only this application."`
+	Kind   string             `name:"kind" enum:",account,application,message,delivery,endpoint,destination,queue,schedule,event_type,job,key,source_request" default:"" placeholder:"WORD" help:"Find only this kind: account, application, message, delivery, endpoint, destination, queue, schedule, event_type, job, key or source_request."`
+	Limit  int                `name:"limit" default:"25" help:"Number of matches to show, 1 to 100."`
+	Cursor string             `name:"cursor" placeholder:"CURSOR" help:"Continue with older deliveries, where an earlier search has stopped."`
 }
 
 // Help returns the text that kong shows below the usage line.
 func (c *FindCmd) Help() string {
-	return `Case does not matter, and a name or URL may be partial. Exact matches come first. Without a match, the exit status is 8.
+	return `Case does not matter, and a name or URL may be partial. Exact matches come first. Without a match, it lists where it has looked and where it could not, and the exit status is 8.
+
+Keys, labels and trace ids are searched if nothing else matches exactly, or with --kind delivery. The refused and waiting requests of sources need an operator's token.
 
 Example: harepost find acme ord_123`
 }
@@ -43,12 +47,20 @@ func (c *FindCmd) ProvideSession() (*remote.Session, error) {
 	return c.Session(c.AccountFlags)
 }
 
+// maxSearches bounds the requests with which a search without a match continues to older deliveries.
+const maxSearches = 20
+
 // Run searches.
-func (c *FindCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	o := client.SearchOptions{AllAccounts: c.CoversAll(c.AccountFlags), App: string(c.App), Kind: c.Kind, Limit: c.Limit}
-	found, err := api.Search(sh.Ctx, strings.Join(c.Text, " "), o)
-	if err != nil {
-		return c.Explain(err)
+func (c *FindCmd) Run(sh *terminal.Shell, api *remote.Session) (err error) {
+	o := client.SearchOptions{AllAccounts: c.CoversAll(c.AccountFlags), App: string(c.App), Kind: c.Kind, Limit: c.Limit, Cursor: c.Cursor}
+	var found client.SearchResult
+	for range maxSearches {
+		if found, err = api.Search(sh.Ctx, strings.Join(c.Text, " "), o); err != nil {
+			return c.Explain(err)
+		}
+		if o.Cursor = found.NextCursor; len(found.Data) > 0 || o.Cursor == "" {
+			break
+		}
 	}
 	if c.JSON {
 		if err := terminal.PrintJSON(sh.Out, api.Raw()); err != nil {
@@ -57,24 +69,45 @@ func (c *FindCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	} else if len(found.Data) > 0 {
 		hitTable(found.Data, o.AllAccounts).Write(sh.Out, terminal.PainterFor(sh.Out), "")
 	}
-	if len(c.Text) > 1 && len(found.Data) > 0 && !found.Data[0].Exact {
-		fmt.Fprintln(sh.Err, "Nothing matches exactly. An event id or tag must be complete;", searchPayloads)
-	}
-	if found.More {
-		fmt.Fprintln(sh.Err, "More matches: add a word, --kind or --app, or raise --limit")
-	}
-	if !found.Complete {
-		fmt.Fprintln(sh.Err, "There was too much to search completely: narrow the search with --app or --account-id")
-	}
+	c.printExtent(sh.Err, &found)
 	if len(found.Data) == 0 {
-		return exit.With(exit.NotFound, errNoMatch)
+		return exit.With(exit.NotFound, errors.New("nothing matches; "+searchPayloads))
 	}
 	return nil
 }
 
-const searchPayloads = "to search an application's payloads, run: harepost messages list APP --contains TEXT"
+// printExtent reports what a search has left out, and without an exact match where it has looked.
+func (c *FindCmd) printExtent(w io.Writer, found *client.SearchResult) {
+	printPlaces := func(title string, places []string) {
+		if len(places) > 0 {
+			fmt.Fprintln(w, title)
+		}
+		for _, place := range places {
+			fmt.Fprintln(w, " ", terminal.Printable(place))
+		}
+	}
+	isNearMiss := len(c.Text) > 1 && len(found.Data) > 0 && !found.Data[0].Exact
+	if isNearMiss {
+		fmt.Fprintln(w, "Nothing matches exactly. An event id, tag or key must be complete;", searchPayloads)
+	}
+	if isNearMiss || len(found.Data) == 0 {
+		if printPlaces("Searched:", found.Searched); len(found.Searched) == 0 {
+			fmt.Fprintln(w, "The server's release searches no keys, labels, trace ids or sources: upgrade it")
+		}
+	}
+	printPlaces("Not searched:", found.NotSearched)
+	switch {
+	case found.NextCursor != "":
+		fmt.Fprintln(w, "To search older deliveries, repeat this with --cursor", found.NextCursor)
+	case !found.Complete && len(found.NotSearched) == 0:
+		fmt.Fprintln(w, "There was too much to search completely: narrow the search with --app or --account-id")
+	}
+	if found.More {
+		fmt.Fprintln(w, "More matches: add a word, --kind or --app, or raise --limit")
+	}
+}
 
-var errNoMatch = errors.New("no id, uid, name, event id, tag, URL or host matches; " + searchPayloads)
+const searchPayloads = "to search an application's payloads, run: harepost messages list APP --contains TEXT"
 
 func hitTable(hits []client.SearchHit, withAccount bool) *terminal.Table {
 	head := []string{"KIND", "ID", "ACCOUNT", "APPLICATION", "MATCH", "NAME"}
@@ -95,12 +128,16 @@ func hitTable(hits []client.SearchHit, withAccount bool) *terminal.Table {
 			name = h.EventType
 		case h.Kind == "message":
 			name += " (" + h.EventType + ")"
+		case h.Kind == "source_request" && h.Request.Error == "":
+			name += " waits in " + h.Request.Source
+		case h.Kind == "source_request":
+			name += " of " + h.Request.Source + " is refused: " + h.Request.Error
 		}
 		cells := []terminal.Cell{terminal.Plain(h.Kind), terminal.Plain(h.ID)}
 		if withAccount {
 			cells = append(cells, terminal.Plain(cmp.Or(h.Account.Name, h.Account.ID)))
 		}
-		t.Add(append(cells, terminal.Plain(cmp.Or(h.Application.UID, h.Application.ID, "-")), terminal.Plain(match), terminal.Plain(name))...)
+		t.Add(append(cells, terminal.Plain(cmp.Or(h.Application.UID, h.Application.ID, h.Request.App, "-")), terminal.Plain(match), terminal.Plain(name))...)
 	}
 	return t
 }

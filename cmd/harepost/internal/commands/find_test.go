@@ -16,6 +16,10 @@ func TestFindListsMatchesAndFailsWithoutOne(t *testing.T) {
 		"GET /v1/search?app=acme&kind=message&limit=1&q=eu": {`200 {"data":[` + order + `],"more":true,"complete":true}`},
 		"GET /v1/search?limit=25&q=acme+123":                {`200 {"data":[{"kind":"application","id":"app_1","match":"name"}],"complete":true}`},
 		"GET /v1/search?limit=25&q=nothing":                 {`200 {"data":[],"more":false,"complete":false}`},
+		"GET /v1/search?limit=25&q=k":                       {`200 {"data":[],"next_cursor":"hr_2"}`},
+		"GET /v1/search?cursor=hr_2&limit=25&q=k": {`200 {"data":[{"kind":"delivery","id":"hr_1","match":"label","exact":true}],
+			"searched":["ids"],"not_searched":["the older ones"],"next_cursor":"hr_0"}`},
+		"GET /v1/search?cursor=hr_0&limit=25&q=k": {`200 {"data":[],"complete":true,"searched":["ids","labels"],"not_searched":["hashes"]}`},
 	})
 	for _, c := range []struct {
 		args           string
@@ -28,6 +32,9 @@ func TestFindListsMatchesAndFailsWithoutOne(t *testing.T) {
 		{"--api-key=k --app=acme --kind=message --limit=1 eu", exit.OK, "msg_1", "More matches"},
 		{"--api-key=k acme 123", exit.OK, "app_1", "Nothing matches exactly"},
 		{"--api-key=k nothing", exit.NotFound, "", "too much to search"},
+		{"--api-key=k nothing", exit.NotFound, "", "release searches no keys"},
+		{"--api-key=k k", exit.OK, "delivery hr_1 - label", "Not searched:\n  the older ones\nTo search older deliveries, repeat this with --cursor hr_0"},
+		{"--api-key=k k --cursor hr_0", exit.NotFound, "", "Searched:\n  ids\n  labels\nNot searched:\n  hashes\n"},
 		{"--api-key=k --json nothing", exit.NotFound, `"data": []`, "--contains"},
 		{"--admin-token=t --app=acme eu", exit.Usage, "", "--account-id"},
 	} {

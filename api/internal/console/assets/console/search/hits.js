@@ -23,6 +23,7 @@ import { href, session } from "../session.js";
  * @property {string | null} url
  * @property {string | null} event_type
  * @property {string | null} created_at
+ * @property {{source: string, key: string, app: string | null, error: string | null}} [request]
  */
 
 /** @type {Record<string, {one: string, many: string, route: (hit: Hit) => string}>} */
@@ -38,10 +39,11 @@ const kinds = {
   event_type: { one: "Event type", many: "Event types", route: ({ id }) => path`/event-types/${id}` },
   job: { one: "Job", many: "Jobs", route: () => "/failures" },
   key: { one: "API key", many: "API keys", route: () => "/settings" },
+  source_request: { one: "Request", many: "Requests of sources", route: ({ request }) => path`/sources/${request?.source}` },
 };
 
 /** @type {Record<string, string>} */
-const fieldNames = { id: "ID", uid: "UID", event_id: "event ID", url: "URL" };
+const fieldNames = { id: "ID", uid: "UID", event_id: "event ID", url: "URL", trace_id: "trace ID" };
 
 /**
  * Returns the URL of a route in a hit's account.
@@ -74,6 +76,14 @@ function customerCell(hit) {
   return app && [h("a", { href: hrefIn(hit, path`/apps/${app.id}`) }, shorten(app.name)), app.uid && h("small", {}, app.uid)];
 }
 
+/** @param {Hit} hit */
+function requestCell({ request }) {
+  return request && [
+    request.error ? `Refused: ${request.error}` : "Waits to be read",
+    h("small", {}, `In ${request.source}`, request.app && `, for ${request.app}`),
+  ];
+}
+
 /**
  * @param {string} kind
  * @param {Hit[]} hits
@@ -84,8 +94,9 @@ function group(kind, hits) {
   const columns = [
     { title: one, class: "wide unlabelled", cell: titleCell },
     kind !== "application" && hits.some((hit) => hit.application) && { title: "Customer", class: "wide", cell: customerCell },
+    kind === "source_request" && { title: "State", class: "wide", cell: requestCell },
     kind !== "account" && session.role === "operator" && { title: "Account", cell: (hit) => hit.account.name },
-    { title: "Found by", cell: ({ match }) => fieldNames[match] ?? match },
+    { title: "Found by", cell: ({ match }) => fieldNames[match] ?? match.replace("_", " ") },
     hits.some((hit) => hit.created_at) && { title: "Created", cell: (hit) => hit.created_at && time(hit.created_at) },
   ];
   return card({ title: many }, table({ label: many, rows: hits, columns: columns.filter((column) => column !== false) }));

@@ -2,7 +2,7 @@
 
 import { h } from "../../shared/dom.js";
 import { navigate } from "../../shared/router.js";
-import { empty, notice, pageHeader } from "../../shared/widgets.js";
+import { card, empty, notice, pageHeader } from "../../shared/widgets.js";
 import { shorten } from "../listing.js";
 import { api, href, serverAPI, session } from "../session.js";
 import { showSearchText } from "./field.js";
@@ -11,35 +11,42 @@ import { payloadOffer, payloadText } from "./payloads.js";
 
 /**
  * @typedef {import("./hits.js").Hit} Hit
- * @typedef {{data: Hit[], more: boolean, complete: boolean}} Found
+ * @typedef {object} Found A leader of release 0.3.0 omits the last three.
+ * @property {Hit[]} data
+ * @property {boolean} more
+ * @property {boolean} complete
+ * @property {string[]} [searched]
+ * @property {string[]} [not_searched]
+ * @property {string | null} [next_cursor]
  *
  * @typedef {object} Extent Where a search has looked.
  * @property {string} place
  * @property {{label: string, query: object}} [wider] A search that covers more.
+ * @property {object} [older] The query that repeats this search with older deliveries, besides its cursor.
  * @property {Hit} [customer] The one that it has preferred.
  */
 
 const limit = 50;
 
-const searched = "IDs, UIDs, names, event IDs, tags, URLs and hosts";
-const advice = "A name or URL may be partial, but an ID, event ID or tag must be whole. " +
+const advice = "A name or URL may be partial, but an ID, event ID, tag, key, label or trace ID must be whole. " +
   "To find one customer's message, add the customer: acme ord_123.";
 
 /**
- * Searches the current account. If it has no hit, the operator gets the hits in all accounts.
+ * Searches the current account. If it has no hit and no older deliveries, the operator gets the hits in all accounts.
  * @param {string} q
+ * @param {string} [cursor]
  * @returns {Promise<Found & Extent>}
  */
-async function searchAccount(q) {
+async function searchAccount(q, cursor) {
   const { account, role } = session;
   if (account) {
-    const found = await api.get("/search", { q, limit });
+    const found = await api.get("/search", { q, limit, cursor });
     const place = `the account ${account.name}`;
     if (role !== "operator") return { ...found, place };
     const wider = { label: "Search all accounts", query: { account_id: null } };
-    if (found.data.length > 0) return { ...found, place, wider };
+    if (found.data.length > 0 || found.next_cursor || cursor) return { ...found, place, wider };
   }
-  return { ...await serverAPI.get("/search", { q, limit }), place: "all accounts" };
+  return { ...await serverAPI.get("/search", { q, limit, cursor }), place: "all accounts", older: { account_id: null } };
 }
 
 /**
@@ -68,14 +75,34 @@ async function search(q, app) {
   return { ...all, data, customer };
 }
 
+/**
+ * Lists where a search could not look, and if it has missed, where it has looked.
+ * @param {string} q
+ * @param {Found & Extent} found
+ * @param {boolean} hasMissed
+ */
+function extentCard(q, { searched, not_searched: left = [], next_cursor: cursor, complete, older }, hasMissed) {
+  if (!searched) {
+    return (hasMissed || !complete) && notice("warn", "The cluster's leader runs an older release, which searches no keys, labels or trace IDs.",
+      !complete && " There was also too much to search completely.");
+  }
+  /** @type {(title: string, places: string[]) => import("../../shared/dom.js").Child} */
+  const list = (title, places) => places.length > 0 &&
+    h("div", {}, h("h3", {}, title), h("ul", { "aria-label": title }, places.map((place) => h("li", {}, place))));
+  return (hasMissed || left.length > 0) && card({ title: "Where it looked" }, h("div", { class: "stack" },
+    hasMissed && list("Searched", searched),
+    list("Not searched", left),
+    cursor && h("p", {}, h("a", { class: "button", href: href("/search", { q, cursor, list: 1, ...older }) }, "Search older deliveries"))));
+}
+
 /** @type {import("../../shared/router.js").View} */
 export async function searchView({ query, signal }) {
   const q = query.q?.trim();
-  if (!q) return [pageHeader("Search"), empty(`Search for ${searched}`, advice)];
+  if (!q) return [pageHeader("Search"), empty("Search for an ID, name, key, label, trace ID or URL", advice)];
   showSearchText(q, signal);
   let found;
   try {
-    found = await search(q, query.app);
+    found = await (query.cursor ? searchAccount(q, query.cursor) : search(q, query.app));
   } catch (error) {
     const { status, message } = /** @type {import("../../shared/api.js").APIError} */ (error);
     if (status !== 400) throw error;
@@ -83,9 +110,10 @@ export async function searchView({ query, signal }) {
   }
   const { data, more, complete, place, wider } = found;
   const exact = data.filter((hit) => hit.exact);
-  if (exact.length === 1 && !query.list && !signal.aborted) {
+  // A source's request has no page of its own, and its row here says what has become of it.
+  if (exact.length === 1 && !exact[0].request && !query.list && !signal.aborted) {
     // If there is more to see, Back leads to the list.
-    const replace = data.length === 1 && (!wider || exact[0].match === "id");
+    const replace = data.length === 1 && complete && (!wider || exact[0].match === "id");
     if (!replace) history.replaceState(null, "", href("/search", { ...query, list: 1 }));
     await navigate(pageOf(exact[0]), { replace });
     return null;
@@ -97,14 +125,13 @@ export async function searchView({ query, signal }) {
   const customer = lacksMessage ? named[0] : found.customer;
   return [
     pageHeader(`Search for “${shorten(q)}”`, {
-      description: `Searched ${searched} in ${place}.`,
+      description: `Searched in ${place}.`,
       actions: wider && h("a", { class: "button", href: href("/search", { q, list: 1, ...wider.query }) }, wider.label),
     }),
-    !complete && notice("warn",
-      "There was too much to search completely. Add a customer's UID, or search from that customer's page."),
-    lacksMessage && complete && notice("info", `${named[0].title} has no message with that event ID or tag.`),
+    lacksMessage && (complete || found.next_cursor) && notice("info", `${named[0].title} has no message with that event ID or tag.`),
     data.length === 0 ? empty("Nothing matches", advice) : hitGroups(data),
     more && h("p", { class: "muted" }, `More matches follow the best ${limit}. Add a word to narrow the search.`),
     session.payloads && (data.length === 0 || lacksMessage || customer && exact.length === 0) && payloadOffer(q, customer),
+    extentCard(q, found, data.length === 0 || lacksMessage),
   ];
 }
