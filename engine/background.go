@@ -15,11 +15,7 @@ import (
 
 // addTasks gives the runner all background work of the engine.
 func (e *Engine) addTasks() {
-	// Jobs.
-	e.run.Add(e.jobs.Task())
-
-	// Operator events.
-	e.run.Add(e.events.Task())
+	e.run.Add(e.jobs.Task(), e.events.Task())
 
 	// Upkeep.
 	e.run.Add(
