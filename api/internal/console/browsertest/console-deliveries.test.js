@@ -310,7 +310,7 @@ test("a destination shows its state, and can be paused, resumed and limited", as
     await field(page, "Attempts per second").fill(rate);
     await button(page, "Save limits").click();
   }
-  await see(rows(page, "Destinations").filter({ hasText: "billing/eu" }), /Failing since .*HTTP 500/);
+  await see(rows(page, "Destinations").filter({ hasText: "billing/eu" }), /Destination failing since .*HTTP 500/);
   await button(page, `Pause ${url}`).click();
   await see(page, "No attempt starts until you resume it");
   await limit("2.5");

@@ -79,7 +79,7 @@ test("a customer adds an endpoint, tests it and rotates its secret", async (t) =
   assert(!isSignedBy(third.request, second.secret), "an expired secret does not sign");
 });
 
-test("the list of endpoints takes one request, however many rows it has", async (t) => {
+test("the list of endpoints takes two requests, however many rows it has", async (t) => {
   const { open, addEndpoint } = await newCustomer(server);
   await Promise.all([addEndpoint(), addEndpoint(), addEndpoint()]);
   const page = await open(t, "/event-types");
@@ -88,7 +88,7 @@ test("the list of endpoints takes one request, however many rows it has", async 
     request.resourceType() === "fetch" && requests.add(new URL(request.url()).pathname));
   await follow(page, "Endpoints");
   assert.equal(await rows(page, "Endpoints").filter({ hasText: "No attempts" }).count(), 3);
-  assert.match([...requests].join(), /^\/api\/v1\/app\/\w+\/endpoint$/);
+  assert.deepEqual([...requests].map((path) => path.replace(/^\/api\/v1\/app\/\w+/, "")).sort(), ["/conditions", "/endpoint"]);
 });
 
 test("a customer sees why messages failed, resends one and recovers the rest", async (t) => {
@@ -302,7 +302,7 @@ test("markup stays text, and long values fit", async (t) => {
   const page = await open(t);
   await page.setViewportSize({ width: 360, height: 740 });
   for (const [name, places] of [
-    ["Endpoints", 1], [url, 1], ["Attempts", 2], ["Settings", 2], ["Edit endpoint", 1],
+    ["Endpoints", 2], [url, 2], ["Attempts", 3], ["Settings", 3], ["Edit endpoint", 1],
     ["Event catalog", 1], [eventType, 4], ["Messages", 0], [eventType, 3],
   ]) {
     await follow(page, name);

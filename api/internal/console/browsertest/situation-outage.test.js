@@ -146,7 +146,7 @@ test("one step after enabling sends both the failed and the missed messages", as
   receiver.respond = () => ({ status: 410, headers: { "webhook-delivery": "disable, abort-message" } });
   const refused = await send();
   const page = await open(t, `/endpoints/${id}`);
-  await see(page, "This endpoint is disabled");
+  await see(page, "was disabled because its receiver asked for that");
   receiver.respond = () => ({});
   const skipped = await send({}, 0);
   await checkView(page, "portal-endpoint-disabled");
