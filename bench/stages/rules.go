@@ -67,9 +67,7 @@ var rules = []rule{
 	{Outbound, "transport/internal/dnsclient.", ""},
 	{Outbound, "engine/internal/dispatch.(*attempter).attempt", ""},
 
-	{Background, "engine.(*Engine).maintain", ""},
-	{Background, "engine/internal/jobs.(*Service).Run", ""},
-	{Background, "engine/internal/space.(*Compactor).Run", ""},
+	{Background, "engine/internal/runner.(*Runner).run", ""},
 	{Background, "engine/state.(*State).reportDurable", ""},
 
 	// The batcher writes from its own goroutine, so the stack does not show the calling stage.
