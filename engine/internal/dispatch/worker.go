@@ -201,19 +201,12 @@ func (d *Dispatcher) readPage(req scheduler.PageRequest) (page scheduler.Page, e
 
 // record queues an attempt's record for the log without waiting for the commit. If the record is
 // lost in a crash, or the log has failed or is closed, the attempt is repeated later.
-//
-// The final record of an ordered delivery is appended without delay, because the next delivery of
-// its order waits for it.
 func (d *Dispatcher) record(done *attemptResult) {
 	done.by = d
 	if done.large {
 		defer func() { <-d.largeReports }()
 	}
-	c, term := d.opts.Core, d.term
-	if done.urgent && c.Log.Append(term, done.cmd, done) == nil {
-		return
-	}
-	err := d.appendRecord(done)
+	c, err := d.opts.Core, d.appendRecord(done)
 	if errors.Is(err, core.ErrNotLeader) {
 		done.release() // the new leader repeats the attempt
 		return
@@ -225,11 +218,17 @@ func (d *Dispatcher) record(done *attemptResult) {
 
 // appendRecord queues an attempt's record after its operational webhooks. A crash between the two
 // repeats a webhook instead of losing it.
+//
+// The final record of an ordered delivery is appended without delay, because the next delivery of
+// its order waits for it.
 func (d *Dispatcher) appendRecord(done *attemptResult) error {
 	for _, cmd := range done.webhooks {
 		if err := d.opts.Core.Log.AppendLater(d.term, cmd, nil); err != nil {
 			return err
 		}
+	}
+	if done.urgent && d.opts.Core.Log.Append(d.term, done.cmd, done) == nil {
+		return nil
 	}
 	return d.opts.Core.Log.AppendLater(d.term, done.cmd, done)
 }
