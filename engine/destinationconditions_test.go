@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/clock"
@@ -16,6 +18,7 @@ import (
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/queue"
+	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/transport"
 )
@@ -189,6 +192,45 @@ func TestFailingDestinationLastsThroughARestartUntilASuccess(t *testing.T) {
 		c.reply("/", nil)
 		letPass(31 * time.Minute)
 		c.want()
+	})
+}
+
+func TestNextLeaderHasTheSameFailingDestination(t *testing.T) {
+	t.Parallel()
+	box, log := newPostbox(t, 503), newSharedLog(randtest.Seed(t))
+	open := func(m *member) *Engine {
+		o := testOptions(t, vfs.NewMem())
+		o.Replica = m
+		return openEngine(t, o)
+	}
+	first, second := log.member(), log.member()
+	s, next := &shop{t: t, e: open(first)}, open(second)
+	first.lead(t)
+	s.addApp()
+	send := sendTo(box.target, "x")
+	send.Policy.BaseDelay, send.Policy.MaxDelay = time.Hour, time.Hour
+	_, err := s.e.Send(t.Context(), s.a, send)
+	s.check(err)
+	name := lane.HostName(&box.target).Text
+	before := s.awaitOnly(name, condition.DestinationFailing)
+	first.follow(t)
+	s.e = next
+	second.lead(t)
+	after := s.awaitOnly(name, condition.DestinationFailing)
+	must.Equal(t, "start", after.Since, before.Since)
+	must.Equal(t, "code", after.Code, "http_status")
+}
+
+func TestFailureAtAReplacedTargetDoesNotCountForTheNewOne(t *testing.T) {
+	withClinic(t, nil, func(c *clinic) {
+		c.reply("/old", func(res *transport.Result) {
+			time.Sleep(5 * time.Second)
+			replyUnavailable(res)
+		})
+		id := c.send("/old", 1, nil)
+		_, err := c.e.Change(c.t.Context(), c.a, id, &Change{Target: targetOf(c.t, "http://127.0.0.1:10/new"), NextAttemptAt: time.Now().Add(time.Hour)})
+		c.check(err)
+		c.watch(time.Minute, true)
 	})
 }
 

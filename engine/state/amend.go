@@ -173,17 +173,19 @@ func (ap *applier) requeue(b *writeBatch, w *delivery.Row, was, next Requeued) e
 // settleOvertaken corrects the worker's plan in c if the delivery was changed during the attempt.
 //
 // A success stands. A failure says nothing about a new target, new headers or a new policy, so it
-// does not end the delivery. A retry takes the time to which the delivery was moved.
-func settleOvertaken(w *delivery.Row, c *command.Attempt) {
+// does not end the delivery. A retry takes the time to which the delivery was moved. The result
+// reports whether such an edit has overtaken the attempt.
+func settleOvertaken(w *delivery.Row, c *command.Attempt) (edited bool) {
 	if w.Amended.Revision() == 0 {
-		return
+		return false
 	}
 	r := wire.NewReader(c.Record)
 	made := delivery.ReadAttempt(&r) // validated with the command
-	spared := w.Amended.Edited > made.Revision && c.Status.Dead()
+	edited = w.Amended.Edited > made.Revision
+	spared := edited && c.Status.Dead()
 	moved := w.Amended.Timed > made.Revision && w.MovedFrom != 0 && (spared || c.Status == delivery.Retrying)
 	if !spared && !moved {
-		return
+		return edited
 	}
 	if c.Status, c.NextDue = delivery.Retrying, c.UpdatedAt; moved {
 		// UpdatedAt tells Misplanned which clock has planned the attempt.
@@ -191,4 +193,5 @@ func settleOvertaken(w *delivery.Row, c *command.Attempt) {
 	}
 	made.NextAttemptAt = time.UnixMilli(c.NextDue)
 	c.Record = delivery.AppendAttempt(nil, &made)
+	return edited
 }

@@ -64,7 +64,8 @@ type attemptRecords struct {
 }
 
 // AttemptRecords returns the destination of an applied attempt, and the encoded records of its
-// delivery and of itself. The records are nil unless the delivery was pending. The caller must not keep them.
+// delivery and of itself. The records are nil if the delivery was canceled or edited during the
+// attempt. The caller must not keep them.
 func (e *Entry) AttemptRecords() (destination uint64, delivery, attempt []byte) {
 	return e.attempt.destination, e.attempt.delivery, e.attempt.attempt
 }

@@ -46,6 +46,7 @@ func (ap *applier) finishYoung(b *writeBatch, y *Young, c *command.Attempt) erro
 			return err
 		}
 	}
+	b.attempt = attemptRecords{y.Accept.Destination, w.Record, c.Record}
 	return ap.writeAttemptResult(b, c, &w, body, y.Accept.Destination)
 }
 
@@ -104,7 +105,7 @@ func (ap *applier) recordStored(b *writeBatch, c *command.Attempt) (ignored bool
 		due, b.paused = o.head(w.OrderNumber).queuedAt(&w, due), o.queue.Paused
 	}
 	givenUp := c.Status.Final()
-	settleOvertaken(&w, c)
+	edited := settleOvertaken(&w, c)
 	if settleAttempt(&w, c); givenUp && !c.Status.Final() {
 		dropCallbacks(c) // they report an end
 	}
@@ -133,6 +134,9 @@ func (ap *applier) recordStored(b *writeBatch, c *command.Attempt) (ignored bool
 	w.UpdatedAt, w.Count = c.UpdatedAt, c.Number
 	w.MovedFrom, w.MovedTo = 0, 0
 	w.Attempts = append(bytes.Clone(w.Attempts), c.Record...)
+	if !edited { // otherwise the request may have gone to another destination
+		b.attempt = attemptRecords{lane.Destination, w.Record, c.Record}
+	}
 	if err := ap.writeAttemptResult(b, c, &w, body, lane.Destination); err != nil || !c.Status.Final() || w.OrderNumber == 0 {
 		return false, err
 	}
@@ -162,7 +166,6 @@ func (ap *applier) removePending(b *writeBatch, was *keys.Place, next delivery.S
 // writeAttemptResult writes the row under its new status and queues the next attempt, if any.
 func (ap *applier) writeAttemptResult(b *writeBatch, c *command.Attempt, w *delivery.Row, body []byte, destination uint64) error {
 	p := keys.PlaceOf(c.Account, c.Status, c.ID, c.UpdatedAt)
-	b.attempt = attemptRecords{destination, w.Record, c.Record}
 	if c.Status.Final() {
 		b.pending--
 		ap.buf = delivery.AppendRow(ap.buf[:0], w)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"log/slog"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +13,8 @@ import (
 	"github.com/harepost/harepost/engine/internal/coretest"
 	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/scheduler"
 )
 
@@ -222,6 +225,29 @@ func TestBurstIsBehindOnlyIfItDrainsSlowly(t *testing.T) {
 		w.add(20 * seconds)
 		if w.run(100 * time.Second); w.noticed != want {
 			t.Errorf("a burst that takes %d s: noticed %t", seconds, w.noticed)
+		}
+	}
+}
+
+func TestDestinationThatIsBehindIsAConditionUntilItsLimitIsRaised(t *testing.T) {
+	for kind, parallelism := range map[*condition.Kind]int{condition.DestinationBehind: 0, condition.DestinationLimited: 10} {
+		w := newWorld(t, traffic{limits: scheduler.LaneLimits{Parallelism: parallelism}})
+		board := condition.NewBoard(condition.Options{Now: w.core.Now, Term: func() uint64 { return 1 }, AccountName: func(uint64) string { return "" }})
+		board.Register("destinations", condition.Accounts, func(s *condition.Survey) error {
+			NewReporter(w.service, nil).reportBehind(s, map[state.Lane]bool{})
+			return nil
+		})
+		list := func() []condition.Condition {
+			return board.List(condition.Scope{Account: firstLane.Account}).Conditions
+		}
+		w.run(50 * time.Second)
+		b := w.destination().Behind
+		if got := list(); len(got) != 1 || got[0].Kind != kind || got[0].Count < 1000 || !strings.HasSuffix(got[0].Command, " --parallelism "+strconv.Itoa(b.Parallelism)) {
+			t.Errorf("%+v, want %s", got, kind.Name)
+		}
+		w.sched.SetLimits(firstLane, scheduler.LaneLimits{Parallelism: b.Parallelism}, w.now())
+		if got := list(); len(got) != 0 {
+			t.Errorf("%+v outlives its limit", got)
 		}
 	}
 }
