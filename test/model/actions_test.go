@@ -22,6 +22,8 @@ type action struct {
 var actions = []action{
 	{4, (*world).send},
 	{4, (*world).enqueue},
+	{3, (*world).sendInOrder},
+	{2, (*world).skipBlocker},
 	{3, (*world).changeQueue},
 	{3, (*world).runSchedule},
 	{12, (*world).createMessage},
@@ -92,10 +94,10 @@ type created struct {
 	JobID   string `json:"job_id"`
 }
 
-func (w *world) send(rng *rand.Rand) { w.sendWith(rng, nil) }
+func (w *world) send(rng *rand.Rand) { w.sendWith(rng, nil, nil) }
 
-// sendWith makes a send, which joins the queue unless t is nil.
-func (w *world) sendWith(rng *rand.Rand, t *turn) {
+// sendWith makes a send, which joins the queue if t is set, or the ordering key if o is.
+func (w *world) sendWith(rng *rand.Rand, t *turn, o *order) {
 	d := &entry{name: fmt.Sprint("send", len(w.entries)), host: oneOf(rng, w.hosts...), planned: true, budget: 1 + rng.IntN(4)}
 	d.body, d.date = d.name, w.server.engine.Now()
 	body := object{
@@ -104,6 +106,8 @@ func (w *world) sendWith(rng *rand.Rand, t *turn) {
 	}
 	if d.turn = t; t != nil {
 		body["queue"] = "jobs" // and no expiry, of which the ledger learns only after the next turn has come
+	} else if d.order = o; o != nil {
+		body["ordering_key"] = "customer"
 	} else if rng.IntN(4) == 0 && w.leap.Load() == 0 {
 		d.expiresAt = time.Now().Add(45 * time.Second).Truncate(time.Second)
 		body["expires_at"] = d.expiresAt
@@ -127,7 +131,10 @@ func (w *world) createMessage(rng *rand.Rand) {
 		w.messages, w.names = append(w.messages, m), append(w.names, m.id, m.name)
 		for _, e := range w.endpoints {
 			if !e.deleted && !e.disabled && e.subscribes(m) {
-				w.entryAt(m, e).planned = true
+				d := w.entryAt(m, e)
+				if d.planned = true; !m.deliverAt.IsZero() {
+					d.order = nil
+				}
 			}
 		}
 	}
@@ -149,7 +156,7 @@ func (w *world) entryAt(m *message, e *endpoint) *entry {
 	if d == nil {
 		d = &entry{
 			name: m.name + "@" + e.name, id: deliveryID(m, e), body: fmt.Sprintf(`{"name":%q}`, m.name),
-			message: m, endpoint: e, date: m.date, budget: len(retrySchedule) + 1,
+			message: m, endpoint: e, order: e.order, date: m.date, budget: len(retrySchedule) + 1,
 		}
 		w.add(d)
 	}
@@ -174,6 +181,12 @@ func (w *world) createEndpoint(rng *rand.Rand) {
 	w.logf("create %s at %s", e.name, e.host.name)
 	e.id = decode[created](w, w.call("POST", app+"/endpoint", object{"url": e.host.url()}, 201)).ID
 	w.endpoints, w.names = append(w.endpoints, e), append(w.names, e.id, e.name)
+	if rng.IntN(3) == 0 {
+		w.logf("order %s", e.name)
+		w.call("PUT", e.path()+"/order", object{"ordered": true}, 204)
+		e.order = new(order)
+		e.webhooks["endpoint.updated"]++
+	}
 }
 
 func (w *world) changeEndpoint(rng *rand.Rand) {
@@ -183,10 +196,10 @@ func (w *world) changeEndpoint(rng *rand.Rand) {
 	}
 	switch n := rng.IntN(4); {
 	case n == 0 || e.disabled && rng.IntN(2) == 0:
-		e.disabled = !e.disabled
-		w.patch(e, object{"disabled": e.disabled})
+		w.setDisabled(e, !e.disabled)
 	case n == 1:
 		e.host = pick(rng, w.hosts, func(h *host) bool { return h != e.host })
+		e.health.fails = false // the new URL has not been tried
 		w.patch(e, object{"url": e.host.url()})
 	case n == 2 && e.eventTypes == nil:
 		e.eventTypes = []string{oneOf(rng, eventTypes...)}
@@ -249,6 +262,7 @@ func (w *world) resendTo(m *message, e *endpoint) {
 	w.logf("resend %s@%s", m.name, e.name)
 	path := m.path() + "/endpoint/" + e.id + "/resend"
 	switch d := w.find(m, e); {
+	case d != nil && d.mayLoseAttempt():
 	case e.deleted:
 		w.call("POST", path, nil, 404)
 	case e.disabled, m.expunged, d != nil && d.resends == maxPendingResends:
@@ -311,7 +325,7 @@ func (w *world) expungeMessage(m *message) {
 func (w *world) raceRecord(rng *rand.Rand) {
 	r := pick(rng, w.inFlight, func(r *request) bool {
 		d := r.entry
-		return d.message != nil && !d.endpoint.deleted && (d.resends == 0 || r.result.manual && d.resends == 1 && !d.planned) &&
+		return d.message != nil && d.endpoint.order == nil && !d.endpoint.deleted && (d.resends == 0 || r.result.manual && d.resends == 1 && !d.planned) &&
 			time.Since(cmp.Or(d.endpoint.failingSince, time.Now())) < disableAfter
 	})
 	if r == nil {
@@ -350,11 +364,11 @@ func (w *world) stopServer() {
 }
 
 // cutPower keeps the synced data and a random part of the rest. The attempts in flight are lost,
-// even one whose response has just arrived. In the queue, that one would be recorded immediately.
+// even one whose response has just arrived. In the queue or an order, that one would be recorded immediately.
 func (w *world) cutPower(rng *rand.Rand) {
 	kept := oneOf(rng, 0, 50, 100)
 	w.logf("power cut that keeps %d%% of the unsynced data", kept)
-	if len(w.inFlight) > 0 && w.inFlight[0].result.succeeded() && w.inFlight[0].entry.turn == nil {
+	if len(w.inFlight) > 0 && w.inFlight[0].result.succeeded() && w.inFlight[0].entry.turn == nil && w.inFlight[0].entry.order == nil {
 		w.inFlight[0].entry.everSucceeded = true
 		w.inFlight[0].response <- w.inFlight[0].behavior
 		synctest.Wait()
@@ -362,6 +376,12 @@ func (w *world) cutPower(rng *rand.Rand) {
 	w.fs = w.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: kept, RNG: rng})
 	for _, r := range w.inFlight {
 		r.entry.inFlight = nil
+	}
+	for _, h := range w.hosts {
+		h.health.forget()
+	}
+	for _, e := range w.endpoints {
+		e.health.fails = false
 	}
 	s := w.server
 	w.server, w.inFlight = nil, nil

@@ -4,7 +4,9 @@
 // An engine and the API's handlers run under testing/synctest, on a file system in memory. A random
 // script acts as the users, the receivers and the machine. A ledger predicts the status and the
 // attempts of each delivery from the script and from the requests that the receivers get. After
-// each step, every view is compared with the ledger.
+// each step, every view is compared with the ledger. So is the list of conditions: its verdict must
+// be clean exactly when the ledger has no work that needs a person. Whatever else is pending must
+// arrive by itself once the receivers work.
 //
 // The ledger does not predict when an attempt starts, which is the scheduler's choice. So the
 // jitter of retries cannot fail a run, but a seed does not always repeat one. A failure therefore

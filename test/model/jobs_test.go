@@ -54,6 +54,9 @@ func (w *world) startTask(rng *rand.Rand) {
 	if e == nil || w.misdated { // a period cannot include the future
 		return
 	}
+	if e.order != nil { // the task would wait for turns, in which attempts change what it selects
+		return
+	}
 	switch rng.IntN(4) {
 	case 0:
 		w.runTask(e, "replay-missing", object{}, func(m *message, d *entry) bool {

@@ -24,9 +24,13 @@ type endpoint struct {
 	host       *host
 	eventTypes []string // nil for all
 	rate       int
+	order      *order // nil unless it is ordered
 
 	disabled, deleted, paused bool
+	disabledByServer          bool
 
+	health       health
+	firstFailure time.Time      // true time
 	failingSince time.Time      // true time of its first failure since the last success
 	overdue      bool           // it has just failed after failing for disableAfter
 	streak       period         // its failures since a success, a change or a start
@@ -73,6 +77,7 @@ type entry struct {
 
 	message  *message // nil for a send
 	endpoint *endpoint
+	order    *order // nil unless it takes turns by an ordering key
 
 	host      *host     // of a send
 	expiresAt time.Time // of a send, or zero
@@ -184,6 +189,7 @@ func (d *entry) record(a attempt) {
 	default:
 		d.finish(deadLetter)
 	}
+	d.block()
 }
 
 // finish ends the delivery. A message that has ever arrived is delivered.
@@ -204,10 +210,17 @@ func (d *entry) cancel() {
 // replay starts a new plan.
 func (d *entry) replay() {
 	d.final, d.planned, d.failures, d.requeued = "", true, 0, true
+	d.unblock()
 	if d.turn != nil {
 		d.turn.started = false
 	}
 }
 
-// resend adds a manual attempt.
-func (d *entry) resend() { d.final, d.resends, d.requeued = "", d.resends+1, true }
+// resend adds a manual attempt. A scheduled message that has ended then joins its endpoint's order.
+func (d *entry) resend() {
+	if !d.pending() {
+		d.order = d.endpoint.order
+	}
+	d.final, d.resends, d.requeued = "", d.resends+1, true
+	d.unblock()
+}

@@ -46,15 +46,16 @@ var scripts = rapid.Custom(func(t *rapid.T) script {
 
 func TestEveryDeliveryArrivesOrVisiblyFailsAndAllViewsAgree(t *testing.T) {
 	var shortest []string // journal of a failed run
+	checked := make(map[string]int)
 	defer func() {
-		if shortest != nil {
+		if t.Logf("compared with the ledger: %v", checked); shortest != nil {
 			t.Logf("the shortest failed run, with times in seconds:\n%s", strings.Join(shortest, "\n"))
 		}
 	}()
 	rapid.Check(t, func(t *rapid.T) {
 		s := scripts.Draw(t, "script")
 		rapid.SyncTest(t, func(t *rapid.T) {
-			w := &world{t: t, config: s.Config}
+			w := &world{t: t, config: s.Config, checked: checked}
 			defer func() {
 				if w.close(); t.Failed() && (shortest == nil || len(w.journal) < len(shortest)) {
 					shortest = w.journal
@@ -118,8 +119,10 @@ func (w *world) finish() {
 	for _, e := range w.endpoints {
 		if !e.deleted {
 			if e.disabled {
-				e.disabled = false
-				w.patch(e, object{"disabled": false})
+				w.setDisabled(e, false)
+			}
+			if e.blocker() != nil {
+				w.skipAt(e)
 			}
 			w.sendFailuresAgain(e)
 		}
@@ -142,9 +145,10 @@ func (w *world) finish() {
 	w.must(verifyState(w.fs))
 }
 
-// sendFailuresAgain recovers an endpoint. A recovery misses what a clock that was ahead has dated.
+// sendFailuresAgain recovers an endpoint. A recovery misses what a clock that was ahead has dated,
+// and takes time at an ordered endpoint.
 func (w *world) sendFailuresAgain(e *endpoint) {
-	if !w.misdated {
+	if !w.misdated && e.order == nil {
 		w.step(func() { w.recoverAt(e) })
 		return
 	}
@@ -155,13 +159,13 @@ func (w *world) sendFailuresAgain(e *endpoint) {
 	}
 }
 
-// drain waits until no delivery is pending.
+// drain waits until no delivery is pending, except behind a dead letter.
 func (w *world) drain() {
 	deadline := time.Now().Add(maxDrain)
 	for wait := time.Second; ; wait = min(2*wait, time.Minute) {
 		w.pass(wait)
 		w.settle()
-		i := slices.IndexFunc(w.entries, (*entry).pending)
+		i := slices.IndexFunc(w.entries, func(d *entry) bool { return d.pending() && d.blocker() == nil })
 		if i < 0 {
 			break
 		}

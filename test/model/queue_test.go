@@ -24,7 +24,7 @@ func (d *entry) inQueue() bool { return d.turn != nil && d.pending() }
 // enqueue sends several deliveries through the queue.
 func (w *world) enqueue(rng *rand.Rand) {
 	for range 1 + rng.IntN(4) {
-		w.sendWith(rng, &turn{widest: max(w.queue.parallelism, 1)})
+		w.sendWith(rng, &turn{widest: max(w.queue.parallelism, 1)}, nil)
 	}
 }
 

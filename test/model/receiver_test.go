@@ -20,6 +20,7 @@ type host struct {
 	name     string
 	behavior int           // an HTTP status, or one of the constants
 	latency  time.Duration // of its responses
+	health   health        // as the destination of sends
 }
 
 func (h *host) url() string { return "https://" + h.name + "/hook" }
@@ -33,6 +34,7 @@ type request struct {
 
 	// Set by the test when the request arrives.
 	entry      *entry
+	to         *host
 	result     attempt
 	behavior   int
 	respondAt  time.Time

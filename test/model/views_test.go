@@ -91,6 +91,7 @@ func (w *world) checkViews(all bool) {
 	w.checkSchedule()
 	w.checkPendingCount()
 	w.checkWebhooks()
+	w.checkConditions()
 }
 
 func (w *world) checkErrors(s *server) {

@@ -30,7 +30,8 @@ type world struct {
 	t       *rapid.T
 	config  config
 	journal []string
-	names   []string // pairs of an id and its name in failures
+	names   []string       // pairs of an id and its name in failures
+	checked map[string]int // how often each verdict and each required kind was compared, in all runs
 
 	fs     *vfs.MemFS
 	server *server // nil while it is stopped
@@ -48,6 +49,8 @@ type world struct {
 	entries   []*entry
 	queue     namedQueue
 	byID      map[string]*entry
+
+	orderingKey order
 
 	webhooks        map[webhook]int // operational webhooks that have arrived
 	pendingWebhooks int             // at the last check
@@ -180,6 +183,8 @@ func (w *world) receive(r *request) {
 		w.failf("%s is sent instead of ending with %q", d.name, end.cause)
 	case d.message != nil && d.endpoint.paused:
 		w.failf("%s is sent although its endpoint is paused", d.name)
+	case d.blocker() != nil:
+		w.failf("%s is sent although %s blocks its order", d.name, d.blocker().name)
 	case r.host != h.name || r.body != d.body || d.message != nil && r.messageID != d.message.id:
 		w.failf("%s: %s got %s with the id %q, want %s at %s", d.name, r.host, r.body, r.messageID, d.body, h.name)
 	case r.number != len(d.attempts)+1:
@@ -190,6 +195,7 @@ func (w *world) receive(r *request) {
 	if d.turn != nil {
 		w.checkTurn(d)
 	}
+	r.to = h
 	r.entry, r.lastChance, r.behavior, r.respondAt = d, d.isLastChance(), h.behavior, time.Now().Add(h.latency)
 	if r.behavior == picky {
 		if r.behavior = http.StatusOK; d.message != nil && d.message.eventType == eventTypes[2] {
@@ -235,13 +241,18 @@ func (w *world) respondNow() { w.respond(time.Now().Add(time.Hour)) }
 func (w *world) noteHealth(r *request) {
 	d := r.entry
 	d.everSucceeded, d.everFailed = d.everSucceeded || r.result.succeeded(), d.everFailed || !r.result.succeeded()
-	e, now := d.endpoint, time.Now()
+	e, now, h := d.endpoint, time.Now(), &r.to.health
+	if e != nil {
+		h = &e.health
+	}
+	h.note(r.result, d.pending() && !r.result.outdated && r.to == d.destination())
 	switch {
 	case e == nil:
 	case r.result.succeeded():
 		e.failingSince, e.streak = time.Time{}, period{}
 	default:
 		e.failingSince, e.streak = cmp.Or(e.failingSince, now), period{cmp.Or(e.streak.first, now), now}
+		e.firstFailure = cmp.Or(e.firstFailure, now)
 		e.overdue = e.overdue || now.Sub(e.failingSince) >= disableAfter
 	}
 }
@@ -291,9 +302,10 @@ func (w *world) noteEndings() (found bool) {
 // for long enough. It reports whether there were any.
 func (w *world) noteDisabled() (found bool) {
 	for _, e := range w.endpoints {
+		e.overdue = e.overdue || e.blocker() != nil && time.Since(e.firstFailure) >= disableAfter
 		if e.overdue && !e.deleted && !e.disabled && get[endpointView](w, e.path()).Disabled {
 			w.logf("  %s is disabled for failing", e.name)
-			e.disabled, found = true, true
+			e.disabled, e.disabledByServer, found = true, true, true
 			e.webhooks["endpoint.disabled"]++
 		}
 		e.overdue = false
