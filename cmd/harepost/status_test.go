@@ -285,6 +285,11 @@ func TestStatusChecksTheClockAndTheReadinessOfItsNode(t *testing.T) {
 	s = cannedStatus(t, map[string]string{"/readyz": `503 {"error":"not ready","detail":"no leader is known"}`, "/v1/conditions": `503 {"error":"no leader"}`})
 	s.run("status", exit.Failed, "not ready: no leader is known", "could not be read: 503", "deliveries, endpoints, destinations, dead letters")
 
+	s = cannedStatus(t, map[string]string{"/v1/session": `503 {"error":"no node leads"}`})
+	if out := s.run("status --kind backup_failing", exit.Failed, "cannot check the admin token", "Only the operator's list"); strings.Contains(out, "need a valid") {
+		t.Errorf("it blames the token:\n%s", out)
+	}
+
 	s = cannedStatus(t, map[string]string{"/v1/conditions": `500 {"error":"internal error"}`})
 	s.run("status", exit.Failed, "error    The conditions could not be read: 500")
 }

@@ -113,7 +113,7 @@ var (
 	DestinationPaused = declare(Kind{"destination_paused", Notice, Customer, false, "destination", "Paused",
 		"Its deliveries start when the destination is resumed."})
 	DestinationFailing = declare(Kind{"destination_failing", Warning, Account, false, "destination", "Destination failing",
-		"Repair the receiver; its deliveries are retried until they run out of attempts."})
+		"Repair the receiver. Pending deliveries are retried; dead letters need a replay."})
 	DestinationBehind = declare(Kind{"destination_behind", Warning, Account, false, "destination", "Falling behind",
 		"Raise its parallelism, if the receiver can handle more."})
 	DestinationLimited = declare(Kind{"destination_limited", Notice, Account, false, "destination", "Behind at its limit",

@@ -9,7 +9,7 @@ import (
 
 // The documented rules for a receiver that fails.
 const (
-	passingFailure = time.Minute      // after a success, failures raise nothing for so long
+	passingFailure = time.Minute      // failures may raise nothing for so long
 	idleFailure    = 10 * time.Minute // a destination with nothing pending is reported for so long
 	maxDeadLetters = 100              // that are counted
 )
@@ -20,6 +20,7 @@ const sameMoment = 2 * time.Millisecond
 // A health is what the ledger knows of the responses at a destination or an endpoint.
 type health struct {
 	failedAt, succeededAt time.Time
+	failsSince            time.Time // when fails became true
 	doubtedAt             time.Time // of the last success, or of a response that the server may not count
 
 	mayFail bool // the last response that the server counts may be a failure
@@ -33,6 +34,9 @@ func (h *health) note(a attempt, counts bool) {
 	if a.succeeded() || !counts {
 		h.doubtedAt = now
 	}
+	if !h.fails {
+		h.failsSince = now
+	}
 	h.fails = now.Sub(h.doubtedAt) > sameMoment
 	isLast := now.Sub(h.failedAt) > sameMoment
 	if a.succeeded() {
@@ -45,9 +49,9 @@ func (h *health) note(a attempt, counts bool) {
 // forget notes a power cut, which loses up to a minute of the statistics.
 func (h *health) forget() { h.fails, h.mayFail = false, !h.failedAt.IsZero() }
 
-// isLasting reports whether the failures are more than those of a receiver that also succeeds.
+// isLasting reports whether the failures are more than those of a healthy receiver.
 func (h *health) isLasting() bool {
-	return h.fails && time.Since(h.succeededAt) > passingFailure+time.Second
+	return h.fails && time.Since(h.failsSince) > passingFailure+time.Second
 }
 
 // An expectation is the ledger's list of conditions, each as its severity, kind and subject.

@@ -18,11 +18,18 @@ import (
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/phrase"
+	"github.com/harepost/harepost/scheduler"
 )
 
-// passingFailure is how long after a success failures raise no condition. A busy receiver fails
-// single attempts.
+// passingFailure is how long failures raise no condition, because a healthy receiver fails single attempts.
 const passingFailure = time.Minute
+
+// mayPass reports whether a failing endpoint has just had a success, or an early retry may mend its first failure.
+func mayPass(h *customer.Health, now time.Time) bool {
+	end := h.FailingSince.Add(passingFailure)
+	return now.Sub(h.LastSuccess) < passingFailure ||
+		now.Before(end) && h.Waiting > 0 && h.NextAttempt.Before(end) && h.WaitingFor != scheduler.BreakerOpen.String()
+}
 
 // ReportEndpoints is the condition.Reporter of endpoints, including those for operational webhooks.
 func (s *Service) ReportEndpoints(sv *condition.Survey) error {
@@ -77,7 +84,7 @@ func (s *Service) reportEndpoint(sv *condition.Survey, a account.ID, ep *fanout.
 	if mayFail || disabled || setting.Paused {
 		h, err = s.presentHealth(a, ep)
 	}
-	failing := h.State == customer.Failing && sv.Now.Sub(h.LastSuccess) >= passingFailure
+	failing := h.State == customer.Failing && !mayPass(&h, sv.Now)
 	dropped, filterErr := s.countFiltered(a, ep)
 	if err = errors.Join(err, filterErr); err != nil || !(h.Blocked || failing || disabled || setting.Paused || expires || dropped.count > 0) {
 		return err

@@ -18,7 +18,8 @@ import (
 )
 
 const (
-	// passingFailure is how long a destination may fail after a success. A busy receiver fails single attempts.
+	// passingFailure is how long a destination may fail after a success, or while early retries
+	// may mend its first failure. A healthy receiver fails single attempts.
 	passingFailure = stats.SuccessMemory
 
 	// idleFailure is how long a destination counts as failing without a retry that is pending.
@@ -182,7 +183,9 @@ func lastingStreak(f *stats.FailingLane, hasPending, isBroken bool, now int64, i
 			longest = &s.Streak
 		}
 	}
-	isWhole = isActive && f.Whole.First != 0 && isCurrent(&f.Whole) && (isBroken || !within(f.LastSuccess, passingFailure))
+	mayPass := within(f.LastSuccess, passingFailure) ||
+		hasPending && within(f.Whole.First, passingFailure) && f.Whole.RetryAt != 0 && f.Whole.RetryAt-f.Whole.First < passingFailure.Milliseconds()
+	isWhole = isActive && f.Whole.First != 0 && isCurrent(&f.Whole) && (isBroken || !mayPass)
 	if isWhole && (longest == nil || f.Whole.First < longest.First) {
 		longest = &f.Whole
 	}

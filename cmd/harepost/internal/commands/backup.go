@@ -59,6 +59,9 @@ func (c *BackupCmd) Run(sh *terminal.Shell) error {
 	case err == nil && !c.Force:
 		return exit.Usagef("%s already exists: choose another name, or use --force to replace it", c.File)
 	}
+	if c.File == "now" {
+		fmt.Fprintln(sh.Err, "warning: this writes the file ./now; to back up into the server's --backup-to, use --now")
+	}
 	began := time.Now()
 	summary, err := c.save(sh)
 	if err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/tracing"
 )
 
@@ -175,6 +176,10 @@ func printDelivery(sh *terminal.Shell, api *remote.Session, d client.Delivery) e
 		}
 	}
 	fmt.Fprintln(sh.Out)
+	if d.WaitingFor == "order" && d.OrderingKey != "" {
+		list := "harepost deliveries list --ordering-key=" + phrase.Word(d.OrderingKey) + remote.AccountFlags{AccountID: d.AccountID}.AccountFlag()
+		fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("to see what it waits for:"), terminal.Printable(list))
+	}
 	printCallbacks(sh, api, &d)
 	if d.ScheduleID != "" {
 		fmt.Fprintf(sh.Out, "%s %s%s %s\n", p.Dim("schedule"), terminal.Printable(d.ScheduleID), p.Dim(", planned for"), terminal.TimeText(&d.PlannedAt))

@@ -181,7 +181,11 @@ func (s *survey) printEntries(w io.Writer) {
 	if len(s.entries) > 0 && s.Verdict == condition.Notice {
 		fmt.Fprintln(w)
 	}
-	if s.kind != "" && s.hasList && !s.shows(s.kind) {
+	switch k := condition.Find(s.kind); {
+	case s.kind == "" || s.shows(s.kind):
+	case k != nil && k.Audience == condition.OperatorOnly && !s.isOperator:
+		fmt.Fprintf(w, "Only the operator's list has the kind %s: set HAREPOST_ADMIN_TOKEN.\n", k.Name)
+	case s.hasList:
 		fmt.Fprintf(w, "The list has no condition of the kind %s.\n", terminal.Printable(s.kind))
 	}
 	switch isComplete := len(s.Unchecked) == 0; {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"time"
 
@@ -112,6 +113,9 @@ func (s *survey) addCredential(c credential, dial func() (*remote.Session, error
 	refused, ok := errors.AsType[*client.Error](err)
 	s.isHarepost = s.isHarepost || err == nil || ok && refused.RequestID != ""
 	switch {
+	case ok && refused.Status == http.StatusServiceUnavailable:
+		s.isUnavailable = true
+		s.addError("credential", "", "The server cannot check the %s from %s now: %v", c.label(), c.Source, err)
 	case err != nil:
 		c.Refused = errors.Is(err, client.ErrUnauthorized) || errors.Is(err, client.ErrForbidden)
 		s.addError("credential", "", "The %s from %s: %v", c.label(), c.Source, s.flags.Explain(err))

@@ -29,11 +29,12 @@ type survey struct {
 	entries []entry
 	reasons []string // why something is unchecked, and what to do
 
-	ready      readiness // of the node at --url
-	isHarepost bool      // a response has shown it
-	hasList    bool      // the server has listed its conditions
-	hasTotals  bool      // the metric has stood in for the list, with the leader's kinds
-	listFailed bool      // the server could not list them, and the report says so
+	ready         readiness // of the node at --url
+	isHarepost    bool      // a response has shown it
+	hasList       bool      // the server has listed its conditions
+	hasTotals     bool      // the metric has stood in for the list, with the leader's kinds
+	listFailed    bool      // the server could not list them, and the report says so
+	isUnavailable bool      // the server could not check a credential, as without a leader
 
 	// The credential that sees most. api is nil without a valid one.
 	api        *remote.Session
@@ -63,7 +64,7 @@ func (s *survey) run(parsed *kong.Context) error {
 	if s.api != nil {
 		defer s.api.CloseIdleConnections()
 		s.askServer()
-	} else {
+	} else if !s.isUnavailable {
 		s.reasons = append(s.reasons, "these need a valid API key in HAREPOST_API_KEY, or a token in HAREPOST_ADMIN_TOKEN")
 	}
 	if s.ctx.Err() != nil {
