@@ -235,15 +235,17 @@ func TestFailureAtAReplacedTargetDoesNotCountForTheNewOne(t *testing.T) {
 }
 
 func TestFirstFailureIsNoConditionWhileAnEarlyRetryMayMendIt(t *testing.T) {
-	withClinic(t, func(o *Options) { o.FanOut.RetrySchedule = []time.Duration{20 * time.Second, time.Hour} }, func(c *clinic) {
+	withClinic(t, nil, func(c *clinic) {
+		c.opts.FanOut.RetrySchedule = []time.Duration{20 * time.Second, time.Hour}
+		c.restart()
 		c.addEndpoint(fanout.Endpoint{Target: targetOf(c.t, clinicHost+"/")})
 		c.reply("/", replyUnavailable)
 		c.create("{}")
 		c.send("/", 1, func(s *Send) {
 			s.Policy.MaxAttempts, s.Policy.BaseDelay, s.Policy.MaxDelay = 9, 25*time.Second, 25*time.Second
 		})
-		c.watch(10*time.Second, true)
-		letPass(55 * time.Second)
+		c.want()
+		letPass(time.Minute)
 		c.want("destination_failing", "endpoint_failing")
 	})
 }

@@ -58,6 +58,19 @@ func (s *shop) failInOrder(box *postbox, n, dead int, change func(int, *Send)) {
 
 func withoutBreaker(o *Options) { o.BreakerFailures = 1 << 20 }
 
+func TestResendThatJoinsAnOrderKeepsTheURLsOfEarlierAttempts(t *testing.T) {
+	t.Parallel()
+	old, moved, s := newPostbox(t, 200), newPostbox(t, 200), newShop(t, nil)
+	ep := s.addEndpoint(fanout.Endpoint{Target: old.target})
+	msg := s.create("{}")
+	s.awaitStatus(msg, ep, StatusDelivered)
+	s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.Target, ep.Ordered = moved.target, true })
+	s.resend(msg, ep)
+	if a := s.awaitAttempts(msg, ep, 2).Attempts; a[0].URL != old.target.URL || a[1].URL != moved.target.URL {
+		t.Errorf("the attempts went to %s and %s, want %s and %s", a[0].URL, a[1].URL, old.target.URL, moved.target.URL)
+	}
+}
+
 func TestBulkReplayOfSendsGoesOldestFirst(t *testing.T) {
 	t.Parallel()
 	const dead = 2*jobs.MaxStepDeliveries + 2

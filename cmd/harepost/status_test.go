@@ -75,6 +75,20 @@ func TestStatusShowsOperatorEveryAccountsTroubleWithCommandsThatWork(t *testing.
 	}
 }
 
+func TestWaitingSendPointsToItsOrder(t *testing.T) {
+	s := openShop(t)
+	first := s.id("send " + s.targetURL + " --ordering-key cart --delay 1h")
+	const list = "deliveries list --ordering-key=cart"
+	s.run("deliveries get "+s.id("send "+s.targetURL+" --ordering-key cart"), exit.OK, "harepost "+list)
+	s.run(list, exit.OK, first)
+}
+
+func TestBackupIntoAFileNamedNowPointsToTheFlag(t *testing.T) {
+	s := openShop(t)
+	t.Chdir(t.TempDir())
+	s.run("backup now", exit.OK, "use --now")
+}
+
 // A stage is a server whose conditions the test raises. HAREPOST_ADMIN_TOKEN is its only credential.
 type stage struct {
 	*shop
@@ -251,9 +265,9 @@ func TestStatusSaysWhatAnOldServerDoesNotShow(t *testing.T) {
 
 	for route, errors := range map[string]map[string]string{
 		"/v1/stats": {
-			`{"cluster":{"node_id":"n1","nodes":[{"node_id":"n2","reachable":false}]}}`: "Node n2 does not respond",
-			`{"disk":{"full":true}}`:               "The disk is full",
-			`{"backups":{"overdue_seconds":7201}}`: "two hours late",
+			`{"pending":0,"totals":{},"cluster":{"node_id":"n1","nodes":[{"node_id":"n2","reachable":false}]}}`: "Node n2 does not respond",
+			`{"pending":0,"totals":{},"disk":{"full":true}}`:                                                    "The disk is full",
+			`{"pending":0,"totals":{},"backups":{"overdue_seconds":7201}}`:                                      "two hours late",
 		},
 		"/metrics": {"#\nharepost_clock_leap_seconds -90\n": "has leapt", "#\nharepost_state_damaged_files 1\n": "damaged files"},
 	} {

@@ -63,7 +63,9 @@ func (ap *applier) redeliver(b *writeBatch, c *command.Control, record []byte, b
 	if !pending {
 		w.Resends.Waiting, w.Resends.HasPlan = 0, false
 		b.pending++
-		ap.restartOrdered(&w, &rec, next.Due)
+		if err := ap.restartOrdered(&w, &rec, next.Due); err != nil {
+			return fmt.Errorf("resend %s: %w", rec.ID, err)
+		}
 	} else if next.Due = min(next.Due, was.Due); w.Resends.Waiting == 0 {
 		w.Resends.HasPlan, w.Resends.Plan = true, was.Due
 	}
@@ -94,14 +96,37 @@ func (ap *applier) redeliver(b *writeBatch, c *command.Control, record []byte, b
 
 // restartOrdered prepares the row of a finished delivery for a resend, if either is ordered. A row
 // that has a number keeps it, so the resend goes before the later messages that still wait.
-func (ap *applier) restartOrdered(w *delivery.Row, resend *delivery.Record, due int64) {
+func (ap *applier) restartOrdered(w *delivery.Row, resend *delivery.Record, due int64) error {
 	if w.OrderNumber == 0 && resend.OrderingKey != "" {
+		if err := keepAttemptURLs(w, resend.Target.URL); err != nil {
+			return err
+		}
 		ap.ordered++
 		w.OrderNumber, w.Record = ap.ordered, delivery.AppendRecord(nil, resend)
 	}
 	if w.OrderNumber != 0 { // as after a replay, the order then has the attempt's due time
 		w.Replayed, w.Base, w.ReplayDue, w.Resends.Made = true, w.Count, due, 0
 	}
+	return nil
+}
+
+// keepAttemptURLs writes their URL into a row's attempts, before its record gets another one.
+func keepAttemptURLs(w *delivery.Row, nextURL string) error {
+	if len(w.Attempts) == 0 {
+		return nil
+	}
+	d, err := delivery.View(delivery.Delivered, w)
+	if err != nil {
+		return err
+	}
+	w.Attempts = nil
+	for _, a := range d.Attempts {
+		if a.URL == nextURL {
+			a.URL = ""
+		}
+		w.Attempts = delivery.AppendAttempt(w.Attempts, &a)
+	}
+	return nil
 }
 
 // takeForResend removes the delivery of rec from wherever it is, and sets w to its row. w stays as

@@ -88,10 +88,10 @@ func TestObjectsOnlyShrinkWhileStorageIsFull(t *testing.T) {
 	wantErr(t, f.notes().Delete(t.Context(), f.a, "a"), fanout.ErrNotFound)
 }
 
-// A previousLog belongs to a cluster with a node that lacks the newest protocol.
+// A previousLog belongs to a cluster with a node of release 0.2.0.
 type previousLog struct{ core.Log }
 
-func (previousLog) OldestProtocol() (int, string) { return protocol.Newest - 1, "n2" }
+func (previousLog) OldestProtocol() (int, string) { return protocol.Records, "n2" }
 
 func TestNewKindWaitsForItsProtocolAndPutsItIntoEffect(t *testing.T) {
 	f := newFixture(t)
