@@ -224,7 +224,7 @@ func TestNextLeaderHasTheSameFailingDestination(t *testing.T) {
 func TestFailureAtAReplacedTargetDoesNotCountForTheNewOne(t *testing.T) {
 	withClinic(t, nil, func(c *clinic) {
 		c.reply("/old", func(res *transport.Result) {
-			time.Sleep(5 * time.Second)
+			replyAfter(5 * time.Second)(res)
 			replyUnavailable(res)
 		})
 		id := c.send("/old", 1, nil)
@@ -374,7 +374,7 @@ func TestWorkThatDoesNotMoveIsOverdue(t *testing.T) {
 
 func TestAttemptThatOutlastsItsTimeoutIsOverdue(t *testing.T) {
 	withClinic(t, nil, func(c *clinic) {
-		c.reply("/", func(*transport.Result) { time.Sleep(time.Hour) })
+		c.reply("/", replyAfter(time.Hour))
 		c.send("/", 1, func(s *Send) { s.Policy.Timeout = 30 * time.Minute })
 		c.watch(30*time.Minute, true)
 		c.watch(overdueTime, false)
@@ -405,7 +405,7 @@ func TestOverdueCoversEndpointsUnlessTheyFail(t *testing.T) {
 }
 
 func TestWorkThatIsMeantToWaitIsNotOverdue(t *testing.T) {
-	slowly := func(*transport.Result) { time.Sleep(4 * time.Minute) }
+	slowly := replyAfter(4 * time.Minute)
 	for name, prepare := range map[string]func(*clinic) (change func(*Send)){
 		"rate":        func(c *clinic) func(*Send) { c.configure("", DestinationChange{Rate: new(0.003)}); return nil },
 		"rate of URL": func(c *clinic) func(*Send) { c.configure("/", DestinationChange{Rate: new(0.003)}); return nil },
@@ -455,7 +455,7 @@ func TestOldBacklogIsOverdueOnlyIfItLosesGround(t *testing.T) {
 	for name, arrivals := range map[string]int{"draining": 0, "growing": 6} {
 		t.Run(name, func(t *testing.T) {
 			withClinic(t, func(o *Options) { o.MaxInFlight, o.MaxLongInFlight = 1, 1 }, func(c *clinic) {
-				c.reply("/", func(*transport.Result) { time.Sleep(20 * time.Second) })
+				c.reply("/", replyAfter(20*time.Second))
 				c.send("/", 60, func(s *Send) { s.NotBefore = time.Now().Add(time.Minute) })
 				c.check(c.e.Close())
 				letPass(time.Hour)

@@ -44,6 +44,11 @@ func (s *outageShop) Do(req *transport.Request, res *transport.Result) {
 	}
 }
 
+// replyAfter returns the reply of a slow receiver, for use in simulate.
+func replyAfter(d time.Duration) func(*transport.Result) {
+	return func(*transport.Result) { time.Sleep(d) }
+}
+
 func (s *outageShop) Write(line []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -43,7 +43,7 @@ func replayAtBlockedEndpoint(org svixuser.Resource) (arrived []int) {
 func TestUpgradeKeepsOrdersAndDeletesQueues(t *testing.T) {
 	t.Parallel()
 	old, current := harnesstest.Released(t, "0.3.0"), harnesstest.Program(t)
-	c := startCluster(t, old, svixuser.Retries("none"))
+	c := startCluster(t, old, "--dev", svixuser.Retries("none"))
 	org := c.org(c.Nodes[0])
 	account, err := c.Nodes[0].CreateAccount(cmdtest.Context(t), "shop")
 	must.NoError(t, err)
