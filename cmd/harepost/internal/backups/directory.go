@@ -50,6 +50,9 @@ func (d directory) put(_ context.Context, name string, size int64, write func(io
 	if err := datadir.MakeDir(dir); err != nil && !errors.Is(err, fs.ErrExist) {
 		return datadir.ExplainDenied(err)
 	}
+	if err := checkAbsent(final); err != nil {
+		return err
+	}
 	if err := checkSpace(dir, size); err != nil {
 		return err
 	}
@@ -61,7 +64,7 @@ func (d directory) put(_ context.Context, name string, size int64, write func(io
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(f.Name(), final)
+		err = renameExclusive(f.Name(), final, os.Link)
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
@@ -73,13 +76,50 @@ func (d directory) put(_ context.Context, name string, size int64, write func(io
 	return datadir.SyncDir(dir)
 }
 
+// checkAbsent returns an error that wraps fs.ErrExist if the file exists.
+func checkAbsent(name string) error {
+	_, err := os.Lstat(name)
+	if err == nil {
+		return fs.ErrExist
+	} else if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return datadir.ExplainDenied(err)
+}
+
+// renameExclusive renames a file unless the new name exists. That is atomic only with hard links,
+// which SMB and FUSE often lack.
+func renameExclusive(from, to string, link func(from, to string) error) error {
+	if err := link(from, to); err == nil || isSameFile(from, to) { // NFS may repeat a link that has succeeded
+		_ = os.Remove(from) // removeUnfinished tries again
+		return nil
+	} else if errors.Is(err, fs.ErrExist) {
+		return fs.ErrExist
+	}
+	if err := checkAbsent(to); err != nil {
+		return err
+	}
+	return os.Rename(from, to)
+}
+
+func isSameFile(a, b string) bool {
+	infoA, errA := os.Lstat(a)
+	infoB, errB := os.Lstat(b)
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
+}
+
 // checkSpace returns an error if size bytes would nearly fill the disk of dir.
 func checkSpace(dir string, size int64) error {
-	if free, spare, known := datadir.Space(dir); known && size > 0 && free < size+spare {
-		return fmt.Errorf("%s has %s free, but the backup takes %s and must leave %s: free some space, and keep fewer backups", dir,
-			terminal.BytesText(free), terminal.BytesText(size), terminal.BytesText(spare))
+	free, spare, known := datadir.Space(dir)
+	if !known || free >= size+spare {
+		return nil
 	}
-	return nil
+	need := "backups"
+	if size > 0 {
+		need = "the backup takes " + terminal.BytesText(size) + " and"
+	}
+	return fmt.Errorf("%s has %s free, but %s must leave %s: free some space, and keep fewer backups", dir,
+		terminal.BytesText(free), need, terminal.BytesText(spare))
 }
 
 func (d directory) open(_ context.Context, name string) (io.ReadCloser, error) {
@@ -100,3 +140,20 @@ func (d directory) removeUnfinished(ctx context.Context, folder string) error {
 	}
 	return err
 }
+
+func (directory) removeVersions(context.Context, string) error { return nil }
+
+func (directory) retainsDeleted(context.Context) (string, error) { return "", nil }
+
+func (d directory) splitLast() (Target, string) {
+	dir := filepath.Clean(string(d))
+	if last := filepath.Base(dir); last == "." || last == ".." {
+		if whole, err := filepath.Abs(dir); err == nil {
+			dir = whole
+		}
+	}
+	_, name := filepath.Split(dir)
+	return directory(filepath.Dir(dir)), name
+}
+
+func (directory) close() {}

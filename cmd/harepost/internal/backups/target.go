@@ -10,6 +10,7 @@ import (
 )
 
 // A Target is a place for backups. Its names are relative to it, and have slashes.
+// Several goroutines may use it concurrently.
 type Target interface {
 	// Locate returns the path or URL of a file or folder, or of the target for "". It has no secret.
 	Locate(name string) string
@@ -17,18 +18,37 @@ type Target interface {
 	// list returns the files and folders that are directly in folder, and begin with prefix.
 	list(ctx context.Context, folder, prefix string) ([]file, error)
 
-	// put stores what write writes, which is about size bytes. The file appears only when it is whole.
+	// put stores what write writes, which is about size bytes; 0 stands for a small file. The file appears
+	// only when it is whole. If the name exists, the error wraps fs.ErrExist and the old file stays.
 	put(ctx context.Context, name string, size int64, write func(io.Writer) error) error
 
-	// open reads a file. Its errors never look like a truncated file.
+	// open reads a file. Its errors never look like a truncated file, and wrap fs.ErrNotExist for a missing one.
 	open(ctx context.Context, name string) (io.ReadCloser, error)
 
-	// remove deletes a file, if it exists.
+	// remove deletes a file or an empty folder, if it exists.
 	remove(ctx context.Context, name string) error
 
-	// removeUnfinished frees the space of puts into folder that a crash has ended.
+	// removeUnfinished frees the space of puts directly into folder that a crash has ended.
 	removeUnfinished(ctx context.Context, folder string) error
+
+	// removeVersions deletes the versions that earlier deletions have left directly in folder.
+	// It does nothing without DeleteVersions.
+	removeVersions(ctx context.Context, folder string) error
+
+	// retainsDeleted returns sentences for the operator if removed files stay in the target, or "".
+	// It is cheap to call. With an error, the advice is still the best that is known.
+	retainsDeleted(ctx context.Context) (advice string, err error)
+
+	// splitLast implements parentOf.
+	splitLast() (parent Target, name string)
+
+	// close drops idle connections. The target stays usable.
+	close()
 }
+
+// parentOf returns the target one level up, and the name of t in it. At a root, that is t and "".
+// The two share their connections, so closing either is enough.
+func parentOf(t Target) (parent Target, name string) { return t.splitLast() }
 
 // A file is an item of a listing.
 type file struct {

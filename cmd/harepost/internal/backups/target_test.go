@@ -28,7 +28,7 @@ func TestParseTargetReadsURLsAndExplainsMistakes(t *testing.T) {
 		"s3://bucket?endpoint=http://k:hunter2@h": "must not have credentials",
 		"s3://bucket?endpoint=http://h%23hunter2": "a query or a fragment",
 		"s3://bucket?endpoint=http://h?k=hunter2": "a query or a fragment",
-		"s3://bucket?endpoint=http://h/path":      "without a path",
+		"s3://bucket?endpoint=http://h/bucket/":   "remove /bucket from it",
 		"s3://bucket?region=a#hunter2":            "malformed",
 		"s3://bucket?region=a&region=b":           "region twice",
 		"s3://bucket/" + strings.Repeat("x", 800): "the limit is 800",

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"context"
 	"crypto/md5"
+	"crypto/rand"
 	"encoding/base64"
 	"fmt"
 	"io"
+	"io/fs"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -21,22 +23,21 @@ const abortTimeout = time.Second
 // put makes the requests of a multipart upload itself. The library's PutObject would need a pipe and a
 // goroutine, and does not take an unknown length on Google's servers.
 func (b *bucket) put(ctx context.Context, name string, size int64, write func(io.Writer) error) error {
-	s, err := b.connect(ctx)
-	if err != nil {
-		return err
-	}
-	defer s.close()
-	u := &upload{ctx: ctx, session: s, bucket: b, key: b.key(name), partBytes: int(max(minPartBytes, size/plannedParts))}
+	u := &upload{ctx: ctx, bucket: b, key: b.key(name), token: rand.Text(), partBytes: int(max(minPartBytes, size/plannedParts))}
 	if size > 0 {
-		u.part = make([]byte, 0, u.partBytes)
+		if err := b.do(ctx, u.checkAbsent); err != nil { // before hours of work
+			return err
+		}
+		u.part = make([]byte, 0, min(size, int64(u.partBytes)))
 	}
-	if err = write(u); err == nil {
-		err = b.explain(u.finish())
+	err := write(u)
+	if err == nil {
+		err = b.do(ctx, u.finish)
 	}
 	if err != nil && u.id != "" {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
 		defer cancel()
-		_ = s.AbortMultipartUpload(ctx, b.name, u.key, u.id) // removeUnfinished tries again
+		_ = b.do(ctx, func(s *session) error { return s.AbortMultipartUpload(ctx, b.name, u.key, u.id) }) // removeUnfinished tries again
 	}
 	return err
 }
@@ -44,9 +45,9 @@ func (b *bucket) put(ctx context.Context, name string, size int64, write func(io
 // An upload writes one object.
 type upload struct {
 	ctx       context.Context
-	session   *session
 	bucket    *bucket
 	key       string
+	token     string // stored with the object, to tell it from another writer's
 	partBytes int
 
 	part []byte // not yet sent
@@ -57,8 +58,8 @@ type upload struct {
 func (u *upload) Write(p []byte) (written int, _ error) {
 	for written < len(p) {
 		if len(u.part) == u.partBytes {
-			if err := u.sendPart(); err != nil {
-				return written, u.bucket.explain(err)
+			if err := u.bucket.do(u.ctx, u.sendPart); err != nil {
+				return written, err
 			}
 		}
 		n := min(len(p)-written, u.partBytes-len(u.part))
@@ -73,38 +74,59 @@ func (u *upload) contentMD5() string {
 	return base64.StdEncoding.EncodeToString(sum[:])
 }
 
-func (u *upload) sendPart() (err error) {
+// options returns the headers of the request that begins the object.
+func (u *upload) options() minio.PutObjectOptions {
+	return minio.PutObjectOptions{
+		UserMetadata: map[string]string{tokenMetadata: u.token}, ServerSideEncryption: u.bucket.encryption, DisableContentSha256: true,
+	}
+}
+
+func (u *upload) sendPart(s *session) (err error) {
 	if u.id == "" {
-		if u.id, err = u.session.NewMultipartUpload(u.ctx, u.bucket.name, u.key, minio.PutObjectOptions{}); err != nil {
-			return err
+		if u.id, err = s.NewMultipartUpload(u.ctx, u.bucket.name, u.key, u.options()); err != nil {
+			return putError{err}
 		}
 	}
 	number := len(u.sent) + 1
-	part, err := u.session.PutObjectPart(u.ctx, u.bucket.name, u.key, u.id, number, bytes.NewReader(u.part), int64(len(u.part)),
+	part, err := s.PutObjectPart(u.ctx, u.bucket.name, u.key, u.id, number, bytes.NewReader(u.part), int64(len(u.part)),
 		minio.PutObjectPartOptions{Md5Base64: u.contentMD5(), DisableContentSha256: true})
+	if err != nil {
+		return putError{err}
+	}
 	u.sent, u.part = append(u.sent, minio.CompletePart{PartNumber: number, ETag: part.ETag}), u.part[:0]
-	return err
+	return nil
 }
 
-// finish sends the rest, which makes the object appear.
-func (u *upload) finish() (err error) {
+// finish sends the rest, and makes the object appear.
+func (u *upload) finish(s *session) error {
+	if u.id != "" {
+		if err := u.sendPart(s); err != nil {
+			return err
+		}
+	}
+	return u.commitExclusive(s)
+}
+
+// commit makes the request after which the object exists.
+func (u *upload) commit(s *session, isConditional bool) (err error) {
+	var o minio.PutObjectOptions
 	if u.id == "" {
-		_, err = u.session.PutObject(u.ctx, u.bucket.name, u.key, bytes.NewReader(u.part), int64(len(u.part)), u.contentMD5(), "",
-			minio.PutObjectOptions{DisableContentSha256: true})
-	} else if err = u.sendPart(); err == nil {
-		_, err = u.session.CompleteMultipartUpload(u.ctx, u.bucket.name, u.key, u.id, u.sent, minio.PutObjectOptions{})
+		o = u.options()
+	}
+	if isConditional {
+		o.SetMatchETagExcept("*")
+	}
+	if u.id == "" {
+		_, err = s.PutObject(u.ctx, u.bucket.name, u.key, bytes.NewReader(u.part), int64(len(u.part)), u.contentMD5(), "", o)
+	} else {
+		_, err = s.CompleteMultipartUpload(u.ctx, u.bucket.name, u.key, u.id, u.sent, o)
 	}
 	return err
 }
 
 func (b *bucket) open(ctx context.Context, name string) (io.ReadCloser, error) {
-	s, err := b.connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	d := &download{ctx: ctx, session: s, bucket: b, key: b.key(name)}
-	if err := d.request(); err != nil {
-		s.close()
+	d := &download{ctx: ctx, bucket: b, key: b.key(name)}
+	if err := b.do(ctx, d.request); err != nil {
 		return nil, err
 	}
 	return d, nil
@@ -112,30 +134,32 @@ func (b *bucket) open(ctx context.Context, name string) (io.ReadCloser, error) {
 
 // A download reads one object, and resumes if its connection is lost.
 type download struct {
-	ctx     context.Context
-	session *session
-	bucket  *bucket
-	key     string
+	ctx    context.Context
+	bucket *bucket
+	key    string
 
-	body   io.ReadCloser
-	etag   string
-	size   int64
-	offset int64
-	losses int // of connections, since the last byte
+	session *session // of body
+	body    io.ReadCloser
+	etag    string
+	size    int64
+	offset  int64
+	losses  int // of connections, since the last byte
 }
 
 // request asks for the rest of the object.
-func (d *download) request() error {
+func (d *download) request(s *session) error {
 	var o minio.GetObjectOptions
 	if d.offset > 0 {
 		o.Set("Range", fmt.Sprintf("bytes=%d-", d.offset))
 		o.Set("If-Match", `"`+d.etag+`"`)
 	}
-	body, info, _, err := d.session.GetObject(d.ctx, d.bucket.name, d.key, o)
+	body, info, _, err := s.GetObject(d.ctx, d.bucket.name, d.key, o)
 	if err == nil {
-		d.body, d.etag, d.size = body, info.ETag, max(d.size, info.Size)
+		d.session, d.body, d.etag, d.size = s, body, info.ETag, max(d.size, info.Size)
+	} else if isMissing, _ := s.isMissing(d.ctx, d.key, err); isMissing {
+		return fs.ErrNotExist
 	}
-	return d.bucket.explain(err)
+	return err
 }
 
 // Size returns the size of the object, or 0 if the server has not sent it.
@@ -154,14 +178,14 @@ func (d *download) Read(p []byte) (int, error) {
 		if d.losses++; d.losses >= requestTries || d.ctx.Err() != nil {
 			return 0, fmt.Errorf("the download ended after %d bytes: %w", d.offset, d.bucket.explain(err))
 		}
-		_ = d.body.Close() // it has failed already
-		if err := d.request(); err != nil {
+		_ = d.Close() // it has failed already
+		if err := d.bucket.do(d.ctx, d.request); err != nil {
 			return 0, err
 		}
 	}
 }
 
 func (d *download) Close() error {
-	defer d.session.close()
+	defer d.session.release()
 	return d.body.Close()
 }
