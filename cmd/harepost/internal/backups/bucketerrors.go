@@ -97,7 +97,12 @@ func isMalformed(err error) bool {
 
 // isRefused reports whether the service or the credentials do not allow a request, so that a retry is useless.
 func isRefused(err error) bool {
-	status := minio.ToErrorResponse(err).StatusCode
+	refusal := minio.ToErrorResponse(err)
+	switch refusal.Code {
+	case minio.InvalidAccessKeyID, minio.SignatureDoesNotMatch, "InvalidToken", "RequestTimeTooSkewed", minio.NoSuchBucket:
+		return false // every request fails, until the operator mends that
+	}
+	status := refusal.StatusCode
 	return isUnsupported(err) || isMalformed(err) ||
 		status == http.StatusUnauthorized || status == http.StatusForbidden || status == http.StatusNotFound
 }

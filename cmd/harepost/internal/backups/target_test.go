@@ -1,7 +1,11 @@
 package backups
 
 import (
+	"errors"
 	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -29,9 +33,16 @@ func TestParseTargetReadsURLsAndExplainsMistakes(t *testing.T) {
 		"s3://bucket?endpoint=http://h%23hunter2": "a query or a fragment",
 		"s3://bucket?endpoint=http://h?k=hunter2": "a query or a fragment",
 		"s3://bucket?endpoint=http://h/bucket/":   "remove /bucket from it",
+		"s3://bucket?addressing=dns":              "write addressing=virtual",
+		"s3://bucket?sse=aes":                     "write sse=AES256 or sse=aws:kms",
+		"s3://bucket?sse-kms-key-id=k":            "needs sse=aws:kms",
 		"s3://bucket?region=a#hunter2":            "malformed",
 		"s3://bucket?region=a&region=b":           "region twice",
 		"s3://bucket/" + strings.Repeat("x", 800): "the limit is 800",
+
+		"s3://bucket?sse=aws:kms&sse-kms-key-id=k%0A":          "sse-kms-key-id has a space",
+		"s3://bucket?endpoint=http://[::1]&addressing=virtual": "::1 is an address",
+
 		" ":         "it is empty",
 		"~/backups": "write the whole path",
 	} {
@@ -67,5 +78,91 @@ func TestDirectoryRefusesABackupThatWouldFillItsDisk(t *testing.T) {
 	})
 	if err == nil || !strings.Contains(err.Error(), "free some space") {
 		t.Errorf("the error is %v", err)
+	}
+}
+
+func putString(t *testing.T, target Target, name, content string) error {
+	return target.put(t.Context(), name, 0, func(w io.Writer) error {
+		_, err := io.WriteString(w, content)
+		return err
+	})
+}
+
+func checkErrorHas(t *testing.T, err error, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if err == nil || !strings.Contains(err.Error(), part) {
+			t.Errorf("the error is %v; want %q", err, part)
+		}
+	}
+}
+
+// checkTargetPromises tests what the comments of Target promise, with a small and a large file.
+func checkTargetPromises(t *testing.T, target Target) {
+	t.Helper()
+	const name = "folder/ü + 1"
+	ctx := t.Context()
+	for _, content := range []string{"small", twoParts()} {
+		_, err := target.open(ctx, name)
+		must.Equal(t, "a missing file is reported", errors.Is(err, fs.ErrNotExist), true)
+		must.NoError(t, putString(t, target, name, content))
+		for _, other := range []string{content, "other"} {
+			must.Equal(t, "the error of a second put", putString(t, target, name, other), fs.ErrExist)
+		}
+		r, err := target.open(ctx, name)
+		must.NoError(t, err)
+		data, err := io.ReadAll(r)
+		must.NoError(t, errors.Join(err, r.Close()))
+		must.Equal(t, "the first content stays", string(data) == content, true)
+		files, err := target.list(ctx, "folder", "")
+		must.NoError(t, err)
+		must.Equal(t, "the files", files, []file{{name: "ü + 1", bytes: int64(len(content))}})
+		must.NoError(t, errors.Join(target.removeUnfinished(ctx, "folder"), target.remove(ctx, name), target.remove(ctx, name), target.remove(ctx, "folder")))
+	}
+	files, err := target.list(ctx, "", "")
+	must.NoError(t, err)
+	must.Equal(t, "the files at the end", files, nil)
+}
+
+func TestDirectoryKeepsThePromisesOfATarget(t *testing.T) {
+	checkTargetPromises(t, directory(t.TempDir()))
+}
+
+func TestDirectoryNoticesAWriterDuringItsPut(t *testing.T) {
+	d := directory(t.TempDir())
+	err := d.put(t.Context(), "x", 0, func(io.Writer) error { return putString(t, d, "x", "first") })
+	files, _ := d.list(t.Context(), "", "")
+	must.Equal(t, "the error, and the files", []any{errors.Is(err, fs.ErrExist), files}, []any{true, []file{{name: "x", bytes: 5}}})
+}
+
+func TestRenameExclusiveWorksWithoutHardLinksAndWithARepeatedLink(t *testing.T) {
+	for _, link := range []func(from, to string) error{
+		func(_, _ string) error { return errors.ErrUnsupported },
+		func(from, to string) error { return errors.Join(os.Link(from, to), fs.ErrExist) },
+	} {
+		d := directory(t.TempDir())
+		for _, want := range []error{nil, fs.ErrExist} {
+			must.NoError(t, putString(t, d, "from", ""))
+			must.Equal(t, "the error", renameExclusive(d.Locate("from"), d.Locate("to"), link), want)
+		}
+	}
+}
+
+func TestParentOfSplitsOffTheLastName(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	for text, want := range map[string][2]string{
+		"s3://bucket/a/b/?region=r": {"s3://bucket/a?region=r", "b"},
+		"s3://bucket/a":             {"s3://bucket", "a"},
+		"s3://bucket":               {"s3://bucket", ""},
+		"a/b/":                      {"a", "b"},
+		"a":                         {".", "a"},
+		".":                         {filepath.Dir(dir), filepath.Base(dir)},
+		"/":                         {filepath.FromSlash("/"), ""},
+	} {
+		target, err := ParseTarget(text)
+		must.NoError(t, err)
+		parent, name := parentOf(target)
+		must.Equal(t, text, [2]string{parent.Locate(""), name}, want)
 	}
 }
