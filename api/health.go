@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/internal/timezone"
 )
 
@@ -69,7 +70,10 @@ func (h *health) check() (refusal string, err error) {
 	if h.draining.Load() {
 		return "", h.notReady("the server is shutting down")
 	}
+	l := h.lineage()
 	switch err := h.engine.Ready(); {
+	case l.Hold == lineage.Looking: // a script that waits for a restored server expects it to accept sends
+		return "", h.notReady(l.Err().Error())
 	case refusesSends(err):
 		return err.Error(), nil
 	case h.o.Cluster != nil && errors.Is(err, engine.ErrNotLeader):
@@ -79,7 +83,15 @@ func (h *health) check() (refusal string, err error) {
 	case err != nil:
 		return "", h.notReady(err.Error())
 	}
+	if err := l.Err(); err != nil { // a follower's sends are refused too
+		return err.Error(), nil
+	}
 	return "", nil
+}
+
+func (h *health) lineage() lineage.Lineage {
+	keeper, _ := lineage.Of(h.engine)
+	return keeper.Current()
 }
 
 // followerNotReady returns the reason that a node other than the leader is not ready, or "".
@@ -105,12 +117,12 @@ func (h *health) followerNotReady() string {
 
 // refusesSends reports whether err means that the engine runs but temporarily refuses sends.
 func refusesSends(err error) bool {
-	return errors.Is(err, engine.ErrOverloaded) || errors.Is(err, engine.ErrStorageFull)
+	return errors.Is(err, engine.ErrOverloaded) || errors.Is(err, engine.ErrStorageFull) || errors.Is(err, lineage.ErrCopy)
 }
 
 // acceptsSends returns the value of the metric harepost_accepting_sends.
 func (h *health) acceptsSends() float64 {
-	if h.draining.Load() {
+	if h.draining.Load() || h.lineage().Hold != lineage.Active {
 		return 0
 	}
 	err := h.engine.Ready()

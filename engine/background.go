@@ -15,7 +15,7 @@ import (
 
 // addTasks gives the runner all background work of the engine.
 func (e *Engine) addTasks() {
-	e.run.Add(e.jobs.Task(), e.events.Task())
+	e.run.Add(e.jobs.Task(), e.events.Task(), e.descent.Task())
 
 	// Upkeep.
 	e.run.Add(

@@ -8,6 +8,7 @@ import (
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -148,10 +149,16 @@ func (c *committer) apply(b *commit) error {
 		}
 		done += len(staged.Entries)
 	}
+	c.engine.feed.Applied(st.Applied())
 	c.engine.stats.Count(b.entries)
 	c.engine.timecheck.Witness(b.entries)
 	for i, k := range b.cookies {
 		c.followSettings(&b.entries[i])
+		if r := b.entries[i].Records; r != nil && record.ChangesLineage(r) {
+			if err := c.engine.descent.Reload(st); err != nil {
+				return err
+			}
+		}
 		if k != nil {
 			k.Applied(&b.entries[i])
 		}

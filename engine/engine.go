@@ -18,6 +18,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/customers"
+	"github.com/harepost/harepost/engine/internal/descent"
 	"github.com/harepost/harepost/engine/internal/destinations"
 	"github.com/harepost/harepost/engine/internal/dispatch"
 	"github.com/harepost/harepost/engine/internal/erasure"
@@ -33,6 +34,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/internal/schedules"
+	"github.com/harepost/harepost/engine/internal/shipping"
 	"github.com/harepost/harepost/engine/internal/space"
 	"github.com/harepost/harepost/engine/internal/stats"
 	"github.com/harepost/harepost/engine/internal/timecheck"
@@ -102,6 +104,8 @@ type Engine struct {
 	timecheck    *timecheck.Service
 	trail        *trail.Service
 	backups      backups
+	descent      *descent.Keeper
+	feed         *shipping.Feed
 	conditions   *condition.Board
 
 	compacted atomic.Uint64 // files that compactions have created
@@ -155,6 +159,10 @@ func newEngine(dir string, o Options) *Engine {
 		Certain:  e.resumeUndecided,
 	})
 	e.commits.init(e)
+	e.descent = descent.New(e.core, descent.Options{
+		FS: o.FS, StateDir: o.FS.PathJoin(dir, stateDir), Looks: o.BacksUp, Activated: func() { e.dispatcher().Activate() },
+	})
+	e.feed = shipping.NewFeed(e.core, func() bool { return e.space.IsShort() })
 	inspect := func() *schedbridge.Inspector { return e.dispatcher().Inspector() }
 
 	e.limiter = admission.NewLimiter(e.ratePerMinute)
@@ -337,10 +345,14 @@ func (e *Engine) openStores(dir string) error {
 	}
 	e.current.Store(st)
 	e.stats.Load()
-	if err := e.replay(log); err != nil {
+	if err = e.replay(log); err == nil {
+		err = e.descent.Load(st)
+	}
+	if err != nil {
 		return errors.Join(err, log.Close(), st.Close())
 	}
 	e.log, e.core.Log = log, log
+	e.openFeed()
 	return nil
 }
 

@@ -11,13 +11,16 @@ import (
 
 // Ready returns nil while sends are accepted. It returns ErrNotLeader on a follower, ErrOverloaded
 // while the disk is full, and ErrStorageFull while the data is at its limit. Any other error means
-// that the engine has failed or is closed.
+// that the engine has failed, is closed, or has data that was restored as a copy.
 func (e *Engine) Ready() error {
 	if err := e.core.Err(); err != nil {
 		return err
 	}
 	if !e.core.IsLeader() {
 		return ErrNotLeader
+	}
+	if err := e.core.Lineage().Err(); err != nil {
+		return err
 	}
 	if e.space.IsShort() {
 		return core.ErrDiskFull

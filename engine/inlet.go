@@ -61,10 +61,13 @@ func (e *Engine) SourceRefusals() SourceRefusals {
 }
 
 // OpenInlet returns the inlet of a source, whose name must have no slash. Its errors are
-// [ErrNotLeader] and [*UpgradeError].
+// [ErrNotLeader], [*UpgradeError] and that of [Engine.Ready] on a copy.
 func (e *Engine) OpenInlet(a AccountID, source string) (*Inlet, error) {
 	in := &Inlet{engine: e, account: a, source: source, term: e.core.Term()}
 	if err := in.Err(); err != nil {
+		return nil, err
+	}
+	if err := e.core.Lineage().Err(); err != nil {
 		return nil, err
 	}
 	return in, e.core.RequireProtocol(protocol.Views, "sources")

@@ -34,7 +34,7 @@ func (m machine) Lead(term uint64) error {
 	if err := m.vault.EnsureDataKeys(ctx, term); err != nil {
 		return err
 	}
-	_ = m.upgradeFanOut(ctx) // its task tries again
+	_, _ = m.descent.Adopt(ctx), m.upgradeFanOut(ctx) // their tasks try again
 	return m.accounts.SyncOperator(ctx, term)
 }
 
@@ -98,6 +98,9 @@ func (m machine) Flush(ctx context.Context) (applied, low uint64, err error) {
 	return st.Durable()
 }
 
+// Needed returns the index from which a log that truncates itself should stay, given the low of Flush.
+func (m machine) Needed(low uint64) uint64 { return m.feed.Needed(low) }
+
 // Checkpoint implements Machine.
 func (m machine) Checkpoint(ctx context.Context, dir string) (applied uint64, err error) {
 	st, err := m.core.BeginRead()
@@ -155,7 +158,8 @@ func (e *Engine) replaceState(dir string) error {
 	if err := e.vault.Reload(st.Directory()); err != nil {
 		e.logLocked(err)
 	}
-	return nil
+	e.feed.Applied(st.Applied())
+	return e.descent.Load(st)
 }
 
 // offerState durably renames dir to newStateDir.

@@ -16,7 +16,10 @@ const checkInterval = time.Second
 func (e *Engine) checkDisk(context.Context) error {
 	return e.core.Read(func(st *state.State) error {
 		e.quota.Measure(st)
-		return e.space.Check(st)
+		if err := e.space.Check(st); err != nil || !e.space.IsShort() {
+			return err
+		}
+		return e.releaseAgain(st)
 	})
 }
 
@@ -36,12 +39,17 @@ func (e *Engine) release(_, low uint64) {
 	default:
 		return // still replaying; the next flush will do it
 	}
+	e.releaseLog(low)
+	e.commits.flushed()
+}
+
+// releaseLog truncates the log below low, as far as a backup and the feed allow.
+func (e *Engine) releaseLog(low uint64) {
 	if !e.backups.held(low) {
-		if err := e.log.Release(low); err != nil && e.core.Err() == nil {
+		if err := e.log.Release(e.feed.Needed(low)); err != nil && e.core.Err() == nil {
 			e.core.Fail(err)
 		}
 	}
-	e.commits.flushed()
 }
 
 // resumeUndecided calls the dispatcher's ResumeUndecided if necessary.

@@ -37,6 +37,11 @@ type Options struct {
 	// not close it.
 	Transport Egress
 
+	// BacksUp and ShipsLog are for the harepost program, which writes to a backup target. With BacksUp,
+	// restored data is held as a copy until the program has looked there for its original. With
+	// ShipsLog, the log is kept until the program has read it. Other programs leave both false.
+	BacksUp, ShipsLog bool
+
 	// DevLoopback lets every account send to loopback without a verified domain. It is meant for
 	// local development only.
 	DevLoopback bool

@@ -49,6 +49,11 @@ func (e *Engine) scrubLog(ctx context.Context) error {
 	}
 	e.backups.staging.Lock()
 	defer e.backups.staging.Unlock()
+	e.feed.SetYielding(true)
+	defer e.feed.SetYielding(false)
+	if err := e.core.Read(e.releaseAgain); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, scrubLogWait)
 	defer cancel()
 	return l.Scrub(ctx)

@@ -72,6 +72,9 @@ func (e *Engine) checkTarget(ctx context.Context, a AccountID, t *Target) (waite
 func (e *Engine) checkAddress(ctx context.Context, a AccountID, t *Target) (waited bool, err error) {
 	known, err := e.opts.Transport.CheckKnown(t.Host, t.Port)
 	if !known {
+		if err := e.core.Lineage().Err(); err != nil {
+			return false, err
+		}
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, checkWait)
 		defer cancel()

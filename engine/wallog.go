@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/wal"
@@ -61,6 +62,24 @@ func (l walLog) Replay(from uint64, fn func(Committed) error) error {
 	return l.Log.Replay(wal.Index(from), func(w wal.Entry) error {
 		return EachCommand(w, func(cmd []byte) error { return fn(Committed{Index: uint64(w.Index), Cmd: cmd}) })
 	})
+}
+
+// CommittedIndex implements shipping.Log, as the next two methods do.
+func (l walLog) CommittedIndex() uint64 { return uint64(l.NextIndex()) - 1 }
+
+func (l walLog) BytesFrom(index uint64) int64 { return l.Log.BytesFrom(wal.Index(index)) }
+
+func (l walLog) ReadCommitted(from, last uint64, fn func(index uint64, cmd []byte) error) error {
+	err := l.Replay(from, func(c Committed) error {
+		if c.Index > last {
+			return io.EOF
+		}
+		return fn(c.Index, c.Cmd)
+	})
+	if err == io.EOF {
+		return nil
+	}
+	return err
 }
 
 func (l walLog) FirstIndex() uint64 { return uint64(l.Log.FirstIndex()) }

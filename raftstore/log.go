@@ -31,13 +31,25 @@ func (l replicatedLog) Replay(from uint64, fn func(engine.Committed) error) erro
 	if err != nil || last < from || from > until {
 		return err
 	}
-	err = l.store.Replay(max(from, first), func(w wal.Entry) error {
-		if uint64(w.Index) > until {
+	return l.ReadCommitted(max(from, first), until, func(index uint64, cmd []byte) error {
+		return fn(engine.Committed{Index: index, Cmd: cmd})
+	})
+}
+
+// CommittedIndex returns the last index that is known to be committed. Until a restarted node hears
+// from a leader, that is its applied index. The engine ships the log with this and the next two methods.
+func (l replicatedLog) CommittedIndex() uint64 { return max(l.raft.CommitIndex(), l.opts.Applied) }
+
+// BytesFrom returns the size of the entries from an index on.
+func (l replicatedLog) BytesFrom(index uint64) int64 { return l.store.BytesFrom(index) }
+
+// ReadCommitted calls fn with the commands of the entries in [from, last], which must be committed.
+func (l replicatedLog) ReadCommitted(from, last uint64, fn func(index uint64, cmd []byte) error) error {
+	err := l.store.Replay(from, func(w wal.Entry) error {
+		if uint64(w.Index) > last {
 			return errReplayed
 		}
-		return engine.EachCommand(w, func(cmd []byte) error {
-			return fn(engine.Committed{Index: uint64(w.Index), Cmd: cmd})
-		})
+		return engine.EachCommand(w, func(cmd []byte) error { return fn(uint64(w.Index), cmd) })
 	})
 	if errors.Is(err, errReplayed) {
 		return nil
@@ -93,10 +105,9 @@ func (l replicatedLog) Release(low uint64) error {
 	return nil
 }
 
-// CopyTo implements engine.Log. Until a restarted node hears from a leader, its applied index is
-// the highest index known to be committed.
+// CopyTo implements engine.Log.
 func (l replicatedLog) CopyTo(dir string, from uint64) (uint64, error) {
-	return l.store.CopyTo(dir, from, max(l.raft.CommitIndex(), l.opts.Applied))
+	return l.store.CopyTo(dir, from, l.CommittedIndex())
 }
 
 // OldestProtocol implements engine.ProtocolLog.

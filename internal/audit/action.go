@@ -60,6 +60,10 @@ const (
 	AdminTokenReplaced     Action = "admin_token.replaced"
 	BackupRequested        Action = "backup.requested"
 	BackupTaken            Action = "backup.taken"
+	LineageRestored        Action = "lineage.restored"
+	LineageHeld            Action = "lineage.held"
+	LineageActivated       Action = "lineage.activated"
+	LineageSplit           Action = "lineage.split"
 	SourceRetried          Action = "source.retried"
 	SourcePurged           Action = "source.purged"
 	ScrubStarted           Action = "scrub.started"
@@ -81,7 +85,8 @@ var Actions = []Action{
 	AppCreated, AppUpdated, AppDeleted, EndpointCreated, EndpointUpdated, EndpointSecretRotated, EndpointDeleted,
 	EventTypeCreated, EventTypeUpdated, EventTypeDeleted, EventTypesImported, MessageExpunged, MessageSkipped, AttemptExpunged,
 	PortalTokenIssued, PortalTokensRevoked, OrgTokenIssued, OperatorTokenCreated, OperatorTokenRevoked,
-	AdminTokenReplaced, BackupRequested, BackupTaken, SourceRetried, SourcePurged, ScrubStarted, LeadershipTransferred, NodeAdded, NodeRemoved, TrailStarted,
+	AdminTokenReplaced, BackupRequested, BackupTaken, LineageRestored, LineageHeld, LineageActivated, LineageSplit,
+	SourceRetried, SourcePurged, ScrubStarted, LeadershipTransferred, NodeAdded, NodeRemoved, TrailStarted,
 }
 
 // Subject returns the part of the name before the dot.

@@ -78,6 +78,10 @@ var (
 		"Read the server's log about the check; until it works, this list is incomplete."})
 	KeysMissing = declare(Kind{"encryption_keys_missing", Error, OperatorOnly, true, "cluster", "Encryption keys missing",
 		"Start the node with the key file that the other nodes have."})
+	Copy = declare(Kind{"copy", Notice, AllAccounts, true, "copy", "Copy",
+		"Read and search it. To let it deliver, the operator stops the original and activates the copy."})
+	CopyHeld = declare(Kind{"copy_held", Error, AllAccounts, true, "copy", "Held as a copy",
+		"If this server replaces the original, the operator makes sure that the original is stopped, and activates this one."})
 	MemoryShort = declare(Kind{"memory_short", Warning, OperatorOnly, true, "server", "Short of memory",
 		"Raise the memory limit or --memory-budget-bytes."})
 	ServerCertificate = declare(Kind{"server_certificate_expiring", Warning, OperatorOnly, true, "expiry", "Server certificate expires",
@@ -96,6 +100,18 @@ var (
 		"Remove the cause, and back up now."})
 	BackupFailing = declare(Kind{"backup_failing", Warning, OperatorOnly, false, "backup", "Backup failed",
 		"Remove the cause, and back up now."})
+	LogBehind = declare(Kind{"backup_log_behind", Error, OperatorOnly, false, "backup", "Log not shipped",
+		"Repair the backup target; until then, a lost disk costs the data since that time."})
+	TargetUnusable = declare(Kind{"backup_target_unusable", Warning, OperatorOnly, true, "backup", "Backup target unusable",
+		"Give the node a --backup-to and credentials that work, before it has to make the backups."})
+	LineageSplit = declare(Kind{"backup_lineage_split", Warning, OperatorOnly, false, "backup", "Two servers, one history",
+		"Find the other server, and stop it unless both should deliver. Delete the former lineage when no restore needs it."})
+	LineageOutlived = declare(Kind{"backup_lineage_outlived", Warning, OperatorOnly, false, "backup", "Old backups stay",
+		"Delete the lineage, unless a restore may still need it."})
+	DeletedBackupsStay = declare(Kind{"backup_versions_stay", Notice, OperatorOnly, false, "backup", "Deleted backups stay",
+		"Unless that is intended, add the lifecycle rule, or start the server with --backup-delete-versions."})
+	BackupsUnencrypted = declare(Kind{"backups_unencrypted", Notice, OperatorOnly, false, "backup", "Backups not encrypted",
+		"Keep the target private, or start the server with --encryption-key-file."})
 	NoBackups = declare(Kind{"no_backups", Notice, OperatorOnly, false, "backup", "No backups",
 		"Start the server with --backup-to, unless you take backups in another way."})
 	SourceFailing = declare(Kind{"source_failing", Error, OperatorOnly, false, "source", "Source unreadable",

@@ -10,11 +10,12 @@ import (
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/lineage"
 )
 
 // The states of a source.
 const (
-	Standby = "standby" // this node is not the leader, or has not connected yet
+	Standby = "standby" // this node is not the leader, is a copy, or has not connected yet
 	Reading = "reading"
 	Waiting = "waiting" // the intake accepts no more for now
 	Failing = "failing"
@@ -26,7 +27,7 @@ type Status struct {
 	Account             engine.AccountID // 0 until it is found
 
 	State  string
-	Reason string // for Waiting and Failing
+	Reason string // for Waiting, Failing and a copy
 	Since  time.Time
 
 	Oldest           time.Time // when the oldest waiting request was made; zero if none is known
@@ -118,6 +119,9 @@ func (s *Source) run(stop context.Context) {
 		case stop.Err() != nil:
 		case errors.Is(err, engine.ErrNotLeader), errors.Is(err, engine.ErrUnknown), errors.Is(err, engine.ErrClosed):
 			s.enter(Standby, "")
+			wait = minRetry
+		case errors.Is(err, lineage.ErrCopy):
+			s.enter(Standby, err.Error())
 			wait = minRetry
 		default:
 			if loggedCause != err.Error() && wait == maxRetry {

@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/credential"
+	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/internal/syserr"
 )
@@ -61,6 +62,7 @@ var responses = []struct {
 	{fanout.ErrOversize, 400, "", "shorten or remove some of the fields"},
 	{engine.ErrTooMany, 400, "", "delete one first, or wait until one has finished or expired"},
 	{engine.ErrOverloaded, 503, "overloaded", "nothing was accepted; retry the same request later"},
+	{lineage.ErrCopy, 503, "", "nothing was accepted; use the original server, or have the operator run `harepost activate`"},
 	{engine.ErrTooLarge, 413, "send too large", "this server's disk or data limit is too small for a send of this size; nothing was accepted"},
 	{engine.ErrStorageFull, 507, "storage limit reached", "nothing was accepted; deliveries continue, so retry when they have freed space"},
 	{engine.ErrUnknown, 503, "outcome unknown", "the request may or may not have taken effect; " +

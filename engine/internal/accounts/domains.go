@@ -67,6 +67,9 @@ func (s *Service) VerifyDomain(ctx context.Context, a account.ID, name string) (
 	if !d.VerifiedAt.IsZero() {
 		return d, nil
 	}
+	if err := s.core.Lineage().Err(); err != nil {
+		return account.Domain{}, err
+	}
 	// The lookup may be slow, so it runs without the lock.
 	records, err := s.opts.LookupTXT(ctx, ChallengeLabel+name)
 	if err != nil {

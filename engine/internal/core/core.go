@@ -15,6 +15,7 @@ import (
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/keylock"
+	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/internal/tracing"
 )
 
@@ -44,8 +45,9 @@ type Core struct {
 	Outages   outage.Tracker
 	Keys      keylock.Locks[IdempotencyKey]
 
-	state *atomic.Pointer[state.State]
-	term  atomic.Uint64
+	state   *atomic.Pointer[state.State]
+	term    atomic.Uint64
+	lineage atomic.Pointer[lineage.Lineage]
 
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -66,6 +68,7 @@ type Core struct {
 func New(current *atomic.Pointer[state.State], clk *clock.Clock, logger *slog.Logger, onFail func(error)) *Core {
 	c := &Core{state: current, Clock: clk, Logger: logger, Metrics: meter.New(), onFail: onFail}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.SetLineage(lineage.Lineage{})
 	return c
 }
 
@@ -77,6 +80,15 @@ func (c *Core) SetTerm(term uint64) { c.term.Store(term) }
 
 // IsLeader reports whether this node is the leader.
 func (c *Core) IsLeader() bool { return c.Term() != 0 }
+
+// Lineage returns the lineage of the data. The caller must not change it.
+func (c *Core) Lineage() *lineage.Lineage { return c.lineage.Load() }
+
+// SetLineage sets the result of Lineage.
+func (c *Core) SetLineage(l lineage.Lineage) { c.lineage.Store(&l) }
+
+// IsCopy reports whether the server is held as a copy, which must make no outbound request.
+func (c *Core) IsCopy() bool { return c.Lineage().Hold != lineage.Active }
 
 // Now returns the time for new data and for schedules. It may be far ahead by mistake.
 func (c *Core) Now() time.Time { return c.Clock.Now() }

@@ -139,6 +139,9 @@ func (s *Service) failedEndpoints(a account.ID) (stats.Top, error) {
 // blocked. A paused one is not failing. disableAfter only sets its pace.
 func (s *Service) BlockedTask(disableAfter time.Duration, disable func(a account.ID, ep *fanout.Endpoint, since time.Time) error) runner.Task {
 	step := func(ctx context.Context) error {
+		if s.core.IsCopy() {
+			return nil
+		}
 		endpoints, first := s.blockedEndpoints(account.All)
 		for i := 0; i < len(endpoints) && ctx.Err() == nil; i++ {
 			e, err := s.examine(endpoints[i])

@@ -46,6 +46,9 @@ func (r *Reporter) Report(s *condition.Survey) error {
 	r.reportFailing(s, explained)
 	r.reportBehind(s, explained)
 	paused := r.reportPaused(s)
+	if r.core.IsCopy() { // which has its own condition
+		return paused
+	}
 	if err := r.reportOverdue(s, explained); err != nil {
 		return err
 	}

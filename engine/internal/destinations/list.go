@@ -305,6 +305,9 @@ func (s *Service) WaitingFor(l state.Lane, url uint64, id delivery.ID, due time.
 	if !waiting {
 		return "", ""
 	}
+	if s.core.IsCopy() {
+		return "copy", ""
+	}
 	return reason.String(), s.heldBy(l, level)
 }
 

@@ -152,6 +152,13 @@ func (d *Dispatcher) SetQuiesced(on bool) {
 	d.kick(d.sched.Stats().ReadyLanes)
 }
 
+// Activate starts the attempts that have waited while the server was a copy.
+func (d *Dispatcher) Activate() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.kick(d.sched.Stats().ReadyLanes)
+}
+
 // Wait waits for the attempts that outlasted stop. Each is bounded by its own timeout, or
 // by Abandon.
 func (d *Dispatcher) Wait() { d.running.Wait() }
@@ -296,7 +303,7 @@ func (d *Dispatcher) Recorded(entries []state.Entry, cookies []core.Cookie, low 
 
 // next returns the attempt to start now, if any. d.mu must be held.
 func (d *Dispatcher) next(now time.Time) (scheduler.Dispatch, bool) {
-	if d.quiesced {
+	if d.quiesced || d.opts.Core.IsCopy() {
 		return scheduler.Dispatch{}, false
 	}
 	if d.sched.Unrecorded() >= maxUnrecorded {
@@ -388,7 +395,7 @@ func (d *Dispatcher) kick(n int) {
 		return
 	}
 	st := d.sched.Stats()
-	if st.ReadyLanes == 0 || d.behind || d.quiesced {
+	if st.ReadyLanes == 0 || d.behind || d.quiesced || d.opts.Core.IsCopy() {
 		n = 0
 	}
 	if st.PagesWanted > 0 {

@@ -113,6 +113,13 @@ func (r *Reporter) forget() {
 func (r *Reporter) Poll(ctx context.Context, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.core.IsCopy() { // it sends no events, and none about that time later
+		if passed(watchInterval, r.watched, now) {
+			r.watched = now
+			r.board.Watch()
+		}
+		return
+	}
 	r.takeBreakers(now)
 	if since := now.Sub(r.scanned); since >= scanInterval || since < 0 { // or the clock was set back
 		r.scanned = now

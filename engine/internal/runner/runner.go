@@ -12,6 +12,7 @@ import (
 
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/internal/syserr"
 	"github.com/harepost/harepost/internal/wake"
 )
@@ -169,7 +170,7 @@ func (r *Runner) isWaiting(err error) bool {
 	_, marked := errors.AsType[waitError](err)
 	_, mixed := errors.AsType[*core.UpgradeError](err)
 	noSpace := syserr.DiskFull(err) || errors.Is(err, state.ErrNoSpace)
-	return marked || mixed || errors.Is(err, core.ErrStorageFull) || errors.Is(err, core.ErrDiskFull) || noSpace && r.diskFull()
+	return marked || mixed || errors.Is(err, lineage.ErrCopy) || errors.Is(err, core.ErrStorageFull) || errors.Is(err, core.ErrDiskFull) || noSpace && r.diskFull()
 }
 
 // log logs the first error of a task, and its recovery.

@@ -27,7 +27,13 @@ const (
 
 // Reporter returns the reporter of schedules. It is no method, because package engine exports those.
 func Reporter(s *Service) condition.Reporter {
-	return func(survey *condition.Survey) error { return s.report(survey, survey.Add) }
+	return func(survey *condition.Survey) error {
+		return s.report(survey, func(c condition.Condition) {
+			if c.Kind != condition.ScheduleLate || !s.core.IsCopy() {
+				survey.Add(c)
+			}
+		})
+	}
 }
 
 // CountFailing returns the number of schedules that have the condition schedule_failing.

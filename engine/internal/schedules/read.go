@@ -172,6 +172,8 @@ func (s *Service) waitingFor(a account.ID, v *record.Schedule) string {
 	switch err := s.intake.Ready(); {
 	case !isDue(v, s.core.Now()):
 		return ""
+	case s.core.IsCopy():
+		return "copy"
 	case s.admit(a) != nil:
 		return "suspension"
 	case errors.Is(err, core.ErrDiskFull), errors.Is(err, core.ErrStorageFull):
