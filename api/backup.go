@@ -16,6 +16,7 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/lineage"
 )
 
 // errBackupNoSpace means that a backup would contain erased data.
@@ -60,11 +61,30 @@ func (s *Server) requestBackup(c *web.Call) error {
 	if s.o.BackUpNow == nil || s.showBackups() == nil {
 		return errNoBackupTarget
 	}
+	if l := s.health.lineage(); l.Hold != lineage.Active {
+		return l.Err()
+	}
 	if !s.o.BackUpNow() {
 		return engine.ErrBackupRunning
 	}
 	c.Note(audit.OfServer(audit.BackupRequested, ""))
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusAccepted, s.showBackups())
+}
+
+// activate handles POST /v1/activate.
+func (s *Server) activate(c *web.Call) error {
+	_, err := jsondec.ParseOptionalObject(c.HTTP.PostBody(), 0, func(_ *jsondec.Decoder, name []byte) error {
+		return problem.Refused("field "+problem.Quote(name), "this route takes none")
+	})
+	if err != nil {
+		return err
+	}
+	keeper, _ := lineage.Of(s.engine)
+	wasCopy, err := keeper.Activate(audit.WithActor(s.env.Context, c.Actor()))
+	if err != nil {
+		return err
+	}
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, map[string]bool{"activated": wasCopy})
 }
 
 // getBackup handles GET /v1/backup, which streams all data as a tar archive. An error after the

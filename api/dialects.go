@@ -46,6 +46,7 @@ func (s *Server) newRouter() (*web.Router, error) {
 		{Method: "GET", Path: "/v1/backup", Access: admin, Scope: web.Backup, Handle: s.getBackup, Flags: web.Local},
 		{Method: "GET", Path: "/v1/backups", Access: admin, Scope: web.Backup, Handle: s.getBackups},
 		{Method: "POST", Path: "/v1/backups", Access: admin, Scope: web.Backup, Handle: s.requestBackup},
+		{Method: "POST", Path: "/v1/activate", Access: admin, Scope: web.Full, Handle: s.activate},
 		{Method: "POST", Path: "/v1/scrub", Access: admin, Scope: web.Full, Handle: s.scrub},
 		{Method: "POST", Path: "/v1/scrub/node", Access: admin, Scope: web.Full, Handle: s.scrubNode, Flags: web.Local},
 		{Method: "GET", Path: "/v1/cluster", Access: admin, Scope: web.Read, Handle: s.inCluster(s.getCluster), Flags: web.Local},

@@ -52,6 +52,13 @@ func (c *Client) BackUpNow(ctx context.Context) (StoredBackup, error) {
 	return s.Last, nil
 }
 
+// Activate lets a server that was restored as a copy deliver, and reports whether it was one. It
+// requires Options.AdminToken. Stop the original first, or both deliver.
+func (c *Client) Activate(ctx context.Context) (wasCopy bool, _ error) {
+	result, err := decoded[struct{ Activated bool }](ctx, c.doAdmin, http.MethodPost, "/v1/activate", nil)
+	return result.Activated, err
+}
+
 // Backup writes a consistent copy of the server's data to w, as a tar stream for "harepost
 // restore". It requires Options.AdminToken, which may be a token with ScopeBackup. Options.Timeout
 // limits the wait for the response to start; after that only ctx applies. Backup checks that the

@@ -64,6 +64,8 @@ type cli struct {
 	Health         commands.HealthCmd         `cmd:"" task:"operate" brief:"" help:"Check whether a server is ready, for container health checks."`
 	Check          offline.CheckCmd           `cmd:"" task:"operate" brief:"" help:"Verify a backup or a stopped server's data directory. Read-only."`
 	Restore        offline.RestoreCmd         `cmd:"" task:"operate" brief:"" help:"Create a data directory from a backup."`
+	Activate       commands.ActivateCmd       `cmd:"" task:"operate" brief:"" help:"Let a restored copy deliver (needs the admin token)."`
+	Lineages       offline.LineagesCmd        `cmd:"" task:"operate" brief:"" help:"List and delete the lineages in a backup target."`
 	Salvage        offline.SalvageCmd         `cmd:"" task:"operate" brief:"" help:"Recover the readable data from a directory with a damaged log."`
 	Scrub          commands.ScrubCmd          `cmd:"" task:"operate" brief:"" help:"Remove erased data from the disks now (needs the admin token)."`
 	EncryptionKey  offline.EncryptionKeyCmd   `cmd:"" task:"operate" brief:"" help:"Generate a master key for --encryption-key-file."`

@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/lineage"
 )
 
 // GetStats handles GET /v1/stats. A call without an account is the operator's, and gets the whole
@@ -16,7 +17,7 @@ func (h *Handlers) GetStats(c *web.Call, cluster, backups func() any) error {
 	stats := h.Engine.Stats(c.Account)
 	v := statsJSON{
 		Scope: "account", CountedSince: stats.CountedSince, Pending: stats.Pending,
-		Totals: showCounts(&stats.Totals), BucketSeconds: 3600, Outages: ShowOutages(h.Engine),
+		Totals: showCounts(&stats.Totals), BucketSeconds: 3600, Outages: ShowOutages(h.Engine), Restore: showRestore(h.Engine),
 	}
 	for _, hour := range stats.Hours {
 		v.Buckets = append(v.Buckets, bucketJSON{hour.Start, hour.Pending, showCounts(&hour.Counts)})
@@ -40,12 +41,28 @@ type statsJSON struct {
 	Disk          *diskJSON    `json:"disk"`
 	Cluster       any          `json:"cluster"`
 	Backups       any          `json:"backups,omitzero"`
+	Restore       *restoreJSON `json:"restore,omitzero"`
 	Outages       []OutageJSON `json:"outages,omitempty"`
 	CountedSince  time.Time    `json:"counted_since"`
 	Pending       int64        `json:"pending"`
 	Totals        countsJSON   `json:"totals"`
 	BucketSeconds int          `json:"bucket_seconds"`
 	Buckets       []bucketJSON `json:"buckets"`
+}
+
+// A restoreJSON describes the last restore of the data.
+type restoreJSON struct {
+	RestoredAt time.Time    `json:"restored_at"`
+	DataUntil  time.Time    `json:"data_until"`
+	Copy       lineage.Hold `json:"copy,omitzero"`
+}
+
+func showRestore(e *engine.Engine) *restoreJSON {
+	keeper, _ := lineage.Of(e)
+	if l := keeper.Current(); !l.RestoredAt.IsZero() {
+		return &restoreJSON{l.RestoredAt.UTC(), l.DataUntil.UTC(), l.Hold}
+	}
+	return nil
 }
 
 // An OutageJSON is a failure on the server's side for which deliveries wait.

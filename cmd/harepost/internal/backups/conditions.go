@@ -6,30 +6,93 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
-// maxDelay is how late a scheduled backup may be before that is an error.
-const maxDelay = 2 * time.Hour
+const (
+	// maxDelay is how late a scheduled backup may be before that is an error.
+	maxDelay = 2 * time.Hour
 
-// ReportConditions is the condition.Reporter of the scheduled backups.
+	// maxLogDelay is the same for the log beyond its interval, and for heartbeats.
+	maxLogDelay = time.Minute
+
+	// splitNotice is for how long a split is reported.
+	splitNotice = 24 * time.Hour
+)
+
+// ReportConditions is the condition.Reporter of the leader.
 func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 	s.mu.Lock()
 	p := s.progress
 	s.mu.Unlock()
-	c := condition.Condition{Subject: condition.Subject{Type: condition.OfBackups}, Command: condition.Command("backup --now")}
-	if late := p.overdue(survey.Now); late > 0 {
-		c.Since = survey.Now.Add(-late)
-	}
-	switch err, isOverdue := cmp.Or(p.failure, p.blocked), p.overdue(survey.Now) > maxDelay; {
-	case isOverdue && err != nil:
-		c.Kind, c.Cause = condition.BackupOverdue, fmt.Sprintf("The scheduled backup is over two hours late: %.500s.", err)
-	case isOverdue:
-		c.Kind, c.Cause = condition.BackupOverdue, "The scheduled backup is over two hours late, and still running."
-	case err != nil:
-		c.Kind, c.Cause = condition.BackupFailing, fmt.Sprintf("The last backup had an error: %.500s.", err)
-	default:
+	if !p.isLeader {
 		return nil
 	}
-	survey.Add(c)
+	add := func(kind *condition.Kind, id string, since time.Time, command, format string, args ...any) {
+		survey.Add(condition.Condition{
+			Kind: kind, Subject: condition.Subject{Type: condition.OfBackups, ID: id}, Since: since, Command: command, Cause: fmt.Sprintf(format, args...),
+		})
+	}
+	var since time.Time
+	if late := p.overdue(survey.Now); late > 0 {
+		since = survey.Now.Add(-late)
+	}
+	now := condition.Command("backup --now")
+	switch err, isOverdue := cmp.Or(p.failure, p.contested, p.blocked), p.overdue(survey.Now) > maxDelay; {
+	case isOverdue && err != nil:
+		add(condition.BackupOverdue, "", since, now, "The scheduled backup is over two hours late: %.500s.", err)
+	case isOverdue:
+		add(condition.BackupOverdue, "", since, now, "The scheduled backup is over two hours late, and still running.")
+	case err != nil:
+		add(condition.BackupFailing, "", since, now, "The last backup had an error: %.500s.", err)
+	}
+	if s.isLogBehind(&p, survey.Now) {
+		cause := "the uploads are slower than the server's log grows"
+		if p.parts.err != nil {
+			cause = p.parts.err.Error()
+		} else if p.lacksBase() {
+			cause = "the shipped log has a gap, and waits for a full backup"
+		}
+		add(condition.LogBehind, "", p.wholeAt, "", "The backup target lacks the data since %s: %.500s.", p.wholeAt.UTC().Format(time.RFC3339), cause)
+	}
+	target := s.Target.Locate(storePrefix + p.storeID)
+	if l := s.Keeper.Current(); l.IsSplit && survey.Now.Sub(l.BeganAt) < splitNotice {
+		add(condition.LineageSplit, l.ID, l.BeganAt, condition.Command("lineages list", target),
+			"The server has left the lineage %s of its backups for a new one: %s.", idOf(l.Parent), l.Detail)
+	}
+	for _, o := range p.outlived {
+		add(condition.LineageOutlived, o.ID, time.Time{}, condition.Command("lineages delete", target, o.ID),
+			"The lineage %s has outlived the retention, but no server deletes it. It has %s, and was last written at %s.",
+			o.ID, phrase.Plural(o.Backups, "backup", "backups"), o.LastWrite.Format(time.RFC3339))
+	}
+	if p.retained != "" {
+		add(condition.DeletedBackupsStay, "", time.Time{}, "", "%s", p.retained)
+	}
+	if !s.IsEncrypted {
+		add(condition.BackupsUnencrypted, "", time.Time{}, "",
+			"The backups are not encrypted. They hold all payloads and signing secrets, and customers' OAuth2 secrets and private keys.")
+	}
+	return nil
+}
+
+// isLogBehind reports whether the log is late. Before the first backup, that one's conditions suffice.
+func (s *Scheduler) isLogBehind(p *progress, now time.Time) bool {
+	return p.isLeader && s.LogInterval > 0 && (p.lastIndex > 0 || p.known == nil) && now.Sub(p.wholeAt) > s.LogInterval+maxLogDelay
+}
+
+// ReportTarget is the condition.Reporter of each node, for what only its probes or heartbeats show.
+func (s *Scheduler) ReportTarget(survey *condition.Survey) error {
+	s.mu.Lock()
+	p, t := s.progress, s.probes
+	s.mu.Unlock()
+	if p.beats.err != nil && time.Since(p.beats.since) > maxLogDelay && p.failure == nil && p.parts.err == nil {
+		t = p.beats
+	}
+	if t.err != nil {
+		survey.Add(condition.Condition{
+			Kind: condition.TargetUnusable, Subject: condition.Subject{Type: condition.OfBackups},
+			Cause: fmt.Sprintf("The backup target cannot be used: %.500s.", t.err),
+		})
+	}
 	return nil
 }

@@ -1,15 +1,20 @@
-// Package backups makes scheduled backups, and finds them for restore and check.
+// Package backups makes scheduled backups, ships the log between them, and finds both for restore and check.
 //
 // A [Target] is a directory or a prefix in an S3 bucket. It has a folder for each store, which is the
-// data of one server or cluster:
+// data of one server or cluster. That folder is also the store's first lineage, and has one for each later one:
 //
-//	store-3f9a61c07be2d845/harepost-000042-20270104T030000Z.tar
-//	store-3f9a61c07be2d845/harepost-000042-20270104T030000Z.tar.checked
+//	store-3f9a61c07be2d845/
+//	  harepost-000042-20270104T030000Z.tar           a backup; see series.go
+//	  harepost-000042-20270104T030000Z.tar.checked   it has been read back
+//	  log/...                                        the shipped log; see part.go
+//	  alive/...                                      the heartbeats of all lineages; see heartbeat.go
+//	  lineage-9c01d2e37b6a5f40/
+//	    lineage.json                                 its parent, and the point at which it left that
+//	    harepost-000001-..., log/...
 //
-// The number orders a store's backups, because their times come from a clock that may be wrong. The
-// second file exists once the backup has been read back. These names are the only record of past
-// backups, so a restarted server, a new leader and a restored server all continue the series.
+// These names are the only record of the past, so a restarted server and a new leader continue from them.
 //
-// A [Scheduler] deletes only checked backups in its own store's folder, and only after it has checked
-// a newer one. Its Run needs a goroutine, and nothing else in the package starts one.
+// A [Scheduler] writes and deletes only the files of its own lineage, and overwrites none. It deletes a
+// backup only after it has checked a newer one, and only while no other server seems to write there.
+// Its Run starts three goroutines on the leader: for backups, for the log and for heartbeats.
 package backups

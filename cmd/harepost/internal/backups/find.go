@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,68 +18,189 @@ import (
 // ErrNone means that a target has no backups.
 var ErrNone = errors.New("there is no scheduled backup")
 
-// A Choice is the backup that Find has chosen. Its texts are paths or URLs.
+// A Want narrows the choice of Find. Its zero value asks for the newest data.
+type Want struct {
+	Lineage string
+	Before  time.Time
+}
+
+// A Choice is the backup that Find has chosen. Its texts are paths or URLs. It must be closed.
 type Choice struct {
 	Location  string
 	Previous  string // the backup to try if this one is damaged, or empty
 	Unchecked string // a newer backup that its server has not read back, or empty
 
-	target Target
-	name   string
+	target  Target
+	before  time.Time
+	line    []*history // the backup's lineage, and its descendants up to the wanted one; nil for a named backup
+	entries []entry    // the backup, and the older ones of its lineage
+	writer  string     // of the backup, if its lineage has had two
 }
 
-// Find returns the newest checked backup in a target, or in a store's folder. If none is checked, it
-// returns the newest. A URL that ends with .tar names a backup itself. If there are several stores, the
-// error lists them.
-func Find(ctx context.Context, text string) (*Choice, error) {
+// Find returns the newest checked backup in a target, or in the folder of a store or a lineage. If none
+// is checked, it returns the newest. A URL that ends with .tar names a backup itself. If there are
+// several stores or a fork, the error lists them.
+func Find(ctx context.Context, text string, want Want) (_ *Choice, err error) {
 	t, err := ParseTarget(text)
 	if err != nil {
 		return nil, exit.Usagef("the location of the backup: %w", err)
 	}
 	if b, ok := t.(*bucket); ok && path.Ext(b.prefix) == backupSuffix {
-		return &Choice{Location: t.Locate(""), target: t}, nil
+		return &Choice{Location: t.Locate(""), target: t, entries: []entry{{}}}, nil
+	}
+	defer func() {
+		if err != nil {
+			t.close()
+		}
+	}()
+	t, s, named, err := openStore(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	if named != "" && want.Lineage != "" && named != want.Lineage {
+		return nil, exit.Usagef("the location names the lineage %s, but --lineage names %.40q: give only one", named, want.Lineage)
+	}
+	head, err := s.choose(t, cmp.Or(want.Lineage, named))
+	if err != nil {
+		return nil, err
+	}
+	return s.chooseBackup(ctx, t, head, want.Before)
+}
+
+// openStore reads the only store of a target. If that is a lineage's folder, it returns the target of
+// the store instead, and the lineage's id.
+func openStore(ctx context.Context, t Target) (_ Target, _ *store, named string, _ error) {
+	if parent, name := parentOf(t); lineageName.MatchString(name) {
+		t, named = parent, strings.TrimPrefix(name, lineagePrefix)
 	}
 	stores, err := readStores(ctx, t)
 	switch {
 	case err != nil:
-		return nil, err
+		return t, nil, "", err
 	case len(stores) == 0:
-		return nil, fmt.Errorf("%w in %s: give the server's --backup-to, or one backup's name with %s", ErrNone, t.Locate(""), backupSuffix)
+		return t, nil, "", fmt.Errorf("%w in %s: give the server's --backup-to, or one backup's name with %s", ErrNone, t.Locate(""), backupSuffix)
 	case len(stores) > 1:
-		return nil, severalStoresError(t, stores)
+		return t, nil, "", severalStoresError(t, stores)
 	}
-	entries := stores[0].entries
-	i := max(slices.IndexFunc(entries, func(e entry) bool { return e.checked }), 0)
-	c := &Choice{Location: t.Locate(entries[i].name), target: t, name: entries[i].name}
-	if i > 0 {
-		c.Unchecked = t.Locate(entries[0].name)
-	}
-	if i+1 < len(entries) {
-		c.Previous = t.Locate(entries[i+1].name)
-	}
-	return c, nil
+	return t, stores[0], named, stores[0].readEnds(ctx, t)
 }
 
-func severalStoresError(t Target, stores []series) error {
-	slices.SortFunc(stores, func(a, b series) int { return a.entries[0].time.Compare(b.entries[0].time) })
+func severalStoresError(t Target, stores []*store) error {
+	slices.SortFunc(stores, func(a, b *store) int { return a.backups()[0].time.Compare(b.backups()[0].time) })
 	var lines strings.Builder
 	for _, s := range stores {
-		newest, name := s.entries[0], s.folder
+		all, name := s.backups(), s.folder
 		if name == "" { // the target's own location would be refused again
-			name = newest.name
+			name = all[0].name
 		}
 		fmt.Fprintf(&lines, "\n  %s  %s; the newest is of %s, with %s", terminal.Word(t.Locate(name)),
-			terminal.Plural(len(s.entries), "backup", "backups"), newest.time.Format(time.RFC3339), terminal.BytesText(newest.bytes))
+			terminal.Plural(len(all), "backup", "backups"), all[0].time.Format(time.RFC3339), terminal.BytesText(all[0].bytes))
 	}
 	return exit.Usagef("%s has the backups of %d stores. A server that starts on an empty disk begins a new one, so the latest may be empty. Name one:%s",
 		t.Locate(""), len(stores), lines.String())
 }
 
+// choose returns the lineage with an id, or without an id the end of the only line of descent.
+func (s *store) choose(t Target, id string) (*history, error) {
+	choices := s.heads()
+	if id == "" && len(choices) == 1 {
+		return choices[0], nil
+	}
+	problem := fmt.Sprintf("the history in %s has a fork, as after a copy was activated or a server went back in time", t.Locate(s.folder))
+	if id != "" {
+		if h := s.find(id); h != nil && h.hasData() {
+			return h, nil
+		}
+		problem = fmt.Sprintf("%s has no data of the lineage %.40q", t.Locate(s.folder), id)
+		choices = slices.DeleteFunc(slices.Clone(s.lineages), func(h *history) bool { return !h.hasData() })
+	}
+	var lines strings.Builder
+	for _, h := range choices {
+		l := h.summary()
+		fmt.Fprintf(&lines, "\n  --lineage %-16s  last written %s, %s; %s", l.ID, l.LastWrite.Format(time.RFC3339), terminal.Plural(l.Backups, "backup", "backups"), l.Origin)
+	}
+	return nil, exit.Usagef("%s. Choose one:%s", problem, lines.String())
+}
+
+// chooseBackup returns the newest backup from before a time, in a lineage or else in its nearest ancestor.
+func (s *store) chooseBackup(ctx context.Context, t Target, head *history, before time.Time) (*Choice, error) {
+	line := s.descent(head, func(child, _ *history) bool { return !child.IsSplit })
+	var unchecked *Choice
+	for n, h := range line {
+		for i, e := range h.series.entries {
+			m, err := readMark(ctx, t, e)
+			if err != nil {
+				return nil, err
+			}
+			// Without a mark, the name gives only the second.
+			isTooLate := !before.IsZero() && !cmp.Or(m.CreatedAt, e.time.Add(time.Second)).Before(before)
+			if isTooLate || n > 0 && (m.Index == 0 || m.Index > slices.MinFunc(line[:n], byIndex).Index) {
+				continue
+			}
+			c := &Choice{Location: t.Locate(e.name), target: t, before: before, line: slices.Clone(line[:n+1]), entries: h.series.entries[i:]}
+			if slices.Reverse(c.line); len(c.entries) > 1 {
+				c.Previous = t.Locate(c.entries[1].name)
+			}
+			if slices.ContainsFunc(s.lineages, func(other *history) bool { return other.IsSplit && idOf(other.Parent) == h.id }) {
+				c.writer = m.Writer
+			}
+			if !e.checked {
+				unchecked = cmp.Or(unchecked, c)
+				continue
+			}
+			if unchecked != nil {
+				c.Unchecked = unchecked.Location
+			}
+			return c, nil
+		}
+	}
+	if unchecked != nil {
+		return unchecked, nil
+	}
+	problem := fmt.Sprintf("the lineage %s in %s has no backup", head.id, t.Locate(s.folder))
+	if !before.IsZero() {
+		all := s.backups()
+		problem += fmt.Sprintf(" from before %s; the store's oldest is of %s", before.UTC().Format(time.RFC3339), all[len(all)-1].time.Format(time.RFC3339))
+	}
+	if head.IsSplit {
+		problem += "; earlier ones are in --lineage " + idOf(head.Parent)
+	}
+	return nil, errors.New(problem)
+}
+
+func byIndex(a, b *history) int { return cmp.Compare(a.Index, b.Index) }
+
 // Open reads the backup.
 func (c *Choice) Open(ctx context.Context) (io.ReadCloser, error) {
-	r, err := c.target.open(ctx, c.name)
+	r, err := c.target.open(ctx, c.entries[0].name)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", c.Location, err)
 	}
 	return r, nil
 }
+
+// HasLog reports whether the backup was chosen from a target, and so is followed by its shipped log.
+func (c *Choice) HasLog() bool { return c.line != nil }
+
+// Fallback returns the backup before this one if the log leads from there at least as far, or nil.
+func (c *Choice) Fallback(ctx context.Context) *Choice {
+	if len(c.entries) < 2 {
+		return nil
+	}
+	own, err1 := readMark(ctx, c.target, c.entries[0])
+	older, err2 := readMark(ctx, c.target, c.entries[1])
+	if err1 != nil || err2 != nil || own.Index == 0 || older.Index == 0 {
+		return nil
+	}
+	if line := longestLine(c.line[0].parts, older.Index); older.Index < own.Index && (len(line) == 0 || line[len(line)-1].last.index < own.Index) {
+		return nil
+	}
+	next := *c
+	if next.Location, next.Previous, next.entries = c.Previous, "", c.entries[1:]; len(next.entries) > 1 {
+		next.Previous = c.target.Locate(next.entries[1].name)
+	}
+	return &next
+}
+
+// Close closes the idle connections.
+func (c *Choice) Close() { c.target.close() }

@@ -15,6 +15,7 @@ type Keep struct {
 	Last  int // the newest backups, and the newest scheduled ones, which requested ones do not displace
 	Days  int // the newest backup of each of that many days
 	Weeks int // and of that many weeks, which begin on Monday
+	Logs  int // the newest backups that keep the log after them; at least 1
 }
 
 // surplus returns the backups that no rule keeps. checked is newest first, and not empty. A backup

@@ -5,10 +5,12 @@ import (
 	"io"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/internal/cron"
+	"github.com/harepost/harepost/internal/lineage"
 )
 
 // A Source is the server whose data a Scheduler backs up. It must be safe for concurrent use.
@@ -27,13 +29,18 @@ type Source interface {
 	Stage(ctx context.Context, send func(m backup.Manifest, size int64, write func(io.Writer) error) error) error
 }
 
-// Options configure a Scheduler. All fields are required.
+// Options configure a Scheduler.
 type Options struct {
 	Source   Source
+	Keeper   lineage.Keeper
+	Feed     lineage.Feed
 	Target   Target
 	Schedule *cron.Expression
 	Keep     Keep
 	Logger   *slog.Logger
+
+	LogInterval time.Duration // between two uploads of the log; 0 for none
+	IsEncrypted bool
 }
 
 const (
@@ -44,37 +51,74 @@ const (
 	// The delay after a failure doubles within these bounds.
 	minRetryDelay, maxRetryDelay = time.Minute, 30 * time.Minute
 
+	// minRebaseInterval is the least time between two backups that gaps in the shipped log cause.
+	minRebaseInterval = 10 * time.Minute
+
 	// maxSkew is how far the clock of a previous leader may have been ahead.
 	maxSkew = time.Minute
 )
 
-// A Scheduler makes backups while its server is the leader. Its methods are safe for concurrent use.
+// A Scheduler writes to the target while its server is the leader. Its methods are safe for concurrent use.
 type Scheduler struct {
 	Options
+
+	shippedParts, shippedBytes atomic.Uint64
 
 	mu                sync.Mutex
 	progress          progress
 	succeeded, failed uint64
+	probes            trouble
 }
 
-// progress is what a Scheduler knows within one period as the leader. It is zero on a follower.
+// progress is what the present writer knows. It is zero on a follower and on a copy.
 type progress struct {
-	isLeader bool
-	storeID  string
-	last     entry         // the newest checked backup; zero if none is known
-	took     time.Duration // its duration, if this process has made it
-	dueAt    time.Time     // of the next backup
-	running  bool
+	isLeader  bool
+	storeID   string
+	last      entry         // the newest checked backup; zero if none is known
+	lastIndex uint64        // its log index
+	took      time.Duration // its duration, if this process has made it
+	dueAt     time.Time     // of the next backup
+	running   bool
 
 	request request // the result of the latest Request
 
-	known       map[string]bool // the backups that it has found at first, or made; nil before the first listing
-	otherStores int             // in the target
+	known     map[string]bool // the backups that it has found at first, or made; nil before the first listing
+	contested error           // why the lineage has a second writer, and cannot be left
+	owesPrune bool
+
+	surveyAt    time.Time // by the monotonic clock; zero if a survey is due
+	otherStores int       // in the target
+	outlived    []Outlived
+	retained    string // see Target.retainsDeleted
 
 	failure    error // of the last try
 	blocked    error // why the last backup has deleted no older one
 	retryDelay time.Duration
 	retryAt    time.Time // by the monotonic clock; zero unless the last try has failed
+
+	shipped      point     // the end of the shipped log
+	chainStart   uint64    // the index after which that has no gap
+	wholeAt      time.Time // the time up to which a restore would have all data
+	rebasedAt    time.Time // by the monotonic clock: when the last backup was made because of a gap
+	parts, beats trouble
+}
+
+// A trouble is a series of failures.
+type trouble struct {
+	err   error
+	since time.Time // by the monotonic clock
+}
+
+// note records the result of a try, and logs the beginning and the end of a series.
+func (t *trouble) note(err error, log *slog.Logger, action string) {
+	switch {
+	case err != nil && t.err == nil:
+		t.since = time.Now()
+		log.Warn("the server cannot "+action+", and keeps trying", "error", err)
+	case err == nil && t.err != nil:
+		log.Info("the server can again " + action)
+	}
+	t.err = err
 }
 
 // A request is the status of a backup that is made beyond the schedule. It is empty if there is none.
@@ -92,17 +136,44 @@ func (r request) isOwed() bool { return r == requestRunning || r == requestFaile
 // New returns a Scheduler that has not started.
 func New(o Options) *Scheduler { return &Scheduler{Options: o} }
 
-// Run makes backups until ctx ends.
+// Run works until ctx ends.
 func (s *Scheduler) Run(ctx context.Context) {
-	for tick := time.Tick(pollInterval); ctx.Err() == nil; {
-		if s.isDue() {
-			s.try(ctx)
+	defer s.Target.close()
+	var probing sync.WaitGroup
+	defer probing.Wait()
+	probing.Go(func() { s.keepProbing(ctx) })
+	hasLooked := false
+	repeat(ctx, pollInterval, func() {
+		for ctx.Err() == nil && s.Source.IsLeader() {
+			l := s.Keeper.Current()
+			if l.Hold == lineage.Active {
+				s.write(ctx, l)
+				continue
+			}
+			if l.Hold != lineage.Looking && (l.Hold != lineage.Unreadable || hasLooked) {
+				break
+			}
+			if err := s.look(ctx, l); err != nil { // the next leader looks, or the next step
+				return
+			}
+			hasLooked = true
 		}
-		select {
-		case <-tick:
-		case <-ctx.Done():
+		if ctx.Err() == nil {
+			s.Feed.Keep(0)
+			s.update(func(p *progress) { *p = progress{} })
 		}
-	}
+	})
+}
+
+// keepBackingUp makes the backups until ctx ends.
+func (w *writer) keepBackingUp(ctx context.Context) {
+	repeat(ctx, pollInterval, func() {
+		if w.isDue() {
+			w.try(ctx)
+		}
+		w.pruneIfOwed(ctx)
+		w.surveyIfDue(ctx)
+	})
 }
 
 // Request has the leader begin a backup now, also during the delay after a failure. It returns false
@@ -122,20 +193,18 @@ func (s *Scheduler) update(change func(p *progress)) {
 	change(&s.progress)
 }
 
-// isDue reports whether to try a backup. A new leader always does, because only the target knows the last one.
-func (s *Scheduler) isDue() (due bool) {
-	isLeader, now := s.Source.IsLeader(), s.Source.Now()
-	s.update(func(p *progress) {
-		if !isLeader {
-			*p = progress{}
-			return
+// isDue reports whether to try a backup. A new writer always does, because only the target knows the last one.
+func (w *writer) isDue() (due bool) {
+	now := w.Source.Now()
+	w.update(func(p *progress) {
+		if p.dueAt.After(now) && p.last.time.Sub(now) > maxSkew { // the clock was set back
+			p.dueAt = now
 		}
-		if !p.isLeader || p.dueAt.After(now) && p.last.time.Sub(now) > maxSkew { // the clock was set back
-			p.isLeader, p.dueAt = true, now
-		}
-		due = p.request == requestRunning || (p.request.isOwed() || !now.Before(p.dueAt)) && !time.Now().Before(p.retryAt)
+		// While the target fails, or is slower than the sends, the log would soon have another gap.
+		needsBase := p.lacksBase() && p.parts.err == nil && (p.rebasedAt.IsZero() || time.Since(p.rebasedAt) >= minRebaseInterval)
+		due = p.request == requestRunning || (p.request.isOwed() || needsBase || !now.Before(p.dueAt)) && !time.Now().Before(p.retryAt)
 	})
-	return due
+	return due && w.Source.IsLeader()
 }
 
 // covers reports whether a backup is the one for the latest scheduled time.
@@ -154,32 +223,32 @@ func (s *Scheduler) noteLast(e entry) {
 }
 
 // try makes a backup if the target lacks one or one is requested, and records the result.
-func (s *Scheduler) try(ctx context.Context) {
-	ctx, stop := s.whileLeader(ctx)
-	defer stop()
-	r := run{Scheduler: s}
-	s.update(func(p *progress) { p.running, r.isRequested = true, p.request.isOwed() })
+func (w *writer) try(ctx context.Context) {
+	r, lackedBase := run{writer: w}, false
+	w.update(func(p *progress) { p.running, r.isRequested, lackedBase = true, p.request.isOwed(), p.lacksBase() })
 	err := r.backUp(ctx)
 
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	p := &s.progress
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	p := &w.progress
+	if p.running = false; err != nil && (ctx.Err() != nil || !w.Source.IsLeader()) {
+		return // the next writer makes it
+	}
 	if r.isRequested {
 		if p.request = requestSucceeded; err != nil {
 			p.request = requestFailed
 		}
 	}
-	switch p.running = false; {
-	case err == nil:
-		p.failure, p.retryDelay, p.retryAt = nil, 0, time.Time{}
-	case ctx.Err() != nil || !s.Source.IsLeader(): // the next leader makes it
-		*p = progress{}
-	default:
-		s.failed++
-		p.failure, p.retryDelay = err, min(max(2*p.retryDelay, minRetryDelay), maxRetryDelay)
-		p.retryAt = time.Now().Add(p.retryDelay)
-		s.Logger.Error("the scheduled backup failed and will be retried; no older backup was deleted", "error", err, "retry_in", p.retryDelay)
+	if err == nil {
+		if p.failure, p.retryDelay, p.retryAt = nil, 0, (time.Time{}); lackedBase {
+			p.rebasedAt = time.Now()
+		}
+		return
 	}
+	w.failed++
+	p.failure, p.retryDelay = err, min(max(2*p.retryDelay, minRetryDelay), maxRetryDelay)
+	p.retryAt = time.Now().Add(p.retryDelay)
+	w.Logger.Error("the scheduled backup failed and will be retried; no older backup was deleted", "error", err, "retry_in", p.retryDelay)
 }
 
 // whileLeader returns a context that also ends with the leadership.

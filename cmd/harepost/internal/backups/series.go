@@ -38,7 +38,7 @@ func newEntry(folder string, number int64, at time.Time) entry {
 	return entry{name: path.Join(folder, name), number: number, time: at}
 }
 
-// A series is the content of one store's folder.
+// A series is the content of one lineage's folder, without its log.
 type series struct {
 	folder  string
 	entries []entry  // newest first
@@ -93,25 +93,4 @@ func (s *series) nextNumber() int64 {
 		return 1
 	}
 	return s.entries[0].number + 1
-}
-
-// readStores returns the series that have backups. One may be in the target itself, if that is a store's folder.
-func readStores(ctx context.Context, t Target) (stores []series, _ error) {
-	files, err := t.list(ctx, "", storePrefix)
-	if err != nil {
-		return nil, fmt.Errorf("list %s: %w", t.Locate(""), err)
-	}
-	for _, f := range append(files, file{isFolder: true}) {
-		if !f.isFolder {
-			continue
-		}
-		s, err := readSeries(ctx, t, f.name)
-		if err != nil {
-			return nil, err
-		}
-		if len(s.entries) > 0 {
-			stores = append(stores, s)
-		}
-	}
-	return stores, nil
 }

@@ -21,6 +21,16 @@ type Status struct {
 	Error   string      `json:"error,omitzero"`
 
 	OtherStores int `json:"other_stores,omitzero"`
+
+	Lineage  string     `json:"lineage"`
+	Log      *LogStatus `json:"log,omitzero"`
+	Outlived []Outlived `json:"outlived_lineages,omitempty"`
+}
+
+// A LogStatus describes the shipped log, once there is a backup that it follows.
+type LogStatus struct {
+	WholeUntil time.Time `json:"whole_until"`
+	Error      string    `json:"error,omitzero"`
 }
 
 // A LastBackup is the newest checked backup.
@@ -37,7 +47,13 @@ func (s *Scheduler) Status() Status {
 	s.mu.Unlock()
 	now := s.Source.Now()
 	st := Status{Target: s.Target.Locate(""), StoreID: p.storeID, NextAt: now, Overdue: int64(p.overdue(now).Seconds()), Running: p.running || p.request == requestRunning, Request: p.request, OtherStores: p.otherStores}
-	if err := cmp.Or(p.failure, p.blocked); err != nil {
+	st.Lineage, st.Outlived = idOf(s.Keeper.Current().ID), p.outlived
+	if s.LogInterval > 0 && p.last.checked {
+		if st.Log = (&LogStatus{WholeUntil: p.wholeAt.UTC().Truncate(time.Second)}); p.parts.err != nil {
+			st.Log.Error = fmt.Sprintf("%.2000s", p.parts.err)
+		}
+	}
+	if err := cmp.Or(p.failure, p.contested, p.blocked); err != nil {
 		st.Error = fmt.Sprintf("%.2000s", err)
 	}
 	if wait := time.Until(p.retryAt); wait > 0 {
@@ -65,10 +81,15 @@ func (s *Scheduler) WriteMetrics(w io.Writer) {
 	p, succeeded, failed := s.progress, s.succeeded, s.failed
 	s.mu.Unlock()
 	fmt.Fprintf(w, "harepost_scheduled_backups_total{result=\"succeeded\"} %d\nharepost_scheduled_backups_total{result=\"failed\"} %d\n", succeeded, failed)
+	metrics.WriteCounterUint64(w, "harepost_backup_log_parts_total", s.shippedParts.Load())
+	metrics.WriteCounterUint64(w, "harepost_backup_log_bytes_total", s.shippedBytes.Load())
 	now := s.Source.Now()
+	if p.isLeader && s.LogInterval > 0 {
+		metrics.WriteGaugeUint64(w, "harepost_backup_log_age_seconds", uint64(max(now.Sub(p.wholeAt), 0).Seconds()))
+	}
 	if p.isLeader {
 		metrics.WriteGaugeUint64(w, "harepost_backup_overdue_seconds", uint64(p.overdue(now).Seconds()))
-		metrics.WriteGaugeUint64(w, "harepost_backup_deletion_blocked", map[bool]uint64{true: 1}[p.blocked != nil])
+		metrics.WriteGaugeUint64(w, "harepost_backup_deletion_blocked", map[bool]uint64{true: 1}[p.blocked != nil || p.contested != nil])
 	}
 	if p.last.checked {
 		metrics.WriteGaugeUint64(w, "harepost_backup_age_seconds", uint64(max(now.Sub(p.last.time), 0).Seconds()))

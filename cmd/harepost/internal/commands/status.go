@@ -47,6 +47,7 @@ type StatusReport struct {
 	Conditions []json.RawMessage  `json:"conditions"` // as the server has listed them
 
 	Backups *statusBackups `json:"backups,omitempty"` // nil unless the server schedules them
+	Restore *statusRestore `json:"restore,omitempty"` // nil unless the data was restored
 }
 
 type statusServer struct {
@@ -150,7 +151,10 @@ func (s *survey) printRows(w io.Writer) {
 		}
 		row("last 24 hours", count(d.Accepted, "accepted"), count(d.Delivered, "delivered"), count(d.Failed, "failed"), count(d.Pending, "pending"), scope)
 	}
-	if s.Backups != nil {
+	if s.Restore != nil {
+		row("restored", s.Restore.facts(s.now)...)
+	}
+	if s.Backups != nil && (s.Restore == nil || s.Restore.Copy == "") {
 		row("last backup", s.Backups.facts(s.now)...)
 	}
 	if len(s.Unchecked) > 0 {

@@ -28,6 +28,28 @@ type statusBackups struct {
 	Error   string    `json:"error,omitempty"`
 
 	OtherStores int `json:"other_stores,omitempty"`
+
+	Lineage string `json:"lineage,omitempty"`
+	Log     *struct {
+		WholeUntil time.Time `json:"whole_until"`
+		Error      string    `json:"error,omitempty"`
+	} `json:"log,omitempty"`
+}
+
+// statusRestore is the part of GET /v1/stats about the last restore.
+type statusRestore struct {
+	RestoredAt time.Time `json:"restored_at"`
+	DataUntil  time.Time `json:"data_until"`
+	Copy       string    `json:"copy,omitempty"`
+}
+
+// facts returns the parts of the report's row.
+func (r *statusRestore) facts(now time.Time) []string {
+	facts := []string{terminal.MomentText(&r.RestoredAt, now), "with the data up to " + r.DataUntil.Format(time.RFC3339)}
+	if r.Copy != "" {
+		facts = append(facts, "as a copy that sends nothing")
+	}
+	return facts
 }
 
 // facts returns the parts of the report's row.
@@ -42,6 +64,9 @@ func (b *statusBackups) facts(now time.Time) []string {
 	if b.Running {
 		next = "one is running"
 	}
+	if b.Log != nil {
+		return []string{last, place, next, "log shipped " + terminal.MomentText(&b.Log.WholeUntil, now)}
+	}
 	return []string{last, place, next}
 }
 
@@ -51,12 +76,13 @@ func (s *survey) readStats() error {
 		Pending int64
 		Totals  statusDay
 		Backups *statusBackups
+		Restore *statusRestore
 		oldStats
 	}
 	if err := s.api.Get(s.ctx, "/v1/stats", &stats); err != nil {
 		return err
 	}
-	s.LastDay, s.Backups = &stats.Totals, stats.Backups
+	s.LastDay, s.Backups, s.Restore = &stats.Totals, stats.Backups, stats.Restore
 	s.LastDay.AccountID, s.LastDay.Pending = s.accountID, stats.Pending
 	if !s.hasList {
 		s.readOldStats(&stats.oldStats)

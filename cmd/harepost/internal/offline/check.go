@@ -22,8 +22,9 @@ import (
 
 // CheckCmd implements "harepost check".
 type CheckCmd struct {
-	Path    string `arg:"" optional:"" help:"Backup file or data directory. A directory or s3://BUCKET/PREFIX of scheduled backups stands for the newest."`
+	Path    string `arg:"" optional:"" help:"Backup file or data directory. A directory or s3://BUCKET/PREFIX of scheduled backups stands for the newest, with its shipped log."`
 	DataDir string `name:"data-dir" env:"HAREPOST_DATA_DIR" placeholder:"DIR" help:"Data directory to check if no path is given."`
+	Lineage string `name:"lineage" placeholder:"ID" help:"The lineage of scheduled backups to check, if their history has a fork."`
 	JSON    bool   `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
 }
 
@@ -74,7 +75,7 @@ func (c *CheckCmd) Run(sh *terminal.Shell) error {
 	}
 	if c.Path != "" { // HAREPOST_DATA_DIR may be set for the server
 		if !datadir.Has(c.Path, datadir.WAL) && !datadir.RestoreInterrupted(c.Path) {
-			in, err := openInput(sh, c.Path)
+			in, err := openInput(sh, c.Path, backups.Want{Lineage: c.Lineage})
 			if err == nil {
 				defer in.Close()
 				return c.checkBackup(sh, in)

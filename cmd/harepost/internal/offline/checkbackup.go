@@ -21,11 +21,17 @@ type BackupReport struct {
 	Bytes    int64           `json:"bytes"`
 	State    *stateReport    `json:"state"` // null when it could not be read
 	Damage   []string        `json:"damage"`
+	Shipped  *reach          `json:"shipped_log,omitzero"` // only for a backup that was chosen from a target
 }
 
 // checkBackup checks a backup file and prints the report.
 func (c *CheckCmd) checkBackup(sh *terminal.Shell, in *input) error {
 	report, err := inspectBackup(sh.Ctx, in, c.DataDir)
+	if err == nil && len(report.Damage) == 0 && in.hasLog() {
+		var to reach
+		_, to, err = in.fetchLog(sh.Ctx, report.Manifest, "")
+		to.Undone, report.Shipped = nil, &to
+	}
 	if sh.Ctx.Err() != nil {
 		return exit.ErrInterrupted
 	}
@@ -39,6 +45,9 @@ func (c *CheckCmd) checkBackup(sh *terminal.Shell, in *input) error {
 	}
 	if len(report.Damage) > 0 {
 		in.suggestPrevious(sh)
+		return errors.Join(err, exit.With(exit.Failed, nil))
+	}
+	if report.Shipped != nil && report.Shipped.Gap != "" {
 		return errors.Join(err, exit.With(exit.Failed, nil))
 	}
 	return err
@@ -97,6 +106,13 @@ func (r BackupReport) print(sh *terminal.Shell) {
 	fmt.Fprintf(sh.Out, "%s\n\n%s in %d files, as of log index %d, taken %s by harepost %s\n", p.Bold(r.File),
 		terminal.BytesText(r.Bytes), r.Files, r.Manifest.Index, r.Manifest.CreatedAt.Format(time.RFC3339), r.Manifest.Version)
 	r.State.print(sh)
+	if to := r.Shipped; to != nil {
+		if to.print(sh, &r.Manifest); to.Gap != "" {
+			fmt.Fprintf(sh.Out, "\n%s: %s\nThe backup is sound, but a restore has the data only up to %s. If the server runs, `harepost backup --now` mends that.\n",
+				p.Red("damaged"), terminal.Printable(to.Gap), to.Until.Format(millisLayout))
+			return
+		}
+	}
 	fmt.Fprintf(sh.Out, "\n%s: every file matches its checksum, and a server can start on the data\n", p.Green("sound"))
 }
 

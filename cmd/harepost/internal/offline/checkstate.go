@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/lineage"
 )
 
 // A stateReport describes the state after recovery: its counts include the readable log entries.
@@ -32,6 +33,8 @@ type stateReport struct {
 
 	Messages        int64 `json:"messages,omitzero"`
 	MessageAttempts int64 `json:"message_attempts,omitzero"`
+
+	lineage lineage.Lineage
 }
 
 // openStateInMemory opens the state of a data directory so that changes stay in memory.
@@ -91,6 +94,7 @@ func verifyState(st *state.State, disk vfs.FS, logDir string) (*stateReport, []e
 			r.Deliveries[status.String()] = n
 		}
 	}
+	r.lineage, _ = lineage.Stored(st) // a malformed one is among the findings
 	return r, v.Findings
 }
 

@@ -6,25 +6,37 @@ import (
 	"os"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/backups"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
 // An input is an open backup.
 type input struct {
 	io.ReadCloser
-	name     string
-	previous string // the backup before it in its target, or empty
+	name   string
+	choice *backups.Choice // nil for a file
+}
+
+// errNeedsTarget is the error of a choice among the data of a single backup.
+func errNeedsTarget(text string) error {
+	return exit.Usagef("--at and --lineage need the server's --backup-to, which has the shipped log, but %s is a single backup", text)
 }
 
 // openInput opens a file, or the backup that a directory or a bucket's URL leads to.
-func openInput(sh *terminal.Shell, text string) (*input, error) {
+func openInput(sh *terminal.Shell, text string, want backups.Want) (*input, error) {
 	if info, err := os.Stat(text); !backups.IsURL(text) && (err != nil || !info.IsDir()) {
+		if err == nil && want != (backups.Want{}) {
+			return nil, errNeedsTarget(text)
+		}
 		f, err := os.Open(text)
 		return &input{ReadCloser: f, name: text}, err
 	}
-	found, err := backups.Find(sh.Ctx, text)
+	found, err := backups.Find(sh.Ctx, text, want)
 	if err != nil {
 		return nil, err
+	}
+	if !found.HasLog() && want != (backups.Want{}) {
+		return nil, errNeedsTarget(text)
 	}
 	if found.Location != text {
 		fmt.Fprintf(sh.Err, "Reading %s\n", terminal.Printable(found.Location))
@@ -33,13 +45,45 @@ func openInput(sh *terminal.Shell, text string) (*input, error) {
 		fmt.Fprintf(sh.Err, "There is a newer backup that its server has not read back. To use it, name it: %s\n", terminal.Word(found.Unchecked))
 	}
 	r, err := found.Open(sh.Ctx)
-	return &input{r, found.Location, found.Previous}, err
+	if err != nil {
+		found.Close()
+	}
+	return &input{r, found.Location, found}, err
+}
+
+func (in *input) hasLog() bool { return in.choice != nil && in.choice.HasLog() }
+
+// fallBack replaces a damaged backup with the one before it, if the shipped log makes up for the difference.
+func (in *input) fallBack(sh *terminal.Shell, damage error) bool {
+	if !in.hasLog() {
+		return false
+	}
+	older := in.choice.Fallback(sh.Ctx)
+	if older == nil {
+		return false
+	}
+	r, err := older.Open(sh.Ctx)
+	if err != nil {
+		return false
+	}
+	fmt.Fprintf(sh.Err, "%s\nReading %s, whose shipped log leads as far\n", terminal.Printable(damage.Error()), terminal.Printable(older.Location))
+	_ = in.ReadCloser.Close() // it was only read
+	*in = input{r, older.Location, older}
+	return true
 }
 
 // suggestPrevious prints the backup to try instead of a damaged one. An older backup lacks data, so
 // only the operator may choose it.
 func (in *input) suggestPrevious(sh *terminal.Shell) {
-	if in.previous != "" {
-		fmt.Fprintf(sh.Err, "The backup before it is %s\n", terminal.Word(in.previous))
+	if in.choice != nil && in.choice.Previous != "" {
+		fmt.Fprintf(sh.Err, "The backup before it is %s\n", terminal.Word(in.choice.Previous))
 	}
+}
+
+// Close closes the backup and its target.
+func (in *input) Close() error {
+	if in.choice != nil {
+		defer in.choice.Close()
+	}
+	return in.ReadCloser.Close()
 }

@@ -10,28 +10,34 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/backups"
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/internal/osfile"
 )
 
 // RestoreCmd implements "harepost restore".
 type RestoreCmd struct {
-	File    string `arg:"" help:"Backup file, or - for standard input. A directory or s3://BUCKET/PREFIX of scheduled backups stands for the newest."`
-	Dir     string `arg:"" help:"Data directory to create. If it exists, it must be empty except for lost+found, unless --replace is set."`
-	Replace bool   `name:"replace" help:"Restore into a directory that has data. The old data is kept in DIR/replaced-TIME, so the disk needs room for both."`
-	JSON    bool   `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
+	File    string           `arg:"" help:"Backup file, or - for standard input. A directory or s3://BUCKET/PREFIX of scheduled backups stands for the newest, with the log that was shipped after it."`
+	Dir     string           `arg:"" help:"Data directory to create. If it exists, it must be empty except for lost+found, unless --replace is set."`
+	Replace bool             `name:"replace" help:"Restore into a directory that has data. The old data is kept in DIR/replaced-TIME, so the disk needs room for both."`
+	Copy    bool             `name:"copy" help:"Make a copy that can be read and searched, but sends nothing until it is activated."`
+	At      flagvalue.Moment `name:"at" placeholder:"TIME" help:"Restore the data as it was just before this time: 2026-06-10T14:30:00Z, or 90m for 90 minutes ago."`
+	Lineage string           `name:"lineage" placeholder:"ID" help:"The lineage to follow, if the history has a fork."`
+	JSON    bool             `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
 }
 
 // Help returns the text that kong shows below the usage line.
 func (c *RestoreCmd) Help() string {
 	return `The data appears in DIR only after the whole backup has been unpacked, verified and synced to disk. Until then it is staged in DIR/.restoring if DIR exists, or else in DIR.restoring. If a restore is interrupted, run it again; a server does not start on an incomplete restore.
 
-A bucket is read with the credentials, region and endpoint of the AWS_ variables. If it has the backups of several stores, restore lists them and asks you to name one.
+A bucket is read with the credentials, region and endpoint of the AWS_ variables. If it has the backups of several stores, or a fork in their history, restore lists the choices and asks you to name one.
 
-Run restore as the server's user, or as root if DIR exists and belongs to that user. Then run "harepost serve --data-dir DIR", with the original --encryption-key-file if there was one. Deliveries that were pending at the time of the backup are sent again.`
+Run restore as the server's user, or as root if DIR exists and belongs to that user. Then run "harepost serve --data-dir DIR", with the original --encryption-key-file if there was one. Deliveries that are pending in the restored data are sent again. For a drill or a search beside the running original, use --copy.`
 }
 
 // Run creates a data directory from the backup.
@@ -43,11 +49,16 @@ func (c *RestoreCmd) Run(sh *terminal.Shell) error {
 	if err != nil {
 		return err
 	}
-	in := &input{ReadCloser: io.NopCloser(sh.In)}
+	in, want := &input{ReadCloser: io.NopCloser(sh.In)}, backups.Want{Lineage: c.Lineage, Before: c.At.Ago(time.Now())}
+	if want.Before.After(time.Now()) {
+		return exit.Usagef("--at %s is in the future: check its time zone, or leave it out to restore everything", want.Before.Format(time.RFC3339))
+	}
 	if c.File != "-" {
-		if in, err = openInput(sh, c.File); err != nil {
+		if in, err = openInput(sh, c.File, want); err != nil {
 			return fmt.Errorf("restore: %w", err)
 		}
+	} else if want != (backups.Want{}) {
+		return errNeedsTarget("standard input")
 	}
 	defer in.Close()
 	if r.replaces {
@@ -62,7 +73,7 @@ func (c *RestoreCmd) Run(sh *terminal.Shell) error {
 		return fmt.Errorf("restore: %w", err)
 	}
 	defer lock.Close()
-	summary, err := r.unpack(sh.Ctx, in)
+	report, err := c.stage(sh, r, in)
 	if err != nil {
 		err = errors.Join(fmt.Errorf("restore: %w", err), os.RemoveAll(r.staging))
 		if sh.Ctx.Err() != nil {
@@ -83,15 +94,27 @@ func (c *RestoreCmd) Run(sh *terminal.Shell) error {
 	if err := r.finish(); err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
+	defer report.warn(sh)
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, summary.Manifest)
+		return terminal.PrintJSON(sh.Out, report)
 	}
-	fmt.Fprintf(sh.Out, "%s  %s in %d files, as of log index %d, taken %s\n", terminal.PainterFor(sh.Out).Bold(r.dir),
-		terminal.BytesText(summary.Bytes), summary.Files, summary.Manifest.Index, summary.Manifest.CreatedAt.Format(time.RFC3339))
-	if summary.Manifest.Encrypted {
-		fmt.Fprintln(sh.Err, "The data is encrypted: start the server with the original --encryption-key-file.")
-	}
+	report.print(sh, r.dir)
 	return nil
+}
+
+// stage builds the data in the staging directory.
+func (c *RestoreCmd) stage(sh *terminal.Shell, r restoration, in *input) (*RestoreReport, error) {
+	summary, parent, err := r.unpack(sh.Ctx, in)
+	for errors.Is(err, backup.ErrDamaged) && in.fallBack(sh, err) {
+		if err = r.reset(); err == nil {
+			summary, parent, err = r.unpack(sh.Ctx, in)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	l, to, err := r.advance(sh.Ctx, in, summary.Manifest, parent, c.Copy)
+	return &RestoreReport{summary.Manifest, restored{to, l.ID, c.Copy}, summary.Files, summary.Bytes}, err
 }
 
 func (c *RestoreCmd) plan(dir string) (restoration, error) {
@@ -168,18 +191,15 @@ func (r restoration) begin() (lock *osfile.DirLock, err error) {
 	if lock, err = datadir.Lock(r.staging); err != nil {
 		return nil, fmt.Errorf("another restore is in progress: %w", err)
 	}
-	if err = r.clear(); err == nil {
-		err = errors.Join(datadir.MakeDir(r.part(datadir.State)), datadir.MakeDir(r.part(datadir.WAL)))
-	}
-	if err != nil {
+	if err = r.reset(); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
 	return lock, nil
 }
 
-// clear removes the remains of an interrupted restore. It removes an already moved log first, so
+// reset leaves only empty directories for the state and the log. Of an interrupted restore, it removes an already moved log first, so
 // that the staging directory still marks the restore as incomplete after a crash.
-func (r restoration) clear() error {
+func (r restoration) reset() error {
 	if r.exists && stoppedBetweenRenames(r.dir) {
 		if err := os.RemoveAll(filepath.Join(r.dir, datadir.WAL)); err != nil {
 			return err
@@ -189,14 +209,14 @@ func (r restoration) clear() error {
 	for _, e := range entries {
 		err = errors.Join(err, os.RemoveAll(r.part(e.Name())))
 	}
-	return err
+	return errors.Join(err, datadir.MakeDir(r.part(datadir.State)), datadir.MakeDir(r.part(datadir.WAL)))
 }
 
 func (r restoration) part(name string) string { return filepath.Join(r.staging, name) }
 
 // unpack writes and syncs the backup's files, then verifies them as check does. The checksums prove
 // only that the transfer was intact, not that a server can start on the data.
-func (r restoration) unpack(ctx context.Context, from io.Reader) (backup.Summary, error) {
+func (r restoration) unpack(ctx context.Context, from io.Reader) (backup.Summary, lineage.Lineage, error) {
 	summary, err := backup.Read(terminal.Interruptible(ctx, from), func(name string) (io.WriteCloser, error) {
 		f, err := os.OpenFile(r.part(filepath.FromSlash(name)), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if err != nil {
@@ -210,13 +230,21 @@ func (r restoration) unpack(ctx context.Context, from io.Reader) (backup.Summary
 		}
 	}
 	if err != nil {
-		return summary, err
+		return summary, lineage.Lineage{}, err
 	}
+	l, err := r.verify(ctx, "the backup")
+	return summary, l, err
+}
+
+// verify checks the staged data, and returns its lineage.
+func (r restoration) verify(ctx context.Context, what string) (l lineage.Lineage, _ error) {
 	report, err := inspect(ctx, osfile.FS, r.staging)
 	if err == nil && len(report.Damage) > 0 {
-		err = fmt.Errorf("the backup contains damaged data: %s", report.Damage[0])
+		err = fmt.Errorf("%s contains damaged data: %s", what, report.Damage[0])
+	} else if report.State != nil {
+		l = report.State.lineage
 	}
-	return summary, errors.Join(err, ctx.Err())
+	return l, errors.Join(err, ctx.Err())
 }
 
 // A syncedFile is synced when it is closed.

@@ -53,6 +53,8 @@ type Exporter struct {
 	exported, dropped atomic.Uint64
 	overflowed        atomic.Uint64 // the part of dropped that found the queue full
 
+	isMuted atomic.Pointer[func() bool]
+
 	// These belong to run.
 	warnedAt       map[string]time.Time // by message
 	overflowLogged uint64
@@ -131,7 +133,17 @@ func (x *Exporter) Tracer() *tracing.Tracer {
 	return &x.tracer
 }
 
+// MuteWhile discards the spans that end while isMuted reports true.
+func (x *Exporter) MuteWhile(isMuted func() bool) {
+	if x != nil {
+		x.isMuted.Store(&isMuted)
+	}
+}
+
 func (x *Exporter) record(s *tracing.Span) {
+	if isMuted := x.isMuted.Load(); isMuted != nil && (*isMuted)() {
+		return
+	}
 	select {
 	case x.queue <- s:
 	default:

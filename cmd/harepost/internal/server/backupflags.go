@@ -18,6 +18,10 @@ type backupFlags struct {
 	BackupKeepLast  int    `name:"backup-keep-last" default:"3" help:"Keep this many of the newest backups, at least 1."`
 	BackupKeepDays  int    `name:"backup-keep-days" default:"7" help:"Also keep the newest backup of each of this many days."`
 	BackupKeepWeeks int    `name:"backup-keep-weeks" default:"4" help:"Also keep the newest backup of each of this many weeks."`
+
+	BackupLogInterval    time.Duration `name:"backup-log-interval" default:"5s" help:"Ship the new part of the log to --backup-to this often, from 1s to 1h. 0 ships none."`
+	BackupKeepLogs       int           `name:"backup-keep-logs" default:"2" help:"Keep the shipped log of this many of the newest backups, at least 1."`
+	BackupDeleteVersions bool          `name:"backup-delete-versions" help:"In a versioned bucket, also delete the versions of what the server deletes."`
 }
 
 // maxKeptBackups bounds each of the flags that keep backups.
@@ -25,14 +29,17 @@ const maxKeptBackups = 10_000
 
 // backupOptions validates and converts the flags. The result has no target if backups are off.
 func (c *Cmd) backupOptions() (o backups.Options, err error) {
-	o.Keep = backups.Keep{Last: c.BackupKeepLast, Days: c.BackupKeepDays, Weeks: c.BackupKeepWeeks}
+	o.Keep = backups.Keep{Last: c.BackupKeepLast, Days: c.BackupKeepDays, Weeks: c.BackupKeepWeeks, Logs: c.BackupKeepLogs}
 	for _, n := range []struct {
 		flag       string
 		value, min int
-	}{{"last", o.Keep.Last, 1}, {"days", o.Keep.Days, 0}, {"weeks", o.Keep.Weeks, 0}} {
+	}{{"last", o.Keep.Last, 1}, {"days", o.Keep.Days, 0}, {"weeks", o.Keep.Weeks, 0}, {"logs", o.Keep.Logs, 1}} {
 		if n.value < n.min || n.value > maxKeptBackups {
 			return o, fmt.Errorf("--backup-keep-%s must be from %d to %d, not %d", n.flag, n.min, maxKeptBackups, n.value)
 		}
+	}
+	if o.LogInterval = c.BackupLogInterval; o.LogInterval != 0 && (o.LogInterval < time.Second || o.LogInterval > time.Hour) {
+		return o, fmt.Errorf("--backup-log-interval must be from 1s to 1h, or 0 to ship no log, not %s", o.LogInterval)
 	}
 	if o.Schedule, err = cron.Parse(c.BackupSchedule, ""); err == nil && o.Schedule.Next(time.Now()).IsZero() {
 		err = o.Schedule.NoTimesError()
@@ -48,6 +55,9 @@ func (c *Cmd) backupOptions() (o backups.Options, err error) {
 	}
 	if o.Target, err = backups.ParseTarget(c.BackupTo); err != nil {
 		return o, fmt.Errorf("--backup-to: %w", err)
+	}
+	if c.BackupDeleteVersions {
+		backups.DeleteVersions(o.Target)
 	}
 	return o, nil
 }
@@ -80,7 +90,7 @@ func isTemporary(path string) bool {
 // warnOfBackupFlags reports settings of backups that do not happen. That is no error, because several
 // servers may share their settings and differ only in the target.
 func (srv *Server) warnOfBackupFlags() {
-	defaults := backupFlags{BackupSchedule: "0 3 * * *", BackupKeepLast: 3, BackupKeepDays: 7, BackupKeepWeeks: 4}
+	defaults := backupFlags{BackupSchedule: "0 3 * * *", BackupKeepLast: 3, BackupKeepDays: 7, BackupKeepWeeks: 4, BackupLogInterval: 5 * time.Second, BackupKeepLogs: 2}
 	if f := srv.cfg.backupFlags; f.BackupTo == "" && f != defaults {
 		srv.log.Warn("no backups are made, although they have a schedule or a number to keep: set --backup-to")
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/internal/memory"
 )
 
@@ -28,7 +29,26 @@ func (srv *Server) newBackups() *backups.Scheduler {
 		return nil
 	}
 	o.Source, o.Logger = backupSource{srv.engine, &srv.cfg, srv.memory.budget}, srv.log
+	o.Keeper, o.Feed = lineage.Of(srv.engine)
+	o.IsEncrypted = srv.cfg.keyring != nil
 	return backups.New(o)
+}
+
+// lineage returns the lineage of the server's data.
+func (srv *Server) lineage() lineage.Lineage {
+	keeper, _ := lineage.Of(srv.engine)
+	return keeper.Current()
+}
+
+// announceRestore logs where restored data has come from, and whether the server is a copy.
+func (srv *Server) announceRestore() {
+	l := srv.lineage()
+	if !l.RestoredAt.IsZero() {
+		srv.log.Info("the data was restored", "restored_at", l.RestoredAt, "data_until", l.DataUntil, "lineage", l.ID)
+	}
+	if l.Hold != lineage.Active {
+		srv.log.Warn("this server is a copy: it sends nothing and refuses sends; harepost activate ends that", "reason", l.Reason())
+	}
 }
 
 // backupStatus returns the member backups of GET /v1/stats.
@@ -39,12 +59,12 @@ func (srv *Server) backupStatus() any {
 	return srv.backups.Status()
 }
 
-// runBackups makes scheduled backups until ctx ends or stop is called.
+// runBackups writes to the backup target until stop is called. That is after the drain, whose sends are shipped too.
 func (srv *Server) runBackups(ctx context.Context) (stop func()) {
 	if srv.backups == nil {
 		return func() {}
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

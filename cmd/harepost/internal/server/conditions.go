@@ -7,6 +7,7 @@ import (
 
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/internal/phrase"
 )
 
@@ -19,6 +20,7 @@ func (srv *Server) registerReporters() {
 	board.Register("memory and certificates", condition.Node, srv.reportProcess)
 	if srv.backups != nil {
 		board.Register("backups", condition.Server, srv.backups.ReportConditions)
+		board.Register("backup target", condition.Node, srv.backups.ReportTarget)
 	} else {
 		board.Register("backups", condition.Server, srv.reportNoBackups)
 	}
@@ -50,7 +52,7 @@ func (srv *Server) reportProcess(s *condition.Survey) error {
 
 // reportNoBackups reports a server that has an account, and so something to lose.
 func (srv *Server) reportNoBackups(s *condition.Survey) error {
-	if slices.ContainsFunc(srv.engine.Accounts(), func(a engine.AccountID) bool { return a != engine.OperatorAccount }) {
+	if srv.lineage().Hold == lineage.Active && slices.ContainsFunc(srv.engine.Accounts(), func(a engine.AccountID) bool { return a != engine.OperatorAccount }) {
 		s.Add(condition.Condition{
 			Kind: condition.NoBackups, Subject: condition.Subject{Type: condition.OfBackups},
 			Cause: "The server has data, and schedules no backups.", Command: condition.Command("backup --help"),

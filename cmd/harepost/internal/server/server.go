@@ -20,6 +20,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/internal/memory"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/syserr"
@@ -99,6 +100,7 @@ func Open(ctx context.Context, cfg Config) (_ *Server, err error) {
 		return nil, err
 	}
 	srv.log.Info("data directory open", "dir", cfg.DataDir, "took", time.Since(began))
+	srv.traces.MuteWhile(func() bool { return srv.lineage().Hold != lineage.Active })
 	srv.backups = srv.newBackups()
 	srv.registerReporters()
 	if srv.api, err = api.New(srv.engine, srv.apiOptions()); err != nil {
@@ -186,6 +188,8 @@ func (srv *Server) engineOptions() engine.Options {
 		Elapsed:     srv.cfg.Elapsed,
 		Transport:   srv.transport,
 		DevLoopback: srv.cfg.Dev,
+		BacksUp:     srv.cfg.backups.Target != nil,
+		ShipsLog:    srv.cfg.backups.Target != nil && srv.cfg.backups.LogInterval > 0,
 		MaxInFlight: srv.cfg.MaxInFlight,
 
 		MaxLongInFlight:         srv.descriptors.longAttempts,

@@ -1,0 +1,222 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"path"
+	"regexp"
+	"slices"
+	"time"
+)
+
+const (
+	// aliveFolder has the heartbeats of a store. One listing thus shows all its servers.
+	aliveFolder = "alive"
+
+	beatInterval = 10 * time.Second
+
+	// silenceTime is how long a writer must have had no new heartbeat to count as stopped.
+	silenceTime = 2*beatInterval + 2*time.Second
+
+	// maxBeatRemovals bounds the removals after one heartbeat.
+	maxBeatRemovals = 16
+)
+
+// A beat is an empty file that shows a writer to be alive. Its name has the lineage, the writer, a
+// number of the writer, the time, and the end of the shipped log:
+//
+//	first-7b6a5f40-18-20270104T030010Z-000000009870.9c01d2e3
+//
+// A writer adds a new one and removes the one before. Readers look for a new name, and trust no clock.
+type beat struct {
+	name            string // with its folder
+	lineage, writer string
+	time            time.Time
+	shipped         point
+}
+
+var beatName = regexp.MustCompile(`^(` + idPattern + `)-([0-9a-f]{8})-\d+-(\d{8}T\d{6}Z)-` + pointPattern + `$`)
+
+func readBeats(ctx context.Context, t Target, storeFolder string) (beats []beat, _ error) {
+	folder := path.Join(storeFolder, aliveFolder)
+	files, err := t.list(ctx, folder, "")
+	if err != nil {
+		return nil, fmt.Errorf("list %s: %w", t.Locate(folder), err)
+	}
+	for _, f := range files {
+		if m := beatName.FindStringSubmatch(f.name); m != nil {
+			at, _ := time.Parse(timeLayout, m[3]) // it is only shown
+			beats = append(beats, beat{path.Join(folder, f.name), m[1], m[2], at, parsePoint(m[4:])})
+		}
+	}
+	return beats, nil
+}
+
+// beatsOf returns the heartbeats of one lineage.
+func beatsOf(beats []beat, id string) []beat {
+	return slices.DeleteFunc(slices.Clone(beats), func(b beat) bool { return b.lineage != id })
+}
+
+// awaitBeat returns the first new heartbeat that counts, or false after silenceTime. It does not wait
+// if the store has none. It lists again after an error, which it returns when ctx ends.
+func awaitBeat(ctx context.Context, t Target, storeFolder string, counts func(beat) bool) (_ beat, isAlive bool, err error) {
+	var known []beat
+	var began time.Time
+	for tick := time.Tick(pollInterval); ; {
+		listedAt := time.Now()
+		beats, failure := readBeats(ctx, t, storeFolder)
+		if failure == nil && began.IsZero() {
+			known, began = beats, time.Now()
+		}
+		for _, b := range beats {
+			if !slices.Contains(known, b) && counts(b) {
+				return b, true, nil
+			}
+		}
+		if failure == nil && (len(known) == 0 || listedAt.Sub(began) >= silenceTime) {
+			return beat{}, false, nil
+		}
+		if failure != nil && (err == nil || ctx.Err() == nil) { // a timeout would hide the cause
+			err = failure
+		}
+		select {
+		case <-tick:
+		case <-ctx.Done():
+			return beat{}, false, cmp.Or(err, fmt.Errorf("%s responds too slowly", t.Locate("")))
+		}
+	}
+}
+
+// A rival is another writer with a heartbeat in the writer's own lineage.
+type rival struct {
+	beats  map[string]bool // by name
+	seenAt time.Time       // when it last had a new one
+	news   int             // listings in which it had a new one, after the writer's first
+}
+
+// keepBeating writes heartbeats until ctx ends.
+func (w *writer) keepBeating(ctx context.Context) {
+	repeat(ctx, beatInterval, func() {
+		timed, cancel := context.WithTimeout(ctx, requestTimeout)
+		defer cancel()
+		err := w.beat(timed)
+		if err == nil {
+			err = w.watch(timed)
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		w.update(func(p *progress) { p.beats.note(err, w.Logger, "write a heartbeat to the backup target") })
+		if advice, _ := w.Target.retainsDeleted(timed); err == nil { // it is the best that is known
+			w.update(func(p *progress) { p.retained = advice })
+		}
+	})
+}
+
+// beat writes a heartbeat, and removes the writer's earlier ones.
+func (w *writer) beat(ctx context.Context) error {
+	if err := w.open(ctx); err != nil {
+		return err
+	}
+	var shipped point
+	w.update(func(p *progress) { shipped = p.shipped })
+	name := path.Join(w.storeFolder, aliveFolder, fmt.Sprintf("%s-%s-%d-%s-%s", w.lineageID(), w.id, w.files.Add(1), w.timeText(), shipped))
+	if err := w.Target.put(ctx, name, 0, func(io.Writer) error { return nil }); err != nil {
+		return fmt.Errorf("write %s: %w", w.Target.Locate(name), err)
+	}
+	w.lastBeat = name
+	return nil
+}
+
+// watch looks for a second writer, and removes the heartbeats of the lineage that are no longer needed.
+func (w *writer) watch(ctx context.Context) error {
+	beats, err := w.observe(ctx)
+	if err != nil {
+		return err
+	}
+	for _, b := range beats {
+		if b.lineage == w.lineageID() || w.strangers[b.lineage] {
+			continue
+		}
+		d, err := readDescriptor(ctx, w.Target, w.storeFolder, b.lineage)
+		if err != nil {
+			return err
+		}
+		if w.strangers[b.lineage] = true; d.IsSplit && d.Parent == w.lineage.ID {
+			w.split(ctx, "another server with a copy of this data has left it for the lineage "+b.lineage)
+		}
+	}
+	w.watching.Lock()
+	old := slices.DeleteFunc(beatsOf(beats, w.lineageID()), func(b beat) bool { return b.name == w.lastBeat || w.rivals[b.writer].isRecent() })
+	w.watching.Unlock()
+	for _, b := range old[:min(len(old), maxBeatRemovals)] {
+		if err := w.Target.remove(ctx, b.name); err != nil {
+			return fmt.Errorf("delete %s: %w", w.Target.Locate(b.name), err)
+		}
+	}
+	return nil
+}
+
+func (r *rival) isRecent() bool { return r != nil && time.Since(r.seenAt) < silenceTime }
+
+// observe lists the heartbeats, and splits the lineage if they show a second writer.
+//
+// A deposed leader has the same history, and at most one heartbeat that arrives late.
+func (w *writer) observe(ctx context.Context) ([]beat, error) {
+	if err := w.listing.acquire(ctx); err != nil {
+		return nil, err
+	}
+	defer w.listing.release()
+	beats, err := readBeats(ctx, w.Target, w.storeFolder)
+	if err != nil {
+		return nil, err
+	}
+	byWriter, second := make(map[string][]beat), ""
+	for _, b := range beatsOf(beats, w.lineageID()) {
+		if b.writer != w.id {
+			byWriter[b.writer] = append(byWriter[b.writer], b)
+		}
+	}
+	w.watching.Lock()
+	isFirst := w.rivals == nil
+	if isFirst {
+		w.rivals = make(map[string]*rival)
+	}
+	for id, own := range byWriter {
+		r := cmp.Or(w.rivals[id], new(rival))
+		w.rivals[id] = r
+		i := slices.IndexFunc(own, func(b beat) bool { return !r.beats[b.name] })
+		if i < 0 {
+			continue
+		}
+		r.beats, r.seenAt = make(map[string]bool), time.Now()
+		for _, b := range own {
+			r.beats[b.name] = true
+		}
+		if !isFirst {
+			r.news++
+		}
+		if r.news > 1 || w.isForeign(own[i].shipped) {
+			second = own[i].name
+		}
+	}
+	w.watching.Unlock()
+	if second != "" {
+		w.split(ctx, "another server with a copy of this data has written "+w.Target.Locate(second))
+	}
+	return beats, nil
+}
+
+// isAlone reports whether every other writer of the lineage has been silent for long enough.
+func (w *writer) isAlone() bool {
+	w.watching.Lock()
+	defer w.watching.Unlock()
+	for _, r := range w.rivals {
+		if r.isRecent() {
+			return false
+		}
+	}
+	return true
+}

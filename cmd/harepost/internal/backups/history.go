@@ -1,0 +1,238 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/internal/lineage"
+)
+
+const (
+	lineagePrefix  = "lineage-"
+	descriptorName = "lineage.json"
+
+	// firstID names a store's first lineage, which has no id in its data.
+	firstID   = "first"
+	idPattern = firstID + `|[0-9a-f]{16}`
+)
+
+var lineageName = regexp.MustCompile(`^` + lineagePrefix + `([0-9a-f]{16})$`)
+
+// idOf returns the name of a lineage in the target and for users.
+func idOf(stored string) string { return cmp.Or(stored, firstID) }
+
+func lineageFolder(storeFolder, id string) string {
+	if id == firstID {
+		return storeFolder
+	}
+	return path.Join(storeFolder, lineagePrefix+id)
+}
+
+// A descriptor says where a lineage has come from. It is zero for the first, and if its file is unusable.
+type descriptor struct {
+	lineage.Lineage
+	ParentBeats []string `json:"parent_heartbeats,omitempty"` // when the lineage first wrote
+}
+
+// A mark is the content of a backup's file with checkedSuffix.
+type mark struct {
+	backup.Manifest
+	Writer string `json:"writer,omitempty"`
+}
+
+// readJSON reads a small file into v. One that is missing or malformed leaves v empty.
+func readJSON(ctx context.Context, t Target, name string, v any) error {
+	r, err := t.open(ctx, name)
+	var text []byte
+	if err == nil {
+		defer r.Close()
+		text, err = io.ReadAll(io.LimitReader(r, 1<<20))
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("read %s: %w", t.Locate(name), err)
+	}
+	_ = json.Unmarshal(text, v)
+	return nil
+}
+
+func readDescriptor(ctx context.Context, t Target, storeFolder, id string) (d descriptor, err error) {
+	if id != firstID {
+		err = readJSON(ctx, t, path.Join(lineageFolder(storeFolder, id), descriptorName), &d)
+	}
+	return d, err
+}
+
+func readMark(ctx context.Context, t Target, e entry) (m mark, err error) {
+	if e.checked {
+		err = readJSON(ctx, t, e.name+checkedSuffix, &m)
+	}
+	return m, err
+}
+
+// A history is what a target has of one lineage.
+type history struct {
+	id string
+	descriptor
+	series series
+	beats  []beat
+
+	// These are set by readEnd.
+	parts       []part
+	backupIndex uint64 // of the newest checked backup
+}
+
+// readEnd reads how far the lineage reaches.
+func (h *history) readEnd(ctx context.Context, t Target) (err error) {
+	if h.parts, err = readParts(ctx, t, h.series.folder); err != nil || len(h.series.checked()) == 0 {
+		return err
+	}
+	m, err := readMark(ctx, t, h.series.checked()[0])
+	h.backupIndex = m.Index
+	return err
+}
+
+// tip returns the end of the shipped log.
+func (h *history) tip() point {
+	if len(h.parts) == 0 {
+		return point{}
+	}
+	return h.parts[len(h.parts)-1].last
+}
+
+func (h *history) lastIndex() uint64 { return max(h.tip().index, h.backupIndex) }
+
+func (h *history) hasData() bool { return len(h.series.entries)+len(h.parts) > 0 }
+
+// lastWrite returns the time of the lineage's newest file, by its writer's clock.
+func (h *history) lastWrite() time.Time {
+	times := []time.Time{h.BeganAt}
+	for _, e := range h.series.entries {
+		times = append(times, e.time)
+	}
+	for _, b := range h.beats {
+		times = append(times, b.time)
+	}
+	for _, p := range h.parts {
+		times = append(times, p.time)
+	}
+	return slices.MaxFunc(times, time.Time.Compare).UTC().Truncate(time.Second)
+}
+
+// ranBeside reports whether a lineage's parent has had a heartbeat since the lineage first wrote.
+func (d *descriptor) ranBeside(beats []beat) bool {
+	return slices.ContainsFunc(beatsOf(beats, idOf(d.Parent)), func(b beat) bool { return !slices.Contains(d.ParentBeats, path.Base(b.name)) })
+}
+
+// A store is the lineages in one store's folder, oldest first.
+type store struct {
+	folder   string
+	lineages []*history
+}
+
+// readStore reads a store, without the ends of its lineages.
+func readStore(ctx context.Context, t Target, folder string) (*store, error) {
+	files, err := t.list(ctx, folder, lineagePrefix)
+	if err != nil {
+		return nil, fmt.Errorf("list %s: %w", t.Locate(folder), err)
+	}
+	beats, err := readBeats(ctx, t, folder)
+	s := &store{folder: folder, lineages: []*history{{id: firstID}}}
+	for _, f := range files {
+		if m := lineageName.FindStringSubmatch(f.name); m != nil && f.isFolder {
+			s.lineages = append(s.lineages, &history{id: m[1]})
+		}
+	}
+	for _, h := range s.lineages {
+		if h.beats = beatsOf(beats, h.id); err == nil {
+			h.series, err = readSeries(ctx, t, lineageFolder(folder, h.id))
+		}
+		if err == nil {
+			h.descriptor, err = readDescriptor(ctx, t, folder, h.id)
+		}
+	}
+	slices.SortStableFunc(s.lineages, func(a, b *history) int { return a.BeganAt.Compare(b.BeganAt) })
+	return s, err
+}
+
+// readEnds calls readEnd for each lineage.
+func (s *store) readEnds(ctx context.Context, t Target) error {
+	for _, h := range s.lineages {
+		if err := h.readEnd(ctx, t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// find returns the lineage with an id, or nil.
+func (s *store) find(id string) *history {
+	if i := slices.IndexFunc(s.lineages, func(h *history) bool { return h.id == id }); i >= 0 {
+		return s.lineages[i]
+	}
+	return nil
+}
+
+// descent returns a lineage and its ancestors in the target, as long as follows accepts each step.
+func (s *store) descent(h *history, follows func(child, parent *history) bool) []*history {
+	line := []*history{h}
+	for h.ID != "" { // it has a descriptor
+		parent := s.find(idOf(h.Parent))
+		if parent == nil || slices.Contains(line, parent) || !follows(h, parent) {
+			break
+		}
+		h, line = parent, append(line, parent)
+	}
+	return line
+}
+
+// heads returns the lineages whose data no other continues. More than one make a fork.
+func (s *store) heads() []*history {
+	heads := slices.DeleteFunc(slices.Clone(s.lineages), func(h *history) bool { return !h.hasData() })
+	for _, h := range slices.Clone(heads) {
+		line := s.descent(h, func(child, parent *history) bool {
+			return !child.IsSplit && child.Index >= parent.lastIndex() && !child.ranBeside(parent.beats)
+		})
+		heads = slices.DeleteFunc(heads, func(other *history) bool { return slices.Contains(line[1:], other) })
+	}
+	return heads
+}
+
+// backups returns the backups of all lineages, with the latest date first.
+func (s *store) backups() (all []entry) {
+	for _, h := range s.lineages {
+		all = append(all, h.series.entries...)
+	}
+	slices.SortStableFunc(all, func(a, b entry) int { return b.time.Compare(a.time) })
+	return all
+}
+
+// readStores returns the stores that have backups. One may be the target itself, if that is a store's folder.
+func readStores(ctx context.Context, t Target) (stores []*store, _ error) {
+	files, err := t.list(ctx, "", storePrefix)
+	if err != nil {
+		return nil, fmt.Errorf("list %s: %w", t.Locate(""), err)
+	}
+	for _, f := range append(files, file{isFolder: true}) {
+		if !f.isFolder {
+			continue
+		}
+		s, err := readStore(ctx, t, f.name)
+		if err != nil {
+			return nil, err
+		}
+		if len(s.backups()) > 0 {
+			stores = append(stores, s)
+		}
+	}
+	return stores, nil
+}

@@ -1,0 +1,164 @@
+package backups
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/harepost/harepost/internal/lineage"
+)
+
+// logFolder has the parts of a lineage.
+const logFolder = "log"
+
+// A point is a place in one history: a log index, with the checksum of its entry or 0.
+type point struct {
+	index uint64
+	sum   uint32
+}
+
+const pointPattern = `(\d{12,19})\.([0-9a-f]{8})`
+
+func (p point) String() string { return fmt.Sprintf("%012d.%08x", p.index, p.sum) }
+
+// parsePoint converts the two groups of pointPattern.
+func parsePoint(groups []string) point {
+	index, _ := strconv.ParseUint(groups[0], 10, 64)
+	sum, _ := strconv.ParseUint(groups[1], 16, 32)
+	return point{index, uint32(sum)}
+}
+
+// A part is a file with the log entries between two points. Its name has these, the time, the writer,
+// and a number of the writer:
+//
+//	000000004211.3f9a61c0-000000009870.9c01d2e3-20270104T030005Z-7b6a5f40-17.zst
+//
+// A part follows the one that ends at its first point. So the names alone show gaps, and keep the parts
+// of two histories apart. The file is one zstd frame: a line with a partHeader, and the commands.
+type part struct {
+	name        string // with its folder
+	after, last point
+	time        time.Time
+	writer      string
+	bytes       int64
+}
+
+var partName = regexp.MustCompile(`^` + pointPattern + `-` + pointPattern + `-(\d{8}T\d{6}Z)-([0-9a-f]{8})-\d+\.zst$`)
+
+// A partHeader describes a part. See lineage.Batch for its last fields.
+type partHeader struct {
+	Format     int       `json:"format"`
+	After      uint64    `json:"after"`
+	Last       uint64    `json:"last"`
+	ReadAt     time.Time `json:"read_at"`
+	HasMore    bool      `json:"has_more,omitzero"`
+	BlankFrom  uint64    `json:"blank_from,omitzero"`
+	BlankUntil uint64    `json:"blank_until,omitzero"`
+}
+
+const (
+	partFormat = 1
+
+	// partBytes is the size of the commands at which a part ends.
+	partBytes = 8 << 20
+
+	// maxPartBytes bounds a part that is read. The last entry of one can have 32 MiB.
+	maxPartBytes = 128 << 20
+)
+
+// writePart compresses a batch.
+func writePart(w io.Writer, encoder *zstd.Encoder, after uint64, b *lineage.Batch, readAt time.Time) error {
+	encoder.Reset(w)
+	err := json.NewEncoder(encoder).Encode(partHeader{partFormat, after, b.Last, readAt, b.HasMore, b.BlankFrom, b.BlankUntil})
+	if err == nil {
+		_, err = encoder.Write(b.Commands)
+	}
+	return errors.Join(err, encoder.Close())
+}
+
+var errDamagedPart = errors.New("is damaged")
+
+// decode verifies the content of a part's file, and returns its commands.
+func (p *part) decode(decoder *zstd.Decoder, stored []byte) (h partHeader, commands []byte, _ error) {
+	plain, err := decoder.DecodeAll(stored, nil)
+	line, commands, _ := bytes.Cut(plain, []byte("\n"))
+	if err == nil {
+		err = json.Unmarshal(line, &h)
+	}
+	switch {
+	case err != nil:
+		return h, nil, fmt.Errorf("%w (%v)", errDamagedPart, err)
+	case h.Format != partFormat:
+		return h, nil, fmt.Errorf("has format %d, this harepost reads %d: use the version that wrote it or a later one", h.Format, partFormat)
+	case h.After != p.after.index || h.Last != p.last.index:
+		return h, nil, fmt.Errorf("%w (it has the entries %d to %d)", errDamagedPart, h.After+1, h.Last)
+	}
+	return h, commands, nil
+}
+
+// readParts lists the parts of a lineage, in the order of their ends.
+func readParts(ctx context.Context, t Target, lineageFolder string) (parts []part, _ error) {
+	folder := path.Join(lineageFolder, logFolder)
+	files, err := t.list(ctx, folder, "")
+	if err != nil {
+		return nil, fmt.Errorf("list %s: %w", t.Locate(folder), err)
+	}
+	for _, f := range files {
+		if m := partName.FindStringSubmatch(f.name); m != nil && !f.isFolder {
+			at, _ := time.Parse(timeLayout, m[5]) // it is only shown
+			parts = append(parts, part{path.Join(folder, f.name), parsePoint(m[1:]), parsePoint(m[3:]), at, m[6], f.bytes})
+		}
+	}
+	slices.SortFunc(parts, func(a, b part) int {
+		return cmp.Or(cmp.Compare(a.last.index, b.last.index), cmp.Compare(a.after.index, b.after.index), a.time.Compare(b.time))
+	})
+	return parts, nil
+}
+
+// longestLine returns the parts that lead from the log index of a backup as far as possible.
+//
+// Parts can overlap: a deposed leader's last upload may arrive late, and one that timed out may have arrived.
+func longestLine(parts []part, index uint64) (line []part) {
+	const start = -1
+	reachedBy, previous, end := make(map[point]int), make([]int, len(parts)), start
+	for i, p := range parts {
+		before, follows := reachedBy[p.after]
+		if p.after.index <= index {
+			before, follows = start, p.last.index > index
+		}
+		if follows && p.last != p.after {
+			reachedBy[p.last], previous[i], end = i, before, i
+		}
+	}
+	for i := end; i != start; i = previous[i] {
+		line = append(line, parts[i])
+	}
+	slices.Reverse(line)
+	return line
+}
+
+// startOfLast returns the index after which the parts lead to the last one without a gap.
+func startOfLast(parts []part) uint64 {
+	starts := make(map[point]uint64)
+	for _, p := range parts {
+		start, follows := starts[p.after]
+		if !follows {
+			start = p.after.index
+		}
+		if other, exists := starts[p.last]; !exists || start < other {
+			starts[p.last] = start
+		}
+	}
+	return starts[parts[len(parts)-1].last]
+}

@@ -1,0 +1,250 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/lineage"
+)
+
+// A Log is the shipped log after a backup, as far as it is whole and wanted.
+type Log struct {
+	Index uint64        // of its last entry, or of the backup
+	Until time.Time     // up to which the data is whole
+	Gap   string        // why it ends before the wanted time, or empty
+	Later []audit.Entry // of the entries after it
+
+	backupIndex uint64
+	backupTime  time.Time
+	later       []indexedEntry
+	parts       []*fetched
+}
+
+// A fetched is a part that has been read.
+type fetched struct {
+	part
+	file   string // its copy
+	damage error
+	partHeader
+	entries []indexedEntry
+
+	// The last entry that was decided before the wanted time, and the time of that. isCut means that
+	// a later one was not.
+	early   uint64
+	earlyAt time.Time
+	isCut   bool
+
+	beforeBlank time.Time // of the last command before BlankFrom
+	usedUntil   uint64    // a descendant may have left the lineage within the part
+}
+
+// An indexedEntry is an entry of the audit trail, with its place in the log.
+type indexedEntry struct {
+	index uint64
+	audit.Entry
+}
+
+// FetchLog reads and verifies the log after the backup with a manifest. It copies the parts into dir
+// for [Log.Each], unless that is empty. Of the audit entries that it leaves out, it returns those that
+// match. An error means that the target cannot be read; a damaged part only ends the log.
+func (c *Choice) FetchLog(ctx context.Context, m backup.Manifest, dir string, matches func(*audit.Entry) bool) (*Log, error) {
+	decoder := newDecoder()
+	defer decoder.Close()
+	l := &Log{Index: m.Index, Until: m.CreatedAt, backupIndex: m.Index, backupTime: m.CreatedAt}
+	isEnded, copies := false, 0
+	for i, h := range c.line {
+		limit := uint64(math.MaxUint64)
+		if later := c.line[i+1:]; len(later) > 0 {
+			limit = slices.MinFunc(later, byIndex).Index
+		}
+		var parts []*fetched
+		for _, p := range h.parts {
+			if p.last.index > m.Index && p.after.index < limit {
+				if parts, copies = append(parts, &fetched{part: p}), copies+1; dir != "" {
+					parts[len(parts)-1].file = filepath.Join(dir, strconv.Itoa(copies))
+				}
+			}
+		}
+		if err := inParallel(len(parts), func(i int) error { return c.fetch(ctx, decoder, parts[i], matches) }); err != nil {
+			return nil, err
+		}
+		if !isEnded {
+			isEnded = c.follow(l, h, parts, limit, i == 0)
+		}
+		for _, p := range parts {
+			l.later = append(l.later, slices.DeleteFunc(p.entries, func(e indexedEntry) bool { return e.index > limit })...)
+		}
+	}
+	l.retreat()
+	for _, e := range l.later {
+		if e.index > l.Index {
+			l.Later = append(l.Later, e.Entry)
+		}
+	}
+	slices.SortStableFunc(l.Later, func(a, b audit.Entry) int { return slices.Compare(a.ID[:], b.ID[:]) })
+	l.Later = slices.CompactFunc(l.Later, func(a, b audit.Entry) bool { return a.ID == b.ID })
+	return l, nil
+}
+
+func newDecoder() *zstd.Decoder {
+	d, _ := zstd.NewReader(nil, zstd.WithDecoderMaxMemory(maxPartBytes)) // only invalid options fail
+	return d
+}
+
+// fetch downloads a part, and finds the times in it.
+func (c *Choice) fetch(ctx context.Context, decoder *zstd.Decoder, p *fetched, matches func(*audit.Entry) bool) error {
+	location := c.target.Locate(p.name)
+	r, err := c.target.open(ctx, p.name)
+	var stored, commands []byte
+	if err == nil {
+		defer r.Close()
+		stored, err = io.ReadAll(io.LimitReader(r, maxPartBytes))
+	}
+	if err = cmp.Or(ctx.Err(), err); err != nil {
+		return fmt.Errorf("read %s: %w", location, err)
+	}
+	if p.partHeader, commands, err = p.decode(decoder, stored); errors.Is(err, errDamagedPart) {
+		p.damage = fmt.Errorf("%s %w", location, err)
+		return nil
+	} else if err != nil {
+		return fmt.Errorf("%s %w", location, err)
+	}
+	err = lineage.EachCommand(commands, func(index uint64, cmd []byte) error {
+		at, entries := lineage.Describe(cmd)
+		if len(entries) > 0 { // so that they do not keep the whole part in memory
+			_, entries = lineage.Describe(slices.Clone(cmd))
+		}
+		for _, e := range entries {
+			if matches(&e) {
+				p.entries = append(p.entries, indexedEntry{index, e})
+			}
+		}
+		switch {
+		case at.IsZero() || p.isCut:
+		case c.isWanted(at):
+			if p.early, p.earlyAt = index, at; index < p.BlankFrom {
+				p.beforeBlank = at
+			}
+		default:
+			p.early, p.isCut = min(p.early, index-1), true
+		}
+		return nil
+	})
+	if err != nil {
+		p.damage = fmt.Errorf("%s %w (%v)", location, errDamagedPart, err)
+	} else if p.file != "" {
+		return os.WriteFile(p.file, stored, 0o600)
+	}
+	return nil
+}
+
+func (c *Choice) isWanted(at time.Time) bool { return c.before.IsZero() || at.Before(c.before) }
+
+// follow extends the log by the parts of a lineage, up to the entry at which the next one has left it.
+// It reports whether the log ends here.
+func (c *Choice) follow(l *Log, h *history, parts []*fetched, limit uint64, hasBackup bool) (isEnded bool) {
+	covers := func(p *fetched) bool { return p.after.index <= l.Index }
+	// The backup of a lineage with two writers belongs to the history of one.
+	isPicky := hasBackup && slices.ContainsFunc(parts, func(p *fetched) bool { return covers(p) && p.writer == c.writer })
+	var usable []part
+	byName := make(map[string]*fetched)
+	for _, p := range parts {
+		if p.damage == nil && (!isPicky || !covers(p) || p.writer == c.writer) {
+			usable, byName[p.name] = append(usable, p.part), p
+		}
+	}
+	end := l.Index
+	for _, next := range longestLine(usable, l.Index) {
+		p := byName[next.name]
+		l.parts, end = append(l.parts, p), min(p.Last, limit)
+		p.usedUntil = end
+		switch {
+		case !p.isCut && c.isWanted(p.ReadAt) && !p.HasMore && p.Last <= limit:
+			l.Index, l.Until = p.Last, maxTime(l.Until, p.ReadAt)
+		case !p.isCut && c.isWanted(p.ReadAt), p.early >= limit:
+			l.Index, l.Until = end, maxTime(l.Until, p.earlyAt)
+		case p.early > l.Index: // commands without a time stay out until a later one has an early time
+			l.Index, l.Until = p.early, maxTime(l.Until, p.earlyAt)
+		}
+		if l.Index < limit && (p.isCut || !p.HasMore && !c.isWanted(p.ReadAt) && p.Last <= limit) {
+			l.Until = maxTime(l.Until, c.before.Add(-time.Millisecond))
+			return true
+		}
+	}
+	wanted := limit
+	if limit == math.MaxUint64 {
+		wanted = h.lastIndex()
+		for _, b := range h.beats {
+			wanted = max(wanted, b.shipped.index)
+		}
+	}
+	if end >= wanted {
+		if limit != math.MaxUint64 {
+			l.Index = max(l.Index, limit)
+		}
+		return false
+	}
+	l.Gap = fmt.Sprintf("%s lacks the entries after %d, although it should reach %d", c.target.Locate(path.Join(h.series.folder, logFolder)), end, wanted)
+	if i := slices.IndexFunc(parts, func(p *fetched) bool { return p.damage != nil && p.after.index <= end && p.last.index > end }); i >= 0 {
+		l.Gap = parts[i].damage.Error()
+	}
+	return true
+}
+
+func maxTime(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
+
+// retreat moves the end of the log before any blanked content whose erasure it does not reach.
+func (l *Log) retreat() {
+	for i, p := range slices.Backward(l.parts) {
+		if p.BlankFrom == 0 || l.Index < p.BlankFrom || l.Index >= p.BlankUntil {
+			continue
+		}
+		l.Index, l.Until = max(p.BlankFrom-1, l.backupIndex), maxTime(l.backupTime, p.beforeBlank)
+		if i > 0 {
+			l.Until = maxTime(l.Until, l.parts[i-1].earlyAt)
+		}
+		l.Gap = cmp.Or(l.Gap, "the next entries have content that was erased before it was shipped, so the log cannot end among them")
+	}
+}
+
+// Each calls fn with the commands of the log in order, and deletes the copies of the parts. fn may keep cmd.
+func (l *Log) Each(fn func(index uint64, cmd []byte) error) error {
+	decoder := newDecoder()
+	defer decoder.Close()
+	done := l.backupIndex
+	for _, p := range l.parts {
+		stored, err := os.ReadFile(p.file)
+		var commands []byte
+		if err == nil {
+			_, commands, err = p.decode(decoder, stored)
+		}
+		last := min(p.usedUntil, l.Index)
+		if err == nil {
+			err = lineage.EachCommand(commands, func(index uint64, cmd []byte) error {
+				if index <= done || index > last {
+					return nil
+				}
+				return fn(index, cmd)
+			})
+		}
+		if err := errors.Join(err, os.Remove(p.file)); err != nil {
+			return fmt.Errorf("replay the entries %d to %d: %w", p.After+1, p.Last, err)
+		}
+		done = max(done, last)
+	}
+	return nil
+}

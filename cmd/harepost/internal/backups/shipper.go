@@ -1,0 +1,141 @@
+package backups
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/harepost/harepost/internal/lineage"
+)
+
+// A shipper is the state of a writer's log shipping. One goroutine uses it.
+type shipper struct {
+	tip point // up to which the log is shipped
+	// isNew means that no part ends at tip. The next one is then written even without entries, so that
+	// later writers can continue from it.
+	isNew bool
+	// isClosed means that the last part is empty.
+	isClosed bool
+
+	encoder          *zstd.Encoder
+	commands, packed []byte // buffers
+}
+
+// beginShipping chooses the point from which the log is shipped.
+func (w *writer) beginShipping(h *history) {
+	s, start := &w.shipper, w.Feed.Committed()
+	switch {
+	case len(h.parts) > 0:
+		s.tip, start = h.tip(), startOfLast(h.parts)
+		s.isClosed = h.parts[len(h.parts)-1].after == s.tip
+	case w.lineage.Index > 0 && h.backupIndex == 0: // the parent's backups serve until the first own one
+		start = min(w.lineage.Index, start)
+		fallthrough
+	default:
+		s.tip, s.isNew = point{start, w.Feed.Sum(start)}, true
+	}
+	w.update(func(p *progress) {
+		if p.lastIndex = h.backupIndex; w.LogInterval > 0 {
+			if p.chainStart = start; !s.isNew {
+				p.shipped = s.tip
+			}
+		}
+	})
+}
+
+// keepShipping ships the log until ctx ends.
+func (w *writer) keepShipping(ctx context.Context) {
+	repeat(ctx, w.LogInterval, func() {
+		if err := w.ship(ctx); ctx.Err() == nil {
+			w.update(func(p *progress) {
+				if err == nil && p.parts.err != nil {
+					p.retryAt = time.Time{} // the target is back, so a backup need not wait either
+				}
+				p.parts.note(err, w.Logger, "ship the log to the backup target")
+			})
+		}
+	})
+}
+
+// ship uploads the entries that are not shipped yet.
+func (w *writer) ship(ctx context.Context) error {
+	for {
+		timed, cancel := context.WithTimeout(ctx, requestTimeout)
+		hasMore, err := w.shipPart(timed)
+		if cancel(); err != nil || !hasMore {
+			return err
+		}
+	}
+}
+
+func (w *writer) shipPart(ctx context.Context) (hasMore bool, _ error) {
+	if err := w.open(ctx); err != nil {
+		return false, err
+	}
+	s, asOf := &w.shipper, w.Source.Now()
+	w.Feed.Keep(s.tip.index + 1)
+	b, err := w.Feed.Read(s.tip.index, partBytes, s.commands)
+	if errors.Is(err, lineage.ErrGone) {
+		end := w.Feed.Committed()
+		if !s.isNew {
+			w.Logger.Warn("the log has dropped entries that were not shipped, so shipping begins anew with a full backup", "shipped_index", s.tip.index, "index", end)
+		}
+		hasMore = end > s.tip.index
+		s.tip, s.isNew = point{end, w.Feed.Sum(end)}, true
+		w.update(func(p *progress) { p.chainStart = end })
+		return hasMore, nil
+	}
+	var lastIndex uint64
+	w.update(func(p *progress) { lastIndex = p.lastIndex })
+	// On an idle server, an empty part after the backup lets the last one with content be deleted.
+	isClosing := s.tip.index <= lastIndex && !s.isClosed
+	if err == nil && (b.Last > s.tip.index || s.isNew || isClosing) {
+		err = w.putPart(ctx, &b)
+	}
+	if s.commands = b.Commands; cap(s.commands) > 2*partBytes {
+		s.commands, s.packed = nil, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	w.Feed.Keep(s.tip.index + 1)
+	w.update(func(p *progress) {
+		if p.shipped = s.tip; !b.HasMore && !p.lacksBase() {
+			p.wholeAt = asOf
+		}
+	})
+	return b.HasMore, nil
+}
+
+func (w *writer) putPart(ctx context.Context, b *lineage.Batch) error {
+	s := &w.shipper
+	if s.encoder == nil { // only invalid options fail
+		s.encoder, _ = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20))
+	}
+	packed := bytes.NewBuffer(s.packed[:0])
+	if err := writePart(packed, s.encoder, s.tip.index, b, w.Source.Now()); err != nil {
+		return err
+	}
+	last := s.tip
+	if s.packed = packed.Bytes(); b.Last > last.index {
+		last = point{b.Last, b.Sum}
+	}
+	name := path.Join(w.folder, logFolder, fmt.Sprintf("%s-%s-%s-%s-%d.zst", s.tip, last, w.timeText(), w.id, w.files.Add(1)))
+	err := w.Target.put(ctx, name, 0, func(out io.Writer) error { _, err := out.Write(s.packed); return err })
+	if err != nil {
+		return fmt.Errorf("write %s: %w", w.Target.Locate(path.Dir(name)), err)
+	}
+	s.tip, s.isNew, s.isClosed = last, false, last == s.tip
+	w.shippedParts.Add(1)
+	w.shippedBytes.Add(uint64(len(s.packed)))
+	return nil
+}
+
+// lacksBase reports whether the shipped log begins after the newest backup, and so is of no use yet.
+func (p *progress) lacksBase() bool { return p.lastIndex > 0 && p.lastIndex < p.chainStart }

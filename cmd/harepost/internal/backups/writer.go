@@ -1,0 +1,193 @@
+package backups
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math/rand/v2"
+	"path"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/harepost/harepost/internal/lineage"
+)
+
+const (
+	// requestTimeout bounds the upload of a heartbeat or a part, and the listings before the first.
+	requestTimeout = time.Minute
+
+	// lastTimeout bounds the uploads at a shutdown.
+	lastTimeout = 1500 * time.Millisecond
+)
+
+// A writer is a server during one period as the leader, in one lineage.
+type writer struct {
+	*Scheduler
+	id       string
+	lineage  lineage.Lineage
+	beganAt  time.Time
+	stop     context.CancelFunc
+	files    atomic.Uint64 // numbers its heartbeats and parts
+	hasSplit atomic.Bool
+
+	opening turn
+	isOpen  bool
+	// These are set by open.
+	storeID, storeFolder, folder string
+	shipper                      shipper
+
+	listing  turn       // keeps the listings of heartbeats in order
+	watching sync.Mutex // guards rivals
+	rivals   map[string]*rival
+
+	// These belong to keepBeating.
+	lastBeat  string
+	strangers map[string]bool // the other lineages that it has looked at
+}
+
+// A turn is a lock that may be held during a request, because a wait for it ends with its context.
+type turn chan struct{}
+
+func (t turn) acquire(ctx context.Context) error {
+	select {
+	case t <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (t turn) release() { <-t }
+
+// write makes the backups, ships the log and writes heartbeats, until the leadership or the lineage ends.
+func (s *Scheduler) write(server context.Context, l lineage.Lineage) {
+	ctx, stop := s.whileLeader(server)
+	defer stop()
+	w := &writer{
+		Scheduler: s, id: fmt.Sprintf("%08x", rand.Uint32()), lineage: l, beganAt: s.Source.Now(),
+		opening: make(turn, 1), listing: make(turn, 1), strangers: make(map[string]bool),
+	}
+	ctx, w.stop = context.WithCancel(ctx)
+	defer w.stop()
+	s.update(func(p *progress) {
+		*p = progress{isLeader: true, dueAt: w.beganAt, wholeAt: w.beganAt, request: p.request}
+	})
+	var backingUp, others sync.WaitGroup
+	backingUp.Go(func() { w.keepBackingUp(ctx) })
+	others.Go(func() { w.keepBeating(ctx) })
+	if s.LogInterval > 0 {
+		s.Feed.Keep(1)
+		others.Go(func() { w.keepShipping(ctx) })
+	}
+	others.Wait()
+	if server.Err() != nil && s.Source.IsLeader() && s.LogInterval > 0 && !w.hasSplit.Load() {
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastTimeout)
+		defer cancel()
+		if err := w.ship(last); err != nil {
+			s.Logger.Warn("the end of the log was not shipped; the next start does that", "error", err)
+		}
+	}
+	backingUp.Wait()
+}
+
+// repeat calls step immediately and then at an interval, until ctx ends.
+func repeat(ctx context.Context, interval time.Duration, step func()) {
+	for tick := time.Tick(interval); ctx.Err() == nil; {
+		step()
+		select {
+		case <-tick:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (w *writer) lineageID() string { return idOf(w.lineage.ID) }
+
+func (w *writer) timeText() string { return w.Source.Now().UTC().Format(timeLayout) }
+
+// open compares the lineage in the target with the server's data, unless it has done so. Nothing is
+// written before. If they have different histories, it splits the lineage.
+func (w *writer) open(ctx context.Context) (err error) {
+	if err := w.opening.acquire(ctx); err != nil {
+		return err
+	}
+	defer w.opening.release()
+	if w.isOpen {
+		return nil
+	}
+	if w.storeID, err = w.Source.StoreID(ctx); err != nil {
+		return err
+	}
+	w.storeFolder = storePrefix + w.storeID
+	w.folder = lineageFolder(w.storeFolder, w.lineageID())
+	w.update(func(p *progress) { p.storeID = w.storeID })
+	beats, err := w.observe(ctx)
+	if err == nil {
+		err = w.describe(ctx, beats)
+	}
+	if err != nil {
+		return err
+	}
+	h := history{id: w.lineageID()}
+	if h.series, err = readSeries(ctx, w.Target, w.folder); err == nil {
+		err = h.readEnd(ctx, w.Target)
+	}
+	if err != nil {
+		return err
+	}
+	if tip := h.tip(); w.isForeign(tip) || h.backupIndex > w.Feed.Committed() {
+		w.split(ctx, fmt.Sprintf("%s has entries up to %d that are not in this data, which was copied or has gone back", w.Target.Locate(w.folder), h.lastIndex()))
+		h.parts, h.backupIndex = nil, 0
+	}
+	if err := ctx.Err(); err != nil { // as after a split
+		return err
+	}
+	w.beginShipping(&h)
+	w.update(func(p *progress) { p.known = h.series.names() })
+	w.isOpen = true
+	return nil
+}
+
+// describe stores the descriptor of the lineage, if it is new.
+func (w *writer) describe(ctx context.Context, beats []beat) error {
+	if w.lineage.ID == "" || len(beatsOf(beats, w.lineage.ID)) > 0 {
+		return nil
+	}
+	d := descriptor{Lineage: w.lineage}
+	for _, b := range beatsOf(beats, idOf(d.Parent)) {
+		d.ParentBeats = append(d.ParentBeats, path.Base(b.name))
+	}
+	name := path.Join(w.folder, descriptorName)
+	if err := w.Target.put(ctx, name, 0, func(out io.Writer) error { return json.NewEncoder(out).Encode(d) }); err != nil && !errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("write %s: %w", w.Target.Locate(name), err)
+	}
+	return nil
+}
+
+// isForeign reports whether a point is certainly not in the server's history. A leader has every
+// entry that an earlier one has shipped.
+func (w *writer) isForeign(p point) bool {
+	if p.index > w.Feed.Committed() {
+		return true
+	}
+	own := w.Feed.Sum(p.index)
+	return own != 0 && p.sum != 0 && own != p.sum
+}
+
+// split moves the server to a new lineage, which ends the writer. Only a true leader can commit that.
+// If it fails, as beside a node of an earlier release, the writer continues but deletes nothing.
+func (w *writer) split(ctx context.Context, reason string) {
+	w.update(func(p *progress) { p.contested = errors.New(reason + ", so nothing is deleted") })
+	if err := w.Keeper.Split(ctx, w.lineage.ID, reason); err != nil {
+		w.update(func(p *progress) { p.contested = fmt.Errorf("%w, and no new lineage can begin: %w", p.contested, err) })
+		return
+	}
+	if w.stop(); !w.hasSplit.Swap(true) {
+		w.Logger.Warn("this server has moved to a new lineage of backups, and leaves the former one as it is",
+			"reason", reason, "lineage", w.Keeper.Current().ID, "former", w.lineageID())
+	}
+}

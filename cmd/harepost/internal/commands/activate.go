@@ -1,0 +1,40 @@
+package commands
+
+import (
+	"fmt"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// ActivateCmd implements "harepost activate".
+type ActivateCmd struct {
+	remote.AdminFlags `embed:""`
+	Yes               bool `name:"yes" short:"y" help:"Skip the confirmation prompt. Required when not on a terminal."`
+}
+
+// Help returns the text that kong shows below the usage line.
+func (c *ActivateCmd) Help() string {
+	return `A server is a copy after "restore --copy", and after a restore while its original seemed to run. Once activated, it delivers what was pending, accepts sends, reads its sources, runs its schedules and makes backups. That cannot be undone.
+
+Stop the original first, or both deliver the same webhooks and take rows from the same outbox.`
+}
+
+// Run activates the server after the user has confirmed it.
+func (c *ActivateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	if err := sh.Confirm(c.Yes, "This would let the copy deliver, read its sources and run its schedules. If the original still runs, both do."); err != nil {
+		return err
+	}
+	wasCopy, err := api.Activate(sh.Ctx)
+	switch {
+	case err != nil:
+		return c.Explain(err)
+	case c.JSON:
+		return terminal.PrintJSON(sh.Out, api.Raw())
+	case wasCopy:
+		_, err = fmt.Fprintln(sh.Out, "The server is active.")
+	default:
+		_, err = fmt.Fprintln(sh.Out, "The server is no copy, so nothing has changed.")
+	}
+	return err
+}

@@ -1,0 +1,181 @@
+package offline
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/backups"
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/internal/osfile"
+	"github.com/harepost/harepost/wal"
+)
+
+// A reach says how far the data of a backup and its shipped log goes.
+type reach struct {
+	Index  uint64    `json:"log_index"`
+	Until  time.Time `json:"data_until"`
+	Gap    string    `json:"gap,omitzero"` // why it ends early
+	Undone []undone  `json:"undone,omitempty"`
+}
+
+// An undone is an erasure or a revocation in the log beyond a reach.
+type undone struct {
+	At        time.Time    `json:"at"`
+	Action    audit.Action `json:"action"`
+	ID        string       `json:"id,omitzero"`
+	Name      string       `json:"name,omitzero"`
+	AppID     string       `json:"app_id,omitzero"`
+	AccountID string       `json:"account_id,omitzero"`
+}
+
+// erasing are the actions that always erase data, or end the validity of a secret.
+var erasing = []audit.Action{
+	audit.AccountDeleted, audit.AppDeleted, audit.EndpointDeleted, audit.DeliveryPurged, audit.MessageExpunged, audit.AttemptExpunged,
+	audit.ScheduleDeleted, audit.CredentialDeleted, audit.CredentialUpdated, audit.SourcePurged, audit.DomainDeleted,
+	audit.KeyRevoked, audit.PortalTokensRevoked, audit.OperatorTokenRevoked, audit.AdminTokenReplaced,
+	audit.SigningSecretRotated, audit.EndpointSecretRotated, audit.QStashKeysRotated,
+}
+
+func erasesOrRevokes(e *audit.Entry) bool {
+	switch e.Action {
+	case audit.JobStarted:
+		return slices.Contains([]string{"purge", "expunge", "application.purge_content"}, e.Object.Name)
+	case audit.EndpointUpdated:
+		return e.Changes.Has("transformation_code", "transformation_variables", "oauth", "tls")
+	case audit.ScheduleUpdated:
+		return !e.Changes.Has("paused") || len(e.Changes) > 1
+	}
+	return slices.Contains(erasing, e.Action)
+}
+
+// fetchLog reads the shipped log after the backup, if the input has one. See backups.Choice.FetchLog.
+func (in *input) fetchLog(ctx context.Context, m backup.Manifest, dir string) (*backups.Log, reach, error) {
+	if !in.hasLog() {
+		return nil, reach{Index: m.Index, Until: m.CreatedAt}, nil
+	}
+	l, err := in.choice.FetchLog(ctx, m, dir, erasesOrRevokes)
+	if err != nil {
+		return nil, reach{}, err
+	}
+	r := reach{Index: l.Index, Until: l.Until.UTC().Truncate(time.Millisecond), Gap: l.Gap}
+	for _, e := range l.Later {
+		u := undone{At: e.ID.Time(), Action: e.Action, ID: e.Object.ID, Name: e.Object.Name, AppID: e.App}
+		if e.Account != 0 {
+			u.AccountID = engine.AccountID(e.Account).String()
+		}
+		r.Undone = append(r.Undone, u)
+	}
+	return l, r, nil
+}
+
+// partsDir has the copies of the shipped log in the staging directory.
+const partsDir = "log"
+
+// advance replays the shipped log onto the unpacked backup, and begins a new lineage. parent is the
+// backup's lineage.
+func (r restoration) advance(ctx context.Context, in *input, m backup.Manifest, parent lineage.Lineage, asCopy bool) (_ lineage.Lineage, to reach, err error) {
+	if err := datadir.MakeDir(r.part(partsDir)); err != nil {
+		return parent, to, err
+	}
+	log, to, err := in.fetchLog(ctx, m, r.part(partsDir))
+	if err == nil && (to.Index > m.Index || asCopy) {
+		parent, err = r.rewrite(ctx, log, to.Index, asCopy)
+	}
+	if err := errors.Join(err, os.RemoveAll(r.part(partsDir))); err != nil {
+		return parent, to, err
+	}
+	now := time.Now().UTC().Truncate(time.Millisecond)
+	l := lineage.Lineage{ID: lineage.NewID(), Parent: parent.ID, BeganAt: now, Index: to.Index, RestoredAt: now, DataUntil: to.Until, Hold: lineage.Looking}
+	if parent.Hold != lineage.Active { // a copy has written nothing to a target
+		l.Parent, l.Index, l.DataUntil = parent.Parent, parent.Index, parent.DataUntil
+	}
+	if asCopy {
+		l.Hold = lineage.Requested
+	}
+	f, err := os.OpenFile(filepath.Join(r.part(datadir.State), lineage.FileName), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err == nil {
+		err = errors.Join(json.NewEncoder(f).Encode(l), syncedFile{f}.Close(), datadir.SyncDir(r.part(datadir.State)))
+	}
+	return l, to, err
+}
+
+// rewrite applies the backup's own log and the shipped one to the state on disk, and leaves an empty
+// log. It returns the lineage of the result.
+func (r restoration) rewrite(ctx context.Context, log *backups.Log, last uint64, asCopy bool) (lineage.Lineage, error) {
+	st, err := state.Open(r.part(datadir.State), state.Options{FS: osfile.FS, MustExist: true, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return lineage.Lineage{}, err
+	}
+	applied := make(chan error, 1)
+	go func() { applied <- r.apply(ctx, st, log, last, asCopy) }()
+	for tick, isDone := time.Tick(time.Second), false; !isDone; {
+		select {
+		case err = <-applied:
+			isDone = true
+		case <-tick:
+			if err := st.NoSpace(); err != nil { // Pebble would wait for space; it ends with the process
+				return lineage.Lineage{}, fmt.Errorf("replay the shipped log: %w", err)
+			}
+		}
+	}
+	next := wal.Index(st.Applied() + 1)
+	if err := errors.Join(err, st.Close(), os.RemoveAll(r.part(datadir.WAL)), datadir.MakeDir(r.part(datadir.WAL))); err != nil {
+		return lineage.Lineage{}, err
+	}
+	if err := wal.CreateAt(osfile.FS, r.part(datadir.WAL), next); err != nil {
+		return lineage.Lineage{}, err
+	}
+	return r.verify(ctx, "the backup with its shipped log")
+}
+
+func (r restoration) apply(ctx context.Context, st *state.State, log *backups.Log, last uint64, asCopy bool) error {
+	if _, err := replayLog(st, osfile.FS, r.part(datadir.WAL)); err != nil {
+		return err
+	}
+	var batch []state.Entry
+	size := 0
+	add := func(index uint64, cmd []byte) error {
+		if size >= batchBytes && index != batch[len(batch)-1].Index { // the commands of an entry go together
+			if err := errors.Join(ctx.Err(), st.Apply(batch, nil)); err != nil {
+				return err
+			}
+			batch, size = nil, 0
+		}
+		batch, size = append(batch, state.Entry{Index: index, Command: slices.Clone(cmd)}), size+len(cmd)
+		return nil
+	}
+	if log != nil {
+		if err := log.Each(add); err != nil {
+			return err
+		}
+	}
+	if n := len(batch); n == 0 && st.Applied() < last || n > 0 && batch[n-1].Index < last { // a cluster has entries without commands
+		batch = append(batch, state.Entry{Index: last, Command: command.AppendTrim(nil, &command.Trim{})})
+	}
+	if asCopy { // an earlier release would deliver from it
+		batch = append(batch, state.Entry{Index: last + 1, Command: command.AppendUseProtocol(nil, copyProtocol, copyRelease)})
+	}
+	if err := st.Apply(batch, nil); err != nil {
+		return err
+	}
+	if err := st.Settle(); err != nil {
+		return err
+	}
+	return st.FlushContext(ctx)
+}
+
+// The first protocol version that knows copies, and its release.
+const copyProtocol, copyRelease = 5, "0.4.0"
