@@ -171,7 +171,10 @@ func TestSeriesDoNotGrowWithApplicationsEndpointsEventTypesOrSchedules(t *testin
 			}
 			return series
 		}
-		few := seriesWith(30)
-		must.Equal(t, "series with ten times as many", seriesWith(300), few)
+		few, many := seriesWith(30), 300
+		if testing.Short() { // under the race detector, the full size takes over ten minutes
+			many = 45
+		}
+		must.Equal(t, "series with more of each", seriesWith(many), few)
 	})
 }

@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"sync/atomic"
 	"testing"
@@ -28,12 +29,20 @@ type refusingLog struct {
 
 var errRefusedByTest = errors.New("refused by the test")
 
-// refuse must be called while the engine is idle, in simulated time.
-func refuse(e *Engine, kind command.Kind, allowed int64, err error) *refusingLog {
+// replaceLog must be called in simulated time. The engine's goroutines are then asleep, and each takes
+// one of these two locks before it reads the field again.
+func replaceLog(e *Engine, l core.Log) {
 	elapse(0)
+	e.core.Log = l
+	e.run.WriteMetrics(io.Discard)
+	e.dispatcher().Wake()
+	elapse(0)
+}
+
+func refuse(e *Engine, kind command.Kind, allowed int64, err error) *refusingLog {
 	l := &refusingLog{Log: e.core.Log, kind: kind, err: err}
 	l.allowed.Store(allowed)
-	e.core.Log = l
+	replaceLog(e, l)
 	return l
 }
 

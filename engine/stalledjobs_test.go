@@ -86,8 +86,7 @@ func TestJobIsStalledWhileAStepHangs(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		s, release := newShop(t, nil), make(chan struct{})
-		elapse(0)
-		s.e.core.Log = hangingLog{s.e.core.Log, release}
+		replaceLog(s.e, hangingLog{s.e.core.Log, release})
 		j, err := s.e.StartJob(t.Context(), s.a, JobCancel, Filter{}, 0)
 		s.check(err)
 		elapse(11 * time.Minute)

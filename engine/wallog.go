@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/wal"
@@ -72,15 +71,17 @@ func (l walLog) BytesFrom(index uint64) int64 { return l.Log.BytesFrom(wal.Index
 func (l walLog) ReadCommitted(from, last uint64, fn func(index uint64, cmd []byte) error) error {
 	err := l.Replay(from, func(c Committed) error {
 		if c.Index > last {
-			return io.EOF
+			return errReadEnough
 		}
 		return fn(c.Index, c.Cmd)
 	})
-	if err == io.EOF {
+	if errors.Is(err, errReadEnough) {
 		return nil
 	}
 	return err
 }
+
+var errReadEnough = errors.New("engine: reached the last wanted entry")
 
 func (l walLog) FirstIndex() uint64 { return uint64(l.Log.FirstIndex()) }
 

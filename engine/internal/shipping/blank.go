@@ -3,7 +3,6 @@ package shipping
 import (
 	"bytes"
 	"errors"
-	"slices"
 	"unsafe"
 
 	"github.com/harepost/harepost/engine/account"
@@ -95,9 +94,17 @@ func recordsIn(cmd []byte) ([]command.Records, error) {
 	return changes, err
 }
 
-// erasableKinds are the records with content that a deletion or a replacement erases.
-var erasableKinds = []record.Prefix{
-	record.Endpoint.Prefix, record.Credentials.Prefix, record.ScheduledSends.Prefix, record.ScheduledBodies.Prefix, record.Refusals.Prefix,
+// isErasable reports whether a record has content that its deletion or replacement erases.
+func isErasable(key, value []byte) bool {
+	switch record.Prefix(key[0]) {
+	case record.Credentials.Prefix, record.ScheduledSends.Prefix, record.ScheduledBodies.Prefix, record.Refusals.Prefix:
+		return true
+	case record.Endpoint.Prefix:
+		ep, err := record.Endpoint.Decode(value, nil)
+		h := &ep.Handling
+		return err == nil && (h.Script != nil || h.Credential.OAuth != nil || h.Credential.TLS != nil)
+	}
+	return false
 }
 
 func (b *blanker) records(c *command.Records) error {
@@ -107,7 +114,7 @@ func (b *blanker) records(c *command.Records) error {
 		return nil // the state still has its records, but does not show them
 	}
 	for _, change := range c.Changes {
-		if change.Op != command.PutRecord || exists && !slices.Contains(erasableKinds, record.Prefix(change.Key[0])) {
+		if change.Op != command.PutRecord || exists && !isErasable(change.Key, change.Value) {
 			continue
 		}
 		stored, err := b.state.Records().Get(c.Account, change.Key)

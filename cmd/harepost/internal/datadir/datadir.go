@@ -103,7 +103,7 @@ func MakeDir(dir string) error {
 	dir = filepath.Clean(dir)
 	parent := filepath.Dir(dir)
 	if _, err := os.Stat(parent); errors.Is(err, fs.ErrNotExist) && parent != dir {
-		if err := MakeDir(parent); err != nil {
+		if err := MakeDir(parent); err != nil && !errors.Is(err, fs.ErrExist) { // another goroutine may have made it
 			return err
 		}
 	}

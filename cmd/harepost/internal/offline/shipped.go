@@ -54,7 +54,7 @@ func erasesOrRevokes(e *audit.Entry) bool {
 	case audit.JobStarted:
 		return slices.Contains([]string{"purge", "expunge", "application.purge_content"}, e.Object.Name)
 	case audit.EndpointUpdated:
-		return e.Changes.Has("transformation_code", "transformation_variables", "oauth", "tls")
+		return e.Changes.Has("transformation_code", "transformation_variables", "oauth", "mtls")
 	case audit.ScheduleUpdated:
 		return !e.Changes.Has("paused") || len(e.Changes) > 1
 	}

@@ -1,0 +1,114 @@
+package engine
+
+import (
+	"encoding/json"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/transport"
+)
+
+// A countingEgress counts its requests.
+type countingEgress struct {
+	Egress
+	requests atomic.Int64
+}
+
+func (n *countingEgress) Do(req *transport.Request, res *transport.Result) {
+	n.requests.Add(1)
+	n.Egress.Do(req, res)
+}
+
+// restoreAs reopens the engine as a restore leaves it.
+func (p *planner) restoreAs(hold lineage.Hold) {
+	p.t.Helper()
+	must.NoError(p.t, p.e.Close())
+	f, err := p.opts.FS.Create("data/state/"+lineage.FileName, vfs.WriteCategoryUnspecified)
+	must.NoError(p.t, err)
+	now := p.clock.now().UTC().Truncate(time.Millisecond)
+	must.NoError(p.t, errors.Join(json.NewEncoder(f).Encode(lineage.Lineage{ID: lineage.NewID(), RestoredAt: now, DataUntil: now, Hold: hold}), f.Close()))
+	p.e = openEngine(p.t, p.opts)
+}
+
+func (p *planner) restart() {
+	must.NoError(p.t, p.e.Close())
+	p.e = openEngine(p.t, p.opts)
+}
+
+func (p *planner) lineageActions() (actions []audit.Action) {
+	entries, _, err := p.e.trail.List(audit.Filter{Account: uint64(AllAccounts)}, audit.ID{}, 100)
+	must.NoError(p.t, err)
+	for _, e := range entries {
+		if e.Action.Is("lineage") {
+			actions = append([]audit.Action{e.Action}, actions...)
+		}
+	}
+	return actions
+}
+
+func TestCopySendsNothingUntilItIsActivated(t *testing.T) {
+	t.Parallel()
+	var egress countingEgress
+	withPlanner(t, "2027-01-01 08:59Z", func(o *Options) {
+		egress.Egress, o.Transport = o.Transport, &egress
+		o.Events.Target = new(targetOf(t, "http://127.0.0.1:9/events"))
+	}, func(t *testing.T, p *planner) {
+		s := p.send()
+		s.NotBefore = p.clock.now().Add(time.Second)
+		r, err := p.e.Send(t.Context(), p.a, s)
+		must.NoError(t, err)
+		p.put("nightly", "0 9 * * *")
+		p.restoreAs(lineage.Requested)
+		letPass(10 * time.Minute)
+		p.restart()
+		letPass(10 * time.Minute)
+
+		_, sendErr := p.e.Send(t.Context(), p.a, p.send())
+		_, inletErr := p.e.OpenInlet(p.a, "outbox")
+		d, err := p.e.Delivery(t.Context(), p.a, r.ID, ReadOptions{})
+		must.NoError(t, err)
+		must.Equal(t, "requests, refusals, and what the delivery and the run wait for",
+			[]any{egress.requests.Load(), errors.Is(sendErr, lineage.ErrCopy), errors.Is(inletErr, lineage.ErrCopy), d.WaitingFor, p.get("nightly").WaitingFor},
+			[]any{int64(0), true, true, "copy", "copy"})
+		must.Equal(t, "the account's conditions", p.e.conditions.List(condition.Scope{Account: uint64(p.a)}).Totals, map[*condition.Kind]int{condition.Copy: 1})
+
+		for _, want := range []bool{true, false} {
+			wasCopy, err := p.e.descent.Activate(t.Context())
+			must.Equal(t, "the activation", []any{wasCopy, err}, []any{want, nil})
+		}
+		letPass(time.Minute)
+		must.Equal(t, "requests for the send and the run", egress.requests.Load(), 2)
+		p.restart()
+		must.NoError(t, p.e.Ready())
+		must.Equal(t, "the audit trail", p.lineageActions(), []audit.Action{audit.LineageRestored, audit.LineageActivated})
+	})
+}
+
+func TestRestoredServerIsHeldOnlyIfItsOwnerLooks(t *testing.T) {
+	t.Parallel()
+	withPlanner(t, "2027-01-01 08:59Z", nil, func(t *testing.T, p *planner) {
+		hold := func() lineage.Hold { return p.e.descent.Current().Hold }
+		p.restoreAs(lineage.Looking)
+		p.opts.BacksUp = true
+		p.restart()
+		must.Equal(t, "with a target that was added later", hold(), lineage.Active)
+
+		letPass(time.Second)
+		p.restoreAs(lineage.Looking)
+		must.Equal(t, "with a target", hold(), lineage.Looking)
+		must.NoError(t, p.e.descent.Settle(t.Context(), lineage.Alive, ""))
+		must.NoError(t, p.e.descent.Settle(t.Context(), lineage.Active, ""))
+		p.opts.BacksUp = false
+		p.restart()
+		must.Equal(t, "once it has seen its original", hold(), lineage.Alive)
+		must.Equal(t, "its error conditions", p.e.conditions.Local().Totals[condition.CopyHeld], 1)
+	})
+}
