@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -102,7 +103,8 @@ func TestShippedLogLacksErasedContentAndReplaysToTheSameState(t *testing.T) {
 			ep := s.addEndpoint(fanout.Endpoint{Target: receiver(s.t, func(w http.ResponseWriter, _ *http.Request) { http.Error(w, secret, 400) })})
 			msg := s.create("{}")
 			s.awaitStatus(msg, ep, StatusRetrying)
-			return func() { s.check(s.e.History().ExpungeResponse(s.t.Context(), s.a, s.app, msg, s.attempts(msg)[0].ID)) }
+			attempts := slices.DeleteFunc(s.attempts(msg), func(at fanout.Attempt) bool { return at.Endpoint != ep })
+			return func() { s.check(s.e.History().ExpungeResponse(s.t.Context(), s.a, s.app, msg, attempts[0].ID)) }
 		},
 		"script": func(s *shop, secret string) func() {
 			ep := s.addHandled(newEcho(s.t, 200), fanout.Handling{Script: &script.Script{Code: secret}})

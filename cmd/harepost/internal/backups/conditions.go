@@ -46,14 +46,15 @@ func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 	case err != nil:
 		add(condition.BackupFailing, "", since, now, "The last backup had an error: %.500s.", err)
 	}
-	if s.isLogBehind(&p, survey.Now) {
-		cause := "the uploads are slower than the server's log grows"
+	// Before the first backup, that one's conditions suffice.
+	if s.LogInterval > 0 && (p.lastIndex > 0 || p.known == nil) && time.Since(p.wholeAt) > s.LogInterval+maxLogDelay {
+		since, cause := p.wholeUntil(survey.Now), "the uploads hang, or are slower than the log grows"
 		if p.parts.err != nil {
 			cause = p.parts.err.Error()
 		} else if p.lacksBase() {
 			cause = "the shipped log has a gap, and waits for a full backup"
 		}
-		add(condition.LogBehind, "", p.wholeAt, "", "The backup target lacks the data since %s: %.500s.", p.wholeAt.UTC().Format(time.RFC3339), cause)
+		add(condition.LogBehind, "", since, "", "The backup target lacks the data since %s: %.500s.", since.Format(time.RFC3339), cause)
 	}
 	target := s.Target.Locate(storePrefix + p.storeID)
 	if l := s.Keeper.Current(); l.IsSplit && survey.Now.Sub(l.BeganAt) < splitNotice {
@@ -73,11 +74,6 @@ func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 			"The backups are not encrypted. They hold all payloads and signing secrets, and customers' OAuth2 secrets and private keys.")
 	}
 	return nil
-}
-
-// isLogBehind reports whether the log is late. Before the first backup, that one's conditions suffice.
-func (s *Scheduler) isLogBehind(p *progress, now time.Time) bool {
-	return p.isLeader && s.LogInterval > 0 && (p.lastIndex > 0 || p.known == nil) && now.Sub(p.wholeAt) > s.LogInterval+maxLogDelay
 }
 
 // ReportTarget is the condition.Reporter of each node, for what only its probes or heartbeats show.

@@ -98,7 +98,7 @@ type progress struct {
 
 	shipped      point     // the end of the shipped log
 	chainStart   uint64    // the index after which that has no gap
-	wholeAt      time.Time // the time up to which a restore would have all data
+	wholeAt      time.Time // by the monotonic clock: the time up to which a restore would have all data
 	rebasedAt    time.Time // by the monotonic clock: when the last backup was made because of a gap
 	parts, beats trouble
 }

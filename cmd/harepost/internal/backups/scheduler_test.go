@@ -1,165 +1,17 @@
 package backups
 
 import (
-	"context"
 	"errors"
-	"io"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/internal/condition"
-	"github.com/harepost/harepost/internal/cron"
 	"github.com/harepost/harepost/test/must"
 )
-
-const day = 24 * time.Hour
-
-// A server is a Source with a scheduler and a clock that the test sets. It must run in a bubble.
-type server struct {
-	Target // its faults follow
-	*Scheduler
-	t     *testing.T
-	store string
-	stop  func()
-
-	offset, leap atomic.Int64
-	follows      atomic.Bool
-	staged       atomic.Int64
-	takes        atomic.Int64 // the duration of a backup
-
-	damagesData, hangs                    atomic.Bool
-	flipsByte, deniesReads, deniesDeletes atomic.Bool
-}
-
-// startServer starts a leader whose clock begins at noon of the date.
-func startServer(t *testing.T, dir, store, date string, prepare ...func(*server)) *server {
-	s := &server{Target: directory(dir), t: t, store: store}
-	at, err := time.Parse(time.DateOnly, date)
-	must.NoError(t, err)
-	s.offset.Store(int64(time.Until(at.Add(12 * time.Hour))))
-	for _, p := range prepare {
-		p(s)
-	}
-	nightly, err := cron.Parse("0 3 * * *", "")
-	must.NoError(t, err)
-	s.Scheduler = New(Options{Source: s, Target: s, Schedule: nightly, Keep: Keep{Last: 1, Days: 3}, Logger: slog.New(slog.DiscardHandler)})
-	ctx, cancel := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	running.Go(func() { s.Run(ctx) })
-	s.stop = func() { cancel(); running.Wait() }
-	t.Cleanup(s.stop)
-	synctest.Wait()
-	return s
-}
-
-func (s *server) IsLeader() bool                          { return !s.follows.Load() }
-func (s *server) Now() time.Time                          { return time.Now().Add(time.Duration(s.offset.Load())) }
-func (s *server) ClockLeap() time.Duration                { return time.Duration(s.leap.Load()) }
-func (s *server) StoreID(context.Context) (string, error) { return s.store, nil }
-
-func (s *server) Stage(ctx context.Context, send func(backup.Manifest, int64, func(io.Writer) error) error) error {
-	if s.staged.Add(1); s.damagesData.Load() {
-		return errors.New("the data is damaged")
-	}
-	m := backup.Manifest{CreatedAt: s.Now(), StoreID: s.store}
-	<-time.After(time.Duration(s.takes.Load()))
-	return send(m, 4, func(w io.Writer) error {
-		archive, err := backup.NewWriter(w, m)
-		if s.hangs.Load() {
-			<-ctx.Done()
-			return ctx.Err()
-		}
-		return errors.Join(err, archive.Add("state/table", 4, strings.NewReader("rows")), archive.Close())
-	})
-}
-
-func (s *server) open(ctx context.Context, name string) (io.ReadCloser, error) {
-	if s.deniesReads.Load() {
-		return nil, os.ErrPermission
-	}
-	if s.flipsByte.Load() {
-		stored, err := os.ReadFile(s.Locate(name))
-		return io.NopCloser(strings.NewReader(strings.Replace(string(stored), "rows", "raws", 1))), err
-	}
-	return s.Target.open(ctx, name)
-}
-
-func (s *server) remove(ctx context.Context, name string) error {
-	if s.deniesDeletes.Load() {
-		return os.ErrPermission
-	}
-	return s.Target.remove(ctx, name)
-}
-
-func pass(d time.Duration) {
-	<-time.After(d)
-	synctest.Wait()
-}
-
-// step moves the clock, and lets the scheduler notice.
-func (s *server) step(d time.Duration) {
-	s.offset.Add(int64(d))
-	pass(pollInterval)
-}
-
-func (s *server) passDays(n int) {
-	for range n {
-		s.step(day)
-	}
-}
-
-// expect compares the dates of the store's backups, oldest number first. An unchecked one has a "?".
-func (s *server) expect(want string) {
-	s.t.Helper()
-	series, err := readSeries(s.t.Context(), s, storePrefix+s.store)
-	must.NoError(s.t, err)
-	got, files := "", 0
-	for _, e := range series.entries {
-		date := e.time.Format("06-01-02")
-		if files += 2; !e.checked {
-			date, files = date+"?", files-1
-		}
-		got = date + " " + got
-	}
-	must.Equal(s.t, "the backups", strings.TrimSpace(got), want)
-	all, _ := os.ReadDir(s.Locate(series.folder)) // it may not exist
-	must.Equal(s.t, "the number of files", len(all), files)
-}
-
-func (s *server) metrics() string {
-	var page strings.Builder
-	s.WriteMetrics(&page)
-	return page.String()
-}
-
-func (s *server) expectMetrics(lines ...string) {
-	s.t.Helper()
-	for _, line := range lines {
-		if !strings.Contains(s.metrics(), line+"\n") {
-			s.t.Errorf("no %q in\n%s", line, s.metrics())
-		}
-	}
-}
-
-// withThreeBackups runs test with a server that has the backups of 1 to 3 March 2027.
-func withThreeBackups(t *testing.T, test func(t *testing.T, s *server, dir string)) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		dir := filepath.Join(t.TempDir(), "not", "yet")
-		s := startServer(t, dir, "a", "2027-03-01")
-		s.passDays(2)
-		s.expect("27-03-01 27-03-02 27-03-03")
-		test(t, s, dir)
-	})
-}
 
 func TestSchedulerFollowsItsScheduleThroughRestarts(t *testing.T) {
 	withThreeBackups(t, func(t *testing.T, s *server, dir string) {
@@ -175,19 +27,11 @@ func TestSchedulerFollowsItsScheduleThroughRestarts(t *testing.T) {
 		must.Equal(t, "after a restart", []any{s.staged.Load(), filepath.Base(st.Last.Location), st.NextAt.Format(time.RFC3339)},
 			[]any{int64(0), "harepost-000004-20270304T030000Z.tar", "2027-03-05T03:00:00Z"})
 		s.stop()
-		startServer(t, dir, "a", "2027-03-05").expect("27-03-03 27-03-04 27-03-05")
+		s = startServer(t, dir, "a", "2027-03-05")
+		s.expect("27-03-02 27-03-03 27-03-04 27-03-05") // the earlier writer may still run
+		pass(silenceTime)
+		s.expect("27-03-03 27-03-04 27-03-05")
 	})
-}
-
-// expectCondition checks the only condition of the backups, or for nil that they have none.
-func (s *server) expectCondition(kind *condition.Kind, cause string) {
-	s.t.Helper()
-	b := condition.NewBoard(condition.Options{Now: s.Now, Term: func() uint64 { return 1 }})
-	b.Register("backups", condition.Server, s.ReportConditions)
-	got := b.Watch().Conditions
-	if kind == nil && len(got) > 0 || kind != nil && (len(got) != 1 || got[0].Kind != kind || !strings.Contains(got[0].Cause, cause)) {
-		s.t.Errorf("the conditions are %+v, want %v with %q", got, kind, cause)
-	}
 }
 
 func TestFailedBackupDeletesNothingAndIsRetried(t *testing.T) {
@@ -248,11 +92,11 @@ func TestServerOnAnEmptyDiskLeavesTheOldStoreAlone(t *testing.T) {
 		old.expect("27-03-01 27-03-02 27-03-03")
 		must.Equal(t, "the other stores that each has seen", []int{old.Status().OtherStores, s.Status().OtherStores}, []int{0, 1})
 
-		_, err := Find(t.Context(), dir)
+		_, err := Find(t.Context(), dir, Want{})
 		if err == nil || !strings.Contains(err.Error(), "store-a  3 backups; the newest is of 2027-03-03") || !strings.Contains(err.Error(), "store-b") {
 			t.Errorf("two stores: %v", err)
 		}
-		found, err := Find(t.Context(), filepath.Join(dir, "store-a"))
+		found, err := Find(t.Context(), filepath.Join(dir, "store-a"), Want{})
 		must.NoError(t, err)
 		must.Equal(t, "the choice", []string{filepath.Base(found.Location)[:15], filepath.Base(found.Previous)[:15]}, []string{"harepost-000003", "harepost-000002"})
 	})
@@ -273,7 +117,7 @@ func TestNothingIsDeletedAfterAClockLeap(t *testing.T) {
 			s.expect(before + " 37-03-03")
 			s.step(-years)
 			s.expect(before + " 37-03-03 27-03-03")
-			found, err := Find(t.Context(), dir)
+			found, err := Find(t.Context(), dir, Want{})
 			must.NoError(t, err)
 			must.Equal(t, "the newest", filepath.Base(found.Location)[:24], "harepost-000005-20270303")
 			s.passDays(1)
@@ -301,7 +145,7 @@ func TestOnlyTheLeaderBacksUpAndItsSuccessorContinues(t *testing.T) {
 		first.hangs.Store(true)
 		first.passDays(1)
 		must.Equal(t, "running, and the follower's copies", []any{first.Status().Running, second.staged.Load()}, []any{true, int64(0)})
-		must.Equal(t, "the follower has gauges", strings.Contains(second.metrics(), "harepost_backup_"), false)
+		must.Equal(t, "the follower has gauges", strings.Contains(second.metrics(), "_seconds"), false)
 
 		first.follows.Store(true)
 		pass(pollInterval)
@@ -309,7 +153,7 @@ func TestOnlyTheLeaderBacksUpAndItsSuccessorContinues(t *testing.T) {
 		first.expectMetrics(`{result="failed"} 0`)
 		must.NoError(t, os.WriteFile(filepath.Join(dir, "store-a", unfinishedPrefix+"of-a-crash"), nil, 0o600))
 		second.follows.Store(false)
-		pass(pollInterval)
+		pass(pollInterval + silenceTime)
 		second.expect("27-03-02 27-03-03 27-03-04")
 	})
 }
@@ -318,37 +162,11 @@ func TestFindPrefersTheNewestCheckedBackup(t *testing.T) {
 	withThreeBackups(t, func(t *testing.T, s *server, dir string) {
 		s.deniesReads.Store(true)
 		s.passDays(1)
-		found, err := Find(t.Context(), dir)
+		found, err := Find(t.Context(), dir, Want{})
 		must.NoError(t, err)
 		must.Equal(t, "the choice", []string{filepath.Base(found.Location)[:15], filepath.Base(found.Unchecked)[:15]}, []string{"harepost-000003", "harepost-000004"})
-		_, err = Find(t.Context(), t.TempDir())
+		_, err = Find(t.Context(), t.TempDir(), Want{})
 		must.Equal(t, "an empty directory has none", errors.Is(err, ErrNone), true)
-	})
-}
-
-func TestServersThatShareAStoreBothBackUpAndDeleteNothing(t *testing.T) {
-	withThreeBackups(t, func(t *testing.T, original *server, dir string) {
-		restored := startServer(t, dir, "a", "2027-03-03")
-		restored.passDays(1)
-		restored.expect("27-03-02 27-03-03 27-03-04")
-
-		const all = "27-03-02 27-03-03 27-03-04 27-03-04 27-03-05 27-03-05"
-		original.passDays(1)
-		restored.passDays(1)
-		original.passDays(1)
-		original.expect(all)
-		for _, s := range []*server{original, restored} {
-			s.expectMetrics("harepost_backup_deletion_blocked 1", "harepost_backup_overdue_seconds 0")
-			if got := s.Status().Error; !strings.Contains(got, "another server with a copy of this data") {
-				t.Errorf("the error is %q", got)
-			}
-		}
-		must.Equal(t, "the original's last backup", filepath.Base(original.Status().Last.Location)[:15], "harepost-000007")
-
-		restored.stop()
-		original.passDays(1)
-		original.expect("27-03-04 27-03-05 27-03-06")
-		original.expectMetrics("harepost_backup_deletion_blocked 0")
 	})
 }
 
@@ -356,8 +174,8 @@ func TestBackupThatAnotherServerHasReplacedIsNoticed(t *testing.T) {
 	withThreeBackups(t, func(t *testing.T, s *server, _ string) {
 		must.NoError(t, os.WriteFile(s.Status().Last.Location, []byte("of the same second"), 0o600))
 		s.passDays(1)
-		s.expect("27-03-01 27-03-02 27-03-03 27-03-04")
-		s.expectMetrics("harepost_backup_deletion_blocked 1")
+		s.expectIn(firstID, threeBackups)
+		s.expect("27-03-04")
 	})
 }
 

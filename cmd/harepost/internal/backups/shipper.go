@@ -78,7 +78,7 @@ func (w *writer) shipPart(ctx context.Context) (hasMore bool, _ error) {
 	if err := w.open(ctx); err != nil {
 		return false, err
 	}
-	s, asOf := &w.shipper, w.Source.Now()
+	s, asOf := &w.shipper, time.Now()
 	w.Feed.Keep(s.tip.index + 1)
 	b, err := w.Feed.Read(s.tip.index, partBytes, s.commands)
 	if errors.Is(err, lineage.ErrGone) {

@@ -49,7 +49,7 @@ func (s *Scheduler) Status() Status {
 	st := Status{Target: s.Target.Locate(""), StoreID: p.storeID, NextAt: now, Overdue: int64(p.overdue(now).Seconds()), Running: p.running || p.request == requestRunning, Request: p.request, OtherStores: p.otherStores}
 	st.Lineage, st.Outlived = idOf(s.Keeper.Current().ID), p.outlived
 	if s.LogInterval > 0 && p.last.checked {
-		if st.Log = (&LogStatus{WholeUntil: p.wholeAt.UTC().Truncate(time.Second)}); p.parts.err != nil {
+		if st.Log = (&LogStatus{WholeUntil: p.wholeUntil(now)}); p.parts.err != nil {
 			st.Log.Error = fmt.Sprintf("%.2000s", p.parts.err)
 		}
 	}
@@ -65,6 +65,11 @@ func (s *Scheduler) Status() Status {
 		st.Last = &LastBackup{s.Target.Locate(p.last.name), p.last.time, p.last.bytes}
 	}
 	return st
+}
+
+// wholeUntil returns wholeAt by the server's clock.
+func (p *progress) wholeUntil(now time.Time) time.Time {
+	return now.Add(-time.Since(p.wholeAt)).UTC().Truncate(time.Second)
 }
 
 // overdue returns for how long a scheduled backup has been missing.
@@ -85,7 +90,7 @@ func (s *Scheduler) WriteMetrics(w io.Writer) {
 	metrics.WriteCounterUint64(w, "harepost_backup_log_bytes_total", s.shippedBytes.Load())
 	now := s.Source.Now()
 	if p.isLeader && s.LogInterval > 0 {
-		metrics.WriteGaugeUint64(w, "harepost_backup_log_age_seconds", uint64(max(now.Sub(p.wholeAt), 0).Seconds()))
+		metrics.WriteGaugeUint64(w, "harepost_backup_log_age_seconds", uint64(time.Since(p.wholeAt).Seconds()))
 	}
 	if p.isLeader {
 		metrics.WriteGaugeUint64(w, "harepost_backup_overdue_seconds", uint64(p.overdue(now).Seconds()))

@@ -74,7 +74,7 @@ func (s *Scheduler) write(server context.Context, l lineage.Lineage) {
 	ctx, w.stop = context.WithCancel(ctx)
 	defer w.stop()
 	s.update(func(p *progress) {
-		*p = progress{isLeader: true, dueAt: w.beganAt, wholeAt: w.beganAt, request: p.request}
+		*p = progress{isLeader: true, dueAt: w.beganAt, wholeAt: time.Now(), request: p.request}
 	})
 	var backingUp, others sync.WaitGroup
 	backingUp.Go(func() { w.keepBackingUp(ctx) })

@@ -1,0 +1,199 @@
+package backups
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/test/must"
+)
+
+const threeBackups = "27-03-01 27-03-02 27-03-03"
+
+// startRestored starts a server on a restore, and waits for the end of its look.
+func (s *server) startRestored(want Want, hold lineage.Hold, prepare ...func(*server)) *server {
+	s.t.Helper()
+	d, _ := s.restore(want)
+	restored := s.startBeside(d, prepare...)
+	pass(30 * time.Second)
+	must.Equal(s.t, "the hold", restored.Current().Hold, hold)
+	return restored
+}
+
+func (s *server) expectFork(choices ...string) {
+	s.t.Helper()
+	_, err := Find(s.t.Context(), s.dir, Want{})
+	if err == nil || strings.Count(err.Error(), "--lineage") != len(choices) {
+		s.t.Fatalf("want a fork of %v: %v", choices, err)
+	}
+	for _, id := range choices {
+		must.Equal(s.t, "it lists "+id, strings.Contains(err.Error(), "--lineage "+idOf(id)), true)
+	}
+}
+
+func TestRestoreFollowsALineOfDescent(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, first *server, dir string) {
+		first.ship("a")
+		beforeB := first.Now()
+		first.ship("b")
+		first.stop()
+		second := first.startRestored(Want{}, lineage.Active, func(s *server) { s.hangs.Store(true) })
+		second.ship("c")
+		second.stop() // before its first backup
+
+		third := second.startRestored(Want{}, lineage.Active)
+		third.expect("27-03-03")
+		third.ship("d")
+		must.Equal(t, "the parent", third.Current().Parent, second.Current().ID)
+		third.expectRestore(Want{}, "a b c d")
+		third.expectRestore(Want{Before: beforeB}, "a")
+		third.expectRestore(Want{Lineage: firstID}, "a b")
+		third.expectIn(firstID, threeBackups)
+
+		c, err := Find(t.Context(), filepath.Dir(third.Status().Last.Location), Want{})
+		must.NoError(t, err)
+		must.Equal(t, "the choice in a lineage's folder", c.Location, third.Status().Last.Location)
+		_, err = Find(t.Context(), dir, Want{Lineage: "frist"})
+		must.Equal(t, "a mistyped lineage", err != nil && strings.Contains(err.Error(), "--lineage first"), true)
+	})
+}
+
+func TestGoingBackMakesAForkAndABackup(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, first *server, _ string) {
+		first.ship("a")
+		before := first.Now()
+		first.ship("mistake")
+		first.stop()
+		second := first.startRestored(Want{Before: before}, lineage.Active)
+		second.expect("27-03-03")
+		second.ship("b")
+		second.expectFork(firstID, second.Current().ID)
+		second.expectRestore(Want{Lineage: second.Current().ID}, "a b")
+
+		// A drill with the abandoned backups has a dead parent, but the original runs.
+		first.startRestored(Want{Lineage: firstID}, lineage.Alive)
+	})
+}
+
+func TestCopyBesideItsOriginalIsHeldAndThenWritesOnlyItsOwnLineage(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, original *server, dir string) {
+		keepOne := func(s *server) { s.options.Keep = Keep{Last: 1, Logs: 1} }
+		drill := original.startRestored(Want{}, lineage.Alive, keepOne)
+		drill.passDays(2)
+		drill.stop()
+		drill = drill.startBeside(drill.disk, keepOne)
+		pass(time.Minute)
+		_, err := os.Stat(filepath.Join(dir, "store-a", lineagePrefix+drill.Current().ID))
+		must.Equal(t, "a held copy's backups and folder", []any{drill.staged.Load(), os.IsNotExist(err)}, []any{int64(0), true})
+
+		_, _ = drill.Activate(t.Context())
+		drill.passDays(10)
+		pass(beatInterval)
+		drill.expect("27-03-15")
+		original.expect(threeBackups)
+		original.expectCondition(nil, "")
+		original.expectFork(firstID, drill.Current().ID)
+
+		original.stop() // the copy does not hold the original's replacement
+		original.startRestored(Want{Lineage: firstID}, lineage.Active)
+	})
+}
+
+func TestServerThatCannotReadItsTargetIsHeldUntilItsNextStart(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, original *server, _ string) {
+		original.stop()
+		s := original.startRestored(Want{}, lineage.Unreadable, func(s *server) { s.isDown.Store(true) })
+		s.isDown.Store(false)
+		pass(time.Hour)
+		must.Equal(t, "the hold and its cause", []any{s.Current().Hold, strings.Contains(s.Current().Detail, "is down")}, []any{lineage.Unreadable, true})
+		s.stop()
+		s = s.startBeside(s.disk)
+		pass(30 * time.Second)
+		s.expect("27-03-03")
+	})
+}
+
+func TestTwoWritersBothMoveAndNeitherDeletes(t *testing.T) {
+	for name, isBusy := range map[string]bool{"idle": false, "busy": true} {
+		t.Run(name, func(t *testing.T) {
+			withThreeBackups(t, func(t *testing.T, original *server, _ string) {
+				volume, words := original.clone(), "a"
+				if isBusy {
+					original.ship("before")
+					words = "before a"
+				}
+				copied := original.startBeside(volume, func(s *server) { s.options.Keep = Keep{Last: 1, Logs: 1} })
+				copied.Request()
+				original.commit("a")
+				copied.commit("x")
+				pass(time.Minute)
+				for s, words := range map[*server]string{original: words, copied: "x"} {
+					s.expectCondition(condition.LineageSplit, "has left the lineage first")
+					s.expectRestore(Want{Lineage: s.Current().ID}, words)
+				}
+				former, _ := readSeries(t.Context(), original, "store-a")
+				must.Equal(t, "the oldest backup of the former lineage", former.entries[len(former.entries)-1].number, 1)
+				original.expectFork(firstID, original.Current().ID, copied.Current().ID)
+			})
+		})
+	}
+}
+
+func TestVolumeThatHasGoneBackLeavesItsLineage(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, s *server, _ string) {
+		snapshot := s.clone()
+		s.ship("a")
+		s.stop()
+		s.disk = snapshot
+		s.commit("x", "y") // so only the checksum tells
+		s = s.startBeside(snapshot)
+		s.expectRestore(Want{Lineage: s.Current().ID}, "x y")
+		s.expectRestore(Want{Lineage: firstID}, "a")
+	})
+}
+
+func TestSecondWriterWithoutHeartbeatsStopsDeletionsInAMixedCluster(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, s *server, dir string) {
+		s.locked(func() { s.isMixed = true })
+		must.NoError(t, os.WriteFile(filepath.Join(dir, newEntry("store-a", 4, s.Now()).name), nil, 0o600))
+		s.passDays(1)
+		s.expect(threeBackups + " 27-03-03? 27-03-04")
+		s.expectMetrics("harepost_backup_deletion_blocked 1")
+		s.expectCondition(condition.BackupFailing, "no new lineage can begin")
+		s.locked(func() { s.isMixed = false })
+		s.passDays(1)
+		s.expect("27-03-05")
+	})
+}
+
+func TestOutlivedLineageIsNamedUntilItIsDeleted(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, first *server, dir string) {
+		first.stop()
+		s := first.startRestored(Want{}, lineage.Active)
+		s.passDays(1)
+		s.expectCondition(nil, "")
+		s.passDays(1)
+		pass(5 * time.Second)
+		s.expectCondition(condition.LineageOutlived, "harepost lineages delete "+filepath.Join(dir, "store-a")+" first")
+
+		store, err := OpenStore(t.Context(), dir)
+		must.NoError(t, err)
+		_, err = store.Delete(t.Context(), s.Current().ID, false)
+		must.Equal(t, "a live lineage is refused", err != nil && strings.Contains(err.Error(), "still writes"), true)
+		_, err = store.Delete(t.Context(), firstID, false)
+		must.NoError(t, err)
+		pass(time.Minute)
+		s.expectCondition(nil, "")
+		s.expectIn(firstID, "")
+		s.expectRestore(Want{}, "")
+
+		store, err = OpenStore(t.Context(), dir)
+		must.NoError(t, err)
+		_, err = store.CheckDeletable(s.Current().ID)
+		must.Equal(t, "the lineages, and the refusal of the last", []any{len(store.Lineages()), err != nil}, []any{1, true})
+	})
+}

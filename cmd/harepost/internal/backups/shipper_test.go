@@ -1,0 +1,228 @@
+package backups
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/test/must"
+)
+
+// ship commits commands, and waits until they are in one part.
+func (s *server) ship(words ...string) {
+	s.isDown.Store(true)
+	s.commit(words...)
+	s.isDown.Store(false)
+	pass(5 * time.Second)
+}
+
+func (s *server) parts() []part {
+	parts, err := readParts(s.t.Context(), s.Target, lineageFolder(storePrefix+s.store, idOf(s.Current().ID)))
+	must.NoError(s.t, err)
+	return parts
+}
+
+func (s *server) lastPart() string { return s.Locate(s.parts()[len(s.parts())-1].name) }
+
+func TestLogIsShippedThroughRestartsAndOnlyWhileItGrows(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, s *server, _ string) {
+		s.commit("a", "b")
+		pass(5 * time.Second)
+		s.expectRestore(Want{}, "a b")
+		before := s.parts()
+		pass(10 * time.Minute)
+		must.Equal(t, "the parts of an idle server", s.parts(), before)
+		s.expectCondition(nil, "")
+
+		s.commit("c")
+		s.stop()
+		s.expectRestore(Want{}, "a b c")
+		s.commit("d")
+		s = s.startBeside(s.disk)
+		must.Equal(t, "gap, backups and lineage after a restart", []any{s.expectRestore(Want{}, "a b c d").Gap, s.staged.Load(), s.Status().Lineage}, []any{"", int64(0), firstID})
+	})
+}
+
+func TestDeposedLeaderIsNoSecondWriter(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, first *server, _ string) {
+		first.putTakes.Store(int64(40 * time.Second)) // its part, heartbeat and backup arrive late
+		first.Request()
+		first.commit("a", "b", "c", "d", "e", "f", "g", "h", "i", "j")
+		first.follows.Store(true)
+		second := first.startBeside(first.disk)
+		second.commit("k")
+		pass(2 * time.Minute)
+		second.ship("l")
+		second.passDays(1)
+		second.expectRestore(Want{Before: second.Now().Add(-time.Hour)}, "a b c d e f g h i j k l")
+		must.Equal(t, "the lineage", second.Status().Lineage, firstID)
+		second.expect("27-03-02 27-03-03 27-03-04")
+		beats, _ := readBeats(t.Context(), second, "store-a")
+		must.Equal(t, "heartbeats", len(beats), 1)
+	})
+}
+
+func TestOutageOfTheTargetIsReportedAndMadeUpFor(t *testing.T) {
+	for name, isLong := range map[string]bool{"within the bound": false, "beyond it": true} {
+		t.Run(name, func(t *testing.T) {
+			withThreeBackups(t, func(t *testing.T, s *server, _ string) {
+				s.ship("a")
+				s.isDown.Store(true)
+				s.commit("b", "c")
+				pass(time.Minute)
+				s.expectCondition(nil, "")
+				pass(10 * time.Second)
+				s.expectCondition(condition.LogBehind, "the target is down")
+				if isLong {
+					s.locked(func() { s.dropped = 3 })
+					s.takes.Store(int64(time.Minute))
+				}
+				pass(time.Hour)
+				s.isDown.Store(false)
+				s.commit("d")
+				pass(10 * time.Second)
+				if isLong {
+					s.expectCondition(condition.LogBehind, "waits for a full backup")
+					must.Equal(t, "a gap is named", strings.Contains(s.expectRestore(Want{}, "a").Gap, "lacks the entries after 2"), true)
+					pass(time.Minute)
+				}
+				s.expectCondition(nil, "")
+				must.Equal(t, "a gap, and a full backup", []any{s.expectRestore(Want{}, "a b c d").Gap, s.staged.Load() > 3}, []any{"", isLong})
+			})
+		})
+	}
+}
+
+func TestRestoreStopsAtAMissingOrDamagedPart(t *testing.T) {
+	for name, c := range map[string]struct {
+		harm   func(file string) error
+		isLast bool
+		gap    string
+	}{
+		"missing":          {os.Remove, false, "lacks the entries after 2, although it should reach 4"},
+		"missing last":     {os.Remove, true, "lacks the entries after 2, although it should reach 3"},
+		"cut off":          {func(file string) error { return os.Truncate(file, 30) }, false, ".zst is damaged"},
+		"empty":            {func(file string) error { return os.Truncate(file, 0) }, true, ".zst is damaged"},
+		"one flipped byte": {flipByte, false, ".zst is damaged"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withThreeBackups(t, func(t *testing.T, s *server, _ string) {
+				s.ship("a")
+				whole := s.Now()
+				s.ship("b")
+				must.NoError(t, c.harm(s.lastPart()))
+				if !c.isLast {
+					s.ship("key.revoked")
+				}
+				pass(beatInterval)
+				l := s.expectRestore(Want{}, "a")
+				if !strings.Contains(l.Gap, c.gap) || l.Until.After(whole) || whole.Sub(l.Until) > 5*time.Second || (len(l.Later) == 0) != c.isLast {
+					t.Errorf("the log ends at %s because %q, without %v", l.Until, l.Gap, l.Later)
+				}
+			})
+		})
+	}
+}
+
+func flipByte(file string) error {
+	b, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	b[len(b)-8] ^= 1
+	return os.WriteFile(file, b, 0o600)
+}
+
+func TestRestoreStopsBeforeAnyTime(t *testing.T) {
+	for name, perPart := range map[string]uint64{"shipped at once": 0, "a backlog": 1} {
+		t.Run(name, func(t *testing.T) {
+			withThreeBackups(t, func(t *testing.T, s *server, _ string) {
+				s.locked(func() { s.perPart = perPart })
+				began := s.Now()
+				words := []string{"a", "b", "delivery.purged", "c"}
+				s.ship(words...)
+				s.passDays(1)
+				s.ship("d")
+				for n := range words {
+					at := began.Add(time.Duration(n+1) * time.Second) // when the next was decided
+					l := s.expectRestore(Want{Before: at}, strings.Join(words[:n], " "))
+					must.Equal(t, "the end, and whether it names the purge", []any{l.Gap, at.Sub(l.Until), len(l.Later) == 1 && l.Later[0].Action == audit.DeliveryPurged},
+						[]any{"", time.Millisecond, n < 3})
+				}
+				_, err := Find(t.Context(), s.dir, Want{Before: began.Add(-30 * day)})
+				must.Equal(t, "before the oldest backup", err != nil && strings.Contains(err.Error(), "oldest is of 2027-03-02"), true)
+			})
+		})
+	}
+}
+
+func TestRestoreNeverEndsAmongBlankedEntries(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, s *server, _ string) {
+		s.locked(func() { s.perPart, s.blank = 2, [2]uint64{3, 5} })
+		began := s.Now()
+		s.ship("a", "blank", "c", "message.expunged", "e")
+		s.expectRestore(Want{}, "a blank c message.expunged e")
+		l := s.expectRestore(Want{Before: began.Add(4 * time.Second)}, "a")
+		must.Equal(t, "the end and its reason", []any{l.Until.Sub(began), strings.Contains(l.Gap, "erased before")}, []any{time.Second, true})
+		must.NoError(t, os.Remove(s.Locate(s.parts()[len(s.parts())-2].name)))
+		s.expectRestore(Want{}, "a")
+	})
+}
+
+func TestLogIsDeletedWithTheBackupThatItFollows(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, s *server, dir string) {
+		var evenings []time.Time
+		for _, word := range []string{"a", "b", "c"} {
+			s.ship(word)
+			evenings = append(evenings, s.Now())
+			s.passDays(1)
+		}
+		s.expectRestore(Want{Before: evenings[2]}, "a b c")
+		must.Equal(t, "an older backup has a gap", s.expectRestore(Want{Before: evenings[1]}, "a").Gap != "", true)
+
+		c, err := Find(t.Context(), dir, Want{})
+		must.NoError(t, err)
+		older := c.Fallback(t.Context())
+		must.Equal(t, "the backups that can stand in for the newest", []any{older.Location, older.Fallback(t.Context())}, []any{c.Previous, (*Choice)(nil)})
+
+		pass(5 * time.Second)
+		s.passDays(1)
+		for _, p := range s.parts() {
+			must.Equal(t, "a part of an idle server is empty", p.after, p.last)
+		}
+	})
+}
+
+func TestWithoutShippingNoPartIsWrittenAndTheOldOnesGo(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, s *server, _ string) {
+		s.ship("a")
+		s.stop()
+		s = s.startBeside(s.disk, func(s *server) { s.options.LogInterval = 0 })
+		s.commit("b")
+		pass(time.Hour)
+		s.expectCondition(nil, "")
+		s.expectRestore(Want{}, "a")
+		s.passDays(2)
+		must.Equal(t, "parts, and the metric", []any{len(s.parts()), strings.Contains(s.metrics(), "log_age")}, []any{0, false})
+	})
+}
+
+func TestUnusableTargetIsReportedByAFollowerAndByAnIdleLeader(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, leader *server, _ string) {
+		follower := leader.startBeside(leader.disk, func(s *server) { s.follows.Store(true); s.isDown.Store(true) })
+		leader.deniesDeletes.Store(true)
+		pass(2 * time.Minute)
+		follower.expectCondition(condition.TargetUnusable, "the target is down")
+		leader.expectCondition(condition.TargetUnusable, "delete ")
+		follower.isDown.Store(false)
+		leader.deniesDeletes.Store(false)
+		pass(time.Minute)
+		follower.expectCondition(nil, "")
+		leader.expectCondition(nil, "")
+		left, _ := leader.list(t.Context(), "", probePrefix)
+		must.Equal(t, "probes in the target", len(left), 0)
+	})
+}
