@@ -122,7 +122,12 @@ func (k *Keeper) Current() lineage.Lineage { return *k.core.Lineage() }
 
 // Task returns the leader's task, which repeats a failed Adopt.
 func (k *Keeper) Task() runner.Task {
-	return runner.Task{Name: "restore", Every: time.Minute, Leader: true, Step: runner.Periodic(k.Adopt)}
+	return runner.Task{Name: "restore", Every: time.Minute, Leader: true, Step: func(ctx context.Context) (runner.Next, error) {
+		if err := k.Adopt(ctx); err != nil { // soon, because the nodes that join meanwhile do not know the lineage
+			return runner.In(100 * time.Millisecond), err
+		}
+		return runner.Idle, nil
+	}}
 }
 
 // Adopt commits the lineage that a restore has left in its file, if there is one.

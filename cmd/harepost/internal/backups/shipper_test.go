@@ -41,7 +41,11 @@ func TestLogIsShippedThroughRestartsAndOnlyWhileItGrows(t *testing.T) {
 		s.stop()
 		s.expectRestore(Want{}, "a b c")
 		s.commit("d")
+		unfinished := s.Locate("store-a/log/" + unfinishedPrefix + "of-a-crash")
+		must.NoError(t, os.WriteFile(unfinished, nil, 0o600))
 		s = s.startBeside(s.disk)
+		_, err := os.Stat(unfinished)
+		must.Equal(t, "an unfinished part is removed", os.IsNotExist(err), true)
 		must.Equal(t, "gap, backups and lineage after a restart", []any{s.expectRestore(Want{}, "a b c d").Gap, s.staged.Load(), s.Status().Lineage}, []any{"", int64(0), firstID})
 	})
 }

@@ -146,6 +146,9 @@ func (w *writer) open(ctx context.Context) (err error) {
 	if err := ctx.Err(); err != nil { // as after a split
 		return err
 	}
+	if err := w.Target.removeUnfinished(ctx, path.Join(w.folder, logFolder)); err != nil {
+		w.Logger.Warn("the remains of an interrupted upload of the log were not removed", "error", err)
+	}
 	w.beginShipping(&h)
 	w.update(func(p *progress) { p.known = h.series.names() })
 	w.isOpen = true
