@@ -15,6 +15,7 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/lineage"
 )
 
 // unaudited lists the routes that are not a GET and leave no entry, with the reason.
@@ -144,6 +145,10 @@ func TestEveryChangingRouteIsAuditedOrExempt(t *testing.T) {
 	}
 	w.as("admin_token", adminToken)
 	w.operator(id)
+	restored := *w
+	restored.testServer = startCopy(t, Options{}, lineage.Requested, func(*testServer) {})
+	restored.ask("POST /v1/activate", "", 200, "lineage.activated copy")
+	restored.ask("POST /v1/activate", "", 200, "")
 
 	for _, r := range s.router.Resources {
 		for _, route := range r.Routes {
@@ -153,8 +158,9 @@ func TestEveryChangingRouteIsAuditedOrExempt(t *testing.T) {
 			}
 		}
 	}
+	withoutRoute := []audit.Action{audit.NodeAdded, audit.AdminTokenReplaced, audit.LineageRestored, audit.LineageHeld, audit.LineageSplit}
 	for _, action := range audit.Actions {
-		if !w.actions[string(action)] && action != audit.NodeAdded && action != audit.AdminTokenReplaced { // they have no route
+		if !w.actions[string(action)] && !slices.Contains(withoutRoute, action) {
 			t.Errorf("no request has caused %s", action)
 		}
 	}

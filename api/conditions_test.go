@@ -32,6 +32,8 @@ func TestEveryKindReachesItsAudienceOnly(t *testing.T) {
 		c, reach := condition.Condition{Kind: k}, condition.Node
 		if k.Audience == condition.Account || k.Audience == condition.Customer {
 			c.Subject.Account, reach = uint64(made.Account.ID), condition.Apps
+		} else if k.Audience == condition.Everyone {
+			reach = condition.Portals
 		}
 		for _, isRaised := range []bool{true, false} {
 			condition.BoardOf(s.engine).Register("test", reach, func(survey *condition.Survey) error {
@@ -48,10 +50,10 @@ func TestEveryKindReachesItsAudienceOnly(t *testing.T) {
 				must.Equal(t, k.Name+" for "+who, s.kindsAt(path, key), want)
 			}
 			f("the operator", "/v1/conditions", adminToken, true)
-			f("the operator in another account", "/v1/conditions"+ofStranger, adminToken, reach == condition.Node)
+			f("the operator in another account", "/v1/conditions"+ofStranger, adminToken, reach != condition.Apps)
 			f("its account", "/v1/conditions", made.APIKey, k.Audience != condition.OperatorOnly)
-			f("another account", "/v1/conditions", stranger, k.Audience == condition.AllAccounts)
-			f("the portal", "/api/v1/app/shop/conditions", portal, k.Audience == condition.Customer)
+			f("another account", "/v1/conditions", stranger, k.Audience == condition.AllAccounts || k.Audience == condition.Everyone)
+			f("the portal", "/api/v1/app/shop/conditions", portal, k.Audience == condition.Customer || k.Audience == condition.Everyone)
 		}
 	}
 }

@@ -31,6 +31,7 @@ func (r *tour) successes() {
 	r.ask(s, 200, "GET", "/v1/backup", "", adminToken, "")
 	r.ask(s, 202, "POST", "/v1/backups", "", adminToken, "")
 	r.ask(s, 200, "GET", "/v1/backups", "", adminToken, "")
+	r.ask(s, 200, "POST", "/v1/activate", "", adminToken, "")
 	r.ask(s, 200, "POST", "/v1/scrub", "", adminToken, "")
 	r.ask(s, 200, "POST", "/v1/scrub/node", "", adminToken, `{"index":0}`)
 	r.ask(s, 204, "DELETE", "/v1/accounts/{id}", id, adminToken, "")

@@ -45,6 +45,7 @@ func (r *tour) duringUpgrade() {
 	s.do("POST", "/v1/send", created["api_key"].(string), `{"target":"http://localhost:19999/","callback":{"target":"http://localhost:19999/"}}`).
 		refused(409, "callbacks", "n2", "upgrade")
 	r.ask(s, 409, "POST", "/v1/audit/start", "", adminToken, "").refused(409, "n2", "upgrade")
+	r.ask(s, 200, "POST", "/v1/activate", "", adminToken, "").wantParts(200, `"activated":false`) // it stores nothing
 	r.ask(s, 409, "POST", "/v1/svix/token", "", adminToken, "").refused(409, "n2", "upgrade")
 	s.do("POST", "/api/v1/app", created["api_key"].(string), `{"name":"a"}`).wantCode(503, "upgrade_required", "n2")
 	key := created["api_key"].(string)

@@ -145,3 +145,14 @@ func TestRefusedBackupWritesNothing(t *testing.T) {
 		t.Errorf("%q, %v", got, err)
 	}
 }
+
+func TestActivateReportsWhetherTheServerWasACopy(t *testing.T) {
+	s := serve(t, response{200, "", `{"activated":true}`}, response{200, "", `{"activated":false}`})
+	c := s.client(client.Options{AdminToken: "admin"})
+	for _, want := range []bool{true, false} {
+		wasCopy, err := c.Activate(t.Context())
+		same(t, wasCopy, err, want)
+	}
+	asked := request{"POST /v1/activate", "Bearer admin", ""}
+	s.wants(asked, asked)
+}

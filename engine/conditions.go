@@ -28,7 +28,7 @@ func (e *Engine) newBoard() *condition.Board {
 	})
 	// The node.
 	b.Register("node", condition.Node, e.reportNode)
-	b.Register("lineage", condition.Node, e.descent.Report)
+	b.Register("lineage", condition.Portals, e.descent.Report)
 
 	// Destinations, queues and schedules.
 	b.Register("accounts", condition.Accounts, e.accounts.ReportSuspended)

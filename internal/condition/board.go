@@ -19,7 +19,19 @@ const (
 	Server                // on the leader, for the operator
 	Accounts              // on the leader, for one account or all
 	Apps                  // like Accounts, and also for some applications
+	Portals               // like Node, and also for an application's token
 )
+
+// applies reports whether a reporter with this reach is asked for a scope.
+func (r Reach) applies(s *Scope, isLeader bool) bool {
+	switch {
+	case r == Portals:
+		return s.Portal || len(s.Apps) == 0
+	case r != Node && !isLeader, r == Server && !s.Operator:
+		return false
+	}
+	return r == Apps || len(s.Apps) == 0
+}
 
 const (
 	// A result for which more than maxFresh objects were examined is reused for restFactor times as
@@ -140,7 +152,7 @@ func (b *Board) list(scope Scope, term uint64, seen map[string]time.Time) List {
 	b.mu.Unlock()
 	l := List{Totals: make(map[*Kind]int)}
 	for _, r := range reporters {
-		if r.reach != Node && term == 0 || r.reach == Server && !scope.Operator || r.reach != Apps && len(scope.Apps) > 0 {
+		if !r.reach.applies(&scope, term != 0) {
 			continue
 		}
 		s := b.survey(r, &scope, term)

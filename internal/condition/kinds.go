@@ -25,6 +25,7 @@ type Audience uint8
 const (
 	OperatorOnly Audience = iota
 	AllAccounts           // every account, because it delays all of them
+	Everyone              // every account and every portal
 	Account               // the subject's account
 	Customer              // that account, and the portal of the subject's application
 )
@@ -78,9 +79,9 @@ var (
 		"Read the server's log about the check; until it works, this list is incomplete."})
 	KeysMissing = declare(Kind{"encryption_keys_missing", Error, OperatorOnly, true, "cluster", "Encryption keys missing",
 		"Start the node with the key file that the other nodes have."})
-	Copy = declare(Kind{"copy", Notice, AllAccounts, true, "copy", "Copy",
+	Copy = declare(Kind{"copy", Notice, Everyone, true, "copy", "Copy",
 		"Read and search it. To let it deliver, the operator stops the original and activates the copy."})
-	CopyHeld = declare(Kind{"copy_held", Error, AllAccounts, true, "copy", "Held as a copy",
+	CopyHeld = declare(Kind{"copy_held", Error, Everyone, true, "copy", "Held as a copy",
 		"If this server replaces the original, the operator makes sure that the original is stopped, and activates this one."})
 	MemoryShort = declare(Kind{"memory_short", Warning, OperatorOnly, true, "server", "Short of memory",
 		"Raise the memory limit or --memory-budget-bytes."})

@@ -20,6 +20,8 @@ type Scope struct {
 func (s *Scope) shows(c *Condition) bool {
 	owner, audience := c.Subject.Account, c.Kind.Audience
 	switch {
+	case audience == Everyone:
+		return true
 	case s.Portal:
 		return audience == Customer && owner == s.Account
 	case s.Operator:

@@ -69,12 +69,21 @@ func (l *Lineage) Reason() string {
 // ErrCopy is the error of everything that a copy refuses.
 var ErrCopy = errors.New("this server is a copy")
 
-// Err returns nil, or ErrCopy with its reason.
+// A CopyError is ErrCopy with its reason.
+type CopyError struct {
+	Hold   Hold
+	Reason string
+}
+
+func (e *CopyError) Error() string { return ErrCopy.Error() + ": " + e.Reason }
+func (e *CopyError) Unwrap() error { return ErrCopy }
+
+// Err returns nil, or a *CopyError.
 func (l *Lineage) Err() error {
 	if l.Hold == Active {
 		return nil
 	}
-	return fmt.Errorf("%w: %s", ErrCopy, l.Reason())
+	return &CopyError{l.Hold, l.Reason()}
 }
 
 // A Keeper holds the lineage of an engine. It is safe for concurrent use. Changes need the leader.

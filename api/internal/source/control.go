@@ -9,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/lineage"
 )
 
 // Refusals returns up to limit refused requests, in order and after a position.
@@ -54,7 +55,7 @@ func (s *Source) control(ctx context.Context, fn func(context.Context, refusals)
 	if err == nil {
 		err = s.driver.withRefusals(ctx, in, func(r refusals) error { return fn(ctx, r) })
 	}
-	if err == nil || errors.Is(err, engine.ErrNotLeader) {
+	if err == nil || errors.Is(err, engine.ErrNotLeader) || errors.Is(err, lineage.ErrCopy) {
 		return err
 	}
 	return unavailable(err)

@@ -62,7 +62,6 @@ var responses = []struct {
 	{fanout.ErrOversize, 400, "", "shorten or remove some of the fields"},
 	{engine.ErrTooMany, 400, "", "delete one first, or wait until one has finished or expired"},
 	{engine.ErrOverloaded, 503, "overloaded", "nothing was accepted; retry the same request later"},
-	{lineage.ErrCopy, 503, "", "nothing was accepted; use the original server, or have the operator run `harepost activate`"},
 	{engine.ErrTooLarge, 413, "send too large", "this server's disk or data limit is too small for a send of this size; nothing was accepted"},
 	{engine.ErrStorageFull, 507, "storage limit reached", "nothing was accepted; deliveries continue, so retry when they have freed space"},
 	{engine.ErrUnknown, 503, "outcome unknown", "the request may or may not have taken effect; " +
@@ -124,6 +123,8 @@ func (e *Env) Problem(err error) *problem.Problem {
 			Detail:     "the server's disk is full, so nothing was accepted; retry when the operator has freed space",
 			RetryAfter: e.RetryAfter,
 		}
+	case errors.Is(err, lineage.ErrCopy):
+		return e.copyProblem(err)
 	case errors.Is(err, ErrNoNode):
 		return &problem.Problem{Status: fasthttp.StatusNotFound, Message: "not found", Detail: err.Error()}
 	}
@@ -149,6 +150,27 @@ func (e *Env) Problem(err error) *problem.Problem {
 		}
 	}
 	return &problem.Problem{Status: fasthttp.StatusInternalServerError, Message: "internal error", Cause: err}
+}
+
+// copyRetryAfter is the Retry-After of a copy that waits for a person. By default, the Go client does
+// not wait that long.
+const copyRetryAfter = time.Minute
+
+// copyProblem returns the response to a request that a copy refuses.
+func (e *Env) copyProblem(err error) *problem.Problem {
+	p := &problem.Problem{
+		Status:     fasthttp.StatusServiceUnavailable,
+		Message:    "this server is a copy",
+		Detail:     "nothing was accepted; use the original server, or have the operator run `harepost activate`",
+		RetryAfter: copyRetryAfter,
+	}
+	if held, ok := errors.AsType[*lineage.CopyError](err); ok {
+		if held.Hold == lineage.Looking { // which ends by itself
+			p.Detail, p.RetryAfter = "nothing was accepted", e.RetryAfter
+		}
+		p.Detail = held.Reason + "; " + p.Detail
+	}
+	return p
 }
 
 // UpgradeNeeded returns the response to a request that an older node prevents. detail names the node.
