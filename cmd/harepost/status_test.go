@@ -174,7 +174,7 @@ func TestStatusShowsEveryKindRaisedAndCleared(t *testing.T) {
 
 			s.raise(k)
 			out := s.run("status", status, fmt.Sprintf("%-8s %s\n", k.Severity, cause), "since 2025-06-1", k.Advice, command+"\n")
-			if strings.Contains(out, "Nothing is wrong") || strings.Count(out, k.Name) != 1 {
+			if strings.Contains(out, "Nothing is wrong") || strings.Count(strings.Replace(out, k.Advice, "", 1), k.Name) != 1 {
 				t.Errorf("want the condition once:\n%s", out)
 			}
 			s.run("status --strict --kind "+k.Name, strictStatus, cause)
@@ -306,4 +306,29 @@ func TestStatusChecksTheClockAndTheReadinessOfItsNode(t *testing.T) {
 
 	s = cannedStatus(t, map[string]string{"/v1/conditions": `500 {"error":"internal error"}`})
 	s.run("status", exit.Failed, "error    The conditions could not be read: 500")
+}
+
+func TestStatusShowsARestoreAndTheShippedLog(t *testing.T) {
+	const (
+		restore = `"restore":{"restored_at":"2025-06-10T15:00:00Z","data_until":"2025-06-10T14:22:05Z"`
+		backups = `"backups":{"target":"/backups","lineage":"9c01d2e37b6a5f40","log":{"whole_until":"2025-06-10T15:10:00Z"}}`
+	)
+	s := cannedStatus(t, map[string]string{
+		"/v1/stats":      `200 {"totals":{},` + backups + `,` + restore + `}}`,
+		"/v1/conditions": `200 {"verdict":"ok","data":[],"kinds":[]}`,
+	})
+	s.run("status --strict", exit.OK, "restored       2025-06-1", "with the data up to 2025-06-10T14:22:05Z\n", "log shipped 2025-06-1")
+	s.run("status --json", exit.OK, `"data_until": "2025-06-10T14:22:05Z"`, `"whole_until": "2025-06-10T15:10:00Z"`, `"lineage": "9c01d2e37b6a5f40"`)
+
+	s = cannedStatus(t, map[string]string{
+		"/readyz":   `200 {"status":"ready","accepting_sends":false,"detail":"this server is a copy: it was restored with --copy"}`,
+		"/v1/stats": `200 {"totals":{},` + backups + `,` + restore + `,"copy":"requested"}}`,
+		"/v1/conditions": `200 {"verdict":"notice","data":[{"kind":"copy","severity":"notice","cause":"The server is a copy.","next_step":{"text":"Read it."}}],` +
+			`"kinds":[{"kind":"copy","severity":"notice","total":1}]}`,
+	})
+	out := s.run("status --strict", exit.OK, "as a copy that sends nothing", "notice   The server is a copy.")
+	if strings.Contains(out, "last backup") || strings.Contains(out, "does not accept sends") {
+		t.Errorf("a copy shows backups, or its refusal as a second finding:\n%s", out)
+	}
+	s.run("status --admin-token=", exit.OK, "notice   The server does not accept sends: this server is a copy", "harepost activate")
 }

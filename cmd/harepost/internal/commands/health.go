@@ -32,7 +32,7 @@ type HealthCmd struct {
 
 // Help returns the text that kong shows below the usage line.
 func (c *HealthCmd) Help() string {
-	return `Requests GET /readyz, which needs no key. Exits with status 0 if the server is ready and 1 otherwise, as container runtimes expect. A server still counts as ready while its storage is full, or its proxy or resolver is down; the output says so.
+	return `Requests GET /readyz, which needs no key. Exits with status 0 if the server is ready and 1 otherwise, as container runtimes expect. A server still counts as ready while it is a copy, its storage is full, or its proxy or resolver is down; the output says so.
 
 Without --url, checks the local server and skips certificate verification, because the certificate is issued for its public name and the request contains no secret. If the server's address comes from flags or a config file, use --url.`
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/lineage"
 )
 
 const (
@@ -59,7 +60,11 @@ func (s *survey) checkClock(date, asked, received time.Time) {
 
 // addRefusalAndOutages adds the conditions that /readyz names, unless the list has them.
 func (s *survey) addRefusalAndOutages() {
-	if k := condition.StorageFull; s.ready.refusesSends() && !s.shows(k.Name) {
+	if strings.HasPrefix(s.ready.Detail, lineage.ErrCopy.Error()) {
+		if k := condition.Copy; !s.shows(k.Name) && !s.shows(condition.CopyHeld.Name) {
+			s.add(entry{finding: finding{k.Severity, k.Check, "The server does not accept sends: " + s.ready.Detail, "harepost activate"}, kind: k.Name, advice: k.Advice})
+		}
+	} else if k := condition.StorageFull; s.ready.refusesSends() && !s.shows(k.Name) {
 		s.add(entry{finding: finding{k.Severity, "server", "The server does not accept sends: " + s.ready.Detail, "harepost health"}, kind: k.Name, advice: k.Advice})
 	}
 	if k := condition.Outage; !s.shows(k.Name) {

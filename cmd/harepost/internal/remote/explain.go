@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/apicall"
+	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/internal/syserr"
 	"github.com/harepost/harepost/internal/weburl"
 )
@@ -43,10 +44,15 @@ func (c Flags) Explain(err error) error {
 		err = fmt.Errorf("%w (the response is not Harepost's; %s)", err, c.foreignAdvice())
 	case refused.Status == http.StatusForbidden && strings.Contains(refused.Error(), "insufficient scope"):
 		err = fmt.Errorf("%w: %s", err, scopeAdvice)
-	case status == exit.Temporary && refused.RetryAfter > 0:
+	case status == exit.Temporary && refused.RetryAfter > 0 && !IsCopy(refused):
 		err = fmt.Errorf("%w; try again in %s", err, refused.RetryAfter)
 	}
 	return exit.With(status, err)
+}
+
+// IsCopy reports whether e is the refusal of a restored copy, which has accepted nothing.
+func IsCopy(e *client.Error) bool {
+	return e.Status == http.StatusServiceUnavailable && e.Message == lineage.ErrCopy.Error()
 }
 
 // ExplainFor is like Explain, but names the resource if it was not found.

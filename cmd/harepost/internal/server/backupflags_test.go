@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/harepost/harepost/test/must"
 )
@@ -19,6 +20,11 @@ func TestWrongBackupFlagsAreExplained(t *testing.T) {
 		"--backup-schedule=24h":        `--backup-schedule "24h": it must have 5 fields`,
 		"--backup-keep-last=0":         "--backup-keep-last must be from 1 to 10000, not 0",
 		"--backup-keep-weeks=-1":       "--backup-keep-weeks must be from 0",
+		"--backup-keep-logs=0":         "--backup-keep-logs must be from 1 to 10000, not 0",
+		"--backup-keep-logs=10001":     "--backup-keep-logs must be from 1 to 10000, not 10001",
+		"--backup-log-interval=999ms":  "--backup-log-interval must be from 1s to 1h, or 0",
+		"--backup-log-interval=61m":    "--backup-log-interval must be from 1s to 1h, or 0",
+		"--backup-log-interval=-5s":    "--backup-log-interval must be from 1s to 1h, or 0",
 		"--backup-schedule=0 0 30 2 *": "it would never run",
 	} {
 		if _, err := mustParseServe(t, "--data-dir", "data", flag).Load(io.Discard); err == nil || !strings.Contains(err.Error(), want) {
@@ -27,6 +33,14 @@ func TestWrongBackupFlagsAreExplained(t *testing.T) {
 	}
 	if _, err := mustParseServe(t, "--data-dir", "data", "--backup-to", "data-backups").Load(io.Discard); err != nil {
 		t.Errorf("a directory beside the data: %v", err)
+	}
+}
+
+func TestSettingsOfTheShippedLogReachTheBackups(t *testing.T) {
+	for text, want := range map[string]time.Duration{"0": 0, "1s": time.Second, "1h": time.Hour} {
+		o, err := mustParseServe(t, "--data-dir=data", "--backup-to=backups", "--backup-keep-logs=7", "--backup-log-interval="+text).backupOptions()
+		must.NoError(t, err)
+		must.Equal(t, "the interval and the kept logs", []any{o.LogInterval, o.Keep.Logs}, []any{want, 7})
 	}
 }
 
@@ -42,7 +56,7 @@ func TestBackupsAreNotPutIntoTheDataThroughALink(t *testing.T) {
 }
 
 func TestSettingsOfBackupsWithoutATargetAreReported(t *testing.T) {
-	for flags, want := range map[string]bool{"": false, "--backup-keep-days=30": true, "--backup-schedule=@hourly": true, "--backup-keep-days=30 --backup-to=elsewhere": false} {
+	for flags, want := range map[string]bool{"": false, "--backup-keep-days=30": true, "--backup-schedule=@hourly": true, "--backup-log-interval=1s": true, "--backup-keep-days=30 --backup-to=elsewhere": false} {
 		var log strings.Builder
 		srv := &Server{cfg: Config{Cmd: *mustParseServe(t, strings.Fields("--data-dir=data "+flags)...)}, log: slog.New(slog.NewTextHandler(&log, nil))}
 		srv.warnOfBackupFlags()

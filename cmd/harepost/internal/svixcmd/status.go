@@ -28,6 +28,7 @@ var reasons = map[string]string{
 	"proxy":       "the server's proxy is down",
 	"resolver":    "the server's name servers are down",
 	"sockets":     "the server is out of sockets",
+	"copy":        "the server is a copy, which sends nothing",
 	"disabled":    "the endpoint was disabled at acceptance",
 	"filter":      "the message did not pass the endpoint's filter",
 	"order":       "the endpoint is ordered, and an earlier message is not finished",
