@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { button, openConsole, see } from "./harness/console.js";
-import { checkView, startServer, until } from "./harness/index.js";
+import { button, follow, link, openConsole, see } from "./harness/console.js";
+import { checkView, openPage, startServer, until } from "./harness/index.js";
+import { newCustomer, startPortalServer } from "./portal-fixture.js";
 
 async function overview(t, place, isDone) {
   const dir = mkdtempSync(join(tmpdir(), "harepost-backups-"));
@@ -22,7 +24,9 @@ test("the overview has the last backup", async (t) => {
   const { page } = await overview(t, "nightly", (backups) => backups.last && !backups.running);
   await see(page, "Last backup");
   await see(page, "nightly, beside 1 other store. Next: ");
-  await see(page, "Nothing is wrong.");
+  await see(page, "Log shipped up to");
+  await see(page.locator("[data-kind=backups_unencrypted]"), "OAuth2 secrets");
+  await see(page, "No errors or warnings");
   await checkView(page, "overview-backups");
   await button(page, "Back up now").click();
   await see(page, "The backup is requested");
@@ -36,7 +40,7 @@ test("the overview says why a backup has failed, until Back up now succeeds", as
   await checkView(page, "overview-backup-failed");
   rmSync(join(dir, "a-file"));
   await button(condition, "Back up now").click();
-  await see(page, "Nothing is wrong.");
+  await see(page, "No errors or warnings");
 });
 
 test("a server without backups has a notice, and no button that would fail", async (t) => {
@@ -45,4 +49,59 @@ test("a server without backups has a notice, and no button that would fail", asy
   await see(page.locator("[data-kind=no_backups]"), "--backup-to");
   await see(page, "No errors or warnings");
   assert.equal(await button(page, "Back up now").count(), 0);
+});
+
+test("a restored copy says so on every page, until the operator activates it", async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), "harepost-copy-"));
+  const [from, backups, to] = ["original", "backups", "copy"].map((name) => join(dir, name));
+  const original = await startPortalServer(`--data-dir=${from}`);
+  const customer = await newCustomer(original);
+  const portalLink = await customer.link();
+  const { queue_id: id } = await original.api("POST", "/v1/send", { target: customer.receiver.url, delay_ms: 3_600_000 });
+  const run = (...args) => execFileSync(process.env.HAREPOST_TEST_PROGRAM, args, { stdio: "pipe" });
+  run("backup", join(dir, "backup.tar"), `--url=${original.url}`, `--admin-token=${original.adminToken}`);
+  await original.stop();
+  run("restore", "--copy", join(dir, "backup.tar"), to);
+  copyFileSync(join(from, "dev-account.json"), join(to, "dev-account.json"));
+  const copy = await startPortalServer(`--data-dir=${to}`, `--backup-to=${backups}`);
+  t.after(async () => {
+    await copy.stop();
+    rmSync(dir, { recursive: true, force: true });
+  });
+  const banner = (page) => page.getByRole("complementary", { name: "Copy" });
+
+  const portal = await openPage(t, copy);
+  await portal.clock.install();
+  await portal.goto(portalLink.replace(original.url, copy.url));
+  await see(banner(portal), "It sends no webhooks");
+  await see(portal, "No endpoints yet");
+  assert.equal(await portal.locator(".condition").count(), 0);
+  await follow(link(portal, "Messages"));
+  await see(banner(portal), "This server is a copy.");
+  await checkView(portal, "portal-copy");
+
+  const owner = await openConsole(t, copy, copy.key, `/deliveries/${id}`);
+  await see(banner(owner), "has the data up to");
+  await see(owner, "The server is a copy, which sends nothing.");
+  assert.equal(await button(owner, "Activate").count(), 0);
+
+  const page = await openConsole(t, copy, copy.adminToken);
+  await see(page, "Restored on");
+  await see(page, "A copy makes none");
+  await see(page.locator("[data-kind=copy]"), "Show pending deliveries");
+  assert.equal(await button(page, "Back up now").count(), 0);
+  await checkView(page, "overview-copy");
+  await follow(link(page, "Audit"));
+  await see(page, "Data restored");
+  await button(banner(page), "Activate").click();
+  await button(page.getByRole("dialog"), "Cancel").click();
+  assert.equal((await copy.api("GET", "/v1/stats")).restore.copy, "requested");
+  await button(banner(page), "Activate").click();
+  await see(page.getByRole("dialog"), "Stop the original first");
+  await button(page.getByRole("dialog"), "Activate").click();
+  await see(page, "Copy activated");
+  for (const open of [page, owner, portal]) {
+    await open.clock.runFor(5000);
+    await banner(open).waitFor({ state: "detached" });
+  }
 });

@@ -62,6 +62,7 @@ const subjects = {
   operator_token: "Operator token",
   admin_token: "Admin token",
   backup: "Backup",
+  lineage: "Restore",
   scrub: "Scrub",
   source: "Source",
   node: "Node",
@@ -82,11 +83,19 @@ export function actorName({ type, name }) {
   return name ?? actorTypes[type] ?? type;
 }
 
+/** @type {Record<string, string>} The actions that their subject and verb do not describe. */
+const actionNames = {
+  "message.skipped": "Message skipped in its order",
+  "lineage.restored": "Data restored",
+  "lineage.held": "Server held as a copy",
+  "lineage.activated": "Copy activated",
+  "lineage.split": "Backups moved to a new lineage",
+};
+
 /** @param {string} action */
 function actionName(action) {
-  if (action === "message.skipped") return "Message skipped in its order";
   const [subject, verb = ""] = action.split(".");
-  return `${subjects[subject] ?? subject} ${verb.replaceAll("_", " ")}`;
+  return actionNames[action] ?? `${subjects[subject] ?? subject} ${verb.replaceAll("_", " ")}`;
 }
 
 /**
@@ -164,7 +173,7 @@ function valueOf(field, text) {
  * @param {Entry} entry
  */
 function changesCell({ action, changes }) {
-  const isNew = /\.(created|issued|started)$/.test(action);
+  const isNew = /\.(created|issued|started|restored|split)$/.test(action);
   return changes.map(({ field, from, to }) => {
     const values = from === null && to === null
       ? (isNew ? "set" : "changed")

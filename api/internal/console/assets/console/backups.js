@@ -13,20 +13,26 @@ import { may, serverAPI } from "./session.js";
  * @property {string} next_at
  * @property {boolean} running
  * @property {number} [other_stores]
+ * @property {{whole_until: string, error?: string}} [log]
  */
 
 /**
  * @param {Backups | undefined} backups
- * @returns {[string, import("../shared/dom.js").Child]} A row of the disk's facts.
+ * @param {boolean} isCopy
+ * @returns {[string, import("../shared/dom.js").Child][]} Rows of the disk's facts.
  */
-export function backupFact(backups) {
-  if (!backups) return ["Last backup", ["Not scheduled", h("small", {}, "The server's --backup-to schedules backups.")]];
-  const { last, target, running, next_at: next, other_stores: others } = backups;
+export function backupFacts(backups, isCopy) {
+  if (isCopy) return [["Last backup", "A copy makes none"]];
+  if (!backups) return [["Last backup", ["Not scheduled", h("small", {}, "The server's --backup-to schedules backups.")]]];
+  const { last, target, running, next_at: next, other_stores: others, log } = backups;
   const beside = others ? `, beside ${count(others, "other store")}` : "";
-  return ["Last backup", [
-    last ? [time(last.created_at), `, ${bytes(last.bytes)}`] : "None known",
-    h("small", {}, `In ${target}${beside}. `, running ? "One is running." : ["Next: ", time(next), "."]),
-  ]];
+  return [
+    ["Last backup", [
+      last ? [time(last.created_at), `, ${bytes(last.bytes)}`] : "None known",
+      h("small", {}, `In ${target}${beside}. `, running ? "One is running." : ["Next: ", time(next), "."]),
+    ]],
+    ["Log shipped up to", log && [time(log.whole_until), h("small", {}, log.error ?? "A restore has everything before that time.")]],
+  ];
 }
 
 /**

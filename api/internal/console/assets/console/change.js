@@ -35,7 +35,7 @@ const save = ({ queue_id: id }, fields) => api.patch(path`/deliveries/${id}`, fi
 /** @param {Pending} delivery */
 async function runNow({ queue_id: id }) {
   const due = await api.post(path`/deliveries/${id}/run`).catch(oldLeader);
-  const isHeld = ["paused", "queue", "order", "rate", "suspended"].includes(due.waiting_for);
+  const isHeld = ["paused", "queue", "order", "rate", "suspended", "copy"].includes(due.waiting_for);
   toast(isHeld ? `The delivery is due, but still waits. ${waitingReason(due)}` : "The delivery is due now.");
 }
 

@@ -1,7 +1,7 @@
 // Where each condition leads in the console: its subject's page, and the buttons that no page has.
 
 import { path } from "../shared/api.js";
-import { conditionBox, failureNotice } from "../shared/conditions.js";
+import { conditionBox, failureNotice, isOfCopy } from "../shared/conditions.js";
 import { h } from "../shared/dom.js";
 import { button, toast } from "../shared/widgets.js";
 import { backUpButton } from "./backups.js";
@@ -43,6 +43,8 @@ function subjectPage({ type, id, application: app }) {
 function stepPage({ kind, subject: { type, id, application: app } }) {
   if (kind === "dead_letters" || kind === "storage_full" || kind === "storage_low") return deadLetters;
   if (kind === "account_suspended" && session.role === "operator") return ["Show accounts", "/accounts"];
+  if (isOfCopy({ kind })) return ["Show pending deliveries", "/deliveries", { status: "pending" }];
+  if (kind === "backup_lineage_split") return ["Show in the audit trail", "/audit", { action: "lineage", account_id: "" }];
   if (kind === "deliveries_overdue") {
     return ["Show pending deliveries", "/deliveries", { status: "pending", ...((type === "destination" || type === "queue") && { [type]: id }) }];
   }

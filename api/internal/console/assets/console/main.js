@@ -1,5 +1,6 @@
 // Starts the console: the sign-in form without a session, and the views with one.
 
+import { hideBanner } from "../shared/banner.js";
 import { fill } from "../shared/dom.js";
 import { startRouter, stopRouter } from "../shared/router.js";
 import { empty, pageHeader } from "../shared/widgets.js";
@@ -18,6 +19,7 @@ import { renderNavigation } from "./navigation.js";
 import { needsNewLeader } from "./old-leader.js";
 import { overviewView } from "./overview.js";
 import { queuesView } from "./queues.js";
+import { showCopyBanner } from "./restore.js";
 import { editScheduleView, newScheduleView } from "./schedules/form.js";
 import { schedulesView } from "./schedules/list.js";
 import { scheduleView } from "./schedules/schedule.js";
@@ -83,12 +85,14 @@ function onNavigate() {
 
 async function showViews() {
   await openSession();
+  showCopyBanner();
   await startRouter({ base, title: "Harepost", routes: routes(), outlet, onNavigate });
 }
 
 // The URL stays as it is, so that a shared link opens after the sign-in.
 function showSignIn(message) {
   stopRouter();
+  hideBanner();
   document.querySelector("dialog[open]")?.close();
   document.title = "Sign in · Harepost";
   renderNavigation();

@@ -11,6 +11,7 @@ import { card, figures, pageHeader } from "../shared/widgets.js";
 import { overviewExtras } from "./conditions.js";
 import { nextStepCard } from "./next-step.js";
 import { busiestCustomersCard, failingEndpointsCard, loadRanking } from "./rankings.js";
+import { restoreLine } from "./restore.js";
 import { clusterCard, diskCard } from "./server.js";
 import { api, href, serverAPI, session } from "./session.js";
 import { loadSources, sourcesCard } from "./sources.js";
@@ -65,7 +66,7 @@ export async function overviewView({ signal }) {
 }
 
 function render([conditions, stats, serverStats, endpoints, customers, sources], refresh) {
-  const { disk, cluster, backups } = serverStats || stats;
+  const { disk, cluster, backups, restore } = serverStats || stats;
   const since = stats.buckets[0].start;
   const failedHref = href("/failures", { status: "dead", failed_since: since });
   const [traffic, ...others] = Object.entries(charts).map(([title, series]) =>
@@ -74,13 +75,14 @@ function render([conditions, stats, serverStats, endpoints, customers, sources],
     totals(stats, since, failedHref),
     new Date(stats.counted_since) > new Date(since) &&
       h("small", {}, "Counting began on ", time(stats.counted_since), "."),
+    restore && restoreLine(restore),
     failingEndpointsCard(endpoints, conditions, since),
     traffic,
     busiestCustomersCard(customers),
     h("div", { class: "columns", "data-key": "charts" }, others),
     hourlyTable(stats.buckets),
     sourcesCard(sources),
-    disk && [diskCard(disk, backups, refresh), clusterCard(cluster)],
+    disk && [diskCard(disk, backups, Boolean(restore?.copy), refresh), clusterCard(cluster)],
   ];
 }
 

@@ -4,7 +4,7 @@ import { h } from "../shared/dom.js";
 import { bytes, count, duration } from "../shared/format.js";
 import { table } from "../shared/table.js";
 import { badge, card, facts } from "../shared/widgets.js";
-import { backupFact, backUpButton } from "./backups.js";
+import { backupFacts, backUpButton } from "./backups.js";
 
 function usage(label, used, total) {
   return [label, total && [
@@ -14,13 +14,13 @@ function usage(label, used, total) {
 }
 
 /** Shows the disk and the backups of a response of GET /v1/stats. */
-export function diskCard(disk, backups, refresh) {
-  return card({ title: "Disk", actions: backups && backUpButton(refresh) }, facts([
+export function diskCard(disk, backups, isCopy, refresh) {
+  return card({ title: "Disk", actions: backups && !isCopy && backUpButton(refresh) }, facts([
     ["Data of all accounts", bytes(disk.data_bytes)],
     ["Free space", bytes(disk.free_bytes)],
     usage("File system", disk.total_bytes - disk.free_bytes, disk.total_bytes),
     usage("Data limit", disk.data_bytes, disk.limit_bytes),
-    backupFact(backups),
+    ...backupFacts(backups, isCopy),
   ]));
 }
 

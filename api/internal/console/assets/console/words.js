@@ -49,6 +49,7 @@ export function waitingReason({ waiting_for: reason, held_by: heldBy, quota }) {
     proxy: "The server's forward proxy is down, or rejects its credentials.",
     resolver: "The server's DNS resolver is down.",
     sockets: "The server has run out of open files or local ports.",
+    copy: "The server is a copy, which sends nothing.",
   }[reason] ?? reason;
 }
 

@@ -1,7 +1,7 @@
 // The list of endpoints.
 
 import { path } from "../shared/api.js";
-import { conditionList, destinationOf, failureNotice, loadConditions } from "../shared/conditions.js";
+import { conditionList, destinationOf, failureNotice, isOfCopy, loadConditions } from "../shared/conditions.js";
 import { h } from "../shared/dom.js";
 import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
@@ -26,6 +26,9 @@ function extrasOf(condition) {
   return { actions: id && link(path`/endpoints/${id}`, "Open endpoint", { class: "button small" }) };
 }
 
+// A copy has its banner.
+const withoutCopy = (list) => ({ ...list, kinds: list.kinds.filter((kind) => !isOfCopy(kind)) });
+
 const columns = (conditions) => [
   { title: "Endpoint", class: "wide unlabelled", cell: (e) => [endpointLink(e), h("small", {}, e.description)] },
   {
@@ -47,7 +50,7 @@ export async function endpointsView({ query, signal }) {
     ]),
     render: ([page, conditions]) => [
       failureNotice(conditions),
-      h("div", { class: "stack tight", "data-key": "conditions" }, conditionList(conditions, extrasOf)),
+      h("div", { class: "stack tight", "data-key": "conditions" }, conditionList(withoutCopy(conditions), extrasOf)),
       table({
         label: "Endpoints",
         rows: page.data.map(withHealth),

@@ -1,5 +1,7 @@
 // The portal, in which a customer manages the webhooks of one application.
 
+import { hideBanner, watchCopy } from "../shared/banner.js";
+import { isOfCopy } from "../shared/conditions.js";
 import { fill, h, patch } from "../shared/dom.js";
 import { currentURL, isFramed, reload, setURL, startRouter, stopRouter } from "../shared/router.js";
 import { badge, empty, pageHeader, skipLink } from "../shared/widgets.js";
@@ -27,8 +29,17 @@ let focused;
 
 const advice = "Open the webhook settings again from the site that brought you here, or reload that site.";
 
+async function copyNotice() {
+  const { kinds } = await app.get("/conditions", { limit: 1 });
+  return kinds.some(isOfCopy) &&
+    h("p", {}, h("strong", {}, "This server is a copy."), " It sends no webhooks, and what it shows may be out of date.");
+}
+
 async function showHeader() {
-  application ??= await app.get("");
+  if (!application) {
+    application = await app.get("");
+    watchCopy(copyNotice);
+  }
   const [current] = sections.findLast(([route]) => `${currentURL().pathname}/`.startsWith(base + route));
   const hasLogo = "logo" in document.documentElement.dataset;
   patch(header,
@@ -46,6 +57,7 @@ function showNoAccess(title, reason) {
   stopRouter();
   document.querySelector("dialog[open]")?.close();
   header.remove();
+  hideBanner();
   document.title = title;
   outlet.removeAttribute("aria-busy");
   fill(outlet, pageHeader(title), empty(reason, advice));

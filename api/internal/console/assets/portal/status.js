@@ -34,6 +34,7 @@ const reasons = {
   proxy: "The sender has a network problem",
   resolver: "The sender has a network problem",
   sockets: "The sender has a network problem",
+  copy: "This server is a copy, which sends nothing",
 };
 
 /** Returns the tone and name of a message's status at one endpoint, and the lines that explain it. */

@@ -90,6 +90,12 @@ export function destinationOf({ subject: { type, id } }) {
 export const ofEndpoint = ({ data }, { id }) => data.filter((condition) => destinationOf(condition) === `flow:${id}`);
 
 /**
+ * Reports whether a kind of condition says that the server is a copy.
+ * @param {{kind: string}} condition
+ */
+export const isOfCopy = ({ kind }) => kind === "copy" || kind === "copy_held";
+
+/**
  * Says that the list could not be read, if so.
  * @param {List} list
  */
