@@ -110,11 +110,36 @@ groups:
         annotations:
           summary: Another server writes into this one's backups, or old ones cannot be deleted; harepost status says which
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostbackupsnotdeleted
+      - alert: HarepostLogNotShipped
+        expr: max by (job) (harepost_conditions{kind="backup_log_behind"}) > 0
+        for: 5m
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: The backup target lacks the newest data, which a lost disk would cost
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostlognotshipped
+      - alert: HarepostTwoServers
+        expr: max by (job) (harepost_conditions{kind="backup_lineage_split"}) > 0
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: Two servers with the same data have met in the backup target, and may both deliver
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#hareposttwoservers
+      - alert: HarepostHeldAsCopy
+        expr: max by (job) (harepost_conditions{kind="copy_held"}) > 0
+        for: 1m
+        keep_firing_for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: A restored server holds itself as a copy, so it refuses sends and delivers nothing
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostheldascopy
       - alert: HarepostSourceDown
-        # The second part finds a leader that was not given a source, and so cannot report it.
+        # The second part finds a leader that was not given a source, and so cannot report it. A copy reads none.
         expr: >-
           max by (job) (harepost_conditions{kind="source_failing"}) > 0
-          or count by (job) (max by (job, source) (harepost_source_up) == 0)
+          or count by (job) (max by (job, source) (
+            harepost_source_up unless on (job, instance) harepost_conditions{kind=~"copy|copy_held"} > 0
+          ) == 0)
         for: 2m
         keep_firing_for: 5m
         labels: {severity: page}
@@ -211,7 +236,8 @@ groups:
         expr: >-
           max by (job, kind) (harepost_conditions{
             severity="error",
-            kind!~"storage_full|state_damaged|clock_leapt|outage|node_unreachable|backup_overdue|source_failing"
+            kind!~"storage_full|state_damaged|clock_leapt|outage|node_unreachable|backup_overdue|source_failing",
+            kind!~"backup_log_behind|copy_held"
           }) > 0
         for: 5m
         keep_firing_for: 5m
@@ -226,7 +252,7 @@ groups:
             severity="warning",
             kind!~"storage_low|server_certificate_expiring|node_behind|backup_failing|source_lagging|source_refused",
             kind!~"destination_behind|schedule_late|schedule_missed|schedule_failing|endpoint_failing|endpoint_blocked",
-            kind!~"certificate_expiring|dead_letters|destination_failing|endpoint_disabled"
+            kind!~"certificate_expiring|dead_letters|destination_failing|endpoint_disabled|backup_lineage_split"
           }) > 0
         for: 30m
         keep_firing_for: 5m
@@ -257,7 +283,7 @@ groups:
           summary: No server or leader reports its conditions, so their alerts cannot fire
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostconditionsmissing
       - alert: HarepostFallsBehind
-        expr: harepost_dispatch_lag_seconds > 60
+        expr: harepost_dispatch_lag_seconds > 60 unless on (job, instance) harepost_conditions{kind=~"copy|copy_held"} > 0
         for: 5m
         labels: {severity: page}
         annotations:
@@ -372,7 +398,9 @@ groups:
           summary: The node has had no leader for 30 s; sends and deliveries have stopped
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostnoleader
       - alert: HarepostNodeNotReady
-        expr: harepost_accepting_sends == 0 and harepost_cluster_leads == 0 and harepost_cluster_has_leader == 1
+        expr: >-
+          harepost_accepting_sends == 0 and harepost_cluster_leads == 0 and harepost_cluster_has_leader == 1
+          unless on (job, instance) harepost_conditions{kind=~"copy|copy_held"} > 0
         for: 5m
         labels: {severity: ticket}
         annotations:

@@ -245,3 +245,22 @@ func TestChartNamesTheWrongValueAndItsForm(t *testing.T) {
 		t.Error("values.schema.json has a pattern, which Helm shows without advice: move it to templates/_forms.tpl")
 	}
 }
+
+func TestLogIntervalOfZeroReachesOnlyServersThatShipALog(t *testing.T) {
+	none := corev1.EnvVar{Name: "HAREPOST_BACKUP_LOG_INTERVAL", Value: "0s"}
+	for tag, want := range map[string]bool{"0.4.0": true, "0.3.0": false} {
+		set := renderStatefulSet(t, `{image: {tag: "`+tag+`"}, backup: {to: "s3://b", logIntervalSeconds: 0}}`)
+		if got := slices.Contains(set.Spec.Template.Spec.Containers[0].Env, none); got != want {
+			t.Errorf("image %s: the variable is set: %t, want %t", tag, got, want)
+		}
+	}
+}
+
+func TestStartupProbeOutlastsTheLookForAnOriginal(t *testing.T) {
+	for _, values := range []string{`{}`, `{cluster: {enabled: true, nodes: 1}}`} {
+		server := renderStatefulSet(t, values).Spec.Template.Spec.Containers[0]
+		if p := server.StartupProbe; p.PeriodSeconds*p.FailureThreshold < 2*30 || server.LivenessProbe.HTTPGet.Path != "/healthz" {
+			t.Errorf("%s: the probes would restart a restored server that is unready for 30 s: %v, %v", values, p, server.LivenessProbe)
+		}
+	}
+}

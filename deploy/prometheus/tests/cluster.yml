@@ -132,6 +132,32 @@ tests:
           - {labels: '{alertname="HarepostNodeNotReady"}', value: 1}
           - {labels: '{alertname="HarepostNodeFallsBehind"}', value: 1}
 
+  - name: a copy raises nothing for what it must not do, until it is activated
+    interval: 1m
+    input_series:
+      - series: 'harepost_conditions{job="harepost",instance="n2",kind="copy",severity="notice"}'
+        values: 1+0x19 0+0x20
+      - series: 'harepost_accepting_sends{job="harepost",instance="n2"}'
+        values: 0+0x40
+      - series: 'harepost_cluster_leads{job="harepost",instance="n2"}'
+        values: 0+0x40
+      - series: 'harepost_cluster_has_leader{job="harepost",instance="n2"}'
+        values: 1+0x40
+      - series: 'harepost_dispatch_lag_seconds{job="harepost",instance="n2"}'
+        values: 600+0x40
+      - series: 'harepost_source_up{job="harepost",instance="n2",source="outbox"}'
+        values: 0+0x40
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="HarepostNodeNotReady"}', value: 1}
+          - {labels: '{alertname="HarepostFallsBehind"}', value: 1}
+          - {labels: '{alertname="HarepostSourceDown"}', value: 1}
+
   - name: a follower is down, and then runs without reaching the leader
     interval: 1m
     input_series:

@@ -22,6 +22,9 @@ backup:
   to: s3://backups/harepost
   schedule: "30 */6 * * *"
   keepWeeks: 0
+  logIntervalSeconds: 30
+  keepLogs: 3
+  deleteVersions: true
   s3: {endpoint: "https://s3.example.com", region: eu-west-1, existingSecret: s3}
 tracing: {endpoint: "http://collector:4317", protocol: grpc, sampler: traceidratio, samplerArg: 0}
 monitoring:

@@ -51,6 +51,9 @@ backup:
   keepLast: 3
   keepDays: 7
   keepWeeks: 4
+  logIntervalSeconds: 5
+  keepLogs: 2
+  deleteVersions: false
   existingClaim: ""
   s3:
     endpoint: ""

@@ -58,6 +58,13 @@
 {{- end }}
 {{- if .Values.backup.to }}
 {{- include "harepost.backupEnv" .Values.backup }}
+{{- if not (include "harepost.hasOldImage" .) }}
+- {name: HAREPOST_BACKUP_LOG_INTERVAL, value: {{ int .Values.backup.logIntervalSeconds }}s}
+- {name: HAREPOST_BACKUP_KEEP_LOGS, value: {{ quote .Values.backup.keepLogs }}}
+{{- if .Values.backup.deleteVersions }}
+- {name: HAREPOST_BACKUP_DELETE_VERSIONS, value: "true"}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- if .Values.tracing.endpoint }}
 {{- include "harepost.tracingEnv" . }}

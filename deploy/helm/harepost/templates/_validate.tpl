@@ -60,6 +60,9 @@
 {{- end -}}
 
 {{- define "harepost.validateBackup" -}}
+{{- if and .Values.backup.deleteVersions (not (hasPrefix "s3://" .Values.backup.to)) -}}
+{{- fail "backup.deleteVersions has no effect: set backup.to to s3://bucket/prefix" -}}
+{{- end -}}
 {{- with .Values.backup -}}
 {{- $isDirectory := hasPrefix "/" .to -}}
 {{- if and (or .s3.endpoint .s3.region .s3.existingSecret) (not (hasPrefix "s3://" .to)) -}}

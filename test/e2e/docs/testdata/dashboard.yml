@@ -225,6 +225,10 @@ tests:
         values: 4001+0x58 stale
       - series: 'harepost_backup_age_seconds{job="harepost",instance="n2"}'
         values: _x59 4000 4000
+      - series: 'harepost_backup_log_age_seconds{job="harepost",instance="n1"}'
+        values: 5+0x58 stale
+      - series: 'harepost_backup_log_age_seconds{job="harepost",instance="n2"}'
+        values: _x59 4 4
       - series: 'harepost_backup_overdue_seconds{job="harepost",instance="n1"}'
         values: 401+0x58 stale
       - series: 'harepost_backup_overdue_seconds{job="harepost",instance="n2"}'
@@ -354,6 +358,10 @@ tests:
         eval_time: 60m
         exp_samples:
           - {labels: '{}', value: 400}
+      - expr: <Age of the shipped log/A>
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{}', value: 4}
       - expr: <Backups in the last hour/A>
         eval_time: 60m
         exp_samples:
