@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/backups"
 	"github.com/harepost/harepost/cmd/harepost/internal/commands"
 	"github.com/harepost/harepost/cmd/harepost/internal/listen"
 	"github.com/harepost/harepost/cmd/harepost/internal/offline"
@@ -40,6 +41,10 @@ var jsonOutputs = map[string]struct {
 	"listen.listenPrinter.print":    {"harepost listen", listen.RequestJSON(&listen.Request{})},
 	"offline.RestoreCmd.Run":        {"harepost restore", backup.Manifest{}},
 	"offline.SalvageCmd.Run":        {"harepost salvage", offline.SalvageReport{}},
+	"offline.lineagesListCmd.Run": {"harepost lineages list", struct {
+		Data []backups.Summary `json:"data"`
+	}{}},
+	"offline.lineagesDeleteCmd.Run": {"harepost lineages delete", backups.Summary{}},
 	"svixcmd.importSvixCmd.Run":     {"harepost import svix", sviximport.Summary{}},
 	"svixcmd.listing[T].print":      {"harepost apps|endpoints|event-types|messages list", svixapi.Page[json.RawMessage]{}},
 	"svixcmd.taskArgs.count":        {"harepost endpoints recover|replay-missing|bulk-replay --dry-run", svixapi.Count{}},

@@ -38,7 +38,6 @@ func (srv *Server) announce() {
 	srv.warnOfSecretFiles()
 	srv.warnOfEvents()
 	srv.warnOfBackupFlags()
-	srv.announceRestore()
 	if datadir.WasReplaced(srv.cfg.DataDir) {
 		srv.log.Warn("a restore has set old data aside, which no erasure or retention reaches: delete it when you no longer need it",
 			"folders", datadir.ReplacedPattern(srv.cfg.DataDir))

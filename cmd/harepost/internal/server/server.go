@@ -281,6 +281,7 @@ func (srv *Server) URL() string { return srv.listeners.url() }
 // has the status exit.StorageFailed: then the process must exit without writing.
 func (srv *Server) Run(ctx context.Context) error {
 	srv.announce()
+	srv.announceRestore()
 	srv.announceCluster()
 	served := make(chan error, len(srv.listeners.all()))
 	for _, ln := range srv.listeners.all() {
