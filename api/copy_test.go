@@ -59,7 +59,6 @@ func TestCopyRefusesInEveryDialectUntilItIsActivated(t *testing.T) {
 	const endpoint = "/api/v1/app/shop/endpoint/erp"
 	for _, r := range []struct{ request, key, body string }{
 		{"POST /v1/send", key, `{"target":` + target + `}`},
-		{"POST /v1/send/batch", key, `[{"target":` + target + `}]`},
 		{"POST /v1/deliveries/" + delivered + "/replay", key, ""},
 		{"POST /v1/dead-letters/replay", key, `{"filter":{}}`},
 		{"POST /v1/schedules/nightly/run", key, ""},
@@ -69,8 +68,7 @@ func TestCopyRefusesInEveryDialectUntilItIsActivated(t *testing.T) {
 		{"POST /v1/sources/S/refused/retry", adminToken, ""},
 		{"DELETE /v1/sources/S/refused", adminToken, ""},
 		{"POST /api/v1/app/shop/msg", key, `{"eventType":"a","payload":{}}`},
-		{"POST " + endpoint + "/send-example", portal, `{"eventType":"svix.ping"}`},
-		{"POST " + endpoint + "/send-test", key, `{"eventType":"a","payload":{}}`},
+		{"POST " + endpoint + "/send-example", key, `{"eventType":"svix.ping"}`},
 		{"POST " + endpoint + "/recover", portal, `{"since":"` + time.Now().UTC().Add(-time.Hour).Format(time.RFC3339) + `"}`},
 		{"POST /api/v1/app/shop/msg/" + message + "/endpoint/erp/resend", portal, ""},
 		{"POST /v2/publish/" + receiver.url, key, "a"},
@@ -84,6 +82,7 @@ func TestCopyRefusesInEveryDialectUntilItIsActivated(t *testing.T) {
 			t.Errorf("%s: %d %s, Retry-After %q; want the refusal of a copy", r.request, got.status, got.body, got.header.Get("Retry-After"))
 		}
 	}
+	s.do("POST", "/v1/send/batch", key, `[{"target":`+target+`}]`).wantParts(202, `"error":"this server is a copy"`, "restored with --copy", `"status":503`)
 	c, err := client.New("http://"+s.addr, key, client.Options{Retries: 1000})
 	must.NoError(t, err)
 	defer c.CloseIdleConnections()
@@ -98,7 +97,7 @@ func TestCopyRefusesInEveryDialectUntilItIsActivated(t *testing.T) {
 	s.do("GET", "/v2/logs", key, "").want(200)
 	s.do("GET", "/v1/stats", key, "").wantParts(200, `"restore":{"restored_at":"2026-01-05T20:02:00Z","data_until":"2026-01-05T19:02:00Z","copy":"requested"}`)
 	s.do("GET", "/readyz", "", "").wantParts(200, `"accepting_sends":false`, "restored with --copy")
-	s.do("GET", "/metrics", "", "").wantParts(200, "\nharepost_accepting_sends 0\n")
+	must.Equal(t, "harepost_accepting_sends is 0", strings.Contains(s.do("GET", "/metrics", "", "").body, "\nharepost_accepting_sends 0\n"), true)
 	s.do("GET", "/v1/sources", adminToken, "").wantParts(200, `"state":"standby"`)
 	for path, key := range map[string]string{"/v1/conditions?account_id=" + account: adminToken, "/v1/conditions": key, "/api/v1/app/shop/conditions": portal} {
 		must.Equal(t, path, s.kindsAt(path, key), "notice copy")

@@ -229,9 +229,6 @@ func (b *batchSender) request(ctx context.Context, sends []batchfile.Send) (resu
 	if e, ok := errors.AsType[*client.Error](err); ok && len(sends) == 1 && errors.Is(e, client.ErrTooLarge) {
 		return refusalResults(e, 1)
 	}
-	if e, ok := errors.AsType[*client.Error](err); ok && remote.IsCopy(e) {
-		return refusalResults(e, len(sends))
-	}
 	if e, ok := errors.AsType[*client.Error](err); ok && refusesWholeBatch(e) {
 		e.Detail = "this send was not accepted"
 		return refusalResults(e, len(sends))

@@ -44,15 +44,10 @@ func (c Flags) Explain(err error) error {
 		err = fmt.Errorf("%w (the response is not Harepost's; %s)", err, c.foreignAdvice())
 	case refused.Status == http.StatusForbidden && strings.Contains(refused.Error(), "insufficient scope"):
 		err = fmt.Errorf("%w: %s", err, scopeAdvice)
-	case status == exit.Temporary && refused.RetryAfter > 0 && !IsCopy(refused):
+	case status == exit.Temporary && refused.RetryAfter > 0 && refused.Message != lineage.ErrCopy.Error(): // waiting does not help
 		err = fmt.Errorf("%w; try again in %s", err, refused.RetryAfter)
 	}
 	return exit.With(status, err)
-}
-
-// IsCopy reports whether e is the refusal of a restored copy, which has accepted nothing.
-func IsCopy(e *client.Error) bool {
-	return e.Status == http.StatusServiceUnavailable && e.Message == lineage.ErrCopy.Error()
 }
 
 // ExplainFor is like Explain, but names the resource if it was not found.
