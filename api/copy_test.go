@@ -69,6 +69,7 @@ func TestCopyRefusesInEveryDialectUntilItIsActivated(t *testing.T) {
 		{"DELETE /v1/sources/S/refused", adminToken, ""},
 		{"POST /api/v1/app/shop/msg", key, `{"eventType":"a","payload":{}}`},
 		{"POST " + endpoint + "/send-example", key, `{"eventType":"svix.ping"}`},
+		{"POST " + endpoint + "/send-test", portal, `{"eventType":"svix.ping"}`},
 		{"POST " + endpoint + "/recover", portal, `{"since":"` + time.Now().UTC().Add(-time.Hour).Format(time.RFC3339) + `"}`},
 		{"POST /api/v1/app/shop/msg/" + message + "/endpoint/erp/resend", portal, ""},
 		{"POST /v2/publish/" + receiver.url, key, "a"},
