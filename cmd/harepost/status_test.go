@@ -314,7 +314,7 @@ func TestStatusShowsARestoreAndTheShippedLog(t *testing.T) {
 		backups = `"backups":{"target":"/backups","lineage":"9c01d2e37b6a5f40","log":{"whole_until":"2025-06-10T15:10:00Z"}}`
 	)
 	s := cannedStatus(t, map[string]string{
-		"/v1/stats":      `200 {"totals":{},` + backups + `,` + restore + `}}`,
+		"/v1/stats":      `200 {"pending":0,"totals":{},` + backups + `,` + restore + `}}`,
 		"/v1/conditions": `200 {"verdict":"ok","data":[],"kinds":[]}`,
 	})
 	s.run("status --strict", exit.OK, "restored       2025-06-1", "with the data up to 2025-06-10T14:22:05Z\n", "log shipped 2025-06-1")
@@ -322,7 +322,7 @@ func TestStatusShowsARestoreAndTheShippedLog(t *testing.T) {
 
 	s = cannedStatus(t, map[string]string{
 		"/readyz":   `200 {"status":"ready","accepting_sends":false,"detail":"this server is a copy: it was restored with --copy"}`,
-		"/v1/stats": `200 {"totals":{},` + backups + `,` + restore + `,"copy":"requested"}}`,
+		"/v1/stats": `200 {"pending":0,"totals":{},` + backups + `,` + restore + `,"copy":"requested"}}`,
 		"/v1/conditions": `200 {"verdict":"notice","data":[{"kind":"copy","severity":"notice","cause":"The server is a copy.","next_step":{"text":"Read it."}}],` +
 			`"kinds":[{"kind":"copy","severity":"notice","total":1}]}`,
 	})
