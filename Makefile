@@ -68,7 +68,7 @@ test: program ## the quick tests of all packages or PKG=./wal, and smoke tests o
 	@GOGC=400 $(GOTEST) -short -p 4 -parallel 8 $(TESTFLAGS) $(call GIVEN,PKG,$(QUICK))
 
 # These test the program as it is shipped.
-SHIPPED := test-e2e compat crash full-disk cluster-torture outbox-torture cluster-catchup openapi-client svix-clients qstash-client receivers browser-test console-timing
+SHIPPED := test-e2e compat crash full-disk cluster-torture outbox-torture restore-torture cluster-catchup openapi-client svix-clients qstash-client receivers browser-test console-timing
 $(SHIPPED): build
 $(SHIPPED): export HAREPOST_TEST_PROGRAM := $(CURDIR)/bin/harepost
 
@@ -198,6 +198,10 @@ cluster-torture: ## inject N=200 kills, pauses, partitions and disk faults into 
 .PHONY: outbox-torture
 outbox-torture: ## kill the leader N=200 times while it reads an outbox, with faults of PostgreSQL and PgBouncer between
 	HAREPOST_OUTBOX_N=$(call GIVEN,N,200) go test -count=1 -timeout 0 -v -run TestOutboxLosesAndRepeatsNothing $(TESTFLAGS) ./test/e2e/sources
+
+.PHONY: restore-torture
+restore-torture: ## destroy the disks of N=20 loaded stores of each kind three times, and restore them from SeaweedFS or a directory
+	HAREPOST_RESTORE_N=$(call GIVEN,N,20) go test -count=1 -timeout 0 -v -run TestRestoresWithSeaweedFS/LostDisk $(TESTFLAGS) ./test/e2e/thirdparty
 
 cluster-catchup: ## test snapshot catch-up after N=1000000 missed sends, under load and with either side killed (2 GB in TMPDIR, 2 GB of memory, 15 minutes)
 	@mkdir -p out
