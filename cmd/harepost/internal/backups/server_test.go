@@ -43,6 +43,8 @@ func init() {
 
 // A disk has the data of a server, or of all nodes of a cluster. It is their Keeper and their Feed.
 type disk struct {
+	readTakes atomic.Int64 // the duration of Read after it has its entries
+
 	guard    sync.Mutex
 	commands []string // of the entries from 1 on
 	dropped  uint64   // the last entry that the log lacks
@@ -93,6 +95,7 @@ func (d *disk) Read(after uint64, _ int, _ []byte) (b lineage.Batch, err error) 
 		}
 	})
 	b.Sum = d.Sum(b.Last)
+	time.Sleep(time.Duration(d.readTakes.Load()))
 	return b, err
 }
 

@@ -80,6 +80,7 @@ func (w *writer) shipPart(ctx context.Context) (hasMore bool, _ error) {
 	}
 	s, asOf := &w.shipper, time.Now()
 	w.Feed.Keep(s.tip.index + 1)
+	readAt := w.Source.Now() // before the read, so that the part has all that was acknowledged by then
 	b, err := w.Feed.Read(s.tip.index, partBytes, s.commands)
 	if errors.Is(err, lineage.ErrGone) {
 		end := w.Feed.Committed()
@@ -96,7 +97,7 @@ func (w *writer) shipPart(ctx context.Context) (hasMore bool, _ error) {
 	// On an idle server, an empty part after the backup lets the last one with content be deleted.
 	isClosing := s.tip.index <= lastIndex && !s.isClosed
 	if err == nil && (b.Last > s.tip.index || s.isNew || isClosing) {
-		err = w.putPart(ctx, &b)
+		err = w.putPart(ctx, &b, readAt)
 	}
 	if s.commands = b.Commands; cap(s.commands) > 2*partBytes {
 		s.commands, s.packed = nil, nil
@@ -113,13 +114,13 @@ func (w *writer) shipPart(ctx context.Context) (hasMore bool, _ error) {
 	return b.HasMore, nil
 }
 
-func (w *writer) putPart(ctx context.Context, b *lineage.Batch) error {
+func (w *writer) putPart(ctx context.Context, b *lineage.Batch, readAt time.Time) error {
 	s := &w.shipper
 	if s.encoder == nil { // only invalid options fail
 		s.encoder, _ = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20))
 	}
 	packed := bytes.NewBuffer(s.packed[:0])
-	if err := writePart(packed, s.encoder, s.tip.index, b, w.Source.Now()); err != nil {
+	if err := writePart(packed, s.encoder, s.tip.index, b, readAt); err != nil {
 		return err
 	}
 	last := s.tip

@@ -50,6 +50,24 @@ func TestLogIsShippedThroughRestartsAndOnlyWhileItGrows(t *testing.T) {
 	})
 }
 
+func TestRestoreClaimsNoTimeAfterItsLastEntriesWereRead(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, s *server, _ string) {
+		const takes = 20 * time.Second
+		s.readTakes.Store(int64(takes))
+		s.commit("a")
+		pass(takes / 2) // a read has it, and has not returned
+		missedAt := s.Now()
+		s.commit("b")
+		s.readTakes.Store(int64(time.Minute))
+		pass(takes)
+		if until := s.expectRestore(Want{}, "a").Until; until.After(missedAt) {
+			t.Errorf("the data is said to reach up to %s, but lacks an entry of %s", until, missedAt)
+		}
+		s.readTakes.Store(0)
+		pass(time.Minute)
+	})
+}
+
 func TestDeposedLeaderIsNoSecondWriter(t *testing.T) {
 	withThreeBackups(t, func(t *testing.T, first *server, _ string) {
 		first.putTakes.Store(int64(40 * time.Second)) // its part, heartbeat and backup arrive late
