@@ -15,6 +15,7 @@ import (
 
 // A Log is a log that can be shipped.
 type Log interface {
+	FirstIndex() uint64
 	CommittedIndex() uint64
 	BytesFrom(index uint64) int64
 
@@ -80,12 +81,20 @@ func (f *Feed) Needed(low uint64) uint64 {
 	case next == 0 || next >= low:
 		return low
 	case f.yielding.Load() || f.diskShort():
-		f.rescue(next, low-1)
+		f.rescue(max(next, f.first()), low-1)
 		return low
 	case f.log.BytesFrom(next) > f.maxBytes:
 		return low
 	}
 	return next
+}
+
+// first returns the oldest entry that the feed can read.
+func (f *Feed) first() uint64 {
+	if r := f.rescued.Load(); r != nil && r.last+1 >= f.log.FirstIndex() {
+		return r.from
+	}
+	return f.log.FirstIndex()
 }
 
 var errFull = errors.New("enough entries are read")
@@ -94,7 +103,7 @@ var errFull = errors.New("enough entries are read")
 func (f *Feed) rescue(from, last uint64) {
 	f.rescuing.Lock()
 	defer f.rescuing.Unlock()
-	if r := f.rescued.Load(); r != nil && r.from <= from && r.last >= last || f.log.BytesFrom(from) > maxRescuedBytes {
+	if r := f.rescued.Load(); from > last || r != nil && r.from <= from && r.last >= last || f.log.BytesFrom(from) > maxRescuedBytes {
 		return
 	}
 	r := &run{from: from, last: last}

@@ -142,12 +142,13 @@ func (s *Scheduler) Run(ctx context.Context) {
 	var probing sync.WaitGroup
 	defer probing.Wait()
 	probing.Go(func() { s.keepProbing(ctx) })
-	hasLooked := false
+	hasLooked, recent := false, trail(nil)
 	repeat(ctx, pollInterval, func() {
 		for ctx.Err() == nil && s.Source.IsLeader() {
 			l := s.Keeper.Current()
 			if l.Hold == lineage.Active {
 				s.write(ctx, l)
+				recent = nil
 				continue
 			}
 			if l.Hold != lineage.Looking && (l.Hold != lineage.Unreadable || hasLooked) {
@@ -159,7 +160,7 @@ func (s *Scheduler) Run(ctx context.Context) {
 			hasLooked = true
 		}
 		if ctx.Err() == nil {
-			s.Feed.Keep(0)
+			recent = s.keepRecent(recent)
 			s.update(func(p *progress) { *p = progress{} })
 		}
 	})

@@ -48,6 +48,7 @@ type disk struct {
 	guard    sync.Mutex
 	commands []string // of the entries from 1 on
 	dropped  uint64   // the last entry that the log lacks
+	keptFrom uint64
 	lineage  lineage.Lineage
 	blank    [2]uint64 // BlankFrom and BlankUntil of the batch with the first
 	perPart  uint64    // entries, if not 0
@@ -65,7 +66,7 @@ func (d *disk) clone() (c *disk) {
 	return c
 }
 
-func (d *disk) Keep(uint64) {}
+func (d *disk) Keep(from uint64) { d.locked(func() { d.keptFrom = from }) }
 
 func (d *disk) Committed() (n uint64) {
 	d.locked(func() { n = uint64(len(d.commands)) })

@@ -63,14 +63,16 @@ func (w *writer) keepShipping(ctx context.Context) {
 	})
 }
 
-// ship uploads the entries that are not shipped yet.
+// ship uploads the entries that are not shipped yet. It tries a part twice, because a connection may
+// have been closed meanwhile, and the next interval would double what a lost disk costs.
 func (w *writer) ship(ctx context.Context) error {
-	for {
+	for hasFailed := false; ; {
 		timed, cancel := context.WithTimeout(ctx, requestTimeout)
 		hasMore, err := w.shipPart(timed)
-		if cancel(); err != nil || !hasMore {
+		if cancel(); err == nil && !hasMore || err != nil && (hasFailed || ctx.Err() != nil) {
 			return err
 		}
+		hasFailed = err != nil
 	}
 }
 
@@ -128,7 +130,7 @@ func (w *writer) putPart(ctx context.Context, b *lineage.Batch, readAt time.Time
 		last = point{b.Last, b.Sum}
 	}
 	name := path.Join(w.folder, logFolder, fmt.Sprintf("%s-%s-%s-%s-%d.zst", s.tip, last, w.timeText(), w.id, w.files.Add(1)))
-	err := w.Target.put(ctx, name, 0, func(out io.Writer) error { _, err := out.Write(s.packed); return err })
+	err := w.Target.put(once(ctx), name, 0, func(out io.Writer) error { _, err := out.Write(s.packed); return err })
 	if err != nil {
 		return fmt.Errorf("write %s: %w", w.Target.Locate(path.Dir(name)), err)
 	}
@@ -136,6 +138,27 @@ func (w *writer) putPart(ctx context.Context, b *lineage.Batch, readAt time.Time
 	w.shippedParts.Add(1)
 	w.shippedBytes.Add(uint64(len(s.packed)))
 	return nil
+}
+
+// failoverTime is how much more than an interval of the log a follower keeps.
+const failoverTime = 7 * time.Second
+
+// A trail has a follower's committed index at each recent poll, oldest first.
+type trail []uint64
+
+// keepRecent has a follower keep the entries that its leader may not have shipped yet. A scrub would
+// otherwise drop them, and an election soon afterwards leave a gap.
+func (s *Scheduler) keepRecent(t trail) trail {
+	if s.LogInterval == 0 || s.Keeper.Current().Hold != lineage.Active {
+		s.Feed.Keep(0)
+		return nil
+	}
+	t = append(t, s.Feed.Committed())
+	if polls := int((s.LogInterval + failoverTime) / pollInterval); len(t) > polls { // until then, it keeps all
+		t = t[len(t)-polls:]
+		s.Feed.Keep(t[0] + 1)
+	}
+	return t
 }
 
 // lacksBase reports whether the shipped log begins after the newest backup, and so is of no use yet.

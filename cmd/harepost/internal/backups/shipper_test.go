@@ -1,8 +1,12 @@
 package backups
 
 import (
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -84,6 +88,18 @@ func TestDeposedLeaderIsNoSecondWriter(t *testing.T) {
 		second.expect("27-03-02 27-03-03 27-03-04")
 		beats, _ := readBeats(t.Context(), second, "store-a")
 		must.Equal(t, "heartbeats", len(beats), 1)
+	})
+}
+
+func TestFollowerKeepsWhatItsLeaderMayNotHaveShipped(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, leader *server, _ string) {
+		s := leader.startBeside(leader.clone(), func(s *server) { s.follows.Store(true) })
+		s.commit(strings.Fields(strings.Repeat("a ", 30))...)
+		var from uint64
+		s.locked(func() { from = s.keptFrom })
+		if seconds := s.Committed() - from; seconds < 10 || seconds > 13 {
+			t.Errorf("it keeps the entries of %d seconds", seconds)
+		}
 	})
 }
 
@@ -247,4 +263,20 @@ func TestUnusableTargetIsReportedByAFollowerAndByAnIdleLeader(t *testing.T) {
 		left, _ := leader.list(t.Context(), "", probePrefix)
 		must.Equal(t, "probes in the target", len(left), 0)
 	})
+}
+
+func TestUploadOfAPartIsOneRequest(t *testing.T) {
+	var requests atomic.Int64
+	busy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		requests.Add(1)
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	defer busy.Close()
+	t.Setenv("AWS_ACCESS_KEY_ID", "id")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	target, err := ParseTarget("s3://bucket?region=one&endpoint=" + busy.URL)
+	must.NoError(t, err)
+	defer target.close()
+	err = target.put(once(t.Context()), "part", 0, func(w io.Writer) error { _, err := io.WriteString(w, "content"); return err })
+	must.Equal(t, "it fails, and its requests", []any{err != nil, requests.Load()}, []any{true, int64(1)})
 }

@@ -104,8 +104,22 @@ func (u *upload) finish(s *session) error {
 			return err
 		}
 	}
+	if u.isOnce() {
+		if err := u.commit(s, false); err != nil {
+			return putError{err}
+		}
+		return nil
+	}
 	return u.commitExclusive(s)
 }
+
+type onceKey struct{}
+
+// once marks the put of a name that no writer uses twice. It takes one request, which is not repeated:
+// a part's content may be erased meanwhile.
+func once(ctx context.Context) context.Context { return context.WithValue(ctx, onceKey{}, true) }
+
+func (u *upload) isOnce() bool { return u.ctx.Value(onceKey{}) != nil }
 
 // commit makes the request after which the object exists.
 func (u *upload) commit(s *session, isConditional bool) (err error) {
@@ -117,7 +131,11 @@ func (u *upload) commit(s *session, isConditional bool) (err error) {
 		o.SetMatchETagExcept("*")
 	}
 	if u.id == "" {
-		_, err = s.PutObject(u.ctx, u.bucket.name, u.key, bytes.NewReader(u.part), int64(len(u.part)), u.contentMD5(), "", o)
+		var body io.Reader = bytes.NewReader(u.part)
+		if u.isOnce() { // the library repeats only a request whose body can seek
+			body = struct{ io.Reader }{body}
+		}
+		_, err = s.PutObject(u.ctx, u.bucket.name, u.key, body, int64(len(u.part)), u.contentMD5(), "", o)
 	} else {
 		_, err = s.CompleteMultipartUpload(u.ctx, u.bucket.name, u.key, u.id, u.sent, o)
 	}
