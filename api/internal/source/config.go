@@ -24,6 +24,8 @@ type config struct {
 	account string // an id or a name
 	poll    time.Duration
 	driver  driver
+
+	knownAppsOnly bool // create_apps=false: a message does not create its application
 }
 
 // A location is a source's URL in parts. Package url refuses the lists of hosts that both kinds allow.
@@ -108,6 +110,8 @@ func parseConfig(text string) (c config, err error) {
 	}
 	name, poll := l.take("name"), l.take("poll")
 	c.account = l.take("account")
+	hasCreateApps, createApps := l.parameters.Has("create_apps"), l.take("create_apps")
+	c.knownAppsOnly = createApps == "false"
 	switch l.scheme {
 	case "postgres", "postgresql":
 		c.kind = "postgres"
@@ -129,6 +133,8 @@ func parseConfig(text string) (c config, err error) {
 		err = errors.New("it has no account: add account= with the id or name of the account that sends; in a shell, put the URL in quotes")
 	case c.poll < 10*time.Millisecond || c.poll > 10*time.Second:
 		err = fmt.Errorf("poll is %q; it must be from 10ms to 10s", poll)
+	case hasCreateApps && createApps != "true" && createApps != "false":
+		err = fmt.Errorf("create_apps is %q; it must be true or false", createApps)
 	default: // in a wrong URL, the host may be a user with the beginning of a password
 		c.address = l.scheme + "://" + l.hosts + l.path
 	}

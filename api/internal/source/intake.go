@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/nearest"
 	"github.com/harepost/harepost/internal/syserr"
@@ -29,6 +30,8 @@ type intake struct {
 	sends  *sendreq.Parser
 	source string
 	inlet  *engine.Inlet
+
+	knownAppsOnly bool
 }
 
 // openIntake returns engine.ErrNotLeader on a follower.
@@ -36,7 +39,7 @@ func openIntake(env *web.Env, sends *sendreq.Parser, c *config) (*intake, error)
 	if env.IsFollower() {
 		return nil, engine.ErrNotLeader
 	}
-	in := &intake{sends: sends, source: c.name}
+	in := &intake{sends: sends, source: c.name, knownAppsOnly: c.knownAppsOnly}
 	account, err := findAccount(env, c.account)
 	if err == nil {
 		in.inlet, err = env.Engine.OpenInlet(account, c.name)
@@ -142,7 +145,7 @@ func (in *intake) decode(it *item, r *engine.InletRequest, now time.Time, v *ver
 			Detail: fmt.Sprintf("it has %d bytes; the limit is %d bytes (the server's --max-request-bytes)", it.size, in.call.RequestBytes),
 		}
 	case it.app != "":
-		m, retention, err := messages.Read(&in.call, it.app, it.request, now)
+		m, retention, err := messages.Read(&in.call, it.app, it.request, now, !in.knownAppsOnly)
 		r.App, r.Message, r.Retention, m.Traceparent = it.app, &m, retention, it.traceparent
 		return err
 	}
@@ -174,6 +177,10 @@ func (in *intake) judge(err error) (outcome, *problem.Problem) {
 	}
 	p := in.call.Problem(rest.Translate(err))
 	switch {
+	case in.knownAppsOnly && errors.Is(err, fanout.ErrNotFound):
+		explained := *p
+		explained.Detail = "this server does not have the application, and the source has create_apps=false; create it here, or publish to its server"
+		return refused, &explained
 	case errors.Is(err, engine.ErrSuspended), p.Status == fasthttp.StatusUnauthorized, p.Status == fasthttp.StatusTooManyRequests:
 		return left, p
 	case p.Status >= fasthttp.StatusInternalServerError:

@@ -313,7 +313,7 @@ func TestWrongURLGivesAFailingSourceAndShowsNoPassword(t *testing.T) {
 		{"mysql://u:hush@h/db?account=a", "source-8", "its scheme"},
 		{nats, "S", ""},
 		{nats + "&name=p&poll=1", "p", "from 10ms to 10s"},
-		{nats + "&name=q&durable=d", "q", "there are name, poll, account, stream"},
+		{nats + "&name=q&durable=d", "q", "there are name, poll, account, create_apps, stream"},
 		{nats + "&name=a/b", "source-12", "set name="},
 		{"tls://u:hush@h?account=a", "source-13", "stream is"},
 		{"postgres://u@h/db&password=hush&account=a", "source-14", "follow one ?"},

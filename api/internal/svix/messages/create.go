@@ -60,14 +60,14 @@ func create(c *rest.Call) error {
 }
 
 // Read validates the body of a message that did not come over HTTP, and returns how long to keep its
-// payload. Like the route, it creates the application that the body describes.
-func Read(call *web.Call, app string, body []byte, now time.Time) (fanout.Message, time.Duration, error) {
+// payload. With createApp, it creates the application that the body describes, like the route.
+func Read(call *web.Call, app string, body []byte, now time.Time, createApp bool) (fanout.Message, time.Duration, error) {
 	c := &rest.Call{Call: call, Grant: rest.Grant{Access: rest.Organization}, Now: now}
 	in := c.ParseBody(body)
 	m, retention := readMessage(in, now)
 	described := in.Field("application").App()
 	err := c.Err()
-	if err == nil && described != nil {
+	if err == nil && described != nil && createApp {
 		_, err = c.EnsureAppAt(app, described)
 	}
 	return m, retention, err
