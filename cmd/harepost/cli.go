@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/listen"
 	"github.com/harepost/harepost/cmd/harepost/internal/offline"
 	"github.com/harepost/harepost/cmd/harepost/internal/server"
+	"github.com/harepost/harepost/cmd/harepost/internal/servers"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixcmd"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
 )
@@ -58,6 +59,7 @@ type cli struct {
 	Keys           commands.KeysCmd           `cmd:"" task:"operate" help:"Create, list and revoke the account's API keys."`
 	Backup         commands.BackupCmd         `cmd:"" task:"operate" help:"Back up a running server to a file or --backup-to. Needs a backup token or the admin token."`
 	Cluster        clusterCmd                 `cmd:"" task:"operate" help:"Inspect and manage a cluster."`
+	Servers        servers.Cmd                `cmd:"" task:"operate" brief:"" help:"Copy settings to another server, and move a customer there (needs the admin tokens)."`
 	Outbox         commands.OutboxCmd         `cmd:"" task:"operate" brief:"" help:"Print the SQL of a table from which the server sends."`
 	Sources        commands.SourcesCmd        `cmd:"" task:"operate" brief:"" help:"Inspect outbox tables and streams, and their refused requests (needs the admin token)."`
 	OperatorTokens commands.OperatorTokensCmd `cmd:"" task:"operate" brief:"" help:"Manage tokens that only read or only take backups (needs the admin token)."`

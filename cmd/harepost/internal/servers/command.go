@@ -1,0 +1,5 @@
+package servers
+
+// Cmd implements "harepost servers".
+type Cmd struct {
+}
