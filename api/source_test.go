@@ -51,8 +51,9 @@ func TestSourcesThatFailLeaveTheServerWorking(t *testing.T) {
 		return strings.Contains(body, "connect to nats://127.0.0.1") && strings.Contains(body, "its URL in --source is wrong")
 	})
 	list := s.do("GET", "/v1/sources", adminToken, "")
-	list.wantParts(200, `"name":"S","kind":"nats"`, `"account_name":"feeder","state":"failing"`, `"name":"source-2"`)
-	if page := s.do("GET", "/metrics", "", "").body; !strings.Contains(page, `harepost_source_up{source="S"} 0`) {
+	list.wantParts(200, `"name":"S","kind":"nats"`, `"account_name":"feeder","state":"failing"`, `"name":"source-2"`, `"pending_known":false`)
+	page := s.do("GET", "/metrics", "", "").body
+	if !strings.Contains(page, `harepost_source_up{source="S"} 0`) || !strings.Contains(page, `harepost_source_pending{source="S"} NaN`) {
 		t.Errorf("the metrics are %s", page)
 	}
 	s.do("GET", "/readyz", "", "").want(200)

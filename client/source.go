@@ -24,6 +24,10 @@ type Source struct {
 	Pending    int64   `json:"pending"`
 	Refused    int64   `json:"refused"`
 	Accepted   int64   `json:"accepted"` // since the leader's process began
+
+	// PendingKnown is false while it fails or stands by. Any number of requests may then wait.
+	// Release 0.3.0 does not set it.
+	PendingKnown bool `json:"pending_known"`
 }
 
 // A RefusedRequest is a request of a source that can never be accepted as it is.

@@ -20,13 +20,14 @@ type sourceJSON struct {
 	Kind    string `json:"kind,omitzero"`
 	Address string `json:"address,omitzero"`
 	ownerJSON
-	State    string    `json:"state"`
-	Reason   string    `json:"reason,omitzero"`
-	Since    time.Time `json:"since"`
-	Lag      float64   `json:"lag_seconds"`
-	Pending  int64     `json:"pending"`
-	Refused  int64     `json:"refused"`
-	Accepted uint64    `json:"accepted"`
+	State        string    `json:"state"`
+	Reason       string    `json:"reason,omitzero"`
+	Since        time.Time `json:"since"`
+	Lag          float64   `json:"lag_seconds"`
+	Pending      int64     `json:"pending"`
+	PendingKnown bool      `json:"pending_known"`
+	Refused      int64     `json:"refused"`
+	Accepted     uint64    `json:"accepted"`
 }
 
 // listSources handles GET /v1/sources.
@@ -36,7 +37,8 @@ func (h *Handlers) listSources(c *web.Call) error {
 		st := s.Status()
 		v := sourceJSON{
 			Name: st.Name, Kind: st.Kind, Address: st.Address, State: st.State, Reason: st.Reason, Since: st.Since,
-			Lag: st.Lag().Round(time.Millisecond).Seconds(), Pending: st.Pending, Refused: st.Refused, Accepted: st.Accepted,
+			Lag: st.Lag().Round(time.Millisecond).Seconds(), Pending: st.Pending, PendingKnown: st.PendingKnown(),
+			Refused: st.Refused, Accepted: st.Accepted,
 		}
 		if st.Account != 0 {
 			v.ownerJSON = showOwner(c, st.Account)

@@ -94,7 +94,11 @@ func (set *Set) WriteMetrics(w io.Writer) {
 		}
 		fmt.Fprintf(w, "harepost_source_up{source=%q} %d\n", st.Name, up)
 		fmt.Fprintf(w, "harepost_source_lag_seconds{source=%q} %.3f\n", st.Name, st.Lag().Seconds())
-		fmt.Fprintf(w, "harepost_source_pending{source=%q} %d\n", st.Name, st.Pending)
+		pending := "NaN"
+		if st.PendingKnown() {
+			pending = strconv.FormatInt(st.Pending, 10)
+		}
+		fmt.Fprintf(w, "harepost_source_pending{source=%q} %s\n", st.Name, pending)
 		fmt.Fprintf(w, "harepost_source_refused{source=%q} %d\n", st.Name, st.Refused)
 		fmt.Fprintf(w, "harepost_source_accepted_total{source=%q} %d\n", st.Name, st.Accepted)
 		fmt.Fprintf(w, "harepost_source_errors_total{source=%q} %d\n", st.Name, st.Errors)

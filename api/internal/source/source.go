@@ -35,6 +35,9 @@ type Status struct {
 	Accepted, Errors uint64 // since the process began
 }
 
+// PendingKnown reports whether Pending is a present count. Only a node that reads the source has one.
+func (s *Status) PendingKnown() bool { return s.State == Reading || s.State == Waiting }
+
 // Lag returns how long the oldest request has waited.
 func (s *Status) Lag() time.Duration {
 	if s.Oldest.IsZero() {

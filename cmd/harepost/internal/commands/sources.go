@@ -58,7 +58,7 @@ func (c *sourcesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	}
 	t := terminal.NewTable("SOURCE", "STATE", "LAG", "PENDING", "REFUSED", "ACCOUNT", "ADDRESS")
 	for _, s := range sources {
-		t.Add(terminal.Plain(s.Name), terminal.Plain(s.State), terminal.Plain(lagText(&s)), terminal.Plain(terminal.CountText(s.Pending)),
+		t.Add(terminal.Plain(s.Name), terminal.Plain(s.State), terminal.Plain(lagText(&s)), terminal.Plain(pendingText(&s)),
 			terminal.Plain(terminal.CountText(s.Refused)), terminal.Plain(cmp.Or(s.AccountName, "-")), terminal.Plain(cmp.Or(s.Address, "-")))
 	}
 	t.Write(sh.Out, terminal.PainterFor(sh.Out), "")
@@ -71,6 +71,13 @@ func (c *sourcesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 		fmt.Fprintln(sh.Err, "The server reads no source: start it with --source.")
 	}
 	return nil
+}
+
+func pendingText(s *client.Source) string {
+	if s.PendingKnown || s.State == "reading" || s.State == "waiting" { // release 0.3.0 has only the state
+		return terminal.CountText(s.Pending)
+	}
+	return "unknown"
 }
 
 func lagText(s *client.Source) string {
