@@ -49,6 +49,11 @@ func parseLocation(text string) (l *location, err error) {
 	if !ok {
 		return nil, errors.New("it must be a URL that begins with postgres://, nats:// or tls://")
 	}
+	if furtherServer.MatchString(rest) {
+		if rest, err = joinServers(scheme, rest); err != nil {
+			return nil, err
+		}
+	}
 	if at := strings.LastIndexByte(rest, '@'); at >= 0 {
 		l.userinfo, rest = rest[:at+1], rest[at+1:]
 	}

@@ -5,6 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -20,6 +23,8 @@ const (
 	// maxPull bounds a batch, and so the duplicates that a killed server leaves to the others.
 	maxPull     = 500
 	pullTimeout = 5 * time.Second
+	// maxSilence is how long a pull waits for a response before it looks for the reason.
+	maxSilence = 250 * time.Millisecond
 
 	// unrecordedDelay is when a refused message returns, if there was no space to record it.
 	unrecordedDelay = time.Minute
@@ -32,25 +37,65 @@ type consumer struct {
 	conn     *nats.Conn
 	api      jetstream.Consumer
 	refusals storedRefusals
+	log      *slog.Logger
 
 	stream, name, created string
-	ackWait               time.Duration
-	maxMessages, maxBytes int
+	pullSubject           string
+	ackWait, maxAckWait   time.Duration // they differ with a backoff
+	maxMessages, maxBytes int           // of a pull
+	maxAckPending         int
 
-	inbox   string
-	replies *nats.Subscription
-	pulls   int
+	inbox     string
+	replies   *nats.Subscription
+	pulls     int
+	fullSince time.Time // since when max_ack_pending has left each pull empty, or zero
 
-	// held are the pulled messages that are not settled. Giving some back would change their order.
-	held       []*nats.Msg
+	held       []pulled  // not settled, in the stream's order
 	heldUntil  time.Time // when the server may give them to another reader
 	settled    bool      // none of them is being accepted
-	givenBack  int       // since the last pull, which must take all of them again
 	progressAt time.Time // when a message was last pulled or settled
+
+	parked  map[uint64]bool // refused messages that could not be recorded, until they return
+	returns int             // counts the repeated messages that were neither held nor parked
+	order   order
 
 	refused  int64 // the last count of refusals
 	counted  bool
 	warnedAt time.Time
+}
+
+// A pulled is a message with its numbers.
+type pulled struct {
+	*nats.Msg
+	*nats.MsgMetadata
+}
+
+func (c *consumer) info(ctx context.Context) (*jetstream.ConsumerInfo, error) {
+	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
+	defer cancel()
+	info, err := c.api.Info(ctx)
+	if err != nil {
+		return nil, c.explain(fmt.Errorf("read the consumer: %w", err))
+	}
+	return info, c.adopt(info)
+}
+
+// adopt takes the consumer's settings, which can change at any time, and checks that it cannot drop a message.
+func (c *consumer) adopt(info *jetstream.ConsumerInfo) error {
+	config := &info.Config
+	switch {
+	case config.AckPolicy != jetstream.AckExplicitPolicy || config.MaxDeliver > 0 || config.HeadersOnly:
+		return fmt.Errorf("the consumer %s could lose messages: give it explicit acknowledgements, whole messages and no max_deliver, or name a new consumer", c.name)
+	case info.Paused:
+		return fmt.Errorf("the consumer %s is paused: resume it with `nats consumer resume`", c.name)
+	}
+	if c.maxAckPending = config.MaxAckPending; c.maxAckPending <= 0 {
+		c.maxAckPending = math.MaxInt
+	}
+	c.ackWait, c.maxAckWait = config.AckWait, slices.Max(append(config.BackOff, config.AckWait))
+	c.maxMessages = min(cmp.Or(config.MaxRequestBatch, maxPull), maxPull, c.maxAckPending)
+	c.maxBytes = cmp.Or(config.MaxRequestMaxBytes, maxBatchBytes+int(c.conn.MaxPayload()))
+	return nil
 }
 
 // explain adds the server's complaint, such as a missing permission, to an error.
@@ -69,18 +114,18 @@ func (c *consumer) remove(ctx context.Context, receipts [][]byte) error {
 			subjects = append(subjects, subject)
 		}
 	}
-	return c.acknowledge(ctx, subjects)
+	return c.acknowledge(ctx, "+ACK", subjects)
 }
 
-// acknowledge returns when the server has confirmed the last acknowledgement. It handles them in order.
-func (c *consumer) acknowledge(ctx context.Context, subjects []string) (err error) {
+// acknowledge sends +ACK or -NAK, and returns when the server has confirmed the last. It handles them in order.
+func (c *consumer) acknowledge(ctx context.Context, verb string, subjects []string) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
 	defer cancel()
 	for i := 0; i < len(subjects) && err == nil; i++ {
 		if i < len(subjects)-1 {
-			err = c.conn.Publish(subjects[i], []byte("+ACK"))
+			err = c.conn.Publish(subjects[i], []byte(verb))
 		} else {
-			_, err = c.conn.RequestWithContext(ctx, subjects[i], []byte("+ACK"))
+			_, err = c.conn.RequestWithContext(ctx, subjects[i], []byte(verb))
 		}
 	}
 	if err != nil {
@@ -90,22 +135,25 @@ func (c *consumer) acknowledge(ctx context.Context, subjects []string) (err erro
 }
 
 func (c *consumer) read(ctx context.Context, limit int) (batch []item, more bool, err error) {
-	if more, c.settled = true, false; time.Now().After(c.heldUntil) {
+	if len(c.held) > 0 && time.Now().After(c.heldUntil) {
 		c.held = nil
+		c.order.doubt()
 	}
-	if len(c.held) == 0 {
-		c.progressAt = time.Now()
-		c.heldUntil = c.progressAt.Add(c.ackWait * 3 / 4)
-		if more, err = c.pull(ctx, min(max(limit, c.givenBack), c.maxMessages)); err != nil {
-			return nil, false, c.explain(fmt.Errorf("pull: %w", err))
+	if more = true; len(c.held) == 0 && c.order.doubtSince.IsZero() {
+		if more, err = c.pull(ctx, limit); err != nil {
+			return nil, false, err
 		}
 	}
-	more = more || len(c.held) > limit
-	for _, m := range c.held[:min(len(c.held), limit)] {
-		meta, err := m.Metadata()
-		if err != nil {
-			return nil, false, fmt.Errorf("pull: %w", err)
-		}
+	ready, err := c.inOrder(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	ready, c.settled = min(ready, limit, maxPull), false
+	if more = more || len(c.held) > ready; ready == 0 && !c.order.doubtSince.IsZero() {
+		return nil, false, nil
+	}
+	for _, m := range c.held[:ready] {
+		meta := m.MsgMetadata
 		// The message's time tells it from one of an earlier stream with that name, which may have been
 		// replaced between two pulls.
 		it := readEnvelope(m.Data, fmt.Sprintf("%s/%d/%d", c.stream, meta.Sequence.Stream, meta.Timestamp.UnixNano()))
@@ -121,27 +169,46 @@ func (c *consumer) read(ctx context.Context, limit int) (batch []item, more bool
 // pull adds the messages that are ready to held. The library's Fetch can bound their number or their
 // size, but not both, so this makes JetStream's request itself.
 func (c *consumer) pull(ctx context.Context, limit int) (more bool, err error) {
+	defer func() {
+		if err != nil {
+			err = c.explain(fmt.Errorf("pull: %w", err))
+		}
+	}()
 	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
 	defer cancel()
-	c.pulls, c.givenBack = c.pulls+1, 0
+	if c.pulls++; len(c.held) == 0 {
+		c.progressAt = time.Now()
+		c.heldUntil = c.progressAt.Add(c.ackWait * 3 / 4)
+	}
+	// The server does not end a pull that asks for more than max_ack_pending allows.
+	limit = max(min(limit, c.maxMessages, c.maxAckPending-len(c.held)-len(c.parked)), 1)
 	reply := c.inbox + "." + strconv.Itoa(c.pulls)
 	request := fmt.Appendf(nil, `{"batch":%d,"max_bytes":%d,"no_wait":true}`, limit, c.maxBytes)
-	if err := c.conn.PublishRequest("$JS.API.CONSUMER.MSG.NEXT."+c.stream+"."+c.name, reply, request); err != nil {
+	if err := c.conn.PublishRequest(c.pullSubject, reply, request); err != nil {
 		return false, err
 	}
-	for len(c.held) < limit {
-		m, err := c.replies.NextMsgWithContext(ctx)
-		if err != nil {
+	for got := 0; got < limit; {
+		m, err := c.replies.NextMsg(maxSilence)
+		if errors.Is(err, nats.ErrTimeout) {
+			if ended, err := c.endStuckPull(ctx); ended || err != nil {
+				return got > 0, err
+			}
+			continue
+		} else if err != nil {
 			return false, err
 		}
+		c.fullSince = time.Time{}
 		status, text := m.Header.Get("Status"), m.Header.Get("Description")
 		switch {
 		case m.Reply != "":
-			c.held = append(c.held, m)
+			if err := c.hold(m); err != nil {
+				return false, err
+			}
+			got++
 		case m.Subject != reply: // the end of an earlier pull
 		case status == "404", status == "408", strings.Contains(text, "MaxAckPending"):
 			return false, nil
-		case len(c.held) > 0:
+		case got > 0:
 			return true, nil
 		default:
 			return false, fmt.Errorf("the server responds with %s %s", status, text)
@@ -150,9 +217,55 @@ func (c *consumer) pull(ctx context.Context, limit int) (more bool, err error) {
 	return true, nil
 }
 
+// endStuckPull ends a silent pull if the server has nothing to deliver, or must wait for acknowledgements.
+func (c *consumer) endStuckPull(ctx context.Context) (ended bool, err error) {
+	info, err := c.info(ctx)
+	if err != nil {
+		return false, err
+	}
+	isFull := info.NumAckPending >= c.maxAckPending
+	if arrived, _, err := c.replies.Pending(); err != nil || arrived > 0 || !isFull && info.NumPending > 0 {
+		return false, err
+	}
+	if isFull && c.fullSince.IsZero() {
+		c.fullSince = time.Now()
+	}
+	return true, cmp.Or(c.replies.Unsubscribe(), c.subscribe())
+}
+
+// subscribe opens a new inbox. The server forgets the pulls of an inbox that is closed.
+func (c *consumer) subscribe() (err error) {
+	c.inbox = c.conn.NewInbox()
+	if c.replies, err = c.conn.SubscribeSync(c.inbox + ".*"); err != nil {
+		return err
+	}
+	return c.replies.SetPendingLimits(-1, -1) // each pull is bounded
+}
+
+// hold adds a message to held, or replaces its earlier delivery.
+func (c *consumer) hold(m *nats.Msg) error {
+	meta, err := m.Metadata()
+	if err != nil {
+		return err
+	}
+	c.order.delivered(meta.Sequence.Consumer)
+	position := meta.Sequence.Stream
+	i, isHeld := slices.BinarySearchFunc(c.held, position, func(p pulled, position uint64) int { return cmp.Compare(p.Sequence.Stream, position) })
+	if isHeld {
+		c.held[i] = pulled{m, meta}
+		return nil
+	}
+	if meta.NumDelivered > 1 && !c.parked[position] {
+		c.returns++
+	}
+	delete(c.parked, position)
+	c.held = slices.Insert(c.held, i, pulled{m, meta})
+	return nil
+}
+
 func (c *consumer) settle(ctx context.Context, batch []item) error {
 	var done []string
-	var kept []*nats.Msg
+	var kept []pulled
 	for i := range batch {
 		it, m := &batch[i], c.held[i]
 		var err error
@@ -169,8 +282,9 @@ func (c *consumer) settle(ctx context.Context, batch []item) error {
 		default: // the stream keeps it
 			if time.Since(c.warnedAt) > logInterval {
 				c.warnedAt = time.Now()
-				c.refusals.in.call.Log.Warn("a refused message cannot be recorded, so it stays in its stream", "source", c.refusals.in.source, "id", it.position, "error", err)
+				c.log.Warn("a refused message cannot be recorded, so it stays in its stream", "id", it.position, "error", err)
 			}
+			c.parked[it.position] = true
 			if err := m.NakWithDelay(unrecordedDelay); err != nil {
 				return err
 			}
@@ -180,16 +294,16 @@ func (c *consumer) settle(ctx context.Context, batch []item) error {
 		c.progressAt = time.Now()
 	}
 	c.held, c.settled = append(kept, c.held[len(batch):]...), true
-	return cmp.Or(c.acknowledge(ctx, done), c.keepHeld())
+	return cmp.Or(c.acknowledge(ctx, "+ACK", done), c.keepHeld(ctx))
 }
 
 // keepHeld extends the time for the held messages. A server that accepts none gives them back instead,
 // so that the others can.
-func (c *consumer) keepHeld() (err error) {
+func (c *consumer) keepHeld(ctx context.Context) (err error) {
 	switch now := time.Now(); {
-	case now.After(c.heldUntil):
+	case len(c.held) == 0, now.After(c.heldUntil):
 	case now.Sub(c.progressAt) > c.ackWait/2:
-		return c.giveBack()
+		return c.giveBack(ctx)
 	case c.heldUntil.Sub(now) < c.ackWait/2:
 		c.heldUntil = now.Add(c.ackWait * 3 / 4)
 		for _, m := range c.held {
@@ -199,20 +313,20 @@ func (c *consumer) keepHeld() (err error) {
 	return err
 }
 
-func (c *consumer) giveBack() (err error) {
+func (c *consumer) giveBack(ctx context.Context) error {
+	var subjects []string
 	for _, m := range c.held {
-		err = cmp.Or(err, m.Nak())
+		subjects = append(subjects, m.Reply)
 	}
-	c.held, c.givenBack = nil, len(c.held)
-	return err
+	c.held = nil
+	c.order.doubt()
+	return c.acknowledge(ctx, "-NAK", subjects)
 }
 
 func (c *consumer) count(ctx context.Context, changed bool) (pending, refused int64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
-	defer cancel()
-	info, err := c.api.Info(ctx)
+	info, err := c.info(ctx)
 	if err != nil {
-		return 0, 0, c.explain(fmt.Errorf("read the consumer: %w", err))
+		return 0, 0, err
 	}
 	if changed || !c.counted {
 		if c.refused, err = c.refusals.count(); err != nil {
@@ -227,7 +341,9 @@ func (c *consumer) count(ctx context.Context, changed bool) (pending, refused in
 // keeps them if some may be accepted, so that the next session can acknowledge those.
 func (c *consumer) close() {
 	if time.Now().Before(c.heldUntil) && c.settled {
-		_ = c.giveBack() // the connection may be lost
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		_ = c.giveBack(ctx) // the connection may be lost
 	}
 	c.conn.Close()
 }

@@ -24,16 +24,39 @@ type jetStream struct {
 	servers                   string
 	user, password            string
 	stream, consumer, subject string
+	domain                    string
 
 	credsFile, tokenFile, passwordFile, caFile, certFile, keyFile string
 }
 
 var jetStreamName = regexp.MustCompile(`^[\w-]{1,100}$`)
 
+var furtherServer = regexp.MustCompile(`(?i),(nats|tls)://`)
+
+// joinServers turns a list of URLs, as NATS's clients take it, into one URL with a list of hosts. rest
+// follows the first URL's scheme.
+func joinServers(scheme, rest string) (string, error) {
+	for _, further := range furtherServer.FindAllStringSubmatch(rest, -1) {
+		if !strings.EqualFold(further[1], scheme) {
+			return "", errors.New("its servers must have the same scheme")
+		}
+	}
+	var userinfo string
+	servers := furtherServer.Split(rest, -1)
+	for i, server := range servers {
+		at := strings.LastIndexByte(server, '@') + 1
+		if userinfo = cmp.Or(userinfo, server[:at]); at > 0 && server[:at] != userinfo {
+			return "", errors.New("its servers must have the same user and password, or token")
+		}
+		servers[i] = strings.TrimSuffix(server[at:], "/")
+	}
+	return userinfo + strings.Join(servers, ","), nil
+}
+
 func newJetStream(l *location) (_ driver, name string, err error) {
 	j := &jetStream{
 		servers: l.scheme + "://" + strings.ReplaceAll(l.hosts, ",", ","+l.scheme+"://"),
-		stream:  l.take("stream"), consumer: l.take("consumer"), subject: l.take("subject"),
+		stream:  l.take("stream"), consumer: l.take("consumer"), subject: l.take("subject"), domain: l.take("domain"),
 		credsFile: l.take("creds_file"), tokenFile: l.take("token_file"), passwordFile: l.take("password_file"),
 		caFile: l.take("ca_file"), certFile: l.take("cert_file"), keyFile: l.take("key_file"),
 	}
@@ -54,6 +77,8 @@ func newJetStream(l *location) (_ driver, name string, err error) {
 		err = fmt.Errorf("stream is %q; it must have 1 to 100 letters, digits, hyphens and underscores", j.stream)
 	case !jetStreamName.MatchString(j.consumer):
 		err = fmt.Errorf("consumer is %q; it must have 1 to 100 letters, digits, hyphens and underscores", j.consumer)
+	case j.domain != "" && !jetStreamName.MatchString(j.domain):
+		err = fmt.Errorf("domain is %q; it must have 1 to 100 letters, digits, hyphens and underscores", j.domain)
 	case j.tokenFile != "" && j.credsFile != "", l.userinfo != "" && j.tokenFile+j.credsFile != "":
 		err = errors.New("it has two ways to sign in: give only one of a user, token_file and creds_file")
 	case l.hasPassword() && j.passwordFile != "":
@@ -93,6 +118,8 @@ func (j *jetStream) options() (options []nats.Option, err error) {
 			return nil, fmt.Errorf("creds_file: %w", err)
 		}
 		options = append(options, nats.UserCredentialBytes(creds))
+	case j.user != "" && password == "": // NATS's clients read it as a token; the server takes what it is set up for
+		options = append(options, nats.Token(j.user), nats.UserInfo(j.user, ""))
 	case j.user != "":
 		options = append(options, nats.UserInfo(j.user, password))
 	}
@@ -135,7 +162,8 @@ func (j *jetStream) open(ctx context.Context, in *intake) (reader, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", j.servers, err)
 	}
-	c := &consumer{conn: conn, refusals: storedRefusals{in}, stream: j.stream, name: j.consumer, inbox: conn.NewInbox()}
+	c := &consumer{conn: conn, refusals: storedRefusals{in}, log: in.call.Log.With("source", in.source), stream: j.stream, name: j.consumer, parked: map[uint64]bool{}}
+	c.order.doubt()
 	if err := j.bind(ctx, c); err != nil {
 		conn.Close()
 		return nil, c.explain(err)
@@ -143,43 +171,60 @@ func (j *jetStream) open(ctx context.Context, in *intake) (reader, error) {
 	return c, nil
 }
 
-// maxAckPending lets a hundred servers share a consumer that this package has created.
-const maxAckPending = 100 * maxPull
+// The settings of a consumer that this package creates.
+const (
+	newMaxAckPending = 100 * maxPull    // a hundred servers can share it
+	newAckWait       = 10 * time.Second // how long a crash can stop it
+)
 
-// bind finds the consumer, or creates it, and checks that it cannot drop a message.
+// bind finds the consumer, or creates it.
 func (j *jetStream) bind(ctx context.Context, c *consumer) error {
 	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
 	defer cancel()
-	js, err := jetstream.New(c.conn)
+	prefix := jetstream.DefaultAPIPrefix
+	if j.domain != "" {
+		prefix = "$JS." + j.domain + ".API."
+	}
+	js, err := jetstream.NewWithAPIPrefix(c.conn, prefix)
 	if err != nil {
 		return err
 	}
 	stream, err := js.Stream(ctx, j.stream)
-	if errors.Is(err, jetstream.ErrStreamNotFound) {
-		return fmt.Errorf("there is no stream %s: create it with `nats stream add`", j.stream)
-	} else if err != nil {
+	switch {
+	case errors.Is(err, jetstream.ErrStreamNotFound):
+		return fmt.Errorf("there is no stream %s: create it with `nats stream add`, or give its JetStream domain as domain=", j.stream)
+	case errors.Is(err, nats.ErrNoResponders):
+		return fmt.Errorf("JetStream does not respond at %s>: turn it on for the account, or give its domain as domain=", prefix)
+	case err != nil:
 		return fmt.Errorf("find the stream %s: %w", j.stream, err)
 	}
 	if c.api, err = stream.Consumer(ctx, j.consumer); errors.Is(err, jetstream.ErrConsumerNotFound) {
-		c.api, err = stream.CreateOrUpdateConsumer(ctx, jetstream.ConsumerConfig{
-			Durable: j.consumer, FilterSubject: j.subject, AckPolicy: jetstream.AckExplicitPolicy, MaxAckPending: maxAckPending,
-		})
+		c.api, err = j.create(ctx, stream)
 	}
 	if err != nil {
 		return fmt.Errorf("find or create the consumer %s: %w", j.consumer, err)
 	}
-	config := &c.api.CachedInfo().Config
-	switch {
-	case config.AckPolicy != jetstream.AckExplicitPolicy || config.MaxDeliver > 0 || config.HeadersOnly:
-		return fmt.Errorf("the consumer %s could lose messages: give it explicit acknowledgements, whole messages and no max_deliver, or name a new consumer", j.consumer)
-	case j.subject != "" && j.subject != config.FilterSubject:
-		return fmt.Errorf("the consumer %s has the subject %q, not %q: name another consumer", j.consumer, config.FilterSubject, j.subject)
+	info := c.api.CachedInfo()
+	if j.subject != "" && j.subject != info.Config.FilterSubject {
+		return fmt.Errorf("the consumer %s has the subject %q, not %q: name another consumer", j.consumer, info.Config.FilterSubject, j.subject)
 	}
-	c.created = strconv.FormatInt(stream.CachedInfo().Created.UnixMilli(), 10)
-	c.ackWait, c.maxMessages = config.AckWait, min(cmp.Or(config.MaxRequestBatch, maxPull), maxPull)
-	c.maxBytes = cmp.Or(config.MaxRequestMaxBytes, maxBatchBytes+int(c.conn.MaxPayload()))
-	if c.replies, err = c.conn.SubscribeSync(c.inbox + ".*"); err != nil {
-		return err
+	c.created, c.pullSubject = strconv.FormatInt(stream.CachedInfo().Created.UnixMilli(), 10), prefix+"CONSUMER.MSG.NEXT."+j.stream+"."+j.consumer
+	return cmp.Or(c.adopt(info), c.subscribe())
+}
+
+// exceededLimit finds the number in the error for a max_ack_pending above the server's or the account's limit.
+var exceededLimit = regexp.MustCompile(`max ack pending exceeds system limit of (\d+)`)
+
+func (j *jetStream) create(ctx context.Context, stream jetstream.Stream) (jetstream.Consumer, error) {
+	config := jetstream.ConsumerConfig{
+		Durable: j.consumer, FilterSubject: j.subject, AckPolicy: jetstream.AckExplicitPolicy, AckWait: newAckWait, MaxAckPending: newMaxAckPending,
 	}
-	return c.replies.SetPendingLimits(-1, -1) // each pull is bounded
+	for {
+		made, err := stream.CreateOrUpdateConsumer(ctx, config)
+		found := exceededLimit.FindStringSubmatch(fmt.Sprint(err))
+		if found == nil {
+			return made, err
+		}
+		config.MaxAckPending, _ = strconv.Atoi(found[1]) // ctx bounds the loop
+	}
 }

@@ -60,6 +60,12 @@ type reader interface {
 	close()
 }
 
+// An obstructed is a reader that can have requests which it may not read yet.
+type obstructed interface {
+	// obstacle returns the reason and the age of the wait, or nil.
+	obstacle() *item
+}
+
 // refusals are the refused requests of one source.
 type refusals interface {
 	// list returns up to limit of them, in order and after a position.

@@ -237,6 +237,9 @@ func (s *Source) transfer(in *intake, r reader, limit int) (v verdict, more bool
 	if err := r.settle(ctx, batch); err != nil {
 		return v, false, err
 	}
+	if o, ok := r.(obstructed); ok && len(batch) == 0 {
+		v.firstLeft = o.obstacle()
+	}
 	s.update(func(st *Status) {
 		switch st.Pending = max(st.Pending-int64(v.accepted+v.refused), 0); {
 		case v.firstLeft != nil:

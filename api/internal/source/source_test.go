@@ -335,6 +335,10 @@ func TestWrongURLGivesAFailingSourceAndShowsNoPassword(t *testing.T) {
 		{"nats://h?account=a&stream=n3&token_file=f&creds_file=g", "n3", "two ways to sign in"},
 		{"nats://:hush@h?account=a&stream=n4", "n4", "without a user"},
 		{"nats://h?account=a&stream=n5&password_file=f", "n5", "without a user"},
+		{"nats://u:hush@a,nats://b:1/,NATS://u:hush@c?account=a&stream=n6", "n6", ""},
+		{"nats://hush@a,tls://b?account=a&stream=n7", "source-32", "same scheme"},
+		{"nats://hush@a,nats://hush2@b?account=a&stream=n8", "source-33", "same user"},
+		{"nats://h?account=a&stream=n9&domain=a.b", "n9", "domain is"},
 	}
 	var urls []string
 	for _, c := range cases {
