@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -58,6 +59,9 @@ type batch struct {
 	results []SendResult
 	now     time.Time
 	wrap    func(i int, cmd []byte) []byte // if set, returns the command to commit in place of cmd
+
+	lookupWait  time.Duration // for all DNS lookups; 0: checkWait; negative: none is made
+	lookupsLate bool          // set by run if that was too short
 
 	// The remaining fields describe the part being accepted.
 	proposals []core.Command
@@ -147,10 +151,11 @@ func (b *batch) takeTokens() {
 	})
 }
 
-// checkTargets checks each host once, several concurrently, and all within checkWait.
+// checkTargets checks each host once, several concurrently, and all within lookupWait.
 func (b *batch) checkTargets(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, checkWait)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(b.lookupWait, checkWait))
 	defer cancel()
+	defer func() { b.lookupsLate = ctx.Err() != nil }()
 	b.checkHosts(ctx, "", func(s *Send) *Target { return &s.Target })
 	if !slices.ContainsFunc(b.sends, func(s *Send) bool { return s != nil && s.hasCallbacks() }) {
 		return

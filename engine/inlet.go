@@ -31,7 +31,13 @@ type Inlet struct {
 	account AccountID
 	source  string
 	term    uint64
+
+	hurryUntil time.Time // batches wait for no DNS lookup before then
 }
+
+// inletLookupWait bounds a batch's wait for DNS, since all later requests of its source wait with it.
+// If that is too short, the batches of the next checkWait do not wait. The attempt checks each host again.
+const inletLookupWait = 200 * time.Millisecond
 
 // An InletRequest is a send, or a message to App.
 type InletRequest struct {
@@ -42,7 +48,7 @@ type InletRequest struct {
 	Retention time.Duration // of the message's payload
 
 	// Key is the idempotency key, unless the send has its own. It covers a source that loses a
-	// confirmed removal, as in its own failover.
+	// confirmed removal, as in its own failover. A different message under a used key is refused.
 	Key     string
 	Receipt []byte // nil: none is stored
 
@@ -121,7 +127,12 @@ func (in *Inlet) Accept(ctx context.Context, requests []InletRequest) {
 			}), append(createdAt, i)
 		}
 	}
-	b.run(ctx)
+	if b.lookupWait = inletLookupWait; time.Now().Before(in.hurryUntil) {
+		b.lookupWait = -1
+	}
+	if b.run(ctx); b.lookupsLate && b.lookupWait > 0 {
+		in.hurryUntil = time.Now().Add(checkWait)
+	}
 	for i, s := range b.sends {
 		if s != nil {
 			requests[i].Err = b.results[i].Err
