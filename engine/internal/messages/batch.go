@@ -25,6 +25,9 @@ type Request struct {
 
 // CreateBatch creates messages in order, and returns when they are durable. Many share one append to
 // the log. If the rate limit or the gate refuses one, it refuses the later ones too.
+//
+// Its caller has no response in which to notice a replay, so a different message under a used
+// idempotency key gets [fanout.ErrConflict].
 func CreateBatch(ctx context.Context, s *Service, term uint64, a account.ID, requests []*Request) {
 	b := batch{service: s, term: term, account: a}
 	refusal := s.opts.Intake.Admit(a)
@@ -37,6 +40,7 @@ func CreateBatch(ctx context.Context, s *Service, term uint64, a account.ID, req
 			continue
 		}
 		d := &draft{account: a, app: app.ID, message: *r.Message, retention: r.Retention, idempotency: r.Idempotency, types: app.Types}
+		d.sameOnly = true
 		if d.choose(&app.Endpoints, s.core); !b.fits(d) {
 			refusal = b.createPart(ctx)
 		}

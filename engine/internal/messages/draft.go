@@ -1,6 +1,7 @@
 package messages
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"fmt"
@@ -39,7 +40,23 @@ type draft struct {
 
 	types *catalog.TypeCounter // of the application, or nil
 
+	sameOnly bool // only the same message is a duplicate under its idempotency key
+
 	holdsKey, holdsEventID bool // see Service.prepare
+}
+
+// checkSame returns fanout.ErrConflict unless the draft repeats the message that has its key.
+func (d *draft) checkSame(first *fanout.Message) error {
+	m, what := &d.message, "is different"
+	switch {
+	case first.Expired:
+		what = "has no payload left to compare"
+	case first.App == d.app && first.EventType == m.EventType && first.EventID == m.EventID && bytes.Equal(first.Payload, m.Payload) &&
+		slices.Equal(first.Channels, m.Channels) && slices.Equal(first.Tags, m.Tags) && first.ContentType == m.ContentType &&
+		(first.ScriptParams == nil || bytes.Equal(first.ScriptParams, m.ScriptParams)): // large ones are not stored
+		return nil
+	}
+	return fmt.Errorf("key %w: it belongs to %s, which %s; give each message its own key, or none", fanout.ErrConflict, fanout.MessagePrefix.Format(first.ID), what)
 }
 
 // replayFrom returns command.Message.ReplayFrom.

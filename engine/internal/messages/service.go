@@ -251,7 +251,10 @@ func (s *Service) findDuplicate(key core.IdempotencyKey, d *draft) (m fanout.Mes
 		}
 		if m, _, err = s.readMessage(st, key.Account, id); errors.Is(err, fanout.ErrNotFound) {
 			m, err = d.message, nil
-			m.ID, m.App = fanout.IDOf(id), d.app
+			m.ID, m.App, m.Expired = fanout.IDOf(id), d.app, d.sameOnly
+		}
+		if err == nil && d.sameOnly {
+			err = d.checkSame(&m)
 		}
 		found = err == nil
 		return err
