@@ -37,7 +37,7 @@ const create = `CREATE TABLE IF NOT EXISTS %[1]s (
   created_at  timestamptz NOT NULL DEFAULT clock_timestamp(),
   error       text            -- why Harepost has refused the row; set it to NULL to try again
 ) WITH (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 10000);
-CREATE INDEX IF NOT EXISTS "%[2]s_pending" ON %[1]s (id) WHERE error IS NULL;
+CREATE INDEX IF NOT EXISTS "%[2]s_waiting" ON %[1]s (id) WHERE error IS NULL OR error = '';
 CREATE INDEX IF NOT EXISTS "%[2]s_refused" ON %[1]s (id) WHERE error IS NOT NULL;
 `
 

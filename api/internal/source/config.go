@@ -117,6 +117,9 @@ func parseConfig(text string) (c config, err error) {
 	c.account = l.take("account")
 	hasCreateApps, createApps := l.parameters.Has("create_apps"), l.take("create_apps")
 	c.knownAppsOnly = createApps == "false"
+	if strings.HasPrefix(l.scheme, "postgresql+") { // SQLAlchemy names its driver there
+		l.scheme = "postgresql"
+	}
 	switch l.scheme {
 	case "postgres", "postgresql":
 		c.kind = "postgres"

@@ -38,10 +38,10 @@ func readEnvelope(data []byte, defaultKey string) (it item) {
 			}
 		}
 		text, _, err := d.ReadString(string(name))
-		if chars, ok := jsondec.IsPrintable(text); err == nil && (!ok || chars > maxKeyChars) {
-			return problem.RefusedValue(string(name), string(text), "it must have at most "+strconv.Itoa(maxKeyChars)+" printable characters, without a space at either end")
+		if err == nil {
+			err = checkName(string(name), text)
 		}
-		if len(text) > 0 {
+		if err == nil && len(text) > 0 && (to == &it.app || string(text) != zeroKey) {
 			*to = string(text)
 		}
 		return err
@@ -50,4 +50,12 @@ func readEnvelope(data []byte, defaultKey string) (it item) {
 		it.flaw = &problem.Problem{Status: fasthttp.StatusBadRequest, Message: "request is missing", Detail: "request must be the JSON of a send or a message"}
 	}
 	return it
+}
+
+// checkName returns the flaw of a key or an app, or nil.
+func checkName(field string, text []byte) error {
+	if chars, ok := jsondec.IsPrintable(text); !ok || chars > maxKeyChars {
+		return problem.RefusedValue(field, string(text), "it must have at most "+strconv.Itoa(maxKeyChars)+" printable characters, without a space at either end")
+	}
+	return nil
 }

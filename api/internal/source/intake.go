@@ -91,6 +91,7 @@ func findAccount(env *web.Env, ref string) (engine.AccountID, error) {
 type verdict struct {
 	accepted, refused int
 	firstLeft         *item
+	waiting           *item         // firstLeft, or else the reader's obstacle
 	wait              time.Duration // before it is offered again
 	warning           string        // of an accepted request, if any had one
 	warnedKey         string        // that request's idempotency key

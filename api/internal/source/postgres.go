@@ -2,18 +2,22 @@ package source
 
 import (
 	"bytes"
-	"cmp"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/internal/outbox"
+	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/search"
 )
@@ -26,32 +30,28 @@ type postgres struct {
 	url          string
 	table        string // quoted
 	passwordFile string
-}
+	minTLS       uint16
+	anyHost      bool // target_session_attrs=any
 
-func newPostgres(l *location) (_ driver, name string, err error) {
-	name = cmp.Or(l.take("table"), outbox.DefaultTable)
-	p := &postgres{passwordFile: l.take("password_file")}
-	if p.table, err = outbox.QuoteTable(name); err != nil {
-		return nil, "", err
-	}
-	if inQuery := l.parameters.Has("password"); l.hasPassword() && inQuery || p.passwordFile != "" && (l.hasPassword() || inQuery) {
-		return nil, name, errors.New("it has two passwords: give one, after the user, as password or as password_file")
-	}
-	p.url = "postgres://" + l.userinfo + l.hosts + l.path + "?" + strings.ReplaceAll(l.parameters.Encode(), "+", "%20")
-	l.known = append(l.known, "password", "sslmode", "sslrootcert")
-	return p, name, l.checkRest(true)
+	sawTwo  atomic.Bool // the last connection found two writable hosts
+	showing string      // the doubtful policies under which a row was seen; owned by the reader
 }
 
 func (p *postgres) open(ctx context.Context, in *intake) (reader, error) {
-	t, err := p.connect(ctx, in)
+	t, others, err := p.connect(ctx, in)
 	if err != nil {
 		return nil, err
+	}
+	if len(others) > 0 {
+		var watching context.Context
+		watching, t.stopWatch = context.WithCancel(in.call.Context)
+		t.watcher.Go(func() { t.rival <- t.host.watch(watching, others) })
 	}
 	return t, nil
 }
 
 func (p *postgres) withRefusals(ctx context.Context, in *intake, fn func(refusals) error) error {
-	t, err := p.connect(ctx, in)
+	t, _, err := p.connect(ctx, in)
 	if err != nil {
 		return err
 	}
@@ -59,37 +59,40 @@ func (p *postgres) withRefusals(ctx context.Context, in *intake, fn func(refusal
 	return fn(t)
 }
 
-func (p *postgres) connect(ctx context.Context, in *intake) (*table, error) {
-	c, err := pgconn.ParseConfig(p.url)
-	if parsing, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
-		parsing.ConnString = "the URL" // its own masking can miss a password
-	}
-	if err == nil && p.passwordFile != "" {
-		c.Password, err = readSecret("password_file", p.passwordFile)
-	}
+func (p *postgres) connect(ctx context.Context, in *intake) (_ *table, others []host, err error) {
+	h, others, err := p.dialWritable(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, 10*time.Second)
-	c.RuntimeParams["client_encoding"] = "UTF8"
-	c.RuntimeParams["application_name"] = cmp.Or(c.RuntimeParams["application_name"], "harepost")
-	conn, err := pgconn.ConnectConfig(ctx, c)
-	if err != nil {
-		return nil, errors.New(strings.Join(strings.Fields(err.Error()), " ")) // it has a line for each address
+	t := &table{
+		driver: p, in: in, host: h, name: p.table, shape: shape{words: strings.NewReplacer()}, fitting: maxBatch,
+		held: heldRows{sequences: map[string]*heldSequence{}}, rival: make(chan error, 1), stopWatch: func() {},
 	}
-	return &table{conn: conn, name: p.table, maxRequestBytes: in.call.RequestBytes, fitting: maxBatch}, nil
+	if err := t.inspect(ctx); err != nil {
+		t.close()
+		return nil, nil, err
+	}
+	return t, others, nil
 }
 
 // A table is a connection to an outbox table. It implements reader and refusals.
 type table struct {
-	conn            *pgconn.PgConn
-	name            string
-	maxRequestBytes int
-	fitting         int    // about twice the rows that the last batch had space for
-	selectBatch     string // empty before the first read
+	driver *postgres
+	in     *intake
+	host   *host
+	name   string
+	shape
+
+	fitting     int // about twice the rows that the last batch had space for
+	held        heldRows
+	unconverted bool // new transactions get text in the database's encoding
+
+	rival     chan error // the result of host.watch
+	stopWatch context.CancelFunc
+	watcher   sync.WaitGroup
 }
 
-// A statement is SQL, in which TABLE stands for the table, with its parameters.
+// A statement is SQL, with the words of [wordsFor], and its parameters.
 type statement struct {
 	sql  string
 	args []string
@@ -98,13 +101,19 @@ type statement struct {
 func sql(text string, args ...string) statement { return statement{text, args} }
 
 var (
-	// The settings free the lock of a frozen reader, and make a commit survive a crash of the database.
+	// The settings free the lock of a frozen reader, show a wait for a lock as a failure, and make a
+	// commit survive a crash of the database.
 	begin = []statement{
 		sql(`BEGIN ISOLATION LEVEL READ COMMITTED`),
 		sql(`SELECT set_config('idle_in_transaction_session_timeout', '15s', true), set_config('statement_timeout', '25s', true),
+			set_config('lock_timeout', '5s', true), set_config('jit', 'off', true),
 			CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END`),
 	}
 	commit = sql(`COMMIT`)
+
+	// A new backlog has no statistics, and must still be read in the index's order, not sorted for each
+	// batch. The memory is for a hash of the held ids.
+	planInOrder = sql(`SELECT set_config('enable_sort', 'off', true), set_config('work_mem', '32MB', true)`)
 )
 
 // run sends statements in one round trip, and returns their results.
@@ -115,15 +124,17 @@ func (t *table) run(ctx context.Context, statements ...statement) ([]*pgconn.Res
 		for i := range args {
 			args[i] = []byte(s.args[i])
 		}
-		batch.ExecParams(strings.ReplaceAll(s.sql, "TABLE", t.name), args, nil, nil, nil)
+		batch.ExecParams(t.words.Replace(s.sql), args, nil, nil, nil)
 	}
-	results, err := t.conn.ExecBatch(ctx, &batch).ReadAll()
+	results, err := t.host.conn.ExecBatch(ctx, &batch).ReadAll()
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		switch e.Code {
 		case "42P01", "42703": // the table or a column is undefined
 			return nil, fmt.Errorf("%s; `harepost outbox sql` prints the table", e.Message)
 		case "42501":
 			return nil, fmt.Errorf("%s; `harepost outbox sql --role ROLE` prints the rights", e.Message)
+		case "55P03":
+			return nil, fmt.Errorf("%s: another transaction has locked the table or a row to delete, or another server reads it; pg_locks shows which", e.Message)
 		}
 	}
 	return results, err
@@ -131,66 +142,158 @@ func (t *table) run(ctx context.Context, statements ...statement) ([]*pgconn.Res
 
 // start is run in a new transaction. It returns only the results of the given statements.
 func (t *table) start(ctx context.Context, statements ...statement) ([]*pgconn.Result, error) {
-	results, err := t.run(ctx, append(begin[:len(begin):len(begin)], statements...)...)
+	first := begin[:len(begin):len(begin)]
+	if t.unconverted {
+		first = append(first, sql(`SELECT set_config('client_encoding', 'SQL_ASCII', true)`))
+	}
+	results, err := t.run(ctx, append(first, statements...)...)
 	if err != nil {
 		return nil, err
 	}
-	return results[len(begin):], nil
+	return results[len(first):], nil
 }
 
-// createdAt is that column without infinite values, whose arithmetic would fail a whole batch.
-const createdAt = `least(greatest(created_at, 'epoch'), clock_timestamp())`
-
-// selectBatch reads a request only if it is within the limit, and stops after maxBatchBytes.
-const selectBatch = `SELECT id, key, app, size, CASE WHEN size <= $2 THEN request END, extract(epoch FROM clock_timestamp() - ` + createdAt + `), trace
-	FROM (SELECT *, sum(least(size, $2)) OVER (ORDER BY id ROWS UNBOUNDED PRECEDING) - least(size, $2) AS before
-		FROM (SELECT id, key, left(app, 300) AS app, request, octet_length(request::text) AS size, created_at, TRACE AS trace
-			FROM TABLE WHERE error IS NULL ORDER BY id LIMIT $1) AS oldest) AS summed
-	WHERE before < $3 ORDER BY id`
-
-// withTrace completes a statement for this table, whose column traceparent is optional.
-func (t *table) withTrace(ctx context.Context, text string) (string, error) {
-	results, err := t.run(ctx, sql(`SELECT FROM pg_attribute WHERE attrelid = $1::regclass AND attname = 'traceparent'`, t.name))
-	if err != nil {
-		return "", err
-	}
-	trace := "NULL::text"
-	if results[0].CommandTag.RowsAffected() > 0 {
-		trace = "left(traceparent::text, 100)"
-	}
-	return strings.ReplaceAll(text, "TRACE", trace), nil
+// isEncodingError reports whether the database has text that it cannot convert to UTF-8.
+func isEncodingError(err error) bool {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && (e.Code == "22021" || e.Code == "22P05")
 }
 
-// read leaves its transaction open. Its lock keeps the rows from a second reader, such as a server
-// that was given the same table by mistake.
+// despiteEncoding calls fn, which starts a transaction. If one byte fails it, it calls fn again with
+// the conversion turned off.
+func (t *table) despiteEncoding(ctx context.Context, fn func() error) error {
+	err := fn()
+	if !isEncodingError(err) {
+		return err
+	}
+	if _, err := t.run(ctx, sql(`ROLLBACK`)); err != nil {
+		return err
+	}
+	t.unconverted = true
+	defer func() { t.unconverted = false }()
+	return fn()
+}
+
+// convert replaces an unconverted value of a column with its UTF-8, or returns the row's flaw.
+func (t *table) convert(ctx context.Context, column string, value *[]byte) (flaw, err error) {
+	if !bytes.ContainsFunc(*value, func(r rune) bool { return r > 0x7f }) {
+		return nil, nil
+	}
+	results, err := t.run(ctx, sql(`SAVEPOINT converting`),
+		sql(`SELECT encode(convert(decode($1, 'hex'), getdatabaseencoding(), 'UTF8'), 'hex')`, hex.EncodeToString(*value)), sql(`RELEASE converting`))
+	if isEncodingError(err) {
+		flaw = &problem.Problem{Status: fasthttp.StatusBadRequest, Message: column + " cannot be read as UTF-8", Detail: err.Error()}
+		_, err = t.run(ctx, sql(`ROLLBACK TO converting`), sql(`RELEASE converting`))
+	} else if err == nil {
+		*value, err = hex.AppendDecode(nil, results[1].Rows[0][0])
+	}
+	return flaw, err
+}
+
+// shown returns a value that may be unconverted as valid text.
+func shown(value []byte) string { return strings.ToValidUTF8(string(value), "\uFFFD") }
+
+// selectBatch reads a request only if it is within the limit, and stops after maxBatchBytes. Its last
+// column is false for a row that another transaction has locked, or has just changed.
+const selectBatch = `WITH batch AS MATERIALIZED (
+		SELECT * FROM (SELECT *, sum(least(size, $2)) OVER (ORDER BY id ROWS UNBOUNDED PRECEDING) - least(size, $2) AS before
+			FROM (SELECT id, {key} AS key, left(app::text, 300) AS app, request, octet_length(request::text) AS size, {created} AS created_at,
+					{trace} AS trace, {tag} AS tag, {version} AS version
+				FROM {table} WHERE {waits} AND id NOT IN (SELECT unnest($4::bigint[])) ORDER BY id LIMIT $1) AS oldest) AS summed
+		WHERE before < $3),
+	ours AS MATERIALIZED (SELECT id, {version} FROM {table} WHERE id = ANY (ARRAY (SELECT id FROM batch)) {lock})
+	SELECT id, key, app, size, CASE WHEN size <= $2 THEN request END, extract(epoch FROM clock_timestamp() - created_at), trace, tag,
+		(id, version) IN (SELECT * FROM ours)
+	FROM batch ORDER BY id`
+
+// selectLocked returns those of some rows that still wait, and that another transaction has locked.
+const selectLocked = `WITH ours AS MATERIALIZED (SELECT id FROM {table} WHERE id = ANY ($1::bigint[]) {lock})
+	SELECT id FROM {table} WHERE id = ANY ($1::bigint[]) AND {waits} AND id NOT IN (SELECT id FROM ours)`
+
+// read leaves its transaction open. Its advisory lock keeps the rows from a second reader, such as a
+// server that was given the same table by mistake, which would otherwise skip ahead.
 func (t *table) read(ctx context.Context, limit int) (batch []item, more bool, err error) {
-	limit = min(limit, t.fitting) // the database measures each row up to the limit
-	if t.selectBatch == "" {
-		if t.selectBatch, err = t.withTrace(ctx, selectBatch); err != nil {
+	select {
+	case err := <-t.rival:
+		if err != nil {
 			return nil, false, err
 		}
+	default:
 	}
-	results, err := t.start(ctx,
-		sql(`SELECT pg_advisory_xact_lock(hashtext('harepost'), $1::regclass::oid::int)`, t.name),
-		sql(t.selectBatch, strconv.Itoa(limit), strconv.Itoa(t.maxRequestBytes), strconv.Itoa(maxBatchBytes)))
-	if err != nil {
-		return nil, false, err
-	}
-	rows, total := results[1].Rows, 0
-	batch = make([]item, len(rows))
-	for i, row := range rows {
-		id, _ := strconv.ParseUint(string(row[0]), 10, 64) // it is only shown
-		batch[i] = item{
-			position: id, key: string(row[1]), app: string(row[2]), size: int(number(row[3])), request: row[4],
-			age: time.Duration(number(row[5]) * float64(time.Second)), receipt: bytes.Join(row[:2], []byte(" ")),
-			traceparent: string(row[6]),
+	limit = min(limit, t.fitting) // the database measures each row up to the limit
+	err = t.despiteEncoding(ctx, func() error {
+		rows, err := t.lockOldest(ctx, limit)
+		if err == nil {
+			batch, more, err = t.itemsOf(ctx, rows, limit)
 		}
-		total += min(batch[i].size, t.maxRequestBytes)
+		return err
+	})
+	return batch, more, err
+}
+
+// lockOldest starts a transaction, and returns the rows of selectBatch.
+func (t *table) lockOldest(ctx context.Context, limit int) ([][][]byte, error) {
+	run, statements := t.start, []statement{sql(`SELECT pg_advisory_xact_lock(hashtext('harepost'), $1::regclass::oid::int)`, t.name), planInOrder}
+	if len(t.held.sequences) > 0 {
+		results, err := t.start(ctx, append(statements, sql(selectLocked, t.held.ids(true)))...)
+		if err != nil {
+			return nil, err
+		}
+		locked := map[int64]bool{}
+		for _, row := range results[len(statements)].Rows {
+			locked[integer(row[0])] = true
+		}
+		t.held.keep(locked)
+		run, statements = t.run, nil
+	}
+	results, err := run(ctx, append(statements,
+		sql(selectBatch, strconv.Itoa(limit), strconv.Itoa(t.in.call.RequestBytes), strconv.Itoa(maxBatchBytes), t.held.ids(false)))...)
+	if err != nil {
+		return nil, err
+	}
+	return results[len(statements)].Rows, nil
+}
+
+// itemsOf returns the rows of selectBatch that need not wait for a lock.
+func (t *table) itemsOf(ctx context.Context, rows [][][]byte, limit int) (batch []item, more bool, err error) {
+	batch = make([]item, 0, len(rows))
+	total := 0
+	for _, row := range rows {
+		var flaw error
+		for i, column := range [...]string{1: "key", 2: "app", 4: "request"} {
+			if t.unconverted && column != "" && flaw == nil {
+				if flaw, err = t.convert(ctx, column, &row[i]); err != nil {
+					return nil, false, err
+				}
+			}
+		}
+		if flaw == nil {
+			flaw = checkName("key", row[1])
+		}
+		id, isLocked := integer(row[0]), string(row[8]) != "t"
+		it := item{
+			position: uint64(max(id, 0)), key: string(row[1]), app: string(row[2]), size: int(number(row[3])), request: row[4],
+			age: time.Duration(number(row[5]) * float64(time.Second)), receipt: slices.Concat(row[0], []byte(" "), row[7]),
+			traceparent: shown(row[6]), flaw: flaw,
+		}
+		total += min(it.size, t.in.call.RequestBytes)
+		if mayWait := isLocked || len(t.held.sequences) > 0; !mayWait || !t.held.hold(id, t.in.sequenceOf(&it), isLocked, it.age) {
+			batch = append(batch, it)
+		}
+	}
+	if len(rows) > 0 {
+		t.driver.showing = t.doubtful
 	}
 	if t.fitting = min(2*t.fitting, maxBatch); total >= maxBatchBytes {
 		t.fitting = 2 * len(rows)
 	}
-	return batch, len(rows) == limit || total >= maxBatchBytes, nil
+	advances := len(batch) > 0 || t.held.count < maxHeldRows
+	return batch, advances && (len(rows) == limit || total >= maxBatchBytes), nil
+}
+
+func integer(text []byte) int64 {
+	n, _ := strconv.ParseInt(string(text), 10, 64) // the column is one
+	return n
 }
 
 func number(text []byte) float64 {
@@ -214,27 +317,29 @@ func (a *array) add(element []byte) {
 
 func (a array) String() string { return "{" + string(a[min(len(a), 1):]) + "}" }
 
-// rows names rows by id and key, because a new table can repeat an id.
+// rows names rows by id and tag, because a new table can repeat an id.
 type rows struct {
-	ids, keys array
+	ids, tags array
 	count     int
 }
 
 func (r *rows) add(receipt []byte) {
-	id, key, _ := bytes.Cut(receipt, []byte(" "))
+	id, tag, _ := bytes.Cut(receipt, []byte(" "))
 	if _, err := strconv.ParseInt(string(id), 10, 64); err == nil { // the source may have been of another kind
 		r.ids.add(id)
-		r.keys.add(key)
+		r.tags.add(tag)
 		r.count++
 	}
 }
 
+// isGiven also matches the key itself, which the receipts of release 0.3.0 always have.
 const (
-	given      = `unnest($1::bigint[], $2::text[]) AS given (id, key) WHERE t.id = ANY ($1::bigint[]) AND t.id = given.id AND t.key::text = given.key`
-	deleteRows = `DELETE FROM TABLE AS t USING ` + given
-	countRows  = `SELECT count(*) FROM TABLE AS t, ` + given
-	refuseRows = `UPDATE TABLE AS t SET error = given.error FROM unnest($1::bigint[], $2::text[], $3::text[]) AS given (id, key, error)
-		WHERE t.id = ANY ($1::bigint[]) AND t.id = given.id AND t.key::text = given.key`
+	isGiven    = ` WHERE t.id = ANY ($1::bigint[]) AND t.id = given.id AND (t.key::text = given.tag OR {tag} = given.tag)`
+	given      = `unnest($1::bigint[], $2::text[]) AS given (id, tag)` + isGiven
+	deleteRows = `DELETE FROM {table} USING ` + given
+	countRows  = `SELECT count(*) FROM {table}, ` + given
+	refuseRows = `UPDATE {table} SET error = left(given.error, {error chars})
+		FROM unnest($1::bigint[], $2::text[], $3::text[]) AS given (id, tag, error)` + isGiven
 )
 
 func (t *table) remove(ctx context.Context, receipts [][]byte) error {
@@ -242,8 +347,8 @@ func (t *table) remove(ctx context.Context, receipts [][]byte) error {
 	for _, receipt := range receipts {
 		gone.add(receipt)
 	}
-	ids, keys := gone.ids.String(), gone.keys.String()
-	results, err := t.start(ctx, sql(deleteRows, ids, keys), sql(countRows, ids, keys), commit)
+	ids, tags := gone.ids.String(), gone.tags.String()
+	results, err := t.start(ctx, sql(deleteRows, ids, tags), sql(countRows, ids, tags), commit)
 	if err == nil && number(results[1].Rows[0][0]) > 0 {
 		return errors.New("accepted rows stay in the table after their DELETE: let its policies and triggers allow that")
 	}
@@ -266,10 +371,10 @@ func (t *table) settle(ctx context.Context, batch []item) error {
 	}
 	var statements []statement
 	if gone.count > 0 {
-		statements = append(statements, sql(deleteRows, gone.ids.String(), gone.keys.String()))
+		statements = append(statements, sql(deleteRows, gone.ids.String(), gone.tags.String()))
 	}
 	if kept.count > 0 {
-		statements = append(statements, sql(refuseRows, kept.ids.String(), kept.keys.String(), reasons.String()))
+		statements = append(statements, sql(refuseRows, kept.ids.String(), kept.tags.String(), reasons.String()))
 	}
 	results, err := t.run(ctx, append(statements, commit)...)
 	switch {
@@ -286,25 +391,40 @@ func (t *table) settle(ctx context.Context, batch []item) error {
 // MaxCount bounds the rows that are counted, so that a large backlog costs the database little.
 const MaxCount = 100_000
 
+// count also notices a change of the table's shape or policies.
 func (t *table) count(ctx context.Context, _ bool) (pending, refused int64, err error) {
-	results, err := t.run(ctx, sql(`SELECT (SELECT count(*) FROM (SELECT FROM TABLE WHERE error IS NULL ORDER BY id LIMIT $1) AS pending),
-		(SELECT count(*) FROM (SELECT FROM TABLE WHERE error IS NOT NULL ORDER BY id LIMIT $1) AS refused)`, strconv.Itoa(MaxCount)))
+	if err := t.inspect(ctx); err != nil {
+		return 0, 0, err
+	}
+	results, err := t.start(ctx, planInOrder, countAll, commit)
 	if err != nil {
 		return 0, 0, err
 	}
-	row := results[0].Rows[0]
-	return int64(number(row[0])), int64(number(row[1])), nil
+	row := results[1].Rows[0]
+	if pending, refused = integer(row[0]), integer(row[1]); pending+refused > 0 {
+		t.driver.showing = t.doubtful
+	}
+	if t.doubtful != "" && t.doubtful != t.driver.showing && t.liveRows > 0 {
+		return 0, 0, t.policyError(fmt.Sprintf("it sees none of about %d rows under the policy %.200s", t.liveRows, t.doubtful), "exempt it from restrictive policies, and ")
+	}
+	return pending, refused, nil
 }
 
+var countAll = sql(`SELECT (SELECT count(*) FROM (SELECT FROM {table} WHERE {waits} ORDER BY id LIMIT $1) AS pending),
+	(SELECT count(*) FROM (SELECT FROM {table} WHERE {refused} ORDER BY id LIMIT $1) AS refused)`, strconv.Itoa(MaxCount))
+
 func (t *table) list(ctx context.Context, after uint64, limit int) (list []Refusal, err error) {
-	results, err := t.run(ctx, sql(`SELECT id, key, left(app, 256), left(error, 1100), octet_length(request::text), extract(epoch FROM `+createdAt+`)
-		FROM TABLE WHERE error IS NOT NULL AND id > $1 ORDER BY id LIMIT $2`, strconv.FormatUint(after, 10), strconv.Itoa(limit)))
+	var results []*pgconn.Result
+	err = t.despiteEncoding(ctx, func() (err error) {
+		results, err = t.start(ctx, sql(`SELECT id, left({key}, 256), left(app::text, 256), left(error, 1100), octet_length(request::text), extract(epoch FROM {created})
+			FROM {table} WHERE {refused} AND id > $1::bigint ORDER BY id LIMIT $2`, strconv.FormatUint(after, 10), strconv.Itoa(limit)), commit)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
 	for _, row := range results[0].Rows {
-		id, _ := strconv.ParseUint(string(row[0]), 10, 64) // it is positive
-		list = append(list, Refusal{id, string(row[1]), string(row[2]), string(row[3]), int(number(row[4])), time.UnixMilli(int64(number(row[5]) * 1000))})
+		list = append(list, Refusal{uint64(integer(row[0])), shown(row[1]), shown(row[2]), shown(row[3]), int(number(row[4])), time.UnixMilli(int64(number(row[5]) * 1000))})
 	}
 	return list, nil
 }
@@ -314,11 +434,12 @@ const maxScanned = 10_000
 
 // selectMarked only looks for patterns in a request's text, because the JSON operators fail on some
 // valid requests, such as with \u0000.
-const selectMarked = `SELECT id, key, left(app, 256), left(error, 1100), left(request::text, $3), octet_length(request::text), trace,
-		extract(epoch FROM ` + createdAt + `)
-	FROM ((SELECT id, key, app, error, request, created_at, TRACE AS trace FROM TABLE WHERE error IS NOT NULL ORDER BY id DESC LIMIT $2) UNION ALL
-		(SELECT id, key, app, error, request, created_at, TRACE FROM TABLE WHERE error IS NULL ORDER BY id LIMIT $2)) AS examined
+const selectMarked = `SELECT id, key, left(app::text, 256), left(error, 1100), left(request::text, $3), octet_length(request::text), trace,
+		extract(epoch FROM created_at)
+	FROM ((` + selectExamined + `{refused} ORDER BY id DESC LIMIT $2) UNION ALL (` + selectExamined + `{waits} ORDER BY id LIMIT $2)) AS examined
 	WHERE lower(concat('"', key, '"', trace, request::text) COLLATE "C") LIKE ANY ($1::text[])`
+
+const selectExamined = `SELECT id, {key} AS key, app, error, request, {created} AS created_at, {trace} AS trace FROM {table} WHERE `
 
 // patternsOf returns patterns of LIKE that match at least the rows with one of the terms. A character
 // that JSON may escape becomes a wildcard.
@@ -336,46 +457,48 @@ var escapable = regexp.MustCompile(`[^a-z0-9 _.:-]+`)
 
 // scan holds one row at a time.
 func (t *table) scan(ctx context.Context, terms search.Terms, _ int64, visit func(*item) bool) (unread string, _ error) {
-	text, err := t.withTrace(ctx, selectMarked)
-	if err == nil { // the end of ctx only closes the connection
-		_, err = t.start(ctx, sql(`SELECT set_config('statement_timeout', $1, true)`, strconv.FormatInt(searchTimeout.Milliseconds(), 10)))
-	}
+	args := [][]byte{[]byte(patternsOf(terms).String()), []byte(strconv.Itoa(maxScanned)), []byte(strconv.Itoa(t.in.call.RequestBytes))}
+	visited := map[int64]bool{}
+	err := t.despiteEncoding(ctx, func() error {
+		// The end of ctx only closes the connection.
+		if _, err := t.start(ctx, sql(`SELECT set_config('statement_timeout', $1, true)`, strconv.FormatInt(searchTimeout.Milliseconds(), 10))); err != nil {
+			return err
+		}
+		rows := t.host.conn.ExecParams(ctx, t.words.Replace(selectMarked), args, nil, nil, nil)
+		for rows.NextRow() {
+			row := rows.Values()
+			id := integer(row[0])
+			it := item{
+				position: uint64(max(id, 0)), key: shown(row[1]), app: shown(row[2]), reason: shown(row[3]), request: row[4], size: int(number(row[5])),
+				traceparent: shown(row[6]), storedAt: time.UnixMilli(int64(number(row[7]) * 1000)),
+			}
+			if !visited[id] && !visit(&it) && it.size > len(it.request) {
+				unread = "the end of its row " + string(row[0]) + ", which is too large and may have the text"
+			}
+			visited[id] = true
+		}
+		_, err := rows.Close()
+		return err
+	})
 	if err != nil {
 		return "", err
 	}
-	args := [][]byte{[]byte(patternsOf(terms).String()), []byte(strconv.Itoa(maxScanned)), []byte(strconv.Itoa(t.maxRequestBytes))}
-	rows := t.conn.ExecParams(ctx, strings.ReplaceAll(text, "TABLE", t.name), args, nil, nil, nil)
-	for rows.NextRow() {
-		row := rows.Values()
-		id, _ := strconv.ParseUint(string(row[0]), 10, 64) // it is only shown
-		it := item{
-			position: id, key: string(row[1]), app: string(row[2]), reason: string(row[3]), request: row[4], size: int(number(row[5])),
-			traceparent: string(row[6]), storedAt: time.UnixMilli(int64(number(row[7]) * 1000)),
-		}
-		if !visit(&it) && it.size > len(it.request) {
-			unread = "the end of its row " + string(row[0]) + ", which is too large and may have the text"
-		}
-	}
-	if _, err := rows.Close(); err != nil {
-		return "", err
-	}
-	pending, refused, err := t.count(ctx, false)
+	results, err := t.run(ctx, countAll, commit)
 	if err != nil {
 		return "", err
 	}
-	if max(pending, refused) > maxScanned {
+	if counts := results[0].Rows[0]; max(integer(counts[0]), integer(counts[1])) > maxScanned {
 		unread = "its rows beyond the newest " + phrase.Count(maxScanned) + " refused ones and as many of the oldest waiting ones"
 	}
-	_, err = t.run(ctx, commit)
-	return unread, err
+	return unread, nil
 }
 
 func (t *table) retry(ctx context.Context) (int64, error) {
-	return t.change(ctx, `UPDATE TABLE SET error = NULL WHERE error IS NOT NULL`)
+	return t.change(ctx, `UPDATE {table} SET error = {no error} WHERE {refused}`)
 }
 
 func (t *table) purge(ctx context.Context) (int64, error) {
-	return t.change(ctx, `DELETE FROM TABLE WHERE error IS NOT NULL`)
+	return t.change(ctx, `DELETE FROM {table} WHERE {refused}`)
 }
 
 func (t *table) change(ctx context.Context, text string) (int64, error) {
@@ -387,7 +510,7 @@ func (t *table) change(ctx context.Context, text string) (int64, error) {
 }
 
 func (t *table) close() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	_ = t.conn.Close(ctx) // the socket is closed in any case
+	t.stopWatch()
+	t.watcher.Wait()
+	closeConn(t.host.conn)
 }

@@ -237,13 +237,15 @@ func (s *Source) transfer(in *intake, r reader, limit int) (v verdict, more bool
 	if err := r.settle(ctx, batch); err != nil {
 		return v, false, err
 	}
-	if o, ok := r.(obstructed); ok && len(batch) == 0 {
-		v.firstLeft = o.obstacle()
+	if v.waiting = v.firstLeft; v.waiting == nil {
+		if o, ok := r.(obstructed); ok {
+			v.waiting = o.obstacle()
+		}
 	}
 	s.update(func(st *Status) {
 		switch st.Pending = max(st.Pending-int64(v.accepted+v.refused), 0); {
-		case v.firstLeft != nil:
-			st.Oldest = began.Add(-v.firstLeft.age)
+		case v.waiting != nil:
+			st.Oldest = began.Add(-v.waiting.age)
 		case !more:
 			st.Oldest = time.Time{}
 		}
@@ -260,8 +262,8 @@ func (s *Source) transfer(in *intake, r reader, limit int) (v verdict, more bool
 // report sets the state after a batch, and logs a change.
 func (s *Source) report(v *verdict) {
 	state, reason := Reading, ""
-	if v.firstLeft != nil {
-		state, reason = Waiting, v.firstLeft.reason
+	if v.waiting != nil {
+		state, reason = Waiting, v.waiting.reason
 		s.warn("the requests of a source have to wait", "reason", reason)
 	}
 	if previous := s.enter(state, reason); previous == Standby || previous == Failing && !s.logged[failingMessage].IsZero() {

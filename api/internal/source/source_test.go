@@ -2,6 +2,7 @@ package source
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -181,6 +182,24 @@ func TestRowsThatComeBackAreDuplicates(t *testing.T) {
 	s.drain()
 	must.Equal(t, "the sends", s.keys(), strings.Fields("key-1 key-3 key-4"))
 	must.Equal(t, "refusals", len(s.table.refusals), 0)
+}
+
+// The first message is stored as release 0.3.0 does it: under the hash of only its key and application.
+func TestDifferentMessageUnderAUsedKeyIsRefused(t *testing.T) {
+	s := openShop(t)
+	hash, messages := sha256.Sum256([]byte("source\x00k\x00acme")), s.env.Engine.Messages()
+	first, _, err := messages.Create(t.Context(), s.account, "acme", &fanout.Message{EventType: "paid", Payload: []byte("{}")}, 0, new([16]byte(hash[:16])))
+	must.NoError(t, err)
+	for _, request := range []string{message + "}", `{ "payload": {}, "eventType": "paid" }`, message + `,"channels":["c"]}`, `{"eventType":"paid","payload":{"n":1}}`} {
+		s.insert("acme", request)
+		s.table.rows[len(s.table.rows)-1].key = "k"
+	}
+	s.drain()
+	must.Equal(t, "the duplicates", s.Status().Accepted, 2)
+	if got := s.table.refusals; len(got) != 2 || !strings.Contains(got[0], fanout.MessagePrefix.Format(first.ID)) {
+		t.Errorf("the refusals are %q", got)
+	}
+	must.Equal(t, "a stream's zero key", readEnvelope([]byte(`{"key":"`+zeroKey+`","request":{}}`), "default").key, "default")
 }
 
 func TestBadRowsAreRefusedWithTheErrorsOfTheAPI(t *testing.T) {
