@@ -68,7 +68,7 @@ test: program ## the quick tests of all packages or PKG=./wal, and smoke tests o
 	@GOGC=400 $(GOTEST) -short -p 4 -parallel 8 $(TESTFLAGS) $(call GIVEN,PKG,$(QUICK))
 
 # These test the program as it is shipped.
-SHIPPED := test-e2e compat crash full-disk cluster-torture outbox-torture restore-torture cluster-catchup openapi-client svix-clients qstash-client receivers browser-test console-timing
+SHIPPED := test-e2e compat crash full-disk cluster-torture outbox-torture outbox-backlog restore-torture cluster-catchup orms openapi-client svix-clients qstash-client receivers browser-test console-timing
 $(SHIPPED): build
 $(SHIPPED): export HAREPOST_TEST_PROGRAM := $(CURDIR)/bin/harepost
 
@@ -203,6 +203,10 @@ outbox-torture: ## kill the leader N=200 times while it reads an outbox, with fa
 restore-torture: ## destroy the disks of N=20 loaded stores of each kind three times, and restore them from SeaweedFS or a directory
 	HAREPOST_RESTORE_N=$(call GIVEN,N,20) go test -count=1 -timeout 0 -v -run TestRestoresWithSeaweedFS/LostDisk $(TESTFLAGS) ./test/e2e/thirdparty
 
+.PHONY: outbox-backlog
+outbox-backlog: ## drain an outbox of N=1000000 rows, and print the time, the peak memory and the table's size afterwards
+	HAREPOST_OUTBOX_ROWS=$(call GIVEN,N,1000000) go test -count=1 -timeout 0 -v -run TestOutboxDrainsABacklog $(TESTFLAGS) ./test/e2e/sources
+
 cluster-catchup: ## test snapshot catch-up after N=1000000 missed sends, under load and with either side killed (2 GB in TMPDIR, 2 GB of memory, 15 minutes)
 	@mkdir -p out
 	HAREPOST_TORTURE_AWAY=$(call GIVEN,N,1000000) HAREPOST_TORTURE_JSON=$(CURDIR)/out/cluster-catchup.json \
@@ -294,6 +298,10 @@ lint-js: ## ESLint and strict type checks of the JavaScript that tools/jscheck/e
 svix-clients: ## run Svix's client libraries and their own tests against a server; SVIX_CHECKOUT=path adds Python
 	tools/svix-clients/run.sh $(TESTFLAGS)
 
+.PHONY: orms
+orms: ## deliver the outbox rows that Prisma and GORM insert with their defaults, with npm
+	tools/orms/run.sh $(TESTFLAGS)
+
 .PHONY: qstash-client
 qstash-client: ## call every method of QStash's client library against a server, with npm
 	tools/npm-test.sh qstash-client $(TESTFLAGS)
@@ -322,4 +330,4 @@ zones: ## renew the built-in time zone rules from IANA, or FROM=2026f, or FROM=/
 	tools/zones.sh "$(FROM)"
 
 clean: ## remove build and test output
-	rm -rf bin out tools/jscheck/node_modules tools/openapi-client/node_modules tools/openapi-client/out tools/qstash-client/node_modules tools/receivers/node_modules tools/svix-clients/javascript/node_modules
+	rm -rf bin out tools/jscheck/node_modules tools/openapi-client/node_modules tools/openapi-client/out tools/qstash-client/node_modules tools/orms/prisma/node_modules tools/receivers/node_modules tools/svix-clients/javascript/node_modules
