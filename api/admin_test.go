@@ -158,6 +158,27 @@ func TestAccountRateLimit(t *testing.T) {
 	to.next(t)
 }
 
+func TestSetSigningSecretTakesOnlyAValidOneAndRepeatsNone(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{}, nil)
+	key := s.account()
+	for _, secret := range []string{"whsec_" + strings.Repeat("hush", 8), "whsec_" + strings.Repeat("hush", 21) + "AA=="} {
+		for range 5 { // more than the live secrets of an account
+			s.do("PUT", "/v1/signing-secret", key, `{"signing_secret":"`+secret+`"}`).want(200)
+		}
+		if shown := s.do("GET", "/v1/signing-secret", key, "").want(200)["signing_secret"]; shown != secret {
+			t.Errorf("the secret is %v, want %s", shown, secret)
+		}
+	}
+	for _, text := range []string{"hush", "whsec_hush", strings.Repeat("hush", 8), "whsec_" + strings.Repeat("hush", 22), "whsec_" + strings.Repeat("hush", 8) + `\n`} {
+		a := s.do("PUT", "/v1/signing-secret", key, `{"signing_secret":"`+text+`"}`)
+		if a.refused(400, "signing_secret", "24 to 64"); strings.Contains(a.body, "hush") {
+			t.Errorf("the error repeats the secret: %s", a.body)
+		}
+	}
+	s.do("PUT", "/v1/signing-secret", key, `{"secret":"x"}`).refused(400, "signing_secret")
+}
+
 // A rotation returns a new secret and the expiry of the old one.
 func TestRotateSigningSecret(t *testing.T) {
 	t.Parallel()

@@ -184,6 +184,9 @@ func (w *auditWalk) native() (secrets []string) {
 	w.ask("DELETE /v1/keys/"+key["id"].(string), "", 204, "key.revoked")
 	w.ask("DELETE /v1/keys/"+key["id"].(string), "", 404, "")
 	rotated := w.ask("POST /v1/signing-secret/rotate", "", 200, "signing_secret.rotated")
+	again := `{"signing_secret":"` + rotated["signing_secret"].(string)
+	w.ask("PUT /v1/signing-secret", again+`"}`, 200, "")
+	w.ask("PUT /v1/signing-secret", again+`","overlap_seconds":0}`, 200, "signing_secret.rotated")
 
 	wholePolicy := strings.ReplaceAll("account.updated .max_attempts .backoff .base_delay_ms .max_delay_ms .jitter .timeout_ms .respect_retry_after .retry_on", " .", " default_policy.")
 	w.ask("PATCH /v1/default-policy", `{"max_attempts":9}`, 200, wholePolicy)

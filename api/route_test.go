@@ -90,7 +90,7 @@ func TestRoutes(t *testing.T) {
 	allow("/v1/domains/example.com", "GET", "HEAD", "DELETE", "OPTIONS")
 	allow("/v1/keys", "GET", "HEAD", "POST", "OPTIONS")
 	allow("/v1/keys/key_x", "DELETE", "OPTIONS")
-	allow("/v1/signing-secret", "GET", "HEAD", "OPTIONS")
+	allow("/v1/signing-secret", "GET", "HEAD", "PUT", "OPTIONS")
 	allow("/healthz", "GET", "HEAD", "OPTIONS")
 	allow("/readyz", "GET", "HEAD", "OPTIONS")
 	allow("/metrics", "GET", "HEAD", "OPTIONS")

@@ -47,6 +47,7 @@ func runningBackup() any {
 func (r *tour) secrets(s *testServer, key string) {
 	r.ask(s, 200, "GET", "/v1/signing-secret", "", key, "")
 	r.ask(s, 200, "POST", "/v1/signing-secret/rotate", "", key, "")
+	r.ask(s, 200, "PUT", "/v1/signing-secret", "", key, `{"signing_secret":"whsec_T2YgYWxsIGJpcmRzLCBvbmx5IHRoZSBoYXJlIHBvc3Q="}`)
 	r.ask(s, 200, "GET", "/v1/qstash-keys", "", key, "")
 	r.ask(s, 200, "POST", "/v1/qstash-keys/rotate", "", key, "")
 	r.ask(s, 200, "PATCH", "/v1/default-policy", "", key, `{"max_attempts":9}`)

@@ -134,9 +134,19 @@ type Rotation struct {
 // secrets during overlap, which must be whole seconds and gives receivers time to switch. An
 // overlap of 0 revokes them immediately; use it after a leak.
 func (c *Client) RotateSigningSecret(ctx context.Context, overlap time.Duration) (Rotation, error) {
+	return c.changeSigningSecret(ctx, http.MethodPost, "/rotate", map[string]any{}, overlap)
+}
+
+// SetSigningSecret is RotateSigningSecret with a secret of your choice: "whsec_" and the base64 of 24
+// to 64 random bytes. It lets several servers sign alike, and is safe to repeat. It needs release 0.4.0.
+func (c *Client) SetSigningSecret(ctx context.Context, secret string, overlap time.Duration) (Rotation, error) {
+	return c.changeSigningSecret(ctx, http.MethodPut, "", map[string]any{"signing_secret": secret}, overlap)
+}
+
+func (c *Client) changeSigningSecret(ctx context.Context, method, path string, in map[string]any, overlap time.Duration) (Rotation, error) {
 	if overlap < 0 || overlap%time.Second != 0 {
 		return Rotation{}, fmt.Errorf("client: rotate signing secret: overlap %s must be a non-negative number of whole seconds", overlap)
 	}
-	in := map[string]int64{"overlap_seconds": int64(overlap / time.Second)}
-	return decoded[Rotation](ctx, c.do, http.MethodPost, "/v1/signing-secret/rotate", in)
+	in["overlap_seconds"] = int64(overlap / time.Second)
+	return decoded[Rotation](ctx, c.do, method, "/v1/signing-secret"+path, in)
 }

@@ -22,7 +22,7 @@ type NewAccount = accounts.NewAccount
 // An AccountChange describes an update of an account. Nil fields are left unchanged.
 type AccountChange = accounts.AccountChange
 
-// A Rotation is the outcome of RotateSigningSecret.
+// A Rotation is the outcome of RotateSigningSecret or SetSigningSecret.
 type Rotation = accounts.Rotation
 
 // CreateAccount creates an account with a key and a signing secret.
@@ -99,6 +99,12 @@ func (e *Engine) Accounts() []AccountID {
 // It returns ErrNotFound, or ErrTooMany if the account has too many live secrets.
 func (e *Engine) RotateSigningSecret(ctx context.Context, a AccountID, overlap time.Duration) (Rotation, error) {
 	return e.accounts.RotateSigningSecret(ctx, a, overlap)
+}
+
+// SetSigningSecret is RotateSigningSecret with a given secret, which must pass [CheckSigningSecret].
+// Repeating it changes nothing, except that a shorter overlap ends the earlier secrets sooner.
+func (e *Engine) SetSigningSecret(ctx context.Context, a AccountID, secret string, overlap time.Duration) (Rotation, error) {
+	return e.accounts.SetSigningSecret(ctx, a, secret, overlap)
 }
 
 // SigningSecret returns an account's newest signing secret.

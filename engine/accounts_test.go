@@ -279,6 +279,24 @@ func TestRotationOverlaps(t *testing.T) {
 	if owner, err := e.Account(ctx, a); err != nil || len(owner.Secrets) != 1 {
 		t.Errorf("%d secrets are kept, %v", len(owner.Secrets), err)
 	}
+
+	for _, secret := range []string{old, old, r.SigningSecret, old} {
+		if _, err := e.SetSigningSecret(ctx, a, secret, overlap); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if owner, err := e.Account(ctx, a); err != nil || len(owner.Secrets) != 2 {
+		t.Errorf("two secrets that were set in turn are %d, %v", len(owner.Secrets), err)
+	}
+	accepted("the one that a set has replaced", r.SigningSecret, true)
+	if _, err := e.SetSigningSecret(ctx, a, old, 0); err != nil {
+		t.Fatal(err)
+	}
+	accepted("the one that was set", old, true)
+	accepted("the replaced one, after a set without overlap", r.SigningSecret, false)
+	if _, err := e.SetSigningSecret(ctx, a, "whsec_short", 0); err == nil {
+		t.Error("a short secret was set")
+	}
 }
 
 // At most four secrets are live, and a rotation without overlap is always

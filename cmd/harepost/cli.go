@@ -43,7 +43,7 @@ type cli struct {
 	Replays         commands.ReplaysCmd         `cmd:"" task:"send" brief:"" help:"Inspect and cancel bulk operations."`
 	Policy          commands.PolicyCmd          `cmd:"" task:"send" brief:"" help:"Show and change the account's default retry policy for sends."`
 	Domains         commands.DomainsCmd         `cmd:"" task:"send" brief:"" help:"Manage the domains that the account may send to."`
-	Secret          commands.SecretCmd          `cmd:"" task:"send" brief:"" help:"Show and rotate the secret that signs deliveries."`
+	Secret          commands.SecretCmd          `cmd:"" task:"send" brief:"" help:"Show, rotate and set the secret that signs deliveries."`
 	Credentials     commands.CredentialsCmd     `cmd:"" task:"send" brief:"" help:"Store the OAuth2 clients and certificates that receivers demand."`
 	SignatureFormat commands.SignatureFormatCmd `cmd:"" task:"send" brief:"" help:"Sign requests in your own format too, or in that of Stripe, GitHub or Shopify."`
 	Qstash          commands.QStashCmd          `cmd:"" task:"send" brief:"" help:"Print the variables for QStash's libraries, and rotate their signing keys."`

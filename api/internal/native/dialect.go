@@ -94,6 +94,7 @@ func (h *Handlers) routes() []web.Route {
 		{Method: "POST", Path: "/v1/keys", Access: Account, Scope: web.Full, Handle: h.CreateKey, Around: h.guardNewKey},
 		{Method: "DELETE", Path: "/v1/keys/{id}", Access: Account, Scope: web.Full, Handle: h.DeleteKey},
 		{Method: "GET", Path: "/v1/signing-secret", Access: Account, Scope: web.Full, Handle: h.GetSigningSecret},
+		{Method: "PUT", Path: "/v1/signing-secret", Access: Account, Scope: web.Full, Handle: h.setSigningSecret},
 		{Method: "POST", Path: "/v1/signing-secret/rotate", Access: Account, Scope: web.Full, Handle: h.RotateSigningSecret},
 		{Method: "GET", Path: "/v1/signature-format", Access: Account, Scope: web.Read, Handle: h.getSignatureFormat},
 		{Method: "PUT", Path: "/v1/signature-format", Access: Account, Scope: web.Full, Handle: h.putSignatureFormat},

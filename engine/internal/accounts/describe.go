@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/harepost/harepost/engine/account"
@@ -33,7 +34,7 @@ func describeKey(k Key, created bool) *audit.Entry {
 
 // describeAccount returns the audit entry of an update, or nil if nothing has changed.
 func describeAccount(old, a *account.Account) *audit.Entry {
-	if old.Secrets[0].Text != a.Secrets[0].Text {
+	if !slices.Equal(old.Secrets, a.Secrets) {
 		return audit.New(a.ID, audit.SigningSecretRotated, a.ID.String(), "")
 	}
 	e := audit.New(a.ID, audit.AccountUpdated, a.ID.String(), a.Name)

@@ -11,7 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 )
 
-// A Rotation is the outcome of RotateSigningSecret.
+// A Rotation is the outcome of RotateSigningSecret or SetSigningSecret.
 type Rotation struct {
 	SigningSecret    string    // the new secret
 	PreviousExpireAt time.Time // when all earlier secrets have expired
@@ -19,17 +19,35 @@ type Rotation struct {
 
 // RotateSigningSecret creates a new signing secret.
 func (s *Service) RotateSigningSecret(ctx context.Context, a account.ID, overlap time.Duration) (Rotation, error) {
-	now := s.core.Timestamp()
-	secret, err := account.NewSecret(rand.Reader, now)
+	secret, err := account.NewSecret(rand.Reader, s.core.Timestamp())
 	if err != nil {
 		return Rotation{}, err
 	}
-	_, err = s.changeAccount(ctx, a, func(owner account.Account) (account.Account, error) {
-		sealed, err := s.vault.SealSecret(a, secret)
+	return s.SetSigningSecret(ctx, a, secret.Text, overlap)
+}
+
+// SetSigningSecret makes text the newest signing secret. A live secret with that text signs only once.
+func (s *Service) SetSigningSecret(ctx context.Context, a account.ID, text string, overlap time.Duration) (Rotation, error) {
+	if err := CheckSigningSecret(text); err != nil {
+		return Rotation{}, fmt.Errorf("engine: signing secret: %w", err)
+	}
+	now := s.core.Timestamp()
+	_, err := s.changeAccount(ctx, a, func(owner account.Account) (account.Account, error) {
+		newest, err := s.vault.SealSecret(a, account.Secret{Text: text, CreatedAt: now})
 		if err != nil {
 			return owner, err
 		}
-		changed, err := owner.WithSecret(sealed, overlap, now)
+		var others []account.Secret
+		for i, old := range owner.Secrets {
+			// A secret that cannot be opened counts as another, so that it can be replaced.
+			if plain, _ := s.vault.OpenSecret(a, old.Text); plain != text {
+				others = append(others, old)
+			} else if i == 0 {
+				newest = old
+			}
+		}
+		owner.Secrets = others
+		changed, err := owner.WithSecret(newest, overlap, now)
 		if errors.Is(err, account.ErrTooManySecrets) {
 			err = fmt.Errorf("%w: an account has at most %d live signing secrets; an overlap of 0 ends the earlier ones", core.ErrTooMany, account.MaxSecrets)
 		}
@@ -38,7 +56,7 @@ func (s *Service) RotateSigningSecret(ctx context.Context, a account.ID, overlap
 	if err != nil {
 		return Rotation{}, err
 	}
-	return Rotation{SigningSecret: secret.Text, PreviousExpireAt: now.Add(max(overlap, 0))}, nil
+	return Rotation{SigningSecret: text, PreviousExpireAt: now.Add(max(overlap, 0))}, nil
 }
 
 // SigningSecret returns an account's newest signing secret.

@@ -188,7 +188,8 @@ func (s *Service) changeAccount(ctx context.Context, a account.ID, change func(a
 	if !ok {
 		return account.Account{}, core.ErrNotFound
 	}
-	changed, err := change(owner.WithoutEnded(s.core.TrustedNow()))
+	owner = owner.WithoutEnded(s.core.TrustedNow())
+	changed, err := change(owner)
 	if err != nil {
 		return account.Account{}, err
 	}

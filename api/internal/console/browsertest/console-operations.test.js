@@ -195,6 +195,11 @@ test("an account verifies a domain, rotates its secret and replaces its key", as
   await button(page, "Rotate").click();
   assert.equal(await takeSecret(page, "New signing secret"), await secret());
   assert.notEqual(await secret(), old);
+  await button(page, "Rotate secret").click();
+  await page.getByLabel("Your own secret").fill(old);
+  await button(page, "Rotate").click();
+  assert.equal(await takeSecret(page, "New signing secret"), old);
+  assert.equal(await secret(), old);
 
   await button(page, "Create key").click();
   await button(page, "Create").click();

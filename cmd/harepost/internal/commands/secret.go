@@ -13,6 +13,7 @@ import (
 type SecretCmd struct {
 	Show   secretShowCmd   `cmd:"" help:"Show the account's signing secret."`
 	Rotate secretRotateCmd `cmd:"" help:"Generate a new signing secret. Both secrets sign deliveries during the overlap."`
+	Set    secretSetCmd    `cmd:"" help:"Rotate to a secret of your own, such as that of another server."`
 }
 
 type secretShowCmd struct {
@@ -50,4 +51,22 @@ func (c *secretRotateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	fmt.Fprintln(sh.Out, r.SigningSecret)
 	fmt.Fprintf(sh.Err, "Earlier secrets sign until %s. Update your receivers before then.\n", terminal.MomentText(&r.PreviousExpireAt, time.Now()))
 	return nil
+}
+
+type secretSetCmd struct {
+	secretRotateCmd `embed:""`
+	Secret          flagvalue.Secret `name:"secret" required:"" placeholder:"@FILE" help:"whsec_ and the base64 of 24 to 64 random bytes: @FILE, or - for standard input. The variable holds the secret itself."`
+}
+
+// Run sets the secret, and does not print it except in the response of --json.
+func (c *secretSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	secret, err := c.Secret.Read(sh, "--secret")
+	if err != nil {
+		return err
+	}
+	r, err := api.SetSigningSecret(sh.Ctx, secret, c.Overlap)
+	if err != nil {
+		return c.Explain(err)
+	}
+	return api.Printf(sh.Out, "The secret is set. Earlier secrets sign until %s at the latest.\n", terminal.MomentText(&r.PreviousExpireAt, time.Now()))
 }

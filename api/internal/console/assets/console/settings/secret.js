@@ -3,7 +3,7 @@
 import { copyable } from "../../shared/copy.js";
 import { formDialog, infoDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
-import { select } from "../../shared/form.js";
+import { input, select } from "../../shared/form.js";
 import { time } from "../../shared/time.js";
 import { button, card } from "../../shared/widgets.js";
 import { api } from "../session.js";
@@ -35,8 +35,9 @@ async function reveal() {
 }
 
 async function rotate() {
-  const onSubmit = ({ overlap }) =>
-    api.post("/signing-secret/rotate", { overlap_seconds: Number(overlap) });
+  const onSubmit = ({ overlap, signing_secret: own }) => own.trim()
+    ? api.put("/signing-secret", { signing_secret: own.trim(), overlap_seconds: Number(overlap) })
+    : api.post("/signing-secret/rotate", { overlap_seconds: Number(overlap) });
   const rotation = await formDialog(
     { title: "Rotate the signing secret", submit: "Rotate", onSubmit },
     select("The current secret expires", {
@@ -44,6 +45,11 @@ async function rotate() {
       value: day,
       options: overlaps,
       hint: "Until then, webhooks are signed with both secrets, so receivers have time to switch.",
+    }),
+    input("Your own secret (optional)", {
+      name: "signing_secret",
+      placeholder: "whsec_...",
+      hint: "Give several servers the same one, so that they sign alike. Leave it empty to generate one.",
     }));
   if (!rotation) return;
   await infoDialog("New signing secret",
