@@ -104,7 +104,7 @@ func TestEveryFlagHasItsVariable(t *testing.T) {
 		"HAREPOST_URL": true, "HAREPOST_TIMEOUT": true, "HAREPOST_JSON": true, "HAREPOST_CA_FILE": true, "HAREPOST_ADMIN_TOKEN_FILE": true,
 		"HAREPOST_API_KEY": true, "HAREPOST_ADMIN_TOKEN": true, "HAREPOST_DATA_DIR": true, "HAREPOST_NODE_ID": true, "HAREPOST_ENCRYPTION_KEY_FILE": true, "HAREPOST_ACCOUNT_ID": true,
 		"HAREPOST_SVIX_JWT_SECRET": true, "HAREPOST_SVIX_JWT_SECRET_FILE": true, "HAREPOST_SVIX_JWT_ALGORITHM": true,
-		"HAREPOST_TO_URL": true, "HAREPOST_TO_ADMIN_TOKEN": true,
+		"HAREPOST_TO_URL": true, "HAREPOST_TO_ADMIN_TOKEN": true, "HAREPOST_SERVERS": true,
 	}
 	owner := make(map[string]string)
 	var c cli

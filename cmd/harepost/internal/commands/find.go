@@ -19,6 +19,7 @@ import (
 type FindCmd struct {
 	remote.AccountFlags    `embed:""`
 	remote.AllAccountsFlag `embed:""`
+	serversFlag            `embed:""`
 
 	Text   []string           `arg:"" help:"An id, uid, name, event id, tag, URL, host, idempotency key, ordering key, label, trace id, or an outbox row's key. A customer's name may stand beside an event id or tag."`
 	App    flagvalue.Selector `name:"app" names:"application" placeholder:"APP" help:"Search only this application."`
@@ -50,55 +51,70 @@ func (c *FindCmd) ProvideSession() (*remote.Session, error) {
 // maxSearches bounds the requests with which a search without a match continues to older deliveries.
 const maxSearches = 20
 
+var errNoMatch = exit.With(exit.NotFound, errors.New("nothing matches; "+searchPayloads))
+
 // Run searches.
-func (c *FindCmd) Run(sh *terminal.Shell, api *remote.Session) (err error) {
-	o := client.SearchOptions{AllAccounts: c.CoversAll(c.AccountFlags), App: string(c.App), Kind: c.Kind, Limit: c.Limit, Cursor: c.Cursor}
-	var found client.SearchResult
-	for range maxSearches {
-		if found, err = api.Search(sh.Ctx, strings.Join(c.Text, " "), o); err != nil {
-			return c.Explain(err)
-		}
-		if o.Cursor = found.NextCursor; len(found.Data) > 0 || o.Cursor == "" {
-			break
-		}
+func (c *FindCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	found, err := c.search(sh, api)
+	if err != nil {
+		return err
 	}
 	if c.JSON {
 		if err := terminal.PrintJSON(sh.Out, api.Raw()); err != nil {
 			return err
 		}
 	} else if len(found.Data) > 0 {
-		hitTable(found.Data, o.AllAccounts).Write(sh.Out, terminal.PainterFor(sh.Out), "")
+		hitTable(found.Data, c.CoversAll(c.AccountFlags)).Write(sh.Out, terminal.PainterFor(sh.Out), "")
 	}
-	c.printExtent(sh.Err, &found)
+	c.printSearched(sh.Err, &found)
+	printLimits(sh.Err, &found, "")
 	if len(found.Data) == 0 {
-		return exit.With(exit.NotFound, errors.New("nothing matches; "+searchPayloads))
+		return errNoMatch
 	}
 	return nil
 }
 
-// printExtent reports what a search has left out, and without an exact match where it has looked.
-func (c *FindCmd) printExtent(w io.Writer, found *client.SearchResult) {
-	printPlaces := func(title string, places []string) {
-		if len(places) > 0 {
-			fmt.Fprintln(w, title)
+func (c *FindCmd) search(sh *terminal.Shell, api *remote.Session) (found client.SearchResult, err error) {
+	o := client.SearchOptions{AllAccounts: c.CoversAll(c.AccountFlags), App: string(c.App), Kind: c.Kind, Limit: c.Limit, Cursor: c.Cursor}
+	for range maxSearches {
+		if found, err = api.Search(sh.Ctx, strings.Join(c.Text, " "), o); err != nil {
+			return found, c.Explain(err)
 		}
-		for _, place := range places {
-			fmt.Fprintln(w, " ", terminal.Printable(place))
+		if o.Cursor = found.NextCursor; len(found.Data) > 0 || o.Cursor == "" {
+			break
 		}
 	}
+	return found, nil
+}
+
+func printPlaces(w io.Writer, title string, places []string) {
+	if len(places) > 0 {
+		fmt.Fprintln(w, title)
+	}
+	for _, place := range places {
+		fmt.Fprintln(w, " ", terminal.Printable(place))
+	}
+}
+
+// printSearched reports where a search without an exact match has looked.
+func (c *FindCmd) printSearched(w io.Writer, found *client.SearchResult) {
 	isNearMiss := len(c.Text) > 1 && len(found.Data) > 0 && !found.Data[0].Exact
 	if isNearMiss {
 		fmt.Fprintln(w, "Nothing matches exactly. An event id, tag or key must be complete;", searchPayloads)
 	}
 	if isNearMiss || len(found.Data) == 0 {
-		if printPlaces("Searched:", found.Searched); len(found.Searched) == 0 {
+		if printPlaces(w, "Searched:", found.Searched); len(found.Searched) == 0 {
 			fmt.Fprintln(w, "The server's release searches no keys, labels, trace ids or sources: upgrade it")
 		}
 	}
-	printPlaces("Not searched:", found.NotSearched)
+}
+
+// printLimits reports what a search has left out. urlFlag names its server, or is empty.
+func printLimits(w io.Writer, found *client.SearchResult, urlFlag string) {
+	printPlaces(w, "Not searched:", found.NotSearched)
 	switch {
 	case found.NextCursor != "":
-		fmt.Fprintln(w, "To search older deliveries, repeat this with --cursor", found.NextCursor)
+		fmt.Fprintln(w, "To search older deliveries, repeat this with --cursor", found.NextCursor+urlFlag)
 	case !found.Complete && len(found.NotSearched) == 0:
 		fmt.Fprintln(w, "There was too much to search completely: narrow the search with --app or --account-id")
 	}
@@ -109,14 +125,18 @@ func (c *FindCmd) printExtent(w io.Writer, found *client.SearchResult) {
 
 const searchPayloads = "to search an application's payloads, run: harepost messages list APP --contains TEXT"
 
-func hitTable(hits []client.SearchHit, withAccount bool) *terminal.Table {
+// hitTable has a first column for the server of each hit, if those are given.
+func hitTable(hits []client.SearchHit, withAccount bool, servers ...string) *terminal.Table {
 	head := []string{"KIND", "ID", "ACCOUNT", "APPLICATION", "MATCH", "NAME"}
 	if !withAccount {
 		head = slices.Delete(head, 2, 3)
 	}
+	if len(servers) > 0 {
+		head = slices.Insert(head, 0, "SERVER")
+	}
 	t := terminal.NewTable(head...)
 	t.Optional = []string{"MATCH"}
-	for _, h := range hits {
+	for i, h := range hits {
 		match, name := h.Match, h.Title
 		if !h.Exact {
 			match += " (partly)"
@@ -134,6 +154,9 @@ func hitTable(hits []client.SearchHit, withAccount bool) *terminal.Table {
 			name += " of " + h.Request.Source + " is refused: " + h.Request.Error
 		}
 		cells := []terminal.Cell{terminal.Plain(h.Kind), terminal.Plain(h.ID)}
+		if len(servers) > 0 {
+			cells = slices.Insert(cells, 0, terminal.Plain(servers[i]))
+		}
 		if withAccount {
 			cells = append(cells, terminal.Plain(cmp.Or(h.Account.Name, h.Account.ID)))
 		}

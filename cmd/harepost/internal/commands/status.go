@@ -20,6 +20,7 @@ import (
 // StatusCmd implements "harepost status".
 type StatusCmd struct {
 	remote.AccountFlags `embed:""`
+	serversFlag         `embed:""`
 	Kind                string `name:"kind" placeholder:"KIND" help:"List all conditions of this kind, such as endpoint_failing, and only the totals of the others."`
 	Strict              bool   `name:"strict" help:"Exit with status 1 for warnings too, and for a pause, a suspended account or a backlog at a configured limit."`
 }
@@ -30,7 +31,7 @@ func (c *StatusCmd) Help() string {
 
 An error is the server's own trouble, such as a full disk or an unreachable node. A warning is a receiver's, such as a failing endpoint or dead letters, or something that will need attention, such as a key that expires. A notice is a person's choice, such as a pause or no backups. Pauses, suspensions and a backlog at a configured limit count as warnings for --strict and in the findings of --json; other notices never do.
 
-Exit status: 0 if there is no error, 1 if there is one, 5 if the server does not respond, 10 if it refuses a key or token.`
+Exit status: 0 if there is no error, 1 if there is one, 5 if the server does not respond, 10 if it refuses a key or token. With --servers, it is the highest status of all.`
 }
 
 // A StatusReport is the result of "harepost status".
@@ -79,12 +80,8 @@ var noticesThatWarn = []string{condition.DestinationPaused.Name, condition.Queue
 
 // Run checks the server and prints the report.
 func (c *StatusCmd) Run(sh *terminal.Shell, parsed *kong.Context) error {
-	s := &survey{ctx: sh.Ctx, flags: c.AccountFlags, kind: c.Kind, now: time.Now()}
-	s.StatusReport = StatusReport{
-		Server:      statusServer{URL: weburl.Mask(c.URL)},
-		Credentials: []credential{}, Findings: []finding{}, Unchecked: []string{}, Conditions: []json.RawMessage{},
-	}
-	if err := s.run(parsed); err != nil {
+	s, err := c.survey(sh, parsed)
+	if err != nil {
 		return err
 	}
 	s.conclude()
@@ -96,6 +93,21 @@ func (c *StatusCmd) Run(sh *terminal.Shell, parsed *kong.Context) error {
 		s.printRows(sh.Out)
 		s.printEntries(sh.Out)
 	}
+	return c.resultOf(s)
+}
+
+// survey checks the server. The caller concludes the result.
+func (c *StatusCmd) survey(sh *terminal.Shell, parsed *kong.Context) (*survey, error) {
+	s := &survey{ctx: sh.Ctx, flags: c.AccountFlags, kind: c.Kind, now: time.Now()}
+	s.StatusReport = StatusReport{
+		Server:      statusServer{URL: weburl.Mask(c.URL)},
+		Credentials: []credential{}, Findings: []finding{}, Unchecked: []string{}, Conditions: []json.RawMessage{},
+	}
+	return s, s.run(parsed)
+}
+
+// resultOf returns the exit status of a concluded survey.
+func (c *StatusCmd) resultOf(s *survey) error {
 	switch {
 	case slices.ContainsFunc(s.Credentials, func(c credential) bool { return c.Refused }):
 		return exit.With(exit.NotAllowed, nil)

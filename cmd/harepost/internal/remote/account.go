@@ -67,16 +67,24 @@ func (k AccountFlags) HasSvixToken() bool {
 	return k.AccountID == "" && strings.HasPrefix(k.APIKey, "eyJ")
 }
 
-// AroundRun implements cmdline.Wrapper. An API key precedes HAREPOST_ACCOUNT_ID, because scripts
-// have set both since before most commands read that variable.
+// AroundRun implements cmdline.Wrapper.
 func (k *AccountFlags) AroundRun(sh *terminal.Shell, parsed *kong.Context, run func() error) error {
+	if err := k.selectAccount(parsed); err != nil {
+		return err
+	}
+	return k.RunWithNames(sh, parsed, run)
+}
+
+// selectAccount lets an API key precede HAREPOST_ACCOUNT_ID, because scripts have set both since before
+// most commands read that variable.
+func (k *AccountFlags) selectAccount(parsed *kong.Context) error {
 	switch isFlag := IsGiven(parsed, "account-id"); {
 	case isFlag && k.AccountID == "":
 		return exit.Usagef("--account-id must not be empty: leave it out to use the API key")
 	case !isFlag && k.APIKey != "":
 		k.AccountID = ""
 	}
-	return k.RunWithNames(sh, parsed, run)
+	return nil
 }
 
 // IsGiven reports whether a flag is on the command line.

@@ -16,10 +16,30 @@ import (
 // RunWithNames runs a command whose arguments may be names instead of ids.
 func (k *AccountFlags) RunWithNames(sh *terminal.Shell, parsed *kong.Context, run func() error) error {
 	k.hasSvixToken = k.HasSvixToken()
-	names := resolve.New(parsed.Selected(),
-		getter(func() (*Session, error) { plain := *k; plain.names = nil; return plain.ProvideSession() }),
-		getter(func() (*Session, error) { plain := k.Operator(); plain.names = nil; return plain.ProvideSession() }))
-	return k.runResolved(sh, names, k.AccountFlag(), run)
+	return k.runResolved(sh, resolve.New(parsed.Selected(), k.get, k.getAsOperator), k.AccountFlag(), run)
+}
+
+// RunCopy is AroundRun for a pointer to a copy of a command that embeds k. A name has another id on each
+// server, so each needs its own copy.
+func (k *AccountFlags) RunCopy(sh *terminal.Shell, parsed *kong.Context, command any, run func() error) error {
+	if err := k.selectAccount(parsed); err != nil {
+		return err
+	}
+	k.hasSvixToken = k.HasSvixToken()
+	return k.runResolved(sh, resolve.OfCopy(command, k.get, k.getAsOperator), k.AccountFlag(), run)
+}
+
+// get and getAsOperator make the resolver's own requests.
+func (k *AccountFlags) get(ctx context.Context, path string, out any) error {
+	plain := *k
+	plain.names = nil
+	return getter(plain.ProvideSession)(ctx, path, out)
+}
+
+func (k *AccountFlags) getAsOperator(ctx context.Context, path string, out any) error {
+	plain := k.Operator()
+	plain.names = nil
+	return getter(plain.ProvideSession)(ctx, path, out)
 }
 
 // AroundRun implements cmdline.Wrapper.

@@ -50,6 +50,19 @@ func New(command *kong.Node, get, getAsOperator Getter) *Resolver {
 	return r
 }
 
+// OfCopy is New for a pointer to a copy of a command, whose values it resolves in place of the original's.
+func OfCopy(command any, get, getAsOperator Getter) *Resolver {
+	r, v := &Resolver{get: get, getAsOperator: getAsOperator}, reflect.ValueOf(command).Elem()
+	for _, k := range kinds() {
+		for _, f := range reflect.VisibleFields(v.Type()) {
+			if f.Tag.Get("names") == k.tag {
+				r.add(k, v.FieldByIndex(f.Index), false)
+			}
+		}
+	}
+	return r
+}
+
 func (r *Resolver) add(k *kind, field reflect.Value, inList bool) {
 	if field.Kind() == reflect.Slice {
 		for i := range field.Len() {
