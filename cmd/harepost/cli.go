@@ -47,6 +47,7 @@ type cli struct {
 	Credentials     commands.CredentialsCmd     `cmd:"" task:"send" brief:"" help:"Store the OAuth2 clients and certificates that receivers demand."`
 	SignatureFormat commands.SignatureFormatCmd `cmd:"" task:"send" brief:"" help:"Sign requests in your own format too, or in that of Stripe, GitHub or Shopify."`
 	Qstash          commands.QStashCmd          `cmd:"" task:"send" brief:"" help:"Print the variables for QStash's libraries, and rotate their signing keys."`
+	Outbox          commands.OutboxCmd          `cmd:"" task:"send" brief:"" help:"Print the SQL of a table from which the server sends."`
 
 	Apps       svixcmd.AppsCmd       `cmd:"" task:"fan-out" help:"Manage applications: the customers who receive messages."`
 	Endpoints  svixcmd.EndpointsCmd  `cmd:"" task:"fan-out" help:"Manage the URLs that receive an application's messages."`
@@ -60,7 +61,6 @@ type cli struct {
 	Backup         commands.BackupCmd         `cmd:"" task:"operate" help:"Back up a running server to a file or --backup-to. Needs a backup token or the admin token."`
 	Cluster        clusterCmd                 `cmd:"" task:"operate" help:"Inspect and manage a cluster."`
 	Servers        servers.Cmd                `cmd:"" task:"operate" brief:"" help:"Copy settings to another server, and move a customer there (needs the admin tokens)."`
-	Outbox         commands.OutboxCmd         `cmd:"" task:"operate" brief:"" help:"Print the SQL of a table from which the server sends."`
 	Sources        commands.SourcesCmd        `cmd:"" task:"operate" brief:"" help:"Inspect outbox tables and streams, and their refused requests (needs the admin token)."`
 	OperatorTokens commands.OperatorTokensCmd `cmd:"" task:"operate" brief:"" help:"Manage tokens that only read or only take backups (needs the admin token)."`
 	Health         commands.HealthCmd         `cmd:"" task:"operate" brief:"" help:"Check whether a server is ready, for container health checks."`

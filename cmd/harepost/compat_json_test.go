@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/commands"
 	"github.com/harepost/harepost/cmd/harepost/internal/listen"
 	"github.com/harepost/harepost/cmd/harepost/internal/offline"
+	"github.com/harepost/harepost/cmd/harepost/internal/servers"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/sviximport"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
@@ -49,6 +50,9 @@ var jsonOutputs = map[string]struct {
 	"svixcmd.listing[T].print":      {"harepost apps|endpoints|event-types|messages list", svixapi.Page[json.RawMessage]{}},
 	"svixcmd.taskArgs.count":        {"harepost endpoints recover|replay-missing|bulk-replay --dry-run", svixapi.Count{}},
 	"svixcmd.tokenCmd.Run":          {"harepost svix token", client.SvixToken{}},
+	"servers.syncCmd.Run":           {"harepost servers sync", servers.SyncReport{}},
+	"commands.StatusCmd.AroundRun":  {"harepost status --servers", commands.SeveralReport{}},
+	"commands.FindCmd.AroundRun":    {"harepost find --servers", commands.SeveralReport{}},
 	"version.Cmd.Run":               {"harepost version", version.Info{}},
 }
 

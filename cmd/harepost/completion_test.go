@@ -31,7 +31,7 @@ func TestCompletionMatchesParser(t *testing.T) {
 		}
 	}
 	f("dead-letters deliveries demo destinations", "de")
-	f("secret send serve", "se")
+	f("secret send serve servers", "se")
 	f("recover replay-missing rotate-secret", "endpoints", "r")
 	f("success fail canceled", "messages", "attempts", "shop", "msg_1", "--status", "")
 	f(":files", "import", "svix", "--secrets", "")

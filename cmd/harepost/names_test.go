@@ -151,7 +151,7 @@ func TestEveryCommandSuggestsTheNearestName(t *testing.T) {
 	}
 	hasNoList := []string{"message", "delivery", "job"}
 	needed := map[string]string{"yes": "--yes", "since": "--since=1h", "data": "--data={}", "suspend": "--suspend", "metadata": "--metadata={}", "group": "--group=a", "cron": "--cron=@daily"}
-	required := map[string]string{"parallelism": "2", "filter": "{}", "secret": "-"}
+	required := map[string]string{"parallelism": "2", "filter": "{}", "secret": "-", "to-url": cmdtest.RefusingURL()}
 	for _, command := range commandModel(t).Model.Leaves(true) {
 		var args []string
 		last, kind := -1, ""

@@ -2,4 +2,5 @@ package servers
 
 // Cmd implements "harepost servers".
 type Cmd struct {
+	Sync syncCmd `cmd:"" help:"Copy accounts and their settings to another server, after showing the differences."`
 }
