@@ -86,6 +86,9 @@ func TestCommands(t *testing.T) {
 		}
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			t.Parallel()
+			if slices.ContainsFunc(blocks, func(b block) bool { return b.server && strings.HasPrefix(b.text, "nats-server") }) {
+				harnesstest.Need(t, "nats-server")
+			}
 			r := newReader(t)
 			if strings.Contains(readText(t, file), "$DATABASE_URL") {
 				r.env = append(r.env, "DATABASE_URL="+harnesstest.Postgres(t).URL())

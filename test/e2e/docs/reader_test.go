@@ -256,7 +256,7 @@ type terminal struct {
 }
 
 // ready matches the messages that programs print once they accept connections.
-var ready = regexp.MustCompile(`"msg":"serving"|msg=serving|Listening on |forwarding|listening`)
+var ready = regexp.MustCompile(`"msg":"serving"|msg=serving|Listening on |forwarding|listening|Server is ready`)
 
 func (r *reader) startTerminal(at string, b block) {
 	ctx, cancel := context.WithCancel(context.Background()) // t.Context is canceled before stop can send SIGINT
