@@ -76,7 +76,7 @@ func (c *FindCmd) AroundRun(sh *terminal.Shell, parsed *kong.Context, run func()
 		case len(hits) == 0 || !hits[0].Exact:
 			c.printSearched(&notes, &found[i])
 			fallthrough
-		default:
+		case len(found[i].Data) > 0 || !found[i].Complete || found[i].NextCursor != "": // beside a match, a plain miss needs no note
 			printLimits(&notes, &found[i], " --url "+terminal.Word(r.URL))
 		}
 		if notes.Len() > 0 {
