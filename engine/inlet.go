@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"time"
 
@@ -101,6 +102,24 @@ func (in *Inlet) Receipts() (receipts [][]byte, err error) {
 		return nil, fmt.Errorf("engine: read the receipts of source %s: %w", in.source, err)
 	}
 	return receipts, nil
+}
+
+// Mark returns the data of the last [Inlet.SetMark] for the source, or nil.
+func (in *Inlet) Mark() ([]byte, error) {
+	m, err := catalog.ObjectsOf(in.engine.catalog, record.Marks).Get(in.account, in.source)
+	if errors.Is(err, fanout.ErrNotFound) {
+		return nil, nil
+	}
+	return m.Data, err
+}
+
+// SetMark stores up to 1 KiB that say how far the source was read. They are not encrypted.
+func (in *Inlet) SetMark(ctx context.Context, data []byte) error {
+	_, _, err := catalog.ObjectsOf(in.engine.catalog, record.Marks).Update(ctx, in.account, in.source, true, func(m *record.Mark, _ time.Time) error {
+		*m = record.Mark{Source: in.source, Data: data}
+		return in.Err()
+	})
+	return err
 }
 
 // Accept accepts the sends in order, and then the messages, and returns when they are durable. It

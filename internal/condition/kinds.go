@@ -121,6 +121,12 @@ var (
 		"Find out why its requests are not accepted, or not fast enough."})
 	SourceRefused = declare(Kind{"source_refused", Warning, OperatorOnly, false, "source", "Requests refused",
 		"Read the reasons; then correct and retry the requests, or purge them."})
+	SourceLossy = declare(Kind{"source_lossy", Warning, OperatorOnly, false, "source", "Stream can lose messages",
+		"Use a stream with file storage that refuses new messages when it is full, or accept the risk with allow_loss=true in the source's URL."})
+	SourceDropped = declare(Kind{"source_dropped", Warning, OperatorOnly, false, "source", "Messages dropped unread",
+		"Publish the missing messages again, and raise or remove the stream's limits."})
+	SourceUnmatched = declare(Kind{"source_unmatched", Warning, OperatorOnly, false, "source", "Subject matches nothing",
+		"Correct the publisher's subject, or delete the consumer and correct subject= in the source's URL."})
 )
 
 // The conditions of an account's deliveries.

@@ -11,6 +11,14 @@ import (
 // maxLag is how long a request may wait at its source without a condition.
 const maxLag = time.Minute
 
+// A finding is a condition that a reader has found.
+type finding struct {
+	kind  *condition.Kind
+	since time.Time // zero if unknown
+	count int64
+	text  string // the end of a sentence about the source
+}
+
 // ReportConditions is the condition.Reporter of the sources.
 func (set *Set) ReportConditions(survey *condition.Survey) error {
 	for _, s := range set.All {
@@ -29,6 +37,9 @@ func (set *Set) ReportConditions(survey *condition.Survey) error {
 			add(condition.SourceLagging, st.Oldest, st.Pending, list, "has requests that have to wait: %.500s", st.Reason)
 		case isLate:
 			add(condition.SourceLagging, st.Oldest, st.Pending, list, "has requests that are older than a minute")
+		}
+		for _, f := range st.findings {
+			add(f.kind, f.since, f.count, list, "%.700s", f.text)
 		}
 		if st.Refused > 0 {
 			add(condition.SourceRefused, time.Time{}, st.Refused, condition.Command("sources refused", st.Name),

@@ -58,6 +58,7 @@ type consumer struct {
 	parked  map[uint64]bool // refused messages that could not be recorded, until they return
 	returns int             // counts the repeated messages that were neither held nor parked
 	order   order
+	watch   watch
 
 	refused  int64 // the last count of refusals
 	counted  bool
@@ -108,13 +109,21 @@ func (c *consumer) explain(err error) error {
 
 func (c *consumer) remove(ctx context.Context, receipts [][]byte) error {
 	var subjects []string
+	var accepted uint64
 	for _, receipt := range receipts {
 		subject, ours := strings.CutPrefix(string(receipt), c.created+" ")
 		if ours && strings.Contains(subject, "."+c.stream+"."+c.name+".") {
 			subjects = append(subjects, subject)
+			if meta, err := (&nats.Msg{Reply: subject, Sub: c.replies}).Metadata(); err == nil {
+				accepted = max(accepted, meta.Sequence.Stream)
+			}
 		}
 	}
-	return c.acknowledge(ctx, "+ACK", subjects)
+	if err := cmp.Or(c.acknowledge(ctx, "+ACK", subjects), c.loadMark(accepted)); err != nil {
+		return err
+	}
+	_, err := c.inspect(ctx) // before a pull passes the dropped messages
+	return err
 }
 
 // acknowledge sends +ACK or -NAK, and returns when the server has confirmed the last. It handles them in order.
@@ -277,6 +286,9 @@ func (c *consumer) settle(ctx context.Context, batch []item) error {
 			kept = append(kept, m)
 		case err == nil:
 			done = append(done, m.Reply)
+			if p := &c.watch.progress; it.position > p.settled {
+				p.settled, p.settledAt = it.position, it.storedAt
+			}
 		case errors.Is(err, engine.ErrNotLeader), errors.Is(err, engine.ErrUnknown):
 			return err
 		default: // the stream keeps it
@@ -324,7 +336,7 @@ func (c *consumer) giveBack(ctx context.Context) error {
 }
 
 func (c *consumer) count(ctx context.Context, changed bool) (pending, refused int64, err error) {
-	info, err := c.info(ctx)
+	info, err := c.inspect(ctx)
 	if err != nil {
 		return 0, 0, err
 	}

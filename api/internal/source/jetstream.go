@@ -26,6 +26,8 @@ type jetStream struct {
 	stream, consumer, subject string
 	domain                    string
 
+	allowLoss bool
+
 	credsFile, tokenFile, passwordFile, caFile, certFile, keyFile string
 }
 
@@ -60,7 +62,8 @@ func newJetStream(l *location) (_ driver, name string, err error) {
 		credsFile: l.take("creds_file"), tokenFile: l.take("token_file"), passwordFile: l.take("password_file"),
 		caFile: l.take("ca_file"), certFile: l.take("cert_file"), keyFile: l.take("key_file"),
 	}
-	j.consumer = cmp.Or(j.consumer, "harepost")
+	hasAllowLoss, allowLoss := l.parameters.Has("allow_loss"), l.take("allow_loss")
+	j.consumer, j.allowLoss = cmp.Or(j.consumer, "harepost"), allowLoss == "true"
 	user, password, _ := strings.Cut(strings.TrimSuffix(l.userinfo, "@"), ":")
 	j.user, err = url.PathUnescape(user)
 	if err == nil {
@@ -77,6 +80,8 @@ func newJetStream(l *location) (_ driver, name string, err error) {
 		err = fmt.Errorf("stream is %q; it must have 1 to 100 letters, digits, hyphens and underscores", j.stream)
 	case !jetStreamName.MatchString(j.consumer):
 		err = fmt.Errorf("consumer is %q; it must have 1 to 100 letters, digits, hyphens and underscores", j.consumer)
+	case hasAllowLoss && allowLoss != "true" && allowLoss != "false":
+		err = fmt.Errorf("allow_loss is %q; it must be true or false", allowLoss)
 	case j.domain != "" && !jetStreamName.MatchString(j.domain):
 		err = fmt.Errorf("domain is %q; it must have 1 to 100 letters, digits, hyphens and underscores", j.domain)
 	case j.tokenFile != "" && j.credsFile != "", l.userinfo != "" && j.tokenFile+j.credsFile != "":
@@ -198,6 +203,10 @@ func (j *jetStream) bind(ctx context.Context, c *consumer) error {
 	case err != nil:
 		return fmt.Errorf("find the stream %s: %w", j.stream, err)
 	}
+	if err := checkSubject(j.subject, &stream.CachedInfo().Config); err != nil {
+		return err
+	}
+	c.watch = watch{stream: stream, allowLoss: j.allowLoss}
 	if c.api, err = stream.Consumer(ctx, j.consumer); errors.Is(err, jetstream.ErrConsumerNotFound) {
 		c.api, err = j.create(ctx, stream)
 	}
@@ -205,8 +214,8 @@ func (j *jetStream) bind(ctx context.Context, c *consumer) error {
 		return fmt.Errorf("find or create the consumer %s: %w", j.consumer, err)
 	}
 	info := c.api.CachedInfo()
-	if j.subject != "" && j.subject != info.Config.FilterSubject {
-		return fmt.Errorf("the consumer %s has the subject %q, not %q: name another consumer", j.consumer, info.Config.FilterSubject, j.subject)
+	if filters := strings.Join(filtersOf(info), " "); j.subject != "" && j.subject != filters {
+		return fmt.Errorf("the consumer %s has the subject %q, not %q: name another consumer, or delete it with `nats consumer rm`", j.consumer, filters, j.subject)
 	}
 	c.created, c.pullSubject = strconv.FormatInt(stream.CachedInfo().Created.UnixMilli(), 10), prefix+"CONSUMER.MSG.NEXT."+j.stream+"."+j.consumer
 	return cmp.Or(c.adopt(info), c.subscribe())

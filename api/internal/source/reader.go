@@ -66,6 +66,9 @@ type obstructed interface {
 	obstacle() *item
 }
 
+// An inspector is a reader whose count also looks for trouble that does not stop it.
+type inspector interface{ findings() []finding }
+
 // refusals are the refused requests of one source.
 type refusals interface {
 	// list returns up to limit of them, in order and after a position.

@@ -33,6 +33,8 @@ type Status struct {
 	Oldest           time.Time // when the oldest waiting request was made; zero if none is known
 	Pending, Refused int64
 	Accepted, Errors uint64 // since the process began
+
+	findings []finding // read-only
 }
 
 // PendingKnown reports whether Pending is a present count. Only a node that reads the source has one.
@@ -95,7 +97,7 @@ func (s *Source) enter(state, reason string) (previous string) {
 			st.Since = time.Now()
 		}
 		if st.State, st.Reason = state, reason; state == Standby {
-			st.Oldest, st.Pending, st.Refused = time.Time{}, 0, 0
+			st.Oldest, st.Pending, st.Refused, st.findings = time.Time{}, 0, 0, nil
 		}
 	})
 	return previous
@@ -281,6 +283,9 @@ func (s *Source) count(stop context.Context, r reader, changed bool) error {
 	pending, refused, err := r.count(ctx, changed)
 	if err == nil {
 		s.update(func(st *Status) { st.Pending, st.Refused = pending, refused })
+	}
+	if i, ok := r.(inspector); ok {
+		s.update(func(st *Status) { st.findings = i.findings() })
 	}
 	return err
 }

@@ -12,6 +12,12 @@ import (
 // A Receipt identifies an accepted request at its source. Its key is the source's name and a slot.
 type Receipt struct{ Data []byte }
 
+// A Mark is how far a source was read, in its reader's own format.
+type Mark struct {
+	Source string
+	Data   []byte
+}
+
 // A Refusal is a request that can never be accepted, from a source that cannot keep it.
 type Refusal struct {
 	ID        string // begins with the source's name
@@ -28,6 +34,15 @@ var (
 		Prefix: 'S', Name: "receipt of a source", Plural: "sources", Protocol: protocol.Views,
 		MaxCount: 1 << 20, MaxBytes: 1 << 10, // the slots are the real bound
 		Fields: func(c *codec.Coder, r *Receipt) { c.Rest(&r.Data) },
+	})
+	Marks = Declare(Kind[Mark]{
+		Prefix: 'W', Name: "mark of a source", Plural: "marks of sources", Protocol: protocol.Turns,
+		MaxCount: 10_000, MaxBytes: 2 << 10,
+		ID: func(m *Mark) string { return m.Source },
+		Fields: func(c *codec.Coder, m *Mark) {
+			c.String(&m.Source)
+			c.Rest(&m.Data)
+		},
 	})
 	Refusals = Declare(Kind[Refusal]{
 		Prefix: 'R', Name: "refused request", Plural: "refused requests", Protocol: protocol.Views,

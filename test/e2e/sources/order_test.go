@@ -128,6 +128,7 @@ func TestOrderHoldsThroughKillsAndChangesOfLeader(t *testing.T) {
 		func(old *harness.Server) { old.Kill(); must.NoError(t, c.Start(ctx)) },
 		func(old *harness.Server) { must.NoError(t, c.Transfer(ctx, c.Nodes[(slices.Index(c.Nodes, old)+1)%3])) },
 		func(old *harness.Server) { must.NoError(t, old.Pause()); leader(); must.NoError(t, old.Resume()) },
+		func(*harness.Server) { b.conn.Close(); b.process.Kill(); b.start() },
 	} {
 		old := leader()
 		old.run("accounts set shop --suspend", 0)
