@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { button, follow, link, openConsole, see } from "./harness/console.js";
+import { button, follow, link, openConsole, rows, see } from "./harness/console.js";
 import { checkView, startServer, until } from "./harness/index.js";
 
 /** Starts nats-server with the stream HOOKS, and returns its port and a function that publishes. */
@@ -32,7 +32,7 @@ async function startBroker(t) {
     socket.write(`PUB ${subject} reply ${text.length}\r\n${text}\r\n`);
     await until("its reply", () => replies.includes("MSG reply"));
   }
-  await publish("$JS.API.STREAM.CREATE.HOOKS", '{"name":"HOOKS","subjects":["hooks"]}');
+  await publish("$JS.API.STREAM.CREATE.HOOKS", '{"name":"HOOKS","subjects":["hooks"],"max_msgs":1000}');
   return { port, publish, stop };
 }
 
@@ -47,7 +47,9 @@ test("the operator finds a source's refused requests, retries and deletes them, 
   const page = await openConsole(t, server, server.adminToken);
   await see(page.locator("[data-kind=source_refused]"), "has 2 refused requests");
   await checkView(page, "overview-sources");
-  await follow(link(page, "Open source"));
+  await follow(link(page.locator("[data-kind=source_refused]"), "Open source"));
+  await see(page.locator("[data-kind=source_lossy]"), "max_msgs 1000");
+  await see(page, /Pending\s*0/);
   await see(page, "invalid target");
   await checkView(page, "source");
   await server.api("POST", "/api/v1/app", { name: "Acme", uid: "acme" });
@@ -62,4 +64,8 @@ test("the operator finds a source's refused requests, retries and deletes them, 
   await until("the failure", async () => (await source()).reason?.includes("connect to"));
   await page.reload();
   await see(page, /have been waiting since .*connect to nats/);
+  await see(page, /Lag\s*Unknown\s*Pending\s*Unknown/);
+  await follow(link(page, "Overview"));
+  await see(rows(page, "Sources"), /connect to nats[^]*Failing[^]*Unknown[^]*Unknown/);
+  await checkView(page, "overview-source-failing");
 });

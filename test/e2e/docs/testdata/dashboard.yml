@@ -210,9 +210,13 @@ tests:
       - series: 'harepost_source_errors_total{job="harepost",instance="n2",source="outbox"}'
         values: 0+0x58 60+60x1
       - series: 'harepost_source_pending{job="harepost",instance="n1",source="outbox"}'
-        values: 71+0x58 0 0
+        values: 71+0x58 NaN NaN
       - series: 'harepost_source_pending{job="harepost",instance="n2",source="outbox"}'
         values: 0+0x58 70 70
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="source_dropped",severity="warning"}'
+        values: 2+0x58 stale
+      - series: 'harepost_conditions{job="harepost",instance="n2",kind="source_dropped",severity="warning"}'
+        values: _x59 1 1
       - series: 'harepost_source_refused{job="harepost",instance="n1",source="outbox"}'
         values: 4+0x58 0 0
       - series: 'harepost_source_refused{job="harepost",instance="n2",source="outbox"}'
@@ -346,6 +350,10 @@ tests:
         eval_time: 60m
         exp_samples:
           - {labels: '{source="outbox"}', value: 3}
+      - expr: <Conditions of sources/A>
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{kind="source_dropped"}', value: 1}
       - expr: <Lag of sources/A>
         eval_time: 60m
         exp_samples:

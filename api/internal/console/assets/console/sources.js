@@ -1,6 +1,7 @@
 // The outbox tables and streams that the server reads, for the operator.
 
 import { path } from "../shared/api.js";
+import { loadConditions } from "../shared/conditions.js";
 import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
 import { bytes, count, duration, number } from "../shared/format.js";
@@ -8,6 +9,7 @@ import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
 import { shortTime, time } from "../shared/time.js";
 import { badge, button, card, empty, facts, notice, pageHeader, toast } from "../shared/widgets.js";
+import { ofSubject, subjectConditions } from "./conditions.js";
 import { pager } from "./listing.js";
 import { href, may, serverAPI, unknownToLeader } from "./session.js";
 
@@ -22,6 +24,7 @@ import { href, may, serverAPI, unknownToLeader } from "./session.js";
  * @property {string} since
  * @property {number} lag_seconds
  * @property {number} pending
+ * @property {boolean} [pending_known] a leader of 0.3.0 leaves it out
  * @property {number} refused
  *
  * @typedef {{id: string, key: string, app?: string, bytes: number, created_at: string, error: string}} Refusal
@@ -30,6 +33,9 @@ import { href, may, serverAPI, unknownToLeader } from "./session.js";
 
 /** The server counts a table's rows up to this number. */
 const maxCount = 100_000;
+
+/** A source's page shows these conditions as its reason and its list. */
+const shownOtherwise = ["source_failing", "source_refused"];
 
 /** @type {Record<string, ["good" | "warn" | "bad" | "neutral", string]>} */
 const states = {
@@ -54,10 +60,19 @@ const sourceLink = ({ name }) => h("a", { href: href(path`/sources/${name}`) }, 
 const stateBadge = ({ state }) => badge(states[state][0], states[state][1]);
 
 /** @param {Source} source */
-const lagText = ({ lag_seconds: seconds }) => (seconds > 0 ? duration(seconds * 1000) : "None");
+const isCounted = (source) => source.pending_known ?? source.state !== "failing";
+
+/** @param {Source} source */
+function lagText(source) {
+  if (source.lag_seconds > 0) return duration(source.lag_seconds * 1000);
+  return isCounted(source) ? "None" : "Unknown";
+}
 
 /** @param {number} n */
 const countText = (n) => `${number(n)}${n === maxCount ? " or more" : ""}`;
+
+/** @param {Source} source */
+const pendingText = (source) => (isCounted(source) ? countText(source.pending) : "Unknown");
 
 /** @param {Source[]} rows */
 function sourceTable(rows) {
@@ -66,10 +81,10 @@ function sourceTable(rows) {
     rows,
     key: (source) => source.name,
     columns: [
-      { title: "Source", class: "wide", cell: (source) => [sourceLink(source), h("small", {}, source.address)] },
+      { title: "Source", class: "wide", cell: (source) => [sourceLink(source), h("small", {}, source.address), source.reason && h("small", {}, source.reason)] },
       { title: "State", cell: stateBadge },
       { title: "Lag", class: "number", cell: lagText },
-      { title: "Pending", class: "number", cell: (source) => countText(source.pending) },
+      { title: "Pending", class: "number", cell: pendingText },
       { title: "Refused", class: "number", cell: (source) => countText(source.refused) },
     ],
   });
@@ -112,19 +127,21 @@ function refusalTable({ data: rows, failure }) {
 
 /** @type {import("../shared/router.js").View} */
 export async function sourceView({ params: { name }, query, signal }) {
-  /** @returns {Promise<[Source[], RefusalPage]>} */
+  /** @typedef {[Source[], import("../shared/conditions.js").List, RefusalPage]} Loaded */
+  /** @returns {Promise<Loaded>} */
   const load = () => Promise.all([
     loadSources(),
+    loadConditions(serverAPI),
     serverAPI.get(path`/sources/${name}/refused`, { cursor: query.cursor, limit: 50 }).catch((error) => {
       if (error.status !== 503) throw error;
       return { data: [], failure: error.message };
     }),
   ]);
   /**
-   * @param {[Source[], RefusalPage]} loaded
+   * @param {Loaded} loaded
    * @param {() => Promise<void>} refresh
    */
-  function render([sources, page], refresh) {
+  function render([sources, conditions, page], refresh) {
     const source = sources.find((other) => other.name === name);
     if (!source) return empty("The leader does not read this source");
     const actions = may("full") && page.data.length > 0 && [
@@ -133,12 +150,13 @@ export async function sourceView({ params: { name }, query, signal }) {
     ];
     return [
       source.reason && notice(source.state === "failing" ? "bad" : "warn", "Its requests have been waiting since ", time(source.since), `: ${source.reason}`),
+      subjectConditions(conditions, ofSubject(conditions, "source", name).filter(({ kind }) => !shownOtherwise.includes(kind))),
       card({ title: "Status" }, facts([
         ["State", stateBadge(source)],
         ["Address", source.address ?? "Unknown"],
         ["Account", source.account_name ?? "Unknown"],
         ["Lag", lagText(source)],
-        ["Pending", countText(source.pending)],
+        ["Pending", pendingText(source)],
         ["Refused", countText(source.refused)],
       ])),
       card({ title: "Refused requests", description: "They block no others. Fix the cause, and retry them.", actions },
