@@ -159,7 +159,8 @@ func (c *consumer) read(ctx context.Context, limit int) (batch []item, more bool
 	}
 	ready, c.settled = min(ready, limit, maxPull), false
 	if more = more || len(c.held) > ready; ready == 0 && !c.order.doubtSince.IsZero() {
-		return nil, false, nil
+		pause(ctx, minRetry) // the held messages would expire during a long poll
+		return nil, true, nil
 	}
 	for _, m := range c.held[:ready] {
 		meta := m.MsgMetadata

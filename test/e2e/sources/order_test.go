@@ -74,7 +74,7 @@ func TestOrderHoldsWhenMessagesAreLeftUnacknowledged(t *testing.T) {
 	for _, m := range slices.Backward(take(t, c, 40)[20:]) {
 		must.NoError(t, m.Nak())
 	}
-	must.NoError(t, n.Start(t.Context(), b.source()))
+	must.NoError(t, n.Start(t.Context(), b.source("&poll=4s")))
 	s.check()
 	b.awaitEmpty()
 
