@@ -25,6 +25,8 @@ func TestOutboxDrainsABacklog(t *testing.T) {
 	must.NoError(t, err)
 	defer receiver.Close()
 	db := newDatabase(t)
+	n := startNode(t, sourceAt(db.Address)) // it creates the account
+	must.NoError(t, n.Stop(t.Context()))
 	db.exec(fmt.Sprintf(`INSERT INTO harepost_outbox (request)
 		SELECT format('{"target":"%s/","body":"%%s"}', lpad(n::text, 300, '.'))::json FROM generate_series(1, %d) AS n`, receiver.URL(), rows))
 	size := func() string {
@@ -32,7 +34,7 @@ func TestOutboxDrainsABacklog(t *testing.T) {
 	}
 	filled := size()
 
-	n := startNode(t, sourceAt(db.Address))
+	must.NoError(t, n.Start(t.Context()))
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute+time.Duration(rows)*time.Millisecond)
 	defer cancel()
