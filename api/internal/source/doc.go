@@ -12,5 +12,5 @@
 // # Goroutines
 //
 // A [Set] has one goroutine for each source, from Start to Stop. Its other methods may be called
-// concurrently.
+// concurrently. The reader of a table with several hosts has another, which watches the other hosts.
 package source

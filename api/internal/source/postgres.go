@@ -216,6 +216,7 @@ func (t *table) read(ctx context.Context, limit int) (batch []item, more bool, e
 	select {
 	case err := <-t.rival:
 		if err != nil {
+			t.driver.sawTwo.Store(true)
 			return nil, false, err
 		}
 	default:
