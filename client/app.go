@@ -16,17 +16,20 @@ type App struct {
 	ThrottleRate int               `json:"throttleRate,omitempty"` // attempts per second; 0: no limit
 	Metadata     map[string]string `json:"metadata,omitempty"`
 	CreatedAt    time.Time         `json:"createdAt,omitzero"`
+	MovedTo      string            `json:"movedTo,omitempty"` // the server that has it now; this one refuses its new messages
 }
 
-// An AppChange sets the fields that are not nil. An empty UID or a ThrottleRate of 0 is removed.
+// An AppChange sets the fields that are not nil. An empty UID or MovedTo, or a ThrottleRate of 0, is
+// removed.
 type AppChange struct {
 	Name, UID    *string
 	ThrottleRate *int
 	Metadata     *map[string]string
+	MovedTo      *string
 }
 
-// CreateApp creates an application, and ignores a's ID and CreatedAt. It returns ErrConflict if the
-// UID is in use.
+// CreateApp creates an application, and ignores a's ID, CreatedAt and MovedTo. It returns
+// ErrConflict if the UID is in use.
 func (c *Client) CreateApp(ctx context.Context, a App) (App, error) {
 	return decoded[App](ctx, c.doFanOut, http.MethodPost, "/app", a)
 }
@@ -57,6 +60,7 @@ func (c *Client) ChangeApp(ctx context.Context, app string, change AppChange) (A
 	setOrClear(p, "uid", change.UID)
 	setOrClear(p, "throttleRate", change.ThrottleRate)
 	set(p, "metadata", change.Metadata)
+	setOrClear(p, "movedTo", change.MovedTo)
 	return decoded[App](ctx, c.doFanOut, http.MethodPatch, fanOutPath("/app/%s", app), p)
 }
 

@@ -50,6 +50,7 @@ var jsonOutputs = map[string]struct {
 	"svixcmd.listing[T].print":      {"harepost apps|endpoints|event-types|messages list", svixapi.Page[json.RawMessage]{}},
 	"svixcmd.taskArgs.count":        {"harepost endpoints recover|replay-missing|bulk-replay --dry-run", svixapi.Count{}},
 	"svixcmd.tokenCmd.Run":          {"harepost svix token", client.SvixToken{}},
+	"servers.moveCmd.Run":           {"harepost servers move", sviximport.MoveResult{}},
 	"servers.syncCmd.Run":           {"harepost servers sync", servers.SyncReport{}},
 	"commands.StatusCmd.AroundRun":  {"harepost status --servers", commands.SeveralReport{}},
 	"commands.FindCmd.AroundRun":    {"harepost find --servers", commands.SeveralReport{}},

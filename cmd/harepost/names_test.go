@@ -111,6 +111,7 @@ func TestEveryIDOfACommandIsResolved(t *testing.T) {
 		"target", "file", "text", "cron", // not an object
 		"sources refused name", "sources retry name", "sources purge name", // it has only a name, for which they suggest the nearest
 		"accounts create name", "apps create name", "domains add domain", "queues create name", "messages send event-type", "--event-id", "--uid", "schedules create --id", "credentials set name", // a new one
+		"servers move app", "servers move --account-id", // it finds the account on both servers, and moves no customer by a guess
 		"--client-id", "--jwt-key-id", // of a token server
 		"cluster remove id", "cluster transfer id", "svix token org", "--actor", "--object", "--schedule-id", // the server takes its only name
 	}

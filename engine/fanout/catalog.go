@@ -24,6 +24,9 @@ type App struct {
 	// FreedCustomerUID means that an endpoint with a customer's URL has lost its uid. An upsert could
 	// bring that URL back, so the endpoints that it creates start with ByCustomer.
 	FreedCustomerUID bool
+
+	// MovedTo names the server that has the application now. If it is set, new messages get ErrMoved.
+	MovedTo string
 }
 
 // An Endpoint is a URL that receives an application's messages.

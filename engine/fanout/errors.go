@@ -9,6 +9,7 @@ var (
 	ErrLimit       = errors.New("too many")
 	ErrPayloadGone = errors.New("the payload has expired or was expunged")
 	ErrDisabled    = errors.New("the endpoint is disabled: enable it first")
+	ErrMoved       = errors.New("the application has moved")
 )
 
 // ErrOversize is the ErrLimit of an object that is too large.

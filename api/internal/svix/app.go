@@ -1,6 +1,11 @@
 package svix
 
 import (
+	"fmt"
+	"math"
+	"strings"
+	"unicode"
+
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/conditionview"
@@ -62,19 +67,46 @@ func createApp(c *rest.Call) error {
 	return jsonenc.Respond(c.HTTP, rest.CreatedOrOK(created), showApp(&app))
 }
 
-func getApp(c *rest.Call) error { return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showApp(c.App)) }
+func getApp(c *rest.Call) error {
+	v := showApp(c.App)
+	if v.MovedTo != "" && c.ByCustomer() {
+		v.MovedTo = "another server" // its address may be internal
+	}
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, v)
+}
 
-func replaceApp(c *rest.Call) error { return upsertApp(c, c.Body().App(false)) }
+// replaceApp keeps movedTo, which Svix's libraries do not know.
+func replaceApp(c *rest.Call) error { return updateApp(c, true, replaceWith(c.Body().App(false))) }
 
-// importApp is like replaceApp, but a new application gets the path's id and the given time.
+// importApp is like replaceApp, but a new application gets the path's id and the given time. It can
+// also set movedTo, and revoke the tokens that the other server has revoked.
 func importApp(c *rest.Call) (err error) {
 	in := c.Body()
 	given := in.App(false)
-	given.CreatedAt = in.Field("createdAt").Time()
+	given.CreatedAt, given.MovedTo = in.Field("createdAt").Time(), readMovedTo(in)
+	generation := uint64(in.Field("tokenGeneration").Int(0, math.MaxInt32))
 	if given.ID, err = importedAppID(c); err != nil {
 		return err
 	}
-	return upsertApp(c, given)
+	return updateApp(c, true, func(app *fanout.App) {
+		replaceWith(given)(app)
+		app.TokenGeneration = max(app.TokenGeneration, generation) // the servers may share a JWT secret
+		rest.Patch(in, &app.MovedTo, given.MovedTo, "movedTo")
+	})
+}
+
+const maxMovedToBytes = 512
+
+func readMovedTo(in *rest.Object) string {
+	f := in.Field("movedTo")
+	text := f.AnyText()
+	switch {
+	case f.Given() && (text == "" || len(text) > maxMovedToBytes):
+		f.Fail(fmt.Sprintf("must be the other server's URL or name in 1 to %d bytes, not %d; null removes it", maxMovedToBytes, len(text)))
+	case strings.ContainsFunc(text, unicode.IsControl) || strings.Contains(text, "@"):
+		f.Fail("must have no control character and no @, because errors and the audit trail show it: remove any credentials")
+	}
+	return text
 }
 
 func importedAppID(c *rest.Call) (fanout.ID, error) {
@@ -85,23 +117,24 @@ func importedAppID(c *rest.Call) (fanout.ID, error) {
 	return id, nil
 }
 
-func upsertApp(c *rest.Call, given fanout.App) error {
-	return updateApp(c, true, func(app *fanout.App) {
+func replaceWith(given fanout.App) func(*fanout.App) {
+	return func(app *fanout.App) {
 		if app.ID.IsZero() {
 			app.ID, app.CreatedAt = given.ID, given.CreatedAt
 		}
 		app.Name, app.UID, app.Rate, app.Metadata = given.Name, given.UID, given.Rate, given.Metadata
-	})
+	}
 }
 
 func patchApp(c *rest.Call) error {
 	in := c.Body()
-	given := in.App(true)
+	given, movedTo := in.App(true), readMovedTo(in)
 	return updateApp(c, false, func(app *fanout.App) {
 		rest.Patch(in, &app.Name, given.Name, "name")
 		rest.Patch(in, &app.UID, given.UID, "uid")
 		rest.Patch(in, &app.Rate, given.Rate, "throttleRate", "rateLimit")
 		rest.Patch(in, &app.Metadata, given.Metadata, "metadata")
+		rest.Patch(in, &app.MovedTo, movedTo, "movedTo")
 	})
 }
 
@@ -117,6 +150,9 @@ func updateApp(c *rest.Call, upsert bool, change func(*fanout.App)) error {
 	if err != nil {
 		return err
 	}
+	if app.MovedTo != "" { // the caller may now wait for the pending deliveries to end
+		c.Engine.Messages().AwaitCreations()
+	}
 	return jsonenc.Respond(c.HTTP, rest.CreatedOrOK(created), showApp(&app))
 }
 
@@ -125,20 +161,22 @@ func deleteApp(c *rest.Call) error {
 }
 
 type appJSON struct {
-	ID           string            `json:"id"`
-	UID          *string           `json:"uid"`
-	Name         string            `json:"name"`
-	ThrottleRate *int              `json:"throttleRate"`
-	RateLimit    *int              `json:"rateLimit"`
-	Metadata     map[string]string `json:"metadata"`
-	CreatedAt    rest.Time         `json:"createdAt"`
-	UpdatedAt    rest.Time         `json:"updatedAt"`
+	ID              string            `json:"id"`
+	UID             *string           `json:"uid"`
+	Name            string            `json:"name"`
+	ThrottleRate    *int              `json:"throttleRate"`
+	RateLimit       *int              `json:"rateLimit"`
+	Metadata        map[string]string `json:"metadata"`
+	MovedTo         string            `json:"movedTo,omitzero"`
+	TokenGeneration uint64            `json:"tokenGeneration,omitzero"`
+	CreatedAt       rest.Time         `json:"createdAt"`
+	UpdatedAt       rest.Time         `json:"updatedAt"`
 }
 
 func showApp(app *fanout.App) appJSON {
 	return appJSON{
 		ID: fanout.AppPrefix.Format(app.ID), UID: jsonenc.OrNull(app.UID), Name: app.Name,
-		ThrottleRate: jsonenc.OrNull(app.Rate), RateLimit: jsonenc.OrNull(app.Rate), Metadata: app.Metadata,
-		CreatedAt: rest.Time(app.CreatedAt), UpdatedAt: rest.Time(app.UpdatedAt),
+		ThrottleRate: jsonenc.OrNull(app.Rate), RateLimit: jsonenc.OrNull(app.Rate), Metadata: app.Metadata, MovedTo: app.MovedTo,
+		TokenGeneration: app.TokenGeneration, CreatedAt: rest.Time(app.CreatedAt), UpdatedAt: rest.Time(app.UpdatedAt),
 	}
 }

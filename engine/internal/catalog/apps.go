@@ -93,7 +93,8 @@ func (s apps) claimAppID(w *write, app *fanout.App) error {
 		return err
 	}
 	w.Delete(key)
-	app.TokenGeneration, err = record.DecodeNumber(value)
+	generation, err := record.DecodeNumber(value)
+	app.TokenGeneration = max(app.TokenGeneration, generation)
 	return err
 }
 

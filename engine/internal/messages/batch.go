@@ -29,6 +29,7 @@ type Request struct {
 // Its caller has no response in which to notice a replay, so a different message under a used
 // idempotency key gets [fanout.ErrConflict].
 func CreateBatch(ctx context.Context, s *Service, term uint64, a account.ID, requests []*Request) {
+	defer s.creations.begin().Done()
 	b := batch{service: s, term: term, account: a}
 	refusal := s.opts.Intake.Admit(a)
 	for _, r := range requests {
@@ -40,7 +41,7 @@ func CreateBatch(ctx context.Context, s *Service, term uint64, a account.ID, req
 			continue
 		}
 		d := &draft{account: a, app: app.ID, message: *r.Message, retention: r.Retention, idempotency: r.Idempotency, types: app.Types}
-		d.sameOnly = true
+		d.sameOnly, d.moved = true, checkMoved(&app.App)
 		if d.choose(&app.Endpoints, s.core); !b.fits(d) {
 			refusal = b.createPart(ctx)
 		}

@@ -33,6 +33,7 @@ type draft struct {
 	retention   time.Duration // 0: defaultRetention
 	idempotency *[16]byte     // or nil
 	directed    bool          // a test or an example, which is meant for one endpoint
+	moved       error         // refuses the message, unless it is a duplicate
 
 	event     *filter.Event // nil until a filter needs it
 	filtered  int           // of skipped

@@ -1,6 +1,7 @@
 package messages
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,6 +73,8 @@ type Service struct {
 
 	// A message holds its idempotency key, and then its event id, until its result is known.
 	eventIDs keylock.Locks[eventKey]
+
+	creations creations
 }
 
 type eventKey struct {
@@ -90,9 +93,11 @@ func New(c *core.Core, v *vault.Vault, cat *catalog.Service, o Options) *Service
 // result may share its memory. The payload expires after retention, or 90 days if that is zero.
 //
 // If idempotency repeats the key of an earlier message, Create returns that message and true. An
-// event id in use gives [fanout.ErrConflict]. Messages are refused for the same reasons as sends.
+// event id in use gives [fanout.ErrConflict], and an application that has moved [fanout.ErrMoved].
+// Messages are also refused for the same reasons as sends.
 func (s *Service) Create(ctx context.Context, a account.ID, appRef string, m *fanout.Message, retention time.Duration, idempotency *[16]byte) (created fanout.Message, replayed bool, err error) {
 	defer func() { s.opts.Intake.CountOverload(err) }()
+	defer s.creations.begin().Done()
 	term, err := s.admit(a)
 	if err != nil {
 		return created, false, err
@@ -101,14 +106,15 @@ func (s *Service) Create(ctx context.Context, a account.ID, appRef string, m *fa
 	if err != nil {
 		return created, false, err
 	}
-	d := draft{account: a, app: app.ID, message: *m, retention: retention, idempotency: idempotency, types: app.Types}
+	d := draft{account: a, app: app.ID, message: *m, retention: retention, idempotency: idempotency, types: app.Types, moved: checkMoved(&app.App)}
 	return s.create(ctx, term, d.choose(&app.Endpoints, s.core))
 }
 
 // SendExample is like Create, but considers only one endpoint.
 func (s *Service) SendExample(ctx context.Context, a account.ID, app, endpoint fanout.ID, m *fanout.Message) (created fanout.Message, err error) {
 	defer func() { s.opts.Intake.CountOverload(err) }()
-	term, ep, err := s.admitTo(a, app, endpoint)
+	defer s.creations.begin().Done()
+	term, ep, err := s.admitDirected(a, app, endpoint)
 	if err != nil {
 		return created, err
 	}
@@ -139,6 +145,18 @@ func (s *Service) admitTo(a account.ID, app, endpoint fanout.ID) (term uint64, e
 	}
 	ep, err = catalog.EnabledEndpoint(s.catalog, a, app, endpoint)
 	return term, ep, err
+}
+
+// admitDirected is admitTo for a new message, which an application that has moved refuses.
+func (s *Service) admitDirected(a account.ID, app, endpoint fanout.ID) (term uint64, ep *fanout.Endpoint, err error) {
+	if term, ep, err = s.admitTo(a, app, endpoint); err != nil {
+		return 0, nil, err
+	}
+	view, err := catalog.ViewByID(s.catalog, a, app)
+	if err != nil {
+		return 0, nil, err
+	}
+	return term, ep, checkMoved(&view.App)
 }
 
 func (s *Service) create(ctx context.Context, term uint64, d *draft) (m fanout.Message, replayed bool, err error) {
@@ -201,8 +219,8 @@ func (s *Service) prepare(ctx context.Context, d *draft, beforeWait func()) (cmd
 			return nil, repeated, err
 		}
 	}
-	if d.undecided != nil {
-		return nil, repeated, d.undecided
+	if err := cmp.Or(d.moved, d.undecided); err != nil {
+		return nil, repeated, err
 	}
 	cmd, err = s.encode(d)
 	return cmd, repeated, err

@@ -52,6 +52,9 @@ func appFields(c *codec.Coder, app *fanout.App) {
 	if c.Optional(1, protocol.Views, "restricting recreated endpoints", app.FreedCustomerUID) {
 		c.Bool(&app.FreedCustomerUID)
 	}
+	if c.Optional(2, protocol.Turns, "moving applications", app.MovedTo != "") {
+		c.String(&app.MovedTo)
+	}
 }
 
 // HasApp reports whether an application exists, which may be the hidden one.

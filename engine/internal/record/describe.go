@@ -21,7 +21,9 @@ func describeApp(a account.ID, old, app *fanout.App) *audit.Entry {
 	}
 	switch {
 	case old == nil:
-		return entry(audit.AppCreated, app)
+		e := entry(audit.AppCreated, app)
+		e.Changes.Value("moved_to", "", app.MovedTo)
+		return e
 	case app == nil:
 		return entry(audit.AppDeleted, old)
 	case app.TokenGeneration != old.TokenGeneration:
@@ -31,6 +33,7 @@ func describeApp(a account.ID, old, app *fanout.App) *audit.Entry {
 	e.Changes.Value("uid", old.UID, app.UID)
 	e.Changes.Hidden("name", old.Name != app.Name)
 	e.Changes.Value("rate_limit", old.Rate, app.Rate)
+	e.Changes.Value("moved_to", old.MovedTo, app.MovedTo)
 	e.Changes.Hidden("metadata", !maps.Equal(old.Metadata, app.Metadata))
 	return e.IfChanged()
 }

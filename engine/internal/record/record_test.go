@@ -59,7 +59,7 @@ func deletedEndpoint() fanout.Endpoint {
 func TestEveryFieldRoundTrips(t *testing.T) {
 	app, endpoint := sampleApp, sampleEndpoint
 	app.FreedCustomerUID, endpoint.Approved = true, true // release 0.2.0 lacks these
-	endpoint.DisabledReason = fanout.DisabledFailing
+	app.MovedTo, endpoint.DisabledReason = "https://b.example", fanout.DisabledFailing
 	endpoint.Handling = sampleHandling(t)
 	parts := endpoint.Credential
 	deleted := endpoint

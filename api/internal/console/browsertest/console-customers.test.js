@@ -12,6 +12,18 @@ const receiver = await startReceiver();
 const alert = (page, text) => see(page.getByRole("dialog").getByRole("alert"), text);
 const confirm = (page, name) => button(page.getByRole("dialog"), name).click();
 
+test("a customer that has moved says where to, and can be opened again", async (t) => {
+  const account = await createAccount(server);
+  await account.api("POST", "/api/v1/app", { name: "Acme", uid: "acme" });
+  await account.api("PATCH", "/api/v1/app/acme", { movedTo: "https://part-7.example" });
+  const page = await openConsole(t, server, account.key, "/apps/acme/details");
+  await see(page, "This customer has moved to https://part-7.example");
+  await button(page, "Accept messages again").click();
+  await confirm(page, "Accept messages");
+  await see(page, "The customer's messages are accepted again.");
+  assert.equal((await account.api("GET", "/api/v1/app/acme")).movedTo, undefined);
+});
+
 test("customers are paged, filtered, changed and deleted", async (t) => {
   const account = await createAccount(server);
   const { id } = await account.api("POST", "/api/v1/app", { name: `Zebra ${MARKUP}`, uid: "zebra" });

@@ -50,7 +50,8 @@ type oauthJSON struct {
 
 type oauthConfigJSON struct {
 	oauthJSON
-	Origins []string `json:"origins"`
+	Origins    []string `json:"origins"`
+	ByCustomer bool     `json:"byCustomer,omitzero"`
 }
 
 func showOAuth(_ *rest.Call, e *fanout.Endpoint) *oauthConfigJSON {
@@ -60,20 +61,21 @@ func showOAuth(_ *rest.Call, e *fanout.Endpoint) *oauthConfigJSON {
 	}
 	v := oauthJSON(*credentialview.ShowOAuth(o))
 	v.GrantType, v.AuthMethod = credential.CamelCase(v.GrantType), credential.CamelCase(v.AuthMethod)
-	return &oauthConfigJSON{v, o.Origins}
+	return &oauthConfigJSON{v, o.Origins, o.ByCustomer}
 }
 
 func putOAuth(c *rest.Call) error {
 	var in struct {
 		credential.OAuthInput
-		Origins []string `json:"origins"`
+		Origins    []string `json:"origins"`
+		ByCustomer bool     `json:"byCustomer"`
 	}
 	return putPart(c, &in, &in.Origins, func(e *fanout.Endpoint, origins credential.Origins) (err error) {
 		if err := credentialview.CheckUnmasked(&in.OAuthInput); err != nil {
 			return err
 		}
 		old := e.Credential.OAuth
-		e.Credential.OAuth, err = credential.NewOAuth(&in.OAuthInput, origins, c.ByCustomer(), func(raw string) (targeturl.Target, error) {
+		e.Credential.OAuth, err = credential.NewOAuth(&in.OAuthInput, origins, c.ByCustomer() || in.ByCustomer, func(raw string) (targeturl.Target, error) {
 			t, userInfo, reason := checkURL(c, raw)
 			if userInfo != "" {
 				reason = "must have no user name or password: give them as clientId and clientSecret"
@@ -104,6 +106,7 @@ type mtlsConfigJSON struct {
 	ExpiresAt    time.Time         `json:"expiresAt"`
 	Origins      []string          `json:"origins"`
 	Warnings     []string          `json:"warnings"`
+	ByCustomer   bool              `json:"byCustomer,omitzero"`
 }
 
 func showMTLS(c *rest.Call, e *fanout.Endpoint) *mtlsConfigJSON {
@@ -114,7 +117,7 @@ func showMTLS(c *rest.Call, e *fanout.Endpoint) *mtlsConfigJSON {
 	show := func(ders []string) []certificateJSON {
 		return credentialview.ShowCertificates(ders, func(v credentialview.Certificate) certificateJSON { return certificateJSON(v) })
 	}
-	return &mtlsConfigJSON{show(t.Chain), show(t.CAs), t.ExpiresAt, t.Origins, t.Warnings(c.Now)}
+	return &mtlsConfigJSON{show(t.Chain), show(t.CAs), t.ExpiresAt, t.Origins, t.Warnings(c.Now), t.ByCustomer}
 }
 
 const needsHTTPS = "needs an endpoint whose URL begins with https://"
@@ -122,9 +125,10 @@ const needsHTTPS = "needs an endpoint whose URL begins with https://"
 // putMTLS keeps the authorities if the request has none, because Svix sets them only with putCA.
 func putMTLS(c *rest.Call) error {
 	var in struct {
-		Identity string   `json:"identity"`
-		CA       *string  `json:"ca"`
-		Origins  []string `json:"origins"`
+		Identity   string   `json:"identity"`
+		CA         *string  `json:"ca"`
+		Origins    []string `json:"origins"`
+		ByCustomer bool     `json:"byCustomer"`
 	}
 	return putPart(c, &in, &in.Origins, func(e *fanout.Endpoint, origins credential.Origins) (err error) {
 		if e.Target.Scheme != "https" {
@@ -136,7 +140,7 @@ func putMTLS(c *rest.Call) error {
 		} else if in.Identity != "" {
 			given.CA = e.Credential.TLS.CAText()
 		}
-		e.Credential.TLS, err = credential.NewTLS(&given, origins, c.ByCustomer(), c.Now)
+		e.Credential.TLS, err = credential.NewTLS(&given, origins, c.ByCustomer() || in.ByCustomer, c.Now)
 		return err
 	})
 }

@@ -104,6 +104,8 @@ func Translate(err error) error {
 		return BadRequest("limit_reached", err.Error())
 	case errors.Is(err, fanout.ErrDisabled):
 		return BadRequest("endpoint_disabled", err.Error())
+	case errors.Is(err, fanout.ErrMoved):
+		return BadRequest("application_moved", err.Error())
 	case errors.Is(err, fanout.ErrPayloadGone):
 		return BadRequest("missing_payload", err.Error())
 	case errors.Is(err, engine.ErrUnauthorized):

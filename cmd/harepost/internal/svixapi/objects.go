@@ -21,13 +21,15 @@ func EventTypePath(name string) string { return "/event-type/" + url.PathEscape(
 
 // An App is an application.
 type App struct {
-	ID           string            `json:"id"`
-	UID          string            `json:"uid,omitempty"`
-	Name         string            `json:"name"`
-	ThrottleRate int               `json:"throttleRate,omitempty"`
-	RateLimit    int               `json:"rateLimit,omitempty"` // older name of ThrottleRate
-	Metadata     map[string]string `json:"metadata,omitempty"`
-	CreatedAt    time.Time         `json:"createdAt,omitzero"`
+	ID              string            `json:"id"`
+	UID             string            `json:"uid,omitempty"`
+	Name            string            `json:"name"`
+	ThrottleRate    int               `json:"throttleRate,omitempty"`
+	RateLimit       int               `json:"rateLimit,omitempty"` // older name of ThrottleRate
+	Metadata        map[string]string `json:"metadata,omitempty"`
+	MovedTo         string            `json:"movedTo,omitempty"`         // only in Harepost
+	TokenGeneration uint64            `json:"tokenGeneration,omitempty"` // likewise
+	CreatedAt       time.Time         `json:"createdAt,omitzero"`
 }
 
 // An Endpoint receives the messages of an application.

@@ -34,7 +34,8 @@ type OAuth struct {
 	GrantType  string   `json:"grantType"`
 	AuthMethod string   `json:"authMethod"`
 	Scopes     []string `json:"scopes,omitempty"`
-	Origins    []string `json:"origins,omitempty"` // only in Harepost
+	Origins    []string `json:"origins,omitempty"`    // only in Harepost
+	ByCustomer bool     `json:"byCustomer,omitempty"` // likewise
 	OAuthSecrets
 }
 
@@ -61,7 +62,7 @@ func OAuthOf(o *client.OAuthSpec, origins []string) OAuth {
 	if k := o.JWT; k != nil {
 		secrets.JWT = &JWTKey{k.Key, "RS256", k.KeyID, k.ExpirySeconds}
 	}
-	return OAuth{o.TokenURL, o.ClientID, credential.CamelCase(o.GrantType), credential.CamelCase(o.AuthMethod), o.Scopes, origins, secrets}
+	return OAuth{o.TokenURL, o.ClientID, credential.CamelCase(o.GrantType), credential.CamelCase(o.AuthMethod), o.Scopes, origins, false, secrets}
 }
 
 // Native converts the client to the names of /v1, which the flags have too.
@@ -82,9 +83,10 @@ func (o *OAuth) Native() *client.OAuthClient {
 
 // An MTLSSpec sets an endpoint's certificates.
 type MTLSSpec struct {
-	Identity string   `json:"identity,omitempty"`
-	CA       string   `json:"ca,omitempty"` // with an Identity, empty keeps the stored one
-	Origins  []string `json:"origins,omitempty"`
+	Identity   string   `json:"identity,omitempty"`
+	CA         string   `json:"ca,omitempty"` // with an Identity, empty keeps the stored one
+	Origins    []string `json:"origins,omitempty"`
+	ByCustomer bool     `json:"byCustomer,omitempty"`
 }
 
 // MTLS describes an endpoint's certificates. Svix responds with none of its fields.
@@ -92,6 +94,7 @@ type MTLS struct {
 	Certificates, CA  []Certificate
 	ExpiresAt         time.Time
 	Origins, Warnings []string
+	ByCustomer        bool
 }
 
 // A Certificate is client.Certificate with the names of this API.

@@ -63,6 +63,7 @@ func printRate(sh *terminal.Shell, rate int) {
 func printApp(sh *terminal.Shell, a svixapi.App) {
 	terminal.PrintTitle(sh, a.ID, a.Name)
 	terminal.PrintField(sh, "uid", a.UID)
+	terminal.PrintField(sh, "moved to", a.MovedTo)
 	printRate(sh, a.ThrottleRate)
 	terminal.PrintField(sh, "created", terminal.MomentText(&a.CreatedAt, time.Now()))
 	printMetadata(sh, a.Metadata)
@@ -80,6 +81,9 @@ func (c *appsListCmd) Run(sh *terminal.Shell) error {
 		columns:  []string{"ID", "UID", "CREATED", "NAME"},
 		optional: []string{"CREATED"},
 		cells: func(_ terminal.Painter, a svixapi.App) []terminal.Cell {
+			if a.MovedTo != "" {
+				a.Name += " (moved to " + a.MovedTo + ")"
+			}
 			return []terminal.Cell{cell(a.ID), cell(a.UID), timeCell(a.CreatedAt), cell(a.Name)}
 		},
 	}.print(sh, c.apiFlags, c.listFlags)
@@ -121,6 +125,7 @@ func (c *appsGetCmd) Run(sh *terminal.Shell) error {
 type appsUpdateCmd struct {
 	appArgs  `embed:""`
 	Name     *string `name:"name" placeholder:"NAME" help:"New name."`
+	MovedTo  *string `name:"moved-to" placeholder:"SERVER" help:"Refuse new messages, and name this server in the error. An empty value accepts them again."`
 	appFlags `embed:""`
 }
 
@@ -131,6 +136,7 @@ func (c *appsUpdateCmd) Run(sh *terminal.Shell) error {
 		return err
 	}
 	setField(f, "name", c.Name)
+	setOrClear(f, "movedTo", c.MovedTo)
 	return update(sh, c.apiFlags, c.appPath(), f, printApp)
 }
 

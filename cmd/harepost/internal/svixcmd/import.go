@@ -80,7 +80,7 @@ func (c *importSvixCmd) Run(sh *terminal.Shell) (err error) {
 	}
 	progress := newImportProgress(sh.Err)
 	o := sviximport.Options{Concurrency: c.Concurrency, Overwrite: c.Overwrite, TrustURLs: c.TrustURLs, DryRun: c.DryRun, Progress: progress.show}
-	if o.Secrets, err = c.readSecrets(sh); err != nil {
+	if o.Secrets, err = sviximport.ReadSecrets(sh, c.Secrets); err != nil {
 		return err
 	}
 	if o.Source, err = source.dial(sh, c.Retries, progress); err != nil {
@@ -112,21 +112,6 @@ func (c *importSvixCmd) Run(sh *terminal.Shell) (err error) {
 		return fmt.Errorf("%s your attention before you switch to Harepost", terminal.Plural(len(summary.Problems), "problem needs", "problems need"))
 	}
 	return nil
-}
-
-func (c *importSvixCmd) readSecrets(sh *terminal.Shell) (sviximport.Secrets, error) {
-	if c.Secrets == "" {
-		return nil, nil
-	}
-	text, err := flagvalue.ReadObject(sh, "--secrets", "@"+strings.TrimPrefix(c.Secrets, "@"))
-	if err != nil {
-		return nil, err
-	}
-	secrets, err := sviximport.ParseSecrets(text)
-	if err != nil {
-		return nil, exit.Usagef("--secrets: %w", err)
-	}
-	return secrets, nil
 }
 
 func (s importServer) dial(sh *terminal.Shell, retries int, progress *importProgress) (*svixapi.Client, error) {

@@ -46,15 +46,7 @@ func (p *importProgress) showRetry(server string, err error, wait time.Duration)
 
 func (c *importSvixCmd) printSummary(sh *terminal.Shell, s sviximport.Summary) {
 	p := terminal.PainterFor(sh.Out)
-	for i, problem := range s.Problems {
-		if i == 0 || problem.Subject != s.Problems[i-1].Subject {
-			fmt.Fprintln(sh.Out, p.Bold(problem.Title()))
-		}
-		fmt.Fprintf(sh.Out, "  %s\n    %s\n", p.Yellow(problem.Detail), terminal.Printable(problem.Action))
-	}
-	if len(s.Problems) > 0 {
-		fmt.Fprintln(sh.Out)
-	}
+	sviximport.PrintProblems(sh, s.Problems)
 	t := terminal.NewTable("OBJECTS", "COPIED", "KEPT", "FAILED")
 	add := func(name string, n sviximport.Counts) {
 		t.Add(cell(name), cell(terminal.CountText(n.Copied)), cell(terminal.CountText(n.Kept)), cell(terminal.CountText(n.Failed)))

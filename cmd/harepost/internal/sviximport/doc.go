@@ -13,4 +13,8 @@
 // destination.
 //
 // [Run] copies several applications concurrently, and waits for its goroutines.
+//
+// [Move] copies one application between two Harepost servers in the same way, and then switches its
+// messages over. Its progress is in the application's movedTo on both, and in a mark in the copy's
+// metadata.
 package sviximport

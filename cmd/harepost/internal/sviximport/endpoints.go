@@ -153,7 +153,7 @@ func (im *importer) writeEndpoint(ctx context.Context, s Subject, e *endpoint, p
 		return false, err
 	}
 	request := *e
-	request.TrustURL, request.Features = im.TrustURLs, nil
+	request.TrustURL, request.Features = im.TrustURLs || im.keepsRestriction && !e.Restricted, nil
 	if e.hasHiddenKey() {
 		request.Secret = fanout.NewSecret(true)
 	}
@@ -259,8 +259,8 @@ func (im *importer) review(ctx context.Context, s Subject, e *endpoint, listed *
 }
 
 // differences names the known settings in which the copy of an incomplete endpoint differs.
-func differences(source, present *endpoint) (names []string) {
-	for name, same := range map[string]bool{
+func differences(source, present *endpoint) []string {
+	return unequal(map[string]bool{
 		"url":         source.URL == present.URL,
 		"uid":         source.UID == present.UID,
 		"description": source.Description == present.Description,
@@ -271,7 +271,12 @@ func differences(source, present *endpoint) (names []string) {
 		"metadata":    maps.Equal(source.Metadata, present.Metadata),
 		"headers":     maps.Equal(source.Headers, present.Headers),
 		"secret":      source.hasHiddenKey() || source.Secret == present.Secret,
-	} {
+	})
+}
+
+// unequal returns the sorted names whose value is false.
+func unequal(isSame map[string]bool) (names []string) {
+	for name, same := range isSame {
 		if !same {
 			names = append(names, name)
 		}

@@ -11,17 +11,23 @@ import (
 	"github.com/harepost/harepost/internal/apicall"
 )
 
-func (im *importer) copyEventTypes(ctx context.Context) error {
-	filter := url.Values{"include_archived": {"true"}}
-	present, err := svixapi.All[svixapi.EventType](ctx, im.Destination, "/event-type", filter)
-	if err != nil {
-		return err
-	}
-	known := func() error { return nil }
+// known is the value in importer.eventTypes for a type that needs no request.
+func known() error { return nil }
+
+// listEventTypes notes the types that the destination has.
+func (im *importer) listEventTypes(ctx context.Context) error {
+	present, err := svixapi.All[svixapi.EventType](ctx, im.Destination, "/event-type", url.Values{"include_archived": {"true"}})
 	for _, t := range present {
 		im.eventTypes.Store(t.Name, known)
 	}
-	filter.Set("with_content", "true")
+	return err
+}
+
+func (im *importer) copyEventTypes(ctx context.Context) error {
+	if err := im.listEventTypes(ctx); err != nil {
+		return err
+	}
+	filter := url.Values{"include_archived": {"true"}, "with_content": {"true"}}
 	for page, err := range svixapi.Pages[svixapi.EventType](ctx, im.Source, "/event-type", filter, 0) {
 		if err != nil {
 			return fromSource("the event types", err)

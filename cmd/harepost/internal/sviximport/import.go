@@ -46,13 +46,20 @@ type importer struct {
 	eventTypes sync.Map              // name to a func() error that ensures that the destination has the type
 	unchecked  sync.Map              // the details that reportUnchecked has reported
 	options    func() map[string]any // see readOptions
+
+	keepsRestriction bool // each copy is restricted if its source is, whatever TrustURLs is
+}
+
+func newImporter(ctx context.Context, o Options) *importer {
+	im := &importer{Options: o, recorder: &recorder{onProgress: o.Progress}}
+	im.options = sync.OnceValue(func() map[string]any { return im.readOptions(ctx) })
+	return im
 }
 
 // Run imports everything. A problem with one object is listed in the summary, and the import
 // continues. After an error, the summary covers the work so far.
 func Run(ctx context.Context, o Options) (Summary, error) {
-	im := &importer{Options: o, recorder: &recorder{onProgress: o.Progress}}
-	im.options = sync.OnceValue(func() map[string]any { return im.readOptions(ctx) })
+	im := newImporter(ctx, o)
 	err := im.run(ctx)
 	return Summary{Finished: err == nil, DryRun: o.DryRun, Totals: im.totals, Problems: im.sortedProblems()}, err
 }

@@ -133,7 +133,7 @@ func (p *part) unmask(prefix, flag string, shown, given map[string]string) map[s
 
 // tlsPart has the client certificate and the CA, because one request replaces both.
 func (e *endpoint) tlsPart(present *settings, given Supplied) part {
-	s, spec := &e.settings, svixapi.MTLSSpec{Origins: e.origins(e.settings.tlsOrigins)}
+	s, spec := &e.settings, svixapi.MTLSSpec{Origins: e.origins(e.settings.tlsOrigins), ByCustomer: e.settings.tlsByCustomer}
 	p := part{kind: serverCA, name: "own CA", route: "mtls", present: (present.hasIdentity || !s.hasIdentity) && (present.ca != "" || s.ca == "")}
 	p.differs = p.present && s.ca != "" && !slices.Equal(s.caFingerprints, present.caFingerprints)
 	p.same = p.present && !p.differs && !s.hasIdentity
@@ -231,8 +231,12 @@ func (im *importer) reportSurplus(s Subject, source, present *settings) {
 		{"mtls", (present.hasIdentity || present.ca != "") && !source.hasIdentity && source.ca == ""},
 	} {
 		if setting.isSurplus {
-			im.report(s, notInSource, "the copy keeps its setting "+setting.route+", which the source does not have",
-				"if it was removed there, run "+s.command(setting.route+" remove", ""))
+			im.reportSurplusSetting(s, setting.route)
 		}
 	}
+}
+
+func (im *importer) reportSurplusSetting(s Subject, route string) {
+	im.report(s, notInSource, "the copy keeps its setting "+route+", which the source does not have",
+		"if it was removed there, run "+s.command(route+" remove", ""))
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/weburl"
 )
@@ -15,6 +16,20 @@ type Problem struct {
 	Kind   string `json:"kind"`
 	Detail string `json:"detail"`
 	Action string `json:"action"`
+}
+
+// PrintProblems lists problems below their subjects.
+func PrintProblems(sh *terminal.Shell, problems []Problem) {
+	p := terminal.PainterFor(sh.Out)
+	for i, problem := range problems {
+		if i == 0 || problem.Subject != problems[i-1].Subject {
+			fmt.Fprintln(sh.Out, p.Bold(problem.Title()))
+		}
+		fmt.Fprintf(sh.Out, "  %s\n    %s\n", p.Yellow(problem.Detail), terminal.Printable(problem.Action))
+	}
+	if len(problems) > 0 {
+		fmt.Fprintln(sh.Out)
+	}
 }
 
 // The kinds of problems. Scripts read them in --json.
@@ -40,6 +55,13 @@ const (
 	notInSource     = "not_in_source"
 	refused         = "refused"
 	unreadable      = "unreadable"
+
+	// Only a move has these.
+	oldSecret       = "old_secret"
+	differs         = "differs"
+	sourceBehind    = "source_behind"
+	refusedAtSource = "refused_at_source"
+	notDrained      = "not_drained"
 )
 
 // A Subject names an event type, an application, or an endpoint of an application. The zero value

@@ -9,7 +9,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/fanout"
 )
 
@@ -23,6 +26,26 @@ type Supplied struct {
 	OAuth           svixapi.OAuthSecrets      `json:"oauth"`
 	MTLS            struct{ Identity string } `json:"mtls"`
 	SignatureSecret string                    `json:"signatureSecret"`
+
+	// Only a move reads the secrets that a rotation has replaced.
+	OldSecret          string `json:"oldSecret"`
+	OldSignatureSecret string `json:"oldSignatureSecret"`
+}
+
+// ReadSecrets reads the file of --secrets, which may be empty or "-".
+func ReadSecrets(sh *terminal.Shell, file string) (Secrets, error) {
+	if file == "" {
+		return nil, nil
+	}
+	text, err := flagvalue.ReadObject(sh, "--secrets", "@"+strings.TrimPrefix(file, "@"))
+	if err != nil {
+		return nil, err
+	}
+	secrets, err := ParseSecrets(text)
+	if err != nil {
+		return nil, exit.Usagef("--secrets: %w", err)
+	}
+	return secrets, nil
 }
 
 // ParseSecrets parses and checks the JSON form of Secrets. Its errors contain no secret.
@@ -32,6 +55,7 @@ func ParseSecrets(text json.RawMessage) (Secrets, error) {
 	d.DisallowUnknownFields()
 	if err := d.Decode(&secrets); err != nil {
 		return nil, errors.New(`the format is {"ep_...": {"headers": {"NAME": "VALUE"}, "secret": "whsk_...", "signatureSecret": "...", ` +
+			`"oldSecret": "...", "oldSignatureSecret": "...", ` +
 			`"mtls": {"identity": "PEM"}, "oauth": {"clientSecret": "...", "refreshToken": "...", "jwtParams": {"secretBase64": "..."}, ` +
 			`"extraParams": {}, "extraHeaders": {}}}}, in which each field is optional`)
 	}

@@ -25,6 +25,7 @@ type settings struct {
 	ca             string   // PEM
 	caFingerprints []string // sorted
 	tlsOrigins     []string
+	tlsByCustomer  bool
 
 	hasSignatureSecret bool
 }
@@ -94,6 +95,7 @@ func readSettings(ctx context.Context, server *svixapi.Client, app string, e *sv
 	if r.get(ctx, &tls, "client certificate", "enableEndpointMtlsConfig", "/mtls-config", "/mtls") && tls.enabled {
 		// Svix shows no field, and Harepost also enables the setting for a CA alone.
 		s.hasIdentity, s.tlsOrigins = len(tls.config.Certificates) > 0 || len(tls.config.CA) == 0, tls.config.Origins
+		s.tlsByCustomer = tls.config.ByCustomer
 	}
 	var ca struct{ Cert string }
 	if r.get(ctx, &ca, "own CA", "enableEndpointMtlsConfig", "/ca") && ca.Cert != "" {

@@ -69,10 +69,7 @@ type listed struct{ ID, UID, Name, Type, URL string }
 
 // reportOrganization reports the objects outside applications that are not copied.
 func (im *importer) reportOrganization(ctx context.Context) error {
-	if f := signatureFormatOf(ctx, im.Source); f != "" && f != signatureFormatOf(ctx, im.Destination) {
-		im.report(Subject{}, signatureFormat, "the signature format with the header "+f+" is not copied",
-			"show it in the source with `harepost signature-format get`, and set it with `harepost signature-format set`")
-	}
+	im.reportSignatureFormat(ctx)
 	for _, c := range organizationCollections {
 		if err := im.reportCollection(ctx, Subject{}, c, nil); err != nil {
 			return err
@@ -83,6 +80,13 @@ func (im *importer) reportOrganization(ctx context.Context) error {
 		return err
 	}
 	return im.reportCollection(ctx, Subject{}, operationalEndpoints, present)
+}
+
+func (im *importer) reportSignatureFormat(ctx context.Context) {
+	if f := signatureFormatOf(ctx, im.Source); f != "" && f != signatureFormatOf(ctx, im.Destination) {
+		im.report(Subject{}, signatureFormat, "the signature format with the header "+f+" is not copied",
+			"show it in the source with `harepost signature-format get`, and set it with `harepost signature-format set`")
+	}
 }
 
 // signatureFormatOf returns the header of an account's own signature format. It returns "" without

@@ -47,7 +47,8 @@ async function showHeader() {
     h("div", { class: "brand" },
       hasLogo && h("img", { src: `${base}/logo`, alt: "" }),
       application.name,
-      isReadOnly() && badge("neutral", "Read-only")),
+      isReadOnly() && badge("neutral", "Read-only"),
+      application.movedTo && badge("warn", "Moved: ask for a new link to change your webhooks")),
     tabs("Portal", sections, current));
   header.hidden = theme.hideNavigation === "true";
 }

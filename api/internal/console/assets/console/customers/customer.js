@@ -6,10 +6,10 @@ import { path } from "../../shared/api.js";
 import { h } from "../../shared/dom.js";
 import { count } from "../../shared/format.js";
 import { time } from "../../shared/time.js";
-import { button, card, facts, idText, pageHeader } from "../../shared/widgets.js";
+import { button, card, facts, idText, notice, pageHeader } from "../../shared/widgets.js";
 import { shorten } from "../listing.js";
 import { fanOut, href, may } from "../session.js";
-import { deleteCustomer, editCustomer } from "./form.js";
+import { deleteCustomer, editCustomer, reopenCustomer } from "./form.js";
 import { mount } from "./mount.js";
 import { openPortal, revokePortalLinks } from "./portal-links.js";
 
@@ -22,6 +22,7 @@ import { openPortal, revokePortalLinks } from "./portal-links.js";
  * @property {string} name
  * @property {number | null} throttleRate
  * @property {Record<string, string>} metadata
+ * @property {string} [movedTo]
  * @property {string} createdAt
  */
 
@@ -42,6 +43,10 @@ function frame(customer, route, content) {
           h("code", { class: "muted" }, customer.uid ?? customer.id))),
       button("Open portal", () => openPortal(customer), { class: "small" }),
       tabs("Customer's pages", sections, current)),
+    customer.movedTo !== undefined && notice("warn",
+      h("p", {}, "This customer has moved to ", h("code", {}, customer.movedTo), ". This server refuses its new ",
+        "messages, finishes its pending deliveries and keeps its history. Changes here do not reach the other server."),
+      may("full") && button("Accept messages again", () => reopenCustomer(customer), { class: "small" })),
     h("div", { class: "stack portal-view" }, content),
   ];
 }

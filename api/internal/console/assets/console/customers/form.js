@@ -63,6 +63,17 @@ export async function editCustomer(customer) {
   toast("The customer is saved.");
 }
 
+/** @param {Customer} customer One that has moved to another server. */
+export async function reopenCustomer({ id }) {
+  const onSubmit = () => fanOut.patch(path`/app/${id}`, { movedTo: null });
+  const reopened = await formDialog({ title: "Accept messages again?", submit: "Accept messages", onSubmit },
+    h("p", {}, "This server then sends to the endpoints as it has them. The other server is not changed, ",
+      "and no order holds between the two."));
+  if (!reopened) return;
+  await navigate(href(path`/apps/${id}/details`), { replace: true });
+  toast("The customer's messages are accepted again.");
+}
+
 /** @param {Customer} customer */
 export async function deleteCustomer({ id, uid, name }) {
   const word = uid ?? id; // a name may be impossible to type
