@@ -163,7 +163,7 @@ var conditionalMetrics = map[string]bool{
 	// These need scheduled backups or tracing.
 	"harepost_backup_age_seconds": true, "harepost_backup_overdue_seconds": true, "harepost_backup_size_bytes": true,
 	"harepost_backup_duration_seconds": true, "harepost_scheduled_backups_total": true, "harepost_trace_spans_total": true,
-	"harepost_backup_deletion_blocked": true,
+	"harepost_backup_deletion_blocked": true, "harepost_backup_log_age_seconds": true,
 
 	// This needs a client certificate; see TestExpiringCertificateIsAnEventAndAMetric.
 	"harepost_certificate_expiry_seconds": true,
