@@ -145,7 +145,7 @@ func TestScheduleIsFailingWhileItsRunsDoNotArrive(t *testing.T) {
 // creates more than those, and the second more than one read of a count returns.
 func TestSeriesDoNotGrowWithApplicationsEndpointsEventTypesOrSchedules(t *testing.T) {
 	t.Parallel()
-	withPlanner(t, "2027-01-01 08:59Z", nil, func(t *testing.T, p *planner) {
+	withPlanner(t, "2027-01-01 08:59Z", inMemtable, func(t *testing.T, p *planner) {
 		p.egress.failing.Store(true)
 		created := 0
 		seriesWith := func(n int) (series int) {
@@ -172,7 +172,7 @@ func TestSeriesDoNotGrowWithApplicationsEndpointsEventTypesOrSchedules(t *testin
 			return series
 		}
 		few, many := seriesWith(30), 300
-		if testing.Short() { // under the race detector, the full size takes over ten minutes
+		if testing.Short() { // the full size is slow under the race detector
 			many = 45
 		}
 		must.Equal(t, "series with more of each", seriesWith(many), few)

@@ -92,6 +92,10 @@ func testOptions(t testing.TB, fs vfs.FS) Options {
 	}
 }
 
+// inMemtable is for tests that read very many rows. Under the race detector, Pebble takes a stack trace
+// for each read of a table, which makes them take many minutes.
+func inMemtable(o *Options) { o.State.MemTableBytes = 32 << 20 }
+
 func openEngine(t testing.TB, o Options) *Engine {
 	t.Helper()
 	e, err := Open("data", o)

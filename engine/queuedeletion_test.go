@@ -120,7 +120,7 @@ func TestInterruptedDeletionOfQueueFinishesByItself(t *testing.T) {
 	})
 	t.Run("client gone", func(t *testing.T) {
 		simulate(t, func(t *testing.T) {
-			s := newShop(t, nil)
+			s := newShop(t, inMemtable)
 			enqueue(t, s.e, s.a, target, deletedBacklog, delayedByADay)
 			ctx, cancel := context.WithCancel(t.Context())
 			cancel()
@@ -136,7 +136,7 @@ func TestQueueInDeletionRefusesWhatItWouldCancel(t *testing.T) {
 	t.Parallel()
 	box := newPostbox(t, 500)
 	simulate(t, func(t *testing.T) {
-		s, ctx := newShop(t, nil), asAdmin(t, "r")
+		s, ctx := newShop(t, inMemtable), asAdmin(t, "r")
 		dead := await(t, s.e, s.a, enqueue(t, s.e, s.a, box.target, 1, func(s *Send) { s.Policy.MaxAttempts = 1 })[0])
 		box.status.Store(200)
 		log, j := interruptDeletion(t, s.e, s.a, box.target)
@@ -169,7 +169,7 @@ func TestCanceledDeletionLeavesQueuePausedWithTheRest(t *testing.T) {
 	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	simulate(t, func(t *testing.T) {
-		s := newShop(t, nil)
+		s := newShop(t, inMemtable)
 		log, j := interruptDeletion(t, s.e, s.a, target)
 		succeeds(t)(s.e.CancelJob(t.Context(), s.a, j.ID))
 		log.allowed.Store(1 << 20)

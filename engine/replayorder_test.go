@@ -79,7 +79,7 @@ func TestBulkReplayOfSendsGoesOldestFirst(t *testing.T) {
 			box := newPostbox(t, 500)
 			t.Run(name+"/"+order, func(t *testing.T) {
 				simulate(t, func(t *testing.T) {
-					s := newShop(t, withoutBreaker)
+					s := newShop(t, func(o *Options) { withoutBreaker(o); inMemtable(o) })
 					s.failInOrder(box, n, dead, func(i int, send *Send) {
 						if order == "queue" {
 							send.Queue = "q"
@@ -126,7 +126,7 @@ func TestBulkReplayAtBlockedEndpointGoesOldestFirst(t *testing.T) {
 			box := newPostbox(t, 500)
 			t.Run(fmt.Sprint(name, "/", skipped), func(t *testing.T) {
 				simulate(t, func(t *testing.T) {
-					s := newShop(t, withoutBreaker)
+					s := newShop(t, func(o *Options) { withoutBreaker(o); inMemtable(o) })
 					replay(s, s.blockEndpoint(box, skipped))
 					s.wantInOrder(box, skipped+1, skipped+3)
 				})
