@@ -25,7 +25,7 @@ type restored struct {
 	IsCopy  bool   `json:"copy"`
 }
 
-// millisLayout shows the times between which --at can choose.
+// millisLayout shows a time in the log, as precisely as --at can choose.
 const millisLayout = "2006-01-02T15:04:05.000Z07:00"
 
 // maxUndoneLines bounds the list for a person. --json has all.

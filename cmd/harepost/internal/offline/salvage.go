@@ -155,16 +155,15 @@ func (r SalvageReport) print(sh *terminal.Shell) {
 }
 
 func gapText(gap logGap) string {
-	const layout = "2006-01-02T15:04:05.000Z07:00"
 	text := fmt.Sprintf("entries %d to %d", gap.First, gap.Last)
 	if gap.Last == 0 {
 		text = fmt.Sprintf("any entries from %d on (the end of the log is unknown)", gap.First)
 	}
 	if !gap.After.IsZero() {
-		text += ", after the send of " + gap.After.Format(layout)
+		text += ", after the send of " + gap.After.Format(millisLayout)
 	}
 	if !gap.Before.IsZero() {
-		text += ", before the send of " + gap.Before.Format(layout)
+		text += ", before the send of " + gap.Before.Format(millisLayout)
 	}
 	return text
 }
