@@ -30,7 +30,7 @@ const moveRetries = 5
 func (c *moveCmd) Help() string {
 	return `The application is copied with its endpoints, secrets and settings. The old server then refuses its new messages, finishes its pending deliveries and keeps its history. On the new server, ordered endpoints and those with a refresh token are paused until the old one has drained them.
 
-Nothing is deleted. The old server goes on as before until the copy is whole; what is missing is listed, and the exit status is 1. The file of --secrets is that of "harepost import svix". To continue a move, run it again.`
+Nothing is deleted. The old server continues as before until the copy is whole; what is missing is listed, and the exit status is 1. --secrets takes the same file as "harepost import svix". To continue a move, run it again.`
 }
 
 // Validate checks the flags that do not go together.
