@@ -21,7 +21,8 @@ type child struct {
 	pipe    *os.File
 	out     *bufio.Reader // of pipe
 	exited  chan struct{}
-	bytes   int64 // its size
+	bytes   int64         // its size
+	margin  time.Duration // see hardDeadline
 	buf     []byte
 	idle    *time.Timer // guarded by class.mu
 
@@ -63,7 +64,7 @@ func (p *Pool) startChild(bytes int64, lowPriority bool) (*child, error) {
 		release()
 		return nil, errors.Join(fmt.Errorf("start a process for scripts: %w", err), out.Close())
 	}
-	c := &child{process: cmd.Process, in: in, pipe: out, out: bufio.NewReaderSize(out, 16<<10), exited: make(chan struct{}), bytes: bytes}
+	c := &child{process: cmd.Process, in: in, pipe: out, out: bufio.NewReaderSize(out, 16<<10), exited: make(chan struct{}), bytes: bytes, margin: p.margin}
 	go func() {
 		defer close(c.exited)
 		err := cmd.Wait() // a job notices the closed pipe
@@ -87,7 +88,7 @@ func (c *child) hasExited() bool {
 // run runs calls in order, and passes each to done with its reply or its error. It reports false if
 // the child must be stopped.
 func (c *child) run(calls []*call, done func(*call)) (usable bool) {
-	allowed := hardDeadline
+	allowed := c.margin
 	for _, one := range calls {
 		allowed += one.limits.Time
 	}

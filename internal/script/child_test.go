@@ -14,7 +14,7 @@ func TestOnlyTheCallThatEndsAChildIsBlamed(t *testing.T) {
 		string(first): {nil, errCrashed, errNotRun},
 		string((&Reply{Status: Killed}).Append(first)): {nil, nil, errNotRun},
 	} {
-		c := &child{in: io.Discard, out: bufio.NewReader(bytes.NewBufferString(replies))}
+		c := &child{in: io.Discard, margin: hardDeadline, out: bufio.NewReader(bytes.NewBufferString(replies))}
 		var got []error
 		usable := c.run([]*call{{job: &Job{}}, {job: &Job{}}, {job: &Job{}}}, func(ended *call) { got = append(got, ended.err) })
 		if usable || !slices.Equal(got, want) {

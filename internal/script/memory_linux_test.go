@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"github.com/harepost/harepost/internal/memory"
 )
@@ -27,6 +28,7 @@ func newRealPool(t *testing.T, limitMiB int) (p *Pool, setLimit func(mebibytes i
 	}
 	setLimit(limitMiB)
 	p = NewPool(Options{Program: "/proc/self/exe", Children: 1, Memory: budget, Logger: slog.New(slog.DiscardHandler)})
+	p.margin = 5 * time.Minute // beside other tests, a child of low priority gets little of the processor
 	t.Cleanup(func() {
 		p.Close()
 		if reserved := budget.Division().ReservedBytes; reserved != 0 {

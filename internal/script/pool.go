@@ -31,6 +31,7 @@ import (
 type Pool struct {
 	opts                Options
 	proven, trial, slow class
+	margin              time.Duration // hardDeadline, except in tests
 
 	plan     atomic.Pointer[Plan] // written under mu
 	lost     atomic.Uint64
@@ -78,7 +79,7 @@ type Options struct {
 // NewPool returns a pool without any child yet.
 func NewPool(o Options) *Pool {
 	o.Memory = cmp.Or(o.Memory, memory.Unlimited)
-	p := &Pool{opts: o, lossLogs: rate.Sometimes{Interval: time.Minute}}
+	p := &Pool{opts: o, margin: hardDeadline, lossLogs: rate.Sometimes{Interval: time.Minute}}
 	p.plan.Store(new(Plan))
 	for _, c := range p.classes() {
 		c.waiting = make(map[uint64][]*call)
