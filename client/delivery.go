@@ -98,6 +98,10 @@ type Attempt struct {
 	Target string `json:"target,omitempty"` // where it went, if not to the delivery's Target
 	Manual bool   `json:"manual,omitempty"` // a resend or a recovery of a message asked for it
 
+	// What was withheld from a message's request, or did not work as its script meant it. It is nil
+	// without any, and a pointer like ResponseHeaders.
+	Warnings *[]string `json:"warnings,omitempty"`
+
 	// The response body of a failed attempt. Use Response to decode it.
 	ResponseBody          string `json:"response_body,omitempty"`
 	ResponseBodyEncoding  string `json:"response_body_encoding,omitempty"`

@@ -52,6 +52,9 @@ type Attempt struct {
 
 	Revision int // of the delivery when the attempt began; see [Amended]
 
+	// Warnings say what was withheld from the request, or did not work as its script meant it.
+	Warnings []string
+
 	// The deliveries that report this attempt, or zero.
 	CallbackID, FailureCallbackID ID
 }
@@ -81,8 +84,8 @@ func AppendAttempt(dst []byte, a *Attempt) []byte {
 	b = wire.AppendBool(b, a.BodyTruncated)
 	b = wire.AppendBytes(b, a.ResponseBody)
 	// Each release ignores the fields after those that it knows.
-	flags, reported := a.flags(), !a.CallbackID.IsZero() || !a.FailureCallbackID.IsZero()
-	hasURL := a.URL != "" || reported
+	flags, hasIDs := a.flags(), !a.CallbackID.IsZero() || !a.FailureCallbackID.IsZero() || len(a.Warnings) > 0
+	hasURL := a.URL != "" || hasIDs
 	if len(a.ResponseHeaders) > 0 || flags != 0 || hasURL {
 		b = wire.AppendBytes(b, a.ResponseHeaders)
 	}
@@ -95,8 +98,11 @@ func AppendAttempt(dst []byte, a *Attempt) []byte {
 	if hasURL {
 		b = wire.AppendString(b, a.URL)
 	}
-	if reported {
+	if hasIDs {
 		b = append(append(b, a.CallbackID[:]...), a.FailureCallbackID[:]...)
+	}
+	if len(a.Warnings) > 0 {
+		b = wire.AppendString(b, strings.Join(a.Warnings, "\n"))
 	}
 	return wire.AppendBytes(dst, b)
 }
@@ -178,6 +184,9 @@ func ReadAttempt(r *wire.Reader) Attempt {
 	if len(in.Rest()) > 0 {
 		copy(a.CallbackID[:], in.Fixed(len(ID{})))
 		copy(a.FailureCallbackID[:], in.Fixed(len(ID{})))
+	}
+	if len(in.Rest()) > 0 {
+		a.Warnings = strings.Split(in.String(), "\n")
 	}
 	if in.Err() != nil || a.Number == 0 || a.Outcome < OutcomeDelivered || a.Outcome > OutcomeRejected {
 		r.Fail()

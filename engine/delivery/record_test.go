@@ -150,7 +150,7 @@ func TestAttemptKeepsItsConnectionAndIsReadByLastRelease(t *testing.T) {
 		a.Number, a.Outcome = 1, OutcomeDelivered
 		b := AppendAttempt(nil, &a)
 		r, old := wire.NewReader(b), wire.NewReader(b)
-		if got := ReadAttempt(&r); r.Err() != nil || got.Timing != a.Timing || got.Manual != a.Manual || got.URL != a.URL {
+		if got := ReadAttempt(&r); r.Err() != nil || got.Timing != a.Timing || got.Manual != a.Manual || got.URL != a.URL || !slices.Equal(got.Warnings, a.Warnings) {
 			t.Errorf("read %+v, %v; want %+v", got, r.Err(), a)
 		}
 		if n, _ := readAttemptOfLastRelease(&old); n != 1 || old.Err() != nil {
@@ -164,6 +164,7 @@ func TestAttemptKeepsItsConnectionAndIsReadByLastRelease(t *testing.T) {
 	f(Attempt{Timing: Timing{Resumed: true}}, 2)
 	f(Attempt{Timing: Timing{Resent: true}}, 2)
 	f(Attempt{URL: "u"}, 4)
+	f(Attempt{Warnings: []string{"a", "b"}}, 3+2*len(ID{})+4)
 	f(Attempt{Timing: Timing{Resumed: true, Resent: true}, Manual: true, URL: "u"}, 4)
 }
 

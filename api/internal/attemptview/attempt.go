@@ -37,6 +37,7 @@ type Attempt struct {
 
 	Target    string        `json:"target,omitzero"` // if it is not the delivery's
 	Manual    bool          `json:"manual,omitzero"`
+	Warnings  []string      `json:"warnings,omitzero"`
 	Body      *string       `json:"response_body,omitzero"`
 	Encoding  string        `json:"response_body_encoding,omitzero"`
 	Truncated *bool         `json:"response_body_truncated,omitzero"`
@@ -50,7 +51,7 @@ func Show(to *web.Caller, a *engine.Attempt, target string) Attempt {
 		Number: a.Number, Outcome: a.Outcome.String(), HTTPStatus: jsonenc.OrNull(a.HTTPStatus),
 		Latency: a.Latency.Milliseconds(), Error: jsonenc.OrNull(a.Error), CreatedAt: a.CreatedAt,
 		StartedAt: jsonenc.TimeOrNull(a.StartedAt), NextAttemptAt: jsonenc.TimeOrNull(a.NextAttemptAt),
-		RemoteIP: jsonenc.OrNull(a.RemoteIP), Manual: a.Manual,
+		RemoteIP: jsonenc.OrNull(a.RemoteIP), Manual: a.Manual, Warnings: a.Warnings,
 	}
 	t, ms := &a.Timing, jsonenc.Millis
 	v.Timing.DNS, v.Timing.Connect, v.Timing.TLS, v.Timing.FirstByte = ms(t.DNS), ms(t.Connect), ms(t.TLS), ms(t.FirstByte)

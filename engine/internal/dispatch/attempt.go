@@ -42,9 +42,10 @@ type attempter struct {
 	ended   scheduler.Ended // feedback for the scheduler
 
 	// Set by prepare.
-	refusal *refusal
-	script  transformed
-	token   *tokens.Token
+	refusal  *refusal
+	script   transformed
+	token    *tokens.Token
+	warnings []string
 
 	span *tracing.Span // nil unless the attempt is sampled
 
@@ -178,7 +179,7 @@ func (w *attempter) forget() {
 	w.releasePayload()
 	rec, req := &w.record, &w.request
 	w.found, w.route, w.result = state.Stored{}, route{}, transport.Result{}
-	w.refusal, w.script, w.token, w.span = nil, transformed{}, nil, nil
+	w.refusal, w.script, w.token, w.warnings, w.span = nil, transformed{}, nil, nil, nil
 	*rec = delivery.Record{
 		Headers: emptied(rec.Headers), Labels: emptied(rec.Labels),
 		Message: delivery.MessagePart{Channels: emptied(rec.Message.Channels), Tags: emptied(rec.Message.Tags)},

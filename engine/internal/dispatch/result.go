@@ -53,6 +53,9 @@ func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, statu
 	if status == delivery.Retrying {
 		c.NextDue = made.NextAttemptAt.UnixMilli()
 	}
+	if len(w.warnings) > 0 && !w.opts.Space.IsShort() {
+		made.Warnings = w.warnings
+	}
 	if w.route.app != nil {
 		c.URL, c.Response = w.ownURL(), w.splitResponse(made)
 	}

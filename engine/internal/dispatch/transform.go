@@ -62,6 +62,7 @@ func (w *attempter) transform() error {
 	began := time.Now()
 	out, err := w.opts.Scripts.Apply(w.dispatcher.stopTimer, &in)
 	w.script.took = time.Since(began) - out.Queued // or a lack of CPU would make the URL look slow, and prevent the throttle
+	w.warnings = out.Warnings
 	failure, isOwn := errors.AsType[*script.Failure](err)
 	switch {
 	case errors.Is(err, script.ErrBusy):

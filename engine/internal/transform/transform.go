@@ -30,6 +30,8 @@ const (
 	maxHeaders      = 64
 	maxHeadersBytes = 16 << 10
 	maxURLChars     = 8 << 10
+
+	maxWarnings, maxWarningBytes = 3, 300 // every attempt stores them
 )
 
 // A Transformer runs scripts. It is safe for concurrent use.
@@ -85,7 +87,8 @@ func (t *Transformer) Apply(stop <-chan struct{}, in *Input) (out Output, err er
 	if err != nil {
 		return out, &script.Failure{Reason: "the message's transformationsParams are not valid JSON"}
 	}
-	if out.Result, err = t.Pool.Run(stop, &job); err == nil && !out.Cancel {
+	out.Result, err = t.Pool.Run(stop, &job)
+	if out.limitWarnings(); err == nil && !out.Cancel {
 		if message := cmp.Or(out.setMethod(), t.setTarget(&out, in), checkHeaders(out.Headers)); message != "" {
 			err = &script.Failure{Reason: "the transformation returned an invalid request", Message: message, Logs: out.Logs}
 		}
@@ -110,6 +113,14 @@ func maskVariables(err error, variables map[string]string) {
 		if len(value) >= minSecretBytes {
 			failure.Message = strings.ReplaceAll(failure.Message, value, weburl.Masked)
 		}
+	}
+}
+
+// limitWarnings makes a few short lines of the warnings from a script's process, which is not trusted.
+func (out *Output) limitWarnings() {
+	out.Warnings = out.Warnings[:min(len(out.Warnings), maxWarnings)]
+	for i, text := range out.Warnings {
+		out.Warnings[i] = strings.Join(strings.Fields(strings.ToValidUTF8(text[:min(len(text), maxWarningBytes)], "")), " ")
 	}
 }
 

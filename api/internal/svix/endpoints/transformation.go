@@ -132,12 +132,13 @@ func simulateTransformation(c *rest.Call, e *fanout.Endpoint) error {
 		out.UserInfo = weburl.Masked
 	}
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
-		URL     string            `json:"url"`
-		Method  string            `json:"method"`
-		Payload string            `json:"payload"`
-		Cancel  bool              `json:"cancel"`
-		Headers map[string]string `json:"headers"`
-		Moved   bool              `json:"moved"`
-		Logs    []string          `json:"logs"`
-	}{joinURL(out.Target.URL, out.UserInfo), out.Method, string(out.Body), out.Cancel, out.Headers, out.Moved, out.Logs})
+		URL      string            `json:"url"`
+		Method   string            `json:"method"`
+		Payload  string            `json:"payload"`
+		Cancel   bool              `json:"cancel"`
+		Headers  map[string]string `json:"headers"`
+		Moved    bool              `json:"moved"`
+		Logs     []string          `json:"logs"`
+		Warnings []string          `json:"warnings"`
+	}{joinURL(out.Target.URL, out.UserInfo), out.Method, string(out.Body), out.Cancel, out.Headers, out.Moved, out.Logs, out.Warnings})
 }

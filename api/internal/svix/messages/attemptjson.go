@@ -72,6 +72,7 @@ type recordJSON struct {
 
 	Target    string        `json:"-"`
 	Manual    bool          `json:"-"`
+	Warnings  []string      `json:"warnings,omitzero"`
 	Body      *string       `json:"-"`
 	Encoding  string        `json:"responseEncoding,omitzero"`
 	Truncated *bool         `json:"responseTruncated,omitzero"`

@@ -230,6 +230,11 @@ func printAttempts(w io.Writer, p terminal.Painter, indent string, d client.Deli
 		if a.Target != "" {
 			fmt.Fprintf(w, "%s%s %s\n", indent, p.Dim(fmt.Sprintf("attempt %d went to", a.Attempt)), terminal.Printable(a.Target))
 		}
+		if a.Warnings != nil {
+			for _, text := range *a.Warnings {
+				fmt.Fprintf(w, "%s%s %s\n", indent, p.Dim(fmt.Sprintf("warning of attempt %d:", a.Attempt)), terminal.Printable(text))
+			}
+		}
 		if a.Timing.Resent && !strings.HasPrefix(terminal.ErrorText(a.Error), "connection_refused") {
 			fmt.Fprintf(w, "%s%s\n", indent, p.Dim(fmt.Sprintf("attempt %d was sent twice: the first connection failed before any response", a.Attempt)))
 		}

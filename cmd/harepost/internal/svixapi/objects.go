@@ -124,6 +124,7 @@ type Attempt struct {
 	Truncated bool              `json:"responseTruncated"`
 	Headers   map[string]string `json:"responseHeaders"`
 	Location  string            `json:"location"`
+	Warnings  []string          `json:"warnings"`
 
 	Request *SentRequest `json:"request"` // nil unless a transformation has changed it
 }

@@ -67,8 +67,11 @@ func (f attemptFlags) listing(api apiFlags, path string, filter url.Values, colu
 	return l
 }
 
-// printFailure prints the response of a failed attempt, as "deliveries get" does for a send.
+// printFailure prints an attempt's warnings and its response to a failure, as "deliveries get" does.
 func printFailure(sh *terminal.Shell, a svixapi.Attempt) {
+	for _, text := range a.Warnings {
+		fmt.Fprintf(sh.Out, "%s %s\n", terminal.PainterFor(sh.Out).Dim(fmt.Sprintf("warning of attempt %d:", a.Number)), terminal.Printable(text))
+	}
 	if len(a.Headers) > 0 || a.Truncated && a.Status == "fail" {
 		responseOf(&a).Print(sh.Out, terminal.PainterFor(sh.Out), terminal.ShortBodyBytes)
 	}
@@ -104,6 +107,9 @@ func (f apiFlags) printAttempt(sh *terminal.Shell, a svixapi.Attempt) {
 		terminal.PrintField(sh, "error", cmp.Or(a.Error, a.Response))
 	}
 	f.printAdvice(sh, a.Error, a.EndpointID, a.MessageID)
+	for _, text := range a.Warnings {
+		terminal.PrintField(sh, "warning", text)
+	}
 	terminal.PrintField(sh, "latency", latencyText(&a))
 	terminal.PrintField(sh, "connection", connectionText(&a))
 	if !a.NextAttempt.IsZero() {

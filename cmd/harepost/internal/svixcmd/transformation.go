@@ -122,7 +122,7 @@ type transformationTryCmd struct {
 
 // Help returns the text that kong shows below the usage line.
 func (c *transformationTryCmd) Help() string {
-	return `What the script passes to console.log goes to the standard error. If the script fails, the exit status is 4.`
+	return `What the script passes to console.log goes to the standard error, as do warnings. If the script fails, the exit status is 4.`
 }
 
 // A simulation is the request that a script would cause.
@@ -130,7 +130,7 @@ type simulation struct {
 	URL, Method, Payload string
 	Cancel, Moved        bool
 	Headers              map[string]string
-	Logs                 []string
+	Logs, Warnings       []string
 }
 
 // Run prints the request.
@@ -154,6 +154,9 @@ func (c *transformationTryCmd) Run(sh *terminal.Shell) error {
 func printSimulation(sh *terminal.Shell, s simulation) {
 	for _, line := range s.Logs {
 		fmt.Fprintln(sh.Err, "log:", terminal.Printable(line))
+	}
+	for _, text := range s.Warnings {
+		fmt.Fprintln(sh.Err, "warning:", terminal.Printable(text))
 	}
 	if s.Cancel {
 		fmt.Fprintln(sh.Out, "the script cancels the request")

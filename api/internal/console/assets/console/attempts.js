@@ -19,6 +19,7 @@ export function deliveryTimeline(request, attempts) {
     at: attempt.started_at ?? attempt.created_at,
     request: requestPane({ ...request, target: attempt.target ?? request.target }),
     error: attempt.error,
+    warnings: attempt.warnings,
     status: attempt.http_status,
     headers: attempt.response_headers,
     body: response(attempt),

@@ -90,6 +90,7 @@ export function messageTimeline(message, attempts, openID) {
     at: attempt.startedAt ?? attempt.timestamp,
     request: requestPane(message, attempt),
     error: errorOf(attempt),
+    warnings: attempt.warnings,
     status: attempt.responseStatusCode,
     headers: attempt.responseHeaders,
     body: response(attempt),

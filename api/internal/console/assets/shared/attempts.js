@@ -5,7 +5,7 @@ import { remedies, resultName, splitError } from "./causes.js";
 import { h } from "./dom.js";
 import { time } from "./time.js";
 import { timingView } from "./timing.js";
-import { badge, codeBlock } from "./widgets.js";
+import { badge, codeBlock, notice } from "./widgets.js";
 
 /**
  * @typedef {import("./dom.js").Child} Child
@@ -21,6 +21,7 @@ import { badge, codeBlock } from "./widgets.js";
  * @property {string} at
  * @property {Child} request
  * @property {string | null} error Its cause, a colon and a message.
+ * @property {string[]} [warnings]
  * @property {number | null} status The response's status.
  * @property {Record<string, string>} [headers] The response's headers.
  * @property {Child} body What to show below them.
@@ -57,6 +58,12 @@ export function responseBody(text, encoding, truncated) {
 export const pane = (title, ...children) =>
   h("div", { class: "stack tight" }, h("h3", {}, title), children);
 
+/**
+ * Shows the server's warnings about an attempt or a preview.
+ * @param {string[] | null} [warnings]
+ */
+export const warningNotices = (warnings) => warnings?.map((text) => notice("warn", `${text.charAt(0).toUpperCase()}${text.slice(1)}.`));
+
 /** @param {Attempt} attempt */
 const wasSent = ({ sent, error }) => sent && !remedies[splitError(error).cause];
 
@@ -92,8 +99,10 @@ export function timeline(attempts) {
         h("summary", {},
           h("strong", {}, `Attempt${number ? ` ${number}` : ""}${manual ? ", manual" : ""}`), " ",
           badge(tone, attempt.canceled ? "Canceled" : resultName(splitError(attempt.error).cause, attempt.status)), " ",
+          attempt.warnings && [badge("warn", "Warning"), " "],
           time(attempt.at)),
         h("div", { class: "stack" },
+          warningNotices(attempt.warnings),
           h("div", { class: "columns" }, attempt.request, responsePane(attempt)),
           wasSent(attempt) && timing && pane("Timing", timingView(timing, attempt.latency, attempt.address)))));
   }));

@@ -1,6 +1,6 @@
 // Shows what a script has made of a message in a preview.
 
-import { headBlock, pane } from "../../shared/attempts.js";
+import { headBlock, pane, warningNotices } from "../../shared/attempts.js";
 import { bodyView, readBody } from "../../shared/body.js";
 import { h } from "../../shared/dom.js";
 import { button, codeBlock, notice } from "../../shared/widgets.js";
@@ -14,6 +14,7 @@ import { button, codeBlock, notice } from "../../shared/widgets.js";
  * @property {boolean} cancel
  * @property {boolean} moved
  * @property {string[] | null} logs
+ * @property {string[]} [warnings]
  */
 
 /** The end of the server's message about an exception. */
@@ -23,8 +24,9 @@ const linePattern = / \(line (\d+)\)$/m;
 const logsPane = (text) => text && pane("Logs", codeBlock("Logs", text));
 
 /** @param {Preview} preview */
-export function previewView({ method, url, headers, payload, cancel, moved, logs }) {
+export function previewView({ method, url, headers, payload, cancel, moved, logs, warnings }) {
   return [
+    warningNotices(warnings),
     cancel ? notice("info", h("strong", {}, "The script cancels this message."), " Nothing would be sent.") : pane("Request",
       headBlock("Request headers", `${method} ${url}`, headers ?? {}),
       moved
