@@ -11,6 +11,8 @@ import (
 const (
 	// CustomerBodyBytes is the largest body of a customer, who sends no payloads.
 	CustomerBodyBytes = 128 << 10
+	// CustomerCodeBytes replaces it for a body with a script, in which JSON may take 12 bytes for a character.
+	CustomerCodeBytes = 7 * CustomerBodyBytes
 	// appBodyBytes is an application's share of the body budget.
 	appBodyBytes = 8 * CustomerBodyBytes
 	// customerBodyWait precedes a customer's second and last try to reserve a body. A refusal closes
@@ -28,7 +30,7 @@ type bodyBudget struct {
 }
 
 func (b *bodyBudget) init(o *Config) {
-	b.held = newLedger(o.BodyBytes, o.AccountBodyBytes, appBodyBytes, CustomerBodyBytes)
+	b.held = newLedger(o.BodyBytes, o.AccountBodyBytes, appBodyBytes, CustomerCodeBytes)
 }
 
 // reserve reserves n bytes for a payer and reports whether they were available.

@@ -124,6 +124,8 @@ func (a *API) bodyLimit(r *web.Resource, h *fasthttp.RequestHeader, payer conns.
 	switch {
 	case err != nil && !a.env.IsFollower():
 		return web.BodyLimit{}, err
+	case caller.Kind == web.PortalToken && r.Flags&rest.TakesCode != 0:
+		return web.BodyLimit{Payer: payer, MaxBytes: min(conns.CustomerCodeBytes, maxBytes)}, nil
 	case caller.Kind == web.PortalToken:
 		return web.BodyLimit{Payer: payer, MaxBytes: min(conns.CustomerBodyBytes, maxBytes)}, nil
 	case r.Routes[0].Flags&rest.LargeBody != 0 && a.env.BatchBytes > maxBytes:

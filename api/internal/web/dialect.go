@@ -79,7 +79,7 @@ type Access uint8
 const Public Access = 0
 
 // Flags change how the server treats a route.
-type Flags uint8
+type Flags uint16
 
 const (
 	// Local routes are never forwarded to the leader.

@@ -32,11 +32,12 @@ func handlingRoutes(one string) []rest.Route {
 	simulate := func(path string, access rest.Access, scope web.Scope, h func(*rest.Call, *fanout.Endpoint) error) rest.Route {
 		return rest.Route{Method: "POST", Path: one + path + "/simulate", Access: access, Scope: scope, Handler: withEndpoint(h), Flags: rest.OwnIdempotency}
 	}
+	withCode := func(r rest.Route) rest.Route { r.Flags |= rest.TakesCode; return r }
 	return []rest.Route{
 		get("/filter", getFilter), change("PUT", "/filter", rest.ManageEndpoint, putFilter), remove("/filter", rest.ManageEndpoint, deleteFilter),
 		simulate("/filter", rest.ViewBase, web.Read, simulateFilter),
-		get("/transformation", getTransformation), change("PATCH", "/transformation", rest.ManageTransformations, patchTransformation),
-		simulate("/transformation", rest.ManageTransformations, web.Full, simulateTransformation),
+		get("/transformation", getTransformation), withCode(change("PATCH", "/transformation", rest.ManageTransformations, patchTransformation)),
+		withCode(simulate("/transformation", rest.ManageTransformations, web.Full, simulateTransformation)),
 		get("/oauth", getSetting(showOAuth)), get("/oauth-config", getSettingState(showOAuth)),
 		change("PUT", "/oauth", rest.ManageEndpoint, putOAuth), remove("/oauth", rest.ManageEndpoint, deleteOAuth),
 		get("/ca", getCA), change("PUT", "/ca", rest.ManageEndpoint, putCA),

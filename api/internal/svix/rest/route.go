@@ -28,6 +28,8 @@ const (
 	LargeBody
 	// DryRun means that the route only reads if the parameter dry_run is true.
 	DryRun
+	// TakesCode allows a customer a body with the longest script.
+	TakesCode
 
 	LargeResponse = web.LargeResponse
 )
