@@ -28,6 +28,7 @@ func (e *Engine) newBoard() *condition.Board {
 	})
 	// The node.
 	b.Register("node", condition.Node, e.reportNode)
+	b.Register("scripts", condition.Node, e.attempts.Scripts.Pool.Report)
 	b.Register("lineage", condition.Portals, e.descent.Report)
 
 	// Destinations, queues and schedules.

@@ -85,6 +85,8 @@ var (
 		"If this server replaces the original, the operator makes sure that the original is stopped, and activates this one."})
 	MemoryShort = declare(Kind{"memory_short", Warning, OperatorOnly, true, "server", "Short of memory",
 		"Raise the memory limit or --memory-budget-bytes."})
+	ScriptsUnconfined = declare(Kind{"scripts_unconfined", Warning, OperatorOnly, true, "server", "Scripts not confined",
+		"Run the server on Linux for amd64 or arm64, in a container or unit that allows the calls seccomp, prctl and prlimit64; or start it with --script-processes 0."})
 	ServerCertificate = declare(Kind{"server_certificate_expiring", Warning, OperatorOnly, true, "expiry", "Server certificate expires",
 		"Renew the certificate, and reload the server."})
 )

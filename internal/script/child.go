@@ -26,7 +26,8 @@ type child struct {
 	buf     []byte
 	idle    *time.Timer // guarded by class.mu
 
-	dismissed atomic.Bool // its end is expected
+	hasReported bool        // its barriers
+	dismissed   atomic.Bool // its end is expected
 }
 
 // hardDeadline is added to a job's time for the moment at which the server kills a child. A child

@@ -4,6 +4,7 @@
 package script
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -18,7 +19,7 @@ import (
 )
 
 // newRealPool returns a pool of real children in a cgroup with that limit, and a way to change it.
-func newRealPool(t *testing.T, limitMiB int) (p *Pool, setLimit func(mebibytes int)) {
+func newRealPool(t testing.TB, limitMiB int) (p *Pool, setLimit func(mebibytes int)) {
 	before := debug.SetMemoryLimit(-1)
 	root := fstest.MapFS{"proc/self/cgroup": {Data: []byte("0::/")}, "proc/self/mountinfo": {Data: []byte("1 1 0:1 / /c rw - cgroup2 none rw")}}
 	budget := memory.NewBudget(memory.Options{Cgroup: memory.FindCgroup(root)})
@@ -62,7 +63,7 @@ func TestScriptsThatHoardMemoryNeitherOutgrowTheirChildNorFail(t *testing.T) {
 	pids := map[int]bool{}
 	for i := range 30 {
 		job := jobOf(fmt.Sprint(i), `globalThis.kept = [0, 0, 0].map(() => new Uint8Array(1e6).fill(1))`, "{}")
-		r, err := p.runIn(&p.proven, nil, &call{job: job, limits: Limits{baseTime, quickMemory, true}})
+		r, err := p.runIn(&p.proven, nil, &call{job: job, limits: Limits{time.Minute, quickMemory, true}})
 		if err != nil || r.Status != Unchanged {
 			t.Fatalf("script %d: status %d, %v", i, r.Status, err)
 		}
@@ -72,26 +73,57 @@ func TestScriptsThatHoardMemoryNeitherOutgrowTheirChildNorFail(t *testing.T) {
 			t.Fatalf("after %d scripts the child has %d bytes", i, used)
 		}
 	}
-	if len(pids) < 2 || len(pids) > 6 || p.Lost() != 0 {
+	if len(pids) != 1 || p.Lost() != 0 {
 		t.Errorf("the scripts took %d children, of which %d were lost", len(pids), p.Lost())
 	}
 }
 
-func TestChildKeepsAllInterpretersOfOrdinaryScripts(t *testing.T) {
-	p, _ := newRealPool(t, 1024)
-	var first *child
-	for i := range 100 {
-		job := jobOf(fmt.Sprint(i), `w.payload = {total: (1200).toLocaleString()}`, "{}")
-		_, err := p.runIn(&p.proven, nil, &call{job: job, limits: Limits{baseTime, quickMemory, true}})
-		if err != nil {
-			t.Fatal(err)
+func TestChildWithoutSpaceForAJobIsReplaced(t *testing.T) {
+	p, _ := newRealPool(t, 512)
+	pids := map[int]bool{}
+	for range 2 {
+		job := jobOf("a", `w.payload = new Uint8Array(2e7).length`, "{}")
+		if r, err := p.runIn(&p.slow, nil, &call{job: job, limits: Limits{Time: time.Minute, MemoryBytes: baseMemory}}); err != nil || r.Status != Returned {
+			t.Fatalf("status %d, %v", r.Status, err)
 		}
-		if i == 0 {
-			first = p.proven.idle[0]
-		}
+		pids[p.slow.idle[0].process.Pid] = true
 	}
-	if p.proven.idle[0] != first {
-		t.Error("the child was replaced")
+	if len(pids) != 2 || p.Lost() != 0 {
+		t.Errorf("the jobs took %d children, of which %d were lost", len(pids), p.Lost())
+	}
+}
+
+// A replaced child would have to compile every script again.
+func TestChildLastsWithAllTheCodeThatItKeeps(t *testing.T) {
+	p, _ := newRealPool(t, 1024)
+	var noise strings.Builder
+	for noise.Len() < 40_000 {
+		noise.WriteString(rand.Text())
+	}
+	pids := map[int]bool{}
+	for i := range 250 {
+		statements := []string{`w.payload = (1200).toLocaleString()`, `w.payload = new Uint8Array(2e6).length`}[i%2]
+		job := jobOf(fmt.Sprint(i), fmt.Sprintf("%s /* %d %s */", statements, i, &noise), `"`+noise.String()+`"`)
+		if r, err := p.runIn(&p.proven, nil, &call{job: job, limits: Limits{time.Minute, quickMemory, true}}); err != nil || r.Status != Returned {
+			t.Fatalf("script %d: status %d, %v", i, r.Status, err)
+		}
+		pids[p.proven.idle[0].process.Pid] = true
+	}
+	if len(pids) != 1 {
+		t.Errorf("the scripts took %d children", len(pids))
+	}
+}
+
+func TestLargestPayloadOfUnusualNumbersKeepsItsDigits(t *testing.T) {
+	p, _ := newRealPool(t, 1024)
+	payload := []byte("[")
+	for i := 0; len(payload) < MaxPayloadBytes-100; i++ {
+		payload = fmt.Appendf(payload, "%d,%d.10,", 1234567890123456789+i, i)
+	}
+	limits := Limits{Time: time.Minute, MemoryBytes: memoryFor(len(payload))}
+	r, err := p.runIn(&p.slow, nil, &call{job: jobOf("a", `w.payload.pop()`, string(payload)+"0]"), limits: limits})
+	if err != nil || string(r.Body) != string(payload[:len(payload)-1])+"]" || p.Lost() != 0 {
+		t.Errorf("%d bytes, %v; %d children were lost", len(r.Body), err, p.Lost())
 	}
 }
 

@@ -10,7 +10,7 @@ const (
 	// besideInterpreterBytes covers the copies of a job and its result, and the stack.
 	besideInterpreterBytes = 16 << 20
 
-	// A quick child has 24 MiB for the interpreters that it keeps, of about 300 KiB each.
+	// A quick child has 24 MiB for its interpreters, compiled scripts and garbage.
 	quickChildBytes = 64 << 20
 )
 

@@ -22,7 +22,7 @@ import (
 //
 // Its children form three classes, so that a script cannot delay well-behaved ones:
 //
-//	proven  scripts whose last job was quick; they keep their interpreters, and run in batches
+//	proven  scripts whose last job was quick; they keep their compiled code, and run in batches
 //	trial   new scripts and previews
 //	slow    large payloads, and scripts that have overrun lately; at a lower priority
 //
@@ -36,6 +36,8 @@ type Pool struct {
 	plan     atomic.Pointer[Plan] // written under mu
 	lost     atomic.Uint64
 	lossLogs rate.Sometimes
+
+	confinement confinement
 
 	mu      sync.Mutex
 	scripts *simplelru.LRU[string, standing]  // by Job.Key
@@ -224,6 +226,9 @@ func (p *Pool) runWith(c *class, taken *child, own *call) *child {
 		calls = c.batch(own)
 	}
 	usable := taken.run(calls, func(ended *call) {
+		if ended.err == nil && ended.reply.Status < Full {
+			p.confinement.note(taken, ended.reply.Unconfined)
+		}
 		if ended != own {
 			close(ended.turn)
 		}

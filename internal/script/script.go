@@ -11,6 +11,7 @@
 package script
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"time"
@@ -21,8 +22,8 @@ const (
 	MinCodeChars      = 10
 	MaxCodeChars      = 51_200
 	MaxVariablesBytes = 16 << 10 // as JSON
-	MaxParamsBytes    = 16 << 10
-	MaxPayloadBytes   = 4 << 20 // before and after the script
+	MaxParamsBytes    = 64 << 10 // an attempt holds them without a claim on memory
+	MaxPayloadBytes   = 4 << 20  // before and after the script
 
 	baseTime, timePerMiB      = 100 * time.Millisecond, time.Second // of the processor
 	baseMemory, memoryPerByte = 32 << 20, 32
@@ -38,8 +39,8 @@ type Script struct {
 
 // A Job is one call of a script's handler.
 type Job struct {
-	// Owner names the customer, for fair turns. Key names the endpoint, whose jobs may share an
-	// interpreter. A job without a Key gets a new one, and its calls of console.log are kept.
+	// Owner names the customer, for fair turns. Key names the endpoint, whose jobs share a
+	// standing. A job without a Key is a preview, and its calls of console.log are kept.
 	Owner uint64
 	Key   string
 
@@ -52,6 +53,20 @@ type Job struct {
 }
 
 func (j *Job) bytes() int { return len(j.Code) + len(j.Webhook) + len(j.Payload) }
+
+// FitParams returns the transformationsParams to store and to give to scripts. Those above
+// MaxParamsBytes become a note, which fails only a script that reads them. They are never refused,
+// because a sender cannot know whether a customer has enabled a script.
+func FitParams(params []byte) []byte {
+	if len(params) <= MaxParamsBytes {
+		return params
+	}
+	note := "{"
+	if raw := `{"rawPayload":true,`; bytes.HasPrefix(params, []byte(raw)) {
+		note = raw
+	}
+	return fmt.Appendf(nil, `%s"\u0000dropped":"the message's transformationsParams have %d bytes; a script can read at most %d"}`, note, len(params), MaxParamsBytes)
+}
 
 // A Result is what a handler has returned.
 type Result struct {

@@ -11,7 +11,7 @@ import (
 // The arguments of a child are WorkerCommand, its size in bytes, and optionally LowPriority. The number
 // in WorkerCommand changes with the frames.
 const (
-	WorkerCommand = "script-worker-2"
+	WorkerCommand = "script-worker-3"
 	LowPriority   = "low-priority"
 )
 
@@ -22,7 +22,7 @@ const ExitAnnounced = 3
 type Limits struct {
 	Time        time.Duration
 	MemoryBytes int
-	Reuse       bool // the interpreter may be kept for the job's Key
+	Reuse       bool // the compiled code may be kept
 }
 
 // maxFrameBytes bounds what a child can make the server read.
@@ -110,15 +110,16 @@ func ReadBatch(r io.Reader) (batch []Task, err error) {
 
 // A Reply is a child's response to a job.
 type Reply struct {
-	Status Status
-	Used   time.Duration // of the processor
-	Head   []byte        // a Result as JSON
-	Body   []byte        // the new payload, or the exception
+	Status     Status
+	Unconfined Barriers      // those that the child lacks
+	Used       time.Duration // of the processor
+	Head       []byte        // a Result as JSON
+	Body       []byte        // the new payload, or the exception
 }
 
 // Append appends the reply's frame.
 func (r *Reply) Append(buf []byte) []byte {
-	return appendFrame(buf, binary.BigEndian.AppendUint32([]byte{byte(r.Status)}, uint32(r.Used.Microseconds())), r.Head, r.Body)
+	return appendFrame(buf, binary.BigEndian.AppendUint32([]byte{byte(r.Status), byte(r.Unconfined)}, uint32(r.Used.Microseconds())), r.Head, r.Body)
 }
 
 func readReply(from io.Reader) (r Reply, err error) {
@@ -126,9 +127,10 @@ func readReply(from io.Reader) (r Reply, err error) {
 	if err := readFrame(from, &numbers, &r.Head, &r.Body); err != nil {
 		return r, err
 	}
-	if len(numbers) != 1+4 || Status(numbers[0]) > Killed {
+	if len(numbers) != 1+1+4 || Status(numbers[0]) > Killed {
 		return r, errFrame
 	}
-	r.Status, r.Used = Status(numbers[0]), time.Duration(binary.BigEndian.Uint32(numbers[1:]))*time.Microsecond
+	r.Status, r.Unconfined = Status(numbers[0]), Barriers(numbers[1])&AllBarriers
+	r.Used = time.Duration(binary.BigEndian.Uint32(numbers[2:])) * time.Microsecond
 	return r, nil
 }

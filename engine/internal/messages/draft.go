@@ -54,7 +54,7 @@ func (d *draft) checkSame(first *fanout.Message) error {
 		what = "has no payload left to compare"
 	case first.App == d.app && first.EventType == m.EventType && first.EventID == m.EventID && bytes.Equal(first.Payload, m.Payload) &&
 		slices.Equal(first.Channels, m.Channels) && slices.Equal(first.Tags, m.Tags) && first.ContentType == m.ContentType &&
-		(first.ScriptParams == nil || bytes.Equal(first.ScriptParams, m.ScriptParams)): // large ones are not stored
+		(first.ScriptParams == nil || bytes.Equal(first.ScriptParams, script.FitParams(m.ScriptParams))): // 0.3.0 has not stored large ones
 		return nil
 	}
 	return fmt.Errorf("key %w: it belongs to %s, which %s; give each message its own key, or none", fanout.ErrConflict, fanout.MessagePrefix.Format(first.ID), what)
@@ -114,9 +114,9 @@ func (s *Service) encode(d *draft) ([]byte, error) {
 	m, id := &d.message, s.opts.Intake.NextID(s.core.Now())
 	m.ID, m.App, m.ExpiresAt = fanout.IDOf(id), d.app, id.Time().Add(cmp.Or(d.retention, defaultRetention))
 	views := s.core.State().Protocol() >= protocol.Views
-	params, err := d.scriptParams(views)
-	if err != nil {
-		return nil, err
+	var params []byte
+	if views { // until then no endpoint has a script
+		params = script.FitParams(m.ScriptParams)
 	}
 	payload, err := s.vault.SealPayload(d.account, id, m.Payload, params)
 	if err != nil {
@@ -151,19 +151,6 @@ func (s *Service) encode(d *draft) ([]byte, error) {
 	const usualHeadBytes = 256
 	size := usualHeadBytes + len(list.buf) + binary.MaxVarintLen16*len(list.records) + len(payload)
 	return command.AppendMessage(make([]byte, 0, size), &c), nil
-}
-
-// scriptParams returns the parameters to store. Those above the limit are refused only if a script is
-// about to need them, because earlier releases accept any.
-func (d *draft) scriptParams(views bool) ([]byte, error) {
-	params := d.message.ScriptParams
-	switch {
-	case views && len(params) <= script.MaxParamsBytes:
-		return params, nil
-	case slices.ContainsFunc(d.endpoints, (*fanout.Endpoint).Transforms):
-		return nil, &fanout.FieldError{Field: "transformationsParams", Reason: fmt.Sprintf("has %d bytes without rawPayload; the limit for an endpoint with a transformation is %d", len(params), script.MaxParamsBytes)}
-	}
-	return nil, nil
 }
 
 // recordOf returns the fields that all deliveries of a message share. The label lets lists of

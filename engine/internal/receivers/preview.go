@@ -34,7 +34,7 @@ func (s *Service) TryFilter(f *filter.Filter, m *fanout.Message) string {
 // TryScript runs a script on a message, and sends nothing. It has the errors of [script.Pool.Run].
 func (s *Service) TryScript(ctx context.Context, a account.ID, ep *fanout.Endpoint, code *script.Script, m *fanout.Message) (transform.Output, error) {
 	return s.opts.Scripts.Apply(ctx.Done(), &transform.Input{
-		Account: a, Endpoint: ep, Script: code, Preview: true, EventType: m.EventType, Payload: m.Payload, Params: m.ScriptParams,
+		Account: a, Endpoint: ep, Script: code, Preview: true, EventType: m.EventType, Payload: m.Payload, Params: script.FitParams(m.ScriptParams),
 	})
 }
 

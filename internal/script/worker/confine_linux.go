@@ -4,6 +4,7 @@ package worker
 
 import (
 	"cmp"
+	"errors"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -13,6 +14,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/harepost/harepost/internal/script"
 )
 
 // lowNice gives a slow script a sixth of another thread's share. At the lowest priority, large payloads
@@ -21,9 +24,12 @@ const lowNice = 8
 
 // confine lets the process grow by growthBytes, and gives up all system calls that computing does not
 // need. Each step is a further barrier behind the interpreter, so a kernel or container that refuses
-// one is no error. spareBytes returns what is left of the growth.
-func confine(growthBytes int64, lowPriority bool) (spareBytes func() int64) {
-	spareBytes = limitGrowth(growthBytes)
+// one stops no script, and the server reports it. spareBytes returns what is left of the growth.
+func confine(growthBytes int64, lowPriority bool) (spareBytes func() int64, missing script.Barriers) {
+	spareBytes, err := limitGrowth(growthBytes)
+	if err != nil {
+		missing |= script.MemoryLimit
+	}
 	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0) // the kernel must not choose the server
 	if lowPriority {
 		threads, _ := os.ReadDir("/proc/self/task") // a policy belongs to a thread, and new ones inherit it
@@ -34,14 +40,27 @@ func confine(growthBytes int64, lowPriority bool) (spareBytes func() int64) {
 	}
 	_ = unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{})
 	_ = unix.Setrlimit(unix.RLIMIT_FSIZE, &unix.Rlimit{})
+	if !filterSystemCalls() {
+		missing |= script.CallFilter
+	}
+	return spareBytes, missing
+}
+
+// filterSystemCalls reports whether all threads have got the filter.
+func filterSystemCalls() bool {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	if unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == nil {
-		filter := systemCallFilter()
-		program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
-		_, _, _ = unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_TSYNC, uintptr(unsafe.Pointer(&program)))
+	if unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != nil {
+		return false
 	}
-	return spareBytes
+	filter := systemCallFilter()
+	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
+	failedThread, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_TSYNC, uintptr(unsafe.Pointer(&program)))
+	if errno != 0 || failedThread != 0 {
+		return false
+	}
+	_, err := unix.Getcwd(make([]byte, 1)) // a sandbox may accept a filter without applying it
+	return errors.Is(err, unix.ENOSYS)
 }
 
 // Mapped memory that a process hardly touches, and that therefore does not count towards its size.
@@ -51,15 +70,18 @@ const (
 )
 
 // limitGrowth makes the kernel refuse writable memory beyond bytes more than the process has now.
-func limitGrowth(bytes int64) (spareBytes func() int64) {
+func limitGrowth(bytes int64) (spareBytes func() int64, err error) {
 	statm, _ := unix.Open("/proc/self/statm", unix.O_RDONLY, 0) // stays open, because the filter forbids opening
 	end := cmp.Or(mappedBytes(statm), startMappedBytes) + bytes
 	limit := uint64(end)
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "CGO_ENABLED", Value: "1"}) {
 		limit += cgoMappedBytes
 	}
-	_ = unix.Setrlimit(unix.RLIMIT_DATA, &unix.Rlimit{Cur: limit, Max: limit})
-	return func() int64 { return end - mappedBytes(statm) }
+	var inherited unix.Rlimit
+	if unix.Getrlimit(unix.RLIMIT_DATA, &inherited) == nil {
+		limit = min(limit, inherited.Max) // which cannot be raised
+	}
+	return func() int64 { return end - mappedBytes(statm) }, unix.Setrlimit(unix.RLIMIT_DATA, &unix.Rlimit{Cur: limit, Max: limit})
 }
 
 // mappedBytes returns the memory that counts towards RLIMIT_DATA, or 0 if it is unknown.

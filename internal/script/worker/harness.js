@@ -12,86 +12,196 @@
  */
 
 /**
- * Returns the function that runs a job. Its result has three parts, divided by line feeds: a kind
- * (json, raw, same or threw), the request as JSON, and the body or the exception. For an async
- * handler it returns nothing, and a second call without arguments collects the result.
+ * Returns the function that runs a job. Its result has three parts, divided by line feeds: a kind, the
+ * request as JSON, and the body or the exception. For an async handler it returns nothing, and a
+ * second call without arguments collects the result. The kinds are:
+ *
+ *   same   the script has not touched the payload
+ *   read   it has returned the payload that it got, perhaps with changes
+ *   json   it has returned another payload
+ *   raw    it has set rawPayload
+ *   threw  it has failed
+ *
+ * The variables need no reset, because each job gets a restored heap.
  * @param {Record<string, unknown>} global
  */
 function harness(global) { // eslint-disable-line no-unused-vars -- the worker appends the call
-  const { parse, stringify } = JSON;
+  const { parse, stringify, rawJSON } = /** @type {JSON & {rawJSON: (text: string) => unknown}} */ (JSON);
+  const { is, defineProperty } = Object;
   /** @type {string[] | undefined} */
   let logs;
   /** @type {string | undefined} */
   let outcome;
+  /** @type {unknown} the payload that the script gets */
+  let given;
+  /** @type {string | undefined} why the payload is a stand-in */
+  let notJSON;
+  /** @type {unknown} what the script gets as transformationsParams.rawPayload */
+  let givenRaw;
+  let isTouched = false;
+
+  /** @param {unknown} value */
+  const show = (value) => {
+    if (typeof value !== 'object' || value instanceof Error) return String(value);
+    try {
+      return String(stringify(value, (_, v) => (typeof v === 'bigint' ? `${v}n` : v)));
+    } catch {
+      return '[an object that is not JSON]';
+    }
+  };
 
   /** @param {unknown[]} values */
   const log = (...values) => {
     if (logs && logs.length < 50) {
-      logs.push(values.map((v) => (typeof v === 'object' ? stringify(v) : String(v))).join(' ').slice(0, 500).toWellFormed());
+      const wasTouched = isTouched; // only a preview logs, and it must end like an attempt
+      logs.push(values.map(show).join(' ').slice(0, 500).toWellFormed());
+      isTouched = wasTouched;
     }
   };
   global.console = { log, info: log, debug: log, warn: log, error: log };
+  Math.random = /** @type {() => number} */ (global.random);
+  delete global.random;
   global.harness = undefined;
 
   /** @param {unknown} thrown */
   const fail = (thrown) => {
-    const isPlain = typeof thrown === 'object' && !(thrown instanceof Error);
-    const stack = thrown instanceof Error ? `\n${thrown.stack}` : '';
-    outcome = `threw\n${stringify({ logs })}\n${isPlain ? stringify(thrown) : String(thrown)}${stack}`;
+    outcome = `threw\n${stringify({ logs })}\n${show(thrown)}${thrown instanceof Error ? `\n${thrown.stack}` : ''}`;
+  };
+
+  /** Notes every look into the {} that stands in for a payload which is not JSON. */
+  const watcher = Object.fromEntries(
+    /** @type {const} */ (['get', 'set', 'has', 'ownKeys', 'getOwnPropertyDescriptor', 'defineProperty', 'deleteProperty']).map((name) => {
+      const perform = /** @type {(...args: unknown[]) => unknown} */ (Reflect[name]);
+      return [name, (/** @type {unknown[]} */ ...args) => {
+        isTouched = true;
+        return perform(...args);
+      }];
+    }),
+  );
+
+  /**
+   * Gives a webhook its payload.
+   * @param {Webhook} webhook
+   * @param {string} source
+   */
+  const givePayload = (webhook, source) => {
+    try {
+      given = parse(source);
+    } catch (error) {
+      if (!(error instanceof Error)) throw error;
+      notJSON = error.message === 'stack overflow' ? 'is nested too deeply' : 'is not JSON';
+      webhook.payload = given = new Proxy({}, watcher);
+      return;
+    }
+    let payload = given;
+    defineProperty(webhook, 'payload', {
+      configurable: true,
+      enumerable: true,
+      get() {
+        isTouched = true;
+        return payload;
+      },
+      set(value) {
+        if (this === webhook) payload = value;
+        else defineProperty(this, 'payload', { value, writable: true, configurable: true, enumerable: true });
+      },
+    });
   };
 
   /**
-   * @param {Webhook | undefined} webhook
-   * @param {string | undefined} standIn the payload that a message without JSON was given
+   * Returns parameters that have only rawPayload, and throw for any other field. See FitParams.
+   * @param {Webhook['transformationsParams']} params
    */
-  const finish = (webhook, standIn) => {
-    if (typeof webhook !== 'object' || webhook === null) {
-      throw `handler returned ${String(webhook)}: end it with "return webhook"`;
+  const refuseReads = (params) => {
+    const refuse = () => {
+      throw new RangeError(String(params['\0dropped']));
+    };
+    return new Proxy(params, { get: (_, name) => (name === 'rawPayload' ? params.rawPayload : refuse()), has: refuse, ownKeys: refuse });
+  };
+
+  /**
+   * Keeps the numbers that stringify would turn into 0 or null, so that the worker finds them.
+   * @param {string} _
+   * @param {unknown} v
+   */
+  const keepExotic = (_, v) => {
+    if (v === Infinity || v === -Infinity) return rawJSON(v > 0 ? '1e999' : '-1e999');
+    return is(v, -0) ? rawJSON('-0') : v;
+  };
+
+  /**
+   * Returns the kind of a result, and its body.
+   * @param {Webhook} webhook
+   * @param {Webhook['transformationsParams']} params
+   * @param {boolean} hasExotic
+   */
+  const bodyOf = (webhook, params, hasExotic) => {
+    const wasTouched = isTouched;
+    const { payload, rawPayload } = webhook;
+    if (typeof rawPayload === 'string') return ['raw', rawPayload];
+    if (rawPayload !== undefined && rawPayload !== null) throw `rawPayload must be a string, not of the type ${typeof rawPayload}`;
+    const isGiven = is(payload, given);
+    if (isGiven && typeof givenRaw === 'string' && (params.rawPayload !== givenRaw || (webhook.transformationsParams ?? params).rawPayload !== givenRaw)) {
+      throw 'a change of transformationsParams.rawPayload is not sent: set webhook.rawPayload instead';
     }
-    const { method, url, payload, rawPayload, cancel } = webhook;
-    /** @type {Record<string, string>} */
-    const headers = {};
-    for (const [name, value] of Object.entries(webhook.headers ?? {})) {
-      if (value !== undefined && value !== null) headers[name] = String(value);
+    if (isGiven && !wasTouched) return ['same', ''];
+    let json;
+    try {
+      json = stringify(payload, hasExotic ? keepExotic : undefined);
+    } catch (error) {
+      const message = error instanceof TypeError ? error.message : '';
+      if (message.endsWith('serialize a BigInt')) throw 'the returned payload has a BigInt, which JSON lacks: convert it with String(), or with JSON.rawJSON() for a number';
+      throw message === 'circular reference' ? 'the returned payload contains itself, so it cannot be written as JSON' : error;
     }
-    const head = stringify({ method: String(method ?? ''), url: String(url ?? ''), headers, cancel: Boolean(cancel), logs });
-    const json = cancel || typeof rawPayload === 'string' ? '' : stringify(payload);
     if (json === undefined) throw 'the returned webhook has no payload';
-    if (cancel || json === standIn) outcome = `same\n${head}\n`;
-    else outcome = json ? `json\n${head}\n${json}` : `raw\n${head}\n${rawPayload}`;
+    if (isGiven && notJSON && json === '{}') {
+      throw `the script uses the fields of a payload that ${notJSON}: read transformationsParams.rawPayload, and set webhook.rawPayload or webhook.payload to what may be sent`;
+    }
+    return [isGiven && !notJSON ? 'read' : 'json', json];
   };
 
   /**
    * @param {() => ((webhook: Webhook) => Webhook | Promise<Webhook>) | undefined} [module]
    * @param {string} [head] the webhook without its payload, or empty to check only the code
    * @param {string} [text] the payload
+   * @param {string} [source] the text to parse instead, unless it is empty
    * @param {boolean} [keepsLogs]
+   * @param {boolean} [hasExotic] see keepExotic
    */
-  return (module, head = '', text = '', keepsLogs = false) => {
+  return (module, head = '', text = '', source = '', keepsLogs = false, hasExotic = false) => {
     if (!module) {
       if (outcome === undefined) fail('the promise of handler never settled');
       return outcome;
     }
-    logs = keepsLogs ? [] : undefined;
-    outcome = undefined;
+    if (keepsLogs) logs = [];
     try {
       const handler = module();
       if (!handler) throw 'the code must define a function named handler';
       if (!head) return 'same\n{}\n';
       /** @type {Webhook} */
       const webhook = parse(head);
-      /** @type {string | undefined} */
-      let standIn;
-      try {
-        webhook.payload = parse(text);
-      } catch (error) {
-        if (!(error instanceof SyntaxError)) throw error;
-        webhook.payload = parse(standIn = '{}');
-      }
-      if (standIn || webhook.transformationsParams.rawPayload === true) webhook.transformationsParams.rawPayload = text;
+      const params = webhook.transformationsParams;
+      givePayload(webhook, source || text);
+      if (notJSON || params.rawPayload === true) params.rawPayload = givenRaw = text;
+      if (params['\0dropped']) webhook.transformationsParams = refuseReads(params);
+
+      /** @param {Webhook | undefined} returned */
+      const finish = (returned) => {
+        if (typeof returned !== 'object' || returned === null) {
+          throw `handler returned ${String(returned)}: end it with "return webhook"`;
+        }
+        const { method, url, cancel } = returned;
+        /** @type {Record<string, string>} */
+        const headers = {};
+        for (const [name, value] of Object.entries(returned.headers ?? {})) {
+          if (value !== undefined && value !== null) headers[name] = String(value);
+        }
+        const [kind, body] = cancel ? ['same', ''] : bodyOf(returned, params, hasExotic);
+        outcome = `${kind}\n${stringify({ method: String(method ?? ''), url: String(url ?? ''), headers, cancel: Boolean(cancel), logs })}\n${body}`;
+      };
       const result = handler(webhook);
-      if (result instanceof Promise) result.then((settled) => finish(settled, standIn)).catch(fail);
-      else finish(result, standIn);
+      if (result instanceof Promise) result.then(finish).catch(fail);
+      else finish(result);
     } catch (error) {
       fail(error);
     }

@@ -5,10 +5,12 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"regexp"
+	"strconv"
 	"strings"
 
-	"github.com/go-json-experiment/json/jsontext"
+	"modernc.org/libquickjs"
 	"modernc.org/quickjs"
 	"modernc.org/quickjs/intl"
 
@@ -18,57 +20,78 @@ import (
 //go:embed harness.js
 var harness string
 
-// An interpreter runs the script of one endpoint.
-type interpreter struct {
-	vm   *quickjs.VM
-	code string
+// extras says which optional globals a script gets. Each makes a heap larger, and so slower to restore.
+type extras struct{ intl bool }
 
-	loaded bool
-	call   quickjs.Value // see harness.js
-	module quickjs.Value // a function that evaluates the code, and returns its handler
+func extrasOf(code string) extras {
+	return extras{intl: strings.Contains(code, "Intl") || strings.Contains(code, "toLocale")}
 }
 
-func newInterpreter(code string, memoryBytes int) (*interpreter, error) {
-	vm, err := quickjs.NewVM()
-	if err != nil {
+// install adds the globals to a new interpreter. What they keep in Go outlasts a job.
+func (e extras) install(vm *quickjs.VM) error {
+	if !e.intl {
+		return nil
+	}
+	return intl.Register(vm, intl.TimeZone("UTC"))
+}
+
+// An interpreter runs all scripts with the same extras. Its heap must be restored after each job.
+type interpreter struct {
+	vm   *quickjs.VM
+	heap heap
+	call quickjs.Value // see harness.js
+}
+
+// firstCollectionBytes is above the size of a new heap, or each job would begin with a collection.
+const firstCollectionBytes = 3 << 19
+
+func newInterpreter(e extras) (_ *interpreter, err error) {
+	in := new(interpreter)
+	if in.heap.adopt(func() { in.vm, err = quickjs.NewVM() }); err != nil {
 		return nil, err
 	}
-	in := &interpreter{vm: vm, code: code}
-	if strings.Contains(code, "Intl") || strings.Contains(code, "toLocale") { // it doubles the cost of a new interpreter
-		err = intl.Register(vm, intl.TimeZone("UTC"))
+	// Only the script has line numbers, so no exception names a line of the server's JavaScript.
+	libquickjs.XJS_SetStripInfo(in.heap.tls, in.heap.runtime, libquickjs.MJS_STRIP_DEBUG)
+	// The state of QuickJS's own generator is in the heap, so every job would get the same numbers.
+	if err := errors.Join(in.vm.RegisterHostFunc("random", func([]any) (any, error) { return rand.Float64(), nil }), e.install(in.vm)); err != nil {
+		return nil, err
 	}
-	if err == nil {
-		in.call, err = vm.EvalValue(harness+"\nharness(globalThis)", quickjs.EvalGlobal)
+	if in.call, err = in.vm.EvalValue(harness+"\nharness(globalThis)", quickjs.EvalGlobal); err != nil {
+		return nil, err
 	}
-	if err != nil {
-		return nil, errors.Join(err, vm.Close())
-	}
-	vm.SetMemoryLimit(uintptr(memoryBytes))
+	libquickjs.XJS_SetStripInfo(in.heap.tls, in.heap.runtime, 0)
+	in.vm.SetGCThreshold(firstCollectionBytes)
+	in.heap.save()
 	return in, nil
 }
 
-func (in *interpreter) close() {
-	if in.call.Free(); in.loaded {
-		in.module.Free()
+// load returns a function that evaluates the code and returns its handler. It compiles the code into p
+// unless p has it. The code begins in the first line, which keeps its line numbers.
+func (in *interpreter) load(code string, p *program) (module quickjs.Value, err error) {
+	if p.bytecode == nil {
+		if p.bytecode, err = in.vm.Compile("(function () {"+code+"\n;return typeof handler === 'function' ? handler : undefined })", quickjs.EvalGlobal); err != nil {
+			return module, err
+		}
 	}
-	_ = in.vm.Close() // it only frees memory
+	return in.vm.EvalBytecodeValue(p.bytecode)
 }
 
-// load compiles the code as the body of a function, so that each job gets new top-level variables.
-// The code begins in the first line, which keeps its line numbers.
-func (in *interpreter) load() (err error) {
-	if !in.loaded {
-		in.module, err = in.vm.EvalValue("(function () {"+in.code+"\n;return typeof handler === 'function' ? handler : undefined })", quickjs.EvalGlobal)
-		in.loaded = err == nil
+func (in *interpreter) run(job *script.Task, p *program) script.Reply {
+	in.vm.SetMemoryLimit(uintptr(job.MemoryBytes))
+	module, err := in.load(job.Code, p)
+	if err != nil {
+		return failed(err, job.Code)
 	}
-	return err
-}
-
-func (in *interpreter) run(job *script.Job) script.Reply {
-	if err := in.load(); err != nil {
-		return failed(err)
+	original := bytes.TrimPrefix(job.Payload, []byte("\ufeff"))
+	n := readNumbers(job.Code, job.Webhook, original)
+	webhook, source := n.forScript(job.Webhook), n.forScript(original)
+	if webhook == nil {
+		webhook = job.Webhook
 	}
-	result, err := in.call.Call(quickjs.UndefinedValue, in.module, string(job.Webhook), string(job.Payload), job.Key == "")
+	if source == nil && len(original) < len(job.Payload) {
+		source = original
+	}
+	result, err := in.call.Call(quickjs.UndefinedValue, module, string(webhook), string(job.Payload), string(source), job.Key == "", n.hasExotic)
 	if err == nil {
 		_, err = in.vm.ExecutePendingJobs()
 	}
@@ -76,7 +99,7 @@ func (in *interpreter) run(job *script.Job) script.Reply {
 		result, err = in.call.Call(quickjs.UndefinedValue)
 	}
 	if err != nil {
-		return failed(err)
+		return failed(err, job.Code)
 	}
 	text, _ := result.(string)
 	kind, text, _ := strings.Cut(text, "\n")
@@ -85,13 +108,24 @@ func (in *interpreter) run(job *script.Job) script.Reply {
 	case len(head) > maxHeadBytes:
 		return threw("the URL and the headers have more than %d bytes", maxHeadBytes)
 	case kind == "threw":
-		return script.Reply{Status: statusOf(body), Head: []byte(head), Body: []byte(withLine(body))}
+		r := exception(body, job.Code)
+		r.Head = []byte(head)
+		return r
 	case len(body) > script.MaxPayloadBytes:
-		return threw("the new payload has %d bytes; the limit is %d", len(body), script.MaxPayloadBytes)
+		return tooLarge(len(body))
 	}
-	r := script.Reply{Status: script.Returned, Head: []byte(head), Body: []byte(body)}
-	if kind == "same" || kind == "json" && isSameJSON(r.Body, job.Payload) {
+	texts := n.texts()
+	r := script.Reply{Status: script.Returned, Head: appendText(nil, []byte(head), texts)}
+	if kind == "raw" {
+		r.Body = appendText(nil, []byte(body), texts)
+	} else if kind != "same" {
+		r.Body = n.restore([]byte(body), texts)
+	}
+	switch {
+	case kind == "same", kind == "read" && fingerprint(r.Body) == fingerprint(original), kind == "json" && bytes.Equal(r.Body, job.Payload):
 		r.Status, r.Body = script.Unchanged, nil
+	case len(r.Body) > script.MaxPayloadBytes:
+		return tooLarge(len(r.Body))
 	}
 	return r
 }
@@ -102,24 +136,16 @@ func threw(format string, args ...any) script.Reply {
 	return script.Reply{Status: script.Threw, Body: fmt.Appendf(nil, format, args...)}
 }
 
-// failed converts an exception that the harness could not catch.
-func failed(err error) script.Reply {
-	text := err.Error()
-	if thrown, ok := errors.AsType[*quickjs.Error](err); ok && thrown.Name != "" {
-		text = thrown.Name + ": " + thrown.Message + "\n" + thrown.Stack
-	}
-	return script.Reply{Status: statusOf(text), Body: []byte(withLine(text))}
+func tooLarge(bytes int) script.Reply {
+	return threw("the new payload has %d bytes; the limit is %d", bytes, script.MaxPayloadBytes)
 }
 
-// statusOf classifies an exception. Without memory for an error, QuickJS throws null.
-func statusOf(exception string) script.Status {
-	switch first, _, _ := strings.Cut(exception, "\n"); first {
-	case "InternalError: out of memory", "null":
-		return script.OutOfMemory
-	case "InternalError: stack overflow":
-		return script.OutOfStack
+// failed converts an exception that the harness could not catch.
+func failed(err error, code string) script.Reply {
+	if thrown, ok := errors.AsType[*quickjs.Error](err); ok && thrown.Name != "" {
+		return exception(thrown.Name+": "+thrown.Message+"\n"+thrown.Stack, code)
 	}
-	return script.Threw
+	return exception(err.Error(), code)
 }
 
 var (
@@ -127,19 +153,17 @@ var (
 	lineOfFrame = regexp.MustCompile(`<eval>:(\d+)`)
 )
 
-// withLine replaces an exception's stack with the line in which it was thrown.
-func withLine(exception string) string {
-	exception = exception[:min(len(exception), 4<<10)]
-	message := strings.TrimSpace(stackFrame.ReplaceAllString(exception, ""))
-	if m := lineOfFrame.FindStringSubmatch(exception); m != nil {
-		return message + " (line " + m[1] + ")"
+// exception returns the reply for an exception, whose stack it replaces with the line that threw it.
+func exception(text, code string) script.Reply {
+	if strings.HasPrefix(text, "InternalError: stack overflow\n") {
+		return script.Reply{Status: script.OutOfStack}
 	}
-	return message
-}
-
-// isSameJSON reports whether two texts are the same value for JavaScript. The original is then sent,
-// because a round trip changes integers above 2^53.
-func isSameJSON(result, original []byte) bool {
-	a, b := jsontext.Value(bytes.Clone(result)), jsontext.Value(bytes.Clone(original))
-	return a.Canonicalize() == nil && b.Canonicalize() == nil && bytes.Equal(a, b)
+	text = text[:min(len(text), 4<<10)]
+	message := strings.TrimSpace(stackFrame.ReplaceAllString(text, ""))
+	m := lineOfFrame.FindStringSubmatch(text)
+	if m == nil {
+		return threw("%s", message)
+	}
+	line, _ := strconv.Atoi(m[1])
+	return threw("%s (line %d)", message, min(line, strings.Count(code, "\n")+1)) // a missing bracket shows only after the code
 }

@@ -1,11 +1,14 @@
 // Package worker is the child process of a script.Pool. It runs one job at a time in QuickJS.
 //
+// Every job begins with the same bytes in its interpreter, whatever ran before; see heap.
+//
 // An interpreter has no functions for files, the network or the environment. The process also gives
 // those up where the system allows it, in case a script breaks out of the interpreter.
 package worker
 
 import (
 	"bufio"
+	"crypto/sha256"
 	"errors"
 	"io"
 	"os"
@@ -17,13 +20,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/hashicorp/golang-lru/v2/simplelru"
-
 	"github.com/harepost/harepost/internal/script"
 )
-
-// keptInterpreters is the number of endpoints whose interpreters a child keeps.
-const keptInterpreters = 64
 
 // Main serves the jobs on standard input until that ends, and returns the exit status.
 func Main(args []string) int {
@@ -34,18 +32,16 @@ func Main(args []string) int {
 	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // the server still needs it while it drains
 	useZoneRules()                                               // while files can be read
 	runtime.GOMAXPROCS(2)                                        // for the script and the watchdog
-	debug.SetGCPercent(400)
 	debug.SetMemoryLimit(size / 2)
 	time.Local = time.UTC
-	spareBytes := confine(size-script.OwnBytes, slices.Contains(args, script.LowPriority))
+	spareBytes, missing := confine(size-script.OwnBytes, slices.Contains(args, script.LowPriority))
 
-	kept, _ := simplelru.NewLRU(keptInterpreters, func(_ string, in *interpreter) { in.close() }) // fails only for a size below 1
-	in, dog := bufio.NewReaderSize(os.Stdin, 64<<10), newWatchdog(os.Stdout)
+	in, w := bufio.NewReaderSize(os.Stdin, 64<<10), newWorker(os.Stdout)
 	// The first job of a process pays for page faults, which no script should be blamed for.
-	serve(&script.Task{
+	w.serve(&script.Task{
 		Job:    script.Job{Code: "function handler(w) { return w }", Webhook: []byte(`{"transformationsParams":{}}`), Payload: []byte("{ }")},
 		Limits: script.Limits{Time: time.Second, MemoryBytes: 4 << 20},
-	}, kept, dog)
+	})
 	var buf []byte
 	for isUsed := false; ; {
 		batch, err := script.ReadBatch(in)
@@ -59,7 +55,8 @@ func Main(args []string) int {
 				return script.ExitAnnounced
 			}
 			isUsed = true
-			reply := serve(&batch[i], kept, dog)
+			reply := w.serve(&batch[i])
+			reply.Unconfined = missing
 			buf = reply.Append(buf[:0])
 			_, err = os.Stdout.Write(buf)
 		}
@@ -69,24 +66,42 @@ func Main(args []string) int {
 	}
 }
 
-func serve(job *script.Task, kept *simplelru.LRU[string, *interpreter], dog *watchdog) script.Reply {
-	in, found := kept.Get(job.Key)
-	if !found || in.code != job.Code {
-		kept.Remove(job.Key)
+// A worker is what a child keeps between jobs.
+type worker struct {
+	interpreters map[extras]*interpreter
+	programs     programs
+	dog          *watchdog
+}
+
+func newWorker(out io.Writer) *worker {
+	return &worker{interpreters: make(map[extras]*interpreter), dog: newWatchdog(out)}
+}
+
+func (w *worker) serve(job *script.Task) script.Reply {
+	key := sha256.Sum256([]byte(job.Code))
+	p, found := w.programs.get(key)
+	if !found {
+		p.extras = extrasOf(job.Code)
+	}
+	in := w.interpreters[p.extras]
+	if in == nil {
 		var err error
-		if in, err = newInterpreter(job.Code, job.MemoryBytes); err != nil {
+		if in, err = newInterpreter(p.extras); err != nil {
 			return script.Reply{Status: script.OutOfMemory}
 		}
-		kept.Add(job.Key, in)
+		w.interpreters[p.extras] = in
 	}
-	dog.watch(in.vm.Interrupt, job.Time)
-	reply := in.run(&job.Job)
-	used, interrupted := dog.release()
-	if reply.Used = used; interrupted {
+	defer in.heap.restore()
+	w.dog.watch(in.vm.Interrupt, job.Time)
+	reply := in.run(job, &p)
+	used, interrupted := w.dog.release()
+	switch reply.Used = used; {
+	case interrupted:
 		reply = script.Reply{Status: script.OutOfTime}
-	}
-	if !job.Reuse || reply.Status > script.Threw {
-		kept.Remove(job.Key)
+	case in.heap.refused: // also if the script has caught the error, and so has skipped a part of its work
+		reply = script.Reply{Status: script.OutOfMemory}
+	case !found && job.Reuse && p.bytecode != nil:
+		w.programs.add(key, p)
 	}
 	return reply
 }

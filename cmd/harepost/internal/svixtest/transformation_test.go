@@ -151,12 +151,58 @@ func TestInvalidScriptIsRefused(t *testing.T) {
 	ep.Read("/transformation").Has(`{"code":null,"enabled":false}`)
 
 	setScript(ep, `delete w.payload.invoice`)
-	app.Post("/msg", `{"eventType":"a","payload":{},"transformationsParams":{"a":%q}}`, strings.Repeat("a", 17_000)).Invalid("body", "transformationsParams")
 	s.restart("--script-processes=0")
 	app.Send("a").AwaitAttempts(1).Only().Has(`{"cause":"script_error"}`).Mentions("--script-processes")
 	ep.Patch("/transformation", `{"enabled":true}`).Fails(400, "transformations_disabled")
 	ep.Patch("/transformation", `{"enabled":false}`).Is(204)
 	r.Got()
+}
+
+func TestMessageIsAcceptedWhateverItsParamsAndTheCustomersScript(t *testing.T) {
+	_, org := serve(t, svixuser.Retries("none"))
+	app, ep, r := svixuser.Subscribe(org, 200)
+	params := func(raw string, bytes int) string {
+		return fmt.Sprintf(`"transformationsParams":{%s"a":%q}`, raw, strings.Repeat("a", bytes))
+	}
+	setScript(ep, `w.payload = w.transformationsParams.a.length`)
+	app.Send("a", params("", 17_000))
+	must.Equal(t, "body", r.Await(1).Body, "17000")
+	const limit = "transformationsParams have 70008 bytes; a script can read at most 65536"
+	app.Send("a", params("", 70_000)).AwaitAttempts(1).Only().Has(`{"cause":"script_error"}`).Mentions(limit)
+	ep.Post("/transformation/simulate", `{"eventType":"a","payload":{},%s}`, params("", 70_000)).Fails(400, "transformation_failed").Mentions(limit)
+
+	setScript(ep, `w.rawPayload = w.transformationsParams.rawPayload + w.payload`)
+	app.Send("a", params(`"rawPayload":"1",`, 70_000))
+	must.Equal(t, "body of a script that reads no other parameter", r.Await(2).Body, "11")
+}
+
+func TestRedactingScriptNeverSendsTheOriginal(t *testing.T) {
+	_, org := serve(t, svixuser.Retries("none"))
+	app, ep, r := svixuser.Subscribe(org, 200)
+	const form = `"transformationsParams":{"rawPayload":"id=1&ssn=2"}`
+	setScript(ep, `w.payload = {id: w.payload.id}`)
+	sendPayload(app, `{}`, form)
+	must.Equal(t, "body for a form", r.Await(1).Body, "{}")
+	setScript(ep, `delete w.payload.ssn`)
+	sendPayload(app, `{}`, form).AwaitAttempts(1).Only().Has(`{"cause":"script_error"}`).Mentions("a payload that is not JSON")
+	sendPayload(app, `{}`, `"transformationsParams":{"rawPayload":"\ufeff{\"id\":1234567890123456789,\"ssn\":2}"}`)
+	must.Equal(t, "body for JSON with a byte order mark", r.Await(2).Body, `{"id":1234567890123456789}`)
+}
+
+func TestLongestScriptIsAcceptedInAnyAlphabet(t *testing.T) {
+	_, org := serve(t)
+	app := org.NewApp()
+	ep := app.NewEndpoint(svixuser.UnusedURL)
+	const start = "function handler(w) { return w } //"
+	variables := fmt.Sprintf(`{"a":"%s"}`, strings.Repeat(`\u0041`, 16_000))
+	for _, char := range []string{"漢", `\u6f22`, "😀", `\ud83d\ude00`} {
+		code := start + strings.Repeat(char, 51_200-len(start))
+		for _, caller := range []svixuser.Resource{ep, ep.As(app.CustomerToken())} {
+			caller.Patch("/transformation", `{"code":"%s","variables":%s}`, code, variables).Is(204)
+			caller.Post("/transformation/simulate", `{"code":"%s","variables":%s,"eventType":"a","payload":{}}`, code, variables).Is(200)
+			caller.Patch("/transformation", `{"code":"%s"}`, code+char).Invalid("body", "code")
+		}
+	}
 }
 
 func TestLargePayloadIsTransformed(t *testing.T) {
@@ -195,7 +241,7 @@ func TestHostileScriptsAreStopped(t *testing.T) {
 	try(`w.payload = ["fetch", "require", "process", "std", "os", "setTimeout", "scriptArgs", "harness"].filter((name) => globalThis[name])`).Has(`{"payload":"[]"}`)
 }
 
-func TestEndpointsShareNoInterpreter(t *testing.T) {
+func TestEndpointsShareNoState(t *testing.T) {
 	_, org := serve(t, "--script-processes=1")
 	const leak = `w.payload = [globalThis.seen, ({}).seen].filter((v) => v && v !== w.url); globalThis.seen = Object.prototype.seen = w.url`
 	app, first, a := svixuser.Subscribe(org, 200)
