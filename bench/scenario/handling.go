@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/harepost/harepost/bench"
 	"github.com/harepost/harepost/bench/internal/load"
@@ -12,10 +13,11 @@ import (
 // closed loop.
 type Handling struct {
 	bench.Options
-	Applications int        `name:"applications" default:"20" range:"1..100000" help:"Applications, each with one endpoint."`
-	Payload      load.Sizes `name:"payload" default:"1KiB" help:"Payload size in bytes, as in bench throughput."`
-	Connections  int        `name:"connections" placeholder:"N" full:"256" quick:"64" range:"1..10000" help:"Connections of the generator."`
-	Profiles     string     `name:"profile-dir" placeholder:"DIR" help:"Run an extra round with scripts and write the server's CPU profile to this directory."`
+	Applications        int        `name:"applications" default:"20" range:"1..100000" help:"Applications, each with one endpoint."`
+	AgainstApplications int        `name:"against-applications" placeholder:"N" range:"0..100000" help:"Also measure scripts at this many applications, and compare the two."`
+	Payload             load.Sizes `name:"payload" default:"1KiB" help:"Payload size in bytes, as in bench throughput."`
+	Connections         int        `name:"connections" placeholder:"N" full:"256" quick:"64" range:"1..10000" help:"Connections of the generator."`
+	Profiles            string     `name:"profile-dir" placeholder:"DIR" help:"Run an extra round with scripts and write the server's CPU profile to this directory."`
 }
 
 // Every message passes the filter. The script keeps the mark in front, where the receiver reads it.
@@ -40,17 +42,21 @@ func (h *Handling) Execute(ctx context.Context, s *bench.Session) error {
 	traffic.describe(s)
 	s.AddSetting("filter", passingFilter)
 	s.AddSetting("script", smallScript)
+	s.AddNote("Each endpoint's script is a different text.")
 	s.AddNote("CPU and memory are the server's own, without its processes for scripts.")
-	plan := func(system, variant string) bench.Plan {
+	plan := func(system, variant string, applications int) bench.Plan {
 		at := report.Load{Axis: "connections", Value: float64(h.Connections), Variant: variant}
-		return withMessages(traffic.plan(&h.Options, system, at, h.Connections), h.Applications)
+		return withMessages(traffic.plan(&h.Options, system, at, h.Connections), applications)
 	}
 	plans := []bench.Plan{
-		withSetting(plan(report.Engine, "script"), (*load.SvixAPI).SetScript, smallScript),
-		withSetting(plan(report.Engine, "filter"), (*load.SvixAPI).SetFilter, passingFilter),
+		withSetting(plan(report.Engine, "script", h.Applications), setOwnScript, smallScript),
+		withSetting(plan(report.Engine, "filter", h.Applications), (*load.SvixAPI).SetFilter, passingFilter),
 	}
 	for _, system := range h.Systems {
-		plans = append(plans, plan(system, "plain"))
+		plans = append(plans, plan(system, "plain", h.Applications))
+	}
+	if h.AgainstApplications > 0 {
+		plans = append(plans, withSetting(plan(report.Engine, fmt.Sprintf("script at %d", h.AgainstApplications), h.AgainstApplications), setOwnScript, smallScript))
 	}
 	if err := s.MeasureCeiling(ctx, plans[0].Generator); err != nil {
 		return err
@@ -62,7 +68,16 @@ func (h *Handling) Execute(ctx context.Context, s *bench.Session) error {
 	for _, p := range plans[:2] {
 		addRatio(s, "delivered/s, "+p.Load.Variant+" against plain", report.Higher, pairedRatios(s.Rounds(p.System, p.Load), plain, metricOf(report.DeliveredRate)))
 	}
+	if h.AgainstApplications > 0 {
+		own, other := s.Rounds(report.Engine, plans[0].Load), s.Rounds(report.Engine, plans[len(plans)-1].Load)
+		addRatio(s, fmt.Sprintf("delivered/s, script at %d against %d", h.Applications, h.AgainstApplications), report.Higher, pairedRatios(own, other, metricOf(report.DeliveredRate)))
+	}
 	return nil
+}
+
+// setOwnScript gives an endpoint code that no other has, so that the server compiles each.
+func setOwnScript(api *load.SvixAPI, ctx context.Context, uid, statements string) error {
+	return api.SetScript(ctx, uid, fmt.Sprintf("const own = %q; %s", uid, statements))
 }
 
 // withSetting returns a plan of withMessages in which set gives each application's endpoint a value.

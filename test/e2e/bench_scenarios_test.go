@@ -59,7 +59,7 @@ func TestBenchScenariosRun(t *testing.T) {
 	check("throughput", 3, "--connections", "4", "--sign", "--idempotency-keys")
 	check("messages", 3, "--connections", "4", "--applications", "10")
 	check("tracing", 2, "--connections", "4")
-	check("handling", 3, "--connections", "4", "--applications", "4")
+	check("handling", 4, "--connections", "4", "--applications", "4", "--against-applications", "2")
 	check("hostile-scripts", 2, "--script", "index-of", "--rate", "50", "--healthy-scripts")
 	check("publish", 2, "--connections", "4", "--accounts", "2", "--hosts", "2")
 	check("batch", 6, "--batch", "10", "--connections", "2", "--single-connections", "4")
