@@ -214,6 +214,37 @@ test("the catalog's filter stands in the URL", async (t) => {
   assert.deepEqual(await page.locator("main td a").allTextContents(), ["invoice.overdue"]);
 });
 
+test("the catalog and its example have the fields behind local references", async (t) => {
+  const text = { type: "string" };
+  const schemaWith = (key) => ({
+    $ref: `#/${key}/Order`,
+    [key]: {
+      Order: {
+        properties: {
+          buyer: { $ref: `#/${key}/Alias` },
+          lines: { type: "array", items: { $ref: `#/${key}/Order/${key}/Line` } },
+          sender: { $ref: `#/${key}/Person/properties/address` },
+        },
+        [key]: { Line: { properties: { sku: text, order: { $ref: "#" } } } },
+      },
+      Alias: { $ref: `#/${key}/Person` },
+      Person: { properties: { address: { properties: { city: text } } } },
+    },
+  });
+  const page = await (await newCustomer(server)).open(t);
+  for (const [name, key] of [["zz.old", "definitions"], ["zz.new", "$defs"]]) {
+    await addType(name, schemaWith(key));
+    await page.goto(`/console/portal/event-types/${name}`);
+    await loaded(page);
+    const fields = ["buyer | object", "  address | object", "    city | string", "lines | array of object", "  sku | string", "  order | object"];
+    assert.deepEqual(await outline(page), [...fields, "sender | object", "  city | string"], key);
+    await page.getByText("(recursive)").click();
+    await page.getByText("buyer", { exact: true }).nth(1).waitFor();
+    const { buyer, lines, sender } = JSON.parse(await field(page, "Example").textContent());
+    assert.deepEqual([buyer.address.city, lines[0].sku, sender.city], ["string", "string", "string"], key);
+  }
+});
+
 test("odd, huge and circular schemas are shown in parts, and nothing is fetched", async (t) => {
   const many = (n, make) => Object.fromEntries(Array.from({ length: n }, (_, i) => make(i)));
   await addType("zz.odd", {
