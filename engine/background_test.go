@@ -114,7 +114,7 @@ func TestUnreadableFilterRefusesItsMessagesUntilItIsMended(t *testing.T) {
 			if refusal, ok := errors.AsType[*fanout.FieldError](err); !ok || !strings.Contains(refusal.Reason, fanout.EndpointPrefix.Format(broken)) {
 				t.Fatalf("a message gets %v", err)
 			}
-			if _, err := messages.Passing(s.e.messages, s.e.state(), s.a, filter.Stored(text), nil); err == nil {
+			if _, err := messages.Passing(s.e.messages, s.e.state(), s.a, new(s.endpoint(broken)), []DeliveryID{{1}}, false); err == nil {
 				t.Error("a replay of missing messages gets no error")
 			}
 			s.changeEndpoint(broken, mend)

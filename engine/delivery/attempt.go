@@ -44,7 +44,7 @@ type Attempt struct {
 	ResponseHeaders []byte
 
 	Manual   bool // a resend or a recovery asked for it
-	Withheld bool // the endpoint's transformation has canceled the request
+	Withheld bool // the endpoint's transformation, or its filter, has canceled the request
 
 	// URL is where the request went. An endpoint's URL can change while its deliveries wait. It is
 	// stored only if it differs from the delivery's first target, and [View] fills it in.

@@ -22,6 +22,10 @@ type MessagePart struct {
 	Pooled    bool // see command.Message
 	Test      bool // a test event or an example; it needs protocol.Views
 
+	// Undecided means that the endpoint's filter must be finished before the first attempt. It needs
+	// protocol.Turns.
+	Undecided bool
+
 	ContentType string // see command.Message
 }
 
@@ -32,6 +36,7 @@ const (
 	messageHasContentType
 	messageHasTags
 	messageTest
+	messageUndecided
 	messageFlagsEnd
 )
 
@@ -65,6 +70,9 @@ func appendMessagePart(dst []byte, m *MessagePart) []byte {
 	if m.Test {
 		flags |= messageTest
 	}
+	if m.Undecided {
+		flags |= messageUndecided
+	}
 	dst = wire.AppendString(append(dst, flags), m.EventType)
 	if len(m.Tags) > 0 {
 		dst = wire.AppendStrings(dst, m.Tags)
@@ -82,7 +90,7 @@ func readMessagePart(r *wire.Reader, m *MessagePart) {
 	copy(m.Endpoint[:], r.Fixed(len(m.Endpoint)))
 	flags := r.Byte()
 	m.Manual, m.Pooled, m.Test = flags&messageManual != 0, flags&messagePooled != 0, flags&messageTest != 0
-	m.EventType = r.String()
+	m.Undecided, m.EventType = flags&messageUndecided != 0, r.String()
 	if flags&messageHasTags != 0 {
 		m.Tags = r.Strings(m.Tags)
 	}

@@ -54,9 +54,13 @@ type SkipReason uint8
 const (
 	SkippedDisabled SkipReason = 1 // the endpoint was disabled
 	SkippedFiltered SkipReason = 2 // the message did not pass its payload filter
+
+	// SkippedUndecided is stored for a filter that was not finished at acceptance. The endpoint has a
+	// delivery, which leaves no attempt if the message does not pass. Lists then show SkippedFiltered.
+	SkippedUndecided SkipReason = 3
 )
 
-var skipReasons = map[SkipReason]string{SkippedDisabled: "disabled", SkippedFiltered: "filter"}
+var skipReasons = map[SkipReason]string{SkippedDisabled: "disabled", SkippedFiltered: "filter", SkippedUndecided: "filter"}
 
 // String returns the API's name for the reason, or "" if there is none.
 func (r SkipReason) String() string { return skipReasons[r] }

@@ -171,6 +171,8 @@ var (
 		"Repair the receiver, enable the endpoint, and recover its messages."})
 	EndpointFiltered = declare(Kind{"endpoint_filtered", Notice, Customer, false, "endpoint", "Filter drops all",
 		"Try the filter on a message that should pass."})
+	FilterNeverMatches = declare(Kind{"filter_never_matches", Warning, Customer, false, "endpoint", "Filter cannot match",
+		"Correct the filter, and then replay the missing messages."})
 	CertificateExpiring = declare(Kind{"certificate_expiring", Warning, Customer, false, "credential_certificate", "Certificate expires",
 		"Replace the certificate."})
 )

@@ -2,7 +2,8 @@
 //
 // A filter mirrors the event, as in Outpost: {"data":{"amount":{"$gte":100}}}. [Parse] checks and
 // compiles it. An [Event] is read lazily and only once, however many filters [Filter.Match] it.
-// Numbers are compared as decimals, never as floats.
+// Numbers are compared as decimals, never as floats. [Try] bounds the work, and [Mistake] finds
+// spellings that parse, but do not mean what they seem to.
 //
 // A Filter is immutable. An Event belongs to one goroutine. The package has no I/O.
 package filter
@@ -176,6 +177,13 @@ func (c *compiler) compile(v *value, path string, depth int) condition {
 
 func (c *compiler) member(name string, v *value, parent string, depth int) condition {
 	if parent == "" && !slices.Contains(eventFields, name) {
+		whole := name
+		if first, _, dotted := strings.Cut(name, "."); dotted && !slices.Contains(eventFields, first) {
+			whole = "data." + name
+		}
+		if spelling := nested(whole); spelling != "" {
+			c.fail("has the name %.60q with a dot, which is no path: write %s", name, spelling)
+		}
 		c.fail(`has the field %.60q, but an event has only id, topic, time, metadata and data: the payload's fields belong under "data"`, name)
 	}
 	if parent == "metadata" && name != "channels" && name != "tags" {

@@ -76,6 +76,7 @@ func TestFieldsOfTheEvent(t *testing.T) {
 func TestParseNamesWhatIsWrong(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"data":`: "not valid JSON", `[]`: "must be an object", `{"topic":"a","topic":"b"}`: "duplicate",
+		`{"a.b":1}`: `write {"data":{"a":{"b":…}}}`, `{"data.a":1}`: `write {"data":{"a":…}}`,
 		`{"metadata":{"channel":"a"}}`: "only channels and tags", `{"amount":1}`: `belong under "data"`, `{"$gt":1}`: "outside of a field", `{"$or":[]}`: "a list of conditions",
 		`{"data":{"a":{"$exists":true}}}`: "did you mean $exist?", `{"data":{"a":{"$gt":true}}}`: "a number or a string for $gt at data.a",
 		`{"data":` + strings.Repeat(`{"a":`, MaxDepth) + `1` + strings.Repeat(`}`, MaxDepth+1): "16 levels",
@@ -98,17 +99,86 @@ func TestPayloadIsDecodedOnceForAllFilters(t *testing.T) {
 	}
 }
 
-func TestFiltersPassOnceTheEventHasUsedItsSteps(t *testing.T) {
-	e := &Event{Data: []byte(`{"v":[` + strings.Repeat("0,", 100_000) + `0]}`)}
-	f := mustParse(t, `{"data":{"v":1}}`)
-	failed := 0
-	for range 1000 {
-		if !f.Match(e) {
-			failed++
+func TestTryDecidesRightlyOrNotAtAll(t *testing.T) {
+	e := &Event{Topic: "a", Data: []byte(`{"v":[` + strings.Repeat("0,", 20_000) + `2]}`)}
+	filters := map[*Filter]bool{
+		mustParse(t, `{"data":{"v":1}}`): false, mustParse(t, `{"$not":{"data":{"v":2}}}`): false,
+		mustParse(t, `{"data":{"v":{"$nin":2}}}`): false, mustParse(t, `{"data":{"v":2}}`): true,
+	}
+	const rounds = 100
+	undecided := 0
+	for range rounds {
+		for f, want := range filters {
+			passes, decided := Try(f, e, 1)
+			if passes != (want && decided) {
+				t.Fatalf("%s passes: %t, and is decided: %t", f, passes, decided)
+			} else if !decided {
+				undecided++
+			}
 		}
 	}
-	if limit := baseSteps + stepsPerByte*len(e.Data); failed < 5 || failed > 20 || e.steps > limit+2000 {
-		t.Errorf("%d filters were decided in %d steps; the limit is %d", failed, e.steps, limit)
+	if limit := baseSteps + stepsPerByte*len(e.Data) + rounds*len(filters)*minSteps; undecided < 350 || undecided > 390 || e.steps > limit {
+		t.Errorf("%d filters are undecided after %d steps; the limit is %d", undecided, e.steps, limit)
+	}
+	if passes, _ := Try(mustParse(t, `{"topic":"a"}`), e, 1); !passes {
+		t.Error("a cheap filter is not decided once the steps are used up")
+	}
+	for f, want := range filters {
+		if f.Match(e) != want {
+			t.Errorf("without a bound, %s passes: %t", f, !want)
+		}
+	}
+}
+
+func TestNestedArraysAreReadOnce(t *testing.T) {
+	e := &Event{Data: []byte(strings.Repeat("[", 5000) + strings.Repeat("0,", 5000) + `[1,2]` + strings.Repeat("]", 5000))}
+	if passes, _ := Try(mustParse(t, `{"data":2}`), e, 1); !passes {
+		t.Errorf("it does not pass within %d steps", e.steps)
+	}
+}
+
+func TestUnreadablePayloadPassesNoConditionOnIt(t *testing.T) {
+	for name, data := range map[string]string{
+		"too deep":  `{"secret":true,"a":` + strings.Repeat("[", 20_000) + strings.Repeat("]", 20_000) + `}`,
+		"malformed": `{"secret":true,"a":NaN}`, "cut": `{"secret":true`, "two lines": "{}\n" + `{"secret":true}`,
+		"gzip": "\x1f\x8b\x08\x00", "UTF-16": "\x00{\x00}",
+	} {
+		for text, want := range map[string]bool{
+			`{"data":{"secret":true}}`: false, `{"$not":{"data":{"secret":true}}}`: false, `{"data":{"$not":{"secret":true}}}`: false,
+			`{"data":{"secret":{"$exist":false}}}`: false, `{"data":{"secret":{"$exist":false},"$exist":false}}`: false,
+			`{"topic":"a"}`: true, `{"$or":[{"data":{"secret":true}},{"topic":"a"}]}`: true, `{"data":{"$exist":false}}`: true,
+		} {
+			path, reason := Why(mustParse(t, text), &Event{Topic: "a", Data: []byte(data)})
+			if (path == "") != want || !want && !strings.Contains(reason, "cannot be read") {
+				t.Errorf("%s: %s fails at %q, because %q", name, text, path, reason)
+			}
+		}
+	}
+	public := mustParse(t, `{"$not":{"data":{"secret":true}}}`)
+	for data, want := range map[string]bool{"\uFEFF" + `{"secret":true}`: false, "\uFEFF{}": true, "[]": true, "a=1": true, "": true} {
+		if public.Match(&Event{Data: []byte(data)}) != want {
+			t.Errorf("%q passes: %t", data, !want)
+		}
+	}
+}
+
+func TestWhyNamesTheTypesThatDiffer(t *testing.T) {
+	const data = `{"text":"5","number":5,"flag":true,"list":["a"],"items":[{"sku":"1"},{"sku":"2"}]}`
+	for condition, want := range map[string]string{
+		`{"text":5}`:                          "data.text is text, and the filter compares it with a number",
+		`{"text":{"$gte":1}}`:                 "data.text is text, and the filter compares it with a number",
+		`{"number":{"$in":["5"]}}`:            "data.number is a number, and the filter compares it with text",
+		`{"number":{"$startsWith":"5"}}`:      "data.number is a number, and the filter compares it with text",
+		`{"flag":"true"}`:                     "data.flag is a boolean, and the filter compares it with text",
+		`{"items":{"sku":2}}`:                 "data.items.sku is text, and the filter compares it with a number",
+		`{"list":1}`:                          "data.list is text, and the filter compares it with a number",
+		`{"text":["5","6"]}`:                  "data.text is text, and the filter compares it with a list: for any of its values use $in",
+		`{"list":{"$in":["a"]}}`:              "data.list is a list, and the filter compares it with text: for a list with any of these values use $or",
+		`{"text":{"$or":[5,"5"]},"number":6}`: "", `{"number":{"$in":[6,"5"]}}`: "", `{"flag":false}`: "", `{"absent":1}`: "", `{"list":"b"}`: "",
+	} {
+		if path, got := Why(mustParse(t, `{"data":`+condition+`}`), &Event{Data: []byte(data)}); got != want || path == "" {
+			t.Errorf("%s fails at %q, because %q; want %q", condition, path, got, want)
+		}
 	}
 }
 
@@ -146,7 +216,7 @@ func FuzzNotIsTheOpposite(f *testing.F) {
 			return
 		}
 		opposite, err := Parse([]byte(`{"$not":` + filter.String() + `}`))
-		if e := (&Event{Data: []byte(data)}); err == nil && filter.Match(e) == opposite.Match(e) && e.take(0) {
+		if e := (&Event{Data: []byte(data)}); err == nil && filter.Match(e) == opposite.Match(e) && (!e.unreadable || filter.Match(e)) {
 			t.Errorf("%s and its opposite agree on %s", text, data)
 		}
 	})

@@ -3,100 +3,146 @@ package filter
 import (
 	"bytes"
 	"cmp"
-	"time"
+	"fmt"
+	"math"
+	"strings"
 
-	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 )
 
-// An Event is what filters test. Its fields must not change after the first Match.
-type Event struct {
-	ID, Topic      string // an empty ID is missing
-	Time           time.Time
-	Channels, Tags []string // under "metadata"
-	Data           []byte   // missing unless it is JSON
-
-	fields map[string]*value
-	data   value
-	steps  int // taken by all filters so far
-}
-
 // One filter can search an array once for each of its conditions, and an event can meet a thousand
-// filters. So all of them together get baseSteps, and stepsPerByte for each byte of Data. A step is
-// one comparison, or bytesPerStep of a search in a string.
+// filters. So all of them together get a share of baseSteps, and stepsPerByte for each byte of Data.
+// Each gets at least minSteps. A step is one comparison, or bytesPerStep of a search in a string.
 const (
 	baseSteps    = 250_000
 	stepsPerByte = 4
+	minSteps     = 256
 	bytesPerStep = 16
 )
 
-// take counts steps, and reports whether the event has had that many left.
-func (e *Event) take(steps int) bool {
-	e.steps += steps
-	return e.steps <= baseSteps+stepsPerByte*len(e.Data)
+// Try is Match with bounded work: all filters of an event together get so many shares of steps. If
+// those do not suffice, the event neither passes nor is decided.
+func Try(f *Filter, e *Event, shares int) (passes, decided bool) {
+	steps := max(shares*(baseSteps+stepsPerByte*len(e.Data))-e.steps, minSteps)
+	m := matcher{event: e, stepsLeft: steps}
+	passes = m.run(f)
+	e.steps += steps - max(m.stepsLeft, 0)
+	return passes && m.stepsLeft >= 0, m.stepsLeft >= 0
 }
 
-// field returns a field of the event, or nil.
-func (e *Event) field(name string) *value {
-	if name == "data" {
-		if e.data.raw == nil {
-			e.data.raw = bytes.TrimSpace(e.Data)
-			if !e.data.isContainer() && !isValid(e.data.raw) {
-				e.data.raw = []byte{}
-			}
-		}
-		if len(e.data.raw) == 0 {
-			return nil
-		}
-		return &e.data
-	}
-	if v, ok := e.fields[name]; ok || name == "id" && e.ID == "" {
-		return v
-	}
-	var content any
-	switch name {
-	case "id":
-		content = e.ID
-	case "topic":
-		content = e.Topic
-	case "time":
-		content = e.Time.UTC().Format(time.RFC3339)
-	default:
-		content = map[string][]string{"channels": e.Channels, "tags": e.Tags}
-	}
-	raw, _ := json.Marshal(content, lenient...) // strings cannot fail
-	if e.fields == nil {
-		e.fields = make(map[string]*value)
-	}
-	e.fields[name] = &value{raw: raw}
-	return e.fields[name]
+// Match reports whether an event passes the filter. Its work grows with the size of the payload
+// times that of the filter.
+func (f *Filter) Match(e *Event) bool {
+	m := matcher{event: e, stepsLeft: math.MaxInt}
+	return m.run(f)
 }
-
-// Match reports whether an event passes the filter. Once the event's steps are used up, every
-// filter passes: a surplus webhook does less harm than a missing one.
-func (f *Filter) Match(e *Event) bool { return f.Explain(e) == "" }
 
 // Explain returns the path of a field whose condition the event fails, or "" if it passes.
 func (f *Filter) Explain(e *Event) (path string) {
-	if f.err != nil {
-		return "$filter"
+	path, _ = Why(f, e)
+	return path
+}
+
+// Why is Explain with a sentence, if the values alone do not show why the event fails.
+func Why(f *Filter, e *Event) (path, reason string) {
+	m := matcher{event: e, stepsLeft: math.MaxInt}
+	switch {
+	case m.run(f):
+		return "", ""
+	case f.err != nil:
+		return "$filter", ""
+	case e.unreadable && m.metPayload:
+		return "data", "the payload cannot be read: it is binary, malformed JSON, or nested too deeply"
 	}
-	m := matcher{event: e}
-	if m.test(&f.root, nil) || !e.take(0) {
+	return cmp.Or(m.failed, "$not"), m.clash.String()
+}
+
+// A clash is a condition that has failed for the type of its value.
+type clash struct {
+	condition   *condition
+	got, wanted jsontext.Kind
+}
+
+var kindNames = map[jsontext.Kind]string{'"': "text", '0': "a number", 't': "a boolean", 'f': "a boolean", '[': "a list", '{': "an object"}
+
+func (c clash) String() string {
+	if c.condition == nil {
 		return ""
 	}
-	return cmp.Or(m.failed, "$not")
+	text := fmt.Sprintf("%.100s is %s, and the filter compares it with %s", c.condition.path, kindNames[c.got], kindNames[c.wanted])
+	switch op := c.condition.op; {
+	case op == opContainsAll:
+		return text + ": for any of its values use $in"
+	case c.got == '[' && (op == opIn || op == opNin):
+		return text + ": for a list with any of these values use $or"
+	}
+	return text
 }
 
 type matcher struct {
-	event  *Event
-	failed string // the path of the last member that has failed on its own account
+	event     *Event
+	stepsLeft int  // below zero, the result means nothing
+	negated   bool // within an odd number of $not
+
+	failed     string // the path of the last member that has failed on its own account
+	clash      clash  // the last one within conditions that have failed
+	metPayload bool
+}
+
+func (m *matcher) run(f *Filter) bool { return f.err == nil && m.test(&f.root, nil) }
+
+// take counts steps, and reports whether that many were left.
+func (m *matcher) take(steps int) bool {
+	m.stepsLeft -= steps
+	return m.stepsLeft >= 0
 }
 
 // test reports whether v meets c. A condition without a path tests the event, and ignores v.
 func (m *matcher) test(c *condition, v *value) bool {
-	if !m.event.take(1) {
+	if !m.take(1) {
 		return false
 	}
+	if m.event.unreadable && c.readsPayload() {
+		m.metPayload = true
+		return m.negated // the result is unknown, so it must not help the event to pass
+	}
+	earlier := m.clash
+	met := m.apply(c, v)
+	if met || c.op == opNot {
+		m.clash = earlier
+	} else if v != nil && (c.op == opLiteral || c.op == opContainsAll || c.op >= opEq) {
+		m.noteClash(c, v.kind())
+	}
+	return met
+}
+
+// readsPayload reports whether c needs the content of the payload itself.
+func (c *condition) readsPayload() bool {
+	if c.op == opMember {
+		return c.path != c.name && strings.HasPrefix(c.path, "data.")
+	}
+	return c.path == "data" && (c.op < opAnd || c.op > opExist)
+}
+
+// noteClash records a comparison that has failed, if that is for the type of its value.
+func (m *matcher) noteClash(c *condition, got jsontext.Kind) {
+	wanted := c.operand.kind()
+	switch hasList := wanted == '[' && c.op >= opIn; {
+	case got == '[' && (c.op == opLiteral || !hasList && (c.op == opIn || c.op == opNin)): // it was searched
+		return
+	case hasList && len(c.operand.items) > 0:
+		for i := range c.operand.items {
+			if wanted = c.operand.items[i].kind(); wanted == got || !m.take(1) {
+				return
+			}
+		}
+	}
+	if got != wanted && got != 'n' && wanted != 'n' && (got != 't' && got != 'f' || wanted != 't' && wanted != 'f') {
+		m.clash = clash{c, got, wanted}
+	}
+}
+
+func (m *matcher) apply(c *condition, v *value) bool {
 	switch kind := v.kind(); c.op {
 	case opMember:
 		return m.testMember(c, v)
@@ -110,8 +156,9 @@ func (m *matcher) test(c *condition, v *value) bool {
 		}
 		return false
 	case opNot:
+		m.negated = !m.negated
 		met := m.test(&c.parts[0], v)
-		m.failed = ""
+		m.negated, m.failed = !m.negated, ""
 		return !met
 	case opExist:
 		return (v != nil) == (c.operand.kind() == 't')
@@ -158,11 +205,10 @@ func (m *matcher) all(conditions []condition, v *value) bool {
 
 // anyElement reports whether v is an array with an element that meets c.
 func (m *matcher) anyElement(c *condition, v *value) bool {
-	// Opening reads the array again, which only nested arrays could repeat without bound.
-	if v.kind() != '[' || !v.decoded && !m.event.take(len(v.raw)/bytesPerStep) {
+	if v.kind() != '[' || !v.decoded && !m.take(len(v.raw)/bytesPerStep) {
 		return false
 	}
-	for i := 0; i < len(v.open()) && m.event.take(0); i++ {
+	for i := 0; i < len(v.open()) && m.take(0); i++ {
 		if m.test(c, &v.items[i]) {
 			return true
 		}
@@ -173,7 +219,7 @@ func (m *matcher) anyElement(c *condition, v *value) bool {
 // compare applies an operator that needs a value. Operands of the wrong type fail it.
 func (m *matcher) compare(c *condition, v *value) bool {
 	operands := c.operand.items
-	if !m.event.take(len(c.operand.raw) / bytesPerStep) {
+	if !m.take(len(c.operand.raw) / bytesPerStep) {
 		return false
 	}
 	switch c.op {
@@ -208,10 +254,10 @@ func (m *matcher) in(v, operand *value) (found, ok bool) {
 	case operand.kind() == '[':
 		ok = !v.isContainer()
 	case v.kind() == '[':
-		list, wanted, ok = v, operand, m.event.take(len(v.open()))
+		list, wanted, ok = v, operand, m.take(len(v.open()))
 	case v.kind() == '"' && operand.kind() == '"':
 		// A nearly matching search costs more with a longer operand.
-		ok = m.event.take(len(v.raw) / bytesPerStep * (1 + len(operand.text)/64))
+		ok = m.take(len(v.raw) / bytesPerStep * (1 + len(operand.text)/64))
 		return ok && bytes.Contains(v.scalar().text, operand.text), ok
 	}
 	for i := 0; ok && !found && i < len(list.items); i++ {

@@ -40,36 +40,54 @@ var (
 	lenient  = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
 )
 
-// open returns the elements or members. Malformed JSON has none.
+// open returns the elements or members. For malformed JSON it returns nil.
 func (v *value) open() []value {
 	if v.decoded || !v.isContainer() {
 		return v.items
 	}
-	v.decoded, v.items = true, make([]value, 0, min(1+len(v.raw)/32, 16))
 	d := decoders.Get().(*jsontext.Decoder)
 	defer decoders.Put(d)
 	defer d.Reset(new(bytes.Buffer)) // or the pool would keep the payload
 	d.Reset(bytes.NewBuffer(v.raw), lenient...)
+	v.items = make([]value, 0, min(1+len(v.raw)/32, 16))
+	if all := v.raw; v.readItems(d, all) != nil || len(v.raw) != len(all) {
+		v.items = nil
+	}
+	return v.items
+}
+
+// readItems decodes the container that comes next in d, whose input is all. It also opens arrays
+// within arrays, since a search enters those at any depth and would read each level again.
+func (v *value) readItems(d *jsontext.Decoder, all []byte) error {
+	v.decoded = true
 	next := func() ([]byte, error) {
 		raw, err := d.ReadValue()
-		return v.raw[int(d.InputOffset())-len(raw) : d.InputOffset()], err
+		return all[int(d.InputOffset())-len(raw) : d.InputOffset()], err
 	}
-	_, err := d.ReadToken()
-	for isObject := v.kind() == '{'; err == nil && d.PeekKind() != '}' && d.PeekKind() != ']'; {
-		var item value
+	token, err := d.ReadToken()
+	start := d.InputOffset() - 1
+	for isObject := token.Kind() == '{'; err == nil && d.PeekKind() != '}' && d.PeekKind() != ']'; {
+		v.items = append(v.items, value{})
+		item := &v.items[len(v.items)-1]
 		if isObject {
 			if item.name, err = next(); err != nil {
 				break
 			}
 			item.name = unquote(item.name)
 		}
-		item.raw, err = next()
-		v.items = append(v.items, item)
+		if !isObject && d.PeekKind() == '[' {
+			err = item.readItems(d, all)
+		} else {
+			item.raw, err = next()
+		}
 	}
 	if err != nil {
-		v.items = nil
+		return err
 	}
-	return v.items
+	if _, err = d.ReadToken(); err == nil {
+		v.raw = all[start:d.InputOffset()]
+	}
+	return err
 }
 
 // member returns the last member with a name, as JavaScript does, or nil.

@@ -119,7 +119,7 @@ func TestSvixImportCopiesTheSettingsOfAnotherHarepost(t *testing.T) {
 	source.run(exitOK, "apps", "create", "Shop", "--uid", "shop")
 	id, _, _ := strings.Cut(source.output("endpoints", "create", "shop", refusingOrigin()), " ")
 	settings := map[string][]string{
-		"filter":           {"--filter", `{"data":{"id":9007199254740993,"a":"<"}}`},
+		"filter":           {"--literal", "--filter", `{"data":{"id":9007199254740993,"a.b":"<"}}`},
 		"order":            {"--on-failure", "skip"},
 		"oauth":            {"--token-url", refusingOrigin() + "/token", "--client-id", "shop", "--refresh-token", secret, "-H", "X-Key: 1", "--origin", refusingOrigin() + ",https://erp.example"},
 		"mtls":             {"--ca", windowsFile(t, ca)},

@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/customer"
+	"github.com/harepost/harepost/internal/filter"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -86,7 +87,11 @@ func (s *Service) reportEndpoint(sv *condition.Survey, a account.ID, ep *fanout.
 	}
 	failing := h.State == customer.Failing && !mayPass(&h, sv.Now)
 	dropped, filterErr := s.countFiltered(a, ep)
-	if err = errors.Join(err, filterErr); err != nil || !(h.Blocked || failing || disabled || setting.Paused || expires || dropped.count > 0) {
+	never := ""
+	if !ep.Disabled {
+		never = filter.Never(ep.Filter)
+	}
+	if err = errors.Join(err, filterErr); err != nil || !(h.Blocked || failing || disabled || setting.Paused || expires || dropped.count > 0 || never != "") {
 		return err
 	}
 	view, err := catalog.ViewByID(s.catalog, a, ep.App)
@@ -116,7 +121,9 @@ func (s *Service) reportEndpoint(sv *condition.Survey, a account.ID, ep *fanout.
 		r.add(condition.DestinationPaused, time.Time{}, &customer.Health{Waiting: h.Waiting},
 			condition.Command("destinations resume", lane.FlowPrefix+r.subject.ID), "is paused%s", waitingText(h.Waiting))
 	}
-	if dropped.count > 0 {
+	if never != "" {
+		r.add(condition.FilterNeverMatches, ep.UpdatedAt, &customer.Health{}, r.command("endpoints filter show"), "can get no message, because its filter %s", never)
+	} else if dropped.count > 0 {
 		r.addFiltered(&dropped)
 	}
 	if expires {

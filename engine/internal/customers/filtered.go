@@ -1,10 +1,12 @@
 package customers
 
 import (
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/state"
 )
@@ -49,7 +51,7 @@ func (s *Service) countFiltered(a account.ID, ep *fanout.Endpoint) (f filtered, 
 		for i := range offered.Items {
 			switch m := &offered.Items[i]; {
 			case m.ReplayFrom == state.NeverReplayed:
-			case slices.Contains(m.Skipped, skip):
+			case slices.Contains(m.Skipped, skip), droppedLater(st, m, ep.ID):
 				if f.count++; f.count > 1 {
 					continue
 				}
@@ -64,4 +66,13 @@ func (s *Service) countFiltered(a account.ID, ep *fanout.Endpoint) (f filtered, 
 		return err
 	})
 	return f, err
+}
+
+// droppedLater reports whether an endpoint's filter has dropped a message after its acceptance.
+func droppedLater(st *state.State, m *state.StoredMessage, endpoint fanout.ID) bool {
+	if !slices.Contains(m.Skipped, fanout.Skip{Endpoint: endpoint, Reason: fanout.SkippedUndecided}) {
+		return false
+	}
+	f, err := st.Find(m.Account, m.ID.ForEndpoint(endpoint))
+	return errors.Is(err, state.ErrNotFound) || err == nil && f.Status == delivery.Canceled
 }

@@ -127,7 +127,7 @@ func (w *attempter) attempt(now time.Time) *attemptResult {
 	}
 	if end := w.route.ending; end != nil {
 		made.Outcome, made.Error, made.StartedAt, made.CreatedAt = end.outcome, end.text, now, now
-		made.Withheld = end == withheld
+		made.Withheld = end == withheld || end == filtered
 		return w.encode(next.Lane, &made, end.status)
 	}
 	if w.refusal != nil {

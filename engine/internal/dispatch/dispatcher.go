@@ -55,6 +55,7 @@ type Dispatcher struct {
 	abandoned atomic.Bool // see Abandon
 
 	largeReports chan struct{} // a semaphore; see maxLargeReports
+	filters      filterTurns
 
 	rearm     chan struct{} // signals runTimer that armed has moved to an earlier time
 	running   sync.WaitGroup
@@ -90,6 +91,7 @@ func New(o *Options, term uint64) *Dispatcher {
 		stopTimer: make(chan struct{}),
 
 		largeReports: make(chan struct{}, maxLargeReports),
+		filters:      filterTurns{running: make(chan struct{}, maxRunningFilters())},
 	}
 	d.tokens = tokens.New(func(req *transport.Request, res *transport.Result) {
 		o.Egress.Do(req, res)

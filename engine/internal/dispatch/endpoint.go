@@ -36,9 +36,11 @@ func (w *attempter) resolveMessage(now time.Time) error {
 	switch w.route.target = &ep.Target; {
 	case ep.Disabled:
 		w.route.ending = endpointDisabled
-		return nil
 	case !w.isManual() && !ep.Subscribes(part.EventType, part.Channels):
 		w.route.ending = unsubscribed
+	}
+	undecided := w.awaitsFilter() // a miss takes precedence over those endings, which are failures
+	if w.route.ending != nil && !undecided {
 		return nil
 	}
 	if req.Owner = transform.OwnerOf(part.App); ep.Credential != (credential.Credential{}) {
@@ -47,6 +49,9 @@ func (w *attempter) resolveMessage(now time.Time) error {
 	if err = w.takePayload(); errors.Is(err, fanout.ErrPayloadGone) {
 		w.route.ending = payloadGone
 		return nil
+	}
+	if err == nil && undecided {
+		err = w.finishFilter()
 	}
 	for _, s := range ep.Secrets {
 		if s.LiveAt(now) {

@@ -28,7 +28,8 @@ type attemptResult struct {
 	urgent  bool // deliveries with the same ordering key or queue may be waiting for the record
 	paid    bool // see attempter.isPaid
 
-	withheld bool // a script has canceled the request, which is no failure
+	withheld bool // a script or a filter has canceled the request, which is no failure
+	filtered bool // the filter has
 
 	webhooks [][]byte // commands of the operational webhooks about the attempt
 
@@ -46,7 +47,7 @@ func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, statu
 	done := attemptResults.Get().(*attemptResult)
 	done.lane, done.url, done.id, done.number = lane, w.url, rec.ID, uint32(made.Number)
 	done.outcome, done.urgent = made.Outcome, w.found.Row.OrderNumber != 0 && status.Final()
-	done.paid, done.withheld = w.isPaid(), made.Withheld
+	done.paid, done.withheld, done.filtered = w.isPaid(), made.Withheld, w.route.ending == filtered
 	c := command.Attempt{
 		Account: account.ID(rec.Account), ID: rec.ID, Number: made.Number, Status: status, UpdatedAt: made.CreatedAt.UnixMilli(),
 	}
@@ -56,7 +57,7 @@ func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, statu
 	if len(w.warnings) > 0 && !w.opts.Space.IsShort() {
 		made.Warnings = w.warnings
 	}
-	if w.route.app != nil {
+	if w.route.app != nil && !done.filtered { // without a URL, the message's history gets no attempt
 		c.URL, c.Response = w.ownURL(), w.splitResponse(made)
 	}
 	if w.script.sent != nil && w.refusal == nil {
@@ -153,6 +154,9 @@ func (a *attemptResult) Applied(entry *state.Entry) {
 		return
 	}
 	m, status := a.by.opts.Core.Metrics, entry.Attempted.Status
+	if a.filtered {
+		m.Filtered.Inc()
+	}
 	if a.withheld {
 		m.CountEnd(status)
 	} else {

@@ -131,8 +131,8 @@ func (s *Service) selectMessages(j *job.Job, ep *fanout.Endpoint, after delivery
 		ids, next, err = st.SelectMessages(&state.HistorySelector{
 			Selection: j.Messages, Account: j.Account, Receiver: ep, Now: j.CreatedAt, After: after, Limit: limit,
 		})
-		if err == nil && j.Messages.Kind == fanout.Missing && ep.Filter != nil {
-			ids, err = messages.Passing(s.opts.Messages, st, j.Account, ep.Filter, ids)
+		if err == nil && ep.Filter != nil {
+			ids, err = messages.Passing(s.opts.Messages, st, j.Account, ep, ids, j.Messages.Kind != fanout.Missing)
 		}
 		return err
 	})

@@ -35,9 +35,11 @@ type draft struct {
 	directed    bool          // a test or an example, which is meant for one endpoint
 	moved       error         // refuses the message, unless it is a duplicate
 
-	event     *filter.Event // nil until a filter needs it
-	filtered  int           // of skipped
-	undecided error         // refuses the message, because a filter cannot be read
+	event     *filter.Event             // nil until a filter needs it
+	filtered  int                       // of skipped
+	undecided map[*fanout.Endpoint]bool // of endpoints; nil until a filter is not finished
+	mayDefer  bool                      // every node can finish a filter at the first attempt
+	refusal   error                     // refuses the message, because a filter cannot decide
 
 	types *catalog.TypeCounter // of the application, or nil
 
@@ -89,22 +91,29 @@ func (d *draft) choose(endpoints *catalog.EndpointList, c *core.Core) *draft {
 // usualEndpoints bounds the space that a draft reserves, since few of many endpoints may subscribe.
 const usualEndpoints = 1024
 
-// offer selects an endpoint if the message passes its filters, and returns d.
+// offer selects an endpoint unless the message fails its filters, and returns d.
 func (d *draft) offer(ep *fanout.Endpoint, c *core.Core) *draft {
-	if ep.Filter != nil && d.event == nil {
-		d.event = EventOf(&d.message, c.Now())
+	if !ep.Subscribes(d.message.EventType, d.message.Channels) {
+		return d
+	}
+	passes, decided := true, true
+	if ep.Filter != nil {
+		passes, decided = d.tryFilter(ep, c)
+	}
+	skip := func(reason fanout.SkipReason) {
+		d.skipped = append(d.skipped, fanout.Skip{Endpoint: ep.ID, Reason: reason})
 	}
 	switch {
-	case !ep.Subscribes(d.message.EventType, d.message.Channels):
-	case ep.Filter != nil && !ep.Filter.Match(d.event):
-		d.skipped, d.filtered = append(d.skipped, fanout.Skip{Endpoint: ep.ID, Reason: fanout.SkippedFiltered}), d.filtered+1
-		if !ep.Disabled && d.undecided == nil {
-			d.undecided = checkFilter(ep)
-		}
+	case decided && !passes:
+		skip(fanout.SkippedFiltered)
+		d.filtered++
 	case ep.Disabled:
-		d.skipped = append(d.skipped, fanout.Skip{Endpoint: ep.ID, Reason: fanout.SkippedDisabled})
-	default:
+		skip(fanout.SkippedDisabled)
+	case passes:
 		d.endpoints = append(d.endpoints, ep)
+	case d.mayDefer:
+		skip(fanout.SkippedUndecided)
+		d.endpoints, d.undecided[ep] = append(d.endpoints, ep), true
 	}
 	return d
 }
@@ -133,6 +142,7 @@ func (s *Service) encode(d *draft) ([]byte, error) {
 		rec.NotBefore = m.DeliverAt.UnixMilli()
 	}
 	for _, ep := range d.endpoints {
+		rec.Message.Undecided = d.undecided[ep]
 		// A scheduled message would block all that follow it until its time.
 		list.add(&rec, id.ForEndpoint(ep.ID), ep, !m.DeliverAt.After(id.Time().Add(time.Second)))
 	}

@@ -1,13 +1,17 @@
 package messages
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/filter"
 )
@@ -17,29 +21,56 @@ func EventOf(m *fanout.Message, accepted time.Time) *filter.Event {
 	return &filter.Event{ID: m.EventID, Topic: m.EventType, Time: accepted, Channels: m.Channels, Tags: m.Tags, Data: m.Payload}
 }
 
-// checkFilter returns a [*fanout.FieldError] if an endpoint's stored filter cannot decide.
-func checkFilter(ep *fanout.Endpoint) error {
-	err := filter.Err(ep.Filter)
-	if err == nil {
-		return nil
+// mixedShares is the work that a message's filters get while a node could not finish them later.
+const mixedShares = 64
+
+// tryFilter applies an endpoint's filter with bounded work. If that leaves it undecided for an enabled
+// endpoint, either d.mayDefer or d.refusal is set.
+func (d *draft) tryFilter(ep *fanout.Endpoint, c *core.Core) (passes, decided bool) {
+	if err := filter.Err(ep.Filter); err != nil && !ep.Disabled && d.refusal == nil {
+		d.refusal = &fanout.FieldError{Field: "filter", Reason: fmt.Sprintf("the stored filter of endpoint %s %v; replace or delete that filter, or disable the endpoint",
+			fanout.EndpointPrefix.Format(ep.ID), err)}
 	}
-	return &fanout.FieldError{Field: "filter", Reason: fmt.Sprintf("the stored filter of endpoint %s %v; replace or delete that filter, or disable the endpoint",
-		fanout.EndpointPrefix.Format(ep.ID), err)}
+	if d.event == nil {
+		d.event = EventOf(&d.message, c.Now())
+	}
+	if passes, decided = filter.Try(ep.Filter, d.event, 1); decided || ep.Disabled || d.mayDefer {
+		return passes, decided
+	}
+	err := c.RequireProtocol(protocol.Turns, "filters that need this much work for one message")
+	if err == nil {
+		d.mayDefer, d.undecided = true, make(map[*fanout.Endpoint]bool)
+		return false, false
+	}
+	if passes, decided = filter.Try(ep.Filter, d.event, mixedShares); !decided {
+		d.refusal = cmp.Or(d.refusal, err)
+	}
+	return passes, decided
 }
 
-// Passing returns the stored messages that pass a filter, and those whose payload is gone.
-func Passing(s *Service, st *state.State, a account.ID, f *filter.Filter, ids []delivery.ID) (passing []delivery.ID, err error) {
-	if err := filter.Err(f); err != nil {
-		return nil, fmt.Errorf("the endpoint's stored filter %w", err)
+// Passing returns the stored messages that pass an endpoint's filter, and those whose payload is gone.
+// With onlyUndecided, it applies the filter only to those that it has not decided at their acceptance.
+// Their deliveries may have been canceled before it could.
+func Passing(s *Service, st *state.State, a account.ID, ep *fanout.Endpoint, ids []delivery.ID, onlyUndecided bool) (passing []delivery.ID, err error) {
+	passes := func(id delivery.ID) (bool, error) {
+		if onlyUndecided {
+			stored, err := st.History().Message(a, id)
+			if err != nil || !slices.Contains(stored.Skipped, fanout.Skip{Endpoint: ep.ID, Reason: fanout.SkippedUndecided}) {
+				return true, err
+			}
+		}
+		if err := filter.Err(ep.Filter); err != nil {
+			return false, fmt.Errorf("the endpoint's stored filter %w", err)
+		}
+		m, _, err := s.readMessage(st, a, id)
+		return err == nil && (m.Expired || ep.Filter.Match(EventOf(&m, id.Time()))), err
 	}
 	for _, id := range ids {
-		m, _, err := s.readMessage(st, a, id)
-		if errors.Is(err, fanout.ErrNotFound) {
-			continue // retention has just dropped it
-		} else if err != nil {
+		switch ok, err := passes(id); {
+		case errors.Is(err, fanout.ErrNotFound): // retention has just dropped it
+		case err != nil:
 			return nil, err
-		}
-		if m.Expired || f.Match(EventOf(&m, id.Time())) {
+		case ok:
 			passing = append(passing, id)
 		}
 	}

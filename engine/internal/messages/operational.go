@@ -110,7 +110,7 @@ func (s *Service) managementListener(a account.ID) (owner account.ID, app *catal
 func (s *Service) appendEvent(cmds [][]byte, ev *event, owner account.ID, app *catalog.View) (_ [][]byte, err error) {
 	d := draft{account: owner, app: app.ID, message: fanout.Message{EventType: ev.Type, DeliverAt: ev.deliverAt}}
 	if d.choose(&app.Endpoints, s.core); len(d.endpoints) == 0 {
-		return cmds, d.undecided
+		return cmds, d.refusal
 	}
 	if d.message.Payload, err = s.marshalEvent(ev); err != nil {
 		return cmds, err
@@ -120,7 +120,7 @@ func (s *Service) appendEvent(cmds [][]byte, ev *event, owner account.ID, app *c
 		return cmds, err
 	}
 	s.opts.Intake.Charge(cmd)
-	return append(cmds, cmd), d.undecided // no client would repeat the event, so the other endpoints get it
+	return append(cmds, cmd), d.refusal // no client would repeat the event, so the other endpoints get it
 }
 
 // marshalEvent returns the JSON of ev, with the event id of its message.

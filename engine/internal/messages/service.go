@@ -219,7 +219,7 @@ func (s *Service) prepare(ctx context.Context, d *draft, beforeWait func()) (cmd
 			return nil, repeated, err
 		}
 	}
-	if err := cmp.Or(d.moved, d.undecided); err != nil {
+	if err := cmp.Or(d.moved, d.refusal); err != nil {
 		return nil, repeated, err
 	}
 	cmd, err = s.encode(d)

@@ -24,11 +24,16 @@ func (s *Service) Sample(ctx context.Context, a account.ID, app fanout.ID, ref s
 
 // TryFilter returns the path of a field for which a message fails a filter, or "" if it passes.
 func (s *Service) TryFilter(f *filter.Filter, m *fanout.Message) string {
+	return f.Explain(s.FilterEvent(m))
+}
+
+// FilterEvent returns a message as filters see it. One without an id is accepted now.
+func (s *Service) FilterEvent(m *fanout.Message) *filter.Event {
 	accepted := s.opts.Core.Now()
 	if !m.ID.IsZero() {
 		accepted = m.ID.Time()
 	}
-	return f.Explain(messages.EventOf(m, accepted))
+	return messages.EventOf(m, accepted)
 }
 
 // TryScript runs a script on a message, and sends nothing. It has the errors of [script.Pool.Run].

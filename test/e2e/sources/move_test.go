@@ -69,7 +69,7 @@ func TestMoveKeepsSettingsAndSwitchesAfterTheDrain(t *testing.T) {
 		`"headers":{"Authorization":"hunter2-header","X-Team":"red"}`)
 	oldSecret := erp.Secret()
 	erp.Post("/secret/rotate", `{}`).Is(204)
-	erp.Put("/filter", `{"filter":{"data":{"total":1}}}`).Is(204)
+	erp.Put("/filter", `{"filter":{"$or":[{"data":{"total":1}},{"topic":"order.*"}]},"literal":true}`).Is(204)
 	for _, secret := range []string{"hunter2-earlier", "hunter2-format"} {
 		erp.Put("/signature-secret", `{"secret":%q}`, secret).Is(204)
 	}

@@ -36,6 +36,9 @@ test("a filter keeps its large numbers, is tried on a message, and explains a sk
   await see(page, "It fails the condition on the payload's shop.");
   await checkView(page, "portal-filter");
   await field(page, "Message").selectOption("A payload that I type");
+  await field(page, "Payload").fill('{"shop": 9007199254740993, "total": "1"}');
+  await press(page, "Try filter");
+  await see(page, "It fails because the payload's total is text, and the filter compares it with a number.");
   await field(page, "Payload").fill('{"shop": 9007199254740993, "total": 1}');
   await press(page, "Try filter");
   await see(page, "The message matches.");
@@ -52,6 +55,14 @@ test("a filter keeps its large numbers, is tried on a message, and explains a sk
     await press(page, "Save filter");
     await faultAt(page, "Filter", fault);
   }
+  await field(page, "Filter").fill('{"data":{"a.b":1}}');
+  await press(page, "Save filter");
+  await faultAt(page, "Filter", '{"a":{"b":…}}');
+  await field(page, "Take it literally").check();
+  await field(page, "Message").selectOption("A payload that I type");
+  await field(page, "Payload").fill('{"a.b": 1}');
+  await press(page, "Try filter");
+  await see(page, "The message matches.");
   await field(page, "Filter").fill('{"topic":"a"}');
   await field(page, "Edit as").selectOption("Form");
   await faultAt(page, "Edit as", "The form cannot show this filter");

@@ -31,13 +31,31 @@ func readFilter(f rest.Field) *filter.Filter {
 	return parsed
 }
 
+// checkSpelling refuses a filter that probably does not mean what it seems to, unless it is the stored one.
+func checkSpelling(f, stored *filter.Filter, literal bool) error {
+	mistake := filter.Mistake(f)
+	if mistake == "" || literal || stored != nil && stored.String() == f.String() {
+		return nil
+	}
+	return &fanout.FieldError{Field: "filter", Reason: mistake + `. If it is meant as written, set "literal"`}
+}
+
+func readLiteral(in *rest.Object) bool {
+	f := in.Field("literal")
+	return f.Given() && f.Bool()
+}
+
 func putFilter(c *rest.Call) error {
-	field := c.Body().Field("filter")
+	in := c.Body()
+	field, literal := in.Field("filter"), readLiteral(in)
 	if !field.Present() {
 		field.Required()
 	}
 	parsed := readFilter(field)
 	return changeHandling(c, func(e *fanout.Endpoint) error {
+		if err := checkSpelling(parsed, e.Filter, literal); err != nil {
+			return err
+		}
 		e.Filter = parsed
 		return nil
 	})
@@ -50,21 +68,26 @@ func simulateFilter(c *rest.Call, e *fanout.Endpoint) error {
 	if field := in.Field("filter"); field.Present() {
 		f = readFilter(field)
 	}
+	literal := readLiteral(in)
 	m, err := readSample(c, in)
 	if err != nil {
+		return err
+	}
+	if err := checkSpelling(f, e.Filter, literal); err != nil {
 		return err
 	}
 	if err := filter.Err(f); err != nil {
 		return &fanout.FieldError{Field: "filter", Reason: "the stored filter " + err.Error()}
 	}
-	failed := ""
+	var failed, reason string
 	if f != nil {
-		failed = c.Engine.Receivers().TryFilter(f, &m)
+		failed, reason = filter.Why(f, c.Engine.Receivers().FilterEvent(&m))
 	}
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
 		Matches bool    `json:"matches"`
 		Field   *string `json:"field"`
-	}{failed == "", jsonenc.OrNull(failed)})
+		Reason  *string `json:"reason"`
+	}{failed == "", jsonenc.OrNull(failed), jsonenc.OrNull(reason)})
 }
 
 var errNoSample = &rest.Error{Status: fasthttp.StatusForbidden, Detail: "payloads are hidden from this key or token: give eventType and payload in place of msgId"}

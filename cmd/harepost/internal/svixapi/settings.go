@@ -11,6 +11,8 @@ import (
 // A Filter selects an endpoint's messages by their content.
 type Filter struct {
 	Filter *json.RawMessage `json:"filter"` // or nil
+
+	Literal bool `json:"literal,omitempty"` // in a request: store it even if it looks like a mistake
 }
 
 // A Transformation is an endpoint's script.

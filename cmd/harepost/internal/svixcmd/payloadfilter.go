@@ -32,8 +32,21 @@ type filterShowCmd struct {
 // Run prints the filter.
 func (c *filterShowCmd) Run(sh *terminal.Shell) error { return filterSetting.show(sh, c.endpointArgs) }
 
+// literalFlag lets a filter pass the server's check for probable mistakes.
+type literalFlag struct {
+	Literal bool `name:"literal" help:"Accept a filter that looks like a mistake, such as a name with a dot."`
+}
+
+func (l literalFlag) addTo(f fields) fields {
+	if l.Literal {
+		f["literal"] = true
+	}
+	return f
+}
+
 type filterSetCmd struct {
 	endpointArgs `embed:""`
+	literalFlag  `embed:""`
 	Filter       string `name:"filter" required:"" placeholder:"JSON" help:"The filter, a JSON object. @FILE reads a file and - reads standard input."`
 }
 
@@ -50,7 +63,7 @@ func (c *filterSetCmd) Run(sh *terminal.Shell) error {
 	if err := f.setObject(sh, "filter", "--filter", &c.Filter); err != nil {
 		return err
 	}
-	return filterSetting.change(sh, c.endpointArgs, http.MethodPut, f)
+	return filterSetting.change(sh, c.endpointArgs, http.MethodPut, c.addTo(f))
 }
 
 type filterRemoveCmd struct {
@@ -65,6 +78,7 @@ func (c *filterRemoveCmd) Run(sh *terminal.Shell) error {
 type filterTryCmd struct {
 	endpointArgs `embed:""`
 	sampleFlags  `embed:""`
+	literalFlag  `embed:""`
 	Filter       *string `name:"filter" placeholder:"JSON" help:"Try this filter in place of the stored one. @FILE reads a file and - reads standard input."`
 }
 
@@ -83,10 +97,10 @@ func (c *filterTryCmd) Run(sh *terminal.Shell) error {
 		return err
 	}
 	var result struct {
-		Matches bool
-		Field   string
+		Matches       bool
+		Field, Reason string
 	}
-	response, err := c.call(sh, http.MethodPost, filterSetting.path(c.endpointArgs)+"/simulate", f, &result)
+	response, err := c.call(sh, http.MethodPost, filterSetting.path(c.endpointArgs)+"/simulate", c.addTo(f), &result)
 	switch {
 	case err != nil:
 		return err
@@ -94,6 +108,8 @@ func (c *filterTryCmd) Run(sh *terminal.Shell) error {
 		err = terminal.PrintJSON(sh.Out, response)
 	case result.Matches:
 		fmt.Fprintln(sh.Out, "the message passes")
+	case result.Reason != "":
+		fmt.Fprintf(sh.Out, "the message is skipped: %s\n", terminal.Printable(result.Reason))
 	default:
 		fmt.Fprintf(sh.Out, "the message is skipped: %s does not match\n", terminal.Printable(result.Field))
 	}

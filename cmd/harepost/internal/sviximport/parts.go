@@ -47,7 +47,7 @@ func (e *endpoint) parts(present *settings, given Supplied) (parts []part) {
 	}
 	if s.filter != nil {
 		parts = append(parts, part{
-			kind: payloadFilter, name: "filter", route: "filter", flags: "--filter JSON", body: svixapi.Filter{Filter: &s.filter},
+			kind: payloadFilter, name: "filter", route: "filter", flags: "--filter JSON", body: svixapi.Filter{Filter: &s.filter, Literal: true},
 			present: present.filter != nil, same: bytes.Equal(s.filter, present.filter),
 		})
 	}

@@ -50,3 +50,29 @@ func TestInvalidFilterLeavesTheStoredOne(t *testing.T) {
 	ep.Put("/filter", `{"topic":"b"}`).Invalid("body", "filter")
 	ep.Read("/filter").Has(`{"filter":{"topic":"a"}}`)
 }
+
+func TestMisspelledFilterIsRefusedUnlessItIsLiteralOrStored(t *testing.T) {
+	_, org := serve(t)
+	app, ep, r := svixuser.Subscribe(org, 200)
+	const sample = `"eventType":"a","payload":{"n":"5"}`
+	for filter, spelling := range map[string]string{
+		`{"topic":["a","b"]}`: "$in", `{"topic":"order.*"}`: "$startsWith", `{"data":{"a.b":1}}`: "with a dot",
+		`{"metadata":{"channels":{"$in":["eu"]}}}`: "$or", `{"time":{"$gte":"2030-01-31T09:00:00+09:00"}}`: "2030-01-31T00:00:00Z",
+	} {
+		ep.Put("/filter", `{"filter":%s}`, filter).Invalid("body", "filter").Mentions(spelling)
+		ep.Post("/filter/simulate", `{"filter":%s,%s}`, filter, sample).Invalid("body", "filter").Mentions(spelling)
+		ep.Put("/filter", `{"filter":%s,"literal":true}`, filter).Is(204)
+		ep.Put("/filter", `{"filter":%s}`, filter).Is(204)
+		ep.Put("", `{"url":%q}`, r.URL).Is(200)
+		ep.Read("/filter").Has(`{"filter":%s}`, filter)
+		ep.Post("/filter/simulate", `{%s}`, sample).Is(200).Has(`{"matches":false}`)
+	}
+	ep.Post("/filter/simulate", `{"filter":{"data":{"n":5}},%s}`, sample).Is(200).
+		Has(`{"field":"data.n","reason":"data.n is text, and the filter compares it with a number"}`)
+
+	ep.Put("/filter", `{"filter":{"data":{"a.b":1}},"literal":true}`).Is(204)
+	dotted := sendPayload(app, `{"a.b":1}`)
+	sendPayload(app, `{"a":{"b":1}}`)
+	org.Settle()
+	r.Got(dotted)
+}

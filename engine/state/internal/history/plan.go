@@ -272,7 +272,9 @@ func (v *view) arrivedBefore(id, end delivery.ID) bool {
 	m, ok := v.message(id)
 	arrived := make(map[fanout.ID]bool)
 	for _, skip := range m.Skipped {
-		arrived[skip.Endpoint] = skip.Reason == fanout.SkippedFiltered
+		if skip.Reason != fanout.SkippedUndecided { // such an endpoint has attempts if the message has passed
+			arrived[skip.Endpoint] = skip.Reason == fanout.SkippedFiltered
+		}
 	}
 	c := v.in(keys.SpaceAttempt)
 	for key := range c.under(withID(c.prefix, id)) {

@@ -202,7 +202,7 @@ func (r Reader) Destinations(m *Message, at fanout.Cursor[fanout.ID]) (page fano
 			endpoints = append(endpoints, w.Endpoint)
 		}
 		skipped := make(map[fanout.ID]fanout.SkipReason)
-		for _, skip := range m.Skipped {
+		for _, skip := range v.skips(m) {
 			endpoints, skipped[skip.Endpoint] = append(endpoints, skip.Endpoint), skip.Reason
 		}
 		for _, space := range [...]byte{keys.SpaceAttempt, keys.SpaceHold} {
@@ -218,14 +218,24 @@ func (r Reader) Destinations(m *Message, at fanout.Cursor[fanout.ID]) (page fano
 			if p, ok := v.progress(m, e, r.inMemory); ok || skipped[e] == 0 {
 				return p, ok
 			}
-			status := fanout.Fail
-			if skipped[e] == fanout.SkippedFiltered {
-				status = fanout.Canceled
+			status, reason := fanout.Canceled, fanout.SkippedFiltered
+			if skipped[e] == fanout.SkippedDisabled {
+				status, reason = fanout.Fail, fanout.SkippedDisabled
 			}
-			return Progress{Message: *m, Endpoint: e, Status: status, Last: status, Skipped: skipped[e]}, true
+			return Progress{Message: *m, Endpoint: e, Status: status, Last: status, Skipped: reason}, true
 		})
 	})
 	return page, err
+}
+
+// skips returns the endpoints that m has skipped, unless they have a delivery. An undecided one has been
+// skipped if it has no attempt, which is unknown once retention has dropped the attempts.
+func (v *view) skips(m *Message) []fanout.Skip {
+	isUndecided := func(s fanout.Skip) bool { return s.Reason == fanout.SkippedUndecided }
+	if slices.ContainsFunc(m.Skipped, isUndecided) && compareIDs(m.ID, v.horizon()) < 0 {
+		return slices.DeleteFunc(slices.Clone(m.Skipped), isUndecided)
+	}
+	return m.Skipped
 }
 
 // appendEndpoints appends the first n endpoints beyond from that have keys of a message. A zero from

@@ -53,8 +53,8 @@ func (v *view) summarize(m *Message, inMemory []Waiting) (s Summary) {
 		}
 	}
 	s.Exact = m.Tracked && (len(counts) > 0 || compareIDs(m.ID, v.horizon()) >= 0)
-	for _, skip := range m.Skipped {
-		if counts[skip.Endpoint] == nil { // otherwise it was replayed
+	for _, skip := range v.skips(m) {
+		if counts[skip.Endpoint] == nil { // otherwise it was replayed, or has yet to meet its filter or has passed it
 			s.Skipped++
 		}
 	}

@@ -58,7 +58,7 @@ function consequence({ state, lastSuccessAt, waitingFor }) {
 /** Returns the link to a condition's next step, if that is on another tab. */
 function stepLink({ id }, { kind }) {
   const style = { class: "button small" };
-  if (kind === "endpoint_filtered") return link(path`/endpoints/${id}/filter`, "Open the filter", style);
+  if (kind === "endpoint_filtered" || kind === "filter_never_matches") return link(path`/endpoints/${id}/filter`, "Open the filter", style);
   return kind === "certificate_expiring" && link(path`/endpoints/${id}/advanced`, "Show certificates", style);
 }
 

@@ -3,7 +3,7 @@
 import { path } from "../../shared/api.js";
 import { indentJSON } from "../../shared/body.js";
 import { fill, h } from "../../shared/dom.js";
-import { FieldError, form, input, markField, onlyIf, select, submitButton, textarea } from "../../shared/form.js";
+import { checkbox, FieldError, form, input, markField, onlyIf, select, submitButton, textarea } from "../../shared/form.js";
 import { button, card, notice } from "../../shared/widgets.js";
 import { app, may } from "../context.js";
 import { atField, readObject } from "../fields.js";
@@ -138,6 +138,8 @@ function filterFields(filter) {
       placeholder: '{"data": {"total": {"$gte": 100}}}',
       hint: "It mirrors the event: data is the payload, beside id, topic, time and metadata. Operators: " +
         "$eq, $neq, $gt, $gte, $lt, $lte, $in, $nin, $startsWith, $endsWith, $exist, $and, $or, $not.",
+    }), checkbox("Take it literally", {
+      name: "literal", hint: "Accepts what looks like a mistake, such as a name that really has a dot.",
     })),
   ];
 }
@@ -154,12 +156,13 @@ export async function filterView({ params, query }) {
   async function onSubmit(values) {
     clear();
     const text = readFilter(values);
+    const literal = String("literal" in values);
     const withFields = atField((name) => (name in values ? name : undefined));
     if (!values.try) {
-      await app.put(route, `{"filter":${text}}`).catch(withFields);
+      await app.put(route, `{"filter":${text},"literal":${literal}}`).catch(withFields);
       return leaveEditor(endpoint, text === "null" ? "The endpoint has no filter." : "The filter is saved.");
     }
-    const verdict = await withSample(`${route}/simulate`, values, { filter: text }).catch(withFields);
+    const verdict = await withSample(`${route}/simulate`, values, { filter: text, literal }).catch(withFields);
     fill(result, verdict.matches
       ? notice("good", h("strong", {}, "The message matches."), " The filter lets it through.")
       : notice("warn", h("strong", {}, "The message does not match."), " ", failedCondition(verdict)));

@@ -9,7 +9,7 @@ import { href, link } from "../links.js";
 import { operators, toConditions } from "./conditions.js";
 import { removeButton, routeOf } from "./setting.js";
 
-/** @typedef {{matches: boolean, field: string | null}} Verdict */
+/** @typedef {{matches: boolean, field: string | null, reason?: string | null}} Verdict */
 
 /** How many endpoints of a message get the reason for their skip. Each takes a request. */
 const maxExplained = 5;
@@ -51,7 +51,8 @@ export async function filterCard(endpoint) {
  * Names the condition that a message fails, as a sentence.
  * @param {Verdict} verdict
  */
-export function failedCondition({ field }) {
+export function failedCondition({ field, reason }) {
+  if (reason) return [`It fails because ${reason.replace(/^data\./, "the payload's ")}.`];
   if (!field || field === "$not") return ["It meets a condition under ", h("code", {}, "$not"), "."];
   const inPayload = field.startsWith("data.");
   return ["It fails the condition on ", inPayload && "the payload's ", h("code", {}, field.replace(/^data\./, "")), "."];
