@@ -85,6 +85,7 @@ func TestUnparsedPayloadIsSentOnlyIfTheScriptLeavesItAlone(t *testing.T) {
 			wantOutcome(t, statements, payload, want)
 		}
 	}
+	wantOutcome(t, `delete w.payload.ssn`, deep, "threw: the script uses the fields of a payload that is nested too deeply…")
 	preview := taskOf(`console.log(w.payload)`, "a=1")
 	if preview.Key = ""; outcomeOf(preview) != original {
 		t.Error("a preview that logs the payload ends unlike its attempt")
@@ -147,6 +148,7 @@ func TestNumberThatTheScriptDidNotComputeKeepsItsDigits(t *testing.T) {
 
 		// As text.
 		{"w.payload = w.payload.map((i) => `#${i.id}.`)", items, `["#` + b + `.","#` + c + `.","#` + a + `."]`},
+		{`w.payload = "0: " + w.payload[0]`, `[9007199254740993,"\ud800"]`, `"0: 9007199254740993"`},
 		{`w.rawPayload = JSON.stringify(w.payload)`, items, items},
 		{`w.payload = "" + w.payload`, `123456789012345678901234567890`, `"123456789012345678901234567890"`},
 		{`delete w.payload.x`, `{"x":0,"id":` + a + `,"text":"` + c + `"}`, `{"id":` + a + `,"text":"` + c + `"}`},

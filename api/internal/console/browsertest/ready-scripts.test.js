@@ -25,7 +25,7 @@ const messages = [
   [{ payload: JSON.parse(`${'{"a":'.repeat(50)}1${"}".repeat(50)}`) }, "a.a.a.a.a: …"],
   [raw("plain text"), "plain text"],
   [raw("null"), "null"],
-  [raw('[9007199254740993,"\\ud800"]'), "0: about 9007199254740992"],
+  [raw('[9007199254740993,"\\ud800"]'), "0: 9007199254740993"],
 ];
 
 /** Each service checks its own rules, and returns the lines that it shows. */

@@ -26,8 +26,6 @@ function listFields(webhook, maxChars, escape) {
         return keys.every((key) => add(prefix + key, value[key], depth + 1));
       }
       text = keys.length > 0 ? "…" : isList ? "[]" : "{}";
-    } else if (Number.isInteger(value) && !Number.isSafeInteger(value)) {
-      text = "about " + value; // JavaScript has rounded it
     }
     const line = escape((name ? cut(name, 60) + ": " : "") + cut(String(text), 200));
     left -= line.length + 1;
