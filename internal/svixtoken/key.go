@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/harepost/harepost/internal/textfile"
 )
 
 const minRSABits = 2048
@@ -60,7 +62,8 @@ func (k *Key) setHMAC(secret []byte) error {
 	return nil
 }
 
-func (k *Key) setRSA(pem []byte) error {
+func (k *Key) setRSA(text []byte) error {
+	pem := textfile.PEM(text)
 	var public *rsa.PublicKey
 	if private, err := jwt.ParseRSAPrivateKeyFromPEM(pem); err == nil {
 		k.signing, public = private, &private.PublicKey
@@ -74,7 +77,8 @@ func (k *Key) setRSA(pem []byte) error {
 	return nil
 }
 
-func (k *Key) setEd25519(pem []byte) error {
+func (k *Key) setEd25519(text []byte) error {
+	pem := textfile.PEM(text)
 	if private, err := jwt.ParseEdPrivateKeyFromPEM(pem); err == nil {
 		k.signing, k.verifying = private, private.(ed25519.PrivateKey).Public()
 	} else if k.verifying, err = jwt.ParseEdPublicKeyFromPEM(pem); err != nil {

@@ -10,8 +10,6 @@ package textfile
 import (
 	"bufio"
 	"bytes"
-	"crypto/x509"
-	"encoding/pem"
 	"fmt"
 	"io"
 	"os"
@@ -99,36 +97,4 @@ func Read(name string, limit int64) ([]byte, error) {
 		return nil, fmt.Errorf("%s is larger than %d bytes", name, limit)
 	}
 	return UTF8(text), nil
-}
-
-// ReadPEM is like [Read] for certificates or keys; see [PEM].
-func ReadPEM(name string, limit int64) ([]byte, error) {
-	text, err := Read(name, limit)
-	if err != nil {
-		return nil, err
-	}
-	return PEM(text), nil
-}
-
-// PEM normalizes the white space, the line endings and the case of BEGIN and END lines in a UTF-8
-// text, because encoding/pem skips blocks that deviate. A line may also end with the escape \n, as in
-// JSON or a variable. DER certificates, which Windows exports, are converted to PEM.
-func PEM(text []byte) []byte {
-	if certificates, err := x509.ParseCertificates(text); err == nil && len(certificates) > 0 {
-		text = nil
-		for _, c := range certificates {
-			text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
-		}
-		return text
-	}
-	text = bytes.ReplaceAll(text, []byte(`\n`), []byte("\n"))
-	lines := bytes.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' })
-	for i, line := range lines {
-		line = bytes.TrimSpace(line)
-		if bytes.HasPrefix(line, []byte("-----")) {
-			line = bytes.ToUpper(line)
-		}
-		lines[i] = line
-	}
-	return append(bytes.Join(lines, []byte("\n")), '\n')
 }
