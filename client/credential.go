@@ -27,10 +27,13 @@ type OAuthClient struct {
 	TokenURL     string            `json:"token_url"`
 	ClientID     string            `json:"client_id"`
 	GrantType    string            `json:"grant_type,omitempty"`  // client_credentials, the default, or refresh_token
-	AuthMethod   string            `json:"auth_method,omitempty"` // client_secret_basic, the default, client_secret_post or client_secret_jwt
+	AuthMethod   string            `json:"auth_method,omitempty"` // client_secret_basic, the default, client_secret_post, client_secret_jwt or tls_client_auth
 	Scopes       []string          `json:"scopes,omitempty"`
 	ExtraParams  map[string]string `json:"extra_params,omitempty"`  // of token requests
 	ExtraHeaders map[string]string `json:"extra_headers,omitempty"` // of token requests
+
+	// Assertions is the JWT of an OAuthSpec without its key and certificate. It is not sent with a spec.
+	Assertions *JWTKey `json:"jwt_params,omitempty"`
 }
 
 // An OAuthSpec is an OAuth2 client with its secrets.
@@ -41,11 +44,19 @@ type OAuthSpec struct {
 	JWT          *JWTKey `json:"jwt_params,omitempty"`    // for the method client_secret_jwt
 }
 
-// A JWTKey signs the assertions of an OAuth2 client with RS256.
+// A JWTKey signs the assertions of an OAuth2 client.
 type JWTKey struct {
-	Key           string `json:"secret_base64"` // an RSA private key: PEM, or the base64 of PEM or DER
+	Key           string `json:"secret_base64"` // an RSA or P-256 private key: PEM, or the base64 of PEM or DER
 	KeyID         string `json:"secret_id,omitempty"`
 	ExpirySeconds int    `json:"token_expiry_secs,omitempty"` // of each assertion; default 300
+	Algorithm     string `json:"signing_algorithm,omitempty"` // RS256, the default, or PS256 for RSA; ES256 for P-256
+	Audience      string `json:"audience,omitempty"`          // default: the token URL
+
+	// Certificate is the key's certificate as PEM, which may also stand in Key. It supplies both
+	// thumbprints, unless one is given. Entra and AD FS need one.
+	Certificate string `json:"certificate,omitempty"`
+	X5T         string `json:"x5t,omitempty"`      // its SHA-1, in hex or base64
+	X5TS256     string `json:"x5t_s256,omitempty"` // its SHA-256, likewise
 }
 
 // An MTLSSpec has a client certificate, the authorities of the receiver's certificate, or both.

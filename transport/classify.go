@@ -46,7 +46,7 @@ func classify(head *responseHead, req *Request, res *Result, now time.Time) *fau
 		res.Outcome = Failed
 		res.RetryAfter, res.HasRetryAfter = retryAfter(string(head.retryAfter), now)
 	}
-	res.Code, res.Detail = CodeHTTPStatus, statusDetails[status]
+	res.Code, res.Detail, res.InvalidToken = CodeHTTPStatus, statusDetails[status], head.invalidToken
 	res.Headers = append(res.Headers, head.headers...)
 	obey(head, req, res)
 	if req.QStash.Enabled {

@@ -39,6 +39,7 @@ type responseHead struct {
 	idleSeconds int64 // that timeout
 
 	abort, disable bool // the values of Webhook-Delivery
+	invalidToken   bool // see Result.InvalidToken
 
 	keepsSuccess bool // the body of a 2xx is kept too; set before read
 
@@ -197,6 +198,8 @@ func (h *responseHead) parseHeader(line []byte) {
 	case len(deliveryControl):
 		if equalFold(name, deliveryControl) {
 			h.parseControl(line[colon+1:])
+		} else if equalFold(name, "WWW-Authenticate") { // of the same length
+			h.invalidToken = h.invalidToken || bytes.Contains(line, []byte("invalid_token")) || bytes.Contains(line, []byte("expired_token"))
 		}
 	case len("Transfer-Encoding"):
 		if equalFold(name, "Transfer-Encoding") {

@@ -132,6 +132,18 @@ func TestResultKeepsHeadersThatExplainFailure(t *testing.T) {
 	}
 }
 
+func TestResultNotesAChallengeThatBlamesTheToken(t *testing.T) {
+	tr := open(t)
+	addr := receiver(t, responding(func(_ *http.Request, body string) string {
+		return reply(403, "", "WWW-Authenticate: Basic realm=x", `www-authenticate: Bearer error="`+body+`"`)
+	}))
+	for _, code := range []string{"invalid_token", "insufficient_scope", "expired_token"} {
+		if res := do(tr, to(addr, "POST", "/", code)); res.InvalidToken != (code != "insufficient_scope") || len(res.Headers) > 0 {
+			t.Errorf("%s: %+v", code, res)
+		}
+	}
+}
+
 // Kept headers are truncated at a character boundary.
 func TestKeptHeadersAreBounded(t *testing.T) {
 	tr := open(t)

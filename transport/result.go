@@ -107,6 +107,10 @@ type Result struct {
 	// Disable is true if the receiver of a message responded with "Webhook-Delivery: disable". Headers
 	// has that line even after a success.
 	Disable bool
+
+	// InvalidToken is true if WWW-Authenticate calls the request's token invalid or expired (RFC 6750).
+	// Headers lacks that header, which may repeat the token.
+	InvalidToken bool
 }
 
 // Error returns "code: detail", or "" after a delivery.

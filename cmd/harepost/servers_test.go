@@ -1,7 +1,9 @@
 package main
 
 import (
+	"crypto/sha1"
 	"encoding/json"
+	"encoding/pem"
 	"fmt"
 	"net/http"
 	"net/http/httputil"
@@ -189,6 +191,28 @@ func TestSyncTakesHiddenValuesFromAFile(t *testing.T) {
 	} {
 		w.sync("--secrets "+cmdtest.TempFile(t, text), exit.Usage, want)
 	}
+}
+
+func TestSyncKeepsTheSettingsOfAssertions(t *testing.T) {
+	w, origin := openTwin(t), "https://"+cmdtest.RefusingAddr().String()
+	cert, key, _ := cmdtest.NewAuthority(t).Pair()
+	w.run("accounts set live --trusted", exit.OK)
+	set := " --account-id live --origin " + origin + " --token-url " + origin + " --client-id shop"
+	signing := "credentials set entra" + set + " --jwt-key " + cmdtest.TempFile(t, string(key))
+	w.run(signing+" --jwt-algorithm PS256", exit.Refused, "must be ES256", "(see --jwt-algorithm)")
+	w.run(signing+" --jwt-x5t 12", exit.Refused, "(see --jwt-x5t)")
+	w.run(signing+" --jwt-cert "+cmdtest.TempFile(t, string(key)), exit.Refused, "(see --jwt-cert)")
+	leaf, _ := pem.Decode(cert)
+	shown := []string{"ES256, valid for 60 s", "the-issuer", "k1", fmt.Sprintf("%X", sha1.Sum(leaf.Bytes))}
+	w.run(signing+" --jwt-key-id k1 --jwt-expiry 1m --jwt-audience the-issuer --jwt-cert "+cmdtest.TempFile(t, string(cert)), exit.OK, shown...)
+	w.run("credentials set bank"+set+" --auth-method tls_client_auth --cert "+cmdtest.TempFile(t, string(cert)+string(key)), exit.OK, "tls_client_auth")
+
+	w.sync("--yes", exit.Failed, "add oauth.jwt_params.secret_base64", "add mtls.identity")
+	w.sync("--yes --secrets "+cmdtest.TempFile(t, fmt.Sprintf(`{"live": {"credentials": {"entra": {"oauth": {"jwt_params": {"secret_base64": %q}}},
+		"bank": {"mtls": {"identity": %q}}}}}`, key, strings.ReplaceAll(string(cert)+string(key), "\n", " "))), exit.OK)
+	w.run("credentials get entra --account-id live"+w.there, exit.OK, shown...)
+	w.run("credentials get bank --account-id live"+w.there, exit.OK, "tls_client_auth")
+	w.sync("", exit.OK)
 }
 
 // No name server is asked: the first server's domains are canned, and the second only stores the domain.

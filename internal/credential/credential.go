@@ -30,6 +30,19 @@ func (c *Credential) Allows(t targeturl.Target) bool {
 	return (c.OAuth == nil || c.OAuth.Origins.Allow(t)) && (c.TLS == nil || c.TLS.Origins.Allow(t))
 }
 
+// CheckCertificateOnly returns an error if the OAuth2 client has only a certificate, and its token
+// requests would lack that.
+func (c *Credential) CheckCertificateOnly() error {
+	switch o, t := c.OAuth, c.TLS; {
+	case o == nil || o.AuthMethod != CertificateOnly:
+	case t == nil || len(t.Chain) == 0:
+		return invalid("auth_method", "is %s, which needs a client certificate: set one in the mTLS settings", CertificateOnly)
+	case !t.Origins.Allow(o.TokenURL):
+		return invalid("auth_method", "is %s, but the client certificate may not reach %s: add that to its origins", CertificateOnly, OriginOf(o.TokenURL))
+	}
+	return nil
+}
+
 // A Stored is a credential of an account, which sends name. Its parts have the same origins.
 type Stored struct {
 	Name string

@@ -57,8 +57,12 @@ func TestNewOAuthNamesTheField(t *testing.T) {
 		"extra_params cannot have":      func(in *OAuthInput) { in.ExtraParams = map[string]string{"client_secret": "hush"} },
 		"extra_headers cannot have":     func(in *OAuthInput) { in.ExtraHeaders = map[string]string{"A": "hush\r\nB: c"} },
 		"extra_headers has 5001 bytes":  func(in *OAuthInput) { in.ExtraHeaders = map[string]string{"A": strings.Repeat("a", 5000)} },
-		"secret_base64 is required":     func(in *OAuthInput) { in.AuthMethod = SignedJWT },
-		"secret_base64 must be one RSA": func(in *OAuthInput) { in.AuthMethod, in.JWTParams = SignedJWT, &JWTInput{SecretBase64: "hush"} },
+		"client_secret is not sent":     func(in *OAuthInput) { in.AuthMethod = "tlsClientAuth" },
+		"token_url must use https": func(in *OAuthInput) {
+			in.AuthMethod, in.ClientSecret, in.TokenURL = CertificateOnly, "", "http://a.example"
+		},
+		"secret_base64 is required": func(in *OAuthInput) { in.AuthMethod = SignedJWT },
+		"secret_base64 must be PEM": func(in *OAuthInput) { in.AuthMethod, in.JWTParams = SignedJWT, &JWTInput{SecretBase64: "hush"} },
 	} {
 		in := OAuthInput{TokenURL: "https://a.example/token", ClientID: "a", ClientSecret: "hush"}
 		change(&in)

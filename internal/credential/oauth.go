@@ -1,12 +1,8 @@
 package credential
 
 import (
-	"bytes"
 	"cmp"
-	"crypto/rsa"
 	"crypto/subtle"
-	"crypto/x509"
-	"encoding/base64"
 	"maps"
 	"slices"
 	"strings"
@@ -20,9 +16,10 @@ const (
 	ClientCredentials = "client_credentials"
 	RefreshToken      = "refresh_token"
 
-	SecretBasic = "client_secret_basic"
-	SecretPost  = "client_secret_post"
-	SignedJWT   = "client_secret_jwt" // Svix's name for what RFC 7523 calls private_key_jwt
+	SecretBasic     = "client_secret_basic"
+	SecretPost      = "client_secret_post"
+	SignedJWT       = "client_secret_jwt" // Svix's name for what RFC 7523 calls private_key_jwt
+	CertificateOnly = "tls_client_auth"   // RFC 8705: the client certificate of the same credential
 )
 
 // OAuth is a client of a token server.
@@ -37,9 +34,10 @@ type OAuth struct {
 	ClientSecret, RefreshToken string
 	GivenRefreshToken          string            // by the user, before the token server has replaced it
 	Params, Headers            map[string]string // of token requests
-	JWTKey                     string            // RSA, as PKCS #1
+	JWTKey                     string            // RSA as PKCS #1, or ECDSA as SEC 1
 	JWTKeyID                   string
 	JWTSeconds                 int
+	JWT                        JWTOptions
 }
 
 // OAuthInput is what a user gives for an OAuth.
@@ -56,22 +54,12 @@ type OAuthInput struct {
 	JWTParams    *JWTInput         `json:"jwt_params"`
 }
 
-// JWTInput describes the key that signs a client's assertions.
-type JWTInput struct {
-	SecretBase64     string `json:"secret_base64"`
-	SigningAlgorithm string `json:"signing_algorithm"`
-	SecretID         string `json:"secret_id"`
-	TokenExpirySecs  int    `json:"token_expiry_secs"`
-}
-
 // The limits of an OAuth.
 const (
 	MaxTokenBytes = 12 << 10 // of a secret, a refresh token or an access token
-	maxNameBytes  = 1024     // of a client id, a key id, or all scopes
+	maxNameBytes  = 1024     // of a client id, a key id, an audience, or all scopes
 	maxExtras     = 16       // parameters, or headers
 	maxExtraBytes = 4096     // of all parameters, or all headers
-
-	defaultJWTSeconds, maxJWTSeconds = 300, 3600
 )
 
 // NewOAuth validates a client. parseURL applies the caller's rules to the token URL, and returns an
@@ -90,7 +78,7 @@ func NewOAuth(in *OAuthInput, origins Origins, byCustomer bool, parseURL func(st
 	if o.Grant, err = choose("grant_type", in.GrantType, ClientCredentials, RefreshToken); err != nil {
 		return nil, err
 	}
-	if o.AuthMethod, err = choose("auth_method", in.AuthMethod, SecretBasic, SecretPost, SignedJWT); err != nil {
+	if o.AuthMethod, err = choose("auth_method", in.AuthMethod, SecretBasic, SecretPost, SignedJWT, CertificateOnly); err != nil {
 		return nil, err
 	}
 	if o.AuthMethod == SignedJWT {
@@ -109,6 +97,30 @@ func (o *OAuth) Inherit(old *OAuth) {
 		subtle.ConstantTimeCompare([]byte(o.GivenRefreshToken), []byte(old.GivenRefreshToken)) == 1 {
 		o.RefreshToken = old.RefreshToken
 	}
+}
+
+// NeedsSecret reports whether a client with a grant and a method must have a client secret.
+func NeedsSecret(grant, method string) bool {
+	return grant != RefreshToken && method != SignedJWT && method != CertificateOnly
+}
+
+// PublicParams are the parameters that name what a token is for. Any other may be a secret.
+var PublicParams = []string{"audience", "resource", "scope"}
+
+// Secrets returns the values of token requests that no caller may read. Some may be empty.
+func (o *OAuth) Secrets() []string {
+	secrets := []string{o.ClientSecret, o.RefreshToken, o.GivenRefreshToken}
+	for name, value := range o.Headers {
+		if !strings.EqualFold(name, "Accept") {
+			secrets = append(secrets, value)
+		}
+	}
+	for name, value := range o.Params {
+		if !slices.Contains(PublicParams, name) {
+			secrets = append(secrets, value)
+		}
+	}
+	return secrets
 }
 
 // choose returns the choice that text names in snake or camel case, or the first if text is empty.
@@ -141,8 +153,12 @@ func (o *OAuth) checkValues() error {
 		return invalid("refresh_token", notKept)
 	case o.Grant != RefreshToken && o.RefreshToken != "":
 		return invalid("refresh_token", "needs the grant type %s", RefreshToken)
-	case o.Grant == ClientCredentials && o.AuthMethod != SignedJWT && o.ClientSecret == "":
-		return invalid("client_secret", notKept)
+	case o.AuthMethod == CertificateOnly && o.ClientSecret != "":
+		return invalid("client_secret", "is not sent with %s: remove it, or choose another method", CertificateOnly)
+	case o.AuthMethod == CertificateOnly && o.TokenURL.Scheme != "https":
+		return invalid("token_url", "must use https for %s", CertificateOnly)
+	case NeedsSecret(o.Grant, o.AuthMethod) && o.ClientSecret == "":
+		return invalid("client_secret", "%s. A client with only a certificate has the method %s", notKept, CertificateOnly)
 	}
 	return cmp.Or(checkSize("client_id", len(o.ClientID), maxNameBytes), checkSize("scopes", len(strings.Join(o.Scopes, " ")), maxNameBytes),
 		checkSize("client_secret", len(o.ClientSecret), MaxTokenBytes), checkSize("refresh_token", len(o.RefreshToken), MaxTokenBytes))
@@ -184,36 +200,4 @@ func checkHeader(name, value string) string {
 		return "the server decides on that header"
 	}
 	return ""
-}
-
-func (o *OAuth) setJWT(in *JWTInput) error {
-	const field = "jwt_params.secret_base64"
-	switch {
-	case in == nil || in.SecretBase64 == "":
-		return invalid(field, "is required with %s: give an RSA private key as PEM, or as the base64 of PEM or DER", SignedJWT)
-	case in.SigningAlgorithm != "" && in.SigningAlgorithm != "RS256":
-		return invalid("jwt_params.signing_algorithm", "must be RS256, not %.40q", in.SigningAlgorithm)
-	case in.TokenExpirySecs < 0 || in.TokenExpirySecs > maxJWTSeconds:
-		return invalid("jwt_params.token_expiry_secs", "must be from 1 to %d, not %d", maxJWTSeconds, in.TokenExpirySecs)
-	}
-	if err := cmp.Or(checkSize(field, len(in.SecretBase64), MaxTokenBytes), checkSize("jwt_params.secret_id", len(in.SecretID), maxNameBytes)); err != nil {
-		return err
-	}
-	der, err := base64.StdEncoding.DecodeString(pasted.Trim(in.SecretBase64))
-	if err != nil {
-		der = []byte(in.SecretBase64)
-	}
-	if bytes.Contains(der, []byte("-----BEGIN")) {
-		_, keys, err := decodePEM(field, string(der))
-		if err != nil {
-			return err
-		}
-		der = slices.Concat(keys...)
-	}
-	key, ok := parseKey(der).(*rsa.PrivateKey)
-	if !ok {
-		return invalid(field, "must be one RSA private key as PEM, or as the base64 of PEM or DER")
-	}
-	o.JWTKey, o.JWTKeyID, o.JWTSeconds = string(x509.MarshalPKCS1PrivateKey(key)), in.SecretID, cmp.Or(in.TokenExpirySecs, defaultJWTSeconds)
-	return checkKeySize(field, key)
 }

@@ -1,8 +1,6 @@
 package credential
 
 import (
-	"crypto"
-	"crypto/rsa"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -12,8 +10,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/harepost/harepost/internal/pasted"
 )
 
 // TLS is a client certificate, the authorities that a receiver's certificate must come from, or both.
@@ -91,26 +87,18 @@ func (t *TLS) CAText() (text string) {
 
 func (t *TLS) setIdentity(text string, now time.Time) error {
 	const field = "identity"
-	certs, keys, err := decodePEM(field, text)
-	switch {
-	case err != nil:
+	b, err := decodePEM(field, text)
+	if err != nil {
 		return err
-	case len(keys) != 1:
-		return invalid(field, "must have one private key beside the certificate, not %d", len(keys))
-	case len(certs) == 0:
+	}
+	key, err := b.onlyKey(field)
+	if err != nil {
+		return err
+	}
+	certs, own := b.certs, b.indexOf(key)
+	if len(certs) == 0 {
 		return invalid(field, "has a private key, but no certificate: put both into one text")
-	}
-	key := parseKey(keys[0])
-	if key == nil {
-		return invalid(field, "has a private key that cannot be read: it must be RSA, ECDSA or Ed25519")
-	}
-	if err := checkKeySize(field, key); err != nil {
-		return err
-	}
-	own := slices.IndexFunc(certs, func(c *x509.Certificate) bool {
-		return key.Public().(interface{ Equal(crypto.PublicKey) bool }).Equal(c.PublicKey)
-	})
-	if own < 0 {
+	} else if own < 0 {
 		return invalid(field, "has a private key that belongs to none of its certificates")
 	}
 	der, _ := x509.MarshalPKCS8PrivateKey(key) // parseKey returns only supported kinds
@@ -127,18 +115,18 @@ func (t *TLS) setIdentity(text string, now time.Time) error {
 }
 
 func (t *TLS) setCAs(text string, now time.Time) error {
-	certs, keys, err := decodePEM("ca", text)
+	b, err := decodePEM("ca", text)
 	if err != nil {
 		return err
 	}
-	if len(keys) > 0 || len(certs) == 0 {
+	if len(b.keys) > 0 {
 		return invalid("ca", "must have certificates, and no private key")
 	}
-	last := slices.MaxFunc(certs, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }).NotAfter
+	last := slices.MaxFunc(b.certs, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }).NotAfter
 	if last.Before(now) {
 		return invalid("ca", "expired on %s: ask the receiver for its current authority", day(last))
 	}
-	for _, c := range certs {
+	for _, c := range b.certs {
 		t.CAs = append(t.CAs, string(c.Raw))
 	}
 	t.noteExpiry(last)
@@ -152,62 +140,6 @@ func (t *TLS) noteExpiry(at time.Time) {
 }
 
 func day(t time.Time) string { return t.UTC().Format(time.DateOnly) }
-
-// decodePEM returns the certificates and the private keys of a text as it was saved or pasted.
-func decodePEM(field, text string) (certs []*x509.Certificate, keys [][]byte, err error) {
-	if err := checkSize(field, len(text), MaxPEMBytes); err != nil {
-		return nil, nil, err
-	}
-	var rest []byte
-	// Joining files that lack a last line break puts two markers into one line.
-	for line := range strings.Lines(strings.NewReplacer("-----BEGIN", "\n-----BEGIN", "\r", "\n", `\n`, "\n").Replace(text)) {
-		if line = pasted.Trim(line); line != "" {
-			rest = append(append(rest, line...), '\n')
-		}
-	}
-	blocks := 0
-	for block, rest := pem.Decode(rest); block != nil; block, rest = pem.Decode(rest) {
-		switch blocks++; {
-		case strings.Contains(block.Type, "ENCRYPTED") || block.Headers["DEK-Info"] != "":
-			return nil, nil, invalid(field, "has a private key with a password: remove that with openssl pkey -in FILE")
-		case strings.HasSuffix(block.Type, "PRIVATE KEY"):
-			keys = append(keys, block.Bytes)
-		case block.Type == "CERTIFICATE":
-			cert, err := x509.ParseCertificate(block.Bytes)
-			if err != nil {
-				return nil, nil, invalid(field, "has a certificate that cannot be read: %v", err)
-			}
-			certs = append(certs, cert)
-		}
-	}
-	switch begun := strings.Count(text, "-----BEGIN"); {
-	case begun == 0:
-		return nil, nil, invalid(field, "must be PEM text, with lines such as -----BEGIN CERTIFICATE-----: convert a .p12 or .pfx file with openssl pkcs12 -nodes -in FILE")
-	case begun > blocks:
-		return nil, nil, invalid(field, "has a PEM block that is cut short or changed, so copy it again")
-	}
-	return certs, keys, nil
-}
-
-// parseKey returns nil unless der is a key that can sign.
-func parseKey(der []byte) crypto.Signer {
-	if key, err := x509.ParsePKCS1PrivateKey(der); err == nil {
-		return key
-	}
-	if key, err := x509.ParseECPrivateKey(der); err == nil {
-		return key
-	}
-	key, _ := x509.ParsePKCS8PrivateKey(der)
-	signer, _ := key.(crypto.Signer)
-	return signer
-}
-
-func checkKeySize(field string, key crypto.Signer) error {
-	if k, ok := key.(*rsa.PrivateKey); ok && (k.N.BitLen() < minRSABits || k.N.BitLen() > maxRSABits) {
-		return invalid(field, "has an RSA key of %d bits; it must have %d to %d", k.N.BitLen(), minRSABits, maxRSABits)
-	}
-	return nil
-}
 
 // Certificate returns the client's certificate for crypto/tls, or nil.
 func (t *TLS) Certificate() *tls.Certificate {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/must"
@@ -144,4 +145,30 @@ func TestSvixImportCopiesTheSettingsOfAnotherHarepost(t *testing.T) {
 	source.run(exitOK, "endpoints", "oauth", "remove", id, "--yes")
 	r.check(exitFailed, "{1 0 0} not_in_source", "--overwrite")
 	r.prints("oauth  enabled", exitOK, "endpoints", "oauth", "show", id)
+}
+
+func TestSvixImportCopiesClientsWithoutASecret(t *testing.T) {
+	t.Parallel()
+	s, source := startDevUser(t)
+	identity := cmdtest.NewAuthority(t).Identity("shop", time.Now().AddDate(1, 0, 0))
+	key, _, _ := strings.Cut(identity, "-----BEGIN CERTIFICATE")
+	file, origin := windowsFile(t, identity), refusingOrigin()
+	source.run(exitOK, "apps", "create", "Shop", "--uid", "shop")
+	var ids []any
+	for _, flags := range [][]string{{"--auth-method", "tls_client_auth"}, {"--jwt-key", file, "--jwt-audience", "issuer", "--jwt-key-id", "k1"}} {
+		id, _, _ := strings.Cut(source.output("endpoints", "create", "shop", origin), " ")
+		source.run(exitOK, "endpoints", "mtls", "set", id, "--cert", file)
+		source.run(exitOK, append([]string{"endpoints", "oauth", "set", id, "--token-url", origin + "/token", "--client-id", "shop"}, flags...)...)
+		ids = append(ids, id)
+	}
+	r := newImportRun(t, s.URL, s.devKey())
+	r.prints("--auth-method tls_client_auth|--jwt-algorithm ES256 --jwt-audience issuer --jwt-x5t ", exitFailed, r.with()...)
+	r.run(exitOK, r.with("--secrets", windowsFile(t, fmt.Sprintf(
+		`{%[1]q:{"mtls":{"identity":%[3]q}},%[2]q:{"mtls":{"identity":%[3]q},"oauth":{"jwtParams":{"secretBase64":%[4]q}}}}`, ids[0], ids[1], identity, key)))...)
+	for _, id := range ids {
+		show := []string{"endpoints", "oauth", "show", fmt.Sprint(id), "--json"}
+		if got, want := r.output(show...), source.output(show...); got != want {
+			t.Errorf("got\n%s\nwant\n%s", got, want)
+		}
+	}
 }

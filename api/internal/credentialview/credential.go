@@ -8,6 +8,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -62,15 +63,28 @@ type OAuth struct {
 	ExtraHeaders map[string]string `json:"extra_headers"`
 }
 
-// publicParams are the parameters that name what a token is for. Any other may be a secret.
-var publicParams = []string{"audience", "resource", "scope"}
+// JWT has the settings of a client's assertions, with the names of /v1. The thumbprints are in hex.
+type JWT struct {
+	SigningAlgorithm string `json:"signing_algorithm"`
+	SecretID         string `json:"secret_id,omitempty"`
+	TokenExpirySecs  int    `json:"token_expiry_secs"`
+	Audience         string `json:"audience,omitempty"`
+	X5T              string `json:"x5t,omitempty"`
+	X5TS256          string `json:"x5t_s256,omitempty"`
+}
 
-// ShowOAuth returns the view of o, which is nil if o is.
-func ShowOAuth(o *credential.OAuth) *OAuth {
-	if o == nil {
+// ShowJWT returns the view of o's assertions, or nil if it sends none.
+func ShowJWT(o *credential.OAuth) *JWT {
+	if o.AuthMethod != credential.SignedJWT {
 		return nil
 	}
-	return &OAuth{o.TokenURL.URL, o.ClientID, o.Grant, o.AuthMethod, o.Scopes, masked(o.Params, publicParams), masked(o.Headers, nil)}
+	j := &o.JWT
+	return &JWT{cmp.Or(j.Algorithm, credential.RS256), o.JWTKeyID, o.JWTSeconds, j.Audience, fmt.Sprintf("%X", j.X5T), fmt.Sprintf("%X", j.X5TS256)}
+}
+
+// ShowOAuth returns the view of o.
+func ShowOAuth(o *credential.OAuth) OAuth {
+	return OAuth{o.TokenURL.URL, o.ClientID, o.Grant, o.AuthMethod, o.Scopes, masked(o.Params, credential.PublicParams), masked(o.Headers, nil)}
 }
 
 func masked(values map[string]string, public []string) map[string]string {

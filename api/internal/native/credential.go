@@ -1,6 +1,7 @@
 package native
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -24,12 +25,17 @@ import (
 const credentialPath = "/v1/credentials/{name}"
 
 type credentialJSON struct {
-	Name      string                `json:"name"`
-	Origins   []string              `json:"origins"`
-	OAuth     *credentialview.OAuth `json:"oauth"`
-	MTLS      *mtlsJSON             `json:"mtls"`
-	CreatedAt time.Time             `json:"created_at"`
-	UpdatedAt time.Time             `json:"updated_at"`
+	Name      string     `json:"name"`
+	Origins   []string   `json:"origins"`
+	OAuth     *oauthJSON `json:"oauth"`
+	MTLS      *mtlsJSON  `json:"mtls"`
+	CreatedAt time.Time  `json:"created_at"`
+	UpdatedAt time.Time  `json:"updated_at"`
+}
+
+type oauthJSON struct {
+	credentialview.OAuth
+	JWT *credentialview.JWT `json:"jwt_params,omitzero"`
 }
 
 type mtlsJSON struct {
@@ -40,9 +46,9 @@ type mtlsJSON struct {
 }
 
 func (h *Handlers) showCredential(s *credential.Stored) credentialJSON {
-	v := credentialJSON{Name: s.Name, OAuth: credentialview.ShowOAuth(s.OAuth), CreatedAt: s.CreatedAt, UpdatedAt: s.UpdatedAt}
-	if s.OAuth != nil {
-		v.Origins = s.OAuth.Origins
+	v := credentialJSON{Name: s.Name, CreatedAt: s.CreatedAt, UpdatedAt: s.UpdatedAt}
+	if o := s.OAuth; o != nil {
+		v.Origins, v.OAuth = o.Origins, &oauthJSON{credentialview.ShowOAuth(o), credentialview.ShowJWT(o)}
 	}
 	if t := s.TLS; t != nil {
 		same := func(c credentialview.Certificate) credentialview.Certificate { return c }
@@ -137,7 +143,7 @@ func (h *Handlers) readCredential(c *web.Call) (parts credential.Credential, err
 			return t, err
 		})
 	}
-	if err != nil {
+	if err = cmp.Or(err, parts.CheckCertificateOnly()); err != nil {
 		return parts, within("oauth", err)
 	}
 	return parts, h.Engine.CheckTarget(c.Context, c.Account, (*engine.Target)(&parts.OAuth.TokenURL))

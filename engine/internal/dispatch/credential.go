@@ -2,7 +2,6 @@ package dispatch
 
 import (
 	"fmt"
-	"net/http"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
@@ -80,6 +79,10 @@ func (w *attempter) authorize(c *credential.Credential, refused *tokens.Token) {
 		w.refusal = &refusal{code: codeOAuth, detail: "the token server's domain is no longer verified"}
 		return
 	}
+	if err := c.CheckCertificateOnly(); err != nil {
+		w.refusal = &refusal{code: codeCredential, detail: "the OAuth2 client's " + err.Error()}
+		return
+	}
 	holder := catalog.Holder{Account: a, App: w.record.Message.App, Endpoint: w.record.Message.Endpoint, Name: w.record.Credential}
 	token, failure := w.dispatcher.tokens.Get(&tokens.Source{
 		OAuth: c.OAuth,
@@ -113,7 +116,7 @@ func (w *attempter) authorize(c *credential.Credential, refused *tokens.Token) {
 // renewIfRefused makes the request once more with a new token, if the receiver has refused its token.
 func (w *attempter) renewIfRefused() {
 	used, first := w.token, w.result
-	if first.Status == http.StatusUnauthorized {
+	if used.HideIn(&w.result); tokens.IsRefused(&first) {
 		if w.authorize(w.route.credential, used); w.token == nil {
 			w.result.Detail += "; no new token: " + w.refusal.detail
 			w.refusal = nil
@@ -123,6 +126,7 @@ func (w *attempter) renewIfRefused() {
 			return
 		}
 		w.send()
+		w.token.HideIn(&w.result)
 		w.result.Started, w.result.Latency = first.Started, time.Since(first.Started)
 	}
 	if w.result.Outcome == transport.Delivered {

@@ -75,6 +75,13 @@ func oauthFields(c *codec.Coder, o *credential.OAuth) {
 		c.String(&o.JWTKey)
 		c.String(&o.JWTKeyID)
 		c.Int(&o.JWTSeconds)
+		if j := &o.JWT; c.Optional(1, protocol.Turns, "an assertion's algorithm, audience or thumbprint", *j != credential.JWTOptions{}) {
+			c.String(&j.Algorithm)
+			c.String(&j.Audience)
+			c.String(&j.X5T)
+			c.String(&j.X5TS256)
+		}
+		c.Optional(2, protocol.Turns, "an OAuth2 client with only a certificate", o.AuthMethod == credential.CertificateOnly)
 	})
 }
 

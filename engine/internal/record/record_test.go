@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/filter"
@@ -100,6 +101,7 @@ func sampleHandling(t *testing.T) fanout.Handling {
 			OAuth: &credential.OAuth{
 				Scope: scope, TokenURL: sampleEndpoint.Target, ClientID: "id", Grant: "grant", AuthMethod: "method", Scopes: []string{"scope"},
 				ClientSecret: "secret", RefreshToken: "token", GivenRefreshToken: "first", Params: extras, Headers: map[string]string{"H": "i"}, JWTKey: "key", JWTKeyID: "kid", JWTSeconds: 8,
+				JWT: credential.JWTOptions{Algorithm: "alg", Audience: "aud", X5T: "short", X5TS256: "long"},
 			},
 			TLS: &credential.TLS{Scope: scope, Chain: []string{"own"}, Key: "private", CAs: []string{"ca"}, ExpiresAt: late},
 		},
@@ -218,4 +220,16 @@ func FuzzDecode(f *testing.F) {
 			roundTrip(t, EventType, eventType)
 		}
 	})
+}
+
+func TestNewSettingsOfOAuthNeedTheirProtocol(t *testing.T) {
+	for o, want := range map[*credential.OAuth]int{
+		{AuthMethod: credential.SignedJWT, JWTKey: "key"}: protocol.Views, {AuthMethod: credential.CertificateOnly}: protocol.Turns,
+		{JWT: credential.JWTOptions{Audience: "issuer"}}: protocol.Turns,
+	} {
+		var c codec.Coder
+		if partFields(&c, 1, &credential.Credential{OAuth: o}); c.Need.Version != want {
+			t.Errorf("%+v needs protocol %d, want %d", o, c.Need.Version, want)
+		}
+	}
 }

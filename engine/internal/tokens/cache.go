@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
+	"golang.org/x/time/rate"
 
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/transport"
@@ -21,6 +22,10 @@ const (
 	// retryAfter is how long a failure stands for further requests, and how long a new token stays
 	// although the receiver refuses it too.
 	retryAfter = 5 * time.Second
+
+	// maxReplacements is how many refused tokens are replaced in a row. One more is for each retryAfter.
+	// A receiver may refuse the token for some messages only, and token servers count their requests.
+	maxReplacements = 5
 
 	defaultLifetime = time.Hour // of a token without expires_in
 	maxLifetime     = 24 * time.Hour
@@ -52,12 +57,13 @@ type Cache struct {
 	entries *simplelru.LRU[[16]byte, *entry] // by revision
 }
 
-// An entry is the state of one credential. Cache.mu guards token, failure and fetching. The rest
+// An entry is the state of one credential. Cache.mu guards all but client, which
 // belongs to the goroutine that has set fetching.
 type entry struct {
-	token    *Token
-	failure  *Error
-	fetching chan struct{} // closed when the request has ended; nil if there is none
+	token        *Token
+	failure      *Error
+	fetching     chan struct{} // closed when the request has ended; nil if there is none
+	replacements *rate.Limiter
 
 	client
 }
@@ -68,18 +74,18 @@ func New(do func(*transport.Request, *transport.Result)) *Cache {
 	return &Cache{do: do, entries: entries}
 }
 
-// Get returns a token. refused is nil, or a token to which the receiver has responded with 401. Get
-// returns that one again only if it has just replaced another refused one.
+// Get returns a token. refused is nil, or a token that the receiver has refused; see [IsRefused]. Get
+// returns that one again only if it has just replaced another refused one, or many of late.
 func (c *Cache) Get(source *Source, refused *Token) (*Token, *Error) {
 	for {
 		c.mu.Lock()
 		e, ok := c.entries.Get(source.Revision)
 		if !ok {
-			e = &entry{client: client{refreshToken: source.RefreshToken}}
+			e = &entry{replacements: rate.NewLimiter(rate.Every(retryAfter), maxReplacements), client: client{refreshToken: source.RefreshToken}}
 			c.entries.Add(source.Revision, e)
 		}
 		now, token, failure, fetching := time.Now(), e.token, e.failure, e.fetching
-		if token != nil && (!now.Before(token.expiresAt) || token == refused && !now.Before(token.keptUntil)) {
+		if token != nil && (!now.Before(token.expiresAt) || token == refused && !now.Before(token.keptUntil) && e.replacements.AllowN(now, 1)) {
 			token, e.token = nil, nil
 		}
 		hasFailed := failure != nil && now.Sub(failure.at) < retryAfter

@@ -3,6 +3,7 @@ package tokens
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -25,7 +26,10 @@ type server struct {
 
 	status   int
 	body     string
+	rawBody  []byte // if set, in place of body
+	header   http.Header
 	accepts  string // if set, the only Authorization that it takes
+	refusal  string // the body of the 400 for any other; without it the status is 401
 	requests []url.Values
 }
 
@@ -33,7 +37,7 @@ func run(t *testing.T, body string, test func(*server)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &server{t: t, status: 200, body: body}
 		s.Cache, s.source.OAuth = New(s.respond), &credential.OAuth{
-			TokenURL: targeturl.Target{Scheme: "https", Host: "login.example", Port: 443},
+			TokenURL: targeturl.Target{URL: "https://login.example/token", Scheme: "https", Host: "login.example", Port: 443},
 			ClientID: "a", ClientSecret: "s+t", Grant: credential.ClientCredentials, AuthMethod: credential.SecretBasic,
 		}
 		test(s)
@@ -45,13 +49,19 @@ func (s *server) respond(req *transport.Request, res *transport.Result) {
 	s.requests = append(s.requests, form)
 	time.Sleep(time.Second)
 	res.Status, res.Outcome = s.status, transport.Delivered
+	body := s.body
 	if s.accepts != "" && !slices.Contains(req.Headers, transport.Header{Name: "Authorization", Value: s.accepts}) {
-		res.Status = 401
+		if res.Status = 401; s.refusal != "" {
+			res.Status, body = 400, s.refusal
+		}
 	}
 	if res.Status != 200 {
 		res.Outcome = transport.Failed
 	}
-	res.Response = &transport.Response{Body: []byte(strings.ReplaceAll(s.body, "#", fmt.Sprint(len(s.requests))))}
+	res.Response = &transport.Response{Header: s.header, Body: []byte(strings.ReplaceAll(body, "#", fmt.Sprint(len(s.requests))))}
+	if s.rawBody != nil {
+		res.Response.Body = s.rawBody
+	}
 }
 
 // want gets a token, whose value or error must end with text.

@@ -260,13 +260,20 @@ test("OAuth2, certificates and the additional secret reach the receiver, and are
   await field(page, "Signing key").fill(client.key);
   await field(page, "Grant").selectOption("Refresh token");
   await field(page, "Refresh token").fill("again");
+  await field(page, "Algorithm").selectOption("PS256");
+  await field(page, "Audience of the JWT").fill("the-issuer");
+  await field(page, "SHA-1 thumbprint").fill("3f".repeat(20));
   await press(page, "Save");
-  await faultAt(page, "Signing key", "RSA private key");
+  await faultAt(page, "Algorithm", "must be ES256");
   await field(page, "Signing key").fill(generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey.export({ type: "pkcs8", format: "pem" }));
   await press(page, "Save");
   await see(page, "The OAuth2 client is saved.");
   await send({ eventType: "order.shipped" });
-  assert.match((await tokens.next()).body, /(?=.*refresh_token=again)(?=.*client_assertion=ey)/);
+  const signed = new URLSearchParams((await tokens.next()).body);
+  const [head, claims] = signed.get("client_assertion").split(".", 2).map((part) => JSON.parse(Buffer.from(part, "base64url")));
+  assert.deepEqual([signed.get("refresh_token"), head.alg, head.x5t, claims.aud],
+    ["again", "PS256", Buffer.alloc(20, 0x3f).toString("base64url"), "the-issuer"]);
+  await see(page, "PS256, valid for 300 seconds");
   await follow(page, "Overview");
   await see(page, "Certificate expires since");
   await follow(page, "order.shipped");

@@ -1,6 +1,7 @@
 package endpoints
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"time"
@@ -48,8 +49,19 @@ type oauthJSON struct {
 	ExtraHeaders map[string]string `json:"extraHeaders"`
 }
 
+// jwtJSON is credentialview.JWT with the names of this API.
+type jwtJSON struct {
+	SigningAlgorithm string `json:"signingAlgorithm"`
+	SecretID         string `json:"secretId,omitempty"`
+	TokenExpirySecs  int    `json:"tokenExpirySecs"`
+	Audience         string `json:"audience,omitempty"`
+	X5T              string `json:"x5t,omitempty"`
+	X5TS256          string `json:"x5tS256,omitempty"`
+}
+
 type oauthConfigJSON struct {
 	oauthJSON
+	JWT        *jwtJSON `json:"jwtParams,omitzero"`
 	Origins    []string `json:"origins"`
 	ByCustomer bool     `json:"byCustomer,omitzero"`
 }
@@ -59,9 +71,9 @@ func showOAuth(_ *rest.Call, e *fanout.Endpoint) *oauthConfigJSON {
 	if o == nil {
 		return nil
 	}
-	v := oauthJSON(*credentialview.ShowOAuth(o))
+	v := oauthJSON(credentialview.ShowOAuth(o))
 	v.GrantType, v.AuthMethod = credential.CamelCase(v.GrantType), credential.CamelCase(v.AuthMethod)
-	return &oauthConfigJSON{v, o.Origins, o.ByCustomer}
+	return &oauthConfigJSON{v, (*jwtJSON)(credentialview.ShowJWT(o)), o.Origins, o.ByCustomer}
 }
 
 func putOAuth(c *rest.Call) error {
@@ -86,7 +98,7 @@ func putOAuth(c *rest.Call) error {
 			return t, nil
 		})
 		e.Credential.OAuth.Inherit(old)
-		return err
+		return cmp.Or(err, e.Credential.CheckCertificateOnly())
 	})
 }
 

@@ -22,13 +22,18 @@ type OAuthFlags struct {
 	ClientID     string           `name:"client-id" placeholder:"ID" help:"The OAuth2 client's id."`
 	ClientSecret flagvalue.Secret `name:"client-secret" placeholder:"@FILE" help:"The client's secret: @FILE, or - for standard input. The variable may hold the secret itself."`
 	RefreshToken flagvalue.Secret `name:"refresh-token" placeholder:"@FILE" help:"Use the grant refresh_token with this token, in place of client_credentials. Same format as --client-secret."`
-	AuthMethod   string           `name:"auth-method" enum:",client_secret_basic,client_secret_post,client_secret_jwt" default:"" placeholder:"METHOD" help:"client_secret_basic, client_secret_post or client_secret_jwt. Default: the first, or with --jwt-key the last."`
+	AuthMethod   string           `name:"auth-method" enum:",client_secret_basic,client_secret_post,client_secret_jwt,tls_client_auth" default:"" placeholder:"METHOD" help:"client_secret_basic, client_secret_post, client_secret_jwt, or tls_client_auth for a client with only a certificate. Default: the first, or with --jwt-key the third."`
 	Scopes       []string         `name:"scope" sep:"none" placeholder:"SCOPE" help:"A scope to ask for; may be repeated."`
 	Params       string           `name:"params" placeholder:"JSON" help:"JSON object of strings with further parameters of token requests, such as audience. @FILE reads a file and - reads standard input."`
 	Headers      []string         `name:"header" short:"H" sep:"none" placeholder:"NAME:VALUE" help:"A header for token requests; may be repeated. @FILE or - reads one header per line."`
-	JWTKey       string           `name:"jwt-key" placeholder:"FILE" help:"PEM file with the RSA private key that signs the client's assertions, in place of a secret."`
+	JWTKey       string           `name:"jwt-key" placeholder:"FILE" help:"PEM file with the RSA or P-256 private key that signs the client's assertions, in place of a secret."`
 	JWTKeyID     string           `name:"jwt-key-id" placeholder:"ID" help:"The id of that key at the token server."`
 	JWTExpiry    time.Duration    `name:"jwt-expiry" placeholder:"DURATION" help:"How long an assertion is valid, in whole seconds up to 1h. Default: 5m."`
+	JWTAlgorithm string           `name:"jwt-algorithm" placeholder:"NAME" help:"RS256 or PS256 for an RSA key, ES256 for a P-256 key. Default: RS256 or ES256."`
+	JWTAudience  string           `name:"jwt-audience" placeholder:"TEXT" help:"The audience of assertions, such as the issuer's URL. Default: the token URL."`
+	JWTCert      string           `name:"jwt-cert" placeholder:"FILE" help:"PEM file with the key's certificate, whose thumbprints Entra and AD FS need. It may also stand in the key's file."`
+	JWTX5T       string           `name:"jwt-x5t" placeholder:"HEX" help:"The SHA-1 thumbprint of that certificate, in place of the file."`
+	JWTX5TS256   string           `name:"jwt-x5t-s256" placeholder:"HEX" help:"Its SHA-256 thumbprint, likewise."`
 }
 
 // Given reports whether any of the flags has a value.
@@ -41,10 +46,11 @@ func (f *OAuthFlags) check() error {
 		return errors.New("OAuth2 needs --token-url and --client-id")
 	case hasKey && (f.ClientSecret != "" || f.AuthMethod != "" && f.AuthMethod != credential.SignedJWT):
 		return errors.New("--jwt-key cannot be combined with --client-secret, or with an --auth-method other than client_secret_jwt")
-	case !hasKey && (f.AuthMethod == credential.SignedJWT || f.JWTKeyID != "" || f.JWTExpiry != 0):
-		return errors.New("--auth-method client_secret_jwt, --jwt-key-id and --jwt-expiry require --jwt-key")
-	case !hasKey && f.ClientSecret == "" && f.RefreshToken == "":
-		return errors.New("OAuth2 needs --client-secret, --refresh-token or --jwt-key, also for a change: a stored secret is never used with new settings")
+	case !hasKey && (f.AuthMethod == credential.SignedJWT || f.JWTExpiry != 0 || f.JWTKeyID+f.JWTAlgorithm+f.JWTAudience+f.JWTCert+f.JWTX5T+f.JWTX5TS256 != ""):
+		return errors.New("--auth-method client_secret_jwt and the other flags for assertions require --jwt-key")
+	case !hasKey && f.ClientSecret == "" && f.RefreshToken == "" && f.AuthMethod != credential.CertificateOnly:
+		return errors.New("OAuth2 needs --client-secret, --refresh-token or --jwt-key, also for a change: a stored secret is never used with new settings. " +
+			"A client with only a certificate needs --auth-method tls_client_auth")
 	case f.JWTExpiry < 0 || f.JWTExpiry%time.Second != 0:
 		return fmt.Errorf("--jwt-expiry %s must be whole seconds and not negative", f.JWTExpiry)
 	}
@@ -68,10 +74,11 @@ func (f *OAuthFlags) Read(sh *terminal.Shell) (o *client.OAuthSpec, err error) {
 	} else if o.RefreshToken != "" {
 		o.GrantType = credential.RefreshToken
 	}
-	if key, err := flagvalue.ReadPEM(sh, "--jwt-key", f.JWTKey); err != nil {
-		return nil, err
-	} else if key != "" {
-		o.AuthMethod, o.JWT = credential.SignedJWT, &client.JWTKey{Key: key, KeyID: f.JWTKeyID, ExpirySeconds: int(f.JWTExpiry.Seconds())}
+	if f.JWTKey != "" {
+		o.AuthMethod = credential.SignedJWT
+		if o.JWT, err = f.readJWT(sh); err != nil {
+			return nil, err
+		}
 	}
 	if f.Params != "" {
 		if o.ExtraParams, err = flagvalue.ReadStrings(sh, "--params", f.Params); err != nil {
@@ -82,6 +89,20 @@ func (f *OAuthFlags) Read(sh *terminal.Shell) (o *client.OAuthSpec, err error) {
 		err = exit.Usagef("a value of --header %w", flagvalue.ErrNotHeader) // the line may be a secret
 	}
 	return o, err
+}
+
+func (f *OAuthFlags) readJWT(sh *terminal.Shell) (k *client.JWTKey, err error) {
+	k = &client.JWTKey{
+		KeyID: f.JWTKeyID, ExpirySeconds: int(f.JWTExpiry.Seconds()), Algorithm: f.JWTAlgorithm, Audience: f.JWTAudience, X5T: f.JWTX5T, X5TS256: f.JWTX5TS256,
+	}
+	if k.Key, err = flagvalue.ReadPEM(sh, "--jwt-key", f.JWTKey); err != nil {
+		return nil, err
+	} else if f.JWTCert == f.JWTKey { // the standard input can be read only once
+		k.Certificate = k.Key
+		return k, nil
+	}
+	k.Certificate, err = flagvalue.ReadPEM(sh, "--jwt-cert", f.JWTCert)
+	return k, err
 }
 
 // MTLSFlags describe a client certificate, and the authorities of a receiver's certificate.
@@ -122,10 +143,12 @@ func (f *MTLSFlags) Read(sh *terminal.Shell) (*client.MTLSSpec, error) {
 var flagsByField = map[string]string{
 	"origins": "--origin", "tokenUrl": "--token-url", "clientId": "--client-id", "clientSecret": "--client-secret",
 	"refreshToken": "--refresh-token", "scopes": "--scope", "extraParams": "--params", "extraHeaders": "--header",
-	"secretBase64": "--jwt-key", "secretId": "--jwt-key-id", "tokenExpirySecs": "--jwt-expiry", "identity": "--cert and --key", "ca": "--ca", "cert": "--ca",
+	"secretBase64": "--jwt-key", "secretId": "--jwt-key-id", "tokenExpirySecs": "--jwt-expiry", "authMethod": "--auth-method",
+	"signingAlgorithm": "--jwt-algorithm", "audience": "--jwt-audience", "jwtParams.certificate": "--jwt-cert", "x5t": "--jwt-x5t", "x5tS256": "--jwt-x5t-s256",
+	"identity": "--cert and --key", "ca": "--ca", "cert": "--ca",
 }
 
-var word = regexp.MustCompile(`\w+`)
+var word = regexp.MustCompile(`jwt_?[pP]arams\.certificate|\w+`)
 
 // NameFlag adds to a refusal the flag for the first field that it names.
 func NameFlag(err error) error {

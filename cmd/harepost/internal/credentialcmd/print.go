@@ -18,6 +18,13 @@ func PrintOAuth(sh *terminal.Shell, o *client.OAuthClient) {
 	terminal.PrintField(sh, "client id", o.ClientID)
 	terminal.PrintField(sh, "grant", o.GrantType)
 	terminal.PrintField(sh, "auth method", o.AuthMethod)
+	if k := o.Assertions; k != nil {
+		terminal.PrintField(sh, "assertions", fmt.Sprintf("%s, valid for %d s", k.Algorithm, k.ExpirySeconds))
+		terminal.PrintField(sh, "key id", k.KeyID)
+		terminal.PrintField(sh, "audience", k.Audience)
+		terminal.PrintField(sh, "x5t", k.X5T)
+		terminal.PrintField(sh, "x5t#S256", k.X5TS256)
+	}
 	terminal.PrintField(sh, "scopes", strings.Join(o.Scopes, " "))
 	for _, name := range slices.Sorted(maps.Keys(o.ExtraParams)) {
 		terminal.PrintField(sh, "parameter", name+"="+o.ExtraParams[name])

@@ -13,7 +13,10 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/credential"
+	"github.com/harepost/harepost/internal/textfile"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -80,11 +83,13 @@ func (s credentialSecrets) fill(c client.Credential) (spec client.CredentialSpec
 	}
 	spec.Origins = c.Origins
 	if given := s.OAuth; c.OAuth != nil {
-		o := &client.OAuthSpec{OAuthClient: *c.OAuth, ClientSecret: given.ClientSecret, RefreshToken: given.RefreshToken, JWT: given.JWT}
-		usesKey, refreshes := o.AuthMethod == "client_secret_jwt", o.GrantType == "refresh_token"
-		need(usesKey && o.JWT == nil, "oauth.jwt_params")
-		need(refreshes && o.RefreshToken == "", "oauth.refresh_token")
-		need(!usesKey && !refreshes && o.ClientSecret == "", "oauth.client_secret")
+		o := &client.OAuthSpec{OAuthClient: *c.OAuth, ClientSecret: given.ClientSecret, RefreshToken: given.RefreshToken}
+		if o.AuthMethod == credential.SignedJWT {
+			o.JWT = svixapi.CopyJWTKey(o.Assertions, given.JWT)
+			need(o.JWT.Key == "", "oauth.jwt_params.secret_base64")
+		}
+		need(o.GrantType == credential.RefreshToken && o.RefreshToken == "", "oauth.refresh_token")
+		need(credential.NeedsSecret(o.GrantType, o.AuthMethod) && o.ClientSecret == "", "oauth.client_secret")
 		o.ExtraParams, o.ExtraHeaders = unmask("extra_params", o.ExtraParams, given.ExtraParams), unmask("extra_headers", o.ExtraHeaders, given.ExtraHeaders)
 		spec.OAuth = o
 	}
@@ -99,7 +104,7 @@ func (s credentialSecrets) fill(c client.Credential) (spec client.CredentialSpec
 // hasCertificates reports whether a PEM text has all the given certificates.
 func hasCertificates(text string, certificates []client.Certificate) bool {
 	found := map[string]bool{}
-	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode(textfile.PEM([]byte(text))); block != nil; block, rest = pem.Decode(rest) {
 		sum := sha256.Sum256(block.Bytes)
 		found[hex.EncodeToString(sum[:])] = true
 	}

@@ -1,6 +1,7 @@
 package svixapi
 
 import (
+	"cmp"
 	"encoding/json"
 	"time"
 
@@ -50,27 +51,40 @@ type OAuthSecrets struct {
 	ExtraHeaders map[string]string `json:"extraHeaders,omitempty"`
 }
 
-// A JWTKey signs the assertions of an OAuth2 client.
+// A JWTKey is client.JWTKey with the names of this API.
 type JWTKey struct {
 	Key           string `json:"secretBase64"`
-	Algorithm     string `json:"signingAlgorithm,omitempty"`
 	KeyID         string `json:"secretId,omitempty"`
 	ExpirySeconds int    `json:"tokenExpirySecs,omitempty"`
+	Algorithm     string `json:"signingAlgorithm,omitempty"`
+	Audience      string `json:"audience,omitempty"` // only in Harepost, as are the rest
+	Certificate   string `json:"certificate,omitempty"`
+	X5T           string `json:"x5t,omitempty"`
+	X5TS256       string `json:"x5tS256,omitempty"`
+}
+
+// CopyJWTKey returns the settings that a server has shown, completed or replaced by those that a user has
+// given. Either may be nil.
+func CopyJWTKey(shown, given *client.JWTKey) *client.JWTKey {
+	s, k := cmp.Or(shown, &client.JWTKey{}), *cmp.Or(given, &client.JWTKey{})
+	k.KeyID, k.ExpirySeconds = cmp.Or(k.KeyID, s.KeyID), cmp.Or(k.ExpirySeconds, s.ExpirySeconds)
+	k.Algorithm, k.Audience = cmp.Or(k.Algorithm, s.Algorithm), cmp.Or(k.Audience, s.Audience)
+	if k.Certificate+k.X5T+k.X5TS256 == "" {
+		k.X5T, k.X5TS256 = s.X5T, s.X5TS256
+	}
+	return &k
 }
 
 // OAuthOf converts a client from the names of /v1.
 func OAuthOf(o *client.OAuthSpec, origins []string) OAuth {
-	secrets := OAuthSecrets{ClientSecret: o.ClientSecret, RefreshToken: o.RefreshToken, ExtraParams: o.ExtraParams, ExtraHeaders: o.ExtraHeaders}
-	if k := o.JWT; k != nil {
-		secrets.JWT = &JWTKey{k.Key, "RS256", k.KeyID, k.ExpirySeconds}
-	}
+	secrets := OAuthSecrets{ClientSecret: o.ClientSecret, RefreshToken: o.RefreshToken, JWT: (*JWTKey)(o.JWT), ExtraParams: o.ExtraParams, ExtraHeaders: o.ExtraHeaders}
 	return OAuth{o.TokenURL, o.ClientID, credential.CamelCase(o.GrantType), credential.CamelCase(o.AuthMethod), o.Scopes, origins, false, secrets}
 }
 
 // Native converts the client to the names of /v1, which the flags have too.
 func (o *OAuth) Native() *client.OAuthClient {
 	snakeCase := func(name string) string {
-		for _, known := range []string{credential.ClientCredentials, credential.RefreshToken, credential.SecretBasic, credential.SecretPost, credential.SignedJWT} {
+		for _, known := range []string{credential.ClientCredentials, credential.RefreshToken, credential.SecretBasic, credential.SecretPost, credential.SignedJWT, credential.CertificateOnly} {
 			if credential.CamelCase(known) == name {
 				return known
 			}
@@ -79,7 +93,7 @@ func (o *OAuth) Native() *client.OAuthClient {
 	}
 	return &client.OAuthClient{
 		TokenURL: o.TokenURL, ClientID: o.ClientID, GrantType: snakeCase(o.GrantType), AuthMethod: snakeCase(o.AuthMethod),
-		Scopes: o.Scopes, ExtraParams: o.ExtraParams, ExtraHeaders: o.ExtraHeaders,
+		Scopes: o.Scopes, ExtraParams: o.ExtraParams, ExtraHeaders: o.ExtraHeaders, Assertions: (*client.JWTKey)(o.JWT),
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/credential"
@@ -57,11 +58,11 @@ func (e *endpoint) parts(present *settings, given Supplied) (parts []part) {
 			present: present.order.Ordered, same: s.order == present.order,
 		})
 	}
+	if s.hasIdentity || s.ca != "" { // first, because an OAuth2 client may need the certificate
+		parts = append(parts, e.tlsPart(present, given))
+	}
 	if s.oauth != nil {
 		parts = append(parts, e.oauthPart(present, &given.OAuth))
-	}
-	if s.hasIdentity || s.ca != "" {
-		parts = append(parts, e.tlsPart(present, given))
 	}
 	if s.hasSignatureSecret {
 		p := part{kind: signatureSecret, name: "secret for the account's signature format", route: "signature-secret", flags: "--secret @FILE", present: present.hasSignatureSecret}
@@ -95,7 +96,7 @@ func (e *endpoint) oauthPart(present *settings, given *svixapi.OAuthSecrets) par
 	p := part{kind: oauth, name: "OAuth client", route: "oauth", present: present.oauth != nil}
 	if had := present.oauth; had != nil {
 		p.differs = had.TokenURL != o.TokenURL || had.ClientID != o.ClientID || had.GrantType != o.GrantType || had.AuthMethod != o.AuthMethod ||
-			!slices.Equal(strings.Fields(strings.Join(o.Scopes, " ")), had.Scopes)
+			!slices.Equal(strings.Fields(strings.Join(o.Scopes, " ")), had.Scopes) || o.JWT != nil && had.JWT != nil && *o.JWT != *had.JWT
 	}
 	p.flags = "--token-url " + terminal.Word(weburl.Mask(o.TokenURL)) + " --client-id " + terminal.Word(o.ClientID) + " --auth-method " + terminal.Word(shown.AuthMethod)
 	for _, scope := range o.Scopes {
@@ -106,15 +107,33 @@ func (e *endpoint) oauthPart(present *settings, given *svixapi.OAuthSecrets) par
 		o.RefreshToken, p.flags = p.need("oauth.refreshToken", given.RefreshToken), p.flags+" --refresh-token @FILE"
 	}
 	if shown.AuthMethod == credential.SignedJWT {
-		o.JWT, p.flags = cmp.Or(given.JWT, &svixapi.JWTKey{}), p.flags+" --jwt-key FILE"
+		o.JWT = (*svixapi.JWTKey)(svixapi.CopyJWTKey(shown.Assertions, (*client.JWTKey)(given.JWT)))
+		p.flags += jwtFlags(o.JWT)
 		p.need("oauth.jwtParams.secretBase64", o.JWT.Key)
-	} else if p.flags += " --client-secret @FILE"; shown.GrantType != credential.RefreshToken {
+	} else if shown.AuthMethod != credential.CertificateOnly {
+		p.flags += " --client-secret @FILE"
+	}
+	if credential.NeedsSecret(shown.GrantType, shown.AuthMethod) {
 		p.need("oauth.clientSecret", o.ClientSecret)
 	}
 	o.ExtraParams = p.unmask("oauth.extraParams.", " --params JSON", o.ExtraParams, given.ExtraParams)
 	o.ExtraHeaders = p.unmask("oauth.extraHeaders.", " -H 'NAME: VALUE'", o.ExtraHeaders, given.ExtraHeaders)
 	p.body = o
 	return p
+}
+
+// jwtFlags returns the flags that set a key with the settings of k.
+func jwtFlags(k *svixapi.JWTKey) string {
+	flags := " --jwt-key FILE"
+	for _, f := range [][2]string{{"key-id", k.KeyID}, {"algorithm", k.Algorithm}, {"audience", k.Audience}, {"x5t", k.X5T}, {"x5t-s256", k.X5TS256}} {
+		if f[1] != "" {
+			flags += " --jwt-" + f[0] + " " + terminal.Word(f[1])
+		}
+	}
+	if k.ExpirySeconds != 0 {
+		flags += fmt.Sprintf(" --jwt-expiry %ds", k.ExpirySeconds)
+	}
+	return flags
 }
 
 // unmask returns the values that the source shows, with the given ones in place of masked ones.

@@ -31,10 +31,10 @@ func newTokenServer(t *testing.T) *tokenServer {
 	s.url = svixuser.Listen(t, func(w http.ResponseWriter, r *http.Request) {
 		if given := r.PostFormValue("client_secret"); given != s.secret {
 			w.WriteHeader(http.StatusBadRequest)
-			fmt.Fprintf(w, `{"error":"invalid_client","error_description":"%s is wrong"}`, given)
+			fmt.Fprintf(w, `{"error":"invalid_client","error_description":"%s is wrong, as is %s"}`, given, r.PostFormValue("api_key"))
 			return
 		}
-		fmt.Fprintf(w, `{"access_token":"access-token-%d"}`, s.issued.Add(1))
+		fmt.Fprintf(w, `{"access_token":"the-access-token-%d"}`, s.issued.Add(1))
 	})
 	return s
 }
@@ -55,9 +55,49 @@ func TestRefusedTokenIsReplacedOnceForEachAttempt(t *testing.T) {
 	app.Send("a").AwaitAttempts(1).Only().Has(`{"responseStatusCode":401}`)
 	var got []string
 	for _, a := range r.Arrivals() {
-		got = append(got, strings.TrimPrefix(a.Header.Get("Authorization"), "Bearer access-token-"))
+		got = append(got, strings.TrimPrefix(a.Header.Get("Authorization"), "Bearer the-access-token-"))
 	}
 	must.Equal(t, "tokens", got, []string{"1", "1", "2", "2", "3"})
+}
+
+func TestForbiddenRenewsTheTokenOnlyIfItIsBlamed(t *testing.T) {
+	_, org := serve(t, svixuser.Retries("none"))
+	app, tokens := org.NewApp(), newTokenServer(t)
+	var requests atomic.Int64
+	ep := app.NewEndpoint(svixuser.Listen(t, func(w http.ResponseWriter, r *http.Request) {
+		switch requests.Add(1) {
+		case 1:
+			w.Header().Set("WWW-Authenticate", `Bearer realm="api", error="invalid_token"`)
+			w.WriteHeader(http.StatusForbidden)
+		case 3:
+			w.Header().Set("WWW-Authenticate", `Bearer error="insufficient_scope"`)
+			w.WriteHeader(http.StatusForbidden)
+			io.WriteString(w, "not for "+r.Header.Get("Authorization"))
+		}
+	}))
+	ep.Put("/oauth", `{%s}`, tokens.members()).Is(204)
+	app.Send("a").AwaitAttempts(1).Only().Has(`{"status":0}`)
+	app.Send("a").AwaitAttempts(1).Only().Has(`{"responseStatusCode":403,"response":"not for Bearer ******************"}`)
+	must.Equal(t, "tokens and requests", []int64{tokens.issued.Load(), requests.Load()}, []int64{2, 3})
+}
+
+func TestClientWithOnlyACertificateNeedsThatCertificate(t *testing.T) {
+	s, _ := serve(t, svixuser.Retries("none"))
+	org := s.newAccount()
+	ca, app := cmdtest.NewAuthority(t), org.NewApp()
+	url, tokenURL := listenTLS(t, ca.Demanding(tls.RequireAndVerifyClientCert)), listenTLS(t, ca.Demanding(tls.RequireAndVerifyClientCert))
+	ep, identity := app.NewEndpoint(url), ca.Identity("a", time.Now().Add(time.Hour))
+	client := fmt.Sprintf(`{"tokenUrl":%q,"clientId":"shop","authMethod":"tlsClientAuth"}`, tokenURL)
+	ep.Put("/oauth", "%s", client).Invalid("body", "authMethod").Mentions("needs a client certificate")
+	ep.Put("/mtls", `{"identity":%q,"ca":%q}`, identity, ca.PEM).Is(204)
+	ep.Put("/oauth", "%s", client).Invalid("body", "authMethod").Mentions("may not reach " + tokenURL)
+	org.Root().Put("/v1/credentials/erp", `{"origins":[%q],"oauth":%s}`, url, client).Is(400).Mentions("oauth.auth_method")
+	ep.Put("/mtls", `{"identity":%q,"origins":[%q,%q]}`, identity, url, tokenURL).Is(204)
+	ep.Put("/oauth", "%s", client).Is(204)
+	ep.Read("/oauth").Has(`{"authMethod":"tlsClientAuth"}`)
+	app.Send("a").AwaitAttempts(1).Only().Mentions("responded without an access_token") // after the handshake
+	ep.Delete("/mtls").Is(204)
+	app.Send("a").AwaitAttempts(1).Only().Has(`{"cause":"credential_error"}`).Mentions("needs a client certificate")
 }
 
 func TestCustomersTokenURLIsGuarded(t *testing.T) {
@@ -192,12 +232,13 @@ func checkSecretsOfReceivers(t *testing.T, encrypted bool, flags ...string) {
 	ep.Put("/signature-secret", `{"secret":%q}`, secret("endpoint's secret")).Is(204)
 	ep.Patch("/transformation", `{"variables":{"key":%q}}`, secret("variable")).Is(204)
 	setScript(ep, `w.payload = %q.toUpperCase() // %s`, strings.ToLower(secret("transformed body")), secret("code"))
-	wrong.Put("/oauth", `{"tokenUrl":%q,"clientId":"a","authMethod":"clientSecretPost","clientSecret":%q}`, tokens.url, secret("wrong secret")).Is(204)
+	wrong.Put("/oauth", `{"tokenUrl":%q,"clientId":"a","authMethod":"clientSecretPost","clientSecret":%q,"extraParams":{"api_key":%q}}`,
+		tokens.url, secret("wrong secret"), secret("parameter")).Is(204)
 	org.Root().Put("/v1/signature-format", `{"preset":"github","secret":%q}`, secret("account's secret")).Is(200)
 	org.Root().Put("/v1/credentials/erp", `{"origins":[%q],"oauth":{%s},"mtls":{"identity":%q}}`, url, tokens.members(), identity).Is(201)
 	app.Deliver("a")
 	ep.AwaitAttempts(1).Only().Has(`{"status":0}`)
-	shown := wrong.AwaitAttempts(1).Mentions("invalid_client: *** is wrong").Body
+	shown := wrong.AwaitAttempts(1).Mentions("invalid_client: *** is wrong, as is ***").Body
 	for _, path := range []string{ep.Path, ep.Path + "/oauth", ep.Path + "/mtls", ep.Path + "/signature-secret", "/v1/credentials", "/v1/signature-format", "/v1/audit"} {
 		shown += org.Root().Read(path).Body
 	}

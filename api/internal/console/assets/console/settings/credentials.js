@@ -44,7 +44,10 @@ const renamed = (object) => Object.fromEntries(Object.entries(object).map(([name
 function toCredential({ oauth, mtls, ...rest }) {
   return {
     ...renamed(rest),
-    oauth: oauth && { ...renamed(oauth), grantType: camelCase(oauth.grant_type), authMethod: camelCase(oauth.auth_method) },
+    oauth: oauth && {
+      ...renamed(oauth), grantType: camelCase(oauth.grant_type), authMethod: camelCase(oauth.auth_method),
+      jwtParams: oauth.jwt_params && renamed(oauth.jwt_params),
+    },
     mtls: mtls && { ...renamed(mtls), certificates: mtls.certificates?.map(renamed), ca: mtls.ca?.map(renamed) },
   };
 }

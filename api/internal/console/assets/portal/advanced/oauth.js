@@ -17,6 +17,7 @@ import { pemField } from "./pem.js";
  * @property {string[] | null} scopes
  * @property {Record<string, string> | null} extraParams
  * @property {Record<string, string> | null} extraHeaders
+ * @property {{signingAlgorithm: string, tokenExpirySecs: number, secretId?: string, audience?: string, x5t?: string, x5tS256?: string}} [jwtParams]
  */
 
 /** @type {Record<string, string>} */
@@ -27,7 +28,10 @@ const methods = {
   clientSecretBasic: "Secret in a Basic header",
   clientSecretPost: "Secret in the request body",
   clientSecretJwt: "JWT signed with a private key",
+  tlsClientAuth: "Only the client certificate of mutual TLS",
 };
+
+const algorithms = [["", "RS256 or ES256, as the key needs"], ["PS256", "PS256"]];
 
 /** @param {Record<string, string>} values */
 const usesJWT = (values) => values["oauth.auth_method"] === "clientSecretJwt";
@@ -38,6 +42,30 @@ const usesJWT = (values) => values["oauth.auth_method"] === "clientSecretJwt";
  * @param {Record<string, unknown>} options
  */
 export const secretField = (label, options) => input(label, { type: "password", autocomplete: "new-password", ...options });
+
+/**
+ * @param {OAuth["jwtParams"]} old
+ * @param {string} hint For a secret.
+ */
+function jwtFields(old, hint) {
+  /** @param {string} field */
+  const named = (field) => ({ name: `oauth.jwt_params.${field}`, autocapitalize: "off" });
+  return [
+    pemField("Signing key", {
+      ...named("secret_base64"), hint: `An RSA or P-256 private key as PEM. For Entra and AD FS, add its certificate or a thumbprint. ${hint}`,
+    }),
+    h("div", { class: "fields-row" },
+      input("Key ID", { ...named("secret_id"), value: old?.secretId, hint: "Optional." }),
+      input("Seconds for which a JWT is valid", {
+        ...named("token_expiry_secs"), value: old?.tokenExpirySecs, type: "number", min: 1, max: 3600, placeholder: "300",
+      })),
+    select("Algorithm", { name: "oauth.jwt_params.signing_algorithm", value: old?.signingAlgorithm, options: algorithms }),
+    input("Audience of the JWT", { ...named("audience"), value: old?.audience, hint: "Optional. The default is the token URL." }),
+    h("div", { class: "fields-row" },
+      input("SHA-1 thumbprint", { ...named("x5t"), value: old?.x5t, hint: "Optional. It is sent as x5t." }),
+      input("SHA-256 thumbprint", { ...named("x5t_s256"), value: old?.x5tS256, hint: "Optional. It is sent as x5t#S256." })),
+  ];
+}
 
 /** @param {OAuth | null} [old] */
 export function oauthFields(old) {
@@ -50,14 +78,9 @@ export function oauthFields(old) {
     }),
     input("Client ID", { name: "oauth.client_id", value: old?.clientId, required: true, autocapitalize: "off" }),
     select("Client authentication", { name: "oauth.auth_method", value: old?.authMethod, options: Object.entries(methods) }),
-    onlyIf((values) => !usesJWT(values), secretField("Client secret", { name: "oauth.client_secret", hint })),
-    onlyIf(usesJWT,
-      pemField("Signing key", { name: "oauth.jwt_params.secret_base64", hint: `An RSA private key as PEM, for RS256. ${hint}` }),
-      h("div", { class: "fields-row" },
-        input("Key ID", { name: "oauth.jwt_params.secret_id", hint: old ? "Optional. Enter it again too." : "Optional." }),
-        input("Seconds for which a JWT is valid", {
-          name: "oauth.jwt_params.token_expiry_secs", type: "number", min: 1, max: 3600, placeholder: "300",
-        }))),
+    onlyIf((values) => !usesJWT(values) && values["oauth.auth_method"] !== "tlsClientAuth",
+      secretField("Client secret", { name: "oauth.client_secret", hint })),
+    onlyIf(usesJWT, jwtFields(old?.jwtParams, hint)),
     select("Grant", { name: "oauth.grant_type", value: old?.grantType, options: Object.entries(grants) }),
     onlyIf((values) => values["oauth.grant_type"] === "refreshToken",
       secretField("Refresh token", { name: "oauth.refresh_token", required: true, hint })),
@@ -87,7 +110,8 @@ export function readOAuth(values) {
     authMethod: text("auth_method"), grantType: text("grant_type"), refreshToken: text("refresh_token"),
     scopes: text("scopes")?.split(/\s+/), extraParams: strings("extra_params"), extraHeaders: strings("extra_headers"),
     jwtParams: usesJWT(values) ? {
-      secretBase64: text("jwt_params.secret_base64"), signingAlgorithm: "RS256", secretId: text("jwt_params.secret_id"),
+      secretBase64: text("jwt_params.secret_base64"), signingAlgorithm: text("jwt_params.signing_algorithm"),
+      audience: text("jwt_params.audience"), x5t: text("jwt_params.x5t"), x5tS256: text("jwt_params.x5t_s256"), secretId: text("jwt_params.secret_id"),
       tokenExpirySecs: Number(text("jwt_params.token_expiry_secs")) || undefined,
     } : undefined,
   };
@@ -97,13 +121,18 @@ export function readOAuth(values) {
  * Returns the pairs for a list of facts.
  * @param {OAuth} client
  */
-export function oauthFacts({ tokenUrl, clientId, grantType, authMethod, scopes, extraParams, extraHeaders }) {
+export function oauthFacts({ tokenUrl, clientId, grantType, authMethod, scopes, extraParams, extraHeaders, jwtParams: jwt }) {
   /** @param {Record<string, string> | null} extras */
   const list = (extras) => Object.entries(extras ?? {}).map((pair) => pair.join(": ")).join(", ");
   return [
     ["Token URL", breakableURL(tokenUrl)],
     ["Client ID", clientId],
     ["Client authentication", methods[authMethod] ?? authMethod],
+    ["JWT", jwt && `${jwt.signingAlgorithm}, valid for ${jwt.tokenExpirySecs} seconds`],
+    ["Key ID", jwt?.secretId],
+    ["Audience of the JWT", jwt?.audience],
+    ["SHA-1 thumbprint", jwt?.x5t],
+    ["SHA-256 thumbprint", jwt?.x5tS256],
     ["Grant", grants[grantType] ?? grantType],
     ["Scopes", scopes?.join(" ")],
     ["Extra parameters", list(extraParams)],
