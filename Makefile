@@ -325,6 +325,17 @@ api-docs: ## generate docs/api-reference.md from api/openapi.json
 manifests: ## generate deploy/kubernetes from the Helm chart, and copy the alerts and the dashboard into it
 	tools/manifests.sh
 
+.PHONY: locales
+GLOBALS := internal/script/worker/globals
+locales: ## renew the locale tables of scripts, and the results that their test expects, from the installed Node
+	node tools/locales/tables.js $(GLOBALS)/cldr
+	TZ=UTC node tools/locales/golden.js $(GLOBALS)/cldr > $(GLOBALS)/testdata/node.jsonl
+
+.PHONY: locales-compare
+locales-compare: ## compare N times as many random expressions of scripts with the installed Node
+	mkdir -p out && TZ=UTC node tools/locales/golden.js $(GLOBALS)/cldr $(call GIVEN,N,30) > out/node.jsonl
+	HAREPOST_NODE_RESULTS=$(CURDIR)/out/node.jsonl go test -count=1 -run TestResultsAreThoseOfNode ./$(GLOBALS)
+
 .PHONY: zones
 zones: ## renew the built-in time zone rules from IANA, or FROM=2026f, or FROM=/usr/share/zoneinfo
 	tools/zones.sh "$(FROM)"

@@ -292,5 +292,8 @@ func decodeResult(r *Reply) (res Result, err error) {
 	if res.Unchanged = r.Status == Unchanged; !res.Unchanged {
 		res.Body = r.Body
 	}
+	if len(r.Warnings) > 0 {
+		res.Warnings = strings.SplitN(string(r.Warnings), "\n", 10) // the child is not trusted
+	}
 	return res, nil
 }

@@ -78,7 +78,7 @@ type Result struct {
 
 	// Warnings say what did not work as the script's author meant it, and what to do. Each is a short
 	// sentence in the form of an error. Attempts store them unencrypted, and show them to every reader.
-	Warnings []string `json:"warnings"`
+	Warnings []string `json:"-"`
 
 	Body      []byte `json:"-"`
 	Unchanged bool   `json:"-"` // the job's own payload is to be sent, and Body is nil

@@ -115,16 +115,17 @@ type Reply struct {
 	Used       time.Duration // of the processor
 	Head       []byte        // a Result as JSON
 	Body       []byte        // the new payload, or the exception
+	Warnings   []byte        // one in each line
 }
 
 // Append appends the reply's frame.
 func (r *Reply) Append(buf []byte) []byte {
-	return appendFrame(buf, binary.BigEndian.AppendUint32([]byte{byte(r.Status), byte(r.Unconfined)}, uint32(r.Used.Microseconds())), r.Head, r.Body)
+	return appendFrame(buf, binary.BigEndian.AppendUint32([]byte{byte(r.Status), byte(r.Unconfined)}, uint32(r.Used.Microseconds())), r.Head, r.Body, r.Warnings)
 }
 
 func readReply(from io.Reader) (r Reply, err error) {
 	var numbers []byte
-	if err := readFrame(from, &numbers, &r.Head, &r.Body); err != nil {
+	if err := readFrame(from, &numbers, &r.Head, &r.Body, &r.Warnings); err != nil {
 		return r, err
 	}
 	if len(numbers) != 1+1+4 || Status(numbers[0]) > Killed {

@@ -12,40 +12,27 @@ import (
 
 	"modernc.org/libquickjs"
 	"modernc.org/quickjs"
-	"modernc.org/quickjs/intl"
 
 	"github.com/harepost/harepost/internal/script"
+	"github.com/harepost/harepost/internal/script/worker/globals"
 )
 
 //go:embed harness.js
 var harness string
-
-// extras says which optional globals a script gets. Each makes a heap larger, and so slower to restore.
-type extras struct{ intl bool }
-
-func extrasOf(code string) extras {
-	return extras{intl: strings.Contains(code, "Intl") || strings.Contains(code, "toLocale")}
-}
-
-// install adds the globals to a new interpreter. What they keep in Go outlasts a job.
-func (e extras) install(vm *quickjs.VM) error {
-	if !e.intl {
-		return nil
-	}
-	return intl.Register(vm, intl.TimeZone("UTC"))
-}
 
 // An interpreter runs all scripts with the same extras. Its heap must be restored after each job.
 type interpreter struct {
 	vm   *quickjs.VM
 	heap heap
 	call quickjs.Value // see harness.js
+
+	warnings globals.Warnings // of the present job
 }
 
 // firstCollectionBytes is above the size of a new heap, or each job would begin with a collection.
 const firstCollectionBytes = 3 << 19
 
-func newInterpreter(e extras) (_ *interpreter, err error) {
+func newInterpreter(extras globals.Set) (_ *interpreter, err error) {
 	in := new(interpreter)
 	if in.heap.adopt(func() { in.vm, err = quickjs.NewVM() }); err != nil {
 		return nil, err
@@ -53,7 +40,7 @@ func newInterpreter(e extras) (_ *interpreter, err error) {
 	// Only the script has line numbers, so no exception names a line of the server's JavaScript.
 	libquickjs.XJS_SetStripInfo(in.heap.tls, in.heap.runtime, libquickjs.MJS_STRIP_DEBUG)
 	// The state of QuickJS's own generator is in the heap, so every job would get the same numbers.
-	if err := errors.Join(in.vm.RegisterHostFunc("random", func([]any) (any, error) { return rand.Float64(), nil }), e.install(in.vm)); err != nil {
+	if err := errors.Join(in.vm.RegisterHostFunc("random", func([]any) (any, error) { return rand.Float64(), nil }), extras.Install(in.vm, &in.warnings)); err != nil {
 		return nil, err
 	}
 	if in.call, err = in.vm.EvalValue(harness+"\nharness(globalThis)", quickjs.EvalGlobal); err != nil {
@@ -78,6 +65,7 @@ func (in *interpreter) load(code string, p *program) (module quickjs.Value, err 
 
 func (in *interpreter) run(job *script.Task, p *program) script.Reply {
 	in.vm.SetMemoryLimit(uintptr(job.MemoryBytes))
+	in.warnings = nil
 	module, err := in.load(job.Code, p)
 	if err != nil {
 		return failed(err, job.Code)
@@ -115,7 +103,7 @@ func (in *interpreter) run(job *script.Task, p *program) script.Reply {
 		return tooLarge(len(body))
 	}
 	texts := n.texts()
-	r := script.Reply{Status: script.Returned, Head: appendText(nil, []byte(head), texts)}
+	r := script.Reply{Status: script.Returned, Head: appendText(nil, []byte(head), texts), Warnings: []byte(strings.Join(in.warnings, "\n"))}
 	if kind == "raw" {
 		r.Body = appendText(nil, []byte(body), texts)
 	} else if kind != "same" {

@@ -5,6 +5,8 @@ import (
 
 	"github.com/klauspost/compress/s2"
 	"modernc.org/libc"
+
+	"github.com/harepost/harepost/internal/script/worker/globals"
 )
 
 // maxProgramsBytes bounds the compiled code that a child keeps: 2,000 scripts of about 3 KiB.
@@ -12,7 +14,7 @@ const maxProgramsBytes = 10 << 20
 
 // A program is compiled code. Compiling runs none of it, so endpoints with the same code share it.
 type program struct {
-	extras   extras
+	extras   globals.Set
 	bytecode []byte
 }
 
@@ -25,7 +27,7 @@ type programs struct {
 }
 
 type keptProgram struct {
-	extras extras
+	extras globals.Set
 	block  uintptr
 	length int
 }

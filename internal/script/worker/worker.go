@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/internal/script"
+	"github.com/harepost/harepost/internal/script/worker/globals"
 )
 
 // Main serves the jobs on standard input until that ends, and returns the exit status.
@@ -68,20 +69,20 @@ func Main(args []string) int {
 
 // A worker is what a child keeps between jobs.
 type worker struct {
-	interpreters map[extras]*interpreter
+	interpreters map[globals.Set]*interpreter
 	programs     programs
 	dog          *watchdog
 }
 
 func newWorker(out io.Writer) *worker {
-	return &worker{interpreters: make(map[extras]*interpreter), dog: newWatchdog(out)}
+	return &worker{interpreters: make(map[globals.Set]*interpreter), dog: newWatchdog(out)}
 }
 
 func (w *worker) serve(job *script.Task) script.Reply {
 	key := sha256.Sum256([]byte(job.Code))
 	p, found := w.programs.get(key)
 	if !found {
-		p.extras = extrasOf(job.Code)
+		p.extras = globals.For(job.Code)
 	}
 	in := w.interpreters[p.extras]
 	if in == nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/internal/script"
+	"github.com/harepost/harepost/internal/script/worker/globals"
 )
 
 // shared serves all tests, as a child serves all customers. The tests are therefore not parallel.
@@ -237,7 +238,7 @@ func TestJobLeavesNothingForTheNext(t *testing.T) {
 			wantOutcome(t, look+extra, "[1]", want)
 		}
 		endless := taskOf(`seen = 1; Promise.resolve().then(() => { seen = 1 }); for (;;);`+extra, "{}")
-		in := shared.interpreters[extrasOf(endless.Code)]
+		in := shared.interpreters[globals.For(endless.Code)]
 		_ = in.vm.SetEvalTimeout(time.Millisecond) // under load, the watchdog might end this process
 		outcomeOf(endless)
 		_ = in.vm.SetEvalTimeout(0)
