@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -244,8 +245,10 @@ func TestJobLeavesNothingForTheNext(t *testing.T) {
 		_ = in.vm.SetEvalTimeout(0)
 		wantOutcome(t, look+extra, "[1]", want)
 	}
-	if random := taskOf(`w.payload = Math.random()`, "{}"); outcomeOf(random) == outcomeOf(random) || !strings.HasPrefix(outcomeOf(taskOf(`w.payload = Math.random() < 1`, "{}")), "true") {
-		t.Error("two jobs get the same random number")
+	random := taskOf(`w.payload = Math.random()`, "{}")
+	first, second := outcomeOf(random), outcomeOf(random)
+	if n, err := strconv.ParseFloat(first, 64); err != nil || n < 0 || n >= 1 || first == second {
+		t.Errorf("two jobs get the random numbers %s and %s", first, second)
 	}
 }
 
