@@ -10,32 +10,37 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"modernc.org/quickjs"
-
-	"github.com/harepost/harepost/test/must"
 )
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
 
 // newEvaluator returns a function that gives an expression's result as tools/locales/golden.js prints it.
 func newEvaluator(t testing.TB) func(expression string) (string, Warnings) {
 	vm, err := quickjs.NewVM()
-	must.NoError(t, err)
+	check(t, err)
 	t.Cleanup(func() { _ = vm.Close() })
 	var warnings Warnings
-	must.NoError(t, For("Intl URL").Install(vm, &warnings))
+	check(t, For("Intl URL").Install(vm, &warnings))
 	return func(expression string) (string, Warnings) {
 		warnings = nil
 		result, err := vm.Eval("try { String(JSON.stringify("+expression+")) } catch (e) { `${e.name} ${e.code ?? ''}` }", quickjs.EvalGlobal)
-		must.NoError(t, err)
+		check(t, err)
 		return result.(string), warnings
 	}
 }
 
 func TestResultsAreThoseOfNodeOrHaveAWarning(t *testing.T) {
 	golden, err := os.ReadFile(cmp.Or(os.Getenv("HAREPOST_NODE_RESULTS"), "testdata/node.jsonl"))
-	must.NoError(t, err)
+	check(t, err)
 	evaluate := newEvaluator(t)
 	for line := range bytes.Lines(golden) {
 		var c [3]any // the expression, its result, and whether it may warn
-		must.NoError(t, json.Unmarshal(line, &c))
+		check(t, json.Unmarshal(line, &c))
 		switch got, warnings := evaluate(c[0].(string)); {
 		case len(warnings) > 0 && c[2] == false:
 			t.Errorf("%s warns: %q", c[0], warnings)

@@ -7,7 +7,8 @@
  * @typedef {{tag: string, table: string, isExact: boolean}} Locale
  * @typedef {{resolved: Options, run: (a?: any, b?: any) => any}} Service run returns parts, or an order
  * @typedef {(locales: any, options: Options) => Service} Maker
- * @typedef {Record<string, (this: any, ...args: any[]) => unknown>} Methods
+ * @typedef {(this: any, ...args: any[]) => unknown} Method
+ * @typedef {{[name: string]: Method | undefined, toLocaleString?: Method}} Methods
  *
  * @typedef {object} Shape how a locale writes a number
  * @property {string} group
