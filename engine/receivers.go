@@ -26,6 +26,7 @@ type (
 	Credential        = credential.Credential
 	CredentialScope   = credential.Scope
 	CredentialOrigins = credential.Origins
+	CredentialParty   = credential.Party
 	OAuthCredential   = credential.OAuth
 	TLSCredential     = credential.TLS
 

@@ -46,6 +46,9 @@ type Attempt struct {
 	Manual   bool // a resend or a recovery asked for it
 	Withheld bool // the endpoint's transformation, or its filter, has canceled the request
 
+	// Confidential means that the response and RemoteIP may reveal a script's variables or URL.
+	Confidential bool
+
 	// URL is where the request went. An endpoint's URL can change while its deliveries wait. It is
 	// stored only if it differs from the delivery's first target, and [View] fills it in.
 	URL string
@@ -116,6 +119,7 @@ const (
 	attemptHistoryTruncated
 	attemptRevised // Revision follows; it needs protocol.Views
 	attemptWithheld
+	attemptConfidential
 )
 
 func (a *Attempt) flags() (flags byte) {
@@ -136,6 +140,9 @@ func (a *Attempt) flags() (flags byte) {
 	}
 	if a.Withheld {
 		flags |= attemptWithheld
+	}
+	if a.Confidential {
+		flags |= attemptConfidential
 	}
 	return flags
 }
@@ -174,6 +181,7 @@ func ReadAttempt(r *wire.Reader) Attempt {
 		flags := in.Byte()
 		a.Manual, a.Timing.Resumed, a.Timing.Resent = flags&attemptManual != 0, flags&attemptResumed != 0, flags&attemptResent != 0
 		a.HistoryTruncated, a.Withheld = flags&attemptHistoryTruncated != 0, flags&attemptWithheld != 0
+		a.Confidential = flags&attemptConfidential != 0
 		if flags&attemptRevised != 0 {
 			a.Revision = in.Int(maxRevision)
 		}

@@ -37,6 +37,8 @@ func (c *Credential) CheckCertificateOnly() error {
 	case o == nil || o.AuthMethod != CertificateOnly:
 	case t == nil || len(t.Chain) == 0:
 		return invalid("auth_method", "is %s, which needs a client certificate: set one in the mTLS settings", CertificateOnly)
+	case !o.Owner().MayUse(t.Owner()):
+		return invalid("auth_method", "is %s, but a customer's token URL does not get the sender's certificate: set your own, or ask the sender to set the client", CertificateOnly)
 	case !t.Origins.Allow(o.TokenURL):
 		return invalid("auth_method", "is %s, but the client certificate may not reach %s: add that to its origins", CertificateOnly, OriginOf(o.TokenURL))
 	}

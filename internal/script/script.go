@@ -15,6 +15,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/harepost/harepost/internal/credential"
 )
 
 // The limits of a script. Those of code and variables are checked when they are stored.
@@ -35,7 +37,12 @@ type Script struct {
 	Enabled   bool
 	Variables map[string]string
 	UpdatedAt time.Time
+
+	CodeBy, VariablesBy credential.Party // who has last set each
 }
+
+// Author returns the party that has chosen the script's URLs. Either half can choose them.
+func (s *Script) Author() credential.Party { return min(s.CodeBy, s.VariablesBy) }
 
 // A Job is one call of a script's handler.
 type Job struct {

@@ -88,7 +88,7 @@ func TestSvixImportEnablesAnEndpointOnlyWithItsSettings(t *testing.T) {
 	ca.Store(cmdtest.NewAuthority(t).PEM)
 	r.check(exitFailed, "{1 0 0} not_replaced not_replaced", "--overwrite")
 	r.prints("enabled|transformation, oauth, mtls", exitOK, "endpoints", "get", id)
-	r.prints("GREETING", exitOK, "endpoints", "transformation", "show", id)
+	r.prints("GREETING|a customer", exitOK, "endpoints", "transformation", "show", id)
 	r.check(exitOK, "{1 0 0}", "--overwrite", "--secrets", whole)
 	r.prints("store", exitOK, "endpoints", "oauth", "show", id)
 }

@@ -28,7 +28,7 @@ func TestCommandsSetAScriptAndExplainItsResults(t *testing.T) {
 		return append([]string{"endpoints", "transformation", verb, "shop", "erp"}, flags...)
 	}
 	u.prints("cannot be run", exitRefused, script("set", "--code", "function handler( {")...)
-	u.prints("enabled|GREETING", exitOK, script("set", "--code", windowsFile(t, testScript), "--variables", `{"GREETING":"hello"}`)...)
+	u.prints("enabled|GREETING|the sender", exitOK, script("set", "--code", windowsFile(t, testScript), "--variables", `{"GREETING":"hello"}`)...)
 	for _, id := range []string{"send", "cancel", "fail"} {
 		u.run(exitOK, "messages", "send", "shop", "paid", "--event-id", id, "-d", `{"`+id+`":true}`)
 	}

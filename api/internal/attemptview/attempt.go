@@ -5,6 +5,7 @@
 package attemptview
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -45,8 +46,11 @@ type Attempt struct {
 	Location  string        `json:"location,omitzero"` // of a redirect
 }
 
-// Show returns an attempt to deliver to target.
-func Show(to *web.Caller, a *engine.Attempt, target string) Attempt {
+const hiddenResponse = "the response is hidden, because it may repeat the script's variables: read it with a key or token that may read the script"
+
+// Show returns an attempt to deliver to target. A caller that may not read scripts gets nothing that
+// can have their variables: a script can encode those, so no search would find them.
+func Show(to *web.Caller, readsScripts bool, a *engine.Attempt, target string) Attempt {
 	v := Attempt{
 		Number: a.Number, Outcome: a.Outcome.String(), HTTPStatus: jsonenc.OrNull(a.HTTPStatus),
 		Latency: a.Latency.Milliseconds(), Error: jsonenc.OrNull(a.Error), CreatedAt: a.CreatedAt,
@@ -59,12 +63,25 @@ func Show(to *web.Caller, a *engine.Attempt, target string) Attempt {
 	if a.URL != "" && a.URL != target {
 		v.Target, target = a.URL, a.URL
 	}
-	if to.NoPayloads {
-		return v
+	hidden := HidesResponse(readsScripts, a)
+	if hidden {
+		v.RemoteIP = nil
 	}
-	if len(a.ResponseBody) > 0 && a.HTTPStatus == 0 { // a script's exception, which can repeat the payload
+	hasException := len(a.ResponseBody) > 0 && a.HTTPStatus == 0 // of a script, so it can repeat the payload
+	switch {
+	case to.NoPayloads:
+		return v
+	case hasException && !readsScripts:
+		v.Error = new(a.Error + ": " + weburl.Masked)
+		return v
+	case hasException:
 		v.Error = new(a.Error + ": " + strings.ToValidUTF8(string(a.ResponseBody), ""))
-	} else if len(a.ResponseBody) > 0 {
+	case hidden:
+		if a.HTTPStatus != 0 && a.Outcome != engine.OutcomeDelivered {
+			v.Warnings = append(slices.Clip(v.Warnings), hiddenResponse)
+		}
+		return v
+	case len(a.ResponseBody) > 0:
 		v.Body, v.Encoding = jsonenc.Bytes(a.ResponseBody)
 		v.Truncated = &a.BodyTruncated
 	}
@@ -73,6 +90,9 @@ func Show(to *web.Caller, a *engine.Attempt, target string) Attempt {
 	}
 	return v
 }
+
+// HidesResponse reports whether a caller may not see an attempt's response, for its script's sake.
+func HidesResponse(readsScripts bool, a *engine.Attempt) bool { return a.Confidential && !readsScripts }
 
 // redirectOf returns the URL to which target redirected an attempt, or "".
 func redirectOf(a *engine.Attempt, target string) string {

@@ -90,8 +90,10 @@ func showDelivery(c *web.Call, d *engine.Delivery) deliveryJSON {
 	callback, failureCallback := showCallbacks(d)
 	return deliveryJSON{
 		deliveryHead: showHead(c, d),
-		Attempts:     jsonenc.Each(d.Attempts, func(a *engine.Attempt) attemptview.Attempt { return attemptview.Show(&c.Caller, a, d.Target) }),
-		Metadata:     d.Metadata, Labels: d.Labels, MaxAttempts: d.MaxAttempts, LongTimeout: longTimeout(d.Timeout),
+		Attempts: jsonenc.Each(d.Attempts, func(a *engine.Attempt) attemptview.Attempt {
+			return attemptview.Show(&c.Caller, c.Caller.Scope == web.Full, a, d.Target)
+		}),
+		Metadata: d.Metadata, Labels: d.Labels, MaxAttempts: d.MaxAttempts, LongTimeout: longTimeout(d.Timeout),
 		NextAttemptAt: jsonenc.TimeOrNull(d.NextAttemptAt), ExpiresAt: jsonenc.TimeOrNull(d.ExpiresAt),
 		WaitingFor: d.WaitingFor, HeldBy: d.HeldBy, FlowKey: jsonenc.OrNull(d.FlowKey), BodyBytes: d.BodyBytes,
 		Callback: callback, FailureCallback: failureCallback, Params: d.Params,

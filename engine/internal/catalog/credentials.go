@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/amend"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/internal/credential"
 )
@@ -29,6 +30,20 @@ func (s *endpoints) checkCredential(a account.ID, old, ep *fanout.Endpoint) erro
 			"has the host %q, which is outside the account's verified domains: verify its domain, or ask the operator to make the account trusted", o.TokenURL.Host)}
 	}
 	return nil
+}
+
+// dropUnreadableAuthors makes a script a customer's while a node runs release 0.3.0, which can save
+// scripts but cannot read their authors.
+func (s *endpoints) dropUnreadableAuthors(ep *fanout.Endpoint) error {
+	if ep.Script == nil || ep.Script.CodeBy == credential.Customer && ep.Script.VariablesBy == credential.Customer {
+		return nil
+	}
+	usable, err := s.core.TryProtocol(protocol.Turns)
+	if !usable {
+		ep.Script = new(*ep.Script)
+		ep.Script.CodeBy, ep.Script.VariablesBy = credential.Customer, credential.Customer
+	}
+	return err
 }
 
 // CheckCredentialUse returns a [*credential.FieldError] unless a send to a target can use a credential.

@@ -6,7 +6,10 @@ import (
 
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/internal/credential"
+	"github.com/harepost/harepost/internal/script"
 )
 
 // Release 0.2.0 reads neither Approved nor FreedCustomerUID.
@@ -21,6 +24,28 @@ func TestRestrictionWritesNothingThatAnOldNodeCannotRead(t *testing.T) {
 	}
 	wantErr(t, f.DeleteEndpoint(t.Context(), f.a, app, "erp"), nil)
 	equal(t, must(f.App(t.Context(), f.a, "shop")).FreedCustomerUID, false)
+}
+
+// viewsLog is the log of a cluster with a node of release 0.3.0.
+type viewsLog struct{ previousLog }
+
+func (viewsLog) OldestProtocol() (int, string) { return protocol.Views, "n2" }
+
+func TestScriptIsSavedAsACustomersWhileANodeCannotReadItsAuthor(t *testing.T) {
+	f := newFixture(t)
+	upgraded, app := f.core.Log, f.newApp("shop")
+	must(f.newEndpoint(app, fanout.Endpoint{UID: "erp"}))
+	save := func() credential.Party {
+		must(f.patch(app, "erp", func(ep *fanout.Endpoint) {
+			ep.Script = &script.Script{Code: "code", CodeBy: credential.Company, VariablesBy: credential.Company}
+		}))
+		return must(f.Endpoint(t.Context(), f.a, app, "erp")).Script.Author()
+	}
+	f.core.Log = viewsLog{previousLog{upgraded}}
+	equal(t, save(), credential.Customer)
+	equal(t, f.core.State().Protocol(), protocol.Views)
+	f.core.Log = upgraded
+	equal(t, save(), credential.Company)
 }
 
 // Release 0.2.0 has accepted names that change a path.

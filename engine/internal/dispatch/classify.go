@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/transform"
 	"github.com/harepost/harepost/scheduler"
 	"github.com/harepost/harepost/transport"
 )
@@ -11,15 +12,19 @@ import (
 // classify completes the record of an attempt from its result, and reports that to the destination.
 func (w *attempter) classify(made *delivery.Attempt) {
 	o, rec, res := w.opts, &w.record, &w.result
+	target := w.concealHost()
 	made.Outcome, made.HTTPStatus, made.Error = outcomes[res.Outcome], res.Status, res.Error()
 	made.StartedAt, made.CreatedAt, made.Latency = res.Started, o.Core.Now(), res.Latency
-	made.Timing = delivery.Timing(res.Timing)
+	made.Timing, made.Confidential = delivery.Timing(res.Timing), w.script.confidential
 	made.ResponseBody, made.BodyTruncated, made.ResponseHeaders = res.Body, res.BodyTruncated, res.Headers
 	if res.Code == transport.CodeAddressBlocked {
-		made.Error = o.Refusals.explain(rec, w.route.target, res)
+		made.Error = o.Refusals.explain(rec, target, res)
+		if w.script.moved && w.request.Restricted && !w.route.endpoint.ByCustomer {
+			w.warnings = append(w.warnings, transform.RestrictedWarning)
+		}
 	}
 	if res.ProxyDetail != "" {
-		made.Error = o.Refusals.explainProxy(rec, w.route.target, res)
+		made.Error = o.Refusals.explainProxy(rec, target, res)
 	}
 	if res.RemoteIP.IsValid() {
 		if res.RemoteIP != w.remote {

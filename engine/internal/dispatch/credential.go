@@ -24,24 +24,27 @@ const maxTLSCredentials = 4096
 type tlsCredentials = lru.Cache[tlsKey, *transport.TLSCredential]
 
 type tlsKey struct {
-	revision  [16]byte
-	anonymous bool // only its authorities
+	revision              [16]byte
+	identity, authorities bool // the halves that it has
 }
 
-// tlsFor returns what a request to a target may have of t, which may be nil.
-func (d *Dispatcher) tlsFor(t *credential.TLS, target delivery.Target, anonymous bool) *transport.TLSCredential {
+// tlsFor returns the given halves of t, which may be nil, for a request to a target.
+func (d *Dispatcher) tlsFor(t *credential.TLS, target delivery.Target, identity, authorities bool) *transport.TLSCredential {
 	if t == nil || !t.Origins.Allow(target) {
 		return nil
 	}
-	key := tlsKey{t.Revision, anonymous}
+	key := tlsKey{t.Revision, identity, authorities}
 	if known, ok := d.certificates.Get(key); ok {
 		return known
 	}
-	certificate := t.Certificate()
-	if anonymous {
+	certificate, roots := t.Certificate(), t.Roots()
+	if !identity {
 		certificate = nil
 	}
-	made := transport.NewTLSCredential(certificate, t.Roots())
+	if !authorities {
+		roots = nil
+	}
+	made := transport.NewTLSCredential(certificate, roots)
 	if known, ok, _ := d.certificates.PeekOrAdd(key, made); ok {
 		return known
 	}
@@ -63,11 +66,14 @@ func (w *attempter) resolveCredential() error {
 // credential passes here, whatever has chosen its target.
 func (w *attempter) present(c *credential.Credential) {
 	target := *w.route.target
-	if !w.script.moved && !c.Allows(target) {
+	if w.script.mayUse(credential.Customer) && !c.Allows(target) {
 		w.refusal = &refusal{code: codeCredential, detail: "the credential may not reach " + credential.OriginOf(target) + ": add that to its origins, or change the URL"}
 		return
 	}
-	if w.request.TLS = w.dispatcher.tlsFor(c.TLS, target, w.script.moved); c.OAuth != nil && !w.script.moved {
+	if c.TLS != nil {
+		w.request.TLS = w.dispatcher.tlsFor(c.TLS, target, w.script.mayUse(c.TLS.Owner()), true)
+	}
+	if c.OAuth != nil && w.script.mayUse(c.OAuth.Owner()) {
 		w.authorize(c, nil)
 	}
 }
@@ -84,11 +90,15 @@ func (w *attempter) authorize(c *credential.Credential, refused *tokens.Token) {
 		return
 	}
 	holder := catalog.Holder{Account: a, App: w.record.Message.App, Endpoint: w.record.Message.Endpoint, Name: w.record.Credential}
+	identity, authorities, warning := c.ForTokenURL(*w.route.target)
+	if warning != "" && refused == nil {
+		w.warnings = append(w.warnings, warning)
+	}
 	token, failure := w.dispatcher.tokens.Get(&tokens.Source{
 		OAuth: c.OAuth,
 		Request: transport.Request{
 			Restricted: req.Restricted || c.OAuth.ByCustomer, Owner: req.Owner, Account: req.Account,
-			TLS: w.dispatcher.tlsFor(c.TLS, c.OAuth.TokenURL, false),
+			TLS: w.dispatcher.tlsFor(c.TLS, c.OAuth.TokenURL, identity, authorities),
 		},
 		Save: func(refreshToken string) error {
 			err := catalog.SaveRefreshToken(o.Catalog, holder, c.OAuth, refreshToken)

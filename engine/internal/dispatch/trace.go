@@ -44,14 +44,14 @@ func (w *attempter) beginTrace(t *tracing.Tracer, began time.Time) {
 func (w *attempter) endTrace(made *delivery.Attempt, status delivery.Status) {
 	s, rec, res := w.span, &w.record, &w.result
 	s.Name, s.End = rec.Method, w.opts.Core.Now()
-	target := w.route.target
-	if w.script.moved { // a script can put a part of the payload even into the host
-		target = &w.route.endpoint.Target
+	target, peer := w.route.target, made.RemoteIP
+	if w.script.moved { // a script can put a variable or a part of the payload even into the host
+		target, peer = &w.route.endpoint.Target, ""
 	}
 	s.AddText("url.scheme", target.Scheme)
 	s.AddText("server.address", target.Host)
 	s.AddNumber("server.port", int(target.Port))
-	s.AddText("network.peer.address", made.RemoteIP)
+	s.AddText("network.peer.address", peer)
 	s.AddText("http.request.method", rec.Method)
 	s.AddNumber("http.request.resend_count", made.Number-1)
 	s.AddNumber("http.response.status_code", made.HTTPStatus)

@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/space"
 	"github.com/harepost/harepost/engine/internal/transform"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/script"
 	"github.com/harepost/harepost/scheduler"
 	"github.com/harepost/harepost/transport"
@@ -32,11 +33,17 @@ const (
 
 // A transformed holds what a script has done in the current attempt.
 type transformed struct {
-	sent      *fanout.SentRequest // nil if it has changed nothing
-	moved     bool                // the request does not go to the endpoint's URL
-	expiresAt int64               // of the message's payload
-	took      time.Duration
+	sent         *fanout.SentRequest // nil if it has changed nothing
+	moved        bool                // the request does not go to the endpoint's URL
+	chooser      credential.Party    // of that other URL
+	confidential bool                // see delivery.Attempt
+	expiresAt    int64               // of the message's payload
+	took         time.Duration
 }
+
+// mayUse reports whether the request's URL may get a credential of owner. The API has checked that for
+// any URL but a script's.
+func (t *transformed) mayUse(owner credential.Party) bool { return !t.moved || t.chooser.MayUse(owner) }
 
 // transform replaces the request with the result of the endpoint's script. If that fails, it sets
 // w.refusal, so the original is never sent.
@@ -111,10 +118,10 @@ func (w *attempter) adopt(out *transform.Output) error {
 			return err
 		}
 	}
-	if w.script.moved = out.Moved; out.Moved { // any of the endpoint's headers may be a credential
-		w.route.target, req.Restricted = &out.Target, true
+	if w.script.moved = out.Moved; out.Moved {
+		w.route.target, w.script.chooser, req.Restricted = &out.Target, out.Chooser, out.Restricted
 		req.Headers = append(emptied(req.Headers), transport.Header(reads.ContentTypeOf(&w.record.Message)))
-		req.Headers = appendHeaders(req.Headers, &fanout.Endpoint{UserInfo: out.UserInfo})
+		req.Headers = appendHeaders(req.Headers, &fanout.Endpoint{UserInfo: out.UserInfo, Headers: out.EndpointHeaders})
 	}
 	names := slices.Sorted(maps.Keys(out.Headers))
 	for _, name := range names {
@@ -122,9 +129,28 @@ func (w *attempter) adopt(out *transform.Output) error {
 	}
 	if out.Method != req.Method || out.Moved || len(names) > 0 || !out.Unchanged {
 		w.script.sent = &fanout.SentRequest{Method: out.Method, URL: out.Target.URL, Headers: names, BodyChanged: !out.Unchanged, Body: out.Body}
+		w.script.confidential = out.Moved || len(w.route.endpoint.Script.Variables) > 0
 	}
 	req.Method = out.Method
 	return nil
+}
+
+// concealHost keeps a host from a script out of w.result's texts, which the log and all readers get.
+// It may come from the variables or the payload. It returns the target to name in its place.
+func (w *attempter) concealHost() *delivery.Target {
+	target, res := w.route.target, &w.result
+	if !w.script.moved || target.Host == w.route.endpoint.Target.Host {
+		return target
+	}
+	alias := "the host from the script of " + fanout.EndpointPrefix.Format(w.route.endpoint.ID)
+	if res.Status == 0 && (res.Code == transport.CodeTLSFailure || strings.Contains(res.Detail, target.Host)) {
+		res.Body, res.Detail = []byte(res.Detail), "at the host that the script has chosen" // stored like an exception
+	}
+	if res.ProxyDetail = strings.ReplaceAll(res.ProxyDetail, target.Host, alias); res.Blocked != nil {
+		res.Blocked = new(*res.Blocked)
+		res.Blocked.Host = alias
+	}
+	return &delivery.Target{Host: alias, Port: target.Port}
 }
 
 // replaceBody exchanges the message's payload, and its claim, for a script's body. That cannot be read

@@ -38,9 +38,19 @@ func (s *Service) FilterEvent(m *fanout.Message) *filter.Event {
 
 // TryScript runs a script on a message, and sends nothing. It has the errors of [script.Pool.Run].
 func (s *Service) TryScript(ctx context.Context, a account.ID, ep *fanout.Endpoint, code *script.Script, m *fanout.Message) (transform.Output, error) {
-	return s.opts.Scripts.Apply(ctx.Done(), &transform.Input{
+	out, err := s.opts.Scripts.Apply(ctx.Done(), &transform.Input{
 		Account: a, Endpoint: ep, Script: code, Preview: true, EventType: m.EventType, Payload: m.Payload, Params: script.FitParams(m.ScriptParams),
 	})
+	if err != nil || out.Cancel {
+		return out, err
+	}
+	if out.Restricted && !ep.ByCustomer { // an attempt reports that only if its address is refused
+		out.Warnings = append(out.Warnings, transform.RestrictedWarning)
+	}
+	if _, _, warning := ep.Credential.ForTokenURL(ep.Target); warning != "" && (!out.Moved || out.Chooser.MayUse(ep.Credential.OAuth.Owner())) {
+		out.Warnings = append(out.Warnings, warning)
+	}
+	return out, nil
 }
 
 // CheckScript returns a *script.Failure unless code compiles, and defines a handler.

@@ -8,10 +8,11 @@ import (
 	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/filter"
 )
 
-// handlingFields names the optional fields 3 to 8 of an endpoint.
+// handlingFields names the optional fields 3 to 9 of an endpoint.
 func handlingFields(c *codec.Coder, h *fanout.Handling) {
 	if c.Optional(3, protocol.Views, "payload filters", h.Filter != nil) {
 		text := filterText(h)
@@ -35,6 +36,17 @@ func handlingFields(c *codec.Coder, h *fanout.Handling) {
 	if c.Optional(8, protocol.Views, "ordered endpoints", h.Ordered) {
 		c.Bool(&h.Ordered)
 		c.Bool(&h.SkipFailed)
+	}
+	if s := h.Script; c.Optional(9, protocol.Turns, "the authors of scripts", s != nil && (s.CodeBy != 0 || s.VariablesBy != 0)) {
+		partyField(c, &allocated(&h.Script).CodeBy)
+		partyField(c, &h.Script.VariablesBy)
+	}
+}
+
+func partyField(c *codec.Coder, p *credential.Party) {
+	stored := [1]byte{byte(*p)}
+	if c.Fixed(stored[:]); stored[0] != byte(*p) { // an encoder's script is shared
+		*p = credential.Party(stored[0])
 	}
 }
 
@@ -67,6 +79,9 @@ func describeHandling(c *audit.Changes, old, h *fanout.Handling) {
 	c.Value("transformation", was.Enabled, is.Enabled)
 	c.Hidden("transformation_code", was.Code != is.Code)
 	c.Hidden("transformation_variables", !maps.Equal(was.Variables, is.Variables))
+	if old.Script != nil && h.Script != nil {
+		c.Value("transformation_by_customer", was.Author() != credential.Company, is.Author() != credential.Company)
+	}
 	describeParts(c, &old.Credential, &h.Credential)
 	c.Hidden("signature_secret", !slices.Equal(old.FormatSecrets, h.FormatSecrets))
 	c.Value("ordered", old.Ordered, h.Ordered)

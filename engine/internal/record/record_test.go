@@ -95,7 +95,7 @@ func sampleHandling(t *testing.T) fanout.Handling {
 	}
 	scope, extras := credential.Scope{Revision: [16]byte{7}, Origins: credential.Origins{"https://a.example"}, ByCustomer: true}, map[string]string{"f": "g"}
 	return fanout.Handling{
-		Filter: f, Script: &script.Script{Code: "code", Enabled: true, Variables: extras, UpdatedAt: late},
+		Filter: f, Script: &script.Script{Code: "code", Enabled: true, Variables: extras, UpdatedAt: late, CodeBy: credential.Company, VariablesBy: credential.CustomerWithoutURL},
 		FormatSecrets: sampleEndpoint.Secrets, Ordered: true, SkipFailed: true,
 		Credential: credential.Credential{
 			OAuth: &credential.OAuth{

@@ -19,6 +19,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/meter"
+	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/script"
 	"github.com/harepost/harepost/internal/targeturl"
@@ -55,9 +56,14 @@ type Input struct {
 // An Output is a valid request, unless Cancel is set.
 type Output struct {
 	script.Result
-	Target   delivery.Target
-	UserInfo string
-	Moved    bool // Target is not the endpoint's
+	Target delivery.Target
+	Moved  bool // Target is not the endpoint's
+
+	// These are set if Moved is.
+	Chooser         credential.Party  // of Target
+	Restricted      bool              // see transport.Request
+	UserInfo        string            // the script's, or else the endpoint's if Target may get it
+	EndpointHeaders []delivery.Header // those that Target may get
 }
 
 // OwnerOf returns an application's name for the scheduler, the transport and the pool of scripts.
@@ -88,14 +94,18 @@ func (t *Transformer) Apply(stop <-chan struct{}, in *Input) (out Output, err er
 		return out, &script.Failure{Reason: "the message's transformationsParams are not valid JSON"}
 	}
 	out.Result, err = t.Pool.Run(stop, &job)
-	if out.limitWarnings(); err == nil && !out.Cancel {
+	if out.limitWarnings(in.Script.Variables); err == nil && !out.Cancel {
 		if message := cmp.Or(out.setMethod(), t.setTarget(&out, in), checkHeaders(out.Headers)); message != "" {
 			err = &script.Failure{Reason: "the transformation returned an invalid request", Message: message, Logs: out.Logs}
+		} else if out.Moved {
+			out.withhold(ep, in.Script.Author())
 		}
 	}
 	if !in.Preview {
 		t.Metrics.CountScript(out.Cancel, err)
-		maskVariables(err, in.Script.Variables)
+		if failure, ok := errors.AsType[*script.Failure](err); ok {
+			failure.Message = maskVariables(failure.Message, in.Script.Variables)
+		}
 	}
 	return out, err
 }
@@ -103,23 +113,21 @@ func (t *Transformer) Apply(stop <-chan struct{}, in *Input) (out Output, err er
 // minSecretBytes is the length from which a variable's value may be a secret.
 const minSecretBytes = 8
 
-// maskVariables removes their values from an exception, which has more readers than the script.
-func maskVariables(err error, variables map[string]string) {
-	failure, ok := errors.AsType[*script.Failure](err)
-	if !ok {
-		return
-	}
+// maskVariables removes their values from a text that is stored, and so outlasts them.
+func maskVariables(text string, variables map[string]string) string {
 	for _, value := range slices.SortedFunc(maps.Values(variables), func(a, b string) int { return len(b) - len(a) }) {
 		if len(value) >= minSecretBytes {
-			failure.Message = strings.ReplaceAll(failure.Message, value, weburl.Masked)
+			text = strings.ReplaceAll(text, value, weburl.Masked)
 		}
 	}
+	return text
 }
 
 // limitWarnings makes a few short lines of the warnings from a script's process, which is not trusted.
-func (out *Output) limitWarnings() {
+func (out *Output) limitWarnings(variables map[string]string) {
 	out.Warnings = out.Warnings[:min(len(out.Warnings), maxWarnings)]
 	for i, text := range out.Warnings {
+		text = maskVariables(text, variables)
 		out.Warnings[i] = strings.Join(strings.Fields(strings.ToValidUTF8(text[:min(len(text), maxWarningBytes)], "")), " ")
 	}
 }

@@ -77,6 +77,7 @@ func TestMoveKeepsSettingsAndSwitchesAfterTheDrain(t *testing.T) {
 	_, err := old.api.ChangeDestination(t.Context(), "flow:"+erp.ID, client.DestinationChange{Parallelism: new(3)})
 	must.NoError(t, err)
 	ordered, refreshed := app.NewEndpoint(gatedURL+"?ordered"), app.NewEndpoint(gatedURL+"?refreshed")
+	refreshed.As(app.CustomerToken()).Patch("/transformation", `{"code":"function handler(webhook) { return webhook }"}`).Is(204)
 	ordered.Put("/order", `{"ordered":true,"onFailure":"skip"}`).Is(204)
 	refreshed.Put("/oauth", `{"tokenUrl":%q,"clientId":"c","grantType":"refreshToken","refreshToken":"hunter2-old"}`, tokenURL).Is(204)
 	old.org().Post("/auth/app/acme/expire-all", `{}`).Is(204)
@@ -141,6 +142,8 @@ func TestMoveKeepsSettingsAndSwitchesAfterTheDrain(t *testing.T) {
 	}
 	next.acme().Read("").Has(`{"tokenGeneration":1}`)
 	next.acme().Read("/endpoint/erp/signature-secret").Has(`{"enabled":true}`).Time("oldKeyExpiresAt")
+	next.acme().Read("/endpoint/erp/transformation").Has(`{"byCustomer":false}`)
+	next.acme().Read("/endpoint/" + refreshed.ID + "/transformation").Has(`{"byCustomer":true,"capabilities":["ManageEndpoint","ViewEndpointSecret"]}`)
 	next.acme().Read("/endpoint/" + own.ID).Has(`{"restricted":true}`)
 	next.acme().Read("/endpoint/" + own.ID + "/oauth").Has(`{"byCustomer":true}`)
 	next.acme().Read("/endpoint/" + own.ID + "/health").Has(`{"state":"paused"}`)

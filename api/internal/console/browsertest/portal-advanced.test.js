@@ -156,6 +156,46 @@ test("a script is previewed and saved, and attempts show what it did", async (t)
   await see(page, "Add script");
 });
 
+test("a customer is warned before it restricts an endpoint, and sees what its script's URL lacks", async (t) => {
+  const { open, api, receiver, addEndpoint, send } = await newCustomer(server);
+  const { id } = await addEndpoint({ headers: { Authorization: "hush" } });
+  const secure = await addEndpoint({ url: receiver.url.replace("http:", "https:"), disabled: true });
+  const script = (path) => `function handler(webhook) { webhook.url += "${path}"; return webhook; }`;
+  await api("PATCH", `/endpoint/${id}/transformation`, { code: script("/orders") });
+  await send();
+  const restricts = "restricts this endpoint to public addresses.";
+  async function dialogText(page, name) {
+    await press(page, name);
+    const text = await page.getByRole("dialog").innerText();
+    await press(page.getByRole("dialog"), "Cancel");
+    return text;
+  }
+  const warned = async (page, name) => (await dialogText(page, name)).includes(restricts);
+
+  assert.ok(await warned(await open(t, `/endpoints/${secure.id}/advanced`), "Add certificates"));
+  const page = await open(t, `/endpoints/${id}/advanced`);
+  await see(page, "It counts as the sender's.");
+  assert.ok(await warned(page, "Set up OAuth2"));
+  assert.ok(await warned(page, "Turn on the script"));
+  await follow(page, "Edit script");
+  await see(page, restricts);
+  await see(page, "A change makes the sender's script yours.");
+  await field(page, "Script").fill(script("/echo"));
+  await field(page, "Run the script before each attempt").check();
+  await press(page, "Preview");
+  await see(page, "The request lacks the endpoint's header Authorization");
+  await checkView(page, "portal-script-warnings");
+  await press(page, "Save script");
+  await see(page, "It counts as a customer's.");
+  assert.equal((await api("GET", `/endpoint/${id}`)).restricted, true);
+  assert.ok(!(await warned(page, "Set up OAuth2")));
+
+  await send({ eventType: "order.moved" });
+  await follow(page, "Messages");
+  await follow(page, "order.moved");
+  await see(page, "ask the sender to save the script's code and variables.");
+});
+
 test("an ordered endpoint shows what blocks it, which can be retried and skipped", async (t) => {
   const { open, api, receiver, addEndpoint, send } = await newCustomer(server);
   const { id } = await addEndpoint();

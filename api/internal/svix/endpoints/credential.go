@@ -129,7 +129,11 @@ func showMTLS(c *rest.Call, e *fanout.Endpoint) *mtlsConfigJSON {
 	show := func(ders []string) []certificateJSON {
 		return credentialview.ShowCertificates(ders, func(v credentialview.Certificate) certificateJSON { return certificateJSON(v) })
 	}
-	return &mtlsConfigJSON{show(t.Chain), show(t.CAs), t.ExpiresAt, t.Origins, t.Warnings(c.Now), t.ByCustomer}
+	warnings := t.Warnings(c.Now)
+	if _, _, withheld := e.Credential.ForTokenURL(e.Target); withheld != "" {
+		warnings = append(warnings, withheld)
+	}
+	return &mtlsConfigJSON{show(t.Chain), show(t.CAs), t.ExpiresAt, t.Origins, warnings, t.ByCustomer}
 }
 
 const needsHTTPS = "needs an endpoint whose URL begins with https://"
@@ -170,6 +174,8 @@ func putCA(c *rest.Call) error {
 	text := c.Body().Field("cert").AnyText()
 	return changeHandling(c, func(e *fanout.Endpoint) (err error) {
 		switch t := e.Credential.TLS; {
+		case t != nil && !t.ByCustomer && text != "" && !e.Credential.MayVouch(c.Party(), e.Target): // t would stay the company's
+			return rest.Invalid("would also verify the sender's token server: ask the sender to change the authority", "body", "cert")
 		case t != nil:
 			e.Credential.TLS, err = t.WithCA(text, c.Now)
 		case text == "":
@@ -212,7 +218,7 @@ func putPart(c *rest.Call, in any, given *[]string, set func(*fanout.Endpoint, c
 // checkCredentialMove is checkMove for a token or a certificate that the company has set.
 func checkCredentialMove(c *rest.Call, e *fanout.Endpoint) error {
 	o, t := e.Credential.OAuth, e.Credential.TLS
-	if c.ByCustomer() && (o != nil && !o.ByCustomer || t != nil && !t.ByCustomer && len(t.Chain) > 0) {
+	if p := c.Party(); o != nil && !p.MayUse(o.Owner()) || t != nil && len(t.Chain) > 0 && !p.MayUse(t.Owner()) {
 		return rest.Invalid("cannot be changed while the endpoint has OAuth2 or mTLS settings from the sender: remove them, or ask the sender to change the URL", "body", "url")
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/weburl"
 )
@@ -26,23 +27,17 @@ const (
 // sensitiveHeaders are listed by name only for every token, as in Svix.
 var sensitiveHeaders = []string{"authorization", "www-authenticate", "x-api-key", "x-auth-token"}
 
-// credentialWords mark further headers that are listed by name only for every token of a customer.
-var credentialWords = []string{
-	"auth", "bearer", "cookie", "credential", "jwt", "key", "pass", "pwd", "secret", "session", "signature", "token",
-}
-
 // isHidden reports whether the caller may not read the value of a header. Any header may be a
 // credential, so a caller that may not read secrets reads none.
 func isHidden(c *rest.Call, h engine.Header) bool {
-	name := strings.ToLower(h.Name)
-	return !c.May(rest.ViewEndpointSecret) || slices.Contains(sensitiveHeaders, name) ||
-		c.ByCustomer() && slices.ContainsFunc(credentialWords, func(word string) bool { return strings.Contains(name, word) })
+	return !c.May(rest.ViewEndpointSecret) || slices.Contains(sensitiveHeaders, strings.ToLower(h.Name)) ||
+		c.ByCustomer() && credential.HeaderOwner(h.Name) == credential.Company
 }
 
 // isProtected reports whether the caller must neither move a header nor drop it without naming it.
 // A token that manages the whole organization may do both, as in Svix.
 func isProtected(c *rest.Call, h engine.Header) bool {
-	return !c.May(rest.Organization|rest.ViewEndpointSecret) && isHidden(c, h)
+	return !c.Party().MayUse(credential.HeaderOwner(h.Name))
 }
 
 // checkMove refuses to take protected headers to another URL. A customer could otherwise read their

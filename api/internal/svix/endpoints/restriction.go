@@ -17,7 +17,7 @@ import (
 func restrictIfSteered(c *rest.Call, old, e *fanout.Endpoint) {
 	moved := e.Target != old.Target
 	steered := moved || e.UserInfo != old.UserInfo || e.UID != old.UID && e.UID != "" || !sameHeaders(old, e) ||
-		e.Transforms() && e.Script != old.Script || isNew(old.Credential.OAuth, e.Credential.OAuth) || isNew(old.Credential.TLS, e.Credential.TLS)
+		e.Transforms() && !sameScript(scriptOf(old), scriptOf(e)) || isNew(old.Credential.OAuth, e.Credential.OAuth) || isNew(old.Credential.TLS, e.Credential.TLS)
 	if c.ByCustomer() && steered || old.Approved && moved {
 		e.ByCustomer, e.Approved = true, false
 	}

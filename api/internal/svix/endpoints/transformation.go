@@ -27,15 +27,24 @@ func scriptOf(e *fanout.Endpoint) script.Script {
 	return *e.Script
 }
 
+// sameScript reports whether two scripts do the same, whatever their authors.
+func sameScript(a, b script.Script) bool {
+	return a.Code == b.Code && a.Enabled == b.Enabled && maps.Equal(a.Variables, b.Variables)
+}
+
 func getTransformation(c *rest.Call, e *fanout.Endpoint) error {
 	s := scriptOf(e)
 	v := struct {
-		Code      *string           `json:"code"`
-		Enabled   bool              `json:"enabled"`
-		Variables map[string]string `json:"variables"`
-		UpdatedAt rest.Time         `json:"updatedAt,omitzero"`
-		Hidden    bool              `json:"hidden,omitzero"`
-	}{jsonenc.OrNull(s.Code), s.Enabled, s.Variables, rest.Time(s.UpdatedAt), false}
+		Code        *string           `json:"code"`
+		Enabled     bool              `json:"enabled"`
+		Variables   map[string]string `json:"variables"`
+		UpdatedAt   rest.Time         `json:"updatedAt,omitzero"`
+		Hidden      bool              `json:"hidden,omitzero"`
+		*authorJSON                   // nil without a script
+	}{jsonenc.OrNull(s.Code), s.Enabled, s.Variables, rest.Time(s.UpdatedAt), false, nil}
+	if e.Script != nil {
+		v.authorJSON = showAuthor(s.Author())
+	}
 	if e.Script != nil && !c.MayReadScripts() {
 		v.Code, v.Variables, v.Hidden = nil, nil, true
 	}
@@ -43,7 +52,7 @@ func getTransformation(c *rest.Call, e *fanout.Endpoint) error {
 }
 
 // readScript returns a function that applies the request's code, enabled and variables to a script.
-func readScript(in *rest.Object) (apply func(*script.Script)) {
+func readScript(c *rest.Call, in *rest.Object) (apply func(*script.Script)) {
 	codeField, variablesField, enabledField := in.Field("code"), in.Field("variables"), in.Field("enabled")
 	code, enabled := strings.TrimPrefix(codeField.AnyText(), "\ufeff"), enabledField.Bool()
 	if n := utf8.RuneCountInString(code); codeField.Given() && (n < script.MinCodeChars || n > script.MaxCodeChars) {
@@ -56,9 +65,12 @@ func readScript(in *rest.Object) (apply func(*script.Script)) {
 	if n := len(jsonenc.Append(nil, variables)); n > script.MaxVariablesBytes {
 		variablesField.Fail(fmt.Sprintf("has %d bytes as JSON; the limit is %d", n, script.MaxVariablesBytes))
 	}
+	setAuthors := readAuthor(c, in)
 	return func(s *script.Script) {
+		old := *s
 		rest.Patch(in, &s.Code, code, "code")
 		rest.Patch(in, &s.Variables, variables, "variables")
+		setAuthors(&old, s)
 		if s.Enabled = s.Enabled && s.Code != ""; enabledField.Given() {
 			s.Enabled = enabled
 		}
@@ -67,7 +79,7 @@ func readScript(in *rest.Object) (apply func(*script.Script)) {
 
 func patchTransformation(c *rest.Call) error {
 	in := c.Body()
-	apply := readScript(in)
+	apply := readScript(c, in)
 	e, err := Find(c)
 	if err := cmp.Or(c.Err(), err); err != nil {
 		return err
@@ -89,8 +101,10 @@ func patchTransformation(c *rest.Call) error {
 			return rest.Invalid("needs code: send it in the same request", "body", "enabled")
 		case s.Code == "" && len(s.Variables) == 0:
 			e.Script = nil
-		case s.Code != old.Code || s.Enabled != old.Enabled || !maps.Equal(s.Variables, old.Variables):
+		case !sameScript(s, old):
 			s.UpdatedAt, e.Script = c.Now.UTC().Truncate(time.Millisecond), &s
+		case s.CodeBy != old.CodeBy || s.VariablesBy != old.VariablesBy:
+			e.Script = &s
 		}
 		return nil
 	})
@@ -109,7 +123,7 @@ func explainPool(err error) error {
 
 func simulateTransformation(c *rest.Call, e *fanout.Endpoint) error {
 	in, s := c.Body(), scriptOf(e)
-	if readScript(in)(&s); s.Code == "" {
+	if readScript(c, in)(&s); s.Code == "" {
 		in.Field("code").Required()
 	}
 	m, err := readSample(c, in)

@@ -40,6 +40,20 @@ type requestJSON struct {
 	Headers   []string `json:"headerNames"`
 	Body      *string  `json:"body"` // nil: the message's payload
 	Truncated bool     `json:"bodyTruncated,omitzero"`
+	Hidden    bool     `json:"hidden,omitzero"`
+}
+
+// showRequest returns the request of an attempt. Each part that the script has made can have its variables.
+func showRequest(c *rest.Call, a *fanout.Attempt) *requestJSON {
+	r := a.Request
+	if c.MayReadScripts() {
+		return &requestJSON{r.Method, r.URL, r.Headers, jsonenc.If(r.BodyChanged, string(r.Body)), r.BodyTruncated, false}
+	}
+	v := &requestJSON{Method: r.Method, URL: weburl.Masked, Body: jsonenc.If(r.BodyChanged, weburl.Masked), Hidden: true}
+	if r.URL == a.URL {
+		v.URL = a.URL
+	}
+	return v
 }
 
 // detailsJSON has the times of a record in milliseconds, like all times of this API.
@@ -88,7 +102,11 @@ func showAttempt(c *rest.Call, a *fanout.Attempt, shown content) attemptJSON {
 	} else if made.Error == "" { // without a record, the response is the error
 		made.Error = string(a.Response)
 	}
-	record := recordJSON(attemptview.Show(&c.Caller, &made, a.URL))
+	target := a.URL
+	if r := a.Request; r != nil && r.URL != a.URL {
+		target, made.Confidential = r.URL, true // release 0.3.0 did not store the flag
+	}
+	record := recordJSON(attemptview.Show(&c.Caller, c.MayReadScripts(), &made, target))
 	if c.ByCustomer() && isInternal(made.RemoteIP) {
 		record.RemoteIP = nil
 	}
@@ -106,16 +124,14 @@ func showAttempt(c *rest.Call, a *fanout.Attempt, shown content) attemptJSON {
 	if a.Manual {
 		v.Trigger = 1
 	}
-	if r := a.Request; r != nil && shown == withContent {
-		if v.Request = (&requestJSON{r.Method, r.URL, r.Headers, jsonenc.If(r.BodyChanged, string(r.Body)), r.BodyTruncated}); !c.MayReadScripts() && r.URL != a.URL {
-			v.Request.URL = weburl.Masked // a script's URL often comes from its variables
-		}
+	if a.Request != nil && shown == withContent {
+		v.Request = showRequest(c, a)
 		v.URL = v.Request.URL
 	}
 	switch {
 	case shown == withoutContent:
 		v.Response = "{}"
-	case shown == hiddenContent && a.HTTPStatus != 0:
+	case a.HTTPStatus != 0 && (shown == hiddenContent || attemptview.HidesResponse(c.MayReadScripts(), &made)):
 		v.Response = "HIDDEN"
 	case a.Expunged:
 		v.Response = "EXPUNGED"

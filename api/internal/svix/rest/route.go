@@ -3,6 +3,7 @@ package rest
 import (
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/credential"
 )
 
 // A Handler writes the response to a call, or returns an error to respond with.
@@ -84,6 +85,19 @@ func (g *Grant) May(a Access) bool { return g.Access&a == a }
 // MayReadScripts reports whether the caller may read an endpoint's script, which can hold secrets.
 func (g *Grant) MayReadScripts() bool {
 	return g.May(ManageTransformations) || g.May(ViewEndpointSecret)
+}
+
+// Party returns the party of a caller who changes something.
+func (g *Grant) Party() credential.Party {
+	switch {
+	case !g.May(ManageEndpoint):
+		return credential.CustomerWithoutURL
+	case !g.May(ViewEndpointSecret):
+		return credential.Customer
+	case g.ByCustomer():
+		return credential.CustomerWithSecrets
+	}
+	return credential.Company
 }
 
 // ByCustomer reports whether the caller has an application's token.

@@ -22,6 +22,10 @@ type Transformation struct {
 	Enabled   bool              `json:"enabled"`
 	Variables map[string]string `json:"variables"`
 	Hidden    bool              `json:"hidden,omitempty"` // the caller may not read Code and Variables
+
+	// Only Harepost records the author, from release 0.4.0 on.
+	ByCustomer   *bool    `json:"byCustomer,omitempty"`
+	Capabilities []string `json:"capabilities,omitzero"` // of that customer
 }
 
 // A Setting is the response for a setting that an endpoint may lack.
@@ -142,4 +146,5 @@ type SentRequest struct {
 	HeaderNames   []string
 	Body          *string // nil: the message's payload
 	BodyTruncated bool
+	Hidden        bool // the caller may not read the script, and so not what that has made
 }

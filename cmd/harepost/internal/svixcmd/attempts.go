@@ -131,6 +131,10 @@ func printRequest(sh *terminal.Shell, r *svixapi.SentRequest) {
 	}
 	terminal.PrintField(sh, "transformed", r.Method+" "+weburl.Mask(r.URL))
 	terminal.PrintField(sh, "with headers", strings.Join(r.HeaderNames, ", "))
+	if r.Hidden {
+		terminal.PrintField(sh, "with body", "hidden from this key or token, which may not read the script")
+		return
+	}
 	if r.Body == nil {
 		terminal.PrintField(sh, "with body", "the message's payload")
 		return

@@ -32,6 +32,11 @@ var transformationSetting = setting[svixapi.Transformation]{"transformation", fu
 		terminal.PrintTitle(sh, "transformation", "none")
 	}
 	terminal.PrintField(sh, "variables", strings.Join(slices.Sorted(maps.Keys(t.Variables)), ", ")) // their values may be secret
+	if t.ByCustomer != nil && *t.ByCustomer {
+		terminal.PrintField(sh, "author", "a customer, until you set its code and variables")
+	} else if t.ByCustomer != nil {
+		terminal.PrintField(sh, "author", "the sender")
+	}
 	if t.Hidden {
 		terminal.PrintField(sh, "code", "hidden from this key or token")
 	} else if t.Code != "" {
@@ -128,7 +133,7 @@ func (c *transformationTryCmd) Help() string {
 // A simulation is the request that a script would cause.
 type simulation struct {
 	URL, Method, Payload string
-	Cancel, Moved        bool
+	Cancel               bool
 	Headers              map[string]string
 	Logs, Warnings       []string
 }
@@ -171,7 +176,4 @@ func printSimulation(sh *terminal.Shell, s simulation) {
 		fmt.Fprintln(sh.Out, terminal.Printable(name+": "+value))
 	}
 	printBody(sh, s.Payload)
-	if s.Moved {
-		fmt.Fprintln(sh.Err, "The script has changed the URL, so the request gets no token, client certificate or header of the endpoint.")
-	}
 }

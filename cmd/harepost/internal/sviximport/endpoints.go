@@ -132,7 +132,7 @@ func (im *importer) copyEndpoint(ctx context.Context, app string, listed svixapi
 		im.reportSurplus(s, &e.settings, &had)
 	}
 	var pending []part
-	pending, e.lacking = im.divide(s, e.parts(&had, im.Secrets[e.ID]))
+	pending, e.lacking = im.divide(s, im.parts(e, &had, im.Secrets[e.ID]))
 	switch filled := im.Secrets.fill(*e); {
 	case present != nil && !filled.isComplete():
 		return false, im.review(ctx, s, e, present, pending)

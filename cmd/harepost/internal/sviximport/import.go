@@ -47,7 +47,7 @@ type importer struct {
 	unchecked  sync.Map              // the details that reportUnchecked has reported
 	options    func() map[string]any // see readOptions
 
-	keepsRestriction bool // each copy is restricted if its source is, whatever TrustURLs is
+	keepsRestriction bool // each copy is restricted if its source is, whatever TrustURLs is, and its script keeps its author
 }
 
 func newImporter(ctx context.Context, o Options) *importer {

@@ -160,7 +160,7 @@ func (m *mover) compare(ctx context.Context, listed svixapi.Endpoint) error {
 		"headers":  slices.EqualFunc(e.hiddenHeaders, copied.hiddenHeaders, strings.EqualFold),
 		"settings": slices.Equal(e.Features, copied.Features),
 	})...)
-	for _, p := range e.parts(&had, Supplied{}) {
+	for _, p := range m.im.parts(e, &had, Supplied{}) {
 		if !p.present || p.differs || !p.supplied && !p.same {
 			names = append(names, p.name)
 		}

@@ -38,12 +38,17 @@ type part struct {
 func isRequired(p part) bool { return !p.optional }
 
 // parts returns the parts of e, compared with the settings that the destination has.
-func (e *endpoint) parts(present *settings, given Supplied) (parts []part) {
+func (im *importer) parts(e *endpoint, present *settings, given Supplied) (parts []part) {
 	s := &e.settings
 	if t, had := s.script, present.script; t.Code != "" {
+		if t.ByCustomer == nil || !im.keepsRestriction { // only a move has a source whose word counts
+			t.ByCustomer = new(true)
+		}
+		sameAuthor := !im.keepsRestriction || had.ByCustomer == nil || s.script.ByCustomer == nil ||
+			*had.ByCustomer == *t.ByCustomer && slices.Equal(had.Capabilities, t.Capabilities)
 		parts = append(parts, part{
 			kind: transformation, name: "transformation", route: "transformation", flags: "--code @FILE", body: t, optional: !t.Enabled,
-			present: had.Code != "", same: t.Code == had.Code && t.Enabled == had.Enabled && maps.Equal(t.Variables, had.Variables),
+			present: had.Code != "", same: t.Code == had.Code && t.Enabled == had.Enabled && maps.Equal(t.Variables, had.Variables) && sameAuthor,
 		})
 	}
 	if s.filter != nil {

@@ -166,7 +166,7 @@ func TestSessionsAndChainsAreKeptApartByIdentity(t *testing.T) {
 	}
 	identify("a", "renewed")
 	deliver("a").Has(`{"response":"renewed false"}`)
-	setScript(endpoints["a"], `w.url += "other"`)
+	setScript(endpoints["a"].As(app.CustomerToken()), `w.url += "other"`)
 	deliver("a").Has(`{"response":"anonymous false"}`)
 }
 

@@ -31,20 +31,22 @@ export function attemptURL({ id, msgId, endpointId }) {
 /** Says why a response's body cannot be shown, or returns null. */
 function withheld({ response }) {
   if (!may("ViewPayloads")) return "Your access does not include responses.";
+  if (response === "HIDDEN") return "The response may repeat the script's variables, which your access does not include.";
   return response === "EXPUNGED" ? "The sender has deleted this response." : null;
 }
 
 const wasSent = ({ cause }) => cause !== "canceled" && !remedies[cause];
 
 /** Shows a request that the endpoint's script has changed. The values of its headers are not stored. */
-function transformedPane(headers, { method, url, headerNames, body, bodyTruncated }) {
+function transformedPane(headers, { method, url, headerNames, body, bodyTruncated, hidden }) {
   const isOwn = (name) => headerNames?.some((own) => own.toLowerCase() === name.toLowerCase());
   return pane("Request, as the script changed it",
     headBlock("Request headers", `${method} ${shownURL({ url })}`, Object.fromEntries([
       ...Object.entries(headers).filter(([name]) => !isOwn(name)),
       ...(headerNames ?? []).map((name) => [name, "(set by the script)"]),
     ])),
-    body !== null && (body || !bodyTruncated) && bodyView("Request body", readBody(body)),
+    hidden && h("p", { class: "muted" }, "Your access does not include the script, or the URL, headers and body that it has made."),
+    !hidden && body !== null && (body || !bodyTruncated) && bodyView("Request body", readBody(body)),
     h("small", {}, body === null && "The body is the payload. ", bodyTruncated && "The body was longer; only its start is kept. ",
       "Signatures and custom headers are not stored."));
 }

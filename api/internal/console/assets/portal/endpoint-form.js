@@ -11,6 +11,7 @@ import { matchingTypes, summaryOf } from "./catalog.js";
 import { api, app, isSender, may } from "./context.js";
 import { changes, metadataField, readJSON, readNames, withLabels } from "./fields.js";
 import { href, link } from "./links.js";
+import { restrictionWarning } from "./restriction.js";
 import { loadAll } from "./paging.js";
 
 const minTypesForSearch = 8;
@@ -112,6 +113,7 @@ async function formView({ title, submit, cancelRoute, save }, endpoint) {
   const field = (name, attributes) =>
     input(labels[name], { name, value: endpoint[name], ...attributes });
   return [header, form({ onSubmit, class: "card stack endpoint-form" },
+    endpoint.id && restrictionWarning(endpoint, "Changing the URL"),
     field("url", {
       // The type "url" would refuse pasted links, which the server can read.
       inputmode: "url", autocapitalize: "off",

@@ -8,11 +8,15 @@ import { reload } from "../shared/router.js";
 import { table } from "../shared/table.js";
 import { button, card, toast } from "../shared/widgets.js";
 import { app, may } from "./context.js";
+import { restrictionWarning } from "./restriction.js";
 
-async function edit(route, old) {
-  const onSubmit = ({ name, value }) => app.patch(route, { headers: { [name.trim()]: value } });
+const routeOf = ({ id }) => path`/endpoint/${id}/headers`;
+
+async function edit(endpoint, old) {
+  const onSubmit = ({ name, value }) => app.patch(routeOf(endpoint), { headers: { [name.trim()]: value } });
   const title = old ? "Change header" : "Add header";
   const done = await formDialog({ title, submit: "Save", onSubmit },
+    restrictionWarning(endpoint, "Changing a header"),
     input("Name", { name: "name", value: old?.name, required: true, readonly: Boolean(old) }),
     input("Value", {
       name: "value", value: old?.value, required: true, autofocus: Boolean(old),
@@ -25,11 +29,11 @@ async function edit(route, old) {
   toast("The header is saved.");
 }
 
-async function remove(route, { name }) {
+async function remove(endpoint, { name }) {
   const done = await formDialog({
     title: "Remove this header?", submit: "Remove", danger: true,
-    onSubmit: () => app.patch(route, { headers: { [name]: null } }),
-  }, h("p", {}, "Requests to this endpoint will not include ", h("code", {}, name), "."));
+    onSubmit: () => app.patch(routeOf(endpoint), { headers: { [name]: null } }),
+  }, restrictionWarning(endpoint, "Removing a header"), h("p", {}, "Requests to this endpoint will not include ", h("code", {}, name), "."));
   if (!done) return;
   await reload();
   toast("The header is removed.");
@@ -40,12 +44,11 @@ function shownValue({ value }) {
 }
 
 /** The card that lists and edits the headers. */
-export async function headersCard({ id }) {
-  const route = path`/endpoint/${id}/headers`;
-  const { headers, sensitive } = await app.get(route);
+export async function headersCard(endpoint) {
+  const { headers, sensitive } = await app.get(routeOf(endpoint));
   const rows = [...Object.keys(headers), ...sensitive].sort()
     .map((name) => ({ name, value: sensitive.includes(name) ? undefined : headers[name] }));
-  const action = (label, run, header) => button(label, () => run(route, header),
+  const action = (label, run, header) => button(label, () => run(endpoint, header),
     { class: "small", "aria-label": `${label} ${header.name}` });
   const actions = (header) =>
     may("ManageEndpoint") && [action("Change", edit, header), action("Remove", remove, header)];
@@ -54,7 +57,7 @@ export async function headersCard({ id }) {
     description: "Sent with each request, for example to pass the receiver's authentication." +
       (sensitive.length > 0 && may("ManageEndpoint")
         ? " To change the endpoint's URL, remove the hidden ones first." : ""),
-    actions: may("ManageEndpoint") && button("Add header", () => edit(route)),
+    actions: may("ManageEndpoint") && button("Add header", () => edit(endpoint)),
   }, table({
     label: "Custom headers",
     rows,

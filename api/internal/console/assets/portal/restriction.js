@@ -1,11 +1,11 @@
-// Whether an endpoint may reach private addresses. Only the sender sees and decides this.
+// Whether an endpoint may reach private addresses. Only the sender decides this; a customer is warned.
 
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
 import { reload } from "../shared/router.js";
-import { button, card, codeBlock, toast } from "../shared/widgets.js";
-import { app, may } from "./context.js";
+import { button, card, codeBlock, notice, toast } from "../shared/widgets.js";
+import { app, isSender, may } from "./context.js";
 
 /** @typedef {{id: string, url: string, restricted: boolean}} Endpoint */
 
@@ -58,6 +58,16 @@ async function restrict({ id }) {
   await app.patch(path`/endpoint/${id}`, { restricted: true });
   await reload();
   toast("The endpoint is restricted.");
+}
+
+/**
+ * Warns a customer before a change that restricts the endpoint.
+ * @param {{restricted?: boolean}} endpoint
+ * @param {string} change The subject of the sentence.
+ */
+export function restrictionWarning({ restricted }, change) {
+  return !isSender && !restricted && notice("warn", h("strong", {}, `${change} restricts this endpoint to public addresses.`),
+    " If its URL is in the sender's own network, it gets no messages until the sender approves it. Undoing the change does not help.");
 }
 
 /**

@@ -4,8 +4,9 @@ import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
 import { FieldError, input } from "../../shared/form.js";
 import { button, card, facts } from "../../shared/widgets.js";
-import { app, may } from "../context.js";
+import { app, isSender, may } from "../context.js";
 import { atField, readNames } from "../fields.js";
+import { restrictionWarning } from "../restriction.js";
 import { oauthFacts, oauthFields, readOAuth } from "./oauth.js";
 import { afterDialog, removeButton, routeOf } from "./setting.js";
 import { readTLS, tlsFields, tlsSummary } from "./tls.js";
@@ -40,6 +41,17 @@ function originsField({ url }, origins = []) {
     }));
 }
 
+/**
+ * Says who has set a credential, and what follows from that.
+ * @param {{byCustomer?: boolean}} config
+ * @param {boolean} [fixesURL] An authority alone is no credential.
+ */
+function setBy({ byCustomer }, fixesURL = true) {
+  const sender = isSender ? "You, so the customer cannot" : "The sender, so you cannot";
+  return ["Set by", byCustomer ? (isSender ? "The customer" : "You")
+    : fixesURL && `${sender} change the endpoint's URL, or send it to another one with a script`];
+}
+
 /** @param {Endpoint} endpoint */
 export async function oauthCard(endpoint) {
   const route = routeOf(endpoint, "oauth");
@@ -48,7 +60,8 @@ export async function oauthCard(endpoint) {
   const onSubmit = (values) =>
     app.put(route, { ...readOAuth(values), origins: readNames(values.origins) }).catch(withFields("oauth", values));
   const edit = () => afterDialog(
-    formDialog({ title: "OAuth2", submit: "Save", onSubmit }, oauthFields(config), originsField(endpoint, config?.origins)),
+    formDialog({ title: "OAuth2", submit: "Save", onSubmit },
+      restrictionWarning(endpoint, "Saving OAuth2 settings"), oauthFields(config), originsField(endpoint, config?.origins)),
     "The OAuth2 client is saved.");
   return card({
     title: "OAuth2",
@@ -57,7 +70,7 @@ export async function oauthCard(endpoint) {
       button(config ? "Change OAuth2" : "Set up OAuth2", edit),
       config && removeButton("OAuth2 client", "Requests will have no token, and the client's secrets are deleted.", () => app.delete(route)),
     ],
-  }, config && facts([...oauthFacts(config), ["Sent only to", config.origins.join(", ")]]));
+  }, config && facts([...oauthFacts(config), ["Sent only to", config.origins.join(", ")], setBy(config)]));
 }
 
 /** @param {Endpoint} endpoint */
@@ -72,7 +85,8 @@ export async function mtlsCard(endpoint) {
     return app.put(route, { ...tls, ca: tls.ca ?? "", origins: readNames(values.origins) }).catch(withFields("mtls", values));
   }
   const edit = () => afterDialog(
-    formDialog({ title: "Mutual TLS", submit: "Save", onSubmit }, tlsFields(config, true), originsField(endpoint, config?.origins)),
+    formDialog({ title: "Mutual TLS", submit: "Save", onSubmit },
+      restrictionWarning(endpoint, "Saving a certificate or an authority"), tlsFields(config, true), originsField(endpoint, config?.origins)),
     "The certificates are saved.");
   return card({
     title: "Mutual TLS",
@@ -83,5 +97,5 @@ export async function mtlsCard(endpoint) {
       config && removeButton("TLS setting", "Requests will have no client certificate, and trust the public authorities. " +
         "The private key is deleted.", () => app.delete(route)),
     ],
-  }, config && [tlsSummary(config), facts([["Used only for", config.origins.join(", ")]])]);
+  }, config && [tlsSummary(config), facts([["Used only for", config.origins.join(", ")], setBy(config, config.certificates?.length > 0)])]);
 }

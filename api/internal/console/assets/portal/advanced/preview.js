@@ -29,9 +29,9 @@ export function previewView({ method, url, headers, payload, cancel, moved, logs
     warningNotices(warnings),
     cancel ? notice("info", h("strong", {}, "The script cancels this message."), " Nothing would be sent.") : pane("Request",
       headBlock("Request headers", `${method} ${url}`, headers ?? {}),
-      moved
-        ? notice("warn", "This is not the endpoint's URL, so the request gets none of its custom headers, tokens or certificates.")
-        : h("small", {}, "The signature and the endpoint's custom headers are added."),
+      h("small", {}, moved
+        ? "This is not the endpoint's URL. The signature is added, and the endpoint's custom headers unless a warning names them."
+        : "The signature and the endpoint's custom headers are added."),
       bodyView("Request body", readBody(payload))),
     logsPane(logs?.join("\n")),
   ];

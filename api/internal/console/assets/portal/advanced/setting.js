@@ -8,7 +8,8 @@ import { button, pageHeader, toast } from "../../shared/widgets.js";
 import { href, link } from "../links.js";
 import { shownURL } from "../names.js";
 
-/** @typedef {{id: string, url: string, disabled: boolean, eventTypes: string[] | null, features?: string[]}} Endpoint */
+/** @typedef {{id: string, url: string, disabled: boolean, eventTypes: string[] | null, features?: string[],
+ *   restricted?: boolean}} Endpoint */
 
 /**
  * Returns the API's route of a setting.

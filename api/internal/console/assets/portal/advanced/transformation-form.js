@@ -4,9 +4,10 @@ import { APIError, path } from "../../shared/api.js";
 import { formDialog } from "../../shared/dialog.js";
 import { fill, h } from "../../shared/dom.js";
 import { checkbox, FieldError, form, markField, submitButton, textarea } from "../../shared/form.js";
-import { button, card, empty } from "../../shared/widgets.js";
-import { app, may } from "../context.js";
+import { button, card, empty, notice } from "../../shared/widgets.js";
+import { app, isSender, may } from "../context.js";
 import { atField, jsonField, readStrings } from "../fields.js";
+import { restrictionWarning } from "../restriction.js";
 import { failureView, previewView, selectLine } from "./preview.js";
 import { readyScripts, startingScript } from "./ready-scripts.js";
 import { sampleFields, tryButton, withSample } from "./sample.js";
@@ -38,6 +39,18 @@ function readyButtons(editor) {
   return h("div", { class: "row", role: "group", "aria-label": "Ready scripts" },
     h("span", { class: "muted" }, "Start from a script for"),
     Object.keys(readyScripts).map((name) => button(name, () => use(name), { class: "small" })));
+}
+
+/**
+ * Warns that saving changes the script's author, and with that what its URLs get.
+ * @param {import("./transformation.js").Script} script
+ */
+function authorWarning({ byCustomer }) {
+  return byCustomer === isSender && notice("warn", isSender
+    ? [h("strong", {}, "Saving makes this script yours."), " It counts as a customer's, so review its code and variables: " +
+      "any path that it chooses on the endpoint's origin then gets your headers and credentials, also in your own network."]
+    : [h("strong", {}, "A change makes the sender's script yours."),
+      " If it changes the URL, its requests then lack the sender's credentials and hidden headers."]);
 }
 
 /** @type {import("../../shared/router.js").View} */
@@ -81,7 +94,8 @@ export async function transformationView({ params, query }) {
   /** @param {Values} values */
   const onSubmit = (values) => (values.try ? preview : save)(values)
     .catch(atField((name) => (name in values ? name : undefined))).catch(explainDisabled);
-  return [header, form({ onSubmit, oninput: () => (outdated.hidden = !result.hasChildNodes()) },
+  const warnings = [restrictionWarning(endpoint, "Saving a script that runs"), authorWarning(script)];
+  return [header, warnings, form({ onSubmit, oninput: () => (outdated.hidden = !result.hasChildNodes()) },
     h("div", { class: "columns editing" },
       h("div", { class: "card stack" },
         readyButtons(editor),

@@ -7,6 +7,7 @@ import { time } from "../../shared/time.js";
 import { badge, button, card, codeBlock } from "../../shared/widgets.js";
 import { app, isSender, may } from "../context.js";
 import { link } from "../links.js";
+import { restrictionWarning } from "../restriction.js";
 import { afterDialog, removeButton, routeOf } from "./setting.js";
 
 /**
@@ -15,6 +16,7 @@ import { afterDialog, removeButton, routeOf } from "./setting.js";
  * @property {boolean} enabled
  * @property {Record<string, string> | null} variables
  * @property {string} [updatedAt]
+ * @property {boolean} [byCustomer] Absent without a script, and from a leader of release 0.3.0.
  * @property {boolean} [hidden] The caller may read neither code nor variables.
  */
 
@@ -33,13 +35,15 @@ export function explainDisabled(error) {
 }
 
 /**
- * @param {string} route
+ * @param {import("./setting.js").Endpoint} endpoint
  * @param {Script} script
  */
-function switchButton(route, { enabled }) {
+function switchButton(endpoint, { enabled }) {
+  const route = routeOf(endpoint, "transformation");
   const [label, state] = enabled ? ["Turn off", "off"] : ["Turn on", "on"];
   const onSubmit = () => app.patch(route, { enabled: !enabled }).catch(explainDisabled);
   const ask = () => formDialog({ title: `${label} the script?`, submit: label, onSubmit },
+    !enabled && restrictionWarning(endpoint, "Turning the script on"),
     h("p", {}, enabled ? unchanged : "It runs before each attempt, also for the messages that wait for a retry."));
   return button(label, () => afterDialog(ask(), `The script is ${state}.`), { "aria-label": `${label} the script` });
 }
@@ -57,7 +61,7 @@ export async function transformationCard(endpoint) {
     actions: may("ManageTransformations") && [
       link(path`/endpoints/${endpoint.id}/transformation`, code ? "Edit script" : "Add script", { class: "button" }),
       code && [
-        switchButton(route, script),
+        switchButton(endpoint, script),
         removeButton("script", `Its variables are deleted too. ${unchanged}`,
           () => app.patch(route, { code: null, variables: null, enabled: false })),
       ],
@@ -65,6 +69,7 @@ export async function transformationCard(endpoint) {
   }, (code || hidden) && [
     h("p", {}, enabled ? badge("good", "On") : badge("neutral", "Off"),
       script.updatedAt && [" Last changed ", time(script.updatedAt), "."],
+      script.byCustomer !== undefined && ` It counts as ${script.byCustomer ? "a customer" : "the sender"}'s.`,
       names.length > 0 && [" Variables: ", h("code", {}, names.join(", ")), "."],
       hidden && " Your access does not include the script."),
     code && h("details", {}, h("summary", {}, "Show the script"), codeBlock("Script", code)),

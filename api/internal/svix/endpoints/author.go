@@ -1,0 +1,69 @@
+package endpoints
+
+import (
+	"maps"
+
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/internal/credential"
+	"github.com/harepost/harepost/internal/script"
+)
+
+// authorJSON shows the author of a script. A request may have the same fields.
+type authorJSON struct {
+	ByCustomer   bool     `json:"byCustomer"`
+	Capabilities []string `json:"capabilities,omitzero"` // those of the customer that concern credentials
+}
+
+var capabilitiesOf = map[credential.Party][]string{
+	credential.CustomerWithoutURL:  {},
+	credential.Customer:            {"ManageEndpoint"},
+	credential.CustomerWithSecrets: {"ManageEndpoint", "ViewEndpointSecret"},
+}
+
+func showAuthor(p credential.Party) *authorJSON {
+	return &authorJSON{p != credential.Company, capabilitiesOf[p]}
+}
+
+// readAuthor returns a function that sets the authors of a script, which the request has made of old.
+//
+// Code and variables each have one, because either can choose a URL. A half that is saved unchanged
+// gains the caller's rights and loses none. A request can name a lower party than its caller, so that a
+// copy from another server, or a client that writes back what it has read, gains nothing.
+func readAuthor(c *rest.Call, in *rest.Object) (apply func(old, s *script.Script)) {
+	party, byCustomer, listed := c.Party(), in.Field("byCustomer"), in.Field("capabilities")
+	isNamed := byCustomer.Bool() || listed.Given()
+	var named rest.Grant
+	listed.Set(0, len(rest.Capabilities), func(f rest.Field) string {
+		name := f.AnyText()
+		if named.Access |= rest.Capabilities[name]; rest.Capabilities[name] == 0 {
+			f.Fail("is not a capability, such as ManageEndpoint or ViewEndpointSecret")
+		}
+		return name
+	})
+	switch {
+	case listed.Given() && byCustomer.Given() && !byCustomer.Bool():
+		listed.Fail(`are those of a customer: leave them out with "byCustomer":false`)
+	case listed.Given():
+		party = min(party, named.Party())
+	case isNamed:
+		party = min(party, credential.Customer)
+	}
+	return func(old, s *script.Script) {
+		set := func(author *credential.Party, isGiven, isSame bool) {
+			if isGiven && isSame && (!isNamed || c.ByCustomer()) {
+				*author = max(*author, party)
+			} else if isGiven || isNamed && !c.ByCustomer() {
+				*author = party
+			}
+		}
+		hasCode, hasVariables := in.Has("code"), in.Has("variables")
+		set(&s.CodeBy, hasCode, s.Code == old.Code)
+		set(&s.VariablesBy, hasVariables, maps.Equal(s.Variables, old.Variables))
+		// An empty half has no author of its own, unless a party has just emptied it.
+		if len(s.Variables)+len(old.Variables) == 0 && hasCode {
+			s.VariablesBy = min(s.CodeBy, max(s.VariablesBy, party))
+		} else if s.Code == "" {
+			s.CodeBy = s.VariablesBy
+		}
+	}
+}
