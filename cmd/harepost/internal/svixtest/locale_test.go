@@ -29,7 +29,7 @@ func TestUnsupportedLocaleIsAWarningOfPreviewAndAttempt(t *testing.T) {
 }
 
 func TestScriptBuildsItsRequestWithURLAndBase64(t *testing.T) {
-	_, org := serve(t)
+	_, org := serve(t, "--portal-egress-allow=127.0.0.1/32")
 	app, ep, r := svixuser.Subscribe(org, 200)
 	setScript(ep, `w.url = new URL("/rooms/a b", w.url); w.url.searchParams.set("id", w.payload.invoice)
 		w.headers.Room = btoa("a:b"); w.rawPayload = new URLSearchParams({text: "1 €"}).toString()`)
