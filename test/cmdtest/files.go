@@ -1,6 +1,7 @@
 package cmdtest
 
 import (
+	"encoding/base64"
 	"encoding/binary"
 	"os"
 	"path/filepath"
@@ -55,6 +56,9 @@ func PEMForms(text string) map[string]string {
 		"CRLF":                strings.ReplaceAll(text, "\n", "\r\n"),
 		"CR":                  strings.ReplaceAll(text, "\n", "\r"),
 		"indented":            "  " + strings.ReplaceAll(text, "\n", "\n  "),
+		"spaces":              strings.ReplaceAll(text, "\n", " "),
+		"escaped CRLF":        strings.ReplaceAll(text, "\n", `\r\n`),
+		"base64":              base64.StdEncoding.EncodeToString([]byte(text)),
 		"empty lines":         "\n" + strings.ReplaceAll(text, "\n", "\n\n"),
 	}
 }
