@@ -8,15 +8,15 @@ import (
 	"os"
 	"strings"
 	"testing"
-
-	"github.com/harepost/harepost/test/must"
 )
 
 // made returns the joined files that testdata/make.sh has made with openssl.
 func made(t *testing.T, names ...string) (text string) {
 	for _, name := range names {
 		content, err := os.ReadFile("testdata/" + name)
-		must.NoError(t, err)
+		if err != nil {
+			t.Fatal(err)
+		}
 		text += string(content)
 	}
 	return text
@@ -105,8 +105,12 @@ func TestAssertionsTakeThumbprintsInEveryForm(t *testing.T) {
 	f := func(in JWTInput, want string) *OAuth {
 		t.Helper()
 		o, err := newSigning(in)
-		must.NoError(t, err)
-		must.Equal(t, "settings", fmt.Sprintf("%s %X %X", o.JWT.Algorithm, o.JWT.X5T, o.JWT.X5TS256), want)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprintf("%s %X %X", o.JWT.Algorithm, o.JWT.X5T, o.JWT.X5TS256); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 		return o
 	}
 	for _, text := range pastedForms(key + made(t, "chain.p7b") + key) {

@@ -130,6 +130,19 @@ func TestReceiverThatRefusesEveryTokenCausesFewRequests(t *testing.T) {
 	})
 }
 
+func TestReceiverThatRefusesEveryOtherRequestCausesFewRequests(t *testing.T) {
+	run(t, `{"access_token":"t#"}`, func(s *server) {
+		token, _ := s.Get(&s.source, nil)
+		for range 1000 {
+			s.Accepted(token)
+			token, _ = s.Get(&s.source, token)
+		}
+		must.Equal(s.t, "requests", len(s.requests), 1+maxReplacements+1) // they take five seconds
+		time.Sleep(retryAfter)
+		s.want(token, "t8")
+	})
+}
+
 func TestServerThatDoesNotUnescapeGetsThePlainSecret(t *testing.T) {
 	run(t, `{"access_token":"t#"}`, func(s *server) {
 		s.accepts = "Basic YTpzK3Q=" // a:s+t

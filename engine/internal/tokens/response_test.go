@@ -147,19 +147,6 @@ func TestSecretIsSentUnescapedAfterAnyRefusalOfTheClient(t *testing.T) {
 	})
 }
 
-func TestReceiverThatRefusesEveryOtherRequestCausesFewRequests(t *testing.T) {
-	run(t, `{"access_token":"t#"}`, func(s *server) {
-		token, _ := s.Get(&s.source, nil)
-		for range 1000 {
-			s.Accepted(token)
-			token, _ = s.Get(&s.source, token)
-		}
-		must.Equal(s.t, "requests", len(s.requests), 1+maxReplacements+1) // they take five seconds
-		time.Sleep(retryAfter)
-		s.want(token, "t8")
-	})
-}
-
 func TestOnlyA403ThatBlamesTheTokenRefusesIt(t *testing.T) {
 	for res, want := range map[*transport.Result]bool{
 		{Status: 401}: true, {Status: 403, InvalidToken: true}: true, {Status: 403, Body: []byte(`{"error":"invalid_token"}`)}: true,
