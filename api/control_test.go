@@ -60,7 +60,7 @@ func TestDeadLetters(t *testing.T) {
 	if got := idsOf(page); !slices.Equal(got, ids) || page["next_cursor"] != nil {
 		t.Errorf("got %v, then %v; want %v", got, page["next_cursor"], ids)
 	}
-	fields(t, "item", page["data"].([]any)[0], "queue_id", "target", "method", "status", "last_status", "cause", "destination", "idempotency_key", "created_at", "updated_at", "attempts", "next_attempt_at")
+	fields(t, "item", page["data"].([]any)[0], "queue_id", "target", "method", "status", "last_status", "cause", "destination", "idempotency_key", "created_at", "updated_at", "key_id", "attempts", "next_attempt_at")
 	var walked []string
 	for cursor := any(""); cursor != nil; {
 		page := s.do("GET", "/v1/dead-letters?limit=4&cursor="+cursor.(string), key, "").want(200)

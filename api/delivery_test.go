@@ -116,7 +116,7 @@ func TestList(t *testing.T) {
 		page := s.do("GET", "/v1/deliveries"+query, key, "").want(200)
 		fields(t, "page", page, "data", "next_cursor", "searched_until")
 		for _, d := range page["data"].([]any) {
-			fields(t, "item", d, "queue_id", "target", "method", "status", "last_status", "cause", "destination", "idempotency_key", "created_at", "updated_at", "attempts", "next_attempt_at")
+			fields(t, "item", d, "queue_id", "target", "method", "status", "last_status", "cause", "destination", "idempotency_key", "created_at", "updated_at", "key_id", "attempts", "next_attempt_at")
 			if n := d.(map[string]any)["attempts"]; n != 1.0 {
 				t.Errorf("attempts %v, want a count of 1", n)
 			}

@@ -85,7 +85,7 @@ func TestSendAndLookup(t *testing.T) {
 	lookup := s.do("GET", "/v1/deliveries/"+id, key, "")
 	lookup.wantBody(`{"queue_id":"` + id + `","target":"` + regexp.QuoteMeta(r.url+"/hook?a=%2F") + `","method":"PUT",` +
 		`"status":"delivered","last_status":200,"cause":null,"destination":"` + regexp.QuoteMeta(r.url) + `",` +
-		`"idempotency_key":"ord_123-paid","created_at":"TIME","updated_at":"TIME",` +
+		`"idempotency_key":"ord_123-paid","created_at":"TIME","updated_at":"TIME","key_id":"key_[0-9a-z]{13}",` +
 		`"attempts":\[{"attempt":1,"outcome":"delivered","http_status":200,"latency_ms":\d+,"error":null,"created_at":"TIME",` +
 		`"started_at":"TIME","next_attempt_at":null,` +
 		`"timing":{"dns_ms":[\d.]+,"connect_ms":[\d.]+,"tls_ms":[\d.]+,"first_byte_ms":[\d.]+,"reused":(true|false),"resumed":false,"resent":false},"remote_ip":"127.0.0.1"}\],` +

@@ -42,6 +42,10 @@ type Delivery struct {
 	Destination    string          `json:"destination,omitempty"` // scheme://host:port or flow:KEY
 	Cause          string          `json:"cause,omitempty"`       // error code of the last attempt, if it failed
 
+	// KeyID is the API key that made it, or its message, schedule or source. It is empty for work that no
+	// key made, and for work from before release 0.4.0.
+	KeyID string `json:"key_id,omitempty"`
+
 	// For the run of a schedule.
 	ScheduleID string    `json:"schedule_id,omitempty"`
 	PlannedAt  time.Time `json:"planned_at,omitzero"`

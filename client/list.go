@@ -3,9 +3,12 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"iter"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -28,6 +31,7 @@ type Summary struct {
 	Cause         string     `json:"cause,omitempty"`           // error code of the last attempt, if it failed
 	NextAttemptAt *time.Time `json:"next_attempt_at,omitempty"` // nil: no further attempt
 	CallbackOf    string     `json:"callback_of,omitempty"`     // for a callback, the id of the delivery that it reports
+	KeyID         string     `json:"key_id,omitempty"`          // see Delivery.KeyID
 
 	Customer *Customer `json:"customer,omitempty"` // nil for a send, and once the endpoint is deleted
 
@@ -77,6 +81,7 @@ type Filter struct {
 	Queue      string // name of a queue
 	ScheduleID string // the runs of this schedule
 	CallbackOf string // the callbacks of the delivery with this id
+	KeyID      string // made by the API key with this id, which may be revoked
 
 	// AccountID makes a list cover that account, or AllAccounts. It requires Options.AdminToken.
 	AccountID string
@@ -93,7 +98,7 @@ func (f Filter) fields() map[string]string {
 		"target_contains": f.TargetContains, "destination": f.Destination, "cause": f.Cause, "response_status": f.ResponseStatus,
 		"since": filterTime(f.Since), "until": filterTime(f.Until),
 		"app": f.App, "endpoint": f.Endpoint, "event_type": f.EventType,
-		"queue": f.Queue, "schedule_id": f.ScheduleID, "callback_of": f.CallbackOf,
+		"queue": f.Queue, "schedule_id": f.ScheduleID, "callback_of": f.CallbackOf, "key_id": f.KeyID,
 		"updated_since": filterTime(f.UpdatedSince), "failed_since": filterTime(f.FailedSince),
 	} {
 		if value != "" {
@@ -113,8 +118,15 @@ func (c *Client) page(ctx context.Context, path string, f Filter) (Page, error) 
 		call = c.doAdmin
 		q.Set("account_id", f.AccountID)
 	}
-	return decoded[Page](ctx, call, http.MethodGet, path+pageQuery(q, f.Limit, f.Cursor), nil)
+	page, err := decoded[Page](ctx, call, http.MethodGet, path+pageQuery(q, f.Limit, f.Cursor), nil)
+	if f.KeyID != "" && slices.ContainsFunc(page.Data, func(d Summary) bool { return d.KeyID != f.KeyID }) {
+		return Page{}, errKeyFilter
+	}
+	return page, err
 }
+
+// errKeyFilter keeps the list of an older server, which ignores the filter, from passing for one key's work.
+var errKeyFilter = fmt.Errorf("client: %w: this server cannot filter by key; upgrade it to 0.4.0 or later", errors.ErrUnsupported)
 
 func pageQuery(q url.Values, limit int, cursor string) string {
 	if limit != 0 {

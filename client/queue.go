@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 )
 
@@ -16,6 +17,7 @@ type Queue struct {
 	Active      int       `json:"active"` // those whose turn has come
 	CreatedAt   time.Time `json:"created_at"`
 	UpdatedAt   time.Time `json:"updated_at"`
+	KeyID       string    `json:"key_id,omitempty"` // the API key that created it, if known
 }
 
 // A QueueChange sets the settings of a queue. A zero field keeps its setting.
@@ -31,6 +33,19 @@ func (c *Client) Queues(ctx context.Context) ([]Queue, error) {
 	var list struct{ Data []Queue }
 	err := c.do(ctx, http.MethodGet, "/v1/queues", nil, &list)
 	return list.Data, err
+}
+
+// QueuesOfKey is like Queues for those that an API key has created. The key may be revoked.
+func (c *Client) QueuesOfKey(ctx context.Context, keyID string) (queues []Queue, warnings []string, err error) {
+	var list struct {
+		Data     []Queue
+		Warnings []string
+	}
+	err = c.do(ctx, http.MethodGet, "/v1/queues?key_id="+url.QueryEscape(keyID), nil, &list)
+	if slices.ContainsFunc(list.Data, func(q Queue) bool { return q.KeyID != keyID }) {
+		return nil, nil, errKeyFilter
+	}
+	return list.Data, list.Warnings, err
 }
 
 // Queue returns one of the account's queues.

@@ -8,6 +8,7 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -48,6 +49,7 @@ type Schedule struct {
 	QStash    bool      `json:"qstash,omitempty"` // it was created under /v2
 	CreatedAt time.Time `json:"created_at"`
 	UpdatedAt time.Time `json:"updated_at"`
+	KeyID     string    `json:"key_id,omitempty"` // the API key that last set or changed its send, if known
 
 	NextRunAt  *time.Time     `json:"next_run_at"`           // nil while it is paused; in the past while a run waits
 	WaitingFor string         `json:"waiting_for,omitempty"` // why that run waits: suspension, storage or turn
@@ -87,6 +89,7 @@ type ScheduleTime struct {
 type SchedulePage struct {
 	Data       []Schedule `json:"data"`
 	NextCursor *string    `json:"next_cursor"` // nil: this is the last
+	Warnings   []string   `json:"warnings,omitempty"`
 }
 
 func schedulePath(id string) string { return "/v1/schedules/" + url.PathEscape(id) }
@@ -135,6 +138,16 @@ func (c *Client) ScheduleWithPayload(ctx context.Context, id string) (s Schedule
 // page's NextCursor, or empty.
 func (c *Client) SchedulesPage(ctx context.Context, limit int, cursor string) (SchedulePage, error) {
 	return decoded[SchedulePage](ctx, c.do, http.MethodGet, "/v1/schedules"+pageQuery(url.Values{}, limit, cursor), nil)
+}
+
+// SchedulesOfKey is like SchedulesPage for those with an API key, which may be revoked. A short or
+// empty page is not necessarily the last.
+func (c *Client) SchedulesOfKey(ctx context.Context, keyID string, limit int, cursor string) (SchedulePage, error) {
+	page, err := decoded[SchedulePage](ctx, c.do, http.MethodGet, "/v1/schedules"+pageQuery(url.Values{"key_id": {keyID}}, limit, cursor), nil)
+	if slices.ContainsFunc(page.Data, func(s Schedule) bool { return s.KeyID != keyID }) {
+		return SchedulePage{}, errKeyFilter
+	}
+	return page, err
 }
 
 // Schedules iterates over the account's schedules. Iteration stops after an error.

@@ -93,7 +93,14 @@ func (e *Engine) accept(a AccountID, s *Send, hash *[16]byte, now time.Time, ter
 
 // prepare assigns the delivery its id and encodes the command that accepts it.
 func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (core.Command, error) {
+	s, err := e.settleWithholding(s)
+	if err != nil {
+		return core.Command{}, err
+	}
 	_, need := params.Encode(&s.Params)
+	if s.KeyID != 0 {
+		need.Raise(protocol.Need{Version: protocol.Turns, Feature: "key_id"})
+	}
 	if s.Policy.RetryOn != (delivery.ClientErrors{}) {
 		need.Raise(protocol.Need{Version: protocol.Trust, Feature: "delivery.retry_on"})
 	}

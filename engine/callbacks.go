@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/amend"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/protocol"
 )
 
 // A Callback describes the deliveries that report the attempts of a send.
@@ -25,6 +26,22 @@ var callbackFields = [...]struct {
 
 func (s *Send) hasCallbacks() bool { return s.Callback != nil || s.FailureCallback != nil }
 
+// settleWithholding returns s, or a copy without WithholdResponse while a node runs release 0.3.0.
+//
+// That node would report the response. A send that borrows a credential is refused for so long. Any other
+// works as in that release, so that a rolling upgrade refuses no more than it must.
+func (e *Engine) settleWithholding(s *Send) (*Send, error) {
+	if !s.WithholdResponse || !s.hasCallbacks() || s.Credential != "" {
+		return s, nil
+	}
+	if usable, err := e.core.TryProtocol(protocol.Turns); usable || err != nil {
+		return s, err
+	}
+	plain := *s
+	plain.WithholdResponse = false
+	return &plain, nil
+}
+
 // shortestReportBytes bounds the command of an attempt whose two callbacks carry no response. Each
 // repeats parts of the source's record, which JSON may escape.
 func shortestReportBytes(recordBytes int) int { return 5*recordBytes + 32<<10 }
@@ -39,6 +56,7 @@ func (in callbackIntake) Prepare(source *delivery.Record, c *Callback, body []by
 	s := Send{Target: c.Target, Method: c.Method, Headers: c.Headers, Policy: c.Policy, NotBefore: now.Add(c.Delay)}
 	s.RetryDelay, s.CallbackOf, s.Traceparent = c.RetryDelay, source.ID.String(), source.Traceparent
 	s.QStash.Enabled, s.QStash.CallerIP, s.QStash.Redact = source.QStash.Enabled, source.QStash.CallerIP, amend.CallbackRedaction(source)
+	s.KeyID = source.KeyID
 	s.Sign = !s.QStash.Enabled // which has its own signature
 	if s.Method != http.MethodGet {
 		s.Body = body

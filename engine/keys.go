@@ -98,3 +98,7 @@ func (e *Engine) OperatorTokens() []Key { return e.accounts.OperatorTokens() }
 func (e *Engine) RevokeOperatorToken(ctx context.Context, id KeyID) error {
 	return e.accounts.RevokeOperatorToken(ctx, id)
 }
+
+// NamesKeys reports whether new work should name the key that makes it, as in Params.KeyID. After an
+// upgrade it is false until the data needs release 0.4.0. Naming a key nevertheless makes it need that.
+func (e *Engine) NamesKeys() bool { return e.core.NamesKeys() }

@@ -24,5 +24,5 @@ func (e *Engine) admitToQueue(a AccountID, s *Send) error {
 	if s.OrderingKey != "" {
 		return errors.New("engine: a send cannot have both a queue and an ordering key")
 	}
-	return queues.Admit(e.queues, a, s.Queue)
+	return queues.Admit(e.queues, a, s.Queue, s.KeyID)
 }

@@ -16,6 +16,7 @@ import (
 //	at           zigzag milliseconds
 //	parallelism  uvarint; 0 keeps it
 //	paused       a bool that says whether it is set, and if so its value
+//	key          8 bytes, unless it is 0; it needs protocol.Turns
 type PutQueue struct {
 	Account account.ID
 	Name    string
@@ -31,6 +32,9 @@ func AppendPutQueue(dst []byte, c *PutQueue) []byte {
 	if dst = wire.AppendBool(dst, c.Change.Paused != nil); c.Change.Paused != nil {
 		dst = wire.AppendBool(dst, *c.Change.Paused)
 	}
+	if c.Change.KeyID != 0 {
+		dst = binary.BigEndian.AppendUint64(dst, c.Change.KeyID)
+	}
 	return dst
 }
 
@@ -39,6 +43,11 @@ func ReadPutQueue(r *wire.Reader) (c PutQueue, err error) {
 	c.Account, c.Name, c.At = account.ID(r.Uint64()), r.String(), r.Varint()
 	if c.Change.Parallelism = r.Int(queue.MaxParallelism); r.Bool() {
 		c.Change.Paused = new(r.Bool())
+	}
+	if len(r.Rest()) > 0 {
+		if c.Change.KeyID = r.Uint64(); c.Change.KeyID == 0 {
+			r.Fail()
+		}
 	}
 	if !queue.ValidName(c.Name) {
 		r.Fail()

@@ -185,6 +185,7 @@ type Filter struct {
 	FailedSince   time.Time // an attempt that failed has ended then or later
 
 	Queue, ScheduleID, CallbackOf string // see Params
+	KeyID                         uint64 // see Params
 }
 
 // NoResponse is the Filter.ResponseStatus of deliveries whose last attempt got no response.
@@ -215,6 +216,7 @@ func (f *Filter) Match(d *Delivery) bool {
 		f.Queue != "" && d.Queue != f.Queue,
 		f.ScheduleID != "" && d.ScheduleID != f.ScheduleID,
 		f.CallbackOf != "" && d.CallbackOf != f.CallbackOf,
+		f.KeyID != 0 && d.KeyID != f.KeyID,
 		d.UpdatedAt.Before(f.UpdatedSince),
 		!f.FailedSince.IsZero() && !slices.ContainsFunc(d.Attempts, f.matchFailure),
 		f.Destination != "" && d.Destination() != f.Destination:

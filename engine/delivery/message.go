@@ -44,7 +44,9 @@ const (
 func (r *Record) OfMessage() bool { return !r.Message.ID.IsZero() }
 
 // HasParts reports whether an encoded record may have optional parts, without decoding it.
-func HasParts(record []byte) bool { return len(record) > 0 && record[0] >= extendedVersion }
+func HasParts(record []byte) bool {
+	return len(record) > 0 && record[0]&^versionHasKey >= extendedVersion
+}
 
 // ForEndpoint returns the id of the delivery that the message with this id creates for an endpoint.
 // Deriving it lets a resend find that delivery without an index.

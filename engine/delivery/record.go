@@ -189,6 +189,10 @@ const (
 	extendedVersion = 3 // adds flagSealed, and a trailing bit set of optional parts
 	paramsVersion   = 4 // adds Params at the end, which need their own protocol
 
+	// versionHasKey is a bit of the version's byte: Params.KeyID follows all else, as 8 bytes. As an
+	// optional part, it would make the applier decode the record of every send; see HasParts.
+	versionHasKey = 1 << 7
+
 	maxHeaders = 1 << 10
 	maxLabels  = 1 << 8
 	maxBody    = 1 << 30
@@ -273,7 +277,7 @@ func appendRecord(dst []byte, r *Record, tagged []byte) []byte {
 	if r.Sealed && version >= extendedVersion {
 		flags |= flagSealed
 	}
-	dst = append(dst, version, flags)
+	dst = append(dst, version|flagIf(r.KeyID != 0, versionHasKey), flags)
 	dst = append(dst, r.ID[:]...)
 	dst = binary.BigEndian.AppendUint64(dst, r.Account)
 	created := r.ID.UnixMilli()
@@ -324,6 +328,9 @@ func appendRecord(dst []byte, r *Record, tagged []byte) []byte {
 	if version == paramsVersion {
 		dst = wire.AppendBytes(dst, tagged)
 	}
+	if r.KeyID != 0 {
+		dst = binary.BigEndian.AppendUint64(dst, r.KeyID)
+	}
 	return dst
 }
 
@@ -336,9 +343,10 @@ func ReadRecord(r *wire.Reader, rec *Record) {
 	}
 }
 
-// readRecord is ReadRecord, but returns Params still encoded.
+// readRecord is ReadRecord, but returns the tagged fields of Params still encoded.
 func readRecord(r *wire.Reader, rec *Record) (tagged []byte) {
-	version := r.Byte()
+	first := r.Byte()
+	version := first &^ versionHasKey
 	if version < recordVersion || version > paramsVersion {
 		r.Fail()
 		return nil
@@ -405,6 +413,11 @@ func readRecord(r *wire.Reader, rec *Record) (tagged []byte) {
 	}
 	if version == paramsVersion {
 		if tagged = r.Bytes(); tagged == nil {
+			r.Fail()
+		}
+	}
+	if first&versionHasKey != 0 {
+		if rec.KeyID = r.Uint64(); rec.KeyID == 0 {
 			r.Fail()
 		}
 	}

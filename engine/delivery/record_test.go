@@ -186,3 +186,23 @@ func TestAttemptWithHeadersIsReadByLastRelease(t *testing.T) {
 		t.Errorf("%+v, %v", attempts, err)
 	}
 }
+
+func TestKeyCostsEightBytesAndNoAllocationOrPart(t *testing.T) {
+	for name, rec := range map[string]Record{"plain": {}, "sealed": {Sealed: true}, "tagged": {Params: Params{Queue: "q"}}} {
+		without := AppendRecord(nil, &rec)
+		buf := make([]byte, 0, 256)
+		encode := func() { buf = AppendRecord(buf[:0], &rec) }
+		before := testing.AllocsPerRun(10, encode)
+		rec.KeyID = 1 << 63
+		if after := testing.AllocsPerRun(10, encode); after > before || len(buf) != len(without)+8 || HasParts(buf) != HasParts(without) {
+			t.Errorf("%s: %v allocations after %v, %d bytes after %d, parts: %t", name, after, before, len(buf), len(without), HasParts(buf))
+		}
+		var got Record
+		if err := (&Row{Record: buf}).DecodeRecord(&got); err != nil || got.Params != rec.Params || got.Sealed != rec.Sealed {
+			t.Errorf("%s: decoded %+v: %v", name, got.Params, err)
+		}
+		if err := (&Row{Record: without}).DecodeRecord(&got); err != nil || got.KeyID != 0 {
+			t.Errorf("%s: the next record has the key %d: %v", name, got.KeyID, err)
+		}
+	}
+}

@@ -32,6 +32,9 @@ type Message struct {
 
 	// Traceparent is the caller's W3C trace context, or empty. Only the deliveries store a trace.
 	Traceparent string
+
+	// KeyID is the API key that makes the message, or 0. Only the deliveries store it; see delivery.Params.
+	KeyID uint64
 }
 
 // Status is the result of an attempt, or the progress of a message at an endpoint.

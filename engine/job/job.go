@@ -150,6 +150,7 @@ const (
 	extendedVersion = 3 // adds the fields of HasExtendedFilter at the end
 	resendVersion   = 4 // has Messages and Error instead of the filter
 	customerVersion = 5 // adds the fields of HasCustomerFilter to extendedVersion
+	keyVersion      = 6 // adds Filter.KeyID to customerVersion; it needs protocol.Turns
 )
 
 // HasExtendedFilter reports whether the filter has a field that older releases lack. They
@@ -163,7 +164,7 @@ func (j *Job) HasExtendedFilter() bool {
 func (j *Job) HasCustomerFilter() bool {
 	f := &j.Filter
 	return f.App != [20]byte{} || f.Endpoint != [20]byte{} || f.EventType != "" || !f.UpdatedSince.IsZero() || !f.FailedSince.IsZero() ||
-		f.Queue != "" || f.ScheduleID != "" || f.CallbackOf != ""
+		f.Queue != "" || f.ScheduleID != "" || f.CallbackOf != "" || f.KeyID != 0
 }
 
 // Append appends the encoding of j.
@@ -180,6 +181,8 @@ func (j *Job) appendCommon(dst []byte) []byte {
 	switch {
 	case j.Kind.OfMessages():
 		dst = append(dst, resendVersion)
+	case f.KeyID != 0:
+		dst, strings = append(dst, keyVersion), append(strings, f.OrderingKey)
 	case j.HasCustomerFilter():
 		dst, strings = append(dst, customerVersion), append(strings, f.OrderingKey)
 	case j.HasExtendedFilter():
@@ -222,7 +225,10 @@ func (j *Job) appendCommon(dst []byte) []byte {
 	for _, s := range []string{f.EventType, f.Queue, f.ScheduleID, f.CallbackOf} {
 		dst = wire.AppendString(dst, s)
 	}
-	return appendTime(appendTime(dst, f.UpdatedSince), f.FailedSince)
+	if dst = appendTime(appendTime(dst, f.UpdatedSince), f.FailedSince); f.KeyID == 0 {
+		return dst
+	}
+	return binary.BigEndian.AppendUint64(dst, f.KeyID)
 }
 
 // Read decodes a job from r. Strings alias r's input.
@@ -237,7 +243,7 @@ func (j *Job) Read(r *wire.Reader) {
 
 func (j *Job) readCommon(r *wire.Reader) {
 	version := r.Byte()
-	if version < 1 || version > customerVersion {
+	if version < 1 || version > keyVersion {
 		r.Fail()
 	}
 	j.ID, j.Account = ID(r.Uint64()), account.ID(r.Uint64())
@@ -265,11 +271,16 @@ func (j *Job) readCommon(r *wire.Reader) {
 		f.TargetContains, f.Destination, f.Cause, f.ResponseStatus = r.String(), r.String(), r.String(), r.String()
 		f.Failed = r.Bool()
 	}
-	if version == customerVersion {
+	if version >= customerVersion {
 		copy(f.App[:], r.Fixed(len(f.App)))
 		copy(f.Endpoint[:], r.Fixed(len(f.Endpoint)))
 		f.EventType, f.Queue, f.ScheduleID, f.CallbackOf = r.String(), r.String(), r.String(), r.String()
 		f.UpdatedSince, f.FailedSince = readTime(r), readTime(r)
+	}
+	if version == keyVersion {
+		if f.KeyID = r.Uint64(); f.KeyID == 0 {
+			r.Fail()
+		}
 	}
 }
 

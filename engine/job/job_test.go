@@ -69,6 +69,29 @@ func TestCustomerFilterIsKeptInItsOwnVersion(t *testing.T) {
 }
 
 // Logs show the same job id as the API.
+// A field that the encoding forgets would widen the job.
+func TestEveryFieldOfAFilterIsKept(t *testing.T) {
+	at := time.UnixMilli(1781101330000).UTC()
+	for field := range reflect.TypeFor[delivery.Filter]().Fields() {
+		j := Job{ID: 1, Account: 2, Kind: Cancel, Status: Running, CreatedAt: at, UpdatedAt: at}
+		v := reflect.ValueOf(&j.Filter).Elem().FieldByIndex(field.Index)
+		for _, value := range []any{at, [20]byte{1}, true, uint64(1)} { // the number also makes a string
+			if given := reflect.ValueOf(value); given.CanConvert(v.Type()) {
+				v.Set(given.Convert(v.Type()))
+			}
+		}
+		b := j.Append(nil)
+		var got Job
+		r := wire.NewReader(b)
+		if got.Read(&r); v.IsZero() || r.Err() != nil || len(r.Rest()) > 0 || got != j {
+			t.Errorf("%s: got %+v, %v", field.Name, got.Filter, r.Err())
+		}
+		if refused := b[0] > customerVersion; refused != (field.Name == "KeyID") {
+			t.Errorf("%s: release 0.3.0 refuses the job: %t", field.Name, refused)
+		}
+	}
+}
+
 func TestIDsAreLoggedInTextForm(t *testing.T) {
 	var logs bytes.Buffer
 	id := ID(58919590004529082)

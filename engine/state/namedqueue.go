@@ -27,7 +27,7 @@ func (ow *orderWriter) applyPutQueue(b *writeBatch, e *Entry) error {
 	if err != nil {
 		return err
 	}
-	o.create(c.At)
+	o.create(c.At, c.Change.KeyID)
 	wasPaused := o.queue.Paused
 	if !c.Change.ApplyTo(&o.queue) {
 		return nil

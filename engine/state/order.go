@@ -116,7 +116,7 @@ func (ow *orderWriter) joinOrder(b *writeBatch, k Order, t turn, at int64) error
 		return ow.advance(b, o, at)
 	}
 	if k.isQueue() {
-		o.create(at) // it may have been deleted since the leader looked
+		o.create(at, 0) // it may have been deleted since the leader looked
 		if o.turns() == 0 {
 			o.low = t.number
 		}
@@ -134,9 +134,10 @@ func (ow *orderWriter) joinOrder(b *writeBatch, k Order, t turn, at int64) error
 }
 
 // create creates a named queue unless it exists.
-func (o *order) create(at int64) {
+func (o *order) create(at int64, key uint64) {
 	if !o.exists {
 		o.exists, o.changed, o.queue = true, true, queue.New(o.name, time.UnixMilli(at).UTC())
+		o.queue.KeyID = key
 	}
 }
 

@@ -167,6 +167,9 @@ func (r *orderRow) append(dst []byte, k Order) []byte {
 	for _, h := range r.heads {
 		dst = binary.AppendVarint(append(binary.AppendUvarint(dst, h.number), h.id[:]...), h.due)
 	}
+	if q.KeyID != 0 { // only under protocol.Turns
+		dst = binary.BigEndian.AppendUint64(dst, q.KeyID)
+	}
 	return dst
 }
 
@@ -213,6 +216,11 @@ func (r *orderRow) readQueue(from *wire.Reader, name string) {
 		h.number = from.Uvarint()
 		copy(h.id[:], from.Fixed(len(h.id)))
 		h.due = from.Varint()
+	}
+	if len(from.Rest()) > 0 {
+		if r.queue.KeyID = from.Uint64(); r.queue.KeyID == 0 {
+			from.Fail()
+		}
 	}
 }
 

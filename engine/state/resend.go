@@ -101,7 +101,12 @@ func (ap *applier) restartOrdered(w *delivery.Row, resend *delivery.Record, due 
 		if err := keepAttemptURLs(w, resend.Target.URL); err != nil {
 			return err
 		}
+		var old delivery.Record
+		if err := w.DecodeRecord(&old); err != nil {
+			return err
+		}
 		ap.ordered++
+		resend.KeyID = old.KeyID
 		w.OrderNumber, w.Record = ap.ordered, delivery.AppendRecord(nil, resend)
 	}
 	if w.OrderNumber != 0 { // as after a replay, the order then has the attempt's due time

@@ -26,12 +26,15 @@ type Queue struct {
 
 	CreatedAt time.Time
 	UpdatedAt time.Time // when a setting last changed
+
+	KeyID uint64 // the account.KeyID of the API key that created it, or 0
 }
 
 // A Change sets the settings of a queue. A zero field keeps its setting.
 type Change struct {
 	Parallelism int
 	Paused      *bool
+	KeyID       uint64 // for a queue that the change creates
 }
 
 // ApplyTo changes q, and reports whether a setting differs afterwards.

@@ -256,7 +256,7 @@ func TestAttemptsHaveEveryField(t *testing.T) {
 	id := acme.queue(t, in.url, `"body":"four","metadata":{"order":[1,2, 3]},"labels":["red","blau"],`+twoAttempts)
 	h := acme.final(t, id)
 	whole := acme.call(t, "GET", "/v1/deliveries/"+id, "").want(200)
-	wantKeys(t, "a delivery", whole, "queue_id", "target", "method", "status", "last_status", "cause", "destination", "idempotency_key",
+	wantKeys(t, "a delivery", whole, "queue_id", "target", "method", "status", "last_status", "cause", "destination", "idempotency_key", "key_id",
 		"created_at", "updated_at", "attempts", "metadata", "labels", "max_attempts", "next_attempt_at", "expires_at", "body_bytes", "flow_key")
 	attempts := whole["attempts"].([]any)
 	if len(attempts) != 2 {

@@ -113,6 +113,7 @@ func (h *Handlers) decodeItem(account engine.AccountID, item *batchItem, i int, 
 // appendBatchResult appends the result of one send.
 func (h *Handlers) appendBatchResult(b []byte, c *web.Call, item *batchItem, result *engine.SendResult) []byte {
 	if result.Err == nil {
+		warnOfWithholding(&item.send, &item.warnings)
 		b = sendreq.AppendReceipt(b, item.send.IdempotencyKey, result.Receipt, &item.warnings)
 		return b[:len(b)-1] // drop the newline
 	}

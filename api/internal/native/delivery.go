@@ -102,6 +102,7 @@ func (h *Handlers) readDeliveryList(c *web.Call) (q *listQuery[engine.DeliveryID
 		return true, err
 	})
 	if err == nil {
+		h.warnOfMaker(f.KeyID, &q.warnings)
 		err = h.resolve(&f, c.Account)
 	}
 	return q, f, err

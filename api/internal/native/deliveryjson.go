@@ -25,6 +25,7 @@ type deliveryHead struct {
 	IdempotencyKey *string   `json:"idempotency_key"`
 	CreatedAt      time.Time `json:"created_at"`
 	UpdatedAt      time.Time `json:"updated_at"`
+	KeyID          string    `json:"key_id,omitzero"`
 	ownerJSON
 	Message   string        `json:"message_id,omitzero"`
 	EventType string        `json:"event_type,omitzero"`
@@ -36,7 +37,7 @@ func showHead(c *web.Call, d *engine.Delivery) deliveryHead {
 		ID: d.ID.String(), Target: d.Target, Method: d.Method, Status: d.Status.String(),
 		LastStatus: jsonenc.OrNull(d.LastStatus), Cause: jsonenc.OrNull(d.Cause()), Destination: d.Destination(),
 		IdempotencyKey: jsonenc.OrNull(d.IdempotencyKey), CreatedAt: d.CreatedAt, UpdatedAt: d.UpdatedAt,
-		ownerJSON: showOwner(c, engine.AccountID(d.Account)), EventType: d.Message.EventType,
+		ownerJSON: showOwner(c, engine.AccountID(d.Account)), EventType: d.Message.EventType, KeyID: showMaker(d.KeyID),
 		Customer: customerOf(c, d.Account, d.Message.App, d.Message.Endpoint),
 	}
 	if !d.Message.ID.IsZero() {

@@ -78,6 +78,8 @@ func (f *filter) set(name, value string) (known bool, err error) {
 			return true, problem.Invalid(name, problem.Quote([]byte(value)), "the id of a delivery, such as hr_...")
 		}
 		f.CallbackOf = id.String()
+	case "key_id":
+		f.KeyID, err = parseMaker(value)
 	default:
 		return false, nil
 	}
@@ -159,7 +161,7 @@ func parseDestinationName(text string) (string, error) {
 var filterFields = []string{
 	"status", "target", "target_contains", "host", "destination", "cause", "response_status",
 	"label", "idempotency_key", "ordering_key", "since", "until", "updated_since", "failed_since",
-	"app", "endpoint", "event_type", "queue", "schedule_id", "callback_of",
+	"app", "endpoint", "event_type", "queue", "schedule_id", "callback_of", "key_id",
 }
 
 func isFilterField(name string) bool { return slices.Contains(filterFields, name) }
@@ -198,6 +200,7 @@ type filterJSON struct {
 	Queue          string `json:"queue,omitzero"`
 	ScheduleID     string `json:"schedule_id,omitzero"`
 	CallbackOf     string `json:"callback_of,omitzero"`
+	KeyID          string `json:"key_id,omitzero"`
 }
 
 func showFilter(f *engine.Filter) filterJSON {
@@ -207,7 +210,7 @@ func showFilter(f *engine.Filter) filterJSON {
 		OrderingKey: f.OrderingKey, Since: filterTime(f.Since), Until: filterTime(f.Until),
 		UpdatedSince: filterTime(f.UpdatedSince), FailedSince: filterTime(f.FailedSince),
 		App: filterID(fanout.AppPrefix, f.App), Endpoint: filterID(fanout.EndpointPrefix, f.Endpoint), EventType: f.EventType,
-		Queue: f.Queue, ScheduleID: f.ScheduleID, CallbackOf: f.CallbackOf,
+		Queue: f.Queue, ScheduleID: f.ScheduleID, CallbackOf: f.CallbackOf, KeyID: showMaker(f.KeyID),
 	}
 	if f.Status != 0 {
 		v.Status = f.Status.String()

@@ -1,6 +1,7 @@
 package native
 
 import (
+	"slices"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -18,7 +19,16 @@ func (h *Handlers) listQueues(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	return writeList(c, jsonenc.Each(list, showQueue), nil, h.warnOfParameters(c))
+	w := h.warnOfParameters(c, "key_id")
+	if value := c.HTTP.QueryArgs().Peek("key_id"); len(value) > 0 {
+		key, err := parseMaker(string(value))
+		if err != nil {
+			return err
+		}
+		h.warnOfMaker(key, w)
+		list = slices.DeleteFunc(list, func(q queue.Queue) bool { return q.KeyID != key })
+	}
+	return writeList(c, jsonenc.Each(list, showQueue), nil, w)
 }
 
 // getQueue handles GET /v1/queues/{name}.
@@ -37,6 +47,7 @@ func (h *Handlers) createQueue(c *web.Call) error {
 	if err != nil {
 		return err
 	}
+	change.KeyID = c.Maker()
 	return h.putQueue(c, name, change, true, w)
 }
 
@@ -97,6 +108,9 @@ type queueJSON struct {
 	Active      int       `json:"active"`
 	CreatedAt   time.Time `json:"created_at"`
 	UpdatedAt   time.Time `json:"updated_at"`
+	KeyID       string    `json:"key_id,omitzero"`
 }
 
-func showQueue(q *queue.Queue) queueJSON { return queueJSON(*q) }
+func showQueue(q *queue.Queue) queueJSON {
+	return queueJSON{q.Name, q.Parallelism, q.Paused, q.Lag, q.Active, q.CreatedAt, q.UpdatedAt, showMaker(q.KeyID)}
+}

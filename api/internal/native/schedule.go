@@ -119,6 +119,8 @@ func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 		if err != nil {
 			return err
 		}
+		c.Attribute(&r.Send)
+		warnOfWithholding(&r.Send, &r.Warnings)
 		checked, err := h.Engine.ScheduledSend(h.Context, c.Account, &r.Send, delay)
 		if err != nil {
 			return err
@@ -128,6 +130,7 @@ func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 			w.Warn("send: " + warning)
 		}
 	}
+	maker := c.Maker()
 	s, created, err := h.Engine.Schedules().Update(c.Context, c.Account, id, whole, func(s *engine.ScheduleSettings) error {
 		if send != nil && s.Send.QStash.Enabled {
 			w.Warn("the schedule came from /v2, and its runs no longer have QStash's headers, signature and redaction; send_change keeps them")
@@ -140,6 +143,7 @@ func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 		if change == nil {
 			return nil
 		}
+		s.Send.KeyID = cmp.Or(maker, s.Send.KeyID) // or a leaked key could redirect a schedule without being named
 		return s.Send.Apply(change)
 	})
 	if refused, ok := errors.AsType[*engine.ChangeRefusedError](err); ok {
@@ -188,20 +192,29 @@ func (h *Handlers) getSchedule(c *web.Call) error {
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showSchedule(c, &s, payload))
 }
 
-// listSchedules handles GET /v1/schedules, in the order of the ids.
+// listSchedules handles GET /v1/schedules, in the order of the ids. With key_id, a page may be short
+// or empty although it is not the last.
 func (h *Handlers) listSchedules(c *web.Call) error {
 	parseCursor := func(text string) (string, bool) {
 		id, err := base64.RawURLEncoding.DecodeString(text)
 		return string(id), err == nil && sendreq.CheckScheduleID("", string(id)) == nil
 	}
-	q, err := readList(h, c, parseCursor, func(_, _ string) (known bool, _ error) { return false, nil })
+	var key uint64
+	q, err := readList(h, c, parseCursor, func(name, value string) (known bool, err error) {
+		if known = name == "key_id"; known {
+			key, err = parseMaker(value)
+		}
+		return known, err
+	})
 	if err != nil {
 		return err
 	}
+	h.warnOfMaker(key, &q.warnings)
 	list, next, err := h.Engine.Schedules().List(h.Context, c.Account, q.From, q.Limit, engine.ScheduleReadOptions{})
 	if err != nil {
 		return err
 	}
+	list = slices.DeleteFunc(list, func(s engine.Schedule) bool { return key != 0 && s.Send.KeyID != key })
 	page := paging.Fill(list, false, showListedSchedule)
 	if page.Cut {
 		next = page.Last.ID

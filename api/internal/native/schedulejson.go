@@ -26,6 +26,7 @@ type listedScheduleJSON struct {
 	Runs          runCountsJSON `json:"runs"`
 	MissedAt      time.Time     `json:"last_missed_at,omitzero"`
 	LastRun       *runJSON      `json:"last_run,omitzero"`
+	KeyID         string        `json:"key_id,omitzero"`
 }
 
 type runCountsJSON struct {
@@ -86,6 +87,7 @@ func showListedSchedule(s *engine.Schedule) listedScheduleJSON {
 		ID: s.ID, Description: s.Description, Cron: s.Cron, Zone: s.Location.String(), Paused: s.Paused, SkipIfPending: s.SkipIfPending,
 		Target: cmp.Or(s.Send.Target.URL, "group:"+s.Send.QStash.Group), Method: s.Send.Method,
 		CreatedAt: s.CreatedAt, UpdatedAt: s.UpdatedAt, WaitingFor: s.WaitingFor, Runs: runCountsJSON{s.Made, s.Skipped, s.Missed}, MissedAt: s.MissedAt,
+		KeyID: showMaker(s.Send.KeyID),
 	}
 	if len(s.Upcoming) > 0 {
 		v.NextRunAt = &s.Upcoming[0]

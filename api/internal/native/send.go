@@ -26,6 +26,8 @@ func (h *Handlers) send(c *web.Call) error {
 			return err
 		}
 	}
+	c.Attribute(&r.Send)
+	warnOfWithholding(&r.Send, &r.Warnings)
 	r.Send.Traceparent = cmp.Or(r.Send.Traceparent, c.Traceparent())
 	receipt, err := h.Engine.Send(h.Context, c.Account, &r.Send)
 	if err != nil {

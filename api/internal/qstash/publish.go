@@ -25,6 +25,7 @@ func (a *API) publishTo(c *web.Call, queue string) error {
 	if d.Send.QStash.Group != "" {
 		return a.publishToGroup(c, &d.Send)
 	}
+	c.Attribute(&d.Send)
 	receipt, err := a.Engine.Send(a.Context, c.Account, &d.Send)
 	if err != nil {
 		return err

@@ -33,6 +33,7 @@ func (a *API) upsertQueue(c *web.Call) error {
 	if len(w.List) > 0 { // /v2 has no warnings
 		return problem.Refused("queue", strings.TrimSuffix(w.List[0], " ignored")+"; there are queueName, parallelism and paused")
 	}
+	change.KeyID = c.Maker()
 	q, _, err := a.Engine.Queues().Change(c.Context, c.Account, name, change, true)
 	return respondQueue(c, &q, err)
 }

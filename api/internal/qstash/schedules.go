@@ -38,6 +38,7 @@ func (a *API) createSchedule(c *web.Call) error {
 		}
 	}
 	d.Send.Body = c.HTTP.PostBody() // QStash shows it also for a GET, whose runs leave it out
+	c.Attribute(&d.Send)
 	send, err := a.Engine.ScheduledSend(a.Context, c.Account, &d.Send, d.delay)
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -22,14 +23,14 @@ func ReserveForwardedBatch(c *Call, next Handler) error {
 	return next(c)
 }
 
-// SendBatch is Engine.SendBatch for the call's account and trace. It returns an error if the batch fails as a
-// whole, in which case no send was accepted.
+// SendBatch is Engine.SendBatch for the call's account, key and trace. It returns an error if the batch
+// fails as a whole, in which case no send was accepted.
 func (c *Call) SendBatch(sends []*engine.Send, results []engine.SendResult) error {
-	if traceparent := c.Traceparent(); traceparent != "" {
-		for _, s := range sends {
-			if s != nil && s.Traceparent == "" {
-				s.Traceparent = traceparent
-			}
+	traceparent := c.Traceparent()
+	for _, s := range sends {
+		if s != nil {
+			c.Attribute(s)
+			s.Traceparent = cmp.Or(s.Traceparent, traceparent)
 		}
 	}
 	term := c.Term() // in which the sends are checked

@@ -48,6 +48,7 @@ type Core struct {
 	state   *atomic.Pointer[state.State]
 	term    atomic.Uint64
 	lineage atomic.Pointer[lineage.Lineage]
+	keysDue atomic.Bool // see StartNamingKeys
 
 	ctx      context.Context
 	cancel   context.CancelFunc

@@ -87,3 +87,26 @@ func (c *Core) TryProtocol(version int) (usable bool, err error) {
 	}
 	return err == nil, err
 }
+
+// NamesKeys reports whether new work may name the API key that makes it. A mere send does not put
+// protocol.Turns into effect, or every upgrade would end the way back within a second. It must not be
+// inside a read; see RequireProtocol.
+func (c *Core) NamesKeys() bool {
+	if c.state.Load().Protocol() >= protocol.Turns {
+		return true
+	}
+	if !c.keysDue.Load() {
+		return false
+	}
+	err := c.RequireProtocol(protocol.Turns, "") // the caller's commit meets any other error itself
+	unknown, mixed := errors.AsType[*UpgradeError](err)
+	c.keysDue.Store(mixed && unknown.Unheard)
+	return err == nil
+}
+
+// StartNamingKeys makes NamesKeys true, unless a node runs an older release. While a node's release is
+// not known, as in the first moments of a new cluster, NamesKeys tries again.
+func (c *Core) StartNamingKeys() {
+	c.keysDue.Store(true)
+	c.NamesKeys()
+}

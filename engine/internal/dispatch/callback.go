@@ -38,6 +38,9 @@ const (
 
 // captureResponse makes the transport keep the response for the callbacks of the current send.
 func (w *attempter) captureResponse() {
+	if w.record.WithholdResponse {
+		return
+	}
 	if w.capture == nil {
 		w.capture = &transport.Capture{MaxBytes: maxResponseBytes, Reserve: w.claimResponse}
 	}
@@ -121,7 +124,7 @@ func (w *attempter) beginReport(done *attemptResult, made *delivery.Attempt, sta
 	r := report.Report{Source: rec, Attempt: made, Status: status, Retried: made.Number - 1 - w.found.Row.Base}
 	if res := w.result.Response; res != nil {
 		r.Response = report.Content{Header: res.Header, Body: res.Body, HeaderTruncated: res.HeaderTruncated, BodyTruncated: res.BodyTruncated}
-	} else { // there was no response, or the Egress captures none
+	} else if !rec.WithholdResponse { // there was no response, or the Egress captures none
 		r.Response = report.Content{Body: w.result.Body, BodyTruncated: w.result.BodyTruncated}
 	}
 	if done.large = len(r.Response.Body) > maxSmallBytes || rec.QStash.Enabled && w.isLarge(); done.large {

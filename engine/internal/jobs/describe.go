@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/accounts"
@@ -53,6 +54,9 @@ func describeStart(j *job.Job) *audit.Entry {
 	c.Value("queue", "", f.Queue)
 	c.Value("schedule_id", "", f.ScheduleID)
 	c.Value("callback_of", "", f.CallbackOf)
+	if f.KeyID != 0 {
+		c.Add("key_id", "", account.KeyID(f.KeyID).String())
+	}
 	c.Value("host", "", f.Host)
 	c.Value("destination", "", f.Destination)
 	c.Value("label", "", f.Label)

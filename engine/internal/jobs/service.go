@@ -160,6 +160,11 @@ func (s *Service) start(ctx context.Context, j job.Job) (job.Job, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	term := s.core.Term()
+	if j.Filter.KeyID != 0 {
+		if err := s.core.RequireProtocol(protocol.Turns, "a job with key_id"); err != nil {
+			return job.Job{}, err
+		}
+	}
 	if j.HasExtendedFilter() {
 		const feature = "a job with target_contains, destination, cause or response_status"
 		if err := s.core.RequireProtocol(protocol.Records, feature); err != nil {

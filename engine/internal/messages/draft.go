@@ -120,6 +120,11 @@ func (d *draft) offer(ep *fanout.Endpoint, c *core.Core) *draft {
 
 // encode gives the draft's message its id and expiry, and returns the command that creates it.
 func (s *Service) encode(d *draft) ([]byte, error) {
+	if d.message.KeyID != 0 {
+		if err := s.core.RequireProtocol(protocol.Turns, "key_id"); err != nil {
+			return nil, err
+		}
+	}
 	m, id := &d.message, s.opts.Intake.NextID(s.core.Now())
 	m.ID, m.App, m.ExpiresAt = fanout.IDOf(id), d.app, id.Time().Add(cmp.Or(d.retention, defaultRetention))
 	views := s.core.State().Protocol() >= protocol.Views
@@ -173,7 +178,7 @@ func (s *Service) recordOf(a account.ID, id delivery.ID, m *fanout.Message) deli
 		Labels:    []string{fanout.MessagePrefix.Format(m.ID)},
 		BodyBytes: len(m.Payload),
 		Sealed:    s.vault.Enabled(),
-		Params:    delivery.Params{Traceparent: m.Traceparent},
+		Params:    delivery.Params{Traceparent: m.Traceparent, KeyID: m.KeyID},
 		Message: delivery.MessagePart{
 			ID: id, App: m.App, EventType: m.EventType, Channels: m.Channels, Tags: m.Tags, ContentType: m.ContentType,
 			Test: m.Test,

@@ -33,12 +33,13 @@ func (s *Service) Resend(ctx context.Context, a account.ID, app, msg, endpoint f
 		return err
 	}
 	p := budget.PayerOf(ctx, a)
-	return s.opts.Budgets.Pay(p, budget.AttemptBytes(ep), func() error { return s.resend(ctx, term, p, ep, msg) })
+	return s.opts.Budgets.Pay(p, budget.AttemptBytes(ep), func() error { return s.resend(ctx, term, p, ep, msg, 0) })
 }
 
-// resend is Resend after admission and payment.
-func (s *Service) resend(ctx context.Context, term uint64, p budget.Payer, ep *fanout.Endpoint, msg fanout.ID) (err error) {
+// resend is Resend after admission and payment. A delivery that it creates names key.
+func (s *Service) resend(ctx context.Context, term uint64, p budget.Payer, ep *fanout.Endpoint, msg fanout.ID, key uint64) (err error) {
 	r := s.newResends(p, ep)
+	r.key = key
 	if id, exact := msg.Short(); exact {
 		err = r.add(id, maxPendingResends)
 	} else {
@@ -95,6 +96,7 @@ type resends struct {
 	tagBytes int64         // the price of the messages' tags
 
 	byCustomer bool
+	key        uint64 // see delivery.Params.KeyID
 
 	// separate means that a node may run release 0.2.0. There, a resend is a delivery of its own,
 	// which cancels the planned retries.
@@ -128,7 +130,7 @@ func (r *resends) add(id delivery.ID, maxPending int) error {
 			return err
 		}
 		rec, deliveryID := r.recordOf(r.account, id, &m), id.ForEndpoint(r.endpoint.ID)
-		rec.Message.Pooled = pooled
+		rec.Message.Pooled, rec.KeyID = pooled, r.key
 		if r.separate {
 			rec.Message.Manual, rec.Policy.MaxAttempts, deliveryID = true, 1, r.opts.Intake.NextID(r.core.Now())
 		}

@@ -25,7 +25,7 @@ func (s *Service) SendTest(ctx context.Context, a account.ID, app, endpoint fano
 	if err != nil {
 		return created, err
 	}
-	return created, s.resend(ctx, term, p, ep, created.ID)
+	return created, s.resend(ctx, term, p, ep, created.ID, m.KeyID)
 }
 
 // testMessageBytes is the price of a test event besides its payload and its attempt.

@@ -35,6 +35,14 @@ type Params struct {
 	Traceparent string `json:"traceparent,omitzero"`
 
 	QStash QStash `json:"-"`
+
+	// KeyID is the account.KeyID of the API key that made the send, or 0. It needs protocol.Turns.
+	// Nearly every send has one, so the record stores it outside the tagged fields, without allocating.
+	KeyID uint64 `json:"-"`
+
+	// WithholdResponse keeps the receiver's headers and body out of the callbacks. It is decided on
+	// acceptance, because the sender's key may be revoked before the attempt.
+	WithholdResponse bool `json:"-"`
 }
 
 // QStash holds the parameters that only QStash's API sets and shows.
@@ -77,12 +85,15 @@ func fields(c *codec.Coder, p *Params) {
 	if c.Optional(7, protocol.Views, "traces", p.Traceparent != "") {
 		c.String(&p.Traceparent)
 	}
+	if c.Optional(8, protocol.Turns, "a callback with a credential, for a key that is barred from payloads", p.WithholdResponse) {
+		c.Bool(&p.WithholdResponse)
+	}
 }
 
-// Encode returns the stored form of p, and what the nodes of a cluster need to read it. If no field
-// is set, it returns nil and does not allocate.
+// Encode returns the stored form of p except KeyID, and what the nodes of a cluster need to read it.
+// If no other field is set, it returns nil and does not allocate.
 func Encode(p *Params) ([]byte, protocol.Need) {
-	if *p == (Params{}) {
+	if *p == (Params{KeyID: p.KeyID}) {
 		return nil, protocol.Need{}
 	}
 	c := codec.Encoder(make([]byte, 0, 96), nil)

@@ -77,13 +77,13 @@ func (s *Service) Change(ctx context.Context, a account.ID, name string, c queue
 }
 
 // Admit creates the queue of a send, unless it exists. Like the send, that has no audit entry.
-func Admit(s *Service, a account.ID, name string) error {
+func Admit(s *Service, a account.ID, name string, key uint64) error {
 	if err := s.checkNotDeleting(a, name); err != nil {
 		return err
 	}
 	_, err := s.Get(a, name)
 	if errors.Is(err, core.ErrNotFound) {
-		_, err = s.put(s.core.Context(), a, name, queue.Change{}, true, func(account.ID, *queue.Queue, *queue.Queue) *audit.Entry { return nil })
+		_, err = s.put(s.core.Context(), a, name, queue.Change{KeyID: key}, true, func(account.ID, *queue.Queue, *queue.Queue) *audit.Entry { return nil })
 	}
 	return err
 }
@@ -107,6 +107,11 @@ func (s *Service) put(ctx context.Context, a account.ID, name string, c queue.Ch
 	}
 	if q.Parallelism < 1 || q.Parallelism > queue.MaxParallelism {
 		return false, fmt.Errorf("engine: the parallelism of a queue is %d; it must be 1 to %d", q.Parallelism, queue.MaxParallelism)
+	}
+	if c.KeyID != 0 {
+		if err := s.core.RequireProtocol(protocol.Turns, "key_id"); err != nil {
+			return false, err
+		}
 	}
 	cmd := command.PutQueue{Account: a, Name: name, At: now.UnixMilli(), Change: c}
 	if err := s.core.Read(func(st *state.State) error { return st.ProbeQueue(a, name) }); err != nil {

@@ -39,6 +39,7 @@ type responseJSON struct {
 	Body             string      `json:"body"`
 	Encoding         string      `json:"body_encoding,omitzero"`
 	BodyTruncated    bool        `json:"body_truncated"`
+	Withheld         string      `json:"withheld,omitzero"`
 }
 
 func (r *Report) nativeForm(failure bool) nativeJSON {
@@ -46,7 +47,7 @@ func (r *Report) nativeForm(failure bool) nativeJSON {
 	v := nativeJSON{
 		Type: "delivery.ended", ID: s.ID.String(), Status: r.Status.String(), Target: s.Target.URL, Method: s.Method,
 		CreatedAt: s.ID.Time(), IdempotencyKey: s.IdempotencyKey, Labels: s.Labels, Queue: s.Queue, ScheduleID: s.ScheduleID,
-		Attempt: a.Number, MaxAttempts: s.Policy.MaxAttempts, Outcome: a.Outcome.String(), Error: a.Error,
+		Attempt: a.Number, MaxAttempts: s.Policy.MaxAttempts, Outcome: a.Outcome.String(), Error: r.errorText(),
 		Latency: a.Latency.Milliseconds(), EndedAt: a.CreatedAt.UTC().Truncate(time.Millisecond),
 	}
 	if failure {
@@ -60,6 +61,9 @@ func (r *Report) nativeForm(failure bool) nativeJSON {
 	if c := &r.Response; a.HTTPStatus != 0 {
 		v.Response = &responseJSON{Status: a.HTTPStatus, Headers: c.header(), HeadersTruncated: c.HeaderTruncated, BodyTruncated: c.BodyTruncated}
 		v.Response.Body, v.Response.Encoding = c.text()
+	}
+	if reason := r.withheld(); reason != "" {
+		v.Response.Withheld, v.Response.HeadersTruncated, v.Response.BodyTruncated = reason, true, true
 	}
 	return v
 }

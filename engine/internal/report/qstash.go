@@ -32,6 +32,7 @@ type qstashJSON struct {
 	BodyTruncated         bool   `json:"bodyTruncated,omitzero"`
 	SourceHeaderTruncated bool   `json:"sourceHeaderTruncated,omitzero"`
 	SourceBodyTruncated   bool   `json:"sourceBodyTruncated,omitzero"`
+	Withheld              string `json:"withheld,omitzero"`
 }
 
 func (r *Report) qstashForm(failure bool) qstashJSON {
@@ -42,8 +43,11 @@ func (r *Report) qstashForm(failure bool) qstashJSON {
 		Group: s.QStash.Group, Endpoint: s.QStash.Endpoint, URL: s.Target.URL, Method: s.Method,
 		SourceHeader: req.header(), SourceBody: base64.StdEncoding.EncodeToString(req.Body),
 		NotBefore: s.NotBefore, CreatedAt: s.ID.UnixMilli(), ScheduleID: s.ScheduleID, CallerIP: s.QStash.CallerIP,
-		Error: r.Attempt.Error, HeaderTruncated: res.HeaderTruncated, BodyTruncated: res.BodyTruncated,
+		Error: r.errorText(), HeaderTruncated: res.HeaderTruncated, BodyTruncated: res.BodyTruncated,
 		SourceHeaderTruncated: req.HeaderTruncated, SourceBodyTruncated: req.BodyTruncated,
+	}
+	if v.Withheld = r.withheld(); v.Withheld != "" {
+		v.HeaderTruncated, v.BodyTruncated = true, true
 	}
 	if failure {
 		v.DLQID = v.MessageID + "-" + strconv.Itoa(r.Attempt.Number)

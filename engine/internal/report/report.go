@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"net/http"
+	"strings"
 
 	"github.com/harepost/harepost/engine/delivery"
 )
@@ -17,7 +18,7 @@ type Report struct {
 	Retried int             // earlier attempts since the source was accepted or replayed
 
 	Request  Content // the source's; only QStash's form has it
-	Response Content // empty without a response
+	Response Content // empty without a response, and with Source.WithholdResponse
 }
 
 // Content is the headers and the body of a request or a response.
@@ -62,6 +63,28 @@ func (r *Report) Encode(failure bool) ([]byte, error) {
 		err = enc.Encode(r.nativeForm(failure))
 	}
 	return bytes.TrimSuffix(out.Bytes(), []byte("\n")), err
+}
+
+// withheld returns why the report lacks the response's headers and body, or "".
+//
+// A key that is barred from responses would otherwise read, at a URL of its choice, whatever the account's
+// credentials, signature or network reach. Refusing its sends would break the programs that need only the
+// outcome. So the callback still comes, and counts as truncated for receivers that do not know the reason's field.
+func (r *Report) withheld() string {
+	if !r.Source.WithholdResponse || r.Attempt.HTTPStatus == 0 {
+		return ""
+	}
+	return "the key that made the send is barred from payloads and responses: send with a key that may read them"
+}
+
+// errorText returns the attempt's error. With a credential it can quote the token server, so a key
+// that is barred from responses gets only its code.
+func (r *Report) errorText() string {
+	code, _, failed := strings.Cut(r.Attempt.Error, ":")
+	if !failed || !r.Source.WithholdResponse || r.Source.Credential == "" {
+		return r.Attempt.Error
+	}
+	return code + ": the details are withheld from a key that is barred from responses; the delivery has them"
 }
 
 // header returns the headers in a form that is never encoded as null.

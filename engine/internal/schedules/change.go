@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/internal/audit"
@@ -50,6 +51,11 @@ func (s *Service) Update(ctx context.Context, a account.ID, id string, upsert bo
 				return err
 			}
 		}
+		if set.Send.KeyID != 0 {
+			if err := s.core.RequireProtocol(protocol.Turns, "key_id"); err != nil {
+				return err
+			}
+		}
 		set.Cron = strings.TrimSpace(set.Cron)
 		if err := setTimes(v, &set, now); err != nil {
 			return err
@@ -61,7 +67,7 @@ func (s *Service) Update(ctx context.Context, a account.ID, id string, upsert bo
 			return errors.Join(catalog.PutPart(e, record.ScheduledSends, nil, &after.send), catalog.PutPart(e, record.ScheduledBodies, nil, &after.body))
 		}
 		before := partsOf(id, &old)
-		entry.Changes.Hidden("send", !haveSameSend(before, after))
+		entry.Changes.Hidden("send", !haveSameSend(old, set))
 		e.Describe(entry.IfChanged())
 		return errors.Join(catalog.PutPart(e, record.ScheduledSends, &before.send, &after.send), catalog.PutPart(e, record.ScheduledBodies, &before.body, &after.body))
 	})

@@ -44,8 +44,10 @@ func partsOf(id string, s *Settings) parts {
 	}}
 }
 
-func haveSameSend(a, b parts) bool {
-	a.send.Description = b.send.Description
+// haveSameSend reports whether two settings have the same send, whichever key has made it.
+func haveSameSend(old, set Settings) bool {
+	old.Description, old.Send.KeyID = set.Description, set.Send.KeyID
+	a, b := partsOf("", &old), partsOf("", &set)
 	return bytes.Equal(record.ScheduledSends.Clear(&a.send), record.ScheduledSends.Clear(&b.send)) && bytes.Equal(a.body.Data, b.body.Data)
 }
 

@@ -85,10 +85,8 @@ func (s *Service) startIfHarmless(cmd []byte) {
 	if s.IsRecording() || !s.core.IsLeader() {
 		return
 	}
-	st := s.core.State()
-	accounts, _ := st.Directory().AccountsAfter(core.OperatorAccount, 1)
 	kind, _, _ := command.Parse(cmd) // a note has no command
-	if len(accounts) == 0 || kind == command.KindRecords || s.hasRecords() {
+	if !s.hasAccounts() || kind == command.KindRecords || s.hasRecords() {
 		s.startDue.Store(true)
 	}
 	s.StartIfDue()
@@ -102,6 +100,19 @@ func (s *Service) StartIfDue() {
 		unknown, mixed := errors.AsType[*core.UpgradeError](err)
 		s.startDue.Store(mixed && unknown.Unheard)
 	}
+}
+
+// startNamingKeys lets work name its key from a new server's first account on, and on an upgraded server
+// from the first new key on. A server that can still go back to release 0.2.0 keeps that way.
+func (s *Service) startNamingKeys(e *audit.Entry) {
+	if e.Action == audit.AccountCreated && !s.hasAccounts() || e.Action == audit.KeyCreated && s.IsRecording() {
+		s.core.StartNamingKeys()
+	}
+}
+
+func (s *Service) hasAccounts() bool {
+	accounts, _ := s.core.State().Directory().AccountsAfter(core.OperatorAccount, 1)
+	return len(accounts) > 0
 }
 
 func (s *Service) hasRecords() bool {
@@ -119,6 +130,7 @@ func (s *Service) Attach(ctx context.Context, cmd []byte, e *audit.Entry) (_ []b
 	var hasActor bool
 	if e.Actor, hasActor = audit.ActorOf(ctx); hasActor {
 		s.startIfHarmless(cmd)
+		s.startNamingKeys(e)
 	}
 	if !s.IsRecording() {
 		return cmd, func(r core.Result) {

@@ -44,7 +44,7 @@ func create(c *rest.Call) error {
 			return err
 		}
 	}
-	given.Traceparent = c.Traceparent()
+	given.Traceparent, given.KeyID = c.Traceparent(), c.Maker()
 	m, replayed, err := c.Engine.Messages().Create(c.Context, c.Account, c.PathValue("app"), &given, retention, c.Idempotency)
 	if err != nil {
 		return err

@@ -34,7 +34,7 @@ func sendExample(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	given := fanout.Message{EventType: name, Payload: payload, Raw: payload.Kind() != '{'}
+	given := fanout.Message{EventType: name, Payload: payload, Raw: payload.Kind() != '{', KeyID: c.Maker()}
 	m, err := c.Engine.Messages().SendExample(c.Context, c.Account, c.App.ID, e.ID, &given)
 	if err != nil {
 		return err

@@ -57,7 +57,7 @@ func (t *tester) send(c *rest.Call) error {
 			Message: "too many test events: wait a few seconds",
 		}
 	}
-	given := fanout.Message{EventType: name, Payload: payload, Raw: payload.Kind() != '{'}
+	given := fanout.Message{EventType: name, Payload: payload, Raw: payload.Kind() != '{', KeyID: c.Maker()}
 	m, err := c.Engine.Messages().SendTest(c.Context, c.Account, c.App.ID, e.ID, &given)
 	if err != nil {
 		return err
