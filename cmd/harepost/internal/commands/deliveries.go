@@ -152,6 +152,9 @@ func printDelivery(sh *terminal.Shell, api *remote.Session, d client.Delivery) e
 	fmt.Fprintf(sh.Out, "%s %s\n", d.Method, terminal.Printable(d.Target))
 	now := time.Now()
 	fmt.Fprintf(sh.Out, "%s %s", p.Dim("accepted"), terminal.MomentText(&d.CreatedAt, now))
+	if d.KeyID != "" {
+		fmt.Fprintf(sh.Out, "%s %s", p.Dim(", key"), terminal.Printable(d.KeyID))
+	}
 	if d.Queue != "" {
 		fmt.Fprintf(sh.Out, "%s %s", p.Dim(", queue"), terminal.Printable(d.Queue))
 	}

@@ -33,6 +33,7 @@ type filterFlags struct {
 	Queue          flagvalue.Selector `name:"queue" placeholder:"NAME" help:"Only deliveries in this queue."`
 	ScheduleID     flagvalue.Selector `name:"schedule-id" names:"schedule" placeholder:"ID" help:"Only runs of this schedule."`
 	CallbackOf     flagvalue.Selector `name:"callback-of" names:"delivery" placeholder:"ID" help:"Only callbacks of this delivery."`
+	KeyID          flagvalue.Selector `name:"key-id" names:"key" placeholder:"KEY" help:"Only deliveries that this API key made: its name, or its id, which also works after its revocation."`
 	Since          flagvalue.Moment   `name:"since" placeholder:"TIME" help:"Only deliveries accepted at or after this time: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes ago."`
 	Until          flagvalue.Moment   `name:"until" placeholder:"TIME" help:"Only deliveries accepted before this time. Same format as --since."`
 	UpdatedSince   flagvalue.Moment   `name:"updated-since" placeholder:"TIME" help:"Only deliveries that changed at or after this time."`
@@ -45,7 +46,7 @@ func (f filterFlags) filter(now time.Time) client.Filter {
 		TargetContains: string(f.TargetContains), Destination: string(f.Destination), Cause: string(f.Cause), ResponseStatus: string(f.ResponseStatus),
 		Since: f.Since.Ago(now), Until: f.Until.Ago(now), UpdatedSince: f.UpdatedSince.Ago(now), FailedSince: f.FailedSince.Ago(now),
 		App: string(f.App), Endpoint: string(f.Endpoint), EventType: string(f.EventType),
-		Queue: string(f.Queue), ScheduleID: string(f.ScheduleID), CallbackOf: string(f.CallbackOf),
+		Queue: string(f.Queue), ScheduleID: string(f.ScheduleID), CallbackOf: string(f.CallbackOf), KeyID: string(f.KeyID),
 	}
 }
 

@@ -21,7 +21,7 @@ import (
 type KeysCmd struct {
 	Create keysCreateCmd `cmd:"" help:"Create another API key for the account. It is shown once."`
 	List   keysListCmd   `cmd:"" help:"List the account's keys, without their secret part."`
-	Revoke keysRevokeCmd `cmd:"" help:"Revoke an API key."`
+	Revoke keysRevokeCmd `cmd:"" help:"Revoke an API key, and show what is left of its work."`
 }
 
 // keyFlags describe a new API key or operator token, except for its scope.
@@ -159,7 +159,7 @@ type keysRevokeCmd struct {
 	Force               bool   `name:"force" help:"Also revoke the account's last unrestricted key. Only the operator can then create another."`
 }
 
-// Run revokes the key.
+// Run revokes the key. It counts its work only afterwards, which can take a while.
 func (c *keysRevokeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	revoke := api.DeleteKey
 	if c.Force {
@@ -170,5 +170,9 @@ func (c *keysRevokeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	} else if err != nil {
 		return c.ExplainFor("key", c.ID, err)
 	}
-	return api.Printf(sh.Out, "%s is revoked\n", c.ID)
+	if err := api.Printf(sh.Out, "%s is revoked\n", c.ID); err != nil || api.JSON {
+		return err
+	}
+	printKeyWork(sh, api, c.ID, c.AccountFlag())
+	return nil
 }

@@ -1,13 +1,16 @@
 package commands
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/queue"
@@ -26,14 +29,22 @@ type QueuesCmd struct {
 
 type queuesListCmd struct {
 	remote.AccountFlags `embed:""`
+	KeyID               flagvalue.Selector `name:"key-id" names:"key" placeholder:"KEY" help:"Only queues that this API key created: its name, or its id, which also works after its revocation."`
 }
 
 // Run lists the queues.
-func (c *queuesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	queues, err := api.Queues(sh.Ctx)
+func (c *queuesListCmd) Run(sh *terminal.Shell, api *remote.Session) (err error) {
+	var queues []client.Queue
+	var warnings []string
+	if c.KeyID == "" {
+		queues, err = api.Queues(sh.Ctx)
+	} else {
+		queues, warnings, err = api.QueuesOfKey(sh.Ctx, string(c.KeyID))
+	}
 	if err != nil {
 		return c.Explain(err)
 	}
+	printWarnings(sh, warnings)
 	return printQueues(sh, api, queues...)
 }
 
@@ -41,14 +52,21 @@ func printQueues(sh *terminal.Shell, api *remote.Session, queues ...client.Queue
 	if api.JSON {
 		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
-	t := terminal.NewTable("QUEUE", "STATE", "LAG", "ACTIVE", "PARALLELISM")
+	head := []string{"QUEUE", "STATE", "LAG", "ACTIVE", "PARALLELISM"}
+	if slices.ContainsFunc(queues, func(q client.Queue) bool { return q.KeyID != "" }) {
+		head = append(head, "KEY")
+	}
+	t := terminal.NewTable(head...)
 	for _, q := range queues {
 		state := "running"
 		if q.Paused {
 			state = "paused"
 		}
-		t.Add(terminal.Plain(q.Name), terminal.Plain(state), terminal.Plain(terminal.CountText(q.Lag)),
-			terminal.Plain(strconv.Itoa(q.Active)), terminal.Plain(strconv.Itoa(q.Parallelism)))
+		row := []terminal.Cell{
+			terminal.Plain(q.Name), terminal.Plain(state), terminal.Plain(terminal.CountText(q.Lag)),
+			terminal.Plain(strconv.Itoa(q.Active)), terminal.Plain(strconv.Itoa(q.Parallelism)), terminal.Plain(cmp.Or(q.KeyID, "-")),
+		}
+		t.Add(row[:len(head)]...)
 	}
 	t.Write(sh.Out, terminal.PainterFor(sh.Out), "")
 	return nil

@@ -79,6 +79,7 @@ func (c *schedulesCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error 
 
 type schedulesListCmd struct {
 	remote.AccountFlags `embed:""`
+	KeyID               flagvalue.Selector `name:"key-id" names:"key" placeholder:"KEY" help:"Only schedules whose send this API key set: its name, or its id, which also works after its revocation."`
 }
 
 // Run lists all schedules, with --json one per line.
@@ -98,8 +99,13 @@ func (c *schedulesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 				terminal.Plain(terminal.CountText(s.Runs.Missed)), terminal.Plain(s.Target))
 		}
 	}
-	return printPages(sh, api, t, add, apicall.Pages("", func(cursor string) ([]client.Schedule, *string, error) {
-		page, err := api.SchedulesPage(sh.Ctx, client.MaxPage, cursor)
+	return printPages(sh, api, t, add, apicall.Pages("", func(cursor string) (_ []client.Schedule, _ *string, err error) {
+		var page client.SchedulePage
+		if c.KeyID == "" {
+			page, err = api.SchedulesPage(sh.Ctx, client.MaxPage, cursor)
+		} else if page, err = api.SchedulesOfKey(sh.Ctx, string(c.KeyID), client.MaxPage, cursor); cursor == "" {
+			printWarnings(sh, page.Warnings)
+		}
 		return page.Data, page.NextCursor, err
 	}))
 }
@@ -271,6 +277,7 @@ func printSchedule(sh *terminal.Shell, api *remote.Session, s *client.Schedule) 
 	if c := s.Send.FailureCallback; c != nil {
 		line("on failure", c.Target)
 	}
+	line("key", s.KeyID)
 	line("times", s.Cron+" in "+s.Timezone)
 	if s.SkipIfPending {
 		line("", "except while the last run is pending")

@@ -1,0 +1,96 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/apicall"
+)
+
+// keyWork is the work that outlives a revoked key.
+type keyWork struct {
+	schedules, queues []string // their ids and names
+	pending           int64
+	warnings          []string
+}
+
+func findKeyWork(ctx context.Context, api *remote.Session, id string) (w keyWork, err error) {
+	queues, warnings, err := api.QueuesOfKey(ctx, id)
+	if w.warnings = warnings; err != nil || len(warnings) > 0 { // the server does not record keys
+		return w, err
+	}
+	for _, q := range queues {
+		w.queues = append(w.queues, q.Name)
+	}
+	for s, err := range apicall.Items("", func(cursor string) ([]client.Schedule, *string, error) {
+		page, err := api.SchedulesOfKey(ctx, id, client.MaxPage, cursor)
+		return page.Data, page.NextCursor, err
+	}) {
+		if err != nil {
+			return w, err
+		}
+		w.schedules = append(w.schedules, s.ID)
+	}
+	count, err := api.CancelAll(ctx, client.Bulk{Filter: client.Filter{KeyID: id}, DryRun: true})
+	if count.Matched != nil {
+		w.pending = *count.Matched
+	}
+	return w, err
+}
+
+// printKeyWork prints what is left of a revoked key's work to standard error, with the commands that
+// list and end it. Schedules come first, because they add deliveries, and queues last, because they
+// must be empty. A failure is only a warning, since the key is revoked.
+func printKeyWork(sh *terminal.Shell, api *remote.Session, id, accountFlag string) {
+	w, err := findKeyWork(sh.Ctx, api, id)
+	filter := " --key-id " + terminal.Word(id)
+	commands := func(title string, list ...string) {
+		fmt.Fprintf(sh.Err, "%s:\n  harepost %s%s\n", title, strings.Join(list, accountFlag+"\n  harepost "), accountFlag)
+	}
+	schedules, deliveries, queues := "schedules list"+filter, "deliveries list --status pending"+filter, "queues list"+filter
+	cancel := "deliveries cancel" + filter
+	switch {
+	case errors.Is(err, client.ErrUnauthorized):
+		commands("Its work continues. With another key, list it and cancel what you do not want", schedules, deliveries, cancel, queues)
+	case err != nil:
+		printWarnings(sh, []string{"its work could not be counted: " + err.Error()})
+		commands("Its work continues. List it, and cancel what you do not want", schedules, deliveries, cancel, queues)
+	case len(w.warnings) > 0:
+		printWarnings(sh, []string{"its work continues, but cannot be listed: " + w.warnings[0]})
+	case len(w.schedules)+len(w.queues) == 0 && w.pending == 0:
+		fmt.Fprintln(sh.Err, "No schedule, pending delivery or queue names it.")
+	default:
+		fmt.Fprintln(sh.Err, "Its work continues. If you do not want that, list and end it in this order.")
+		if n := int64(len(w.schedules)); n > 0 {
+			commands(terminal.Plural(n, "schedule", "schedules"), append([]string{schedules}, deletions("schedules", "ID", w.schedules)...)...)
+		}
+		if w.pending > 0 {
+			commands(terminal.Plural(w.pending, "pending delivery", "pending deliveries"), deliveries, cancel)
+		}
+		if n := int64(len(w.queues)); n > 0 {
+			commands(terminal.Plural(n, "queue", "queues")+", which other keys may use too", append([]string{queues}, deletions("queues", "NAME", w.queues)...)...)
+		}
+	}
+}
+
+// maxDeletions is the number of objects up to which each gets its own command.
+const maxDeletions = 5
+
+// deletions returns the commands that delete objects, or one with a placeholder if they are many.
+func deletions(command, placeholder string, names []string) (list []string) {
+	if len(names) > maxDeletions {
+		return []string{command + " delete " + placeholder}
+	}
+	for _, name := range names {
+		if strings.HasPrefix(name, "-") { // it would be read as a flag
+			return []string{command + " delete " + placeholder}
+		}
+		list = append(list, command+" delete "+terminal.Word(name))
+	}
+	return list
+}
