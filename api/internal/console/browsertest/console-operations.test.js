@@ -215,3 +215,25 @@ test("an account verifies a domain, rotates its secret and replaces its key", as
   await signIn(page, key);
   await seeRows(page, "API keys", 1);
 });
+
+test("revoking a key shows the work that it has left", async (t) => {
+  const account = await createAccount(server);
+  const { id, prefix, api_key: key } = await account.api("POST", "/v1/keys", {});
+  for (const [queue, sender] of [["theirs", key], ["ours", account.key]]) {
+    await server.api("POST", "/v1/send", { target: url, delay_ms: 3_600_000, queue }, sender);
+    await server.api("PUT", `/v1/schedules/${queue}`, { cron: "@yearly", paused: true, send: { target: url } }, sender);
+  }
+  const page = await openConsole(t, server, account.key, "/settings");
+  await button(page, `Revoke ${prefix}`).click();
+  await button(page, "Revoke key").click();
+  const dialog = page.getByRole("dialog", { name: "The work of the revoked key continues" });
+  await see(dialog, `harepost deliveries cancel --key-id ${id}`);
+  await checkView(page, "console-key-work");
+  const lists = { Schedules: "1 schedule", Deliveries: "1 pending delivery", Queues: "1 queue" };
+  const urls = await Promise.all(Object.values(lists).map((name) => link(dialog, name).getAttribute("href")));
+  for (const [i, table] of Object.keys(lists).entries()) {
+    await page.goto(urls[i]);
+    await seeRows(page, table, 1);
+  }
+  await see(rows(page, "Queues"), id);
+});

@@ -11,7 +11,7 @@ import { filterForm, readFilter } from "./filters.js";
 import { liveList, pager, shorten } from "./listing.js";
 import { accountColumn, customerLink, endpointLink, hrefIn, messageLink } from "./names.js";
 import { nextStep } from "./next-step.js";
-import { requireNewLeader } from "./old-leader.js";
+import { checkKeyFilter, requireNewLeader } from "./old-leader.js";
 import { href, listAPI } from "./session.js";
 import { statusBadge } from "./words.js";
 
@@ -75,6 +75,7 @@ async function search(filter, cursor) {
     if (page.warnings && (filter.queue || filter.schedule_id || filter.callback_of)) {
       await requireNewLeader("filter by queue, schedule or callback");
     }
+    checkKeyFilter(filter, page);
     rows.push(...page.data);
     cursor = page.next_cursor;
     if (!cursor || rows.length === pageSize || requests === maxRequestsPerPage) {

@@ -162,6 +162,7 @@ function details(delivery) {
       ["Destination", destinationLink(delivery, customer ? "The endpoint's queue" : delivery.destination)],
       ["Queue", delivery.queue && queueLink(delivery.queue)],
       ["Credential", delivery.credential && credentialLink({}, delivery.credential)],
+      ["API key", filterLink("key_id", delivery.key_id)],
       ["Trace", delivery.traceparent && idText(delivery.traceparent.split("-")[1])],
       ["Schedule", schedule && h("a", { href: href(path`/schedules/${schedule}`) }, schedule)],
       ["Planned for", time(delivery.planned_at)],

@@ -28,6 +28,7 @@ const labels = {
   queue: "Queue",
   schedule_id: "Schedule",
   callback_of: "Callback of",
+  key_id: "API key",
   idempotency_key: "Idempotency key",
 };
 
@@ -46,6 +47,7 @@ const placeholders = {
   destination: "host or flow:key",
   queue: "name",
   schedule_id: "ID",
+  key_id: "ID",
   response_status: "503, 5xx or none",
 };
 

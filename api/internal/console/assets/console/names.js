@@ -105,3 +105,11 @@ export function receiverFilter({ destination, customer }) {
   const { application: app, endpoint } = customer;
   return { destination: null, app: app.uid ?? app.id, endpoint: endpoint.uid ?? endpoint.id };
 }
+
+/**
+ * Links the API key that has made something to its deliveries.
+ * @param {string} id
+ */
+export function keyLink(id) {
+  return h("a", { href: href("/deliveries", { key_id: id }) }, id);
+}

@@ -1,4 +1,4 @@
-// Explains what a leader of release 0.2.0 cannot do, while a cluster is upgraded.
+// Explains what a leader of an older release cannot do, while a cluster is upgraded.
 
 import { APIError } from "../shared/api.js";
 import { notice, pageHeader } from "../shared/widgets.js";
@@ -40,4 +40,17 @@ export function needsNewLeader(title, view) {
     if (!(error instanceof OldLeaderError)) throw error;
     return [pageHeader(title), notice("warn", error.message)];
   });
+}
+
+/**
+ * Returns a list, or throws if it could not be filtered by key: an older leader ignores the filter, and an
+ * upgraded server may not record keys yet.
+ * @template {{warnings?: string[]}} T
+ * @param {{key_id?: string}} filter
+ * @param {T} list
+ */
+export function checkKeyFilter(filter, list) {
+  const warning = filter.key_id && list.warnings?.find((text) => text.includes("key_id"));
+  if (warning) throw new OldLeaderError(`The server cannot filter by API key: ${warning}`);
+  return list;
 }

@@ -9,17 +9,19 @@ import { count, number } from "../shared/format.js";
 import { live } from "../shared/live.js";
 import { navigate } from "../shared/router.js";
 import { table } from "../shared/table.js";
-import { badge, button, empty, pageHeader, toast } from "../shared/widgets.js";
+import { badge, button, empty, notice, pageHeader, toast } from "../shared/widgets.js";
 import { pager } from "./listing.js";
+import { keyLink } from "./names.js";
 import { nextStep } from "./next-step.js";
+import { checkKeyFilter } from "./old-leader.js";
 import { api, href, may } from "./session.js";
 
-/** @typedef {{name: string, parallelism: number, paused: boolean, lag: number, active: number}} Queue */
+/** @typedef {{name: string, parallelism: number, paused: boolean, lag: number, active: number, key_id?: string}} Queue */
 
 const pageSize = 50;
 
-/** @returns {Promise<Queue[]>} */
-const loadQueues = async () => (await api.get("/queues")).data;
+/** @type {(filter?: {key_id?: string}) => Promise<Queue[]>} */
+const loadQueues = async (filter = {}) => checkKeyFilter(filter, await api.get("/queues", filter)).data;
 
 /** @param {number} value */
 function parallelismField(value) {
@@ -116,6 +118,7 @@ function queueTable(rows, refresh) {
       { title: "State", cell: state },
       { title: "Lag", class: "number", cell: lagCell },
       { title: "Parallelism", class: "number", cell: (queue) => queue.parallelism },
+      { title: "Created by", cell: ({ key_id: key }) => key && keyLink(key) },
       { title: "Actions", class: "actions", cell: buttons },
     ],
   });
@@ -123,14 +126,14 @@ function queueTable(rows, refresh) {
 
 /** @type {import("../shared/router.js").View} */
 export async function queuesView({ query, signal }) {
-  const { name: text = "", cursor = "" } = query;
+  const { name: text = "", cursor = "", key_id: key } = query;
   /**
    * The API returns all queues, so the filter and the pages are the console's own.
    * @param {Queue[]} all
    * @param {() => Promise<void>} refresh
    */
   function render(all, refresh) {
-    if (all.length === 0 && !text) {
+    if (all.length === 0 && !text && !key) {
       return empty("No queues yet", "A queue delivers its sends in order. The first send that names it creates it.", nextStep("queue"));
     }
     const matching = all.filter(({ name }) => name > cursor && name.toLowerCase().includes(text.toLowerCase()))
@@ -141,7 +144,7 @@ export async function queuesView({ query, signal }) {
       pager("/queues", query, matching.length > pageSize && rows[pageSize - 1].name),
     ];
   }
-  const list = await live({ signal, load: loadQueues, render });
+  const list = await live({ signal, load: () => loadQueues({ key_id: key }), render });
   /** @param {Record<string, string>} values */
   const onSubmit = ({ name }) => navigate(href("/queues", { name: name.trim() }));
   return [
@@ -152,7 +155,8 @@ export async function queuesView({ query, signal }) {
     form({ onSubmit, class: "one-filter", "aria-label": "Filter" },
       input("Name contains", { name: "name", type: "search", value: text }),
       submitButton("Filter", ""),
-      text && h("a", { class: "button", href: href("/queues") }, "Clear")),
+      (text || key) && h("a", { class: "button", href: href("/queues") }, "Clear")),
+    key && notice("info", `Only queues of the API key ${key}.`),
     list.element,
   ];
 }

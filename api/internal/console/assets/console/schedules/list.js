@@ -11,7 +11,7 @@ import { badge, breakableURL, empty, notice, pageHeader } from "../../shared/wid
 import { ofSubject } from "../conditions.js";
 import { liveList, pager, shorten } from "../listing.js";
 import { nextStep } from "../next-step.js";
-import { explainOldLeader } from "../old-leader.js";
+import { checkKeyFilter, explainOldLeader } from "../old-leader.js";
 import { api, href, may } from "../session.js";
 import { runResult, stateOf } from "./runs.js";
 
@@ -77,7 +77,7 @@ function results([{ data, next_cursor: next, isPartial }, conditions], query) {
         { title: "Next run", cell: nextCell },
         { title: "Last result", cell: lastCell },
       ],
-      empty: query.cursor ? empty("No further schedules") : nothing,
+      empty: query.cursor || query.key_id ? empty(query.cursor ? "No further schedules" : "No schedule matches") : nothing,
     }),
     isPartial && notice("info", "More schedules may match. Type more of the ID, description or URL."),
     pager("/schedules", query, next),
@@ -103,10 +103,22 @@ function matching(text) {
   };
 }
 
+/**
+ * Loads a page. With a key, the server's pages can be empty although more follow.
+ * @param {string | undefined} key
+ * @param {string | undefined} cursor
+ * @returns {Promise<Page>}
+ */
+async function loadPage(key, cursor) {
+  const query = { key_id: key, cursor, limit: pageSize };
+  const page = checkKeyFilter(query, await api.get("/schedules", query));
+  return key && page.data.length === 0 && page.next_cursor ? loadPage(key, page.next_cursor) : page;
+}
+
 /** @type {import("../../shared/router.js").View} */
 export async function schedulesView({ query, signal }) {
-  const { filter, cursor } = query;
-  const load = filter ? matching(filter) : () => api.get("/schedules", { cursor, limit: pageSize });
+  const { filter, cursor, key_id: key } = query;
+  const load = filter ? matching(filter) : () => loadPage(key, cursor);
   const list = await liveList({
     signal,
     interval: 5000,
@@ -126,7 +138,8 @@ export async function schedulesView({ query, signal }) {
     form({ onSubmit, class: "one-filter", "aria-label": "Filter" },
       input("ID, description or URL", { name: "filter", type: "search", value: filter }),
       submitButton("Filter", ""),
-      filter && h("a", { class: "button", href: href("/schedules") }, "Clear")),
+      (filter || key) && h("a", { class: "button", href: href("/schedules") }, "Clear")),
+    key && !filter && notice("info", `Only schedules of the API key ${key}.`),
     list.element,
   ];
 }

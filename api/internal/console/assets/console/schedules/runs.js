@@ -32,6 +32,7 @@ import { statusBadge } from "../words.js";
  * @property {string} updated_at
  * @property {string | null} next_run_at
  * @property {string} [waiting_for]
+ * @property {string} [key_id]
  * @property {{made: number, skipped: number, missed: number}} runs
  * @property {Run} [last_run]
  *

@@ -14,7 +14,7 @@ import { badge, breakableURL, button, card, facts, figures, idText, notice, page
 import { requestPane } from "../attempts.js";
 import { ofSubject, subjectConditions } from "../conditions.js";
 import { describeLimits } from "../controls.js";
-import { credentialLink, queueLink } from "../names.js";
+import { credentialLink, keyLink, queueLink } from "../names.js";
 import { api, href, may, session } from "../session.js";
 import { nextTimes, runResult, stateOf, zonedTime } from "./runs.js";
 
@@ -116,7 +116,7 @@ function timesCard({ cron, timezone, next_runs: times, skip_if_pending: skips })
  * @param {Schedule} schedule
  * @param {Parameters<typeof requestPane>[0]} request
  */
-function sendCard({ send, qstash, updated_at: changed }, request) {
+function sendCard({ send, qstash, key_id: key, updated_at: changed }, request) {
   const { delivery: policy, callback, failure_callback: failureCallback } = send;
   return card({ title: "Each run sends" },
     requestPane(request),
@@ -133,6 +133,7 @@ function sendCard({ send, qstash, updated_at: changed }, request) {
       ["Labels", send.labels.join(", ")],
       ["Callback", callback && breakableURL(callback.target)],
       ["Failure callback", failureCallback && breakableURL(failureCallback.target)],
+      ["API key", key && keyLink(key)],
       ["Last changed", time(changed)],
     ]));
 }

@@ -13,6 +13,7 @@ import { badge, button, card, empty, facts, notice, toast } from "../../shared/w
 import { actorName } from "../audit.js";
 import { api, href, serverAPI, session } from "../session.js";
 import { scopeNames } from "../words.js";
+import { showWorkLeft, workCommands } from "./key-work.js";
 
 const dayMs = 24 * 3600 * 1000;
 const lifetimes = [[1, "In 1 day"], [30, "In 30 days"], [90, "In 90 days"], [365, "In 1 year"]];
@@ -80,6 +81,9 @@ export async function keysCard(kind) {
   }
   const actions = (key) => [
     auditLink("Activity", { actor: key.id }, { class: "button small", "aria-label": `Activity of ${key.prefix}` }),
+    kind === apiKeys && h("a", {
+      class: "button small", href: href("/deliveries", { key_id: key.id }), "aria-label": `Deliveries of ${key.prefix}`,
+    }, "Deliveries"),
     button("Revoke", () => revoke(kind, key, kind === apiKeys && keys.length === 1),
       { class: "small danger", "aria-label": `Revoke ${key.prefix}` }),
   ];
@@ -164,15 +168,19 @@ async function checkRestricted(key, wanted) {
   throw new Error("Keys can be restricted once every node is upgraded.");
 }
 
-async function revoke({ client, route, noun }, key, isLast) {
+async function revoke(kind, key, isLast) {
+  const { client, route, noun } = kind;
+  const [isOwn, makesWork] = [key.id === session.key?.id, kind === apiKeys];
   const onSubmit = () => client.delete(route + path`/${key.id}`);
   const revoked = await formDialog(
     { title: `Revoke ${key.prefix}…?`, submit: `Revoke ${noun}`, danger: true, onSubmit },
     h("p", {}, "Programs and console sessions that use ",
       key.name ? h("strong", {}, key.name) : `this ${noun}`, " stop working immediately."),
-    key.id === session.key?.id && notice("warn", `You are signed in with this ${noun}, so your session ends too.`),
-    isLast && notice("warn", "This is the account's only key. Create another one first."));
+    isOwn && notice("warn", `You are signed in with this ${noun}, so your session ends too.`),
+    isLast && notice("warn", "This is the account's only key. Create another one first."),
+    isOwn && makesWork && h("details", {}, h("summary", {}, "Its work continues"), workCommands(key.id)));
   if (!revoked) return;
   toast(`The ${noun} is revoked.`);
   await reload();
+  if (makesWork && !isOwn) await showWorkLeft(key.id);
 }
