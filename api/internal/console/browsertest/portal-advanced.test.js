@@ -173,6 +173,7 @@ test("a customer is warned before it restricts an endpoint, and sees what its sc
   const warned = async (page, name) => (await dialogText(page, name)).includes(restricts);
 
   assert.ok(await warned(await open(t, `/endpoints/${secure.id}/advanced`), "Add certificates"));
+  await api("DELETE", `/endpoint/${secure.id}`);
   const page = await open(t, `/endpoints/${id}/advanced`);
   await see(page, "It counts as the sender's.");
   assert.ok(await warned(page, "Set up OAuth2"));

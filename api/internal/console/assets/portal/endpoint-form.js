@@ -11,8 +11,8 @@ import { matchingTypes, summaryOf } from "./catalog.js";
 import { api, app, isSender, may } from "./context.js";
 import { changes, metadataField, readJSON, readNames, withLabels } from "./fields.js";
 import { href, link } from "./links.js";
-import { restrictionWarning } from "./restriction.js";
 import { loadAll } from "./paging.js";
+import { restrictionWarning } from "./restriction.js";
 
 const minTypesForSearch = 8;
 const batchTypes = 50;
