@@ -74,7 +74,7 @@ func Breaks(released, current Items) []Break {
 			continue
 		}
 		for _, fact := range released[name] {
-			if !isBurden(fact) && !slices.Contains(facts, fact) {
+			if !isBurden(fact) && !slices.Contains(facts, fact) && !isStillNumber(name, fact, facts) {
 				breaks = append(breaks, Break{name + ": " + fact, "is gone, there is: " + cmp.Or(strings.Join(facts, ", "), "nothing")})
 			}
 		}
@@ -85,6 +85,13 @@ func Breaks(released, current Items) []Break {
 		}
 	}
 	return breaks
+}
+
+// isStillNumber reports whether a response's field that could have a fraction is still a number. A
+// sample of it, such as a duration, is whole by chance.
+func isStillNumber(name, fact string, facts []string) bool {
+	isNumber := func(types string) bool { return types == "number" || types == "integer|number" }
+	return strings.Contains(name, " 200 ") && isNumber(fact) && (slices.ContainsFunc(facts, isNumber) || slices.Contains(facts, "integer"))
 }
 
 func isBurden(fact string) bool {
