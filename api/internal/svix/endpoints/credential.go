@@ -215,8 +215,12 @@ func putPart(c *rest.Call, in any, given *[]string, set func(*fanout.Endpoint, c
 	return err
 }
 
-// checkCredentialMove is checkMove for a token or a certificate that the company has set.
+// checkCredentialMove is checkMove for a token or a certificate that the company has set, and for a
+// script, which can put a secret from its code or variables anywhere in a request.
 func checkCredentialMove(c *rest.Call, e *fanout.Endpoint) error {
+	if e.Transforms() && !c.MayReadScripts() {
+		return rest.Invalid("cannot be changed while the endpoint has a script that this token may not read: ask the sender to change the URL", "body", "url")
+	}
 	o, t := e.Credential.OAuth, e.Credential.TLS
 	if p := c.Party(); o != nil && !p.MayUse(o.Owner()) || t != nil && len(t.Chain) > 0 && !p.MayUse(t.Owner()) {
 		return rest.Invalid("cannot be changed while the endpoint has OAuth2 or mTLS settings from the sender: remove them, or ask the sender to change the URL", "body", "url")

@@ -150,6 +150,18 @@ func TestScriptsPathGetsWhatItsAuthorCouldHaveMoved(t *testing.T) {
 	s.stopAndCheck()
 }
 
+func TestHiddenScriptGoesToNoURLOfACustomer(t *testing.T) {
+	_, org := serve(t, allowCustomers)
+	app := org.NewApp()
+	ep := app.NewEndpoint(svixuser.UnusedURL)
+	blind := ep.As(app.CustomerToken(`"capabilities":["ViewBase","ManageEndpoint"]`))
+	blind.Patch("", `{"url":%q}`, svixuser.UnusedURL+"/a").Is(200)
+	setScript(ep, `w.headers.Authorization = "Bearer secret"`)
+	blind.Patch("", `{"url":%q}`, svixuser.UnusedURL+"/b").Invalid("body", "url")
+	blind.Patch("", `{"description":"a"}`).Is(200)
+	ep.As(app.CustomerToken()).Patch("", `{"url":%q}`, svixuser.UnusedURL+"/b").Is(200)
+}
+
 func TestScriptIsACustomersUntilTheCompanyHasSetBothHalves(t *testing.T) {
 	s, org := serve(t, svixuser.EncryptionFlag(t))
 	app := org.NewApp()
