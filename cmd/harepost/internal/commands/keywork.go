@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,7 +16,7 @@ import (
 // keyWork is the work that outlives a revoked key.
 type keyWork struct {
 	schedules, queues []string // their ids and names
-	pending           int64
+	pending, dead     int64
 	warnings          []string
 }
 
@@ -36,9 +37,12 @@ func findKeyWork(ctx context.Context, api *remote.Session, id string) (w keyWork
 		}
 		w.schedules = append(w.schedules, s.ID)
 	}
-	count, err := api.CancelAll(ctx, client.Bulk{Filter: client.Filter{KeyID: id}, DryRun: true})
-	if count.Matched != nil {
-		w.pending = *count.Matched
+	count := func(start func(context.Context, client.Bulk) (client.Job, error)) (int64, error) {
+		job, err := start(ctx, client.Bulk{Filter: client.Filter{KeyID: id}, DryRun: true})
+		return *cmp.Or(job.Matched, new(int64)), err
+	}
+	if w.pending, err = count(api.CancelAll); err == nil {
+		w.dead, err = count(api.Purge)
 	}
 	return w, err
 }
@@ -53,17 +57,17 @@ func printKeyWork(sh *terminal.Shell, api *remote.Session, id, accountFlag strin
 		fmt.Fprintf(sh.Err, "%s:\n  harepost %s%s\n", title, strings.Join(list, accountFlag+"\n  harepost "), accountFlag)
 	}
 	schedules, deliveries, queues := "schedules list"+filter, "deliveries list --status pending"+filter, "queues list"+filter
-	cancel := "deliveries cancel" + filter
+	cancel, dead, purge := "deliveries cancel"+filter, "dead-letters list"+filter, "dead-letters purge"+filter
 	switch {
 	case errors.Is(err, client.ErrUnauthorized):
-		commands("Its work continues. With another key, list it and cancel what you do not want", schedules, deliveries, cancel, queues)
+		commands("Its work continues. With another key, list it and cancel what you do not want", schedules, deliveries, cancel, dead, purge, queues)
 	case err != nil:
 		printWarnings(sh, []string{"its work could not be counted: " + err.Error()})
-		commands("Its work continues. List it, and cancel what you do not want", schedules, deliveries, cancel, queues)
+		commands("Its work continues. List it, and cancel what you do not want", schedules, deliveries, cancel, dead, purge, queues)
 	case len(w.warnings) > 0:
 		printWarnings(sh, []string{"its work continues, but cannot be listed: " + w.warnings[0]})
-	case len(w.schedules)+len(w.queues) == 0 && w.pending == 0:
-		fmt.Fprintln(sh.Err, "No schedule, pending delivery or queue names it.")
+	case len(w.schedules)+len(w.queues) == 0 && w.pending+w.dead == 0:
+		fmt.Fprintln(sh.Err, "No schedule, pending delivery, dead letter or queue names it.")
 	default:
 		fmt.Fprintln(sh.Err, "Its work continues. If you do not want that, list and end it in this order.")
 		if n := int64(len(w.schedules)); n > 0 {
@@ -72,8 +76,14 @@ func printKeyWork(sh *terminal.Shell, api *remote.Session, id, accountFlag strin
 		if w.pending > 0 {
 			commands(terminal.Plural(w.pending, "pending delivery", "pending deliveries"), deliveries, cancel)
 		}
+		if w.dead > 0 {
+			commands(terminal.Plural(w.dead, "dead letter", "dead letters")+", which can block an order or be replayed", dead, purge)
+		}
 		if n := int64(len(w.queues)); n > 0 {
 			commands(terminal.Plural(n, "queue", "queues")+", which other keys may use too", append([]string{queues}, deletions("queues", "NAME", w.queues)...)...)
+		}
+		if w.pending+w.dead > 0 {
+			fmt.Fprintln(sh.Err, "An endpoint's recovery sends a canceled or failed message again, unless you expunge it: harepost messages expunge APP MESSAGE")
 		}
 	}
 }

@@ -7,7 +7,7 @@ import { count } from "../../shared/format.js";
 import { notice } from "../../shared/widgets.js";
 import { accountQuery, api, href } from "../session.js";
 
-/** @typedef {{schedules: number, pending: number, queues: number}} Work */
+/** @typedef {{schedules: number, pending: number, dead: number, queues: number}} Work */
 
 /**
  * Counts a key's work. It throws if the server does not record keys, or does not know the filter.
@@ -26,7 +26,8 @@ async function countWork(id) {
     cursor = page.next_cursor;
   }
   const { matched } = await api.post("/deliveries/cancel", { filter, dry_run: true });
-  return { schedules, pending: matched, queues: queues.length };
+  const dead = await api.delete("/dead-letters", { ...filter, dry_run: true });
+  return { schedules, pending: matched, dead: dead.matched, queues: queues.length };
 }
 
 /**
@@ -47,7 +48,10 @@ export function workCommands(id, work) {
   return [
     part(work?.schedules, "schedule", "schedules", href("/schedules", filter), "list and delete them.", ["schedules list"]),
     part(work?.pending, "pending delivery", "pending deliveries", href("/deliveries", { ...filter, status: "pending" }),
-      "list and cancel them.", ["deliveries list --status pending", "deliveries cancel"]),
+      "list and cancel them. Expunge a forged message too, or an endpoint's recovery sends it again.",
+      ["deliveries list --status pending", "deliveries cancel"]),
+    part(work?.dead, "dead letter", "dead letters", href("/deliveries", { ...filter, status: "dead" }),
+      "list and purge them, or they can block an order and be replayed.", ["dead-letters list", "dead-letters purge"]),
     part(work?.queues, "queue", "queues", href("/queues", filter), "delete those that no other key uses.", ["queues list"]),
   ];
 }
@@ -66,6 +70,6 @@ export async function showWorkLeft(id) {
     await infoDialog(title, notice("warn", `It could not be counted: ${reason}`), workCommands(id));
     return;
   }
-  if (work.schedules + work.pending + work.queues === 0) return;
+  if (work.schedules + work.pending + work.dead + work.queues === 0) return;
   await infoDialog(title, h("p", {}, "If you do not want that, end it in this order."), workCommands(id, work));
 }
