@@ -28,6 +28,8 @@ func TestUsageErrorsAreExplainedWithStatusTwo(t *testing.T) {
 	}
 	f("unknown flag --nope", "--nope")
 	f("unexpected argument nonsense", "nonsense")
+	f(`did you mean "show"?`, "endpoints", "transformation", "get", "a", "b")
+	f(`did you mean "try"?`, "endpoints", "filter", "test", "a", "b")
 	f("unknown flag --nope", "version", "--nope")
 	f(`Run "harepost version --help"`, "version", "--nope")
 	f(`Run "harepost domains add --help"`, "domains", "add")

@@ -78,6 +78,9 @@ func NewOAuth(in *OAuthInput, origins Origins, byCustomer bool, parseURL func(st
 	if o.Grant, err = choose("grant_type", in.GrantType, ClientCredentials, RefreshToken); err != nil {
 		return nil, err
 	}
+	if in.AuthMethod == "private_key_jwt" || in.AuthMethod == "privateKeyJwt" {
+		return nil, invalid("auth_method", "has the name %s for private_key_jwt, as in Svix", SignedJWT)
+	}
 	if o.AuthMethod, err = choose("auth_method", in.AuthMethod, SecretBasic, SecretPost, SignedJWT, CertificateOnly); err != nil {
 		return nil, err
 	}

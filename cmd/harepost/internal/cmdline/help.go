@@ -2,6 +2,8 @@ package cmdline
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -29,6 +31,23 @@ func helpWithoutFormerNames(v *kong.Value) string {
 	shown := *v
 	shown.Tag = &kong.Tag{Envs: v.Tag.Envs[:min(1, len(v.Tag.Envs))]}
 	return kong.DefaultHelpValueFormatter(&shown)
+}
+
+// synonyms are the commands that read, by the words that people try for them.
+var synonyms = map[string]string{"get": "show", "show": "get", "test": "try"}
+
+// suggestSynonym replaces kong's "did you mean", which offers set for get, and so a write for a read.
+func suggestSynonym(err error) error {
+	parsing, ok := errors.AsType[*kong.ParseError](err)
+	rest, isUnexpected := strings.CutPrefix(err.Error(), "unexpected argument ")
+	if !ok || !isUnexpected || parsing.Context.Selected() == nil {
+		return err
+	}
+	word, _, _ := strings.Cut(rest, ",")
+	if slices.ContainsFunc(parsing.Context.Selected().Children, func(n *kong.Node) bool { return n.Name == synonyms[word] }) {
+		return fmt.Errorf("unexpected argument %s, did you mean %q?", word, synonyms[word])
+	}
+	return err
 }
 
 // suggestCurrentNames replaces a flag's former name in kong's "did you mean", since help hides it.

@@ -35,7 +35,7 @@ func Run(sh *terminal.Shell, grammar any, args []string, options ...kong.Option)
 	case errors.Is(err, errHelpShown):
 		err = nil
 	case err != nil:
-		err = explainParseError(suggestCurrentNames(err), commandOf(parser.Model.Node, args))
+		err = explainParseError(suggestCurrentNames(suggestSynonym(err)), commandOf(parser.Model.Node, args))
 		err = exit.AsUsage(suggestCron(suggestTarget(err, args), args))
 	default:
 		err = runSelected(sh, kctx)
