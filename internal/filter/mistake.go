@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/go-json-experiment/json"
 )
 
 // Mistake returns the first part of a filter that probably does not do what its author meant, with the
@@ -107,9 +109,20 @@ func (r *review) checkName(c *condition) (never string) {
 	}
 	if spelling := nested(c.name); spelling != "" {
 		r.note(parent, "the name %.60q with a dot, which is no path: write %s", c.name, spelling)
+	} else if m := indexedName.FindStringSubmatch(c.name); m != nil {
+		r.note(parent, "the name %.60q with an index, which is no path: for any element write %.60q", c.name, m[1])
+	} else if c.name == "" {
+		r.note(parent, `an empty name: if a shell has replaced an operator such as "$gte", put the filter into single quotes`)
+	} else if slices.Contains(bareOperators, c.name) {
+		r.note(parent, "the field %q: for the operator write %q", c.name, "$"+c.name)
 	}
 	return ""
 }
+
+var indexedName = regexp.MustCompile(`^(\w+)\[(\d*|\*)\]$`)
+
+// bareOperators are the operators without their $ that are unlikely names of a payload's fields.
+var bareOperators = []string{"neq", "gt", "gte", "lt", "lte", "nin", "startsWith", "endsWith"}
 
 // nested spells a name with dots as nested objects. It returns "" for a name that looks like no path.
 func nested(name string) string {
@@ -216,6 +229,9 @@ func (r *review) checkText(c *condition, operand *value) (never string) {
 		return r.note(c, "%.40s, but that field has text", operand.raw)
 	case c.path == "time":
 		return r.checkTime(c, text, ordered)
+	case c.path == "topic" && strings.Contains(text, ",") && !ordered:
+		list, _ := json.Marshal(strings.Fields(strings.ReplaceAll(text, ",", " ")))
+		return r.note(c, `%.100q, but no event type has a comma: for any of them write {"$in":%.200s}`, text, list)
 	case !strings.Contains(text, "*") || ordered:
 		return ""
 	}

@@ -39,6 +39,10 @@ func TestMistakeNamesASpellingThatMatches(t *testing.T) {
 		{`{"time":{"$lt":?}}`, `1900000000`, `"2030-01-31T09:00:00Z"`, true},
 		{at, `"2030-01-31T09:00:00+09:00"`, `"2030-01-31T00:00:00Z"`, true},
 		{at, `"2030-01-31"`, `{"$startsWith":"2030-01-31"}`, true},
+		{topic, `"order.paid, b"`, `{"$in":["order.paid","b"]}`, true},
+		{`{"data":{"a":{"b":{?:1}}}}`, `"gte"`, `"$gte"`, false},
+		{`{"data":{"a":{"b":{?:1}}}}`, `""`, `"$gte"`, false},
+		{`{"data":{?:{"b":1}}}`, `"a[0]"`, `"a"`, false},
 		{`{"data":?}`, `{"a.b":1}`, `{"a":{"b":1}}`, false},
 	} {
 		wrong, right := mustParse(t, strings.Replace(c.form, "?", c.wrong, 1)), mustParse(t, strings.Replace(c.form, "?", c.right, 1))
