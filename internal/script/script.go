@@ -83,6 +83,8 @@ type Result struct {
 	Cancel  bool              `json:"cancel"`
 	Logs    []string          `json:"logs"`
 
+	Converted bool `json:"converted"` // Body is JSON, and the job's payload is not
+
 	// Warnings say what did not work as the script's author meant it, and what to do. Each is a short
 	// sentence in the form of an error. Attempts store them unencrypted, and show them to every reader.
 	Warnings []string `json:"-"`

@@ -123,6 +123,9 @@ func (w *attempter) adopt(out *transform.Output) error {
 		req.Headers = append(emptied(req.Headers), transport.Header(reads.ContentTypeOf(&w.record.Message)))
 		req.Headers = appendHeaders(req.Headers, &fanout.Endpoint{UserInfo: out.UserInfo, Headers: out.EndpointHeaders})
 	}
+	if i := slices.Index(req.Headers, transport.Header(reads.ContentTypeOf(&w.record.Message))); out.Converted && i >= 0 {
+		req.Headers[i].Value = "application/json"
+	}
 	names := slices.Sorted(maps.Keys(out.Headers))
 	for _, name := range names {
 		w.setHeader(name, out.Headers[name])

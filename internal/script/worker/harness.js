@@ -22,6 +22,8 @@
  *   raw    it has set rawPayload
  *   threw  it has failed
  *
+ * The kind ends with a question mark if the script has looked for fields in a payload that has none.
+ *
  * The variables need no reset, because each job gets a restored heap.
  * @param {Record<string, unknown>} global
  */
@@ -60,7 +62,9 @@ function harness(global) { // eslint-disable-line no-unused-vars -- the worker a
   };
   global.console = { log, info: log, debug: log, warn: log, error: log };
   Math.random = /** @type {() => number} */ (global.random);
+  const exactText = /** @type {(text: string) => string} */ (global.exactText);
   delete global.random;
+  delete global.exactText;
   global.harness = undefined;
 
   /** @param {unknown} thrown */
@@ -129,6 +133,22 @@ function harness(global) { // eslint-disable-line no-unused-vars -- the worker a
     return is(v, -0) ? rawJSON('-0') : v;
   };
 
+  /** Gives a large integer its digits where its text is encoded or cut, after which the worker cannot find it. */
+  const keepDigits = () => {
+    /** @param {unknown} v */
+    const exact = (v) => ((typeof v === 'string' || typeof v === 'number') && /\d{16}/.test(String(v)) ? exactText(String(v)) : v);
+    for (const name of ['BigInt', 'btoa', 'encodeURI', 'encodeURIComponent']) {
+      const plain = global[name];
+      if (typeof plain === 'function') global[name] = new Proxy(plain, { apply: (f, _, args) => Reflect.apply(f, undefined, args.map(exact)) });
+    }
+    for (const name of /** @type {const} */ (['padEnd', 'padStart', 'slice', 'split', 'substr', 'substring'])) {
+      // Only a number's own text is searched, or a loop over a long one would take quadratic time.
+      defineProperty(String.prototype, name, {
+        value: new Proxy(String.prototype[name], { apply: (f, text, args) => Reflect.apply(f, text?.length <= 24 ? exact(text) : text, args) }),
+      });
+    }
+  };
+
   /**
    * Returns the kind of a result, and its body.
    * @param {Webhook} webhook
@@ -167,13 +187,15 @@ function harness(global) { // eslint-disable-line no-unused-vars -- the worker a
    * @param {string} [source] the text to parse instead, unless it is empty
    * @param {boolean} [keepsLogs]
    * @param {boolean} [hasExotic] see keepExotic
+   * @param {boolean} [hasLarge] see keepDigits
    */
-  return (module, head = '', text = '', source = '', keepsLogs = false, hasExotic = false) => {
+  return (module, head = '', text = '', source = '', keepsLogs = false, hasExotic = false, hasLarge = false) => {
     if (!module) {
       if (outcome === undefined) fail('the promise of handler never settled');
       return outcome;
     }
     if (keepsLogs) logs = [];
+    if (hasLarge) keepDigits();
     try {
       const handler = module();
       if (!handler) throw 'the code must define a function named handler';
@@ -196,8 +218,11 @@ function harness(global) { // eslint-disable-line no-unused-vars -- the worker a
         for (const [name, value] of Object.entries(returned.headers ?? {})) {
           if (value !== undefined && value !== null) headers[name] = String(value);
         }
+        const doubt = notJSON && isTouched ? '?' : '';
         const [kind, body] = cancel ? ['same', ''] : bodyOf(returned, params, hasExotic);
-        outcome = `${kind}\n${stringify({ method: String(method ?? ''), url: String(url ?? ''), headers, cancel: Boolean(cancel), logs })}\n${body}`;
+        const converted = notJSON && kind === 'json' ? true : undefined;
+        const request = { method: String(method ?? ''), url: String(url ?? ''), headers, cancel: Boolean(cancel), converted, logs };
+        outcome = `${kind}${doubt}\n${stringify(request)}\n${body}`;
       };
       const result = handler(webhook);
       if (result instanceof Promise) result.then(finish).catch(fail);

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 
 	"modernc.org/libquickjs"
 	"modernc.org/quickjs"
@@ -26,7 +27,9 @@ type interpreter struct {
 	heap heap
 	call quickjs.Value // see harness.js
 
-	warnings globals.Warnings // of the present job
+	// These belong to the present job.
+	warnings globals.Warnings
+	texts    func() map[string]string // see numbers.texts
 }
 
 // firstCollectionBytes is above the size of a new heap, or each job would begin with a collection.
@@ -40,7 +43,8 @@ func newInterpreter(extras globals.Set) (_ *interpreter, err error) {
 	// Only the script has line numbers, so no exception names a line of the server's JavaScript.
 	libquickjs.XJS_SetStripInfo(in.heap.tls, in.heap.runtime, libquickjs.MJS_STRIP_DEBUG)
 	// The state of QuickJS's own generator is in the heap, so every job would get the same numbers.
-	if err := errors.Join(in.vm.RegisterHostFunc("random", func([]any) (any, error) { return rand.Float64(), nil }), extras.Install(in.vm, &in.warnings)); err != nil {
+	random := func([]any) (any, error) { return rand.Float64(), nil }
+	if err := errors.Join(in.vm.RegisterHostFunc("random", random), in.vm.RegisterHostFunc("exactText", in.exactText), extras.Install(in.vm, &in.warnings)); err != nil {
 		return nil, err
 	}
 	if in.call, err = in.vm.EvalValue(harness+"\nharness(globalThis)", quickjs.EvalGlobal); err != nil {
@@ -50,6 +54,17 @@ func newInterpreter(extras globals.Set) (_ *interpreter, err error) {
 	in.vm.SetGCThreshold(firstCollectionBytes)
 	in.heap.save()
 	return in, nil
+}
+
+// exactText returns its argument with the digits of large integers. It leaves one whose digits are the
+// text of another, because run would then replace them a second time.
+func (in *interpreter) exactText(args []any) (any, error) {
+	text, _ := args[0].(string)
+	texts := in.texts()
+	return string(appendReplaced(nil, []byte(text), func(rounded []byte) (digits string, ok bool) {
+		digits, ok = texts[string(rounded)]
+		return digits, ok && texts[digits] == ""
+	})), nil
 }
 
 // load returns a function that evaluates the code and returns its handler. It compiles the code into p
@@ -72,6 +87,8 @@ func (in *interpreter) run(job *script.Task, p *program) script.Reply {
 	}
 	original := bytes.TrimPrefix(job.Payload, []byte("\ufeff"))
 	n := readNumbers(job.Code, job.Webhook, original)
+	in.texts = sync.OnceValue(n.texts)
+	defer func() { in.texts = nil }() // it holds the payload
 	webhook, source := n.forScript(job.Webhook), n.forScript(original)
 	if webhook == nil {
 		webhook = job.Webhook
@@ -79,7 +96,7 @@ func (in *interpreter) run(job *script.Task, p *program) script.Reply {
 	if source == nil && len(original) < len(job.Payload) {
 		source = original
 	}
-	result, err := in.call.Call(quickjs.UndefinedValue, module, string(webhook), string(job.Payload), string(source), job.Key == "", n.hasExotic)
+	result, err := in.call.Call(quickjs.UndefinedValue, module, string(webhook), string(job.Payload), string(source), job.Key == "", n.hasExotic, len(n.large) > 0)
 	if err == nil {
 		_, err = in.vm.ExecutePendingJobs()
 	}
@@ -91,6 +108,7 @@ func (in *interpreter) run(job *script.Task, p *program) script.Reply {
 	}
 	text, _ := result.(string)
 	kind, text, _ := strings.Cut(text, "\n")
+	kind, lackedFields := strings.CutSuffix(kind, "?")
 	head, body, _ := strings.Cut(text, "\n")
 	switch { // before any copy, because the text may be as large as the script's memory
 	case len(head) > maxHeadBytes:
@@ -102,7 +120,13 @@ func (in *interpreter) run(job *script.Task, p *program) script.Reply {
 	case len(body) > script.MaxPayloadBytes:
 		return tooLarge(len(body))
 	}
-	texts := n.texts()
+	if lackedFields {
+		in.warnings = append(in.warnings, "the script uses the fields of a payload that it cannot read as JSON, so they are all missing: read transformationsParams.rawPayload")
+	}
+	if n.isInVariable() {
+		in.warnings = append(in.warnings, "a variable has the digits of a large integer, whose text is rounded in the script: compare the two as numbers, with ==")
+	}
+	texts := in.texts()
 	r := script.Reply{Status: script.Returned, Head: appendText(nil, []byte(head), texts), Warnings: []byte(strings.Join(in.warnings, "\n"))}
 	if kind == "raw" {
 		r.Body = appendText(nil, []byte(body), texts)

@@ -10,6 +10,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // numbers gives a script's result the digits that the numbers of its input had. A script has only
@@ -260,15 +263,43 @@ func (n *numbers) texts() map[string]string {
 
 // appendText appends text, in which it replaces the numbers that texts has.
 func appendText(out, text []byte, texts map[string]string) []byte {
-	done := 0
-	if len(texts) > 0 {
-		eachLongNumber(text, func(start, end int) {
-			if digits, ok := texts[string(text[start:end])]; ok {
-				out, done = append(append(out, text[done:start]...), digits...), end
-			}
-		})
+	if len(texts) == 0 {
+		return append(out, text...)
 	}
+	return appendReplaced(out, text, func(rounded []byte) (digits string, ok bool) {
+		digits, ok = texts[string(rounded)]
+		return digits, ok
+	})
+}
+
+func appendReplaced(out, text []byte, digitsOf func(rounded []byte) (string, bool)) []byte {
+	done := 0
+	eachLongNumber(text, func(start, end int) {
+		if digits, ok := digitsOf(text[start:end]); ok {
+			out, done = append(append(out, text[done:start]...), digits...), end
+		}
+	})
 	return append(out, text[done:]...)
+}
+
+var strictComparison = regexp.MustCompile(`[=!]==|includes|indexOf|\.has\(|switch`)
+
+// isInVariable reports whether a variable has the digits of a large integer that JavaScript spells
+// differently, in a script that may compare the two as texts.
+func (n *numbers) isInVariable() (found bool) {
+	if len(n.large) == 0 || !strictComparison.MatchString(n.code) {
+		return false
+	}
+	var webhook struct {
+		Env jsontext.Value `json:"env"`
+	}
+	_ = json.Unmarshal(n.inputs[0], &webhook) // the server wrote it
+	eachLongNumber(webhook.Env, func(start, end int) {
+		digits := string(webhook.Env[start:end])
+		v, isLarge := n.large[digits]
+		found = found || isLarge && strconv.FormatFloat(v, 'f', -1, 64) != digits
+	})
+	return found
 }
 
 // eachLongNumber visits what may be a large integer in any text: many digits, or one like 1.25e+21.

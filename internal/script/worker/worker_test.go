@@ -154,6 +154,11 @@ func TestNumberThatTheScriptDidNotComputeKeepsItsDigits(t *testing.T) {
 		{`w.rawPayload = JSON.stringify(w.payload)`, items, items},
 		{`w.payload = "" + w.payload`, `123456789012345678901234567890`, `"123456789012345678901234567890"`},
 		{`delete w.payload.x`, `{"x":0,"id":` + a + `,"text":"` + c + `"}`, `{"id":` + a + `,"text":"` + c + `"}`},
+		{`w.payload = [encodeURIComponent("no " + w.payload), atob(btoa(JSON.stringify([w.payload])))]`, a, `["no%20` + a + `","[` + a + `]"]`},
+		{`w.payload = btoa(w.payload)`, a, `"MTIzNDU2Nzg5MDEyMzQ1Njc4OQ=="`},
+		{`w.payload = [String(w.payload).slice(-4), String(w.payload).padStart(20, "0"), String(BigInt(w.payload) + 1n)]`, a, `["6789","0` + a + `","` + b + `"]`},
+		{`w.payload = w.payload.map((i) => String(i.id).slice(0))`, items, `["` + b + `","` + c + `","` + a + `"]`},
+		{`w.payload = ["abc".slice(1), "a b".split(" "), String(BigInt(2)), BigInt.asIntN.name]`, a, `["bc",["a","b"],"2","asIntN"]`},
 
 		// Computed.
 		{`w.payload.count = w.payload.list.length`, `{"kg":2.0,"list":[0,0]}`, `{"kg":2.0,"list":[0,0],"count":2}`},
@@ -166,6 +171,24 @@ func TestNumberThatTheScriptDidNotComputeKeepsItsDigits(t *testing.T) {
 	r := shared.serve(taskOf(`w.url += w.payload.id; w.headers.Id = w.payload.id`, `{"id":`+a+`}`))
 	if head := string(r.Head); !strings.Contains(head, `"https://a.example/`+a+`"`) || !strings.Contains(head, `"Id":"`+a+`"`) {
 		t.Errorf("the URL and the headers are %s", head)
+	}
+}
+
+func TestScriptThatCannotSeeWhatItExpectsHasAWarning(t *testing.T) {
+	const id, compare = "1234567890123456789", `w.cancel = String(w.payload.id) === w.env.blocked`
+	for _, c := range [][3]string{
+		{`w.payload = {id: w.payload.id}`, "id=1", "cannot read as JSON"},
+		{`w.cancel = w.payload.kind !== "a"`, "kind=a", "cannot read as JSON"},
+		{`w.payload = {text: w.transformationsParams.rawPayload}`, "id=1", ""},
+		{compare, `{"id":` + id + `}`, "compare the two as numbers"},
+		{compare, `{"id":"` + id + `"}`, ""},
+		{`w.cancel = w.payload.id == w.env.blocked`, `{"id":` + id + `}`, ""},
+	} {
+		task := taskOf(c[0], c[1])
+		task.Webhook = []byte(strings.Replace(testWebhook, `"env":{}`, `"env":{"blocked":"`+id+`"}`, 1))
+		if got := string(shared.serve(task).Warnings); !strings.Contains(got, c[2]) || (got == "") != (c[2] == "") {
+			t.Errorf("%s on %s has the warning %q, want %q", c[0], c[1], got, c[2])
+		}
 	}
 }
 

@@ -179,10 +179,11 @@ func TestMessageIsAcceptedWhateverItsParamsAndTheCustomersScript(t *testing.T) {
 func TestRedactingScriptNeverSendsTheOriginal(t *testing.T) {
 	_, org := serve(t, svixuser.Retries("none"))
 	app, ep, r := svixuser.Subscribe(org, 200)
-	const form = `"transformationsParams":{"rawPayload":"id=1&ssn=2"}`
+	const form = `"transformationsParams":{"rawPayload":"id=1&ssn=2","headers":{"content-type":"application/x-www-form-urlencoded"}}`
 	setScript(ep, `w.payload = {id: w.payload.id}`)
-	sendPayload(app, `{}`, form)
-	must.Equal(t, "body for a form", r.Await(1).Body, "{}")
+	wantWarning(sendPayload(app, `{}`, form).AwaitAttempts(1).Only(), "cannot read as JSON")
+	got := r.Await(1)
+	must.Equal(t, "type and body for a form", got.Header.Get("Content-Type")+" "+got.Body, "application/json {}")
 	setScript(ep, `delete w.payload.ssn`)
 	sendPayload(app, `{}`, form).AwaitAttempts(1).Only().Has(`{"cause":"script_error"}`).Mentions("a payload that is not JSON")
 	sendPayload(app, `{}`, `"transformationsParams":{"rawPayload":"\ufeff{\"id\":1234567890123456789,\"ssn\":2}"}`)
