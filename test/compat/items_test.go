@@ -25,7 +25,7 @@ func TestBreaks(t *testing.T) {
 	const send = "send\nsend --data: $SEND_DATA, -d, value\n"
 	f("the same", send, send)
 	f("a number that is whole by chance", "GET / 200 .ms: number\n", "GET / 200 .ms: integer|number\n")
-	f("an integer that gets a fraction", "GET / 200 .ms: integer\n", "GET / 200 .ms: number\n", "GET / 200 .ms: integer "+gone+", there is: number")
+	f("an integer that gets a fraction", "GET / 200 .ms: integer\n", "GET / 200 .ms: number\n", "GET / 200 .ms: integer ("+gone+", there is: number)")
 	f("additions", send, "list\n"+"send\nsend --data: $SEND_DATA, -d, default 1, value\nsend --label: value\n")
 	f("a removed flag", send, "send\n", "send --data ("+gone+")")
 	f("a removed command, without its flags", send, "sender\n", "send ("+gone+")")

@@ -56,7 +56,7 @@ func setClient(ep svixuser.Resource, url string) {
 // wantWarning checks that an attempt or a preview has a warning with the text, or for "" none.
 func wantWarning(got svixuser.Response, text string) {
 	warnings, _ := got.Object["warnings"].([]any)
-	got.Require(strings.Contains(fmt.Sprint(warnings), text) && (text == "") == (len(warnings) == 0), fmt.Sprintf("want the warning %q", text))
+	got.Require(strings.Contains(fmt.Sprint(warnings), text) && (text == "") == (len(warnings) == 0), "want the warning %q", text)
 }
 
 func TestTokenURLGetsOnlyACertificateThatItsAuthorMayUse(t *testing.T) {
@@ -266,7 +266,7 @@ func TestVariablesReachOnlyThoseWhoMayReadTheScript(t *testing.T) {
 		} {
 			for _, path := range paths {
 				got := org.As(token).Root().Read(path)
-				got.Require(!strings.Contains(got.Body, want), "it has the variable of "+statements)
+				got.Require(!strings.Contains(got.Body, want), "it has the variable of %s", statements)
 			}
 		}
 	}
