@@ -28,6 +28,7 @@ type (
 	CredentialOrigins = credential.Origins
 	CredentialParty   = credential.Party
 	OAuthCredential   = credential.OAuth
+	OAuthAssertions   = credential.JWTOptions
 	TLSCredential     = credential.TLS
 
 	StoredSignatureFormat = record.SignatureFormat
