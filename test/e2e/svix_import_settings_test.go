@@ -19,14 +19,14 @@ import (
 func refusingOrigin() string { return "https://" + cmdtest.RefusingAddr().String() }
 
 // failingWrites returns the URL of a proxy for a server. While fail is set, it responds with 503 to
-// the writes of OAuth clients.
+// the writes of OAuth clients and certificates.
 func failingWrites(t *testing.T, server string, fail *atomic.Bool) string {
 	address, err := url.Parse(server)
 	must.NoError(t, err)
 	forward, connections := httputil.NewSingleHostReverseProxy(address), &http.Transport{}
 	forward.Transport = connections
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if fail.Load() && r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/oauth") {
+		if fail.Load() && r.Method == http.MethodPut && (strings.HasSuffix(r.URL.Path, "/oauth") || strings.HasSuffix(r.URL.Path, "/mtls")) {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
