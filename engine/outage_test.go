@@ -98,6 +98,7 @@ func simulateOutage(t *testing.T, test func(*testing.T, *outageShop)) {
 			o.Logger = slog.New(slog.NewJSONHandler(s, &slog.HandlerOptions{Level: slog.LevelWarn}))
 			o.FanOut.DisableAfter, o.Events.FailingAfter, o.Events.Lag = 10*time.Second, []time.Duration{10 * time.Second}, 10*time.Second
 		}, time.Second)
+		synctest.Wait() // for the first poll for events, which could otherwise log an outage at its very start
 		test(t, s)
 	})
 }
