@@ -26,7 +26,7 @@ const httpDate = "Mon, 02 Jan 2006 15:04:05 GMT"
 //	1xx as the final one    fault: invalid_response
 //	anything else           fault: invalid_response
 //
-// The receiver of a message can also use the header Webhook-Delivery; see obey. For
+// The receiver of a message can also use the header Webhook-Delivery; see obeyEndpoint. For
 // Request.QStash, see obeyQStash.
 func classify(head *responseHead, req *Request, res *Result, now time.Time) *fault {
 	status := head.status
@@ -38,7 +38,7 @@ func classify(head *responseHead, req *Request, res *Result, now time.Time) *fau
 		return faultInterim
 	case status < 300:
 		res.Outcome = Delivered
-		obey(head, req, res)
+		req.profile().obey(head, res, now)
 		return nil
 	case req.refused() == Rejected && !alwaysRetried(status) && !slices.Contains(req.RetryOn, status):
 		res.Outcome = Rejected
@@ -48,19 +48,12 @@ func classify(head *responseHead, req *Request, res *Result, now time.Time) *fau
 	}
 	res.Code, res.Detail, res.InvalidToken = CodeHTTPStatus, statusDetails[status], head.invalidToken
 	res.Headers = append(res.Headers, head.headers...)
-	obey(head, req, res)
-	if req.QStash.Enabled {
-		obeyQStash(res, now)
-	}
+	req.profile().obey(head, res, now)
 	return nil
 }
 
-// obey applies the header Webhook-Delivery to the result of a message, and notes that in it. A
-// send's outcome depends only on its status.
-func obey(head *responseHead, req *Request, res *Result) {
-	if req.MessageID == "" {
-		return
-	}
+// obeyEndpoint applies the header Webhook-Delivery to the result of a message, and notes that in it.
+func obeyEndpoint(head *responseHead, res *Result, _ time.Time) {
 	if head.abort && res.Outcome == Failed {
 		res.Outcome = Rejected
 		res.Detail += "; the receiver stopped the retries with webhook-delivery: abort-message"

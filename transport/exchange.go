@@ -236,7 +236,7 @@ func (x *exchange) readHead(req *Request) *fault {
 			return faultGarbage
 		}
 	}
-	x.head.keepsSuccess, x.head.capturesFrom = req.MessageID != "", req.Capture.lowestStatus()
+	x.head.keepsSuccess, x.head.capturesFrom = req.profile().keepsSuccess, req.Capture.lowestStatus()
 	err := x.head.read(x.br, req.Method)
 	switch {
 	case err == nil:
@@ -282,7 +282,7 @@ func (x *exchange) readBody(c *conn, req *Request, res *Result, now, deadline ti
 // keptBytes returns how much of the response body the result keeps.
 func keptBytes(req *Request, res *Result) int {
 	switch {
-	case req.MessageID != "":
+	case req.profile().keepsSuccess:
 		return maxMessageKeptBytes
 	case res.Outcome != Delivered:
 		return maxKeptBytes

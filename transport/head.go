@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"time"
@@ -24,10 +25,7 @@ func appendHead(b []byte, req *Request, dest destination, userAgent string, sign
 	b = append(b, " HTTP/1.1\r\nHost: "...)
 	b = appendHost(b, dest)
 	b = append(b, "\r\n"...)
-	if req.QStash.Enabled {
-		userAgent = qstashAgent
-	}
-	b = appendHeader(b, "User-Agent", agentOf(req, userAgent))
+	b = appendHeader(b, "User-Agent", agentOf(req, cmp.Or(req.profile().userAgent, userAgent)))
 	accepts := false
 	for i := range req.Headers {
 		h := &req.Headers[i]
@@ -55,17 +53,10 @@ func appendHead(b []byte, req *Request, dest destination, userAgent string, sign
 	if req.Test {
 		b = append(b, "X-Harepost-Test: true\r\n"...)
 	}
-	body := bodyOf(req)
-	if req.MessageID != "" {
-		b = appendMessageSignatures(b, req.Secrets, req.MessageID, body, now)
-	} else if req.QStash.Enabled {
-		b = appendQStashHeaders(b, req, body, now)
-	} else if len(req.Secrets) > 0 {
-		b = signers.appendHeaders(b, req.Secrets, req.DeliveryID, body, now)
-	}
+	b = req.profile().sign(b, req, signers, now)
 	if !bodyless(req.Method) {
 		b = append(b, "Content-Length: "...)
-		b = strconv.AppendInt(b, int64(len(body)), 10)
+		b = strconv.AppendInt(b, int64(len(req.Body)), 10)
 		b = append(b, "\r\n"...)
 	}
 	return append(b, "\r\n"...)
@@ -129,15 +120,8 @@ var reservedPrefixes = []string{"X-Harepost-", "Webhook-", "Proxy-"}
 
 // forwards reports whether the header of req with this name is sent.
 func forwards(req *Request, name string) bool {
-	if req.MessageID != "" && hasPrefixFold(name, "Svix-") {
-		return false
-	}
-	if req.MessageID != "" && hasPrefixFold(name, "Webhook-") { // endpoints use names like Webhook-Token
-		part := name[len("Webhook-"):]
-		return !strings.EqualFold(part, "id") && !strings.EqualFold(part, "timestamp") && !strings.EqualFold(part, "signature")
-	}
-	if req.QStash.Enabled && (hasPrefixFold(name, "Upstash-") || hasPrefixFold(name, "Webhook-")) {
-		return !isQStashHeader(name)
+	if claimed, sent := req.profile().claims(name); claimed {
+		return sent
 	}
 	return !reserved(name) || req.Credentials && weburl.IsCredential(name)
 }

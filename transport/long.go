@@ -20,7 +20,7 @@ var longKeepAlive = net.KeepAliveConfig{Enable: true, Idle: time.Minute, Interva
 // setupDeadline returns when a connection that is begun at began must be ready.
 func (r *Request) setupDeadline(res *Result, began time.Time) time.Time {
 	deadline := r.deadline(res)
-	if limit := began.Add(maxSetupTime); r.Timeout > longTimeout && r.MessageID == "" && limit.Before(deadline) {
+	if limit := began.Add(maxSetupTime); r.Timeout > longTimeout && r.profile().mayBeJob && limit.Before(deadline) {
 		return limit
 	}
 	return deadline

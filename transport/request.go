@@ -95,7 +95,7 @@ func (r *Request) deadline(res *Result) time.Time {
 
 // refused returns the outcome of a failure that is final unless the caller retries everything.
 func (r *Request) refused() Outcome {
-	if r.NeverReject || r.MessageID != "" || r.QStash.Enabled {
+	if r.NeverReject || r.profile().neverRejects {
 		return Failed
 	}
 	return Rejected

@@ -46,7 +46,7 @@ func (t *Transport) mayResend(req *Request, res *Result, f *fault, lost loss, to
 		return true
 	case took >= t.raceWindow:
 		return false
-	case req.MessageID != "": // as in Svix, also if the connection was new or was refused
+	case req.profile().resendsAlways:
 		return lost != notLost || f.code == CodeConnectionRefused && !f.isLocal()
 	}
 	return lost == lostClosed && res.Timing.Reused

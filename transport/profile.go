@@ -1,0 +1,83 @@
+package transport
+
+import (
+	"strings"
+	"time"
+)
+
+// A profile is the rules for one kind of request: a send, a message, or a QStash message.
+type profile struct {
+	userAgent string // empty: the transport's
+
+	// sign appends the headers that identify and sign the request.
+	sign func(b []byte, req *Request, s *signers, now time.Time) []byte
+
+	// claims reports whether the profile decides about a header of the Request, and whether it is sent.
+	claims func(name string) (claimed, sent bool)
+
+	// obey applies the receiver's own instructions to the result of a response.
+	obey func(head *responseHead, res *Result, now time.Time)
+
+	neverRejects  bool // as Request.NeverReject
+	resendsAlways bool // also if the connection was new or was refused, as in Svix
+	keepsSuccess  bool // the result has the body of any response, up to maxMessageKeptBytes
+	mayBeJob      bool // a long timeout is for the response, and not for the connection
+}
+
+var (
+	sendProfile = profile{
+		sign: func(b []byte, req *Request, s *signers, now time.Time) []byte {
+			if len(req.Secrets) == 0 {
+				return b
+			}
+			return s.appendHeaders(b, req.Secrets, req.DeliveryID, bodyOf(req), now)
+		},
+		claims:   func(string) (claimed, sent bool) { return false, false },
+		obey:     func(*responseHead, *Result, time.Time) {},
+		mayBeJob: true,
+	}
+	messageProfile = profile{
+		sign: func(b []byte, req *Request, _ *signers, now time.Time) []byte {
+			return appendMessageSignatures(b, req.Secrets, req.MessageID, bodyOf(req), now)
+		},
+		claims:       claimsForMessage,
+		obey:         obeyEndpoint,
+		neverRejects: true, resendsAlways: true, keepsSuccess: true,
+	}
+	qstashProfile = profile{
+		userAgent: qstashAgent,
+		sign: func(b []byte, req *Request, _ *signers, now time.Time) []byte {
+			return appendQStashHeaders(b, req, bodyOf(req), now)
+		},
+		claims: func(name string) (claimed, sent bool) {
+			claimed = hasPrefixFold(name, "Upstash-") || hasPrefixFold(name, "Webhook-")
+			return claimed, claimed && !isQStashHeader(name)
+		},
+		obey: func(_ *responseHead, res *Result, now time.Time) {
+			if res.Outcome != Delivered {
+				obeyQStash(res, now)
+			}
+		},
+		neverRejects: true, mayBeJob: true,
+	}
+)
+
+// profile maps the request's fields to its rules.
+func (r *Request) profile() *profile {
+	switch {
+	case r.MessageID != "":
+		return &messageProfile
+	case r.QStash.Enabled:
+		return &qstashProfile
+	}
+	return &sendProfile
+}
+
+// claimsForMessage withholds the headers of a message's signature. Endpoints use names like Webhook-Token.
+func claimsForMessage(name string) (claimed, sent bool) {
+	if !hasPrefixFold(name, "Webhook-") {
+		return hasPrefixFold(name, "Svix-"), false
+	}
+	part := name[len("Webhook-"):]
+	return true, !strings.EqualFold(part, "id") && !strings.EqualFold(part, "timestamp") && !strings.EqualFold(part, "signature")
+}
