@@ -136,7 +136,7 @@ func (b *breaker) wait(now Time) Time {
 // stay open until an attempt succeeds. Paces and configured limits still apply.
 func (s *Scheduler) Probe(k LaneKey, now Time) {
 	s.now = now
-	r, ok := s.byKey[k]
+	r, ok := s.byKey[laneID{k, false}]
 	if !ok {
 		return
 	}

@@ -69,7 +69,15 @@ type control struct {
 	endedAt   Time    // when an attempt ended last
 }
 
-func newControl(o *Options) control { return control{pacer: newPacer(o.InitialConcurrency)} }
+func newControl(o *Options, unpaced bool) control {
+	if unpaced {
+		return control{pacer: pacer{level: level{window: 1 << 30}, off: true}}
+	}
+	return control{pacer: newPacer(o.InitialConcurrency)}
+}
+
+// isUnpaced reports whether the control only counts results. It then delays nothing.
+func (c *control) isUnpaced() bool { return c.pacer.off }
 
 // concurrency returns how many attempts may be in flight, up to maxInFlight.
 func (c *control) concurrency(maxInFlight int32) int32 {
@@ -105,7 +113,9 @@ func (c *control) attemptEnded(id ID, begun, now Time, maxInFlight int32, e Ende
 	if c.breaker.state == HalfOpen {
 		c.latency = 0 // discard the latency measured before the probe
 	}
-	c.observe(e, now)
+	if c.observe(e, now); c.isUnpaced() {
+		return 0
+	}
 	// A higher baseline failure rate produces longer streaks by chance.
 	tripAfter := int(float32(o.TripAfter) / (1 - c.pacer.chance))
 	if e.Verdict.working() && tripAfter > 0 && int(c.pacer.streak) >= tripAfter && now-c.pacer.succeededAt >= minOpen {

@@ -12,7 +12,7 @@ func TestControlStaysWithinBoundsWhateverAttemptsDo(t *testing.T) {
 	rnd := randtest.Source(t)
 	o := (&Options{}).withDefaults()
 	for range randtest.Scaled(t, 200) {
-		c, now, inFlight := newControl(&o), clock, []Time(nil)
+		c, now, inFlight := newControl(&o, false), clock, []Time(nil)
 		maxInFlight := int32(1 + rnd.IntN(100))
 		refused, hangs := rnd.Float64(), rnd.Float64()/10
 		for n := range 5000 {

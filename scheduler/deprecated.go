@@ -16,7 +16,7 @@ func (s *Scheduler) PageFailed(k LaneKey, now Time) {
 
 // WaitingFor is WaitingForURL for an item whose URL is not known.
 //
-// Deprecated: use [Scheduler.WaitingForURL].
+// Deprecated: use [Scheduler.WaitingForItem].
 func (s *Scheduler) WaitingFor(k LaneKey, due, now Time) Reason {
 	why, _ := s.WaitingForURL(k, 0, due, now)
 	return why

@@ -15,6 +15,12 @@
 // URL evicts an idle one. If none is idle, further URLs use the lane's shared queue, which has hash
 // 0 and is lane.rest in the code.
 //
+// # Unpaced items
+//
+// The result of an item with [Item].Unpaced says nothing about other items. Such items have a lane
+// of their own beside that of the key's other items, see the type laneID. Its controls count results
+// but limit nothing, and its URLs have no tail. Configured limits, bands and claims apply to both.
+//
 // # Memory and disk
 //
 // The caller stores each lane's queue on disk. The scheduler holds only the head of each URL's
@@ -129,7 +135,7 @@
 // All other limits adapt to the results passed to Done, see the type control. A lane has at most
 // Options.LaneConcurrency attempts in flight, besides some that hang, see laneLimit. If several
 // URLs are active, each leaves some of these slots to the others, see shareOfFree. Suspend pauses
-// an account: its deliveries stay queued, and its running attempts finish. WaitingForURL explains
+// an account: its deliveries stay queued, and its running attempts finish. WaitingForItem explains
 // why an item is waiting. Lane, Lanes and URLs return the state, including [Crowding], and
 // NextEvent reports breaker changes.
 //

@@ -18,7 +18,7 @@ func invariants(s *Scheduler) error {
 	for k, r := range s.byURL {
 		u := s.urls.at(r)
 		l := s.lanes.at(u.lane)
-		if u.hash != k.hash || l.key != k.LaneKey || s.byKey[l.key] != u.lane {
+		if u.hash != k.hash || l.id().url(u.hash) != k || u.isUnpaced() != k.unpaced || s.byKey[l.id()] != u.lane {
 			return fmt.Errorf("URL %d: %v of lane %v, want %v", r, u.hash, l.key, k)
 		}
 		n, err := heapInvariants(s, r, u)
@@ -51,10 +51,14 @@ func invariants(s *Scheduler) error {
 		}
 	}
 	idleLanes, dueLanes, broken := 0, 0, 0
+	keys, active := map[LaneKey]bool{}, map[LaneKey]bool{}
 	for k, r := range s.byKey {
 		l := s.lanes.at(r)
-		if l.key != k {
-			return fmt.Errorf("lane %d: key %v, want %v", r, l.key, k)
+		if l.id() != k || l.twin != s.byKey[k.twin()] {
+			return fmt.Errorf("lane %d: %v with the twin %d, want %v", r, l.id(), l.twin, k)
+		}
+		if keys[k.LaneKey] = true; l.idle < l.urls {
+			active[k.LaneKey] = true
 		}
 		if err := laneInvariants(s, r, l); err != nil {
 			return fmt.Errorf("lane %d: %w", r, err)
@@ -68,6 +72,9 @@ func invariants(s *Scheduler) error {
 		broken += int(l.broken + b2i(l.unreachable))
 	}
 	st := s.Stats()
+	if n := s.laneOrder.Len(); n != len(keys) || st.Lanes != len(active) {
+		return fmt.Errorf("%d keys of %d are ordered, and %d of %d count as active", n, len(keys), st.Lanes, len(active))
+	}
 	if s.broken != broken {
 		return fmt.Errorf("%d URLs and lanes are broken, counted %d", broken, s.broken)
 	}
@@ -205,7 +212,7 @@ func laneInvariants(s *Scheduler, r laneRef, l *lane) error {
 		return fmt.Errorf("open, with %d in flight, paused %t", flights, s.isPaused(l))
 	case !l.open && !s.isPaused(l) && due > 0 && flights < s.laneLimit(l) && held <= s.now && !inWheel(s.laneWheel, uint32(r)):
 		return errors.New("could start something, and has no turn")
-	case !l.open && !s.isPaused(l) && due > 0 && flights == 0 && !inWheel(s.laneWheel, uint32(r)):
+	case !l.open && !s.isPaused(l) && due > 0 && flights+s.lanes.at(l.twin).flights == 0 && !inWheel(s.laneWheel, uint32(r)):
 		return errors.New("held, and nothing wakes it")
 	}
 	return nil
@@ -383,9 +390,6 @@ func turnInvariants(s *Scheduler, ready int) error {
 	}
 	if len(young) != s.YoungAccounts() {
 		return fmt.Errorf("%d accounts with young items, counted %d", len(young), s.YoungAccounts())
-	}
-	if n := s.laneOrder.Len(); n != len(s.byKey) {
-		return fmt.Errorf("%d lanes of %d are ordered", n, len(s.byKey))
 	}
 	if lanes != len(s.byKey) {
 		return fmt.Errorf("accounts count %d lanes of %d", lanes, len(s.byKey))

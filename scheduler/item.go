@@ -48,8 +48,8 @@ const (
 // isLong reports whether an attempt has kept a slot beyond LongAfter.
 func (n *item) isLong() bool { return n.flags&(mayBeLong|inLongSlot) == inLongSlot }
 
-func (n *item) item(url uint64) Item {
-	return Item{ID: n.id, Due: n.due, Attempt: n.attempt, Class: n.class, URL: url}
+func (n *item) item(url uint64, unpaced bool) Item {
+	return Item{ID: n.id, Due: n.due, Attempt: n.attempt, Class: n.class, Unpaced: unpaced, URL: url}
 }
 
 // start marks an item, which must not be in a heap, as in flight. The low 32 bits of now suffice,

@@ -38,7 +38,9 @@ type lane struct {
 	longFull    bool     // but not in the long band
 	blocked     bool     // waiting for the next probe; no pages are read
 	unreachable bool     // recent connections failed, so all URLs are in the slow band
+	isActive    bool     // a URL is not idle; see countActive
 	group       groupRef // 0 until a claim names one
+	twin        laneRef  // see laneID; 0: none
 	shares      [bands]share
 
 	limits   limits

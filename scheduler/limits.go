@@ -58,11 +58,7 @@ func (s *Scheduler) SetLimits(k LaneKey, set LaneLimits, now Time) {
 	set = set.normalized()
 	keepLimits(s.limits, k, set)
 	s.dropUnusedUsage(k)
-	r, ok := s.byKey[k]
-	if !ok {
-		return
-	}
-	s.applyLimits(r, s.lanes.at(r), set)
+	s.eachLane(k, func(r laneRef, l *lane) { s.applyLimits(r, l, set) })
 }
 
 func (s *Scheduler) applyLimits(r laneRef, l *lane, set LaneLimits) {
@@ -150,8 +146,11 @@ const lateShare = 4
 // their URL's tail. Long attempts do not count at all.
 func (g *registry) laneLimit(l *lane) int32 {
 	limit := g.maxInFlight(l)
+	if l.twin != 0 && l.limits.set.Parallelism != 0 {
+		limit -= g.lanes.at(l.twin).flights
+	}
 	if l.breaker.state != Closed {
-		return l.control.concurrency(limit)
+		return min(l.control.concurrency(limit), limit)
 	}
 	if l.limits.set.Parallelism == 0 {
 		limit += min(l.late-l.long, (lateShare-1)*limit) + l.long
@@ -175,7 +174,7 @@ func (g *registry) urlLimit(u *url, l *lane) int32 {
 		}
 	}
 	if set := u.limits.set.Parallelism; set > 0 {
-		limit = min(limit, int32(min(set, 1<<30)))
+		limit = min(limit, int32(min(set, 1<<30))-g.urls.at(g.twinURL(u, l)).flights)
 	}
 	return min(limit, g.laneShare(u, l))
 }

@@ -18,7 +18,7 @@ const (
 // leaveFar reports whether it left the stored item at p on disk, which it does under memory
 // pressure if the item is due much later. This keeps retries to a hundred thousand dead
 // destinations out of memory. The lane's shared queue reads the item back.
-func (s *Scheduler) leaveFar(k LaneKey, p Position) bool {
+func (s *Scheduler) leaveFar(k laneID, p Position) bool {
 	if s.heads.stored < s.opts.MemoryItems/farPart || p.Due < s.now+farMs {
 		return false
 	}

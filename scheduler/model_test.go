@@ -29,9 +29,9 @@ type model struct {
 	disk    map[LaneKey]map[ID]Item
 	live    map[ID]*delivery
 	ids     []ID // keys of live, in a repeatable order
-	resume  map[LaneKey]Time
+	resume  map[laneID]Time
 	reads   []*pageRead
-	flights map[LaneKey]int
+	flights map[laneID]int
 
 	suspended map[uint64]bool
 	quotas    map[LaneKey]*modelQuota
@@ -39,6 +39,7 @@ type model struct {
 	weighted []int // actions, repeated by weight
 	hot      int   // the lane that gets most sends; 4 and above: none
 	urls     int   // URLs per lane, besides the shared queue
+	unpaced  int   // quarters of the deliveries
 
 	started, stale int // attempts; page entries that were finished or busy on arrival
 	tailItems      int // entries of reversed pages
@@ -71,6 +72,8 @@ type delivery struct {
 	begun    Time
 }
 
+func (d *delivery) lane() laneID { return laneID{d.k, d.item.Unpaced} }
+
 type pageRead struct {
 	PageRequest
 	Page
@@ -81,7 +84,7 @@ func newModel(o Options, pick func(int) int) *model {
 	return &model{
 		s: New(o), pick: pick, now: 1_700_000_000_000, next: 1, written: 1,
 		disk: map[LaneKey]map[ID]Item{}, live: map[ID]*delivery{},
-		resume: map[LaneKey]Time{}, flights: map[LaneKey]int{},
+		resume: map[laneID]Time{}, flights: map[laneID]int{},
 		suspended: map[uint64]bool{}, quotas: map[LaneKey]*modelQuota{},
 	}
 }
@@ -152,6 +155,7 @@ func (m *model) put(k LaneKey, it Item) {
 func (m *model) accept() error {
 	for range 1 + m.pick(20) {
 		d := &delivery{k: m.lane(), item: Item{ID: m.newID(), Due: m.soon(), Attempt: 1, URL: m.url()}, logIndex: m.next, state: itemStored}
+		d.item.Unpaced = m.pick(4) < m.unpaced
 		m.remember(d)
 		m.log = append(m.log, logged{m.next, d.item.ID})
 		m.s.Add(d.k, d.item, m.next, m.now)
@@ -190,7 +194,7 @@ func (m *model) startOne() error {
 		return nil
 	}
 	m.started++
-	l := m.live[d.Item.ID]
+	l, k := m.live[d.Item.ID], laneID{d.Lane, d.Item.Unpaced}
 	if l != nil && d.Item.URL == 0 {
 		d.Item.URL = l.item.URL // its URL has no state of its own
 	}
@@ -205,15 +209,15 @@ func (m *model) startOne() error {
 		return fmt.Errorf("started %v early, now %d", d, m.now)
 	case m.suspended[d.Lane.Account]:
 		return fmt.Errorf("started %v of an account that is suspended", d)
-	case m.resume[d.Lane] > m.now:
-		return fmt.Errorf("started %v in a lane held until %d, now %d", d, m.resume[d.Lane], m.now)
+	case m.resume[k] > m.now:
+		return fmt.Errorf("started %v in a lane held until %d, now %d", d, m.resume[k], m.now)
 	case m.quotas[d.Lane].isUsedUp(m.now):
 		return fmt.Errorf("started %v beyond its quota %+v, now %d", d, m.quotas[d.Lane], m.now)
-	case m.flights[d.Lane]-int(m.s.lanes.at(m.s.byKey[d.Lane]).late) >= m.s.opts.LaneConcurrency, m.flights[d.Lane]-int(m.s.lanes.at(m.s.byKey[d.Lane]).long) >= lateShare*m.s.opts.LaneConcurrency:
+	case m.flights[k]-int(m.s.lanes.at(m.s.byKey[k]).late) >= m.s.opts.LaneConcurrency, m.flights[k]-int(m.s.lanes.at(m.s.byKey[k]).long) >= lateShare*m.s.opts.LaneConcurrency:
 		return fmt.Errorf("started %v over the limit of its lane", d)
 	}
 	l.state, l.begun = itemInFlight, m.now
-	m.flights[d.Lane]++
+	m.flights[k]++
 	if q := m.quotas[d.Lane]; q != nil {
 		if q.used == 0 || m.now >= q.since+Time(q.Seconds)*1000 {
 			q.since, q.used = m.now, 0
@@ -285,7 +289,7 @@ func (m *model) end() error {
 	for range 1 + m.pick(8) {
 		if d := m.some(itemInFlight); d != nil {
 			d.state = itemUnrecorded
-			m.flights[d.k]--
+			m.flights[d.lane()]--
 			m.long += int(b2i(m.s.items.at(m.s.byID[d.item.ID]).isLong()))
 			e := m.ended()
 			if m.s.Done(d.k, d.item.ID, e, m.now); e == (Ended{}) {
@@ -317,7 +321,7 @@ func (m *model) record() error {
 
 func (m *model) recordOne(d *delivery, retry bool) {
 	if d.state == itemInFlight {
-		m.flights[d.k]--
+		m.flights[d.lane()]--
 	}
 	delete(m.disk[d.k], d.item.ID)
 	m.s.Recorded(d.k, d.item.ID)
@@ -334,9 +338,9 @@ func (m *model) recordOne(d *delivery, retry bool) {
 func (m *model) giveBack() error {
 	if d := m.some(itemInFlight); d != nil {
 		d.state, d.returned = itemStored, true
-		m.flights[d.k]--
+		m.flights[d.lane()]--
 		resume := m.now + Time(m.pick(100))
-		m.resume[d.k] = max(m.resume[d.k], resume)
+		m.resume[d.lane()] = max(m.resume[d.lane()], resume)
 		m.s.Return(d.k, d.item.ID, resume, m.now)
 	}
 	return nil
@@ -357,7 +361,7 @@ func (m *model) claim() error {
 		}
 		if c.Handshake || c.Outage != 0 || !m.s.Admit(d.item.ID, c) {
 			d.state, d.returned = itemStored, true
-			m.flights[d.k]--
+			m.flights[d.lane()]--
 			m.refund(d)
 			m.s.Defer(d.item.ID, c, m.now)
 		}
@@ -383,7 +387,7 @@ func (m *model) read() error {
 	p.read = true
 	var all []Item
 	for _, it := range m.disk[p.Lane] {
-		if it.Position().Compare(p.From) >= 0 {
+		if it.Position().Compare(p.From) >= 0 && it.Unpaced == p.Unpaced {
 			all = append(all, it)
 		}
 	}
@@ -466,7 +470,7 @@ func (m *model) wake() {
 	for _, id := range m.s.Evicted() {
 		d := m.live[id]
 		d.state = itemUnrecorded
-		m.flights[d.k]--
+		m.flights[d.lane()]--
 		m.s.Done(d.k, id, Ended{Took: LongAfter}, m.now)
 	}
 	for k, at := range m.resume {
@@ -522,12 +526,12 @@ func (m *model) check() error {
 			young++
 		}
 		if inMemory {
-			if n := m.s.items.at(i); n.item(d.item.URL) != d.item || n.isBusy() {
+			if n := m.s.items.at(i); n.item(d.item.URL, m.s.urls.at(n.url).isUnpaced()) != d.item || n.isBusy() {
 				return fmt.Errorf("%x waits as %+v, the scheduler has %+v", id, d.item, n)
 			}
 			continue
 		}
-		u, l := m.urlOf(d), m.s.lanes.at(m.s.byKey[d.k])
+		u, l := m.urlOf(d), m.s.lanes.at(m.s.byKey[d.lane()])
 		rest := m.s.urls.at(l.rest)
 		isAhead := func(u *url) bool { return u.onDisk && d.item.Position().Compare(u.diskNext) >= 0 }
 		switch {
@@ -550,9 +554,9 @@ func (m *model) urlOf(d *delivery) *url {
 	if i, ok := m.s.byID[d.item.ID]; ok {
 		return m.s.urls.at(m.s.items.at(i).url)
 	}
-	r, ok := m.s.byURL[urlKey{d.k, d.item.URL}]
+	r, ok := m.s.byURL[d.lane().url(d.item.URL)]
 	if !ok {
-		r = m.s.byURL[urlKey{d.k, 0}]
+		r = m.s.byURL[d.lane().url(0)]
 	}
 	return m.s.urls.at(r)
 }
@@ -615,7 +619,7 @@ func (m *model) settle() error {
 		return nil
 	}
 	for id, d := range m.live {
-		l, u := m.s.lanes.at(m.s.byKey[d.k]), m.urlOf(d)
+		l, u := m.s.lanes.at(m.s.byKey[d.lane()]), m.urlOf(d)
 		late := d.item.Due <= m.now-tickMs && l.resumeAt <= m.now-tickMs && u.pageAt <= m.now-tickMs &&
 			max(u.control.heldUntil(m.now), l.control.heldUntil(m.now)) <= m.now-tickMs
 		rest := m.s.urls.at(l.rest)
@@ -625,11 +629,11 @@ func (m *model) settle() error {
 		if m.s.items.at(m.s.byID[id]).state == itemDeferred || m.awaitsOffer(u) || m.awaitsOffer(rest) {
 			continue // drain shows that it resumes
 		}
-		if m.quotas[d.k] != nil && inWheel(m.s.laneWheel, uint32(m.s.byKey[d.k])) ||
+		if m.quotas[d.k] != nil && inWheel(m.s.laneWheel, uint32(m.s.byKey[d.lane()])) ||
 			max(u.band, rest.band) == bandLong && (u.stopped || rest.stopped || l.longFull || m.s.fair.spareLongSlots(m.s.accounts.at(l.account).longSlots) == 0) {
 			continue // the same
 		}
-		if d.state == itemStored && late && !m.suspended[d.k.Account] && m.flights[d.k] < m.s.opts.LaneConcurrency && (u.flights == 0 || m.urls == 0) {
+		if d.state == itemStored && late && !m.suspended[d.k.Account] && m.flights[d.lane()] < m.s.opts.LaneConcurrency && (u.flights == 0 || m.urls == 0) {
 			return fmt.Errorf("%x was due at %d, its lane has space, now %d: %+v; rest on disk %t from %d, page %d at %d, paged %d, missing %t from %d, rewound %d, held %d", id, d.item.Due, m.now, *u, rest.onDisk, rest.diskNext.Due, rest.page, rest.pageAt, rest.pagedAt, l.missing, l.missingFrom.Due, l.rewoundAt, rest.stored.count)
 		}
 	}
@@ -719,6 +723,7 @@ func TestEveryDeliveryIsStartedOnceAndNoneIsLost(t *testing.T) {
 		steps := rapid.IntRange(1, 150).Draw(t, "steps")
 		m := newModel(tight, pick)
 		m.urls = rapid.IntRange(0, 5).Draw(t, "URLs")
+		m.unpaced = rapid.IntRange(0, 4).Draw(t, "unpaced")
 		if err := m.run(steps, 1); err != nil {
 			t.Fatal(err)
 		}
@@ -743,7 +748,7 @@ func TestEveryDeliveryIsStartedOnceAtLength(t *testing.T) {
 		o.PageItems = 1 + rnd.IntN(20)
 		o.URLs = 2 + rnd.IntN(6)
 		m := newModel(o, rnd.IntN)
-		m.urls = rnd.IntN(8)
+		m.urls, m.unpaced = rnd.IntN(8), rnd.IntN(3)
 		if err := m.run(history, 20); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}

@@ -133,6 +133,7 @@ type pacer struct {
 	afterPause    bool // this phase began at the end of a Retry-After
 	erred         bool // the latest refusal was Erred
 	largeCut      bool // the latest cut was a large one
+	off           bool // the level stays unlimited; see Item.Unpaced
 }
 
 // result is how an attempt ended, for the pacer.
@@ -514,6 +515,9 @@ func (p *pacer) breakerOpened(now Time) { p.limitPace(max(p.offered.perSecond(no
 
 // resumed begins a slow start, as if no limit were known.
 func (p *pacer) resumed(now Time) {
+	if p.off {
+		return
+	}
 	p.limitPace(startPace)
 	p.pace = max(p.pace, startPace/10)
 	p.succeededAt, p.assumeLimit = now, false

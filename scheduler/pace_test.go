@@ -182,7 +182,7 @@ func TestRaisesContinueWhenPaceAndWindowBothLimit(t *testing.T) {
 		w.send(l, Fresh, 0)
 	}
 	w.run(1)
-	p := &w.s.urls.at(w.s.byURL[urlKey{home, 0}]).pacer
+	p := &w.s.urls.at(w.s.byURL[urlKey{home, 0, false}]).pacer
 	p.level = level{pace: 38, window: 1}
 	p.begin(holding, w.clock())
 	w.run(maxRecovery)
@@ -205,7 +205,7 @@ func TestPaceRisesFromWindowAboveReceiversWorkers(t *testing.T) {
 			w.send(l, Fresh, 0)
 		}
 		w.run(1)
-		p := &w.s.urls.at(w.s.byURL[urlKey{home, 0}]).pacer
+		p := &w.s.urls.at(w.s.byURL[urlKey{home, 0, false}]).pacer
 		p.level, p.step, p.refusedRaises = level{pace: 90, window: 10}, 0, 3
 		p.begin(checking, w.clock())
 		w.run(60)

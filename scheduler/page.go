@@ -124,7 +124,7 @@ func (s *Scheduler) NextPage() (PageRequest, bool) {
 	s.pagesWanted--
 	u.page, u.pageNext = pageOut, 0
 	l := s.lanes.at(u.lane)
-	req := PageRequest{Lane: l.key, URL: u.hash}
+	req := PageRequest{Lane: l.key, URL: u.hash, Unpaced: l.isUnpaced()}
 	if t := s.tails.at(u.tail); t.pageBefore != (Position{}) {
 		req.From, req.Before, req.Limit = t.pageFrom, t.pageBefore, s.heads.tailItems(u)
 		t.pageBefore = Position{}
@@ -156,7 +156,7 @@ func (s *Scheduler) AddPage(req PageRequest, p Page, now Time) {
 		s.addTailPage(r, u, out, p)
 		return
 	}
-	next := p.Next
+	k, next := laneID{req.Lane, req.Unpaced}, p.Next
 	if next.Compare(out.from) < 0 {
 		next = out.from
 	}
@@ -171,12 +171,12 @@ func (s *Scheduler) AddPage(req PageRequest, p Page, now Time) {
 		if u.hash != 0 || it.URL == 0 {
 			s.heads.enqueue(u, s.heads.newItem(r, it, 0))
 		} else {
-			s.routeItem(req.Lane, it, out.from)
+			s.routeItem(k, it, out.from)
 		}
 	}
 	u.page, u.onDisk, u.diskNext, u.pageAt, u.pagedAt = pageNone, p.More, next, 0, now
 	if u.hash != 0 && p.More && len(p.Items) < req.Limit {
-		s.joinRest(u, req.Lane)
+		s.joinRest(u, k)
 	}
 	s.heads.sweep(u)
 	s.heads.trimNext()
@@ -192,7 +192,7 @@ func (s *Scheduler) isMissing(it Item, out *page) bool {
 
 // routeItem gives an item to its URL. The item is from a shared page that starts at from. A URL
 // with enough items in memory skips it and reads it later.
-func (s *Scheduler) routeItem(k LaneKey, it Item, from Position) {
+func (s *Scheduler) routeItem(k laneID, it Item, from Position) {
 	r, u := s.urlFor(k, it.URL)
 	p, l := it.Position(), s.lanes.at(u.lane)
 	enough := int(u.stored.count) >= s.heads.headItems(u)/2
@@ -223,7 +223,7 @@ func (s *Scheduler) routeItem(k LaneKey, it Item, from Position) {
 
 // joinRest returns a URL to the lane's shared cursor. Its own pages would scan the deliveries of
 // all other URLs, whereas one shared scan serves them all.
-func (s *Scheduler) joinRest(u *url, k LaneKey) {
+func (s *Scheduler) joinRest(u *url, k laneID) {
 	r, rest := s.urlFor(k, 0)
 	if rest.page == pageOut {
 		return // AddPage is about to overwrite the cursor
@@ -252,7 +252,7 @@ func (s *Scheduler) FailPage(req PageRequest, now Time) {
 // takePage removes and returns the outstanding page for req, or nil, with its URL. The caller must
 // reset the URL's page state.
 func (s *Scheduler) takePage(req PageRequest) (urlRef, *url, *page) {
-	r, ok := s.byURL[urlKey{req.Lane, req.URL}]
+	r, ok := s.byURL[urlKey{req.Lane, req.URL, req.Unpaced}]
 	if !ok {
 		return 0, nil, nil
 	}
@@ -278,13 +278,22 @@ func (s *Scheduler) noteRecorded(k LaneKey, id ID) {
 // first entry, and nothing is read until it is due. Call Restore before the first NextPage: it
 // panics if it would move the cursor of an outstanding page.
 func (s *Scheduler) Restore(k LaneKey, first Position, now Time) {
+	s.restore(laneID{k, false}, first, now)
+}
+
+// RestoreUnpaced is Restore for the unpaced items that the queue may have.
+func (s *Scheduler) RestoreUnpaced(k LaneKey, first Position, now Time) {
+	s.restore(laneID{k, true}, first, now)
+}
+
+func (s *Scheduler) restore(k laneID, first Position, now Time) {
 	s.now = now
 	r, u := s.urlFor(k, 0)
 	if u.onDisk && first.Compare(u.diskNext) >= 0 {
 		return
 	}
 	if u.page == pageOut {
-		panic(fmt.Sprintf("scheduler: restore of destination %x at %+v while its page from %+v is out", k, first, u.diskNext))
+		panic(fmt.Sprintf("scheduler: restore of destination %x at %+v while its page from %+v is out", k.LaneKey, first, u.diskNext))
 	}
 	u.onDisk, u.diskNext = true, first
 	s.heads.sweep(u)

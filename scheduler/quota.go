@@ -26,9 +26,7 @@ func (s *Scheduler) SetQuotaUsage(k LaneKey, used QuotaUsage, now Time) {
 		return
 	}
 	s.usages[k] = used
-	if r, ok := s.byKey[k]; ok {
-		s.refreshLane(r, s.lanes.at(r))
-	}
+	s.eachLane(k, s.refreshLane)
 	if s.urlLimits[k].Quota != (Quota{}) {
 		s.eachURL(k.Account, func(r urlRef, u *url) {
 			if u.hash == k.Destination {

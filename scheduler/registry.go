@@ -17,8 +17,8 @@ type registry struct {
 
 	byID      map[ID]itemRef // items in memory, waiting and busy
 	byURL     map[urlKey]urlRef
-	byKey     map[LaneKey]laneRef
-	laneOrder laneOrder // the lanes of byKey, for lists
+	byKey     map[laneID]laneRef
+	laneOrder laneOrder // one lane for each key, for lists
 	byAccount map[uint64]accountRef
 	byGroup   map[uint64]groupRef
 
@@ -35,6 +35,7 @@ type registry struct {
 
 	firstIdle, lastIdle urlRef // list of idle URLs, oldest first
 	idleURLs            int
+	activeKeys          int // keys with a lane that is not idle
 	idleLanes           int // lanes whose URLs are all idle
 	dueLanes            int // lanes with a due item
 	broken              int // URLs whose breaker is not closed, and unreachable lanes
@@ -49,7 +50,7 @@ func (g *registry) sooner(a, b Time) Time {
 }
 
 // laneFor returns the lane for k, creating it if needed. The caller must add a URL to a new lane.
-func (g *registry) laneFor(k LaneKey) (laneRef, *lane) {
+func (g *registry) laneFor(k laneID) (laneRef, *lane) {
 	if r, ok := g.byKey[k]; ok {
 		return r, g.lanes.at(r)
 	}
@@ -63,10 +64,15 @@ func (g *registry) laneFor(k LaneKey) (laneRef, *lane) {
 	g.accounts.at(a).lanes++
 	r := g.lanes.take()
 	l := g.lanes.at(r)
-	l.key, l.account, l.limits.set = k, a, g.limits[k]
-	l.control = newControl(&g.opts)
+	l.key, l.account, l.limits.set = k.LaneKey, a, g.limits[k.LaneKey]
+	l.control = newControl(&g.opts, k.unpaced)
 	g.byKey[k] = r
-	g.laneOrder.ReplaceOrInsert(r, struct{}{})
+	if l.twin = g.byKey[k.twin()]; l.twin != 0 {
+		twin := g.lanes.at(l.twin)
+		twin.twin, l.limits.gate = r, twin.limits.gate
+	} else {
+		g.laneOrder.ReplaceOrInsert(r, struct{}{})
+	}
 	return r, l
 }
 
@@ -74,8 +80,11 @@ func (g *registry) laneFor(k LaneKey) (laneRef, *lane) {
 func (g *registry) removeLane(r laneRef, l *lane) {
 	g.laneWheel.cancel(uint32(r))
 	g.broken -= int(b2i(l.unreachable))
-	delete(g.byKey, l.key)
-	g.laneOrder.Delete(r)
+	delete(g.byKey, l.id())
+	if g.laneOrder.Delete(r); l.twin != 0 {
+		g.lanes.at(l.twin).twin = 0
+		g.laneOrder.ReplaceOrInsert(l.twin, struct{}{})
+	}
 	g.leaveGroup(l)
 	ar := l.account
 	if a := g.accounts.at(ar); a.lanes > 1 {
@@ -89,8 +98,8 @@ func (g *registry) removeLane(r laneRef, l *lane) {
 
 // urlFor returns the state of a URL, creating it if needed. If the lane is full, it returns the
 // shared queue.
-func (g *registry) urlFor(k LaneKey, hash uint64) (urlRef, *url) {
-	key := urlKey{k, hash}
+func (g *registry) urlFor(k laneID, hash uint64) (urlRef, *url) {
+	key := k.url(hash)
 	if r, ok := g.byURL[key]; ok {
 		return r, g.urls.at(r)
 	}
@@ -101,7 +110,7 @@ func (g *registry) urlFor(k LaneKey, hash uint64) (urlRef, *url) {
 	r := g.urls.take()
 	u := g.urls.at(r)
 	u.hash, u.lane, u.limits.set = hash, lr, g.urlLimits[LaneKey{k.Account, hash}]
-	u.control = newControl(&g.opts)
+	u.control, u.limits.gate = newControl(&g.opts, k.unpaced), g.urls.at(g.twinURL(u, l)).limits.gate
 	u.band = bandUnknown
 	if u.next = l.firstURL; u.next != 0 {
 		g.urls.at(u.next).prev = r
@@ -111,6 +120,7 @@ func (g *registry) urlFor(k LaneKey, hash uint64) (urlRef, *url) {
 		g.idleLanes--
 	}
 	l.urls++
+	g.countActive(l)
 	if hash == 0 {
 		l.rest = r
 	}
@@ -143,7 +153,7 @@ func (g *registry) removeURL(r urlRef, u *url) {
 	g.wheel.cancel(uint32(r))
 	lr := u.lane
 	l := g.lanes.at(lr)
-	delete(g.byURL, urlKey{l.key, u.hash})
+	delete(g.byURL, l.id().url(u.hash))
 	if u.prev == 0 {
 		l.firstURL = u.next
 	} else {
@@ -160,7 +170,8 @@ func (g *registry) removeURL(r urlRef, u *url) {
 	}
 	g.broken += l.count(u, marks{})
 	g.urls.put(r)
-	if l.urls--; l.urls == 0 {
+	l.urls--
+	if g.countActive(l); l.urls == 0 {
 		g.removeLane(lr, l)
 	} else if l.idle == l.urls {
 		g.idleLanes++
@@ -212,6 +223,7 @@ func (g *registry) idle(r urlRef, u *url) {
 	if l.idle++; l.idle == l.urls {
 		g.idleLanes++
 	}
+	g.countActive(l)
 	if g.idleURLs++; g.idleURLs > g.opts.IdleLanes {
 		g.removeURL(g.firstIdle, g.urls.at(g.firstIdle))
 	}
@@ -238,6 +250,7 @@ func (g *registry) unidle(r urlRef, u *url) {
 		g.idleLanes--
 	}
 	l.idle--
+	g.countActive(l)
 	g.idleURLs--
 }
 

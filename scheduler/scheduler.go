@@ -40,7 +40,7 @@ func New(o Options) *Scheduler {
 		byGroup:   make(map[uint64]groupRef),
 		byID:      make(map[ID]itemRef),
 		byURL:     make(map[urlKey]urlRef),
-		byKey:     make(map[LaneKey]laneRef),
+		byKey:     make(map[laneID]laneRef),
 		byAccount: make(map[uint64]accountRef),
 		suspended: make(map[uint64]struct{}),
 		limits:    make(map[LaneKey]LaneLimits),
@@ -77,11 +77,11 @@ func (s *Scheduler) Add(k LaneKey, it Item, logIndex uint64, now Time) {
 	if i, ok := s.byID[it.ID]; ok && !s.replaced(i, it) {
 		return
 	}
-	onDisk := s.heads.onDisk(logIndex)
-	if onDisk && s.leaveFar(k, it.Position()) {
+	id, onDisk := laneID{k, it.Unpaced}, s.heads.onDisk(logIndex)
+	if onDisk && s.leaveFar(id, it.Position()) {
 		return
 	}
-	r, u := s.urlFor(k, it.URL)
+	r, u := s.urlFor(id, it.URL)
 	if !onDisk || !s.heads.staysOnDisk(u, it.Class, it.Position()) {
 		s.heads.enqueue(u, s.heads.newItem(r, it, logIndex))
 		s.heads.trim(u)
@@ -184,13 +184,14 @@ func (s *Scheduler) take(r urlRef, u *url, l *lane, c Class) Dispatch {
 	if l.limits.attemptStarted(s.now); l.limits.set.Rate > 0 {
 		n.flags |= inRate
 	}
+	s.shareRates(u, l)
 	if !u.breaker.admits(n.class) {
 		s.spaceProbes(&u.control)
 	}
 	s.spaceProbes(&l.control)
 	inLaneQuota, inURLQuota := s.useQuota(l.key, l.limits.set.Quota), s.useQuota(LaneKey{l.key.Account, u.hash}, u.limits.set.Quota)
 	return Dispatch{
-		Lane: l.key, Item: n.item(u.hash), NewURL: u.endedAt == 0, InShare: n.flags&(inShare|inRate) == inShare,
+		Lane: l.key, Item: n.item(u.hash, u.isUnpaced()), NewURL: u.endedAt == 0, InShare: n.flags&(inShare|inRate) == inShare,
 		ExpectsLong: u.expectsLong, HasQuota: inLaneQuota || inURLQuota,
 	}
 }
@@ -261,6 +262,7 @@ func (s *Scheduler) conclude(i itemRef, e Ended) {
 		if wasInRate {
 			l.limits.refund(begun)
 		}
+		s.shareRates(u, l)
 	} else {
 		l.ended++
 	}
@@ -303,7 +305,7 @@ func (s *Scheduler) applyVerdict(u *url, l *lane, id ID, begun Time, e Ended) {
 	}
 	ofURL, ofLane := e, Ended{Took: e.Took}
 	switch {
-	case e.Unreachable:
+	case e.Unreachable && !l.isUnpaced(): // an unpaced URL counts it, since its lane has no breaker
 		ofURL, ofLane = Ended{Took: e.Took}, e
 	case e.Verdict == Throttled && l.sharesLimit():
 		ofLane = e
@@ -475,7 +477,7 @@ func (s *Scheduler) markLate() {
 		if n.flags&mayBeLong != 0 {
 			s.watch(i)
 		}
-		if begun, _ := n.begun(s.now); u.expectsLong && u.breaker.state == Closed {
+		if begun, _ := n.begun(s.now); u.expectsLong && u.breaker.state == Closed && !u.isUnpaced() {
 			u.control.jobRuns(begun, s.now, s.maxInFlight(l))
 			u.jobs.jobRuns(u.flights)
 		}
@@ -499,7 +501,7 @@ func (s *Scheduler) reachesAge(attempts *itemList, age Time) (Time, bool) {
 func (s *Scheduler) Stats() Stats {
 	return Stats{
 		Accounts:    len(s.byAccount),
-		Lanes:       len(s.byKey) - s.idleLanes,
+		Lanes:       s.activeKeys,
 		IdleLanes:   s.idleLanes,
 		ReadyLanes:  s.fair.startableURLs(),
 		DueLanes:    s.dueLanes,

@@ -224,7 +224,7 @@ func overtaken(t *testing.T, logIndex uint64) *scenario {
 	for n := range 17 {
 		st.add(1+n, clock-1000, 0)
 	}
-	if u := st.s.urls.at(st.s.byURL[urlKey{home, 0}]); !u.onDisk || u.diskNext.ID != num(9) {
+	if u := st.s.urls.at(st.s.byURL[urlKey{home, 0, false}]); !u.onDisk || u.diskNext.ID != num(9) {
 		t.Fatalf("the head ends at %+v", u.diskNext)
 	}
 	return st

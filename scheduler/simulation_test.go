@@ -401,13 +401,13 @@ func (w *sim) record(d *simDelivery, e Ended) {
 
 // mayStart checks the invariants of a start. It runs too often to afford a call of Helper.
 func (w *sim) mayStart(l *simLane, d *simDelivery) {
-	sl := w.s.urls.at(w.s.byURL[urlKey{l.key, 0}])
+	sl := w.s.urls.at(w.s.byURL[urlKey{l.key, 0, false}])
 	t, long := &w.s.fair.turns[sl.band], int(w.s.fair.turns[bandLong].flights)
 	parallel := w.opts.LaneConcurrency
 	if l.limits.Parallelism > 0 {
 		parallel = l.limits.Parallelism
 	} else {
-		lane := w.s.lanes.at(w.s.byKey[l.key])
+		lane := w.s.lanes.at(w.s.byKey[laneID{l.key, false}])
 		parallel += min(int(lane.late-lane.long), (lateShare-1)*parallel) + int(lane.long) // attempts that hang do not count
 	}
 	switch {

@@ -79,7 +79,7 @@ func (u *url) stallsAt() Time {
 // refreshTail creates, fills or drops the tail of a URL that has something due. It returns when to
 // call it again, or 0.
 func (s *Scheduler) refreshTail(r urlRef, u *url, l *lane) Time {
-	if l.unreachable { // no delivery can be the cause
+	if l.unreachable || l.isUnpaced() { // no delivery can be the cause, or none delays another
 		s.heads.dropTail(u)
 		return 0
 	}
@@ -222,7 +222,7 @@ func (s *Scheduler) addTailPage(r urlRef, u *url, out *page, p Page) {
 			continue
 		}
 		// The shared queue's page also has the deliveries of URLs with their own state.
-		if u.hash == 0 && it.URL != 0 && (l.urls < int32(s.opts.URLs) || s.byURL[urlKey{l.key, it.URL}] != 0) {
+		if u.hash == 0 && it.URL != 0 && (l.urls < int32(s.opts.URLs) || s.byURL[l.id().url(it.URL)] != 0) {
 			continue
 		}
 		s.heads.enqueue(u, s.heads.newItem(r, it, 0))

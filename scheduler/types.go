@@ -30,6 +30,10 @@ type Item struct {
 	Attempt uint32 // number of the attempt to make, from 1
 	Class   Class
 
+	// Unpaced means that the result concerns only this delivery. The attempt neither feeds nor obeys
+	// breakers, paces and Retry-After. All attempts of a delivery must agree on it.
+	Unpaced bool
+
 	// URL is a hash of the target URL, used to isolate failing URLs, or 0 if unknown. Next returns
 	// 0 for URLs beyond Options.URLs.
 	URL uint64
@@ -115,6 +119,9 @@ type PageRequest struct {
 	From  Position
 	Limit int
 
+	// Unpaced selects the items: a page has only those whose Item.Unpaced equals it.
+	Unpaced bool
+
 	// Before, unless it is zero, reverses the request: it asks for the last Limit first attempts
 	// from From up to, but not including, Before.
 	Before Position
@@ -136,7 +143,7 @@ type Page struct {
 // Stats is a snapshot of the scheduler's counts.
 type Stats struct {
 	Accounts    int // accounts with a lane
-	Lanes       int // lanes with anything in memory, on disk or busy
+	Lanes       int // keys of lanes with anything in memory, on disk or busy
 	IdleLanes   int // empty lanes whose state is still kept
 	ReadyLanes  int // URLs from which Next may take an item
 	DueLanes    int // lanes with something due and not started, ready or not

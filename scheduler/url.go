@@ -7,7 +7,8 @@ type urlRef uint32
 // state.
 type urlKey struct {
 	LaneKey
-	hash uint64
+	hash    uint64
+	unpaced bool
 }
 
 // pageState is the state of a URL's page request.
@@ -77,10 +78,14 @@ type url struct {
 // due later is only in the wheel. A paused or suspended URL is in neither. An empty URL is idle and
 // is eventually removed.
 func (s *Scheduler) refresh(r urlRef, u *url) {
-	lr := u.lane
+	lr, l := u.lane, s.lanes.at(u.lane)
+	twinURL, twin := s.twinURL(u, l), l.twin
 	s.refreshURL(r, u)
-	if l := s.lanes.at(lr); l.account != 0 { // otherwise the lane was removed with the URL
+	if l.account != 0 { // otherwise the lane was removed with the URL
 		s.refreshLane(lr, l)
+	}
+	if twin != 0 {
+		s.refreshTwins(twinURL, twin)
 	}
 }
 

@@ -91,7 +91,7 @@ func TestLaneWithManyURLsForgetsIdleOnes(t *testing.T) {
 	for url := range uint64(5000) {
 		w.sendToURL(l, url+1)
 		w.run(0.002)
-		if n := w.s.lanes.at(w.s.byKey[home]).urls; n > 51 {
+		if n := w.s.lanes.at(w.s.byKey[laneID{home, false}]).urls; n > 51 {
 			t.Fatalf("%d URLs have their own state", n)
 		}
 	}

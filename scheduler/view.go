@@ -1,6 +1,9 @@
 package scheduler
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // A LaneView is a snapshot of a lane, aggregated over its URLs.
 type LaneView struct {
@@ -80,27 +83,32 @@ const (
 	LaneLevel // its host, or its flow
 )
 
-// WaitingForURL returns why a waiting item with the given URL hash and due time has not started,
-// and whether the cause is the URL or the lane.
+// WaitingForURL is WaitingForItem for a paced item with the given URL hash and due time.
 func (s *Scheduler) WaitingForURL(k LaneKey, hash uint64, due, now Time) (Reason, Level) {
+	return s.WaitingForItem(k, Item{URL: hash, Due: due}, now)
+}
+
+// WaitingForItem returns why a waiting item has not started, and whether the cause is the URL or
+// the lane. It reads the item's URL, Due and Unpaced.
+func (s *Scheduler) WaitingForItem(k LaneKey, it Item, now Time) (Reason, Level) {
 	if _, suspended := s.suspended[k.Account]; suspended {
 		return Suspended, NoLevel
 	}
 	if s.limits[k].Paused {
 		return Paused, LaneLevel
 	}
-	if s.urlLimits[LaneKey{k.Account, hash}].Paused {
+	if s.urlLimits[LaneKey{k.Account, it.URL}].Paused {
 		return Paused, URLLevel
 	}
-	if due > now {
+	if it.Due > now {
 		return Due, NoLevel
 	}
-	lr, ok := s.byKey[k]
+	lr, ok := s.byKey[laneID{k, it.Unpaced}]
 	if !ok {
 		return Turn, NoLevel
 	}
 	l := s.lanes.at(lr)
-	r, ok := s.byURL[urlKey{k, hash}]
+	r, ok := s.byURL[l.id().url(it.URL)]
 	if !ok {
 		r = l.rest
 	}
@@ -146,17 +154,37 @@ func reasonOf(c *control, set *limits, flights, limit int32, now Time) Reason {
 
 // Lane returns a snapshot of a lane, or false if the lane is unknown.
 func (s *Scheduler) Lane(k LaneKey, now Time) (LaneView, bool) {
-	r, ok := s.byKey[k]
-	if !ok {
+	r, _ := s.lanesOf(k)
+	if r == 0 {
 		return LaneView{}, false
 	}
-	v, _ := s.viewLane(s.lanes.at(r), now)
+	v, _ := s.viewTwins(s.lanes.at(r), now)
 	return v, true
 }
 
 // URLs returns the views of a lane's URLs that have deliveries, or had attempts lately.
 func (s *Scheduler) URLs(k LaneKey, now Time) []URLView {
-	l := s.lanes.at(s.byKey[k])
+	first, second := s.lanesOf(k)
+	views := s.viewURLs(s.lanes.at(first), now)
+	if second == 0 {
+		return views
+	}
+	places := make(map[uint64]int, len(views))
+	for i := range views {
+		places[views[i].URL] = i
+	}
+	for _, v := range s.viewURLs(s.lanes.at(second), now) {
+		if i, ok := places[v.URL]; ok {
+			views[i].addUnpaced(&v.LaneView)
+			views[i].Waiting = cmp.Or(views[i].Waiting, v.Waiting)
+		} else {
+			views = append(views, v)
+		}
+	}
+	return views
+}
+
+func (s *Scheduler) viewURLs(l *lane, now Time) []URLView {
 	views := make([]URLView, 0, l.urls)
 	for r := l.firstURL; r != 0; {
 		u := s.urls.at(r)
@@ -177,13 +205,23 @@ func (s *Scheduler) Lanes(from uint32, n int, now Time, visit func(LaneView)) (n
 			return 0
 		}
 		n--
-		if l := s.lanes.at(laneRef(from)); l.account != 0 {
-			v, urls := s.viewLane(l, now)
+		if l := s.lanes.at(laneRef(from)); l.account != 0 && (l.twin == 0 || !l.isUnpaced()) {
+			v, urls := s.viewTwins(l, now)
 			n -= urls - 1
 			visit(v)
 		}
 	}
 	return from
+}
+
+// viewTwins is viewLane for the first of lanesOf, and includes the second.
+func (s *Scheduler) viewTwins(l *lane, now Time) (v LaneView, urls int) {
+	if v, urls = s.viewLane(l, now); l.twin != 0 {
+		unpaced, more := s.viewLane(s.lanes.at(l.twin), now)
+		v.addUnpaced(&unpaced)
+		urls += more
+	}
+	return v, urls
 }
 
 // viewLane returns the view of a lane, and how many URLs it has looked at.
@@ -305,7 +343,7 @@ func (s *Scheduler) viewURL(r urlRef, u *url, l *lane, now Time) URLView {
 	}
 	v.OldestDue, v.Waits = s.heads.first(u)
 	if s.addDeferred(&v, r); v.Waits {
-		v.Reason, v.HeldBy = s.WaitingForURL(l.key, u.hash, v.OldestDue, now)
+		v.Reason, v.HeldBy = s.WaitingForItem(l.key, Item{URL: u.hash, Due: v.OldestDue, Unpaced: l.isUnpaced()}, now)
 	}
 	return v
 }
