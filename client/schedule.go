@@ -21,7 +21,7 @@ type ScheduleSpec struct {
 	Timezone      string `json:"timezone,omitempty"` // an IANA name; default UTC
 	Description   string `json:"description,omitempty"`
 	Paused        bool   `json:"paused,omitempty"`          // false does not resume a schedule that is replaced
-	SkipIfPending bool   `json:"skip_if_pending,omitempty"` // skip a run while the last one is queued or retrying
+	SkipIfPending bool   `json:"skip_if_pending,omitempty"` // skip a run while an earlier one is queued or retrying
 
 	// Send cannot have IdempotencyKey, NotBefore or ExpiresAt. Its DelayMS counts from each planned time.
 	Send Send `json:"send"`

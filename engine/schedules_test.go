@@ -278,6 +278,50 @@ func TestRunIsSkippedWhileTheLastIsPending(t *testing.T) {
 	})
 }
 
+func TestRunIsSkippedWhileAnyIsPendingBesideManualOnes(t *testing.T) {
+	t.Parallel()
+	withPlanner(t, "2027-01-01 09:00Z", nil, func(t *testing.T, p *planner) {
+		s := p.send()
+		s.Policy.BaseDelay, s.Policy.MaxDelay = time.Hour, time.Hour
+		p.store("job", s, 0, func(s *ScheduleSettings) { s.Cron, s.SkipIfPending = "* * * * *", true })
+		minute := 0
+		planned := func(fails bool, want string) DeliveryID {
+			t.Helper()
+			p.egress.failing.Store(fails)
+			minute++
+			p.stepTo(fmt.Sprintf("2027-01-01 09:%02dZ", minute))
+			last := p.get("job").Recent[0]
+			must.Equal(t, fmt.Sprint("the run of minute ", minute), last.Outcome, want)
+			return last.Delivery
+		}
+		manual := func(fails bool) DeliveryID {
+			p.egress.failing.Store(fails)
+			id, err := p.e.Schedules().RunNow(t.Context(), p.a, "job")
+			must.NoError(t, err)
+			letPass(100 * time.Millisecond)
+			return id
+		}
+		for _, start := range []func() DeliveryID{
+			func() DeliveryID { return planned(true, record.RunMade) },
+			func() DeliveryID { return manual(true) },
+		} {
+			pending := start()
+			planned(false, record.RunSkipped)
+			for _, runs := range []int{1, 12} { // more than the list of runs holds
+				for range runs {
+					manual(false)
+				}
+				planned(false, record.RunSkipped)
+			}
+			p.reopen()
+			planned(false, record.RunSkipped)
+			succeeds(t)(p.e.Cancel(t.Context(), p.a, pending))
+			planned(false, record.RunMade)
+			must.Equal(t, "listed runs", len(p.get("job").Recent), 10)
+		}
+	})
+}
+
 func TestRunHappensOnceThroughAPowerCutAtAnyWrite(t *testing.T) {
 	t.Parallel()
 	var (

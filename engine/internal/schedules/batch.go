@@ -138,9 +138,9 @@ func (b *batch) advance(st *step) error {
 		st.note(record.Run{PlannedAt: first, Outcome: record.RunMissed, Count: count - 1})
 	}
 	if v.SkipIfPending {
-		if status, err := b.service.statusOf(st.account, v.Last); err != nil {
+		if pending, err := b.service.dropFinished(st.account, v); err != nil {
 			return err
-		} else if status != 0 && !status.Final() {
+		} else if pending {
 			st.note(record.Run{PlannedAt: planned, Outcome: record.RunSkipped, Count: 1})
 			return nil
 		}
@@ -148,6 +148,25 @@ func (b *batch) advance(st *step) error {
 	st.order = &Order{ScheduleID: st.id, Number: v.Made, PlannedAt: planned}
 	st.order.Send, _, err = b.service.readSend(st.key, true)
 	return err
+}
+
+// dropFinished reports whether any run of a schedule is pending: runs on request can end in any
+// order. It forgets the finished ones that note has kept beyond the list.
+func (s *Service) dropFinished(a account.ID, v *record.Schedule) (anyPending bool, err error) {
+	var kept []record.Run
+	madeUp := makeUpRun(v.Recent)
+	for i, r := range v.Recent {
+		status, err := s.statusOf(a, r.Delivery)
+		if err != nil {
+			return false, err
+		}
+		isPending := status != 0 && !status.Final()
+		if anyPending = anyPending || isPending; isPending || i < maxRecent || i == madeUp {
+			kept = append(kept, r)
+		}
+	}
+	v.Recent = kept
+	return anyPending, nil
 }
 
 // maxReasonBytes bounds the text that a missed run stores.
@@ -247,6 +266,11 @@ func (s *Service) RunNow(ctx context.Context, a account.ID, id string) (made del
 		}
 		if st.schedule, err = s.schedules.Get(a, id); err != nil {
 			return err
+		}
+		if st.schedule.SkipIfPending {
+			if _, err := s.dropFinished(a, &st.schedule); err != nil {
+				return err
+			}
 		}
 		st.order = &Order{ScheduleID: id, Number: st.schedule.Made, PlannedAt: s.core.Timestamp()}
 		if st.order.Send, _, err = s.readSend(st.key, true); err != nil {

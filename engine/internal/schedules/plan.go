@@ -12,6 +12,8 @@ import (
 const (
 	// maxRecent is the length of a schedule's list of runs. The list of deliveries has the earlier ones.
 	maxRecent = 10
+	// maxKept bounds that list together with the pending runs that SkipIfPending keeps beyond it.
+	maxKept = 100
 
 	// maxSetBack is how far the clock may go back while schedules just wait for their times. The
 	// engine does not doubt the clocks of two leaders that differ by as much.
@@ -64,14 +66,20 @@ func note(s *record.Schedule, r record.Run, now time.Time) record.Run {
 		older := s.Recent
 		s.Recent = slices.Concat([]record.Run{r}, older[:min(len(older), maxRecent-1)])
 		// The run that has made up for a miss must stay for as long as the miss would be reported.
-		if i := makeUpRun(older); i >= maxRecent-1 && now.Sub(s.MissedAt).Abs() < missedFor && !r.Manual && !isMissedRun(r) {
-			s.Recent = append(s.Recent, older[i])
+		madeUp, keepsMadeUp := makeUpRun(older), now.Sub(s.MissedAt).Abs() < missedFor && !r.Manual && !isMissedRun(r)
+		for i := maxRecent - 1; i < len(older); i++ {
+			if i == madeUp && keepsMadeUp || s.SkipIfPending && older[i].Outcome == record.RunMade {
+				s.Recent = append(s.Recent, older[i]) // see dropFinished
+			}
+		}
+		if len(s.Recent) > maxKept {
+			s.Recent = slices.Delete(s.Recent, maxRecent, maxRecent+1) // the oldest have been pending longest
 		}
 	}
 	return r
 }
 
-// listedRuns returns the consecutive runs in a schedule's list, without one that note has kept beyond them.
+// listedRuns returns the consecutive runs in a schedule's list, without those that note has kept beyond them.
 func listedRuns(s *record.Schedule) []record.Run { return s.Recent[:min(len(s.Recent), maxRecent)] }
 
 // missDue counts the times that have passed as missed, before a change replaces them. It returns

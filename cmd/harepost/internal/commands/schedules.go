@@ -46,7 +46,7 @@ type schedulesCreateCmd struct {
 	Target              string `arg:"" help:"The URL to send to."`
 	ID                  string `name:"id" placeholder:"ID" help:"Your own id, of letters, digits, -, _ and dots. A schedule that has it is replaced. Default: a random one."`
 	Description         string `name:"description" placeholder:"TEXT" help:"What the schedule is for."`
-	SkipIfPending       bool   `name:"skip-if-pending" help:"Skip a run while the delivery of the last one is queued or retrying."`
+	SkipIfPending       bool   `name:"skip-if-pending" help:"Skip a run while the delivery of an earlier one is queued or retrying."`
 	Paused              bool   `name:"paused" help:"Make no planned runs until the schedule is resumed."`
 	sendFlags           `embed:""`
 }
@@ -142,7 +142,7 @@ type schedulesSetCmd struct {
 	Cron          *string `name:"cron" placeholder:"EXPRESSION" help:"Five fields in quotes, or a macro such as @daily."`
 	Timezone      *string `name:"timezone" placeholder:"ZONE" help:"IANA time zone of the expression, such as Europe/Berlin."`
 	Description   *string `name:"description" placeholder:"TEXT" help:"What the schedule is for."`
-	SkipIfPending *bool   `name:"skip-if-pending" negatable:"" help:"Skip a run while the delivery of the last one is queued or retrying."`
+	SkipIfPending *bool   `name:"skip-if-pending" negatable:"" help:"Skip a run while the delivery of an earlier one is queued or retrying."`
 	requestFlags  `embed:""`
 }
 
