@@ -48,6 +48,11 @@ func HasParts(record []byte) bool {
 	return len(record) > 0 && record[0]&^versionHasKey >= extendedVersion
 }
 
+// HasParams reports whether an encoded record has any of the tagged fields of Params.
+func HasParams(record []byte) bool {
+	return len(record) > 0 && record[0]&^versionHasKey >= paramsVersion
+}
+
 // ForEndpoint returns the id of the delivery that the message with this id creates for an endpoint.
 // Deriving it lets a resend find that delivery without an index.
 func (id ID) ForEndpoint(endpoint [20]byte) ID {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/profile"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/wire"
 )
@@ -28,7 +29,7 @@ func (ap *applier) acceptCallbacks(b *writeBatch, e *Entry, c *command.Attempt) 
 			return err
 		}
 		ap.touched[y.ID] = pendingRow{status: delivery.Queued, row: row, body: body}
-		next := Requeued{Lane: y.Lane(), Position: Position{Due: y.Due, ID: y.ID, Attempt: 1}}
+		next := Requeued{Lane: y.Lane(), Position: Position{Due: y.Due, ID: y.ID, Attempt: 1}, Unpaced: profile.IsUnpaced(w.Record)}
 		if next.URL, err = ap.enqueue(b, next.Lane, next.Position, w.Record); err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/profile"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
@@ -20,7 +21,8 @@ import (
 type Requeued struct {
 	Lane Lane
 	Position
-	URL uint64 // Target.URLHash of the delivery
+	URL     uint64 // Target.URLHash of the delivery
+	Unpaced bool   // its attempts neither feed nor obey breakers and paces
 }
 
 // An Effect reports a command's changes to deliveries, for its waiter and for the scheduler.
@@ -174,6 +176,7 @@ func (ap *applier) replay(b *writeBatch, c *command.Control, id delivery.ID, m *
 	next := Requeued{
 		Lane:     Lane{c.Account, rec.Destination()},
 		Position: Position{Due: w.ReplayDue, ID: id, Attempt: uint32(w.Count) + 1},
+		Unpaced:  profile.Of(&rec).Unpaced,
 	}
 	if next.URL, err = ap.putRetrying(b, &w, body, next); err != nil {
 		return false, err
@@ -257,6 +260,7 @@ func queuedAs(a account.ID, w *delivery.Row) (at Requeued, rec delivery.Record, 
 		Lane:     Lane{a, rec.Destination()},
 		Position: Position{due, rec.ID, uint32(w.Count) + 1},
 		URL:      rec.Target.URLHash(),
+		Unpaced:  profile.Of(&rec).Unpaced,
 	}, rec, nil
 }
 

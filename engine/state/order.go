@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/profile"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/state/internal/pebbledb"
@@ -236,6 +237,7 @@ func (ow *orderWriter) makeHead(b *writeBatch, o *order, t turn, at int64) error
 // enterLane adds a head's next attempt to the disk queue, and reports it to the scheduler.
 func (ow *orderWriter) enterLane(b *writeBatch, next Requeued, record []byte) (err error) {
 	next.URL, err = ow.enqueue(b, next.Lane, next.Position, record)
+	next.Unpaced = profile.IsUnpaced(record)
 	b.turns = append(b.turns, next)
 	return err
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/profile"
 	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
@@ -300,8 +301,9 @@ func (s *Service) fromView(l state.Lane, v *scheduler.LaneView) Destination {
 
 // WaitingFor returns why a delivery's next attempt has not started, and the scope of that reason.
 // Both are empty while the attempt is in flight.
-func (s *Service) WaitingFor(l state.Lane, url uint64, id delivery.ID, due time.Time) (why, heldBy string) {
-	reason, level, waiting := s.inspect().WaitingFor(l, url, id, due)
+func (s *Service) WaitingFor(l state.Lane, record []byte, id delivery.ID, due time.Time) (why, heldBy string) {
+	url, _ := delivery.ReadURLHash(record) // the caller has decoded the record
+	reason, level, waiting := s.inspect().WaitingFor(l, schedbridge.Item(state.Position{Due: due.UnixMilli(), ID: id}, url, profile.IsUnpaced(record)))
 	if !waiting {
 		return "", ""
 	}

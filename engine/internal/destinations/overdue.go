@@ -8,6 +8,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/profile"
 	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/condition"
@@ -141,8 +142,13 @@ func (r *Reporter) reportOverdue(s *condition.Survey, explained map[state.Lane]b
 
 // examineFront returns nil if the first attempt of a lane is meant to wait, or waits for an outage.
 func (r *Reporter) examineFront(st *state.State, l state.Lane, q state.Queued, now time.Time) (*front, error) {
+	found, err := st.Find(l.Account, q.ID)
+	var rec delivery.Record
+	if err == nil {
+		err = found.Row.DecodeRecord(&rec)
+	}
 	v, _ := r.inspect().Lane(l)
-	reason, _, waits := r.inspect().WaitingFor(l, q.URL, q.ID, time.UnixMilli(q.Due))
+	reason, _, waits := r.inspect().WaitingFor(l, schedbridge.Item(q.Position, q.URL, profile.Of(&rec).Unpaced))
 	url, _ := st.Directory().Setting(state.Lane{Account: l.Account, Destination: q.URL})
 	hasRate := v.Limits.Rate != 0 || v.Limits.Quota.Starts != 0 || url.Rate != 0 || url.Quota.Limit != 0
 	hasParallelism := v.Limits.Parallelism != 0 || url.Parallelism != 0
@@ -156,17 +162,11 @@ func (r *Reporter) examineFront(st *state.State, l state.Lane, q state.Queued, n
 	switch {
 	case url.Paused, waits && (reason.IsOutage() || isMeant && isScheduled):
 		return nil, nil
-	case waits:
+	case waits: // also if its row cannot be read
 		return f, nil
-	}
-	found, err := st.Find(l.Account, q.ID)
-	var rec delivery.Record
-	if err == nil {
-		err = found.Row.DecodeRecord(&rec)
-	}
-	if errors.Is(err, state.ErrNotFound) {
+	case errors.Is(err, state.ErrNotFound):
 		return nil, nil
-	} else if err != nil {
+	case err != nil:
 		return nil, err
 	}
 	f.timeout = rec.Policy.Timeout

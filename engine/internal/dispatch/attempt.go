@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/catalog"
+	"github.com/harepost/harepost/engine/internal/profile"
 	"github.com/harepost/harepost/engine/internal/tokens"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
@@ -34,9 +35,11 @@ type attempter struct {
 	next    scheduler.Dispatch
 	found   state.Stored
 	record  delivery.Record
-	cipher  seal.Delivery // set if the record is sealed
-	url     uint64        // Target.URLHash of the record
+	profile *profile.Profile // of the record
+	cipher  seal.Delivery    // set if the record is sealed
+	url     uint64           // Target.URLHash of the record
 	route   route
+	formula formula // route.policy may refer to it
 	request transport.Request
 	result  transport.Result
 	ended   scheduler.Ended // feedback for the scheduler
@@ -178,7 +181,7 @@ var outageReasons = map[transport.Outage]scheduler.Reason{
 func (w *attempter) forget() {
 	w.releasePayload()
 	rec, req := &w.record, &w.request
-	w.found, w.route, w.result = state.Stored{}, route{}, transport.Result{}
+	w.found, w.route, w.formula, w.result = state.Stored{}, route{}, "", transport.Result{}
 	w.refusal, w.script, w.token, w.warnings, w.span = nil, transformed{}, nil, nil, nil
 	*rec = delivery.Record{
 		Headers: emptied(rec.Headers), Labels: emptied(rec.Labels),
@@ -209,7 +212,7 @@ func (w *attempter) resolve(now time.Time) error {
 	if err != nil {
 		return err
 	}
-	w.route = route{target: &rec.Target}
+	w.route, w.profile = route{target: &rec.Target}, profile.Of(rec)
 	req.Method, req.Timeout, req.DeliveryID, req.Attempt = rec.Method, rec.Policy.Timeout, rec.ID.String(), int(w.next.Item.Attempt)
 	req.Account, req.MaxHandshakesWaiting = uint64(a), max(w.opts.Scheduler.Slots/handshakeSlotShare, minHandshakesWaiting)
 	if rec.OfMessage() {

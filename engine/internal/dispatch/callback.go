@@ -127,10 +127,10 @@ func (w *attempter) beginReport(done *attemptResult, made *delivery.Attempt, sta
 	} else if !rec.WithholdResponse { // there was no response, or the Egress captures none
 		r.Response = report.Content{Body: w.result.Body, BodyTruncated: w.result.BodyTruncated}
 	}
-	if done.large = len(r.Response.Body) > maxSmallBytes || rec.QStash.Enabled && w.isLarge(); done.large {
+	if done.large = len(r.Response.Body) > maxSmallBytes || w.profile.ReportsRequest && w.isLarge(); done.large {
 		w.dispatcher.largeReports <- struct{}{}
 	}
-	if !rec.QStash.Enabled {
+	if !w.profile.ReportsRequest {
 		return r
 	}
 	r.Request = report.Content{Header: make(http.Header), Body: w.request.Body}

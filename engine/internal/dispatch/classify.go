@@ -2,9 +2,11 @@ package dispatch
 
 import (
 	"net/http"
+	"strings"
 
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/transform"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/scheduler"
 	"github.com/harepost/harepost/transport"
 )
@@ -26,6 +28,9 @@ func (w *attempter) classify(made *delivery.Attempt) {
 	if res.ProxyDetail != "" {
 		made.Error = o.Refusals.explainProxy(rec, target, res)
 	}
+	if w.usedUpTimeout() {
+		made.Error += " of " + strings.Replace(phrase.Duration(w.request.Timeout), ".0 ", " ", 1) + "; " + w.profile.RaiseTimeout(rec)
+	}
 	if res.RemoteIP.IsValid() {
 		if res.RemoteIP != w.remote {
 			w.remote, w.remoteText = res.RemoteIP, res.RemoteIP.String()
@@ -45,6 +50,14 @@ func (w *attempter) classify(made *delivery.Attempt) {
 	if made.Outcome != delivery.OutcomeDelivered {
 		o.Destinations.NoteFailure(rec, w.url, made)
 	}
+}
+
+// usedUpTimeout reports whether the request has ended because of the delivery's own timeout. The
+// limits of a proxy, of a slow job's connection and of its slot do not depend on that.
+func (w *attempter) usedUpTimeout() bool {
+	res, timeout := &w.result, w.request.Timeout
+	return res.Code == transport.CodeTimeout && res.ProxyDetail == "" && strings.HasSuffix(res.Detail, " the timeout") &&
+		(res.Connected || res.Latency >= timeout-timeout/10)
 }
 
 // verdict converts the result of an attempt into feedback about its destination.

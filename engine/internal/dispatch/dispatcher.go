@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/profile"
 	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/internal/tokens"
 	"github.com/harepost/harepost/engine/lane"
@@ -195,6 +196,7 @@ func (d *Dispatcher) addYoung(y *state.Young, index uint64, now scheduler.Time) 
 		ID:      scheduler.ID(y.ID),
 		Due:     scheduler.Time(y.Due),
 		Attempt: 1,
+		Unpaced: profile.IsUnpaced(y.Accept.Record),
 		URL:     y.URL(),
 	}, index, now)
 }
@@ -291,7 +293,7 @@ func (d *Dispatcher) Recorded(entries []state.Entry, cookies []core.Cookie, low 
 		retries += d.release(a.lane, a.id, entry.Ignored, now)
 		// A later entry of the commit may have deleted the account, which the scheduler has forgotten.
 		if at := &entry.Attempted; at.Status == delivery.Retrying && !at.Paused && !entry.Ignored && dir.Has(at.Account) {
-			d.sched.Add(lane, schedbridge.Item(state.Position{Due: at.NextDue, ID: a.id, Attempt: a.number + 1}, url), 0, now)
+			d.sched.Add(lane, schedbridge.Item(state.Position{Due: at.NextDue, ID: a.id, Attempt: a.number + 1}, url, a.unpaced), 0, now)
 			retries++
 		}
 	}
@@ -337,7 +339,7 @@ func (d *Dispatcher) applyEffect(effect *state.Effect, now scheduler.Time) int {
 }
 
 func (d *Dispatcher) requeue(r state.Requeued, now scheduler.Time) {
-	it := schedbridge.Item(r.Position, r.URL)
+	it := schedbridge.Item(r.Position, r.URL, r.Unpaced)
 	if it.Class != scheduler.Fresh { // a fresh item is a callback, or only waited for its turn
 		it.Class = scheduler.Replay
 	}
@@ -521,8 +523,14 @@ func (d *Dispatcher) Restore(st *state.State) error {
 		d.setLimits(&set, state.Lane{Account: set.Account, Destination: set.Destination}, false)
 	})
 	now := d.now()
+	isMixed := make(map[account.ID]bool)
 	err = st.Lanes(func(l state.Lane, first state.Position) {
-		d.sched.Restore(schedbridge.LaneKey(l), schedbridge.Position(first), now)
+		if _, ok := isMixed[l.Account]; !ok {
+			isMixed[l.Account] = mayHaveUnpaced(st, l.Account)
+		}
+		if d.sched.Restore(schedbridge.LaneKey(l), schedbridge.Position(first), now); isMixed[l.Account] {
+			d.sched.RestoreUnpaced(schedbridge.LaneKey(l), schedbridge.Position(first), now)
+		}
 	})
 	if err != nil {
 		return fmt.Errorf("engine: %w", err)

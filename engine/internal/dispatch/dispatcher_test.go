@@ -53,7 +53,7 @@ func TestReplayFoundByPageReadIsAttemptedOnce(t *testing.T) {
 		if !ok {
 			t.Fatal("no page is wanted")
 		}
-		d.sched.AddPage(req, scheduler.Page{Items: []scheduler.Item{schedbridge.Item(p, 0)}}, 10)
+		d.sched.AddPage(req, scheduler.Page{Items: []scheduler.Item{schedbridge.Item(p, 0, false)}}, 10)
 		if _, ok := d.sched.Next(10); !ok {
 			t.Fatal("the page brought nothing")
 		}

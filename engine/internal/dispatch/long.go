@@ -4,11 +4,10 @@ import (
 	"github.com/harepost/harepost/scheduler"
 )
 
-// allowLong prepares an attempt whose timeout is above scheduler.LongAfter. Only a send is a job: the
-// endpoint of a message that keeps it waiting is in trouble, whatever the timeout.
+// allowLong prepares an attempt whose timeout is above scheduler.LongAfter.
 func (w *attempter) allowLong() {
 	w.request.Interrupt = &w.interrupt
-	if d := w.dispatcher; !w.next.ExpectsLong && !w.record.OfMessage() {
+	if d := w.dispatcher; !w.next.ExpectsLong && w.profile.MayBeJob {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		d.sched.ExpectLong(w.next.Item.ID, d.now())

@@ -1,7 +1,6 @@
 package dispatch
 
 import (
-	"cmp"
 	"math/rand/v2"
 	"time"
 
@@ -39,14 +38,11 @@ func (backoff) next(p *delivery.Policy, failures int, res *transport.Result, end
 
 func (backoff) limitPause(asked, _ time.Duration) time.Duration { return asked }
 
-// A formula is the retry policy of a send with a retry expression, or with QStash's rules.
-type formula delivery.Record
-
-// qstashDelay is QStash's default: 12 s, 148 s, 30 min, 6 h, and then a day.
-const qstashDelay = "1000 * exp(2.5 * (retried + 1))"
+// A formula is the retry policy of a send with a retry expression, its own or its profile's.
+type formula string
 
 func (f *formula) next(p *delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status) {
-	delay := retrydelay.Delay(cmp.Or(f.RetryDelay, qstashDelay), failures-1)
+	delay := retrydelay.Delay(string(*f), failures-1)
 	if res.HasRetryAfter && p.RespectRetryAfter {
 		delay = res.RetryAfter + time.Millisecond - 1 // rounded up below
 	}

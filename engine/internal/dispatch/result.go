@@ -26,6 +26,7 @@ type attemptResult struct {
 	number  uint32
 	outcome delivery.Outcome
 	urgent  bool // deliveries with the same ordering key or queue may be waiting for the record
+	unpaced bool // as in its profile
 	paid    bool // see attempter.isPaid
 
 	withheld bool // a script or a filter has canceled the request, which is no failure
@@ -47,6 +48,7 @@ func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, statu
 	done := attemptResults.Get().(*attemptResult)
 	done.lane, done.url, done.id, done.number = lane, w.url, rec.ID, uint32(made.Number)
 	done.outcome, done.urgent = made.Outcome, w.found.Row.OrderNumber != 0 && status.Final()
+	done.unpaced = w.profile.Unpaced
 	done.paid, done.withheld, done.filtered = w.isPaid(), made.Withheld, w.route.ending == filtered
 	c := command.Attempt{
 		Account: account.ID(rec.Account), ID: rec.ID, Number: made.Number, Status: status, UpdatedAt: made.CreatedAt.UnixMilli(),

@@ -1,8 +1,11 @@
 package dispatch
 
 import (
+	"cmp"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/catalog"
+	"github.com/harepost/harepost/engine/internal/profile"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -10,8 +13,8 @@ import (
 func (w *attempter) resolveSend() (err error) {
 	c, rec, req := w.opts.Core, &w.record, &w.request
 	a := account.ID(rec.Account)
-	if w.route.policy = (backoff{}); rec.RetryDelay != "" || rec.QStash.Enabled {
-		w.route.policy = (*formula)(rec)
+	if w.route.policy, w.formula = (backoff{}), formula(cmp.Or(rec.RetryDelay, w.profile.RetryDelay)); w.formula != "" {
+		w.route.policy = &w.formula
 	}
 	// Read the clock anew, because queueing the previous record may have blocked.
 	if rec.ExpiresAt != 0 && !w.found.Row.Replayed {
@@ -40,7 +43,7 @@ func (w *attempter) resolveSend() (err error) {
 	req.IdempotencyKey = rec.IdempotencyKey
 	req.ScheduleID, req.PlannedAt = rec.ScheduleID, rec.PlannedAt
 	req.RetryOn = rec.Policy.RetryOn.Append(req.RetryOn)
-	if rec.QStash.Enabled {
+	if w.profile.Signer == profile.QStashKeys {
 		return w.resolveQStash()
 	}
 	if !rec.Sign {

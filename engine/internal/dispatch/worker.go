@@ -8,7 +8,6 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/schedbridge"
-	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
 )
 
@@ -166,37 +165,6 @@ func (d *Dispatcher) finishPage(w *worker, page scheduler.Page, err error) actio
 		d.kick(len(page.Items))
 	}
 	return d.takeLocked(w)
-}
-
-// readPage reads a part of a lane's disk queue.
-func (d *Dispatcher) readPage(req scheduler.PageRequest) (page scheduler.Page, err error) {
-	c := d.opts.Core
-	st, err := c.BeginRead()
-	if err != nil {
-		return page, err
-	}
-	defer c.EndRead()
-	var (
-		queued []state.Queued
-		next   state.Position
-		more   bool
-	)
-	if l, from := schedbridge.StateLane(req.Lane), schedbridge.StatePosition(req.From); req.Before == (scheduler.Position{}) {
-		queued, next, more, err = st.QueuedTo(l, req.URL, from, req.Limit)
-	} else {
-		queued, next, more, err = st.NewestQueuedTo(l, req.URL, from, schedbridge.StatePosition(req.Before), req.Limit)
-	}
-	if err != nil {
-		return page, err
-	}
-	page = scheduler.Page{Items: make([]scheduler.Item, len(queued)), More: more}
-	for i, q := range queued {
-		page.Items[i] = schedbridge.Item(q.Position, q.URL)
-	}
-	if more {
-		page.Next = schedbridge.Position(next)
-	}
-	return page, nil
 }
 
 // record queues an attempt's record for the log without waiting for the commit. If the record is

@@ -15,6 +15,7 @@ var errUndecided = errors.New("the clock is doubted")
 // leave the scheduler until the doubt ends. The dispatcher's mu guards it.
 type undecided struct {
 	first     map[scheduler.LaneKey]scheduler.Position // the first such send of each lane
+	unpaced   bool                                     // some of them are
 	rewinding bool                                     // the doubt has ended; no page read may begin
 }
 
@@ -23,6 +24,7 @@ func (u *undecided) add(next *scheduler.Dispatch) {
 	if u.first == nil {
 		u.first = make(map[scheduler.LaneKey]scheduler.Position)
 	}
+	u.unpaced = u.unpaced || next.Item.Unpaced
 	if first, ok := u.first[next.Lane]; !ok || next.Item.Position().Compare(first) < 0 {
 		u.first[next.Lane] = next.Item.Position()
 	}
@@ -57,7 +59,9 @@ func (d *Dispatcher) rewound() bool {
 	if d.undecided.rewinding && d.pages == 0 {
 		now := d.now()
 		for l, first := range d.undecided.first {
-			d.sched.Restore(l, first, now)
+			if d.sched.Restore(l, first, now); d.undecided.unpaced {
+				d.sched.RestoreUnpaced(l, first, now)
+			}
 		}
 		d.undecided = undecided{}
 	}

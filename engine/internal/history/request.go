@@ -208,6 +208,6 @@ func (r *request) reasonToWait(id delivery.ID, due time.Time) (string, error) {
 	if waits, err := r.state.WaitsForOrder(r.query.Account, &found, rec.OrderingKey); waits || err != nil {
 		return inorder.Reason, err
 	}
-	why, _ := r.waitingFor(state.Lane{Account: r.query.Account, Destination: rec.Destination()}, rec.Target.URLHash(), id, due)
+	why, _ := r.waitingFor(state.Lane{Account: r.query.Account, Destination: rec.Destination()}, found.Row.Record, id, due)
 	return why, nil
 }

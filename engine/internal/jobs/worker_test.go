@@ -113,7 +113,7 @@ func TestAccountWithManyJobsGetsOneTurnInARound(t *testing.T) {
 // newService returns a Service, and an account with pending deliveries.
 func newService(t *testing.T, pending int) (*Service, account.ID) {
 	c := coretest.NewWithMemTable(t, 8<<20)
-	waitingFor := func(state.Lane, uint64, delivery.ID, time.Time) (string, string) { return "", "" }
+	waitingFor := func(state.Lane, []byte, delivery.ID, time.Time) (string, string) { return "", "" }
 	return New(c, reads.New(c, nil, waitingFor), Options{JobsPerAccount: 3, Vault: vault.New(c, nil)}), newAccount(t, c, pending)
 }
 

@@ -16,7 +16,7 @@ import (
 )
 
 // A WaitingFunc returns why a delivery's next attempt has not started, and the reason's scope.
-type WaitingFunc func(l state.Lane, url uint64, id delivery.ID, due time.Time) (why, heldBy string)
+type WaitingFunc func(l state.Lane, record []byte, id delivery.ID, due time.Time) (why, heldBy string)
 
 // A Reader reads deliveries. It is safe for concurrent use.
 type Reader struct {
@@ -200,13 +200,12 @@ func (r *Reader) explainWait(st *state.State, a account.ID, found *state.Stored,
 	if d.Queue != "" {
 		waits, paused, err = st.Queues().Standing(a, d.Queue, found)
 	}
-	url, malformed := delivery.ReadURLHash(found.Row.Record)
-	d.WaitingFor, d.HeldBy = r.waitingFor(state.Lane{Account: a, Destination: d.Lane}, url, d.ID, d.NextAttemptAt)
+	d.WaitingFor, d.HeldBy = r.waitingFor(state.Lane{Account: a, Destination: d.Lane}, found.Row.Record, d.ID, d.NextAttemptAt)
 	switch inFlight := d.WaitingFor == ""; {
 	case paused && !inFlight:
 		d.WaitingFor, d.HeldBy = "paused", "queue"
 	case waits && !inFlight:
 		d.WaitingFor, d.HeldBy = "queue", "queue"
 	}
-	return errors.Join(err, malformed)
+	return err
 }

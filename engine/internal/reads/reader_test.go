@@ -14,7 +14,7 @@ import (
 
 func TestDeliveryHasPayloadOnRequestAndIsPrivateToItsAccount(t *testing.T) {
 	c := coretest.New(t)
-	r := New(c, vault.New(c, nil), func(state.Lane, uint64, delivery.ID, time.Time) (string, string) { return "paused", "url" })
+	r := New(c, vault.New(c, nil), func(state.Lane, []byte, delivery.ID, time.Time) (string, string) { return "paused", "url" })
 	a := coretest.NewAccount(t, c)
 	id := coretest.Accept(t, c, a, "body")
 	for payload, want := range map[bool]string{false: "", true: "body"} {

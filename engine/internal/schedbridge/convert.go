@@ -46,8 +46,8 @@ func StatePosition(p scheduler.Position) state.Position {
 
 // Item converts a queue position into an attempt to schedule. The disk queue stores only
 // the attempt number, so a replay read from it is classed as a retry.
-func Item(p state.Position, url uint64) scheduler.Item {
-	it := scheduler.Item{ID: scheduler.ID(p.ID), Due: scheduler.Time(p.Due), Attempt: p.Attempt, URL: url}
+func Item(p state.Position, url uint64, unpaced bool) scheduler.Item {
+	it := scheduler.Item{ID: scheduler.ID(p.ID), Due: scheduler.Time(p.Due), Attempt: p.Attempt, Unpaced: unpaced, URL: url}
 	if p.Attempt > 1 {
 		it.Class = scheduler.Retry
 	}

@@ -4,7 +4,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
@@ -92,12 +91,12 @@ func (in *Inspector) NextEvent() (ev scheduler.Event, l scheduler.LaneView, ok b
 
 // WaitingFor returns why an attempt has not started, and the scope of that reason. waiting is false
 // if the attempt is in flight.
-func (in *Inspector) WaitingFor(l state.Lane, url uint64, id delivery.ID, due time.Time) (reason scheduler.Reason, level scheduler.Level, waiting bool) {
+func (in *Inspector) WaitingFor(l state.Lane, it scheduler.Item) (reason scheduler.Reason, level scheduler.Level, waiting bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if in.sched.Busy(scheduler.ID(id)) {
+	if in.sched.Busy(it.ID) {
 		return reason, level, false
 	}
-	reason, level = in.sched.WaitingForURL(LaneKey(l), url, Time(due), in.now())
+	reason, level = in.sched.WaitingForItem(LaneKey(l), it, in.now())
 	return reason, level, true
 }

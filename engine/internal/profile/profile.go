@@ -1,0 +1,88 @@
+// Package profile holds what differs between the attempts of a send, of a message and of a QStash
+// message. Code that would ask which API has accepted a delivery reads a field of its [Profile].
+//
+// A profile is derived from the stored record, so it holds for the deliveries of earlier releases.
+package profile
+
+import (
+	"time"
+
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/wire"
+)
+
+// A Profile is the rules for one kind of delivery. It must not be modified.
+type Profile struct {
+	Signer Signer
+
+	// RetryDelay is the retry expression of a send that has none. Empty means the policy's backoff.
+	RetryDelay string
+
+	// Unpaced means that a result concerns only its own delivery; see scheduler.Item.
+	Unpaced bool
+
+	// MayBeJob means that a receiver which uses a long timeout is working, and not in trouble.
+	MayBeJob bool
+
+	// ReportsRequest gives callbacks the headers and the body of the request.
+	ReportsRequest bool
+
+	// How to raise the timeout: of a delivery, of a schedule's run, and of a callback.
+	raise, raiseRun, raiseCallback string
+
+	maxTimeout time.Duration // the longest timeout without --max-timeout; 0 if that flag does not apply
+}
+
+// A Signer names the keys, and the form, of a request's signature.
+type Signer uint8
+
+// The signers.
+const (
+	AccountSecrets  Signer = iota // if the send asks for a signature
+	EndpointSecrets               // in Svix's headers
+	QStashKeys                    // in QStash's headers
+)
+
+var (
+	send = Profile{
+		Signer: AccountSecrets, MayBeJob: true, maxTimeout: 30 * time.Second,
+		raise:         "raise the send's delivery.timeout_ms (--attempt-timeout)",
+		raiseRun:      "raise the schedule's send.delivery.timeout_ms (harepost schedules set ID --attempt-timeout)",
+		raiseCallback: "raise delivery.timeout_ms in the send's callback",
+	}
+	message = Profile{
+		Signer: EndpointSecrets,
+		raise:  "respond before doing slow work, or have the operator raise --svix-timeout",
+	}
+	qstash = Profile{
+		Signer: QStashKeys, Unpaced: true, MayBeJob: true, ReportsRequest: true, maxTimeout: 15 * time.Minute,
+		RetryDelay:    "1000 * exp(2.5 * (retried + 1))", // 12 s, 148 s, 30 min, 6 h, and then a day
+		raise:         "publish with a higher Upstash-Timeout",
+		raiseRun:      "create the schedule again with a higher Upstash-Timeout",
+		raiseCallback: "publish with a higher Upstash-Callback-Timeout or Upstash-Failure-Callback-Timeout",
+	}
+)
+
+// Of returns the profile of a delivery.
+func Of(rec *delivery.Record) *Profile {
+	switch {
+	case rec.OfMessage():
+		return &message
+	case rec.QStash.Enabled:
+		return &qstash
+	}
+	return &send
+}
+
+// IsUnpaced returns Profile.Unpaced for an encoded record, or false if that is malformed.
+func IsUnpaced(record []byte) bool {
+	return delivery.HasParams(record) && decodesAsUnpaced(record)
+}
+
+// decodesAsUnpaced is apart from IsUnpaced, so that a plain send allocates no record.
+func decodesAsUnpaced(record []byte) bool {
+	var rec delivery.Record
+	r := wire.NewReader(record)
+	delivery.ReadRecord(&r, &rec)
+	return r.Err() == nil && Of(&rec).Unpaced
+}
