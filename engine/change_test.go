@@ -147,7 +147,11 @@ func TestChangeDuringAnAttempt(t *testing.T) {
 		f(410, moved, 0, 2, 0, StatusDelivered, "1:410 2:200")
 		f(410, moved, 20*time.Second, 2, 20*time.Second, StatusDelivered, "1:410 2:200")
 		f(500, Change{}, 90*time.Second, 1, 90*time.Second, StatusDelivered, "1:500 1:200")
-		f(500, Change{}, -time.Second, 1, time.Minute, StatusDelivered, "1:500 1:200") // it is running already
+		f(500, Change{}, -time.Second, 1, 0, StatusDelivered, "1:500 1:200")
+		f(500, Change{CountsRunning: true}, -time.Second, 1, time.Minute, StatusDelivered, "1:500 1:200")
+		f(500, moved, -time.Second, 2, 0, StatusDelivered, "1:500 2:200")
+		f(200, Change{}, -time.Second, 0, 0, StatusDelivered, "1:200")
+		f(410, Change{}, -time.Second, 0, 0, StatusRejected, "1:410")
 		f(410, Change{}, 20*time.Second, 0, 0, StatusRejected, "1:410")
 		must.Equal(t, "further requests", len(s.requests), 0)
 	})

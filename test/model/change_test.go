@@ -13,7 +13,8 @@ func (w *world) moveDelivery(rng *rand.Rand) {
 	}
 	delay := oneOf(rng, 0, 0, 3*time.Second, time.Minute)
 	method, path, body, status := "PATCH", d.path(), object{"delay_ms": delay.Milliseconds()}, 200
-	if delay == 0 {
+	isRun := delay == 0 && rng.IntN(2) == 0 // an attempt in flight counts as a run, but not as a change
+	if isRun {
 		method, path, body, status = "POST", path+"/run", nil, 202
 	}
 	w.logf("move %s to %v from now", d.name, delay)
@@ -22,16 +23,17 @@ func (w *world) moveDelivery(rng *rand.Rand) {
 		w.call(method, path, body, 409)
 		return
 	}
-	want := w.server.engine.Now().Add(delay).Truncate(time.Second) // as the API shows it
+	want := w.server.engine.Now().Add(delay).Truncate(time.Second)    // as the API shows it
+	latest := w.server.engine.Now().Add(max(delay, time.Millisecond)) // during an attempt, now is a millisecond later
 	shown := decode[deliveryView](w, w.call(method, path, body, status))
-	if got := shown.Next; len(shown.Attempts) == len(d.attempts) && (got.After(want) || delay > 0 && got.Before(want)) {
+	if got := shown.Next; len(shown.Attempts) == len(d.attempts) && (got.After(latest) || delay > 0 && got.Before(want)) {
 		w.failf("%s is due %v after the time that it was moved to", d.name, got.Sub(want))
 	}
 	if d.checked = ""; d.resends > 0 {
 		return // the resend is the run, and the plan stays
 	}
-	if d.due = (time.Time{}); delay > 0 && want.Equal(time.Now().Add(delay).Truncate(time.Second)) {
-		d.due = want
+	if d.due = (time.Time{}); (delay > 0 || !isRun && d.inFlight != nil) && want.Equal(time.Now().Add(delay).Truncate(time.Second)) {
+		d.due = latest.Truncate(time.Second)
 	}
 	if d.inFlight != nil {
 		d.inFlight.result.movedTo = d.due

@@ -17,7 +17,7 @@ import (
 // runDelivery handles POST /v1/deliveries/{id}/run, and returns 202 with the delivery.
 func (h *Handlers) runDelivery(c *web.Call) error {
 	return h.controlOne(c, fasthttp.StatusAccepted, func(_ context.Context, a engine.AccountID, id engine.DeliveryID) (engine.Delivery, error) {
-		return h.Engine.Change(c.Context, a, id, &engine.Change{NextAttemptAt: h.Engine.Now()})
+		return h.Engine.Change(c.Context, a, id, &engine.Change{NextAttemptAt: h.Engine.Now(), CountsRunning: true})
 	})
 }
 

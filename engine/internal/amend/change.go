@@ -21,6 +21,10 @@ type Change struct {
 	// and the destination's waits for a probe or a Retry-After end.
 	NextAttemptAt time.Time
 
+	// CountsRunning lets an attempt in flight count as the one that is due now. Otherwise its retry
+	// is due immediately. A job ignores it.
+	CountsRunning bool
+
 	// Target is the new URL. If From is set, Target replaces only that prefix of the URL, which must
 	// end with a whole segment of the path. Neither may then have a query. The delivery's callbacks
 	// follow if they have that prefix too.

@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/amend"
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/profile"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/reads"
 	"github.com/harepost/harepost/engine/job"
@@ -53,7 +54,7 @@ func (s *Service) Change(ctx context.Context, a account.ID, id delivery.ID, c *a
 	if changed == 0 {
 		return delivery.Delivery{}, amend.Refuse("it has just finished or changed: read it, and try again if it is pending")
 	}
-	if d.Due == now.UnixMilli() {
+	if d.probes {
 		s.opts.ProbeLane(d.lane)
 	}
 	return s.reader.Delivery(a, id, reads.ReadOptions{})
@@ -65,7 +66,8 @@ type decision struct {
 	old    delivery.Record
 	lane   state.Lane // after the change
 	replay bool
-	growth int // of the record, in bytes
+	probes bool // its attempt is due now, and must not wait for its lane's probe or Retry-After
+	growth int  // of the record, in bytes
 }
 
 // decide applies a change to a copy of a delivery. It returns ErrNotFound, ErrPayloadGone or an
@@ -96,6 +98,13 @@ func (s *Service) decide(a account.ID, id delivery.ID, c *amend.Change, now time
 	if !c.NextAttemptAt.IsZero() {
 		d.Due = max(c.NextAttemptAt.UnixMilli(), now.UnixMilli())
 		change.NextAttemptAt = time.UnixMilli(d.Due)
+		isNow := d.Due == now.UnixMilli()
+		d.probes = isNow && !profile.Of(&rec).Unpaced
+		// The applier cannot see a running attempt, and would take the delivery for due already.
+		// A time that is still to come holds for the attempt after it.
+		if isNow && !c.CountsRunning && !d.replay && found.Row.Resends.Waiting == 0 && s.opts.Busy(id) {
+			d.Due++
+		}
 	}
 	if err := s.changeRecord(&change, &rec, d.replay || found.Row.Replayed); err != nil {
 		return d, err
@@ -282,7 +291,7 @@ func (s *Service) stepChange(ctx context.Context, term uint64, w *work, page del
 		return 0, false, err
 	}
 	for _, d := range decisions {
-		if d.Due == cmd.At {
+		if d.probes {
 			s.probeOnce(w, d.lane)
 		}
 	}
