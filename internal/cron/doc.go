@@ -1,7 +1,15 @@
-// Package cron parses cron expressions and computes their times. It has no clock and no goroutines.
+// Package cron parses cron expressions, computes their times and describes them. It has no clock and
+// no goroutines.
 //
 // The dialect is Vixie cron's: five fields or a macro such as @daily. If both day fields are
 // restricted, a day matches either; a field that begins with "*" does not count as restricted.
+//
+// # Other dialects
+//
+// [Parse] also reads the forms of Quartz, Spring and EventBridge, and text that a document has
+// changed. Release 0.3.0 refuses all of these, which [Expression.IsExtended] reports. An expression
+// that it accepts has the same times here. Where dialects disagree about an expression,
+// [Expression.Warnings] shows the difference.
 //
 // # Changes of the local time
 //

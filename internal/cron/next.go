@@ -99,9 +99,3 @@ func (e *Expression) firstWall(from, end int64) (wall int64, ok bool) {
 	}
 	return 0, false
 }
-
-func (e *Expression) matchesDay(date time.Time) bool {
-	_, month, day := date.Date()
-	byDay, byWeekday := e.days.has(day), e.weekdays.has(int(date.Weekday()))
-	return e.months.has(int(month)) && (byDay && byWeekday || e.eitherDay && (byDay || byWeekday))
-}

@@ -6,8 +6,6 @@ import (
 	"time"
 )
 
-const zoneRule = "it must be a name from the IANA database with its capitals, such as Europe/Berlin or UTC"
-
 // offsetYears is how far Shifts looks back. Rules that are out of date continue an earlier offset.
 const offsetYears = 5
 

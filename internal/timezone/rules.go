@@ -146,10 +146,23 @@ func (r *Rules) loadUnlisted(name string) (*time.Location, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, listed := range namesIn(builtIn()) {
-		if strings.EqualFold(listed, name) { // the file system ignores case
-			return r.parse(listed)
-		}
+	if listed := Spell(name); strings.EqualFold(listed, name) { // the file system ignores case
+		return r.parse(listed)
 	}
 	return zone, nil
 }
+
+// Spell returns the built-in name that is name in any case, or else one that ends with it, or "".
+func Spell(name string) string { return spellings()[strings.ToLower(name)] }
+
+var spellings = sync.OnceValue(func() map[string]string {
+	byLower := make(map[string]string)
+	for _, name := range namesIn(builtIn()) {
+		lower := strings.ToLower(name)
+		if city := lower[strings.LastIndex(lower, "/")+1:]; byLower[city] == "" {
+			byLower[city] = name
+		}
+		byLower[lower] = name
+	}
+	return byLower
+})
