@@ -18,7 +18,7 @@ const (
 	Trust   = 2 // trusted accounts, Policy.RetryOn and idempotency keys without quotes
 	Records = 3 // records, messages and extended job filters
 	Views   = 4 // one delivery for a message at an endpoint, whose status the history mirrors
-	Turns   = 5 // a replayed dead letter that blocks its order goes after the older replayed ones; lineages; work names its key
+	Turns   = 5 // a replayed dead letter that blocks its order goes after the older replayed ones; lineages; work names its key; cron of other dialects
 
 	// Newest is the newest version that this program reads.
 	Newest = Turns

@@ -60,6 +60,9 @@ func (s *Service) Update(ctx context.Context, a account.ID, id string, upsert bo
 		if err := setTimes(v, &set, now); err != nil {
 			return err
 		}
+		if err := s.requireReadable(&old, &set); err != nil {
+			return err
+		}
 		after, entry := partsOf(id, &set), describe(k, &old, &set)
 		if isNew {
 			entry.Action = audit.ScheduleCreated
@@ -71,6 +74,17 @@ func (s *Service) Update(ctx context.Context, a account.ID, id string, upsert bo
 		e.Describe(entry.IfChanged())
 		return errors.Join(catalog.PutPart(e, record.ScheduledSends, &before.send, &after.send), catalog.PutPart(e, record.ScheduledBodies, &before.body, &after.body))
 	})
+}
+
+// requireReadable returns an error if a node that may become the leader cannot read new times.
+func (s *Service) requireReadable(old, set *Settings) error {
+	if set.Cron == old.Cron && set.Zone == old.Zone {
+		return nil
+	}
+	if times, err := cron.Parse(set.Cron, set.Zone); err != nil || !times.IsExtended() {
+		return err
+	}
+	return s.core.RequireProtocol(protocol.Turns, "this spelling of the cron expression or its time zone")
 }
 
 // SetPaused pauses or resumes a schedule, also on a full disk. The times of a pause are not made up.

@@ -45,11 +45,16 @@ type Run struct {
 // ReadOptions select the optional parts of a schedule.
 type ReadOptions struct {
 	Body    bool
-	AllRuns bool // otherwise Recent ends with the last run that was made, and Upcoming has one time
+	AllRuns bool // otherwise Recent ends with the last run that was made, and Upcoming has three times
 }
 
-// upcomingTimes is the length of Schedule.Upcoming.
-const upcomingTimes = 5
+// upcomingTimes returns the length of Schedule.Upcoming.
+func (o ReadOptions) upcomingTimes() int {
+	if o.AllRuns {
+		return 5
+	}
+	return 3
+}
 
 // Get returns a schedule, or ErrNotFound.
 func (s *Service) Get(ctx context.Context, a account.ID, id string, o ReadOptions) (view Schedule, err error) {
@@ -115,7 +120,7 @@ func (s *Service) view(k key, v *record.Schedule, o ReadOptions) (view Schedule,
 	}
 	if times, err := cron.Parse(v.Cron, v.Zone); err == nil { // otherwise this node lacks the zone
 		view.Location = times.Zone()
-		for at := maxTime(v.NextAt, s.core.Now()); o.AllRuns && !v.NextAt.IsZero() && len(view.Upcoming) < upcomingTimes; {
+		for at := maxTime(v.NextAt, s.core.Now()); !v.NextAt.IsZero() && len(view.Upcoming) < o.upcomingTimes(); {
 			if at = nextAfter(v, times, at); at.IsZero() {
 				break
 			}
