@@ -14,6 +14,9 @@ import (
 // rarely is an expression whose next time is years away, so that no test meets a run.
 const rarely = "0 0 29 2 */7"
 
+// leapDay is less rare, but has no warning.
+const leapDay = "0 0 29 2 *"
+
 const rareSchedule = `{"cron":"` + rarely + `","send":{"target":"http://localhost:19999/"}}`
 
 func (r *tour) schedules(s *testServer, key string) {
@@ -169,10 +172,40 @@ func TestSchedulePreviewShowsLocalTimes(t *testing.T) {
 	s := startServer(t, Options{}, nil)
 	key := s.account()
 	const path = "/v1/schedule-preview?cron=30+2+*+*+*"
-	s.do("GET", path+"&timezone=America/New_York&count=2&after=2027-03-13T12:00:00Z", key, "").wantParts(200, `"timezone":"America/New_York",`+
+	s.do("GET", path+"&timezone=America/New_York&count=2&after=2027-03-13T12:00:00Z", key, "").wantParts(200, `"timezone":"America/New_York","in_words":"at 02:30, every day, America/New_York",`+
 		`"next_runs":[{"at":"2027-03-14T07:00:00Z","local":"2027-03-14T03:00:00-04:00"},{"at":"2027-03-15T06:30:00Z","local":"2027-03-15T02:30:00-04:00"}]`)
 	for query, want := range map[string]string{"+*": "invalid cron", "&timezone=x": "invalid timezone", "&count=101": "invalid count", "&after=9999-01-01T00:00:00Z": "invalid after"} {
 		s.do("GET", path+query, key, "").refused(400, want)
+	}
+}
+
+func TestScheduleHasItsWordsAndWarningsWhereverItIsShown(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{Dev: true}, nil)
+	key := s.account()
+	const times, path = "0 9 ? 2 2#5", "/v1/schedules/a" // once in 28 years
+	for range 2 {
+		s.do("POST", "/v2/schedules/http://localhost:19999/", key, "", "Upstash-Cron: CRON_TZ=est "+times, "Upstash-Schedule-Id: a").want(200)
+	}
+	if log := s.log.String(); strings.Count(log, "in Quartz and EventBridge") != 1 || !strings.Contains(log, `"schedule":"a"`) {
+		t.Errorf("the warning for /v2 is not logged once:\n%s", log)
+	}
+	for _, r := range []*response{
+		s.do("GET", path, key, ""),
+		s.do("GET", "/v1/schedules", key, ""),
+		s.do("PUT", path, key, `{"cron":"`+times+`","timezone":"EST","send":{"target":"http://localhost:19999/"}}`),
+		s.do("PATCH", path, key, `{"description":"x"}`),
+		s.do("POST", path+"/resume", key, ""),
+		s.do("GET", "/v1/schedule-preview?timezone=EST&cron="+url.QueryEscape(times), key, ""),
+	} {
+		r.wantParts(200, `"in_words":"at 09:00, on the fifth Tuesday of the month, in February, EST"`,
+			"it runs on the fifth Monday of the month: write TUE#5", "10:00 in America/New_York")
+		if strings.Count(r.body, `-02-29T09:00:00-05:00"`) < 3 {
+			t.Errorf("it lacks the next three runs: %s", r.body)
+		}
+	}
+	if body := s.do("PATCH", path, key, `{"cron":"0 9 ? 2 MON#5","timezone":"America/New_York"}`).body; strings.Contains(body, "warnings") {
+		t.Errorf("after following the advice: %s", body)
 	}
 }
 

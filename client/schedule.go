@@ -38,11 +38,12 @@ type ScheduleChange struct {
 	SendChange *Change `json:"send_change,omitempty"`
 }
 
-// A Schedule is a stored ScheduleSpec with its runs. In a list it has no Send, NextRuns, RecentRuns,
+// A Schedule is a stored ScheduleSpec with its runs. In a list it has no Send, RecentRuns,
 // BodyBytes or QStash.
 type Schedule struct {
 	ID string `json:"id"`
 	ScheduleSpec
+	InWords   string    `json:"in_words,omitempty"` // such as "at 09:00, Monday to Friday, UTC"; servers before 0.4.0 omit it
 	Target    string    `json:"target"`
 	Method    string    `json:"method"`
 	BodyBytes int64     `json:"body_bytes"`
@@ -64,7 +65,7 @@ type Schedule struct {
 	LastRun      *ScheduleRun  `json:"last_run,omitempty"`
 	RecentRuns   []ScheduleRun `json:"recent_runs,omitempty"` // newest first
 
-	Warnings []string `json:"warnings,omitempty"`
+	Warnings []string `json:"warnings,omitempty"` // about the request, and times that may not be the intended ones
 }
 
 // A ScheduleRun is a run that was made, or consecutive ones that were not.
@@ -178,8 +179,22 @@ func (c *Client) RunSchedule(ctx context.Context, id string) (Receipt, error) {
 	return decoded[Receipt](ctx, c.do, http.MethodPost, schedulePath(id)+"/run", nil)
 }
 
-// PreviewSchedule returns count times of an expression after a time. Zero values mean UTC, now and 5.
+// A SchedulePreview says what an expression means.
+type SchedulePreview struct {
+	Timezone string         `json:"timezone"`
+	InWords  string         `json:"in_words,omitempty"` // as in Schedule
+	NextRuns []ScheduleTime `json:"next_runs"`
+	Warnings []string       `json:"warnings,omitempty"` // about times that may not be the intended ones
+}
+
+// PreviewSchedule returns only the times of ExplainSchedule.
 func (c *Client) PreviewSchedule(ctx context.Context, cron, timezone string, after time.Time, count int) ([]ScheduleTime, error) {
+	preview, err := c.ExplainSchedule(ctx, cron, timezone, after, count)
+	return preview.NextRuns, err
+}
+
+// ExplainSchedule describes an expression, with count times after a time. Zero values mean UTC, now and 5.
+func (c *Client) ExplainSchedule(ctx context.Context, cron, timezone string, after time.Time, count int) (SchedulePreview, error) {
 	q := url.Values{"cron": {cron}}
 	if timezone != "" {
 		q.Set("timezone", timezone)
@@ -190,9 +205,5 @@ func (c *Client) PreviewSchedule(ctx context.Context, cron, timezone string, aft
 	if count != 0 {
 		q.Set("count", strconv.Itoa(count))
 	}
-	var preview struct {
-		NextRuns []ScheduleTime `json:"next_runs"`
-	}
-	err := c.do(ctx, http.MethodGet, "/v1/schedule-preview?"+q.Encode(), nil, &preview)
-	return preview.NextRuns, err
+	return decoded[SchedulePreview](ctx, c.do, http.MethodGet, "/v1/schedule-preview?"+q.Encode(), nil)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
@@ -10,7 +11,13 @@ func TestScheduleCommandsManageASchedule(t *testing.T) {
 	s := openShop(t)
 	const rarely = "'0 0 29 2 */7'" // no test meets a run
 	s.run("schedules create "+rarely+" "+s.targetURL+" --id nightly --timezone Asia/Tokyo --skip-if-pending -X PUT -H X-Job:report -d {} --max-attempts 1",
-		exit.OK, "nightly  active", "PUT "+s.targetURL, "in Asia/Tokyo", "except while", "-02-29 00:00 +09:00")
+		exit.OK, "nightly  active", "PUT "+s.targetURL, "in Asia/Tokyo", "except while", "-02-29 00:00 +09:00",
+		"at 00:00, on the 29th of the month, but only on Sunday, in February, Asia/Tokyo", "warning: a day must match both",
+		"timeout     10s", "harepost schedules set nightly --attempt-timeout")
+	s.run("schedules set nightly --attempt-timeout 25s", exit.OK, "timeout     25s")
+	if list := s.run("schedules list", exit.OK, "only on Sunday", "warning: nightly: a day must match both"); strings.Count(list, "-02-2") != 3 {
+		t.Errorf("the list lacks the next three runs:\n%s", list)
+	}
 	s.run("schedules get nightly --payload", exit.OK, "X-Job: report", "Content-Type: application/json", "{}")
 	s.run("schedules set nightly --description Report --no-skip-if-pending --json", exit.OK, `"description": "Report"`, `"skip_if_pending": false`, "Asia/Tokyo")
 	s.run("schedules pause nightly", exit.OK, "nightly  paused")
@@ -26,6 +33,7 @@ func TestScheduleCommandsManageASchedule(t *testing.T) {
 	s.run("schedules create "+rarely+" "+s.targetURL, exit.OK, "scd_")
 	s.run("schedules create @daily "+s.targetURL+" --rate 5", exit.Usage, "--flow-key")
 	s.run("schedules preview '30 2 * * *' --timezone America/New_York --after 2027-03-13T12:00:00Z --count 2", exit.OK,
-		"Sun 2027-03-14 03:00 -04:00\nMon 2027-03-15 02:30 -04:00\n")
+		"at 02:30, every day, America/New_York\nSun 2027-03-14 03:00 -04:00\nMon 2027-03-15 02:30 -04:00\n")
+	s.run("schedules preview '0 9 ? * 2-6' --timezone utc", exit.OK, "at 09:00, Tuesday to Saturday, UTC", "warning: the day of week", "MON-FRI")
 	s.run("schedules preview '0 24 * * *'", exit.Refused, "in the hour field")
 }

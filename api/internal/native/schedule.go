@@ -156,7 +156,7 @@ func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 	if created {
 		status = fasthttp.StatusCreated
 	}
-	return jsonenc.RespondLine(c.HTTP, status, showSchedule(c, &s, false), w)
+	return jsonenc.RespondLine(c.HTTP, status, showSchedule(c, &s, false, w))
 }
 
 // readSendChange reads the change of a schedule's send, or returns nil if body is.
@@ -189,7 +189,7 @@ func (h *Handlers) getSchedule(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showSchedule(c, &s, payload))
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showSchedule(c, &s, payload, &jsondec.Warnings{Limit: h.MaxWarnings}))
 }
 
 // listSchedules handles GET /v1/schedules, in the order of the ids. With key_id, a page may be short
@@ -238,7 +238,7 @@ func (h *Handlers) setSchedulePaused(paused bool) web.Handler {
 		if err != nil {
 			return sendreq.ExplainCron("cron", err)
 		}
-		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showSchedule(c, &s, false), w)
+		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showSchedule(c, &s, false, w))
 	}
 }
 

@@ -4,29 +4,34 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/cron"
 )
 
 // listedScheduleJSON is the short form of a schedule.
 type listedScheduleJSON struct {
-	ID            string        `json:"id"`
-	Description   string        `json:"description"`
-	Cron          string        `json:"cron"`
-	Zone          string        `json:"timezone"`
-	Paused        bool          `json:"paused"`
-	SkipIfPending bool          `json:"skip_if_pending"`
-	Target        string        `json:"target"`
-	Method        string        `json:"method"`
-	CreatedAt     time.Time     `json:"created_at"`
-	UpdatedAt     time.Time     `json:"updated_at"`
-	NextRunAt     *time.Time    `json:"next_run_at"`
-	WaitingFor    string        `json:"waiting_for,omitzero"`
-	Runs          runCountsJSON `json:"runs"`
-	MissedAt      time.Time     `json:"last_missed_at,omitzero"`
-	LastRun       *runJSON      `json:"last_run,omitzero"`
-	KeyID         string        `json:"key_id,omitzero"`
+	ID            string          `json:"id"`
+	Description   string          `json:"description"`
+	Cron          string          `json:"cron"`
+	Zone          string          `json:"timezone"`
+	Words         string          `json:"in_words,omitzero"`
+	Paused        bool            `json:"paused"`
+	SkipIfPending bool            `json:"skip_if_pending"`
+	Target        string          `json:"target"`
+	Method        string          `json:"method"`
+	CreatedAt     time.Time       `json:"created_at"`
+	UpdatedAt     time.Time       `json:"updated_at"`
+	NextRunAt     *time.Time      `json:"next_run_at"`
+	NextRuns      []localTimeJSON `json:"next_runs"`
+	WaitingFor    string          `json:"waiting_for,omitzero"`
+	Runs          runCountsJSON   `json:"runs"`
+	MissedAt      time.Time       `json:"last_missed_at,omitzero"`
+	LastRun       *runJSON        `json:"last_run,omitzero"`
+	KeyID         string          `json:"key_id,omitzero"`
+	Warnings      []string        `json:"warnings,omitempty"`
 }
 
 type runCountsJSON struct {
@@ -49,7 +54,6 @@ type runJSON struct {
 // scheduleJSON is a schedule with its send and its lists of runs.
 type scheduleJSON struct {
 	listedScheduleJSON
-	NextRuns   []localTimeJSON   `json:"next_runs"`
 	RecentRuns []runJSON         `json:"recent_runs"`
 	BodyBytes  int               `json:"body_bytes"`
 	Send       scheduledSendJSON `json:"send"`
@@ -87,7 +91,10 @@ func showListedSchedule(s *engine.Schedule) listedScheduleJSON {
 		ID: s.ID, Description: s.Description, Cron: s.Cron, Zone: s.Location.String(), Paused: s.Paused, SkipIfPending: s.SkipIfPending,
 		Target: cmp.Or(s.Send.Target.URL, "group:"+s.Send.QStash.Group), Method: s.Send.Method,
 		CreatedAt: s.CreatedAt, UpdatedAt: s.UpdatedAt, WaitingFor: s.WaitingFor, Runs: runCountsJSON{s.Made, s.Skipped, s.Missed}, MissedAt: s.MissedAt,
-		KeyID: showMaker(s.Send.KeyID),
+		KeyID: showMaker(s.Send.KeyID), NextRuns: showLocalTimes(s.Upcoming, s.Location),
+	}
+	if times, err := cron.Parse(s.Cron, s.Zone); err == nil { // otherwise this node lacks the zone
+		v.Words, v.Warnings = times.Words(), times.Warnings()
 	}
 	if len(s.Upcoming) > 0 {
 		v.NextRunAt = &s.Upcoming[0]
@@ -112,8 +119,13 @@ func showRuns(s *engine.Schedule) (runs []runJSON) {
 	return runs
 }
 
-func showSchedule(c *web.Call, s *engine.Schedule, withPayload bool) scheduleJSON {
+// showSchedule shows the warnings of the request, and then those of the schedule's times.
+func showSchedule(c *web.Call, s *engine.Schedule, withPayload bool, w *jsondec.Warnings) scheduleJSON {
 	t, listed := &s.Send, showListedSchedule(s)
+	for _, warning := range listed.Warnings {
+		w.Warn(warning)
+	}
+	listed.Warnings = w.Texts()
 	send := scheduledSendJSON{
 		Target: listed.Target, Method: t.Method, Policy: showPolicy(&t.Policy), Sign: t.Sign, Metadata: t.Metadata, Labels: t.Labels,
 		Delay: t.Delay.Milliseconds(), FlowKey: t.Flow.Key, Rate: t.Flow.Rate, Parallelism: t.Flow.Parallelism,
@@ -135,5 +147,5 @@ func showSchedule(c *web.Call, s *engine.Schedule, withPayload bool) scheduleJSO
 			send.FailureCallback.Headers = showHeaders(&c.Caller, t.FailureCallback.Headers, &t.Params)
 		}
 	}
-	return scheduleJSON{listed, showLocalTimes(s.Upcoming, s.Location), showRuns(s), t.BodyBytes, send, t.QStash.Enabled}
+	return scheduleJSON{listed, showRuns(s), t.BodyBytes, send, t.QStash.Enabled}
 }

@@ -48,10 +48,15 @@ func (h *Handlers) previewSchedule(c *web.Call) error {
 	if len(next) == 0 {
 		return sendreq.ExplainCron("cron", times.NoTimesError())
 	}
+	w := h.warnOfParameters(c, "cron", "timezone", "count", "after")
+	for _, warning := range times.Warnings() {
+		w.Warn(warning)
+	}
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
 		Zone     string          `json:"timezone"`
+		Words    string          `json:"in_words"`
 		NextRuns []localTimeJSON `json:"next_runs"`
-	}{times.Zone().String(), showLocalTimes(next, times.Zone())}, h.warnOfParameters(c, "cron", "timezone", "count", "after"))
+	}{times.Zone().String(), times.Words(), showLocalTimes(next, times.Zone())}, w)
 }
 
 // localTimeJSON is a time with its reading in a schedule's zone, which a client may not know.

@@ -43,12 +43,19 @@ func (a *API) createSchedule(c *web.Call) error {
 	if err != nil {
 		return err
 	}
+	hasNewTimes := false
 	_, _, err = a.Engine.Schedules().Update(c.Context, c.Account, id, true, func(s *engine.ScheduleSettings) error {
+		hasNewTimes = cron.WithZone(s.Cron, s.Zone) != times
 		s.Cron, s.Zone, s.Send = times, "", send
 		return nil
 	})
 	if err != nil {
 		return sendreq.ExplainCron("Upstash-Cron", err)
+	}
+	if parsed, err := cron.Parse(times, ""); err == nil && hasNewTimes { // applications store their schedules at each start
+		for _, warning := range parsed.Warnings() { // the response has no place for them
+			a.Log.Warn("a schedule may not run when it was meant to", "account", c.Account.String(), "schedule", id, "runs", parsed.Words(), "warning", warning)
+		}
 	}
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
 		ID string `json:"scheduleId"`

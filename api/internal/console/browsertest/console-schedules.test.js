@@ -26,6 +26,10 @@ test("a schedule is created with a preview, run, paused, found and deleted", asy
   await follow(link(page, "Create schedule"));
   await field(page, "Cron expression").fill("0 25 29 2 *");
   await seeError(page, "Cron expression", "In the hour field");
+  await field(page, "Cron expression").fill("0 9 ? * 2-6");
+  await see(page, "It runs at 09:00, Tuesday to Saturday");
+  await see(page, "where 1 is Sunday, it runs Monday to Friday");
+  await screenshot(page, "schedule-form-warning");
   await field(page, "Cron expression").fill("30 9 29 2 *");
   await field(page, "Time zone").fill("Mars/Olympus");
   await seeError(page, "Time zone", /./);
@@ -47,6 +51,8 @@ test("a schedule is created with a preview, run, paused, found and deleted", asy
   await field(page, "Target URL").fill(`${receiver.url}/report`);
   await button(page, "Create").click();
   await see(page, "It has not run yet");
+  await see(page, "It runs at 09:30, on the 29th of the month, in February, Asia/Tokyo.");
+  await see(page, "To raise it, edit delivery.timeout_ms");
   await screenshot(page, "schedule-new");
 
   await button(page, "Run now").click();
@@ -70,6 +76,7 @@ test("a schedule is created with a preview, run, paused, found and deleted", asy
   await button(page, "Delete schedule").click();
   await seeRows(page, "Schedules", 1);
   await see(rows(page, "Schedules"), "Paused");
+  await see(rows(page, "Schedules"), "at 09:30, on the 29th of the month");
   await see(rows(page, "Schedules"), "Delivered");
 });
 
@@ -128,9 +135,17 @@ test("an edit keeps hidden values and the fields without a control", async (t) =
   await checkView(page, "schedule");
 
   const response = await fetch(`${server.url}/v2/schedules/${receiver.url}/qstash`, {
-    method: "POST", headers: { Authorization: `Bearer ${server.key}`, "Upstash-Cron": "0 0 29 2 *" },
+    method: "POST", headers: { Authorization: `Bearer ${server.key}`, "Upstash-Cron": "CRON_TZ=EST 0 0 29 2 *" },
   });
-  await open(page, `/schedules/${(await response.json()).scheduleId}/edit`);
+  const { scheduleId } = await response.json();
+  await open(page, "/schedules");
+  await see(rows(page, "Schedules"), "Check its times");
+  await screenshot(page, "schedules-warning");
+  await follow(link(page, scheduleId));
+  await see(page, "in summer its 00:00 is 01:00 in America/New_York");
+  await see(page, "store the schedule again with Upstash-Timeout");
+  await screenshot(page, "schedule-warning");
+  await follow(link(page, "Edit"));
   await see(page, "made through QStash's API");
   assert.equal(await field(page, "Target URL").count(), 0);
 });

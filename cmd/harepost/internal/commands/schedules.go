@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strings"
 	"time"
 
 	"github.com/harepost/harepost/client"
@@ -25,7 +26,7 @@ type SchedulesCmd struct {
 	Resume  schedulesResumeCmd  `cmd:"" help:"Resume a schedule. The times of its pause are not made up."`
 	Run     schedulesRunCmd     `cmd:"" help:"Make a run now, besides the planned ones."`
 	Delete  schedulesDeleteCmd  `cmd:"" help:"Delete a schedule. The deliveries of its runs stay."`
-	Preview schedulesPreviewCmd `cmd:"" help:"Check a cron expression, and show its next times."`
+	Preview schedulesPreviewCmd `cmd:"" help:"Check a cron expression, and show it in words with its next times."`
 }
 
 // cronArgs name the times of a schedule.
@@ -73,7 +74,7 @@ func (c *schedulesCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error 
 	if err != nil {
 		return c.Explain(err)
 	}
-	printWarnings(sh, append(s.Warnings, c.bodyWarnings(sh, &send)...))
+	printWarnings(sh, c.bodyWarnings(sh, &send))
 	return printSchedule(sh, api, &s)
 }
 
@@ -84,8 +85,8 @@ type schedulesListCmd struct {
 
 // Run lists all schedules, with --json one per line.
 func (c *schedulesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	t := terminal.NewTable("ID", "CRON", "TIMEZONE", "NEXT RUN", "LAST RUN", "MISSED", "TARGET")
-	t.Optional = []string{"TIMEZONE"}
+	t := terminal.NewTable("ID", "CRON", "TIMES", "NEXT RUN", "THEN", "LAST RUN", "MISSED", "TARGET")
+	t.Optional = []string{"THEN", "CRON"}
 	add := func(t *terminal.Table, p terminal.Painter, page []client.Schedule) {
 		for _, s := range page {
 			next, last := terminal.TimeText(s.NextRunAt), "-"
@@ -95,8 +96,15 @@ func (c *schedulesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 			if s.LastRun != nil {
 				last = cmp.Or(s.LastRun.Status, s.LastRun.Outcome)
 			}
-			t.Add(terminal.Plain(s.ID), terminal.Plain(s.Cron), terminal.Plain(s.Timezone), terminal.Plain(next), terminal.Painted(last, p.Status),
-				terminal.Plain(terminal.CountText(s.Runs.Missed)), terminal.Plain(s.Target))
+			var later []string
+			for _, run := range s.NextRuns[min(1, len(s.NextRuns)):] {
+				later = append(later, terminal.TimeText(&run.At))
+			}
+			for _, warning := range s.Warnings {
+				printWarnings(sh, []string{s.ID + ": " + warning})
+			}
+			t.Add(terminal.Plain(s.ID), terminal.Plain(s.Cron), terminal.Plain(cmp.Or(s.InWords, s.Cron+" in "+s.Timezone)), terminal.Plain(next),
+				terminal.Plain(cmp.Or(strings.Join(later, ", "), "-")), terminal.Painted(last, p.Status), terminal.Plain(terminal.CountText(s.Runs.Missed)), terminal.Plain(s.Target))
 		}
 	}
 	return printPages(sh, api, t, add, apicall.Pages("", func(cursor string) (_ []client.Schedule, _ *string, err error) {
@@ -171,7 +179,6 @@ func (c *schedulesSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 		change.SendChange = &send
 	}
 	s, err := api.ChangeSchedule(sh.Ctx, c.Schedule, change)
-	printWarnings(sh, s.Warnings)
 	return c.show(sh, api, &s, err)
 }
 
@@ -228,16 +235,19 @@ type schedulesPreviewCmd struct {
 	After               flagvalue.Moment `name:"after" placeholder:"TIME" help:"Show the times after this one: 2026-06-10T14:30:00Z, 2026-06-10, or 30d for 30 days from now. Default: now."`
 }
 
-// Run shows the times.
+// Run shows the expression in words, and its times.
 func (c *schedulesPreviewCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	times, err := api.PreviewSchedule(sh.Ctx, c.Cron, c.Timezone, c.After.Ahead(time.Now()), c.Count)
+	preview, err := api.ExplainSchedule(sh.Ctx, c.Cron, c.Timezone, c.After.Ahead(time.Now()), c.Count)
 	if err != nil {
 		return c.Explain(err)
 	}
-	if c.JSON {
+	if printWarnings(sh, preview.Warnings); c.JSON {
 		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
-	for _, t := range times {
+	if preview.InWords != "" {
+		fmt.Fprintln(sh.Out, terminal.Printable(preview.InWords))
+	}
+	for _, t := range preview.NextRuns {
 		fmt.Fprintln(sh.Out, localText(t))
 	}
 	return nil
@@ -252,8 +262,16 @@ func localText(t client.ScheduleTime) string {
 	return local.Format("Mon 2006-01-02 15:04 -07:00")
 }
 
+// timeoutAdvice says how to raise the timeout of a schedule's runs.
+func timeoutAdvice(s *client.Schedule) string {
+	if s.QStash {
+		return "store it again with Upstash-Timeout; above 15m, the server needs --max-timeout"
+	}
+	return "harepost schedules set " + terminal.Word(s.ID) + " --attempt-timeout DURATION; above 30s, the server needs --max-timeout"
+}
+
 func printSchedule(sh *terminal.Shell, api *remote.Session, s *client.Schedule) error {
-	if api.JSON {
+	if printWarnings(sh, s.Warnings); api.JSON {
 		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	p := terminal.PainterFor(sh.Out)
@@ -279,6 +297,7 @@ func printSchedule(sh *terminal.Shell, api *remote.Session, s *client.Schedule) 
 	}
 	line("key", s.KeyID)
 	line("times", s.Cron+" in "+s.Timezone)
+	line("", s.InWords)
 	if s.SkipIfPending {
 		line("", "except while the last run is pending")
 	}
@@ -286,6 +305,10 @@ func printSchedule(sh *terminal.Shell, api *remote.Session, s *client.Schedule) 
 	for _, t := range s.NextRuns {
 		line(name, localText(t))
 		name = ""
+	}
+	if policy := s.Send.Delivery; policy != nil {
+		line("timeout", fmt.Sprint(time.Duration(policy.TimeoutMS)*time.Millisecond, "; an attempt that takes longer fails, even if the job finishes"))
+		line("", "to raise it: "+timeoutAdvice(s))
 	}
 	line("waiting for", s.WaitingFor)
 	if len(s.RecentRuns) == 0 {

@@ -94,6 +94,11 @@ func (srv *Server) warnOfBackupFlags() {
 	if f := srv.cfg.backupFlags; f.BackupTo == "" && f != defaults {
 		srv.log.Warn("no backups are made, although they have a schedule or a number to keep: set --backup-to")
 	}
+	if times, err := cron.Parse(srv.cfg.BackupSchedule, ""); err == nil { // backupOptions refuses any other
+		for _, warning := range times.Warnings() {
+			srv.log.Warn("--backup-schedule may not run when it was meant to", "runs", times.Words(), "warning", warning)
+		}
+	}
 	if to := srv.cfg.BackupTo; to != "" && !backups.IsURL(to) && isTemporary(to) {
 		srv.log.Warn("--backup-to is in a directory that systemd deletes when the service stops: choose one on another disk", "backup_to", to)
 	}

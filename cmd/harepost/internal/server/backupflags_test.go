@@ -64,6 +64,15 @@ func TestSettingsOfBackupsWithoutATargetAreReported(t *testing.T) {
 	}
 }
 
+func TestDoubtfulScheduleOfBackupsIsReported(t *testing.T) {
+	for schedule, want := range map[string]bool{"0 3 * * *": false, "CRON_TZ=EST 0 3 * * *": true, "0 3 ? * 1": true} {
+		var log strings.Builder
+		srv := &Server{cfg: Config{Cmd: *mustParseServe(t, "--data-dir=data", "--backup-to=elsewhere", "--backup-schedule", schedule)}, log: slog.New(slog.NewTextHandler(&log, nil))}
+		srv.warnOfBackupFlags()
+		must.Equal(t, "a warning for "+schedule, strings.Contains(log.String(), `runs="at 03:00, `), want)
+	}
+}
+
 func TestBackupDirectoryThatSystemdDeletesIsRecognized(t *testing.T) {
 	t.Setenv("RUNTIME_DIRECTORY", "/run/harepost")
 	for _, state := range []string{"/var/lib/harepost", ""} {

@@ -46,8 +46,13 @@ function stateCell(row, conditions) {
 }
 
 /** @param {Row} row */
-function nextCell({ next_run_at: at }) {
-  return at && [time(at, fromNow), h("small", {}, time(at))];
+function timesCell({ cron, timezone, in_words: words, warnings }) {
+  return [h("code", {}, shorten(cron)), h("small", {}, words ?? timezone), warnings && badge("warn", "Check its times")];
+}
+
+/** @param {Row} row */
+function nextCell({ next_run_at: at, next_runs: runs = [] }) {
+  return at && [time(at, fromNow), [at, ...runs.slice(1, 3).map((run) => run.at)].map((each) => h("small", {}, time(each)))];
 }
 
 /** @param {Row} row */
@@ -72,9 +77,9 @@ function results([{ data, next_cursor: next, isPartial }, conditions], query) {
       key: (row) => row.id,
       columns: [
         { title: "Schedule", class: "wide", cell: nameCell },
-        { title: "Times", class: "wide", cell: (row) => [h("code", {}, shorten(row.cron)), h("small", {}, row.timezone)] },
+        { title: "Times", class: "wide", cell: timesCell },
         { title: "State", class: "name", cell: (row) => stateCell(row, conditions) },
-        { title: "Next run", cell: nextCell },
+        { title: "Next runs", cell: nextCell },
         { title: "Last result", cell: lastCell },
       ],
       empty: query.cursor || query.key_id ? empty(query.cursor ? "No further schedules" : "No schedule matches") : nothing,

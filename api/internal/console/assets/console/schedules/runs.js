@@ -4,7 +4,7 @@ import { path } from "../../shared/api.js";
 import { h } from "../../shared/dom.js";
 import { number } from "../../shared/format.js";
 import { fromNow, shortTime, time } from "../../shared/time.js";
-import { badge } from "../../shared/widgets.js";
+import { badge, notice } from "../../shared/widgets.js";
 import { href } from "../session.js";
 import { statusBadge } from "../words.js";
 
@@ -24,6 +24,9 @@ import { statusBadge } from "../words.js";
  * @property {string} description
  * @property {string} cron
  * @property {string} timezone
+ * @property {string} [in_words] Absent if the leader is 0.3.0.
+ * @property {string[]} [warnings]
+ * @property {Planned[]} [next_runs]
  * @property {boolean} paused
  * @property {boolean} skip_if_pending
  * @property {string} target
@@ -69,6 +72,14 @@ export function runResult({ outcome, count, status, queue_id: id = "" }) {
   if (outcome === "skipped") return badge("neutral", `Skipped${times}`);
   if (outcome === "missed") return badge("warn", `Missed${times}`);
   return status ? h("a", { href: href(path`/deliveries/${id}`) }, statusBadge(status)) : badge("neutral", "Made");
+}
+
+/**
+ * Shows where a schedule's times may not be the intended ones.
+ * @param {{warnings?: string[]}} schedule
+ */
+export function timeWarnings({ warnings = [] }) {
+  return warnings.map((text) => notice("warn", `${text[0].toUpperCase()}${text.slice(1)}.`));
 }
 
 const clock = new Intl.DateTimeFormat(undefined, {

@@ -16,7 +16,7 @@ import { ofSubject, subjectConditions } from "../conditions.js";
 import { describeLimits } from "../controls.js";
 import { credentialLink, keyLink, queueLink } from "../names.js";
 import { api, href, may, session } from "../session.js";
-import { nextTimes, runResult, stateOf, zonedTime } from "./runs.js";
+import { nextTimes, runResult, stateOf, timeWarnings, zonedTime } from "./runs.js";
 
 /** @typedef {import("./runs.js").Schedule} Schedule */
 
@@ -106,8 +106,9 @@ function recentRuns({ id, timezone, recent_runs: rows }) {
 }
 
 /** @param {Schedule} schedule */
-function timesCard({ cron, timezone, next_runs: times, skip_if_pending: skips }) {
+function timesCard({ cron, timezone, in_words: words, next_runs: times, skip_if_pending: skips }) {
   return card({ title: "Next runs", description: [h("code", {}, cron), ` in ${timezone}`] },
+    words && h("p", {}, `It runs ${words}.`),
     times.length > 0 ? nextTimes(times) : h("p", { class: "muted" }, "No run is planned."),
     skips && h("small", {}, "A run is skipped while the delivery of the previous one is pending."));
 }
@@ -123,7 +124,9 @@ function sendCard({ send, qstash, key_id: key, updated_at: changed }, request) {
     facts([
       ["Signed", qstash ? "Yes, in QStash's form" : send.sign ? "Yes" : "No"],
       ["Attempts allowed", policy.max_attempts],
-      ["Timeout", duration(policy.timeout_ms)],
+      ["Timeout", [duration(policy.timeout_ms), h("small", {}, "A longer attempt fails, even if the job finishes. ", qstash
+        ? "To raise it, store the schedule again with Upstash-Timeout. Above 15 min, the server needs --max-timeout."
+        : "To raise it, edit delivery.timeout_ms in the other options. Above 30 s, the server needs --max-timeout.")]],
       ["Retry delay in ms", send.retry_delay && h("code", {}, send.retry_delay)],
       ["Delay", send.delay_ms ? duration(send.delay_ms) : null],
       ["Queue", send.queue && queueLink(send.queue)],
@@ -163,6 +166,7 @@ export async function scheduleView({ params, signal }) {
     header(schedule, ofSubject(conditions, "schedule", schedule.id).some(({ kind }) => kind === "schedule_missed"), refresh),
     subjectConditions(conditions, ofSubject(conditions, "schedule", schedule.id)),
     state(schedule),
+    timeWarnings(schedule),
     figures([
       { label: "Runs made", value: number(schedule.runs.made), note: ["since ", time(schedule.created_at)] },
       { label: "Skipped", value: number(schedule.runs.skipped), note: "while the previous run was pending" },

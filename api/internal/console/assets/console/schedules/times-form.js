@@ -4,7 +4,7 @@ import { atField } from "../../portal/fields.js";
 import { fill, h } from "../../shared/dom.js";
 import { FieldError, input, markField } from "../../shared/form.js";
 import { api } from "../session.js";
-import { nextTimes } from "./runs.js";
+import { nextTimes, timeWarnings } from "./runs.js";
 
 const typingPauseMs = 250;
 
@@ -18,11 +18,12 @@ export async function timesFields({ cron, timezone }) {
     input("Cron expression", {
       name: "cron", value: cron, required: true, class: "mono", autocapitalize: "off",
       hint: ["Minute, hour, day of month, month and day of week, such as ", h("code", {}, "30 9 * * MON-FRI"),
-        " or ", h("code", {}, "*/15 * * * *"), ". Or @hourly, @daily, @weekly, @monthly or @yearly."],
+        " or ", h("code", {}, "*/15 * * * *"), ". Or @hourly, @daily, @weekly, @monthly or @yearly.",
+        " You can also paste an expression of Quartz or EventBridge."],
     }),
     input("Time zone", {
       // The server refuses a zone beside another one in the expression.
-      name: "timezone", value: /^(CRON_)?TZ=/.test(cron) ? "" : timezone, list: "time-zones", autocapitalize: "off",
+      name: "timezone", value: /TZ=/i.test(cron) ? "" : timezone, list: "time-zones", autocapitalize: "off",
       hint: "Such as Europe/Berlin. Empty means UTC, or the expression's CRON_TZ.",
     }),
     h("datalist", { id: "time-zones" }, Intl.supportedValuesOf("timeZone").map((value) => h("option", { value }))),
@@ -48,6 +49,8 @@ export async function timesFields({ cron, timezone }) {
       : "They appear when the expression and the zone are valid.";
     fill(preview,
       h("h3", {}, result.timezone ? `Next times in ${result.timezone}` : "Next times"),
+      result.in_words && h("p", {}, `It runs ${result.in_words}.`),
+      timeWarnings(result),
       result.next_runs ? nextTimes(result.next_runs) : h("p", { class: "muted" }, excuse));
     return result;
   }
