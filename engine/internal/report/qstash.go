@@ -1,15 +1,19 @@
 package report
 
 import (
+	"cmp"
 	"encoding/base64"
 	"net/http"
 	"strconv"
 	"strings"
 )
 
+// noResponse is the status of an attempt without a response. Applications take 0 for a success.
+const noResponse = -1
+
 // qstashJSON is the body that QStash's users expect. The fields from Error on are Harepost's.
 type qstashJSON struct {
-	Status       int         `json:"status"` // 0: no response
+	Status       int         `json:"status"` // or noResponse
 	Header       http.Header `json:"header"`
 	Body         string      `json:"body"`
 	Retried      int         `json:"retried"`
@@ -22,8 +26,8 @@ type qstashJSON struct {
 	Method       string      `json:"method"`
 	SourceHeader http.Header `json:"sourceHeader"`
 	SourceBody   string      `json:"sourceBody"`
-	NotBefore    int64       `json:"notBefore,string"`
-	CreatedAt    int64       `json:"createdAt,string"`
+	NotBefore    int64       `json:"notBefore"`
+	CreatedAt    int64       `json:"createdAt"`
 	ScheduleID   string      `json:"scheduleId,omitzero"`
 	CallerIP     string      `json:"callerIP,omitzero"`
 
@@ -38,7 +42,7 @@ type qstashJSON struct {
 func (r *Report) qstashForm(failure bool) qstashJSON {
 	s, req, res := r.Source, &r.Request, &r.Response
 	v := qstashJSON{
-		Status: r.Attempt.HTTPStatus, Header: res.header(), Body: base64.StdEncoding.EncodeToString(res.Body),
+		Status: cmp.Or(r.Attempt.HTTPStatus, noResponse), Header: res.header(), Body: base64.StdEncoding.EncodeToString(res.Body),
 		Retried: r.Retried, MaxRetries: s.Policy.MaxAttempts - 1, MessageID: "msg_" + strings.TrimPrefix(s.ID.String(), "hr_"),
 		Group: s.QStash.Group, Endpoint: s.QStash.Endpoint, URL: s.Target.URL, Method: s.Method,
 		SourceHeader: req.header(), SourceBody: base64.StdEncoding.EncodeToString(req.Body),

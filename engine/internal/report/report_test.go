@@ -45,9 +45,10 @@ func TestBodiesOfCallbacks(t *testing.T) {
 		"short":           {func(r *Report) { r.Shorten(ShortBytes) }, `"headers":{"Content-Type":["text/plain"]},"headers_truncated":true,"body":"né","body_truncated":false}`},
 		"QStash": {qstash, `{"status":503,"header":{"Content-Type":["text/plain"],"Server":["x"]},"body":"bsOp","retried":3,"maxRetries":3,` +
 			`"sourceMessageId":"msg_` + id + `","dlqId":"msg_` + id + `-8","topicName":"g","endpointName":"e","url":"https://shop.example/hook?a&b",` +
-			`"method":"POST","sourceHeader":{"X-Tenant":["7"]},"sourceBody":"eyJhIjoxfQ==","notBefore":"1766073600101","createdAt":"1766073600100",` +
+			`"method":"POST","sourceHeader":{"X-Tenant":["7"]},"sourceBody":"eyJhIjoxfQ==","notBefore":1766073600101,"createdAt":1766073600100,` +
 			`"scheduleId":"scd_1","callerIP":"192.0.2.7","error":"http_status: 503"}`},
-		"QStash, cut": {func(r *Report) { qstash(r); r.Shorten(0) }, `"bodyTruncated":true,"sourceHeaderTruncated":true,"sourceBodyTruncated":true}`},
+		"QStash, no response": {func(r *Report) { qstash(r); r.Attempt.HTTPStatus, r.Response = 0, Content{} }, `{"status":-1,"header":{},"body":"",`},
+		"QStash, cut":         {func(r *Report) { qstash(r); r.Shorten(0) }, `"bodyTruncated":true,"sourceHeaderTruncated":true,"sourceBodyTruncated":true}`},
 	} {
 		r := example()
 		c.change(r)
