@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/api/internal/session"
 	"github.com/harepost/harepost/api/internal/svix"
 	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/internal/condition"
 )
 
 // SvixOptions configure the routes under /api/v1, which work with Svix's client libraries.
@@ -59,5 +60,6 @@ func (s *Server) newRouter() (*web.Router, error) {
 		{Method: "GET", Path: "/metrics", Scope: web.NoScope, Handle: s.writeMetrics, Flags: probe},
 	}
 	v2 := &qstash.API{Env: s.env, Sends: s.sends, BatchSends: s.o.BatchSends}
+	condition.BoardOf(s.engine).Register("refused messages", condition.Accounts, v2.ReportRefusals)
 	return web.NewRouter(own.Dialect(more...), fanOut.Dialect(), fanOut.Mirror(own), v2.Dialect(), site.Dialect()), nil
 }

@@ -296,8 +296,8 @@ func (o *qstashObserver) change() {
 		o.ask("POST /v2/batch", `[{"destination":"{url}","body":"text","queue":"queue","headers":{"Upstash-Delay":"1h","Upstash-Deduplication-Id":"a"}},`+
 			`{"destination":"group","headers":{"Upstash-Delay":"1h","Upstash-Deduplication-Id":"b"}},{"destination":"{url}","headers":{"Upstash-Delay":"1h"}}]`)
 	}
-	_, refused := o.try("POST /v2/batch", qstashRequest{body: `[{"destination":"unknown"}]`})
-	o.samples.Add("POST /v2/batch refused", refused)
+	_, refused := o.try("POST /v2/batch", qstashRequest{body: `[{"destination":"unknown"},{"destination":"{url}","headers":{"Upstash-Delay":"1h"}}]`})
+	o.samples.Add("POST /v2/batch refused", refused.([]any)[:1])
 
 	for _, route := range []string{
 		"POST /v2/keys/rotate", "POST /v2/queues/{queue}/pause", "POST /v2/queues/{queue}/resume",
@@ -318,7 +318,8 @@ func (o *qstashObserver) change() {
 // observeHeaders records the headers of a message that each route reads.
 func (o *qstashObserver) observeHeaders() {
 	invalid := strings.Repeat("?", 1100)
-	common := append(qstashHeaders(o.values["{url}"]), inAnHour, "Upstash-Not-Before: 1", "Upstash-Deduplication-Id: a", "Upstash-Content-Based-Deduplication: false")
+	common := append(qstashHeaders(o.values["{url}"]), inAnHour, "Upstash-Not-Before: 1", "Upstash-Deduplication-Id: a", "Upstash-Content-Based-Deduplication: false",
+		"Upstash-Hide-Headers: true")
 	for route, own := range map[string][]string{
 		"POST /v2/publish/{url}": nil, "POST /v2/enqueue/{queue}/{url}": nil,
 		"POST /v2/schedules/{url}": {"Upstash-Cron: " + rarely, "Upstash-Schedule-Id: bare", "Upstash-Queue-Name: queue"},

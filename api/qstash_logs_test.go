@@ -1,6 +1,7 @@
 package api
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -38,4 +39,33 @@ func TestQStashLogTellsEachMessagesStory(t *testing.T) {
 	s.do("GET", "/v2/logs?state=DELIVERED", key, "").wantParts(200, `"messageId":"`+delivered+`"`, `"body":"aGk=","timeout":50000,"responseStatus":200`)
 	s.do("GET", "/v2/logs?state=IN_PROGRESS", key, "").wantParts(200, `"messageId":"`+retrying[0]+`"`,
 		`"nextDeliveryTime":`, `"error":"http_status: 500`, `"responseStatus":500,"responseHeaders":{`, `"responseBody":"dGhhbmsgeW91"`)
+}
+
+func TestQStashLogKeepsEachAttemptsURLAndShowsTheChangedTime(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	old, moved := startReceiver(t, 500).url+"/old", startReceiver(t, 200).url+"/new"
+	id := s.publish(key, old, "", "Upstash-Retry-Delay: 3600000")
+	eventually(t, "an attempt has failed", func() bool { return s.deliveryOf(key, id)["status"] == "retrying" })
+	change := func(id, body string) {
+		t.Helper()
+		s.do("PATCH", "/v1/deliveries/hr_"+strings.TrimPrefix(id, "msg_"), key, body).want(200)
+	}
+	for _, id := range []string{id, s.publish(key, "http://127.0.0.1:9999/", "", inAnHour)} {
+		change(id, `{"target":"`+moved+`","delay_ms":7200000}`)
+		s.do("GET", "/v2/logs?count=1&messageId="+id, key, "").wantParts(200, fmt.Sprint(`"nextDeliveryTime":`, s.stored(key, id).NextAttemptAt.UnixMilli()))
+	}
+	change(id, `{"delay_ms":0}`)
+	s.awaitFinal(key, id)
+
+	before, after := slices.Repeat([]string{old}, 4), []string{moved, moved}
+	for query, want := range map[string][]string{
+		"": slices.Concat(after, before), "url=" + old: before, "url=" + moved: after, "path=/old": before, "path=/new": after,
+		"host=" + strings.Split(old, "/")[2]: before, "host=127.0.0.1": slices.Concat(after, before),
+	} {
+		pages := s.followCursors(key, "GET", "/v2/logs?count=3&messageId="+id+"&"+query, 200)
+		if got := s.valuesOfAll(pages, "logs", "url"); !slices.Equal(got, want) {
+			t.Errorf("%q:\n got %v\nwant %v", query, got, want)
+		}
+	}
 }

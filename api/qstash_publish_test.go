@@ -5,7 +5,9 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -233,6 +235,7 @@ func TestPublishRefusalsSayWhatToDo(t *testing.T) {
 		"Upstash-Retry-Delay: 5s":                  "give milliseconds",
 		"Upstash-Label: 1,2,3,4,5,6,7,8,9":         "more than 8",
 		"Upstash-Content-Based-Deduplication: yes": "true or false",
+		"Upstash-Hide-Headers: yes":                "true or false",
 		"Upstash-Flow-Control-Value: rate=1":       "needs Upstash-Flow-Control-Key",
 		"Upstash-Flow-Control-Value: burst=1":      "like parallelism=5",
 		"Upstash-Flow-Control-Value: rate=0.5":     "a whole number",
@@ -240,7 +243,6 @@ func TestPublishRefusalsSayWhatToDo(t *testing.T) {
 		name, _, _ := strings.Cut(header, ":")
 		s.do("POST", publish+"http://127.0.0.1:9999/", key, "", header).refused(400, name, words)
 	}
-	s.publish(key, "http://127.0.0.1:9999/", "", "Upstash-Delay: 1h", "Upstash-Retried: 1", "Upstash-Schedule-Id: a", "Upstash-Telemetry-Sdk: js", "Upstash-Feature-Set: x")
 	s.do("POST", "/v2/queues", key, `{"queueName":"q","paralelism":2}`).refused(400, "paralelism", "there are queueName")
 	s.do("POST", "/v2/topics/g/endpoints", s.trustedKey(), `{"endpoints":[{"url":"https://10.1.2.3/"}]}`).refused(400, "--egress-allow")
 	s.do("POST", publish+"http://127.0.0.1:9999/", key, "", "Upstash-Forward-Authorization: x").refused(403, "Authorization", "--trusted")
@@ -254,6 +256,86 @@ func TestPublishRefusalsSayWhatToDo(t *testing.T) {
 	s.do("POST", publish+"orders", key, "").refused(404, "URL group", "orders")
 	for _, service := range []string{"api/llm", "api/email"} {
 		s.do("POST", publish+service, key, "").refused(400, service+" is not supported")
+	}
+}
+
+func TestNearMissOfAHeaderIsRefusedAndOtherHeadersAreIgnored(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	const url = "http://127.0.0.1:9999/"
+	for written, meant := range map[string]string{
+		"Retrys": "Retries", "Max-Retries": "Retries", "Retry-Count": "Retries", "Delay-Seconds": "Delay", "Http-Method": "Method",
+		"Callback-Url": "Callback", "Callbackurl": "Callback", "Calback-Url": "Callback", "Failure-Callback-Url": "Failure-Callback",
+		"Callback-Retrys": "Callback-Retries", "Calback-Retries": "Callback-Retries", "Dedup-Key": "Deduplication-Id",
+		"Flow-Control": "Flow-Control-Key", "Hide-Header": "Hide-Headers", "Scheduleid": "Schedule-Id", "Queue": "Queue-Name",
+		"Foward-X-Token": "Forward-X-Token", "Forwarded-X-Token": "Forward-X-Token", "Callback-Foward-X-Token": "Callback-Forward-X-Token",
+	} {
+		s.do("POST", "/v2/publish/"+url, key, "", "Upstash-"+written+": 1").refused(400, "Upstash-"+written, "did you mean Upstash-"+meant+"?")
+	}
+	for _, name := range strings.Fields("Message-Id Retried Signature Topic-Name Schedule-Id Caller-Ip Region Telemetry-Sdk Feature-Set Callback-Feature-Set") {
+		s.publish(key, url, "", inAnHour, "Upstash-"+name+": 1")
+	}
+}
+
+func TestHideHeadersSparesTheDestinationButNotTheCallback(t *testing.T) {
+	t.Parallel()
+	s, key := startSealed(t)
+	customer, own := startReceiver(t, 200), startReceiver(t, 200)
+	headers := []string{"Upstash-Hide-Headers: true", "Upstash-Forward-X-Signature: s", "Upstash-Forward-Upstash-Signature: forged", "Upstash-Callback: " + own.url}
+	check := func() {
+		t.Helper()
+		if got := customer.next(t).header; strings.Contains(fmt.Sprint(slices.Collect(maps.Keys(got))), "Upstash-") || got.Get("X-Signature") != "s" {
+			t.Errorf("the destination gets %v", got)
+		}
+		verifyQStash(t, own.next(t), s.do("GET", "/v2/keys", key, "").want(200)["current"].(string), own.url)
+	}
+	s.do("POST", "/v2/topics/g/endpoints", key, `{"endpoints":[{"url":"`+customer.url+`"}]}`).want(200)
+	for _, destination := range []string{customer.url, "g"} {
+		must.Equal(t, "the status", s.do("POST", "/v2/publish/"+destination, key, "{}", headers...).status, 200)
+		check()
+		s.do("POST", "/v2/schedules/"+destination, key, "{}", append(headers, "Upstash-Cron: "+rarely, "Upstash-Schedule-Id: s")...).want(200)
+		must.Equal(t, "the status of the run", s.do("POST", "/v1/schedules/s/run", key, "").status/100, 2)
+		check()
+	}
+	s.publish(key, customer.url, "", "Upstash-Hide-Headers: false")
+	if got := customer.next(t).header; got.Get("Upstash-Signature") == "" {
+		t.Errorf("with false, the destination gets %v", got)
+	}
+}
+
+func TestHideHeadersIsRefusedWhileANodeWouldSendThem(t *testing.T) {
+	t.Parallel()
+	s, created := startLeaderOf(t, clusterWith030{})
+	const url, hide = "http://127.0.0.1:9999/", "Upstash-Hide-Headers"
+	key := created["api_key"].(string)
+	s.publish(key, url, "", inAnHour, hide+": false")
+	s.do("POST", "/v2/publish/"+url, key, "", hide+": true").refused(409, hide, "n2")
+	s.do("POST", "/v2/schedules/"+url, key, "", hide+": true", "Upstash-Cron: "+rarely).refused(409, hide, "n2")
+}
+
+func TestPeriodIsShownWithoutARate(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	const url = "http://127.0.0.1:9999/"
+	for value, want := range map[string]string{"parallelism=2": `"parallelism":2,"period":1`, "parallelism=2,period=1m": `"parallelism":2,"period":60`} {
+		headers := []string{inAnHour, "Upstash-Flow-Control-Key: k", "Upstash-Flow-Control-Value: " + value}
+		s.do("GET", "/v2/messages/"+s.publish(key, url, "", headers...), key, "").wantParts(200, want+",")
+		s.do("POST", "/v2/schedules/"+url, key, "", append(headers, "Upstash-Cron: "+rarely, "Upstash-Schedule-Id: s")...).want(200)
+		s.do("GET", "/v2/schedules/s", key, "").wantParts(200, want+",")
+	}
+}
+
+func TestPathsOfTheGoLibraryWorkOnEveryNode(t *testing.T) {
+	t.Parallel()
+	leader, follower := startProxiedPair(t, "", "")
+	key := leader.trustedKey()
+	const url = "http://127.0.0.1:9999/v2/Schedules?a=B"
+	for s, body := range map[*testServer]string{leader: strings.Repeat("x", 100_000), follower: "{}"} {
+		id := s.do("POST", "/v2/Schedules/"+url, key, body, "Upstash-Cron: "+rarely).want(200)["scheduleId"].(string)
+		must.Equal(t, "the destination", s.do("GET", "/v2/Schedules/"+id, key, "").want(200)["destination"], any(url))
+		s.do("GET", "/v2/Schedules/"+id, "", "").refused(401)
+		next := s.do("GET", "/v2/keys", key, "").want(200)["next"]
+		must.Equal(t, "the current key", s.do("POST", "/v2/rotate", key, "").want(200)["current"], next)
 	}
 }
 

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"net/http"
+	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -21,22 +22,32 @@ func (mixedCluster) Observe(id string, a raftstore.Acknowledgement) {}
 func (mixedCluster) Greet(context.Context) error                    { return nil }
 func (mixedCluster) OldestProtocol() (protocol int, node string)    { return 1, "n2" }
 
-// duringUpgrade requests features that a node of the previous release cannot read.
-func (r *tour) duringUpgrade() {
+// clusterWith030 is a mixedCluster whose other node runs release 0.3.0.
+type clusterWith030 struct{ mixedCluster }
+
+func (clusterWith030) OldestProtocol() (protocol int, node string) { return 4, "n2" }
+
+// startLeaderOf starts the leader of a cluster, and returns it with a new account.
+func startLeaderOf(t testing.TB, members raftstore.Members) (s *testServer, created map[string]any) {
 	address, trans := raft.NewInmemTransport("n1")
 	node := raftstore.NewNode(raftstore.Config{
 		ID: "n1", Transport: trans, Bootstrap: []raft.Server{{ID: "n1", Address: address}},
-		ElectionTimeout: 100 * time.Millisecond, Members: mixedCluster{},
+		ElectionTimeout: 100 * time.Millisecond, Members: members,
 	})
-	s := startServer(r.t, Options{Dev: true}, func(o *engine.Options) { o.Replica = node })
-	var created map[string]any
-	eventually(r.t, "the node leads", func() bool {
+	s = startServer(t, Options{Dev: true}, func(o *engine.Options) { o.Replica = node })
+	eventually(t, "the node leads", func() bool {
 		a := s.do(http.MethodPost, "/v1/accounts", adminToken, `{"name":"a"}`)
 		if a.status == http.StatusCreated {
 			created = a.want(http.StatusCreated)
 		}
 		return created != nil
 	})
+	return s, created
+}
+
+// duringUpgrade requests features that a node of the previous release cannot read.
+func (r *tour) duringUpgrade() {
+	s, created := startLeaderOf(r.t, mixedCluster{})
 	id := created["account_id"].(string)
 	r.ask(s, 409, "POST", "/v1/accounts", "", adminToken, `{"name":"b","trusted":true}`).refused(409, "n2", "upgrade")
 	r.ask(s, 409, "PATCH", "/v1/accounts/{id}", id, adminToken, `{"trusted":true}`).refused(409, "n2", "upgrade")

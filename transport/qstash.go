@@ -20,6 +20,8 @@ type QStash struct {
 	Retried int    // Upstash-Retried
 
 	Group, Schedule, CallerIP string // each adds a header unless it is empty
+
+	HideHeaders bool // the request has none of these headers, and no signature
 }
 
 const qstashAgent = "Upstash-QStash"
@@ -36,7 +38,7 @@ func isQStashHeader(name string) bool {
 // appendQStashHeaders appends QStash's headers. A message's id is its delivery's with another prefix.
 func appendQStashHeaders(b []byte, req *Request, body []byte, now time.Time) []byte {
 	q, id := &req.QStash, strings.TrimPrefix(req.DeliveryID, "hr_")
-	if !validID(id) {
+	if q.HideHeaders || !validID(id) {
 		return b
 	}
 	b = append(append(b, "Upstash-Message-Id: msg_"...), id...)

@@ -149,6 +149,8 @@ var (
 		"Repair the receiver and replay the failed delivery, or purge it to let the others go."})
 	DeadLetters = declare(Kind{"dead_letters", Warning, Account, false, "dead_letters", "Dead letters",
 		"Replay them once the receiver works, or purge them."})
+	MessagesRefused = declare(Kind{"messages_refused", Warning, Account, false, "send", "Messages refused",
+		"Remove the cause, and publish the messages again; the server's log names their requests. Let the application check each item for an error."})
 	QueuePaused = declare(Kind{"queue_paused", Notice, Account, false, "queue", "Queue paused",
 		"Its deliveries start when the queue is resumed."})
 	JobStalled = declare(Kind{"job_stalled", Warning, Account, false, "job", "Job stalled",

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"fmt"
 	"net/textproto"
 	"slices"
 
@@ -41,8 +42,10 @@ func (a *API) publishToGroup(c *web.Call, s *engine.Send) error {
 	if err := b.send(); err != nil {
 		return err
 	}
-	if err := b.failure(); err != nil {
-		return err
+	if failed := b.failures(); len(failed) > 0 && !b.hasAccepted() {
+		return a.decisive(failed).err
+	} else if len(failed) > 0 {
+		a.noteRefusals(c, failed)
 	}
 	status := fasthttp.StatusAccepted
 	if slices.ContainsFunc(b.results, func(r engine.SendResult) bool { return !r.Receipt.Duplicate }) {
@@ -53,8 +56,7 @@ func (a *API) publishToGroup(c *web.Call, s *engine.Send) error {
 }
 
 // publishBatch handles POST /v2/batch. An error affects only its own message. The libraries do not
-// look for such errors, so the request fails for a workflow, and if the server or the account
-// cannot accept any message now.
+// look for such errors, so the request fails for a workflow, and if no message is accepted.
 func (a *API) publishBatch(c *web.Call) error {
 	if err := cmp.Or(a.CheckSuspended(c.Account), a.Engine.CheckLoad(c.Account)); err != nil {
 		return err
@@ -83,10 +85,10 @@ func (a *API) publishBatch(c *web.Call) error {
 	if err := b.send(); err != nil {
 		return err
 	}
-	if err := b.failure(); err != nil {
-		if status := a.Problem(err).Status; status >= 500 || status == fasthttp.StatusTooManyRequests || status == fasthttp.StatusConflict {
-			return err
-		}
+	if failed := b.failures(); len(failed) > 0 && !b.hasAccepted() {
+		return a.batchError(a.decisive(failed))
+	} else if len(failed) > 0 {
+		a.noteRefusals(c, failed)
 	}
 	text := []byte{'['}
 	for i := range b.items {
@@ -174,18 +176,59 @@ func (b *batch) send() error {
 	return b.call.SendBatch(b.sends, b.results)
 }
 
-// failure returns an error if there are sends, and none was accepted. An unknown outcome takes
-// precedence, because any other error means that the request can be repeated.
-func (b *batch) failure() (first error) {
-	for _, r := range b.results {
-		switch {
-		case r.Err == nil:
-			return nil
-		case first == nil, errors.Is(r.Err, engine.ErrUnknown):
-			first = r.Err
+func (b *batch) hasAccepted() bool {
+	return slices.ContainsFunc(b.results, func(r engine.SendResult) bool { return r.Err == nil })
+}
+
+// A failure is the error of a message, or of one endpoint of its group.
+type failure struct {
+	item int // the message's index in the request
+	err  error
+}
+
+// failures returns the errors of all messages, in their order.
+func (b *batch) failures() (failed []failure) {
+	for i, item := range b.items {
+		if item.err != nil {
+			failed = append(failed, failure{i, item.err})
+		}
+		for _, r := range b.results[item.from:item.to] {
+			if r.Err != nil {
+				failed = append(failed, failure{i, r.Err})
+			}
 		}
 	}
-	return first
+	return failed
+}
+
+// decisive returns the failure that stands for a request of which nothing was accepted. An unknown
+// outcome takes precedence, because any other error means that the request can be repeated. Next is
+// an error that waiting can end.
+func (a *API) decisive(failed []failure) failure {
+	i := slices.IndexFunc(failed, func(f failure) bool { return errors.Is(f.err, engine.ErrUnknown) })
+	if i < 0 {
+		i = slices.IndexFunc(failed, func(f failure) bool { return a.isTemporary(f.err) })
+	}
+	return failed[max(i, 0)]
+}
+
+// isTemporary reports whether the same message may be accepted later. A 409 ends with an upgrade,
+// or with the deletion of a queue.
+func (a *API) isTemporary(err error) bool {
+	status := a.Problem(err).Status
+	return status >= 500 || status == fasthttp.StatusTooManyRequests || status == fasthttp.StatusConflict
+}
+
+// batchError returns the error of a batch of which nothing was accepted, for its decisive failure.
+func (a *API) batchError(f failure) error {
+	if a.isTemporary(f.err) {
+		return f.err
+	}
+	return &problem.Problem{
+		Status:  fasthttp.StatusBadRequest,
+		Message: "no message of the batch was accepted",
+		Detail:  fmt.Sprintf("batch[%d]: %s", f.item, errorText(f.err, a.Problem(f.err))),
+	}
 }
 
 // appendItem appends the result of a message, which for a group is a list.

@@ -54,7 +54,7 @@ func (c *callbackDraft) readOption(field string, option, value []byte) (err erro
 	case "-Delay":
 		c.delay, err = readDuration(field, value, 0, c.api.Sends.MaxDelay)
 	default:
-		err = checkSpelling([]byte(field), option, callbackOptions)
+		err = checkSpelling([]byte(field))
 	}
 	return err
 }

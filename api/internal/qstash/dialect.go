@@ -1,6 +1,7 @@
 package qstash
 
 import (
+	"bytes"
 	"strings"
 
 	"github.com/valyala/fasthttp"
@@ -19,6 +20,8 @@ type API struct {
 	*web.Env
 	Sends      *sendreq.Parser
 	BatchSends int // the limit of one batch
+
+	refusals refusals
 }
 
 // Dialect returns the API for the router.
@@ -28,7 +31,7 @@ func (a *API) Dialect() *web.Dialect {
 		routes[i].Access = apiKey
 	}
 	return &web.Dialect{
-		Root: root, Routes: routes, LimitBody: a.limitBody, Begin: begin, Identify: a.identify, Authenticate: a.authenticate,
+		Root: root, Routes: routes, Find: find, LimitBody: a.limitBody, Begin: begin, Identify: a.identify, Authenticate: a.authenticate,
 		WriteError: a.writeError, LazyMetrics: true, Statuses: []int{fasthttp.StatusTemporaryRedirect, fasthttp.StatusPreconditionFailed},
 	}
 }
@@ -84,6 +87,16 @@ func (a *API) routes() []web.Route {
 		{Method: "POST", Path: "/v2/queues/{name}/pause", Scope: web.Full, Handle: a.pauseQueue(true)},
 		{Method: "POST", Path: "/v2/queues/{name}/resume", Scope: web.Full, Handle: a.pauseQueue(false)},
 	}
+}
+
+// find also matches the two undocumented paths that QStash's Go library calls.
+func find(rt *web.Router, path []byte) web.Match {
+	if rest, ok := bytes.CutPrefix(path, []byte("/v2/Schedules")); ok {
+		path = append([]byte("/v2/schedules"), rest...)
+	} else if string(path) == "/v2/rotate" {
+		path = []byte("/v2/keys/rotate")
+	}
+	return rt.Match(path)
 }
 
 // begin hides the token's parameter from the handlers, and refuses the routes of Upstash Workflow.

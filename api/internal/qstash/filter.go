@@ -69,6 +69,33 @@ func (f *filter) matches(d *engine.Delivery) bool {
 	return true
 }
 
+// cutURLFields moves the fields that concern the URL to a filter of their own.
+func (f *filter) cutURLFields() *filter {
+	byURL := &filter{values: map[string]valueSet{}}
+	for _, name := range []string{"url", "host", "path"} {
+		if values := f.values[name]; values != nil {
+			byURL.values[name] = values
+			delete(f.values, name)
+		}
+	}
+	return byURL
+}
+
+// matchesURL is matches for a message with a URL that it has or once had.
+func (f *filter) matchesURL(d *engine.Delivery, url string) bool {
+	if len(f.values) == 0 || url == d.Target {
+		return f.matches(d)
+	}
+	former := *d
+	former.Target, former.Host = url, ""
+	if u, err := weburl.Parse(url); err == nil {
+		former.Host, _ = targeturl.ParseHost(u.Hostname())
+		port, _ := strconv.ParseUint(u.Port(), 10, 16)
+		former.Port = cmp.Or(uint16(port), map[string]uint16{"http": 80, "https": 443}[u.Scheme])
+	}
+	return f.matches(&former)
+}
+
 // readListFilter reads the filter of a list, whose count is at most maxCount. It ignores unknown
 // and empty parameters.
 func readListFilter(c *web.Call, maxCount int) (*filter, error) {

@@ -57,9 +57,9 @@ func (d *draft) readHeader(name, value []byte) (err error) {
 	case "Deduplication-Id":
 		err = d.SetIdempotencyKey("Upstash-Deduplication-Id", value)
 	case "Content-Based-Deduplication":
-		if s.DeduplicateContent, err = strconv.ParseBool(string(value)); err != nil {
-			err = problem.Invalid("Upstash-Content-Based-Deduplication", problem.Quote(value), "true or false")
-		}
+		s.DeduplicateContent, err = readBool("Upstash-Content-Based-Deduplication", value)
+	case "Hide-Headers":
+		s.QStash.HideHeaders, err = readBool("Upstash-Hide-Headers", value)
 	case "Flow-Control-Key":
 		err = d.readFlowKey(value)
 	case "Flow-Control-Value":
@@ -72,7 +72,7 @@ func (d *draft) readHeader(name, value []byte) (err error) {
 			err = problem.Refused(string(name), "it is a header of POST /v2/schedules/{destination}; a queue takes a message at POST /v2/enqueue/{queue}/{destination}")
 		}
 	default:
-		err = checkSpelling(name, option, messageOptions)
+		err = checkSpelling(name)
 	}
 	return err
 }
@@ -104,6 +104,14 @@ func (a *API) readTimeout(field string, value []byte) (time.Duration, error) {
 		p.Detail += "; the server's --max-timeout sets the limit"
 	}
 	return timeout, err
+}
+
+func readBool(field string, value []byte) (bool, error) {
+	on, err := strconv.ParseBool(string(value))
+	if err != nil {
+		return false, problem.Invalid(field, problem.Quote(value), "true or false")
+	}
+	return on, nil
 }
 
 // readAttempts reads a number of retries, and returns the number of attempts.

@@ -41,18 +41,26 @@ type logEntry struct {
 	index   int // among the message's entries, from the earliest
 	state   string
 	time    time.Time
-	attempt int // the number of the attempt that the entry describes, or 0
+	attempt int       // the number of the attempt whose result the entry has, or 0
+	url     string    // the message's at that time
+	next    time.Time // when the next attempt is planned, or zero
 }
 
 // entriesOf returns the entries of a message, the earliest first.
 func entriesOf(d *engine.Delivery) (entries []logEntry) {
-	add := func(state string, at time.Time, attempt int) {
-		entries = append(entries, logEntry{d, len(entries), state, at, attempt})
+	url := d.Target
+	if len(d.Attempts) > 0 {
+		url = d.Attempts[0].URL
 	}
-	add(stateCreated, d.CreatedAt, 0)
+	add := func(state string, at time.Time, attempt int) *logEntry {
+		entries = append(entries, logEntry{message: d, index: len(entries), state: state, time: at, attempt: attempt, url: url})
+		return &entries[len(entries)-1]
+	}
+	add(stateCreated, d.CreatedAt, 0).next = d.NotBefore
 	canceled := d.Status == engine.StatusCanceled
 	for i := range d.Attempts {
 		a, n := &d.Attempts[i], i+1
+		url = a.URL
 		if add(stateActive, a.StartedAt, 0); a.Error == "" {
 			add(stateDelivered, a.CreatedAt, n)
 			continue
@@ -62,12 +70,14 @@ func entriesOf(d *engine.Delivery) (entries []logEntry) {
 		case a.NextAttemptAt.IsZero():
 			add(stateFailed, a.CreatedAt, n)
 		default:
-			add(stateRetry, a.CreatedAt, n)
+			add(stateRetry, a.CreatedAt, n).next = a.NextAttemptAt
 		}
 	}
-	if canceled {
+	if url = d.Target; canceled {
 		add(stateCancelRequested, d.UpdatedAt, 0)
 		add(stateCanceled, d.UpdatedAt, 0)
+	} else if !d.Status.Final() { // a change or a replay may have replaced the plan
+		entries[len(entries)-1].next = d.NextAttemptAt
 	}
 	return entries
 }
@@ -87,8 +97,8 @@ func readStates(c *web.Call) (valueSet, error) {
 }
 
 // selectEntries returns the entries of a message that a filter selects, the latest first. The number
-// of a cursor counts the entries that are left of the first message.
-func selectEntries(d *engine.Delivery, f *filter, states valueSet) []logEntry {
+// of a cursor counts the entries that are left of the first message. byURL is from filter.cutURLFields.
+func selectEntries(d *engine.Delivery, f, byURL *filter, states valueSet) []logEntry {
 	entries := entriesOf(d)
 	latest, left := len(entries)-1, len(entries)
 	if f.cursor.n > 0 && f.cursor.id == above(d.ID) {
@@ -96,7 +106,8 @@ func selectEntries(d *engine.Delivery, f *filter, states valueSet) []logEntry {
 	}
 	entries = slices.DeleteFunc(entries, func(e logEntry) bool {
 		inState := len(states) == 0 || states[e.state] || states[stateInProgress] && e.index == latest && !d.Status.Final()
-		return !inState || e.index >= left || e.time.Before(f.since) || !f.until.IsZero() && !e.time.Before(f.until)
+		return !inState || e.index >= left || e.time.Before(f.since) || !f.until.IsZero() && !e.time.Before(f.until) ||
+			!byURL.matchesURL(d, e.url)
 	})
 	slices.Reverse(entries)
 	return entries
@@ -117,9 +128,10 @@ func readLog(c *web.Call) (data []jsonenc.Raw, _ cursorJSON, _ error) {
 	}
 	within := engine.Filter{Pending: len(states) == 1 && states[stateInProgress], UpdatedSince: f.since, Until: f.until}
 	s := scan{filter: f, call: c, store: c.Engine, within: within, pages: listPages}
+	byURL := f.cutURLFields() // a change of target gives the entries of one message different URLs
 	var found []logEntry
 	next, err := s.run(func(d *engine.Delivery) (bool, error) {
-		found = append(found, selectEntries(new(*d), f, states)...) // a copy, so that the scan's pages are not kept
+		found = append(found, selectEntries(new(*d), f, byURL, states)...) // a copy, so that the scan's pages are not kept
 		return len(found) <= f.count, nil
 	})
 	if err != nil {
@@ -172,16 +184,14 @@ func showLogEntry(c *web.Call, e *logEntry, d *engine.Delivery) logJSON {
 		CallbackHeaders:        showCallbackHeaders(c, d.Callback, d.QStash.Redact),
 		FailureCallbackHeaders: showCallbackHeaders(c, d.FailureCallback, d.QStash.Redact),
 	}
-	if e.state == stateCreated {
-		v.NextDeliveryTime = d.NotBefore.UnixMilli()
+	if v.URL = e.url; !e.next.IsZero() {
+		v.NextDeliveryTime = e.next.UnixMilli()
 	}
 	if e.attempt == 0 {
 		return v
 	}
 	a := &d.Attempts[e.attempt-1]
-	if v.Error, v.ResponseStatus = a.Error, a.HTTPStatus; e.state == stateRetry {
-		v.NextDeliveryTime = a.NextAttemptAt.UnixMilli()
-	}
+	v.Error, v.ResponseStatus = a.Error, a.HTTPStatus
 	v.ResponseHeaders, v.ResponseBody = showResponse(c, a)
 	v.ResponseHeader = v.ResponseHeaders
 	return v

@@ -133,7 +133,7 @@ type envelopeJSON struct {
 
 func showEnvelope(c *web.Call, d *engine.Delivery) envelopeJSON {
 	flow, _ := parseFlowValue(d.QStash.FlowValue) // it was valid when it was stored
-	if flow.rate > 0 {
+	if flow != (flowValue{}) {                    // QStash shows a period also without a rate
 		flow.period = cmp.Or(flow.period, time.Second)
 	}
 	v := envelopeJSON{

@@ -154,7 +154,7 @@ func showSchedule(c *web.Call, s *engine.Schedule) scheduleJSON {
 		Delay: int64(t.Delay.Seconds()), Timeout: int64(t.Policy.Timeout.Seconds()),
 		Callback: m.Callback, CallbackHeader: m.CallbackHeader, FailureCallback: m.FailureCallback, FailureCallbackHeader: m.FailureCallbackHeader,
 		Queue: t.Queue, CallerIP: m.CallerIP, Label: m.Label, Labels: t.Labels,
-		FlowKey: t.Flow.Key, Parallelism: t.Flow.Parallelism, Rate: t.Flow.Quota.Limit, Period: int64(t.Flow.Quota.Period.Seconds()),
+		FlowKey: t.Flow.Key, Parallelism: t.Flow.Parallelism, Rate: t.Flow.Quota.Limit, Period: cmp.Or(int64(t.Flow.Quota.Period.Seconds()), m.Period),
 	}
 	if len(s.Upcoming) > 0 {
 		v.NextTime = s.Upcoming[0].UnixMilli()

@@ -2,32 +2,70 @@ package qstash
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/internal/nearest"
 )
 
-// The ends of the headers that a message and a callback can have.
-var (
-	messageOptions = strings.Fields("Method Timeout Retries Retry-Delay Delay Not-Before Label Deduplication-Id Content-Based-Deduplication " +
-		"Flow-Control-Key Flow-Control-Value Redact-Fields Callback Failure-Callback")
-	callbackOptions = strings.Fields("-Method -Timeout -Retries -Retry-Delay -Delay")
-)
+// options lists the headers of a message without "Upstash-", and optionStems has the stem of each.
+var options, optionStems = listOptions()
 
-// checkSpelling refuses an unknown header whose end, option, is nearly one of known: its sender
-// would rely on it. It allows all others, because later libraries may add some, and a receiver may
-// publish with the headers that it got.
-func checkSpelling(header, option []byte, known []string) error {
-	if bytes.HasPrefix(option, []byte("Telemetry-")) || string(option) == "Retried" {
+func listOptions() (names, stems []string) {
+	names = strings.Fields("Method Timeout Retries Retry-Delay Delay Not-Before Label Deduplication-Id Content-Based-Deduplication " +
+		"Flow-Control-Key Flow-Control-Value Redact-Fields Hide-Headers Cron Queue-Name Schedule-Id")
+	for _, header := range callbackHeaders {
+		for _, option := range []string{"", "-Method", "-Timeout", "-Retries", "-Retry-Delay", "-Delay"} {
+			names = append(names, strings.TrimPrefix(header, "Upstash-")+option)
+		}
+	}
+	for _, name := range names {
+		stems = append(stems, stem(name))
+	}
+	return names, stems
+}
+
+// stemmer removes what people add to a name, or leave out, without meaning another.
+var stemmer = strings.NewReplacer("-", "", "_", "", "retries", "retry", "deduplication", "dedup", "url", "", "uri", "", "http", "",
+	"max", "", "count", "", "seconds", "", "expression", "", "name", "", "key", "", "id", "")
+
+// stem returns the same text for names such as "Retries", "Retrys" and "Max-Retry-Count".
+func stem(option string) string {
+	return strings.TrimSuffix(stemmer.Replace(strings.ToLower(option)), "s")
+}
+
+// checkSpelling refuses an unknown Upstash- header that is nearly a known one: its sender would rely
+// on it. It allows all others, because later libraries may add some, and a receiver may publish with
+// the headers that it got.
+func checkSpelling(header []byte) error {
+	option := header[len("Upstash-"):]
+	if bytes.HasPrefix(option, []byte("Telemetry-")) || string(option) == "Retried" || string(option) == "Schedule-Id" {
 		return nil
 	}
-	meant := nearest.Mistyped(string(option), known)
-	if len(meant) == 0 && string(option) == "Retry" {
-		meant = []string{"Retries"}
+	if meant := meantOption(string(option)); meant != "" {
+		return problem.Refused("header "+problem.Quote(header), "it is unknown; did you mean Upstash-"+meant+"?")
 	}
-	if len(meant) == 0 {
-		return nil
+	return nil
+}
+
+// meantOption returns the option that an unknown one resembles, or "".
+func meantOption(option string) string {
+	if near := nearest.Mistyped(option, options); len(near) > 0 {
+		return near[0]
 	}
-	return problem.Refused("header "+problem.Quote(header), "it is unknown; did you mean "+string(header[:len(header)-len(option)])+meant[0]+"?")
+	if near := nearest.Mistyped(stem(option), optionStems); len(near) > 0 {
+		return options[slices.Index(optionStems, near[0])]
+	}
+	words := strings.Split(option, "-")
+	for i := range words[:len(words)-1] {
+		prefix := strings.Join(words[:i+1], "-")
+		if near := nearest.Mistyped(prefix, []string{"Forward", "Callback-Forward", "Failure-Callback-Forward"}); len(near) > 0 {
+			return near[0] + problem.Clip([]byte(option[len(prefix):]))
+		}
+		if i == 2 { // no prefix has more words
+			break
+		}
+	}
+	return ""
 }

@@ -64,7 +64,7 @@ func (w *attempter) resolveQStash() error {
 	rec, q := &w.record, &w.request.QStash
 	*q = transport.QStash{
 		Enabled: true, URL: rec.Target.URL, Retried: w.request.Attempt - 1 - w.found.Row.Base,
-		Group: rec.QStash.Group, Schedule: rec.ScheduleID, CallerIP: rec.QStash.CallerIP,
+		Group: rec.QStash.Group, Schedule: rec.ScheduleID, CallerIP: rec.QStash.CallerIP, HideHeaders: rec.QStash.HideHeaders,
 	}
 	keys, err := catalog.FindQStashKeys(w.opts.Catalog, account.ID(rec.Account))
 	if keys != nil { // they exist from the send's acceptance until the account's deletion

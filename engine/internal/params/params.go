@@ -54,6 +54,9 @@ type QStash struct {
 	CallerIP        string
 	Redact          string // the fields that no API shows, as in the header Upstash-Redact-Fields
 	FlowValue       string // the flow's limits as the send gave them
+
+	// HideHeaders keeps QStash's headers and signature out of the requests, but not out of the callbacks.
+	HideHeaders bool
 }
 
 // fields names each field of p with [codec.Coder.Optional].
@@ -87,6 +90,9 @@ func fields(c *codec.Coder, p *Params) {
 	}
 	if c.Optional(8, protocol.Turns, "a callback with a credential, for a key that is barred from payloads", p.WithholdResponse) {
 		c.Bool(&p.WithholdResponse)
+	}
+	if c.Optional(9, protocol.Turns, "Upstash-Hide-Headers", p.QStash.HideHeaders) {
+		c.Bool(&p.QStash.HideHeaders)
 	}
 }
 
