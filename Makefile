@@ -68,7 +68,7 @@ test: program ## the quick tests of all packages or PKG=./wal, and smoke tests o
 	@GOGC=400 $(GOTEST) -short -p 4 -parallel 8 $(TESTFLAGS) $(call GIVEN,PKG,$(QUICK))
 
 # These test the program as it is shipped.
-SHIPPED := test-e2e compat crash full-disk cluster-torture outbox-torture outbox-backlog restore-torture cluster-catchup orms openapi-client svix-clients qstash-client receivers browser-test console-timing
+SHIPPED := test-e2e compat crash full-disk cluster-torture outbox-torture outbox-backlog restore-torture cluster-catchup orms openapi-client svix-clients qstash-client qstash-python receivers browser-test console-timing
 $(SHIPPED): build
 $(SHIPPED): export HAREPOST_TEST_PROGRAM := $(CURDIR)/bin/harepost
 
@@ -303,8 +303,12 @@ orms: ## deliver the outbox rows that Prisma and GORM insert with their defaults
 	tools/orms/run.sh $(TESTFLAGS)
 
 .PHONY: qstash-client
-qstash-client: ## call every method of QStash's client library against a server, with npm
+qstash-client: ## call every method of QStash's client library against a server, also as three applications do, with npm
 	tools/npm-test.sh qstash-client $(TESTFLAGS)
+
+.PHONY: qstash-python
+qstash-python: ## run the tests of QStash's Python library from its checkout SOURCE=path against a server, as root
+	tools/qstash-python/run.sh "$(SOURCE)" $(TESTFLAGS)
 
 .PHONY: receivers
 receivers: ## test OAuth2 with oidc-provider, and the signature presets with their companies' libraries, with npm

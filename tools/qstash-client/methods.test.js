@@ -2,7 +2,6 @@
 // library's Receiver. The tests run in order, on one account.
 
 import { deepEqual as equal, match, notEqual, ok, rejects } from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { mock, test } from "node:test";
 
@@ -10,21 +9,10 @@ import { Client, custom, Receiver, resend, SignatureError, upstash } from "@upst
 import { serve } from "@upstash/qstash/workflow";
 
 import { startReceiver } from "../../api/internal/console/browsertest/harness/receiver.js";
-import { startServer } from "../../api/internal/console/browsertest/harness/server.js";
 import { until } from "../../api/internal/console/browsertest/harness/wait.js";
 import { coverage, watch } from "./coverage.js";
+import { createAccount, server, token } from "./setup.js";
 
-const server = await startServer();
-const createAccount = async (trusted) => (await server.api("POST", "/v1/accounts", { name: "Shop", trusted }, server.adminToken)).api_key;
-const token = await createAccount(true);
-
-// The variables that the command prints are the whole set-up.
-const printed = execFileSync(process.env.HAREPOST_TEST_PROGRAM, ["qstash", "env"], {
-  env: { HAREPOST_URL: server.url, HAREPOST_API_KEY: token },
-  encoding: "utf8",
-});
-for (const [, name, value] of printed.matchAll(/^(QSTASH_\w+)=(.*)$/gm)) process.env[name] = value;
-equal([process.env.QSTASH_URL, process.env.QSTASH_TOKEN], [server.url, token]);
 const client = watch(new Client());
 const verifier = watch(new Receiver());
 
