@@ -299,7 +299,7 @@ func printSchedule(sh *terminal.Shell, api *remote.Session, s *client.Schedule) 
 	line("times", s.Cron+" in "+s.Timezone)
 	line("", s.InWords)
 	if s.SkipIfPending {
-		line("", "except while the last run is pending")
+		line("", "except while an earlier run is pending")
 	}
 	name := "next"
 	for _, t := range s.NextRuns {

@@ -151,7 +151,7 @@ async function scheduleForm(schedule) {
       }),
       input("Description", { name: "description", value: schedule?.description, hint: "Optional." })),
     h("div", { class: "columns" },
-      card({ title: "When" }, times, checkbox("Skip a run while the previous one is pending", {
+      card({ title: "When" }, times, checkbox("Skip a run while an earlier one is pending", {
         name: "skip_if_pending", checked: schedule?.skip_if_pending,
       })),
       card({ title: "What each run sends" }, fixed

@@ -71,7 +71,7 @@ function state(schedule) {
 
 /** @param {import("./runs.js").Run} run */
 function runDetails({ outcome, manual, reason, status, queue_id: id = "" }) {
-  if (outcome === "skipped") return "The delivery of the previous run was still pending.";
+  if (outcome === "skipped") return "The delivery of an earlier run was still pending.";
   if (outcome === "missed") {
     return `Because ${reason}.`;
   }
@@ -110,7 +110,7 @@ function timesCard({ cron, timezone, in_words: words, next_runs: times, skip_if_
   return card({ title: "Next runs", description: [h("code", {}, cron), ` in ${timezone}`] },
     words && h("p", {}, `It runs ${words}.`),
     times.length > 0 ? nextTimes(times) : h("p", { class: "muted" }, "No run is planned."),
-    skips && h("small", {}, "A run is skipped while the delivery of the previous one is pending."));
+    skips && h("small", {}, "A run is skipped while the delivery of an earlier one is pending."));
 }
 
 /**
@@ -169,7 +169,7 @@ export async function scheduleView({ params, signal }) {
     timeWarnings(schedule),
     figures([
       { label: "Runs made", value: number(schedule.runs.made), note: ["since ", time(schedule.created_at)] },
-      { label: "Skipped", value: number(schedule.runs.skipped), note: "while the previous run was pending" },
+      { label: "Skipped", value: number(schedule.runs.skipped), note: "while an earlier run was pending" },
       { label: "Missed", value: number(schedule.runs.missed), note: "during downtime, or at a limit" },
     ]),
     recentRuns(schedule),
