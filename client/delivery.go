@@ -42,8 +42,8 @@ type Delivery struct {
 	Destination    string          `json:"destination,omitempty"` // scheme://host:port or flow:KEY
 	Cause          string          `json:"cause,omitempty"`       // error code of the last attempt, if it failed
 
-	// KeyID is the API key that made it, or its message, schedule or source. It is empty for work that no
-	// key made, and for work from before release 0.4.0.
+	// KeyID is the API key that created the delivery, or its message, schedule or source. It is
+	// empty if no key did, and for work from before release 0.4.0.
 	KeyID string `json:"key_id,omitempty"`
 
 	// For the run of a schedule.
@@ -102,8 +102,8 @@ type Attempt struct {
 	Target string `json:"target,omitempty"` // where it went, if not to the delivery's Target
 	Manual bool   `json:"manual,omitempty"` // a resend or a recovery of a message asked for it
 
-	// What was withheld from a message's request, or did not work as its script meant it. It is nil
-	// without any, and a pointer like ResponseHeaders.
+	// Warnings say what was withheld from a message's request, or did not work as its script intended.
+	// The field is nil if there are none, and is a pointer for the same reason as ResponseHeaders.
 	Warnings *[]string `json:"warnings,omitempty"`
 
 	// The response body of a failed attempt. Use Response to decode it.

@@ -30,8 +30,8 @@ func Try(f *Filter, e *Event, shares int) (passes, decided bool) {
 	return passes && m.stepsLeft >= 0, m.stepsLeft >= 0
 }
 
-// Match reports whether an event passes the filter. Its work grows with the size of the payload
-// times that of the filter.
+// Match reports whether an event passes the filter. Its work grows with the payload's size
+// multiplied by the filter's size.
 func (f *Filter) Match(e *Event) bool {
 	m := matcher{event: e, stepsLeft: math.MaxInt}
 	return m.run(f)

@@ -64,7 +64,7 @@ func (out *Output) sets(name string) bool {
 	return false
 }
 
-// explain returns why the URL of chooser lacks what that of needed would get, and what to do.
+// explain says why a credential that the party needed may use is withheld from chooser's URL, and what to do.
 func explain(chooser, needed credential.Party) string {
 	const customers = "the script changes the URL and counts as a customer's: keep the URL, or "
 	switch {

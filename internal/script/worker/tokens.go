@@ -15,7 +15,7 @@ import (
 type token struct {
 	text  []byte
 	start int
-	name  uint64 // the hash of its field's name; an element has that of its array
+	name  uint64 // the hash of its field's name; an element has the hash of its array's name
 	path  uint64 // the hash of all names and indexes that lead to it
 	rank  int    // its place in its object; 0 for a name that is an index, which JavaScript sorts
 }
