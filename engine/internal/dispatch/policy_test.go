@@ -1,9 +1,12 @@
 package dispatch
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/profile"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -50,10 +53,11 @@ func TestFormulaDelay(t *testing.T) {
 		{expression: "1000 * retried", failures: 1, want: 0},
 		{expression: "1000 * retried", failures: 4, result: wish, want: 3 * time.Second},
 	} {
-		var f formula
-		f.RetryDelay, f.Policy.RespectRetryAfter = c.expression, c.respects
+		var rec delivery.Record
+		rec.QStash.Enabled, rec.Policy.RespectRetryAfter = true, c.respects
+		f := formula(cmp.Or(c.expression, profile.Of(&rec).RetryDelay))
 		ended := time.UnixMilli(1 << 40)
-		if due, _ := f.next(&f.Policy, c.failures, &c.result, ended); due.Sub(ended) != c.want {
+		if due, _ := f.next(&rec.Policy, c.failures, &c.result, ended); due.Sub(ended) != c.want {
 			t.Errorf("%q after %d failures: %s, want %s", c.expression, c.failures, due.Sub(ended), c.want)
 		}
 	}

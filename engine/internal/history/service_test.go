@@ -35,7 +35,7 @@ func newService(t *testing.T) (*Service, account.ID, *seal.Box) {
 	must(t, err)
 	v, a := vault.New(c, keyring), coretest.NewAccount(t, c)
 	must(t, v.AddDataKey(t.Context(), c.Term(), a))
-	return New(c, v, func(state.Lane, uint64, delivery.ID, time.Time) (string, string) { return "", "" }), a, v.Box(a)
+	return New(c, v, func(state.Lane, []byte, delivery.ID, time.Time) (string, string) { return "", "" }), a, v.Box(a)
 }
 
 func ref(id delivery.ID) string { return fanout.MessagePrefix.Format(fanout.IDOf(id)) }
