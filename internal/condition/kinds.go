@@ -107,6 +107,8 @@ var (
 		"Repair the backup target; until then, a lost disk costs the data since that time."})
 	TargetUnusable = declare(Kind{"backup_target_unusable", Warning, OperatorOnly, true, "backup", "Backup target unusable",
 		"Give the node a --backup-to and credentials that work, before it has to make the backups."})
+	BackupsVanished = declare(Kind{"backups_vanished", Warning, OperatorOnly, false, "backup", "Backups vanished",
+		"If the target's disk was unmounted, the new backups may be on the server's own disk: delete them, and mount it again. Otherwise this ends after 24 hours."})
 	LineageSplit = declare(Kind{"backup_lineage_split", Warning, OperatorOnly, false, "backup", "Two servers, one history",
 		"Find the other server, and stop it unless both should deliver. Delete the former lineage when no restore needs it."})
 	LineageOutlived = declare(Kind{"backup_lineage_outlived", Warning, OperatorOnly, false, "backup", "Old backups stay",
@@ -150,7 +152,7 @@ var (
 	DeadLetters = declare(Kind{"dead_letters", Warning, Account, false, "dead_letters", "Dead letters",
 		"Replay them once the receiver works, or purge them."})
 	MessagesRefused = declare(Kind{"messages_refused", Warning, Account, false, "send", "Messages refused",
-		"Remove the cause, and publish the messages again; the server's log names their requests. Let the application check each item for an error."})
+		"Remove the cause, and publish the messages again; the server's log names their requests. Let the application check each item for an error. This ends 24 hours after the last refusal."})
 	QueuePaused = declare(Kind{"queue_paused", Notice, Account, false, "queue", "Queue paused",
 		"Its deliveries start when the queue is resumed."})
 	JobStalled = declare(Kind{"job_stalled", Warning, Account, false, "job", "Job stalled",

@@ -85,6 +85,9 @@ func TestBackupNowWritesIntoTheTargetOrSaysWhyNot(t *testing.T) {
 		t.Errorf("the target has %v, and the command names %s", all, file)
 	}
 
+	admin.prints("so it may still run|--copy", exitOK, "restore", target, filepath.Join(t.TempDir(), "data"))
+	admin.prints("name "+file, exitUsage, "restore", file+".checked", filepath.Join(t.TempDir(), "data"))
+
 	must.NoError(t, os.RemoveAll(target))
 	must.NoError(t, os.WriteFile(target, nil, 0o600))
 	admin.prints("the backup failed", exitFailed, "backup", "--now")

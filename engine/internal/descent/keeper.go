@@ -241,8 +241,10 @@ func (k *Keeper) Report(s *condition.Survey) error {
 	switch l.Hold {
 	case lineage.Active:
 		return nil
-	case lineage.Requested, lineage.Looking:
+	case lineage.Requested:
 		c.Kind = condition.Copy
+	case lineage.Looking: // activating it would skip the look
+		c.Kind, c.Command = condition.Copy, ""
 	}
 	s.Add(c)
 	return nil

@@ -16,14 +16,14 @@ const (
 	// maxLogDelay is the same for the log beyond its interval, and for heartbeats.
 	maxLogDelay = time.Minute
 
-	// splitNotice is for how long a split is reported.
-	splitNotice = 24 * time.Hour
+	// noticeTime is for how long a split or a loss is reported.
+	noticeTime = 24 * time.Hour
 )
 
 // ReportConditions is the condition.Reporter of the leader.
 func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 	s.mu.Lock()
-	p := s.progress
+	p, lost := s.progress, s.loss
 	s.mu.Unlock()
 	if !p.isLeader {
 		return nil
@@ -57,9 +57,12 @@ func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 		add(condition.LogBehind, "", since, "", "The backup target lacks the data since %s: %.500s.", since.Format(time.RFC3339), cause)
 	}
 	target := s.Target.Locate(storePrefix + p.storeID)
-	if l := s.Keeper.Current(); l.IsSplit && survey.Now.Sub(l.BeganAt) < splitNotice {
+	if l := s.Keeper.Current(); l.IsSplit && survey.Now.Sub(l.BeganAt) < noticeTime {
 		add(condition.LineageSplit, l.ID, l.BeganAt, condition.Command("lineages list", target),
 			"The server has left the lineage %s of its backups for a new one: %s.", idOf(l.Parent), l.Detail)
+	}
+	if lost.backup != "" && p.known != nil && survey.Now.Sub(lost.at) < noticeTime {
+		add(condition.BackupsVanished, "", lost.at, "", "The backups have vanished from %s, so the server has begun anew there.", target)
 	}
 	for _, o := range p.outlived {
 		add(condition.LineageOutlived, o.ID, time.Time{}, condition.Command("lineages delete", target, o.ID),

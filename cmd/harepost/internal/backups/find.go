@@ -179,6 +179,19 @@ func (c *Choice) Open(ctx context.Context) (io.ReadCloser, error) {
 	return r, nil
 }
 
+// LastBeat returns the time of the wanted lineage's last heartbeat, by its writer's clock, or zero.
+func (c *Choice) LastBeat() (last time.Time) {
+	if !c.HasLog() {
+		return last
+	}
+	for _, b := range c.line[len(c.line)-1].beats {
+		if b.time.After(last) {
+			last = b.time
+		}
+	}
+	return last
+}
+
 // HasLog reports whether the backup was chosen from a target, and so is followed by its shipped log.
 func (c *Choice) HasLog() bool { return c.line != nil }
 

@@ -133,7 +133,7 @@ func (w *writer) beat(ctx context.Context) error {
 // watch looks for a second writer, and removes the heartbeats of the lineage that are no longer needed.
 func (w *writer) watch(ctx context.Context) error {
 	beats, err := w.observe(ctx)
-	if err != nil {
+	if err != nil || !w.checkBeats(beats) {
 		return err
 	}
 	for _, b := range beats {

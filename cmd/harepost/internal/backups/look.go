@@ -66,6 +66,9 @@ func (s *Scheduler) findOriginal(ctx context.Context, l *lineage.Lineage) (_ bea
 		return beat{}, false, err
 	}
 	folder := storePrefix + storeID
+	if beats, err := readBeats(ctx, s.Target, folder); err == nil && len(beats) == 0 {
+		s.Logger.Warn("the backup target has no heartbeat of the original, so nothing shows whether that still runs", "target", s.Target.Locate(folder))
+	}
 	counts := make(map[string]bool)
 	return awaitBeat(ctx, s.Target, folder, func(b beat) bool {
 		if _, isKnown := counts[b.lineage]; !isKnown {

@@ -68,6 +68,7 @@ type Scheduler struct {
 	progress          progress
 	succeeded, failed uint64
 	probes            trouble
+	loss              loss
 }
 
 // progress is what the present writer knows. It is zero on a follower and on a copy.

@@ -22,6 +22,7 @@ type shipper struct {
 	isNew bool
 	// isClosed means that the last part is empty.
 	isClosed bool
+	lastPart string // the name of the last part that this writer has stored
 
 	encoder          *zstd.Encoder
 	commands, packed []byte // buffers
@@ -118,6 +119,9 @@ func (w *writer) shipPart(ctx context.Context) (hasMore bool, _ error) {
 
 func (w *writer) putPart(ctx context.Context, b *lineage.Batch, readAt time.Time) error {
 	s := &w.shipper
+	if !w.checkLastPart(ctx) {
+		return context.Canceled
+	}
 	if s.encoder == nil { // only invalid options fail
 		s.encoder, _ = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20))
 	}
@@ -134,7 +138,7 @@ func (w *writer) putPart(ctx context.Context, b *lineage.Batch, readAt time.Time
 	if err != nil {
 		return fmt.Errorf("write %s: %w", w.Target.Locate(path.Dir(name)), err)
 	}
-	s.tip, s.isNew, s.isClosed = last, false, last == s.tip
+	s.tip, s.isNew, s.isClosed, s.lastPart = last, false, last == s.tip, name
 	w.shippedParts.Add(1)
 	w.shippedBytes.Add(uint64(len(s.packed)))
 	return nil

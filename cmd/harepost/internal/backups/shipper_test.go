@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -52,6 +53,33 @@ func TestLogIsShippedThroughRestartsAndOnlyWhileItGrows(t *testing.T) {
 		must.Equal(t, "an unfinished part is removed", os.IsNotExist(err), true)
 		must.Equal(t, "gap, backups and lineage after a restart", []any{s.expectRestore(Want{}, "a b c d").Gap, s.staged.Load(), s.Status().Lineage}, []any{"", int64(0), firstID})
 	})
+}
+
+func TestUnmountedTargetIsReportedAndLeavesNoGap(t *testing.T) {
+	for name, c := range map[string]struct {
+		words string
+		away  time.Duration
+	}{"idle": {"", time.Minute}, "busy": {"b ", time.Minute}, "between two heartbeats": {"b ", 6 * time.Second}} {
+		t.Run(name, func(t *testing.T) {
+			withThreeBackups(t, func(t *testing.T, s *server, dir string) {
+				s.ship("a")
+				for s.Now().Second()%10 != 1 {
+					pass(time.Second)
+				}
+				must.NoError(t, os.Rename(dir, dir+".disk"))
+				s.commit(strings.Fields(c.words)...)
+				pass(c.away)
+				s.expectCondition(condition.BackupsVanished, "store-a")
+				s.expectRestore(Want{}, strings.TrimSpace("a "+c.words))
+
+				must.NoError(t, errors.Join(os.RemoveAll(dir), os.Rename(dir+".disk", dir)))
+				s.commit("c")
+				pass(time.Minute)
+				s.expectCondition(nil, "")
+				must.Equal(t, "the gap", s.expectRestore(Want{}, "a "+c.words+"c").Gap, "")
+			})
+		})
+	}
 }
 
 func TestRestoreClaimsNoTimeAfterItsLastEntriesWereRead(t *testing.T) {
@@ -151,10 +179,11 @@ func TestRestoreStopsAtAMissingOrDamagedPart(t *testing.T) {
 				s.ship("a")
 				whole := s.Now()
 				s.ship("b")
-				must.NoError(t, c.harm(s.lastPart()))
+				harmed := s.lastPart()
 				if !c.isLast {
 					s.ship("key.revoked")
 				}
+				must.NoError(t, c.harm(harmed))
 				pass(beatInterval)
 				l := s.expectRestore(Want{}, "a")
 				if !strings.Contains(l.Gap, c.gap) || l.Until.After(whole) || whole.Sub(l.Until) > 5*time.Second || (len(l.Later) == 0) != c.isLast {

@@ -45,8 +45,9 @@ type writer struct {
 	rivals   map[string]*rival
 
 	// These belong to keepBeating.
-	lastBeat  string
-	strangers map[string]bool // the other lineages that it has looked at
+	lastBeat   string
+	listedBeat string          // lastBeat at the last listing, if that had it
+	strangers  map[string]bool // the other lineages that it has looked at
 }
 
 // A turn is a lock that may be held during a request, because a wait for it ends with its context.
@@ -150,7 +151,11 @@ func (w *writer) open(ctx context.Context) (err error) {
 		w.Logger.Warn("the remains of an interrupted upload of the log were not removed", "error", err)
 	}
 	w.beginShipping(&h)
-	w.update(func(p *progress) { p.known = h.series.names() })
+	w.update(func(p *progress) {
+		if p.known = h.series.names(); p.known[w.loss.backup] {
+			w.loss = loss{}
+		}
+	})
 	w.isOpen = true
 	return nil
 }

@@ -62,7 +62,11 @@ func (s *survey) checkClock(date, asked, received time.Time) {
 func (s *survey) addRefusalAndOutages() {
 	if strings.HasPrefix(s.ready.Detail, lineage.ErrCopy.Error()) {
 		if k := condition.Copy; !s.shows(k.Name) && !s.shows(condition.CopyHeld.Name) {
-			s.add(entry{finding: finding{k.Severity, k.Check, "The server does not accept sends: " + s.ready.Detail, "harepost activate"}, kind: k.Name, advice: k.Advice})
+			command, advice := "harepost activate", k.Advice
+			if looking := (lineage.Lineage{Hold: lineage.Looking}); strings.HasSuffix(s.ready.Detail, looking.Reason()) {
+				command, advice = "", "Wait for the result."
+			}
+			s.add(entry{finding: finding{k.Severity, k.Check, "The server does not accept sends: " + s.ready.Detail, command}, kind: k.Name, advice: advice})
 		}
 	} else if k := condition.StorageFull; s.ready.refusesSends() && !s.shows(k.Name) {
 		s.add(entry{finding: finding{k.Severity, "server", "The server does not accept sends: " + s.ready.Detail, "harepost health"}, kind: k.Name, advice: k.Advice})

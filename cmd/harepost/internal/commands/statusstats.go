@@ -49,6 +49,9 @@ func (r *statusRestore) facts(now time.Time) []string {
 	if r.Copy != "" {
 		facts = append(facts, "as a copy that sends nothing")
 	}
+	if now.Sub(r.RestoredAt) < 24*time.Hour {
+		facts = append(facts, "the counts above begin at the restore")
+	}
 	return facts
 }
 

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
+	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/backups"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
@@ -27,6 +29,9 @@ func openInput(sh *terminal.Shell, text string, want backups.Want) (*input, erro
 	if info, err := os.Stat(text); !backups.IsURL(text) && (err != nil || !info.IsDir()) {
 		if err == nil && want != (backups.Want{}) {
 			return nil, errNeedsTarget(text)
+		}
+		if name, isMark := strings.CutSuffix(text, ".tar.checked"); isMark {
+			return nil, exit.Usagef("%s only marks a backup as checked: name %s.tar", text, name)
 		}
 		f, err := os.Open(text)
 		return &input{ReadCloser: f, name: text}, err
@@ -52,6 +57,19 @@ func openInput(sh *terminal.Shell, text string, want backups.Want) (*input, erro
 }
 
 func (in *input) hasLog() bool { return in.choice != nil && in.choice.HasLog() }
+
+// warnOfOriginal warns if the backup's server was alive a moment ago. The restored one looks for it
+// only at its own --backup-to, which a laptop may lack.
+func (in *input) warnOfOriginal(sh *terminal.Shell, now time.Time) {
+	if !in.hasLog() {
+		return
+	}
+	if last := in.choice.LastBeat(); now.Sub(last).Abs() < time.Minute {
+		fmt.Fprintf(sh.Err, "%s the original wrote to this target at %s, so it may still run. Stop it before you start the restored server, "+
+			"or both deliver and read the same sources. For a drill or a search, restore with --copy.\n",
+			terminal.PainterFor(sh.Err).Yellow("Warning:"), last.Format(time.RFC3339))
+	}
+}
 
 // fallBack replaces a damaged backup with the one before it, if the shipped log makes up for the difference.
 func (in *input) fallBack(sh *terminal.Shell, damage error) bool {

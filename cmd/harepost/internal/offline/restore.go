@@ -61,6 +61,9 @@ func (c *RestoreCmd) Run(sh *terminal.Shell) error {
 		return errNeedsTarget("standard input")
 	}
 	defer in.Close()
+	if !c.Copy {
+		in.warnOfOriginal(sh, time.Now())
+	}
 	if r.replaces {
 		lock, err := datadir.Lock(r.dir)
 		if err != nil {
