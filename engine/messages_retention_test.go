@@ -81,6 +81,7 @@ func TestPendingDeliveryOutlivesItsPayloadsRetention(t *testing.T) {
 			if got := box.received(); got[len(got)-1] != "pending" {
 				t.Errorf("received %q", got)
 			}
+			s.skip(time.Hour) // each hour has one pass, which may have run before the delivery
 			if s.e.retention.DropExpired(t.Context(), s.e.state()); s.holdsPayload(msg) {
 				t.Error("the payload outlived its last pending delivery")
 			}

@@ -99,9 +99,13 @@ func lagOf(v *scheduler.LaneView, now time.Time) time.Duration {
 // limit, and most of an attempt's duration is then that wait.
 func waitsForLimit(v *scheduler.LaneView, cpuWait time.Duration) bool {
 	c := v.Crowding
-	isHealthy := v.Successes > 0 && v.Successes >= 9*v.Failures
-	return c.Limit > 0 && c.Limit < lane.MaxParallelism && c.Spare > c.Limit/10 && isHealthy && cpuWait <= v.P50/10
+	isHealthy := v.Successes > 0 && v.Successes >= 9*v.Failures && cpuWait <= v.P50/10
+	return c.Limit > 0 && c.Limit < lane.MaxParallelism && c.Spare > c.Limit/10 && (isHealthy || isFullOfJobs(v))
 }
+
+// isFullOfJobs reports whether long jobs hold nearly all of a lane's slots. Until they end, its
+// results and latencies describe only the other attempts.
+func isFullOfJobs(v *scheduler.LaneView) bool { return v.Long >= v.Crowding.Limit-v.Crowding.Limit/10 }
 
 // stillHolds reports whether a notice fits the lane's present state.
 func (b *Behind) stillHolds(v *scheduler.LaneView, now time.Time) bool {
@@ -144,15 +148,18 @@ func (w *watch) judge(v *scheduler.LaneView) {
 	throughput := float64(last.ended-first.ended) / seconds
 	growth := float64(last.pending-first.pending) / seconds
 	arrivals := max(throughput+growth, 0)
-	if throughput == 0 {
+	if throughput == 0 && !isFullOfJobs(v) {
 		return
 	}
-	latency := time.Duration(float64(v.InFlight) / throughput * float64(time.Second))
+	latency, factor := last.lag, 2.0 // without a throughput, only these lower bounds are known
+	if throughput > 0 {
+		latency, factor = time.Duration(float64(v.InFlight)/throughput*float64(time.Second)), max(headroom*arrivals/throughput, 2)
+	}
 	rate := v.Limits.Rate
 	if q := v.Limits.Quota; q.Starts != 0 {
 		rate = min(cmp.Or(rate, lane.MaxRate), float64(q.Starts)/float64(q.Seconds))
 	}
-	if latency > 2*v.P99 || rate != 0 && rate < max(arrivals, 1.1*throughput) {
+	if latency > 2*v.P99 && !isFullOfJobs(v) || rate != 0 && rate < max(arrivals, 1.1*throughput) {
 		w.behind = nil // the slots wait for the server, or the configured rate is too low anyway
 		return
 	}
@@ -161,7 +168,7 @@ func (w *watch) judge(v *scheduler.LaneView) {
 	if !grows && !lasts {
 		return // a notice stays as it is while its backlog drains
 	}
-	slots := float64(max(w.limit, v.InFlight)) * max(headroom*arrivals/throughput, 2)
+	slots := float64(max(w.limit, v.InFlight)) * factor
 	b := &Behind{
 		Since: last.at, Limit: w.limit, Configured: v.Limits.Parallelism != 0,
 		Arrivals: arrivals, Throughput: throughput, Latency: latency,

@@ -141,7 +141,7 @@ func (r *Reporter) reportFailing(s *condition.Survey, explained map[state.Lane]b
 	s.Examined(len(lanes))
 	for i := range lanes {
 		f := &lanes[i]
-		v, _ := r.inspect().Lane(f.Lane)
+		v, isListed := r.inspect().Lane(f.Lane)
 		pending := r.pending(f.Lane, &v)
 		streak, isWhole := lastingStreak(f, pending > 0, v.Breaker != scheduler.Closed, s.Now.UnixMilli(), func(url uint64) bool {
 			return r.isPaused(state.Lane{Account: f.Account, Destination: url})
@@ -160,6 +160,9 @@ func (r *Reporter) reportFailing(s *condition.Survey, explained map[state.Lane]b
 		c := condition.Condition{
 			Kind: condition.DestinationFailing, Subject: subject, Count: pending, Code: streak.Code,
 			Cause: text + " is failing: " + cause + waiting(pending), Command: condition.Command("destinations get", subject.ID),
+		}
+		if !isListed { // as after a restart, when only its dead letters are left
+			c.Command = condition.Command("deliveries list --destination", subject.ID)
 		}
 		if streak.First <= s.Now.UnixMilli() { // otherwise the clock was ahead
 			c.Since = time.UnixMilli(streak.First)
