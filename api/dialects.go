@@ -60,6 +60,8 @@ func (s *Server) newRouter() (*web.Router, error) {
 		{Method: "GET", Path: "/metrics", Scope: web.NoScope, Handle: s.writeMetrics, Flags: probe},
 	}
 	v2 := &qstash.API{Env: s.env, Sends: s.sends, BatchSends: s.o.BatchSends}
-	condition.BoardOf(s.engine).Register("refused messages", condition.Accounts, v2.ReportRefusals)
+	if s.engine != nil { // nil is enough to list the routes
+		condition.BoardOf(s.engine).Register("refused messages", condition.Accounts, v2.ReportRefusals)
+	}
 	return web.NewRouter(own.Dialect(more...), fanOut.Dialect(), fanOut.Mirror(own), v2.Dialect(), site.Dialect()), nil
 }

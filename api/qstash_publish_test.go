@@ -268,6 +268,7 @@ func TestNearMissOfAHeaderIsRefusedAndOtherHeadersAreIgnored(t *testing.T) {
 		"Callback-Url": "Callback", "Callbackurl": "Callback", "Calback-Url": "Callback", "Failure-Callback-Url": "Failure-Callback",
 		"Callback-Retrys": "Callback-Retries", "Calback-Retries": "Callback-Retries", "Dedup-Key": "Deduplication-Id",
 		"Flow-Control": "Flow-Control-Key", "Hide-Header": "Hide-Headers", "Scheduleid": "Schedule-Id", "Queue": "Queue-Name",
+		"Deduplicate-Id": "Deduplication-Id", "Failed-Callback": "Failure-Callback", "Failure-Url": "Failure-Callback", "Flow-Key": "Flow-Control-Key", "Redact": "Redact-Fields",
 		"Foward-X-Token": "Forward-X-Token", "Forwarded-X-Token": "Forward-X-Token", "Callback-Foward-X-Token": "Callback-Forward-X-Token",
 	} {
 		s.do("POST", "/v2/publish/"+url, key, "", "Upstash-"+written+": 1").refused(400, "Upstash-"+written, "did you mean Upstash-"+meant+"?")

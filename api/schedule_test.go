@@ -209,6 +209,19 @@ func TestScheduleHasItsWordsAndWarningsWhereverItIsShown(t *testing.T) {
 	}
 }
 
+func TestChangesOfQStashsWorkKeepItsTimeoutRangeAndNameALostZone(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{Dev: true}, nil)
+	key := s.account()
+	const url, longer = "http://localhost:19999/", `{"delivery":{"timeout_ms":120000}}`
+	s.do("POST", "/v2/schedules/"+url, key, "", "Upstash-Cron: CRON_TZ=Europe/Berlin 0 9 29 2 *", "Upstash-Schedule-Id: a", "Upstash-Timeout: 1m").want(200)
+	s.do("PATCH", "/v1/schedules/a", key, `{"send_change":`+longer+`}`).wantParts(200, `"timeout_ms":120000`)
+	s.do("PATCH", "/v1/schedules/a", key, `{"cron":"0 10 29 2 *"}`).wantParts(200, "the old expression named the time zone Europe/Berlin")
+
+	id := "hr_" + strings.TrimPrefix(s.publish(key, url, "", inAnHour, "Upstash-Timeout: 1m"), "msg_")
+	s.do("PATCH", "/v1/deliveries/"+id, key, longer).wantParts(200, `"timeout_ms":120000`)
+}
+
 func TestSupportKeyRunsAScheduleOnceAfterAMissedRun(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -517,7 +517,7 @@ func TestFailingScheduleIsReportedUntilARunArrives(t *testing.T) {
 		p.put("daily", "0 9 * * *")
 		p.egress.failing.Store(true)
 		p.stepTo("2027-01-01 09:00Z")
-		p.wantConditions("dead_letters", "destination_failing", "schedule_failing 1: The schedule daily is failing: its last 1 run has not arrived. [harepost schedules get daily]")
+		p.wantConditions("dead_letters", "destination_failing", "schedule_failing 1: The schedule daily is failing: its last run has not arrived. [harepost schedules get daily]")
 		p.egress.failing.Store(false)
 		_, err := p.e.Schedules().RunNow(t.Context(), p.a, "daily")
 		must.NoError(t, err)

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/transport"
@@ -114,6 +115,22 @@ func (r *jobRoute) wantArrivals(key string, n int, due time.Time) {
 	} else if late := got[n-1].Sub(due); late < -time.Millisecond || late >= time.Second {
 		r.t.Fatalf("%q has arrived %v after its time", key, late)
 	}
+}
+
+func TestHangingJobsThatFillTheirRouteAreReported(t *testing.T) {
+	withJobRoute(t, nil, func(t *testing.T, r *jobRoute) {
+		for range 300 {
+			s := r.job("timeout")
+			s.Policy.Timeout = 15 * time.Minute
+			r.send(s)
+		}
+		good := r.send(r.job("good"))
+		letPass(2 * time.Minute)
+		found := r.e.conditions.Watch().Conditions
+		if len(found) != 1 || found[0].Kind != condition.DestinationBehind || !strings.HasSuffix(found[0].Command, "--parallelism 320") {
+			t.Errorf("the conditions are %+v, and a good job waits for %q", found, r.get(good).WaitingFor)
+		}
+	})
 }
 
 func TestFailingJobsDoNotDelayTheOthersOfTheirRoute(t *testing.T) {
@@ -311,9 +328,10 @@ func TestAttemptNamesItsTimeoutAndHowToRaiseIt(t *testing.T) {
 		}
 		f(false, false, 1500*time.Millisecond, "1.5 s; raise the send's delivery.timeout_ms (--attempt-timeout)")
 		f(false, false, 30*time.Second, "30 s; raise the send's delivery.timeout_ms (--attempt-timeout), which the server's --max-timeout limits")
-		f(false, true, 10*time.Second, "10 s; raise the schedule's send.delivery.timeout_ms (harepost schedules set nightly --attempt-timeout)")
+		const ownToo = "; this run keeps its own until you change that too (harepost deliveries change --attempt-timeout)"
+		f(false, true, 10*time.Second, "10 s; raise the schedule's send.delivery.timeout_ms (harepost schedules set nightly --attempt-timeout)"+ownToo)
 		f(true, false, time.Minute, "1 min; publish with a higher Upstash-Timeout")
-		f(true, true, 5*time.Second, "5 s; create the schedule again with a higher Upstash-Timeout")
+		f(true, true, 5*time.Second, "5 s; create the schedule again with a higher Upstash-Timeout"+ownToo)
 
 		s := &shop{t: t, e: r.e, opts: r.o}
 		s.addApp()

@@ -103,6 +103,7 @@ func TestParseNamesTheFieldOfAnError(t *testing.T) {
 		{"* * * * 1-5#1", "", `"1-5" must be a number from 0 to 7`},
 		{"cron(0 9 ? * 0 *)", "", `"0" must be a number from 1 to 7`},
 		{"H 9 * * *", "", `in the minute field, "H"`},
+		{"H(0-29) 9 * * *", "", "Jenkins chooses a fixed value"},
 		{"* * 5-0 * *", "", `in the day of month field, "0"`},
 		{"* * * JANUAR1 *", "", `in the month field, "JANUAR1" must be a number from 1 to 12, or a name from JAN to DEC`},
 		{"* * * * 8", "", `in the day of week field, "8"`},

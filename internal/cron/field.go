@@ -116,6 +116,9 @@ func (p *parser) parseValue(f *field, text string) int {
 	if f.names != nil {
 		allowed += fmt.Sprintf(", or a name from %s to %s", abbreviate(f.names[0]), abbreviate(f.names[len(f.names)-1]))
 	}
+	if upper == "H" || strings.HasPrefix(upper, "H(") {
+		allowed += ": Jenkins chooses a fixed value for H, so choose one yourself"
+	}
 	p.fail(f, "%q must be %s", text, allowed)
 	return f.min
 }

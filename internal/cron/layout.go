@@ -1,7 +1,6 @@
 package cron
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -84,7 +83,7 @@ func arrange(words []string) (l layout, err error) {
 	case macros[text] != "":
 		words = strings.Fields(macros[text])
 	case strings.HasPrefix(text, "@") || strings.HasPrefix(text, "rate("):
-		return l, errors.New("the macros are @hourly, @daily, @weekly, @monthly and @yearly; for an interval, use a step such as */5 * * * *")
+		return l, fmt.Errorf("%.32q is not supported: the macros are @hourly, @daily, @weekly, @monthly and @yearly; for an interval, use a step such as */5 * * * *", strings.Join(words, " "))
 	case strings.HasPrefix(text, "cron"):
 		if m := wrapper.FindStringSubmatch(strings.Join(words, " ")); m != nil {
 			words, l.isWrapped = strings.Fields(m[1]), true

@@ -11,7 +11,7 @@ func ParseObject(body []byte, maxWarnings int, member func(d *Decoder, name []by
 // ParseOptionalObject is like ParseObject, but accepts an empty body.
 func ParseOptionalObject(body []byte, maxWarnings int, member func(d *Decoder, name []byte) error) (*Warnings, error) {
 	if len(body) == 0 {
-		return &Warnings{}, nil
+		return &Warnings{Limit: maxWarnings}, nil
 	}
 	return ParseObject(body, maxWarnings, member)
 }

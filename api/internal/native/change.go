@@ -27,7 +27,8 @@ func (h *Handlers) changeDelivery(c *web.Call) error {
 	if err != nil {
 		return problem.ErrNotFound
 	}
-	change, warnings, err := h.readChange(c, c.HTTP.PostBody())
+	old, _ := h.Engine.Delivery(h.Context, c.Account, id, engine.ReadOptions{}) // Change reports any error
+	change, warnings, err := h.readChange(c, c.HTTP.PostBody(), old.QStash.Enabled)
 	if err != nil {
 		return err
 	}
@@ -47,7 +48,7 @@ func (h *Handlers) changeDeliveries(c *web.Call) error {
 	if k.change == nil {
 		return &problem.Problem{Status: fasthttp.StatusBadRequest, Message: "change is missing", Detail: `change must be an object, such as {"delay_ms":0}`}
 	}
-	change, warnings, err := h.readChange(c, k.change)
+	change, warnings, err := h.readChange(c, k.change, false)
 	if err != nil {
 		return err
 	}
@@ -99,8 +100,13 @@ var errChangeNeedsPayloads = &problem.Problem{
 }
 
 // readChange reads a change that the caller may make. The route's scope covers only a new time.
-func (h *Handlers) readChange(c *web.Call, body []byte) (*engine.Change, *jsondec.Warnings, error) {
-	change, warnings, err := h.Sends.ReadChange(c.Account, body, h.Engine.Now())
+// What was published under /v2 keeps the range of its timeout.
+func (h *Handlers) readChange(c *web.Call, body []byte, isQStash bool) (*engine.Change, *jsondec.Warnings, error) {
+	parser := h.Sends
+	if isQStash {
+		parser = parser.ForQStash()
+	}
+	change, warnings, err := parser.ReadChange(c.Account, body, h.Engine.Now())
 	if err == nil && change.ChangesSend() {
 		err = c.Caller.Require(web.Full)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/cron"
 )
 
 // MaxDescriptionChars is the maximum length of a schedule's description.
@@ -107,7 +109,7 @@ func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 	case q.send != nil && q.sendChange != nil:
 		return problem.Refused("send_change", "there is a send beside it; give one of them")
 	}
-	change, err := h.readSendChange(c, q.sendChange, w)
+	change, err := h.readSendChange(c, id, q.sendChange, w)
 	if err != nil {
 		return err
 	}
@@ -137,6 +139,8 @@ func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 		}
 		if whole {
 			*s = engine.ScheduleSettings{Paused: s.Paused}
+		} else if q.cron != nil && q.zone == nil && !cron.NamesZone(*q.cron, s.Zone) {
+			warnOfLostZone(s.Cron, w)
 		}
 		s.Cron, s.Zone, s.Description = *cmp.Or(q.cron, &s.Cron), *cmp.Or(q.zone, &s.Zone), *cmp.Or(q.description, &s.Description)
 		s.Paused, s.SkipIfPending, s.Send = *cmp.Or(q.paused, &s.Paused), *cmp.Or(q.skipIfPending, &s.SkipIfPending), *cmp.Or(send, &s.Send)
@@ -159,12 +163,20 @@ func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 	return jsonenc.RespondLine(c.HTTP, status, showSchedule(c, &s, false, w))
 }
 
+// warnOfLostZone warns if an expression names a zone, and is replaced by one that does not.
+func warnOfLostZone(old string, w *jsondec.Warnings) {
+	if times, err := cron.Parse(old, ""); err == nil && times.Zone().String() != "UTC" {
+		w.Warn(fmt.Sprintf("the old expression named the time zone %s, and the new one is in UTC: set timezone to %[1]s to keep it", times.Zone()))
+	}
+}
+
 // readSendChange reads the change of a schedule's send, or returns nil if body is.
-func (h *Handlers) readSendChange(c *web.Call, body []byte, w *jsondec.Warnings) (*engine.Change, error) {
+func (h *Handlers) readSendChange(c *web.Call, id string, body []byte, w *jsondec.Warnings) (*engine.Change, error) {
 	if body == nil {
 		return nil, nil
 	}
-	change, warnings, err := h.readChange(c, body)
+	old, _ := h.Engine.Schedules().Get(h.Context, c.Account, id, engine.ScheduleReadOptions{}) // the update reports any error
+	change, warnings, err := h.readChange(c, body, old.Send.QStash.Enabled)
 	switch {
 	case err != nil:
 		return nil, err

@@ -27,7 +27,8 @@ func listOptions() (names, stems []string) {
 }
 
 // stemmer removes what people add to a name, or leave out, without meaning another.
-var stemmer = strings.NewReplacer("-", "", "_", "", "retries", "retry", "deduplication", "dedup", "url", "", "uri", "", "http", "",
+var stemmer = strings.NewReplacer("-", "", "_", "", "retries", "retry", "deduplication", "dedup", "deduplicate", "dedup",
+	"failure-callback", "failure", "failed-callback", "failure", "control", "", "fields", "", "url", "", "uri", "", "http", "",
 	"max", "", "count", "", "seconds", "", "expression", "", "name", "", "key", "", "id", "")
 
 // stem returns the same text for names such as "Retries", "Retrys" and "Max-Retry-Count".

@@ -17,5 +17,8 @@ func (p *Profile) RaiseTimeout(rec *delivery.Record) string {
 	if p.maxTimeout != 0 && rec.Policy.Timeout >= p.maxTimeout {
 		how += ", which the server's --max-timeout limits"
 	}
+	if rec.ScheduleID != "" && rec.CallbackOf == "" {
+		how += "; this run keeps its own until you change that too (harepost deliveries change --attempt-timeout)"
+	}
 	return how
 }

@@ -3,6 +3,7 @@ package schedules
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -120,7 +121,8 @@ func (s *Service) reportOne(a account.ID, read *stored, now time.Time, add func(
 	}
 	failed, err := s.failedRuns(a, v)
 	if n := len(failed); n > 0 {
-		raise(condition.ScheduleFailing, failed[n-1], n, "get", "is failing: its last "+phrase.Plural(n, "run has", "runs have")+" not arrived")
+		runs := strings.TrimPrefix(phrase.Plural(n, "run has", "runs have"), "1 ")
+		raise(condition.ScheduleFailing, failed[n-1], n, "get", "is failing: its last "+runs+" not arrived")
 	}
 	return err
 }

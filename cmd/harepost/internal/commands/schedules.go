@@ -296,7 +296,11 @@ func printSchedule(sh *terminal.Shell, api *remote.Session, s *client.Schedule) 
 		line("on failure", c.Target)
 	}
 	line("key", s.KeyID)
-	line("times", s.Cron+" in "+s.Timezone)
+	if strings.Contains(s.Cron, s.Timezone) {
+		line("times", s.Cron)
+	} else {
+		line("times", s.Cron+" in "+s.Timezone)
+	}
 	line("", s.InWords)
 	if s.SkipIfPending {
 		line("", "except while an earlier run is pending")
