@@ -100,13 +100,8 @@ var errChangeNeedsPayloads = &problem.Problem{
 }
 
 // readChange reads a change that the caller may make. The route's scope covers only a new time.
-// What was published under /v2 keeps the range of its timeout.
 func (h *Handlers) readChange(c *web.Call, body []byte, isQStash bool) (*engine.Change, *jsondec.Warnings, error) {
-	parser := h.Sends
-	if isQStash {
-		parser = parser.ForQStash()
-	}
-	change, warnings, err := parser.ReadChange(c.Account, body, h.Engine.Now())
+	change, warnings, err := h.Sends.ReadChange(c.Account, body, isQStash, h.Engine.Now())
 	if err == nil && change.ChangesSend() {
 		err = c.Caller.Require(web.Full)
 	}

@@ -23,12 +23,14 @@ type changeRequest struct {
 	from, to  []byte
 	hasPrefix bool
 	hasTime   bool
+	isQStash  bool
 }
 
 // ReadChange decodes and validates a change to an account's deliveries. The result may alias body.
 // An unknown field is an error, because the caller would believe that it was changed.
-func (p *Parser) ReadChange(account engine.AccountID, body []byte, now time.Time) (engine.Change, jsondec.Warnings, error) {
-	r := changeRequest{Request: p.Acquire(account, body)}
+// isQStash gives the timeout the range of /v2.
+func (p *Parser) ReadChange(account engine.AccountID, body []byte, isQStash bool, now time.Time) (engine.Change, jsondec.Warnings, error) {
+	r := changeRequest{Request: p.Acquire(account, body), isQStash: isQStash}
 	defer r.Release()
 	r.change = engine.Change{MaxURLChars: p.Targets.MaxChars, MaxHeaders: p.Headers, MaxHeaderBytes: p.HeadersBytes}
 	err := r.ReadBody(r.readChangeField)
@@ -101,6 +103,9 @@ func (r *changeRequest) readChangedPolicyField(name []byte) error {
 	case "max_attempts", "backoff", "base_delay_ms", "max_delay_ms", "jitter", "timeout_ms", "respect_retry_after", "retry_on":
 		if r.Peek() != 'n' {
 			r.change.PolicyFields = append(r.change.PolicyFields, string(name))
+		}
+		if string(name) == "timeout_ms" && r.isQStash {
+			return r.readMillis("delivery.timeout_ms", &r.Send.Policy.Timeout, minTimeout, r.parser.QStashTimeout().Milliseconds())
 		}
 		return r.readPolicyField(name)
 	}

@@ -37,12 +37,6 @@ func (p *Parser) TimeoutLimit() time.Duration { return cmp.Or(p.MaxTimeout, Defa
 // QStashTimeout returns the longest timeout under /v2.
 func (p *Parser) QStashTimeout() time.Duration { return cmp.Or(p.MaxTimeout, 15*time.Minute) }
 
-// ForQStash returns a Parser that reads changes to what was published under /v2.
-func (p Parser) ForQStash() *Parser {
-	p.MaxTimeout = p.QStashTimeout()
-	return &p
-}
-
 var requestPool = sync.Pool{New: func() any { return new(Request) }}
 
 // Acquire returns a pooled Request for decoding body. The caller must Release it.
