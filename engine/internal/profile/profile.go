@@ -5,6 +5,7 @@
 package profile
 
 import (
+	"sync"
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
@@ -76,13 +77,14 @@ func Of(rec *delivery.Record) *Profile {
 
 // IsUnpaced returns Profile.Unpaced for an encoded record, or false if that is malformed.
 func IsUnpaced(record []byte) bool {
-	return delivery.HasParams(record) && decodesAsUnpaced(record)
+	if !delivery.HasParams(record) {
+		return false
+	}
+	rec, r := records.Get().(*delivery.Record), wire.NewReader(record)
+	defer records.Put(rec)
+	delivery.ReadRecord(&r, rec)
+	return r.Err() == nil && Of(rec).Unpaced
 }
 
-// decodesAsUnpaced is apart from IsUnpaced, so that a plain send allocates no record.
-func decodesAsUnpaced(record []byte) bool {
-	var rec delivery.Record
-	r := wire.NewReader(record)
-	delivery.ReadRecord(&r, &rec)
-	return r.Err() == nil && Of(&rec).Unpaced
-}
+// records spares the allocations of IsUnpaced, which runs for each accepted delivery.
+var records = sync.Pool{New: func() any { return new(delivery.Record) }}
