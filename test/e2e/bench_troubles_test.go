@@ -142,11 +142,12 @@ func TestBenchThroughputDeliversOverHTTPS(t *testing.T) {
 	allArrived(t, wantRounds(t, r, 3)...)
 }
 
-// A backlog builds up during the outage, and drains despite the reduced capacity.
+// A backlog builds up during the outage, and drains despite the reduced capacity. The load ends by its
+// own clock, so a busy machine could begin a short outage only after it.
 func TestBenchOutage(t *testing.T) {
 	t.Parallel()
 	for _, excess := range []string{"503", "slow"} {
-		r, numbers := runQuickScenario(t, "outage", "--warmup=100ms", "--before=300ms", "--away=500ms", "--after=1s", "--rate=100", "--beside-rate=20",
+		r, numbers := runQuickScenario(t, "outage", "--warmup=100ms", "--before=300ms", "--away=4s", "--after=1s", "--rate=15", "--beside-rate=20",
 			"--capacity=50", "--excess", excess,
 			"--delivery", `{"max_attempts":25,"base_delay_ms":100,"max_delay_ms":1000,"timeout_ms":1000}`)
 		allArrived(t, wantRounds(t, r, 2)...)
