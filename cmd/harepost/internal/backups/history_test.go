@@ -170,6 +170,24 @@ func TestSecondWriterWithoutHeartbeatsStopsDeletionsInAMixedCluster(t *testing.T
 	})
 }
 
+func TestLivingLineageIsNotOutlivedByABackupAfterItsLastHeartbeat(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, first *server, _ string) {
+		d, _ := first.restore(Want{})
+		d.lineage.Hold = lineage.Active
+		pass(3 * time.Second)
+		s := first.startBeside(d, func(s *server) { s.options.Keep.Days = 0 })
+		pass(time.Minute)
+		first.damagesData.Store(true) // so it has only heartbeats on that day
+		first.step(day)
+		pass(7 * time.Second) // until shortly after its next heartbeat
+		s.step(day)
+		for range 60 {
+			pass(time.Second)
+			s.expectCondition(nil, "")
+		}
+	})
+}
+
 func TestOutlivedLineageIsNamedUntilItIsDeleted(t *testing.T) {
 	withThreeBackups(t, func(t *testing.T, first *server, dir string) {
 		first.stop()

@@ -142,14 +142,14 @@ type Outlived struct {
 	Backups   int       `json:"backups"`
 }
 
-// surveyInterval is how often a writer looks whether an outlived lineage has been deleted.
+// surveyInterval is how often a writer looks whether an outlived lineage has been deleted, or has written again.
 const surveyInterval = 30 * time.Second
 
 // surveyIfDue counts the other stores, and finds the outlived lineages.
 func (w *writer) surveyIfDue(ctx context.Context) {
 	var isDue bool
 	w.update(func(p *progress) {
-		if isDue = p.known != nil && (p.surveyAt.IsZero() || len(p.outlived) > 0 && time.Since(p.surveyAt) >= surveyInterval); isDue {
+		if isDue = p.known != nil && (p.surveyAt.IsZero() || p.resurveys && time.Since(p.surveyAt) >= surveyInterval); isDue {
 			p.surveyAt = time.Now()
 		}
 	})
@@ -170,7 +170,10 @@ func (w *writer) surveyIfDue(ctx context.Context) {
 		w.Logger.Warn("this data has no backups yet, but the target has those of other stores, which stay as they are; if this server should have one's data, stop it and run harepost restore",
 			"target", w.Target.Locate(""), "store_id", w.storeID, "other_stores", others)
 	}
-	w.update(func(p *progress) { p.otherStores, p.outlived = others, outlived })
+	resurveys, now := len(outlived) > 0, w.Source.Now()
+	// A living lineage has not written since a backup of a moment ago either.
+	outlived = slices.DeleteFunc(outlived, func(o Outlived) bool { return now.Sub(o.LastWrite) < silenceTime })
+	w.update(func(p *progress) { p.otherStores, p.outlived, p.resurveys = others, outlived, resurveys })
 }
 
 // findOutlived returns the lineages that have ended before the writer's oldest backup, and whose

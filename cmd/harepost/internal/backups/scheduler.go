@@ -90,6 +90,7 @@ type progress struct {
 	surveyAt    time.Time // by the monotonic clock; zero if a survey is due
 	otherStores int       // in the target
 	outlived    []Outlived
+	resurveys   bool   // the last survey has found a lineage that is or may be outlived
 	retained    string // see Target.retainsDeleted
 
 	failure    error // of the last try
