@@ -41,7 +41,8 @@ func (s *shop) awaitOnly(id string, kind *condition.Kind) (c condition.Condition
 		}
 	}
 	portal := condition.Scope{Portal: true, Account: uint64(s.a), Apps: [][20]byte{s.app}}
-	must.Equal(s.t, "the portal's conditions", len(s.about(portal, id)), inPortal)
+	// The portal reads the catalog's cache, which follows the state after a moment.
+	awaitCondition(s.t, "the portal's conditions", func() bool { return len(s.about(portal, id)) == inPortal })
 	portal.Apps[0] = fanout.ID{1}
 	must.Equal(s.t, "another portal's conditions", len(s.about(portal, id)), 0)
 	return c
