@@ -28,6 +28,7 @@ const (
 func (s *Server) registerReporters() {
 	board := condition.BoardOf(s.engine)
 	board.Register("sources", condition.Server, s.sources.ReportConditions)
+	board.Register("refused messages", condition.Accounts, s.v2.ReportRefusals)
 	if s.o.Cluster != nil {
 		board.SetNode(s.o.NodeID)
 		board.Register("nodes", condition.Server, s.reportNodes)

@@ -9,7 +9,6 @@ import (
 	"github.com/harepost/harepost/api/internal/session"
 	"github.com/harepost/harepost/api/internal/svix"
 	"github.com/harepost/harepost/api/internal/web"
-	"github.com/harepost/harepost/internal/condition"
 )
 
 // SvixOptions configure the routes under /api/v1, which work with Svix's client libraries.
@@ -59,9 +58,6 @@ func (s *Server) newRouter() (*web.Router, error) {
 		{Method: "GET", Path: "/readyz", Scope: web.NoScope, Handle: s.health.readyz, Flags: probe},
 		{Method: "GET", Path: "/metrics", Scope: web.NoScope, Handle: s.writeMetrics, Flags: probe},
 	}
-	v2 := &qstash.API{Env: s.env, Sends: s.sends, BatchSends: s.o.BatchSends}
-	if s.engine != nil { // nil is enough to list the routes
-		condition.BoardOf(s.engine).Register("refused messages", condition.Accounts, v2.ReportRefusals)
-	}
-	return web.NewRouter(own.Dialect(more...), fanOut.Dialect(), fanOut.Mirror(own), v2.Dialect(), site.Dialect()), nil
+	s.v2 = &qstash.API{Env: s.env, Sends: s.sends, BatchSends: s.o.BatchSends}
+	return web.NewRouter(own.Dialect(more...), fanOut.Dialect(), fanOut.Mirror(own), s.v2.Dialect(), site.Dialect()), nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/conns"
+	"github.com/harepost/harepost/api/internal/qstash"
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/source"
 	"github.com/harepost/harepost/api/internal/web"
@@ -32,6 +33,7 @@ type Server struct {
 	router    *web.Router
 	sends     *sendreq.Parser
 	sources   *source.Set
+	v2        *qstash.API
 	health    *health
 	metrics   *apiMetrics
 	proxy     *proxy

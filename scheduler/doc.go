@@ -18,7 +18,7 @@
 // # Unpaced items
 //
 // The result of an item with [Item].Unpaced says nothing about other items. Such items have a lane
-// of their own beside that of the key's other items, see the type laneID. Its controls count results
+// of their own beside the key's paced lane; see the type laneID. Its controls count results
 // but limit nothing, and its URLs have no tail. Configured limits, bands and claims apply to both.
 //
 // # Memory and disk

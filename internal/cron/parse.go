@@ -32,7 +32,7 @@ type Error struct {
 
 func (e *Error) Error() string { return fmt.Sprintf("%.64q: %s", e.Value, e.Reason) }
 
-// Parse returns the expression in text, or an [*Error]. Its zone is the one that text names, as with
+// Parse returns the expression in text, or an [*Error]. It uses the zone named in text, as with
 // the prefix "CRON_TZ=Europe/Berlin ", or else zone, or else UTC.
 func Parse(text, zone string) (*Expression, error) {
 	refuse := func(format string, args ...any) (*Expression, error) {

@@ -21,7 +21,7 @@ type Change struct {
 	// and the destination's waits for a probe or a Retry-After end.
 	NextAttemptAt time.Time
 
-	// CountsRunning lets an attempt in flight count as the one that is due now. Otherwise its retry
+	// CountsRunning lets an attempt in flight satisfy a change to now. Otherwise its retry
 	// is due immediately. A job ignores it.
 	CountsRunning bool
 

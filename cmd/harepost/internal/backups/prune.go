@@ -171,7 +171,7 @@ func (w *writer) surveyIfDue(ctx context.Context) {
 			"target", w.Target.Locate(""), "store_id", w.storeID, "other_stores", others)
 	}
 	resurveys, now := len(outlived) > 0, w.Source.Now()
-	// A living lineage has not written since a backup of a moment ago either.
+	// A living lineage's last heartbeat can be older than a backup that was just made.
 	outlived = slices.DeleteFunc(outlived, func(o Outlived) bool { return now.Sub(o.LastWrite) < silenceTime })
 	w.update(func(p *progress) { p.otherStores, p.outlived, p.resurveys = others, outlived, resurveys })
 }
