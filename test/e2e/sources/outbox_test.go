@@ -101,9 +101,12 @@ func TestOutboxReportsEachMistakeAndRecoversFromIt(t *testing.T) {
 	db.awaitRows(0)
 	n.awaitIdle()
 	must.Equal(t, "the deliveries", in.counts(), map[string]int{"1": 1, "2": 1})
-	if log := n.Process.Stderr.String(); !strings.Contains(log, "reading a source") || strings.Contains(log, relayPassword) {
-		t.Errorf("the log is %s", log)
-	}
+	// The source logs this after it has removed its first batch, and counted the rest.
+	until(t, "the log reports the source", func() (bool, any) {
+		log := n.Process.Stderr.String()
+		return strings.Contains(log, "reading a source"), log
+	})
+	must.Equal(t, "the log has the password", strings.Contains(n.Process.Stderr.String(), relayPassword), false)
 }
 
 func TestBenchOutboxRuns(t *testing.T) {
