@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/engine/internal/accounts"
-	"github.com/harepost/harepost/engine/internal/admission"
+	"github.com/harepost/harepost/engine/internal/intake/admission"
+	"github.com/harepost/harepost/engine/internal/objects/accounts"
 )
 
 // NoRateLimit is the RatePerMinute that exempts an account from the server's default limit.

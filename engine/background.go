@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/harepost/harepost/engine/internal/catalog"
-	"github.com/harepost/harepost/engine/internal/destinations"
-	"github.com/harepost/harepost/engine/internal/queues"
-	"github.com/harepost/harepost/engine/internal/retention"
+	"github.com/harepost/harepost/engine/internal/delivery/destinations"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
+	"github.com/harepost/harepost/engine/internal/objects/queues"
+	"github.com/harepost/harepost/engine/internal/objects/schedules"
 	"github.com/harepost/harepost/engine/internal/runner"
-	"github.com/harepost/harepost/engine/internal/schedules"
+	"github.com/harepost/harepost/engine/internal/upkeep/retention"
 )
 
 // addTasks gives the runner all background work of the engine.

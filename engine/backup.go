@@ -12,8 +12,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/backup"
-	"github.com/harepost/harepost/engine/internal/catalog"
-	"github.com/harepost/harepost/engine/internal/erasure"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
+	"github.com/harepost/harepost/engine/internal/upkeep/erasure"
 	"github.com/harepost/harepost/engine/state"
 )
 

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/harepost/harepost/engine/internal/admission"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/intake/admission"
 	"github.com/harepost/harepost/engine/internal/meter"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/harepost/harepost/engine/internal/amend"
-	"github.com/harepost/harepost/engine/internal/jobs"
+	"github.com/harepost/harepost/engine/internal/upkeep/jobs"
 )
 
 type (

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/harepost/harepost/engine/internal/destinations"
-	"github.com/harepost/harepost/engine/internal/queues"
-	"github.com/harepost/harepost/engine/internal/receivers"
-	"github.com/harepost/harepost/engine/internal/schedules"
+	"github.com/harepost/harepost/engine/internal/delivery/destinations"
+	"github.com/harepost/harepost/engine/internal/objects/queues"
+	"github.com/harepost/harepost/engine/internal/objects/receivers"
+	"github.com/harepost/harepost/engine/internal/objects/schedules"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/phrase"
 )

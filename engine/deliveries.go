@@ -3,7 +3,7 @@ package engine
 import (
 	"context"
 
-	"github.com/harepost/harepost/engine/internal/reads"
+	"github.com/harepost/harepost/engine/internal/views/reads"
 )
 
 // ReadOptions select the optional parts of a delivery to read.

@@ -13,7 +13,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/clock"
-	"github.com/harepost/harepost/engine/internal/dispatch"
+	"github.com/harepost/harepost/engine/internal/delivery/dispatch"
 	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/internal/condition"

@@ -3,7 +3,7 @@ package engine
 import (
 	"context"
 
-	"github.com/harepost/harepost/engine/internal/destinations"
+	"github.com/harepost/harepost/engine/internal/delivery/destinations"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/scheduler"
 )

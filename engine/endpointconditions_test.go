@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/customers"
+	"github.com/harepost/harepost/engine/internal/views/customers"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/customer"

@@ -10,9 +10,9 @@ import (
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/messages"
+	"github.com/harepost/harepost/engine/internal/intake/messages"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/engine/state"

@@ -3,7 +3,7 @@ package engine
 import (
 	"context"
 
-	"github.com/harepost/harepost/engine/internal/jobs"
+	"github.com/harepost/harepost/engine/internal/upkeep/jobs"
 	"github.com/harepost/harepost/engine/job"
 )
 

@@ -5,7 +5,7 @@ import (
 	"crypto/sha256"
 
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/engine/internal/accounts"
+	"github.com/harepost/harepost/engine/internal/objects/accounts"
 )
 
 // A Key is an API key or an operator token, without its secret.

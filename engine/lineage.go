@@ -1,8 +1,8 @@
 package engine
 
 import (
-	"github.com/harepost/harepost/engine/internal/descent"
-	"github.com/harepost/harepost/engine/internal/shipping"
+	"github.com/harepost/harepost/engine/internal/upkeep/descent"
+	"github.com/harepost/harepost/engine/internal/upkeep/shipping"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/lineage"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/cockroachdb/errors/oserror"
 
-	"github.com/harepost/harepost/engine/internal/dispatch"
+	"github.com/harepost/harepost/engine/internal/delivery/dispatch"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/wal"
 )

@@ -5,10 +5,10 @@ import (
 
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/history"
-	"github.com/harepost/harepost/engine/internal/messages"
+	"github.com/harepost/harepost/engine/internal/intake/messages"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
+	"github.com/harepost/harepost/engine/internal/views/history"
 	"github.com/harepost/harepost/engine/state"
 )
 

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"io"
 
-	"github.com/harepost/harepost/engine/internal/catalog"
-	"github.com/harepost/harepost/engine/internal/census"
-	"github.com/harepost/harepost/engine/internal/customers"
 	"github.com/harepost/harepost/engine/internal/meter"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
+	"github.com/harepost/harepost/engine/internal/objects/queues"
+	"github.com/harepost/harepost/engine/internal/objects/schedules"
 	"github.com/harepost/harepost/engine/internal/outage"
-	"github.com/harepost/harepost/engine/internal/queues"
-	"github.com/harepost/harepost/engine/internal/schedules"
+	"github.com/harepost/harepost/engine/internal/views/census"
+	"github.com/harepost/harepost/engine/internal/views/customers"
 	"github.com/harepost/harepost/internal/metricdoc"
 	"github.com/harepost/harepost/scheduler"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/events"
+	"github.com/harepost/harepost/engine/internal/views/events"
 )
 
 // OperatorAccount is the reserved account that sends operator events. It is created at the first

@@ -17,7 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/engine/internal/retention"
+	"github.com/harepost/harepost/engine/internal/upkeep/retention"
 	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/must"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/harepost/harepost/engine/internal/catalog"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/record"
 )
 

@@ -3,7 +3,7 @@ package engine
 import (
 	"errors"
 
-	"github.com/harepost/harepost/engine/internal/queues"
+	"github.com/harepost/harepost/engine/internal/objects/queues"
 	"github.com/harepost/harepost/internal/queue"
 )
 

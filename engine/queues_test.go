@@ -16,7 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/engine/internal/queues"
+	"github.com/harepost/harepost/engine/internal/objects/queues"
 	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/transport"

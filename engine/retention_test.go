@@ -13,7 +13,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/harepost/harepost/engine/internal/retention"
+	"github.com/harepost/harepost/engine/internal/upkeep/retention"
 )
 
 // A pass is counted and logged with its cutoffs, but only if it drops data.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/meter"
-	"github.com/harepost/harepost/engine/internal/schedules"
+	"github.com/harepost/harepost/engine/internal/objects/schedules"
 )
 
 // Schedules stores schedules, whose runs become deliveries at the times of a cron expression.

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/harepost/harepost/engine/internal/erasure"
+	"github.com/harepost/harepost/engine/internal/upkeep/erasure"
 )
 
 // PrepareScrub completes the erasures that are due, and returns the log index to pass to

@@ -14,7 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/shipping"
+	"github.com/harepost/harepost/engine/internal/upkeep/shipping"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/internal/script"

@@ -1,6 +1,6 @@
 package engine
 
-import "github.com/harepost/harepost/engine/internal/stats"
+import "github.com/harepost/harepost/engine/internal/views/stats"
 
 // The statistics of the last 24 hours.
 type (

@@ -41,11 +41,11 @@ var rules = []rule{
 	{Decode, "transport.", "api."},
 	{Accept, "engine.(*Engine).Send", ""},
 	{Accept, "engine.(*batch)", ""},
-	{Accept, "engine/internal/messages.(*Service).Create", ""},
+	{Accept, "engine/internal/intake/messages.(*Service).Create", ""},
 	{Decode, "api.", ""},
 
 	// The log. Passing a frame to the applier counts as applying.
-	{Record, "wal.", "engine/internal/dispatch.(*Dispatcher).record"},
+	{Record, "wal.", "engine/internal/delivery/dispatch.(*Dispatcher).record"},
 	{Apply, "engine.(*committer).enqueue", ""},
 	{Log, "wal.", ""},
 
@@ -55,17 +55,17 @@ var rules = []rule{
 	{Apply, "engine/state.(*State).Apply", ""},
 	{Apply, "engine/state/internal/pebbledb.(*DB).drain", ""},
 
-	{Record, "engine/internal/dispatch.(*Dispatcher).record", ""},
+	{Record, "engine/internal/delivery/dispatch.(*Dispatcher).record", ""},
 	{Schedule, "scheduler.", ""},
-	{Schedule, "engine/internal/dispatch.(*Dispatcher)", ""},
-	{Schedule, "engine/internal/schedbridge.(*Inspector)", ""},
+	{Schedule, "engine/internal/delivery/dispatch.(*Dispatcher)", ""},
+	{Schedule, "engine/internal/delivery/schedbridge.(*Inspector)", ""},
 
 	{Record, "engine/command.AppendAttempt", ""},
 	{Record, "engine/internal/meter.(*Metrics).ObserveAttempt", ""},
 	{Background, "transport.(*Transport).sweepIdle", ""},
 	{Outbound, "transport.", ""},
 	{Outbound, "transport/internal/dnsclient.", ""},
-	{Outbound, "engine/internal/dispatch.(*attempter).attempt", ""},
+	{Outbound, "engine/internal/delivery/dispatch.(*attempter).attempt", ""},
 
 	{Background, "engine/internal/runner.(*Runner).run", ""},
 	{Background, "engine/state.(*State).reportDurable", ""},

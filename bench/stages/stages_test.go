@@ -96,8 +96,8 @@ func TestEverySampleHasOneStage(t *testing.T) {
 	serve := []string{fasthttp + "(*Server).serveConnCounted", fasthttp + "(*workerPool).workerFunc"}
 	api := append([]string{ours + "api.(*Server).send", ours + "api.(*Server).serve"}, serve...)
 	send := append([]string{ours + "engine.(*Engine).Send"}, api...)
-	worker := []string{ours + "engine/internal/dispatch.(*Dispatcher).work", "sync.(*WaitGroup).Go.func1"}
-	attempt := append([]string{ours + "engine/internal/dispatch.(*attempter).attempt"}, worker...)
+	worker := []string{ours + "engine/internal/delivery/dispatch.(*Dispatcher).work", "sync.(*WaitGroup).Go.func1"}
+	attempt := append([]string{ours + "engine/internal/delivery/dispatch.(*attempter).attempt"}, worker...)
 	applier := []string{ours + "engine/state.(*State).Apply", ours + "engine.(*committer).runApplier"}
 	on := func(under []string, stack ...string) []string { return append(stack, under...) }
 
@@ -115,13 +115,13 @@ func TestEverySampleHasOneStage(t *testing.T) {
 	f(Log, syscall6, pebble+"/vfs.(*linuxFile).SyncData", ours+"wal.(*writer).sync", ours+"wal.(*writer).run")
 	f(Apply, ours+"engine.(*committer).enqueue", ours+"wal.(*writer).run")
 	f(Apply, on(applier, "runtime.memmove", pebble+".(*memTable).apply", pebble+".(*Batch).Commit")...)
-	f(Schedule, on(applier, ours+"scheduler.(*Scheduler).Add", ours+"engine/internal/dispatch.(*Dispatcher).addYoung")...)
+	f(Schedule, on(applier, ours+"scheduler.(*Scheduler).Add", ours+"engine/internal/delivery/dispatch.(*Dispatcher).addYoung")...)
 	f(Schedule, on(worker, "runtime.futex", "runtime.ready", "runtime.chansend1")...)
 	f(Outbound, on(attempt, syscall6, ours+"internal/tcp.(*Conn).Write", ours+"transport.(*exchange).write")...)
 	f(Outbound, on(attempt, fasthttp+"(*ResponseHeader).Read", fasthttp+"(*Response).ReadLimitBody", ours+"transport.(*exchange).readHead")...)
 	f(Outbound, on(attempt, ours+"engine/state.(*State).FindPending")...)
 	f(Record, on(attempt, ours+"engine/delivery.AppendAttempt", ours+"engine/command.AppendAttempt")...)
-	f(Record, on(worker, ours+"wal.(*Log).AppendLater", ours+"engine/internal/dispatch.(*Dispatcher).record")...)
+	f(Record, on(worker, ours+"wal.(*Log).AppendLater", ours+"engine/internal/delivery/dispatch.(*Dispatcher).record")...)
 	f(BatchWrite, syscall6, ours+"internal/tcp.(*Batcher).sendAfterYield")
 	f(Background, "github.com/minio/minlz.encodeBlockAsm64K", pebble+".(*DB).flush1", pebble+".(*DB).flush")
 	f(Runtime, syscall6, "internal/runtime/syscall/linux.EpollWait", "runtime.netpoll", "runtime.findRunnable", "runtime.mcall")
@@ -136,7 +136,7 @@ func TestEverySampleHasOneStage(t *testing.T) {
 	f(Schedule, "runtime.chanrecv", ours+"bench/internal/forwarder.(*Forwarder).work")
 	f(Accept, on(serve, "runtime.chansend", ours+"bench/internal/forwarder.(*Forwarder).enqueue")...)
 	f(Log, "runtime.memmove", ours+"bench/internal/forwarder.(*ringLog).writeGroups")
-	f(Accept, on(serve, ours+"engine/internal/messages.(*Service).Create", ours+"api.(*Server).serve")...)
+	f(Accept, on(serve, ours+"engine/internal/intake/messages.(*Service).Create", ours+"api.(*Server).serve")...)
 
 	b, err := Read(bytes.NewReader(m.bytes(t)))
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/engine/internal/profile"
+	"github.com/harepost/harepost/engine/internal/delivery/profile"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/state/internal/pebbledb"

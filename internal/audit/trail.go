@@ -2,7 +2,7 @@ package audit
 
 import "context"
 
-// A Trail is the audit trail of an engine. Package engine/internal/trail documents its methods.
+// A Trail is the audit trail of an engine. Package engine/internal/views/trail documents its methods.
 type Trail interface {
 	IsRecording() bool
 	Start(ctx context.Context) error

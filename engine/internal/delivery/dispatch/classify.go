@@ -1,0 +1,96 @@
+package dispatch
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/delivery/transform"
+	"github.com/harepost/harepost/internal/phrase"
+	"github.com/harepost/harepost/scheduler"
+	"github.com/harepost/harepost/transport"
+)
+
+// classify completes the record of an attempt from its result, and reports that to the destination.
+func (w *attempter) classify(made *delivery.Attempt) {
+	o, rec, res := w.opts, &w.record, &w.result
+	target := w.concealHost()
+	made.Outcome, made.HTTPStatus, made.Error = outcomes[res.Outcome], res.Status, res.Error()
+	made.StartedAt, made.CreatedAt, made.Latency = res.Started, o.Core.Now(), res.Latency
+	made.Timing, made.Confidential = delivery.Timing(res.Timing), w.script.confidential
+	made.ResponseBody, made.BodyTruncated, made.ResponseHeaders = res.Body, res.BodyTruncated, res.Headers
+	if res.Code == transport.CodeAddressBlocked {
+		made.Error = o.Refusals.explain(rec, target, res)
+		if w.script.moved && w.request.Restricted && !w.route.endpoint.ByCustomer {
+			w.warnings = append(w.warnings, transform.RestrictedWarning)
+		}
+	}
+	if res.ProxyDetail != "" {
+		made.Error = o.Refusals.explainProxy(rec, target, res)
+	}
+	if w.usedUpTimeout() {
+		made.Error += " of " + strings.Replace(phrase.Duration(w.request.Timeout), ".0 ", " ", 1) + "; " + w.profile.RaiseTimeout(rec)
+	}
+	if res.RemoteIP.IsValid() {
+		if res.RemoteIP != w.remote {
+			w.remote, w.remoteText = res.RemoteIP, res.RemoteIP.String()
+		}
+		made.RemoteIP = w.remoteText
+	}
+	w.ended = verdict(rec, res)
+	if r := w.refusal; r != nil {
+		w.ended = scheduler.Ended{Took: res.Latency, Verdict: r.verdict, RetryAfter: r.pause}
+	} else {
+		w.ended.Took += w.script.took
+	}
+	if res.Response != nil {
+		w.ended.Took += res.Response.BodyDuration // it has kept its slot
+	}
+	o.Core.Metrics.ObserveAttempt(made, res.Connected)
+	if made.Outcome != delivery.OutcomeDelivered {
+		o.Destinations.NoteFailure(rec, w.url, made)
+	}
+}
+
+// usedUpTimeout reports whether the request has ended because of the delivery's own timeout. The
+// limits of a proxy, of a slow job's connection and of its slot do not depend on that.
+func (w *attempter) usedUpTimeout() bool {
+	res, timeout := &w.result, w.request.Timeout
+	return res.Code == transport.CodeTimeout && res.ProxyDetail == "" && strings.HasSuffix(res.Detail, " the timeout") &&
+		(res.Connected || res.Latency >= timeout-timeout/10)
+}
+
+// verdict converts the result of an attempt into feedback about its destination.
+func verdict(rec *delivery.Record, res *transport.Result) scheduler.Ended {
+	end := scheduler.Ended{Took: res.Latency, Verdict: scheduler.Faulty, Handshake: res.Timing.TLS > 0, Reused: res.Timing.Reused}
+	// A flow may span several hosts, so one failed connection does not make it unreachable.
+	end.Unreachable = !res.Connected && rec.FlowKey == ""
+	switch {
+	case res.Local, res.Code == transport.CodeAddressBlocked:
+		end.Verdict = scheduler.NoVerdict
+	case res.Outcome == transport.Delivered:
+		end.Verdict = scheduler.Healthy
+	case res.Outcome == transport.Rejected:
+		end.Verdict = scheduler.Rejected
+	case res.Status == http.StatusInternalServerError:
+		end.Verdict = scheduler.Erred
+	case res.Status == http.StatusTooManyRequests:
+		end.Verdict = scheduler.Throttled
+	case res.Status >= 400 && res.Status < 500 && res.Status != http.StatusRequestTimeout:
+		end.Verdict = scheduler.Rejected // retried by Policy.RetryOn, which concerns only this delivery
+	case res.Status == http.StatusServiceUnavailable, res.Status == http.StatusRequestTimeout, res.Code == transport.CodeTimeout,
+		res.Status == http.StatusBadGateway, res.Status == http.StatusGatewayTimeout: // a gateway whose server is down or slow
+		end.Verdict = scheduler.Overloaded
+	}
+	asked := res.Status == http.StatusTooManyRequests || res.Status == http.StatusServiceUnavailable
+	if asked && res.Outcome == transport.Failed && res.HasRetryAfter && rec.Policy.RespectRetryAfter {
+		end.RetryAfter = res.RetryAfter
+	}
+	return end
+}
+
+var outcomes = [...]delivery.Outcome{
+	transport.Delivered: delivery.OutcomeDelivered,
+	transport.Failed:    delivery.OutcomeFailed,
+	transport.Rejected:  delivery.OutcomeRejected,
+}

@@ -1,0 +1,64 @@
+package dispatch
+
+import (
+	"cmp"
+	"testing"
+	"time"
+
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/delivery/profile"
+	"github.com/harepost/harepost/transport"
+)
+
+func TestScheduleDelay(t *testing.T) {
+	s := Schedule{10 * time.Second, time.Hour}
+	timeout := transport.Result{Code: transport.CodeTimeout}
+	after := func(d time.Duration) transport.Result { return transport.Result{RetryAfter: d, HasRetryAfter: true} }
+	for name, c := range map[string]struct {
+		failures int
+		result   transport.Result
+		random   float64
+		want     time.Duration // 0: no retry
+	}{
+		"earliest":                    {1, transport.Result{}, 0, 8 * time.Second},
+		"latest":                      {1, transport.Result{}, 0.999999, 12 * time.Second},
+		"exhausted":                   {3, after(time.Second), 0.5, 0},
+		"timeout":                     {1, timeout, 0, 48 * time.Second},
+		"timeout before a long delay": {2, timeout, 0.5, time.Hour},
+		"short Retry-After":           {1, after(time.Second), 0.5, 10 * time.Second},
+		"fitting Retry-After":         {1, after(15 * time.Second), 0.5, 15 * time.Second},
+		"long Retry-After":            {1, after(time.Hour), 0, 16 * time.Second},
+	} {
+		if got, ok := s.delay(c.failures, &c.result, c.random); got.Round(time.Millisecond) != c.want || ok != (c.want != 0) {
+			t.Errorf("%s: %s, %t; want %s", name, got, ok, c.want)
+		}
+	}
+}
+
+func TestFormulaDelay(t *testing.T) {
+	wish := transport.Result{RetryAfter: 20 * time.Hour, HasRetryAfter: true}
+	for _, c := range []struct {
+		expression string
+		failures   int
+		result     transport.Result
+		respects   bool
+		want       time.Duration
+	}{
+		{failures: 1, want: 12182 * time.Millisecond},
+		{failures: 2, want: 148413 * time.Millisecond},
+		{failures: 3, want: 1808042 * time.Millisecond},
+		{failures: 4, want: 22026466 * time.Millisecond},
+		{failures: 5, want: 24 * time.Hour},
+		{failures: 1, result: wish, respects: true, want: 20 * time.Hour},
+		{expression: "1000 * retried", failures: 1, want: 0},
+		{expression: "1000 * retried", failures: 4, result: wish, want: 3 * time.Second},
+	} {
+		var rec delivery.Record
+		rec.QStash.Enabled, rec.Policy.RespectRetryAfter = true, c.respects
+		f := formula(cmp.Or(c.expression, profile.Of(&rec).RetryDelay))
+		ended := time.UnixMilli(1 << 40)
+		if due, _ := f.next(&rec.Policy, c.failures, &c.result, ended); due.Sub(ended) != c.want {
+			t.Errorf("%q after %d failures: %s, want %s", c.expression, c.failures, due.Sub(ended), c.want)
+		}
+	}
+}

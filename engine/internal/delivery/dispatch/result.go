@@ -1,0 +1,187 @@
+package dispatch
+
+import (
+	"sync"
+	"unicode/utf8"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/intake/budget"
+	"github.com/harepost/harepost/engine/internal/intake/messages"
+	"github.com/harepost/harepost/engine/internal/upkeep/space"
+	"github.com/harepost/harepost/engine/seal"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/scheduler"
+)
+
+// An attemptResult holds the result of an attempt until its record is applied.
+type attemptResult struct {
+	by      *Dispatcher // made the attempt
+	cmd     []byte      // the record; the state keeps no reference to it
+	lane    scheduler.LaneKey
+	url     uint64 // Target.URLHash
+	id      delivery.ID
+	number  uint32
+	outcome delivery.Outcome
+	urgent  bool // deliveries with the same ordering key or queue may be waiting for the record
+	unpaced bool // as in its profile
+	paid    bool // see attempter.isPaid
+
+	withheld bool // a script or a filter has canceled the request, which is no failure
+	filtered bool // the filter has
+
+	webhooks [][]byte // commands of the operational webhooks about the attempt
+
+	reported  bool // cmd has callbacks, and so the state may refer to it
+	truncated bool // they lack a part of a body
+	large     bool // it has a place in Dispatcher.largeReports
+}
+
+// encode returns the record of an attempt that gives its delivery the status.
+func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, status delivery.Status) *attemptResult {
+	if w.span != nil {
+		w.endTrace(made, status)
+	}
+	rec := &w.record
+	done := attemptResults.Get().(*attemptResult)
+	done.lane, done.url, done.id, done.number = lane, w.url, rec.ID, uint32(made.Number)
+	done.outcome, done.urgent = made.Outcome, w.found.Row.OrderNumber != 0 && status.Final()
+	done.unpaced = w.profile.Unpaced
+	done.paid, done.withheld, done.filtered = w.isPaid(), made.Withheld, w.route.ending == filtered
+	c := command.Attempt{
+		Account: account.ID(rec.Account), ID: rec.ID, Number: made.Number, Status: status, UpdatedAt: made.CreatedAt.UnixMilli(),
+	}
+	if status == delivery.Retrying {
+		c.NextDue = made.NextAttemptAt.UnixMilli()
+	}
+	if len(w.warnings) > 0 && !w.opts.Space.IsShort() {
+		made.Warnings = w.warnings
+	}
+	if w.route.app != nil && !done.filtered { // without a URL, the message's history gets no attempt
+		c.URL, c.Response = w.ownURL(), w.splitResponse(made)
+	}
+	if w.script.sent != nil && w.refusal == nil {
+		w.keepRequest(&c, made)
+	}
+	if w.route.endpoint != nil && !made.Withheld {
+		done.webhooks = w.opts.Monitor.AttemptEnded(&messages.Attempt{
+			App: w.route.app, Endpoint: w.route.endpoint, Row: &w.found.Row, Record: rec, Made: made, Status: status,
+			Sent: w.route.ending == nil, Paid: done.paid, Disable: w.result.Disable,
+		})
+	}
+	if rec.Sealed {
+		made.ResponseBody = w.cipher.Seal(seal.Response, made.ResponseBody)
+		made.ResponseHeaders = w.cipher.Seal(seal.ResponseHeaders, made.ResponseHeaders)
+		c.Response = w.cipher.Seal(seal.Response, c.Response)
+	}
+	if rec.HasCallbacks() {
+		w.encodeWithCallbacks(done, c, *made)
+	} else {
+		done.cmd = command.AppendAttempt(done.cmd, &c, made)
+	}
+	return done
+}
+
+// maxRowResponseBytes is how much of a failure's response the row of a delivery keeps.
+const maxRowResponseBytes = 4 << 10
+
+// splitResponse returns the response for the history of a message. It leaves as much in made as the
+// row of a send would keep.
+func (w *attempter) splitResponse(made *delivery.Attempt) []byte {
+	if w.opts.Space.IsShort() || !w.affordsResponse(made) {
+		cutResponse(made, space.ResponseBytes)
+		made.ResponseHeaders = nil
+	} else if n := len(made.ResponseBody); n > space.ResponseBytes {
+		w.opts.Space.Charge(n)
+	}
+	whole := made.ResponseBody
+	made.HistoryTruncated = made.BodyTruncated
+	if made.Outcome == delivery.OutcomeDelivered {
+		made.ResponseBody, made.BodyTruncated = nil, false
+	}
+	cutResponse(made, maxRowResponseBytes)
+	return whole
+}
+
+// isPaid reports whether a customer has asked for the current attempt. A resend of release 0.2.0
+// does not store who has, and counts as a customer's.
+func (w *attempter) isPaid() bool {
+	resends := &w.found.Row.Resends
+	return resends.Waiting > 0 && resends.ByCustomer || w.record.Message.Manual
+}
+
+// affordsResponse charges a long response to the customer who has chosen the endpoint or asked for
+// the attempt. It returns false if the budget is spent.
+func (w *attempter) affordsResponse(made *delivery.Attempt) bool {
+	n := len(made.ResponseBody)
+	if made.Outcome != delivery.OutcomeDelivered {
+		n += min(n, maxRowResponseBytes) + 2*len(made.ResponseHeaders) // in the row and in the history
+	}
+	ep := w.route.endpoint
+	if n <= 2*space.ResponseBytes || ep == nil || !ep.ByCustomer && !w.isPaid() {
+		return true
+	}
+	return w.opts.Budgets.PayResponse(budget.Payer{Account: account.ID(w.record.Account), App: ep.App}, int64(n), made.CreatedAt)
+}
+
+// cutResponse limits a response body to maxBytes.
+func cutResponse(record *delivery.Attempt, maxBytes int) {
+	if len(record.ResponseBody) > maxBytes {
+		record.ResponseBody, record.BodyTruncated = cutText(record.ResponseBody, maxBytes), true
+	}
+}
+
+// cutText returns up to maxBytes of text, without splitting a character.
+func cutText(text []byte, maxBytes int) []byte {
+	n := min(maxBytes, len(text))
+	for n < len(text) && n > maxBytes-utf8.UTFMax && !utf8.RuneStart(text[n]) {
+		n--
+	}
+	return text[:n]
+}
+
+// attemptResults saves an allocation for each attempt.
+var attemptResults = sync.Pool{New: func() any { return new(attemptResult) }}
+
+// maxPooledCommandBytes bounds the buffer that a pooled attemptResult keeps. A record that includes
+// the response to a failed attempt can be longer.
+const maxPooledCommandBytes = 1 << 10
+
+func (a *attemptResult) Delivery() *state.Young { return nil }
+
+func (a *attemptResult) Applied(entry *state.Entry) {
+	if entry.Ignored {
+		return
+	}
+	m, status := a.by.opts.Core.Metrics, entry.Attempted.Status
+	if a.filtered {
+		m.Filtered.Inc()
+	}
+	if a.withheld {
+		m.CountEnd(status)
+	} else {
+		m.CountAttempt(a.outcome, status)
+	}
+	for _, y := range entry.Callbacks {
+		m.CountCallback(a.truncated)
+		a.by.opts.Destinations.NotePending(y)
+	}
+	if status.Dead() && !a.paid && account.ID(a.lane.Account) != core.OperatorAccount {
+		m.Dead.Add(1)
+	}
+}
+
+// Finish ignores the error: the next leader repeats an attempt that was not recorded.
+func (a *attemptResult) Finish(error) { a.release() }
+
+// release returns a to the pool.
+func (a *attemptResult) release() {
+	cmd := a.cmd[:0]
+	if cap(cmd) > maxPooledCommandBytes || a.reported {
+		cmd = nil
+	}
+	*a = attemptResult{cmd: cmd}
+	attemptResults.Put(a)
+}

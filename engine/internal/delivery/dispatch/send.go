@@ -1,0 +1,74 @@
+package dispatch
+
+import (
+	"cmp"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/delivery/profile"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
+	"github.com/harepost/harepost/transport"
+)
+
+// resolveSend completes the request from the record of a send.
+func (w *attempter) resolveSend() (err error) {
+	c, rec, req := w.opts.Core, &w.record, &w.request
+	a := account.ID(rec.Account)
+	if w.route.policy, w.formula = (backoff{}), formula(cmp.Or(rec.RetryDelay, w.profile.RetryDelay)); w.formula != "" {
+		w.route.policy = &w.formula
+	}
+	// Read the clock anew, because queueing the previous record may have blocked.
+	if rec.ExpiresAt != 0 && !w.found.Row.Replayed {
+		if passed, certain := c.Clock.Passed(rec.ExpiresAt); certain {
+			w.route.ending = expired
+			return nil
+		} else if passed {
+			return errUndecided
+		}
+	}
+	if err := w.takePayload(); err != nil {
+		return err
+	}
+	if rec.Credential != "" {
+		if err := w.resolveCredential(); err != nil {
+			return err
+		}
+	}
+	if rec.HasCallbacks() {
+		w.captureResponse()
+	}
+	for _, h := range rec.Headers {
+		req.Headers = append(req.Headers, transport.Header(h))
+	}
+	req.Credentials = len(req.Headers) > 0 && w.opts.Trusted(a)
+	req.IdempotencyKey = rec.IdempotencyKey
+	req.ScheduleID, req.PlannedAt = rec.ScheduleID, rec.PlannedAt
+	req.RetryOn = rec.Policy.RetryOn.Append(req.RetryOn)
+	if w.profile.Signer == profile.QStashKeys {
+		return w.resolveQStash()
+	}
+	if !rec.Sign {
+		return nil
+	}
+	owner, _ := c.State().Directory().Account(a)
+	req.Secrets = owner.LiveSecrets(req.Secrets, c.Now())
+	for i, kept := range req.Secrets {
+		if req.Secrets[i], err = w.opts.Vault.OpenSecret(a, kept); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// resolveQStash gives the request QStash's headers, signed with the account's current key.
+func (w *attempter) resolveQStash() error {
+	rec, q := &w.record, &w.request.QStash
+	*q = transport.QStash{
+		Enabled: true, URL: rec.Target.URL, Retried: w.request.Attempt - 1 - w.found.Row.Base,
+		Group: rec.QStash.Group, Schedule: rec.ScheduleID, CallerIP: rec.QStash.CallerIP, HideHeaders: rec.QStash.HideHeaders,
+	}
+	keys, err := catalog.FindQStashKeys(w.opts.Catalog, account.ID(rec.Account))
+	if keys != nil { // they exist from the send's acceptance until the account's deletion
+		q.Key = keys.Current
+	}
+	return err
+}

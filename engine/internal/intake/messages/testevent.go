@@ -1,0 +1,32 @@
+package messages
+
+import (
+	"context"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/intake/budget"
+)
+
+// SendTest stores m without deliveries and then resends it, so the endpoint gets one attempt
+// whatever its filters. After an error, the message may exist without an attempt.
+func (s *Service) SendTest(ctx context.Context, a account.ID, app, endpoint fanout.ID, m *fanout.Message) (created fanout.Message, err error) {
+	defer func() { s.opts.Intake.CountOverload(err) }()
+	defer s.creations.begin().Done()
+	term, ep, err := s.admitDirected(a, app, endpoint)
+	if err != nil {
+		return created, err
+	}
+	p := budget.PayerOf(ctx, a)
+	err = s.opts.Budgets.Pay(p, testMessageBytes+int64(len(m.Payload))+budget.AttemptBytes(ep), func() (err error) {
+		created, _, err = s.create(ctx, term, &draft{account: a, app: app, message: *m, directed: true})
+		return err
+	})
+	if err != nil {
+		return created, err
+	}
+	return created, s.resend(ctx, term, p, ep, created.ID, m.KeyID)
+}
+
+// testMessageBytes is the price of a test event besides its payload and its attempt.
+const testMessageBytes = 256

@@ -1,0 +1,120 @@
+// Package receivers manages what receivers ask for beyond a plain request: stored credentials, an
+// account's own signature format, previews of scripts and filters, and the order of an endpoint. It also
+// reports certificates that expire soon.
+//
+// An endpoint's own settings are fields that package catalog stores. Package dispatch applies all of
+// them. The only goroutine is [Watcher.Run].
+package receivers
+
+import (
+	"context"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/delivery/transform"
+	"github.com/harepost/harepost/engine/internal/intake/messages"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
+	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/upkeep/jobs"
+	"github.com/harepost/harepost/engine/internal/views/history"
+	"github.com/harepost/harepost/internal/credential"
+	"github.com/harepost/harepost/internal/sigformat"
+)
+
+// Options configure a Service. All fields are required.
+type Options struct {
+	Core     *core.Core
+	Catalog  *catalog.Service
+	History  *history.Service
+	Messages *messages.Service
+	Jobs     *jobs.Service
+	Scripts  *transform.Transformer
+}
+
+// A Service is safe for concurrent use.
+type Service struct{ opts Options }
+
+// New returns a Service.
+func New(o Options) *Service { return &Service{o} }
+
+func (s *Service) credentials() catalog.Objects[credential.Stored] {
+	return catalog.ObjectsOf(s.opts.Catalog, record.Credentials)
+}
+
+// Credential returns a stored credential, or ErrNotFound.
+func (s *Service) Credential(a account.ID, name string) (credential.Stored, error) {
+	return s.credentials().Get(a, name)
+}
+
+// Credentials returns a page of an account's credentials, by name.
+func (s *Service) Credentials(a account.ID, c fanout.Cursor[string]) (fanout.Page[credential.Stored], error) {
+	return s.credentials().List(a, c, nil)
+}
+
+// PutCredential creates or replaces a credential. The next attempts of pending sends use it. It works
+// while the disk is full if it replaces one, because a backlog may need it to drain.
+func (s *Service) PutCredential(ctx context.Context, a account.ID, name string, c credential.Credential) (_ credential.Stored, created bool, err error) {
+	return catalog.EditObject(ctx, s.credentials(), a, name, true, func(stored *credential.Stored, now time.Time, e catalog.Edit) error {
+		if stored.Name == "" {
+			stored.Name, stored.CreatedAt = name, now
+		} else {
+			e.AllowOnFullDisk()
+		}
+		c.OAuth.Inherit(stored.OAuth)
+		stored.Credential, stored.UpdatedAt = c, now
+		return nil
+	})
+}
+
+// DeleteCredential deletes a credential. The attempts of pending sends that name it fail.
+func (s *Service) DeleteCredential(ctx context.Context, a account.ID, name string) error {
+	return s.credentials().Delete(ctx, a, name)
+}
+
+func (s *Service) formats() catalog.Objects[record.SignatureFormat] {
+	return catalog.ObjectsOf(s.opts.Catalog, record.SignatureFormats)
+}
+
+// SignatureFormat returns an account's own format, or nil. The caller must not modify it.
+func (s *Service) SignatureFormat(a account.ID) (*record.SignatureFormat, error) {
+	return catalog.Shared(s.opts.Catalog, a, record.SignatureFormats, "")
+}
+
+// A SecretChange replaces a secret of the account's own format.
+type SecretChange struct {
+	Text  string        // empty removes all secrets
+	Grace time.Duration // for which the earlier ones still sign
+}
+
+func (c *SecretChange) apply(secrets *[]account.Secret, now time.Time) (err error) {
+	if c != nil && c.Text == "" {
+		*secrets = nil
+	} else if c != nil {
+		*secrets, err = catalog.Rotated(*secrets, c.Text, now, c.Grace)
+	}
+	return err
+}
+
+// SetSignatureFormat sets an account's format, which must be valid. A nil secret keeps the stored one.
+func (s *Service) SetSignatureFormat(ctx context.Context, a account.ID, f sigformat.Format, secret *SecretChange) (*record.SignatureFormat, error) {
+	stored, _, err := s.formats().Update(ctx, a, "", true, func(stored *record.SignatureFormat, now time.Time) error {
+		stored.Format, stored.UpdatedAt = f, now
+		return secret.apply(&stored.Secrets, now)
+	})
+	return &stored, err
+}
+
+// DeleteSignatureFormat deletes an account's format with its secret. Endpoints keep theirs.
+func (s *Service) DeleteSignatureFormat(ctx context.Context, a account.ID) error {
+	return s.formats().Delete(ctx, a, "")
+}
+
+// SetFormatSecret sets the secret with which an endpoint's requests are signed in the account's format.
+func (s *Service) SetFormatSecret(ctx context.Context, a account.ID, app fanout.ID, ref string, secret SecretChange) error {
+	_, _, err := s.opts.Catalog.UpdateEndpoint(ctx, a, app, ref, false, func(ep *fanout.Endpoint) error {
+		return secret.apply(&ep.FormatSecrets, s.opts.Core.Timestamp())
+	})
+	return err
+}

@@ -1,0 +1,310 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/amend"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/delivery/profile"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
+	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/views/reads"
+	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/seal"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/audit"
+)
+
+// changeFeature names changes in an UpgradeError.
+const changeFeature = "changing deliveries"
+
+// Change changes one delivery. The caller has checked the new target.
+func (s *Service) Change(ctx context.Context, a account.ID, id delivery.ID, c *amend.Change) (delivery.Delivery, error) {
+	if c.Replay {
+		if err := s.admitReplays(a); err != nil {
+			return delivery.Delivery{}, err
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	term, now := s.core.Term(), s.core.Timestamp()
+	d, err := s.decide(a, id, c, now)
+	if err == nil {
+		err = s.admit(&d)
+	}
+	if err == nil {
+		err = s.core.RequireProtocol(protocol.Views, changeFeature)
+	}
+	if err != nil {
+		return delivery.Delivery{}, err
+	}
+	e := audit.New(a, audit.DeliveryUpdated, id.String(), "")
+	describeChange(&e.Changes, "", c, &d.old)
+	changed, err := s.commitChanges(ctx, term, &command.Amend{Account: a, At: now.UnixMilli(), Replay: c.Replay}, []decision{d}, e)
+	if err != nil {
+		return delivery.Delivery{}, err
+	}
+	if changed == 0 {
+		return delivery.Delivery{}, amend.Refuse("it has just finished or changed: read it, and try again if it is pending")
+	}
+	if d.probes {
+		s.opts.ProbeLane(d.lane)
+	}
+	return s.reader.Delivery(a, id, reads.ReadOptions{})
+}
+
+// A decision is the change of one delivery, before the log.
+type decision struct {
+	command.Amendment
+	old    delivery.Record
+	lane   state.Lane // after the change
+	replay bool
+	probes bool // its attempt is due now, and must not wait for its lane's probe or Retry-After
+	growth int  // of the record, in bytes
+}
+
+// decide applies a change to a copy of a delivery. It returns ErrNotFound, ErrPayloadGone or an
+// *amend.RefusedError if the change does not fit.
+func (s *Service) decide(a account.ID, id delivery.ID, c *amend.Change, now time.Time) (d decision, err error) {
+	var found state.Stored
+	err = s.checkDelivery(a, id, func(st *state.State, f *state.Stored) error {
+		found, d.replay = *f, f.Status.Dead() && c.Replay
+		switch {
+		case d.replay:
+			return s.reader.CheckBody(st, f)
+		case f.Status.Dead():
+			return amend.Refuse("it is a dead letter: ask for a replay with the change")
+		case f.Status.Final():
+			return amend.Refuse("it is %s: only pending deliveries and dead letters can be changed", f.Status)
+		case f.Row.Resends.Waiting > 0 && c.NextAttemptAt.After(now):
+			return amend.Refuse("a resend of it is due: wait for that attempt")
+		}
+		return nil
+	})
+	if err != nil {
+		return d, err
+	}
+	if err := found.Row.DecodeRecord(&d.old); err != nil {
+		return d, fmt.Errorf("engine: record of %s: %w", id, err)
+	}
+	change, rec := *c, d.old
+	if !c.NextAttemptAt.IsZero() {
+		d.Due = max(c.NextAttemptAt.UnixMilli(), now.UnixMilli())
+		change.NextAttemptAt = time.UnixMilli(d.Due)
+		isNow := d.Due == now.UnixMilli()
+		d.probes = isNow && !profile.Of(&rec).Unpaced
+		// The applier cannot see a running attempt, and would take the delivery for due already.
+		// A time that is still to come holds for the attempt after it.
+		if isNow && !c.CountsRunning && !d.replay && found.Row.Resends.Waiting == 0 && s.opts.Busy(id) {
+			d.Due++
+		}
+	}
+	if err := s.changeRecord(&change, &rec, d.replay || found.Row.Replayed); err != nil {
+		return d, err
+	}
+	if d.ID, d.lane = id, (state.Lane{Account: a, Destination: rec.Destination()}); c.ChangesSend() {
+		d.Record, d.Edited = delivery.AppendRecord(nil, &rec), found.Row.Amended.Edited
+		d.growth = len(d.Record) - len(found.Row.Record)
+	}
+	return d, nil
+}
+
+// changeRecord is amend.Apply for a stored record, whose headers may be encrypted. Sealing them
+// again takes a new random nonce.
+func (s *Service) changeRecord(c *amend.Change, rec *delivery.Record, replayed bool) (err error) {
+	var cipher seal.Delivery
+	reseals := rec.Sealed && c.ChangesRequest()
+	if reseals {
+		if cipher, err = s.opts.Vault.Sealer(account.ID(rec.Account), rec.ID); err == nil {
+			err = rec.OpenHeaders(cipher)
+		}
+		if err != nil {
+			return fmt.Errorf("engine: headers of %s: %w", rec.ID, err)
+		}
+	}
+	if err = amend.Apply(c, rec, replayed); err == nil && c.Target.Host != "" {
+		err = catalog.CheckCredentialMove(s.opts.Catalog, account.ID(rec.Account), rec)
+	}
+	switch {
+	case err != nil:
+		return err
+	case reseals:
+		rec.SealedHeaders = nil
+		rec.SealHeaders(cipher)
+	case len(c.SetHeaders) > 0 && s.opts.Vault.Enabled():
+		return amend.Refuse("it was accepted before encryption was turned on, so new headers would be stored in clear text: cancel it and send it again")
+	}
+	return nil
+}
+
+// freeGrowthBytes is how much a record may grow while storage is full. A new URL or token may be
+// what drains the backlog.
+const freeGrowthBytes = 256
+
+// admit refuses a decision that adds data while storage is full.
+func (s *Service) admit(d *decision) error {
+	if d.replay || d.growth > freeGrowthBytes {
+		return s.opts.Ready()
+	}
+	return nil
+}
+
+// commitChanges adds the decisions to cmd, and commits it unless their deliveries are in a damaged
+// block. It returns how many have taken effect. e may be nil.
+func (s *Service) commitChanges(ctx context.Context, term uint64, cmd *command.Amend, decisions []decision, e *audit.Entry) (changed int, err error) {
+	probe := command.Control{Kind: job.Change, Account: cmd.Account}
+	for _, d := range decisions {
+		cmd.Amendments, probe.IDs = append(cmd.Amendments, d.Amendment), append(probe.IDs, d.ID)
+		if len(d.Record) > 0 {
+			s.opts.NoteLane(d.lane, d.Record)
+		}
+	}
+	if err := s.core.Read(func(st *state.State) error { return st.ProbeControl(&probe) }); err != nil {
+		return 0, err
+	}
+	if cmd.Replay {
+		if err := s.prepareReplays(cmd.Account, probe.IDs); err != nil {
+			return 0, err
+		}
+	}
+	data := command.AppendAmend(nil, cmd)
+	s.opts.Charge(core.Command{Data: data})
+	result := s.core.SubmitChanges(ctx, term, []core.Change{{Cmd: data, Entry: e}})
+	if result.Err == nil {
+		s.core.Metrics.CountControl(job.Change, result.Changed, len(decisions)+cmd.Skipped-result.Changed)
+	}
+	return result.Changed, result.Err
+}
+
+// StartChange starts a job that changes the matching deliveries accepted so far. The caller has
+// checked the new target.
+func (s *Service) StartChange(ctx context.Context, a account.ID, f delivery.Filter, c *amend.Change, ratePerSecond int) (job.Job, error) {
+	if c.Replay {
+		if err := s.admitReplays(a); err != nil {
+			return job.Job{}, err
+		}
+	}
+	j, err := s.newJob(a, job.Change, narrowTo(c, f), ratePerSecond)
+	if err == nil {
+		j.Change, err = amend.Seal(c, s.opts.Vault.RecordCipher(a, []byte(j.ID.String())))
+	}
+	if err == nil {
+		err = s.core.RequireProtocol(protocol.Views, changeFeature)
+	}
+	if err != nil {
+		return job.Job{}, err
+	}
+	return s.start(ctx, j)
+}
+
+// narrowTo restricts a filter to the statuses that a change applies to.
+func narrowTo(c *amend.Change, f delivery.Filter) delivery.Filter {
+	f.Pending, f.Dead = true, c.Replay
+	return f
+}
+
+func (s *Service) changeOf(j *job.Job) (*amend.Change, error) {
+	return amend.Open(j.Change, s.opts.Vault.RecordCipher(j.Account, []byte(j.ID.String())))
+}
+
+// A ChangeCount is the result of the dry run of a change.
+type ChangeCount struct {
+	Matched int64  // deliveries that a job would visit
+	Skipped int64  // how many of them it could not change
+	Reason  string // why it would skip the newest of those
+}
+
+// CountChanges returns what a job would do with the matching deliveries.
+func (s *Service) CountChanges(ctx context.Context, a account.ID, f delivery.Filter, c *amend.Change) (ChangeCount, error) {
+	return s.count(ctx, a, narrowTo(c, f), c)
+}
+
+// countChange adds one delivery to n.
+func (s *Service) countChange(listed *delivery.Delivery, c *amend.Change, n *ChangeCount) error {
+	_, refusal, err := s.decideListed(listed, c, s.core.Timestamp())
+	if err != nil || refusal == amend.ErrOtherURL {
+		return err
+	}
+	if n.Matched++; refusal != nil {
+		if n.Skipped++; n.Skipped == 1 {
+			n.Reason = listed.ID.String() + ": " + refusal.Error()
+		}
+	}
+	return nil
+}
+
+// decideListed is decide for a job. It returns a reason to skip the delivery apart from failures.
+func (s *Service) decideListed(listed *delivery.Delivery, c *amend.Change, now time.Time) (d decision, refusal, err error) {
+	if c.From.Host != "" && listed.Host != c.From.Host {
+		return d, amend.ErrOtherURL, nil // saves the read
+	}
+	d, err = s.decide(account.ID(listed.Account), listed.ID, c, now)
+	if _, refused := errors.AsType[*amend.RefusedError](err); refused || errors.Is(err, core.ErrNotFound) || errors.Is(err, core.ErrPayloadGone) {
+		return d, err, nil
+	}
+	return d, nil, err
+}
+
+// maxStepBytes bounds the records in one step of a job.
+const maxStepBytes = 256 << 10
+
+// stepChange changes the deliveries of a page, or its first ones if their records are large. It
+// returns how many have matched, and whether the job has ended. The caller holds mu.
+func (s *Service) stepChange(ctx context.Context, term uint64, w *work, page delivery.Page) (matched int, last bool, err error) {
+	j := &w.job
+	c, err := s.changeOf(j)
+	if err != nil {
+		return 0, false, err
+	}
+	now, space := s.core.Timestamp(), min(maxStepBytes, s.opts.MaxCommandBytes()/2)
+	cmd := command.Amend{Account: j.Account, At: now.UnixMilli(), Job: j.ID, After: page.Next, Last: page.Next.IsZero(), Replay: c.Replay}
+	var decisions []decision
+	for i := range page.Deliveries {
+		d, refusal, err := s.decideListed(&page.Deliveries[i], c, now)
+		if err == nil && refusal == nil {
+			err = s.admit(&d)
+		}
+		if err != nil {
+			return 0, false, err
+		}
+		if space -= len(d.Record); space < 0 && len(decisions) > 0 {
+			cmd.After, cmd.Last = page.Deliveries[i-1].ID, false
+			break
+		}
+		if refusal == nil {
+			decisions = append(decisions, d)
+		} else if refusal != amend.ErrOtherURL {
+			cmd.Skipped++
+		}
+	}
+	if c.Replay {
+		slices.Reverse(decisions) // one command changes them all, so these can go oldest first
+	}
+	if _, err := s.commitChanges(ctx, term, &cmd, decisions, nil); err != nil {
+		return 0, false, err
+	}
+	for _, d := range decisions {
+		if d.probes {
+			s.probeOnce(w, d.lane)
+		}
+	}
+	return len(decisions) + cmd.Skipped, cmd.Last, nil
+}
+
+// maxProbedLanes bounds the lanes that one job probes. Further lanes wait for their own probes.
+const maxProbedLanes = 1024
+
+// probeOnce probes a lane once for each job, or its steps would override a breaker and Retry-After.
+func (s *Service) probeOnce(w *work, l state.Lane) {
+	if len(w.probed) < maxProbedLanes && !slices.Contains(w.probed, l) {
+		w.probed = append(w.probed, l)
+		s.opts.ProbeLane(l)
+	}
+}

@@ -1,0 +1,132 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/objects/queues"
+	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/queue"
+)
+
+// DeleteQueue starts the job that cancels a queue's deliveries and deletes it, unless that runs
+// already, and waits for its end. It returns the number of canceled deliveries. After any error but
+// queue.ErrNotEmpty, a job that has started continues.
+func (s *Service) DeleteQueue(ctx context.Context, a account.ID, q *queue.Queue) (canceled int64, err error) {
+	term := s.core.Term()
+	if actor, given := audit.ActorOf(ctx); given {
+		s.deleters.Store(queueKey{a, q.Name}, actor)
+		defer s.deleters.Delete(queueKey{a, q.Name})
+	}
+	id, err := s.startDeletion(ctx, term, a, q)
+	if err != nil {
+		return 0, err
+	}
+	err = s.await(ctx, term, jobKey{a, id}, func() (bool, error) {
+		j, ok := s.core.State().Job(a, id)
+		if canceled = max(canceled, j.Done); !ok { // it has ended, and newer jobs have displaced it
+			if _, err := s.opts.Queues.Get(a, q.Name); errors.Is(err, core.ErrNotFound) {
+				return true, nil
+			} else if err != nil {
+				return true, err
+			}
+		}
+		if !ok || j.Status == job.Canceled {
+			return true, fmt.Errorf("%w: %s, the deletion of %q, was canceled, and the queue stays paused", queue.ErrNotEmpty, id, q.Name)
+		}
+		return j.Status == job.Done, nil
+	})
+	return canceled, err
+}
+
+type queueKey struct {
+	account account.ID
+	name    string
+}
+
+// startDeletion returns the job that deletes a queue. The number of queues bounds such jobs.
+func (s *Service) startDeletion(ctx context.Context, term uint64, a account.ID, q *queue.Queue) (job.ID, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if id := s.core.State().QueueDeletion(a, q.Name); id != 0 {
+		return id, nil
+	}
+	j, err := s.newJob(a, job.Cancel, delivery.Filter{Pending: true, Queue: q.Name}, 0)
+	if err != nil {
+		return 0, err
+	}
+	j.Filter.Until, j.Matched = time.Time{}, q.Lag // see Job.DeletesQueue
+	j, err = s.create(ctx, term, j)
+	return j.ID, err
+}
+
+// maxFruitlessSteps bounds the steps in a row that cancel nothing. A delivery may finish just before one.
+const maxFruitlessSteps = 10
+
+// stepDeletion pauses a queue, cancels its next deliveries, or deletes it. Without the pause, each
+// cancellation would start the next delivery. The caller holds mu.
+func (s *Service) stepDeletion(ctx context.Context, term uint64, w *work) (last bool, err error) {
+	a, name := w.account, w.job.Filter.Queue
+	if actor, ok := s.deleters.Load(queueKey{a, name}); ok {
+		ctx = audit.WithActor(ctx, actor.(audit.Actor))
+	}
+	c := command.Control{Kind: job.Cancel, Account: a, At: s.core.Timestamp().UnixMilli(), Job: w.job.ID}
+	from := w.nextTurn
+	w.nextTurn = 0 // unless this step succeeds
+	switch q, err := s.opts.Queues.Get(a, name); {
+	case errors.Is(err, core.ErrNotFound):
+		c.Last = true
+	case err != nil:
+		return false, err
+	case q.Lag == 0: // a send that was admitted earlier can still join it
+		if c.Last, err = queues.DeleteIfEmpty(ctx, s.opts.Queues, term, a, name, w.job.Done); !c.Last {
+			return false, err
+		}
+	case !q.Paused:
+		return false, queues.Pause(ctx, s.opts.Queues, a, name)
+	default:
+		err := s.core.Read(func(st *state.State) (err error) {
+			c.IDs, from, err = st.Queues().Pending(a, name, from, command.MaxControlled)
+			return err
+		})
+		if err != nil {
+			return false, err
+		}
+	}
+	changed, err := s.proposeIfReadable(ctx, term, &c, nil)
+	if err != nil {
+		return false, err
+	}
+	s.core.Metrics.CountControl(job.Cancel, changed, 0)
+	if w.fruitless++; changed > 0 || c.Last {
+		w.nextTurn, w.fruitless = from, 0
+	} else if w.fruitless >= maxFruitlessSteps {
+		return false, fmt.Errorf("engine: the pending deliveries of the queue %q cannot be found: run harepost check", name)
+	}
+	return c.Last, nil
+}
+
+// checkQueues returns queues.ErrDeleting if one of the deliveries belongs to a queue that is being
+// deleted. Its replay would only turn a dead letter into a canceled delivery. The caller holds mu.
+func (s *Service) checkQueues(a account.ID, ids []delivery.ID) error {
+	memory := s.core.State()
+	if len(memory.JobsWhere(a, func(j *job.Job) bool { return j.Status == job.Running && j.DeletesQueue() })) == 0 {
+		return nil
+	}
+	_, err := s.selectDeliveries(a, ids, func(_ *state.State, f *state.Stored) error {
+		var rec delivery.Record
+		if err := f.Row.DecodeRecord(&rec); err != nil || !f.Status.Final() || memory.QueueDeletion(a, rec.Queue) == 0 {
+			return err
+		}
+		return queues.ErrDeleting
+	})
+	return err
+}

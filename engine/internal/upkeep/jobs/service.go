@@ -1,0 +1,273 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"log/slog"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/amend"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/intake/budget"
+	"github.com/harepost/harepost/engine/internal/intake/messages"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
+	"github.com/harepost/harepost/engine/internal/objects/queues"
+	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/vault"
+	"github.com/harepost/harepost/engine/internal/views/reads"
+	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/keylock"
+)
+
+// futureSince is how far ahead a filter's Since must be to select future dates. It is more than the
+// skew of a client's clock.
+const futureSince = time.Minute
+
+// Options configure a Service. All fields are required.
+type Options struct {
+	JobsPerAccount int                             // bound on running jobs
+	Ready          func() error                    // returns an error while replays must be refused
+	Busy           func(delivery.ID) bool          // reports whether an attempt is in flight or not yet recorded
+	NextID         func(now time.Time) delivery.ID // see messages.Intake
+	Catalog        *catalog.Service
+	Messages       *messages.Service
+	Budgets        *budget.Ledger
+	Queues         *queues.Service
+	Probe          func(a account.ID, endpoint fanout.ID) // see messages.Options.Probe
+
+	// For changes.
+	Vault           *vault.Vault
+	ProbeLane       func(state.Lane)                  // ends a lane's waits for a probe or a Retry-After
+	NoteLane        func(l state.Lane, record []byte) // see destinations.Service.NoteLane
+	Charge          func(core.Command)                // counts a command against the free space
+	MaxCommandBytes func() int
+}
+
+// A Service changes deliveries and runs jobs. It is safe for concurrent use.
+type Service struct {
+	core   *core.Core
+	reader *reads.Reader
+	opts   Options
+
+	mu    sync.Mutex // held from checking deliveries or jobs until their change is committed
+	pacer *pacer
+
+	recoveries keylock.Locks[appKey] // see recoverNow
+	deleters   sync.Map              // by queueKey, the audit.Actor of the request that waits for a deletion
+
+	worker worker
+}
+
+// New returns a Service. Jobs make no progress until its Task runs.
+func New(c *core.Core, reader *reads.Reader, o Options) *Service {
+	return &Service{
+		core: c, reader: reader, opts: o, pacer: newPacer(),
+		worker: worker{wake: make(chan struct{}, 1), works: make(map[any]*work), roundEnd: make(chan struct{})},
+	}
+}
+
+// countChunk is how many deliveries are counted at a time. A change reads each again, and takes fewer.
+const (
+	countChunk       = 2000
+	countChangeChunk = 250
+)
+
+// countPage adds the matching deliveries of the page after a cursor to n. c is nil except for a change.
+func (s *Service) countPage(a account.ID, f *delivery.Filter, c *amend.Change, n ChangeCount, after delivery.ID) (_ ChangeCount, next delivery.ID, err error) {
+	if c == nil {
+		page, err := s.page(walk{}, a, f, after, countChunk)
+		n.Matched += int64(len(page.Deliveries))
+		return n, page.Next, err
+	}
+	page, err := s.page(walk{}, a, f, after, countChangeChunk)
+	for i := 0; i < len(page.Deliveries) && err == nil; i++ {
+		err = s.countChange(&page.Deliveries[i], c, &n)
+	}
+	return n, page.Next, err
+}
+
+// count counts all pages, for a dry run. It can be interrupted between them.
+func (s *Service) count(ctx context.Context, a account.ID, f delivery.Filter, c *amend.Change) (n ChangeCount, err error) {
+	for after := (delivery.ID{}); ; {
+		if n, after, err = s.countPage(a, &f, c, n, after); err != nil || after.IsZero() {
+			return n, err
+		}
+		if err := errors.Join(ctx.Err(), s.core.Err()); err != nil {
+			return n, err
+		}
+	}
+}
+
+// narrow restricts a filter to the deliveries that a kind of job can change.
+func narrow(k job.Kind, f delivery.Filter) delivery.Filter {
+	f.Dead, f.Pending = k != job.Cancel, k == job.Cancel
+	return f
+}
+
+// CountMatching returns the number of deliveries that a job would process.
+func (s *Service) CountMatching(ctx context.Context, a account.ID, k job.Kind, f delivery.Filter) (int64, error) {
+	n, err := s.count(ctx, a, narrow(k, f), nil)
+	return n.Matched, err
+}
+
+// StartJob starts a bulk operation on the matching deliveries accepted so far.
+func (s *Service) StartJob(ctx context.Context, a account.ID, k job.Kind, f delivery.Filter, ratePerSecond int) (job.Job, error) {
+	if k < job.Replay || k > job.Purge {
+		return job.Job{}, fmt.Errorf("engine: a job of the kind %s cannot start with only a filter", k)
+	}
+	if k == job.Replay {
+		if err := s.admitReplays(a); err != nil {
+			return job.Job{}, err
+		}
+	}
+	j, err := s.newJob(a, k, narrow(k, f), ratePerSecond)
+	if err != nil {
+		return job.Job{}, err
+	}
+	return s.start(ctx, j)
+}
+
+// newJob returns a job for the matching deliveries accepted so far.
+func (s *Service) newJob(a account.ID, k job.Kind, f delivery.Filter, ratePerSecond int) (job.Job, error) {
+	id, err := job.NewID()
+	if err != nil {
+		return job.Job{}, err
+	}
+	now := s.core.Timestamp()
+	// Ids have millisecond precision, so include the current millisecond. A period that begins later
+	// is meant for the deliveries that a wrong clock has dated.
+	if until := now.Add(time.Millisecond); !f.Since.After(now.Add(futureSince)) && (f.Until.IsZero() || f.Until.After(until)) {
+		f.Until = until
+	}
+	return job.Job{
+		ID: id, Account: a, Kind: k, Filter: f, RatePerSecond: ratePerSecond,
+		Status: job.Running, Matched: -1, CreatedAt: now, UpdatedAt: now,
+	}, nil
+}
+
+// start commits a result of newJob, if the cluster can read it and the account may run another job.
+func (s *Service) start(ctx context.Context, j job.Job) (job.Job, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	term := s.core.Term()
+	if j.Filter.KeyID != 0 {
+		if err := s.core.RequireProtocol(protocol.Turns, "a job with key_id"); err != nil {
+			return job.Job{}, err
+		}
+	}
+	if j.HasExtendedFilter() {
+		const feature = "a job with target_contains, destination, cause or response_status"
+		if err := s.core.RequireProtocol(protocol.Records, feature); err != nil {
+			return job.Job{}, err
+		}
+	}
+	if j.HasCustomerFilter() {
+		const feature = "a job with app, endpoint, event_type, queue, schedule_id, callback_of, updated_since or failed_since"
+		if err := s.core.RequireProtocol(protocol.Views, feature); err != nil {
+			return job.Job{}, err
+		}
+	}
+	running := len(s.core.State().JobsWhere(j.Account, func(o *job.Job) bool { return !o.Kind.OfMessages() && !o.DeletesQueue() && o.Status == job.Running }))
+	if running >= s.opts.JobsPerAccount {
+		return job.Job{}, fmt.Errorf("%w: %d bulk operations of the account run already", core.ErrTooMany, running)
+	}
+	return s.create(ctx, term, j)
+}
+
+// create commits a new job. The caller holds mu.
+func (s *Service) create(ctx context.Context, term uint64, j job.Job) (job.Job, error) {
+	if err := s.core.ProposeChange(ctx, term, command.AppendPutJob(nil, &j), describeStart(&j)); err != nil {
+		time.AfterFunc(jobRetry, s.Wake) // if only the caller has given up, the job still starts
+		return job.Job{}, err
+	}
+	stored, ok := s.core.State().Job(j.Account, j.ID)
+	if !ok {
+		return job.Job{}, core.ErrUnauthorized // the account was just deleted
+	}
+	j.Queued = stored.Queued
+	s.core.Logger.Log(ctx, logLevel(&j), "job began", "job", j.ID, "account", j.Account, "kind", j.Kind.String(), "rate_per_second", j.RatePerSecond)
+	s.Wake()
+	return j, nil
+}
+
+// logLevel returns the level of the lines about a job. A customer must not be able to flood the log.
+func logLevel(j *job.Job) slog.Level {
+	if payerOf(j).IsCustomer() {
+		return slog.LevelDebug
+	}
+	return slog.LevelInfo
+}
+
+// Job returns a bulk operation of an account, or ErrNotFound.
+func (s *Service) Job(a account.ID, id job.ID) (job.Job, error) {
+	j, ok := s.core.State().Job(a, id)
+	if !ok {
+		return job.Job{}, core.ErrNotFound
+	}
+	s.noteThrottle(&j)
+	return j, nil
+}
+
+// Jobs returns the running and recently finished jobs of an account, newest first. It includes only
+// the 100 newest jobs of messages, preferring the running ones.
+func (s *Service) Jobs(a account.ID) ([]job.Job, error) {
+	list := s.core.State().Jobs(a)
+	left := map[bool]int{false: state.MaxJobs} // by whether they are running
+	for i := range list {
+		if list[i].Kind.OfMessages() && list[i].Status == job.Running && left[false] > 0 {
+			left[true]++
+			left[false]--
+		}
+	}
+	list = slices.DeleteFunc(list, func(j job.Job) bool {
+		if !j.Kind.OfMessages() {
+			return false
+		}
+		left[j.Status == job.Running]--
+		return left[j.Status == job.Running] < 0
+	})
+	for i := range list {
+		s.noteThrottle(&list[i])
+	}
+	return list, nil
+}
+
+// CancelJob stops a bulk operation without undoing its completed steps.
+func (s *Service) CancelJob(ctx context.Context, a account.ID, id job.ID) (job.Job, error) {
+	return s.cancelJob(ctx, a, id, "")
+}
+
+// cancelJob is CancelJob with the reason why the server ends the job, if it does.
+func (s *Service) cancelJob(ctx context.Context, a account.ID, id job.ID, reason string) (job.Job, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	term := s.core.Term()
+	j, ok := s.core.State().Job(a, id)
+	if !ok {
+		return job.Job{}, core.ErrNotFound
+	}
+	if j.Status != job.Running {
+		return job.Job{}, core.ErrFinished
+	}
+	j.Status, j.Error, j.UpdatedAt = job.Canceled, reason, s.core.Timestamp()
+	var e *audit.Entry
+	if reason == "" { // otherwise the job only reacts to another change
+		e = describe(audit.JobCanceled, &j)
+	}
+	if err := s.core.ProposeChange(ctx, term, command.AppendPutJob(nil, &j), e); err != nil {
+		return job.Job{}, err
+	}
+	s.jobEnded(a, id)
+	s.Wake()
+	return s.Job(a, id)
+}

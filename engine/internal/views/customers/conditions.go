@@ -1,0 +1,251 @@
+package customers
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/inorder"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
+	"github.com/harepost/harepost/engine/internal/views/stats"
+	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/credential"
+	"github.com/harepost/harepost/internal/customer"
+	"github.com/harepost/harepost/internal/filter"
+	"github.com/harepost/harepost/internal/phrase"
+	"github.com/harepost/harepost/scheduler"
+)
+
+// passingFailure is how long failures raise no condition, because a healthy receiver fails single attempts.
+const passingFailure = time.Minute
+
+// mayPass reports whether a failing endpoint has just had a success, or an early retry may mend its first failure.
+func mayPass(h *customer.Health, now time.Time) bool {
+	end := h.FailingSince.Add(passingFailure)
+	return now.Sub(h.LastSuccess) < passingFailure ||
+		now.Before(end) && h.Waiting > 0 && h.NextAttempt.Before(end) && h.WaitingFor != scheduler.BreakerOpen.String()
+}
+
+// ReportEndpoints is the condition.Reporter of endpoints, including those for operational webhooks.
+func (s *Service) ReportEndpoints(sv *condition.Survey) error {
+	return s.eachAccount(account.ID(sv.Account), func(a account.ID) (first error) {
+		report := func(ep *fanout.Endpoint) {
+			sv.Examined(1)
+			first = cmp.Or(first, s.reportEndpoint(sv, a, ep))
+		}
+		if len(sv.Apps) == 0 {
+			sv.Examined(1)
+			err := catalog.EachEndpoint(s.catalog, a, report)
+			return cmp.Or(err, first)
+		}
+		seen := make(map[fanout.ID]bool)
+		for _, app := range sv.Apps {
+			_, view, err := s.findApp(a, app)
+			if first = cmp.Or(first, err); view != nil && !seen[app] {
+				seen[app] = true
+				for ep := range view.Endpoints.All {
+					report(ep)
+				}
+			}
+		}
+		return first
+	})
+}
+
+// mayFail is a cheap test that is true for every failing endpoint. The statistics know of a first
+// failure, and the endpoint of lasting ones, even on a node that has lost its statistics.
+func (s *Service) mayFail(a account.ID, ep *fanout.Endpoint) (may bool, err error) {
+	if ep.Disabled {
+		return false, nil
+	}
+	if may = !ep.FailingSince.IsZero() || s.stats.IsSuspect(stats.Subject{Account: a, ID: ep.ID}); may || !inorder.Blocks(ep) {
+		return may, nil
+	}
+	err = s.core.Read(func(st *state.State) error {
+		line, err := st.OrderOfEndpoint(a, ep.ID)
+		may = line.Blocked
+		return err
+	})
+	return may, err
+}
+
+// reportEndpoint adds the conditions of one endpoint, which may lack its secrets.
+func (s *Service) reportEndpoint(sv *condition.Survey, a account.ID, ep *fanout.Endpoint) error {
+	setting, _ := s.core.State().Directory().Setting(laneOf(a, ep.ID))
+	disabled := ep.Disabled && ep.DisabledReason != "" && sv.Now.Sub(ep.UpdatedAt) < day
+	expires := ep.Credential.TLS != nil && ep.Credential.TLS.ExpiresAt.Sub(sv.Now) < credential.ExpiryWarning
+	var h customer.Health
+	mayFail, err := s.mayFail(a, ep)
+	if mayFail || disabled || setting.Paused {
+		h, err = s.presentHealth(a, ep)
+	}
+	failing := h.State == customer.Failing && !mayPass(&h, sv.Now)
+	dropped, filterErr := s.countFiltered(a, ep)
+	never := ""
+	if !ep.Disabled {
+		never = filter.Never(ep.Filter)
+	}
+	if err = errors.Join(err, filterErr); err != nil || !(h.Blocked || failing || disabled || setting.Paused || expires || dropped.count > 0 || never != "") {
+		return err
+	}
+	view, err := catalog.ViewByID(s.catalog, a, ep.App)
+	if errors.Is(err, fanout.ErrNotFound) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+
+	r := newEndpointReport(sv, a, view, ep)
+	switch {
+	case h.Blocked:
+		r.add(condition.EndpointBlocked, h.BlockedSince, &h, r.command("endpoints order show"),
+			"is blocked by its message %s, which has failed for good (%s)%s", h.Cause.Message, causeText(h.Cause), waitingText(h.Waiting))
+	case failing:
+		r.add(condition.EndpointFailing, h.FailingSince, &h, r.command("endpoints get"), "is failing (%s)%s", causeText(h.Cause), waitingText(h.Waiting))
+	case disabled:
+		why := "it kept failing"
+		if ep.DisabledReason == fanout.DisabledByReceiver {
+			why = "its receiver asked for that"
+		} else if h.Cause != nil {
+			why += " (" + causeText(h.Cause) + ")"
+		}
+		r.add(condition.EndpointDisabled, ep.UpdatedAt, &customer.Health{Cause: h.Cause}, r.command("endpoints enable"), "was disabled because %s", why)
+	}
+	if setting.Paused {
+		r.add(condition.DestinationPaused, time.Time{}, &customer.Health{Waiting: h.Waiting},
+			condition.Command("destinations resume", lane.FlowPrefix+r.subject.ID), "is paused%s", waitingText(h.Waiting))
+	}
+	if never != "" {
+		r.add(condition.FilterNeverMatches, ep.UpdatedAt, &customer.Health{}, r.command("endpoints filter show"), "can get no message, because its filter %s", never)
+	} else if dropped.count > 0 {
+		r.addFiltered(&dropped)
+	}
+	if expires {
+		sv.Add(expiry(sv.Now, r.subject, r.name, ep.Credential.TLS.ExpiresAt, r.command("endpoints mtls show")))
+	}
+	return nil
+}
+
+// An endpointReport adds the conditions of one endpoint to a survey.
+type endpointReport struct {
+	survey  *condition.Survey
+	subject condition.Subject
+	name    string // the beginning of a cause
+}
+
+func newEndpointReport(sv *condition.Survey, a account.ID, view *catalog.View, ep *fanout.Endpoint) endpointReport {
+	named := nameEndpoint(cmp.Or(view.Endpoint(ep.ID), ep))
+	r := endpointReport{survey: sv, subject: condition.Subject{Type: condition.OfEndpoint, ID: named.ID, Account: uint64(a)}}
+	if r.name = "The endpoint " + named.URLWithoutQuery(); view.Operational {
+		r.name += " for operational webhooks"
+	} else {
+		r.name, r.subject.App = r.name+" of "+view.Name, condition.App(nameApp(&view.App))
+	}
+	return r
+}
+
+// command returns a command on the endpoint. One for operational webhooks has only its destination.
+func (r *endpointReport) command(verb string) string {
+	if app := r.subject.App; app.ID != "" {
+		return condition.Command(verb, cmp.Or(app.UID, app.ID), r.subject.ID)
+	}
+	return condition.Command("destinations get", lane.FlowPrefix+r.subject.ID)
+}
+
+// add adds a condition that has the waiting messages and the cause of h. format continues the name.
+func (r *endpointReport) add(kind *condition.Kind, since time.Time, h *customer.Health, command, format string, args ...any) {
+	c := condition.Condition{Kind: kind, Subject: r.subject, Since: since, Count: h.Waiting, Command: command,
+		Cause: r.name + " " + fmt.Sprintf(format, args...) + "."}
+	if h.Cause != nil {
+		c.Code, c.Detail = h.Cause.Code, h.Cause.Text
+	}
+	r.survey.Add(c)
+}
+
+func (r *endpointReport) addFiltered(f *filtered) {
+	command := r.command("endpoints filter show")
+	if !f.sample.IsZero() {
+		command = condition.Command("endpoints filter try --message", fanout.MessagePrefix.Format(f.sample), r.subject.App.ID, r.subject.ID)
+	}
+	r.survey.Add(condition.Condition{Kind: condition.EndpointFiltered, Subject: r.subject, Since: f.since, Count: int64(f.count), Command: command,
+		Cause: r.name + " has a filter that has dropped " + countText(f.count, maxFiltered, "recent message", "recent messages") + " and passed none."})
+}
+
+func causeText(c *customer.Cause) string { return cmp.Or(c.Text, c.Code) }
+
+func waitingText(n int64) string {
+	if n == 0 {
+		return ""
+	}
+	return "; " + phrase.Plural(n, "message waits", "messages wait")
+}
+
+// countText words a count that stops at limit.
+func countText(n, limit int, one, many string) string {
+	if n == limit {
+		return "at least " + phrase.Plural(n, one, many)
+	}
+	return phrase.Plural(n, one, many)
+}
+
+// expiry returns the condition of a certificate that has expired, or soon will.
+func expiry(now time.Time, subject condition.Subject, name string, at time.Time, command string) condition.Condition {
+	verb := "expires"
+	if at.Before(now) {
+		verb = "expired"
+	}
+	return condition.Condition{
+		Kind: condition.CertificateExpiring, Subject: subject, Since: at.Add(-credential.ExpiryWarning), ExpiresAt: at.UTC(), Command: command,
+		Cause: fmt.Sprintf("%s has a certificate that %s on %s.", name, verb, at.UTC().Format("2006-01-02 at 15:04 UTC")),
+	}
+}
+
+// ReportCredentials is the condition.Reporter of the certificates of stored credentials.
+func (s *Service) ReportCredentials(sv *condition.Survey) error {
+	return s.eachAccount(account.ID(sv.Account), func(a account.ID) error {
+		sv.Examined(1)
+		return catalog.EachCertificate(s.catalog, a, func(h catalog.Holder, at time.Time) {
+			if sv.Examined(1); h.Name != "" && at.Sub(sv.Now) < credential.ExpiryWarning {
+				subject := condition.Subject{Type: condition.OfCredential, ID: h.Name, Account: uint64(a)}
+				sv.Add(expiry(sv.Now, subject, "The credential "+h.Name, at, condition.Command("credentials get", h.Name)))
+			}
+		})
+	})
+}
+
+// ReportOrders is the condition.Reporter of the ordering keys of sends.
+func (s *Service) ReportOrders(sv *condition.Survey) error {
+	return s.eachAccount(account.ID(sv.Account), func(a account.ID) error {
+		sv.Examined(1)
+		steps := 10 * inorder.MaxCounted // then only small counts, so that the cost does not follow the backlog
+		return s.eachBlocker(a, func(d *delivery.Delivery) error {
+			if sv.Examined(1); !d.Message.ID.IsZero() {
+				return nil
+			}
+			var waiting int
+			limit := min(max(steps, 10), inorder.MaxCounted)
+			err := s.core.Read(func(st *state.State) (err error) {
+				waiting, err = st.WaitingBehind(a, d.OrderingKey, limit)
+				return err
+			})
+			steps -= waiting
+			sv.Examined(waiting / 10) // a step costs far less than a lookup
+			behind := "the next send with it will wait"
+			if waiting > 0 {
+				behind = countText(waiting, limit, "delivery waits", "deliveries wait") + " behind it"
+			}
+			sv.Add(condition.Condition{
+				Kind: condition.OrderBlocked, Subject: condition.Subject{Type: condition.OfDelivery, ID: d.ID.String(), Account: uint64(a)},
+				Since: d.UpdatedAt, Count: int64(waiting), Command: condition.Command("deliveries replay", d.ID.String()),
+				Cause: fmt.Sprintf("The failed delivery %s blocks the ordering key %q; %s.", d.ID, d.OrderingKey, behind),
+			})
+			return err
+		})
+	})
+}

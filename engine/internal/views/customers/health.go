@@ -1,0 +1,118 @@
+package customers
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/inorder"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/customer"
+)
+
+const (
+	day = 24 * time.Hour
+
+	// lookBack is how far the history is searched for the last success. Each day costs a seek.
+	lookBack = 28 * day
+)
+
+// Health returns the health of an endpoint, or fanout.ErrNotFound. Its cost is independent of the
+// endpoint's backlog and traffic, except for one counter for each minute of the day with attempts.
+func (s *Service) Health(a uint64, app, endpoint [20]byte) (customer.Health, error) {
+	view, err := catalog.ViewByID(s.catalog, account.ID(a), app)
+	if err != nil {
+		return customer.Health{}, err
+	}
+	ep := view.Endpoint(endpoint)
+	if ep == nil {
+		return customer.Health{}, fmt.Errorf("endpoint %s: %w", fanout.EndpointPrefix.Format(endpoint), fanout.ErrNotFound)
+	}
+	h, err := s.presentHealth(account.ID(a), ep)
+	if err == nil {
+		err = s.countLastDay(account.ID(a), ep, &h)
+	}
+	dropped, filterErr := s.countFiltered(account.ID(a), ep)
+	h.Filtered = dropped.count
+	return h, cmp.Or(err, filterErr)
+}
+
+// presentHealth returns an endpoint's health without its last day.
+func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.Health, err error) {
+	now := s.core.Now()
+	until := now.Add(day) // attempts may be ahead of a clock that was set back
+	if ep.Disabled {
+		until = ep.UpdatedAt // the end of its backlog would hide the cause
+	}
+	var streak state.AttemptStreak
+	var line inorder.Line
+	var blocked *block
+	err = s.core.Read(func(st *state.State) error {
+		if streak, err = st.History().Streak(a, ep.App, ep.ID, now.Add(-lookBack), until); err == nil {
+			line, err = st.OrderOfEndpoint(a, ep.ID)
+		}
+		if err == nil {
+			blocked, err = blockOf(st, a, ep, &line)
+		}
+		return err
+	})
+	if err != nil {
+		return h, err
+	}
+	if len(streak.Failures) > 0 && streak.Failures[0].URL != ep.Target.URL {
+		streak.Failures = nil // the present URL has not been tried
+	}
+	queue := s.destinations.Queue(laneOf(a, ep.ID))
+	h = customer.Health{LastSuccess: streak.LastSuccess, Waiting: queue.Pending + int64(line.Waiting)}
+	if line.Blocked {
+		h.WaitingFor = inorder.Reason
+	} else if !ep.Disabled {
+		h.NextAttempt, h.WaitingFor = queue.NextAttempt, queue.WaitingFor
+	}
+	lastRequest := streak.LastSuccess
+	if len(streak.Failures) > 0 {
+		h.Cause = causeOf(&streak.Failures[0])
+		lastRequest = h.Cause.At
+	}
+	if h.Blocked = blocked != nil; h.Blocked {
+		h.Cause, h.BlockedSince = blocked.cause, blocked.since
+	}
+	switch isRecent := now.Sub(lastRequest) < day; {
+	case ep.Disabled:
+		h.State = customer.Disabled
+	case queue.Paused:
+		h.State = customer.Paused
+	case h.Blocked:
+		h.State, h.FailingSince = customer.Failing, blocked.since
+	case isDown(&streak) && (isRecent || h.Waiting > 0):
+		h.State, h.FailingSince = customer.Failing, streak.Since
+		if stored := ep.FailingSince; streak.LastSuccess.IsZero() && !stored.IsZero() && stored.Before(now.Add(-lookBack)) {
+			h.FailingSince = stored
+		}
+	case isRecent:
+		h.State = customer.Healthy
+	default:
+		h.State = customer.Idle
+	}
+	return h, nil
+}
+
+func laneOf(a account.ID, endpoint fanout.ID) state.Lane {
+	return state.Lane{Account: a, Destination: delivery.FlowDestination(fanout.EndpointPrefix.Format(endpoint))}
+}
+
+// countLastDay sets h.LastDay.
+func (s *Service) countLastDay(a account.ID, ep *fanout.Endpoint, h *customer.Health) error {
+	first := s.core.Now().UTC().Truncate(time.Hour).Add(time.Hour - day)
+	return s.core.Read(func(st *state.State) error {
+		hours, err := st.History().Hours(a, ep.App, ep.ID, first, len(h.LastDay))
+		for i, n := range hours {
+			h.LastDay[i] = customer.Hour{Start: first.Add(time.Duration(i) * time.Hour), Success: n.Success, Fail: n.Fail}
+		}
+		return err
+	})
+}

@@ -1,0 +1,125 @@
+package customers
+
+import (
+	"errors"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/delivery/destinations"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
+	"github.com/harepost/harepost/engine/internal/views/stats"
+	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/internal/customer"
+	"github.com/harepost/harepost/internal/weburl"
+)
+
+// A Service implements customer.Service. It is safe for concurrent use.
+type Service struct {
+	core         *core.Core
+	catalog      *catalog.Service
+	destinations *destinations.Service
+	stats        *stats.Collector
+	opts         Options
+
+	measured    atomic.Pointer[[]*customer.Report] // see UpdateMetrics
+	manyBlocked sync.Map                           // a blockedList by account.ID
+}
+
+// Options configure a Service. The fields of engine.Options with these names describe them.
+type Options struct {
+	ConsoleURL     string
+	NamesInMetrics bool
+}
+
+// New returns a Service.
+func New(c *core.Core, cat *catalog.Service, d *destinations.Service, st *stats.Collector, o Options) *Service {
+	return &Service{core: c, catalog: cat, destinations: d, stats: st, opts: o}
+}
+
+// OfEndpoint names an endpoint and its application. It returns nil if the endpoint is deleted, cannot
+// be read, or receives operational webhooks.
+func (s *Service) OfEndpoint(a uint64, app, endpoint [20]byte) *customer.Customer {
+	view, err := catalog.ViewByID(s.catalog, account.ID(a), app)
+	if err != nil || view.Operational {
+		return nil
+	}
+	ep := view.Endpoint(endpoint)
+	if ep == nil {
+		return nil
+	}
+	return &customer.Customer{App: nameApp(&view.App), Endpoint: nameEndpoint(ep)}
+}
+
+// OfDestination reports on the endpoint of a destination such as "flow:ep_…", without its last day.
+// It returns nil for other destinations, and wherever OfEndpoint does.
+func (s *Service) OfDestination(a uint64, name string) *customer.Report {
+	flow, isFlow := strings.CutPrefix(name, lane.FlowPrefix)
+	endpoint, ok := fanout.EndpointPrefix.Parse(flow)
+	if !isFlow || !ok {
+		return nil
+	}
+	if e, _ := s.examine(stats.Subject{Account: account.ID(a), ID: endpoint}); e != nil {
+		return &e.Report
+	}
+	return nil
+}
+
+// An examined endpoint has its names, and its health without the last day.
+type examined struct {
+	customer.Report
+	account  account.ID
+	endpoint *fanout.Endpoint
+}
+
+// examine returns nil for an endpoint that is deleted or receives operational webhooks.
+func (s *Service) examine(endpoint stats.Subject) (*examined, error) {
+	a := endpoint.Account
+	owner, view, err := s.findApp(a, catalog.AppOfEndpoint(s.catalog)(a, endpoint.ID))
+	if view == nil {
+		return nil, err
+	}
+	ep := view.Endpoint(endpoint.ID)
+	if ep == nil {
+		return nil, nil
+	}
+	health, err := s.presentHealth(a, ep)
+	if err != nil {
+		return nil, err
+	}
+	names := customer.Customer{App: nameApp(&view.App), Endpoint: nameEndpoint(ep)}
+	r := customer.Report{Account: owner, Customer: names, Health: health}
+	if s.opts.ConsoleURL != "" {
+		r.ConsoleURL = s.opts.ConsoleURL + "/apps/" + names.App.ID + "/endpoints/" + names.Endpoint.ID + "?account_id=" + owner.ID
+	}
+	return &examined{r, a, ep}, nil
+}
+
+// findApp returns an application with its account. The view is nil if either is deleted, or if it is
+// the hidden application.
+func (s *Service) findApp(a account.ID, app fanout.ID) (customer.Account, *catalog.View, error) {
+	owner, ok := s.core.State().Directory().Account(a)
+	if !ok || app.IsZero() {
+		return customer.Account{}, nil, nil
+	}
+	view, err := catalog.ViewByID(s.catalog, a, app)
+	if errors.Is(err, fanout.ErrNotFound) || err == nil && view.Operational {
+		return customer.Account{}, nil, nil
+	}
+	return customer.Account{ID: a.String(), Name: owner.Name}, view, err
+}
+
+func nameApp(app *fanout.App) customer.App {
+	return customer.App{ID: fanout.AppPrefix.Format(app.ID), UID: app.UID, Name: app.Name}
+}
+
+func nameEndpoint(ep *fanout.Endpoint) customer.Endpoint {
+	url := ep.Target.URL
+	if ep.UserInfo != "" {
+		url = strings.Replace(url, "://", "://"+weburl.Masked+"@", 1)
+	}
+	return customer.Endpoint{ID: fanout.EndpointPrefix.Format(ep.ID), UID: ep.UID, URL: url}
+}

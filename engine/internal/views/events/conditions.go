@@ -1,0 +1,249 @@
+package events
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/views/reads"
+	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/credential"
+	"github.com/harepost/harepost/scheduler"
+)
+
+const (
+	// watchInterval is how often the whole list is read.
+	watchInterval = 5 * time.Second
+	// A condition is raised when it is settleTime old, and cleared when it has been absent for holdTime.
+	settleTime = 10 * time.Second
+	holdTime   = 30 * time.Second
+	// One that returns within flapTime must be absent that long. So no raise is ever held back, and
+	// the last event of a flapping condition says that it is there.
+	flapTime = 10 * time.Minute
+	// warmUpTime is how long a new leader may take to find a condition again.
+	warmUpTime = 2 * time.Minute
+	// retryTime is how long an event waits that has exceeded a share.
+	retryTime = 10 * time.Minute
+
+	// conditionLabel marks the deliveries from which a new leader learns what was raised.
+	conditionLabel = "condition"
+	maxRecalled    = 20 * recallPage
+	recallPage     = 100
+)
+
+// certificateStages are the times left at which a certificate is reported.
+var certificateStages = []time.Duration{credential.ExpiryWarning, 7 * 24 * time.Hour, 24 * time.Hour, 0}
+
+// A followed is what the operator has been told about one condition.
+type followed struct {
+	raised    *event    // the last event, if that has raised it
+	firstSeen time.Time // once it is raised, since its last absence
+	lastSeen  time.Time
+	hold      time.Duration // the absence after which it is cleared, or forgotten
+	dropped   time.Time     // when its next event last exceeded a share
+	isPresent bool
+}
+
+// passed reports whether d has passed since t. A clock that was set back counts too.
+func passed(d time.Duration, t, now time.Time) bool { return now.Sub(t).Abs() >= d }
+
+// isPrompt reports whether a condition of a node has events without delay. Their sources do not flap.
+func (r *Reporter) isPrompt(kind, node string) bool {
+	return (kind == condition.Outage.Name || kind == condition.ClockLeapt.Name) && node == r.board.Node()
+}
+
+// followConditions reports the changes of the list.
+func (r *Reporter) followConditions(now time.Time) {
+	if r.followed == nil {
+		r.followed = make(map[string]*followed)
+		if err := r.recall(now); err != nil && r.core.Err() == nil {
+			r.core.Logger.Warn("earlier operator events cannot be read, so some may be repeated", "error", err)
+		}
+	}
+	var l condition.List
+	isWhole := passed(watchInterval, r.watched, now)
+	if isWhole {
+		l, r.watched = r.board.Watch(), now
+	} else {
+		l = r.board.Local()
+	}
+	for i := range l.Conditions {
+		if c := &l.Conditions[i]; c.Kind.Severity != condition.Notice && (isWhole || r.isPrompt(c.Kind.Name, c.Subject.Node)) {
+			r.notePresent(c, now)
+		}
+	}
+	isBlind := l.Totals[condition.CheckFailed] > 0
+	for id, f := range r.followed {
+		switch {
+		case f.isPresent:
+			f.isPresent = false
+		case f.raised == nil:
+			if passed(f.hold, f.lastSeen, now) {
+				delete(r.followed, id)
+			}
+		case r.isPrompt(f.raised.Condition.Kind, f.raised.Condition.Node()):
+			if f.hold != warmUpTime || passed(f.hold, f.lastSeen, now) {
+				r.clear(f, f.raised.ending(now), now)
+			}
+		case isBlind, l.Totals[condition.Outage] > 0 && f.raised.Type == eventFailing: // absence proves nothing
+			f.lastSeen = now
+		case isWhole:
+			r.noteAbsent(f, now)
+		}
+	}
+}
+
+func (r *Reporter) notePresent(c *condition.Condition, now time.Time) {
+	id := c.ID()
+	f := r.followed[id]
+	if f == nil {
+		f = &followed{firstSeen: now, hold: holdTime}
+	}
+	ev := event{Type: eventRaised, At: now}
+	isNew := f.raised == nil
+	switch {
+	case r.isPrompt(c.Kind.Name, c.Subject.Node) && c.Kind == condition.Outage:
+		ev = event{Type: eventOutageBegan, At: c.Since, Cause: c.Code, Detail: c.Detail}
+	case r.isPrompt(c.Kind.Name, c.Subject.Node):
+		ev.Type, ev.LeapSeconds = eventClockLeapt, int64(r.core.Clock.Lead().Round(time.Second).Seconds())
+	case c.Kind == condition.CertificateExpiring:
+		ev.Type, ev.ExpiresAt = eventCertificate, new(c.ExpiresAt)
+		isNew = isNew || !f.raised.ExpiresAt.Equal(c.ExpiresAt) || slices.ContainsFunc(certificateStages, func(left time.Duration) bool {
+			return c.ExpiresAt.Sub(now) <= left && c.ExpiresAt.Sub(f.raised.At) > left
+		})
+	case c.Kind == condition.DestinationFailing || c.Kind == condition.EndpointFailing:
+		ev.Type = eventFailing
+		for _, after := range r.opts.FailingAfter {
+			if now.Sub(c.Since) >= after {
+				ev.ThresholdSeconds, ev.FailingSince = int64(after.Seconds()), new(c.Since)
+			}
+		}
+		if ev.FailingSince == nil { // any earlier failures have ended
+			return
+		}
+		isNew = isNew || ev.ThresholdSeconds > f.raised.ThresholdSeconds
+	default:
+		isNew = isNew && passed(settleTime, f.firstSeen, now)
+	}
+	r.followed[id], f.isPresent, f.lastSeen = f, true, now
+	if f.hold == warmUpTime || f.raised != nil && passed(flapTime, f.firstSeen, now) {
+		f.hold = holdTime
+	}
+	if isNew && passed(retryTime, f.dropped, now) {
+		r.raise(f, c, ev, now)
+	}
+}
+
+// raise completes and reports the event of a present condition.
+func (r *Reporter) raise(f *followed, c *condition.Condition, ev event, now time.Time) {
+	s := &c.Subject
+	if s.Account != 0 {
+		ev.AccountID = account.ID(s.Account).String()
+	}
+	switch ev.AppID = s.App.ID; s.Type {
+	case condition.OfEndpoint:
+		ev.Destination = lane.FlowPrefix + s.ID
+	case condition.OfDestination:
+		ev.Destination = s.ID
+	case condition.OfCredential:
+		ev.Credential = s.ID
+	}
+	ev.State, ev.Condition = "raised", new(c.Show(&condition.Scope{Operator: true}, ev.AccountID))
+	if ev.Type == eventFailing {
+		l := r.laneOf(&ev)
+		if l.Reason.IsOutage() { // the receiver has no chance to show that it works
+			return
+		}
+		ev.addCounts(&l)
+		ev.FailingSeconds = int64(now.Sub(c.Since).Seconds())
+	}
+	if r.reportChange(f, ev, now) {
+		f.raised = &ev
+	}
+}
+
+func (r *Reporter) noteAbsent(f *followed, now time.Time) {
+	f.firstSeen = now
+	ev := f.raised.ending(now)
+	if f.raised.Type == eventFailing && passed(retryTime, f.dropped, now) {
+		// The failures also end with a pause, a deletion, or the last attempt.
+		l, c := r.laneOf(&ev), r.core.CustomerOf(ev.accountID(), ev.Destination)
+		if l.Successes > 0 && l.FailingSince == 0 || c != nil && c.Health.Cause == nil && c.Health.LastSuccess.After(*f.raised.FailingSince) {
+			ev.Type = eventRecovered
+			ev.addCounts(&l)
+		}
+	}
+	if ev.Type == eventRecovered && f.hold != flapTime || passed(f.hold, f.lastSeen, now) {
+		r.clear(f, ev, now)
+	}
+}
+
+func (r *Reporter) clear(f *followed, ev event, now time.Time) {
+	if passed(retryTime, f.dropped, now) && r.reportChange(f, ev, now) {
+		*f = followed{firstSeen: now, lastSeen: now, hold: flapTime}
+	}
+}
+
+// reportChange reports an event about a condition, or notes that it has to wait. Only the conditions
+// that accounts and customers can cause have shares.
+func (r *Reporter) reportChange(f *followed, ev event, now time.Time) (isReported bool) {
+	if k := condition.Find(ev.Condition.Kind); k != nil && (k.Audience == condition.Account || k.Audience == condition.Customer) {
+		ev.logOnly, ev.isRetry = ev.accountID() == core.OperatorAccount, !f.dropped.IsZero()
+		isReported = r.reportShared(ev, ev.accountID(), now)
+	} else {
+		isReported = r.report(ev)
+	}
+	if f.dropped = (time.Time{}); !isReported {
+		f.dropped = now
+	}
+	return isReported
+}
+
+// laneOf returns the scheduler's view of an event's destination, which is zero if it is idle.
+func (r *Reporter) laneOf(ev *event) scheduler.LaneView {
+	key, isFlow := strings.CutPrefix(ev.Destination, lane.FlowPrefix)
+	l := state.Lane{Account: ev.accountID(), Destination: delivery.FlowDestination(key)}
+	if !isFlow {
+		name := lane.Name{Kind: lane.Host, Text: key}
+		scheme, _, _ := strings.Cut(key, "://")
+		l.Destination = (&delivery.Target{Scheme: scheme, Host: name.Host(), Port: name.Port()}).Destination()
+	}
+	v, _ := r.inspect().Lane(l)
+	return v
+}
+
+// recall learns from the newest events which conditions the operator takes to be raised. The events
+// are stored and replicated as deliveries, so they need no format of their own.
+func (r *Reporter) recall(now time.Time) error {
+	var after delivery.ID
+	for listed := 0; r.opts.Target != nil && listed < maxRecalled; listed += recallPage {
+		page, err := r.reads.Deliveries(core.OperatorAccount, delivery.Filter{Label: conditionLabel}, after, recallPage)
+		if err != nil {
+			return err
+		}
+		for _, item := range page.Deliveries {
+			d, err := r.reads.Delivery(core.OperatorAccount, item.ID, reads.ReadOptions{Payload: true})
+			if err != nil && !errors.Is(err, core.ErrNotFound) {
+				return err
+			}
+			// Retention may have dropped the body, and the operator can send anything with this label.
+			if ev := new(event); json.Unmarshal(d.Body, ev) == nil && ev.isOfCondition() && r.followed[ev.Condition.ID] == nil {
+				f := &followed{firstSeen: now, lastSeen: now, hold: holdTime}
+				if r.followed[ev.Condition.ID] = f; ev.State == "raised" {
+					f.raised, f.hold = ev, warmUpTime
+				}
+			}
+		}
+		if after = page.Next; after.IsZero() {
+			break
+		}
+	}
+	return nil
+}

@@ -1,0 +1,122 @@
+package events
+
+import (
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
+	"github.com/harepost/harepost/scheduler"
+)
+
+// takeBreakers reports the breakers that have opened or closed.
+func (r *Reporter) takeBreakers(now time.Time) {
+	for range maxQueuedEvents {
+		ev, view, ok := r.inspect().NextEvent()
+		switch {
+		case !ok:
+			return
+		case ev.Kind == scheduler.BreakerOpened && r.breakers.opened(ev.Lane, now):
+			r.reportShared(r.laneEvent(eventBreakerOpened, view, schedbridge.WallTime(ev.At)), account.ID(view.Key.Account), now)
+		case ev.Kind == scheduler.BreakerClosed && r.breakers.closed(ev.Lane):
+			r.reportShared(r.laneEvent(eventBreakerClosed, view, schedbridge.WallTime(ev.At)), account.ID(view.Key.Account), now)
+		}
+	}
+}
+
+// scanLanes checks every lane for its breaker and its lag.
+func (r *Reporter) scanLanes(now time.Time) {
+	worst := scheduler.LaneView{OldestDue: schedbridge.Time(now)}
+	r.inspect().EachLane(func(l *scheduler.LaneView) {
+		r.checkLane(*l, now)
+		r.breakers.visit(l.Key)
+		if lags(l) && l.OldestDue < worst.OldestDue {
+			worst = *l
+		}
+	})
+	r.breakers.prune(now)
+	age := now.Sub(schedbridge.WallTime(worst.OldestDue))
+	limit := r.opts.Lag
+	switch r.lag.update(age.Seconds(), limit.Seconds()) {
+	case overNow:
+		r.report(r.lagging(eventLag, worst, age, now))
+	case underNow:
+		r.report(r.lagging(eventLagCleared, worst, age, now))
+	}
+}
+
+// checkLane reports changes in a lane's breaker.
+func (r *Reporter) checkLane(l scheduler.LaneView, now time.Time) {
+	// takeBreakers misses a change if the scheduler dropped it, or it came during breakerPause.
+	switch {
+	case l.Breaker != scheduler.Closed && r.breakers.opened(l.Key, now):
+		r.reportShared(r.laneEvent(eventBreakerOpened, l, now), account.ID(l.Key.Account), now)
+	case l.Breaker == scheduler.Closed && r.breakers.closed(l.Key):
+		r.reportShared(r.laneEvent(eventBreakerClosed, l, now), account.ID(l.Key.Account), now)
+	}
+}
+
+// lags reports whether a lane waits for capacity, rather than for a breaker, a pause, Retry-After
+// or a configured rate or quota. Slow jobs are meant to wait for a configured parallelism too.
+func lags(l *scheduler.LaneView) bool {
+	if !l.Waits || l.HasQuota || l.Long > 0 && l.Limits.Parallelism != 0 && l.Reason == scheduler.Concurrency || account.ID(l.Key.Account) == core.OperatorAccount {
+		return false
+	}
+	switch l.Reason {
+	case scheduler.Turn, scheduler.Concurrency:
+		return true
+	case scheduler.Rate:
+		return l.Limits.Rate == 0
+	}
+	return false
+}
+
+func (r *Reporter) lagging(kind string, l scheduler.LaneView, age time.Duration, now time.Time) event {
+	ev := event{Type: kind, At: now}
+	if l.Key != (scheduler.LaneKey{}) {
+		ev = event{Type: kind, At: now, AccountID: account.ID(l.Key.Account).String(), Destination: r.nameOf(schedbridge.StateLane(l.Key)).String(), WaitingFor: l.Reason.String()}
+		ev.describe(r.core.CustomerOf(account.ID(l.Key.Account), ev.Destination))
+	}
+	seconds := int64(age.Seconds())
+	ev.LagSeconds, ev.ThresholdSeconds = &seconds, int64(r.opts.Lag.Seconds())
+	return ev
+}
+
+// laneEvent returns an event about a lane.
+func (r *Reporter) laneEvent(kind string, l scheduler.LaneView, at time.Time) event {
+	ev := event{
+		Type: kind, At: at,
+		AccountID:   account.ID(l.Key.Account).String(),
+		Destination: r.nameOf(schedbridge.StateLane(l.Key)).String(),
+		logOnly:     account.ID(l.Key.Account) == core.OperatorAccount,
+	}
+	if l.FailingSince != 0 {
+		since := schedbridge.WallTime(l.FailingSince)
+		ev.FailingSince, ev.FailingSeconds = &since, int64(at.Sub(since).Seconds())
+	}
+	ev.addCounts(&l)
+	return ev
+}
+
+// addCounts adds a lane's last minute and its next probe.
+func (ev *event) addCounts(l *scheduler.LaneView) {
+	if ev.Failures, ev.Successes = new(l.Failures), new(l.Successes); l.Breaker == scheduler.Open {
+		ev.ProbeAt = new(schedbridge.WallTime(l.ProbeAt))
+	}
+}
+
+// countDead reports when the last hour's dead letters cross the threshold.
+func (r *Reporter) countDead(now time.Time) {
+	n := r.rate.count(r.core.Metrics.Dead.Load(), now)
+	limit := r.opts.DeadLetters
+	kind := ""
+	switch r.deadOver.update(float64(n), float64(limit)) {
+	case overNow:
+		kind = eventDeadLetters
+	case underNow:
+		kind = eventDeadLettersCleared
+	default:
+		return
+	}
+	r.report(event{Type: kind, At: now, DeadLetters: &n, Threshold: limit})
+}
