@@ -15,8 +15,8 @@ import (
 	"github.com/harepost/harepost/engine/state"
 )
 
-// youngDelay is the longest delay of a first attempt for which the delivery stays in memory.
-const youngDelay = 2 * time.Second
+// inMemoryDelay is the longest delay of a first attempt for which the delivery stays in memory.
+const inMemoryDelay = 2 * time.Second
 
 // Send creates a delivery from s and returns when it is durable.
 //
@@ -139,7 +139,7 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (c
 		return core.Command{}, err
 	}
 	c := command.Accept{
-		Stored:      due-id.UnixMilli() > youngDelay.Milliseconds(),
+		Stored:      due-id.UnixMilli() > inMemoryDelay.Milliseconds(),
 		Apart:       e.opts.RetainPayload > 0,
 		Destination: rec.Destination(),
 	}
@@ -159,7 +159,7 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (c
 	bodyAt := len(cmd) - len(body)
 	c.Record, c.Body = cmd[bodyAt-recordBytes:bodyAt:bodyAt], cmd[bodyAt:]
 
-	return core.Command{Data: cmd, Young: state.NewYoung(id, a, due, c)}, nil
+	return core.Command{Data: cmd, InMemory: state.NewInMemory(id, a, due, c)}, nil
 }
 
 // recordOf returns the record of a send, without its id, account and due time.
@@ -199,6 +199,6 @@ func receipt(p core.Command, r core.Result) (Receipt, error) {
 	if err := r.Failure(); err != nil {
 		return Receipt{}, err
 	}
-	id := p.Young.ID
+	id := p.InMemory.ID
 	return Receipt{ID: id, CreatedAt: id.Time()}, nil
 }

@@ -150,7 +150,7 @@ func TestEveryParameterOfASendIsStoredAndShown(t *testing.T) {
 	store := func(s *Send) (rec delivery.Record, view Delivery) {
 		p, err := e.prepare(a, s, nil, now)
 		succeeds(t)(err)
-		row := delivery.Row{Record: p.Young.Accept.Record}
+		row := delivery.Row{Record: p.InMemory.Accept.Record}
 		view, err = delivery.View(StatusQueued, &row)
 		succeeds(t)(errors.Join(err, row.DecodeRecord(&rec)))
 		rec.ID, view.ID = DeliveryID{}, DeliveryID{}

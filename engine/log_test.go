@@ -42,9 +42,9 @@ func logged(t testing.TB, e *Engine, fn func(index uint64, k command.Kind, cmd [
 // A blockingCookie blocks the applier until the test receives from done.
 type blockingCookie struct{ done chan struct{} }
 
-func (c *blockingCookie) Delivery() *state.Young { return nil }
-func (c *blockingCookie) Applied(*state.Entry)   {}
-func (c *blockingCookie) Finish(error)           { c.done <- struct{}{} }
+func (c *blockingCookie) Delivery() *state.InMemory { return nil }
+func (c *blockingCookie) Applied(*state.Entry)      {}
+func (c *blockingCookie) Finish(error)              { c.done <- struct{}{} }
 
 // blockApplier applies cmd and then blocks the applier until unblock is called. Later commands
 // become durable, but their proposers keep waiting.

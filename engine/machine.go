@@ -211,7 +211,7 @@ func (e *Engine) beginTerm(term uint64) error {
 	if err := d.Restore(e.state()); err != nil {
 		return err
 	}
-	e.state().EachYoung(func(y *state.Young) { e.ids.observe(y.ID) })
+	e.state().EachInMemory(func(y *state.InMemory) { e.ids.observe(y.ID) })
 	e.replaceDispatcher(d)
 	d.Start()
 	e.core.SetTerm(term)

@@ -83,7 +83,7 @@ func dumpState(t testing.TB, e *Engine) string {
 				line("queue %+v %+v", l, q.Position)
 			}
 		})
-		st.EachYoung(func(y *state.Young) {
+		st.EachInMemory(func(y *state.InMemory) {
 			line("queue %+v %+v", y.Lane(), state.Position{Due: y.Due, ID: y.ID, Attempt: 1})
 		})
 		r, err2 := st.Verify()

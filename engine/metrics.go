@@ -23,7 +23,7 @@ func (e *Engine) registerGauges() {
 	gauge("harepost_attempts_in_flight", func() float64 { return float64(m.InFlight.Load()) })
 	gauge("harepost_jobs_running", func() float64 { return float64(e.state().CountRunningJobs()) })
 	gauge("harepost_deliveries_pending", func() float64 { return float64(e.state().Pending()) })
-	gauge("harepost_deliveries_in_memory", func() float64 { return float64(e.state().Young()) })
+	gauge("harepost_deliveries_in_memory", func() float64 { return float64(e.state().InMemory()) })
 	gauge("harepost_data_bytes", func() float64 {
 		st, err := e.core.BeginRead()
 		if err != nil {

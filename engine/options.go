@@ -262,10 +262,10 @@ func (o *Options) fitSizes(dir string) (reserve int64) {
 	// Smaller memtables cost writes: with payloads of 300 bytes, 8 MiB wrote 3.0 to 5.2 bytes
 	// for each byte of payload, and 32 MiB wrote 2.6 to 2.8 (bench throughput --connections 64).
 	capacity, memTable := int64(math.MaxInt64), int64(32<<20)
-	young := int64(32 << 20)
+	inMemory := int64(32 << 20)
 	if total := cmp.Or(o.Memory, memory.Unlimited).TotalBytes(); total > 0 && total < 1<<30 {
 		memTable = max(total/32, 2<<20)
-		young, o.State.CacheBytes = memTable, cmp.Or(o.State.CacheBytes, 2*memTable)
+		inMemory, o.State.CacheBytes = memTable, cmp.Or(o.State.CacheBytes, 2*memTable)
 	}
 	if o.MaxDataBytes > 0 {
 		capacity = o.MaxDataBytes
@@ -283,6 +283,6 @@ func (o *Options) fitSizes(dir string) (reserve int64) {
 	o.State.MemTableBytes = cmp.Or(o.State.MemTableBytes, min(part, memTable))
 	// In-memory deliveries pin log entries, and must not pin more than LogBytes.
 	o.State.YoungLogBytes = cmp.Or(o.State.YoungLogBytes, min(o.LogBytes/2, 128<<20))
-	o.State.YoungBytes = cmp.Or(o.State.YoungBytes, min(o.LogBytes/4, young))
+	o.State.YoungBytes = cmp.Or(o.State.YoungBytes, min(o.LogBytes/4, inMemory))
 	return reserve
 }

@@ -159,8 +159,8 @@ func TestDeletingQueueCancelsItsBacklog(t *testing.T) {
 	// Only the first is delayed, so canceling it would start the next.
 	ids := enqueue(t, e, a, target, 1, func(s *Send) { s.NotBefore = time.Now().Add(24 * time.Hour) })
 	ids = append(ids, enqueue(t, e, a, target, backlog-1, nil)...)
-	if young, items := e.state().Young(), e.dispatcher().Counts().Items; young > 0 || items > 1 {
-		t.Errorf("%d deliveries are in memory, and %d in the scheduler", young, items)
+	if inMemory, items := e.state().InMemory(), e.dispatcher().Counts().Items; inMemory > 0 || items > 1 {
+		t.Errorf("%d deliveries are in memory, and %d in the scheduler", inMemory, items)
 	}
 	var metrics strings.Builder
 	queues.UpdateMetrics(e.queues)

@@ -20,7 +20,7 @@ type (
 	SecretChange      = receivers.SecretChange
 	Certificate       = receivers.Certificate
 	CertificateHolder = catalog.Holder
-	EndpointOrder     = receivers.Order
+	EndpointOrder     = receivers.OrderStatus
 
 	StoredCredential  = credential.Stored
 	Credential        = credential.Credential

@@ -85,7 +85,7 @@ func (e *Engine) prepareRun(a AccountID, s *Send, hash *[16]byte, now time.Time)
 
 // Prepare implements schedules.Intake. The runs count against the account's rate limit like a batch.
 // They do not wait at the gate, because only one batch of them is in progress.
-func (in intake) Prepare(ctx context.Context, term uint64, a AccountID, runs []*schedules.Order) {
+func (in intake) Prepare(ctx context.Context, term uint64, a AccountID, runs []*schedules.RunRequest) {
 	b := batch{engine: in.Engine, account: a, term: term, results: make([]SendResult, len(runs)), now: in.opts.Now()}
 	for _, run := range runs {
 		s := sendOf(&run.Send)
@@ -112,7 +112,7 @@ const maxHeldBytes = 1 << 20
 //
 // A crash can separate the deliveries of a URL group. So all but the last, which advances the schedule,
 // have an idempotency hash by which the next try finds them.
-func (b *batch) addAccepts(ctx context.Context, run *schedules.Order, s *Send, held *int) error {
+func (b *batch) addAccepts(ctx context.Context, run *schedules.RunRequest, s *Send, held *int) error {
 	e := b.engine
 	sends, err := e.sendsOfRun(b.account, s)
 	if err != nil {

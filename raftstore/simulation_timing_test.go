@@ -20,7 +20,7 @@ func inQuietWorld(t *testing.T, test func(t *testing.T, w *world)) {
 		w.profile = profile{
 			electionTimeout: time.Second, rpcTimeout: 10 * time.Second,
 			minDelay: 200 * time.Microsecond, maxDelay: 500 * time.Microsecond,
-			segmentBytes: 16 << 10, logBytes: 4 << 20, memTableBytes: 256 << 10, young: 1000,
+			segmentBytes: 16 << 10, logBytes: 4 << 20, memTableBytes: 256 << 10, inMemory: 1000,
 		}
 		defer w.running.Wait()
 		w.running.Add(1) // raft's goroutines add to it, which must not start from zero

@@ -70,7 +70,7 @@ type profile struct {
 	segmentBytes       int64
 	logBytes           int64
 	memTableBytes      int64
-	young              int
+	inMemory           int
 	bodyBytes          int
 	clockError         time.Duration
 	pauseBetweenFaults time.Duration
@@ -87,7 +87,7 @@ func newProfile(c *chance) profile {
 		cacheBytes:         pick(1, 16<<10, 1<<20),
 		segmentBytes:       pick(wal.MinSegmentBytes, 32<<10, 64<<10),
 		memTableBytes:      pick(64<<10, 256<<10),
-		young:              int(pick(1, 20, 1000)),
+		inMemory:           int(pick(1, 20, 1000)),
 		bodyBytes:          int(pick(50, 500, 3000)),
 		clockError:         time.Duration(pick(0, 50, 2000, 3600_000)) * time.Millisecond,
 		pauseBetweenFaults: time.Duration(pick(5, 15, 40)) * time.Second,

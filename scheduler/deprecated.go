@@ -43,3 +43,14 @@ func (s *Scheduler) Return(k LaneKey, id ID, resume, now Time) {
 	s.putBack(u, i)
 	s.refresh(r, u)
 }
+
+// Young is the old name of InMemory. Fields cannot have a second name, so those of the views and of
+// Stats keep the word.
+//
+// Deprecated: use [Scheduler.InMemory].
+func (s *Scheduler) Young(account uint64) int { return s.InMemory(account) }
+
+// YoungAccounts is the old name of InMemoryAccounts.
+//
+// Deprecated: use [Scheduler.InMemoryAccounts].
+func (s *Scheduler) YoungAccounts() int { return s.InMemoryAccounts() }

@@ -6,13 +6,13 @@ import "slices"
 type queueHeads struct {
 	*registry
 
-	storedBelow   uint64   // items of log entries before it are on disk
-	young         itemList // waiting items not known to be on disk, in log order
-	youngAccounts int      // accounts with in-memory items
-	youngFast     int      // in-memory items of URLs in the fast band
-	stored        int      // waiting items in memory that are on disk
-	hand          urlRef   // the URL that trimNext trimmed last
-	scratch       []itemRef
+	storedBelow      uint64   // items of log entries before it are on disk
+	inMemory         itemList // waiting items not known to be on disk, in log order
+	inMemoryAccounts int      // accounts with in-memory items
+	inMemoryFast     int      // in-memory items of URLs in the fast band
+	stored           int      // waiting items in memory that are on disk
+	hand             urlRef   // the URL that trimNext trimmed last
+	scratch          []itemRef
 }
 
 func (h *queueHeads) newItem(r urlRef, it Item, logIndex uint64) itemRef {
@@ -36,9 +36,9 @@ func (h *queueHeads) enqueue(u *url, i itemRef) {
 		h.items.append(&u.stored, i)
 		h.stored++
 	} else {
-		n.state = itemYoung
-		h.countYoung(u, +1)
-		h.items.append(&h.young, i)
+		n.state = itemInMemory
+		h.countInMemory(u, +1)
+		h.items.append(&h.inMemory, i)
 	}
 	if u.tail != 0 {
 		h.offerToTail(u, i)
@@ -59,8 +59,8 @@ func (h *queueHeads) dequeue(u *url, i itemRef) {
 		h.items.unlink(&u.stored, i)
 		h.stored--
 	} else {
-		h.countYoung(u, -1)
-		h.items.unlink(&h.young, i)
+		h.countInMemory(u, -1)
+		h.items.unlink(&h.inMemory, i)
 	}
 }
 
@@ -70,20 +70,20 @@ func (h *queueHeads) forget(i itemRef) {
 	h.items.put(i)
 }
 
-// countYoung adds n, which may be negative, to the counts of in-memory items.
-func (h *queueHeads) countYoung(u *url, n int32) {
-	u.young += n
+// countInMemory adds n, which may be negative, to the counts of in-memory items.
+func (h *queueHeads) countInMemory(u *url, n int32) {
+	u.inMemory += n
 	if u.band == bandFast {
-		h.youngFast += int(n)
+		h.inMemoryFast += int(n)
 	}
 	a := h.accounts.at(h.lanes.at(u.lane).account)
-	before := a.young
-	a.young += n
+	before := a.inMemory
+	a.inMemory += n
 	switch {
 	case before == 0:
-		h.youngAccounts++
-	case a.young == 0:
-		h.youngAccounts--
+		h.inMemoryAccounts++
+	case a.inMemory == 0:
+		h.inMemoryAccounts--
 	}
 }
 
@@ -152,9 +152,9 @@ func (h *queueHeads) nextInMemory(u *url, wake Time) Time {
 // onDisk reports whether the items of a log entry are certainly on disk.
 func (h *queueHeads) onDisk(logIndex uint64) bool { return logIndex < h.storedBelow }
 
-// unsettled reports whether the first item of h.young has reached the disk.
+// unsettled reports whether the first item of h.inMemory has reached the disk.
 func (h *queueHeads) unsettled() bool {
-	return h.young.head != 0 && h.onDisk(h.items.at(h.young.head).logIndex)
+	return h.inMemory.head != 0 && h.onDisk(h.items.at(h.inMemory.head).logIndex)
 }
 
 // leftToDisk reports whether a stored item at p can be dropped from memory, because a later read

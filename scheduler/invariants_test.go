@@ -12,7 +12,7 @@ func invariants(s *Scheduler) error {
 	if err := errors.Join(wheelInvariants(s.wheel), wheelInvariants(s.laneWheel)); err != nil {
 		return err
 	}
-	youngFast, deferred := 0, s.deferred.forGroup+s.deferred.forPayload+s.deferred.forHandshake+s.deferred.forOutage
+	inMemoryFast, deferred := 0, s.deferred.forGroup+s.deferred.forPayload+s.deferred.forHandshake+s.deferred.forOutage
 	var waiting, stored, busy, flights, ready, wanted, inHeap, idle int
 	var banded [bands]int
 	for k, r := range s.byURL {
@@ -41,7 +41,7 @@ func invariants(s *Scheduler) error {
 		banded[u.band.ordinary()] += int(u.flights - u.longSlots)
 		banded[bandLong] += int(u.longSlots)
 		if u.band == bandFast {
-			youngFast += int(u.young)
+			inMemoryFast += int(u.inMemory)
 		}
 		if u.page == pageWanted {
 			wanted++
@@ -78,8 +78,8 @@ func invariants(s *Scheduler) error {
 	if s.broken != broken {
 		return fmt.Errorf("%d URLs and lanes are broken, counted %d", broken, s.broken)
 	}
-	if st.YoungSwift != youngFast {
-		return fmt.Errorf("%d young items of fast URLs, counted %d", youngFast, st.YoungSwift)
+	if st.YoungSwift != inMemoryFast {
+		return fmt.Errorf("%d in-memory items of fast URLs, counted %d", inMemoryFast, st.YoungSwift)
 	}
 	got := []int{st.Items, st.Items - st.YoungItems, st.Busy + deferred, st.InFlight, st.PagesWanted, len(s.due.entries), st.DueLanes, len(s.byID), s.idleURLs, st.IdleLanes}
 	want := []int{waiting, stored, busy, flights, wanted, inHeap, dueLanes, waiting + busy, idle, idleLanes}
@@ -241,8 +241,8 @@ func heapInvariants(s *Scheduler, r urlRef, u *url) (int, error) {
 			return fmt.Errorf("item %d in the heap: %+v", i, *n)
 		case n.rank != s.items.at(n.right).rank+1 || s.items.at(n.left).rank < s.items.at(n.right).rank:
 			return fmt.Errorf("item %d: ranks do not lean left", i)
-		case n.state == itemYoung && n.logIndex == 0:
-			return fmt.Errorf("item %d is on disk and young", i)
+		case n.state == itemInMemory && n.logIndex == 0:
+			return fmt.Errorf("item %d is on disk and counted as in-memory", i)
 		case n.state == itemStored && !s.heads.onDisk(n.logIndex):
 			return fmt.Errorf("item %d may not be on disk yet", i)
 		case (n.flags&inTail != 0) != slices.Contains(tail, i):
@@ -378,18 +378,18 @@ func turnInvariants(s *Scheduler, ready int) error {
 	if inLanes != ready || inOpen != seen {
 		return fmt.Errorf("%d URLs have turns, %d are ready; %d in open lanes, of which %d can be found", inLanes, ready, inOpen, seen)
 	}
-	young := map[uint64]int{}
-	for i := s.heads.young.head; i != 0; i = s.items.at(i).next {
-		young[s.lanes.at(s.urls.at(s.items.at(i).url).lane).key.Account]++
+	inMemory := map[uint64]int{}
+	for i := s.heads.inMemory.head; i != 0; i = s.items.at(i).next {
+		inMemory[s.lanes.at(s.urls.at(s.items.at(i).url).lane).key.Account]++
 	}
 	for id, a := range s.byAccount {
 		lanes += int(s.accounts.at(a).lanes)
-		if s.Young(id) != young[id] {
-			return fmt.Errorf("account %d counts %d young items of %d", id, s.Young(id), young[id])
+		if s.InMemory(id) != inMemory[id] {
+			return fmt.Errorf("account %d counts %d in-memory items of %d", id, s.InMemory(id), inMemory[id])
 		}
 	}
-	if len(young) != s.YoungAccounts() {
-		return fmt.Errorf("%d accounts with young items, counted %d", len(young), s.YoungAccounts())
+	if len(inMemory) != s.InMemoryAccounts() {
+		return fmt.Errorf("%d accounts with in-memory items, counted %d", len(inMemory), s.InMemoryAccounts())
 	}
 	if lanes != len(s.byKey) {
 		return fmt.Errorf("accounts count %d lanes of %d", lanes, len(s.byKey))

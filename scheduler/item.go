@@ -4,11 +4,11 @@ package scheduler
 type itemRef uint32
 
 // itemState is the state of an item. A waiting item is in its URL's heap and in one list:
-// queueHeads.young or its URL's stored list. A stored item of a tail is in no list.
+// queueHeads.inMemory or its URL's stored list. A stored item of a tail is in no list.
 type itemState uint8
 
 const (
-	itemYoung      itemState = 1 + iota // waits; not known to be on disk
+	itemInMemory   itemState = 1 + iota // waits; not known to be on disk
 	itemStored                          // waits; on disk
 	itemInFlight                        // busy: its attempt has not ended
 	itemUnrecorded                      // busy: ended, the result is not recorded
@@ -25,7 +25,7 @@ type item struct {
 	url      urlRef
 
 	left, right, parent itemRef // in the URL's heap of waiting items
-	prev, next          itemRef // links in queueHeads.young, url.stored, Scheduler.flying or watched
+	prev, next          itemRef // links in queueHeads.inMemory, url.stored, Scheduler.flying or watched
 	rank                uint8   // leftist heap: steps to the nearest missing child, plus one
 	state               itemState
 	class               Class
@@ -68,7 +68,7 @@ func (n *item) endAttempt() { n.state, n.left, n.right, n.flags = itemUnrecorded
 
 func (n *item) position() Position { return Position{Due: n.due, ID: n.id, Attempt: n.attempt} }
 
-func (n *item) waiting() bool { return n.state == itemYoung || n.state == itemStored }
+func (n *item) waiting() bool { return n.state == itemInMemory || n.state == itemStored }
 
 func (n *item) isBusy() bool { return n.state == itemInFlight || n.state == itemUnrecorded }
 
@@ -86,7 +86,7 @@ func (n *item) before(m *item) bool {
 // heap per URL and class (Crane 1972; Knuth, The Art of Computer Programming 5.2.3).
 // A URL owns nothing but the indexes of the roots, so that 100,000 URLs
 // allocate no 100,000 arrays, and push, pop and removal from the middle are
-// O(log n) at worst, also when one URL holds a hundred thousand young items.
+// O(log n) at worst, also when one URL holds a hundred thousand in-memory items.
 type itemHeap struct {
 	slab[itemRef, item]
 }

@@ -55,7 +55,7 @@ type lane struct {
 type account struct {
 	id        uint64
 	lanes     int32
-	young     int32 // in-memory items, see Young
+	inMemory  int32 // in-memory items, see Scheduler.InMemory
 	longSlots int32 // attempts in long slots
 	suspended bool  // see Suspend
 	shares    [bands]share

@@ -34,12 +34,12 @@ func (s *Scheduler) leaveFar(k laneID, p Position) bool {
 	return true
 }
 
-// settle marks up to n flushed items as stored, and drops those not needed in memory. s.heads.young is in
+// settle marks up to n flushed items as stored, and drops those not needed in memory. s.heads.inMemory is in
 // log order, except for items that were returned or added out of order. Those are settled late, but
 // never early.
 func (s *Scheduler) settle(n int) {
 	for ; n > 0 && s.heads.unsettled(); n-- {
-		i := s.heads.young.head
+		i := s.heads.inMemory.head
 		it := s.items.at(i)
 		u := s.urls.at(it.url)
 		if it.flags&inTail == 0 && s.heads.leftToDisk(u, it.position()) {
@@ -53,8 +53,8 @@ func (s *Scheduler) settle(n int) {
 			}
 			continue
 		}
-		s.items.unlink(&s.heads.young, i)
-		s.heads.countYoung(u, -1)
+		s.items.unlink(&s.heads.inMemory, i)
+		s.heads.countInMemory(u, -1)
 		it.state = itemStored
 		if it.flags&inTail == 0 {
 			s.items.append(&u.stored, i)

@@ -513,7 +513,7 @@ func (m *model) check() error {
 			return fmt.Errorf("the quota of %v has the usage %+v, want %+v", k, got, *q)
 		}
 	}
-	young := 0
+	unflushed := 0
 	for id, d := range m.live {
 		i, inMemory := m.s.byID[id]
 		if d.state != itemStored {
@@ -523,7 +523,7 @@ func (m *model) check() error {
 			continue
 		}
 		if d.logIndex >= m.s.heads.storedBelow || d.returned {
-			young++
+			unflushed++
 		}
 		if inMemory {
 			if n := m.s.items.at(i); n.item(d.item.URL, m.s.urls.at(n.url).isUnpaced()) != d.item || n.isBusy() {
@@ -536,15 +536,15 @@ func (m *model) check() error {
 		isAhead := func(u *url) bool { return u.onDisk && d.item.Position().Compare(u.diskNext) >= 0 }
 		switch {
 		case d.logIndex >= m.s.heads.storedBelow:
-			return fmt.Errorf("%x is young and not in memory", id)
+			return fmt.Errorf("%x is neither on disk nor in memory", id)
 		case !isAhead(u) && !isAhead(rest) && !(l.missing && d.item.Position().Compare(l.missingFrom) >= 0):
 			return fmt.Errorf("%x due %d of URL %d in lane %v is neither in memory nor where its URL (on disk %t from %d) or its lane (%t from %d, missing %t from %d) will look for it", id, d.item.Due, d.item.URL, d.k, u.onDisk, u.diskNext.Due, rest.onDisk, rest.diskNext.Due, l.missing, l.missingFrom.Due)
 		case m.disk[d.k][id] != d.item:
 			return fmt.Errorf("%x is not in memory and not on disk", id)
 		}
 	}
-	if st := m.s.Stats(); !m.s.heads.unsettled() && st.YoungItems > young {
-		return fmt.Errorf("%d young items in memory, want at most %d", st.YoungItems, young)
+	if st := m.s.Stats(); !m.s.heads.unsettled() && st.YoungItems > unflushed {
+		return fmt.Errorf("%d in-memory items in memory, want at most %d", st.YoungItems, unflushed)
 	}
 	return m.checkOldest()
 }

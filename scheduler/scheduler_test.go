@@ -180,7 +180,7 @@ func TestItemOnDiskBeforeTheSnapshotIsFoundInIt(t *testing.T) {
 	st.starts(100, 101)
 }
 
-func TestYoungItemPastTheHeadIsKeptUntilItIsStored(t *testing.T) {
+func TestInMemoryItemPastTheHeadIsKeptUntilItIsStored(t *testing.T) {
 	st := backlog(t)
 	st.s.Add(home, Item{ID: num(101), Due: clock, Attempt: 2, Class: Retry}, 7, st.now)
 	st.checkInvariants()
@@ -206,7 +206,7 @@ func TestItemThatIsStoredWhileAPageIsOutIsKept(t *testing.T) {
 	st.starts(100, 101)
 }
 
-func TestYoungItemInThePageIsTakenOnce(t *testing.T) {
+func TestInMemoryItemInThePageIsTakenOnce(t *testing.T) {
 	st := backlog(t)
 	st.add(101, clock, 7)
 	st.page() // the snapshot has 101, the watermark is late
@@ -304,7 +304,7 @@ func TestCancelledItemIsNotStarted(t *testing.T) {
 	st.over()
 }
 
-func TestReturnedYoungItemPastTheHeadIsKept(t *testing.T) {
+func TestReturnedInMemoryItemPastTheHeadIsKept(t *testing.T) {
 	st := overtaken(t, 7)
 	st.s.Return(home, num(200), st.now, st.now)
 	st.checkInvariants()
@@ -435,7 +435,7 @@ func TestFloodIsEvictedInBoundedSteps(t *testing.T) {
 		st.s.Add(home, due(n, clock), uint64(1+n), st.now)
 	}
 	if got := st.s.Stats(); got.Items != flood || got.YoungItems != flood {
-		t.Fatalf("%+v: young items are not all in memory", got)
+		t.Fatalf("%+v: in-memory items are not all in memory", got)
 	}
 	st.s.StoredBelow(flood + 1)
 	if got := st.s.Stats().YoungItems; got < flood-settleItems {
@@ -467,7 +467,7 @@ func TestAddAloneKeepsUpWithTheWatermark(t *testing.T) {
 		}
 	}
 	if got := st.s.Stats().YoungItems; got > 5001 {
-		t.Fatalf("%d young items, the watermark is at most 5,000 behind", got)
+		t.Fatalf("%d in-memory items, the watermark is at most 5,000 behind", got)
 	}
 }
 

@@ -265,7 +265,7 @@ func (h *queueHeads) tailItems(u *url) int {
 	if u.breaker.holdsAll() {
 		return minHeadItems / 2
 	}
-	return min(usualHead, max(h.headItems(u)/2, int(u.young)/usualHead))
+	return min(usualHead, max(h.headItems(u)/2, int(u.inMemory)/usualHead))
 }
 
 // fitsTail reports whether an item belongs in the URL's tail. A first attempt that is too old is

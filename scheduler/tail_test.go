@@ -256,11 +256,11 @@ func TestOldestDeliveriesComeFirstAgainAfterOutage(t *testing.T) {
 	l := w.lane(home, outage(0, seconds(60), dead, steady(10*time.Millisecond)))
 	w.arrivals(l, 50, true, seconds(200))
 	w.runUntil(func() bool { return l.healthy > 0 })
-	recovered, young := w.at, 0
+	recovered, inMemory := w.at, 0
 	w.onStart = func(_ *simLane, d *simDelivery) {
-		young += int(b2i(d.item.Attempt == 1 && recovered-d.added < seconds(5)))
+		inMemory += int(b2i(d.item.Attempt == 1 && recovered-d.added < seconds(5)))
 	}
-	if w.runUntil(func() bool { return l.healthy > 500 }); young > 2*tailRun {
-		t.Errorf("%d of the first 500 attempts after the outage overtook the backlog", young)
+	if w.runUntil(func() bool { return l.healthy > 500 }); inMemory > 2*tailRun {
+		t.Errorf("%d of the first 500 attempts after the outage overtook the backlog", inMemory)
 	}
 }

@@ -29,7 +29,7 @@ type url struct {
 	waiting         [classes]itemRef // heap roots of the waiting items
 	newest          itemRef          // an item in waiting[Fresh], or 0; see itemHeap.pushAfter
 	stored          itemList         // waiting items that are on disk
-	young           int32            // number of in-memory waiting items
+	inMemory        int32            // number of in-memory waiting items
 	busy            int32            // items that are busy or deferred
 	flights         int32            // attempts in flight
 	long, longSlots int32            // as in lane
@@ -184,9 +184,9 @@ func (s *Scheduler) reband(r urlRef, u *url) {
 	s.fair.countFlights(l, u.band.ordinary(), u.longSlots-u.flights)
 	s.fair.countFlights(l, b.ordinary(), u.flights-u.longSlots)
 	if b == bandFast {
-		s.heads.youngFast += int(u.young)
+		s.heads.inMemoryFast += int(u.inMemory)
 	} else if u.band == bandFast {
-		s.heads.youngFast -= int(u.young)
+		s.heads.inMemoryFast -= int(u.inMemory)
 	}
 	u.band, u.tag = b, 0 // restart at the new band's virtual time
 }

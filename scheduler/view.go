@@ -320,7 +320,7 @@ func earliest(a, b Time) Time {
 
 func (s *Scheduler) viewURL(r urlRef, u *url, l *lane, now Time) URLView {
 	v := URLView{URL: u.hash, LaneView: LaneView{
-		Key: l.key, Young: int(u.young), Held: s.heads.storedOf(u), InFlight: int(u.flights), Long: int(u.longSlots),
+		Key: l.key, Young: int(u.inMemory), Held: s.heads.storedOf(u), InFlight: int(u.flights), Long: int(u.longSlots),
 		Limit: int(s.urlLimit(u, l)), Limits: u.limits.set, Pace: float64(u.pacer.pace),
 		Breaker: u.breaker.state, Slow: u.band >= bandSlow, FailingSince: u.failingSince,
 		HasQuota: u.limits.set.Quota != Quota{} || l.limits.set.Quota != Quota{},

@@ -41,11 +41,11 @@ var rules = []rule{
 	{Decode, "transport.", "api."},
 	{Accept, "engine.(*Engine).Send", ""},
 	{Accept, "engine.(*batch)", ""},
-	{Accept, "engine/internal/intake/messages.(*Service).Create", ""},
+	{Accept, "messages.(*Service).Create", ""},
 	{Decode, "api.", ""},
 
 	// The log. Passing a frame to the applier counts as applying.
-	{Record, "wal.", "engine/internal/delivery/dispatch.(*Dispatcher).record"},
+	{Record, "wal.", "dispatch.(*Dispatcher).record"},
 	{Apply, "engine.(*committer).enqueue", ""},
 	{Log, "wal.", ""},
 
@@ -55,19 +55,19 @@ var rules = []rule{
 	{Apply, "engine/state.(*State).Apply", ""},
 	{Apply, "engine/state/internal/pebbledb.(*DB).drain", ""},
 
-	{Record, "engine/internal/delivery/dispatch.(*Dispatcher).record", ""},
+	{Record, "dispatch.(*Dispatcher).record", ""},
 	{Schedule, "scheduler.", ""},
-	{Schedule, "engine/internal/delivery/dispatch.(*Dispatcher)", ""},
-	{Schedule, "engine/internal/delivery/schedbridge.(*Inspector)", ""},
+	{Schedule, "dispatch.(*Dispatcher)", ""},
+	{Schedule, "schedbridge.(*Inspector)", ""},
 
 	{Record, "engine/command.AppendAttempt", ""},
-	{Record, "engine/internal/meter.(*Metrics).ObserveAttempt", ""},
+	{Record, "meter.(*Metrics).ObserveAttempt", ""},
 	{Background, "transport.(*Transport).sweepIdle", ""},
 	{Outbound, "transport.", ""},
 	{Outbound, "transport/internal/dnsclient.", ""},
-	{Outbound, "engine/internal/delivery/dispatch.(*attempter).attempt", ""},
+	{Outbound, "dispatch.(*attempter).attempt", ""},
 
-	{Background, "engine/internal/runner.(*Runner).run", ""},
+	{Background, "runner.(*Runner).run", ""},
 	{Background, "engine/state.(*State).reportDurable", ""},
 
 	// The batcher writes from its own goroutine, so the stack does not show the calling stage.
@@ -115,7 +115,11 @@ var systemCalls = []string{
 	"runtime.setitimer",
 }
 
+// shorter leaves out the folders of the engine's packages, which differ between releases.
 var shorter = strings.NewReplacer(
+	"github.com/harepost/harepost/engine/internal/intake/", "",
+	"github.com/harepost/harepost/engine/internal/delivery/", "",
+	"github.com/harepost/harepost/engine/internal/", "",
 	"github.com/harepost/harepost/bench/internal/", "",
 	"github.com/harepost/harepost/", "",
 	"github.com/valyala/fasthttp.", "fasthttp.",

@@ -115,7 +115,7 @@ func TestEverySampleHasOneStage(t *testing.T) {
 	f(Log, syscall6, pebble+"/vfs.(*linuxFile).SyncData", ours+"wal.(*writer).sync", ours+"wal.(*writer).run")
 	f(Apply, ours+"engine.(*committer).enqueue", ours+"wal.(*writer).run")
 	f(Apply, on(applier, "runtime.memmove", pebble+".(*memTable).apply", pebble+".(*Batch).Commit")...)
-	f(Schedule, on(applier, ours+"scheduler.(*Scheduler).Add", ours+"engine/internal/delivery/dispatch.(*Dispatcher).addYoung")...)
+	f(Schedule, on(applier, ours+"scheduler.(*Scheduler).Add", ours+"engine/internal/delivery/dispatch.(*Dispatcher).addInMemory")...)
 	f(Schedule, on(worker, "runtime.futex", "runtime.ready", "runtime.chansend1")...)
 	f(Outbound, on(attempt, syscall6, ours+"internal/tcp.(*Conn).Write", ours+"transport.(*exchange).write")...)
 	f(Outbound, on(attempt, fasthttp+"(*ResponseHeader).Read", fasthttp+"(*Response).ReadLimitBody", ours+"transport.(*exchange).readHead")...)

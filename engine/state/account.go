@@ -65,7 +65,7 @@ func (ap *applier) deleteAccount(b *writeBatch, e *Entry, a account.ID, at int64
 	}
 	e.Changed = a
 	ap.dir.deleteAccount(a)
-	for _, y := range ap.young.ofAccount(a) {
+	for _, y := range ap.inMemory.ofAccount(a) {
 		if err := ap.store(b, y); err != nil {
 			return err
 		}

@@ -44,8 +44,8 @@ func TestSweepIsBounded(t *testing.T) {
 	if e := apply(command.AppendDeleteAccount(nil, 3, h.now)); e.Ignored || e.Changed != 3 {
 		t.Errorf("deleted: %+v", e)
 	}
-	if s.Young() > 1 {
-		t.Errorf("%d deliveries in memory, want at most the other account's one", s.Young())
+	if s.InMemory() > 1 {
+		t.Errorf("%d deliveries in memory, want at most the other account's one", s.InMemory())
 	}
 	for step, want := range []int64{71, 41, 11, 1} {
 		if got, deleted := s.Pending()-30, s.Directory().IsDeleted(3); got > want && !deleted {

@@ -99,7 +99,7 @@ func (ap *applier) amend(b *writeBatch, c *command.Control, m *command.Amendment
 
 // findRow returns a pending delivery's row and place. It stores an in-memory delivery first.
 func (ap *applier) findRow(b *writeBatch, a account.ID, id delivery.ID) (row []byte, p keys.Place, ok bool, err error) {
-	if y := ap.youngOf(a, id); y != nil {
+	if y := ap.inMemoryOf(a, id); y != nil {
 		b.storeThrough = max(b.storeThrough, y.index) // or Rebuild would bring it back unchanged
 		if err := ap.store(b, y); err != nil {
 			return nil, p, false, err

@@ -25,10 +25,10 @@ type Entry struct {
 	Command []byte // must not change any more
 
 	// Young is the delivery that the command accepts. If nil, it is decoded from the command.
-	Young *Young
+	Young *InMemory
 
 	// Deliveries is set by Stage to the deliveries that a message or a resend creates.
-	Deliveries []*Young
+	Deliveries []*InMemory
 
 	// Ignored is set by Apply when the command changed nothing. That is the case for a duplicate
 	// attempt, an attempt of a finished delivery, and any command for a deleted account.
@@ -47,7 +47,7 @@ type Entry struct {
 	// Attempted is set by Apply for the record of an attempt.
 	Attempted Attempted
 	// Callbacks is set by Apply to the deliveries that an attempt has created. They are on disk.
-	Callbacks []*Young
+	Callbacks []*InMemory
 
 	// The parsed command, set by Stage.
 	kind    command.Kind
@@ -121,13 +121,13 @@ type pendingRow struct {
 	body   []byte // if it is not in the row
 }
 
-// NewYoung returns the in-memory delivery for an accept command. due is the time of its first
+// NewInMemory returns the in-memory delivery for an accept command. due is the time of its first
 // attempt. The command's bytes must not change afterwards.
-func NewYoung(id delivery.ID, a account.ID, due int64, c command.Accept) *Young {
-	return &Young{ID: id, Account: a, Due: due, Accept: c}
+func NewInMemory(id delivery.ID, a account.ID, due int64, c command.Accept) *InMemory {
+	return &InMemory{ID: id, Account: a, Due: due, Accept: c}
 }
 
-func decodeYoung(c command.Accept) (*Young, error) {
+func decodeInMemory(c command.Accept) (*InMemory, error) {
 	var rec delivery.Record
 	w := delivery.Row{Record: c.Record}
 	if err := w.DecodeRecord(&rec); err != nil {
@@ -136,7 +136,7 @@ func decodeYoung(c command.Accept) (*Young, error) {
 	if want := rec.StoredBodyBytes(); len(c.Body) != want {
 		return nil, fmt.Errorf("state: body of %s has %d bytes, not %d", rec.ID, len(c.Body), want)
 	}
-	return NewYoung(rec.ID, account.ID(rec.Account), rec.NotBefore, c), nil
+	return NewInMemory(rec.ID, account.ID(rec.Account), rec.NotBefore, c), nil
 }
 
 // Apply applies entries in order, by calling Stage and Write for each batch. After an error the
@@ -232,7 +232,7 @@ func parseBatch(entries []Entry) (batch []Entry, err error) {
 type writeBatch struct {
 	*pebble.Batch
 	kind         command.Kind // of the entry being applied
-	leaving      []*Young     // in-memory deliveries that this batch writes
+	leaving      []*InMemory  // in-memory deliveries that this batch writes
 	leavingBytes int64
 	pending      int64 // change of State.pending
 
@@ -255,7 +255,7 @@ type writeBatch struct {
 	measure *int64 // in a dry run, sums the disk size of the ranges; otherwise nil
 }
 
-func (b *writeBatch) leave(y *Young) {
+func (b *writeBatch) leave(y *InMemory) {
 	y.written = true
 	b.leaving = append(b.leaving, y)
 	b.leavingBytes += y.bytes()
@@ -279,7 +279,7 @@ func (ap *applier) beginBatch() *writeBatch {
 	clear(ap.backlogs.changes)
 	clear(ap.backlogs.outside)
 	clear(ap.backlogs.turned)
-	ap.young.storedLow = 0
+	ap.inMemory.storedLow = 0
 	return &writeBatch{Batch: ap.db.NewBatch()}
 }
 
@@ -296,7 +296,7 @@ func (ap *applier) commit(b *writeBatch) error {
 	}
 	ap.history.EndBatch()
 	pending := ap.pending.Load() + b.pending
-	m := meta{applied: ap.applied, low: ap.young.low(ap.applied + 1), pending: pending, ordered: ap.ordered, stamp: ap.stamp}
+	m := meta{applied: ap.applied, low: ap.inMemory.low(ap.applied + 1), pending: pending, ordered: ap.ordered, stamp: ap.stamp}
 	ap.buf = m.append(ap.buf[:0])
 	if err := b.Set([]byte{keys.SpaceMeta}, ap.buf, nil); err != nil {
 		return err
@@ -310,15 +310,15 @@ func (ap *applier) commit(b *writeBatch) error {
 	if b.stepped != nil {
 		ap.jobs.put(*b.stepped)
 	}
-	ap.young.remove(b.leaving)
-	ap.young.compact()
+	ap.inMemory.remove(b.leaving)
+	ap.inMemory.compact()
 	return nil
 }
 
 // stageAccepts adds the accepted deliveries to memory and counts them as pending. It can run before
 // the rest of the batch, because no command that affects a delivery precedes its accept.
 func (ap *applier) stageAccepts(entries []Entry) error {
-	var fresh []*Young
+	var fresh []*InMemory
 	for i := range entries {
 		e := &entries[i]
 		ap.logBytes += int64(len(e.Command))
@@ -334,7 +334,7 @@ func (ap *applier) stageAccepts(entries []Entry) error {
 		if e.Young == nil {
 			c, err := command.ReadAccept(&e.payload)
 			if err == nil {
-				e.Young, err = decodeYoung(c)
+				e.Young, err = decodeInMemory(c)
 			}
 			if err != nil {
 				return fmt.Errorf("index %d: accept: %w", e.Index, err)
@@ -347,11 +347,11 @@ func (ap *applier) stageAccepts(entries []Entry) error {
 		}
 		e.Young.index, e.Young.position = e.Index, ap.logBytes
 		if fresh == nil {
-			fresh = make([]*Young, 0, len(entries)-i)
+			fresh = make([]*InMemory, 0, len(entries)-i)
 		}
 		fresh = append(fresh, e.Young)
 	}
-	ap.young.add(fresh)
+	ap.inMemory.add(fresh)
 	ap.pending.Add(int64(len(fresh)))
 	return nil
 }
@@ -522,7 +522,7 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 	panic(fmt.Sprintf("state: command kind %d parsed and not applied", e.kind))
 }
 
-func (ap *applier) applyAccept(b *writeBatch, y *Young) error {
+func (ap *applier) applyAccept(b *writeBatch, y *InMemory) error {
 	if y.Accept.Idempotent {
 		ap.key = keys.AppendIdempotency(ap.key[:0], keys.BucketOf(y.ID.UnixMilli()), y.Account, y.Accept.Hash)
 		if err := b.Set(ap.key, y.ID[:], nil); err != nil {
@@ -537,7 +537,7 @@ func (ap *applier) applyAccept(b *writeBatch, y *Young) error {
 
 // store writes an in-memory delivery to the disk queue of its lane, or to its order if it must
 // wait there.
-func (ap *applier) store(b *writeBatch, y *Young) error {
+func (ap *applier) store(b *writeBatch, y *InMemory) error {
 	w, body := y.row()
 	if y.Accept.Ordered {
 		ap.ordered++
@@ -582,13 +582,13 @@ func (ap *applier) put(b *writeBatch, p *keys.Place, row, body []byte) error {
 // Deliveries of one index leave together, because Low cannot point into an index.
 func (ap *applier) evict(b *writeBatch) error {
 	for index := uint64(0); ; {
-		y := ap.young.oldest()
+		y := ap.inMemory.oldest()
 		if y == nil {
 			return nil
 		}
-		tooMany := len(ap.young.queue)-ap.young.front > ap.opts.YoungDeliveries
+		tooMany := len(ap.inMemory.queue)-ap.inMemory.front > ap.opts.YoungDeliveries
 		tooOld := ap.logBytes-y.position > ap.opts.YoungLogBytes
-		if !tooMany && !tooOld && ap.young.bytes-b.leavingBytes <= ap.opts.YoungBytes && y.index != index && y.index > b.storeThrough {
+		if !tooMany && !tooOld && ap.inMemory.bytes-b.leavingBytes <= ap.opts.YoungBytes && y.index != index && y.index > b.storeThrough {
 			return nil
 		}
 		index = y.index

@@ -82,7 +82,7 @@ func (f *traffic) accepts(t testing.TB, n int, stored bool) []Entry {
 		if err != nil {
 			t.Fatal(err)
 		}
-		entries[i] = Entry{Command: cmd, Young: NewYoung(rec.ID, 1, rec.NotBefore, a)}
+		entries[i] = Entry{Command: cmd, Young: NewInMemory(rec.ID, 1, rec.NotBefore, a)}
 	}
 	return entries
 }
@@ -178,7 +178,7 @@ func benchApply(b *testing.B, n int, generate func(*traffic) [][]Entry) {
 
 // BenchmarkFindPending reads a pending delivery from memory and from the disk queue.
 func BenchmarkFindPending(b *testing.B) {
-	for name, stored := range map[string]bool{"young": false, "stored": true} {
+	for name, stored := range map[string]bool{"in memory": false, "stored": true} {
 		b.Run(name, func(b *testing.B) {
 			f := newTraffic(b)
 			accepts := f.accepts(b, 10_000, stored)

@@ -23,21 +23,21 @@ func readAttempt(kind command.Kind, r *wire.Reader) (command.Attempt, error) {
 
 // applyAttempt records an attempt and reports whether it was ignored as stale or duplicate.
 func (ap *applier) applyAttempt(b *writeBatch, c *command.Attempt) (ignored bool, err error) {
-	ap.young.mu.RLock()
-	y := ap.young.byID[c.ID]
-	ap.young.mu.RUnlock()
+	ap.inMemory.mu.RLock()
+	y := ap.inMemory.byID[c.ID]
+	ap.inMemory.mu.RUnlock()
 	if y != nil && !y.written {
 		if c.Number != 1 || c.Account != y.Account {
 			return true, nil
 		}
-		return false, ap.finishYoung(b, y, c)
+		return false, ap.finishInMemory(b, y, c)
 	}
 	return ap.recordStored(b, c)
 }
 
-// finishYoung records the first attempt of an in-memory delivery. If the attempt is final, this is
+// finishInMemory records the first attempt of an in-memory delivery. If the attempt is final, this is
 // the delivery's only write to Pebble.
-func (ap *applier) finishYoung(b *writeBatch, y *Young, c *command.Attempt) error {
+func (ap *applier) finishInMemory(b *writeBatch, y *InMemory, c *command.Attempt) error {
 	w, body := y.row()
 	w.UpdatedAt, w.Count, w.Attempts = c.UpdatedAt, 1, c.Record
 	b.leave(y)
@@ -59,7 +59,7 @@ func (ap *applier) prefetchRows(entries []Entry) {
 		if kind != command.KindAttempt && kind != command.KindMessageAttempt {
 			continue
 		}
-		if c, err := readAttempt(kind, &r); err == nil && ap.young.byID[c.ID] == nil {
+		if c, err := readAttempt(kind, &r); err == nil && ap.inMemory.byID[c.ID] == nil {
 			p := placeBefore(c.Account, c.ID, c.Number)
 			wanted = append(wanted, p.AppendRow(nil))
 		}

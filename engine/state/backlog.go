@@ -86,10 +86,10 @@ func (l *backlogs) sample(n int) (lanes []Lane) {
 // the disk queue may be counted twice. With very many behind ordering keys, those are missing for
 // some seconds after Open.
 func (s *State) PendingOf(a account.ID) int64 {
-	young := s.young.lenOf(a)
+	inMemory := s.inMemory.lenOf(a)
 	s.backlogs.mu.RLock()
 	defer s.backlogs.mu.RUnlock()
-	return young + s.backlogs.sums[a] + max(s.backlogs.turnSums[a], 0)
+	return inMemory + s.backlogs.sums[a] + max(s.backlogs.turnSums[a], 0)
 }
 
 // turnsOf returns how many deliveries of a lane wait behind ordering keys, if that is known yet.

@@ -19,7 +19,7 @@ func (ap *applier) acceptCallbacks(b *writeBatch, e *Entry, c *command.Attempt) 
 		if accept == nil || !ap.dir.Has(c.Account) {
 			continue
 		}
-		y, err := decodeYoung(*accept)
+		y, err := decodeInMemory(*accept)
 		if err != nil {
 			return fmt.Errorf("callback of %s: %w", c.ID, err)
 		}

@@ -219,7 +219,7 @@ func (ap *applier) remove(b *writeBatch, p *keys.Place, body bool) error {
 
 // cancel cancels a pending delivery and reports whether it found one.
 func (ap *applier) cancel(b *writeBatch, c *command.Control, id delivery.ID, effect *Effect) (bool, error) {
-	if y := ap.youngOf(c.Account, id); y != nil {
+	if y := ap.inMemoryOf(c.Account, id); y != nil {
 		w, body := y.row()
 		effect.Canceled = append(effect.Canceled, b.take(y))
 		return true, ap.putCanceled(b, c, id, &w, body, fromMemory)
@@ -233,18 +233,18 @@ func (ap *applier) cancel(b *writeBatch, c *command.Control, id delivery.ID, eff
 	return true, ap.cancelStored(b, c, &f, effect)
 }
 
-// youngOf returns an account's in-memory delivery that is not yet written, or nil.
-func (ap *applier) youngOf(a account.ID, id delivery.ID) *Young {
-	ap.young.mu.RLock()
-	defer ap.young.mu.RUnlock()
-	if y := ap.young.byID[id]; y != nil && !y.written && y.Account == a {
+// inMemoryOf returns an account's in-memory delivery that is not yet written, or nil.
+func (ap *applier) inMemoryOf(a account.ID, id delivery.ID) *InMemory {
+	ap.inMemory.mu.RLock()
+	defer ap.inMemory.mu.RUnlock()
+	if y := ap.inMemory.byID[id]; y != nil && !y.written && y.Account == a {
 		return y
 	}
 	return nil
 }
 
 // take removes an in-memory delivery without an attempt, and returns where it was waiting.
-func (b *writeBatch) take(y *Young) Requeued {
+func (b *writeBatch) take(y *InMemory) Requeued {
 	b.leave(y)
 	b.storeThrough = max(b.storeThrough, y.index)
 	return Requeued{Lane: y.Lane(), Position: Position{Due: y.Due, ID: y.ID, Attempt: 1}, URL: y.URL()}

@@ -1,5 +1,11 @@
 package state
 
+import (
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
+)
+
 // QueuePage is like QueuedTo for all URLs, but returns only the positions.
 //
 // Deprecated: use [State.QueuedTo].
@@ -15,3 +21,31 @@ func (s *State) QueuePage(l Lane, from Position, limit int) (page []Position, mo
 //
 // Deprecated: use [MaxJobs].
 const MostJobs = MaxJobs
+
+// Young is the old name of InMemory. Fields cannot have a second name, so those of Entry and Options
+// keep the word.
+//
+// Deprecated: use [InMemory].
+type Young = InMemory
+
+// NewYoung is the old name of NewInMemory.
+//
+// Deprecated: use [NewInMemory].
+func NewYoung(id delivery.ID, a account.ID, due int64, c command.Accept) *InMemory {
+	return NewInMemory(id, a, due, c)
+}
+
+// Young is the old name of InMemory.
+//
+// Deprecated: use [State.InMemory].
+func (s *State) Young() int { return s.InMemory() }
+
+// EachYoung is the old name of EachInMemory.
+//
+// Deprecated: use [State.EachInMemory].
+func (s *State) EachYoung(fn func(y *InMemory)) { s.EachInMemory(fn) }
+
+// Order is the old name of OrderID.
+//
+// Deprecated: use [OrderID].
+type Order = OrderID

@@ -11,7 +11,7 @@
 //
 // Most deliveries finish with their first attempt, well within a second. Storing such a delivery on
 // acceptance, indexing it by due time and moving it afterwards would take five writes instead of
-// one. So an accepted delivery is at first only in the log and in memory (see [Young]), and is
+// one. So an accepted delivery is at first only in the log and in memory (see [InMemory]), and is
 // written to Pebble when its first attempt ends. It enters the disk queue of its lane only if that
 // attempt fails, or if it is evicted by a limit on count, bytes or log distance.
 //

@@ -22,7 +22,7 @@ func (ap *applier) applyDrop(b *writeBatch, e *Entry) error {
 	if e.Ignored = !ap.dir.Has(c.Account); err != nil || e.Ignored {
 		return err
 	}
-	return ap.history.Drop(b.Batch, &c, ap.young.messages(c.Account))
+	return ap.history.Drop(b.Batch, &c, ap.inMemory.messages(c.Account))
 }
 
 func (ap *applier) applyExpunge(b *writeBatch, e *Entry) error {
@@ -94,7 +94,7 @@ func (ap *applier) erase(b *writeBatch, e *Entry, c *command.Erase) (expunged in
 	if e.Ignored = len(erased) == 0 && !b.erases; len(erased) == 0 {
 		return 0, nil
 	}
-	for _, y := range ap.young.ofAccount(c.Account) {
+	for _, y := range ap.inMemory.ofAccount(c.Account) {
 		if erased[y.MessageID()] {
 			cancel.IDs = append(cancel.IDs, y.ID)
 		}

@@ -43,7 +43,7 @@ func (s *State) History() HistoryReader { return history.NewFilteredReader(s.db,
 // [history.Reader.Select].
 func (s *State) SelectMessages(sel *HistorySelector) (messages []delivery.ID, next delivery.ID, err error) {
 	return s.History().Select(sel, func(message delivery.ID) bool {
-		_, _, inMemory := s.young.get(message.ForEndpoint(sel.Endpoint))
+		_, _, inMemory := s.inMemory.get(message.ForEndpoint(sel.Endpoint))
 		return inMemory
 	})
 }
@@ -51,7 +51,7 @@ func (s *State) SelectMessages(sel *HistorySelector) (messages []delivery.ID, ne
 // PlanDropHistory passes the commands that drop an account's old history to commit. It returns an
 // estimate of that data's disk size.
 func (s *State) PlanDropHistory(a account.ID, c HistoryCutoffs, commit func(*command.DropHistory) error) (diskBytes int64, err error) {
-	return s.History().PlanDrop(a, c, s.young.messages(a), commit)
+	return s.History().PlanDrop(a, c, s.inMemory.messages(a), commit)
 }
 
 // FinishedWithHistory is like Finished, but includes the messages without pending deliveries.
@@ -59,7 +59,7 @@ func (s *State) FinishedWithHistory() (*Finished, error) { return s.finished(s.d
 
 // addHistory adds an account's messages to f.
 func (s *State) addHistory(f *Finished, a account.ID) error {
-	e, err := history.NewReader(s.db).Extent(a, s.young.messages(a))
+	e, err := history.NewReader(s.db).Extent(a, s.inMemory.messages(a))
 	if err != nil || len(e.Prefixes) == 0 {
 		return err
 	}

@@ -72,7 +72,7 @@ func (l *lister) list(s *State, a account.ID, after delivery.ID) (err error) {
 	// Read memory before taking the snapshot. A delivery that moves to Pebble in between then
 	// appears in both, and is never missed.
 	if l.filter.Wants(delivery.Queued) {
-		l.addYoung(&s.young, a)
+		l.addInMemory(&s.inMemory, a)
 	}
 	l.snap = s.db.NewSnapshot()
 	defer l.snap.Close()
@@ -140,37 +140,37 @@ func (l *lister) lowerOf(p *keys.Place) delivery.ID {
 	return l.lower
 }
 
-// addYoung adds the first in-memory deliveries of each selected account as a source.
-func (l *lister) addYoung(young *youngSet, a account.ID) {
-	young.mu.RLock()
-	defer young.mu.RUnlock()
+// addInMemory adds the first in-memory deliveries of each selected account as a source.
+func (l *lister) addInMemory(inMemory *inMemorySet, a account.ID) {
+	inMemory.mu.RLock()
+	defer inMemory.mu.RUnlock()
 	if a != account.All {
-		l.addYoungList(young.lists[a])
+		l.addInMemoryList(inMemory.lists[a])
 		return
 	}
-	for _, list := range young.lists {
-		l.addYoungList(list)
+	for _, list := range inMemory.lists {
+		l.addInMemoryList(list)
 	}
 }
 
-// addYoungList copies one record more than maxExamined, so that run can detect that more follow.
+// addInMemoryList copies one record more than maxExamined, so that run can detect that more follow.
 // It leaves out those that the guide would skip, which must not use up that number.
-func (l *lister) addYoungList(list *youngList) {
+func (l *lister) addInMemoryList(list *inMemoryList) {
 	if list == nil {
 		return
 	}
-	var records []youngRecord
-	y, next := list.last, func(y *Young) *Young { return y.prev }
+	var records []inMemoryRecord
+	y, next := list.last, func(y *InMemory) *InMemory { return y.prev }
 	if l.ascending {
-		y, next = list.first, func(y *Young) *Young { return y.next }
+		y, next = list.first, func(y *InMemory) *InMemory { return y.next }
 	}
 	for ; y != nil && len(records) <= maxExamined && (l.ascending || compareIDs(y.ID, l.lower) >= 0); y = next(y) {
 		if m := y.message; l.contains(y.ID) && (l.guide == nil || m != nil && l.guide.selects(m.App, m.EventType)) {
-			records = append(records, youngRecord{y.ID, y.Accept.Record})
+			records = append(records, inMemoryRecord{y.ID, y.Accept.Record})
 		}
 	}
 	if len(records) > 0 {
-		l.sources = append(l.sources, &source{place: keys.Place{Status: delivery.Queued, ID: records[0].id}, young: records, ascending: l.ascending})
+		l.sources = append(l.sources, &source{place: keys.Place{Status: delivery.Queued, ID: records[0].id}, inMemory: records, ascending: l.ascending})
 	}
 }
 

@@ -26,9 +26,9 @@ func BenchmarkList(b *testing.B) {
 	}
 }
 
-// BenchmarkListOfYoung reads the newest page of an account whose newest 10,000
+// BenchmarkListOfInMemory reads the newest page of an account whose newest 10,000
 // deliveries wait for their first attempt.
-func BenchmarkListOfYoung(b *testing.B) {
+func BenchmarkListOfInMemory(b *testing.B) {
 	f := newTraffic(b)
 	f.apply(b, f.accepts(b, 10_000, false))
 	b.ReportAllocs()

@@ -15,22 +15,22 @@ type source struct {
 	place     keys.Place // of the current delivery
 	ascending bool
 
-	young []youngRecord // nil for rows
+	inMemory []inMemoryRecord // nil for rows
 
 	lower delivery.ID
 	it    *pebble.Iterator // opened on first use, which most ranges of a list of all accounts never get
 }
 
-type youngRecord struct {
+type inMemoryRecord struct {
 	id     delivery.ID
 	record []byte
 }
 
 // moveInto moves to the first delivery within the bounds of l. If there is none, it closes the source.
 func (s *source) moveInto(l *lister) (ok bool, err error) {
-	if s.young != nil {
-		for ; len(s.young) > 0; s.young = s.young[1:] {
-			if s.place.ID = s.young[0].id; l.contains(s.place.ID) {
+	if s.inMemory != nil {
+		for ; len(s.inMemory) > 0; s.inMemory = s.inMemory[1:] {
+			if s.place.ID = s.inMemory[0].id; l.contains(s.place.ID) {
 				return true, nil
 			}
 		}
@@ -85,8 +85,8 @@ func (s *source) close() (err error) {
 // view decodes the current delivery, and returns the size of its stored row.
 func (s *source) view(snap *pebble.Snapshot) (d delivery.Delivery, size int, err error) {
 	var w delivery.Row
-	if s.young != nil {
-		w = delivery.Row{UpdatedAt: s.place.ID.UnixMilli(), Record: s.young[0].record}
+	if s.inMemory != nil {
+		w = delivery.Row{UpdatedAt: s.place.ID.UnixMilli(), Record: s.inMemory[0].record}
 	} else if w, size, err = s.row(snap); err != nil {
 		return d, 0, fmt.Errorf("row of %s: %w", s.place.ID, err)
 	}
@@ -123,7 +123,7 @@ func (h sourceHeap) Less(i, j int) bool {
 	if h[i].ascending {
 		c = -c
 	}
-	return c > 0 || c == 0 && h[i].young == nil
+	return c > 0 || c == 0 && h[i].inMemory == nil
 }
 
 func (h *sourceHeap) Pop() any {

@@ -39,7 +39,7 @@ func (s *State) PayloadExpiry(f *Stored, rec *delivery.Record) (int64, error) {
 // EventID returns the event id of a delivery's message. It looks in memory first, because a first
 // attempt can end before the message is written.
 func (s *State) EventID(rec *delivery.Record) (string, error) {
-	if _, f, _ := s.young.get(rec.ID); f.message != nil {
+	if _, f, _ := s.inMemory.get(rec.ID); f.message != nil {
 		return f.message.EventID, nil
 	}
 	m, err := s.History().Message(account.ID(rec.Account), rec.Message.ID)
@@ -80,8 +80,8 @@ func (mw *messageWriter) decodeDeliveries(e *Entry, a account.ID, records [][]by
 	if e.Ignored = !mw.applier.dir.Has(a); e.Ignored {
 		return nil
 	}
-	e.Deliveries = make([]*Young, len(records))
-	all := make([]Young, len(records)) // one allocation
+	e.Deliveries = make([]*InMemory, len(records))
+	all := make([]InMemory, len(records)) // one allocation
 	for i, record := range records {
 		d, err := mw.describe(record)
 		if err != nil {
@@ -90,7 +90,7 @@ func (mw *messageWriter) decodeDeliveries(e *Entry, a account.ID, records [][]by
 		if d == nil || d.Account != a {
 			return fmt.Errorf("delivery %d belongs to no message of %s: %w", i, a, wire.ErrMalformed)
 		}
-		all[i] = Young{
+		all[i] = InMemory{
 			ID: d.ID, Account: a, Due: mw.record.NotBefore,
 			Accept:  command.Accept{Destination: mw.record.Destination(), Record: record},
 			message: e.message, index: e.Index, position: mw.applier.logBytes,
@@ -262,13 +262,13 @@ func (mw *messageWriter) noteAttempt(b *writeBatch, c *command.Attempt, w *deliv
 // WaitingAt returns the in-memory deliveries to an endpoint.
 func (s *State) WaitingAt(a account.ID, endpoint fanout.ID) []WaitingMessage {
 	lane := delivery.FlowDestination(fanout.EndpointPrefix.Format(endpoint))
-	return s.young.waiting(a, func(y *Young) (fanout.ID, bool) { return endpoint, y.Accept.Destination == lane })
+	return s.inMemory.waiting(a, func(y *InMemory) (fanout.ID, bool) { return endpoint, y.Accept.Destination == lane })
 }
 
 // WaitingWith returns the in-memory deliveries of an application's messages that pick selects.
 func (s *State) WaitingWith(a account.ID, app fanout.ID, pick func(message delivery.ID) bool) []WaitingMessage {
 	var rec delivery.Record
-	return s.young.waiting(a, func(y *Young) (fanout.ID, bool) {
+	return s.inMemory.waiting(a, func(y *InMemory) (fanout.ID, bool) {
 		if w := (delivery.Row{Record: y.Accept.Record}); y.message.App != app || !pick(y.message.ID) || w.DecodeRecord(&rec) != nil {
 			return fanout.ID{}, false
 		}

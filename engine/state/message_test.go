@@ -141,8 +141,8 @@ func TestMessagesApplyDeterministically(t *testing.T) {
 				}
 			}
 			applyAll(t, s, rng, log[restartAt:], 50)
-			if d := diff(dumpSettled(t, s), want); d != "" || s.young.bytes != 0 {
-				t.Fatalf("restart at %d: %d bytes remain in memory; %s", restartAt, s.young.bytes, d)
+			if d := diff(dumpSettled(t, s), want); d != "" || s.inMemory.bytes != 0 {
+				t.Fatalf("restart at %d: %d bytes remain in memory; %s", restartAt, s.inMemory.bytes, d)
 			}
 		}
 	})

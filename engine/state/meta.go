@@ -71,7 +71,7 @@ func decodeMeta(b []byte) (meta, error) {
 func (s *State) loadMeta() error {
 	v, closer, err := s.db.Get([]byte{keys.SpaceMeta})
 	if errors.Is(err, pebble.ErrNotFound) {
-		s.young.setLow(1)
+		s.inMemory.setLow(1)
 		return nil
 	}
 	if err != nil {
@@ -87,7 +87,7 @@ func (s *State) loadMeta() error {
 	s.applier.stamp = m.stamp
 	s.protocol.Store(int32(m.stamp.Version))
 	s.backlogs.writeAll = m.noBacklogs
-	s.young.setLow(m.low)
+	s.inMemory.setLow(m.low)
 	return nil
 }
 

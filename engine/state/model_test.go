@@ -46,7 +46,7 @@ type modelLog struct {
 
 	// For histories in which some deliveries have an ordering key or a named queue.
 	ordered bool
-	orders  map[Order]*modelOrder
+	orders  map[OrderID]*modelOrder
 	numbers uint64
 
 	// For histories that store some short bodies separately, and drop bodies.
@@ -94,7 +94,7 @@ func newModelLog(seed uint64) *modelLog {
 		keys:     make(map[account.ID]account.Key),
 		settings: make(map[Lane]lane.Setting),
 		jobs:     make(map[account.ID]job.Job),
-		orders:   make(map[Order]*modelOrder),
+		orders:   make(map[OrderID]*modelOrder),
 	}
 	for _, a := range h.accounts {
 		h.createAccount(a)
@@ -570,7 +570,7 @@ func dumpState(t testing.TB, s *State) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.EachYoung(func(y *Young) { lines = append(lines, dumpQueued(y.Lane(), Position{y.Due, y.ID, 1})) })
+	s.EachInMemory(func(y *InMemory) { lines = append(lines, dumpQueued(y.Lane(), Position{y.Due, y.ID, 1})) })
 	lines = append(lines, dumpOrders(t, s)...)
 	slices.SortFunc(lines, cmp.Compare[string])
 	return strings.Join(lines, "\n")

@@ -90,7 +90,7 @@ func (ow *orderWriter) applyDeleteQueue(e *Entry) error {
 
 // mayRejoin reports whether a finished delivery can be replayed into its order. A deleted queue is
 // created again only within the account's limit. The command has a batch of its own.
-func (ow *orderWriter) mayRejoin(k Order) (bool, error) {
+func (ow *orderWriter) mayRejoin(k OrderID) (bool, error) {
 	o, err := ow.orderAt(k)
 	if err != nil || !k.isQueue() || o.exists {
 		return err == nil, err
@@ -124,7 +124,7 @@ func (qs Queues) Each(a account.ID, fn func(account.ID, queue.Queue)) error {
 	if a != account.All {
 		prefix = keys.AppendNamedQueue(nil, a, "")
 	}
-	return qs.state.eachQueueRow(prefix, func(k Order, row *orderRow) {
+	return qs.state.eachQueueRow(prefix, func(k OrderID, row *orderRow) {
 		if qs.state.dir.Has(k.Account) {
 			fn(k.Account, row.view())
 		}
@@ -164,7 +164,7 @@ func (qs Queues) Pending(a account.ID, name string, from uint64, limit int) (ids
 }
 
 // eachQueueRow calls fn with the queues whose keys have a prefix.
-func (s *State) eachQueueRow(prefix []byte, fn func(Order, *orderRow)) error {
+func (s *State) eachQueueRow(prefix []byte, fn func(OrderID, *orderRow)) error {
 	return s.db.Scan(prefix, keys.Successor(prefix), func(key, value []byte) error {
 		k, row, err := parseQueueRow(key, value)
 		if err == nil {
@@ -174,7 +174,7 @@ func (s *State) eachQueueRow(prefix []byte, fn func(Order, *orderRow)) error {
 	})
 }
 
-func parseQueueRow(key, value []byte) (k Order, row orderRow, err error) {
+func parseQueueRow(key, value []byte) (k OrderID, row orderRow, err error) {
 	const nameAt = 1 + 8
 	if len(key) <= nameAt {
 		return k, row, fmt.Errorf("key %x: malformed", key)
@@ -187,10 +187,10 @@ func parseQueueRow(key, value []byte) (k Order, row orderRow, err error) {
 // countOutsideLanes adds the deliveries that wait in orders to the accounts' sums. A damaged file
 // does not prevent the start.
 func (s *State) countOutsideLanes() error {
-	queues := make(map[Order]bool)
-	err := s.eachQueueRow([]byte{keys.SpaceNamedQueue}, func(k Order, row *orderRow) {
+	queues := make(map[OrderID]bool)
+	err := s.eachQueueRow([]byte{keys.SpaceNamedQueue}, func(k OrderID, row *orderRow) {
 		addTo(s.backlogs.sums, k.Account, row.outsideLanes())
-		queues[Order{Account: k.Account, Hash: k.Hash}] = true
+		queues[OrderID{Account: k.Account, Hash: k.Hash}] = true
 	})
 	if _, damaged := DamagedFile(err); err != nil && !damaged {
 		return err

@@ -139,8 +139,8 @@ func TestChangeOfQueueWritesTheSameForAnyBacklog(t *testing.T) {
 			n += b.Count()
 			must.NoError(t, errors.Join(ap.commit(b), b.Close()))
 		}
-		if o.wantLag(int64(backlog), 5); o.state.Young() > 0 {
-			t.Errorf("%d deliveries of a queue are in memory", o.state.Young())
+		if o.wantLag(int64(backlog), 5); o.state.InMemory() > 0 {
+			t.Errorf("%d deliveries of a queue are in memory", o.state.InMemory())
 		}
 		return n
 	}
@@ -198,7 +198,7 @@ func TestVerifyFindsInconsistentQueues(t *testing.T) {
 func TestOrderingKeyKeepsItsStoredForm(t *testing.T) {
 	const stored = "01" + "05" + "07" + "00000000000000010000000000000002" + "12" + "%02x" + "14"
 	row := orderRow{low: 7, heads: []orderHead{{number: 5, id: delivery.MakeID(1, 2), due: 9, held: true, status: delivery.DeadLetter, ended: 10}}}
-	if got, want := hex.EncodeToString(row.append(nil, Order{})), fmt.Sprintf(stored, byte(delivery.DeadLetter)); got != want {
+	if got, want := hex.EncodeToString(row.append(nil, OrderID{})), fmt.Sprintf(stored, byte(delivery.DeadLetter)); got != want {
 		t.Errorf("the row is %s, want %s", got, want)
 	}
 }

@@ -19,9 +19,9 @@ import (
 	"github.com/harepost/harepost/internal/queue"
 )
 
-// An order is the state of an Order in the current batch, which Pebble shows only after the commit.
+// An order is the state of an OrderID in the current batch, which Pebble shows only after the commit.
 type order struct {
-	Order
+	OrderID
 	orderRow
 	exists  bool            // for a named queue
 	changed bool            // the batch must write the row
@@ -35,7 +35,7 @@ type orderWriter struct {
 	*applier
 
 	// For the current batch.
-	orders     map[Order]*order
+	orders     map[OrderID]*order
 	freeQueues map[account.ID]int // see mayRejoin
 }
 
@@ -45,18 +45,18 @@ func (ow *orderWriter) beginBatch() {
 }
 
 // orderAt returns an order as of this point in the batch.
-func (ow *orderWriter) orderAt(k Order) (*order, error) {
+func (ow *orderWriter) orderAt(k OrderID) (*order, error) {
 	if o := ow.orders[k]; o != nil {
 		return o, nil
 	}
-	o := &order{Order: k}
+	o := &order{OrderID: k}
 	var err error
 	if o.orderRow, o.exists, err = readOrderRow(ow.db, k); err != nil {
 		return nil, err
 	}
 	o.outside = o.outsideLanes()
 	if ow.orders == nil {
-		ow.orders = make(map[Order]*order)
+		ow.orders = make(map[OrderID]*order)
 	}
 	ow.orders[k] = o
 	return o, nil
@@ -87,9 +87,9 @@ func (ow *orderWriter) writeRows(b *writeBatch) (err error) {
 }
 
 // orderOfAccept returns the order of an accepted delivery. Only the record names a queue.
-func orderOfAccept(y *Young) (Order, error) {
+func orderOfAccept(y *InMemory) (OrderID, error) {
 	if !delivery.HasParts(y.Accept.Record) {
-		return Order{Account: y.Account, Hash: y.Accept.OrderHash}, nil
+		return OrderID{Account: y.Account, Hash: y.Accept.OrderHash}, nil
 	}
 	var rec delivery.Record
 	err := (&delivery.Row{Record: y.Accept.Record}).DecodeRecord(&rec)
@@ -99,7 +99,7 @@ func orderOfAccept(y *Young) (Order, error) {
 // joinOrder adds a delivery to its order at a time. The delivery is queued immediately if the order
 // has room, or if it is the blocking dead letter being replayed and no older one waits. Otherwise
 // it waits.
-func (ow *orderWriter) joinOrder(b *writeBatch, k Order, t turn, at int64) error {
+func (ow *orderWriter) joinOrder(b *writeBatch, k OrderID, t turn, at int64) error {
 	o, err := ow.orderAt(k)
 	if err != nil {
 		return err
@@ -154,7 +154,7 @@ func (ow *orderWriter) putTurn(b *writeBatch, o *order, t turn) error {
 	i, _ := slices.BinarySearchFunc(o.joined, t.number, compareTurn)
 	o.joined = slices.Insert(o.joined, i, t)
 	delete(o.removed, t.number)
-	return b.Set(appendTurn(nil, o.Order, t.number), t.append(nil), nil)
+	return b.Set(appendTurn(nil, o.OrderID, t.number), t.append(nil), nil)
 }
 
 func compareTurn(t turn, number uint64) int { return cmp.Compare(t.number, number) }
@@ -165,7 +165,7 @@ func (ow *orderWriter) withdrawTurn(b *writeBatch, o *order, number uint64) erro
 	if i, ok := slices.BinarySearchFunc(o.joined, number, compareTurn); ok {
 		t = o.joined[i]
 	} else if !o.isQueue() {
-		value, err := ow.db.GetCopy(appendTurn(nil, o.Order, number))
+		value, err := ow.db.GetCopy(appendTurn(nil, o.OrderID, number))
 		if err == nil {
 			t, err = decodeTurn(number, value)
 		}
@@ -185,7 +185,7 @@ func (ow *orderWriter) removeTurn(b *writeBatch, o *order, t turn) error {
 		o.removed = make(map[uint64]bool)
 	}
 	o.removed[t.number] = true
-	return b.SingleDelete(appendTurn(nil, o.Order, t.number), nil)
+	return b.SingleDelete(appendTurn(nil, o.OrderID, t.number), nil)
 }
 
 // nextTurn returns the first waiting delivery as of this point in the batch.
@@ -196,7 +196,7 @@ func (o *order) nextTurn(db *pebbledb.DB) (t turn, ok bool, err error) {
 	if len(o.joined) > 0 {
 		t, ok = o.joined[0], true
 	}
-	err = eachTurn(db, o.Order, o.low, func(stored turn) bool {
+	err = eachTurn(db, o.OrderID, o.low, func(stored turn) bool {
 		if ok && t.number <= stored.number {
 			return false
 		}
@@ -243,7 +243,7 @@ func (ow *orderWriter) enterLane(b *writeBatch, next Requeued, record []byte) (e
 }
 
 // leaveOrder removes a pending delivery from its order. If it was a head, the order advances.
-func (ow *orderWriter) leaveOrder(b *writeBatch, k Order, number uint64, at int64) error {
+func (ow *orderWriter) leaveOrder(b *writeBatch, k OrderID, number uint64, at int64) error {
 	o, err := ow.orderAt(k)
 	if err != nil {
 		return err
@@ -277,7 +277,7 @@ func (ow *orderWriter) advance(b *writeBatch, o *order, at int64) error {
 // endOrdered updates an order whose head has finished. A dead letter blocks an ordering key unless
 // it has SkipFailed. A message that is rejected does not: its endpoint is disabled, or does not want
 // it. In all other cases the order advances.
-func (ow *orderWriter) endOrdered(b *writeBatch, k Order, w *delivery.Row, rec *delivery.Record, status delivery.Status) error {
+func (ow *orderWriter) endOrdered(b *writeBatch, k OrderID, w *delivery.Row, rec *delivery.Record, status delivery.Status) error {
 	if !ow.dir.Has(k.Account) {
 		return nil // the account is being swept, and its orders with it
 	}
@@ -296,11 +296,11 @@ func (ow *orderWriter) endOrdered(b *writeBatch, k Order, w *delivery.Row, rec *
 // unhold removes the dead letter that blocks an order.
 func (ow *orderWriter) unhold(b *writeBatch, o *order) error {
 	o.heads, o.changed = o.heads[:0], true
-	return b.Delete(appendOrder(nil, keys.SpaceHeld, o.Order), nil)
+	return b.Delete(appendOrder(nil, keys.SpaceHeld, o.OrderID), nil)
 }
 
 // release advances an order if the dead letter with the given number blocks it.
-func (ow *orderWriter) release(b *writeBatch, k Order, number uint64, at int64) error {
+func (ow *orderWriter) release(b *writeBatch, k OrderID, number uint64, at int64) error {
 	o, err := ow.orderAt(k)
 	if err != nil || o.blocker() == nil || o.blocker().number != number {
 		return err
@@ -317,7 +317,7 @@ func (ow *orderWriter) applyReleaseOrder(b *writeBatch, c *command.ReleaseOrder)
 	if !ow.dir.Has(c.Account) {
 		return nil // the account was deleted, and its waiting deliveries may be swept
 	}
-	k := Order{Account: c.Account, Hash: c.Hash}
+	k := OrderID{Account: c.Account, Hash: c.Hash}
 	o, err := ow.orderAt(k)
 	if err != nil || o.blocker() == nil {
 		return err
@@ -334,7 +334,7 @@ func (ow *orderWriter) applyReleaseOrder(b *writeBatch, c *command.ReleaseOrder)
 
 // queuedAt returns the due time of an ordered delivery's next attempt, and whether that attempt is
 // in its lane's disk queue. next is the due time according to its row.
-func (ow *orderWriter) queuedAt(k Order, w *delivery.Row, next int64) (due int64, inLane bool, err error) {
+func (ow *orderWriter) queuedAt(k OrderID, w *delivery.Row, next int64) (due int64, inLane bool, err error) {
 	o, err := ow.orderAt(k)
 	if err != nil {
 		return 0, false, err
@@ -347,7 +347,7 @@ func (ow *orderWriter) queuedAt(k Order, w *delivery.Row, next int64) (due int64
 
 // retime stores a pending delivery's new lane and due time in its head or its turn. The caller
 // changes the row to match, and the disk queue.
-func (ow *orderWriter) retime(b *writeBatch, k Order, w *delivery.Row, destination uint64, due int64) error {
+func (ow *orderWriter) retime(b *writeBatch, k OrderID, w *delivery.Row, destination uint64, due int64) error {
 	o, err := ow.orderAt(k)
 	if err != nil {
 		return err
@@ -370,7 +370,7 @@ func (s *State) WaitsForOrder(a account.ID, f *Stored, orderingKey string) (bool
 	if f.Status.Final() || f.Row.OrderNumber == 0 || orderingKey == "" {
 		return false, nil
 	}
-	row, exists, err := readOrderRow(s.db, Order{Account: a, Hash: delivery.HashOrder(orderingKey)})
+	row, exists, err := readOrderRow(s.db, OrderID{Account: a, Hash: delivery.HashOrder(orderingKey)})
 	if err != nil {
 		return false, fmt.Errorf("state: %w", err)
 	}
@@ -384,7 +384,7 @@ func (s *State) ReordersBlocked(a account.ID, ids []delivery.ID) (bool, error) {
 	if err := s.db.Scan(held, keys.Successor(held), func(_, _ []byte) error { return isBlocked }); !errors.Is(err, isBlocked) {
 		return false, err
 	}
-	hasOlder := make(map[Order]bool)
+	hasOlder := make(map[OrderID]bool)
 	for _, id := range ids {
 		f, err := findStored(s.db, a, id)
 		if errors.Is(err, ErrNotFound) || err == nil && (!f.Status.Final() || f.Row.OrderNumber == 0) {
@@ -417,11 +417,11 @@ func (s *State) ReordersBlocked(a account.ID, ids []delivery.ID) (bool, error) {
 // call, and zero at the end.
 //
 // An error hides only the rest of its account's keys: the other results are valid with it.
-func (s *State) Abandoned(after Order, limit int) (gone []command.ReleaseOrder, next Order, err error) {
+func (s *State) Abandoned(after OrderID, limit int) (gone []command.ReleaseOrder, next OrderID, err error) {
 	var accounts []account.ID
 	for {
 		lower := []byte{keys.SpaceHeld}
-		if after != (Order{}) {
+		if after != (OrderID{}) {
 			lower = append(appendOrder(nil, keys.SpaceHeld, after), 0)
 		}
 		enough := errors.New("the limit is reached")
@@ -441,7 +441,7 @@ func (s *State) Abandoned(after Order, limit int) (gone []command.ReleaseOrder, 
 			return err
 		})
 		if failure == nil {
-			return gone, Order{}, err
+			return gone, OrderID{}, err
 		} else if errors.Is(failure, enough) {
 			return gone, after, err
 		}
@@ -450,15 +450,15 @@ func (s *State) Abandoned(after Order, limit int) (gone []command.ReleaseOrder, 
 		}
 		i, _ := slices.BinarySearch(accounts, after.Account+1)
 		if i == len(accounts) {
-			return gone, Order{}, err
+			return gone, OrderID{}, err
 		}
-		if after, limit = (Order{Account: accounts[i]}), limit-1; limit <= 0 {
+		if after, limit = (OrderID{Account: accounts[i]}), limit-1; limit <= 0 {
 			return gone, after, err
 		}
 	}
 }
 
-func (s *State) checkAbandoned(k Order) (c command.ReleaseOrder, lost bool, err error) {
+func (s *State) checkAbandoned(k OrderID) (c command.ReleaseOrder, lost bool, err error) {
 	if !s.dir.Has(k.Account) {
 		return c, false, nil // the sweep drops it
 	}

@@ -231,7 +231,7 @@ func TestErrorOfOneAccountHidesNoAbandonedOrderOfAnother(t *testing.T) {
 	if err := errors.Join(b.Set(keys.AppendAccount(nil, keys.SpaceHeld, 0), nil, nil), b.Commit(pebble.NoSync)); err != nil {
 		t.Fatal(err)
 	}
-	if gone, _, err := o.state.Abandoned(Order{}, 10); err == nil || len(gone) != 1 {
+	if gone, _, err := o.state.Abandoned(OrderID{}, 10); err == nil || len(gone) != 1 {
 		t.Errorf("%d abandoned orders after a malformed key, %v; want one and an error", len(gone), err)
 	}
 }
@@ -247,7 +247,7 @@ func TestOrderIsReleasedAfterDeadLetterIsDropped(t *testing.T) {
 	o.end(ids["z"][0], 1, delivery.Rejected)
 	release := func(want int) (released []delivery.ID) {
 		t.Helper()
-		var after Order
+		var after OrderID
 		found := 0
 		for {
 			gone, next, err := o.state.Abandoned(after, 1)
@@ -259,7 +259,7 @@ func TestOrderIsReleasedAfterDeadLetterIsDropped(t *testing.T) {
 				c.At = o.now
 				released = append(released, turns(o.apply(command.AppendReleaseOrder(nil, &c)))...)
 			}
-			if after = next; after == (Order{}) {
+			if after = next; after == (OrderID{}) {
 				break
 			}
 		}
@@ -294,8 +294,8 @@ func TestMetaKeepsOrderNumber(t *testing.T) {
 }
 
 func TestVerifyFindsInconsistentOrders(t *testing.T) {
-	k := Order{Account: 1, Hash: delivery.HashOrder("k")}
-	held := Order{Account: 1, Hash: delivery.HashOrder("held")}
+	k := OrderID{Account: 1, Hash: delivery.HashOrder("k")}
+	held := OrderID{Account: 1, Hash: delivery.HashOrder("held")}
 	var o *orderFixture
 	for name, damage := range map[string]func(b *pebble.Batch) error{
 		"an order is gone": func(b *pebble.Batch) error { return b.Delete(appendOrder(nil, keys.SpaceOrder, k), nil) },
@@ -306,7 +306,7 @@ func TestVerifyFindsInconsistentOrders(t *testing.T) {
 		"a turn is malformed":   func(b *pebble.Batch) error { return b.Set(appendTurn(nil, k, 2), []byte{1}, nil) },
 		"an order is malformed": func(b *pebble.Batch) error { return b.Set(appendOrder(nil, keys.SpaceOrder, k), []byte{1}, nil) },
 		"an order of no account": func(b *pebble.Batch) error {
-			return b.Set(appendOrder(nil, keys.SpaceOrder, Order{Account: 99}), (&orderRow{heads: []orderHead{{}}}).append(nil, k), nil)
+			return b.Set(appendOrder(nil, keys.SpaceOrder, OrderID{Account: 99}), (&orderRow{heads: []orderHead{{}}}).append(nil, k), nil)
 		},
 		"a held order is not listed": func(b *pebble.Batch) error { return b.Delete(appendOrder(nil, keys.SpaceHeld, held), nil) },
 		"an order is listed as held": func(b *pebble.Batch) error { return b.Set(appendOrder(nil, keys.SpaceHeld, k), nil, nil) },
@@ -363,12 +363,12 @@ func TestOrderOfDeletedAccountIsNotReleased(t *testing.T) {
 	o.send("k", false)
 	o.end(dead, 1, delivery.DeadLetter)
 	o.apply(command.AppendTrim(nil, &command.Trim{Last: 1<<64 - 1, Accepted: epoch.UnixMilli() + 1000}))
-	gone, _, err := o.state.Abandoned(Order{}, 10)
+	gone, _, err := o.state.Abandoned(OrderID{}, 10)
 	if err != nil || len(gone) != 1 {
 		t.Fatalf("%d abandoned orders, %v; want one", len(gone), err)
 	}
 	o.apply(command.AppendDeleteAccount(nil, account.ID(1), o.now))
-	if gone, _, err := o.state.Abandoned(Order{}, 10); err != nil || len(gone) > 0 {
+	if gone, _, err := o.state.Abandoned(OrderID{}, 10); err != nil || len(gone) > 0 {
 		t.Errorf("Abandoned returned orders %v of a deleted account, %v", gone, err)
 	}
 	o.apply(command.AppendSweepAccount(nil, 1, 1)) // drops only the pending delivery

@@ -12,10 +12,10 @@ import (
 )
 
 // Blockers returns the dead letters that block an account's ordering keys, in pages like Abandoned.
-func (s *State) Blockers(a account.ID, after Order, limit int) (dead []delivery.Delivery, next Order, err error) {
+func (s *State) Blockers(a account.ID, after OrderID, limit int) (dead []delivery.Delivery, next OrderID, err error) {
 	prefix := keys.AppendAccount(nil, keys.SpaceHeld, a)
 	lower := prefix
-	if after != (Order{}) {
+	if after != (OrderID{}) {
 		lower = append(appendOrder(nil, keys.SpaceHeld, after), 0)
 	}
 	it, err := s.db.NewSpaceIter(lower, keys.Successor(prefix))
@@ -23,7 +23,7 @@ func (s *State) Blockers(a account.ID, after Order, limit int) (dead []delivery.
 		return nil, next, fmt.Errorf("state: held ordering keys: %w", err)
 	}
 	for ok := it.First(); ok && err == nil && limit > 0; ok = it.Next() {
-		var k Order
+		var k OrderID
 		if k, err = parseOrder(it.Key()); err == nil {
 			dead, err = s.appendBlocker(dead, k)
 		}
@@ -32,13 +32,13 @@ func (s *State) Blockers(a account.ID, after Order, limit int) (dead []delivery.
 		}
 	}
 	if err := errors.Join(err, it.Close()); err != nil {
-		return nil, Order{}, fmt.Errorf("state: held ordering keys: %w", err)
+		return nil, OrderID{}, fmt.Errorf("state: held ordering keys: %w", err)
 	}
 	return dead, next, nil
 }
 
 // appendBlocker appends the dead letter that blocks an ordering key, unless it has just gone.
-func (s *State) appendBlocker(dead []delivery.Delivery, k Order) ([]delivery.Delivery, error) {
+func (s *State) appendBlocker(dead []delivery.Delivery, k OrderID) ([]delivery.Delivery, error) {
 	row, _, err := readOrderRow(s.db, k)
 	if err != nil || row.blocker() == nil {
 		return dead, err
@@ -55,7 +55,7 @@ func (s *State) appendBlocker(dead []delivery.Delivery, k Order) ([]delivery.Del
 
 // WaitingBehind counts up to limit deliveries that wait for the head of an ordering key.
 func (s *State) WaitingBehind(a account.ID, orderingKey string, limit int) (n int, err error) {
-	k := Order{Account: a, Hash: delivery.HashOrder(orderingKey)}
+	k := OrderID{Account: a, Hash: delivery.HashOrder(orderingKey)}
 	row, exists, err := readOrderRow(s.db, k)
 	if !exists {
 		return 0, err

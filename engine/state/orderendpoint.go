@@ -14,7 +14,7 @@ type EndpointOrder = inorder.Line
 
 // OrderOfEndpoint returns the state of an endpoint's ordered messages.
 func (s *State) OrderOfEndpoint(a account.ID, endpoint [20]byte) (line inorder.Line, err error) {
-	k := Order{Account: a, Hash: delivery.HashOrder(inorder.KeyOf(endpoint))}
+	k := OrderID{Account: a, Hash: delivery.HashOrder(inorder.KeyOf(endpoint))}
 	row, exists, err := readOrderRow(s.db, k)
 	if err != nil || !exists {
 		return line, err
@@ -30,7 +30,7 @@ func (s *State) OrderOfEndpoint(a account.ID, endpoint [20]byte) (line inorder.L
 
 // UnwantedBlock is Abandoned for the order of one endpoint. It returns nil if that needs no release.
 func (s *State) UnwantedBlock(a account.ID, endpoint [20]byte) (*command.ReleaseOrder, error) {
-	c, lost, err := s.checkAbandoned(Order{Account: a, Hash: delivery.HashOrder(inorder.KeyOf(endpoint))})
+	c, lost, err := s.checkAbandoned(OrderID{Account: a, Hash: delivery.HashOrder(inorder.KeyOf(endpoint))})
 	if !lost {
 		return nil, err
 	}

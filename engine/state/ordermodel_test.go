@@ -28,7 +28,7 @@ func (o *modelOrder) held() bool { return len(o.heads) > 0 && o.heads[0].status.
 
 func (o *modelOrder) paused() bool { return o.queue != nil && o.queue.Paused }
 
-func (h *modelLog) orderAt(k Order) *modelOrder {
+func (h *modelLog) orderAt(k OrderID) *modelOrder {
 	if h.orders[k] == nil {
 		h.orders[k] = new(modelOrder)
 	}
@@ -149,14 +149,14 @@ func (h *modelLog) releaseStep() {
 	h.add(command.AppendReleaseOrder(nil, &command.ReleaseOrder{Account: k.Account, Number: m.number, Hash: k.Hash, At: h.now}))
 }
 
-func dumpHead(k Order, number uint64, id delivery.ID, due int64, held bool) string {
+func dumpHead(k OrderID, number uint64, id delivery.ID, due int64, held bool) string {
 	if held {
 		due = 0
 	}
 	return fmt.Sprintf("order %+v head %d %s due %d held %t", k, number, id, due, held)
 }
 
-func dumpTurn(k Order, t turn) string { return fmt.Sprintf("order %+v turn %+v", k, t) }
+func dumpTurn(k OrderID, t turn) string { return fmt.Sprintf("order %+v turn %+v", k, t) }
 
 func (h *modelLog) dumpOrders() (lines []string) {
 	for k, o := range h.orders {
@@ -183,7 +183,7 @@ func (h *modelLog) dumpOrders() (lines []string) {
 func dumpOrders(t testing.TB, s *State) (lines []string) {
 	t.Helper()
 	held := 0
-	space := func(space byte, fn func(k Order, rest, value []byte) error) {
+	space := func(space byte, fn func(k OrderID, rest, value []byte) error) {
 		err := s.db.Scan([]byte{space}, []byte{space + 1}, func(key, value []byte) error {
 			k, err := parseOrder(key[:keys.OrderBytes])
 			if err != nil || s.dir.IsDeleted(k.Account) {
@@ -195,33 +195,33 @@ func dumpOrders(t testing.TB, s *State) (lines []string) {
 			t.Fatal(err)
 		}
 	}
-	dumpHeads := func(k Order, row *orderRow) {
+	dumpHeads := func(k OrderID, row *orderRow) {
 		for _, head := range row.heads {
 			if lines = append(lines, dumpHead(k, head.number, head.id, head.due, head.held)); head.held {
 				held++
 			}
 		}
 	}
-	space(keys.SpaceOrder, func(k Order, _, value []byte) error {
+	space(keys.SpaceOrder, func(k OrderID, _, value []byte) error {
 		row, err := decodeOrderRow(k, value)
 		dumpHeads(k, &row)
 		return err
 	})
-	err := s.eachQueueRow([]byte{keys.SpaceNamedQueue}, func(k Order, row *orderRow) {
+	err := s.eachQueueRow([]byte{keys.SpaceNamedQueue}, func(k OrderID, row *orderRow) {
 		if !s.dir.IsDeleted(k.Account) {
 			lines = append(lines, fmt.Sprintf("named queue of %s %+v", k.Account, row.view()))
-			dumpHeads(Order{Account: k.Account, Hash: k.Hash}, row)
+			dumpHeads(OrderID{Account: k.Account, Hash: k.Hash}, row)
 		}
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	space(keys.SpaceTurn, func(k Order, rest, value []byte) error {
+	space(keys.SpaceTurn, func(k OrderID, rest, value []byte) error {
 		w, err := decodeTurn(binary.BigEndian.Uint64(rest), value)
 		lines = append(lines, dumpTurn(k, w))
 		return err
 	})
-	space(keys.SpaceHeld, func(Order, []byte, []byte) error { held--; return nil })
+	space(keys.SpaceHeld, func(OrderID, []byte, []byte) error { held--; return nil })
 	if held != 0 {
 		t.Fatalf("the index of held orders is %d short", held)
 	}

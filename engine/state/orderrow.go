@@ -17,32 +17,32 @@ import (
 	"github.com/harepost/harepost/internal/queue"
 )
 
-// An Order identifies the deliveries of an account that share an ordering key or a named queue.
-type Order struct {
+// An OrderID identifies the deliveries of an account that share an ordering key or a named queue.
+type OrderID struct {
 	Account account.ID
 	Hash    delivery.OrderHash
 	name    string // of the queue; empty for an ordering key
 }
 
-func orderOf(a account.ID, rec *delivery.Record) Order {
+func orderOf(a account.ID, rec *delivery.Record) OrderID {
 	if rec.Queue != "" {
 		return queueOrder(a, rec.Queue)
 	}
-	return Order{Account: a, Hash: delivery.HashOrder(rec.OrderingKey)}
+	return OrderID{Account: a, Hash: delivery.HashOrder(rec.OrderingKey)}
 }
 
 // queueOrder returns the order of a named queue. It has the half of the SHA-256 that ordering keys
 // leave unused, so that no key shares its turns.
-func queueOrder(a account.ID, name string) Order {
+func queueOrder(a account.ID, name string) OrderID {
 	sum := sha256.Sum256([]byte(name))
-	return Order{a, delivery.OrderHash(sum[16:]), name}
+	return OrderID{a, delivery.OrderHash(sum[16:]), name}
 }
 
 // isQueue reports whether the order is a named queue.
-func (k Order) isQueue() bool { return k.name != "" }
+func (k OrderID) isQueue() bool { return k.name != "" }
 
 // describe names the order in an error.
-func (k Order) describe() string {
+func (k OrderID) describe() string {
 	if k.isQueue() {
 		return fmt.Sprintf("queue %q of %s", k.name, k.Account)
 	}
@@ -50,22 +50,22 @@ func (k Order) describe() string {
 }
 
 // rowKey returns the key of the order's row.
-func (k Order) rowKey() []byte {
+func (k OrderID) rowKey() []byte {
 	if k.isQueue() {
 		return keys.AppendNamedQueue(nil, k.Account, k.name)
 	}
 	return appendOrder(nil, keys.SpaceOrder, k)
 }
 
-func appendOrder(dst []byte, space byte, k Order) []byte {
+func appendOrder(dst []byte, space byte, k OrderID) []byte {
 	return keys.AppendOrder(dst, space, k.Account, k.Hash)
 }
 
-func appendTurn(dst []byte, k Order, number uint64) []byte {
+func appendTurn(dst []byte, k OrderID, number uint64) []byte {
 	return keys.AppendTurn(dst, k.Account, k.Hash, number)
 }
 
-func parseOrder(key []byte) (k Order, err error) {
+func parseOrder(key []byte) (k OrderID, err error) {
 	k.Account, k.Hash, err = keys.ParseOrder(key)
 	return k, err
 }
@@ -149,7 +149,7 @@ func (r *orderRow) view() queue.Queue {
 // queueRowVersion is the first byte of a named queue's row.
 const queueRowVersion = 1
 
-func (r *orderRow) append(dst []byte, k Order) []byte {
+func (r *orderRow) append(dst []byte, k OrderID) []byte {
 	if !k.isQueue() {
 		h := &r.heads[0]
 		dst = binary.AppendUvarint(binary.AppendUvarint(wire.AppendBool(dst, h.held), h.number), r.low)
@@ -173,7 +173,7 @@ func (r *orderRow) append(dst []byte, k Order) []byte {
 	return dst
 }
 
-func decodeOrderRow(k Order, b []byte) (row orderRow, err error) {
+func decodeOrderRow(k OrderID, b []byte) (row orderRow, err error) {
 	r := wire.NewReader(b)
 	if k.isQueue() {
 		row.readQueue(&r, k.name)
@@ -225,7 +225,7 @@ func (r *orderRow) readQueue(from *wire.Reader, name string) {
 }
 
 // readOrderRow returns the row of an order, which is zero if it has none.
-func readOrderRow(r pebble.Reader, k Order) (row orderRow, exists bool, err error) {
+func readOrderRow(r pebble.Reader, k OrderID) (row orderRow, exists bool, err error) {
 	v, err := pebbledb.GetFrom(r, k.rowKey())
 	if errors.Is(err, pebble.ErrNotFound) {
 		return row, false, nil
@@ -268,7 +268,7 @@ func decodeTurn(number uint64, b []byte) (turn, error) {
 
 // eachTurn calls fn with an order's stored turns from a number on, until it returns false. Callers
 // start at orderRow.low to skip the tombstones of earlier turns, which stay until they are compacted.
-func eachTurn(db *pebbledb.DB, k Order, from uint64, fn func(turn) (more bool)) error {
+func eachTurn(db *pebbledb.DB, k OrderID, from uint64, fn func(turn) (more bool)) error {
 	it, err := db.NewIter(&pebble.IterOptions{
 		LowerBound: appendTurn(nil, k, from),
 		UpperBound: keys.Successor(appendOrder(nil, keys.SpaceTurn, k)),

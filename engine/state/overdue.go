@@ -15,7 +15,7 @@ import (
 // of the in-memory deliveries that are as old. After an error, the result has the other accounts.
 func (s *State) DueBefore(a account.ID, before int64) (first map[Lane]Queued, examined int, err error) {
 	first = make(map[Lane]Queued)
-	examined = s.young.dueBefore(a, before, first)
+	examined = s.inMemory.dueBefore(a, before, first)
 	accounts := []account.ID{a}
 	if a == account.All {
 		accounts = s.backlogs.accounts()
@@ -42,7 +42,7 @@ func (s *State) storedDueBefore(a account.ID, before int64, first map[Lane]Queue
 		if !valid {
 			return 0, fmt.Errorf("queue key %x: malformed", it.Key())
 		}
-		if young, ok := first[l]; p.Due >= before || ok && young.Due <= p.Due {
+		if inMemory, ok := first[l]; p.Due >= before || ok && inMemory.Due <= p.Due {
 			continue
 		}
 		value, err := it.ValueAndErr()
@@ -59,12 +59,12 @@ func (s *State) storedDueBefore(a account.ID, before int64, first map[Lane]Queue
 }
 
 // dueBefore adds the in-memory deliveries to the result of DueBefore.
-func (s *youngSet) dueBefore(a account.ID, before int64, first map[Lane]Queued) (examined int) {
+func (s *inMemorySet) dueBefore(a account.ID, before int64, first map[Lane]Queued) (examined int) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	lists := s.lists
 	if a != account.All {
-		lists = map[account.ID]*youngList{a: s.lists[a]}
+		lists = map[account.ID]*inMemoryList{a: s.lists[a]}
 	}
 	for _, list := range lists {
 		if list == nil {

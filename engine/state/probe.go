@@ -46,8 +46,8 @@ func (s *State) probeDelivery(a account.ID, id delivery.ID) error {
 
 // ProbeOrder reads the next waiting delivery of a record's ordering key or named queue.
 func (s *State) ProbeOrder(rec *delivery.Record) (err error) {
-	o := order{Order: orderOf(account.ID(rec.Account), rec)}
-	if o.orderRow, o.exists, err = readOrderRow(s.db, o.Order); !o.exists {
+	o := order{OrderID: orderOf(account.ID(rec.Account), rec)}
+	if o.orderRow, o.exists, err = readOrderRow(s.db, o.OrderID); !o.exists {
 		return onlyDamage(err)
 	}
 	// Only the end of a head gives a turn. Seeking the next one can pass the tombstones of many
@@ -60,7 +60,7 @@ func (s *State) ProbeOrder(rec *delivery.Record) (err error) {
 	// and the last of these turns are in few blocks, and reading each would cost every attempt too much.
 	var ahead []delivery.ID
 	left := o.queue.Parallelism
-	err = eachTurn(s.db, o.Order, o.low, func(t turn) bool {
+	err = eachTurn(s.db, o.OrderID, o.low, func(t turn) bool {
 		ahead = append(ahead[:min(len(ahead), 1)], t.id)
 		left--
 		return left > 0

@@ -33,7 +33,7 @@ type Stored struct {
 // commits to Pebble before it removes from memory. A move within Pebble is one batch, so a snapshot
 // sees either the old or the new row.
 func (s *State) Find(a account.ID, id delivery.ID) (Stored, error) {
-	if owner, f, ok := s.young.get(id); ok {
+	if owner, f, ok := s.inMemory.get(id); ok {
 		if owner != a {
 			return Stored{}, ErrNotFound
 		}
@@ -106,7 +106,7 @@ func bodyOf(r pebble.Reader, f *Stored) ([]byte, error) {
 // [ErrNotFound] if the delivery has finished or that attempt is already recorded.
 func (s *State) FindPending(a account.ID, id delivery.ID, n uint32) (Stored, []byte, error) {
 	if n == 1 {
-		if owner, f, ok := s.young.get(id); ok && owner == a {
+		if owner, f, ok := s.inMemory.get(id); ok && owner == a {
 			return f, f.Row.Body, nil
 		}
 	}
@@ -124,7 +124,7 @@ func (s *State) FindPending(a account.ID, id delivery.ID, n uint32) (Stored, []b
 // FindPendingRow is like FindPending, but leaves the body to [State.Body].
 func (s *State) FindPendingRow(a account.ID, id delivery.ID, n uint32) (Stored, error) {
 	if n == 1 {
-		if owner, f, ok := s.young.get(id); ok && owner == a {
+		if owner, f, ok := s.inMemory.get(id); ok && owner == a {
 			return f, nil
 		}
 	}

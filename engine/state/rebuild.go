@@ -27,7 +27,7 @@ func (s *State) Rebuild(e Entry) error {
 		if c.Stored {
 			return nil
 		}
-		y, err := decodeYoung(c)
+		y, err := decodeInMemory(c)
 		if err != nil {
 			return fmt.Errorf("state: index %d: accept: %w", e.Index, err)
 		}
@@ -35,14 +35,14 @@ func (s *State) Rebuild(e Entry) error {
 			return nil // deleting the account stored its in-memory deliveries
 		}
 		y.index, y.position = e.Index, ap.logBytes
-		ap.young.add([]*Young{y})
+		ap.inMemory.add([]*InMemory{y})
 	case command.KindMessage:
 		e.kind, e.payload = kind, r
 		if err := ap.messages.decode(&e); err != nil {
 			return fmt.Errorf("state: index %d: message: %w", e.Index, err)
 		}
 		if !e.Ignored {
-			ap.young.add(slices.DeleteFunc(e.Deliveries, func(y *Young) bool { return y.Accept.Ordered }))
+			ap.inMemory.add(slices.DeleteFunc(e.Deliveries, func(y *InMemory) bool { return y.Accept.Ordered }))
 		}
 	case command.KindAttempt, command.KindMessageAttempt:
 		c, err := readAttempt(kind, &r)
@@ -50,9 +50,9 @@ func (s *State) Rebuild(e Entry) error {
 			return fmt.Errorf("state: index %d: attempt: %w", e.Index, err)
 		}
 		// The same condition as in applyAttempt.
-		if y := ap.young.byID[c.ID]; y != nil && c.Number == 1 && c.Account == y.Account {
+		if y := ap.inMemory.byID[c.ID]; y != nil && c.Number == 1 && c.Account == y.Account {
 			y.written = true
-			ap.young.remove([]*Young{y})
+			ap.inMemory.remove([]*InMemory{y})
 		}
 	}
 	return nil
@@ -66,9 +66,9 @@ func (s *State) Rebuild(e Entry) error {
 // Only the applier may call it, after the last Rebuild. Settle writes the result.
 func (s *State) GiveUp() error {
 	ap := &s.applier
-	var ended []*Young
+	var ended []*InMemory
 	var err error
-	ap.young.each(func(y *Young) {
+	ap.inMemory.each(func(y *InMemory) {
 		_, missing := findStored(ap.db, y.Account, y.ID)
 		if missing == nil {
 			ended = append(ended, y)
@@ -79,8 +79,8 @@ func (s *State) GiveUp() error {
 	for _, y := range ended {
 		y.written = true
 	}
-	ap.young.remove(ended)
-	pending := int64(ap.young.len())
+	ap.inMemory.remove(ended)
+	pending := int64(ap.inMemory.len())
 	for _, a := range slices.Concat(ap.dir.Accounts(), ap.dir.Deleted()) {
 		for _, st := range pendingStatuses {
 			p := keys.Place{Account: a, Status: st}

@@ -75,8 +75,8 @@ func TestRebuildSkipsCancelledAndDroppedDelivery(t *testing.T) {
 				}
 			}
 			check(s)
-			if s.Young() != 1 {
-				t.Errorf("%d in memory, want only the delivery after the cancelled one", s.Young())
+			if s.InMemory() != 1 {
+				t.Errorf("%d in memory, want only the delivery after the cancelled one", s.InMemory())
 			}
 		})
 	}
@@ -113,7 +113,7 @@ func TestGiveUp(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				y, err := decodeYoung(c)
+				y, err := decodeInMemory(c)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -123,8 +123,8 @@ func TestGiveUp(t *testing.T) {
 		if err := errors.Join(s.GiveUp(), s.Settle()); err != nil {
 			t.Fatal(err)
 		}
-		if s.Applied() != applied || s.Low() != applied+1 || s.Young() != 0 {
-			t.Errorf("at %d the log is needed from %d, and %d are in memory", s.Applied(), s.Low(), s.Young())
+		if s.Applied() != applied || s.Low() != applied+1 || s.InMemory() != 0 {
+			t.Errorf("at %d the log is needed from %d, and %d are in memory", s.Applied(), s.Low(), s.InMemory())
 		}
 		pending := int64(0)
 		for id, m := range h.model {

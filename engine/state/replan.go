@@ -19,13 +19,13 @@ import (
 // the data that could be read.
 func (s *State) NewestBefore(limit int64) (newest int64, err error) {
 	end := delivery.MakeID(uint64(max(limit, 0))<<16, 0)
-	s.young.mu.RLock()
-	for id := range s.young.byID {
+	s.inMemory.mu.RLock()
+	for id := range s.inMemory.byID {
 		if id.UnixMilli() < limit {
 			newest = max(newest, id.UnixMilli())
 		}
 	}
-	s.young.mu.RUnlock()
+	s.inMemory.mu.RUnlock()
 	for _, a := range s.dir.Accounts() {
 		prefixes := [][]byte{keys.AppendAccount(nil, keys.SpaceMessage, a)}
 		for _, st := range delivery.Statuses {
@@ -49,7 +49,7 @@ func (s *State) NewestBefore(limit int64) (newest int64, err error) {
 func (s *State) Misplanned(a account.ID, shift func(at, now int64) int64, now int64, cursor []byte, limit int) (moves []command.Amendment, next []byte, err error) {
 	search := moveSearch{db: s.db, account: a, shift: shift, now: now}
 	if cursor == nil { // first, because a delivery moves from memory to Pebble
-		for _, w := range s.youngRows(a) {
+		for _, w := range s.inMemoryRows(a) {
 			if err := search.add(&w); err != nil {
 				return nil, nil, err
 			}
@@ -85,12 +85,12 @@ func (s *State) Misplanned(a account.ID, shift func(at, now int64) int64, now in
 	return search.moves, next, nil
 }
 
-// youngRows returns the rows of an account's in-memory deliveries. It reads them under the lock,
+// inMemoryRows returns the rows of an account's in-memory deliveries. It reads them under the lock,
 // because a delivery that leaves memory loses its record.
-func (s *State) youngRows(a account.ID) (rows []delivery.Row) {
-	s.young.mu.RLock()
-	defer s.young.mu.RUnlock()
-	if l := s.young.lists[a]; l != nil {
+func (s *State) inMemoryRows(a account.ID) (rows []delivery.Row) {
+	s.inMemory.mu.RLock()
+	defer s.inMemory.mu.RUnlock()
+	if l := s.inMemory.lists[a]; l != nil {
 		for y := l.first; y != nil; y = y.next {
 			w, _ := y.row()
 			rows = append(rows, w)

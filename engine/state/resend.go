@@ -138,7 +138,7 @@ func keepAttemptURLs(w *delivery.Row, nextURL string) error {
 // it is if there is none. If the delivery was pending, the result is its place in the queue. An
 // ordered delivery stays in its order, and may not have been in its lane.
 func (ap *applier) takeForResend(b *writeBatch, a account.ID, rec *delivery.Record, w *delivery.Row) (was Requeued, pending, inLane bool, err error) {
-	if y := ap.youngOf(a, rec.ID); y != nil {
+	if y := ap.inMemoryOf(a, rec.ID); y != nil {
 		*w, _ = y.row()
 		return b.take(y), true, true, nil
 	}

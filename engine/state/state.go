@@ -109,7 +109,7 @@ type State struct {
 	filter   *keyfilter.Filter // commits every batch
 	dir      *Directory
 	jobs     jobs
-	young    youngSet
+	inMemory inMemorySet
 	backlogs backlogs
 	erased   atomic.Uint64 // see State.Erased
 	pending  atomic.Int64  // deliveries that are not final
@@ -127,7 +127,7 @@ func Open(dir string, o Options) (*State, error) {
 	}
 	s := &State{opts: o, db: db, dir: newDirectory()}
 	s.filter = s.newFilter()
-	s.young.init()
+	s.inMemory.init()
 	s.backlogs.init()
 	s.applier.init(s)
 	if err = s.loadMeta(); err == nil { // the other rows of a newer release would look damaged
@@ -191,16 +191,16 @@ func (s *State) Applied() uint64 { return s.applier.applied }
 
 // Low returns the first log index that the state still needs: the index of the oldest in-memory
 // delivery, or else Applied+1. Only the applier may call it.
-func (s *State) Low() uint64 { return s.young.low(s.applier.applied + 1) }
+func (s *State) Low() uint64 { return s.inMemory.low(s.applier.applied + 1) }
 
 // Pending returns the number of deliveries that are not final.
 func (s *State) Pending() int64 { return s.pending.Load() }
 
-// Young returns the number of in-memory deliveries.
-func (s *State) Young() int { return s.young.len() }
+// InMemory returns the number of in-memory deliveries.
+func (s *State) InMemory() int { return s.inMemory.len() }
 
-// EachYoung calls fn with every in-memory delivery in log order. Only the applier may call it.
-func (s *State) EachYoung(fn func(y *Young)) { s.young.each(fn) }
+// EachInMemory calls fn with every in-memory delivery in log order. Only the applier may call it.
+func (s *State) EachInMemory(fn func(y *InMemory)) { s.inMemory.each(fn) }
 
 // Directory returns the directory of accounts.
 func (s *State) Directory() *Directory { return s.dir }

@@ -86,13 +86,13 @@ func applyAll(t testing.TB, s *State, rng *rand.Rand, entries []Entry, limit int
 func applyLive(t testing.TB, s *State, entries []Entry) {
 	t.Helper()
 	for len(entries) > 0 {
-		pending, young := s.Pending(), s.Young()
+		pending, inMemory := s.Pending(), s.InMemory()
 		staged, err := s.Stage(entries)
 		if err != nil {
 			t.Fatal(err)
 		}
 		// Senders get their response here, and may read the count next.
-		if counted, added := s.Pending()-pending, s.Young()-young; counted != int64(added) {
+		if counted, added := s.Pending()-pending, s.InMemory()-inMemory; counted != int64(added) {
 			t.Fatalf("Stage added %d deliveries, and counts %d of them as pending", added, counted)
 		}
 		if err := staged.Write(); err != nil {
@@ -322,8 +322,8 @@ func TestFirstAttemptSuccessWritesOneKey(t *testing.T) {
 	if n := countKeys(); n != 0 {
 		t.Errorf("an accepted delivery has %d keys, want none before its first attempt", n)
 	}
-	if s.Young() != 1 {
-		t.Errorf("%d in memory, want 1", s.Young())
+	if s.InMemory() != 1 {
+		t.Errorf("%d in memory, want 1", s.InMemory())
 	}
 	applyAll(t, s, h.rng, h.log[before+1:], 1)
 	if n := countKeys(); n != 1 {
@@ -526,9 +526,9 @@ func TestListPagesThroughInMemoryDeliveries(t *testing.T) {
 	s := openState(t, vfs.NewMem(), Options{})
 	h := newModelLog(32)
 	h.accounts = h.accounts[:1]
-	const young = maxExamined + 100
+	const inMemory = maxExamined + 100
 	log := slices.Clone(h.log) // the accounts
-	for accounts := len(log); len(log) < young+accounts; {
+	for accounts := len(log); len(log) < inMemory+accounts; {
 		h.accept()
 		e := h.log[len(h.log)-1]
 		_, r, err := command.Parse(e.Command)
@@ -552,7 +552,7 @@ func TestListPagesThroughInMemoryDeliveries(t *testing.T) {
 		after, more = page.Next, !page.Next.IsZero()
 	}
 	if pages != 2 {
-		t.Errorf("%d pages that examine %d each, for %d in memory", pages, maxExamined, young)
+		t.Errorf("%d pages that examine %d each, for %d in memory", pages, maxExamined, inMemory)
 	}
 }
 
@@ -603,7 +603,7 @@ func TestDeliveriesOfOneIndexAreEvictedTogether(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	want := s.Young()
+	want := s.InMemory()
 	if err := errors.Join(s.Flush(), s.Close()); err != nil {
 		t.Fatal(err)
 	}
@@ -615,7 +615,7 @@ func TestDeliveriesOfOneIndexAreEvictedTogether(t *testing.T) {
 			}
 		}
 	}
-	if got := s.Young(); got != want || want == 0 {
+	if got := s.InMemory(); got != want || want == 0 {
 		t.Errorf("%d in memory after the restart, %d before", got, want)
 	}
 }

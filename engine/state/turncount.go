@@ -19,13 +19,13 @@ const turnsPerStep = 10_000
 // changes, so the two add up whenever the count ends.
 type turnCount struct {
 	it     *pebble.Iterator
-	queues map[Order]bool // without names; their rows count their turns
+	queues map[OrderID]bool // without names; their rows count their turns
 	byLane map[Lane]int64
 }
 
 // countTurns counts the first turns, and the others in the background, so that the time of a start
 // does not follow the backlog. A damaged file does not prevent the start.
-func (s *State) countTurns(queues map[Order]bool) error {
+func (s *State) countTurns(queues map[OrderID]bool) error {
 	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: []byte{keys.SpaceTurn}, UpperBound: []byte{keys.SpaceTurn + 1}})
 	if err != nil {
 		return err

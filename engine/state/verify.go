@@ -51,9 +51,9 @@ type verifier struct {
 	*State
 	report Report
 
-	queueNames map[Order]string // by account and hash, which is all that a turn has
-	turnsDue   map[Order]int64  // the turns that each named queue counts, less those found
-	keyTurns   map[Lane]int64   // the turns of ordering keys
+	queueNames map[OrderID]string // by account and hash, which is all that a turn has
+	turnsDue   map[OrderID]int64  // the turns that each named queue counts, less those found
+	keyTurns   map[Lane]int64     // the turns of ordering keys
 }
 
 // Verify reads the whole state and checks its consistency. Every row must decode and match its key,

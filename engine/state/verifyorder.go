@@ -58,8 +58,8 @@ func (v *verifier) verifyOrdered(f *Stored, rec *delivery.Record, next int64) er
 // verifyOrders counts heads and turns. It checks that every turn has an order, and that each refers
 // to a delivery. verifyOrdered checks the opposite direction.
 func (v *verifier) verifyOrders() error {
-	v.turnsDue = make(map[Order]int64)
-	v.queueNames = make(map[Order]string)
+	v.turnsDue = make(map[OrderID]int64)
+	v.queueNames = make(map[OrderID]string)
 	v.keyTurns = make(map[Lane]int64)
 	err := errors.Join(
 		v.db.Scan([]byte{keys.SpaceNamedQueue}, []byte{keys.SpaceNamedQueue + 1}, v.verifyQueue),
@@ -108,7 +108,7 @@ func (v *verifier) verifyQueue(key, value []byte) error {
 		v.report.addFinding("%v", err)
 		return nil
 	}
-	v.queueNames[Order{Account: k.Account, Hash: k.Hash}], v.turnsDue[k] = k.name, row.turns()
+	v.queueNames[OrderID{Account: k.Account, Hash: k.Hash}], v.turnsDue[k] = k.name, row.turns()
 	if row.hasRoom() && row.turns() > 0 {
 		v.report.addFinding("%s has room, but %d deliveries wait", k.describe(), row.turns())
 	}
@@ -187,7 +187,7 @@ func (v *verifier) verifyTurn(key, value []byte) error {
 }
 
 // verifyPending checks that a head or turn refers to a pending delivery.
-func (v *verifier) verifyPending(key []byte, k Order, id delivery.ID, number uint64) error {
+func (v *verifier) verifyPending(key []byte, k OrderID, id delivery.ID, number uint64) error {
 	f, err := findUnfinished(v.db, k.Account, id)
 	if errors.Is(err, pebble.ErrNotFound) || err == nil && f.Row.OrderNumber != number {
 		v.report.addFinding("key %x refers to %s, which is not pending", key, id)

@@ -15,7 +15,7 @@ type Proposal struct {
 // A Cookie travels through the log with a command that this node proposed.
 type Cookie interface {
 	// Delivery returns the delivery that the command accepts, or nil.
-	Delivery() *state.Young
+	Delivery() *state.InMemory
 
 	// Applied reports the command's effect on the state.
 	Applied(*state.Entry)
@@ -27,8 +27,8 @@ type Cookie interface {
 
 // A Command is an encoded command to commit.
 type Command struct {
-	Data  []byte
-	Young *state.Young // the delivery that Data accepts, or nil; saves decoding it again
+	Data     []byte
+	InMemory *state.InMemory // the delivery that Data accepts, or nil; saves decoding it again
 }
 
 // Propose commits a command that was decided in the given term, and waits until it is applied. The
@@ -52,7 +52,7 @@ func (c *Core) ProposeAll(ctx context.Context, term uint64, cmds [][]byte) (err 
 
 // Submit appends a command to the log and waits for its result.
 func (c *Core) Submit(ctx context.Context, term uint64, p Command) Result {
-	w := c.waiters.get(p.Young)
+	w := c.waiters.get(p.InMemory)
 	if err := c.Log.Append(term, p.Data, w); err != nil {
 		c.waiters.put(w)
 		return Result{Err: c.explainRefusal(err)}
@@ -68,7 +68,7 @@ func (c *Core) SubmitAll(ctx context.Context, term uint64, batch []Command, yiel
 	}
 	appended := make([]Proposal, len(batch))
 	for i, p := range batch {
-		appended[i] = Proposal{p.Data, c.waiters.get(p.Young)}
+		appended[i] = Proposal{p.Data, c.waiters.get(p.InMemory)}
 	}
 	err := c.explainRefusal(c.Log.AppendBatch(term, appended))
 	for i, p := range appended {

@@ -13,9 +13,9 @@ import (
 
 // A waiter receives the result of one log command. It is the command's cookie.
 type waiter struct {
-	young  *state.Young  // the delivery that the command accepts, or nil
-	result Result        // written before done is signaled
-	done   chan struct{} // capacity 1; signaled by Finish and by waiterPool.abort
+	inMemory *state.InMemory // the delivery that the command accepts, or nil
+	result   Result          // written before done is signaled
+	done     chan struct{}   // capacity 1; signaled by Finish and by waiterPool.abort
 }
 
 // A Result is the outcome of a command.
@@ -34,7 +34,7 @@ func (r Result) Failure() error {
 	return r.Err
 }
 
-func (w *waiter) Delivery() *state.Young { return w.young }
+func (w *waiter) Delivery() *state.InMemory { return w.inMemory }
 
 func (w *waiter) Applied(entry *state.Entry) {
 	w.result.Ignored = entry.Ignored
@@ -68,14 +68,14 @@ type waiterPool struct {
 	all []weak.Pointer[waiter] // weak, so that idle and abandoned waiters are collected
 }
 
-// get returns a waiter for one command. young is the delivery that it accepts, or nil.
-func (p *waiterPool) get(young *state.Young) *waiter {
+// get returns a waiter for one command. inMemory is the delivery that it accepts, or nil.
+func (p *waiterPool) get(inMemory *state.InMemory) *waiter {
 	w, ok := p.idle.Get().(*waiter)
 	if !ok {
 		w = &waiter{done: make(chan struct{}, 1)}
 		p.register(w)
 	}
-	w.young = young
+	w.inMemory = inMemory
 	return w
 }
 
@@ -92,7 +92,7 @@ func (p *waiterPool) register(w *waiter) {
 
 // put recycles a waiter that neither the log nor the applier holds.
 func (p *waiterPool) put(w *waiter) {
-	w.young, w.result = nil, Result{}
+	w.inMemory, w.result = nil, Result{}
 	p.idle.Put(w)
 }
 

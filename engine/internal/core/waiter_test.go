@@ -39,7 +39,7 @@ func TestInterruptedWaiterIsNotReused(t *testing.T) {
 			var p waiterPool
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			w := p.get(new(state.Young))
+			w := p.get(new(state.InMemory))
 			result := make(chan error)
 			go func() { result <- p.wait(ctx, w).Err }()
 			synctest.Wait()
@@ -51,7 +51,7 @@ func TestInterruptedWaiterIsNotReused(t *testing.T) {
 			if err := <-result; !errors.Is(err, ErrUnknown) {
 				t.Errorf("%s: got %v, want ErrUnknown", by, err)
 			}
-			if w.young == nil || p.get(nil) == w {
+			if w.inMemory == nil || p.get(nil) == w {
 				t.Errorf("%s: the waiter was recycled", by)
 			}
 			p.abort(errors.New("disk failed"))

@@ -43,7 +43,7 @@ func New(c *core.Core, inspect func() *schedbridge.Inspector, maxSettings int) *
 }
 
 // NotePending caches the lane name of an in-memory delivery.
-func (s *Service) NotePending(y *state.Young) { s.lanes.learn(y.Lane(), y.Accept.Record) }
+func (s *Service) NotePending(y *state.InMemory) { s.lanes.learn(y.Lane(), y.Accept.Record) }
 
 // NoteLane caches the name of a lane. record is a delivery of that lane.
 func (s *Service) NoteLane(l state.Lane, record []byte) { s.lanes.learn(l, record) }

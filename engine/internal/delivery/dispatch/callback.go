@@ -161,7 +161,7 @@ func (w *attempter) withCallbacks(c *command.Attempt, r *callbackbody.Report, du
 		if err != nil {
 			return nil, err
 		}
-		accepts[i], *id = p.Data, p.Young.ID
+		accepts[i], *id = p.Data, p.InMemory.ID
 	}
 	cmd := command.AppendCallbacks(nil, command.AppendAttempt(nil, c, made), accepts[0], accepts[1])
 	if len(cmd) > intake.MaxCommandBytes() {

@@ -175,13 +175,13 @@ func (d *Dispatcher) Accepted(entries []state.Entry) (accepted, waiting int) {
 	for i := range entries {
 		if y := entries[i].Young; y != nil {
 			if !y.Accept.Ordered { // an ordered delivery is scheduled by an entry's Effect
-				d.addYoung(y, entries[i].Index, now)
+				d.addInMemory(y, entries[i].Index, now)
 			}
 			accepted++
 		}
 		for _, y := range entries[i].Deliveries {
 			if !y.Accept.Ordered {
-				d.addYoung(y, entries[i].Index, now)
+				d.addInMemory(y, entries[i].Index, now)
 			}
 			accepted++
 		}
@@ -190,8 +190,8 @@ func (d *Dispatcher) Accepted(entries []state.Entry) (accepted, waiting int) {
 	return accepted, d.waitingForCPU()
 }
 
-// addYoung schedules an accepted in-memory delivery. d.mu must be held once d has started.
-func (d *Dispatcher) addYoung(y *state.Young, index uint64, now scheduler.Time) {
+// addInMemory schedules an accepted in-memory delivery. d.mu must be held once d has started.
+func (d *Dispatcher) addInMemory(y *state.InMemory, index uint64, now scheduler.Time) {
 	d.sched.Add(schedbridge.LaneKey(y.Lane()), scheduler.Item{
 		ID:      scheduler.ID(y.ID),
 		Due:     scheduler.Time(y.Due),
@@ -370,7 +370,7 @@ func (d *Dispatcher) release(l scheduler.LaneKey, id delivery.ID, unrecorded boo
 func (d *Dispatcher) Waiting() (deliveries, accounts int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.waitingForCPU(), d.sched.YoungAccounts()
+	return d.waitingForCPU(), d.sched.InMemoryAccounts()
 }
 
 // waitingForCPU returns the number of in-memory deliveries whose first attempt may be delayed by a
@@ -382,7 +382,7 @@ func (d *Dispatcher) waitingForCPU() int { return d.sched.Stats().YoungSwift }
 func (d *Dispatcher) WaitingOf(a account.ID) int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.sched.Young(uint64(a))
+	return d.sched.InMemory(uint64(a))
 }
 
 // Busy reports whether a delivery has an attempt that is in flight or not yet recorded.
@@ -535,23 +535,23 @@ func (d *Dispatcher) Restore(st *state.State) error {
 	if err != nil {
 		return fmt.Errorf("engine: %w", err)
 	}
-	d.restoreYoung(st, now)
+	d.restoreInMemory(st, now)
 	return nil
 }
 
-// restoreYoung schedules the in-memory deliveries. Meanwhile another goroutine decodes the names of
+// restoreInMemory schedules the in-memory deliveries. Meanwhile another goroutine decodes the names of
 // their lanes, which takes half as long.
-func (d *Dispatcher) restoreYoung(st *state.State, now scheduler.Time) {
-	young := make([]*state.Young, 0, st.Young())
-	st.EachYoung(func(y *state.Young) { young = append(young, y) })
+func (d *Dispatcher) restoreInMemory(st *state.State, now scheduler.Time) {
+	inMemory := make([]*state.InMemory, 0, st.InMemory())
+	st.EachInMemory(func(y *state.InMemory) { inMemory = append(inMemory, y) })
 	var naming sync.WaitGroup
 	naming.Go(func() {
-		for _, y := range young {
+		for _, y := range inMemory {
 			d.opts.Destinations.NotePending(y)
 		}
 	})
-	for _, y := range young {
-		d.addYoung(y, y.Index(), now)
+	for _, y := range inMemory {
+		d.addInMemory(y, y.Index(), now)
 	}
 	naming.Wait()
 }

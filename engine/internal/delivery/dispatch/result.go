@@ -149,7 +149,7 @@ var attemptResults = sync.Pool{New: func() any { return new(attemptResult) }}
 // the response to a failed attempt can be longer.
 const maxPooledCommandBytes = 1 << 10
 
-func (a *attemptResult) Delivery() *state.Young { return nil }
+func (a *attemptResult) Delivery() *state.InMemory { return nil }
 
 func (a *attemptResult) Applied(entry *state.Entry) {
 	if entry.Ignored {

@@ -43,9 +43,9 @@ func (d *Dispatcher) ResumeUndecided(st *state.State) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := d.now()
-	st.EachYoung(func(y *state.Young) {
+	st.EachInMemory(func(y *state.InMemory) {
 		if _, ok := d.undecided.first[schedbridge.LaneKey(y.Lane())]; ok {
-			d.addYoung(y, y.Index(), now)
+			d.addInMemory(y, y.Index(), now)
 		}
 	})
 	d.undecided.rewinding = true

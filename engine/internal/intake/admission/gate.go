@@ -91,7 +91,7 @@ type Backlog struct {
 func NewGate(ctx context.Context, sendsAtOnce int, b Backlog) *Gate {
 	g := new(Gate)
 	g.init(sendsAtOnce)
-	g.throttle = throttle{gate: g, ctx: ctx, backlog: b.Total, young: b.Of}
+	g.throttle = throttle{gate: g, ctx: ctx, backlog: b.Total, inMemory: b.Of}
 	return g
 }
 
@@ -207,7 +207,7 @@ func (g *Gate) pauseAbove(limit int) {
 	defer g.mu.Unlock()
 	g.limit = limit
 	for a, s := range g.shares {
-		if limit > 0 && g.throttle.young(a) > limit {
+		if limit > 0 && g.throttle.inMemory(a) > limit {
 			g.hold(s)
 		} else {
 			g.resume(s)

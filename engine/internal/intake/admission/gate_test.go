@@ -328,7 +328,7 @@ func TestGateKeepsInvariantsUnderRandomLoad(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		cr := newCrowd(t, 6)
 		busy := map[account.ID]int{}
-		cr.g.throttle.young = func(a account.ID) int { return busy[a] }
+		cr.g.throttle.inMemory = func(a account.ID) int { return busy[a] }
 		came, last := map[account.ID]int{}, map[byte]int{}
 		entered, refused := 0, 0
 		check := func() { // sends admitted together may report in any order

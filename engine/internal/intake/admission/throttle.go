@@ -25,12 +25,12 @@ import (
 //
 // The throttle's timer runs only while the backlog is large.
 type throttle struct {
-	gate    *Gate
-	ctx     context.Context
-	backlog func() (deliveries, accounts int)
-	young   func(account.ID) int // deliveries of an account that wait in memory for their first attempt
-	ticking atomic.Bool          // tick is running or scheduled
-	limit   atomic.Int64         // accounts with more in-memory deliveries are paused; 0 means no limit
+	gate     *Gate
+	ctx      context.Context
+	backlog  func() (deliveries, accounts int)
+	inMemory func(account.ID) int // deliveries of an account that wait in memory for their first attempt
+	ticking  atomic.Bool          // tick is running or scheduled
+	limit    atomic.Int64         // accounts with more in-memory deliveries are paused; 0 means no limit
 
 	// Owned by tick.
 	state throttling
@@ -116,7 +116,7 @@ func (t *throttle) watch(waiting int) {
 // holds reports whether an account's sends are throttled.
 func (t *throttle) holds(a account.ID) bool {
 	limit := int(t.limit.Load())
-	return limit > 0 && t.young(a) > limit
+	return limit > 0 && t.inMemory(a) > limit
 }
 
 // tick updates the gate, and reschedules itself until the backlog is small or the engine stops.

@@ -80,7 +80,7 @@ func TestGateDelaysThrottledAccounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var g Gate
 		g.init(4)
-		g.throttle.young = func(a account.ID) int { return map[account.ID]int{busy: 100, quiet: 10}[a] }
+		g.throttle.inMemory = func(a account.ID) int { return map[account.ID]int{busy: 100, quiet: 10}[a] }
 		hold := func(limit int) {
 			g.throttle.limit.Store(int64(limit))
 			g.pauseAbove(limit)

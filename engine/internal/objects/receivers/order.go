@@ -15,8 +15,8 @@ import (
 	"github.com/harepost/harepost/internal/audit"
 )
 
-// An Order is the state of an endpoint's ordered messages.
-type Order struct {
+// An OrderStatus is the state of an endpoint's ordered messages.
+type OrderStatus struct {
 	Head    *delivery.Delivery // whose turn it is, without responses; nil if none is pending or blocking
 	Blocked bool               // Head has failed for good
 	Waiting int                // behind Head
@@ -26,13 +26,13 @@ type Order struct {
 }
 
 // Order returns the state of an endpoint's ordered messages.
-func (s *Service) Order(a account.ID, endpoint fanout.ID) (o Order, err error) {
+func (s *Service) Order(a account.ID, endpoint fanout.ID) (o OrderStatus, err error) {
 	err = s.opts.Core.Read(func(st *state.State) error {
 		line, err := st.OrderOfEndpoint(a, endpoint)
 		if err != nil || line.Head.IsZero() {
 			return err
 		}
-		o = Order{Blocked: line.Blocked, Waiting: line.Waiting, More: line.Waiting == inorder.MaxCounted, release: line.Release}
+		o = OrderStatus{Blocked: line.Blocked, Waiting: line.Waiting, More: line.Waiting == inorder.MaxCounted, release: line.Release}
 		found, err := st.Find(a, line.Head)
 		if errors.Is(err, state.ErrNotFound) {
 			return nil // retention has dropped it, and is about to release the order

@@ -39,7 +39,7 @@ type step struct {
 	due      time.Time       // in the timetable
 	schedule record.Schedule // as it will be stored
 	noted    []record.Run    // what the step adds to it
-	order    *Order          // nil if it makes no delivery
+	request  *RunRequest     // nil if it makes no delivery
 	err      error
 }
 
@@ -68,7 +68,7 @@ func (b *batch) isFull() bool { return b.work >= batchSchedules || b.bytes >= ba
 
 func (b *batch) takeTurn(a account.ID) {
 	s := b.service
-	var orders []*Order
+	var requests []*RunRequest
 	for n := 0; n < turnSchedules && !b.isFull(); n++ {
 		k, due, ok := s.table.take(a, b.now)
 		if !ok {
@@ -83,14 +83,14 @@ func (b *batch) takeTurn(a account.ID) {
 			s.locks.Unlock(k)
 			continue
 		}
-		if b.steps = append(b.steps, st); st.order != nil {
-			orders, b.bytes = append(orders, st.order), b.bytes+len(st.order.Send.Body)
+		if b.steps = append(b.steps, st); st.request != nil {
+			requests, b.bytes = append(requests, st.request), b.bytes+len(st.request.Send.Body)
 		}
 	}
-	if len(orders) > 0 {
-		s.intake.Prepare(s.core.Context(), b.term, a, orders)
+	if len(requests) > 0 {
+		s.intake.Prepare(s.core.Context(), b.term, a, requests)
 	}
-	for _, o := range orders {
+	for _, o := range requests {
 		b.bytes -= len(o.Send.Body) // a URL group multiplies it
 		for _, p := range o.Accepts {
 			b.bytes += len(p.Data)
@@ -145,8 +145,8 @@ func (b *batch) advance(st *step) error {
 			return nil
 		}
 	}
-	st.order = &Order{ScheduleID: st.id, Number: v.Made, PlannedAt: planned}
-	st.order.Send, _, err = b.service.readSend(st.key, true)
+	st.request = &RunRequest{ScheduleID: st.id, Number: v.Made, PlannedAt: planned}
+	st.request.Send, _, err = b.service.readSend(st.key, true)
 	return err
 }
 
@@ -174,11 +174,11 @@ const maxReasonBytes = 200
 
 // commands returns the commands of a step. The last one stores the schedule.
 func (st *step) commands(manual bool) []core.Command {
-	o := st.order
+	o := st.request
 	if o != nil && o.Err != nil {
 		st.note(record.Run{PlannedAt: o.PlannedAt, Outcome: record.RunMissed, Count: 1, Reason: fmt.Sprintf("%.*s", maxReasonBytes, o.Err)})
 	} else if o != nil {
-		st.note(record.Run{PlannedAt: o.PlannedAt, Outcome: record.RunMade, Count: 1, Manual: manual, Delivery: o.Accepts[len(o.Accepts)-1].Young.ID})
+		st.note(record.Run{PlannedAt: o.PlannedAt, Outcome: record.RunMade, Count: 1, Manual: manual, Delivery: o.Accepts[len(o.Accepts)-1].InMemory.ID})
 	}
 	changes := command.Records{Account: st.account}
 	changes.Put(record.Schedules.KeyOf(&st.schedule), record.Schedules.Clear(&st.schedule)) // it has no secret
@@ -201,7 +201,7 @@ func (b *batch) commit() {
 	var cmds []core.Command
 	var owners []*step
 	for _, st := range b.steps {
-		if o := st.order; o != nil && o.Err != nil && !isLasting(o.Err) {
+		if o := st.request; o != nil && o.Err != nil && !isLasting(o.Err) {
 			st.err = o.Err
 			continue
 		}
@@ -272,12 +272,12 @@ func (s *Service) RunNow(ctx context.Context, a account.ID, id string) (made del
 				return err
 			}
 		}
-		st.order = &Order{ScheduleID: id, Number: st.schedule.Made, PlannedAt: s.core.Timestamp()}
-		if st.order.Send, _, err = s.readSend(st.key, true); err != nil {
+		st.request = &RunRequest{ScheduleID: id, Number: st.schedule.Made, PlannedAt: s.core.Timestamp()}
+		if st.request.Send, _, err = s.readSend(st.key, true); err != nil {
 			return err
 		}
-		if s.intake.Prepare(s.core.Context(), term, a, []*Order{st.order}); st.order.Err != nil {
-			return st.order.Err
+		if s.intake.Prepare(s.core.Context(), term, a, []*RunRequest{st.request}); st.request.Err != nil {
+			return st.request.Err
 		}
 		s.core.SubmitAll(s.core.Context(), term, st.commands(true), func(_ int, r core.Result) bool {
 			err = cmp.Or(err, r.Failure())

@@ -24,7 +24,7 @@ type refusingIntake struct {
 
 func (in *refusingIntake) Ready() error { in.calls++; return nil }
 
-func (in *refusingIntake) Prepare(_ context.Context, _ uint64, a account.ID, runs []*Order) {
+func (in *refusingIntake) Prepare(_ context.Context, _ uint64, a account.ID, runs []*RunRequest) {
 	for _, run := range runs {
 		in.accounts, run.Err = append(in.accounts, a), core.ErrTooLarge
 	}

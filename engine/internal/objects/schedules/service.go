@@ -20,11 +20,11 @@ type Intake interface {
 	Ready() error
 
 	// Prepare sets Accepts or Err in runs of one account. It may commit other commands first.
-	Prepare(ctx context.Context, term uint64, a account.ID, runs []*Order)
+	Prepare(ctx context.Context, term uint64, a account.ID, runs []*RunRequest)
 }
 
-// An Order asks for the deliveries of one run.
-type Order struct {
+// A RunRequest asks for the deliveries of one run.
+type RunRequest struct {
 	ScheduleID string
 	Number     int // of the runs that were made before
 	PlannedAt  time.Time

@@ -19,7 +19,7 @@ func (s *Service) ReleaseOrders(ctx context.Context, st *state.State) error {
 	term := s.core.Term()
 	gone, next, err := st.Abandoned(s.released, releaseScanKeys)
 	s.released = next
-	return s.releasing.Note(errors.Join(err, s.proposeReleases(ctx, term, gone)), next == state.Order{})
+	return s.releasing.Note(errors.Join(err, s.proposeReleases(ctx, term, gone)), next == state.OrderID{})
 }
 
 // releaseBatchKeys is how many releases share a commit, which takes the applier a few milliseconds.

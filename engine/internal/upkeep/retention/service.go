@@ -37,7 +37,7 @@ type Service struct {
 	// could free an eventId that a new message has taken meanwhile.
 	dropping keylock.Locks[account.ID]
 
-	released  state.Order // where ReleaseOrders resumes
+	released  state.OrderID // where ReleaseOrders resumes
 	releasing runner.Round
 }
 

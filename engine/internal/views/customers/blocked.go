@@ -60,7 +60,7 @@ func blockOf(st *state.State, a account.ID, ep *fanout.Endpoint, line *inorder.L
 
 // eachBlocker calls fn, outside a read, with the dead letters that block an account's ordering keys.
 func (s *Service) eachBlocker(a account.ID, fn func(*delivery.Delivery) error) error {
-	for after, more := (state.Order{}), true; more; more = after != (state.Order{}) {
+	for after, more := (state.OrderID{}), true; more; more = after != (state.OrderID{}) {
 		var page []delivery.Delivery
 		err := errors.Join(s.core.Err(), s.core.Read(func(st *state.State) (err error) {
 			page, after, err = st.Blockers(a, after, blockersPerRead)

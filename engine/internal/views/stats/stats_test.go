@@ -27,7 +27,7 @@ func reopen(c *Collector) *Collector {
 // delivered returns the entries that accept and deliver one delivery.
 func delivered(index uint64, a account.ID, at time.Time, latency time.Duration) []state.Entry {
 	return []state.Entry{
-		{Index: index, Young: &state.Young{Account: a, ID: delivery.FirstID(at)}},
+		{Index: index, Young: &state.InMemory{Account: a, ID: delivery.FirstID(at)}},
 		{Index: index, Attempted: state.Attempted{Account: a, Status: delivery.Delivered, At: at.UnixMilli(), Latency: latency, Succeeded: true}},
 	}
 }
@@ -49,8 +49,8 @@ func encoded(t testing.TB, c *Collector) []byte {
 
 func TestCountClassifiesEntries(t *testing.T) {
 	c := newCollector(t)
-	y := &state.Young{Account: 7, ID: delivery.FirstID(coretest.Start)}
-	entries := []state.Entry{{Index: 1}, {Index: 1, Deliveries: []*state.Young{y, y, y}}}
+	y := &state.InMemory{Account: 7, ID: delivery.FirstID(coretest.Start)}
+	entries := []state.Entry{{Index: 1}, {Index: 1, Deliveries: []*state.InMemory{y, y, y}}}
 	for _, status := range delivery.Statuses[1:] {
 		a := state.Attempted{Account: 7, Status: status, At: coretest.Start.UnixMilli(), Succeeded: status == delivery.Delivered}
 		entries = append(entries, state.Entry{Index: 2, Attempted: a}, state.Entry{Index: 2, Attempted: a, Ignored: true})

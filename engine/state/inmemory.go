@@ -10,9 +10,9 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 )
 
-// A Young is an in-memory delivery: it is in the log, but not yet in Pebble. Create it with
-// [NewYoung] and pass it to Apply in the entry that accepts it.
-type Young struct {
+// An InMemory is a delivery that is in the log, but not yet in Pebble. Create it with
+// [NewInMemory] and pass it to Apply in the entry that accepts it.
+type InMemory struct {
 	ID      delivery.ID
 	Account account.ID
 	Due     int64 // due time of the first attempt, Unix milliseconds
@@ -22,25 +22,25 @@ type Young struct {
 	message    *command.Message // shared by the deliveries of a message; nil for a send
 	index      uint64
 	position   int64 // see applier.logBytes
-	list       *youngList
-	prev, next *Young // neighbours in list, by id
-	written    bool   // added to a Pebble batch that may not be committed yet
+	list       *inMemoryList
+	prev, next *InMemory // neighbours in list, by id
+	written    bool      // added to a Pebble batch that may not be committed yet
 }
 
 // Lane returns the delivery's lane.
-func (y *Young) Lane() Lane { return Lane{y.Account, y.Accept.Destination} }
+func (y *InMemory) Lane() Lane { return Lane{y.Account, y.Accept.Destination} }
 
 // URL returns the delivery's Target.URLHash.
-func (y *Young) URL() uint64 {
+func (y *InMemory) URL() uint64 {
 	hash, _ := delivery.ReadURLHash(y.Accept.Record) // a record that cannot be read fails its attempt
 	return hash
 }
 
 // Index returns the index of the entry that accepted the delivery.
-func (y *Young) Index() uint64 { return y.index }
+func (y *InMemory) Index() uint64 { return y.index }
 
 // MessageID returns the id of the delivery's message, or zero for a send.
-func (y *Young) MessageID() delivery.ID {
+func (y *InMemory) MessageID() delivery.ID {
 	if y.message == nil {
 		return delivery.ID{}
 	}
@@ -49,7 +49,7 @@ func (y *Young) MessageID() delivery.ID {
 
 // bytes returns the delivery's memory, with its share of a message's payload. One delivery keeps
 // the whole message alive, but Options.YoungLogBytes bounds that.
-func (y *Young) bytes() int64 {
+func (y *InMemory) bytes() int64 {
 	n := len(y.Accept.Record) + len(y.Accept.Body)
 	if m := y.message; m != nil {
 		n += len(m.Payload) / len(m.Records)
@@ -64,7 +64,7 @@ const inlineBodyBytes = 1 << 10
 
 // row returns the delivery's row, and its body if that is stored separately. This choice holds for
 // the lifetime of the delivery.
-func (y *Young) row() (delivery.Row, []byte) {
+func (y *InMemory) row() (delivery.Row, []byte) {
 	w, body := delivery.Row{UpdatedAt: y.ID.UnixMilli(), Record: y.Accept.Record}, y.Accept.Body
 	if len(body) > inlineBodyBytes || y.Accept.Apart && len(body) > 0 {
 		return w, body
@@ -73,15 +73,15 @@ func (y *Young) row() (delivery.Row, []byte) {
 	return w, nil
 }
 
-// A youngList links the in-memory deliveries of one account in id order.
-type youngList struct {
-	first, last *Young
+// A inMemoryList links the in-memory deliveries of one account in id order.
+type inMemoryList struct {
+	first, last *InMemory
 	len         int64
 }
 
 // insert adds y in id order. It searches from the end, because ids are generated just before the
 // log orders the sends.
-func (l *youngList) insert(y *Young) {
+func (l *inMemoryList) insert(y *InMemory) {
 	l.len++
 	at := l.last
 	for at != nil && compareIDs(at.ID, y.ID) > 0 {
@@ -100,7 +100,7 @@ func (l *youngList) insert(y *Young) {
 	}
 }
 
-func (l *youngList) remove(y *Young) {
+func (l *inMemoryList) remove(y *InMemory) {
 	l.len--
 	if y.prev == nil {
 		l.first = y.next
@@ -115,35 +115,35 @@ func (l *youngList) remove(y *Young) {
 	y.prev, y.next, y.list = nil, nil, nil
 }
 
-// A youngSet holds all in-memory deliveries. Readers find them by id or account, and the applier in
+// A inMemorySet holds all in-memory deliveries. Readers find them by id or account, and the applier in
 // log order.
-type youngSet struct {
+type inMemorySet struct {
 	mu    sync.RWMutex
-	byID  map[delivery.ID]*Young
-	lists map[account.ID]*youngList
+	byID  map[delivery.ID]*InMemory
+	lists map[account.ID]*inMemoryList
 
 	// Owned by the applier. queue is in log order; a removed delivery stays in it until it reaches
 	// the front.
-	queue     []*Young
+	queue     []*InMemory
 	front     int
 	bytes     int64
 	storedLow uint64 // Low as loaded from Pebble, where Rebuild starts
 }
 
-func (s *youngSet) init() {
-	s.byID = make(map[delivery.ID]*Young)
-	s.lists = make(map[account.ID]*youngList)
+func (s *inMemorySet) init() {
+	s.byID = make(map[delivery.ID]*InMemory)
+	s.lists = make(map[account.ID]*inMemoryList)
 }
 
-func (s *youngSet) setLow(low uint64) { s.storedLow = low }
+func (s *inMemorySet) setLow(low uint64) { s.storedLow = low }
 
-func (s *youngSet) len() int {
+func (s *inMemorySet) len() int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return len(s.byID)
 }
 
-func (s *youngSet) lenOf(a account.ID) int64 {
+func (s *inMemorySet) lenOf(a account.ID) int64 {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if l := s.lists[a]; l != nil {
@@ -153,7 +153,7 @@ func (s *youngSet) lenOf(a account.ID) int64 {
 }
 
 // add makes ys visible to readers. Applier only.
-func (s *youngSet) add(ys []*Young) {
+func (s *inMemorySet) add(ys []*InMemory) {
 	if len(ys) == 0 {
 		return
 	}
@@ -163,7 +163,7 @@ func (s *youngSet) add(ys []*Young) {
 		s.byID[y.ID] = y
 		l := s.lists[y.Account]
 		if l == nil {
-			l = new(youngList)
+			l = new(inMemoryList)
 			s.lists[y.Account] = l
 		}
 		l.insert(y)
@@ -174,7 +174,7 @@ func (s *youngSet) add(ys []*Young) {
 
 // remove removes deliveries that are now in Pebble. The applier must call it after the commit, so
 // that a reader always finds a delivery in one of the two.
-func (s *youngSet) remove(ys []*Young) {
+func (s *inMemorySet) remove(ys []*InMemory) {
 	if len(ys) == 0 {
 		return
 	}
@@ -194,7 +194,7 @@ func (s *youngSet) remove(ys []*Young) {
 }
 
 // get returns an in-memory delivery and its account.
-func (s *youngSet) get(id delivery.ID) (a account.ID, f Stored, ok bool) {
+func (s *inMemorySet) get(id delivery.ID) (a account.ID, f Stored, ok bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	y := s.byID[id]
@@ -206,7 +206,7 @@ func (s *youngSet) get(id delivery.ID) (a account.ID, f Stored, ok bool) {
 }
 
 // ofAccount returns the account's deliveries that are not yet written, by id. Applier only.
-func (s *youngSet) ofAccount(a account.ID) (ys []*Young) {
+func (s *inMemorySet) ofAccount(a account.ID) (ys []*InMemory) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if l := s.lists[a]; l != nil {
@@ -220,7 +220,7 @@ func (s *youngSet) ofAccount(a account.ID) (ys []*Young) {
 }
 
 // messages returns the messages of an account's deliveries, by id.
-func (s *youngSet) messages(a account.ID) (ids []delivery.ID) {
+func (s *inMemorySet) messages(a account.ID) (ids []delivery.ID) {
 	s.mu.RLock()
 	if l := s.lists[a]; l != nil {
 		for y := l.first; y != nil; y = y.next {
@@ -235,7 +235,7 @@ func (s *youngSet) messages(a account.ID) (ids []delivery.ID) {
 }
 
 // waiting returns an account's deliveries of messages that pick selects. pick returns the endpoint.
-func (s *youngSet) waiting(a account.ID, pick func(*Young) (fanout.ID, bool)) (found []WaitingMessage) {
+func (s *inMemorySet) waiting(a account.ID, pick func(*InMemory) (fanout.ID, bool)) (found []WaitingMessage) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if l := s.lists[a]; l != nil {
@@ -251,7 +251,7 @@ func (s *youngSet) waiting(a account.ID, pick func(*Young) (fanout.ID, bool)) (f
 }
 
 // oldest returns the first delivery in log order that is not yet written, or nil. Applier only.
-func (s *youngSet) oldest() *Young {
+func (s *inMemorySet) oldest() *InMemory {
 	for s.front < len(s.queue) {
 		if y := s.queue[s.front]; !y.written {
 			return y
@@ -264,7 +264,7 @@ func (s *youngSet) oldest() *Young {
 }
 
 // compact moves the queue to the start of its slice, so that the slice does not grow forever.
-func (s *youngSet) compact() {
+func (s *inMemorySet) compact() {
 	if s.front > 1024 && s.front > len(s.queue)/2 {
 		n := copy(s.queue, s.queue[s.front:])
 		clear(s.queue[n:])
@@ -273,7 +273,7 @@ func (s *youngSet) compact() {
 }
 
 // low returns the index of the oldest delivery, or next if the set is empty. Applier only.
-func (s *youngSet) low(next uint64) uint64 {
+func (s *inMemorySet) low(next uint64) uint64 {
 	if s.storedLow != 0 { // not rebuilt yet
 		return s.storedLow
 	}
@@ -284,7 +284,7 @@ func (s *youngSet) low(next uint64) uint64 {
 }
 
 // each calls fn with every delivery that is not yet written, in log order. Applier only.
-func (s *youngSet) each(fn func(y *Young)) {
+func (s *inMemorySet) each(fn func(y *InMemory)) {
 	for _, y := range s.queue[s.front:] {
 		if y != nil && !y.written {
 			fn(y)
