@@ -21,13 +21,14 @@
 //	svix       the dialect of /api/v1, which follows Svix's conventions instead of those below
 //	qstash     the dialect of /v2, which follows QStash's conventions
 //	console    the pages of the web console and the portal
+//	source     reading outbox tables and streams
 //	session    the console's cookie and its limit on failed sign-ins
 //	etag       entity tags of static responses
-//	targeturl  validation of URLs, hosts and domains
 //	jsondec    JSON decoding
 //	jsonenc    JSON encoding
 //	paging     limits, cursors and the size of a page
 //	problem    error responses
+//	...view    what a caller sees of attempts, conditions, credentials and payloads
 //
 // # Guarantees
 //
@@ -82,12 +83,13 @@
 //
 // With Options.Cluster, followers forward requests to the leader. Each node serves liveness,
 // readiness, metrics, the OpenAPI document, GET /v1/cluster, snapshots, backups and reads with
-// consistency=stale itself.
+// consistency=stale itself. A redirect would lose the credentials, and clients would have to reach
+// the leader.
 //
 //   - At most one node acts on a request. A lost response is reported as "outcome unknown".
 //   - Reads are linearizable. A node returns a result only if it is still certain to be the leader,
 //     in the term in which the read began. This includes refusals, which depend on reads.
-//   - A forwarded request is never forwarded again.
+//   - A forwarded request is never forwarded again, so two nodes that disagree cannot form a loop.
 //
 // # Goroutines
 //

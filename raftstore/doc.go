@@ -35,6 +35,25 @@
 // time, provided that the clocks run at roughly the same rate. The first failure of the log is
 // permanent: the node acknowledges nothing more, and the process should exit.
 //
+// The term matters because a leader may lose and regain leadership between checking a key and
+// proposing the send. Certain rests on a lease: a follower grants no vote for one election timeout
+// after it hears from the leader, which relies on a majority's responses for half that time.
+//
+// # Workarounds
+//
+// The package works around hashicorp/raft in six places, and each file gives the reason:
+//
+//	election.go                    slow elections
+//	retry.go                       the backoff of replication
+//	stall.go                       a leader whose disk hangs
+//	transfer.go                    failed transfers
+//	transport.go                   closed connections
+//	internal/logstore/snapshot.go  snapshots that are sent in a loop
+//
+// This fails when an upgrade makes one obsolete:
+//
+//	go test ./raftstore -run 'RaftStill|RestartedVoter'
+//
 // # Goroutines
 //
 // Besides raft's goroutines, a Node runs the batcher, the leadership loop, the snapshot loop, the

@@ -21,6 +21,11 @@
 // of their own beside the key's paced lane; see the type laneID. Its controls count results
 // but limit nothing, and its URLs have no tail. Configured limits, bands and claims apply to both.
 //
+// QStash's messages are unpaced: each result concerns one job, so they must pass the breaker of
+// sends to the same URL. The disk queue does not mark them, so the data of release 0.3.0 needs no
+// migration. The price is that an account with QStash's keys reads the row of each attempt in a
+// page, and scans its backlog twice after a start.
+//
 // # Memory and disk
 //
 // The caller stores each lane's queue on disk. The scheduler holds only the head of each URL's
@@ -93,27 +98,35 @@
 // A new item in the tail shortens the wait for the next probe, and may start beside attempts that
 // hang. After [Erred], an open breaker stops only retries and replays, see also the type blame.
 //
+// The tail needs no second index, and no knowledge of payloads or event types. Its price is more
+// probes at a dead URL that still gets deliveries. First attempts continue after a prompt 500
+// because the receiver is alive, and only an attempt shows whether it can process a delivery. An
+// outage with 500s thus costs each delivery one attempt.
+//
 // # Fairness
 //
 // A URL is ready if it has a due item in memory and no limit delays it. Start-time fair queueing
 // picks the account, then the lane, then the URL that has used the least worker time. An attempt is
 // charged the URL's average latency when it starts, and the difference when it ends. Two accounts
 // that are always ready thus get the same worker time, to within one attempt each, regardless of
-// their number of URLs or their backlog.
+// their number of URLs or their backlog. Counting attempts instead would favour slow receivers,
+// since one takes a millisecond and another half a minute.
 //
-// URLs fall into three bands, each with its own fair queue and a cap on its share of Options.Slots.
-// Fast URLs may use all slots, unknown URLs half, and slow or failing URLs a quarter. The last two
-// together may use three quarters, so fast URLs find a slot however many attempts hang.
+// Fair turns do not help once hanging attempts hold every slot. So URLs fall into three bands, each
+// with its own fair queue and a cap on its share of Options.Slots. Fast URLs may use all slots,
+// unknown URLs half, and slow or failing URLs a quarter. The last two together may use three
+// quarters, so fast URLs find a slot however many attempts hang.
 //
 // Within a URL, first attempts get four of every seven starts, retries two and replays one.
 //
 // # Long attempts
 //
-// No timeout tells how long an attempt will take, so attempts are sorted by their age. After
-// ExpectLong, one that outlasts [LongAfter] frees its slot and takes one of Options.LongSlots. If its
-// account has its share of those, Evicted returns it. The slots above thus turn over within LongAfter,
-// whatever receivers do. A URL with mostly or many long attempts is in a fourth band, which starts
-// them in long slots and so loses none.
+// No timeout tells how long an attempt will take: under /v2 each may take 15 minutes, and most take
+// milliseconds. So attempts are sorted by their age. After ExpectLong, one that outlasts
+// [LongAfter] frees its slot and takes one of Options.LongSlots. If its account has its share of
+// those, Evicted returns it, and the caller ends it. The slots above thus turn over within
+// LongAfter, whatever receivers do. A URL with mostly or many long attempts is in a fourth band,
+// which starts them in long slots and so loses none.
 //
 // Such a URL is not throttled for being late: a late attempt counts as a success for its pace, only
 // failures give it a tail, and an attempt that becomes long closes its breaker. Refusals
@@ -128,6 +141,14 @@
 // its claim fits. So does an item whose TLS handshake would wait too long for the CPU, or whose attempt
 // has failed in an outage of the server's proxy, resolver or sockets. Its URL then waits for an offer.
 //
+// Adding the size and the group to the disk queue would change stored data. The price of claiming
+// late is a second read of the row after a refusal; a small send makes no claim. The claim also
+// brings the group's rate, so changing that writes one record, and a start reads no application.
+//
+// The scheduler is not told when an outage ends. It makes offers to a few URLs a second, and each
+// success releases several more. That also notices expired sends and changed URLs, and costs a few
+// reads a second during the outage.
+//
 // # Limits
 //
 // SetLimits and SetURLLimits configure rate, [Quota], parallelism and pauses, which persist without
@@ -138,6 +159,10 @@
 // an account: its deliveries stay queued, and its running attempts finish. WaitingForItem explains
 // why an item is waiting. Lane, Lanes and URLs return the state, including [Crowding], and
 // NextEvent reports breaker changes.
+//
+// A refusal does not say whether a limit or chance has caused it, so the type pacer compares the
+// share of refusals at two paces. With Retry-After each refusal costs a pause, and the rate is
+// computed from two runs between pauses instead; see measureBucket.
 //
 // The state of an idle URL is kept for a minute, or ten if its breaker is open or its lane is
 // failing. At most Options.IdleLanes idle URLs are kept.

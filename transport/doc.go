@@ -59,6 +59,10 @@
 // systems send keep-alive probes instead. There, and behind a proxy, a drop can still cost a
 // timeout, which shortens the destination's idle time.
 //
+// Keeping connections has the price of a rare duplicate, but a handshake costs many times a
+// request. A request can cross the receiver's close, and only HTTP/2 tells whether it was
+// processed, so it is sent again (resend.go).
+//
 // # Long waits
 //
 // A request with a timeout above 30 s turns on TCP keep-alive, and unless it is a message must connect
@@ -75,11 +79,15 @@
 //
 // An identity holds the roots, and the sessions and verified chains that rest on them (identity.go,
 // session.go). None of these, and no kept connection, outlives the roots or a certificate of its
-// path, or serves a request with another [TLSCredential].
+// path, or serves a request with another [TLSCredential]. A resumed session keeps its first
+// client's certificate, so each credential has its own keys in those caches and in the pool. Every
+// decision is x509's; only the period in which it holds is stored.
 //
 // Handshakes take turns on a part of the processors (cpuqueue.go), and the deadline of an
 // attempt moves by its wait. So do renegotiations (renegotiation.go). A server that refuses the
-// first handshake gets a second, wider offer (legacytls.go).
+// first handshake gets a second, wider offer (legacytls.go). A stored session lacks the certificate
+// that a renegotiation must compare, so such a request is resent. A receiver's quirks thus cost
+// only that receiver.
 //
 // # HTTP/2
 //
@@ -93,6 +101,7 @@
 //
 // An attempt that fails because of the proxy, the resolver or a lack of sockets has a Result.Outage.
 // Control requests tell such a failure from one that a target has caused (watch.go, proxycheck.go).
+// Otherwise a customer's receiver or name server could gain free retries.
 //
 // # Why not fasthttp's client
 //

@@ -33,17 +33,38 @@
 // From protocol 4 on, a message has one delivery at an endpoint, and the history mirrors its status.
 // A resend makes that delivery retrying and due, or creates it; see [delivery.Resends].
 //
+// The two statuses cannot differ, because one batch writes both. A resend is a manual attempt,
+// during which the row keeps the planned retry.
+//
 // # Changes
 //
 // A change rewrites the row of a pending delivery, and moves its queue key or its turn in the same
 // batch. It stores an in-memory delivery first. An attempt in flight keeps its number, so its record
 // finds the changed row; see settleOvertaken.
 //
+// A change does not wait for that attempt, which may take hours. The row counts its changes, and an
+// attempt stores the count that it has read, so the applier recognizes an overtaken attempt. The
+// repair after a wrong clock uses the same command.
+//
 // # Durability
 //
 // Pebble runs without its own WAL. Every batch carries Applied, and memtables are flushed whole and
 // in order. After a crash, Pebble therefore holds exactly the state as of some index, and replay of
 // the log continues from there.
+//
+// A payload is compressed and written twice, in the log and here. The compression costs rate with
+// large payloads, but saves disk writes and space. References into the log, or Pebble's value
+// separation, would gain little.
+//
+// With a large backlog, a start mostly reads Pebble: the rows of the replayed attempts, and the
+// first queued attempt of each lane. Both reads use all CPUs, and compactions wait; see
+// [Options.CompactAfter].
+//
+// # Lists
+//
+// Lists have no index of their own, which would cost every delivery a write. A list of all accounts
+// seeks once into each range of rows and merges their heads, so its time grows with the number of
+// accounts. A list of one application skips along the history's index; see appGuide.
 //
 // # Ordering keys and named queues
 //
@@ -53,6 +74,10 @@
 // finishes, the same batch makes the next turn a head. The order's row records that time as the due
 // time, which saves rewriting the delivery's row. A replayed delivery keeps its number, and with it
 // its position among the turns.
+//
+// Orders cost more writes, and need a bound on the parallelism, because the order's row lists its
+// heads. No row counts the turns of an ordering key. That count is in memory, by lane; see
+// turnCount.
 //
 // The row of a named queue also has its settings and its lag. While the queue is paused, no turn
 // becomes a head, and its heads are in no lane. An attempt that was in flight is still recorded. A

@@ -1,9 +1,10 @@
 // Package condition holds the one list of what is wrong with a server, or waits for a person.
 //
 // Each service registers a [Reporter] with the engine's [Board]. A reporter derives its conditions
-// from stored data whenever it is asked, so the list needs no storage of its own, and a restart or a
-// failover does not change it. The routes, the metric and the operator's events only render the list;
-// the command line, the console and the portal render the route.
+// from stored data whenever it is asked, so a restart or a failover does not change the list. A
+// stored list could disagree with the data after a crash, and would cost a write at each change.
+// The routes, the metric and the operator's events only render the list; the command line, the
+// console and the portal render the route.
 //
 // To add a kind, declare it in kinds.go, report it from its service, and describe it in
 // docs/conditions.md. The package starts no goroutines.

@@ -4,6 +4,9 @@
 // The dialect is Vixie cron's: five fields or a macro such as @daily. If both day fields are
 // restricted, a day matches either; a field that begins with "*" does not count as restricted.
 //
+// No library is used, because those move or repeat a time when clocks change, and count missed
+// times one by one.
+//
 // # Other dialects
 //
 // [Parse] also reads the forms of Quartz, Spring and EventBridge, and text that a document has

@@ -5,8 +5,8 @@
 //	product = factor { ("*" | "/") factor }
 //	factor  = ("+" | "-") factor | number | "retried" | "(" sum ")" | function "(" sum { "," sum } ")"
 //
-// An expression is stored as text and evaluated while it is parsed, in one pass and without
-// allocating. The package has no state.
+// An expression is stored as text and evaluated at each failure, so the grammar can only grow. It
+// is evaluated while it is parsed, in one pass and without allocating. The package has no state.
 package retrydelay
 
 import (

@@ -2,7 +2,9 @@
 //
 // No JavaScript engine can be bounded inside the server: some built-in functions never check a
 // deadline. So a [Pool] sends each [Job] to a child process, which package worker implements, and
-// kills a child that does not respond. Only that package links the engine.
+// kills a child that does not respond. Only that package links the engine. The price is a round
+// trip through a pipe for each attempt. Limits count processor time, so a busy server blames no
+// script.
 //
 // The number and size of the children follow the server's memory budget; see [Plan].
 //

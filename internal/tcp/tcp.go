@@ -9,8 +9,8 @@
 // Only Linux has this path. On other systems, and with the build tag "portable", or after
 // [UsePortable], a Conn reads and writes as a net.TCPConn does.
 //
-// The raw calls save 4 % of a busy server's CPU time; a [Batcher] saves more.
-// One goroutine may read a connection and one may write it at a time.
+// Sockets take a third of a send's CPU time. The raw calls save 4 % of a busy server's; a [Batcher]
+// saves more. One goroutine may read a connection and one may write it at a time.
 package tcp
 
 import (

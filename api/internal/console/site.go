@@ -2,6 +2,20 @@
 //
 // The files under assets are embedded and served as they are. They are the same for every user and
 // load their data from the public API, so this package has no authentication and no state.
+//
+// The pages are plain JavaScript modules. With a bundler, "go install" would need Node, or
+// committed bundles that cannot be reviewed. The price is a small DOM helper and a router of our
+// own, and one request for each module on the first visit.
+//
+// The pages do not need to know their sub-path. Their links are relative, scripts take the root
+// from their own URL, and the cookie has the browser's default path.
+//
+// The console reaches applications under /v1/fan-out, where svix.Mirror serves them, and shows the
+// portal's views through those routes.
+//
+// In a frame, the portal's address never changes, and the view's URL is in the history entry. A
+// host that sets src with a new #key thus changes only the fragment, and the browser keeps the page
+// with its forms. So scripts must ask shared/router.js for the URL.
 package console
 
 import (

@@ -15,7 +15,8 @@ import (
 )
 
 // The log is not stored: its entries are derived from the deliveries and their attempts. So it lists
-// the newest message first, with its entries from the latest to the earliest.
+// the newest message first, with its entries from the latest to the earliest. In return it costs no
+// write, and follows retention and erasure.
 
 // The states of a log entry.
 const (

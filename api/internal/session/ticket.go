@@ -8,6 +8,9 @@
 //   - a ticket is useless once its key is revoked, because the hash is gone;
 //   - the holder of a ticket cannot read the key or change the expiry without the hash;
 //   - the holder of the hash, from a backup for example, cannot make a ticket without the key.
+//
+// Signing in writes nothing, so it works on a full disk. The price is that a single session cannot
+// be revoked.
 package session
 
 import (

@@ -9,6 +9,10 @@
 // session, so no batch is read while an accepted request may still be at the source. The inlet's term
 // keeps a former leader from accepting what it has read.
 //
+// A receipt is attached to its accept, in a slot that is reused. An idempotency key would not do:
+// it expires, and a source can be down for longer. The slots need no lookup, no deletion and no
+// further command. The price is one batch in flight for each source.
+//
 // # Goroutines
 //
 // A [Set] has one goroutine for each source, from Start to Stop. Its other methods may be called

@@ -58,6 +58,10 @@ var DefaultWorkLimit = WorkLimit{Burst: 300 * time.Millisecond, PerSecond: 30 * 
 // A request's work is known only afterwards, so an application can go into debt. Its next request
 // then waits until the debt is paid. Waiting costs nothing, slows down a client that ignores
 // refusals, and lets a script that sends one request at a time finish without any.
+//
+// The work is the processor time of the handler; see package cputime. No estimate knows what a
+// filter or a count will read, and elapsed time would charge customers for the server's load. Where
+// that time cannot be measured, as on Windows, a read is charged its elapsed time.
 type customerLimits struct {
 	reads, writes countLimit
 

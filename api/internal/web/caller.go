@@ -41,6 +41,10 @@ const (
 )
 
 // A Caller says who makes a call. It is zero on a public route.
+//
+// A dialect only finds out who is calling, and [Caller.Require] enforces every route's scope. An
+// operator token is a key of the operator's account, and a portal token names the restricted key
+// that made it. So all share one lookup, expiry and revocation.
 type Caller struct {
 	// Key and KeyName identify an API key or an operator token. For a portal token, they identify the
 	// key that made it, if that key is restricted.

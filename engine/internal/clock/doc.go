@@ -1,5 +1,7 @@
 // Package clock protects the engine from a system clock that is wrong.
 //
+// A start cannot tell a wrong clock from a week of downtime, so the engine has two times.
+//
 // A [Clock] keeps its own time, which advances with the monotonic clock and continues from a file
 // after a restart. Normally it follows the system clock. When the two differ, the system clock has
 // leapt, and is doubted until it returns or has run steadily for [Hold]. Meanwhile:

@@ -4,6 +4,12 @@
 // version 4 on, a command puts the version into effect at one index of the log, so existing
 // commands may change their meaning there. That command and the state name the release that reads
 // them, for the error message of an older program.
+//
+// The leader appends that command once every node reads the version, and only when it is needed,
+// because it ends the way back to the previous release. Version 4 is needed as soon as the server
+// has applications. Version 5 begins with a new server's first account, and after an upgrade with
+// the first new API key or the first use of one of its features. A mere send does not begin it:
+// until then, a send does not store the 8 bytes that name its key.
 package protocol
 
 import (

@@ -1,6 +1,9 @@
 // Package worker is the child process of a script.Pool. It runs one job at a time in QuickJS.
 //
-// Every job begins with the same bytes in its interpreter, whatever ran before; see heap.
+// Scripts share an interpreter, because a new one costs 2 ms, and one for each of 2,000 endpoints
+// 600 MiB. Every job begins with the same bytes in it, whatever ran before; see heap. Freezing the
+// prototypes instead would break scripts that extend them. State that is kept in Go must be reset
+// by hand.
 //
 // An interpreter has no functions for files, the network or the environment. The process also gives
 // those up where the system allows it, in case a script breaks out of the interpreter.

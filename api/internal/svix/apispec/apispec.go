@@ -2,6 +2,9 @@
 //
 // It reads no file or URL and starts no goroutines. Its time and memory are bounded whatever the
 // document's aliases and references multiply to. An error names the line and the JSON Pointer.
+//
+// References are copied instead of expanded; see bundler. All types of an import are one command,
+// so their total size has a bound.
 package apispec
 
 import (

@@ -39,7 +39,8 @@ func sameHeaders(a, b *fanout.Endpoint) bool {
 // A restriction is what a request explicitly asks of an endpoint's restriction.
 //
 // No response has "trustUrl", and "restricted":false lifts nothing, so a client that writes back what
-// it has read cannot lift a restriction.
+// it has read cannot lift a restriction. Svix's libraries also drop unknown fields, so not even a
+// new URL shows intent.
 type restriction struct {
 	impose, lift bool
 	mistaken     bool // the company's "restricted":false without a url, which is no write-back

@@ -12,9 +12,16 @@
 //	    lineage.json                                 its parent, and the point at which it left that
 //	    harepost-000001-..., log/...
 //
-// These names are the only record of the past, so a restarted server and a new leader continue from them.
+// These names are the only record of the past, so a restarted server and a new leader continue from
+// them. Only the store's identity and its lineage are in the log. The price is a listing at each
+// change of the leader.
 //
 // A [Scheduler] writes and deletes only the files of its own lineage, and overwrites none. It deletes a
 // backup only after it has checked a newer one, and only while no other server seems to write there.
 // Its Run starts three goroutines on the leader: for backups, for the log and for heartbeats.
+//
+// Servers find each other by new names, not by clocks. A second writer is one with two new
+// heartbeats, or with a point that this log lacks. A deposed leader has neither, and could not
+// commit the move to a new lineage. The price is a wait of 22 s before a restored server starts,
+// and before a new leader deletes.
 package backups

@@ -12,5 +12,5 @@
 // server-side apply, which Helm uses: it keeps the defaulted rollingUpdate, and OnDelete forbids it.
 //
 // The updater keeps no state, so it may be restarted at any time. test/e2e/kubernetes runs it
-// against Kubernetes' own controllers.
+// against Kubernetes' own controllers. The price of the design is one more pod, with a role.
 package podupdate

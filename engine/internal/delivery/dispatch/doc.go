@@ -14,5 +14,30 @@
 //  5. Ask the retry policy when to try again.
 //  6. Append the record to the log, with the send's callbacks. The applier gives the delivery its status.
 //
+// # Endpoints
+//
+// A message's delivery names its endpoint, and each attempt looks it up. A new URL or secret thus
+// applies to a backlog without rewriting it. The endpoint's id is the flow key, which gives it its
+// own lane, breaker and rate.
+//
+// A script runs at each attempt, and not at acceptance: it may be slow or wrong, so it must not
+// delay a 202, and its repair should reach the backlog. A filter that the acceptance has left
+// undecided is finished before the first attempt. A miss cancels the delivery without an attempt in
+// the history, so the message still lists the endpoint as skipped.
+//
+// # Quotas
+//
+// A burst can use a day's quota in a second, so saving the count periodically would bound nothing.
+// Each attempt therefore waits for a commit if it has a quota for more than a second. The command
+// carries the whole count, which makes its order irrelevant.
+//
+// # Callbacks
+//
+// A callback is an ordinary accept command inside its attempt's command, and the applier stores it
+// only if it records the attempt. The price is that it skips memory and enters the disk queue, and
+// that its body is shortened where a log entry or the disk lacks space.
+//
+// # Goroutines
+//
 // The applier calls the methods that say so. The others are safe for concurrent use.
 package dispatch

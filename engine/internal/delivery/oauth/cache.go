@@ -3,6 +3,10 @@
 // A token request is made by the transport, so it has the address guard, the proxy and the bounds of
 // an attempt. It runs in the goroutine of the attempt that needs it. Other attempts with the same
 // credential wait for it, so a token server gets one request at a time.
+//
+// Package golang.org/x/oauth2 is not used. A request also needs the transport's client
+// certificates, and the cache needs rules that the library lacks. What would remain of it is one
+// form.
 package oauth
 
 import (

@@ -2,6 +2,8 @@
 // message. Code that would ask which API has accepted a delivery reads a field of its [Profile].
 //
 // A profile is derived from the stored record, so it holds for the deliveries of earlier releases.
+// A QStash message is a send with a flag. The flag selects its profile, here and in package
+// transport, and what counts as a duplicate. Every other part treats it as a send.
 package profile
 
 import (

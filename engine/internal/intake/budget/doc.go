@@ -10,7 +10,8 @@
 //
 // The refill is slow, because the data stays for months. A recovery is not slowed by that: the
 // attempt with which a message first arrives is refunded. Refunds need a first attempt, so failing
-// endpoints must leave a reserve, and tasks get one trial in each [TrialInterval] beyond the budget.
+// endpoints must leave a reserve, and tasks get one trial in each [TrialInterval] beyond the
+// budget. The company's own messages bound the refunds.
 //
 // The balances are in the leader's memory, so a restart or a new leader refills them. Jobs and
 // resends store who asked for them, and remain subject to the budget. The package starts no

@@ -17,9 +17,10 @@
 //
 // # Reads
 //
-// Applications are not loaded at the start. A bounded cache holds the [View] of those that
-// were used recently. The applier updates an entry before the change is acknowledged. A cache
-// miss calls core.Read, so no method may be called inside another read.
+// Applications are not loaded at the start, which reads only the endpoints' rates. A bounded cache
+// holds the [View] of those that were used recently, and any other costs a read from Pebble. The
+// applier updates an entry, one endpoint at a time, before the change is acknowledged. A cache miss
+// calls core.Read, so no method may be called inside another read.
 //
 // A ref is the text of an id, or a uid. Results other than views and snapshots belong to the caller.
 package catalog

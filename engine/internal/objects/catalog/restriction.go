@@ -8,6 +8,9 @@ import (
 
 // mayRecreate reports whether an upsert of the missing endpoint ref may bring back a customer's URL.
 // A client reads an endpoint, the customer deletes or renames it, and the client writes it back.
+//
+// One mark on the application stands for all such uids, because customers could make a list of them
+// grow without bound.
 func (v *View) mayRecreate(ref string) bool {
 	_, isID := fanout.EndpointPrefix.Parse(ref)
 	return !v.Operational && ref != "" && (isID || v.FreedCustomerUID)

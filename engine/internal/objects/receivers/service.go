@@ -3,7 +3,7 @@
 // reports certificates that expire soon.
 //
 // An endpoint's own settings are fields that package catalog stores. Package dispatch applies all of
-// them. The only goroutine is [Watcher.Run].
+// them. The package starts no goroutines.
 package receivers
 
 import (

@@ -6,7 +6,8 @@
 // The leader decides on it like on any change to a record. It reads the term, locks the schedule,
 // reads it from the state, and holds the lock until the result is known. A command of an earlier
 // term is never applied, so no crash, new leader, pause or deletion comes between the decision and
-// its effect. Only the leader computes times, because nodes may have different zone data.
+// its effect. Only the leader computes times, because nodes may have different zone data. The
+// applier thus needs no cron and no zones.
 //
 // # Late runs
 //
@@ -29,5 +30,6 @@
 //
 // The engine's runner runs [Task] on the leader. It finds the due schedules in a timetable in
 // memory, which it fills at the start of each term. The timetable only says when to look: it may be
-// early, and the stored schedule decides.
+// early, and the stored schedule decides. Only a small record changes with a run, and a new leader
+// reads all of those. The price is memory for each active schedule.
 package schedules

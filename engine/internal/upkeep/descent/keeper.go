@@ -1,7 +1,8 @@
 // Package descent stores the lineage of the data, and holds a restored server as a copy.
 //
 // The lineage is a record, so all nodes of a cluster agree on it. A restore leaves it in a file, which
-// counts until the first leader has committed it. Both times, the core has the present value.
+// counts until the first leader has committed it. Both times, the core has the present value. Until
+// that commit, an earlier release can still open the data.
 package descent
 
 import (

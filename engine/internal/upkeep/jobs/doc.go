@@ -9,5 +9,8 @@
 //   - Requests that wait for the ids of the deliveries that they change, and end with their caller.
 //
 // The jobs that resend messages form a queue for each endpoint, of which only the oldest advances.
-// The jobs of its customer form a second queue, and advance as the budget allows.
+// The jobs of its customer form a second queue, and advance as the budget allows. Each step reads a
+// bounded part of an index of the history, and commits its resends with the job's cursor. Customers
+// can start such jobs, so each application has its own bound on their number, and rests between
+// steps to leave the worker to others.
 package jobs

@@ -4,5 +4,11 @@
 // their truncation, within a bound. For a scrub or a full disk it gives way immediately, and moves the
 // unshipped end of the log into memory.
 //
-// What it returns has no content that the state has dropped meanwhile: see blank.go. It has no goroutines.
+// A new leader's files have the entries that the last one left unshipped. The price of reading them
+// is a second decompression and compression of each entry.
+//
+// What the feed returns has no content that the state has dropped meanwhile; see blank.go. So a
+// restore cannot stop between a blanked command and its erasure.
+//
+// The package has no goroutines.
 package shipping

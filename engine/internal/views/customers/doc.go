@@ -7,5 +7,9 @@
 // therefore agree with the other views of these, and survive a restart as they do. It starts no
 // goroutines.
 //
+// The statistics only propose candidates, and each listed endpoint's figures come from its health.
+// Their counters are bounded, so a ranking of many subjects is an estimate. A blocked endpoint
+// makes no attempts, so the index of blocked orders proposes it, and a leader's task disables it.
+//
 // The methods of a [Service] call core.Read, so none may be called inside another read.
 package customers

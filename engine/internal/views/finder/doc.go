@@ -4,6 +4,9 @@
 // looked up by key. Names and URLs are matched in a scan of the records, which decodes only their
 // first fields.
 //
+// A start, a snapshot and an erasure thus need no code for the search, and a send no further write.
+// The price is about 0.1 s for 100,000 applications and as many endpoints.
+//
 // A text of several words is a name, or else a customer's name around an event id or a tag. The
 // scan then also scores how well the words name each application.
 //

@@ -1,7 +1,8 @@
 // Package stats counts the deliveries of the last 24 hours, for each account and for the server.
 //
 // Every node counts the entries that it applies, at the times in the entries. So a new leader has
-// the same counts as the old one, and nothing is added to the log or the state.
+// the same counts as the old one, and nothing is added to the log or the state. Older releases
+// therefore meet no new data.
 //
 // [Collector.Task] saves the counts to a local file every minute. Each series is saved with the last
 // index that it includes, so entries that are applied again after a restart count once. A crash

@@ -5,6 +5,9 @@
 // and for retention. The records are attached to the command that makes the change, so the state has
 // both or neither. [Service.Note] records the acts that have no command, such as a backup.
 //
+// The service that decides on a change describes it, and the actor travels in the context, so every
+// dialect is covered.
+//
 // The trail needs protocol.Views, and never refuses a change. Until that version is in effect, the
 // entries go to the server's log.
 //

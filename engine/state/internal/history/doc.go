@@ -3,6 +3,11 @@
 // The applier writes through a [Writer], in the same batch as the delivery's row. Any goroutine may
 // use a [Reader]. The package starts no goroutines and reads no clock.
 //
+// The history has key spaces of its own, because messages and attempts outlive the deliveries'
+// rows, and are listed by other fields. The price is several keys for each attempt. An attempt is
+// copied in its delivery's encoding, so that a new field reaches sends and messages alike, although
+// that repeats its status and times.
+//
 // # Keys
 //
 // The layout is part of the on-disk format. Each key begins with its letter and 8 bytes of account.
@@ -42,12 +47,16 @@
 // spared those further keys.
 //
 // The hash of a tag or an eventId begins with a group that depends only on the name. So
-// [Reader.LookUp] finds a name in all applications, with one seek for each day or period.
+// [Reader.LookUp] finds a name in all applications, with one seek for each day or period. A message
+// needs no further key for that. The eventIds of release 0.2.0 stay under E, which costs nothing
+// once it is empty. Without their application, only a bounded scan finds them.
 //
 // An in-memory delivery has no index entry, because most succeed within milliseconds. Lists and
 // counts of an endpoint merge them in; see [Waiting].
 //
-// The attempts of one message have no index. They are adjacent, and a page reads them all.
+// The attempts of one message have no index. They are adjacent, and a page reads them all. The
+// message's own status is derived from them and from its holds, with two seeks, because storing it
+// would cost every attempt a read. Only its skipped endpoints are stored with it.
 //
 // # Retention
 //

@@ -8,7 +8,7 @@
 // A [Filter] divides each of its key spaces into ranges, called pages. A page has a Bloom filter of
 // all the keys in its range, or has none and is uncovered. A key in an uncovered page must be looked
 // up in Pebble. Nothing is stored: a space starts as one uncovered page, so crashes, snapshots,
-// backups and other releases need no code here.
+// backups and other releases need no code here. The price is a scan of the keys after each start.
 //
 // The applier commits its batches with [Filter.Commit], which adds their keys. One goroutine,
 // [Filter.Run], builds the stale pages from Pebble, a bounded number of keys at a time. A page is

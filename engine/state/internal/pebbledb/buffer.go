@@ -16,12 +16,13 @@ import (
 
 // A buffer holds written batches briefly, so that many enter the memtable as one, in key order.
 //
-// The memtable is a skip list. Most keys of a message fall far from the previous one, and the
-// search for each misses the CPU's caches a dozen times. In a large sorted batch, a search mostly
-// repeats the path of the one before.
+// The memtable is a skip list. A message and its attempt write ten keys, of which six fall far from
+// the previous one. The search for each misses the CPU's caches a dozen times, which costs more
+// than flushing it. In a large sorted batch, a search mostly repeats the path of the one before.
 //
-// Callers cannot tell: a read drains the buffer first if it could see a difference. A crash loses
-// the buffer together with the memtable, and still leaves the state as of some batch.
+// Callers cannot tell: a read that could see a difference first drains the buffer, and pays for
+// that. A crash loses the buffer together with the memtable, and still leaves the state as of some
+// batch.
 type buffer struct {
 	sets     [2]writeSet   // one is filled while the other is committed
 	nonEmpty atomic.Int32  // how many of them

@@ -89,7 +89,8 @@ func (db *DB) tableEnd(start []byte) (policy pebble.SpanPolicy, end []byte, err 
 
 // keySpaceEnd ends a table where the next key space begins. Keys that every batch writes, such as
 // the applied index, then get small tables of their own. If they shared a table with rows, each
-// flush would overlap all earlier flushes, and unchanged rows would be compacted repeatedly.
+// flush would overlap all earlier flushes, and unchanged rows would be compacted repeatedly. The
+// price is a few small tables.
 func keySpaceEnd(start []byte) (policy pebble.SpanPolicy, end []byte, err error) {
 	if len(start) == 0 || start[0] == 0xff {
 		return policy, nil, nil

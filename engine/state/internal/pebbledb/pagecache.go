@@ -11,7 +11,8 @@ import (
 
 // Tables with the bodies of finished deliveries are dropped from the kernel's page cache after
 // their flush. With large payloads they are nearly all that the state writes, and they are rarely
-// read. Left in the cache, they would displace the backlog and the lists.
+// read. Left in the cache, they would displace the backlog and the lists. The price is a disk read
+// when such a body is shown or replayed.
 
 // maxTablesToUncache bounds the tables that wait to be dropped. Further tables stay cached.
 const maxTablesToUncache = 256

@@ -3,6 +3,9 @@
 // [Set.Install] adds them to an interpreter. Where a result may differ from Node's, a [Warnings] says so.
 // `make locales` renews the tables and the results that the tests expect.
 //
+// QuickJS's Intl has only en-US, and ICU would need cgo. The tables are therefore 320 KB of
+// patterns and orders that were observed from Node.
+//
 // The package has no goroutines. Its tables are read on first use, and shared by all interpreters.
 package globals
 
