@@ -322,7 +322,8 @@ browser-test: ## test the console and the portal in Chromium, with npm; SCREENSH
 console-timing: ## store N=10000000 deliveries, and time the console and the portal in Chromium; DATA=dir keeps the store for the next run
 	N=$(call GIVEN,N,10000000) DATA=$(abspath $(DATA)) api/internal/console/browsertest/run.sh timing.js
 
-api-docs: ## generate docs/api-reference.md from api/openapi.json
+api-docs: ## generate both OpenAPI documents from the routes and types, and docs/api-reference.md
+	$(GOTEST) -count=1 ./api -run '^TestOpenAPIIsFresh$$' -update-openapi
 	go run -C tools ./apidocs ../api/openapi.json > docs/api-reference.md
 
 .PHONY: manifests

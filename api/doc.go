@@ -28,6 +28,7 @@
 //	jsonenc    JSON encoding
 //	paging     limits, cursors and the size of a page
 //	problem    error responses
+//	openapi    the generator of the OpenAPI documents, which is not in the program
 //	...view    what a caller sees of attempts, conditions, credentials and payloads
 //
 // # Guarantees

@@ -2,8 +2,8 @@ package api
 
 import _ "embed"
 
-// openAPI is the OpenAPI document. Tests check that it covers every route and matches every
-// response.
+// openAPI is the OpenAPI document, which `make api-docs` generates. Tests check that it matches
+// every response.
 //
 //go:embed openapi.json
 var openAPI []byte

@@ -69,7 +69,7 @@ func TestOpenAPIStatesTheScopeOfEveryRoute(t *testing.T) {
 var unbounded = byPlace(map[string][]string{
 	"clamped, never refused":                {"Policy.max_attempts", "Policy.base_delay_ms", "Policy.max_delay_ms", "Policy.timeout_ms", "parameters.Limit"},
 	"replaced when invalid, never refused":  {"parameters.RequestID"},
-	"an overlong value matches nothing":     {"Filter.target", "Filter.target_contains", "parameters.TargetContains", "Filter.label", "Filter.idempotency_key", "Filter.ordering_key", "parameters.OrderingKey", "parameters.Target", "parameters.Label", "parameters.IdempotencyKey", "GET /v1/openapi.json If-None-Match", "parameters.NamePrefix"},
+	"an overlong value matches nothing":     {"Filter.target", "Filter.target_contains", "parameters.TargetContains", "Filter.label", "Filter.idempotency_key", "Filter.ordering_key", "parameters.OrderingKey", "parameters.Target", "parameters.Label", "parameters.IdempotencyKey", "parameters.IfNoneMatch", "parameters.NamePrefix"},
 	"limited by the request size":           {"SignIn.key", "Send.body", "Policy.retry_on", "POST /v1/send/batch application/x-ndjson", "Delivery.body", "Delivery.body_bytes", "Delivery.headers", "Delivery.headers{}"},
 	"as many as the account has deliveries": {"Job.matched", "Job.done", "Job.skipped", "Job.remaining", "DryRun.matched", "DryRun.skipped", "Queue.lag", "QueueDeleted.canceled", "Destination.pending", "Destination.in_flight", "Destination.limit"},
 	"as many as there are endpoints":        {"ExpiringCertificates.total"},
@@ -90,7 +90,7 @@ var unbounded = byPlace(map[string][]string{
 	"as the operator has set it":            {"Source.address", "SourceList.data"},
 	"as large as a source":                  {"Source.lag_seconds", "Source.pending", "Source.refused", "Source.accepted", "RefusedRequest.bytes", "RefusedRequest.key", "RefusedCount.count"},
 	"grows with the kinds, or the trouble":  {"Conditions.data", "Conditions.kinds", "Conditions.kinds[].total", "Condition.count"},
-	"a page or a stream, not a value":       {"GET /metrics 200 text/plain", "GET /v1/backup 200 application/x-tar"},
+	"a page or a stream, not a value":       {"responses.Metrics text/plain", "responses.Backup application/x-tar"},
 })
 
 // byPlace maps each place to the reason under which it is listed.

@@ -25,8 +25,8 @@ const (
 	Admin                          // the admin token, for which an operator token can stand on all of these
 )
 
-// acrossAccounts flags the lists that the operator can get for all accounts together.
-const acrossAccounts = web.DialectFlag
+// AcrossAccounts flags the lists that the operator can get for all accounts together.
+const AcrossAccounts = web.DialectFlag
 
 // allAccounts is the account_id that asks for that.
 const allAccounts = "all"
@@ -75,7 +75,7 @@ func (h *Handlers) authorize(c *web.Call) (err error) {
 	}
 	named := len(accountParameter(c.HTTP.URI())) > 0
 	switch access := c.Route.Access; {
-	case c.Route.Flags&acrossAccounts != 0 && h.listsAllAccounts(c, key):
+	case c.Route.Flags&AcrossAccounts != 0 && h.listsAllAccounts(c, key):
 		c.Account = engine.AllAccounts
 		c.Caller, err = h.authenticateOperator(key, errAdminClosed)
 	case access == Account:

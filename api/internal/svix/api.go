@@ -81,7 +81,7 @@ func (a *API) accountRoutes() []rest.Route {
 func (a *API) addRoutes(d *web.Dialect, routes []rest.Route) {
 	for _, r := range routes {
 		d.Routes = append(d.Routes, web.Route{
-			Method: r.Method, Path: d.Root + r.Path, Access: r.Access, Scope: r.Scope, Flags: r.Flags,
+			Method: r.Method, Path: d.Root + r.Path, Access: r.Access, Scope: r.Scope, Flags: r.Flags, Doc: r.Doc,
 			Handle: func(c *web.Call) error { return rest.Translate(a.serve(c.State.(*rest.Call), r.Handler)) },
 		})
 	}

@@ -17,14 +17,48 @@ import (
 
 func appRoutes() []rest.Route {
 	return []rest.Route{
-		{Method: "GET", Path: "/app", Access: rest.Organization, Scope: web.Read, Handler: listApps},
-		{Method: "POST", Path: "/app", Access: rest.Organization, Scope: web.Full, Handler: createApp},
-		{Method: "GET", Path: "/app/{app}", Access: rest.ViewBase, Scope: web.Read, Handler: getApp},
-		{Method: "GET", Path: "/app/{app}/conditions", Access: rest.ViewBase, Scope: web.Read, Handler: listConditions},
-		{Method: "PUT", Path: "/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: replaceApp, Flags: rest.OwnLookup},
-		{Method: "PATCH", Path: "/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: patchApp, Flags: rest.OwnLookup},
-		{Method: "DELETE", Path: "/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: deleteApp, Flags: rest.OwnLookup},
-		{Method: "PUT", Path: "/import/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: importApp, Flags: rest.OwnLookup},
+		{Method: "GET", Path: "/app", Access: rest.Organization, Scope: web.Read, Handler: listApps, Doc: web.Doc{
+			ID: "listApps", Tag: "Applications", Summary: "List applications",
+			Description: "The oldest comes first by default.",
+			Params:      []string{"Limit", "Iterator", "Order"}, Out: web.Out(200, "AppPage", "Applications"),
+		}},
+		{Method: "POST", Path: "/app", Access: rest.Organization, Scope: web.Full, Handler: createApp, Doc: web.Doc{
+			ID: "createApp", Tag: "Applications", Summary: "Create an application",
+			Description: "With get_if_exists, an application that has the uid is returned unchanged, with 200.",
+			Params:      []string{"GetIfExists", "IdempotencyKey"}, In: "AppIn",
+			Out: web.Out(200, "App", "The application").Or(201, "App", "The application"), Responses: []string{"Conflict", "StorageFull"},
+		}},
+		{Method: "GET", Path: "/app/{app}", Access: rest.ViewBase, Scope: web.Read, Handler: getApp, Doc: web.Doc{
+			ID: "getApp", Tag: "Applications", Summary: "Get an application",
+			Description: "An application's token reaches only its own application.",
+			Out:         web.Out(200, "App", "The application"),
+		}},
+		{Method: "GET", Path: "/app/{app}/conditions", Access: rest.ViewBase, Scope: web.Read, Handler: listConditions, Doc: web.Doc{
+			ID: "listConditions", Tag: "Applications", Summary: "List what is wrong with an application",
+			Description: "Responds like GET /v1/conditions, for the endpoints of one application. An application's token also sees that the server is a copy.",
+			Params:      []string{"ConditionKind", "ConditionLimit"}, Out: web.Out(200, "Conditions", "The conditions"), Responses: []string{"Invalid"},
+		}},
+		{Method: "PUT", Path: "/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: replaceApp, Flags: rest.OwnLookup, Doc: web.Doc{
+			ID: "replaceApp", Tag: "Applications", Summary: "Replace or create an application",
+			Description: "Absent fields are cleared. A new application takes its uid from the body, not from the path.",
+			In:          "AppIn", Out: web.Out(200, "App", "The application").Or(201, "App", "The application"), Responses: []string{"Conflict", "StorageFull"},
+		}},
+		{Method: "PATCH", Path: "/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: patchApp, Flags: rest.OwnLookup, Doc: web.Doc{
+			ID: "patchApp", Tag: "Applications", Summary: "Change an application",
+			Description: "Changes only the given fields; null clears one.",
+			In:          "AppChange", Out: web.Out(200, "App", "The application"), Responses: []string{"Conflict", "StorageFull"},
+		}},
+		{Method: "DELETE", Path: "/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: deleteApp, Flags: rest.OwnLookup, Doc: web.Doc{
+			ID: "deleteApp", Tag: "Applications", Summary: "Delete an application",
+			Description: "Ends its deliveries, and erases its payloads and responses.",
+			Responses:   []string{"Done"},
+		}},
+		{Method: "PUT", Path: "/import/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: importApp, Flags: rest.OwnLookup, Doc: web.Doc{
+			ID: "importApp", Tag: "Applications", Summary: "Import an application",
+			Description: "Replaces the application, or creates it with this id and createdAt.",
+			Params:      []string{"ImportedApp"}, In: "AppImport", Out: web.Out(200, "App", "The application").Or(201, "App", "The application"),
+			Responses: []string{"Conflict", "StorageFull"},
+		}},
 	}
 }
 

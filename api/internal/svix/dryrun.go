@@ -16,9 +16,24 @@ import (
 // paths of their own, because an older server would ignore a parameter and store the object.
 func dryRunRoutes() []rest.Route {
 	return []rest.Route{
-		{Method: "PUT", Path: "/dry-run/event-type/{name}", Access: rest.Organization, Scope: web.Full, Handler: dry(replaceEventType)},
-		{Method: "PUT", Path: "/dry-run/import/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: dry(importApp), Flags: rest.OwnLookup},
-		{Method: "PUT", Path: "/dry-run/import/app/{app}/endpoint/{endpoint}", Access: rest.Organization, Scope: web.Full, Handler: checkEndpointImport, Flags: rest.OwnLookup},
+		{Method: "PUT", Path: "/dry-run/event-type/{name}", Access: rest.Organization, Scope: web.Full, Handler: dry(replaceEventType), Doc: web.Doc{
+			ID: "checkEventTypeImport", Tag: "Event types", Summary: "Check the import of an event type",
+			Description: "Responds like the same path without /dry-run, and stores nothing.",
+			In:          "EventTypeUpdate", Out: web.Out(200, "EventType", "The event type").Or(201, "EventType", "The event type"),
+			Responses: []string{"StorageFull"},
+		}},
+		{Method: "PUT", Path: "/dry-run/import/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: dry(importApp), Flags: rest.OwnLookup, Doc: web.Doc{
+			ID: "checkAppImport", Tag: "Applications", Summary: "Check the import of an application",
+			Description: "Responds like the same path without /dry-run, and stores nothing.",
+			Params:      []string{"ImportedApp"}, In: "AppImport", Out: web.Out(200, "App", "The application").Or(201, "App", "The application"),
+			Responses: []string{"Conflict", "StorageFull"},
+		}},
+		{Method: "PUT", Path: "/dry-run/import/app/{app}/endpoint/{endpoint}", Access: rest.Organization, Scope: web.Full, Handler: checkEndpointImport, Flags: rest.OwnLookup, Doc: web.Doc{
+			ID: "checkEndpointImport", Tag: "Endpoints", Summary: "Check the import of an endpoint",
+			Description: "Responds like the same path without /dry-run, and stores nothing. The application need not exist.",
+			Params:      []string{"ImportedApp", "ImportedEndpoint", "EarlierEndpoints"}, In: "EndpointImport",
+			Out: web.Out(200, "Endpoint", "The endpoint").Or(201, "Endpoint", "The endpoint"), Responses: []string{"Conflict", "StorageFull"},
+		}},
 	}
 }
 

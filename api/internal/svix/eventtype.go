@@ -16,13 +16,45 @@ import (
 func eventTypeRoutes() []rest.Route {
 	imports := new(importer)
 	return []rest.Route{
-		{Method: "GET", Path: "/event-type", Access: rest.ViewBase, Scope: web.Read, Handler: listEventTypes, Flags: rest.LargeResponse},
-		{Method: "POST", Path: "/event-type", Access: rest.Organization, Scope: web.Full, Handler: createEventType},
-		{Method: "POST", Path: "/event-type/import/openapi", Access: rest.Organization, Scope: web.Full, Handler: imports.handle, Flags: rest.LargeBody},
-		{Method: "GET", Path: "/event-type/{name}", Access: rest.ViewBase, Scope: web.Read, Handler: getEventType},
-		{Method: "PUT", Path: "/event-type/{name}", Access: rest.Organization, Scope: web.Full, Handler: replaceEventType},
-		{Method: "PATCH", Path: "/event-type/{name}", Access: rest.Organization, Scope: web.Full, Handler: patchEventType},
-		{Method: "DELETE", Path: "/event-type/{name}", Access: rest.Organization, Scope: web.Full, Handler: deleteEventType},
+		{Method: "GET", Path: "/event-type", Access: rest.ViewBase, Scope: web.Read, Handler: listEventTypes, Flags: rest.LargeResponse, Doc: web.Doc{
+			ID: "listEventTypes", Tag: "Event types", Summary: "List event types",
+			Description: "They are sorted by name. An application's token sees those without a feature flag, or with one of its own.",
+			Params:      []string{"Limit", "Iterator", "IncludeArchived", "WithSchemas"}, Out: web.Out(200, "EventTypePage", "Event types"),
+		}},
+		{Method: "POST", Path: "/event-type", Access: rest.Organization, Scope: web.Full, Handler: createEventType, Doc: web.Doc{
+			ID: "createEventType", Tag: "Event types", Summary: "Create an event type",
+			Description: "An archived type of the same name is replaced.",
+			Params:      []string{"IdempotencyKey"}, In: "EventTypeIn", Out: web.Out(201, "EventType", "The event type"),
+			Responses: []string{"Conflict", "StorageFull"},
+		}},
+		{Method: "POST", Path: "/event-type/import/openapi", Access: rest.Organization, Scope: web.Full, Handler: imports.handle, Flags: rest.LargeBody, Doc: web.Doc{
+			ID: "importEventTypes", Tag: "Event types", Summary: "Import event types from an OpenAPI document",
+			Description: "Creates or replaces an event type for each entry of webhooks and x-webhooks, and restores an archived one. All change or none. " +
+				"The body may have the size of a batch, 16 MiB by default. Neither or both of spec and specRaw get 400.",
+			Params: []string{"IdempotencyKey"}, In: "TypeImportIn", Out: web.Out(200, "TypeImport", "The changes of an import"),
+			Responses: []string{"StorageFull"},
+		}},
+		{Method: "GET", Path: "/event-type/{name}", Access: rest.ViewBase, Scope: web.Read, Handler: getEventType, Doc: web.Doc{
+			ID: "getEventType", Tag: "Event types", Summary: "Get an event type",
+			Description: "An application's token gets 404 for a type whose feature flag it lacks.",
+			Params:      []string{"WithExample"}, Out: web.Out(200, "EventType", "The event type"),
+		}},
+		{Method: "PUT", Path: "/event-type/{name}", Access: rest.Organization, Scope: web.Full, Handler: replaceEventType, Doc: web.Doc{
+			ID: "replaceEventType", Tag: "Event types", Summary: "Replace or create an event type",
+			Description: "Absent fields get their defaults.",
+			In:          "EventTypeUpdate", Out: web.Out(200, "EventType", "The event type").Or(201, "EventType", "The event type"),
+			Responses: []string{"StorageFull"},
+		}},
+		{Method: "PATCH", Path: "/event-type/{name}", Access: rest.Organization, Scope: web.Full, Handler: patchEventType, Doc: web.Doc{
+			ID: "patchEventType", Tag: "Event types", Summary: "Change an event type",
+			Description: "Changes only the given fields; null clears one.",
+			In:          "EventTypePatch", Out: web.Out(200, "EventType", "The event type"), Responses: []string{"StorageFull"},
+		}},
+		{Method: "DELETE", Path: "/event-type/{name}", Access: rest.Organization, Scope: web.Full, Handler: deleteEventType, Doc: web.Doc{
+			ID: "deleteEventType", Tag: "Event types", Summary: "Archive or delete an event type",
+			Description: "Messages of this type can still be created.",
+			Params:      []string{"Expunge"}, Responses: []string{"Done"},
+		}},
 	}
 }
 

@@ -11,11 +11,27 @@ import (
 func (a *API) serverRoutes() []rest.Route {
 	document := web.ServeDocument(OpenAPI)
 	return []rest.Route{
-		{Method: "GET", Path: "/openapi.json", Scope: web.NoScope, Handler: func(c *rest.Call) error { return document(c.Call) }, Flags: web.Local},
-		{Method: "GET", Path: "/health", Scope: web.NoScope, Handler: a.health, Flags: web.Local | web.Probe},
-		{Method: "GET", Path: "/health/ping", Scope: web.NoScope, Handler: noContent, Flags: web.Local | web.Probe},
+		{Method: "GET", Path: "/openapi.json", Scope: web.NoScope, Handler: func(c *rest.Call) error { return document(c.Call) }, Flags: web.Local, Doc: web.Doc{
+			ID: "getOpenAPI", Tag: "Server", Summary: "Get this OpenAPI document",
+			Description: "The document changes only with the server's version.",
+			Params:      []string{"IfNoneMatch"}, Responses: []string{"Document", "NotModified"},
+		}},
+		{Method: "GET", Path: "/health", Scope: web.NoScope, Handler: a.health, Flags: web.Local | web.Probe, Doc: web.Doc{
+			ID: "health", Tag: "Server", Summary: "Check that the node is ready",
+			Description: "The node that gets the request responds; it is not forwarded to the leader.",
+			Out:         web.Out(200, "Health", "The node is ready."), Responses: []string{"Unhealthy"},
+		}},
+		{Method: "GET", Path: "/health/ping", Scope: web.NoScope, Handler: noContent, Flags: web.Local | web.Probe, Doc: web.Doc{
+			ID: "ping", Tag: "Server", Summary: "Check that the process is alive",
+			Description: "The node that gets the request responds; it is not forwarded to the leader.",
+			Responses:   []string{"Done"},
+		}},
 		// In Svix's server this requeues tasks that its queue gave up on. The log has no such tasks.
-		{Method: "POST", Path: "/admin/redrive-dlq", Access: rest.Organization, Scope: web.Full, Handler: noContent, Flags: rest.OwnIdempotency},
+		{Method: "POST", Path: "/admin/redrive-dlq", Access: rest.Organization, Scope: web.Full, Handler: noContent, Flags: rest.OwnIdempotency, Doc: web.Doc{
+			ID: "redriveQueue", Tag: "Server", Summary: "Requeue internal tasks",
+			Description: "Has no effect, because Harepost has no such queue.",
+			Responses:   []string{"Done"},
+		}},
 	}
 }
 

@@ -29,10 +29,28 @@ const (
 
 func (t *Tokens) portalRoutes() []rest.Route {
 	return []rest.Route{
-		{Method: "POST", Path: "/auth/app-portal-access/{app}", Access: rest.Organization, Scope: web.Read, Handler: t.portalAccess, Flags: rest.OwnLookup},
-		{Method: "POST", Path: "/auth/dashboard-access/{app}", Access: rest.Organization, Scope: web.Read, Handler: t.portalAccess, Flags: rest.OwnLookup},
-		{Method: "POST", Path: "/auth/app/{app}/expire-all", Access: rest.Organization, Scope: web.Full, Handler: expireAll, Flags: rest.OwnLookup},
-		{Method: "POST", Path: "/auth/logout", Access: rest.ViewBase, Scope: web.Read, Handler: logout},
+		{Method: "POST", Path: "/auth/app-portal-access/{app}", Access: rest.Organization, Scope: web.Read, Handler: t.portalAccess, Flags: rest.OwnLookup, Doc: web.Doc{
+			ID: "createAppToken", Tag: "Tokens", Summary: "Create an application's token",
+			Description: "Give the token or the link to your customer.",
+			Params:      []string{"IdempotencyKey"}, OptionalIn: "PortalAccessIn", Out: web.Out(200, "PortalAccess", "The token"),
+			Responses: []string{"StorageFull"},
+		}},
+		{Method: "POST", Path: "/auth/dashboard-access/{app}", Access: rest.Organization, Scope: web.Read, Handler: t.portalAccess, Flags: rest.OwnLookup, Doc: web.Doc{
+			ID: "createAppTokenOld", Tag: "Tokens", Summary: "Create an application's token", Deprecated: true,
+			Description: "The older path of createAppToken.",
+			Params:      []string{"IdempotencyKey"}, OptionalIn: "PortalAccessIn", Out: web.Out(200, "PortalAccess", "The token"),
+			Responses: []string{"StorageFull"},
+		}},
+		{Method: "POST", Path: "/auth/app/{app}/expire-all", Access: rest.Organization, Scope: web.Full, Handler: expireAll, Flags: rest.OwnLookup, Doc: web.Doc{
+			ID: "revokeAppTokens", Tag: "Tokens", Summary: "Revoke an application's tokens",
+			Description: "Revokes all of them immediately.",
+			Params:      []string{"IdempotencyKey"}, OptionalIn: "Ignored", Responses: []string{"Done"},
+		}},
+		{Method: "POST", Path: "/auth/logout", Access: rest.ViewBase, Scope: web.Read, Handler: logout, Doc: web.Doc{
+			ID: "logout", Tag: "Tokens", Summary: "Revoke the request's token",
+			Description: "Not implemented: use revokeAppTokens.",
+			Responses:   []string{"NotImplemented"},
+		}},
 	}
 }
 

@@ -66,6 +66,7 @@ type Route struct {
 	Scope  Scope // required; Call.Authenticate enforces it
 	Handle Handler
 	Flags  Flags
+	Doc    Doc // required in /v1 and /api/v1
 
 	// Around, if set, runs on every node that the request passes, and must call next to continue.
 	// On a follower, next forwards the request.

@@ -17,36 +17,131 @@ import (
 // handlingRoutes returns the routes for what an endpoint asks for. Each setting has its own, because
 // a PUT of the endpoint from Svix's libraries would erase a field that they do not know.
 func handlingRoutes(one string) []rest.Route {
-	get := func(path string, h func(*rest.Call, *fanout.Endpoint) error) rest.Route {
-		return rest.Route{Method: "GET", Path: one + path, Access: rest.ViewBase, Scope: web.Read, Handler: withEndpoint(h)}
-	}
-	change := func(method, path string, access rest.Access, h rest.Handler) rest.Route {
-		return rest.Route{Method: method, Path: one + path, Access: access, Scope: web.Full, Handler: h}
-	}
-	remove := func(path string, access rest.Access, clear func(*fanout.Endpoint)) rest.Route {
-		return change("DELETE", path, access, func(c *rest.Call) error {
-			return changeHandling(c, func(e *fanout.Endpoint) error { clear(e); return nil })
-		})
-	}
-	// A stored response would keep a payload beyond its erasure.
-	simulate := func(path string, access rest.Access, scope web.Scope, h func(*rest.Call, *fanout.Endpoint) error) rest.Route {
-		return rest.Route{Method: "POST", Path: one + path + "/simulate", Access: access, Scope: scope, Handler: withEndpoint(h), Flags: rest.OwnIdempotency}
-	}
-	withCode := func(r rest.Route) rest.Route { r.Flags |= rest.TakesCode; return r }
+	const simulates = rest.OwnIdempotency // a stored response would keep a payload beyond its erasure
 	return []rest.Route{
-		get("/filter", getFilter), change("PUT", "/filter", rest.ManageEndpoint, putFilter), remove("/filter", rest.ManageEndpoint, deleteFilter),
-		simulate("/filter", rest.ViewBase, web.Read, simulateFilter),
-		get("/transformation", getTransformation), withCode(change("PATCH", "/transformation", rest.ManageTransformations, patchTransformation)),
-		withCode(simulate("/transformation", rest.ManageTransformations, web.Full, simulateTransformation)),
-		get("/oauth", getSetting(showOAuth)), get("/oauth-config", getSettingState(showOAuth)),
-		change("PUT", "/oauth", rest.ManageEndpoint, putOAuth), remove("/oauth", rest.ManageEndpoint, deleteOAuth),
-		get("/ca", getCA), change("PUT", "/ca", rest.ManageEndpoint, putCA),
-		get("/mtls", getSetting(showMTLS)), get("/mtls-config", getSettingState(showMTLS)),
-		change("PUT", "/mtls", rest.ManageEndpoint, putMTLS), remove("/mtls", rest.ManageEndpoint, deleteMTLS),
-		get("/signature-secret", getFormatSecret), change("PUT", "/signature-secret", rest.ManageEndpointSecret, putFormatSecret),
-		remove("/signature-secret", rest.ManageEndpointSecret, func(e *fanout.Endpoint) { e.FormatSecrets = nil }),
-		get("/order", getOrder), change("PUT", "/order", rest.ManageEndpoint, putOrder),
-		{Method: "POST", Path: one + "/order/skip", Access: rest.ManageEndpoint, Scope: web.Support, Handler: withEndpoint(skipFirst)},
+		{Method: "GET", Path: one + "/filter", Access: rest.ViewBase, Scope: web.Read, Handler: withEndpoint(getFilter), Doc: web.Doc{
+			ID: "getEndpointFilter", Tag: "Endpoints", Summary: "Get an endpoint's filter",
+			Description: "Numbers are returned as they were written.",
+			Out:         web.Out(200, "EndpointFilter", "The filter"),
+		}},
+		{Method: "PUT", Path: one + "/filter", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putFilter, Doc: web.Doc{
+			ID: "setEndpointFilter", Tag: "Endpoints", Summary: "Set an endpoint's filter",
+			Description: "It applies to messages that are accepted from now on, after the event types and channels.",
+			In:          "EndpointFilter", Responses: []string{"Done", "StorageFull"},
+		}},
+		{Method: "DELETE", Path: one + "/filter", Access: rest.ManageEndpoint, Scope: web.Full, Handler: clearing(deleteFilter), Doc: web.Doc{
+			ID: "deleteEndpointFilter", Tag: "Endpoints", Summary: "Remove an endpoint's filter",
+			Description: "The event types and channels still apply.",
+			Responses:   []string{"Done"},
+		}},
+		{Method: "POST", Path: one + "/filter/simulate", Access: rest.ViewBase, Scope: web.Read, Handler: withEndpoint(simulateFilter), Flags: simulates, Doc: web.Doc{
+			ID: "simulateEndpointFilter", Tag: "Endpoints", Summary: "Try a filter on a message",
+			Description: "Stores and sends nothing.",
+			In:          "FilterTrial", Out: web.Out(200, "FilterResult", "The result"),
+		}},
+		{Method: "GET", Path: one + "/transformation", Access: rest.ViewBase, Scope: web.Read, Handler: withEndpoint(getTransformation), Doc: web.Doc{
+			ID: "getEndpointTransformation", Tag: "Endpoints", Summary: "Get an endpoint's script",
+			Description: "Code and variables can hold secrets, so they need ManageTransformations or ViewEndpointSecret.",
+			Out:         web.Out(200, "Transformation", "The script"),
+		}},
+		{Method: "PATCH", Path: one + "/transformation", Access: rest.ManageTransformations, Scope: web.Full, Handler: patchTransformation, Flags: rest.TakesCode, Doc: web.Doc{
+			ID: "patchEndpointTransformation", Tag: "Endpoints", Summary: "Change an endpoint's script",
+			Description: "Code that does not compile or has no handler is refused. The next attempts of waiting messages run the new one. A server without " +
+				"scripts responds 400 with transformations_disabled.",
+			In: "TransformationPatch", Responses: []string{"Done", "StorageFull"},
+		}},
+		{Method: "POST", Path: one + "/transformation/simulate", Access: rest.ManageTransformations, Scope: web.Full, Handler: withEndpoint(simulateTransformation), Flags: simulates | rest.TakesCode, Doc: web.Doc{
+			ID: "simulateEndpointTransformation", Tag: "Endpoints", Summary: "Try a script on a message",
+			Description: "Stores and sends nothing. A script that would fail an attempt gets 400 with transformation_failed, and its logs follow the first line of detail.",
+			In:          "TransformationTrial", Out: web.Out(200, "TransformationResult", "The request"),
+		}},
+		{Method: "GET", Path: one + "/oauth", Access: rest.ViewBase, Scope: web.Read, Handler: withEndpoint(getSetting(showOAuth)), Doc: web.Doc{
+			ID: "getEndpointOAuth", Tag: "Endpoints", Summary: "Get an endpoint's OAuth2 client",
+			Description: "Secrets are left out.",
+			Out:         web.Out(200, "OAuth", "The client"),
+		}},
+		{Method: "GET", Path: one + "/oauth-config", Access: rest.ViewBase, Scope: web.Read, Handler: withEndpoint(getSettingState(showOAuth)), Doc: web.Doc{
+			ID: "getEndpointOAuthState", Tag: "Endpoints", Summary: "Get the state of an endpoint's OAuth2 client",
+			Description: "Secrets are left out.",
+			Out:         web.Out(200, "OAuthState", "The client"),
+		}},
+		{Method: "PUT", Path: one + "/oauth", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putOAuth, Doc: web.Doc{
+			ID: "setEndpointOAuth", Tag: "Endpoints", Summary: "Set an endpoint's OAuth2 client",
+			Description: "Its attempts then carry an access token in Authorization.",
+			In:          "OAuthIn", Responses: []string{"Done"},
+		}},
+		{Method: "DELETE", Path: one + "/oauth", Access: rest.ManageEndpoint, Scope: web.Full, Handler: clearing(deleteOAuth), Doc: web.Doc{
+			ID: "deleteEndpointOAuth", Tag: "Endpoints", Summary: "Remove an endpoint's OAuth2 client",
+			Description: "Its secrets are deleted.",
+			Responses:   []string{"Done"},
+		}},
+		{Method: "GET", Path: one + "/ca", Access: rest.ViewBase, Scope: web.Read, Handler: withEndpoint(getCA), Doc: web.Doc{
+			ID: "getEndpointCA", Tag: "Endpoints", Summary: "Get an endpoint's own authorities",
+			Description: "They replace the server's for this endpoint.",
+			Out:         web.Out(200, "CA", "The authorities"),
+		}},
+		{Method: "PUT", Path: one + "/ca", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putCA, Doc: web.Doc{
+			ID: "setEndpointCA", Tag: "Endpoints", Summary: "Set an endpoint's own authorities",
+			Description: "Its client certificate stays.",
+			In:          "CA", Responses: []string{"Done"},
+		}},
+		{Method: "GET", Path: one + "/mtls", Access: rest.ViewBase, Scope: web.Read, Handler: withEndpoint(getSetting(showMTLS)), Doc: web.Doc{
+			ID: "getEndpointMTLS", Tag: "Endpoints", Summary: "Get an endpoint's certificates",
+			Description: "The private key is left out.",
+			Out:         web.Out(200, "MTLS", "The certificates"),
+		}},
+		{Method: "GET", Path: one + "/mtls-config", Access: rest.ViewBase, Scope: web.Read, Handler: withEndpoint(getSettingState(showMTLS)), Doc: web.Doc{
+			ID: "getEndpointMTLSState", Tag: "Endpoints", Summary: "Get the state of an endpoint's certificates",
+			Description: "The private key is left out.",
+			Out:         web.Out(200, "MTLSState", "The certificates"),
+		}},
+		{Method: "PUT", Path: one + "/mtls", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putMTLS, Doc: web.Doc{
+			ID: "setEndpointMTLS", Tag: "Endpoints", Summary: "Set an endpoint's certificates",
+			Description: "Replaces the client certificate. The authorities stay if ca is omitted, and an empty ca removes them. The endpoint's URL must use https.",
+			In:          "MTLSIn", Responses: []string{"Done"},
+		}},
+		{Method: "DELETE", Path: one + "/mtls", Access: rest.ManageEndpoint, Scope: web.Full, Handler: clearing(deleteMTLS), Doc: web.Doc{
+			ID: "deleteEndpointMTLS", Tag: "Endpoints", Summary: "Remove an endpoint's certificates",
+			Description: "Its private key is deleted, and its authorities too.",
+			Responses:   []string{"Done"},
+		}},
+		{Method: "GET", Path: one + "/signature-secret", Access: rest.ViewBase, Scope: web.Read, Handler: withEndpoint(getFormatSecret), Doc: web.Doc{
+			ID: "getEndpointSignatureSecret", Tag: "Endpoints", Summary: "Get the state of an endpoint's secret for the account's format",
+			Description: "The secret is left out.",
+			Out:         web.Out(200, "SignatureSecret", "The state of the secret"),
+		}},
+		{Method: "PUT", Path: one + "/signature-secret", Access: rest.ManageEndpointSecret, Scope: web.Full, Handler: putFormatSecret, Doc: web.Doc{
+			ID: "setEndpointSignatureSecret", Tag: "Endpoints", Summary: "Set an endpoint's secret for the account's format",
+			Description: "PUT /v1/signature-format sets the format. The standard signature keeps its own secret.",
+			In:          "SignatureSecretIn", Responses: []string{"Done"},
+		}},
+		{Method: "DELETE", Path: one + "/signature-secret", Access: rest.ManageEndpointSecret, Scope: web.Full, Handler: clearing(deleteFormatSecret), Doc: web.Doc{
+			ID: "deleteEndpointSignatureSecret", Tag: "Endpoints", Summary: "Remove an endpoint's secret for the account's format",
+			Description: "The text of its whsec_ secret then signs.",
+			Responses:   []string{"Done"},
+		}},
+		{Method: "GET", Path: one + "/order", Access: rest.ViewBase, Scope: web.Read, Handler: withEndpoint(getOrder), Doc: web.Doc{
+			ID: "getEndpointOrder", Tag: "Endpoints", Summary: "Get an endpoint's order",
+			Description: "Shows which message is first, and how many wait behind it.",
+			Out:         web.Out(200, "Order", "The order"),
+		}},
+		{Method: "PUT", Path: one + "/order", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putOrder, Doc: web.Doc{
+			ID: "setEndpointOrder", Tag: "Endpoints", Summary: "Order an endpoint's messages",
+			Description: "Turning the order off releases the messages that wait.",
+			In:          "OrderIn", Responses: []string{"Done"},
+		}},
+		{Method: "POST", Path: one + "/order/skip", Access: rest.ManageEndpoint, Scope: web.Support, Handler: withEndpoint(skipFirst), Doc: web.Doc{
+			ID: "skipFirstMessage", Tag: "Endpoints", Summary: "Skip the first message of an order",
+			Description: "The message stays failed and can be resent. The next one goes. A message that has not failed needs the scope full.",
+			Params:      []string{"IdempotencyKey"}, In: "Skip", Responses: []string{"Done", "Conflict"},
+		}},
+	}
+}
+
+// clearing returns the handler that removes a setting with clear.
+func clearing(clear func(*fanout.Endpoint)) rest.Handler {
+	return func(c *rest.Call) error {
+		return changeHandling(c, func(e *fanout.Endpoint) error { clear(e); return nil })
 	}
 }
 
@@ -118,3 +213,5 @@ func readGrace(in *rest.Object) time.Duration {
 	}
 	return defaultGrace
 }
+
+func deleteFormatSecret(e *fanout.Endpoint) { e.FormatSecrets = nil }

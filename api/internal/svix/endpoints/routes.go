@@ -21,29 +21,126 @@ func Routes() []rest.Route {
 		oneOperational = allOperational + "/{endpoint}"
 	)
 	return append(handlingRoutes(one), []rest.Route{
-		{Method: "GET", Path: all, Access: rest.ViewBase, Scope: web.Read, Handler: list, Flags: rest.LargeResponse},
-		{Method: "POST", Path: all, Access: rest.ManageEndpoint, Scope: web.Full, Handler: create},
-		{Method: "GET", Path: one, Access: rest.ViewBase, Scope: web.Read, Handler: get},
-		{Method: "PUT", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: replace},
-		{Method: "PATCH", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: patch},
-		{Method: "DELETE", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: remove},
-		{Method: "GET", Path: one + "/health", Access: rest.ViewBase, Scope: web.Read, Handler: getHealth},
-		{Method: "GET", Path: one + "/secret", Access: rest.ViewEndpointSecret, Scope: web.Full, Handler: getSecret},
-		{Method: "POST", Path: one + "/secret/rotate", Access: rest.ManageEndpointSecret, Scope: web.Full, Handler: rotateSecret},
-		{Method: "GET", Path: one + "/headers", Access: rest.ViewBase, Scope: web.Read, Handler: getHeaders},
-		{Method: "PUT", Path: one + "/headers", Access: rest.ManageEndpoint, Scope: web.Full, Handler: replaceHeaders},
-		{Method: "PATCH", Path: one + "/headers", Access: rest.ManageEndpoint, Scope: web.Full, Handler: patchHeaders},
-		{Method: "PUT", Path: "/import" + one, Access: rest.Organization, Scope: web.Full, Handler: Import},
+		{Method: "GET", Path: all, Access: rest.ViewBase, Scope: web.Read, Handler: list, Flags: rest.LargeResponse, Doc: web.Doc{
+			ID: "listEndpoints", Tag: "Endpoints", Summary: "List endpoints",
+			Description: "The newest comes first by default.",
+			Params:      []string{"Limit", "Iterator", "Order", "WithHealth"}, Out: web.Out(200, "EndpointPage", "Endpoints"),
+		}},
+		{Method: "POST", Path: all, Access: rest.ManageEndpoint, Scope: web.Full, Handler: create, Doc: web.Doc{
+			ID: "createEndpoint", Tag: "Endpoints", Summary: "Create an endpoint",
+			Description: "An account that is not trusted may use only its verified domains. An application's token also needs ManageEndpointSecret to " +
+				"choose the secret, and its endpoints are restricted.",
+			Params: []string{"IdempotencyKey"}, In: "EndpointIn", Out: web.Out(201, "Endpoint", "The endpoint"),
+			Responses: []string{"Conflict", "StorageFull"},
+		}},
+		{Method: "GET", Path: one, Access: rest.ViewBase, Scope: web.Read, Handler: get, Doc: web.Doc{
+			ID: "getEndpoint", Tag: "Endpoints", Summary: "Get an endpoint",
+			Description: "Its secret and its headers have routes of their own.",
+			Params:      []string{"WithHealth"}, Out: web.Out(200, "Endpoint", "The endpoint"),
+		}},
+		{Method: "PUT", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: replace, Doc: web.Doc{
+			ID: "replaceEndpoint", Tag: "Endpoints", Summary: "Replace or create an endpoint",
+			Description: "Absent fields get their defaults. A new endpoint takes its uid from the body, not from the path. It is restricted if the path may " +
+				"have named a restricted endpoint before.",
+			In: "EndpointUpdate", Out: web.Out(200, "Endpoint", "The endpoint").Or(201, "Endpoint", "The endpoint"),
+			Responses: []string{"Conflict", "StorageFull"},
+		}},
+		{Method: "PATCH", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: patch, Doc: web.Doc{
+			ID: "patchEndpoint", Tag: "Endpoints", Summary: "Change an endpoint",
+			Description: "Changes only the given fields; null clears one. While a header's value is hidden from an application's token, it cannot change " +
+				"the URL, here or with PUT.",
+			In: "EndpointPatch", Out: web.Out(200, "Endpoint", "The endpoint"), Responses: []string{"Conflict", "StorageFull"},
+		}},
+		{Method: "DELETE", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: remove, Doc: web.Doc{
+			ID: "deleteEndpoint", Tag: "Endpoints", Summary: "Delete an endpoint",
+			Description: "Its waiting messages are not sent.",
+			Responses:   []string{"Done"},
+		}},
+		{Method: "GET", Path: one + "/health", Access: rest.ViewBase, Scope: web.Read, Handler: getHealth, Doc: web.Doc{
+			ID: "getEndpointHealth", Tag: "Endpoints", Summary: "Get an endpoint's health",
+			Description: "Says whether it fails, since when and why, and how many messages wait for it.",
+			Out:         web.Out(200, "EndpointHealth", "The health"),
+		}},
+		{Method: "GET", Path: one + "/secret", Access: rest.ViewEndpointSecret, Scope: web.Full, Handler: getSecret, Doc: web.Doc{
+			ID: "getEndpointSecret", Tag: "Endpoints", Summary: "Get an endpoint's secret",
+			Description: "The private key of an Ed25519 endpoint is never returned.",
+			Out:         web.Out(200, "EndpointSecret", "The current key"),
+		}},
+		{Method: "POST", Path: one + "/secret/rotate", Access: rest.ManageEndpointSecret, Scope: web.Full, Handler: rotateSecret, Doc: web.Doc{
+			ID: "rotateEndpointSecret", Tag: "Endpoints", Summary: "Rotate an endpoint's secret",
+			Description: "Attempts are signed with the old secret too until its grace period ends. At most 10 old secrets can sign.",
+			Params:      []string{"IdempotencyKey"}, OptionalIn: "Rotation", Responses: []string{"Done"},
+		}},
+		{Method: "GET", Path: one + "/headers", Access: rest.ViewBase, Scope: web.Read, Handler: getHeaders, Doc: web.Doc{
+			ID: "getEndpointHeaders", Tag: "Endpoints", Summary: "Get an endpoint's headers",
+			Description: "Credentials such as Authorization are only named, and without ViewEndpointSecret all headers.",
+			Out:         web.Out(200, "EndpointHeaders", "The headers"),
+		}},
+		{Method: "PUT", Path: one + "/headers", Access: rest.ManageEndpoint, Scope: web.Full, Handler: replaceHeaders, Doc: web.Doc{
+			ID: "replaceEndpointHeaders", Tag: "Endpoints", Summary: "Replace an endpoint's headers",
+			Description: "Headers that are not given are removed, including credentials. An application's token leaves the headers whose values it cannot read.",
+			In:          "HeadersIn", Responses: []string{"Done"},
+		}},
+		{Method: "PATCH", Path: one + "/headers", Access: rest.ManageEndpoint, Scope: web.Full, Handler: patchHeaders, Doc: web.Doc{
+			ID: "patchEndpointHeaders", Tag: "Endpoints", Summary: "Change an endpoint's headers",
+			Description: "Removes headers and then sets others. Names match in any case.",
+			In:          "HeadersPatch", Responses: []string{"Done"},
+		}},
+		{Method: "PUT", Path: "/import" + one, Access: rest.Organization, Scope: web.Full, Handler: Import, Doc: web.Doc{
+			ID: "importEndpoint", Tag: "Endpoints", Summary: "Import an endpoint",
+			Description: "Replaces the endpoint, or creates it with this id and createdAt.",
+			Params:      []string{"ImportedEndpoint"}, In: "EndpointImport",
+			Out: web.Out(200, "Endpoint", "The endpoint").Or(201, "Endpoint", "The endpoint"), Responses: []string{"Conflict", "StorageFull"},
+		}},
 
-		{Method: "GET", Path: allOperational, Access: rest.Organization, Scope: web.Read, Handler: listOperational, Flags: rest.LargeResponse},
-		{Method: "POST", Path: allOperational, Access: rest.Organization, Scope: web.Full, Handler: operational(create)},
-		{Method: "GET", Path: oneOperational, Access: rest.Organization, Scope: web.Read, Handler: operational(get)},
-		{Method: "PUT", Path: oneOperational, Access: rest.Organization, Scope: web.Full, Handler: operational(replace)},
-		{Method: "DELETE", Path: oneOperational, Access: rest.Organization, Scope: web.Full, Handler: operational(remove)},
-		{Method: "GET", Path: oneOperational + "/secret", Access: rest.Organization, Scope: web.Full, Handler: operational(getSecret)},
-		{Method: "POST", Path: oneOperational + "/secret/rotate", Access: rest.Organization, Scope: web.Full, Handler: operational(rotateSecret)},
-		{Method: "GET", Path: oneOperational + "/headers", Access: rest.Organization, Scope: web.Read, Handler: operational(getHeaders)},
-		{Method: "PUT", Path: oneOperational + "/headers", Access: rest.Organization, Scope: web.Full, Handler: operational(replaceHeaders)},
+		{Method: "GET", Path: allOperational, Access: rest.Organization, Scope: web.Read, Handler: listOperational, Flags: rest.LargeResponse, Doc: web.Doc{
+			ID: "listOperationalEndpoints", Tag: "Operational webhooks", Summary: "List operational endpoints",
+			Description: "The newest comes first by default.",
+			Params:      []string{"Limit", "Iterator", "Order"}, Out: web.Out(200, "EndpointPage", "Endpoints"),
+		}},
+		{Method: "POST", Path: allOperational, Access: rest.Organization, Scope: web.Full, Handler: operational(create), Doc: web.Doc{
+			ID: "createOperationalEndpoint", Tag: "Operational webhooks", Summary: "Create an operational endpoint",
+			Description: "Its event types are those of operational webhooks, such as endpoint.disabled and message.attempt.exhausted.",
+			Params:      []string{"IdempotencyKey"}, In: "EndpointIn", Out: web.Out(201, "Endpoint", "The endpoint"),
+			Responses: []string{"Conflict", "StorageFull"},
+		}},
+		{Method: "GET", Path: oneOperational, Access: rest.Organization, Scope: web.Read, Handler: operational(get), Doc: web.Doc{
+			ID: "getOperationalEndpoint", Tag: "Operational webhooks", Summary: "Get an operational endpoint",
+			Description: "Its secret and its headers have routes of their own.",
+			Out:         web.Out(200, "Endpoint", "The endpoint"),
+		}},
+		{Method: "PUT", Path: oneOperational, Access: rest.Organization, Scope: web.Full, Handler: operational(replace), Doc: web.Doc{
+			ID: "replaceOperationalEndpoint", Tag: "Operational webhooks", Summary: "Replace or create an operational endpoint",
+			Description: "Absent fields get their defaults. A new endpoint takes its uid from the body, not from the path. It is restricted if the path may " +
+				"have named a restricted endpoint before.",
+			In: "EndpointUpdate", Out: web.Out(200, "Endpoint", "The endpoint").Or(201, "Endpoint", "The endpoint"),
+			Responses: []string{"Conflict", "StorageFull"},
+		}},
+		{Method: "DELETE", Path: oneOperational, Access: rest.Organization, Scope: web.Full, Handler: operational(remove), Doc: web.Doc{
+			ID: "deleteOperationalEndpoint", Tag: "Operational webhooks", Summary: "Delete an operational endpoint",
+			Description: "Its waiting messages are not sent.",
+			Responses:   []string{"Done"},
+		}},
+		{Method: "GET", Path: oneOperational + "/secret", Access: rest.Organization, Scope: web.Full, Handler: operational(getSecret), Doc: web.Doc{
+			ID: "getOperationalEndpointSecret", Tag: "Operational webhooks", Summary: "Get an operational endpoint's secret",
+			Description: "The private key of an Ed25519 endpoint is never returned.",
+			Out:         web.Out(200, "EndpointSecret", "The current key"),
+		}},
+		{Method: "POST", Path: oneOperational + "/secret/rotate", Access: rest.Organization, Scope: web.Full, Handler: operational(rotateSecret), Doc: web.Doc{
+			ID: "rotateOperationalEndpointSecret", Tag: "Operational webhooks", Summary: "Rotate an operational endpoint's secret",
+			Description: "Attempts are signed with the old secret too until its grace period ends. At most 10 old secrets can sign.",
+			Params:      []string{"IdempotencyKey"}, OptionalIn: "Rotation", Responses: []string{"Done", "StorageFull"},
+		}},
+		{Method: "GET", Path: oneOperational + "/headers", Access: rest.Organization, Scope: web.Read, Handler: operational(getHeaders), Doc: web.Doc{
+			ID: "getOperationalEndpointHeaders", Tag: "Operational webhooks", Summary: "Get an operational endpoint's headers",
+			Description: "Credentials such as Authorization are only named, and without ViewEndpointSecret all headers.",
+			Out:         web.Out(200, "EndpointHeaders", "The headers"),
+		}},
+		{Method: "PUT", Path: oneOperational + "/headers", Access: rest.Organization, Scope: web.Full, Handler: operational(replaceHeaders), Doc: web.Doc{
+			ID: "replaceOperationalEndpointHeaders", Tag: "Operational webhooks", Summary: "Replace an operational endpoint's headers",
+			Description: "Headers that are not given are removed, including credentials. An application's token leaves the headers whose values it cannot read.",
+			In:          "HeadersIn", Responses: []string{"Done", "StorageFull"},
+		}},
 	}...)
 }
 

@@ -14,27 +14,100 @@ func Routes() []rest.Route {
 		message  = app + "/msg/{msg}"
 		endpoint = app + "/endpoint/{endpoint}"
 	)
-	large := func(path string, h rest.Handler) rest.Route {
-		return rest.Route{Method: "GET", Path: path, Access: rest.ViewBase, Scope: web.Read, Handler: h, Flags: rest.LargeResponse}
-	}
 	return []rest.Route{
-		{Method: "POST", Path: app + "/msg", Access: rest.Organization, Scope: web.Send, Handler: create, Flags: rest.OwnLookup | rest.OwnIdempotency},
-		{Method: "POST", Path: endpoint + "/send-example", Access: rest.Organization, Scope: web.Full, Handler: sendExample},
-		{Method: "POST", Path: endpoint + "/send-test", Access: rest.CreateAttempts, Scope: web.Full, Handler: newTester().send},
-		{Method: "POST", Path: message + "/endpoint/{endpoint}/resend", Access: rest.CreateAttempts, Scope: web.Support, Handler: resend},
-		{Method: "DELETE", Path: message + "/content", Access: rest.Organization, Scope: web.Full, Handler: expungePayload},
-		{Method: "DELETE", Path: message + "/attempt/{attempt}/content", Access: rest.Organization, Scope: web.Full, Handler: expungeResponse},
-		{Method: "GET", Path: endpoint + "/stats", Access: rest.ViewBase, Scope: web.Read, Handler: getStats},
-		{Method: "GET", Path: message + "/attempt/{attempt}", Access: rest.ViewBase, Scope: web.Read, Handler: getAttempt},
-		large(message, getMessage),
-		large(app+"/msg", listMessages),
-		large(endpoint+"/msg", listMessagesOfEndpoint),
-		large(message+"/endpoint", listDestinations),
-		large(app+"/attempt/endpoint/{endpoint}", listAttemptsOfEndpoint),
-		large(app+"/attempt/msg/{msg}", listAttemptsOfMessage),
+		{Method: "POST", Path: app + "/msg", Access: rest.Organization, Scope: web.Send, Handler: create, Flags: rest.OwnLookup | rest.OwnIdempotency, Doc: web.Doc{
+			ID: "createMessage", Tag: "Messages", Summary: "Create a message",
+			Description: "When the response arrives, the message is stored with a delivery for each matching endpoint. It counts as one send against the " +
+				"account's rate limit.",
+			Params: []string{"WithContent", "IdempotencyKey"}, In: "MessageIn", Out: web.Out(202, "Message", "The message"),
+			Responses: []string{"Conflict", "RateLimited", "StorageFull"},
+		}},
+		{Method: "POST", Path: endpoint + "/send-example", Access: rest.Organization, Scope: web.Full, Handler: sendExample, Doc: web.Doc{
+			ID: "sendExample", Tag: "Messages", Summary: "Send an example",
+			Description: "Creates a message for this endpoint alone, whose filters apply. A disabled endpoint gets 400 with endpoint_disabled, and an event " +
+				"type without that example 400 with invalid_scheme. The response has no content in payload.",
+			Params: []string{"IdempotencyKey"}, In: "Example", Out: web.Out(200, "Message", "The message"),
+			Responses: []string{"RateLimited", "StorageFull"},
+		}},
+		{Method: "POST", Path: endpoint + "/send-test", Access: rest.CreateAttempts, Scope: web.Full, Handler: newTester().send, Doc: web.Doc{
+			ID: "sendTestEvent", Tag: "Messages", Summary: "Send a test event",
+			Description: "Creates a message for this endpoint alone, whatever its filters. An application may send 10 in a row, and then one every 6 " +
+				"seconds. A disabled endpoint gets 400 with generic_error. The response has no content in payload.",
+			Params: []string{"IdempotencyKey"}, In: "TestEvent", Out: web.Out(202, "Message", "The message"), Responses: []string{"StorageFull"},
+		}},
+		{Method: "POST", Path: message + "/endpoint/{endpoint}/resend", Access: rest.CreateAttempts, Scope: web.Support, Handler: resend, Doc: web.Doc{
+			ID: "resendMessage", Tag: "Messages", Summary: "Resend a message",
+			Description: "Queues one attempt, whatever the endpoint's filters. If it fails, the planned retries stay. A disabled endpoint gets 400 with " +
+				"endpoint_disabled, and a payload that is gone 400 with missing_payload.",
+			Params: []string{"IdempotencyKey"}, Out: web.Out(202, "Empty", "The attempt is queued."), Responses: []string{"StorageFull"},
+		}},
+		{Method: "DELETE", Path: message + "/content", Access: rest.Organization, Scope: web.Full, Handler: expungePayload, Doc: web.Doc{
+			ID: "expungeMessage", Tag: "Messages", Summary: "Expunge a message's payload",
+			Description: "Also erases the responses of its attempts, and drops its retries.",
+			Responses:   []string{"Done"},
+		}},
+		{Method: "DELETE", Path: message + "/attempt/{attempt}/content", Access: rest.Organization, Scope: web.Full, Handler: expungeResponse, Doc: web.Doc{
+			ID: "expungeAttempt", Tag: "Attempts", Summary: "Expunge an attempt's response",
+			Description: "The attempt itself stays.",
+			Responses:   []string{"Done"},
+		}},
+		{Method: "GET", Path: endpoint + "/stats", Access: rest.ViewBase, Scope: web.Read, Handler: getStats, Doc: web.Doc{
+			ID: "getEndpointStats", Tag: "Endpoints", Summary: "Count an endpoint's attempts",
+			Description: "A period that is too long or ends in the future gets 400 with invalid_range.",
+			Params:      []string{"Since", "Until"}, Out: web.Out(200, "EndpointStats", "The counts"),
+		}},
+		{Method: "GET", Path: message + "/attempt/{attempt}", Access: rest.ViewBase, Scope: web.Read, Handler: getAttempt, Doc: web.Doc{
+			ID: "getAttempt", Tag: "Attempts", Summary: "Get an attempt",
+			Description: "It always has its response.",
+			Out:         web.Out(200, "Attempt", "The attempt"),
+		}},
+		{Method: "GET", Path: message, Access: rest.ViewBase, Scope: web.Read, Handler: getMessage, Flags: rest.LargeResponse, Doc: web.Doc{
+			ID: "getMessage", Tag: "Messages", Summary: "Get a message",
+			Description: "A message outlasts its payload.",
+			Params:      []string{"WithContent", "WithStatus"}, Out: web.Out(200, "Message", "The message"),
+		}},
+		{Method: "GET", Path: app + "/msg", Access: rest.ViewBase, Scope: web.Read, Handler: listMessages, Flags: rest.LargeResponse, Doc: web.Doc{
+			ID: "listMessages", Tag: "Messages", Summary: "List messages",
+			Description: "The newest comes first. With status or payload, a page is a scan of at most 1,000 messages and 8 MiB of payloads, and may be " +
+				"empty without being the last.",
+			Params: listParams("WithStatus", "DeliveryStatus", "PayloadText"), Out: web.Out(200, "MessagePage", "Messages"),
+		}},
+		{Method: "GET", Path: endpoint + "/msg", Access: rest.ViewBase, Scope: web.Read, Handler: listMessagesOfEndpoint, Flags: rest.LargeResponse, Doc: web.Doc{
+			ID: "listEndpointMessages", Tag: "Messages", Summary: "List an endpoint's messages",
+			Description: "The newest comes first.",
+			Params:      listParams("Status"), Out: web.Out(200, "EndpointMessagePage", "Messages with their status"),
+		}},
+		{Method: "GET", Path: message + "/endpoint", Access: rest.ViewBase, Scope: web.Read, Handler: listDestinations, Flags: rest.LargeResponse, Doc: web.Doc{
+			ID: "listMessageEndpoints", Tag: "Messages", Summary: "List a message's endpoints",
+			Description: "Has every endpoint at which the message has a delivery, including deleted ones, oldest first.",
+			Params:      []string{"Limit", "Iterator", "WithSkipped"}, Out: web.Out(200, "MessageEndpointPage", "Endpoints with the message's status"),
+		}},
+		{Method: "GET", Path: app + "/attempt/endpoint/{endpoint}", Access: rest.ViewBase, Scope: web.Read, Handler: listAttemptsOfEndpoint, Flags: rest.LargeResponse, Doc: web.Doc{
+			ID: "listEndpointAttempts", Tag: "Attempts", Summary: "List an endpoint's attempts",
+			Description: "The newest comes first.",
+			Params:      listParams("Status", "StatusCodeClass", "WithMessage"), Out: web.Out(200, "AttemptPage", "Attempts"),
+		}},
+		{Method: "GET", Path: app + "/attempt/msg/{msg}", Access: rest.ViewBase, Scope: web.Read, Handler: listAttemptsOfMessage, Flags: rest.LargeResponse, Doc: web.Doc{
+			ID: "listMessageAttempts", Tag: "Attempts", Summary: "List a message's attempts",
+			Description: "The newest comes first.",
+			Params:      listParams("Status", "StatusCodeClass", "WithMessage", "AttemptEndpoint"), Out: web.Out(200, "AttemptPage", "Attempts"),
+		}},
 
 		// Old libraries use these paths.
-		large(message+"/attempt", listAttemptsOfMessage),
-		large(message+"/endpoint/{endpoint}/attempt", listAttemptsOfMessage),
+		{Method: "GET", Path: message + "/attempt", Access: rest.ViewBase, Scope: web.Read, Handler: listAttemptsOfMessage, Flags: rest.LargeResponse, Doc: web.Doc{
+			ID: "listMessageAttemptsOld", Tag: "Attempts", Summary: "List a message's attempts", Deprecated: true,
+			Description: "The older path of listMessageAttempts.",
+			Params:      listParams("Status", "StatusCodeClass", "WithMessage", "AttemptEndpoint"), Out: web.Out(200, "AttemptPage", "Attempts"),
+		}},
+		{Method: "GET", Path: message + "/endpoint/{endpoint}/attempt", Access: rest.ViewBase, Scope: web.Read, Handler: listAttemptsOfMessage, Flags: rest.LargeResponse, Doc: web.Doc{
+			ID: "listMessageEndpointAttempts", Tag: "Attempts", Summary: "List a message's attempts at an endpoint", Deprecated: true,
+			Description: "The older form of listMessageAttempts with endpoint_id.",
+			Params:      listParams("Status", "StatusCodeClass", "WithMessage"), Out: web.Out(200, "AttemptPage", "Attempts"),
+		}},
 	}
+}
+
+// listParams returns the parameters of every list of messages or attempts, and more.
+func listParams(more ...string) []string {
+	return append([]string{"Limit", "Iterator", "Before", "After", "EventTypes", "Channel", "Tag", "WithContent"}, more...)
 }

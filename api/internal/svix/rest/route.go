@@ -17,6 +17,7 @@ type Route struct {
 	Scope   web.Scope
 	Handler Handler
 	Flags   web.Flags
+	Doc     web.Doc
 }
 
 // The flags of routes.

@@ -1,0 +1,1354 @@
+# The hand-written part of the document of /api/v1. `make api-docs` adds the routes and the fields of the
+# Go types; doc.go describes the abbreviations.
+openapi: '3.1.0'
+info:
+  title: Harepost fan-out
+  version: '1'
+  license: {name: See LICENSE in the source, url: https://github.com/harepost/harepost/blob/main/LICENSE}
+  summary: Webhooks for your customers, through routes that work with Svix's client libraries
+  description: |-
+    An application stands for one of your customers. A message that you create for it is delivered to each of its matching endpoints, and retried until it arrives or runs out of attempts.
+
+    Each operation names in `x-scope` the scope that an API key needs. `full` covers every scope, and `support` also covers `read`. An application's token is also limited to the scope of the key that made it.
+
+    Unknown fields and parameters are ignored, and null counts as absent except in a PATCH. A path may end with a slash. HEAD works wherever GET does. An unknown path gets the response NotFound, an unsupported method MethodNotAllowed, and OPTIONS Preflight. Every response has the headers X-Request-Id and Access-Control-Allow-Origin, and most have Cache-Control: no-store. The exception is a request whose line and headers are too large or do not arrive: its error may be that of /v1, without Access-Control-Allow-Origin. The limits in this document are defaults, and server flags can change some of them.
+
+    In a cluster, every node accepts every request and forwards it to the leader if necessary. X-Harepost-Node names the node that handled it. A stale read also has X-Harepost-Applied-Index and X-Harepost-Age-Ms.
+servers: [{url: /}]
+
+tags:
+  - {name: Applications, description: Manage your customers.}
+  - {name: Endpoints, description: Manage the URLs that receive an application's messages.}
+  - {name: Messages, description: 'Create, read and resend messages.'}
+  - {name: Attempts, description: Read the requests that were made to endpoints.}
+  - {name: Tasks, description: Resend or expunge many messages in the background.}
+  - {name: Event types, description: Describe the kinds of messages.}
+  - {name: Operational webhooks, description: Receive messages about your customers' endpoints.}
+  - {name: Tokens, description: Give customers access to their own application.}
+  - {name: Server, description: Monitor the server.}
+
+x-constants:
+  Capabilities: [ViewBase, ViewEndpointSecret, ManageEndpointSecret, ManageEndpoint, ManageTransformations, CreateAttempts]
+  HeaderName: "^[!#$%&'*+.^_`|~0-9A-Za-z-]+$"
+  Text: '^[^\x00-\x08]*$'
+
+components:
+  securitySchemes:
+    organization: {type: http, scheme: bearer, description: "An account's API key, or an organization's JWT from `harepost svix token`. It reaches the whole account."}
+    application:
+      type: http
+      scheme: bearer
+      bearerFormat: JWT
+      description: A token from createAppToken, which reaches one application. Each operation names the capability that it needs. If a proxy uses Authorization, send the token as X-Harepost-Token.
+
+  parameters:
+    App: {x-after: [app, app-portal-access, dashboard-access], name: app, in: path, required: true, description: The application's id or uid, schema: {$ref: Name}, example: shop}
+    Endpoint: {x-after: endpoint, name: endpoint, in: path, required: true, description: The endpoint's id or uid, schema: {$ref: Name}, example: erp}
+    Message: {x-after: msg, name: msg, in: path, required: true, description: The message's id or eventId, schema: {$ref: Name}, example: order-1}
+    Attempt: {x-after: attempt, name: attempt, in: path, required: true, description: The attempt's id, schema: {$ref: AttemptID}, example: atmpt_371bcYp4X4mq1XUsH5MbXDGinue}
+    Task: {x-after: background-task, name: task, in: path, required: true, description: The task's id, schema: {$ref: TaskID}, example: qtask_371bcYp4X4mq1XUsH5MbXDGinue}
+    EventType: {x-after: event-type, name: name, in: path, required: true, description: The event type's name, schema: {$ref: Name}, example: order.paid}
+    ImportedApp: {name: app, in: path, required: true, description: The id that the application has on the other server, schema: {$ref: AppID}, example: app_371bcYp4X4mq1XUsH5MbXDGinue}
+    ImportedEndpoint:
+      name: endpoint
+      in: path
+      required: true
+      description: The id that the endpoint has on the other server
+      schema: {$ref: EndpointID}
+      example: ep_371bcYp4X4mq1XUsH5MbXDGinue
+    IdempotencyKey:
+      name: Idempotency-Key
+      in: header
+      description: For 12 hours after a success, a request with the same key, token, path and query gets the first result and is not carried out again.
+      schema: {type: string}
+      example: order-1
+    Consistency:
+      name: consistency
+      in: query
+      description: In a cluster, stale reads from this node, which may lag, instead of from the leader.
+      schema: {type: string, enum: [strong, stale], default: strong}
+      example: stale
+    Limit:
+      name: limit
+      in: query
+      description: The most items in a page. A page also ends at about 1 MiB.
+      schema: {type: integer, minimum: 0, maximum: 250, default: 50}
+      example: 20
+    Iterator:
+      name: iterator
+      in: query
+      description: The iterator or prevIterator of an earlier page of this list
+      schema: {type: string, maxLength: 258}
+      example: app_371bcYp4X4mq1XUsH5MbXDGinue
+    ConditionKind: {name: kind, in: query, description: Only the conditions of this kind, schema: {type: string, pattern: '^[a-z_]{1,64}$'}, example: queue_paused}
+    ConditionLimit: {name: limit, in: query, description: How many conditions of each kind to list, schema: {type: integer, minimum: 1, maximum: 1000, default: 20}, example: 5}
+    Order: {name: order, in: query, description: The order by time of creation, schema: {type: string, enum: [ascending, descending]}, example: descending}
+    Before:
+      name: before
+      in: query
+      description: Only items before this time. A page covers at most 90 days.
+      schema: {type: string, format: date-time}
+      example: '2026-01-31T12:00:00Z'
+    After:
+      name: after
+      in: query
+      description: Only items after this time. Without before and iterator, the page is the oldest one; continue with prevIterator.
+      schema: {type: string, format: date-time}
+      example: '2026-01-31T12:00:00Z'
+    EventTypes:
+      name: event_types
+      in: query
+      description: Only these event types. They may also be separated by commas, or named event_types[].
+      schema: {type: array, items: {type: string, pattern: '^[A-Za-z0-9._,-]+$'}, maxItems: 100}
+      example: [order.paid]
+    Channel: {name: channel, in: query, description: Only messages with this channel, schema: {$ref: Channel}, example: eu}
+    Tag: {name: tag, in: query, description: Only messages with this tag, schema: {$ref: Tag}, example: project_1}
+    WithMessage: {name: with_msg, in: query, description: 'Whether each attempt has its message, which is without its payload', schema: {type: boolean, default: false}, example: true}
+    WithStatus: {name: with_status, in: query, description: 'Whether each message has its status over all endpoints, as delivery', schema: {type: boolean, default: false}, example: true}
+    DeliveryStatus: {name: status, in: query, description: Only messages with this status over all endpoints, schema: {$ref: DeliveryStatus}, example: failed}
+    PayloadText:
+      name: payload
+      in: query
+      description: Only messages whose payload has this text of at most 256 bytes, whatever its ASCII case and JSON escapes. A key that is barred from payloads gets 403.
+      schema: {type: string, maxLength: 256}
+      example: ord_123
+    WithSkipped: {name: with_skipped, in: query, description: Whether the list also has the endpoints that were skipped, schema: {type: boolean, default: false}, example: true}
+    DryRun:
+      name: dry_run
+      in: query
+      description: Only count the messages, also for a disabled endpoint. Release 0.2.0 ignores this, and starts a recovery.
+      schema: {type: boolean, default: false}
+      example: true
+    DryRunIterator:
+      name: iterator
+      in: query
+      description: With dry_run, the iterator of the previous count
+      schema: {type: string, maxLength: 32}
+      example: '019c13ec2e0000005f3a9c1d7e2b8046'
+    WithContent: {name: with_content, in: query, description: 'Whether to include payloads, or the responses of attempts', schema: {type: boolean, default: true}, example: false}
+    Status:
+      name: status
+      in: query
+      description: Only items with this status. 4 is for messages that a script has canceled; one that a request has canceled counts as failed.
+      schema: {type: integer, enum: [0, 1, 2, 3, 4]}
+      example: 2
+    StatusCodeClass:
+      name: status_code_class
+      in: query
+      description: Only attempts with an HTTP status of this class; 0 for no response
+      schema: {type: integer, enum: [0, 100, 200, 300, 400, 500]}
+      example: 500
+    AttemptEndpoint: {name: endpoint_id, in: query, description: Only attempts at the endpoint with this id or uid. An id also finds a deleted endpoint., schema: {$ref: Name}, example: erp}
+    WithHealth:
+      name: with_health
+      in: query
+      description: Whether to include each endpoint's health. A page then has 50 endpoints at most.
+      schema: {type: boolean, default: false}
+      example: true
+    Since:
+      name: since
+      in: query
+      description: 'The start of the period: 28 days before until by default, and at the earliest'
+      schema: {type: string, format: date-time}
+      example: '2026-01-31T12:00:00Z'
+    Until:
+      name: until
+      in: query
+      description: 'The end of the period: now by default, and at the latest'
+      schema: {type: string, format: date-time}
+      example: '2026-01-31T12:00:00Z'
+    GetIfExists: {name: get_if_exists, in: query, description: 'Returns the application that has the uid, instead of 409', schema: {type: boolean, default: false}, example: true}
+    IncludeArchived: {name: include_archived, in: query, description: Whether to list archived event types, schema: {type: boolean, default: false}, example: true}
+    WithSchemas: {name: with_content, in: query, description: Whether to include the schemas, schema: {type: boolean, default: false}, example: true}
+    Expunge: {name: expunge, in: query, description: Deletes the event type instead of archiving it, schema: {type: boolean, default: false}, example: true}
+    TaskStatus: {name: status, in: query, description: Only tasks with this status, schema: {$ref: TaskStatus}, example: running}
+    TaskKind: {name: task, in: query, description: Only tasks of this kind, schema: {$ref: Name}, example: endpoint.recover}
+    TaskEndpoint: {name: endpoint_id, in: query, description: Only tasks of this endpoint, schema: {$ref: EndpointID}, example: ep_371bcYp4X4mq1XUsH5MbXDGinue}
+    IfNoneMatch: {name: If-None-Match, in: header, description: 'ETags of earlier responses, separated by commas; * matches any.', schema: {type: string}, example: '"5d41402abc4b2a76"'}
+    EarlierEndpoints:
+      name: earlier
+      in: query
+      description: How many endpoints the import would have added to the application before this one.
+      schema: {type: integer, minimum: 0, maximum: 65535, default: 0}
+      example: 1
+    WithExample: {name: with_example, in: query, description: Whether to add the payload of its test events. Not in Svix., schema: {type: boolean, default: false}, example: true}
+
+  headers:
+    X-Request-Id:
+      x-every-response: true
+      required: true
+      description: The request's X-Request-Id if it is valid, otherwise a generated id
+      schema: {type: string, pattern: '^[0-9A-Za-z_.:/=+-]{1,128}$'}
+      example: '3f9c0d51a7e2b846'
+    Access-Control-Allow-Origin: {x-every-response: true, required: true, description: Any web page may read the response., schema: {type: string, const: '*'}, example: '*'}
+    Cache-Control:
+      x-every-response: true
+      description: The response must not be cached. It is absent if the request was refused before its token was read.
+      schema: {type: string, const: no-store}
+      example: no-store
+    Retry-After: {required: true, description: Whole seconds to wait before retrying, schema: {type: integer, minimum: 1, maximum: 2592000}, example: 1}
+    WWW-Authenticate: {required: true, description: How to authenticate, schema: {type: string, const: Bearer realm="harepost"}, example: Bearer realm="harepost"}
+    Allow:
+      required: true
+      description: The methods that the path supports
+      schema: {type: string, pattern: '^(GET, HEAD, )?(POST, )?(PUT, )?(PATCH, )?(DELETE, )?OPTIONS$'}
+      example: POST, OPTIONS
+    AllowMethods: {required: true, description: Every method is allowed., schema: {type: string, const: '*'}, example: '*'}
+    AllowHeaders: {description: The request's Access-Control-Request-Headers, schema: {type: string}, example: authorization}
+    MaxAge: {required: true, description: Seconds for which a browser may reuse the response, schema: {type: integer, const: 600}, example: 600}
+    Vary:
+      required: true
+      description: The header that the response depends on
+      schema: {type: string, const: Access-Control-Request-Headers}
+      example: Access-Control-Request-Headers
+    ETag: {required: true, description: Changes with the document, schema: {type: string, pattern: '^"[0-9a-f]{16}"$'}, example: '"5d41402abc4b2a76"'}
+    Public: {required: true, description: The response may be cached for five minutes., schema: {type: string, const: 'public, max-age=300'}, example: 'public, max-age=300'}
+    AnyOrigin: {description: Any web page may read the response., schema: {type: string, const: '*'}, example: '*'}
+    RetryHint: {description: Whole seconds to wait before retrying, schema: {type: integer, minimum: 1, maximum: 60}, example: 1}
+
+  responses:
+    Unhealthy: {x-status: 500, description: The node is not ready., content: {application/json: {schema: {$ref: Unhealthy}}}}
+    Done: {x-status: 204, description: The request has succeeded.}
+    Document:
+      x-status: 200
+      description: The document
+      headers: {ETag: {$ref: ETag}, Cache-Control: {$ref: Public}}
+      content: {application/json: {schema: {type: object, examples: [{openapi: '3.1.0'}]}}}
+    NotModified: {x-status: 304, description: The document matches If-None-Match., headers: {ETag: {$ref: ETag}, Cache-Control: {$ref: Public}}}
+    Preflight:
+      description: The response to OPTIONS, for any path and without a token
+      headers: {Access-Control-Allow-Methods: {$ref: AllowMethods}, Access-Control-Allow-Headers: {$ref: AllowHeaders}, Access-Control-Max-Age: {$ref: MaxAge}, Vary: {$ref: Vary}}
+    General:
+      x-status: default
+      description: One of the responses BadRequest (400), Timeout (408), TooLarge (413), Encoded (415), HeadTooLarge (431), Internal (500) and Unavailable (503). With a token, also Unauthorized (401) or Forbidden (403).
+      content: {application/json: {schema: {$ref: Error}}}
+    BadRequest:
+      description: 'generic_error: the HTTP request or a parameter is malformed. bad_token, bad token: a JWT has a malformed id. limit_reached: too many organizations, applications, event types, endpoints, old secrets, resends or tasks, or an object is too large. An operation names its other codes.'
+      content: {application/json: {schema: {$ref: Error}}}
+    Unauthorized:
+      description: 'authentication_failed: the token is missing, wrong, expired or revoked.'
+      headers: {WWW-Authenticate: {$ref: WWW-Authenticate}}
+      content: {application/json: {schema: {$ref: Error}}}
+    Forbidden: {description: 'insufficient access: the token does not permit the request, or the account is suspended.', content: {application/json: {schema: {$ref: Error}}}}
+    NotFound:
+      x-status: 404
+      description: 'not_found: the object or route does not exist, or belongs to another account or application.'
+      content: {application/json: {schema: {$ref: Error}}}
+    MethodNotAllowed: {description: 'method_not_allowed: the path does not support the method.', headers: {Allow: {$ref: Allow}}, content: {application/json: {schema: {$ref: Error}}}}
+    Timeout: {description: The request took too long to arrive., content: {application/json: {schema: {$ref: Error}}}}
+    Conflict: {x-status: 409, description: 'conflict: the uid or eventId is in use. event_type_exists: the name is in use.', content: {application/json: {schema: {$ref: Error}}}}
+    TooLarge:
+      description: "payload_too_large: the body has more than 2 MiB, 16 MiB for an OpenAPI document, or 128 KiB with an application's token, which may send 896 KiB for a transformation."
+      content: {application/json: {schema: {$ref: Error}}}
+    Encoded: {description: 'The body is compressed: send it without Content-Encoding.', content: {application/json: {schema: {$ref: Error}}}}
+    Invalid: {x-status: 422, description: 'The body is not a JSON object, or a field or parameter is invalid.', content: {application/json: {schema: {$ref: Violations}}}}
+    RateLimited:
+      x-status: 429
+      description: "rate_limited: the account has sent too many messages, or an application's tokens have made too many requests. Those may make 1,000 GET requests in a row and then 50 a second, and 300 others and then one a second. They also have a small share of the server's processor time and memory, for which a request first waits, and a budget for the data that they store, which can take days to refill."
+      headers: {Retry-After: {$ref: Retry-After}}
+      content: {application/json: {schema: {$ref: Error}}}
+    HeadTooLarge:
+      description: The request line and headers are too large.
+      headers: {Access-Control-Allow-Origin: {$ref: AnyOrigin}}
+      content: {application/json: {schema: {$ref: Unread}}}
+    Internal: {description: "server_error: search the server's log for the X-Request-Id.", content: {application/json: {schema: {$ref: Error}}}}
+    NotImplemented: {x-status: 501, description: 'not_implemented: a single token cannot be revoked.', content: {application/json: {schema: {$ref: Error}}}}
+    Unavailable:
+      description: 'unavailable: overload, a full disk or no leader; retry with the same Idempotency-Key. upgrade_required: a node of the cluster needs an upgrade, and there is no Retry-After.'
+      headers: {Retry-After: {$ref: RetryHint}}
+      content: {application/json: {schema: {$ref: Error}}}
+    StorageFull:
+      x-status: 507
+      description: "storage_full: the data has reached --max-data-bytes, and the request would add to it. An endpoint's URL, secret and headers can still be changed."
+      headers: {Retry-After: {$ref: Retry-After}}
+      content: {application/json: {schema: {$ref: Error}}}
+
+  schemas:
+    AppID: {type: string, pattern: '^app_[0-9A-Za-z]{27}$', description: The id of an application, examples: [app_371bcYp4X4mq1XUsH5MbXDGinue]}
+    EndpointID: {type: string, pattern: '^ep_[0-9A-Za-z]{27}$', description: The id of an endpoint, examples: [ep_371bcYp4X4mq1XUsH5MbXDGinue]}
+    MessageID: {type: string, pattern: '^msg_[0-9A-Za-z]{27}$', description: The id of a message, examples: [msg_371bcYp4X4mq1XUsH5MbXDGinue]}
+    AttemptID: {type: string, pattern: '^atmpt_[0-9A-Za-z]{27}$', description: The id of an attempt, examples: [atmpt_371bcYp4X4mq1XUsH5MbXDGinue]}
+    TaskID: {type: string, pattern: '^qtask_[0-9A-Za-z]{27}$', description: The id of a task, examples: [qtask_371bcYp4X4mq1XUsH5MbXDGinue]}
+    Name:
+      type: string
+      pattern: '^[A-Za-z0-9._-]+$'
+      maxLength: 256
+      description: An event type or feature flag. A new event type must not consist of dots alone.
+      examples: [order.paid]
+    OptionalName:
+      type: [string, 'null']
+      pattern: '^[A-Za-z0-9._-]+$'
+      maxLength: 256
+      description: A uid, event id or feature flag, or none. A new uid or event id must not consist of dots alone.
+      examples: [shop]
+    Channel: {type: string, pattern: '^[A-Za-z0-9._:+-]+$', maxLength: 256, description: A channel, examples: [project:123]}
+    Text: {type: string, pattern: $Text, maxLength: 65536, description: 'Text for people, of at most 65,536 bytes', examples: [Orders for the warehouse]}
+    Time:
+      type: string
+      format: date-time
+      pattern: '^[0-9-]+T[0-9:]+(\.[0-9]{1,6})?Z$'
+      description: A time in UTC, to the microsecond at most
+      examples: ['2026-01-31T12:00:00Z']
+    OptionalTime: {type: [string, 'null'], format: date-time, pattern: '^[0-9-]+T[0-9:]+(\.[0-9]{1,6})?Z$', description: 'A time in UTC, or none', examples: ['2026-01-31T12:00:00Z']}
+    GivenTime: {type: [string, 'null'], format: date-time, description: An RFC 3339 time in any zone, examples: ['2026-01-31T13:00:00+01:00']}
+    Rate: {type: [integer, 'null'], minimum: 1, maximum: 65535, description: 'Attempts per second, or null for no limit', examples: [100]}
+    Flag: {type: [boolean, 'null'], description: 'A flag, which is false by default', examples: [true]}
+    Metadata:
+      type: [object, 'null']
+      additionalProperties: {type: string}
+      description: Your own names and values, of at most 4,096 bytes as JSON. A response never has null.
+      examples: [{plan: gold}]
+    EventTypes:
+      type: [array, 'null']
+      items: {$ref: Name}
+      maxItems: 1024
+      description: The event types that the endpoint receives, or null for all. They must exist. Only an application's token may send an empty list, which also means all.
+      examples: [[order.paid]]
+    EndpointChannels:
+      type: [array, 'null']
+      items: {$ref: Channel}
+      minItems: 1
+      maxItems: 10
+      description: The endpoint receives only messages that have one of these channels; null for all messages.
+      examples: [[eu]]
+    MessageChannels: {type: [array, 'null'], items: {$ref: Channel}, minItems: 1, maxItems: 10, description: "The message's channels, by which endpoints can filter", examples: [[eu]]}
+    Tag: {type: string, pattern: '^[A-Za-z0-9._/\\#-]+$', maxLength: 128, description: A tag of a message, examples: [project_1]}
+    MessageTags:
+      type: [array, 'null']
+      items: {$ref: Tag}
+      maxItems: 5
+      description: Tags by which lists find the message. They do not affect its delivery. A response has them only if there are any.
+      examples: [[project_1]]
+    URL:
+      type: string
+      maxLength: 8192
+      description: An http or https URL, which may have a user name and password. A token without ViewEndpointSecret sees those as ***, and may send that URL back unchanged.
+      examples: [https://your-app.com/hooks]
+    Secret:
+      type: [string, 'null']
+      pattern: '^(whsec_|whsk_)?[A-Za-z0-9+/]+=*$'
+      description: whsec_ and 24 to 75 bytes in base64 for HMAC, or whsk_ and a private key of 64 bytes for Ed25519. Without a prefix it is for HMAC. The server generates one by default.
+      examples: [whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3]
+    Headers:
+      type: [object, 'null']
+      additionalProperties: {type: string, maxLength: 4096}
+      maxProperties: 64
+      description: Headers for every attempt. An endpoint has at most 64, of 16 KiB together. Names that describe the connection, the body or the signature are refused.
+      examples: [{X-Tenant: '17'}]
+    Schemas:
+      type: [object, 'null']
+      additionalProperties: {type: [object, boolean]}
+      description: A JSON Schema for each version of the payload, of at most 2 MiB and 128 levels together. It is read as draft 7, or as the draft that it declares. A whole OpenAPI document is refused. The examples of version 1 are used for examples and test events.
+      examples: [{'1': {type: object, examples: [{order: 1}]}}]
+    Status:
+      type: integer
+      enum: [0, 1, 2, 3, 4]
+      description: "0: success. 1: pending, before the first attempt. 2: fail, with no attempt planned. 3: sending, before a retry or a resend. 4: canceled by the endpoint's script."
+      examples: [0]
+    StatusText: {type: string, enum: [success, pending, fail, sending, canceled], description: The status as a word, examples: [success]}
+    WaitingFor:
+      type: [string, 'null']
+      enum: [due, turn, concurrency, rate, retry_after, breaker, order, paused, suspended, proxy, resolver, sockets, copy, null]
+      description: Why the next attempt has not started, as for a delivery under /v1; null if none is waiting
+      examples: [due]
+    TaskStatus: {type: string, enum: [running, finished, failed], description: A canceled task has the status failed., examples: [running]}
+    Count: {type: integer, minimum: 0, description: A number of messages or attempts, examples: [12]}
+    Iterator:
+      type: [string, 'null']
+      maxLength: 257
+      description: A position in a list; null if the page is empty, unless a scan continues
+      examples: [app_371bcYp4X4mq1XUsH5MbXDGinue]
+    Error:
+      type: object
+      description: Every error except a 422
+      required: [code, detail]
+      properties:
+        code: {type: string, enum: [generic_error, limit_reached, endpoint_disabled, application_moved, missing_payload, invalid_range, invalid_scheme, transformation_failed, transformations_disabled, bad_token, bad token, authentication_failed, insufficient access, not_found, method_not_allowed, conflict, event_type_exists, payload_too_large, rate_limited, server_error, not_implemented, unavailable, upgrade_required, storage_full], description: 'The kind of error, for programs'}
+        detail: {type: string, minLength: 1, description: 'What went wrong, for people'}
+      examples: [{code: not_found, detail: Entity not found}]
+    Unread:
+      anyOf: [{$ref: Error}, {type: object, required: [error], additionalProperties: {type: string}}]
+      description: An error before the path is known. It may have the fields error and detail, as under /v1.
+      examples: [{error: request head is too large}]
+    Violation:
+      type: object
+      description: One invalid value
+      required: [loc, msg, type]
+      properties:
+        loc: {type: array, items: {type: string}, minItems: 1, description: 'body, query or path, and then the path of the field'}
+        msg: {type: string, minLength: 1, description: The rule that the value breaks}
+        type: {type: string, enum: [value_error, value_error.missing, value_error.jsondecode, application_uid_missing, application_uid_mismatch], description: The kind of violation}
+      examples: [{loc: [body, name], msg: is required, type: value_error.missing}]
+    Violations:
+      type: object
+      description: The body of a 422
+      required: [detail]
+      properties:
+        detail: {type: array, items: {$ref: Violation}, minItems: 1, maxItems: 16, description: The first invalid values}
+      examples: [{detail: [{loc: [body, name], msg: is required, type: value_error.missing}]}]
+    Page:
+      type: object
+      description: The position of a page. A page can be shorter than limit, so continue until done is true.
+      required: [iterator, prevIterator, done]
+      properties:
+        iterator: {$ref: Iterator, description: Continues the list after this page}
+        prevIterator: {$ref: Iterator, description: Continues the list before this page}
+        done: {type: boolean, description: 'The list ends here, in the direction of the request.'}
+      examples: [{iterator: null, prevIterator: null, done: true}]
+    AppPatch:
+      type: object
+      description: The fields of an application that a request can set. Together they may take 64 KiB.
+      properties:
+        name: {type: string, pattern: $Text, minLength: 1, maxLength: 65536, description: A name for people}
+        uid: {$ref: OptionalName, description: 'Your own id for it, unique in the account. It must not start with app_.'}
+        throttleRate: {$ref: Rate, description: The limit on attempts per second at each endpoint that has no throttleRate of its own}
+        rateLimit: {$ref: Rate, description: The older name of throttleRate, deprecated: true}
+        metadata: {$ref: Metadata}
+      examples: [{uid: shop, name: Shop}]
+    MovedTo:
+      type: [string, 'null']
+      pattern: '^[^\x00-\x1f@]*$'
+      minLength: 1
+      maxLength: 512
+      description: The URL or name of the server that the application has moved to. While it is set, new messages get application_moved. Null removes it. A customer's token reads "another server".
+      examples: [https://hooks-2.your-app.com]
+    TokenGeneration: {type: [integer, 'null'], minimum: 0, maximum: 2147483647, description: How often the application's tokens were revoked. An import can only raise it., examples: [1]}
+    AppChange:
+      type: object
+      allOf: [{$ref: AppPatch}]
+      description: The fields of an application to change
+      properties: {movedTo: {$ref: MovedTo}}
+      examples: [{uid: shop, name: Shop}]
+    AppIn: {type: object, allOf: [{$ref: AppPatch}], description: A whole application, required: [name], examples: [{uid: shop, name: Shop, metadata: {plan: gold}}]}
+    AppImport:
+      type: object
+      allOf: [{$ref: AppIn}]
+      description: An application from another server
+      properties:
+        tokenGeneration: {$ref: TokenGeneration}
+        movedTo: {$ref: MovedTo}
+        createdAt: {$ref: GivenTime, description: Its original time of creation; now by default}
+      examples: [{uid: shop, name: Shop, createdAt: '2026-01-31T12:00:00Z'}]
+    App:
+      type: object
+      allOf: [{$ref: AppPatch}]
+      description: 'An application: one of your customers, with its endpoints and messages'
+      required: [id, uid, name, throttleRate, rateLimit, metadata, createdAt, updatedAt]
+      properties:
+        id: {$ref: AppID}
+        movedTo: {$ref: MovedTo}
+        tokenGeneration: {$ref: TokenGeneration}
+        createdAt: {$ref: Time, description: When it was created}
+        updatedAt: {$ref: Time, description: When it was last changed}
+      examples: [{id: app_371bcYp4X4mq1XUsH5MbXDGinue, uid: shop, name: Shop, metadata: {plan: gold}, throttleRate: null, rateLimit: null, createdAt: '2026-01-31T12:00:00Z', updatedAt: '2026-01-31T12:00:00Z'}]
+    AppPage:
+      type: object
+      allOf: [{$ref: Page}]
+      description: A page of applications
+      required: [data]
+      properties: {data: {type: array, items: {$ref: App}, maxItems: 250, description: The items}}
+      examples: [{data: [], iterator: null, prevIterator: null, done: true}]
+    TrustURL: {type: [boolean, 'null'], description: true lifts the restriction for the url of the same request. It has no effect with an application's token., examples: [true]}
+    EndpointRoute:
+      type: object
+      description: Where an endpoint is, and which messages it receives
+      properties:
+        url: {$ref: URL}
+        uid: {$ref: OptionalName, description: 'Your own id for it, unique in the application. It must not start with ep_.'}
+        eventTypes: {$ref: EventTypes}
+        filterTypes: {$ref: EventTypes, description: The older name of eventTypes, deprecated: true}
+        channels: {$ref: EndpointChannels}
+        throttleRate: {$ref: Rate}
+        rateLimit: {$ref: Rate, description: The older name of throttleRate, deprecated: true}
+        restricted: {$ref: Flag, description: 'A restricted endpoint reaches only public addresses and --portal-egress-allow, and no port of another protocol. In a request, true restricts it. False has no effect beside a url; without one, your PATCH of a restricted endpoint gets 422.'}
+      examples: [{uid: erp, url: https://your-app.com/hooks}]
+    EndpointState:
+      type: object
+      allOf: [{$ref: EndpointRoute}]
+      description: An endpoint's settings, apart from its metadata
+      properties:
+        description: {$ref: Text}
+        disabled: {type: boolean, description: A disabled endpoint gets no attempts.}
+        version: {type: integer, minimum: 1, maximum: 65535, description: Stored for older libraries; it has no effect.}
+      examples: [{uid: erp, url: https://your-app.com/hooks, description: Warehouse, disabled: false, version: 1}]
+    EndpointPatch:
+      type: object
+      allOf: [{$ref: EndpointState}]
+      description: The fields of an endpoint to change. All its fields together may take 64 KiB.
+      properties: {metadata: {$ref: Metadata}, trustUrl: {$ref: TrustURL}}
+      examples: [{uid: erp, url: https://your-app.com/hooks, metadata: null}]
+    EndpointUpdate:
+      type: object
+      allOf: [{$ref: EndpointRoute}]
+      description: All settings of an endpoint. Its secret and its headers stay.
+      required: [url]
+      properties:
+        description: {type: [string, 'null'], pattern: $Text, maxLength: 65536, description: 'Text for people, of at most 65,536 bytes'}
+        disabled: {type: [boolean, 'null'], description: A disabled endpoint gets no attempts.}
+        version: {type: [integer, 'null'], minimum: 1, maximum: 65535, description: Stored for older libraries; it has no effect.}
+        metadata: {$ref: Metadata}
+        trustUrl: {$ref: TrustURL}
+      examples: [{uid: erp, url: https://your-app.com/hooks, description: Warehouse, disabled: false, version: 1}]
+    EndpointIn:
+      type: object
+      allOf: [{$ref: EndpointUpdate}]
+      description: A new endpoint
+      properties: {secret: {$ref: Secret}, headers: {$ref: Headers}}
+      examples: [{uid: erp, url: https://your-app.com/hooks, secret: whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3, headers: {X-Tenant: '17'}}]
+    EndpointImport:
+      type: object
+      allOf: [{$ref: EndpointIn}]
+      description: An endpoint from another server. Without trustUrl it is restricted.
+      properties: {createdAt: {$ref: GivenTime, description: Its original time of creation; now by default}}
+      examples: [{uid: erp, url: https://your-app.com/hooks, createdAt: '2026-01-31T12:00:00Z', trustUrl: true}]
+    StoredEndpoint:
+      type: object
+      allOf: [{$ref: EndpointState}]
+      description: The fields that every response about an endpoint has
+      required: [id, uid, url, description, eventTypes, filterTypes, channels, throttleRate, rateLimit, version, disabled, createdAt, updatedAt]
+      properties:
+        id: {$ref: EndpointID}
+        features: {type: array, items: {type: string, enum: [filter, transformation, oauth, mtls, signature-secret, order]}, maxItems: 6, description: 'The settings that are in effect, by the names of their routes; absent if there are none', examples: [[filter, mtls]]}
+        disabledReason: {type: string, enum: [failing, receiver], examples: [receiver], description: 'Present if the server has disabled it: its attempts kept failing, or its receiver responded with the header webhook-delivery: disable'}
+        createdAt: {$ref: Time, description: When it was created}
+        updatedAt: {$ref: Time, description: When it was last changed}
+      examples: [{id: ep_371bcYp4X4mq1XUsH5MbXDGinue, uid: erp, url: https://your-app.com/hooks, description: Warehouse, disabled: false, restricted: false, version: 1, eventTypes: null, filterTypes: null, channels: null, throttleRate: null, rateLimit: null, createdAt: '2026-01-31T12:00:00Z', updatedAt: '2026-01-31T12:00:00Z'}]
+    Endpoint:
+      type: object
+      allOf: [{$ref: StoredEndpoint}, {$ref: Signing}]
+      description: 'An endpoint: a URL that receives messages'
+      required: [metadata]
+      properties: {metadata: {$ref: Metadata}, health: {$ref: EndpointHealth, description: Present with with_health}}
+      examples: [{id: ep_371bcYp4X4mq1XUsH5MbXDGinue, uid: erp, url: https://your-app.com/hooks, description: Warehouse, disabled: false, restricted: false, version: 1, eventTypes: null, filterTypes: null, channels: null, throttleRate: null, rateLimit: null, createdAt: '2026-01-31T12:00:00Z', updatedAt: '2026-01-31T12:00:00Z', metadata: {}}]
+    EndpointPage:
+      type: object
+      allOf: [{$ref: Page}]
+      description: A page of endpoints
+      required: [data]
+      properties: {data: {type: array, items: {$ref: Endpoint}, maxItems: 250, description: The items}}
+      examples: [{data: [], iterator: null, prevIterator: null, done: true}]
+    Signing:
+      type: object
+      description: How an endpoint's requests are signed. Not in Svix.
+      properties:
+        keyType: {type: string, enum: [hmac, ed25519], description: The kind of its current key}
+        oldKeyExpiresAt: {$ref: Time, description: 'Present while a replaced key also signs: when the last one stops'}
+      examples: [{keyType: hmac, oldKeyExpiresAt: '2026-02-01T12:00:00Z'}]
+    EndpointSecret:
+      type: object
+      allOf: [{$ref: Signing}]
+      description: The key that verifies an endpoint's deliveries
+      required: [key]
+      properties:
+        key: {type: string, pattern: '^(whsec|whpk)_[A-Za-z0-9+/]+=*$', description: 'The HMAC secret, or the public key for Ed25519'}
+      examples: [{key: whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3}]
+    Rotation:
+      type: [object, 'null']
+      description: A change of secret
+      properties:
+        key: {$ref: Secret}
+        gracePeriodSeconds: {type: [integer, 'null'], minimum: 0, maximum: 604800, default: 86400, description: How long the old secret still signs}
+      examples: [{key: whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3, gracePeriodSeconds: 3600}]
+    EndpointHeaders:
+      type: object
+      description: An endpoint's headers
+      required: [headers, sensitive]
+      properties:
+        headers: {type: object, additionalProperties: {type: string, maxLength: 4096}, maxProperties: 64, description: The headers whose values this token may read}
+        sensitive: {type: array, items: {type: string, pattern: $HeaderName}, maxItems: 64, description: The names of the headers whose values are hidden from this token}
+      examples: [{headers: {X-Tenant: '17'}, sensitive: [Authorization]}]
+    HeadersIn:
+      type: object
+      description: All headers of an endpoint
+      required: [headers]
+      properties:
+        headers: {type: object, additionalProperties: {type: string, maxLength: 4096}, maxProperties: 64, description: 'Headers for every attempt. An endpoint has at most 64, of 16 KiB together. Names that describe the connection, the body or the signature are refused.'}
+      examples: [{headers: {X-Tenant: '17'}}]
+    HeadersPatch:
+      type: object
+      description: Changes to an endpoint's headers. At least one of the two fields is required.
+      properties:
+        headers: {type: [object, 'null'], additionalProperties: {type: [string, 'null'], maxLength: 4096}, maxProperties: 4096, description: 'The headers to set, as when replacing them. null removes one.'}
+        deleteHeaders: {type: [array, 'null'], items: {type: string, pattern: $HeaderName}, maxItems: 64, description: The names of headers to remove}
+      examples: [{headers: {X-Tenant: '17', X-Old: null}, deleteHeaders: [Authorization]}]
+    Filter:
+      type: [object, 'null']
+      description: Conditions on id, topic, time, metadata and data, all of which must hold. It has at most 8 KiB, 16 levels and 128 conditions.
+      examples: [{data: {total: {$gte: 1000}}}]
+    EndpointFilter:
+      type: object
+      description: An endpoint's filter, which is null if it has none
+      required: [filter]
+      properties:
+        filter: {$ref: Filter}
+        literal: {type: [boolean, 'null'], description: 'Accepts a spelling that is otherwise refused as a probable mistake, such as a name with a dot. It is not stored.'}
+      examples: [{filter: {data: {total: {$gte: 1000}}}}, {filter: {data: {http.method: GET}}, literal: true}]
+    FilterTrial:
+      type: object
+      description: A filter and a message
+      properties:
+        filter: {$ref: Filter, description: "Default: the endpoint's"}
+        literal: {type: [boolean, 'null'], description: 'Accepts a spelling that is otherwise refused as a probable mistake, such as a name with a dot. It is not stored.'}
+        msgId: {$ref: OptionalName, description: The id or eventId of a stored message. It replaces the next four fields.}
+        eventType: {$ref: Name, description: The event type of a message that is given here}
+        payload: {type: object, description: Its payload}
+        channels: {type: [array, 'null'], items: {$ref: Channel}, maxItems: 10, description: Its channels}
+        transformationsParams: {type: [object, 'null'], description: Its input for scripts}
+      examples:
+        - {filter: {data: {total: {$gte: 1000}}}, literal: false, msgId: order-1}
+        - {eventType: invoice.paid, payload: {total: 1200}, channels: [eu], transformationsParams: {}}
+    FilterResult:
+      type: object
+      description: Whether a message passes a filter
+      required: [matches, field, reason]
+      properties:
+        matches: {type: boolean, description: It passes.}
+        field: {type: [string, 'null'], maxLength: 8192, description: The path of a field whose condition fails}
+        reason: {type: [string, 'null'], maxLength: 1024, description: 'Why it fails, if the values alone do not show that, as when text is compared with a number'}
+      examples: [{matches: false, field: data.total, reason: 'data.total is text, and the filter compares it with a number'}]
+    Transformation:
+      type: object
+      description: An endpoint's script
+      required: [code, enabled, variables]
+      properties:
+        code: {type: [string, 'null'], maxLength: 51200, minLength: 10, description: null if there is none}
+        enabled: {type: boolean, description: Attempts run it.}
+        variables: {type: [object, 'null'], additionalProperties: {type: string, maxLength: 16384}, maxProperties: 4096, description: 'What the script reads as webhook.env, of 16 KiB as JSON'}
+        updatedAt: {$ref: Time, description: When it was last changed}
+        hidden: {type: boolean, description: 'Present and true if code and variables are withheld, because the token has neither ManageTransformations nor ViewEndpointSecret'}
+        byCustomer: {type: boolean, description: "Its code or its variables count as a customer's, so a URL that it changes gets none of the sender's credentials. Absent without a script.", examples: [true]}
+        capabilities: {type: array, items: {type: string, enum: [ManageEndpoint, ViewEndpointSecret]}, maxItems: 2, description: Those of that customer's token that decide what such a URL gets, examples: [[ManageEndpoint]]}
+      examples: [{code: 'function handler(webhook) { return webhook; }', enabled: true, variables: {channel: '#billing'}, updatedAt: '2026-01-31T12:00:00Z', hidden: false}]
+    TransformationPatch:
+      type: object
+      description: Changes to a script. Omitted fields are unchanged.
+      properties:
+        code: {type: [string, 'null'], maxLength: 51200, minLength: 10, description: JavaScript that defines handler(webhook). null removes it., examples: ['function handler(webhook) { return webhook; } // unchanged']}
+        enabled: {$ref: Flag, description: Attempts run it.}
+        variables: {type: [object, 'null'], additionalProperties: {type: string, maxLength: 16384}, maxProperties: 4096, description: 'What the script reads as webhook.env, of 16 KiB as JSON'}
+        byCustomer: {type: [boolean, 'null'], description: 'Treats it as set by a customer, as it was on another server. Otherwise the caller becomes the author of the code or the variables that it sends.', examples: [true]}
+        capabilities: {type: [array, 'null'], items: {type: string, enum: $Capabilities}, maxItems: 6, description: "Those of that customer's token. They imply byCustomer. Default: ManageEndpoint.", examples: [[ManageEndpoint]]}
+      examples: [{code: 'function handler(webhook) { return webhook; }', enabled: true, variables: {channel: '#billing'}, byCustomer: true}]
+    TransformationTrial:
+      type: object
+      description: A script and a message
+      properties:
+        code: {type: [string, 'null'], maxLength: 51200, minLength: 10, description: "Default: the endpoint's"}
+        variables: {type: [object, 'null'], additionalProperties: {type: string, maxLength: 16384}, maxProperties: 4096, description: "Default: the endpoint's"}
+        msgId: {$ref: OptionalName, description: The id or eventId of a stored message. It replaces the next four fields.}
+        eventType: {$ref: Name, description: The event type of a message that is given here}
+        payload: {type: object, description: Its payload}
+        channels: {type: [array, 'null'], items: {$ref: Channel}, maxItems: 10, description: Its channels}
+        transformationsParams: {type: [object, 'null'], description: Its input for scripts}
+      examples:
+        - {code: 'function handler(webhook) { return webhook; }', variables: {}, msgId: order-1}
+        - {eventType: invoice.paid, payload: {total: 1200}, channels: [eu], transformationsParams: {}}
+    TransformationResult:
+      type: object
+      description: The request that a script asks for
+      required: [url, method, payload, cancel, headers, moved, logs, warnings]
+      properties:
+        url: {type: string, maxLength: 8192, description: 'Its URL, with a password masked'}
+        method: {type: string, enum: [POST, PUT, PATCH], description: Its method}
+        payload: {type: string, maxLength: 4194304, description: Its body}
+        cancel: {type: boolean, description: Nothing would be sent.}
+        headers: {type: object, additionalProperties: {type: string, maxLength: 16384}, maxProperties: 64, description: The headers that the script has set}
+        moved: {type: boolean, description: The URL is not the endpoint's. A warning names the headers and credentials that it does not get.}
+        logs: {type: array, items: {type: string, maxLength: 500}, maxItems: 50, description: The lines from console.log}
+        warnings: {type: array, items: {type: string, maxLength: 1000}, maxItems: 8, description: 'What would be withheld from the request, or does not work as the script means it, and what to do'}
+      examples: [{url: https://your-app.com/hooks, method: POST, payload: '{"text":"paid"}', cancel: false, headers: {}, moved: false, logs: [], warnings: []}]
+    TransformedRequest:
+      type: object
+      description: What a script has made of a request. It is withheld, expunged and dropped with the payload.
+      required: [method, url, headerNames, body]
+      properties:
+        method: {type: string, enum: [POST, PUT, PATCH], description: Its method}
+        url: {type: string, maxLength: 8192, description: Its URL. A changed one is masked for a token that cannot read the script.}
+        headerNames: {type: array, items: {type: string, maxLength: 16384}, maxItems: 64, description: The headers that the script has set}
+        body: {type: [string, 'null'], maxLength: 20000, description: "The first 20,000 bytes of its body; null if that is the message's payload"}
+        bodyTruncated: {type: boolean, description: Present and true if the body was longer}
+        hidden: {type: boolean, description: 'Present and true for a caller that cannot read the script. headerNames is then empty, and a changed body is masked.', examples: [true]}
+      examples: [{method: POST, url: https://your-app.com/hooks, headerNames: [], body: '{"text":"paid"}', bodyTruncated: true}]
+    OAuthIn:
+      type: object
+      description: An OAuth2 client. It replaces all earlier settings, including the secrets.
+      required: [tokenUrl, clientId]
+      properties:
+        tokenUrl: {type: string, maxLength: 8192, description: "The token server's URL, which passes the address guard"}
+        clientId: {type: string, maxLength: 1024, description: The client's id}
+        grantType: {type: string, enum: [clientCredentials, refreshToken], description: 'How tokens are requested. Default: the first.'}
+        authMethod: {type: string, enum: [clientSecretBasic, clientSecretPost, clientSecretJwt, tlsClientAuth], description: 'How the client authenticates itself. Default: the first. The third sends a signed assertion (RFC 7523). The last uses only the client certificate of the mTLS settings (RFC 8705).'}
+        scopes: {type: [array, 'null'], items: {type: string, maxLength: 1024}, maxItems: 512, description: 'The scopes to request, of 1,024 bytes together'}
+        clientSecret: {type: [string, 'null'], maxLength: 12288, description: The client's secret. It is never returned.}
+        refreshToken: {type: [string, 'null'], maxLength: 12288, description: Required for that grant. One that the server issues in its place is stored. It is never returned.}
+        extraParams: {type: [object, 'null'], additionalProperties: {type: string, maxLength: 4096}, maxProperties: 16, description: 'Further parameters of token requests, of 4 KiB together'}
+        extraHeaders: {type: [object, 'null'], additionalProperties: {type: string, maxLength: 4096}, maxProperties: 16, description: 'Further headers of token requests, of 4 KiB together'}
+        jwtParams:
+          type: [object, 'null']
+          description: The key that signs assertions, and their settings
+          required: [secretBase64]
+          properties:
+            secretBase64: {type: string, maxLength: 12288, description: 'A private key, RSA of 2,048 to 4,096 bits or P-256: PEM, or the base64 of PEM or DER. It is never returned.'}
+            signingAlgorithm: {type: string, enum: [RS256, PS256, ES256], description: 'Default: RS256 for an RSA key, ES256 for P-256.'}
+            secretId: {type: [string, 'null'], maxLength: 1024, description: The kid of the assertions}
+            tokenExpirySecs: {type: [integer, 'null'], minimum: 0, maximum: 3600, description: 'The lifetime of an assertion. Default: 300.'}
+            audience: {type: [string, 'null'], maxLength: 1024, description: 'The aud of the assertions. Default: the token URL.'}
+            certificate: {type: [string, 'null'], maxLength: 32768, description: "The key's certificate as PEM, which may also stand beside the key. It supplies both thumbprints, unless one is given."}
+            x5t: {type: [string, 'null'], maxLength: 200, description: "The certificate's SHA-1 thumbprint, in hex or base64"}
+            x5tS256: {type: [string, 'null'], maxLength: 200, description: 'Its SHA-256 thumbprint, for the header x5t#S256'}
+          examples: [{secretBase64: MIIE…, signingAlgorithm: RS256, secretId: '2026', tokenExpirySecs: 60, audience: https://login.your-app.com, certificate: '-----BEGIN CERTIFICATE-----…', x5t: '3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F', x5tS256: '3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F'}]
+        byCustomer: {type: boolean, description: 'Treats it as set by a customer, as it was on another server.', examples: [true]}
+        origins: {type: array, items: {type: string, maxLength: 300}, maxItems: 32, description: "The origins that may get it, such as https://*.your-app.com. Default: the origin of the endpoint's URL.", minItems: 1}
+      examples:
+        - {tokenUrl: https://login.your-app.com/token, clientId: webhooks, grantType: clientCredentials, authMethod: clientSecretBasic, scopes: [hooks.write], extraParams: {audience: https://api.your-app.com}, extraHeaders: {}, clientSecret: s3cret, origins: [https://your-app.com]}
+        - {tokenUrl: https://login.your-app.com/token, clientId: webhooks, grantType: refreshToken, refreshToken: '8xLOxBtZp8', authMethod: clientSecretJwt, jwtParams: {secretBase64: MIIE…, signingAlgorithm: RS256, secretId: '2026', tokenExpirySecs: 60}}
+    OAuth:
+      type: object
+      description: An endpoint's OAuth2 client, without its secrets
+      required: [tokenUrl, clientId, grantType, authMethod, scopes, extraParams, extraHeaders, origins]
+      properties:
+        tokenUrl: {type: string, maxLength: 8192, description: "The token server's URL, which passes the address guard"}
+        clientId: {type: string, maxLength: 1024, description: The client's id}
+        grantType: {type: string, enum: [clientCredentials, refreshToken], description: 'How tokens are requested. Default: the first.'}
+        authMethod: {type: string, enum: [clientSecretBasic, clientSecretPost, clientSecretJwt, tlsClientAuth], description: 'How the client authenticates itself. Default: the first. The third sends a signed assertion (RFC 7523). The last uses only the client certificate of the mTLS settings (RFC 8705).'}
+        scopes: {type: [array, 'null'], items: {type: string, maxLength: 1024}, maxItems: 512, description: 'The scopes to request, of 1,024 bytes together'}
+        extraParams: {type: object, additionalProperties: {type: string, maxLength: 4096}, maxProperties: 16, description: 'Values other than audience, resource and scope are masked.'}
+        extraHeaders: {type: object, additionalProperties: {type: string, maxLength: 4096}, maxProperties: 16, description: The values are masked.}
+        jwtParams:
+          type: object
+          description: The settings of its assertions, if it sends any
+          required: [signingAlgorithm, tokenExpirySecs]
+          properties:
+            signingAlgorithm: {type: string, enum: [RS256, PS256, ES256], description: Their algorithm}
+            secretId: {type: string, maxLength: 1024, description: Their kid}
+            tokenExpirySecs: {type: integer, minimum: 1, maximum: 3600, description: Their lifetime}
+            audience: {type: string, maxLength: 1024, description: 'Their aud, unless that is the token URL'}
+            x5t: {type: string, maxLength: 40, description: "The certificate's SHA-1 thumbprint, in hex"}
+            x5tS256: {type: string, maxLength: 64, description: 'Its SHA-256 thumbprint, in hex'}
+          examples: [{signingAlgorithm: RS256, secretId: '2026', tokenExpirySecs: 60, audience: https://login.your-app.com, x5t: '3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F', x5tS256: '3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F'}]
+        byCustomer: {type: boolean, description: 'A customer has set it, so its token server is restricted like an endpoint.', examples: [true]}
+        origins: {type: array, items: {type: string, maxLength: 300}, maxItems: 32, description: The origins that may get its tokens, minItems: 1}
+      examples: [{tokenUrl: https://login.your-app.com/token, clientId: webhooks, grantType: clientCredentials, authMethod: clientSecretBasic, scopes: [hooks.write], extraParams: {audience: https://api.your-app.com}, extraHeaders: {}, origins: [https://api.your-app.com]}]
+    OAuthState:
+      type: object
+      description: Whether an endpoint has the setting
+      required: [enabled, config]
+      properties:
+        enabled: {type: boolean, description: It has.}
+        config: {anyOf: [{$ref: OAuth}, {type: 'null'}], description: The setting}
+      examples: [{enabled: false, config: null}]
+    Certificate:
+      type: object
+      description: A certificate, without its key.
+      required: [subject, issuer, fingerprint, expiresAt]
+      properties:
+        subject: {type: string, maxLength: 32768, description: Whose it is}
+        issuer: {type: string, maxLength: 32768, description: Which authority has signed it}
+        fingerprint: {type: string, pattern: '^[0-9a-f]{64}$', description: Its SHA-256}
+        expiresAt: {type: string, format: date-time, description: When it expires}
+      examples: [{subject: CN=webhooks, issuer: CN=Your App CA, fingerprint: '3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f', expiresAt: '2027-06-10T14:22:10Z'}]
+    CA:
+      type: object
+      description: The authorities that an endpoint's certificate must come from
+      properties:
+        cert: {type: [string, 'null'], maxLength: 32768, description: PEM; null for the server's own authorities}
+      examples: [{cert: "-----BEGIN CERTIFICATE-----\nMIHWMIGJAhQkPhHOuFpL8lLSpMk71JAcIWk6KjAFBgMrZXAwDTELMAkGA1UEAwwC\nY2EwIBcNMjYxMjI3MTA1ODU3WhgPMjEyNjEyMDMxMDU4NTdaMA0xCzAJBgNVBAMM\nAmNhMCowBQYDK2VwAyEA+N4lVXHgcMklsWpSdZ6dtLAqoqRwuCuya33V45LBdqww\nBQYDK2VwA0EA1nO5karZGiOfoZMULGr2h5Lg1Mjh1CnOEEuEGJM0UC8tyu8QvpHK\nOM6NBNc0ERPuLjX4PT8qgHPeUDnUADOhCg==\n-----END CERTIFICATE-----\n"}]
+    MTLSIn:
+      type: object
+      description: A client certificate, the receiver's authorities, or both
+      properties:
+        identity: {type: string, maxLength: 32768, description: 'PEM: the private key, its certificate and any intermediates, in any order. The key is never returned.'}
+        ca: {type: string, maxLength: 32768, description: "PEM: the authorities that the receiver's certificate must come from, in place of the server's"}
+        byCustomer: {type: boolean, description: 'Treats them as set by a customer, as they were on another server.', examples: [true]}
+        origins: {type: array, items: {type: string, maxLength: 300}, maxItems: 32, description: "The origins that may get it, such as https://*.your-app.com. Default: the origin of the endpoint's URL.", minItems: 1}
+      examples:
+        - {ca: "-----BEGIN CERTIFICATE-----\nMIHWMIGJAhQkPhHOuFpL8lLSpMk71JAcIWk6KjAFBgMrZXAwDTELMAkGA1UEAwwC\nY2EwIBcNMjYxMjI3MTA1ODU3WhgPMjEyNjEyMDMxMDU4NTdaMA0xCzAJBgNVBAMM\nAmNhMCowBQYDK2VwAyEA+N4lVXHgcMklsWpSdZ6dtLAqoqRwuCuya33V45LBdqww\nBQYDK2VwA0EA1nO5karZGiOfoZMULGr2h5Lg1Mjh1CnOEEuEGJM0UC8tyu8QvpHK\nOM6NBNc0ERPuLjX4PT8qgHPeUDnUADOhCg==\n-----END CERTIFICATE-----\n", origins: [https://your-app.com]}
+        - {identity: "-----BEGIN CERTIFICATE-----\nMIIB…\n-----END CERTIFICATE-----\n"}
+    MTLS:
+      type: object
+      description: An endpoint's certificates
+      required: [certificates, ca, expiresAt, warnings, origins]
+      properties:
+        certificates: {type: array, items: {$ref: Certificate}, maxItems: 256, description: "The client's certificate, followed by its intermediates"}
+        ca: {type: array, items: {$ref: Certificate}, maxItems: 256, description: The authorities}
+        expiresAt: {type: string, format: date-time, description: 'When a certificate of the client, or the last authority, expires'}
+        warnings: {type: array, items: {type: string, maxLength: 256}, maxItems: 3, description: 'Why receivers refuse the certificates, or soon will'}
+        byCustomer: {type: boolean, description: A customer has set them., examples: [true]}
+        origins: {type: array, items: {type: string, maxLength: 300}, maxItems: 32, description: The origins that they are used with, minItems: 1}
+      examples: [{certificates: [{subject: CN=webhooks, issuer: CN=Your App CA, fingerprint: '3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f', expiresAt: '2027-06-10T14:22:10Z'}], ca: [], expiresAt: '2027-06-10T14:22:10Z', warnings: [], origins: [https://api.your-app.com]}]
+    MTLSState:
+      type: object
+      description: Whether an endpoint has the setting
+      required: [enabled, config]
+      properties:
+        enabled: {type: boolean, description: It has.}
+        config: {anyOf: [{$ref: MTLS}, {type: 'null'}], description: The setting}
+      examples: [{enabled: false, config: null}]
+    SignatureSecretIn:
+      type: object
+      description: An endpoint's secret for the account's own signature format
+      required: [secret]
+      properties:
+        secret: {type: string, maxLength: 1024, minLength: 1, description: 'Any text of at most 1,024 bytes. It is never returned.'}
+        gracePeriodSeconds: {type: [integer, 'null'], minimum: 0, maximum: 604800, description: 'How long the old secret still signs, in a format with a separator', default: 86400}
+      examples: [{secret: an old secret, gracePeriodSeconds: 0}]
+    SignatureSecret:
+      type: object
+      description: How the account's own format signs an endpoint's requests
+      required: [enabled, header]
+      properties:
+        enabled: {type: boolean, description: The endpoint has a secret for it. Otherwise the text of its whsec_ secret signs.}
+        header: {type: [string, 'null'], maxLength: 256, description: The format's header; null if the account has no format}
+        oldKeyExpiresAt: {$ref: Time, description: Present while an older secret signs too}
+      examples: [{enabled: true, header: Stripe-Signature, oldKeyExpiresAt: '2026-02-01T12:00:00Z'}]
+    OrderIn:
+      type: object
+      description: Whether an endpoint gets one message at a time
+      required: [ordered]
+      properties:
+        ordered: {type: boolean, description: Messages that are accepted from now on go one at a time.}
+        onFailure: {type: [string, 'null'], enum: [block, skip, null], description: 'What a message that has used up its attempts does to the next ones. Default: block.'}
+      examples: [{ordered: true, onFailure: block}]
+    Condition:
+      type: object
+      description: Something that is wrong, or waits for a person.
+      required: [id, kind, severity, title, subject, since, count, cause, next_step]
+      properties:
+        id: {type: string, maxLength: 25, description: The same for as long as the kind and the subject are}
+        kind: {type: string, maxLength: 64, description: See docs/conditions.md; later releases add kinds}
+        severity: {type: string, enum: [error, warning, notice], description: "error: the server's own trouble. warning: a receiver's or an account's. notice: a person's choice"}
+        title: {type: string, maxLength: 64, description: The kind in a few words}
+        subject:
+          type: object
+          description: What it is about
+          examples: [{type: endpoint, id: ep_1srOrx2ZWZBpBUvZwXKQmoEYga2, node: null, account: null, application: null}]
+          required: [type, id, node, account, application]
+          properties:
+            type: {type: string, maxLength: 32, description: 'Such as server, node, destination, endpoint, queue or schedule'}
+            id: {type: [string, 'null'], maxLength: 16384, description: As the routes of its type take it}
+            node: {type: [string, 'null'], maxLength: 255, description: The node of a cluster that has the condition}
+            account:
+              type: [object, 'null']
+              description: Its account; null for an application's token
+              examples: [{id: acc_04t9qm2x7c3e0, name: Shop}]
+              required: [id, name]
+              properties:
+                id: {type: string, maxLength: 17, description: Its id}
+                name: {type: string, maxLength: 1024, description: Its name}
+            application:
+              type: [object, 'null']
+              description: Its application
+              examples: [{id: app_1srOrx2ZWZBpBUvZwXKQmoEYga2, uid: shop-17, name: Shop 17}]
+              required: [id, uid, name]
+              properties:
+                id: {type: string, maxLength: 31, description: Its id}
+                uid: {type: [string, 'null'], maxLength: 256, description: Its uid}
+                name: {type: string, maxLength: 65536, description: Its name}
+        since: {type: string, format: date-time, description: 'When it began, or else when the leader first saw it'}
+        count: {type: integer, minimum: 1, description: 'How many things it affects, such as waiting deliveries'}
+        cause: {type: string, maxLength: 131072, description: A sentence that names the subject}
+        next_step:
+          type: object
+          description: What to do
+          examples: [{text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}]
+          required: [text, command]
+          properties:
+            text: {type: string, maxLength: 1024, description: A sentence}
+            command: {type: [string, 'null'], maxLength: 65536, description: "A command line; null if there is none, and for an application's token"}
+      examples: [{id: cond_5c1f0a9be27d43a86f10, kind: queue_paused, severity: notice, title: Queue paused, subject: {type: queue, id: imports, node: null, account: {id: acc_04t9qm2x7c3e0, name: Shop}, application: null}, since: '2026-01-31T12:00:00Z', count: 30, cause: The queue imports is paused; 30 deliveries wait., next_step: {text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}}]
+    Conditions:
+      type: object
+      description: The verdict, and the conditions behind it.
+      required: [verdict, data, kinds]
+      properties:
+        verdict: {type: string, enum: [error, warning, notice, ok], description: 'The highest severity, whatever kind and limit select; ok if there is no condition'}
+        data: {type: array, items: {$ref: Condition}, description: 'Errors first, then by kind, then the oldest first'}
+        kinds:
+          type: array
+          items:
+            type: object
+            description: A kind with its number of conditions
+            examples: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1}]
+            required: [kind, severity, title, total]
+            properties:
+              kind: {type: string, maxLength: 64, description: See docs/conditions.md; later releases add kinds}
+              severity: {type: string, enum: [error, warning, notice], description: "error: the server's own trouble. warning: a receiver's or an account's. notice: a person's choice"}
+              title: {type: string, maxLength: 64, description: The kind in a few words}
+              total: {type: integer, minimum: 1, description: Including those beyond the limit}
+          description: The kinds that are present
+      examples: [{verdict: notice, data: [{id: cond_5c1f0a9be27d43a86f10, kind: queue_paused, severity: notice, title: Queue paused, subject: {type: queue, id: imports, node: null, account: {id: acc_04t9qm2x7c3e0, name: Shop}, application: null}, since: '2026-01-31T12:00:00Z', count: 30, cause: The queue imports is paused; 30 deliveries wait., next_step: {text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}}], kinds: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1}]}]
+    Order:
+      type: object
+      description: The state of an endpoint's ordered messages
+      required: [ordered, onFailure, first, waiting, waitingExact]
+      properties:
+        ordered: {type: boolean, description: It gets one message at a time.}
+        onFailure: {type: string, enum: [block, skip], description: What a message that has used up its attempts does to the next ones}
+        first:
+          type: [object, 'null']
+          description: The message whose turn it is
+          required: [msgId, eventType, timestamp, state, attempts, error, nextAttempt]
+          properties:
+            msgId: {$ref: MessageID}
+            eventType: {$ref: Name, description: Its event type}
+            timestamp: {$ref: Time, description: When it was accepted}
+            state: {type: string, enum: [pending, retrying, failed], description: A failed one blocks the endpoint until it is resent or skipped.}
+            attempts: {$ref: Count, description: Its attempts so far}
+            error: {type: [string, 'null'], maxLength: 4096, description: The error of the last one}
+            nextAttempt: {$ref: OptionalTime, description: When its next attempt is due}
+          examples: [{msgId: msg_371bcYp4X4mq1XUsH5MbXDGinue, eventType: invoice.paid, timestamp: '2026-01-31T12:00:00Z', state: failed, attempts: 8, error: 'http_status: 500 Internal Server Error', nextAttempt: null}]
+        waiting: {$ref: Count, description: The messages behind it}
+        waitingExact: {type: boolean, description: False if the count has stopped at its bound}
+      examples: [{ordered: true, onFailure: block, first: {msgId: msg_371bcYp4X4mq1XUsH5MbXDGinue, eventType: invoice.paid, timestamp: '2026-01-31T12:00:00Z', state: failed, attempts: 8, error: 'http_status: 500 Internal Server Error', nextAttempt: null}, waiting: 12, waitingExact: true}]
+    Skip:
+      type: object
+      description: The message to skip
+      required: [msgId]
+      properties:
+        msgId: {$ref: Name, description: 'Its id or eventId. It must be the first in the order, so that a repeated request cannot skip another.'}
+      examples: [{msgId: order-1}]
+    EndpointHealth:
+      type: object
+      description: How an endpoint has responded lately, and its backlog
+      required: [state, failingSince, lastSuccessAt, cause, waiting, filtered, nextAttemptAt, waitingFor, disabledReason, lastDay]
+      properties:
+        state: {type: string, enum: [disabled, paused, failing, healthy, idle], examples: [failing], description: 'The first that applies. An endpoint that fails only some messages is healthy, one whose order is blocked is failing, and one without a request for a day is idle.'}
+        failingSince: {type: [string, 'null'], format: date-time, examples: ['2026-01-31T12:00:00Z'], description: 'The first failure after the last success, or the first of those that have blocked its order; null unless it is failing'}
+        lastSuccessAt: {type: [string, 'null'], format: date-time, examples: ['2026-01-31T11:58:00Z'], description: The last success; null if there was none in 28 days}
+        cause:
+          type: [object, 'null']
+          description: The last request of the message that blocks its order, or else the last request, if it has failed
+          required: [error, responseStatusCode, text, at, msgId, attemptId]
+          properties:
+            error: {type: string, pattern: '^[a-z_]+$', description: 'The code of the failure, as under /v1', examples: [tls_failure]}
+            responseStatusCode: {type: integer, minimum: 0, maximum: 999, description: 'The HTTP status, or 0 without a response', examples: [0]}
+            text: {type: string, maxLength: 4096, description: "The server's explanation, which has nothing of the response's body", examples: [the target does not speak TLS]}
+            at: {$ref: Time, description: When it ended}
+            attemptId: {$ref: AttemptID}
+            msgId: {$ref: MessageID}
+        waiting: {$ref: Count, description: 'Messages that wait for an attempt or for their turn, or have an attempt in flight'}
+        filtered: {$ref: Count, description: 'Messages that its filter has dropped in the last day and since its last change, counted up to 100; 0 if the filter has passed one of them'}
+        nextAttemptAt: {type: [string, 'null'], format: date-time, examples: ['2026-01-31T12:05:12Z'], description: 'The earliest start of the next attempt, after the circuit breaker and Retry-After; null if none is planned'}
+        waitingFor: {$ref: WaitingFor}
+        disabledReason: {type: [string, 'null'], enum: [failing, receiver, null], examples: [failing], description: As in the endpoint}
+        lastDay:
+          type: array
+          maxItems: 24
+          description: The attempts of 24 hours. The last is the current hour.
+          items:
+            type: object
+            description: One hour
+            required: [start, success, fail]
+            properties:
+              start: {$ref: Time, description: Its start}
+              success: {$ref: Count, description: Successful attempts}
+              fail: {$ref: Count, description: Failed attempts}
+      examples: [{state: failing, failingSince: '2026-01-31T12:00:00Z', lastSuccessAt: '2026-01-31T11:58:00Z', cause: {error: tls_failure, responseStatusCode: 0, text: the target does not speak TLS, at: '2026-01-31T12:05:00Z', attemptId: atmpt_371bcYp4X4mq1XUsH5MbXDGinue, msgId: msg_371bcYp4X4mq1XUsH5MbXDGinue}, waiting: 60, filtered: 0, nextAttemptAt: '2026-01-31T12:05:12Z', waitingFor: breaker, disabledReason: null, lastDay: [{start: '2026-01-31T12:00:00Z', success: 0, fail: 14}]}]
+    EndpointStats:
+      type: object
+      description: An endpoint's attempts and waiting messages in a period
+      required: [success, pending, sending, fail, canceled]
+      properties:
+        success: {$ref: Count, description: Successful attempts}
+        pending: {$ref: Count, description: Messages that wait for their first attempt}
+        sending: {$ref: Count, description: Messages that wait for a retry or a resend}
+        fail: {$ref: Count, description: Failed attempts}
+        canceled: {$ref: Count, description: Attempts that the endpoint's script has canceled}
+      examples: [{success: 12, pending: 0, sending: 1, fail: 3, canceled: 0}]
+    EventTypeContent:
+      type: object
+      description: An event type's schemas, feature flags and group
+      properties:
+        schemas: {$ref: Schemas}
+        featureFlag: {$ref: OptionalName, description: Hides the type from applications' tokens that lack this flag}
+        featureFlags: {type: [array, 'null'], items: {$ref: Name}, maxItems: 100, examples: [[beta]], description: 'Flags of which a token needs one. The list takes precedence over featureFlag, which shows its first.'}
+        groupName: {type: [string, 'null'], description: "Its heading in the portal's catalog: a line of at most 256 bytes, or null. Any other text counts as null.", examples: [orders]}
+      examples: [{featureFlag: beta}]
+    EventTypePatch:
+      type: object
+      allOf: [{$ref: EventTypeContent}]
+      description: The fields of an event type to change
+      properties:
+        description: {$ref: Text}
+        archived: {type: boolean, description: 'An archived type is left out of lists, and endpoints cannot subscribe to it.'}
+        deprecated: {type: boolean, description: Marks the type as deprecated; it has no other effect.}
+      examples: [{description: An order was paid, archived: false, deprecated: false}]
+    EventTypeUpdate:
+      type: object
+      allOf: [{$ref: EventTypeContent}]
+      description: All fields of an event type but its name
+      required: [description]
+      properties:
+        description: {$ref: Text}
+        archived: {$ref: Flag, description: 'An archived type is left out of lists, and endpoints cannot subscribe to it.'}
+        deprecated: {$ref: Flag, description: Marks the type as deprecated; it has no other effect.}
+      examples: [{description: An order was paid}]
+    EventTypeIn:
+      type: object
+      allOf: [{$ref: EventTypeUpdate}]
+      description: A new event type
+      required: [name]
+      properties: {name: {$ref: Name, description: 'Its name, unique in the account'}}
+      examples: [{name: order.shipped, description: An order was shipped}]
+    EventType:
+      type: object
+      allOf: [{$ref: EventTypePatch}]
+      description: A kind of message that endpoints can subscribe to
+      required: [name, description, archived, deprecated, schemas, featureFlag, featureFlags, groupName, createdAt, updatedAt]
+      properties:
+        name: {$ref: Name, description: Its name}
+        example: {type: object, description: 'With with_example: what its test events send', required: [payload, source], properties: {payload: {description: Any JSON value}, source: {type: string, enum: [example, fields, placeholder], description: "Whether it is the schema's own example, is built from the schema's properties, or stands in for a schema that describes nothing"}, version: {type: string, maxLength: 2097152, description: 'The version of the schema: 1, or else the last one. Absent without schemas.'}}, examples: [{payload: {order: 1}, source: fields, version: '1'}]}
+        createdAt: {$ref: Time, description: When it was created}
+        updatedAt: {$ref: Time, description: When it was last changed}
+      examples: [{name: order.paid, description: An order was paid, archived: false, deprecated: false, schemas: null, featureFlag: null, featureFlags: null, groupName: null, createdAt: '2026-01-31T12:00:00Z', updatedAt: '2026-01-31T12:00:00Z'}]
+    TypeImportIn:
+      type: object
+      description: An OpenAPI document to import
+      properties:
+        spec: {type: [object, 'null'], description: The document. Its references must stay inside it., examples: [{webhooks: {}}]}
+        specRaw: {type: [string, 'null'], description: 'The document as JSON or YAML text, instead of spec', examples: ['webhooks: {}']}
+        dryRun: {$ref: Flag, description: Only report the changes}
+        replaceAll: {$ref: Flag, description: Also archive the event types that the document lacks}
+      examples: [{spec: {openapi: '3.1.0', webhooks: {order.sent: {post: {description: An order was sent}}}}}]
+    TypeNames: {type: array, items: {$ref: Name}, maxItems: 105000, description: 'Names of event types, in order', examples: [[order.sent]]}
+    ImportedType:
+      type: object
+      allOf: [{$ref: EventTypeContent}]
+      description: An event type as a document describes it
+      required: [name, description, deprecated, schemas, featureFlag, featureFlags, groupName]
+      properties:
+        name: {$ref: Name, description: Its name}
+        description: {$ref: Text}
+        deprecated: {type: boolean, description: Whether its operation is deprecated}
+      examples: [{name: order.sent, description: An order was sent, deprecated: false, schemas: null, featureFlag: null, featureFlags: null, groupName: null}]
+    TypeChanges:
+      type: object
+      description: What an import has changed, or in a dry run would change
+      required: [modified, created, updated, archived, unchanged]
+      properties:
+        modified: {$ref: TypeNames, description: 'All of created, updated and archived'}
+        to_modify: {type: array, items: {$ref: ImportedType}, maxItems: 5000, description: 'In a dry run, the types to create or update', examples: [[]]}
+        created: {$ref: TypeNames, description: The new types. Not in Svix.}
+        updated: {$ref: TypeNames, description: The replaced or restored types. Not in Svix.}
+        archived: {$ref: TypeNames, description: The types that replaceAll archives. Not in Svix.}
+        unchanged: {type: integer, minimum: 0, maximum: 5000, description: The number of the document's types that were up to date. Not in Svix.}
+      examples: [{modified: [order.sent], created: [order.sent], updated: [], archived: [], unchanged: 3}]
+    TypeImport:
+      type: object
+      description: The result of an import
+      required: [data]
+      properties: {data: {$ref: TypeChanges}}
+      examples: [{data: {modified: [order.sent], created: [order.sent], updated: [], archived: [], unchanged: 3}}]
+    EventTypePage:
+      type: object
+      allOf: [{$ref: Page}]
+      description: A page of event types
+      required: [data]
+      properties: {data: {type: array, items: {$ref: EventType}, maxItems: 250, description: The items}}
+      examples: [{data: [], iterator: null, prevIterator: null, done: true}]
+    Transformations:
+      type: [object, 'null']
+      description: Input for the scripts of endpoints, of at most 16 KiB. Two members also replace the payload or its content type.
+      properties:
+        rawPayload: {type: [string, 'null'], description: 'Text to deliver instead of payload, in any format'}
+        headers:
+          type: [object, array, string, number, boolean, 'null']
+          description: Only the member content-type, in upper or lower case, has an effect
+          properties:
+            content-type: {type: [string, 'null'], maxLength: 256, examples: [text/xml], description: 'The Content-Type of every attempt, in printable ASCII. Default: application/json.'}
+      examples: [{rawPayload: order=1, headers: {content-type: application/x-www-form-urlencoded}}]
+    MessageIn:
+      type: object
+      description: A new message
+      required: [eventType]
+      if: {required: [data]}
+      else: {required: [payload]}
+      properties:
+        eventType: {$ref: Name, description: 'Its event type, which need not exist'}
+        payload: {type: object, additionalProperties: true, description: 'The body of every attempt, delivered byte for byte. It is required unless data is given.'}
+        data: {type: object, additionalProperties: true, examples: [{order: 1}], description: Another name for payload}
+        eventId: {$ref: OptionalName, description: 'Your own id for it, unique in the application. It must not start with msg_.'}
+        channels: {$ref: MessageChannels}
+        tags: {$ref: MessageTags}
+        deliverAt: {$ref: GivenTime, description: 'Delays the first attempts: at most 14 days ahead, and leaving 2 days or half of payloadRetentionPeriod'}
+        payloadRetentionPeriod: {type: [integer, 'null'], minimum: 1, maximum: 90, default: 90, examples: [30], description: Days to keep the payload}
+        payloadRetentionHours: {type: [integer, 'null'], minimum: 1, maximum: 2160, examples: [12], description: 'Hours to keep the payload. With payloadRetentionPeriod, the shorter counts.'}
+        transformationsParams: {$ref: Transformations}
+        application: {anyOf: [{$ref: AppIn}, {type: 'null'}], description: 'Creates the application if the path has an unknown uid, which must equal the uid here', examples: [{uid: shop, name: Shop}]}
+      examples: [{eventType: order.paid, eventId: order-1, payload: {order: 1}}]
+    DeliveryStatus:
+      type: string
+      enum: [failed, pending, delivered, skipped, unmatched]
+      description: 'The first of failed, pending, delivered and skipped that holds at any endpoint. skipped: the endpoint was disabled when the message was accepted. unmatched: no endpoint subscribed to it.'
+      examples: [delivered]
+    DeliveryCounts:
+      type: object
+      description: A message's endpoints by its status there
+      required: [delivered, pending, failed, skipped]
+      properties:
+        delivered: {$ref: Count, description: It has arrived.}
+        pending: {$ref: Count, description: It waits for an attempt.}
+        failed: {$ref: Count, description: 'It has not arrived, and no attempt is planned.'}
+        skipped: {$ref: Count, description: It was never queued.}
+      examples: [{delivered: 1, pending: 0, failed: 0, skipped: 0}]
+    Delivery:
+      type: object
+      description: The status of a message over all of its endpoints
+      required: [status, counts, exact, nextAttemptAt, waitingFor]
+      properties:
+        status: {$ref: DeliveryStatus}
+        counts: {$ref: DeliveryCounts}
+        exact: {type: boolean, description: 'False if 0.2.0 accepted the message, which did not store the skipped endpoints, or if retention has dropped its attempts'}
+        nextAttemptAt: {$ref: OptionalTime, description: When its earliest planned attempt is due}
+        waitingFor: {$ref: WaitingFor}
+      examples: [{status: delivered, counts: {delivered: 1, pending: 0, failed: 0, skipped: 0}, exact: true, nextAttemptAt: null, waitingFor: null}]
+    Scanned:
+      type: object
+      description: How far a page with status or payload has looked
+      required: [messages, until]
+      properties:
+        messages: {$ref: Count, description: The messages that it has examined}
+        until: {$ref: Time, description: The time that it has reached}
+      examples: [{messages: 1000, until: '2026-01-31T12:00:00Z'}]
+    Message:
+      type: object
+      description: An event, which is delivered to each matching endpoint of its application
+      required: [id, eventId, eventType, channels, timestamp, payload]
+      properties:
+        id: {$ref: MessageID}
+        eventId: {$ref: OptionalName, description: Your own id for it}
+        contentType: {type: string, maxLength: 256, examples: [text/xml], description: 'The Content-Type of its attempts, if transformationsParams has named one'}
+        eventType: {$ref: Name, description: Its event type}
+        channels: {$ref: MessageChannels}
+        tags: {$ref: MessageTags}
+        timestamp: {$ref: Time, description: When it was accepted}
+        test: {type: boolean, description: Present and true for a test event or an example, examples: [true]}
+        delivery: {$ref: Delivery, description: 'Its status, if with_status asks for it'}
+        payload: {type: object, additionalProperties: true, description: 'The payload. It is {} without content, {"hidden":true} if the key is barred from payloads, {"expired":true} once it is gone, and {"raw":...} for text that is not a JSON object.'}
+      examples: [{id: msg_371bcYp4X4mq1XUsH5MbXDGinue, eventId: order-1, eventType: order.paid, channels: null, timestamp: '2026-01-31T12:00:00Z', payload: {order: 1}}]
+    MessagePage:
+      type: object
+      allOf: [{$ref: Page}]
+      description: A page of messages
+      required: [data]
+      properties:
+        data: {type: array, items: {$ref: Message}, maxItems: 250, description: The items}
+        scanned: {$ref: Scanned}
+      examples: [{data: [], iterator: null, prevIterator: null, done: true}]
+    EndpointMessage:
+      type: object
+      allOf: [{$ref: Message}]
+      description: A message with its status at one endpoint
+      required: [status, statusText, nextAttempt, waitingFor]
+      properties:
+        status: {$ref: Status}
+        statusText: {$ref: StatusText}
+        nextAttempt: {$ref: OptionalTime, description: When the next attempt is due}
+        waitingFor: {$ref: WaitingFor}
+      examples: [{id: msg_371bcYp4X4mq1XUsH5MbXDGinue, eventId: order-1, eventType: order.paid, channels: null, timestamp: '2026-01-31T12:00:00Z', payload: {order: 1}, status: 0, statusText: success, nextAttempt: null, waitingFor: null}]
+    EndpointMessagePage:
+      type: object
+      allOf: [{$ref: Page}]
+      description: A page of an endpoint's messages
+      required: [data]
+      properties: {data: {type: array, items: {$ref: EndpointMessage}, maxItems: 250, description: The items}}
+      examples: [{data: [], iterator: null, prevIterator: null, done: true}]
+    MessageEndpoint:
+      type: object
+      allOf: [{$ref: StoredEndpoint}]
+      description: An endpoint with the status of one message
+      required: [status, statusText, nextAttempt, waitingFor]
+      properties:
+        status: {$ref: Status, description: "The message's status. One that waits for a retry or a resend has 2 here, with a nextAttempt."}
+        statusText: {$ref: StatusText}
+        nextAttempt: {$ref: OptionalTime, description: When the next attempt is due}
+        skipped: {type: string, enum: [disabled, filter], description: "Present if the message was never sent to the endpoint, whose status is then 2. disabled: the endpoint was disabled when the message was accepted. filter: the message did not pass the endpoint's filter.", examples: [disabled]}
+        deleted: {type: boolean, description: Present and true if the endpoint is deleted, examples: [true]}
+        waitingFor: {$ref: WaitingFor}
+      examples: [{id: ep_371bcYp4X4mq1XUsH5MbXDGinue, uid: erp, url: https://your-app.com/hooks, description: Warehouse, disabled: false, restricted: false, version: 1, eventTypes: null, filterTypes: null, channels: null, throttleRate: null, rateLimit: null, createdAt: '2026-01-31T12:00:00Z', updatedAt: '2026-01-31T12:00:00Z', status: 0, statusText: success, nextAttempt: null, waitingFor: null}]
+    MessageEndpointPage:
+      type: object
+      allOf: [{$ref: Page}]
+      description: A page of a message's endpoints
+      required: [data]
+      properties: {data: {type: array, items: {$ref: MessageEndpoint}, maxItems: 250, description: The items}}
+      examples: [{data: [], iterator: null, prevIterator: null, done: true}]
+    Example:
+      type: object
+      description: The example to send
+      required: [eventType]
+      properties:
+        eventType: {$ref: Name, description: 'An event type with examples, or svix.ping'}
+        exampleIndex: {type: [integer, 'null'], minimum: 0, maximum: 2147483647, default: 0, description: Which of its examples}
+      examples: [{eventType: svix.ping, exampleIndex: 0}]
+    TestEvent:
+      type: object
+      description: The test event to send
+      required: [eventType]
+      properties:
+        eventType: {$ref: Name, description: 'An event type, or svix.ping. The payload is the example that getEventType shows with with_example.'}
+      examples: [{eventType: svix.ping}]
+    Attempt:
+      type: object
+      description: One request to an endpoint, or the record that a message was not sent. The fields from attempt on are absent if 0.2.0 has stored it, or if a request has canceled the delivery.
+      required: [id, msgId, endpointId, timestamp, url, status, statusText, triggerType, responseStatusCode, responseDurationMs, response]
+      properties:
+        id: {$ref: AttemptID}
+        msgId: {$ref: MessageID}
+        endpointId: {$ref: EndpointID}
+        timestamp: {$ref: Time, description: When it was made}
+        url: {type: string, maxLength: 8192, description: "The endpoint's URL at that time, without credentials"}
+        status: {type: integer, enum: [0, 2, 4], description: "0: success. 2: fail. 4: canceled by the endpoint's script."}
+        statusText: {type: string, enum: [success, fail, canceled], description: The status as a word}
+        triggerType: {type: integer, enum: [0, 1], description: '0: by the schedule. 1: on request, such as a resend.'}
+        responseStatusCode: {type: integer, minimum: 0, maximum: 999, description: 'The HTTP status, or 0 if there was no response'}
+        responseDurationMs: {type: integer, minimum: 0, description: How long it took}
+        requestResent: {type: boolean, description: 'Present and true if the first connection failed before any response, so that the request was sent once more on a new one. The endpoint may have got both.'}
+        response: {type: string, maxLength: 26668, description: 'The first 20,000 bytes of the response, in base64 unless they are UTF-8, or the reason why there was none. It is {} without content, HIDDEN if the key is barred from payloads or it may repeat the variables of a script that the caller cannot read, and EXPUNGED once it is expunged.'}
+        test: {type: boolean, description: Present and true if its message is a test event or an example, examples: [true]}
+        msg: {$ref: Message, description: 'Its message, if with_msg asks for it'}
+        request: {$ref: TransformedRequest}
+        cause: {type: string, pattern: '^[a-z_]+$', description: 'The code of a failure, as under /v1', examples: [http_status]}
+        attempt: {type: integer, minimum: 1, description: Its number among the message's attempts at the endpoint, examples: [1]}
+        outcome: {type: string, enum: [delivered, failed, rejected], description: 'How it ended, as under /v1', examples: [failed]}
+        error: {type: [string, 'null'], description: 'The cause, a colon and a text; null after a success', examples: ['http_status: 308 Permanent Redirect']}
+        startedAt: {$ref: Time, description: When it began}
+        nextAttempt: {$ref: OptionalTime, description: When its retry was planned for}
+        timing: {$ref: AttemptTiming}
+        remoteIp: {type: [string, 'null'], maxLength: 64, description: "The address that was connected to, or tried last. An application's token sees no private address.", examples: ['203.0.113.7']}
+        warnings: {type: array, items: {type: string, maxLength: 1000}, maxItems: 8, description: 'What is withheld from the request, or does not work as the script means it, and what to do', examples: [['the request lacks the header Authorization, because the script has chosen another origin']]}
+        responseEncoding: {type: string, enum: [base64], description: Present if response is not text, examples: [base64]}
+        responseTruncated: {type: boolean, description: Present and true if the body was longer than response, examples: [true]}
+        responseHeaders: {type: object, additionalProperties: {type: string}, description: 'The headers that explain a failure, as for a send. Absent whenever the body is withheld.', examples: [{Location: /hooks/}]}
+        location: {type: string, description: 'The absolute URL of a redirect, which is not followed', examples: [https://your-app.com/hooks/]}
+      examples: [{id: atmpt_371bcYp4X4mq1XUsH5MbXDGinue, msgId: msg_371bcYp4X4mq1XUsH5MbXDGinue, endpointId: ep_371bcYp4X4mq1XUsH5MbXDGinue, timestamp: '2026-01-31T12:00:00Z', url: https://your-app.com/hooks, status: 0, statusText: success, triggerType: 0, responseStatusCode: 200, responseDurationMs: 41, requestResent: true, response: OK}]
+    AttemptTiming:
+      type: object
+      description: The phases of an attempt in milliseconds; 0 if skipped
+      required: [dnsMs, connectMs, tlsMs, firstByteMs, reused, resumed]
+      properties:
+        dnsMs: {type: number, minimum: 0, description: Looking up the name}
+        connectMs: {type: number, minimum: 0, description: Connecting}
+        tlsMs: {type: number, minimum: 0, description: The TLS handshake}
+        firstByteMs: {type: number, minimum: 0, description: From the request to the first byte of the response}
+        reused: {type: boolean, description: Whether a kept connection was used}
+        resumed: {type: boolean, description: Whether a new connection resumed a TLS session}
+      examples: [{dnsMs: 1.2, connectMs: 9.8, tlsMs: 21.5, firstByteMs: 8.1, reused: false, resumed: false}]
+    AttemptPage:
+      type: object
+      allOf: [{$ref: Page}]
+      description: A page of attempts
+      required: [data]
+      properties: {data: {type: array, items: {$ref: Attempt}, maxItems: 250, description: The items}}
+      examples: [{data: [], iterator: null, prevIterator: null, done: true}]
+    Period:
+      type: object
+      description: The period of a task
+      required: [since]
+      properties:
+        since: {type: string, format: date-time, description: Its start}
+        until: {$ref: GivenTime, description: 'Its end: the time of the request by default, and at the latest'}
+      examples: [{since: '2026-01-31T12:00:00Z', until: '2026-02-01T12:00:00Z'}]
+    BulkReplay:
+      type: object
+      allOf: [{$ref: Period}]
+      description: The messages to send again
+      properties:
+        eventTypes: {type: [array, 'null'], items: {$ref: Name}, maxItems: 100, description: 'Only these event types, of at most 4,096 characters together'}
+        channel: {type: [string, 'null'], pattern: '^[A-Za-z0-9._:+-]+$', maxLength: 256, description: Only messages with this channel, examples: [eu]}
+        status: {type: [integer, 'null'], enum: [0, 1, 2, 3, 4, null], description: Only messages with this status at the endpoint. None has 4.}
+        statusCodeClass: {type: [integer, 'null'], enum: [0, 100, 200, 300, 400, 500, null], description: Only messages whose last attempt got a status of this class; 0 for no response}
+        tag: {type: [string, 'null'], pattern: '^[A-Za-z0-9._/\\#-]+$', maxLength: 128, description: Only messages with this tag}
+      examples: [{since: '2026-01-31T12:00:00Z', eventTypes: [order.paid], status: 2, statusCodeClass: 500, tag: project_1}]
+    TaskData:
+      type: object
+      description: A task's subject and progress. Only a task that expunges has messagesPurged, and only the others have the remaining optional fields.
+      required: [queued, error, appId, until, createdAt, jobId]
+      properties:
+        messagesPurged: {$ref: Count, description: Messages that it has expunged}
+        messagesSent: {$ref: Count, description: Messages that were queued for their attempt}
+        messagesSkipped: {$ref: Count, description: 'Messages whose payload is gone, whose resend was already pending, or that a retry has delivered since the count'}
+        messagesMatched: {type: [integer, 'null'], minimum: 0, description: Messages selected; null until they are counted}
+        queued: {type: boolean, description: 'The task waits for an earlier one of its endpoint, or an earlier expunge.'}
+        throttled: {type: boolean, description: "A customer has started the task, and it is slowed by the application's budget."}
+        error: {type: [string, 'null'], description: 'canceled, or why the server stopped the task'}
+        appId: {$ref: AppID}
+        endpointId: {$ref: EndpointID}
+        since: {$ref: OptionalTime, description: The start of its period}
+        until: {$ref: Time, description: The end of its period}
+        createdAt: {$ref: Time, description: When it was requested}
+        jobId: {type: string, pattern: '^job_[0-9a-z]{13}$', description: Its id under /v1/jobs}
+      examples: [{messagesSent: 12, messagesSkipped: 0, messagesMatched: 40, queued: false, throttled: false, error: null, appId: app_371bcYp4X4mq1XUsH5MbXDGinue, endpointId: ep_371bcYp4X4mq1XUsH5MbXDGinue, since: '2026-01-31T12:00:00Z', until: '2026-01-31T12:00:00Z', createdAt: '2026-01-31T12:00:00Z', jobId: job_04t9qm2x7c3e0}]
+    DryRun:
+      type: object
+      description: The messages that a task would select. One request counts a bounded part of them.
+      required: [count, expired, exact, iterator, until]
+      properties:
+        count: {$ref: Count, description: The messages that it would send}
+        expired: {$ref: Count, description: 'Those that it would skip, because their payload is gone'}
+        exact: {type: boolean, description: 'The count has reached the end of the period. Otherwise repeat the request with iterator, and add up.'}
+        iterator: {type: [string, 'null'], maxLength: 32, description: Continues the count; null if it is exact}
+        until: {$ref: OptionalTime, description: The time that the count has reached; null if it is exact}
+      examples: [{count: 60, expired: 0, exact: true, iterator: null, until: null}]
+    Recovery:
+      type: object
+      description: A task. While a node of the cluster runs 0.2.0, a recovery has no data and cannot be looked up.
+      required: [id, status, task, updatedAt]
+      properties:
+        id: {$ref: TaskID}
+        status: {$ref: TaskStatus}
+        task: {type: string, enum: [endpoint.recover, endpoint.replay, endpoint.bulk-replay, application.purge_content], description: Its kind}
+        updatedAt: {$ref: Time, description: When it last made progress}
+        data: {$ref: TaskData}
+      examples: [{id: qtask_371bcYp4X4mq1XUsH5MbXDGinue, status: running, task: endpoint.recover, updatedAt: '2026-01-31T12:00:00Z'}]
+    Task:
+      type: object
+      allOf: [{$ref: Recovery}]
+      description: A recovery or replay, which gives each selected message one attempt, oldest first, or the expunge of an application's messages
+      required: [data]
+      examples: [{id: qtask_371bcYp4X4mq1XUsH5MbXDGinue, status: running, task: endpoint.recover, updatedAt: '2026-01-31T12:00:00Z', data: {messagesSent: 12, messagesSkipped: 0, messagesMatched: 40, queued: false, throttled: false, error: null, appId: app_371bcYp4X4mq1XUsH5MbXDGinue, endpointId: ep_371bcYp4X4mq1XUsH5MbXDGinue, since: '2026-01-31T12:00:00Z', until: '2026-01-31T12:00:00Z', createdAt: '2026-01-31T12:00:00Z', jobId: job_04t9qm2x7c3e0}}]
+    TaskPage:
+      type: object
+      allOf: [{$ref: Page}]
+      description: A page of tasks
+      required: [data]
+      properties: {data: {type: array, items: {$ref: Task}, maxItems: 250, description: The items}}
+      examples: [{data: [], iterator: null, prevIterator: null, done: true}]
+    PortalAccessIn:
+      type: [object, 'null']
+      description: The limits of an application's token
+      properties:
+        expiry: {type: [integer, 'null'], minimum: 3600, maximum: 604800, description: Seconds until the token expires; 28 days by default}
+        capabilities: {type: [array, 'null'], items: {type: string, enum: $Capabilities}, maxItems: 12, description: 'What the token may do; everything by default. ViewBase is always included, and no route needs ManageTransformations.'}
+        readOnly: {$ref: Flag, description: 'Leaves only ViewBase, and ViewEndpointSecret if capabilities has it'}
+        featureFlags: {type: [array, 'null'], items: {$ref: Name}, description: 'Shows the event types with these flags. The list may take 8,192 bytes as JSON.'}
+        application: {anyOf: [{$ref: AppIn}, {type: 'null'}], description: 'Creates the application if the path has an unknown uid, which must equal the uid here', examples: [{uid: shop, name: Shop}]}
+      examples: [{expiry: 3600, capabilities: [ViewBase, ManageEndpoint], readOnly: false, featureFlags: [beta], application: {uid: shop, name: Shop}}]
+    PortalAccess:
+      type: object
+      description: An application's token
+      required: [url, token]
+      properties:
+        url: {type: string, pattern: '^https?://.*/console/portal#key=', description: A link that opens the portal with the token}
+        token: {type: string, pattern: '^[\w-]+\.[\w-]+\.[\w-]+$', description: The JWT}
+      examples: [{url: https://hooks.your-app.com/console/portal#key=eyJh.eyJz.c2ln, token: eyJh.eyJz.c2ln}]
+    HealthPart:
+      type: object
+      description: The node's readiness, which is the same for each part
+      required: [status]
+      properties: {status: {type: string, enum: [ok, error], description: Whether the node can serve}}
+      examples: [{status: ok}]
+    Health:
+      type: object
+      description: Readiness, in the three parts that the libraries expect
+      required: [database, queue, cache]
+      properties: {database: {$ref: HealthPart}, queue: {$ref: HealthPart}, cache: {$ref: HealthPart}}
+      examples: [{database: {status: ok}, queue: {status: ok}, cache: {status: ok}}]
+    Unhealthy:
+      type: object
+      allOf: [{$ref: Error}]
+      description: An error, with the three parts unless the check itself has failed
+      properties: {database: {$ref: HealthPart}, queue: {$ref: HealthPart}, cache: {$ref: HealthPart}}
+      examples: [{code: server_error, detail: shutting down}]
+    Empty: {type: object, maxProperties: 0, description: An object without fields, examples: [{}]}
+    Ignored: {type: [object, 'null'], description: 'Any object. Its fields, such as sessionIds and expiry, have no effect.', examples: [{}]}

@@ -1,0 +1,2250 @@
+# The hand-written part of the document of /v1. `make api-docs` adds the routes and the fields of the
+# Go types; doc.go describes the abbreviations.
+openapi: '3.1.0'
+info:
+  title: Harepost
+  version: '1'
+  license: {name: See LICENSE in the source, url: https://github.com/harepost/harepost/blob/main/LICENSE}
+  summary: Durable delivery of outbound HTTP requests
+  description: |-
+    A send creates a delivery to a target. Harepost attempts it until it is delivered, rejected, or out of attempts.
+
+    Every response has an X-Request-Id header, which a request may supply. An unsupported method returns 405 with Allow, and an unknown path returns 404. HEAD works wherever GET does, and OPTIONS returns 204 with Allow. Unknown request fields are ignored and listed in `warnings`, except in bulk operations, where a typo could widen the filter. The limits in this document are defaults, and server flags can change some of them.
+
+    Each operation names the scope that it needs in `x-scope`. `full` covers every scope, and `support` also covers `read`. A key or operator token with another scope gets 403.
+
+    The admin token acts for an account with the parameter `account_id`; with --no-console, only for destinations and statistics. A browser may replace the bearer token with the cookie of POST /v1/session. Such a request must have the header `X-Harepost-Console: 1` and come from the same origin, or it gets 403. Its response has `Cache-Control: no-store`.
+
+    The routes of /api/v1 for applications, endpoints, event types and messages are also served under /v1/fan-out, with these credentials. GET /api/v1/openapi.json describes them, and their errors.
+
+    In a cluster, every node accepts every request and forwards it to the leader if necessary. X-Harepost-Node names the node that handled it. After a 503 with the error `outcome unknown`, the request may have been accepted. After any other 503, it was not.
+servers: [{url: /}]
+security: [{apiKey: []}]
+
+tags:
+  - {name: Deliveries, description: Send requests and track their delivery.}
+  - {name: Dead letters and control, description: 'Replay, cancel or purge deliveries, one at a time or by filter in a job.'}
+  - {name: Destinations, description: 'Inspect the backlog and health of destinations, and limit or pause them.'}
+  - {name: Queues, description: 'Deliver sends in order through named queues, and limit or pause them.'}
+  - {name: Schedules, description: Make a send at the times of a cron expression.}
+  - {name: Credentials, description: Store the OAuth2 clients and client certificates that sends name.}
+  - {name: Domains, description: Verify the domains that an account may send to.}
+  - {name: Keys and secrets, description: Manage an account's API keys and signing secrets.}
+  - {name: Sessions, description: 'Sign a browser in, as the web console does.'}
+  - {name: Accounts, description: Manage accounts. These routes use the admin token.}
+  - {name: Operators, description: Monitor and back up the server.}
+  - {name: Sources, description: Watch the outbox tables and streams that the server reads. These routes use the admin token.}
+  - {name: Cluster, description: Manage the nodes of a cluster. These routes use the admin token.}
+
+x-constants:
+  AccountID: '^acc_[0-9a-hjkmnp-tv-z]{12}[02468acegjmprtwy]$'
+  AppID: '^app_[0-9A-Za-z]{27}$'
+  AuditID: '^aud_[0-9a-hjkmnp-tv-z]{25}[048cgmrw]$'
+  Cursor: '^[0-9A-Za-z_-]{28}$'
+  DeliveryID: '^hr_[0-9a-hjkmnp-tv-z]{25}[048cgmrw]$'
+  Destination: '^(https?://|flow:)'
+  DestinationCursor: '^[0-9a-f]{16}(\.acc_[0-9a-z]{13})?$'
+  Domain: '^[0-9a-z_-]+(\.[0-9a-z_-]+)+$'
+  EndpointID: '^ep_[0-9A-Za-z]{27}$'
+  JobID: '^job_[0-9a-hjkmnp-tv-z]{12}[02468acegjmprtwy]$'
+  KeyID: '^key_[0-9a-hjkmnp-tv-z]{12}[02468acegjmprtwy]$'
+  MakerID: '^key_[0-9a-hjkmnp-tv-z]{13}$'
+  MessageID: '^msg_[0-9A-Za-z]{27}$'
+  Methods: [POST, PUT, PATCH, DELETE, GET]
+  ScheduleID: '^[0-9A-Za-z_.-]{1,128}$'
+  SearchKinds: [account, application, message, delivery, endpoint, destination, queue, schedule, event_type, job, key, source_request]
+  ShortName: '^[0-9A-Za-z][0-9A-Za-z_.-]{0,63}$'
+  SigningSecret: '^whsec_[0-9A-Za-z+/]{32,86}={0,2}$'
+  URL: '^[Hh][Tt][Tt][Pp][Ss]?://'
+
+components:
+  securitySchemes:
+    apiKey: {type: http, scheme: bearer, description: "An account's API key, hp_live_..."}
+    session: {type: apiKey, in: cookie, name: harepost-session, description: 'The cookie of POST /v1/session, together with the header X-Harepost-Console: 1'}
+    adminToken: {type: http, scheme: bearer, description: 'The admin token that the server was started with, or an operator token, hp_oper_...'}
+
+  headers:
+    X-Request-Id:
+      required: true
+      description: The request's X-Request-Id if it is valid, otherwise a generated id
+      schema: {type: string, pattern: '^[0-9A-Za-z_.:/=+-]{1,128}$'}
+      example: '3f9c0d51a7e2b846'
+    Retry-After: {required: true, description: Whole seconds to wait before retrying, schema: {type: integer, minimum: 1, maximum: 60}, example: 1}
+    Allow:
+      required: true
+      description: The methods that the path supports
+      schema: {type: string, pattern: '^(GET, HEAD, )?(POST, )?(PUT, )?(PATCH, )?(DELETE, )?OPTIONS$'}
+      example: POST, OPTIONS
+    WWW-Authenticate: {required: true, description: How to authenticate, schema: {type: string, const: Bearer realm="harepost"}, example: Bearer realm="harepost"}
+    Set-Cookie:
+      required: true
+      description: The session cookie. It is Secure over https.
+      schema: {type: string, pattern: '^harepost-session='}
+      example: harepost-session=AAAA; Max-Age=43200; HttpOnly; SameSite=Strict
+    No-Store: {required: true, description: The response must not be cached, schema: {type: string, const: no-store}, example: no-store}
+    ETag: {required: true, description: Changes with the document, schema: {type: string, pattern: '^"[0-9a-f]{16}"$'}, example: '"5d41402abc4b2a76"'}
+    Public: {required: true, description: The response may be cached for five minutes, schema: {type: string, const: 'public, max-age=300'}, example: 'public, max-age=300'}
+
+  parameters:
+    DeliveryID:
+      x-after: deliveries
+      name: id
+      in: path
+      required: true
+      description: queue_id of the delivery
+      schema: {type: string, pattern: $DeliveryID}
+      example: hr_06k3v9d0g1h2j3k4m5n6p7q8r8
+    Domain:
+      x-after: domains
+      name: domain
+      in: path
+      required: true
+      description: The domain name, in any equivalent spelling
+      schema: {type: string, maxLength: 253}
+      example: your-app.com
+    SourceName: {x-after: sources, name: name, in: path, required: true, description: The source's name, schema: {type: string, maxLength: 128}, example: harepost_outbox}
+    ScheduleID: {x-after: schedules, name: id, in: path, required: true, description: The schedule's id, schema: {type: string, pattern: $ScheduleID}, example: nightly}
+    KeyID: {x-after: [keys, operator-tokens], name: id, in: path, required: true, description: id of the key, schema: {type: string, pattern: $KeyID}, example: key_0b8r1w5z6d4ja}
+    Limit: {name: limit, in: query, description: 'Items per page, 1 to 100. A number out of range is clamped.', schema: {type: integer, default: 25}, example: 100}
+    Cursor: {name: cursor, in: query, description: next_cursor of the previous page, schema: {type: string, pattern: $Cursor}, example: AQGOJ1hzAAC7q4kLPXw1oV3mGk7W}
+    AuditAction: {name: action, in: query, description: 'An action, or the part before its dot', schema: {type: string}, example: key.revoked}
+    AuditActor: {name: actor, in: query, description: "The actor's type, id or name", schema: {type: string}, example: portal_token}
+    AuditObject:
+      name: object
+      in: query
+      description: The object's type, id or name. An application's id, or within one account its uid, also selects what belongs to it.
+      schema: {type: string}
+      example: endpoint
+    AuditCursor: {name: cursor, in: query, description: next_cursor of the previous page, schema: {type: string, pattern: $AuditID}, example: aud_06h0nb0n4r000ey7c6ak1gjkk8}
+    AccountCursor: {name: cursor, in: query, description: next_cursor of the previous page, schema: {type: string, pattern: $AccountID}, example: acc_04t9qm2x7c3e0}
+    Status:
+      name: status
+      in: query
+      description: Only deliveries with this status. pending stands for queued and retrying, and dead for rejected and dead_letter.
+      schema: {type: string, enum: [queued, retrying, delivered, rejected, dead_letter, canceled, pending, dead]}
+      example: retrying
+    Target: {name: target, in: query, description: 'Prefix of the target URL, as it was sent', schema: {type: string}, example: https://your-app.com/webhook}
+    Host: {name: host, in: query, description: 'Exact host of the target, without the port', schema: {type: string, maxLength: 253}, example: your-app.com}
+    TargetContains: {name: target_contains, in: query, description: Text anywhere in the target URL; case-sensitive, schema: {type: string}, example: /webhook}
+    DestinationName:
+      name: destination
+      in: query
+      description: 'Only deliveries of this destination: scheme://host:port, or flow: followed by the flow key. A default port may be omitted.'
+      schema: {type: string, pattern: $Destination}
+      example: https://your-app.com:443
+    CredentialName: {x-after: credentials, name: name, in: path, required: true, description: The credential's name, schema: {type: string, pattern: $ShortName}, example: erp}
+    CredentialCursor: {name: cursor, in: query, description: The next_cursor of the previous page, schema: {type: string, pattern: $ShortName}, example: erp}
+    ConditionKind: {name: kind, in: query, description: Only the conditions of this kind, schema: {type: string, pattern: '^[a-z_]{1,64}$'}, example: queue_paused}
+    ConditionLimit: {name: limit, in: query, description: How many conditions of each kind to list, schema: {type: integer, minimum: 1, maximum: 1000, default: 20}, example: 5}
+    ConditionApps:
+      name: app_id
+      in: query
+      description: 'Only the conditions of these applications of the account: up to 100 ids, separated by commas'
+      schema: {type: string, maxLength: 3200}
+      example: app_1srOrx2ZWZBpBUvZwXKQmoEYga2
+    WithinDays:
+      name: within_days
+      in: query
+      description: Only certificates that expire within this many days
+      schema: {type: integer, minimum: 0, maximum: 36500, default: 30}
+      example: 90
+    Cause:
+      name: cause
+      in: query
+      description: Error code of the last attempt, such as timeout or http_status
+      schema: {type: string, pattern: '^[a-z_]{1,64}$'}
+      example: http_status
+    ResponseStatus:
+      name: response_status
+      in: query
+      description: 'Response to the last attempt: a status such as 503, a class such as 5xx, or none if the attempt got no response'
+      schema: {type: string, pattern: '^([1-9][0-9]{0,2}|[1-9]xx|none)$'}
+      example: '5xx'
+    Label: {name: label, in: query, description: Only deliveries with this label, schema: {type: string}, example: invoices}
+    IdempotencyKey: {name: idempotency_key, in: query, description: Only deliveries with this idempotency key, schema: {type: string}, example: ord_123-paid}
+    App: {name: app, in: query, description: Only deliveries of the application with this id or uid, schema: {type: string, maxLength: 256}, example: acme}
+    Endpoint:
+      name: endpoint
+      in: query
+      description: Only deliveries to the endpoint with this id, or together with app this uid
+      schema: {type: string, maxLength: 256}
+      example: billing
+    EventType: {name: event_type, in: query, description: Only deliveries of messages with this event type, schema: {type: string, maxLength: 256}, example: order.paid}
+    InQueue: {name: queue, in: query, description: Only deliveries in this named queue, schema: {type: string, maxLength: 256}, example: imports}
+    OfSchedule: {name: schedule_id, in: query, description: Only runs of this schedule, schema: {type: string, maxLength: 256}, example: nightly-report}
+    CallbackOf: {name: callback_of, in: query, description: Only callbacks of the delivery with this id, schema: {type: string, maxLength: 30}, example: hr_06k3v9d0g1h2j3k4m5n6p7q8r8}
+    OfKey:
+      name: key_id
+      in: query
+      description: Only what the API key with this id made, also after its revocation
+      schema: {type: string, maxLength: 17}
+      example: key_06k3v9d0g1h2j
+    UpdatedSince: {name: updated_since, in: query, description: Last changed at or after this date, schema: {type: string, format: date-time}, example: '2026-06-10T00:00:00Z'}
+    FailedSince:
+      name: failed_since
+      in: query
+      description: With an attempt that failed at or after this date
+      schema: {type: string, format: date-time}
+      example: '2026-06-10T00:00:00Z'
+    OrderingKey: {name: ordering_key, in: query, description: Only deliveries with this ordering key, schema: {type: string}, example: customer_7}
+    Since: {name: since, in: query, description: Created at or after this date, schema: {type: string, format: date-time}, example: '2026-06-10T00:00:00Z'}
+    Until: {name: until, in: query, description: Created before this date, schema: {type: string, format: date-time}, example: '2026-06-11T00:00:00Z'}
+    AccountID: {x-after: accounts, name: id, in: path, required: true, description: account_id of the account, schema: {type: string, pattern: $AccountID}, example: acc_04t9qm2x7c3e0}
+    JobID:
+      x-after: [replays, jobs]
+      name: id
+      in: path
+      required: true
+      description: job_id of the job, or replay_id of the replay
+      schema: {type: string, pattern: $JobID}
+      example: job_0f3k7n9s2v1m4
+    DeadStatus: {name: status, in: query, description: Only dead letters with this status, schema: {type: string, enum: [rejected, dead_letter]}, example: rejected}
+    DestinationCursor: {name: cursor, in: query, description: next_cursor of the previous page, schema: {type: string, pattern: $DestinationCursor}, example: '9f86d081884c7d65'}
+    NamePrefix: {name: prefix, in: query, description: "Prefix of the destination's name. For a flow, the leading flow: is optional.", schema: {type: string}, example: https://your-app}
+    DestinationState:
+      name: state
+      in: query
+      description: 'Only destinations in this state. paused: it is paused; breaker: its circuit breaker is not closed; failing: its last attempt failed; waiting: a delivery is due but has not started; behind: its limit on concurrent attempts makes it fall behind.'
+      schema: {type: string, enum: [paused, breaker, failing, waiting, behind]}
+      example: failing
+    DestinationSort:
+      name: sort
+      in: query
+      description: Set to pending for a single page of the destinations with the most pending deliveries.
+      schema: {type: string, enum: [pending]}
+      example: pending
+    SearchText:
+      name: q
+      in: query
+      required: true
+      description: The text, in at most 16 words. Quotes and spaces around it are ignored.
+      schema: {type: string, minLength: 1, maxLength: 2048}
+      example: acme ord_123
+    SearchApp: {name: app, in: query, description: The id or uid of the only application to search, schema: {type: string, maxLength: 256}, example: acme}
+    SearchCursor:
+      name: cursor
+      in: query
+      description: The next_cursor of the same search, to repeat it with older deliveries
+      schema: {type: string, maxLength: 29}
+      example: hr_06h0nb0n4r000ey7c6ak1gjkk8
+    SearchKind: {name: kind, in: query, description: The only kind of object to find, schema: {type: string, enum: $SearchKinds}, example: message}
+    OfAccounts:
+      name: account_id
+      in: query
+      description: 'For the operator: the account to list, or all. A session or an operator token gets all without it.'
+      schema: {type: string, pattern: '^(all|acc_[0-9a-hjkmnp-tv-z]{12}[02468acegjmprtwy])$'}
+      example: all
+    OfAccount: {name: account_id, in: query, description: 'With the admin token, the account to act for', schema: {type: string, pattern: $AccountID}, example: acc_04t9qm2x7c3e0}
+    QueueName: {x-after: queues, name: name, in: path, required: true, description: The queue's name, schema: {type: string, maxLength: 128}, example: imports}
+    QueueCancel: {name: cancel, in: query, description: 'Pause the queue, and cancel its pending deliveries first. Sends to it get 503 meanwhile.', schema: {type: boolean}, example: true}
+    DestinationHost:
+      x-after: destinations
+      name: host
+      in: path
+      required: true
+      description: 'host, host:port, scheme://host:port, or flow: followed by a flow key. Percent-encode any slashes.'
+      schema: {type: string, maxLength: 276}
+      example: your-app.com
+    DestinationPath:
+      name: path
+      in: query
+      description: Selects only the URL with this path, given without a query. The host's other URLs are not affected.
+      schema: {type: string, pattern: '^/[^?#]*$'}
+      example: /hooks/42
+    DestinationURLs:
+      name: urls
+      in: query
+      description: Set to true to include each destination's URLs. A page then has at most 25 destinations.
+      schema: {type: string, enum: ['true', 'false']}
+      example: 'true'
+    RequestID:
+      name: X-Request-Id
+      in: header
+      description: An id for finding the request in logs, echoed in the response. It must be 1 to 128 letters, digits or characters from -_.:/=+. Any other value is replaced by a generated id.
+      schema: {type: string}
+      example: order-123
+    Consistency:
+      name: consistency
+      in: query
+      description: 'Read consistency in a cluster. strong: read from the leader, including all acknowledged writes. stale: read from this node, which may lag. X-Harepost-Applied-Index and X-Harepost-Age-Ms then give its applied index and the time since its last contact with the leader.'
+      schema: {type: string, enum: [strong, stale], default: strong}
+      example: stale
+    NodeID: {x-after: nodes, name: id, in: path, required: true, description: Id of the node, schema: {type: string, minLength: 1, maxLength: 63}, example: n3}
+    ForceRevoke: {name: force, in: query, description: Revoke the key even if only restricted keys remain., schema: {type: boolean, default: false}, example: true}
+    Force: {name: force, in: query, description: Remove the node even if the reachable nodes are not a majority afterwards., schema: {type: boolean, default: false}, example: true}
+    IdempotencyHeader:
+      name: Idempotency-Key
+      in: header
+      description: An alternative to the idempotency_key field. The value may be quoted. If both are given, they must be equal.
+      schema: {type: string, maxLength: 255}
+      example: ord_123-paid
+    IncludePayload: {name: include, in: query, description: Set to payload to include the headers and body., schema: {type: string, enum: [payload]}, example: payload}
+    PurgeAll: {name: all, in: query, description: 'Set to true, instead of a filter, to remove all dead letters.', schema: {type: boolean}, example: true}
+    PurgeDryRun: {name: dry_run, in: query, description: Count the matches without removing them., schema: {type: boolean, default: false}, example: true}
+    PurgeRate:
+      name: rate_per_second
+      in: query
+      description: Maximum removals per second. If omitted, the job runs as fast as it can without delaying other work.
+      schema: {type: integer, minimum: 1, maximum: 1000000}
+      example: 500
+    FailureStatus: {name: status, in: query, description: Only deliveries with this status, schema: {type: string, enum: [retrying, rejected, dead_letter, dead]}, example: retrying}
+    ScheduleCursor: {name: cursor, in: query, description: The next_cursor of the previous page, schema: {type: string, maxLength: 171}, example: bmlnaHRseQ}
+    IncludeSendPayload: {name: include, in: query, description: payload adds the send's headers and body., schema: {type: string, enum: [payload]}, example: payload}
+    PreviewCron:
+      name: cron
+      in: query
+      required: true
+      description: 'Five fields (minute, hour, day of month, month, day of week), or a macro such as @daily. CRON_TZ=ZONE may precede them. L, W, # and the forms of Quartz, Spring and EventBridge are read too.'
+      schema: {type: string, maxLength: 512}
+      example: '0 3 * * *'
+    PreviewZone: {name: timezone, in: query, description: 'An IANA time zone, or an offset such as UTC+2. Default: UTC.', schema: {type: string, maxLength: 65}, example: Europe/Berlin}
+    PreviewCount: {name: count, in: query, description: 'The number of times. Default: 5.', schema: {type: integer, minimum: 1, maximum: 100}, example: 3}
+    PreviewAfter: {name: after, in: query, description: 'The time after which they begin. Default: now.', schema: {type: string, format: date-time}, example: '2026-06-10T14:22:10Z'}
+    RefusedCursor: {name: cursor, in: query, description: The next_cursor of the previous page, schema: {type: string, maxLength: 19}, example: '1041'}
+    IfNoneMatch: {name: If-None-Match, in: header, description: Comma-separated ETags from earlier responses; * matches any., schema: {type: string}, example: '"5d41402abc4b2a76"'}
+
+  responses:
+    BadRequest:
+      x-status: 400
+      description: The HTTP request, its JSON, a field or a parameter is invalid. See `error` and `detail`.
+      content: {application/json: {schema: {$ref: Error}, example: {error: invalid limit, detail: 'limit is "ten"; it must be a whole number, from 1 to 100'}}}
+    Unauthorized:
+      x-status: 401
+      description: The key or token is missing, wrong or expired.
+      headers: {WWW-Authenticate: {$ref: WWW-Authenticate}}
+      content: {application/json: {schema: {$ref: Error}, example: {error: API key is missing or invalid, detail: 'send it as "Authorization: Bearer hp_live_..."'}}}
+    NotFound:
+      x-status: 404
+      description: The resource does not exist, or belongs to another account.
+      content: {application/json: {schema: {$ref: Error}, example: {error: not found}}}
+    Timeout:
+      x-status: 408
+      description: The request took too long to arrive. The connection is closed.
+      content: {application/json: {schema: {$ref: Error}, example: {error: request took too long to arrive, detail: the whole request must arrive within 30s}}}
+    TooLarge:
+      x-status: 413
+      description: The body is too large.
+      content: {application/json: {schema: {$ref: Error}, example: {error: request body is too large, detail: the body has 20000 bytes; the limit is 16384 bytes}}}
+    Encoded:
+      x-status: 415
+      description: 'The body is compressed: send it without Content-Encoding.'
+      content: {application/json: {schema: {$ref: Error}, example: {error: request is encoded, detail: send the JSON without Content-Encoding}}}
+    RateLimited:
+      x-status: 429
+      description: The account has exceeded its rate limit. Retry-After gives the time until the next send is accepted.
+      headers: {Retry-After: {$ref: Retry-After}}
+      content: {application/json: {schema: {$ref: Error}, example: {error: rate limit exceeded, detail: the account has reached its limit of sends per minute; retry later}}}
+    HeadTooLarge:
+      x-status: 431
+      description: Request line and headers are too large.
+      content: {application/json: {schema: {$ref: Error}, example: {error: request head is too large, detail: "the request line and headers together must not exceed 61440 bytes and 128 lines, nor the URL 8192 bytes; in a browser, delete this site's cookies"}}}
+    Internal:
+      x-status: 500
+      description: An internal server error. Search the server's log for the X-Request-Id.
+      content: {application/json: {schema: {$ref: Error}, example: {error: internal error}}}
+    Unavailable:
+      x-status: 503
+      description: The server is overloaded, is shutting down, has no leader, or is a copy. Nothing was accepted, unless `error` is `outcome unknown`. Retry after the seconds in Retry-After.
+      headers: {Retry-After: {$ref: Retry-After}}
+      content: {application/json: {schema: {$ref: Error}, example: {error: overloaded, detail: nothing was accepted; retry the same request later}}}
+    Forbidden:
+      x-status: 403
+      description: The target's domain is not verified for the account, or the account is suspended.
+      content: {application/json: {schema: {$ref: Error}, example: {error: destination domain is not verified, detail: 'Verify your-app.com before sending to it: add the domain with POST /v1/domains, publish the TXT record that it returns, then POST /v1/domains/verify'}}}
+    SignupClosed:
+      x-status: 403
+      description: The server has no admin token, or the request is a cross-site browser request.
+      content: {application/json: {schema: {$ref: Error}, example: {error: sign-up is closed, detail: 'to create accounts, start the server with an admin token or with open sign-up'}}}
+    DomainPending:
+      x-status: 409
+      description: The TXT record is not visible yet.
+      content: {application/json: {schema: {$ref: DomainPending}, example: {domain: your-app.com, status: pending, record: {type: TXT, name: '_harepost-challenge.your-app.com', value: harepost-verify=01h5c2r8t4w6y0a3e7g9jkmnpr}, error: domain is not verified yet, detail: '_harepost-challenge.your-app.com has no TXT record yet'}}}
+    CrossOrigin:
+      x-status: 403
+      description: The key does not permit the request, or a session was used from another origin or without X-Harepost-Console.
+      content: {application/json: {schema: {$ref: Error}, example: {error: cross-origin request is refused, detail: the request comes from a page of another origin; a proxy must pass the Host header on unchanged}}}
+    ConsoleOff:
+      x-status: 404
+      description: The console is turned off.
+      content: {application/json: {schema: {$ref: Error}, example: {error: not found, detail: this server was started with --no-console}}}
+    SignInsLimited:
+      x-status: 429
+      description: Too many sign-ins from this address have failed.
+      headers: {Retry-After: {$ref: Retry-After}}
+      content: {application/json: {schema: {$ref: Error}, example: {error: too many failed sign-ins, detail: 'wait a minute, then try again'}}}
+    AdminClosed:
+      x-status: 403
+      description: The server has no admin token, or the operator token has another scope.
+      content: {application/json: {schema: {$ref: Error}, example: {error: admin routes are closed, detail: this server was started without an admin token; start it with one to use this route}}}
+    Pending:
+      x-status: 409
+      description: The delivery is still pending, or its payload is no longer retained.
+      content: {application/json: {schema: {$ref: Error}, example: {error: delivery is still pending, detail: only a finished delivery can be replayed}}}
+    BackupRunning:
+      x-status: 409
+      description: Another backup is running.
+      content: {application/json: {schema: {$ref: Error}, example: {error: a backup is already running, detail: only one backup can run at a time; retry when it has finished}}}
+    BackupRefused:
+      x-status: 409
+      description: The server runs without --backup-to, or a backup is requested while one is running.
+      content: {application/json: {schema: {$ref: Error}, example: {error: the server has no target for backups, detail: 'start it with --backup-to, or download a backup with `harepost backup FILE`'}}}
+    StorageFull:
+      x-status: 507
+      description: The server's data is at its limit (--max-data-bytes), and no finished deliveries are left to drop. Nothing was accepted. Retry after the seconds in Retry-After.
+      headers: {Retry-After: {$ref: Retry-After}}
+      content: {application/json: {schema: {$ref: Error}, example: {error: storage limit reached, detail: 'nothing was accepted; deliveries continue, so retry when they have freed space'}}}
+    LastKey:
+      x-status: 409
+      description: Only restricted keys would remain.
+      content: {application/json: {schema: {$ref: Error}, example: {error: this is the account's last unrestricted key}}}
+    UpgradeNodes:
+      x-status: 409
+      description: A node in the cluster runs a release without this feature. Upgrade the node named in `detail`.
+      content: {application/json: {schema: {$ref: Error}, example: {error: not possible before all nodes of the cluster are upgraded, detail: 'trusted accounts: node n2 runs a release that cannot read this: upgrade it first'}}}
+    QueueNotEmpty:
+      x-status: 409
+      description: The queue has pending deliveries.
+      content: {application/json: {schema: {$ref: Error}, example: {error: queue is not empty, detail: 'wait until its deliveries have finished, or cancel them with ?cancel=true'}}}
+    Unchangeable:
+      x-status: 409
+      description: The change does not fit the delivery, or a node of the cluster needs an upgrade. The detail says what to do.
+      content: {application/json: {schema: {$ref: Error}, example: {error: delivery cannot be changed, detail: 'it is a dead letter: ask for a replay with the change'}}}
+    Finished:
+      x-status: 409
+      description: The delivery or job has already finished.
+      content: {application/json: {schema: {$ref: Error}, example: {error: already finished, detail: there is nothing left to cancel}}}
+    Suspended:
+      x-status: 403
+      description: The account is suspended.
+      content: {application/json: {schema: {$ref: Error}, example: {error: account is suspended, detail: ask the server's operator to lift the suspension}}}
+    MethodNotAllowed:
+      description: The path does not support this method. Allow lists the supported methods.
+      headers: {Allow: {$ref: Allow}}
+      content: {application/json: {schema: {$ref: Error}, example: {error: method not allowed, detail: '/v1/send supports POST, OPTIONS'}}}
+    Options: {description: The path exists. Allow lists its methods., headers: {Allow: {$ref: Allow}}}
+    ClusterRefused:
+      x-status: 409
+      description: The operation is unsafe for the cluster. `error` gives the reason.
+      content: {application/json: {schema: {$ref: Error}, example: {error: 'refused: the leadership cannot be handed over: no other voter is alive'}}}
+    NotClustered:
+      x-status: 404
+      description: The server is not part of a cluster, or the cluster has no such node.
+      content: {application/json: {schema: {$ref: Error}, example: {error: not found, detail: this server is not part of a cluster}}}
+    SignedIn:
+      x-status: 200
+      description: The new session
+      headers: {Cache-Control: {$ref: No-Store}, Set-Cookie: {$ref: Set-Cookie}}
+      content: {application/json: {schema: {$ref: Session}}}
+    SignedOut: {x-status: 204, description: The cookie is deleted., headers: {Set-Cookie: {$ref: Set-Cookie}}}
+    Backup:
+      x-status: 200
+      description: The backup
+      headers: {Content-Disposition: {required: true, description: A suggested file name, schema: {type: string, pattern: '^attachment; filename="harepost-[0-9]{8}-[0-9]{6}\.tar"$'}, example: attachment; filename="harepost-20270115-080000.tar"}, Cache-Control: {$ref: No-Store}}
+      content: {application/x-tar: {schema: {type: string, contentMediaType: application/x-tar, description: 'manifest.json comes first, SHA256SUMS last.'}, example: "manifest.json\u0000..."}}
+    Document:
+      x-status: 200
+      description: The document
+      headers: {ETag: {$ref: ETag}, Cache-Control: {$ref: Public}}
+      content: {application/json: {schema: {type: object, additionalProperties: true}, example: {openapi: '3.1.0', info: {title: Harepost, version: '1'}, paths: {}}}}
+    NotModified: {x-status: 304, description: The document matches If-None-Match., headers: {ETag: {$ref: ETag}, Cache-Control: {$ref: Public}}}
+    Alive:
+      x-status: 200
+      description: The process is alive.
+      content: {application/json: {schema: {$ref: Health}, example: {status: ok, version: '1.0.0', revision: '0123456789abcdef0123456789abcdef01234567', zone_rules: '2026f', zone_rules_origin: built-in}}}
+    Ready:
+      x-status: 200
+      description: The server is ready. accepting_sends shows whether it accepts sends.
+      content: {application/json: {schema: {$ref: Health}, example: {status: ready, accepting_sends: true}}}
+    Metrics: {x-status: 200, description: The metrics, content: {text/plain: {schema: {type: string}, example: "harepost_api_requests_total{route=\"/v1/send\",code=\"202\"} 17\n"}}}
+
+  schemas:
+    Error:
+      type: object
+      description: The body of every error response.
+      required: [error]
+      properties:
+        error: {type: string, description: A short description of the error}
+        detail: {type: string, description: 'Further details, such as the invalid value, the allowed values or a remedy'}
+      examples: [{error: invalid method, detail: 'method is "FETCH"; it must be one of POST, PUT, PATCH, DELETE, GET'}]
+    Status:
+      type: string
+      enum: [queued, retrying, delivered, rejected, dead_letter, canceled]
+      description: '`queued`: no attempt has finished yet. `retrying`: more attempts will follow. `delivered`: the target responded with 2xx. `rejected`: the target refused the delivery, which is now in the dead-letter queue. `dead_letter`: the delivery ran out of attempts or expired. `canceled`: the account canceled it.'
+      examples: [delivered]
+    Policy:
+      type: object
+      description: How a delivery is retried. All fields are optional. The defaults are the server's, which the account's default policy replaces.
+      properties:
+        max_attempts: {type: integer, description: 'Maximum number of attempts, 1 to 25; other values are clamped. Default: 5.'}
+        backoff: {type: string, enum: [exponential, fixed], description: 'Whether the delay doubles with each attempt. Default: exponential.'}
+        base_delay_ms: {type: integer, description: 'The first retry delay, 100 to 60000; other values are clamped. Default: 1000.'}
+        max_delay_ms: {type: integer, description: 'The longest retry delay, 1000 to 43200000 (12 h); other values are clamped. Default: 3600000.'}
+        jitter: {type: string, enum: [full, none], description: 'full: wait a random time up to the delay; none: wait exactly the delay. Default: full.'}
+        timeout_ms: {type: integer, description: "Time limit of each attempt, up to the end of the response headers, from 1000 to 30000, or to the server's --max-timeout; other values are clamped. Default: 10000."}
+        respect_retry_after: {type: boolean, description: "Whether a target's Retry-After header replaces the delay. Default: true."}
+        retry_on: {type: array, description: '4xx statuses to retry instead of rejecting the delivery. 3xx, 408, 429 and 5xx are always retried. In a cluster, all nodes must run a release that supports this field. Default: none.', items: {type: integer, minimum: 300, maximum: 599}}
+      examples: [{max_attempts: 10, backoff: exponential, base_delay_ms: 1000, max_delay_ms: 3600000, jitter: full, timeout_ms: 10000, respect_retry_after: true, retry_on: [409, 423]}]
+    DefaultPolicy:
+      type: object
+      description: The policy that an account's sends start from. See Policy for the fields.
+      required: [source, max_attempts, backoff, base_delay_ms, max_delay_ms, jitter, timeout_ms, respect_retry_after, retry_on]
+      properties:
+        source: {type: string, enum: [account, server], description: 'server, unless the account has its own'}
+        max_attempts: {type: integer, minimum: 1, maximum: 25, description: Maximum number of attempts}
+        backoff: {type: string, enum: [exponential, fixed], description: How the delay grows}
+        base_delay_ms: {type: integer, minimum: 100, maximum: 60000, description: The first retry delay}
+        max_delay_ms: {type: integer, minimum: 1000, maximum: 43200000, description: The longest retry delay}
+        jitter: {type: string, enum: [full, none], description: How the delay is randomized}
+        timeout_ms: {type: integer, minimum: 1000, maximum: 7200000, description: Time limit of each attempt}
+        respect_retry_after: {type: boolean, description: Whether Retry-After replaces the delay}
+        retry_on: {type: array, maxItems: 98, description: '4xx statuses that are retried besides 408 and 429', items: {type: integer, minimum: 400, maximum: 499}}
+        warnings: {$ref: Warnings}
+      examples: [{source: account, max_attempts: 15, backoff: exponential, base_delay_ms: 1000, max_delay_ms: 3600000, jitter: full, timeout_ms: 10000, respect_retry_after: true, retry_on: [409]}]
+    Send:
+      type: object
+      description: A request to deliver.
+      required: [target]
+      properties:
+        target: {type: string, description: 'URL to deliver to: https unless the server allows http. Its host must be covered by a verified domain.', maxLength: 2048, format: uri}
+        method: {type: string, enum: $Methods, description: 'HTTP method of the request to the target. Default: POST.'}
+        headers: {type: object, additionalProperties: {type: string, maxLength: 16384}, maxProperties: 64, description: 'Headers to send to the target, at most 16 KiB in total. Hop-by-hop headers, credentials and names reserved by Harepost are removed.'}
+        body: {type: [string, object, array, number, boolean, 'null'], additionalProperties: true, description: 'A string is sent as its content. Any other JSON value is sent byte for byte. With GET, the body is ignored and listed in `warnings`.'}
+        body_encoding: {type: string, enum: [base64], description: 'Set to base64 if `body` is a base64 string of binary data. The target receives the decoded bytes. Default: no encoding.'}
+        delivery: {$ref: Policy}
+        retry_delay: {type: string, description: 'An expression for the milliseconds before a retry, such as `min(1000 * pow(2, retried), 60000)`. It replaces the backoff and jitter of `delivery`.', minLength: 1, maxLength: 256, examples: ['1000 * pow(2, retried)']}
+        idempotency_key: {type: string, description: "Within 24 h, a send with the same key, target, method and body returns the first send's queue_id. The key is forwarded as X-Harepost-Idempotency-Key. Use printable characters without leading or trailing spaces. An empty key is ignored and listed in `warnings`.", maxLength: 255}
+        credential: {type: string, pattern: $ShortName, description: The stored credential with which the requests are made. It must allow the origin of the target., examples: [erp]}
+        traceparent: {type: string, maxLength: 512, description: "The W3C trace context to continue if the server traces, instead of the request's header traceparent. An invalid value is ignored, with a warning.", examples: ['00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01']}
+        queue: {type: string, description: 'The named queue in which the delivery takes its turn. It is created on first use, and excludes ordering_key.', maxLength: 128, pattern: '^[0-9A-Za-z_.-]+$', examples: [imports]}
+        ordering_key: {type: string, description: "An account's deliveries with the same key are sent one at a time, in the order of acceptance, even to different targets. Use printable characters without leading or trailing spaces.", minLength: 1, maxLength: 255}
+        on_failure: {type: string, enum: [block, skip], description: 'Requires ordering_key. Applies if this delivery ends as rejected or dead_letter. block: later deliveries with the key wait until it is replayed successfully or purged. skip: they continue. Default: block.'}
+        callback: {$ref: Callback}
+        failure_callback: {$ref: Callback}
+        sign: {type: boolean, description: 'Sign every attempt. Default: false.'}
+        metadata: {type: object, additionalProperties: true, description: 'Your own data, up to 16 KiB. It is stored but never sent to the target.'}
+        labels: {type: array, maxItems: 8, items: {type: string, minLength: 1, maxLength: 64}, description: Labels for filtering. Use printable characters without leading or trailing spaces.}
+        delay_ms: {type: integer, minimum: 0, maximum: 31536000000, description: Minimum delay before the first attempt.}
+        not_before: {type: string, format: date-time, description: 'Earliest time of the first attempt, at most a year ahead. The later of delay_ms and not_before applies.'}
+        expires_at: {type: string, format: date-time, description: 'After this time, the delivery moves to the dead-letter queue instead of being attempted.'}
+        flow_key: {type: string, minLength: 1, maxLength: 255, description: 'Sends with the same flow key form one destination and share its limits, even with different targets. Use printable characters without leading or trailing spaces.'}
+        rate: {type: number, minimum: 0.001, maximum: 100000, description: 'Maximum attempts started per second in the flow. Requires flow_key. The value of the latest send applies, unless an operator has set a rate.'}
+        parallelism: {type: integer, minimum: 1, maximum: 10000, description: Maximum concurrent attempts in the flow. The same rules apply as for rate.}
+        quota:
+          type: object
+          description: Maximum attempts of the flow in each period, which may all start immediately. The same rules apply as for rate.
+          required: [limit, period_seconds]
+          properties:
+            limit: {type: integer, minimum: 1, maximum: 1000000000, description: Attempts in each period}
+            period_seconds: {type: integer, minimum: 1, maximum: 31622400, description: The length of a period}
+          examples: [{limit: 1000, period_seconds: 86400}]
+      examples:
+        - {target: https://your-app.com/webhook, body: {order: ord_123, paid: true}, idempotency_key: ord_123-paid, sign: true}
+        - {target: https://your-app.com/webhook, method: PUT, headers: {X-Event: order.paid}, body: paid, delivery: {max_attempts: 10}, idempotency_key: ord_124-paid, ordering_key: customer_7, on_failure: skip, sign: false, metadata: {tenant: t_9}, labels: [invoices], delay_ms: 60000, not_before: '2026-06-10T15:00:00Z', expires_at: '2026-06-11T15:00:00Z', flow_key: tenant-9, rate: 20, parallelism: 5, quota: {limit: 1000, period_seconds: 86400}}
+        - {target: https://your-app.com/webhook, headers: {Content-Type: image/png}, body: iVBORw0KGgo=, body_encoding: base64}
+    Callback:
+      type: object
+      description: Where and how an attempt is reported. Each report is a signed delivery whose body is a CallbackBody. `callback` reports the end of a delivery, and `failure_callback` its end as rejected or dead_letter. A cancellation is not reported.
+      required: [target]
+      properties:
+        target: {type: string, maxLength: 2048, format: uri, description: "URL of the callback, under the same rules as a send's target"}
+        method: {type: string, enum: $Methods, description: 'HTTP method of the callback. A GET has no body. Default: POST.'}
+        headers: {type: object, additionalProperties: {type: string, maxLength: 16384}, maxProperties: 64, description: "Headers of the callback, under the same rules as a send's"}
+        delivery: {$ref: Policy}
+        retry_delay: {type: string, maxLength: 256, description: 'Expression for the delay before a retry of the callback, in milliseconds'}
+        delay_ms: {type: integer, minimum: 0, maximum: 31536000000, description: Delay from the end of the reported attempt}
+        each_attempt: {type: boolean, description: 'Also report the attempts that are retried. Not in failure_callback. Default: false.'}
+      examples: [{target: https://your-app.com/done, method: POST, headers: {X-Job: '7'}, delivery: {max_attempts: 20}, retry_delay: '1000 * pow(2, retried)', delay_ms: 0, each_attempt: false}]
+    DeliveryCallback:
+      type: object
+      description: A callback of a delivery.
+      required: [target, method, max_attempts, delay_ms, each_attempt, deliveries]
+      properties:
+        target: {type: string, pattern: $URL, description: URL of the callback}
+        method: {type: string, enum: $Methods, description: HTTP method of the callback}
+        max_attempts: {type: integer, minimum: 1, maximum: 25, description: Maximum number of attempts of each report}
+        retry_delay: {type: string, maxLength: 256, description: 'Expression for the delay before a retry of the callback, in milliseconds'}
+        delay_ms: {type: integer, minimum: 0, maximum: 31536000000, description: Delay from the end of the reported attempt}
+        each_attempt: {type: boolean, description: Whether the attempts that are retried are reported too}
+        deliveries: {type: array, items: {$ref: CallbackDelivery}, maxItems: 65536, description: 'The reports so far, oldest first'}
+      examples: [{target: https://your-app.com/done, method: POST, max_attempts: 5, retry_delay: '60000', delay_ms: 0, each_attempt: false, deliveries: [{attempt: 1, queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8s0}]}]
+    CallbackDelivery:
+      type: object
+      description: The delivery that reports an attempt.
+      required: [attempt, queue_id]
+      properties:
+        attempt: {type: integer, minimum: 1, maximum: 65536, description: 'Number of the reported attempt, from 1'}
+        queue_id: {type: string, pattern: $DeliveryID, description: Id of the callback's delivery}
+      examples: [{attempt: 1, queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8s0}]
+    CallbackBody:
+      type: object
+      description: The body of a callback's request.
+      required: [type, queue_id, status, target, method, created_at, attempt, max_attempts, outcome, latency_ms, ended_at]
+      properties:
+        type: {type: string, enum: [delivery.ended, delivery.retrying, delivery.failed], description: delivery.failed for a failure callback; otherwise whether the delivery has ended}
+        queue_id: {type: string, pattern: $DeliveryID, description: Id of the reported delivery}
+        status: {$ref: Status}
+        target: {type: string, pattern: $URL, description: Its target}
+        method: {type: string, enum: $Methods, description: Its HTTP method}
+        created_at: {type: string, format: date-time, description: When it was accepted}
+        idempotency_key: {type: string, maxLength: 255, description: 'Its idempotency key, if any'}
+        labels: {type: array, maxItems: 8, items: {type: string, maxLength: 64}, description: 'Its labels, if any'}
+        metadata: {type: object, additionalProperties: true, description: 'Its metadata, if any'}
+        queue: {type: string, maxLength: 256, description: 'Its queue, if any'}
+        schedule_id: {type: string, maxLength: 256, description: 'Its schedule, if any'}
+        attempt: {type: integer, minimum: 1, maximum: 65536, description: 'Number of the reported attempt, from 1'}
+        max_attempts: {type: integer, minimum: 1, maximum: 25, description: Maximum number of attempts. A replay allows this many again.}
+        outcome: {type: string, enum: [delivered, failed, rejected], description: How the attempt ended}
+        error: {type: string, pattern: '^[a-z_]+: ', description: 'A code, a colon and a text; absent after a success'}
+        latency_ms: {type: integer, minimum: 0, description: Time to the end of the response headers}
+        ended_at: {type: string, format: date-time, description: When the attempt ended}
+        next_attempt_at: {type: string, format: date-time, description: 'Only with delivery.retrying: when the next attempt is due'}
+        response: {$ref: CallbackResponse}
+      examples: [{type: delivery.retrying, queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, status: retrying, target: https://your-app.com/render, method: POST, created_at: '2026-06-10T14:22:10Z', idempotency_key: job_7, labels: [videos], metadata: {job: 7}, queue: renders, schedule_id: nightly, attempt: 1, max_attempts: 5, outcome: failed, error: 'http_status: 503 Service Unavailable', latency_ms: 84, ended_at: '2026-06-10T14:22:11Z', next_attempt_at: '2026-06-10T14:22:12Z', response: {status: 503, headers: {}, body: busy, body_truncated: false}}]
+    CallbackResponse:
+      type: object
+      description: The response to a reported attempt; absent if there was none.
+      required: [status, headers, body, body_truncated]
+      properties:
+        status: {type: integer, minimum: 1, maximum: 999, description: HTTP status}
+        headers: {type: object, additionalProperties: true, description: 'A list of values for each name, without Set-Cookie; 16 KiB in total'}
+        headers_truncated: {type: boolean, const: true, description: Some headers are missing}
+        body: {type: string, maxLength: 1398104, description: 'Up to 1 MiB of the body, as it was sent'}
+        body_encoding: {type: string, const: base64, description: Absent if body is text}
+        withheld: {type: string, maxLength: 255, description: "Why headers and body are empty: the send's key is barred from payloads"}
+        body_truncated: {type: boolean, description: The response had more than body}
+      examples:
+        - {status: 200, headers: {Content-Type: [image/png]}, headers_truncated: true, body: iVBORw0KGgo=, body_encoding: base64, body_truncated: true}
+        - {status: 200, headers: {}, headers_truncated: true, body: '', body_truncated: true, withheld: 'the key that made the send is barred from payloads and responses: send with a key that may read them'}
+    BatchResults:
+      type: object
+      description: The results of a batch.
+      required: [results]
+      properties:
+        results: {type: array, items: {anyOf: [{$ref: Receipt}, {$ref: BatchRefusal}]}, maxItems: 10000, description: 'One result per send, in request order'}
+      examples: [{results: [{queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, status: queued, created_at: '2026-06-10T14:22:10Z'}, {error: target is missing, detail: target must be an https URL, status: 400}]}]
+    BatchRefusal:
+      type: object
+      description: Why one send of a batch was refused.
+      required: [error, status]
+      properties:
+        error: {type: string, description: A short description of the error}
+        detail: {type: string, description: 'Further details, such as the invalid value, the allowed values or a remedy'}
+        status: {type: integer, description: The HTTP status that the send would have received on its own, minimum: 400, maximum: 599}
+        retry_after: {type: integer, description: 'Seconds to wait, if a retry may succeed', minimum: 1, maximum: 60}
+      examples:
+        - {error: target is missing, detail: target must be an https URL, status: 400}
+        - {error: rate limit exceeded, detail: the account has reached its limit of sends per minute; retry later, status: 429, retry_after: 12}
+    Receipt:
+      type: object
+      description: Confirms that a send is durable.
+      required: [queue_id, status, created_at]
+      properties:
+        queue_id: {type: string, description: Id of the delivery, pattern: $DeliveryID}
+        status: {type: string, const: queued, description: No attempt has ended yet.}
+        created_at: {type: string, format: date-time, description: When the send was accepted}
+        idempotency_key: {type: string, description: "The send's idempotency key, if it had one", maxLength: 255}
+        duplicate: {type: boolean, const: true, description: Present only if queue_id belongs to an earlier send with the same idempotency key.}
+        warnings: {$ref: Warnings}
+      examples:
+        - {queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, status: queued, created_at: '2026-06-10T14:22:10Z'}
+        - {queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, status: queued, created_at: '2026-06-10T14:22:10Z', idempotency_key: ord_123-paid, duplicate: true}
+    Timing:
+      type: object
+      description: Durations of an attempt's phases, in milliseconds with three decimals. A skipped phase is 0.
+      required: [dns_ms, connect_ms, tls_ms, first_byte_ms, reused, resumed, resent]
+      properties:
+        dns_ms: {type: number, minimum: 0, description: The DNS lookup}
+        connect_ms: {type: number, minimum: 0, description: 'Connection setup, excluding TLS'}
+        tls_ms: {type: number, minimum: 0, description: The TLS handshake}
+        first_byte_ms: {type: number, minimum: 0, description: From the request to the first byte of the response}
+        reused: {type: boolean, description: Whether an open connection was reused.}
+        resumed: {type: boolean, description: Whether a new connection resumed a TLS session.}
+        resent: {type: boolean, description: 'Whether the first connection failed before any response, so that the request was sent once more on a new one, which the other fields describe. The receiver may have got both.'}
+      examples: [{dns_ms: 1.2, connect_ms: 10.1, tls_ms: 22.5, first_byte_ms: 50.2, reused: false, resumed: false, resent: false}]
+    Attempt:
+      type: object
+      description: One delivery attempt.
+      required: [attempt, outcome, http_status, latency_ms, error, created_at, started_at, next_attempt_at, timing, remote_ip]
+      properties:
+        attempt: {type: integer, minimum: 1, description: "The attempt's number, starting at 1 and continuing across replays.", maximum: 65536}
+        outcome: {type: string, enum: [delivered, failed, rejected], description: '`delivered`: the target responded with 2xx. `failed`: a retryable failure. `rejected`: a permanent failure.'}
+        http_status: {type: [integer, 'null'], minimum: 1, maximum: 999, description: HTTP status of the response; null if there was no response.}
+        latency_ms: {type: integer, minimum: 0, description: 'Time until the end of the response headers, or until the failure'}
+        error: {type: [string, 'null'], description: 'A stable code, a colon, and a message; null on success. The codes are timeout, connection_refused, connection_reset, dns_failure, tls_failure, address_blocked, invalid_response, http_status, oauth_failure, credential_error, script_error, expired and canceled.', pattern: '^(timeout|connection_refused|connection_reset|dns_failure|tls_failure|address_blocked|invalid_response|http_status|oauth_failure|credential_error|script_error|expired|canceled): '}
+        created_at: {type: string, format: date-time, description: When the attempt ended.}
+        started_at: {type: [string, 'null'], format: date-time, description: When the attempt started; null if a rule ended the delivery before anything was sent.}
+        next_attempt_at: {type: [string, 'null'], format: date-time, description: When the next attempt is due; null if this was the last.}
+        timing: {$ref: Timing}
+        remote_ip: {type: [string, 'null'], maxLength: 45, description: IP address of the target; null if there was no connection.}
+        target: {type: string, description: "The URL that the attempt went to, if that is not the delivery's `target`. A send's target can be changed, and so can an endpoint's URL between the attempts of a message, whose `target` is the URL of its last attempt.", maxLength: 65536}
+        manual: {type: boolean, const: true, description: A resend or a recovery of a message asked for the attempt. Absent otherwise.}
+        warnings: {type: array, description: "What was withheld from a message's request, or did not work as its script meant it, and what to do. Absent if there are none.", maxItems: 8, items: {type: string, maxLength: 1000}}
+        response_body: {type: string, description: "The first 4 KiB of a failed attempt's response. gzip and deflate are decompressed, and another character set in Content-Type is converted to UTF-8. It is base64 if response_body_encoding is present.", maxLength: 5464}
+        response_body_encoding: {type: string, const: base64, description: Encoding of response_body; absent if it is text.}
+        response_body_truncated: {type: boolean, description: Whether the response was longer than response_body.}
+        response_headers: {type: object, description: 'Response headers that help explain a failed attempt, such as Content-Type, Retry-After, Location and request ids. Absent if there are none.', maxProperties: 18, additionalProperties: {type: string, maxLength: 2048}}
+        location: {type: string, description: 'The URL of a redirect. Redirects are not followed, so if this URL is correct, send to it directly.', maxLength: 8192}
+      examples:
+        - {attempt: 1, outcome: delivered, http_status: 200, latency_ms: 84, error: null, created_at: '2026-06-10T14:22:12Z', started_at: '2026-06-10T14:22:11Z', next_attempt_at: null, timing: {dns_ms: 1.2, connect_ms: 10.1, tls_ms: 22.5, first_byte_ms: 50.2, reused: false, resumed: false, resent: false}, remote_ip: '203.0.113.7'}
+        - {attempt: 1, outcome: failed, http_status: 503, latency_ms: 84, error: 'http_status: 503 Service Unavailable', created_at: '2026-06-10T14:22:12Z', started_at: '2026-06-10T14:22:11Z', next_attempt_at: '2026-06-10T14:22:13Z', timing: {dns_ms: 1.2, connect_ms: 10.1, tls_ms: 22.5, first_byte_ms: 50.2, reused: false, resumed: false, resent: false}, remote_ip: '203.0.113.7', response_body: /w==, response_body_encoding: base64, response_body_truncated: false, response_headers: {Content-Type: application/octet-stream, Retry-After: '2', X-Request-Id: '7f6f3b1c'}}
+        - {attempt: 2, outcome: failed, http_status: 307, latency_ms: 12, error: 'http_status: 307 Temporary Redirect', created_at: '2026-06-10T14:22:15Z', started_at: '2026-06-10T14:22:15Z', next_attempt_at: null, timing: {dns_ms: 0, connect_ms: 0, tls_ms: 0, first_byte_ms: 11.8, reused: true, resumed: false, resent: false}, remote_ip: '203.0.113.7', target: https://your-app.com/webhook, manual: true, warnings: ["the request lacks the endpoint's OAuth2 token, because the script has chosen another origin"], response_headers: {Location: /webhook/}, location: https://your-app.com/webhook/}
+    DeliveryItem:
+      type: object
+      description: A delivery in a list.
+      required: [queue_id, target, method, status, last_status, idempotency_key, created_at, updated_at, attempts]
+      properties:
+        queue_id: {type: string, description: Id of the delivery, pattern: $DeliveryID}
+        target: {type: string, description: 'The target URL, as it was sent', pattern: $URL}
+        method: {type: string, enum: $Methods, description: HTTP method of the request to the target}
+        status: {$ref: Status}
+        last_status: {type: [integer, 'null'], minimum: 1, maximum: 999, description: HTTP status of the last attempt; null before the first attempt or if there was no response.}
+        cause: {type: [string, 'null'], pattern: '^[a-z_]{1,64}$', description: 'Error code of the last attempt; null if it succeeded, and before the first attempt.'}
+        account_id: {type: string, pattern: $AccountID, description: Its account; only for the operator}
+        account_name: {type: string, maxLength: 128, description: That account's name}
+        message_id: {type: string, pattern: $MessageID, description: The message that it carries; absent for a send}
+        event_type: {type: string, maxLength: 256, description: That message's event type}
+        destination: {type: string, pattern: $Destination, description: 'scheme://host:port, or flow: followed by the flow key'}
+        callback_of: {type: string, pattern: $DeliveryID, description: 'Only for a callback: the delivery that it reports', examples: [hr_06k3v9d0g1h2j3k4m5n6p7q8r8]}
+        idempotency_key: {type: [string, 'null'], maxLength: 255, description: "The send's idempotency key, or null."}
+        created_at: {type: string, format: date-time, description: When the send was accepted}
+        key_id: {type: string, pattern: $MakerID, description: 'The API key that made it, or its message, schedule or source; absent if no key did, and for work from before 0.4.0'}
+        updated_at: {type: string, format: date-time, description: When the delivery last changed}
+        attempts: {type: integer, minimum: 0, description: The number of attempts so far., maximum: 65536}
+        next_attempt_at: {type: [string, 'null'], format: date-time, description: When the next attempt is due; null if the delivery has finished.}
+        customer: {$ref: Customer}
+      examples: [{queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, target: https://your-app.com/webhook, method: POST, status: delivered, last_status: 200, cause: null, account_id: acc_04t9qm2x7c3e0, account_name: Acme, message_id: msg_371bc3eSyvxDvEKfbE4Lxogo9K2, event_type: order.paid, destination: https://your-app.com:443, idempotency_key: ord_123-paid, created_at: '2026-06-10T14:22:10Z', key_id: key_06k3v9d0g1h2j, updated_at: '2026-06-10T14:22:12Z', attempts: 1, next_attempt_at: null}]
+    Delivery:
+      type: object
+      description: A delivery with its attempts.
+      required: [queue_id, target, method, status, last_status, idempotency_key, created_at, updated_at, attempts, metadata, labels, max_attempts, next_attempt_at, expires_at, flow_key, body_bytes]
+      properties:
+        queue_id: {type: string, description: Id of the delivery, pattern: $DeliveryID}
+        target: {type: string, description: 'The target URL, as it was sent', pattern: $URL}
+        method: {type: string, enum: $Methods, description: HTTP method of the request to the target}
+        status: {$ref: Status}
+        last_status: {type: [integer, 'null'], minimum: 1, maximum: 999, description: HTTP status of the last attempt; null before the first attempt or if there was no response.}
+        cause: {type: [string, 'null'], pattern: '^[a-z_]{1,64}$', description: 'Error code of the last attempt; null if it succeeded, and before the first attempt.'}
+        account_id: {type: string, pattern: $AccountID, description: Its account; only for the operator}
+        account_name: {type: string, maxLength: 128, description: That account's name}
+        message_id: {type: string, pattern: $MessageID, description: The message that it carries; absent for a send}
+        event_type: {type: string, maxLength: 256, description: That message's event type}
+        destination: {type: string, pattern: $Destination, description: 'scheme://host:port, or flow: followed by the flow key'}
+        idempotency_key: {type: [string, 'null'], maxLength: 255, description: "The send's idempotency key, or null."}
+        created_at: {type: string, format: date-time, description: When the send was accepted}
+        key_id: {type: string, pattern: $MakerID, description: 'The API key that made it, or its message, schedule or source; absent if no key did, and for work from before 0.4.0'}
+        updated_at: {type: string, format: date-time, description: When the delivery last changed}
+        attempts: {type: array, items: {$ref: Attempt}, maxItems: 65536, description: 'The finished attempts, oldest first'}
+        metadata: {type: [object, 'null'], additionalProperties: true, description: "The send's metadata, or null."}
+        labels: {type: array, maxItems: 8, items: {type: string, minLength: 1, maxLength: 64}, description: The send's labels}
+        max_attempts: {type: integer, minimum: 1, maximum: 25, description: Maximum number of attempts. A replay allows this many again.}
+        next_attempt_at: {type: [string, 'null'], format: date-time, description: When the next attempt is due; null if there will be none.}
+        expires_at: {type: [string, 'null'], format: date-time, description: No attempt starts after this time; null if the delivery does not expire.}
+        waiting_for: {type: string, enum: [due, turn, concurrency, rate, retry_after, breaker, order, queue, paused, suspended, proxy, resolver, sockets, copy], description: "Why the next attempt has not started. due: it is not due yet; concurrency: the destination is at its concurrency limit; rate: the destination is at its rate limit, quota or pace; retry_after: the destination sent Retry-After; breaker: the destination's circuit breaker has tripped; order: an earlier delivery with the same ordering key blocks it; queue: its turn in its named queue has not come; paused: the destination or the queue is paused; suspended: the account is suspended; proxy, resolver, sockets: the server has an outage with that cause; copy: the server is a copy, which sends nothing; turn: other deliveries are ahead of it. Absent while an attempt is in flight, and when the delivery is final."}
+        held_by: {type: string, enum: [url, host, flow, queue], description: 'Whether the reason in waiting_for applies to this URL, the whole host, the flow, or the named queue. Absent for other reasons.'}
+        flow_key: {type: [string, 'null'], description: The send's flow key; null if the target determines the destination., maxLength: 255}
+        body_bytes: {type: integer, minimum: 0, description: Length of the body that is sent}
+        timeout_ms: {type: integer, minimum: 30001, maximum: 7200000, description: 'Only for a slow job: the time limit of each attempt, if it is above 30 s', examples: [900000]}
+        schedule_id: {type: string, pattern: $ScheduleID, description: 'For a run: its schedule', examples: [nightly]}
+        planned_at: {type: string, format: date-time, description: 'For a run: its planned time', examples: ['2026-06-10T01:00:00Z']}
+        credential: {type: string, pattern: $ShortName, description: "The send's stored credential, if it had one.", examples: [erp]}
+        traceparent: {type: string, maxLength: 55, description: 'The W3C trace context of its acceptance, if it has a trace.', examples: ['00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01']}
+        queue: {type: string, description: "The send's named queue, if it had one.", maxLength: 128, pattern: '^[0-9A-Za-z_.-]+$', examples: [imports]}
+        retry_delay: {type: string, description: "The send's retry expression, if it had one", maxLength: 256, examples: ['1000 * pow(2, retried)']}
+        ordering_key: {type: string, minLength: 1, maxLength: 255, description: "The send's ordering key, if it had one."}
+        on_failure: {type: string, enum: [block, skip], description: 'Only with ordering_key: whether this delivery blocks the key if it becomes a dead letter.'}
+        callback: {$ref: DeliveryCallback}
+        failure_callback: {$ref: DeliveryCallback}
+        callback_of: {type: string, pattern: $DeliveryID, description: 'Only for a callback: the delivery that it reports', examples: [hr_06k3v9d0g1h2j3k4m5n6p7q8r8]}
+        callback_headers: {type: object, additionalProperties: {type: string}, examples: [{X-Job: '7'}], description: 'Only with include=payload: the headers of callback'}
+        failure_callback_headers: {type: object, additionalProperties: {type: string}, examples: [{X-Job: '7'}], description: 'Only with include=payload: the headers of failure_callback'}
+        headers: {type: object, additionalProperties: {type: string}, description: "Only with include=payload: the send's headers, plus Content-Type if its body was JSON."}
+        body: {type: [string, 'null'], description: 'Only with include=payload. It is base64 if body_encoding is present, and null if body_dropped is present.'}
+        body_encoding: {type: string, const: base64, description: Only with include=payload. Absent if body is text.}
+        body_dropped: {type: boolean, const: true, description: Retention has dropped the body (--retention-payload); the delivery cannot be replayed.}
+        warnings: {$ref: Warnings}
+        customer: {$ref: Customer}
+      examples:
+        - {queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, target: https://your-app.com/webhook, method: POST, status: delivered, last_status: 200, cause: null, account_id: acc_04t9qm2x7c3e0, account_name: Acme, message_id: msg_371bc3eSyvxDvEKfbE4Lxogo9K2, event_type: order.paid, destination: https://your-app.com:443, idempotency_key: ord_123-paid, created_at: '2026-06-10T14:22:10Z', key_id: key_06k3v9d0g1h2j, updated_at: '2026-06-10T14:22:12Z', attempts: [{attempt: 1, outcome: delivered, http_status: 200, latency_ms: 84, error: null, created_at: '2026-06-10T14:22:12Z', started_at: '2026-06-10T14:22:11Z', next_attempt_at: null, timing: {dns_ms: 1.2, connect_ms: 10.1, tls_ms: 22.5, first_byte_ms: 50.2, reused: false, resumed: false, resent: false}, remote_ip: '203.0.113.7'}], metadata: null, labels: [], max_attempts: 5, next_attempt_at: null, expires_at: null, flow_key: null, body_bytes: 34}
+        - {queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, target: https://your-app.com/webhook, method: PUT, status: retrying, last_status: 503, idempotency_key: null, created_at: '2026-06-10T14:22:10Z', updated_at: '2026-06-10T14:22:12Z', attempts: [{attempt: 1, outcome: failed, http_status: 503, latency_ms: 84, error: 'http_status: 503 Service Unavailable', created_at: '2026-06-10T14:22:12Z', started_at: '2026-06-10T14:22:11Z', next_attempt_at: '2026-06-10T14:22:13Z', timing: {dns_ms: 1.2, connect_ms: 10.1, tls_ms: 22.5, first_byte_ms: 50.2, reused: false, resumed: false, resent: false}, remote_ip: '203.0.113.7', response_body: /w==, response_body_encoding: base64, response_body_truncated: false}], metadata: {tenant: t_9}, labels: [invoices], max_attempts: 5, next_attempt_at: '2026-06-10T14:22:13Z', expires_at: '2026-06-11T15:00:00Z', flow_key: tenant-9, body_bytes: 1, ordering_key: customer_7, on_failure: skip, waiting_for: breaker, held_by: url, headers: {X-Event: order.paid}, body: /w==, body_encoding: base64}
+        - {queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, target: https://your-app.com/webhook, method: POST, status: delivered, last_status: 200, idempotency_key: ord_123-paid, created_at: '2026-06-10T14:22:10Z', updated_at: '2026-06-10T14:22:12Z', attempts: [{attempt: 1, outcome: delivered, http_status: 200, latency_ms: 84, error: null, created_at: '2026-06-10T14:22:12Z', started_at: '2026-06-10T14:22:11Z', next_attempt_at: null, timing: {dns_ms: 1.2, connect_ms: 10.1, tls_ms: 22.5, first_byte_ms: 50.2, reused: false, resumed: false, resent: false}, remote_ip: '203.0.113.7'}], metadata: null, labels: [], max_attempts: 5, next_attempt_at: null, expires_at: null, flow_key: null, body_bytes: 34, headers: {Content-Type: application/json}, body: null, body_dropped: true}
+    DeliveryPage:
+      type: object
+      description: A page of deliveries, newest first.
+      required: [data, next_cursor]
+      properties:
+        data: {type: array, items: {$ref: DeliveryItem}, maxItems: 100, description: 'The deliveries, without their attempts'}
+        next_cursor: {type: [string, 'null'], description: Pass this as cursor to get the next page; null on the last page. A page may be short or empty although more follow., pattern: $Cursor}
+        searched_until: {type: [string, 'null'], format: date-time, description: 'How far back the search has come, by time of acceptance; null on the last page.'}
+        warnings: {$ref: Warnings}
+      examples: [{data: [{queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, target: https://your-app.com/webhook, method: POST, status: delivered, last_status: 200, idempotency_key: ord_123-paid, created_at: '2026-06-10T14:22:10Z', updated_at: '2026-06-10T14:22:12Z', attempts: 1}], next_cursor: AQGOJ1hzAAC7q4kLPXw1oV3mGk7W, searched_until: '2026-06-10T14:22:10Z'}]
+    FailurePage:
+      type: object
+      description: The groups among a bounded number of failed deliveries.
+      required: [data, next_cursor, searched_until]
+      properties:
+        data: {type: array, items: {$ref: FailureGroup}, maxItems: 200, description: 'The groups, largest first'}
+        next_cursor: {type: [string, 'null'], description: Pass this as cursor to get the next page; null on the last page. A page may be short or empty although more follow., pattern: $Cursor}
+        searched_until: {type: [string, 'null'], format: date-time, description: 'How far back the search has come, by time of acceptance; null on the last page.'}
+        warnings: {$ref: Warnings}
+      examples: [{data: [{destination: https://your-app.com:443, cause: http_status, response_status: 503, dead_letters: 12, retrying: 3, first_failed_at: '2026-06-10T14:22:10Z', last_failed_at: '2026-06-10T14:31:40Z', example: {queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, target: https://your-app.com/webhook, error: 'http_status: 503 Service Unavailable'}, filter: {destination: https://your-app.com:443, cause: http_status, response_status: '503'}}], next_cursor: null, searched_until: null}]
+    FailureGroup:
+      type: object
+      description: Deliveries to one destination whose last attempts failed in the same way.
+      required: [destination, cause, response_status, dead_letters, retrying, first_failed_at, last_failed_at, example, filter]
+      properties:
+        account_id: {type: string, pattern: $AccountID, description: Its account; only for the operator}
+        account_name: {type: string, maxLength: 128, description: That account's name}
+        destination: {type: string, pattern: $Destination, description: 'scheme://host:port, or flow: followed by the flow key'}
+        cause: {type: string, pattern: '^[a-z_]{1,64}$', description: Error code of the last attempts}
+        response_status: {type: [integer, 'null'], minimum: 1, maximum: 999, description: Their HTTP status; null if there was no response.}
+        dead_letters: {type: integer, minimum: 0, maximum: 10000, description: Dead letters counted on this page}
+        retrying: {type: integer, minimum: 0, maximum: 10000, description: Retrying deliveries counted on this page}
+        first_failed_at: {type: string, format: date-time, description: The earliest of the last attempts}
+        last_failed_at: {type: string, format: date-time, description: The latest of the last attempts}
+        example: {$ref: FailureExample}
+        filter: {$ref: Filter}
+        customer: {$ref: Customer}
+      examples: [{account_id: acc_04t9qm2x7c3e0, account_name: Acme, destination: https://your-app.com:443, cause: http_status, response_status: 503, dead_letters: 12, retrying: 3, first_failed_at: '2026-06-10T14:22:10Z', last_failed_at: '2026-06-10T14:31:40Z', example: {queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, target: https://your-app.com/webhook, error: 'http_status: 503 Service Unavailable'}, filter: {destination: https://your-app.com:443, cause: http_status, response_status: '503'}}]
+    FailureExample:
+      type: object
+      description: The newest delivery of a group.
+      required: [queue_id, target, error]
+      properties:
+        queue_id: {type: string, description: Id of the delivery, pattern: $DeliveryID}
+        target: {type: string, description: 'The target URL, as it was sent', pattern: $URL}
+        error: {type: string, pattern: '^[a-z_]+: ', description: The error of its last attempt}
+      examples: [{queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, target: https://your-app.com/webhook, error: 'http_status: 503 Service Unavailable'}]
+    Backups:
+      type: object
+      description: The scheduled backups. Only the operator gets this, from a server with --backup-to.
+      required: [target, last, next_at, overdue_seconds, running]
+      properties:
+        target: {type: string, maxLength: 800, description: "The directory, or the bucket's URL"}
+        store_id: {type: string, maxLength: 16, description: 'The identity of the data, which names its folder in the target'}
+        last: {anyOf: [{$ref: LastBackup}, {type: 'null'}], description: 'Null if there is none, or the target has not been read yet'}
+        next_at: {type: string, format: date-time, description: 'When the next backup, or the retry of a failed one, begins'}
+        overdue_seconds: {type: integer, minimum: 0, maximum: 9007199254740991, description: For how long a scheduled backup has been missing}
+        running: {type: boolean, description: 'Whether a backup is being made, or is requested'}
+        request: {type: string, enum: [running, succeeded, failed], description: 'The result of the latest `POST /v1/backups`. A failed backup is retried. Absent if there was no request, or the leader has changed or restarted since.', examples: [succeeded]}
+        other_stores: {type: integer, minimum: 1, maximum: 9007199254740991, description: 'How many other stores have backups in the target, if any', examples: [1]}
+        lineage: {type: string, maxLength: 16, description: 'The lineage in which the server writes: `first`, or the id of one that began with a restore or a split', examples: ['9c01d2e37b6a5f40']}
+        log: {$ref: ShippedLog}
+        outlived_lineages: {type: array, items: {$ref: OutlivedLineage}, maxItems: 10000, description: "The store's other lineages that have outlived the retention, if any. `harepost lineages delete` deletes one.", examples: [[{id: first, last_write: '2026-04-02T09:12:40Z', backups: 9}]]}
+        error: {type: string, maxLength: 2000, description: 'What failed in the last try, if anything', examples: ['list s3://backups/harepost/store-3f9a61c07be2d845: Access Denied (AccessDenied)']}
+      examples: [{target: s3://backups/harepost, store_id: '3f9a61c07be2d845', last: null, next_at: '2026-06-10T14:05:00Z', overdue_seconds: 12, running: true}]
+    ShippedLog:
+      type: object
+      description: The log in the backup target. Absent before the first backup, and with --backup-log-interval 0.
+      required: [whole_until]
+      properties:
+        whole_until: {type: string, format: date-time, description: The target has everything that was acknowledged before this time.}
+        error: {type: string, maxLength: 2000, description: 'What failed in the last upload, if anything', examples: [Access Denied (AccessDenied)]}
+      examples: [{whole_until: '2026-06-10T14:22:05Z'}]
+    OutlivedLineage:
+      type: object
+      description: A lineage whose backups are older than the retention. No server deletes it.
+      required: [id, last_write, backups]
+      properties:
+        id: {type: string, maxLength: 64, description: 'Its id, or `first`'}
+        last_write: {type: string, format: date-time, description: When a server last wrote to it}
+        backups: {type: integer, minimum: 0, maximum: 9007199254740991, description: The number of its backups}
+      examples: [{id: first, last_write: '2026-04-02T09:12:40Z', backups: 9}]
+    Restore:
+      type: object
+      description: The last restore of the data. Absent if there was none.
+      required: [restored_at, data_until]
+      properties:
+        restored_at: {type: string, format: date-time, description: When the data was restored}
+        data_until: {type: string, format: date-time, description: The time up to which the restored data reaches}
+        copy: {type: string, enum: [requested, looking, original_alive, target_unreadable], description: 'Why the server is a copy, which sends nothing. requested: by `restore --copy`; looking: it looks for its original, for up to 30 seconds; original_alive: its original still writes to the backup target; target_unreadable: it cannot read that target. Absent once the server is active.'}
+      examples: [{restored_at: '2026-06-10T15:00:00Z', data_until: '2026-06-10T14:22:05Z', copy: requested}]
+    Activation:
+      type: object
+      description: The result of an activation.
+      required: [activated]
+      properties: {activated: {type: boolean, description: False if the server was no copy}}
+      examples: [{activated: true}]
+    LastBackup:
+      type: object
+      description: The newest backup that has been read back.
+      required: [location, created_at, bytes]
+      properties:
+        location: {type: string, maxLength: 1024, description: 'Its path or URL, for harepost restore'}
+        created_at: {type: string, format: date-time, description: When it was taken}
+        bytes: {type: integer, minimum: 0, maximum: 9007199254740991, description: Its size}
+      examples: [{location: s3://backups/harepost/store-3f9a61c07be2d845/harepost-000042-20260610T030000Z.tar, created_at: '2026-06-10T03:00:00Z', bytes: 73400320}]
+    Stats:
+      type: object
+      description: The traffic of the last 24 hours.
+      required: [scope, counted_since, pending, totals, bucket_seconds, buckets, disk, cluster]
+      properties:
+        scope: {type: string, enum: [account, server], description: Whether the counts cover one account or all}
+        outages: {$ref: Outages}
+        counted_since: {type: string, format: date-time, description: 'Counts before this time may be incomplete, as on a new node or after a restore.'}
+        pending: {type: integer, minimum: 0, description: 'Deliveries that are pending now, including those that wait for an ordering key or a queue.'}
+        totals: {$ref: StatsTotals}
+        bucket_seconds: {type: integer, minimum: 1, maximum: 3600, description: The length of a bucket}
+        buckets: {type: array, items: {$ref: StatsBucket}, maxItems: 24, description: Oldest first. The last bucket is the current hour.}
+        disk: {anyOf: [{$ref: Disk}, {type: 'null'}], description: Storage of the responding node; null for an account}
+        cluster: {anyOf: [{$ref: ClusterStatus}, {type: 'null'}], description: "The responding node's view, normally the leader's; null for an account or a single server"}
+        backups: {$ref: Backups}
+        restore: {$ref: Restore}
+        warnings: {$ref: Warnings}
+      examples: [{scope: server, counted_since: '2026-06-01T08:00:00Z', pending: 3, totals: {accepted: 1200, delivered: 1185, failed: 12, failed_attempts: 70, p50_ms: 81.92, p99_ms: 458.752}, bucket_seconds: 3600, buckets: [{start: '2026-06-10T14:00:00Z', pending: 15, accepted: 1200, delivered: 1185, failed: 12, failed_attempts: 70, p50_ms: 81.92, p99_ms: 458.752}], disk: {data_bytes: 73400320, limit_bytes: null, free_bytes: 42949672960, total_bytes: 53687091200, full: false}, cluster: null}]
+    Customer:
+      type: object
+      description: The application and the endpoint to which this belongs. Absent for a send, and once the endpoint is deleted.
+      required: [application, endpoint]
+      properties: {application: {$ref: NamedApplication}, endpoint: {$ref: NamedEndpoint}}
+      examples: [{application: {id: app_371bcYp4X4mq1XUsH5MbXDGinue, uid: acme, name: Acme}, endpoint: {id: ep_371bd409BBnY7ILwr4csxLstxKj, uid: erp, url: https://erp.acme.example/hooks}}]
+    NamedAccount:
+      type: object
+      description: An account with its name.
+      required: [id, name]
+      properties:
+        id: {type: string, pattern: '^acc_', description: Its id}
+        name: {type: string, maxLength: 1024, description: Its name}
+      examples: [{id: acc_04t9qm2x7c3e0, name: platform}]
+    NamedApplication:
+      type: object
+      description: An application of /api/v1 with its names.
+      required: [id, uid, name]
+      properties:
+        id: {type: string, pattern: $AppID, description: Its id}
+        uid: {type: [string, 'null'], maxLength: 256, description: 'Its uid, if it has one'}
+        name: {type: string, maxLength: 65536, description: Its name}
+      examples: [{id: app_371bcYp4X4mq1XUsH5MbXDGinue, uid: acme, name: Acme}]
+    NamedEndpoint:
+      type: object
+      description: An endpoint of /api/v1 with its URL.
+      required: [id, uid, url]
+      properties:
+        id: {type: string, pattern: $EndpointID, description: Its id}
+        uid: {type: [string, 'null'], maxLength: 256, description: 'Its uid, if it has one'}
+        url: {type: string, pattern: '^https?://', description: 'Its present URL, with *** for a user name and password'}
+      examples: [{id: ep_371bd409BBnY7ILwr4csxLstxKj, uid: erp, url: https://erp.acme.example/hooks}]
+    FailingEndpoints:
+      type: object
+      description: The endpoints that fail most.
+      required: [data, exact, complete, counted_since]
+      properties:
+        data: {type: array, maxItems: 100, items: {$ref: FailingEndpoint}, description: The ranking}
+        exact: {type: boolean, description: 'False if an hour had failures at more than 512 endpoints. The selection is then an estimate, but each item is exact.'}
+        complete: {type: boolean, description: 'False if the server gave up before the list was full, after 200 items that do not belong in it'}
+        counted_since: {type: string, format: date-time, description: 'This node may have missed earlier traffic, as in the statistics'}
+        warnings: {$ref: Warnings}
+      examples: [{data: [{account: {id: acc_04t9qm2x7c3e0, name: platform}, application: {id: app_371bcYp4X4mq1XUsH5MbXDGinue, uid: acme, name: Acme}, endpoint: {id: ep_371bd409BBnY7ILwr4csxLstxKj, uid: erp, url: https://erp.acme.example/hooks}, state: failing, failed_attempts: 14, failing_since: '2026-06-10T14:21:10Z', waiting: 60, next_attempt_at: '2026-06-10T14:25:22Z', cause: {code: http_status, text: '503 Service Unavailable', http_status: 503, at: '2026-06-10T14:25:10Z'}}], exact: true, complete: true, counted_since: '2026-06-01T08:00:00Z'}]
+    FailingEndpoint:
+      type: object
+      description: An endpoint that is failing, or has failed in the last 24 hours.
+      required: [account, application, endpoint, state, failed_attempts, failing_since, waiting, next_attempt_at, cause]
+      properties:
+        account: {$ref: NamedAccount}
+        application: {$ref: NamedApplication}
+        endpoint: {$ref: NamedEndpoint}
+        state: {type: string, enum: [failing, healthy, idle, paused, disabled], description: As in its health under /api/v1}
+        failed_attempts: {type: integer, minimum: 0, maximum: 9007199254740991, description: In the last 24 hours}
+        failing_since: {type: [string, 'null'], format: date-time, description: The first failure after the last success; null unless it is failing}
+        waiting: {type: integer, minimum: 0, maximum: 9007199254740991, description: Messages that wait for it}
+        next_attempt_at: {type: [string, 'null'], format: date-time, description: The earliest start of the next attempt; null if none is planned}
+        cause: {oneOf: [{$ref: FailureCause}, {type: 'null'}], description: The last request; null unless it has failed}
+      examples: [{account: {id: acc_04t9qm2x7c3e0, name: platform}, application: {id: app_371bcYp4X4mq1XUsH5MbXDGinue, uid: acme, name: Acme}, endpoint: {id: ep_371bd409BBnY7ILwr4csxLstxKj, uid: erp, url: https://erp.acme.example/hooks}, state: failing, failed_attempts: 14, failing_since: '2026-06-10T14:21:10Z', waiting: 60, next_attempt_at: '2026-06-10T14:25:22Z', cause: {code: http_status, text: '503 Service Unavailable', http_status: 503, at: '2026-06-10T14:25:10Z'}}]
+    FailureCause:
+      type: object
+      description: A failed request.
+      required: [code, text, http_status, at]
+      properties:
+        code: {type: string, pattern: '^[a-z_]{1,64}$', description: Its error code}
+        text: {type: string, maxLength: 4096, description: The server's explanation}
+        http_status: {type: [integer, 'null'], minimum: 1, maximum: 999, description: Null if there was no response}
+        at: {type: string, format: date-time, description: When it ended}
+      examples: [{code: http_status, text: '503 Service Unavailable', http_status: 503, at: '2026-06-10T14:25:10Z'}]
+    TopApplications:
+      type: object
+      description: The applications with the most messages.
+      required: [data, exact, complete, counted_since]
+      properties:
+        data: {type: array, maxItems: 100, items: {$ref: TopApplication}, description: The ranking}
+        exact: {type: boolean, description: 'False if an hour had messages for more than 512 applications. Counts can then be too low, and applications with low counts missing.'}
+        complete: {type: boolean, description: 'False if the server gave up before the list was full, after 200 items that do not belong in it'}
+        counted_since: {type: string, format: date-time, description: 'This node may have missed earlier traffic, as in the statistics'}
+        warnings: {$ref: Warnings}
+      examples: [{data: [{account: {id: acc_04t9qm2x7c3e0, name: platform}, application: {id: app_371bcYp4X4mq1XUsH5MbXDGinue, uid: acme, name: Acme}, messages: 1200}], exact: true, complete: true, counted_since: '2026-06-01T08:00:00Z'}]
+    TopApplication:
+      type: object
+      description: An application with the number of its messages.
+      required: [account, application, messages]
+      properties:
+        account: {$ref: NamedAccount}
+        application: {$ref: NamedApplication}
+        messages: {type: integer, minimum: 0, maximum: 9007199254740991, description: Accepted in the last 24 hours}
+      examples: [{account: {id: acc_04t9qm2x7c3e0, name: platform}, application: {id: app_371bcYp4X4mq1XUsH5MbXDGinue, uid: acme, name: Acme}, messages: 1200}]
+    StatsTotals:
+      type: object
+      description: The traffic of all buckets together.
+      required: [accepted, delivered, failed, failed_attempts, p50_ms, p99_ms]
+      properties:
+        accepted: {type: integer, minimum: 0, description: 'Deliveries created, excluding duplicates and replays'}
+        delivered: {type: integer, minimum: 0, description: Deliveries that succeeded}
+        failed: {type: integer, minimum: 0, description: Deliveries that became dead letters}
+        failed_attempts: {type: integer, minimum: 0, description: 'Attempts that failed, including those that were retried'}
+        p50_ms: {type: [number, 'null'], minimum: 0, maximum: 70000, description: Estimated median duration of attempts; null without attempts}
+        p99_ms: {type: [number, 'null'], minimum: 0, maximum: 70000, description: Estimated 99th percentile of the duration of attempts; null without attempts}
+      examples: [{accepted: 1200, delivered: 1185, failed: 12, failed_attempts: 70, p50_ms: 81.92, p99_ms: 458.752}]
+    StatsBucket:
+      type: object
+      description: The traffic of one hour.
+      required: [start, pending, accepted, delivered, failed, failed_attempts, p50_ms, p99_ms]
+      properties:
+        start: {type: string, format: date-time, description: When the hour began}
+        pending: {type: integer, minimum: 0, description: 'The highest number of pending deliveries, sampled every minute'}
+        accepted: {type: integer, minimum: 0, description: 'Deliveries created, excluding duplicates and replays'}
+        delivered: {type: integer, minimum: 0, description: Deliveries that succeeded}
+        failed: {type: integer, minimum: 0, description: Deliveries that became dead letters}
+        failed_attempts: {type: integer, minimum: 0, description: 'Attempts that failed, including those that were retried'}
+        p50_ms: {type: [number, 'null'], minimum: 0, maximum: 70000, description: Estimated median duration of attempts; null without attempts}
+        p99_ms: {type: [number, 'null'], minimum: 0, maximum: 70000, description: Estimated 99th percentile of the duration of attempts; null without attempts}
+      examples: [{start: '2026-06-10T14:00:00Z', pending: 15, accepted: 1200, delivered: 1185, failed: 12, failed_attempts: 70, p50_ms: 81.92, p99_ms: 458.752}]
+    Disk:
+      type: object
+      description: The storage of a node.
+      required: [data_bytes, limit_bytes, free_bytes, total_bytes, full]
+      properties:
+        data_bytes: {type: integer, minimum: 0, description: Size of the log and the state}
+        limit_bytes: {type: [integer, 'null'], minimum: 0, description: The value of --max-data-bytes; null if not set}
+        free_bytes: {type: [integer, 'null'], minimum: 0, description: Free space of the file system; null if unknown}
+        total_bytes: {type: [integer, 'null'], minimum: 0, description: Size of the file system; null if unknown}
+        full: {type: boolean, description: Whether sends are refused for lack of space}
+      examples: [{data_bytes: 73400320, limit_bytes: null, free_bytes: 42949672960, total_bytes: 53687091200, full: false}]
+    Record:
+      type: object
+      description: The TXT record that proves ownership of a domain.
+      required: [type, name, value]
+      properties:
+        type: {type: string, const: TXT, description: Type of the record}
+        name: {type: string, description: DNS name of the record, maxLength: 253, pattern: '^_harepost-challenge(\.[0-9a-z_-]+){2,}$'}
+        value: {type: string, description: Value of the record, pattern: '^harepost-verify=[0-9a-hjkmnp-tv-z]{26}$'}
+      examples: [{type: TXT, name: '_harepost-challenge.your-app.com', value: harepost-verify=01h5c2r8t4w6y0a3e7g9jkmnpr}]
+    Domain:
+      type: object
+      description: A destination domain and the TXT record that verifies it.
+      required: [domain, status, record, created_at, verified_at]
+      properties:
+        domain: {type: string, description: 'The name, in lower case and ASCII', maxLength: 233, pattern: $Domain}
+        status: {type: string, enum: [pending, verified], description: '`pending`: the TXT record has not been found yet. `verified`: sends to the domain are accepted.'}
+        record: {$ref: Record}
+        created_at: {type: string, format: date-time, description: When the domain was added}
+        verified_at: {type: [string, 'null'], format: date-time, description: When the domain was verified; null while it is pending.}
+        warnings: {$ref: Warnings}
+      examples: [{domain: your-app.com, status: pending, record: {type: TXT, name: '_harepost-challenge.your-app.com', value: harepost-verify=01h5c2r8t4w6y0a3e7g9jkmnpr}, created_at: '2026-06-10T14:22:10Z', verified_at: null}]
+    ScheduleRequest:
+      type: object
+      description: The settings of a schedule. POST and PUT require cron and send. The send cannot have idempotency_key, not_before or expires_at, and its delay_ms counts from each planned time.
+      properties:
+        description: {type: string, maxLength: 255, description: Your own text. It is not encrypted.}
+        cron: {type: string, maxLength: 512, description: 'Five fields (minute, hour, day of month, month, day of week), or a macro such as @daily. CRON_TZ=ZONE may precede them. L, W, # and the forms of Quartz, Spring and EventBridge are read too.'}
+        timezone: {type: string, maxLength: 65, description: 'An IANA time zone, or an offset such as UTC+2. Default: the one in cron, or UTC.'}
+        paused: {type: boolean, description: No planned runs are made.}
+        skip_if_pending: {type: boolean, description: Skip a run while the delivery of an earlier one is queued or retrying.}
+        send: {$ref: Send}
+        send_change: {$ref: Change}
+      examples: [{description: Nightly report, cron: '0 3 * * *', timezone: Europe/Berlin, paused: false, skip_if_pending: true, send: {target: https://your-app.com/jobs/report, method: POST, sign: true}}]
+    ScheduleItem:
+      type: object
+      description: A schedule in a list.
+      required: [id, description, cron, timezone, paused, skip_if_pending, target, method, created_at, updated_at, next_run_at, runs]
+      properties:
+        id: {type: string, pattern: $ScheduleID, description: The schedule's id}
+        description: {type: string, maxLength: 255, description: Your own text. It is not encrypted.}
+        cron: {type: string, maxLength: 512, description: 'Five fields (minute, hour, day of month, month, day of week), or a macro such as @daily. CRON_TZ=ZONE may precede them. L, W, # and the forms of Quartz, Spring and EventBridge are read too.'}
+        timezone: {type: string, maxLength: 65, description: 'An IANA time zone, or an offset such as UTC+2. Default: the one in cron, or UTC.'}
+        in_words: {type: string, maxLength: 8192, description: 'Its times in English, for people to read'}
+        paused: {type: boolean, description: No planned runs are made.}
+        skip_if_pending: {type: boolean, description: Skip a run while the delivery of an earlier one is queued or retrying.}
+        target: {type: string, maxLength: 2048, description: "The send's target, or group:NAME for a URL group of /v2"}
+        method: {type: string, enum: $Methods, description: The send's method}
+        created_at: {type: string, format: date-time, description: When it was created}
+        key_id: {type: string, pattern: $MakerID, description: 'The API key that last set or changed its send, if known'}
+        updated_at: {type: string, format: date-time, description: 'When it was last changed, paused or resumed'}
+        next_run_at: {type: [string, 'null'], format: date-time, description: The next planned time; null while it is paused. It has passed while a run waits.}
+        waiting_for: {type: string, enum: [suspension, storage, turn, copy], description: "Why a due run is not made yet: the account is suspended, the storage is full, the server is a copy, or it waits behind other runs or for the account's rate limit", examples: [storage]}
+        runs: {$ref: ScheduleCounts}
+        last_missed_at: {type: string, format: date-time, description: When a run was last counted as missed, examples: ['2026-06-09T04:12:30Z']}
+        last_run: {$ref: ScheduleRun}
+        next_runs: {type: array, items: {$ref: ScheduleTime}, maxItems: 3, description: The next times; empty while it is paused}
+        warnings: {$ref: Warnings}
+      examples: [{id: nightly, description: Nightly report, cron: '0 3 * * *', timezone: Europe/Berlin, in_words: 'at 03:00, every day, Europe/Berlin', paused: false, skip_if_pending: true, target: https://your-app.com/jobs/report, method: POST, created_at: '2026-06-01T14:22:10Z', key_id: key_06k3v9d0g1h2j, updated_at: '2026-06-01T14:22:10Z', next_run_at: '2026-06-11T01:00:00Z', runs: {made: 9, skipped: 0, missed: 0}, last_run: {planned_at: '2026-06-10T01:00:00Z', planned_local: '2026-06-10T03:00:00+02:00', outcome: made, count: 1, manual: false, queue_id: hr_06h0nb0n4r000ey7c6ak1gjkk8, status: delivered}, next_runs: [{at: '2026-06-11T01:00:00Z', local: '2026-06-11T03:00:00+02:00'}]}]
+    Schedule:
+      type: object
+      description: A send that is made at the times of a cron expression. The send has headers and body only with include=payload, and credentials are masked.
+      required: [id, description, cron, timezone, paused, skip_if_pending, target, method, created_at, updated_at, next_run_at, runs, next_runs, recent_runs, body_bytes, send]
+      properties:
+        id: {type: string, pattern: $ScheduleID, description: The schedule's id}
+        description: {type: string, maxLength: 255, description: Your own text. It is not encrypted.}
+        cron: {type: string, maxLength: 512, description: 'Five fields (minute, hour, day of month, month, day of week), or a macro such as @daily. CRON_TZ=ZONE may precede them. L, W, # and the forms of Quartz, Spring and EventBridge are read too.'}
+        timezone: {type: string, maxLength: 65, description: 'An IANA time zone, or an offset such as UTC+2. Default: the one in cron, or UTC.'}
+        in_words: {type: string, maxLength: 8192, description: 'Its times in English, for people to read'}
+        paused: {type: boolean, description: No planned runs are made.}
+        skip_if_pending: {type: boolean, description: Skip a run while the delivery of an earlier one is queued or retrying.}
+        target: {type: string, maxLength: 2048, description: "The send's target, or group:NAME for a URL group of /v2"}
+        method: {type: string, enum: $Methods, description: The send's method}
+        created_at: {type: string, format: date-time, description: When it was created}
+        key_id: {type: string, pattern: $MakerID, description: 'The API key that last set or changed its send, if known'}
+        updated_at: {type: string, format: date-time, description: 'When it was last changed, paused or resumed'}
+        next_run_at: {type: [string, 'null'], format: date-time, description: The next planned time; null while it is paused. It has passed while a run waits.}
+        waiting_for: {type: string, enum: [suspension, storage, turn, copy], description: "Why a due run is not made yet: the account is suspended, the storage is full, the server is a copy, or it waits behind other runs or for the account's rate limit", examples: [storage]}
+        runs: {$ref: ScheduleCounts}
+        last_missed_at: {type: string, format: date-time, description: When a run was last counted as missed, examples: ['2026-06-09T04:12:30Z']}
+        last_run: {$ref: ScheduleRun}
+        next_runs: {type: array, items: {$ref: ScheduleTime}, maxItems: 5, description: The next times; empty while it is paused}
+        recent_runs: {type: array, items: {$ref: ScheduleRun}, maxItems: 10, description: 'The last runs, newest first'}
+        body_bytes: {type: integer, minimum: 0, maximum: 1073741824, description: The size of the send's body}
+        qstash: {type: boolean, const: true, description: "Its send was stored under /v2. A new send under /v1 loses QStash's headers, signature, retry rules and redaction.", examples: [true]}
+        send: {$ref: Send}
+        warnings: {$ref: Warnings}
+      examples: [{id: nightly, description: Nightly report, cron: '0 3 * * *', timezone: Europe/Berlin, in_words: 'at 03:00, every day, Europe/Berlin', paused: false, skip_if_pending: true, target: https://your-app.com/jobs/report, method: POST, created_at: '2026-06-01T14:22:10Z', key_id: key_06k3v9d0g1h2j, updated_at: '2026-06-01T14:22:10Z', next_run_at: '2026-06-11T01:00:00Z', runs: {made: 9, skipped: 0, missed: 0}, last_run: {planned_at: '2026-06-10T01:00:00Z', planned_local: '2026-06-10T03:00:00+02:00', outcome: made, count: 1, manual: false, queue_id: hr_06h0nb0n4r000ey7c6ak1gjkk8, status: delivered}, next_runs: [{at: '2026-06-11T01:00:00Z', local: '2026-06-11T03:00:00+02:00'}], recent_runs: [{planned_at: '2026-06-10T01:00:00Z', planned_local: '2026-06-10T03:00:00+02:00', outcome: made, count: 1, manual: false, queue_id: hr_06h0nb0n4r000ey7c6ak1gjkk8, status: delivered}], body_bytes: 0, send: {target: https://your-app.com/jobs/report, method: POST, sign: true}}]
+    SchedulePage:
+      type: object
+      description: A page of schedules.
+      required: [data, next_cursor]
+      properties:
+        data: {type: array, items: {$ref: ScheduleItem}, maxItems: 100, description: The schedules}
+        next_cursor: {type: [string, 'null'], maxLength: 171, description: Pass this as cursor to get the next page; null on the last page.}
+        warnings: {$ref: Warnings}
+      examples: [{data: [{id: nightly, description: Nightly report, cron: '0 3 * * *', timezone: Europe/Berlin, in_words: 'at 03:00, every day, Europe/Berlin', paused: false, skip_if_pending: true, target: https://your-app.com/jobs/report, method: POST, created_at: '2026-06-01T14:22:10Z', updated_at: '2026-06-01T14:22:10Z', next_run_at: '2026-06-11T01:00:00Z', runs: {made: 9, skipped: 0, missed: 0}, last_run: {planned_at: '2026-06-10T01:00:00Z', planned_local: '2026-06-10T03:00:00+02:00', outcome: made, count: 1, manual: false, queue_id: hr_06h0nb0n4r000ey7c6ak1gjkk8, status: delivered}, next_runs: [{at: '2026-06-11T01:00:00Z', local: '2026-06-11T03:00:00+02:00'}]}], next_cursor: bmlnaHRseQ}]
+    ScheduleCounts:
+      type: object
+      description: The numbers of a schedule's runs since its creation.
+      required: [made, skipped, missed]
+      properties:
+        made: {type: integer, minimum: 0, maximum: 9007199254740991, description: Runs that created a delivery}
+        skipped: {type: integer, minimum: 0, maximum: 9007199254740991, description: Runs that skip_if_pending left out}
+        missed: {type: integer, minimum: 0, maximum: 9007199254740991, description: Times that passed without a run}
+      examples: [{made: 9, skipped: 0, missed: 0}]
+    ScheduleRun:
+      type: object
+      description: A run that was made, or consecutive ones that were not.
+      required: [planned_at, outcome, count, manual]
+      properties:
+        planned_at: {type: string, format: date-time, description: 'The planned time; of the first, if there are several'}
+        planned_local: {type: string, maxLength: 25, description: "The same in the schedule's time zone, as RFC 3339"}
+        outcome: {type: string, enum: [made, skipped, missed], description: What became of it}
+        count: {type: integer, minimum: 0, maximum: 9007199254740991, description: The number of runs; 1 if it was made}
+        manual: {type: boolean, description: It was asked for with run.}
+        queue_id: {type: string, pattern: '^hr_[0-9a-z]{26}$', description: 'Its delivery, if it was made'}
+        status: {$ref: Status}
+        reason: {type: string, maxLength: 200, description: Why it was missed, examples: [too large for the log]}
+      examples: [{planned_at: '2026-06-10T01:00:00Z', planned_local: '2026-06-10T03:00:00+02:00', outcome: made, count: 1, manual: false, queue_id: hr_06h0nb0n4r000ey7c6ak1gjkk8, status: delivered}]
+    ScheduleTime:
+      type: object
+      description: A planned time.
+      required: [at, local]
+      properties:
+        at: {type: string, format: date-time, description: In UTC}
+        local: {type: string, maxLength: 25, description: "The same in the schedule's time zone, as RFC 3339"}
+      examples: [{at: '2026-06-11T01:00:00Z', local: '2026-06-11T03:00:00+02:00'}]
+    SchedulePreview:
+      type: object
+      description: The next times of an expression.
+      required: [timezone, next_runs]
+      properties:
+        timezone: {type: string, maxLength: 65, description: The time zone that applies}
+        in_words: {type: string, maxLength: 8192, description: 'Its times in English, for people to read'}
+        next_runs: {type: array, items: {$ref: ScheduleTime}, maxItems: 100, description: 'The times, earliest first'}
+        warnings: {$ref: Warnings}
+      examples: [{timezone: Europe/Berlin, in_words: 'at 03:00, every day, Europe/Berlin', next_runs: [{at: '2026-06-11T01:00:00Z', local: '2026-06-11T03:00:00+02:00'}]}]
+    DomainItem:
+      type: object
+      description: A destination domain in a list.
+      required: [domain, status, created_at, verified_at]
+      properties:
+        domain: {type: string, description: 'The name, in lower case and ASCII', maxLength: 233, pattern: $Domain}
+        status: {type: string, enum: [pending, verified], description: '`pending`: the TXT record has not been found yet. `verified`: sends to the domain are accepted.'}
+        created_at: {type: string, format: date-time, description: When the domain was added}
+        verified_at: {type: [string, 'null'], format: date-time, description: When the domain was verified; null while it is pending.}
+      examples: [{domain: your-app.com, status: verified, created_at: '2026-06-10T14:22:10Z', verified_at: '2026-06-10T14:30:00Z'}]
+    DomainList:
+      type: object
+      description: All of the account's domains.
+      required: [data]
+      properties:
+        data: {type: array, items: {$ref: DomainItem}, maxItems: 1000, description: Oldest first}
+        warnings: {$ref: Warnings}
+      examples: [{data: [{domain: your-app.com, status: verified, created_at: '2026-06-10T14:22:10Z', verified_at: '2026-06-10T14:30:00Z'}]}]
+    DomainVerified:
+      type: object
+      description: A verified domain.
+      required: [domain, status, verified_at]
+      properties:
+        domain: {type: string, description: 'The name, in lower case and ASCII', maxLength: 233, pattern: $Domain}
+        status: {type: string, const: verified, description: Sends to the domain are accepted.}
+        verified_at: {type: string, format: date-time, description: When the domain was verified}
+        warnings: {$ref: Warnings}
+      examples: [{domain: your-app.com, status: verified, verified_at: '2026-06-10T14:30:00Z'}]
+    DomainPending:
+      type: object
+      description: The record was not found yet. Wait and verify again.
+      required: [domain, status, record, error]
+      properties:
+        domain: {type: string, description: 'The name, in lower case and ASCII', maxLength: 233, pattern: $Domain}
+        status: {type: string, const: pending, description: Sends to the domain are refused.}
+        record: {$ref: Record}
+        error: {type: string, description: A short description of the error}
+        detail: {type: string, description: The result of the DNS lookup}
+      examples: [{domain: your-app.com, status: pending, record: {type: TXT, name: '_harepost-challenge.your-app.com', value: harepost-verify=01h5c2r8t4w6y0a3e7g9jkmnpr}, error: domain is not verified yet, detail: '_harepost-challenge.your-app.com has no TXT record yet'}]
+    DomainName:
+      type: object
+      description: The domain to add or verify.
+      required: [domain]
+      properties: {domain: {type: string, description: 'A domain name, without scheme, port or path', maxLength: 253}}
+      examples: [{domain: your-app.com}]
+    Key:
+      type: object
+      description: An API key or an operator token, without its secret value.
+      required: [id, prefix, name, scope, payloads, expires_at, expired, created_at, last_used_at]
+      properties:
+        id: {type: string, description: Id of the key, pattern: $KeyID}
+        prefix: {type: string, description: 'The first characters of the key, to identify it', pattern: '^hp_(live|oper)_[0-9A-Za-z]{4}$'}
+        name: {type: [string, 'null'], description: The key's name, minLength: 1, maxLength: 128}
+        scope: {type: string, enum: [full, send, read, support, backup], description: What the key may do}
+        payloads: {type: boolean, description: false if the key is barred from payloads and from receivers' responses}
+        expires_at: {type: [string, 'null'], format: date-time, description: When the key stops working; null if never}
+        expired: {type: boolean, description: Whether that time has passed. The key is listed until it is revoked.}
+        created_at: {type: string, format: date-time, description: Time of creation}
+        last_used_at: {type: [string, 'null'], format: date-time, description: When the key last authenticated a request; null if never. A crash may lose the last hour of use.}
+      examples: [{id: key_0b8r1w5z6d4ja, prefix: hp_live_Qw3E, name: help desk, scope: support, payloads: false, expires_at: '2031-06-10T00:00:00Z', expired: false, created_at: '2026-06-10T14:22:10Z', last_used_at: '2026-06-10T15:04:00Z'}]
+    KeyList:
+      type: object
+      description: All of the account's keys, or all operator tokens.
+      required: [data]
+      properties:
+        data: {type: array, items: {$ref: Key}, maxItems: 100, description: Oldest first}
+        warnings: {$ref: Warnings}
+      examples: [{data: [{id: key_0b8r1w5z6d4ja, prefix: hp_live_Qw3E, name: help desk, scope: support, payloads: false, expires_at: '2031-06-10T00:00:00Z', expired: false, created_at: '2026-06-10T14:22:10Z', last_used_at: '2026-06-10T15:04:00Z'}]}]
+    KeyRequest:
+      type: object
+      description: The name and the restrictions of a new API key. With a restriction, an unknown field gets 400.
+      properties:
+        name: {type: [string, 'null'], description: 'Printable characters, without a space at either end', minLength: 1, maxLength: 128}
+        scope: {type: [string, 'null'], enum: [full, send, read, support, null], default: full, description: 'send only sends; read only reads; support reads, replays and resends'}
+        payloads: {type: [boolean, 'null'], default: true, description: false bars the key from payloads and from receivers' responses}
+        expires_at: {type: [string, 'null'], format: date-time, description: When the key stops working; never by default}
+      examples: [{name: help desk, scope: support, payloads: false, expires_at: '2031-06-10T00:00:00Z'}]
+    NewKey:
+      type: object
+      description: A newly created API key.
+      required: [id, prefix, name, scope, payloads, expires_at, expired, created_at, last_used_at, api_key]
+      properties:
+        id: {type: string, description: Id of the key, pattern: $KeyID}
+        prefix: {type: string, description: 'The first characters of the key, to identify it', pattern: '^hp_live_[0-9A-Za-z]{4}$'}
+        name: {type: [string, 'null'], description: The key's name, minLength: 1, maxLength: 128}
+        scope: {type: string, enum: [full, send, read, support], description: What the key may do}
+        payloads: {type: boolean, description: false if the key is barred from payloads and from receivers' responses}
+        expires_at: {type: [string, 'null'], format: date-time, description: When the key stops working; null if never}
+        expired: {type: boolean, description: Whether that time has passed. The key is listed until it is revoked.}
+        created_at: {type: string, format: date-time, description: Time of creation}
+        last_used_at: {type: [string, 'null'], format: date-time, description: When the key last authenticated a request; null if never. A crash may lose the last hour of use.}
+        api_key: {type: string, description: 'The API key, which is shown only once', pattern: '^hp_live_[0-9A-Za-z]{32}$'}
+        warnings: {$ref: Warnings}
+      examples: [{id: key_0b8r1w5z6d4ja, prefix: hp_live_Qw3E, name: help desk, scope: support, payloads: false, expires_at: '2031-06-10T00:00:00Z', expired: false, created_at: '2026-06-10T14:22:10Z', last_used_at: null, api_key: hp_live_Qw3Er5Ty7Ui9Op1As2Df4Gh6Jk8Lz0Xc}]
+    OperatorTokenRequest:
+      type: object
+      description: The name and the restrictions of a new operator token. An unknown field gets 400.
+      required: [scope]
+      properties:
+        name: {type: [string, 'null'], description: 'Printable characters, without a space at either end', minLength: 1, maxLength: 128}
+        scope: {type: string, enum: [read, backup], description: 'read only reads; backup only takes backups, and cannot be barred from payloads'}
+        payloads: {type: [boolean, 'null'], default: true, description: false bars the key from payloads and from receivers' responses}
+        expires_at: {type: [string, 'null'], format: date-time, description: When the key stops working; never by default}
+      examples: [{name: nightly, scope: backup, payloads: true, expires_at: '2031-06-10T00:00:00Z'}]
+    NewOperatorToken:
+      type: object
+      description: A newly created operator token.
+      required: [id, prefix, name, scope, payloads, expires_at, expired, created_at, last_used_at, token]
+      properties:
+        id: {type: string, description: Id of the key, pattern: $KeyID}
+        prefix: {type: string, description: 'The first characters of the key, to identify it', pattern: '^hp_oper_[0-9A-Za-z]{4}$'}
+        name: {type: [string, 'null'], description: The key's name, minLength: 1, maxLength: 128}
+        scope: {type: string, enum: [read, backup], description: What the key may do}
+        payloads: {type: boolean, description: false if the key is barred from payloads and from receivers' responses}
+        expires_at: {type: [string, 'null'], format: date-time, description: When the key stops working; null if never}
+        expired: {type: boolean, description: Whether that time has passed. The key is listed until it is revoked.}
+        created_at: {type: string, format: date-time, description: Time of creation}
+        last_used_at: {type: [string, 'null'], format: date-time, description: When the key last authenticated a request; null if never. A crash may lose the last hour of use.}
+        token: {type: string, description: 'The token, which is shown only once', pattern: '^hp_oper_[0-9A-Za-z]{32}$'}
+      examples: [{id: key_0b8r1w5z6d4ja, prefix: hp_oper_Qw3E, name: nightly, scope: backup, payloads: true, expires_at: null, expired: false, created_at: '2026-06-10T14:22:10Z', last_used_at: null, token: hp_oper_Qw3Er5Ty7Ui9Op1As2Df4Gh6Jk8Lz0Xc}]
+    Nothing:
+      type: object
+      description: An empty object, which may be omitted.
+      properties: {}
+      examples: [{}]
+    SearchResult:
+      type: object
+      description: The hits of a search, exact ones first.
+      required: [data, more, complete, searched, not_searched, next_cursor]
+      properties:
+        data: {type: array, items: {$ref: SearchHit}, maxItems: 100, description: The hits}
+        more: {type: boolean, description: More objects match than limit allows.}
+        complete: {type: boolean, description: 'False if the search reached a bound on its work, or could not read a source. not_searched names the rest.'}
+        searched: {type: array, items: {type: string, maxLength: 1024}, maxItems: 110, description: 'Where it has looked, in words for a person'}
+        not_searched: {type: array, items: {type: string, maxLength: 65536}, maxItems: 110, description: 'Where it could not look, and why. If it has found nothing, this includes the places that no search covers.'}
+        next_cursor: {type: [string, 'null'], maxLength: 29, description: Pass this as cursor to search older deliveries; null if none are left.}
+        warnings: {$ref: Warnings}
+      examples: [{data: [{kind: message, id: msg_2yZwUhtgs5Ai8T9yRQJXA58jOr3, match: event_id, exact: true, title: ord_123, account: {id: acc_04t9qm2x7c3e0, name: shop}, application: {id: app_2yZwUhtgs5Ai8T9yRQJXA58jOr2, uid: acme, name: Acme}, uid: null, url: null, event_type: order.paid, created_at: '2026-06-10T14:22:10Z'}], more: false, complete: true, searched: [ids, 'uids, names, URLs and hosts', the event ids and tags of messages], not_searched: [], next_cursor: null}]
+    SearchHit:
+      type: object
+      description: An object that matches a search.
+      required: [kind, id, match, exact, title, account, application, uid, url, event_type, created_at]
+      properties:
+        kind: {type: string, enum: $SearchKinds, description: What it is}
+        id: {type: string, description: "Its id, the name of an event type or a destination, or a request's position in its source", maxLength: 512}
+        match: {type: string, enum: [id, uid, name, event_id, tag, url, host, description, idempotency_key, ordering_key, label, trace_id, source_key], description: The field that matches}
+        exact: {type: boolean, description: 'The text names it, rather than a part of a field.'}
+        title: {type: string, description: 'Its name, URL, event id or id', maxLength: 65536}
+        account:
+          type: object
+          description: Its account
+          required: [id, name]
+          properties:
+            id: {type: string, description: The account's id, maxLength: 17, examples: [acc_04t9qm2x7c3e0]}
+            name: {type: string, description: Its name, maxLength: 65536, examples: [Acme]}
+        application:
+          type: [object, 'null']
+          description: The application that it is or belongs to
+          required: [id, uid, name]
+          properties:
+            id: {type: string, description: The application's id, maxLength: 31, examples: [app_2yZwUhtgs5Ai8T9yRQJXA58jOr2]}
+            uid: {type: [string, 'null'], description: Its uid, maxLength: 256, examples: [acme]}
+            name: {type: string, description: Its name, maxLength: 65536, examples: [Acme]}
+        uid: {type: [string, 'null'], description: Of an application or endpoint, maxLength: 256}
+        url: {type: [string, 'null'], description: 'Of an endpoint, delivery or destination, without user name and password', maxLength: 65536}
+        event_type: {type: [string, 'null'], description: Of a message or its delivery, maxLength: 256}
+        created_at: {type: [string, 'null'], format: date-time, description: Null for a destination}
+        request:
+          type: object
+          description: Only for a source_request
+          required: [source, key, app, error]
+          examples: [{source: harepost_outbox, key: '0b8f6c1e-5d0a-4a57-9d57-6c1f0f3b7a21', app: acme, error: null}]
+          properties:
+            source: {type: string, description: The source's name, maxLength: 256, examples: [harepost_outbox]}
+            key: {type: string, description: The row's or the message's key, maxLength: 1024, examples: ['0b8f6c1e-5d0a-4a57-9d57-6c1f0f3b7a21']}
+            app: {type: [string, 'null'], description: The application that it names, maxLength: 1024, examples: [acme]}
+            error: {type: [string, 'null'], description: Why it was refused; null while it waits, maxLength: 1100, examples: [app is missing]}
+      examples: [{kind: message, id: msg_2yZwUhtgs5Ai8T9yRQJXA58jOr3, match: event_id, exact: true, title: ord_123, account: {id: acc_04t9qm2x7c3e0, name: shop}, application: {id: app_2yZwUhtgs5Ai8T9yRQJXA58jOr2, uid: acme, name: Acme}, uid: null, url: null, event_type: order.paid, created_at: '2026-06-10T14:22:10Z'}]
+    AuditPage:
+      type: object
+      description: A page of the audit trail, newest first.
+      required: [data, next_cursor, recording]
+      properties:
+        data: {type: array, items: {$ref: AuditEntry}, maxItems: 100, description: The entries}
+        next_cursor: {type: [string, 'null'], description: Pass this as cursor to get the next page; null on the last page., pattern: $AuditID}
+        recording: {type: boolean, description: False on a server that was upgraded from 0.2.0 and has not started its trail}
+        warnings: {$ref: Warnings}
+      examples: [{data: [{id: aud_06h0nb0n4r000ey7c6ak1gjkk8, at: '2026-06-10T14:22:10Z', account_id: acc_04t9qm2x7c3e0, action: domain.deleted, object: {type: domain, id: your-app.com, name: null}, application_id: null, changes: [], actor: {type: api_key, id: key_04t9qm2x7c3e0, name: deploy}, request_id: '5f2b8c1d9e0a7b34', address: '203.0.113.7', count: 1, first_at: '2026-06-10T14:22:10Z'}], next_cursor: null, recording: true}]
+    AuditEntry:
+      type: object
+      description: One change, or several that were merged.
+      required: [id, at, account_id, action, object, application_id, changes, actor, request_id, address, count, first_at]
+      properties:
+        id: {type: string, description: Sorts by time, pattern: $AuditID}
+        at: {type: string, format: date-time, description: 'The time of the change, or of the last one'}
+        account_id: {type: [string, 'null'], description: Whose trail has the entry; null for the server's, maxLength: 17}
+        action: {type: string, description: 'What was done, such as key.revoked', maxLength: 64}
+        object: {$ref: AuditName}
+        application_id: {type: [string, 'null'], description: The application that the object is or belongs to, maxLength: 31}
+        application: {$ref: NamedApplication}
+        changes: {type: array, items: {$ref: AuditChange}, maxItems: 200, description: The fields that were set}
+        actor: {$ref: AuditName}
+        request_id: {type: [string, 'null'], description: The request's X-Request-Id, maxLength: 128}
+        address: {type: [string, 'null'], description: The peer of the client's connection. An account does not see the operator's., maxLength: 45}
+        count: {type: integer, minimum: 1, description: The number of changes that the entry stands for}
+        first_at: {type: string, format: date-time, description: The time of the first of them}
+      examples: [{id: aud_06h0nb0n4r000ey7c6ak1gjkk8, at: '2026-06-10T14:22:10Z', account_id: acc_04t9qm2x7c3e0, action: domain.deleted, object: {type: domain, id: your-app.com, name: null}, application_id: null, changes: [], actor: {type: api_key, id: key_04t9qm2x7c3e0, name: deploy}, request_id: '5f2b8c1d9e0a7b34', address: '203.0.113.7', count: 1, first_at: '2026-06-10T14:22:10Z'}]
+    AuditName:
+      type: object
+      description: An entry's object or actor.
+      required: [type, id, name]
+      properties:
+        type: {type: string, description: 'Its kind, such as endpoint or portal_token', maxLength: 64}
+        id: {type: [string, 'null'], description: 'Its id, if it has one', maxLength: 1024}
+        name: {type: [string, 'null'], description: Its name or uid at the time, maxLength: 1024}
+      examples: [{type: api_key, id: key_04t9qm2x7c3e0, name: deploy}]
+    AuditChange:
+      type: object
+      description: A field that was set. It has no values if they may be secret.
+      required: [field, from, to]
+      properties:
+        field: {type: string, description: The field's name, maxLength: 64}
+        from: {type: [string, 'null'], description: 'The earlier value, as text', maxLength: 280}
+        to: {type: [string, 'null'], description: 'The new value, as text', maxLength: 280}
+      examples: [{field: url, from: https://old.example:443, to: https://new.example:443}]
+    SigningSecret:
+      type: object
+      description: The secret that receivers use to verify signatures.
+      required: [signing_secret]
+      properties:
+        signing_secret: {type: string, description: The account's signing secret. A generated secret has 32 bytes; one that was set may have 24 to 64., pattern: $SigningSecret}
+      examples: [{signing_secret: whsec_T2YgYWxsIGJpcmRzLCBvbmx5IHRoZSBoYXJlIHBvc3Q=}]
+    QStashKeys:
+      type: object
+      description: The keys that sign the messages of /v2.
+      required: [current, next]
+      properties:
+        current: {type: string, pattern: '^sig_[0-9A-Z]{52}$', description: Signs each attempt}
+        next: {type: string, pattern: '^sig_[0-9A-Z]{52}$', description: Signs after the next rotation; receivers accept it too}
+      examples: [{current: sig_V7KQ2M4XHT3BZ6NRWD5YAJCELPF2GU7SOI4XK3MQ6TBZ5HNRWDYA, next: sig_C3JXE5LPF2GU7SOI4MQ6TBZHNRWDYAV7KQ2M4XHT3BZ6NRWD5YAJ}]
+    SignIn:
+      type: object
+      description: The credential for a session.
+      required: [key]
+      properties: {key: {type: string, description: An API key or the admin token}}
+      examples: [{key: hp_live_0123456789abcdefghijABCDEFGHIJ01}]
+    Session:
+      type: object
+      description: Who the caller is, and what it may do.
+      required: [role, account, scope, payloads, key]
+      properties:
+        role: {type: string, enum: [operator, account], description: 'operator for the admin token or an operator token, account for an API key'}
+        account:
+          type: [object, 'null']
+          description: The id and name of the key's account; null for the operator
+          examples: [{id: acc_04t9qm2x7c3e0, name: acme}]
+          required: [id, name]
+          properties:
+            id: {type: string, description: Id of the account, pattern: $AccountID}
+            name: {type: string, description: The account's name, minLength: 1, maxLength: 128}
+        scope: {type: string, enum: [full, send, read, support, backup], description: What the caller may do}
+        payloads: {type: boolean, description: false if the caller is barred from payloads}
+        key: {oneOf: [{$ref: Key}, {type: 'null'}], description: The caller's key or operator token; null for the admin token}
+        warnings: {$ref: Warnings}
+      examples: [{role: account, account: {id: acc_04t9qm2x7c3e0, name: acme}, scope: support, payloads: false, key: {id: key_0b8r1w5z6d4ja, prefix: hp_live_Qw3E, name: help desk, scope: support, payloads: false, expires_at: '2031-06-10T00:00:00Z', expired: false, created_at: '2026-06-10T14:22:10Z', last_used_at: '2026-06-10T15:04:00Z'}}]
+    AccountName:
+      type: object
+      description: The name and permissions of a new account.
+      required: [name]
+      properties:
+        name: {type: string, description: "The account's name, in printable characters without leading or trailing spaces", minLength: 1, maxLength: 128}
+        trusted: {type: boolean, description: 'A trusted account may send to any address that the server may connect to, without verifying domains, and may send credentials. Requires the admin token. Default: false, or true with --trusted-accounts.'}
+      examples: [{name: acme}, {name: orders, trusted: true}]
+    NewAccount:
+      type: object
+      description: A newly created account.
+      required: [account_id, name, api_key, signing_secret, created_at]
+      properties:
+        account_id: {type: string, description: Id of the account, pattern: $AccountID}
+        name: {type: string, description: The account's name, minLength: 1, maxLength: 128}
+        api_key: {type: string, description: 'The API key, which is shown only once', pattern: '^hp_live_[0-9A-Za-z]{32}$'}
+        signing_secret: {type: string, description: 'The signing secret, also available from GET /v1/signing-secret', pattern: '^whsec_[0-9A-Za-z+/]{43}=$'}
+        trusted: {type: boolean, description: 'Present only if true. A trusted account may send to any address that the server may connect to, without verifying domains, and may send credentials.'}
+        created_at: {type: string, format: date-time, description: Time of creation}
+        warnings: {$ref: Warnings}
+      examples: [{account_id: acc_04t9qm2x7c3e0, name: acme, api_key: hp_live_8sKq2Zr7VbNf4Xc1Lp9Wd6Ty3Hg5Jm0A, signing_secret: whsec_T2YgYWxsIGJpcmRzLCBvbmx5IHRoZSBoYXJlIHBvc3Q=, trusted: true, created_at: '2026-06-10T14:22:10Z'}]
+    Outages:
+      type: array
+      description: Failures on the server's side for which deliveries wait, without using attempts. Absent if there are none. In a cluster, only the leader has them.
+      maxItems: 3
+      items:
+        type: object
+        required: [cause, detail, since]
+        properties:
+          cause: {type: string, enum: [proxy, resolver, sockets], description: What has failed}
+          detail: {type: string, maxLength: 256, description: The latest failure}
+          since: {type: string, format: date-time, description: When the first delivery began to wait}
+        examples: [{cause: proxy, detail: the egress proxy cannot be reached, since: '2026-06-10T14:22:10Z'}]
+      examples: [[{cause: proxy, detail: the egress proxy cannot be reached, since: '2026-06-10T14:22:10Z'}]]
+    Health:
+      type: object
+      description: The health of the server.
+      required: [status]
+      properties:
+        status: {type: string, enum: [ok, ready], description: 'ok for /healthz, ready for /readyz'}
+        version: {type: [string, 'null'], maxLength: 128, description: 'Only for /healthz: the Harepost version; null if unknown'}
+        revision: {type: [string, 'null'], maxLength: 128, description: 'Only for /healthz: the commit of the build; null if unknown'}
+        zone_rules: {type: string, maxLength: 16, description: 'Only for /healthz: the release of the time zone rules'}
+        zone_rules_origin: {type: string, enum: [built-in, machine], description: 'Only for /healthz: where those rules come from'}
+        outages: {$ref: Outages}
+        accepting_sends: {type: boolean, description: 'Only for /readyz: false while the disk is full, the data is at its limit, or the server is a copy'}
+        detail: {type: string, maxLength: 256, description: Why sends are refused}
+        node: {$ref: NodeStanding}
+      examples:
+        - {status: ok, version: '1.0.0', revision: '0123456789abcdef0123456789abcdef01234567', zone_rules: '2026f', zone_rules_origin: built-in}
+        - {status: ready, accepting_sends: false, detail: storage limit reached}
+    Account:
+      type: object
+      description: An account, as the operator sees it.
+      required: [account_id, name, rate_limit_per_minute, suspended, trusted, created_at]
+      properties:
+        account_id: {type: string, description: Id of the account, pattern: $AccountID}
+        name: {type: string, description: The account's name, minLength: 1, maxLength: 128}
+        rate_limit_per_minute: {type: [integer, 'null'], minimum: 0, description: "Maximum sends per minute; 0 for no limit, null for the server's default.", maximum: 50000000}
+        suspended: {type: boolean, description: "If true, the account's sends and replays return 403, and its deliveries wait."}
+        trusted: {type: boolean, description: 'A trusted account may send to any address that the server may connect to, without verifying domains, and may send credentials.'}
+        created_at: {type: string, format: date-time, description: Time of creation}
+        warnings: {$ref: Warnings}
+      examples: [{account_id: acc_04t9qm2x7c3e0, name: acme, rate_limit_per_minute: null, suspended: false, trusted: false, created_at: '2026-06-10T14:22:10Z'}]
+    QueueName: {type: string, description: The name of a queue. It cannot consist of dots only., maxLength: 128, pattern: '^[0-9A-Za-z_.-]+$', examples: [imports]}
+    QueueParallelism:
+      type: integer
+      description: How many deliveries may have their turn together. Each keeps it through its retries. A new queue has 1.
+      minimum: 1
+      maximum: 100
+      examples: [4]
+    Queue:
+      type: object
+      description: A named queue, whose deliveries take their turns in the order of acceptance.
+      required: [name, parallelism, paused, lag, active, created_at, updated_at]
+      properties:
+        name: {$ref: QueueName}
+        parallelism: {$ref: QueueParallelism}
+        paused: {type: boolean, description: No attempts start.}
+        lag: {type: integer, minimum: 0, description: Its pending deliveries}
+        active: {type: integer, minimum: 0, maximum: 100, description: The pending deliveries whose turn has come}
+        created_at: {type: string, format: date-time, description: When the queue was created}
+        key_id: {type: string, pattern: $MakerID, description: 'The API key that created it, if known'}
+        updated_at: {type: string, format: date-time, description: When a setting last changed}
+        warnings: {$ref: Warnings}
+      examples: [{name: imports, parallelism: 4, paused: false, lag: 1250, active: 4, created_at: '2026-06-10T14:22:10Z', key_id: key_06k3v9d0g1h2j, updated_at: '2026-06-10T14:30:00Z'}]
+    CredentialRequest:
+      type: object
+      description: All of a credential. It needs oauth, mtls or both.
+      required: [origins]
+      properties:
+        origins: {type: array, items: {type: string, maxLength: 300}, maxItems: 32, description: The origins that may get the credential. A host can begin with `*.`., minItems: 1}
+        oauth: {$ref: OAuthRequest}
+        mtls:
+          type: object
+          description: A client certificate, the receiver's authorities, or both
+          properties:
+            identity: {type: string, maxLength: 32768, description: 'PEM: the private key, its certificate and any intermediates, in any order. The key is never returned.'}
+            ca: {type: string, maxLength: 32768, description: "PEM: the authorities that the receiver's certificate must come from, in place of the server's"}
+          examples: [{identity: "-----BEGIN CERTIFICATE-----\nMIIB…\n-----END CERTIFICATE-----\n", ca: "-----BEGIN CERTIFICATE-----\nMIIB…\n-----END CERTIFICATE-----\n"}]
+      examples: [{origins: [https://api.your-app.com], oauth: {token_url: https://login.your-app.com/token, client_id: webhooks, grant_type: client_credentials, auth_method: client_secret_basic, scopes: [hooks.write], extra_params: {audience: https://api.your-app.com}, extra_headers: {}, client_secret: s3cret}, mtls: {identity: "-----BEGIN CERTIFICATE-----\nMIIB…\n-----END CERTIFICATE-----\n", ca: "-----BEGIN CERTIFICATE-----\nMIIB…\n-----END CERTIFICATE-----\n"}}]
+    OAuthRequest:
+      type: object
+      description: An OAuth2 client.
+      required: [token_url, client_id]
+      properties:
+        token_url: {type: string, maxLength: 8192, description: "The token server's URL, which passes the address guard"}
+        client_id: {type: string, maxLength: 1024, description: The client's id}
+        grant_type: {type: string, enum: [client_credentials, refresh_token], description: 'How tokens are requested. Default: the first.'}
+        auth_method: {type: string, enum: [client_secret_basic, client_secret_post, client_secret_jwt, tls_client_auth], description: 'How the client authenticates itself. Default: the first. The third sends a signed assertion (RFC 7523). The last uses only the client certificate of the mTLS settings (RFC 8705).'}
+        scopes: {type: array, items: {type: string, maxLength: 1024}, maxItems: 512, description: 'The scopes to request, of 1,024 bytes together'}
+        client_secret: {type: string, maxLength: 12288, description: The client's secret. It is never returned.}
+        refresh_token: {type: string, maxLength: 12288, description: Required for that grant. One that the server issues in its place is stored. It is never returned.}
+        extra_params: {type: object, additionalProperties: {type: string, maxLength: 4096}, maxProperties: 16, description: 'Further parameters of token requests, of 4 KiB together'}
+        extra_headers: {type: object, additionalProperties: {type: string, maxLength: 4096}, maxProperties: 16, description: 'Further headers of token requests, of 4 KiB together'}
+        jwt_params:
+          type: object
+          description: The key that signs assertions, and their settings
+          required: [secret_base64]
+          properties:
+            secret_base64: {type: string, maxLength: 12288, description: 'A private key, RSA of 2,048 to 4,096 bits or P-256: PEM, or the base64 of PEM or DER. It is never returned.'}
+            signing_algorithm: {type: string, enum: [RS256, PS256, ES256], description: 'Default: RS256 for an RSA key, ES256 for P-256.'}
+            secret_id: {type: string, maxLength: 1024, description: The kid of the assertions}
+            token_expiry_secs: {type: integer, minimum: 0, maximum: 3600, description: 'The lifetime of an assertion. Default: 300.'}
+            audience: {type: string, maxLength: 1024, description: 'The aud of the assertions. Default: the token URL.'}
+            certificate: {type: string, maxLength: 32768, description: "The key's certificate as PEM, which may also stand beside the key. It supplies both thumbprints, unless one is given."}
+            x5t: {type: string, maxLength: 200, description: "The certificate's SHA-1 thumbprint, in hex or base64"}
+            x5t_s256: {type: string, maxLength: 200, description: 'Its SHA-256 thumbprint, for the header x5t#S256'}
+          examples: [{secret_base64: MIIE…, signing_algorithm: RS256, secret_id: '2026', token_expiry_secs: 60, audience: https://login.your-app.com, certificate: '-----BEGIN CERTIFICATE-----…', x5t: '3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F', x5t_s256: '3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F'}]
+      examples:
+        - {token_url: https://login.your-app.com/token, client_id: webhooks, grant_type: client_credentials, auth_method: client_secret_basic, scopes: [hooks.write], extra_params: {audience: https://api.your-app.com}, extra_headers: {}, client_secret: s3cret}
+        - {token_url: https://login.your-app.com/token, client_id: webhooks, grant_type: refresh_token, refresh_token: '8xLOxBtZp8', auth_method: client_secret_jwt, jwt_params: {secret_base64: MIIE…, signing_algorithm: RS256, secret_id: '2026', token_expiry_secs: 60}}
+    Credential:
+      type: object
+      description: A stored credential, without its secrets.
+      required: [name, origins, oauth, mtls, created_at, updated_at]
+      properties:
+        name: {type: string, pattern: $ShortName, description: The name that sends use}
+        origins: {type: array, items: {type: string, maxLength: 300}, maxItems: 32, description: The origins that may get it, minItems: 1}
+        oauth:
+          type: [object, 'null']
+          description: Its OAuth2 client
+          required: [token_url, client_id, grant_type, auth_method, scopes, extra_params, extra_headers]
+          properties:
+            token_url: {type: string, maxLength: 8192, description: "The token server's URL, which passes the address guard"}
+            client_id: {type: string, maxLength: 1024, description: The client's id}
+            grant_type: {type: string, enum: [client_credentials, refresh_token], description: 'How tokens are requested. Default: the first.'}
+            auth_method: {type: string, enum: [client_secret_basic, client_secret_post, client_secret_jwt, tls_client_auth], description: 'How the client authenticates itself. Default: the first. The third sends a signed assertion (RFC 7523). The last uses only the client certificate of the mTLS settings (RFC 8705).'}
+            scopes: {type: array, items: {type: string, maxLength: 1024}, maxItems: 512, description: 'The scopes to request, of 1,024 bytes together'}
+            extra_params: {type: object, additionalProperties: {type: string, maxLength: 4096}, maxProperties: 16, description: 'Values other than audience, resource and scope are masked.'}
+            extra_headers: {type: object, additionalProperties: {type: string, maxLength: 4096}, maxProperties: 16, description: The values are masked.}
+            jwt_params:
+              type: object
+              description: The settings of its assertions, if it sends any
+              required: [signing_algorithm, token_expiry_secs]
+              properties:
+                signing_algorithm: {type: string, enum: [RS256, PS256, ES256], description: Their algorithm}
+                secret_id: {type: string, maxLength: 1024, description: Their kid}
+                token_expiry_secs: {type: integer, minimum: 1, maximum: 3600, description: Their lifetime}
+                audience: {type: string, maxLength: 1024, description: 'Their aud, unless that is the token URL'}
+                x5t: {type: string, maxLength: 40, description: "The certificate's SHA-1 thumbprint, in hex"}
+                x5t_s256: {type: string, maxLength: 64, description: 'Its SHA-256 thumbprint, in hex'}
+              examples: [{signing_algorithm: RS256, secret_id: '2026', token_expiry_secs: 60, audience: https://login.your-app.com, x5t: '3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F', x5t_s256: '3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F'}]
+          examples: [{token_url: https://login.your-app.com/token, client_id: webhooks, grant_type: client_credentials, auth_method: client_secret_basic, scopes: [hooks.write], extra_params: {audience: https://api.your-app.com}, extra_headers: {}}]
+        mtls:
+          type: [object, 'null']
+          description: Its certificates
+          required: [certificates, ca, expires_at, warnings]
+          properties:
+            certificates: {type: array, items: {$ref: Certificate}, maxItems: 256, description: "The client's certificate, followed by its intermediates"}
+            ca: {type: array, items: {$ref: Certificate}, maxItems: 256, description: The authorities}
+            expires_at: {type: string, format: date-time, description: 'When a certificate of the client, or the last authority, expires'}
+            warnings: {type: array, items: {type: string, maxLength: 256}, maxItems: 3, description: 'Why receivers refuse the certificates, or soon will'}
+          examples: [{certificates: [{subject: CN=webhooks, issuer: CN=Your App CA, fingerprint: '3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f', expires_at: '2027-06-10T14:22:10Z'}], ca: [], expires_at: '2027-06-10T14:22:10Z', warnings: []}]
+        created_at: {type: string, format: date-time, description: When it was created}
+        updated_at: {type: string, format: date-time, description: When it was last replaced}
+      examples: [{name: erp, origins: [https://api.your-app.com], oauth: {token_url: https://login.your-app.com/token, client_id: webhooks, grant_type: client_credentials, auth_method: client_secret_basic, scopes: [hooks.write], extra_params: {audience: https://api.your-app.com}, extra_headers: {}}, mtls: {certificates: [{subject: CN=webhooks, issuer: CN=Your App CA, fingerprint: '3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f', expires_at: '2027-06-10T14:22:10Z'}], ca: [], expires_at: '2027-06-10T14:22:10Z', warnings: []}, created_at: '2026-06-10T14:22:10Z', updated_at: '2026-06-10T14:22:10Z'}]
+    Certificate:
+      type: object
+      description: A certificate, without its key.
+      required: [subject, issuer, fingerprint, expires_at]
+      properties:
+        subject: {type: string, maxLength: 32768, description: Whose it is}
+        issuer: {type: string, maxLength: 32768, description: Which authority has signed it}
+        fingerprint: {type: string, pattern: '^[0-9a-f]{64}$', description: Its SHA-256}
+        expires_at: {type: string, format: date-time, description: When it expires}
+      examples: [{subject: CN=webhooks, issuer: CN=Your App CA, fingerprint: '3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f', expires_at: '2027-06-10T14:22:10Z'}]
+    CredentialPage:
+      type: object
+      description: A page of credentials.
+      required: [data, next_cursor]
+      properties:
+        data: {type: array, items: {$ref: Credential}, maxItems: 100, description: By name}
+        next_cursor: {type: [string, 'null'], maxLength: 64, description: The cursor of the next page; null on the last}
+        warnings: {$ref: Warnings}
+      examples: [{data: [{name: erp, origins: [https://api.your-app.com], oauth: {token_url: https://login.your-app.com/token, client_id: webhooks, grant_type: client_credentials, auth_method: client_secret_basic, scopes: [hooks.write], extra_params: {audience: https://api.your-app.com}, extra_headers: {}}, mtls: {certificates: [{subject: CN=webhooks, issuer: CN=Your App CA, fingerprint: '3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f', expires_at: '2027-06-10T14:22:10Z'}], ca: [], expires_at: '2027-06-10T14:22:10Z', warnings: []}, created_at: '2026-06-10T14:22:10Z', updated_at: '2026-06-10T14:22:10Z'}], next_cursor: null}]
+    Condition:
+      type: object
+      description: Something that is wrong, or waits for a person.
+      required: [id, kind, severity, title, subject, since, count, cause, next_step]
+      properties:
+        id: {type: string, maxLength: 25, description: The same for as long as the kind and the subject are}
+        kind: {type: string, maxLength: 64, description: See docs/conditions.md; later releases add kinds}
+        severity: {type: string, enum: [error, warning, notice], description: "error: the server's own trouble. warning: a receiver's or an account's. notice: a person's choice"}
+        title: {type: string, maxLength: 64, description: The kind in a few words}
+        subject:
+          type: object
+          description: What it is about
+          examples: [{type: endpoint, id: ep_1srOrx2ZWZBpBUvZwXKQmoEYga2, node: null, account: null, application: null}]
+          required: [type, id, node, account, application]
+          properties:
+            type: {type: string, maxLength: 32, description: 'Such as server, node, destination, endpoint, queue or schedule'}
+            id: {type: [string, 'null'], maxLength: 16384, description: As the routes of its type take it}
+            node: {type: [string, 'null'], maxLength: 255, description: The node of a cluster that has the condition}
+            account:
+              type: [object, 'null']
+              description: Its account; null for an application's token
+              examples: [{id: acc_04t9qm2x7c3e0, name: Shop}]
+              required: [id, name]
+              properties:
+                id: {type: string, maxLength: 17, description: Its id}
+                name: {type: string, maxLength: 1024, description: Its name}
+            application:
+              type: [object, 'null']
+              description: Its application
+              examples: [{id: app_1srOrx2ZWZBpBUvZwXKQmoEYga2, uid: shop-17, name: Shop 17}]
+              required: [id, uid, name]
+              properties:
+                id: {type: string, maxLength: 31, description: Its id}
+                uid: {type: [string, 'null'], maxLength: 256, description: Its uid}
+                name: {type: string, maxLength: 65536, description: Its name}
+        since: {type: string, format: date-time, description: 'When it began, or else when the leader first saw it'}
+        count: {type: integer, minimum: 1, description: 'How many things it affects, such as waiting deliveries'}
+        cause: {type: string, maxLength: 131072, description: A sentence that names the subject}
+        next_step:
+          type: object
+          description: What to do
+          examples: [{text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}]
+          required: [text, command]
+          properties:
+            text: {type: string, maxLength: 1024, description: A sentence}
+            command: {type: [string, 'null'], maxLength: 65536, description: "A command line; null if there is none, and for an application's token"}
+      examples: [{id: cond_5c1f0a9be27d43a86f10, kind: queue_paused, severity: notice, title: Queue paused, subject: {type: queue, id: imports, node: null, account: {id: acc_04t9qm2x7c3e0, name: Shop}, application: null}, since: '2026-01-31T12:00:00Z', count: 30, cause: The queue imports is paused; 30 deliveries wait., next_step: {text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}}]
+    Conditions:
+      type: object
+      description: The verdict, and the conditions behind it.
+      required: [verdict, data, kinds]
+      properties:
+        verdict: {type: string, enum: [error, warning, notice, ok], description: 'The highest severity, whatever kind and limit select; ok if there is no condition'}
+        data: {type: array, items: {$ref: Condition}, description: 'Errors first, then by kind, then the oldest first'}
+        kinds:
+          type: array
+          items:
+            type: object
+            description: A kind with its number of conditions
+            examples: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1}]
+            required: [kind, severity, title, total]
+            properties:
+              kind: {type: string, maxLength: 64, description: See docs/conditions.md; later releases add kinds}
+              severity: {type: string, enum: [error, warning, notice], description: "error: the server's own trouble. warning: a receiver's or an account's. notice: a person's choice"}
+              title: {type: string, maxLength: 64, description: The kind in a few words}
+              total: {type: integer, minimum: 1, description: Including those beyond the limit}
+          description: The kinds that are present
+        warnings: {$ref: Warnings}
+      examples: [{verdict: notice, data: [{id: cond_5c1f0a9be27d43a86f10, kind: queue_paused, severity: notice, title: Queue paused, subject: {type: queue, id: imports, node: null, account: {id: acc_04t9qm2x7c3e0, name: Shop}, application: null}, since: '2026-01-31T12:00:00Z', count: 30, cause: The queue imports is paused; 30 deliveries wait., next_step: {text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}}], kinds: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1}]}]
+    ExpiringCertificates:
+      type: object
+      description: The certificates that expire first.
+      required: [data, total]
+      properties:
+        data:
+          type: array
+          items:
+            type: object
+            description: The holder of a certificate
+            required: [account_id, credential, customer, expires_at]
+            properties:
+              account_id: {type: string, maxLength: 17, description: Its account}
+              credential: {type: [string, 'null'], maxLength: 64, description: The stored credential; null for an endpoint}
+              customer: {anyOf: [{$ref: Customer}, {type: 'null'}], description: The endpoint; null for a stored credential}
+              expires_at: {type: string, format: date-time, description: 'When it expires, or has expired'}
+            examples: [{account_id: acc_04t9qm2x7c3e0, credential: erp, customer: null, expires_at: '2026-06-30T00:00:00Z'}]
+          maxItems: 100
+          description: By expiry
+        total: {type: integer, minimum: 0, description: 'How many there are, including those beyond the limit'}
+        warnings: {$ref: Warnings}
+      examples: [{data: [{account_id: acc_04t9qm2x7c3e0, credential: erp, customer: null, expires_at: '2026-06-30T00:00:00Z'}], total: 1}]
+    SignatureFormatRequest:
+      type: object
+      description: A signature format. It needs a preset or a header. The other fields replace those of the preset.
+      properties:
+        preset: {type: string, enum: [stripe, github, shopify], description: The format of a well-known sender}
+        header: {type: string, maxLength: 256, description: The header that carries the signature}
+        signed_text: {type: string, maxLength: 256, description: 'What is signed: a template with {body}. It can have {id}, {event_type}, {method}, {url}, {timestamp}, {timestamp_ms} and {timestamp_iso}. Default: {body}.'}
+        hash: {type: string, enum: [sha1, sha256, sha384, sha512], description: "The HMAC's hash. Default: sha256."}
+        encoding: {type: string, enum: [hex, hex_upper, base64, base64url], description: "The signature's encoding. Default: hex."}
+        layout: {type: string, maxLength: 256, description: "The header's value: a template with {signature}. Default: {signature}."}
+        separator: {type: string, pattern: '^[,; ]{0,2}$', description: Divides the layout into parts. The part with the signature is then repeated for an old secret.}
+        headers: {type: object, additionalProperties: {type: string, maxLength: 256}, maxProperties: 8, description: Templates of further headers}
+        secret: {type: string, maxLength: 1024, description: "Any text that signs the account's sends. If it is omitted, the stored one stays. An empty one removes that. Endpoints have their own."}
+        overlap_seconds: {type: integer, minimum: 0, maximum: 604800, description: 'How long the old secret still signs, in a format with a separator. Default: 86400.'}
+      examples:
+        - {preset: stripe, secret: an old secret, overlap_seconds: 0}
+        - {header: Stripe-Signature, signed_text: '{timestamp}.{body}', hash: sha256, encoding: hex, layout: 't={timestamp},v1={signature}', separator: ',', headers: {}}
+    SignatureFormat:
+      type: object
+      description: An account's own signature format, which is sent beside the standard one.
+      required: [header, signed_text, hash, encoding, layout, separator, headers, has_secret, updated_at]
+      properties:
+        header: {type: string, maxLength: 256, description: The header that carries the signature}
+        signed_text: {type: string, maxLength: 256, description: 'What is signed: a template with {body}. It can have {id}, {event_type}, {method}, {url}, {timestamp}, {timestamp_ms} and {timestamp_iso}.'}
+        hash: {type: string, enum: [sha1, sha256, sha384, sha512], description: The HMAC's hash.}
+        encoding: {type: string, enum: [hex, hex_upper, base64, base64url], description: The signature's encoding.}
+        layout: {type: string, maxLength: 256, description: "The header's value: a template with {signature}."}
+        separator: {type: string, pattern: '^[,; ]{0,2}$', description: Divides the layout into parts. The part with the signature is then repeated for an old secret.}
+        headers: {type: object, additionalProperties: {type: string, maxLength: 256}, maxProperties: 8, description: Templates of further headers}
+        has_secret: {type: boolean, description: It has a secret for sends. Otherwise the text of the signing secret signs them.}
+        updated_at: {type: string, format: date-time, description: When it was last set}
+      examples: [{header: Stripe-Signature, signed_text: '{timestamp}.{body}', hash: sha256, encoding: hex, layout: 't={timestamp},v1={signature}', separator: ',', headers: {}, has_secret: true, updated_at: '2026-06-10T14:22:10Z'}]
+    QueueList:
+      type: object
+      description: All of the account's queues.
+      required: [data]
+      properties:
+        data: {type: array, items: {$ref: Queue}, maxItems: 1000, description: By name}
+        warnings: {$ref: Warnings}
+      examples: [{data: [{name: imports, parallelism: 4, paused: false, lag: 1250, active: 4, created_at: '2026-06-10T14:22:10Z', updated_at: '2026-06-10T14:30:00Z'}]}]
+    NewQueue:
+      type: object
+      description: A queue with its settings.
+      required: [name]
+      properties:
+        name: {$ref: QueueName}
+        parallelism: {$ref: QueueParallelism}
+        paused: {type: boolean, description: No attempts start.}
+      examples: [{name: imports, parallelism: 4, paused: false}]
+    QueueChange:
+      type: object
+      description: Omitted fields are unchanged.
+      properties: {parallelism: {$ref: QueueParallelism}, paused: {type: boolean, description: No attempts start.}}
+      examples: [{parallelism: 8, paused: false}]
+    QueueDeleted:
+      type: object
+      description: The result of deleting a queue.
+      required: [canceled]
+      properties:
+        canceled: {type: integer, minimum: 0, description: How many pending deliveries were canceled}
+        warnings: {$ref: Warnings}
+      examples: [{canceled: 12}]
+    DestinationPage:
+      type: object
+      description: A page of destinations.
+      required: [data, next_cursor]
+      properties:
+        data: {type: array, items: {$ref: Destination}, description: The destinations; at most 100 per page of a list}
+        next_cursor: {type: [string, 'null'], description: Pass this as cursor to get the next page; null on the last page., pattern: $DestinationCursor}
+        warnings: {$ref: Warnings}
+      examples: [{data: [{destination: https://your-app.com:443, kind: host, pending: 12, in_flight: 1, limit: 1, parallelism: 20, rate: 100, pace: 12.5, paused: false, breaker: open, probe_at: '2026-06-10T14:22:40Z', retry_after_until: '2026-06-10T14:22:30Z', oldest_due_at: '2026-06-10T14:22:10Z', oldest_due_age_seconds: 4.25, success_ratio: 0.25, p50_ms: 84, p99_ms: 912.5, failing_since: '2026-06-10T14:21:10Z', last_error: {code: http_status, http_status: 503, at: '2026-06-10T14:22:12Z'}, waiting_for: breaker, held_by: url}, {destination: flow:tenant-9, kind: flow, pending: 0, in_flight: 0, limit: null, parallelism: 5, rate: 20, pace: null, paused: true, breaker: closed, probe_at: null, retry_after_until: null, oldest_due_at: null, oldest_due_age_seconds: null, success_ratio: null, p50_ms: null, p99_ms: null, failing_since: null, last_error: null, waiting_for: null}], next_cursor: null}]
+    Destination:
+      type: object
+      description: The backlog, health and limits of a destination.
+      required: [destination, kind, pending, in_flight, limit, parallelism, rate, pace, paused, breaker, probe_at, retry_after_until, oldest_due_at, oldest_due_age_seconds, success_ratio, p50_ms, p99_ms, failing_since, last_error, waiting_for]
+      properties:
+        account_id: {type: string, pattern: $AccountID, description: Its account; only for the operator}
+        account_name: {type: string, maxLength: 128, description: That account's name}
+        destination: {type: string, description: 'scheme://host:port, or flow: followed by the flow key. A single URL adds its path, and /* stands for all URLs that are not tracked individually.', maxLength: 2400}
+        kind: {type: string, enum: [host, flow, url], description: How the destination groups deliveries}
+        pending: {type: integer, minimum: 0, description: 'Waiting deliveries, excluding those blocked by an ordering key. A delivery in flight counts in in_flight, and also here if it was attempted before, was delayed, or has an ordering key.'}
+        in_flight: {type: integer, minimum: 0, description: Attempts in flight}
+        limit: {type: [integer, 'null'], minimum: 1, description: The adaptive limit on concurrent attempts; null without recent traffic}
+        parallelism: {type: [integer, 'null'], minimum: 1, maximum: 10000, description: The configured maximum of concurrent attempts; null for the server's default}
+        rate: {type: [number, 'null'], minimum: 0.001, maximum: 100000, description: The configured maximum of attempts started per second; null if not set}
+        quota:
+          type: object
+          description: The configured maximum of attempts in each period; absent if not set. A period begins with the first attempt after the previous one has ended.
+          required: [limit, period_seconds, used, period_started_at, period_ends_at]
+          properties:
+            limit: {type: integer, minimum: 1, maximum: 1000000000, description: Attempts in each period}
+            period_seconds: {type: integer, minimum: 1, maximum: 31622400, description: The length of a period}
+            used: {type: integer, minimum: 0, maximum: 1000000000, description: Attempts in the present period}
+            period_started_at: {type: [string, 'null'], format: date-time, description: null if no period has begun}
+            period_ends_at: {type: [string, 'null'], format: date-time, description: null if no period has begun}
+          examples: [{limit: 1000, period_seconds: 86400, used: 12, period_started_at: '2026-06-10T14:22:10Z', period_ends_at: '2026-06-11T14:22:10Z'}]
+        pace: {type: [number, 'null'], minimum: 0, description: 'The automatic limit on attempts started per second, for example after a 429; null if there is none'}
+        paused: {type: boolean, description: Whether the destination is paused}
+        breaker: {type: string, enum: [closed, open, half_open], description: 'State of the circuit breaker. open: the destination is failing, and no attempt starts before probe_at, except first attempts if it responds with 500; half_open: one attempt tests whether it has recovered.'}
+        probe_at: {type: [string, 'null'], format: date-time, description: When the next test attempt starts; null unless the breaker is open}
+        retry_after_until: {type: [string, 'null'], format: date-time, description: The end of the pause that the destination requested with Retry-After}
+        oldest_due_at: {type: [string, 'null'], format: date-time, description: Due time of the first waiting delivery; null if none is waiting}
+        oldest_due_age_seconds: {type: [number, 'null'], minimum: 0, description: How long that delivery has been due; 0 if it is not due yet}
+        success_ratio: {type: [number, 'null'], minimum: 0, maximum: 1, description: Share of the attempts in the last minute that got a 2xx; null if there were no attempts}
+        attempts_per_second: {type: number, minimum: 0, description: Mean rate of finished attempts over about the last minute}
+        p50_ms: {type: [number, 'null'], minimum: 0, description: Median duration of recent attempts}
+        p99_ms: {type: [number, 'null'], minimum: 0, description: '99th percentile of the duration of recent attempts'}
+        failing_since: {type: [string, 'null'], format: date-time, description: Time of the first failure since the last success; null if the last attempt succeeded}
+        last_error: {anyOf: [{$ref: DestinationError}, {type: 'null'}], description: The most recent failure since the server started}
+        waiting_for: {type: [string, 'null'], enum: [due, turn, concurrency, rate, retry_after, breaker, order, paused, suspended, proxy, resolver, sockets, copy, null], description: Why the first waiting delivery has not started; see waiting_for in Delivery}
+        held_by: {type: [string, 'null'], enum: [url, host, flow, null], description: 'Whether the reason in waiting_for applies to a URL, the host or the flow; null for other reasons'}
+        behind: {$ref: DestinationBehind}
+        urls: {$ref: DestinationURLs}
+        customer: {$ref: Customer}
+        endpoint_state: {type: string, enum: [failing, healthy, idle, paused, disabled], examples: [failing], description: "With customer: the state in the endpoint's health. One that fails only some messages is healthy."}
+      examples: [{account_id: acc_04t9qm2x7c3e0, account_name: Acme, destination: https://your-app.com:443, kind: host, pending: 3, in_flight: 1, limit: 8, parallelism: null, rate: null, quota: {limit: 1000, period_seconds: 86400, used: 12, period_started_at: '2026-06-10T14:22:10Z', period_ends_at: '2026-06-11T14:22:10Z'}, pace: null, paused: false, breaker: closed, probe_at: null, retry_after_until: null, oldest_due_at: '2026-06-10T14:23:10Z', oldest_due_age_seconds: 0, success_ratio: 1, attempts_per_second: 12.5, p50_ms: 84, p99_ms: 120, failing_since: null, last_error: null, waiting_for: due, held_by: null, urls: {data: [{destination: https://your-app.com:443/hooks/42, kind: url, pending: 3, in_flight: 0, limit: 1, parallelism: null, rate: null, pace: null, paused: false, breaker: open, probe_at: '2026-06-10T14:23:20Z', retry_after_until: null, oldest_due_at: '2026-06-10T14:23:10Z', oldest_due_age_seconds: 2, success_ratio: 0, p50_ms: 84, p99_ms: 120, failing_since: '2026-06-10T14:22:10Z', last_error: {code: http_status, http_status: 500, at: '2026-06-10T14:23:12Z'}, waiting_for: breaker, held_by: url}], more: 0}}]
+    DestinationBehind:
+      type: object
+      description: Only while a healthy destination falls behind because of its limit on concurrent attempts. The figures cover twenty seconds in which it did.
+      required: [since, limit, limit_source, arrivals_per_second, attempts_per_second, latency_ms, suggested_parallelism, needs_max_in_flight, command]
+      properties:
+        since: {type: string, format: date-time, description: When the server noticed it}
+        limit: {type: integer, minimum: 1, maximum: 9999, description: The limit on concurrent attempts}
+        limit_source: {type: string, enum: [default, parallelism], description: "default: the server's --destination-concurrency; parallelism: the destination's own setting"}
+        arrivals_per_second: {type: number, minimum: 0, description: The rate of new deliveries and retries}
+        attempts_per_second: {type: number, minimum: 0, description: The rate that the limit allows}
+        latency_ms: {type: number, minimum: 0, description: Mean duration of an attempt}
+        suggested_parallelism: {type: integer, minimum: 2, maximum: 10000, description: 'A limit at which the destination would catch up, or the maximum'}
+        needs_max_in_flight: {type: boolean, description: Whether that many attempts also need a higher --max-in-flight on the server}
+        command: {type: string, maxLength: 2400, description: The command line that sets suggested_parallelism}
+      examples: [{since: '2026-06-10T14:23:10Z', limit: 160, limit_source: default, arrivals_per_second: 1500, attempts_per_second: 796, latency_ms: 201, suggested_parallelism: 460, needs_max_in_flight: false, command: harepost destinations set https://your-app.com:443 --parallelism 460}]
+    DestinationURLs:
+      type: object
+      description: 'Only on request: the URLs that have deliveries, recent attempts or settings. Their pending counts include only deliveries in memory, so they may be too low.'
+      required: [data, more]
+      properties:
+        data: {type: array, maxItems: 100, items: {$ref: Destination}, description: 'The URLs, those with the most pending deliveries first'}
+        more: {type: integer, minimum: 0, description: The number of further URLs}
+      examples: [{data: [{destination: https://your-app.com:443/hooks/42, kind: url, pending: 3, in_flight: 0, limit: 1, parallelism: null, rate: null, pace: null, paused: false, breaker: open, probe_at: '2026-06-10T14:23:20Z', retry_after_until: null, oldest_due_at: '2026-06-10T14:23:10Z', oldest_due_age_seconds: 2, success_ratio: 0, p50_ms: 84, p99_ms: 120, failing_since: '2026-06-10T14:22:10Z', last_error: {code: http_status, http_status: 500, at: '2026-06-10T14:23:12Z'}, waiting_for: breaker, held_by: url}], more: 0}]
+    DestinationError:
+      type: object
+      description: How an attempt failed.
+      required: [code, http_status, at]
+      properties:
+        code: {type: string, description: The code of the attempt's error, maxLength: 64}
+        http_status: {type: [integer, 'null'], minimum: 100, maximum: 599, description: HTTP status of the response; null if there was no response}
+        detail: {type: string, maxLength: 4096, description: Why there was no response; absent if there was one}
+        at: {type: string, format: date-time, description: When the attempt ended}
+      examples: [{code: tls_failure, detail: the target does not speak TLS, http_status: null, at: '2026-06-10T14:22:12Z'}]
+    DestinationChange:
+      type: object
+      description: Omitted fields are unchanged. null removes a limit and lets sends set it again.
+      properties:
+        rate: {type: [number, 'null'], minimum: 0.001, maximum: 100000, description: Maximum attempts started per second}
+        parallelism: {type: [integer, 'null'], minimum: 1, maximum: 10000, description: Maximum concurrent attempts}
+        quota:
+          type: [object, 'null']
+          description: Maximum attempts in each period. A change keeps the count of the present period.
+          required: [limit, period_seconds]
+          properties:
+            limit: {type: integer, minimum: 1, maximum: 1000000000, description: Attempts in each period}
+            period_seconds: {type: integer, minimum: 1, maximum: 31622400, description: The length of a period}
+          examples: [{limit: 1000, period_seconds: 86400}]
+        reset_quota: {type: boolean, description: 'true ends the present period, so that the whole quota is available again'}
+      examples: [{rate: 50, parallelism: 10}, {quota: {limit: 1000, period_seconds: 86400}, reset_quota: true}, {rate: null}]
+    AccountPage:
+      type: object
+      description: A page of accounts, sorted by account_id.
+      required: [data, next_cursor]
+      properties:
+        data: {type: array, items: {$ref: Account}, maxItems: 100, description: The accounts}
+        next_cursor: {type: [string, 'null'], description: Pass this as cursor to get the next page; null on the last page., pattern: $AccountID}
+        warnings: {$ref: Warnings}
+      examples: [{data: [{account_id: acc_04t9qm2x7c3e0, name: acme, rate_limit_per_minute: null, suspended: false, trusted: false, created_at: '2026-06-10T14:22:10Z'}], next_cursor: null}]
+    AccountChange:
+      type: object
+      description: Omitted fields are unchanged.
+      properties:
+        name: {type: string, description: 'The new name, with the same rules as at creation', minLength: 1, maxLength: 128}
+        rate_limit_per_minute: {type: [integer, 'null'], minimum: 0, maximum: 50000000, description: "Maximum sends per minute; 0 for no limit, null for the server's default."}
+        suspended: {type: boolean, description: "If true, the account's sends and replays return 403, and its deliveries wait."}
+        trusted: {type: boolean, description: 'A trusted account may send to any address that the server may connect to, without verifying domains, and may send credentials. Setting this to false cancels the pending deliveries that depend on it.'}
+      examples: [{suspended: true}, {trusted: true}, {name: acme, rate_limit_per_minute: 6000}]
+    SecretRotate:
+      type: object
+      description: Options for a rotation. The body may be omitted.
+      properties:
+        overlap_seconds: {type: integer, minimum: 0, maximum: 2592000, description: 'How long deliveries are signed with the previous secrets too. Default: 86400.'}
+      examples: [{overlap_seconds: 3600}]
+    SecretSet:
+      type: object
+      description: A signing secret of your choice.
+      required: [signing_secret]
+      properties:
+        signing_secret: {type: string, description: whsec_ and the base64 of 24 to 64 random bytes., pattern: $SigningSecret}
+        overlap_seconds: {type: integer, minimum: 0, maximum: 2592000, description: 'How long deliveries are signed with the previous secrets too. Default: 86400.'}
+      examples: [{signing_secret: whsec_T2YgYWxsIGJpcmRzLCBvbmx5IHRoZSBoYXJlIHBvc3Q=, overlap_seconds: 3600}]
+    Rotation:
+      type: object
+      description: The secret that deliveries are signed with from now on.
+      required: [signing_secret, previous_expire_at]
+      properties:
+        signing_secret: {type: string, description: The new signing secret, pattern: $SigningSecret}
+        previous_expire_at: {type: string, format: date-time, description: When the previous secrets stop being used.}
+        warnings: {$ref: Warnings}
+      examples: [{signing_secret: whsec_T2YgYWxsIGJpcmRzLCBvbmx5IHRoZSBoYXJlIHBvc3Q=, previous_expire_at: '2026-06-11T14:22:10Z'}]
+    Filter:
+      type: object
+      description: Selects the deliveries that match all given fields; {} selects all. An unknown, null or empty field returns 400, so that a mistake cannot widen the filter.
+      properties:
+        status: {type: string, enum: [queued, retrying, rejected, dead_letter], description: rejected or dead_letter for dead letters; queued or retrying for a cancellation.}
+        target: {type: string, description: 'Prefix of the target URL, as it was sent', minLength: 1}
+        host: {type: string, description: 'Exact host of the target, without the port', minLength: 1, maxLength: 253}
+        target_contains: {type: string, minLength: 1, description: Text anywhere in the target URL; case-sensitive}
+        destination: {type: string, pattern: $Destination, description: 'Only deliveries of this destination: scheme://host:port, or flow: followed by the flow key. A default port may be omitted.'}
+        cause: {type: string, pattern: '^[a-z_]{1,64}$', description: 'Error code of the last attempt, such as timeout or http_status'}
+        response_status: {type: string, pattern: '^([1-9][0-9]{0,2}|[1-9]xx|none)$', description: 'Response to the last attempt: a status such as 503, a class such as 5xx, or none if the attempt got no response'}
+        label: {type: string, minLength: 1, description: Only deliveries with this label}
+        idempotency_key: {type: string, minLength: 1, description: Only deliveries with this idempotency key}
+        ordering_key: {type: string, minLength: 1, description: Only deliveries with this ordering key}
+        since: {type: string, format: date-time, description: Created at or after this date}
+        until: {type: string, format: date-time, description: Created before this date}
+        app: {type: string, maxLength: 256, minLength: 1, description: Only deliveries of the application with this id or uid}
+        endpoint: {type: string, maxLength: 256, minLength: 1, description: 'Only deliveries to the endpoint with this id, or together with app this uid'}
+        event_type: {type: string, maxLength: 256, minLength: 1, description: Only deliveries of messages with this event type}
+        queue: {type: string, maxLength: 256, minLength: 1, description: Only deliveries in this named queue}
+        schedule_id: {type: string, maxLength: 256, minLength: 1, description: Only runs of this schedule}
+        callback_of: {type: string, maxLength: 30, minLength: 1, description: Only callbacks of the delivery with this id}
+        key_id: {type: string, pattern: $MakerID, description: 'Only deliveries that the API key with this id made, also after its revocation'}
+        updated_since: {type: string, format: date-time, description: Last changed at or after this date}
+        failed_since: {type: string, format: date-time, description: With an attempt that failed at or after this date}
+      examples:
+        - {host: your-app.com, since: '2026-06-10T00:00:00Z'}
+        - {app: acme, endpoint: billing, event_type: order.paid}
+        - {queue: imports, schedule_id: nightly-report}
+        - {callback_of: hr_06k3v9d0g1h2j3k4m5n6p7q8r8}
+        - {key_id: key_06k3v9d0g1h2j}
+        - {updated_since: '2026-06-10T00:00:00Z', failed_since: '2026-06-10T00:00:00Z'}
+        - {status: rejected, target: https://your-app.com/webhook, label: invoices, idempotency_key: ord_123-paid, ordering_key: customer_7, until: '2026-06-11T00:00:00Z'}
+        - {target_contains: /webhook, destination: https://your-app.com:443, cause: http_status, response_status: '5xx'}
+    Job:
+      type: object
+      description: A bulk operation.
+      required: [job_id, kind, status, matched, done, skipped, remaining, rate_per_second, filter, created_at, updated_at]
+      properties:
+        job_id: {type: string, description: Id of the job, pattern: $JobID}
+        replay_id: {type: string, description: 'For a replay, the same value as job_id', pattern: $JobID}
+        kind: {type: string, enum: [replay, cancel, change, purge, resend, expunge], description: 'The operation applied to each delivery. A job of the kind resend or expunge starts under /api/v1, and counts messages.'}
+        status: {type: string, enum: [running, done, canceled], description: 'Whether the job is running, done or canceled'}
+        matched: {type: [integer, 'null'], minimum: 0, description: Deliveries that matched the filter; null while they are being counted.}
+        done: {type: integer, minimum: 0, description: Deliveries that the job has changed}
+        skipped: {type: integer, minimum: 0, description: 'Deliveries that matched but changed before the job reached them, or that its change did not fit.'}
+        remaining: {type: [integer, 'null'], minimum: 0, description: 'Deliveries not yet processed, also after the job is canceled; null while they are being counted.'}
+        rate_per_second: {type: [integer, 'null'], minimum: 1, maximum: 1000000, description: Maximum deliveries per second; null if the job runs as fast as it can without delaying other work.}
+        filter: {$ref: Filter}
+        change: {$ref: JobChange}
+        resend: {$ref: JobResend}
+        deletes_queue: {type: boolean, description: Present for a job of the kind cancel that then deletes the queue of its filter, examples: [true]}
+        app_id: {type: string, pattern: $AppID, description: 'For the kind expunge, the application of the messages', examples: [app_371bc3eSyvxDvEKfbE4Lxogo9K2]}
+        created_at: {type: string, format: date-time, description: When the job started. It does not affect deliveries accepted later.}
+        updated_at: {type: string, format: date-time, description: When the job last made progress}
+        warnings: {$ref: Warnings}
+      examples: [{job_id: job_0f3k7n9s2v1m4, replay_id: job_0f3k7n9s2v1m4, kind: replay, status: running, matched: 40000, done: 1200, skipped: 0, remaining: 38800, rate_per_second: 500, filter: {host: your-app.com, until: '2026-06-10T14:22:10.001Z'}, created_at: '2026-06-10T14:22:10Z', updated_at: '2026-06-10T14:22:12Z'}]
+    JobResend:
+      type: object
+      description: The details of a job of the kind resend.
+      required: [task, task_id, app_id, endpoint_id, queued, throttled, error]
+      properties:
+        task: {type: string, enum: [endpoint.recover, endpoint.replay, endpoint.bulk-replay], description: 'Whether it resends failed, missed or all attempted messages'}
+        task_id: {type: string, pattern: '^qtask_[0-9A-Za-z]{27}$', description: The job's id under /api/v1/background-task}
+        app_id: {type: string, pattern: $AppID, description: The application of the messages}
+        endpoint_id: {type: string, pattern: $EndpointID, description: The endpoint that gets them}
+        queued: {type: boolean, description: Whether the job waits for an earlier one of its endpoint}
+        throttled: {type: boolean, description: "Whether a customer has started the job, and it waits for the application's budget"}
+        error: {type: [string, 'null'], maxLength: 256, description: Why the server canceled the job; otherwise null}
+      examples: [{task: endpoint.recover, task_id: qtask_371bg508G9MoZAc2k09mXb3uEwD, app_id: app_371bc3eSyvxDvEKfbE4Lxogo9K2, endpoint_id: ep_371bc3eSyvxDvEKfbE4Lxogo9K3, queued: false, throttled: false, error: null}]
+    Change:
+      type: object
+      description: What to change in a delivery. Omitted fields keep their values, and an unknown field returns 400.
+      properties:
+        delay_ms: {type: integer, minimum: 0, maximum: 31536000000, description: Delay from now until the next attempt; 0 runs the delivery now.}
+        not_before: {type: string, format: date-time, description: 'Time of the next attempt, at most a year ahead; a past time runs the delivery now. The later of delay_ms and not_before applies.'}
+        target: {type: string, format: uri, maxLength: 2048, description: "The whole new URL, under the rules for a send's. If the host changes, headers must set or remove the delivery's Authorization and Cookie."}
+        replace_prefix: {$ref: PrefixChange}
+        headers: {type: object, maxProperties: 64, additionalProperties: {type: [string, 'null'], maxLength: 16384}, description: 'Headers to set, or with null to remove. The others stay.'}
+        delivery: {$ref: Policy}
+        expires_at: {type: [string, 'null'], format: date-time, description: The new expiry; null for never.}
+        replay: {type: boolean, description: 'Also change a dead letter, and replay it. Default: false.'}
+      examples:
+        - {delay_ms: 3600000}
+        - {not_before: '2026-06-11T08:00:00Z', expires_at: '2026-06-12T08:00:00Z'}
+        - {target: https://your-app.com/v2/hook, headers: {X-Version: '2'}, delivery: {max_attempts: 10}}
+        - {replace_prefix: {from: https://old.your-app.com, to: https://your-app.com/hooks}, replay: true}
+    PrefixChange:
+      type: object
+      description: Replaces the beginning of a delivery's URL, and keeps the rest of its path and its query. Its callbacks follow if they have that beginning too. A job leaves other URLs alone.
+      required: [from, to]
+      properties:
+        from: {type: string, format: uri, maxLength: 2048, description: 'An origin, or an origin with whole segments of a path; no query.'}
+        to: {type: string, format: uri, maxLength: 2048, description: Its replacement; no query.}
+      examples: [{from: https://old.your-app.com, to: https://your-app.com/hooks}]
+    BulkChange:
+      type: object
+      description: A request to change deliveries by filter. An unknown field returns 400.
+      required: [filter, change]
+      properties:
+        filter: {$ref: Filter}
+        change: {$ref: Change}
+        dry_run: {type: boolean, description: 'Count the matches without changing them. Default: false.'}
+        rate_per_second: {type: integer, minimum: 1, maximum: 1000000, description: 'Maximum deliveries per second. If omitted, the job runs as fast as it can without delaying other work.'}
+      examples:
+        - {filter: {}, change: {replace_prefix: {from: https://old.your-app.com, to: https://your-app.com/hooks}, replay: true}, dry_run: true}
+        - {filter: {host: your-app.com}, change: {delay_ms: 0}, rate_per_second: 500}
+    JobChange:
+      type: object
+      description: For the kind change, what the job changes. It has no values of headers.
+      properties:
+        target: {type: string, maxLength: 65536, description: The whole new URL}
+        replace_prefix: {$ref: PrefixChange}
+        set_headers: {type: array, maxItems: 65, items: {type: string, maxLength: 16384}, description: The names of the headers that are set}
+        removed_headers: {type: array, maxItems: 64, items: {type: string, maxLength: 16384}, description: The names of the headers that are removed}
+        delivery_fields: {type: array, maxItems: 8, items: {type: string, maxLength: 16384}, description: The fields of the policy that are set}
+        not_before: {type: string, format: date-time, description: The time of the next attempts}
+        expires_at: {type: string, format: date-time, description: The new expiry}
+        never_expires: {type: boolean, description: The expiry is removed.}
+        replay: {type: boolean, description: 'Dead letters are changed too, and replayed.'}
+      examples:
+        - {replace_prefix: {from: https://old.your-app.com, to: https://your-app.com/hooks}, set_headers: [Authorization], removed_headers: [Cookie], never_expires: true, replay: true}
+        - {target: https://your-app.com/hook, delivery_fields: [max_attempts], not_before: '2026-06-11T08:00:00Z', expires_at: '2026-06-12T08:00:00Z'}
+    JobList:
+      type: object
+      description: The running and recently finished jobs.
+      required: [data]
+      properties:
+        data: {type: array, items: {$ref: Job}, maxItems: 200, description: 'Newest first; at most 100 of the kind resend, and 100 others'}
+        warnings: {$ref: Warnings}
+      examples: [{data: [{job_id: job_0f3k7n9s2v1m4, replay_id: job_0f3k7n9s2v1m4, kind: replay, status: running, matched: 40000, done: 1200, skipped: 0, remaining: 38800, rate_per_second: 500, filter: {host: your-app.com, until: '2026-06-10T14:22:10.001Z'}, created_at: '2026-06-10T14:22:10Z', updated_at: '2026-06-10T14:22:12Z'}]}]
+    DryRun:
+      type: object
+      description: The result of a dry run.
+      required: [dry_run, matched]
+      properties:
+        dry_run: {type: boolean, const: true, description: Nothing was changed.}
+        skipped: {type: integer, minimum: 0, description: 'For a change: how many of the matches it does not fit', examples: [2]}
+        skip_reason: {type: string, description: 'The newest of those, and why', examples: ['hr_06h0nb0n4r000ey7c6ak1gjkk8: a resend of it is due: wait for that attempt']}
+        warnings: {$ref: Warnings}
+        matched: {type: integer, minimum: 0, description: The number of deliveries that currently match the filter}
+      examples: [{dry_run: true, matched: 40000}]
+    Bulk:
+      type: object
+      description: A request for a bulk operation. An unknown field returns 400.
+      required: [filter]
+      properties:
+        filter: {$ref: Filter}
+        dry_run: {type: boolean, description: 'Count the matches without changing them. Default: false.'}
+        rate_per_second: {type: integer, minimum: 1, maximum: 1000000, description: 'Maximum deliveries per second. If omitted, the job runs as fast as it can without delaying other work.'}
+      examples: [{filter: {host: your-app.com}, dry_run: true}, {filter: {label: invoices}, rate_per_second: 500}]
+    Warnings:
+      type: array
+      maxItems: 17
+      items: {type: string}
+      description: 'The ignored or changed parts of the request: unknown fields, unknown list parameters, headers that are not forwarded, clamped numbers of the retry policy, or the body of a GET. For a schedule, also times that may not be the intended ones. Lists at most 16, followed by the number of others. Absent if there are none.'
+      examples: [[unknown field "delivry" ignored]]
+    NodeStanding:
+      type: object
+      description: The role and progress of a node in its cluster.
+      required: [node_id, role, term, leader_id, commit_index, applied_index, lag_entries, leader_contact_ms]
+      properties:
+        node_id: {type: string, minLength: 1, maxLength: 63, description: Id of the node}
+        role: {type: string, enum: [leader, follower, candidate, learner, stopped], description: "The node's Raft role. A candidate is requesting votes, and a learner cannot vote yet."}
+        term: {type: integer, minimum: 0, description: 'The current Raft term, which increases with each election.'}
+        leader_id: {type: [string, 'null'], minLength: 1, maxLength: 63, description: Id of the leader; null if unknown}
+        commit_index: {type: integer, minimum: 0, description: The last log index known to be stored on a majority}
+        applied_index: {type: integer, minimum: 0, description: The last log index applied to the node's state}
+        lag_entries: {type: integer, minimum: 0, description: Entries that are committed but not yet applied. One entry can hold many sends.}
+        leader_contact_ms: {type: number, minimum: 0, description: Time since the last contact with the leader; 0 on the leader}
+      examples: [{node_id: n1, role: leader, term: 3, leader_id: n1, commit_index: 5120, applied_index: 5120, lag_entries: 0, leader_contact_ms: 0}]
+    ClusterNode:
+      type: object
+      description: A member of the cluster, as the responding node sees it. Unknown values are null.
+      required: [node_id, address, api_url, version, voter, reachable, contact_ms, lag_entries, lag_bytes]
+      properties:
+        node_id: {type: string, minLength: 1, maxLength: 63, description: Id of the node}
+        address: {type: string, maxLength: 261, description: The address at which other nodes reach this node}
+        api_url: {type: [string, 'null'], maxLength: 300, description: URL of the node's API; null if unknown}
+        version: {type: [string, 'null'], maxLength: 128, description: The node's Harepost version; null if unknown}
+        zone_rules: {type: [string, 'null'], maxLength: 16, description: The release of the node's time zone rules; null if unknown}
+        voter: {type: boolean, description: Whether the node counts towards a majority. A joining node becomes a voter once it has caught up.}
+        reachable: {type: [boolean, 'null'], description: Whether the node has responded recently.}
+        contact_ms: {type: [number, 'null'], minimum: 0, description: Time since the node last responded}
+        lag_entries: {type: [integer, 'null'], minimum: 0, description: The number of entries by which the node lags behind the leader's log}
+        lag_bytes: {type: [integer, 'null'], minimum: 0, description: 'Disk size of those entries, to within 64 KiB. Entries that are no longer in the log are not counted.'}
+      examples: [{node_id: n2, address: '10.0.0.2:7400', api_url: http://10.0.0.2:8080, version: '1.0.0', zone_rules: '2026f', voter: true, reachable: true, contact_ms: 12, lag_entries: 0, lag_bytes: 0}]
+    ClusterStatus:
+      type: object
+      description: The status of a cluster, as one node sees it.
+      required: [node_id, role, term, leader_id, commit_index, applied_index, lag_entries, leader_contact_ms, cluster_id, version, last_index, snapshot_index, snapshot_at, nodes]
+      properties:
+        node_id: {type: string, minLength: 1, maxLength: 63, description: Id of the node}
+        role: {type: string, enum: [leader, follower, candidate, learner, stopped], description: "The node's Raft role. A candidate is requesting votes, and a learner cannot vote yet."}
+        term: {type: integer, minimum: 0, description: 'The current Raft term, which increases with each election.'}
+        leader_id: {type: [string, 'null'], minLength: 1, maxLength: 63, description: Id of the leader; null if unknown}
+        commit_index: {type: integer, minimum: 0, description: The last log index known to be stored on a majority}
+        applied_index: {type: integer, minimum: 0, description: The last log index applied to the node's state}
+        lag_entries: {type: integer, minimum: 0, description: Entries that are committed but not yet applied. One entry can hold many sends.}
+        leader_contact_ms: {type: number, minimum: 0, description: Time since the last contact with the leader; 0 on the leader}
+        cluster_id: {type: string, minLength: 1, maxLength: 64, description: 'Id of the cluster, generated when it was formed'}
+        version: {type: string, maxLength: 128, description: The node's Harepost version}
+        last_index: {type: integer, minimum: 0, description: Index of the last entry in the node's log}
+        snapshot_index: {type: integer, minimum: 0, description: 'Index of the latest snapshot, up to which the log may be truncated; 0 if there is none'}
+        snapshot_at: {type: [string, 'null'], format: date-time, description: When that snapshot was taken}
+        nodes: {type: array, maxItems: 64, description: 'The members, sorted by id', items: {$ref: ClusterNode}}
+      examples: [{node_id: n1, role: leader, term: 3, leader_id: n1, commit_index: 5120, applied_index: 5120, lag_entries: 0, leader_contact_ms: 0, cluster_id: '8f0c2b7a4d5e6f708192a3b4c5d6e7f8', version: '1.0.0', last_index: 5120, snapshot_index: 4096, snapshot_at: '2026-06-10T14:22:10Z', nodes: [{node_id: n2, address: '10.0.0.2:7400', api_url: http://10.0.0.2:8080, version: '1.0.0', zone_rules: '2026f', voter: true, reachable: true, contact_ms: 12, lag_entries: 0, lag_bytes: 0}]}]
+    ClusterSnapshot:
+      type: object
+      description: A snapshot. The node's state no longer needs the log up to its index.
+      required: [node_id, index]
+      properties:
+        node_id: {type: string, minLength: 1, maxLength: 63, description: Id of the node}
+        index: {type: integer, minimum: 0, description: Index of the snapshot}
+        warnings: {$ref: Warnings}
+      examples: [{node_id: n1, index: 5120}]
+    ScrubRequest:
+      type: object
+      description: What a scrub covers.
+      properties:
+        index: {type: integer, minimum: 0, description: 'The index of an earlier response. If omitted, the scrub covers everything that has been erased so far.'}
+      examples: [{index: 0}]
+    NodeScrubRequest:
+      type: object
+      description: What a scrub covers on one node.
+      required: [index]
+      properties: {index: {type: integer, minimum: 0, description: The index that `POST /v1/scrub` has returned}}
+      examples: [{index: 0}]
+    Source:
+      type: object
+      description: An outbox table or a stream. While it fails, its numbers are the last known.
+      required: [name, state, since, lag_seconds, pending, pending_known, refused, accepted]
+      properties:
+        name: {type: string, maxLength: 128, description: Its name}
+        kind: {type: string, enum: [postgres, nats], description: Absent if its URL is unreadable}
+        address: {type: string, description: Its URL without credentials and parameters}
+        account_id: {type: string, pattern: '^acc_[0-9a-z]{13}$', description: 'The account that sends, once it is found'}
+        account_name: {type: string, maxLength: 128, description: That account's name}
+        state: {type: string, enum: [reading, waiting, failing, standby], description: Whether this node reads it}
+        reason: {type: string, description: Why it waits or fails}
+        since: {type: string, format: date-time, description: When it entered the state}
+        lag_seconds: {type: number, minimum: 0, description: The age of the oldest waiting request}
+        pending: {type: integer, minimum: 0, description: 'Waiting requests; a table is counted up to 100,000'}
+        pending_known: {type: boolean, description: 'False while it fails or stands by: any number of requests may then wait, whatever `pending` is'}
+        refused: {type: integer, minimum: 0, description: 'Refused requests, counted likewise'}
+        accepted: {type: integer, minimum: 0, description: Requests accepted since this node's process began}
+      examples: [{name: harepost_outbox, kind: postgres, address: postgres://db:5432/shop, account_id: acc_04t9qm2x7c3e0, account_name: shop, state: waiting, reason: rate limit exceeded, since: '2026-06-10T14:22:10Z', lag_seconds: 4.2, pending: 310, pending_known: true, refused: 1, accepted: 52000}]
+    SourceList:
+      type: object
+      description: All sources.
+      required: [data]
+      properties:
+        data: {type: array, items: {$ref: Source}, description: In the order of `--source`}
+        warnings: {$ref: Warnings}
+      examples: [{data: [{name: harepost_outbox, kind: postgres, address: postgres://db:5432/shop, account_id: acc_04t9qm2x7c3e0, account_name: shop, state: waiting, reason: rate limit exceeded, since: '2026-06-10T14:22:10Z', lag_seconds: 4.2, pending: 310, pending_known: true, refused: 1, accepted: 52000}]}]
+    RefusedRequest:
+      type: object
+      description: A request of a source that can never be accepted as it is.
+      required: [id, key, bytes, created_at, error]
+      properties:
+        id: {type: string, maxLength: 20, description: "The row's id, or the message's sequence number"}
+        key: {type: string, description: Its key}
+        app: {type: string, maxLength: 256, description: The application of a message}
+        bytes: {type: integer, minimum: 0, description: Its size}
+        created_at: {type: string, format: date-time, description: When it was inserted or published}
+        error: {type: string, maxLength: 1100, description: The API's error; only its beginning for a token that is barred from payloads}
+      examples: [{id: '1041', key: '0b0e4f0c-5a55-4c0e-9d51-6f1a3c1f7e42', app: acme, bytes: 184, created_at: '2026-06-10T14:22:10Z', error: 'body.eventType: field required'}]
+    RefusedPage:
+      type: object
+      description: A page of refused requests.
+      required: [data, next_cursor]
+      properties:
+        data: {type: array, items: {$ref: RefusedRequest}, maxItems: 100, description: The requests}
+        next_cursor: {type: [string, 'null'], maxLength: 19, description: Pass this as cursor to get the next page; null on the last page.}
+        warnings: {$ref: Warnings}
+      examples: [{data: [{id: '1041', key: '0b0e4f0c-5a55-4c0e-9d51-6f1a3c1f7e42', app: acme, bytes: 184, created_at: '2026-06-10T14:22:10Z', error: 'body.eventType: field required'}], next_cursor: '1041'}]
+    RefusedCount:
+      type: object
+      description: The result of a retry or a purge.
+      required: [count]
+      properties: {count: {type: integer, minimum: 0, description: The number of requests}}
+      examples: [{count: 3}]
+    Scrub:
+      type: object
+      description: The progress of a scrub.
+      required: [index, nodes, done]
+      properties:
+        index: {type: [integer, 'null'], minimum: 0, description: The scrub covers what was erased up to this log index. It is null while deleted accounts or applications are still being erased.}
+        nodes: {type: array, items: {$ref: NodeScrub}, description: Every node; empty while `index` is null}
+        done: {type: boolean, description: Every node is done.}
+        warnings: {$ref: Warnings}
+      examples: [{index: 5120, nodes: [{node_id: n1, status: done, detail: null}], done: true}]
+    NodeScrub:
+      type: object
+      description: The progress of a scrub on one node.
+      required: [node_id, status, detail]
+      properties:
+        node_id: {type: [string, 'null'], minLength: 1, maxLength: 63, description: Id of the node; null if it has none}
+        status: {type: string, enum: [done, running, failed], description: A repeated request tries a failed scrub again.}
+        detail: {type: [string, 'null'], description: Why the scrub has failed}
+        warnings: {$ref: Warnings}
+      examples: [{node_id: n2, status: failed, detail: an earlier backup is still being downloaded}]
+    SvixTokenRequest:
+      type: object
+      description: The organization of a token. Give at most one field; with neither, it is Svix's default organization.
+      properties:
+        org_id: {type: string, pattern: '^org_', maxLength: 128, description: Id of any organization}
+        account_id: {type: string, pattern: $AccountID, description: 'Id of an existing account, whose organization is used'}
+      examples: [{account_id: acc_04t9qm2x7c3e0}, {org_id: org_23rb8YdGqMT0qIzpgGwdXfHirMu}]
+    SvixToken:
+      type: object
+      description: An organization's token.
+      required: [token, org_id]
+      properties:
+        token: {type: string, minLength: 1, maxLength: 8192, description: The JWT}
+        org_id: {type: string, pattern: '^org_', maxLength: 128, description: Id of its organization}
+        warnings: {$ref: Warnings}
+      examples: [{token: eyJhbGciOi..., org_id: org_23rb8YdGqMT0qIzpgGwdXfHirMu}]
+    ClusterTransfer:
+      type: object
+      description: The target of a leadership transfer.
+      properties:
+        node_id: {type: string, minLength: 1, maxLength: 63, description: 'Id of a voting node. If omitted, the most up-to-date node is chosen.'}
+      examples: [{node_id: n2}]
+    ClusterLeader:
+      type: object
+      description: The current leader.
+      required: [leader_id]
+      properties:
+        leader_id: {type: [string, 'null'], minLength: 1, maxLength: 63, description: Id of the leader; null if not yet known}
+        warnings: {$ref: Warnings}
+      examples: [{leader_id: n2}]
+
+  requestBodies:
+    Batch:
+      required: true
+      content: {application/json: {schema: {type: array, maxItems: 10000, items: {$ref: Send}}, example: [{target: https://your-app.com/webhook, body: {order: ord_123, paid: true}}, {target: https://your-app.com/webhook, body: {order: ord_124, paid: false}, delivery: {max_attempts: 10}}]}, application/x-ndjson: {schema: {type: string, description: One send per line. Empty lines are ignored.}, example: "{\"target\": \"https://your-app.com/webhook\", \"body\": {\"order\": \"ord_123\", \"paid\": true}}\n{\"target\": \"https://your-app.com/webhook\", \"body\": {\"order\": \"ord_124\", \"paid\": false}, \"delivery\": {\"max_attempts\": 10}}\n"}}
