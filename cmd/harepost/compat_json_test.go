@@ -19,6 +19,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/offline"
 	"github.com/harepost/harepost/cmd/harepost/internal/servers"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/svixcmd"
 	"github.com/harepost/harepost/cmd/harepost/internal/sviximport"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
 	"github.com/harepost/harepost/engine/backup"
@@ -48,7 +49,7 @@ var jsonOutputs = map[string]struct {
 	"offline.lineagesDeleteCmd.Run": {"harepost lineages delete", backups.Summary{}},
 	"svixcmd.importSvixCmd.Run":     {"harepost import svix", sviximport.Summary{}},
 	"svixcmd.listing[T].print":      {"harepost apps|endpoints|event-types|messages list", svixapi.Page[json.RawMessage]{}},
-	"svixcmd.taskArgs.count":        {"harepost endpoints recover|replay-missing|bulk-replay --dry-run", svixapi.Count{}},
+	"svixcmd.countTask":        {"harepost endpoints recover|replay-missing|bulk-replay --dry-run", svixcmd.Count{}},
 	"svixcmd.tokenCmd.Run":          {"harepost svix token", client.SvixToken{}},
 	"servers.moveCmd.Run":           {"harepost servers move", sviximport.MoveResult{}},
 	"servers.syncCmd.Run":           {"harepost servers sync", servers.SyncReport{}},
@@ -66,7 +67,7 @@ func TestCompatJSONOutputIsKept(t *testing.T) {
 }
 
 // responses are the arguments of PrintJSON that are responses of the API.
-var responses = []string{"api.Raw()", "s.Raw()", "response", "row", "json.RawMessage(e.Body)"}
+var responses = []string{"api.Raw()", "row", "json.RawMessage(e.Body)"}
 
 // TestCompatKnowsEveryJSONOutput looks for calls of PrintJSON and PrintJSONLine in
 // functions that jsonOutputs does not have.

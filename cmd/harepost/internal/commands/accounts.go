@@ -3,12 +3,13 @@ package commands
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/internal/apicall"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // AccountsCmd implements "harepost accounts".
@@ -18,6 +19,19 @@ type AccountsCmd struct {
 	Get    accountsGetCmd    `cmd:"" help:"Show one account."`
 	Set    accountsSetCmd    `cmd:"" help:"Rename, rate limit, suspend or trust an account."`
 	Delete accountsDeleteCmd `cmd:"" help:"Delete an account and all its data. Its keys stop working immediately."`
+}
+
+var accountsRoute = remote.At("/v1/accounts")
+
+var accountView = view.View[client.Account]{
+	Text:    printAccount,
+	Columns: []string{"ACCOUNT", "STATE", "PER MINUTE", "CREATED", "NAME"},
+	Row: func(p terminal.Painter, a client.Account) []terminal.Cell {
+		return []terminal.Cell{
+			terminal.Plain(a.AccountID), terminal.Painted(accountState(a.Suspended), p.Status), terminal.Plain(rateText(a.RateLimitPerMinute)),
+			terminal.Plain(terminal.TimeText(&a.CreatedAt)), terminal.Plain(terminal.Printable(a.Name)),
+		}
+	},
 }
 
 type accountsCreateCmd struct {
@@ -36,16 +50,16 @@ func (c *accountsCreateCmd) ProvideSession() (*remote.Session, error) { return c
 
 // Run creates the account.
 func (c *accountsCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	create := api.CreateAccount
+	in := map[string]any{"name": c.Name}
 	if c.Trusted {
-		create = api.CreateTrustedAccount
+		in["trusted"] = true
 	}
-	a, err := create(sh.Ctx, c.Name)
-	if err != nil {
-		return c.Explain(err)
+	var a client.NewAccount
+	if err := api.Call(sh.Ctx, http.MethodPost, accountsRoute, in, &a); err != nil {
+		return err
 	}
 	p := terminal.PainterFor(sh.Out)
-	err = api.Printf(sh.Out, "%s  %s\n%s  %s\n%s  %s\n", p.Dim("account       "), a.AccountID,
+	err := view.Printf(sh, api, "%s  %s\n%s  %s\n%s  %s\n", p.Dim("account       "), a.AccountID,
 		p.Dim("API key       "), a.APIKey, p.Dim("signing secret"), a.SigningSecret)
 	if err != nil {
 		return fmt.Errorf("account %[1]s was created but its key is lost, delete it (harepost accounts delete %[1]s): %[2]w", a.AccountID, err)
@@ -67,18 +81,7 @@ type accountsListCmd struct {
 
 // Run lists the accounts, one page in memory at a time.
 func (c *accountsListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	t := terminal.NewTable("ACCOUNT", "STATE", "PER MINUTE", "CREATED", "NAME")
-	return printPages(sh, api, t, addAccounts, apicall.Pages("", func(cursor string) ([]client.Account, *string, error) {
-		page, err := api.AccountsPage(sh.Ctx, client.MaxPage, cursor)
-		return page.Data, page.NextCursor, err
-	}))
-}
-
-func addAccounts(t *terminal.Table, p terminal.Painter, accounts []client.Account) {
-	for _, a := range accounts {
-		t.Add(terminal.Plain(a.AccountID), terminal.Painted(accountState(a.Suspended), p.Status), terminal.Plain(rateText(a.RateLimitPerMinute)),
-			terminal.Plain(terminal.TimeText(&a.CreatedAt)), terminal.Plain(terminal.Printable(a.Name)))
-	}
+	return accountView.ListAll(sh, api, accountsRoute)
 }
 
 func accountState(suspended bool) string {
@@ -99,10 +102,7 @@ func rateText(perMinute *int) string {
 	return terminal.CountText(int64(*perMinute))
 }
 
-func printAccount(sh *terminal.Shell, api *remote.Session, a client.Account) error {
-	if api.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
+func printAccount(sh *terminal.Shell, a client.Account) {
 	p := terminal.PainterFor(sh.Out)
 	fmt.Fprintf(sh.Out, "%s  %s  %s\n", p.Bold(a.AccountID), p.Status(accountState(a.Suspended)), terminal.Printable(a.Name))
 	fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("sends per minute"), rateText(a.RateLimitPerMinute))
@@ -110,7 +110,6 @@ func printAccount(sh *terminal.Shell, api *remote.Session, a client.Account) err
 		fmt.Fprintf(sh.Out, "%s every address that the server may connect to\n", p.Dim("trusted         "))
 	}
 	fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("created         "), terminal.MomentText(&a.CreatedAt, time.Now()))
-	return nil
 }
 
 type accountsGetCmd struct {
@@ -120,11 +119,7 @@ type accountsGetCmd struct {
 
 // Run shows the account.
 func (c *accountsGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	a, err := api.Account(sh.Ctx, c.ID)
-	if err != nil {
-		return c.ExplainFor("account", c.ID, err)
-	}
-	return printAccount(sh, api, a)
+	return accountView.Show(sh, api, http.MethodGet, accountsRoute.Object("account", c.ID), nil)
 }
 
 type accountsSetCmd struct {
@@ -164,11 +159,7 @@ func (c *accountsSetCmd) change() client.AccountChange {
 
 // Run changes the account.
 func (c *accountsSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	a, err := api.ChangeAccount(sh.Ctx, c.ID, c.change())
-	if err != nil {
-		return c.ExplainFor("account", c.ID, err)
-	}
-	return printAccount(sh, api, a)
+	return accountView.Show(sh, api, http.MethodPatch, accountsRoute.Object("account", c.ID), c.change())
 }
 
 type accountsDeleteCmd struct {
@@ -179,16 +170,14 @@ type accountsDeleteCmd struct {
 
 // Run deletes the account after the user has confirmed it.
 func (c *accountsDeleteCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	a, err := api.Account(sh.Ctx, c.ID)
-	if err != nil {
-		return c.ExplainFor("account", c.ID, err)
+	var a client.Account
+	route := accountsRoute.Object("account", c.ID)
+	if err := api.Call(sh.Ctx, http.MethodGet, route, nil, &a); err != nil {
+		return err
 	}
 	question := fmt.Sprintf("This would delete %s (%s) with all its deliveries, domains and keys.", a.AccountID, terminal.Printable(a.Name))
 	if err := sh.Confirm(c.Yes, question); err != nil {
 		return err
 	}
-	if err := api.DeleteAccount(sh.Ctx, c.ID); err != nil {
-		return c.ExplainFor("account", c.ID, err)
-	}
-	return api.Printf(sh.Out, "%s is deleted\n", c.ID)
+	return view.Line("%s is deleted", c.ID).Show(sh, api, http.MethodDelete, route, nil)
 }

@@ -2,9 +2,11 @@ package commands
 
 import (
 	"fmt"
+	"net/http"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // ActivateCmd implements "harepost activate".
@@ -25,16 +27,11 @@ func (c *ActivateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := sh.Confirm(c.Yes, "This would let the copy deliver, read its sources and run its schedules. If the original still runs, both do."); err != nil {
 		return err
 	}
-	wasCopy, err := api.Activate(sh.Ctx)
-	switch {
-	case err != nil:
-		return c.Explain(err)
-	case c.JSON:
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	case wasCopy:
-		_, err = fmt.Fprintln(sh.Out, "The server is active.")
-	default:
-		_, err = fmt.Fprintln(sh.Out, "The server is no copy, so nothing has changed.")
-	}
-	return err
+	return view.Of(func(sh *terminal.Shell, result struct{ Activated bool }) {
+		if result.Activated {
+			fmt.Fprintln(sh.Out, "The server is active.")
+		} else {
+			fmt.Fprintln(sh.Out, "The server is no copy, so nothing has changed.")
+		}
+	}).Show(sh, api, http.MethodPost, remote.At("/v1/activate"), nil)
 }

@@ -2,7 +2,9 @@ package commands
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"strings"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/internal/apicall"
 )
 
@@ -53,22 +56,23 @@ func (c *auditListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if c.All {
 		f.Limit = client.MaxPage
 	}
-	t := terminal.NewTable("TIME", "ACCOUNT", "APPLICATION", "ACTOR", "ADDRESS", "ACTION", "OBJECT", "CHANGES")
-	t.Optional = []string{"ADDRESS", "ACCOUNT", "APPLICATION"}
 	var last client.AuditPage
-	err := printPages(sh, api, t, addAuditEntries, apicall.Pages(c.Cursor, func(cursor string) (_ []client.AuditEntry, _ *string, err error) {
+	err := auditView.Stream(sh, api, apicall.Pages(c.Cursor, func(cursor string) (rows []json.RawMessage, _ *string, err error) {
 		f.Cursor = cursor
 		last, err = api.AuditPage(sh.Ctx, f)
 		for err == nil && len(last.Data) == 0 && last.NextCursor != nil { // the table's head needs a row for its widths
 			f.Cursor = *last.NextCursor
 			last, err = api.AuditPage(sh.Ctx, f)
 		}
-		if !c.All {
-			if f.Limit -= len(last.Data); f.Limit <= 0 {
-				return last.Data, nil, err
+		if err != nil {
+			return nil, nil, api.Explain(err)
+		}
+		if rows, err = api.Rows(); !c.All {
+			if f.Limit -= len(rows); f.Limit <= 0 {
+				return rows, nil, err
 			}
 		}
-		return last.Data, last.NextCursor, err
+		return rows, last.NextCursor, err
 	}))
 	switch {
 	case err != nil:
@@ -80,16 +84,17 @@ func (c *auditListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	return err
 }
 
-func addAuditEntries(t *terminal.Table, _ terminal.Painter, entries []client.AuditEntry) {
-	for _, e := range entries {
+var auditView = view.View[client.AuditEntry]{
+	Columns:  []string{"TIME", "ACCOUNT", "APPLICATION", "ACTOR", "ADDRESS", "ACTION", "OBJECT", "CHANGES"},
+	Optional: []string{"ADDRESS", "ACCOUNT", "APPLICATION"},
+	Row: func(_ terminal.Painter, e client.AuditEntry) []terminal.Cell {
 		action := e.Action
 		if e.Count > 1 {
 			action += fmt.Sprintf(" (%d times)", e.Count)
 		}
-		t.Add(terminal.Plain(terminal.TimeText(&e.At)), terminal.Plain(cmp.Or(e.AccountID, "-")), terminal.Plain(cmp.Or(e.ApplicationID, "-")),
-			terminal.Plain(auditNameText(e.Actor)), terminal.Plain(cmp.Or(e.Address, "-")),
-			terminal.Plain(action), terminal.Plain(auditNameText(e.Object)), terminal.Plain(auditChangesText(e.Changes)))
-	}
+		return terminal.Cells(terminal.TimeText(&e.At), cmp.Or(e.AccountID, "-"), cmp.Or(e.ApplicationID, "-"),
+			auditNameText(e.Actor), cmp.Or(e.Address, "-"), action, auditNameText(e.Object), auditChangesText(e.Changes))
+	},
 }
 
 func auditNameText(n client.AuditName) string {
@@ -126,8 +131,5 @@ func (c *auditStartCmd) Help() string {
 
 // Run starts the trail.
 func (c *auditStartCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	if err := api.StartAudit(sh.Ctx); err != nil {
-		return c.Explain(err)
-	}
-	return api.Printf(sh.Out, "the audit trail is recording\n")
+	return view.Line("the audit trail is recording").Show(sh, api, http.MethodPost, remote.At("/v1/audit/start"), nil)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/internal/osfile"
 )
@@ -89,9 +90,9 @@ func (c *BackupCmd) request(sh *terminal.Shell) error {
 		return c.Explain(err)
 	}
 	if b.Warning != "" {
-		fmt.Fprintln(sh.Err, "warning:", terminal.Printable(b.Warning))
+		view.Warn(sh, b.Warning)
 	}
-	return api.Printf(sh.Out, "%s  %s, took %s\n", terminal.PainterFor(sh.Out).Bold(b.Location), terminal.BytesText(b.Bytes), time.Since(began).Round(time.Millisecond))
+	return view.Printf(sh, api, "%s  %s, took %s\n", terminal.PainterFor(sh.Out).Bold(b.Location), terminal.BytesText(b.Bytes), time.Since(began).Round(time.Millisecond))
 }
 
 // save downloads the backup to a temporary file, syncs it and renames it.

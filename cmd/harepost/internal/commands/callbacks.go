@@ -75,7 +75,8 @@ func printCallbacks(sh *terminal.Shell, api *remote.Session, d *client.Delivery)
 		for i, report := range c.Deliveries {
 			fmt.Fprintf(w, "  %s %s", p.Dim(fmt.Sprintf("attempt %d is reported by", report.Attempt)), terminal.Printable(report.QueueID))
 			if i == len(c.Deliveries)-1 {
-				if last, err := api.Delivery(sh.Ctx, report.QueueID); err == nil { // it may be purged
+				var last client.Delivery
+				if api.Get(sh.Ctx, deliveryRoute(report.QueueID).Path, &last) == nil { // it may be purged
 					fmt.Fprint(w, "  ", p.Status(last.Status))
 				}
 			}

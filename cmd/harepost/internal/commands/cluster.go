@@ -2,11 +2,15 @@ package commands
 
 import (
 	"fmt"
+	"net/http"
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
+
+var clusterRoute = remote.At("/v1/cluster")
 
 // ClusterStatusCmd implements "harepost cluster status".
 type ClusterStatusCmd struct {
@@ -20,19 +24,11 @@ func (c *ClusterStatusCmd) Help() string {
 
 // Run prints the cluster's status.
 func (c *ClusterStatusCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	s, err := api.Cluster(sh.Ctx)
-	if err != nil {
-		return c.Explain(err)
-	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	printCluster(sh, &s)
-	return nil
+	return view.Of(printCluster).Show(sh, api, http.MethodGet, clusterRoute, nil)
 }
 
-func printCluster(sh *terminal.Shell, s *client.ClusterStatus) {
-	out, p := sh.Out, terminal.PainterFor(sh.Out)
+func printCluster(sh *terminal.Shell, status client.ClusterStatus) {
+	s, out, p := &status, sh.Out, terminal.PainterFor(sh.Out)
 	leader := p.Red("no leader")
 	if s.LeaderID != nil {
 		leader = "leader " + p.Bold(terminal.Printable(*s.LeaderID))
@@ -145,10 +141,11 @@ func (c *ClusterRemoveCmd) Help() string {
 
 // Run removes the node.
 func (c *ClusterRemoveCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	if err := api.RemoveNode(sh.Ctx, c.ID, c.Force); err != nil {
-		return c.ExplainFor("node", c.ID, err)
+	route := clusterRoute.Sub("/nodes").Object("node", c.ID)
+	if c.Force {
+		route = route.Sub("?force=true")
 	}
-	return api.Printf(sh.Out, "%s was removed from the cluster\n", c.ID)
+	return view.Line("%s was removed from the cluster", c.ID).Show(sh, api, http.MethodDelete, route, nil)
 }
 
 // ClusterTransferCmd implements "harepost cluster transfer".
@@ -159,14 +156,20 @@ type ClusterTransferCmd struct {
 
 // Run transfers leadership.
 func (c *ClusterTransferCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	leader, err := api.TransferLeadership(sh.Ctx, c.ID)
-	if err != nil {
-		return c.ExplainFor("node", c.ID, err)
+	var in any
+	if c.ID != "" {
+		in = map[string]string{"node_id": c.ID}
 	}
-	if leader == "" {
-		return api.Printf(sh.Out, "the leader has stepped down and the election is still in progress; see: harepost cluster status\n")
+	type result struct {
+		LeaderID string `json:"leader_id"`
 	}
-	return api.Printf(sh.Out, "%s is the leader\n", terminal.Printable(leader))
+	return view.Of(func(sh *terminal.Shell, r result) {
+		if r.LeaderID == "" {
+			fmt.Fprintln(sh.Out, "the leader has stepped down and the election is still in progress; see: harepost cluster status")
+		} else {
+			fmt.Fprintf(sh.Out, "%s is the leader\n", terminal.Printable(r.LeaderID))
+		}
+	}).Show(sh, api, http.MethodPost, clusterRoute.Sub("/transfer").About("node", c.ID), in)
 }
 
 // ClusterSnapshotCmd implements "harepost cluster snapshot".
@@ -181,9 +184,11 @@ func (c *ClusterSnapshotCmd) Help() string {
 
 // Run takes the snapshot.
 func (c *ClusterSnapshotCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	node, index, err := api.SnapshotNode(sh.Ctx)
-	if err != nil {
-		return c.Explain(err)
+	type snapshot struct {
+		NodeID string `json:"node_id"`
+		Index  uint64 `json:"index"`
 	}
-	return api.Printf(sh.Out, "%s has a snapshot at %d\n", terminal.Printable(node), index)
+	return view.Of(func(sh *terminal.Shell, s snapshot) {
+		fmt.Fprintf(sh.Out, "%s has a snapshot at %d\n", terminal.Printable(s.NodeID), s.Index)
+	}).Show(sh, api, http.MethodPost, clusterRoute.Sub("/snapshot"), nil)
 }

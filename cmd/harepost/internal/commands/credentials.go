@@ -3,6 +3,9 @@ package commands
 import (
 	"cmp"
 	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -11,7 +14,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/internal/apicall"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // CredentialsCmd implements "harepost credentials".
@@ -23,25 +26,27 @@ type CredentialsCmd struct {
 	Expiring credentialsExpiringCmd `cmd:"" help:"List the certificates of credentials and endpoints that expire soon."`
 }
 
+var credentialsRoute = remote.At("/v1/credentials")
+
+var credentialView = view.View[client.Credential]{
+	Text:    printCredential,
+	Columns: []string{"NAME", "KIND", "EXPIRES", "ORIGINS"},
+	Row: func(_ terminal.Painter, c client.Credential) []terminal.Cell {
+		var expires *time.Time
+		if c.MTLS != nil {
+			expires = &c.MTLS.ExpiresAt
+		}
+		return terminal.Cells(c.Name, partsText(&c), terminal.TimeText(expires), strings.Join(c.Origins, " "))
+	},
+}
+
 type credentialsListCmd struct {
 	remote.AccountFlags `embed:""`
 }
 
 // Run lists all credentials, with --json one per line.
 func (c *credentialsListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	add := func(t *terminal.Table, _ terminal.Painter, page []client.Credential) {
-		for _, v := range page {
-			var expires *time.Time
-			if v.MTLS != nil {
-				expires = &v.MTLS.ExpiresAt
-			}
-			t.Add(terminal.Plain(v.Name), terminal.Plain(partsText(&v)), terminal.Plain(terminal.TimeText(expires)), terminal.Plain(strings.Join(v.Origins, " ")))
-		}
-	}
-	return printPages(sh, api, terminal.NewTable("NAME", "KIND", "EXPIRES", "ORIGINS"), add, apicall.Pages("", func(cursor string) ([]client.Credential, *string, error) {
-		page, err := api.CredentialsPage(sh.Ctx, client.MaxPage, cursor)
-		return page.Data, page.NextCursor, err
-	}))
+	return credentialView.ListAll(sh, api, credentialsRoute)
 }
 
 func partsText(c *client.Credential) string {
@@ -54,11 +59,8 @@ func partsText(c *client.Credential) string {
 	return "oauth,mtls"
 }
 
-func printCredential(sh *terminal.Shell, api *remote.Session, c *client.Credential) error {
-	if api.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	terminal.PrintTitle(sh, c.Name, partsText(c))
+func printCredential(sh *terminal.Shell, c client.Credential) {
+	terminal.PrintTitle(sh, c.Name, partsText(&c))
 	terminal.PrintField(sh, "origins", strings.Join(c.Origins, " "))
 	if c.OAuth != nil {
 		credentialcmd.PrintOAuth(sh, c.OAuth)
@@ -67,7 +69,6 @@ func printCredential(sh *terminal.Shell, api *remote.Session, c *client.Credenti
 		credentialcmd.PrintMTLS(sh, c.MTLS)
 	}
 	terminal.PrintField(sh, "updated", terminal.MomentText(&c.UpdatedAt, time.Now()))
-	return nil
 }
 
 // credentialArg names one of the account's stored credentials.
@@ -76,17 +77,15 @@ type credentialArg struct {
 	Name                string `arg:"" name:"credential" names:"credential" help:"The credential's name, from credentials list."`
 }
 
+func (c *credentialArg) route() remote.Route { return credentialsRoute.Object("credential", c.Name) }
+
 type credentialsGetCmd struct {
 	credentialArg `embed:""`
 }
 
 // Run shows the credential.
 func (c *credentialsGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	stored, err := api.Credential(sh.Ctx, c.Name)
-	if err != nil {
-		return c.ExplainFor("credential", c.Name, err)
-	}
-	return printCredential(sh, api, &stored)
+	return credentialView.Show(sh, api, http.MethodGet, c.route(), nil)
 }
 
 type credentialsSetCmd struct {
@@ -121,11 +120,7 @@ func (c *credentialsSetCmd) Run(sh *terminal.Shell, api *remote.Session) (err er
 			return err
 		}
 	}
-	stored, err := api.PutCredential(sh.Ctx, c.Name, spec)
-	if err != nil {
-		return credentialcmd.NameFlag(c.Explain(err))
-	}
-	return printCredential(sh, api, &stored)
+	return credentialcmd.NameFlag(credentialView.Show(sh, api, http.MethodPut, credentialsRoute.Item(c.Name), spec))
 }
 
 type credentialsDeleteCmd struct {
@@ -138,10 +133,16 @@ func (c *credentialsDeleteCmd) Run(sh *terminal.Shell, api *remote.Session) erro
 	if err := sh.Confirm(c.Yes, terminal.Printable("This would delete "+c.Name+" with its secrets. Pending sends and schedules that name it would fail.")); err != nil {
 		return err
 	}
-	if err := api.DeleteCredential(sh.Ctx, c.Name); err != nil {
-		return c.ExplainFor("credential", c.Name, err)
-	}
-	return api.Printf(sh.Out, "%s is deleted\n", c.Name)
+	return view.Line("%s is deleted", c.Name).Show(sh, api, http.MethodDelete, c.route(), nil)
+}
+
+var expiryView = view.View[client.Expiry]{
+	Columns: []string{"EXPIRES", "CREDENTIAL", "APPLICATION", "ENDPOINT", "ACCOUNT"},
+	Row: func(_ terminal.Painter, e client.Expiry) []terminal.Cell {
+		owner := cmp.Or(e.Customer, &client.Customer{})
+		return terminal.Cells(terminal.MomentText(&e.ExpiresAt, time.Now()), cmp.Or(e.Credential, "-"),
+			cmp.Or(owner.Application.UID, owner.Application.ID, "-"), cmp.Or(owner.Endpoint.UID, owner.Endpoint.ID, "-"), cmp.Or(e.AccountID, "-"))
+	},
 }
 
 type credentialsExpiringCmd struct {
@@ -165,33 +166,11 @@ func (c *credentialsExpiringCmd) ProvideSession() (*remote.Session, error) {
 
 // Run lists the certificates that expire first.
 func (c *credentialsExpiringCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	all := c.CoversAll(c.AccountFlags)
-	list, err := api.ExpiringCertificates(sh.Ctx, client.ExpiryOptions{AllAccounts: all, WithinDays: &c.Days, Limit: client.MaxPage})
-	if err != nil {
-		return c.Explain(err)
-	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	columns := []string{"EXPIRES", "CREDENTIAL", "APPLICATION", "ENDPOINT", "ACCOUNT"}
-	if !all {
-		columns = columns[:len(columns)-1]
-	}
-	t := terminal.NewTable(columns...)
-	for _, e := range list.Data {
-		owner := cmp.Or(e.Customer, &client.Customer{})
-		var cells []terminal.Cell
-		for _, text := range []string{
-			terminal.MomentText(&e.ExpiresAt, time.Now()), e.Credential, cmp.Or(owner.Application.UID, owner.Application.ID),
-			cmp.Or(owner.Endpoint.UID, owner.Endpoint.ID), e.AccountID,
-		}[:len(columns)] {
-			cells = append(cells, terminal.Plain(cmp.Or(text, "-")))
+	route := remote.At("/v1/certificates").Query(url.Values{"within_days": {strconv.Itoa(c.Days)}, "limit": {strconv.Itoa(client.MaxPage)}})
+	return view.Of(func(sh *terminal.Shell, list client.ExpiryList) {
+		expiryView.WithColumn("ACCOUNT", c.CoversAll(c.AccountFlags)).PrintTable(sh, list.Data)
+		if list.Total > len(list.Data) {
+			fmt.Fprintf(sh.Err, "These are the first %d of %s.\n", len(list.Data), terminal.CountText(int64(list.Total)))
 		}
-		t.Add(cells...)
-	}
-	t.Write(sh.Out, terminal.PainterFor(sh.Out), "")
-	if list.Total > len(list.Data) {
-		fmt.Fprintf(sh.Err, "These are the first %d of %s.\n", len(list.Data), terminal.CountText(int64(list.Total)))
-	}
-	return nil
+	}).Show(sh, api, http.MethodGet, route, nil)
 }

@@ -25,7 +25,7 @@ func (c *deadLettersListCmd) ProvideSession() (*remote.Session, error) {
 
 // Run lists dead letters.
 func (c *deadLettersListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	return c.list(sh, api, summaryLayout{accounts: c.CoversAll(c.AccountFlags)}, api.DeadLettersPage)
+	return c.list(sh, api, c.CoversAll(c.AccountFlags), api.DeadLettersPage)
 }
 
 type deadLettersReplayCmd struct {

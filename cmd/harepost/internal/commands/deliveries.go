@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +19,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/tracing"
@@ -31,6 +33,19 @@ type DeliveriesCmd struct {
 	RunNow deliveriesRunCmd    `cmd:"" name:"run" help:"Attempt pending deliveries now, by id or by filter."`
 	Change deliveriesChangeCmd `cmd:"" help:"Change the time, target, headers or policy of pending deliveries, by id or by filter."`
 	Cancel deliveriesCancelCmd `cmd:"" help:"Cancel pending deliveries by id or by filter."`
+}
+
+func deliveryRoute(id string) remote.Route { return remote.At("/v1/deliveries").Object("delivery", id) }
+
+// deliveryView returns the view of a whole delivery, which reads its callbacks with the session.
+func deliveryView(api *remote.Session) view.View[client.Delivery] {
+	return view.Of(func(sh *terminal.Shell, d client.Delivery) { printDelivery(sh, api, d) })
+}
+
+// changedView prints one line for each delivery that a command has changed.
+var changedView = view.View[client.Delivery]{
+	OneLine: true,
+	Text:    func(sh *terminal.Shell, d client.Delivery) { terminal.PrintTitle(sh, d.QueueID, d.Status) },
 }
 
 // waitFlags holds the flags of commands that can wait for a delivery to finish.
@@ -57,29 +72,34 @@ type deliveriesGetCmd struct {
 
 // Run shows the delivery.
 func (c *deliveriesGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	get := api.Delivery
-	if c.Payload && !c.Wait {
-		get = api.DeliveryWithPayload
-	}
-	d, err := get(sh.Ctx, c.QueueID)
+	d, err := c.read(sh, api, c.Payload && !c.Wait)
 	if err != nil {
-		return c.ExplainFor("delivery", c.QueueID, err)
+		return err
 	}
 	if !c.Wait {
 		return c.show(sh, api, d)
 	}
 	d, waitErr := c.await(sh.Ctx, api.Client, d)
 	if c.Payload && (waitErr == nil || errors.Is(waitErr, errStillPending)) {
-		if d, err = api.DeliveryWithPayload(sh.Ctx, c.QueueID); err != nil {
-			return c.ExplainFor("delivery", c.QueueID, err)
+		if d, err = c.read(sh, api, true); err != nil {
+			return err
 		}
 	}
 	return c.report(c.Flags, d, waitErr, func() error { return c.show(sh, api, d) })
 }
 
+func (c *deliveriesGetCmd) read(sh *terminal.Shell, api *remote.Session, withPayload bool) (d client.Delivery, err error) {
+	route := deliveryRoute(c.QueueID)
+	if withPayload {
+		route = route.Sub("?include=payload")
+	}
+	err = api.Call(sh.Ctx, http.MethodGet, route, nil, &d)
+	return d, err
+}
+
 // show prints the delivery and, with --payload, its payload.
 func (c *deliveriesGetCmd) show(sh *terminal.Shell, api *remote.Session, d client.Delivery) error {
-	if err := printDelivery(sh, api, d); err != nil || c.JSON || !c.Payload {
+	if err := deliveryView(api).Print(sh, api, d); err != nil || c.JSON || !c.Payload {
 		return err
 	}
 	return printPayload(sh, d)
@@ -140,14 +160,11 @@ func (w waitFlags) report(c remote.Flags, d client.Delivery, waitErr error, show
 	return nil
 }
 
-func printDelivery(sh *terminal.Shell, api *remote.Session, d client.Delivery) error {
-	if api.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
+func printDelivery(sh *terminal.Shell, api *remote.Session, d client.Delivery) {
 	p := terminal.PainterFor(sh.Out)
 	fmt.Fprintf(sh.Out, "%s  %s\n", p.Bold(d.QueueID), p.Status(d.Status))
 	if d.Target == "" { // only the receipt is known
-		return nil
+		return
 	}
 	fmt.Fprintf(sh.Out, "%s %s\n", d.Method, terminal.Printable(d.Target))
 	now := time.Now()
@@ -195,7 +212,6 @@ func printDelivery(sh *terminal.Shell, api *remote.Session, d client.Delivery) e
 	if advice := failureOf(&d).Advice(); advice != "" {
 		fmt.Fprintf(sh.Out, "\n%s\n", p.Dim(advice))
 	}
-	return nil
 }
 
 // failureOf describes the last attempt of a delivery.
@@ -268,7 +284,7 @@ func (c *deliveriesListCmd) ProvideSession() (*remote.Session, error) {
 func (c *deliveriesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	all := c.CoversAll(c.AccountFlags)
 	if !c.Follow {
-		return c.list(sh, api, summaryLayout{accounts: all}, api.DeliveriesPage)
+		return c.list(sh, api, all, api.DeliveriesPage)
 	}
 	f := c.filter(time.Now())
 	if all {
@@ -289,7 +305,7 @@ func (c *deliveriesReplayCmd) Run(sh *terminal.Shell, api *remote.Session) error
 		return c.replayAndWait(sh, api)
 	}
 	return changeEach(sh, c.Flags, c.QueueIDs, api.Replay, func(d client.Delivery) error {
-		return printChanged(sh, api, d)
+		return changedView.Print(sh, api, d)
 	})
 }
 
@@ -316,9 +332,9 @@ func (c *deliveriesReplayCmd) replayAndWait(sh *terminal.Shell, api *remote.Sess
 		}
 		err := c.report(c.Flags, d, waitErr, func() error {
 			if c.JSON || len(c.QueueIDs) > 1 {
-				return printChanged(sh, api, d)
+				return changedView.Print(sh, api, d)
 			}
-			return printDelivery(sh, api, d)
+			return deliveryView(api).Print(sh, api, d)
 		})
 		if len(c.QueueIDs) == 1 || err != nil && sh.Ctx.Err() != nil {
 			return err
@@ -363,15 +379,6 @@ func changeEach(sh *terminal.Shell, c remote.Flags, ids []string, change func(co
 	return nil
 }
 
-func printChanged(sh *terminal.Shell, api *remote.Session, d client.Delivery) error {
-	if api.JSON {
-		return terminal.PrintJSONLine(sh.Out, api.Raw())
-	}
-	p := terminal.PainterFor(sh.Out)
-	_, err := fmt.Fprintf(sh.Out, "%s  %s\n", p.Bold(d.QueueID), p.Status(d.Status))
-	return err
-}
-
 // pendingFlags select pending deliveries by id or by filter.
 type pendingFlags struct {
 	remote.AccountFlags `embed:""`
@@ -396,8 +403,8 @@ func (c *pendingFlags) apply(sh *terminal.Shell, api *remote.Session, one func(c
 		return c.run(sh, api, c.filterFlags, op)
 	}
 	return changeEach(sh, c.Flags, c.QueueIDs, one, func(d client.Delivery) error {
-		printWarnings(sh, d.Warnings)
-		return printChanged(sh, api, d)
+		view.Warn(sh, d.Warnings...)
+		return changedView.Print(sh, api, d)
 	})
 }
 

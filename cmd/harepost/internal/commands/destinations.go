@@ -1,12 +1,12 @@
 package commands
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"math"
-	"slices"
+	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -16,7 +16,7 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/internal/apicall"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // DestinationsCmd implements "harepost destinations".
@@ -65,71 +65,63 @@ func (c *destinationsListCmd) ProvideSession() (*remote.Session, error) {
 // Run lists destinations.
 func (c *destinationsListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	f := client.DestinationFilter{Host: c.Host, Prefix: c.Prefix, State: c.State, URLs: c.URLs, ByPending: true, Limit: c.Limit}
-	t, add := newDestinationTable(), addDestinations
-	if c.CoversAll(c.AccountFlags) {
+	all := c.CoversAll(c.AccountFlags)
+	if all {
 		api.Client = api.ForAccount(client.AllAccounts)
-		t, add = newDestinationTable("ACCOUNT"), addDestinationsOfAccounts
 	}
+	table := destinationView(all)
 	if c.All {
 		f.ByPending, f.Limit = false, client.MaxPage
-		t.MinWidths = []int{len("1,000,000"), len("10.0 min"), len("10 of 160"), len("breaker open"), len("99.99 %"), len("100 ms"), len("100 ms")}
-		return printPages(sh, api, t, add, apicall.Pages("", func(cursor string) ([]client.Destination, *string, error) {
+		table.MinWidths = []int{len("1,000,000"), len("10.0 min"), len("10 of 160"), len("breaker open"), len("99.99 %"), len("100 ms"), len("100 ms")}
+		return table.ListPages(sh, api, "", func(cursor string) error {
 			f.Cursor = cursor
-			page, err := api.DestinationsPage(sh.Ctx, f)
-			return page.Data, page.NextCursor, err
-		}))
+			_, err := api.DestinationsPage(sh.Ctx, f)
+			return api.Explain(err)
+		})
 	}
 	page, err := api.DestinationsPage(sh.Ctx, f)
 	if err != nil {
-		return c.Explain(err)
+		return api.Explain(err)
 	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	p := terminal.PainterFor(sh.Out)
-	add(t, p, page.Data)
-	t.Write(sh.Out, p, "")
-	for _, d := range page.Data {
-		if d.Behind != nil {
-			fmt.Fprintf(sh.Out, "\n%s\n", p.Bold(nameText(&d)))
-			printBehind(sh.Out, d.Behind)
+	return view.Of(func(sh *terminal.Shell, list []client.Destination) {
+		table.PrintTable(sh, list)
+		for _, d := range list {
+			if d.Behind != nil {
+				fmt.Fprintf(sh.Out, "\n%s\n", terminal.PainterFor(sh.Out).Bold(nameText(&d)))
+				printBehind(sh.Out, d.Behind)
+			}
 		}
-	}
-	return nil
+	}).Print(sh, api, page.Data)
 }
 
-// newDestinationTable returns a table with further columns before the last.
-func newDestinationTable(more ...string) *terminal.Table {
-	t := terminal.NewTable(slices.Concat([]string{"PENDING", "OLDEST", "IN FLIGHT", "STATE", "OK", "P50", "P99"}, more, []string{"DESTINATION"})...)
-	t.Optional = []string{"P50", "P99", "IN FLIGHT", "OLDEST", "OK"}
-	return t
+// destinationView returns the table of destinations, of one account or of all.
+func destinationView(withAccounts bool) view.View[client.Destination] {
+	return view.View[client.Destination]{
+		Columns:  []string{"PENDING", "OLDEST", "IN FLIGHT", "STATE", "OK", "P50", "P99", "ACCOUNT", "DESTINATION"},
+		Optional: []string{"P50", "P99", "IN FLIGHT", "OLDEST", "OK"},
+		Row:      destinationRow,
+		Below:    urlsOf,
+	}.WithColumn("ACCOUNT", withAccounts)
 }
 
-func addDestinations(t *terminal.Table, p terminal.Painter, list []client.Destination) {
-	for i := range list {
-		addDestination(t, p, &list[i])
-	}
-}
-
-func addDestinationsOfAccounts(t *terminal.Table, p terminal.Painter, list []client.Destination) {
-	for i := range list {
-		addDestination(t, p, &list[i], terminal.Plain(list[i].AccountName))
-	}
-}
-
-// addDestination adds the rows of a destination and of its URLs.
-func addDestination(t *terminal.Table, p terminal.Painter, d *client.Destination, more ...terminal.Cell) {
-	state := stateText(d)
-	row := []terminal.Cell{
-		terminal.Plain(terminal.CountText(d.Pending)), terminal.Plain(ageText(d)), terminal.Plain(inFlightText(d)), terminal.Painted(state, stateColour(p, state)),
+func destinationRow(p terminal.Painter, d client.Destination) []terminal.Cell {
+	state := stateText(&d)
+	return []terminal.Cell{
+		terminal.Plain(terminal.CountText(d.Pending)), terminal.Plain(ageText(&d)), terminal.Plain(inFlightText(&d)), terminal.Painted(state, stateColour(p, state)),
 		terminal.Plain(ratioText(d.SuccessRatio)), terminal.Plain(millisText(d.P50MS)), terminal.Plain(millisText(d.P99MS)),
+		terminal.Plain(d.AccountName), terminal.Plain(nameText(&d)),
 	}
-	t.Add(append(append(row, more...), terminal.Plain(nameText(d)))...)
+}
+
+// urlsOf returns the URLs of a destination, each with its account.
+func urlsOf(d client.Destination) (urls []client.Destination) {
 	if d.URLs != nil {
-		for i := range d.URLs.Data {
-			addDestination(t, p, &d.URLs.Data[i], more...)
+		for _, u := range d.URLs.Data {
+			u.AccountName = d.AccountName
+			urls = append(urls, u)
 		}
 	}
+	return urls
 }
 
 // nameText returns a destination's name. For a URL it returns the path, indented below its host.
@@ -228,23 +220,22 @@ func (n destinationFlags) Validate() error {
 	return nil
 }
 
-// call runs do for the destination and prints the result.
-func (n destinationFlags) call(sh *terminal.Shell, do func(*client.Client, context.Context, string) ([]client.Destination, error)) error {
-	api, err := n.ProvideSession()
-	if err != nil {
-		return err
+// route returns a route of the destination, or of its URL with --path.
+func (n destinationFlags) route(suffix string) remote.Route {
+	route := remote.At("/v1/destinations").Item(n.Destination).Sub(suffix).About("destination", n.name())
+	if n.Path != "" {
+		return route.Query(url.Values{"path": {n.Path}})
 	}
-	list, err := do(api.ForPath(n.Path), sh.Ctx, n.Destination)
-	if err != nil {
-		return n.ExplainFor("destination", strings.TrimSuffix(n.Destination, "/")+n.Path, err)
+	return route
+}
+
+func (n destinationFlags) name() string { return strings.TrimSuffix(n.Destination, "/") + n.Path }
+
+// printMatches prints the destinations that a name stands for.
+func printMatches(sh *terminal.Shell, page client.DestinationPage) {
+	for i := range page.Data {
+		printDestination(sh.Out, &page.Data[i], time.Now())
 	}
-	if n.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	for i := range list {
-		printDestination(sh.Out, &list[i], time.Now())
-	}
-	return nil
 }
 
 // printDestination prints every field of d that is set.
@@ -311,9 +302,7 @@ func printDestination(w io.Writer, d *client.Destination, now time.Time) {
 	}
 	if d.URLs != nil && len(d.URLs.Data) > 0 {
 		fmt.Fprintln(w)
-		t := newDestinationTable()
-		addDestinations(t, p, d.URLs.Data)
-		t.Write(w, p, "  ")
+		destinationView(false).Table(p, d.URLs.Data).Write(w, p, "  ")
 		if d.URLs.More > 0 {
 			fmt.Fprintf(w, "  and %s more\n", terminal.CountText(int64(d.URLs.More)))
 		}
@@ -340,11 +329,12 @@ type destinationsGetCmd struct {
 }
 
 // Run shows the destination.
-func (c *destinationsGetCmd) Run(sh *terminal.Shell) error {
+func (c *destinationsGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	route := c.route("")
 	if c.URLs {
-		return c.call(sh, (*client.Client).DestinationWithURLs)
+		route = route.Query(url.Values{"urls": {"true"}})
 	}
-	return c.call(sh, (*client.Client).Destination)
+	return view.Of(printMatches).Show(sh, api, http.MethodGet, route, nil)
 }
 
 type destinationsPauseCmd struct {
@@ -352,8 +342,8 @@ type destinationsPauseCmd struct {
 }
 
 // Run pauses the destination.
-func (c *destinationsPauseCmd) Run(sh *terminal.Shell) error {
-	return c.call(sh, (*client.Client).PauseDestination)
+func (c *destinationsPauseCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return view.Of(printMatches).Show(sh, api, http.MethodPost, c.route("/pause"), nil)
 }
 
 type destinationsResumeCmd struct {
@@ -361,8 +351,8 @@ type destinationsResumeCmd struct {
 }
 
 // Run resumes the destination.
-func (c *destinationsResumeCmd) Run(sh *terminal.Shell) error {
-	return c.call(sh, (*client.Client).ResumeDestination)
+func (c *destinationsResumeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return view.Of(printMatches).Show(sh, api, http.MethodPost, c.route("/resume"), nil)
 }
 
 type destinationsSetCmd struct {
@@ -402,8 +392,10 @@ func (c *destinationsSetCmd) change() client.DestinationChange {
 }
 
 // Run sets the limits.
-func (c *destinationsSetCmd) Run(sh *terminal.Shell) error {
-	return c.call(sh, func(api *client.Client, ctx context.Context, name string) ([]client.Destination, error) {
-		return api.ChangeDestination(ctx, name, c.change())
-	})
+func (c *destinationsSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	list, err := api.ForPath(c.Path).ChangeDestination(sh.Ctx, c.Destination, c.change())
+	if err != nil {
+		return api.ExplainFor("destination", c.name(), err)
+	}
+	return view.Of(printMatches).Print(sh, api, client.DestinationPage{Data: list})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // DomainsCmd implements "harepost domains".
@@ -22,6 +23,33 @@ type DomainsCmd struct {
 	Delete domainsDeleteCmd `cmd:"" help:"Remove a domain. Later attempts to it are rejected."`
 }
 
+var domainsRoute = remote.At("/v1/domains")
+
+var domainView = view.View[client.Domain]{
+	Text:    printDomain,
+	Columns: []string{"DOMAIN", "STATUS", "ADDED", "VERIFIED"},
+	Row: func(p terminal.Painter, d client.Domain) []terminal.Cell {
+		return []terminal.Cell{
+			terminal.Plain(d.Domain), terminal.Painted(d.Status, p.Status), terminal.Plain(terminal.TimeText(&d.CreatedAt)), terminal.Plain(terminal.TimeText(d.VerifiedAt)),
+		}
+	},
+}
+
+func printDomainStatus(sh *terminal.Shell, d client.Domain) {
+	fmt.Fprintf(sh.Out, "%s is %s\n", d.Domain, terminal.PainterFor(sh.Out).Status(d.Status))
+}
+
+func printDomain(sh *terminal.Shell, d client.Domain) {
+	p := terminal.PainterFor(sh.Out)
+	printDomainStatus(sh, d)
+	fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("added   "), terminal.MomentText(&d.CreatedAt, time.Now()))
+	if d.VerifiedAt != nil {
+		fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("verified"), terminal.MomentText(d.VerifiedAt, time.Now()))
+	} else if d.Record != nil {
+		printRecord(sh, *d.Record)
+	}
+}
+
 type domainsAddCmd struct {
 	remote.AccountFlags `embed:""`
 	Domain              string `arg:"" help:"Domain name, such as your-app.com. Includes its subdomains."`
@@ -29,20 +57,13 @@ type domainsAddCmd struct {
 
 // Run adds the domain.
 func (c *domainsAddCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	d, err := api.AddDomain(sh.Ctx, c.Domain)
-	if err != nil {
-		return c.Explain(err)
-	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	p := terminal.PainterFor(sh.Out)
-	fmt.Fprintf(sh.Out, "%s is %s\n", d.Domain, p.Status(d.Status))
-	if d.Record != nil && d.VerifiedAt == nil {
-		printRecord(sh, *d.Record)
-		fmt.Fprintf(sh.Err, "Publish this record, then: harepost domains verify %s\n", d.Domain)
-	}
-	return nil
+	return view.Of(func(sh *terminal.Shell, d client.Domain) {
+		printDomainStatus(sh, d)
+		if d.Record != nil && d.VerifiedAt == nil {
+			printRecord(sh, *d.Record)
+			fmt.Fprintf(sh.Err, "Publish this record, then: harepost domains verify %s\n", d.Domain)
+		}
+	}).Show(sh, api, http.MethodPost, domainsRoute, map[string]string{"domain": c.Domain})
 }
 
 func printRecord(sh *terminal.Shell, r client.Record) {
@@ -59,19 +80,17 @@ type domainsVerifyCmd struct {
 
 // Run verifies the domain.
 func (c *domainsVerifyCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	d, err := api.VerifyDomain(sh.Ctx, c.Domain)
+	route := domainsRoute.Sub("/verify").About("domain", c.Domain)
+	err := view.Of(printDomainStatus).Show(sh, api, http.MethodPost, route, map[string]string{"domain": c.Domain})
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusConflict {
 		if c.JSON && json.Valid(e.Body) { // the body contains the record to publish
 			if err := terminal.PrintJSON(sh.Out, json.RawMessage(e.Body)); err != nil {
 				return err
 			}
 		}
-		return exit.With(exit.Temporary, fmt.Errorf("%s is still pending: %w; DNS changes can take a few minutes, so try again later", c.Domain, err))
+		return exit.With(exit.Temporary, fmt.Errorf("%s is still pending: %w; DNS changes can take a few minutes, so try again later", c.Domain, e))
 	}
-	if err != nil {
-		return c.ExplainFor("domain", c.Domain, err)
-	}
-	return api.Printf(sh.Out, "%s is %s\n", d.Domain, terminal.PainterFor(sh.Out).Status(d.Status))
+	return err
 }
 
 type domainsListCmd struct {
@@ -80,20 +99,7 @@ type domainsListCmd struct {
 
 // Run lists the domains.
 func (c *domainsListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	domains, err := api.Domains(sh.Ctx)
-	if err != nil {
-		return c.Explain(err)
-	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	p := terminal.PainterFor(sh.Out)
-	t := terminal.NewTable("DOMAIN", "STATUS", "ADDED", "VERIFIED")
-	for _, d := range domains {
-		t.Add(terminal.Plain(d.Domain), terminal.Painted(d.Status, p.Status), terminal.Plain(terminal.TimeText(&d.CreatedAt)), terminal.Plain(terminal.TimeText(d.VerifiedAt)))
-	}
-	t.Write(sh.Out, p, "")
-	return nil
+	return domainView.List(sh, api, domainsRoute)
 }
 
 type domainsGetCmd struct {
@@ -103,23 +109,7 @@ type domainsGetCmd struct {
 
 // Run shows the domain.
 func (c *domainsGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	d, err := api.Domain(sh.Ctx, c.Domain)
-	if err != nil {
-		return c.ExplainFor("domain", c.Domain, err)
-	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	p := terminal.PainterFor(sh.Out)
-	fmt.Fprintf(sh.Out, "%s is %s\n", d.Domain, p.Status(d.Status))
-	fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("added   "), terminal.MomentText(&d.CreatedAt, time.Now()))
-	if d.VerifiedAt != nil {
-		fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("verified"), terminal.MomentText(d.VerifiedAt, time.Now()))
-	}
-	if d.Record != nil && d.VerifiedAt == nil {
-		printRecord(sh, *d.Record)
-	}
-	return nil
+	return domainView.Show(sh, api, http.MethodGet, domainsRoute.Object("domain", c.Domain), nil)
 }
 
 type domainsDeleteCmd struct {
@@ -129,8 +119,5 @@ type domainsDeleteCmd struct {
 
 // Run removes the domain.
 func (c *domainsDeleteCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	if err := api.DeleteDomain(sh.Ctx, c.Domain); err != nil {
-		return c.ExplainFor("domain", c.Domain, err)
-	}
-	return api.Printf(sh.Out, "%s is removed\n", c.Domain)
+	return view.Line("%s is removed", c.Domain).Show(sh, api, http.MethodDelete, domainsRoute.Object("domain", c.Domain), nil)
 }

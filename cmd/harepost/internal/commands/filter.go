@@ -4,13 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/internal/apicall"
 )
 
@@ -70,33 +70,31 @@ func (l listFlags) Validate() error {
 type pager func(context.Context, client.Filter) (client.Page, error)
 
 // list prints one page or, with --all, each page as it arrives.
-func (l listFlags) list(sh *terminal.Shell, api *remote.Session, layout summaryLayout, fetch pager) error {
+func (l listFlags) list(sh *terminal.Shell, api *remote.Session, allAccounts bool, fetch pager) error {
 	f := l.filter(time.Now())
-	if f.Limit, f.Cursor = l.Limit, l.Cursor; layout.accounts {
+	if f.Limit, f.Cursor = l.Limit, l.Cursor; allAccounts {
 		f.AccountID = client.AllAccounts
 	}
 	if l.All {
-		return l.listAll(sh, api, f, layout, fetch)
+		f.Limit = client.MaxPage
+		return summaryView(allAccounts).ListPages(sh, api, l.Cursor, func(cursor string) error {
+			f.Cursor = cursor
+			_, err := fetch(sh.Ctx, f)
+			return api.Explain(err)
+		})
 	}
 	page, err := l.fetchFull(sh.Ctx, api, f, fetch)
-	if err != nil && page.NextCursor == nil { // nothing was read
+	view.Warn(sh, page.Warnings...)
+	if err != nil && (page.NextCursor == nil || api.JSON) { // nothing was read, or a script would miss the rest
 		return api.Explain(err)
 	}
-	printWarnings(sh, page.Warnings)
-	switch {
-	case api.JSON && err != nil:
-		return api.Explain(err)
-	case api.JSON:
-		return terminal.PrintJSON(sh.Out, api.Raw())
+	if err := summaryView(allAccounts).PrintList(sh, api, page.Data); err != nil {
+		return err
 	}
-	layout.print(sh.Out, terminal.PainterFor(sh.Out), "", page.Data)
-	if page.NextCursor != nil {
+	if page.NextCursor != nil && !api.JSON {
 		fmt.Fprintf(sh.Err, "More results: repeat the command with --all or --cursor %s\n", *page.NextCursor)
 	}
-	if err != nil {
-		return api.Explain(err)
-	}
-	return nil
+	return api.Explain(err)
 }
 
 // fetchFull fetches until it has a full page or the list ends, and stores the merged response in
@@ -130,23 +128,4 @@ func (l listFlags) fetchFull(ctx context.Context, api *remote.Session, f client.
 		return full, nil
 	}
 	return full, api.ReplaceRows(rows)
-}
-
-// listAll prints every page, and the warnings of the first.
-func (l listFlags) listAll(sh *terminal.Shell, api *remote.Session, f client.Filter, layout summaryLayout, fetch pager) error {
-	f.Limit = client.MaxPage
-	var warn sync.Once
-	return printPages(sh, api, layout.newTable(), layout.add, apicall.Pages(f.Cursor, func(cursor string) ([]client.Summary, *string, error) {
-		f.Cursor = cursor
-		page, err := fetch(sh.Ctx, f)
-		warn.Do(func() { printWarnings(sh, page.Warnings) })
-		return page.Data, page.NextCursor, err
-	}))
-}
-
-// printWarnings prints warnings to standard error.
-func printWarnings(sh *terminal.Shell, warnings []string) {
-	for _, w := range warnings {
-		fmt.Fprintf(sh.Err, "warning: %s\n", terminal.Printable(w))
-	}
 }

@@ -2,6 +2,7 @@ package commands
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 	"time"
 
@@ -19,11 +20,10 @@ func TestTableLeavesOutLessImportantColumns(t *testing.T) {
 	f := func(width int, want string) {
 		t.Helper()
 		var out bytes.Buffer
-		tab := summaryLayout{}.newTable()
-		summaryLayout{}.add(tab, terminal.Painter(false), deliveries[:1])
+		tab := summaryView(false).Table(terminal.Painter(false), deliveries[:1])
 		tab.WriteWithin(width, &out, terminal.Painter(false), "")
 		tab = tab.Next()
-		summaryLayout{}.add(tab, terminal.Painter(false), deliveries[1:])
+		tab.Add(slices.Delete(summaryRow(terminal.Painter(false), deliveries[1]), 5, 6)...) // without the account
 		tab.WriteWithin(width, &out, terminal.Painter(false), "")
 		if out.String() != want {
 			t.Errorf("within %d:\n%swant\n%s", width, out.String(), want)

@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // FindCmd implements "harepost find".
@@ -59,12 +60,8 @@ func (c *FindCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return err
 	}
-	if c.JSON {
-		if err := terminal.PrintJSON(sh.Out, api.Raw()); err != nil {
-			return err
-		}
-	} else if len(found.Data) > 0 {
-		hitTable(found.Data, c.CoversAll(c.AccountFlags)).Write(sh.Out, terminal.PainterFor(sh.Out), "")
+	if err := view.Of(c.printHits).Print(sh, api, found.Data); err != nil {
+		return err
 	}
 	c.printSearched(sh.Err, &found)
 	printLimits(sh.Err, &found, "")
@@ -72,6 +69,12 @@ func (c *FindCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 		return errNoMatch
 	}
 	return nil
+}
+
+func (c *FindCmd) printHits(sh *terminal.Shell, hits []client.SearchHit) {
+	if len(hits) > 0 {
+		hitTable(hits, c.CoversAll(c.AccountFlags)).Write(sh.Out, terminal.PainterFor(sh.Out), "")
+	}
 }
 
 func (c *FindCmd) search(sh *terminal.Shell, api *remote.Session) (found client.SearchResult, err error) {

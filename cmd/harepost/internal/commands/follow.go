@@ -7,13 +7,14 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // followDeliveries prints deliveries as they are accepted and as they end, until it is interrupted.
 func followDeliveries(sh *terminal.Shell, api *remote.Session, f client.Filter) error {
-	layout := summaryLayout{accounts: f.AccountID != ""}
-	p, t := terminal.PainterFor(sh.Out), layout.newTable()
-	t.MinWidths = []int{0, len("dead_letter"), len("connection_refused")}
+	table := summaryView(f.AccountID != "")
+	table.MinWidths = []int{0, len("dead_letter"), len("connection_refused")}
+	printer := table.Printer(sh)
 	if terminal.IsTerminal(sh.Err) {
 		fmt.Fprintln(sh.Err, "Waiting for deliveries. Ctrl-C stops.")
 	}
@@ -22,7 +23,7 @@ func followDeliveries(sh *terminal.Shell, api *remote.Session, f client.Filter) 
 		case sh.Ctx.Err() != nil:
 			return nil
 		case errors.Is(err, client.ErrFellBehind):
-			printWarnings(sh, []string{"there are too many deliveries to follow, so some are left out: narrow the filter"})
+			view.Warn(sh, "there are too many deliveries to follow, so some are left out: narrow the filter")
 		case err != nil:
 			return api.Explain(err)
 		case api.JSON:
@@ -30,9 +31,7 @@ func followDeliveries(sh *terminal.Shell, api *remote.Session, f client.Filter) 
 				return err
 			}
 		default:
-			layout.add(t, p, []client.Summary{d})
-			t.Write(sh.Out, p, "")
-			t = t.Next()
+			printer.Print([]client.Summary{d})
 		}
 	}
 	return nil

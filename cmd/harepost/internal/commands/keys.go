@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // KeysCmd implements "harepost keys".
@@ -23,6 +25,8 @@ type KeysCmd struct {
 	List   keysListCmd   `cmd:"" help:"List the account's keys, without their secret part."`
 	Revoke keysRevokeCmd `cmd:"" help:"Revoke an API key, and show what is left of its work."`
 }
+
+var keysRoute = remote.At("/v1/keys")
 
 // keyFlags describe a new API key or operator token, except for its scope.
 type keyFlags struct {
@@ -69,7 +73,7 @@ func (c *keysCreateCmd) Run(sh *terminal.Shell, api *remote.Session, parsed *kon
 // printNewKey prints the secret of a new key or token and, with describe, what it may do. command is
 // the command that manages it.
 func printNewKey(sh *terminal.Shell, api *remote.Session, command, noun string, k client.Key, secret string, describe bool) error {
-	if err := api.Printf(sh.Out, "%s  %s\n", k.ID, secret); err != nil {
+	if err := view.Printf(sh, api, "%s  %s\n", k.ID, secret); err != nil {
 		return fmt.Errorf("%s %s was created but is lost, revoke it (harepost %s revoke %s): %w", noun, k.ID, command, k.ID, err)
 	}
 	if api.JSON {
@@ -95,11 +99,9 @@ type keysListCmd struct {
 
 // Run lists the keys.
 func (c *keysListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	keys, err := api.Keys(sh.Ctx)
-	if err != nil {
-		return c.Explain(err)
-	}
-	return printKeys(sh, api, keys, findCreators(sh.Ctx, api, keys))
+	return view.Of(func(sh *terminal.Shell, page view.Page[client.Key]) {
+		keyView(findCreators(sh.Ctx, api, page.Data)).PrintTable(sh, page.Data)
+	}).Show(sh, api, http.MethodGet, keysRoute, nil)
 }
 
 // maxCreatorPages bounds the search of the audit trail for the creators of keys.
@@ -110,7 +112,7 @@ func findCreators(ctx context.Context, api *remote.Session, keys []client.Key) m
 	creators := map[string]string{}
 	f := client.AuditFilter{Action: "key.created", Limit: client.MaxPage}
 	isUnknown := func(k client.Key) bool { return creators[k.ID] == "" }
-	for n := 0; n < maxCreatorPages && !api.JSON && slices.ContainsFunc(keys, isUnknown); n++ {
+	for n := 0; n < maxCreatorPages && slices.ContainsFunc(keys, isUnknown); n++ {
 		page, err := api.AuditPage(ctx, f)
 		for _, e := range page.Data {
 			creators[e.Object.ID] = auditNameText(e.Actor)
@@ -123,34 +125,23 @@ func findCreators(ctx context.Context, api *remote.Session, keys []client.Key) m
 	return creators
 }
 
-// printKeys lists API keys or, without creators, operator tokens. Only the admin token creates those.
-func printKeys(sh *terminal.Shell, api *remote.Session, keys []client.Key, creators map[string]string) error {
-	if api.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	now := time.Now()
-	head := []string{"ID", "PREFIX", "CREATED", "LAST USED", "SCOPE", "PAYLOADS", "EXPIRES", "NAME"}
-	if len(creators) > 0 {
-		head = append(head, "CREATED BY")
-	}
-	t := terminal.NewTable(head...)
-	for _, k := range keys {
-		payloads, expires := "yes", terminal.TimeText(k.ExpiresAt)
-		if k.Payloads != nil && !*k.Payloads {
-			payloads = "no"
-		}
-		if k.Expired {
-			expires = "expired"
-		}
-		row := []terminal.Cell{
-			terminal.Plain(k.ID), terminal.Plain(k.Prefix), terminal.Plain(terminal.TimeText(&k.CreatedAt)), terminal.Plain(terminal.MomentText(k.LastUsedAt, now)),
-			terminal.Plain(cmp.Or(k.Scope, client.ScopeFull)), terminal.Plain(payloads), terminal.Plain(expires), terminal.Plain(cmp.Or(k.Name, "-")),
-			terminal.Plain(cmp.Or(creators[k.ID], "-")),
-		}
-		t.Add(row[:len(head)]...)
-	}
-	t.Write(sh.Out, terminal.PainterFor(sh.Out), "")
-	return nil
+// keyView returns the table of API keys or, without creators, of operator tokens. Only the admin token
+// creates those.
+func keyView(creators map[string]string) view.View[client.Key] {
+	return view.View[client.Key]{
+		Columns: []string{"ID", "PREFIX", "CREATED", "LAST USED", "SCOPE", "PAYLOADS", "EXPIRES", "NAME", "CREATED BY"},
+		Row: func(_ terminal.Painter, k client.Key) []terminal.Cell {
+			payloads, expires := "yes", terminal.TimeText(k.ExpiresAt)
+			if k.Payloads != nil && !*k.Payloads {
+				payloads = "no"
+			}
+			if k.Expired {
+				expires = "expired"
+			}
+			return terminal.Cells(k.ID, k.Prefix, terminal.TimeText(&k.CreatedAt), terminal.MomentText(k.LastUsedAt, time.Now()),
+				cmp.Or(k.Scope, client.ScopeFull), payloads, expires, cmp.Or(k.Name, "-"), cmp.Or(creators[k.ID], "-"))
+		},
+	}.WithColumn("CREATED BY", len(creators) > 0)
 }
 
 type keysRevokeCmd struct {
@@ -161,18 +152,16 @@ type keysRevokeCmd struct {
 
 // Run revokes the key. It counts its work only afterwards, which can take a while.
 func (c *keysRevokeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	revoke := api.DeleteKey
+	route := keysRoute.Object("key", c.ID)
 	if c.Force {
-		revoke = api.ForceDeleteKey
+		route = route.Sub("?force=true")
 	}
-	if err := revoke(sh.Ctx, c.ID); errors.Is(err, client.ErrConflict) {
-		return c.Explain(fmt.Errorf("%w (--force)", err))
-	} else if err != nil {
-		return c.ExplainFor("key", c.ID, err)
+	err := view.Line("%s is revoked", c.ID).Show(sh, api, http.MethodDelete, route, nil)
+	if errors.Is(err, client.ErrConflict) {
+		return fmt.Errorf("%w (--force)", err)
 	}
-	if err := api.Printf(sh.Out, "%s is revoked\n", c.ID); err != nil || api.JSON {
-		return err
+	if err == nil && !api.JSON {
+		printKeyWork(sh, api, c.ID, c.AccountFlag())
 	}
-	printKeyWork(sh, api, c.ID, c.AccountFlag())
-	return nil
+	return err
 }

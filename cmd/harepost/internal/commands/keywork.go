@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/internal/apicall"
 )
 
@@ -62,10 +63,10 @@ func printKeyWork(sh *terminal.Shell, api *remote.Session, id, accountFlag strin
 	case errors.Is(err, client.ErrUnauthorized):
 		commands("Its work continues. With another key, list it and cancel what you do not want", schedules, deliveries, cancel, dead, purge, queues)
 	case err != nil:
-		printWarnings(sh, []string{"its work could not be counted: " + err.Error()})
+		view.Warn(sh, "its work could not be counted: "+err.Error())
 		commands("Its work continues. List it, and cancel what you do not want", schedules, deliveries, cancel, dead, purge, queues)
 	case len(w.warnings) > 0:
-		printWarnings(sh, []string{"its work continues, but cannot be listed: " + w.warnings[0]})
+		view.Warn(sh, "its work continues, but cannot be listed: "+w.warnings[0])
 	case len(w.schedules)+len(w.queues) == 0 && w.pending+w.dead == 0:
 		fmt.Fprintln(sh.Err, "No schedule, pending delivery, dead letter or queue names it.")
 	default:

@@ -1,10 +1,13 @@
 package commands
 
 import (
+	"net/http"
+
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // OperatorTokensCmd implements "harepost operator-tokens".
@@ -13,6 +16,8 @@ type OperatorTokensCmd struct {
 	List   operatorTokensListCmd   `cmd:"" help:"List the operator tokens, without their secret part."`
 	Revoke operatorTokensRevokeCmd `cmd:"" help:"Revoke an operator token."`
 }
+
+var operatorTokensRoute = remote.At("/v1/operator-tokens")
 
 type operatorTokensCreateCmd struct {
 	remote.AdminFlags `embed:""`
@@ -47,11 +52,7 @@ type operatorTokensListCmd struct {
 
 // Run lists the tokens.
 func (c *operatorTokensListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	tokens, err := api.OperatorTokens(sh.Ctx)
-	if err != nil {
-		return c.Explain(err)
-	}
-	return printKeys(sh, api, tokens, nil)
+	return keyView(nil).List(sh, api, operatorTokensRoute)
 }
 
 type operatorTokensRevokeCmd struct {
@@ -61,8 +62,5 @@ type operatorTokensRevokeCmd struct {
 
 // Run revokes the token.
 func (c *operatorTokensRevokeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	if err := api.DeleteOperatorToken(sh.Ctx, c.ID); err != nil {
-		return c.ExplainFor("operator token", c.ID, err)
-	}
-	return api.Printf(sh.Out, "%s is revoked\n", c.ID)
+	return view.Line("%s is revoked", c.ID).Show(sh, api, http.MethodDelete, operatorTokensRoute.Object("operator token", c.ID), nil)
 }

@@ -3,12 +3,14 @@ package commands
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"time"
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // PolicyCmd implements "harepost policy".
@@ -51,17 +53,20 @@ func (f *policyFlags) policy() *client.Policy {
 	return &p
 }
 
+var policyRoute = remote.At("/v1/default-policy")
+
+var policyView = view.View[client.DefaultPolicy]{
+	Text:     printPolicy,
+	Warnings: func(p client.DefaultPolicy) []string { return p.Warnings },
+}
+
 type policyShowCmd struct {
 	remote.AccountFlags `embed:""`
 }
 
 // Run shows the policy.
 func (c *policyShowCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	p, err := api.DefaultPolicy(sh.Ctx)
-	if err != nil {
-		return c.Explain(err)
-	}
-	return printPolicy(sh, api, &p)
+	return policyView.Show(sh, api, http.MethodGet, policyRoute, nil)
 }
 
 type policySetCmd struct {
@@ -79,12 +84,7 @@ func (c *policySetCmd) Validate() error {
 
 // Run changes the policy, and shows the result.
 func (c *policySetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	p, err := api.ChangeDefaultPolicy(sh.Ctx, *c.policy())
-	if err != nil {
-		return c.Explain(err)
-	}
-	printWarnings(sh, p.Warnings)
-	return printPolicy(sh, api, &p)
+	return policyView.Show(sh, api, http.MethodPatch, policyRoute, c.policy())
 }
 
 type policyClearCmd struct {
@@ -93,16 +93,10 @@ type policyClearCmd struct {
 
 // Run deletes the account's policy.
 func (c *policyClearCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	if err := api.DeleteDefaultPolicy(sh.Ctx); err != nil {
-		return c.Explain(err)
-	}
-	return api.Printf(sh.Out, "Later sends use the server's default policy\n")
+	return view.Line("Later sends use the server's default policy").Show(sh, api, http.MethodDelete, policyRoute, nil)
 }
 
-func printPolicy(sh *terminal.Shell, api *remote.Session, p *client.DefaultPolicy) error {
-	if api.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
+func printPolicy(sh *terminal.Shell, p client.DefaultPolicy) {
 	paint := terminal.PainterFor(sh.Out)
 	line := func(name string, value any) {
 		fmt.Fprintf(sh.Out, "  %s %s\n", paint.Dim(fmt.Sprintf("%-16s", name)), terminal.Printable(fmt.Sprint(value)))
@@ -121,5 +115,4 @@ func printPolicy(sh *terminal.Shell, api *remote.Session, p *client.DefaultPolic
 	if p.RetryOn != nil && len(*p.RetryOn) > 0 {
 		line("retry on", strings.Trim(fmt.Sprint(*p.RetryOn), "[]"))
 	}
-	return nil
 }

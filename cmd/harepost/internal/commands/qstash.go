@@ -2,6 +2,7 @@ package commands
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 
 	"github.com/harepost/harepost/client"
@@ -16,6 +17,8 @@ type QStashCmd struct {
 	Env    qstashEnvCmd    `cmd:"" help:"Print QSTASH_URL, QSTASH_TOKEN and both signing keys, for a .env file or a shell."`
 	Rotate qstashRotateCmd `cmd:"" help:"Make the next signing key the current one, and print the new pair."`
 }
+
+var qstashKeysRoute = remote.At("/v1/qstash-keys")
 
 // A variable is a name and a value for the environment.
 type variable struct{ name, value string }
@@ -55,9 +58,9 @@ func (c *qstashEnvCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if strings.HasPrefix(c.URL, "unix:") {
 		return exit.Usagef("QStash's libraries cannot use a Unix socket: set --url to the address at which your application reaches the server")
 	}
-	keys, err := api.QStashKeys(sh.Ctx)
-	if err != nil {
-		return c.Explain(err)
+	var keys client.QStashKeys
+	if err := api.Call(sh.Ctx, http.MethodGet, qstashKeysRoute, nil, &keys); err != nil {
+		return err
 	}
 	variables := []variable{{"QSTASH_URL", api.BaseURL()}}
 	if token := pasted.Token(c.APIKey); c.AccountID == "" && strings.HasPrefix(token, "hp_") {
@@ -74,9 +77,9 @@ type qstashRotateCmd struct {
 
 // Run rotates the keys.
 func (c *qstashRotateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	keys, err := api.RotateQStashKeys(sh.Ctx)
-	if err != nil {
-		return c.Explain(err)
+	var keys client.QStashKeys
+	if err := api.Call(sh.Ctx, http.MethodPost, qstashKeysRoute.Sub("/rotate"), nil, &keys); err != nil {
+		return err
 	}
 	if !c.JSON {
 		fmt.Fprintln(sh.Err, "Receivers with the previous pair keep working. Give them this one before you rotate again.")

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 
 	"github.com/harepost/harepost/client"
@@ -13,6 +12,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/internal/queue"
 )
 
@@ -27,49 +27,36 @@ type QueuesCmd struct {
 	Delete queuesDeleteCmd `cmd:"" help:"Delete an empty queue, or with --cancel any queue."`
 }
 
+var queuesRoute = remote.At("/v1/queues")
+
+var queueView = view.View[client.Queue]{
+	Columns: []string{"QUEUE", "STATE", "LAG", "ACTIVE", "PARALLELISM", "KEY"},
+	OnlyIf:  map[string]func(client.Queue) bool{"KEY": func(q client.Queue) bool { return q.KeyID != "" }},
+	Row: func(_ terminal.Painter, q client.Queue) []terminal.Cell {
+		state := "running"
+		if q.Paused {
+			state = "paused"
+		}
+		return terminal.Cells(q.Name, state, terminal.CountText(q.Lag), strconv.Itoa(q.Active), strconv.Itoa(q.Parallelism), cmp.Or(q.KeyID, "-"))
+	},
+}
+
 type queuesListCmd struct {
 	remote.AccountFlags `embed:""`
 	KeyID               flagvalue.Selector `name:"key-id" names:"key" placeholder:"KEY" help:"Only queues that this API key created: its name, or its id, which also works after its revocation."`
 }
 
 // Run lists the queues.
-func (c *queuesListCmd) Run(sh *terminal.Shell, api *remote.Session) (err error) {
-	var queues []client.Queue
-	var warnings []string
+func (c *queuesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if c.KeyID == "" {
-		queues, err = api.Queues(sh.Ctx)
-	} else {
-		queues, warnings, err = api.QueuesOfKey(sh.Ctx, string(c.KeyID))
+		return queueView.List(sh, api, queuesRoute)
 	}
+	queues, warnings, err := api.QueuesOfKey(sh.Ctx, string(c.KeyID))
 	if err != nil {
-		return c.Explain(err)
+		return api.Explain(err)
 	}
-	printWarnings(sh, warnings)
-	return printQueues(sh, api, queues...)
-}
-
-func printQueues(sh *terminal.Shell, api *remote.Session, queues ...client.Queue) error {
-	if api.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	head := []string{"QUEUE", "STATE", "LAG", "ACTIVE", "PARALLELISM"}
-	if slices.ContainsFunc(queues, func(q client.Queue) bool { return q.KeyID != "" }) {
-		head = append(head, "KEY")
-	}
-	t := terminal.NewTable(head...)
-	for _, q := range queues {
-		state := "running"
-		if q.Paused {
-			state = "paused"
-		}
-		row := []terminal.Cell{
-			terminal.Plain(q.Name), terminal.Plain(state), terminal.Plain(terminal.CountText(q.Lag)),
-			terminal.Plain(strconv.Itoa(q.Active)), terminal.Plain(strconv.Itoa(q.Parallelism)), terminal.Plain(cmp.Or(q.KeyID, "-")),
-		}
-		t.Add(row[:len(head)]...)
-	}
-	t.Write(sh.Out, terminal.PainterFor(sh.Out), "")
-	return nil
+	view.Warn(sh, warnings...)
+	return queueView.PrintList(sh, api, queues)
 }
 
 // queueArg names one of the account's queues.
@@ -78,13 +65,7 @@ type queueArg struct {
 	Queue               string `arg:"" names:"queue" help:"The queue's name, from queues list."`
 }
 
-func (c *queueArg) change(sh *terminal.Shell, api *remote.Session, change client.QueueChange) error {
-	q, err := api.ChangeQueue(sh.Ctx, c.Queue, change)
-	if err != nil {
-		return c.ExplainFor("queue", c.Queue, err)
-	}
-	return printQueues(sh, api, q)
-}
+func (c *queueArg) route() remote.Route { return queuesRoute.Object("queue", c.Queue) }
 
 type queuesGetCmd struct {
 	queueArg `embed:""`
@@ -92,11 +73,7 @@ type queuesGetCmd struct {
 
 // Run shows the queue.
 func (c *queuesGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	q, err := api.Queue(sh.Ctx, c.Queue)
-	if err != nil {
-		return c.ExplainFor("queue", c.Queue, err)
-	}
-	return printQueues(sh, api, q)
+	return queueView.Show(sh, api, http.MethodGet, c.route(), nil)
 }
 
 type queuesCreateCmd struct {
@@ -108,24 +85,23 @@ type queuesCreateCmd struct {
 
 // Run creates the queue.
 func (c *queuesCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	var settings client.QueueChange
+	in := struct {
+		Name string `json:"name"`
+		client.QueueChange
+	}{Name: c.Name}
 	if c.Parallelism != nil {
 		if err := checkQueueParallelism(*c.Parallelism); err != nil {
 			return err
 		}
-		settings.Parallelism = *c.Parallelism
+		in.Parallelism = *c.Parallelism
 	}
 	if c.Paused {
-		settings.Paused = &c.Paused
+		in.Paused = &c.Paused
 	}
-	q, err := api.CreateQueue(sh.Ctx, c.Name, settings)
-	if err != nil {
-		return c.Explain(err)
-	}
-	return printQueues(sh, api, q)
+	return queueView.Show(sh, api, http.MethodPost, queuesRoute, in)
 }
 
-// checkQueueParallelism also refuses 0, which the client would leave out.
+// checkQueueParallelism also refuses 0, which the request would leave out.
 func checkQueueParallelism(n int) error {
 	if n < 1 || n > queue.MaxParallelism {
 		return exit.Usagef("--parallelism must be from 1 to %d, not %d", queue.MaxParallelism, n)
@@ -143,7 +119,7 @@ func (c *queuesSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := checkQueueParallelism(c.Parallelism); err != nil {
 		return err
 	}
-	return c.change(sh, api, client.QueueChange{Parallelism: c.Parallelism})
+	return queueView.Show(sh, api, http.MethodPatch, c.route(), client.QueueChange{Parallelism: c.Parallelism})
 }
 
 type queuesPauseCmd struct {
@@ -152,7 +128,7 @@ type queuesPauseCmd struct {
 
 // Run pauses the queue.
 func (c *queuesPauseCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	return c.change(sh, api, client.QueueChange{Paused: new(true)})
+	return queueView.Show(sh, api, http.MethodPatch, c.route(), client.QueueChange{Paused: new(true)})
 }
 
 type queuesResumeCmd struct {
@@ -161,7 +137,7 @@ type queuesResumeCmd struct {
 
 // Run resumes the queue.
 func (c *queuesResumeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	return c.change(sh, api, client.QueueChange{Paused: new(false)})
+	return queueView.Show(sh, api, http.MethodPatch, c.route(), client.QueueChange{Paused: new(false)})
 }
 
 type queuesDeleteCmd struct {
@@ -171,15 +147,19 @@ type queuesDeleteCmd struct {
 
 // Run deletes the queue.
 func (c *queuesDeleteCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	canceled, err := api.DeleteQueue(sh.Ctx, c.Queue, c.Cancel)
-	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusConflict && !c.Cancel {
+	route := c.route()
+	if c.Cancel {
+		route = route.Sub("?cancel=true")
+	}
+	err := view.Of(func(sh *terminal.Shell, result struct{ Canceled int64 }) {
+		if result.Canceled == 0 {
+			fmt.Fprintf(sh.Out, "%s is deleted\n", c.Queue)
+		} else {
+			fmt.Fprintf(sh.Out, "%s is deleted, and %s canceled\n", c.Queue, terminal.Plural(result.Canceled, "delivery is", "deliveries are"))
+		}
+	}).Show(sh, api, http.MethodDelete, route, nil)
+	if errors.Is(err, client.ErrConflict) && !c.Cancel {
 		return exit.With(exit.Conflict, fmt.Errorf("%s has pending deliveries: wait until its lag is 0, or cancel them with --cancel", c.Queue))
 	}
-	if err != nil {
-		return c.ExplainFor("queue", c.Queue, err)
-	}
-	if canceled == 0 {
-		return api.Printf(sh.Out, "%s is deleted\n", c.Queue)
-	}
-	return api.Printf(sh.Out, "%s is deleted, and %s canceled\n", c.Queue, terminal.Plural(canceled, "delivery is", "deliveries are"))
+	return err
 }

@@ -5,12 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // ReplaysCmd manages bulk operations: replays, cancellations, changes, purges, and resends and
@@ -22,27 +24,26 @@ type ReplaysCmd struct {
 	Cancel replaysCancelCmd `cmd:"" help:"Stop an operation. Completed changes are not undone."`
 }
 
+var jobsRoute = remote.At("/v1/jobs")
+
+var jobView = view.View[client.Job]{
+	Text:    printJob,
+	Columns: []string{"ID", "KIND", "STATUS", "MATCHED", "DONE", "SKIPPED", "CREATED"},
+	Row: func(p terminal.Painter, j client.Job) []terminal.Cell {
+		return []terminal.Cell{
+			terminal.Plain(j.JobID), terminal.Plain(kindText(j)), terminal.Painted(statusText(j), p.Status), terminal.Plain(matchedText(j.Matched)),
+			terminal.Plain(terminal.CountText(j.Done)), terminal.Plain(terminal.CountText(j.Skipped)), terminal.Plain(terminal.TimeText(&j.CreatedAt)),
+		}
+	},
+}
+
 type replaysListCmd struct {
 	remote.AccountFlags `embed:""`
 }
 
 // Run lists the operations.
 func (c *replaysListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	jobs, err := api.Jobs(sh.Ctx)
-	if err != nil {
-		return c.Explain(err)
-	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	p := terminal.PainterFor(sh.Out)
-	t := terminal.NewTable("ID", "KIND", "STATUS", "MATCHED", "DONE", "SKIPPED", "CREATED")
-	for _, j := range jobs {
-		t.Add(terminal.Plain(j.JobID), terminal.Plain(kindText(j)), terminal.Painted(statusText(j), p.Status), terminal.Plain(matchedText(j.Matched)), terminal.Plain(terminal.CountText(j.Done)),
-			terminal.Plain(terminal.CountText(j.Skipped)), terminal.Plain(terminal.TimeText(&j.CreatedAt)))
-	}
-	t.Write(sh.Out, p, "")
-	return nil
+	return jobView.List(sh, api, jobsRoute)
 }
 
 // kindText returns an operation's kind, or names the queue that it deletes.
@@ -81,11 +82,7 @@ type replaysGetCmd struct {
 
 // Run shows the operation.
 func (c *replaysGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	j, err := api.Job(sh.Ctx, c.ID)
-	if err != nil {
-		return c.ExplainFor("operation", c.ID, err)
-	}
-	return printJob(sh, api, j)
+	return jobView.Show(sh, api, http.MethodGet, jobsRoute.Object("operation", c.ID), nil)
 }
 
 type replaysWatchCmd struct {
@@ -95,9 +92,9 @@ type replaysWatchCmd struct {
 
 // Run watches the operation.
 func (c *replaysWatchCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	j, err := api.Job(sh.Ctx, c.ID)
-	if err != nil {
-		return c.ExplainFor("operation", c.ID, err)
+	var j client.Job
+	if err := api.Call(sh.Ctx, http.MethodGet, jobsRoute.Object("operation", c.ID), nil, &j); err != nil {
+		return err
 	}
 	return follow(sh, api, j)
 }
@@ -109,17 +106,10 @@ type replaysCancelCmd struct {
 
 // Run stops the operation.
 func (c *replaysCancelCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	j, err := api.CancelJob(sh.Ctx, c.ID)
-	if err != nil {
-		return c.ExplainFor("operation", c.ID, err)
-	}
-	return printJob(sh, api, j)
+	return jobView.Show(sh, api, http.MethodPost, jobsRoute.Object("operation", c.ID).Sub("/cancel"), nil)
 }
 
-func printJob(sh *terminal.Shell, api *remote.Session, j client.Job) error {
-	if api.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
+func printJob(sh *terminal.Shell, j client.Job) {
 	p := terminal.PainterFor(sh.Out)
 	now := time.Now()
 	fmt.Fprintf(sh.Out, "%s  %s  %s\n", p.Bold(j.JobID), kindText(j), p.Status(statusText(j)))
@@ -139,7 +129,6 @@ func printJob(sh *terminal.Shell, api *remote.Session, j client.Job) error {
 	fmt.Fprintf(sh.Out, "%s %s, %s %s, %s %s, %s %s\n", p.Dim("matched"), matchedText(j.Matched), p.Dim("done"), terminal.CountText(j.Done),
 		p.Dim("skipped"), terminal.CountText(j.Skipped), p.Dim("remaining"), matchedText(j.Remaining))
 	fmt.Fprintf(sh.Out, "%s %s, %s %s\n", p.Dim("started"), terminal.MomentText(&j.CreatedAt, now), p.Dim("updated"), terminal.MomentText(&j.UpdatedAt, now))
-	return nil
 }
 
 // confirmFlags holds the confirmation flags of destructive bulk commands.
@@ -186,14 +175,14 @@ func (b bulkFlags) run(sh *terminal.Shell, api *remote.Session, flags filterFlag
 			return api.Explain(err)
 		}
 		n := *counted.Matched - counted.Skipped
-		if printWarnings(sh, counted.Warnings); counted.Skipped > 0 {
-			printWarnings(sh, []string{deliveriesText(counted.Skipped) + " would be skipped, such as " + counted.SkipReason})
+		if view.Warn(sh, counted.Warnings...); counted.Skipped > 0 {
+			view.Warn(sh, deliveriesText(counted.Skipped)+" would be skipped, such as "+counted.SkipReason)
 		}
 		if op.confirmation.DryRun {
-			return api.Printf(sh.Out, "%s would be %s\n", deliveriesText(n), op.past)
+			return view.Printf(sh, api, "%s would be %s\n", deliveriesText(n), op.past)
 		}
 		if n == 0 {
-			return api.Printf(sh.Out, "nothing matches, nothing was %s\n", op.past)
+			return view.Printf(sh, api, "nothing matches, nothing was %s\n", op.past)
 		}
 		if err := sh.Confirm(op.confirmation.Yes, fmt.Sprintf("This would %s %s.", op.verb, deliveriesText(n))); err != nil {
 			return err
@@ -204,10 +193,10 @@ func (b bulkFlags) run(sh *terminal.Shell, api *remote.Session, flags filterFlag
 		return api.Explain(err)
 	}
 	if op.confirmation.Yes { // otherwise the count has shown them
-		printWarnings(sh, j.Warnings)
+		view.Warn(sh, j.Warnings...)
 	}
 	if b.Detach {
-		return printJob(sh, api, j)
+		return jobView.Print(sh, api, j)
 	}
 	return follow(sh, api, j)
 }
@@ -223,11 +212,11 @@ func follow(sh *terminal.Shell, api *remote.Session, j client.Job) error {
 	case err != nil:
 		return api.Explain(err)
 	}
-	if err := printJob(sh, api, j); err != nil {
+	if err := jobView.Print(sh, api, j); err != nil {
 		return err
 	}
 	if j.Change != nil && j.Skipped > 0 {
-		printWarnings(sh, []string{"some deliveries were skipped: the same change with --dry-run shows why, unless they had finished"})
+		view.Warn(sh, "some deliveries were skipped: the same change with --dry-run shows why, unless they had finished")
 	}
 	if j.Status != client.JobDone {
 		return exit.With(exit.Failed, fmt.Errorf("%s was %s before it finished", j.JobID, j.Status))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/http"
 	"reflect"
 	"strings"
 	"time"
@@ -13,7 +14,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/internal/apicall"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // SchedulesCmd implements "harepost schedules".
@@ -29,6 +30,34 @@ type SchedulesCmd struct {
 	Preview schedulesPreviewCmd `cmd:"" help:"Check a cron expression, and show it in words with its next times."`
 }
 
+var schedulesRoute = remote.At("/v1/schedules")
+
+var scheduleView = view.View[client.Schedule]{
+	Text:     printSchedule,
+	Warnings: func(s client.Schedule) []string { return s.Warnings },
+	Columns:  []string{"ID", "CRON", "TIMES", "NEXT RUN", "THEN", "LAST RUN", "MISSED", "TARGET"},
+	Optional: []string{"THEN", "CRON"},
+	Row:      scheduleRow,
+}
+
+func scheduleRow(p terminal.Painter, s client.Schedule) []terminal.Cell {
+	next, last := terminal.TimeText(s.NextRunAt), "-"
+	if s.Paused {
+		next = "paused"
+	}
+	if s.LastRun != nil {
+		last = cmp.Or(s.LastRun.Status, s.LastRun.Outcome)
+	}
+	var later []string
+	for _, run := range s.NextRuns[min(1, len(s.NextRuns)):] {
+		later = append(later, terminal.TimeText(&run.At))
+	}
+	return []terminal.Cell{
+		terminal.Plain(s.ID), terminal.Plain(s.Cron), terminal.Plain(cmp.Or(s.InWords, s.Cron+" in "+s.Timezone)), terminal.Plain(next),
+		terminal.Plain(cmp.Or(strings.Join(later, ", "), "-")), terminal.Painted(last, p.Status), terminal.Plain(terminal.CountText(s.Runs.Missed)), terminal.Plain(s.Target),
+	}
+}
+
 // cronArgs name the times of a schedule.
 type cronArgs struct {
 	Cron     string `arg:"" help:"Five fields in quotes, such as '30 9 * * MON-FRI', or @hourly, @daily, @weekly, @monthly or @yearly."`
@@ -40,6 +69,8 @@ type scheduleArg struct {
 	remote.AccountFlags `embed:""`
 	Schedule            string `arg:"" names:"schedule" help:"The schedule's id."`
 }
+
+func (c *scheduleArg) route() remote.Route { return schedulesRoute.Object("schedule", c.Schedule) }
 
 type schedulesCreateCmd struct {
 	remote.AccountFlags `embed:""`
@@ -65,17 +96,16 @@ func (c *schedulesCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error 
 		return exit.With(exit.Usage, err)
 	}
 	spec := client.ScheduleSpec{Cron: c.Cron, Timezone: c.Timezone, Description: c.Description, Paused: c.Paused, SkipIfPending: c.SkipIfPending, Send: send}
+	method, route := http.MethodPost, schedulesRoute
+	if c.ID != "" {
+		method, route = http.MethodPut, route.Item(c.ID)
+	}
 	var s client.Schedule
-	if c.ID == "" {
-		s, err = api.CreateSchedule(sh.Ctx, spec)
-	} else {
-		s, err = api.PutSchedule(sh.Ctx, c.ID, spec)
+	if err := api.Call(sh.Ctx, method, route, spec, &s); err != nil {
+		return err
 	}
-	if err != nil {
-		return c.Explain(err)
-	}
-	printWarnings(sh, c.bodyWarnings(sh, &send))
-	return printSchedule(sh, api, &s)
+	view.Warn(sh, c.bodyWarnings(sh, &send)...)
+	return scheduleView.Print(sh, api, s)
 }
 
 type schedulesListCmd struct {
@@ -85,37 +115,20 @@ type schedulesListCmd struct {
 
 // Run lists all schedules, with --json one per line.
 func (c *schedulesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	t := terminal.NewTable("ID", "CRON", "TIMES", "NEXT RUN", "THEN", "LAST RUN", "MISSED", "TARGET")
-	t.Optional = []string{"THEN", "CRON"}
-	add := func(t *terminal.Table, p terminal.Painter, page []client.Schedule) {
-		for _, s := range page {
-			next, last := terminal.TimeText(s.NextRunAt), "-"
-			if s.Paused {
-				next = "paused"
-			}
-			if s.LastRun != nil {
-				last = cmp.Or(s.LastRun.Status, s.LastRun.Outcome)
-			}
-			var later []string
-			for _, run := range s.NextRuns[min(1, len(s.NextRuns)):] {
-				later = append(later, terminal.TimeText(&run.At))
-			}
-			for _, warning := range s.Warnings {
-				printWarnings(sh, []string{s.ID + ": " + warning})
-			}
-			t.Add(terminal.Plain(s.ID), terminal.Plain(s.Cron), terminal.Plain(cmp.Or(s.InWords, s.Cron+" in "+s.Timezone)), terminal.Plain(next),
-				terminal.Plain(cmp.Or(strings.Join(later, ", "), "-")), terminal.Painted(last, p.Status), terminal.Plain(terminal.CountText(s.Runs.Missed)), terminal.Plain(s.Target))
+	table := scheduleView
+	table.Row = func(p terminal.Painter, s client.Schedule) []terminal.Cell {
+		for _, warning := range s.Warnings {
+			view.Warn(sh, s.ID+": "+warning)
 		}
+		return scheduleRow(p, s)
 	}
-	return printPages(sh, api, t, add, apicall.Pages("", func(cursor string) (_ []client.Schedule, _ *string, err error) {
-		var page client.SchedulePage
-		if c.KeyID == "" {
-			page, err = api.SchedulesPage(sh.Ctx, client.MaxPage, cursor)
-		} else if page, err = api.SchedulesOfKey(sh.Ctx, string(c.KeyID), client.MaxPage, cursor); cursor == "" {
-			printWarnings(sh, page.Warnings)
-		}
-		return page.Data, page.NextCursor, err
-	}))
+	if c.KeyID == "" {
+		return table.ListAll(sh, api, schedulesRoute)
+	}
+	return table.ListPages(sh, api, "", func(cursor string) error {
+		_, err := api.SchedulesOfKey(sh.Ctx, string(c.KeyID), client.MaxPage, cursor)
+		return api.Explain(err)
+	})
 }
 
 type schedulesGetCmd struct {
@@ -125,24 +138,18 @@ type schedulesGetCmd struct {
 
 // Run shows the schedule.
 func (c *schedulesGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	get := api.Schedule
-	if c.Payload {
-		get = api.ScheduleWithPayload
+	if !c.Payload {
+		return scheduleView.Show(sh, api, http.MethodGet, c.route(), nil)
 	}
-	s, err := get(sh.Ctx, c.Schedule)
-	if err := c.show(sh, api, &s, err); err != nil || c.JSON || !c.Payload {
+	s, err := api.ScheduleWithPayload(sh.Ctx, c.Schedule)
+	if err != nil {
+		return api.ExplainFor("schedule", c.Schedule, err)
+	}
+	if err := scheduleView.Print(sh, api, s); err != nil || c.JSON {
 		return err
 	}
 	body, _ := s.Send.Body.([]byte)
 	return printPayload(sh, client.Delivery{Headers: s.Send.Headers, Body: string(body)})
-}
-
-// show prints the result of a call.
-func (c *scheduleArg) show(sh *terminal.Shell, api *remote.Session, s *client.Schedule, err error) error {
-	if err != nil {
-		return c.ExplainFor("schedule", c.Schedule, err)
-	}
-	return printSchedule(sh, api, s)
 }
 
 type schedulesSetCmd struct {
@@ -178,8 +185,7 @@ func (c *schedulesSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 		}
 		change.SendChange = &send
 	}
-	s, err := api.ChangeSchedule(sh.Ctx, c.Schedule, change)
-	return c.show(sh, api, &s, err)
+	return scheduleView.Show(sh, api, http.MethodPatch, c.route(), change)
 }
 
 type schedulesPauseCmd struct {
@@ -188,8 +194,7 @@ type schedulesPauseCmd struct {
 
 // Run pauses the schedule.
 func (c *schedulesPauseCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	s, err := api.PauseSchedule(sh.Ctx, c.Schedule)
-	return c.show(sh, api, &s, err)
+	return scheduleView.Show(sh, api, http.MethodPost, c.route().Sub("/pause"), nil)
 }
 
 type schedulesResumeCmd struct {
@@ -198,8 +203,7 @@ type schedulesResumeCmd struct {
 
 // Run resumes the schedule.
 func (c *schedulesResumeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	s, err := api.ResumeSchedule(sh.Ctx, c.Schedule)
-	return c.show(sh, api, &s, err)
+	return scheduleView.Show(sh, api, http.MethodPost, c.route().Sub("/resume"), nil)
 }
 
 type schedulesRunCmd struct {
@@ -209,9 +213,9 @@ type schedulesRunCmd struct {
 
 // Run makes a run and, with --wait, waits for its result.
 func (c *schedulesRunCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	receipt, err := api.RunSchedule(sh.Ctx, c.Schedule)
-	if err != nil {
-		return c.ExplainFor("schedule", c.Schedule, err)
+	var receipt client.Receipt
+	if err := api.Call(sh.Ctx, http.MethodPost, c.route().Sub("/run"), nil, &receipt); err != nil {
+		return err
 	}
 	return c.follow(sh, api, c.Flags, receipt)
 }
@@ -222,10 +226,7 @@ type schedulesDeleteCmd struct {
 
 // Run deletes the schedule.
 func (c *schedulesDeleteCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	if err := api.DeleteSchedule(sh.Ctx, c.Schedule); err != nil {
-		return c.ExplainFor("schedule", c.Schedule, err)
-	}
-	return api.Printf(sh.Out, "%s is deleted\n", c.Schedule)
+	return view.Line("%s is deleted", c.Schedule).Show(sh, api, http.MethodDelete, c.route(), nil)
 }
 
 type schedulesPreviewCmd struct {
@@ -241,16 +242,17 @@ func (c *schedulesPreviewCmd) Run(sh *terminal.Shell, api *remote.Session) error
 	if err != nil {
 		return c.Explain(err)
 	}
-	if printWarnings(sh, preview.Warnings); c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
+	view.Warn(sh, preview.Warnings...)
+	return view.Of(printPreview).Print(sh, api, preview)
+}
+
+func printPreview(sh *terminal.Shell, preview client.SchedulePreview) {
 	if preview.InWords != "" {
 		fmt.Fprintln(sh.Out, terminal.Printable(preview.InWords))
 	}
 	for _, t := range preview.NextRuns {
 		fmt.Fprintln(sh.Out, localText(t))
 	}
-	return nil
 }
 
 // localText returns a time as the clocks of its schedule's zone show it.
@@ -270,10 +272,7 @@ func timeoutAdvice(s *client.Schedule) string {
 	return "harepost schedules set " + terminal.Word(s.ID) + " --attempt-timeout DURATION; above 30s, the server needs --max-timeout"
 }
 
-func printSchedule(sh *terminal.Shell, api *remote.Session, s *client.Schedule) error {
-	if printWarnings(sh, s.Warnings); api.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
+func printSchedule(sh *terminal.Shell, s client.Schedule) {
 	p := terminal.PainterFor(sh.Out)
 	line := func(name, text string) {
 		if text != "" {
@@ -312,11 +311,11 @@ func printSchedule(sh *terminal.Shell, api *remote.Session, s *client.Schedule) 
 	}
 	if policy := s.Send.Delivery; policy != nil {
 		line("timeout", fmt.Sprint(time.Duration(policy.TimeoutMS)*time.Millisecond, "; an attempt that takes longer fails, even if the job finishes"))
-		line("", "to raise it: "+timeoutAdvice(s))
+		line("", "to raise it: "+timeoutAdvice(&s))
 	}
 	line("waiting for", s.WaitingFor)
 	if len(s.RecentRuns) == 0 {
-		return nil
+		return
 	}
 	line("runs", fmt.Sprintf("%d made, %d skipped, %d missed", s.Runs.Made, s.Runs.Skipped, s.Runs.Missed))
 	t := terminal.NewTable("PLANNED", "RUN", "STATUS", "DELIVERY OR REASON")
@@ -331,5 +330,4 @@ func printSchedule(sh *terminal.Shell, api *remote.Session, s *client.Schedule) 
 	}
 	fmt.Fprintln(sh.Out)
 	t.Write(sh.Out, p, "")
-	return nil
 }

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // ScrubCmd implements "harepost scrub".
@@ -27,19 +29,18 @@ func (c *ScrubCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return c.Explain(err)
 	}
-	if c.JSON {
-		err = terminal.PrintJSON(sh.Out, api.Raw())
+	if err := view.Of(printScrub).Print(sh, api, result); err != nil || result.Done {
+		return err
 	}
-	for i := 0; i < len(result.Nodes) && !c.JSON && err == nil; i++ {
-		n := &result.Nodes[i]
+	return errors.New("erased data may be left on a disk: run the command again when the cause is gone")
+}
+
+func printScrub(sh *terminal.Shell, s client.Scrub) {
+	for _, n := range s.Nodes {
 		text := "erased data is off the disk"
 		if n.Status != "done" {
 			text = "failed: " + n.Detail
 		}
-		_, err = fmt.Fprintf(sh.Out, "%s: %s\n", terminal.Printable(cmp.Or(n.NodeID, "server")), terminal.Printable(text))
+		fmt.Fprintf(sh.Out, "%s: %s\n", terminal.Printable(cmp.Or(n.NodeID, "server")), terminal.Printable(text))
 	}
-	if err == nil && !result.Done {
-		return errors.New("erased data may be left on a disk: run the command again when the cause is gone")
-	}
-	return err
 }

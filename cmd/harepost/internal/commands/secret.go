@@ -2,11 +2,14 @@ package commands
 
 import (
 	"fmt"
+	"net/http"
 	"time"
 
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // SecretCmd implements "harepost secret".
@@ -16,17 +19,17 @@ type SecretCmd struct {
 	Set    secretSetCmd    `cmd:"" help:"Rotate to a secret of your own, such as that of another server."`
 }
 
+var secretRoute = remote.At("/v1/signing-secret")
+
 type secretShowCmd struct {
 	remote.AccountFlags `embed:""`
 }
 
 // Run prints only the secret, so that scripts can capture it.
 func (c *secretShowCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	secret, err := api.SigningSecret(sh.Ctx)
-	if err != nil {
-		return c.Explain(err)
-	}
-	return api.Printf(sh.Out, "%s\n", secret)
+	return view.Of(func(sh *terminal.Shell, r client.Rotation) {
+		fmt.Fprintln(sh.Out, r.SigningSecret)
+	}).Show(sh, api, http.MethodGet, secretRoute, nil)
 }
 
 type secretRotateCmd struct {
@@ -41,16 +44,10 @@ func (c *secretRotateCmd) Validate() error {
 
 // Run rotates the secret.
 func (c *secretRotateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	r, err := api.RotateSigningSecret(sh.Ctx, c.Overlap)
-	if err != nil {
-		return c.Explain(err)
-	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	fmt.Fprintln(sh.Out, r.SigningSecret)
-	fmt.Fprintf(sh.Err, "Earlier secrets sign until %s. Update your receivers before then.\n", terminal.MomentText(&r.PreviousExpireAt, time.Now()))
-	return nil
+	return view.Of(func(sh *terminal.Shell, r client.Rotation) {
+		fmt.Fprintln(sh.Out, r.SigningSecret)
+		fmt.Fprintf(sh.Err, "Earlier secrets sign until %s. Update your receivers before then.\n", terminal.MomentText(&r.PreviousExpireAt, time.Now()))
+	}).Show(sh, api, http.MethodPost, secretRoute.Sub("/rotate"), map[string]any{"overlap_seconds": int64(c.Overlap / time.Second)})
 }
 
 type secretSetCmd struct {
@@ -64,9 +61,7 @@ func (c *secretSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return err
 	}
-	r, err := api.SetSigningSecret(sh.Ctx, secret, c.Overlap)
-	if err != nil {
-		return c.Explain(err)
-	}
-	return api.Printf(sh.Out, "The secret is set. Earlier secrets sign until %s at the latest.\n", terminal.MomentText(&r.PreviousExpireAt, time.Now()))
+	return view.Of(func(sh *terminal.Shell, r client.Rotation) {
+		fmt.Fprintf(sh.Out, "The secret is set. Earlier secrets sign until %s at the latest.\n", terminal.MomentText(&r.PreviousExpireAt, time.Now()))
+	}).Show(sh, api, http.MethodPut, secretRoute, map[string]any{"signing_secret": secret, "overlap_seconds": int64(c.Overlap / time.Second)})
 }

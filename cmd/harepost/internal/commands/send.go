@@ -20,6 +20,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/jsonerror"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/internal/apicall"
 	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/textfile"
@@ -135,7 +136,7 @@ func (c *SendCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return c.Explain(err)
 	}
-	printWarnings(sh, append(receipt.Warnings, c.bodyWarnings(sh, &send)...))
+	view.Warn(sh, append(receipt.Warnings, c.bodyWarnings(sh, &send)...)...)
 	return c.follow(sh, api, c.Flags, receipt)
 }
 
@@ -155,18 +156,18 @@ func (w waitFlags) follow(sh *terminal.Shell, api *remote.Session, c remote.Flag
 	if w.Wait {
 		fmt.Fprintf(sh.Err, "%s is %s, waiting for the result\n", receipt.QueueID, receipt.Status)
 		d, waitErr := w.await(sh.Ctx, api.Client, client.Delivery{QueueID: receipt.QueueID, Status: receipt.Status})
-		return w.report(c, d, waitErr, func() error { return printDelivery(sh, api, d) })
+		return w.report(c, d, waitErr, func() error { return deliveryView(api).Print(sh, api, d) })
 	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
+	return view.Of(printReceipt).Print(sh, api, receipt)
+}
+
+func printReceipt(sh *terminal.Shell, receipt client.Receipt) {
 	p := terminal.PainterFor(sh.Out)
 	fmt.Fprintf(sh.Out, "%s  %s", p.Bold(receipt.QueueID), p.Status(receipt.Status))
 	if receipt.Duplicate {
 		fmt.Fprint(sh.Out, p.Dim("  duplicate of an earlier send, nothing new was queued"))
 	}
 	fmt.Fprintln(sh.Out)
-	return nil
 }
 
 // bodyWarning explains a body that is probably meant as JSON, but is not. It returns "" for any other.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // SignatureFormatCmd implements "harepost signature-format".
@@ -22,30 +24,27 @@ type SignatureFormatCmd struct {
 	Delete signatureFormatDeleteCmd `cmd:"" help:"Delete the format and its secret. The standard signature stays."`
 }
 
+var signatureFormatRoute = remote.At("/v1/signature-format")
+
+var signatureFormatView = view.Of(printSignatureFormat)
+
 type signatureFormatGetCmd struct {
 	remote.AccountFlags `embed:""`
 }
 
 // Run shows the format.
 func (c *signatureFormatGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	f, err := api.SignatureFormat(sh.Ctx)
-	if err != nil {
-		return explainNoFormat(c.AccountFlags, err)
-	}
-	return printSignatureFormat(sh, api, &f)
+	return explainNoFormat(c.AccountFlags, signatureFormatView.Show(sh, api, http.MethodGet, signatureFormatRoute, nil))
 }
 
 func explainNoFormat(flags remote.AccountFlags, err error) error {
 	if errors.Is(err, client.ErrNotFound) {
-		err = fmt.Errorf("%w: the account has no signature format of its own; set one with `harepost signature-format set%s`", err, flags.AccountFlag())
+		return fmt.Errorf("%w: the account has no signature format of its own; set one with `harepost signature-format set%s`", err, flags.AccountFlag())
 	}
-	return flags.Explain(err)
+	return err
 }
 
-func printSignatureFormat(sh *terminal.Shell, api *remote.Session, f *client.SignatureFormat) error {
-	if api.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
+func printSignatureFormat(sh *terminal.Shell, f client.SignatureFormat) {
 	terminal.PrintTitle(sh, f.Header+":", f.Layout)
 	terminal.PrintField(sh, "signed text", f.SignedText)
 	terminal.PrintField(sh, "hash", f.Hash)
@@ -62,7 +61,6 @@ func printSignatureFormat(sh *terminal.Shell, api *remote.Session, f *client.Sig
 	}
 	terminal.PrintField(sh, "secret", "for sends, "+secret+"; each endpoint has its own")
 	terminal.PrintField(sh, "updated", terminal.MomentText(&f.UpdatedAt, time.Now()))
-	return nil
 }
 
 type signatureFormatSetCmd struct {
@@ -110,11 +108,12 @@ func (c *signatureFormatSetCmd) Run(sh *terminal.Shell, api *remote.Session) err
 		spec.Secret, spec.OverlapSeconds = &secret, new(int(c.Overlap.Seconds()))
 	}
 	if c.Preset == "" {
-		switch stored, err := api.SignatureFormat(sh.Ctx); {
+		var stored client.SignatureFormat
+		switch err := api.Call(sh.Ctx, http.MethodGet, signatureFormatRoute, nil, &stored); {
 		case err == nil:
 			spec.SignatureLayout = stored.SignatureLayout
 		case !errors.Is(err, client.ErrNotFound):
-			return c.Explain(err)
+			return err
 		case c.Header == "":
 			return exit.Usagef("the account has no signature format to change: give --preset or --signature-header")
 		}
@@ -122,11 +121,7 @@ func (c *signatureFormatSetCmd) Run(sh *terminal.Shell, api *remote.Session) err
 	if err := c.apply(sh, &spec.SignatureLayout); err != nil {
 		return err
 	}
-	f, err := api.PutSignatureFormat(sh.Ctx, spec)
-	if err != nil {
-		return c.Explain(err)
-	}
-	return printSignatureFormat(sh, api, &f)
+	return signatureFormatView.Show(sh, api, http.MethodPut, signatureFormatRoute, spec)
 }
 
 // apply sets the fields whose flags were given.
@@ -149,8 +144,5 @@ func (c *signatureFormatDeleteCmd) Run(sh *terminal.Shell, api *remote.Session) 
 	if err := sh.Confirm(c.Yes, "This would delete the signature format and its secret. Receivers that verify only that format would refuse all requests."); err != nil {
 		return err
 	}
-	if err := api.DeleteSignatureFormat(sh.Ctx); err != nil {
-		return explainNoFormat(c.AccountFlags, err)
-	}
-	return api.Printf(sh.Out, "the signature format is deleted\n")
+	return explainNoFormat(c.AccountFlags, view.Line("the signature format is deleted").Show(sh, api, http.MethodDelete, signatureFormatRoute, nil))
 }

@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/internal/apicall"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/internal/nearest"
 	"github.com/harepost/harepost/internal/outbox"
 )
@@ -43,34 +44,34 @@ type SourcesCmd struct {
 	Purge   sourcesPurgeCmd   `cmd:"" help:"Delete all refused requests of a source."`
 }
 
+var sourcesRoute = remote.At("/v1/sources")
+
+var sourceView = view.View[client.Source]{
+	Columns: []string{"SOURCE", "STATE", "LAG", "PENDING", "REFUSED", "ACCOUNT", "ADDRESS"},
+	Row: func(_ terminal.Painter, s client.Source) []terminal.Cell {
+		return terminal.Cells(s.Name, s.State, lagText(&s), pendingText(&s), terminal.CountText(s.Refused), cmp.Or(s.AccountName, "-"), cmp.Or(s.Address, "-"))
+	},
+}
+
 type sourcesListCmd struct {
 	remote.AdminFlags `embed:""`
 }
 
 // Run lists the sources.
 func (c *sourcesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	sources, err := api.Sources(sh.Ctx)
-	if err != nil {
-		return c.Explain(err)
-	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	t := terminal.NewTable("SOURCE", "STATE", "LAG", "PENDING", "REFUSED", "ACCOUNT", "ADDRESS")
-	for _, s := range sources {
-		t.Add(terminal.Plain(s.Name), terminal.Plain(s.State), terminal.Plain(lagText(&s)), terminal.Plain(pendingText(&s)),
-			terminal.Plain(terminal.CountText(s.Refused)), terminal.Plain(cmp.Or(s.AccountName, "-")), terminal.Plain(cmp.Or(s.Address, "-")))
-	}
-	t.Write(sh.Out, terminal.PainterFor(sh.Out), "")
-	for _, s := range sources {
+	return view.Of(printSources).Show(sh, api, http.MethodGet, sourcesRoute, nil)
+}
+
+func printSources(sh *terminal.Shell, page view.Page[client.Source]) {
+	sourceView.PrintTable(sh, page.Data)
+	for _, s := range page.Data {
 		if s.Reason != "" {
 			fmt.Fprintf(sh.Out, "\n%s\n", terminal.Printable(troubleText(&s, time.Now())))
 		}
 	}
-	if len(sources) == 0 {
+	if len(page.Data) == 0 {
 		fmt.Fprintln(sh.Err, "The server reads no source: start it with --source.")
 	}
-	return nil
 }
 
 func pendingText(s *client.Source) string {
@@ -98,14 +99,16 @@ type sourceArg struct {
 	Name              string `arg:"" help:"The source's name, from sources list."`
 }
 
+func (c *sourceArg) refusedRoute() remote.Route { return sourcesRoute.Item(c.Name).Sub("/refused") }
+
 // find returns the source, or an error that suggests the nearest names.
 func (c *sourceArg) find(sh *terminal.Shell, api *remote.Session) (client.Source, error) {
-	sources, err := api.Sources(sh.Ctx)
-	if err != nil {
-		return client.Source{}, c.Explain(err)
+	var sources view.Page[client.Source]
+	if err := api.Call(sh.Ctx, http.MethodGet, sourcesRoute, nil, &sources); err != nil {
+		return client.Source{}, err
 	}
 	var names []string
-	for _, s := range sources {
+	for _, s := range sources.Data {
 		if names = append(names, s.Name); s.Name == c.Name {
 			return s, nil
 		}
@@ -114,14 +117,11 @@ func (c *sourceArg) find(sh *terminal.Shell, api *remote.Session) (client.Source
 	return client.Source{}, exit.With(exit.NotFound, fmt.Errorf("there is no source %q%s", c.Name, hint))
 }
 
-// explain adds advice to the error of a call about the source.
-func (c *sourceArg) explain(sh *terminal.Shell, api *remote.Session, err error) error {
-	if errors.Is(err, client.ErrNotFound) {
-		if _, unknown := c.find(sh, api); unknown != nil {
-			return unknown
-		}
-	}
-	return c.Explain(err)
+var refusedView = view.View[client.RefusedRequest]{
+	Columns: []string{"ID", "CREATED", "KEY", "APP", "ERROR"},
+	Row: func(_ terminal.Painter, r client.RefusedRequest) []terminal.Cell {
+		return terminal.Cells(r.ID, terminal.TimeText(&r.CreatedAt), r.Key, cmp.Or(r.App, "-"), r.Error)
+	},
 }
 
 type sourcesRefusedCmd struct {
@@ -133,15 +133,7 @@ func (c *sourcesRefusedCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if _, err := c.find(sh, api); err != nil {
 		return err
 	}
-	add := func(t *terminal.Table, _ terminal.Painter, page []client.RefusedRequest) {
-		for _, r := range page {
-			t.Add(terminal.Plain(r.ID), terminal.Plain(terminal.TimeText(&r.CreatedAt)), terminal.Plain(r.Key), terminal.Plain(cmp.Or(r.App, "-")), terminal.Plain(r.Error))
-		}
-	}
-	return printPages(sh, api, terminal.NewTable("ID", "CREATED", "KEY", "APP", "ERROR"), add, apicall.Pages("", func(cursor string) ([]client.RefusedRequest, *string, error) {
-		page, err := api.RefusedPage(sh.Ctx, c.Name, client.MaxPage, cursor)
-		return page.Data, page.NextCursor, err
-	}))
+	return refusedView.ListAll(sh, api, c.refusedRoute())
 }
 
 type sourcesRetryCmd struct {
@@ -150,11 +142,14 @@ type sourcesRetryCmd struct {
 
 // Run offers the requests again.
 func (c *sourcesRetryCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	n, err := api.RetryRefused(sh.Ctx, c.Name)
-	if err != nil {
-		return c.explain(sh, api, err)
+	err := view.Of(func(sh *terminal.Shell, result struct{ Count int64 }) {
+		fmt.Fprintf(sh.Out, "%s offered again; `harepost sources refused %s` lists any that are still refused\n", terminal.Plural(result.Count, "request is", "requests are"), c.Name)
+	}).Show(sh, api, http.MethodPost, c.refusedRoute().Sub("/retry"), nil)
+	if errors.Is(err, client.ErrNotFound) {
+		_, unknown := c.find(sh, api)
+		return cmp.Or(unknown, err)
 	}
-	return api.Printf(sh.Out, "%s offered again; `harepost sources refused %s` lists any that are still refused\n", terminal.Plural(n, "request is", "requests are"), c.Name)
+	return err
 }
 
 type sourcesPurgeCmd struct {
@@ -171,9 +166,7 @@ func (c *sourcesPurgeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := sh.Confirm(c.Yes, fmt.Sprintf("This would delete %s of %s for good.", terminal.Plural(s.Refused, "refused request", "refused requests"), s.Name)); err != nil {
 		return err
 	}
-	n, err := api.PurgeRefused(sh.Ctx, c.Name)
-	if err != nil {
-		return c.Explain(err)
-	}
-	return api.Printf(sh.Out, "%s deleted\n", terminal.Plural(n, "request is", "requests are"))
+	return view.Of(func(sh *terminal.Shell, result struct{ Count int64 }) {
+		fmt.Fprintf(sh.Out, "%s deleted\n", terminal.Plural(result.Count, "request is", "requests are"))
+	}).Show(sh, api, http.MethodDelete, c.refusedRoute(), nil)
 }

@@ -6,33 +6,23 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
-// A summaryLayout describes a table of deliveries.
-type summaryLayout struct {
-	accounts bool // it has a column for the account
+// summaryView returns the table of deliveries, of one account or of all.
+func summaryView(withAccounts bool) view.View[client.Summary] {
+	return view.View[client.Summary]{
+		Columns:  []string{"QUEUE_ID", "STATUS", "LAST", "ATTEMPTS", "UPDATED", "ACCOUNT", "TARGET"},
+		Optional: []string{"UPDATED", "ATTEMPTS", "LAST"},
+		Row:      summaryRow,
+	}.WithColumn("ACCOUNT", withAccounts)
 }
 
-func (l summaryLayout) newTable() *terminal.Table {
-	head := []string{"QUEUE_ID", "STATUS", "LAST", "ATTEMPTS", "UPDATED"}
-	if l.accounts {
-		head = append(head, "ACCOUNT")
-	}
-	t := terminal.NewTable(append(head, "TARGET")...)
-	t.Optional = []string{"UPDATED", "ATTEMPTS", "LAST"}
-	return t
-}
-
-func (l summaryLayout) add(t *terminal.Table, p terminal.Painter, deliveries []client.Summary) {
-	for _, d := range deliveries {
-		row := []terminal.Cell{
-			terminal.Plain(d.QueueID), terminal.Painted(d.Status, p.Status), terminal.Plain(lastResult(&d)),
-			terminal.Plain(strconv.Itoa(d.Attempts)), terminal.Plain(terminal.TimeText(&d.UpdatedAt)),
-		}
-		if l.accounts {
-			row = append(row, terminal.Plain(d.AccountName))
-		}
-		t.Add(append(row, terminal.Plain(customerPrefix(d.Customer)+d.Method+" "+d.Target))...)
+func summaryRow(p terminal.Painter, d client.Summary) []terminal.Cell {
+	return []terminal.Cell{
+		terminal.Plain(d.QueueID), terminal.Painted(d.Status, p.Status), terminal.Plain(lastResult(&d)),
+		terminal.Plain(strconv.Itoa(d.Attempts)), terminal.Plain(terminal.TimeText(&d.UpdatedAt)),
+		terminal.Plain(d.AccountName), terminal.Plain(customerPrefix(d.Customer) + d.Method + " " + d.Target),
 	}
 }
 
@@ -42,12 +32,6 @@ func lastResult(d *client.Summary) string {
 		return d.Cause
 	}
 	return terminal.StatusText(d.LastStatus)
-}
-
-func (l summaryLayout) print(w io.Writer, p terminal.Painter, indent string, deliveries []client.Summary) {
-	t := l.newTable()
-	l.add(t, p, deliveries)
-	t.Write(w, p, indent)
 }
 
 // customerPrefix returns the name with which a customer's URL is shown, or "" for nil.
@@ -60,5 +44,5 @@ func customerPrefix(c *client.Customer) string {
 
 // PrintDeliveries prints deliveries as a table.
 func PrintDeliveries(w io.Writer, p terminal.Painter, indent string, deliveries []client.Summary) {
-	summaryLayout{}.print(w, p, indent, deliveries)
+	summaryView(false).Table(p, deliveries).Write(w, p, indent)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -83,7 +84,7 @@ func (c *TopCmd) once(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return c.Explain(err)
 	}
-	return api.Printf(sh.Out, "%s", topFrame(terminal.PainterFor(sh.Out), terminal.Width(sh.Out), weburl.Mask(c.URL), time.Now(), page.Data))
+	return view.Printf(sh, api, "%s", topFrame(terminal.PainterFor(sh.Out), terminal.Width(sh.Out), weburl.Mask(c.URL), time.Now(), page.Data))
 }
 
 // refresh fetches and draws one frame. A temporary error is displayed instead of returned.
@@ -135,8 +136,6 @@ func topFrame(p terminal.Painter, width int, url string, now time.Time, list []c
 		head = string([]rune(head)[:width])
 	}
 	fmt.Fprintf(&b, "%s\n\n", p.Bold(head))
-	t := newDestinationTable()
-	addDestinations(t, p, list)
-	t.WriteWithin(width, &b, p, "")
+	destinationView(false).Table(p, list).WriteWithin(width, &b, p, "")
 	return b.String()
 }

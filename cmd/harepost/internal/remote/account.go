@@ -30,28 +30,20 @@ func (k AccountFlags) Operator() AdminFlags {
 
 // ProvideSession returns a session that acts on the selected account.
 func (k AccountFlags) ProvideSession() (*Session, error) {
-	server, token, err := k.Credential()
-	if err != nil {
-		return nil, err
-	}
-	return server.Dial(token, "")
-}
-
-// Credential returns the bearer token, and flags whose HTTP client acts on the selected account.
-func (k AccountFlags) Credential() (server Flags, token string, err error) {
-	server = k.Flags
 	switch {
 	case k.AccountID != "":
-		server.accountID = k.AccountID
-		token, err = k.Operator().requiredToken()
+		token, err := k.Operator().requiredToken()
+		if err != nil {
+			return nil, err
+		}
+		k.accountID = k.AccountID
+		return k.Dial(token, "")
 	case k.APIKey != "":
-		token = k.APIKey
+		return k.Dial(k.APIKey, "")
 	case k.Operator().HasToken():
-		err = exit.Usagef("no API key: set HAREPOST_API_KEY or --api-key, or use the admin token with --account-id NAME (see `harepost accounts list`)")
-	default:
-		err = exit.Usagef("no API key: set HAREPOST_API_KEY or --api-key (get one from `harepost accounts create NAME` or `harepost serve --dev`)")
+		return nil, exit.Usagef("no API key: set HAREPOST_API_KEY or --api-key, or use the admin token with --account-id NAME (see `harepost accounts list`)")
 	}
-	return server, token, err
+	return nil, exit.Usagef("no API key: set HAREPOST_API_KEY or --api-key (get one from `harepost accounts create NAME` or `harepost serve --dev`)")
 }
 
 // AccountFlag returns what a suggested command needs to act on the same account, or "".
@@ -97,7 +89,7 @@ func IsGiven(parsed *kong.Context, flag string) bool {
 func forAccount(base, id string, next roundTrip) roundTrip {
 	return func(req *http.Request) (*http.Response, error) {
 		address := req.URL.String()
-		if rest, ok := strings.CutPrefix(address, base+"/api/v1/"); ok {
+		if rest, ok := strings.CutPrefix(address, base+SvixRoot+"/"); ok {
 			address = base + "/v1/fan-out/" + rest
 		}
 		u, err := url.Parse(address)

@@ -88,9 +88,9 @@ func (c Flags) Dial(apiKey, adminToken string) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := Session{Flags: c, base: base, http: h, bearer: cmp.Or(apiKey, adminToken)}
+	s := Session{Flags: c, API: API{Base: base, Token: cmp.Or(apiKey, adminToken), UserAgent: UserAgent(), HTTP: h}}
 	s.Client, err = client.New(base, apiKey, client.Options{
-		AdminToken: adminToken, HTTPClient: h, UserAgent: UserAgent(),
+		AdminToken: adminToken, HTTPClient: h, UserAgent: s.API.UserAgent,
 		Answered: func(body []byte) { s.lastBody = body },
 	})
 	if _, ok := errors.AsType[*client.KeyError](err); ok { // ReadAdminToken has checked the token

@@ -19,8 +19,11 @@ import (
 	"github.com/harepost/harepost/internal/weburl"
 )
 
-// Explain adds advice and an exit status to the error of an API call.
+// Explain adds advice and an exit status to the error of an API call, unless that is nil.
 func (c Flags) Explain(err error) error {
+	if err == nil {
+		return nil
+	}
 	refused, ok := errors.AsType[*client.Error](err)
 	if !ok {
 		return c.explainNoResponse(err)

@@ -2,56 +2,50 @@ package remote
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
-	"io"
 	"net/http"
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/internal/apicall"
 )
 
-// A Session is a client that retains the last response body. --json prints that body, so fields
-// added by a newer server are not lost.
+// A Session makes the requests of one command. It retains the last response body, which --json
+// prints, so that fields added by a newer server are not lost.
 type Session struct {
-	*client.Client
 	Flags
-	lastBody []byte
+	API API
 
-	base, bearer string
-	http         *http.Client
+	// Client has the calls that do more than send a request. It shares the connections of API, and
+	// its responses are retained too.
+	*client.Client
+
+	lastBody []byte
 }
 
-// maxResponseBytes limits a response of Get.
-const maxResponseBytes = 64 << 20
+// Call makes one request, and decodes the response into out. in and out may be nil. Its error has
+// advice and an exit status.
+func (s *Session) Call(ctx context.Context, method string, route Route, in, out any) error {
+	body, err := s.API.Do(ctx, method, route.Path, in, out)
+	switch {
+	case err == nil:
+		s.lastBody = body
+		return nil
+	case route.kind != "":
+		return s.ExplainFor(route.kind, route.id, err)
+	}
+	return s.Explain(err)
+}
 
-// Get reads a path for which the client has no call into out, which may be nil. It does not retain
-// the body. A refusal is a *client.Error.
+// Get reads a path into out, which may be nil, beside the command's own request. It does not retain
+// the body, and does not explain its error.
 func (s *Session) Get(ctx context.Context, path string, out any) error {
-	resp, err := apicall.Request{Method: http.MethodGet, URL: s.base + path, Bearer: s.bearer, UserAgent: UserAgent()}.Start(ctx, *s.http)
-	if err != nil {
-		return err
-	}
-	body, err := apicall.Read(resp, maxResponseBytes)
-	if err != nil {
-		return err
-	}
-	if resp.StatusCode == http.StatusOK {
-		return apicall.Decode(resp, body, out)
-	}
-	var text struct{ Error string }
-	_ = json.Unmarshal(body, &text) // a proxy's page has none
-	return &client.Error{
-		Status: resp.StatusCode, Message: cmp.Or(text.Error, http.StatusText(resp.StatusCode)), Detail: apicall.Detail(body),
-		RetryAfter: apicall.RetryAfter(resp), RequestID: apicall.RequestID(resp), Body: body,
-	}
+	_, err := s.API.Do(ctx, http.MethodGet, path, nil, out)
+	return err
 }
 
 // BaseURL returns the server's URL, without /v1 or a slash at the end.
-func (s *Session) BaseURL() string { return s.base }
+func (s *Session) BaseURL() string { return s.API.Base }
 
 // Raw returns the last response body, or {} if it was not JSON.
 func (s *Session) Raw() json.RawMessage {
@@ -59,15 +53,6 @@ func (s *Session) Raw() json.RawMessage {
 		return json.RawMessage("{}")
 	}
 	return s.lastBody
-}
-
-// Printf prints the last response with --json, and otherwise the text.
-func (s *Session) Printf(w io.Writer, format string, args ...any) error {
-	if s.JSON {
-		return terminal.PrintJSON(w, s.Raw())
-	}
-	_, err := fmt.Fprintf(w, format, args...)
-	return err
 }
 
 // Rows returns the elements of the last response, which must be a page of a list.

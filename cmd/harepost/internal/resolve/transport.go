@@ -7,6 +7,7 @@ import (
 
 // Transport returns a transport that repeats a request with the application's id, if its uid got a
 // 404 and is a name. Repeating the command instead would read its input and ask its question twice.
+// It is a transport, because package client sends the requests whose filter names an application.
 func (r *Resolver) Transport(next func(*http.Request) (*http.Response, error)) func(*http.Request) (*http.Response, error) {
 	app := r.first(tagApplication)
 	if app == nil {

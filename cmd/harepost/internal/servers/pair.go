@@ -111,19 +111,11 @@ type account struct {
 
 // open returns the clients for an account's id. Call close on it.
 func (s *server) open(id string) (*account, error) {
-	flags, token, err := remote.AccountFlags{Flags: s.flags.Flags, AccountID: id, AdminToken: s.flags.AdminToken, AdminTokenFile: s.flags.AdminTokenFile}.Credential()
+	session, err := remote.AccountFlags{Flags: s.flags.Flags, AccountID: id, AdminToken: s.flags.AdminToken, AdminTokenFile: s.flags.AdminTokenFile}.ProvideSession()
 	if err != nil {
 		return nil, err
 	}
-	session, err := flags.Dial(token, "")
-	if err != nil {
-		return nil, err
-	}
-	base, h, err := flags.HTTP()
-	return &account{session, &svixapi.Client{Base: base, Token: token, HTTP: h, UserAgent: remote.UserAgent()}}, err
+	return &account{session, &svixapi.Client{API: session.API}}, nil
 }
 
-func (a *account) close() {
-	a.CloseIdleConnections()
-	a.fanOut.HTTP.CloseIdleConnections()
-}
+func (a *account) close() { a.CloseIdleConnections() }

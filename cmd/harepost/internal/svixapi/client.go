@@ -1,8 +1,7 @@
-// Package svixapi is the command line's client for /api/v1, on Harepost or on Svix.
+// Package svixapi has what copying from /api/v1 needs, on Svix or on Harepost: requests that are
+// retried, pages, and the objects and settings with the fields that package client lacks.
 //
-// It returns refusals as [client.Error], so that they get the same exit statuses as refusals of
-// /v1. Svix's Go library is not used: it drops unknown fields, which --json prints, and has no
-// calls for the import routes.
+// Svix's Go library is not used: it drops unknown fields, and has no calls for the import routes.
 package svixapi
 
 import (
@@ -10,30 +9,23 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
-	"net/url"
-	"strings"
 	"time"
 
 	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/internal/apicall"
-	"github.com/harepost/harepost/internal/weburl"
 )
 
 const (
-	maxResponseBytes = 64 << 20
-	firstRetryDelay  = 250 * time.Millisecond
-	maxRetryDelay    = 30 * time.Second
-	maxRetryAfter    = 5 * time.Minute // a longer Retry-After ends the retries
+	firstRetryDelay = 250 * time.Millisecond
+	maxRetryDelay   = 30 * time.Second
+	maxRetryAfter   = 5 * time.Minute // a longer Retry-After ends the retries
 )
 
 // A Client calls one server with one token. It is safe for concurrent use.
 type Client struct {
-	Base      string // the server's URL, without /api/v1
-	Token     string
-	UserAgent string
-	HTTP      *http.Client
+	remote.API
 
 	// Retries is how often a request is repeated after a 429, a 5xx or a lost response. A client
 	// with retries must make only idempotent requests.
@@ -43,26 +35,14 @@ type Client struct {
 	OnRetry func(err error, wait time.Duration)
 }
 
-// Do makes a request and returns the response's JSON, or {} for a response without content. path
-// follows /api/v1. A json.RawMessage as in is sent byte for byte. in and out may be nil.
-func (c *Client) Do(ctx context.Context, method, path string, in, out any) (json.RawMessage, error) {
-	req := apicall.Request{Method: method, URL: c.Base + "/api/v1" + path, Bearer: c.Token, UserAgent: c.UserAgent}
-	var err error
-	if body, encoded := in.(json.RawMessage); encoded || in == nil {
-		req.Body = body
-	} else if req.Body, err = apicall.Encode(in); err != nil {
-		return nil, fmt.Errorf("%s %s: %w", method, path, err)
-	}
-	var response []byte
+// Do is [remote.API.Do] with retries, for a path that follows /api/v1.
+func (c *Client) Do(ctx context.Context, method, path string, in, out any) (response json.RawMessage, err error) {
 	err = apicall.Retry(ctx, c.retryDelay, new(int), func() (err error) {
-		response, err = c.try(ctx, req, out)
+		response, err = c.API.Do(ctx, method, remote.SvixRoot+path, in, out)
 		return err
 	})
 	if err != nil {
 		return nil, cmp.Or(ctx.Err(), err)
-	}
-	if len(response) == 0 {
-		return json.RawMessage("{}"), nil
 	}
 	return response, nil
 }
@@ -87,25 +67,4 @@ func (c *Client) retryDelay(err error, n int) (time.Duration, bool) {
 		c.OnRetry(err, delay)
 	}
 	return delay, true
-}
-
-// try makes a request once, and decodes the response into out.
-func (c *Client) try(ctx context.Context, req apicall.Request, out any) ([]byte, error) {
-	resp, err := req.Start(ctx, *c.HTTP)
-	if err != nil {
-		return nil, err
-	}
-	response, err := apicall.Read(resp, maxResponseBytes)
-	switch {
-	case errors.Is(err, apicall.ErrTooLarge):
-		return nil, err
-	case err != nil:
-		return nil, &url.Error{Op: req.Method, URL: weburl.Mask(req.URL), Err: err}
-	case resp.StatusCode < 200 || resp.StatusCode > 299:
-		return nil, newRefusal(resp, response)
-	}
-	if err := apicall.Decode(resp, response, out); err != nil {
-		return nil, fmt.Errorf("%s %s: %w", req.Method, strings.TrimPrefix(req.URL, c.Base), err)
-	}
-	return response, nil
 }

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 )
 
 // script is a transport that gives its responses in order, each as "status|Retry-After|body".
@@ -32,7 +34,7 @@ func (s *script) RoundTrip(*http.Request) (*http.Response, error) {
 }
 
 func (s *script) client() *Client {
-	return &Client{Base: "http://svix.test", HTTP: &http.Client{Transport: s}, Retries: 3}
+	return &Client{API: remote.API{Base: "http://svix.test", HTTP: &http.Client{Transport: s}}, Retries: 3}
 }
 
 func TestClientRetriesOnlyTemporaryFailures(t *testing.T) {
@@ -74,15 +76,4 @@ func TestListThatDoesNotAdvanceFails(t *testing.T) {
 			t.Errorf("got %v without an error", apps)
 		}
 	}
-}
-
-func FuzzRefusal(f *testing.F) {
-	f.Add(`{"detail":[{"loc":["body","url"],"msg":"no"},{"loc":[]}]}`, "99999999999")
-	f.Add(`{"detail":"no"}`, "Sat, 01 Jan 2000 00:01:00 GMT")
-	f.Fuzz(func(t *testing.T, body, retryAfter string) {
-		e := newRefusal(&http.Response{StatusCode: 429, Header: http.Header{"Retry-After": {retryAfter}}}, []byte(body))
-		if e.RetryAfter < 0 {
-			t.Errorf("Retry-After %q is %s", retryAfter, e.RetryAfter)
-		}
-	})
 }

@@ -32,9 +32,14 @@ type Scanned struct {
 	Until    time.Time `json:"until"`
 }
 
+// A Getter reads a path into out: a [Client], or the session of a command.
+type Getter interface {
+	Get(ctx context.Context, path string, out any) error
+}
+
 // Pages yields the pages of a list until it ends, or until they hold limit items if limit is above
 // 0. An error ends the sequence, which can be used once.
-func Pages[T any](ctx context.Context, c *Client, path string, filter url.Values, limit int) iter.Seq2[Page[T], error] {
+func Pages[T any](ctx context.Context, c Getter, path string, filter url.Values, limit int) iter.Seq2[Page[T], error] {
 	query, left := url.Values{}, cmp.Or(limit, math.MaxInt)
 	maps.Copy(query, filter)
 	return apicall.Pages(query.Get("iterator"), func(iterator string) (page Page[T], next *string, err error) {

@@ -8,18 +8,7 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/internal/apicall"
-	"github.com/harepost/harepost/internal/weburl"
 )
-
-// newRefusal describes a response other than 2xx.
-func newRefusal(resp *http.Response, body []byte) *client.Error {
-	e := &client.Error{Status: resp.StatusCode, Message: http.StatusText(resp.StatusCode), Detail: apicall.Detail(body), Body: body}
-	if location := resp.Header.Get("Location"); location != "" {
-		e.Detail = "the redirect to " + weburl.Mask(location) + " is not followed"
-	}
-	e.RetryAfter, e.RequestID = apicall.RetryAfter(resp), apicall.RequestID(resp)
-	return e
-}
 
 // HasStatus reports whether err is a refusal with one of the HTTP statuses.
 func HasStatus(err error, statuses ...int) bool {

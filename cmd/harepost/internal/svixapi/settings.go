@@ -139,12 +139,3 @@ type Order struct {
 	Ordered   bool   `json:"ordered"`
 	OnFailure string `json:"onFailure,omitempty"` // block or skip
 }
-
-// A SentRequest is a request as a transformation has changed it.
-type SentRequest struct {
-	Method, URL   string
-	HeaderNames   []string
-	Body          *string // nil: the message's payload
-	BodyTruncated bool
-	Hidden        bool // the caller may not read the script, and so not what that has made
-}

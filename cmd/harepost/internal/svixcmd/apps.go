@@ -3,12 +3,13 @@ package svixcmd
 import (
 	"fmt"
 	"net/http"
-	"net/url"
 	"time"
 
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
-	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // AppsCmd implements "harepost apps".
@@ -28,7 +29,9 @@ type appArgs struct {
 	App      alias `arg:"" names:"application" help:"Application id (app_...), uid or name."`
 }
 
-func (a appArgs) appPath() string { return svixapi.AppPath(string(a.App)) }
+var appsRoute = svixRoute("/app")
+
+func (a appArgs) appRoute() remote.Route { return appsRoute.Item(string(a.App)) }
 
 // identityFlags holds the flags that applications and endpoints have in common.
 type identityFlags struct {
@@ -60,7 +63,19 @@ func printRate(sh *terminal.Shell, rate int) {
 	}
 }
 
-func printApp(sh *terminal.Shell, a svixapi.App) {
+var appView = view.View[client.App]{
+	Text:     printApp,
+	Columns:  []string{"ID", "UID", "CREATED", "NAME"},
+	Optional: []string{"CREATED"},
+	Row: func(_ terminal.Painter, a client.App) []terminal.Cell {
+		if a.MovedTo != "" {
+			a.Name += " (moved to " + a.MovedTo + ")"
+		}
+		return []terminal.Cell{cell(a.ID), cell(a.UID), timeCell(a.CreatedAt), cell(a.Name)}
+	},
+}
+
+func printApp(sh *terminal.Shell, a client.App) {
 	terminal.PrintTitle(sh, a.ID, a.Name)
 	terminal.PrintField(sh, "uid", a.UID)
 	terminal.PrintField(sh, "moved to", a.MovedTo)
@@ -75,18 +90,8 @@ type appsListCmd struct {
 }
 
 // Run lists the applications.
-func (c *appsListCmd) Run(sh *terminal.Shell) error {
-	return listing[svixapi.App]{
-		path:     "/app",
-		columns:  []string{"ID", "UID", "CREATED", "NAME"},
-		optional: []string{"CREATED"},
-		cells: func(_ terminal.Painter, a svixapi.App) []terminal.Cell {
-			if a.MovedTo != "" {
-				a.Name += " (moved to " + a.MovedTo + ")"
-			}
-			return []terminal.Cell{cell(a.ID), cell(a.UID), timeCell(a.CreatedAt), cell(a.Name)}
-		},
-	}.print(sh, c.apiFlags, c.listFlags)
+func (c *appsListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return listing[client.App]{view: appView, route: appsRoute}.print(sh, api, c.listFlags)
 }
 
 type appsCreateCmd struct {
@@ -97,20 +102,20 @@ type appsCreateCmd struct {
 }
 
 // Run creates the application.
-func (c *appsCreateCmd) Run(sh *terminal.Shell) error {
+func (c *appsCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	f, err := c.fields(sh)
 	if err != nil {
 		return err
 	}
 	f["name"] = c.Name
-	path := "/app"
+	route := appsRoute
 	if c.GetIfExists {
 		if f["uid"] == nil {
 			return exit.Usagef("--get-if-exists requires --uid")
 		}
-		path += "?get_if_exists=true"
+		route = route.Sub("?get_if_exists=true")
 	}
-	return show(sh, c.apiFlags, http.MethodPost, path, f, printApp)
+	return appView.Show(sh, api, http.MethodPost, route, f)
 }
 
 type appsGetCmd struct {
@@ -118,8 +123,8 @@ type appsGetCmd struct {
 }
 
 // Run shows the application.
-func (c *appsGetCmd) Run(sh *terminal.Shell) error {
-	return show(sh, c.apiFlags, http.MethodGet, c.appPath(), nil, printApp)
+func (c *appsGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return appView.Show(sh, api, http.MethodGet, c.appRoute(), nil)
 }
 
 type appsUpdateCmd struct {
@@ -130,14 +135,14 @@ type appsUpdateCmd struct {
 }
 
 // Run changes the given fields.
-func (c *appsUpdateCmd) Run(sh *terminal.Shell) error {
+func (c *appsUpdateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	f, err := c.fields(sh)
 	if err != nil {
 		return err
 	}
 	setField(f, "name", c.Name)
 	setOrClear(f, "movedTo", c.MovedTo)
-	return update(sh, c.apiFlags, c.appPath(), f, printApp)
+	return update(sh, api, appView, c.appRoute(), f)
 }
 
 type appsDeleteCmd struct {
@@ -146,15 +151,15 @@ type appsDeleteCmd struct {
 }
 
 // Run deletes the application after the user has confirmed it.
-func (c *appsDeleteCmd) Run(sh *terminal.Shell) error {
-	var a svixapi.App
-	if _, err := c.call(sh, http.MethodGet, c.appPath(), nil, &a); err != nil {
+func (c *appsDeleteCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	var a client.App
+	if err := api.Call(sh.Ctx, http.MethodGet, c.appRoute(), nil, &a); err != nil {
 		return err
 	}
 	if err := c.confirm(sh, "This would delete %s (%s) with all its endpoints and messages.", a.ID, a.Name); err != nil {
 		return err
 	}
-	return show(sh, c.apiFlags, http.MethodDelete, svixapi.AppPath(a.ID), nil, say("%s is deleted", a.ID))
+	return view.Line("%s is deleted", a.ID).Show(sh, api, http.MethodDelete, appsRoute.Item(a.ID), nil)
 }
 
 type appsPortalCmd struct {
@@ -165,11 +170,11 @@ type appsPortalCmd struct {
 }
 
 // Run prints only the link, so that scripts can capture it.
-func (c *appsPortalCmd) Run(sh *terminal.Shell) error {
+func (c *appsPortalCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	f := fields{"expiry": int64(c.Expiry.Seconds()), "readOnly": c.ReadOnly}
 	f.setNames("featureFlags", c.FeatureFlags)
-	path := "/auth/app-portal-access/" + url.PathEscape(string(c.App))
-	return show(sh, c.apiFlags, http.MethodPost, path, f, func(sh *terminal.Shell, access struct{ URL string }) {
-		fmt.Fprintln(sh.Out, terminal.Printable(access.URL))
-	})
+	route := svixRoute("/auth/app-portal-access").Item(string(c.App))
+	return view.Of(func(sh *terminal.Shell, link client.PortalLink) {
+		fmt.Fprintln(sh.Out, terminal.Printable(link.URL))
+	}).Show(sh, api, http.MethodPost, route, f)
 }

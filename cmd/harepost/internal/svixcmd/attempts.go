@@ -10,15 +10,78 @@ import (
 	"strings"
 	"time"
 
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
-	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
+// An attempt is one request for a message to an endpoint.
+type attempt struct {
+	client.MessageAttempt
+	Resent  bool `json:"requestResent"`
+	Trigger int  `json:"triggerType"` // 1: manual
+	Test    bool `json:"test"`
+
+	// An attempt that release 0.2.0 has stored lacks the rest.
+	Number      int       `json:"attempt"`
+	Error       string    `json:"error"`
+	StartedAt   time.Time `json:"startedAt"`
+	NextAttempt time.Time `json:"nextAttempt"`
+	RemoteIP    string    `json:"remoteIp"`
+	Timing      struct {
+		DNSMS, ConnectMS, TLSMS, FirstByteMS float64
+		Reused, Resumed                      bool
+	} `json:"timing"`
+	Encoding  string            `json:"responseEncoding"` // base64, or empty
+	Truncated bool              `json:"responseTruncated"`
+	Headers   map[string]string `json:"responseHeaders"`
+	Location  string            `json:"location"`
+	Warnings  []string          `json:"warnings"`
+
+	Request *sentRequest `json:"request"` // nil unless a transformation has changed it
+}
+
+// A sentRequest is a request as a transformation has changed it.
+type sentRequest struct {
+	Method, URL   string
+	HeaderNames   []string
+	Body          *string // nil: the message's payload
+	BodyTruncated bool
+	Hidden        bool // the caller may not read the script, and so not what that has made
+}
+
 // maxResponseChars is how much of a response a table shows. --json has all of it.
 const maxResponseChars = 200
+
+// attemptView has a column for the message and one for the endpoint, of which a list needs one.
+var attemptView = view.View[attempt]{
+	Columns:  []string{"MESSAGE", "ENDPOINT", "STATUS", "HTTP", "LATENCY", "TIME", "URL", "RESPONSE"},
+	Optional: []string{"LATENCY", "TIME", "URL"},
+	Row: func(p terminal.Painter, a attempt) []terminal.Cell {
+		response := responseText(a.Response)
+		if a.Location != "" {
+			response = strings.TrimSpace("(redirect to " + a.Location + ") " + response)
+		}
+		if wasSentTwice(&a) {
+			response = strings.TrimSpace("(sent twice) " + response)
+		}
+		if a.Request != nil {
+			response = strings.TrimSpace("(transformed) " + response)
+		}
+		if a.Test {
+			response = strings.TrimSpace("(test) " + response)
+		}
+		return []terminal.Cell{
+			cell(a.MessageID), cell(a.EndpointID), terminal.Painted(a.Status, p.Status), cell(terminal.StatusText(&a.HTTPStatus)),
+			cell(terminal.ShortDuration(time.Duration(a.DurationMS) * time.Millisecond)),
+			timeCell(a.Timestamp), cell(weburl.Mask(a.URL)), terminal.Painted(response, p.Dim),
+		}
+	},
+}
 
 // attemptFlags holds the flags of commands that list attempts.
 type attemptFlags struct {
@@ -27,48 +90,20 @@ type attemptFlags struct {
 	listFlags `embed:""`
 }
 
-// listing returns a list of attempts whose first column has the given name and value.
-func (f attemptFlags) listing(api apiFlags, path string, filter url.Values, column string, value func(svixapi.Attempt) string) listing[svixapi.Attempt] {
+// listing returns the list of attempts that the flags select, in a table unless they ask for details.
+func (f attemptFlags) listing(flags apiFlags, table view.View[attempt], route remote.Route, filter url.Values) listing[attempt] {
 	if status, given := map[string]fanout.Status{"success": fanout.Success, "fail": fanout.Fail, "canceled": fanout.Canceled}[f.Status]; given {
 		filter.Set("status", strconv.Itoa(int(status)))
 	}
 	filter.Set("with_content", "true")
-	l := listing[svixapi.Attempt]{
-		path:     path,
-		filter:   filter,
-		columns:  []string{column, "STATUS", "HTTP", "LATENCY", "TIME", "URL", "RESPONSE"},
-		optional: []string{"LATENCY", "TIME", "URL"},
-		cells: func(p terminal.Painter, a svixapi.Attempt) []terminal.Cell {
-			response := responseText(a.Response)
-			if a.Location != "" {
-				response = strings.TrimSpace("(redirect to " + a.Location + ") " + response)
-			}
-			if wasSentTwice(&a) {
-				response = strings.TrimSpace("(sent twice) " + response)
-			}
-			if a.Request != nil {
-				response = strings.TrimSpace("(transformed) " + response)
-			}
-			if a.Test {
-				response = strings.TrimSpace("(test) " + response)
-			}
-			return []terminal.Cell{
-				cell(value(a)), terminal.Painted(a.Status, p.Status), cell(terminal.StatusText(&a.HTTPStatus)),
-				cell(terminal.ShortDuration(time.Duration(a.DurationMS) * time.Millisecond)),
-				timeCell(a.Timestamp), cell(weburl.Mask(a.URL)), terminal.Painted(response, p.Dim),
-			}
-		},
-	}
 	if f.Details {
-		l.each = api.printAttempt
-	} else {
-		l.first = printFailure
+		return listing[attempt]{view: view.Of(flags.printAttempt), route: route, filter: filter}
 	}
-	return l
+	return listing[attempt]{view: table, route: route, filter: filter, first: printFailure}
 }
 
 // printFailure prints an attempt's warnings and its response to a failure, as "deliveries get" does.
-func printFailure(sh *terminal.Shell, a svixapi.Attempt) {
+func printFailure(sh *terminal.Shell, a attempt) {
 	for _, text := range a.Warnings {
 		fmt.Fprintf(sh.Out, "%s %s\n", terminal.PainterFor(sh.Out).Dim(fmt.Sprintf("warning of attempt %d:", a.Number)), terminal.Printable(text))
 	}
@@ -77,7 +112,7 @@ func printFailure(sh *terminal.Shell, a svixapi.Attempt) {
 	}
 }
 
-func responseOf(a *svixapi.Attempt) *terminal.Response {
+func responseOf(a *attempt) *terminal.Response {
 	r := &terminal.Response{Attempt: a.Number, Headers: a.Headers, Location: a.Location, Truncated: a.Truncated}
 	if a.Encoding == "base64" {
 		r.Body, _ = base64.StdEncoding.DecodeString(a.Response) // --json has a body that cannot be decoded
@@ -88,7 +123,7 @@ func responseOf(a *svixapi.Attempt) *terminal.Response {
 }
 
 // printAttempt prints all that is known of an attempt.
-func (f apiFlags) printAttempt(sh *terminal.Shell, a svixapi.Attempt) {
+func (f apiFlags) printAttempt(sh *terminal.Shell, a attempt) {
 	now, started := time.Now(), cmp.Or(a.StartedAt, a.Timestamp)
 	terminal.PrintTitle(sh, a.ID, a.Status)
 	terminal.PrintField(sh, "message", a.MessageID)
@@ -125,7 +160,7 @@ func (f apiFlags) printAttempt(sh *terminal.Shell, a svixapi.Attempt) {
 }
 
 // printRequest prints what a script has made of a request. r may be nil.
-func printRequest(sh *terminal.Shell, r *svixapi.SentRequest) {
+func printRequest(sh *terminal.Shell, r *sentRequest) {
 	if r == nil {
 		return
 	}
@@ -147,7 +182,7 @@ func printRequest(sh *terminal.Shell, r *svixapi.SentRequest) {
 }
 
 // latencyText returns the duration of an attempt, and of the phases that it had.
-func latencyText(a *svixapi.Attempt) string {
+func latencyText(a *attempt) string {
 	text := terminal.ShortDuration(time.Duration(a.DurationMS) * time.Millisecond)
 	t := &a.Timing
 	for i, ms := range [...]float64{t.DNSMS, t.ConnectMS, t.TLSMS, t.FirstByteMS} {
@@ -159,11 +194,11 @@ func latencyText(a *svixapi.Attempt) string {
 }
 
 // wasSentTwice reports whether an attempt's request went out on a second connection.
-func wasSentTwice(a *svixapi.Attempt) bool {
+func wasSentTwice(a *attempt) bool {
 	return a.Resent && !strings.HasPrefix(a.Error, "connection_refused")
 }
 
-func connectionText(a *svixapi.Attempt) string {
+func connectionText(a *attempt) string {
 	var parts []string
 	for _, fact := range [...]struct {
 		holds bool
@@ -197,14 +232,14 @@ type messagesAttemptsCmd struct {
 }
 
 // Run lists the message's attempts.
-func (c *messagesAttemptsCmd) Run(sh *terminal.Shell) error {
+func (c *messagesAttemptsCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	filter := url.Values{}
 	if c.Endpoint != "" {
 		filter.Set("endpoint_id", string(c.Endpoint))
 	}
-	attempts := c.listing(c.apiFlags, c.attemptsPath(), filter, "ENDPOINT", func(a svixapi.Attempt) string { return a.EndpointID })
-	attempts.optional = []string{"LATENCY", "ENDPOINT", "TIME"} // the URL says more than the id
-	return attempts.print(sh, c.apiFlags, c.listFlags)
+	table := attemptView.WithColumn("MESSAGE", false)
+	table.Optional = []string{"LATENCY", "ENDPOINT", "TIME"} // the URL says more than the id
+	return c.listing(c.apiFlags, table, c.attemptsRoute(), filter).print(sh, api, c.listFlags)
 }
 
 type endpointsAttemptsCmd struct {
@@ -214,10 +249,9 @@ type endpointsAttemptsCmd struct {
 }
 
 // Run lists the endpoint's attempts.
-func (c *endpointsAttemptsCmd) Run(sh *terminal.Shell) error {
-	path := c.appPath() + "/attempt/endpoint/" + url.PathEscape(string(c.Endpoint))
-	attempts := c.listing(c.apiFlags, path, c.filter(time.Now()), "MESSAGE", func(a svixapi.Attempt) string { return a.MessageID })
-	return attempts.print(sh, c.apiFlags, c.listFlags)
+func (c *endpointsAttemptsCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	route := c.appRoute().Sub("/attempt/endpoint").Item(string(c.Endpoint))
+	return c.listing(c.apiFlags, attemptView.WithColumn("ENDPOINT", false), route, c.filter(time.Now())).print(sh, api, c.listFlags)
 }
 
 type endpointsStatsCmd struct {
@@ -231,11 +265,11 @@ func (c *endpointsStatsCmd) Help() string {
 }
 
 // Run prints the counts.
-func (c *endpointsStatsCmd) Run(sh *terminal.Shell) error {
+func (c *endpointsStatsCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	query, now := url.Values{}, time.Now()
 	setTime(query, "since", c.Since.Ago(now))
 	setTime(query, "until", c.Until.Ago(now))
-	return show(sh, c.apiFlags, http.MethodGet, c.endpointPath()+"/stats?"+query.Encode(), nil, func(sh *terminal.Shell, s fanout.Stats) {
+	return view.Of(func(sh *terminal.Shell, s fanout.Stats) {
 		fmt.Fprintf(sh.Out, "%s succeeded, %s failed\n", terminal.Plural(s.Success, "attempt", "attempts"), terminal.CountText(s.Fail))
 		if s.Canceled > 0 {
 			fmt.Fprintf(sh.Out, "canceled by the script: %s\n", terminal.Plural(s.Canceled, "attempt", "attempts"))
@@ -243,5 +277,5 @@ func (c *endpointsStatsCmd) Run(sh *terminal.Shell) error {
 		if s.Pending+s.Sending > 0 {
 			fmt.Fprintf(sh.Out, "waiting: %s for the first attempt, %s for a retry\n", terminal.Plural(s.Pending, "message", "messages"), terminal.CountText(s.Sending))
 		}
-	})
+	}).Show(sh, api, http.MethodGet, c.endpointRoute().Sub("/stats").Query(query), nil)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/credentialcmd"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
@@ -41,7 +42,9 @@ type oauthShowCmd struct {
 }
 
 // Run shows the client.
-func (c *oauthShowCmd) Run(sh *terminal.Shell) error { return oauthSetting.show(sh, c.endpointArgs) }
+func (c *oauthShowCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return oauthSetting.show(sh, api, c.endpointArgs)
+}
 
 type oauthSetCmd struct {
 	endpointArgs `embed:""`
@@ -50,12 +53,12 @@ type oauthSetCmd struct {
 }
 
 // Run replaces the client.
-func (c *oauthSetCmd) Run(sh *terminal.Shell) error {
+func (c *oauthSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	spec, err := c.OAuth.Read(sh)
 	if err != nil {
 		return err
 	}
-	return credentialcmd.NameFlag(oauthSetting.change(sh, c.endpointArgs, http.MethodPut, svixapi.OAuthOf(spec, c.Origins)))
+	return credentialcmd.NameFlag(oauthSetting.change(sh, api, c.endpointArgs, http.MethodPut, svixapi.OAuthOf(spec, c.Origins)))
 }
 
 type oauthRemoveCmd struct {
@@ -63,11 +66,11 @@ type oauthRemoveCmd struct {
 }
 
 // Run deletes the client after the user has confirmed it.
-func (c *oauthRemoveCmd) Run(sh *terminal.Shell) error {
+func (c *oauthRemoveCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := c.confirm(sh, "This would delete the endpoint's OAuth2 client with its secrets. Its requests would have no token."); err != nil {
 		return err
 	}
-	return oauthSetting.change(sh, c.endpointArgs, http.MethodDelete, nil)
+	return oauthSetting.change(sh, api, c.endpointArgs, http.MethodDelete, nil)
 }
 
 type endpointsMTLSCmd struct {
@@ -88,7 +91,9 @@ type mtlsShowCmd struct {
 }
 
 // Run shows the certificates.
-func (c *mtlsShowCmd) Run(sh *terminal.Shell) error { return mtlsSetting.show(sh, c.endpointArgs) }
+func (c *mtlsShowCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return mtlsSetting.show(sh, api, c.endpointArgs)
+}
 
 type mtlsSetCmd struct {
 	endpointArgs `embed:""`
@@ -97,18 +102,18 @@ type mtlsSetCmd struct {
 }
 
 // Run replaces the given certificates.
-func (c *mtlsSetCmd) Run(sh *terminal.Shell) error {
+func (c *mtlsSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	spec, err := c.MTLS.Read(sh)
 	if err != nil {
 		return err
 	}
 	if spec.Identity == "" && spec.CA != "" && len(c.Origins) == 0 { // this route keeps the client certificate
-		if _, err := c.call(sh, http.MethodPut, c.endpointPath()+"/ca", fields{"cert": spec.CA}, nil); err != nil {
+		if err := api.Call(sh.Ctx, http.MethodPut, c.endpointRoute().Sub("/ca"), fields{"cert": spec.CA}, nil); err != nil {
 			return credentialcmd.NameFlag(err)
 		}
-		return mtlsSetting.show(sh, c.endpointArgs)
+		return mtlsSetting.show(sh, api, c.endpointArgs)
 	}
-	return credentialcmd.NameFlag(mtlsSetting.change(sh, c.endpointArgs, http.MethodPut, svixapi.MTLSSpec{Identity: spec.Identity, CA: spec.CA, Origins: c.Origins}))
+	return credentialcmd.NameFlag(mtlsSetting.change(sh, api, c.endpointArgs, http.MethodPut, svixapi.MTLSSpec{Identity: spec.Identity, CA: spec.CA, Origins: c.Origins}))
 }
 
 type mtlsRemoveCmd struct {
@@ -116,9 +121,9 @@ type mtlsRemoveCmd struct {
 }
 
 // Run deletes the certificates after the user has confirmed it.
-func (c *mtlsRemoveCmd) Run(sh *terminal.Shell) error {
+func (c *mtlsRemoveCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := c.confirm(sh, "This would delete the endpoint's client certificate with its private key, and its CAs."); err != nil {
 		return err
 	}
-	return mtlsSetting.change(sh, c.endpointArgs, http.MethodDelete, nil)
+	return mtlsSetting.change(sh, api, c.endpointArgs, http.MethodDelete, nil)
 }

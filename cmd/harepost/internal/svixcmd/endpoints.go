@@ -13,8 +13,9 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
-	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -52,14 +53,14 @@ type endpointArgs struct {
 	Endpoint alias `arg:"" names:"endpoint" implies:"ep_" help:"Endpoint id (ep_...), uid or URL, from endpoints list. An id needs no <app>."`
 }
 
-func (e endpointArgs) endpointPath() string {
-	return svixapi.EndpointPath(string(e.App), string(e.Endpoint))
+func (e endpointArgs) endpointRoute() remote.Route {
+	return e.appRoute().Sub("/endpoint").Item(string(e.Endpoint))
 }
 
 // readEnabled returns the endpoint, or an error if it is disabled. The API accepts a request to
 // send to a disabled endpoint, and then sends nothing.
-func (e endpointArgs) readEnabled(sh *terminal.Shell) (found svixapi.Endpoint, err error) {
-	if _, err = e.call(sh, http.MethodGet, e.endpointPath(), nil, &found); err == nil && found.Disabled {
+func (e endpointArgs) readEnabled(sh *terminal.Shell, api *remote.Session) (found endpoint, err error) {
+	if err = api.Call(sh.Ctx, http.MethodGet, e.endpointRoute(), nil, &found); err == nil && found.Disabled {
 		err = exit.With(exit.Conflict, fmt.Errorf("the endpoint is disabled: first run `%s`", e.command("endpoints enable", e.App, e.Endpoint)))
 	}
 	return found, err
@@ -86,7 +87,27 @@ func (e endpointFlags) fields(sh *terminal.Shell) (fields, error) {
 	return f, nil
 }
 
-func endpointStatus(e svixapi.Endpoint) string {
+// An endpoint has the fields of a response beside those that package client knows.
+type endpoint struct {
+	client.Endpoint
+	Features []string               `json:"features"` // the settings in effect
+	Health   *client.EndpointHealth `json:"health"`   // only with with_health
+}
+
+var endpointView = view.View[endpoint]{
+	Text:     printEndpoint,
+	Columns:  []string{"ID", "UID", "STATUS", "HEALTH", "REACH", "EVENT TYPES", "TARGET"},
+	Optional: []string{"EVENT TYPES", "UID", "REACH"},
+	Row: func(p terminal.Painter, e endpoint) []terminal.Cell {
+		status, reach := terminal.Painted(endpointStatus(e), p.Status), ""
+		if e.Restricted {
+			reach = "restricted"
+		}
+		return []terminal.Cell{cell(e.ID), cell(e.UID), status, healthCell(p, e.Health), cell(reach), cell(filterText(e.EventTypes)), cell(weburl.Mask(e.URL))}
+	},
+}
+
+func endpointStatus(e endpoint) string {
 	if e.Disabled {
 		return "disabled"
 	}
@@ -98,11 +119,11 @@ var disabledReasons = map[string]string{
 	"receiver": "because its receiver responded with webhook-delivery: disable",
 }
 
-func printEndpointStatus(sh *terminal.Shell, e svixapi.Endpoint) {
+func printEndpointStatus(sh *terminal.Shell, e endpoint) {
 	terminal.PrintTitle(sh, e.ID, endpointStatus(e))
 }
 
-func printEndpoint(sh *terminal.Shell, e svixapi.Endpoint) {
+func printEndpoint(sh *terminal.Shell, e endpoint) {
 	printEndpointStatus(sh, e)
 	terminal.PrintField(sh, "target", weburl.Mask(e.URL))
 	terminal.PrintField(sh, "disabled", disabledReasons[e.DisabledReason])
@@ -126,24 +147,12 @@ type endpointsListCmd struct {
 }
 
 // Run lists the endpoints.
-func (c *endpointsListCmd) Run(sh *terminal.Shell) error {
+func (c *endpointsListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	var filter url.Values
 	if !c.JSON { // scripts that export endpoints compare their output
 		filter = url.Values{"with_health": {"true"}}
 	}
-	return listing[svixapi.Endpoint]{
-		filter:   filter,
-		path:     c.appPath() + "/endpoint",
-		columns:  []string{"ID", "UID", "STATUS", "HEALTH", "REACH", "EVENT TYPES", "TARGET"},
-		optional: []string{"EVENT TYPES", "UID", "REACH"},
-		cells: func(p terminal.Painter, e svixapi.Endpoint) []terminal.Cell {
-			status, reach := terminal.Painted(endpointStatus(e), p.Status), ""
-			if e.Restricted {
-				reach = "restricted"
-			}
-			return []terminal.Cell{cell(e.ID), cell(e.UID), status, healthCell(p, e.Health), cell(reach), cell(filterText(e.EventTypes)), cell(weburl.Mask(e.URL))}
-		},
-	}.print(sh, c.apiFlags, c.listFlags)
+	return listing[endpoint]{view: endpointView, route: c.appRoute().Sub("/endpoint"), filter: filter}.print(sh, api, c.listFlags)
 }
 
 type endpointsCreateCmd struct {
@@ -156,7 +165,7 @@ type endpointsCreateCmd struct {
 }
 
 // Run creates the endpoint.
-func (c *endpointsCreateCmd) Run(sh *terminal.Shell) error {
+func (c *endpointsCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	f, err := c.fields(sh)
 	if err != nil {
 		return err
@@ -168,7 +177,7 @@ func (c *endpointsCreateCmd) Run(sh *terminal.Shell) error {
 	if f["headers"], err = flagvalue.ReadHeaders(sh, c.Headers); err != nil {
 		return err
 	}
-	return show(sh, c.apiFlags, http.MethodPost, c.appPath()+"/endpoint", f, printEndpoint)
+	return endpointView.Show(sh, api, http.MethodPost, c.appRoute().Sub("/endpoint"), f)
 }
 
 type endpointsGetCmd struct {
@@ -176,8 +185,8 @@ type endpointsGetCmd struct {
 }
 
 // Run shows the endpoint.
-func (c *endpointsGetCmd) Run(sh *terminal.Shell) error {
-	return show(sh, c.apiFlags, http.MethodGet, c.endpointPath()+"?with_health=true", nil, func(sh *terminal.Shell, e svixapi.Endpoint) {
+func (c *endpointsGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return view.Of(func(sh *terminal.Shell, e endpoint) {
 		printEndpoint(sh, e)
 		if h := e.Health; h != nil && h.Cause != nil {
 			c.printAdvice(sh, h.Cause.Code, e.ID, h.Cause.MessageID)
@@ -190,7 +199,7 @@ func (c *endpointsGetCmd) Run(sh *terminal.Shell) error {
 		} else if h := e.Health; h != nil && h.FailingSince != nil {
 			terminal.PrintField(sh, "after repair", c.command("endpoints recover", c.App, c.Endpoint, "--since", h.FailingSince.UTC().Format(time.RFC3339)))
 		}
-	})
+	}).Show(sh, api, http.MethodGet, c.endpointRoute().Sub("?with_health=true"), nil)
 }
 
 type endpointsUpdateCmd struct {
@@ -203,7 +212,7 @@ type endpointsUpdateCmd struct {
 }
 
 // Run changes the given fields.
-func (c *endpointsUpdateCmd) Run(sh *terminal.Shell) error {
+func (c *endpointsUpdateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	switch {
 	case c.Target != nil:
 	case c.MayNameTarget():
@@ -228,21 +237,16 @@ func (c *endpointsUpdateCmd) Run(sh *terminal.Shell) error {
 	if len(f) == 0 {
 		return exit.Usagef("nothing to change: give a flag for each new value (--target sets the endpoint's URL; --url names the server)")
 	}
-	var e svixapi.Endpoint
-	response, err := c.call(sh, http.MethodPatch, c.endpointPath(), f, &e)
-	if err != nil {
+	var e endpoint
+	if err := api.Call(sh.Ctx, http.MethodPatch, c.endpointRoute(), f, &e); err != nil {
 		return err
 	}
 	var stated struct{ Restricted *bool } // release 0.2.0 ignores trustUrl, and lacks this field
-	if c.TrustTarget && (json.Unmarshal(response, &stated) != nil || stated.Restricted == nil || *stated.Restricted) {
+	if c.TrustTarget && (json.Unmarshal(api.Raw(), &stated) != nil || stated.Restricted == nil || *stated.Restricted) {
 		return exit.With(exit.Refused, errors.New("the endpoint was updated, but its restriction was not lifted: "+
 			"upgrade every node of the server to 0.3.0 or later, and use an API key, not a portal token"))
 	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, response)
-	}
-	printEndpoint(sh, e)
-	return nil
+	return endpointView.Print(sh, api, e)
 }
 
 type endpointsDeleteCmd struct {
@@ -251,15 +255,15 @@ type endpointsDeleteCmd struct {
 }
 
 // Run deletes the endpoint after the user has confirmed it.
-func (c *endpointsDeleteCmd) Run(sh *terminal.Shell) error {
-	var e svixapi.Endpoint
-	if _, err := c.call(sh, http.MethodGet, c.endpointPath(), nil, &e); err != nil {
+func (c *endpointsDeleteCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	var e endpoint
+	if err := api.Call(sh.Ctx, http.MethodGet, c.endpointRoute(), nil, &e); err != nil {
 		return err
 	}
 	if err := c.confirm(sh, "This would delete %s (%s) and drop its pending deliveries.", e.ID, weburl.Mask(e.URL)); err != nil {
 		return err
 	}
-	return show(sh, c.apiFlags, http.MethodDelete, svixapi.EndpointPath(string(c.App), e.ID), nil, say("%s is deleted", e.ID))
+	return view.Line("%s is deleted", e.ID).Show(sh, api, http.MethodDelete, c.appRoute().Sub("/endpoint").Item(e.ID), nil)
 }
 
 type endpointsEnableCmd struct {
@@ -267,8 +271,8 @@ type endpointsEnableCmd struct {
 }
 
 // Run enables the endpoint.
-func (c *endpointsEnableCmd) Run(sh *terminal.Shell) error {
-	return update(sh, c.apiFlags, c.endpointPath(), fields{"disabled": false}, printEndpointStatus)
+func (c *endpointsEnableCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return update(sh, api, view.Of(printEndpointStatus), c.endpointRoute(), fields{"disabled": false})
 }
 
 type endpointsDisableCmd struct {
@@ -276,8 +280,8 @@ type endpointsDisableCmd struct {
 }
 
 // Run disables the endpoint.
-func (c *endpointsDisableCmd) Run(sh *terminal.Shell) error {
-	return update(sh, c.apiFlags, c.endpointPath(), fields{"disabled": true}, printEndpointStatus)
+func (c *endpointsDisableCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return update(sh, api, view.Of(printEndpointStatus), c.endpointRoute(), fields{"disabled": true})
 }
 
 type endpointsTestCmd struct {
@@ -286,8 +290,8 @@ type endpointsTestCmd struct {
 }
 
 // Run sends the example, unless the endpoint's filters would drop it.
-func (c *endpointsTestCmd) Run(sh *terminal.Shell) error {
-	e, err := c.readEnabled(sh)
+func (c *endpointsTestCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	e, err := c.readEnabled(sh, api)
 	switch {
 	case err != nil:
 		return err
@@ -297,18 +301,13 @@ func (c *endpointsTestCmd) Run(sh *terminal.Shell) error {
 		return exit.With(exit.Conflict, fmt.Errorf("the endpoint does not subscribe to %s: name one of its event types (%s)", c.EventType, filterText(e.EventTypes)))
 	}
 	var m client.Message
-	response, err := c.call(sh, http.MethodPost, c.endpointPath()+"/send-example", fields{"eventType": c.EventType}, &m)
-	if err != nil {
+	if err := api.Call(sh.Ctx, http.MethodPost, c.endpointRoute().Sub("/send-example"), fields{"eventType": c.EventType}, &m); err != nil {
 		return err
 	}
 	// Only the server knows the example, so a filter on payloads is checked afterwards.
-	if slices.Contains(e.Features, "filter") && slices.Contains(c.skipReasons(sh, m.ID), "filter") {
+	if slices.Contains(e.Features, "filter") && slices.Contains(c.skipReasons(sh, api, m.ID), "filter") {
 		return exit.With(exit.Conflict, fmt.Errorf("nothing was sent, because the test message does not pass the endpoint's filter: see why with `%s`, "+
 			"and send a payload that passes with `harepost messages send`", c.command("endpoints filter try", c.App, c.Endpoint, "--message", m.ID)))
 	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, response)
-	}
-	c.printAccepted(sh, m)
-	return nil
+	return view.Of(c.printAccepted).Print(sh, api, m)
 }

@@ -7,8 +7,9 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
-	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 type eventTypesImportCmd struct {
@@ -24,7 +25,7 @@ func (c *eventTypesImportCmd) Help() string {
 }
 
 // Run sends the document as text, so that the server's errors name its lines.
-func (c *eventTypesImportCmd) Run(sh *terminal.Shell) error {
+func (c *eventTypesImportCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if strings.HasPrefix(c.File, "http://") || strings.HasPrefix(c.File, "https://") {
 		return exit.Usagef("the document must be a file: download it, or pipe it to `harepost event-types import -`")
 	}
@@ -33,10 +34,20 @@ func (c *eventTypesImportCmd) Run(sh *terminal.Shell) error {
 		return err
 	}
 	body := fields{"specRaw": string(text), "dryRun": c.DryRun, "replaceAll": c.ReplaceAll}
-	return show(sh, c.apiFlags, http.MethodPost, "/event-type/import/openapi", body, c.print)
+	return view.Of(c.print).Show(sh, api, http.MethodPost, eventTypesRoute.Sub("/import/openapi"), body)
 }
 
-func (c *eventTypesImportCmd) print(sh *terminal.Shell, result svixapi.TypeImport) {
+// A typeImport is the result of an import of event types.
+type typeImport struct {
+	Data struct {
+		Created   []string `json:"created"`
+		Updated   []string `json:"updated"`
+		Archived  []string `json:"archived"`
+		Unchanged int      `json:"unchanged"`
+	} `json:"data"`
+}
+
+func (c *eventTypesImportCmd) print(sh *terminal.Shell, result typeImport) {
 	changes := result.Data
 	for i, names := range [][]string{changes.Created, changes.Updated, changes.Archived} {
 		for _, name := range names {

@@ -10,8 +10,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // EventTypesCmd implements "harepost event-types".
@@ -30,7 +32,9 @@ type eventTypeArgs struct {
 	Name     ref `arg:"" names:"event-type" help:"Name of the event type, such as order.paid."`
 }
 
-func (e eventTypeArgs) path() string { return svixapi.EventTypePath(string(e.Name)) }
+var eventTypesRoute = svixRoute("/event-type")
+
+func (e eventTypeArgs) route() remote.Route { return eventTypesRoute.Item(string(e.Name)) }
 
 // eventTypeFlags holds the settings that both create and update take.
 type eventTypeFlags struct {
@@ -58,7 +62,16 @@ func (e eventTypeFlags) fields(sh *terminal.Shell) (fields, error) {
 	return f, versions.setObject(sh, "1", "--schema", e.Schema)
 }
 
-func eventTypeStatus(e svixapi.EventType) string {
+var eventTypeView = view.View[client.EventType]{
+	Text:     printEventType,
+	Columns:  []string{"NAME", "STATUS", "FEATURE FLAG", "DESCRIPTION"},
+	Optional: []string{"FEATURE FLAG"},
+	Row: func(p terminal.Painter, e client.EventType) []terminal.Cell {
+		return []terminal.Cell{cell(e.Name), terminal.Painted(eventTypeStatus(e), p.Status), cell(strings.Join(e.FeatureFlags, ",")), cell(e.Description)}
+	},
+}
+
+func eventTypeStatus(e client.EventType) string {
 	switch {
 	case e.Archived:
 		return "archived"
@@ -68,7 +81,7 @@ func eventTypeStatus(e svixapi.EventType) string {
 	return "active"
 }
 
-func printEventType(sh *terminal.Shell, e svixapi.EventType) {
+func printEventType(sh *terminal.Shell, e client.EventType) {
 	terminal.PrintTitle(sh, e.Name, eventTypeStatus(e))
 	terminal.PrintField(sh, "description", e.Description)
 	terminal.PrintField(sh, "feature flag", strings.Join(e.FeatureFlags, ","))
@@ -87,16 +100,9 @@ type eventTypesListCmd struct {
 }
 
 // Run lists the event types. --json includes their schemas.
-func (c *eventTypesListCmd) Run(sh *terminal.Shell) error {
-	return listing[svixapi.EventType]{
-		path:     "/event-type",
-		filter:   url.Values{"include_archived": {strconv.FormatBool(c.Archived)}, "with_content": {strconv.FormatBool(c.JSON)}},
-		columns:  []string{"NAME", "STATUS", "FEATURE FLAG", "DESCRIPTION"},
-		optional: []string{"FEATURE FLAG"},
-		cells: func(p terminal.Painter, e svixapi.EventType) []terminal.Cell {
-			return []terminal.Cell{cell(e.Name), terminal.Painted(eventTypeStatus(e), p.Status), cell(strings.Join(e.FeatureFlags, ",")), cell(e.Description)}
-		},
-	}.print(sh, c.apiFlags, c.listFlags)
+func (c *eventTypesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	filter := url.Values{"include_archived": {strconv.FormatBool(c.Archived)}, "with_content": {strconv.FormatBool(c.JSON)}}
+	return listing[client.EventType]{view: eventTypeView, route: eventTypesRoute, filter: filter}.print(sh, api, c.listFlags)
 }
 
 type eventTypesCreateCmd struct {
@@ -105,7 +111,7 @@ type eventTypesCreateCmd struct {
 }
 
 // Run creates the event type.
-func (c *eventTypesCreateCmd) Run(sh *terminal.Shell) error {
+func (c *eventTypesCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	f, err := c.fields(sh)
 	if err != nil {
 		return err
@@ -114,7 +120,7 @@ func (c *eventTypesCreateCmd) Run(sh *terminal.Shell) error {
 	if c.Description == nil {
 		f["description"] = "" // the API requires the field
 	}
-	return show(sh, c.apiFlags, http.MethodPost, "/event-type", f, printEventType)
+	return eventTypeView.Show(sh, api, http.MethodPost, eventTypesRoute, f)
 }
 
 type eventTypesGetCmd struct {
@@ -122,8 +128,8 @@ type eventTypesGetCmd struct {
 }
 
 // Run shows the event type.
-func (c *eventTypesGetCmd) Run(sh *terminal.Shell) error {
-	return show(sh, c.apiFlags, http.MethodGet, c.path(), nil, printEventType)
+func (c *eventTypesGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return eventTypeView.Show(sh, api, http.MethodGet, c.route(), nil)
 }
 
 type eventTypesUpdateCmd struct {
@@ -133,13 +139,13 @@ type eventTypesUpdateCmd struct {
 }
 
 // Run changes the given fields.
-func (c *eventTypesUpdateCmd) Run(sh *terminal.Shell) error {
+func (c *eventTypesUpdateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	f, err := c.fields(sh)
 	if err != nil {
 		return err
 	}
 	setField(f, "archived", c.Archived)
-	return update(sh, c.apiFlags, c.path(), f, printEventType)
+	return update(sh, api, eventTypeView, c.route(), f)
 }
 
 type eventTypesDeleteCmd struct {
@@ -149,12 +155,12 @@ type eventTypesDeleteCmd struct {
 }
 
 // Run archives the event type, or deletes it after the user has confirmed that.
-func (c *eventTypesDeleteCmd) Run(sh *terminal.Shell) error {
+func (c *eventTypesDeleteCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if !c.Expunge {
-		return show(sh, c.apiFlags, http.MethodDelete, c.path(), nil, say("%s is archived", c.Name))
+		return view.Line("%s is archived", c.Name).Show(sh, api, http.MethodDelete, c.route(), nil)
 	}
 	if err := c.confirm(sh, "This would delete the event type %s and its schemas permanently.", c.Name); err != nil {
 		return err
 	}
-	return show(sh, c.apiFlags, http.MethodDelete, c.path()+"?expunge=true", nil, say("%s is deleted", c.Name))
+	return view.Line("%s is deleted", c.Name).Show(sh, api, http.MethodDelete, c.route().Sub("?expunge=true"), nil)
 }

@@ -7,8 +7,10 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // headerFlag holds the flag that sets an endpoint's headers.
@@ -23,7 +25,7 @@ type endpointsHeadersCmd struct {
 }
 
 // Run changes the named headers, if any, and prints all headers.
-func (c *endpointsHeadersCmd) Run(sh *terminal.Shell) error {
+func (c *endpointsHeadersCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	headers, err := flagvalue.ReadHeaders(sh, c.Headers)
 	if err != nil {
 		return err
@@ -38,13 +40,13 @@ func (c *endpointsHeadersCmd) Run(sh *terminal.Shell) error {
 		}
 		changes[name] = nil
 	}
-	path := c.endpointPath() + "/headers"
+	route := c.endpointRoute().Sub("/headers")
 	if len(changes) > 0 {
-		if _, err := c.call(sh, http.MethodPatch, path, fields{"headers": changes}, nil); err != nil {
+		if err := api.Call(sh.Ctx, http.MethodPatch, route, fields{"headers": changes}, nil); err != nil {
 			return err
 		}
 	}
-	return show(sh, c.apiFlags, http.MethodGet, path, nil, printHeaders)
+	return view.Of(printHeaders).Show(sh, api, http.MethodGet, route, nil)
 }
 
 func printHeaders(sh *terminal.Shell, h svixapi.Headers) {

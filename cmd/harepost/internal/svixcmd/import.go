@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/sviximport"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // ImportCmd implements "harepost import".
@@ -123,13 +124,19 @@ func (s importServer) dial(sh *terminal.Shell, retries int, progress *importProg
 	if token == "" || strings.ContainsFunc(token, unicode.IsControl) {
 		return nil, exit.Usagef("%s must be one line with the key or token for the %s", s.tokenFlag, s.role)
 	}
-	api, err := newClient(s.Flags, token)
+	s.URL = withoutRoot(s.URL)
+	base, h, err := s.HTTP()
 	if err != nil {
 		return nil, err
 	}
-	api.Retries = retries
-	api.OnRetry = func(err error, wait time.Duration) { progress.showRetry(s.role, err, wait) }
-	return api, nil
+	if masked := weburl.Mask(base); masked != base {
+		return nil, exit.Usagef("--%surl %s has credentials, but requests carry the token in their place: remove them", s.Prefix, masked)
+	}
+	return &svixapi.Client{
+		API:     remote.API{Base: base, Token: token, UserAgent: remote.UserAgent(), HTTP: h},
+		Retries: retries,
+		OnRetry: func(err error, wait time.Duration) { progress.showRetry(s.role, err, wait) },
+	}, nil
 }
 
 // explain names the server that failed, and adds advice and an exit status.

@@ -9,8 +9,10 @@ import (
 	"maps"
 	"net/url"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // listFlags holds the flags of commands that print a list.
@@ -28,17 +30,13 @@ func (l listFlags) Validate() error {
 	return nil
 }
 
-// A listing describes a list of the API and its table.
+// A listing is a list of /api/v1, whose pages may be short.
 type listing[T any] struct {
-	path     string
-	filter   url.Values
-	columns  []string
-	optional []string // see terminal.Table
-	cells    func(terminal.Painter, T) []terminal.Cell
+	view   view.View[T]
+	route  remote.Route
+	filter url.Values
 
-	each  func(*terminal.Shell, T) // if not nil, prints an item in place of its row
-	first func(*terminal.Shell, T) // if not nil, prints more of the first item below a single page
-
+	first  func(*terminal.Shell, T)              // if not nil, prints more of the first item below a single page
 	isScan bool                                  // the filter makes each page a bounded scan
 	edit   func(json.RawMessage) json.RawMessage // if not nil, changes each item as it arrives
 }
@@ -49,36 +47,29 @@ const maxScanned = 100_000
 type rawPage = svixapi.Page[json.RawMessage]
 
 // print prints one page or, with --all, each page as it arrives.
-func (l listing[T]) print(sh *terminal.Shell, f apiFlags, flags listFlags) error {
-	api, err := f.dial()
-	if err != nil {
-		return err
-	}
-	defer api.HTTP.CloseIdleConnections()
+func (l listing[T]) print(sh *terminal.Shell, api *remote.Session, flags listFlags) error {
 	query := url.Values{}
 	maps.Copy(query, l.filter)
 	if flags.Cursor != "" {
 		query.Set("iterator", flags.Cursor)
 	}
-	table := terminal.NewTable(l.columns...)
-	table.Optional = l.optional
 	if flags.All {
-		return l.printAll(sh, f, table, l.pages(sh, f, api, query, 0))
+		return l.printAll(sh, api, query)
 	}
-	merged, err := mergePages(l.pages(sh, f, api, query, flags.Limit))
+	merged, err := mergePages(l.pages(sh, api, query, flags.Limit))
 	if err != nil {
 		return err
 	}
-	if f.JSON {
+	if api.JSON {
 		return terminal.PrintJSON(sh.Out, merged)
 	}
-	if err := l.printTable(sh, table, merged.Data); err != nil {
+	items, err := view.Decode[T](merged.Data)
+	if err != nil {
 		return err
 	}
-	if l.first != nil && len(merged.Data) > 0 {
-		var item T
-		_ = json.Unmarshal(merged.Data[0], &item) // the table has checked it
-		l.first(sh, item)
+	l.view.PrintTable(sh, items)
+	if l.first != nil && len(items) > 0 {
+		l.first(sh, items[0])
 	}
 	printScanned(sh, merged.Scanned)
 	if !merged.Done {
@@ -94,12 +85,12 @@ func (l listing[T]) print(sh *terminal.Shell, f apiFlags, flags listFlags) error
 var errNoScan = errors.New("the server cannot select messages by status or payload: upgrade it to 0.3.0")
 
 // pages is svixapi.Pages with explained errors. The Scanned of a page includes the earlier ones.
-func (l listing[T]) pages(sh *terminal.Shell, f apiFlags, api *svixapi.Client, query url.Values, limit int) iter.Seq2[rawPage, error] {
+func (l listing[T]) pages(sh *terminal.Shell, api *remote.Session, query url.Values, limit int) iter.Seq2[rawPage, error] {
 	return func(yield func(rawPage, error) bool) {
 		var scanned int64
-		for page, err := range svixapi.Pages[json.RawMessage](sh.Ctx, api, l.path, query, limit) {
+		for page, err := range svixapi.Pages[json.RawMessage](sh.Ctx, api, l.route.Path, query, limit) {
 			if err != nil {
-				err = f.Explain(err)
+				err = api.Explain(err)
 			} else if page.Scanned != nil {
 				scanned += page.Scanned.Messages
 				page.Scanned.Messages = scanned
@@ -138,44 +129,20 @@ func mergePages(pages iter.Seq2[rawPage, error]) (rawPage, error) {
 }
 
 // printAll prints every page, keeping only one in memory.
-func (l listing[T]) printAll(sh *terminal.Shell, f apiFlags, table *terminal.Table, pages iter.Seq2[rawPage, error]) error {
-	for page, err := range pages {
-		switch {
-		case err != nil:
-			return err
-		case f.JSON:
-			for _, row := range page.Data {
-				if err := terminal.PrintJSONLine(sh.Out, row); err != nil {
-					return err
-				}
+func (l listing[T]) printAll(sh *terminal.Shell, api *remote.Session, query url.Values) error {
+	var scanned *svixapi.Scanned
+	err := l.view.Stream(sh, api, func(yield func([]json.RawMessage, error) bool) {
+		for page, err := range l.pages(sh, api, query, 0) {
+			if err == nil && len(page.Data) == 0 && !page.Done {
+				continue // the table's head needs a row for its widths
 			}
-		case len(page.Data) > 0 || page.Done:
-			if err := l.printTable(sh, table, page.Data); err != nil {
-				return err
-			}
-			if table = table.Next(); page.Done {
-				printScanned(sh, page.Scanned)
+			if scanned = page.Scanned; !yield(page.Data, err) {
+				return
 			}
 		}
+	})
+	if err == nil && !api.JSON {
+		printScanned(sh, scanned)
 	}
-	return nil
-}
-
-func (l listing[T]) printTable(sh *terminal.Shell, table *terminal.Table, rows []json.RawMessage) error {
-	p := terminal.PainterFor(sh.Out)
-	for _, row := range rows {
-		var item T
-		if err := json.Unmarshal(row, &item); err != nil {
-			return fmt.Errorf("decode an item of %s: %w", l.path, err)
-		}
-		if l.each != nil {
-			l.each(sh, item)
-		} else {
-			table.Add(l.cells(p, item)...)
-		}
-	}
-	if l.each == nil {
-		table.Write(sh.Out, p, "")
-	}
-	return nil
+	return err
 }

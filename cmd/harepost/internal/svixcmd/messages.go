@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -15,7 +14,9 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // MessagesCmd implements "harepost messages".
@@ -36,12 +37,27 @@ type messageArgs struct {
 	Message ref `arg:"" names:"message" implies:"msg_,hr_" help:"Message id (msg_...), event id, or the id of one of its deliveries (hr_...). An id needs no <app>."`
 }
 
-func (m messageArgs) messagePath() string {
-	return m.appPath() + "/msg/" + url.PathEscape(string(m.Message))
+func (m messageArgs) messageRoute() remote.Route {
+	return m.appRoute().Sub("/msg").Item(string(m.Message))
 }
 
-func (m messageArgs) attemptsPath() string {
-	return m.appPath() + "/attempt/msg/" + url.PathEscape(string(m.Message))
+func (m messageArgs) attemptsRoute() remote.Route {
+	return m.appRoute().Sub("/attempt/msg").Item(string(m.Message))
+}
+
+var messageView = view.View[client.Message]{
+	Columns:  []string{"ID", "STATUS", "EVENT ID", "CHANNELS", "TAGS", "ACCEPTED", "EVENT TYPE"},
+	Optional: []string{"TAGS", "CHANNELS", "EVENT ID"},
+	Row: func(p terminal.Painter, m client.Message) []terminal.Cell {
+		status := cell("")
+		if m.Delivery != nil {
+			status = terminal.Painted(m.Delivery.Status, p.Status)
+		}
+		return []terminal.Cell{
+			cell(m.ID), status, cell(m.EventID), cell(strings.Join(m.Channels, ",")), cell(strings.Join(m.Tags, ",")),
+			timeCell(m.Timestamp), cell(typeText(&m)),
+		}
+	},
 }
 
 // printAccepted prints a new message's id, and how to follow it.
@@ -64,28 +80,22 @@ type messagesSendCmd struct {
 }
 
 // Run creates the message.
-func (c *messagesSendCmd) Run(sh *terminal.Shell) error {
+func (c *messagesSendCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	body, err := c.body(sh)
 	if err != nil {
 		return err
 	}
 	var m client.Message
-	response, err := c.call(sh, http.MethodPost, c.appPath()+"/msg", body, &m)
-	if err != nil {
+	if err := api.Call(sh.Ctx, http.MethodPost, c.appRoute().Sub("/msg"), body, &m); err != nil {
 		return err
 	}
-	warnings, canFollow := c.checkAccepted(sh, m)
-	switch {
-	case c.JSON:
-		err = terminal.PrintJSON(sh.Out, response)
-	case canFollow:
-		c.printAccepted(sh, m)
-	default:
-		terminal.PrintTitle(sh, m.ID, m.EventType)
+	warnings, canFollow := c.checkAccepted(sh, api, m)
+	text := c.printAccepted
+	if !canFollow {
+		text = func(sh *terminal.Shell, m client.Message) { terminal.PrintTitle(sh, m.ID, m.EventType) }
 	}
-	for _, w := range warnings {
-		fmt.Fprintln(sh.Err, "warning:", terminal.Printable(w))
-	}
+	err = view.Of(text).Print(sh, api, m)
+	view.Warn(sh, warnings...)
 	return err
 }
 
@@ -135,7 +145,7 @@ type messagesListCmd struct {
 }
 
 // Run lists the messages.
-func (c *messagesListCmd) Run(sh *terminal.Shell) error {
+func (c *messagesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if c.Payload && !c.JSON {
 		return exit.Usagef("--payload requires --json; `harepost messages get` shows one payload, and --contains TEXT searches them")
 	}
@@ -148,27 +158,11 @@ func (c *messagesListCmd) Run(sh *terminal.Shell) error {
 	if c.Contains != "" {
 		filter.Set("payload", string(c.Contains))
 	}
-	l := listing[client.Message]{
-		path:     c.appPath() + "/msg",
-		filter:   filter,
-		isScan:   c.Status != "" || c.Contains != "",
-		columns:  []string{"ID", "STATUS", "EVENT ID", "CHANNELS", "TAGS", "ACCEPTED", "EVENT TYPE"},
-		optional: []string{"TAGS", "CHANNELS", "EVENT ID"},
-		cells: func(p terminal.Painter, m client.Message) []terminal.Cell {
-			status := cell("")
-			if m.Delivery != nil {
-				status = terminal.Painted(m.Delivery.Status, p.Status)
-			}
-			return []terminal.Cell{
-				cell(m.ID), status, cell(m.EventID), cell(strings.Join(m.Channels, ",")), cell(strings.Join(m.Tags, ",")),
-				timeCell(m.Timestamp), cell(typeText(&m)),
-			}
-		},
-	}
+	l := listing[client.Message]{view: messageView, route: c.appRoute().Sub("/msg"), filter: filter, isScan: c.Status != "" || c.Contains != ""}
 	if !c.Payload {
 		l.edit = dropPlaceholder
 	}
-	return l.print(sh, c.apiFlags, c.listFlags)
+	return l.print(sh, api, c.listFlags)
 }
 
 // dropPlaceholder removes the empty payload that Svix's libraries require of a message without
@@ -189,18 +183,18 @@ type messagesGetCmd struct {
 }
 
 // Run shows the message.
-func (c *messagesGetCmd) Run(sh *terminal.Shell) error {
+func (c *messagesGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	var statusErr error
-	err := show(sh, c.apiFlags, http.MethodGet, c.messagePath()+"?with_status=true", nil, func(sh *terminal.Shell, m client.Message) {
+	err := view.Of(func(sh *terminal.Shell, m client.Message) {
 		terminal.PrintTitle(sh, m.ID, typeText(&m))
 		terminal.PrintField(sh, "event id", m.EventID)
 		terminal.PrintField(sh, "channels", strings.Join(m.Channels, ","))
 		terminal.PrintField(sh, "tags", strings.Join(m.Tags, ","))
 		terminal.PrintField(sh, "content type", m.ContentType)
 		terminal.PrintField(sh, "accepted", terminal.MomentText(&m.Timestamp, time.Now()))
-		statusErr = c.printStatus(sh, m.Delivery)
+		statusErr = c.printStatus(sh, api, m.Delivery)
 		fmt.Fprintf(sh.Out, "\n%s\n", terminal.BodyText(terminal.PainterFor(sh.Out), "", m.Payload, len(m.Payload)))
-	})
+	}).Show(sh, api, http.MethodGet, c.messageRoute().Sub("?with_status=true"), nil)
 	return cmp.Or(err, statusErr)
 }
 
@@ -210,12 +204,12 @@ type messagesResendCmd struct {
 }
 
 // Run queues the attempt.
-func (c *messagesResendCmd) Run(sh *terminal.Shell) error {
-	if _, err := (endpointArgs{c.appArgs, c.Endpoint}).readEnabled(sh); err != nil {
+func (c *messagesResendCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	if _, err := (endpointArgs{c.appArgs, c.Endpoint}).readEnabled(sh, api); err != nil {
 		return err
 	}
-	path := c.messagePath() + "/endpoint/" + url.PathEscape(string(c.Endpoint)) + "/resend"
-	return show(sh, c.apiFlags, http.MethodPost, path, nil, say("%s is queued for %s", c.Message, c.Endpoint))
+	route := c.messageRoute().Sub("/endpoint").Item(string(c.Endpoint)).Sub("/resend")
+	return view.Line("%s is queued for %s", c.Message, c.Endpoint).Show(sh, api, http.MethodPost, route, nil)
 }
 
 type messagesExpungeCmd struct {
@@ -224,11 +218,11 @@ type messagesExpungeCmd struct {
 }
 
 // Run expunges the payload after the user has confirmed it.
-func (c *messagesExpungeCmd) Run(sh *terminal.Shell) error {
+func (c *messagesExpungeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := c.confirm(sh, "This would delete the payload of %s, so that it cannot be retried or resent.", c.Message); err != nil {
 		return err
 	}
-	return show(sh, c.apiFlags, http.MethodDelete, c.messagePath()+"/content", nil, say("the payload of %s is expunged", c.Message))
+	return view.Line("the payload of %s is expunged", c.Message).Show(sh, api, http.MethodDelete, c.messageRoute().Sub("/content"), nil)
 }
 
 type messagesExpungeAllCmd struct {
@@ -242,14 +236,14 @@ func (c *messagesExpungeAllCmd) Help() string {
 }
 
 // Run starts the task after the user has confirmed it.
-func (c *messagesExpungeAllCmd) Run(sh *terminal.Shell) error {
+func (c *messagesExpungeAllCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := c.confirm(sh, "This would delete the payloads and responses of all messages of %s, so that none can be retried or resent.", c.App); err != nil {
 		return err
 	}
-	return show(sh, c.apiFlags, http.MethodPost, c.appPath()+"/msg/expunge-all-contents", nil, func(sh *terminal.Shell, t task) {
+	return view.Of(func(sh *terminal.Shell, t task) {
 		if !c.hasJob(t) {
-			say("the task %s expunges the messages of %s", t.ID, c.App)(sh, struct{}{})
+			fmt.Fprintln(sh.Out, terminal.Printable(fmt.Sprintf("the task %s expunges the messages of %s", t.ID, c.App)))
 		}
 		c.printJobHint(sh, t)
-	})
+	}).Show(sh, api, http.MethodPost, c.appRoute().Sub("/msg/expunge-all-contents"), nil)
 }

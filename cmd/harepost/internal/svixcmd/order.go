@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 type endpointsOrderCmd struct {
@@ -64,7 +66,9 @@ type orderShowCmd struct {
 }
 
 // Run shows the order.
-func (c *orderShowCmd) Run(sh *terminal.Shell) error { return orderSetting.show(sh, c.endpointArgs) }
+func (c *orderShowCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return orderSetting.show(sh, api, c.endpointArgs)
+}
 
 type orderSetCmd struct {
 	endpointArgs `embed:""`
@@ -72,8 +76,8 @@ type orderSetCmd struct {
 }
 
 // Run makes the endpoint ordered.
-func (c *orderSetCmd) Run(sh *terminal.Shell) error {
-	return orderSetting.change(sh, c.endpointArgs, http.MethodPut, svixapi.Order{Ordered: true, OnFailure: c.OnFailure})
+func (c *orderSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return orderSetting.change(sh, api, c.endpointArgs, http.MethodPut, svixapi.Order{Ordered: true, OnFailure: c.OnFailure})
 }
 
 type orderRemoveCmd struct {
@@ -81,8 +85,8 @@ type orderRemoveCmd struct {
 }
 
 // Run ends the order for new messages.
-func (c *orderRemoveCmd) Run(sh *terminal.Shell) error {
-	return orderSetting.change(sh, c.endpointArgs, http.MethodPut, svixapi.Order{})
+func (c *orderRemoveCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return orderSetting.change(sh, api, c.endpointArgs, http.MethodPut, svixapi.Order{})
 }
 
 type orderSkipCmd struct {
@@ -92,11 +96,11 @@ type orderSkipCmd struct {
 }
 
 // Run skips the first message after the user has confirmed it.
-func (c *orderSkipCmd) Run(sh *terminal.Shell) error {
-	path := orderSetting.path(c.endpointArgs)
+func (c *orderSkipCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	route := orderSetting.route(c.endpointArgs)
 	if c.Message == "" {
 		var o order
-		if _, err := c.call(sh, http.MethodGet, path, nil, &o); err != nil {
+		if err := api.Call(sh.Ctx, http.MethodGet, route, nil, &o); err != nil {
 			return err
 		} else if o.First == nil {
 			return exit.With(exit.Conflict, errors.New("nothing to skip: no message waits in the endpoint's order"))
@@ -106,5 +110,5 @@ func (c *orderSkipCmd) Run(sh *terminal.Shell) error {
 	if err := c.confirm(sh, "This would give up %s at the endpoint, and send the messages that follow it.", c.Message); err != nil {
 		return err
 	}
-	return show(sh, c.apiFlags, http.MethodPost, path+"/skip", fields{"msgId": c.Message}, say("%s is skipped", c.Message))
+	return view.Line("%s is skipped", c.Message).Show(sh, api, http.MethodPost, route.Sub("/skip"), fields{"msgId": c.Message})
 }

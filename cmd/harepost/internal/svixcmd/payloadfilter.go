@@ -5,8 +5,10 @@ import (
 	"net/http"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 type endpointsFilterCmd struct {
@@ -30,7 +32,9 @@ type filterShowCmd struct {
 }
 
 // Run prints the filter.
-func (c *filterShowCmd) Run(sh *terminal.Shell) error { return filterSetting.show(sh, c.endpointArgs) }
+func (c *filterShowCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return filterSetting.show(sh, api, c.endpointArgs)
+}
 
 // literalFlag lets a filter pass the server's check for probable mistakes.
 type literalFlag struct {
@@ -58,12 +62,12 @@ func (c *filterSetCmd) Help() string {
 }
 
 // Run replaces the filter.
-func (c *filterSetCmd) Run(sh *terminal.Shell) error {
+func (c *filterSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	f := fields{}
 	if err := f.setObject(sh, "filter", "--filter", &c.Filter); err != nil {
 		return err
 	}
-	return filterSetting.change(sh, c.endpointArgs, http.MethodPut, c.addTo(f))
+	return filterSetting.change(sh, api, c.endpointArgs, http.MethodPut, c.addTo(f))
 }
 
 type filterRemoveCmd struct {
@@ -71,8 +75,8 @@ type filterRemoveCmd struct {
 }
 
 // Run removes the filter.
-func (c *filterRemoveCmd) Run(sh *terminal.Shell) error {
-	return filterSetting.change(sh, c.endpointArgs, http.MethodDelete, nil)
+func (c *filterRemoveCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return filterSetting.change(sh, api, c.endpointArgs, http.MethodDelete, nil)
 }
 
 type filterTryCmd struct {
@@ -88,7 +92,7 @@ func (c *filterTryCmd) Help() string {
 }
 
 // Run prints the result, and fails unless the message passes.
-func (c *filterTryCmd) Run(sh *terminal.Shell) error {
+func (c *filterTryCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	f, err := c.fields(sh)
 	if err != nil {
 		return err
@@ -96,25 +100,29 @@ func (c *filterTryCmd) Run(sh *terminal.Shell) error {
 	if err := f.setObject(sh, "filter", "--filter", c.Filter); err != nil {
 		return err
 	}
-	var result struct {
-		Matches       bool
-		Field, Reason string
-	}
-	response, err := c.call(sh, http.MethodPost, filterSetting.path(c.endpointArgs)+"/simulate", c.addTo(f), &result)
-	switch {
-	case err != nil:
+	var result filterResult
+	if err := api.Call(sh.Ctx, http.MethodPost, filterSetting.route(c.endpointArgs).Sub("/simulate"), c.addTo(f), &result); err != nil {
 		return err
-	case c.JSON:
-		err = terminal.PrintJSON(sh.Out, response)
-	case result.Matches:
+	}
+	if err := view.Of(printFilterResult).Print(sh, api, result); err != nil || result.Matches {
+		return err
+	}
+	return exit.With(exit.Failed, nil)
+}
+
+// A filterResult says whether a message passes a filter.
+type filterResult struct {
+	Matches       bool
+	Field, Reason string
+}
+
+func printFilterResult(sh *terminal.Shell, r filterResult) {
+	switch {
+	case r.Matches:
 		fmt.Fprintln(sh.Out, "the message passes")
-	case result.Reason != "":
-		fmt.Fprintf(sh.Out, "the message is skipped: %s\n", terminal.Printable(result.Reason))
+	case r.Reason != "":
+		fmt.Fprintf(sh.Out, "the message is skipped: %s\n", terminal.Printable(r.Reason))
 	default:
-		fmt.Fprintf(sh.Out, "the message is skipped: %s does not match\n", terminal.Printable(result.Field))
+		fmt.Fprintf(sh.Out, "the message is skipped: %s does not match\n", terminal.Printable(r.Field))
 	}
-	if err == nil && !result.Matches {
-		return exit.With(exit.Failed, nil)
-	}
-	return err
 }

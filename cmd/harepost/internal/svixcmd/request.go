@@ -2,7 +2,6 @@ package svixcmd
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -13,10 +12,12 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
-	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/internal/weburl"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
+
+// svixRoute returns a route of /api/v1.
+func svixRoute(path string) remote.Route { return remote.At(remote.SvixRoot + path) }
 
 // apiFlags holds the flags of commands that call /api/v1. The key may also be a token.
 type apiFlags struct {
@@ -35,7 +36,7 @@ func (f *apiFlags) AroundRun(sh *terminal.Shell, parsed *kong.Context, run func(
 
 // withoutRoot returns a server's URL without /api/v1.
 func withoutRoot(url string) string {
-	return strings.TrimSuffix(strings.TrimRight(url, "/"), "/api/v1")
+	return strings.TrimSuffix(strings.TrimRight(url, "/"), remote.SvixRoot)
 }
 
 // command returns a command line to suggest, for the same account.
@@ -46,71 +47,12 @@ func (f apiFlags) command(command string, args ...any) string {
 	return "harepost " + command + f.AccountFlag()
 }
 
-func (f apiFlags) dial() (*svixapi.Client, error) {
-	if _, err := f.ProvideSession(); err != nil { // checks the key and the URL
-		return nil, err
-	}
-	server, token, err := f.Credential()
-	if err != nil {
-		return nil, err
-	}
-	return newClient(server, token)
-}
-
-// newClient returns a client for a server, whose URL may end in /api/v1.
-func newClient(server remote.Flags, token string) (*svixapi.Client, error) {
-	server.URL = withoutRoot(server.URL)
-	base, h, err := server.HTTP()
-	if err != nil {
-		return nil, err
-	}
-	if masked := weburl.Mask(base); masked != base {
-		return nil, exit.Usagef("--%surl %s has credentials, but requests carry the token in their place: remove them", server.Prefix, masked)
-	}
-	return &svixapi.Client{Base: base, Token: token, HTTP: h, UserAgent: remote.UserAgent()}, nil
-}
-
-// call makes one request, and decodes the response into out unless that is nil.
-func (f apiFlags) call(sh *terminal.Shell, method, path string, in, out any) (json.RawMessage, error) {
-	api, err := f.dial()
-	if err != nil {
-		return nil, err
-	}
-	defer api.HTTP.CloseIdleConnections()
-	response, err := api.Do(sh.Ctx, method, path, in, out)
-	if err != nil {
-		return nil, f.Explain(err)
-	}
-	return response, nil
-}
-
-// show makes one request and prints the response: as JSON, or with printText.
-func show[T any](sh *terminal.Shell, f apiFlags, method, path string, in any, printText func(*terminal.Shell, T)) error {
-	var out T
-	response, err := f.call(sh, method, path, in, &out)
-	if err != nil {
-		return err
-	}
-	if f.JSON {
-		return terminal.PrintJSON(sh.Out, response)
-	}
-	printText(sh, out)
-	return nil
-}
-
-// say returns a function for show that prints one line, whatever the response.
-func say(format string, args ...any) func(*terminal.Shell, struct{}) {
-	return func(sh *terminal.Shell, _ struct{}) {
-		fmt.Fprintln(sh.Out, terminal.Printable(fmt.Sprintf(format, args...)))
-	}
-}
-
-// update is show for a PATCH, which must change something.
-func update[T any](sh *terminal.Shell, f apiFlags, path string, changes fields, printText func(*terminal.Shell, T)) error {
+// update shows the result of a PATCH, which must change something.
+func update[T any](sh *terminal.Shell, api *remote.Session, v view.View[T], route remote.Route, changes fields) error {
 	if len(changes) == 0 {
 		return exit.Usagef("nothing to change: give a flag for each new value")
 	}
-	return show(sh, f, http.MethodPatch, path, changes, printText)
+	return v.Show(sh, api, http.MethodPatch, route, changes)
 }
 
 // confirmFlags holds the flag of commands that cannot be undone.

@@ -8,8 +8,9 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
-	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // secretFlag holds the flag that sets an endpoint's secret.
@@ -33,14 +34,20 @@ func (s secretFlag) readSecret(sh *terminal.Shell) (*string, error) {
 	return &secret, nil
 }
 
+// An endpointSecret verifies an endpoint's deliveries. For Ed25519 it is the public key (whpk_).
+type endpointSecret struct {
+	Key             string     `json:"key"`
+	OldKeyExpiresAt *time.Time `json:"oldKeyExpiresAt"` // nil if no replaced key signs
+}
+
 // showSecret prints only the secret to standard output, so that scripts can capture it.
-func (e endpointArgs) showSecret(sh *terminal.Shell) error {
-	return show(sh, e.apiFlags, http.MethodGet, e.endpointPath()+"/secret", nil, func(sh *terminal.Shell, s svixapi.Secret) {
+func (e endpointArgs) showSecret(sh *terminal.Shell, api *remote.Session) error {
+	return view.Of(func(sh *terminal.Shell, s endpointSecret) {
 		fmt.Fprintln(sh.Out, terminal.Printable(s.Key))
 		if s.OldKeyExpiresAt != nil {
 			fmt.Fprintf(sh.Err, "The old secret also signs until %s. Update the receiver before then.\n", terminal.MomentText(s.OldKeyExpiresAt, time.Now()))
 		}
-	})
+	}).Show(sh, api, http.MethodGet, e.endpointRoute().Sub("/secret"), nil)
 }
 
 type endpointsSecretCmd struct {
@@ -48,7 +55,9 @@ type endpointsSecretCmd struct {
 }
 
 // Run prints the secret.
-func (c *endpointsSecretCmd) Run(sh *terminal.Shell) error { return c.showSecret(sh) }
+func (c *endpointsSecretCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return c.showSecret(sh, api)
+}
 
 type endpointsRotateCmd struct {
 	endpointArgs `embed:""`
@@ -62,16 +71,16 @@ func (c *endpointsRotateCmd) Validate() error {
 }
 
 // Run rotates the secret and prints the new one.
-func (c *endpointsRotateCmd) Run(sh *terminal.Shell) error {
+func (c *endpointsRotateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	secret, err := c.readSecret(sh)
 	if err != nil {
 		return err
 	}
 	f := fields{"key": secret, "gracePeriodSeconds": int64(c.Overlap.Seconds())}
-	if _, err := c.call(sh, http.MethodPost, c.endpointPath()+"/secret/rotate", f, nil); err != nil {
+	if err := api.Call(sh.Ctx, http.MethodPost, c.endpointRoute().Sub("/secret/rotate"), f, nil); err != nil {
 		return err
 	}
-	if err := c.showSecret(sh); err != nil {
+	if err := c.showSecret(sh, api); err != nil {
 		return fmt.Errorf("the secret was rotated, show it with `%s`: %w", c.command("endpoints secret", c.App, c.Endpoint), err)
 	}
 	return nil

@@ -6,7 +6,9 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 // A setting is something that an endpoint asks for. Its route and its command have its name.
@@ -15,23 +17,23 @@ type setting[T any] struct {
 	print func(*terminal.Shell, endpointArgs, T)
 }
 
-func (s setting[T]) path(e endpointArgs) string { return e.endpointPath() + "/" + s.name }
+func (s setting[T]) route(e endpointArgs) remote.Route { return e.endpointRoute().Sub("/" + s.name) }
 
 // show prints the setting.
-func (s setting[T]) show(sh *terminal.Shell, e endpointArgs) error {
-	path := s.path(e)
+func (s setting[T]) show(sh *terminal.Shell, api *remote.Session, e endpointArgs) error {
+	route := s.route(e)
 	if s.name == "oauth" || s.name == "mtls" { // their own routes respond with 404 without the setting
-		path += "-config"
+		route = route.Sub("-config")
 	}
-	return show(sh, e.apiFlags, http.MethodGet, path, nil, func(sh *terminal.Shell, v T) { s.print(sh, e, v) })
+	return view.Of(func(sh *terminal.Shell, v T) { s.print(sh, e, v) }).Show(sh, api, http.MethodGet, route, nil)
 }
 
 // change makes a request to the setting's route, and prints the setting afterwards.
-func (s setting[T]) change(sh *terminal.Shell, e endpointArgs, method string, in any) error {
-	if _, err := e.call(sh, method, s.path(e), in, nil); err != nil {
+func (s setting[T]) change(sh *terminal.Shell, api *remote.Session, e endpointArgs, method string, in any) error {
+	if err := api.Call(sh.Ctx, method, s.route(e), in, nil); err != nil {
 		return err
 	}
-	if err := s.show(sh, e); err != nil {
+	if err := s.show(sh, api, e); err != nil {
 		return fmt.Errorf("the change is stored, show it with `%s`: %w", e.command("endpoints "+s.name+" show", e.App, e.Endpoint), err)
 	}
 	return nil

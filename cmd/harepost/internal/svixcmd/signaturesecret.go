@@ -7,6 +7,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
@@ -38,8 +39,8 @@ type signatureSecretShowCmd struct {
 }
 
 // Run shows the state of the secret.
-func (c *signatureSecretShowCmd) Run(sh *terminal.Shell) error {
-	return signatureSecretSetting.show(sh, c.endpointArgs)
+func (c *signatureSecretShowCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return signatureSecretSetting.show(sh, api, c.endpointArgs)
 }
 
 type signatureSecretSetCmd struct {
@@ -52,14 +53,14 @@ type signatureSecretSetCmd struct {
 func (c *signatureSecretSetCmd) Validate() error { return flagvalue.CheckOverlap(c.Overlap) }
 
 // Run replaces the secret.
-func (c *signatureSecretSetCmd) Run(sh *terminal.Shell) error {
+func (c *signatureSecretSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	secret, err := c.Secret.ReadExact(sh, "--secret")
 	if err != nil {
 		return err
 	} else if secret == "" {
 		return exit.Usagef("--secret is empty: its variable has no value")
 	}
-	return signatureSecretSetting.change(sh, c.endpointArgs, http.MethodPut, fields{"secret": secret, "gracePeriodSeconds": int64(c.Overlap.Seconds())})
+	return signatureSecretSetting.change(sh, api, c.endpointArgs, http.MethodPut, fields{"secret": secret, "gracePeriodSeconds": int64(c.Overlap.Seconds())})
 }
 
 type signatureSecretRemoveCmd struct {
@@ -67,9 +68,9 @@ type signatureSecretRemoveCmd struct {
 }
 
 // Run deletes the secret after the user has confirmed it.
-func (c *signatureSecretRemoveCmd) Run(sh *terminal.Shell) error {
+func (c *signatureSecretRemoveCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := c.confirm(sh, "This would delete the endpoint's secret for the account's own format. A receiver that verifies with it would refuse all requests."); err != nil {
 		return err
 	}
-	return signatureSecretSetting.change(sh, c.endpointArgs, http.MethodDelete, nil)
+	return signatureSecretSetting.change(sh, api, c.endpointArgs, http.MethodDelete, nil)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -100,17 +101,30 @@ func (e *progress) reasonWord() string {
 
 func (e *progress) reason() string { return reasonText(e.reasonWord()) }
 
+var progressView = view.View[progress]{
+	Columns:  []string{"ENDPOINT", "STATUS", "NEXT ATTEMPT", "REASON", "TARGET"},
+	Optional: []string{"NEXT ATTEMPT"},
+	Row: func(p terminal.Painter, e progress) []terminal.Cell {
+		return []terminal.Cell{cell(e.name()), terminal.Painted(e.status(), p.Status), timeCell(e.NextAttempt), cell(e.reason()), cell(weburl.Mask(e.URL))}
+	},
+}
+
+// progressRoute lists the first endpoints of the message, including those that have skipped it.
+func (m messageArgs) progressRoute(limit int) remote.Route {
+	return m.messageRoute().Sub(fmt.Sprintf("/endpoint?limit=%d&with_skipped=true", limit))
+}
+
 // maxShownEndpoints is how many endpoints "messages get" shows.
 const maxShownEndpoints = 10
 
 // printStatus prints the status of a message, and then its status at its first endpoints.
-func (m messageArgs) printStatus(sh *terminal.Shell, d *client.MessageDelivery) error {
+func (m messageArgs) printStatus(sh *terminal.Shell, api *remote.Session, d *client.MessageDelivery) error {
 	if d == nil { // the server runs release 0.2.0
 		return nil
 	}
 	var page svixapi.Page[progress]
-	path := fmt.Sprintf("%s/endpoint?limit=%d&with_skipped=true", m.messagePath(), maxShownEndpoints)
-	if _, err := m.call(sh, http.MethodGet, path, nil, &page); err != nil {
+	route := m.progressRoute(maxShownEndpoints)
+	if err := api.Call(sh.Ctx, http.MethodGet, route, nil, &page); err != nil {
 		return err
 	}
 	terminal.PrintField(sh, "status", summaryText(d))
@@ -129,7 +143,7 @@ func (m messageArgs) printStatus(sh *terminal.Shell, d *client.MessageDelivery) 
 		} else if word == "order" && !e.Deleted {
 			terminal.PrintField(sh, "to see why", m.command("endpoints order show", m.App, e.name()))
 		}
-		if err := m.printFailure(sh, &e); err != nil {
+		if err := m.printFailure(sh, api, &e); err != nil {
 			return err
 		}
 	}
@@ -140,13 +154,13 @@ func (m messageArgs) printStatus(sh *terminal.Shell, d *client.MessageDelivery) 
 }
 
 // printFailure prints why a message has not arrived at an endpoint, if an attempt has failed.
-func (m messageArgs) printFailure(sh *terminal.Shell, e *progress) error {
+func (m messageArgs) printFailure(sh *terminal.Shell, api *remote.Session, e *progress) error {
 	if status := e.status(); status != "failed" && status != "pending" || e.Deleted {
 		return nil
 	}
-	var last svixapi.Page[svixapi.Attempt]
-	path := m.attemptsPath() + "?limit=1&with_content=true&endpoint_id=" + url.QueryEscape(e.ID)
-	if _, err := m.call(sh, http.MethodGet, path, nil, &last); err != nil || len(last.Data) == 0 || last.Data[0].Status != "fail" {
+	var last svixapi.Page[attempt]
+	route := m.attemptsRoute().Sub("?limit=1&with_content=true&endpoint_id=" + url.QueryEscape(e.ID))
+	if err := api.Call(sh.Ctx, http.MethodGet, route, nil, &last); err != nil || len(last.Data) == 0 || last.Data[0].Status != "fail" {
 		return err
 	}
 	a := &last.Data[0]
@@ -173,26 +187,22 @@ type messagesEndpointsCmd struct {
 }
 
 // Run lists the endpoints that subscribed to the message.
-func (c *messagesEndpointsCmd) Run(sh *terminal.Shell) error {
+func (c *messagesEndpointsCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	filter, listed := url.Values{}, false
 	if c.Skipped || !c.JSON {
 		filter.Set("with_skipped", "true")
 	}
-	err := listing[progress]{
-		path:     c.messagePath() + "/endpoint",
-		filter:   filter,
-		columns:  []string{"ENDPOINT", "STATUS", "NEXT ATTEMPT", "REASON", "TARGET"},
-		optional: []string{"NEXT ATTEMPT"},
-		cells: func(p terminal.Painter, e progress) []terminal.Cell {
-			listed = true
-			return []terminal.Cell{cell(e.name()), terminal.Painted(e.status(), p.Status), timeCell(e.NextAttempt), cell(e.reason()), cell(weburl.Mask(e.URL))}
-		},
-	}.print(sh, c.apiFlags, c.listFlags)
+	l := listing[progress]{view: progressView, route: c.messageRoute().Sub("/endpoint"), filter: filter}
+	l.view.Row = func(p terminal.Painter, e progress) []terminal.Cell {
+		listed = true
+		return progressView.Row(p, e)
+	}
+	err := l.print(sh, api, c.listFlags)
 	if err != nil || listed || c.JSON || c.Cursor != "" {
 		return err
 	}
 	var m client.Message
-	if _, err = c.call(sh, http.MethodGet, c.messagePath()+"?with_content=false&with_status=true", nil, &m); err == nil && m.Delivery != nil {
+	if err = api.Call(sh.Ctx, http.MethodGet, c.messageRoute().Sub("?with_content=false&with_status=true"), nil, &m); err == nil && m.Delivery != nil {
 		fmt.Fprintln(sh.Err, "The message is", terminal.Printable(summaryText(m.Delivery)))
 	}
 	return err

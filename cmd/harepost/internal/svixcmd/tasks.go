@@ -9,8 +9,9 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
-	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/engine/fanout"
 )
 
@@ -42,7 +43,7 @@ type taskArgs struct {
 }
 
 // startTask starts a task for a period, or counts its messages. body has the request's other fields.
-func (e taskArgs) startTask(sh *terminal.Shell, route string, period periodFlags, body fields) error {
+func (e taskArgs) startTask(sh *terminal.Shell, api *remote.Session, suffix string, period periodFlags, body fields) error {
 	now := time.Now()
 	since, until := period.Since.Ago(now), period.Until.Ago(now)
 	if since.IsZero() {
@@ -51,45 +52,48 @@ func (e taskArgs) startTask(sh *terminal.Shell, route string, period periodFlags
 	if body["since"] = since.UTC(); !until.IsZero() {
 		body["until"] = until.UTC()
 	}
+	route := e.endpointRoute().Sub(suffix)
 	if e.DryRun {
-		return e.count(sh, route, body)
+		return countTask(sh, api, route, body)
 	}
-	if _, err := e.readEnabled(sh); err != nil {
+	if _, err := e.readEnabled(sh, api); err != nil {
 		return err
 	}
-	return show(sh, e.apiFlags, http.MethodPost, e.endpointPath()+route, body, func(sh *terminal.Shell, t task) {
+	return view.Of(func(sh *terminal.Shell, t task) {
 		e.printJobHint(sh, t)
-		say("To see the results: %s", e.command("endpoints attempts", e.App, e.Endpoint))(sh, struct{}{})
-	})
+		fmt.Fprintln(sh.Out, "To see the results:", terminal.Printable(e.command("endpoints attempts", e.App, e.Endpoint)))
+	}).Show(sh, api, http.MethodPost, route, body)
 }
 
-// count prints how many messages a task would send. The server counts them in parts.
-func (e taskArgs) count(sh *terminal.Shell, route string, body fields) error {
-	api, err := e.dial()
-	if err != nil {
-		return err
-	}
-	defer api.HTTP.CloseIdleConnections()
+// A Count is the result of a dry run of a task.
+type Count struct {
+	Count    int64  `json:"count"`
+	Expired  int64  `json:"expired"` // selected, but without a payload
+	Exact    bool   `json:"exact"`
+	Iterator string `json:"iterator,omitempty"` // continues a count that is not exact
+}
+
+// countTask prints how many messages a task would send. The server counts them in parts.
+func countTask(sh *terminal.Shell, api *remote.Session, route remote.Route, body fields) error {
 	// Release 0.2.0 lacks this list. It would ignore dry_run, and start the task.
-	var refusal *client.Error
-	if err := api.Get(sh.Ctx, "/background-task?limit=0", nil); errors.As(err, &refusal) && refusal.Status == http.StatusNotFound {
+	if err := api.Call(sh.Ctx, http.MethodGet, svixRoute("/background-task?limit=0"), nil, nil); errors.Is(err, client.ErrNotFound) {
 		return errors.New("the server has no dry runs: upgrade it to 0.3.0")
 	} else if err != nil {
-		return e.Explain(err)
+		return err
 	}
-	var sum svixapi.Count
+	var sum Count
 	for query := (url.Values{"dry_run": {"true"}}); !sum.Exact; {
-		var part svixapi.Count
-		if _, err := api.Do(sh.Ctx, http.MethodPost, e.endpointPath()+route+"?"+query.Encode(), body, &part); err != nil {
-			return e.Explain(err)
+		var part Count
+		if err := api.Call(sh.Ctx, http.MethodPost, route.Query(query), body, &part); err != nil {
+			return err
 		}
 		if !part.Exact && (part.Iterator == "" || part.Iterator == query.Get("iterator")) {
 			return errors.New("the response neither ends the count nor names its next part")
 		}
-		sum = svixapi.Count{Count: sum.Count + part.Count, Expired: sum.Expired + part.Expired, Exact: part.Exact}
+		sum = Count{Count: sum.Count + part.Count, Expired: sum.Expired + part.Expired, Exact: part.Exact}
 		query.Set("iterator", part.Iterator)
 	}
-	if e.JSON {
+	if api.JSON {
 		return terminal.PrintJSON(sh.Out, sum)
 	}
 	fmt.Fprintf(sh.Out, "This would send %s.\n", terminal.Plural(sum.Count, "message", "messages"))
@@ -110,8 +114,8 @@ func (c *endpointsRecoverCmd) Help() string {
 }
 
 // Run starts the recovery.
-func (c *endpointsRecoverCmd) Run(sh *terminal.Shell) error {
-	return c.startTask(sh, "/recover", c.periodFlags, fields{})
+func (c *endpointsRecoverCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return c.startTask(sh, api, "/recover", c.periodFlags, fields{})
 }
 
 type endpointsReplayMissingCmd struct {
@@ -125,8 +129,8 @@ func (c *endpointsReplayMissingCmd) Help() string {
 }
 
 // Run starts the replay.
-func (c *endpointsReplayMissingCmd) Run(sh *terminal.Shell) error {
-	return c.startTask(sh, "/replay-missing", c.periodFlags, fields{})
+func (c *endpointsReplayMissingCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return c.startTask(sh, api, "/replay-missing", c.periodFlags, fields{})
 }
 
 type endpointsBulkReplayCmd struct {
@@ -142,7 +146,7 @@ func (c *endpointsBulkReplayCmd) Help() string {
 }
 
 // Run starts the replay.
-func (c *endpointsBulkReplayCmd) Run(sh *terminal.Shell) error {
+func (c *endpointsBulkReplayCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	body := fields{}
 	if len(c.EventTypes) > 0 {
 		body["eventTypes"] = c.EventTypes
@@ -159,5 +163,5 @@ func (c *endpointsBulkReplayCmd) Run(sh *terminal.Shell) error {
 	if class, given := map[string]int{"none": 0, "1xx": 100, "2xx": 200, "3xx": 300, "4xx": 400, "5xx": 500}[c.Response]; given {
 		body["statusCodeClass"] = class
 	}
-	return c.startTask(sh, "/bulk-replay", c.periodFlags, body)
+	return c.startTask(sh, api, "/bulk-replay", c.periodFlags, body)
 }

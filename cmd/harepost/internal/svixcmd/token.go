@@ -3,6 +3,7 @@ package svixcmd
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/harepost/harepost/client"
@@ -93,8 +94,6 @@ func (c *tokenCmd) request(ctx context.Context, org string) (token client.SvixTo
 	if c.AccountID == "" {
 		owner.OrgID = org
 	}
-	if token, err = api.CreateSvixToken(ctx, owner); err != nil {
-		return token, c.Explain(err)
-	}
-	return token, nil
+	err = api.Call(ctx, http.MethodPost, remote.At("/v1/svix/token"), owner, &token)
+	return token, err
 }

@@ -10,8 +10,10 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -80,8 +82,8 @@ type transformationShowCmd struct {
 }
 
 // Run shows the script.
-func (c *transformationShowCmd) Run(sh *terminal.Shell) error {
-	return transformationSetting.show(sh, c.endpointArgs)
+func (c *transformationShowCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	return transformationSetting.show(sh, api, c.endpointArgs)
 }
 
 type transformationSetCmd struct {
@@ -91,7 +93,7 @@ type transformationSetCmd struct {
 }
 
 // Run changes the given parts.
-func (c *transformationSetCmd) Run(sh *terminal.Shell) error {
+func (c *transformationSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	f := fields{}
 	if c.Code != nil {
 		f["enabled"] = true
@@ -103,7 +105,7 @@ func (c *transformationSetCmd) Run(sh *terminal.Shell) error {
 	if len(f) == 0 {
 		return exit.Usagef("nothing to change: give --code, --variables, --enabled or --no-enabled")
 	}
-	return transformationSetting.change(sh, c.endpointArgs, http.MethodPatch, f)
+	return transformationSetting.change(sh, api, c.endpointArgs, http.MethodPatch, f)
 }
 
 type transformationRemoveCmd struct {
@@ -111,11 +113,11 @@ type transformationRemoveCmd struct {
 }
 
 // Run deletes the script after the user has confirmed it.
-func (c *transformationRemoveCmd) Run(sh *terminal.Shell) error {
+func (c *transformationRemoveCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := c.confirm(sh, "This would delete the endpoint's script and variables. The endpoint would get whole payloads, also of waiting messages."); err != nil {
 		return err
 	}
-	return transformationSetting.change(sh, c.endpointArgs, http.MethodPatch, fields{"code": nil, "variables": nil, "enabled": false})
+	return transformationSetting.change(sh, api, c.endpointArgs, http.MethodPatch, fields{"code": nil, "variables": nil, "enabled": false})
 }
 
 type transformationTryCmd struct {
@@ -139,7 +141,7 @@ type simulation struct {
 }
 
 // Run prints the request.
-func (c *transformationTryCmd) Run(sh *terminal.Shell) error {
+func (c *transformationTryCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if c.Params != nil && c.Message != "" {
 		return exit.Usagef("--params cannot be combined with --message, which has its own")
 	}
@@ -153,16 +155,14 @@ func (c *transformationTryCmd) Run(sh *terminal.Shell) error {
 	if err != nil {
 		return err
 	}
-	return show(sh, c.apiFlags, http.MethodPost, transformationSetting.path(c.endpointArgs)+"/simulate", f, printSimulation)
+	return view.Of(printSimulation).Show(sh, api, http.MethodPost, transformationSetting.route(c.endpointArgs).Sub("/simulate"), f)
 }
 
 func printSimulation(sh *terminal.Shell, s simulation) {
 	for _, line := range s.Logs {
 		fmt.Fprintln(sh.Err, "log:", terminal.Printable(line))
 	}
-	for _, text := range s.Warnings {
-		fmt.Fprintln(sh.Err, "warning:", terminal.Printable(text))
-	}
+	view.Warn(sh, s.Warnings...)
 	if s.Cancel {
 		fmt.Fprintln(sh.Out, "the script cancels the request")
 		return

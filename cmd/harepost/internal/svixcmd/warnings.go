@@ -1,12 +1,12 @@
 package svixcmd
 
 import (
+	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"slices"
 
 	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/nearest"
@@ -17,18 +17,13 @@ const maxSuggestedTypes = 4 * svixapi.MaxPage
 
 // checkAccepted returns what is probably wrong with an accepted message, and whether it has attempts
 // that the key can follow. The message is accepted, so a failed request only ends the checks.
-func (a appArgs) checkAccepted(sh *terminal.Shell, m client.Message) (warnings []string, canFollow bool) {
-	api, err := a.dial()
-	if err != nil {
-		return nil, false
-	}
-	defer api.HTTP.CloseIdleConnections()
-	var t svixapi.EventType
-	switch err := api.Get(sh.Ctx, svixapi.EventTypePath(m.EventType), &t); {
-	case svixapi.HasStatus(err, http.StatusNotFound):
+func (a appArgs) checkAccepted(sh *terminal.Shell, api *remote.Session, m client.Message) (warnings []string, canFollow bool) {
+	var t client.EventType
+	switch err := api.Get(sh.Ctx, eventTypesRoute.Item(m.EventType).Path, &t); {
+	case errors.Is(err, client.ErrNotFound):
 		warnings = append(warnings, a.unknownTypeWarning(sh, api, m.EventType))
 	case err != nil:
-		return nil, !svixapi.HasStatus(err, http.StatusForbidden)
+		return nil, !errors.Is(err, client.ErrForbidden)
 	case t.Archived:
 		warnings = append(warnings, fmt.Sprintf("the event type %s is archived; to restore it: %s --no-archived", m.EventType, a.command("event-types update", m.EventType)))
 	}
@@ -36,9 +31,9 @@ func (a appArgs) checkAccepted(sh *terminal.Shell, m client.Message) (warnings [
 		ID       string
 		Delivery struct{ Status string } // a server before 0.3.0 has none
 	}
-	_ = api.Get(sh.Ctx, a.appPath()+"/msg/"+url.PathEscape(m.ID)+"?with_content=false&with_status=true", &stored)
+	_ = api.Get(sh.Ctx, messageArgs{a, ref(m.ID)}.messageRoute().Path+"?with_content=false&with_status=true", &stored)
 	reason := map[string]string{"unmatched": "no endpoint subscribes to it", "skipped": "every endpoint that subscribes to it is disabled"}[stored.Delivery.Status]
-	if stored.Delivery.Status == "skipped" && slices.ContainsFunc(a.skipReasons(sh, m.ID), func(r string) bool { return r != "disabled" }) {
+	if stored.Delivery.Status == "skipped" && slices.ContainsFunc(a.skipReasons(sh, api, m.ID), func(r string) bool { return r != "disabled" }) {
 		return append(warnings, "the message is stored, but every endpoint that subscribes to it has skipped it: "+a.command("messages endpoints", a.App, m.ID)), false
 	}
 	if reason != "" {
@@ -49,10 +44,9 @@ func (a appArgs) checkAccepted(sh *terminal.Shell, m client.Message) (warnings [
 
 // skipReasons returns why the first endpoints of an accepted message have skipped it, or nil if the
 // key cannot read that.
-func (a appArgs) skipReasons(sh *terminal.Shell, message string) (words []string) {
+func (a appArgs) skipReasons(sh *terminal.Shell, api *remote.Session, message string) (words []string) {
 	var page svixapi.Page[progress]
-	path := fmt.Sprintf("%s/endpoint?limit=%d&with_skipped=true", messageArgs{a, ref(message)}.messagePath(), svixapi.MaxPage)
-	_, _ = a.call(sh, http.MethodGet, path, nil, &page)
+	_ = api.Get(sh.Ctx, messageArgs{a, ref(message)}.progressRoute(svixapi.MaxPage).Path, &page)
 	for _, e := range page.Data {
 		if e.status() == "skipped" {
 			words = append(words, e.reasonWord())
@@ -61,9 +55,9 @@ func (a appArgs) skipReasons(sh *terminal.Shell, message string) (words []string
 	return words
 }
 
-func (a appArgs) unknownTypeWarning(sh *terminal.Shell, api *svixapi.Client, name string) string {
+func (a appArgs) unknownTypeWarning(sh *terminal.Shell, api *remote.Session, name string) string {
 	var names []string
-	for page := range svixapi.Pages[svixapi.EventType](sh.Ctx, api, "/event-type", nil, maxSuggestedTypes) {
+	for page := range svixapi.Pages[client.EventType](sh.Ctx, api, eventTypesRoute.Path, nil, maxSuggestedTypes) {
 		for _, t := range page.Data {
 			names = append(names, t.Name)
 		}

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"sync"
 
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/internal/apicall"
 )
@@ -57,7 +58,7 @@ func (im *importer) copyEventType(ctx context.Context, t svixapi.EventType, exis
 func (im *importer) ensureEventTypes(ctx context.Context, names []string) error {
 	for _, name := range names {
 		ensure, _ := im.eventTypes.LoadOrStore(name, sync.OnceValue(func() error {
-			t := svixapi.EventType{Name: name, Archived: true}
+			t := svixapi.EventType{EventType: client.EventType{Name: name, Archived: true}}
 			err := im.Source.Get(ctx, svixapi.EventTypePath(name), &t) // it may be newer than the list
 			if err != nil && !svixapi.HasStatus(err, http.StatusNotFound) && !errors.Is(err, apicall.ErrPath) {
 				return fromSource("the event type "+name, err)

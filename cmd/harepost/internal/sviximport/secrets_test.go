@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/engine/fanout"
 )
@@ -35,7 +36,7 @@ func FuzzSecrets(f *testing.F) {
 		if err != nil {
 			return
 		}
-		e := secrets.fill(endpoint{Endpoint: svixapi.Endpoint{ID: testEndpoint}, Secret: public, hiddenHeaders: []string{"Authorization"}})
+		e := secrets.fill(endpoint{Endpoint: svixapi.Endpoint{Endpoint: client.Endpoint{ID: testEndpoint}}, Secret: public, hiddenHeaders: []string{"Authorization"}})
 		if e.Secret != public || (len(e.hiddenHeaders) == 0) == (e.Headers["Authorization"] == "") {
 			t.Errorf("got %+v", e)
 		}

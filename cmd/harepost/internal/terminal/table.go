@@ -17,6 +17,15 @@ type Cell struct {
 // Plain returns an uncoloured cell.
 func Plain(text string) Cell { return Cell{text: text} }
 
+// Cells returns a row of uncoloured cells.
+func Cells(texts ...string) []Cell {
+	cells := make([]Cell, len(texts))
+	for i, text := range texts {
+		cells[i] = Plain(text)
+	}
+	return cells
+}
+
 // Painted returns a cell whose text is coloured by paint.
 func Painted(text string, paint func(string) string) Cell { return Cell{text, paint} }
 

@@ -1,0 +1,41 @@
+package remote
+
+import (
+	"net/url"
+	"strings"
+)
+
+// A Route is a path of the server, with its query.
+type Route struct {
+	Path     string
+	kind, id string // of the object that a 404 names; empty: none
+}
+
+// At returns the route with a path.
+func At(path string) Route { return Route{Path: path} }
+
+// Item returns the route of the object with an id in the collection r.
+func (r Route) Item(id string) Route { return r.Sub("/" + url.PathEscape(id)) }
+
+// Sub returns r with a suffix, such as "/pause".
+func (r Route) Sub(suffix string) Route {
+	r.Path += suffix
+	return r
+}
+
+// Query returns r with further parameters.
+func (r Route) Query(query url.Values) Route {
+	if strings.Contains(r.Path, "?") {
+		return r.Sub("&" + query.Encode())
+	}
+	return r.Sub("?" + query.Encode())
+}
+
+// Object is Item for an object that the error of a 404 names, because that of /v1 does not.
+func (r Route) Object(kind, id string) Route { return r.Item(id).About(kind, id) }
+
+// About is Object for a route whose path lacks the id.
+func (r Route) About(kind, id string) Route {
+	r.kind, r.id = kind, id
+	return r
+}
