@@ -22,38 +22,42 @@ import (
 	"github.com/harepost/harepost/internal/weburl"
 )
 
+// benchCmd implements "harepost bench". Its help only names the brief commands, each of which answers
+// a question of Harepost's developers.
 type benchCmd struct {
-	SaaS           benchAgainstCmd[scenario.SaaS]            `cmd:"" name:"saas" help:"Find the highest rate at which messages reach ten thousand customers over HTTPS within a second."`
-	Throughput     benchAgainstCmd[scenario.Throughput]      `cmd:"" help:"Measure deliveries per second and their cost, compared with a forwarder that only syncs and one that stores nothing."`
-	Batch          benchAgainstCmd[scenario.Batch]           `cmd:"" help:"Compare the batch API with single sends and with the forwarders."`
-	Latency        benchAgainstCmd[scenario.Latency]         `cmd:"" help:"Measure latency at a fixed rate, and at rates up to and above saturation."`
-	Payload        benchAgainstCmd[scenario.Payload]         `cmd:"" help:"Measure throughput and cost for payloads of 0.1 to 256 KiB."`
-	Messages       benchAgainstCmd[scenario.Messages]        `cmd:"" help:"Measure messages with idempotency keys and event ids to a thousand applications."`
-	Publish        benchScenarioCmd[scenario.Publish]        `cmd:"" help:"Compare QStash's publish under /v2 with signed sends."`
-	Outbox         benchScenarioCmd[scenario.Outbox]         `cmd:"" help:"Compare the drain of a PostgreSQL outbox with batches, and measure the time from commit to arrival."`
-	FanOut         benchScenarioCmd[scenario.FanOut]         `cmd:"" help:"Compare one message to ten endpoints with ten single sends."`
-	Applications   benchScenarioCmd[scenario.Applications]   `cmd:"" help:"Measure memory, start time and message latency with a hundred thousand applications."`
-	DeadLetters    benchDeadLettersCmd                       `cmd:"" help:"Count, replay and purge a million dead letters, and measure the effect on fresh sends."`
-	RetryStorm     benchScenarioCmd[scenario.RetryStorm]     `cmd:"" help:"Measure how retries affect a failing receiver and healthy traffic."`
-	BlackHoles     benchScenarioCmd[scenario.BlackHoles]     `cmd:"" help:"Measure a healthy destination while other hosts accept connections and never respond."`
-	NoisyTenant    benchScenarioCmd[scenario.NoisyTenant]    `cmd:"" help:"Measure quiet accounts while another account floods the server."`
-	NoisyCustomer  benchAgainstCmd[scenario.NoisyCustomer]   `cmd:"" help:"Measure messages and customers' reads while one portal token makes its most expensive requests."`
-	Tracing        benchAgainstCmd[scenario.Tracing]         `cmd:"" help:"Compare sends without tracing and with 1% sampled."`
-	Handling       benchAgainstCmd[scenario.Handling]        `cmd:"" help:"Compare plain endpoints with those that have a filter or a script."`
-	HostileScripts benchScenarioCmd[scenario.HostileScripts] `cmd:"" help:"Measure healthy endpoints beside twenty whose scripts exhaust their limits."`
-	ManyHosts      benchScenarioCmd[scenario.ManyHosts]      `cmd:"" help:"Measure deliveries to a hundred thousand destinations."`
-	HTTPSHosts     benchAgainstCmd[scenario.HTTPSHosts]      `cmd:"" name:"https-hosts" help:"Compare thousands of HTTPS hosts that each get few webhooks with one warm host."`
-	Outage         benchScenarioCmd[scenario.Outage]         `cmd:"" help:"Take a receiver down under load, bring it back and measure the recovery."`
-	Backlog        benchScenarioCmd[scenario.Backlog]        `cmd:"" help:"Measure memory, restart time and drain rate with millions of pending deliveries."`
-	Restart        benchAgainstCmd[scenario.Restart]         `cmd:"" help:"Measure repeated starts on one large backlog, after a stop and after a kill."`
-	Soak           benchScenarioCmd[scenario.Soak]           `cmd:"" help:"Run a mixed load for an hour and report the growth of resource use."`
-	StoreSize      benchScenarioCmd[scenario.StoreSize]      `cmd:"" help:"Compare a store of ten million finished deliveries with an empty one."`
-	Cluster        benchClusterCmd                           `cmd:"" help:"Compare three local nodes with one, and measure the failover time."`
-	CA             benchCACmd                                `cmd:"" name:"ca" help:"Write the certificate that a server must trust for bench saas --url."`
-	Compare        benchCompareCmd                           `cmd:"" help:"Show the significant changes between two reports."`
-	Stages         benchStagesCmd                            `cmd:"" help:"Break CPU profiles down by the stages of a delivery."`
-	Child          benchChildCmd                             `cmd:"" hidden:"" help:"Run a child process of a benchmark."`
-	AgedStore      benchAgedStoreCmd                         `cmd:"" hidden:"" help:"Write the store of bench messages --aged."`
+	SaaS         benchAgainstCmd[scenario.SaaS]          `cmd:"" name:"saas" help:"Find the highest rate at which messages reach ten thousand customers over HTTPS within a second."`
+	Throughput   benchAgainstCmd[scenario.Throughput]    `cmd:"" help:"Measure deliveries per second and their cost, compared with a forwarder that only syncs and one that stores nothing."`
+	Batch        benchAgainstCmd[scenario.Batch]         `cmd:"" help:"Compare the batch API with single sends and with the forwarders."`
+	Latency      benchAgainstCmd[scenario.Latency]       `cmd:"" help:"Measure latency at a fixed rate, and at rates up to and above saturation."`
+	Payload      benchAgainstCmd[scenario.Payload]       `cmd:"" help:"Measure throughput and cost for payloads of 0.1 to 256 KiB."`
+	Applications benchScenarioCmd[scenario.Applications] `cmd:"" help:"Measure memory, start time and message latency with a hundred thousand applications."`
+	Outage       benchScenarioCmd[scenario.Outage]       `cmd:"" help:"Take a receiver down under load, bring it back and measure the recovery."`
+	Backlog      benchScenarioCmd[scenario.Backlog]      `cmd:"" help:"Measure memory, restart time and drain rate with millions of pending deliveries."`
+	Soak         benchScenarioCmd[scenario.Soak]         `cmd:"" help:"Run a mixed load for an hour and report the growth of resource use."`
+	Cluster      benchClusterCmd                         `cmd:"" help:"Compare three local nodes with one, and measure the failover time."`
+	CA           benchCACmd                              `cmd:"" name:"ca" help:"Write the certificate that a server must trust for bench saas --url."`
+	Compare      benchCompareCmd                         `cmd:"" help:"Show the significant changes between two reports."`
+
+	Messages       benchAgainstCmd[scenario.Messages]        `cmd:"" brief:"" help:"Measure messages with idempotency keys and event ids to a thousand applications."`
+	Publish        benchScenarioCmd[scenario.Publish]        `cmd:"" brief:"" help:"Compare QStash's publish under /v2 with signed sends."`
+	Outbox         benchScenarioCmd[scenario.Outbox]         `cmd:"" brief:"" help:"Compare the drain of a PostgreSQL outbox with batches, and measure the time from commit to arrival."`
+	FanOut         benchScenarioCmd[scenario.FanOut]         `cmd:"" brief:"" help:"Compare one message to ten endpoints with ten single sends."`
+	DeadLetters    benchDeadLettersCmd                       `cmd:"" brief:"" help:"Count, replay and purge a million dead letters, and measure the effect on fresh sends."`
+	RetryStorm     benchScenarioCmd[scenario.RetryStorm]     `cmd:"" brief:"" help:"Measure how retries affect a failing receiver and healthy traffic."`
+	BlackHoles     benchScenarioCmd[scenario.BlackHoles]     `cmd:"" brief:"" help:"Measure a healthy destination while other hosts accept connections and never respond."`
+	NoisyTenant    benchScenarioCmd[scenario.NoisyTenant]    `cmd:"" brief:"" help:"Measure quiet accounts while another account floods the server."`
+	NoisyCustomer  benchAgainstCmd[scenario.NoisyCustomer]   `cmd:"" brief:"" help:"Measure messages and customers' reads while one portal token makes its most expensive requests."`
+	Tracing        benchAgainstCmd[scenario.Tracing]         `cmd:"" brief:"" help:"Compare sends without tracing and with 1% sampled."`
+	Handling       benchAgainstCmd[scenario.Handling]        `cmd:"" brief:"" help:"Compare plain endpoints with those that have a filter or a script."`
+	HostileScripts benchScenarioCmd[scenario.HostileScripts] `cmd:"" brief:"" help:"Measure healthy endpoints beside twenty whose scripts exhaust their limits."`
+	ManyHosts      benchScenarioCmd[scenario.ManyHosts]      `cmd:"" brief:"" help:"Measure deliveries to a hundred thousand destinations."`
+	HTTPSHosts     benchAgainstCmd[scenario.HTTPSHosts]      `cmd:"" name:"https-hosts" brief:"" help:"Compare thousands of HTTPS hosts that each get few webhooks with one warm host."`
+	Restart        benchAgainstCmd[scenario.Restart]         `cmd:"" brief:"" help:"Measure repeated starts on one large backlog, after a stop and after a kill."`
+	StoreSize      benchScenarioCmd[scenario.StoreSize]      `cmd:"" brief:"" help:"Compare a store of ten million finished deliveries with an empty one."`
+	Stages         benchStagesCmd                            `cmd:"" brief:"" help:"Break CPU profiles down by the stages of a delivery."`
+
+	Child     benchChildCmd     `cmd:"" hidden:"" help:"Run a child process of a benchmark."`
+	AgedStore benchAgedStoreCmd `cmd:"" hidden:"" help:"Write the store of bench messages --aged."`
 }
 
 // benchScenarioCmd runs a scenario. *S is a bench.Scenario, and its tagged fields are the flags.

@@ -19,3 +19,18 @@ func TestBenchHelpShowsQuickDefaults(t *testing.T) {
 		t.Errorf("the help lacks %q:\n%s", want, stdout)
 	}
 }
+
+func TestBenchHelpOnlyNamesExperiments(t *testing.T) {
+	f := func(want bool, text string, args ...string) {
+		t.Helper()
+		if _, stdout, _ := runHere(t, args...); strings.Contains(stdout, text) != want {
+			t.Errorf("%q has %q: want %v\n%s", args, text, want, stdout)
+		}
+	}
+	f(true, "bench saas ", "bench", "--help")
+	f(false, "bench tracing", "bench", "--help")
+	f(true, " tracing,", "bench", "--help")
+	f(true, "bench tracing ", "help", "all")
+	f(true, "Usage: harepost bench tracing", "bench", "tracing", "--help")
+	f(true, "tracing\t", "completion", "words", "--", "bench", "tr")
+}

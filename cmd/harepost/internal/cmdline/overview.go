@@ -37,7 +37,7 @@ func Overview(tasks []Task, args []string) kong.Option {
 		var text string
 		switch topic := helpTopic(args); {
 		case ctx.Selected() != nil:
-			return kong.DefaultHelpPrinter(options, ctx)
+			return printCommandHelp(options, ctx)
 		case topic == topicAll:
 			if err := kong.DefaultHelpPrinter(options, ctx); err != nil {
 				return err
@@ -51,6 +51,21 @@ func Overview(tasks []Task, args []string) kong.Option {
 		_, err := io.WriteString(ctx.Stdout, text)
 		return err
 	})
+}
+
+// printCommandHelp prints the selected command's help, which only names its brief subcommands.
+func printCommandHelp(options kong.HelpOptions, ctx *kong.Context) error {
+	var brief []string
+	for _, command := range ctx.Selected().Children {
+		if command.Tag.Has("brief") {
+			brief, command.Hidden = append(brief, command.Name), true // the model serves only this run
+		}
+	}
+	if err := kong.DefaultHelpPrinter(options, ctx); err != nil || len(brief) == 0 {
+		return err
+	}
+	_, err := fmt.Fprintf(ctx.Stdout, "\n%s\nEach has its own --help, and \"harepost help all\" describes them.\n", seeAlso(brief))
+	return err
 }
 
 const (
@@ -79,21 +94,28 @@ func overview(root *kong.Node, tasks []Task) string {
 				fmt.Fprintf(&b, overviewRow, command.Name, FirstSentence(command.Help))
 			}
 		}
-		label := "See also:"
-		for len(brief) > 0 {
-			n := len(brief)
-			for n > 1 && overviewIndent+len(strings.Join(brief[:n], ", ")) >= overviewColumns {
-				n--
-			}
-			names := strings.Join(brief[:n], ", ")
-			if brief = brief[n:]; len(brief) > 0 {
-				names += ","
-			}
-			fmt.Fprintf(&b, overviewRow, label, names)
-			label = ""
-		}
+		b.WriteString(seeAlso(brief))
 	}
 	return b.String() + overviewFooter
+}
+
+// seeAlso returns the rows that name commands without describing them.
+func seeAlso(brief []string) string {
+	var b strings.Builder
+	label := "See also:"
+	for len(brief) > 0 {
+		n := len(brief)
+		for n > 1 && overviewIndent+len(strings.Join(brief[:n], ", ")) >= overviewColumns {
+			n--
+		}
+		names := strings.Join(brief[:n], ", ")
+		if brief = brief[n:]; len(brief) > 0 {
+			names += ","
+		}
+		fmt.Fprintf(&b, overviewRow, label, names)
+		label = ""
+	}
+	return b.String()
 }
 
 // FirstSentence shortens a help text for the overview or a completion menu.
