@@ -7,9 +7,9 @@
 //     data directory. [Cluster] is several of them that form a cluster.
 //   - [Receiver] is the target of deliveries, an HTTP server that knows when a
 //     killed server's last requests have been handled.
-//   - [Ledger] records every send and every arrival by number, and adds them up
-//     to lost, unexpected and repeated deliveries. [SequenceSet] does so for
-//     benchmarks, which count tens of millions in two processes.
+//   - [Ledger] records every send and every arrival by number. [SequenceSet]
+//     finds the lost and repeated deliveries of benchmarks, which count tens of
+//     millions in two processes.
 //   - [NameServer] answers DNS for the names that a test makes up.
 //
 // Everything listens on loopback unless the caller gives another address. Nothing

@@ -3,6 +3,7 @@ package harness
 import (
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -27,7 +28,7 @@ func post(t *testing.T, url, id, attempt, body string) (status int) {
 	return resp.StatusCode
 }
 
-func TestLedgerBalancesSendsAndArrivals(t *testing.T) {
+func TestLedgerRecordsSendsAndArrivals(t *testing.T) {
 	l := NewLedger()
 	r, err := NewReceiver("127.0.0.1", l.Handler(1, http.StatusServiceUnavailable)) // every first attempt fails
 	if err != nil {
@@ -63,14 +64,10 @@ func TestLedgerBalancesSendsAndArrivals(t *testing.T) {
 	if err := r.Settle(t.Context()); err != nil {
 		t.Error(err)
 	}
-	got := l.Balance()
-	if len(got.Examples) != 2 {
-		t.Errorf("examples: %q", got.Examples)
-	}
-	got.Examples = nil
-	want := Balance{Sent: 4, Acknowledged: 2, Refused: 1, Unknown: 1, Lost: 1, Unexpected: 1, UnknownAccepted: 1, Repeated: 1}
-	if !equalBalance(got, want) {
-		t.Errorf("balance %+v, want %+v", got, want)
+	var arrivals []int
+	l.Each(func(_ int, s *SentRecord) { arrivals = append(arrivals, len(s.Arrivals)) })
+	if want := []int{3, 0, 1, 1, 0}; !slices.Equal(arrivals, want) {
+		t.Errorf("arrivals of each send %v, want %v", arrivals, want)
 	}
 	if missing, example := l.Missing(l.Now()); missing != 1 || example != lost {
 		t.Errorf("%d sends are missing, such as %d; want send %d alone", missing, example, lost)
@@ -91,12 +88,6 @@ func TestLedgerHandlerFailsNoneWithoutFailEvery(t *testing.T) {
 	if status := post(t, r.URL(), "a", "1", Body(number)); status != http.StatusOK {
 		t.Errorf("the first attempt got %d", status)
 	}
-}
-
-func equalBalance(a, b Balance) bool {
-	a.Examples, b.Examples = nil, nil
-	return a.Sent == b.Sent && a.Acknowledged == b.Acknowledged && a.Refused == b.Refused && a.Unknown == b.Unknown &&
-		a.Lost == b.Lost && a.Unexpected == b.Unexpected && a.UnknownAccepted == b.UnknownAccepted && a.Repeated == b.Repeated
 }
 
 func TestLedgerFindsContradictions(t *testing.T) {

@@ -49,7 +49,7 @@ var jsonOutputs = map[string]struct {
 	"offline.lineagesDeleteCmd.Run": {"harepost lineages delete", backups.Summary{}},
 	"svixcmd.importSvixCmd.Run":     {"harepost import svix", sviximport.Summary{}},
 	"svixcmd.listing[T].print":      {"harepost apps|endpoints|event-types|messages list", svixapi.Page[json.RawMessage]{}},
-	"svixcmd.countTask":        {"harepost endpoints recover|replay-missing|bulk-replay --dry-run", svixcmd.Count{}},
+	"svixcmd.countTask":             {"harepost endpoints recover|replay-missing|bulk-replay --dry-run", svixcmd.Count{}},
 	"svixcmd.tokenCmd.Run":          {"harepost svix token", client.SvixToken{}},
 	"servers.moveCmd.Run":           {"harepost servers move", sviximport.MoveResult{}},
 	"servers.syncCmd.Run":           {"harepost servers sync", servers.SyncReport{}},

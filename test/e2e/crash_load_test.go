@@ -14,6 +14,7 @@ import (
 
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/internal/balance"
 )
 
 // A crashLoad sends to servers that are being killed, and keeps a ledger of acknowledgements and
@@ -200,7 +201,7 @@ func (l *crashLoad) check(server *serverProcess) {
 	for _, promise := range findViolations(l.ledger, &l.outages) {
 		l.t.Error(promise)
 	}
-	b, r := l.ledger.Balance(), findRepeats(l.ledger, &l.outages)
+	b, r := balance.Of(l.ledger), findRepeats(l.ledger, &l.outages)
 	l.t.Logf("%d sent, %d acknowledged, %d lost; %d refused (%v), %d of unknown outcome (%d of them accepted); the slowest with an idempotency key took %s",
 		b.Sent, b.Acknowledged, b.Lost, b.Refused, l.refusals, b.Unknown, b.UnknownAccepted, l.slowest)
 	l.t.Logf("%d attempts were repeated, at most %d by one outage; expected up to %d in flight plus those not synced", r.total, r.maxPerOutage, loadMaxInFlight)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/test/internal/balance"
 )
 
 // An outage is a kill or a leader election, in ledger time. It may lose the records of recent
@@ -99,7 +100,7 @@ func findViolations(l *harness.Ledger, o *outages) (broken []string) {
 			broken = append(broken, fmt.Sprintf("%s: broken %d times, such as %q", promise, count, examples[:min(len(examples), 5)]))
 		}
 	}
-	b := l.Balance()
+	b := balance.Of(l)
 	add("acknowledged sends arrive", b.Lost, b.Examples)
 	add("refused sends do not arrive", b.Unexpected, b.Examples)
 	problems, examples := l.Problems()

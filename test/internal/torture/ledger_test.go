@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/test/internal/balance"
 )
 
 // acknowledgeSend makes a send that is acknowledged by node 0 as id.
@@ -74,7 +75,7 @@ func TestLedgerReportsViolations(t *testing.T) {
 				test.play(t, l)
 				time.Sleep(time.Millisecond)
 				_, problems := l.problems()
-				got := strings.Join(append(problems, l.sends.Balance().Examples...), "\n")
+				got := strings.Join(append(problems, balance.Of(l.sends).Examples...), "\n")
 				if (test.problem == "") != (got == "") || !strings.Contains(got, test.problem) {
 					t.Errorf("problems %q, want %q", got, test.problem)
 				}

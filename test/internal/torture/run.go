@@ -14,6 +14,7 @@ import (
 
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/test/internal/balance"
 )
 
 // A run is the state of Run. Only its goroutine uses it; load, receiver and watch have
@@ -316,8 +317,8 @@ func (r *run) recordViolation(format string, args ...any) {
 
 // balance returns the totals of a ledger. An aborted run did not wait for its deliveries, so those
 // that are missing do not count as lost.
-func (r *run) balance(l *harness.Ledger) harness.Balance {
-	b := l.Balance()
+func (r *run) balance(l *harness.Ledger) balance.Totals {
+	b := balance.Of(l)
 	if r.record.Aborted != "" && b.Lost > 0 {
 		b.Lost, b.Examples = 0, nil
 	}
@@ -329,17 +330,17 @@ func (r *run) finish(abort error) {
 	if abort != nil {
 		r.record.Aborted = abort.Error()
 	}
-	balance := r.balance(r.ledger.sends)
-	r.record.Lost, r.record.Unexpected = balance.Lost, balance.Unexpected
+	totals := r.balance(r.ledger.sends)
+	r.record.Lost, r.record.Unexpected = totals.Lost, totals.Unexpected
 	r.record.Counts = r.ledger.total()
 	r.record.TookMS = r.ledger.now().Milliseconds()
 	r.record.Elections = max(r.ledger.elections-1, 0) // excludes the initial election
 	r.record.Responses = r.load.unexpected
 	count, problems := r.ledger.problems()
-	if balance.Lost+balance.Unexpected > 0 {
-		r.recordViolation("%d acknowledged sends were lost, and %d refused ones arrived", balance.Lost, balance.Unexpected)
+	if totals.Lost+totals.Unexpected > 0 {
+		r.recordViolation("%d acknowledged sends were lost, and %d refused ones arrived", totals.Lost, totals.Unexpected)
 	}
-	for _, text := range append(balance.Examples, problems...) {
+	for _, text := range append(totals.Examples, problems...) {
 		r.recordViolation("%s", text)
 	}
 	if more := count - len(problems); more > 0 {
