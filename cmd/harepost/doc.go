@@ -16,8 +16,10 @@
 //
 // A command is a struct of flags with a Run method. Kong fills the struct from the command line,
 // from HAREPOST_ variables and, for serve, from a config file. Run gets its streams and context
-// from a [terminal.Shell], so tests can run the whole program in their own process. A command
-// that calls a server also gets a session of package remote, and prints through package view.
+// from a [terminal.Shell], so tests can run the whole program in their own process.
 //
-// The tests in this package run the program so. Those that need processes are in test/smoke and test/e2e.
+// The tests in this package do so. Those that need processes are in test/smoke and test/e2e.
+//
+// A command that calls a server also gets a session of package remote, and prints through package
+// view.
 package main
