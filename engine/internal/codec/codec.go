@@ -14,16 +14,14 @@
 //
 // Encoding does not modify the value. Decoding needs a zero value, whose strings then alias the
 // input. Numbers and strings are encoded as in package wire.
+//
+// Accepts, messages, attempts, rows and the history are encoded by hand, because each delivery pays
+// for them.
 package codec
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
-	"maps"
-	"math"
-	"slices"
-	"time"
 
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/wire"
@@ -58,6 +56,21 @@ func Decoder(data []byte, cipher Cipher) Coder {
 	return Coder{decoding: true, in: wire.NewReader(data), cipher: cipher}
 }
 
+// Append appends the encoding of v, without a cipher.
+func Append[T any](dst []byte, v *T, fields func(*Coder, *T)) []byte {
+	c := Coder{out: dst}
+	fields(&c, v)
+	return c.out
+}
+
+// Read decodes the next value of r, which keeps any error. The value must have no secret fields.
+func Read[T any](r *wire.Reader, fields func(*Coder, *T)) (v T) {
+	c := Coder{decoding: true, in: *r}
+	fields(&c, &v)
+	*r = c.in
+	return v
+}
+
 // Finish returns the first error, and an encoder's result. Unread input is an error.
 func (c *Coder) Finish() ([]byte, error) {
 	if len(c.in.Rest()) > 0 {
@@ -74,6 +87,26 @@ func (c *Coder) Err() error { return cmp.Or(c.err, c.in.Err()) }
 
 // Encoded is Finish for an encoder without a cipher, which cannot fail.
 func (c *Coder) Encoded() []byte { return c.out }
+
+// Decoding reports whether c may modify the value.
+func (c *Coder) Decoding() bool { return c.decoding }
+
+// Unread returns the number of bytes that a decoder has left, and 0 for an encoder.
+func (c *Coder) Unread() int { return len(c.in.Rest()) }
+
+// Check makes a decoder fail unless the fields so far are valid. An encoder ignores it.
+func (c *Coder) Check(valid bool) {
+	if c.decoding && !valid {
+		c.in.Fail()
+	}
+}
+
+// Has stores set as a byte, and returns the stored value. If that is true, the caller must name the
+// fields that depend on it.
+func (c *Coder) Has(set bool) bool {
+	c.Bool(&set)
+	return set
+}
 
 // Optional reports whether the value has an optional field, which the caller must then name. set
 // tells an encoder whether it has. Storing the field needs the protocol version, and an
@@ -137,118 +170,19 @@ func (c *Coder) Version(version byte) {
 	}
 }
 
-// Bool stores one byte.
-func (c *Coder) Bool(v *bool) {
+// Versions is Version for a value with several layouts, from 1 to newest. An encoder stores version.
+// The result is the stored version.
+func (c *Coder) Versions(version, newest byte) byte {
+	Byte(c, &version)
+	c.Check(version >= 1 && version <= newest)
+	return version
+}
+
+// Nested stores a value of another package through that package's functions.
+func Nested[T any](c *Coder, v *T, appendTo func(T, []byte) []byte, read func(*wire.Reader) T) {
 	if c.decoding {
-		*v = c.in.Bool()
+		*v = read(&c.in)
 	} else {
-		c.out = wire.AppendBool(c.out, *v)
-	}
-}
-
-// Int stores a zigzag varint.
-func (c *Coder) Int(v *int) {
-	if c.decoding {
-		*v = int(c.in.Varint())
-	} else {
-		c.out = binary.AppendVarint(c.out, int64(*v))
-	}
-}
-
-// Uint16 stores a uvarint.
-func (c *Coder) Uint16(v *uint16) {
-	if c.decoding {
-		*v = uint16(c.in.Int(math.MaxUint16))
-	} else {
-		c.out = binary.AppendUvarint(c.out, uint64(*v))
-	}
-}
-
-// Uint64 stores 8 bytes.
-func (c *Coder) Uint64(v *uint64) {
-	if c.decoding {
-		*v = c.in.Uint64()
-	} else {
-		c.out = binary.BigEndian.AppendUint64(c.out, *v)
-	}
-}
-
-// Time stores 8 bytes of Unix microseconds, which is the precision of imported times.
-func (c *Coder) Time(v *time.Time) {
-	micros := uint64(v.UnixMicro())
-	if c.Uint64(&micros); c.decoding {
-		*v = time.UnixMicro(int64(micros)).UTC()
-	}
-}
-
-// Fixed stores the bytes of an array, such as an id.
-func (c *Coder) Fixed(v []byte) {
-	if c.decoding {
-		copy(v, c.in.Fixed(len(v)))
-	} else {
-		c.out = append(c.out, v...)
-	}
-}
-
-// String stores a string with its length.
-func (c *Coder) String(v *string) {
-	if c.decoding {
-		*v = c.in.String()
-	} else {
-		c.out = wire.AppendString(c.out, *v)
-	}
-}
-
-// Bytes is like String. It decodes a copy, because callers may modify it.
-func (c *Coder) Bytes(v *[]byte) {
-	if c.decoding {
-		*v = bytes.Clone(c.in.Bytes())
-	} else {
-		c.out = wire.AppendBytes(c.out, *v)
-	}
-}
-
-// Rest is like Bytes without the length, so no field can follow it.
-func (c *Coder) Rest(v *[]byte) {
-	if c.decoding {
-		*v = bytes.Clone(c.in.Fixed(len(c.in.Rest())))
-	} else {
-		c.out = append(c.out, *v...)
-	}
-}
-
-// List stores the length of a list and returns its items, which the caller must then name in order.
-// Each must take at least one byte.
-func List[T any](c *Coder, v *[]T) []T {
-	if !c.decoding {
-		c.out = binary.AppendUvarint(c.out, uint64(len(*v)))
-	} else if n := c.in.Int(len(c.in.Rest())); n > 0 {
-		*v = make([]T, n)
-	}
-	return *v
-}
-
-// Strings stores a list of strings.
-func (c *Coder) Strings(v *[]string) {
-	for i := range List(c, v) {
-		c.String(&(*v)[i])
-	}
-}
-
-// Map stores the number of entries, and each name and value in the order of the names.
-func (c *Coder) Map(v *map[string]string) {
-	var names []string
-	if len(*v) > 0 {
-		names = slices.Sorted(maps.Keys(*v))
-	}
-	if len(List(c, &names)) > 0 && c.decoding {
-		*v = make(map[string]string, len(names))
-	}
-	for _, name := range names {
-		value := (*v)[name]
-		c.String(&name)
-		if c.String(&value); c.decoding {
-			(*v)[name] = value
-		}
+		c.out = appendTo(*v, c.out)
 	}
 }

@@ -2,7 +2,6 @@ package record
 
 import (
 	"errors"
-	"math"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -132,9 +131,7 @@ func scheduledSendFields(c *codec.Coder, s *ScheduledSend) {
 	c.String(&s.Host)
 	c.Uint16(&s.Port)
 	c.Int(&s.DelayMillis)
-	rate := math.Float64bits(s.Rate)
-	c.Uint64(&rate)
-	s.Rate = math.Float64frombits(rate)
+	c.Float64(&s.Rate)
 	c.Int(&s.Parallelism)
 	c.Int(&s.Quota)
 	c.Int(&s.QuotaSeconds)
