@@ -1,10 +1,6 @@
 package account
 
-import (
-	"time"
-
-	"github.com/harepost/harepost/engine/wire"
-)
+import "time"
 
 // A Scope is what a key may do. The engine stores it, and package api enforces it.
 type Scope uint8
@@ -44,15 +40,3 @@ func (o *KeyOptions) Restricted() bool {
 // IsPlain reports whether the key has neither a name nor a restriction, so that every release can
 // read it.
 func (o *KeyOptions) IsPlain() bool { return o.Name == "" && !o.Restricted() }
-
-func (o *KeyOptions) append(dst []byte) []byte {
-	dst = append(wire.AppendString(dst, o.Name), byte(o.Scope))
-	return appendTime(wire.AppendBool(dst, o.NoPayloads), o.ExpiresAt)
-}
-
-func (o *KeyOptions) read(r *wire.Reader) {
-	*o = KeyOptions{Name: r.String(), Scope: Scope(r.Byte()), NoPayloads: r.Bool(), ExpiresAt: readOptionalTime(r)}
-	if o.Scope > ScopeBackup || o.IsPlain() {
-		r.Fail()
-	}
-}

@@ -1,24 +1,15 @@
 package command
 
 import (
-	"encoding/binary"
-
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/wire"
 )
 
 // An Amend changes pending deliveries: on request, as a step of a job, or because a wrong clock has
-// planned their attempts. It needs protocol.Views. Payload:
-//
-//	account     8 bytes
-//	at          zigzag milliseconds
-//	job         8 bytes, after (16 bytes) and last (a byte), as in a Control
-//	skipped     uvarint
-//	replay      byte
-//	amendments  their number, at most MaxControlled; each: id (16 bytes), due and from (zigzag),
-//	            edited (uvarint) and record (a string)
+// planned their attempts. It needs protocol.Views.
 type Amend struct {
 	Account account.ID
 	At      int64 // Unix milliseconds
@@ -48,32 +39,27 @@ type Amendment struct {
 	Edited int
 }
 
-// AppendAmend appends the command.
-func AppendAmend(dst []byte, c *Amend) []byte {
-	dst = binary.BigEndian.AppendUint64(head(dst, KindAmend), uint64(c.Account))
-	dst = binary.BigEndian.AppendUint64(binary.AppendVarint(dst, c.At), uint64(c.Job))
-	dst = wire.AppendBool(append(dst, c.After[:]...), c.Last)
-	dst = wire.AppendBool(binary.AppendUvarint(dst, uint64(c.Skipped)), c.Replay)
-	dst = binary.AppendUvarint(dst, uint64(len(c.Amendments)))
-	for _, m := range c.Amendments {
-		dst = binary.AppendVarint(binary.AppendVarint(append(dst, m.ID[:]...), m.Due), m.From)
-		dst = wire.AppendBytes(binary.AppendUvarint(dst, uint64(m.Edited)), m.Record)
+func amendFields(c *codec.Coder, v *Amend) {
+	codec.ID(c, &v.Account)
+	c.Int64(&v.At)
+	codec.ID(c, &v.Job)
+	c.Fixed(v.After[:])
+	c.Bool(&v.Last)
+	c.Count(&v.Skipped, MaxControlled)
+	c.Bool(&v.Replay)
+	for i := range codec.ListUpTo(c, &v.Amendments, MaxControlled) {
+		m := &v.Amendments[i]
+		c.Fixed(m.ID[:])
+		c.Int64(&m.Due)
+		c.Check(m.Due >= 0)
+		c.Int64(&m.From)
+		c.Count(&m.Edited, 1<<50)
+		c.SharedBytes(&m.Record)
 	}
-	return dst
 }
 
+// AppendAmend appends the command.
+func AppendAmend(dst []byte, c *Amend) []byte { return encode(dst, KindAmend, c, amendFields) }
+
 // ReadAmend decodes the payload. Records alias it.
-func ReadAmend(r *wire.Reader) (c Amend, err error) {
-	c.Account, c.At, c.Job = account.ID(r.Uint64()), r.Varint(), job.ID(r.Uint64())
-	copy(c.After[:], r.Fixed(len(c.After)))
-	c.Last, c.Skipped, c.Replay = r.Bool(), r.Int(MaxControlled), r.Bool()
-	for n := r.Int(MaxControlled); n > 0 && r.Err() == nil; n-- {
-		var m Amendment
-		copy(m.ID[:], r.Fixed(len(m.ID)))
-		if m.Due, m.From, m.Edited, m.Record = r.Varint(), r.Varint(), r.Int(1<<50), r.Bytes(); m.Due < 0 {
-			r.Fail()
-		}
-		c.Amendments = append(c.Amendments, m)
-	}
-	return c, finish(r)
-}
+func ReadAmend(r *wire.Reader) (c Amend, err error) { return decode(r, amendFields) }

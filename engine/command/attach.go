@@ -1,6 +1,9 @@
 package command
 
-import "github.com/harepost/harepost/engine/wire"
+import (
+	"github.com/harepost/harepost/engine/internal/codec"
+	"github.com/harepost/harepost/engine/wire"
+)
 
 // AppendAttached appends cmd with changes to records that are applied together with it, unless it
 // is ignored. Two commands could be separated by a crash or a change of leader. The payload is cmd
@@ -10,7 +13,7 @@ import "github.com/harepost/harepost/engine/wire"
 func AppendAttached(dst, cmd []byte, attached []Records) []byte {
 	dst = wire.AppendBytes(head(dst, kindAttached), cmd)
 	for i := range attached {
-		dst = attached[i].appendPayload(dst)
+		dst = codec.Append(dst, &attached[i], recordsFields)
 	}
 	return dst
 }
@@ -23,7 +26,7 @@ func ReadAttached(cmd []byte) (attached []Records, err error) {
 	}
 	r := wire.NewReader(cmd[2:])
 	for r.Bytes(); len(r.Rest()) > 0 && r.Err() == nil; {
-		attached = append(attached, readRecordsPayload(&r))
+		attached = append(attached, codec.Read(&r, recordsFields))
 	}
 	return attached, r.Err()
 }

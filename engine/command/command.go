@@ -6,7 +6,7 @@
 //
 //	version   byte, 1
 //	kind      byte, see [Kind]
-//	payload   see the command
+//	payload   see the command, or the function that names its fields
 //
 // Numbers and strings are encoded as in package wire. A decoder accepts exactly the output of its
 // encoder. An unknown version or kind is an error that stops the node, because skipping a command
@@ -25,6 +25,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/wire"
 )
 
@@ -142,6 +143,29 @@ func Parse(b []byte) (Kind, wire.Reader, error) {
 }
 
 func head(dst []byte, k Kind) []byte { return append(dst, version, byte(k)) }
+
+// encode appends a command of a kind, with v as its payload.
+func encode[T any](dst []byte, k Kind, v *T, fields func(*codec.Coder, *T)) []byte {
+	return codec.Append(head(dst, k), v, fields)
+}
+
+// decode decodes a whole payload.
+func decode[T any](r *wire.Reader, fields func(*codec.Coder, *T)) (T, error) {
+	v := codec.Read(r, fields)
+	return v, finish(r)
+}
+
+// encodePair is encode for a payload of an account and one more field.
+func encodePair[T any](dst []byte, k Kind, a account.ID, v T, field func(*codec.Coder, *T)) []byte {
+	return codec.Append(encode(dst, k, &a, codec.ID), &v, field)
+}
+
+// decodePair reverses encodePair.
+func decodePair[T any](r *wire.Reader, field func(*codec.Coder, *T)) (account.ID, T, error) {
+	a := codec.Read(r, codec.ID[account.ID])
+	v, err := decode(r, field)
+	return a, v, err
+}
 
 // finish returns the reader's error. Unread bytes are an error too.
 func finish(r *wire.Reader) error {
@@ -340,14 +364,12 @@ func ReadCreateKey(r *wire.Reader) (k account.Key, err error) {
 
 // AppendRevokeKey appends the command that revokes a key.
 func AppendRevokeKey(dst []byte, a account.ID, k account.KeyID) []byte {
-	dst = binary.BigEndian.AppendUint64(head(dst, KindRevokeKey), uint64(a))
-	return binary.BigEndian.AppendUint64(dst, uint64(k))
+	return encodePair(dst, KindRevokeKey, a, k, codec.ID[account.KeyID])
 }
 
 // ReadRevokeKey decodes the payload.
 func ReadRevokeKey(r *wire.Reader) (a account.ID, k account.KeyID, err error) {
-	a, k = account.ID(r.Uint64()), account.KeyID(r.Uint64())
-	return a, k, finish(r)
+	return decodePair(r, codec.ID[account.KeyID])
 }
 
 // AppendPutDomain appends the command that adds a domain or replaces it, as
@@ -364,31 +386,27 @@ func ReadPutDomain(r *wire.Reader) (d account.Domain, err error) {
 
 // AppendDeleteDomain appends the command that removes a domain.
 func AppendDeleteDomain(dst []byte, a account.ID, name string) []byte {
-	dst = binary.BigEndian.AppendUint64(head(dst, KindDeleteDomain), uint64(a))
-	return wire.AppendString(dst, name)
+	return encodePair(dst, KindDeleteDomain, a, name, (*codec.Coder).String)
 }
 
 // ReadDeleteDomain decodes the payload. The name aliases it.
 func ReadDeleteDomain(r *wire.Reader) (a account.ID, name string, err error) {
-	a, name = account.ID(r.Uint64()), r.String()
-	return a, name, finish(r)
+	return decodePair(r, (*codec.Coder).String)
 }
 
 // AppendPutDataKey appends the command that sets or replaces an account's wrapped data key.
 func AppendPutDataKey(dst []byte, a account.ID, wrapped []byte) []byte {
-	dst = binary.BigEndian.AppendUint64(head(dst, KindPutDataKey), uint64(a))
-	return wire.AppendBytes(dst, wrapped)
+	return encodePair(dst, KindPutDataKey, a, wrapped, (*codec.Coder).SharedBytes)
 }
 
 // ReadPutDataKey decodes the payload. The key aliases it.
 func ReadPutDataKey(r *wire.Reader) (a account.ID, wrapped []byte, err error) {
-	a, wrapped = account.ID(r.Uint64()), r.Bytes()
-	return a, wrapped, finish(r)
+	return decodePair(r, (*codec.Coder).SharedBytes)
 }
 
 // A Retain drops the data of the accounts in [First, Last] that is older than its bounds, which are
 // in Unix milliseconds. A pass over many accounts takes several commands, so that none delays the
-// log for long. Payload: First and Last, 8 bytes each, then the bounds as zigzag varints.
+// log for long.
 type Retain struct {
 	First, Last account.ID
 	Finished    int64 // delivered and cancelled deliveries
@@ -396,65 +414,56 @@ type Retain struct {
 	Idempotency int64 // idempotency keys, of all accounts; 0: none
 }
 
-// AppendRetain appends the command.
-func AppendRetain(dst []byte, c *Retain) []byte {
-	dst = binary.BigEndian.AppendUint64(head(dst, KindRetain), uint64(c.First))
-	dst = binary.BigEndian.AppendUint64(dst, uint64(c.Last))
-	dst = binary.AppendVarint(dst, c.Finished)
-	dst = binary.AppendVarint(dst, c.Dead)
-	return binary.AppendVarint(dst, c.Idempotency)
+func retainFields(c *codec.Coder, v *Retain) {
+	codec.ID(c, &v.First)
+	codec.ID(c, &v.Last)
+	c.Int64(&v.Finished)
+	c.Int64(&v.Dead)
+	c.Int64(&v.Idempotency)
 }
+
+// AppendRetain appends the command.
+func AppendRetain(dst []byte, c *Retain) []byte { return encode(dst, KindRetain, c, retainFields) }
 
 // ReadRetain decodes the payload.
-func ReadRetain(r *wire.Reader) (c Retain, err error) {
-	c.First, c.Last = account.ID(r.Uint64()), account.ID(r.Uint64())
-	c.Finished, c.Dead, c.Idempotency = r.Varint(), r.Varint(), r.Varint()
-	return c, finish(r)
-}
+func ReadRetain(r *wire.Reader) (c Retain, err error) { return decode(r, retainFields) }
 
 // A DropBodies drops separately stored bodies in the accounts [First, Last] and keeps their rows.
-// It affects deliveries that were delivered or cancelled earlier than Before. The payload is the
-// same as a Trim's.
+// It affects deliveries that were delivered or cancelled earlier than Before.
 type DropBodies struct {
 	First, Last account.ID
 	Before      int64 // Unix milliseconds
 }
 
+func dropBodiesFields(c *codec.Coder, v *DropBodies) {
+	codec.ID(c, &v.First)
+	codec.ID(c, &v.Last)
+	c.Int64(&v.Before)
+}
+
 // AppendDropBodies appends the command.
 func AppendDropBodies(dst []byte, c *DropBodies) []byte {
-	return appendSpan(head(dst, KindDropBodies), c.First, c.Last, c.Before)
+	return encode(dst, KindDropBodies, c, dropBodiesFields)
 }
 
 // ReadDropBodies decodes the payload.
-func ReadDropBodies(r *wire.Reader) (c DropBodies, err error) {
-	c.First, c.Last, c.Before = readSpan(r)
-	return c, finish(r)
-}
-
-func appendSpan(dst []byte, first, last account.ID, at int64) []byte {
-	dst = binary.BigEndian.AppendUint64(dst, uint64(first))
-	dst = binary.BigEndian.AppendUint64(dst, uint64(last))
-	return binary.AppendVarint(dst, at)
-}
-
-func readSpan(r *wire.Reader) (first, last account.ID, at int64) {
-	return account.ID(r.Uint64()), account.ID(r.Uint64()), r.Varint()
-}
+func ReadDropBodies(r *wire.Reader) (c DropBodies, err error) { return decode(r, dropBodiesFields) }
 
 // A Trim drops all finished deliveries of the accounts in [First, Last] that were accepted before
-// Accepted. Payload: First and Last, 8 bytes each, then the time as a zigzag varint.
+// Accepted.
 type Trim struct {
 	First, Last account.ID
 	Accepted    int64 // Unix milliseconds
 }
 
-// AppendTrim appends the command.
-func AppendTrim(dst []byte, c *Trim) []byte {
-	return appendSpan(head(dst, KindTrim), c.First, c.Last, c.Accepted)
+func trimFields(c *codec.Coder, v *Trim) {
+	codec.ID(c, &v.First)
+	codec.ID(c, &v.Last)
+	c.Int64(&v.Accepted)
 }
 
+// AppendTrim appends the command.
+func AppendTrim(dst []byte, c *Trim) []byte { return encode(dst, KindTrim, c, trimFields) }
+
 // ReadTrim decodes the payload.
-func ReadTrim(r *wire.Reader) (c Trim, err error) {
-	c.First, c.Last, c.Accepted = readSpan(r)
-	return c, finish(r)
-}
+func ReadTrim(r *wire.Reader) (c Trim, err error) { return decode(r, trimFields) }

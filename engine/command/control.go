@@ -1,10 +1,9 @@
 package command
 
 import (
-	"encoding/binary"
-
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/wire"
 )
@@ -14,60 +13,54 @@ import (
 const MaxControlled = 500
 
 // A Control replays, cancels or purges deliveries, on a direct request or as a step of a job. It
-// skips deliveries whose status no longer allows the operation. Payload:
-//
-//	kind     byte, see package job
-//	account  8 bytes
-//	at       zigzag milliseconds
-//	job      8 bytes: the job that this step belongs to, or 0
-//	after    16 bytes: the job's cursor after this step
-//	last     byte: 1 if this is the job's last step
-//	ids      16 bytes each, to the end
+// skips deliveries whose status no longer allows the operation.
 type Control struct {
 	Kind    job.Kind
 	Account account.ID
-	At      int64 // Unix milliseconds
-	Job     job.ID
-	After   delivery.ID
-	Last    bool
+	At      int64       // Unix milliseconds
+	Job     job.ID      // that this step belongs to, or 0
+	After   delivery.ID // the job's cursor after this step
+	Last    bool        // it is the job's last step
 	IDs     []delivery.ID
 }
 
-// AppendControl appends the command.
-func AppendControl(dst []byte, c *Control) []byte { return c.append(head(dst, KindControl)) }
-
-func (c *Control) append(dst []byte) []byte {
-	dst = append(dst, byte(c.Kind))
-	dst = binary.BigEndian.AppendUint64(dst, uint64(c.Account))
-	dst = binary.AppendVarint(dst, c.At)
-	dst = binary.BigEndian.AppendUint64(dst, uint64(c.Job))
-	dst = append(dst, c.After[:]...)
-	dst = wire.AppendBool(dst, c.Last)
-	for i := range c.IDs {
-		dst = append(dst, c.IDs[i][:]...)
-	}
-	return dst
+func controlFields(c *codec.Coder, v *Control) {
+	codec.Byte(c, &v.Kind)
+	c.Check(v.Kind >= job.Replay && v.Kind <= job.Purge)
+	codec.ID(c, &v.Account)
+	c.Int64(&v.At)
+	codec.ID(c, &v.Job)
+	c.Fixed(v.After[:])
+	c.Bool(&v.Last)
+	idFields(c, &v.IDs, c.Unread()/len(delivery.ID{})) // to the end
 }
+
+// idFields stores ids whose number n is stored apart.
+func idFields(c *codec.Coder, ids *[]delivery.ID, n int) {
+	c.Check(n <= MaxControlled)
+	for i := range codec.Items(c, ids, n) {
+		c.Fixed((*ids)[i][:])
+	}
+}
+
+// flaggedCount stores a count of at most MaxControlled, with a flag in a higher bit.
+func flaggedCount(c *codec.Coder, n *int, flag *bool) {
+	const bit = 1 << 13
+	stored := *n
+	if *flag {
+		stored |= bit
+	}
+	if c.Count(&stored, bit|MaxControlled); c.Decoding() {
+		*n, *flag = stored&^bit, stored&bit != 0
+	}
+	c.Check(*n <= MaxControlled)
+}
+
+// AppendControl appends the command.
+func AppendControl(dst []byte, c *Control) []byte { return encode(dst, KindControl, c, controlFields) }
 
 // ReadControl decodes the payload.
-func ReadControl(r *wire.Reader) (c Control, err error) {
-	c.Kind = job.Kind(r.Byte())
-	c.Account = account.ID(r.Uint64())
-	c.At = r.Varint()
-	c.Job = job.ID(r.Uint64())
-	copy(c.After[:], r.Fixed(len(c.After)))
-	c.Last = r.Bool()
-	n := len(r.Rest()) / len(delivery.ID{})
-	if c.Kind < job.Replay || c.Kind > job.Purge || n > MaxControlled {
-		r.Fail()
-	}
-	for r.Err() == nil && len(r.Rest()) > 0 {
-		var id delivery.ID
-		copy(id[:], r.Fixed(len(id)))
-		c.IDs = append(c.IDs, id)
-	}
-	return c, r.Err()
-}
+func ReadControl(r *wire.Reader) (c Control, err error) { return decode(r, controlFields) }
 
 // AppendPutJob appends the command that creates or replaces a job.
 func AppendPutJob(dst []byte, j *job.Job) []byte { return j.Append(head(dst, KindPutJob)) }

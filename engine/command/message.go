@@ -6,6 +6,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/internal/skips"
 	"github.com/harepost/harepost/engine/wire"
 )
@@ -159,31 +160,24 @@ func ReadMessage(r *wire.Reader) (m Message, err error) {
 }
 
 // A Resend creates further deliveries of stored messages. For each, it cancels the message's
-// original delivery to that endpoint, if that is pending. Payload:
-//
-//	account  8 bytes
-//	at       zigzag milliseconds
-//	records  count, at most MaxControlled, then each as a string; see package delivery
+// original delivery to that endpoint, if that is pending.
 type Resend struct {
 	Account account.ID
-	At      int64 // Unix milliseconds
-	Records [][]byte
+	At      int64    // Unix milliseconds
+	Records [][]byte // see package delivery
+}
+
+func resendFields(c *codec.Coder, v *Resend) {
+	codec.ID(c, &v.Account)
+	c.Int64(&v.At)
+	resentRecords(c, &v.Records)
 }
 
 // AppendResend appends the command.
-func AppendResend(dst []byte, c *Resend) []byte {
-	dst = binary.BigEndian.AppendUint64(head(dst, KindResend), uint64(c.Account))
-	return appendList(binary.AppendVarint(dst, c.At), c.Records)
-}
+func AppendResend(dst []byte, c *Resend) []byte { return encode(dst, KindResend, c, resendFields) }
 
 // ReadResend decodes the payload. Records alias it.
-func ReadResend(r *wire.Reader) (Resend, error) {
-	c := Resend{Account: account.ID(r.Uint64()), At: r.Varint(), Records: readList(r)}
-	if len(c.Records) > MaxControlled {
-		r.Fail()
-	}
-	return c, finish(r)
-}
+func ReadResend(r *wire.Reader) (Resend, error) { return decode(r, resendFields) }
 
 // ReadMessageAttempt decodes the payload of KindMessageAttempt. Strings and bytes alias it.
 func ReadMessageAttempt(r *wire.Reader) (Attempt, error) {

@@ -1,22 +1,14 @@
 package command
 
 import (
-	"encoding/binary"
-
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/wire"
 	"github.com/harepost/harepost/internal/queue"
 )
 
 // A PutQueue creates a named queue unless it exists, and changes its settings. It needs
-// protocol.Views. Payload:
-//
-//	account      8 bytes
-//	name         string
-//	at           zigzag milliseconds
-//	parallelism  uvarint; 0 keeps it
-//	paused       a bool that says whether it is set, and if so its value
-//	key          8 bytes, unless it is 0; it needs protocol.Turns
+// protocol.Views.
 type PutQueue struct {
 	Account account.ID
 	Name    string
@@ -24,45 +16,40 @@ type PutQueue struct {
 	Change  queue.Change
 }
 
+func putQueueFields(c *codec.Coder, v *PutQueue) {
+	codec.ID(c, &v.Account)
+	c.String(&v.Name)
+	c.Check(queue.ValidName(v.Name))
+	c.Int64(&v.At)
+	change := &v.Change
+	c.Count(&change.Parallelism, queue.MaxParallelism)
+	if c.Has(change.Paused != nil) {
+		if c.Decoding() {
+			change.Paused = new(bool)
+		}
+		c.Bool(change.Paused)
+	}
+	if change.KeyID != 0 || c.Unread() > 0 { // it needs protocol.Turns
+		c.Uint64(&change.KeyID)
+		c.Check(change.KeyID != 0)
+	}
+}
+
 // AppendPutQueue appends the command.
 func AppendPutQueue(dst []byte, c *PutQueue) []byte {
-	dst = binary.BigEndian.AppendUint64(head(dst, KindPutQueue), uint64(c.Account))
-	dst = binary.AppendVarint(wire.AppendString(dst, c.Name), c.At)
-	dst = binary.AppendUvarint(dst, uint64(c.Change.Parallelism))
-	if dst = wire.AppendBool(dst, c.Change.Paused != nil); c.Change.Paused != nil {
-		dst = wire.AppendBool(dst, *c.Change.Paused)
-	}
-	if c.Change.KeyID != 0 {
-		dst = binary.BigEndian.AppendUint64(dst, c.Change.KeyID)
-	}
-	return dst
+	return encode(dst, KindPutQueue, c, putQueueFields)
 }
 
 // ReadPutQueue decodes the payload. The name aliases it.
-func ReadPutQueue(r *wire.Reader) (c PutQueue, err error) {
-	c.Account, c.Name, c.At = account.ID(r.Uint64()), r.String(), r.Varint()
-	if c.Change.Parallelism = r.Int(queue.MaxParallelism); r.Bool() {
-		c.Change.Paused = new(r.Bool())
-	}
-	if len(r.Rest()) > 0 {
-		if c.Change.KeyID = r.Uint64(); c.Change.KeyID == 0 {
-			r.Fail()
-		}
-	}
-	if !queue.ValidName(c.Name) {
-		r.Fail()
-	}
-	return c, finish(r)
-}
+func ReadPutQueue(r *wire.Reader) (c PutQueue, err error) { return decode(r, putQueueFields) }
 
 // AppendDeleteQueue appends the command that deletes a named queue. It is ignored unless the queue
 // is empty, and needs protocol.Views.
 func AppendDeleteQueue(dst []byte, a account.ID, name string) []byte {
-	return wire.AppendString(binary.BigEndian.AppendUint64(head(dst, KindDeleteQueue), uint64(a)), name)
+	return encodePair(dst, KindDeleteQueue, a, name, (*codec.Coder).String)
 }
 
 // ReadDeleteQueue decodes the payload. The name aliases it.
 func ReadDeleteQueue(r *wire.Reader) (a account.ID, name string, err error) {
-	a, name = account.ID(r.Uint64()), r.String()
-	return a, name, finish(r)
+	return decodePair(r, (*codec.Coder).String)
 }

@@ -2,10 +2,10 @@ package command
 
 import (
 	"bytes"
-	"encoding/binary"
 	"math"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/wire"
 )
 
@@ -31,11 +31,7 @@ type RecordChange struct {
 }
 
 // Records changes small keyed values of one account, atomically and in order. Applying it does not
-// interpret them. The payload is the account (8 bytes), the number of changes, and for each:
-//
-//	op     byte
-//	key    string
-//	value  string
+// interpret them.
 type Records struct {
 	Account account.ID
 	Changes []RecordChange
@@ -56,35 +52,24 @@ func (c *Records) DeleteRange(lower, upper []byte) {
 	c.Changes = append(c.Changes, RecordChange{DeleteRecords, lower, upper})
 }
 
-// AppendRecords appends the command.
-func AppendRecords(dst []byte, c *Records) []byte { return c.appendPayload(head(dst, KindRecords)) }
-
-func (c *Records) appendPayload(dst []byte) []byte {
-	dst = binary.BigEndian.AppendUint64(dst, uint64(c.Account))
-	dst = binary.AppendUvarint(dst, uint64(len(c.Changes)))
-	for _, change := range c.Changes {
-		dst = wire.AppendBytes(append(dst, byte(change.Op)), change.Key)
-		dst = wire.AppendBytes(dst, change.Value)
+func recordsFields(c *codec.Coder, v *Records) {
+	codec.ID(c, &v.Account)
+	for i := range codec.List(c, &v.Changes) {
+		change := &v.Changes[i]
+		codec.Byte(c, &change.Op)
+		c.SharedBytes(&change.Key)
+		c.SharedBytes(&change.Value)
+		c.Check(len(change.Key) > 0 && change.hasValidValue())
 	}
-	return dst
 }
+
+// AppendRecords appends the command.
+func AppendRecords(dst []byte, c *Records) []byte { return encode(dst, KindRecords, c, recordsFields) }
 
 // ReadRecords decodes the payload. Keys and values alias it.
 func ReadRecords(r *wire.Reader) (c Records, err error) {
-	c = readRecordsPayload(r)
+	c = codec.Read(r, recordsFields) // this command is frequent, and decode would allocate
 	return c, finish(r)
-}
-
-func readRecordsPayload(r *wire.Reader) (c Records) {
-	c.Account = account.ID(r.Uint64())
-	for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {
-		change := RecordChange{RecordOp(r.Byte()), r.Bytes(), r.Bytes()}
-		if len(change.Key) == 0 || !change.hasValidValue() {
-			r.Fail()
-		}
-		c.Changes = append(c.Changes, change)
-	}
-	return c
 }
 
 func (c *RecordChange) hasValidValue() bool {

@@ -3,14 +3,13 @@
 package lane
 
 import (
-	"encoding/binary"
-	"math"
 	"net"
 	"strconv"
 	"strings"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/wire"
 )
 
@@ -30,8 +29,6 @@ func (k Kind) String() string {
 	}
 	return "host"
 }
-
-func (k Kind) valid() bool { return k == Host || k == Flow }
 
 // A Name is the readable name of a lane. The zero Name means unknown.
 type Name struct {
@@ -105,18 +102,16 @@ func NameOf(r *delivery.Record) Name {
 	return HostName(&r.Target)
 }
 
-// Append appends the encoding of n: the kind as a byte, then the text as a string.
-func (n Name) Append(dst []byte) []byte {
-	return wire.AppendString(append(dst, byte(n.Kind)), n.Text)
-}
+// Append appends the encoding of n.
+func (n Name) Append(dst []byte) []byte { return codec.Append(dst, &n, nameFields) }
 
 // ReadName decodes a name from r. Its text aliases r's input.
-func ReadName(r *wire.Reader) Name {
-	n := Name{Kind(r.Byte()), r.String()}
-	if !n.Kind.valid() {
-		r.Fail()
-	}
-	return n
+func ReadName(r *wire.Reader) Name { return codec.Read(r, nameFields) }
+
+func nameFields(c *codec.Coder, n *Name) {
+	codec.Byte(c, &n.Kind)
+	c.Check(n.Kind == Host || n.Kind == Flow)
+	c.String(&n.Text)
 }
 
 // The minimum and maximum values of a Setting.
@@ -155,71 +150,24 @@ func (s *Setting) IsNothing() bool {
 
 const settingVersion = 1
 
-// The flags of a setting.
-const (
-	flagPaused = 1 << iota
-	flagPinnedRate
-	flagPinnedParallelism
-	flagQuota
-	flagPinnedQuota
-	flagExpendable
-	flagEnd
-)
-
-// Append appends the encoding of s: version (1 byte), account and destination (8 bytes each), name,
-// flags (1 byte), rate (8 bytes, IEEE 754), parallelism (uvarint), and any quota with its usage.
-func (s *Setting) Append(dst []byte) []byte {
-	flags := byte(0)
-	if s.Paused {
-		flags |= flagPaused
-	}
-	if s.PinnedRate {
-		flags |= flagPinnedRate
-	}
-	if s.PinnedParallelism {
-		flags |= flagPinnedParallelism
-	}
-	if s.Quota != (Quota{}) {
-		flags |= flagQuota
-	}
-	if s.PinnedQuota {
-		flags |= flagPinnedQuota
-	}
-	if s.Expendable {
-		flags |= flagExpendable
-	}
-	dst = append(dst, settingVersion)
-	dst = binary.BigEndian.AppendUint64(dst, uint64(s.Account))
-	dst = binary.BigEndian.AppendUint64(dst, s.Destination)
-	dst = s.Name.Append(dst)
-	dst = append(dst, flags)
-	dst = binary.BigEndian.AppendUint64(dst, math.Float64bits(s.Rate))
-	if dst = binary.AppendUvarint(dst, uint64(s.Parallelism)); flags&flagQuota != 0 {
-		dst = s.Used.Append(s.Quota.append(dst))
-	}
-	return dst
-}
+// Append appends the encoding of s.
+func (s *Setting) Append(dst []byte) []byte { return codec.Append(dst, s, settingFields) }
 
 // Read decodes a setting from r. Its name aliases r's input.
-func (s *Setting) Read(r *wire.Reader) {
-	if r.Byte() != settingVersion {
-		r.Fail()
-	}
-	*s = Setting{Account: account.ID(r.Uint64()), Destination: r.Uint64(), Name: ReadName(r)}
-	flags := r.Byte()
-	if flags >= flagEnd {
-		r.Fail()
-	}
-	s.Paused = flags&flagPaused != 0
-	s.PinnedRate = flags&flagPinnedRate != 0
-	s.PinnedParallelism = flags&flagPinnedParallelism != 0
-	s.Rate = math.Float64frombits(r.Uint64())
-	if !(s.Rate == 0 || s.Rate >= MinRate && s.Rate <= MaxRate) { // also rejects NaN
-		r.Fail()
-	}
-	s.Parallelism = r.Int(MaxParallelism)
-	s.PinnedQuota, s.Expendable = flags&flagPinnedQuota != 0, flags&flagExpendable != 0
-	if flags&flagQuota != 0 {
-		s.Quota, s.Used = readQuota(r), ReadUsage(r)
+func (s *Setting) Read(r *wire.Reader) { *s = codec.Read(r, settingFields) }
+
+func settingFields(c *codec.Coder, s *Setting) {
+	c.Version(settingVersion)
+	codec.ID(c, &s.Account)
+	c.Uint64(&s.Destination)
+	nameFields(c, &s.Name)
+	hasQuota := s.Quota != Quota{}
+	c.Flags(&s.Paused, &s.PinnedRate, &s.PinnedParallelism, &hasQuota, &s.PinnedQuota, &s.Expendable)
+	c.Float64(&s.Rate)
+	c.Check(s.Rate == 0 || s.Rate >= MinRate && s.Rate <= MaxRate) // also refuses NaN
+	c.Count(&s.Parallelism, MaxParallelism)
+	if hasQuota {
+		quotaFields(c, &s.Quota)
+		usageFields(c, &s.Used)
 	}
 }

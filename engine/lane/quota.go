@@ -1,10 +1,10 @@
 package lane
 
 import (
-	"encoding/binary"
 	"fmt"
 	"time"
 
+	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/wire"
 )
 
@@ -41,24 +41,22 @@ func (u Usage) Exceeds(other Usage) bool {
 	return u.Period > other.Period || u.Period == other.Period && u.Attempts > other.Attempts
 }
 
-// Append appends the encoding of u: three varints.
-func (u Usage) Append(dst []byte) []byte {
-	return binary.AppendUvarint(binary.AppendVarint(binary.AppendUvarint(dst, u.Period), u.Since), uint64(u.Attempts))
-}
+// Append appends the encoding of u.
+func (u Usage) Append(dst []byte) []byte { return codec.Append(dst, &u, usageFields) }
 
 // ReadUsage decodes a usage from r.
-func ReadUsage(r *wire.Reader) Usage { return Usage{r.Uvarint(), r.Varint(), r.Int(MaxQuota)} }
+func ReadUsage(r *wire.Reader) Usage { return codec.Read(r, usageFields) }
 
-func (q Quota) append(dst []byte) []byte {
-	return binary.AppendUvarint(binary.AppendUvarint(dst, uint64(q.Limit)), uint64(q.Period/time.Second))
+func usageFields(c *codec.Coder, u *Usage) {
+	c.Uvarint(&u.Period)
+	c.Int64(&u.Since)
+	c.Count(&u.Attempts, MaxQuota)
 }
 
-func readQuota(r *wire.Reader) Quota {
-	q := Quota{r.Int(MaxQuota), time.Duration(r.Int(int(MaxQuotaPeriod/time.Second))) * time.Second}
-	if !q.Valid() {
-		r.Fail()
-	}
-	return q
+func quotaFields(c *codec.Coder, q *Quota) {
+	c.Count(&q.Limit, MaxQuota)
+	c.Duration(&q.Period, time.Second, int(MaxQuotaPeriod/time.Second))
+	c.Check(q.Valid())
 }
 
 // Valid reports whether q is a quota within the bounds.
