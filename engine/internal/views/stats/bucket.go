@@ -1,12 +1,11 @@
 package stats
 
 import (
-	"encoding/binary"
 	"math"
 	"math/bits"
 	"time"
 
-	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/engine/internal/codec"
 )
 
 // A bucket holds the counts of one hour.
@@ -24,36 +23,28 @@ func (b *bucket) numbers() [6]*int64 {
 	return [...]*int64{&b.hour, &b.accepted, &b.delivered, &b.failed, &b.failedAttempts, &b.pending}
 }
 
-// append appends the encoding of b, which is all varints: the numbers, a bit mask of the latency
-// classes in use, and their counts.
-func (b *bucket) append(dst []byte) []byte {
+func (b *bucket) append(dst []byte) []byte { return codec.Append(dst, b, bucketFields) }
+
+// bucketFields stores the numbers, a bit mask of the latency classes in use, and their counts.
+func bucketFields(c *codec.Coder, b *bucket) {
 	for _, n := range b.numbers() {
-		dst = binary.AppendVarint(dst, *n)
+		c.Int64(n)
 	}
 	var used uint64
-	for class, n := range b.latencies {
-		used |= uint64(min(n, 1)) << class
+	if !c.Decoding() {
+		for class, n := range b.latencies {
+			used |= uint64(min(n, 1)) << class
+		}
 	}
-	dst = binary.AppendUvarint(dst, used)
-	for ; used != 0; used &= used - 1 {
-		dst = binary.AppendUvarint(dst, uint64(b.latencies[bits.TrailingZeros64(used)]))
+	c.Uvarint(&used)
+	c.Check(used>>latencyClasses == 0)
+	for used &= 1<<latencyClasses - 1; used != 0; used &= used - 1 {
+		count := &b.latencies[bits.TrailingZeros64(used)]
+		n := uint64(*count)
+		if c.Uvarint(&n); c.Decoding() {
+			*count = uint32(n)
+		}
 	}
-	return dst
-}
-
-func readBucket(r *wire.Reader) (b bucket) {
-	for _, n := range b.numbers() {
-		*n = r.Varint()
-	}
-	used := r.Uvarint()
-	if used>>latencyClasses != 0 {
-		r.Fail()
-		return b
-	}
-	for ; used != 0; used &= used - 1 {
-		b.latencies[bits.TrailingZeros64(used)] = uint32(r.Uvarint())
-	}
-	return b
 }
 
 // A histogram counts durations up to about two hours, in two classes for each power of two.

@@ -2,12 +2,12 @@ package stats
 
 import (
 	"cmp"
-	"encoding/binary"
 	"slices"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/wire"
 )
 
@@ -65,16 +65,27 @@ func (cc *customerCounts) putSuspect(endpoint fanout.ID, s suspect) {
 	}
 }
 
-// append appends the encoding of cc: both rankings, and then each suspect's id, failures and until.
+type savedSuspect struct {
+	endpoint fanout.ID
+	suspect
+}
+
+func suspectFields(c *codec.Coder, s *savedSuspect) {
+	c.Fixed(s.endpoint[:])
+	c.Int64(&s.failures)
+	c.Int64(&s.until)
+}
+
+// append appends the encoding of cc: both rankings, and then each suspect.
 // It drops the suspects that have expired.
 func (cc *customerCounts) append(dst []byte, trusted time.Time) []byte {
-	dst = cc.failures.append(cc.messages.append(dst))
+	dst = codec.Append(codec.Append(dst, &cc.messages, rankingFields), &cc.failures, rankingFields)
 	for endpoint, s := range cc.suspects {
 		if s.until < trusted.UnixMilli() {
 			delete(cc.suspects, endpoint)
 			continue
 		}
-		dst = binary.AppendVarint(binary.AppendVarint(append(dst, endpoint[:]...), s.failures), s.until)
+		dst = codec.Append(dst, &savedSuspect{endpoint, s}, suspectFields)
 	}
 	return dst
 }
@@ -85,11 +96,10 @@ func decodeCustomers(encoded []byte) (*customerCounts, error) {
 		return nil, nil
 	}
 	r := wire.NewReader(encoded)
-	cc := &customerCounts{messages: readRanking(&r), failures: readRanking(&r)}
+	cc := &customerCounts{messages: codec.Read(&r, rankingFields), failures: codec.Read(&r, rankingFields)}
 	for len(r.Rest()) > 0 && r.Err() == nil {
-		var endpoint fanout.ID
-		copy(endpoint[:], r.Fixed(len(endpoint)))
-		cc.putSuspect(endpoint, suspect{failures: r.Varint(), until: r.Varint()})
+		s := codec.Read(&r, suspectFields)
+		cc.putSuspect(s.endpoint, s.suspect)
 	}
 	return cc, r.Err()
 }

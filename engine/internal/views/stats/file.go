@@ -2,7 +2,6 @@ package stats
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/wire"
 	"github.com/harepost/harepost/wal"
 )
@@ -22,8 +22,7 @@ import (
 //
 //	version   byte
 //	since     zigzag milliseconds
-//	series    each: account (8 bytes), index (uvarint), current bucket, other buckets (string),
-//	          and from version 2 on its customerCounts (string)
+//	series    each a savedSeries
 //	checksum  CRC-32C of the bytes before, big endian
 const (
 	fileName    = "hours"
@@ -31,6 +30,25 @@ const (
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// A savedSeries is a series in the file.
+type savedSeries struct {
+	account account.ID
+	series
+	encodedCustomers []byte // from version 2 on
+}
+
+func firstSeriesFields(c *codec.Coder, s *savedSeries) {
+	codec.ID(c, &s.account)
+	c.Uvarint(&s.index)
+	bucketFields(c, &s.current)
+	c.Bytes(&s.others)
+}
+
+func seriesFields(c *codec.Coder, s *savedSeries) {
+	firstSeriesFields(c, s)
+	c.SharedBytes(&s.encodedCustomers)
+}
 
 // Load reads the saved statistics, and logs a failure. Call it before any other method.
 func (c *Collector) Load() {
@@ -71,16 +89,18 @@ func (c *Collector) decode(b []byte) error {
 		return errors.New("the version is unknown")
 	}
 	since, all := time.UnixMilli(r.Varint()).UTC(), make(map[account.ID]*series)
+	fields := seriesFields
+	if version == 1 {
+		fields = firstSeriesFields
+	}
 	for len(r.Rest()) > 0 && r.Err() == nil {
-		a, index := account.ID(r.Uint64()), r.Uvarint()
-		s := &series{index: index, loadedIndex: index, current: readBucket(&r), others: bytes.Clone(r.Bytes())}
-		if all[a] = s; version == 1 {
-			continue
-		}
+		s := codec.Read(&r, fields)
 		var err error
-		if s.customers, err = decodeCustomers(r.Bytes()); err != nil {
+		if s.customers, err = decodeCustomers(s.encodedCustomers); err != nil {
 			return err
 		}
+		s.loadedIndex = s.index
+		all[s.account] = new(s.series) // a copy, which does not keep b alive
 	}
 	if r.Err() == nil {
 		c.since, c.series = since, all
@@ -153,8 +173,7 @@ func (c *Collector) encode(to io.Writer) error {
 		}
 		c.mu.Unlock()
 		if !idle {
-			b = binary.AppendUvarint(binary.BigEndian.AppendUint64(b[:0], uint64(a)), s.index)
-			b = wire.AppendBytes(wire.AppendBytes(s.current.append(b), s.others), customers)
+			b = codec.Append(b[:0], &savedSeries{a, s, customers}, seriesFields)
 			write(b)
 		}
 		c.mu.Lock()

@@ -3,12 +3,12 @@ package stats
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"slices"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/wire"
 )
 
@@ -105,7 +105,7 @@ func (r *ranking) moveTo(hour, trusted int64) {
 	kept := 0
 	for h := range rankedHours(append(r.appendHour(nil), r.past...)) {
 		if len(h.counters) > 0 && (withinDay(h.hour, hour) || withinDay(h.hour, trusted)) && kept < maxPastHours {
-			past, kept = h.append(past), kept+1
+			past, kept = codec.Append(past, &h, rankedHourFields), kept+1
 		}
 	}
 	r.hour, r.floor, r.counters, r.past = hour, 0, r.counters[:0], bytes.Clone(past)
@@ -115,29 +115,40 @@ func (r *ranking) moveTo(hour, trusted int64) {
 // A rankedHour is one hour of a ranking, with its counters encoded.
 type rankedHour struct {
 	hour, floor int64
-	counters    []byte // each: account (uvarint), id, count and missed (varints)
+	counters    []byte // see counterFields
 }
 
-func (h *rankedHour) append(dst []byte) []byte {
-	return wire.AppendBytes(binary.AppendVarint(binary.AppendVarint(dst, h.hour), h.floor), h.counters)
+func rankedHourFields(c *codec.Coder, h *rankedHour) {
+	c.Int64(&h.hour)
+	c.Int64(&h.floor)
+	c.SharedBytes(&h.counters)
 }
 
-func readRankedHour(r *wire.Reader) rankedHour { return rankedHour{r.Varint(), r.Varint(), r.Bytes()} }
+func counterFields(c *codec.Coder, v *counter) {
+	c.Uvarint((*uint64)(&v.Account))
+	c.Fixed(v.ID[:])
+	c.Int64(&v.count)
+	c.Int64(&v.missed)
+}
+
+// currentHour returns the current hour, encoded like the past ones.
+func (r *ranking) currentHour() rankedHour {
+	h := rankedHour{hour: r.hour, floor: r.floor}
+	for i := range r.counters {
+		h.counters = codec.Append(h.counters, &r.counters[i], counterFields)
+	}
+	return h
+}
 
 // appendHour appends the current hour as a rankedHour.
 func (r *ranking) appendHour(dst []byte) []byte {
-	h := rankedHour{hour: r.hour, floor: r.floor}
-	for _, c := range r.counters {
-		h.counters = append(binary.AppendUvarint(h.counters, uint64(c.Account)), c.ID[:]...)
-		h.counters = binary.AppendVarint(binary.AppendVarint(h.counters, c.count), c.missed)
-	}
-	return h.append(dst)
+	return codec.Append(dst, new(r.currentHour()), rankedHourFields)
 }
 
 // rankedHours iterates over encoded hours.
 func rankedHours(encoded []byte) func(yield func(rankedHour) bool) {
 	return func(yield func(rankedHour) bool) {
-		for r := wire.NewReader(encoded); len(r.Rest()) > 0 && r.Err() == nil && yield(readRankedHour(&r)); {
+		for r := wire.NewReader(encoded); len(r.Rest()) > 0 && r.Err() == nil && yield(codec.Read(&r, rankedHourFields)); {
 		}
 	}
 }
@@ -145,26 +156,24 @@ func rankedHours(encoded []byte) func(yield func(rankedHour) bool) {
 // each iterates over the hour's counters.
 func (h *rankedHour) each(yield func(counter) bool) {
 	for r := wire.NewReader(h.counters); len(r.Rest()) > 0; {
-		c := counter{Subject: Subject{Account: account.ID(r.Uvarint())}}
-		copy(c.ID[:], r.Fixed(len(c.ID)))
-		if c.count, c.missed = r.Varint(), r.Varint(); r.Err() != nil || !yield(c) {
+		if c := codec.Read(&r, counterFields); r.Err() != nil || !yield(c) {
 			return
 		}
 	}
 }
 
-// append appends the encoding of r: the current hour, and the past ones as a string.
-func (r *ranking) append(dst []byte) []byte { return wire.AppendBytes(r.appendHour(dst), r.past) }
-
-func readRanking(from *wire.Reader) (r ranking) {
-	current := readRankedHour(from)
-	r.hour, r.floor, r.past = current.hour, current.floor, bytes.Clone(from.Bytes())
-	for c := range current.each {
+func rankingFields(c *codec.Coder, r *ranking) {
+	current := r.currentHour()
+	rankedHourFields(c, &current)
+	if c.Bytes(&r.past); !c.Decoding() {
+		return
+	}
+	r.hour, r.floor = current.hour, current.floor
+	for counter := range current.each {
 		if len(r.counters) < maxCounters {
-			r.insert(c)
+			r.insert(counter)
 		}
 	}
-	return r
 }
 
 // sumDay adds up the encoded hours that belong to the day which ends with an hour.

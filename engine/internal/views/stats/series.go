@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"time"
 
+	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/wire"
 )
 
@@ -21,7 +22,7 @@ type series struct {
 // buckets iterates over all buckets, in no particular order.
 func (s *series) buckets(yield func(bucket) bool) {
 	for r := wire.NewReader(s.others); len(r.Rest()) > 0 && r.Err() == nil; {
-		if !yield(readBucket(&r)) {
+		if !yield(codec.Read(&r, bucketFields)) {
 			return
 		}
 	}

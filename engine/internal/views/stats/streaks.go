@@ -2,7 +2,6 @@ package stats
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"io"
 	"maps"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/engine/wire"
@@ -189,8 +189,7 @@ func (c *Collector) eachResults(a account.ID, fn func(account.ID, *laneResults))
 // The lanes have a file of their own, which release 0.3.0 ignores. Its layout is:
 //
 //	version   byte
-//	lanes     each: account and destination (8 bytes each), last success, and the number of URL
-//	          streaks; unless that is 0, the name, the whole streak, and those of the URLs
+//	lanes     see laneFields
 //	checksum  as in the other file
 const (
 	lanesFileName    = "destinations"
@@ -205,19 +204,11 @@ func (c *Collector) encodeLanes(to io.Writer) error {
 			delete(c.lanes, a)
 			return
 		}
-		begin := func(destination uint64, lastSuccess int64, urls int) {
-			b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, uint64(a)), destination)
-			b = append(binary.AppendVarint(b, lastSuccess), byte(urls))
-		}
 		for destination, at := range r.succeededAt {
-			begin(destination, at, 0)
+			b = codec.Append(b, &FailingLane{Lane: state.Lane{Account: a, Destination: destination}, LastSuccess: at}, laneFields)
 		}
-		for destination, f := range r.failing {
-			begin(destination, f.LastSuccess, len(f.URLs))
-			b = f.Whole.append(f.Name.Append(b))
-			for _, s := range f.URLs {
-				b = wire.AppendBool(binary.BigEndian.AppendUint64(s.append(b), s.URL), s.Isolated)
-			}
+		for _, f := range r.failing {
+			b = codec.Append(b, f, laneFields)
 		}
 	})
 	_, err := to.Write(appendChecksum(b))
@@ -232,15 +223,29 @@ func (r *laneResults) dropExpired(now int64) {
 	})
 }
 
-func (s *Streak) append(dst []byte) []byte {
-	for _, n := range [...]int64{s.First, s.Last, s.RetryAt, int64(s.HTTPStatus)} {
-		dst = binary.AppendVarint(dst, n)
+// laneFields stores a failing lane, or without URLs only the last success of a lane.
+func laneFields(c *codec.Coder, f *FailingLane) {
+	codec.ID(c, &f.Account)
+	c.Uint64(&f.Destination)
+	c.Int64(&f.LastSuccess)
+	if len(codec.ListUpTo(c, &f.URLs, maxURLStreaks)) == 0 {
+		return
 	}
-	return wire.AppendString(dst, s.Code)
+	codec.Nested(c, &f.Name, lane.Name.Append, lane.ReadName)
+	streakFields(c, &f.Whole)
+	for i := range f.URLs {
+		streakFields(c, &f.URLs[i].Streak)
+		c.Uint64(&f.URLs[i].URL)
+		c.Bool(&f.URLs[i].Isolated)
+	}
 }
 
-func readStreak(r *wire.Reader) Streak {
-	return Streak{First: r.Varint(), Last: r.Varint(), RetryAt: r.Varint(), HTTPStatus: int(r.Varint()), Code: strings.Clone(r.String())}
+func streakFields(c *codec.Coder, s *Streak) {
+	c.Int64(&s.First)
+	c.Int64(&s.Last)
+	c.Int64(&s.RetryAt)
+	c.Int(&s.HTTPStatus)
+	c.CopiedString(&s.Code)
 }
 
 // decodeLanes loads the file without its checksum. After an error, c has no lanes.
@@ -250,18 +255,13 @@ func (c *Collector) decodeLanes(b []byte) error {
 		return errors.New("the version is unknown")
 	}
 	for len(r.Rest()) > 0 && r.Err() == nil {
-		f := &FailingLane{Lane: state.Lane{Account: account.ID(r.Uint64()), Destination: r.Uint64()}, LastSuccess: r.Varint()}
-		results, urls := c.resultsOf(f.Account), r.Int(maxURLStreaks)
-		if urls == 0 {
+		f := codec.Read(&r, laneFields)
+		if results := c.resultsOf(f.Account); len(f.URLs) == 0 {
 			results.succeededAt[f.Destination] = f.LastSuccess
-			continue
+		} else {
+			f.Name.Text = strings.Clone(f.Name.Text)
+			results.failing[f.Destination] = new(f)
 		}
-		f.Name, f.Whole = lane.ReadName(&r), readStreak(&r)
-		f.Name.Text = strings.Clone(f.Name.Text)
-		for range urls {
-			f.URLs = append(f.URLs, URLStreak{readStreak(&r), r.Uint64(), r.Bool()})
-		}
-		results.failing[f.Destination] = f
 	}
 	if r.Err() != nil {
 		clear(c.lanes)

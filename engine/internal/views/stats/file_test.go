@@ -1,0 +1,47 @@
+package stats
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/coretest"
+	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/state"
+)
+
+func TestFilesKeepTheirBytes(t *testing.T) {
+	c, now := newCollector(t), coretest.Start.UnixMilli()
+	owner := account.Account{ID: 7, Secrets: []account.Secret{{}}}
+	coretest.Commit(t, c.core, command.AppendCreateAccount(nil, &owner, &account.Key{Account: 7}))
+	hour := bucket{hourOf(now), 1, 2, 3, 4, 5, histogram[uint32]{1: 6, 53: 7}}
+	ranked := ranking{hour: 1, floor: 2, counters: []counter{{Subject{7, fanout.ID{3}}, 4, 5}}}
+	ranked.past = ranked.appendHour(nil)
+	c.since, c.series[7] = coretest.Start, &series{index: 8, current: hour, others: hour.append(nil), customers: &customerCounts{
+		messages: ranked, suspects: map[fanout.ID]suspect{{1}: {failures: 2, until: now}},
+	}}
+	c.resultsOf(7).succeededAt[1] = now
+	c.resultsOf(7).failing[2] = &FailingLane{
+		state.Lane{Account: 7, Destination: 2}, lane.Name{Kind: lane.Flow, Text: "a"}, 3,
+		Streak{4, 5, 6, "b", 503}, []URLStreak{{Streak{7, now, 8, "c", 404}, 9, true}},
+	}
+	want, err := os.ReadFile("testdata/files.hex")
+	for range 2 { // and again from what was loaded
+		var lanes bytes.Buffer
+		_ = c.encodeLanes(&lanes)
+		hours := encoded(t, c)
+		if got := fmt.Sprintf("%x\n%x\n", hours, &lanes); got != strings.ReplaceAll(string(want), "\r", "") {
+			t.Fatalf("got\n%swant\n%s%v", got, want, err)
+		}
+		c.dirty = true
+		if err := c.Save(); err != nil {
+			t.Fatal(err)
+		}
+		c = reopen(c)
+	}
+}
