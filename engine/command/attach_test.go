@@ -37,3 +37,19 @@ func FuzzAttached(f *testing.F) {
 		}
 	})
 }
+
+// Each scheduled send and each row of an outbox has records.
+func TestRecordsAllocateOnlyTheirDecodedList(t *testing.T) {
+	c := Records{Account: 5}
+	c.Put([]byte("key"), []byte("value"))
+	buf := make([]byte, 0, 64)
+	allocs := testing.AllocsPerRun(10, func() {
+		_, r, _ := Parse(AppendRecords(buf, &c))
+		if _, err := ReadRecords(&r); err != nil {
+			t.Fatal(err)
+		}
+	})
+	if allocs > 1 {
+		t.Errorf("%v allocations, want 1", allocs)
+	}
+}

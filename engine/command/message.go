@@ -28,6 +28,9 @@ import (
 //	skipped      if tracked: see package skips
 //	records      count, then each as a string; see package delivery
 //	payload      string
+//
+// The flags are used up. A further field needs none: it follows the payload as a tagged field (see
+// codec.Coder.Optional), which older decoders refuse.
 type Message struct {
 	Idempotent bool
 	Hash       [16]byte

@@ -40,7 +40,8 @@ type Message struct {
 // NeverReplayed is the ReplayFrom of a test event, and marks it as such.
 const NeverReplayed = math.MaxInt64
 
-// The flags of a message.
+// The flags of a message, which are used up. A further field needs none: messageHasContentType with an
+// empty content type is never written and always refused, and is reserved to announce tagged fields.
 const (
 	messageRaw = 1 << iota
 	messageSealed
