@@ -85,20 +85,6 @@ func Alone(cmd []byte) bool {
 	return len(cmd) >= 2 && OwnBatch(Kind(cmd[1]))
 }
 
-// OwnBatch reports whether the state must apply commands of a kind in a batch of their own. These
-// commands either read the writes of earlier commands, or create or delete accounts. The latter
-// matters because the accounts of sends are checked before the rest of their batch is applied.
-func OwnBatch(k Kind) bool {
-	switch k {
-	case KindCreateAccount, KindAmend, KindRetain, KindTrim, KindDropBodies, KindControl, KindErase,
-		KindDeleteAccount, KindSweepAccount, KindReleaseOrder, KindPutQueue,
-		KindResend, KindExpunge, KindDropHistory,
-		KindUseProtocol, KindRedeliver:
-		return true
-	}
-	return false
-}
-
 // IsAccept reports whether cmd is an Accept command.
 func IsAccept(cmd []byte) bool {
 	cmd = bare(cmd)

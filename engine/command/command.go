@@ -29,103 +29,7 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// Kind is the type of a command.
-type Kind uint8
-
-// The kinds. Their numbers are part of the log's format.
-const (
-	KindAccept        Kind = 1 // a send became a delivery
-	KindAttempt       Kind = 2 // an attempt of a delivery ended
-	KindCreateAccount Kind = 3
-	KindCreateKey     Kind = 4
-	KindRevokeKey     Kind = 5
-	KindPutDomain     Kind = 6 // a domain was added or verified
-	KindDeleteDomain  Kind = 7
-	KindRetain        Kind = 8 // drop expired data
-
-	KindControl Kind = 9  // replay, cancel or purge deliveries
-	KindPutJob  Kind = 10 // a job was created, counted or cancelled
-
-	KindPutAccount    Kind = 14 // an account's own settings and secrets changed
-	KindTouchKeys     Kind = 15 // when keys were last used
-	KindDeleteAccount Kind = 16
-	KindSweepAccount  Kind = 17 // drop part of a deleted account's data
-
-	KindTrim       Kind = 18 // drop finished deliveries to free space
-	KindDropBodies Kind = 19 // drop the bodies of delivered and cancelled deliveries
-
-	KindExpunge     Kind = 35 // erase a payload or a response
-	KindDropHistory Kind = 36 // drop old messages and attempts
-	KindErase       Kind = 40 // expunge many messages of an application
-
-	KindPutDataKey Kind = 20
-	KindRecords    Kind = 30 // change applications, endpoints and other records
-
-	KindMessage        Kind = 31 // a message became a delivery for each of its endpoints
-	KindMessageAttempt Kind = 32 // an attempt ended that belongs in the history of a message
-	KindResend         Kind = 33 // written only before protocol.Views
-	KindRedeliver      Kind = 38
-
-	KindUseProtocol Kind = 37 // put a version of the commands into effect
-
-	KindReleaseOrder Kind = 24 // unblock an ordering key whose dead letter was dropped
-	KindPutLane      Kind = 21 // set the limits of a lane, or pause it
-	KindUseQuota     Kind = 66 // count attempts against a lane's quota
-
-	KindPutQueue    Kind = 64 // create a named queue, or change its settings
-	KindDeleteQueue Kind = 65
-
-	KindAmend Kind = 68 // change the time, target, headers or policy of deliveries
-
-	kindAttached  Kind = 50 // another command with records; see AppendAttached
-	kindCallbacks Kind = 62 // an attempt with its callbacks; see AppendCallbacks
-)
-
 const version = 1
-
-// known are the kinds that this program applies.
-var known = [256]bool{
-	KindAccept:        true,
-	KindAttempt:       true,
-	KindCreateAccount: true,
-	KindCreateKey:     true,
-	KindRevokeKey:     true,
-	KindPutDomain:     true,
-	KindDeleteDomain:  true,
-	KindRetain:        true,
-	KindControl:       true,
-	KindPutJob:        true,
-
-	KindPutAccount:    true,
-	KindTouchKeys:     true,
-	KindDeleteAccount: true,
-	KindSweepAccount:  true,
-
-	KindTrim:       true,
-	KindDropBodies: true,
-
-	KindExpunge:     true,
-	KindDropHistory: true,
-	KindErase:       true,
-
-	KindPutDataKey: true,
-	KindRecords:    true,
-
-	KindMessage:        true,
-	KindMessageAttempt: true,
-	KindResend:         true,
-	KindRedeliver:      true,
-
-	KindUseProtocol: true,
-
-	KindReleaseOrder: true,
-	KindPutLane:      true,
-	KindUseQuota:     true,
-	KindPutQueue:     true,
-	KindDeleteQueue:  true,
-
-	KindAmend: true,
-}
 
 // ErrUnknown means that a command has a version or kind that this program does not know.
 var ErrUnknown = errors.New("unknown command")
@@ -136,7 +40,7 @@ func Parse(b []byte) (Kind, wire.Reader, error) {
 		return 0, wire.Reader{}, wire.ErrMalformed
 	}
 	k := Kind(b[1])
-	if b[0] != version || !known[k] {
+	if b[0] != version || kinds[k] == unknownKind {
 		return 0, wire.Reader{}, fmt.Errorf("%w: version %d, kind %d", ErrUnknown, b[0], b[1])
 	}
 	return k, wire.NewReader(b[2:]), nil

@@ -241,10 +241,10 @@ func sampleRecord() delivery.Record {
 
 func TestEveryKindRoundTrips(t *testing.T) {
 	all := samples()
-	for n := range known {
+	for n := range kinds {
 		k := Kind(n)
 		b, ok := all[k]
-		if !known[k] && !ok {
+		if kinds[k] == unknownKind && !ok {
 			continue
 		}
 		if !ok {

@@ -18,6 +18,13 @@ func (ap *applier) putAccount(b *writeBatch, a account.Account) error {
 	return b.Set(keys.AppendAccount(nil, keys.SpaceAccount, a.ID), a.Append(nil), nil)
 }
 
+func (ap *applier) createAccount(b *writeBatch, _ *Entry, a account.Account, k account.Key) error {
+	if err := ap.putAccount(b, a); err != nil {
+		return err
+	}
+	return ap.putKey(b, k)
+}
+
 // changeAccount replaces an account's row. It ignores a deleted account.
 func (ap *applier) changeAccount(b *writeBatch, e *Entry, a account.Account) error {
 	if e.Ignored = !ap.dir.Has(a.ID); e.Ignored {
@@ -32,6 +39,18 @@ func (ap *applier) putKey(b *writeBatch, k account.Key) error {
 	return b.Set(keys.AppendAPIKey(nil, k.Account, k.ID), k.Append(nil), nil)
 }
 
+func (ap *applier) createKey(b *writeBatch, e *Entry, k account.Key) error {
+	if e.Ignored = !ap.dir.Has(k.Account); e.Ignored {
+		return nil
+	}
+	return ap.putKey(b, k)
+}
+
+func (ap *applier) revokeKey(b *writeBatch, _ *Entry, a account.ID, k account.KeyID) error {
+	ap.dir.deleteKey(a, k)
+	return b.Delete(keys.AppendAPIKey(nil, a, k), nil)
+}
+
 func (ap *applier) putDomain(b *writeBatch, e *Entry, d account.Domain) error {
 	if e.Ignored = !ap.dir.Has(d.Account); e.Ignored {
 		return nil
@@ -40,8 +59,19 @@ func (ap *applier) putDomain(b *writeBatch, e *Entry, d account.Domain) error {
 	return b.Set(keys.AppendDomain(nil, d.Account, d.Name), d.Append(nil), nil)
 }
 
+func (ap *applier) deleteDomain(b *writeBatch, _ *Entry, a account.ID, name string) error {
+	ap.dir.deleteDomain(a, name)
+	return b.Delete(keys.AppendDomain(nil, a, name), nil)
+}
+
+func (ap *applier) putDataKey(b *writeBatch, e *Entry, a account.ID, wrapped []byte) error {
+	ap.dir.putDataKey(a, wrapped)
+	e.Changed = a
+	return b.Set(keys.AppendAccount(nil, keys.SpaceDataKey, a), wrapped, nil)
+}
+
 // touchKeys records when keys were last used. It skips revoked keys and never moves a time back.
-func (ap *applier) touchKeys(b *writeBatch, uses []command.KeyUse) error {
+func (ap *applier) touchKeys(b *writeBatch, _ *Entry, uses []command.KeyUse) error {
 	for _, u := range uses {
 		k, ok := ap.dir.Key(u.Account, u.Key)
 		at := time.UnixMilli(u.At).UTC()

@@ -15,13 +15,12 @@ import (
 )
 
 // applyAmend changes deliveries. The command has a batch of its own.
-func (ap *applier) applyAmend(b *writeBatch, e *Entry) error {
-	r := e.payload
-	c, err := command.ReadAmend(&r)
-	if e.Ignored = !ap.dir.Has(c.Account); err != nil || e.Ignored {
-		return err
+func (ap *applier) applyAmend(b *writeBatch, e *Entry, c command.Amend) error {
+	if e.Ignored = !ap.dir.Has(c.Account); e.Ignored {
+		return nil
 	}
 	step := command.Control{Kind: job.Change, Account: c.Account, At: c.At, Job: c.Job, After: c.After, Last: c.Last}
+	var err error
 	e.Effect, err = ap.step(b, &step, len(c.Amendments)+c.Skipped, func(effect *Effect) error {
 		for i := range c.Amendments {
 			m := &c.Amendments[i]

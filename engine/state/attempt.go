@@ -9,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/wire"
 )
@@ -21,8 +22,29 @@ func readAttempt(kind command.Kind, r *wire.Reader) (command.Attempt, error) {
 	return command.ReadAttempt(r)
 }
 
-// applyAttempt records an attempt and reports whether it was ignored as stale or duplicate.
-func (ap *applier) applyAttempt(b *writeBatch, c *command.Attempt) (ignored bool, err error) {
+// applyAttempt applies either kind of attempt, with its callbacks.
+func (ap *applier) applyAttempt(b *writeBatch, e *Entry) error {
+	r := e.payload
+	c, err := readAttempt(e.kind, &r)
+	if err == nil {
+		c.Callback, c.FailureCallback, err = command.ReadCallbacks(e.Command)
+	}
+	if err != nil {
+		return err
+	}
+	succeeded := c.Status == delivery.Delivered
+	ap.messages.attempted, b.paused, b.attempt = fanout.ID{}, false, attemptRecords{}
+	e.Ignored, err = ap.recordAttempt(b, &c)
+	e.attempt = b.attempt
+	e.Attempted = Attempted{c.Account, c.Status, c.UpdatedAt, delivery.ReadLatency(c.Record), c.NextDue, succeeded, ap.messages.attempted, b.paused}
+	if err != nil || e.Ignored {
+		return err
+	}
+	return ap.acceptCallbacks(b, e, &c)
+}
+
+// recordAttempt records an attempt and reports whether it was ignored as stale or duplicate.
+func (ap *applier) recordAttempt(b *writeBatch, c *command.Attempt) (ignored bool, err error) {
 	ap.inMemory.mu.RLock()
 	y := ap.inMemory.byID[c.ID]
 	ap.inMemory.mu.RUnlock()

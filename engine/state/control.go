@@ -38,8 +38,9 @@ const maxReplayAttempts = 10_000
 
 // applyControl applies a replay, cancellation or purge. The command has a batch of its own, so
 // Pebble shows the writes of all earlier commands.
-func (ap *applier) applyControl(b *writeBatch, c *command.Control) (*Effect, error) {
-	return ap.step(b, c, len(c.IDs), func(effect *Effect) error { return ap.controlAll(b, c, effect) })
+func (ap *applier) applyControl(b *writeBatch, e *Entry, c command.Control) (err error) {
+	e.Effect, err = ap.step(b, &c, len(c.IDs), func(effect *Effect) error { return ap.controlAll(b, &c, effect) })
+	return err
 }
 
 // step calls change, and advances the command's job if it has one. The command has visited that

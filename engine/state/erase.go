@@ -16,20 +16,16 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-func (ap *applier) applyDrop(b *writeBatch, e *Entry) error {
-	r := e.payload
-	c, err := command.ReadDropHistory(&r)
-	if e.Ignored = !ap.dir.Has(c.Account); err != nil || e.Ignored {
-		return err
+func (ap *applier) applyDrop(b *writeBatch, e *Entry, c command.DropHistory) error {
+	if e.Ignored = !ap.dir.Has(c.Account); e.Ignored {
+		return nil
 	}
 	return ap.history.Drop(b.Batch, &c, ap.inMemory.messages(c.Account))
 }
 
-func (ap *applier) applyExpunge(b *writeBatch, e *Entry) error {
-	r := e.payload
-	c, err := command.ReadExpunge(&r)
-	if e.Ignored = !ap.dir.Has(c.Account); err != nil || e.Ignored {
-		return err
+func (ap *applier) applyExpunge(b *writeBatch, e *Entry, c command.Expunge) error {
+	if e.Ignored = !ap.dir.Has(c.Account); e.Ignored {
+		return nil
 	}
 	if c.Attempt.IsZero() {
 		_, err := ap.erase(b, e, &command.Erase{Account: c.Account, At: c.At, Messages: []delivery.ID{c.Message}})
@@ -47,11 +43,9 @@ func (ap *applier) applyExpunge(b *writeBatch, e *Entry) error {
 	})
 }
 
-func (ap *applier) applyErase(b *writeBatch, e *Entry) error {
-	r := e.payload
-	c, err := command.ReadErase(&r)
-	if e.Ignored = !ap.dir.Has(c.Account); err != nil || e.Ignored {
-		return err
+func (ap *applier) applyErase(b *writeBatch, e *Entry, c command.Erase) error {
+	if e.Ignored = !ap.dir.Has(c.Account); e.Ignored {
+		return nil
 	}
 	j, isStep := ap.jobs.get(c.Account, c.Job)
 	if e.Ignored = c.Job != 0 && (!isStep || j.Status != job.Running); e.Ignored {
@@ -99,8 +93,7 @@ func (ap *applier) erase(b *writeBatch, e *Entry, c *command.Erase) (expunged in
 			cancel.IDs = append(cancel.IDs, y.ID)
 		}
 	}
-	e.Effect, err = ap.applyControl(b, &cancel)
-	return expunged, err
+	return expunged, ap.applyControl(b, e, cancel)
 }
 
 // eraseResponses erases the responses to messages, and their copies in the rows of deliveries.

@@ -239,7 +239,7 @@ func (ap *applier) putJob(b *writeBatch, j job.Job) error {
 }
 
 // replaceJob applies a PutJob command. An existing job keeps the progress that its steps recorded.
-func (ap *applier) replaceJob(b *writeBatch, j job.Job) error {
+func (ap *applier) replaceJob(b *writeBatch, _ *Entry, j job.Job) error {
 	if _, ok := ap.dir.Account(j.Account); !ok {
 		return nil // the account was deleted
 	}

@@ -103,11 +103,11 @@ func (mw *messageWriter) decodeDeliveries(e *Entry, a account.ID, records [][]by
 
 // applyMessage stores a message with its idempotency key. Its deliveries stay in memory, unless they
 // are ordered.
-func (mw *messageWriter) applyMessage(b *writeBatch, e *Entry) error {
+func (ap *applier) applyMessage(b *writeBatch, e *Entry) error {
 	if e.Ignored {
 		return nil
 	}
-	ap, m := mw.applier, e.message
+	m := e.message
 	if m.Idempotent {
 		ap.key = keys.AppendIdempotency(ap.key[:0], keys.BucketOf(m.ID.UnixMilli()), m.Account, m.Hash)
 		if err := b.Set(ap.key, m.ID[:], nil); err != nil {
@@ -130,25 +130,23 @@ func (mw *messageWriter) applyMessage(b *writeBatch, e *Entry) error {
 
 // applyResend applies a resend of release 0.2.0. It cancels the original deliveries, and writes the
 // new ones to the disk queue.
-func (mw *messageWriter) applyResend(b *writeBatch, e *Entry) error {
-	r := e.payload
-	c, err := command.ReadResend(&r)
-	if err != nil || e.Ignored {
-		return err
+func (ap *applier) applyResend(b *writeBatch, e *Entry, c command.Resend) error {
+	if e.Ignored {
+		return nil
 	}
 	cancel := command.Control{Kind: job.Cancel, Account: c.Account, At: c.At}
 	for _, record := range c.Records {
-		d, err := mw.describe(record)
+		d, err := ap.messages.describe(record)
 		if err != nil {
 			return err
 		}
 		cancel.IDs = append(cancel.IDs, d.Message.ForEndpoint(d.Endpoint))
 	}
-	if e.Effect, err = mw.applier.applyControl(b, &cancel); err != nil {
+	if err := ap.applyControl(b, e, cancel); err != nil {
 		return err
 	}
 	for _, y := range e.Deliveries {
-		if err := mw.applier.store(b, y); err != nil {
+		if err := ap.store(b, y); err != nil {
 			return err
 		}
 	}

@@ -17,12 +17,11 @@ import (
 
 // applyPutQueue creates or changes a named queue. The command has a batch of its own. It moves at
 // most queue.MaxParallelism deliveries, whatever the backlog.
-func (ow *orderWriter) applyPutQueue(b *writeBatch, e *Entry) error {
-	r := e.payload
-	c, err := command.ReadPutQueue(&r)
-	if e.Ignored = !ow.dir.Has(c.Account); err != nil || e.Ignored {
-		return err
+func (ap *applier) applyPutQueue(b *writeBatch, e *Entry, c command.PutQueue) error {
+	if e.Ignored = !ap.dir.Has(c.Account); e.Ignored {
+		return nil
 	}
+	ow := &ap.ordering
 	o, err := ow.orderAt(queueOrder(c.Account, c.Name))
 	if err != nil {
 		return err
@@ -72,13 +71,11 @@ func findUnfinished(r pebble.Reader, a account.ID, id delivery.ID) (f Stored, er
 }
 
 // applyDeleteQueue deletes a named queue if it is empty.
-func (ow *orderWriter) applyDeleteQueue(e *Entry) error {
-	r := e.payload
-	a, name, err := command.ReadDeleteQueue(&r)
-	if e.Ignored = !ow.dir.Has(a); err != nil || e.Ignored {
-		return err
+func (ap *applier) applyDeleteQueue(_ *writeBatch, e *Entry, a account.ID, name string) error {
+	if e.Ignored = !ap.dir.Has(a); e.Ignored {
+		return nil
 	}
-	o, err := ow.orderAt(queueOrder(a, name))
+	o, err := ap.ordering.orderAt(queueOrder(a, name))
 	if err != nil {
 		return err
 	}

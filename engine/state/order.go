@@ -313,7 +313,8 @@ func (ow *orderWriter) release(b *writeBatch, k OrderID, number uint64, at int64
 
 // applyReleaseOrder advances an order if its blocking dead letter no longer exists, or carries a
 // message. The command has a batch of its own, so Pebble is up to date for that check.
-func (ow *orderWriter) applyReleaseOrder(b *writeBatch, c *command.ReleaseOrder) error {
+func (ap *applier) applyReleaseOrder(b *writeBatch, _ *Entry, c command.ReleaseOrder) error {
+	ow := &ap.ordering
 	if !ow.dir.Has(c.Account) {
 		return nil // the account was deleted, and its waiting deliveries may be swept
 	}

@@ -3,7 +3,6 @@ package state
 import (
 	"strings"
 
-	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/protocol"
 )
 
@@ -19,11 +18,9 @@ func (s *State) Protocol() int { return int(s.protocol.Load()) }
 func (ap *applier) mirrors() bool { return ap.stamp.Version >= protocol.Views }
 
 // useProtocol puts a version into effect. The command has a batch of its own.
-func (ap *applier) useProtocol(e *Entry) error {
-	r := e.payload
-	version, release, err := command.ReadUseProtocol(&r)
-	if e.Ignored = version <= ap.stamp.Version; err != nil || e.Ignored {
-		return err
+func (ap *applier) useProtocol(_ *writeBatch, e *Entry, version int, release string) error {
+	if e.Ignored = version <= ap.stamp.Version; e.Ignored {
+		return nil
 	}
 	mirrored := ap.mirrors()
 	if ap.stamp = (protocol.Stamp{Version: version, Release: strings.Clone(release)}); mirrored {

@@ -15,12 +15,7 @@ import (
 )
 
 // changeRecords applies a Records command. It reads nothing from Pebble, so it can share a batch.
-func (ap *applier) changeRecords(b *writeBatch, e *Entry) error {
-	r := e.payload
-	c, err := command.ReadRecords(&r)
-	if err != nil {
-		return err
-	}
+func (ap *applier) changeRecords(b *writeBatch, e *Entry, c command.Records) error {
 	if e.Ignored = !ap.ownsRecords(c.Account); e.Ignored {
 		return nil
 	}

@@ -19,12 +19,11 @@ const MaxResends = 100
 
 // applyRedeliver adds a manual attempt to deliveries of messages. The command has a batch of its
 // own.
-func (ap *applier) applyRedeliver(b *writeBatch, e *Entry) error {
-	r := e.payload
-	c, err := command.ReadRedeliver(&r)
-	if e.Ignored = !ap.dir.Has(c.Step.Account); err != nil || e.Ignored {
-		return err
+func (ap *applier) applyRedeliver(b *writeBatch, e *Entry, c command.Redeliver) error {
+	if e.Ignored = !ap.dir.Has(c.Step.Account); e.Ignored {
+		return nil
 	}
+	var err error
 	e.Effect, err = ap.step(b, &c.Step, len(c.Records)+c.Skipped, func(effect *Effect) error {
 		for _, record := range c.Records {
 			if err := ap.redeliver(b, &c.Step, record, c.ByCustomer, effect); err != nil {

@@ -18,7 +18,7 @@ import (
 
 // applyRetain drops deliveries that finished before the command's bounds, with one range per
 // account and status. An empty range gets no tombstone.
-func (s *State) applyRetain(b *writeBatch, c command.Retain) error {
+func (s *State) applyRetain(b *writeBatch, _ *Entry, c command.Retain) error {
 	for _, a := range s.accountsBetween(c.First, c.Last) {
 		for _, st := range finalStatuses {
 			bound := c.Finished
@@ -89,7 +89,7 @@ func (s *State) accountsBetween(first, last account.ID) []account.ID {
 
 // applyDropBodies drops the separately stored bodies of deliveries that were delivered or cancelled
 // before c.Before.
-func (s *State) applyDropBodies(b *writeBatch, c command.DropBodies) error {
+func (s *State) applyDropBodies(b *writeBatch, _ *Entry, c command.DropBodies) error {
 	for _, a := range s.accountsBetween(c.First, c.Last) {
 		if err := s.dropBodies(b, a, keys.ClassDone, c.Before); err != nil {
 			return fmt.Errorf("bodies of %s: %w", a, err)
@@ -99,7 +99,7 @@ func (s *State) applyDropBodies(b *writeBatch, c command.DropBodies) error {
 }
 
 // applyTrim drops the finished deliveries that were accepted before c.Accepted.
-func (s *State) applyTrim(b *writeBatch, c command.Trim) error {
+func (s *State) applyTrim(b *writeBatch, _ *Entry, c command.Trim) error {
 	cut := delivery.FirstID(time.UnixMilli(c.Accepted))
 	for _, a := range s.accountsBetween(c.First, c.Last) {
 		err := s.eachFinished(a, func(bucket []byte) error {
@@ -240,17 +240,17 @@ func (f *Finished) DiskBytes(until int64) (sum int64, err error) {
 // NeedsRetain reports whether the command would drop anything, and estimates the disk size of that
 // data. It lets the caller keep useless commands out of the log.
 func (s *State) NeedsRetain(c command.Retain) (needed bool, diskBytes int64, err error) {
-	return s.dryRun(func(b *writeBatch) error { return s.applyRetain(b, c) })
+	return s.dryRun(func(b *writeBatch) error { return s.applyRetain(b, nil, c) })
 }
 
 // NeedsTrim is like NeedsRetain for a Trim command.
 func (s *State) NeedsTrim(c command.Trim) (needed bool, diskBytes int64, err error) {
-	return s.dryRun(func(b *writeBatch) error { return s.applyTrim(b, c) })
+	return s.dryRun(func(b *writeBatch) error { return s.applyTrim(b, nil, c) })
 }
 
 // NeedsDropBodies is like NeedsRetain for a DropBodies command.
 func (s *State) NeedsDropBodies(c command.DropBodies) (needed bool, diskBytes int64, err error) {
-	return s.dryRun(func(b *writeBatch) error { return s.applyDropBodies(b, c) })
+	return s.dryRun(func(b *writeBatch) error { return s.applyDropBodies(b, nil, c) })
 }
 
 func (s *State) dryRun(apply func(*writeBatch) error) (needed bool, diskBytes int64, err error) {

@@ -26,12 +26,7 @@ func (ap *applier) putLane(b *writeBatch, e *Entry, set lane.Setting) error {
 }
 
 // useQuota raises the usage of a lane's quota.
-func (ap *applier) useQuota(b *writeBatch, e *Entry) error {
-	r := e.payload
-	c, err := command.ReadUseQuota(&r)
-	if err != nil {
-		return err
-	}
+func (ap *applier) useQuota(b *writeBatch, e *Entry, c command.UseQuota) error {
 	set, _ := ap.dir.Setting(Lane{c.Account, c.Destination})
 	if e.Ignored = set.Quota == (lane.Quota{}) || !c.Used.Exceeds(set.Used); e.Ignored {
 		return nil
