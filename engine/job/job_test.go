@@ -92,6 +92,18 @@ func TestEveryFieldOfAFilterIsKept(t *testing.T) {
 	}
 }
 
+// A job that has lost its tagged field, or has an unknown one, must not run with a wider filter.
+func TestTaggedVersionNeedsAKnownTag(t *testing.T) {
+	j := Job{Kind: Purge, Status: Running, Filter: delivery.Filter{KeyID: 1}}
+	fixed := bytes.TrimSuffix(j.Append(nil), []byte("\x01\x00\x00\x00\x00\x00\x00\x00\x01"))
+	for _, tagged := range []string{"", "\x7f\x01a", "\x01\x00\x00\x00\x00\x00\x00\x00\x00"} {
+		r := wire.NewReader(append(fixed, tagged...))
+		if j.Read(&r); r.Err() == nil {
+			t.Errorf("%q is read as %+v", tagged, j.Filter)
+		}
+	}
+}
+
 func TestIDsAreLoggedInTextForm(t *testing.T) {
 	var logs bytes.Buffer
 	id := ID(58919590004529082)

@@ -2,6 +2,7 @@ package native
 
 import (
 	"errors"
+	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
@@ -14,6 +15,7 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/internal/targeturl"
 )
 
@@ -30,60 +32,58 @@ const maxNameBytes = 256
 // set sets a field that lists and bulk operations share. known is false for other names.
 func (f *filter) set(name, value string) (known bool, err error) {
 	switch name {
-	case "target":
-		f.TargetPrefix = value
-	case "target_contains":
-		f.TargetContains = value
-	case "destination":
-		f.Destination, err = parseDestinationName(value)
-	case "cause":
-		if f.Cause = value; !causePattern.MatchString(value) {
-			err = problem.Invalid(name, problem.Quote([]byte(value)), "an error code such as timeout or http_status")
-		}
-	case "response_status":
-		if f.ResponseStatus = value; !responseStatusPattern.MatchString(value) {
-			err = problem.Invalid(name, problem.Quote([]byte(value)), "a status such as 503, a class such as 5xx, or none")
-		}
-	case "host":
-		if f.Host, err = targeturl.ParseHost(value); err != nil {
-			return true, problem.RefusedValue("host", value, err.Error())
-		}
-	case "label":
-		f.Label = value
-	case "idempotency_key":
-		f.IdempotencyKey = value
-	case "ordering_key":
-		f.OrderingKey = value
-	case "since":
-		f.Since, err = jsondec.ParseTime(name, value)
-	case "until":
-		f.Until, err = jsondec.ParseTime(name, value)
-	case "updated_since":
-		f.UpdatedSince, err = jsondec.ParseTime(name, value)
-	case "failed_since":
-		f.FailedSince, err = jsondec.ParseTime(name, value)
 	case "app":
-		f.app, err = value, checkFilterName(name, value)
+		f.app = value
+		return true, checkFilterName(name, value)
 	case "endpoint":
-		f.endpoint, err = value, checkFilterName(name, value)
-	case "event_type":
-		f.EventType, err = value, checkFilterName(name, value)
-	case "queue":
-		f.Queue, err = value, checkFilterName(name, value)
-	case "schedule_id":
-		f.ScheduleID, err = value, checkFilterName(name, value)
-	case "callback_of":
-		id, err := engine.ParseDeliveryID(value)
-		if err != nil {
-			return true, problem.Invalid(name, problem.Quote([]byte(value)), "the id of a delivery, such as hr_...")
-		}
-		f.CallbackOf = id.String()
-	case "key_id":
-		f.KeyID, err = parseMaker(value)
-	default:
+		f.endpoint = value
+		return true, checkFilterName(name, value)
+	}
+	switch field := job.FilterField(&f.Filter, name).(type) {
+	case *string:
+		*field, err = parseFilterText(name, value)
+	case *time.Time:
+		*field, err = jsondec.ParseTime(name, value)
+	case *engine.KeyID:
+		var key uint64
+		key, err = parseMaker(value)
+		*field = engine.KeyID(key)
+	default: // also the status, whose words depend on the route
 		return false, nil
 	}
 	return true, err
+}
+
+// parseFilterText returns the canonical form of a field that is a string.
+func parseFilterText(name, value string) (string, error) {
+	invalid := func(want string) error { return problem.Invalid(name, problem.Quote([]byte(value)), want) }
+	switch name {
+	case "destination":
+		return parseDestinationName(value)
+	case "cause":
+		if !causePattern.MatchString(value) {
+			return "", invalid("an error code such as timeout or http_status")
+		}
+	case "response_status":
+		if !responseStatusPattern.MatchString(value) {
+			return "", invalid("a status such as 503, a class such as 5xx, or none")
+		}
+	case "host":
+		host, err := targeturl.ParseHost(value)
+		if err != nil {
+			return "", problem.RefusedValue(name, value, err.Error())
+		}
+		return host, nil
+	case "event_type", "queue", "schedule_id":
+		return value, checkFilterName(name, value)
+	case "callback_of":
+		id, err := engine.ParseDeliveryID(value)
+		if err != nil {
+			return "", invalid("the id of a delivery, such as hr_...")
+		}
+		return id.String(), nil
+	}
+	return value, nil
 }
 
 func checkFilterName(field, value string) error {
@@ -158,11 +158,14 @@ func parseDestinationName(text string) (string, error) {
 	return d.Destination(), nil
 }
 
-var filterFields = []string{
-	"status", "target", "target_contains", "host", "destination", "cause", "response_status",
-	"label", "idempotency_key", "ordering_key", "since", "until", "updated_since", "failed_since",
-	"app", "endpoint", "event_type", "queue", "schedule_id", "callback_of", "key_id",
-}
+// filterFields has the name of each field of filterJSON, in order.
+var filterFields = func() (names []string) {
+	for field := range reflect.TypeFor[filterJSON]().Fields() {
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		names = append(names, name)
+	}
+	return names
+}()
 
 func isFilterField(name string) bool { return slices.Contains(filterFields, name) }
 
@@ -203,31 +206,9 @@ type filterJSON struct {
 	KeyID          string `json:"key_id,omitzero"`
 }
 
-func showFilter(f *engine.Filter) filterJSON {
-	v := filterJSON{
-		Target: f.TargetPrefix, TargetContains: f.TargetContains, Host: f.Host, Destination: f.Destination,
-		Cause: f.Cause, ResponseStatus: f.ResponseStatus, Label: f.Label, IdempotencyKey: f.IdempotencyKey,
-		OrderingKey: f.OrderingKey, Since: filterTime(f.Since), Until: filterTime(f.Until),
-		UpdatedSince: filterTime(f.UpdatedSince), FailedSince: filterTime(f.FailedSince),
-		App: filterID(fanout.AppPrefix, f.App), Endpoint: filterID(fanout.EndpointPrefix, f.Endpoint), EventType: f.EventType,
-		Queue: f.Queue, ScheduleID: f.ScheduleID, CallbackOf: f.CallbackOf, KeyID: showMaker(f.KeyID),
-	}
-	if f.Status != 0 {
-		v.Status = f.Status.String()
+func showFilter(f *engine.Filter) (v filterJSON) {
+	for name, text := range job.FilterTexts(f) {
+		reflect.ValueOf(&v).Elem().Field(slices.Index(filterFields, name)).SetString(text)
 	}
 	return v
-}
-
-func filterID(p fanout.Prefix, id fanout.ID) string {
-	if id.IsZero() {
-		return ""
-	}
-	return p.Format(id)
-}
-
-func filterTime(t time.Time) string {
-	if t.IsZero() {
-		return ""
-	}
-	return t.UTC().Format(time.RFC3339Nano)
 }

@@ -2,12 +2,11 @@ package jobs
 
 import (
 	"slices"
-	"time"
 
-	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/amend"
+	"github.com/harepost/harepost/engine/internal/filters"
 	"github.com/harepost/harepost/engine/internal/objects/accounts"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/lane"
@@ -37,35 +36,18 @@ func describeStart(j *job.Job) *audit.Entry {
 		c.Value("tag", "", sel.Tag)
 		c.Hidden("status", sel.Status != nil)
 		c.Hidden("status_code_class", sel.StatusClass != nil)
-	} else if f.Status.Valid() {
-		c.Value("status", "", f.Status)
 	}
-	c.Value("since", time.Time{}, f.Since)
-	c.Value("until", time.Time{}, f.Until)
-	c.Value("updated_since", time.Time{}, f.UpdatedSince)
-	c.Value("failed_since", time.Time{}, f.FailedSince)
-	if app := fanout.ID(f.App); !app.IsZero() {
-		e.App = fanout.AppPrefix.Format(app)
+	for _, field := range filters.All {
+		switch text := field.Text(&f); {
+		case text == "" || field.Implied:
+		case field.Name == "app":
+			e.App = text
+		case field.Hidden:
+			c.Hidden(field.Name, true)
+		default:
+			c.Add(field.Name, "", text)
+		}
 	}
-	if endpoint := fanout.ID(f.Endpoint); !endpoint.IsZero() {
-		c.Add("endpoint", "", fanout.EndpointPrefix.Format(endpoint))
-	}
-	c.Value("event_type", "", f.EventType)
-	c.Value("queue", "", f.Queue)
-	c.Value("schedule_id", "", f.ScheduleID)
-	c.Value("callback_of", "", f.CallbackOf)
-	if f.KeyID != 0 {
-		c.Add("key_id", "", account.KeyID(f.KeyID).String())
-	}
-	c.Value("host", "", f.Host)
-	c.Value("destination", "", f.Destination)
-	c.Value("label", "", f.Label)
-	c.Value("cause", "", f.Cause)
-	c.Value("response_status", "", f.ResponseStatus)
-	c.Hidden("target", f.TargetPrefix != "")
-	c.Hidden("target_contains", f.TargetContains != "")
-	c.Hidden("idempotency_key", f.IdempotencyKey != "")
-	c.Hidden("ordering_key", f.OrderingKey != "")
 	if j.Change != nil {
 		describeChange(c, "change.", j.Change, nil)
 	}

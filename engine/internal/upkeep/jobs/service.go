@@ -4,11 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
-
-	"log/slog"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
@@ -16,11 +15,11 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/amend"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/filters"
 	"github.com/harepost/harepost/engine/internal/intake/budget"
 	"github.com/harepost/harepost/engine/internal/intake/messages"
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/objects/queues"
-	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/internal/views/reads"
 	"github.com/harepost/harepost/engine/job"
@@ -160,20 +159,8 @@ func (s *Service) start(ctx context.Context, j job.Job) (job.Job, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	term := s.core.Term()
-	if j.Filter.KeyID != 0 {
-		if err := s.core.RequireProtocol(protocol.Turns, "a job with key_id"); err != nil {
-			return job.Job{}, err
-		}
-	}
-	if j.HasExtendedFilter() {
-		const feature = "a job with target_contains, destination, cause or response_status"
-		if err := s.core.RequireProtocol(protocol.Records, feature); err != nil {
-			return job.Job{}, err
-		}
-	}
-	if j.HasCustomerFilter() {
-		const feature = "a job with app, endpoint, event_type, queue, schedule_id, callback_of, updated_since or failed_since"
-		if err := s.core.RequireProtocol(protocol.Views, feature); err != nil {
+	if need := filters.Need(&j.Filter); need.Version > 0 {
+		if err := s.core.RequireProtocol(need.Version, need.Feature); err != nil {
 			return job.Job{}, err
 		}
 	}
