@@ -27,6 +27,11 @@ func (s *Server) getCluster(c *web.Call) error {
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, s.showCluster())
 }
 
+type snapshotJSON struct {
+	Node  string `json:"node_id"`
+	Index uint64 `json:"index"`
+}
+
 // snapshotCluster handles POST /v1/cluster/snapshot, which takes a snapshot on this node.
 func (s *Server) snapshotCluster(c *web.Call) error {
 	w, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), s.o.Warnings)
@@ -37,10 +42,11 @@ func (s *Server) snapshotCluster(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
-		Node  string `json:"node_id"`
-		Index uint64 `json:"index"`
-	}{s.o.NodeID, index}, w)
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, snapshotJSON{s.o.NodeID, index}, w)
+}
+
+type leaderJSON struct {
+	Leader *string `json:"leader_id"`
 }
 
 // transferCluster handles POST /v1/cluster/transfer. It may respond before the new leader is known.
@@ -66,9 +72,7 @@ func (s *Server) transferCluster(c *web.Call) error {
 	if e.IfChanged() != nil {
 		c.Note(e)
 	}
-	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
-		Leader *string `json:"leader_id"`
-	}{jsonenc.OrNull(leader)}, w)
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, leaderJSON{jsonenc.OrNull(leader)}, w)
 }
 
 // removeNode handles DELETE /v1/cluster/nodes/{id} and returns 204.

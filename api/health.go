@@ -23,16 +23,26 @@ type health struct {
 	draining *atomic.Bool // set by Server.Drain
 }
 
+type aliveJSON struct {
+	Status          string  `json:"status"`
+	Version         *string `json:"version"`
+	Revision        *string `json:"revision"`
+	ZoneRules       string  `json:"zone_rules"`
+	ZoneRulesOrigin string  `json:"zone_rules_origin"`
+}
+
 // healthz handles GET /healthz: the process is alive. The response identifies the build and its zone rules.
 func (h *health) healthz(c *web.Call) error {
 	rules := timezone.Current()
-	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
-		Status          string  `json:"status"`
-		Version         *string `json:"version"`
-		Revision        *string `json:"revision"`
-		ZoneRules       string  `json:"zone_rules"`
-		ZoneRulesOrigin string  `json:"zone_rules_origin"`
-	}{"ok", jsonenc.OrNull(h.o.Version), jsonenc.OrNull(h.o.Revision), rules.Version, rules.Origin})
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, aliveJSON{"ok", jsonenc.OrNull(h.o.Version), jsonenc.OrNull(h.o.Revision), rules.Version, rules.Origin})
+}
+
+type readyJSON struct {
+	Status         string              `json:"status"`
+	AcceptingSends bool                `json:"accepting_sends"`
+	Detail         string              `json:"detail,omitzero"`
+	Outages        []native.OutageJSON `json:"outages,omitempty"`
+	Node           *standingJSON       `json:"node,omitzero"`
 }
 
 // readyz handles GET /readyz.
@@ -50,13 +60,7 @@ func (h *health) readyz(c *web.Call) error {
 	if h.o.Cluster != nil {
 		node = new(showStanding(h.o.Cluster.Standing()))
 	}
-	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
-		Status         string              `json:"status"`
-		AcceptingSends bool                `json:"accepting_sends"`
-		Detail         string              `json:"detail,omitzero"`
-		Outages        []native.OutageJSON `json:"outages,omitempty"`
-		Node           *standingJSON       `json:"node,omitzero"`
-	}{"ready", refusal == "", refusal, native.ShowOutages(h.engine), node})
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, readyJSON{"ready", refusal == "", refusal, native.ShowOutages(h.engine), node})
 }
 
 // ready returns an error if the node is not ready.

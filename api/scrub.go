@@ -36,6 +36,12 @@ const (
 	scrubFailed  = "failed"
 )
 
+type scrubJSON struct {
+	Index *uint64     `json:"index"`
+	Nodes []nodeScrub `json:"nodes"`
+	Done  bool        `json:"done"`
+}
+
 // scrub handles POST /v1/scrub, which removes erased data from the files of all nodes. A caller
 // repeats it with the response's index until it is done.
 func (s *Server) scrub(c *web.Call) error {
@@ -58,11 +64,7 @@ func (s *Server) scrub(c *web.Call) error {
 		nodes = s.scrubAll(c, index)
 	}
 	done := given && !slices.ContainsFunc(nodes, func(n nodeScrub) bool { return n.Status != scrubDone })
-	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
-		Index *uint64     `json:"index"`
-		Nodes []nodeScrub `json:"nodes"`
-		Done  bool        `json:"done"`
-	}{jsonenc.If(given, index), nodes, done}, w)
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, scrubJSON{jsonenc.If(given, index), nodes, done}, w)
 }
 
 // scrubNode handles POST /v1/scrub/node, which is the part of a scrub that this node makes.

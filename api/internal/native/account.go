@@ -23,6 +23,15 @@ var errTrustNeedsAdmin = &problem.Problem{
 	Detail:  "send the admin token with \"trusted\": true",
 }
 
+type newAccountJSON struct {
+	ID            string    `json:"account_id"`
+	Name          string    `json:"name"`
+	APIKey        string    `json:"api_key"`
+	SigningSecret string    `json:"signing_secret"`
+	Trusted       bool      `json:"trusted,omitzero"`
+	CreatedAt     time.Time `json:"created_at"`
+}
+
 // CreateAccount handles POST /v1/accounts. Its response is the only one that shows the API key.
 func (h *Handlers) CreateAccount(c *web.Call) error {
 	change := engine.AccountChange{Trusted: &h.TrustedAccounts}
@@ -50,14 +59,7 @@ func (h *Handlers) CreateAccount(c *web.Call) error {
 		return err
 	}
 	a := &created.Account
-	return writeSecret(c, fasthttp.StatusCreated, struct {
-		ID            string    `json:"account_id"`
-		Name          string    `json:"name"`
-		APIKey        string    `json:"api_key"`
-		SigningSecret string    `json:"signing_secret"`
-		Trusted       bool      `json:"trusted,omitzero"`
-		CreatedAt     time.Time `json:"created_at"`
-	}{a.ID.String(), a.Name, created.APIKey, created.SigningSecret, a.Trusted, a.CreatedAt}, w)
+	return writeSecret(c, fasthttp.StatusCreated, newAccountJSON{a.ID.String(), a.Name, created.APIKey, created.SigningSecret, a.Trusted, a.CreatedAt}, w)
 }
 
 // checkName validates the name of an account or a key.

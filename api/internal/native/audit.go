@@ -16,6 +16,11 @@ import (
 	"github.com/harepost/harepost/internal/audit"
 )
 
+type auditEndJSON struct {
+	nextJSON
+	Recording bool `json:"recording"`
+}
+
 // listAudit handles GET /v1/audit. An entry's id is also the cursor.
 func (h *Handlers) listAudit(c *web.Call) error {
 	f := audit.Filter{HideOperator: !c.Caller.IsOperator()}
@@ -44,10 +49,7 @@ func (h *Handlers) listAudit(c *web.Call) error {
 	if page.Cut {
 		next = page.Last.ID
 	}
-	return writeList(c, page.Data, struct {
-		nextJSON
-		Recording bool `json:"recording"`
-	}{nextJSON{jsonenc.If(next != audit.ID{}, next.String())}, trail.IsRecording()}, &q.warnings)
+	return writeList(c, page.Data, auditEndJSON{nextJSON{jsonenc.If(next != audit.ID{}, next.String())}, trail.IsRecording()}, &q.warnings)
 }
 
 // appOfEntry names an entry's application as it is today. It returns nil if that cannot be read,

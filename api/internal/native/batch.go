@@ -110,6 +110,11 @@ func (h *Handlers) decodeItem(account engine.AccountID, item *batchItem, i int, 
 	}
 }
 
+type refusedSendJSON struct {
+	Status     int   `json:"status"`
+	RetryAfter int64 `json:"retry_after,omitzero"`
+}
+
 // appendBatchResult appends the result of one send.
 func (h *Handlers) appendBatchResult(b []byte, c *web.Call, item *batchItem, result *engine.SendResult) []byte {
 	if result.Err == nil {
@@ -119,8 +124,5 @@ func (h *Handlers) appendBatchResult(b []byte, c *web.Call, item *batchItem, res
 	}
 	p := h.ItemProblem(result.Err)
 	c.LogProblem(&p)
-	return jsonenc.Append(b, &p, struct {
-		Status     int   `json:"status"`
-		RetryAfter int64 `json:"retry_after,omitzero"`
-	}{p.Status, p.RetrySeconds()})
+	return jsonenc.Append(b, &p, refusedSendJSON{p.Status, p.RetrySeconds()})
 }

@@ -39,6 +39,13 @@ func (h *Handlers) changeDelivery(c *web.Call) error {
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showDelivery(c, &d), showOrdering(&d), warnings)
 }
 
+type changeCountJSON struct {
+	DryRun  bool   `json:"dry_run"`
+	Matched int64  `json:"matched"`
+	Skipped int64  `json:"skipped"`
+	Reason  string `json:"skip_reason,omitzero"`
+}
+
 // changeDeliveries handles POST /v1/deliveries/change. It responds like startJob.
 func (h *Handlers) changeDeliveries(c *web.Call) error {
 	k := newBulkRequest(engine.JobChange)
@@ -67,12 +74,7 @@ func (h *Handlers) changeDeliveries(c *web.Call) error {
 		if err != nil {
 			return err
 		}
-		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
-			DryRun  bool   `json:"dry_run"`
-			Matched int64  `json:"matched"`
-			Skipped int64  `json:"skipped"`
-			Reason  string `json:"skip_reason,omitzero"`
-		}{true, n.Matched, n.Skipped, n.Reason}, warnings)
+		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, changeCountJSON{true, n.Matched, n.Skipped, n.Reason}, warnings)
 	}
 	j, err := h.Engine.StartChange(c.Context, c.Account, k.filter.Filter, change, k.rate)
 	if err != nil {

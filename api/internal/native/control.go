@@ -82,6 +82,11 @@ func (h *Handlers) PurgeDeadLetters(c *web.Call) error {
 	return h.startJob(c, k)
 }
 
+type dryRunJSON struct {
+	DryRun  bool  `json:"dry_run"`
+	Matched int64 `json:"matched"`
+}
+
 // startJob starts a job and responds with 202. For a dry run, it responds with 200 and a count.
 func (h *Handlers) startJob(c *web.Call, k *bulkRequest) error {
 	if err := h.resolve(&k.filter, c.Account); err != nil {
@@ -93,10 +98,7 @@ func (h *Handlers) startJob(c *web.Call, k *bulkRequest) error {
 		if err != nil {
 			return err
 		}
-		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
-			DryRun  bool  `json:"dry_run"`
-			Matched int64 `json:"matched"`
-		}{true, n})
+		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, dryRunJSON{true, n})
 	}
 	j, err := h.Engine.StartJob(c.Context, c.Account, k.kind, k.filter.Filter, k.rate)
 	if err != nil {

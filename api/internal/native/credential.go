@@ -164,6 +164,17 @@ func (h *Handlers) deleteCredential(c *web.Call) error {
 
 const maxExpiryDays = 36_500
 
+type certificateJSON struct {
+	AccountID  string        `json:"account_id"`
+	Credential *string       `json:"credential"`
+	Customer   *customerJSON `json:"customer"`
+	ExpiresAt  time.Time     `json:"expires_at"`
+}
+
+type totalJSON struct {
+	Total int `json:"total"`
+}
+
 // listCertificates handles GET /v1/certificates. It has one page, with those that expire first.
 func (h *Handlers) listCertificates(c *web.Call) error {
 	within := credential.ExpiryWarning
@@ -185,19 +196,11 @@ func (h *Handlers) listCertificates(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	type certificateJSON struct {
-		AccountID  string        `json:"account_id"`
-		Credential *string       `json:"credential"`
-		Customer   *customerJSON `json:"customer"`
-		ExpiresAt  time.Time     `json:"expires_at"`
-	}
 	return writeList(c, jsonenc.Each(list, func(cert *engine.Certificate) certificateJSON {
 		v := certificateJSON{AccountID: cert.Account.String(), Credential: jsonenc.OrNull(cert.Name), ExpiresAt: cert.ExpiresAt}
 		if cert.Name == "" {
 			v.Customer = showCustomer(customer.ServiceOf(h.Engine).OfEndpoint(uint64(cert.Account), cert.App, cert.Endpoint))
 		}
 		return v
-	}), struct {
-		Total int `json:"total"`
-	}{total}, &q.warnings)
+	}), totalJSON{total}, &q.warnings)
 }

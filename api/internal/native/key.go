@@ -31,6 +31,11 @@ func (h *Handlers) ListKeys(c *web.Call) error {
 	return writeList(c, jsonenc.Each(keys, showKey), nil, h.warnOfParameters(c))
 }
 
+type newKeyJSON struct {
+	keyJSON
+	APIKey string `json:"api_key"`
+}
+
 // CreateKey handles POST /v1/keys. Its response is the only one that shows the key.
 func (h *Handlers) CreateKey(c *web.Call) error {
 	k, err := h.parseKeyRequest(c, keyScopes)
@@ -53,10 +58,7 @@ func (h *Handlers) CreateKey(c *web.Call) error {
 	if err != nil {
 		return explainField(err)
 	}
-	return writeSecret(c, fasthttp.StatusCreated, struct {
-		keyJSON
-		APIKey string `json:"api_key"`
-	}{showKey(&key), secret}, k.warnings)
+	return writeSecret(c, fasthttp.StatusCreated, newKeyJSON{showKey(&key), secret}, k.warnings)
 }
 
 // explainField converts the engine's refusal of a field to a 400.
@@ -133,6 +135,11 @@ func (h *Handlers) ListOperatorTokens(c *web.Call) error {
 	return writeList(c, jsonenc.Each(h.Engine.OperatorTokens(), showKey), nil, h.warnOfParameters(c))
 }
 
+type newTokenJSON struct {
+	keyJSON
+	Token string `json:"token"`
+}
+
 // CreateOperatorToken handles POST /v1/operator-tokens. Its response is the only one that shows the
 // token.
 func (h *Handlers) CreateOperatorToken(c *web.Call) error {
@@ -150,10 +157,7 @@ func (h *Handlers) CreateOperatorToken(c *web.Call) error {
 	if err != nil {
 		return explainField(err)
 	}
-	return writeSecret(c, fasthttp.StatusCreated, struct {
-		keyJSON
-		Token string `json:"token"`
-	}{showKey(&token), secret}, k.warnings)
+	return writeSecret(c, fasthttp.StatusCreated, newTokenJSON{showKey(&token), secret}, k.warnings)
 }
 
 // DeleteOperatorToken handles DELETE /v1/operator-tokens/{id} and returns 204.

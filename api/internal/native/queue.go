@@ -83,6 +83,10 @@ func (h *Handlers) putQueue(c *web.Call, name string, change queue.Change, upser
 	return jsonenc.RespondLine(c.HTTP, status, showQueue(&q), w)
 }
 
+type deletedQueueJSON struct {
+	Canceled int64 `json:"canceled"`
+}
+
 // deleteQueue handles DELETE /v1/queues/{name}.
 func (h *Handlers) deleteQueue(c *web.Call) (err error) {
 	cancel := false
@@ -95,9 +99,7 @@ func (h *Handlers) deleteQueue(c *web.Call) (err error) {
 	if err != nil {
 		return err
 	}
-	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
-		Canceled int64 `json:"canceled"`
-	}{canceled}, h.warnOfParameters(c, "cancel"))
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, deletedQueueJSON{canceled}, h.warnOfParameters(c, "cancel"))
 }
 
 type queueJSON struct {

@@ -20,6 +20,12 @@ const (
 	MaxPreviewTimes     = 100
 )
 
+type previewJSON struct {
+	Zone     string          `json:"timezone"`
+	Words    string          `json:"in_words"`
+	NextRuns []localTimeJSON `json:"next_runs"`
+}
+
 // previewSchedule handles GET /v1/schedule-preview.
 func (h *Handlers) previewSchedule(c *web.Call) error {
 	query := c.HTTP.QueryArgs()
@@ -52,11 +58,7 @@ func (h *Handlers) previewSchedule(c *web.Call) error {
 	for _, warning := range times.Warnings() {
 		w.Warn(warning)
 	}
-	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
-		Zone     string          `json:"timezone"`
-		Words    string          `json:"in_words"`
-		NextRuns []localTimeJSON `json:"next_runs"`
-	}{times.Zone().String(), times.Words(), showLocalTimes(next, times.Zone())}, w)
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, previewJSON{times.Zone().String(), times.Words(), showLocalTimes(next, times.Zone())}, w)
 }
 
 // localTimeJSON is a time with its reading in a schedule's zone, which a client may not know.

@@ -28,6 +28,14 @@ var errAppWithoutAccount = &problem.Problem{
 	Detail:  "name the application's account too, or leave out app",
 }
 
+type hitsEndJSON struct {
+	More        bool     `json:"more"`
+	Complete    bool     `json:"complete"`
+	Searched    []string `json:"searched"`
+	NotSearched []string `json:"not_searched"`
+	NextCursor  *string  `json:"next_cursor"`
+}
+
 // search handles GET /v1/search.
 func (h *Handlers) search(c *web.Call) error {
 	q := search.Query{Hidden: h.hiddenKinds(&c.Caller)}
@@ -65,13 +73,8 @@ func (h *Handlers) search(c *web.Call) error {
 	}
 	next := engine.DeliveryID(found.Next)
 	page := paging.Fill(found.Hits, false, func(hit *search.Hit) hitJSON { return showHit(hit, c.Caller.NoPayloads) })
-	return writeList(c, page.Data, struct {
-		More        bool     `json:"more"`
-		Complete    bool     `json:"complete"`
-		Searched    []string `json:"searched"`
-		NotSearched []string `json:"not_searched"`
-		NextCursor  *string  `json:"next_cursor"`
-	}{found.More || page.Cut, found.Complete, found.Searched, found.NotSearched, jsonenc.If(!next.IsZero(), next.String())}, &list.warnings)
+	end := hitsEndJSON{found.More || page.Cut, found.Complete, found.Searched, found.NotSearched, jsonenc.If(!next.IsZero(), next.String())}
+	return writeList(c, page.Data, end, &list.warnings)
 }
 
 // searchSources adds the requests that are still at their sources, unless the text is an object's id or

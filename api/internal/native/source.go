@@ -95,6 +95,10 @@ func (h *Handlers) listRefused(c *web.Call) error {
 	}), next, &q.warnings)
 }
 
+type refusedCountJSON struct {
+	Count int64 `json:"count"`
+}
+
 // changeRefused returns the handler of POST /v1/sources/{name}/refused/retry, or of DELETE on the list.
 func (h *Handlers) changeRefused(action audit.Action, change func(*source.Source, context.Context) (int64, error)) web.Handler {
 	return func(c *web.Call) error {
@@ -123,8 +127,6 @@ func (h *Handlers) changeRefused(action audit.Action, change func(*source.Source
 		if err != nil {
 			return err
 		}
-		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
-			Count int64 `json:"count"`
-		}{n})
+		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, refusedCountJSON{n})
 	}
 }

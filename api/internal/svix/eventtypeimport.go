@@ -79,6 +79,10 @@ func (im *importer) run(c *rest.Call, document rest.Field, request *fanout.TypeI
 	return c.Engine.Catalog().ImportEventTypes(c.Context, c.Account, *request)
 }
 
+type importResultJSON struct {
+	Data importJSON `json:"data"`
+}
+
 func respondWithImport(c *rest.Call, types []fanout.EventType, changes fanout.TypeChanges, isDry bool) error {
 	out := importJSON{
 		Modified: slices.Concat(changes.Created, changes.Updated, changes.Archived),
@@ -102,7 +106,5 @@ func respondWithImport(c *rest.Call, types []fanout.EventType, changes fanout.Ty
 			return err
 		}
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
-		Data importJSON `json:"data"`
-	}{out})
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, importResultJSON{out})
 }

@@ -37,21 +37,24 @@ func (a *API) serverRoutes() []rest.Route {
 
 func noContent(c *rest.Call) error { return c.NoContent(nil) }
 
+type partJSON struct {
+	Status string `json:"status"`
+}
+
+type healthJSON struct {
+	Database partJSON `json:"database"`
+	Queue    partJSON `json:"queue"`
+	Cache    partJSON `json:"cache"`
+	Code     string   `json:"code,omitzero"`
+	Detail   string   `json:"detail,omitzero"`
+}
+
 // health reports the node's readiness for each of the three parts that clients expect. A failure
 // also has the fields of an error, which some libraries require.
 func (a *API) health(c *rest.Call) error {
-	type part struct {
-		Status string `json:"status"`
-	}
-	status, state, code, detail := fasthttp.StatusOK, part{"ok"}, "", ""
+	status, state, code, detail := fasthttp.StatusOK, partJSON{"ok"}, "", ""
 	if err := c.Ready(); err != nil {
-		status, state, code, detail = fasthttp.StatusInternalServerError, part{"error"}, "server_error", err.Error()
+		status, state, code, detail = fasthttp.StatusInternalServerError, partJSON{"error"}, "server_error", err.Error()
 	}
-	return jsonenc.Respond(c.HTTP, status, struct {
-		Database part   `json:"database"`
-		Queue    part   `json:"queue"`
-		Cache    part   `json:"cache"`
-		Code     string `json:"code,omitzero"`
-		Detail   string `json:"detail,omitzero"`
-	}{state, state, state, code, detail})
+	return jsonenc.Respond(c.HTTP, status, healthJSON{state, state, state, code, detail})
 }

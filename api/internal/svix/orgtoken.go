@@ -14,6 +14,11 @@ import (
 	"github.com/harepost/harepost/internal/svixtoken"
 )
 
+type orgTokenJSON struct {
+	Token string `json:"token"`
+	Org   string `json:"org_id"`
+}
+
 // CreateOrgToken handles POST /v1/svix/token, which follows the conventions of /v1.
 func (t *Tokens) CreateOrgToken(c *web.Call) error {
 	fields := map[string]string{}
@@ -44,10 +49,7 @@ func (t *Tokens) CreateOrgToken(c *web.Call) error {
 	c.Note(audit.New(a, audit.OrgTokenIssued, audit.TokenID([]byte(token)), org))
 	c.Reads = true
 	c.HTTP.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
-	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
-		Token string `json:"token"`
-		Org   string `json:"org_id"`
-	}{token, org}, warnings)
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, orgTokenJSON{token, org}, warnings)
 }
 
 func (t *Tokens) requestedOrg(fields map[string]string) (string, error) {

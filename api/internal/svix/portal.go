@@ -54,6 +54,11 @@ func (t *Tokens) portalRoutes() []rest.Route {
 	}
 }
 
+type portalAccessJSON struct {
+	URL   string `json:"url"`
+	Token string `json:"token"`
+}
+
 // portalAccess issues an application's token.
 func (t *Tokens) portalAccess(c *rest.Call) error {
 	in := c.OptionalBody()
@@ -82,10 +87,7 @@ func (t *Tokens) portalAccess(c *rest.Call) error {
 	e.Changes.Value("expires_at", "", claims.ExpiresAt.Truncate(time.Second))
 	c.Note(e)
 	c.Reads = true
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
-		URL   string `json:"url"`
-		Token string `json:"token"`
-	}{publicurl.Of(&c.HTTP.Request.Header, c.PublicURL).String() + "/console/portal#key=" + token, token})
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, portalAccessJSON{publicurl.Of(&c.HTTP.Request.Header, c.PublicURL).String() + "/console/portal#key=" + token, token})
 }
 
 // limitToKey keeps a token within the restricted key that makes it. The key is checked on every use;

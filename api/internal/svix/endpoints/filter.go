@@ -63,6 +63,12 @@ func putFilter(c *rest.Call) error {
 
 func deleteFilter(e *fanout.Endpoint) { e.Filter = nil }
 
+type filterResultJSON struct {
+	Matches bool    `json:"matches"`
+	Field   *string `json:"field"`
+	Reason  *string `json:"reason"`
+}
+
 func simulateFilter(c *rest.Call, e *fanout.Endpoint) error {
 	in, f := c.Body(), e.Filter
 	if field := in.Field("filter"); field.Present() {
@@ -83,11 +89,7 @@ func simulateFilter(c *rest.Call, e *fanout.Endpoint) error {
 	if f != nil {
 		failed, reason = filter.Why(f, c.Engine.Receivers().FilterEvent(&m))
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
-		Matches bool    `json:"matches"`
-		Field   *string `json:"field"`
-		Reason  *string `json:"reason"`
-	}{failed == "", jsonenc.OrNull(failed), jsonenc.OrNull(reason)})
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, filterResultJSON{failed == "", jsonenc.OrNull(failed), jsonenc.OrNull(reason)})
 }
 
 var errNoSample = &rest.Error{Status: fasthttp.StatusForbidden, Detail: "payloads are hidden from this key or token: give eventType and payload in place of msgId"}

@@ -177,16 +177,18 @@ func featuresOf(h *fanout.Handling) (names []string) {
 	return names
 }
 
+type formatSecretJSON struct {
+	Enabled         bool      `json:"enabled"`
+	Header          *string   `json:"header"`
+	OldKeyExpiresAt rest.Time `json:"oldKeyExpiresAt,omitzero"`
+}
+
 func getFormatSecret(c *rest.Call, e *fanout.Endpoint) error {
 	format, err := c.Engine.Receivers().SignatureFormat(c.Account)
 	if err != nil {
 		return err
 	}
-	v := struct {
-		Enabled         bool      `json:"enabled"`
-		Header          *string   `json:"header"`
-		OldKeyExpiresAt rest.Time `json:"oldKeyExpiresAt,omitzero"`
-	}{len(e.FormatSecrets) > 0, nil, showSigning(&fanout.Endpoint{Secrets: e.FormatSecrets}, c.Now).OldKeyExpiresAt}
+	v := formatSecretJSON{len(e.FormatSecrets) > 0, nil, showSigning(&fanout.Endpoint{Secrets: e.FormatSecrets}, c.Now).OldKeyExpiresAt}
 	if format != nil {
 		v.Header = &format.Header
 	}

@@ -52,6 +52,11 @@ func checkMove(c *rest.Call, headers []engine.Header) error {
 	return nil
 }
 
+type headersJSON struct {
+	Headers   map[string]string `json:"headers"`
+	Sensitive []string          `json:"sensitive"`
+}
+
 func getHeaders(c *rest.Call) error {
 	e, err := Find(c)
 	if err != nil {
@@ -65,10 +70,7 @@ func getHeaders(c *rest.Call) error {
 			shown[h.Name] = h.Value
 		}
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
-		Headers   map[string]string `json:"headers"`
-		Sensitive []string          `json:"sensitive"`
-	}{shown, sensitive})
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, headersJSON{shown, sensitive})
 }
 
 func replaceHeaders(c *rest.Call) error {

@@ -17,15 +17,17 @@ const (
 	maxGraceSeconds = 7 * 24 * 60 * 60
 )
 
+type secretJSON struct {
+	Key string `json:"key"`
+	signingJSON
+}
+
 func getSecret(c *rest.Call) error {
 	e, err := Find(c)
 	if err != nil {
 		return err
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
-		Key string `json:"key"`
-		signingJSON
-	}{fanout.PublicSecret(e.Secrets[0].Text), showSigning(&e, c.Now)})
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, secretJSON{fanout.PublicSecret(e.Secrets[0].Text), showSigning(&e, c.Now)})
 }
 
 // signingJSON says how an endpoint's requests are signed, and reveals no secret.

@@ -32,16 +32,18 @@ func sameScript(a, b script.Script) bool {
 	return a.Code == b.Code && a.Enabled == b.Enabled && maps.Equal(a.Variables, b.Variables)
 }
 
+type transformationJSON struct {
+	Code        *string           `json:"code"`
+	Enabled     bool              `json:"enabled"`
+	Variables   map[string]string `json:"variables"`
+	UpdatedAt   rest.Time         `json:"updatedAt,omitzero"`
+	Hidden      bool              `json:"hidden,omitzero"`
+	*authorJSON                   // nil without a script
+}
+
 func getTransformation(c *rest.Call, e *fanout.Endpoint) error {
 	s := scriptOf(e)
-	v := struct {
-		Code        *string           `json:"code"`
-		Enabled     bool              `json:"enabled"`
-		Variables   map[string]string `json:"variables"`
-		UpdatedAt   rest.Time         `json:"updatedAt,omitzero"`
-		Hidden      bool              `json:"hidden,omitzero"`
-		*authorJSON                   // nil without a script
-	}{jsonenc.OrNull(s.Code), s.Enabled, s.Variables, rest.Time(s.UpdatedAt), false, nil}
+	v := transformationJSON{jsonenc.OrNull(s.Code), s.Enabled, s.Variables, rest.Time(s.UpdatedAt), false, nil}
 	if e.Script != nil {
 		v.authorJSON = showAuthor(s.Author())
 	}
@@ -121,6 +123,17 @@ func explainPool(err error) error {
 	return err
 }
 
+type transformedJSON struct {
+	URL      string            `json:"url"`
+	Method   string            `json:"method"`
+	Payload  string            `json:"payload"`
+	Cancel   bool              `json:"cancel"`
+	Headers  map[string]string `json:"headers"`
+	Moved    bool              `json:"moved"`
+	Logs     []string          `json:"logs"`
+	Warnings []string          `json:"warnings"`
+}
+
 func simulateTransformation(c *rest.Call, e *fanout.Endpoint) error {
 	in, s := c.Body(), scriptOf(e)
 	if readScript(c, in)(&s); s.Code == "" {
@@ -145,14 +158,7 @@ func simulateTransformation(c *rest.Call, e *fanout.Endpoint) error {
 	if out.UserInfo != "" {
 		out.UserInfo = weburl.Masked
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
-		URL      string            `json:"url"`
-		Method   string            `json:"method"`
-		Payload  string            `json:"payload"`
-		Cancel   bool              `json:"cancel"`
-		Headers  map[string]string `json:"headers"`
-		Moved    bool              `json:"moved"`
-		Logs     []string          `json:"logs"`
-		Warnings []string          `json:"warnings"`
-	}{joinURL(out.Target.URL, out.UserInfo), out.Method, string(out.Body), out.Cancel, out.Headers, out.Moved, out.Logs, out.Warnings})
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, transformedJSON{
+		joinURL(out.Target.URL, out.UserInfo), out.Method, string(out.Body), out.Cancel, out.Headers, out.Moved, out.Logs, out.Warnings,
+	})
 }

@@ -63,6 +63,11 @@ func listMessages(c *rest.Call) error {
 		func(m *fanout.Message) messageJSON { return showMessage(m, shown) })
 }
 
+type endpointMessageJSON struct {
+	messageJSON
+	progressJSON
+}
+
 func listMessagesOfEndpoint(c *rest.Call) error {
 	filter, shown := readFilter(c)
 	cursor := c.Cursor(fanout.MessagePrefix, true)
@@ -80,11 +85,14 @@ func listMessagesOfEndpoint(c *rest.Call) error {
 	}
 	key := func(p *fanout.Progress) string { return fanout.MessagePrefix.Format(p.Message.ID) }
 	return rest.WritePage(c, page, key, func(p *fanout.Progress) any {
-		return struct {
-			messageJSON
-			progressJSON
-		}{showMessage(&p.Message, shown), showProgress(p.Status, p)}
+		return endpointMessageJSON{showMessage(&p.Message, shown), showProgress(p.Status, p)}
 	})
+}
+
+type messageEndpointJSON struct {
+	endpoints.JSON
+	progressJSON
+	Deleted bool `json:"deleted,omitzero"`
 }
 
 // listDestinations lists the endpoints at which a message has a delivery, including deleted ones.
@@ -114,11 +122,7 @@ func listDestinations(c *rest.Call) error {
 		if status == fanout.Sending {
 			status = fanout.Fail // on this route, Svix tells the two apart by nextAttempt
 		}
-		return struct {
-			endpoints.JSON
-			progressJSON
-			Deleted bool `json:"deleted,omitzero"`
-		}{endpoints.Show(c, &e), showProgress(status, p), e.Deleted}
+		return messageEndpointJSON{endpoints.Show(c, &e), showProgress(status, p), e.Deleted}
 	})
 	return cmp.Or(lookupErr, err)
 }

@@ -19,6 +19,14 @@ const (
 	maxClockSkew = 30 * time.Second
 )
 
+type statsJSON struct {
+	Success  int64 `json:"success"`
+	Pending  int64 `json:"pending"`
+	Sending  int64 `json:"sending"`
+	Fail     int64 `json:"fail"`
+	Canceled int64 `json:"canceled"`
+}
+
 func getStats(c *rest.Call) error {
 	until := cmp.Or(c.QueryTime("until"), afterNow(c))
 	since := cmp.Or(c.QueryTime("since"), until.Add(-defaultStatsRange))
@@ -38,11 +46,5 @@ func getStats(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
-		Success  int64 `json:"success"`
-		Pending  int64 `json:"pending"`
-		Sending  int64 `json:"sending"`
-		Fail     int64 `json:"fail"`
-		Canceled int64 `json:"canceled"`
-	}{stats.Success, stats.Pending, stats.Sending, stats.Fail, stats.Canceled})
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, statsJSON{stats.Success, stats.Pending, stats.Sending, stats.Fail, stats.Canceled})
 }

@@ -27,6 +27,14 @@ func readDryRun(c *rest.Call) (isDry bool, from delivery.ID) {
 	return isDry, from
 }
 
+type countJSON struct {
+	Count    int       `json:"count"`
+	Expired  int       `json:"expired"`
+	Exact    bool      `json:"exact"`
+	Iterator *string   `json:"iterator"`
+	Until    rest.Time `json:"until"`
+}
+
 // count responds with the size of one part of a selection.
 func count(c *rest.Call, sel fanout.Selection, from delivery.ID) error {
 	c.Reads, c.ResponseStored = true, true
@@ -38,11 +46,5 @@ func count(c *rest.Call, sel fanout.Selection, from delivery.ID) error {
 	if !exact {
 		until = n.Next.Time()
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
-		Count    int       `json:"count"`
-		Expired  int       `json:"expired"`
-		Exact    bool      `json:"exact"`
-		Iterator *string   `json:"iterator"`
-		Until    rest.Time `json:"until"`
-	}{n.Sendable, n.Expired, exact, jsonenc.If(!exact, hex.EncodeToString(n.Next[:])), rest.Time(until)})
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, countJSON{n.Sendable, n.Expired, exact, jsonenc.If(!exact, hex.EncodeToString(n.Next[:])), rest.Time(until)})
 }
