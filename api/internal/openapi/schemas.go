@@ -157,6 +157,9 @@ func (b *schemaBuilder) value(where string, t goType, given *object) *object {
 	if slices.ContainsFunc([]string{"$ref", "type", "anyOf", "oneOf"}, given.has) {
 		return given
 	}
+	if t.String() == "jsonenc.Raw" { // any value
+		return given
+	}
 	switch names := b.schemaOf[t.expr]; {
 	case len(names) == 1:
 		return newObject("$ref", names[0]).with(given)
@@ -168,11 +171,13 @@ func (b *schemaBuilder) value(where string, t goType, given *object) *object {
 	case *ast.StarExpr:
 		return b.orNull(where, b.value(where, t.at(e.X), given))
 	case *ast.ArrayType:
-		items := b.value(where+"[]", t.at(e.Elt), given.child("items"))
-		return newObject("type", "array", "items", items).with(given)
+		schema := newObject("type", "array").with(given)
+		schema.set("items", b.value(where+"[]", t.at(e.Elt), given.child("items")))
+		return schema
 	case *ast.MapType:
-		values := b.value(where+"{}", t.at(e.Value), given.child("additionalProperties"))
-		return newObject("type", "object", "additionalProperties", values).with(given)
+		schema := newObject("type", "object").with(given)
+		schema.set("additionalProperties", b.value(where+"{}", t.at(e.Value), given.child("additionalProperties")))
+		return schema
 	case *ast.StructType:
 		fields, err := b.code.fields(t, false)
 		if err != nil {
