@@ -28,8 +28,8 @@ func (s *Server) getCluster(c *web.Call) error {
 }
 
 type snapshotJSON struct {
-	Node  string `json:"node_id"`
-	Index uint64 `json:"index"`
+	Node  string `json:"node_id" schema:"minLength: 1, maxLength: 63"` // Id of the node
+	Index uint64 `json:"index" schema:"minimum: 0"`                    // Index of the snapshot
 }
 
 // snapshotCluster handles POST /v1/cluster/snapshot, which takes a snapshot on this node.
@@ -46,7 +46,7 @@ func (s *Server) snapshotCluster(c *web.Call) error {
 }
 
 type leaderJSON struct {
-	Leader *string `json:"leader_id"`
+	Leader *string `json:"leader_id" schema:"minLength: 1, maxLength: 63"` // Id of the leader; null if not yet known
 }
 
 // transferCluster handles POST /v1/cluster/transfer. It may respond before the new leader is known.
@@ -95,14 +95,22 @@ func (s *Server) removeNode(c *web.Call) error {
 }
 
 type standingJSON struct {
-	Node    string  `json:"node_id"`
-	Role    string  `json:"role"`
-	Term    uint64  `json:"term"`
-	Leader  *string `json:"leader_id"`
-	Commit  uint64  `json:"commit_index"`
-	Applied uint64  `json:"applied_index"`
-	Lag     uint64  `json:"lag_entries"`
-	Contact int64   `json:"leader_contact_ms"`
+	// Id of the node
+	Node string `json:"node_id" schema:"minLength: 1, maxLength: 63"`
+	// The node's Raft role. A candidate is requesting votes, and a learner cannot vote yet.
+	Role string `json:"role" schema:"enum: [leader, follower, candidate, learner, stopped]"`
+	// The current Raft term, which increases with each election.
+	Term uint64 `json:"term" schema:"minimum: 0"`
+	// Id of the leader; null if unknown
+	Leader *string `json:"leader_id" schema:"minLength: 1, maxLength: 63"`
+	// The last log index known to be stored on a majority
+	Commit uint64 `json:"commit_index" schema:"minimum: 0"`
+	// The last log index applied to the node's state
+	Applied uint64 `json:"applied_index" schema:"minimum: 0"`
+	// Entries that are committed but not yet applied. One entry can hold many sends.
+	Lag uint64 `json:"lag_entries" schema:"minimum: 0"`
+	// Time since the last contact with the leader; 0 on the leader
+	Contact int64 `json:"leader_contact_ms" schema:"type: number, minimum: 0"`
 }
 
 func showStanding(st Standing) standingJSON {
@@ -114,12 +122,18 @@ func showStanding(st Standing) standingJSON {
 
 type clusterJSON struct {
 	standingJSON
-	ID            string       `json:"cluster_id"`
-	Version       string       `json:"version"`
-	Last          uint64       `json:"last_index"`
-	SnapshotIndex uint64       `json:"snapshot_index"`
-	SnapshotAt    *time.Time   `json:"snapshot_at"`
-	Nodes         []memberJSON `json:"nodes"`
+	// Id of the cluster, generated when it was formed
+	ID string `json:"cluster_id" schema:"minLength: 1, maxLength: 64"`
+	// The node's Harepost version
+	Version string `json:"version" schema:"maxLength: 128"`
+	// Index of the last entry in the node's log
+	Last uint64 `json:"last_index" schema:"minimum: 0"`
+	// Index of the latest snapshot, up to which the log may be truncated; 0 if there is none
+	SnapshotIndex uint64 `json:"snapshot_index" schema:"minimum: 0"`
+	// When that snapshot was taken
+	SnapshotAt *time.Time `json:"snapshot_at"`
+	// The members, sorted by id
+	Nodes []memberJSON `json:"nodes" schema:"maxItems: 64"`
 }
 
 // showCluster returns this node's view of its cluster, or nil without one. Only the leader, which
@@ -136,16 +150,26 @@ func (s *Server) showCluster() any {
 }
 
 type memberJSON struct {
-	ID         string  `json:"node_id"`
-	Address    string  `json:"address"`
-	API        *string `json:"api_url"`
-	Version    *string `json:"version"`
-	ZoneRules  *string `json:"zone_rules"`
-	Voter      bool    `json:"voter"`
-	Reachable  *bool   `json:"reachable"`
-	Contact    *int64  `json:"contact_ms"`
-	LagEntries *uint64 `json:"lag_entries"`
-	LagBytes   *int64  `json:"lag_bytes"`
+	// Id of the node
+	ID string `json:"node_id" schema:"minLength: 1, maxLength: 63"`
+	// The address at which other nodes reach this node
+	Address string `json:"address" schema:"maxLength: 261"`
+	// URL of the node's API; null if unknown
+	API *string `json:"api_url" schema:"maxLength: 300"`
+	// The node's Harepost version; null if unknown
+	Version *string `json:"version" schema:"maxLength: 128"`
+	// The release of the node's time zone rules; null if unknown
+	ZoneRules *string `json:"zone_rules" schema:"maxLength: 16, optional: true"`
+	// Whether the node counts towards a majority. A joining node becomes a voter once it has caught up.
+	Voter bool `json:"voter"`
+	// Whether the node has responded recently.
+	Reachable *bool `json:"reachable"`
+	// Time since the node last responded
+	Contact *int64 `json:"contact_ms" schema:"type: [number, 'null'], minimum: 0"`
+	// The number of entries by which the node lags behind the leader's log
+	LagEntries *uint64 `json:"lag_entries" schema:"minimum: 0"`
+	// Disk size of those entries, to within 64 KiB. Entries that are no longer in the log are not counted.
+	LagBytes *int64 `json:"lag_bytes" schema:"minimum: 0"`
 }
 
 func showMember(m *Member) memberJSON {

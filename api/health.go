@@ -24,11 +24,16 @@ type health struct {
 }
 
 type aliveJSON struct {
-	Status          string  `json:"status"`
-	Version         *string `json:"version"`
-	Revision        *string `json:"revision"`
-	ZoneRules       string  `json:"zone_rules"`
-	ZoneRulesOrigin string  `json:"zone_rules_origin"`
+	// ok for /healthz, ready for /readyz
+	Status string `json:"status" schema:"enum: [ok, ready]"`
+	// Only for /healthz: the Harepost version; null if unknown
+	Version *string `json:"version" schema:"maxLength: 128, optional: true"`
+	// Only for /healthz: the commit of the build; null if unknown
+	Revision *string `json:"revision" schema:"maxLength: 128, optional: true"`
+	// Only for /healthz: the release of the time zone rules
+	ZoneRules string `json:"zone_rules" schema:"maxLength: 16, optional: true"`
+	// Only for /healthz: where those rules come from
+	ZoneRulesOrigin string `json:"zone_rules_origin" schema:"enum: [built-in, machine], optional: true"`
 }
 
 // healthz handles GET /healthz: the process is alive. The response identifies the build and its zone rules.
@@ -38,11 +43,13 @@ func (h *health) healthz(c *web.Call) error {
 }
 
 type readyJSON struct {
-	Status         string              `json:"status"`
-	AcceptingSends bool                `json:"accepting_sends"`
-	Detail         string              `json:"detail,omitzero"`
-	Outages        []native.OutageJSON `json:"outages,omitempty"`
-	Node           *standingJSON       `json:"node,omitzero"`
+	Status string `json:"status"`
+	// Only for /readyz: false while the disk is full, the data is at its limit, or the server is a copy
+	AcceptingSends bool `json:"accepting_sends" schema:"optional: true"`
+	// Why sends are refused
+	Detail  string              `json:"detail,omitzero" schema:"maxLength: 256"`
+	Outages []native.OutageJSON `json:"outages,omitempty" schema:"$ref: Outages"`
+	Node    *standingJSON       `json:"node,omitzero"`
 }
 
 // readyz handles GET /readyz.

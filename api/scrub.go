@@ -24,9 +24,9 @@ const defaultScrubWait = 5 * time.Second
 
 // A nodeScrub is the progress of a scrub on one node.
 type nodeScrub struct {
-	Node   *string `json:"node_id"`
-	Status string  `json:"status"`
-	Detail *string `json:"detail"`
+	Node   *string `json:"node_id" schema:"minLength: 1, maxLength: 63"`  // Id of the node; null if it has none
+	Status string  `json:"status" schema:"enum: [done, running, failed]"` // A repeated request tries a failed scrub again.
+	Detail *string `json:"detail"`                                        // Why the scrub has failed
 }
 
 // The statuses of a nodeScrub.
@@ -37,9 +37,12 @@ const (
 )
 
 type scrubJSON struct {
-	Index *uint64     `json:"index"`
+	// The scrub covers what was erased up to this log index. It is null while deleted accounts or applications are still being erased.
+	Index *uint64 `json:"index" schema:"minimum: 0"`
+	// Every node; empty while `index` is null
 	Nodes []nodeScrub `json:"nodes"`
-	Done  bool        `json:"done"`
+	// Every node is done.
+	Done bool `json:"done"`
 }
 
 // scrub handles POST /v1/scrub, which removes erased data from the files of all nodes. A caller

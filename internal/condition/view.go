@@ -6,41 +6,56 @@ import (
 	"time"
 )
 
-// A View is a condition as responses and events show it.
+// A View is a condition as responses and events show it. The comments and tags of its fields are
+// copied into the OpenAPI documents.
 type View struct {
-	ID       string      `json:"id"`
-	Kind     string      `json:"kind"`
-	Severity Severity    `json:"severity"`
-	Title    string      `json:"title"`
-	Subject  subjectView `json:"subject"`
-	Since    time.Time   `json:"since"`
-	Count    int64       `json:"count"`
-	Cause    string      `json:"cause"`
-	NextStep stepView    `json:"next_step"`
+	// The same for as long as the kind and the subject are
+	ID string `json:"id" schema:"maxLength: 25"`
+	// See docs/conditions.md; later releases add kinds
+	Kind string `json:"kind" schema:"maxLength: 64"`
+	// error: the server's own trouble. warning: a receiver's or an account's. notice: a person's choice
+	Severity Severity `json:"severity" schema:"enum: [error, warning, notice]"`
+	// The kind in a few words
+	Title string `json:"title" schema:"maxLength: 64"`
+	// What it is about
+	Subject subjectView `json:"subject"`
+	// When it began, or else when the leader first saw it
+	Since time.Time `json:"since"`
+	// How many things it affects, such as waiting deliveries
+	Count int64 `json:"count" schema:"minimum: 1"`
+	// A sentence that names the subject
+	Cause string `json:"cause" schema:"maxLength: 131072"`
+	// What to do
+	NextStep stepView `json:"next_step"`
 }
 
 type subjectView struct {
-	Type    SubjectType  `json:"type"`
-	ID      *string      `json:"id"`
-	Node    *string      `json:"node"`
-	Account *accountView `json:"account"`
-	App     *appView     `json:"application"`
+	// Such as server, node, destination, endpoint, queue or schedule
+	Type SubjectType `json:"type" schema:"maxLength: 32"`
+	// As the routes of its type take it
+	ID *string `json:"id" schema:"maxLength: 16384"`
+	// The node of a cluster that has the condition
+	Node *string `json:"node" schema:"maxLength: 255"`
+	// Its account; null for an application's token
+	Account *accountView `json:"account" schema:"examples: [{id: acc_04t9qm2x7c3e0, name: Shop}]"`
+	// Its application
+	App *appView `json:"application"`
 }
 
 type accountView struct {
-	ID   string `json:"id"`
-	Name string `json:"name"`
+	ID   string `json:"id" schema:"maxLength: 17"`     // Its id
+	Name string `json:"name" schema:"maxLength: 1024"` // Its name
 }
 
 type appView struct {
-	ID   string  `json:"id"`
-	UID  *string `json:"uid"`
-	Name string  `json:"name"`
+	ID   string  `json:"id" schema:"maxLength: 31"`      // Its id
+	UID  *string `json:"uid" schema:"maxLength: 256"`    // Its uid
+	Name string  `json:"name" schema:"maxLength: 65536"` // Its name
 }
 
 type stepView struct {
-	Text    string  `json:"text"`
-	Command *string `json:"command"`
+	Text    string  `json:"text" schema:"maxLength: 1024"`     // A sentence
+	Command *string `json:"command" schema:"maxLength: 65536"` // A command line; null if there is none, and for an application's token
 }
 
 // Show returns c as the caller of a scope sees it. accountID is the text of the subject's account.

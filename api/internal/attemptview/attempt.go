@@ -15,35 +15,66 @@ import (
 	"github.com/harepost/harepost/internal/weburl"
 )
 
-// An Attempt is an attempt as a caller may see it, with the names of /v1.
+// An Attempt is an attempt as a caller may see it, with the names of /v1. Its timing has three
+// decimals, since local networks are faster than 1 ms.
 type Attempt struct {
-	Number        int        `json:"attempt"`
-	Outcome       string     `json:"outcome"`
-	HTTPStatus    *int       `json:"http_status"`
-	Latency       int64      `json:"latency_ms"`
-	Error         *string    `json:"error"`
-	CreatedAt     time.Time  `json:"created_at"`
-	StartedAt     *time.Time `json:"started_at"`
+	// The attempt's number, starting at 1 and continuing across replays.
+	Number int `json:"attempt" schema:"minimum: 1, maximum: 65536"`
+	// `delivered`: the target responded with 2xx. `failed`: a retryable failure. `rejected`: a permanent failure.
+	Outcome string `json:"outcome" schema:"enum: [delivered, failed, rejected]"`
+	// HTTP status of the response; null if there was no response.
+	HTTPStatus *int `json:"http_status" schema:"minimum: 1, maximum: 999"`
+	// Time until the end of the response headers, or until the failure
+	Latency int64 `json:"latency_ms" schema:"minimum: 0"`
+	// A stable code, a colon, and a message; null on success. The codes are timeout, connection_refused, connection_reset,
+	// dns_failure, tls_failure, address_blocked, invalid_response, http_status, oauth_failure, credential_error, script_error,
+	// expired and canceled.
+	Error *string `json:"error"`
+	// When the attempt ended.
+	CreatedAt time.Time `json:"created_at"`
+	// When the attempt started; null if a rule ended the delivery before anything was sent.
+	StartedAt *time.Time `json:"started_at"`
+	// When the next attempt is due; null if this was the last.
 	NextAttemptAt *time.Time `json:"next_attempt_at"`
-	Timing        struct {   // with three decimals, since local networks are faster than 1 ms
-		DNS       float64 `json:"dns_ms"`
-		Connect   float64 `json:"connect_ms"`
-		TLS       float64 `json:"tls_ms"`
-		FirstByte float64 `json:"first_byte_ms"`
-		Reused    bool    `json:"reused"`
-		Resumed   bool    `json:"resumed"`
-		Resent    bool    `json:"resent"`
+	Timing        struct {
+		// The DNS lookup
+		DNS float64 `json:"dns_ms" schema:"minimum: 0"`
+		// Connection setup, excluding TLS
+		Connect float64 `json:"connect_ms" schema:"minimum: 0"`
+		// The TLS handshake
+		TLS float64 `json:"tls_ms" schema:"minimum: 0"`
+		// From the request to the first byte of the response
+		FirstByte float64 `json:"first_byte_ms" schema:"minimum: 0"`
+		// Whether an open connection was reused.
+		Reused bool `json:"reused"`
+		// Whether a new connection resumed a TLS session.
+		Resumed bool `json:"resumed"`
+		// Whether the first connection failed before any response, so that the request was sent once more on a new one, which the
+		// other fields describe. The receiver may have got both.
+		Resent bool `json:"resent"`
 	} `json:"timing"`
-	RemoteIP *string `json:"remote_ip"`
+	// IP address of the target; null if there was no connection.
+	RemoteIP *string `json:"remote_ip" schema:"maxLength: 45"`
 
-	Target    string        `json:"target,omitzero"` // if it is not the delivery's
-	Manual    bool          `json:"manual,omitzero"`
-	Warnings  []string      `json:"warnings,omitzero"`
-	Body      *string       `json:"response_body,omitzero"`
-	Encoding  string        `json:"response_body_encoding,omitzero"`
-	Truncated *bool         `json:"response_body_truncated,omitzero"`
-	Headers   jsonenc.Pairs `json:"response_headers,omitzero"`
-	Location  string        `json:"location,omitzero"` // of a redirect
+	// The URL that the attempt went to, if that is not the delivery's `target`. A send's target can be changed, and so can an
+	// endpoint's URL between the attempts of a message, whose `target` is the URL of its last attempt.
+	Target string `json:"target,omitzero" schema:"maxLength: 65536"`
+	// A resend or a recovery of a message asked for the attempt. Absent otherwise.
+	Manual bool `json:"manual,omitzero" schema:"const: true"`
+	// What was withheld from a message's request, or did not work as its script meant it, and what to do. Absent if there are none.
+	Warnings []string `json:"warnings,omitzero" schema:"items: {maxLength: 1000}, maxItems: 8"`
+	// The first 4 KiB of a failed attempt's response. gzip and deflate are decompressed, and another character set in
+	// Content-Type is converted to UTF-8. It is base64 if response_body_encoding is present.
+	Body *string `json:"response_body,omitzero" schema:"maxLength: 5464"`
+	// Encoding of response_body; absent if it is text.
+	Encoding string `json:"response_body_encoding,omitzero" schema:"const: base64"`
+	// Whether the response was longer than response_body.
+	Truncated *bool `json:"response_body_truncated,omitzero"`
+	// Response headers that help explain a failed attempt, such as Content-Type, Retry-After, Location and request ids. Absent
+	// if there are none.
+	Headers jsonenc.Pairs `json:"response_headers,omitzero" schema:"type: object, additionalProperties: {type: string, maxLength: 2048}, maxProperties: 18"`
+	// The URL of a redirect. Redirects are not followed, so if this URL is correct, send to it directly.
+	Location string `json:"location,omitzero" schema:"maxLength: 8192"`
 }
 
 const hiddenResponse = "the response is hidden, because it may repeat the script's variables: read it with a key or token that may read the script"

@@ -53,16 +53,23 @@ func (q *Query) Read(name, value string) (known bool, err *problem.Problem) {
 }
 
 type listJSON struct {
-	Verdict condition.Severity `json:"verdict"`
-	Data    []condition.View   `json:"data"`
-	Kinds   []kindJSON         `json:"kinds"`
+	// The highest severity, whatever kind and limit select; ok if there is no condition
+	Verdict condition.Severity `json:"verdict" schema:"enum: [error, warning, notice, ok]"`
+	// Errors first, then by kind, then the oldest first
+	Data []condition.View `json:"data"`
+	// The kinds that are present
+	Kinds []kindJSON `json:"kinds"`
 }
 
 type kindJSON struct {
-	Kind     string             `json:"kind"`
-	Severity condition.Severity `json:"severity"`
-	Title    string             `json:"title"`
-	Total    int                `json:"total"`
+	// See docs/conditions.md; later releases add kinds
+	Kind string `json:"kind" schema:"maxLength: 64"`
+	// error: the server's own trouble. warning: a receiver's or an account's. notice: a person's choice
+	Severity condition.Severity `json:"severity" schema:"enum: [error, warning, notice]"`
+	// The kind in a few words
+	Title string `json:"title" schema:"maxLength: 64"`
+	// Including those beyond the limit
+	Total int `json:"total" schema:"minimum: 1"`
 }
 
 // Respond writes the conditions that the caller may see. warnings is nil, or follows the list.

@@ -54,23 +54,31 @@ func fieldOf(p jsontext.Pointer) string {
 
 // OAuth is an OAuth2 client as a caller sees it, with the names of /v1.
 type OAuth struct {
-	TokenURL     string            `json:"token_url"`
-	ClientID     string            `json:"client_id"`
-	GrantType    string            `json:"grant_type"`
-	AuthMethod   string            `json:"auth_method"`
-	Scopes       []string          `json:"scopes"`
-	ExtraParams  map[string]string `json:"extra_params"`
-	ExtraHeaders map[string]string `json:"extra_headers"`
+	// The token server's URL, which passes the address guard
+	TokenURL string `json:"token_url" schema:"maxLength: 8192"`
+	// The client's id
+	ClientID string `json:"client_id" schema:"maxLength: 1024"`
+	// How tokens are requested. Default: the first.
+	GrantType string `json:"grant_type" schema:"enum: [client_credentials, refresh_token]"`
+	// How the client authenticates itself. Default: the first. The third sends a signed assertion (RFC 7523). The last uses
+	// only the client certificate of the mTLS settings (RFC 8705).
+	AuthMethod string `json:"auth_method" schema:"enum: [client_secret_basic, client_secret_post, client_secret_jwt, tls_client_auth]"`
+	// The scopes to request, of 1,024 bytes together
+	Scopes []string `json:"scopes" schema:"items: {maxLength: 1024}, maxItems: 512"`
+	// Values other than audience, resource and scope are masked.
+	ExtraParams map[string]string `json:"extra_params" schema:"additionalProperties: {maxLength: 4096}, maxProperties: 16"`
+	// The values are masked.
+	ExtraHeaders map[string]string `json:"extra_headers" schema:"additionalProperties: {maxLength: 4096}, maxProperties: 16"`
 }
 
 // JWT has the settings of a client's assertions, with the names of /v1. The thumbprints are in hex.
 type JWT struct {
-	SigningAlgorithm string `json:"signing_algorithm"`
-	SecretID         string `json:"secret_id,omitempty"`
-	TokenExpirySecs  int    `json:"token_expiry_secs"`
-	Audience         string `json:"audience,omitempty"`
-	X5T              string `json:"x5t,omitempty"`
-	X5TS256          string `json:"x5t_s256,omitempty"`
+	SigningAlgorithm string `json:"signing_algorithm" schema:"enum: [RS256, PS256, ES256]"` // Their algorithm
+	SecretID         string `json:"secret_id,omitempty" schema:"maxLength: 1024"`           // Their kid
+	TokenExpirySecs  int    `json:"token_expiry_secs" schema:"minimum: 1, maximum: 3600"`   // Their lifetime
+	Audience         string `json:"audience,omitempty" schema:"maxLength: 1024"`            // Their aud, unless that is the token URL
+	X5T              string `json:"x5t,omitempty" schema:"maxLength: 40"`                   // The certificate's SHA-1 thumbprint, in hex
+	X5TS256          string `json:"x5t_s256,omitempty" schema:"maxLength: 64"`              // Its SHA-256 thumbprint, in hex
 }
 
 // ShowJWT returns the view of o's assertions, or nil if it sends none.
@@ -109,10 +117,10 @@ func CheckUnmasked(in *credential.OAuthInput) error {
 
 // A Certificate is a certificate as a caller sees it, with the names of /v1.
 type Certificate struct {
-	Subject     string    `json:"subject"`
-	Issuer      string    `json:"issuer"`
-	Fingerprint string    `json:"fingerprint"`
-	ExpiresAt   time.Time `json:"expires_at"`
+	Subject     string    `json:"subject" schema:"maxLength: 32768"`              // Whose it is
+	Issuer      string    `json:"issuer" schema:"maxLength: 32768"`               // Which authority has signed it
+	Fingerprint string    `json:"fingerprint" schema:"pattern: '^[0-9a-f]{64}$'"` // Its SHA-256
+	ExpiresAt   time.Time `json:"expires_at"`                                     // When it expires
 }
 
 // ShowCertificates returns the views of a TLS's chain or authorities. C is Certificate with any tags.

@@ -24,12 +24,19 @@ var errTrustNeedsAdmin = &problem.Problem{
 }
 
 type newAccountJSON struct {
-	ID            string    `json:"account_id"`
-	Name          string    `json:"name"`
-	APIKey        string    `json:"api_key"`
-	SigningSecret string    `json:"signing_secret"`
-	Trusted       bool      `json:"trusted,omitzero"`
-	CreatedAt     time.Time `json:"created_at"`
+	// Id of the account
+	ID string `json:"account_id" schema:"pattern: $AccountID"`
+	// The account's name
+	Name string `json:"name" schema:"minLength: 1, maxLength: 128"`
+	// The API key, which is shown only once
+	APIKey string `json:"api_key" schema:"pattern: '^hp_live_[0-9A-Za-z]{32}$'"`
+	// The signing secret, also available from GET /v1/signing-secret
+	SigningSecret string `json:"signing_secret" schema:"pattern: '^whsec_[0-9A-Za-z+/]{43}=$'"`
+	// Present only if true. A trusted account may send to any address that the server may connect to, without verifying
+	// domains, and may send credentials.
+	Trusted bool `json:"trusted,omitzero"`
+	// Time of creation
+	CreatedAt time.Time `json:"created_at"`
 }
 
 // CreateAccount handles POST /v1/accounts. Its response is the only one that shows the API key.
@@ -181,11 +188,17 @@ func (h *Handlers) DeleteAccount(c *web.Call) error {
 }
 
 type accountJSON struct {
-	ID        string    `json:"account_id"`
-	Name      string    `json:"name"`
-	Rate      *int      `json:"rate_limit_per_minute"` // 0: unlimited; null: the server's default
-	Suspended bool      `json:"suspended"`
-	Trusted   bool      `json:"trusted"`
+	// Id of the account
+	ID string `json:"account_id" schema:"pattern: $AccountID"`
+	// The account's name
+	Name string `json:"name" schema:"minLength: 1, maxLength: 128"`
+	// Maximum sends per minute; 0 for no limit, null for the server's default.
+	Rate *int `json:"rate_limit_per_minute" schema:"minimum: 0, maximum: 50000000"`
+	// If true, the account's sends and replays return 403, and its deliveries wait.
+	Suspended bool `json:"suspended"`
+	// A trusted account may send to any address that the server may connect to, without verifying domains, and may send credentials.
+	Trusted bool `json:"trusted"`
+	// Time of creation
 	CreatedAt time.Time `json:"created_at"`
 }
 

@@ -18,7 +18,7 @@ import (
 
 type auditEndJSON struct {
 	nextJSON
-	Recording bool `json:"recording"`
+	Recording bool `json:"recording"` // False on a server that was upgraded from 0.2.0 and has not started its trail
 }
 
 // listAudit handles GET /v1/audit. An entry's id is also the cursor.
@@ -99,31 +99,41 @@ func (h *Handlers) startAudit(c *web.Call) error {
 }
 
 type auditEntryJSON struct {
-	ID        string            `json:"id"`
-	At        time.Time         `json:"at"`
-	Account   *string           `json:"account_id"`
-	Action    audit.Action      `json:"action"`
-	Object    auditNameJSON     `json:"object"`
-	AppID     *string           `json:"application_id"`
-	App       *appJSON          `json:"application,omitzero"`
-	Changes   []auditChangeJSON `json:"changes"`
-	Actor     auditNameJSON     `json:"actor"`
-	RequestID *string           `json:"request_id"`
-	Address   *string           `json:"address"`
-	Count     int               `json:"count"`
-	FirstAt   time.Time         `json:"first_at"`
+	// Sorts by time
+	ID string `json:"id" schema:"pattern: $AuditID"`
+	// The time of the change, or of the last one
+	At time.Time `json:"at"`
+	// Whose trail has the entry; null for the server's
+	Account *string `json:"account_id" schema:"maxLength: 17"`
+	// What was done, such as key.revoked
+	Action audit.Action  `json:"action" schema:"maxLength: 64"`
+	Object auditNameJSON `json:"object"`
+	// The application that the object is or belongs to
+	AppID *string  `json:"application_id" schema:"maxLength: 31"`
+	App   *appJSON `json:"application,omitzero"`
+	// The fields that were set
+	Changes []auditChangeJSON `json:"changes" schema:"maxItems: 200"`
+	Actor   auditNameJSON     `json:"actor"`
+	// The request's X-Request-Id
+	RequestID *string `json:"request_id" schema:"maxLength: 128"`
+	// The peer of the client's connection. An account does not see the operator's.
+	Address *string `json:"address" schema:"maxLength: 45"`
+	// The number of changes that the entry stands for
+	Count int `json:"count" schema:"minimum: 1"`
+	// The time of the first of them
+	FirstAt time.Time `json:"first_at"`
 }
 
 type auditNameJSON struct {
-	Type string  `json:"type"`
-	ID   *string `json:"id"`
-	Name *string `json:"name"`
+	Type string  `json:"type" schema:"maxLength: 64"`   // Its kind, such as endpoint or portal_token
+	ID   *string `json:"id" schema:"maxLength: 1024"`   // Its id, if it has one
+	Name *string `json:"name" schema:"maxLength: 1024"` // Its name or uid at the time
 }
 
 type auditChangeJSON struct {
-	Field string  `json:"field"`
-	From  *string `json:"from"`
-	To    *string `json:"to"`
+	Field string  `json:"field" schema:"maxLength: 64"` // The field's name
+	From  *string `json:"from" schema:"maxLength: 280"` // The earlier value, as text
+	To    *string `json:"to" schema:"maxLength: 280"`   // The new value, as text
 }
 
 func showAuditEntry(e *audit.Entry, app *appJSON) auditEntryJSON {

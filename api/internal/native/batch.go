@@ -111,8 +111,8 @@ func (h *Handlers) decodeItem(account engine.AccountID, item *batchItem, i int, 
 }
 
 type refusedSendJSON struct {
-	Status     int   `json:"status"`
-	RetryAfter int64 `json:"retry_after,omitzero"`
+	Status     int   `json:"status" schema:"minimum: 400, maximum: 599"`            // The HTTP status that the send would have received on its own
+	RetryAfter int64 `json:"retry_after,omitzero" schema:"minimum: 1, maximum: 60"` // Seconds to wait, if a retry may succeed
 }
 
 // appendBatchResult appends the result of one send.

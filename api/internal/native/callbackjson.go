@@ -8,18 +8,25 @@ import (
 // callbackJSON is a callback of a delivery, with the deliveries that it has caused. Its headers are
 // a part of the payload.
 type callbackJSON struct {
-	Target      string         `json:"target"`
-	Method      string         `json:"method"`
-	MaxAttempts int            `json:"max_attempts"`
-	RetryDelay  string         `json:"retry_delay,omitzero"`
-	Delay       int64          `json:"delay_ms"`
-	EachAttempt bool           `json:"each_attempt"`
-	Deliveries  []reportedJSON `json:"deliveries"`
+	// URL of the callback
+	Target string `json:"target" schema:"pattern: $URL"`
+	// HTTP method of the callback
+	Method string `json:"method" schema:"enum: $Methods"`
+	// Maximum number of attempts of each report
+	MaxAttempts int `json:"max_attempts" schema:"minimum: 1, maximum: 25"`
+	// Expression for the delay before a retry of the callback, in milliseconds
+	RetryDelay string `json:"retry_delay,omitzero" schema:"maxLength: 256"`
+	// Delay from the end of the reported attempt
+	Delay int64 `json:"delay_ms" schema:"minimum: 0, maximum: 31536000000"`
+	// Whether the attempts that are retried are reported too
+	EachAttempt bool `json:"each_attempt"`
+	// The reports so far, oldest first
+	Deliveries []reportedJSON `json:"deliveries" schema:"maxItems: 65536"`
 }
 
 type reportedJSON struct {
-	Attempt int    `json:"attempt"`
-	ID      string `json:"queue_id"`
+	Attempt int    `json:"attempt" schema:"minimum: 1, maximum: 65536"` // Number of the reported attempt, from 1
+	ID      string `json:"queue_id" schema:"pattern: $DeliveryID"`      // Id of the callback's delivery
 }
 
 // showCallbacks returns nil for a callback that the delivery lacks.

@@ -42,8 +42,8 @@ func (h *Handlers) changeDelivery(c *web.Call) error {
 type changeCountJSON struct {
 	DryRun  bool   `json:"dry_run"`
 	Matched int64  `json:"matched"`
-	Skipped int64  `json:"skipped"`
-	Reason  string `json:"skip_reason,omitzero"`
+	Skipped int64  `json:"skipped" schema:"minimum: 0, examples: [2]"` // For a change: how many of the matches it does not fit
+	Reason  string `json:"skip_reason,omitzero"`                       // The newest of those, and why
 }
 
 // changeDeliveries handles POST /v1/deliveries/change. It responds like startJob.
@@ -115,20 +115,28 @@ func (h *Handlers) readChange(c *web.Call, body []byte, isQStash bool) (*engine.
 
 // changeJSON is the change of a job, with the names of its headers.
 type changeJSON struct {
-	Target        string      `json:"target,omitzero"`
-	Prefix        *prefixJSON `json:"replace_prefix,omitzero"`
-	SetHeaders    []string    `json:"set_headers,omitzero"`
-	RemoveHeaders []string    `json:"removed_headers,omitzero"`
-	PolicyFields  []string    `json:"delivery_fields,omitzero"`
-	NotBefore     time.Time   `json:"not_before,omitzero"`
-	ExpiresAt     time.Time   `json:"expires_at,omitzero"`
-	NeverExpires  bool        `json:"never_expires,omitzero"`
-	Replay        bool        `json:"replay,omitzero"`
+	// The whole new URL
+	Target string      `json:"target,omitzero" schema:"maxLength: 65536"`
+	Prefix *prefixJSON `json:"replace_prefix,omitzero"`
+	// The names of the headers that are set
+	SetHeaders []string `json:"set_headers,omitzero" schema:"items: {maxLength: 16384}, maxItems: 65"`
+	// The names of the headers that are removed
+	RemoveHeaders []string `json:"removed_headers,omitzero" schema:"items: {maxLength: 16384}, maxItems: 64"`
+	// The fields of the policy that are set
+	PolicyFields []string `json:"delivery_fields,omitzero" schema:"items: {maxLength: 16384}, maxItems: 8"`
+	// The time of the next attempts
+	NotBefore time.Time `json:"not_before,omitzero"`
+	// The new expiry
+	ExpiresAt time.Time `json:"expires_at,omitzero"`
+	// The expiry is removed.
+	NeverExpires bool `json:"never_expires,omitzero"`
+	// Dead letters are changed too, and replayed.
+	Replay bool `json:"replay,omitzero"`
 }
 
 type prefixJSON struct {
-	From string `json:"from"`
-	To   string `json:"to"`
+	From string `json:"from" schema:"format: uri, maxLength: 2048"` // An origin, or an origin with whole segments of a path; no query.
+	To   string `json:"to" schema:"format: uri, maxLength: 2048"`   // Its replacement; no query.
 }
 
 func showChange(c *engine.Change) *changeJSON {

@@ -83,8 +83,8 @@ func (h *Handlers) PurgeDeadLetters(c *web.Call) error {
 }
 
 type dryRunJSON struct {
-	DryRun  bool  `json:"dry_run"`
-	Matched int64 `json:"matched"`
+	DryRun  bool  `json:"dry_run" schema:"const: true"` // Nothing was changed.
+	Matched int64 `json:"matched" schema:"minimum: 0"`  // The number of deliveries that currently match the filter
 }
 
 // startJob starts a job and responds with 202. For a dry run, it responds with 200 and a count.

@@ -25,24 +25,28 @@ import (
 const credentialPath = "/v1/credentials/{name}"
 
 type credentialJSON struct {
-	Name      string     `json:"name"`
-	Origins   []string   `json:"origins"`
-	OAuth     *oauthJSON `json:"oauth"`
-	MTLS      *mtlsJSON  `json:"mtls"`
-	CreatedAt time.Time  `json:"created_at"`
-	UpdatedAt time.Time  `json:"updated_at"`
+	Name      string     `json:"name" schema:"pattern: $ShortName"`                                   // The name that sends use
+	Origins   []string   `json:"origins" schema:"items: {maxLength: 300}, minItems: 1, maxItems: 32"` // The origins that may get it
+	OAuth     *oauthJSON `json:"oauth"`                                                               // Its OAuth2 client
+	MTLS      *mtlsJSON  `json:"mtls"`                                                                // Its certificates
+	CreatedAt time.Time  `json:"created_at"`                                                          // When it was created
+	UpdatedAt time.Time  `json:"updated_at"`                                                          // When it was last replaced
 }
 
 type oauthJSON struct {
 	credentialview.OAuth
-	JWT *credentialview.JWT `json:"jwt_params,omitzero"`
+	JWT *credentialview.JWT `json:"jwt_params,omitzero"` // The settings of its assertions, if it sends any
 }
 
 type mtlsJSON struct {
-	Certificates []credentialview.Certificate `json:"certificates"`
-	CA           []credentialview.Certificate `json:"ca"`
-	ExpiresAt    time.Time                    `json:"expires_at"`
-	Warnings     []string                     `json:"warnings"`
+	// The client's certificate, followed by its intermediates
+	Certificates []credentialview.Certificate `json:"certificates" schema:"maxItems: 256"`
+	// The authorities
+	CA []credentialview.Certificate `json:"ca" schema:"maxItems: 256"`
+	// When a certificate of the client, or the last authority, expires
+	ExpiresAt time.Time `json:"expires_at"`
+	// Why receivers refuse the certificates, or soon will
+	Warnings []string `json:"warnings" schema:"items: {maxLength: 256}, maxItems: 3"`
 }
 
 func (h *Handlers) showCredential(s *credential.Stored) credentialJSON {
@@ -172,7 +176,7 @@ type certificateJSON struct {
 }
 
 type totalJSON struct {
-	Total int `json:"total"`
+	Total int `json:"total" schema:"minimum: 0"` // How many there are, including those beyond the limit
 }
 
 // listCertificates handles GET /v1/certificates. It has one page, with those that expire first.

@@ -13,15 +13,15 @@ type customerJSON struct {
 }
 
 type appJSON struct {
-	ID   string  `json:"id"`
-	UID  *string `json:"uid"`
-	Name string  `json:"name"`
+	ID   string  `json:"id" schema:"pattern: $AppID"`    // Its id
+	UID  *string `json:"uid" schema:"maxLength: 256"`    // Its uid, if it has one
+	Name string  `json:"name" schema:"maxLength: 65536"` // Its name
 }
 
 type endpointJSON struct {
-	ID  string  `json:"id"`
-	UID *string `json:"uid"`
-	URL string  `json:"url"`
+	ID  string  `json:"id" schema:"pattern: $EndpointID"`   // Its id
+	UID *string `json:"uid" schema:"maxLength: 256"`        // Its uid, if it has one
+	URL string  `json:"url" schema:"pattern: '^https?://'"` // Its present URL, with *** for a user name and password
 }
 
 func showApp(app *customer.App) appJSON { return appJSON{app.ID, jsonenc.OrNull(app.UID), app.Name} }

@@ -77,7 +77,7 @@ func (h *Handlers) writeDeliveries(c *web.Call, q *listQuery[engine.DeliveryID],
 // searchEndJSON says where a page of deliveries ends.
 type searchEndJSON struct {
 	nextJSON
-	SearchedUntil *time.Time `json:"searched_until"`
+	SearchedUntil *time.Time `json:"searched_until"` // How far back the search has come, by time of acceptance; null on the last page.
 }
 
 // showSearchEnd takes the id of the last delivery that was searched, or zero on the last page.

@@ -15,20 +15,32 @@ import (
 
 // deliveryHead has the fields that both forms of a delivery start with.
 type deliveryHead struct {
-	ID             string    `json:"queue_id"`
-	Target         string    `json:"target"`
-	Method         string    `json:"method"`
-	Status         string    `json:"status"`
-	LastStatus     *int      `json:"last_status"`
-	Cause          *string   `json:"cause"`
-	Destination    string    `json:"destination"`
-	IdempotencyKey *string   `json:"idempotency_key"`
-	CreatedAt      time.Time `json:"created_at"`
-	UpdatedAt      time.Time `json:"updated_at"`
-	KeyID          string    `json:"key_id,omitzero"`
+	// Id of the delivery
+	ID string `json:"queue_id" schema:"pattern: $DeliveryID"`
+	// The target URL, as it was sent
+	Target string `json:"target" schema:"pattern: $URL"`
+	// HTTP method of the request to the target
+	Method string `json:"method" schema:"enum: $Methods"`
+	Status string `json:"status" schema:"$ref: Status"`
+	// HTTP status of the last attempt; null before the first attempt or if there was no response.
+	LastStatus *int `json:"last_status" schema:"minimum: 1, maximum: 999"`
+	// Error code of the last attempt; null if it succeeded, and before the first attempt.
+	Cause *string `json:"cause" schema:"pattern: '^[a-z_]{1,64}$', optional: true"`
+	// scheme://host:port, or flow: followed by the flow key
+	Destination string `json:"destination" schema:"pattern: $Destination, optional: true"`
+	// The send's idempotency key, or null.
+	IdempotencyKey *string `json:"idempotency_key" schema:"maxLength: 255"`
+	// When the send was accepted
+	CreatedAt time.Time `json:"created_at"`
+	// When the delivery last changed
+	UpdatedAt time.Time `json:"updated_at"`
+	// The API key that made it, or its message, schedule or source; absent if no key did, and for work from before 0.4.0
+	KeyID string `json:"key_id,omitzero" schema:"pattern: $MakerID"`
 	ownerJSON
-	Message   string        `json:"message_id,omitzero"`
-	EventType string        `json:"event_type,omitzero"`
+	// The message that it carries; absent for a send
+	Message string `json:"message_id,omitzero" schema:"pattern: $MessageID"`
+	// That message's event type
+	EventType string        `json:"event_type,omitzero" schema:"maxLength: 256"`
 	Customer  *customerJSON `json:"customer,omitzero"`
 }
 
@@ -49,9 +61,12 @@ func showHead(c *web.Call, d *engine.Delivery) deliveryHead {
 // listedDeliveryJSON is the short form of a delivery, in which attempts is a count.
 type listedDeliveryJSON struct {
 	deliveryHead
-	Attempts      int        `json:"attempts"`
-	NextAttemptAt *time.Time `json:"next_attempt_at"`
-	CallbackOf    string     `json:"callback_of,omitzero"`
+	// The number of attempts so far.
+	Attempts int `json:"attempts" schema:"minimum: 0, maximum: 65536"`
+	// When the next attempt is due; null if the delivery has finished.
+	NextAttemptAt *time.Time `json:"next_attempt_at" schema:"optional: true"`
+	// Only for a callback: the delivery that it reports
+	CallbackOf string `json:"callback_of,omitzero" schema:"pattern: $DeliveryID, examples: [hr_06k3v9d0g1h2j3k4m5n6p7q8r8]"`
 }
 
 func showListedDelivery(c *web.Call, d *engine.Delivery) listedDeliveryJSON {
@@ -61,17 +76,33 @@ func showListedDelivery(c *web.Call, d *engine.Delivery) listedDeliveryJSON {
 // deliveryJSON is a delivery with all its attempts. orderingJSON and payloadJSON may follow it.
 type deliveryJSON struct {
 	deliveryHead
-	Attempts      []attemptview.Attempt `json:"attempts"`
-	Metadata      jsonenc.Raw           `json:"metadata"`
-	Labels        []string              `json:"labels"`
-	MaxAttempts   int                   `json:"max_attempts"`
-	NextAttemptAt *time.Time            `json:"next_attempt_at"`
-	ExpiresAt     *time.Time            `json:"expires_at"`
-	WaitingFor    string                `json:"waiting_for,omitzero"`
-	HeldBy        string                `json:"held_by,omitzero"`
-	FlowKey       *string               `json:"flow_key"`
-	BodyBytes     int                   `json:"body_bytes"`
-	LongTimeout   int64                 `json:"timeout_ms,omitzero"`
+	// The finished attempts, oldest first
+	Attempts []attemptview.Attempt `json:"attempts" schema:"maxItems: 65536"`
+	// The send's metadata, or null.
+	Metadata jsonenc.Raw `json:"metadata" schema:"type: [object, 'null'], additionalProperties: true"`
+	// The send's labels
+	Labels []string `json:"labels" schema:"items: {minLength: 1, maxLength: 64}, maxItems: 8"`
+	// Maximum number of attempts. A replay allows this many again.
+	MaxAttempts int `json:"max_attempts" schema:"minimum: 1, maximum: 25"`
+	// When the next attempt is due; null if there will be none.
+	NextAttemptAt *time.Time `json:"next_attempt_at"`
+	// No attempt starts after this time; null if the delivery does not expire.
+	ExpiresAt *time.Time `json:"expires_at"`
+	// Why the next attempt has not started. due: it is not due yet; concurrency: the destination is at its concurrency limit;
+	// rate: the destination is at its rate limit, quota or pace; retry_after: the destination sent Retry-After; breaker: the
+	// destination's circuit breaker has tripped; order: an earlier delivery with the same ordering key blocks it; queue: its
+	// turn in its named queue has not come; paused: the destination or the queue is paused; suspended: the account is
+	// suspended; proxy, resolver, sockets: the server has an outage with that cause; copy: the server is a copy, which sends
+	// nothing; turn: other deliveries are ahead of it. Absent while an attempt is in flight, and when the delivery is final.
+	WaitingFor string `json:"waiting_for,omitzero" schema:"enum: [due, turn, concurrency, rate, retry_after, breaker, order, queue, paused, suspended, proxy, resolver, sockets, copy]"`
+	// Whether the reason in waiting_for applies to this URL, the whole host, the flow, or the named queue. Absent for other reasons.
+	HeldBy string `json:"held_by,omitzero" schema:"enum: [url, host, flow, queue]"`
+	// The send's flow key; null if the target determines the destination.
+	FlowKey *string `json:"flow_key" schema:"maxLength: 255"`
+	// Length of the body that is sent
+	BodyBytes int `json:"body_bytes" schema:"minimum: 0"`
+	// Only for a slow job: the time limit of each attempt, if it is above 30 s
+	LongTimeout int64 `json:"timeout_ms,omitzero" schema:"minimum: 30001, maximum: 7200000, examples: [900000]"`
 
 	Callback        *callbackJSON `json:"callback,omitzero"`
 	FailureCallback *callbackJSON `json:"failure_callback,omitzero"`
@@ -102,8 +133,10 @@ func showDelivery(c *web.Call, d *engine.Delivery) deliveryJSON {
 }
 
 type orderingJSON struct {
-	Key        string `json:"ordering_key"`
-	OnFailure  string `json:"on_failure"`
+	// The send's ordering key, if it had one.
+	Key string `json:"ordering_key" schema:"minLength: 1, maxLength: 255"`
+	// Only with ordering_key: whether this delivery blocks the key if it becomes a dead letter.
+	OnFailure  string `json:"on_failure" schema:"enum: [block, skip]"`
 	WaitingFor string `json:"waiting_for,omitzero"` // deliveryJSON then has none
 }
 
@@ -121,13 +154,19 @@ func showOrdering(d *engine.Delivery) *orderingJSON {
 
 // payloadJSON has headers and body as they are sent.
 type payloadJSON struct {
-	Headers  jsonenc.Pairs `json:"headers"`
-	Body     *string       `json:"body"`
-	Encoding string        `json:"body_encoding,omitzero"`
-	Dropped  bool          `json:"body_dropped,omitzero"`
+	// Only with include=payload: the send's headers, plus Content-Type if its body was JSON.
+	Headers jsonenc.Pairs `json:"headers" schema:"type: object, additionalProperties: {type: string}"`
+	// Only with include=payload. It is base64 if body_encoding is present, and null if body_dropped is present.
+	Body *string `json:"body"`
+	// Only with include=payload. Absent if body is text.
+	Encoding string `json:"body_encoding,omitzero" schema:"const: base64"`
+	// Retention has dropped the body (--retention-payload); the delivery cannot be replayed.
+	Dropped bool `json:"body_dropped,omitzero" schema:"const: true"`
 
-	CallbackHeaders        jsonenc.Pairs `json:"callback_headers,omitzero"`
-	FailureCallbackHeaders jsonenc.Pairs `json:"failure_callback_headers,omitzero"`
+	// Only with include=payload: the headers of callback
+	CallbackHeaders jsonenc.Pairs `json:"callback_headers,omitzero" schema:"type: object, additionalProperties: {type: string}, examples: [{X-Job: '7'}]"`
+	// Only with include=payload: the headers of failure_callback
+	FailureCallbackHeaders jsonenc.Pairs `json:"failure_callback_headers,omitzero" schema:"type: object, additionalProperties: {type: string}, examples: [{X-Job: '7'}]"`
 }
 
 func showPayload(to *web.Caller, d *engine.Delivery) *payloadJSON {

@@ -236,72 +236,109 @@ func writeDestinations(c *web.Call, list []engine.Destination, w *jsondec.Warnin
 }
 
 type destinationJSON struct {
-	Name string `json:"destination"`
+	// scheme://host:port, or flow: followed by the flow key. A single URL adds its path, and /* stands for all URLs that are
+	// not tracked individually.
+	Name string `json:"destination" schema:"maxLength: 2400"`
 	ownerJSON
-	Customer        *customerJSON   `json:"customer,omitzero"`
-	EndpointState   customer.State  `json:"endpoint_state,omitzero"`
-	Kind            string          `json:"kind"`
-	Pending         int64           `json:"pending"`
-	InFlight        int             `json:"in_flight"`
-	Limit           *int            `json:"limit"`
-	Parallelism     *int            `json:"parallelism"`
-	Rate            *float64        `json:"rate"`
-	Quota           *quotaUsageJSON `json:"quota,omitzero"`
-	Pace            *float64        `json:"pace"`
-	Paused          bool            `json:"paused"`
-	Breaker         string          `json:"breaker"`
-	ProbeAt         *time.Time      `json:"probe_at"`
-	RetryAfterUntil *time.Time      `json:"retry_after_until"`
-	OldestDueAt     *time.Time      `json:"oldest_due_at"`
-	OldestDueAge    *float64        `json:"oldest_due_age_seconds"`
-	SuccessRatio    *float64        `json:"success_ratio"`
-	Throughput      float64         `json:"attempts_per_second"`
-	P50             *float64        `json:"p50_ms"`
-	P99             *float64        `json:"p99_ms"`
-	FailingSince    *time.Time      `json:"failing_since"`
-	LastError       *lastErrorJSON  `json:"last_error"`
-	WaitingFor      *string         `json:"waiting_for"`
-	HeldBy          *string         `json:"held_by"`
-	Behind          *behindJSON     `json:"behind,omitzero"`
-	URLs            *urlsJSON       `json:"urls,omitzero"`
+	Customer *customerJSON `json:"customer,omitzero"`
+	// With customer: the state in the endpoint's health. One that fails only some messages is healthy.
+	EndpointState customer.State `json:"endpoint_state,omitzero" schema:"enum: [failing, healthy, idle, paused, disabled], examples: [failing]"`
+	// How the destination groups deliveries
+	Kind string `json:"kind" schema:"enum: [host, flow, url]"`
+	// Waiting deliveries, excluding those blocked by an ordering key. A delivery in flight counts in in_flight, and also here
+	// if it was attempted before, was delayed, or has an ordering key.
+	Pending int64 `json:"pending" schema:"minimum: 0"`
+	// Attempts in flight
+	InFlight int `json:"in_flight" schema:"minimum: 0"`
+	// The adaptive limit on concurrent attempts; null without recent traffic
+	Limit *int `json:"limit" schema:"minimum: 1"`
+	// The configured maximum of concurrent attempts; null for the server's default
+	Parallelism *int `json:"parallelism" schema:"minimum: 1, maximum: 10000"`
+	// The configured maximum of attempts started per second; null if not set
+	Rate *float64 `json:"rate" schema:"minimum: 0.001, maximum: 100000"`
+	// The configured maximum of attempts in each period; absent if not set. A period begins with the first attempt after the
+	// previous one has ended.
+	Quota *quotaUsageJSON `json:"quota,omitzero"`
+	// The automatic limit on attempts started per second, for example after a 429; null if there is none
+	Pace *float64 `json:"pace" schema:"minimum: 0"`
+	// Whether the destination is paused
+	Paused bool `json:"paused"`
+	// State of the circuit breaker. open: the destination is failing, and no attempt starts before probe_at, except first
+	// attempts if it responds with 500; half_open: one attempt tests whether it has recovered.
+	Breaker string `json:"breaker" schema:"enum: [closed, open, half_open]"`
+	// When the next test attempt starts; null unless the breaker is open
+	ProbeAt *time.Time `json:"probe_at"`
+	// The end of the pause that the destination requested with Retry-After
+	RetryAfterUntil *time.Time `json:"retry_after_until"`
+	// Due time of the first waiting delivery; null if none is waiting
+	OldestDueAt *time.Time `json:"oldest_due_at"`
+	// How long that delivery has been due; 0 if it is not due yet
+	OldestDueAge *float64 `json:"oldest_due_age_seconds" schema:"minimum: 0"`
+	// Share of the attempts in the last minute that got a 2xx; null if there were no attempts
+	SuccessRatio *float64 `json:"success_ratio" schema:"minimum: 0, maximum: 1"`
+	// Mean rate of finished attempts over about the last minute
+	Throughput float64 `json:"attempts_per_second" schema:"minimum: 0, optional: true"`
+	// Median duration of recent attempts
+	P50 *float64 `json:"p50_ms" schema:"minimum: 0"`
+	// 99th percentile of the duration of recent attempts
+	P99 *float64 `json:"p99_ms" schema:"minimum: 0"`
+	// Time of the first failure since the last success; null if the last attempt succeeded
+	FailingSince *time.Time `json:"failing_since"`
+	// The most recent failure since the server started
+	LastError *lastErrorJSON `json:"last_error"`
+	// Why the first waiting delivery has not started; see waiting_for in Delivery
+	WaitingFor *string `json:"waiting_for" schema:"enum: [due, turn, concurrency, rate, retry_after, breaker, order, paused, suspended, proxy, resolver, sockets, copy]"`
+	// Whether the reason in waiting_for applies to a URL, the host or the flow; null for other reasons
+	HeldBy *string     `json:"held_by" schema:"enum: [url, host, flow], optional: true"`
+	Behind *behindJSON `json:"behind,omitzero"`
+	URLs   *urlsJSON   `json:"urls,omitzero"`
 }
 
 type quotaJSON struct {
-	Limit   int   `json:"limit"`
-	Seconds int64 `json:"period_seconds"`
+	Limit   int   `json:"limit" schema:"minimum: 1, maximum: 1000000000"`        // Attempts in each period
+	Seconds int64 `json:"period_seconds" schema:"minimum: 1, maximum: 31622400"` // The length of a period
 }
 
 func showQuota(q engine.Quota) quotaJSON { return quotaJSON{q.Limit, int64(q.Period / time.Second)} }
 
 type quotaUsageJSON struct {
 	quotaJSON
-	Used      int        `json:"used"`
-	StartedAt *time.Time `json:"period_started_at"`
-	EndsAt    *time.Time `json:"period_ends_at"`
+	Used      int        `json:"used" schema:"minimum: 0, maximum: 1000000000"` // Attempts in the present period
+	StartedAt *time.Time `json:"period_started_at"`                             // null if no period has begun
+	EndsAt    *time.Time `json:"period_ends_at"`                                // null if no period has begun
 }
 
 type behindJSON struct {
-	Since       time.Time `json:"since"`
-	Limit       int       `json:"limit"`
-	LimitSource string    `json:"limit_source"`
-	Arrivals    float64   `json:"arrivals_per_second"`
-	Throughput  float64   `json:"attempts_per_second"`
-	Latency     float64   `json:"latency_ms"`
-	Parallelism int       `json:"suggested_parallelism"`
-	NeedsSlots  bool      `json:"needs_max_in_flight"`
-	Command     string    `json:"command"`
+	// When the server noticed it
+	Since time.Time `json:"since"`
+	// The limit on concurrent attempts
+	Limit int `json:"limit" schema:"minimum: 1, maximum: 9999"`
+	// default: the server's --destination-concurrency; parallelism: the destination's own setting
+	LimitSource string `json:"limit_source" schema:"enum: [default, parallelism]"`
+	// The rate of new deliveries and retries
+	Arrivals float64 `json:"arrivals_per_second" schema:"minimum: 0"`
+	// The rate that the limit allows
+	Throughput float64 `json:"attempts_per_second" schema:"minimum: 0"`
+	// Mean duration of an attempt
+	Latency float64 `json:"latency_ms" schema:"minimum: 0"`
+	// A limit at which the destination would catch up, or the maximum
+	Parallelism int `json:"suggested_parallelism" schema:"minimum: 2, maximum: 10000"`
+	// Whether that many attempts also need a higher --max-in-flight on the server
+	NeedsSlots bool `json:"needs_max_in_flight"`
+	// The command line that sets suggested_parallelism
+	Command string `json:"command" schema:"maxLength: 2400"`
 }
 
 type lastErrorJSON struct {
-	Code       string    `json:"code"`
-	HTTPStatus *int      `json:"http_status"`
-	At         time.Time `json:"at"`
-	Detail     string    `json:"detail,omitzero"`
+	Code       string    `json:"code" schema:"maxLength: 64"`                     // The code of the attempt's error
+	HTTPStatus *int      `json:"http_status" schema:"minimum: 100, maximum: 599"` // HTTP status of the response; null if there was no response
+	At         time.Time `json:"at"`                                              // When the attempt ended
+	Detail     string    `json:"detail,omitzero" schema:"maxLength: 4096"`        // Why there was no response; absent if there was one
 }
 
 type urlsJSON struct {
-	Data []destinationJSON `json:"data"`
-	More int               `json:"more"`
+	Data []destinationJSON `json:"data" schema:"maxItems: 100"` // The URLs, those with the most pending deliveries first
+	More int               `json:"more" schema:"minimum: 0"`    // The number of further URLs
 }
 
 var breakerNames = [...]string{

@@ -95,16 +95,18 @@ func (h *Handlers) DeleteDomain(c *web.Call) error {
 }
 
 type domainJSON struct {
-	Name   string     `json:"domain"`
+	// The name, in lower case and ASCII
+	Name string `json:"domain" schema:"pattern: $Domain, maxLength: 233"`
+	// `pending`: the TXT record has not been found yet. `verified`: sends to the domain are accepted.
 	Status string     `json:"status"`
-	Record recordJSON `json:"record,omitzero"`
+	Record recordJSON `json:"record,omitzero" schema:"optional: false"`
 }
 
 // recordJSON is the DNS record that verifies a domain.
 type recordJSON struct {
-	Type  string `json:"type"`
-	Name  string `json:"name"`
-	Value string `json:"value"`
+	Type  string `json:"type" schema:"const: TXT"`                                                           // Type of the record
+	Name  string `json:"name" schema:"pattern: '^_harepost-challenge(\\.[0-9a-z_-]+){2,}$', maxLength: 253"` // DNS name of the record
+	Value string `json:"value" schema:"pattern: '^harepost-verify=[0-9a-hjkmnp-tv-z]{26}$'"`                 // Value of the record
 }
 
 func showDomain(d *engine.Domain, withRecord bool) domainJSON {
@@ -119,8 +121,8 @@ func showDomain(d *engine.Domain, withRecord bool) domainJSON {
 }
 
 type domainTimesJSON struct {
-	CreatedAt  *time.Time `json:"created_at,omitzero"`
-	VerifiedAt *time.Time `json:"verified_at"`
+	CreatedAt  *time.Time `json:"created_at,omitzero" schema:"optional: false"` // When the domain was added
+	VerifiedAt *time.Time `json:"verified_at"`                                  // When the domain was verified; null while it is pending.
 }
 
 func showDomainTimes(d *engine.Domain) domainTimesJSON {

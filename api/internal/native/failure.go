@@ -32,23 +32,23 @@ func (h *Handlers) ListFailures(c *web.Call) error {
 }
 
 type failureJSON struct {
-	Destination string `json:"destination"`
+	Destination string `json:"destination" schema:"pattern: $Destination"` // scheme://host:port, or flow: followed by the flow key
 	ownerJSON
 	Customer       *customerJSON `json:"customer,omitzero"`
-	Cause          string        `json:"cause"`
-	ResponseStatus *int          `json:"response_status"`
-	DeadLetters    int           `json:"dead_letters"`
-	Retrying       int           `json:"retrying"`
-	FirstFailedAt  time.Time     `json:"first_failed_at"`
-	LastFailedAt   time.Time     `json:"last_failed_at"`
+	Cause          string        `json:"cause" schema:"pattern: '^[a-z_]{1,64}$'"`          // Error code of the last attempts
+	ResponseStatus *int          `json:"response_status" schema:"minimum: 1, maximum: 999"` // Their HTTP status; null if there was no response.
+	DeadLetters    int           `json:"dead_letters" schema:"minimum: 0, maximum: 10000"`  // Dead letters counted on this page
+	Retrying       int           `json:"retrying" schema:"minimum: 0, maximum: 10000"`      // Retrying deliveries counted on this page
+	FirstFailedAt  time.Time     `json:"first_failed_at"`                                   // The earliest of the last attempts
+	LastFailedAt   time.Time     `json:"last_failed_at"`                                    // The latest of the last attempts
 	Example        exampleJSON   `json:"example"`
-	Filter         filterJSON    `json:"filter"`
+	Filter         filterJSON    `json:"filter" schema:"$ref: Filter"`
 }
 
 type exampleJSON struct {
-	ID     string `json:"queue_id"`
-	Target string `json:"target"`
-	Error  string `json:"error"`
+	ID     string `json:"queue_id" schema:"pattern: $DeliveryID"` // Id of the delivery
+	Target string `json:"target" schema:"pattern: $URL"`          // The target URL, as it was sent
+	Error  string `json:"error" schema:"pattern: '^[a-z_]+: '"`   // The error of its last attempt
 }
 
 // showFailure returns a group, with the request's filter narrowed to exactly that group.

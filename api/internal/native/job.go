@@ -89,33 +89,53 @@ func (h *Handlers) findJob(c *web.Call, shown func(*engine.Job) bool) (engine.Jo
 }
 
 type jobJSON struct {
-	ID           string      `json:"job_id"`
-	ReplayID     string      `json:"replay_id,omitzero"`
-	Kind         string      `json:"kind"`
-	Status       string      `json:"status"`
-	Matched      *int64      `json:"matched"` // null until the deliveries have been counted
-	Done         int64       `json:"done"`
-	Skipped      int64       `json:"skipped"`
-	Remaining    *int64      `json:"remaining"`
-	Rate         *int        `json:"rate_per_second"`
-	Filter       filterJSON  `json:"filter"`
-	Change       *changeJSON `json:"change,omitzero"`
-	Resend       *resendJSON `json:"resend,omitzero"`
-	App          string      `json:"app_id,omitzero"` // of a job that expunges
-	DeletesQueue bool        `json:"deletes_queue,omitzero"`
-	CreatedAt    time.Time   `json:"created_at"`
-	UpdatedAt    time.Time   `json:"updated_at"`
+	// Id of the job
+	ID string `json:"job_id" schema:"pattern: $JobID"`
+	// For a replay, the same value as job_id
+	ReplayID string `json:"replay_id,omitzero" schema:"pattern: $JobID"`
+	// The operation applied to each delivery. A job of the kind resend or expunge starts under /api/v1, and counts messages.
+	Kind string `json:"kind" schema:"enum: [replay, cancel, change, purge, resend, expunge]"`
+	// Whether the job is running, done or canceled
+	Status string `json:"status" schema:"enum: [running, done, canceled]"`
+	// Deliveries that matched the filter; null while they are being counted.
+	Matched *int64 `json:"matched" schema:"minimum: 0"`
+	// Deliveries that the job has changed
+	Done int64 `json:"done" schema:"minimum: 0"`
+	// Deliveries that matched but changed before the job reached them, or that its change did not fit.
+	Skipped int64 `json:"skipped" schema:"minimum: 0"`
+	// Deliveries not yet processed, also after the job is canceled; null while they are being counted.
+	Remaining *int64 `json:"remaining" schema:"minimum: 0"`
+	// Maximum deliveries per second; null if the job runs as fast as it can without delaying other work.
+	Rate   *int        `json:"rate_per_second" schema:"minimum: 1, maximum: 1000000"`
+	Filter filterJSON  `json:"filter" schema:"$ref: Filter"`
+	Change *changeJSON `json:"change,omitzero"`
+	Resend *resendJSON `json:"resend,omitzero"`
+	// For the kind expunge, the application of the messages
+	App string `json:"app_id,omitzero" schema:"pattern: $AppID, examples: [app_371bc3eSyvxDvEKfbE4Lxogo9K2]"`
+	// Present for a job of the kind cancel that then deletes the queue of its filter
+	DeletesQueue bool `json:"deletes_queue,omitzero" schema:"examples: [true]"`
+	// When the job started. It does not affect deliveries accepted later.
+	CreatedAt time.Time `json:"created_at"`
+	// When the job last made progress
+	UpdatedAt time.Time `json:"updated_at"`
 }
 
 // resendJSON has the details of a job that resends messages.
 type resendJSON struct {
-	Task      string  `json:"task"`
-	TaskID    string  `json:"task_id"`
-	App       string  `json:"app_id"`
-	Endpoint  string  `json:"endpoint_id"`
-	Queued    bool    `json:"queued"`
-	Throttled bool    `json:"throttled"`
-	Error     *string `json:"error"`
+	// Whether it resends failed, missed or all attempted messages
+	Task string `json:"task" schema:"enum: [endpoint.recover, endpoint.replay, endpoint.bulk-replay]"`
+	// The job's id under /api/v1/background-task
+	TaskID string `json:"task_id" schema:"pattern: '^qtask_[0-9A-Za-z]{27}$'"`
+	// The application of the messages
+	App string `json:"app_id" schema:"pattern: $AppID"`
+	// The endpoint that gets them
+	Endpoint string `json:"endpoint_id" schema:"pattern: $EndpointID"`
+	// Whether the job waits for an earlier one of its endpoint
+	Queued bool `json:"queued"`
+	// Whether a customer has started the job, and it waits for the application's budget
+	Throttled bool `json:"throttled"`
+	// Why the server canceled the job; otherwise null
+	Error *string `json:"error" schema:"maxLength: 256"`
 }
 
 func showJob(j *engine.Job) jobJSON {

@@ -33,7 +33,7 @@ func (h *Handlers) ListKeys(c *web.Call) error {
 
 type newKeyJSON struct {
 	keyJSON
-	APIKey string `json:"api_key"`
+	APIKey string `json:"api_key" schema:"pattern: '^hp_live_[0-9A-Za-z]{32}$'"` // The API key, which is shown only once
 }
 
 // CreateKey handles POST /v1/keys. Its response is the only one that shows the key.
@@ -137,7 +137,7 @@ func (h *Handlers) ListOperatorTokens(c *web.Call) error {
 
 type newTokenJSON struct {
 	keyJSON
-	Token string `json:"token"`
+	Token string `json:"token" schema:"pattern: '^hp_oper_[0-9A-Za-z]{32}$'"` // The token, which is shown only once
 }
 
 // CreateOperatorToken handles POST /v1/operator-tokens. Its response is the only one that shows the
@@ -171,14 +171,23 @@ func (h *Handlers) DeleteOperatorToken(c *web.Call) error {
 
 // keyJSON is an API key or an operator token.
 type keyJSON struct {
-	ID         string     `json:"id"`
-	Prefix     string     `json:"prefix"`
-	Name       *string    `json:"name"`
-	Scope      string     `json:"scope"`
-	Payloads   bool       `json:"payloads"`
-	ExpiresAt  *time.Time `json:"expires_at"`
-	Expired    bool       `json:"expired"`
-	CreatedAt  time.Time  `json:"created_at"`
+	// Id of the key
+	ID string `json:"id" schema:"pattern: $KeyID"`
+	// The first characters of the key, to identify it
+	Prefix string `json:"prefix" schema:"pattern: '^hp_(live|oper)_[0-9A-Za-z]{4}$'"`
+	// The key's name
+	Name *string `json:"name" schema:"minLength: 1, maxLength: 128"`
+	// What the key may do
+	Scope string `json:"scope" schema:"enum: [full, send, read, support, backup]"`
+	// false if the key is barred from payloads and from receivers' responses
+	Payloads bool `json:"payloads"`
+	// When the key stops working; null if never
+	ExpiresAt *time.Time `json:"expires_at"`
+	// Whether that time has passed. The key is listed until it is revoked.
+	Expired bool `json:"expired"`
+	// Time of creation
+	CreatedAt time.Time `json:"created_at"`
+	// When the key last authenticated a request; null if never. A crash may lose the last hour of use.
 	LastUsedAt *time.Time `json:"last_used_at"`
 }
 

@@ -68,8 +68,8 @@ func mayBeEmpty(name string) bool {
 
 // ownerJSON names the account of an item.
 type ownerJSON struct {
-	AccountID   string `json:"account_id,omitzero"`
-	AccountName string `json:"account_name,omitzero"`
+	AccountID   string `json:"account_id,omitzero" schema:"pattern: $AccountID"` // Its account; only for the operator
+	AccountName string `json:"account_name,omitzero" schema:"maxLength: 128"`    // That account's name
 }
 
 // showOwner returns the zero value unless the caller is the operator.
@@ -87,7 +87,7 @@ type listJSON[V any] struct {
 
 // nextJSON follows the data of a list that has pages.
 type nextJSON struct {
-	NextCursor *string `json:"next_cursor"`
+	NextCursor *string `json:"next_cursor"` // Pass this as cursor to get the next page; null on the last page.
 }
 
 // writeList responds with a list. next is the part that says where a page ends, or nil.

@@ -41,16 +41,26 @@ func (h *Handlers) deleteDefaultPolicy(c *web.Call) error {
 	return c.NoContent(h.Engine.ChangeDefaultPolicy(c.Context, c.Account, func(*engine.Policy) (*engine.Policy, error) { return nil, nil }))
 }
 
+// policyJSON is a policy. In a schedule it has no source.
 type policyJSON struct {
-	Source            string `json:"source,omitzero"` // "account" or "server"; empty in a schedule
-	MaxAttempts       int    `json:"max_attempts"`
-	Backoff           string `json:"backoff"`
-	BaseDelay         int64  `json:"base_delay_ms"`
-	MaxDelay          int64  `json:"max_delay_ms"`
-	Jitter            string `json:"jitter"`
-	Timeout           int64  `json:"timeout_ms"`
-	RespectRetryAfter bool   `json:"respect_retry_after"`
-	RetryOn           []int  `json:"retry_on"`
+	// server, unless the account has its own
+	Source string `json:"source,omitzero" schema:"enum: [account, server], optional: false"`
+	// Maximum number of attempts
+	MaxAttempts int `json:"max_attempts" schema:"minimum: 1, maximum: 25"`
+	// How the delay grows
+	Backoff string `json:"backoff" schema:"enum: [exponential, fixed]"`
+	// The first retry delay
+	BaseDelay int64 `json:"base_delay_ms" schema:"minimum: 100, maximum: 60000"`
+	// The longest retry delay
+	MaxDelay int64 `json:"max_delay_ms" schema:"minimum: 1000, maximum: 43200000"`
+	// How the delay is randomized
+	Jitter string `json:"jitter" schema:"enum: [full, none]"`
+	// Time limit of each attempt
+	Timeout int64 `json:"timeout_ms" schema:"minimum: 1000, maximum: 7200000"`
+	// Whether Retry-After replaces the delay
+	RespectRetryAfter bool `json:"respect_retry_after"`
+	// 4xx statuses that are retried besides 408 and 429
+	RetryOn []int `json:"retry_on" schema:"items: {minimum: 400, maximum: 499}, maxItems: 98"`
 }
 
 // showPolicy returns the policy that an account's sends start from. own may be nil.

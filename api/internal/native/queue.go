@@ -84,7 +84,7 @@ func (h *Handlers) putQueue(c *web.Call, name string, change queue.Change, upser
 }
 
 type deletedQueueJSON struct {
-	Canceled int64 `json:"canceled"`
+	Canceled int64 `json:"canceled" schema:"minimum: 0"` // How many pending deliveries were canceled
 }
 
 // deleteQueue handles DELETE /v1/queues/{name}.
@@ -103,14 +103,14 @@ func (h *Handlers) deleteQueue(c *web.Call) (err error) {
 }
 
 type queueJSON struct {
-	Name        string    `json:"name"`
-	Parallelism int       `json:"parallelism"`
-	Paused      bool      `json:"paused"`
-	Lag         int64     `json:"lag"`
-	Active      int       `json:"active"`
-	CreatedAt   time.Time `json:"created_at"`
-	UpdatedAt   time.Time `json:"updated_at"`
-	KeyID       string    `json:"key_id,omitzero"`
+	Name        string    `json:"name" schema:"$ref: QueueName"`
+	Parallelism int       `json:"parallelism" schema:"$ref: QueueParallelism"`
+	Paused      bool      `json:"paused"`                                     // No attempts start.
+	Lag         int64     `json:"lag" schema:"minimum: 0"`                    // Its pending deliveries
+	Active      int       `json:"active" schema:"minimum: 0, maximum: 100"`   // The pending deliveries whose turn has come
+	CreatedAt   time.Time `json:"created_at"`                                 // When the queue was created
+	UpdatedAt   time.Time `json:"updated_at"`                                 // When a setting last changed
+	KeyID       string    `json:"key_id,omitzero" schema:"pattern: $MakerID"` // The API key that created it, if known
 }
 
 func showQueue(q *queue.Queue) queueJSON {

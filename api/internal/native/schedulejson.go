@@ -13,51 +13,79 @@ import (
 
 // listedScheduleJSON is the short form of a schedule.
 type listedScheduleJSON struct {
-	ID            string          `json:"id"`
-	Description   string          `json:"description"`
-	Cron          string          `json:"cron"`
-	Zone          string          `json:"timezone"`
-	Words         string          `json:"in_words,omitzero"`
-	Paused        bool            `json:"paused"`
-	SkipIfPending bool            `json:"skip_if_pending"`
-	Target        string          `json:"target"`
-	Method        string          `json:"method"`
-	CreatedAt     time.Time       `json:"created_at"`
-	UpdatedAt     time.Time       `json:"updated_at"`
-	NextRunAt     *time.Time      `json:"next_run_at"`
-	NextRuns      []localTimeJSON `json:"next_runs"`
-	WaitingFor    string          `json:"waiting_for,omitzero"`
-	Runs          runCountsJSON   `json:"runs"`
-	MissedAt      time.Time       `json:"last_missed_at,omitzero"`
-	LastRun       *runJSON        `json:"last_run,omitzero"`
-	KeyID         string          `json:"key_id,omitzero"`
-	Warnings      []string        `json:"warnings,omitempty"`
+	// The schedule's id
+	ID string `json:"id" schema:"pattern: $ScheduleID"`
+	// Your own text. It is not encrypted.
+	Description string `json:"description" schema:"maxLength: 255"`
+	// Five fields (minute, hour, day of month, month, day of week), or a macro such as @daily. CRON_TZ=ZONE may precede them.
+	// L, W, # and the forms of Quartz, Spring and EventBridge are read too.
+	Cron string `json:"cron" schema:"maxLength: 512"`
+	// An IANA time zone, or an offset such as UTC+2. Default: the one in cron, or UTC.
+	Zone string `json:"timezone" schema:"maxLength: 65"`
+	// Its times in English, for people to read
+	Words string `json:"in_words,omitzero" schema:"maxLength: 8192"`
+	// No planned runs are made.
+	Paused bool `json:"paused"`
+	// Skip a run while the delivery of an earlier one is queued or retrying.
+	SkipIfPending bool `json:"skip_if_pending"`
+	// The send's target, or group:NAME for a URL group of /v2
+	Target string `json:"target" schema:"maxLength: 2048"`
+	// The send's method
+	Method string `json:"method" schema:"enum: $Methods"`
+	// When it was created
+	CreatedAt time.Time `json:"created_at"`
+	// When it was last changed, paused or resumed
+	UpdatedAt time.Time `json:"updated_at"`
+	// The next planned time; null while it is paused. It has passed while a run waits.
+	NextRunAt *time.Time `json:"next_run_at"`
+	// The next times; empty while it is paused
+	NextRuns []localTimeJSON `json:"next_runs" schema:"maxItems: 3"`
+	// Why a due run is not made yet: the account is suspended, the storage is full, the server is a copy, or it waits behind
+	// other runs or for the account's rate limit
+	WaitingFor string        `json:"waiting_for,omitzero" schema:"enum: [suspension, storage, turn, copy], examples: [storage]"`
+	Runs       runCountsJSON `json:"runs"`
+	// When a run was last counted as missed
+	MissedAt time.Time `json:"last_missed_at,omitzero" schema:"examples: ['2026-06-09T04:12:30Z']"`
+	LastRun  *runJSON  `json:"last_run,omitzero"`
+	// The API key that last set or changed its send, if known
+	KeyID    string   `json:"key_id,omitzero" schema:"pattern: $MakerID"`
+	Warnings []string `json:"warnings,omitempty" schema:"$ref: Warnings"`
 }
 
 type runCountsJSON struct {
-	Made    int `json:"made"`
-	Skipped int `json:"skipped"`
-	Missed  int `json:"missed"`
+	Made    int `json:"made" schema:"minimum: 0, maximum: 9007199254740991"`    // Runs that created a delivery
+	Skipped int `json:"skipped" schema:"minimum: 0, maximum: 9007199254740991"` // Runs that skip_if_pending left out
+	Missed  int `json:"missed" schema:"minimum: 0, maximum: 9007199254740991"`  // Times that passed without a run
 }
 
 type runJSON struct {
+	// The planned time; of the first, if there are several
 	PlannedAt time.Time `json:"planned_at"`
-	Local     string    `json:"planned_local"`
-	Outcome   string    `json:"outcome"`
-	Count     int       `json:"count"`
-	Manual    bool      `json:"manual"`
-	Delivery  string    `json:"queue_id,omitzero"`
-	Status    string    `json:"status,omitzero"`
-	Reason    string    `json:"reason,omitzero"`
+	// The same in the schedule's time zone, as RFC 3339
+	Local string `json:"planned_local" schema:"maxLength: 25, optional: true"`
+	// What became of it
+	Outcome string `json:"outcome" schema:"enum: [made, skipped, missed]"`
+	// The number of runs; 1 if it was made
+	Count int `json:"count" schema:"minimum: 0, maximum: 9007199254740991"`
+	// It was asked for with run.
+	Manual bool `json:"manual"`
+	// Its delivery, if it was made
+	Delivery string `json:"queue_id,omitzero" schema:"pattern: '^hr_[0-9a-z]{26}$'"`
+	Status   string `json:"status,omitzero" schema:"$ref: Status"`
+	// Why it was missed
+	Reason string `json:"reason,omitzero" schema:"maxLength: 200, examples: [too large for the log]"`
 }
 
 // scheduleJSON is a schedule with its send and its lists of runs.
 type scheduleJSON struct {
 	listedScheduleJSON
-	RecentRuns []runJSON         `json:"recent_runs"`
-	BodyBytes  int               `json:"body_bytes"`
-	Send       scheduledSendJSON `json:"send"`
-	QStash     bool              `json:"qstash,omitzero"`
+	// The last runs, newest first
+	RecentRuns []runJSON `json:"recent_runs" schema:"maxItems: 10"`
+	// The size of the send's body
+	BodyBytes int               `json:"body_bytes" schema:"minimum: 0, maximum: 1073741824"`
+	Send      scheduledSendJSON `json:"send" schema:"$ref: Send"`
+	// Its send was stored under /v2. A new send under /v1 loses QStash's headers, signature, retry rules and redaction.
+	QStash bool `json:"qstash,omitzero" schema:"const: true, examples: [true]"`
 }
 
 // scheduledSendJSON has the form of the request.

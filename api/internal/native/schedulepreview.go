@@ -21,9 +21,9 @@ const (
 )
 
 type previewJSON struct {
-	Zone     string          `json:"timezone"`
-	Words    string          `json:"in_words"`
-	NextRuns []localTimeJSON `json:"next_runs"`
+	Zone     string          `json:"timezone" schema:"maxLength: 65"`                   // The time zone that applies
+	Words    string          `json:"in_words" schema:"maxLength: 8192, optional: true"` // Its times in English, for people to read
+	NextRuns []localTimeJSON `json:"next_runs" schema:"maxItems: 100"`                  // The times, earliest first
 }
 
 // previewSchedule handles GET /v1/schedule-preview.
@@ -63,8 +63,8 @@ func (h *Handlers) previewSchedule(c *web.Call) error {
 
 // localTimeJSON is a time with its reading in a schedule's zone, which a client may not know.
 type localTimeJSON struct {
-	At    time.Time `json:"at"`
-	Local string    `json:"local"`
+	At    time.Time `json:"at"`                           // In UTC
+	Local string    `json:"local" schema:"maxLength: 25"` // The same in the schedule's time zone, as RFC 3339
 }
 
 func showLocalTimes(times []time.Time, zone *time.Location) []localTimeJSON {

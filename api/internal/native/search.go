@@ -29,11 +29,16 @@ var errAppWithoutAccount = &problem.Problem{
 }
 
 type hitsEndJSON struct {
-	More        bool     `json:"more"`
-	Complete    bool     `json:"complete"`
-	Searched    []string `json:"searched"`
-	NotSearched []string `json:"not_searched"`
-	NextCursor  *string  `json:"next_cursor"`
+	// More objects match than limit allows.
+	More bool `json:"more"`
+	// False if the search reached a bound on its work, or could not read a source. not_searched names the rest.
+	Complete bool `json:"complete"`
+	// Where it has looked, in words for a person
+	Searched []string `json:"searched" schema:"items: {maxLength: 1024}, maxItems: 110"`
+	// Where it could not look, and why. If it has found nothing, this includes the places that no search covers.
+	NotSearched []string `json:"not_searched" schema:"items: {maxLength: 65536}, maxItems: 110"`
+	// Pass this as cursor to search older deliveries; null if none are left.
+	NextCursor *string `json:"next_cursor" schema:"maxLength: 29"`
 }
 
 // search handles GET /v1/search.
@@ -176,25 +181,41 @@ func (h *Handlers) hiddenKinds(caller *web.Caller) (kinds []search.Kind) {
 }
 
 type hitJSON struct {
-	Kind        string             `json:"kind"`
-	ID          string             `json:"id"`
-	Match       string             `json:"match"`
-	Exact       bool               `json:"exact"`
-	Title       string             `json:"title"`
-	Account     accountNameJSON    `json:"account"`
-	Application *appJSON           `json:"application"`
-	UID         *string            `json:"uid"`
-	URL         *string            `json:"url"`
-	EventType   *string            `json:"event_type"`
-	CreatedAt   *time.Time         `json:"created_at"`
-	Request     *sourceRequestJSON `json:"request,omitzero"`
+	// What it is
+	Kind string `json:"kind" schema:"enum: $SearchKinds"`
+	// Its id, the name of an event type or a destination, or a request's position in its source
+	ID string `json:"id" schema:"maxLength: 512"`
+	// The field that matches
+	Match string `json:"match" schema:"enum: [id, uid, name, event_id, tag, url, host, description, idempotency_key, ordering_key, label, trace_id, source_key]"`
+	// The text names it, rather than a part of a field.
+	Exact bool `json:"exact"`
+	// Its name, URL, event id or id
+	Title string `json:"title" schema:"maxLength: 65536"`
+	// Its account
+	Account accountNameJSON `json:"account" schema:"type: object"`
+	// The application that it is or belongs to
+	Application *appJSON `json:"application" schema:"type: [object, 'null']"`
+	// Of an application or endpoint
+	UID *string `json:"uid" schema:"maxLength: 256"`
+	// Of an endpoint, delivery or destination, without user name and password
+	URL *string `json:"url" schema:"maxLength: 65536"`
+	// Of a message or its delivery
+	EventType *string `json:"event_type" schema:"maxLength: 256"`
+	// Null for a destination
+	CreatedAt *time.Time `json:"created_at"`
+	// Only for a source_request
+	Request *sourceRequestJSON `json:"request,omitzero"`
 }
 
 type sourceRequestJSON struct {
-	Source string  `json:"source"`
-	Key    string  `json:"key"`
-	App    *string `json:"app"`
-	Error  *string `json:"error"`
+	// The source's name
+	Source string `json:"source" schema:"maxLength: 256, examples: [harepost_outbox]"`
+	// The row's or the message's key
+	Key string `json:"key" schema:"maxLength: 1024, examples: ['0b8f6c1e-5d0a-4a57-9d57-6c1f0f3b7a21']"`
+	// The application that it names
+	App *string `json:"app" schema:"maxLength: 1024, examples: [acme]"`
+	// Why it was refused; null while it waits
+	Error *string `json:"error" schema:"maxLength: 1100, examples: [app is missing]"`
 }
 
 func showHit(h *search.Hit, noPayloads bool) hitJSON {

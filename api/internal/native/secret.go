@@ -23,8 +23,10 @@ func (h *Handlers) GetSigningSecret(c *web.Call) error {
 }
 
 type secretJSON struct {
-	Secret           string     `json:"signing_secret"`
-	PreviousExpireAt *time.Time `json:"previous_expire_at,omitzero"` // after a rotation
+	// The account's signing secret. A generated secret has 32 bytes; one that was set may have 24 to 64.
+	Secret string `json:"signing_secret" schema:"pattern: $SigningSecret"`
+	// When the previous secrets stop being used.
+	PreviousExpireAt *time.Time `json:"previous_expire_at,omitzero" schema:"optional: false"`
 }
 
 // How long the previous secrets stay valid after a rotation.

@@ -87,11 +87,16 @@ func deleteSession(c *web.Call) error {
 
 // sessionJSON describes a caller.
 type sessionJSON struct {
-	Role     string           `json:"role"`
-	Account  *accountNameJSON `json:"account"`
-	Scope    web.Scope        `json:"scope"`
-	Payloads bool             `json:"payloads"`
-	Key      *keyJSON         `json:"key"` // null for the admin token
+	// operator for the admin token or an operator token, account for an API key
+	Role string `json:"role" schema:"enum: [operator, account]"`
+	// The id and name of the key's account; null for the operator
+	Account *accountNameJSON `json:"account" schema:"type: [object, 'null'], examples: [{id: acc_04t9qm2x7c3e0, name: acme}]"`
+	// What the caller may do
+	Scope web.Scope `json:"scope" schema:"enum: [full, send, read, support, backup]"`
+	// false if the caller is barred from payloads
+	Payloads bool `json:"payloads"`
+	// The caller's key or operator token; null for the admin token
+	Key *keyJSON `json:"key" schema:"oneOf: [{$ref: Key}, {type: 'null'}]"`
 }
 
 // writeSession describes the session of key. It returns unknown if there is no such key.

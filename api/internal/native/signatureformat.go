@@ -21,19 +21,27 @@ import (
 
 // formatJSON is sigformat.Format with the names of this API.
 type formatJSON struct {
-	Header     string            `json:"header"`
-	SignedText string            `json:"signed_text"`
-	Hash       string            `json:"hash"`
-	Encoding   string            `json:"encoding"`
-	Layout     string            `json:"layout"`
-	Separator  string            `json:"separator"`
-	Headers    map[string]string `json:"headers"`
+	// The header that carries the signature
+	Header string `json:"header" schema:"maxLength: 256"`
+	// What is signed: a template with {body}. It can have {id}, {event_type}, {method}, {url}, {timestamp}, {timestamp_ms} and
+	// {timestamp_iso}.
+	SignedText string `json:"signed_text" schema:"maxLength: 256"`
+	// The HMAC's hash.
+	Hash string `json:"hash" schema:"enum: [sha1, sha256, sha384, sha512]"`
+	// The signature's encoding.
+	Encoding string `json:"encoding" schema:"enum: [hex, hex_upper, base64, base64url]"`
+	// The header's value: a template with {signature}.
+	Layout string `json:"layout" schema:"maxLength: 256"`
+	// Divides the layout into parts. The part with the signature is then repeated for an old secret.
+	Separator string `json:"separator" schema:"pattern: '^[,; ]{0,2}$'"`
+	// Templates of further headers
+	Headers map[string]string `json:"headers" schema:"additionalProperties: {maxLength: 256}, maxProperties: 8"`
 }
 
 // formatStateJSON has what a response adds to a format.
 type formatStateJSON struct {
-	HasSecret bool      `json:"has_secret"`
-	UpdatedAt time.Time `json:"updated_at"`
+	HasSecret bool      `json:"has_secret"` // It has a secret for sends. Otherwise the text of the signing secret signs them.
+	UpdatedAt time.Time `json:"updated_at"` // When it was last set
 }
 
 // getSignatureFormat handles GET /v1/signature-format.

@@ -16,18 +16,29 @@ import (
 )
 
 type sourceJSON struct {
-	Name    string `json:"name"`
-	Kind    string `json:"kind,omitzero"`
+	// Its name
+	Name string `json:"name" schema:"maxLength: 128"`
+	// Absent if its URL is unreadable
+	Kind string `json:"kind,omitzero" schema:"enum: [postgres, nats]"`
+	// Its URL without credentials and parameters
 	Address string `json:"address,omitzero"`
 	ownerJSON
-	State        string    `json:"state"`
-	Reason       string    `json:"reason,omitzero"`
-	Since        time.Time `json:"since"`
-	Lag          float64   `json:"lag_seconds"`
-	Pending      int64     `json:"pending"`
-	PendingKnown bool      `json:"pending_known"`
-	Refused      int64     `json:"refused"`
-	Accepted     uint64    `json:"accepted"`
+	// Whether this node reads it
+	State string `json:"state" schema:"enum: [reading, waiting, failing, standby]"`
+	// Why it waits or fails
+	Reason string `json:"reason,omitzero"`
+	// When it entered the state
+	Since time.Time `json:"since"`
+	// The age of the oldest waiting request
+	Lag float64 `json:"lag_seconds" schema:"minimum: 0"`
+	// Waiting requests; a table is counted up to 100,000
+	Pending int64 `json:"pending" schema:"minimum: 0"`
+	// False while it fails or stands by: any number of requests may then wait, whatever `pending` is
+	PendingKnown bool `json:"pending_known"`
+	// Refused requests, counted likewise
+	Refused int64 `json:"refused" schema:"minimum: 0"`
+	// Requests accepted since this node's process began
+	Accepted uint64 `json:"accepted" schema:"minimum: 0"`
 }
 
 // listSources handles GET /v1/sources.
@@ -56,12 +67,12 @@ func (h *Handlers) sourceOf(c *web.Call) (*source.Source, error) {
 }
 
 type refusalJSON struct {
-	ID        string    `json:"id"`
-	Key       string    `json:"key"`
-	App       string    `json:"app,omitzero"`
-	Bytes     int       `json:"bytes"`
-	CreatedAt time.Time `json:"created_at"`
-	Error     string    `json:"error"`
+	ID        string    `json:"id" schema:"maxLength: 20"`            // The row's id, or the message's sequence number
+	Key       string    `json:"key"`                                  // Its key
+	App       string    `json:"app,omitzero" schema:"maxLength: 256"` // The application of a message
+	Bytes     int       `json:"bytes" schema:"minimum: 0"`            // Its size
+	CreatedAt time.Time `json:"created_at"`                           // When it was inserted or published
+	Error     string    `json:"error" schema:"maxLength: 1100"`       // The API's error; only its beginning for a token that is barred from payloads
 }
 
 // listRefused handles GET /v1/sources/{name}/refused. It never shows a request, which may have credentials.
@@ -96,7 +107,7 @@ func (h *Handlers) listRefused(c *web.Call) error {
 }
 
 type refusedCountJSON struct {
-	Count int64 `json:"count"`
+	Count int64 `json:"count" schema:"minimum: 0"` // The number of requests
 }
 
 // changeRefused returns the handler of POST /v1/sources/{name}/refused/retry, or of DELETE on the list.

@@ -37,24 +37,36 @@ func (h *Handlers) GetStats(c *web.Call, cluster, backups func() any) error {
 }
 
 type statsJSON struct {
-	Scope         string       `json:"scope"`
-	Disk          *diskJSON    `json:"disk"`
-	Cluster       any          `json:"cluster"`
-	Backups       any          `json:"backups,omitzero"`
-	Restore       *restoreJSON `json:"restore,omitzero"`
-	Outages       []OutageJSON `json:"outages,omitempty"`
-	CountedSince  time.Time    `json:"counted_since"`
-	Pending       int64        `json:"pending"`
-	Totals        countsJSON   `json:"totals"`
-	BucketSeconds int          `json:"bucket_seconds"`
-	Buckets       []bucketJSON `json:"buckets"`
+	// Whether the counts cover one account or all
+	Scope string `json:"scope" schema:"enum: [account, server]"`
+	// Storage of the responding node; null for an account
+	Disk *diskJSON `json:"disk"`
+	// The responding node's view, normally the leader's; null for an account or a single server
+	Cluster any          `json:"cluster" schema:"anyOf: [{$ref: ClusterStatus}, {type: 'null'}]"`
+	Backups any          `json:"backups,omitzero" schema:"$ref: Backups"`
+	Restore *restoreJSON `json:"restore,omitzero"`
+	Outages []OutageJSON `json:"outages,omitempty" schema:"$ref: Outages"`
+	// Counts before this time may be incomplete, as on a new node or after a restore.
+	CountedSince time.Time `json:"counted_since"`
+	// Deliveries that are pending now, including those that wait for an ordering key or a queue.
+	Pending int64      `json:"pending" schema:"minimum: 0"`
+	Totals  countsJSON `json:"totals"`
+	// The length of a bucket
+	BucketSeconds int `json:"bucket_seconds" schema:"minimum: 1, maximum: 3600"`
+	// Oldest first. The last bucket is the current hour.
+	Buckets []bucketJSON `json:"buckets" schema:"maxItems: 24"`
 }
 
 // A restoreJSON describes the last restore of the data.
 type restoreJSON struct {
-	RestoredAt time.Time    `json:"restored_at"`
-	DataUntil  time.Time    `json:"data_until"`
-	Copy       lineage.Hold `json:"copy,omitzero"`
+	// When the data was restored
+	RestoredAt time.Time `json:"restored_at"`
+	// The time up to which the restored data reaches
+	DataUntil time.Time `json:"data_until"`
+	// Why the server is a copy, which sends nothing. requested: by `restore --copy`; looking: it looks for its original, for
+	// up to 30 seconds; original_alive: its original still writes to the backup target; target_unreadable: it cannot read that
+	// target. Absent once the server is active.
+	Copy lineage.Hold `json:"copy,omitzero" schema:"enum: [requested, looking, original_alive, target_unreadable]"`
 }
 
 func showRestore(e *engine.Engine) *restoreJSON {
@@ -81,26 +93,32 @@ func ShowOutages(e *engine.Engine) (list []OutageJSON) {
 }
 
 type diskJSON struct {
-	Data  int64  `json:"data_bytes"`
-	Limit *int64 `json:"limit_bytes"`
-	Free  *int64 `json:"free_bytes"`
-	Total *int64 `json:"total_bytes"`
-	Full  bool   `json:"full"`
+	Data  int64  `json:"data_bytes" schema:"minimum: 0"`  // Size of the log and the state
+	Limit *int64 `json:"limit_bytes" schema:"minimum: 0"` // The value of --max-data-bytes; null if not set
+	Free  *int64 `json:"free_bytes" schema:"minimum: 0"`  // Free space of the file system; null if unknown
+	Total *int64 `json:"total_bytes" schema:"minimum: 0"` // Size of the file system; null if unknown
+	Full  bool   `json:"full"`                            // Whether sends are refused for lack of space
 }
 
 type bucketJSON struct {
-	Start   time.Time `json:"start"`
-	Pending int64     `json:"pending"`
+	Start   time.Time `json:"start"`                       // When the hour began
+	Pending int64     `json:"pending" schema:"minimum: 0"` // The highest number of pending deliveries, sampled every minute
 	countsJSON
 }
 
 type countsJSON struct {
-	Accepted       int64    `json:"accepted"`
-	Delivered      int64    `json:"delivered"`
-	Failed         int64    `json:"failed"`
-	FailedAttempts int64    `json:"failed_attempts"`
-	P50            *float64 `json:"p50_ms"`
-	P99            *float64 `json:"p99_ms"`
+	// Deliveries created, excluding duplicates and replays
+	Accepted int64 `json:"accepted" schema:"minimum: 0"`
+	// Deliveries that succeeded
+	Delivered int64 `json:"delivered" schema:"minimum: 0"`
+	// Deliveries that became dead letters
+	Failed int64 `json:"failed" schema:"minimum: 0"`
+	// Attempts that failed, including those that were retried
+	FailedAttempts int64 `json:"failed_attempts" schema:"minimum: 0"`
+	// Estimated median duration of attempts; null without attempts
+	P50 *float64 `json:"p50_ms" schema:"minimum: 0, maximum: 70000"`
+	// Estimated 99th percentile of the duration of attempts; null without attempts
+	P99 *float64 `json:"p99_ms" schema:"minimum: 0, maximum: 70000"`
 }
 
 func showCounts(c *engine.StatsCounts) countsJSON {

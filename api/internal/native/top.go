@@ -36,38 +36,47 @@ func writeTop[T, V any](h *Handlers, c *web.Call, rank func(account uint64, limi
 
 // topEndJSON follows the data of a ranking.
 type topEndJSON struct {
-	Exact        bool      `json:"exact"`
-	Complete     bool      `json:"complete"`
+	// False if an hour had failures at more than 512 endpoints. The selection is then an estimate, but each item is exact.
+	Exact bool `json:"exact"`
+	// False if the server gave up before the list was full, after 200 items that do not belong in it
+	Complete bool `json:"complete"`
+	// This node may have missed earlier traffic, as in the statistics
 	CountedSince time.Time `json:"counted_since"`
 }
 
 type accountNameJSON struct {
-	ID   string `json:"id"`
-	Name string `json:"name"`
+	ID   string `json:"id" schema:"pattern: '^acc_'"`  // Its id
+	Name string `json:"name" schema:"maxLength: 1024"` // Its name
 }
 
 type busyAppJSON struct {
 	Account  accountNameJSON `json:"account"`
 	App      appJSON         `json:"application"`
-	Messages int64           `json:"messages"`
+	Messages int64           `json:"messages" schema:"minimum: 0, maximum: 9007199254740991"` // Accepted in the last 24 hours
 }
 
 type failedEndpointJSON struct {
 	Account accountNameJSON `json:"account"`
 	customerJSON
-	State          customer.State `json:"state"`
-	FailedAttempts int64          `json:"failed_attempts"`
-	FailingSince   *time.Time     `json:"failing_since"`
-	Waiting        int64          `json:"waiting"`
-	NextAttemptAt  *time.Time     `json:"next_attempt_at"`
-	Cause          *causeJSON     `json:"cause"`
+	// As in its health under /api/v1
+	State customer.State `json:"state" schema:"enum: [failing, healthy, idle, paused, disabled]"`
+	// In the last 24 hours
+	FailedAttempts int64 `json:"failed_attempts" schema:"minimum: 0, maximum: 9007199254740991"`
+	// The first failure after the last success; null unless it is failing
+	FailingSince *time.Time `json:"failing_since"`
+	// Messages that wait for it
+	Waiting int64 `json:"waiting" schema:"minimum: 0, maximum: 9007199254740991"`
+	// The earliest start of the next attempt; null if none is planned
+	NextAttemptAt *time.Time `json:"next_attempt_at"`
+	// The last request; null unless it has failed
+	Cause *causeJSON `json:"cause" schema:"oneOf: [{$ref: FailureCause}, {type: 'null'}]"`
 }
 
 type causeJSON struct {
-	Code       string    `json:"code"`
-	Text       string    `json:"text"`
-	HTTPStatus *int      `json:"http_status"`
-	At         time.Time `json:"at"`
+	Code       string    `json:"code" schema:"pattern: '^[a-z_]{1,64}$'"`       // Its error code
+	Text       string    `json:"text" schema:"maxLength: 4096"`                 // The server's explanation
+	HTTPStatus *int      `json:"http_status" schema:"minimum: 1, maximum: 999"` // Null if there was no response
+	At         time.Time `json:"at"`                                            // When it ended
 }
 
 func showFailedEndpoint(e *customer.Report) failedEndpointJSON {

@@ -27,6 +27,15 @@ tags:
   - {name: Tokens, description: Give customers access to their own application.}
   - {name: Server, description: Monitor the server.}
 
+x-packages:
+  condition: internal/condition
+  conditionview: api/internal/conditionview
+  endpoints: api/internal/svix/endpoints
+  messages: api/internal/svix/messages
+  rest: api/internal/svix/rest
+  svix: api/internal/svix
+  tasks: api/internal/svix/tasks
+
 x-constants:
   Capabilities: [ViewBase, ViewEndpointSecret, ManageEndpointSecret, ManageEndpoint, ManageTransformations, CreateAttempts]
   HeaderName: "^[!#$%&'*+.^_`|~0-9A-Za-z-]+$"
@@ -284,6 +293,7 @@ components:
     Channel: {type: string, pattern: '^[A-Za-z0-9._:+-]+$', maxLength: 256, description: A channel, examples: [project:123]}
     Text: {type: string, pattern: $Text, maxLength: 65536, description: 'Text for people, of at most 65,536 bytes', examples: [Orders for the warehouse]}
     Time:
+      x-go: rest.Time
       type: string
       format: date-time
       pattern: '^[0-9-]+T[0-9:]+(\.[0-9]{1,6})?Z$'
@@ -370,15 +380,7 @@ components:
       anyOf: [{$ref: Error}, {type: object, required: [error], additionalProperties: {type: string}}]
       description: An error before the path is known. It may have the fields error and detail, as under /v1.
       examples: [{error: request head is too large}]
-    Violation:
-      type: object
-      description: One invalid value
-      required: [loc, msg, type]
-      properties:
-        loc: {type: array, items: {type: string}, minItems: 1, description: 'body, query or path, and then the path of the field'}
-        msg: {type: string, minLength: 1, description: The rule that the value breaks}
-        type: {type: string, enum: [value_error, value_error.missing, value_error.jsondecode, application_uid_missing, application_uid_mismatch], description: The kind of violation}
-      examples: [{loc: [body, name], msg: is required, type: value_error.missing}]
+    Violation: {x-go: rest.Violation, description: One invalid value, examples: [{loc: [body, name], msg: is required, type: value_error.missing}]}
     Violations:
       type: object
       description: The body of a 422
@@ -387,13 +389,9 @@ components:
         detail: {type: array, items: {$ref: Violation}, minItems: 1, maxItems: 16, description: The first invalid values}
       examples: [{detail: [{loc: [body, name], msg: is required, type: value_error.missing}]}]
     Page:
-      type: object
+      x-go: rest.pageJSON
       description: The position of a page. A page can be shorter than limit, so continue until done is true.
-      required: [iterator, prevIterator, done]
-      properties:
-        iterator: {$ref: Iterator, description: Continues the list after this page}
-        prevIterator: {$ref: Iterator, description: Continues the list before this page}
-        done: {type: boolean, description: 'The list ends here, in the direction of the request.'}
+      properties: {data: false, scanned: false}
       examples: [{iterator: null, prevIterator: null, done: true}]
     AppPatch:
       type: object
@@ -430,16 +428,9 @@ components:
         createdAt: {$ref: GivenTime, description: Its original time of creation; now by default}
       examples: [{uid: shop, name: Shop, createdAt: '2026-01-31T12:00:00Z'}]
     App:
-      type: object
+      x-go: svix.appJSON
       allOf: [{$ref: AppPatch}]
       description: 'An application: one of your customers, with its endpoints and messages'
-      required: [id, uid, name, throttleRate, rateLimit, metadata, createdAt, updatedAt]
-      properties:
-        id: {$ref: AppID}
-        movedTo: {$ref: MovedTo}
-        tokenGeneration: {$ref: TokenGeneration}
-        createdAt: {$ref: Time, description: When it was created}
-        updatedAt: {$ref: Time, description: When it was last changed}
       examples: [{id: app_371bcYp4X4mq1XUsH5MbXDGinue, uid: shop, name: Shop, metadata: {plan: gold}, throttleRate: null, rateLimit: null, createdAt: '2026-01-31T12:00:00Z', updatedAt: '2026-01-31T12:00:00Z'}]
     AppPage:
       type: object
@@ -502,23 +493,14 @@ components:
       properties: {createdAt: {$ref: GivenTime, description: Its original time of creation; now by default}}
       examples: [{uid: erp, url: https://your-app.com/hooks, createdAt: '2026-01-31T12:00:00Z', trustUrl: true}]
     StoredEndpoint:
-      type: object
+      x-go: endpoints.JSON
       allOf: [{$ref: EndpointState}]
       description: The fields that every response about an endpoint has
-      required: [id, uid, url, description, eventTypes, filterTypes, channels, throttleRate, rateLimit, version, disabled, createdAt, updatedAt]
-      properties:
-        id: {$ref: EndpointID}
-        features: {type: array, items: {type: string, enum: [filter, transformation, oauth, mtls, signature-secret, order]}, maxItems: 6, description: 'The settings that are in effect, by the names of their routes; absent if there are none', examples: [[filter, mtls]]}
-        disabledReason: {type: string, enum: [failing, receiver], examples: [receiver], description: 'Present if the server has disabled it: its attempts kept failing, or its receiver responded with the header webhook-delivery: disable'}
-        createdAt: {$ref: Time, description: When it was created}
-        updatedAt: {$ref: Time, description: When it was last changed}
       examples: [{id: ep_371bcYp4X4mq1XUsH5MbXDGinue, uid: erp, url: https://your-app.com/hooks, description: Warehouse, disabled: false, restricted: false, version: 1, eventTypes: null, filterTypes: null, channels: null, throttleRate: null, rateLimit: null, createdAt: '2026-01-31T12:00:00Z', updatedAt: '2026-01-31T12:00:00Z'}]
     Endpoint:
-      type: object
+      x-go: endpoints.endpointJSON
       allOf: [{$ref: StoredEndpoint}, {$ref: Signing}]
       description: 'An endpoint: a URL that receives messages'
-      required: [metadata]
-      properties: {metadata: {$ref: Metadata}, health: {$ref: EndpointHealth, description: Present with with_health}}
       examples: [{id: ep_371bcYp4X4mq1XUsH5MbXDGinue, uid: erp, url: https://your-app.com/hooks, description: Warehouse, disabled: false, restricted: false, version: 1, eventTypes: null, filterTypes: null, channels: null, throttleRate: null, rateLimit: null, createdAt: '2026-01-31T12:00:00Z', updatedAt: '2026-01-31T12:00:00Z', metadata: {}}]
     EndpointPage:
       type: object
@@ -527,20 +509,11 @@ components:
       required: [data]
       properties: {data: {type: array, items: {$ref: Endpoint}, maxItems: 250, description: The items}}
       examples: [{data: [], iterator: null, prevIterator: null, done: true}]
-    Signing:
-      type: object
-      description: How an endpoint's requests are signed. Not in Svix.
-      properties:
-        keyType: {type: string, enum: [hmac, ed25519], description: The kind of its current key}
-        oldKeyExpiresAt: {$ref: Time, description: 'Present while a replaced key also signs: when the last one stops'}
-      examples: [{keyType: hmac, oldKeyExpiresAt: '2026-02-01T12:00:00Z'}]
+    Signing: {x-go: endpoints.signingJSON, description: How an endpoint's requests are signed. Not in Svix., examples: [{keyType: hmac, oldKeyExpiresAt: '2026-02-01T12:00:00Z'}]}
     EndpointSecret:
-      type: object
+      x-go: endpoints.secretJSON
       allOf: [{$ref: Signing}]
       description: The key that verifies an endpoint's deliveries
-      required: [key]
-      properties:
-        key: {type: string, pattern: '^(whsec|whpk)_[A-Za-z0-9+/]+=*$', description: 'The HMAC secret, or the public key for Ed25519'}
       examples: [{key: whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3}]
     Rotation:
       type: [object, 'null']
@@ -549,14 +522,7 @@ components:
         key: {$ref: Secret}
         gracePeriodSeconds: {type: [integer, 'null'], minimum: 0, maximum: 604800, default: 86400, description: How long the old secret still signs}
       examples: [{key: whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3, gracePeriodSeconds: 3600}]
-    EndpointHeaders:
-      type: object
-      description: An endpoint's headers
-      required: [headers, sensitive]
-      properties:
-        headers: {type: object, additionalProperties: {type: string, maxLength: 4096}, maxProperties: 64, description: The headers whose values this token may read}
-        sensitive: {type: array, items: {type: string, pattern: $HeaderName}, maxItems: 64, description: The names of the headers whose values are hidden from this token}
-      examples: [{headers: {X-Tenant: '17'}, sensitive: [Authorization]}]
+    EndpointHeaders: {x-go: endpoints.headersJSON, description: An endpoint's headers, examples: [{headers: {X-Tenant: '17'}, sensitive: [Authorization]}]}
     HeadersIn:
       type: object
       description: All headers of an endpoint
@@ -598,26 +564,12 @@ components:
         - {filter: {data: {total: {$gte: 1000}}}, literal: false, msgId: order-1}
         - {eventType: invoice.paid, payload: {total: 1200}, channels: [eu], transformationsParams: {}}
     FilterResult:
-      type: object
+      x-go: endpoints.filterResultJSON
       description: Whether a message passes a filter
-      required: [matches, field, reason]
-      properties:
-        matches: {type: boolean, description: It passes.}
-        field: {type: [string, 'null'], maxLength: 8192, description: The path of a field whose condition fails}
-        reason: {type: [string, 'null'], maxLength: 1024, description: 'Why it fails, if the values alone do not show that, as when text is compared with a number'}
       examples: [{matches: false, field: data.total, reason: 'data.total is text, and the filter compares it with a number'}]
     Transformation:
-      type: object
+      x-go: endpoints.transformationJSON
       description: An endpoint's script
-      required: [code, enabled, variables]
-      properties:
-        code: {type: [string, 'null'], maxLength: 51200, minLength: 10, description: null if there is none}
-        enabled: {type: boolean, description: Attempts run it.}
-        variables: {type: [object, 'null'], additionalProperties: {type: string, maxLength: 16384}, maxProperties: 4096, description: 'What the script reads as webhook.env, of 16 KiB as JSON'}
-        updatedAt: {$ref: Time, description: When it was last changed}
-        hidden: {type: boolean, description: 'Present and true if code and variables are withheld, because the token has neither ManageTransformations nor ViewEndpointSecret'}
-        byCustomer: {type: boolean, description: "Its code or its variables count as a customer's, so a URL that it changes gets none of the sender's credentials. Absent without a script.", examples: [true]}
-        capabilities: {type: array, items: {type: string, enum: [ManageEndpoint, ViewEndpointSecret]}, maxItems: 2, description: Those of that customer's token that decide what such a URL gets, examples: [[ManageEndpoint]]}
       examples: [{code: 'function handler(webhook) { return webhook; }', enabled: true, variables: {channel: '#billing'}, updatedAt: '2026-01-31T12:00:00Z', hidden: false}]
     TransformationPatch:
       type: object
@@ -644,30 +596,12 @@ components:
         - {code: 'function handler(webhook) { return webhook; }', variables: {}, msgId: order-1}
         - {eventType: invoice.paid, payload: {total: 1200}, channels: [eu], transformationsParams: {}}
     TransformationResult:
-      type: object
+      x-go: endpoints.transformedJSON
       description: The request that a script asks for
-      required: [url, method, payload, cancel, headers, moved, logs, warnings]
-      properties:
-        url: {type: string, maxLength: 8192, description: 'Its URL, with a password masked'}
-        method: {type: string, enum: [POST, PUT, PATCH], description: Its method}
-        payload: {type: string, maxLength: 4194304, description: Its body}
-        cancel: {type: boolean, description: Nothing would be sent.}
-        headers: {type: object, additionalProperties: {type: string, maxLength: 16384}, maxProperties: 64, description: The headers that the script has set}
-        moved: {type: boolean, description: The URL is not the endpoint's. A warning names the headers and credentials that it does not get.}
-        logs: {type: array, items: {type: string, maxLength: 500}, maxItems: 50, description: The lines from console.log}
-        warnings: {type: array, items: {type: string, maxLength: 1000}, maxItems: 8, description: 'What would be withheld from the request, or does not work as the script means it, and what to do'}
       examples: [{url: https://your-app.com/hooks, method: POST, payload: '{"text":"paid"}', cancel: false, headers: {}, moved: false, logs: [], warnings: []}]
     TransformedRequest:
-      type: object
+      x-go: messages.requestJSON
       description: What a script has made of a request. It is withheld, expunged and dropped with the payload.
-      required: [method, url, headerNames, body]
-      properties:
-        method: {type: string, enum: [POST, PUT, PATCH], description: Its method}
-        url: {type: string, maxLength: 8192, description: Its URL. A changed one is masked for a token that cannot read the script.}
-        headerNames: {type: array, items: {type: string, maxLength: 16384}, maxItems: 64, description: The headers that the script has set}
-        body: {type: [string, 'null'], maxLength: 20000, description: "The first 20,000 bytes of its body; null if that is the message's payload"}
-        bodyTruncated: {type: boolean, description: Present and true if the body was longer}
-        hidden: {type: boolean, description: 'Present and true for a caller that cannot read the script. headerNames is then empty, and a changed body is masked.', examples: [true]}
       examples: [{method: POST, url: https://your-app.com/hooks, headerNames: [], body: '{"text":"paid"}', bodyTruncated: true}]
     OAuthIn:
       type: object
@@ -703,31 +637,10 @@ components:
         - {tokenUrl: https://login.your-app.com/token, clientId: webhooks, grantType: clientCredentials, authMethod: clientSecretBasic, scopes: [hooks.write], extraParams: {audience: https://api.your-app.com}, extraHeaders: {}, clientSecret: s3cret, origins: [https://your-app.com]}
         - {tokenUrl: https://login.your-app.com/token, clientId: webhooks, grantType: refreshToken, refreshToken: '8xLOxBtZp8', authMethod: clientSecretJwt, jwtParams: {secretBase64: MIIE…, signingAlgorithm: RS256, secretId: '2026', tokenExpirySecs: 60}}
     OAuth:
-      type: object
+      x-go: endpoints.oauthConfigJSON
       description: An endpoint's OAuth2 client, without its secrets
-      required: [tokenUrl, clientId, grantType, authMethod, scopes, extraParams, extraHeaders, origins]
       properties:
-        tokenUrl: {type: string, maxLength: 8192, description: "The token server's URL, which passes the address guard"}
-        clientId: {type: string, maxLength: 1024, description: The client's id}
-        grantType: {type: string, enum: [clientCredentials, refreshToken], description: 'How tokens are requested. Default: the first.'}
-        authMethod: {type: string, enum: [clientSecretBasic, clientSecretPost, clientSecretJwt, tlsClientAuth], description: 'How the client authenticates itself. Default: the first. The third sends a signed assertion (RFC 7523). The last uses only the client certificate of the mTLS settings (RFC 8705).'}
-        scopes: {type: [array, 'null'], items: {type: string, maxLength: 1024}, maxItems: 512, description: 'The scopes to request, of 1,024 bytes together'}
-        extraParams: {type: object, additionalProperties: {type: string, maxLength: 4096}, maxProperties: 16, description: 'Values other than audience, resource and scope are masked.'}
-        extraHeaders: {type: object, additionalProperties: {type: string, maxLength: 4096}, maxProperties: 16, description: The values are masked.}
-        jwtParams:
-          type: object
-          description: The settings of its assertions, if it sends any
-          required: [signingAlgorithm, tokenExpirySecs]
-          properties:
-            signingAlgorithm: {type: string, enum: [RS256, PS256, ES256], description: Their algorithm}
-            secretId: {type: string, maxLength: 1024, description: Their kid}
-            tokenExpirySecs: {type: integer, minimum: 1, maximum: 3600, description: Their lifetime}
-            audience: {type: string, maxLength: 1024, description: 'Their aud, unless that is the token URL'}
-            x5t: {type: string, maxLength: 40, description: "The certificate's SHA-1 thumbprint, in hex"}
-            x5tS256: {type: string, maxLength: 64, description: 'Its SHA-256 thumbprint, in hex'}
-          examples: [{signingAlgorithm: RS256, secretId: '2026', tokenExpirySecs: 60, audience: https://login.your-app.com, x5t: '3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F', x5tS256: '3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F'}]
-        byCustomer: {type: boolean, description: 'A customer has set it, so its token server is restricted like an endpoint.', examples: [true]}
-        origins: {type: array, items: {type: string, maxLength: 300}, maxItems: 32, description: The origins that may get its tokens, minItems: 1}
+        jwtParams: {examples: [{signingAlgorithm: RS256, secretId: '2026', tokenExpirySecs: 60, audience: https://login.your-app.com, x5t: '3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F', x5tS256: '3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F'}]}
       examples: [{tokenUrl: https://login.your-app.com/token, clientId: webhooks, grantType: clientCredentials, authMethod: clientSecretBasic, scopes: [hooks.write], extraParams: {audience: https://api.your-app.com}, extraHeaders: {}, origins: [https://api.your-app.com]}]
     OAuthState:
       type: object
@@ -738,14 +651,8 @@ components:
         config: {anyOf: [{$ref: OAuth}, {type: 'null'}], description: The setting}
       examples: [{enabled: false, config: null}]
     Certificate:
-      type: object
+      x-go: endpoints.certificateJSON
       description: A certificate, without its key.
-      required: [subject, issuer, fingerprint, expiresAt]
-      properties:
-        subject: {type: string, maxLength: 32768, description: Whose it is}
-        issuer: {type: string, maxLength: 32768, description: Which authority has signed it}
-        fingerprint: {type: string, pattern: '^[0-9a-f]{64}$', description: Its SHA-256}
-        expiresAt: {type: string, format: date-time, description: When it expires}
       examples: [{subject: CN=webhooks, issuer: CN=Your App CA, fingerprint: '3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f', expiresAt: '2027-06-10T14:22:10Z'}]
     CA:
       type: object
@@ -765,16 +672,8 @@ components:
         - {ca: "-----BEGIN CERTIFICATE-----\nMIHWMIGJAhQkPhHOuFpL8lLSpMk71JAcIWk6KjAFBgMrZXAwDTELMAkGA1UEAwwC\nY2EwIBcNMjYxMjI3MTA1ODU3WhgPMjEyNjEyMDMxMDU4NTdaMA0xCzAJBgNVBAMM\nAmNhMCowBQYDK2VwAyEA+N4lVXHgcMklsWpSdZ6dtLAqoqRwuCuya33V45LBdqww\nBQYDK2VwA0EA1nO5karZGiOfoZMULGr2h5Lg1Mjh1CnOEEuEGJM0UC8tyu8QvpHK\nOM6NBNc0ERPuLjX4PT8qgHPeUDnUADOhCg==\n-----END CERTIFICATE-----\n", origins: [https://your-app.com]}
         - {identity: "-----BEGIN CERTIFICATE-----\nMIIB…\n-----END CERTIFICATE-----\n"}
     MTLS:
-      type: object
+      x-go: endpoints.mtlsConfigJSON
       description: An endpoint's certificates
-      required: [certificates, ca, expiresAt, warnings, origins]
-      properties:
-        certificates: {type: array, items: {$ref: Certificate}, maxItems: 256, description: "The client's certificate, followed by its intermediates"}
-        ca: {type: array, items: {$ref: Certificate}, maxItems: 256, description: The authorities}
-        expiresAt: {type: string, format: date-time, description: 'When a certificate of the client, or the last authority, expires'}
-        warnings: {type: array, items: {type: string, maxLength: 256}, maxItems: 3, description: 'Why receivers refuse the certificates, or soon will'}
-        byCustomer: {type: boolean, description: A customer has set them., examples: [true]}
-        origins: {type: array, items: {type: string, maxLength: 300}, maxItems: 32, description: The origins that they are used with, minItems: 1}
       examples: [{certificates: [{subject: CN=webhooks, issuer: CN=Your App CA, fingerprint: '3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f', expiresAt: '2027-06-10T14:22:10Z'}], ca: [], expiresAt: '2027-06-10T14:22:10Z', warnings: [], origins: [https://api.your-app.com]}]
     MTLSState:
       type: object
@@ -793,13 +692,8 @@ components:
         gracePeriodSeconds: {type: [integer, 'null'], minimum: 0, maximum: 604800, description: 'How long the old secret still signs, in a format with a separator', default: 86400}
       examples: [{secret: an old secret, gracePeriodSeconds: 0}]
     SignatureSecret:
-      type: object
+      x-go: endpoints.formatSecretJSON
       description: How the account's own format signs an endpoint's requests
-      required: [enabled, header]
-      properties:
-        enabled: {type: boolean, description: The endpoint has a secret for it. Otherwise the text of its whsec_ secret signs.}
-        header: {type: [string, 'null'], maxLength: 256, description: The format's header; null if the account has no format}
-        oldKeyExpiresAt: {$ref: Time, description: Present while an older secret signs too}
       examples: [{enabled: true, header: Stripe-Signature, oldKeyExpiresAt: '2026-02-01T12:00:00Z'}]
     OrderIn:
       type: object
@@ -810,95 +704,25 @@ components:
         onFailure: {type: [string, 'null'], enum: [block, skip, null], description: 'What a message that has used up its attempts does to the next ones. Default: block.'}
       examples: [{ordered: true, onFailure: block}]
     Condition:
-      type: object
+      x-go: condition.View
       description: Something that is wrong, or waits for a person.
-      required: [id, kind, severity, title, subject, since, count, cause, next_step]
       properties:
-        id: {type: string, maxLength: 25, description: The same for as long as the kind and the subject are}
-        kind: {type: string, maxLength: 64, description: See docs/conditions.md; later releases add kinds}
-        severity: {type: string, enum: [error, warning, notice], description: "error: the server's own trouble. warning: a receiver's or an account's. notice: a person's choice"}
-        title: {type: string, maxLength: 64, description: The kind in a few words}
         subject:
-          type: object
-          description: What it is about
+          properties: {application: {examples: [{id: app_1srOrx2ZWZBpBUvZwXKQmoEYga2, uid: shop-17, name: Shop 17}]}}
           examples: [{type: endpoint, id: ep_1srOrx2ZWZBpBUvZwXKQmoEYga2, node: null, account: null, application: null}]
-          required: [type, id, node, account, application]
-          properties:
-            type: {type: string, maxLength: 32, description: 'Such as server, node, destination, endpoint, queue or schedule'}
-            id: {type: [string, 'null'], maxLength: 16384, description: As the routes of its type take it}
-            node: {type: [string, 'null'], maxLength: 255, description: The node of a cluster that has the condition}
-            account:
-              type: [object, 'null']
-              description: Its account; null for an application's token
-              examples: [{id: acc_04t9qm2x7c3e0, name: Shop}]
-              required: [id, name]
-              properties:
-                id: {type: string, maxLength: 17, description: Its id}
-                name: {type: string, maxLength: 1024, description: Its name}
-            application:
-              type: [object, 'null']
-              description: Its application
-              examples: [{id: app_1srOrx2ZWZBpBUvZwXKQmoEYga2, uid: shop-17, name: Shop 17}]
-              required: [id, uid, name]
-              properties:
-                id: {type: string, maxLength: 31, description: Its id}
-                uid: {type: [string, 'null'], maxLength: 256, description: Its uid}
-                name: {type: string, maxLength: 65536, description: Its name}
-        since: {type: string, format: date-time, description: 'When it began, or else when the leader first saw it'}
-        count: {type: integer, minimum: 1, description: 'How many things it affects, such as waiting deliveries'}
-        cause: {type: string, maxLength: 131072, description: A sentence that names the subject}
-        next_step:
-          type: object
-          description: What to do
-          examples: [{text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}]
-          required: [text, command]
-          properties:
-            text: {type: string, maxLength: 1024, description: A sentence}
-            command: {type: [string, 'null'], maxLength: 65536, description: "A command line; null if there is none, and for an application's token"}
+        next_step: {examples: [{text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}]}
       examples: [{id: cond_5c1f0a9be27d43a86f10, kind: queue_paused, severity: notice, title: Queue paused, subject: {type: queue, id: imports, node: null, account: {id: acc_04t9qm2x7c3e0, name: Shop}, application: null}, since: '2026-01-31T12:00:00Z', count: 30, cause: The queue imports is paused; 30 deliveries wait., next_step: {text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}}]
     Conditions:
-      type: object
+      x-go: conditionview.listJSON
       description: The verdict, and the conditions behind it.
-      required: [verdict, data, kinds]
       properties:
-        verdict: {type: string, enum: [error, warning, notice, ok], description: 'The highest severity, whatever kind and limit select; ok if there is no condition'}
-        data: {type: array, items: {$ref: Condition}, description: 'Errors first, then by kind, then the oldest first'}
-        kinds:
-          type: array
-          items:
-            type: object
-            description: A kind with its number of conditions
-            examples: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1}]
-            required: [kind, severity, title, total]
-            properties:
-              kind: {type: string, maxLength: 64, description: See docs/conditions.md; later releases add kinds}
-              severity: {type: string, enum: [error, warning, notice], description: "error: the server's own trouble. warning: a receiver's or an account's. notice: a person's choice"}
-              title: {type: string, maxLength: 64, description: The kind in a few words}
-              total: {type: integer, minimum: 1, description: Including those beyond the limit}
-          description: The kinds that are present
+        kinds: {items: {description: A kind with its number of conditions, examples: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1}]}}
       examples: [{verdict: notice, data: [{id: cond_5c1f0a9be27d43a86f10, kind: queue_paused, severity: notice, title: Queue paused, subject: {type: queue, id: imports, node: null, account: {id: acc_04t9qm2x7c3e0, name: Shop}, application: null}, since: '2026-01-31T12:00:00Z', count: 30, cause: The queue imports is paused; 30 deliveries wait., next_step: {text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}}], kinds: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1}]}]
     Order:
-      type: object
+      x-go: endpoints.orderJSON
       description: The state of an endpoint's ordered messages
-      required: [ordered, onFailure, first, waiting, waitingExact]
       properties:
-        ordered: {type: boolean, description: It gets one message at a time.}
-        onFailure: {type: string, enum: [block, skip], description: What a message that has used up its attempts does to the next ones}
-        first:
-          type: [object, 'null']
-          description: The message whose turn it is
-          required: [msgId, eventType, timestamp, state, attempts, error, nextAttempt]
-          properties:
-            msgId: {$ref: MessageID}
-            eventType: {$ref: Name, description: Its event type}
-            timestamp: {$ref: Time, description: When it was accepted}
-            state: {type: string, enum: [pending, retrying, failed], description: A failed one blocks the endpoint until it is resent or skipped.}
-            attempts: {$ref: Count, description: Its attempts so far}
-            error: {type: [string, 'null'], maxLength: 4096, description: The error of the last one}
-            nextAttempt: {$ref: OptionalTime, description: When its next attempt is due}
-          examples: [{msgId: msg_371bcYp4X4mq1XUsH5MbXDGinue, eventType: invoice.paid, timestamp: '2026-01-31T12:00:00Z', state: failed, attempts: 8, error: 'http_status: 500 Internal Server Error', nextAttempt: null}]
-        waiting: {$ref: Count, description: The messages behind it}
-        waitingExact: {type: boolean, description: False if the count has stopped at its bound}
+        first: {examples: [{msgId: msg_371bcYp4X4mq1XUsH5MbXDGinue, eventType: invoice.paid, timestamp: '2026-01-31T12:00:00Z', state: failed, attempts: 8, error: 'http_status: 500 Internal Server Error', nextAttempt: null}]}
       examples: [{ordered: true, onFailure: block, first: {msgId: msg_371bcYp4X4mq1XUsH5MbXDGinue, eventType: invoice.paid, timestamp: '2026-01-31T12:00:00Z', state: failed, attempts: 8, error: 'http_status: 500 Internal Server Error', nextAttempt: null}, waiting: 12, waitingExact: true}]
     Skip:
       type: object
@@ -908,53 +732,10 @@ components:
         msgId: {$ref: Name, description: 'Its id or eventId. It must be the first in the order, so that a repeated request cannot skip another.'}
       examples: [{msgId: order-1}]
     EndpointHealth:
-      type: object
+      x-go: endpoints.healthJSON
       description: How an endpoint has responded lately, and its backlog
-      required: [state, failingSince, lastSuccessAt, cause, waiting, filtered, nextAttemptAt, waitingFor, disabledReason, lastDay]
-      properties:
-        state: {type: string, enum: [disabled, paused, failing, healthy, idle], examples: [failing], description: 'The first that applies. An endpoint that fails only some messages is healthy, one whose order is blocked is failing, and one without a request for a day is idle.'}
-        failingSince: {type: [string, 'null'], format: date-time, examples: ['2026-01-31T12:00:00Z'], description: 'The first failure after the last success, or the first of those that have blocked its order; null unless it is failing'}
-        lastSuccessAt: {type: [string, 'null'], format: date-time, examples: ['2026-01-31T11:58:00Z'], description: The last success; null if there was none in 28 days}
-        cause:
-          type: [object, 'null']
-          description: The last request of the message that blocks its order, or else the last request, if it has failed
-          required: [error, responseStatusCode, text, at, msgId, attemptId]
-          properties:
-            error: {type: string, pattern: '^[a-z_]+$', description: 'The code of the failure, as under /v1', examples: [tls_failure]}
-            responseStatusCode: {type: integer, minimum: 0, maximum: 999, description: 'The HTTP status, or 0 without a response', examples: [0]}
-            text: {type: string, maxLength: 4096, description: "The server's explanation, which has nothing of the response's body", examples: [the target does not speak TLS]}
-            at: {$ref: Time, description: When it ended}
-            attemptId: {$ref: AttemptID}
-            msgId: {$ref: MessageID}
-        waiting: {$ref: Count, description: 'Messages that wait for an attempt or for their turn, or have an attempt in flight'}
-        filtered: {$ref: Count, description: 'Messages that its filter has dropped in the last day and since its last change, counted up to 100; 0 if the filter has passed one of them'}
-        nextAttemptAt: {type: [string, 'null'], format: date-time, examples: ['2026-01-31T12:05:12Z'], description: 'The earliest start of the next attempt, after the circuit breaker and Retry-After; null if none is planned'}
-        waitingFor: {$ref: WaitingFor}
-        disabledReason: {type: [string, 'null'], enum: [failing, receiver, null], examples: [failing], description: As in the endpoint}
-        lastDay:
-          type: array
-          maxItems: 24
-          description: The attempts of 24 hours. The last is the current hour.
-          items:
-            type: object
-            description: One hour
-            required: [start, success, fail]
-            properties:
-              start: {$ref: Time, description: Its start}
-              success: {$ref: Count, description: Successful attempts}
-              fail: {$ref: Count, description: Failed attempts}
       examples: [{state: failing, failingSince: '2026-01-31T12:00:00Z', lastSuccessAt: '2026-01-31T11:58:00Z', cause: {error: tls_failure, responseStatusCode: 0, text: the target does not speak TLS, at: '2026-01-31T12:05:00Z', attemptId: atmpt_371bcYp4X4mq1XUsH5MbXDGinue, msgId: msg_371bcYp4X4mq1XUsH5MbXDGinue}, waiting: 60, filtered: 0, nextAttemptAt: '2026-01-31T12:05:12Z', waitingFor: breaker, disabledReason: null, lastDay: [{start: '2026-01-31T12:00:00Z', success: 0, fail: 14}]}]
-    EndpointStats:
-      type: object
-      description: An endpoint's attempts and waiting messages in a period
-      required: [success, pending, sending, fail, canceled]
-      properties:
-        success: {$ref: Count, description: Successful attempts}
-        pending: {$ref: Count, description: Messages that wait for their first attempt}
-        sending: {$ref: Count, description: Messages that wait for a retry or a resend}
-        fail: {$ref: Count, description: Failed attempts}
-        canceled: {$ref: Count, description: Attempts that the endpoint's script has canceled}
-      examples: [{success: 12, pending: 0, sending: 1, fail: 3, canceled: 0}]
+    EndpointStats: {x-go: messages.statsJSON, description: An endpoint's attempts and waiting messages in a period, examples: [{success: 12, pending: 0, sending: 1, fail: 3, canceled: 0}]}
     EventTypeContent:
       type: object
       description: An event type's schemas, feature flags and group
@@ -991,15 +772,9 @@ components:
       properties: {name: {$ref: Name, description: 'Its name, unique in the account'}}
       examples: [{name: order.shipped, description: An order was shipped}]
     EventType:
-      type: object
+      x-go: svix.eventTypeJSON
       allOf: [{$ref: EventTypePatch}]
       description: A kind of message that endpoints can subscribe to
-      required: [name, description, archived, deprecated, schemas, featureFlag, featureFlags, groupName, createdAt, updatedAt]
-      properties:
-        name: {$ref: Name, description: Its name}
-        example: {type: object, description: 'With with_example: what its test events send', required: [payload, source], properties: {payload: {description: Any JSON value}, source: {type: string, enum: [example, fields, placeholder], description: "Whether it is the schema's own example, is built from the schema's properties, or stands in for a schema that describes nothing"}, version: {type: string, maxLength: 2097152, description: 'The version of the schema: 1, or else the last one. Absent without schemas.'}}, examples: [{payload: {order: 1}, source: fields, version: '1'}]}
-        createdAt: {$ref: Time, description: When it was created}
-        updatedAt: {$ref: Time, description: When it was last changed}
       examples: [{name: order.paid, description: An order was paid, archived: false, deprecated: false, schemas: null, featureFlag: null, featureFlags: null, groupName: null, createdAt: '2026-01-31T12:00:00Z', updatedAt: '2026-01-31T12:00:00Z'}]
     TypeImportIn:
       type: object
@@ -1012,32 +787,17 @@ components:
       examples: [{spec: {openapi: '3.1.0', webhooks: {order.sent: {post: {description: An order was sent}}}}}]
     TypeNames: {type: array, items: {$ref: Name}, maxItems: 105000, description: 'Names of event types, in order', examples: [[order.sent]]}
     ImportedType:
-      type: object
+      x-go: svix.importedJSON
       allOf: [{$ref: EventTypeContent}]
       description: An event type as a document describes it
-      required: [name, description, deprecated, schemas, featureFlag, featureFlags, groupName]
-      properties:
-        name: {$ref: Name, description: Its name}
-        description: {$ref: Text}
-        deprecated: {type: boolean, description: Whether its operation is deprecated}
       examples: [{name: order.sent, description: An order was sent, deprecated: false, schemas: null, featureFlag: null, featureFlags: null, groupName: null}]
     TypeChanges:
-      type: object
+      x-go: svix.importJSON
       description: What an import has changed, or in a dry run would change
-      required: [modified, created, updated, archived, unchanged]
-      properties:
-        modified: {$ref: TypeNames, description: 'All of created, updated and archived'}
-        to_modify: {type: array, items: {$ref: ImportedType}, maxItems: 5000, description: 'In a dry run, the types to create or update', examples: [[]]}
-        created: {$ref: TypeNames, description: The new types. Not in Svix.}
-        updated: {$ref: TypeNames, description: The replaced or restored types. Not in Svix.}
-        archived: {$ref: TypeNames, description: The types that replaceAll archives. Not in Svix.}
-        unchanged: {type: integer, minimum: 0, maximum: 5000, description: The number of the document's types that were up to date. Not in Svix.}
       examples: [{modified: [order.sent], created: [order.sent], updated: [], archived: [], unchanged: 3}]
     TypeImport:
-      type: object
+      x-go: svix.importResultJSON
       description: The result of an import
-      required: [data]
-      properties: {data: {$ref: TypeChanges}}
       examples: [{data: {modified: [order.sent], created: [order.sent], updated: [], archived: [], unchanged: 3}}]
     EventTypePage:
       type: object
@@ -1081,50 +841,15 @@ components:
       enum: [failed, pending, delivered, skipped, unmatched]
       description: 'The first of failed, pending, delivered and skipped that holds at any endpoint. skipped: the endpoint was disabled when the message was accepted. unmatched: no endpoint subscribed to it.'
       examples: [delivered]
-    DeliveryCounts:
-      type: object
-      description: A message's endpoints by its status there
-      required: [delivered, pending, failed, skipped]
-      properties:
-        delivered: {$ref: Count, description: It has arrived.}
-        pending: {$ref: Count, description: It waits for an attempt.}
-        failed: {$ref: Count, description: 'It has not arrived, and no attempt is planned.'}
-        skipped: {$ref: Count, description: It was never queued.}
-      examples: [{delivered: 1, pending: 0, failed: 0, skipped: 0}]
+    DeliveryCounts: {x-go: messages.countsJSON, description: A message's endpoints by its status there, examples: [{delivered: 1, pending: 0, failed: 0, skipped: 0}]}
     Delivery:
-      type: object
+      x-go: messages.summaryJSON
       description: The status of a message over all of its endpoints
-      required: [status, counts, exact, nextAttemptAt, waitingFor]
-      properties:
-        status: {$ref: DeliveryStatus}
-        counts: {$ref: DeliveryCounts}
-        exact: {type: boolean, description: 'False if 0.2.0 accepted the message, which did not store the skipped endpoints, or if retention has dropped its attempts'}
-        nextAttemptAt: {$ref: OptionalTime, description: When its earliest planned attempt is due}
-        waitingFor: {$ref: WaitingFor}
       examples: [{status: delivered, counts: {delivered: 1, pending: 0, failed: 0, skipped: 0}, exact: true, nextAttemptAt: null, waitingFor: null}]
-    Scanned:
-      type: object
-      description: How far a page with status or payload has looked
-      required: [messages, until]
-      properties:
-        messages: {$ref: Count, description: The messages that it has examined}
-        until: {$ref: Time, description: The time that it has reached}
-      examples: [{messages: 1000, until: '2026-01-31T12:00:00Z'}]
+    Scanned: {x-go: rest.scannedJSON, description: How far a page with status or payload has looked, examples: [{messages: 1000, until: '2026-01-31T12:00:00Z'}]}
     Message:
-      type: object
+      x-go: messages.messageJSON
       description: An event, which is delivered to each matching endpoint of its application
-      required: [id, eventId, eventType, channels, timestamp, payload]
-      properties:
-        id: {$ref: MessageID}
-        eventId: {$ref: OptionalName, description: Your own id for it}
-        contentType: {type: string, maxLength: 256, examples: [text/xml], description: 'The Content-Type of its attempts, if transformationsParams has named one'}
-        eventType: {$ref: Name, description: Its event type}
-        channels: {$ref: MessageChannels}
-        tags: {$ref: MessageTags}
-        timestamp: {$ref: Time, description: When it was accepted}
-        test: {type: boolean, description: Present and true for a test event or an example, examples: [true]}
-        delivery: {$ref: Delivery, description: 'Its status, if with_status asks for it'}
-        payload: {type: object, additionalProperties: true, description: 'The payload. It is {} without content, {"hidden":true} if the key is barred from payloads, {"expired":true} once it is gone, and {"raw":...} for text that is not a JSON object.'}
       examples: [{id: msg_371bcYp4X4mq1XUsH5MbXDGinue, eventId: order-1, eventType: order.paid, channels: null, timestamp: '2026-01-31T12:00:00Z', payload: {order: 1}}]
     MessagePage:
       type: object
@@ -1136,15 +861,10 @@ components:
         scanned: {$ref: Scanned}
       examples: [{data: [], iterator: null, prevIterator: null, done: true}]
     EndpointMessage:
-      type: object
+      x-go: messages.endpointMessageJSON
       allOf: [{$ref: Message}]
       description: A message with its status at one endpoint
-      required: [status, statusText, nextAttempt, waitingFor]
-      properties:
-        status: {$ref: Status}
-        statusText: {$ref: StatusText}
-        nextAttempt: {$ref: OptionalTime, description: When the next attempt is due}
-        waitingFor: {$ref: WaitingFor}
+      properties: {status: {$ref: Status}, statusText: {$ref: StatusText}, skipped: false}
       examples: [{id: msg_371bcYp4X4mq1XUsH5MbXDGinue, eventId: order-1, eventType: order.paid, channels: null, timestamp: '2026-01-31T12:00:00Z', payload: {order: 1}, status: 0, statusText: success, nextAttempt: null, waitingFor: null}]
     EndpointMessagePage:
       type: object
@@ -1154,17 +874,12 @@ components:
       properties: {data: {type: array, items: {$ref: EndpointMessage}, maxItems: 250, description: The items}}
       examples: [{data: [], iterator: null, prevIterator: null, done: true}]
     MessageEndpoint:
-      type: object
+      x-go: messages.messageEndpointJSON
       allOf: [{$ref: StoredEndpoint}]
       description: An endpoint with the status of one message
-      required: [status, statusText, nextAttempt, waitingFor]
       properties:
         status: {$ref: Status, description: "The message's status. One that waits for a retry or a resend has 2 here, with a nextAttempt."}
         statusText: {$ref: StatusText}
-        nextAttempt: {$ref: OptionalTime, description: When the next attempt is due}
-        skipped: {type: string, enum: [disabled, filter], description: "Present if the message was never sent to the endpoint, whose status is then 2. disabled: the endpoint was disabled when the message was accepted. filter: the message did not pass the endpoint's filter.", examples: [disabled]}
-        deleted: {type: boolean, description: Present and true if the endpoint is deleted, examples: [true]}
-        waitingFor: {$ref: WaitingFor}
       examples: [{id: ep_371bcYp4X4mq1XUsH5MbXDGinue, uid: erp, url: https://your-app.com/hooks, description: Warehouse, disabled: false, restricted: false, version: 1, eventTypes: null, filterTypes: null, channels: null, throttleRate: null, rateLimit: null, createdAt: '2026-01-31T12:00:00Z', updatedAt: '2026-01-31T12:00:00Z', status: 0, statusText: success, nextAttempt: null, waitingFor: null}]
     MessageEndpointPage:
       type: object
@@ -1189,50 +904,16 @@ components:
         eventType: {$ref: Name, description: 'An event type, or svix.ping. The payload is the example that getEventType shows with with_example.'}
       examples: [{eventType: svix.ping}]
     Attempt:
-      type: object
+      x-go: messages.attemptJSON
       description: One request to an endpoint, or the record that a message was not sent. The fields from attempt on are absent if 0.2.0 has stored it, or if a request has canceled the delivery.
-      required: [id, msgId, endpointId, timestamp, url, status, statusText, triggerType, responseStatusCode, responseDurationMs, response]
       properties:
-        id: {$ref: AttemptID}
-        msgId: {$ref: MessageID}
-        endpointId: {$ref: EndpointID}
-        timestamp: {$ref: Time, description: When it was made}
-        url: {type: string, maxLength: 8192, description: "The endpoint's URL at that time, without credentials"}
-        status: {type: integer, enum: [0, 2, 4], description: "0: success. 2: fail. 4: canceled by the endpoint's script."}
-        statusText: {type: string, enum: [success, fail, canceled], description: The status as a word}
-        triggerType: {type: integer, enum: [0, 1], description: '0: by the schedule. 1: on request, such as a resend.'}
-        responseStatusCode: {type: integer, minimum: 0, maximum: 999, description: 'The HTTP status, or 0 if there was no response'}
-        responseDurationMs: {type: integer, minimum: 0, description: How long it took}
-        requestResent: {type: boolean, description: 'Present and true if the first connection failed before any response, so that the request was sent once more on a new one. The endpoint may have got both.'}
-        response: {type: string, maxLength: 26668, description: 'The first 20,000 bytes of the response, in base64 unless they are UTF-8, or the reason why there was none. It is {} without content, HIDDEN if the key is barred from payloads or it may repeat the variables of a script that the caller cannot read, and EXPUNGED once it is expunged.'}
-        test: {type: boolean, description: Present and true if its message is a test event or an example, examples: [true]}
-        msg: {$ref: Message, description: 'Its message, if with_msg asks for it'}
-        request: {$ref: TransformedRequest}
-        cause: {type: string, pattern: '^[a-z_]+$', description: 'The code of a failure, as under /v1', examples: [http_status]}
-        attempt: {type: integer, minimum: 1, description: Its number among the message's attempts at the endpoint, examples: [1]}
-        outcome: {type: string, enum: [delivered, failed, rejected], description: 'How it ended, as under /v1', examples: [failed]}
-        error: {type: [string, 'null'], description: 'The cause, a colon and a text; null after a success', examples: ['http_status: 308 Permanent Redirect']}
-        startedAt: {$ref: Time, description: When it began}
-        nextAttempt: {$ref: OptionalTime, description: When its retry was planned for}
-        timing: {$ref: AttemptTiming}
-        remoteIp: {type: [string, 'null'], maxLength: 64, description: "The address that was connected to, or tried last. An application's token sees no private address.", examples: ['203.0.113.7']}
-        warnings: {type: array, items: {type: string, maxLength: 1000}, maxItems: 8, description: 'What is withheld from the request, or does not work as the script means it, and what to do', examples: [['the request lacks the header Authorization, because the script has chosen another origin']]}
-        responseEncoding: {type: string, enum: [base64], description: Present if response is not text, examples: [base64]}
-        responseTruncated: {type: boolean, description: Present and true if the body was longer than response, examples: [true]}
-        responseHeaders: {type: object, additionalProperties: {type: string}, description: 'The headers that explain a failure, as for a send. Absent whenever the body is withheld.', examples: [{Location: /hooks/}]}
-        location: {type: string, description: 'The absolute URL of a redirect, which is not followed', examples: [https://your-app.com/hooks/]}
+        status: {enum: [0, 2, 4], description: "0: success. 2: fail. 4: canceled by the endpoint's script."}
+        statusText: {enum: [success, fail, canceled], description: The status as a word}
+        warnings: {examples: [['the request lacks the header Authorization, because the script has chosen another origin']]}
       examples: [{id: atmpt_371bcYp4X4mq1XUsH5MbXDGinue, msgId: msg_371bcYp4X4mq1XUsH5MbXDGinue, endpointId: ep_371bcYp4X4mq1XUsH5MbXDGinue, timestamp: '2026-01-31T12:00:00Z', url: https://your-app.com/hooks, status: 0, statusText: success, triggerType: 0, responseStatusCode: 200, responseDurationMs: 41, requestResent: true, response: OK}]
     AttemptTiming:
-      type: object
+      x-go: messages.recordJSON.Timing
       description: The phases of an attempt in milliseconds; 0 if skipped
-      required: [dnsMs, connectMs, tlsMs, firstByteMs, reused, resumed]
-      properties:
-        dnsMs: {type: number, minimum: 0, description: Looking up the name}
-        connectMs: {type: number, minimum: 0, description: Connecting}
-        tlsMs: {type: number, minimum: 0, description: The TLS handshake}
-        firstByteMs: {type: number, minimum: 0, description: From the request to the first byte of the response}
-        reused: {type: boolean, description: Whether a kept connection was used}
-        resumed: {type: boolean, description: Whether a new connection resumed a TLS session}
       examples: [{dnsMs: 1.2, connectMs: 9.8, tlsMs: 21.5, firstByteMs: 8.1, reused: false, resumed: false}]
     AttemptPage:
       type: object
@@ -1261,45 +942,16 @@ components:
         tag: {type: [string, 'null'], pattern: '^[A-Za-z0-9._/\\#-]+$', maxLength: 128, description: Only messages with this tag}
       examples: [{since: '2026-01-31T12:00:00Z', eventTypes: [order.paid], status: 2, statusCodeClass: 500, tag: project_1}]
     TaskData:
-      type: object
+      x-go: tasks.dataJSON
       description: A task's subject and progress. Only a task that expunges has messagesPurged, and only the others have the remaining optional fields.
-      required: [queued, error, appId, until, createdAt, jobId]
-      properties:
-        messagesPurged: {$ref: Count, description: Messages that it has expunged}
-        messagesSent: {$ref: Count, description: Messages that were queued for their attempt}
-        messagesSkipped: {$ref: Count, description: 'Messages whose payload is gone, whose resend was already pending, or that a retry has delivered since the count'}
-        messagesMatched: {type: [integer, 'null'], minimum: 0, description: Messages selected; null until they are counted}
-        queued: {type: boolean, description: 'The task waits for an earlier one of its endpoint, or an earlier expunge.'}
-        throttled: {type: boolean, description: "A customer has started the task, and it is slowed by the application's budget."}
-        error: {type: [string, 'null'], description: 'canceled, or why the server stopped the task'}
-        appId: {$ref: AppID}
-        endpointId: {$ref: EndpointID}
-        since: {$ref: OptionalTime, description: The start of its period}
-        until: {$ref: Time, description: The end of its period}
-        createdAt: {$ref: Time, description: When it was requested}
-        jobId: {type: string, pattern: '^job_[0-9a-z]{13}$', description: Its id under /v1/jobs}
       examples: [{messagesSent: 12, messagesSkipped: 0, messagesMatched: 40, queued: false, throttled: false, error: null, appId: app_371bcYp4X4mq1XUsH5MbXDGinue, endpointId: ep_371bcYp4X4mq1XUsH5MbXDGinue, since: '2026-01-31T12:00:00Z', until: '2026-01-31T12:00:00Z', createdAt: '2026-01-31T12:00:00Z', jobId: job_04t9qm2x7c3e0}]
     DryRun:
-      type: object
+      x-go: tasks.countJSON
       description: The messages that a task would select. One request counts a bounded part of them.
-      required: [count, expired, exact, iterator, until]
-      properties:
-        count: {$ref: Count, description: The messages that it would send}
-        expired: {$ref: Count, description: 'Those that it would skip, because their payload is gone'}
-        exact: {type: boolean, description: 'The count has reached the end of the period. Otherwise repeat the request with iterator, and add up.'}
-        iterator: {type: [string, 'null'], maxLength: 32, description: Continues the count; null if it is exact}
-        until: {$ref: OptionalTime, description: The time that the count has reached; null if it is exact}
       examples: [{count: 60, expired: 0, exact: true, iterator: null, until: null}]
     Recovery:
-      type: object
+      x-go: tasks.taskJSON
       description: A task. While a node of the cluster runs 0.2.0, a recovery has no data and cannot be looked up.
-      required: [id, status, task, updatedAt]
-      properties:
-        id: {$ref: TaskID}
-        status: {$ref: TaskStatus}
-        task: {type: string, enum: [endpoint.recover, endpoint.replay, endpoint.bulk-replay, application.purge_content], description: Its kind}
-        updatedAt: {$ref: Time, description: When it last made progress}
-        data: {$ref: TaskData}
       examples: [{id: qtask_371bcYp4X4mq1XUsH5MbXDGinue, status: running, task: endpoint.recover, updatedAt: '2026-01-31T12:00:00Z'}]
     Task:
       type: object
@@ -1324,25 +976,12 @@ components:
         featureFlags: {type: [array, 'null'], items: {$ref: Name}, description: 'Shows the event types with these flags. The list may take 8,192 bytes as JSON.'}
         application: {anyOf: [{$ref: AppIn}, {type: 'null'}], description: 'Creates the application if the path has an unknown uid, which must equal the uid here', examples: [{uid: shop, name: Shop}]}
       examples: [{expiry: 3600, capabilities: [ViewBase, ManageEndpoint], readOnly: false, featureFlags: [beta], application: {uid: shop, name: Shop}}]
-    PortalAccess:
-      type: object
-      description: An application's token
-      required: [url, token]
-      properties:
-        url: {type: string, pattern: '^https?://.*/console/portal#key=', description: A link that opens the portal with the token}
-        token: {type: string, pattern: '^[\w-]+\.[\w-]+\.[\w-]+$', description: The JWT}
-      examples: [{url: https://hooks.your-app.com/console/portal#key=eyJh.eyJz.c2ln, token: eyJh.eyJz.c2ln}]
-    HealthPart:
-      type: object
-      description: The node's readiness, which is the same for each part
-      required: [status]
-      properties: {status: {type: string, enum: [ok, error], description: Whether the node can serve}}
-      examples: [{status: ok}]
+    PortalAccess: {x-go: svix.portalAccessJSON, description: An application's token, examples: [{url: https://hooks.your-app.com/console/portal#key=eyJh.eyJz.c2ln, token: eyJh.eyJz.c2ln}]}
+    HealthPart: {x-go: svix.partJSON, description: "The node's readiness, which is the same for each part", examples: [{status: ok}]}
     Health:
-      type: object
+      x-go: svix.healthJSON
       description: Readiness, in the three parts that the libraries expect
-      required: [database, queue, cache]
-      properties: {database: {$ref: HealthPart}, queue: {$ref: HealthPart}, cache: {$ref: HealthPart}}
+      properties: {code: false, detail: false}
       examples: [{database: {status: ok}, queue: {status: ok}, cache: {status: ok}}]
     Unhealthy:
       type: object

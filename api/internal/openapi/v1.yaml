@@ -36,6 +36,18 @@ tags:
   - {name: Sources, description: Watch the outbox tables and streams that the server reads. These routes use the admin token.}
   - {name: Cluster, description: Manage the nodes of a cluster. These routes use the admin token.}
 
+x-packages:
+  api: api
+  attemptview: api/internal/attemptview
+  backups: cmd/harepost/internal/backups
+  condition: internal/condition
+  conditionview: api/internal/conditionview
+  credentialview: api/internal/credentialview
+  native: api/internal/native
+  problem: api/internal/problem
+  qstash: api/internal/qstash
+  svix: api/internal/svix
+
 x-constants:
   AccountID: '^acc_[0-9a-hjkmnp-tv-z]{12}[02468acegjmprtwy]$'
   AppID: '^app_[0-9A-Za-z]{27}$'
@@ -459,12 +471,8 @@ components:
 
   schemas:
     Error:
-      type: object
+      x-go: problem.Problem
       description: The body of every error response.
-      required: [error]
-      properties:
-        error: {type: string, description: A short description of the error}
-        detail: {type: string, description: 'Further details, such as the invalid value, the allowed values or a remedy'}
       examples: [{error: invalid method, detail: 'method is "FETCH"; it must be one of POST, PUT, PATCH, DELETE, GET'}]
     Status:
       type: string
@@ -485,20 +493,9 @@ components:
         retry_on: {type: array, description: '4xx statuses to retry instead of rejecting the delivery. 3xx, 408, 429 and 5xx are always retried. In a cluster, all nodes must run a release that supports this field. Default: none.', items: {type: integer, minimum: 300, maximum: 599}}
       examples: [{max_attempts: 10, backoff: exponential, base_delay_ms: 1000, max_delay_ms: 3600000, jitter: full, timeout_ms: 10000, respect_retry_after: true, retry_on: [409, 423]}]
     DefaultPolicy:
-      type: object
+      x-go: native.policyJSON
       description: The policy that an account's sends start from. See Policy for the fields.
-      required: [source, max_attempts, backoff, base_delay_ms, max_delay_ms, jitter, timeout_ms, respect_retry_after, retry_on]
-      properties:
-        source: {type: string, enum: [account, server], description: 'server, unless the account has its own'}
-        max_attempts: {type: integer, minimum: 1, maximum: 25, description: Maximum number of attempts}
-        backoff: {type: string, enum: [exponential, fixed], description: How the delay grows}
-        base_delay_ms: {type: integer, minimum: 100, maximum: 60000, description: The first retry delay}
-        max_delay_ms: {type: integer, minimum: 1000, maximum: 43200000, description: The longest retry delay}
-        jitter: {type: string, enum: [full, none], description: How the delay is randomized}
-        timeout_ms: {type: integer, minimum: 1000, maximum: 7200000, description: Time limit of each attempt}
-        respect_retry_after: {type: boolean, description: Whether Retry-After replaces the delay}
-        retry_on: {type: array, maxItems: 98, description: '4xx statuses that are retried besides 408 and 429', items: {type: integer, minimum: 400, maximum: 499}}
-        warnings: {$ref: Warnings}
+      properties: {warnings: {$ref: Warnings}}
       examples: [{source: account, max_attempts: 15, backoff: exponential, base_delay_ms: 1000, max_delay_ms: 3600000, jitter: full, timeout_ms: 10000, respect_retry_after: true, retry_on: [409]}]
     Send:
       type: object
@@ -555,26 +552,10 @@ components:
         each_attempt: {type: boolean, description: 'Also report the attempts that are retried. Not in failure_callback. Default: false.'}
       examples: [{target: https://your-app.com/done, method: POST, headers: {X-Job: '7'}, delivery: {max_attempts: 20}, retry_delay: '1000 * pow(2, retried)', delay_ms: 0, each_attempt: false}]
     DeliveryCallback:
-      type: object
+      x-go: native.callbackJSON
       description: A callback of a delivery.
-      required: [target, method, max_attempts, delay_ms, each_attempt, deliveries]
-      properties:
-        target: {type: string, pattern: $URL, description: URL of the callback}
-        method: {type: string, enum: $Methods, description: HTTP method of the callback}
-        max_attempts: {type: integer, minimum: 1, maximum: 25, description: Maximum number of attempts of each report}
-        retry_delay: {type: string, maxLength: 256, description: 'Expression for the delay before a retry of the callback, in milliseconds'}
-        delay_ms: {type: integer, minimum: 0, maximum: 31536000000, description: Delay from the end of the reported attempt}
-        each_attempt: {type: boolean, description: Whether the attempts that are retried are reported too}
-        deliveries: {type: array, items: {$ref: CallbackDelivery}, maxItems: 65536, description: 'The reports so far, oldest first'}
       examples: [{target: https://your-app.com/done, method: POST, max_attempts: 5, retry_delay: '60000', delay_ms: 0, each_attempt: false, deliveries: [{attempt: 1, queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8s0}]}]
-    CallbackDelivery:
-      type: object
-      description: The delivery that reports an attempt.
-      required: [attempt, queue_id]
-      properties:
-        attempt: {type: integer, minimum: 1, maximum: 65536, description: 'Number of the reported attempt, from 1'}
-        queue_id: {type: string, pattern: $DeliveryID, description: Id of the callback's delivery}
-      examples: [{attempt: 1, queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8s0}]
+    CallbackDelivery: {x-go: native.reportedJSON, description: The delivery that reports an attempt., examples: [{attempt: 1, queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8s0}]}
     CallbackBody:
       type: object
       description: The body of a callback's request.
@@ -623,14 +604,8 @@ components:
         results: {type: array, items: {anyOf: [{$ref: Receipt}, {$ref: BatchRefusal}]}, maxItems: 10000, description: 'One result per send, in request order'}
       examples: [{results: [{queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, status: queued, created_at: '2026-06-10T14:22:10Z'}, {error: target is missing, detail: target must be an https URL, status: 400}]}]
     BatchRefusal:
-      type: object
+      x-go: [problem.Problem, native.refusedSendJSON]
       description: Why one send of a batch was refused.
-      required: [error, status]
-      properties:
-        error: {type: string, description: A short description of the error}
-        detail: {type: string, description: 'Further details, such as the invalid value, the allowed values or a remedy'}
-        status: {type: integer, description: The HTTP status that the send would have received on its own, minimum: 400, maximum: 599}
-        retry_after: {type: integer, description: 'Seconds to wait, if a retry may succeed', minimum: 1, maximum: 60}
       examples:
         - {error: target is missing, detail: target must be an https URL, status: 400}
         - {error: rate limit exceeded, detail: the account has reached its limit of sends per minute; retry later, status: 429, retry_after: 12}
@@ -649,214 +624,83 @@ components:
         - {queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, status: queued, created_at: '2026-06-10T14:22:10Z'}
         - {queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, status: queued, created_at: '2026-06-10T14:22:10Z', idempotency_key: ord_123-paid, duplicate: true}
     Timing:
-      type: object
+      x-go: attemptview.Attempt.Timing
       description: Durations of an attempt's phases, in milliseconds with three decimals. A skipped phase is 0.
-      required: [dns_ms, connect_ms, tls_ms, first_byte_ms, reused, resumed, resent]
-      properties:
-        dns_ms: {type: number, minimum: 0, description: The DNS lookup}
-        connect_ms: {type: number, minimum: 0, description: 'Connection setup, excluding TLS'}
-        tls_ms: {type: number, minimum: 0, description: The TLS handshake}
-        first_byte_ms: {type: number, minimum: 0, description: From the request to the first byte of the response}
-        reused: {type: boolean, description: Whether an open connection was reused.}
-        resumed: {type: boolean, description: Whether a new connection resumed a TLS session.}
-        resent: {type: boolean, description: 'Whether the first connection failed before any response, so that the request was sent once more on a new one, which the other fields describe. The receiver may have got both.'}
       examples: [{dns_ms: 1.2, connect_ms: 10.1, tls_ms: 22.5, first_byte_ms: 50.2, reused: false, resumed: false, resent: false}]
     Attempt:
-      type: object
+      x-go: attemptview.Attempt
       description: One delivery attempt.
-      required: [attempt, outcome, http_status, latency_ms, error, created_at, started_at, next_attempt_at, timing, remote_ip]
       properties:
-        attempt: {type: integer, minimum: 1, description: "The attempt's number, starting at 1 and continuing across replays.", maximum: 65536}
-        outcome: {type: string, enum: [delivered, failed, rejected], description: '`delivered`: the target responded with 2xx. `failed`: a retryable failure. `rejected`: a permanent failure.'}
-        http_status: {type: [integer, 'null'], minimum: 1, maximum: 999, description: HTTP status of the response; null if there was no response.}
-        latency_ms: {type: integer, minimum: 0, description: 'Time until the end of the response headers, or until the failure'}
-        error: {type: [string, 'null'], description: 'A stable code, a colon, and a message; null on success. The codes are timeout, connection_refused, connection_reset, dns_failure, tls_failure, address_blocked, invalid_response, http_status, oauth_failure, credential_error, script_error, expired and canceled.', pattern: '^(timeout|connection_refused|connection_reset|dns_failure|tls_failure|address_blocked|invalid_response|http_status|oauth_failure|credential_error|script_error|expired|canceled): '}
-        created_at: {type: string, format: date-time, description: When the attempt ended.}
-        started_at: {type: [string, 'null'], format: date-time, description: When the attempt started; null if a rule ended the delivery before anything was sent.}
-        next_attempt_at: {type: [string, 'null'], format: date-time, description: When the next attempt is due; null if this was the last.}
-        timing: {$ref: Timing}
-        remote_ip: {type: [string, 'null'], maxLength: 45, description: IP address of the target; null if there was no connection.}
-        target: {type: string, description: "The URL that the attempt went to, if that is not the delivery's `target`. A send's target can be changed, and so can an endpoint's URL between the attempts of a message, whose `target` is the URL of its last attempt.", maxLength: 65536}
-        manual: {type: boolean, const: true, description: A resend or a recovery of a message asked for the attempt. Absent otherwise.}
-        warnings: {type: array, description: "What was withheld from a message's request, or did not work as its script meant it, and what to do. Absent if there are none.", maxItems: 8, items: {type: string, maxLength: 1000}}
-        response_body: {type: string, description: "The first 4 KiB of a failed attempt's response. gzip and deflate are decompressed, and another character set in Content-Type is converted to UTF-8. It is base64 if response_body_encoding is present.", maxLength: 5464}
-        response_body_encoding: {type: string, const: base64, description: Encoding of response_body; absent if it is text.}
-        response_body_truncated: {type: boolean, description: Whether the response was longer than response_body.}
-        response_headers: {type: object, description: 'Response headers that help explain a failed attempt, such as Content-Type, Retry-After, Location and request ids. Absent if there are none.', maxProperties: 18, additionalProperties: {type: string, maxLength: 2048}}
-        location: {type: string, description: 'The URL of a redirect. Redirects are not followed, so if this URL is correct, send to it directly.', maxLength: 8192}
+        error: {pattern: '^(timeout|connection_refused|connection_reset|dns_failure|tls_failure|address_blocked|invalid_response|http_status|oauth_failure|credential_error|script_error|expired|canceled): '}
       examples:
         - {attempt: 1, outcome: delivered, http_status: 200, latency_ms: 84, error: null, created_at: '2026-06-10T14:22:12Z', started_at: '2026-06-10T14:22:11Z', next_attempt_at: null, timing: {dns_ms: 1.2, connect_ms: 10.1, tls_ms: 22.5, first_byte_ms: 50.2, reused: false, resumed: false, resent: false}, remote_ip: '203.0.113.7'}
         - {attempt: 1, outcome: failed, http_status: 503, latency_ms: 84, error: 'http_status: 503 Service Unavailable', created_at: '2026-06-10T14:22:12Z', started_at: '2026-06-10T14:22:11Z', next_attempt_at: '2026-06-10T14:22:13Z', timing: {dns_ms: 1.2, connect_ms: 10.1, tls_ms: 22.5, first_byte_ms: 50.2, reused: false, resumed: false, resent: false}, remote_ip: '203.0.113.7', response_body: /w==, response_body_encoding: base64, response_body_truncated: false, response_headers: {Content-Type: application/octet-stream, Retry-After: '2', X-Request-Id: '7f6f3b1c'}}
         - {attempt: 2, outcome: failed, http_status: 307, latency_ms: 12, error: 'http_status: 307 Temporary Redirect', created_at: '2026-06-10T14:22:15Z', started_at: '2026-06-10T14:22:15Z', next_attempt_at: null, timing: {dns_ms: 0, connect_ms: 0, tls_ms: 0, first_byte_ms: 11.8, reused: true, resumed: false, resent: false}, remote_ip: '203.0.113.7', target: https://your-app.com/webhook, manual: true, warnings: ["the request lacks the endpoint's OAuth2 token, because the script has chosen another origin"], response_headers: {Location: /webhook/}, location: https://your-app.com/webhook/}
     DeliveryItem:
-      type: object
+      x-go: native.listedDeliveryJSON
       description: A delivery in a list.
-      required: [queue_id, target, method, status, last_status, idempotency_key, created_at, updated_at, attempts]
-      properties:
-        queue_id: {type: string, description: Id of the delivery, pattern: $DeliveryID}
-        target: {type: string, description: 'The target URL, as it was sent', pattern: $URL}
-        method: {type: string, enum: $Methods, description: HTTP method of the request to the target}
-        status: {$ref: Status}
-        last_status: {type: [integer, 'null'], minimum: 1, maximum: 999, description: HTTP status of the last attempt; null before the first attempt or if there was no response.}
-        cause: {type: [string, 'null'], pattern: '^[a-z_]{1,64}$', description: 'Error code of the last attempt; null if it succeeded, and before the first attempt.'}
-        account_id: {type: string, pattern: $AccountID, description: Its account; only for the operator}
-        account_name: {type: string, maxLength: 128, description: That account's name}
-        message_id: {type: string, pattern: $MessageID, description: The message that it carries; absent for a send}
-        event_type: {type: string, maxLength: 256, description: That message's event type}
-        destination: {type: string, pattern: $Destination, description: 'scheme://host:port, or flow: followed by the flow key'}
-        callback_of: {type: string, pattern: $DeliveryID, description: 'Only for a callback: the delivery that it reports', examples: [hr_06k3v9d0g1h2j3k4m5n6p7q8r8]}
-        idempotency_key: {type: [string, 'null'], maxLength: 255, description: "The send's idempotency key, or null."}
-        created_at: {type: string, format: date-time, description: When the send was accepted}
-        key_id: {type: string, pattern: $MakerID, description: 'The API key that made it, or its message, schedule or source; absent if no key did, and for work from before 0.4.0'}
-        updated_at: {type: string, format: date-time, description: When the delivery last changed}
-        attempts: {type: integer, minimum: 0, description: The number of attempts so far., maximum: 65536}
-        next_attempt_at: {type: [string, 'null'], format: date-time, description: When the next attempt is due; null if the delivery has finished.}
-        customer: {$ref: Customer}
       examples: [{queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, target: https://your-app.com/webhook, method: POST, status: delivered, last_status: 200, cause: null, account_id: acc_04t9qm2x7c3e0, account_name: Acme, message_id: msg_371bc3eSyvxDvEKfbE4Lxogo9K2, event_type: order.paid, destination: https://your-app.com:443, idempotency_key: ord_123-paid, created_at: '2026-06-10T14:22:10Z', key_id: key_06k3v9d0g1h2j, updated_at: '2026-06-10T14:22:12Z', attempts: 1, next_attempt_at: null}]
     Delivery:
-      type: object
+      x-go: [native.deliveryJSON, '*native.orderingJSON', '*native.payloadJSON']
       description: A delivery with its attempts.
-      required: [queue_id, target, method, status, last_status, idempotency_key, created_at, updated_at, attempts, metadata, labels, max_attempts, next_attempt_at, expires_at, flow_key, body_bytes]
       properties:
-        queue_id: {type: string, description: Id of the delivery, pattern: $DeliveryID}
-        target: {type: string, description: 'The target URL, as it was sent', pattern: $URL}
-        method: {type: string, enum: $Methods, description: HTTP method of the request to the target}
-        status: {$ref: Status}
-        last_status: {type: [integer, 'null'], minimum: 1, maximum: 999, description: HTTP status of the last attempt; null before the first attempt or if there was no response.}
-        cause: {type: [string, 'null'], pattern: '^[a-z_]{1,64}$', description: 'Error code of the last attempt; null if it succeeded, and before the first attempt.'}
-        account_id: {type: string, pattern: $AccountID, description: Its account; only for the operator}
-        account_name: {type: string, maxLength: 128, description: That account's name}
-        message_id: {type: string, pattern: $MessageID, description: The message that it carries; absent for a send}
-        event_type: {type: string, maxLength: 256, description: That message's event type}
-        destination: {type: string, pattern: $Destination, description: 'scheme://host:port, or flow: followed by the flow key'}
-        idempotency_key: {type: [string, 'null'], maxLength: 255, description: "The send's idempotency key, or null."}
-        created_at: {type: string, format: date-time, description: When the send was accepted}
-        key_id: {type: string, pattern: $MakerID, description: 'The API key that made it, or its message, schedule or source; absent if no key did, and for work from before 0.4.0'}
-        updated_at: {type: string, format: date-time, description: When the delivery last changed}
-        attempts: {type: array, items: {$ref: Attempt}, maxItems: 65536, description: 'The finished attempts, oldest first'}
-        metadata: {type: [object, 'null'], additionalProperties: true, description: "The send's metadata, or null."}
-        labels: {type: array, maxItems: 8, items: {type: string, minLength: 1, maxLength: 64}, description: The send's labels}
-        max_attempts: {type: integer, minimum: 1, maximum: 25, description: Maximum number of attempts. A replay allows this many again.}
-        next_attempt_at: {type: [string, 'null'], format: date-time, description: When the next attempt is due; null if there will be none.}
-        expires_at: {type: [string, 'null'], format: date-time, description: No attempt starts after this time; null if the delivery does not expire.}
-        waiting_for: {type: string, enum: [due, turn, concurrency, rate, retry_after, breaker, order, queue, paused, suspended, proxy, resolver, sockets, copy], description: "Why the next attempt has not started. due: it is not due yet; concurrency: the destination is at its concurrency limit; rate: the destination is at its rate limit, quota or pace; retry_after: the destination sent Retry-After; breaker: the destination's circuit breaker has tripped; order: an earlier delivery with the same ordering key blocks it; queue: its turn in its named queue has not come; paused: the destination or the queue is paused; suspended: the account is suspended; proxy, resolver, sockets: the server has an outage with that cause; copy: the server is a copy, which sends nothing; turn: other deliveries are ahead of it. Absent while an attempt is in flight, and when the delivery is final."}
-        held_by: {type: string, enum: [url, host, flow, queue], description: 'Whether the reason in waiting_for applies to this URL, the whole host, the flow, or the named queue. Absent for other reasons.'}
-        flow_key: {type: [string, 'null'], description: The send's flow key; null if the target determines the destination., maxLength: 255}
-        body_bytes: {type: integer, minimum: 0, description: Length of the body that is sent}
-        timeout_ms: {type: integer, minimum: 30001, maximum: 7200000, description: 'Only for a slow job: the time limit of each attempt, if it is above 30 s', examples: [900000]}
-        schedule_id: {type: string, pattern: $ScheduleID, description: 'For a run: its schedule', examples: [nightly]}
-        planned_at: {type: string, format: date-time, description: 'For a run: its planned time', examples: ['2026-06-10T01:00:00Z']}
-        credential: {type: string, pattern: $ShortName, description: "The send's stored credential, if it had one.", examples: [erp]}
-        traceparent: {type: string, maxLength: 55, description: 'The W3C trace context of its acceptance, if it has a trace.', examples: ['00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01']}
-        queue: {type: string, description: "The send's named queue, if it had one.", maxLength: 128, pattern: '^[0-9A-Za-z_.-]+$', examples: [imports]}
-        retry_delay: {type: string, description: "The send's retry expression, if it had one", maxLength: 256, examples: ['1000 * pow(2, retried)']}
-        ordering_key: {type: string, minLength: 1, maxLength: 255, description: "The send's ordering key, if it had one."}
-        on_failure: {type: string, enum: [block, skip], description: 'Only with ordering_key: whether this delivery blocks the key if it becomes a dead letter.'}
-        callback: {$ref: DeliveryCallback}
-        failure_callback: {$ref: DeliveryCallback}
-        callback_of: {type: string, pattern: $DeliveryID, description: 'Only for a callback: the delivery that it reports', examples: [hr_06k3v9d0g1h2j3k4m5n6p7q8r8]}
-        callback_headers: {type: object, additionalProperties: {type: string}, examples: [{X-Job: '7'}], description: 'Only with include=payload: the headers of callback'}
-        failure_callback_headers: {type: object, additionalProperties: {type: string}, examples: [{X-Job: '7'}], description: 'Only with include=payload: the headers of failure_callback'}
-        headers: {type: object, additionalProperties: {type: string}, description: "Only with include=payload: the send's headers, plus Content-Type if its body was JSON."}
-        body: {type: [string, 'null'], description: 'Only with include=payload. It is base64 if body_encoding is present, and null if body_dropped is present.'}
-        body_encoding: {type: string, const: base64, description: Only with include=payload. Absent if body is text.}
-        body_dropped: {type: boolean, const: true, description: Retention has dropped the body (--retention-payload); the delivery cannot be replayed.}
+        queue: {description: "The send's named queue, if it had one.", maxLength: 128, pattern: '^[0-9A-Za-z_.-]+$', examples: [imports]}
+        retry_delay: {description: "The send's retry expression, if it had one", maxLength: 256, examples: ['1000 * pow(2, retried)']}
+        schedule_id: {pattern: $ScheduleID, description: 'For a run: its schedule', examples: [nightly]}
+        planned_at: {description: 'For a run: its planned time', examples: ['2026-06-10T01:00:00Z']}
+        callback_of: {pattern: $DeliveryID, description: 'Only for a callback: the delivery that it reports', examples: [hr_06k3v9d0g1h2j3k4m5n6p7q8r8]}
+        credential: {pattern: $ShortName, description: "The send's stored credential, if it had one.", examples: [erp]}
+        traceparent: {maxLength: 55, description: 'The W3C trace context of its acceptance, if it has a trace.', examples: ['00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01']}
         warnings: {$ref: Warnings}
-        customer: {$ref: Customer}
       examples:
         - {queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, target: https://your-app.com/webhook, method: POST, status: delivered, last_status: 200, cause: null, account_id: acc_04t9qm2x7c3e0, account_name: Acme, message_id: msg_371bc3eSyvxDvEKfbE4Lxogo9K2, event_type: order.paid, destination: https://your-app.com:443, idempotency_key: ord_123-paid, created_at: '2026-06-10T14:22:10Z', key_id: key_06k3v9d0g1h2j, updated_at: '2026-06-10T14:22:12Z', attempts: [{attempt: 1, outcome: delivered, http_status: 200, latency_ms: 84, error: null, created_at: '2026-06-10T14:22:12Z', started_at: '2026-06-10T14:22:11Z', next_attempt_at: null, timing: {dns_ms: 1.2, connect_ms: 10.1, tls_ms: 22.5, first_byte_ms: 50.2, reused: false, resumed: false, resent: false}, remote_ip: '203.0.113.7'}], metadata: null, labels: [], max_attempts: 5, next_attempt_at: null, expires_at: null, flow_key: null, body_bytes: 34}
         - {queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, target: https://your-app.com/webhook, method: PUT, status: retrying, last_status: 503, idempotency_key: null, created_at: '2026-06-10T14:22:10Z', updated_at: '2026-06-10T14:22:12Z', attempts: [{attempt: 1, outcome: failed, http_status: 503, latency_ms: 84, error: 'http_status: 503 Service Unavailable', created_at: '2026-06-10T14:22:12Z', started_at: '2026-06-10T14:22:11Z', next_attempt_at: '2026-06-10T14:22:13Z', timing: {dns_ms: 1.2, connect_ms: 10.1, tls_ms: 22.5, first_byte_ms: 50.2, reused: false, resumed: false, resent: false}, remote_ip: '203.0.113.7', response_body: /w==, response_body_encoding: base64, response_body_truncated: false}], metadata: {tenant: t_9}, labels: [invoices], max_attempts: 5, next_attempt_at: '2026-06-10T14:22:13Z', expires_at: '2026-06-11T15:00:00Z', flow_key: tenant-9, body_bytes: 1, ordering_key: customer_7, on_failure: skip, waiting_for: breaker, held_by: url, headers: {X-Event: order.paid}, body: /w==, body_encoding: base64}
         - {queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, target: https://your-app.com/webhook, method: POST, status: delivered, last_status: 200, idempotency_key: ord_123-paid, created_at: '2026-06-10T14:22:10Z', updated_at: '2026-06-10T14:22:12Z', attempts: [{attempt: 1, outcome: delivered, http_status: 200, latency_ms: 84, error: null, created_at: '2026-06-10T14:22:12Z', started_at: '2026-06-10T14:22:11Z', next_attempt_at: null, timing: {dns_ms: 1.2, connect_ms: 10.1, tls_ms: 22.5, first_byte_ms: 50.2, reused: false, resumed: false, resent: false}, remote_ip: '203.0.113.7'}], metadata: null, labels: [], max_attempts: 5, next_attempt_at: null, expires_at: null, flow_key: null, body_bytes: 34, headers: {Content-Type: application/json}, body: null, body_dropped: true}
     DeliveryPage:
-      type: object
+      x-go: native.searchEndJSON
       description: A page of deliveries, newest first.
-      required: [data, next_cursor]
+      required: [data]
       properties:
+        next_cursor: {description: Pass this as cursor to get the next page; null on the last page. A page may be short or empty although more follow., pattern: $Cursor}
+        searched_until: {optional: true}
         data: {type: array, items: {$ref: DeliveryItem}, maxItems: 100, description: 'The deliveries, without their attempts'}
-        next_cursor: {type: [string, 'null'], description: Pass this as cursor to get the next page; null on the last page. A page may be short or empty although more follow., pattern: $Cursor}
-        searched_until: {type: [string, 'null'], format: date-time, description: 'How far back the search has come, by time of acceptance; null on the last page.'}
         warnings: {$ref: Warnings}
       examples: [{data: [{queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, target: https://your-app.com/webhook, method: POST, status: delivered, last_status: 200, idempotency_key: ord_123-paid, created_at: '2026-06-10T14:22:10Z', updated_at: '2026-06-10T14:22:12Z', attempts: 1}], next_cursor: AQGOJ1hzAAC7q4kLPXw1oV3mGk7W, searched_until: '2026-06-10T14:22:10Z'}]
     FailurePage:
-      type: object
+      x-go: native.searchEndJSON
       description: The groups among a bounded number of failed deliveries.
-      required: [data, next_cursor, searched_until]
+      required: [data]
       properties:
+        next_cursor: {description: Pass this as cursor to get the next page; null on the last page. A page may be short or empty although more follow., pattern: $Cursor}
         data: {type: array, items: {$ref: FailureGroup}, maxItems: 200, description: 'The groups, largest first'}
-        next_cursor: {type: [string, 'null'], description: Pass this as cursor to get the next page; null on the last page. A page may be short or empty although more follow., pattern: $Cursor}
-        searched_until: {type: [string, 'null'], format: date-time, description: 'How far back the search has come, by time of acceptance; null on the last page.'}
         warnings: {$ref: Warnings}
       examples: [{data: [{destination: https://your-app.com:443, cause: http_status, response_status: 503, dead_letters: 12, retrying: 3, first_failed_at: '2026-06-10T14:22:10Z', last_failed_at: '2026-06-10T14:31:40Z', example: {queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, target: https://your-app.com/webhook, error: 'http_status: 503 Service Unavailable'}, filter: {destination: https://your-app.com:443, cause: http_status, response_status: '503'}}], next_cursor: null, searched_until: null}]
     FailureGroup:
-      type: object
+      x-go: native.failureJSON
       description: Deliveries to one destination whose last attempts failed in the same way.
-      required: [destination, cause, response_status, dead_letters, retrying, first_failed_at, last_failed_at, example, filter]
-      properties:
-        account_id: {type: string, pattern: $AccountID, description: Its account; only for the operator}
-        account_name: {type: string, maxLength: 128, description: That account's name}
-        destination: {type: string, pattern: $Destination, description: 'scheme://host:port, or flow: followed by the flow key'}
-        cause: {type: string, pattern: '^[a-z_]{1,64}$', description: Error code of the last attempts}
-        response_status: {type: [integer, 'null'], minimum: 1, maximum: 999, description: Their HTTP status; null if there was no response.}
-        dead_letters: {type: integer, minimum: 0, maximum: 10000, description: Dead letters counted on this page}
-        retrying: {type: integer, minimum: 0, maximum: 10000, description: Retrying deliveries counted on this page}
-        first_failed_at: {type: string, format: date-time, description: The earliest of the last attempts}
-        last_failed_at: {type: string, format: date-time, description: The latest of the last attempts}
-        example: {$ref: FailureExample}
-        filter: {$ref: Filter}
-        customer: {$ref: Customer}
       examples: [{account_id: acc_04t9qm2x7c3e0, account_name: Acme, destination: https://your-app.com:443, cause: http_status, response_status: 503, dead_letters: 12, retrying: 3, first_failed_at: '2026-06-10T14:22:10Z', last_failed_at: '2026-06-10T14:31:40Z', example: {queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, target: https://your-app.com/webhook, error: 'http_status: 503 Service Unavailable'}, filter: {destination: https://your-app.com:443, cause: http_status, response_status: '503'}}]
     FailureExample:
-      type: object
+      x-go: native.exampleJSON
       description: The newest delivery of a group.
-      required: [queue_id, target, error]
-      properties:
-        queue_id: {type: string, description: Id of the delivery, pattern: $DeliveryID}
-        target: {type: string, description: 'The target URL, as it was sent', pattern: $URL}
-        error: {type: string, pattern: '^[a-z_]+: ', description: The error of its last attempt}
       examples: [{queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, target: https://your-app.com/webhook, error: 'http_status: 503 Service Unavailable'}]
     Backups:
-      type: object
+      x-go: backups.Status
       description: The scheduled backups. Only the operator gets this, from a server with --backup-to.
-      required: [target, last, next_at, overdue_seconds, running]
       properties:
-        target: {type: string, maxLength: 800, description: "The directory, or the bucket's URL"}
-        store_id: {type: string, maxLength: 16, description: 'The identity of the data, which names its folder in the target'}
-        last: {anyOf: [{$ref: LastBackup}, {type: 'null'}], description: 'Null if there is none, or the target has not been read yet'}
-        next_at: {type: string, format: date-time, description: 'When the next backup, or the retry of a failed one, begins'}
-        overdue_seconds: {type: integer, minimum: 0, maximum: 9007199254740991, description: For how long a scheduled backup has been missing}
-        running: {type: boolean, description: 'Whether a backup is being made, or is requested'}
-        request: {type: string, enum: [running, succeeded, failed], description: 'The result of the latest `POST /v1/backups`. A failed backup is retried. Absent if there was no request, or the leader has changed or restarted since.', examples: [succeeded]}
-        other_stores: {type: integer, minimum: 1, maximum: 9007199254740991, description: 'How many other stores have backups in the target, if any', examples: [1]}
-        lineage: {type: string, maxLength: 16, description: 'The lineage in which the server writes: `first`, or the id of one that began with a restore or a split', examples: ['9c01d2e37b6a5f40']}
-        log: {$ref: ShippedLog}
-        outlived_lineages: {type: array, items: {$ref: OutlivedLineage}, maxItems: 10000, description: "The store's other lineages that have outlived the retention, if any. `harepost lineages delete` deletes one.", examples: [[{id: first, last_write: '2026-04-02T09:12:40Z', backups: 9}]]}
-        error: {type: string, maxLength: 2000, description: 'What failed in the last try, if anything', examples: ['list s3://backups/harepost/store-3f9a61c07be2d845: Access Denied (AccessDenied)']}
+        error: {examples: ['list s3://backups/harepost/store-3f9a61c07be2d845: Access Denied (AccessDenied)']}
+        outlived_lineages: {examples: [[{id: first, last_write: '2026-04-02T09:12:40Z', backups: 9}]]}
       examples: [{target: s3://backups/harepost, store_id: '3f9a61c07be2d845', last: null, next_at: '2026-06-10T14:05:00Z', overdue_seconds: 12, running: true}]
     ShippedLog:
-      type: object
+      x-go: backups.LogStatus
       description: The log in the backup target. Absent before the first backup, and with --backup-log-interval 0.
-      required: [whole_until]
-      properties:
-        whole_until: {type: string, format: date-time, description: The target has everything that was acknowledged before this time.}
-        error: {type: string, maxLength: 2000, description: 'What failed in the last upload, if anything', examples: [Access Denied (AccessDenied)]}
       examples: [{whole_until: '2026-06-10T14:22:05Z'}]
     OutlivedLineage:
-      type: object
+      x-go: backups.Outlived
       description: A lineage whose backups are older than the retention. No server deletes it.
-      required: [id, last_write, backups]
-      properties:
-        id: {type: string, maxLength: 64, description: 'Its id, or `first`'}
-        last_write: {type: string, format: date-time, description: When a server last wrote to it}
-        backups: {type: integer, minimum: 0, maximum: 9007199254740991, description: The number of its backups}
       examples: [{id: first, last_write: '2026-04-02T09:12:40Z', backups: 9}]
     Restore:
-      type: object
+      x-go: native.restoreJSON
       description: The last restore of the data. Absent if there was none.
-      required: [restored_at, data_until]
-      properties:
-        restored_at: {type: string, format: date-time, description: When the data was restored}
-        data_until: {type: string, format: date-time, description: The time up to which the restored data reaches}
-        copy: {type: string, enum: [requested, looking, original_alive, target_unreadable], description: 'Why the server is a copy, which sends nothing. requested: by `restore --copy`; looking: it looks for its original, for up to 30 seconds; original_alive: its original still writes to the backup target; target_unreadable: it cannot read that target. Absent once the server is active.'}
       examples: [{restored_at: '2026-06-10T15:00:00Z', data_until: '2026-06-10T14:22:05Z', copy: requested}]
     Activation:
       type: object
@@ -865,177 +709,70 @@ components:
       properties: {activated: {type: boolean, description: False if the server was no copy}}
       examples: [{activated: true}]
     LastBackup:
-      type: object
+      x-go: backups.LastBackup
       description: The newest backup that has been read back.
-      required: [location, created_at, bytes]
-      properties:
-        location: {type: string, maxLength: 1024, description: 'Its path or URL, for harepost restore'}
-        created_at: {type: string, format: date-time, description: When it was taken}
-        bytes: {type: integer, minimum: 0, maximum: 9007199254740991, description: Its size}
       examples: [{location: s3://backups/harepost/store-3f9a61c07be2d845/harepost-000042-20260610T030000Z.tar, created_at: '2026-06-10T03:00:00Z', bytes: 73400320}]
     Stats:
-      type: object
+      x-go: native.statsJSON
       description: The traffic of the last 24 hours.
-      required: [scope, counted_since, pending, totals, bucket_seconds, buckets, disk, cluster]
-      properties:
-        scope: {type: string, enum: [account, server], description: Whether the counts cover one account or all}
-        outages: {$ref: Outages}
-        counted_since: {type: string, format: date-time, description: 'Counts before this time may be incomplete, as on a new node or after a restore.'}
-        pending: {type: integer, minimum: 0, description: 'Deliveries that are pending now, including those that wait for an ordering key or a queue.'}
-        totals: {$ref: StatsTotals}
-        bucket_seconds: {type: integer, minimum: 1, maximum: 3600, description: The length of a bucket}
-        buckets: {type: array, items: {$ref: StatsBucket}, maxItems: 24, description: Oldest first. The last bucket is the current hour.}
-        disk: {anyOf: [{$ref: Disk}, {type: 'null'}], description: Storage of the responding node; null for an account}
-        cluster: {anyOf: [{$ref: ClusterStatus}, {type: 'null'}], description: "The responding node's view, normally the leader's; null for an account or a single server"}
-        backups: {$ref: Backups}
-        restore: {$ref: Restore}
-        warnings: {$ref: Warnings}
+      properties: {warnings: {$ref: Warnings}}
       examples: [{scope: server, counted_since: '2026-06-01T08:00:00Z', pending: 3, totals: {accepted: 1200, delivered: 1185, failed: 12, failed_attempts: 70, p50_ms: 81.92, p99_ms: 458.752}, bucket_seconds: 3600, buckets: [{start: '2026-06-10T14:00:00Z', pending: 15, accepted: 1200, delivered: 1185, failed: 12, failed_attempts: 70, p50_ms: 81.92, p99_ms: 458.752}], disk: {data_bytes: 73400320, limit_bytes: null, free_bytes: 42949672960, total_bytes: 53687091200, full: false}, cluster: null}]
     Customer:
-      type: object
+      x-go: native.customerJSON
       description: The application and the endpoint to which this belongs. Absent for a send, and once the endpoint is deleted.
-      required: [application, endpoint]
-      properties: {application: {$ref: NamedApplication}, endpoint: {$ref: NamedEndpoint}}
       examples: [{application: {id: app_371bcYp4X4mq1XUsH5MbXDGinue, uid: acme, name: Acme}, endpoint: {id: ep_371bd409BBnY7ILwr4csxLstxKj, uid: erp, url: https://erp.acme.example/hooks}}]
-    NamedAccount:
-      type: object
-      description: An account with its name.
-      required: [id, name]
-      properties:
-        id: {type: string, pattern: '^acc_', description: Its id}
-        name: {type: string, maxLength: 1024, description: Its name}
-      examples: [{id: acc_04t9qm2x7c3e0, name: platform}]
-    NamedApplication:
-      type: object
-      description: An application of /api/v1 with its names.
-      required: [id, uid, name]
-      properties:
-        id: {type: string, pattern: $AppID, description: Its id}
-        uid: {type: [string, 'null'], maxLength: 256, description: 'Its uid, if it has one'}
-        name: {type: string, maxLength: 65536, description: Its name}
-      examples: [{id: app_371bcYp4X4mq1XUsH5MbXDGinue, uid: acme, name: Acme}]
+    NamedAccount: {x-go: native.accountNameJSON, description: An account with its name., examples: [{id: acc_04t9qm2x7c3e0, name: platform}]}
+    NamedApplication: {x-go: native.appJSON, description: An application of /api/v1 with its names., examples: [{id: app_371bcYp4X4mq1XUsH5MbXDGinue, uid: acme, name: Acme}]}
     NamedEndpoint:
-      type: object
+      x-go: native.endpointJSON
       description: An endpoint of /api/v1 with its URL.
-      required: [id, uid, url]
-      properties:
-        id: {type: string, pattern: $EndpointID, description: Its id}
-        uid: {type: [string, 'null'], maxLength: 256, description: 'Its uid, if it has one'}
-        url: {type: string, pattern: '^https?://', description: 'Its present URL, with *** for a user name and password'}
       examples: [{id: ep_371bd409BBnY7ILwr4csxLstxKj, uid: erp, url: https://erp.acme.example/hooks}]
     FailingEndpoints:
-      type: object
+      x-go: native.topEndJSON
       description: The endpoints that fail most.
-      required: [data, exact, complete, counted_since]
+      required: [data]
       properties:
         data: {type: array, maxItems: 100, items: {$ref: FailingEndpoint}, description: The ranking}
-        exact: {type: boolean, description: 'False if an hour had failures at more than 512 endpoints. The selection is then an estimate, but each item is exact.'}
-        complete: {type: boolean, description: 'False if the server gave up before the list was full, after 200 items that do not belong in it'}
-        counted_since: {type: string, format: date-time, description: 'This node may have missed earlier traffic, as in the statistics'}
         warnings: {$ref: Warnings}
       examples: [{data: [{account: {id: acc_04t9qm2x7c3e0, name: platform}, application: {id: app_371bcYp4X4mq1XUsH5MbXDGinue, uid: acme, name: Acme}, endpoint: {id: ep_371bd409BBnY7ILwr4csxLstxKj, uid: erp, url: https://erp.acme.example/hooks}, state: failing, failed_attempts: 14, failing_since: '2026-06-10T14:21:10Z', waiting: 60, next_attempt_at: '2026-06-10T14:25:22Z', cause: {code: http_status, text: '503 Service Unavailable', http_status: 503, at: '2026-06-10T14:25:10Z'}}], exact: true, complete: true, counted_since: '2026-06-01T08:00:00Z'}]
     FailingEndpoint:
-      type: object
+      x-go: native.failedEndpointJSON
       description: An endpoint that is failing, or has failed in the last 24 hours.
-      required: [account, application, endpoint, state, failed_attempts, failing_since, waiting, next_attempt_at, cause]
-      properties:
-        account: {$ref: NamedAccount}
-        application: {$ref: NamedApplication}
-        endpoint: {$ref: NamedEndpoint}
-        state: {type: string, enum: [failing, healthy, idle, paused, disabled], description: As in its health under /api/v1}
-        failed_attempts: {type: integer, minimum: 0, maximum: 9007199254740991, description: In the last 24 hours}
-        failing_since: {type: [string, 'null'], format: date-time, description: The first failure after the last success; null unless it is failing}
-        waiting: {type: integer, minimum: 0, maximum: 9007199254740991, description: Messages that wait for it}
-        next_attempt_at: {type: [string, 'null'], format: date-time, description: The earliest start of the next attempt; null if none is planned}
-        cause: {oneOf: [{$ref: FailureCause}, {type: 'null'}], description: The last request; null unless it has failed}
       examples: [{account: {id: acc_04t9qm2x7c3e0, name: platform}, application: {id: app_371bcYp4X4mq1XUsH5MbXDGinue, uid: acme, name: Acme}, endpoint: {id: ep_371bd409BBnY7ILwr4csxLstxKj, uid: erp, url: https://erp.acme.example/hooks}, state: failing, failed_attempts: 14, failing_since: '2026-06-10T14:21:10Z', waiting: 60, next_attempt_at: '2026-06-10T14:25:22Z', cause: {code: http_status, text: '503 Service Unavailable', http_status: 503, at: '2026-06-10T14:25:10Z'}}]
-    FailureCause:
-      type: object
-      description: A failed request.
-      required: [code, text, http_status, at]
-      properties:
-        code: {type: string, pattern: '^[a-z_]{1,64}$', description: Its error code}
-        text: {type: string, maxLength: 4096, description: The server's explanation}
-        http_status: {type: [integer, 'null'], minimum: 1, maximum: 999, description: Null if there was no response}
-        at: {type: string, format: date-time, description: When it ended}
-      examples: [{code: http_status, text: '503 Service Unavailable', http_status: 503, at: '2026-06-10T14:25:10Z'}]
+    FailureCause: {x-go: native.causeJSON, description: A failed request., examples: [{code: http_status, text: '503 Service Unavailable', http_status: 503, at: '2026-06-10T14:25:10Z'}]}
     TopApplications:
-      type: object
+      x-go: native.topEndJSON
       description: The applications with the most messages.
-      required: [data, exact, complete, counted_since]
+      required: [data]
       properties:
+        exact: {description: 'False if an hour had messages for more than 512 applications. Counts can then be too low, and applications with low counts missing.'}
         data: {type: array, maxItems: 100, items: {$ref: TopApplication}, description: The ranking}
-        exact: {type: boolean, description: 'False if an hour had messages for more than 512 applications. Counts can then be too low, and applications with low counts missing.'}
-        complete: {type: boolean, description: 'False if the server gave up before the list was full, after 200 items that do not belong in it'}
-        counted_since: {type: string, format: date-time, description: 'This node may have missed earlier traffic, as in the statistics'}
         warnings: {$ref: Warnings}
       examples: [{data: [{account: {id: acc_04t9qm2x7c3e0, name: platform}, application: {id: app_371bcYp4X4mq1XUsH5MbXDGinue, uid: acme, name: Acme}, messages: 1200}], exact: true, complete: true, counted_since: '2026-06-01T08:00:00Z'}]
     TopApplication:
-      type: object
+      x-go: native.busyAppJSON
       description: An application with the number of its messages.
-      required: [account, application, messages]
-      properties:
-        account: {$ref: NamedAccount}
-        application: {$ref: NamedApplication}
-        messages: {type: integer, minimum: 0, maximum: 9007199254740991, description: Accepted in the last 24 hours}
       examples: [{account: {id: acc_04t9qm2x7c3e0, name: platform}, application: {id: app_371bcYp4X4mq1XUsH5MbXDGinue, uid: acme, name: Acme}, messages: 1200}]
     StatsTotals:
-      type: object
+      x-go: native.countsJSON
       description: The traffic of all buckets together.
-      required: [accepted, delivered, failed, failed_attempts, p50_ms, p99_ms]
-      properties:
-        accepted: {type: integer, minimum: 0, description: 'Deliveries created, excluding duplicates and replays'}
-        delivered: {type: integer, minimum: 0, description: Deliveries that succeeded}
-        failed: {type: integer, minimum: 0, description: Deliveries that became dead letters}
-        failed_attempts: {type: integer, minimum: 0, description: 'Attempts that failed, including those that were retried'}
-        p50_ms: {type: [number, 'null'], minimum: 0, maximum: 70000, description: Estimated median duration of attempts; null without attempts}
-        p99_ms: {type: [number, 'null'], minimum: 0, maximum: 70000, description: Estimated 99th percentile of the duration of attempts; null without attempts}
       examples: [{accepted: 1200, delivered: 1185, failed: 12, failed_attempts: 70, p50_ms: 81.92, p99_ms: 458.752}]
     StatsBucket:
-      type: object
+      x-go: native.bucketJSON
       description: The traffic of one hour.
-      required: [start, pending, accepted, delivered, failed, failed_attempts, p50_ms, p99_ms]
-      properties:
-        start: {type: string, format: date-time, description: When the hour began}
-        pending: {type: integer, minimum: 0, description: 'The highest number of pending deliveries, sampled every minute'}
-        accepted: {type: integer, minimum: 0, description: 'Deliveries created, excluding duplicates and replays'}
-        delivered: {type: integer, minimum: 0, description: Deliveries that succeeded}
-        failed: {type: integer, minimum: 0, description: Deliveries that became dead letters}
-        failed_attempts: {type: integer, minimum: 0, description: 'Attempts that failed, including those that were retried'}
-        p50_ms: {type: [number, 'null'], minimum: 0, maximum: 70000, description: Estimated median duration of attempts; null without attempts}
-        p99_ms: {type: [number, 'null'], minimum: 0, maximum: 70000, description: Estimated 99th percentile of the duration of attempts; null without attempts}
       examples: [{start: '2026-06-10T14:00:00Z', pending: 15, accepted: 1200, delivered: 1185, failed: 12, failed_attempts: 70, p50_ms: 81.92, p99_ms: 458.752}]
     Disk:
-      type: object
+      x-go: native.diskJSON
       description: The storage of a node.
-      required: [data_bytes, limit_bytes, free_bytes, total_bytes, full]
-      properties:
-        data_bytes: {type: integer, minimum: 0, description: Size of the log and the state}
-        limit_bytes: {type: [integer, 'null'], minimum: 0, description: The value of --max-data-bytes; null if not set}
-        free_bytes: {type: [integer, 'null'], minimum: 0, description: Free space of the file system; null if unknown}
-        total_bytes: {type: [integer, 'null'], minimum: 0, description: Size of the file system; null if unknown}
-        full: {type: boolean, description: Whether sends are refused for lack of space}
       examples: [{data_bytes: 73400320, limit_bytes: null, free_bytes: 42949672960, total_bytes: 53687091200, full: false}]
     Record:
-      type: object
+      x-go: native.recordJSON
       description: The TXT record that proves ownership of a domain.
-      required: [type, name, value]
-      properties:
-        type: {type: string, const: TXT, description: Type of the record}
-        name: {type: string, description: DNS name of the record, maxLength: 253, pattern: '^_harepost-challenge(\.[0-9a-z_-]+){2,}$'}
-        value: {type: string, description: Value of the record, pattern: '^harepost-verify=[0-9a-hjkmnp-tv-z]{26}$'}
       examples: [{type: TXT, name: '_harepost-challenge.your-app.com', value: harepost-verify=01h5c2r8t4w6y0a3e7g9jkmnpr}]
     Domain:
-      type: object
+      x-go: [native.domainJSON, native.domainTimesJSON]
       description: A destination domain and the TXT record that verifies it.
-      required: [domain, status, record, created_at, verified_at]
-      properties:
-        domain: {type: string, description: 'The name, in lower case and ASCII', maxLength: 233, pattern: $Domain}
-        status: {type: string, enum: [pending, verified], description: '`pending`: the TXT record has not been found yet. `verified`: sends to the domain are accepted.'}
-        record: {$ref: Record}
-        created_at: {type: string, format: date-time, description: When the domain was added}
-        verified_at: {type: [string, 'null'], format: date-time, description: When the domain was verified; null while it is pending.}
-        warnings: {$ref: Warnings}
+      properties: {status: {enum: [pending, verified]}, warnings: {$ref: Warnings}}
       examples: [{domain: your-app.com, status: pending, record: {type: TXT, name: '_harepost-challenge.your-app.com', value: harepost-verify=01h5c2r8t4w6y0a3e7g9jkmnpr}, created_at: '2026-06-10T14:22:10Z', verified_at: null}]
     ScheduleRequest:
       type: object
@@ -1050,118 +787,39 @@ components:
         send_change: {$ref: Change}
       examples: [{description: Nightly report, cron: '0 3 * * *', timezone: Europe/Berlin, paused: false, skip_if_pending: true, send: {target: https://your-app.com/jobs/report, method: POST, sign: true}}]
     ScheduleItem:
-      type: object
+      x-go: native.listedScheduleJSON
       description: A schedule in a list.
-      required: [id, description, cron, timezone, paused, skip_if_pending, target, method, created_at, updated_at, next_run_at, runs]
-      properties:
-        id: {type: string, pattern: $ScheduleID, description: The schedule's id}
-        description: {type: string, maxLength: 255, description: Your own text. It is not encrypted.}
-        cron: {type: string, maxLength: 512, description: 'Five fields (minute, hour, day of month, month, day of week), or a macro such as @daily. CRON_TZ=ZONE may precede them. L, W, # and the forms of Quartz, Spring and EventBridge are read too.'}
-        timezone: {type: string, maxLength: 65, description: 'An IANA time zone, or an offset such as UTC+2. Default: the one in cron, or UTC.'}
-        in_words: {type: string, maxLength: 8192, description: 'Its times in English, for people to read'}
-        paused: {type: boolean, description: No planned runs are made.}
-        skip_if_pending: {type: boolean, description: Skip a run while the delivery of an earlier one is queued or retrying.}
-        target: {type: string, maxLength: 2048, description: "The send's target, or group:NAME for a URL group of /v2"}
-        method: {type: string, enum: $Methods, description: The send's method}
-        created_at: {type: string, format: date-time, description: When it was created}
-        key_id: {type: string, pattern: $MakerID, description: 'The API key that last set or changed its send, if known'}
-        updated_at: {type: string, format: date-time, description: 'When it was last changed, paused or resumed'}
-        next_run_at: {type: [string, 'null'], format: date-time, description: The next planned time; null while it is paused. It has passed while a run waits.}
-        waiting_for: {type: string, enum: [suspension, storage, turn, copy], description: "Why a due run is not made yet: the account is suspended, the storage is full, the server is a copy, or it waits behind other runs or for the account's rate limit", examples: [storage]}
-        runs: {$ref: ScheduleCounts}
-        last_missed_at: {type: string, format: date-time, description: When a run was last counted as missed, examples: ['2026-06-09T04:12:30Z']}
-        last_run: {$ref: ScheduleRun}
-        next_runs: {type: array, items: {$ref: ScheduleTime}, maxItems: 3, description: The next times; empty while it is paused}
-        warnings: {$ref: Warnings}
+      properties: {next_runs: {optional: true}}
       examples: [{id: nightly, description: Nightly report, cron: '0 3 * * *', timezone: Europe/Berlin, in_words: 'at 03:00, every day, Europe/Berlin', paused: false, skip_if_pending: true, target: https://your-app.com/jobs/report, method: POST, created_at: '2026-06-01T14:22:10Z', key_id: key_06k3v9d0g1h2j, updated_at: '2026-06-01T14:22:10Z', next_run_at: '2026-06-11T01:00:00Z', runs: {made: 9, skipped: 0, missed: 0}, last_run: {planned_at: '2026-06-10T01:00:00Z', planned_local: '2026-06-10T03:00:00+02:00', outcome: made, count: 1, manual: false, queue_id: hr_06h0nb0n4r000ey7c6ak1gjkk8, status: delivered}, next_runs: [{at: '2026-06-11T01:00:00Z', local: '2026-06-11T03:00:00+02:00'}]}]
     Schedule:
-      type: object
+      x-go: native.scheduleJSON
       description: A send that is made at the times of a cron expression. The send has headers and body only with include=payload, and credentials are masked.
-      required: [id, description, cron, timezone, paused, skip_if_pending, target, method, created_at, updated_at, next_run_at, runs, next_runs, recent_runs, body_bytes, send]
-      properties:
-        id: {type: string, pattern: $ScheduleID, description: The schedule's id}
-        description: {type: string, maxLength: 255, description: Your own text. It is not encrypted.}
-        cron: {type: string, maxLength: 512, description: 'Five fields (minute, hour, day of month, month, day of week), or a macro such as @daily. CRON_TZ=ZONE may precede them. L, W, # and the forms of Quartz, Spring and EventBridge are read too.'}
-        timezone: {type: string, maxLength: 65, description: 'An IANA time zone, or an offset such as UTC+2. Default: the one in cron, or UTC.'}
-        in_words: {type: string, maxLength: 8192, description: 'Its times in English, for people to read'}
-        paused: {type: boolean, description: No planned runs are made.}
-        skip_if_pending: {type: boolean, description: Skip a run while the delivery of an earlier one is queued or retrying.}
-        target: {type: string, maxLength: 2048, description: "The send's target, or group:NAME for a URL group of /v2"}
-        method: {type: string, enum: $Methods, description: The send's method}
-        created_at: {type: string, format: date-time, description: When it was created}
-        key_id: {type: string, pattern: $MakerID, description: 'The API key that last set or changed its send, if known'}
-        updated_at: {type: string, format: date-time, description: 'When it was last changed, paused or resumed'}
-        next_run_at: {type: [string, 'null'], format: date-time, description: The next planned time; null while it is paused. It has passed while a run waits.}
-        waiting_for: {type: string, enum: [suspension, storage, turn, copy], description: "Why a due run is not made yet: the account is suspended, the storage is full, the server is a copy, or it waits behind other runs or for the account's rate limit", examples: [storage]}
-        runs: {$ref: ScheduleCounts}
-        last_missed_at: {type: string, format: date-time, description: When a run was last counted as missed, examples: ['2026-06-09T04:12:30Z']}
-        last_run: {$ref: ScheduleRun}
-        next_runs: {type: array, items: {$ref: ScheduleTime}, maxItems: 5, description: The next times; empty while it is paused}
-        recent_runs: {type: array, items: {$ref: ScheduleRun}, maxItems: 10, description: 'The last runs, newest first'}
-        body_bytes: {type: integer, minimum: 0, maximum: 1073741824, description: The size of the send's body}
-        qstash: {type: boolean, const: true, description: "Its send was stored under /v2. A new send under /v1 loses QStash's headers, signature, retry rules and redaction.", examples: [true]}
-        send: {$ref: Send}
-        warnings: {$ref: Warnings}
+      properties: {next_runs: {maxItems: 5}}
       examples: [{id: nightly, description: Nightly report, cron: '0 3 * * *', timezone: Europe/Berlin, in_words: 'at 03:00, every day, Europe/Berlin', paused: false, skip_if_pending: true, target: https://your-app.com/jobs/report, method: POST, created_at: '2026-06-01T14:22:10Z', key_id: key_06k3v9d0g1h2j, updated_at: '2026-06-01T14:22:10Z', next_run_at: '2026-06-11T01:00:00Z', runs: {made: 9, skipped: 0, missed: 0}, last_run: {planned_at: '2026-06-10T01:00:00Z', planned_local: '2026-06-10T03:00:00+02:00', outcome: made, count: 1, manual: false, queue_id: hr_06h0nb0n4r000ey7c6ak1gjkk8, status: delivered}, next_runs: [{at: '2026-06-11T01:00:00Z', local: '2026-06-11T03:00:00+02:00'}], recent_runs: [{planned_at: '2026-06-10T01:00:00Z', planned_local: '2026-06-10T03:00:00+02:00', outcome: made, count: 1, manual: false, queue_id: hr_06h0nb0n4r000ey7c6ak1gjkk8, status: delivered}], body_bytes: 0, send: {target: https://your-app.com/jobs/report, method: POST, sign: true}}]
     SchedulePage:
-      type: object
+      x-go: native.nextJSON
       description: A page of schedules.
-      required: [data, next_cursor]
+      required: [data]
       properties:
+        next_cursor: {maxLength: 171}
         data: {type: array, items: {$ref: ScheduleItem}, maxItems: 100, description: The schedules}
-        next_cursor: {type: [string, 'null'], maxLength: 171, description: Pass this as cursor to get the next page; null on the last page.}
         warnings: {$ref: Warnings}
       examples: [{data: [{id: nightly, description: Nightly report, cron: '0 3 * * *', timezone: Europe/Berlin, in_words: 'at 03:00, every day, Europe/Berlin', paused: false, skip_if_pending: true, target: https://your-app.com/jobs/report, method: POST, created_at: '2026-06-01T14:22:10Z', updated_at: '2026-06-01T14:22:10Z', next_run_at: '2026-06-11T01:00:00Z', runs: {made: 9, skipped: 0, missed: 0}, last_run: {planned_at: '2026-06-10T01:00:00Z', planned_local: '2026-06-10T03:00:00+02:00', outcome: made, count: 1, manual: false, queue_id: hr_06h0nb0n4r000ey7c6ak1gjkk8, status: delivered}, next_runs: [{at: '2026-06-11T01:00:00Z', local: '2026-06-11T03:00:00+02:00'}]}], next_cursor: bmlnaHRseQ}]
-    ScheduleCounts:
-      type: object
-      description: The numbers of a schedule's runs since its creation.
-      required: [made, skipped, missed]
-      properties:
-        made: {type: integer, minimum: 0, maximum: 9007199254740991, description: Runs that created a delivery}
-        skipped: {type: integer, minimum: 0, maximum: 9007199254740991, description: Runs that skip_if_pending left out}
-        missed: {type: integer, minimum: 0, maximum: 9007199254740991, description: Times that passed without a run}
-      examples: [{made: 9, skipped: 0, missed: 0}]
+    ScheduleCounts: {x-go: native.runCountsJSON, description: The numbers of a schedule's runs since its creation., examples: [{made: 9, skipped: 0, missed: 0}]}
     ScheduleRun:
-      type: object
+      x-go: native.runJSON
       description: A run that was made, or consecutive ones that were not.
-      required: [planned_at, outcome, count, manual]
-      properties:
-        planned_at: {type: string, format: date-time, description: 'The planned time; of the first, if there are several'}
-        planned_local: {type: string, maxLength: 25, description: "The same in the schedule's time zone, as RFC 3339"}
-        outcome: {type: string, enum: [made, skipped, missed], description: What became of it}
-        count: {type: integer, minimum: 0, maximum: 9007199254740991, description: The number of runs; 1 if it was made}
-        manual: {type: boolean, description: It was asked for with run.}
-        queue_id: {type: string, pattern: '^hr_[0-9a-z]{26}$', description: 'Its delivery, if it was made'}
-        status: {$ref: Status}
-        reason: {type: string, maxLength: 200, description: Why it was missed, examples: [too large for the log]}
       examples: [{planned_at: '2026-06-10T01:00:00Z', planned_local: '2026-06-10T03:00:00+02:00', outcome: made, count: 1, manual: false, queue_id: hr_06h0nb0n4r000ey7c6ak1gjkk8, status: delivered}]
-    ScheduleTime:
-      type: object
-      description: A planned time.
-      required: [at, local]
-      properties:
-        at: {type: string, format: date-time, description: In UTC}
-        local: {type: string, maxLength: 25, description: "The same in the schedule's time zone, as RFC 3339"}
-      examples: [{at: '2026-06-11T01:00:00Z', local: '2026-06-11T03:00:00+02:00'}]
+    ScheduleTime: {x-go: native.localTimeJSON, description: A planned time., examples: [{at: '2026-06-11T01:00:00Z', local: '2026-06-11T03:00:00+02:00'}]}
     SchedulePreview:
-      type: object
+      x-go: native.previewJSON
       description: The next times of an expression.
-      required: [timezone, next_runs]
-      properties:
-        timezone: {type: string, maxLength: 65, description: The time zone that applies}
-        in_words: {type: string, maxLength: 8192, description: 'Its times in English, for people to read'}
-        next_runs: {type: array, items: {$ref: ScheduleTime}, maxItems: 100, description: 'The times, earliest first'}
-        warnings: {$ref: Warnings}
+      properties: {warnings: {$ref: Warnings}}
       examples: [{timezone: Europe/Berlin, in_words: 'at 03:00, every day, Europe/Berlin', next_runs: [{at: '2026-06-11T01:00:00Z', local: '2026-06-11T03:00:00+02:00'}]}]
     DomainItem:
-      type: object
+      x-go: [native.domainJSON, native.domainTimesJSON]
       description: A destination domain in a list.
-      required: [domain, status, created_at, verified_at]
-      properties:
-        domain: {type: string, description: 'The name, in lower case and ASCII', maxLength: 233, pattern: $Domain}
-        status: {type: string, enum: [pending, verified], description: '`pending`: the TXT record has not been found yet. `verified`: sends to the domain are accepted.'}
-        created_at: {type: string, format: date-time, description: When the domain was added}
-        verified_at: {type: [string, 'null'], format: date-time, description: When the domain was verified; null while it is pending.}
+      properties: {status: {enum: [pending, verified]}, record: false}
       examples: [{domain: your-app.com, status: verified, created_at: '2026-06-10T14:22:10Z', verified_at: '2026-06-10T14:30:00Z'}]
     DomainList:
       type: object
@@ -1172,25 +830,21 @@ components:
         warnings: {$ref: Warnings}
       examples: [{data: [{domain: your-app.com, status: verified, created_at: '2026-06-10T14:22:10Z', verified_at: '2026-06-10T14:30:00Z'}]}]
     DomainVerified:
-      type: object
+      x-go: [native.domainJSON, native.domainTimesJSON]
       description: A verified domain.
-      required: [domain, status, verified_at]
       properties:
-        domain: {type: string, description: 'The name, in lower case and ASCII', maxLength: 233, pattern: $Domain}
-        status: {type: string, const: verified, description: Sends to the domain are accepted.}
+        status: {const: verified, description: Sends to the domain are accepted.}
+        record: false
+        created_at: false
         verified_at: {type: string, format: date-time, description: When the domain was verified}
         warnings: {$ref: Warnings}
       examples: [{domain: your-app.com, status: verified, verified_at: '2026-06-10T14:30:00Z'}]
     DomainPending:
-      type: object
+      x-go: [native.domainJSON, problem.Problem]
       description: The record was not found yet. Wait and verify again.
-      required: [domain, status, record, error]
       properties:
-        domain: {type: string, description: 'The name, in lower case and ASCII', maxLength: 233, pattern: $Domain}
-        status: {type: string, const: pending, description: Sends to the domain are refused.}
-        record: {$ref: Record}
-        error: {type: string, description: A short description of the error}
-        detail: {type: string, description: The result of the DNS lookup}
+        status: {const: pending, description: Sends to the domain are refused.}
+        detail: {description: The result of the DNS lookup}
       examples: [{domain: your-app.com, status: pending, record: {type: TXT, name: '_harepost-challenge.your-app.com', value: harepost-verify=01h5c2r8t4w6y0a3e7g9jkmnpr}, error: domain is not verified yet, detail: '_harepost-challenge.your-app.com has no TXT record yet'}]
     DomainName:
       type: object
@@ -1199,19 +853,8 @@ components:
       properties: {domain: {type: string, description: 'A domain name, without scheme, port or path', maxLength: 253}}
       examples: [{domain: your-app.com}]
     Key:
-      type: object
+      x-go: native.keyJSON
       description: An API key or an operator token, without its secret value.
-      required: [id, prefix, name, scope, payloads, expires_at, expired, created_at, last_used_at]
-      properties:
-        id: {type: string, description: Id of the key, pattern: $KeyID}
-        prefix: {type: string, description: 'The first characters of the key, to identify it', pattern: '^hp_(live|oper)_[0-9A-Za-z]{4}$'}
-        name: {type: [string, 'null'], description: The key's name, minLength: 1, maxLength: 128}
-        scope: {type: string, enum: [full, send, read, support, backup], description: What the key may do}
-        payloads: {type: boolean, description: false if the key is barred from payloads and from receivers' responses}
-        expires_at: {type: [string, 'null'], format: date-time, description: When the key stops working; null if never}
-        expired: {type: boolean, description: Whether that time has passed. The key is listed until it is revoked.}
-        created_at: {type: string, format: date-time, description: Time of creation}
-        last_used_at: {type: [string, 'null'], format: date-time, description: When the key last authenticated a request; null if never. A crash may lose the last hour of use.}
       examples: [{id: key_0b8r1w5z6d4ja, prefix: hp_live_Qw3E, name: help desk, scope: support, payloads: false, expires_at: '2031-06-10T00:00:00Z', expired: false, created_at: '2026-06-10T14:22:10Z', last_used_at: '2026-06-10T15:04:00Z'}]
     KeyList:
       type: object
@@ -1231,20 +874,11 @@ components:
         expires_at: {type: [string, 'null'], format: date-time, description: When the key stops working; never by default}
       examples: [{name: help desk, scope: support, payloads: false, expires_at: '2031-06-10T00:00:00Z'}]
     NewKey:
-      type: object
+      x-go: native.newKeyJSON
       description: A newly created API key.
-      required: [id, prefix, name, scope, payloads, expires_at, expired, created_at, last_used_at, api_key]
       properties:
-        id: {type: string, description: Id of the key, pattern: $KeyID}
-        prefix: {type: string, description: 'The first characters of the key, to identify it', pattern: '^hp_live_[0-9A-Za-z]{4}$'}
-        name: {type: [string, 'null'], description: The key's name, minLength: 1, maxLength: 128}
-        scope: {type: string, enum: [full, send, read, support], description: What the key may do}
-        payloads: {type: boolean, description: false if the key is barred from payloads and from receivers' responses}
-        expires_at: {type: [string, 'null'], format: date-time, description: When the key stops working; null if never}
-        expired: {type: boolean, description: Whether that time has passed. The key is listed until it is revoked.}
-        created_at: {type: string, format: date-time, description: Time of creation}
-        last_used_at: {type: [string, 'null'], format: date-time, description: When the key last authenticated a request; null if never. A crash may lose the last hour of use.}
-        api_key: {type: string, description: 'The API key, which is shown only once', pattern: '^hp_live_[0-9A-Za-z]{32}$'}
+        prefix: {pattern: '^hp_live_[0-9A-Za-z]{4}$'}
+        scope: {enum: [full, send, read, support]}
         warnings: {$ref: Warnings}
       examples: [{id: key_0b8r1w5z6d4ja, prefix: hp_live_Qw3E, name: help desk, scope: support, payloads: false, expires_at: '2031-06-10T00:00:00Z', expired: false, created_at: '2026-06-10T14:22:10Z', last_used_at: null, api_key: hp_live_Qw3Er5Ty7Ui9Op1As2Df4Gh6Jk8Lz0Xc}]
     OperatorTokenRequest:
@@ -1258,20 +892,9 @@ components:
         expires_at: {type: [string, 'null'], format: date-time, description: When the key stops working; never by default}
       examples: [{name: nightly, scope: backup, payloads: true, expires_at: '2031-06-10T00:00:00Z'}]
     NewOperatorToken:
-      type: object
+      x-go: native.newTokenJSON
       description: A newly created operator token.
-      required: [id, prefix, name, scope, payloads, expires_at, expired, created_at, last_used_at, token]
-      properties:
-        id: {type: string, description: Id of the key, pattern: $KeyID}
-        prefix: {type: string, description: 'The first characters of the key, to identify it', pattern: '^hp_oper_[0-9A-Za-z]{4}$'}
-        name: {type: [string, 'null'], description: The key's name, minLength: 1, maxLength: 128}
-        scope: {type: string, enum: [read, backup], description: What the key may do}
-        payloads: {type: boolean, description: false if the key is barred from payloads and from receivers' responses}
-        expires_at: {type: [string, 'null'], format: date-time, description: When the key stops working; null if never}
-        expired: {type: boolean, description: Whether that time has passed. The key is listed until it is revoked.}
-        created_at: {type: string, format: date-time, description: Time of creation}
-        last_used_at: {type: [string, 'null'], format: date-time, description: When the key last authenticated a request; null if never. A crash may lose the last hour of use.}
-        token: {type: string, description: 'The token, which is shown only once', pattern: '^hp_oper_[0-9A-Za-z]{32}$'}
+      properties: {prefix: {pattern: '^hp_oper_[0-9A-Za-z]{4}$'}, scope: {enum: [read, backup]}}
       examples: [{id: key_0b8r1w5z6d4ja, prefix: hp_oper_Qw3E, name: nightly, scope: backup, payloads: true, expires_at: null, expired: false, created_at: '2026-06-10T14:22:10Z', last_used_at: null, token: hp_oper_Qw3Er5Ty7Ui9Op1As2Df4Gh6Jk8Lz0Xc}]
     Nothing:
       type: object
@@ -1279,119 +902,56 @@ components:
       properties: {}
       examples: [{}]
     SearchResult:
-      type: object
+      x-go: native.hitsEndJSON
       description: The hits of a search, exact ones first.
-      required: [data, more, complete, searched, not_searched, next_cursor]
+      required: [data]
       properties:
         data: {type: array, items: {$ref: SearchHit}, maxItems: 100, description: The hits}
-        more: {type: boolean, description: More objects match than limit allows.}
-        complete: {type: boolean, description: 'False if the search reached a bound on its work, or could not read a source. not_searched names the rest.'}
-        searched: {type: array, items: {type: string, maxLength: 1024}, maxItems: 110, description: 'Where it has looked, in words for a person'}
-        not_searched: {type: array, items: {type: string, maxLength: 65536}, maxItems: 110, description: 'Where it could not look, and why. If it has found nothing, this includes the places that no search covers.'}
-        next_cursor: {type: [string, 'null'], maxLength: 29, description: Pass this as cursor to search older deliveries; null if none are left.}
         warnings: {$ref: Warnings}
       examples: [{data: [{kind: message, id: msg_2yZwUhtgs5Ai8T9yRQJXA58jOr3, match: event_id, exact: true, title: ord_123, account: {id: acc_04t9qm2x7c3e0, name: shop}, application: {id: app_2yZwUhtgs5Ai8T9yRQJXA58jOr2, uid: acme, name: Acme}, uid: null, url: null, event_type: order.paid, created_at: '2026-06-10T14:22:10Z'}], more: false, complete: true, searched: [ids, 'uids, names, URLs and hosts', the event ids and tags of messages], not_searched: [], next_cursor: null}]
     SearchHit:
-      type: object
+      x-go: native.hitJSON
       description: An object that matches a search.
-      required: [kind, id, match, exact, title, account, application, uid, url, event_type, created_at]
       properties:
-        kind: {type: string, enum: $SearchKinds, description: What it is}
-        id: {type: string, description: "Its id, the name of an event type or a destination, or a request's position in its source", maxLength: 512}
-        match: {type: string, enum: [id, uid, name, event_id, tag, url, host, description, idempotency_key, ordering_key, label, trace_id, source_key], description: The field that matches}
-        exact: {type: boolean, description: 'The text names it, rather than a part of a field.'}
-        title: {type: string, description: 'Its name, URL, event id or id', maxLength: 65536}
         account:
-          type: object
-          description: Its account
           required: [id, name]
           properties:
             id: {type: string, description: The account's id, maxLength: 17, examples: [acc_04t9qm2x7c3e0]}
             name: {type: string, description: Its name, maxLength: 65536, examples: [Acme]}
         application:
-          type: [object, 'null']
-          description: The application that it is or belongs to
           required: [id, uid, name]
           properties:
             id: {type: string, description: The application's id, maxLength: 31, examples: [app_2yZwUhtgs5Ai8T9yRQJXA58jOr2]}
             uid: {type: [string, 'null'], description: Its uid, maxLength: 256, examples: [acme]}
             name: {type: string, description: Its name, maxLength: 65536, examples: [Acme]}
-        uid: {type: [string, 'null'], description: Of an application or endpoint, maxLength: 256}
-        url: {type: [string, 'null'], description: 'Of an endpoint, delivery or destination, without user name and password', maxLength: 65536}
-        event_type: {type: [string, 'null'], description: Of a message or its delivery, maxLength: 256}
-        created_at: {type: [string, 'null'], format: date-time, description: Null for a destination}
-        request:
-          type: object
-          description: Only for a source_request
-          required: [source, key, app, error]
-          examples: [{source: harepost_outbox, key: '0b8f6c1e-5d0a-4a57-9d57-6c1f0f3b7a21', app: acme, error: null}]
-          properties:
-            source: {type: string, description: The source's name, maxLength: 256, examples: [harepost_outbox]}
-            key: {type: string, description: The row's or the message's key, maxLength: 1024, examples: ['0b8f6c1e-5d0a-4a57-9d57-6c1f0f3b7a21']}
-            app: {type: [string, 'null'], description: The application that it names, maxLength: 1024, examples: [acme]}
-            error: {type: [string, 'null'], description: Why it was refused; null while it waits, maxLength: 1100, examples: [app is missing]}
+        request: {examples: [{source: harepost_outbox, key: '0b8f6c1e-5d0a-4a57-9d57-6c1f0f3b7a21', app: acme, error: null}]}
       examples: [{kind: message, id: msg_2yZwUhtgs5Ai8T9yRQJXA58jOr3, match: event_id, exact: true, title: ord_123, account: {id: acc_04t9qm2x7c3e0, name: shop}, application: {id: app_2yZwUhtgs5Ai8T9yRQJXA58jOr2, uid: acme, name: Acme}, uid: null, url: null, event_type: order.paid, created_at: '2026-06-10T14:22:10Z'}]
     AuditPage:
-      type: object
+      x-go: native.auditEndJSON
       description: A page of the audit trail, newest first.
-      required: [data, next_cursor, recording]
+      required: [data]
       properties:
+        next_cursor: {pattern: $AuditID}
         data: {type: array, items: {$ref: AuditEntry}, maxItems: 100, description: The entries}
-        next_cursor: {type: [string, 'null'], description: Pass this as cursor to get the next page; null on the last page., pattern: $AuditID}
-        recording: {type: boolean, description: False on a server that was upgraded from 0.2.0 and has not started its trail}
         warnings: {$ref: Warnings}
       examples: [{data: [{id: aud_06h0nb0n4r000ey7c6ak1gjkk8, at: '2026-06-10T14:22:10Z', account_id: acc_04t9qm2x7c3e0, action: domain.deleted, object: {type: domain, id: your-app.com, name: null}, application_id: null, changes: [], actor: {type: api_key, id: key_04t9qm2x7c3e0, name: deploy}, request_id: '5f2b8c1d9e0a7b34', address: '203.0.113.7', count: 1, first_at: '2026-06-10T14:22:10Z'}], next_cursor: null, recording: true}]
     AuditEntry:
-      type: object
+      x-go: native.auditEntryJSON
       description: One change, or several that were merged.
-      required: [id, at, account_id, action, object, application_id, changes, actor, request_id, address, count, first_at]
-      properties:
-        id: {type: string, description: Sorts by time, pattern: $AuditID}
-        at: {type: string, format: date-time, description: 'The time of the change, or of the last one'}
-        account_id: {type: [string, 'null'], description: Whose trail has the entry; null for the server's, maxLength: 17}
-        action: {type: string, description: 'What was done, such as key.revoked', maxLength: 64}
-        object: {$ref: AuditName}
-        application_id: {type: [string, 'null'], description: The application that the object is or belongs to, maxLength: 31}
-        application: {$ref: NamedApplication}
-        changes: {type: array, items: {$ref: AuditChange}, maxItems: 200, description: The fields that were set}
-        actor: {$ref: AuditName}
-        request_id: {type: [string, 'null'], description: The request's X-Request-Id, maxLength: 128}
-        address: {type: [string, 'null'], description: The peer of the client's connection. An account does not see the operator's., maxLength: 45}
-        count: {type: integer, minimum: 1, description: The number of changes that the entry stands for}
-        first_at: {type: string, format: date-time, description: The time of the first of them}
       examples: [{id: aud_06h0nb0n4r000ey7c6ak1gjkk8, at: '2026-06-10T14:22:10Z', account_id: acc_04t9qm2x7c3e0, action: domain.deleted, object: {type: domain, id: your-app.com, name: null}, application_id: null, changes: [], actor: {type: api_key, id: key_04t9qm2x7c3e0, name: deploy}, request_id: '5f2b8c1d9e0a7b34', address: '203.0.113.7', count: 1, first_at: '2026-06-10T14:22:10Z'}]
-    AuditName:
-      type: object
-      description: An entry's object or actor.
-      required: [type, id, name]
-      properties:
-        type: {type: string, description: 'Its kind, such as endpoint or portal_token', maxLength: 64}
-        id: {type: [string, 'null'], description: 'Its id, if it has one', maxLength: 1024}
-        name: {type: [string, 'null'], description: Its name or uid at the time, maxLength: 1024}
-      examples: [{type: api_key, id: key_04t9qm2x7c3e0, name: deploy}]
+    AuditName: {x-go: native.auditNameJSON, description: An entry's object or actor., examples: [{type: api_key, id: key_04t9qm2x7c3e0, name: deploy}]}
     AuditChange:
-      type: object
+      x-go: native.auditChangeJSON
       description: A field that was set. It has no values if they may be secret.
-      required: [field, from, to]
-      properties:
-        field: {type: string, description: The field's name, maxLength: 64}
-        from: {type: [string, 'null'], description: 'The earlier value, as text', maxLength: 280}
-        to: {type: [string, 'null'], description: 'The new value, as text', maxLength: 280}
       examples: [{field: url, from: https://old.example:443, to: https://new.example:443}]
     SigningSecret:
-      type: object
+      x-go: native.secretJSON
       description: The secret that receivers use to verify signatures.
-      required: [signing_secret]
-      properties:
-        signing_secret: {type: string, description: The account's signing secret. A generated secret has 32 bytes; one that was set may have 24 to 64., pattern: $SigningSecret}
+      properties: {previous_expire_at: false}
       examples: [{signing_secret: whsec_T2YgYWxsIGJpcmRzLCBvbmx5IHRoZSBoYXJlIHBvc3Q=}]
     QStashKeys:
-      type: object
+      x-go: qstash.keysJSON
       description: The keys that sign the messages of /v2.
-      required: [current, next]
-      properties:
-        current: {type: string, pattern: '^sig_[0-9A-Z]{52}$', description: Signs each attempt}
-        next: {type: string, pattern: '^sig_[0-9A-Z]{52}$', description: Signs after the next rotation; receivers accept it too}
       examples: [{current: sig_V7KQ2M4XHT3BZ6NRWD5YAJCELPF2GU7SOI4XK3MQ6TBZ5HNRWDYA, next: sig_C3JXE5LPF2GU7SOI4MQ6TBZHNRWDYAV7KQ2M4XHT3BZ6NRWD5YAJ}]
     SignIn:
       type: object
@@ -1400,22 +960,10 @@ components:
       properties: {key: {type: string, description: An API key or the admin token}}
       examples: [{key: hp_live_0123456789abcdefghijABCDEFGHIJ01}]
     Session:
-      type: object
+      x-go: native.sessionJSON
       description: Who the caller is, and what it may do.
-      required: [role, account, scope, payloads, key]
       properties:
-        role: {type: string, enum: [operator, account], description: 'operator for the admin token or an operator token, account for an API key'}
-        account:
-          type: [object, 'null']
-          description: The id and name of the key's account; null for the operator
-          examples: [{id: acc_04t9qm2x7c3e0, name: acme}]
-          required: [id, name]
-          properties:
-            id: {type: string, description: Id of the account, pattern: $AccountID}
-            name: {type: string, description: The account's name, minLength: 1, maxLength: 128}
-        scope: {type: string, enum: [full, send, read, support, backup], description: What the caller may do}
-        payloads: {type: boolean, description: false if the caller is barred from payloads}
-        key: {oneOf: [{$ref: Key}, {type: 'null'}], description: The caller's key or operator token; null for the admin token}
+        account: {required: [id, name], properties: {id: {type: string, description: Id of the account, pattern: $AccountID}, name: {type: string, description: The account's name, minLength: 1, maxLength: 128}}}
         warnings: {$ref: Warnings}
       examples: [{role: account, account: {id: acc_04t9qm2x7c3e0, name: acme}, scope: support, payloads: false, key: {id: key_0b8r1w5z6d4ja, prefix: hp_live_Qw3E, name: help desk, scope: support, payloads: false, expires_at: '2031-06-10T00:00:00Z', expired: false, created_at: '2026-06-10T14:22:10Z', last_used_at: '2026-06-10T15:04:00Z'}}]
     AccountName:
@@ -1427,17 +975,9 @@ components:
         trusted: {type: boolean, description: 'A trusted account may send to any address that the server may connect to, without verifying domains, and may send credentials. Requires the admin token. Default: false, or true with --trusted-accounts.'}
       examples: [{name: acme}, {name: orders, trusted: true}]
     NewAccount:
-      type: object
+      x-go: native.newAccountJSON
       description: A newly created account.
-      required: [account_id, name, api_key, signing_secret, created_at]
-      properties:
-        account_id: {type: string, description: Id of the account, pattern: $AccountID}
-        name: {type: string, description: The account's name, minLength: 1, maxLength: 128}
-        api_key: {type: string, description: 'The API key, which is shown only once', pattern: '^hp_live_[0-9A-Za-z]{32}$'}
-        signing_secret: {type: string, description: 'The signing secret, also available from GET /v1/signing-secret', pattern: '^whsec_[0-9A-Za-z+/]{43}=$'}
-        trusted: {type: boolean, description: 'Present only if true. A trusted account may send to any address that the server may connect to, without verifying domains, and may send credentials.'}
-        created_at: {type: string, format: date-time, description: Time of creation}
-        warnings: {$ref: Warnings}
+      properties: {warnings: {$ref: Warnings}}
       examples: [{account_id: acc_04t9qm2x7c3e0, name: acme, api_key: hp_live_8sKq2Zr7VbNf4Xc1Lp9Wd6Ty3Hg5Jm0A, signing_secret: whsec_T2YgYWxsIGJpcmRzLCBvbmx5IHRoZSBoYXJlIHBvc3Q=, trusted: true, created_at: '2026-06-10T14:22:10Z'}]
     Outages:
       type: array
@@ -1453,34 +993,15 @@ components:
         examples: [{cause: proxy, detail: the egress proxy cannot be reached, since: '2026-06-10T14:22:10Z'}]
       examples: [[{cause: proxy, detail: the egress proxy cannot be reached, since: '2026-06-10T14:22:10Z'}]]
     Health:
-      type: object
+      x-go: [api.aliveJSON, api.readyJSON]
       description: The health of the server.
-      required: [status]
-      properties:
-        status: {type: string, enum: [ok, ready], description: 'ok for /healthz, ready for /readyz'}
-        version: {type: [string, 'null'], maxLength: 128, description: 'Only for /healthz: the Harepost version; null if unknown'}
-        revision: {type: [string, 'null'], maxLength: 128, description: 'Only for /healthz: the commit of the build; null if unknown'}
-        zone_rules: {type: string, maxLength: 16, description: 'Only for /healthz: the release of the time zone rules'}
-        zone_rules_origin: {type: string, enum: [built-in, machine], description: 'Only for /healthz: where those rules come from'}
-        outages: {$ref: Outages}
-        accepting_sends: {type: boolean, description: 'Only for /readyz: false while the disk is full, the data is at its limit, or the server is a copy'}
-        detail: {type: string, maxLength: 256, description: Why sends are refused}
-        node: {$ref: NodeStanding}
       examples:
         - {status: ok, version: '1.0.0', revision: '0123456789abcdef0123456789abcdef01234567', zone_rules: '2026f', zone_rules_origin: built-in}
         - {status: ready, accepting_sends: false, detail: storage limit reached}
     Account:
-      type: object
+      x-go: native.accountJSON
       description: An account, as the operator sees it.
-      required: [account_id, name, rate_limit_per_minute, suspended, trusted, created_at]
-      properties:
-        account_id: {type: string, description: Id of the account, pattern: $AccountID}
-        name: {type: string, description: The account's name, minLength: 1, maxLength: 128}
-        rate_limit_per_minute: {type: [integer, 'null'], minimum: 0, description: "Maximum sends per minute; 0 for no limit, null for the server's default.", maximum: 50000000}
-        suspended: {type: boolean, description: "If true, the account's sends and replays return 403, and its deliveries wait."}
-        trusted: {type: boolean, description: 'A trusted account may send to any address that the server may connect to, without verifying domains, and may send credentials.'}
-        created_at: {type: string, format: date-time, description: Time of creation}
-        warnings: {$ref: Warnings}
+      properties: {warnings: {$ref: Warnings}}
       examples: [{account_id: acc_04t9qm2x7c3e0, name: acme, rate_limit_per_minute: null, suspended: false, trusted: false, created_at: '2026-06-10T14:22:10Z'}]
     QueueName: {type: string, description: The name of a queue. It cannot consist of dots only., maxLength: 128, pattern: '^[0-9A-Za-z_.-]+$', examples: [imports]}
     QueueParallelism:
@@ -1490,19 +1011,9 @@ components:
       maximum: 100
       examples: [4]
     Queue:
-      type: object
+      x-go: native.queueJSON
       description: A named queue, whose deliveries take their turns in the order of acceptance.
-      required: [name, parallelism, paused, lag, active, created_at, updated_at]
-      properties:
-        name: {$ref: QueueName}
-        parallelism: {$ref: QueueParallelism}
-        paused: {type: boolean, description: No attempts start.}
-        lag: {type: integer, minimum: 0, description: Its pending deliveries}
-        active: {type: integer, minimum: 0, maximum: 100, description: The pending deliveries whose turn has come}
-        created_at: {type: string, format: date-time, description: When the queue was created}
-        key_id: {type: string, pattern: $MakerID, description: 'The API key that created it, if known'}
-        updated_at: {type: string, format: date-time, description: When a setting last changed}
-        warnings: {$ref: Warnings}
+      properties: {warnings: {$ref: Warnings}}
       examples: [{name: imports, parallelism: 4, paused: false, lag: 1250, active: 4, created_at: '2026-06-10T14:22:10Z', key_id: key_06k3v9d0g1h2j, updated_at: '2026-06-10T14:30:00Z'}]
     CredentialRequest:
       type: object
@@ -1551,142 +1062,48 @@ components:
         - {token_url: https://login.your-app.com/token, client_id: webhooks, grant_type: client_credentials, auth_method: client_secret_basic, scopes: [hooks.write], extra_params: {audience: https://api.your-app.com}, extra_headers: {}, client_secret: s3cret}
         - {token_url: https://login.your-app.com/token, client_id: webhooks, grant_type: refresh_token, refresh_token: '8xLOxBtZp8', auth_method: client_secret_jwt, jwt_params: {secret_base64: MIIE…, signing_algorithm: RS256, secret_id: '2026', token_expiry_secs: 60}}
     Credential:
-      type: object
+      x-go: native.credentialJSON
       description: A stored credential, without its secrets.
-      required: [name, origins, oauth, mtls, created_at, updated_at]
       properties:
-        name: {type: string, pattern: $ShortName, description: The name that sends use}
-        origins: {type: array, items: {type: string, maxLength: 300}, maxItems: 32, description: The origins that may get it, minItems: 1}
         oauth:
-          type: [object, 'null']
-          description: Its OAuth2 client
-          required: [token_url, client_id, grant_type, auth_method, scopes, extra_params, extra_headers]
           properties:
-            token_url: {type: string, maxLength: 8192, description: "The token server's URL, which passes the address guard"}
-            client_id: {type: string, maxLength: 1024, description: The client's id}
-            grant_type: {type: string, enum: [client_credentials, refresh_token], description: 'How tokens are requested. Default: the first.'}
-            auth_method: {type: string, enum: [client_secret_basic, client_secret_post, client_secret_jwt, tls_client_auth], description: 'How the client authenticates itself. Default: the first. The third sends a signed assertion (RFC 7523). The last uses only the client certificate of the mTLS settings (RFC 8705).'}
-            scopes: {type: array, items: {type: string, maxLength: 1024}, maxItems: 512, description: 'The scopes to request, of 1,024 bytes together'}
-            extra_params: {type: object, additionalProperties: {type: string, maxLength: 4096}, maxProperties: 16, description: 'Values other than audience, resource and scope are masked.'}
-            extra_headers: {type: object, additionalProperties: {type: string, maxLength: 4096}, maxProperties: 16, description: The values are masked.}
-            jwt_params:
-              type: object
-              description: The settings of its assertions, if it sends any
-              required: [signing_algorithm, token_expiry_secs]
-              properties:
-                signing_algorithm: {type: string, enum: [RS256, PS256, ES256], description: Their algorithm}
-                secret_id: {type: string, maxLength: 1024, description: Their kid}
-                token_expiry_secs: {type: integer, minimum: 1, maximum: 3600, description: Their lifetime}
-                audience: {type: string, maxLength: 1024, description: 'Their aud, unless that is the token URL'}
-                x5t: {type: string, maxLength: 40, description: "The certificate's SHA-1 thumbprint, in hex"}
-                x5t_s256: {type: string, maxLength: 64, description: 'Its SHA-256 thumbprint, in hex'}
-              examples: [{signing_algorithm: RS256, secret_id: '2026', token_expiry_secs: 60, audience: https://login.your-app.com, x5t: '3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F', x5t_s256: '3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F'}]
+            jwt_params: {examples: [{signing_algorithm: RS256, secret_id: '2026', token_expiry_secs: 60, audience: https://login.your-app.com, x5t: '3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F', x5t_s256: '3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F3F'}]}
           examples: [{token_url: https://login.your-app.com/token, client_id: webhooks, grant_type: client_credentials, auth_method: client_secret_basic, scopes: [hooks.write], extra_params: {audience: https://api.your-app.com}, extra_headers: {}}]
-        mtls:
-          type: [object, 'null']
-          description: Its certificates
-          required: [certificates, ca, expires_at, warnings]
-          properties:
-            certificates: {type: array, items: {$ref: Certificate}, maxItems: 256, description: "The client's certificate, followed by its intermediates"}
-            ca: {type: array, items: {$ref: Certificate}, maxItems: 256, description: The authorities}
-            expires_at: {type: string, format: date-time, description: 'When a certificate of the client, or the last authority, expires'}
-            warnings: {type: array, items: {type: string, maxLength: 256}, maxItems: 3, description: 'Why receivers refuse the certificates, or soon will'}
-          examples: [{certificates: [{subject: CN=webhooks, issuer: CN=Your App CA, fingerprint: '3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f', expires_at: '2027-06-10T14:22:10Z'}], ca: [], expires_at: '2027-06-10T14:22:10Z', warnings: []}]
-        created_at: {type: string, format: date-time, description: When it was created}
-        updated_at: {type: string, format: date-time, description: When it was last replaced}
+        mtls: {examples: [{certificates: [{subject: CN=webhooks, issuer: CN=Your App CA, fingerprint: '3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f', expires_at: '2027-06-10T14:22:10Z'}], ca: [], expires_at: '2027-06-10T14:22:10Z', warnings: []}]}
       examples: [{name: erp, origins: [https://api.your-app.com], oauth: {token_url: https://login.your-app.com/token, client_id: webhooks, grant_type: client_credentials, auth_method: client_secret_basic, scopes: [hooks.write], extra_params: {audience: https://api.your-app.com}, extra_headers: {}}, mtls: {certificates: [{subject: CN=webhooks, issuer: CN=Your App CA, fingerprint: '3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f', expires_at: '2027-06-10T14:22:10Z'}], ca: [], expires_at: '2027-06-10T14:22:10Z', warnings: []}, created_at: '2026-06-10T14:22:10Z', updated_at: '2026-06-10T14:22:10Z'}]
     Certificate:
-      type: object
+      x-go: credentialview.Certificate
       description: A certificate, without its key.
-      required: [subject, issuer, fingerprint, expires_at]
-      properties:
-        subject: {type: string, maxLength: 32768, description: Whose it is}
-        issuer: {type: string, maxLength: 32768, description: Which authority has signed it}
-        fingerprint: {type: string, pattern: '^[0-9a-f]{64}$', description: Its SHA-256}
-        expires_at: {type: string, format: date-time, description: When it expires}
       examples: [{subject: CN=webhooks, issuer: CN=Your App CA, fingerprint: '3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f', expires_at: '2027-06-10T14:22:10Z'}]
     CredentialPage:
-      type: object
+      x-go: native.nextJSON
       description: A page of credentials.
-      required: [data, next_cursor]
+      required: [data]
       properties:
+        next_cursor: {maxLength: 64, description: The cursor of the next page; null on the last}
         data: {type: array, items: {$ref: Credential}, maxItems: 100, description: By name}
-        next_cursor: {type: [string, 'null'], maxLength: 64, description: The cursor of the next page; null on the last}
         warnings: {$ref: Warnings}
       examples: [{data: [{name: erp, origins: [https://api.your-app.com], oauth: {token_url: https://login.your-app.com/token, client_id: webhooks, grant_type: client_credentials, auth_method: client_secret_basic, scopes: [hooks.write], extra_params: {audience: https://api.your-app.com}, extra_headers: {}}, mtls: {certificates: [{subject: CN=webhooks, issuer: CN=Your App CA, fingerprint: '3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f', expires_at: '2027-06-10T14:22:10Z'}], ca: [], expires_at: '2027-06-10T14:22:10Z', warnings: []}, created_at: '2026-06-10T14:22:10Z', updated_at: '2026-06-10T14:22:10Z'}], next_cursor: null}]
     Condition:
-      type: object
+      x-go: condition.View
       description: Something that is wrong, or waits for a person.
-      required: [id, kind, severity, title, subject, since, count, cause, next_step]
       properties:
-        id: {type: string, maxLength: 25, description: The same for as long as the kind and the subject are}
-        kind: {type: string, maxLength: 64, description: See docs/conditions.md; later releases add kinds}
-        severity: {type: string, enum: [error, warning, notice], description: "error: the server's own trouble. warning: a receiver's or an account's. notice: a person's choice"}
-        title: {type: string, maxLength: 64, description: The kind in a few words}
         subject:
-          type: object
-          description: What it is about
+          properties: {application: {examples: [{id: app_1srOrx2ZWZBpBUvZwXKQmoEYga2, uid: shop-17, name: Shop 17}]}}
           examples: [{type: endpoint, id: ep_1srOrx2ZWZBpBUvZwXKQmoEYga2, node: null, account: null, application: null}]
-          required: [type, id, node, account, application]
-          properties:
-            type: {type: string, maxLength: 32, description: 'Such as server, node, destination, endpoint, queue or schedule'}
-            id: {type: [string, 'null'], maxLength: 16384, description: As the routes of its type take it}
-            node: {type: [string, 'null'], maxLength: 255, description: The node of a cluster that has the condition}
-            account:
-              type: [object, 'null']
-              description: Its account; null for an application's token
-              examples: [{id: acc_04t9qm2x7c3e0, name: Shop}]
-              required: [id, name]
-              properties:
-                id: {type: string, maxLength: 17, description: Its id}
-                name: {type: string, maxLength: 1024, description: Its name}
-            application:
-              type: [object, 'null']
-              description: Its application
-              examples: [{id: app_1srOrx2ZWZBpBUvZwXKQmoEYga2, uid: shop-17, name: Shop 17}]
-              required: [id, uid, name]
-              properties:
-                id: {type: string, maxLength: 31, description: Its id}
-                uid: {type: [string, 'null'], maxLength: 256, description: Its uid}
-                name: {type: string, maxLength: 65536, description: Its name}
-        since: {type: string, format: date-time, description: 'When it began, or else when the leader first saw it'}
-        count: {type: integer, minimum: 1, description: 'How many things it affects, such as waiting deliveries'}
-        cause: {type: string, maxLength: 131072, description: A sentence that names the subject}
-        next_step:
-          type: object
-          description: What to do
-          examples: [{text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}]
-          required: [text, command]
-          properties:
-            text: {type: string, maxLength: 1024, description: A sentence}
-            command: {type: [string, 'null'], maxLength: 65536, description: "A command line; null if there is none, and for an application's token"}
+        next_step: {examples: [{text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}]}
       examples: [{id: cond_5c1f0a9be27d43a86f10, kind: queue_paused, severity: notice, title: Queue paused, subject: {type: queue, id: imports, node: null, account: {id: acc_04t9qm2x7c3e0, name: Shop}, application: null}, since: '2026-01-31T12:00:00Z', count: 30, cause: The queue imports is paused; 30 deliveries wait., next_step: {text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}}]
     Conditions:
-      type: object
+      x-go: conditionview.listJSON
       description: The verdict, and the conditions behind it.
-      required: [verdict, data, kinds]
       properties:
-        verdict: {type: string, enum: [error, warning, notice, ok], description: 'The highest severity, whatever kind and limit select; ok if there is no condition'}
-        data: {type: array, items: {$ref: Condition}, description: 'Errors first, then by kind, then the oldest first'}
-        kinds:
-          type: array
-          items:
-            type: object
-            description: A kind with its number of conditions
-            examples: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1}]
-            required: [kind, severity, title, total]
-            properties:
-              kind: {type: string, maxLength: 64, description: See docs/conditions.md; later releases add kinds}
-              severity: {type: string, enum: [error, warning, notice], description: "error: the server's own trouble. warning: a receiver's or an account's. notice: a person's choice"}
-              title: {type: string, maxLength: 64, description: The kind in a few words}
-              total: {type: integer, minimum: 1, description: Including those beyond the limit}
-          description: The kinds that are present
+        kinds: {items: {description: A kind with its number of conditions, examples: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1}]}}
         warnings: {$ref: Warnings}
       examples: [{verdict: notice, data: [{id: cond_5c1f0a9be27d43a86f10, kind: queue_paused, severity: notice, title: Queue paused, subject: {type: queue, id: imports, node: null, account: {id: acc_04t9qm2x7c3e0, name: Shop}, application: null}, since: '2026-01-31T12:00:00Z', count: 30, cause: The queue imports is paused; 30 deliveries wait., next_step: {text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}}], kinds: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1}]}]
     ExpiringCertificates:
-      type: object
+      x-go: native.totalJSON
       description: The certificates that expire first.
-      required: [data, total]
+      required: [data]
       properties:
         data:
           type: array
@@ -1702,7 +1119,6 @@ components:
             examples: [{account_id: acc_04t9qm2x7c3e0, credential: erp, customer: null, expires_at: '2026-06-30T00:00:00Z'}]
           maxItems: 100
           description: By expiry
-        total: {type: integer, minimum: 0, description: 'How many there are, including those beyond the limit'}
         warnings: {$ref: Warnings}
       examples: [{data: [{account_id: acc_04t9qm2x7c3e0, credential: erp, customer: null, expires_at: '2026-06-30T00:00:00Z'}], total: 1}]
     SignatureFormatRequest:
@@ -1723,19 +1139,8 @@ components:
         - {preset: stripe, secret: an old secret, overlap_seconds: 0}
         - {header: Stripe-Signature, signed_text: '{timestamp}.{body}', hash: sha256, encoding: hex, layout: 't={timestamp},v1={signature}', separator: ',', headers: {}}
     SignatureFormat:
-      type: object
+      x-go: [native.formatJSON, native.formatStateJSON]
       description: An account's own signature format, which is sent beside the standard one.
-      required: [header, signed_text, hash, encoding, layout, separator, headers, has_secret, updated_at]
-      properties:
-        header: {type: string, maxLength: 256, description: The header that carries the signature}
-        signed_text: {type: string, maxLength: 256, description: 'What is signed: a template with {body}. It can have {id}, {event_type}, {method}, {url}, {timestamp}, {timestamp_ms} and {timestamp_iso}.'}
-        hash: {type: string, enum: [sha1, sha256, sha384, sha512], description: The HMAC's hash.}
-        encoding: {type: string, enum: [hex, hex_upper, base64, base64url], description: The signature's encoding.}
-        layout: {type: string, maxLength: 256, description: "The header's value: a template with {signature}."}
-        separator: {type: string, pattern: '^[,; ]{0,2}$', description: Divides the layout into parts. The part with the signature is then repeated for an old secret.}
-        headers: {type: object, additionalProperties: {type: string, maxLength: 256}, maxProperties: 8, description: Templates of further headers}
-        has_secret: {type: boolean, description: It has a secret for sends. Otherwise the text of the signing secret signs them.}
-        updated_at: {type: string, format: date-time, description: When it was last set}
       examples: [{header: Stripe-Signature, signed_text: '{timestamp}.{body}', hash: sha256, encoding: hex, layout: 't={timestamp},v1={signature}', separator: ',', headers: {}, has_secret: true, updated_at: '2026-06-10T14:22:10Z'}]
     QueueList:
       type: object
@@ -1760,99 +1165,36 @@ components:
       properties: {parallelism: {$ref: QueueParallelism}, paused: {type: boolean, description: No attempts start.}}
       examples: [{parallelism: 8, paused: false}]
     QueueDeleted:
-      type: object
+      x-go: native.deletedQueueJSON
       description: The result of deleting a queue.
-      required: [canceled]
-      properties:
-        canceled: {type: integer, minimum: 0, description: How many pending deliveries were canceled}
-        warnings: {$ref: Warnings}
+      properties: {warnings: {$ref: Warnings}}
       examples: [{canceled: 12}]
     DestinationPage:
-      type: object
+      x-go: native.nextJSON
       description: A page of destinations.
-      required: [data, next_cursor]
+      required: [data]
       properties:
+        next_cursor: {pattern: $DestinationCursor}
         data: {type: array, items: {$ref: Destination}, description: The destinations; at most 100 per page of a list}
-        next_cursor: {type: [string, 'null'], description: Pass this as cursor to get the next page; null on the last page., pattern: $DestinationCursor}
         warnings: {$ref: Warnings}
       examples: [{data: [{destination: https://your-app.com:443, kind: host, pending: 12, in_flight: 1, limit: 1, parallelism: 20, rate: 100, pace: 12.5, paused: false, breaker: open, probe_at: '2026-06-10T14:22:40Z', retry_after_until: '2026-06-10T14:22:30Z', oldest_due_at: '2026-06-10T14:22:10Z', oldest_due_age_seconds: 4.25, success_ratio: 0.25, p50_ms: 84, p99_ms: 912.5, failing_since: '2026-06-10T14:21:10Z', last_error: {code: http_status, http_status: 503, at: '2026-06-10T14:22:12Z'}, waiting_for: breaker, held_by: url}, {destination: flow:tenant-9, kind: flow, pending: 0, in_flight: 0, limit: null, parallelism: 5, rate: 20, pace: null, paused: true, breaker: closed, probe_at: null, retry_after_until: null, oldest_due_at: null, oldest_due_age_seconds: null, success_ratio: null, p50_ms: null, p99_ms: null, failing_since: null, last_error: null, waiting_for: null}], next_cursor: null}]
     Destination:
-      type: object
+      x-go: native.destinationJSON
       description: The backlog, health and limits of a destination.
-      required: [destination, kind, pending, in_flight, limit, parallelism, rate, pace, paused, breaker, probe_at, retry_after_until, oldest_due_at, oldest_due_age_seconds, success_ratio, p50_ms, p99_ms, failing_since, last_error, waiting_for]
       properties:
-        account_id: {type: string, pattern: $AccountID, description: Its account; only for the operator}
-        account_name: {type: string, maxLength: 128, description: That account's name}
-        destination: {type: string, description: 'scheme://host:port, or flow: followed by the flow key. A single URL adds its path, and /* stands for all URLs that are not tracked individually.', maxLength: 2400}
-        kind: {type: string, enum: [host, flow, url], description: How the destination groups deliveries}
-        pending: {type: integer, minimum: 0, description: 'Waiting deliveries, excluding those blocked by an ordering key. A delivery in flight counts in in_flight, and also here if it was attempted before, was delayed, or has an ordering key.'}
-        in_flight: {type: integer, minimum: 0, description: Attempts in flight}
-        limit: {type: [integer, 'null'], minimum: 1, description: The adaptive limit on concurrent attempts; null without recent traffic}
-        parallelism: {type: [integer, 'null'], minimum: 1, maximum: 10000, description: The configured maximum of concurrent attempts; null for the server's default}
-        rate: {type: [number, 'null'], minimum: 0.001, maximum: 100000, description: The configured maximum of attempts started per second; null if not set}
-        quota:
-          type: object
-          description: The configured maximum of attempts in each period; absent if not set. A period begins with the first attempt after the previous one has ended.
-          required: [limit, period_seconds, used, period_started_at, period_ends_at]
-          properties:
-            limit: {type: integer, minimum: 1, maximum: 1000000000, description: Attempts in each period}
-            period_seconds: {type: integer, minimum: 1, maximum: 31622400, description: The length of a period}
-            used: {type: integer, minimum: 0, maximum: 1000000000, description: Attempts in the present period}
-            period_started_at: {type: [string, 'null'], format: date-time, description: null if no period has begun}
-            period_ends_at: {type: [string, 'null'], format: date-time, description: null if no period has begun}
-          examples: [{limit: 1000, period_seconds: 86400, used: 12, period_started_at: '2026-06-10T14:22:10Z', period_ends_at: '2026-06-11T14:22:10Z'}]
-        pace: {type: [number, 'null'], minimum: 0, description: 'The automatic limit on attempts started per second, for example after a 429; null if there is none'}
-        paused: {type: boolean, description: Whether the destination is paused}
-        breaker: {type: string, enum: [closed, open, half_open], description: 'State of the circuit breaker. open: the destination is failing, and no attempt starts before probe_at, except first attempts if it responds with 500; half_open: one attempt tests whether it has recovered.'}
-        probe_at: {type: [string, 'null'], format: date-time, description: When the next test attempt starts; null unless the breaker is open}
-        retry_after_until: {type: [string, 'null'], format: date-time, description: The end of the pause that the destination requested with Retry-After}
-        oldest_due_at: {type: [string, 'null'], format: date-time, description: Due time of the first waiting delivery; null if none is waiting}
-        oldest_due_age_seconds: {type: [number, 'null'], minimum: 0, description: How long that delivery has been due; 0 if it is not due yet}
-        success_ratio: {type: [number, 'null'], minimum: 0, maximum: 1, description: Share of the attempts in the last minute that got a 2xx; null if there were no attempts}
-        attempts_per_second: {type: number, minimum: 0, description: Mean rate of finished attempts over about the last minute}
-        p50_ms: {type: [number, 'null'], minimum: 0, description: Median duration of recent attempts}
-        p99_ms: {type: [number, 'null'], minimum: 0, description: '99th percentile of the duration of recent attempts'}
-        failing_since: {type: [string, 'null'], format: date-time, description: Time of the first failure since the last success; null if the last attempt succeeded}
-        last_error: {anyOf: [{$ref: DestinationError}, {type: 'null'}], description: The most recent failure since the server started}
-        waiting_for: {type: [string, 'null'], enum: [due, turn, concurrency, rate, retry_after, breaker, order, paused, suspended, proxy, resolver, sockets, copy, null], description: Why the first waiting delivery has not started; see waiting_for in Delivery}
-        held_by: {type: [string, 'null'], enum: [url, host, flow, null], description: 'Whether the reason in waiting_for applies to a URL, the host or the flow; null for other reasons'}
-        behind: {$ref: DestinationBehind}
-        urls: {$ref: DestinationURLs}
-        customer: {$ref: Customer}
-        endpoint_state: {type: string, enum: [failing, healthy, idle, paused, disabled], examples: [failing], description: "With customer: the state in the endpoint's health. One that fails only some messages is healthy."}
+        quota: {examples: [{limit: 1000, period_seconds: 86400, used: 12, period_started_at: '2026-06-10T14:22:10Z', period_ends_at: '2026-06-11T14:22:10Z'}]}
       examples: [{account_id: acc_04t9qm2x7c3e0, account_name: Acme, destination: https://your-app.com:443, kind: host, pending: 3, in_flight: 1, limit: 8, parallelism: null, rate: null, quota: {limit: 1000, period_seconds: 86400, used: 12, period_started_at: '2026-06-10T14:22:10Z', period_ends_at: '2026-06-11T14:22:10Z'}, pace: null, paused: false, breaker: closed, probe_at: null, retry_after_until: null, oldest_due_at: '2026-06-10T14:23:10Z', oldest_due_age_seconds: 0, success_ratio: 1, attempts_per_second: 12.5, p50_ms: 84, p99_ms: 120, failing_since: null, last_error: null, waiting_for: due, held_by: null, urls: {data: [{destination: https://your-app.com:443/hooks/42, kind: url, pending: 3, in_flight: 0, limit: 1, parallelism: null, rate: null, pace: null, paused: false, breaker: open, probe_at: '2026-06-10T14:23:20Z', retry_after_until: null, oldest_due_at: '2026-06-10T14:23:10Z', oldest_due_age_seconds: 2, success_ratio: 0, p50_ms: 84, p99_ms: 120, failing_since: '2026-06-10T14:22:10Z', last_error: {code: http_status, http_status: 500, at: '2026-06-10T14:23:12Z'}, waiting_for: breaker, held_by: url}], more: 0}}]
     DestinationBehind:
-      type: object
+      x-go: native.behindJSON
       description: Only while a healthy destination falls behind because of its limit on concurrent attempts. The figures cover twenty seconds in which it did.
-      required: [since, limit, limit_source, arrivals_per_second, attempts_per_second, latency_ms, suggested_parallelism, needs_max_in_flight, command]
-      properties:
-        since: {type: string, format: date-time, description: When the server noticed it}
-        limit: {type: integer, minimum: 1, maximum: 9999, description: The limit on concurrent attempts}
-        limit_source: {type: string, enum: [default, parallelism], description: "default: the server's --destination-concurrency; parallelism: the destination's own setting"}
-        arrivals_per_second: {type: number, minimum: 0, description: The rate of new deliveries and retries}
-        attempts_per_second: {type: number, minimum: 0, description: The rate that the limit allows}
-        latency_ms: {type: number, minimum: 0, description: Mean duration of an attempt}
-        suggested_parallelism: {type: integer, minimum: 2, maximum: 10000, description: 'A limit at which the destination would catch up, or the maximum'}
-        needs_max_in_flight: {type: boolean, description: Whether that many attempts also need a higher --max-in-flight on the server}
-        command: {type: string, maxLength: 2400, description: The command line that sets suggested_parallelism}
       examples: [{since: '2026-06-10T14:23:10Z', limit: 160, limit_source: default, arrivals_per_second: 1500, attempts_per_second: 796, latency_ms: 201, suggested_parallelism: 460, needs_max_in_flight: false, command: harepost destinations set https://your-app.com:443 --parallelism 460}]
     DestinationURLs:
-      type: object
+      x-go: native.urlsJSON
       description: 'Only on request: the URLs that have deliveries, recent attempts or settings. Their pending counts include only deliveries in memory, so they may be too low.'
-      required: [data, more]
-      properties:
-        data: {type: array, maxItems: 100, items: {$ref: Destination}, description: 'The URLs, those with the most pending deliveries first'}
-        more: {type: integer, minimum: 0, description: The number of further URLs}
       examples: [{data: [{destination: https://your-app.com:443/hooks/42, kind: url, pending: 3, in_flight: 0, limit: 1, parallelism: null, rate: null, pace: null, paused: false, breaker: open, probe_at: '2026-06-10T14:23:20Z', retry_after_until: null, oldest_due_at: '2026-06-10T14:23:10Z', oldest_due_age_seconds: 2, success_ratio: 0, p50_ms: 84, p99_ms: 120, failing_since: '2026-06-10T14:22:10Z', last_error: {code: http_status, http_status: 500, at: '2026-06-10T14:23:12Z'}, waiting_for: breaker, held_by: url}], more: 0}]
     DestinationError:
-      type: object
+      x-go: native.lastErrorJSON
       description: How an attempt failed.
-      required: [code, http_status, at]
-      properties:
-        code: {type: string, description: The code of the attempt's error, maxLength: 64}
-        http_status: {type: [integer, 'null'], minimum: 100, maximum: 599, description: HTTP status of the response; null if there was no response}
-        detail: {type: string, maxLength: 4096, description: Why there was no response; absent if there was one}
-        at: {type: string, format: date-time, description: When the attempt ended}
       examples: [{code: tls_failure, detail: the target does not speak TLS, http_status: null, at: '2026-06-10T14:22:12Z'}]
     DestinationChange:
       type: object
@@ -1871,12 +1213,12 @@ components:
         reset_quota: {type: boolean, description: 'true ends the present period, so that the whole quota is available again'}
       examples: [{rate: 50, parallelism: 10}, {quota: {limit: 1000, period_seconds: 86400}, reset_quota: true}, {rate: null}]
     AccountPage:
-      type: object
+      x-go: native.nextJSON
       description: A page of accounts, sorted by account_id.
-      required: [data, next_cursor]
+      required: [data]
       properties:
+        next_cursor: {pattern: $AccountID}
         data: {type: array, items: {$ref: Account}, maxItems: 100, description: The accounts}
-        next_cursor: {type: [string, 'null'], description: Pass this as cursor to get the next page; null on the last page., pattern: $AccountID}
         warnings: {$ref: Warnings}
       examples: [{data: [{account_id: acc_04t9qm2x7c3e0, name: acme, rate_limit_per_minute: null, suspended: false, trusted: false, created_at: '2026-06-10T14:22:10Z'}], next_cursor: null}]
     AccountChange:
@@ -1903,13 +1245,9 @@ components:
         overlap_seconds: {type: integer, minimum: 0, maximum: 2592000, description: 'How long deliveries are signed with the previous secrets too. Default: 86400.'}
       examples: [{signing_secret: whsec_T2YgYWxsIGJpcmRzLCBvbmx5IHRoZSBoYXJlIHBvc3Q=, overlap_seconds: 3600}]
     Rotation:
-      type: object
+      x-go: native.secretJSON
       description: The secret that deliveries are signed with from now on.
-      required: [signing_secret, previous_expire_at]
-      properties:
-        signing_secret: {type: string, description: The new signing secret, pattern: $SigningSecret}
-        previous_expire_at: {type: string, format: date-time, description: When the previous secrets stop being used.}
-        warnings: {$ref: Warnings}
+      properties: {signing_secret: {description: The new signing secret}, warnings: {$ref: Warnings}}
       examples: [{signing_secret: whsec_T2YgYWxsIGJpcmRzLCBvbmx5IHRoZSBoYXJlIHBvc3Q=, previous_expire_at: '2026-06-11T14:22:10Z'}]
     Filter:
       type: object
@@ -1946,40 +1284,13 @@ components:
         - {status: rejected, target: https://your-app.com/webhook, label: invoices, idempotency_key: ord_123-paid, ordering_key: customer_7, until: '2026-06-11T00:00:00Z'}
         - {target_contains: /webhook, destination: https://your-app.com:443, cause: http_status, response_status: '5xx'}
     Job:
-      type: object
+      x-go: native.jobJSON
       description: A bulk operation.
-      required: [job_id, kind, status, matched, done, skipped, remaining, rate_per_second, filter, created_at, updated_at]
-      properties:
-        job_id: {type: string, description: Id of the job, pattern: $JobID}
-        replay_id: {type: string, description: 'For a replay, the same value as job_id', pattern: $JobID}
-        kind: {type: string, enum: [replay, cancel, change, purge, resend, expunge], description: 'The operation applied to each delivery. A job of the kind resend or expunge starts under /api/v1, and counts messages.'}
-        status: {type: string, enum: [running, done, canceled], description: 'Whether the job is running, done or canceled'}
-        matched: {type: [integer, 'null'], minimum: 0, description: Deliveries that matched the filter; null while they are being counted.}
-        done: {type: integer, minimum: 0, description: Deliveries that the job has changed}
-        skipped: {type: integer, minimum: 0, description: 'Deliveries that matched but changed before the job reached them, or that its change did not fit.'}
-        remaining: {type: [integer, 'null'], minimum: 0, description: 'Deliveries not yet processed, also after the job is canceled; null while they are being counted.'}
-        rate_per_second: {type: [integer, 'null'], minimum: 1, maximum: 1000000, description: Maximum deliveries per second; null if the job runs as fast as it can without delaying other work.}
-        filter: {$ref: Filter}
-        change: {$ref: JobChange}
-        resend: {$ref: JobResend}
-        deletes_queue: {type: boolean, description: Present for a job of the kind cancel that then deletes the queue of its filter, examples: [true]}
-        app_id: {type: string, pattern: $AppID, description: 'For the kind expunge, the application of the messages', examples: [app_371bc3eSyvxDvEKfbE4Lxogo9K2]}
-        created_at: {type: string, format: date-time, description: When the job started. It does not affect deliveries accepted later.}
-        updated_at: {type: string, format: date-time, description: When the job last made progress}
-        warnings: {$ref: Warnings}
+      properties: {warnings: {$ref: Warnings}}
       examples: [{job_id: job_0f3k7n9s2v1m4, replay_id: job_0f3k7n9s2v1m4, kind: replay, status: running, matched: 40000, done: 1200, skipped: 0, remaining: 38800, rate_per_second: 500, filter: {host: your-app.com, until: '2026-06-10T14:22:10.001Z'}, created_at: '2026-06-10T14:22:10Z', updated_at: '2026-06-10T14:22:12Z'}]
     JobResend:
-      type: object
+      x-go: native.resendJSON
       description: The details of a job of the kind resend.
-      required: [task, task_id, app_id, endpoint_id, queued, throttled, error]
-      properties:
-        task: {type: string, enum: [endpoint.recover, endpoint.replay, endpoint.bulk-replay], description: 'Whether it resends failed, missed or all attempted messages'}
-        task_id: {type: string, pattern: '^qtask_[0-9A-Za-z]{27}$', description: The job's id under /api/v1/background-task}
-        app_id: {type: string, pattern: $AppID, description: The application of the messages}
-        endpoint_id: {type: string, pattern: $EndpointID, description: The endpoint that gets them}
-        queued: {type: boolean, description: Whether the job waits for an earlier one of its endpoint}
-        throttled: {type: boolean, description: "Whether a customer has started the job, and it waits for the application's budget"}
-        error: {type: [string, 'null'], maxLength: 256, description: Why the server canceled the job; otherwise null}
       examples: [{task: endpoint.recover, task_id: qtask_371bg508G9MoZAc2k09mXb3uEwD, app_id: app_371bc3eSyvxDvEKfbE4Lxogo9K2, endpoint_id: ep_371bc3eSyvxDvEKfbE4Lxogo9K3, queued: false, throttled: false, error: null}]
     Change:
       type: object
@@ -1999,12 +1310,8 @@ components:
         - {target: https://your-app.com/v2/hook, headers: {X-Version: '2'}, delivery: {max_attempts: 10}}
         - {replace_prefix: {from: https://old.your-app.com, to: https://your-app.com/hooks}, replay: true}
     PrefixChange:
-      type: object
+      x-go: native.prefixJSON
       description: Replaces the beginning of a delivery's URL, and keeps the rest of its path and its query. Its callbacks follow if they have that beginning too. A job leaves other URLs alone.
-      required: [from, to]
-      properties:
-        from: {type: string, format: uri, maxLength: 2048, description: 'An origin, or an origin with whole segments of a path; no query.'}
-        to: {type: string, format: uri, maxLength: 2048, description: Its replacement; no query.}
       examples: [{from: https://old.your-app.com, to: https://your-app.com/hooks}]
     BulkChange:
       type: object
@@ -2019,18 +1326,8 @@ components:
         - {filter: {}, change: {replace_prefix: {from: https://old.your-app.com, to: https://your-app.com/hooks}, replay: true}, dry_run: true}
         - {filter: {host: your-app.com}, change: {delay_ms: 0}, rate_per_second: 500}
     JobChange:
-      type: object
+      x-go: native.changeJSON
       description: For the kind change, what the job changes. It has no values of headers.
-      properties:
-        target: {type: string, maxLength: 65536, description: The whole new URL}
-        replace_prefix: {$ref: PrefixChange}
-        set_headers: {type: array, maxItems: 65, items: {type: string, maxLength: 16384}, description: The names of the headers that are set}
-        removed_headers: {type: array, maxItems: 64, items: {type: string, maxLength: 16384}, description: The names of the headers that are removed}
-        delivery_fields: {type: array, maxItems: 8, items: {type: string, maxLength: 16384}, description: The fields of the policy that are set}
-        not_before: {type: string, format: date-time, description: The time of the next attempts}
-        expires_at: {type: string, format: date-time, description: The new expiry}
-        never_expires: {type: boolean, description: The expiry is removed.}
-        replay: {type: boolean, description: 'Dead letters are changed too, and replayed.'}
       examples:
         - {replace_prefix: {from: https://old.your-app.com, to: https://your-app.com/hooks}, set_headers: [Authorization], removed_headers: [Cookie], never_expires: true, replay: true}
         - {target: https://your-app.com/hook, delivery_fields: [max_attempts], not_before: '2026-06-11T08:00:00Z', expires_at: '2026-06-12T08:00:00Z'}
@@ -2043,15 +1340,11 @@ components:
         warnings: {$ref: Warnings}
       examples: [{data: [{job_id: job_0f3k7n9s2v1m4, replay_id: job_0f3k7n9s2v1m4, kind: replay, status: running, matched: 40000, done: 1200, skipped: 0, remaining: 38800, rate_per_second: 500, filter: {host: your-app.com, until: '2026-06-10T14:22:10.001Z'}, created_at: '2026-06-10T14:22:10Z', updated_at: '2026-06-10T14:22:12Z'}]}]
     DryRun:
-      type: object
+      x-go: [native.dryRunJSON, '*native.changeCountJSON']
       description: The result of a dry run.
-      required: [dry_run, matched]
       properties:
-        dry_run: {type: boolean, const: true, description: Nothing was changed.}
-        skipped: {type: integer, minimum: 0, description: 'For a change: how many of the matches it does not fit', examples: [2]}
-        skip_reason: {type: string, description: 'The newest of those, and why', examples: ['hr_06h0nb0n4r000ey7c6ak1gjkk8: a resend of it is due: wait for that attempt']}
+        skip_reason: {examples: ['hr_06h0nb0n4r000ey7c6ak1gjkk8: a resend of it is due: wait for that attempt']}
         warnings: {$ref: Warnings}
-        matched: {type: integer, minimum: 0, description: The number of deliveries that currently match the filter}
       examples: [{dry_run: true, matched: 40000}]
     Bulk:
       type: object
@@ -2069,63 +1362,21 @@ components:
       description: 'The ignored or changed parts of the request: unknown fields, unknown list parameters, headers that are not forwarded, clamped numbers of the retry policy, or the body of a GET. For a schedule, also times that may not be the intended ones. Lists at most 16, followed by the number of others. Absent if there are none.'
       examples: [[unknown field "delivry" ignored]]
     NodeStanding:
-      type: object
+      x-go: api.standingJSON
       description: The role and progress of a node in its cluster.
-      required: [node_id, role, term, leader_id, commit_index, applied_index, lag_entries, leader_contact_ms]
-      properties:
-        node_id: {type: string, minLength: 1, maxLength: 63, description: Id of the node}
-        role: {type: string, enum: [leader, follower, candidate, learner, stopped], description: "The node's Raft role. A candidate is requesting votes, and a learner cannot vote yet."}
-        term: {type: integer, minimum: 0, description: 'The current Raft term, which increases with each election.'}
-        leader_id: {type: [string, 'null'], minLength: 1, maxLength: 63, description: Id of the leader; null if unknown}
-        commit_index: {type: integer, minimum: 0, description: The last log index known to be stored on a majority}
-        applied_index: {type: integer, minimum: 0, description: The last log index applied to the node's state}
-        lag_entries: {type: integer, minimum: 0, description: Entries that are committed but not yet applied. One entry can hold many sends.}
-        leader_contact_ms: {type: number, minimum: 0, description: Time since the last contact with the leader; 0 on the leader}
       examples: [{node_id: n1, role: leader, term: 3, leader_id: n1, commit_index: 5120, applied_index: 5120, lag_entries: 0, leader_contact_ms: 0}]
     ClusterNode:
-      type: object
+      x-go: api.memberJSON
       description: A member of the cluster, as the responding node sees it. Unknown values are null.
-      required: [node_id, address, api_url, version, voter, reachable, contact_ms, lag_entries, lag_bytes]
-      properties:
-        node_id: {type: string, minLength: 1, maxLength: 63, description: Id of the node}
-        address: {type: string, maxLength: 261, description: The address at which other nodes reach this node}
-        api_url: {type: [string, 'null'], maxLength: 300, description: URL of the node's API; null if unknown}
-        version: {type: [string, 'null'], maxLength: 128, description: The node's Harepost version; null if unknown}
-        zone_rules: {type: [string, 'null'], maxLength: 16, description: The release of the node's time zone rules; null if unknown}
-        voter: {type: boolean, description: Whether the node counts towards a majority. A joining node becomes a voter once it has caught up.}
-        reachable: {type: [boolean, 'null'], description: Whether the node has responded recently.}
-        contact_ms: {type: [number, 'null'], minimum: 0, description: Time since the node last responded}
-        lag_entries: {type: [integer, 'null'], minimum: 0, description: The number of entries by which the node lags behind the leader's log}
-        lag_bytes: {type: [integer, 'null'], minimum: 0, description: 'Disk size of those entries, to within 64 KiB. Entries that are no longer in the log are not counted.'}
       examples: [{node_id: n2, address: '10.0.0.2:7400', api_url: http://10.0.0.2:8080, version: '1.0.0', zone_rules: '2026f', voter: true, reachable: true, contact_ms: 12, lag_entries: 0, lag_bytes: 0}]
     ClusterStatus:
-      type: object
+      x-go: api.clusterJSON
       description: The status of a cluster, as one node sees it.
-      required: [node_id, role, term, leader_id, commit_index, applied_index, lag_entries, leader_contact_ms, cluster_id, version, last_index, snapshot_index, snapshot_at, nodes]
-      properties:
-        node_id: {type: string, minLength: 1, maxLength: 63, description: Id of the node}
-        role: {type: string, enum: [leader, follower, candidate, learner, stopped], description: "The node's Raft role. A candidate is requesting votes, and a learner cannot vote yet."}
-        term: {type: integer, minimum: 0, description: 'The current Raft term, which increases with each election.'}
-        leader_id: {type: [string, 'null'], minLength: 1, maxLength: 63, description: Id of the leader; null if unknown}
-        commit_index: {type: integer, minimum: 0, description: The last log index known to be stored on a majority}
-        applied_index: {type: integer, minimum: 0, description: The last log index applied to the node's state}
-        lag_entries: {type: integer, minimum: 0, description: Entries that are committed but not yet applied. One entry can hold many sends.}
-        leader_contact_ms: {type: number, minimum: 0, description: Time since the last contact with the leader; 0 on the leader}
-        cluster_id: {type: string, minLength: 1, maxLength: 64, description: 'Id of the cluster, generated when it was formed'}
-        version: {type: string, maxLength: 128, description: The node's Harepost version}
-        last_index: {type: integer, minimum: 0, description: Index of the last entry in the node's log}
-        snapshot_index: {type: integer, minimum: 0, description: 'Index of the latest snapshot, up to which the log may be truncated; 0 if there is none'}
-        snapshot_at: {type: [string, 'null'], format: date-time, description: When that snapshot was taken}
-        nodes: {type: array, maxItems: 64, description: 'The members, sorted by id', items: {$ref: ClusterNode}}
       examples: [{node_id: n1, role: leader, term: 3, leader_id: n1, commit_index: 5120, applied_index: 5120, lag_entries: 0, leader_contact_ms: 0, cluster_id: '8f0c2b7a4d5e6f708192a3b4c5d6e7f8', version: '1.0.0', last_index: 5120, snapshot_index: 4096, snapshot_at: '2026-06-10T14:22:10Z', nodes: [{node_id: n2, address: '10.0.0.2:7400', api_url: http://10.0.0.2:8080, version: '1.0.0', zone_rules: '2026f', voter: true, reachable: true, contact_ms: 12, lag_entries: 0, lag_bytes: 0}]}]
     ClusterSnapshot:
-      type: object
+      x-go: api.snapshotJSON
       description: A snapshot. The node's state no longer needs the log up to its index.
-      required: [node_id, index]
-      properties:
-        node_id: {type: string, minLength: 1, maxLength: 63, description: Id of the node}
-        index: {type: integer, minimum: 0, description: Index of the snapshot}
-        warnings: {$ref: Warnings}
+      properties: {warnings: {$ref: Warnings}}
       examples: [{node_id: n1, index: 5120}]
     ScrubRequest:
       type: object
@@ -2140,23 +1391,10 @@ components:
       properties: {index: {type: integer, minimum: 0, description: The index that `POST /v1/scrub` has returned}}
       examples: [{index: 0}]
     Source:
-      type: object
+      x-go: native.sourceJSON
       description: An outbox table or a stream. While it fails, its numbers are the last known.
-      required: [name, state, since, lag_seconds, pending, pending_known, refused, accepted]
       properties:
-        name: {type: string, maxLength: 128, description: Its name}
-        kind: {type: string, enum: [postgres, nats], description: Absent if its URL is unreadable}
-        address: {type: string, description: Its URL without credentials and parameters}
-        account_id: {type: string, pattern: '^acc_[0-9a-z]{13}$', description: 'The account that sends, once it is found'}
-        account_name: {type: string, maxLength: 128, description: That account's name}
-        state: {type: string, enum: [reading, waiting, failing, standby], description: Whether this node reads it}
-        reason: {type: string, description: Why it waits or fails}
-        since: {type: string, format: date-time, description: When it entered the state}
-        lag_seconds: {type: number, minimum: 0, description: The age of the oldest waiting request}
-        pending: {type: integer, minimum: 0, description: 'Waiting requests; a table is counted up to 100,000'}
-        pending_known: {type: boolean, description: 'False while it fails or stands by: any number of requests may then wait, whatever `pending` is'}
-        refused: {type: integer, minimum: 0, description: 'Refused requests, counted likewise'}
-        accepted: {type: integer, minimum: 0, description: Requests accepted since this node's process began}
+        account_id: {pattern: '^acc_[0-9a-z]{13}$', description: 'The account that sends, once it is found'}
       examples: [{name: harepost_outbox, kind: postgres, address: postgres://db:5432/shop, account_id: acc_04t9qm2x7c3e0, account_name: shop, state: waiting, reason: rate limit exceeded, since: '2026-06-10T14:22:10Z', lag_seconds: 4.2, pending: 310, pending_known: true, refused: 1, accepted: 52000}]
     SourceList:
       type: object
@@ -2167,51 +1405,28 @@ components:
         warnings: {$ref: Warnings}
       examples: [{data: [{name: harepost_outbox, kind: postgres, address: postgres://db:5432/shop, account_id: acc_04t9qm2x7c3e0, account_name: shop, state: waiting, reason: rate limit exceeded, since: '2026-06-10T14:22:10Z', lag_seconds: 4.2, pending: 310, pending_known: true, refused: 1, accepted: 52000}]}]
     RefusedRequest:
-      type: object
+      x-go: native.refusalJSON
       description: A request of a source that can never be accepted as it is.
-      required: [id, key, bytes, created_at, error]
-      properties:
-        id: {type: string, maxLength: 20, description: "The row's id, or the message's sequence number"}
-        key: {type: string, description: Its key}
-        app: {type: string, maxLength: 256, description: The application of a message}
-        bytes: {type: integer, minimum: 0, description: Its size}
-        created_at: {type: string, format: date-time, description: When it was inserted or published}
-        error: {type: string, maxLength: 1100, description: The API's error; only its beginning for a token that is barred from payloads}
       examples: [{id: '1041', key: '0b0e4f0c-5a55-4c0e-9d51-6f1a3c1f7e42', app: acme, bytes: 184, created_at: '2026-06-10T14:22:10Z', error: 'body.eventType: field required'}]
     RefusedPage:
-      type: object
+      x-go: native.nextJSON
       description: A page of refused requests.
-      required: [data, next_cursor]
+      required: [data]
       properties:
+        next_cursor: {maxLength: 19}
         data: {type: array, items: {$ref: RefusedRequest}, maxItems: 100, description: The requests}
-        next_cursor: {type: [string, 'null'], maxLength: 19, description: Pass this as cursor to get the next page; null on the last page.}
         warnings: {$ref: Warnings}
       examples: [{data: [{id: '1041', key: '0b0e4f0c-5a55-4c0e-9d51-6f1a3c1f7e42', app: acme, bytes: 184, created_at: '2026-06-10T14:22:10Z', error: 'body.eventType: field required'}], next_cursor: '1041'}]
-    RefusedCount:
-      type: object
-      description: The result of a retry or a purge.
-      required: [count]
-      properties: {count: {type: integer, minimum: 0, description: The number of requests}}
-      examples: [{count: 3}]
+    RefusedCount: {x-go: native.refusedCountJSON, description: The result of a retry or a purge., examples: [{count: 3}]}
     Scrub:
-      type: object
+      x-go: api.scrubJSON
       description: The progress of a scrub.
-      required: [index, nodes, done]
-      properties:
-        index: {type: [integer, 'null'], minimum: 0, description: The scrub covers what was erased up to this log index. It is null while deleted accounts or applications are still being erased.}
-        nodes: {type: array, items: {$ref: NodeScrub}, description: Every node; empty while `index` is null}
-        done: {type: boolean, description: Every node is done.}
-        warnings: {$ref: Warnings}
+      properties: {warnings: {$ref: Warnings}}
       examples: [{index: 5120, nodes: [{node_id: n1, status: done, detail: null}], done: true}]
     NodeScrub:
-      type: object
+      x-go: api.nodeScrub
       description: The progress of a scrub on one node.
-      required: [node_id, status, detail]
-      properties:
-        node_id: {type: [string, 'null'], minLength: 1, maxLength: 63, description: Id of the node; null if it has none}
-        status: {type: string, enum: [done, running, failed], description: A repeated request tries a failed scrub again.}
-        detail: {type: [string, 'null'], description: Why the scrub has failed}
-        warnings: {$ref: Warnings}
+      properties: {warnings: {$ref: Warnings}}
       examples: [{node_id: n2, status: failed, detail: an earlier backup is still being downloaded}]
     SvixTokenRequest:
       type: object
@@ -2221,13 +1436,9 @@ components:
         account_id: {type: string, pattern: $AccountID, description: 'Id of an existing account, whose organization is used'}
       examples: [{account_id: acc_04t9qm2x7c3e0}, {org_id: org_23rb8YdGqMT0qIzpgGwdXfHirMu}]
     SvixToken:
-      type: object
+      x-go: svix.orgTokenJSON
       description: An organization's token.
-      required: [token, org_id]
-      properties:
-        token: {type: string, minLength: 1, maxLength: 8192, description: The JWT}
-        org_id: {type: string, pattern: '^org_', maxLength: 128, description: Id of its organization}
-        warnings: {$ref: Warnings}
+      properties: {warnings: {$ref: Warnings}}
       examples: [{token: eyJhbGciOi..., org_id: org_23rb8YdGqMT0qIzpgGwdXfHirMu}]
     ClusterTransfer:
       type: object
@@ -2236,12 +1447,9 @@ components:
         node_id: {type: string, minLength: 1, maxLength: 63, description: 'Id of a voting node. If omitted, the most up-to-date node is chosen.'}
       examples: [{node_id: n2}]
     ClusterLeader:
-      type: object
+      x-go: api.leaderJSON
       description: The current leader.
-      required: [leader_id]
-      properties:
-        leader_id: {type: [string, 'null'], minLength: 1, maxLength: 63, description: Id of the leader; null if not yet known}
-        warnings: {$ref: Warnings}
+      properties: {warnings: {$ref: Warnings}}
       examples: [{leader_id: n2}]
 
   requestBodies:

@@ -19,11 +19,11 @@ import (
 // A Problem is an error response: a status code and the JSON object {"error", "detail"}.
 type Problem struct {
 	Status     int           `json:"-"`
-	Message    string        `json:"error"`
-	Detail     string        `json:"detail,omitzero"`
-	RetryAfter time.Duration `json:"-"` // header Retry-After in whole seconds, rounded up; zero: none
-	Fields     any           `json:"-"` // a struct with further members, which come first
-	Cause      error         `json:"-"` // logged with a 500
+	Message    string        `json:"error"`           // A short description of the error
+	Detail     string        `json:"detail,omitzero"` // Further details, such as the invalid value, the allowed values or a remedy
+	RetryAfter time.Duration `json:"-"`               // header Retry-After in whole seconds, rounded up; zero: none
+	Fields     any           `json:"-"`               // a struct with further members, which come first
+	Cause      error         `json:"-"`               // logged with a 500
 }
 
 func (p *Problem) Error() string {

@@ -27,8 +27,8 @@ func RotateKeys(c *web.Call) error {
 }
 
 type keysJSON struct {
-	Current string `json:"current"`
-	Next    string `json:"next"`
+	Current string `json:"current" schema:"pattern: '^sig_[0-9A-Z]{52}$'"` // Signs each attempt
+	Next    string `json:"next" schema:"pattern: '^sig_[0-9A-Z]{52}$'"`    // Signs after the next rotation; receivers accept it too
 }
 
 func writeKeys(c *web.Call, keys engine.QStashKeys) error {

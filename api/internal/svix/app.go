@@ -195,16 +195,16 @@ func deleteApp(c *rest.Call) error {
 }
 
 type appJSON struct {
-	ID              string            `json:"id"`
+	ID              string            `json:"id" schema:"$ref: AppID"`
 	UID             *string           `json:"uid"`
 	Name            string            `json:"name"`
 	ThrottleRate    *int              `json:"throttleRate"`
 	RateLimit       *int              `json:"rateLimit"`
 	Metadata        map[string]string `json:"metadata"`
-	MovedTo         string            `json:"movedTo,omitzero"`
-	TokenGeneration uint64            `json:"tokenGeneration,omitzero"`
-	CreatedAt       rest.Time         `json:"createdAt"`
-	UpdatedAt       rest.Time         `json:"updatedAt"`
+	MovedTo         string            `json:"movedTo,omitzero" schema:"$ref: MovedTo"`
+	TokenGeneration uint64            `json:"tokenGeneration,omitzero" schema:"$ref: TokenGeneration"`
+	CreatedAt       rest.Time         `json:"createdAt"` // When it was created
+	UpdatedAt       rest.Time         `json:"updatedAt"` // When it was last changed
 }
 
 func showApp(app *fanout.App) appJSON {

@@ -198,9 +198,9 @@ func deleteEventType(c *rest.Call) error {
 
 // importedJSON has the fields of an event type that an OpenAPI document sets.
 type importedJSON struct {
-	Name         string      `json:"name"`
-	Description  string      `json:"description"`
-	Deprecated   bool        `json:"deprecated"`
+	Name         string      `json:"name" schema:"$ref: Name"` // Its name
+	Description  string      `json:"description" schema:"$ref: Text"`
+	Deprecated   bool        `json:"deprecated"` // Whether its operation is deprecated
 	Schemas      jsonenc.Raw `json:"schemas"`
 	FeatureFlag  *string     `json:"featureFlag"`
 	FeatureFlags *[]string   `json:"featureFlags"`
@@ -217,17 +217,23 @@ func showImported(t *fanout.EventType) importedJSON {
 
 type eventTypeJSON struct {
 	importedJSON
-	Archived  bool      `json:"archived"`
+	Archived bool `json:"archived"`
+	// When it was created
 	CreatedAt rest.Time `json:"createdAt"`
+	// When it was last changed
 	UpdatedAt rest.Time `json:"updatedAt"`
 
-	Example *exampleJSON `json:"example,omitzero"`
+	// With with_example: what its test events send
+	Example *exampleJSON `json:"example,omitzero" schema:"examples: [{payload: {order: 1}, source: fields, version: '1'}]"`
 }
 
 type exampleJSON struct {
-	Payload jsonenc.Raw    `json:"payload"`
-	Source  example.Source `json:"source"`
-	Version string         `json:"version,omitzero"`
+	// Any JSON value
+	Payload jsonenc.Raw `json:"payload"`
+	// Whether it is the schema's own example, is built from the schema's properties, or stands in for a schema that describes nothing
+	Source example.Source `json:"source" schema:"enum: [example, fields, placeholder]"`
+	// The version of the schema: 1, or else the last one. Absent without schemas.
+	Version string `json:"version,omitzero" schema:"maxLength: 2097152"`
 }
 
 func showEventType(t *fanout.EventType) eventTypeJSON {

@@ -25,14 +25,19 @@ type importer struct {
 }
 
 type importJSON struct {
-	Modified []string       `json:"modified"`
-	ToModify []importedJSON `json:"to_modify,omitzero"`
+	// All of created, updated and archived
+	Modified []string `json:"modified" schema:"$ref: TypeNames"`
+	// In a dry run, the types to create or update
+	ToModify []importedJSON `json:"to_modify,omitzero" schema:"maxItems: 5000, examples: [[]]"`
 
-	// Svix lacks these.
-	Created   []string `json:"created"`
-	Updated   []string `json:"updated"`
-	Archived  []string `json:"archived"`
-	Unchanged int      `json:"unchanged"`
+	// The new types. Not in Svix.
+	Created []string `json:"created" schema:"$ref: TypeNames"`
+	// The replaced or restored types. Not in Svix.
+	Updated []string `json:"updated" schema:"$ref: TypeNames"`
+	// The types that replaceAll archives. Not in Svix.
+	Archived []string `json:"archived" schema:"$ref: TypeNames"`
+	// The number of the document's types that were up to date. Not in Svix.
+	Unchanged int `json:"unchanged" schema:"minimum: 0, maximum: 5000"`
 }
 
 func (im *importer) handle(c *rest.Call) error {

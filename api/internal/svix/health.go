@@ -38,7 +38,7 @@ func (a *API) serverRoutes() []rest.Route {
 func noContent(c *rest.Call) error { return c.NoContent(nil) }
 
 type partJSON struct {
-	Status string `json:"status"`
+	Status string `json:"status" schema:"enum: [ok, error]"` // Whether the node can serve
 }
 
 type healthJSON struct {

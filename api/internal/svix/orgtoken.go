@@ -15,8 +15,8 @@ import (
 )
 
 type orgTokenJSON struct {
-	Token string `json:"token"`
-	Org   string `json:"org_id"`
+	Token string `json:"token" schema:"minLength: 1, maxLength: 8192"`     // The JWT
+	Org   string `json:"org_id" schema:"pattern: '^org_', maxLength: 128"` // Id of its organization
 }
 
 // CreateOrgToken handles POST /v1/svix/token, which follows the conventions of /v1.

@@ -55,8 +55,8 @@ func (t *Tokens) portalRoutes() []rest.Route {
 }
 
 type portalAccessJSON struct {
-	URL   string `json:"url"`
-	Token string `json:"token"`
+	URL   string `json:"url" schema:"pattern: '^https?://.*/console/portal#key='"` // A link that opens the portal with the token
+	Token string `json:"token" schema:"pattern: '^[\\w-]+\\.[\\w-]+\\.[\\w-]+$'"`  // The JWT
 }
 
 // portalAccess issues an application's token.

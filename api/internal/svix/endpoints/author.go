@@ -10,8 +10,11 @@ import (
 
 // authorJSON shows the author of a script. A request may have the same fields.
 type authorJSON struct {
-	ByCustomer   bool     `json:"byCustomer"`
-	Capabilities []string `json:"capabilities,omitzero"` // those of the customer that concern credentials
+	// Its code or its variables count as a customer's, so a URL that it changes gets none of the sender's credentials. Absent
+	// without a script.
+	ByCustomer bool `json:"byCustomer" schema:"examples: [true]"`
+	// Those of that customer's token that decide what such a URL gets
+	Capabilities []string `json:"capabilities,omitzero" schema:"items: {enum: [ManageEndpoint, ViewEndpointSecret]}, maxItems: 2, examples: [[ManageEndpoint]]"`
 }
 
 var capabilitiesOf = map[credential.Party][]string{

@@ -40,30 +40,41 @@ func getSettingState[T any](show func(*rest.Call, *fanout.Endpoint) *T) func(*re
 
 // oauthJSON is credentialview.OAuth with the names of this API.
 type oauthJSON struct {
-	TokenURL     string            `json:"tokenUrl"`
-	ClientID     string            `json:"clientId"`
-	GrantType    string            `json:"grantType"`
-	AuthMethod   string            `json:"authMethod"`
-	Scopes       []string          `json:"scopes"`
-	ExtraParams  map[string]string `json:"extraParams"`
-	ExtraHeaders map[string]string `json:"extraHeaders"`
+	// The token server's URL, which passes the address guard
+	TokenURL string `json:"tokenUrl" schema:"maxLength: 8192"`
+	// The client's id
+	ClientID string `json:"clientId" schema:"maxLength: 1024"`
+	// How tokens are requested. Default: the first.
+	GrantType string `json:"grantType" schema:"enum: [clientCredentials, refreshToken]"`
+	// How the client authenticates itself. Default: the first. The third sends a signed assertion (RFC 7523). The last uses
+	// only the client certificate of the mTLS settings (RFC 8705).
+	AuthMethod string `json:"authMethod" schema:"enum: [clientSecretBasic, clientSecretPost, clientSecretJwt, tlsClientAuth]"`
+	// The scopes to request, of 1,024 bytes together
+	Scopes []string `json:"scopes" schema:"type: [array, 'null'], items: {type: string, maxLength: 1024}, maxItems: 512"`
+	// Values other than audience, resource and scope are masked.
+	ExtraParams map[string]string `json:"extraParams" schema:"additionalProperties: {maxLength: 4096}, maxProperties: 16"`
+	// The values are masked.
+	ExtraHeaders map[string]string `json:"extraHeaders" schema:"additionalProperties: {maxLength: 4096}, maxProperties: 16"`
 }
 
 // jwtJSON is credentialview.JWT with the names of this API.
 type jwtJSON struct {
-	SigningAlgorithm string `json:"signingAlgorithm"`
-	SecretID         string `json:"secretId,omitempty"`
-	TokenExpirySecs  int    `json:"tokenExpirySecs"`
-	Audience         string `json:"audience,omitempty"`
-	X5T              string `json:"x5t,omitempty"`
-	X5TS256          string `json:"x5tS256,omitempty"`
+	SigningAlgorithm string `json:"signingAlgorithm" schema:"enum: [RS256, PS256, ES256]"` // Their algorithm
+	SecretID         string `json:"secretId,omitempty" schema:"maxLength: 1024"`           // Their kid
+	TokenExpirySecs  int    `json:"tokenExpirySecs" schema:"minimum: 1, maximum: 3600"`    // Their lifetime
+	Audience         string `json:"audience,omitempty" schema:"maxLength: 1024"`           // Their aud, unless that is the token URL
+	X5T              string `json:"x5t,omitempty" schema:"maxLength: 40"`                  // The certificate's SHA-1 thumbprint, in hex
+	X5TS256          string `json:"x5tS256,omitempty" schema:"maxLength: 64"`              // Its SHA-256 thumbprint, in hex
 }
 
 type oauthConfigJSON struct {
 	oauthJSON
-	JWT        *jwtJSON `json:"jwtParams,omitzero"`
-	Origins    []string `json:"origins"`
-	ByCustomer bool     `json:"byCustomer,omitzero"`
+	// The settings of its assertions, if it sends any
+	JWT *jwtJSON `json:"jwtParams,omitzero"`
+	// The origins that may get its tokens
+	Origins []string `json:"origins" schema:"items: {maxLength: 300}, minItems: 1, maxItems: 32"`
+	// A customer has set it, so its token server is restricted like an endpoint.
+	ByCustomer bool `json:"byCustomer,omitzero" schema:"examples: [true]"`
 }
 
 func showOAuth(_ *rest.Call, e *fanout.Endpoint) *oauthConfigJSON {
@@ -106,19 +117,25 @@ func deleteOAuth(e *fanout.Endpoint) { e.Credential.OAuth = nil }
 
 // certificateJSON is credentialview.Certificate with the names of this API.
 type certificateJSON struct {
-	Subject     string    `json:"subject"`
-	Issuer      string    `json:"issuer"`
-	Fingerprint string    `json:"fingerprint"`
-	ExpiresAt   time.Time `json:"expiresAt"`
+	Subject     string    `json:"subject" schema:"maxLength: 32768"`              // Whose it is
+	Issuer      string    `json:"issuer" schema:"maxLength: 32768"`               // Which authority has signed it
+	Fingerprint string    `json:"fingerprint" schema:"pattern: '^[0-9a-f]{64}$'"` // Its SHA-256
+	ExpiresAt   time.Time `json:"expiresAt"`                                      // When it expires
 }
 
 type mtlsConfigJSON struct {
-	Certificates []certificateJSON `json:"certificates"`
-	CA           []certificateJSON `json:"ca"`
-	ExpiresAt    time.Time         `json:"expiresAt"`
-	Origins      []string          `json:"origins"`
-	Warnings     []string          `json:"warnings"`
-	ByCustomer   bool              `json:"byCustomer,omitzero"`
+	// The client's certificate, followed by its intermediates
+	Certificates []certificateJSON `json:"certificates" schema:"maxItems: 256"`
+	// The authorities
+	CA []certificateJSON `json:"ca" schema:"maxItems: 256"`
+	// When a certificate of the client, or the last authority, expires
+	ExpiresAt time.Time `json:"expiresAt"`
+	// The origins that they are used with
+	Origins []string `json:"origins" schema:"items: {maxLength: 300}, minItems: 1, maxItems: 32"`
+	// Why receivers refuse the certificates, or soon will
+	Warnings []string `json:"warnings" schema:"items: {maxLength: 256}, maxItems: 3"`
+	// A customer has set them.
+	ByCustomer bool `json:"byCustomer,omitzero" schema:"examples: [true]"`
 }
 
 func showMTLS(c *rest.Call, e *fanout.Endpoint) *mtlsConfigJSON {

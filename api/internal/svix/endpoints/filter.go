@@ -64,9 +64,12 @@ func putFilter(c *rest.Call) error {
 func deleteFilter(e *fanout.Endpoint) { e.Filter = nil }
 
 type filterResultJSON struct {
-	Matches bool    `json:"matches"`
-	Field   *string `json:"field"`
-	Reason  *string `json:"reason"`
+	// It passes.
+	Matches bool `json:"matches"`
+	// The path of a field whose condition fails
+	Field *string `json:"field" schema:"maxLength: 8192"`
+	// Why it fails, if the values alone do not show that, as when text is compared with a number
+	Reason *string `json:"reason" schema:"maxLength: 1024"`
 }
 
 func simulateFilter(c *rest.Call, e *fanout.Endpoint) error {

@@ -178,8 +178,11 @@ func featuresOf(h *fanout.Handling) (names []string) {
 }
 
 type formatSecretJSON struct {
-	Enabled         bool      `json:"enabled"`
-	Header          *string   `json:"header"`
+	// The endpoint has a secret for it. Otherwise the text of its whsec_ secret signs.
+	Enabled bool `json:"enabled"`
+	// The format's header; null if the account has no format
+	Header *string `json:"header" schema:"maxLength: 256"`
+	// Present while an older secret signs too
 	OldKeyExpiresAt rest.Time `json:"oldKeyExpiresAt,omitzero"`
 }
 

@@ -53,8 +53,10 @@ func checkMove(c *rest.Call, headers []engine.Header) error {
 }
 
 type headersJSON struct {
-	Headers   map[string]string `json:"headers"`
-	Sensitive []string          `json:"sensitive"`
+	// The headers whose values this token may read
+	Headers map[string]string `json:"headers" schema:"additionalProperties: {maxLength: 4096}, maxProperties: 64"`
+	// The names of the headers whose values are hidden from this token
+	Sensitive []string `json:"sensitive" schema:"items: {pattern: $HeaderName}, maxItems: 64"`
 }
 
 func getHeaders(c *rest.Call) error {

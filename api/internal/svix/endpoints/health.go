@@ -15,31 +15,46 @@ import (
 const maxPageWithHealth = 50
 
 type healthJSON struct {
-	State          customer.State `json:"state"`
-	FailingSince   rest.Time      `json:"failingSince"`
-	LastSuccess    rest.Time      `json:"lastSuccessAt"`
-	Cause          *causeJSON     `json:"cause"`
-	Waiting        int64          `json:"waiting"`
-	Filtered       int            `json:"filtered"`
-	NextAttempt    rest.Time      `json:"nextAttemptAt"`
-	WaitingFor     *string        `json:"waitingFor"`
-	DisabledReason *string        `json:"disabledReason"`
-	LastDay        []hourJSON     `json:"lastDay"`
+	// The first that applies. An endpoint that fails only some messages is healthy, one whose order is blocked is failing, and
+	// one without a request for a day is idle.
+	State customer.State `json:"state" schema:"enum: [disabled, paused, failing, healthy, idle], examples: [failing]"`
+	// The first failure after the last success, or the first of those that have blocked its order; null unless it is failing
+	FailingSince rest.Time `json:"failingSince" schema:"type: [string, 'null'], format: date-time, examples: ['2026-01-31T12:00:00Z']"`
+	// The last success; null if there was none in 28 days
+	LastSuccess rest.Time `json:"lastSuccessAt" schema:"type: [string, 'null'], format: date-time, examples: ['2026-01-31T11:58:00Z']"`
+	// The last request of the message that blocks its order, or else the last request, if it has failed
+	Cause *causeJSON `json:"cause"`
+	// Messages that wait for an attempt or for their turn, or have an attempt in flight
+	Waiting int64 `json:"waiting" schema:"$ref: Count"`
+	// Messages that its filter has dropped in the last day and since its last change, counted up to 100; 0 if the filter has
+	// passed one of them
+	Filtered int `json:"filtered" schema:"$ref: Count"`
+	// The earliest start of the next attempt, after the circuit breaker and Retry-After; null if none is planned
+	NextAttempt rest.Time `json:"nextAttemptAt" schema:"type: [string, 'null'], format: date-time, examples: ['2026-01-31T12:05:12Z']"`
+	WaitingFor  *string   `json:"waitingFor" schema:"$ref: WaitingFor"`
+	// As in the endpoint
+	DisabledReason *string `json:"disabledReason" schema:"enum: [failing, receiver], examples: [failing]"`
+	// The attempts of 24 hours. The last is the current hour.
+	LastDay []hourJSON `json:"lastDay" schema:"items: {description: One hour}, maxItems: 24"`
 }
 
 type causeJSON struct {
-	Code       string    `json:"error"`
-	HTTPStatus int       `json:"responseStatusCode"`
-	Text       string    `json:"text"`
-	At         rest.Time `json:"at"`
-	MessageID  string    `json:"msgId"`
-	AttemptID  string    `json:"attemptId"`
+	// The code of the failure, as under /v1
+	Code string `json:"error" schema:"pattern: '^[a-z_]+$', examples: [tls_failure]"`
+	// The HTTP status, or 0 without a response
+	HTTPStatus int `json:"responseStatusCode" schema:"minimum: 0, maximum: 999, examples: [0]"`
+	// The server's explanation, which has nothing of the response's body
+	Text string `json:"text" schema:"maxLength: 4096, examples: [the target does not speak TLS]"`
+	// When it ended
+	At        rest.Time `json:"at"`
+	MessageID string    `json:"msgId" schema:"$ref: MessageID"`
+	AttemptID string    `json:"attemptId" schema:"$ref: AttemptID"`
 }
 
 type hourJSON struct {
-	Start   rest.Time `json:"start"`
-	Success int64     `json:"success"`
-	Fail    int64     `json:"fail"`
+	Start   rest.Time `json:"start"`                        // Its start
+	Success int64     `json:"success" schema:"$ref: Count"` // Successful attempts
+	Fail    int64     `json:"fail" schema:"$ref: Count"`    // Failed attempts
 }
 
 func getHealth(c *rest.Call) error {

@@ -9,22 +9,27 @@ import (
 // JSON has the fields of an endpoint except its metadata. Renamed fields appear under both names,
 // for the 1.x and 2.x libraries.
 type JSON struct {
-	ID             string    `json:"id"`
-	UID            *string   `json:"uid"`
-	URL            string    `json:"url"`
-	Description    string    `json:"description"`
-	EventTypes     *[]string `json:"eventTypes"`
-	FilterTypes    *[]string `json:"filterTypes"`
-	Channels       *[]string `json:"channels"`
-	ThrottleRate   *int      `json:"throttleRate"`
-	RateLimit      *int      `json:"rateLimit"`
-	Version        int       `json:"version"`
-	Disabled       bool      `json:"disabled"`
-	DisabledReason string    `json:"disabledReason,omitzero"`
-	Restricted     bool      `json:"restricted"`
-	Features       []string  `json:"features,omitempty"`
-	CreatedAt      rest.Time `json:"createdAt"`
-	UpdatedAt      rest.Time `json:"updatedAt"`
+	ID           string    `json:"id" schema:"$ref: EndpointID"`
+	UID          *string   `json:"uid"`
+	URL          string    `json:"url"`
+	Description  string    `json:"description"`
+	EventTypes   *[]string `json:"eventTypes"`
+	FilterTypes  *[]string `json:"filterTypes"`
+	Channels     *[]string `json:"channels"`
+	ThrottleRate *int      `json:"throttleRate"`
+	RateLimit    *int      `json:"rateLimit"`
+	Version      int       `json:"version"`
+	Disabled     bool      `json:"disabled"`
+	// Present if the server has disabled it: its attempts kept failing, or its receiver responded with the header
+	// webhook-delivery: disable
+	DisabledReason string `json:"disabledReason,omitzero" schema:"enum: [failing, receiver], examples: [receiver]"`
+	Restricted     bool   `json:"restricted" schema:"optional: true"`
+	// The settings that are in effect, by the names of their routes; absent if there are none
+	Features []string `json:"features,omitempty" schema:"items: {enum: [filter, transformation, oauth, mtls, signature-secret, order]}, maxItems: 6, examples: [[filter, mtls]]"`
+	// When it was created
+	CreatedAt rest.Time `json:"createdAt"`
+	// When it was last changed
+	UpdatedAt rest.Time `json:"updatedAt"`
 }
 
 // Show returns e as the caller may see it.
@@ -40,8 +45,8 @@ func Show(c *rest.Call, e *fanout.Endpoint) JSON {
 
 type endpointJSON struct {
 	JSON
-	Metadata map[string]string `json:"metadata"`
-	Health   *healthJSON       `json:"health,omitzero"`
+	Metadata map[string]string `json:"metadata" schema:"$ref: Metadata"`
+	Health   *healthJSON       `json:"health,omitzero"` // Present with with_health
 	signingJSON
 }
 

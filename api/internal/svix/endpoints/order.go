@@ -11,22 +11,22 @@ import (
 )
 
 type orderJSON struct {
-	Ordered      bool       `json:"ordered"`
-	OnFailure    string     `json:"onFailure"`
-	First        *firstJSON `json:"first"`
-	Waiting      int        `json:"waiting"`
-	WaitingExact bool       `json:"waitingExact"`
+	Ordered      bool       `json:"ordered"`                                // It gets one message at a time.
+	OnFailure    string     `json:"onFailure" schema:"enum: [block, skip]"` // What a message that has used up its attempts does to the next ones
+	First        *firstJSON `json:"first"`                                  // The message whose turn it is
+	Waiting      int        `json:"waiting" schema:"$ref: Count"`           // The messages behind it
+	WaitingExact bool       `json:"waitingExact"`                           // False if the count has stopped at its bound
 }
 
 // firstJSON is the message whose turn it is.
 type firstJSON struct {
-	MessageID   string    `json:"msgId"`
-	EventType   string    `json:"eventType"`
-	Timestamp   rest.Time `json:"timestamp"`
-	State       string    `json:"state"`
-	Attempts    int       `json:"attempts"`
-	Error       *string   `json:"error"`
-	NextAttempt rest.Time `json:"nextAttempt"`
+	MessageID   string    `json:"msgId" schema:"$ref: MessageID"`
+	EventType   string    `json:"eventType" schema:"$ref: Name"`                    // Its event type
+	Timestamp   rest.Time `json:"timestamp"`                                        // When it was accepted
+	State       string    `json:"state" schema:"enum: [pending, retrying, failed]"` // A failed one blocks the endpoint until it is resent or skipped.
+	Attempts    int       `json:"attempts" schema:"$ref: Count"`                    // Its attempts so far
+	Error       *string   `json:"error" schema:"maxLength: 4096"`                   // The error of the last one
+	NextAttempt rest.Time `json:"nextAttempt" schema:"$ref: OptionalTime"`          // When its next attempt is due
 }
 
 func getOrder(c *rest.Call, e *fanout.Endpoint) error {

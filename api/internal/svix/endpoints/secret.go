@@ -18,7 +18,7 @@ const (
 )
 
 type secretJSON struct {
-	Key string `json:"key"`
+	Key string `json:"key" schema:"pattern: '^(whsec|whpk)_[A-Za-z0-9+/]+=*$'"` // The HMAC secret, or the public key for Ed25519
 	signingJSON
 }
 
@@ -32,8 +32,10 @@ func getSecret(c *rest.Call) error {
 
 // signingJSON says how an endpoint's requests are signed, and reveals no secret.
 type signingJSON struct {
-	KeyType         string    `json:"keyType"`
-	OldKeyExpiresAt rest.Time `json:"oldKeyExpiresAt,omitzero"` // the last of the replaced keys
+	// The kind of its current key
+	KeyType string `json:"keyType" schema:"enum: [hmac, ed25519], optional: true"`
+	// Present while a replaced key also signs: when the last one stops
+	OldKeyExpiresAt rest.Time `json:"oldKeyExpiresAt,omitzero"`
 }
 
 func showSigning(e *fanout.Endpoint, now time.Time) signingJSON {

@@ -33,12 +33,17 @@ func sameScript(a, b script.Script) bool {
 }
 
 type transformationJSON struct {
-	Code        *string           `json:"code"`
-	Enabled     bool              `json:"enabled"`
-	Variables   map[string]string `json:"variables"`
-	UpdatedAt   rest.Time         `json:"updatedAt,omitzero"`
-	Hidden      bool              `json:"hidden,omitzero"`
-	*authorJSON                   // nil without a script
+	// null if there is none
+	Code *string `json:"code" schema:"minLength: 10, maxLength: 51200"`
+	// Attempts run it.
+	Enabled bool `json:"enabled"`
+	// What the script reads as webhook.env, of 16 KiB as JSON
+	Variables map[string]string `json:"variables" schema:"type: [object, 'null'], additionalProperties: {type: string, maxLength: 16384}, maxProperties: 4096"`
+	// When it was last changed
+	UpdatedAt rest.Time `json:"updatedAt,omitzero"`
+	// Present and true if code and variables are withheld, because the token has neither ManageTransformations nor ViewEndpointSecret
+	Hidden      bool `json:"hidden,omitzero"`
+	*authorJSON      // nil without a script
 }
 
 func getTransformation(c *rest.Call, e *fanout.Endpoint) error {
@@ -124,14 +129,22 @@ func explainPool(err error) error {
 }
 
 type transformedJSON struct {
-	URL      string            `json:"url"`
-	Method   string            `json:"method"`
-	Payload  string            `json:"payload"`
-	Cancel   bool              `json:"cancel"`
-	Headers  map[string]string `json:"headers"`
-	Moved    bool              `json:"moved"`
-	Logs     []string          `json:"logs"`
-	Warnings []string          `json:"warnings"`
+	// Its URL, with a password masked
+	URL string `json:"url" schema:"maxLength: 8192"`
+	// Its method
+	Method string `json:"method" schema:"enum: [POST, PUT, PATCH]"`
+	// Its body
+	Payload string `json:"payload" schema:"maxLength: 4194304"`
+	// Nothing would be sent.
+	Cancel bool `json:"cancel"`
+	// The headers that the script has set
+	Headers map[string]string `json:"headers" schema:"additionalProperties: {maxLength: 16384}, maxProperties: 64"`
+	// The URL is not the endpoint's. A warning names the headers and credentials that it does not get.
+	Moved bool `json:"moved"`
+	// The lines from console.log
+	Logs []string `json:"logs" schema:"items: {maxLength: 500}, maxItems: 50"`
+	// What would be withheld from the request, or does not work as the script means it, and what to do
+	Warnings []string `json:"warnings" schema:"items: {maxLength: 1000}, maxItems: 8"`
 }
 
 func simulateTransformation(c *rest.Call, e *fanout.Endpoint) error {

@@ -27,16 +27,24 @@ func contentFor(c *rest.Call) content {
 
 // messageJSON is a message. The hot route writes the same bytes with appendMessage.
 type messageJSON struct {
-	ID          string       `json:"id"`
-	EventID     *string      `json:"eventId"`
-	EventType   string       `json:"eventType"`
-	Channels    *[]string    `json:"channels"`
-	Tags        []string     `json:"tags,omitempty"`
-	Timestamp   rest.Time    `json:"timestamp"`
-	ContentType string       `json:"contentType,omitzero"`
-	Payload     jsonenc.Raw  `json:"payload"`
-	Test        bool         `json:"test,omitzero"`
-	Delivery    *summaryJSON `json:"delivery,omitzero"`
+	ID string `json:"id" schema:"$ref: MessageID"`
+	// Your own id for it
+	EventID *string `json:"eventId" schema:"$ref: OptionalName"`
+	// Its event type
+	EventType string    `json:"eventType" schema:"$ref: Name"`
+	Channels  *[]string `json:"channels" schema:"$ref: MessageChannels"`
+	Tags      []string  `json:"tags,omitempty" schema:"$ref: MessageTags"`
+	// When it was accepted
+	Timestamp rest.Time `json:"timestamp"`
+	// The Content-Type of its attempts, if transformationsParams has named one
+	ContentType string `json:"contentType,omitzero" schema:"maxLength: 256, examples: [text/xml]"`
+	// The payload. It is {} without content, {"hidden":true} if the key is barred from payloads, {"expired":true} once it is
+	// gone, and {"raw":...} for text that is not a JSON object.
+	Payload jsonenc.Raw `json:"payload" schema:"type: object, additionalProperties: true"`
+	// Present and true for a test event or an example
+	Test bool `json:"test,omitzero" schema:"examples: [true]"`
+	// Its status, if with_status asks for it
+	Delivery *summaryJSON `json:"delivery,omitzero"`
 }
 
 func showMessage(m *fanout.Message, shown content) messageJSON {
@@ -74,9 +82,12 @@ var statusTexts = [...]string{
 
 type progressJSON struct {
 	statusJSON
-	NextAttempt rest.Time `json:"nextAttempt"`
-	WaitingFor  *string   `json:"waitingFor"`
-	Skipped     string    `json:"skipped,omitzero"`
+	// When the next attempt is due
+	NextAttempt rest.Time `json:"nextAttempt" schema:"$ref: OptionalTime"`
+	WaitingFor  *string   `json:"waitingFor" schema:"$ref: WaitingFor"`
+	// Present if the message was never sent to the endpoint, whose status is then 2. disabled: the endpoint was disabled when
+	// the message was accepted. filter: the message did not pass the endpoint's filter.
+	Skipped string `json:"skipped,omitzero" schema:"enum: [disabled, filter], examples: [disabled]"`
 }
 
 func showProgress(s fanout.Status, p *fanout.Progress) progressJSON {
@@ -84,18 +95,20 @@ func showProgress(s fanout.Status, p *fanout.Progress) progressJSON {
 }
 
 type summaryJSON struct {
-	Status      fanout.Outcome `json:"status"`
-	Counts      countsJSON     `json:"counts"`
-	Exact       bool           `json:"exact"`
-	NextAttempt rest.Time      `json:"nextAttemptAt"`
-	WaitingFor  *string        `json:"waitingFor"`
+	Status fanout.Outcome `json:"status" schema:"$ref: DeliveryStatus"`
+	Counts countsJSON     `json:"counts"`
+	// False if 0.2.0 accepted the message, which did not store the skipped endpoints, or if retention has dropped its attempts
+	Exact bool `json:"exact"`
+	// When its earliest planned attempt is due
+	NextAttempt rest.Time `json:"nextAttemptAt" schema:"$ref: OptionalTime"`
+	WaitingFor  *string   `json:"waitingFor" schema:"$ref: WaitingFor"`
 }
 
 type countsJSON struct {
-	Delivered int `json:"delivered"`
-	Pending   int `json:"pending"`
-	Failed    int `json:"failed"`
-	Skipped   int `json:"skipped"`
+	Delivered int `json:"delivered" schema:"$ref: Count"` // It has arrived.
+	Pending   int `json:"pending" schema:"$ref: Count"`   // It waits for an attempt.
+	Failed    int `json:"failed" schema:"$ref: Count"`    // It has not arrived, and no attempt is planned.
+	Skipped   int `json:"skipped" schema:"$ref: Count"`   // It was never queued.
 }
 
 func showSummary(s *fanout.Summary) summaryJSON {

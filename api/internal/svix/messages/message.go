@@ -92,7 +92,7 @@ func listMessagesOfEndpoint(c *rest.Call) error {
 type messageEndpointJSON struct {
 	endpoints.JSON
 	progressJSON
-	Deleted bool `json:"deleted,omitzero"`
+	Deleted bool `json:"deleted,omitzero" schema:"examples: [true]"` // Present and true if the endpoint is deleted
 }
 
 // listDestinations lists the endpoints at which a message has a delivery, including deleted ones.

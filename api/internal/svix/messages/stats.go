@@ -20,11 +20,11 @@ const (
 )
 
 type statsJSON struct {
-	Success  int64 `json:"success"`
-	Pending  int64 `json:"pending"`
-	Sending  int64 `json:"sending"`
-	Fail     int64 `json:"fail"`
-	Canceled int64 `json:"canceled"`
+	Success  int64 `json:"success" schema:"$ref: Count"`  // Successful attempts
+	Pending  int64 `json:"pending" schema:"$ref: Count"`  // Messages that wait for their first attempt
+	Sending  int64 `json:"sending" schema:"$ref: Count"`  // Messages that wait for a retry or a resend
+	Fail     int64 `json:"fail" schema:"$ref: Count"`     // Failed attempts
+	Canceled int64 `json:"canceled" schema:"$ref: Count"` // Attempts that the endpoint's script has canceled
 }
 
 func getStats(c *rest.Call) error {

@@ -24,9 +24,12 @@ type Error struct {
 
 // A Violation describes one invalid value.
 type Violation struct {
-	Location []string `json:"loc"` // "body", "query" or "path", then the path of the field
-	Message  string   `json:"msg"`
-	Type     string   `json:"type"`
+	// body, query or path, and then the path of the field
+	Location []string `json:"loc" schema:"minItems: 1"`
+	// The rule that the value breaks
+	Message string `json:"msg" schema:"minLength: 1"`
+	// The kind of violation
+	Type string `json:"type" schema:"enum: [value_error, value_error.missing, value_error.jsondecode, application_uid_missing, application_uid_mismatch]"`
 }
 
 const valueError = "value_error"

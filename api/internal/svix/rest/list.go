@@ -69,15 +69,15 @@ func (c *Call) Descending(absent bool) bool {
 
 type pageJSON struct {
 	Data     []jsonenc.Raw `json:"data"`
-	Next     *string       `json:"iterator"`
-	Previous *string       `json:"prevIterator"`
-	Done     bool          `json:"done"`
+	Next     *string       `json:"iterator" schema:"$ref: Iterator"`     // Continues the list after this page
+	Previous *string       `json:"prevIterator" schema:"$ref: Iterator"` // Continues the list before this page
+	Done     bool          `json:"done"`                                 // The list ends here, in the direction of the request.
 	Scanned  *scannedJSON  `json:"scanned,omitzero"`
 }
 
 type scannedJSON struct {
-	Messages int  `json:"messages"`
-	Until    Time `json:"until"`
+	Messages int  `json:"messages" schema:"$ref: Count"` // The messages that it has examined
+	Until    Time `json:"until"`                         // The time that it has reached
 }
 
 // WritePage responds with one page of a list. key returns the id or name that it is sorted by.

@@ -28,11 +28,16 @@ func readDryRun(c *rest.Call) (isDry bool, from delivery.ID) {
 }
 
 type countJSON struct {
-	Count    int       `json:"count"`
-	Expired  int       `json:"expired"`
-	Exact    bool      `json:"exact"`
-	Iterator *string   `json:"iterator"`
-	Until    rest.Time `json:"until"`
+	// The messages that it would send
+	Count int `json:"count" schema:"$ref: Count"`
+	// Those that it would skip, because their payload is gone
+	Expired int `json:"expired" schema:"$ref: Count"`
+	// The count has reached the end of the period. Otherwise repeat the request with iterator, and add up.
+	Exact bool `json:"exact"`
+	// Continues the count; null if it is exact
+	Iterator *string `json:"iterator" schema:"maxLength: 32"`
+	// The time that the count has reached; null if it is exact
+	Until rest.Time `json:"until" schema:"$ref: OptionalTime"`
 }
 
 // count responds with the size of one part of a selection.

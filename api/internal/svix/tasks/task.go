@@ -100,32 +100,45 @@ func idOf(j *engine.Job) string {
 }
 
 type taskJSON struct {
-	ID        string    `json:"id"`
-	Status    string    `json:"status"`
-	Task      string    `json:"task"`
+	ID     string `json:"id" schema:"$ref: TaskID"`
+	Status string `json:"status" schema:"$ref: TaskStatus"`
+	// Its kind
+	Task string `json:"task" schema:"enum: [endpoint.recover, endpoint.replay, endpoint.bulk-replay, application.purge_content]"`
+	// When it last made progress
 	UpdatedAt rest.Time `json:"updatedAt"`
 	Data      *dataJSON `json:"data,omitzero"`
 }
 
 type dataJSON struct {
 	*resendJSON
-	Purged    *int64    `json:"messagesPurged,omitzero"`
-	Queued    bool      `json:"queued"`
-	Error     *string   `json:"error"`
-	App       string    `json:"appId"`
-	Until     rest.Time `json:"until"`
+	// Messages that it has expunged
+	Purged *int64 `json:"messagesPurged,omitzero" schema:"$ref: Count"`
+	// The task waits for an earlier one of its endpoint, or an earlier expunge.
+	Queued bool `json:"queued"`
+	// canceled, or why the server stopped the task
+	Error *string `json:"error"`
+	App   string  `json:"appId" schema:"$ref: AppID"`
+	// The end of its period
+	Until rest.Time `json:"until"`
+	// When it was requested
 	CreatedAt rest.Time `json:"createdAt"`
-	Job       string    `json:"jobId"`
+	// Its id under /v1/jobs
+	Job string `json:"jobId" schema:"pattern: '^job_[0-9a-z]{13}$'"`
 }
 
 // resendJSON has the fields of a task that resends.
 type resendJSON struct {
-	Sent      int64     `json:"messagesSent"`
-	Skipped   int64     `json:"messagesSkipped"`
-	Matched   *int64    `json:"messagesMatched"`
-	Throttled bool      `json:"throttled"`
-	Endpoint  string    `json:"endpointId"`
-	Since     rest.Time `json:"since"`
+	// Messages that were queued for their attempt
+	Sent int64 `json:"messagesSent" schema:"$ref: Count"`
+	// Messages whose payload is gone, whose resend was already pending, or that a retry has delivered since the count
+	Skipped int64 `json:"messagesSkipped" schema:"$ref: Count"`
+	// Messages selected; null until they are counted
+	Matched *int64 `json:"messagesMatched" schema:"minimum: 0"`
+	// A customer has started the task, and it is slowed by the application's budget.
+	Throttled bool   `json:"throttled"`
+	Endpoint  string `json:"endpointId" schema:"$ref: EndpointID"`
+	// The start of its period
+	Since rest.Time `json:"since" schema:"$ref: OptionalTime"`
 }
 
 func showTask(j *engine.Job) taskJSON {

@@ -137,9 +137,9 @@ func (w *writer) clockDoubt(checked []entry) string {
 
 // An Outlived is another lineage of the store that the flags would no longer keep.
 type Outlived struct {
-	ID        string    `json:"id"`
-	LastWrite time.Time `json:"last_write"`
-	Backups   int       `json:"backups"`
+	ID        string    `json:"id" schema:"maxLength: 64"`                              // Its id, or `first`
+	LastWrite time.Time `json:"last_write"`                                             // When a server last wrote to it
+	Backups   int       `json:"backups" schema:"minimum: 0, maximum: 9007199254740991"` // The number of its backups
 }
 
 // surveyInterval is how often a writer looks whether an outlived lineage has been deleted, or has written again.

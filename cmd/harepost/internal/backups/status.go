@@ -9,35 +9,50 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 )
 
-// A Status describes the scheduled backups for GET /v1/stats.
+// A Status describes the scheduled backups for GET /v1/stats. The comments and tags of its fields
+// are copied into the OpenAPI document.
 type Status struct {
-	Target  string      `json:"target"`
-	StoreID string      `json:"store_id,omitzero"`
-	Last    *LastBackup `json:"last"`
-	NextAt  time.Time   `json:"next_at"` // of the next backup, or of the retry
-	Overdue int64       `json:"overdue_seconds"`
-	Running bool        `json:"running"`
-	Request request     `json:"request,omitzero"`
-	Error   string      `json:"error,omitzero"`
+	// The directory, or the bucket's URL
+	Target string `json:"target" schema:"maxLength: 800"`
+	// The identity of the data, which names its folder in the target
+	StoreID string `json:"store_id,omitzero" schema:"maxLength: 16"`
+	// Null if there is none, or the target has not been read yet
+	Last *LastBackup `json:"last"`
+	// When the next backup, or the retry of a failed one, begins
+	NextAt time.Time `json:"next_at"`
+	// For how long a scheduled backup has been missing
+	Overdue int64 `json:"overdue_seconds" schema:"minimum: 0, maximum: 9007199254740991"`
+	// Whether a backup is being made, or is requested
+	Running bool `json:"running"`
+	// The result of the latest `POST /v1/backups`. A failed backup is retried. Absent if there was no request, or the leader
+	// has changed or restarted since.
+	Request request `json:"request,omitzero" schema:"enum: [running, succeeded, failed], examples: [succeeded]"`
+	// What failed in the last try, if anything
+	Error string `json:"error,omitzero" schema:"maxLength: 2000"`
 
-	OtherStores int `json:"other_stores,omitzero"`
+	// How many other stores have backups in the target, if any
+	OtherStores int `json:"other_stores,omitzero" schema:"minimum: 1, maximum: 9007199254740991, examples: [1]"`
 
-	Lineage  string     `json:"lineage"`
-	Log      *LogStatus `json:"log,omitzero"`
-	Outlived []Outlived `json:"outlived_lineages,omitempty"`
+	// The lineage in which the server writes: `first`, or the id of one that began with a restore or a split
+	Lineage string     `json:"lineage" schema:"maxLength: 16, examples: ['9c01d2e37b6a5f40'], optional: true"`
+	Log     *LogStatus `json:"log,omitzero"`
+	// The store's other lineages that have outlived the retention, if any. `harepost lineages delete` deletes one.
+	Outlived []Outlived `json:"outlived_lineages,omitempty" schema:"maxItems: 10000"`
 }
 
 // A LogStatus describes the shipped log, once there is a backup that it follows.
 type LogStatus struct {
+	// The target has everything that was acknowledged before this time.
 	WholeUntil time.Time `json:"whole_until"`
-	Error      string    `json:"error,omitzero"`
+	// What failed in the last upload, if anything
+	Error string `json:"error,omitzero" schema:"maxLength: 2000, examples: [Access Denied (AccessDenied)]"`
 }
 
 // A LastBackup is the newest checked backup.
 type LastBackup struct {
-	Location  string    `json:"location"`
-	CreatedAt time.Time `json:"created_at"`
-	Bytes     int64     `json:"bytes"`
+	Location  string    `json:"location" schema:"maxLength: 1024"`                    // Its path or URL, for harepost restore
+	CreatedAt time.Time `json:"created_at"`                                           // When it was taken
+	Bytes     int64     `json:"bytes" schema:"minimum: 0, maximum: 9007199254740991"` // Its size
 }
 
 // Status returns the state of the backups, as far as this node knows it.
