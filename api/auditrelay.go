@@ -6,7 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/private"
 )
 
 // notePath is where a node sends the leader an entry for the audit trail, such as a follower's
@@ -41,7 +41,7 @@ func (s *Server) servePeer(ctx *fasthttp.RequestCtx) {
 		s.serveCall(ctx, true)
 	case string(path) == conditionsPath:
 		s.serveConditions(ctx)
-	case audit.TrailOf(s.engine).Accept(s.env.Context, ctx.PostBody()) != nil: // the sender logs it and retries
+	case private.Of(s.engine).Audit.Accept(s.env.Context, ctx.PostBody()) != nil: // the sender logs it and retries
 		ctx.SetStatusCode(fasthttp.StatusServiceUnavailable)
 	default:
 		ctx.SetStatusCode(fasthttp.StatusNoContent)

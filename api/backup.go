@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/internal/private"
 )
 
 // errBackupNoSpace means that a backup would contain erased data.
@@ -79,7 +80,7 @@ func (s *Server) activate(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	keeper, _ := lineage.Of(s.engine)
+	keeper := private.Of(s.engine).Lineage
 	wasCopy, err := keeper.Activate(audit.WithActor(s.env.Context, c.Actor()))
 	if err != nil {
 		return err
@@ -132,7 +133,7 @@ func (s *Server) startBackup(c *web.Call) (io.ReadCloser, <-chan error) {
 				e := audit.OfServer(audit.BackupTaken, "")
 				e.Changes.Value("node", "", s.o.NodeID)
 				e.Changes.Value("index", "", b.Manifest.Index)
-				audit.TrailOf(s.engine).Note(acting, e)
+				private.Of(s.engine).Audit.Note(acting, e)
 			}
 			b.Manifest.Version = s.o.Version
 			err = errors.Join(b.Write(ctx, w), b.Close())

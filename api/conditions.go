@@ -12,6 +12,7 @@ import (
 
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/phrase"
+	"github.com/harepost/harepost/internal/private"
 )
 
 const (
@@ -26,7 +27,7 @@ const (
 
 // registerReporters adds the conditions of the sources and the cluster to the engine's.
 func (s *Server) registerReporters() {
-	board := condition.BoardOf(s.engine)
+	board := private.Of(s.engine).Conditions
 	board.Register("sources", condition.Server, s.sources.ReportConditions)
 	board.Register("refused messages", condition.Accounts, s.v2.ReportRefusals)
 	if s.o.Cluster != nil {
@@ -106,5 +107,5 @@ func (s *Server) askConditions(node string) (list []condition.Condition, err err
 
 // serveConditions responds to askConditions.
 func (s *Server) serveConditions(ctx *fasthttp.RequestCtx) {
-	_ = json.NewEncoder(ctx).Encode(condition.BoardOf(s.engine).Local().Conditions) // plain values, into memory
+	_ = json.NewEncoder(ctx).Encode(private.Of(s.engine).Conditions.Local().Conditions) // plain values, into memory
 }

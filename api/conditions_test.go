@@ -6,6 +6,7 @@ import (
 
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -36,7 +37,7 @@ func TestEveryKindReachesItsAudienceOnly(t *testing.T) {
 			reach = condition.Portals
 		}
 		for _, isRaised := range []bool{true, false} {
-			condition.BoardOf(s.engine).Register("test", reach, func(survey *condition.Survey) error {
+			private.Of(s.engine).Conditions.Register("test", reach, func(survey *condition.Survey) error {
 				if isRaised {
 					survey.Add(c)
 				}
@@ -61,7 +62,7 @@ func TestEveryKindReachesItsAudienceOnly(t *testing.T) {
 func TestConditionsAreSelectedAndBounded(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, Options{}, nil)
-	condition.BoardOf(s.engine).Register("test", condition.Server, func(survey *condition.Survey) error {
+	private.Of(s.engine).Conditions.Register("test", condition.Server, func(survey *condition.Survey) error {
 		survey.Add(condition.Condition{Kind: condition.BackupOverdue})
 		for _, name := range []string{"a", "b", "c"} {
 			survey.Add(condition.Condition{Kind: condition.SourceRefused, Subject: condition.Subject{ID: name}})

@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/timezone"
 )
 
@@ -101,8 +102,7 @@ func (h *health) check() (refusal string, err error) {
 }
 
 func (h *health) lineage() lineage.Lineage {
-	keeper, _ := lineage.Of(h.engine)
-	return keeper.Current()
+	return private.Of(h.engine).Lineage.Current()
 }
 
 // followerNotReady returns the reason that a node other than the leader is not ready, or "".

@@ -18,7 +18,7 @@ import (
 	"github.com/harepost/harepost/api/internal/source"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/publicurl"
 	"github.com/harepost/harepost/internal/targeturl"
 )
@@ -77,7 +77,7 @@ func New(e *engine.Engine, o Options) (*Server, error) {
 	s.conns = conns.New(connsConfig(&o), s.metrics.set)
 	s.proxy = newProxy(&s.o, s.metrics.set)
 	if o.Cluster != nil {
-		audit.TrailOf(e).SetRelay(s.relayNote)
+		private.Of(e).Audit.SetRelay(s.relayNote)
 	}
 	if e != nil { // nil is enough to list the routes
 		s.registerReporters()

@@ -9,7 +9,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/intake/admission"
 	"github.com/harepost/harepost/engine/internal/meter"
-	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/params"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/state"
@@ -113,7 +112,7 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (c
 		}
 	}
 	if s.Credential != "" {
-		if err := catalog.CheckCredentialUse(e.catalog, a, s.Credential, s.Target); err != nil {
+		if err := e.catalog.CheckCredentialUse(a, s.Credential, s.Target); err != nil {
 			return core.Command{}, err
 		}
 	}

@@ -7,8 +7,6 @@ import (
 
 	"github.com/harepost/harepost/engine/internal/delivery/destinations"
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
-	"github.com/harepost/harepost/engine/internal/objects/queues"
-	"github.com/harepost/harepost/engine/internal/objects/schedules"
 	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/internal/upkeep/retention"
 )
@@ -25,7 +23,7 @@ func (e *Engine) addTasks() {
 		runner.Task{Name: "key_use", Every: time.Minute, Step: runner.Periodic(e.accounts.SaveLastUseIfDue)},
 		runner.Task{Name: "admission", Every: time.Second, Step: runner.Infallible(e.gate.Tidy)},
 		runner.Task{Name: "idle_workers", Every: time.Minute, Step: runner.Infallible(func() { e.dispatcher().Trim() })},
-		e.quota.Task(), e.compactor.Task(e.compacted.Load), e.scrubber.Task(), schedules.Task(e.schedules),
+		e.quota.Task(), e.compactor.Task(e.compacted.Load), e.scrubber.Task(), e.schedules.Task(),
 		e.customers.BlockedTask(e.opts.FanOut.DisableAfter, e.attempts.Monitor.DisableBlocked),
 	)
 	e.run.Add(slices.Concat(e.retention.Tasks(), e.trail.Tasks(), e.timecheck.Tasks())...)
@@ -36,7 +34,7 @@ func (e *Engine) addTasks() {
 			e.destinations.UpdateMetrics()
 			e.customers.UpdateMetrics()
 		})},
-		runner.Task{Name: "queue_scan", Every: destinations.MetricsInterval, Step: runner.Periodic(func(context.Context) error { return queues.UpdateMetrics(e.queues) })},
+		runner.Task{Name: "queue_scan", Every: destinations.MetricsInterval, Step: runner.Periodic(func(context.Context) error { return e.queues.UpdateMetrics() })},
 		e.census.Task("endpoint_count", e.countEndpoints),
 		e.census.Task("failing_endpoint_count", e.countFailingEndpoints),
 		e.census.Task("failing_schedule_count", e.countFailingSchedules),

@@ -12,16 +12,16 @@ import (
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/intake/messages"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/filter"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/test/must"
 )
 
 // stalledTasks returns the causes of the node's stalled tasks, by their names.
 func stalledTasks(e *Engine) map[string]string {
-	list, causes := condition.BoardOf(e).Local(), make(map[string]string)
+	list, causes := private.Of(e).Conditions.Local(), make(map[string]string)
 	for _, c := range list.Of(condition.TaskStalled) {
 		causes[c.Subject.ID] = c.Cause
 	}
@@ -114,7 +114,7 @@ func TestUnreadableFilterRefusesItsMessagesUntilItIsMended(t *testing.T) {
 			if refusal, ok := errors.AsType[*fanout.FieldError](err); !ok || !strings.Contains(refusal.Reason, fanout.EndpointPrefix.Format(broken)) {
 				t.Fatalf("a message gets %v", err)
 			}
-			if _, err := messages.Passing(s.e.messages, s.e.state(), s.a, new(s.endpoint(broken)), []DeliveryID{{1}}, false); err == nil {
+			if _, err := s.e.messages.Passing(s.e.state(), s.a, new(s.endpoint(broken)), []DeliveryID{{1}}, false); err == nil {
 				t.Error("a replay of missing messages gets no error")
 			}
 			s.changeEndpoint(broken, mend)

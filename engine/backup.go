@@ -79,7 +79,7 @@ func (e *Engine) Backup(ctx context.Context) (*Backup, error) {
 // StoreID returns the identity of the engine's data, which all nodes of a cluster and all later backups
 // have. The first call creates it. Its errors include [ErrNotLeader] and [*UpgradeError].
 func (e *Engine) StoreID(ctx context.Context) (string, error) {
-	return catalog.EnsureStoreID(ctx, e.catalog)
+	return e.catalog.EnsureStoreID(ctx)
 }
 
 // stage scrubs the state and copies it. The scrub also moves the state past the log entries with

@@ -56,7 +56,7 @@ var churnUIDs = []string{"a", "b", "c"}
 
 // churnCatalog makes random changes to a few applications and endpoints.
 func churnCatalog(t *testing.T, e *Engine, a AccountID, seed uint64, changes int) {
-	c, ctx, rng := e.Catalog(), t.Context(), rand.New(rand.NewPCG(seed, 1))
+	c, ctx, rng := e.catalog, t.Context(), rand.New(rand.NewPCG(seed, 1))
 	for range changes {
 		ref, uid := churnUIDs[rng.IntN(3)], churnUIDs[rng.IntN(3)]
 		app, _, err := c.CreateApp(ctx, a, fanout.App{UID: ref}, true)
@@ -92,7 +92,7 @@ func dumpCatalog(t *testing.T, e *Engine, a AccountID) string {
 		return true, nil
 	}))
 	for _, uid := range churnUIDs {
-		snap, err := e.Catalog().Subscribers(a, uid)
+		snap, err := e.catalog.Subscribers(a, uid)
 		fmt.Fprintln(&text, snap, err)
 	}
 	return text.String()
@@ -101,7 +101,7 @@ func dumpCatalog(t *testing.T, e *Engine, a AccountID) string {
 func TestCatalogRacesCreateOneObject(t *testing.T) {
 	t.Parallel()
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
-	c, ctx, ok := e.Catalog(), t.Context(), succeeds(t)
+	c, ctx, ok := e.catalog, t.Context(), succeeds(t)
 	const racers, rounds = 8, 10
 	var created atomic.Int64
 	var secrets sync.Map
@@ -171,7 +171,7 @@ func TestCatalogSurvivesPowerCuts(t *testing.T) {
 			e = openEngine(t, testOptions(t, fs))
 			dumpState(t, e) // verifies the indexes
 			for i := range acked {
-				if snap, err := e.Catalog().Subscribers(a, fmt.Sprint(i)); err != nil || !reflect.DeepEqual(snap.Endpoints, acked[i:i+1]) {
+				if snap, err := e.catalog.Subscribers(a, fmt.Sprint(i)); err != nil || !reflect.DeepEqual(snap.Endpoints, acked[i:i+1]) {
 					t.Fatalf("application %d is %+v, %v, want the endpoint %+v", i, snap, err, acked[i])
 				}
 			}
@@ -217,7 +217,7 @@ func TestCatalogWritesNothingUntilUsedAndSupported(t *testing.T) {
 	o.Replica, o.Keyring = m, newKeyring(t, newKeyLine(t, "k1"))
 	e := openEngine(t, o)
 	m.lead(t)
-	a, c, ctx := newAccount(t, e), e.Catalog(), t.Context()
+	a, c, ctx := newAccount(t, e), e.catalog, t.Context()
 	before := m.last()
 	succeeds(t)(c.OrgOf(ctx, a))
 	catalog.NewExpirer(c).Step(t.Context(), e.state())
@@ -285,7 +285,7 @@ func TestCatalogSealsCredentials(t *testing.T) {
 func TestDeletedAccountLosesItsCatalog(t *testing.T) {
 	t.Parallel()
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
-	c, ctx, other := e.Catalog(), t.Context(), newAccount(t, e)
+	c, ctx, other := e.catalog, t.Context(), newAccount(t, e)
 	a, err := c.AccountOfOrg(ctx, fanout.DefaultOrg, true)
 	succeeds(t)(err)
 	for _, owner := range []AccountID{a, other} {
@@ -405,7 +405,7 @@ func BenchmarkCatalog(b *testing.B) {
 			for range 3 {
 				addCatalogEndpoint(b, e, a, uid, fanout.Endpoint{})
 			}
-			succeeds(b)(e.Catalog().Subscribers(a, uid))
+			succeeds(b)(e.catalog.Subscribers(a, uid))
 		}
 	})
 	b.StopTimer()

@@ -6,16 +6,10 @@ import (
 	"io"
 
 	"github.com/harepost/harepost/engine/internal/delivery/destinations"
-	"github.com/harepost/harepost/engine/internal/objects/queues"
 	"github.com/harepost/harepost/engine/internal/objects/receivers"
-	"github.com/harepost/harepost/engine/internal/objects/schedules"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/phrase"
 )
-
-func init() {
-	condition.BoardOf = func(e any) *condition.Board { return e.(*Engine).conditions }
-}
 
 // newBoard returns the list of conditions, with the reporters of the engine's services.
 func (e *Engine) newBoard() *condition.Board {
@@ -35,8 +29,8 @@ func (e *Engine) newBoard() *condition.Board {
 	b.Register("accounts", condition.Accounts, e.accounts.ReportSuspended)
 	b.Register("destinations", condition.Accounts, destinations.NewReporter(e.destinations, e.stats).Report)
 	b.Register("dead letters", condition.Accounts, e.reads.ReportDeadLetters)
-	b.Register("queues", condition.Accounts, queues.Reporter(e.queues))
-	b.Register("schedules", condition.Accounts, schedules.Reporter(e.schedules))
+	b.Register("queues", condition.Accounts, e.queues.Report)
+	b.Register("schedules", condition.Accounts, e.schedules.Report)
 
 	// Endpoints and orders.
 	b.Register("endpoints", condition.Apps, e.customers.ReportEndpoints)

@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/must"
@@ -92,7 +93,7 @@ func (c *clinic) configure(path string, change DestinationChange) {
 
 // describeConditions returns an account's conditions, without those of the node.
 func describeConditions(e *Engine, a AccountID) (list []condition.Condition, lines []string) {
-	list = slices.DeleteFunc(condition.BoardOf(e).List(condition.Scope{Account: uint64(a)}).Conditions, func(c condition.Condition) bool {
+	list = slices.DeleteFunc(private.Of(e).Conditions.List(condition.Scope{Account: uint64(a)}).Conditions, func(c condition.Condition) bool {
 		return c.Kind.Local && c.Kind != condition.CheckFailed
 	})
 	for _, c := range list {
@@ -396,7 +397,7 @@ func TestOverdueCoversEndpointsUnlessTheyFail(t *testing.T) {
 		c.check(c.e.Quiesce(c.t.Context()))
 		c.create(`{}`)
 		c.watch(overdueTime, false)
-		list := condition.BoardOf(c.e).List(condition.Scope{Operator: true})
+		list := private.Of(c.e).Conditions.List(condition.Scope{Operator: true})
 		if got := list.Of(condition.DeliveriesOverdue); len(got) != 1 || got[0].Subject.ID != "flow:"+fanout.EndpointPrefix.Format(good) || got[0].Subject.App.Name != "Shop" {
 			t.Errorf("overdue: %+v, want only the healthy endpoint", got)
 		}
@@ -435,7 +436,7 @@ func TestWorkThatIsMeantToWaitIsNotOverdue(t *testing.T) {
 				c.send("/", 10, prepare(c))
 				for range 50 {
 					letPass(30 * time.Second)
-					list := condition.BoardOf(c.e).List(condition.Scope{Operator: true})
+					list := private.Of(c.e).Conditions.List(condition.Scope{Operator: true})
 					if got := list.Of(condition.DeliveriesOverdue); len(got) > 0 {
 						t.Fatalf("%+v", got)
 					}
@@ -467,7 +468,7 @@ func TestOldBacklogIsOverdueOnlyIfItLosesGround(t *testing.T) {
 				for range 10 {
 					c.send("/", arrivals, nil)
 					letPass(30 * time.Second)
-					list := condition.BoardOf(c.e).List(condition.Scope{Operator: true})
+					list := private.Of(c.e).Conditions.List(condition.Scope{Operator: true})
 					raised = raised || len(list.Of(condition.DeliveriesOverdue)) > 0
 				}
 				if raised != (arrivals > 0) || c.e.state().Pending() == 0 || c.e.core.Clock.Lead() != 0 {

@@ -10,18 +10,18 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/views/customers"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/filter"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/must"
 )
 
 // about returns the conditions of a subject in a scope.
 func (s *shop) about(scope condition.Scope, id string) []condition.Condition {
-	return slices.DeleteFunc(condition.BoardOf(s.e).List(scope).Conditions, func(c condition.Condition) bool { return c.Subject.ID != id })
+	return slices.DeleteFunc(private.Of(s.e).Conditions.List(scope).Conditions, func(c condition.Condition) bool { return c.Subject.ID != id })
 }
 
 // awaitOnly waits until a subject has a condition of a kind and no other, or none for nil. The
@@ -124,7 +124,7 @@ func TestFailingOperationalEndpointIsAConditionOfItsAccount(t *testing.T) {
 	s.addEndpoint(fanout.Endpoint{Target: newPostbox(t, 200).target})
 	var list condition.List
 	awaitCondition(t, "the condition", func() bool {
-		list = condition.BoardOf(s.e).List(condition.Scope{Account: uint64(s.a)})
+		list = private.Of(s.e).Conditions.List(condition.Scope{Account: uint64(s.a)})
 		return list.Totals[condition.EndpointFailing] == 1
 	})
 	id := list.Of(condition.EndpointFailing)[0].Subject.ID
@@ -153,7 +153,7 @@ func TestBlockedEndpointKeepsFailingAfterATestEvent(t *testing.T) {
 			t.Errorf("the health is %+v with the cause %+v: %v", h, h.Cause, err)
 		}
 		s.awaitRanking(ep)
-		endpoints, apps, err := customers.CountFailing(s.e.customers)
+		endpoints, apps, err := s.e.customers.CountFailing()
 		s.check(err)
 		must.Equal(t, "failing endpoints and applications", [2]int{endpoints, apps}, [2]int{1, 1})
 		s.e.customers.UpdateMetrics()

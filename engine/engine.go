@@ -44,6 +44,7 @@ import (
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/script"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -107,6 +108,9 @@ type Engine struct {
 	descent      *descent.Keeper
 	feed         *shipping.Feed
 	conditions   *condition.Board
+
+	doors   doors
+	private private.Services
 
 	compacted atomic.Uint64 // files that compactions have created
 
@@ -232,9 +236,6 @@ func newEngine(dir string, o Options) *Engine {
 		Attempts: len(o.FanOut.RetrySchedule) + 1,
 		Timeout:  o.FanOut.Timeout,
 		Probe:    e.probeEndpoint,
-		StartTask: func(ctx context.Context, a AccountID, sel fanout.Selection) (Job, error) {
-			return e.Tasks().Start(ctx, a, sel)
-		},
 	})
 	e.jobs = jobs.New(e.core, e.reads, jobs.Options{
 		JobsPerAccount: o.JobsPerAccount,
@@ -278,8 +279,9 @@ func newEngine(dir string, o Options) *Engine {
 	e.dispatching.Store(dispatch.New(&e.attempts, 0))
 	e.conditions = e.newBoard()
 	e.events = events.New(e.core, o.Events, events.Sources{
-		Board: e.conditions, Reads: e.reads, Inspect: inspect, NameOf: e.destinations.NameOf, AppOf: catalog.AppOfEndpoint(e.catalog),
+		Board: e.conditions, Reads: e.reads, Inspect: inspect, NameOf: e.destinations.NameOf, AppOf: e.catalog.AppOfEndpoint,
 	}, e.sendEvent)
+	e.doors, e.private = e.newDoors(), e.newPrivate()
 	e.registerGauges()
 	return e
 }

@@ -158,7 +158,7 @@ func (in *Inlet) Accept(ctx context.Context, requests []InletRequest) {
 		}
 	}
 	if len(created) > 0 {
-		messages.CreateBatch(ctx, e.messages, in.term, in.account, created)
+		e.messages.CreateBatch(ctx, in.term, in.account, created)
 	}
 	for n, i := range createdAt {
 		requests[i].Err = created[n].Err

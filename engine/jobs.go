@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 
-	"github.com/harepost/harepost/engine/internal/upkeep/jobs"
 	"github.com/harepost/harepost/engine/job"
 )
 
@@ -50,9 +49,3 @@ func (e *Engine) Jobs(_ context.Context, a AccountID) ([]Job, error) {
 func (e *Engine) CancelJob(ctx context.Context, a AccountID, id JobID) (Job, error) {
 	return e.jobs.CancelJob(ctx, a, id)
 }
-
-// Tasks starts and finds the jobs that resend messages to an endpoint, or expunge an application's.
-type Tasks = jobs.Tasks
-
-// Tasks returns the engine's service for such jobs.
-func (e *Engine) Tasks() Tasks { return e.jobs.Tasks() }

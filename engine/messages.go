@@ -6,17 +6,8 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/intake/messages"
-	"github.com/harepost/harepost/engine/internal/objects/catalog"
-	"github.com/harepost/harepost/engine/internal/views/history"
 	"github.com/harepost/harepost/engine/state"
 )
-
-// Messages creates messages, which are delivered to the endpoints of an application.
-type Messages = messages.Service
-
-// Messages returns the engine's service for messages.
-func (e *Engine) Messages() *Messages { return e.messages }
 
 // intake adapts the engine to the interfaces messages.Intake and schedules.Intake.
 type intake struct{ *Engine }
@@ -50,21 +41,3 @@ func (in intake) NextID(now time.Time) DeliveryID { return in.ids.next(now) }
 func (e *Engine) probeEndpoint(a AccountID, endpoint fanout.ID) {
 	e.dispatcher().Probe(state.Lane{Account: a, Destination: delivery.FlowDestination(fanout.EndpointPrefix.Format(endpoint))})
 }
-
-// History reads and expunges the messages of applications and their attempts.
-type History = history.Service
-
-// History returns the engine's History.
-func (e *Engine) History() *History { return e.history }
-
-// A Catalog keeps the applications, endpoints and event types of all accounts.
-type Catalog = catalog.Service
-
-// Types that methods of a Catalog take or return, for the engine's own use.
-type (
-	CatalogSnapshot = catalog.Snapshot
-	EndpointHook    = catalog.EndpointHook
-)
-
-// Catalog returns the engine's catalog.
-func (e *Engine) Catalog() *Catalog { return e.catalog }

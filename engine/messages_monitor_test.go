@@ -158,10 +158,10 @@ func TestOperationalWebhooksDoNotLoop(t *testing.T) {
 	t.Parallel()
 	own, management := newPostbox(t, 400), newPostbox(t, 400)
 	s, ctx := newShop(t, nil), t.Context()
-	manager, err := s.e.Catalog().AccountOfOrg(ctx, fanout.ManagementOrg, true)
+	manager, err := s.e.catalog.AccountOfOrg(ctx, fanout.ManagementOrg, true)
 	s.check(err)
 	for _, a := range []AccountID{manager, s.a} {
-		org, err := s.e.Catalog().OrgOf(ctx, a)
+		org, err := s.e.catalog.OrgOf(ctx, a)
 		s.check(err)
 		app, _, err := s.e.Catalog().CreateApp(ctx, manager, fanout.App{Name: "Org", UID: fanout.OrgPrefix.Format(org)}, false)
 		s.check(err)

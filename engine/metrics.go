@@ -5,12 +5,8 @@ import (
 	"io"
 
 	"github.com/harepost/harepost/engine/internal/meter"
-	"github.com/harepost/harepost/engine/internal/objects/catalog"
-	"github.com/harepost/harepost/engine/internal/objects/queues"
-	"github.com/harepost/harepost/engine/internal/objects/schedules"
 	"github.com/harepost/harepost/engine/internal/outage"
 	"github.com/harepost/harepost/engine/internal/views/census"
-	"github.com/harepost/harepost/engine/internal/views/customers"
 	"github.com/harepost/harepost/internal/metricdoc"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -73,7 +69,7 @@ func (e *Engine) registerGauges() {
 
 // countEndpoints is a census.Count.
 func (e *Engine) countEndpoints() ([]census.Gauge, error) {
-	n, err := catalog.CountEndpoints(e.catalog)
+	n, err := e.catalog.CountEndpoints()
 	return []census.Gauge{
 		{Series: `harepost_endpoints{state="enabled"}`, Value: n.Enabled},
 		{Series: `harepost_endpoints{state="disabled"}`, Value: n.Disabled},
@@ -83,7 +79,7 @@ func (e *Engine) countEndpoints() ([]census.Gauge, error) {
 
 // countFailingEndpoints is a census.Count.
 func (e *Engine) countFailingEndpoints() ([]census.Gauge, error) {
-	endpoints, apps, err := customers.CountFailing(e.customers)
+	endpoints, apps, err := e.customers.CountFailing()
 	return []census.Gauge{
 		{Series: "harepost_endpoints_failing", Value: endpoints},
 		{Series: "harepost_applications_failing", Value: apps},
@@ -92,14 +88,14 @@ func (e *Engine) countFailingEndpoints() ([]census.Gauge, error) {
 
 // countFailingSchedules is a census.Count.
 func (e *Engine) countFailingSchedules() ([]census.Gauge, error) {
-	n, err := schedules.CountFailing(e.schedules)
+	n, err := e.schedules.CountFailing()
 	return []census.Gauge{{Series: "harepost_schedules_failing", Value: n}}, err
 }
 
 // WriteMetrics writes the engine's metrics in Prometheus text format.
 func (e *Engine) WriteMetrics(w io.Writer) {
 	metricdoc.WriteWithFormerNames(w, e.core.Metrics.Set.WritePrometheus, e.run.WriteMetrics, e.destinations.WriteMetrics, e.customers.WriteMetrics, e.writeConditionMetrics,
-		e.census.WriteMetrics, func(w io.Writer) { queues.WriteMetrics(e.queues, w) })
+		e.census.WriteMetrics, func(w io.Writer) { e.queues.WriteMetrics(w) })
 }
 
 // countOverload counts a refused send if err is ErrOverloaded or ErrStorageFull.

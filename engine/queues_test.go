@@ -16,7 +16,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/engine/internal/objects/queues"
 	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/transport"
@@ -163,7 +162,7 @@ func TestDeletingQueueCancelsItsBacklog(t *testing.T) {
 		t.Errorf("%d deliveries are in memory, and %d in the scheduler", inMemory, items)
 	}
 	var metrics strings.Builder
-	queues.UpdateMetrics(e.queues)
+	e.queues.UpdateMetrics()
 	e.WriteMetrics(&metrics)
 	if want := fmt.Sprintf("harepost_queues_lag %d\nharepost_queue_lag{account=%q,queue=\"q\"} %[1]d\n", backlog, a); !strings.Contains(metrics.String(), want) {
 		t.Errorf("the metrics lack %s", want)

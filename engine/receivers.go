@@ -11,10 +11,6 @@ import (
 	"github.com/harepost/harepost/internal/sigformat"
 )
 
-// Receivers manages stored credentials and signature formats, previews scripts and filters, and shows
-// the order of an endpoint. It serves the API.
-type Receivers = receivers.Service
-
 // Types that the methods of Receivers take or return, and that an endpoint has.
 type (
 	SecretChange      = receivers.SecretChange
@@ -41,6 +37,3 @@ type (
 	ScriptResult  = script.Result
 	ScriptOutput  = transform.Output
 )
-
-// Receivers returns the engine's Receivers.
-func (e *Engine) Receivers() *Receivers { return e.receivers }

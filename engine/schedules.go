@@ -12,9 +12,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/objects/schedules"
 )
 
-// Schedules stores schedules, whose runs become deliveries at the times of a cron expression.
-type Schedules = schedules.Service
-
 // Types that the methods of Schedules take or return.
 type (
 	Schedule            = schedules.Schedule
@@ -23,9 +20,6 @@ type (
 	ScheduleReadOptions = schedules.ReadOptions
 	ScheduledSend       = schedules.Template
 )
-
-// Schedules returns the engine's service for schedules.
-func (e *Engine) Schedules() *Schedules { return e.schedules }
 
 // ScheduledSend checks s like [Engine.Send], and returns it for the settings of a schedule. Each
 // run's first attempt follows its planned time after delay. The times, the idempotency key and the

@@ -58,7 +58,7 @@ func BenchmarkSchedules(b *testing.B) {
 
 	for hour := int64(1); b.Loop(); hour++ {
 		clock.set(time.Until(start.Add(time.Duration(hour) * time.Hour)))
-		e.Schedules().Wake() // as its timer would
+		e.schedules.Wake() // as its timer would
 		awaitCondition(b, "the runs", func() bool { return received.Load() >= hour*int64(due) })
 	}
 	b.ReportMetric(float64(startMillis), "start-ms")

@@ -7,13 +7,14 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/internal/search"
 )
 
 func (s *shop) wantFound(text string, count int) {
 	s.t.Helper()
-	found, err := search.FinderOf(s.e).Find(s.t.Context(), search.Query{Text: text, Limit: 10})
+	found, err := private.Of(s.e).Search.Find(s.t.Context(), search.Query{Text: text, Limit: 10})
 	s.check(err)
 	if len(found.Hits) != count || !found.Complete {
 		s.t.Errorf("%q finds %+v, want %d hits", text, found, count)

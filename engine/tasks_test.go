@@ -114,7 +114,7 @@ func TestDeprecatedRecoverStartsATask(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		s := newShop(t, onCrashableDisk)
 		ep, since := s.addEndpoint(fanout.Endpoint{Target: box.target}), time.Now().Add(-time.Hour)
-		task, err := s.e.Messages().Recover(t.Context(), s.a, s.app, ep, since, time.Time{}) //lint:ignore SA1019 it must keep working
+		task, err := s.e.Messages().Recover(t.Context(), s.a, s.app, ep, since, time.Time{})
 		s.check(err)
 		s.awaitJobs()
 		list, err := s.e.Jobs(t.Context(), s.a)

@@ -14,7 +14,3 @@ type Trail interface {
 
 // A Relay passes a note to Accept on the leader.
 type Relay func(ctx context.Context, note []byte) error
-
-// TrailOf returns the trail of an *engine.Engine. Package engine sets it, because a method would
-// export the types of this package for ever.
-var TrailOf func(engine any) Trail

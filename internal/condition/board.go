@@ -81,10 +81,6 @@ type costlyResult struct {
 	until  time.Time // by the monotonic clock
 }
 
-// BoardOf returns the board of an *engine.Engine. Package engine sets it, because a method would
-// export the types of this package for ever.
-var BoardOf func(engine any) *Board
-
 // NewBoard returns a Board without reporters.
 func NewBoard(o Options) *Board {
 	return &Board{opts: o, costly: make(map[costlyKey]*costlyResult), failures: make(map[string]string)}

@@ -16,10 +16,6 @@ type Service interface {
 	FailingEndpoints(account uint64, limit int) (Top[Report], error)
 }
 
-// ServiceOf returns the Service of an *engine.Engine. Package engine sets it, because a method would
-// export the types of this package for ever.
-var ServiceOf func(engine any) Service
-
 // A Customer names an application and one of its endpoints.
 type Customer struct {
 	App      App

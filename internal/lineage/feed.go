@@ -3,9 +3,6 @@ package lineage
 import (
 	"encoding/binary"
 	"errors"
-	"time"
-
-	"github.com/harepost/harepost/internal/audit"
 )
 
 // A Feed reads the committed log for shipping. It is safe for concurrent use.
@@ -61,7 +58,3 @@ func EachCommand(commands []byte, fn func(index uint64, cmd []byte) error) error
 	}
 	return nil
 }
-
-// Describe returns when a command was decided, or zero if it does not tell, and the entries that it
-// adds to the audit trail. Their strings alias cmd. Package engine sets it.
-var Describe func(cmd []byte) (time.Time, []audit.Entry)

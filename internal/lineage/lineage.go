@@ -99,10 +99,3 @@ type Keeper interface {
 	// Split begins a new lineage, unless the lineage from has been left already.
 	Split(ctx context.Context, from, reason string) error
 }
-
-// Of returns the parts of an *engine.Engine. Package engine sets it, because methods would export the
-// types of this package for ever.
-var Of func(engine any) (Keeper, Feed)
-
-// Stored returns the lineage in a *state.State. Package engine sets it too.
-var Stored func(state any) (Lineage, error)

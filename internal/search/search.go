@@ -113,7 +113,3 @@ func (r *Result) Merge(other Result, limit int) {
 type Finder interface {
 	Find(context.Context, Query) (Result, error)
 }
-
-// FinderOf returns the Finder of an *engine.Engine. Package engine sets it, so that it need not
-// export these types.
-var FinderOf func(engine any) Finder

@@ -26,6 +26,7 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/transport"
 )
@@ -94,7 +95,7 @@ func (s *Server) signUp() error {
 }
 
 // Conditions returns the server's board, where a test may register a reporter.
-func (s *Server) Conditions() *condition.Board { return condition.BoardOf(s.engine) }
+func (s *Server) Conditions() *condition.Board { return private.Of(s.engine).Conditions }
 
 // Close stops the server and removes its data.
 func (s *Server) Close() error {

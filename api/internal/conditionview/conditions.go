@@ -15,6 +15,7 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/nearest"
+	"github.com/harepost/harepost/internal/private"
 )
 
 // The bounds of the parameter limit, which counts the conditions of each kind.
@@ -75,7 +76,7 @@ type kindJSON struct {
 // Respond writes the conditions that the caller may see. warnings is nil, or follows the list.
 func (q *Query) Respond(c *web.Call, warnings any) error {
 	scope := condition.Scope{Operator: c.Caller.IsOperator(), Portal: c.Caller.Kind == web.PortalToken, Account: uint64(c.Account), Apps: q.Apps}
-	all := condition.BoardOf(c.Engine).List(scope)
+	all := private.Of(c.Engine).Conditions.List(scope)
 	v, listed := listJSON{Verdict: all.Verdict()}, make(map[string]int)
 	for i := range all.Conditions {
 		found := &all.Conditions[i]

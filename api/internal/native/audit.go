@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/private"
 )
 
 type auditEndJSON struct {
@@ -38,7 +39,7 @@ func (h *Handlers) listAudit(c *web.Call) error {
 			return err
 		}
 	}
-	trail := audit.TrailOf(h.Engine)
+	trail := private.Of(h.Engine).Audit
 	entries, next, err := trail.List(f, q.From, q.Limit)
 	if err != nil {
 		return err
@@ -95,7 +96,7 @@ func (h *Handlers) startAudit(c *web.Call) error {
 	if _, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), h.MaxWarnings); err != nil {
 		return err
 	}
-	return c.NoContent(audit.TrailOf(h.Engine).Start(c.Context))
+	return c.NoContent(private.Of(h.Engine).Audit.Start(c.Context))
 }
 
 type auditEntryJSON struct {

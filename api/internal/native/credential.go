@@ -18,7 +18,7 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/credential"
-	"github.com/harepost/harepost/internal/customer"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/targeturl"
 )
 
@@ -203,7 +203,7 @@ func (h *Handlers) listCertificates(c *web.Call) error {
 	return writeList(c, jsonenc.Each(list, func(cert *engine.Certificate) certificateJSON {
 		v := certificateJSON{AccountID: cert.Account.String(), Credential: jsonenc.OrNull(cert.Name), ExpiresAt: cert.ExpiresAt}
 		if cert.Name == "" {
-			v.Customer = showCustomer(customer.ServiceOf(h.Engine).OfEndpoint(uint64(cert.Account), cert.App, cert.Endpoint))
+			v.Customer = showCustomer(private.Of(h.Engine).Customers.OfEndpoint(uint64(cert.Account), cert.App, cert.Endpoint))
 		}
 		return v
 	}), totalJSON{total}, &q.warnings)

@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/pasted"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/targeturl"
 )
 
@@ -350,7 +351,7 @@ func destinationsFor(c *web.Call) func(*engine.Destination) destinationJSON {
 	return func(d *engine.Destination) destinationJSON {
 		v := showDestination(d)
 		v.ownerJSON = showOwner(c, d.Account)
-		if r := customer.ServiceOf(c.Engine).OfDestination(uint64(d.Account), v.Name); r != nil {
+		if r := private.Of(c.Engine).Customers.OfDestination(uint64(d.Account), v.Name); r != nil {
 			addReport(&v, r)
 		}
 		if b := d.Behind; b != nil {

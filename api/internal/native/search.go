@@ -19,6 +19,7 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/pasted"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/search"
 )
 
@@ -65,7 +66,7 @@ func (h *Handlers) search(c *web.Call) error {
 		return console.ErrDisabled
 	}
 	q.Limit, q.Before, q.Sourced = list.Limit, list.From, h.Sources.Accounts()
-	found, err := search.FinderOf(h.Engine).Find(h.Context, q)
+	found, err := private.Of(h.Engine).Search.Find(h.Context, q)
 	if err == nil {
 		err = h.searchSources(c, &q, &found)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/internal/private"
 )
 
 // GetStats handles GET /v1/stats. A call without an account is the operator's, and gets the whole
@@ -70,7 +71,7 @@ type restoreJSON struct {
 }
 
 func showRestore(e *engine.Engine) *restoreJSON {
-	keeper, _ := lineage.Of(e)
+	keeper := private.Of(e).Lineage
 	if l := keeper.Current(); !l.RestoredAt.IsZero() {
 		return &restoreJSON{l.RestoredAt.UTC(), l.DataUntil.UTC(), l.Hold}
 	}

@@ -6,18 +6,19 @@ import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/internal/customer"
+	"github.com/harepost/harepost/internal/private"
 )
 
 // listBusiestApps handles GET /v1/top/applications.
 func (h *Handlers) listBusiestApps(c *web.Call) error {
-	return writeTop(h, c, customer.ServiceOf(h.Engine).BusiestApps, func(a *customer.BusyApp) busyAppJSON {
+	return writeTop(h, c, private.Of(h.Engine).Customers.BusiestApps, func(a *customer.BusyApp) busyAppJSON {
 		return busyAppJSON{accountNameJSON(a.Account), showApp(&a.App), a.Messages}
 	})
 }
 
 // listFailingEndpoints handles GET /v1/top/failing-endpoints.
 func (h *Handlers) listFailingEndpoints(c *web.Call) error {
-	return writeTop(h, c, customer.ServiceOf(h.Engine).FailingEndpoints, showFailedEndpoint)
+	return writeTop(h, c, private.Of(h.Engine).Customers.FailingEndpoints, showFailedEndpoint)
 }
 
 // writeTop responds with a ranking, which has one page.

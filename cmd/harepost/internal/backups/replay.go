@@ -16,9 +16,11 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/internal/private"
 )
 
 // A Log is the shipped log after a backup, as far as it is whole and wanted.
@@ -105,6 +107,9 @@ func newDecoder() *zstd.Decoder {
 	return d
 }
 
+// describe is a variable, because the tests ship commands of their own.
+var describe = func(cmd []byte) (time.Time, []audit.Entry) { return engine.DescribeCommand(private.Key{}, cmd) }
+
 // fetch downloads a part, and finds the times in it.
 func (c *Choice) fetch(ctx context.Context, decoder *zstd.Decoder, p *fetched, matches func(*audit.Entry) bool) error {
 	location := c.target.Locate(p.name)
@@ -124,9 +129,9 @@ func (c *Choice) fetch(ctx context.Context, decoder *zstd.Decoder, p *fetched, m
 		return fmt.Errorf("%s %w", location, err)
 	}
 	err = lineage.EachCommand(commands, func(index uint64, cmd []byte) error {
-		at, entries := lineage.Describe(cmd)
+		at, entries := describe(cmd)
 		if len(entries) > 0 { // so that they do not keep the whole part in memory
-			_, entries = lineage.Describe(slices.Clone(cmd))
+			_, entries = describe(slices.Clone(cmd))
 		}
 		for _, e := range entries {
 			if matches(&e) {

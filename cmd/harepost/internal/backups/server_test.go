@@ -29,7 +29,7 @@ const day = 24 * time.Hour
 
 // The commands of these tests are a time and a word. A word with a dot is an action of the audit trail.
 func init() {
-	lineage.Describe = func(cmd []byte) (time.Time, []audit.Entry) {
+	describe = func(cmd []byte) (time.Time, []audit.Entry) {
 		stamp, word, _ := strings.Cut(string(cmd), " ")
 		at, _ := time.Parse(time.RFC3339Nano, stamp)
 		if !strings.Contains(word, ".") {

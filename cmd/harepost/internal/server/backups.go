@@ -20,6 +20,7 @@ import (
 	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/internal/memory"
+	"github.com/harepost/harepost/internal/private"
 )
 
 // newBackups returns the scheduler of backups, or nil if they are off.
@@ -29,15 +30,14 @@ func (srv *Server) newBackups() *backups.Scheduler {
 		return nil
 	}
 	o.Source, o.Logger = backupSource{srv.engine, &srv.cfg, srv.memory.budget}, srv.log
-	o.Keeper, o.Feed = lineage.Of(srv.engine)
+	o.Keeper, o.Feed = private.Of(srv.engine).Lineage, private.Of(srv.engine).Feed
 	o.IsEncrypted = srv.cfg.keyring != nil
 	return backups.New(o)
 }
 
 // lineage returns the lineage of the server's data.
 func (srv *Server) lineage() lineage.Lineage {
-	keeper, _ := lineage.Of(srv.engine)
-	return keeper.Current()
+	return private.Of(srv.engine).Lineage.Current()
 }
 
 // announceRestore logs where restored data has come from, and whether the server is a copy.
@@ -121,7 +121,7 @@ func (s backupSource) Stage(ctx context.Context, send func(backup.Manifest, int6
 	e := audit.OfServer(audit.BackupTaken, "")
 	e.Changes.Value("node", "", s.cfg.NodeID)
 	e.Changes.Value("index", "", b.Manifest.Index)
-	audit.TrailOf(s.Engine).Note(audit.WithActor(ctx, audit.Actor{Type: audit.Server, Name: "scheduled backup"}), e)
+	private.Of(s.Engine).Audit.Note(audit.WithActor(ctx, audit.Actor{Type: audit.Server, Name: "scheduled backup"}), e)
 	return nil
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/raftstore"
 )
 
@@ -46,7 +47,7 @@ type clusterNode struct {
 
 // start starts managing the membership. Call it once raft runs.
 func (c *clusterNode) start(e *engine.Engine) {
-	c.trail = audit.TrailOf(e)
+	c.trail = private.Of(e).Audit
 	c.members.RequireCommands(e.RequiredProtocol)
 	c.members.Start(c.node.Consensus(), e.FitToLead)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/internal/phrase"
+	"github.com/harepost/harepost/internal/private"
 )
 
 // certificateNotice is how long before its expiry a certificate of the server is reported.
@@ -16,7 +17,7 @@ const certificateNotice = 14 * 24 * time.Hour
 
 // registerReporters adds the conditions that only the process knows to the engine's.
 func (srv *Server) registerReporters() {
-	board := condition.BoardOf(srv.engine)
+	board := private.Of(srv.engine).Conditions
 	board.Register("memory and certificates", condition.Node, srv.reportProcess)
 	if srv.backups != nil {
 		board.Register("backups", condition.Server, srv.backups.ReportConditions)

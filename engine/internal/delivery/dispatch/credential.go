@@ -101,7 +101,7 @@ func (w *attempter) authorize(c *credential.Credential, refused *oauth.Token) {
 			TLS: w.dispatcher.tlsFor(c.TLS, c.OAuth.TokenURL, identity, authorities),
 		},
 		Save: func(refreshToken string) error {
-			err := catalog.SaveRefreshToken(o.Catalog, holder, c.OAuth, refreshToken)
+			err := o.Catalog.SaveRefreshToken(holder, c.OAuth, refreshToken)
 			if err != nil {
 				o.Core.Logger.Error("a new refresh token could not be stored; after a restart its credential may have to be set again",
 					"account", a, "delivery", w.record.ID, "error", err)

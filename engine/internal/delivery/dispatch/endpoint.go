@@ -10,7 +10,6 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/delivery/transform"
-	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/views/reads"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/transport"
@@ -19,7 +18,7 @@ import (
 // resolveMessage completes the request from the current URL, headers and secrets of the endpoint.
 func (w *attempter) resolveMessage(now time.Time) error {
 	part, req := &w.record.Message, &w.request
-	app, err := catalog.ViewByID(w.opts.Catalog, account.ID(w.record.Account), part.App)
+	app, err := w.opts.Catalog.ViewByID(account.ID(w.record.Account), part.App)
 	if errors.Is(err, fanout.ErrNotFound) {
 		w.route.ending = appDeleted
 		return nil

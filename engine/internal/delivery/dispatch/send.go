@@ -5,7 +5,6 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/delivery/profile"
-	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -66,7 +65,7 @@ func (w *attempter) resolveQStash() error {
 		Enabled: true, URL: rec.Target.URL, Retried: w.request.Attempt - 1 - w.found.Row.Base,
 		Group: rec.QStash.Group, Schedule: rec.ScheduleID, CallerIP: rec.QStash.CallerIP, HideHeaders: rec.QStash.HideHeaders,
 	}
-	keys, err := catalog.FindQStashKeys(w.opts.Catalog, account.ID(rec.Account))
+	keys, err := w.opts.Catalog.FindQStashKeys(account.ID(rec.Account))
 	if keys != nil { // they exist from the send's acceptance until the account's deletion
 		q.Key = keys.Current
 	}

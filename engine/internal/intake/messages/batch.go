@@ -8,7 +8,6 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/intake/admission"
-	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/internal/tracing"
 )
 
@@ -28,7 +27,7 @@ type Request struct {
 //
 // Its caller has no response in which to notice a replay, so a different message under a used
 // idempotency key gets [fanout.ErrConflict].
-func CreateBatch(ctx context.Context, s *Service, term uint64, a account.ID, requests []*Request) {
+func (s *Service) CreateBatch(ctx context.Context, term uint64, a account.ID, requests []*Request) {
 	defer s.creations.begin().Done()
 	b := batch{service: s, term: term, account: a}
 	refusal := s.opts.Intake.Admit(a)
@@ -36,7 +35,7 @@ func CreateBatch(ctx context.Context, s *Service, term uint64, a account.ID, req
 		if r.Err = refusal; refusal != nil {
 			continue
 		}
-		app, err := catalog.ViewOf(s.catalog, a, r.App)
+		app, err := s.catalog.View(a, r.App)
 		if r.Err = err; err != nil {
 			continue
 		}

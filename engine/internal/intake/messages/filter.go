@@ -51,7 +51,7 @@ func (d *draft) tryFilter(ep *fanout.Endpoint, c *core.Core) (passes, decided bo
 // Passing returns the stored messages that pass an endpoint's filter, and those whose payload is gone.
 // With onlyUndecided, it applies the filter only to those that it has not decided at their acceptance.
 // Their deliveries may have been canceled before it could.
-func Passing(s *Service, st *state.State, a account.ID, ep *fanout.Endpoint, ids []delivery.ID, onlyUndecided bool) (passing []delivery.ID, err error) {
+func (s *Service) Passing(st *state.State, a account.ID, ep *fanout.Endpoint, ids []delivery.ID, onlyUndecided bool) (passing []delivery.ID, err error) {
 	passes := func(id delivery.ID) (bool, error) {
 		if onlyUndecided {
 			stored, err := st.History().Message(a, id)
@@ -78,7 +78,7 @@ func Passing(s *Service, st *state.State, a account.ID, ep *fanout.Endpoint, ids
 }
 
 // Stored returns a message with its payload and the parameters for scripts, or fanout.ErrPayloadGone.
-func Stored(s *Service, a account.ID, id delivery.ID) (m fanout.Message, err error) {
+func (s *Service) Stored(a account.ID, id delivery.ID) (m fanout.Message, err error) {
 	err = s.core.Read(func(st *state.State) error {
 		if m, _, err = s.readMessage(st, a, id); m.Expired {
 			return fanout.ErrPayloadGone

@@ -219,7 +219,7 @@ func (m *Monitor) DisableBlocked(a account.ID, ep *fanout.Endpoint, since time.T
 	if m.disableAfter < 0 || m.age(since) <= m.disableAfter {
 		return nil
 	}
-	app, err := catalog.ViewByID(m.service.catalog, a, ep.App)
+	app, err := m.service.catalog.ViewByID(a, ep.App)
 	if err == nil {
 		err = m.disable(a, app, ep.ID, fanout.DisabledFailing, func(ep *fanout.Endpoint) (time.Time, bool) { return since, m.isBlocked(a, ep) })
 	}
@@ -296,7 +296,7 @@ func (m *Monitor) disable(a account.ID, app *catalog.View, endpoint fanout.ID, r
 		disabled bool // by this call
 		since    time.Time
 	)
-	_, err := catalog.UpdateHealth(context.Background(), m.service.catalog, a, app.ID, endpoint, func(ep *fanout.Endpoint) [][]byte {
+	_, err := m.service.catalog.UpdateHealth(context.Background(), a, app.ID, endpoint, func(ep *fanout.Endpoint) [][]byte {
 		since, disabled = check(ep)
 		if disabled = disabled && !ep.Disabled; !disabled {
 			return nil
@@ -328,7 +328,7 @@ func (m *Monitor) disable(a account.ID, app *catalog.View, endpoint fanout.ID, r
 
 // updateHealth reports whether the change was committed. If not, a later attempt makes it.
 func (m *Monitor) updateHealth(at *Attempt, change func(*fanout.Endpoint) [][]byte) bool {
-	_, err := catalog.UpdateHealth(context.Background(), m.service.catalog, at.account(), at.Endpoint.App, at.Endpoint.ID, change)
+	_, err := m.service.catalog.UpdateHealth(context.Background(), at.account(), at.Endpoint.App, at.Endpoint.ID, change)
 	m.logUnstored(at, err)
 	return err == nil
 }

@@ -84,7 +84,7 @@ func (s *Service) ownListener(a account.ID) (owner account.ID, app *catalog.View
 	if err != nil {
 		return 0, nil, err
 	}
-	app, err = catalog.ViewByID(s.catalog, a, hidden.ID)
+	app, err = s.catalog.ViewByID(a, hidden.ID)
 	return a, app, err
 }
 
@@ -102,7 +102,7 @@ func (s *Service) managementListener(a account.ID) (owner account.ID, app *catal
 	if err != nil {
 		return 0, nil, err
 	}
-	app, err = catalog.ViewOf(s.catalog, owner, org)
+	app, err = s.catalog.View(owner, org)
 	return owner, app, err
 }
 

@@ -63,7 +63,7 @@ type JobStep struct {
 
 // ResendAll is like Resend for up to command.MaxControlled messages, with one command. It skips
 // those that are gone, have no payload or have a resend pending. It charges the others to p's tasks.
-func ResendAll(ctx context.Context, s *Service, term uint64, p budget.Payer, app, endpoint fanout.ID, messages []delivery.ID, step JobStep) (resent int, err error) {
+func (s *Service) ResendAll(ctx context.Context, term uint64, p budget.Payer, app, endpoint fanout.ID, messages []delivery.ID, step JobStep) (resent int, err error) {
 	_, ep, err := s.admitTo(p.Account, app, endpoint)
 	if err != nil {
 		return 0, err

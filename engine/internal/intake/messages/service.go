@@ -16,7 +16,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/vault"
-	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/keylock"
 )
@@ -60,8 +59,6 @@ type Options struct {
 	// Probe ends a failing endpoint's wait for its next attempt. A user who resends, tests or edits
 	// has probably repaired the endpoint, and is waiting for the result.
 	Probe func(a account.ID, endpoint fanout.ID)
-
-	StartTask func(context.Context, account.ID, fanout.Selection) (job.Job, error) // for Recover
 }
 
 // A Service creates and resends messages. It is safe for concurrent use.
@@ -102,7 +99,7 @@ func (s *Service) Create(ctx context.Context, a account.ID, appRef string, m *fa
 	if err != nil {
 		return created, false, err
 	}
-	app, err := catalog.ViewOf(s.catalog, a, appRef)
+	app, err := s.catalog.View(a, appRef)
 	if err != nil {
 		return created, false, err
 	}
@@ -143,7 +140,7 @@ func (s *Service) admitTo(a account.ID, app, endpoint fanout.ID) (term uint64, e
 	if term, err = s.admit(a); err != nil {
 		return 0, nil, err
 	}
-	ep, err = catalog.EnabledEndpoint(s.catalog, a, app, endpoint)
+	ep, err = s.catalog.EnabledEndpoint(a, app, endpoint)
 	return term, ep, err
 }
 
@@ -152,7 +149,7 @@ func (s *Service) admitDirected(a account.ID, app, endpoint fanout.ID) (term uin
 	if term, ep, err = s.admitTo(a, app, endpoint); err != nil {
 		return 0, nil, err
 	}
-	view, err := catalog.ViewByID(s.catalog, a, app)
+	view, err := s.catalog.ViewByID(a, app)
 	if err != nil {
 		return 0, nil, err
 	}

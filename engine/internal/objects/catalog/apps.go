@@ -16,7 +16,7 @@ type apps struct{ *store }
 
 // App returns an application.
 func (s apps) App(_ context.Context, a account.ID, ref string) (fanout.App, error) {
-	view, err := s.view(a, ref)
+	view, err := s.View(a, ref)
 	if err != nil {
 		return fanout.App{}, err
 	}
@@ -82,7 +82,7 @@ func (s apps) addApp(ctx context.Context, a account.ID, app fanout.App, reply *f
 // claimAppID checks that an imported id is free. If a deleted application had that id, app takes
 // over its token generation, so that revoked tokens stay revoked. The id's lock must be held.
 func (s apps) claimAppID(w *write, app *fanout.App) error {
-	if _, err := s.viewByID(w.Account, app.ID); err == nil {
+	if _, err := s.ViewByID(w.Account, app.ID); err == nil {
 		return conflict("application id", fanout.AppPrefix.Format(app.ID))
 	} else if !errors.Is(err, fanout.ErrNotFound) {
 		return err
@@ -237,7 +237,7 @@ func (s *store) withApp(ctx context.Context, a account.ID, id fanout.ID, fn func
 	if err != nil {
 		return err
 	}
-	view, err := s.viewByID(a, id)
+	view, err := s.ViewByID(a, id)
 	if w.isDry && w.dryRun.AssumesApp && errors.Is(err, fanout.ErrNotFound) {
 		view, err = &View{App: fanout.App{ID: id}}, nil
 	}

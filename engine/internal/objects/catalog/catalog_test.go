@@ -173,7 +173,7 @@ func TestHookSkipsHeadersHealthAndHiddenApp(t *testing.T) {
 	for _, app := range []fanout.ID{f.newApp(""), must(f.OperationalApp(ctx, f.a, true)).ID} {
 		id := must(f.newEndpoint(app, fanout.Endpoint{UID: "e"})).ID
 		must(f.patch(app, "e", func(ep *fanout.Endpoint) { ep.Headers = []delivery.Header{{Name: "A"}} }))
-		must(UpdateHealth(ctx, f.Service, f.a, app, id, func(ep *fanout.Endpoint) [][]byte {
+		must(f.UpdateHealth(ctx, f.a, app, id, func(ep *fanout.Endpoint) [][]byte {
 			ep.Disabled, ep.FailingSince = true, coretest.Start
 			return nil
 		}))
@@ -247,7 +247,7 @@ func TestFullStorageRefusesOnlyGrowth(t *testing.T) {
 	wantErr(t, errOf(f.patch(app, "e", func(ep *fanout.Endpoint) { ep.Description = "longer" })), full)
 
 	must(f.patch(app, "e", func(ep *fanout.Endpoint) { ep.Disabled = true }))
-	must(UpdateHealth(ctx, f.Service, f.a, app, id, func(ep *fanout.Endpoint) [][]byte {
+	must(f.UpdateHealth(ctx, f.a, app, id, func(ep *fanout.Endpoint) [][]byte {
 		ep.FailingSince = coretest.Start
 		return nil
 	}))

@@ -21,7 +21,7 @@ type EndpointCounts struct {
 }
 
 // CountEndpoints reads the endpoints of all accounts. It bypasses the cache, and decrypts none.
-func CountEndpoints(s *Service) (n EndpointCounts, err error) {
+func (s *Service) CountEndpoints() (n EndpointCounts, err error) {
 	for _, a := range s.core.State().Directory().Accounts() {
 		if err := n.addAccount(s.store, a); err != nil {
 			return n, fmt.Errorf("count the endpoints of %s: %w", a, err)
@@ -51,7 +51,7 @@ func (n *EndpointCounts) addAccount(s *store, a account.ID) error {
 }
 
 // EachEndpoint calls fn with every endpoint of an account. It bypasses the cache, and decrypts none.
-func EachEndpoint(s *Service, a account.ID, fn func(*fanout.Endpoint)) error {
+func (s *Service) EachEndpoint(a account.ID, fn func(*fanout.Endpoint)) error {
 	return s.visitEndpoints(a, func(value []byte) error {
 		ep, err := record.Endpoint.Decode(value, nil)
 		if err == nil {

@@ -47,7 +47,7 @@ func (s *endpoints) dropUnreadableAuthors(ep *fanout.Endpoint) error {
 }
 
 // CheckCredentialUse returns a [*credential.FieldError] unless a send to a target can use a credential.
-func CheckCredentialUse(s *Service, a account.ID, name string, target delivery.Target) error {
+func (s *Service) CheckCredentialUse(a account.ID, name string, target delivery.Target) error {
 	stored, err := Shared(s, a, record.Credentials, name)
 	switch {
 	case err != nil:
@@ -61,7 +61,7 @@ func CheckCredentialUse(s *Service, a account.ID, name string, target delivery.T
 }
 
 // CheckCredentialMove refuses a change that has given a send a target which its credential may not reach.
-func CheckCredentialMove(s *Service, a account.ID, moved *delivery.Record) error {
+func (s *Service) CheckCredentialMove(a account.ID, moved *delivery.Record) error {
 	if moved.Credential == "" {
 		return nil
 	}
@@ -83,7 +83,7 @@ var errReplaced = errors.New("the credential was replaced")
 
 // SaveRefreshToken stores the token that a server has issued in place of used's, unless a user has
 // replaced or deleted that. It is no change by a user, and works while the disk is full.
-func SaveRefreshToken(s *Service, h Holder, used *credential.OAuth, token string) (err error) {
+func (s *Service) SaveRefreshToken(h Holder, used *credential.OAuth, token string) (err error) {
 	replace := func(c *credential.Credential) error {
 		if c.OAuth == nil || c.OAuth.Revision != used.Revision {
 			return errReplaced
@@ -93,7 +93,7 @@ func SaveRefreshToken(s *Service, h Holder, used *credential.OAuth, token string
 		return nil
 	}
 	if ctx := context.Background(); h.Name != "" {
-		_, _, err = EditObject(ctx, ObjectsOf(s, record.Credentials), h.Account, h.Name, false, func(c *credential.Stored, _ time.Time, e Edit) error {
+		_, _, err = ObjectsOf(s, record.Credentials).Edit(ctx, h.Account, h.Name, false, func(c *credential.Stored, _ time.Time, e Edit) error {
 			e.AllowOnFullDisk()
 			return replace(&c.Credential)
 		})
@@ -118,7 +118,7 @@ func SaveRefreshToken(s *Service, h Holder, used *credential.OAuth, token string
 
 // EachCertificate calls fn with the holders of an account's certificates, and when those expire. fn
 // must not call the catalog.
-func EachCertificate(s *Service, a account.ID, fn func(Holder, time.Time)) error {
+func (s *Service) EachCertificate(a account.ID, fn func(Holder, time.Time)) error {
 	lower, upper := record.Expiry.Range()
 	err := s.scan(a, lower, upper, false, func(key, value []byte) (bool, error) {
 		const idBytes = len(fanout.ID{})

@@ -44,7 +44,7 @@ func (s *endpoints) announce(w *write, eventType string, app *View, ep *fanout.E
 
 // Endpoint returns an endpoint of an application.
 func (s *endpoints) Endpoint(_ context.Context, a account.ID, app fanout.ID, ref string) (fanout.Endpoint, error) {
-	view, err := s.viewByID(a, app)
+	view, err := s.ViewByID(a, app)
 	if err != nil {
 		return fanout.Endpoint{}, err
 	}
@@ -65,7 +65,7 @@ func cloneEndpoint(ep fanout.Endpoint) fanout.Endpoint {
 // EndpointOrDeleted is like Endpoint, but also finds a deleted endpoint. That has no
 // credentials, description or metadata.
 func (s *endpoints) EndpointOrDeleted(_ context.Context, a account.ID, app, id fanout.ID) (fanout.Endpoint, error) {
-	view, err := s.viewByID(a, app)
+	view, err := s.ViewByID(a, app)
 	if err != nil {
 		return fanout.Endpoint{}, err
 	}
@@ -81,7 +81,7 @@ func (s *endpoints) EndpointOrDeleted(_ context.Context, a account.ID, app, id f
 
 // Endpoints returns a page of an application's endpoints.
 func (s *endpoints) Endpoints(_ context.Context, a account.ID, app fanout.ID, c fanout.Cursor[fanout.ID]) (fanout.Page[fanout.Endpoint], error) {
-	if _, err := s.viewByID(a, app); err != nil {
+	if _, err := s.ViewByID(a, app); err != nil {
 		return fanout.Page[fanout.Endpoint]{}, err
 	}
 	l := listing[fanout.Endpoint]{kind: record.Endpoint, parents: []fanout.ID{app}}
@@ -163,7 +163,7 @@ func Rotated(earlier []account.Secret, key string, now time.Time, grace time.Dur
 // UpdateHealth stores the values that change gives to FailingSince, Disabled and DisabledReason, if
 // they differ. The commands that change returns are committed with them. It calls no hook, and works
 // while the disk is full.
-func UpdateHealth(ctx context.Context, s *Service, a account.ID, app, id fanout.ID, change func(*fanout.Endpoint) [][]byte) (ep fanout.Endpoint, err error) {
+func (s *Service) UpdateHealth(ctx context.Context, a account.ID, app, id fanout.ID, change func(*fanout.Endpoint) [][]byte) (ep fanout.Endpoint, err error) {
 	err = s.withApp(ctx, a, app, func(w *write, view *View) error {
 		old := view.Endpoint(id)
 		if old == nil {
@@ -208,12 +208,9 @@ func (s *endpoints) DeleteEndpoint(ctx context.Context, a account.ID, app fanout
 	})
 }
 
-// AppOfEndpoint returns a function that finds an endpoint's application. Its result is zero if the
-// endpoint is deleted or cannot be read.
-func AppOfEndpoint(s *Service) func(account.ID, fanout.ID) fanout.ID {
-	return func(a account.ID, endpoint fanout.ID) fanout.ID {
-		value, _ := s.get(a, record.EndpointApp.Key(endpoint))
-		app, _ := record.DecodeID(value)
-		return app
-	}
+// AppOfEndpoint returns an endpoint's application, or zero if the endpoint is deleted or cannot be read.
+func (s *Service) AppOfEndpoint(a account.ID, endpoint fanout.ID) fanout.ID {
+	value, _ := s.get(a, record.EndpointApp.Key(endpoint))
+	app, _ := record.DecodeID(value)
+	return app
 }

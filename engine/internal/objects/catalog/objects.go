@@ -44,11 +44,11 @@ func (o Objects[T]) List(a account.ID, c fanout.Cursor[string], keep func(*T) bo
 // Besides change's error, it returns ErrNotFound, ErrLimit, ErrOversize, a [*core.UpgradeError], or
 // the error of a full disk if the object grows.
 func (o Objects[T]) Update(ctx context.Context, a account.ID, id string, upsert bool, change func(v *T, now time.Time) error) (_ T, created bool, err error) {
-	return EditObject(ctx, o, a, id, upsert, func(v *T, now time.Time, _ Edit) error { return change(v, now) })
+	return o.Edit(ctx, a, id, upsert, func(v *T, now time.Time, _ Edit) error { return change(v, now) })
 }
 
-// EditObject is Update for a change that adds to its command. As a method, the engine would export it.
-func EditObject[T any](ctx context.Context, o Objects[T], a account.ID, id string, upsert bool, change func(*T, time.Time, Edit) error) (_ T, created bool, err error) {
+// Edit is Update for a change that adds to its command.
+func (o Objects[T]) Edit(ctx context.Context, a account.ID, id string, upsert bool, change func(*T, time.Time, Edit) error) (_ T, created bool, err error) {
 	var v T
 	err = o.write(ctx, a, id, func(w *write, key []byte) (err error) {
 		var old *T

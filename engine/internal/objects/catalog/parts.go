@@ -5,7 +5,7 @@ import (
 	"github.com/harepost/harepost/internal/audit"
 )
 
-// An Edit is the command in which [EditObject] stores an object. It is valid during that call.
+// An Edit is the command in which [Objects.Edit] stores an object. It is valid during that call.
 type Edit struct {
 	store *store
 	write *write

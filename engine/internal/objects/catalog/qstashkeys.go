@@ -12,14 +12,14 @@ import (
 var keyPairKey = record.QStashKeys.Key()
 
 // FindQStashKeys returns an account's signing keys, or nil. The caller must not modify them.
-func FindQStashKeys(s *Service, a account.ID) (*record.KeyPair, error) {
+func (s *Service) FindQStashKeys(a account.ID) (*record.KeyPair, error) {
 	return Shared(s, a, record.QStashKeys, "")
 }
 
 // QStashKeys returns an account's signing keys. It creates them on first use, so that a server which
 // does not use them can go back to the previous release.
-func QStashKeys(ctx context.Context, s *Service, a account.ID) (record.KeyPair, error) {
-	if keys, err := FindQStashKeys(s, a); err != nil {
+func (s *Service) QStashKeys(ctx context.Context, a account.ID) (record.KeyPair, error) {
+	if keys, err := s.FindQStashKeys(a); err != nil {
 		return record.KeyPair{}, err
 	} else if keys != nil {
 		return *keys, nil
@@ -28,7 +28,7 @@ func QStashKeys(ctx context.Context, s *Service, a account.ID) (record.KeyPair, 
 }
 
 // RotateQStashKeys makes the next key the current one, and creates a new next key.
-func RotateQStashKeys(ctx context.Context, s *Service, a account.ID) (record.KeyPair, error) {
+func (s *Service) RotateQStashKeys(ctx context.Context, a account.ID) (record.KeyPair, error) {
 	return writeKeyPair(ctx, s, a, true)
 }
 
@@ -39,7 +39,7 @@ func writeKeyPair(ctx context.Context, s *Service, a account.ID, rotate bool) (k
 	if err != nil {
 		return keys, err
 	}
-	old, err := FindQStashKeys(s, a)
+	old, err := s.FindQStashKeys(a)
 	switch {
 	case err != nil:
 		return keys, err

@@ -25,12 +25,12 @@ func (s *Snapshot) Endpoint(id fanout.ID) *fanout.Endpoint {
 
 // Subscribers returns the snapshot of an application. It does not find the hidden application.
 func (s *store) Subscribers(a account.ID, ref string) (*Snapshot, error) {
-	return snapshotOf(s.view(a, ref))
+	return snapshotOf(s.View(a, ref))
 }
 
 // SubscribersByID returns the snapshot of an application, which may be the hidden one.
 func (s *store) SubscribersByID(a account.ID, app fanout.ID) (*Snapshot, error) {
-	return snapshotOf(s.viewByID(a, app))
+	return snapshotOf(s.ViewByID(a, app))
 }
 
 // snapshotOf copies all endpoints after each change, so the engine itself uses views.

@@ -21,7 +21,7 @@ func ReadStoreID(st *state.State) (string, error) {
 }
 
 // EnsureStoreID returns the identity of the store, and creates it if there is none. It needs the leader.
-func EnsureStoreID(ctx context.Context, s *Service) (id string, err error) {
+func (s *Service) EnsureStoreID(ctx context.Context) (id string, err error) {
 	key := record.StoreIdentity.Key()
 	defer s.store.nameLocks.lock(command.ServerAccount, key).Unlock()
 	w, err := s.store.begin(ctx, command.ServerAccount)

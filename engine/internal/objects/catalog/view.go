@@ -37,25 +37,21 @@ func (v *View) find(ref string) *fanout.Endpoint {
 	return v.Endpoints.byUID(ref)
 }
 
-// ViewOf returns the view of an application. It does not find the hidden application.
-func ViewOf(s *Service, a account.ID, ref string) (*View, error) { return s.view(a, ref) }
-
-// ViewByID returns the view of an application, which may be the hidden one.
-func ViewByID(s *Service, a account.ID, app fanout.ID) (*View, error) { return s.viewByID(a, app) }
-
-func (s *store) view(a account.ID, ref string) (*View, error) {
+// View returns the view of an application. It does not find the hidden application.
+func (s *store) View(a account.ID, ref string) (*View, error) {
 	id, err := s.resolve(a, ref)
 	if err != nil {
 		return nil, err
 	}
-	view, err := s.viewByID(a, id)
+	view, err := s.ViewByID(a, id)
 	if err == nil && view.Operational {
 		return nil, notFound("application", ref)
 	}
 	return view, err
 }
 
-func (s *store) viewByID(a account.ID, app fanout.ID) (*View, error) {
+// ViewByID returns the view of an application, which may be the hidden one.
+func (s *store) ViewByID(a account.ID, app fanout.ID) (*View, error) {
 	return s.views.get(a, record.App.Key(app), func() (*View, int, error) { return s.loadView(a, app) })
 }
 
@@ -153,8 +149,8 @@ func (s *store) changed(a account.ID, old *View, c command.RecordChange) *View {
 
 // EnabledEndpoint returns an endpoint that may be sent to, or fanout.ErrNotFound or
 // fanout.ErrDisabled. The caller must not modify it.
-func EnabledEndpoint(s *Service, a account.ID, app, id fanout.ID) (*fanout.Endpoint, error) {
-	view, err := s.viewByID(a, app)
+func (s *Service) EnabledEndpoint(a account.ID, app, id fanout.ID) (*fanout.Endpoint, error) {
+	view, err := s.ViewByID(a, app)
 	if err != nil {
 		return nil, err
 	}

@@ -44,7 +44,7 @@ func TestChangedViewEqualsLoadedViewAndLeavesEarlierOnes(t *testing.T) {
 		}
 		loaded, _, err := f.loadView(f.a, app)
 		wantErr(t, err, nil)
-		views, wants = append(views, must(f.viewByID(f.a, app))), append(wants, contents(loaded))
+		views, wants = append(views, must(f.ViewByID(f.a, app))), append(wants, contents(loaded))
 	}
 	for i, v := range views {
 		if equal(t, contents(v), wants[i]); v.Types != views[0].Types {
@@ -73,7 +73,7 @@ var endpointChanges = []struct {
 func (f fixture) changeEach(app fanout.ID, n int, change func(fixture, fanout.ID, string) error) {
 	for i := range n {
 		wantErr(f.t, change(f, app, strconv.Itoa(i)), nil)
-		must(f.viewByID(f.a, app))
+		must(f.ViewByID(f.a, app))
 	}
 }
 

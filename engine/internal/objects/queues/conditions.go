@@ -9,21 +9,19 @@ import (
 	"github.com/harepost/harepost/internal/queue"
 )
 
-// Reporter returns the reporter of queues. It is no method, because package engine exports those.
-func Reporter(s *Service) condition.Reporter {
-	return func(survey *condition.Survey) error {
-		var failure error
-		for _, a := range s.core.AccountsOf(survey) {
-			list, err := s.List(a)
-			for i := range list {
-				report(survey, a, &list[i])
-			}
-			if err != nil {
-				failure = fmt.Errorf("read the queues of %s: %w", a, err)
-			}
+// Report adds the conditions of queues to a survey.
+func (s *Service) Report(survey *condition.Survey) error {
+	var failure error
+	for _, a := range s.core.AccountsOf(survey) {
+		list, err := s.List(a)
+		for i := range list {
+			report(survey, a, &list[i])
 		}
-		return failure
+		if err != nil {
+			failure = fmt.Errorf("read the queues of %s: %w", a, err)
+		}
 	}
+	return failure
 }
 
 // report adds the condition of a queue, if it has one. The batch that ends a turn gives the next, so

@@ -23,7 +23,7 @@ func (s *Service) Delete(ctx context.Context, a account.ID, name string, cancel 
 		return 0, err
 	}
 	if q.Lag == 0 && s.checkNotDeleting(a, name) == nil {
-		if deleted, err := DeleteIfEmpty(ctx, s, term, a, name, 0); deleted || err != nil {
+		if deleted, err := s.DeleteIfEmpty(ctx, term, a, name, 0); deleted || err != nil {
 			return 0, err
 		}
 		if q, err = s.Get(a, name); err != nil { // a send or another deletion was first
@@ -37,7 +37,7 @@ func (s *Service) Delete(ctx context.Context, a account.ID, name string, cancel 
 }
 
 // DeleteIfEmpty deletes a queue unless it has pending deliveries. canceled is for the audit trail.
-func DeleteIfEmpty(ctx context.Context, s *Service, term uint64, a account.ID, name string, canceled int64) (deleted bool, err error) {
+func (s *Service) DeleteIfEmpty(ctx context.Context, term uint64, a account.ID, name string, canceled int64) (deleted bool, err error) {
 	e := audit.New(a, audit.QueueDeleted, name, "")
 	e.Changes.Value("lag", canceled, int64(0))
 	r := s.core.SubmitChanges(ctx, term, []core.Change{{Cmd: command.AppendDeleteQueue(nil, a, name), Entry: e}})
@@ -45,7 +45,7 @@ func DeleteIfEmpty(ctx context.Context, s *Service, term uint64, a account.ID, n
 }
 
 // Pause pauses a queue, for the job that deletes it.
-func Pause(ctx context.Context, s *Service, a account.ID, name string) error {
+func (s *Service) Pause(ctx context.Context, a account.ID, name string) error {
 	_, err := s.put(ctx, a, name, queue.Change{Paused: new(true)}, false, describe)
 	return err
 }

@@ -39,7 +39,7 @@ func (w *scan) add(a account.ID, q queue.Queue) {
 }
 
 // UpdateMetrics reads the rows of all queues. A follower reports none, as for destinations.
-func UpdateMetrics(s *Service) (err error) {
+func (s *Service) UpdateMetrics() (err error) {
 	w := new(scan)
 	if s.core.IsLeader() {
 		err = s.core.LongRead(func(st *state.State) error { return st.Queues().Each(account.All, w.add) })
@@ -49,7 +49,7 @@ func UpdateMetrics(s *Service) (err error) {
 }
 
 // WriteMetrics writes the metrics of the last update in Prometheus text format.
-func WriteMetrics(s *Service, out io.Writer) {
+func (s *Service) WriteMetrics(out io.Writer) {
 	w := cmp.Or(s.lastScan.Load(), new(scan))
 	fmt.Fprintf(out, "harepost_queues %d\nharepost_queues_paused %d\nharepost_queues_lag %d\n", w.queues, w.paused, w.lag)
 	for _, q := range w.top {

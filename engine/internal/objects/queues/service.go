@@ -77,7 +77,7 @@ func (s *Service) Change(ctx context.Context, a account.ID, name string, c queue
 }
 
 // Admit creates the queue of a send, unless it exists. Like the send, that has no audit entry.
-func Admit(s *Service, a account.ID, name string, key uint64) error {
+func (s *Service) Admit(a account.ID, name string, key uint64) error {
 	if err := s.checkNotDeleting(a, name); err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func (s *Service) Certificates(a account.ID, before time.Time, limit int) (first
 		first = first[:min(len(first), limit)]
 	}
 	for _, a := range accounts {
-		err := catalog.EachCertificate(s.opts.Catalog, a, func(h catalog.Holder, at time.Time) {
+		err := s.opts.Catalog.EachCertificate(a, func(h catalog.Holder, at time.Time) {
 			if at.Before(before) {
 				if first, total = append(first, Certificate{h, at}), total+1; len(first) > 2*limit {
 					trim()

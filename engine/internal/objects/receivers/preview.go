@@ -19,12 +19,7 @@ func (s *Service) Sample(ctx context.Context, a account.ID, app fanout.ID, ref s
 		return m, err
 	}
 	id, _ := m.ID.Short()
-	return messages.Stored(s.opts.Messages, a, id)
-}
-
-// TryFilter returns the path of a field for which a message fails a filter, or "" if it passes.
-func (s *Service) TryFilter(f *filter.Filter, m *fanout.Message) string {
-	return f.Explain(s.FilterEvent(m))
+	return s.opts.Messages.Stored(a, id)
 }
 
 // FilterEvent returns a message as filters see it. One without an id is accepted now.

@@ -56,7 +56,7 @@ func (s *Service) Credentials(a account.ID, c fanout.Cursor[string]) (fanout.Pag
 // PutCredential creates or replaces a credential. The next attempts of pending sends use it. It works
 // while the disk is full if it replaces one, because a backlog may need it to drain.
 func (s *Service) PutCredential(ctx context.Context, a account.ID, name string, c credential.Credential) (_ credential.Stored, created bool, err error) {
-	return catalog.EditObject(ctx, s.credentials(), a, name, true, func(stored *credential.Stored, now time.Time, e catalog.Edit) error {
+	return s.credentials().Edit(ctx, a, name, true, func(stored *credential.Stored, now time.Time, e catalog.Edit) error {
 		if stored.Name == "" {
 			stored.Name, stored.CreatedAt = name, now
 		} else {

@@ -47,7 +47,7 @@ func (s *Service) Update(ctx context.Context, a account.ID, id string, upsert bo
 			return err
 		}
 		if set.Send.Target != old.Send.Target {
-			if err := catalog.CheckCredentialMove(s.catalog, a, &set.Send.Record); err != nil {
+			if err := s.catalog.CheckCredentialMove(a, &set.Send.Record); err != nil {
 				return err
 			}
 		}
@@ -118,7 +118,7 @@ func (s *Service) edit(ctx context.Context, k key, upsert bool, change func(*rec
 	err = s.withLock(ctx, k, func() error {
 		term, missed := s.core.Term(), 0
 		var v record.Schedule
-		v, created, err = catalog.EditObject(ctx, s.schedules, k.account, k.id, upsert, func(v *record.Schedule, now time.Time, e catalog.Edit) error {
+		v, created, err = s.schedules.Edit(ctx, k.account, k.id, upsert, func(v *record.Schedule, now time.Time, e catalog.Edit) error {
 			missed, v.UpdatedAt = v.Missed, now
 			return change(v, now, e)
 		})

@@ -26,19 +26,17 @@ const (
 	schedulesPerRead = 256
 )
 
-// Reporter returns the reporter of schedules. It is no method, because package engine exports those.
-func Reporter(s *Service) condition.Reporter {
-	return func(survey *condition.Survey) error {
-		return s.report(survey, func(c condition.Condition) {
-			if c.Kind != condition.ScheduleLate || !s.core.IsCopy() {
-				survey.Add(c)
-			}
-		})
-	}
+// Report adds the conditions of schedules to a survey.
+func (s *Service) Report(survey *condition.Survey) error {
+	return s.report(survey, func(c condition.Condition) {
+		if c.Kind != condition.ScheduleLate || !s.core.IsCopy() {
+			survey.Add(c)
+		}
+	})
 }
 
 // CountFailing returns the number of schedules that have the condition schedule_failing.
-func CountFailing(s *Service) (n int, err error) {
+func (s *Service) CountFailing() (n int, err error) {
 	err = s.report(&condition.Survey{Now: s.core.Now()}, func(c condition.Condition) {
 		if c.Kind == condition.ScheduleFailing {
 			n++

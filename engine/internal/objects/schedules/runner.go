@@ -24,7 +24,7 @@ const (
 )
 
 // Task returns the task that makes the due runs.
-func Task(s *Service) runner.Task {
+func (s *Service) Task() runner.Task {
 	return runner.Task{
 		Name: "schedules", Every: time.Minute, Leader: true, Wake: s.changed,
 		EndTerm: func() { s.table.reset(0) },
@@ -36,11 +36,6 @@ func Task(s *Service) runner.Task {
 		},
 	}
 }
-
-// Run returns when the engine stops.
-//
-// Deprecated: The engine makes the runs by itself.
-func (s *Service) Run() { <-s.core.Context().Done() }
 
 // step commits one batch of due runs. It returns the wait until the next step, unless only a change
 // can bring more work.

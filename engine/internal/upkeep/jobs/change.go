@@ -13,7 +13,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/amend"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/delivery/profile"
-	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/views/reads"
 	"github.com/harepost/harepost/engine/job"
@@ -130,7 +129,7 @@ func (s *Service) changeRecord(c *amend.Change, rec *delivery.Record, replayed b
 		}
 	}
 	if err = amend.Apply(c, rec, replayed); err == nil && c.Target.Host != "" {
-		err = catalog.CheckCredentialMove(s.opts.Catalog, account.ID(rec.Account), rec)
+		err = s.opts.Catalog.CheckCredentialMove(account.ID(rec.Account), rec)
 	}
 	switch {
 	case err != nil:

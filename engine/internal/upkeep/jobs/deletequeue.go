@@ -87,11 +87,11 @@ func (s *Service) stepDeletion(ctx context.Context, term uint64, w *work) (last 
 	case err != nil:
 		return false, err
 	case q.Lag == 0: // a send that was admitted earlier can still join it
-		if c.Last, err = queues.DeleteIfEmpty(ctx, s.opts.Queues, term, a, name, w.job.Done); !c.Last {
+		if c.Last, err = s.opts.Queues.DeleteIfEmpty(ctx, term, a, name, w.job.Done); !c.Last {
 			return false, err
 		}
 	case !q.Paused:
-		return false, queues.Pause(ctx, s.opts.Queues, a, name)
+		return false, s.opts.Queues.Pause(ctx, a, name)
 	default:
 		err := s.core.Read(func(st *state.State) (err error) {
 			c.IDs, from, err = st.Queues().Pending(a, name, from, command.MaxControlled)

@@ -15,7 +15,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/intake/budget"
 	"github.com/harepost/harepost/engine/internal/intake/messages"
-	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state"
 )
@@ -25,7 +24,7 @@ func (s *Service) receiver(a account.ID, sel *fanout.Selection) (*fanout.Endpoin
 	if owner, ok := s.core.State().Directory().Account(a); ok && owner.Suspended {
 		return nil, core.ErrSuspended
 	}
-	return catalog.EnabledEndpoint(s.opts.Catalog, a, sel.App, sel.Endpoint)
+	return s.opts.Catalog.EnabledEndpoint(a, sel.App, sel.Endpoint)
 }
 
 // payerOf returns who pays for the attempts of a job.
@@ -79,7 +78,7 @@ func (s *Service) advanceResend(ctx context.Context, w *work) (time.Time, error)
 		return s.core.Now(), err
 	}
 	// Keeping to the endpoint's rate builds no backlog, which a cancellation could not stop.
-	app, err := catalog.ViewByID(s.opts.Catalog, a, ep.App)
+	app, err := s.opts.Catalog.ViewByID(a, ep.App)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -110,7 +109,7 @@ func (s *Service) advanceResend(ctx context.Context, w *work) (time.Time, error)
 		return time.Time{}, err
 	}
 	step := messages.JobStep{Job: id, After: next, Last: next.IsZero()}
-	resent, err := messages.ResendAll(ctx, s.opts.Messages, term, payerOf(&j), ep.App, ep.ID, ids, step)
+	resent, err := s.opts.Messages.ResendAll(ctx, term, payerOf(&j), ep.App, ep.ID, ids, step)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -132,7 +131,7 @@ func (s *Service) selectMessages(j *job.Job, ep *fanout.Endpoint, after delivery
 			Selection: j.Messages, Account: j.Account, Receiver: ep, Now: j.CreatedAt, After: after, Limit: limit,
 		})
 		if err == nil && ep.Filter != nil {
-			ids, err = messages.Passing(s.opts.Messages, st, j.Account, ep, ids, j.Messages.Kind != fanout.Missing)
+			ids, err = s.opts.Messages.Passing(st, j.Account, ep, ids, j.Messages.Kind != fanout.Missing)
 		}
 		return err
 	})
@@ -196,7 +195,7 @@ func (s *Service) recoverNow(ctx context.Context, term uint64, j *job.Job, ep *f
 		}
 		ids, next, err := s.selectMessages(j, ep, after, limit)
 		if err == nil && len(ids) > 0 {
-			_, err = messages.ResendAll(ctx, s.opts.Messages, term, payerOf(j), ep.App, ep.ID, ids, messages.JobStep{})
+			_, err = s.opts.Messages.ResendAll(ctx, term, payerOf(j), ep.App, ep.ID, ids, messages.JobStep{})
 		}
 		if err != nil {
 			return err

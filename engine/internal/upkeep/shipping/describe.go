@@ -9,7 +9,7 @@ import (
 	"github.com/harepost/harepost/internal/audit"
 )
 
-// Describe implements lineage.Describe. The log stores no times, but nearly all commands have one.
+// Describe implements engine.DescribeCommand. The log stores no times, but nearly all commands have one.
 func Describe(cmd []byte) (at time.Time, entries []audit.Entry) {
 	changes, _ := recordsIn(cmd) // applying a malformed command fails
 	for _, c := range changes {

@@ -41,7 +41,7 @@ func (s *Service) ReportEndpoints(sv *condition.Survey) error {
 		}
 		if len(sv.Apps) == 0 {
 			sv.Examined(1)
-			err := catalog.EachEndpoint(s.catalog, a, report)
+			err := s.catalog.EachEndpoint(a, report)
 			return cmp.Or(err, first)
 		}
 		seen := make(map[fanout.ID]bool)
@@ -94,7 +94,7 @@ func (s *Service) reportEndpoint(sv *condition.Survey, a account.ID, ep *fanout.
 	if err = errors.Join(err, filterErr); err != nil || !(h.Blocked || failing || disabled || setting.Paused || expires || dropped.count > 0 || never != "") {
 		return err
 	}
-	view, err := catalog.ViewByID(s.catalog, a, ep.App)
+	view, err := s.catalog.ViewByID(a, ep.App)
 	if errors.Is(err, fanout.ErrNotFound) {
 		return nil
 	} else if err != nil {
@@ -210,7 +210,7 @@ func expiry(now time.Time, subject condition.Subject, name string, at time.Time,
 func (s *Service) ReportCredentials(sv *condition.Survey) error {
 	return s.eachAccount(account.ID(sv.Account), func(a account.ID) error {
 		sv.Examined(1)
-		return catalog.EachCertificate(s.catalog, a, func(h catalog.Holder, at time.Time) {
+		return s.catalog.EachCertificate(a, func(h catalog.Holder, at time.Time) {
 			if sv.Examined(1); h.Name != "" && at.Sub(sv.Now) < credential.ExpiryWarning {
 				subject := condition.Subject{Type: condition.OfCredential, ID: h.Name, Account: uint64(a)}
 				sv.Add(expiry(sv.Now, subject, "The credential "+h.Name, at, condition.Command("credentials get", h.Name)))

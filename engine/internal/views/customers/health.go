@@ -9,7 +9,6 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/inorder"
-	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/customer"
 )
@@ -24,7 +23,7 @@ const (
 // Health returns the health of an endpoint, or fanout.ErrNotFound. Its cost is independent of the
 // endpoint's backlog and traffic, except for one counter for each minute of the day with attempts.
 func (s *Service) Health(a uint64, app, endpoint [20]byte) (customer.Health, error) {
-	view, err := catalog.ViewByID(s.catalog, account.ID(a), app)
+	view, err := s.catalog.ViewByID(account.ID(a), app)
 	if err != nil {
 		return customer.Health{}, err
 	}

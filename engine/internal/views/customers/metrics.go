@@ -9,7 +9,6 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/internal/customer"
@@ -73,10 +72,10 @@ func (s *Service) WriteMetrics(out io.Writer) {
 
 // CountFailing returns the numbers of failing endpoints, and of the applications that have one. It
 // finds them as ReportEndpoints does.
-func CountFailing(s *Service) (endpoints, apps int, err error) {
+func (s *Service) CountFailing() (endpoints, apps int, err error) {
 	failingApps := make(map[stats.Subject]bool)
 	err = s.eachAccount(account.All, func(a account.ID) (first error) {
-		err := catalog.EachEndpoint(s.catalog, a, func(ep *fanout.Endpoint) {
+		err := s.catalog.EachEndpoint(a, func(ep *fanout.Endpoint) {
 			var e *examined
 			may, err := s.mayFail(a, ep)
 			if may {

@@ -43,7 +43,7 @@ func New(c *core.Core, cat *catalog.Service, d *destinations.Service, st *stats.
 // OfEndpoint names an endpoint and its application. It returns nil if the endpoint is deleted, cannot
 // be read, or receives operational webhooks.
 func (s *Service) OfEndpoint(a uint64, app, endpoint [20]byte) *customer.Customer {
-	view, err := catalog.ViewByID(s.catalog, account.ID(a), app)
+	view, err := s.catalog.ViewByID(account.ID(a), app)
 	if err != nil || view.Operational {
 		return nil
 	}
@@ -78,7 +78,7 @@ type examined struct {
 // examine returns nil for an endpoint that is deleted or receives operational webhooks.
 func (s *Service) examine(endpoint stats.Subject) (*examined, error) {
 	a := endpoint.Account
-	owner, view, err := s.findApp(a, catalog.AppOfEndpoint(s.catalog)(a, endpoint.ID))
+	owner, view, err := s.findApp(a, s.catalog.AppOfEndpoint(a, endpoint.ID))
 	if view == nil {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ func (s *Service) findApp(a account.ID, app fanout.ID) (customer.Account, *catal
 	if !ok || app.IsZero() {
 		return customer.Account{}, nil, nil
 	}
-	view, err := catalog.ViewByID(s.catalog, a, app)
+	view, err := s.catalog.ViewByID(a, app)
 	if errors.Is(err, fanout.ErrNotFound) || err == nil && view.Operational {
 		return customer.Account{}, nil, nil
 	}

@@ -1,17 +1,9 @@
 package engine
 
 import (
-	"github.com/harepost/harepost/engine/internal/upkeep/descent"
 	"github.com/harepost/harepost/engine/internal/upkeep/shipping"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/lineage"
 )
-
-func init() {
-	lineage.Of = func(e any) (lineage.Keeper, lineage.Feed) { return e.(*Engine).descent, e.(*Engine).feed }
-	lineage.Describe = shipping.Describe
-	lineage.Stored = func(st any) (lineage.Lineage, error) { return descent.Stored(st.(*state.State)) }
-}
 
 // openFeed connects the feed to the log. Half of LogBytes lets the log shrink below that size.
 func (e *Engine) openFeed() {

@@ -1,0 +1,33 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/harepost/harepost/engine/internal/upkeep/descent"
+	"github.com/harepost/harepost/engine/internal/upkeep/shipping"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/internal/private"
+)
+
+// Private is only for this module, since no other can make a key.
+func (e *Engine) Private(private.Key) *private.Services { return &e.private }
+
+func (e *Engine) newPrivate() private.Services {
+	return private.Services{
+		Audit: e.trail, Conditions: e.conditions, Customers: e.customers, Search: e.finder,
+		Lineage: e.descent, Feed: e.feed,
+	}
+}
+
+// StoredLineage is only for this module. It returns the lineage in a state that no engine has open.
+func StoredLineage(_ private.Key, st *state.State) (lineage.Lineage, error) {
+	return descent.Stored(st)
+}
+
+// DescribeCommand is only for this module. It returns when a command was decided, or zero if it does
+// not tell, and the entries that it adds to the audit trail. Their strings alias cmd.
+func DescribeCommand(_ private.Key, cmd []byte) (time.Time, []audit.Entry) {
+	return shipping.Describe(cmd)
+}
