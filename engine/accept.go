@@ -86,7 +86,7 @@ func (e *Engine) accept(a AccountID, s *Send, hash *[16]byte, now time.Time, ter
 	if err != nil {
 		return Receipt{}, err
 	}
-	e.chargeSpace(p)
+	e.core.Space.Charge(len(p.Data))
 	return receipt(p, e.core.Submit(context.Background(), term, p))
 }
 

@@ -3,7 +3,6 @@ package engine
 import (
 	"time"
 
-	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/meter"
 )
 
@@ -49,10 +48,4 @@ func (e *Engine) ratePerMinute(a AccountID) int {
 		return owner.RatePerMinute
 	}
 	return e.opts.RatePerMinute
-}
-
-// chargeSpace counts a command against the free disk space and the data quota.
-func (e *Engine) chargeSpace(p core.Command) {
-	e.space.Charge(len(p.Data))
-	e.quota.Charge(len(p.Data))
 }

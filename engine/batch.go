@@ -246,7 +246,7 @@ func (b *batch) propose(i int, s *Send, hash *[16]byte) {
 		b.results[i].Err = err
 		return
 	}
-	b.engine.chargeSpace(p)
+	b.engine.core.Space.Charge(len(p.Data))
 	b.proposals = append(b.proposals, p)
 	b.at = append(b.at, i)
 }

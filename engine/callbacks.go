@@ -66,7 +66,3 @@ func (in callbackIntake) Prepare(source *delivery.Record, c *Callback, body []by
 	}
 	return in.e.prepare(AccountID(source.Account), &s, nil, now)
 }
-
-func (in callbackIntake) Charge(p core.Command) { in.e.chargeSpace(p) }
-func (in callbackIntake) IsFull() bool          { return in.e.space.IsShort() || in.e.quota.IsFull() }
-func (in callbackIntake) MaxCommandBytes() int  { return in.e.log.MostBytes() }

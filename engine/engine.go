@@ -156,8 +156,8 @@ func newEngine(dir string, o Options) *Engine {
 	o.Now = clk.Now
 	e := &Engine{opts: o, dir: dir, started: make(chan struct{})}
 	e.core = core.New(&e.current, clk, o.Logger, e.onFailure)
-	e.core.Tracer = o.Tracer
-	e.run = runner.New(e.core, func() bool { return e.space.IsShort() })
+	e.core.Space, e.core.Tracer = sharedSpace{e}, o.Tracer
+	e.run = runner.New(e.core)
 	e.timecheck = timecheck.New(e.core, o.FS, o.FS.PathJoin(dir, clockFile), timecheck.Hooks{
 		WentBack: func() { e.dispatcher().EndWaits() },
 		Certain:  e.resumeUndecided,
@@ -166,7 +166,7 @@ func newEngine(dir string, o Options) *Engine {
 	e.descent = descent.New(e.core, descent.Options{
 		FS: o.FS, StateDir: o.FS.PathJoin(dir, stateDir), Looks: o.BacksUp, Activated: func() { e.dispatcher().Activate() },
 	})
-	e.feed = shipping.NewFeed(e.core, func() bool { return e.space.IsShort() })
+	e.feed = shipping.NewFeed(e.core)
 	inspect := func() *schedbridge.Inspector { return e.dispatcher().Inspector() }
 
 	e.limiter = admission.NewLimiter(e.ratePerMinute)
@@ -177,9 +177,8 @@ func newEngine(dir string, o Options) *Engine {
 	})
 	e.vault = vault.New(e.core, o.Keyring)
 	e.trail = trail.New(e.core, trail.Options{
-		Retain:    o.RetainAudit,
-		NewID:     func() audit.ID { return audit.ID(e.ids.next(o.Now())) },
-		DiskShort: func() bool { return e.space.IsShort() },
+		Retain: o.RetainAudit,
+		NewID:  func() audit.ID { return audit.ID(e.ids.next(o.Now())) },
 	})
 	e.core.Trail = e.trail
 	e.compactor = space.NewCompactor(e.core)
@@ -188,7 +187,6 @@ func newEngine(dir string, o Options) *Engine {
 		ScrubLog:    e.scrubLog,
 		CheckCopies: e.backups.checkScrubbed,
 		Compacted:   e.compacted.Load,
-		DiskShort:   func() bool { return e.space.IsShort() },
 	})
 	e.retention = retention.New(e.core, retention.Periods{
 		Finished:    o.RetainFinished,
@@ -215,12 +213,10 @@ func newEngine(dir string, o Options) *Engine {
 		Covers:          e.covers,
 		Budgets:         budgets,
 		AppDeleted:      func(a AccountID) { e.jobs.AppDeleted(a) },
-		Ready:           e.Ready,
-		Charge:          e.chargeSpace,
 		CreateAccount:   e.accounts.CreateOrgAccount,
 	})
 	e.destinations = destinations.New(e.core, inspect, o.SettingsPerAccount)
-	e.queues = queues.New(e.core, e.Ready, func(ctx context.Context, a AccountID, q *Queue) (int64, error) {
+	e.queues = queues.New(e.core, func(ctx context.Context, a AccountID, q *Queue) (int64, error) {
 		return e.jobs.DeleteQueue(ctx, a, q)
 	})
 	e.finder = finder.New(e.core, e.destinations.Names, max(o.IdempotencyWindow, messages.IdempotencyWindow))
@@ -239,7 +235,6 @@ func newEngine(dir string, o Options) *Engine {
 	})
 	e.jobs = jobs.New(e.core, e.reads, jobs.Options{
 		JobsPerAccount: o.JobsPerAccount,
-		Ready:          e.Ready,
 		Busy:           func(id DeliveryID) bool { return e.dispatcher().Busy(id) },
 		NextID:         e.ids.next,
 		Catalog:        e.catalog,
@@ -248,11 +243,9 @@ func newEngine(dir string, o Options) *Engine {
 		Queues:         e.queues,
 		Probe:          e.probeEndpoint,
 
-		Vault:           e.vault,
-		ProbeLane:       func(l state.Lane) { e.dispatcher().Probe(l) },
-		NoteLane:        e.destinations.NoteLane,
-		Charge:          e.chargeSpace,
-		MaxCommandBytes: func() int { return e.log.MostBytes() },
+		Vault:     e.vault,
+		ProbeLane: func(l state.Lane) { e.dispatcher().Probe(l) },
+		NoteLane:  e.destinations.NoteLane,
 	})
 	e.schedules = schedules.New(e.core, e.catalog, intake{e})
 	pool := script.NewPool(script.Options{Program: o.FanOut.ScriptProgram, Children: o.FanOut.ScriptProcesses, Memory: o.Memory, Logger: o.Logger})
@@ -314,7 +307,6 @@ func (e *Engine) openStores(dir string) error {
 	}
 	reserve := e.opts.fitSizes(dir)
 	e.space = space.NewMonitor(e.core, e.opts.FS, dir, reserve, e.compactor)
-	e.attempts.Space = e.space
 	e.quota = e.retention.NewQuota(e.opts.MaxDataBytes, e.opts.LogBytes, e.opts.IdempotencyWindow, e.compactor.RequestAll)
 	so := &e.opts.State
 	so.FS = space.LimitCompactions(e.opts.FS, min(e.opts.LogSegmentBytes+2*so.MemTableBytes, reserve), &e.compacted)

@@ -113,7 +113,7 @@ func (e *Engine) DiskUsage() (DiskUsage, error) {
 	defer e.core.EndRead()
 	u := DiskUsage{
 		DataBytes: e.quota.DataBytes(st), LimitBytes: e.opts.MaxDataBytes, FreeBytes: -1, TotalBytes: -1,
-		Full: e.space.IsShort() || e.quota.IsFull(),
+		Full: e.core.Space.IsFull(),
 	}
 	if disk, err := e.opts.FS.GetDiskUsage(e.dir); err == nil {
 		u.FreeBytes, u.TotalBytes = int64(disk.AvailBytes), int64(disk.TotalBytes)

@@ -5,7 +5,6 @@ import (
 
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -20,18 +19,6 @@ func (in intake) Admit(a AccountID) error {
 }
 
 func (in intake) TakeToken(a AccountID) error { return in.takeToken(a, in.opts.Now()) }
-
-func (in intake) Fits(cmd []byte) error {
-	if len(cmd) > in.log.MostBytes() {
-		return ErrTooLarge
-	}
-	if in.space.IsShort() {
-		return core.ErrDiskFull
-	}
-	return nil
-}
-
-func (in intake) Charge(cmd []byte) { in.chargeSpace(core.Command{Data: cmd}) }
 
 func (in intake) CountOverload(err error) { in.countOverload(err) }
 

@@ -139,7 +139,7 @@ func (b *batch) addAccepts(ctx context.Context, run *schedules.RunRequest, s *Se
 		if err != nil {
 			return err
 		}
-		e.chargeSpace(p)
+		e.core.Space.Charge(len(p.Data))
 		run.Accepts, *held = append(run.Accepts, p), *held+len(p.Data)
 	}
 	return nil

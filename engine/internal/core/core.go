@@ -32,10 +32,23 @@ type Log interface {
 	NoSpace() error
 }
 
+// Space tells the parts whether the data may grow, and counts what they add until the next
+// measurement.
+type Space interface {
+	Ready() error  // returns an error while no account can send, for any reason
+	IsShort() bool // the disk refuses sends
+	IsFull() bool  // the disk or the limit of the data does
+
+	Charge(bytes int)     // counts a command against both
+	ChargeDisk(bytes int) // counts a part of an attempt, which the limit does not refuse
+	MaxCommandBytes() int
+}
+
 // Core is shared by the parts of one engine. Its methods are safe for concurrent use. Its fields
 // must not change once the engine runs.
 type Core struct {
 	Log       Log
+	Space     Space
 	Clock     *clock.Clock
 	Logger    *slog.Logger
 	Metrics   *meter.Metrics
@@ -64,7 +77,7 @@ type Core struct {
 	readsClosed bool // guarded by either
 }
 
-// New returns the core of a follower. The caller must set its log, and owns the current state: once
+// New returns the core of a follower. The caller must set its log and space, and owns the current state: once
 // the engine runs, it may replace that only inside Exclusive. onFail is called once if the engine fails.
 func New(current *atomic.Pointer[state.State], clk *clock.Clock, logger *slog.Logger, onFail func(error)) *Core {
 	c := &Core{state: current, Clock: clk, Logger: logger, Metrics: meter.New(), onFail: onFail}

@@ -46,7 +46,7 @@ func NewWithMemTable(t testing.TB, bytes int64) *core.Core {
 	var current atomic.Pointer[state.State]
 	current.Store(st)
 	c := core.New(&current, stoppedAt(Start), logger, func(err error) { t.Errorf("core failed: %v", err) })
-	c.Log = &directLog{state: st}
+	c.Log, c.Space = &directLog{state: st}, new(Space)
 	c.SetTerm(1)
 	t.Cleanup(func() {
 		c.Stop()
@@ -57,9 +57,22 @@ func NewWithMemTable(t testing.TB, bytes int64) *core.Core {
 	return c
 }
 
+// A Space is that of a test core. Its zero value refuses nothing.
+type Space struct {
+	Refusal error // the result of Ready
+	Short   atomic.Bool
+}
+
+func (s *Space) Ready() error       { return s.Refusal }
+func (s *Space) IsShort() bool      { return s.Short.Load() }
+func (s *Space) IsFull() bool       { return s.Short.Load() }
+func (*Space) Charge(int)           {}
+func (*Space) ChargeDisk(int)       {}
+func (*Space) MaxCommandBytes() int { return 1 << 20 }
+
 // Run runs tasks until the test ends.
 func Run(t testing.TB, c *core.Core, tasks ...runner.Task) *runner.Runner {
-	r := runner.New(c, func() bool { return false })
+	r := runner.New(c)
 	r.Add(tasks...)
 	r.Start()
 	t.Cleanup(func() {

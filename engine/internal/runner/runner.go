@@ -22,10 +22,9 @@ const relogAfter = 10 * time.Minute
 
 // A Runner runs the tasks of one engine. It is safe for concurrent use, except for Add.
 type Runner struct {
-	core     *core.Core
-	diskFull func() bool
-	tasks    []*task
-	running  sync.WaitGroup
+	core    *core.Core
+	tasks   []*task
+	running sync.WaitGroup
 
 	mu      sync.Mutex      // guards the fields below and each task's health; never held during a step
 	term    context.Context // nil unless this node is the leader
@@ -44,8 +43,8 @@ type task struct {
 	loggedAt time.Time
 }
 
-// New returns a Runner without tasks. diskFull reports whether sends are refused for lack of disk space.
-func New(c *core.Core, diskFull func() bool) *Runner { return &Runner{core: c, diskFull: diskFull} }
+// New returns a Runner without tasks.
+func New(c *core.Core) *Runner { return &Runner{core: c} }
 
 // Add adds tasks. It must be called before any other method.
 func (r *Runner) Add(tasks ...Task) {
@@ -170,7 +169,7 @@ func (r *Runner) isWaiting(err error) bool {
 	_, marked := errors.AsType[waitError](err)
 	_, mixed := errors.AsType[*core.UpgradeError](err)
 	noSpace := syserr.DiskFull(err) || errors.Is(err, state.ErrNoSpace)
-	return marked || mixed || errors.Is(err, lineage.ErrCopy) || errors.Is(err, core.ErrStorageFull) || errors.Is(err, core.ErrDiskFull) || noSpace && r.diskFull()
+	return marked || mixed || errors.Is(err, lineage.ErrCopy) || errors.Is(err, core.ErrStorageFull) || errors.Is(err, core.ErrDiskFull) || noSpace && r.core.Space.IsShort()
 }
 
 // log logs the first error of a task, and its recovery.

@@ -32,10 +32,18 @@ type node struct {
 	lines strings.Builder
 }
 
+type disk struct {
+	core.Space
+	short *atomic.Bool
+}
+
+func (d disk) IsShort() bool { return d.short.Load() }
+
 func start(t *testing.T, tasks ...Task) *node {
 	n := new(node)
 	clk := clock.New(func() time.Time { return time.Now().Add(time.Duration(n.ahead.Load())) }, nil)
-	n.Runner = New(core.New(nil, clk, slog.New(slog.NewTextHandler(n, nil)), nil), n.full.Load)
+	n.Runner = New(core.New(nil, clk, slog.New(slog.NewTextHandler(n, nil)), nil))
+	n.core.Space = disk{short: &n.full}
 	n.core.SetTerm(1)
 	n.Add(tasks...)
 	n.Start()

@@ -54,7 +54,7 @@ func (r *Runner) watch() {
 		case <-r.core.Context().Done():
 			return
 		}
-		full := r.diskFull() // commits and compactions then wait for space
+		full := r.core.Space.IsShort() // commits and compactions then wait for space
 		for _, t := range r.tasks {
 			r.tick(t, full)
 		}

@@ -18,10 +18,6 @@ import (
 type CallbackIntake interface {
 	// Prepare encodes the command that accepts a callback of source.
 	Prepare(source *delivery.Record, c *delivery.Callback, body []byte, now time.Time) (core.Command, error)
-
-	Charge(core.Command) // counts a command against the disk and the data limit
-	IsFull() bool        // either of them refuses sends
-	MaxCommandBytes() int
 }
 
 const (
@@ -68,7 +64,7 @@ func (w *attempter) claimResponse(bytes int, deadline time.Time) bool {
 // Where the disk or a log entry lacks space, it shortens their bodies, which say so. It takes
 // copies, so that the originals stay on the stack of attempts without callbacks.
 func (w *attempter) encodeWithCallbacks(done *attemptResult, c command.Attempt, made delivery.Attempt) {
-	rec, intake := &w.record, w.opts.Callbacks
+	rec := &w.record
 	if c.Status.Dead() && rec.Callback != nil && rec.Callback.EachAttempt && w.isOvertaken(&made) {
 		// The applier would plan this retry too, but could only drop the report.
 		c.Status, c.NextDue, made.NextAttemptAt = delivery.Retrying, c.UpdatedAt, made.CreatedAt
@@ -86,7 +82,7 @@ func (w *attempter) encodeWithCallbacks(done *attemptResult, c command.Attempt, 
 	}
 	r := w.beginReport(done, &made, c.Status)
 	maxBytes := max(len(r.Request.Body), len(r.Response.Body), 2*callbackbody.ShortBytes)
-	if intake.IsFull() {
+	if w.opts.Core.Space.IsFull() {
 		maxBytes = callbackbody.ShortBytes
 	}
 	for ; ; maxBytes /= 2 {
@@ -94,7 +90,7 @@ func (w *attempter) encodeWithCallbacks(done *attemptResult, c command.Attempt, 
 		cmd, err := w.withCallbacks(&c, &r, due)
 		switch {
 		case err == nil:
-			intake.Charge(core.Command{Data: cmd})
+			w.opts.Core.Space.Charge(len(cmd))
 			done.cmd, done.reported, done.truncated = cmd, true, r.Truncated()
 		case errors.Is(err, core.ErrTooLarge) && maxBytes > 0:
 			continue
@@ -164,7 +160,7 @@ func (w *attempter) withCallbacks(c *command.Attempt, r *callbackbody.Report, du
 		accepts[i], *id = p.Data, p.InMemory.ID
 	}
 	cmd := command.AppendCallbacks(nil, command.AppendAttempt(nil, c, made), accepts[0], accepts[1])
-	if len(cmd) > intake.MaxCommandBytes() {
+	if len(cmd) > w.opts.Core.Space.MaxCommandBytes() {
 		return nil, core.ErrTooLarge
 	}
 	return cmd, nil

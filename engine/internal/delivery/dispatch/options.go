@@ -8,7 +8,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/intake/budget"
 	"github.com/harepost/harepost/engine/internal/intake/messages"
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
-	"github.com/harepost/harepost/engine/internal/upkeep/space"
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/internal/views/reads"
 	"github.com/harepost/harepost/scheduler"
@@ -29,7 +28,6 @@ type Options struct {
 	Destinations *destinations.Service
 	Reads        *reads.Reader
 	Monitor      *messages.Monitor
-	Space        *space.Monitor
 	Budgets      *budget.Ledger
 	Refusals     *Refusals
 	Callbacks    CallbackIntake

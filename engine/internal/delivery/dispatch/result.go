@@ -56,7 +56,7 @@ func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, statu
 	if status == delivery.Retrying {
 		c.NextDue = made.NextAttemptAt.UnixMilli()
 	}
-	if len(w.warnings) > 0 && !w.opts.Space.IsShort() {
+	if len(w.warnings) > 0 && !w.opts.Core.Space.IsShort() {
 		made.Warnings = w.warnings
 	}
 	if w.route.app != nil && !done.filtered { // without a URL, the message's history gets no attempt
@@ -90,11 +90,11 @@ const maxRowResponseBytes = 4 << 10
 // splitResponse returns the response for the history of a message. It leaves as much in made as the
 // row of a send would keep.
 func (w *attempter) splitResponse(made *delivery.Attempt) []byte {
-	if w.opts.Space.IsShort() || !w.affordsResponse(made) {
+	if w.opts.Core.Space.IsShort() || !w.affordsResponse(made) {
 		cutResponse(made, space.ResponseBytes)
 		made.ResponseHeaders = nil
 	} else if n := len(made.ResponseBody); n > space.ResponseBytes {
-		w.opts.Space.Charge(n)
+		w.opts.Core.Space.ChargeDisk(n)
 	}
 	whole := made.ResponseBody
 	made.HistoryTruncated = made.BodyTruncated

@@ -192,12 +192,12 @@ func (w *attempter) keepRequest(c *command.Attempt, made *delivery.Attempt) {
 		free += w.record.BodyBytes
 	}
 	size := kept + len(sent.URL) + len(strings.Join(sent.Headers, ""))
-	if w.opts.Space.IsShort() || size > free && !w.opts.Budgets.PayResponse(budget.Payer{Account: a, App: w.route.app.ID}, int64(size-free), made.CreatedAt) {
+	if w.opts.Core.Space.IsShort() || size > free && !w.opts.Budgets.PayResponse(budget.Payer{Account: a, App: w.route.app.ID}, int64(size-free), made.CreatedAt) {
 		kept, sent.URL, sent.Headers = min(kept, space.ResponseBytes), sent.URL[:min(len(sent.URL), space.ResponseBytes)], nil
 	}
 	sent.Body, sent.BodyTruncated = cutText(sent.Body, kept), kept < len(sent.Body)
 	// It fails only if the account was just deleted.
 	c.Request, _, _ = record.SentRequests.Encode(sent, w.opts.Vault.RecordCipher(a, w.record.ID[:]))
 	c.RequestExpiresAt = w.script.expiresAt
-	w.opts.Space.Charge(len(c.Request))
+	w.opts.Core.Space.ChargeDisk(len(c.Request))
 }

@@ -105,14 +105,14 @@ func (b *batch) createPart(ctx context.Context) error {
 		cmd, repeated, err := s.prepare(ctx, it.draft, b.commit)
 		if cmd != nil {
 			cmd = it.Wrap(cmd)
-			err = s.opts.Intake.Fits(cmd)
+			err = s.fits(cmd)
 		}
 		if it.Err = err; err != nil || cmd == nil {
 			s.release(it.draft)
 			s.endTrace(it.span, it.draft, repeated.ID, err == nil, err)
 			continue
 		}
-		s.opts.Intake.Charge(cmd)
+		s.core.Space.Charge(len(cmd))
 		b.prepared, b.commands = append(b.prepared, it), append(b.commands, core.Command{Data: cmd})
 	}
 	b.commit()

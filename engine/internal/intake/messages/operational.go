@@ -119,7 +119,7 @@ func (s *Service) appendEvent(cmds [][]byte, ev *event, owner account.ID, app *c
 	if err != nil {
 		return cmds, err
 	}
-	s.opts.Intake.Charge(cmd)
+	s.core.Space.Charge(len(cmd))
 	return append(cmds, cmd), d.refusal // no client would repeat the event, so the other endpoints get it
 }
 

@@ -35,12 +35,6 @@ type Intake interface {
 	// TakeToken counts a message against the account's rate limit.
 	TakeToken(a account.ID) error
 
-	// Fits returns an error if a command is too large for the log, or the disk is full.
-	Fits(cmd []byte) error
-
-	// Charge counts a command against the disk space and the quota.
-	Charge(cmd []byte)
-
 	// CountOverload counts a refusal, if err reports overload or full storage.
 	CountOverload(err error)
 
@@ -247,10 +241,10 @@ func (s *Service) release(d *draft) {
 // commit waits until a command is applied, and returns how many deliveries it changed. The wait
 // cannot be canceled, because a message must hold its keys until the result is known.
 func (s *Service) commit(term uint64, cmd []byte) (changed int, err error) {
-	if err := s.opts.Intake.Fits(cmd); err != nil {
+	if err := s.fits(cmd); err != nil {
 		return 0, err
 	}
-	s.opts.Intake.Charge(cmd)
+	s.core.Space.Charge(len(cmd))
 	r := s.core.Submit(context.Background(), term, core.Command{Data: cmd})
 	return r.Changed, r.Failure()
 }
@@ -311,4 +305,15 @@ func (s *Service) readMessage(st *state.State, a account.ID, id delivery.ID) (_ 
 		m.Payload, m.ScriptParams, err = s.vault.OpenPayload(a, id, payload, sealed)
 	}
 	return m, stored.Pooled, err
+}
+
+// fits returns an error if a command is too large for the log, or the disk is full.
+func (s *Service) fits(cmd []byte) error {
+	if len(cmd) > s.core.Space.MaxCommandBytes() {
+		return core.ErrTooLarge
+	}
+	if s.core.Space.IsShort() {
+		return core.ErrDiskFull
+	}
+	return nil
 }

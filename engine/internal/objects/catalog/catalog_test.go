@@ -238,7 +238,7 @@ func TestFullStorageRefusesOnlyGrowth(t *testing.T) {
 	f, ctx, full := newFixture(t), t.Context(), core.ErrStorageFull
 	app := f.newApp("a")
 	id := must(f.newEndpoint(app, fanout.Endpoint{UID: "e"})).ID
-	f.opts.Ready = func() error { return full }
+	f.core.Space = &coretest.Space{Refusal: full}
 	wantErr(t, errOf(f.CreateApp(ctx, f.a, fanout.App{}, false)), full)
 	wantErr(t, errOf(f.newEndpoint(app, fanout.Endpoint{})), full)
 	wantErr(t, errOf(f.CreateEventType(ctx, f.a, fanout.EventType{Name: "t"})), full)

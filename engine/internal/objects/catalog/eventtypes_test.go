@@ -5,6 +5,7 @@ import (
 
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/coretest"
 	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/internal/dryrun"
 )
@@ -62,7 +63,7 @@ func TestDryRunOfAnImportWritesNothing(t *testing.T) {
 func TestImportOnAFullDiskWorksUnlessItGrows(t *testing.T) {
 	f := newFixture(t)
 	must(f.importTypes(false, "a", "b"))
-	f.opts.Ready = func() error { return core.ErrStorageFull }
+	f.core.Space = &coretest.Space{Refusal: core.ErrStorageFull}
 	wantErr(t, errOf(f.importTypes(true, "a", "c")), core.ErrStorageFull)
 	equal(t, must(f.importTypes(true, "a")), fanout.TypeChanges{Archived: []string{"b"}})
 }

@@ -36,8 +36,6 @@ func newFixture(t testing.TB) fixture {
 			return fanout.IDOf(delivery.MakeID(delivery.Sequence(c.Now()), ids))
 		},
 		Covers:        func(_ account.ID, host string) bool { return host == coretest.Target.Host },
-		Ready:         func() error { return nil },
-		Charge:        func(core.Command) {},
 		CreateAccount: accounts.New(c, v, accounts.Options{}).CreateOrgAccount,
 	})
 	c.Log = invalidatingLog{c.Log, s}

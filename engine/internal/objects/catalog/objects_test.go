@@ -80,7 +80,7 @@ func TestRefusedUpdateLeavesTheCachedObject(t *testing.T) {
 func TestObjectsOnlyShrinkWhileStorageIsFull(t *testing.T) {
 	f := newFixture(t)
 	wantErr(t, f.putNote("a", "text"), nil)
-	f.opts.Ready = func() error { return core.ErrStorageFull }
+	f.core.Space = &coretest.Space{Refusal: core.ErrStorageFull}
 	wantErr(t, f.putNote("b", ""), core.ErrStorageFull)
 	wantErr(t, f.putNote("a", "longer"), core.ErrStorageFull)
 	wantErr(t, f.putNote("a", "less"), nil)

@@ -19,8 +19,6 @@ type Options struct {
 
 	NewID  func() fanout.ID                     // returns ascending ids
 	Covers func(a account.ID, host string) bool // reports whether the account may send to host
-	Ready  func() error                         // returns an error while the data must not grow
-	Charge func(core.Command)                   // counts a command that makes the data grow
 
 	Budgets *budget.Ledger // pays for the changes of customers
 

@@ -105,7 +105,7 @@ func (s *store) admit(w *write) error {
 	if err := s.core.RequireProtocol(w.need.Version, w.need.Feature); err != nil || !w.grows || w.urgent {
 		return err
 	}
-	return s.opts.Ready()
+	return s.core.Space.Ready()
 }
 
 // commit appends w and waits for its result. The wait cannot be canceled, because the caller's
@@ -141,7 +141,7 @@ func (w *write) price() int64 {
 func (s *store) submit(w *write) error {
 	cmd := core.Command{Data: command.AppendRecords(nil, &w.Records)}
 	if w.grows {
-		s.opts.Charge(cmd)
+		s.core.Space.Charge(len(cmd.Data))
 	}
 	// The events share a frame with the change, unless it is full. They come first, so that even then
 	// a crash repeats an event instead of losing it.

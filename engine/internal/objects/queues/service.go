@@ -23,7 +23,6 @@ import (
 // A Service manages the named queues of all accounts. It is safe for concurrent use.
 type Service struct {
 	core        *core.Core
-	ready       func() error
 	deleteByJob DeleteFunc
 
 	accounts keylock.Locks[account.ID] // held from reading an account's queues until a change is applied
@@ -38,9 +37,9 @@ type ref struct {
 // A DeleteFunc cancels the deliveries of a queue and deletes it; see jobs.Service.DeleteQueue.
 type DeleteFunc func(context.Context, account.ID, *queue.Queue) (canceled int64, err error)
 
-// New returns a Service. ready returns an error while nothing may be added to the disk.
-func New(c *core.Core, ready func() error, deleteByJob DeleteFunc) *Service {
-	return &Service{core: c, ready: ready, deleteByJob: deleteByJob}
+// New returns a Service.
+func New(c *core.Core, deleteByJob DeleteFunc) *Service {
+	return &Service{core: c, deleteByJob: deleteByJob}
 }
 
 // Get returns a queue, or ErrNotFound.
@@ -126,7 +125,7 @@ func (s *Service) checkNew(a account.ID, name string) error {
 	if !queue.ValidName(name) {
 		return fmt.Errorf("engine: the name of a queue is %q; %s", name, queue.NameRule)
 	}
-	if err := s.ready(); err != nil {
+	if err := s.core.Space.Ready(); err != nil {
 		return err
 	}
 	if err := s.core.RequireProtocol(protocol.Views, "queues"); err != nil {

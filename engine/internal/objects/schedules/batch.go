@@ -261,7 +261,7 @@ func (s *Service) RunNow(ctx context.Context, a account.ID, id string) (made del
 	st := &step{key: key{a, id}, now: s.core.Now()}
 	err = s.withLock(ctx, st.key, func() (err error) {
 		term := s.core.Term()
-		if err := cmp.Or(s.intake.Ready(), s.admit(a)); err != nil {
+		if err := cmp.Or(s.core.Space.Ready(), s.admit(a)); err != nil {
 			return err
 		}
 		if st.schedule, err = s.schedules.Get(a, id); err != nil {

@@ -174,7 +174,7 @@ func maxTime(a, b time.Time) time.Time {
 }
 
 func (s *Service) waitingFor(a account.ID, v *record.Schedule) string {
-	switch err := s.intake.Ready(); {
+	switch err := s.core.Space.Ready(); {
 	case !isDue(v, s.core.Now()):
 		return ""
 	case s.core.IsCopy():

@@ -51,7 +51,7 @@ func (s *Service) step(ctx context.Context) (wait time.Duration, ok bool) {
 		return maxSleep, !s.refillAt.IsZero()
 	case first.After(now):
 		return min(first.Sub(now), maxSleep), true
-	case s.intake.Ready() != nil:
+	case s.core.Space.Ready() != nil:
 		return refusalWait, true
 	}
 	b := batch{service: s, term: term, now: now}

@@ -18,6 +18,7 @@ import (
 
 // A refusingIntake counts its calls, and makes every run a missed one.
 type refusingIntake struct {
+	coretest.Space
 	calls    int
 	accounts []account.ID // for each run
 }
@@ -32,6 +33,7 @@ func (in *refusingIntake) Prepare(_ context.Context, _ uint64, a account.ID, run
 
 func newService(t testing.TB) (*Service, *refusingIntake) {
 	c, in := coretest.NewWithMemTable(t, 4<<20), new(refusingIntake)
+	c.Space = in
 	return New(c, catalog.New(c, vault.New(c, nil), catalog.Options{}), in), in
 }
 

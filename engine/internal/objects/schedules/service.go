@@ -16,9 +16,6 @@ import (
 
 // An Intake turns runs into deliveries.
 type Intake interface {
-	// Ready returns an error while no account can send.
-	Ready() error
-
 	// Prepare sets Accepts or Err in runs of one account. It may commit other commands first.
 	Prepare(ctx context.Context, term uint64, a account.ID, runs []*RunRequest)
 }

@@ -66,9 +66,6 @@ type Options struct {
 	// CheckCopies returns an error while a copy of the state may hold data erased up to index.
 	CheckCopies func(index uint64) error
 
-	// DiskShort reports whether sends are refused for lack of disk space.
-	DiskShort func() bool
-
 	// Compacted returns how many files compactions have created.
 	Compacted func() uint64
 }
@@ -215,7 +212,7 @@ func (s *Scrubber) scrubIfDue(plan *schedule) error {
 		if err := s.scrub(plan.index, AllFiles); err != nil {
 			return s.excuse(err, plan.index)
 		}
-	case s.opts.DiskShort() && time.Since(plan.freedAt) > shortInterval:
+	case s.core.Space.IsShort() && time.Since(plan.freedAt) > shortInterval:
 		plan.freedAt = time.Now()
 		return s.scrub(s.core.State().Erased(), StateFiles)
 	default:

@@ -150,7 +150,7 @@ const freeGrowthBytes = 256
 // admit refuses a decision that adds data while storage is full.
 func (s *Service) admit(d *decision) error {
 	if d.replay || d.growth > freeGrowthBytes {
-		return s.opts.Ready()
+		return s.core.Space.Ready()
 	}
 	return nil
 }
@@ -174,7 +174,7 @@ func (s *Service) commitChanges(ctx context.Context, term uint64, cmd *command.A
 		}
 	}
 	data := command.AppendAmend(nil, cmd)
-	s.opts.Charge(core.Command{Data: data})
+	s.core.Space.Charge(len(data))
 	result := s.core.SubmitChanges(ctx, term, []core.Change{{Cmd: data, Entry: e}})
 	if result.Err == nil {
 		s.core.Metrics.CountControl(job.Change, result.Changed, len(decisions)+cmd.Skipped-result.Changed)
@@ -262,7 +262,7 @@ func (s *Service) stepChange(ctx context.Context, term uint64, w *work, page del
 	if err != nil {
 		return 0, false, err
 	}
-	now, space := s.core.Timestamp(), min(maxStepBytes, s.opts.MaxCommandBytes()/2)
+	now, space := s.core.Timestamp(), min(maxStepBytes, s.core.Space.MaxCommandBytes()/2)
 	cmd := command.Amend{Account: j.Account, At: now.UnixMilli(), Job: j.ID, After: page.Next, Last: page.Next.IsZero(), Replay: c.Replay}
 	var decisions []decision
 	for i := range page.Deliveries {

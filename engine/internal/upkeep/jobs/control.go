@@ -42,7 +42,7 @@ func (s *Service) Replay(ctx context.Context, a account.ID, id delivery.ID) (del
 
 // admitReplays returns an error while the account's replays are refused, like its sends.
 func (s *Service) admitReplays(a account.ID) error {
-	if err := s.opts.Ready(); err != nil {
+	if err := s.core.Space.Ready(); err != nil {
 		return err
 	}
 	if owner, ok := s.core.State().Directory().Account(a); ok && owner.Suspended {

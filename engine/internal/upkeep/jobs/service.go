@@ -35,7 +35,6 @@ const futureSince = time.Minute
 // Options configure a Service. All fields are required.
 type Options struct {
 	JobsPerAccount int                             // bound on running jobs
-	Ready          func() error                    // returns an error while replays must be refused
 	Busy           func(delivery.ID) bool          // reports whether an attempt is in flight or not yet recorded
 	NextID         func(now time.Time) delivery.ID // see messages.Intake
 	Catalog        *catalog.Service
@@ -45,11 +44,9 @@ type Options struct {
 	Probe          func(a account.ID, endpoint fanout.ID) // see messages.Options.Probe
 
 	// For changes.
-	Vault           *vault.Vault
-	ProbeLane       func(state.Lane)                  // ends a lane's waits for a probe or a Retry-After
-	NoteLane        func(l state.Lane, record []byte) // see destinations.Service.NoteLane
-	Charge          func(core.Command)                // counts a command against the free space
-	MaxCommandBytes func() int
+	Vault     *vault.Vault
+	ProbeLane func(state.Lane)                  // ends a lane's waits for a probe or a Retry-After
+	NoteLane  func(l state.Lane, record []byte) // see destinations.Service.NoteLane
 }
 
 // A Service changes deliveries and runs jobs. It is safe for concurrent use.

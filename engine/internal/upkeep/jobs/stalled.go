@@ -20,7 +20,7 @@ const (
 // Report is the condition.Reporter of the stalled jobs and erasures. A wait for a rate, a budget or
 // an earlier job is no stall, and a lack of space has its own condition.
 func (s *Service) Report(survey *condition.Survey) error {
-	isFull, running := s.opts.Ready() != nil, s.core.State().RunningJobs()
+	isFull, running := s.core.Space.Ready() != nil, s.core.State().RunningJobs()
 	k := &s.worker
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -46,7 +46,7 @@ func (s *Service) stepDeliveries(ctx context.Context, w *work) (time.Time, error
 		return s.core.Now(), s.countJob(ctx, w)
 	}
 	if j.Kind == job.Replay {
-		if err := s.opts.Ready(); err != nil {
+		if err := s.core.Space.Ready(); err != nil {
 			return time.Time{}, err // replays would add data to a full disk
 		}
 	}

@@ -41,7 +41,7 @@ func (t Tasks) Start(ctx context.Context, a account.ID, sel fanout.Selection) (j
 	if sel.Kind == fanout.Stored {
 		return s.startExpunge(ctx, term, a, sel.App)
 	}
-	if err := s.opts.Ready(); err != nil {
+	if err := s.core.Space.Ready(); err != nil {
 		return job.Job{}, err
 	}
 	ep, err := s.receiver(a, &sel)

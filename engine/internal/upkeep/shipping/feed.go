@@ -29,10 +29,9 @@ const maxRescuedBytes = 32 << 20
 
 // A Feed implements lineage.Feed.
 type Feed struct {
-	core      *core.Core
-	log       Log
-	maxBytes  int64 // of the log that it keeps
-	diskShort func() bool
+	core     *core.Core
+	log      Log
+	maxBytes int64 // of the log that it keeps
 
 	applied  atomic.Uint64
 	next     atomic.Uint64 // see Keep
@@ -49,7 +48,7 @@ type run struct {
 }
 
 // NewFeed returns a Feed that keeps nothing. It needs Attach before any other call but Applied.
-func NewFeed(c *core.Core, diskShort func() bool) *Feed { return &Feed{core: c, diskShort: diskShort} }
+func NewFeed(c *core.Core) *Feed { return &Feed{core: c} }
 
 // Attach sets the log, and how much of it the feed may keep from truncation.
 func (f *Feed) Attach(l Log, maxBytes int64) { f.log, f.maxBytes = l, maxBytes }
@@ -80,7 +79,7 @@ func (f *Feed) Needed(low uint64) uint64 {
 	switch {
 	case next == 0 || next >= low:
 		return low
-	case f.yielding.Load() || f.diskShort():
+	case f.yielding.Load() || f.core.Space.IsShort():
 		f.rescue(max(next, f.first()), low-1)
 		return low
 	case f.log.BytesFrom(next) > f.maxBytes:

@@ -31,7 +31,7 @@ func (s *Service) Note(ctx context.Context, e *audit.Entry) {
 		s.startIfHarmless(nil)
 	}
 	// Portal tokens can be many. They must neither use up a full disk's reserve nor fill the queue.
-	if !s.IsRecording() || isLimited(e) && s.opts.DiskShort() {
+	if !s.IsRecording() || isLimited(e) && s.core.Space.IsShort() {
 		s.logInstead(e)
 		return
 	}

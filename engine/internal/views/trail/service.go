@@ -18,9 +18,8 @@ import (
 
 // Options configure a Service. All fields are required.
 type Options struct {
-	Retain    time.Duration
-	NewID     func() audit.ID // returns ascending ids of the current time
-	DiskShort func() bool
+	Retain time.Duration
+	NewID  func() audit.ID // returns ascending ids of the current time
 }
 
 // A Service is the audit trail of all accounts.

@@ -25,9 +25,8 @@ const day = 24 * time.Hour
 // A fixture is a started trail with one account.
 type fixture struct {
 	*Service
-	t         *testing.T
-	a         account.ID
-	diskShort bool
+	t *testing.T
+	a account.ID
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -35,9 +34,8 @@ func newFixture(t *testing.T) *fixture {
 	f := &fixture{t: t, a: coretest.NewAccount(t, c)}
 	var n atomic.Uint64
 	f.Service = New(c, Options{
-		Retain:    30 * day,
-		NewID:     func() audit.ID { return audit.ID(delivery.MakeID(delivery.Sequence(c.Now()), n.Add(1))) },
-		DiskShort: func() bool { return f.diskShort },
+		Retain: 30 * day,
+		NewID:  func() audit.ID { return audit.ID(delivery.MakeID(delivery.Sequence(c.Now()), n.Add(1))) },
 	})
 	c.Trail = f.Service
 	f.check(f.Start(t.Context()))
@@ -221,7 +219,7 @@ func TestDamagedAllowanceRefusesNoChange(t *testing.T) {
 
 func TestFullDiskRecordsBackupButNoPortalToken(t *testing.T) {
 	f := newFixture(t)
-	f.diskShort = true
+	f.core.Space.(*coretest.Space).Short.Store(true)
 	f.Note(t.Context(), audit.OfServer(audit.BackupTaken, ""))
 	f.Note(t.Context(), audit.New(f.a, audit.PortalTokenIssued, "tok_1", ""))
 	if got := f.all(audit.Filter{}); got[0].Action != audit.BackupTaken || f.logged.Get() != 1 {
