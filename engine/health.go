@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/outage"
 )
 
 // Ready returns nil while sends are accepted. It returns ErrNotLeader on a follower, ErrOverloaded
@@ -53,7 +52,7 @@ func (e *Engine) Locked() bool { return e.vault.Locked() }
 func (e *Engine) DamagedFiles() int { return e.state().DamagedFiles() }
 
 // An Outage is a failure of the server's proxy, resolver or sockets.
-type Outage = outage.Outage
+type Outage = core.Outage
 
 // Outages returns the outages for which this node has postponed an attempt in the last seconds.
 func (e *Engine) Outages() []Outage { return e.core.Outages.Current(e.core.Now()) }

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"io"
 
+	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/meter"
-	"github.com/harepost/harepost/engine/internal/outage"
-	"github.com/harepost/harepost/engine/internal/views/census"
+	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/internal/metricdoc"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -42,9 +42,9 @@ func (e *Engine) registerGauges() {
 		}
 		return 0
 	})
-	for _, cause := range outage.Causes {
+	for _, cause := range core.OutageCauses {
 		gauge(`harepost_outage{cause="`+string(cause)+`"}`, func() float64 {
-			if outage.Index(e.Outages(), cause) >= 0 {
+			if core.IndexOfOutage(e.Outages(), cause) >= 0 {
 				return 1
 			}
 			return 0
@@ -67,29 +67,29 @@ func (e *Engine) registerGauges() {
 	count(`harepost_attempts_deferred{reason="handshake"}`, func(st scheduler.Stats) int64 { return int64(st.DeferredForHandshake) })
 }
 
-// countEndpoints is a census.Count.
-func (e *Engine) countEndpoints() ([]census.Gauge, error) {
+// countEndpoints is a stats.Count.
+func (e *Engine) countEndpoints() ([]stats.Gauge, error) {
 	n, err := e.catalog.CountEndpoints()
-	return []census.Gauge{
+	return []stats.Gauge{
 		{Series: `harepost_endpoints{state="enabled"}`, Value: n.Enabled},
 		{Series: `harepost_endpoints{state="disabled"}`, Value: n.Disabled},
 		{Series: "harepost_applications_with_endpoints", Value: n.Apps},
 	}, err
 }
 
-// countFailingEndpoints is a census.Count.
-func (e *Engine) countFailingEndpoints() ([]census.Gauge, error) {
+// countFailingEndpoints is a stats.Count.
+func (e *Engine) countFailingEndpoints() ([]stats.Gauge, error) {
 	endpoints, apps, err := e.customers.CountFailing()
-	return []census.Gauge{
+	return []stats.Gauge{
 		{Series: "harepost_endpoints_failing", Value: endpoints},
 		{Series: "harepost_applications_failing", Value: apps},
 	}, err
 }
 
-// countFailingSchedules is a census.Count.
-func (e *Engine) countFailingSchedules() ([]census.Gauge, error) {
+// countFailingSchedules is a stats.Count.
+func (e *Engine) countFailingSchedules() ([]stats.Gauge, error) {
 	n, err := e.schedules.CountFailing()
-	return []census.Gauge{{Series: "harepost_schedules_failing", Value: n}}, err
+	return []stats.Gauge{{Series: "harepost_schedules_failing", Value: n}}, err
 }
 
 // WriteMetrics writes the engine's metrics in Prometheus text format.

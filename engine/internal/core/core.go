@@ -11,7 +11,6 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/internal/meter"
-	"github.com/harepost/harepost/engine/internal/outage"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/keylock"
@@ -55,7 +54,7 @@ type Core struct {
 	Trail     Trail            // nil records nothing
 	Customers customer.Service // nil names none
 	Tracer    *tracing.Tracer  // nil traces nothing
-	Outages   outage.Tracker
+	Outages   Outages
 	Keys      keylock.Locks[IdempotencyKey]
 
 	state   *atomic.Pointer[state.State]

@@ -1,11 +1,4 @@
-// Package census exports gauges that are too costly to read at each scrape, such as the number of
-// disabled endpoints.
-//
-// Only the leader counts, from stored data, so the gauges are right after a restart or a failover. A
-// gauge is absent until the leader has counted it in its term: a zero would look like a recovery.
-//
-// Each count is a task of the engine's runner.
-package census
+package stats
 
 import (
 	"context"
@@ -20,7 +13,7 @@ import (
 
 const (
 	firstDelay  = 5 * time.Second // lets a new leader resume its deliveries first
-	minInterval = time.Minute     // between two runs of a Count
+	minInterval = time.Minute     // between two runs of a GaugeCount
 
 	// restFactor is the pause after a count, in multiples of its duration. It limits a count of very
 	// many objects to 2% of a core.
@@ -33,10 +26,14 @@ type Gauge struct {
 	Value  int
 }
 
-// A Count computes gauges. It must return soon after the engine stops.
-type Count func() ([]Gauge, error)
+// A GaugeCount computes gauges. It must return soon after the engine stops.
+type GaugeCount func() ([]Gauge, error)
 
-// A Census keeps the results of counts. It is safe for concurrent use, except for Task.
+// A Census exports gauges that are too costly to read at each scrape, such as the number of disabled
+// endpoints. It is safe for concurrent use, except for Task.
+//
+// Only the leader counts, from stored data, so the gauges are right after a restart or a failover. A
+// gauge is absent until the leader has counted it in its term: a zero would look like a recovery.
 type Census struct {
 	core    *core.Core
 	results []*atomic.Pointer[result]
@@ -47,11 +44,11 @@ type result struct {
 	term   uint64
 }
 
-// New returns a Census without counts.
-func New(c *core.Core) *Census { return &Census{core: c} }
+// NewCensus returns a Census without counts.
+func NewCensus(c *core.Core) *Census { return &Census{core: c} }
 
 // Task adds a count, and returns the task that repeats it.
-func (c *Census) Task(name string, count Count) runner.Task {
+func (c *Census) Task(name string, count GaugeCount) runner.Task {
 	last := new(atomic.Pointer[result])
 	last.Store(new(result))
 	c.results = append(c.results, last)

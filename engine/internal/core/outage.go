@@ -1,8 +1,4 @@
-// Package outage tracks which of the server's own failures keep deliveries waiting.
-//
-// The dispatcher notes each attempt that the transport has postponed for an outage. Events, metrics
-// and the API read the result. The package has no goroutines.
-package outage
+package core
 
 import (
 	"slices"
@@ -12,8 +8,8 @@ import (
 	"github.com/harepost/harepost/transport"
 )
 
-// Causes lists what can fail.
-var Causes = []transport.Outage{transport.OutageProxy, transport.OutageResolver, transport.OutageSockets}
+// OutageCauses lists what can fail.
+var OutageCauses = []transport.Outage{transport.OutageProxy, transport.OutageResolver, transport.OutageSockets}
 
 // quietTime without a postponed attempt ends an outage. The scheduler retries a waiting delivery
 // every second, and a failure that comes and goes should count as one outage.
@@ -28,18 +24,19 @@ type Outage struct {
 	latest time.Time
 }
 
-// A Tracker holds the current outages. Its zero value is ready, and it is safe for concurrent use.
-type Tracker struct {
+// Outages holds the current outages. The dispatcher notes each attempt that the transport has
+// postponed for one. Its zero value is ready, and it is safe for concurrent use.
+type Outages struct {
 	mu      sync.Mutex
 	current []Outage // at most one of each cause
 }
 
 // Note records that an attempt was postponed.
-func (t *Tracker) Note(cause transport.Outage, detail string, now time.Time) {
+func (t *Outages) Note(cause transport.Outage, detail string, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.dropEnded(now)
-	if i := Index(t.current, cause); i >= 0 {
+	if i := IndexOfOutage(t.current, cause); i >= 0 {
 		t.current[i].Detail, t.current[i].latest = detail, now
 		return
 	}
@@ -47,18 +44,18 @@ func (t *Tracker) Note(cause transport.Outage, detail string, now time.Time) {
 }
 
 // Current returns the outages that have not ended, the oldest first.
-func (t *Tracker) Current(now time.Time) []Outage {
+func (t *Outages) Current(now time.Time) []Outage {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.dropEnded(now)
 	return slices.Clone(t.current)
 }
 
-func (t *Tracker) dropEnded(now time.Time) {
+func (t *Outages) dropEnded(now time.Time) {
 	t.current = slices.DeleteFunc(t.current, func(o Outage) bool { return now.Sub(o.latest).Abs() >= quietTime })
 }
 
-// Index returns the place of the outage with a cause, or -1.
-func Index(outages []Outage, cause transport.Outage) int {
+// IndexOfOutage returns the place of the outage with a cause, or -1.
+func IndexOfOutage(outages []Outage, cause transport.Outage) int {
 	return slices.IndexFunc(outages, func(o Outage) bool { return o.Cause == cause })
 }

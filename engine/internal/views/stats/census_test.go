@@ -1,4 +1,4 @@
-package census
+package stats
 
 import (
 	"errors"
@@ -12,9 +12,9 @@ import (
 	"github.com/harepost/harepost/test/must"
 )
 
-// start runs a census on a leader. It must be called in a bubble.
-func start(t *testing.T, count Count) *Census {
-	c := New(coretest.New(t))
+// startCensus runs a census on a leader. It must be called in a bubble.
+func startCensus(t *testing.T, count GaugeCount) *Census {
+	c := NewCensus(coretest.New(t))
 	coretest.Run(t, c.core, c.Task("count", count))
 	return c
 }
@@ -30,7 +30,7 @@ func pageAfter(c *Census, d time.Duration) string {
 func TestSlowCountIsRepeatedLessOften(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := 0
-		c := start(t, func() ([]Gauge, error) {
+		c := startCensus(t, func() ([]Gauge, error) {
 			if n++; n == 2 {
 				time.Sleep(12 * time.Second)
 			}
@@ -45,7 +45,7 @@ func TestSlowCountIsRepeatedLessOften(t *testing.T) {
 func TestFailedCountHasNoSeriesUntilItSucceeds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var fails atomic.Bool
-		c := start(t, func() ([]Gauge, error) {
+		c := startCensus(t, func() ([]Gauge, error) {
 			if fails.Load() {
 				return []Gauge{{"objects", 1}}, errors.New("damaged")
 			}

@@ -1,0 +1,133 @@
+package engine
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/harepost/harepost/engine/internal/upkeep/space"
+	"github.com/harepost/harepost/engine/state"
+)
+
+// openStores opens the state and the log, and applies the committed entries that the state lacks.
+func (e *Engine) openStores(dir string) error {
+	if err := e.opts.FS.MkdirAll(dir, 0o755); err != nil {
+		return fmt.Errorf("engine: make %s: %w", dir, err)
+	}
+	if err := e.removeBackup(); err != nil { // left by a crash
+		return err
+	}
+	if err := e.prepareState(); err != nil {
+		return fmt.Errorf("engine: %w", err)
+	}
+	reserve := e.opts.fitSizes(dir)
+	e.space = space.NewMonitor(e.core, e.opts.FS, dir, reserve, e.compactor)
+	e.quota = e.retention.NewQuota(e.opts.MaxDataBytes, e.opts.LogBytes, e.opts.IdempotencyWindow, e.compactor.RequestAll)
+	so := &e.opts.State
+	so.FS = space.LimitCompactions(e.opts.FS, min(e.opts.LogSegmentBytes+2*so.MemTableBytes, reserve), &e.compacted)
+	so.Logger, so.Durable = e.opts.Logger, e.release
+	so.Failed = e.core.Fail
+	st, err := state.Open(e.opts.FS.PathJoin(dir, stateDir), *so)
+	if err != nil {
+		return fmt.Errorf("engine: %w", err)
+	}
+	open := openWAL
+	if e.opts.Replica != nil {
+		open = e.opts.Replica.OpenLog
+	}
+	log, err := open(LogOptions{
+		FS:           e.opts.FS,
+		Dir:          e.opts.FS.PathJoin(dir, walDir),
+		SegmentBytes: e.opts.LogSegmentBytes,
+		ReserveBytes: reserve,
+		QueueBytes:   e.opts.LogQueueBytes,
+		LogBytes:     e.opts.LogBytes,
+		Applied:      st.Applied(),
+		Low:          st.Low(),
+		Machine:      machine{e},
+		Observe:      e.core.Metrics.ObserveCommit,
+		Now:          e.opts.Now,
+		Logger:       e.opts.Logger,
+	})
+	if err != nil {
+		return errors.Join(fmt.Errorf("engine: %w", err), st.Close())
+	}
+	e.current.Store(st)
+	e.stats.Load()
+	if err = e.replay(log); err == nil {
+		err = e.descent.Load(st)
+	}
+	if err != nil {
+		return errors.Join(err, log.Close(), st.Close())
+	}
+	e.log, e.core.Log = log, log
+	e.openFeed()
+	return nil
+}
+
+// prepareState completes a replacement of the state that the last run did not finish.
+func (e *Engine) prepareState() error {
+	if e.opts.Replica != nil {
+		restore, err := e.opts.Replica.Prepare(e.opts.FS, e.dir)
+		if err != nil {
+			return err
+		}
+		if restore != "" {
+			if err := e.offerState(restore); err != nil {
+				return err
+			}
+		}
+	}
+	return e.adoptState()
+}
+
+// replayBytes is about how much of the log goes into one batch of the state.
+const replayBytes = 1 << 20
+
+// replay brings the state up to date with the log. Commands of one index are applied together.
+func (e *Engine) replay(log Log) error {
+	st := e.state()
+	low, applied := st.Low(), st.Applied()
+	if first := log.FirstIndex(); first > low {
+		return fmt.Errorf("engine: the log begins at %d, the state needs it from %d: entries are missing", first, low)
+	}
+	began := e.opts.Now()
+	var batch []state.Entry
+	size := 0
+	flush := func() error {
+		if len(batch) == 0 {
+			return nil
+		}
+		if err := st.Apply(batch, nil); err != nil {
+			return err
+		}
+		e.stats.Count(batch)
+		e.timecheck.Replayed(batch)
+		batch, size = batch[:0], 0
+		return nil
+	}
+	err := log.Replay(low, func(c Committed) error {
+		entry := state.Entry{Index: c.Index, Command: bytes.Clone(c.Cmd)}
+		if size >= replayBytes && entry.Index != e.commits.lastSeen {
+			if err := flush(); err != nil {
+				return err
+			}
+		}
+		e.commits.lastSeen = entry.Index
+		if entry.Index <= applied {
+			return st.Rebuild(entry)
+		}
+		batch = append(batch, entry)
+		size += len(c.Cmd)
+		return nil
+	})
+	if err == nil {
+		err = flush()
+	}
+	if err != nil {
+		return fmt.Errorf("engine: replay the log from %d: %w", low, err)
+	}
+	e.opts.Logger.Info("log replayed", "from", low, "applied", st.Applied(),
+		"entries", st.Applied()+1-low, "pending", st.Pending(), "took", e.opts.Now().Sub(began))
+	return nil
+}
