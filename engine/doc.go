@@ -13,8 +13,9 @@
 //  6. The applier writes the delivery's row, and schedules a retry if one is needed.
 //
 // This package implements the intake, the commits, startup, shutdown and backups. Steps 4 and 5 are
-// in internal/dispatch, for sends and messages alike. The Engine delegates its other
-// features to the packages in the internal directory, which share package core.
+// in internal/delivery/dispatch, for sends and messages alike. The other features are services in the
+// internal directory, which wiring.go connects. Callers reach them through methods of the Engine, or
+// through the small types of doors.go, such as [Catalog].
 //
 // # Goroutines
 //

@@ -12,7 +12,6 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/intake/messages"
-	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/engine/state"
@@ -59,12 +58,12 @@ type InletRequest struct {
 // The refused requests of sources that cannot keep them.
 type (
 	SourceRefusal  = record.Refusal
-	SourceRefusals = catalog.Objects[SourceRefusal]
+	SourceRefusals = Objects[SourceRefusal]
 )
 
 // SourceRefusals returns the refused requests of all accounts.
 func (e *Engine) SourceRefusals() SourceRefusals {
-	return catalog.ObjectsOf(e.catalog, record.Refusals)
+	return objectsOf(e, record.Refusals)
 }
 
 // OpenInlet returns the inlet of a source, whose name must have no slash. Its errors are
@@ -106,7 +105,7 @@ func (in *Inlet) Receipts() (receipts [][]byte, err error) {
 
 // Mark returns the data of the last [Inlet.SetMark] for the source, or nil.
 func (in *Inlet) Mark() ([]byte, error) {
-	m, err := catalog.ObjectsOf(in.engine.catalog, record.Marks).Get(in.account, in.source)
+	m, err := objectsOf(in.engine, record.Marks).Get(in.account, in.source)
 	if errors.Is(err, fanout.ErrNotFound) {
 		return nil, nil
 	}
@@ -115,7 +114,7 @@ func (in *Inlet) Mark() ([]byte, error) {
 
 // SetMark stores up to 1 KiB that say how far the source was read. They are not encrypted.
 func (in *Inlet) SetMark(ctx context.Context, data []byte) error {
-	_, _, err := catalog.ObjectsOf(in.engine.catalog, record.Marks).Update(ctx, in.account, in.source, true, func(m *record.Mark, _ time.Time) error {
+	_, _, err := objectsOf(in.engine, record.Marks).Update(ctx, in.account, in.source, true, func(m *record.Mark, _ time.Time) error {
 		*m = record.Mark{Source: in.source, Data: data}
 		return in.Err()
 	})

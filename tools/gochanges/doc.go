@@ -13,7 +13,8 @@
 //
 // Types are matched by import path and name, also across packages. A type that has
 // moved to another package, or has got another name, is compatible if its old name
-// is an alias of it. Fields and methods of an internal type are compared under its alias.
+// is an alias of it. Fields and methods of an internal type are compared under its alias,
+// which may become a type of its own. A function that takes a private.Key may show any type.
 //
 // Each version is loaded with the dependencies that its go.mod names. So an upgrade
 // that changes a dependency's type is listed where exported names show that type.

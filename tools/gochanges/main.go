@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"go/token"
 	"os"
 	"slices"
 	"strings"
@@ -42,18 +43,34 @@ func check(releasedDir, currentDir string) (lines []string, err error) {
 	for _, use := range deprecatedUses(loaded) {
 		lines = append(lines, "go-deprecated: "+use)
 	}
+	lines = append(lines, newNames(released, current)...)
+	restoreNames(released, current) // it modifies the types, which only the comparisons need
 	lines = append(lines, memberChanges(released, current)...)
-	restoreNames(released, current) // last, because it modifies the types
 	for _, change := range moduleChanges(released, current).Changes {
 		message := strings.TrimPrefix(strings.ReplaceAll(change.Message, released.Path+"/", ""), "./")
 		if !change.Compatible {
 			lines = append(lines, "go: "+message)
-		} else if name, added := strings.CutSuffix(message, ": added"); added {
+		} else if name, added := strings.CutSuffix(message, ": added"); added && (strings.HasPrefix(name, "package ") || strings.Count(name, ".") > 1) {
 			lines = append(lines, "go-new: "+strings.TrimPrefix(name, "package "))
 		}
 	}
 	slices.Sort(lines)
 	return lines, nil
+}
+
+// newNames returns the names that released packages have gained, without fields and methods. apidiff
+// would report a renamed type under the name that restoreNames gives it.
+func newNames(released, current *apidiff.Module) (lines []string) {
+	before := byPath(released)
+	for _, pkg := range current.Packages {
+		old := before[pkg.Path()]
+		for _, name := range pkg.Scope().Names() {
+			if old != nil && token.IsExported(name) && old.Scope().Lookup(name) == nil {
+				lines = append(lines, "go-new: "+strings.TrimPrefix(pkg.Path(), current.Path+"/")+"."+name)
+			}
+		}
+	}
+	return lines
 }
 
 // moduleChanges runs apidiff and keeps its warnings off standard output, which holds the result.

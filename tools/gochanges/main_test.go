@@ -75,6 +75,7 @@ func TestCompare(t *testing.T) {
 
 	// The item gets another name, in its package or in another one.
 	f("a type with a new name", edit("type Item ", "type Item = Entry\n\ntype Entry ", "func (Item)", "func (Entry)", "[]p.Item", "[]p.Entry"))
+	expect(t, "the new name", released, edit("type Item ", "type Item = Entry\n\ntype Entry ", "func (Item)", "func (Entry)"), "go-new: ", "p.Entry")
 	const entry = "== entry/entry.go\npackage entry\n\ntype Entry struct{ Name string }\n\nfunc (Entry) Size() int { return 0 }\n"
 	moved := edit("type Item struct{ Name string }", "type Item = entry.Entry", "func (Item) Size() int { return 0 }\n", "",
 		"package p\n", "package p\n\nimport \"example.com/m/entry\"\n", "m/p\"", "m/entry\"", "[]p.Item", "[]entry.Entry")
@@ -95,6 +96,21 @@ func TestMembersOfAliasedInternalTypesAreCompared(t *testing.T) {
 		"== internal/in/in.go\npackage in\n\ntype T struct{ A int }\n\nfunc (*T) F(a int) {}\n\nfunc (T) G(b int) {}\n"
 	expect(t, "members", files, strings.NewReplacer("A int", "B int", "a int", "a bool", "b int", "c int").Replace(files), "",
 		"go-new: p.T.B", "go: p.T.A: removed", "go: p.T.F: changed from func(int) to func(bool)")
+}
+
+func TestAliasedInternalTypeMayMoveOrBeReplaced(t *testing.T) {
+	const in = "== internal/in/in.go\npackage in\n\ntype Service struct{}\n\nfunc (*Service) F(func(n []int)) {}\n"
+	const files = "== p/p.go\npackage p\n\nimport \"example.com/m/internal/in\"\n\ntype T = in.Service\n\nfunc New() *T { return nil }\n" + in
+	expect(t, "moved", files, strings.ReplaceAll(files, "internal/in", "internal/group/in"), "")
+	const door = "== p/p.go\npackage p\n\ntype T struct{ methods }\n\ntype methods interface{ F(func([]number)) }\n\ntype number = int\n\nfunc New() *T { return nil }\n"
+	expect(t, "replaced", files, door, "")
+	expect(t, "replaced without a method", files, strings.Replace(door, "F(func([]number))", "", 1), "", "go: p.T.F: removed")
+}
+
+func TestPrivateFunctionsMayShowAnyType(t *testing.T) {
+	const files = "== internal/private/p.go\npackage private\n\ntype (\n\tKey int\n\tA int\n\tB int\n)\n" +
+		"== p/p.go\npackage p\n\nimport \"example.com/m/internal/private\"\n\nfunc F(private.Key) (a private.A) { return }\n\nfunc G() (b private.B) { return }\n"
+	expect(t, "private", files, files, "go-unnameable: ", "internal/private.B")
 }
 
 func TestUnnameableTypesAreFound(t *testing.T) {

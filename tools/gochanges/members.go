@@ -75,17 +75,38 @@ func eachMember(t types.Type, fn func(types.Object)) {
 	}
 }
 
-// typeText writes a type without the names of packages and of a method's parameters.
+// typeText writes a type without aliases, and without the names of packages and of parameters.
 func typeText(t types.Type) string {
+	return types.TypeString(plain(t), func(*types.Package) string { return "" })
+}
+
+// plain replaces the aliases in a type, and leaves out the names of parameters.
+func plain(t types.Type) types.Type {
 	unnamed := func(list *types.Tuple) *types.Tuple {
 		var vars []*types.Var
 		for v := range list.Variables() {
-			vars = append(vars, types.NewParam(0, nil, "", v.Type()))
+			vars = append(vars, types.NewParam(0, nil, "", plain(v.Type())))
 		}
 		return types.NewTuple(vars...)
 	}
-	if f, ok := t.(*types.Signature); ok {
-		t = types.NewSignatureType(nil, nil, nil, unnamed(f.Params()), unnamed(f.Results()), f.Variadic())
+	switch t := types.Unalias(t).(type) {
+	case *types.Pointer:
+		return types.NewPointer(plain(t.Elem()))
+	case *types.Slice:
+		return types.NewSlice(plain(t.Elem()))
+	case *types.Signature:
+		return types.NewSignatureType(nil, nil, nil, unnamed(t.Params()), unnamed(t.Results()), t.Variadic())
+	case *types.Named:
+		var arguments []types.Type
+		for argument := range t.TypeArgs().Types() {
+			arguments = append(arguments, plain(argument))
+		}
+		if len(arguments) == 0 {
+			return t
+		}
+		instance, _ := types.Instantiate(nil, t.Origin(), arguments, false) // only validation fails
+		return instance
+	default:
+		return t
 	}
-	return types.TypeString(t, func(*types.Package) string { return "" })
 }

@@ -19,6 +19,13 @@ func restoreNames(released, current *apidiff.Module) {
 		}
 		for _, name := range old.Scope().Names() {
 			alias, _ := pkg.Scope().Lookup(name).(*types.TypeName)
+			if was, _ := types.Unalias(old.Scope().Lookup(name).Type()).(*types.Named); isType(old, name) && isType(pkg, name) && was != nil && isInternal(was) {
+				// Programs know an internal type only by its alias, and memberChanges compares that.
+				if now, ok := types.Unalias(alias.Type()).(*types.Named); ok {
+					rename(now.Obj(), was.Obj().Pkg(), was.Obj().Name())
+				}
+				continue
+			}
 			if !isDefinedType(old, name) || alias == nil || !alias.IsAlias() {
 				continue
 			}

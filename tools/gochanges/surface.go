@@ -61,6 +61,9 @@ func (s *surface) walk(t types.Type) {
 	case *types.Struct, *types.Interface:
 		eachMember(t, s.walkMember)
 	case *types.Signature:
+		if isPrivate(t) {
+			return
+		}
 		for _, v := range slices.AppendSeq(slices.Collect(t.Params().Variables()), t.Results().Variables()) {
 			s.walk(v.Type())
 		}
@@ -70,6 +73,11 @@ func (s *surface) walk(t types.Type) {
 	case interface{ Elem() types.Type }:
 		s.walk(t.Elem())
 	}
+}
+
+// isPrivate reports whether a function takes the key of internal/private, which no other module can make.
+func isPrivate(f *types.Signature) bool {
+	return f.Params().Len() > 0 && strings.HasSuffix(f.Params().At(0).Type().String(), "/internal/private.Key")
 }
 
 func (s *surface) walkMember(member types.Object) { s.walk(member.Type()) }
