@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/engine/internal/amend"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/amend"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 )
 
 // A Callback describes the deliveries that report the attempts of a send.

@@ -3,7 +3,7 @@ package engine
 import (
 	"context"
 
-	"github.com/harepost/harepost/engine/internal/amend"
+	"github.com/harepost/harepost/engine/internal/stored/amend"
 	"github.com/harepost/harepost/engine/internal/upkeep/jobs"
 )
 

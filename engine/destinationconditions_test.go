@@ -14,7 +14,7 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/internal/delivery/dispatch"
-	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/private"

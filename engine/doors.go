@@ -6,7 +6,7 @@ import (
 
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
-	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 )
 
 // doors are the types through which callers reach the services. Each lists the methods that callers

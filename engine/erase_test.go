@@ -13,7 +13,7 @@ import (
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/test/marker"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 )
 
 func replacePolicy(p *Policy) func(*Policy) (*Policy, error) {

@@ -2,11 +2,11 @@ package engine
 
 import (
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 )
 
 // Protocol is the newest version of the log's commands that this program reads. The nodes of a
-// cluster exchange their versions. Package engine/internal/protocol lists them.
+// cluster exchange their versions. Package engine/internal/stored/protocol lists them.
 const Protocol = protocol.Newest
 
 // RequiredProtocol returns a version that each node needs to read the stored data. It detects

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 )
 
 // The objects that only QStash's API has.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/test/must"

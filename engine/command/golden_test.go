@@ -13,7 +13,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/amend"
+	"github.com/harepost/harepost/engine/internal/stored/amend"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/internal/queue"
 )

@@ -2,7 +2,7 @@ package command
 
 import (
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/engine/internal/codec"
+	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/wire"
 )

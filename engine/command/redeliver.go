@@ -1,7 +1,7 @@
 package command
 
 import (
-	"github.com/harepost/harepost/engine/internal/codec"
+	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/wire"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/harepost/harepost/engine/internal/params"
+	"github.com/harepost/harepost/engine/internal/stored/params"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/wire"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/engine/internal/filters"
-	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/filters"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 )
 
 // FilterTexts yields the name that each field of a filter has in the API, with its value as text. The

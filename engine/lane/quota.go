@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/harepost/harepost/engine/internal/codec"
+	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/wire"
 )
 

@@ -5,8 +5,8 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/inorder"
-	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/stored/inorder"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 )
 
 // An EndpointOrder is the state of an endpoint's ordered messages.

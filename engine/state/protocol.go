@@ -3,7 +3,7 @@ package state
 import (
 	"strings"
 
-	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 )
 
 // ErrNewer means that the state or a command is intact, but needs a later release. The error's text

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 )
 
 func TestMetaOfALaterReleaseNamesThatRelease(t *testing.T) {

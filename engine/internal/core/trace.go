@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/internal/tracing"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/delivery/oauth"
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
-	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/scheduler"
 	"github.com/harepost/harepost/transport"

@@ -8,7 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/intake/budget"
 	"github.com/harepost/harepost/engine/internal/intake/messages"
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
-	"github.com/harepost/harepost/engine/internal/vault"
+	"github.com/harepost/harepost/engine/internal/stored/vault"
 	"github.com/harepost/harepost/engine/internal/views/reads"
 	"github.com/harepost/harepost/scheduler"
 	"github.com/harepost/harepost/transport"

@@ -14,8 +14,8 @@ import (
 	"github.com/harepost/harepost/engine/internal/intake/admission"
 	"github.com/harepost/harepost/engine/internal/intake/budget"
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
-	"github.com/harepost/harepost/engine/internal/protocol"
-	"github.com/harepost/harepost/engine/internal/vault"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/vault"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/keylock"
 )

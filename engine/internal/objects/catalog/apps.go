@@ -7,8 +7,8 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/protocol"
-	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 )
 
 // apps is the part of a Service that manages applications.

@@ -10,8 +10,8 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/intake/budget"
-	"github.com/harepost/harepost/engine/internal/protocol"
-	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 )
 
 // endpoints is the part of a Service that manages endpoints.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 )
 
 func TestNamedOrganizationWaitsForTheUpgradeWithoutLeavingAnAccount(t *testing.T) {

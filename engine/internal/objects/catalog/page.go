@@ -5,7 +5,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 )
 
 // A listing describes a list of objects, whose keys are the prefix, the parents and the sort key.

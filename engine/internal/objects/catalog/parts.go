@@ -1,7 +1,7 @@
 package catalog
 
 import (
-	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/internal/audit"
 )
 

@@ -2,8 +2,8 @@ package catalog
 
 import (
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/protocol"
-	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 )
 
 // mayRecreate reports whether an upsert of the missing endpoint ref may bring back a customer's URL.

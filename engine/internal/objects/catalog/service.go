@@ -8,7 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/intake/budget"
-	"github.com/harepost/harepost/engine/internal/vault"
+	"github.com/harepost/harepost/engine/internal/stored/vault"
 )
 
 // Options configure a Service. All fields are required.

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/state"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/delivery/transform"
 	"github.com/harepost/harepost/engine/internal/intake/messages"
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
-	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/internal/upkeep/jobs"
 	"github.com/harepost/harepost/engine/internal/views/history"
 	"github.com/harepost/harepost/internal/credential"

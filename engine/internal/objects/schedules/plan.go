@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/clock"
-	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/internal/cron"
 )
 

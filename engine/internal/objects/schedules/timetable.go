@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 )
 
 // A key identifies a schedule.

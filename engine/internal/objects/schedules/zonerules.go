@@ -3,7 +3,7 @@ package schedules
 import (
 	"time"
 
-	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/internal/cron"
 )
 

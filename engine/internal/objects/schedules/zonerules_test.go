@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/internal/cron"
 	"github.com/harepost/harepost/test/must"
 )

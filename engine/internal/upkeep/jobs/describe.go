@@ -5,9 +5,9 @@ import (
 
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/amend"
-	"github.com/harepost/harepost/engine/internal/filters"
 	"github.com/harepost/harepost/engine/internal/objects/accounts"
+	"github.com/harepost/harepost/engine/internal/stored/amend"
+	"github.com/harepost/harepost/engine/internal/stored/filters"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/internal/audit"

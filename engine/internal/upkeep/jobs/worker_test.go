@@ -10,10 +10,10 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/engine/internal/amend"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/coretest"
-	"github.com/harepost/harepost/engine/internal/vault"
+	"github.com/harepost/harepost/engine/internal/stored/amend"
+	"github.com/harepost/harepost/engine/internal/stored/vault"
 	"github.com/harepost/harepost/engine/internal/views/reads"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state"

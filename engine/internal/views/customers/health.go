@@ -8,7 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/inorder"
+	"github.com/harepost/harepost/engine/internal/stored/inorder"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/customer"
 )

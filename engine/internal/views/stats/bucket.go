@@ -5,7 +5,7 @@ import (
 	"math/bits"
 	"time"
 
-	"github.com/harepost/harepost/engine/internal/codec"
+	"github.com/harepost/harepost/engine/internal/stored/codec"
 )
 
 // A bucket holds the counts of one hour.

@@ -13,7 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/engine/internal/codec"
+	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/wire"
 	"github.com/harepost/harepost/wal"
 )

@@ -23,7 +23,7 @@ import (
 	"cmp"
 	"encoding/binary"
 
-	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/wire"
 )
 

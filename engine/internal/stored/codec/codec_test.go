@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/wire"
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/engine/internal/codec"
-	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/codec"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 )
 
 // A Receipt identifies an accepted request at its source. Its key is the source's name and a slot.

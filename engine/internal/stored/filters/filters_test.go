@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 )
 
 // A field that the table or Match lacks would widen a purge.

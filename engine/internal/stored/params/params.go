@@ -4,8 +4,8 @@ package params
 import (
 	"time"
 
-	"github.com/harepost/harepost/engine/internal/codec"
-	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/codec"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 )
 
 // Params holds the parameters that sends have gained since release 0.2.0. A send, its stored record

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/engine/internal/codec"
+	"github.com/harepost/harepost/engine/internal/stored/codec"
 )
 
 // Seal returns the form of c that a job stores. It has the values of the headers apart, encrypted

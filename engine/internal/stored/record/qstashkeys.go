@@ -1,8 +1,8 @@
 package record
 
 import (
-	"github.com/harepost/harepost/engine/internal/codec"
-	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/codec"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 )
 
 // A KeyPair holds an account's signing keys for QStash's API. Current signs. Receivers also accept

@@ -2,8 +2,8 @@ package record
 
 import (
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/engine/internal/codec"
-	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/codec"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/internal/lineage"
 )
 

@@ -1,8 +1,8 @@
 package record
 
 import (
-	"github.com/harepost/harepost/engine/internal/codec"
-	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/codec"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 )
 
 // OrgName is the name of an account's organization, if the id in AccountOrg is only its hash.

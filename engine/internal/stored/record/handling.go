@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/codec"
-	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/codec"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/filter"
