@@ -98,13 +98,13 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (c
 	}
 	_, need := params.Encode(&s.Params)
 	if s.KeyID != 0 {
-		need.Raise(protocol.Need{Version: protocol.Turns, Feature: "key_id"})
+		need.Raise(protocol.Need{Version: protocol.Release0_4, Feature: "key_id"})
 	}
 	if s.Policy.RetryOn != (delivery.ClientErrors{}) {
 		need.Raise(protocol.Need{Version: protocol.Trust, Feature: "delivery.retry_on"})
 	}
 	if s.hasCallbacks() {
-		need.Raise(protocol.Need{Version: protocol.Views, Feature: "callbacks"})
+		need.Raise(protocol.Need{Version: protocol.Release0_3, Feature: "callbacks"})
 	}
 	if need.Version != 0 {
 		if err := e.core.RequireProtocol(need.Version, need.Feature); err != nil {

@@ -34,7 +34,7 @@ func (e *Engine) settleWithholding(s *Send) (*Send, error) {
 	if !s.WithholdResponse || !s.hasCallbacks() || s.Credential != "" {
 		return s, nil
 	}
-	if usable, err := e.core.TryProtocol(protocol.Turns); usable || err != nil {
+	if usable, err := e.core.TryProtocol(protocol.Release0_4); usable || err != nil {
 		return s, err
 	}
 	plain := *s

@@ -76,7 +76,7 @@ func (e *Engine) OpenInlet(a AccountID, source string) (*Inlet, error) {
 	if err := e.core.Lineage().Err(); err != nil {
 		return nil, err
 	}
-	return in, e.core.RequireProtocol(protocol.Views, "sources")
+	return in, e.core.RequireProtocol(protocol.Release0_3, "sources")
 }
 
 // Err returns [ErrNotLeader] once the inlet's term has ended, and the engine's error once it has stopped.

@@ -40,7 +40,7 @@ func TestRestrictedKeyIsNeverTakenForFull(t *testing.T) {
 		t.Fatal(err)
 	}
 	e = openEngine(t, o)
-	if got := e.RequiredProtocol(); got != protocol.Views {
+	if got := e.RequiredProtocol(); got != protocol.Release0_3 {
 		t.Errorf("the data needs protocol %d, so release 0.2.0 would open it", got)
 	}
 	for options, text := range texts {

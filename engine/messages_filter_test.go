@@ -244,12 +244,12 @@ func TestFilterIsFinishedAtAcceptanceInAMixedClusterAndThenByTheNextLeader(t *te
 	for _, id := range others {
 		s.check(s.e.Catalog().DeleteEndpoint(t.Context(), s.a, s.app, fanout.EndpointPrefix.Format(id)))
 	}
-	must.Equal(t, "the protocol", s.e.state().Protocol(), protocol.Views)
+	must.Equal(t, "the protocol", s.e.state().Protocol(), protocol.Release0_3)
 
 	first.views.Store(false)
 	miss := s.createUndecided(2, ep)
 	s.createUndecided(1, ep)
-	must.Equal(t, "the protocol after the upgrade", s.e.state().Protocol(), protocol.Turns)
+	must.Equal(t, "the protocol after the upgrade", s.e.state().Protocol(), protocol.Release0_4)
 	first.follow(t)
 	s.e = next
 	second.lead(t)

@@ -35,7 +35,7 @@ func TestDefaultPolicySurvivesOtherChangesRestartAndBackup(t *testing.T) {
 		if got, err := e.Account(ctx, a); err != nil || got.DefaultPolicy == nil || *got.DefaultPolicy != want || !got.Trusted {
 			t.Errorf("%s: the policy is %+v, trusted %t, %v", when, got.DefaultPolicy, got.Trusted, err)
 		}
-		if got := e.RequiredProtocol(); got != protocol.Views {
+		if got := e.RequiredProtocol(); got != protocol.Release0_3 {
 			t.Errorf("%s: the data needs protocol %d, so release 0.2.0 would open it", when, got)
 		}
 	}

@@ -88,7 +88,7 @@ func wantDeleted(t *testing.T, e *Engine, j Job) {
 	if _, err := e.Queues().Get(j.Account, "q"); !errors.Is(err, ErrNotFound) || j.Status != JobDone || j.Done != deletedBacklog || e.state().Pending() != 0 {
 		t.Errorf("the queue: %v; the job: %+v", err, j)
 	}
-	must.Equal(t, "the protocol", e.RequiredProtocol(), protocol.Views)
+	must.Equal(t, "the protocol", e.RequiredProtocol(), protocol.Release0_3)
 }
 
 func TestInterruptedDeletionOfQueueFinishesByItself(t *testing.T) {

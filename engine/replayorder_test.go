@@ -89,7 +89,7 @@ func TestBulkReplayOfSendsGoesOldestFirst(t *testing.T) {
 					})
 					replay(s)
 					s.wantInOrder(box, dead, n)
-					must.Equal(t, "the new protocol is in effect", s.e.RequiredProtocol() > protocol.Views, order == "blocked key")
+					must.Equal(t, "the new protocol is in effect", s.e.RequiredProtocol() > protocol.Release0_3, order == "blocked key")
 				})
 			})
 		}
@@ -189,7 +189,7 @@ func TestReplayedBlockerKeepsItsTurnUntilAllNodesAreUpgraded(t *testing.T) {
 	}
 	first.views.Store(true)
 	must.Equal(t, "in a mixed cluster", replay("mixed"), []string{"00001", "00000", "00002"})
-	must.Equal(t, "the new protocol is in effect", s.e.RequiredProtocol() > protocol.Views, false)
+	must.Equal(t, "the new protocol is in effect", s.e.RequiredProtocol() > protocol.Release0_3, false)
 
 	first.follow(t)
 	second.lead(t)
@@ -209,7 +209,7 @@ func TestSingleReplaysAtBlockedKeyNeedNewProtocolOnlyForTheBlocker(t *testing.T)
 		s.check(err)
 		for i, want := range []bool{false, true} {
 			succeeds(t)(s.e.Replay(t.Context(), s.a, dead.Deliveries[i].ID))
-			must.Equal(t, "the new protocol is in effect", s.e.RequiredProtocol() > protocol.Views, want)
+			must.Equal(t, "the new protocol is in effect", s.e.RequiredProtocol() > protocol.Release0_3, want)
 		}
 		s.wantInOrder(box, 2, 3)
 	})

@@ -21,7 +21,7 @@ func (s *shop) wantFound(text string, count int) {
 	}
 }
 
-// The keys of event ids change their layout with protocol.Views.
+// The keys of event ids change their layout with protocol.Release0_3.
 func TestEventIDsFromBeforeAnUpgradeStayUniqueAndAreFound(t *testing.T) {
 	t.Parallel()
 	leader := newSharedLog(randtest.Seed(t)).member()

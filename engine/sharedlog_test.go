@@ -47,7 +47,7 @@ type member struct {
 	term     uint64 // 0 unless it is the leader
 	noLease  atomic.Bool
 	previous atomic.Bool  // another node reads only protocol.Records
-	views    atomic.Bool  // another node reads only protocol.Views
+	views    atomic.Bool  // another node reads only protocol.Release0_3
 	older    atomic.Value // string: the id of a node of release 0.1.0, empty if there is none
 	running  sync.WaitGroup
 }
@@ -172,7 +172,7 @@ func (m *member) OldestProtocol() (version int, node string) {
 		return protocol.Records, "n2"
 	}
 	if m.views.Load() {
-		return protocol.Views, "n2"
+		return protocol.Release0_3, "n2"
 	}
 	return Protocol, "n1"
 }

@@ -379,7 +379,7 @@ func TestViewsAgreeOnceTheLastNodeIsUpgraded(t *testing.T) {
 	}
 
 	leader.previous.Store(false)
-	awaitCondition(t, "the new protocol", func() bool { s.e.upgradeFanOut(t.Context()); return s.e.state().Protocol() == protocol.Views })
+	awaitCondition(t, "the new protocol", func() bool { s.e.upgradeFanOut(t.Context()); return s.e.state().Protocol() == protocol.Release0_3 })
 	want := map[fanout.Status]int{fanout.Success: 1, fanout.Pending: 3}
 	s.wantListed(ep, want)
 	follower.deliverUpTo(all)

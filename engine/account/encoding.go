@@ -15,7 +15,7 @@ import (
 const (
 	accountVersion        = 2
 	trustedAccountVersion = 3 // otherwise as version 2
-	policyAccountVersion  = 4 // version 2, Trusted and the default policy; needs protocol.Views
+	policyAccountVersion  = 4 // version 2, Trusted and the default policy; needs protocol.Release0_3
 	keyVersion            = 2
 	optionsKeyVersion     = 3 // version 2 and the options
 	domainVersion         = 1

@@ -9,7 +9,7 @@ import (
 )
 
 // An Amend changes pending deliveries: on request, as a step of a job, or because a wrong clock has
-// planned their attempts. It needs protocol.Views.
+// planned their attempts. It needs protocol.Release0_3.
 type Amend struct {
 	Account account.ID
 	At      int64 // Unix milliseconds

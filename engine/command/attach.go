@@ -7,7 +7,7 @@ import (
 
 // AppendAttached appends cmd with changes to records that are applied together with it, unless it
 // is ignored. Two commands could be separated by a crash or a change of leader. The payload is cmd
-// as a string, followed by the payload of each Records. It needs protocol.Views.
+// as a string, followed by the payload of each Records. It needs protocol.Release0_3.
 //
 // [Parse] returns the kind and the payload of cmd.
 func AppendAttached(dst, cmd []byte, attached []Records) []byte {

@@ -4,7 +4,7 @@ import "github.com/harepost/harepost/engine/wire"
 
 // AppendCallbacks appends the command of an attempt together with the Accept commands of its
 // callback and its failure callback. Either may be empty. The payload is the three as strings. It
-// needs protocol.Views.
+// needs protocol.Release0_3.
 //
 // [Parse] returns the kind and the payload of the attempt.
 func AppendCallbacks(dst, attempt, callback, failureCallback []byte) []byte {

@@ -188,7 +188,7 @@ type Attempt struct {
 	Response []byte // the response body; Record has less of it, or none
 
 	// Request is what a transformation has made of the request, or nil. It is kept like a payload that
-	// expires at RequestExpiresAt. It needs protocol.Views.
+	// expires at RequestExpiresAt. It needs protocol.Release0_3.
 	Request          []byte
 	RequestExpiresAt int64
 

@@ -8,7 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// An Erase is a step in the erasure of an application's messages. It needs protocol.Views.
+// An Erase is a step in the erasure of an application's messages. It needs protocol.Release0_3.
 type Erase struct {
 	Account    account.ID
 	At         int64         // Unix milliseconds

@@ -10,7 +10,7 @@ import (
 )
 
 // An Expunge erases the response of an attempt. If Attempt is zero, it erases the message's
-// payload, from protocol.Views on also its responses, and cancels its pending deliveries.
+// payload, from protocol.Release0_3 on also its responses, and cancels its pending deliveries.
 type Expunge struct {
 	Account account.ID
 	Message delivery.ID

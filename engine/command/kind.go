@@ -34,7 +34,7 @@ const (
 
 	KindMessage        Kind = 31 // a message became a delivery for each of its endpoints
 	KindMessageAttempt Kind = 32 // an attempt ended that belongs in the history of a message
-	KindResend         Kind = 33 // written only before protocol.Views
+	KindResend         Kind = 33 // written only before protocol.Release0_3
 	KindRedeliver      Kind = 38
 
 	KindUseProtocol Kind = 37 // put a version of the commands into effect

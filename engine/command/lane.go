@@ -32,7 +32,7 @@ func useQuotaFields(c *codec.Coder, v *UseQuota) {
 	codec.Nested(c, &v.Used, lane.Usage.Append, lane.ReadUsage)
 }
 
-// AppendUseQuota appends the command. It needs protocol.Views, as the quota does.
+// AppendUseQuota appends the command. It needs protocol.Release0_3, as the quota does.
 func AppendUseQuota(dst []byte, c *UseQuota) []byte {
 	return encode(dst, KindUseQuota, c, useQuotaFields)
 }

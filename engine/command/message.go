@@ -47,22 +47,22 @@ type Message struct {
 	Payload    []byte
 
 	// ReplayFrom is when an endpoint without a delivery starts to miss the message, in Unix
-	// milliseconds; 0 for immediately. It needs protocol.Views.
+	// milliseconds; 0 for immediately. It needs protocol.Release0_3.
 	ReplayFrom int64
 
-	// Tracked means that Skipped is known. It needs protocol.Views.
+	// Tracked means that Skipped is known. It needs protocol.Release0_3.
 	Tracked bool
 	Skipped []fanout.Skip
 
 	// Pooled has the history index the message together with other event types, because its
-	// application has many. Its deliveries have the same flag. It needs protocol.Views.
+	// application has many. Its deliveries have the same flag. It needs protocol.Release0_3.
 	Pooled bool
 
 	// ContentType is the payload's, or empty for application/json. Its deliveries have a copy. It
-	// needs protocol.Views.
+	// needs protocol.Release0_3.
 	ContentType string
 
-	Tags []string // its deliveries have them too; they need protocol.Views
+	Tags []string // its deliveries have them too; they need protocol.Release0_3
 }
 
 const (

@@ -8,7 +8,7 @@ import (
 )
 
 // A PutQueue creates a named queue unless it exists, and changes its settings. It needs
-// protocol.Views.
+// protocol.Release0_3.
 type PutQueue struct {
 	Account account.ID
 	Name    string
@@ -29,7 +29,7 @@ func putQueueFields(c *codec.Coder, v *PutQueue) {
 		}
 		c.Bool(change.Paused)
 	}
-	if change.KeyID != 0 || c.Unread() > 0 { // it needs protocol.Turns
+	if change.KeyID != 0 || c.Unread() > 0 { // it needs protocol.Release0_4
 		c.Uint64(&change.KeyID)
 		c.Check(change.KeyID != 0)
 	}
@@ -44,7 +44,7 @@ func AppendPutQueue(dst []byte, c *PutQueue) []byte {
 func ReadPutQueue(r *wire.Reader) (c PutQueue, err error) { return decode(r, putQueueFields) }
 
 // AppendDeleteQueue appends the command that deletes a named queue. It is ignored unless the queue
-// is empty, and needs protocol.Views.
+// is empty, and needs protocol.Release0_3.
 func AppendDeleteQueue(dst []byte, a account.ID, name string) []byte {
 	return encodePair(dst, KindDeleteQueue, a, name, (*codec.Coder).String)
 }

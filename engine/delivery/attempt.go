@@ -117,7 +117,7 @@ const (
 	attemptResumed
 	attemptResent
 	attemptHistoryTruncated
-	attemptRevised // Revision follows; it needs protocol.Views
+	attemptRevised // Revision follows; it needs protocol.Release0_3
 	attemptWithheld
 	attemptConfidential
 )

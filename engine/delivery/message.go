@@ -20,10 +20,10 @@ type MessagePart struct {
 	Channels  []string
 	Tags      []string
 	Pooled    bool // see command.Message
-	Test      bool // a test event or an example; it needs protocol.Views
+	Test      bool // a test event or an example; it needs protocol.Release0_3
 
 	// Undecided means that the endpoint's filter must be finished before the first attempt. It needs
-	// protocol.Turns.
+	// protocol.Release0_4.
 	Undecided bool
 
 	ContentType string // see command.Message

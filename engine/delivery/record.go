@@ -216,7 +216,7 @@ const (
 const (
 	partRetryOn   = 1 << iota // Policy.RetryOn: a string with a byte for each status, minus 400
 	partMessage               // Record.Message
-	partCallbacks             // Record.Callback and Record.FailureCallback; it needs protocol.Views
+	partCallbacks             // Record.Callback and Record.FailureCallback; it needs protocol.Release0_3
 	partsEnd
 )
 

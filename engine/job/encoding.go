@@ -30,7 +30,7 @@ func (j *Job) version() byte {
 	switch {
 	case j.Kind.OfMessages():
 		return resendVersion
-	case filters.Need(&j.Filter).Version > protocol.Views:
+	case filters.Need(&j.Filter).Version > protocol.Release0_3:
 		return taggedVersion
 	case j.HasCustomerFilter():
 		return customerVersion
@@ -102,7 +102,7 @@ func taggedFilterFields(c *codec.Coder, f *delivery.Filter) {
 			c.Check(field.IsSet(f))
 		}
 	}
-	c.Check(filters.Need(f).Version > protocol.Views)
+	c.Check(filters.Need(f).Version > protocol.Release0_3)
 }
 
 // filterValues stores fields of a filter, each as its type requires.

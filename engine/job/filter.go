@@ -40,4 +40,4 @@ func (j *Job) HasExtendedFilter() bool {
 }
 
 // HasCustomerFilter is HasExtendedFilter for the fields that release 0.2.0 lacks.
-func (j *Job) HasCustomerFilter() bool { return filters.Need(&j.Filter).Version >= protocol.Views }
+func (j *Job) HasCustomerFilter() bool { return filters.Need(&j.Filter).Version >= protocol.Release0_3 }

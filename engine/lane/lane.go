@@ -133,7 +133,7 @@ type Setting struct {
 	// A pinned value was set by an operator, and sends cannot override it.
 	PinnedRate, PinnedParallelism bool
 
-	// The fields below need protocol.Views.
+	// The fields below need protocol.Release0_3.
 	Quota       Quota
 	Used        Usage // of Quota; it may lag in periods of one second
 	PinnedQuota bool

@@ -29,10 +29,10 @@ type appGuide struct {
 	horizon delivery.ID   // rows below it can outlive their index entries
 }
 
-// guideFor returns nil if no index helps with a filter. Before protocol.Views, a resend is a
+// guideFor returns nil if no index helps with a filter. Before protocol.Release0_3, a resend is a
 // delivery with an id of its own.
 func (s *State) guideFor(a account.ID, f *delivery.Filter) *appGuide {
-	if a == account.All || fanout.ID(f.App).IsZero() || s.Protocol() < protocol.Views {
+	if a == account.All || fanout.ID(f.App).IsZero() || s.Protocol() < protocol.Release0_3 {
 		return nil
 	}
 	return &appGuide{history: s.History(), account: a, app: f.App, eventType: f.EventType}

@@ -24,7 +24,7 @@ type listWorld struct {
 
 func newListWorld(t testing.TB, accounts int) *listWorld {
 	w := &listWorld{State: openState(t, vfs.NewMem(), Options{MemTableBytes: 16 << 20, CacheBytes: 64 << 20}), t: t, now: epoch}
-	w.add(command.AppendUseProtocol(nil, protocol.Views, "0.3.0"))
+	w.add(command.AppendUseProtocol(nil, protocol.Release0_3, "0.3.0"))
 	for a := range account.ID(accounts) {
 		owner := account.Account{ID: a + 1, Secrets: []account.Secret{{Text: "whsec_eA=="}}}
 		key := account.Key{Account: a + 1, ID: account.KeyID(a + 1)}

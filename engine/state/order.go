@@ -108,7 +108,7 @@ func (ow *orderWriter) joinOrder(b *writeBatch, k OrderID, t turn, at int64) err
 		if err := ow.unhold(b, o); err != nil {
 			return err
 		}
-		if o.low > t.number || ow.stamp.Version < protocol.Turns {
+		if o.low > t.number || ow.stamp.Version < protocol.Release0_4 {
 			return ow.makeHead(b, o, t, at)
 		}
 		if err := ow.putTurn(b, o, t); err != nil {

@@ -167,7 +167,7 @@ func (r *orderRow) append(dst []byte, k OrderID) []byte {
 	for _, h := range r.heads {
 		dst = binary.AppendVarint(append(binary.AppendUvarint(dst, h.number), h.id[:]...), h.due)
 	}
-	if q.KeyID != 0 { // only under protocol.Turns
+	if q.KeyID != 0 { // only under protocol.Release0_4
 		dst = binary.BigEndian.AppendUint64(dst, q.KeyID)
 	}
 	return dst

@@ -10,12 +10,12 @@ import (
 // names that release.
 var ErrNewer = protocol.ErrNewer
 
-// Protocol returns the version of the commands in effect, or 0 if that is below protocol.Views.
+// Protocol returns the version of the commands in effect, or 0 if that is below protocol.Release0_3.
 func (s *State) Protocol() int { return int(s.protocol.Load()) }
 
-// mirrors reports whether protocol.Views is in effect. Until then, the applier must write exactly
+// mirrors reports whether protocol.Release0_3 is in effect. Until then, the applier must write exactly
 // what release 0.2.0 writes, because other nodes may run that release.
-func (ap *applier) mirrors() bool { return ap.stamp.Version >= protocol.Views }
+func (ap *applier) mirrors() bool { return ap.stamp.Version >= protocol.Release0_3 }
 
 // useProtocol puts a version into effect. The command has a batch of its own.
 func (ap *applier) useProtocol(_ *writeBatch, e *Entry, version int, release string) error {

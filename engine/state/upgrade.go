@@ -13,7 +13,7 @@ import (
 // upgradeBatchRows is how many changed deliveries share a batch of upgradeViews.
 const upgradeBatchRows = 2048
 
-// upgradeViews makes the history agree with the stored deliveries, as protocol.Views requires:
+// upgradeViews makes the history agree with the stored deliveries, as protocol.Release0_3 requires:
 //
 //   - A pending delivery is listed at its endpoint.
 //   - A delivery that the server dropped before its first request is listed as failed.
@@ -91,7 +91,7 @@ func (ap *applier) upgradeRow(b *writeBatch, status delivery.Status, w *delivery
 }
 
 // settleArrived makes a dead letter delivered if its message has arrived at the endpoint. Before
-// protocol.Views, a resend was a delivery of its own and left the dead letter behind.
+// protocol.Release0_3, a resend was a delivery of its own and left the dead letter behind.
 func (ap *applier) settleArrived(b *writeBatch, f *Stored, rec *delivery.Record) (settled bool, err error) {
 	if settled, err = ap.messages.hasArrived(rec); !settled || err != nil {
 		return false, err

@@ -38,7 +38,7 @@ func (e *UpgradeError) Error() string {
 // RequireProtocol returns an [*UpgradeError] unless every node supports the protocol version. An
 // older node stops at a command that it cannot read, so call it before writing data of the version.
 //
-// From protocol.Views on, the first call also commits the command that puts the version into
+// From protocol.Release0_3 on, the first call also commits the command that puts the version into
 // effect, and so must not be inside a read. That happens on first use rather than at the start, so
 // that a server which uses no new feature can go back to the previous release.
 func (c *Core) RequireProtocol(version int, feature string) error {
@@ -62,18 +62,18 @@ func (c *Core) RequireProtocol(version int, feature string) error {
 	return c.Propose(c.Context(), term, command.AppendUseProtocol(nil, stamp.Version, stamp.Release))
 }
 
-// KeepOrder puts protocol.Turns into effect if the replay or resend of these deliveries needs it to
+// KeepOrder puts protocol.Release0_4 into effect if the replay or resend of these deliveries needs it to
 // keep their order. While a node cannot read that version, the replay works as in release 0.3.0.
 func (c *Core) KeepOrder(a account.ID, ids []delivery.ID) error {
 	needed := false
 	err := c.Read(func(st *state.State) (err error) {
-		if st.Protocol() < protocol.Turns {
+		if st.Protocol() < protocol.Release0_4 {
 			needed, err = st.ReordersBlocked(a, ids)
 		}
 		return err
 	})
 	if err == nil && needed {
-		_, err = c.TryProtocol(protocol.Turns)
+		_, err = c.TryProtocol(protocol.Release0_4)
 	}
 	return err
 }
@@ -89,16 +89,16 @@ func (c *Core) TryProtocol(version int) (usable bool, err error) {
 }
 
 // NamesKeys reports whether new work may name the API key that makes it. A mere send does not put
-// protocol.Turns into effect, or every upgrade would end the way back within a second. It must not be
+// protocol.Release0_4 into effect, or every upgrade would end the way back within a second. It must not be
 // inside a read; see RequireProtocol.
 func (c *Core) NamesKeys() bool {
-	if c.state.Load().Protocol() >= protocol.Turns {
+	if c.state.Load().Protocol() >= protocol.Release0_4 {
 		return true
 	}
 	if !c.keysDue.Load() {
 		return false
 	}
-	err := c.RequireProtocol(protocol.Turns, "") // the caller's commit meets any other error itself
+	err := c.RequireProtocol(protocol.Release0_4, "") // the caller's commit meets any other error itself
 	unknown, mixed := errors.AsType[*UpgradeError](err)
 	c.keysDue.Store(mixed && unknown.Unheard)
 	return err == nil

@@ -33,7 +33,7 @@ func (c *Core) BeginAcceptance(traceparent string) (a Acceptance) {
 		a.Span = &tracing.Span{Context: own, Parent: parent, Kind: tracing.Producer, Start: c.Now()}
 	}
 	// A trace is no reason to refuse a send in a cluster with an older node. The commit meets any other error again.
-	if usable, _ := c.TryProtocol(protocol.Views); usable {
+	if usable, _ := c.TryProtocol(protocol.Release0_3); usable {
 		a.Traceparent = own.String()
 	}
 	return a

@@ -38,11 +38,11 @@ func (s *Service) checkStorable(set *lane.Setting) error {
 	case set.Quota == lane.Quota{} && !set.Expendable:
 		return nil
 	case set.Quota == lane.Quota{}:
-		return s.core.RequireProtocol(protocol.Views, "QStash's API")
+		return s.core.RequireProtocol(protocol.Release0_3, "QStash's API")
 	case !set.Quota.Valid(): // no node could apply it
 		return fmt.Errorf("engine: the quota %s is out of bounds", set.Quota)
 	}
-	return s.core.RequireProtocol(protocol.Views, "quota")
+	return s.core.RequireProtocol(protocol.Release0_3, "quota")
 }
 
 // evictionSample is how many settings are examined for one that can make space.

@@ -121,13 +121,13 @@ func (d *draft) offer(ep *fanout.Endpoint, c *core.Core) *draft {
 // encode gives the draft's message its id and expiry, and returns the command that creates it.
 func (s *Service) encode(d *draft) ([]byte, error) {
 	if d.message.KeyID != 0 {
-		if err := s.core.RequireProtocol(protocol.Turns, "key_id"); err != nil {
+		if err := s.core.RequireProtocol(protocol.Release0_4, "key_id"); err != nil {
 			return nil, err
 		}
 	}
 	m, id := &d.message, s.opts.Intake.NextID(s.core.Now())
 	m.ID, m.App, m.ExpiresAt = fanout.IDOf(id), d.app, id.Time().Add(cmp.Or(d.retention, defaultRetention))
-	views := s.core.State().Protocol() >= protocol.Views
+	views := s.core.State().Protocol() >= protocol.Release0_3
 	var params []byte
 	if views { // until then no endpoint has a script
 		params = script.FitParams(m.ScriptParams)

@@ -37,7 +37,7 @@ func (d *draft) tryFilter(ep *fanout.Endpoint, c *core.Core) (passes, decided bo
 	if passes, decided = filter.Try(ep.Filter, d.event, 1); decided || ep.Disabled || d.mayDefer {
 		return passes, decided
 	}
-	err := c.RequireProtocol(protocol.Turns, "filters that need this much work for one message")
+	err := c.RequireProtocol(protocol.Release0_4, "filters that need this much work for one message")
 	if err == nil {
 		d.mayDefer, d.undecided = true, make(map[*fanout.Endpoint]bool)
 		return false, false

@@ -106,7 +106,7 @@ type resends struct {
 func (s *Service) newResends(p budget.Payer, ep *fanout.Endpoint) *resends {
 	return &resends{
 		Service: s, account: p.Account, endpoint: ep, byCustomer: p.IsCustomer(),
-		separate: s.core.State().Protocol() < protocol.Views,
+		separate: s.core.State().Protocol() < protocol.Release0_3,
 	}
 }
 

@@ -123,7 +123,7 @@ func (s *Service) admit(a account.ID) (term uint64, err error) {
 	if err := s.opts.Intake.Admit(a); err != nil {
 		return 0, err
 	}
-	if _, err := s.core.TryProtocol(protocol.Views); err != nil {
+	if _, err := s.core.TryProtocol(protocol.Release0_3); err != nil {
 		return 0, err
 	}
 	return term, s.core.RequireProtocol(protocol.Records, "messages") // enough to work as in release 0.2.0

@@ -139,7 +139,7 @@ func (s *Service) checkOptions(o *account.KeyOptions, scopes ...account.Scope) e
 	if o.IsPlain() {
 		return nil
 	}
-	return s.core.RequireProtocol(protocol.Views, "keys with a name or a restriction")
+	return s.core.RequireProtocol(protocol.Release0_3, "keys with a name or a restriction")
 }
 
 // addKey commits a new key. Each kind of key is counted on its own, and tooMany words its limit.

@@ -22,7 +22,7 @@ func (s *Service) ChangeDefaultPolicy(ctx context.Context, id account.ID, change
 		if new(account.Account).Read(&r); r.Err() != nil {
 			return a, fmt.Errorf("engine: the policy %+v has a field out of range", *a.DefaultPolicy)
 		}
-		return a, s.core.RequireProtocol(protocol.Views, "default policies")
+		return a, s.core.RequireProtocol(protocol.Release0_3, "default policies")
 	})
 	return err
 }

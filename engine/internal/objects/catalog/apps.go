@@ -173,7 +173,7 @@ func (s apps) DeleteApp(ctx context.Context, a account.ID, ref string) error {
 		defer s.opts.AppDeleted(a)
 	}
 	return s.withAppRef(ctx, a, ref, func(w *write, app *View) error {
-		if erases, err := s.core.TryProtocol(protocol.Views); err != nil {
+		if erases, err := s.core.TryProtocol(protocol.Release0_3); err != nil {
 			return err
 		} else if erases {
 			w.Put((&record.Erasure{App: app.ID, At: s.opts.NewID()}).Encode())

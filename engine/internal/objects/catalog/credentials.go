@@ -38,7 +38,7 @@ func (s *endpoints) dropUnreadableAuthors(ep *fanout.Endpoint) error {
 	if ep.Script == nil || ep.Script.CodeBy == credential.Customer && ep.Script.VariablesBy == credential.Customer {
 		return nil
 	}
-	usable, err := s.core.TryProtocol(protocol.Turns)
+	usable, err := s.core.TryProtocol(protocol.Release0_4)
 	if !usable {
 		ep.Script = new(*ep.Script)
 		ep.Script.CodeBy, ep.Script.VariablesBy = credential.Customer, credential.Customer

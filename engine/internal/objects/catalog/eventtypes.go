@@ -88,7 +88,7 @@ func (s eventTypes) dropUnreadableGroup(ctx context.Context, t *fanout.EventType
 	if _, isDry := dryrun.Of(ctx); isDry || t.GroupName == "" {
 		return nil
 	}
-	usable, err := s.core.TryProtocol(protocol.Views)
+	usable, err := s.core.TryProtocol(protocol.Release0_3)
 	if !usable {
 		t.GroupName = ""
 	}

@@ -22,7 +22,7 @@ func (s *endpoints) noteFreedUID(w *write, view *View, old *fanout.Endpoint, new
 	if old == nil || old.UID == "" || old.UID == newUID || !old.ByCustomer && !old.Approved || view.FreedCustomerUID || view.Operational {
 		return nil
 	}
-	if upgraded, err := s.core.TryProtocol(protocol.Views); !upgraded || err != nil {
+	if upgraded, err := s.core.TryProtocol(protocol.Release0_3); !upgraded || err != nil {
 		return err
 	}
 	app, key := view.App, record.App.Key(view.ID)

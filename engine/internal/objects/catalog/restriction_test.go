@@ -29,7 +29,7 @@ func TestRestrictionWritesNothingThatAnOldNodeCannotRead(t *testing.T) {
 // viewsLog is the log of a cluster with a node of release 0.3.0.
 type viewsLog struct{ previousLog }
 
-func (viewsLog) OldestProtocol() (int, string) { return protocol.Views, "n2" }
+func (viewsLog) OldestProtocol() (int, string) { return protocol.Release0_3, "n2" }
 
 func TestScriptIsSavedAsACustomersWhileANodeCannotReadItsAuthor(t *testing.T) {
 	f := newFixture(t)
@@ -43,7 +43,7 @@ func TestScriptIsSavedAsACustomersWhileANodeCannotReadItsAuthor(t *testing.T) {
 	}
 	f.core.Log = viewsLog{previousLog{upgraded}}
 	equal(t, save(), credential.Customer)
-	equal(t, f.core.State().Protocol(), protocol.Views)
+	equal(t, f.core.State().Protocol(), protocol.Release0_3)
 	f.core.Log = upgraded
 	equal(t, save(), credential.Company)
 }

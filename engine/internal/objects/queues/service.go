@@ -108,7 +108,7 @@ func (s *Service) put(ctx context.Context, a account.ID, name string, c queue.Ch
 		return false, fmt.Errorf("engine: the parallelism of a queue is %d; it must be 1 to %d", q.Parallelism, queue.MaxParallelism)
 	}
 	if c.KeyID != 0 {
-		if err := s.core.RequireProtocol(protocol.Turns, "key_id"); err != nil {
+		if err := s.core.RequireProtocol(protocol.Release0_4, "key_id"); err != nil {
 			return false, err
 		}
 	}
@@ -128,7 +128,7 @@ func (s *Service) checkNew(a account.ID, name string) error {
 	if err := s.core.Space.Ready(); err != nil {
 		return err
 	}
-	if err := s.core.RequireProtocol(protocol.Views, "queues"); err != nil {
+	if err := s.core.RequireProtocol(protocol.Release0_3, "queues"); err != nil {
 		return err
 	}
 	return s.core.Read(func(st *state.State) error { return CheckRoom(st, a, name) })

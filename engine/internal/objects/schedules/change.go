@@ -52,7 +52,7 @@ func (s *Service) Update(ctx context.Context, a account.ID, id string, upsert bo
 			}
 		}
 		if set.Send.KeyID != 0 {
-			if err := s.core.RequireProtocol(protocol.Turns, "key_id"); err != nil {
+			if err := s.core.RequireProtocol(protocol.Release0_4, "key_id"); err != nil {
 				return err
 			}
 		}
@@ -84,7 +84,7 @@ func (s *Service) requireReadable(old, set *Settings) error {
 	if times, err := cron.Parse(set.Cron, set.Zone); err != nil || !times.IsExtended() {
 		return err
 	}
-	return s.core.RequireProtocol(protocol.Turns, "this spelling of the cron expression or its time zone")
+	return s.core.RequireProtocol(protocol.Release0_4, "this spelling of the cron expression or its time zone")
 }
 
 // SetPaused pauses or resumes a schedule, also on a full disk. The times of a pause are not made up.

@@ -3,7 +3,7 @@
 //	func noteFields(c *codec.Coder, n *Note) {
 //		c.String(&n.Name)
 //		c.Secret(func(c *codec.Coder) { c.String(&n.Password) })
-//		if c.Optional(1, protocol.Views, "a note's color", n.Color != "") {
+//		if c.Optional(1, protocol.Release0_3, "a note's color", n.Color != "") {
 //			c.String(&n.Color)
 //		}
 //	}
@@ -114,7 +114,7 @@ func (c *Coder) Has(set bool) bool {
 //
 // Tags ascend from 1 and are never reused. Only optional fields may follow an optional field.
 func (c *Coder) Optional(tag uint64, version int, feature string, set bool) bool {
-	if tag <= c.lastTag || version < protocol.Views {
+	if tag <= c.lastTag || version < protocol.Release0_3 {
 		panic("codec: " + feature + " needs the next tag and the newest protocol")
 	}
 	c.lastTag = tag

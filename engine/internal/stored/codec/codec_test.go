@@ -20,7 +20,7 @@ func (s *sample) firstFields(c *Coder) {
 	c.String(&s.Name)
 	c.Secret(func(c *Coder) {
 		c.String(&s.Password)
-		if c.Optional(1, protocol.Views, "pin", s.Pin != 0) {
+		if c.Optional(1, protocol.Release0_3, "pin", s.Pin != 0) {
 			c.Int(&s.Pin)
 		}
 	})
@@ -29,10 +29,10 @@ func (s *sample) firstFields(c *Coder) {
 // fields is firstFields as a later release would extend it.
 func (s *sample) fields(c *Coder) {
 	s.firstFields(c)
-	if c.Optional(1, protocol.Views, "color", s.Color != "") {
+	if c.Optional(1, protocol.Release0_3, "color", s.Color != "") {
 		c.String(&s.Color)
 	}
-	if c.Optional(200, protocol.Views+1, "tags", len(s.Tags) > 0) {
+	if c.Optional(200, protocol.Release0_3+1, "tags", len(s.Tags) > 0) {
 		c.Strings(&s.Tags)
 	}
 }
@@ -57,10 +57,10 @@ func TestOptionalFieldsCostBytesAndAProtocolOnlyIfSet(t *testing.T) {
 		need  protocol.Need
 	}{
 		"\x01n\x00\x01\x00":                            {sample{Name: "n"}, protocol.Need{}},
-		"\x00\x00\x03\x00\x01\x06":                     {sample{Pin: 3}, protocol.Need{Version: protocol.Views, Feature: "pin"}},
-		"\x00\x00\x01\x00\x01\x03red":                  {sample{Color: "red"}, protocol.Need{Version: protocol.Views, Feature: "color"}},
-		"\x00\x00\x01\x00\xc8\x01\x01\x01t":            {sample{Tags: []string{"t"}}, protocol.Need{Version: protocol.Views + 1, Feature: "tags"}},
-		"\x00\x00\x01\x00\x01\x03red\xc8\x01\x01\x01t": {sample{Color: "red", Tags: []string{"t"}}, protocol.Need{Version: protocol.Views + 1, Feature: "tags"}},
+		"\x00\x00\x03\x00\x01\x06":                     {sample{Pin: 3}, protocol.Need{Version: protocol.Release0_3, Feature: "pin"}},
+		"\x00\x00\x01\x00\x01\x03red":                  {sample{Color: "red"}, protocol.Need{Version: protocol.Release0_3, Feature: "color"}},
+		"\x00\x00\x01\x00\xc8\x01\x01\x01t":            {sample{Tags: []string{"t"}}, protocol.Need{Version: protocol.Release0_3 + 1, Feature: "tags"}},
+		"\x00\x00\x01\x00\x01\x03red\xc8\x01\x01\x01t": {sample{Color: "red", Tags: []string{"t"}}, protocol.Need{Version: protocol.Release0_3 + 1, Feature: "tags"}},
 	} {
 		if got, need := encode(c.value, nil); string(got) != want || need != c.need {
 			t.Errorf("%+v is %q and needs %+v, want %q and %+v", c.value, got, need, want, c.need)
@@ -80,11 +80,11 @@ func TestUnknownRepeatedAndMisorderedTagsAreMalformed(t *testing.T) {
 }
 
 func TestOptionalPanicsOnAReusedTagOrAnOldProtocol(t *testing.T) {
-	for tag, version := range map[uint64]int{1: protocol.Views, 2: protocol.Records} {
+	for tag, version := range map[uint64]int{1: protocol.Release0_3, 2: protocol.Records} {
 		func() {
 			defer func() { _ = recover() }()
 			var c Coder
-			c.Optional(1, protocol.Views, "first", false)
+			c.Optional(1, protocol.Release0_3, "first", false)
 			c.Optional(tag, version, "second", false)
 			t.Errorf("tag %d with protocol %d is accepted", tag, version)
 		}()

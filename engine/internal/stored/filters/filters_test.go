@@ -34,7 +34,7 @@ func TestEveryFieldHasOneRowAndNarrowsTheFilter(t *testing.T) {
 func TestFieldsHaveTheirOwnNamesAndNewOnesATag(t *testing.T) {
 	seen := map[string]bool{}
 	for _, field := range All {
-		if seen[field.Name] || (field.Tag != 0) != (field.Protocol > protocol.Views) {
+		if seen[field.Name] || (field.Tag != 0) != (field.Protocol > protocol.Release0_3) {
 			t.Errorf("%s is repeated, or its tag %d does not fit protocol %d", field.Name, field.Tag, field.Protocol)
 		}
 		seen[field.Name] = true
@@ -45,8 +45,8 @@ func TestNeedNamesTheNewestField(t *testing.T) {
 	for f, want := range map[delivery.Filter]protocol.Need{
 		{Host: "a", OrderingKey: "b", FailedSince: time.Time{}.Local()}: {},
 		{Host: "a", Cause: "b"}:  {Version: protocol.Records, Feature: "a job with cause"},
-		{Queue: "a", Cause: "b"}: {Version: protocol.Views, Feature: "a job with queue"},
-		{Queue: "a", KeyID: 1}:   {Version: protocol.Turns, Feature: "a job with key_id"},
+		{Queue: "a", Cause: "b"}: {Version: protocol.Release0_3, Feature: "a job with queue"},
+		{Queue: "a", KeyID: 1}:   {Version: protocol.Release0_4, Feature: "a job with key_id"},
 	} {
 		if got := Need(&f); got != want {
 			t.Errorf("%+v needs %+v, want %+v", f, got, want)

@@ -36,7 +36,7 @@ type Params struct {
 
 	QStash QStash `json:"-"`
 
-	// KeyID is the account.KeyID of the API key that made the send, or 0. It needs protocol.Turns.
+	// KeyID is the account.KeyID of the API key that made the send, or 0. It needs protocol.Release0_4.
 	// Nearly every send has one, so the record stores it outside the tagged fields, without allocating.
 	KeyID uint64 `json:"-"`
 
@@ -61,20 +61,20 @@ type QStash struct {
 
 // fields names each field of p with [codec.Coder.Optional].
 func fields(c *codec.Coder, p *Params) {
-	if c.Optional(1, protocol.Views, "queues", p.Queue != "") {
+	if c.Optional(1, protocol.Release0_3, "queues", p.Queue != "") {
 		c.String(&p.Queue)
 	}
-	if c.Optional(2, protocol.Views, "retry_delay", p.RetryDelay != "") {
+	if c.Optional(2, protocol.Release0_3, "retry_delay", p.RetryDelay != "") {
 		c.String(&p.RetryDelay)
 	}
-	if c.Optional(3, protocol.Views, "schedules", p.ScheduleID != "" || !p.PlannedAt.IsZero()) {
+	if c.Optional(3, protocol.Release0_3, "schedules", p.ScheduleID != "" || !p.PlannedAt.IsZero()) {
 		c.String(&p.ScheduleID)
 		c.Time(&p.PlannedAt)
 	}
-	if c.Optional(4, protocol.Views, "callbacks", p.CallbackOf != "") {
+	if c.Optional(4, protocol.Release0_3, "callbacks", p.CallbackOf != "") {
 		c.String(&p.CallbackOf)
 	}
-	if q := &p.QStash; c.Optional(5, protocol.Views, "QStash's API", *q != QStash{}) {
+	if q := &p.QStash; c.Optional(5, protocol.Release0_3, "QStash's API", *q != QStash{}) {
 		c.Bool(&q.Enabled)
 		c.String(&q.Group)
 		c.String(&q.Endpoint)
@@ -82,16 +82,16 @@ func fields(c *codec.Coder, p *Params) {
 		c.String(&q.Redact)
 		c.String(&q.FlowValue)
 	}
-	if c.Optional(6, protocol.Views, "stored credentials", p.Credential != "") {
+	if c.Optional(6, protocol.Release0_3, "stored credentials", p.Credential != "") {
 		c.String(&p.Credential)
 	}
-	if c.Optional(7, protocol.Views, "traces", p.Traceparent != "") {
+	if c.Optional(7, protocol.Release0_3, "traces", p.Traceparent != "") {
 		c.String(&p.Traceparent)
 	}
-	if c.Optional(8, protocol.Turns, "a callback with a credential, for a key that is barred from payloads", p.WithholdResponse) {
+	if c.Optional(8, protocol.Release0_4, "a callback with a credential, for a key that is barred from payloads", p.WithholdResponse) {
 		c.Bool(&p.WithholdResponse)
 	}
-	if c.Optional(9, protocol.Turns, "Upstash-Hide-Headers", p.QStash.HideHeaders) {
+	if c.Optional(9, protocol.Release0_4, "Upstash-Hide-Headers", p.QStash.HideHeaders) {
 		c.Bool(&p.QStash.HideHeaders)
 	}
 }

@@ -18,24 +18,24 @@ import (
 )
 
 // The versions. A feature that older nodes cannot read joins Newest until that is released, and
-// then gets a new version.
+// then gets a new version. A version holds all that its release adds, and so has its name.
 const (
-	First   = 1
-	Trust   = 2 // trusted accounts, Policy.RetryOn and idempotency keys without quotes
-	Records = 3 // records, messages and extended job filters
-	Views   = 4 // one delivery for a message at an endpoint, whose status the history mirrors
-	Turns   = 5 // a replayed dead letter that blocks its order goes after the older replayed ones; lineages; work names its key; cron of other dialects
+	First      = 1
+	Trust      = 2 // trusted accounts, Policy.RetryOn and idempotency keys without quotes
+	Records    = 3 // records, messages and extended job filters
+	Release0_3 = 4 // one delivery for a message at an endpoint, whose status the history mirrors
+	Release0_4 = 5 // a replayed dead letter that blocks its order goes after the older replayed ones; lineages; work names its key; cron of other dialects
 
 	// Newest is the newest version that this program reads.
-	Newest = Turns
+	Newest = Release0_4
 )
 
 // releases names the first release that reads each version that a command puts into effect.
-var releases = [Newest + 1]string{Views: "0.3.0", Turns: "0.4.0"}
+var releases = [Newest + 1]string{Release0_3: "0.3.0", Release0_4: "0.4.0"}
 
 // StampOf returns the stamp of a version. It is zero if no command puts the version into effect.
 func StampOf(version int) Stamp {
-	if version < Views {
+	if version < Release0_3 {
 		return Stamp{}
 	}
 	return Stamp{Version: version, Release: releases[version]}
@@ -56,7 +56,7 @@ func (n *Need) Raise(other Need) {
 }
 
 // A Stamp is the version that is in effect, with the first release that reads it. It is zero below
-// Views.
+// Release0_3.
 type Stamp struct {
 	Version int
 	Release string

@@ -49,10 +49,10 @@ func appFields(c *codec.Coder, app *fanout.App) {
 	c.Time(&app.CreatedAt)
 	c.Time(&app.UpdatedAt)
 	c.Uint64(&app.TokenGeneration)
-	if c.Optional(1, protocol.Views, "restricting recreated endpoints", app.FreedCustomerUID) {
+	if c.Optional(1, protocol.Release0_3, "restricting recreated endpoints", app.FreedCustomerUID) {
 		c.Bool(&app.FreedCustomerUID)
 	}
-	if c.Optional(2, protocol.Turns, "moving applications", app.MovedTo != "") {
+	if c.Optional(2, protocol.Release0_4, "moving applications", app.MovedTo != "") {
 		c.String(&app.MovedTo)
 	}
 }

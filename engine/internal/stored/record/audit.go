@@ -12,7 +12,7 @@ import (
 	"github.com/harepost/harepost/internal/audit"
 )
 
-// The records of the audit trail, which need protocol.Views. They hold no secret, and so are not
+// The records of the audit trail, which need protocol.Release0_3. They hold no secret, and so are not
 // encrypted. Package trail describes their use.
 const (
 	AuditEntry     Prefix = 'A' // by id: an entry

@@ -15,7 +15,7 @@ import (
 
 // Credentials are the stored credentials, by name.
 var Credentials = Declare(Kind[credential.Stored]{
-	Prefix: 'K', Name: "credential", Plural: "credentials", Protocol: protocol.Views,
+	Prefix: 'K', Name: "credential", Plural: "credentials", Protocol: protocol.Release0_3,
 	MaxCount: 1000, MaxBytes: 128 << 10,
 	ID: func(s *credential.Stored) string { return s.Name },
 	Fields: func(c *codec.Coder, s *credential.Stored) {
@@ -40,10 +40,10 @@ var Credentials = Declare(Kind[credential.Stored]{
 
 // partFields names the parts of a credential as the optional fields tag and tag+1.
 func partFields(c *codec.Coder, tag uint64, parts *credential.Credential) {
-	if c.Optional(tag, protocol.Views, "OAuth2", parts.OAuth != nil) {
+	if c.Optional(tag, protocol.Release0_3, "OAuth2", parts.OAuth != nil) {
 		oauthFields(c, allocated(&parts.OAuth))
 	}
-	if c.Optional(tag+1, protocol.Views, "client certificates", parts.TLS != nil) {
+	if c.Optional(tag+1, protocol.Release0_3, "client certificates", parts.TLS != nil) {
 		t := allocated(&parts.TLS)
 		scopeFields(c, &t.Scope)
 		c.Time(&t.ExpiresAt)
@@ -75,13 +75,13 @@ func oauthFields(c *codec.Coder, o *credential.OAuth) {
 		c.String(&o.JWTKey)
 		c.String(&o.JWTKeyID)
 		c.Int(&o.JWTSeconds)
-		if j := &o.JWT; c.Optional(1, protocol.Turns, "an assertion's algorithm, audience or thumbprint", *j != credential.JWTOptions{}) {
+		if j := &o.JWT; c.Optional(1, protocol.Release0_4, "an assertion's algorithm, audience or thumbprint", *j != credential.JWTOptions{}) {
 			c.String(&j.Algorithm)
 			c.String(&j.Audience)
 			c.String(&j.X5T)
 			c.String(&j.X5TS256)
 		}
-		c.Optional(2, protocol.Turns, "an OAuth2 client with only a certificate", o.AuthMethod == credential.CertificateOnly)
+		c.Optional(2, protocol.Release0_4, "an OAuth2 client with only a certificate", o.AuthMethod == credential.CertificateOnly)
 	})
 }
 

@@ -97,10 +97,10 @@ func endpointFields(c *codec.Coder, ep *fanout.Endpoint) {
 			credentialFields(c, ep)
 		}
 	})
-	if c.Optional(1, protocol.Views, "lifting an endpoint's restriction", ep.Approved) {
+	if c.Optional(1, protocol.Release0_3, "lifting an endpoint's restriction", ep.Approved) {
 		c.Bool(&ep.Approved)
 	}
-	if c.Optional(2, protocol.Views, "the reason for disabling an endpoint", ep.DisabledReason != "") {
+	if c.Optional(2, protocol.Release0_3, "the reason for disabling an endpoint", ep.DisabledReason != "") {
 		c.String(&ep.DisabledReason)
 	}
 	handlingFields(c, &ep.Handling)

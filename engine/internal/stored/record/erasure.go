@@ -5,7 +5,7 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// An Erasure marks a deleted application whose messages are being erased. It needs protocol.Views.
+// An Erasure marks a deleted application whose messages are being erased. It needs protocol.Release0_3.
 type Erasure struct {
 	App    fanout.ID
 	At     fanout.ID // an id that was made at the deletion

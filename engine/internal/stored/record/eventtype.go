@@ -20,10 +20,10 @@ var EventType = Declare(Kind[fanout.EventType]{
 		c.Bool(&t.Deprecated)
 		c.Time(&t.CreatedAt)
 		c.Time(&t.UpdatedAt)
-		if c.Optional(1, protocol.Views, "several feature flags for an event type", len(t.MoreFeatureFlags) > 0) {
+		if c.Optional(1, protocol.Release0_3, "several feature flags for an event type", len(t.MoreFeatureFlags) > 0) {
 			c.Strings(&t.MoreFeatureFlags)
 		}
-		if c.Optional(2, protocol.Views, "an event type's group", t.GroupName != "") {
+		if c.Optional(2, protocol.Release0_3, "an event type's group", t.GroupName != "") {
 			c.String(&t.GroupName)
 		}
 	},

@@ -21,7 +21,7 @@ type SignatureFormat struct {
 
 // SignatureFormats is the SignatureFormat of an account that has one.
 var SignatureFormats = Declare(Kind[SignatureFormat]{
-	Prefix: 'F', Name: "signature format", Plural: "signature formats", Protocol: protocol.Views,
+	Prefix: 'F', Name: "signature format", Plural: "signature formats", Protocol: protocol.Release0_3,
 	MaxCount: 1, MaxBytes: 32 << 10,
 	Fields: func(c *codec.Coder, f *SignatureFormat) {
 		for _, text := range [...]*string{&f.Header, &f.SignedText, &f.Hash, &f.Encoding, &f.Layout, &f.Separator} {

@@ -14,13 +14,13 @@ import (
 
 // handlingFields names the optional fields 3 to 9 of an endpoint.
 func handlingFields(c *codec.Coder, h *fanout.Handling) {
-	if c.Optional(3, protocol.Views, "payload filters", h.Filter != nil) {
+	if c.Optional(3, protocol.Release0_3, "payload filters", h.Filter != nil) {
 		text := filterText(h)
 		if c.String(&text); h.Filter == nil {
 			h.Filter = filter.Stored(text) // an error here would hide the endpoint from those who can mend it
 		}
 	}
-	if c.Optional(4, protocol.Views, "transformations", h.Script != nil) {
+	if c.Optional(4, protocol.Release0_3, "transformations", h.Script != nil) {
 		s := allocated(&h.Script)
 		c.Bool(&s.Enabled)
 		c.Time(&s.UpdatedAt)
@@ -30,14 +30,14 @@ func handlingFields(c *codec.Coder, h *fanout.Handling) {
 		})
 	}
 	partFields(c, 5, &h.Credential)
-	if c.Optional(7, protocol.Views, "signature formats", len(h.FormatSecrets) > 0) {
+	if c.Optional(7, protocol.Release0_3, "signature formats", len(h.FormatSecrets) > 0) {
 		c.Secret(func(c *codec.Coder) { secretFields(c, &h.FormatSecrets) })
 	}
-	if c.Optional(8, protocol.Views, "ordered endpoints", h.Ordered) {
+	if c.Optional(8, protocol.Release0_3, "ordered endpoints", h.Ordered) {
 		c.Bool(&h.Ordered)
 		c.Bool(&h.SkipFailed)
 	}
-	if s := h.Script; c.Optional(9, protocol.Turns, "the authors of scripts", s != nil && (s.CodeBy != 0 || s.VariablesBy != 0)) {
+	if s := h.Script; c.Optional(9, protocol.Release0_4, "the authors of scripts", s != nil && (s.CodeBy != 0 || s.VariablesBy != 0)) {
 		partyField(c, &allocated(&h.Script).CodeBy)
 		partyField(c, &h.Script.VariablesBy)
 	}

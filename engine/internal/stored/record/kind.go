@@ -54,7 +54,7 @@ const releasedKinds = "adehist"
 
 // Declare makes a kind known to Check and the Repairer. Call it while the program initializes.
 func Declare[T any](k Kind[T]) *Kind[T] {
-	complete := k.Protocol >= protocol.Views && k.MaxCount > 0 && k.MaxBytes > 0 && k.Plural != ""
+	complete := k.Protocol >= protocol.Release0_3 && k.MaxCount > 0 && k.MaxBytes > 0 && k.Plural != ""
 	if !complete && strings.IndexByte(releasedKinds, byte(k.Prefix)) < 0 {
 		panic("record: the kind " + k.Name + " needs the newest protocol, both limits and a plural")
 	}

@@ -11,7 +11,7 @@ type KeyPair struct{ Current, Next string }
 
 // QStashKeys is the KeyPair of an account that uses QStash's API.
 var QStashKeys = Declare(Kind[KeyPair]{
-	Prefix: 'q', Name: "pair of signing keys", Plural: "signing keys for QStash's API", Protocol: protocol.Views,
+	Prefix: 'q', Name: "pair of signing keys", Plural: "signing keys for QStash's API", Protocol: protocol.Release0_3,
 	MaxCount: 1, MaxBytes: 256,
 	Fields: func(c *codec.Coder, k *KeyPair) {
 		c.Secret(func(c *codec.Coder) {

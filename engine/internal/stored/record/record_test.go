@@ -224,8 +224,8 @@ func FuzzDecode(f *testing.F) {
 
 func TestNewSettingsOfOAuthNeedTheirProtocol(t *testing.T) {
 	for o, want := range map[*credential.OAuth]int{
-		{AuthMethod: credential.SignedJWT, JWTKey: "key"}: protocol.Views, {AuthMethod: credential.CertificateOnly}: protocol.Turns,
-		{JWT: credential.JWTOptions{Audience: "issuer"}}: protocol.Turns,
+		{AuthMethod: credential.SignedJWT, JWTKey: "key"}: protocol.Release0_3, {AuthMethod: credential.CertificateOnly}: protocol.Release0_4,
+		{JWT: credential.JWTOptions{Audience: "issuer"}}: protocol.Release0_4,
 	} {
 		var c codec.Coder
 		if partFields(&c, 1, &credential.Credential{OAuth: o}); c.Need.Version != want {

@@ -66,7 +66,7 @@ const maxSchedules = 100_000
 // The three records of a schedule have its id, and are written by one command.
 var (
 	Schedules = Declare(Kind[Schedule]{
-		Prefix: 'c', Name: "schedule", Plural: "schedules", Protocol: protocol.Views,
+		Prefix: 'c', Name: "schedule", Plural: "schedules", Protocol: protocol.Release0_3,
 		MaxCount: maxSchedules, MaxBytes: 12 << 10,
 		ID:     func(s *Schedule) string { return s.ID },
 		Parts:  []Prefix{ScheduledSends.Prefix, ScheduledBodies.Prefix},
@@ -85,13 +85,13 @@ var (
 		},
 	})
 	ScheduledSends = Declare(Kind[ScheduledSend]{
-		Prefix: 'C', Name: "schedule's send", Plural: "schedules", Protocol: protocol.Views,
+		Prefix: 'C', Name: "schedule's send", Plural: "schedules", Protocol: protocol.Release0_3,
 		MaxCount: maxSchedules, MaxBytes: 1 << 20,
 		ID:     func(s *ScheduledSend) string { return s.ID },
 		Fields: scheduledSendFields,
 	})
 	ScheduledBodies = Declare(Kind[Blob]{
-		Prefix: 'B', Name: "schedule's body", Plural: "schedules", Protocol: protocol.Views,
+		Prefix: 'B', Name: "schedule's body", Plural: "schedules", Protocol: protocol.Release0_3,
 		MaxCount: maxSchedules, MaxBytes: 1 << 30, // the API and the log have lower limits
 		Fields: blobFields,
 	})

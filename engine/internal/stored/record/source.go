@@ -31,12 +31,12 @@ type Refusal struct {
 // The records of sources.
 var (
 	Receipts = Declare(Kind[Receipt]{
-		Prefix: 'S', Name: "receipt of a source", Plural: "sources", Protocol: protocol.Views,
+		Prefix: 'S', Name: "receipt of a source", Plural: "sources", Protocol: protocol.Release0_3,
 		MaxCount: 1 << 20, MaxBytes: 1 << 10, // the slots are the real bound
 		Fields: func(c *codec.Coder, r *Receipt) { c.Rest(&r.Data) },
 	})
 	Marks = Declare(Kind[Mark]{
-		Prefix: 'W', Name: "mark of a source", Plural: "marks of sources", Protocol: protocol.Turns,
+		Prefix: 'W', Name: "mark of a source", Plural: "marks of sources", Protocol: protocol.Release0_4,
 		MaxCount: 10_000, MaxBytes: 2 << 10,
 		ID: func(m *Mark) string { return m.Source },
 		Fields: func(c *codec.Coder, m *Mark) {
@@ -45,7 +45,7 @@ var (
 		},
 	})
 	Refusals = Declare(Kind[Refusal]{
-		Prefix: 'R', Name: "refused request", Plural: "refused requests", Protocol: protocol.Views,
+		Prefix: 'R', Name: "refused request", Plural: "refused requests", Protocol: protocol.Release0_3,
 		MaxCount: 1000, MaxBytes: 17 << 20,
 		ID: func(r *Refusal) string { return r.ID },
 		Fields: func(c *codec.Coder, r *Refusal) {

@@ -12,7 +12,7 @@ type Identity struct{ ID string }
 
 // StoreIdentity exists from the first scheduled backup on. It belongs to command.ServerAccount.
 var StoreIdentity = Declare(Kind[Identity]{
-	Prefix: 'D', Name: "identity of the store", Plural: "scheduled backups", Protocol: protocol.Views,
+	Prefix: 'D', Name: "identity of the store", Plural: "scheduled backups", Protocol: protocol.Release0_3,
 	MaxCount: 1, MaxBytes: 64,
 	Fields: func(c *codec.Coder, i *Identity) { c.String(&i.ID) },
 })
@@ -24,7 +24,7 @@ func ChangesLineage(c *command.Records) bool {
 
 // Lineage exists from the first restore or split on. It belongs to command.ServerAccount.
 var Lineage = Declare(Kind[lineage.Lineage]{
-	Prefix: 'L', Name: "lineage", Plural: "lineages of backups", Protocol: protocol.Turns,
+	Prefix: 'L', Name: "lineage", Plural: "lineages of backups", Protocol: protocol.Release0_4,
 	MaxCount: 1, MaxBytes: 4 << 10,
 	Fields: func(c *codec.Coder, l *lineage.Lineage) {
 		c.String(&l.ID)

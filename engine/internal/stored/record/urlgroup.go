@@ -28,7 +28,7 @@ type GroupEndpoint struct {
 
 // URLGroups are the URL groups, by name.
 var URLGroups = Declare(Kind[URLGroup]{
-	Prefix: 'G', Name: "URL group", Plural: "URL groups", Protocol: protocol.Views,
+	Prefix: 'G', Name: "URL group", Plural: "URL groups", Protocol: protocol.Release0_3,
 	MaxCount: 1000, MaxBytes: 64 << 10, Cached: true,
 	ID:     func(g *URLGroup) string { return g.Name },
 	Fields: urlGroupFields, Describe: describeURLGroup,

@@ -16,7 +16,7 @@ import (
 // payload of an earlier release has it, and a new one that does is stored with empty parameters.
 const paramsMark = "\xff\x8c\x1d\xe7\x52\xb0\x09\xf4\x6a\xc3\x97\x2e\xd8\x41\xbb\x75"
 
-// SealPayload returns the payload of a message in its stored form. params need protocol.Views.
+// SealPayload returns the payload of a message in its stored form. params need protocol.Release0_3.
 func (v *Vault) SealPayload(a account.ID, message delivery.ID, payload, params []byte) ([]byte, error) {
 	if len(params) > 0 || bytes.HasPrefix(payload, []byte(paramsMark)) {
 		payload = slices.Concat(wire.AppendBytes([]byte(paramsMark), params), payload)

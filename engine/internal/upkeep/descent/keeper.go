@@ -97,7 +97,7 @@ func Stored(st *state.State) (lineage.Lineage, error) {
 // Reload follows a change of the server's records. Only the applier may call it.
 func (k *Keeper) Reload(st *state.State) error {
 	l, err := Stored(st)
-	if _, damaged := state.DamagedFile(err); damaged && st.Protocol() < protocol.Turns {
+	if _, damaged := state.DamagedFile(err); damaged && st.Protocol() < protocol.Release0_4 {
 		err = nil // there is no such record, and damage does not prevent a start
 	}
 	if err != nil {
@@ -224,7 +224,7 @@ func (k *Keeper) change(ctx context.Context, edit func(*lineage.Lineage) *audit.
 }
 
 func (k *Keeper) commit(ctx context.Context, term uint64, l *lineage.Lineage, e *audit.Entry) error {
-	if err := k.core.RequireProtocol(protocol.Turns, record.Lineage.Plural); err != nil {
+	if err := k.core.RequireProtocol(protocol.Release0_4, record.Lineage.Plural); err != nil {
 		return err
 	}
 	c := command.Records{Account: command.ServerAccount}

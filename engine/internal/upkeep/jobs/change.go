@@ -39,7 +39,7 @@ func (s *Service) Change(ctx context.Context, a account.ID, id delivery.ID, c *a
 		err = s.admit(&d)
 	}
 	if err == nil {
-		err = s.core.RequireProtocol(protocol.Views, changeFeature)
+		err = s.core.RequireProtocol(protocol.Release0_3, changeFeature)
 	}
 	if err != nil {
 		return delivery.Delivery{}, err
@@ -195,7 +195,7 @@ func (s *Service) StartChange(ctx context.Context, a account.ID, f delivery.Filt
 		j.Change, err = amend.Seal(c, s.opts.Vault.RecordCipher(a, []byte(j.ID.String())))
 	}
 	if err == nil {
-		err = s.core.RequireProtocol(protocol.Views, changeFeature)
+		err = s.core.RequireProtocol(protocol.Release0_3, changeFeature)
 	}
 	if err != nil {
 		return job.Job{}, err

@@ -16,7 +16,7 @@ import (
 // startExpunge queues a job that expunges an application's messages. An id bounds them, because a
 // time would not separate the messages of the current millisecond.
 func (s *Service) startExpunge(ctx context.Context, term uint64, a account.ID, app fanout.ID) (job.Job, error) {
-	if err := s.core.RequireProtocol(protocol.Views, "expunge-all-contents"); err != nil {
+	if err := s.core.RequireProtocol(protocol.Release0_3, "expunge-all-contents"); err != nil {
 		return job.Job{}, err
 	}
 	id, err := job.NewID()

@@ -68,14 +68,14 @@ func (s *Service) startTask(ctx context.Context, term uint64, a account.ID, sel 
 	endBy(&sel, now)
 	j := job.Job{ID: id, Account: a, Kind: job.Resend, Messages: &sel, Status: job.Running, Matched: -1, CreatedAt: now, UpdatedAt: now}
 	if sel.Kind == fanout.Failed {
-		if queues, err := s.core.TryProtocol(protocol.Views); err != nil {
+		if queues, err := s.core.TryProtocol(protocol.Release0_3); err != nil {
 			return job.Job{}, err
 		} else if !queues {
 			j.Status = job.Done
 			return j, s.recoverNow(ctx, term, &j, ep)
 		}
 	}
-	if err := s.core.RequireProtocol(protocol.Views, "replay-missing and bulk-replay"); err != nil {
+	if err := s.core.RequireProtocol(protocol.Release0_3, "replay-missing and bulk-replay"); err != nil {
 		return job.Job{}, err
 	}
 	return s.enqueue(ctx, term, j)

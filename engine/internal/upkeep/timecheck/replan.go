@@ -67,7 +67,7 @@ func (s *Service) replan(ctx context.Context, term uint64, a account.ID, leap cl
 			return err
 		})
 		if err == nil && len(moves) > 0 {
-			err = c.RequireProtocol(protocol.Views, "planning attempts again after a wrong clock")
+			err = c.RequireProtocol(protocol.Release0_3, "planning attempts again after a wrong clock")
 		}
 		if err != nil {
 			return moved, err

@@ -51,8 +51,8 @@ func (s *Service) Search(_ context.Context, a account.ID, app fanout.ID, f fanou
 			Query: &r.query, Outcome: wanted.Outcome, Visit: x.visit,
 			InMemory: func(pick func(delivery.ID) bool) []state.WaitingMessage { return r.state.WaitingWith(a, app, pick) },
 		}
-		// Before protocol.Views, an endpoint's index does not mirror the status.
-		if wanted.Outcome != "" && r.state.Protocol() >= protocol.Views {
+		// Before protocol.Release0_3, an endpoint's index does not mirror the status.
+		if wanted.Outcome != "" && r.state.Protocol() >= protocol.Release0_3 {
 			if scan.Endpoints, err = r.endpoints(); err != nil {
 				return page, err
 			}

@@ -8,7 +8,7 @@
 // The service that decides on a change describes it, and the actor travels in the context, so every
 // dialect is covered.
 //
-// The trail needs protocol.Views, and never refuses a change. Until that version is in effect, the
+// The trail needs protocol.Release0_3, and never refuses a change. Until that version is in effect, the
 // entries go to the server's log.
 //
 // The engine's runner runs [Service.Tasks]. All methods are safe for concurrent use.

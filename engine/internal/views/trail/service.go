@@ -63,7 +63,7 @@ func (s *Service) Tasks() []runner.Task {
 }
 
 // IsRecording reports whether the trail stores entries.
-func (s *Service) IsRecording() bool { return s.core.State().Protocol() >= protocol.Views }
+func (s *Service) IsRecording() bool { return s.core.State().Protocol() >= protocol.Release0_3 }
 
 // Start makes the trail store entries, unless it does already. Release 0.2.0 cannot read the data
 // afterwards. The error is a [*core.UpgradeError] while a node runs that release.
@@ -71,7 +71,7 @@ func (s *Service) Start(ctx context.Context) error {
 	if s.IsRecording() {
 		return nil
 	}
-	if err := s.core.RequireProtocol(protocol.Views, "the audit trail"); err != nil {
+	if err := s.core.RequireProtocol(protocol.Release0_3, "the audit trail"); err != nil {
 		return err
 	}
 	s.Note(ctx, audit.OfServer(audit.TrailStarted, ""))
@@ -95,7 +95,7 @@ func (s *Service) startIfHarmless(cmd []byte) {
 // moments of a new cluster.
 func (s *Service) StartIfDue() {
 	if s.startDue.Load() {
-		err := s.core.RequireProtocol(protocol.Views, "") // a change meets any other error itself
+		err := s.core.RequireProtocol(protocol.Release0_3, "") // a change meets any other error itself
 		unknown, mixed := errors.AsType[*core.UpgradeError](err)
 		s.startDue.Store(mixed && unknown.Unheard)
 	}

@@ -236,16 +236,16 @@ type clusterLog struct {
 func (l *clusterLog) OldestProtocol() (int, string) { return l.oldest, "n2" }
 
 func TestNewClusterStartsTrailOnceItKnowsItsNodes(t *testing.T) {
-	for _, heard := range []int{protocol.Views, protocol.Records} {
+	for _, heard := range []int{protocol.Release0_3, protocol.Records} {
 		c := coretest.New(t)
 		log := &clusterLog{Log: c.Log}
 		c.Log = log
 		s := New(c, Options{})
 		s.Note(audit.WithActor(t.Context(), audit.Actor{}), audit.OfServer(audit.BackupTaken, ""))
-		for _, log.oldest = range []int{0, heard, protocol.Views} {
+		for _, log.oldest = range []int{0, heard, protocol.Release0_3} {
 			s.StartIfDue()
 		}
-		if s.IsRecording() != (heard == protocol.Views) {
+		if s.IsRecording() != (heard == protocol.Release0_3) {
 			t.Errorf("a node with protocol %d has been heard from, and recording is %v", heard, s.IsRecording())
 		}
 	}

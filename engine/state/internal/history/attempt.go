@@ -33,7 +33,7 @@ const (
 	attemptApart
 	attemptHasNext
 	attemptHasDelivery
-	attemptHasRecord // from protocol.Views on; further fields belong in that record
+	attemptHasRecord // from protocol.Release0_3 on; further fields belong in that record
 )
 
 func (at *Attempt) hasRecord() bool { return at.Record.Number != 0 }

@@ -6,7 +6,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 )
 
-// Release 0.2.0 refuses an attempt with the flag, and may read the state until protocol.Views.
+// Release 0.2.0 refuses an attempt with the flag, and may read the state until protocol.Release0_3.
 func TestRecordIsStoredOnlyFromViewsOn(t *testing.T) {
 	made := firstAttempt(start, 308, nil)
 	made.Timing.Resent, made.ResponseHeaders = true, []byte("Location: /\n")

@@ -20,7 +20,7 @@
 //	T period message endpoint attempt   the request that a transformation has made; kept like the payload
 //	W message endpoint delivery  a hold: a pending delivery in Pebble; the value is its due time
 //	D period hash                an application's eventId; the value is the message's id
-//	E period hash                the same from before protocol.Views, whose hash has no group
+//	E period hash                the same from before protocol.Release0_3, whose hash has no group
 //	L day list class type id     index of an application's messages
 //	I day list class type id     index of an endpoint's attempts; the value is the message's id
 //	G day list class type id     index of an endpoint's messages; the class mirrors their status

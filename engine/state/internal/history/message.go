@@ -157,7 +157,7 @@ func (m *Message) appendPayloadKey(dst []byte) []byte {
 
 func (m *Message) appendEventIDKey(dst []byte) []byte {
 	period, name := dayOf(m.ID)/periodDays, hashOf(m.App, fanout.ID{}, m.EventID)
-	if !m.Tracked { // it is from before protocol.Views
+	if !m.Tracked { // it is from before protocol.Release0_3
 		return appendList(dst, keys.SpaceOldEventID, m.Account, period, name)
 	}
 	return appendList(dst, keys.SpaceEventID, m.Account, period, name.inGroupOf(m.EventID))

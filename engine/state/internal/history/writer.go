@@ -28,7 +28,7 @@ type Delivery struct {
 	Arrived       bool // an earlier attempt has succeeded
 
 	// Mirrored means that it is the only delivery of its message at the endpoint, and the class of
-	// the message follows its status. That is the case from protocol.Views on.
+	// the message follows its status. That is the case from protocol.Release0_3 on.
 	Mirrored bool
 }
 
