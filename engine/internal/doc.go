@@ -17,7 +17,9 @@
 //
 // A service reads the state through the core, and changes it only by proposing a command. Package
 // engine creates the services, and lists their tasks in background.go. Package api cannot import
-// them, and reaches each through a small type in engine/doors.go.
+// them, and reaches each through a small type in engine/doors.go, or through package private if
+// no release promises it. The values of such a service stand in the top-level folder internal. So do
+// those of queues, which the state needs and their service therefore cannot declare.
 //
 // The groups help to find a package, and are not layers: a service may import one of another group.
 package internal

@@ -2,6 +2,7 @@
 //
 //	record    the kinds of objects
 //	params    the optional fields of a send
+//	filters   the fields of a filter of deliveries
 //	amend     a change to an accepted delivery
 //	skips     the endpoints that a message has skipped
 //	inorder   the ordering key of an endpoint

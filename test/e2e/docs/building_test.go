@@ -4,7 +4,12 @@ import (
 	"bytes"
 	"os"
 	"os/exec"
+	"regexp"
 	"testing"
+
+	"github.com/google/pprof/profile"
+
+	"github.com/harepost/harepost/test/must"
 )
 
 // -pgo=auto is the default of go build and go install; the Makefile turns it off for tests.
@@ -15,5 +20,25 @@ func TestPlainBuildUsesProfile(t *testing.T) {
 	}
 	if !bytes.Contains(plan, []byte("default.pgo")) {
 		t.Error("go build finds no profile: it must be cmd/harepost/default.pgo")
+	}
+}
+
+// The compiler ignores the samples of a function that it does not find, without a warning.
+func TestProfileNamesPackagesThatExist(t *testing.T) {
+	data, err := os.ReadFile(root + "/cmd/harepost/default.pgo")
+	must.NoError(t, err)
+	p, err := profile.ParseData(data)
+	must.NoError(t, err)
+	ours, packages := regexp.MustCompile(`^github\.com/harepost/harepost/([^.]+)\.`), map[string]bool{}
+	for _, f := range p.Function {
+		if found := ours.FindStringSubmatch(f.Name); found != nil {
+			packages[found[1]] = true
+		}
+	}
+	must.Equal(t, "the profile has the engine", packages["engine"], true)
+	for name := range packages {
+		if _, err := os.Stat(root + "/" + name); err != nil {
+			t.Errorf("the profile has the package %s, which has moved: renew it as CONTRIBUTING.md says", name)
+		}
 	}
 }
