@@ -9,6 +9,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/conditionview"
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
@@ -89,7 +90,7 @@ func listConditions(c *rest.Call) error {
 }
 
 func createApp(c *rest.Call) error {
-	given, getIfExists := c.Body().App(false), c.QueryBool("get_if_exists", false)
+	given, getIfExists := rest.ReadApp(c.Body(), false), c.QueryBool("get_if_exists", false)
 	if err := c.Err(); err != nil {
 		return err
 	}
@@ -110,14 +111,16 @@ func getApp(c *rest.Call) error {
 }
 
 // replaceApp keeps movedTo, which Svix's libraries do not know.
-func replaceApp(c *rest.Call) error { return updateApp(c, true, replaceWith(c.Body().App(false))) }
+func replaceApp(c *rest.Call) error {
+	return updateApp(c, true, replaceWith(rest.ReadApp(c.Body(), false)))
+}
 
 // importApp is like replaceApp, but a new application gets the path's id and the given time. It can
 // also set movedTo, and revoke the tokens that the other server has revoked.
 func importApp(c *rest.Call) (err error) {
 	in := c.Body()
-	given := in.App(false)
-	given.CreatedAt, given.MovedTo = in.Field("createdAt").Time(), readMovedTo(in)
+	given := rest.ReadApp(in, false)
+	given.CreatedAt, given.MovedTo = rest.ReadTime(in.Field("createdAt")), readMovedTo(in)
 	generation := uint64(in.Field("tokenGeneration").Int(0, math.MaxInt32))
 	if given.ID, err = importedAppID(c); err != nil {
 		return err
@@ -125,15 +128,15 @@ func importApp(c *rest.Call) (err error) {
 	return updateApp(c, true, func(app *fanout.App) {
 		replaceWith(given)(app)
 		app.TokenGeneration = max(app.TokenGeneration, generation) // the servers may share a JWT secret
-		rest.Patch(in, &app.MovedTo, given.MovedTo, "movedTo")
+		fields.Patch(in, &app.MovedTo, given.MovedTo, "movedTo")
 	})
 }
 
 const maxMovedToBytes = 512
 
-func readMovedTo(in *rest.Object) string {
+func readMovedTo(in *fields.Object) string {
 	f := in.Field("movedTo")
-	text := f.AnyText()
+	text := f.Text()
 	switch {
 	case f.Given() && (text == "" || len(text) > maxMovedToBytes):
 		f.Fail(fmt.Sprintf("must be the other server's URL or name in 1 to %d bytes, not %d; null removes it", maxMovedToBytes, len(text)))
@@ -162,13 +165,13 @@ func replaceWith(given fanout.App) func(*fanout.App) {
 
 func patchApp(c *rest.Call) error {
 	in := c.Body()
-	given, movedTo := in.App(true), readMovedTo(in)
+	given, movedTo := rest.ReadApp(in, true), readMovedTo(in)
 	return updateApp(c, false, func(app *fanout.App) {
-		rest.Patch(in, &app.Name, given.Name, "name")
-		rest.Patch(in, &app.UID, given.UID, "uid")
-		rest.Patch(in, &app.Rate, given.Rate, "throttleRate", "rateLimit")
-		rest.Patch(in, &app.Metadata, given.Metadata, "metadata")
-		rest.Patch(in, &app.MovedTo, movedTo, "movedTo")
+		fields.Patch(in, &app.Name, given.Name, "name")
+		fields.Patch(in, &app.UID, given.UID, "uid")
+		fields.Patch(in, &app.Rate, given.Rate, "throttleRate", "rateLimit")
+		fields.Patch(in, &app.Metadata, given.Metadata, "metadata")
+		fields.Patch(in, &app.MovedTo, movedTo, "movedTo")
 	})
 }
 

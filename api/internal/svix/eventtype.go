@@ -6,6 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/example"
 	"github.com/harepost/harepost/api/internal/svix/rest"
@@ -76,25 +77,25 @@ func listEventTypes(c *rest.Call) error {
 }
 
 // readEventType reads every field but the name.
-func readEventType(in *rest.Object) fanout.EventType {
+func readEventType(in *fields.Object) fanout.EventType {
 	t := fanout.EventType{
-		Description: in.Field("description").Text(),
+		Description: rest.ReadText(in.Field("description")),
 		Archived:    in.Field("archived").Bool(),
 		Deprecated:  in.Field("deprecated").Bool(),
-		FeatureFlag: in.Field("featureFlag").Name(),
+		FeatureFlag: rest.ReadName(in.Field("featureFlag")),
 		GroupName:   readGroupName(in.Field("groupName")),
 		Schemas:     readSchemas(in.Field("schemas")),
 	}
 	// Newer libraries send a list. Ignoring it would show the type to every customer.
-	if flags := in.Field("featureFlags").Names(0, rest.MaxFeatureFlags); len(flags) > 0 {
+	if flags := rest.ReadNames(in.Field("featureFlags"), 0, rest.MaxFeatureFlags); len(flags) > 0 {
 		t.SetFeatureFlags(flags)
 	}
 	return t
 }
 
 // readGroupName ignores an invalid name, as Svix's open source server ignores every name.
-func readGroupName(f rest.Field) string {
-	if name := f.AnyText(); rest.IsGroupName(name) {
+func readGroupName(f fields.Field) string {
+	if name := f.Text(); rest.IsGroupName(name) {
 		return name
 	}
 	return ""
@@ -103,7 +104,7 @@ func readGroupName(f rest.Field) string {
 func createEventType(c *rest.Call) error {
 	in := c.Body()
 	given := readEventType(in)
-	given.Name = in.Field("name").Required().Name()
+	given.Name = rest.ReadName(in.Field("name").Required())
 	in.Field("description").Required()
 	if err := cmp.Or(c.Err(), refuseOpenAPI(nil, given.Schemas)); err != nil {
 		return err
@@ -162,13 +163,13 @@ func patchEventType(c *rest.Call) error {
 	}
 	given := readEventType(in)
 	return updateEventType(c, false, func(t *fanout.EventType) {
-		rest.Patch(in, &t.Description, given.Description, "description")
-		rest.Patch(in, &t.Archived, given.Archived, "archived")
-		rest.Patch(in, &t.Deprecated, given.Deprecated, "deprecated")
-		rest.Patch(in, &t.FeatureFlag, given.FeatureFlag, "featureFlag", "featureFlags")
-		rest.Patch(in, &t.MoreFeatureFlags, given.MoreFeatureFlags, "featureFlag", "featureFlags")
-		rest.Patch(in, &t.GroupName, given.GroupName, "groupName")
-		rest.Patch(in, &t.Schemas, given.Schemas, "schemas")
+		fields.Patch(in, &t.Description, given.Description, "description")
+		fields.Patch(in, &t.Archived, given.Archived, "archived")
+		fields.Patch(in, &t.Deprecated, given.Deprecated, "deprecated")
+		fields.Patch(in, &t.FeatureFlag, given.FeatureFlag, "featureFlag", "featureFlags")
+		fields.Patch(in, &t.MoreFeatureFlags, given.MoreFeatureFlags, "featureFlag", "featureFlags")
+		fields.Patch(in, &t.GroupName, given.GroupName, "groupName")
+		fields.Patch(in, &t.Schemas, given.Schemas, "schemas")
 	})
 }
 

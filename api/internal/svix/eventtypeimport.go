@@ -5,6 +5,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/apispec"
@@ -68,7 +69,7 @@ func (im *importer) handle(c *rest.Call) error {
 }
 
 // run reads the types of a request from a document, and imports them.
-func (im *importer) run(c *rest.Call, document rest.Field, request *fanout.TypeImport) (_ fanout.TypeChanges, err error) {
+func (im *importer) run(c *rest.Call, document fields.Field, request *fanout.TypeImport) (_ fanout.TypeChanges, err error) {
 	if err := im.server.Lock(c.Context, struct{}{}); err != nil {
 		return fanout.TypeChanges{}, err
 	}

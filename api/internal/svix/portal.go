@@ -8,6 +8,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
@@ -62,7 +63,7 @@ type portalAccessJSON struct {
 // portalAccess issues an application's token.
 func (t *Tokens) portalAccess(c *rest.Call) error {
 	in := c.OptionalBody()
-	claims, given := readClaims(in, c.Now), in.Field("application").App()
+	claims, given := readClaims(in, c.Now), rest.ReadNestedApp(in.Field("application"))
 	if err := c.Err(); err != nil {
 		return err
 	}
@@ -114,13 +115,13 @@ func (t *Tokens) limitToKey(c *rest.Call, claims *svixtoken.Claims) error {
 }
 
 // readClaims reads the fields that limit a token.
-func readClaims(in *rest.Object, now time.Time) svixtoken.Claims {
+func readClaims(in *fields.Object, now time.Time) svixtoken.Claims {
 	claims := svixtoken.Claims{ExpiresAt: now.Add(appTokenLifetime), Capabilities: readCapabilities(in)}
 	if seconds := in.Field("expiry").Int(minExpirySeconds, maxExpirySeconds); seconds > 0 {
 		claims.ExpiresAt = now.Add(time.Duration(seconds) * time.Second)
 	}
 	flags := in.Field("featureFlags")
-	claims.FeatureFlags = flags.Names(0, maxFlagsBytes)
+	claims.FeatureFlags = rest.ReadNames(flags, 0, maxFlagsBytes)
 	if len(jsonenc.Append(nil, claims.FeatureFlags)) > maxFlagsBytes {
 		flags.Fail("must have at most 8192 bytes as JSON, so that the token fits into a header")
 	}
@@ -129,13 +130,13 @@ func readClaims(in *rest.Object, now time.Time) svixtoken.Claims {
 
 // readCapabilities returns the capabilities that both "capabilities" and "readOnly" allow, or nil
 // for all. ViewBase is always included.
-func readCapabilities(in *rest.Object) []string {
+func readCapabilities(in *fields.Object) []string {
 	field, readOnly := in.Field("capabilities"), in.Field("readOnly").Bool()
 	if !field.Given() && !readOnly {
 		return nil
 	}
 	names := []string{"ViewBase"}
-	for _, name := range field.Names(0, 2*len(rest.Capabilities)) {
+	for _, name := range rest.ReadNames(field, 0, 2*len(rest.Capabilities)) {
 		access, known := rest.Capabilities[name]
 		if !known {
 			field.Fail("must contain only " + strings.Join(slices.Sorted(maps.Keys(rest.Capabilities)), ", "))

@@ -9,13 +9,14 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/svix/metaschema"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 )
 
 // readSchemas reads an object from versions to JSON Schemas, and returns a copy of it.
-func readSchemas(f rest.Field) []byte {
+func readSchemas(f fields.Field) []byte {
 	raw := f.RawObject()
 	if len(raw) > metaschema.MaxBytes || depthOf(raw) > metaschema.MaxDepth {
 		f.Fail(fmt.Sprintf("must have at most %d bytes and %d levels", metaschema.MaxBytes, metaschema.MaxDepth))

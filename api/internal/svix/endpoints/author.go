@@ -3,6 +3,7 @@ package endpoints
 import (
 	"maps"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/script"
@@ -32,12 +33,12 @@ func showAuthor(p credential.Party) *authorJSON {
 // Code and variables each have one, because either can choose a URL. A half that is saved unchanged
 // gains the caller's rights and loses none. A request can name a lower party than its caller, so that a
 // copy from another server, or a client that writes back what it has read, gains nothing.
-func readAuthor(c *rest.Call, in *rest.Object) (apply func(old, s *script.Script)) {
+func readAuthor(c *rest.Call, in *fields.Object) (apply func(old, s *script.Script)) {
 	party, byCustomer, listed := c.Party(), in.Field("byCustomer"), in.Field("capabilities")
 	isNamed := byCustomer.Bool() || listed.Given()
 	var named rest.Grant
-	listed.Set(0, len(rest.Capabilities), func(f rest.Field) string {
-		name := f.AnyText()
+	rest.ReadSet(listed, 0, len(rest.Capabilities), func(f fields.Field) string {
+		name := f.Text()
 		if named.Access |= rest.Capabilities[name]; rest.Capabilities[name] == 0 {
 			f.Fail("is not a capability, such as ManageEndpoint or ViewEndpointSecret")
 		}

@@ -188,7 +188,7 @@ func getCA(c *rest.Call, e *fanout.Endpoint) error {
 
 // putCA changes only the authorities, so it needs no private key.
 func putCA(c *rest.Call) error {
-	text := c.Body().Field("cert").AnyText()
+	text := c.Body().Field("cert").Text()
 	return changeHandling(c, func(e *fanout.Endpoint) (err error) {
 		switch t := e.Credential.TLS; {
 		case t != nil && !t.ByCustomer && text != "" && !e.Credential.MayVouch(c.Party(), e.Target): // t would stay the company's

@@ -5,6 +5,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine/account"
@@ -77,7 +78,7 @@ func Import(c *rest.Call) error {
 		return rest.Invalid("must be an endpoint's id: ep_ and 27 letters or digits", "path", "id")
 	}
 	in := c.Body()
-	createdAt, trusted := in.Field("createdAt").Time(), in.Field("trustUrl").Bool()
+	createdAt, trusted := rest.ReadTime(in.Field("createdAt")), in.Field("trustUrl").Bool()
 	e, err := readNew(c, in)
 	if err != nil {
 		return err
@@ -91,7 +92,7 @@ func Import(c *rest.Call) error {
 }
 
 // readNew reads a new endpoint, which may come with a secret and headers.
-func readNew(c *rest.Call, in *rest.Object) (e fanout.Endpoint, err error) {
+func readNew(c *rest.Call, in *fields.Object) (e fanout.Endpoint, err error) {
 	given := readSettings(c, in, false)
 	secret, headers := readSecret(in.Field("secret")), readHeaders(in.Field("headers"), false)
 	if err := c.Err(); err != nil {

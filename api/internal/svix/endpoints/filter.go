@@ -3,6 +3,7 @@ package endpoints
 import (
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine/fanout"
@@ -20,7 +21,7 @@ func getFilter(c *rest.Call, e *fanout.Endpoint) error {
 }
 
 // readFilter returns nil for a field that is absent or null.
-func readFilter(f rest.Field) *filter.Filter {
+func readFilter(f fields.Field) *filter.Filter {
 	if !f.Given() {
 		return nil
 	}
@@ -40,7 +41,7 @@ func checkSpelling(f, stored *filter.Filter, literal bool) error {
 	return &fanout.FieldError{Field: "filter", Reason: mistake + `. If it is meant as written, set "literal"`}
 }
 
-func readLiteral(in *rest.Object) bool {
+func readLiteral(in *fields.Object) bool {
 	f := in.Field("literal")
 	return f.Given() && f.Bool()
 }
@@ -98,9 +99,9 @@ func simulateFilter(c *rest.Call, e *fanout.Endpoint) error {
 var errNoSample = &rest.Error{Status: fasthttp.StatusForbidden, Detail: "payloads are hidden from this key or token: give eventType and payload in place of msgId"}
 
 // readSample reads the message of a simulation, which is a stored one or given in the request.
-func readSample(c *rest.Call, in *rest.Object) (m fanout.Message, err error) {
+func readSample(c *rest.Call, in *fields.Object) (m fanout.Message, err error) {
 	c.Reads = true
-	if ref := in.Field("msgId").Name(); ref != "" {
+	if ref := rest.ReadName(in.Field("msgId")); ref != "" {
 		if c.Caller.NoPayloads {
 			return m, errNoSample
 		}
@@ -110,8 +111,8 @@ func readSample(c *rest.Call, in *rest.Object) (m fanout.Message, err error) {
 		return c.Engine.Receivers().Sample(c.Context, c.Account, c.App.ID, ref)
 	}
 	m = fanout.Message{
-		EventType: in.Field("eventType").Required().Name(), Payload: in.Field("payload").Required().RawObject(),
-		Channels: in.Field("channels").Names(0, 10), ScriptParams: in.Field("transformationsParams").RawObject(),
+		EventType: rest.ReadName(in.Field("eventType").Required()), Payload: in.Field("payload").Required().RawObject(),
+		Channels: rest.ReadNames(in.Field("channels"), 0, 10), ScriptParams: in.Field("transformationsParams").RawObject(),
 	}
 	return m, c.Err()
 }

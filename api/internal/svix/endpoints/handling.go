@@ -6,6 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
@@ -201,7 +202,7 @@ func getFormatSecret(c *rest.Call, e *fanout.Endpoint) error {
 func putFormatSecret(c *rest.Call) error {
 	in := c.Body()
 	field := in.Field("secret").Required()
-	change := engine.SecretChange{Text: field.AnyText(), Grace: readGrace(in)}
+	change := engine.SecretChange{Text: field.Text(), Grace: readGrace(in)}
 	if n := len(change.Text); field.Given() && (n == 0 || n > sigformat.MaxSecretBytes) {
 		field.Fail(fmt.Sprintf("must have 1 to %d bytes, not %d", sigformat.MaxSecretBytes, n))
 	}
@@ -212,7 +213,7 @@ func putFormatSecret(c *rest.Call) error {
 }
 
 // readGrace reads how long the old secret still signs.
-func readGrace(in *rest.Object) time.Duration {
+func readGrace(in *fields.Object) time.Duration {
 	if f := in.Field("gracePeriodSeconds"); f.Given() {
 		return time.Duration(f.Int(0, maxGraceSeconds)) * time.Second
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine"
@@ -88,15 +89,15 @@ func patchHeaders(c *rest.Call) error {
 		headers.Required()
 	}
 	change := readHeaders(headers, true)
-	change.removed = append(change.removed, deleted.Set(0, maxHeaders, readHeaderName)...)
+	change.removed = append(change.removed, rest.ReadSet(deleted, 0, maxHeaders, readHeaderName)...)
 	_, _, err := update(c, false, restriction{}, change.apply)
 	return c.NoContent(err)
 }
 
-func readHeaderName(f rest.Field) string { return headerName(f, f.AnyText()) }
+func readHeaderName(f fields.Field) string { return headerName(f, f.Text()) }
 
 // headerName returns a name without invisible ends. It fails f if the name is not legal.
-func headerName(f rest.Field, name string) string {
+func headerName(f fields.Field, name string) string {
 	name = pasted.Trim(name)
 	if err := pasted.CheckHeaderName(name); err != nil {
 		f.Fail("is not a legal header name: " + err.Error())
@@ -111,14 +112,14 @@ type headerChange struct {
 	set     []engine.Header
 }
 
-func readHeaders(f rest.Field, partial bool) *headerChange {
+func readHeaders(f fields.Field, partial bool) *headerChange {
 	change := &headerChange{partial: partial}
 	for name, field := range f.Object().All() {
 		if partial && !field.Given() {
 			change.removed = append(change.removed, pasted.Trim(name))
 			continue
 		}
-		name, value := headerName(field, name), pasted.Trim(field.NotNull().AnyText())
+		name, value := headerName(field, name), pasted.Trim(field.NotNull().Text())
 		switch err := pasted.CheckHeaderValue(value); {
 		case weburl.IsReservedHeader(name):
 			field.Fail("is a reserved header, which an endpoint cannot set")

@@ -57,7 +57,7 @@ func getOrder(c *rest.Call, e *fanout.Endpoint) error {
 func putOrder(c *rest.Call) error {
 	in := c.Body()
 	ordered, field := in.Field("ordered").Required().Bool(), in.Field("onFailure")
-	onFailure := field.AnyText()
+	onFailure := field.Text()
 	if onFailure != "" && onFailure != "block" && onFailure != "skip" {
 		field.Fail("must be block or skip, not " + problem.Quote([]byte(onFailure)))
 	}
@@ -69,7 +69,7 @@ func putOrder(c *rest.Call) error {
 
 // skipFirst needs the message's id, so that a repeated request cannot skip the next one too.
 func skipFirst(c *rest.Call, e *fanout.Endpoint) error {
-	ref := c.Body().Field("msgId").Required().Name()
+	ref := rest.ReadName(c.Body().Field("msgId").Required())
 	if err := c.Err(); err != nil {
 		return err
 	}

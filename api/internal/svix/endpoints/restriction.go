@@ -3,6 +3,7 @@ package endpoints
 import (
 	"slices"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
@@ -48,7 +49,7 @@ type restriction struct {
 
 var errNeedsTrustURL = rest.Invalid(`cannot lift the restriction: send the url that you approve with "trustUrl":true`, "body", "restricted")
 
-func readRestriction(c *rest.Call, in *rest.Object) restriction {
+func readRestriction(c *rest.Call, in *fields.Object) restriction {
 	trust, restricted, hasURL := in.Field("trustUrl"), in.Field("restricted"), in.Field("url").Given()
 	r := restriction{impose: restricted.Bool(), lift: trust.Bool() && !c.ByCustomer()}
 	r.mistaken = restricted.Given() && !r.impose && !hasURL && !c.ByCustomer()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine/fanout"
@@ -62,11 +63,11 @@ func rotateSecret(c *rest.Call) error {
 }
 
 // readSecret returns the canonical text of a secret, or "" if the request has none.
-func readSecret(f rest.Field) string {
+func readSecret(f fields.Field) string {
 	if !f.Given() {
 		return ""
 	}
-	secret, err := fanout.ParseSecret(f.AnyText())
+	secret, err := fanout.ParseSecret(f.Text())
 	if err != nil {
 		f.Fail("is not valid: " + err.Error())
 	}

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine/fanout"
 )
@@ -17,11 +18,11 @@ const maxEventTypes = 1024
 type settings struct {
 	values      fanout.Endpoint
 	restriction restriction
-	in          *rest.Object
+	in          *fields.Object
 	partial     bool // absent fields keep their values
 }
 
-func readSettings(c *rest.Call, in *rest.Object, partial bool) *settings {
+func readSettings(c *rest.Call, in *fields.Object, partial bool) *settings {
 	if partial {
 		for _, name := range []string{"url", "description", "disabled", "version"} {
 			in.Field(name).NotNull()
@@ -34,13 +35,13 @@ func readSettings(c *rest.Call, in *rest.Object, partial bool) *settings {
 		minEventTypes = 0 // the form of svix-react sends an empty list for "all"
 	}
 	s := &settings{in: in, partial: partial, values: fanout.Endpoint{
-		UID:         in.Field("uid").UID(fanout.EndpointPrefix),
-		Description: in.Field("description").Text(),
-		EventTypes:  in.Field("eventTypes", "filterTypes").Names(minEventTypes, maxEventTypes),
-		Channels:    in.Field("channels").Channels(),
-		Rate:        in.Field("throttleRate", "rateLimit").Rate(),
+		UID:         rest.ReadUID(in.Field("uid"), fanout.EndpointPrefix),
+		Description: rest.ReadText(in.Field("description")),
+		EventTypes:  rest.ReadNames(in.Field("eventTypes", "filterTypes"), minEventTypes, maxEventTypes),
+		Channels:    rest.ReadChannels(in.Field("channels")),
+		Rate:        rest.ReadRate(in.Field("throttleRate", "rateLimit")),
 		Version:     cmp.Or(in.Field("version").Int(1, math.MaxUint16), 1),
-		Metadata:    in.Field("metadata").Metadata(),
+		Metadata:    rest.ReadMetadata(in.Field("metadata")),
 		Disabled:    in.Field("disabled").Bool(),
 	}}
 	s.values.Target, s.values.UserInfo = readURL(c, in.Field("url"))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/svix/rest"
@@ -59,15 +60,15 @@ func getTransformation(c *rest.Call, e *fanout.Endpoint) error {
 }
 
 // readScript returns a function that applies the request's code, enabled and variables to a script.
-func readScript(c *rest.Call, in *rest.Object) (apply func(*script.Script)) {
+func readScript(c *rest.Call, in *fields.Object) (apply func(*script.Script)) {
 	codeField, variablesField, enabledField := in.Field("code"), in.Field("variables"), in.Field("enabled")
-	code, enabled := strings.TrimPrefix(codeField.AnyText(), "\ufeff"), enabledField.Bool()
+	code, enabled := strings.TrimPrefix(codeField.Text(), "\ufeff"), enabledField.Bool()
 	if n := utf8.RuneCountInString(code); codeField.Given() && (n < script.MinCodeChars || n > script.MaxCodeChars) {
 		codeField.Fail(fmt.Sprintf("must have %d to %d characters, not %d; null removes it", script.MinCodeChars, script.MaxCodeChars, n))
 	}
 	variables := map[string]string{}
 	for name, value := range variablesField.Object().All() {
-		variables[name] = value.NotNull().AnyText()
+		variables[name] = value.NotNull().Text()
 	}
 	if n := len(jsonenc.Append(nil, variables)); n > script.MaxVariablesBytes {
 		variablesField.Fail(fmt.Sprintf("has %d bytes as JSON; the limit is %d", n, script.MaxVariablesBytes))
@@ -75,8 +76,8 @@ func readScript(c *rest.Call, in *rest.Object) (apply func(*script.Script)) {
 	setAuthors := readAuthor(c, in)
 	return func(s *script.Script) {
 		old := *s
-		rest.Patch(in, &s.Code, code, "code")
-		rest.Patch(in, &s.Variables, variables, "variables")
+		fields.Patch(in, &s.Code, code, "code")
+		fields.Patch(in, &s.Variables, variables, "variables")
 		setAuthors(&old, s)
 		if s.Enabled = s.Enabled && s.Code != ""; enabledField.Given() {
 			s.Enabled = enabled

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
@@ -17,11 +18,11 @@ import (
 )
 
 // readURL reads an endpoint's URL. The catalog checks whether the account has verified its domain.
-func readURL(c *rest.Call, f rest.Field) (t engine.Target, userInfo string) {
+func readURL(c *rest.Call, f fields.Field) (t engine.Target, userInfo string) {
 	if !f.Given() {
 		return t, ""
 	}
-	t, userInfo, reason := checkURL(c, f.AnyText())
+	t, userInfo, reason := checkURL(c, f.Text())
 	if reason != "" {
 		f.Fail(reason)
 	}

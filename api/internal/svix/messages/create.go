@@ -7,6 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/conns"
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
@@ -30,7 +31,7 @@ func create(c *rest.Call) error {
 	}
 	in := c.Body()
 	given, retention := readMessage(in, c.Now)
-	app, shown := in.Field("application").App(), readContent(c)
+	app, shown := rest.ReadNestedApp(in.Field("application")), readContent(c)
 	if err := c.Err(); err != nil {
 		return err
 	}
@@ -65,7 +66,7 @@ func Read(call *web.Call, app string, body []byte, now time.Time, createApp bool
 	c := &rest.Call{Call: call, Grant: rest.Grant{Access: rest.Organization}, Now: now}
 	in := c.ParseBody(body)
 	m, retention := readMessage(in, now)
-	described := in.Field("application").App()
+	described := rest.ReadNestedApp(in.Field("application"))
 	err := c.Err()
 	if err == nil && described != nil && createApp {
 		_, err = c.EnsureAppAt(app, described)
@@ -108,13 +109,13 @@ func appendNames(b []byte, names []string) []byte {
 }
 
 // readMessage reads a new message, and how long to keep its payload.
-func readMessage(in *rest.Object, now time.Time) (fanout.Message, time.Duration) {
+func readMessage(in *fields.Object, now time.Time) (fanout.Message, time.Duration) {
 	eventType, eventID := in.Field("eventType").Required(), in.Field("eventId")
 	m := fanout.Message{
-		EventType: eventType.InPath(eventType.Name()),
-		EventID:   eventID.InPath(eventID.UID(fanout.MessagePrefix)),
-		Channels:  in.Field("channels").Channels(),
-		Tags:      in.Field("tags").Set(0, maxTags, rest.Field.Tag),
+		EventType: rest.InPath(eventType, rest.ReadName(eventType)),
+		EventID:   rest.InPath(eventID, rest.ReadUID(eventID, fanout.MessagePrefix)),
+		Channels:  rest.ReadChannels(in.Field("channels")),
+		Tags:      rest.ReadSet(in.Field("tags"), 0, maxTags, rest.ReadTag),
 		Payload:   in.Field("payload", "data").Required().RawObject(),
 	}
 	readParams(in.Field("transformationsParams"), &m)
@@ -127,8 +128,8 @@ func readMessage(in *rest.Object, now time.Time) (fanout.Message, time.Duration)
 
 // readDeliverAt reads the time of a scheduled message, which must leave time for a resend within
 // payloadRetentionPeriod.
-func readDeliverAt(f rest.Field, now time.Time, period time.Duration) time.Time {
-	at := f.Time()
+func readDeliverAt(f fields.Field, now time.Time, period time.Duration) time.Time {
+	at := rest.ReadTime(f)
 	if at.After(now.Add(min(maxDelay, period-min(retryMargin, period/2)))) {
 		f.Fail("must be at most 14 days ahead, and leave 2 days or half of payloadRetentionPeriod")
 	}

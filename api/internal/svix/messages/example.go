@@ -22,7 +22,7 @@ const (
 
 func sendExample(c *rest.Call) error {
 	in := c.Body()
-	name, index := in.Field("eventType").Required().Name(), in.Field("exampleIndex").Int(0, math.MaxInt32)
+	name, index := rest.ReadName(in.Field("eventType").Required()), in.Field("exampleIndex").Int(0, math.MaxInt32)
 	if err := c.Err(); err != nil {
 		return err
 	}

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine/fanout"
 )
 
@@ -15,7 +15,7 @@ const maxContentTypeBytes = 256
 
 // readParams reads a message's raw payload and content type from transformationsParams. Its members
 // are free-form input for transformations, so even "headers" may have any type.
-func readParams(f rest.Field, m *fanout.Message) {
+func readParams(f fields.Field, m *fanout.Message) {
 	if !f.Given() {
 		return
 	}
@@ -24,7 +24,7 @@ func readParams(f rest.Field, m *fanout.Message) {
 		m.ScriptParams = nil
 	}
 	if raw := params.Field("rawPayload"); raw.Given() {
-		m.Payload, m.Raw = []byte(raw.AnyText()), true
+		m.Payload, m.Raw = []byte(raw.Text()), true
 		m.ScriptParams = []byte(`{"rawPayload":true`) // a script gets the payload in place of true
 		for name, value := range params.All() {
 			if name != "rawPayload" {
@@ -42,8 +42,8 @@ func readParams(f rest.Field, m *fanout.Message) {
 	}
 }
 
-func readContentType(f rest.Field) string {
-	text := strings.TrimSpace(f.AnyText())
+func readContentType(f fields.Field) string {
+	text := strings.TrimSpace(f.Text())
 	if len(text) > maxContentTypeBytes || strings.ContainsFunc(text, func(r rune) bool { return r < ' ' && r != '\t' || r > '~' }) {
 		f.Fail(fmt.Sprintf("must be a content type such as text/xml, in at most %d printable ASCII characters, not %s",
 			maxContentTypeBytes, problem.Quote([]byte(text))))

@@ -33,7 +33,7 @@ func newTester() *tester {
 }
 
 func (t *tester) send(c *rest.Call) error {
-	name := c.Body().Field("eventType").Required().Name()
+	name := rest.ReadName(c.Body().Field("eventType").Required())
 	if err := c.Err(); err != nil {
 		return err
 	}

@@ -4,12 +4,13 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/fanout"
 )
 
-// App reads the fields of an application. The name is required unless the object is a patch.
-func (o *Object) App(patch bool) fanout.App {
+// ReadApp reads the fields of an application. The name is required unless the object is a patch.
+func ReadApp(o *fields.Object, patch bool) fanout.App {
 	name := o.Field("name")
 	if patch {
 		name.NotNull()
@@ -20,19 +21,19 @@ func (o *Object) App(patch bool) fanout.App {
 		name.Fail("must not be empty")
 	}
 	return fanout.App{
-		Name:     name.Text(),
-		UID:      o.Field("uid").UID(fanout.AppPrefix),
-		Rate:     o.Field("throttleRate", "rateLimit").Rate(),
-		Metadata: o.Field("metadata").Metadata(),
+		Name:     ReadText(name),
+		UID:      ReadUID(o.Field("uid"), fanout.AppPrefix),
+		Rate:     ReadRate(o.Field("throttleRate", "rateLimit")),
+		Metadata: ReadMetadata(o.Field("metadata")),
 	}
 }
 
-// App reads a nested application, or returns nil.
-func (f Field) App() *fanout.App {
+// ReadNestedApp reads a nested application, or returns nil.
+func ReadNestedApp(f fields.Field) *fanout.App {
 	if f.RawObject() == nil {
 		return nil
 	}
-	return new(f.Object().App(false))
+	return new(ReadApp(f.Object(), false))
 }
 
 // EnsureApp returns the application of the path. If the path has an unknown uid, it creates the

@@ -4,15 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
-	"strconv"
 	"strings"
 	"time"
 	"unicode"
 
-	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
-	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/weburl"
@@ -37,77 +34,16 @@ const (
 	ChannelRule = "must be 1 to 256 letters, digits, '-', '_', '.', ':' or '+'"
 )
 
-// A Field is one value of a request. Its readers return the zero value if it is absent or null.
-// They record an invalid value for Call.Err.
-type Field struct {
-	Raw    []byte // valid JSON as it was sent, or nil; aliases the request
-	parent *Object
-	name   string
-}
-
-// Present reports whether the request has the field, even as null.
-func (f Field) Present() bool { return f.Raw != nil }
-
-// Given reports whether the field has a value other than null.
-func (f Field) Given() bool { return f.Raw != nil && f.Raw[0] != 'n' }
-
-func (f Field) location() []string {
-	return append(slices.Clip(f.parent.location), problem.Clip([]byte(f.name)))
-}
-
-// Fail records that the field is invalid. The message continues its name: "must be ...".
-func (f Field) Fail(message string) { f.parent.call.addViolation(valueError, message, f.location()...) }
-
-// Required records an error if the field is absent or null.
-func (f Field) Required() Field {
-	if !f.Given() {
-		f.parent.call.addViolation("value_error.missing", "is required", f.location()...)
-	}
-	return f
-}
-
-// NotNull records an error if the field is null. It is for values that a patch cannot clear.
-func (f Field) NotNull() Field {
-	if f.Present() && !f.Given() {
-		f.Fail("must not be null")
-	}
-	return f
-}
-
-// is reports whether the value starts with first, and records an error if it has another type.
-func (f Field) is(first byte, kind string) bool {
-	if !f.Given() {
-		return false
-	}
-	if f.Raw[0] != first {
-		f.Fail("must be " + kind)
-	}
-	return f.Raw[0] == first
-}
-
-// AnyText reads a string without further rules.
-func (f Field) AnyText() string {
-	text, _ := f.text()
-	return text
-}
-
-func (f Field) text() (string, bool) {
-	if !f.is('"', "a string") {
-		return "", false
-	}
-	return string(jsondec.Unquote(f.Raw)), true
-}
-
-// Text reads a string for people, such as a description.
-func (f Field) Text() string {
-	text := f.AnyText()
+// ReadText reads a string for people, such as a description.
+func ReadText(f fields.Field) string {
+	text := f.Text()
 	if fault := TextFault(text); fault != "" {
 		f.Fail(fault)
 	}
 	return text
 }
 
-// TextFault returns the message for a text that Text rejects, or "".
+// TextFault returns the message for a text that ReadText rejects, or "".
 func TextFault(text string) string {
 	if len(text) > maxTextBytes {
 		return fmt.Sprintf("has %d bytes; the limit is %d", len(text), maxTextBytes)
@@ -134,9 +70,9 @@ func isWord(text, punctuation string) bool {
 	})
 }
 
-// Name reads a string that satisfies IsName.
-func (f Field) Name() string {
-	text, ok := f.text()
+// ReadName reads a string that satisfies IsName.
+func ReadName(f fields.Field) string {
+	text, ok := f.LookupText()
 	if ok && !IsName(text) {
 		f.Fail(NameRule)
 	}
@@ -146,101 +82,82 @@ func (f Field) Name() string {
 // IsTag reports whether text is valid as the tag of a message.
 func IsTag(text string) bool { return len(text) <= maxTagChars && isWord(text, `-_./\#`) }
 
-// Tag reads a string that satisfies IsTag.
-func (f Field) Tag() string {
-	text, ok := f.text()
+// ReadTag reads a string that satisfies IsTag.
+func ReadTag(f fields.Field) string {
+	text, ok := f.LookupText()
 	if ok && !IsTag(text) {
 		f.Fail(TagRule)
 	}
 	return text
 }
 
-// Channel reads a string that satisfies IsChannel.
-func (f Field) Channel() string {
-	text, ok := f.text()
+// ReadChannel reads a string that satisfies IsChannel.
+func ReadChannel(f fields.Field) string {
+	text, ok := f.LookupText()
 	if ok && !IsChannel(text) {
 		f.Fail(ChannelRule)
 	}
 	return text
 }
 
-// Channels reads the channels of an endpoint or a message.
-func (f Field) Channels() []string { return f.Set(1, maxChannels, Field.Channel) }
+// ReadChannels reads the channels of an endpoint or a message.
+func ReadChannels(f fields.Field) []string { return ReadSet(f, 1, maxChannels, ReadChannel) }
 
 // InPath returns name, the field's value, and records an error if it cannot stand in a path. The
 // catalog checks the names of its objects itself, because they may keep a stored one.
-func (f Field) InPath(name string) string {
+func InPath(f fields.Field, name string) string {
 	if weburl.ChangesPath(name) {
 		f.Fail(weburl.DotsRule)
 	}
 	return name
 }
 
-// UID reads a name that cannot be mistaken for an id with the given prefix.
-func (f Field) UID(p fanout.Prefix) string {
-	uid := f.Name()
+// ReadUID reads a name that cannot be mistaken for an id with the given prefix.
+func ReadUID(f fields.Field, p fanout.Prefix) string {
+	uid := ReadName(f)
 	if strings.HasPrefix(uid, string(p)) {
 		f.Fail("must not start with " + string(p) + ", which marks an id")
 	}
 	return uid
 }
 
-// Names reads a list of names, and drops repeated ones.
-func (f Field) Names(minItems, maxItems int) []string { return f.Set(minItems, maxItems, Field.Name) }
+// ReadNames reads a list of names, and drops repeated ones.
+func ReadNames(f fields.Field, minItems, maxItems int) []string {
+	return ReadSet(f, minItems, maxItems, ReadName)
+}
 
-// Set reads each item of a list with read, and drops repeated ones.
-func (f Field) Set(minItems, maxItems int, read func(Field) string) []string {
-	if !f.is('[', "a list") {
+// ReadSet reads each item of a list with read, and drops repeated ones.
+func ReadSet(f fields.Field, minItems, maxItems int, read func(fields.Field) string) []string {
+	if !f.Given() {
 		return nil
 	}
 	maxItems = min(maxItems, maxMembers)
-	list := &Object{call: f.parent.call, location: f.location()}
 	var names []string
 	seen, count := map[string]bool{}, 0
-	r := jsondec.NewReader(f.Raw)
-	_ = r.Elements(func() error { // Raw is valid
-		raw, err := r.Value()
+	isList := f.Each("a list", func(item fields.Field) {
 		if count <= maxItems {
-			item := Field{Raw: raw, parent: list, name: "[" + strconv.Itoa(count) + "]"}
 			if name := read(item.Required()); !seen[name] {
 				seen[name], names = true, append(names, name)
 			}
 		}
 		count++
-		return err
 	})
-	if count < minItems || count > maxItems {
+	if isList && (count < minItems || count > maxItems) {
 		f.Fail(fmt.Sprintf("must have %d to %d items, or be null", minItems, maxItems))
 	}
 	return names
 }
 
-// Int reads an integer within inclusive bounds.
-func (f Field) Int(low, high int) int {
-	if !f.Given() {
-		return 0
-	}
-	n, err := strconv.Atoi(string(f.Raw))
-	if err != nil || n < low || n > high {
-		f.Fail(fmt.Sprintf("must be an integer from %d to %d", low, high))
-		return 0
-	}
-	return n
-}
+// ReadRate reads a number of messages per second.
+func ReadRate(f fields.Field) int { return f.Int(1, math.MaxUint16) }
 
-// Rate reads a number of messages per second.
-func (f Field) Rate() int { return f.Int(1, math.MaxUint16) }
-
-// Bool reads a boolean.
-func (f Field) Bool() bool { return string(f.Raw) != "false" && f.is('t', "true or false") }
-
-// Time reads a time with a zone, or Unix time, which may be a number.
-func (f Field) Time() time.Time {
+// ReadTime reads a time with a zone, or Unix time, which may be a number.
+func ReadTime(f fields.Field) time.Time {
 	text := string(f.Raw)
 	if !f.Given() {
 		return time.Time{}
 	} else if f.Raw[0] == '"' {
-		text = f.AnyText()
+		text = f.Text()
 	}
 	t, err := pasted.Time(text, nil)
 	if err != nil {
@@ -258,30 +175,14 @@ func timeRule(err error) string {
 	return rule + ", but " + err.Error()
 }
 
-// RawObject returns the unchanged bytes of an object. They alias the request.
-func (f Field) RawObject() []byte {
-	if !f.is('{', "an object") {
-		return nil
-	}
-	return f.Raw
-}
-
-// Object reads a nested object. The result is never nil.
-func (f Field) Object() *Object {
-	if f.RawObject() == nil {
-		return &Object{call: f.parent.call, location: f.location()}
-	}
-	return f.parent.call.parseObject(f.Raw, f.location())
-}
-
-// Metadata reads an object of strings.
-func (f Field) Metadata() map[string]string {
+// ReadMetadata reads an object of strings.
+func ReadMetadata(f fields.Field) map[string]string {
 	if !f.Given() {
 		return nil
 	}
 	m := map[string]string{}
 	for name, value := range f.Object().All() {
-		m[name] = value.NotNull().AnyText()
+		m[name] = value.NotNull().Text()
 	}
 	if n := len(jsonenc.Append(nil, m)); n > maxMetadataBytes {
 		f.Fail(fmt.Sprintf("has %d bytes as JSON; the limit is %d", n, maxMetadataBytes))

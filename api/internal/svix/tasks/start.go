@@ -8,6 +8,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/rest"
@@ -40,9 +41,9 @@ func replayMissing(c *rest.Call) error { return start(c, readPeriod(c.Body(), fa
 func bulkReplay(c *rest.Call) error {
 	in := c.Body()
 	sel := readPeriod(in, fanout.Attempted)
-	sel.Channel = in.Field("channel").Channel()
+	sel.Channel = rest.ReadChannel(in.Field("channel"))
 	types := in.Field("eventTypes")
-	if sel.EventTypes = types.Names(0, maxEventTypes); len(strings.Join(sel.EventTypes, "")) > maxEventTypeBytes {
+	if sel.EventTypes = rest.ReadNames(types, 0, maxEventTypes); len(strings.Join(sel.EventTypes, "")) > maxEventTypeBytes {
 		types.Fail(fmt.Sprintf("must have at most %d characters in all", maxEventTypeBytes))
 	}
 	if status := in.Field("status"); status.Given() {
@@ -53,7 +54,7 @@ func bulkReplay(c *rest.Call) error {
 			class.Fail("must be 0, 100, 200, 300, 400 or 500")
 		}
 	}
-	sel.Tag = in.Field("tag").Tag()
+	sel.Tag = rest.ReadTag(in.Field("tag"))
 	return start(c, sel)
 }
 
@@ -66,8 +67,8 @@ func expungeAll(c *rest.Call) error {
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusAccepted, showTask(&j))
 }
 
-func readPeriod(in *rest.Object, kind fanout.SelectionKind) fanout.Selection {
-	return fanout.Selection{Kind: kind, Since: in.Field("since").Required().Time(), Until: in.Field("until").Time()}
+func readPeriod(in *fields.Object, kind fanout.SelectionKind) fanout.Selection {
+	return fanout.Selection{Kind: kind, Since: rest.ReadTime(in.Field("since").Required()), Until: rest.ReadTime(in.Field("until"))}
 }
 
 func start(c *rest.Call, sel fanout.Selection) error {

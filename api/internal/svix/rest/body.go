@@ -1,0 +1,101 @@
+package rest
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/harepost/harepost/api/internal/fields"
+	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/problem"
+)
+
+// maxMembers bounds the memory for one parsed object or list. Payloads are not parsed this way.
+const maxMembers = 4096
+
+// Body parses the request's body, which must be a JSON object. Its errors go to Err, and unread
+// fields are ignored.
+func (c *Call) Body() *fields.Object { return c.ParseBody(c.HTTP.PostBody()) }
+
+// ParseBody is Body for bytes that did not come over HTTP.
+func (c *Call) ParseBody(raw []byte) *fields.Object { return fields.Parse(bodyRules{c}, raw, 0) }
+
+// OptionalBody is like Body, but treats an empty body and null as an empty object.
+func (c *Call) OptionalBody() *fields.Object {
+	if body := bytes.TrimSpace(c.HTTP.PostBody()); len(body) == 0 || string(body) == "null" {
+		return c.ParseBody([]byte("{}"))
+	}
+	return c.Body()
+}
+
+// bodyRules is the fields.Dialect of a call. It accepts repeated names.
+type bodyRules struct{ call *Call }
+
+func (b bodyRules) Members(f fields.Field) []fields.Member {
+	members := make([]fields.Member, 0, 4)
+	r := jsondec.NewReader(f.Raw)
+	valid := r.Peek() == '{' && r.Members(func(name jsontext.Value) error {
+		value, err := r.Value()
+		if len(members) <= maxMembers {
+			members = append(members, fields.Member{Name: jsondec.Unquote(name), Value: value})
+		}
+		return err
+	}) == nil
+	if valid {
+		valid, _ = r.AtEnd()
+	}
+	switch {
+	case !valid:
+		b.call.failure = invalidAs("value_error.jsondecode", describeSyntax(f.Raw), locationOf(f)...)
+	case len(members) > maxMembers:
+		b.call.failure = Invalid("must have at most "+strconv.Itoa(maxMembers)+" fields", locationOf(f)...)
+	default:
+		return members
+	}
+	return nil
+}
+
+// describeSyntax explains why raw is not a JSON object.
+func describeSyntax(raw []byte) string {
+	_, err := jsontext.NewDecoder(bytes.NewBuffer(raw), jsontext.AllowDuplicateNames(true)).ReadValue()
+	if jsondec.IsTooDeep(err) {
+		return "is too deep: " + jsondec.TooDeep
+	}
+	if syntax, ok := err.(*jsontext.SyntacticError); ok && syntax.Err != nil {
+		return "is not valid JSON at byte " + strconv.FormatInt(syntax.ByteOffset, 10) + ": " + syntax.Err.Error()
+	}
+	return "must be one JSON object"
+}
+
+func (b bodyRules) Int(f fields.Field, low, high int) int {
+	n, err := strconv.Atoi(string(f.Raw))
+	if err != nil || n < low || n > high {
+		b.Fail(f, fmt.Sprintf("must be an integer from %d to %d", low, high))
+		return 0
+	}
+	return n
+}
+
+func (b bodyRules) WrongType(f fields.Field, allowed string) { b.Fail(f, "must be "+allowed) }
+
+func (b bodyRules) Fail(f fields.Field, rule string) {
+	kind := valueError
+	if rule == fields.RequiredRule {
+		kind = "value_error.missing"
+	}
+	b.call.addViolation(kind, rule, locationOf(f)...)
+}
+
+// locationOf returns a field's location in a Violation.
+func locationOf(f fields.Field) []string {
+	location := []string{"body"}
+	for _, step := range f.Path() {
+		if step.IsItem {
+			step.Name = "[" + step.Name + "]"
+		}
+		location = append(location, problem.Clip([]byte(step.Name)))
+	}
+	return location
+}
