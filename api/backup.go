@@ -9,7 +9,6 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
@@ -53,10 +52,7 @@ func (s *Server) getBackups(c *web.Call) error {
 
 // requestBackup handles POST /v1/backups.
 func (s *Server) requestBackup(c *web.Call) error {
-	_, err := jsondec.ParseOptionalObject(c.HTTP.PostBody(), 0, func(_ *jsondec.Decoder, name []byte) error {
-		return problem.Refused("field "+problem.Quote(name), "this route takes none, and backs up into the server's --backup-to")
-	})
-	if err != nil {
+	if err := c.RefuseFields("this route takes none, and backs up into the server's --backup-to"); err != nil {
 		return err
 	}
 	if s.o.BackUpNow == nil || s.showBackups() == nil {
@@ -74,10 +70,7 @@ func (s *Server) requestBackup(c *web.Call) error {
 
 // activate handles POST /v1/activate.
 func (s *Server) activate(c *web.Call) error {
-	_, err := jsondec.ParseOptionalObject(c.HTTP.PostBody(), 0, func(_ *jsondec.Decoder, name []byte) error {
-		return problem.Refused("field "+problem.Quote(name), "this route takes none")
-	})
-	if err != nil {
+	if err := c.RefuseFields("this route takes none"); err != nil {
 		return err
 	}
 	keeper := private.Of(s.engine).Lineage

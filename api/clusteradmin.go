@@ -5,7 +5,6 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
@@ -34,7 +33,7 @@ type snapshotJSON struct {
 
 // snapshotCluster handles POST /v1/cluster/snapshot, which takes a snapshot on this node.
 func (s *Server) snapshotCluster(c *web.Call) error {
-	w, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), s.o.Warnings)
+	w, err := c.OptionalBody().Finish()
 	if err != nil {
 		return err
 	}
@@ -51,15 +50,9 @@ type leaderJSON struct {
 
 // transferCluster handles POST /v1/cluster/transfer. It may respond before the new leader is known.
 func (s *Server) transferCluster(c *web.Call) error {
-	to := ""
-	w, err := jsondec.ParseOptionalObject(c.HTTP.PostBody(), s.o.Warnings, func(d *jsondec.Decoder, name []byte) error {
-		if string(name) != "node_id" {
-			return d.SkipUnknown(name)
-		}
-		v, _, err := d.ReadString("node_id")
-		to = string(v)
-		return err
-	})
+	in := c.OptionalBody()
+	to := in.Field("node_id").Text()
+	w, err := in.Finish()
 	if err != nil {
 		return err
 	}

@@ -24,6 +24,7 @@
 //	source     reading outbox tables and streams
 //	session    the console's cookie and its limit on failed sign-ins
 //	etag       entity tags of static responses
+//	fields     the fields of a body other than a send
 //	jsondec    JSON decoding
 //	jsonenc    JSON encoding
 //	paging     limits, cursors and the size of a page

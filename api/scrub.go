@@ -48,7 +48,7 @@ type scrubJSON struct {
 // scrub handles POST /v1/scrub, which removes erased data from the files of all nodes. A caller
 // repeats it with the response's index until it is done.
 func (s *Server) scrub(c *web.Call) error {
-	index, given, w, err := s.parseScrub(c)
+	index, given, w, err := parseScrub(c)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (s *Server) scrub(c *web.Call) error {
 
 // scrubNode handles POST /v1/scrub/node, which is the part of a scrub that this node makes.
 func (s *Server) scrubNode(c *web.Call) error {
-	index, given, w, err := s.parseScrub(c)
+	index, given, w, err := parseScrub(c)
 	if err != nil {
 		return err
 	}
@@ -82,19 +82,15 @@ func (s *Server) scrubNode(c *web.Call) error {
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, s.scrubLocally(index), w)
 }
 
-func (s *Server) parseScrub(c *web.Call) (index uint64, given bool, w *jsondec.Warnings, err error) {
-	w, err = jsondec.ParseOptionalObject(c.HTTP.PostBody(), s.o.Warnings, func(d *jsondec.Decoder, name []byte) error {
-		if string(name) != "index" {
-			return d.SkipUnknown(name)
-		}
-		n, ok, err := d.ReadInt("index")
-		if n < 0 {
-			return problem.Invalid("index", strconv.FormatInt(n, 10), "the index of an earlier response")
-		}
-		index, given = uint64(n), ok
-		return err
-	})
-	return index, given, w, err
+func parseScrub(c *web.Call) (index uint64, given bool, w *jsondec.Warnings, err error) {
+	in := c.OptionalBody()
+	field := in.Field("index")
+	n := field.AnyInt()
+	if n < 0 {
+		in.Check(problem.Invalid("index", strconv.Itoa(n), "the index of an earlier response"))
+	}
+	w, err = in.Finish()
+	return uint64(n), field.Given(), w, err
 }
 
 // scrubAll scrubs on all nodes concurrently.

@@ -196,19 +196,23 @@ func (d *Decoder) ReadBool(field string) (value, given bool, err error) {
 // ReadInt reads a whole number, saturated to int64; false means null.
 func (d *Decoder) ReadInt(field string) (int64, bool, error) {
 	v, err := d.Value()
-	if err != nil {
+	if err != nil || v.Kind() == 'n' {
 		return 0, false, err
 	}
-	switch v.Kind() {
-	case 'n':
-		return 0, false, nil
-	case '0':
-		if n, ok := parseWhole(v); ok {
-			return n, true, nil
-		}
-		return 0, false, problem.Invalid(field, problem.Clip(v), "a whole number")
+	n, err := ParseInt(field, v)
+	return n, err == nil, err
+}
+
+// ParseInt parses a valid JSON value as a whole number, saturated to int64.
+func ParseInt(field string, v jsontext.Value) (int64, error) {
+	if v.Kind() != '0' {
+		return 0, problem.Invalid(field, KindName(v), "a whole number")
 	}
-	return 0, false, problem.Invalid(field, KindName(v), "a whole number")
+	n, ok := parseWhole(v)
+	if !ok {
+		return 0, problem.Invalid(field, problem.Clip(v), "a whole number")
+	}
+	return n, nil
 }
 
 // Unquote returns the text of a JSON string, which must be valid.

@@ -2,6 +2,6 @@
 //
 // A [Reader] checks the syntax and walks objects and arrays, for every dialect. A [Decoder] adds
 // the rules of /v1: its errors are 400 responses that name the field, and unknown fields become
-// [Warnings]. Most handlers of /v1 call [ParseObject] with a function that reads one member; the
-// send path reuses a Decoder instead. Neither type is safe for concurrent use.
+// [Warnings]. The send path reuses a Decoder; other handlers use package fields, which is built on
+// both. Neither type is safe for concurrent use.
 package jsondec

@@ -1,11 +1,13 @@
 package native
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/paging"
@@ -41,27 +43,23 @@ type newAccountJSON struct {
 
 // CreateAccount handles POST /v1/accounts. Its response is the only one that shows the API key.
 func (h *Handlers) CreateAccount(c *web.Call) error {
-	change := engine.AccountChange{Trusted: &h.TrustedAccounts}
-	w, err := jsondec.ParseObject(c.HTTP.PostBody(), h.MaxWarnings, func(d *jsondec.Decoder, name []byte) error {
-		if string(name) == "name" || string(name) == "trusted" {
-			return accountField(d, name, &change)
-		}
-		return d.SkipUnknown(name)
-	})
+	in := c.Body()
+	name, trusted := readName(in), *cmp.Or(in.Field("trusted").OptBool(), &h.TrustedAccounts)
+	w, err := in.Finish()
 	if err != nil {
 		return err
 	}
-	if change.Name == nil {
-		return missing("name")
+	if name == nil {
+		return problem.Missing("name", "a string")
 	}
 	create := h.Engine.CreateAccount
-	if *change.Trusted {
+	if trusted {
 		create = h.Engine.CreateTrustedAccount
 		if !h.TrustedAccounts && c.Caller.Kind != web.AdminToken {
 			return errTrustNeedsAdmin
 		}
 	}
-	created, err := create(c.Context, *change.Name)
+	created, err := create(c.Context, *name)
 	if err != nil {
 		return err
 	}
@@ -69,7 +67,15 @@ func (h *Handlers) CreateAccount(c *web.Call) error {
 	return writeSecret(c, fasthttp.StatusCreated, newAccountJSON{a.ID.String(), a.Name, created.APIKey, created.SigningSecret, a.Trusted, a.CreatedAt}, w)
 }
 
-// checkName validates the name of an account or a key.
+// readName reads the name of an account or a key, or returns nil.
+func readName(in *fields.Body) *string {
+	name := in.Field("name").OptText()
+	if name != nil {
+		in.Check(checkName(*name))
+	}
+	return name
+}
+
 func checkName(name string) error {
 	if n, ok := jsondec.IsPrintable([]byte(name)); !ok || n == 0 || n > MaxAccountNameChars {
 		return problem.RefusedValue("name", name, "it must have 1 to "+strconv.Itoa(MaxAccountNameChars)+
@@ -119,10 +125,9 @@ func (h *Handlers) ChangeAccount(c *web.Call) error {
 	if err != nil {
 		return problem.ErrNotFound
 	}
-	var change engine.AccountChange
-	w, err := jsondec.ParseObject(c.HTTP.PostBody(), h.MaxWarnings, func(d *jsondec.Decoder, name []byte) error {
-		return accountField(d, name, &change)
-	})
+	in := c.Body()
+	change := readAccountChange(in)
+	w, err := in.Finish()
 	if err != nil {
 		return err
 	}
@@ -133,49 +138,20 @@ func (h *Handlers) ChangeAccount(c *web.Call) error {
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showAccount(&a), w)
 }
 
-// accountField reads one field of an account change. Null means "omitted", except that a null rate
-// restores the server's default.
-func accountField(d *jsondec.Decoder, name []byte, change *engine.AccountChange) error {
-	switch string(name) {
-	case "name":
-		v, given, err := d.ReadString("name")
-		if err != nil || !given {
-			return err
-		}
-		text := string(v)
-		change.Name = &text
-		return checkName(text)
-	case "suspended":
-		v, given, err := d.ReadBool("suspended")
-		if given {
-			change.Suspended = &v
-		}
-		return err
-	case "trusted":
-		v, given, err := d.ReadBool("trusted")
-		if given {
-			change.Trusted = &v
-		}
-		return err
-	case "rate_limit_per_minute":
-		n, given, err := d.ReadInt("rate_limit_per_minute")
-		if err != nil {
-			return err
-		}
-		rate := int(n)
-		switch {
-		case !given:
-			rate = 0
-		case n == 0:
-			rate = engine.NoRateLimit
-		case n < 0 || n > engine.MaxRatePerMinute:
-			return problem.Invalid("rate_limit_per_minute", strconv.FormatInt(n, 10),
-				"from 1 to "+strconv.Itoa(engine.MaxRatePerMinute)+", 0 for no limit, or null for the server's default")
-		}
-		change.RatePerMinute = &rate
-		return nil
+// readAccountChange takes null for "omitted", except that a null rate restores the server's default.
+func readAccountChange(in *fields.Body) engine.AccountChange {
+	change := engine.AccountChange{Name: readName(in), Suspended: in.Field("suspended").OptBool(), Trusted: in.Field("trusted").OptBool()}
+	rate := in.Field("rate_limit_per_minute")
+	switch n := rate.AnyInt(); {
+	case n < 0 || n > engine.MaxRatePerMinute:
+		in.Check(problem.Invalid("rate_limit_per_minute", strconv.Itoa(n),
+			"from 1 to "+strconv.Itoa(engine.MaxRatePerMinute)+", 0 for no limit, or null for the server's default"))
+	case n == 0 && rate.Given():
+		change.RatePerMinute = new(engine.NoRateLimit)
+	case rate.Present():
+		change.RatePerMinute = &n
 	}
-	return d.SkipUnknown(name)
+	return change
 }
 
 // DeleteAccount handles DELETE /v1/accounts/{id} and returns 204.

@@ -93,7 +93,7 @@ func auditSubjects() string {
 
 // startAudit handles POST /v1/audit/start and returns 204.
 func (h *Handlers) startAudit(c *web.Call) error {
-	if _, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), h.MaxWarnings); err != nil {
+	if _, err := c.OptionalBody().Finish(); err != nil {
 		return err
 	}
 	return c.NoContent(private.Of(h.Engine).Audit.Start(c.Context))

@@ -5,7 +5,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
@@ -18,7 +18,7 @@ import (
 type bulkRequest struct {
 	kind    engine.JobKind
 	filter  filter
-	given   bool // the request has a filter, possibly {}
+	given   bool // the query has a filter
 	dryRun  bool
 	rate    int // deliveries per second; 0 means unlimited
 	allDead bool
@@ -76,65 +76,42 @@ func (k *bulkRequest) status(value string) (engine.Status, error) {
 	return status, nil
 }
 
-// readMember reads one member of a bulk operation's body.
-func (k *bulkRequest) readMember(d *jsondec.Decoder, name []byte) (err error) {
-	fields := "filter"
+// read reads a bulk operation's body.
+func (k *bulkRequest) read(in *fields.Body) error {
+	allowed := "filter, dry_run and rate_per_second"
 	if k.kind == engine.JobChange {
-		if fields = "filter, change"; string(name) == "change" {
-			return k.readChange(d)
-		}
+		allowed = "filter, change, dry_run and rate_per_second"
+		k.change = refuseNull(in.Field("change"), "an object").RawObject()
 	}
-	switch string(name) {
-	case "filter":
-		return k.readFilter(d)
-	case "dry_run":
-		var given bool
-		if k.dryRun, given, err = d.ReadBool("dry_run"); err == nil && !given {
-			return problem.Invalid("dry_run", "null", "true or false")
-		}
-		return err
-	case "rate_per_second":
-		n, given, err := d.ReadInt("rate_per_second")
-		if err != nil || !given {
-			return err
-		}
-		return k.setRate(n)
+	k.readFilter(in)
+	k.dryRun = refuseNull(in.Field("dry_run"), "true or false").Bool()
+	k.rate = in.Field("rate_per_second").Int(1, MaxRatePerSecond)
+	if unknown := in.Unread(); len(unknown) > 0 {
+		in.Check(unknownField(unknown[0], allowed))
 	}
-	return &problem.Problem{
-		Status:  fasthttp.StatusBadRequest,
-		Message: "unknown field " + problem.Quote(name),
-		Detail:  "the allowed fields are " + fields + ", dry_run and rate_per_second",
+	if !in.Has("filter") {
+		in.Check(problem.Missing("filter", anyFilter))
+	}
+	return in.Err()
+}
+
+const anyFilter = "an object; {} matches everything"
+
+func (k *bulkRequest) readFilter(in *fields.Body) {
+	for name, value := range refuseNull(in.Field("filter"), anyFilter).Object().All() {
+		if !isFilterField(name) { // report the name before the value's type
+			in.Check(unknownFilterField(name))
+		}
+		in.Check(k.setField(name, refuseNull(value, "a string; omit it to match any value").Text()))
 	}
 }
 
-func (k *bulkRequest) readChange(d *jsondec.Decoder) (err error) {
-	if d.Peek() != '{' {
-		return d.Refuse("change", "an object")
+// refuseNull returns f, and records an error if it is null.
+func refuseNull(f fields.Field, allowed string) fields.Field {
+	if f.IsNull() {
+		f.WrongType(allowed)
 	}
-	k.change, err = d.Value()
-	return err
-}
-
-// readFilter reads the filter object.
-func (k *bulkRequest) readFilter(d *jsondec.Decoder) error {
-	if d.Peek() == 'n' {
-		return d.Refuse("filter", "an object; {} matches everything")
-	}
-	k.given = true
-	return d.ReadObject("filter", func(name []byte) error {
-		if !isFilterField(string(name)) { // report the name before the value's type
-			return unknownFilterField(string(name))
-		}
-		field := "filter." + problem.Clip(name)
-		value, given, err := d.ReadString(field)
-		if err != nil {
-			return err
-		}
-		if !given {
-			return problem.Invalid(field, "null", "a string; omit it to match any value")
-		}
-		return k.setField(string(name), string(value))
-	})
+	return f
 }
 
 func (k *bulkRequest) setRate(n int64) error {
@@ -142,21 +119,6 @@ func (k *bulkRequest) setRate(n int64) error {
 		return problem.Invalid("rate_per_second", strconv.FormatInt(n, 10), "from 1 to "+strconv.Itoa(MaxRatePerSecond))
 	}
 	k.rate = int(n)
-	return nil
-}
-
-// parseBody reads a bulk operation's body.
-func (k *bulkRequest) parseBody(h *Handlers, c *web.Call) error {
-	if _, err := jsondec.ParseObject(c.HTTP.PostBody(), h.MaxWarnings, k.readMember); err != nil {
-		return err
-	}
-	if !k.given {
-		return &problem.Problem{
-			Status:  fasthttp.StatusBadRequest,
-			Message: "filter is missing",
-			Detail:  "filter must be an object; {} matches everything",
-		}
-	}
 	return nil
 }
 

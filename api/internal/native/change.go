@@ -49,11 +49,11 @@ type changeCountJSON struct {
 // changeDeliveries handles POST /v1/deliveries/change. It responds like startJob.
 func (h *Handlers) changeDeliveries(c *web.Call) error {
 	k := newBulkRequest(engine.JobChange)
-	if err := k.parseBody(h, c); err != nil {
+	if err := k.read(c.Body()); err != nil {
 		return err
 	}
 	if k.change == nil {
-		return &problem.Problem{Status: fasthttp.StatusBadRequest, Message: "change is missing", Detail: `change must be an object, such as {"delay_ms":0}`}
+		return problem.Missing("change", `an object, such as {"delay_ms":0}`)
 	}
 	change, warnings, err := h.readChange(c, k.change, false)
 	if err != nil {

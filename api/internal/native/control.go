@@ -5,7 +5,6 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
@@ -44,7 +43,7 @@ func (h *Handlers) controlOne(c *web.Call, status int, do deliveryControl) error
 	if err != nil {
 		return problem.ErrNotFound
 	}
-	w, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), h.MaxWarnings)
+	w, err := c.OptionalBody().Finish()
 	if err != nil {
 		return err
 	}
@@ -58,7 +57,7 @@ func (h *Handlers) controlOne(c *web.Call, status int, do deliveryControl) error
 // CancelDeliveries handles POST /v1/deliveries/cancel.
 func (h *Handlers) CancelDeliveries(c *web.Call) error {
 	k := newBulkRequest(engine.JobCancel)
-	if err := k.parseBody(h, c); err != nil {
+	if err := k.read(c.Body()); err != nil {
 		return err
 	}
 	return h.startJob(c, k)
@@ -67,7 +66,7 @@ func (h *Handlers) CancelDeliveries(c *web.Call) error {
 // ReplayDeadLetters handles POST /v1/dead-letters/replay.
 func (h *Handlers) ReplayDeadLetters(c *web.Call) error {
 	k := newBulkRequest(engine.JobReplay)
-	if err := k.parseBody(h, c); err != nil {
+	if err := k.read(c.Body()); err != nil {
 		return err
 	}
 	return h.startJob(c, k)

@@ -150,36 +150,11 @@ func (h *Handlers) GetDestination(c *web.Call) error {
 
 // ChangeDestination handles PATCH /v1/destinations/{host}. Null removes a limit.
 func (h *Handlers) ChangeDestination(c *web.Call) error {
-	var change engine.DestinationChange
-	w, err := jsondec.ParseObject(c.HTTP.PostBody(), h.MaxWarnings, func(d *jsondec.Decoder, name []byte) error {
-		return destinationField(d, name, &change)
-	})
+	change, w, err := h.Sends.ReadLimits(c.HTTP.PostBody())
 	if err != nil {
 		return err
 	}
-	return h.changeDestinations(c, change, w)
-}
-
-func destinationField(d *jsondec.Decoder, name []byte, change *engine.DestinationChange) error {
-	switch string(name) {
-	case "rate":
-		rate, _, err := sendreq.ReadRate(d, "rate")
-		change.Rate = &rate
-		return err
-	case "parallelism":
-		n, _, err := sendreq.ReadParallelism(d, "parallelism")
-		change.Parallelism = &n
-		return err
-	case "quota":
-		quota, err := sendreq.ReadQuota(d)
-		change.Quota = &quota
-		return err
-	case "reset_quota":
-		var err error
-		change.ResetQuota, _, err = d.ReadBool("reset_quota")
-		return err
-	}
-	return d.SkipUnknown(name)
+	return h.changeDestinations(c, change, &w)
 }
 
 // PauseDestination handles POST /v1/destinations/{host}/pause.
@@ -189,7 +164,7 @@ func (h *Handlers) PauseDestination(c *web.Call) error { return h.setPaused(c, t
 func (h *Handlers) ResumeDestination(c *web.Call) error { return h.setPaused(c, false) }
 
 func (h *Handlers) setPaused(c *web.Call, paused bool) error {
-	w, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), h.MaxWarnings)
+	w, err := c.OptionalBody().Finish()
 	if err != nil {
 		return err
 	}

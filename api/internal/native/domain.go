@@ -131,7 +131,7 @@ func showDomainTimes(d *engine.Domain) domainTimesJSON {
 
 // parseDomainBody reads {"domain": string}.
 func (h *Handlers) parseDomainBody(c *web.Call) (string, *jsondec.Warnings, error) {
-	text, w, err := h.StringMember(c, "domain")
+	text, w, err := readSoleText(c, "domain")
 	if err != nil {
 		return "", nil, err
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
@@ -47,7 +47,7 @@ func FuzzBulk(f *testing.F) {
 				t.Fatalf("not JSON: %s", text)
 			}
 			is := newBulkRequest(kind)
-			if _, err := jsondec.ParseObject([]byte(`{"filter":`+string(text)+`}`), h.MaxWarnings, is.readMember); err != nil {
+			if err := is.read(fields.ParseBody([]byte(`{"filter":`+string(text)+`}`), h.MaxWarnings)); err != nil {
 				t.Fatalf("%s: %v", text, err)
 			}
 			for _, f := range []*filter{&is.filter, &was.filter} {
@@ -61,15 +61,13 @@ func FuzzBulk(f *testing.F) {
 				t.Fatalf("rate %d", was.rate)
 			}
 		}
-		var ctx fasthttp.RequestCtx
-		ctx.Request.SetBodyRaw(body)
 		fromBody := newBulkRequest(kind)
-		if err := fromBody.parseBody(h, &web.Call{HTTP: &ctx}); err != nil {
+		if err := fromBody.read(fields.ParseBody(body, h.MaxWarnings)); err != nil {
 			badRequest(t, err)
 		} else {
 			again(fromBody)
 		}
-		ctx.Request.SetBodyRaw(nil)
+		var ctx fasthttp.RequestCtx
 		ctx.URI().SetQueryString(query)
 		fromQuery := newBulkRequest(kind)
 		if err := fromQuery.parseQuery(&web.Call{HTTP: &ctx}); err != nil {
@@ -97,8 +95,9 @@ func FuzzSmallBodies(f *testing.F) {
 	}
 	h := &Handlers{Env: &web.Env{MaxWarnings: 16}}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		var change engine.AccountChange
-		w, err := jsondec.ParseObject(body, h.MaxWarnings, func(d *jsondec.Decoder, name []byte) error { return accountField(d, name, &change) })
+		in := fields.ParseBody(body, h.MaxWarnings)
+		change := readAccountChange(in)
+		w, err := in.Finish()
 		switch {
 		case err != nil:
 			badRequest(t, err)
@@ -111,8 +110,8 @@ func FuzzSmallBodies(f *testing.F) {
 		}
 		var ctx fasthttp.RequestCtx
 		ctx.Request.SetBodyRaw(body)
-		c := &web.Call{HTTP: &ctx}
-		if _, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), h.MaxWarnings); err != nil {
+		c := &web.Call{Env: h.Env, HTTP: &ctx}
+		if _, err := c.OptionalBody().Finish(); err != nil {
 			badRequest(t, err)
 		}
 		if _, _, err := h.parseDomainBody(c); err != nil {

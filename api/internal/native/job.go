@@ -6,7 +6,6 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
@@ -56,7 +55,7 @@ func (h *Handlers) CancelJob(c *web.Call) error { return h.stopJob(c, isAny) }
 func (h *Handlers) CancelReplay(c *web.Call) error { return h.stopJob(c, isReplay) }
 
 func (h *Handlers) stopJob(c *web.Call, shown func(*engine.Job) bool) error {
-	w, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), h.MaxWarnings)
+	w, err := c.OptionalBody().Finish()
 	if err != nil {
 		return err
 	}

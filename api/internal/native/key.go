@@ -38,7 +38,7 @@ type newKeyJSON struct {
 
 // CreateKey handles POST /v1/keys. Its response is the only one that shows the key.
 func (h *Handlers) CreateKey(c *web.Call) error {
-	k, err := h.parseKeyRequest(c, keyScopes)
+	k, err := parseKeyRequest(c, keyScopes)
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (h *Handlers) guardNewKey(c *web.Call, next web.Handler) error {
 	if json.Unmarshal(c.HTTP.Response.Body(), &created) == nil && created.Scope != "" {
 		return nil
 	}
-	if k, err := h.parseKeyRequest(c, keyScopes); err == nil && k.IsPlain() {
+	if k, err := parseKeyRequest(c, keyScopes); err == nil && k.IsPlain() {
 		return nil
 	}
 	c.HTTP.Response.ResetBody()
@@ -143,7 +143,7 @@ type newTokenJSON struct {
 // CreateOperatorToken handles POST /v1/operator-tokens. Its response is the only one that shows the
 // token.
 func (h *Handlers) CreateOperatorToken(c *web.Call) error {
-	k, err := h.parseKeyRequest(c, tokenScopes)
+	k, err := parseKeyRequest(c, tokenScopes)
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package native
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,7 +27,6 @@ var restrictionField = regexp.MustCompile(`(?i)scope|payload|expir`)
 // A keyRequest is the body of a request for an API key or an operator token.
 type keyRequest struct {
 	engine.KeyOptions
-	scopes        []account.Scope
 	wantsPayloads bool // "payloads" is true, not just omitted
 	warnings      *jsondec.Warnings
 }
@@ -34,80 +34,53 @@ type keyRequest struct {
 // parseKeyRequest reads a body, which may be absent. A typo must not make a key stronger, so a
 // request that tries to restrict its key gets a 400 for an unknown field instead of a warning. So does
 // a restriction in the query.
-func (h *Handlers) parseKeyRequest(c *web.Call, scopes []account.Scope) (k keyRequest, err error) {
+func parseKeyRequest(c *web.Call, scopes []account.Scope) (k keyRequest, err error) {
 	for name := range c.HTTP.QueryArgs().All() {
 		if restrictionField.Match(name) {
 			return k, problem.Refused("parameter "+problem.Quote(name), `put restrictions into the JSON body, such as {"scope":"read"}`)
 		}
 	}
-	k.scopes = scopes
-	restricts, unknown := false, ""
-	k.warnings, err = jsondec.ParseOptionalObject(c.HTTP.PostBody(), h.MaxWarnings, func(d *jsondec.Decoder, name []byte) error {
-		restricts = restricts || restrictionField.Match(name)
-		switch string(name) {
-		case "name":
-			return k.readName(d)
-		case "scope":
-			return k.readScope(d)
-		case "payloads":
-			allowed, given, err := d.ReadBool("payloads")
-			k.wantsPayloads, k.NoPayloads = given && allowed, given && !allowed
-			return err
-		case "expires_at":
-			return k.readExpiry(d)
-		}
-		unknown = problem.Quote(name)
-		return d.SkipUnknown(name)
-	})
-	if err == nil && restricts && unknown != "" {
-		err = &problem.Problem{
-			Status:  fasthttp.StatusBadRequest,
-			Message: "unknown field " + unknown,
-			Detail:  "the allowed fields are name, scope, payloads and expires_at",
-		}
+	in := c.OptionalBody()
+	if name := readName(in); name != nil {
+		k.Name = *name
 	}
+	if name, ok := in.Field("scope").LookupText(); ok {
+		k.Scope, err = parseScope(name, scopes)
+		in.Check(err)
+	}
+	if allowed := in.Field("payloads").OptBool(); allowed != nil {
+		k.wantsPayloads, k.NoPayloads = *allowed, !*allowed
+	}
+	if text, ok := in.Field("expires_at").LookupText(); ok {
+		k.ExpiresAt, err = parseExpiry(text)
+		in.Check(err)
+	}
+	unknown := in.Unread()
+	restricts := in.Has("scope", "payloads", "expires_at") || slices.ContainsFunc(unknown, restrictionField.MatchString)
+	if restricts && len(unknown) > 0 {
+		in.Check(unknownField(unknown[len(unknown)-1], "name, scope, payloads and expires_at"))
+	}
+	k.warnings, err = in.Finish()
 	return k, err
 }
 
-func (k *keyRequest) readName(d *jsondec.Decoder) error {
-	name, given, err := d.ReadString("name")
-	if err != nil || !given {
-		return err
-	}
-	k.Name = string(name)
-	return checkName(k.Name)
-}
-
-func (k *keyRequest) readScope(d *jsondec.Decoder) error {
-	name, given, err := d.ReadString("scope")
-	if err != nil || !given {
-		return err
-	}
+func parseScope(name string, allowed []account.Scope) (account.Scope, error) {
 	var names []string
-	for _, scope := range k.scopes {
-		if scope.String() == string(name) {
-			k.Scope = scope
-			return nil
+	for _, scope := range allowed {
+		if scope.String() == name {
+			return scope, nil
 		}
 		names = append(names, scope.String())
 	}
-	return problem.Invalid("scope", problem.Quote(name), "one of "+strings.Join(names, ", "))
+	return 0, problem.Invalid("scope", problem.Quote([]byte(name)), "one of "+strings.Join(names, ", "))
 }
 
-func (k *keyRequest) readExpiry(d *jsondec.Decoder) error {
-	text, given, err := d.ReadString("expires_at")
-	if err != nil || !given {
-		return err
+func parseExpiry(text string) (time.Time, error) {
+	at, err := jsondec.ParseTime("expires_at", text)
+	if err == nil && at.Unix() <= 0 { // the zero time would mean never
+		err = problem.Invalid("expires_at", problem.Quote([]byte(text)), "a future RFC 3339 date such as 2031-06-10T14:22:10Z")
 	}
-	at, err := jsondec.ParseTime("expires_at", string(text))
-	if err != nil {
-		return err
-	}
-	if at.Unix() <= 0 { // the zero time would mean never
-		return problem.Invalid("expires_at", problem.Quote(text), "a future RFC 3339 date such as 2031-06-10T14:22:10Z")
-	}
-	k.ExpiresAt = at
-	return nil
+	return at, err
 }
 
 // limitTo keeps the new key from exceeding its maker, whose scope is full. Omitted fields get the

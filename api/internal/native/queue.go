@@ -43,7 +43,9 @@ func (h *Handlers) getQueue(c *web.Call) error {
 // createQueue handles POST /v1/queues. A send may have created the queue already, so it then changes
 // the queue and responds with 200.
 func (h *Handlers) createQueue(c *web.Call) error {
-	name, change, w, err := sendreq.ParseQueue(c.HTTP.PostBody(), h.MaxWarnings, "name")
+	in := c.Body()
+	change, name := sendreq.ReadQueueChange(in), sendreq.ReadQueueName(in, "name")
+	w, err := in.Finish()
 	if err != nil {
 		return err
 	}
@@ -53,7 +55,9 @@ func (h *Handlers) createQueue(c *web.Call) error {
 
 // changeQueue handles PATCH /v1/queues/{name}.
 func (h *Handlers) changeQueue(c *web.Call) error {
-	_, change, w, err := sendreq.ParseQueue(c.HTTP.PostBody(), h.MaxWarnings, "")
+	in := c.Body()
+	change := sendreq.ReadQueueChange(in)
+	w, err := in.Finish()
 	if err != nil {
 		return err
 	}
@@ -63,7 +67,7 @@ func (h *Handlers) changeQueue(c *web.Call) error {
 // pauseQueue returns the handler of POST /v1/queues/{name}/pause or /resume.
 func (h *Handlers) pauseQueue(paused bool) func(*web.Call) error {
 	return func(c *web.Call) error {
-		w, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), h.MaxWarnings)
+		w, err := c.OptionalBody().Finish()
 		if err != nil {
 			return err
 		}

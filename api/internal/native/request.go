@@ -17,32 +17,23 @@ func writeSecret(c *web.Call, status int, parts ...any) error {
 	return jsonenc.RespondLine(c.HTTP, status, parts...)
 }
 
-// StringMember reads a body whose one known member is a required string.
-func (h *Handlers) StringMember(c *web.Call, field string) (string, *jsondec.Warnings, error) {
-	text, found := "", false
-	w, err := jsondec.ParseObject(c.HTTP.PostBody(), h.MaxWarnings, func(d *jsondec.Decoder, name []byte) error {
-		if string(name) != field {
-			return d.SkipUnknown(name)
-		}
-		v, given, err := d.ReadString(field)
-		text, found = string(v), given
-		return err
-	})
-	if err != nil {
-		return "", nil, err
+// readSoleText reads a body whose one known field is a required string.
+func readSoleText(c *web.Call, name string) (string, *jsondec.Warnings, error) {
+	in := c.Body()
+	text, ok := in.Field(name).LookupText()
+	if !ok {
+		in.Check(problem.Missing(name, "a string"))
 	}
-	if !found {
-		return "", nil, missing(field)
-	}
-	return text, w, nil
+	w, err := in.Finish()
+	return text, w, err
 }
 
-// missing returns the error for a required string field that is absent.
-func missing(field string) error {
+// unknownField returns the error of a route on which a warning would come too late.
+func unknownField(name, allowed string) error {
 	return &problem.Problem{
 		Status:  fasthttp.StatusBadRequest,
-		Message: field + " is missing",
-		Detail:  field + " must be a string",
+		Message: "unknown field " + problem.Quote([]byte(name)),
+		Detail:  "the allowed fields are " + allowed,
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/paging"
@@ -50,62 +51,38 @@ type scheduleRequest struct {
 	send, sendChange        []byte
 }
 
-func (q *scheduleRequest) readField(d *jsondec.Decoder, name []byte) error {
-	text := func(to **string) error {
-		v, given, err := d.ReadString(string(name))
-		*to = jsonenc.If(given, string(v))
-		return err
+func readSchedule(in *fields.Body) scheduleRequest {
+	q := scheduleRequest{
+		cron:          in.Field("cron").OptText(),
+		zone:          in.Field("timezone").OptText(),
+		description:   in.Field("description").OptText(),
+		paused:        in.Field("paused").OptBool(),
+		skipIfPending: in.Field("skip_if_pending").OptBool(),
+		send:          in.Field("send").RawObject(),
+		sendChange:    in.Field("send_change").RawObject(),
 	}
-	flag := func(to **bool) error {
-		v, given, err := d.ReadBool(string(name))
-		*to = jsonenc.If(given, v)
-		return err
-	}
-	object := func(to *[]byte) (err error) {
-		if d.Peek() != '{' {
-			return d.ReadObject(string(name), nil) // null, or an error
-		}
-		*to, err = d.Value()
-		return err
-	}
-	switch string(name) {
-	case "cron":
-		return text(&q.cron)
-	case "timezone":
-		return text(&q.zone)
-	case "description":
-		if err := text(&q.description); err != nil || q.description == nil {
-			return err
-		}
+	if q.description != nil {
 		if chars, ok := jsondec.IsPrintable([]byte(*q.description)); !ok || chars > MaxDescriptionChars {
-			return problem.RefusedValue("description", *q.description,
-				"it must have at most "+strconv.Itoa(MaxDescriptionChars)+" printable characters, without a space at either end")
+			in.Check(problem.RefusedValue("description", *q.description,
+				"it must have at most "+strconv.Itoa(MaxDescriptionChars)+" printable characters, without a space at either end"))
 		}
-		return nil
-	case "paused":
-		return flag(&q.paused)
-	case "skip_if_pending":
-		return flag(&q.skipIfPending)
-	case "send":
-		return object(&q.send)
-	case "send_change":
-		return object(&q.sendChange)
 	}
-	return d.SkipUnknown(name)
+	return q
 }
 
 // storeSchedule stores the request's fields. If it is whole, it replaces the schedule but for its
 // pause, so that a deployment does not resume what a person has paused.
 func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
-	var q scheduleRequest
-	w, err := jsondec.ParseObject(c.HTTP.PostBody(), h.MaxWarnings, q.readField)
+	in := c.Body()
+	q := readSchedule(in)
+	w, err := in.Finish()
 	switch {
 	case err != nil:
 		return err
 	case whole && q.cron == nil:
-		return missing("cron")
+		return problem.Missing("cron", "a string")
 	case whole && q.send == nil:
-		return &problem.Problem{Status: fasthttp.StatusBadRequest, Message: "send is missing", Detail: "send must be an object like the body of POST /v1/send"}
+		return problem.Missing("send", "an object like the body of POST /v1/send")
 	case q.send != nil && q.sendChange != nil:
 		return problem.Refused("send_change", "there is a send beside it; give one of them")
 	}
@@ -242,7 +219,7 @@ func (h *Handlers) deleteSchedule(c *web.Call) error {
 // setSchedulePaused returns the handler of POST /v1/schedules/{id}/pause, or of /resume.
 func (h *Handlers) setSchedulePaused(paused bool) web.Handler {
 	return func(c *web.Call) error {
-		w, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), h.MaxWarnings)
+		w, err := c.OptionalBody().Finish()
 		if err != nil {
 			return err
 		}
@@ -256,7 +233,7 @@ func (h *Handlers) setSchedulePaused(paused bool) web.Handler {
 
 // runSchedule handles POST /v1/schedules/{id}/run, and responds like a send.
 func (h *Handlers) runSchedule(c *web.Call) error {
-	w, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), h.MaxWarnings)
+	w, err := c.OptionalBody().Finish()
 	if err == nil && c.Caller.Scope != web.Full {
 		err = h.requireMissedRun(c)
 	}

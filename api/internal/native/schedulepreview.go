@@ -30,7 +30,7 @@ type previewJSON struct {
 func (h *Handlers) previewSchedule(c *web.Call) error {
 	query := c.HTTP.QueryArgs()
 	if !query.Has("cron") {
-		return missing("cron")
+		return problem.Missing("cron", "a string")
 	}
 	times, err := cron.Parse(string(query.Peek("cron")), string(query.Peek("timezone")))
 	if err != nil {

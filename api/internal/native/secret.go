@@ -1,13 +1,12 @@
 package native
 
 import (
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
@@ -37,10 +36,9 @@ const (
 
 // RotateSigningSecret handles POST /v1/signing-secret/rotate. Its body may be absent.
 func (h *Handlers) RotateSigningSecret(c *web.Call) error {
-	overlap := defaultOverlap
-	w, err := jsondec.ParseOptionalObject(c.HTTP.PostBody(), h.MaxWarnings, func(d *jsondec.Decoder, name []byte) error {
-		return overlapField(d, name, &overlap)
-	})
+	in := c.OptionalBody()
+	overlap := readOverlap(in)
+	w, err := in.Finish()
 	if err != nil {
 		return err
 	}
@@ -53,20 +51,14 @@ func (h *Handlers) RotateSigningSecret(c *web.Call) error {
 
 // setSigningSecret handles PUT /v1/signing-secret. No error repeats the secret.
 func (h *Handlers) setSigningSecret(c *web.Call) error {
-	secret, overlap := "", defaultOverlap
-	w, err := jsondec.ParseObject(c.HTTP.PostBody(), h.MaxWarnings, func(d *jsondec.Decoder, name []byte) error {
-		if string(name) != "signing_secret" {
-			return overlapField(d, name, &overlap)
-		}
-		text, _, err := d.ReadString("signing_secret")
-		secret = string(text)
-		return err
-	})
+	in := c.Body()
+	secret, overlap := in.Field("signing_secret").Text(), readOverlap(in)
+	w, err := in.Finish()
 	switch {
 	case err != nil:
 		return err
 	case secret == "":
-		return missing("signing_secret")
+		return problem.Missing("signing_secret", "a string")
 	case engine.CheckSigningSecret(secret) != nil, strings.ContainsAny(secret, "\r\n"): // base64 ignores line breaks
 		return problem.Refused("signing_secret", `it must be "whsec_" and base64 of 24 to 64 bytes, in one line`)
 	}
@@ -77,19 +69,9 @@ func (h *Handlers) setSigningSecret(c *web.Call) error {
 	return writeSecret(c, fasthttp.StatusOK, secretJSON{set.SigningSecret, &set.PreviousExpireAt}, w)
 }
 
-// overlapField reads overlap_seconds, and skips any other field.
-func overlapField(d *jsondec.Decoder, name []byte, overlap *time.Duration) error {
-	if string(name) != "overlap_seconds" {
-		return d.SkipUnknown(name)
+func readOverlap(in *fields.Body) time.Duration {
+	if f := in.Field("overlap_seconds"); f.Given() {
+		return time.Duration(f.Int(0, int(MaxOverlap/time.Second))) * time.Second
 	}
-	n, given, err := d.ReadInt("overlap_seconds")
-	if err != nil || !given {
-		return err
-	}
-	const maxSeconds = int64(MaxOverlap / time.Second)
-	if n < 0 || n > maxSeconds {
-		return problem.Invalid("overlap_seconds", strconv.FormatInt(n, 10), "from 0 to "+strconv.FormatInt(maxSeconds, 10))
-	}
-	*overlap = time.Duration(n) * time.Second
-	return nil
+	return defaultOverlap
 }

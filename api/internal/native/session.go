@@ -56,7 +56,7 @@ func (h *Handlers) guardSession(c *web.Call, next web.Handler) error {
 
 // createSession handles POST /v1/session. It writes nothing to the log.
 func (h *Handlers) createSession(c *web.Call) error {
-	text, warnings, err := h.StringMember(c, "key")
+	text, warnings, err := readSoleText(c, "key")
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/source"
@@ -118,9 +117,7 @@ func (h *Handlers) changeRefused(action audit.Action, change func(*source.Source
 			return err
 		}
 		// A caller who sends a filter must not lose all requests.
-		_, err = jsondec.ParseOptionalObject(c.HTTP.PostBody(), 0, func(_ *jsondec.Decoder, name []byte) error {
-			return problem.Refused("field "+problem.Quote(name), "this route takes none, and covers all refused requests")
-		})
+		err = c.RefuseFields("this route takes none, and covers all refused requests")
 		for name := range c.HTTP.QueryArgs().All() {
 			if string(name) != "account_id" { // which the operator's other routes ignore too
 				err = problem.Refused("parameter "+problem.Quote(name), "this route takes none, and covers all refused requests")

@@ -18,6 +18,15 @@ func Invalid(field, found, allowed string) *Problem {
 	}
 }
 
+// Missing returns a 400 with the error "<field> is missing" and the detail "<field> must be <allowed>".
+func Missing(field, allowed string) *Problem {
+	return &Problem{
+		Status:  fasthttp.StatusBadRequest,
+		Message: field + " is missing",
+		Detail:  field + " must be " + allowed,
+	}
+}
+
 // Refused returns a 400 with the error "invalid <field>: <reason>".
 func Refused(field, reason string) *Problem {
 	return &Problem{

@@ -9,6 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
@@ -124,32 +127,29 @@ func readBulkFilter(c *web.Call) (*filter, error) {
 			return nil, err
 		}
 	}
-	_, err := jsondec.ParseOptionalObject(c.HTTP.PostBody(), 0, f.readMember)
-	return f, err
-}
-
-// readMember reads a field of a JSON body: a string, a number or a list of them.
-func (f *filter) readMember(d *jsondec.Decoder, rawName []byte) error {
-	name := string(rawName)
-	if !isFilterField(name) {
-		return unknownFilter(name)
-	}
-	readValue := func() error {
-		switch v, err := d.Value(); {
-		case err != nil:
-			return err
-		case v.Kind() == '"':
-			return f.set(name, string(d.Unquote(v)))
-		case v.Kind() == '0':
-			return f.set(name, string(v))
+	in := c.OptionalBody()
+	for name, field := range in.All() {
+		switch {
+		case !isFilterField(name):
+			in.Check(unknownFilter(name))
+		case field.Raw[0] == '[' && f.valuesOf(name) != nil: // after which an empty list matches nothing
+			field.Each("a list", func(item fields.Field) { in.Check(f.setFromJSON(name, item)) })
 		default:
-			return problem.Invalid(name, jsondec.KindName(v), "a string or a number; leave it out to match any value")
+			in.Check(f.setFromJSON(name, field))
 		}
 	}
-	if d.Peek() != '[' || f.valuesOf(name) == nil { // after which an empty list matches nothing
-		return readValue()
+	return f, in.Err()
+}
+
+// setFromJSON is set for a string or a number in a body.
+func (f *filter) setFromJSON(name string, value fields.Field) error {
+	switch jsontext.Value(value.Raw).Kind() {
+	case '"':
+		return f.set(name, value.Text())
+	case '0':
+		return f.set(name, string(value.Raw))
 	}
-	return d.Elements(readValue)
+	return problem.Invalid(name, jsondec.KindName(value.Raw), "a string or a number; leave it out to match any value")
 }
 
 // valuesOf returns the values of a field, which then counts as given. It returns nil unless the

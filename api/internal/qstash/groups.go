@@ -10,9 +10,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
-	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
@@ -155,48 +154,27 @@ func names(given engine.GroupEndpoint) func(engine.GroupEndpoint) bool {
 // readEndpoints reads the body {"endpoints":[{"url","name"}]}. Unless they are to be added, they
 // only have to identify stored ones, which the account may no longer be allowed to add.
 func (a *API) readEndpoints(c *web.Call, add bool) (endpoints []engine.GroupEndpoint, err error) {
-	_, err = jsondec.ParseObject(c.HTTP.PostBody(), 0, func(d *jsondec.Decoder, member []byte) error {
-		if string(member) != "endpoints" {
-			return d.SkipUnknown(member)
-		}
-		return d.ReadArray("endpoints", "an array of objects", func() error {
-			field := "endpoints[" + strconv.Itoa(len(endpoints)) + "]"
-			given, err := readEndpoint(d, field)
-			ep := engine.GroupEndpoint{Name: given.Name, Target: engine.Target{URL: given.URL}}
-			switch {
-			case err != nil:
-			case add:
-				err = a.checkEndpoint(c, field, &ep)
-			case given == endpointJSON{}:
-				err = problem.Refused(field, "it needs a name or a url")
-			default:
-				if t, _, refused := a.Sends.TrustedTargets.ParseWithCredentials(given.URL); refused == nil {
-					ep.Target = t // as it is stored
-				}
+	in := c.Body()
+	in.Field("endpoints").Each("an array of objects", func(item fields.Field) {
+		given := item.Object()
+		ep := engine.GroupEndpoint{Name: given.Field("name").Text(), Target: engine.Target{URL: given.Field("url").Text()}}
+		switch {
+		case in.Err() != nil:
+		case add:
+			in.Check(a.checkEndpoint(c, "endpoints["+strconv.Itoa(len(endpoints))+"]", &ep))
+		case ep.Name == "" && ep.Target.URL == "":
+			item.Fail("needs a name or a url")
+		default:
+			if t, _, refused := a.Sends.TrustedTargets.ParseWithCredentials(ep.Target.URL); refused == nil {
+				ep.Target = t // as it is stored
 			}
-			endpoints = append(endpoints, ep)
-			return err
-		})
-	})
-	if err == nil && len(endpoints) == 0 {
-		err = problem.Refused("endpoints", `it needs at least one, as in {"endpoints":[{"url":"https://example.com/hook"}]}`)
-	}
-	return endpoints, err
-}
-
-func readEndpoint(d *jsondec.Decoder, field string) (ep endpointJSON, err error) {
-	err = d.ReadObject(field, func(member []byte) error {
-		into := &ep.URL
-		if string(member) == "name" {
-			into = &ep.Name
-		} else if string(member) != "url" {
-			return d.SkipUnknown(member)
 		}
-		text, _, err := d.ReadString(field + "." + string(member))
-		*into = string(text)
-		return err
+		endpoints = append(endpoints, ep)
 	})
-	return ep, err
+	if len(endpoints) == 0 {
+		in.Field("endpoints").Fail(`needs at least one, as in {"endpoints":[{"url":"https://example.com/hook"}]}`)
+	}
+	return endpoints, in.Err()
 }
 
 // checkEndpoint validates an endpoint's name, and parses its URL like a message's.

@@ -3,7 +3,6 @@ package qstash
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/valyala/fasthttp"
 
@@ -26,12 +25,13 @@ func (a *API) enqueue(c *web.Call) error {
 
 // upsertQueue handles POST /v2/queues.
 func (a *API) upsertQueue(c *web.Call) error {
-	name, change, w, err := sendreq.ParseQueue(c.HTTP.PostBody(), 1, "queueName")
-	if err != nil {
-		return err
+	in := c.Body()
+	change, name := sendreq.ReadQueueChange(in), sendreq.ReadQueueName(in, "queueName")
+	if unknown := in.Unread(); len(unknown) > 0 { // /v2 has no warnings
+		in.Check(problem.Refused("queue", "unknown field "+problem.Quote([]byte(unknown[0]))+"; there are queueName, parallelism and paused"))
 	}
-	if len(w.List) > 0 { // /v2 has no warnings
-		return problem.Refused("queue", strings.TrimSuffix(w.List[0], " ignored")+"; there are queueName, parallelism and paused")
+	if err := in.Err(); err != nil {
+		return err
 	}
 	change.KeyID = c.Maker()
 	q, _, err := a.Engine.Queues().Change(c.Context, c.Account, name, change, true)

@@ -34,7 +34,7 @@ func (s *sparseStore) cancel(t *testing.T, query string) (body string, requests 
 	for requests = 1; ; requests++ {
 		var ctx fasthttp.RequestCtx
 		ctx.Request.SetRequestURI("/v2/messages" + query)
-		c := &web.Call{HTTP: &ctx}
+		c := &web.Call{Env: &web.Env{}, HTTP: &ctx}
 		f, err := readBulkFilter(c)
 		must.NoError(t, err)
 		must.NoError(t, (&scan{filter: f, call: c, store: s}).cancel())

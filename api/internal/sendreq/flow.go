@@ -56,44 +56,72 @@ func (r *Request) checkFlow() error {
 	return nil
 }
 
-// ReadRate reads a limit on attempts per second; given is false for null.
-func ReadRate(d *jsondec.Decoder, field string) (rate float64, given bool, err error) {
-	v, err := d.Value()
+// ReadLimits reads a change to a destination's limits, which have the rules of a flow's. Null removes
+// a limit.
+func (p *Parser) ReadLimits(body []byte) (engine.DestinationChange, jsondec.Warnings, error) {
+	r := p.Acquire(0, body)
+	defer r.Release()
+	var change engine.DestinationChange
+	err := r.ReadBody(func(name []byte) (err error) {
+		switch string(name) {
+		case "rate":
+			change.Rate = new(float64)
+			*change.Rate, _, err = r.readRate()
+		case "parallelism":
+			change.Parallelism = new(int)
+			*change.Parallelism, _, err = r.readParallelism()
+		case "quota":
+			change.Quota = new(engine.Quota)
+			*change.Quota, err = r.readQuota()
+		case "reset_quota":
+			change.ResetQuota, _, err = r.ReadBool("reset_quota")
+		default:
+			err = r.SkipUnknown(name)
+		}
+		return err
+	})
+	_, warnings := r.Detach()
+	return change, warnings, err
+}
+
+// readRate reads a limit on attempts per second; given is false for null.
+func (r *Request) readRate() (rate float64, given bool, err error) {
+	v, err := r.Value()
 	if err != nil || v.Kind() == 'n' {
 		return 0, false, err
 	}
 	allowed := fmt.Sprintf("a number from %v to %d", engine.MinRate, engine.MaxRate)
 	if v.Kind() != '0' {
-		return 0, false, problem.Invalid(field, jsondec.KindName(v), allowed)
+		return 0, false, problem.Invalid("rate", jsondec.KindName(v), allowed)
 	}
 	rate, err = strconv.ParseFloat(string(v), 64)
 	if err != nil || rate < engine.MinRate || rate > engine.MaxRate {
-		return 0, false, problem.Invalid(field, problem.Clip(v), allowed)
+		return 0, false, problem.Invalid("rate", problem.Clip(v), allowed)
 	}
 	return rate, true, nil
 }
 
-// ReadParallelism reads a limit on concurrent attempts; given is false for null.
-func ReadParallelism(d *jsondec.Decoder, field string) (n int, given bool, err error) {
-	v, given, err := d.ReadInt(field)
+// readParallelism reads a limit on concurrent attempts; given is false for null.
+func (r *Request) readParallelism() (n int, given bool, err error) {
+	v, given, err := r.ReadInt("parallelism")
 	if err == nil && given && (v < 1 || v > engine.MaxParallelism) {
-		err = problem.Invalid(field, strconv.FormatInt(v, 10), fmt.Sprintf("from 1 to %d", engine.MaxParallelism))
+		err = problem.Invalid("parallelism", strconv.FormatInt(v, 10), fmt.Sprintf("from 1 to %d", engine.MaxParallelism))
 	}
 	return int(v), given, err
 }
 
-// ReadQuota reads the field quota. Null is the zero Quota.
-func ReadQuota(d *jsondec.Decoder) (engine.Quota, error) {
+// readQuota reads the field quota. Null is the zero Quota.
+func (r *Request) readQuota() (engine.Quota, error) {
 	var limit, seconds int64
-	isNull := d.Peek() == 'n'
+	isNull := r.Peek() == 'n'
 	read := func(field string, n *int64, highest int64) (err error) {
 		var given bool
-		if *n, given, err = d.ReadInt(field); err == nil && given && (*n < 1 || *n > highest) {
+		if *n, given, err = r.ReadInt(field); err == nil && given && (*n < 1 || *n > highest) {
 			err = problem.Invalid(field, strconv.FormatInt(*n, 10), fmt.Sprintf("from 1 to %d", highest))
 		}
 		return err
 	}
-	err := d.ReadObject("quota", func(name []byte) error {
+	err := r.ReadObject("quota", func(name []byte) error {
 		switch string(name) {
 		case "limit":
 			return read("quota.limit", &limit, engine.MaxQuota)
@@ -101,9 +129,9 @@ func ReadQuota(d *jsondec.Decoder) (engine.Quota, error) {
 			return read("quota.period_seconds", &seconds, int64(engine.MaxQuotaPeriod/time.Second))
 		case "used", "period_started_at", "period_ends_at": // a client writes back what it has read
 		default:
-			d.UnknownField("quota.", name)
+			r.UnknownField("quota.", name)
 		}
-		_, err := d.Value()
+		_, err := r.Value()
 		return err
 	})
 	if err == nil && !isNull && (limit == 0 || seconds == 0) {

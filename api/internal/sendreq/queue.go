@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/internal/queue"
 )
@@ -27,32 +27,19 @@ func (r *Request) readQueue() error {
 	return CheckQueueName("queue", r.Send.Queue)
 }
 
-// ParseQueue reads a body with the settings of a queue. Unless nameField is empty, that member is
-// required, and is the queue's name.
-func ParseQueue(body []byte, maxWarnings int, nameField string) (name string, c queue.Change, w *jsondec.Warnings, err error) {
-	w, err = jsondec.ParseObject(body, maxWarnings, func(d *jsondec.Decoder, member []byte) error {
-		switch field := string(member); {
-		case field == nameField && field != "":
-			v, _, err := d.ReadString(field)
-			name = string(v)
-			return err
-		case field == "paused":
-			paused, given, err := d.ReadBool(field)
-			if given {
-				c.Paused = &paused
-			}
-			return err
-		case field == "parallelism":
-			n, given, err := d.ReadInt(field)
-			if c.Parallelism = int(n); err == nil && given && (n < 1 || n > queue.MaxParallelism) {
-				return problem.Invalid(field, strconv.FormatInt(n, 10), fmt.Sprintf("from 1 to %d; a flow allows more", queue.MaxParallelism))
-			}
-			return err
-		}
-		return d.SkipUnknown(member)
-	})
-	if err == nil && nameField != "" {
-		err = CheckQueueName(nameField, name)
+// ReadQueueChange reads the settings of a queue.
+func ReadQueueChange(in *fields.Body) queue.Change {
+	parallelism := in.Field("parallelism")
+	n := parallelism.AnyInt()
+	if parallelism.Given() && (n < 1 || n > queue.MaxParallelism) {
+		in.Check(problem.Invalid("parallelism", strconv.Itoa(n), fmt.Sprintf("from 1 to %d; a flow allows more", queue.MaxParallelism)))
 	}
-	return name, c, w, err
+	return queue.Change{Parallelism: n, Paused: in.Field("paused").OptBool()}
+}
+
+// ReadQueueName reads a required field with the name of a queue.
+func ReadQueueName(in *fields.Body, field string) string {
+	name := in.Field(field).Text()
+	in.Check(CheckQueueName(field, name))
+	return name
 }

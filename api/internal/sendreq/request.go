@@ -127,11 +127,11 @@ func (r *Request) readField(name []byte) (err error) {
 	case "flow_key":
 		err = r.readFlowKey()
 	case "rate":
-		r.Send.Flow.Rate, r.hasRate, err = ReadRate(&r.Decoder, "rate")
+		r.Send.Flow.Rate, r.hasRate, err = r.readRate()
 	case "quota":
-		r.Send.Flow.Quota, err = ReadQuota(&r.Decoder)
+		r.Send.Flow.Quota, err = r.readQuota()
 	case "parallelism":
-		r.Send.Flow.Parallelism, r.hasParallelism, err = ReadParallelism(&r.Decoder, "parallelism")
+		r.Send.Flow.Parallelism, r.hasParallelism, err = r.readParallelism()
 	default:
 		err = r.SkipUnknown(name)
 	}
@@ -284,7 +284,7 @@ func explained(p *problem.Problem, err error) error {
 // finish checks the fields that depend on each other.
 func (r *Request) finish(header []byte, now time.Time) error {
 	if !r.hasTarget {
-		return &problem.Problem{Status: 400, Message: "target is missing", Detail: "target must be an https URL"}
+		return problem.Missing("target", "an https URL")
 	}
 	if err := r.SetTarget("target", alias(r.target)); err != nil {
 		return err

@@ -18,7 +18,7 @@ const maxKeyChars = 256
 // traceparent. The item aliases data.
 func readEnvelope(data []byte, defaultKey string) (it item) {
 	it.key = defaultKey
-	_, it.flaw = jsondec.ParseObject(textfile.UTF8(data), 0, func(d *jsondec.Decoder, name []byte) (err error) {
+	it.flaw = jsondec.ParseObject(textfile.UTF8(data), func(d *jsondec.Decoder, name []byte) (err error) {
 		to := &it.key
 		switch string(name) {
 		case "request":
@@ -47,7 +47,7 @@ func readEnvelope(data []byte, defaultKey string) (it item) {
 		return err
 	})
 	if it.size = len(it.request); it.flaw == nil && it.size == 0 {
-		it.flaw = &problem.Problem{Status: fasthttp.StatusBadRequest, Message: "request is missing", Detail: "request must be the JSON of a send or a message"}
+		it.flaw = problem.Missing("request", "the JSON of a send or a message")
 	}
 	return it
 }

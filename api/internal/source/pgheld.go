@@ -100,7 +100,7 @@ func (in *intake) sequenceOf(it *item) (sequence string) {
 		app, _ := in.call.Engine.Catalog().App(in.call.Context, in.call.Account, it.app) // a row may create it
 		return "app " + cmp.Or(app.UID, it.app)
 	}
-	_, _ = jsondec.ParseObject(it.request, 0, func(d *jsondec.Decoder, name []byte) error { // an invalid one is refused
+	_ = jsondec.ParseObject(it.request, func(d *jsondec.Decoder, name []byte) error { // an invalid one is refused
 		field := string(name)
 		value, err := d.Value()
 		var text string

@@ -109,7 +109,7 @@ func marksOf(it *item) search.Marks {
 		"eventId": &m.EventID, "tags": &m.Tags, "idempotency_key": &m.IdempotencyKey, "ordering_key": &m.OrderingKey,
 		"labels": &m.Labels, tracing.Header: &m.Traceparent,
 	}
-	_, _ = jsondec.ParseObject(it.request, 0, func(d *jsondec.Decoder, name []byte) error {
+	_ = jsondec.ParseObject(it.request, func(d *jsondec.Decoder, name []byte) error {
 		to := fields[string(name)]
 		value, err := d.Value()
 		if to != nil {

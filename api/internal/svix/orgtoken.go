@@ -3,7 +3,6 @@ package svix
 import (
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
@@ -21,22 +20,13 @@ type orgTokenJSON struct {
 
 // CreateOrgToken handles POST /v1/svix/token, which follows the conventions of /v1.
 func (t *Tokens) CreateOrgToken(c *web.Call) error {
-	fields := map[string]string{}
-	warnings, err := jsondec.ParseOptionalObject(c.HTTP.PostBody(), t.env.MaxWarnings, func(d *jsondec.Decoder, name []byte) error {
-		field := string(name)
-		if field != "org_id" && field != "account_id" {
-			return d.SkipUnknown(name)
-		}
-		value, given, err := d.ReadString(field)
-		if given {
-			fields[field] = string(value)
-		}
-		return err
-	})
+	in := c.OptionalBody()
+	orgID, accountID := in.Field("org_id").OptText(), in.Field("account_id").OptText()
+	warnings, err := in.Finish()
 	if err != nil {
 		return err
 	}
-	org, err := t.requestedOrg(fields)
+	org, err := t.requestedOrg(orgID, accountID)
 	if err != nil {
 		return err
 	}
@@ -52,23 +42,21 @@ func (t *Tokens) CreateOrgToken(c *web.Call) error {
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, orgTokenJSON{token, org}, warnings)
 }
 
-func (t *Tokens) requestedOrg(fields map[string]string) (string, error) {
-	if len(fields) > 1 {
+func (t *Tokens) requestedOrg(orgID, accountID *string) (string, error) {
+	switch {
+	case orgID != nil && accountID != nil:
 		return "", problem.Invalid("org_id", "given together with account_id", "left out, because the account has an organization")
-	}
-	if text, given := fields["org_id"]; given {
-		if _, ok := orgid.Parse(text); !ok {
-			return "", problem.Invalid("org_id", problem.Quote([]byte(text)), orgid.Rule)
+	case orgID != nil:
+		if _, ok := orgid.Parse(*orgID); !ok {
+			return "", problem.Invalid("org_id", problem.Quote([]byte(*orgID)), orgid.Rule)
 		}
-		return text, nil
-	}
-	text, given := fields["account_id"]
-	if !given {
+		return *orgID, nil
+	case accountID == nil:
 		return fanout.OrgPrefix.Format(fanout.DefaultOrg), nil
 	}
-	a, err := engine.ParseAccountID(text)
+	a, err := engine.ParseAccountID(*accountID)
 	if err != nil || a == engine.OperatorAccount {
-		return "", problem.Invalid("account_id", problem.Quote([]byte(text)), "an id such as acc_..., other than the operator's")
+		return "", problem.Invalid("account_id", problem.Quote([]byte(*accountID)), "an id such as acc_..., other than the operator's")
 	}
 	if _, err := t.env.Engine.Account(t.env.Context, a); err != nil {
 		return "", err
