@@ -34,14 +34,14 @@ type JWTOptions struct {
 
 // JWTInput describes the key that signs a client's assertions.
 type JWTInput struct {
-	SecretBase64     string `json:"secret_base64"`
-	SigningAlgorithm string `json:"signing_algorithm"`
-	SecretID         string `json:"secret_id"`
-	TokenExpirySecs  int    `json:"token_expiry_secs"`
-	Audience         string `json:"audience"`
-	Certificate      string `json:"certificate"`
-	X5T              string `json:"x5t"`
-	X5TS256          string `json:"x5t_s256"`
+	SecretBase64     string
+	SigningAlgorithm string
+	SecretID         string
+	TokenExpirySecs  int
+	Audience         string
+	Certificate      string
+	X5T              string
+	X5TS256          string
 }
 
 const keyField = "jwt_params.secret_base64"

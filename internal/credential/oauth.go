@@ -42,16 +42,16 @@ type OAuth struct {
 
 // OAuthInput is what a user gives for an OAuth.
 type OAuthInput struct {
-	TokenURL     string            `json:"token_url"`
-	ClientID     string            `json:"client_id"`
-	ClientSecret string            `json:"client_secret"`
-	GrantType    string            `json:"grant_type"`
-	AuthMethod   string            `json:"auth_method"`
-	Scopes       []string          `json:"scopes"`
-	RefreshToken string            `json:"refresh_token"`
-	ExtraParams  map[string]string `json:"extra_params"`
-	ExtraHeaders map[string]string `json:"extra_headers"`
-	JWTParams    *JWTInput         `json:"jwt_params"`
+	TokenURL     string
+	ClientID     string
+	ClientSecret string
+	GrantType    string
+	AuthMethod   string
+	Scopes       []string
+	RefreshToken string
+	ExtraParams  map[string]string
+	ExtraHeaders map[string]string
+	JWTParams    *JWTInput
 }
 
 // The limits of an OAuth.

@@ -25,8 +25,8 @@ type TLS struct {
 
 // TLSInput is what a user gives for a TLS.
 type TLSInput struct {
-	Identity string `json:"identity"` // PEM: the private key, the certificate and its intermediates, in any order
-	CA       string `json:"ca"`       // PEM
+	Identity string // PEM: the private key, the certificate and its intermediates, in any order
+	CA       string // PEM
 }
 
 // The limits of a TLS. A larger RSA key would let one customer use much of the server's processor.

@@ -5,52 +5,15 @@
 package credentialview
 
 import (
-	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
-	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/weburl"
 )
-
-// Decode reads a JSON object into a struct. Its names may be in snake or camel case. With strict, an
-// unknown one is an error. A [*credential.FieldError] never repeats a value, which may be a secret.
-func Decode(body []byte, into any, strict bool) error {
-	if !bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) {
-		return &credential.FieldError{Field: "body", Reason: "must be one JSON object"}
-	}
-	err := json.Unmarshal(body, into, json.MatchCaseInsensitiveNames(true), json.RejectUnknownMembers(strict))
-	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
-		reason := "is not valid JSON: a line break in a string must be written as \\n"
-		if errors.Is(err, jsontext.ErrDuplicateName) {
-			reason = "is given twice"
-		}
-		return &credential.FieldError{Field: fieldOf(syntax.JSONPointer), Reason: reason}
-	}
-	wrong, ok := errors.AsType[*json.SemanticError](err)
-	switch {
-	case !ok:
-		return err
-	case errors.Is(err, json.ErrUnknownName):
-		return &credential.FieldError{Field: fieldOf(wrong.JSONPointer), Reason: "is not a known field: correct or remove it"}
-	}
-	kinds := map[reflect.Kind]string{reflect.String: "a string", reflect.Slice: "a list of strings", reflect.Int: "a whole number", reflect.Bool: "true or false"}
-	return &credential.FieldError{Field: fieldOf(wrong.JSONPointer), Reason: "must be " + cmp.Or(kinds[wrong.GoType.Kind()], "an object")}
-}
-
-func fieldOf(p jsontext.Pointer) string {
-	field := strings.Join(slices.Collect(p.Tokens()), ".")
-	return cmp.Or(strings.ToValidUTF8(field[:min(len(field), 100)], ""), "body")
-}
 
 // OAuth is an OAuth2 client as a caller sees it, with the names of /v1.
 type OAuth struct {

@@ -10,6 +10,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/credentialview"
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/paging"
 	"github.com/harepost/harepost/api/internal/problem"
@@ -112,30 +113,37 @@ func (h *Handlers) putCredential(c *web.Call) error {
 }
 
 func (h *Handlers) readCredential(c *web.Call) (parts credential.Credential, err error) {
-	var in struct {
-		Origins []string               `json:"origins"`
-		OAuth   *credential.OAuthInput `json:"oauth"`
-		MTLS    *credential.TLSInput   `json:"mtls"`
+	in := fields.ParseSecretBody(c.HTTP.PostBody())
+	originTexts := in.Field("origins").Texts()
+	var (
+		oauth *credential.OAuthInput
+		mtls  *credential.TLSInput
+	)
+	if f := in.Field("oauth"); f.Given() {
+		oauth = credentialview.ReadOAuth(f.Object())
 	}
-	if err := credentialview.Decode(c.HTTP.PostBody(), &in, true); err != nil {
+	if f := in.Field("mtls"); f.Given() {
+		mtls = credentialview.ReadTLS(f.Object())
+	}
+	if err := in.Finish(); err != nil {
 		return parts, err
 	}
-	origins, err := credential.ParseOrigins(in.Origins)
+	origins, err := credential.ParseOrigins(originTexts)
 	switch {
 	case err != nil:
 		return parts, err
-	case in.OAuth == nil && in.MTLS == nil:
+	case oauth == nil && mtls == nil:
 		return parts, problem.Refused("body", "it needs oauth, mtls or both")
-	case in.MTLS != nil:
-		if parts.TLS, err = credential.NewTLS(in.MTLS, origins, false, h.Engine.Now()); err != nil {
+	case mtls != nil:
+		if parts.TLS, err = credential.NewTLS(mtls, origins, false, h.Engine.Now()); err != nil {
 			return parts, within("mtls", err)
 		}
 	}
-	if in.OAuth == nil {
+	if oauth == nil {
 		return parts, nil
 	}
-	if err = credentialview.CheckUnmasked(in.OAuth); err == nil {
-		parts.OAuth, err = credential.NewOAuth(in.OAuth, origins, false, func(raw string) (targeturl.Target, error) {
+	if err = credentialview.CheckUnmasked(oauth); err == nil {
+		parts.OAuth, err = credential.NewOAuth(oauth, origins, false, func(raw string) (targeturl.Target, error) {
 			rules := h.Targets
 			if h.Engine.Trusted(c.Account) {
 				rules = h.EndpointURLs

@@ -9,9 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-json-experiment/json"
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/credentialview"
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
@@ -68,46 +69,51 @@ func (h *Handlers) putSignatureFormat(c *web.Call) error {
 
 // readSignatureFormat reads the fields over those of the preset, or over the defaults.
 func readSignatureFormat(body []byte) (_ sigformat.Format, secret *engine.SecretChange, err error) {
-	var in struct {
-		formatJSON
-		formatStateJSON // so that a client can write back what it has read
-
-		Separator      *string `json:"separator"` // an empty one removes the preset's
-		Preset         string  `json:"preset"`
-		Secret         *string `json:"secret"`
-		OverlapSeconds *int    `json:"overlap_seconds"`
+	in := fields.ParseSecretBody(body)
+	preset, text, overlap := in.Field("preset").Text(), in.Field("secret").OptText(), in.Field("overlap_seconds")
+	f, known := sigformat.Presets[preset]
+	f.Header = cmp.Or(in.Field("header").Text(), f.Header)
+	f.SignedText = cmp.Or(in.Field("signed_text").Text(), f.SignedText, "{body}")
+	f.Hash = cmp.Or(in.Field("hash").Text(), f.Hash, "sha256")
+	f.Encoding = cmp.Or(in.Field("encoding").Text(), f.Encoding, "hex")
+	f.Layout = cmp.Or(in.Field("layout").Text(), f.Layout, "{signature}")
+	f.Separator = *cmp.Or(in.Field("separator").OptText(), &f.Separator) // an empty one removes the preset's
+	if headers := in.Field("headers").TextMap(); headers != nil {
+		f.Headers = headers
 	}
-	if err := credentialview.Decode(body, &in, true); err != nil {
-		return sigformat.Format{}, nil, err
+	seconds := overlap.AnyInt()
+	skipFormatState(in.Object)
+	if err := in.Finish(); err != nil {
+		return f, nil, err
 	}
-	f, known := sigformat.Presets[in.Preset]
-	if in.Preset != "" && !known {
-		return f, nil, problem.Invalid("preset", problem.Quote([]byte(in.Preset)), "one of "+strings.Join(slices.Sorted(maps.Keys(sigformat.Presets)), ", "))
-	}
-	f = sigformat.Format{
-		Header: cmp.Or(in.Header, f.Header), SignedText: cmp.Or(in.SignedText, f.SignedText, "{body}"), Hash: cmp.Or(in.Hash, f.Hash, "sha256"),
-		Encoding: cmp.Or(in.Encoding, f.Encoding, "hex"), Layout: cmp.Or(in.Layout, f.Layout, "{signature}"), Separator: *cmp.Or(in.Separator, &f.Separator),
-		Headers: f.Headers,
-	}
-	if in.Headers != nil {
-		f.Headers = in.Headers
+	if preset != "" && !known {
+		return f, nil, problem.Invalid("preset", problem.Quote([]byte(preset)), "one of "+strings.Join(slices.Sorted(maps.Keys(sigformat.Presets)), ", "))
 	}
 	if field, reason := f.Check(); field != "" {
 		return f, nil, problem.Refused(field, "it "+reason)
 	}
-	if in.Secret == nil {
+	if text == nil {
 		return f, nil, nil
 	}
-	secret = &engine.SecretChange{Text: *in.Secret, Grace: defaultOverlap}
+	secret = &engine.SecretChange{Text: *text, Grace: defaultOverlap}
 	if n := len(secret.Text); n > sigformat.MaxSecretBytes {
 		return f, nil, problem.Refused("secret", fmt.Sprintf("it has %d bytes; the limit is %d", n, sigformat.MaxSecretBytes))
 	}
-	if n, limit := in.OverlapSeconds, int(MaxOverlap/time.Second); n != nil && (*n < 0 || *n > limit) {
-		return f, nil, problem.Invalid("overlap_seconds", strconv.Itoa(*n), "from 0 to "+strconv.Itoa(limit))
-	} else if n != nil {
-		secret.Grace = time.Duration(*n) * time.Second
+	if limit := int(MaxOverlap / time.Second); seconds < 0 || seconds > limit {
+		return f, nil, problem.Invalid("overlap_seconds", strconv.Itoa(seconds), "from 0 to "+strconv.Itoa(limit))
+	}
+	if overlap.Given() {
+		secret.Grace = time.Duration(seconds) * time.Second
 	}
 	return f, secret, nil
+}
+
+// skipFormatState accepts the fields of a formatStateJSON, so that a client can write back what it has read.
+func skipFormatState(in *fields.Object) {
+	in.Field("has_secret").Bool()
+	if at := in.Field("updated_at"); at.Given() && json.Unmarshal(at.Raw, new(time.Time)) != nil {
+		at.WrongType("an object") // the released text
+	}
 }
 
 // deleteSignatureFormat handles DELETE /v1/signature-format and returns 204.

@@ -9,6 +9,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/credentialview"
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine/fanout"
@@ -88,17 +89,14 @@ func showOAuth(_ *rest.Call, e *fanout.Endpoint) *oauthConfigJSON {
 }
 
 func putOAuth(c *rest.Call) error {
-	var in struct {
-		credential.OAuthInput
-		Origins    []string `json:"origins"`
-		ByCustomer bool     `json:"byCustomer"`
-	}
-	return putPart(c, &in, &in.Origins, func(e *fanout.Endpoint, origins credential.Origins) (err error) {
-		if err := credentialview.CheckUnmasked(&in.OAuthInput); err != nil {
+	in := fields.ParseSecretBody(c.HTTP.PostBody())
+	given := credentialview.ReadOAuth(in.Object)
+	return putPart(c, in, func(e *fanout.Endpoint, origins credential.Origins, byCustomer bool) (err error) {
+		if err := credentialview.CheckUnmasked(given); err != nil {
 			return err
 		}
 		old := e.Credential.OAuth
-		e.Credential.OAuth, err = credential.NewOAuth(&in.OAuthInput, origins, c.ByCustomer() || in.ByCustomer, func(raw string) (targeturl.Target, error) {
+		e.Credential.OAuth, err = credential.NewOAuth(given, origins, byCustomer, func(raw string) (targeturl.Target, error) {
 			t, userInfo, reason := checkURL(c, raw)
 			if userInfo != "" {
 				reason = "must have no user name or password: give them as clientId and clientSecret"
@@ -157,23 +155,18 @@ const needsHTTPS = "needs an endpoint whose URL begins with https://"
 
 // putMTLS keeps the authorities if the request has none, because Svix sets them only with putCA.
 func putMTLS(c *rest.Call) error {
-	var in struct {
-		Identity   string   `json:"identity"`
-		CA         *string  `json:"ca"`
-		Origins    []string `json:"origins"`
-		ByCustomer bool     `json:"byCustomer"`
-	}
-	return putPart(c, &in, &in.Origins, func(e *fanout.Endpoint, origins credential.Origins) (err error) {
+	in := fields.ParseSecretBody(c.HTTP.PostBody())
+	asked := credentialview.ReadTLS(in.Object)
+	keepsCA := asked.Identity != "" && !in.Field("ca").Given()
+	return putPart(c, in, func(e *fanout.Endpoint, origins credential.Origins, byCustomer bool) (err error) {
 		if e.Target.Scheme != "https" {
 			return rest.Invalid(needsHTTPS, "body", "identity")
 		}
-		given := credential.TLSInput{Identity: in.Identity}
-		if in.CA != nil {
-			given.CA = *in.CA
-		} else if in.Identity != "" {
+		given := *asked
+		if keepsCA {
 			given.CA = e.Credential.TLS.CAText()
 		}
-		e.Credential.TLS, err = credential.NewTLS(&given, origins, c.ByCustomer() || in.ByCustomer, c.Now)
+		e.Credential.TLS, err = credential.NewTLS(&given, origins, byCustomer, c.Now)
 		return err
 	})
 }
@@ -208,22 +201,21 @@ func putCA(c *rest.Call) error {
 	})
 }
 
-// putPart decodes the body into in, and calls set with the origins in it, or else with the endpoint's.
-func putPart(c *rest.Call, in any, given *[]string, set func(*fanout.Endpoint, credential.Origins) error) error {
+// putPart reads the fields that all parts have. It calls set with the body's origins, or else with the
+// endpoint's.
+func putPart(c *rest.Call, in *fields.SecretBody, set func(e *fanout.Endpoint, origins credential.Origins, byCustomer bool) error) error {
+	given, byCustomer := in.Field("origins").Texts(), in.Field("byCustomer").Bool() || c.ByCustomer()
 	c.Body() // words the errors of syntax
-	err := c.Err()
-	if err == nil {
-		err = credentialview.Decode(c.HTTP.PostBody(), in, false)
-	}
+	err := cmp.Or(c.Err(), in.Err())
 	if err == nil {
 		err = changeHandling(c, func(e *fanout.Endpoint) (err error) {
 			origins := credential.Origins{credential.OriginOf(e.Target)}
-			if *given != nil {
-				if origins, err = credential.ParseOrigins(*given); err != nil {
+			if given != nil {
+				if origins, err = credential.ParseOrigins(given); err != nil {
 					return err
 				}
 			}
-			return set(e, origins)
+			return set(e, origins, byCustomer)
 		})
 	}
 	if invalid, ok := errors.AsType[*credential.FieldError](err); ok {
