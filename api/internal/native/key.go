@@ -72,7 +72,7 @@ func explainField(err error) error {
 // guardNewKey runs around POST /v1/keys. A leader of release 0.2.0 ignores the options and creates a
 // full key, so a follower withholds and revokes such a key.
 func (h *Handlers) guardNewKey(c *web.Call, next web.Handler) error {
-	if err := next(c); err != nil || c.HTTP.Response.StatusCode() != fasthttp.StatusCreated {
+	if err := next(c); err != nil || !c.Relayed || c.HTTP.Response.StatusCode() != fasthttp.StatusCreated {
 		return err
 	}
 	var created struct {
