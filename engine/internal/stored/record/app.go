@@ -3,10 +3,13 @@ package record
 import (
 	"bytes"
 	"fmt"
+	"maps"
 
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
+	"github.com/harepost/harepost/internal/audit"
 )
 
 // App is an application, under its id.
@@ -55,6 +58,30 @@ func appFields(c *codec.Coder, app *fanout.App) {
 	if c.Optional(2, protocol.Release0_4, "moving applications", app.MovedTo != "") {
 		c.String(&app.MovedTo)
 	}
+}
+
+func describeApp(a account.ID, old, app *fanout.App) *audit.Entry {
+	entry := func(action audit.Action, app *fanout.App) *audit.Entry {
+		id := fanout.AppPrefix.Format(app.ID)
+		return &audit.Entry{Account: uint64(a), Action: action, Object: audit.Object{Type: "application", ID: id, Name: app.UID}, App: id}
+	}
+	switch {
+	case old == nil:
+		e := entry(audit.AppCreated, app)
+		e.Changes.Value("moved_to", "", app.MovedTo)
+		return e
+	case app == nil:
+		return entry(audit.AppDeleted, old)
+	case app.TokenGeneration != old.TokenGeneration:
+		return entry(audit.PortalTokensRevoked, app)
+	}
+	e := entry(audit.AppUpdated, app)
+	e.Changes.Value("uid", old.UID, app.UID)
+	e.Changes.Hidden("name", old.Name != app.Name)
+	e.Changes.Value("rate_limit", old.Rate, app.Rate)
+	e.Changes.Value("moved_to", old.MovedTo, app.MovedTo)
+	e.Changes.Hidden("metadata", !maps.Equal(old.Metadata, app.Metadata))
+	return e.IfChanged()
 }
 
 // HasApp reports whether an application exists, which may be the hidden one.

@@ -1,9 +1,13 @@
 package record
 
 import (
+	"bytes"
+
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
+	"github.com/harepost/harepost/internal/audit"
 )
 
 // EventType is an event type, under its name.
@@ -28,3 +32,20 @@ var EventType = Declare(Kind[fanout.EventType]{
 		}
 	},
 })
+
+func describeEventType(a account.ID, old, t *fanout.EventType) *audit.Entry {
+	switch {
+	case old == nil:
+		return audit.New(a, audit.EventTypeCreated, t.Name, "")
+	case t == nil:
+		return audit.New(a, audit.EventTypeDeleted, old.Name, "")
+	}
+	e := audit.New(a, audit.EventTypeUpdated, t.Name, "")
+	e.Changes.Hidden("description", old.Description != t.Description)
+	e.Changes.Hidden("schemas", !bytes.Equal(old.Schemas, t.Schemas))
+	e.Changes.Value("feature_flag", old.FeatureFlags(), t.FeatureFlags())
+	e.Changes.Value("group_name", old.GroupName, t.GroupName)
+	e.Changes.Value("archived", old.Archived, t.Archived)
+	e.Changes.Value("deprecated", old.Deprecated, t.Deprecated)
+	return e.IfChanged()
+}
