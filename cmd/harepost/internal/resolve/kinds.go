@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 )
@@ -66,19 +67,24 @@ func kinds() []*kind {
 		path:     inApplication("/msg/"), list: listMessageOfDelivery,
 	}, {
 		tag: "event-type", noun: "event type", names: "name", listCommand: "event-types list",
-		isDirect: always, path: under("/api/v1/event-type/"), list: listEventTypes,
+		isDirect: always, path: under("/api/v1/event-type/"),
+		list: listNames("/api/v1/event-type?limit=250", maxPages, func(t named) string { return t.Name }),
 	}, {
 		tag: "queue", noun: "queue", names: "name", listCommand: "queues list",
-		isDirect: always, path: under("/v1/queues/"), list: listQueues,
+		isDirect: always, path: under("/v1/queues/"),
+		list: listNames("/v1/queues", 1, func(q client.Queue) string { return q.Name }),
 	}, {
 		tag: "credential", noun: "credential", names: "name", listCommand: "credentials list",
-		isDirect: always, path: under("/v1/credentials/"), list: listCredentials,
+		isDirect: always, path: under("/v1/credentials/"),
+		list: listNames("/v1/credentials?limit=100", 1, func(c client.Credential) string { return c.Name }),
 	}, {
 		tag: "domain", noun: "domain", names: "name", listCommand: "domains list",
-		isDirect: always, path: under("/v1/domains/"), list: listDomains,
+		isDirect: always, path: under("/v1/domains/"),
+		list: listNames("/v1/domains", 1, func(d client.Domain) string { return d.Domain }),
 	}, {
 		tag: "schedule", noun: "schedule", names: "id", prefixes: []string{"scd_"}, show: "schedules get", listCommand: "schedules list",
-		isDirect: always, path: under("/v1/schedules/"), list: listSchedules,
+		isDirect: always, path: under("/v1/schedules/"),
+		list: listNames("/v1/schedules?limit=100", 1, func(s client.Schedule) string { return s.ID }),
 	}, {
 		tag: "delivery", noun: "delivery", names: "id, message id or event id", prefixes: []string{"hr_"}, show: "deliveries get",
 		isDirect: func(_ *Resolver, text string) bool { return strings.HasPrefix(text, "hr_") || isQStashID(text) },

@@ -176,24 +176,11 @@ func listEndpoints(ctx context.Context, r *Resolver, _ string) (listing, error) 
 	})
 }
 
-func listEventTypes(ctx context.Context, r *Resolver, _ string) (listing, error) {
-	return readPages(ctx, r.get, "/api/v1/event-type?limit=250", maxPages, func(t named) object { return only(t.Name, t.Name).objects[0] })
-}
-
-func listQueues(ctx context.Context, r *Resolver, _ string) (listing, error) {
-	return readPages(ctx, r.get, "/v1/queues", 1, func(q client.Queue) object { return only(q.Name, q.Name).objects[0] })
-}
-
-func listCredentials(ctx context.Context, r *Resolver, _ string) (listing, error) {
-	return readPages(ctx, r.get, "/v1/credentials?limit=100", 1, func(c client.Credential) object { return only(c.Name, c.Name).objects[0] })
-}
-
-func listDomains(ctx context.Context, r *Resolver, _ string) (listing, error) {
-	return readPages(ctx, r.get, "/v1/domains", 1, func(d client.Domain) object { return only(d.Domain, d.Domain).objects[0] })
-}
-
-func listSchedules(ctx context.Context, r *Resolver, _ string) (listing, error) {
-	return readPages(ctx, r.get, "/v1/schedules?limit=100", 1, func(s client.Schedule) object { return only(s.ID, s.ID).objects[0] })
+// listNames lists objects whose only name is their id.
+func listNames[T any](path string, pages int, name func(T) string) func(context.Context, *Resolver, string) (listing, error) {
+	return func(ctx context.Context, r *Resolver, _ string) (listing, error) {
+		return readPages(ctx, r.get, path, pages, func(item T) object { return object{id: name(item), names: []string{name(item)}} })
+	}
 }
 
 // listMessageOfDelivery finds the message of a delivery.
