@@ -137,8 +137,8 @@ var sentinelMessages = map[string]string{
 	"ErrRefused":          api.ErrRefused.Error() + ": *",
 }
 
-// apiErrors returns the Problem literals in package api and the packages below it, and the rows of
-// the table of responses in package web.
+// apiErrors returns the Problem literals and the calls of problem.Missing in package api and the
+// packages below it, and the rows of the table of responses in package web.
 func apiErrors(t *testing.T) []apiError {
 	t.Helper()
 	var found []apiError
@@ -158,6 +158,10 @@ func apiErrors(t *testing.T) []apiError {
 				for _, row := range table.Values[0].(*ast.CompositeLit).Elts {
 					found = append(found, readResponse(row.(*ast.CompositeLit).Elts))
 				}
+			}
+			if call, ok := node.(*ast.CallExpr); ok && types.ExprString(call.Fun) == "problem.Missing" {
+				field := textTemplate(call.Args[0])
+				found = append(found, apiError{"400", field + " is missing", field + " must be " + textTemplate(call.Args[1])})
 			}
 			literal, ok := node.(*ast.CompositeLit)
 			if !ok || literal.Type == nil || strings.TrimPrefix(types.ExprString(literal.Type), "problem.") != "Problem" {
