@@ -147,6 +147,7 @@ func TestInvalidCredentialOrFormatNamesItsField(t *testing.T) {
 
 	s.do("PUT", "/v1/signature-format", key, `{"preset":"strip"}`).refused(400, "github, shopify, stripe")
 	s.do("PUT", "/v1/signature-format", key, `{"preset":"github","signed_text":"{id}"}`).refused(400, "signed_text", "{body}")
+	s.do("PUT", "/v1/signature-format", key, `{"preset":"github","updated_at":"today"}`).refused(400, "updated_at", "RFC 3339")
 	s.do("GET", "/v1/signature-format", key, "").refused(404)
 	s.do("PUT", "/v1/signature-format", key, `{"preset":"stripe","separator":""}`).wantParts(200, `"separator":""`)
 	read := s.do("PUT", "/v1/signature-format", key, `{"preset":"github","secret":"`+hidden+`"}`)

@@ -112,7 +112,7 @@ func readSignatureFormat(body []byte) (_ sigformat.Format, secret *engine.Secret
 func skipFormatState(in *fields.Object) {
 	in.Field("has_secret").Bool()
 	if at := in.Field("updated_at"); at.Given() && json.Unmarshal(at.Raw, new(time.Time)) != nil {
-		at.WrongType("an object") // the released text
+		at.WrongType("an RFC 3339 time such as 2026-01-31T12:00:00Z")
 	}
 }
 
