@@ -89,7 +89,10 @@ func showOAuth(_ *rest.Call, e *fanout.Endpoint) *oauthConfigJSON {
 }
 
 func putOAuth(c *rest.Call) error {
-	in := fields.ParseSecretBody(c.HTTP.PostBody())
+	in, err := parsePart(c)
+	if err != nil {
+		return err
+	}
 	given := credentialview.ReadOAuth(in.Object)
 	return putPart(c, in, func(e *fanout.Endpoint, origins credential.Origins, byCustomer bool) (err error) {
 		if err := credentialview.CheckUnmasked(given); err != nil {
@@ -155,7 +158,10 @@ const needsHTTPS = "needs an endpoint whose URL begins with https://"
 
 // putMTLS keeps the authorities if the request has none, because Svix sets them only with putCA.
 func putMTLS(c *rest.Call) error {
-	in := fields.ParseSecretBody(c.HTTP.PostBody())
+	in, err := parsePart(c)
+	if err != nil {
+		return err
+	}
 	asked := credentialview.ReadTLS(in.Object)
 	keepsCA := asked.Identity != "" && !in.Field("ca").Given()
 	return putPart(c, in, func(e *fanout.Endpoint, origins credential.Origins, byCustomer bool) (err error) {
@@ -201,12 +207,21 @@ func putCA(c *rest.Call) error {
 	})
 }
 
+// parsePart parses the body of a part. Call.Body runs first, because it words the errors of syntax and
+// limits the number of fields.
+func parsePart(c *rest.Call) (*fields.SecretBody, error) {
+	c.Body()
+	if err := c.Err(); err != nil {
+		return nil, err
+	}
+	return fields.ParseSecretBody(c.HTTP.PostBody()), nil
+}
+
 // putPart reads the fields that all parts have. It calls set with the body's origins, or else with the
 // endpoint's.
 func putPart(c *rest.Call, in *fields.SecretBody, set func(e *fanout.Endpoint, origins credential.Origins, byCustomer bool) error) error {
 	given, byCustomer := in.Field("origins").Texts(), in.Field("byCustomer").Bool() || c.ByCustomer()
-	c.Body() // words the errors of syntax
-	err := cmp.Or(c.Err(), in.Err())
+	err := in.Err()
 	if err == nil {
 		err = changeHandling(c, func(e *fanout.Endpoint) (err error) {
 			origins := credential.Origins{credential.OriginOf(e.Target)}
