@@ -67,7 +67,7 @@ func (e *Engine) registerGauges() {
 	count(`harepost_attempts_deferred{reason="handshake"}`, func(st scheduler.Stats) int64 { return int64(st.DeferredForHandshake) })
 }
 
-// countEndpoints is a stats.Count.
+// countEndpoints is a stats.GaugeCount.
 func (e *Engine) countEndpoints() ([]stats.Gauge, error) {
 	n, err := e.catalog.CountEndpoints()
 	return []stats.Gauge{
@@ -77,7 +77,7 @@ func (e *Engine) countEndpoints() ([]stats.Gauge, error) {
 	}, err
 }
 
-// countFailingEndpoints is a stats.Count.
+// countFailingEndpoints is a stats.GaugeCount.
 func (e *Engine) countFailingEndpoints() ([]stats.Gauge, error) {
 	endpoints, apps, err := e.customers.CountFailing()
 	return []stats.Gauge{
@@ -86,7 +86,7 @@ func (e *Engine) countFailingEndpoints() ([]stats.Gauge, error) {
 	}, err
 }
 
-// countFailingSchedules is a stats.Count.
+// countFailingSchedules is a stats.GaugeCount.
 func (e *Engine) countFailingSchedules() ([]stats.Gauge, error) {
 	n, err := e.schedules.CountFailing()
 	return []stats.Gauge{{Series: "harepost_schedules_failing", Value: n}}, err
@@ -95,7 +95,7 @@ func (e *Engine) countFailingSchedules() ([]stats.Gauge, error) {
 // WriteMetrics writes the engine's metrics in Prometheus text format.
 func (e *Engine) WriteMetrics(w io.Writer) {
 	metricdoc.WriteWithFormerNames(w, e.core.Metrics.Set.WritePrometheus, e.run.WriteMetrics, e.destinations.WriteMetrics, e.customers.WriteMetrics, e.writeConditionMetrics,
-		e.census.WriteMetrics, func(w io.Writer) { e.queues.WriteMetrics(w) })
+		e.census.WriteMetrics, e.queues.WriteMetrics)
 }
 
 // countOverload counts a refused send if err is ErrOverloaded or ErrStorageFull.

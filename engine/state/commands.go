@@ -55,7 +55,7 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 	return applyFuncs[e.kind](ap, b, e)
 }
 
-// decoded returns the applyFunc that reads an entry's payload and passes it to apply.
+// decoded returns the applyFunc that consumes an entry's payload, and passes the result to apply.
 func decoded[C any](read func(*wire.Reader) (C, error), apply func(*applier, *writeBatch, *Entry, C) error) applyFunc {
 	return func(ap *applier, b *writeBatch, e *Entry) error {
 		c, err := read(&e.payload)

@@ -73,7 +73,7 @@ func (y *InMemory) row() (delivery.Row, []byte) {
 	return w, nil
 }
 
-// A inMemoryList links the in-memory deliveries of one account in id order.
+// An inMemoryList links the in-memory deliveries of one account in id order.
 type inMemoryList struct {
 	first, last *InMemory
 	len         int64
@@ -115,7 +115,7 @@ func (l *inMemoryList) remove(y *InMemory) {
 	y.prev, y.next, y.list = nil, nil, nil
 }
 
-// A inMemorySet holds all in-memory deliveries. Readers find them by id or account, and the applier in
+// An inMemorySet holds all in-memory deliveries. Readers find them by id or account, and the applier in
 // log order.
 type inMemorySet struct {
 	mu    sync.RWMutex

@@ -19,7 +19,8 @@ import (
 	"github.com/harepost/harepost/internal/queue"
 )
 
-// An order is the state of an OrderID in the current batch, which Pebble shows only after the commit.
+// An order is the state of one ordering key or named queue in the current batch, which Pebble
+// shows only after the commit.
 type order struct {
 	OrderID
 	orderRow

@@ -26,5 +26,5 @@ func (ap *applier) useProtocol(_ *writeBatch, e *Entry, version int, release str
 	if ap.stamp = (protocol.Stamp{Version: version, Release: strings.Clone(release)}); mirrored {
 		return nil
 	}
-	return ap.upgradeViews()
+	return ap.upgradeHistory()
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
-// upgradeBatchRows is how many changed deliveries share a batch of upgradeViews.
+// upgradeBatchRows is how many changed deliveries share a batch of upgradeHistory.
 const upgradeBatchRows = 2048
 
-// upgradeViews makes the history agree with the stored deliveries, as protocol.Release0_3 requires:
+// upgradeHistory makes the history agree with the stored deliveries, as protocol.Release0_3 requires:
 //
 //   - A pending delivery is listed at its endpoint.
 //   - A delivery that the server dropped before its first request is listed as failed.
@@ -21,7 +21,7 @@ const upgradeBatchRows = 2048
 //
 // It commits batches of its own, without the applied index. After a crash the command is applied
 // again, and skips what is done.
-func (ap *applier) upgradeViews() error {
+func (ap *applier) upgradeHistory() error {
 	if !ap.recordsUsed.Load() {
 		return nil
 	}

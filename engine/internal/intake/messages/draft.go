@@ -127,22 +127,22 @@ func (s *Service) encode(d *draft) ([]byte, error) {
 	}
 	m, id := &d.message, s.opts.Intake.NextID(s.core.Now())
 	m.ID, m.App, m.ExpiresAt = fanout.IDOf(id), d.app, id.Time().Add(cmp.Or(d.retention, defaultRetention))
-	views := s.core.State().Protocol() >= protocol.Release0_3
+	upgraded := s.core.State().Protocol() >= protocol.Release0_3
 	var params []byte
-	if views { // until then no endpoint has a script
+	if upgraded { // until then no endpoint has a script
 		params = script.FitParams(m.ScriptParams)
 	}
 	payload, err := s.vault.SealPayload(d.account, id, m.Payload, params)
 	if err != nil {
 		return nil, err
 	}
-	if m.Test = d.directed && views; !views {
+	if m.Test = d.directed && upgraded; !upgraded {
 		m.ContentType, m.Tags = "", nil // release 0.2.0 accepts such a message too, and ignores these
 	}
 	list := recordLists.Get().(*recordList)
 	defer list.release()
 	rec := s.recordOf(d.account, id, m)
-	rec.Message.Pooled = d.pools() && views
+	rec.Message.Pooled = d.pools() && upgraded
 	if !m.DeliverAt.IsZero() {
 		rec.NotBefore = m.DeliverAt.UnixMilli()
 	}
@@ -155,12 +155,12 @@ func (s *Service) encode(d *draft) ([]byte, error) {
 		Account: d.account, ID: id, App: d.app, ExpiresAt: m.ExpiresAt.UnixMilli(),
 		EventID: m.EventID, EventType: m.EventType, Channels: m.Channels, Tags: m.Tags,
 		Records: list.records, Raw: m.Raw, ContentType: m.ContentType, Sealed: rec.Sealed, Payload: payload,
-		Tracked: views, Skipped: d.skipped, Pooled: rec.Message.Pooled,
+		Tracked: upgraded, Skipped: d.skipped, Pooled: rec.Message.Pooled,
 	}
 	if d.idempotency != nil {
 		c.Idempotent, c.Hash = true, *d.idempotency
 	}
-	if views {
+	if upgraded {
 		c.ReplayFrom = d.replayFrom()
 	}
 	const usualHeadBytes = 256
