@@ -88,7 +88,7 @@ func TestBackupNowWritesIntoTheTargetOrSaysWhyNot(t *testing.T) {
 	admin.prints("so it may still run|--copy", exitOK, "restore", target, filepath.Join(t.TempDir(), "data"))
 	admin.prints("name "+file, exitUsage, "restore", file+".checked", filepath.Join(t.TempDir(), "data"))
 
-	must.NoError(t, os.RemoveAll(target))
+	must.NoError(t, os.Rename(target, target+"-moved")) // during a deletion, the server would write into it again
 	must.NoError(t, os.WriteFile(target, nil, 0o600))
 	admin.prints("the backup failed", exitFailed, "backup", "--now")
 }
