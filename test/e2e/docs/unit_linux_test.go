@@ -125,7 +125,7 @@ func TestUnitWritesBackupsAsDocumented(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 		logged := func() (bool, error) { return strings.Contains(server.Stderr.String(), c.want), nil }
 		if err := harness.Poll(ctx, 10*time.Millisecond, logged); err != nil {
 			t.Errorf("%+v: %v\n%s", c, err, server.Stderr.String())

@@ -67,17 +67,17 @@ func TestRestrictedKeysWaitForTheLastNodeAndThenWorkOnAll(t *testing.T) {
 // A node of 0.3.0 would stop at a delivery's key, and would report the response to a barred key.
 func TestWorkNamesItsKeyOnlyAfterTheWayBackHasEnded(t *testing.T) {
 	t.Parallel()
-	old, current, ctx := harnesstest.Released(t, "0.3.0"), harnesstest.Program(t), cmdtest.Context(t)
+	old, current := harnesstest.Released(t, "0.3.0"), harnesstest.Program(t)
 	c := startCluster(t, old, "--dev")
-	account, err := c.Nodes[0].CreateAccount(ctx, "shop")
+	account, err := c.Nodes[0].CreateAccount(cmdtest.Context(t), "shop")
 	must.NoError(t, err)
 	owner := svixuser.APIAt(t, c.Nodes[0].Address, account.APIKey).Root()
 	owner.Retry503 = true
 	install := func(program string, nodes ...*harness.Server) {
 		for _, n := range nodes {
-			must.NoError(t, n.Stop(ctx))
+			must.NoError(t, n.Stop(cmdtest.Context(t)))
 			n.Program = []string{program}
-			must.NoError(t, c.Start(ctx, n))
+			must.NoError(t, c.Start(cmdtest.Context(t), n))
 			harnesstest.InjectDelay(electionTimeout) // a node refuses votes just after its start
 		}
 		c.lead(c.Nodes[0])
@@ -104,7 +104,7 @@ func TestWorkNamesItsKeyOnlyAfterTheWayBackHasEnded(t *testing.T) {
 		t.Errorf("before keys are recorded, the list is %v", list.Object)
 	}
 	install(old, c.Nodes[1])
-	must.NoError(t, c.CaughtUp(ctx))
+	must.NoError(t, c.CaughtUp(cmdtest.Context(t)))
 	install(current, c.Nodes[1])
 
 	svixuser.WaitFor(t, "a new key to start the recording", func() bool {
