@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
@@ -69,9 +70,12 @@ func TestKilledProcessesForScriptsCostNoAttempt(t *testing.T) {
 	must.Equal(t, "the interrupted message", r.Await(3).Body, `"changed"`)
 	app.Send("a")
 	must.Equal(t, "the next message", r.Await(4).Body, `"changed"`)
-	must.Equal(t, "lost processes", int(org.Metric("harepost_script_processes_lost_total")), len(children))
-	if log := s.Process.Stderr.String(); !strings.Contains(log, "signal: killed") || !strings.Contains(log, `"memory budget"`) {
-		t.Errorf("the log lacks the death or the budget:\n%s", log)
+	// No message waits for the end of an idle child.
+	lost := func() int { return int(org.Metric("harepost_script_processes_lost_total")) }
+	svixuser.WaitFor(t, "the lost processes", func() bool { return lost() >= len(children) })
+	must.Equal(t, "lost processes", lost(), len(children))
+	for _, want := range []string{"signal: killed", `"memory budget"`} {
+		cmdtest.Eventually(t, want, s.Process.Stderr.String)
 	}
 }
 
