@@ -110,10 +110,11 @@ func (s *shop) awaitStatus(msg, ep fanout.ID, want Status) (d Delivery) {
 	return d
 }
 
-// drain waits until all deliveries have finished.
+// drain waits until all deliveries have finished, and the last commit has reached every view.
 func (s *shop) drain() {
 	s.t.Helper()
 	awaitCondition(s.t, "all deliveries to finish", func() bool { return s.e.state().Pending() == 0 })
+	s.check(s.e.commits.between(func() error { return nil }))
 }
 
 // attempts returns the history of a message, newest first.
