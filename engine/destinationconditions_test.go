@@ -213,6 +213,7 @@ func TestNextLeaderHasTheSameFailingDestination(t *testing.T) {
 	_, err := s.e.Send(t.Context(), s.a, send)
 	s.check(err)
 	name := lane.HostName(&box.target).Text
+	s.awaitOnly(name, condition.DestinationFailing) // a list that began before the failure gives its own time as the start
 	before := s.awaitOnly(name, condition.DestinationFailing)
 	first.follow(t)
 	s.e = next
