@@ -129,15 +129,17 @@ func TestExporterDropsBeyondItsQueueAndRecovers(t *testing.T) {
 }
 
 func TestMutedExporterSendsNoSpan(t *testing.T) {
-	var c collector
-	x := start(Options{Logger: slog.New(slog.DiscardHandler)}, settings{queueSpans: 10, batchSpans: 10, delay: time.Hour, timeout: time.Minute}, &c)
-	isMuted := true
-	x.MuteWhile(func() bool { return isMuted })
-	x.Tracer().Record(&tracing.Span{Context: tracing.NewTrace()})
-	isMuted = false
-	x.Tracer().Record(&tracing.Span{Context: tracing.NewTrace()})
-	x.Close()
-	must.Equal(t, "exported and dropped", []uint64{x.exported.Load(), x.dropped.Load()}, []uint64{1, 0})
+	synctest.Test(t, func(t *testing.T) {
+		var c collector
+		x := start(Options{Logger: slog.New(slog.DiscardHandler)}, settings{queueSpans: 10, batchSpans: 10, delay: time.Hour, timeout: time.Minute}, &c)
+		isMuted := true
+		x.MuteWhile(func() bool { return isMuted })
+		x.Tracer().Record(&tracing.Span{Context: tracing.NewTrace()})
+		isMuted = false
+		x.Tracer().Record(&tracing.Span{Context: tracing.NewTrace()})
+		x.Close()
+		must.Equal(t, "exported and dropped", []uint64{x.exported.Load(), x.dropped.Load()}, []uint64{1, 0})
+	})
 }
 
 func TestCloseDoesNotWaitForACollectorThatHangs(t *testing.T) {

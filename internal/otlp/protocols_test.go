@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	collectorpb "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	"google.golang.org/protobuf/proto"
@@ -47,12 +48,21 @@ func exportTo(t *testing.T, variables, attribute string, partial *collectorpb.Ex
 	server.Start()
 	defer server.Close()
 
+	// A full batch is sent at once. Close would give it only flushTimeout, which a busy machine can exceed.
+	variables += " BSP_MAX_EXPORT_BATCH_SIZE=5 BSP_SCHEDULE_DELAY=3600000"
 	setVariables(t, strings.ReplaceAll(variables, "HOST", server.Listener.Addr().String()))
 	var log bytes.Buffer
 	x, err := Open(Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	must.NoError(t, err)
 	for range 5 {
 		x.record(&tracing.Span{Context: tracing.NewTrace(), Attributes: []tracing.Attribute{{Key: "a", Value: attribute}}})
+	}
+	for tick, timeout := time.Tick(time.Millisecond), time.After(time.Minute); x.exported.Load()+x.dropped.Load() < 5; {
+		select {
+		case <-tick:
+		case <-timeout:
+			t.Fatal("timed out waiting for the export")
+		}
 	}
 	x.Close()
 	if len(requests) == 0 {
