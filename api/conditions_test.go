@@ -109,5 +109,8 @@ func TestLeaderListsTheConditionsOfOtherNodes(t *testing.T) {
 	eventually(t, "the conditions", func() bool {
 		return s.kindsAt("/v1/conditions", adminToken) == "error storage_full node_behind node_differs"
 	})
-	s.do("GET", "/v1/conditions", adminToken, "").wantParts(200, `"node":"n2"`, "Node n2: The data is at")
+	eventually(t, "the list names the node", func() bool { // it has only conditionsTimeout to respond
+		body := s.do("GET", "/v1/conditions", adminToken, "").body
+		return strings.Contains(body, `"node":"n2"`) && strings.Contains(body, "Node n2: The data is at")
+	})
 }
