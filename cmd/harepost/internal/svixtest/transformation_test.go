@@ -192,16 +192,21 @@ func TestRedactingScriptNeverSendsTheOriginal(t *testing.T) {
 
 func TestLongestScriptIsAcceptedInAnyAlphabet(t *testing.T) {
 	_, org := serve(t)
-	app := org.NewApp()
-	ep := app.NewEndpoint(svixuser.UnusedURL)
+	ep := org.NewApp().NewEndpoint(svixuser.UnusedURL)
+	company := func() svixuser.Resource { return ep }
+	// On a slow machine, a few of these requests use up the work that one customer may cause.
+	newCustomer := func() svixuser.Resource {
+		app := org.NewApp()
+		return app.NewEndpoint(svixuser.UnusedURL).As(app.CustomerToken())
+	}
 	const start = "function handler(w) { return w } //"
 	variables := fmt.Sprintf(`{"a":"%s"}`, strings.Repeat(`\u0041`, 16_000))
 	for _, char := range []string{"漢", `\u6f22`, "😀", `\ud83d\ude00`} {
 		code := start + strings.Repeat(char, 51_200-len(start))
-		for _, caller := range []svixuser.Resource{ep, ep.As(app.CustomerToken())} {
-			caller.Patch("/transformation", `{"code":"%s","variables":%s}`, code, variables).Is(204)
-			caller.Post("/transformation/simulate", `{"code":"%s","variables":%s,"eventType":"a","payload":{}}`, code, variables).Is(200)
-			caller.Patch("/transformation", `{"code":"%s"}`, code+char).Invalid("body", "code")
+		for _, caller := range []func() svixuser.Resource{company, newCustomer} {
+			caller().Patch("/transformation", `{"code":"%s","variables":%s}`, code, variables).Is(204)
+			caller().Post("/transformation/simulate", `{"code":"%s","variables":%s,"eventType":"a","payload":{}}`, code, variables).Is(200)
+			caller().Patch("/transformation", `{"code":"%s"}`, code+char).Invalid("body", "code")
 		}
 	}
 }
