@@ -17,6 +17,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/resolve"
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/live"
 	"github.com/harepost/harepost/test/must"
@@ -32,11 +33,17 @@ type shop struct {
 	hidden   []string // beginnings of paths that get a 404, as on an older server
 }
 
+// ignoreDisk removes the reporter of a server's node, because this machine's disk may be nearly full.
+func ignoreDisk(server *live.Server) {
+	server.Conditions().Register("node", condition.Node, func(*condition.Survey) error { return nil })
+}
+
 // openShop starts the server, and points the commands at it.
 func openShop(t *testing.T) *shop {
 	server, err := live.Start()
 	must.NoError(t, err)
 	t.Cleanup(func() { must.NoError(t, server.Close()) })
+	ignoreDisk(server)
 	address, err := url.Parse(server.URL)
 	must.NoError(t, err)
 	s := &shop{t: t, targetURL: cmdtest.RefusingURL() + "hook"}

@@ -35,6 +35,7 @@ func openTwin(t *testing.T) *twin {
 	second, err := live.Start()
 	must.NoError(t, err)
 	t.Cleanup(func() { must.NoError(t, second.Close()) })
+	ignoreDisk(second)
 	w := &twin{shop: openShop(t), second: second}
 	t.Setenv("HAREPOST_API_KEY", "")
 	address, err := url.Parse(second.URL)
