@@ -151,9 +151,10 @@ const failoverTime = 7 * time.Second
 type trail []uint64
 
 // keepRecent has a follower keep the entries that its leader may not have shipped yet. A scrub would
-// otherwise drop them, and an election soon afterwards leave a gap.
+// otherwise drop them, and an election soon afterwards leave a gap. A copy does so too, because a
+// scrub can follow its activation before the next poll.
 func (s *Scheduler) keepRecent(t trail) trail {
-	if s.LogInterval == 0 || s.Keeper.Current().Hold != lineage.Active {
+	if s.LogInterval == 0 {
 		s.Feed.Keep(0)
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -121,12 +122,16 @@ func TestDeposedLeaderIsNoSecondWriter(t *testing.T) {
 
 func TestFollowerKeepsWhatItsLeaderMayNotHaveShipped(t *testing.T) {
 	withThreeBackups(t, func(t *testing.T, leader *server, _ string) {
-		s := leader.startBeside(leader.clone(), func(s *server) { s.follows.Store(true) })
-		s.commit(strings.Fields(strings.Repeat("a ", 30))...)
-		var from uint64
-		s.locked(func() { from = s.keptFrom })
-		if seconds := s.Committed() - from; seconds < 10 || seconds > 13 {
-			t.Errorf("it keeps the entries of %d seconds", seconds)
+		for _, hold := range []lineage.Hold{lineage.Active, lineage.Looking} {
+			data := leader.clone()
+			data.lineage.Hold = hold
+			s := leader.startBeside(data, func(s *server) { s.follows.Store(true) })
+			s.commit(strings.Fields(strings.Repeat("a ", 30))...)
+			var from uint64
+			s.locked(func() { from = s.keptFrom })
+			if seconds := s.Committed() - from; from == 0 || seconds < 10 || seconds > 13 {
+				t.Errorf("with the hold %q it keeps the entries from %d, of %d seconds", hold, from, seconds)
+			}
 		}
 	})
 }
