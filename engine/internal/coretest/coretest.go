@@ -57,7 +57,7 @@ func NewWithMemTable(t testing.TB, bytes int64) *core.Core {
 	return c
 }
 
-// A Space is that of a test core. Its zero value refuses nothing.
+// A Space implements core.Space for tests. Its zero value refuses nothing.
 type Space struct {
 	Refusal error // the result of Ready
 	Short   atomic.Bool

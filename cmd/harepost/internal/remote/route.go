@@ -31,10 +31,10 @@ func (r Route) Query(query url.Values) Route {
 	return r.Sub("?" + query.Encode())
 }
 
-// Object is Item for an object that the error of a 404 names, because that of /v1 does not.
+// Object is like Item, and adds the kind and id to the error of a 404. The server's own lacks them.
 func (r Route) Object(kind, id string) Route { return r.Item(id).About(kind, id) }
 
-// About is Object for a route whose path lacks the id.
+// About adds a kind and id to the error of a 404, without changing the path.
 func (r Route) About(kind, id string) Route {
 	r.kind, r.id = kind, id
 	return r

@@ -31,7 +31,7 @@ func TestFilesKeepTheirBytes(t *testing.T) {
 		Streak{4, 5, 6, "b", 503}, []URLStreak{{Streak{7, now, 8, "c", 404}, 9, true}},
 	}
 	want, err := os.ReadFile("testdata/files.hex")
-	for range 2 { // and again from what was loaded
+	for range 2 { // the second round saves what the first has loaded
 		var lanes bytes.Buffer
 		_ = c.encodeLanes(&lanes)
 		hours := encoded(t, c)
