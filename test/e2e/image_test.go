@@ -79,3 +79,13 @@ func TestImageBuildReportsCommitAndRefusesBadVersion(t *testing.T) {
 		t.Errorf(".dockerignore must keep .git for builds without arguments: %q, %v", ignored, err)
 	}
 }
+
+// Up to BuildKit 0.16, such a line before the first stage replaces the builder's value with an empty one.
+func TestDockerfileHidesNoAutomaticArgument(t *testing.T) {
+	dockerfile, err := os.ReadFile("../../deploy/Dockerfile")
+	must.NoError(t, err)
+	global, _, _ := bytes.Cut(dockerfile, []byte("\nFROM "))
+	if line := regexp.MustCompile(`(?m)^ARG (BUILD|TARGET)(PLATFORM|OS|ARCH|VARIANT)\b.*`).Find(global); line != nil {
+		t.Errorf("delete %q: the builder declares that argument itself", line)
+	}
+}
