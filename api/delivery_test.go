@@ -155,6 +155,9 @@ func TestList(t *testing.T) {
 	}
 	same("pages of 7", whole("?limit=7"), ids)
 	same("limit 1", whole("?limit=1"), ids)
+	if _, next = list("?limit=30"); next != nil {
+		t.Errorf("a cursor after a full last page: %v", next)
+	}
 	page, _ = list("?limit=0")
 	same("limit 0 is 1", page, ids[:1])
 	page, _ = list("?limit=-99999999999999999999999")
@@ -203,6 +206,19 @@ func TestList(t *testing.T) {
 	refuse("until=9999-12-31T23:59:59-01:00", "until")
 	refuse("host=a%20b", "host")
 	refuse("host=%5B::1%25eth0%5D", "host")
+}
+
+func TestListHasAtMostHundredDeliveriesOnAPage(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	send := `{"target":"` + startReceiver(t, 200).url + `","delay_ms":3600000}`
+	s.do("POST", "/v1/send/batch", key, "["+strings.Repeat(send+",", 100)+send+"]").want(202)
+	for _, limit := range []string{"100", "101", "99999999999999999999"} {
+		page := s.do("GET", "/v1/deliveries?limit="+limit, key, "").want(200)
+		if n := len(page["data"].([]any)); n != 100 || page["next_cursor"] == nil {
+			t.Errorf("limit %s: %d deliveries and the cursor %v, want 100 and a cursor", limit, n, page["next_cursor"])
+		}
+	}
 }
 
 // A misspelled parameter widens a list, so every list warns about it, even lists without

@@ -80,6 +80,9 @@ func TestSendAndLookup(t *testing.T) {
 	if got.header.Get("X-Harepost-Signature") == "" {
 		t.Error("delivered without a signature")
 	}
+	if headers := fmt.Sprint(got.header); strings.Contains(headers, "order") {
+		t.Errorf("the metadata or a label was delivered: %s", headers)
+	}
 
 	d := s.awaitFinal(key, id)
 	lookup := s.do("GET", "/v1/deliveries/"+id, key, "")

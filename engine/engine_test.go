@@ -254,6 +254,44 @@ func TestAttemptsEndAsTheContractSays(t *testing.T) {
 	}
 }
 
+// The first attempt waits for NotBefore, the second for the backoff, and the third for a Retry-After.
+func TestAttemptsAreNumberedAndStartNoSoonerThanTheyAreDue(t *testing.T) {
+	t.Parallel()
+	var n atomic.Int64
+	target := receiver(t, func(w http.ResponseWriter, r *http.Request) {
+		number := n.Add(1)
+		if got := r.Header.Get("X-Harepost-Attempt"); got != fmt.Sprint(number) {
+			t.Errorf("attempt %d arrived as %s", number, got)
+		}
+		if number == 2 {
+			w.Header().Set("Retry-After", "2")
+		}
+		w.WriteHeader(500)
+	})
+	simulate(t, func(t *testing.T) {
+		e := openEngine(t, testOptions(t, vfs.NewMem()))
+		a := newAccount(t, e)
+		s := sendTo(target, "x")
+		s.Policy.BaseDelay = 100 * time.Millisecond
+		previous := time.Now().Truncate(time.Millisecond)
+		s.NotBefore = previous.Add(time.Second)
+		r, err := e.Send(context.Background(), a, s)
+		if err != nil {
+			t.Fatal(err)
+		}
+		d := await(t, e, a, r.ID)
+		if len(d.Attempts) != 3 {
+			t.Fatalf("%+v, want 3 attempts", d)
+		}
+		for i, want := range []time.Duration{time.Second, 100 * time.Millisecond, 2 * time.Second} {
+			if waited := d.Attempts[i].StartedAt.Sub(previous); waited < want {
+				t.Errorf("attempt %d started after %s, want at least %s", i+1, waited, want)
+			}
+			previous = d.Attempts[i].CreatedAt
+		}
+	})
+}
+
 func TestExpiredIsDeadWithoutAnAttempt(t *testing.T) {
 	t.Parallel()
 	var n atomic.Int64

@@ -10,6 +10,39 @@ import (
 	"github.com/harepost/harepost/transport"
 )
 
+func TestBackoffFollowsRetryAfterOnlyIfPolicyRespectsIt(t *testing.T) {
+	ended := time.Date(2026, 6, 10, 14, 0, 0, 0, time.UTC)
+	res := transport.Result{RetryAfter: 5000 * time.Second, HasRetryAfter: true}
+	for name, c := range map[string]struct {
+		policy delivery.Policy
+		want   time.Duration
+	}{
+		"beyond the longest delay": {delivery.Policy{Jitter: delivery.NoJitter, RespectRetryAfter: true}, res.RetryAfter},
+		"without jitter":           {delivery.Policy{Jitter: delivery.FullJitter, RespectRetryAfter: true}, res.RetryAfter},
+		"not respected":            {delivery.Policy{Jitter: delivery.NoJitter}, time.Minute},
+	} {
+		c.policy.BaseDelay, c.policy.MaxDelay = time.Minute, time.Hour
+		due, _ := backoff{}.next(&c.policy, 1, &res, ended)
+		if got := due.Sub(ended); got != c.want {
+			t.Errorf("%s: the retry is due after %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestBackoffWithFullJitterDrawsEachDelay(t *testing.T) {
+	ended := time.Date(2026, 6, 10, 14, 0, 0, 0, time.UTC)
+	policy := delivery.Policy{Jitter: delivery.FullJitter, BaseDelay: time.Minute, MaxDelay: time.Hour}
+	shortest, longest := time.Hour, time.Duration(0)
+	for range 200 {
+		due, _ := backoff{}.next(&policy, 1, &transport.Result{}, ended)
+		shortest, longest = min(shortest, due.Sub(ended)), max(longest, due.Sub(ended))
+	}
+	// A uniform distribution fails this check with a probability below 1e-24.
+	if shortest < 0 || shortest > 15*time.Second || longest < 45*time.Second || longest > time.Minute {
+		t.Errorf("the delays are from %s to %s, want them spread over a minute", shortest, longest)
+	}
+}
+
 func TestScheduleDelay(t *testing.T) {
 	s := Schedule{10 * time.Second, time.Hour}
 	timeout := transport.Result{Code: transport.CodeTimeout}
