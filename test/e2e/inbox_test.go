@@ -190,25 +190,3 @@ func writeAndWait(text string) func(*tls.Conn) {
 		io.Copy(io.Discard, c)
 	}
 }
-
-// writeAndReset writes text and then resets the connection.
-func writeAndReset(text string) func(*tls.Conn) {
-	return func(c *tls.Conn) {
-		io.WriteString(c, text)
-		tcp := c.NetConn().(*net.TCPConn)
-		tcp.SetLinger(0)
-		tcp.Close()
-	}
-}
-
-// writeForever writes head and then repeats text until the peer closes the connection.
-func writeForever(head, text string) func(*tls.Conn) {
-	return func(c *tls.Conn) {
-		io.WriteString(c, head)
-		for {
-			if _, err := io.WriteString(c, text); err != nil {
-				return
-			}
-		}
-	}
-}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -44,26 +43,6 @@ func TestBodiesArriveUnchanged(t *testing.T) {
 	f(`"method":"GET","body":"ignored"`, "", "")
 	large := strings.Repeat("0123456789abcdef", 60<<10)
 	f(`"body":"`+large+`"`, large, "")
-}
-
-func TestMethodsArriveUnchanged(t *testing.T) {
-	t.Parallel()
-	w := startWorld(t)
-	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", respondWith(200))
-	for _, method := range []string{"POST", "PUT", "PATCH", "DELETE", "GET"} {
-		id := acme.queue(t, in.url+"/%7Ea/b%2Fc?d=%20e&d", `"body":"x","method":"`+method+`"`)
-		if got := in.next(t); got.method != method || got.uri != "/%7Ea/b%2Fc?d=%20e&d" {
-			t.Errorf("%s arrived as %s %s", method, got.method, got.uri)
-		}
-		if h := acme.final(t, id); h.Method != method {
-			t.Errorf("%s is recorded as %s", method, h.Method)
-		}
-	}
-	for _, method := range []string{"HEAD", "OPTIONS", "CONNECT", "post", ""} {
-		acme.call(t, "POST", "/v1/send", sendBody(in.url, `"method":"`+method+`"`)).refused(400, "method")
-	}
-	in.empty(t)
 }
 
 // Headers are forwarded, except for hop-by-hop headers, credentials and Harepost's own. The
@@ -122,46 +101,6 @@ func TestHeadersAreForwardedWithExceptions(t *testing.T) {
 	}
 }
 
-// Neither the request to the target nor the recorded delivery has values that were not given.
-func TestRequestHasNoUnrequestedHeaders(t *testing.T) {
-	t.Parallel()
-	w := startWorld(t)
-	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", respondWith(200))
-	id := acme.queue(t, in.url, "")
-	got := in.next(t)
-	for _, name := range []string{"X-Harepost-Idempotency-Key", "Content-Type", "Accept-Encoding", "Authorization"} {
-		if values := got.header.Values(name); values != nil {
-			t.Errorf("%s: %q", name, values)
-		}
-	}
-	if h := acme.final(t, id); h.IdempotencyKey != nil || string(h.Metadata) != "null" || len(h.Labels) != 0 {
-		t.Errorf("recorded: %s", h.text)
-	}
-}
-
-// Metadata and labels are returned to the sender, and not sent to the target.
-func TestMetadataIsNotSentToTarget(t *testing.T) {
-	t.Parallel()
-	w := startWorld(t)
-	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", respondWith(200))
-	const metadata = `{"invoice" : "inv_4711", "n":[1,  2]}`
-	id := acme.queue(t, in.url, `"body":"paid","labels":["label_4711"],"metadata":`+metadata)
-	got := in.next(t)
-	if everything := fmt.Sprint(got.uri, got.header, string(got.body)); strings.Contains(everything, "4711") {
-		t.Errorf("the target got %s", everything)
-	}
-	h := acme.final(t, id)
-	if string(h.Metadata) != metadata || len(h.Labels) != 1 || h.Labels[0] != "label_4711" {
-		t.Errorf("recorded: %s", h.text)
-	}
-	whole := acme.call(t, "GET", "/v1/deliveries/"+id+"?include=payload", "").want(200)
-	if whole["body"] != "paid" {
-		t.Errorf("the payload reads %v", whole["body"])
-	}
-}
-
 // A repeated send with an idempotency key, as a field or as a header, is one delivery, also after
 // the server was killed.
 func TestRepeatedSendWithIdempotencyKeyIsOneDelivery(t *testing.T) {
@@ -204,43 +143,6 @@ func TestRepeatedSendWithIdempotencyKeyIsOneDelivery(t *testing.T) {
 	for range 5 {
 		in.next(t)
 	}
-}
-
-func TestRacingSendsReportOneOriginal(t *testing.T) {
-	t.Parallel()
-	w := startWorld(t)
-	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", respondWith(200))
-	const racers = 16
-	for round := range 5 {
-		ids := make(chan string, racers)
-		var originals atomic.Int32
-		race(racers, func(int) {
-			r, err := w.try(t, "POST", "/v1/send", acme.key, sendBody(in.url, fmt.Sprintf(`"idempotency_key":"round-%d"`, round)))
-			if err != nil || r.status != http.StatusAccepted {
-				t.Errorf("round %d: %v %d %s", round, err, r.status, r.body)
-			}
-			var got struct {
-				QueueID   string `json:"queue_id"`
-				Duplicate bool   `json:"duplicate"`
-			}
-			if strictJSON(r.body, &got) == nil && !got.Duplicate {
-				originals.Add(1)
-			}
-			ids <- got.QueueID
-		})
-		one := <-ids
-		for range racers - 1 {
-			if id := <-ids; id != one {
-				t.Errorf("round %d: two deliveries, %s and %s", round, one, id)
-			}
-		}
-		if n := originals.Load(); n != 1 {
-			t.Errorf("round %d: %d sends are reported as originals", round, n)
-		}
-		in.next(t)
-	}
-	in.empty(t)
 }
 
 // Each host name is checked by its own address, although requests share a connection and

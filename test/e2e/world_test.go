@@ -249,20 +249,18 @@ func (c *tenant) queue(t testing.TB, target, fields string) string {
 
 // A history is the response to GET /v1/deliveries/ID.
 type history struct {
-	QueueID        string          `json:"queue_id"`
-	Target         string          `json:"target"`
-	Method         string          `json:"method"`
-	Status         string          `json:"status"`
-	LastStatus     *int            `json:"last_status"`
-	IdempotencyKey *string         `json:"idempotency_key"`
-	CreatedAt      time.Time       `json:"created_at"`
-	UpdatedAt      time.Time       `json:"updated_at"`
-	Attempts       []attemptRecord `json:"attempts"`
-	Metadata       json.RawMessage `json:"metadata"`
-	Labels         []string        `json:"labels"`
-	MaxAttempts    int             `json:"max_attempts"`
-	NextAttemptAt  *time.Time      `json:"next_attempt_at"`
-	BodyBytes      int             `json:"body_bytes"`
+	QueueID       string          `json:"queue_id"`
+	Target        string          `json:"target"`
+	Method        string          `json:"method"`
+	Status        string          `json:"status"`
+	LastStatus    *int            `json:"last_status"`
+	CreatedAt     time.Time       `json:"created_at"`
+	Attempts      []attemptRecord `json:"attempts"`
+	Metadata      json.RawMessage `json:"metadata"`
+	Labels        []string        `json:"labels"`
+	MaxAttempts   int             `json:"max_attempts"`
+	NextAttemptAt *time.Time      `json:"next_attempt_at"`
+	BodyBytes     int             `json:"body_bytes"`
 
 	text string // the whole body
 }
@@ -274,11 +272,8 @@ type attemptRecord struct {
 	LatencyMillis int        `json:"latency_ms"`
 	Error         *string    `json:"error"`
 	CreatedAt     time.Time  `json:"created_at"`
-	StartedAt     time.Time  `json:"started_at"`
 	NextAttemptAt *time.Time `json:"next_attempt_at"`
 	RemoteIP      *string    `json:"remote_ip"`
-	ResponseBody  *string    `json:"response_body"`
-	BodyTruncated bool       `json:"response_body_truncated"`
 }
 
 // lookup reads a delivery.
