@@ -13,7 +13,7 @@ import (
 )
 
 // The other build is a copy of this one.
-func TestBenchAgainstMeasuresBothBuilds(t *testing.T) {
+func TestReleaseCheckBenchAgainstMeasuresBothBuilds(t *testing.T) {
 	t.Parallel()
 	dir, other := t.TempDir(), copyOfProgram(t)
 	r, _ := runQuickScenario(t, "throughput", "--against", other, "--systems=engine", "--connections=8",
@@ -72,7 +72,7 @@ func TestBenchAgainstRejectsInvalidPrograms(t *testing.T) {
 	check(harnesstest.Program(t), "the running program itself")
 }
 
-func TestBenchRestartStartsBothBuildsOnTheBacklog(t *testing.T) {
+func TestReleaseCheckBenchRestartStartsBothBuildsOnTheBacklog(t *testing.T) {
 	t.Parallel()
 	r, _ := runQuickScenario(t, "restart", "--against", copyOfProgram(t), "--count=2000", "--destinations=20", "--drain=1ms")
 	for _, round := range wantRounds(t, r, 4) {

@@ -7,7 +7,7 @@ import (
 )
 
 // The counts add up, and no delivery is lost or duplicated. Timings are not checked.
-func TestBenchDeadLettersAddsUp(t *testing.T) {
+func TestReleaseCheckBenchDeadLettersAddsUp(t *testing.T) {
 	t.Parallel()
 	found, numbers := runScenario(t, "dead-letters", "--count", "2000", "--replay-rate", "2000", "--fresh-rate", "100", "--alone", "100ms")
 	if numbers["replayed"] < 1000 || numbers["replayed"]+numbers["purged"] != 2000 ||

@@ -6,7 +6,7 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-func TestBenchFanOutAccountsForEveryDelivery(t *testing.T) {
+func TestReleaseCheckBenchFanOutAccountsForEveryDelivery(t *testing.T) {
 	t.Parallel()
 	r, _ := runQuickScenario(t, "fan-out", "--warmup=100ms", "--duration=1s", "--connections=2", "--endpoints=7")
 	rounds := wantRounds(t, r, 2)
@@ -16,7 +16,7 @@ func TestBenchFanOutAccountsForEveryDelivery(t *testing.T) {
 	}
 }
 
-func TestBenchApplicationsDeliversAfterRestart(t *testing.T) {
+func TestReleaseCheckBenchApplicationsDeliversAfterRestart(t *testing.T) {
 	t.Parallel()
 	r, numbers := runQuickScenario(t, "applications", "--warmup=100ms", "--duration=900ms", "--count=200", "--rate=50")
 	rounds := wantRounds(t, r, 2)

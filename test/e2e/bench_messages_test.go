@@ -8,7 +8,7 @@ import (
 
 // Every round on the aged store, the profiled one too, starts from a copy whose endpoints lead to
 // the receiver.
-func TestBenchMessagesComparesAgedStoreWithNew(t *testing.T) {
+func TestReleaseCheckBenchMessagesComparesAgedStoreWithNew(t *testing.T) {
 	t.Parallel()
 	r, numbers := runQuickScenario(t, "messages", "--aged", "--aged-messages=900", "--applications=10", "--against", copyOfProgram(t),
 		"--warmup=100ms", "--duration=1s", "--connections=4", "--profile-dir", t.TempDir())
@@ -26,7 +26,7 @@ func TestBenchMessagesComparesAgedStoreWithNew(t *testing.T) {
 	}
 }
 
-func TestBenchMessagesComparesInboxes(t *testing.T) {
+func TestReleaseCheckBenchMessagesComparesInboxes(t *testing.T) {
 	t.Parallel()
 	r, numbers := runQuickScenario(t, "messages", "--inbox", "--payload=2KiB", "--applications=10", "--warmup=100ms", "--duration=1s", "--connections=4")
 	rounds := wantRounds(t, r, 2)
@@ -39,7 +39,7 @@ func TestBenchMessagesComparesInboxes(t *testing.T) {
 	}
 }
 
-func TestBenchMessagesMeasuresPolling(t *testing.T) {
+func TestReleaseCheckBenchMessagesMeasuresPolling(t *testing.T) {
 	t.Parallel()
 	r, numbers := runQuickScenario(t, "messages", "--polling", "--waiting-polls=60", "--backlog=1100", "--warmup=100ms", "--duration=500ms")
 	wantRounds(t, r, 3)

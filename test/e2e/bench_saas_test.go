@@ -8,7 +8,7 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-func TestBenchSaaSComparesWithAnotherBuildAndTheForwarder(t *testing.T) {
+func TestReleaseCheckBenchSaaSComparesWithAnotherBuildAndTheForwarder(t *testing.T) {
 	t.Parallel()
 	r, numbers := runQuickScenario(t, "saas", "--applications=10", "--rate=400", "--warmup=100ms", "--duration=1s",
 		"--against", copyOfProgram(t), "--systems=engine,log-only")
@@ -37,7 +37,7 @@ func TestBenchSaaSComparesWithAnotherBuildAndTheForwarder(t *testing.T) {
 	}
 }
 
-func TestBenchSaaSMeasuresRunningServer(t *testing.T) {
+func TestReleaseCheckBenchSaaSMeasuresRunningServer(t *testing.T) {
 	t.Parallel()
 	ca := filepath.Join(t.TempDir(), "ca.pem")
 	if r := runProcess(t, nil, "bench", "ca", ca); r.Status != exitOK {
@@ -53,7 +53,7 @@ func TestBenchSaaSMeasuresRunningServer(t *testing.T) {
 }
 
 // A receiver that closes its connections and resumes no session never sees a resumed one.
-func TestBenchHTTPSHostsComparesWithWarmHost(t *testing.T) {
+func TestReleaseCheckBenchHTTPSHostsComparesWithWarmHost(t *testing.T) {
 	t.Parallel()
 	r, numbers := runQuickScenario(t, "https-hosts", "--hosts=20", "--every=500ms")
 	allArrived(t, wantRounds(t, r, 3)...)

@@ -12,50 +12,58 @@ import (
 	"github.com/harepost/harepost/test/cmdtest"
 )
 
-// The scenarios run from the command line against the real engine, and every send arrives.
-func TestBenchScenariosRun(t *testing.T) {
+// checkScenario runs a scenario from the command line against the real engine. Every send must arrive.
+func checkScenario(t *testing.T, name string, rounds int, flags ...string) {
+	file, page := filepath.Join(t.TempDir(), "report.json"), filepath.Join(t.TempDir(), "report.html")
+	args := append([]string{"bench", name, "--quick", "--rounds", "1", "--warmup", "50ms", "--duration", "1s",
+		"--dir", t.TempDir(), "--output", file, "--html", page}, flags...)
+	r := runProcess(t, nil, args...)
+	if r.Status != exitOK {
+		t.Fatalf("status %d\n%s%s", r.Status, r.Stdout, r.Stderr)
+	}
+	found, err := readReport(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if found.Scenario != name || found.Versions.Harepost == "" || len(found.Rounds) != rounds || !slices.Contains(found.Command, name) {
+		t.Errorf("%d rounds, want %d, of %s", len(found.Rounds), rounds, found.Scenario)
+	}
+	for _, r := range found.Rounds {
+		v := r.Values
+		exact := v[report.Arrived] == v[report.Accepted] && v[report.Duplicates] == 0
+		if name == "cluster" && r.System != report.Engine { // a busy machine may trigger an election
+			exact = v[report.Arrived] >= v[report.Accepted]
+		}
+		if v[report.Accepted] == 0 || !exact || v[report.Lost] > 0 {
+			t.Errorf("%s, %s: %v, first failure %q", r.System, r.Load, v, r.FirstFailure)
+		}
+		if _, heap := v[report.HeapBytes]; r.System == report.Engine && (!heap || v[report.SyncRate] == 0 || v[report.EntriesPerSync] == 0) {
+			t.Errorf("%s: engine metrics are missing from %v", r.Load, v)
+		}
+	}
+	if !strings.Contains(r.Stdout, "delivered/s") || strings.Count(r.Stderr, "\n") <= rounds {
+		t.Errorf("the table or the progress is missing:\n%s%s", r.Stdout, r.Stderr)
+	}
+	if html, err := os.ReadFile(page); err != nil || !strings.Contains(string(html), "</html>") {
+		t.Errorf("the page: %v, %.200s", err, html)
+	}
+	if r := runProcess(t, nil, "bench", "compare", file, file); r.Status != exitOK {
+		t.Errorf("a report compared with itself: status %d\n%s%s", r.Status, r.Stdout, r.Stderr)
+	}
+}
+
+func TestBenchThroughputRuns(t *testing.T) {
+	t.Parallel()
+	checkScenario(t, "throughput", 2, "--connections", "8", "--accounts", "2", "--hosts", "2", "--payload", "uniform:100-1000", "--repeat", "0.2", "--systems", "engine,direct")
+}
+
+func TestReleaseCheckBenchScenariosRun(t *testing.T) {
 	check := func(name string, rounds int, flags ...string) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			file, page := filepath.Join(t.TempDir(), "report.json"), filepath.Join(t.TempDir(), "report.html")
-			args := append([]string{"bench", name, "--quick", "--rounds", "1", "--warmup", "50ms", "--duration", "1s",
-				"--dir", t.TempDir(), "--output", file, "--html", page}, flags...)
-			r := runProcess(t, nil, args...)
-			if r.Status != exitOK {
-				t.Fatalf("status %d\n%s%s", r.Status, r.Stdout, r.Stderr)
-			}
-			found, err := readReport(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if found.Scenario != name || found.Versions.Harepost == "" || len(found.Rounds) != rounds || !slices.Contains(found.Command, name) {
-				t.Errorf("%d rounds, want %d, of %s", len(found.Rounds), rounds, found.Scenario)
-			}
-			for _, r := range found.Rounds {
-				v := r.Values
-				exact := v[report.Arrived] == v[report.Accepted] && v[report.Duplicates] == 0
-				if name == "cluster" && r.System != report.Engine { // a busy machine may trigger an election
-					exact = v[report.Arrived] >= v[report.Accepted]
-				}
-				if v[report.Accepted] == 0 || !exact || v[report.Lost] > 0 {
-					t.Errorf("%s, %s: %v, first failure %q", r.System, r.Load, v, r.FirstFailure)
-				}
-				if _, heap := v[report.HeapBytes]; r.System == report.Engine && (!heap || v[report.SyncRate] == 0 || v[report.EntriesPerSync] == 0) {
-					t.Errorf("%s: engine metrics are missing from %v", r.Load, v)
-				}
-			}
-			if !strings.Contains(r.Stdout, "delivered/s") || strings.Count(r.Stderr, "\n") <= rounds {
-				t.Errorf("the table or the progress is missing:\n%s%s", r.Stdout, r.Stderr)
-			}
-			if html, err := os.ReadFile(page); err != nil || !strings.Contains(string(html), "</html>") {
-				t.Errorf("the page: %v, %.200s", err, html)
-			}
-			if r := runProcess(t, nil, "bench", "compare", file, file); r.Status != exitOK {
-				t.Errorf("a report compared with itself: status %d\n%s%s", r.Status, r.Stdout, r.Stderr)
-			}
+			checkScenario(t, name, rounds, flags...)
 		})
 	}
-	check("throughput", 2, "--connections", "8", "--accounts", "2", "--hosts", "2", "--payload", "uniform:100-1000", "--repeat", "0.2", "--systems", "engine,direct")
 	check("throughput", 3, "--connections", "4", "--sign", "--idempotency-keys")
 	check("messages", 3, "--connections", "4", "--applications", "10")
 	check("tracing", 2, "--connections", "4")

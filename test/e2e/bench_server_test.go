@@ -15,7 +15,7 @@ import (
 
 // With --receiver-url, bench can measure a server that delivers only to verified HTTPS hosts. A run
 // in which the server accepts nothing fails.
-func TestBenchMeasuresProductionServer(t *testing.T) {
+func TestReleaseCheckBenchMeasuresProductionServer(t *testing.T) {
 	t.Parallel()
 	const host = "bench.example.net"
 	w := startWorld(t)

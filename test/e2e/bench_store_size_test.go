@@ -9,7 +9,7 @@ import (
 )
 
 // The scenario has three rounds: the fill, an empty store and the filled store.
-func TestBenchStoreSize(t *testing.T) {
+func TestReleaseCheckBenchStoreSize(t *testing.T) {
 	t.Parallel() // the test mostly waits for idle engines
 	r, numbers := runQuickScenario(t, "store-size", "--count=2500", "--warmup=50ms", "--duration=200ms", "--connections=4")
 	rounds := wantRounds(t, r, 3)

@@ -61,7 +61,7 @@ func wantFinding(t *testing.T, numbers map[string]float64, name string, low, hig
 }
 
 // Half of the sends fail twice, which makes two attempts per delivery on average.
-func TestBenchRetryStorm(t *testing.T) {
+func TestReleaseCheckBenchRetryStorm(t *testing.T) {
 	t.Parallel()
 	r, numbers := runQuickScenario(t, "retry-storm", "--warmup=100ms", "--duration=500ms", "--healthy-rate=100", "--storm-rate=200", "--fails=2")
 	allArrived(t, wantRounds(t, r, 3)...)
@@ -70,7 +70,7 @@ func TestBenchRetryStorm(t *testing.T) {
 }
 
 // Sends to black holes arrive once those start to respond.
-func TestBenchBlackHoles(t *testing.T) {
+func TestReleaseCheckBenchBlackHoles(t *testing.T) {
 	t.Parallel()
 	r, numbers := runQuickScenario(t, "black-holes", "--warmup=100ms", "--duration=500ms", "--healthy-rate=40", "--holes=20", "--restart",
 		"--delivery", `{"timeout_ms":1000,"base_delay_ms":100}`)
@@ -85,7 +85,7 @@ func TestBenchBlackHoles(t *testing.T) {
 	wantFinding(t, numbers, "healthy arrival p99, after a restart with full holes against alone", 0, 1e6)
 }
 
-func TestBenchNoisyTenant(t *testing.T) {
+func TestReleaseCheckBenchNoisyTenant(t *testing.T) {
 	t.Parallel()
 	r, numbers := runQuickScenario(t, "noisy-tenant", "--warmup=100ms", "--duration=500ms",
 		"--quiet-accounts=4", "--quiet-rate=10", "--times=20", "--flood-connections=4")
@@ -104,7 +104,7 @@ func TestBenchNoisyTenant(t *testing.T) {
 }
 
 // Every noise reaches its route, and nothing of the company or the other customers is lost.
-func TestBenchNoisyCustomer(t *testing.T) {
+func TestReleaseCheckBenchNoisyCustomer(t *testing.T) {
 	t.Parallel()
 	r, numbers := runQuickScenario(t, "noisy-customer", "--warmup=100ms", "--duration=1s", "--growth=1s", "--rate=40", "--read-rate=20",
 		"--customers=4", "--noise-rate=20", "--slow-connections=2", "--endpoints=3", "--failed=5", "--delivered=5")
@@ -126,7 +126,7 @@ func TestBenchNoisyCustomer(t *testing.T) {
 }
 
 // With HTTPS, the engine must be given the receiver's CA.
-func TestBenchManyHosts(t *testing.T) {
+func TestReleaseCheckBenchManyHosts(t *testing.T) {
 	t.Parallel()
 	r, numbers := runQuickScenario(t, "many-hosts", "--https", "--warmup=100ms", "--duration=1s", "--hosts=50", "--connections=4")
 	rounds := wantRounds(t, r, 1)
@@ -135,7 +135,7 @@ func TestBenchManyHosts(t *testing.T) {
 	wantFinding(t, numbers, "most open connections", 0, 50*128) // 128 is the limit per destination
 }
 
-func TestBenchThroughputDeliversOverHTTPS(t *testing.T) {
+func TestReleaseCheckBenchThroughputDeliversOverHTTPS(t *testing.T) {
 	t.Parallel()
 	r, _ := runQuickScenario(t, "throughput", "--https", "--hosts=2", "--systems=engine,forwarder,direct",
 		"--warmup=100ms", "--duration=500ms", "--connections=4")
@@ -144,7 +144,7 @@ func TestBenchThroughputDeliversOverHTTPS(t *testing.T) {
 
 // A backlog builds up during the outage, and drains despite the reduced capacity. The load ends by its
 // own clock, so a busy machine could begin a short outage only after it.
-func TestBenchOutage(t *testing.T) {
+func TestReleaseCheckBenchOutage(t *testing.T) {
 	t.Parallel()
 	for _, excess := range []string{"503", "slow"} {
 		r, numbers := runQuickScenario(t, "outage", "--warmup=100ms", "--before=300ms", "--away=4s", "--after=1s", "--rate=15", "--beside-rate=20",
@@ -163,7 +163,7 @@ func TestBenchOutage(t *testing.T) {
 }
 
 // The load continues, and an eighth of the attempts fails once the receiver is back.
-func TestBenchOutageThatKeepsSending(t *testing.T) {
+func TestReleaseCheckBenchOutageThatKeepsSending(t *testing.T) {
 	t.Parallel()
 	r, numbers := runQuickScenario(t, "outage", "--warmup=100ms", "--before=300ms", "--away=1s", "--after=5s", "--rate=50", "--beside-rate=20",
 		"--back=fail=0.125:503", "--keep-sending", "--delivery", `{"max_attempts":25,"base_delay_ms":100,"max_delay_ms":1000,"timeout_ms":1000}`)
@@ -177,7 +177,7 @@ func TestBenchOutageThatKeepsSending(t *testing.T) {
 }
 
 // Pending deliveries survive a restart and a kill, and arrive once the dead hosts are back.
-func TestBenchBacklog(t *testing.T) {
+func TestReleaseCheckBenchBacklog(t *testing.T) {
 	t.Parallel()
 	r, numbers := runQuickScenario(t, "backlog", "--count=1500", "--destinations=20", "--slow=delay=5ms", "--drain=300ms", "--finish=90s",
 		"--delivery", `{"max_attempts":25,"base_delay_ms":500,"max_delay_ms":1000,"timeout_ms":10000}`)
@@ -198,7 +198,7 @@ func TestBenchBacklog(t *testing.T) {
 }
 
 // The failures in the mix are retried until every send arrives.
-func TestBenchSoak(t *testing.T) {
+func TestReleaseCheckBenchSoak(t *testing.T) {
 	t.Parallel()
 	r, numbers := runQuickScenario(t, "soak", "--warmup=100ms", "--duration=2s", "--rate=100", "--hosts=5", "--accounts=2")
 	allArrived(t, wantRounds(t, r, 1)...)

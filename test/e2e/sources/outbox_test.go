@@ -109,7 +109,7 @@ func TestOutboxReportsEachMistakeAndRecoversFromIt(t *testing.T) {
 	must.Equal(t, "the log has the password", strings.Contains(n.Process.Stderr.String(), relayPassword), false)
 }
 
-func TestBenchOutboxRuns(t *testing.T) {
+func TestReleaseCheckBenchOutboxRuns(t *testing.T) {
 	t.Parallel()
 	must.NoError(t, harnesstest.Postgres(t).Close()) // it is installed
 	dir, err := os.MkdirTemp("", "harepost-bench-")
