@@ -40,7 +40,7 @@ func TestPausedLeaderRespondsWithNothingStale(t *testing.T) {
 	for round := range randtest.Runs(t, 1) {
 		old := c.leader()
 		// Deliveries that are due while the leader is paused: the next leader attempts them.
-		const delay = 4 * time.Second
+		delay := 4 * time.Second
 		var due []string
 		for begun := time.Now(); ; {
 			for range 20 {
@@ -51,6 +51,7 @@ func TestPausedLeaderRespondsWithNothingStale(t *testing.T) {
 				break
 			}
 			old.resume() // the machine was too slow: attempts may already be in flight
+			delay *= 2
 			old, due, begun = c.leader(), nil, time.Now()
 		}
 		client := old.at(c.key)

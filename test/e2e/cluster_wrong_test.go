@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"context"
 	"encoding/json"
 	"os"
 	"os/exec"
@@ -31,9 +30,7 @@ func (c *testCluster) outsider(t *testing.T, id string, flags ...string) *server
 func (s *serverProcess) startFails(t *testing.T, what string, status int, words ...string) {
 	t.Helper()
 	s.launch()
-	ctx, cancel := context.WithTimeout(t.Context(), cmdtest.Timeout/2)
-	defer cancel()
-	if err := s.Process.Wait(ctx); err != nil {
+	if err := s.Process.Wait(cmdtest.Context(t)); err != nil {
 		t.Errorf("%s: %v", what, err)
 		s.Kill()
 		return

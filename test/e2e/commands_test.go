@@ -220,8 +220,9 @@ func TestWaitReportsHowDeliveryEnded(t *testing.T) {
 	u := newUser(t, s.URL, s.devKey())
 	u.prints(`rejected|422|response to attempt 1|{"error":"refused on purpose"}`, exitUndelivered, "send", refusing.url, "--wait")
 	u.prints("dead_letter|500", exitUndelivered, "send", failing.url, "--wait", "--max-attempts", "2", "--base-delay", "100ms")
-	r := u.prints("still retrying", exitStillPending, "send", failing.url, "--wait", "--wait-timeout", "300ms", "--base-delay", "1m", "--jitter", "none")
+	r := u.prints("is still|after 300ms", exitStillPending, "send", failing.url, "--wait", "--wait-timeout", "300ms", "--base-delay", "1m", "--jitter", "none")
 	id := strings.Fields(r.Stdout)[0]
+	cmdtest.Eventually(t, "retrying", func() string { return u.output("deliveries", "get", id) })
 	u.prints(id+"|still retrying", exitStillPending, "deliveries", "get", id, "--wait", "--wait-timeout", "100ms")
 	refusing.end(t)
 	failing.end(t)

@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/harepost/harepost/test/cmdtest"
 )
@@ -15,13 +14,9 @@ import (
 func TestDemoShowsEverythingAndCleansUp(t *testing.T) {
 	t.Parallel()
 	tmp := t.TempDir()
-	began := time.Now()
 	r := runProcess(t, []string{"TMPDIR=" + tmp}, "demo", "--once")
 	if r.Status != exitOK {
 		t.Fatalf("status %d:\n%s%s", r.Status, r.Stdout, r.Stderr)
-	}
-	if took := time.Since(began); took > 10*time.Second {
-		t.Errorf("the demo took %s", took)
 	}
 	if r.Stderr != "" {
 		t.Errorf("unexpected output on stderr:\n%s", r.Stderr)

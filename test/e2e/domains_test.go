@@ -64,11 +64,12 @@ func TestDomainIsAddedAgainAndDeleted(t *testing.T) {
 	acme.queue(t, deep.url, "")
 	deep.next(t)
 
-	pending := acme.queue(t, deep.url, `"delay_ms":3000`)
+	pending := acme.queue(t, deep.url, `"delay_ms":3600000`)
 	if r := acme.call(t, "DELETE", "/v1/domains/your-app.com", ""); r.status != 204 {
 		t.Fatalf("delete: %d %s", r.status, r.body)
 	}
 	acme.call(t, "POST", "/v1/send", sendBody(deep.url, "")).refused(403)
+	acme.call(t, "PATCH", "/v1/deliveries/"+pending, `{"delay_ms":0}`).want(200)
 	h := acme.final(t, pending)
 	if got, want := historySummary(h), "rejected: rejected - canceled"; got != want {
 		t.Errorf("%s\nwant %s\n%s", got, want, h.text)

@@ -261,7 +261,7 @@ func TestAttemptLongerThanDrainIsRepeated(t *testing.T) {
 
 func TestDrainDelayServesRequestsWhileNotReady(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, "--dev", "--drain-delay", "30s")
+	s := startServer(t, "--dev", "--drain-delay", "10m")
 	key := s.devKey()
 	s.signal(syscall.SIGTERM)
 	s.waitLog("draining")

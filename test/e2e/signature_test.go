@@ -145,6 +145,7 @@ func TestRetriesGetFreshSignatures(t *testing.T) {
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
 	in := w.inbox(t, "your-app.com", respondWith(500, 200))
+	earliest := time.Now().Unix()
 	acme.queue(t, in.url, `"sign":true,"body":"again","delivery":{"base_delay_ms":1000,"jitter":"none"}`)
 	first, second := in.next(t), in.next(t)
 	verifier, err := standardwebhooks.NewWebhook(acme.secret)
@@ -156,9 +157,10 @@ func TestRetriesGetFreshSignatures(t *testing.T) {
 			t.Error(err)
 		}
 		at, err := strconv.ParseInt(l.header.Get("Webhook-Timestamp"), 10, 64)
-		if age := l.at.Sub(time.Unix(at, 0)); err != nil || age < 0 || age > 10*time.Second {
-			t.Errorf("signed %s before it came (%v)", age, err)
+		if err != nil || at < earliest || at > l.at.Unix() {
+			t.Errorf("signed at %d (%v), want from %d to %d", at, err, earliest, l.at.Unix())
 		}
+		earliest = l.at.Unix() + 1 // the delay of the retry
 	}
 	if first.header.Get("X-Harepost-Signature") == second.header.Get("X-Harepost-Signature") {
 		t.Error("the retry carries the first attempt's signature")

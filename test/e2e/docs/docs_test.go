@@ -27,7 +27,6 @@
 package docs_test
 
 import (
-	"context"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -138,11 +137,9 @@ func TestGoCompiles(t *testing.T) {
 			if err := os.WriteFile(source, []byte(b.text), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), 2*waitTimeout)
-			vet := exec.CommandContext(ctx, "go", "vet", source)
+			vet := exec.CommandContext(t.Context(), "go", "vet", source) // minutes with an empty build cache
 			vet.Dir = root
 			text, err := vet.CombinedOutput()
-			cancel()
 			if err != nil {
 				t.Errorf("%s:%d: %v\n%s", file, b.line, err, text)
 			}

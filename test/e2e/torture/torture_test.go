@@ -62,6 +62,9 @@ func TestNodeCatchesUpFromSnapshot(t *testing.T) {
 	o := newOptions(t, harnesstest.Program(t), t.TempDir())
 	o.Away = int(intVariable(t, "HAREPOST_TORTURE_AWAY", 3000))
 	o.Rate, o.MaxOutage = 100, busyOutage
+	if os.Getenv("HAREPOST_TORTURE_AWAY") != "" {
+		o.MaxOutage = catchUpOutage
+	}
 	o.RecoveryTimeout = 2*time.Minute + time.Duration(o.Away)*2*time.Millisecond
 	if len(o.Kinds) == 0 {
 		o.Kinds = []torture.Kind{torture.CatchUp, torture.KillDuringCatchUp}
@@ -70,8 +73,13 @@ func TestNodeCatchesUpFromSnapshot(t *testing.T) {
 	runAndCheck(t, o)
 }
 
-// busyOutage is Options.MaxOutage and MaxRetry for short runs, which share the machine with other tests.
-const busyOutage = 30 * time.Second
+const (
+	// busyOutage is Options.MaxOutage and MaxRetry for short runs, which share the machine with other
+	// work. It only ends a run that is stuck; the campaigns assert the times.
+	busyOutage = 5 * time.Minute
+	// catchUpOutage is Options.MaxOutage for `make cluster-catchup`.
+	catchUpOutage = 30 * time.Second
+)
 
 // testLosesNothing runs in namespaces of its own if that is possible.
 func testLosesNothing(t *testing.T, nodes int) {
@@ -182,7 +190,7 @@ func newDir(t *testing.T, isolated bool) string {
 func runIsolated(t *testing.T, program string, nodes int) {
 	t.Helper()
 	_, events := quickEvents(nodes)
-	limit := 5*time.Minute + time.Duration(intVariable(t, "HAREPOST_TORTURE_N", uint64(events)))*2*time.Minute
+	limit := 2*busyOutage + time.Duration(intVariable(t, "HAREPOST_TORTURE_N", uint64(events)))*2*time.Minute
 	ctx, cancel := context.WithTimeoutCause(t.Context(), limit, fmt.Errorf("the isolated test timed out after %s", limit))
 	defer cancel()
 	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=0")

@@ -35,7 +35,8 @@ type Options struct {
 
 	// MaxFault bounds how long a node is cut off or paused. Default: 30 s.
 	MaxFault time.Duration
-	// RecoveryTimeout bounds the wait for full recovery after an event. Default: 2 min.
+	// RecoveryTimeout bounds the wait for full recovery after an event. Default: 2 min. It is
+	// raised to MaxOutage.
 	RecoveryTimeout time.Duration
 	// MaxOutage is the longest allowed gap between accepted sends in an event that preserves a
 	// majority. Default: 5 s.
@@ -62,6 +63,7 @@ func (o *Options) complete() error {
 	o.MaxFault = cmp.Or(o.MaxFault, 30*time.Second)
 	o.RecoveryTimeout = cmp.Or(o.RecoveryTimeout, 2*time.Minute)
 	o.MaxOutage = cmp.Or(o.MaxOutage, 5*time.Second)
+	o.RecoveryTimeout = max(o.RecoveryTimeout, o.MaxOutage)
 	o.MaxRetry = cmp.Or(o.MaxRetry, 2*time.Second)
 	o.CheckEvery = cmp.Or(o.CheckEvery, 10)
 	if o.Progress == nil {
