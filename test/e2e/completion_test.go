@@ -12,6 +12,7 @@ import (
 
 // Each shell that is installed loads its completion script and offers commands.
 func TestShellsLoadTheirCompletion(t *testing.T) {
+	t.Parallel()
 	binary := harnesstest.Program(t)
 	f := func(want, shell string, args ...string) {
 		t.Helper()

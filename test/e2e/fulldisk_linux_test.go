@@ -21,8 +21,12 @@ func TestBacklogThatFillsTheDiskDrains(t *testing.T) {
 
 // `make full-disk` runs this with more disks.
 func TestFullDiskCampaign(t *testing.T) {
+	t.Parallel()
+	parent := t
 	randtest.Each(t, 2, func(t *testing.T, seed uint64) {
-		t.Parallel()
+		if t != parent { // a repeated seed has no subtest
+			t.Parallel()
+		}
 		r := rand.New(rand.NewPCG(seed, 0))
 		fullDiskCase{
 			diskMiB:   randtest.Number(t, "HAREPOST_DISK_MIB", 32+r.IntN(96)),

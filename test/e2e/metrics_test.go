@@ -8,6 +8,7 @@ import (
 )
 
 func TestMetricsPassPromtool(t *testing.T) {
+	t.Parallel()
 	harnesstest.Need(t, "promtool")
 	_, single := startServer(t).request("GET", "/metrics", "", "")
 	cmdtest.CheckMetrics(t, single)

@@ -72,6 +72,7 @@ func TestEveryAlertLinksToItsSectionOfTheRunbook(t *testing.T) {
 }
 
 func TestAlertRulesPassTheirUnitTests(t *testing.T) {
+	t.Parallel()
 	for _, file := range alertTestFiles(t) {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			t.Parallel()

@@ -14,6 +14,7 @@ import (
 
 // -pgo=auto is the default of go build and go install; the Makefile turns it off for tests.
 func TestPlainBuildUsesProfile(t *testing.T) {
+	t.Parallel()
 	plan, err := exec.CommandContext(t.Context(), "go", "build", "-n", "-buildvcs=false", "-pgo=auto", "-o", os.DevNull, root+"/cmd/harepost").CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, plan)

@@ -79,6 +79,7 @@ func readBlocks(t *testing.T, file string) []block {
 
 // TestCommands runs every document.
 func TestCommands(t *testing.T) {
+	t.Parallel()
 	harnesstest.Need(t, "bash")
 	setUp := sectionBlocks(t, manual+"quickstart.md", "Set up")
 	for _, file := range documents(t) {
@@ -126,6 +127,7 @@ func runnable(blocks []block) bool {
 
 // TestGoCompiles vets every Go block, including those that no command runs.
 func TestGoCompiles(t *testing.T) {
+	t.Parallel()
 	n := 0
 	for _, file := range documents(t) {
 		for _, b := range readBlocks(t, file) {

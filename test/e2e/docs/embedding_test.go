@@ -11,6 +11,7 @@ import (
 
 // The example is built in this module, where the engine is in the build cache.
 func TestEmbeddingExampleDelivers(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	source, program := filepath.Join(dir, "main.go"), filepath.Join(dir, "example")
 	if err := os.WriteFile(source, []byte(readBlocks(t, manual+"embedding.md")[0].text), 0o600); err != nil {

@@ -22,6 +22,7 @@ func readText(t *testing.T, file string) string {
 // TestDashboardQueriesCountClusterOnce puts the dashboard's queries into the promtool tests
 // of testdata/dashboard.yml, which names each as <panel title/refId>.
 func TestDashboardQueriesCountClusterOnce(t *testing.T) {
+	t.Parallel()
 	var dashboard struct {
 		Panels []struct {
 			Title   string

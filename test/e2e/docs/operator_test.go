@@ -10,6 +10,7 @@ import (
 
 // monitor.md must show the correct id of the operator's account.
 func TestOperatorAccount(t *testing.T) {
+	t.Parallel()
 	text, err := os.ReadFile(manual + "monitor.md")
 	if err != nil {
 		t.Fatal(err)

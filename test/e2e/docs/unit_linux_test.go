@@ -19,6 +19,7 @@ import (
 // TestUnitSettingsAllowBacklogSocketAndReload starts the server without systemd, but with
 // the unit's view of /proc, its modes and an unprivileged user, in namespaces of its own.
 func TestUnitSettingsAllowBacklogSocketAndReload(t *testing.T) {
+	t.Parallel()
 	harnesstest.NeedMounts(t)
 	harnesstest.Need(t, "setpriv", "nsenter", "ss", "curl")
 	text, err := os.ReadFile(root + "/deploy/systemd/harepost.service")
@@ -89,6 +90,7 @@ func TestUnitSettingsAllowBacklogSocketAndReload(t *testing.T) {
 // TestUnitWritesBackupsAsDocumented starts the server with the unit's read-only view of the machine,
 // and with all or a part of the manual's steps for a directory of backups.
 func TestUnitWritesBackupsAsDocumented(t *testing.T) {
+	t.Parallel()
 	harnesstest.NeedMounts(t)
 	harnesstest.Need(t, "setpriv", "useradd")
 	steps := matchesInFile(t, manual+"backup.md", "(?s)systemctl stop harepost\n(useradd .*?)```.*?```ini\n(.*?)```")[0]
