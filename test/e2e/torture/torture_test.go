@@ -61,9 +61,10 @@ func TestNodeCatchesUpFromSnapshot(t *testing.T) {
 	t.Parallel()
 	o := newOptions(t, harnesstest.Program(t), t.TempDir())
 	o.Away = int(intVariable(t, "HAREPOST_TORTURE_AWAY", 3000))
-	o.Rate, o.MaxOutage = 100, busyOutage
-	if os.Getenv("HAREPOST_TORTURE_AWAY") != "" {
-		o.MaxOutage = catchUpOutage
+	o.Rate, o.MaxOutage = 100, catchUpOutage
+	if os.Getenv("HAREPOST_TORTURE_AWAY") == "" {
+		o.MaxOutage, o.MaxSends = busyOutage, busySends
+		o.ElectionTimeout = 3 * time.Second // a busy machine causes fewer elections
 	}
 	o.RecoveryTimeout = 2*time.Minute + time.Duration(o.Away)*2*time.Millisecond
 	if len(o.Kinds) == 0 {
@@ -77,6 +78,8 @@ const (
 	// busyOutage is Options.MaxOutage and MaxRetry for short runs, which share the machine with other
 	// work. It only ends a run that is stuck; the campaigns assert the times.
 	busyOutage = 5 * time.Minute
+	// busySends is Options.MaxSends for short runs. With more, retries can keep a slow cluster from recovering.
+	busySends = 64
 	// catchUpOutage is Options.MaxOutage for `make cluster-catchup`.
 	catchUpOutage = 30 * time.Second
 )
@@ -107,7 +110,7 @@ func testLosesNothing(t *testing.T, nodes int) {
 			o.Kinds = kinds
 		}
 		o.MaxFault, o.Rate = 1500*time.Millisecond, 200
-		o.MaxOutage, o.MaxRetry = busyOutage, busyOutage
+		o.MaxOutage, o.MaxRetry, o.MaxSends = busyOutage, busyOutage, busySends
 	}
 	runAndCheck(t, o)
 }

@@ -105,6 +105,9 @@ func (c *cluster) connect(ctx context.Context, o *Options) error {
 			bootstrapFlag+strconv.Itoa(len(c.nodes)),
 			"--cluster-cert", filepath.Join(certs, n.ID+".pem"), "--cluster-key", filepath.Join(certs, n.ID+"-key.pem"),
 			"--cluster-ca", filepath.Join(certs, "ca.pem"))
+		if o.ElectionTimeout > 0 {
+			n.Flags = append(n.Flags, "--election-timeout", o.ElectionTimeout.String())
+		}
 	}
 	return nil
 }

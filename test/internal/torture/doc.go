@@ -48,7 +48,7 @@
 // nodes share this machine's loopback and disk, and network and disk faults are skipped.
 //
 // Run ends all its goroutines and processes before it returns. Sends in flight are bounded
-// by maxInFlight, and batches while a node is away by batchSenders.
+// by [Options].MaxSends, and batches while a node is away by batchSenders.
 //
 // The package is empty on systems other than Linux.
 package torture

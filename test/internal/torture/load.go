@@ -19,7 +19,7 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
-// A load sends at a fixed rate, round-robin across the nodes, with at most maxInFlight sends
+// A load sends at a fixed rate, round-robin across the nodes, with at most Options.MaxSends
 // outstanding. Three in four sends have an idempotency key and are retried on the next node until
 // they are acknowledged. The others are sent once.
 type load struct {
@@ -40,7 +40,6 @@ type load struct {
 }
 
 const (
-	maxInFlight   = 512
 	sendTimeout   = 3 * time.Second
 	retryDelay    = 50 * time.Millisecond
 	largeBytes    = 256 << 10
@@ -52,7 +51,7 @@ const (
 // overload and lowers its pace, which is not a fault that a run has chosen.
 const attemptTimeout = 30 * time.Second
 
-func newLoad(l *ledger, c *cluster, target string) (*load, error) {
+func newLoad(l *ledger, c *cluster, target string, maxSends int) (*load, error) {
 	load := &load{
 		ledger: l, target: target,
 		http: &http.Client{
@@ -63,7 +62,7 @@ func newLoad(l *ledger, c *cluster, target string) (*load, error) {
 				IdleConnTimeout:     10 * time.Second,
 			},
 		},
-		closing: make(chan struct{}), slots: make(chan struct{}, maxInFlight), unexpected: map[string]int{},
+		closing: make(chan struct{}), slots: make(chan struct{}, maxSends), unexpected: map[string]int{},
 	}
 	for _, n := range c.nodes {
 		api, err := client.New(n.URL(), c.key, client.Options{HTTPClient: load.http})
@@ -75,7 +74,7 @@ func newLoad(l *ledger, c *cluster, target string) (*load, error) {
 	return load, nil
 }
 
-// run calls send rate times a second, until ctx is done. Concurrent runs share maxInFlight.
+// run calls send rate times a second, until ctx is done. Concurrent runs share the slots.
 func (l *load) run(ctx context.Context, rate int, send func()) {
 	const interval = 10 * time.Millisecond
 	ticker := time.NewTicker(interval)
@@ -113,7 +112,7 @@ func (l *load) start(send func()) {
 // slots, because run may have read paused just before. After an error the load stays paused.
 func (l *load) pause(ctx context.Context) error {
 	l.paused.Store(true)
-	for held := range maxInFlight {
+	for held := range cap(l.slots) {
 		select {
 		case l.slots <- struct{}{}:
 		case <-ctx.Done():
@@ -125,7 +124,7 @@ func (l *load) pause(ctx context.Context) error {
 
 // resume continues after a pause that has succeeded.
 func (l *load) resume() {
-	for range maxInFlight {
+	for range cap(l.slots) {
 		<-l.slots
 	}
 	l.paused.Store(false)

@@ -6,7 +6,7 @@ import "testing"
 
 // A send that began after the last check would be acknowledged and then counted as lost.
 func TestPausedLoadStartsNoSendThatWasDue(t *testing.T) {
-	l, err := newLoad(newLedger(), new(cluster), "")
+	l, err := newLoad(newLedger(), new(cluster), "", 4)
 	if err != nil {
 		t.Fatal(err)
 	}

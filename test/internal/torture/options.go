@@ -29,6 +29,13 @@ type Options struct {
 	Seed   uint64 // seeds all random choices
 	Rate   int    // sends per second. Default: 300
 
+	// MaxSends bounds the sends that are in flight or being retried. Default: 512. A lower bound
+	// slows the load down when the machine cannot sustain Rate.
+	MaxSends int
+
+	// ElectionTimeout is the nodes' --election-timeout. Default: the program's.
+	ElectionTimeout time.Duration
+
 	// MessageRate is the number of messages per second, beside the sends. Each goes to several
 	// endpoints. Default: 0, no fan-out.
 	MessageRate int
@@ -60,6 +67,7 @@ func (o *Options) complete() error {
 	o.Nodes = cmp.Or(o.Nodes, maxNodes)
 	o.Events = cmp.Or(o.Events, 10)
 	o.Rate = cmp.Or(o.Rate, 300)
+	o.MaxSends = cmp.Or(o.MaxSends, 512)
 	o.MaxFault = cmp.Or(o.MaxFault, 30*time.Second)
 	o.RecoveryTimeout = cmp.Or(o.RecoveryTimeout, 2*time.Minute)
 	o.MaxOutage = cmp.Or(o.MaxOutage, 5*time.Second)

@@ -88,7 +88,7 @@ func (r *run) start(ctx context.Context) (err error) {
 	if err := r.watch.waitLeader(ctx, r.cluster.running); err != nil {
 		return err
 	}
-	r.load, err = newLoad(r.ledger, r.cluster, r.receiver.target())
+	r.load, err = newLoad(r.ledger, r.cluster, r.receiver.target(), r.options.MaxSends)
 	if err != nil || r.options.MessageRate == 0 {
 		return err
 	}
