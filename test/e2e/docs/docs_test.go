@@ -27,7 +27,6 @@
 package docs_test
 
 import (
-	"context"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -80,6 +79,7 @@ func readBlocks(t *testing.T, file string) []block {
 
 // TestCommands runs every document.
 func TestCommands(t *testing.T) {
+	t.Parallel()
 	harnesstest.Need(t, "bash")
 	setUp := sectionBlocks(t, manual+"quickstart.md", "Set up")
 	for _, file := range documents(t) {
@@ -127,6 +127,7 @@ func runnable(blocks []block) bool {
 
 // TestGoCompiles vets every Go block, including those that no command runs.
 func TestGoCompiles(t *testing.T) {
+	t.Parallel()
 	n := 0
 	for _, file := range documents(t) {
 		for _, b := range readBlocks(t, file) {
@@ -138,11 +139,9 @@ func TestGoCompiles(t *testing.T) {
 			if err := os.WriteFile(source, []byte(b.text), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), 2*waitTimeout)
-			vet := exec.CommandContext(ctx, "go", "vet", source)
+			vet := exec.CommandContext(t.Context(), "go", "vet", source) // minutes with an empty build cache
 			vet.Dir = root
 			text, err := vet.CombinedOutput()
-			cancel()
 			if err != nil {
 				t.Errorf("%s:%d: %v\n%s", file, b.line, err, text)
 			}

@@ -61,7 +61,11 @@ func TestNodeCatchesUpFromSnapshot(t *testing.T) {
 	t.Parallel()
 	o := newOptions(t, harnesstest.Program(t), t.TempDir())
 	o.Away = int(intVariable(t, "HAREPOST_TORTURE_AWAY", 3000))
-	o.Rate, o.MaxOutage = 100, busyOutage
+	o.Rate, o.MaxOutage = 100, catchUpOutage
+	if os.Getenv("HAREPOST_TORTURE_AWAY") == "" {
+		o.MaxOutage, o.MaxSends = busyOutage, busySends
+		o.ElectionTimeout = 3 * time.Second // a busy machine causes fewer elections
+	}
 	o.RecoveryTimeout = 2*time.Minute + time.Duration(o.Away)*2*time.Millisecond
 	if len(o.Kinds) == 0 {
 		o.Kinds = []torture.Kind{torture.CatchUp, torture.KillDuringCatchUp}
@@ -70,8 +74,15 @@ func TestNodeCatchesUpFromSnapshot(t *testing.T) {
 	runAndCheck(t, o)
 }
 
-// busyOutage is Options.MaxOutage and MaxRetry for short runs, which share the machine with other tests.
-const busyOutage = 30 * time.Second
+const (
+	// busyOutage is Options.MaxOutage and MaxRetry for short runs, which share the machine with other
+	// work. It only ends a run that is stuck; the campaigns assert the times.
+	busyOutage = 5 * time.Minute
+	// busySends is Options.MaxSends for short runs. With more, retries can keep a slow cluster from recovering.
+	busySends = 64
+	// catchUpOutage is Options.MaxOutage for `make cluster-catchup`.
+	catchUpOutage = 30 * time.Second
+)
 
 // testLosesNothing runs in namespaces of its own if that is possible.
 func testLosesNothing(t *testing.T, nodes int) {
@@ -99,7 +110,7 @@ func testLosesNothing(t *testing.T, nodes int) {
 			o.Kinds = kinds
 		}
 		o.MaxFault, o.Rate = 1500*time.Millisecond, 200
-		o.MaxOutage, o.MaxRetry = busyOutage, busyOutage
+		o.MaxOutage, o.MaxRetry, o.MaxSends = busyOutage, busyOutage, busySends
 	}
 	runAndCheck(t, o)
 }
@@ -182,7 +193,7 @@ func newDir(t *testing.T, isolated bool) string {
 func runIsolated(t *testing.T, program string, nodes int) {
 	t.Helper()
 	_, events := quickEvents(nodes)
-	limit := 5*time.Minute + time.Duration(intVariable(t, "HAREPOST_TORTURE_N", uint64(events)))*2*time.Minute
+	limit := 2*busyOutage + time.Duration(intVariable(t, "HAREPOST_TORTURE_N", uint64(events)))*2*time.Minute
 	ctx, cancel := context.WithTimeoutCause(t.Context(), limit, fmt.Errorf("the isolated test timed out after %s", limit))
 	defer cancel()
 	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=0")

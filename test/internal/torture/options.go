@@ -29,13 +29,21 @@ type Options struct {
 	Seed   uint64 // seeds all random choices
 	Rate   int    // sends per second. Default: 300
 
+	// MaxSends bounds the sends that are in flight or being retried. Default: 512. A lower bound
+	// slows the load down when the machine cannot sustain Rate.
+	MaxSends int
+
+	// ElectionTimeout is the nodes' --election-timeout. Default: the program's.
+	ElectionTimeout time.Duration
+
 	// MessageRate is the number of messages per second, beside the sends. Each goes to several
 	// endpoints. Default: 0, no fan-out.
 	MessageRate int
 
 	// MaxFault bounds how long a node is cut off or paused. Default: 30 s.
 	MaxFault time.Duration
-	// RecoveryTimeout bounds the wait for full recovery after an event. Default: 2 min.
+	// RecoveryTimeout bounds the wait for full recovery after an event. Default: 2 min. It is
+	// raised to MaxOutage.
 	RecoveryTimeout time.Duration
 	// MaxOutage is the longest allowed gap between accepted sends in an event that preserves a
 	// majority. Default: 5 s.
@@ -59,9 +67,11 @@ func (o *Options) complete() error {
 	o.Nodes = cmp.Or(o.Nodes, maxNodes)
 	o.Events = cmp.Or(o.Events, 10)
 	o.Rate = cmp.Or(o.Rate, 300)
+	o.MaxSends = cmp.Or(o.MaxSends, 512)
 	o.MaxFault = cmp.Or(o.MaxFault, 30*time.Second)
 	o.RecoveryTimeout = cmp.Or(o.RecoveryTimeout, 2*time.Minute)
 	o.MaxOutage = cmp.Or(o.MaxOutage, 5*time.Second)
+	o.RecoveryTimeout = max(o.RecoveryTimeout, o.MaxOutage)
 	o.MaxRetry = cmp.Or(o.MaxRetry, 2*time.Second)
 	o.CheckEvery = cmp.Or(o.CheckEvery, 10)
 	if o.Progress == nil {
