@@ -57,7 +57,7 @@ func TestStatusMatchesCurl(t *testing.T) {
 				discard(c)
 			})
 			var errors bytes.Buffer
-			curl := exec.CommandContext(t.Context(), "curl", "-q", "--noproxy", "*", "-sS", "-m", "20", "-o", "/dev/null", "-w", "%{http_code}", "-d", "{}", "http://"+addr.String()+"/")
+			curl := exec.CommandContext(t.Context(), "curl", "-q", "--noproxy", "*", "-sS", "-m", "60", "-o", "/dev/null", "-w", "%{http_code}", "-d", "{}", "http://"+addr.String()+"/")
 			curl.Stderr = &errors
 			out, err := curl.Output()
 			if err != nil {

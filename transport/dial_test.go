@@ -84,7 +84,6 @@ func TestConcurrentAttemptsLeakNothing(t *testing.T) {
 					}
 				default:
 					req := to(good, "POST", path, "{}")
-					req.Timeout = 30 * time.Second // the machine may be busy
 					if res = do(tr, req); res.Status != 500 || string(res.Body) != path {
 						t.Errorf("good: %s, %q", res.Error(), res.Body)
 					}

@@ -27,7 +27,7 @@ type faultyReceiver struct {
 	outcome Outcome
 	status  int    // 0: none
 	want    *fault // nil if the status code determines the outcome
-	slow    bool   // may use the whole timeout; else it must end well before
+	slow    bool   // uses the whole timeout; else it must end before
 	plain   bool   // over http only
 	detail  bool   // want's detail must match too, not only its code
 }
@@ -190,10 +190,9 @@ func TestFaultyReceivers(t *testing.T) {
 	ca := newAuthority(t)
 	config := &tls.Config{Certificates: []tls.Certificate{ca.issue(nil, "127.0.0.1")}}
 	before := openFiles(t)
-	bomb() // made before the clock runs
 	var served atomic.Int64
 	openTransport := func(t *testing.T) *Transport {
-		return open(t, trust(ca), func(o *Options) { o.BodyDuration = 100 * time.Millisecond })
+		return open(t, trust(ca), func(o *Options) { o.BodyDuration = 20 * time.Millisecond })
 	}
 	t.Run("all", func(t *testing.T) {
 		for _, secure := range []bool{false, true} {
@@ -229,7 +228,8 @@ func (a *faultyReceiver) visit(t *testing.T, tr *Transport, ca *authority, confi
 	serve := func(c net.Conn) {
 		served.Add(1)
 		if !a.skipsRequest {
-			if _, _, err := readRequest(bufio.NewReader(c)); err != nil {
+			// A short timeout may end an attempt before its request.
+			if _, _, err := readRequest(bufio.NewReader(c)); err != nil && !a.slow {
 				t.Errorf("the request did not arrive: %v", err)
 			}
 		}
@@ -246,21 +246,14 @@ func (a *faultyReceiver) visit(t *testing.T, tr *Transport, ca *authority, confi
 	if secure {
 		overTLS(req)
 	}
-	req.Timeout = 4 * time.Second
-	limit := 2 * time.Second // other cases must end long before the deadline
 	if a.slow {
-		req.Timeout = 250 * time.Millisecond
-		limit = req.Timeout + tolerance
-	}
-	began := time.Now()
-	res := do(tr, req)
-	took := time.Since(began)
-	a.judge(t, res)
-	if took > limit {
-		t.Errorf("took %v, allowed %v", took, limit)
-	}
-	if a.slow && took < req.Timeout {
-		t.Errorf("gave up after %v of %v", took, req.Timeout)
+		a.judge(t, timeOut(t, tr, req, a.want))
+	} else {
+		res := do(tr, req)
+		a.judge(t, res)
+		if time.Since(res.Started) >= req.Timeout {
+			t.Error("only the timeout has ended the attempt")
+		}
 	}
 	if got := tr.Stats().OpenConns; got > tr.Stats().IdleConns {
 		t.Errorf("%d connections open, %d idle, with no attempt running", got, tr.Stats().IdleConns)

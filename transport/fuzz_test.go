@@ -65,7 +65,7 @@ func FuzzResponse(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		watchdog := time.AfterFunc(5*time.Second, func() { panic(fmt.Sprintf("still parsing %q", data)) })
+		watchdog := time.AfterFunc(patience, func() { panic(fmt.Sprintf("still parsing %q", data)) })
 		keep, res, fault := parse(data)
 		watchdog.Stop()
 		if len(res.Body) > maxKeptBytes || len(res.Headers) > maxHeaderBytes || res.RetryAfter > maxRetryAfter || res.RetryAfter < 0 {

@@ -273,7 +273,9 @@ func TestHTTP2Responses(t *testing.T) {
 	ca := newAuthority(t)
 	var asked atomic.Int32
 	handler := func(w http.ResponseWriter, r *http.Request) {
-		asked.Add(1)
+		if r.URL.Path != "/silent" { // its handler may start after the attempt has ended
+			asked.Add(1)
+		}
 		switch r.URL.Path {
 		case "/503":
 			w.Header().Set("Retry-After", "7")
@@ -302,7 +304,7 @@ func TestHTTP2Responses(t *testing.T) {
 		}
 	}
 	addr, _ := serveHTTP2(t, ca, handler, "h2")
-	tr := open(t, trust(ca), func(o *Options) { o.BodyDuration = 50 * time.Millisecond })
+	tr := open(t, trust(ca))
 	large := bytes.Repeat([]byte("x"), 8<<20)
 	for _, tc := range []struct {
 		path    string
@@ -319,23 +321,22 @@ func TestHTTP2Responses(t *testing.T) {
 		{"/early", large[:100], Delivered, ""},
 		{"/early", large, Delivered, ""},
 		{"/stalls", nil, Delivered, ""},
-		{"/silent", nil, Failed, faultTimeoutRead.Error()},
-		{"/silent", large, Failed, faultTimeoutWrite.Error()},
 	} {
 		t.Run(tc.path, func(t *testing.T) {
 			before := asked.Load()
 			req := overTLS(to(addr, "POST", tc.path, ""))
 			req.Body = bytes.Clone(tc.body)
-			if tc.path == "/silent" {
-				req.Timeout = 300 * time.Millisecond
+			tr.options.BodyDuration = time.Minute
+			if tc.path == "/stalls" {
+				tr.options.BodyDuration = 20 * time.Millisecond
 			}
 			res := do(tr, req)
 			clear(req.Body) // the caller may reuse it after Do
 			if res.Outcome != tc.outcome || res.Error() != strings.TrimPrefix(tc.want, "transport: ") {
 				t.Errorf("%v %s, want %v %s", res.Outcome, res.Error(), tc.outcome, tc.want)
 			}
-			if res.Latency > 2*time.Second || tc.path == "/silent" && res.Latency > req.Timeout+tolerance {
-				t.Errorf("took %v", res.Latency)
+			if time.Since(res.Started) >= req.Timeout {
+				t.Error("only the timeout has ended the attempt")
 			}
 			if n := asked.Load() - before; n != 1 {
 				t.Errorf("%d requests", n)
@@ -349,6 +350,17 @@ func TestHTTP2Responses(t *testing.T) {
 				if len(res.Body) != maxKeptBytes || !res.BodyTruncated {
 					t.Errorf("%d bytes kept, truncated %t", len(res.Body), res.BodyTruncated)
 				}
+			}
+		})
+	}
+	for want, body := range map[*fault][]byte{faultTimeoutRead: nil, faultTimeoutWrite: large} {
+		t.Run("/silent", func(t *testing.T) {
+			req := overTLS(to(addr, "POST", "/silent", ""))
+			req.Body = bytes.Clone(body)
+			res := timeOut(t, tr, req, want)
+			clear(req.Body)
+			if res.Outcome != Failed || res.Code != want.code || res.Detail != want.detail || res.Timing.Resent {
+				t.Errorf("%v %s, sent again %t; want %s", res.Outcome, res.Error(), res.Timing.Resent, want.Error())
 			}
 		})
 	}

@@ -23,6 +23,18 @@ func silence() *dnsclient.Client {
 	return c
 }
 
+// hangDials makes the sockets of tr's lookups hang for which selected returns true. Under synctest the
+// clock advances while a dial hangs, and stands still while a real socket waits for its response.
+func hangDials(tr *Transport, selected func() bool) {
+	tr.resolver.client.Dialer.ControlContext = func(ctx context.Context, _, _ string, _ syscall.RawConn) error {
+		if !selected() {
+			return nil
+		}
+		<-ctx.Done()
+		return ctx.Err()
+	}
+}
+
 // A lookup times out after five seconds even without a caller's deadline, both when all servers are
 // silent and when no slot is free.
 func TestLookupsTimeOutWithoutDeadline(t *testing.T) {

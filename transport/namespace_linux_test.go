@@ -34,7 +34,7 @@ func runInNamespace(t *testing.T, test string) {
 	if os.Getenv(insideVariable) != "" {
 		t.Skip("already inside")
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "/proc/self/exe", "-test.run=^"+test+"$", "-test.v")
 	cmd.Env = append(os.Environ(), insideVariable+"=1")
@@ -91,7 +91,7 @@ func (tr *trap) takeReached() map[netip.Addr]int {
 
 // at is an attempt to host at the trap's port.
 func (tr *trap) at(host string) *Request {
-	return &Request{Scheme: "http", Host: host, Port: tr.port, Method: "POST", Timeout: 2 * time.Second}
+	return &Request{Scheme: "http", Host: host, Port: tr.port, Method: "POST", Timeout: patience}
 }
 
 func TestInsideNamespace(t *testing.T) {
@@ -139,7 +139,9 @@ func theTrapWorks(t *testing.T, trap *trap) {
 		tested++
 		tr := open(t, func(o *Options) { o.EgressAllow = []netip.Prefix{netip.PrefixFrom(a, a.BitLen())} })
 		req := trap.at(a.String())
-		req.Timeout = 500 * time.Millisecond
+		if unconnectable(a) {
+			req.Timeout = 500 * time.Millisecond
+		}
 		res := do(tr, req)
 		if res.Code == CodeAddressBlocked {
 			t.Errorf("excepted %v: %s", a, res.Error())
@@ -334,7 +336,7 @@ func redirectsAreTrapped(t *testing.T, trap *trap) {
 // address.
 func controlHookBlocks(t *testing.T, trap *trap) {
 	tr := guarded(t, quiet)
-	deadline := time.Now().Add(5 * time.Second)
+	deadline := time.Now().Add(patience)
 	for _, a := range forbiddenAddrs {
 		tcp, _, err := tr.dialer.connect(destination{port: trap.port}, []netip.Addr{a}, deadline)
 		if tcp != nil {

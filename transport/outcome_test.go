@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -191,15 +192,34 @@ func TestResultsDoNotShareMemory(t *testing.T) {
 func TestTimeoutIncludesLookup(t *testing.T) {
 	dns := serveDNS(t)
 	dns.set("slow.example.com", "127.0.0.1")
-	tr := open(t, dns.use)
-	addr := receiver(t, discard)
-	failNames(dns, 0, func(name string) bool { return name != "." })
-	req := to(addr, "POST", "/", "{}")
-	req.Host, req.Timeout = "slow.example.com", 200*time.Millisecond
-	began := time.Now()
+	req := named(receiver(t, discard), "slow.example.com")
+	req.Timeout = 200 * time.Millisecond
+	synctest.Test(t, func(t *testing.T) {
+		tr := open(t, dns.use)
+		var sockets atomic.Int64
+		hangDials(tr, func() bool { return sockets.Add(1) == 1 }) // the check for an outage gets its response
+		res := do(tr, req)
+		if took := time.Since(res.Started); res.Code != CodeTimeout || res.Detail != faultTimeoutDNS.detail || took != req.Timeout {
+			t.Errorf("after %v: %s", took, res.Error())
+		}
+	})
+}
+
+// The socket's deadline is the attempt's, or at most 1/64 of the timeout later.
+func TestSocketDeadlineFollowsTheTimeout(t *testing.T) {
+	tr := open(t)
+	req := to(receiver(t, responding(func(r *http.Request, _ string) string {
+		if r.URL.Path == "/garbage" {
+			return "garbage\r\n\r\n"
+		}
+		return reply(200, "")
+	})), "POST", "/", "{}")
+	do(tr, req)
+	c := idleFor(t, tr, req, 0)
+	req.URI = "/garbage" // a failed connection keeps its deadline
 	res := do(tr, req)
-	if took := time.Since(began); res.Code != CodeTimeout || res.Detail != faultTimeoutDNS.detail || took > req.Timeout+tolerance {
-		t.Errorf("after %v: %s", took, res.Error())
+	if got := c.deadline.Sub(res.Started); got < req.Timeout || got > req.Timeout+req.Timeout/64 {
+		t.Errorf("the socket would wait for %v with a timeout of %v: %s", got, req.Timeout, res.Error())
 	}
 }
 
@@ -270,7 +290,7 @@ func TestOptionsAreValidated(t *testing.T) {
 	}
 }
 
-// Endless chunk framing or trailers hit a size limit long before the timeout.
+// Endless chunk framing or trailers hit a size limit before the timeout.
 func TestFramingIsBounded(t *testing.T) {
 	tr := open(t, func(o *Options) { o.BodyDuration = time.Minute })
 	chunked := ok200 + "Transfer-Encoding: chunked\r\n\r\n"
@@ -284,10 +304,8 @@ func TestFramingIsBounded(t *testing.T) {
 			serve(c)
 		})
 		req := to(addr, "POST", "/", "{}")
-		req.Timeout = 30 * time.Second
-		began := time.Now()
 		res := do(tr, req)
-		if took := time.Since(began); res.Outcome != Delivered || took > 5*time.Second {
+		if took := time.Since(res.Started); res.Outcome != Delivered || took >= req.Timeout {
 			t.Errorf("%s: %s after %v", name, res.Error(), took)
 		}
 	}

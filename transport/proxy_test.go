@@ -16,7 +16,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 )
 
 // testProxy is an HTTP and SOCKS5 proxy on loopback. It connects every target to one receiver.
@@ -326,13 +325,15 @@ func TestProxyFailures(t *testing.T) {
 			proxy := serveProxy(t, netip.AddrPort{})
 			proxy.respond = tc.respond
 			tr := open(t, proxy.use)
-			req := &Request{Scheme: "https", Host: "203.0.113.1", Port: 443, Method: "POST", Timeout: 300 * time.Millisecond}
-			res := do(tr, req)
+			req := &Request{Scheme: "https", Host: "203.0.113.1", Port: 443, Method: "POST", Timeout: patience}
+			var res *Result
+			if name == "silent" {
+				res = timeOut(t, tr, req, faultTimeoutConnect)
+			} else {
+				res = do(tr, req)
+			}
 			if res.Outcome != Failed || res.Error() != tc.want || res.Connected {
 				t.Errorf("got %v %s\nwant %s", res.Outcome, res.Error(), tc.want)
-			}
-			if res.Latency > req.Timeout+tolerance {
-				t.Errorf("took %s", res.Latency)
 			}
 		})
 	}

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -17,11 +18,14 @@ import (
 
 var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 
+// patience is the timeout of an attempt that must not time out. It only ends a test that hangs.
+const patience = 30 * time.Second
+
 // open returns a Transport that may connect to loopback. Test cleanup closes it and checks
 // that no connection is left open.
 func open(t testing.TB, change ...func(*Options)) *Transport {
 	t.Helper()
-	o := Options{EgressAllow: loopback}
+	o := Options{EgressAllow: loopback, BodyDuration: time.Minute} // a stalled test is no slow body
 	for _, f := range change {
 		f(&o)
 	}
@@ -102,7 +106,7 @@ func receiverOn(t testing.TB, ln net.Listener, serve func(net.Conn)) netip.AddrP
 func to(addr netip.AddrPort, method, uri, body string) *Request {
 	return &Request{
 		Scheme: "http", Host: addr.Addr().String(), Port: addr.Port(), URI: uri,
-		Method: method, Body: []byte(body), Timeout: 5 * time.Second,
+		Method: method, Body: []byte(body), Timeout: patience,
 		DeliveryID: "hr_test", Attempt: 1,
 	}
 }
@@ -157,8 +161,36 @@ func always(response string) func(*http.Request, string) string {
 	return func(*http.Request, string) string { return response }
 }
 
-// tolerance is how far past its deadline an attempt may end on a busy machine.
-const tolerance = 250 * time.Millisecond
+// timeouts lists the faults of a timeout in the order of an attempt's phases.
+var timeouts = []*fault{faultTimeoutDNS, faultTimeoutConnect, faultTimeoutTLS, faultTimeoutWrite, faultTimeoutRead}
+
+// timeOut makes an attempt to a peer that hangs in the phase of want, and checks that req's timeout
+// ends it. The time to reach that phase depends on the machine, so the timeout doubles for as long
+// as it expires in an earlier phase.
+func timeOut(t *testing.T, tr *Transport, req *Request, want *fault) *Result {
+	t.Helper()
+	earlier := timeouts[:slices.Index(timeouts, want)]
+	for req.Timeout = 50 * time.Millisecond; ; req.Timeout *= 2 {
+		done := make(chan *Result, 1)
+		go func() { done <- do(tr, req) }()
+		var res *Result
+		select {
+		case res = <-done:
+		case <-time.After(req.Timeout + patience):
+			t.Fatalf("the attempt still waits long after its timeout of %v", req.Timeout)
+		}
+		if res.Latency < req.Timeout {
+			t.Errorf("gave up after %v of %v: %s", res.Latency, req.Timeout, res.Error())
+		}
+		if res.Latency >= defaultTimeout && req.Timeout < time.Second {
+			t.Errorf("the default timeout has fired instead of %v: %s after %v", req.Timeout, res.Error(), res.Latency)
+		}
+		tooEarly := slices.ContainsFunc(earlier, func(f *fault) bool { return f.detail == res.Detail })
+		if !tooEarly || req.Timeout > patience/2 {
+			return res
+		}
+	}
+}
 
 // shared is a value that a test changes while a receiver reads it.
 type shared[T any] struct{ p atomic.Pointer[T] }

@@ -10,7 +10,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unsafe"
 
@@ -126,14 +128,19 @@ func TestLookupFailures(t *testing.T) {
 func TestSilenceForAAAA(t *testing.T) {
 	t.Parallel()
 	s := serveDNS(t)
-	tr := open(t, s.use)
 	s.set("half.example", "8.8.8.8")
 	s.Handle(func(_ dns.ResponseWriter, q *dns.Msg) bool { return q.Question[0].Qtype == dns.TypeAAAA })
-	began := time.Now()
-	got := lookup(t, tr, "half.example")
-	if took := time.Since(began); !slices.Equal(got, []string{"8.8.8.8"}) || took > dnsclient.FamilyGrace+tolerance {
-		t.Errorf("got %v after %v", got, took)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		tr := open(t, s.use)
+		var sockets atomic.Int64
+		hangDials(tr, func() bool { return sockets.Add(1) > 1 })
+		began := time.Now()
+		got := lookup(t, tr, "half.example")
+		// The other half of the grace passes on the first socket, while the clock stands still.
+		if took := time.Since(began); !slices.Equal(got, []string{"8.8.8.8"}) || took != dnsclient.FamilyGrace/2 {
+			t.Errorf("got %v after %v", got, took)
+		}
+	})
 }
 
 // The hosts file comes first, and its addresses are checked like others.
@@ -216,7 +223,7 @@ func TestTTLs(t *testing.T) {
 		tr.resolver.mu.Lock()
 		defer tr.resolver.mu.Unlock()
 		e, ok := tr.resolver.cache.Get(name)
-		if kept := e.expires.Sub(before); !ok || kept < want || kept > want+5*time.Second {
+		if kept := e.expires.Sub(before); !ok || kept < want || time.Until(e.expires) > want {
 			t.Errorf("%s is kept %v, want %v", name, kept, want)
 		}
 	}
@@ -365,15 +372,17 @@ func TestTXTFailures(t *testing.T) {
 		return true
 	})
 	check("servfail.example", false)
-	release := make(chan struct{})
-	s.Handle(blocking(release))
-	defer close(release)
-	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
-	defer cancel()
-	began := time.Now()
-	if _, err := tr.LookupTXT(ctx, "silent.example"); err == nil || time.Since(began) > 8*tolerance {
-		t.Errorf("after %v: %v", time.Since(began), err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		const timeout = 50 * time.Millisecond
+		tr := open(t, s.use)
+		hangDials(tr, func() bool { return true })
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		defer cancel()
+		began := time.Now()
+		if _, err := tr.LookupTXT(ctx, "silent.example"); err == nil || time.Since(began) != timeout {
+			t.Errorf("after %v: %v", time.Since(began), err)
+		}
+	})
 }
 
 // When one of the A and AAAA queries fails or is late, the addresses of the other are
@@ -396,33 +405,36 @@ func TestPartialDNSAnswerExpiresEarly(t *testing.T) {
 					}
 					return true
 				})
-				tr, grace := open(t, s.use), dnsclient.FamilyGrace
-				if failing == dns.TypeA && trouble == "is late" {
-					grace += grace / 2 // it is first awaited on the shared socket
-				}
-				check := func(ttl time.Duration, want ...string) {
-					t.Helper()
-					began := time.Now()
-					if got := lookup(t, tr, "both.example"); !slices.Equal(got, want) {
-						t.Errorf("got %v, want %v", got, want)
+				synctest.Test(t, func(t *testing.T) {
+					tr, late := open(t, s.use), trouble == "is late"
+					var sockets atomic.Int64
+					hangDials(tr, func() bool { return sockets.Add(1) > 1 && late })
+					check := func(ttl time.Duration, want ...string) {
+						t.Helper()
+						sockets.Store(0)
+						began := time.Now()
+						if got := lookup(t, tr, "both.example"); !slices.Equal(got, want) {
+							t.Errorf("got %v, want %v", got, want)
+						}
+						if took := time.Since(began); took > dnsclient.FamilyGrace {
+							t.Errorf("took %s", took)
+						}
+						r := tr.resolver
+						r.mu.Lock()
+						defer r.mu.Unlock()
+						e, _ := r.cache.Get("both.example")
+						if left := time.Until(e.expires); left != ttl {
+							t.Errorf("%v is valid for %s, want %s", want, left, ttl)
+						}
+						e.expires = time.Now()
+						r.cache.Add("both.example", e)
 					}
-					if took := time.Since(began); took > grace+tolerance {
-						t.Errorf("took %s", took)
-					}
-					r := tr.resolver
-					r.mu.Lock()
-					defer r.mu.Unlock()
-					e, _ := r.cache.Get("both.example")
-					if left := time.Until(e.expires); left > ttl || left < ttl-time.Second {
-						t.Errorf("%v is valid for %s, want %s", want, left, ttl)
-					}
-					e.expires = time.Now()
-					r.cache.Add("both.example", e)
-				}
-				check(5*time.Second, addrs[good])
-				check(10*time.Second, addrs[good]) // the TTL doubles after another failure
-				s.Handle(nil)
-				check(time.Minute, "8.8.8.8", "2606:4700::1")
+					check(5*time.Second, addrs[good])
+					check(10*time.Second, addrs[good]) // the TTL doubles after another failure
+					s.Handle(nil)
+					late = false
+					check(time.Minute, "8.8.8.8", "2606:4700::1")
+				})
 			})
 		}
 	}

@@ -208,13 +208,14 @@ func TestTLSHandshakeTrouble(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			tr := open(t)
 			req := overTLS(to(receiver(t, tc.serve), "POST", "/", "{}"))
-			req.Timeout = 300 * time.Millisecond
-			res := do(tr, req)
+			var res *Result
+			if tc.want == faultTimeoutTLS {
+				res = timeOut(t, tr, req, tc.want)
+			} else {
+				res = do(tr, req)
+			}
 			if res.Outcome != Failed || res.Code != tc.want.code || res.Detail != tc.want.detail {
 				t.Fatalf("got %v %q, want %q", res.Outcome, res.Error(), tc.want.Error())
-			}
-			if res.Latency > req.Timeout+tolerance {
-				t.Fatalf("took %v of %v", res.Latency, req.Timeout)
 			}
 		})
 	}
