@@ -65,11 +65,12 @@ func TestPaceStaysAtLimitWhenArrivalsExceedIt(t *testing.T) {
 				l := w.lane(home, limited(perSecond, 20*time.Millisecond, refusal, retryAfter))
 				w.arrivals(l, 1.2*perSecond, false, seconds(400))
 				w.run(30)
-				healthy, refused := l.healthy, l.refused
+				healthy, refused := l.healthy, l.refused+l.failed // a 500 counts as failed
 				span := max(30, min(300, 600/perSecond))
 				w.run(span)
-				healthy, refused = l.healthy-healthy, l.refused-refused
+				healthy, refused = l.healthy-healthy, l.refused+l.failed-refused
 				successes, share := float64(healthy)/span/perSecond, float64(refused)/float64(healthy+refused)
+				t.Logf("verdict %d, %v/s, Retry-After %v: %.2f of its capacity, %.3f refused", refusal, perSecond, retryAfter, successes, share)
 				if successes < minShareLimited || share > maxRefused {
 					t.Errorf("verdict %d, %v/s, Retry-After %v: %.2f of its capacity, %.3f refused, want %v at least and %v at most",
 						refusal, perSecond, retryAfter, successes, share, minShareLimited, maxRefused)
