@@ -9,6 +9,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sys/unix"
+
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // cachedPages returns how many pages of the first size bytes of f are in the page cache.
@@ -34,7 +36,7 @@ func TestDropCacheFreesPagesOfSyncedFile(t *testing.T) {
 	dir := t.TempDir()
 	var stat unix.Statfs_t
 	if err := unix.Statfs(dir, &stat); err != nil || stat.Type != unix.EXT4_SUPER_MAGIC && stat.Type != unix.XFS_SUPER_MAGIC {
-		t.Skip("the temporary directory is not on ext4 or XFS; tmpfs and others may ignore the hint")
+		harnesstest.Missing(t, "set TMPDIR to a directory on ext4 or XFS; tmpfs and others may ignore the hint")
 	}
 	f, err := FS.Create(filepath.Join(dir, "table"), vfs.WriteCategoryUnspecified)
 	if err != nil {

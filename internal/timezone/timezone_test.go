@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 const vancouver, later = "America/Vancouver", "9999a"
@@ -203,7 +205,7 @@ func TestLocalNameFollowsTZAndTheLink(t *testing.T) {
 	} {
 		link := filepath.Join(t.TempDir(), "localtime")
 		if err := os.Symlink(target, link); err != nil {
-			t.Skip(err) // Windows needs a privilege
+			harnesstest.Missing(t, "run with the right to create symbolic links, which Windows restricts: %v", err)
 		}
 		if got := localName(func(string) (string, bool) { return "", false }, link); got != want {
 			t.Errorf("a link to %s selects %q, want %q", target, got, want)
