@@ -224,6 +224,7 @@ func TestPlannedTransferRepeatsNothing(t *testing.T) {
 		harnesstest.InjectDelay(300 * time.Millisecond) // a slow receiver
 		return http.StatusOK
 	})
+	checked := 0
 	for what, change := range map[string]func(n *serverProcess) string{
 		"by request": func(n *serverProcess) string {
 			_, text := n.request(http.MethodPost, "/v1/cluster/transfer", worldAdminToken, "")
@@ -255,8 +256,12 @@ func TestPlannedTransferRepeatsNothing(t *testing.T) {
 			t.Logf("%s: %d repeated; term %d after term %d: %s", what, repeated, after.Term, before.Term, response)
 			continue
 		}
+		checked++
 		if repeated > 0 {
 			t.Errorf("%s: %d of %d were repeated", what, repeated, len(ids))
 		}
+	}
+	if checked == 0 {
+		t.Error("no transfer went as planned")
 	}
 }
