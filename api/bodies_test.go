@@ -20,7 +20,7 @@ func (s *testServer) head(path, key, framing string) net.Conn {
 	s.t.Helper()
 	c := s.dial()
 	s.t.Cleanup(func() { c.Close() })
-	c.SetDeadline(time.Now().Add(20 * time.Second)) // fail instead of hanging
+	c.SetDeadline(time.Now().Add(time.Minute)) // fail instead of hanging
 	fmt.Fprintf(c, "POST %s HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\n%s\r\n\r\n", path, key, framing)
 	return c
 }

@@ -94,7 +94,7 @@ func TestRequestLimits(t *testing.T) {
 // The rest of a refused request is discarded, so the client can finish writing without a reset.
 func TestRefusalLingers(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, Options{LingerTimeout: 10 * time.Second}, nil)
+	s := startServer(t, Options{LingerTimeout: 30 * time.Second}, nil)
 	c := s.dial()
 	defer c.Close()
 	fmt.Fprintf(c, "POST /v1/domains HTTP/1.1\r\nHost: x\r\nContent-Length: 100000\r\n\r\n")
@@ -118,7 +118,7 @@ func TestRefusalLingers(t *testing.T) {
 // A client can write a refused batch of maximum size and still read the response.
 func TestRefusedBatchLingers(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, Options{LingerTimeout: 10 * time.Second}, nil)
+	s := startServer(t, Options{LingerTimeout: 30 * time.Second}, nil)
 	const length = 16 << 20
 	c := s.head("/v1/send/batch", "hp_live_wrong", fmt.Sprintf("Content-Length: %d", length))
 	part := strings.Repeat(" ", 1<<20)

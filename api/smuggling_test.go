@@ -100,7 +100,7 @@ func TestSmugglingCorpus(t *testing.T) {
 			c := s.dial()
 			defer c.Close()
 			go io.WriteString(c, request+next) // fails when refused early
-			c.SetReadDeadline(time.Now().Add(20 * time.Second))
+			c.SetReadDeadline(time.Now().Add(time.Minute))
 			all, err := io.ReadAll(c)
 			if err != nil && !errors.Is(err, syscall.ECONNRESET) {
 				t.Fatalf("the connection stays open after %q: %v", all, err)

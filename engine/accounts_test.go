@@ -27,7 +27,7 @@ import (
 // The error explains why a lookup failed without revealing the name server's address.
 func TestVerifyDomainHidesNameServerAddress(t *testing.T) {
 	t.Parallel()
-	verify := func(server, want string) {
+	verify := func(server string, timeout time.Duration, want string) {
 		t.Helper()
 		tr, err := transport.New(transport.Options{Resolver: server, Logger: quiet})
 		if err != nil {
@@ -41,7 +41,7 @@ func TestVerifyDomainHidesNameServerAddress(t *testing.T) {
 		if _, _, err := e.AddDomain(t.Context(), a, "your-app.com"); err != nil {
 			t.Fatal(err)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		defer cancel()
 		_, err = e.VerifyDomain(ctx, a, "your-app.com")
 		var pending *DomainPendingError
@@ -57,9 +57,9 @@ func TestVerifyDomainHidesNameServerAddress(t *testing.T) {
 		t.Fatal(err)
 	}
 	server := mute.LocalAddr().String()
-	verify(server, "looking up _harepost-challenge.your-app.com failed: no name server answered in time")
+	verify(server, 300*time.Millisecond, "looking up _harepost-challenge.your-app.com failed: no name server answered in time")
 	mute.Close()
-	verify(server, "looking up _harepost-challenge.your-app.com failed: no name server could be reached")
+	verify(server, patience, "looking up _harepost-challenge.your-app.com failed: no name server could be reached")
 }
 
 // No file contains the text of an API key, with or without encryption. That includes used and

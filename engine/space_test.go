@@ -167,7 +167,7 @@ func TestFlushRequestsOnFullDiskDoNotBlock(t *testing.T) {
 	}()
 	select {
 	case <-done:
-	case <-time.After(10 * time.Second):
+	case <-time.After(patience):
 		t.Error("FlushSoon blocks on a full disk")
 		full.Store(false)
 		<-done

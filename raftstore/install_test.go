@@ -80,11 +80,11 @@ func startSnapshotNode(t *testing.T, id raft.ServerID) (*snapshotNode, raft.Tran
 	rafttest.NoError(t, err)
 	n.snapshots.SetCheckpoint(n.state.FlushAndCheckpoint)
 	n.snapshots.SetLog(n.log)
-	trans, err := raft.NewTCPTransport("127.0.0.1:0", nil, 2, 10*time.Second, io.Discard)
+	trans, err := raft.NewTCPTransport("127.0.0.1:0", nil, 2, time.Minute, io.Discard)
 	rafttest.NoError(t, err)
 	c := raft.DefaultConfig()
 	c.LocalID, c.Logger = id, hclog.NewNullLogger()
-	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = 2*time.Second, 2*time.Second, 2*time.Second // long enough for a busy machine
+	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = time.Minute, time.Minute, time.Minute // the test starts every election
 	c.CommitTimeout, c.TrailingLogs, c.NoSnapshotRestoreOnStart = 5*time.Millisecond, 1, true
 	n.raft, err = raft.NewRaft(c, n, n.log, raft.NewInmemStore(), n.snapshots, trans)
 	rafttest.NoError(t, err)

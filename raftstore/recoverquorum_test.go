@@ -127,7 +127,7 @@ func (h *dataDir) leadsAlone() {
 // awaitReady waits until the engine accepts sends.
 func (h *dataDir) awaitReady(e *engine.Engine) {
 	h.t.Helper()
-	deadline := time.After(20 * time.Second)
+	deadline := time.After(time.Minute)
 	for tick := time.NewTicker(5 * time.Millisecond); e.Ready() != nil; {
 		select {
 		case <-tick.C:

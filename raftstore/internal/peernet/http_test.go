@@ -238,7 +238,7 @@ func serveScript(t *testing.T, l net.Listener, conns ...func(c net.Conn)) (wait 
 			}
 			wg.Go(func() {
 				defer c.Close()
-				c.SetDeadline(time.Now().Add(20 * time.Second))
+				c.SetDeadline(time.Now().Add(patience))
 				serve(c)
 			})
 		}

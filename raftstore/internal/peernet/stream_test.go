@@ -67,7 +67,7 @@ func (b *logBook) logger() *slog.Logger { return slog.New(slog.NewTextHandler(b,
 // waitFor waits until all words are in the log.
 func (b *logBook) waitFor(t *testing.T, words ...string) {
 	t.Helper()
-	deadline := time.After(10 * time.Second)
+	deadline := time.After(patience)
 	for {
 		b.mu.Lock()
 		text := b.text.String()
@@ -127,11 +127,14 @@ func loadTLS(t *testing.T, dir, id string) *ClusterTLS {
 	return c
 }
 
+// patience is the timeout of a step that must not time out. It only ends a test that hangs.
+const patience = time.Minute
+
 // listenAs starts node id with its certificate in dir, or without any if dir is
 // empty, and closes it at the end. change may be nil.
 func listenAs(t *testing.T, dir, id string, change func(*StreamOptions)) *StreamLayer {
 	t.Helper()
-	o := StreamOptions{Bind: "127.0.0.1:0", NodeID: id, TLS: loadTLS(t, dir, id), Logger: slog.New(slog.DiscardHandler)}
+	o := StreamOptions{Bind: "127.0.0.1:0", NodeID: id, TLS: loadTLS(t, dir, id), HandshakeTimeout: patience, Logger: slog.New(slog.DiscardHandler)}
 	if change != nil {
 		change(&o)
 	}
@@ -171,7 +174,7 @@ func echo(t *testing.T, l net.Listener) {
 // talk writes "hello" to c and returns the response.
 func talk(t *testing.T, c net.Conn) string {
 	t.Helper()
-	c.SetDeadline(time.Now().Add(10 * time.Second))
+	c.SetDeadline(time.Now().Add(patience))
 	if _, err := io.WriteString(c, "hello\n"); err != nil {
 		t.Fatal(err)
 	}
@@ -191,7 +194,7 @@ func talk(t *testing.T, c net.Conn) string {
 func requireReachable(t *testing.T, from, to *StreamLayer, answer string) {
 	t.Helper()
 	address := to.Addr().String()
-	c, err := from.Dial(raft.ServerAddress(address), 10*time.Second)
+	c, err := from.Dial(raft.ServerAddress(address), patience)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -326,7 +329,7 @@ func TestStreamRefusesWrongCertificates(t *testing.T) {
 			echo(t, bad)
 			echo(t, bad.HTTPListener())
 			forceCert(bad, c.cert)
-			_, err := bad.Dial(raft.ServerAddress(n1.Addr().String()), 10*time.Second)
+			_, err := bad.Dial(raft.ServerAddress(n1.Addr().String()), patience)
 			if c.accepting != nil {
 				if err == nil || !strings.Contains(err.Error(), "refused this node's certificate") {
 					t.Errorf("dialing with the certificate returned %v", err)
@@ -335,7 +338,7 @@ func TestStreamRefusesWrongCertificates(t *testing.T) {
 			} else if err != nil {
 				t.Error(err)
 			}
-			_, err = n1.Dial(raft.ServerAddress(bad.Addr().String()), 10*time.Second)
+			_, err = n1.Dial(raft.ServerAddress(bad.Addr().String()), patience)
 			if c.dialing != nil && (err == nil || !hasAll(err.Error(), c.dialing)) {
 				t.Errorf("dialing it: %v, want something of %q", err, c.dialing)
 			} else if c.dialing == nil && err != nil {
@@ -362,7 +365,7 @@ func TestStreamChecksNodeIDOnlyForRaft(t *testing.T) {
 	if got := talk(t, c); got != "n2:hello" || PeerID(c) != "n1" {
 		t.Errorf("node %q responded with %q", PeerID(c), got)
 	}
-	if _, err := n2.Dial(raft.ServerAddress(n1.Addr().String()), 10*time.Second); err == nil || !strings.Contains(err.Error(), `for node "n1" and not for "n3"`) {
+	if _, err := n2.Dial(raft.ServerAddress(n1.Addr().String()), patience); err == nil || !strings.Contains(err.Error(), `for node "n1" and not for "n3"`) {
 		t.Errorf("raft dial to the wrong node returned %v", err)
 	}
 }
@@ -391,12 +394,12 @@ func TestStreamOneSideWithoutTLS(t *testing.T) {
 	var secureBook, plainBook logBook
 	secure := listenAs(t, dir, "n1", func(o *StreamOptions) { o.Logger = secureBook.logger() })
 	plain := listenAs(t, "", "n2", func(o *StreamOptions) { o.Logger = plainBook.logger() })
-	_, err := plain.Dial(raft.ServerAddress(secure.Addr().String()), 10*time.Second)
+	_, err := plain.Dial(raft.ServerAddress(secure.Addr().String()), patience)
 	if !errors.Is(err, errServerHasTLS) {
 		t.Errorf("without TLS to one with TLS: %v", err)
 	}
 	secureBook.waitFor(t, "does not speak TLS", "node=n1")
-	_, err = secure.Dial(raft.ServerAddress(plain.Addr().String()), 10*time.Second)
+	_, err = secure.Dial(raft.ServerAddress(plain.Addr().String()), patience)
 	if err == nil || !strings.Contains(err.Error(), "closed the connection in the handshake") {
 		t.Errorf("with TLS to one without: %v", err)
 	}
@@ -417,7 +420,7 @@ func TestStreamRefusesGarbage(t *testing.T) {
 			if dir != "" && garbage == "r" {
 				c = tls.Client(c, loadTLS(t, dir, "n2").client("n1")) // garbage after a valid TLS handshake
 			}
-			c.SetDeadline(time.Now().Add(10 * time.Second))
+			c.SetDeadline(time.Now().Add(patience))
 			io.WriteString(c, garbage)
 			if text, err := io.ReadAll(c); errors.Is(err, os.ErrDeadlineExceeded) || bytes.Contains(text, []byte{accepted}) {
 				t.Errorf("%.10q got response %q, %v", garbage, text, err)
@@ -468,7 +471,7 @@ func TestStreamSlowHandshakes(t *testing.T) {
 		t.Errorf("%d handshakes are in progress", pending)
 	}
 	// The oldest handshakes were evicted.
-	slow[0].SetReadDeadline(time.Now().Add(10 * time.Second))
+	slow[0].SetReadDeadline(time.Now().Add(patience))
 	if _, err := slow[0].Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("the first is still connected: %v", err)
 	}
@@ -487,7 +490,7 @@ func TestStreamHandshakeTimesOut(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		c.SetReadDeadline(time.Now().Add(10 * time.Second))
+		c.SetReadDeadline(time.Now().Add(patience))
 		if _, err := c.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("a silent client is still connected: %v", err)
 		}
@@ -503,7 +506,7 @@ func TestStreamBounds(t *testing.T) {
 	address := raft.ServerAddress(n1.Addr().String())
 	var conns []net.Conn
 	for range 3 {
-		c, err := n2.Dial(address, 10*time.Second)
+		c, err := n2.Dial(address, patience)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -517,7 +520,7 @@ func TestStreamBounds(t *testing.T) {
 		}
 		defer c.Close()
 	}
-	if c, err := n2.Dial(address, 10*time.Second); err == nil {
+	if c, err := n2.Dial(address, patience); err == nil {
 		t.Errorf("a fourth connection was accepted: %v", c)
 	}
 	book.waitFor(t, "too many")
@@ -547,7 +550,7 @@ func TestStreamQueueFull(t *testing.T) {
 			t.Error("the queue is unbounded")
 		}
 	}
-	c, err := n2.Dial(raft.ServerAddress(address), 10*time.Second)
+	c, err := n2.Dial(raft.ServerAddress(address), patience)
 	if err != nil {
 		t.Fatalf("raft has to wait for HTTP: %v", err)
 	}
@@ -594,7 +597,7 @@ func TestStreamWithoutTLSIsLoopbackOnly(t *testing.T) {
 		t.Errorf("with another node's certificate: %v", err)
 	}
 	n1 := listenAs(t, "", "n1", nil)
-	if _, err := n1.Dial("192.0.2.1:7000", 10*time.Second); err == nil || !strings.Contains(err.Error(), "--cluster-cert") {
+	if _, err := n1.Dial("192.0.2.1:7000", patience); err == nil || !strings.Contains(err.Error(), "--cluster-cert") {
 		t.Errorf("without TLS to another machine: %v", err)
 	}
 }
@@ -628,7 +631,7 @@ func TestStreamReloadsCertificates(t *testing.T) {
 	echo(t, n1.HTTPListener())
 	n2 := listenAs(t, dir, "n2", func(o *StreamOptions) { o.TLS = load("n2"); expect("n1")(o) })
 	requireReachable(t, n2, n1, "n2:hello")
-	old, err := n2.Dial(raft.ServerAddress(n1.Addr().String()), 10*time.Second)
+	old, err := n2.Dial(raft.ServerAddress(n1.Addr().String()), patience)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -663,7 +666,7 @@ func TestStreamReloadsCertificates(t *testing.T) {
 	}
 	// A certificate from another CA is refused.
 	stranger := listenAs(t, certDir(t, "n2"), "n2", nil)
-	if _, err := stranger.Dial(raft.ServerAddress(n1.Addr().String()), 10*time.Second); err == nil {
+	if _, err := stranger.Dial(raft.ServerAddress(n1.Addr().String()), patience); err == nil {
 		t.Error("a certificate of another CA was accepted")
 	}
 	// Another node's certificate is not loaded.
@@ -697,7 +700,7 @@ func TestStreamClose(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer queued.Close()
-		dialed, err := n2.Dial(raft.ServerAddress(address), 10*time.Second)
+		dialed, err := n2.Dial(raft.ServerAddress(address), patience)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -746,7 +749,7 @@ func TestStreamHTTPCloses(t *testing.T) {
 	if _, err := n1.HTTPListener().Accept(); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("accepts: %v", err)
 	}
-	c, err := n2.Dial(raft.ServerAddress(n1.Addr().String()), 10*time.Second)
+	c, err := n2.Dial(raft.ServerAddress(n1.Addr().String()), patience)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -868,7 +871,7 @@ func TestStreamCarriesRaft(t *testing.T) {
 			config.Logger = hclog.NewNullLogger()
 			config.NoLegacyTelemetry = true
 			transport := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-				Stream: layers[id], MaxPool: 3, Timeout: 10 * time.Second, Logger: hclog.NewNullLogger(),
+				Stream: layers[id], MaxPool: 3, Timeout: patience, Logger: hclog.NewNullLogger(),
 			})
 			records[id] = &record{more: make(chan struct{}, 1)}
 			store := raft.NewInmemStore()
@@ -909,7 +912,7 @@ func TestStreamCarriesRaft(t *testing.T) {
 		for i := range 20 {
 			entry := fmt.Sprint(i) + strings.Repeat("x", i*50_000)
 			want = append(want, entry)
-			if err := nodes[leader].Apply([]byte(entry), 10*time.Second).Error(); err != nil {
+			if err := nodes[leader].Apply([]byte(entry), patience).Error(); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -979,7 +982,7 @@ func TestSilentRaftConnectionTimesOut(t *testing.T) {
 	openAndSecured(t, func(t *testing.T, dir, _ string) {
 		n1 := listenAs(t, dir, "n1", func(o *StreamOptions) { o.IdleTimeout = 100 * time.Millisecond })
 		n2 := listenAs(t, dir, "n2", nil)
-		c, err := n2.Dial(raft.ServerAddress(n1.Addr().String()), 10*time.Second)
+		c, err := n2.Dial(raft.ServerAddress(n1.Addr().String()), patience)
 		if err != nil {
 			t.Fatal(err)
 		}
