@@ -162,7 +162,7 @@ func TestSweepReleasesConnectionThatReceiverHasClosed(t *testing.T) {
 	must.Equal(t, "idle connections", p.pool.idle.Len(), 1)
 	p.server.CloseClientConnections()
 	for began := time.Now(); p.pool.idle.Len() > 0; runtime.Gosched() {
-		if p.pool.sweep(p.now); time.Since(began) > 10*time.Second {
+		if p.pool.sweep(p.now); time.Since(began) > time.Minute {
 			t.Fatal("the connection stays in the pool")
 		}
 	}

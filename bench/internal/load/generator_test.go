@@ -71,17 +71,21 @@ func openLoad(url string, rate float64, duration time.Duration) Options {
 func TestOpenLoopChargesStallToEveryDueSend(t *testing.T) {
 	t.Parallel()
 	const duration, rate = 400 * time.Millisecond, 100
-	const more = 2 * time.Second // longer than any scheduling delay on a busy machine
-	stalled := make(chan struct{})
+	began, measured := time.Now(), make(chan struct{})
+	var more atomic.Int64 // how long the stall lasts after the last send was due
 	url := serveResponses(t, func(n int, _ []byte) string {
 		if n == 0 {
-			<-stalled // until after the last send was due
+			<-measured
+			more.Store(int64(2 * time.Since(began))) // longer than any lag of the first send
+			resumed := make(chan struct{})
+			time.AfterFunc(time.Duration(more.Load()), func() { close(resumed) })
+			<-resumed
 		}
 		return responseAccepted
 	})
 	g, err := Generate(t.Context(), openLoad(url, rate, duration), func(latest Progress) {
 		if latest.Measured {
-			time.AfterFunc(more, func() { close(stalled) })
+			close(measured)
 		}
 	})
 	if err != nil {
@@ -102,7 +106,7 @@ func TestOpenLoopChargesStallToEveryDueSend(t *testing.T) {
 	check("median", histogram.Quantile(g.ResponseLatency, 50), duration*45/100)
 	check("10th percentile", histogram.Quantile(g.ResponseLatency, 10), duration*5/100)
 	// The server's stall must not count as generator lag.
-	if g.LateMax >= more {
+	if g.LateMax >= time.Duration(more.Load()) {
 		t.Errorf("the generator reports a lag of %s", g.LateMax)
 	}
 }

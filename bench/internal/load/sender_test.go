@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -40,16 +41,25 @@ func serveRaw(t *testing.T, write func(net.Conn) error) string {
 	return l.Addr().String()
 }
 
-func generate(t *testing.T, addr string) (Result, error) {
+// generate runs a closed loop against a server that calls respond, and stops it at the third request.
+func generate(t *testing.T, respond func(net.Conn) error) (Result, error) {
+	var requests atomic.Int64
+	stop := make(chan struct{})
+	addr := serveRaw(t, func(c net.Conn) error {
+		if requests.Add(1) == 3 {
+			close(stop)
+		}
+		return respond(c)
+	})
 	return Generate(t.Context(), Options{
 		URL: "http://" + addr, Targets: []string{"http://127.0.0.1:1/"}, Connections: 1,
-		Duration: 100 * time.Millisecond, Payload: FixedSize(100),
+		Duration: time.Minute, Stop: stop, Payload: FixedSize(100),
 	}, nil)
 }
 
 func TestGeneratorReadsFragmentedResponse(t *testing.T) {
 	for _, rest := range []string{"content-length: 3\r\n\r\nabc", "Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n"} {
-		addr := serveRaw(t, func(c net.Conn) error {
+		g, err := generate(t, func(c net.Conn) error {
 			for _, b := range []byte("HTTP/1.1 202 Accepted\r\n" + rest) {
 				if _, err := c.Write([]byte{b}); err != nil {
 					return err
@@ -57,7 +67,6 @@ func TestGeneratorReadsFragmentedResponse(t *testing.T) {
 			}
 			return nil
 		})
-		g, err := generate(t, addr)
 		if err != nil || g.Accepted == 0 || g.Accepted != g.Attempted || g.Failed != 0 {
 			t.Errorf("%q: %d of %d accepted, %d failed (%s), %v", rest, g.Accepted, g.Attempted, g.Failed, g.FirstFailure, err)
 		}
@@ -65,27 +74,27 @@ func TestGeneratorReadsFragmentedResponse(t *testing.T) {
 }
 
 func TestGeneratorReconnectsAfterConnectionClose(t *testing.T) {
-	addr := serveRaw(t, func(c net.Conn) error {
+	g, err := generate(t, func(c net.Conn) error {
 		_, err := c.Write([]byte("HTTP/1.1 202 Accepted\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"))
 		return errors.Join(err, io.EOF)
 	})
-	g, err := generate(t, addr)
 	if err != nil || g.Accepted < 2 || g.Failed != 0 {
 		t.Errorf("%d accepted, %d failed (%s), %v", g.Accepted, g.Failed, g.FirstFailure, err)
 	}
 }
 
 func TestRefusalsAreNotFailures(t *testing.T) {
-	addr := serveRaw(t, func(c net.Conn) error {
+	began := time.Now()
+	g, err := generate(t, func(c net.Conn) error {
 		_, err := c.Write([]byte("HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n"))
 		return err
 	})
-	g, err := generate(t, addr)
 	if err != nil || g.Refused == 0 || g.Accepted+g.Failed != 0 {
 		t.Errorf("%d refused, %d accepted, %d failed, %v", g.Refused, g.Accepted, g.Failed, err)
 	}
-	if high := 2 + uint64(g.MeasuredTime/refusedPause); g.Attempted > high {
-		t.Errorf("%d sends in %s against a server that refuses, want %d at most", g.Attempted, g.MeasuredTime, high)
+	took := time.Since(began)
+	if high := 1 + uint64(took/refusedPause); g.Attempted > high {
+		t.Errorf("%d sends in %s against a server that refuses, want %d at most", g.Attempted, took, high)
 	}
 }
 

@@ -200,16 +200,18 @@ func TestDripSendsByteByByte(t *testing.T) {
 	conn := dialReceiver(t, r)
 	p := marked(1)
 	begin := time.Now()
-	fmt.Fprintf(conn, "POST /b/drip=4:%s/ HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", pause, len(p), p)
+	conn.SetDeadline(begin.Add(time.Minute)) // the whole body takes over 20 minutes
+	fmt.Fprintf(conn, "POST /b/drip=%d:%s/ HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", maxDripBytes, pause, len(p), p)
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	b := make([]byte, 100)
+	defer conn.Close() // or closing the body would read all of it
+	b := make([]byte, 1)
 	for n := 1; n <= 4; n++ {
 		got, err := resp.Body.Read(b)
-		if got != 1 || err != nil && n < 4 {
+		if got != 1 || err != nil {
 			t.Fatalf("byte %d: %d bytes, %v", n, got, err)
 		}
 		if took := time.Since(begin); took < time.Duration(n)*pause {
