@@ -92,17 +92,20 @@ func TestWaitingPollsAreBoundedAndLeaveConnections(t *testing.T) {
 	s, org := serve(t, "--max-connections=24") // an application may have 1, an account 12, and all 18
 	var waiting []poller
 	var results []func() svixuser.Response
-	for _, account := range []struct {
-		org   svixuser.Resource
-		polls int
-	}{{org, 12}, {s.newOrg(), 6}} {
-		for i := range account.polls {
-			p := newPoller(account.org.NewApp())
+	// All writes of the setup come first, because a poll waits for 30 s at most.
+	newPollers := func(org svixuser.Resource, n int) (pollers []poller) {
+		for range n {
+			pollers = append(pollers, newPoller(org.NewApp()))
+		}
+		return pollers
+	}
+	for _, pollers := range [][]poller{newPollers(org, 1+12), newPollers(s.newOrg(), 1+6)} {
+		beyond := pollers[0]
+		for i, p := range pollers[1:] {
 			if waiting, results = append(waiting, p), append(results, p.wait()); i == 0 {
 				p.do("GET", "/poller/@"+longWait, "").Is(429)
 			}
 		}
-		beyond := newPoller(account.org.NewApp())
 		beyond.do("GET", "/poller/@"+longWait, "").Is(429).Mentions("too many polls")
 		beyond.get("/poller/@").Lists()
 	}
