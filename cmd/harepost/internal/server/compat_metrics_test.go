@@ -24,7 +24,8 @@ func TestCompatMetricsAreKept(t *testing.T) {
 	items := compat.Items{}
 	items.AddMetrics(metricsPage(t))
 	maps.DeleteFunc(items, func(name string, _ []string) bool { // not every kernel has them
-		return strings.HasPrefix(name, "process_io_") || strings.HasPrefix(name, "process_pressure_")
+		return strings.HasPrefix(name, "process_io_") || strings.HasPrefix(name, "process_pressure_") ||
+			strings.HasPrefix(name, "process_cgroup_")
 	})
 	compat.KeepMetrics(t, "metrics", items)
 }
