@@ -32,7 +32,8 @@ TOOL := go tool -modfile=tools/go.mod
 # The tag spares the compilation of zstd's C sources.
 HAVE_RACE := $(shell command -v $$(go env CC) >/dev/null 2>&1 && echo yes)
 GOTEST    := go test -vet=off
-RACETEST  := $(if $(HAVE_RACE),CGO_ENABLED=1 $(GOTEST) -race -tags pebblegozstd,$(GOTEST))
+RACEFLAGS := -race -tags pebblegozstd
+RACETEST  := $(if $(HAVE_RACE),CGO_ENABLED=1 $(GOTEST) $(RACEFLAGS),$(GOTEST))
 
 .DEFAULT_GOAL := help
 .PHONY: compat demo-cluster dead-letters retention openapi-client api-docs help demo build test race lint fuzz crash torture model bench profile microbench microbench-smoke benchstat vuln clean no-race program test-long test-e2e format vet staticcheck signs cluster-torture cluster-catchup
@@ -60,8 +61,7 @@ dist: ## build archives for Linux and macOS, or PLATFORMS=linux/arm64, with chec
 
 # The folder decides a test's tier: test/e2e has a target of its own. Many tests wait for sockets
 # or processes, so more of them run at a time than there are CPUs. `make lint` runs vet.
-E2E     = $(filter-out %/torture,$(shell go list ./test/e2e/...))
-QUICK   = $(shell go list ./... | grep -v '/test/e2e\(/\|$$\)')
+QUICK = $(shell go list ./... | sed -e '\|/test/e2e|d' -e 's|^github.com/harepost/harepost|.|')
 
 # Less garbage collection in the linker and the tests saves about a fifth of the time.
 test: program ## the quick tests of all packages or PKG=./wal, and smoke tests of the program
@@ -72,38 +72,53 @@ SHIPPED := test-e2e compat crash full-disk cluster-torture outbox-torture outbox
 $(SHIPPED): build
 $(SHIPPED): export HAREPOST_TEST_PROGRAM := $(CURDIR)/bin/harepost
 
-test-e2e: collector ## the tests of test/e2e: real servers, crashes, clusters, upgrades, benchmarks and the docs
-	$(GOTEST) -parallel 4 -timeout 30m $(TESTFLAGS) $(call GIVEN,PKG,$(E2E))
-ifeq ($(origin PKG),file)
-	$(GOTEST) -parallel 4 -timeout 30m $(TESTFLAGS) ./test/e2e/torture # alone: its load is fixed, and the other packages can take the disk and the CPUs
-endif
+# Tests with these names run only in `make release-check`.
+RELEASE_TESTS := ^Test(ReleaseCheck|OlderRelease)
+
+test-e2e: collector ## the tests of test/e2e: real servers, crashes, clusters, upgrades and the docs
+	$(GOTEST) -parallel 6 -timeout 30m -skip '$(RELEASE_TESTS)' $(TESTFLAGS) $(call GIVEN,PKG,./test/e2e/...)
 
 # The tests of traces link it themselves, from the packages that this has compiled.
-.PHONY: collector
+.PHONY: collector released
 collector:
 	go build -C tools/collector -o /dev/null .
 
-# These start no goroutines, and take many times as long under the race detector.
-SEQUENTIAL := ./scheduler ./engine/state/internal/history ./bench/report ./test/wording
-# In full size, these take longer under the race detector than all others together.
-# Of both groups, test-long runs only the tests that `make test` skips or shrinks.
-LARGE := ./api ./engine ./engine/state
+# The last release, from which the tests of upgrades start.
+released:
+	tools/released.sh
+
 test-long: export GOGC := 400
-test-long: no-race program ## the tests of all packages or PKG=./wal in full size, and under the race detector
-ifneq ($(PKG),./...)
-	$(RACETEST) -parallel 4 -timeout 30m $(TESTFLAGS) $(PKG)
-else
-	@GORACE=atexit_sleep_ms=0 $(RACETEST) -parallel 4 -timeout 30m $(TESTFLAGS) $(filter-out $(subst ./,%/harepost/,$(SEQUENTIAL) $(LARGE)),$(QUICK))
-	sized=$$(tools/sized-tests.sh $(LARGE) $(SEQUENTIAL)) && $(GOTEST) -parallel 4 -run "$$sized" $(TESTFLAGS) $(LARGE) $(SEQUENTIAL)
-	go test -C tools -count=1 ./... # they read files outside their module, which the cache does not see
-endif
+test-long: program ## the tests that `make test` skips or shrinks, or all of PKG=./wal, in full size
+	packages=$$(tools/sized-tests.sh $(QUICK)) && $(GOTEST) -p 4 -parallel 8 -timeout 30m $(call GIVEN,PKG,$$packages) $(TESTFLAGS)
 
-.PHONY: test-race-large
-test-race-large: export GOGC := 400
-test-race-large: no-race program ## the quick tests of api, engine and engine/state under the race detector
-	$(RACETEST) -short -parallel 4 -timeout 30m $(TESTFLAGS) $(LARGE)
+# The benchmark and the tests' own tools are left to `make release-check`.
+CONCURRENT = $(shell tools/concurrent-packages.sh $(filter-out ./bench ./bench/% ./test/%,$(QUICK)))
+.PHONY: test-race race-packages test-tools
+test-race: export GOGC := 400
+test-race: export GORACE := atexit_sleep_ms=0
+test-race: no-race program ## the quick tests of the packages that start goroutines, or of PKG=./wal, under the race detector
+	$(RACETEST) -short -p 3 -parallel 4 -timeout 30m $(TESTFLAGS) $(call GIVEN,PKG,$(CONCURRENT))
 
-.PHONY: cross cross-types test-portable
+# Only compiles what test-race and one test of test/e2e need, so that CI can do it while other tests wait.
+race-packages:
+	CGO_ENABLED=1 go list $(RACEFLAGS) -export ./cmd/harepost >/dev/null
+	CGO_ENABLED=1 go list $(RACEFLAGS) -export -test $(CONCURRENT) >/dev/null
+
+# They read files outside their module, which the cache does not see.
+test-tools: ## the tests of the module in tools, which also check the chart, the alerts and the dashboard
+	go test -C tools -vet=off -count=1 ./...
+
+# One step at a time, because the benchmarks' tests need the machine alone.
+.PHONY: release-check
+release-check: export HAREPOST_RELEASE_CHECK := true
+release-check: build ## the checks that are too slow for every commit; `.ci/run release-check` installs their tools
+	HAREPOST_TEST_PROGRAM=$(CURDIR)/bin/harepost $(GOTEST) -count=1 -p 1 -parallel 4 -timeout 60m -run '$(RELEASE_TESTS)' ./test/e2e/...
+	$(MAKE) race COUNT=1 PKG='$(QUICK)'
+	$(MAKE) microbench-smoke
+	$(MAKE) test-portable-program
+	$(MAKE) cross
+
+.PHONY: cross cross-types test-portable test-portable-program
 # `go list -export` compiles the tests without linking them. The results are never run, so
 # optimisation and debug information are left out, for speed.
 PLATFORMS  ?= darwin/arm64 windows/amd64
@@ -123,11 +138,15 @@ cross-types: ## only type-check them, in a fraction of the time
 		CGO_ENABLED=0 GOOS=$${platform%/*} GOARCH=$${platform#*/} GOGC=300 bin/typecheck; \
 	done
 
-test-portable: export HAREPOST_TEST_PROGRAM := $(CURDIR)/bin/test/portable/harepost
+PORTABLE = $(shell git grep -lE '^//go:build.*portable' -- '*.go' | xargs -n1 dirname | sort -u | sed 's|^|./|')
 test-portable: ## the socket and file code of macOS and Windows, tested here with the build tag portable
+	$(GOTEST) -tags portable -short $(TESTFLAGS) $(PORTABLE)
+
+test-portable-program: export HAREPOST_TEST_PROGRAM := $(CURDIR)/bin/test/portable/harepost
+test-portable-program: ## the log, the demos, a kill and a restore on that code
 	go build -tags portable -ldflags=-w -o "$$HAREPOST_TEST_PROGRAM" ./cmd/harepost
-	go test -tags portable -short $(TESTFLAGS) ./internal/osfile ./internal/tcp ./transport ./wal
-	go test -tags portable -run 'TestDemo|TestClusterDemoLoses|TestKilledServers|TestRestoreFills' $(TESTFLAGS) ./test/e2e ./cmd/harepost/internal/demo
+	$(GOTEST) -tags portable -short $(TESTFLAGS) ./wal
+	$(GOTEST) -tags portable -run 'TestDemo|TestClusterDemoLoses|TestKilledServers|TestRestoreFills' $(TESTFLAGS) ./test/e2e ./cmd/harepost/internal/demo
 
 # The binary that the packages' tests run: without PGO, it shares their compiled code. An unchanged
 # binary keeps its modification time, so that cached test results stay valid.
@@ -137,7 +156,7 @@ program:
 	@PGO=off COMMIT=test tools/build.sh bin/test/new
 	@if cmp -s bin/test/new bin/test/harepost; then rm bin/test/new; else mv bin/test/new bin/test/harepost; fi
 
-race: program ## run the tests COUNT=5 times under the race detector
+race: program ## run all tests in full size COUNT=5 times under the race detector
 ifneq ($(HAVE_RACE),yes)
 	@echo "make race needs a C compiler (CC=$$(go env CC))" >&2; exit 1
 endif
@@ -155,7 +174,7 @@ endif
 lint: format vet staticcheck signs ## gofmt, vet, staticcheck and tools/signs; `make -k lint` continues after a failure
 
 format:
-	@unformatted=$$(find . -name '*.go' -not -path './out/*' | xargs gofmt -l); if [ -n "$$unformatted" ]; then echo "gofmt would change:"; echo "$$unformatted"; exit 1; fi
+	@unformatted=$$(find . -name '*.go' -not -path './out/*' -not -path '*/node_modules/*' | xargs gofmt -l); if [ -n "$$unformatted" ]; then echo "gofmt would change:"; echo "$$unformatted"; exit 1; fi
 
 vet:
 	go vet ./...
@@ -179,6 +198,10 @@ compat: compat-names ## check compatibility with every release: Go names, comman
 compat-names:
 	@go build -C tools -o ../bin/gochanges ./gochanges
 	HAREPOST_GOCHANGES=$(CURDIR)/bin/gochanges $(GOTEST) -count=1 -timeout 60m -run TestCompatGoNames ./test/compat
+
+# Tests have fixed seeds, so that a commit always has the same result. Campaigns draw new ones.
+CAMPAIGNS := crash full-disk cluster-torture outbox-torture restore-torture cluster-catchup torture model delivery-model
+$(CAMPAIGNS): export HAREPOST_SEED ?= new
 
 fuzz: ## run every fuzz target for FUZZTIME=30s
 	tools/fuzz.sh $(FUZZTIME)
@@ -271,8 +294,8 @@ microbench: program ## Go benchmarks matching BENCH=. of all packages or PKG=./w
 		&& touch out/microbench.ok) | tee out/bench.txt
 	@rm out/microbench.ok 2>/dev/null || { echo "*** a benchmark failed: see above" >&2; exit 1; }
 
-microbench-smoke: program ## run every Go benchmark once, and the long tests of memory, which the race detector skips
-	$(GOTEST) -count=1 -run 'Estimate' -bench . -benchtime 1x -benchmem $(TESTFLAGS) $(call GIVEN,PKG,$(BENCHED))
+microbench-smoke: program ## run every Go benchmark once
+	$(GOTEST) -count=1 -run '^$$' -bench . -benchtime 1x -benchmem $(TESTFLAGS) $(call GIVEN,PKG,$(BENCHED))
 
 benchstat: ## compare OLD=before.txt with NEW=out/bench.txt
 	@if [ ! -f "$(OLD)" ] || [ ! -f "$(NEW)" ]; then \
@@ -288,7 +311,7 @@ openapi-client: ## generate clients from the OpenAPI documents with npm and run 
 .PHONY: lint-release
 lint-release: ## actionlint and shellcheck on the release's workflow and scripts
 	actionlint .github/workflows/*.yml
-	shellcheck tools/build.sh tools/release.sh tools/sized-tests.sh
+	shellcheck tools/build.sh tools/release.sh tools/sized-tests.sh tools/concurrent-packages.sh .ci/run
 
 .PHONY: lint-js
 lint-js: ## ESLint and strict type checks of the JavaScript that tools/jscheck/exempt.txt does not list, with npm

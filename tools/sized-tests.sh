@@ -1,14 +1,24 @@
 #!/bin/sh
-# Prints a pattern for `go test -run` with the tests that -short skips or shrinks:
+# Prints the arguments with which `go test` runs the tests that -short skips or shrinks:
 # tools/sized-tests.sh DIR... The other tests of these packages are the same in `make test`.
 set -eu
-for dir; do cat "$dir"/*_test.go; done | awk '
-	/^func / { name = $0; sub(/^func (\([^)]*\) )?/, "", name); sub(/[[(].*/, "", name) }
-	/testing\.Short\(\)|harnesstest\.Long\(|randtest\.(Each|Runs|Scaled)\(/ && name !~ /^Benchmark/ {
-		if (name !~ /^(Test|Fuzz)/) {
-			print "sized-tests.sh: " name " depends on -short, but is no test: pass it the size" >"/dev/stderr"
-			failed = 1
-		}
-		if (!seen[name]++) names = names (names ? "|" : "") name
+# shellcheck disable=SC2016 # the quoted text is awk's
+for dir; do find "$dir" -maxdepth 1 -name '*_test.go' | sort; done | xargs awk '
+	FNR == 1 { dir = FILENAME; sub(/\/[^\/]*$/, "", dir) }
+	/^func / {
+		name = $0; sub(/^func (\([^)]*\) )?/, "", name); sub(/[[(].*/, "", name)
+		isTest = name ~ /^(Test|Fuzz)/ && name != "TestMain"
+		if (isTest) { tests[++count] = name; dirOf[count] = dir }
 	}
-	END { if (failed || !names) exit 1; print "^(" names ")$" }'
+	/testing\.Short\(\)|harnesstest\.Long\(|randtest\.(Each|Runs|Scaled|Check)\(/ && name !~ /^Benchmark/ {
+		if (!seen[dir]++) dirs = dirs " " dir
+		if (isTest) sized[count]
+		else whole[dir] # any test of the package may call this helper
+	}
+	END {
+		for (i = 1; i <= count; i++) {
+			if (i in sized || dirOf[i] in whole) names = names (names ? "|" : "") tests[i]
+		}
+		if (!names) exit 1
+		print "-run=^(" names ")$" dirs
+	}'

@@ -14,7 +14,27 @@ defaults:
     shell: bash # with pipefail
 
 jobs:
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the earlier releases are built from the history
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache: false
+      - uses: mamba-org/setup-micromamba@v2
+      - name: Run make release-check, after installing its tools
+        run: sudo env PATH="$PATH" .ci/run release-check
+
   release:
+    needs: check
     runs-on: ubuntu-24.04 # has buildah, helm and gh
     timeout-minutes: 90
     env:

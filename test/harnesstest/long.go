@@ -3,7 +3,7 @@ package harnesstest
 import "testing"
 
 // Long skips a test with -short: one that takes more than some seconds. `make test` has
-// -short, `make test-long` runs everything.
+// -short, and `make test-long` runs the rest.
 func Long(t testing.TB) {
 	t.Helper()
 	if testing.Short() {

@@ -21,7 +21,7 @@ import (
 	"github.com/harepost/harepost/test/svixuser"
 )
 
-// raceProgram builds the program with the race detector, from the packages that `make test-long` compiles.
+// raceProgram builds the program with the race detector, from the packages that `make test-race` compiles.
 func raceProgram(t *testing.T) string {
 	t.Helper()
 	harnesstest.Need(t, "gcc")
