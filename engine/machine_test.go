@@ -759,8 +759,9 @@ func TestReadsContinueDuringRestore(t *testing.T) {
 			}
 		})
 	}
+	random := randtest.Source(t)
 	read("a delivery", func() error {
-		_, err := second.Delivery(ctx, a, ids[rand.IntN(len(ids))], ReadOptions{Payload: true})
+		_, err := second.Delivery(ctx, a, ids[random.IntN(len(ids))], ReadOptions{Payload: true})
 		return err
 	})
 	read("a page", func() error {

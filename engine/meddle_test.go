@@ -75,8 +75,9 @@ func TestAllDeliveriesFinishDespitePowerCuts(t *testing.T) {
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 12))
 	ctx := context.Background()
+	faults := randtest.Shared(seed)
 	flaky := func(w http.ResponseWriter, _ *http.Request) {
-		if n := rand.IntN(10); n < 3 {
+		if n := faults.IntN(10); n < 3 {
 			w.WriteHeader([]int{500, 404, 500}[n])
 		}
 	}

@@ -36,7 +36,7 @@ func (s *shop) deliverMany(n int) {
 		senders.Go(func() {
 			for sent.Add(benchEndpoints) <= int64(n) {
 				var key [16]byte
-				binary.BigEndian.PutUint64(key[:], rand.Uint64())
+				binary.BigEndian.PutUint64(key[:], rand.Uint64()) // unseeded: each call needs other keys
 				if _, _, err := s.tryCreate(body, "", &key); err != nil {
 					s.t.Error(err)
 					return

@@ -189,7 +189,8 @@ func TestOrderSurvivesPowerCuts(t *testing.T) {
 	rng := rand.New(rand.NewPCG(seed, 9))
 	l := newOrderLedger()
 	var failing atomic.Int32 // how many attempts in ten fail
-	flaky := l.respond(func() bool { return rand.Int32N(10) >= failing.Load() })
+	faults := randtest.Shared(seed)
+	flaky := l.respond(func() bool { return faults.Int32N(10) >= failing.Load() })
 	targets := []Target{receiver(t, flaky), receiver(t, flaky)}
 	o := testOptions(t, nil)
 	o.Failed = nil // failures after the power cut do not matter
@@ -245,7 +246,8 @@ func TestOrderOverRestarts(t *testing.T) {
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 10))
 	l := newOrderLedger()
-	targets := []Target{receiver(t, l.respond(func() bool { return rand.IntN(3) > 0 }))}
+	faults := randtest.Shared(seed)
+	targets := []Target{receiver(t, l.respond(func() bool { return faults.IntN(3) > 0 }))}
 	o := testOptions(t, vfs.NewMem())
 	var a AccountID
 	for round := range 5 {

@@ -95,7 +95,8 @@ func TestHeldFlowsKeepOrderOverPowerCuts(t *testing.T) {
 	rng := rand.New(rand.NewPCG(seed, 11))
 	l := newOrderLedger()
 	var failing atomic.Int32 // how many attempts in ten fail
-	flaky := l.respond(func() bool { return rand.Int32N(10) >= failing.Load() })
+	faults := randtest.Shared(seed)
+	flaky := l.respond(func() bool { return faults.Int32N(10) >= failing.Load() })
 	m := &orderMix{l, []Target{receiver(t, flaky), receiver(t, flaky)}, []string{"", "x", "y", ""}}
 	o := testOptions(t, nil)
 	o.Failed = nil // failures after the power cut do not matter

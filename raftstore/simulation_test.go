@@ -36,7 +36,7 @@ func TestClusterSimulation(t *testing.T) {
 	if d, err := time.ParseDuration(os.Getenv("HAREPOST_SIMULATION_TIME")); err == nil {
 		length = d
 	}
-	if os.Getenv("HAREPOST_SEED") != "" {
+	if randtest.Repeats() {
 		seeds = 1
 	}
 	for i := range seeds {

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/harepost/harepost/internal/randtest"
 )
 
 func TestBackoffWithoutJitterWaitsExactlyTheCeiling(t *testing.T) {
@@ -73,7 +75,7 @@ func TestFullJitterReachesBothEndsAndNothingElse(t *testing.T) {
 }
 
 func TestJitterStaysWithinItsCeiling(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	randtest.Check(t, func(t *rapid.T) {
 		b := Backoff{
 			Growth:    Growth(rapid.IntRange(0, 1).Draw(t, "growth")),
 			BaseDelay: time.Duration(rapid.Int64().Draw(t, "base")),

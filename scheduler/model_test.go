@@ -717,7 +717,7 @@ func (m *model) run(steps, checkEvery int) error {
 var tight = Options{LaneConcurrency: 5, InitialConcurrency: 5, HeadItems: 16, PageItems: 6, MemoryItems: 60, URLs: 3, PayloadBytes: 40, LongSlots: 6}
 
 func TestEveryDeliveryIsStartedOnceAndNoneIsLost(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	randtest.Check(t, func(t *rapid.T) {
 		small := rapid.IntRange(0, 1<<20)
 		pick := func(n int) int { return small.Draw(t, "n") % n }
 		steps := rapid.IntRange(1, 150).Draw(t, "steps")

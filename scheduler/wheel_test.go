@@ -139,7 +139,7 @@ func (m *wheelModel) check() error {
 }
 
 func TestWheelIsASortedList(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	randtest.Check(t, func(t *rapid.T) {
 		small := rapid.IntRange(0, 1<<24)
 		m := newWheelModel(func(n int) int { return small.Draw(t, "n") % n })
 		for n := range rapid.IntRange(1, 60).Draw(t, "steps") {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/harepost/harepost/internal/randtest"
 )
 
 // wire returns the bytes that an attempt puts on the wire.
@@ -170,7 +172,7 @@ func TestLargeBodies(t *testing.T) {
 
 // Any input produces exactly one unambiguous request, with no trailing bytes.
 func TestRequestCannotBeSplit(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	randtest.Check(t, func(rt *rapid.T) {
 		req := &Request{
 			Scheme: "http", Host: "example.com", Port: 80,
 			Method:         rapid.SampledFrom([]string{"GET", "POST", "PUT", "PATCH", "DELETE"}).Draw(rt, "method"),

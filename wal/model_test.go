@@ -11,6 +11,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"pgregory.net/rapid"
+
+	"github.com/harepost/harepost/internal/randtest"
 )
 
 // A modelLog pairs a log with its expected entries. A crash may lose unacknowledged entries and
@@ -117,11 +119,8 @@ func TestModel(t *testing.T) {
 	if os.Getenv("HAREPOST_CRASH_N") != "" {
 		set("rapid.checks", strconv.Itoa(times(t, 100)))
 	}
-	if seed := os.Getenv("HAREPOST_SEED"); seed != "" {
-		set("rapid.seed", seed)
-	}
 	steps := 0
-	rapid.Check(t, func(t *rapid.T) {
+	randtest.Check(t, func(t *rapid.T) {
 		m := &modelLog{fs: vfs.NewCrashableMem(), have: map[Index]Entry{}, next: 1, low: 1,
 			o: Options{SegmentBytes: MinSegmentBytes, Identity: [16]byte{1}}}
 		m.rng = rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))

@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/harepost/harepost/internal/randtest"
 )
 
 func TestSequenceSetEqualsModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	randtest.Check(t, func(t *rapid.T) {
 		numbers := rapid.SliceOf(rapid.Uint32Range(0, 300))
 		a, b := numbers.Draw(t, "a"), numbers.Draw(t, "b")
 		n := rapid.Uint64Range(0, 330).Draw(t, "n")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/internal/ksuid"
+	"github.com/harepost/harepost/internal/randtest"
 )
 
 func TestIDMatchesKnownText(t *testing.T) {
@@ -44,7 +45,7 @@ func TestIDOfIsReversibleAndKeepsOrder(t *testing.T) {
 		sequence := rapid.Uint64Range(idEpoch*1000<<16, 4e12<<16).Draw(t, "sequence")
 		return delivery.MakeID(sequence, rapid.Uint64().Draw(t, "random"))
 	})
-	rapid.Check(t, func(t *rapid.T) {
+	randtest.Check(t, func(t *rapid.T) {
 		a, b := ids.Draw(t, "a"), ids.Draw(t, "b")
 		if back, exact := IDOf(a).Short(); !exact || back != a {
 			t.Fatalf("%s came back as %s", a, back)

@@ -1,15 +1,21 @@
 // Package randtest gives random tests their size and their source of randomness.
 //
 // Each test names its size for a normal run. With -short, as `make test` runs it, it is
-// a quarter of that; HAREPOST_CRASH_N makes it larger, as in `make crash`. HAREPOST_SEED
-// repeats one run: every test logs its seed in that form.
+// a quarter of that; HAREPOST_CRASH_N makes it larger, as in `make crash`.
+//
+// A test's seeds follow from its name, so every run of a commit tries the same cases.
+// HAREPOST_SEED=new draws new seeds, as the long campaigns do. HAREPOST_SEED with a number repeats
+// one run: every test logs its seed in that form.
 package randtest
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"strconv"
+	"sync"
 	"testing"
 )
 
@@ -17,19 +23,18 @@ const (
 	seedVariable = "HAREPOST_SEED"
 	sizeVariable = "HAREPOST_CRASH_N"
 
+	// newSeeds is the HAREPOST_SEED that asks for new seeds.
+	newSeeds = "new"
 	// shortDivisor is how much smaller a run is with -short.
 	shortDivisor = 4
 	// scaleUnit is the HAREPOST_CRASH_N at which Scaled returns the normal size.
 	scaleUnit = 30
 )
 
-// Seed returns the seed of a test, HAREPOST_SEED or a new one, and logs it.
+// Seed returns the seed of a test, and logs it.
 func Seed(t testing.TB) uint64 {
 	t.Helper()
-	seed, given := fixed(t)
-	if !given {
-		seed = rand.Uint64()
-	}
+	seed := seedOfRun(t, 0)
 	t.Logf("%s=%d", seedVariable, seed)
 	return seed
 }
@@ -40,28 +45,53 @@ func Source(t testing.TB) *rand.Rand {
 	return rand.New(rand.NewPCG(Seed(t), 0))
 }
 
-func fixed(t testing.TB) (seed uint64, given bool) {
+// Shared returns a source of randomness that several goroutines may use.
+func Shared(seed uint64) *rand.Rand { return rand.New(&lockedSource{source: rand.NewPCG(seed, 0)}) }
+
+type lockedSource struct {
+	mu     sync.Mutex
+	source rand.Source
+}
+
+func (s *lockedSource) Uint64() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.source.Uint64()
+}
+
+// Repeats reports whether HAREPOST_SEED is a number, which asks for one run with that seed.
+func Repeats() bool {
+	text := os.Getenv(seedVariable)
+	return text != "" && text != newSeeds
+}
+
+// seedOfRun returns the seed for one of a test's runs.
+func seedOfRun(t testing.TB, run int) uint64 {
 	t.Helper()
 	text := os.Getenv(seedVariable)
-	if text == "" {
-		return 0, false
+	switch text {
+	case "":
+		sum := sha256.Sum256(fmt.Append(nil, t.Name(), " ", run))
+		return binary.BigEndian.Uint64(sum[:])
+	case newSeeds:
+		return rand.Uint64()
 	}
 	seed, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		t.Fatalf("%s=%q is not a seed", seedVariable, text)
+		t.Fatalf("%s=%q is neither a number nor %q", seedVariable, text, newSeeds)
 	}
-	return seed, true
+	return seed
 }
 
-// Each runs f in a subtest for each of runs random seeds, or once with HAREPOST_SEED.
+// Each runs f in a subtest for each of runs seeds, or once if HAREPOST_SEED is a number.
 func Each(t *testing.T, runs int, f func(t *testing.T, seed uint64)) {
 	t.Helper()
-	if seed, given := fixed(t); given {
-		f(t, seed)
+	if Repeats() {
+		f(t, seedOfRun(t, 0))
 		return
 	}
-	for range Runs(t, runs) {
-		seed := rand.Uint64()
+	for run := range Runs(t, runs) {
+		seed := seedOfRun(t, run)
 		t.Run(fmt.Sprint(seedVariable, "=", seed), func(t *testing.T) { f(t, seed) })
 	}
 }

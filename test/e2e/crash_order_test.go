@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/internal/randtest"
 )
 
 // An orderChecker numbers the messages of each ordering key and checks the order of their attempts.
@@ -17,6 +18,7 @@ type orderChecker struct {
 	t *testing.T
 
 	mu     sync.Mutex
+	random *rand.Rand
 	keys   map[string]*orderedKey
 	faults int
 }
@@ -29,7 +31,7 @@ type orderedKey struct {
 }
 
 func newOrderChecker(t *testing.T) *orderChecker {
-	return &orderChecker{t: t, keys: map[string]*orderedKey{}}
+	return &orderChecker{t: t, random: randtest.Source(t), keys: map[string]*orderedKey{}}
 }
 
 func (c *orderChecker) keyLocked(name string) *orderedKey {
@@ -63,7 +65,7 @@ func (c *orderChecker) respond(a recordedAttempt) int {
 		}
 	}
 	k.latest = n
-	if rand.IntN(25) == 0 {
+	if c.random.IntN(25) == 0 {
 		return http.StatusInternalServerError
 	}
 	k.finished[n]++

@@ -314,7 +314,7 @@ func startStoredTarget(t *testing.T) (address string, requests *sync.Map) {
 		}
 	}))
 	srv.Listener.Close()
-	address = fmt.Sprintf("127.%d.%d.%d", 1+rand.N(254), rand.N(256), 1+rand.N(254))
+	address = fmt.Sprintf("127.%d.%d.%d", 1+rand.N(254), rand.N(256), 1+rand.N(254)) // unseeded: concurrent runs need other addresses
 	srv.Listener = listenLoopback(t, address+storedPort)
 	srv.Start()
 	t.Cleanup(srv.Close)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/harepost/harepost/internal/randtest"
 )
 
 // TestMain plays only 8 scripts without -short, unless -rapid.checks is given. `make test-long` adds
@@ -52,7 +54,7 @@ func TestEveryDeliveryArrivesOrVisiblyFailsAndAllViewsAgree(t *testing.T) {
 			t.Logf("the shortest failed run, with times in seconds:\n%s", strings.Join(shortest, "\n"))
 		}
 	}()
-	rapid.Check(t, func(t *rapid.T) {
+	randtest.Check(t, func(t *rapid.T) {
 		s := scripts.Draw(t, "script")
 		rapid.SyncTest(t, func(t *rapid.T) {
 			w := &world{t: t, config: s.Config, checked: checked}

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/harepost/harepost/internal/randtest"
 )
 
 func TestParseWhole(t *testing.T) {
@@ -50,7 +52,7 @@ func TestParseWhole(t *testing.T) {
 // parseWhole agrees with math/big for every notation.
 func TestParseWholeAgainstBig(t *testing.T) {
 	number := rapid.StringMatching(`-?(0|[1-9][0-9]{0,24})(\.[0-9]{1,6})?([eE][+-]?[0-9]{1,2})?`)
-	rapid.Check(t, func(t *rapid.T) {
+	randtest.Check(t, func(t *rapid.T) {
 		text := number.Draw(t, "number")
 		exact, ok := new(big.Rat).SetString(text)
 		if !ok {

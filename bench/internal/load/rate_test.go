@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/harepost/harepost/internal/randtest"
 )
 
 func TestRateGrammar(t *testing.T) {
@@ -104,7 +106,7 @@ func TestBatchesAreDueAtTheRateOfTheirSends(t *testing.T) {
 }
 
 func TestScheduleStaysWithinDuration(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	randtest.Check(t, func(t *rapid.T) {
 		rate := rapid.Float64Range(1, 2000)
 		r := Rate{steps: rapid.SliceOfN(rate, 1, 4).Draw(t, "steps")}
 		if len(r.steps) == 2 {

@@ -9,10 +9,11 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/harepost/harepost/bench/internal/clock"
+	"github.com/harepost/harepost/internal/randtest"
 )
 
 func TestMarkSurvivesThePayload(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	randtest.Check(t, func(t *rapid.T) {
 		want := Mark{
 			Run:      rapid.Uint32().Draw(t, "run"),
 			Sequence: rapid.Uint32().Draw(t, "sequence"),

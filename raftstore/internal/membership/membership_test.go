@@ -20,7 +20,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/hashicorp/raft"
 
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/raftstore/internal/rafttest"
 )
 
@@ -244,36 +243,38 @@ func TestOldCopiesAreRefused(t *testing.T) {
 			return older
 		}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				n := newNetwork(t)
-				fsA := vfs.NewMem()
-				a := n.startNode(fsA, "n1", "a1").member("c", 1, 20)
-				fs := vfs.NewMem()
-				b := n.startNode(fs, "n2", "a2", joining("", "a1")).member("c", 1, 20)
-				greet(t, b)
-				b.shutDown()
-				older := copyOf(t, fs)
-				b = n.startNode(fs, "n2", "a2", joining("", "a1")).member("c", 1, 20)
-				greet(t, b)
-				a.Observe("n2", Acknowledgement{LastLog: 25, Match: 22, Committed: 20})
-				b.shutDown()
-				if rng := randtest.Seed(t); rng%2 == 0 { // the peer's record must survive its restart
-					a.shutDown()
-					n.startNode(fsA, "n1", "a1").member("c", 1, 20)
-				}
-				disk := c.make(t, older, fs)
-				b = n.startNode(disk, "n2", "a2", joining("", "a1")).member("c", 1, c.last)
-				rafttest.ErrorContains(t, b.Greet(t.Context()), ErrRefused, "n2", "cluster remove n2", "--join")
-				if b.Admit("n1") == nil {
-					t.Error("the refused node admitted a peer")
-				}
-				b.shutDown()
-				// The directory is permanently unusable.
-				_, err := n.tryStartNode(disk, "n2", "a2")
-				rafttest.ErrorContains(t, err, ErrIdentity, "cluster remove n2")
+		for _, peerRestarts := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, ", peer restarts: ", peerRestarts), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					n := newNetwork(t)
+					fsA := vfs.NewMem()
+					a := n.startNode(fsA, "n1", "a1").member("c", 1, 20)
+					fs := vfs.NewMem()
+					b := n.startNode(fs, "n2", "a2", joining("", "a1")).member("c", 1, 20)
+					greet(t, b)
+					b.shutDown()
+					older := copyOf(t, fs)
+					b = n.startNode(fs, "n2", "a2", joining("", "a1")).member("c", 1, 20)
+					greet(t, b)
+					a.Observe("n2", Acknowledgement{LastLog: 25, Match: 22, Committed: 20})
+					b.shutDown()
+					if peerRestarts { // the peer's record must survive its restart
+						a.shutDown()
+						n.startNode(fsA, "n1", "a1").member("c", 1, 20)
+					}
+					disk := c.make(t, older, fs)
+					b = n.startNode(disk, "n2", "a2", joining("", "a1")).member("c", 1, c.last)
+					rafttest.ErrorContains(t, b.Greet(t.Context()), ErrRefused, "n2", "cluster remove n2", "--join")
+					if b.Admit("n1") == nil {
+						t.Error("the refused node admitted a peer")
+					}
+					b.shutDown()
+					// The directory is permanently unusable.
+					_, err := n.tryStartNode(disk, "n2", "a2")
+					rafttest.ErrorContains(t, err, ErrIdentity, "cluster remove n2")
+				})
 			})
-		})
+		}
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"strconv"
@@ -15,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/internal/torture"
@@ -118,7 +118,7 @@ func quickEvents(nodes int) (from []torture.Kind, events int) {
 func newOptions(t *testing.T, program, dir string) torture.Options {
 	t.Helper()
 	o := torture.Options{
-		Program: program, Dir: dir, Seed: intVariable(t, "HAREPOST_TORTURE_SEED", uint64(rand.Uint32())),
+		Program: program, Dir: dir, Seed: randtest.Seed(t),
 		LogDir: os.Getenv("HAREPOST_TORTURE_LOGS"), Progress: t.Output(),
 	}
 	for name := range strings.SplitSeq(os.Getenv(kindsVariable), ",") {
@@ -136,7 +136,6 @@ func newOptions(t *testing.T, program, dir string) torture.Options {
 // runAndCheck calls Run and fails the test for every violation.
 func runAndCheck(t *testing.T, o torture.Options) *torture.Record {
 	t.Helper()
-	t.Logf("HAREPOST_TORTURE_SEED=%d", o.Seed)
 	r, err := torture.Run(t.Context(), o)
 	if r != nil {
 		if err := errors.Join(r.Write(t.Output()), writeJSON(r)); err != nil {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
@@ -144,8 +145,7 @@ func TestRetryingMessageCanBeSkipped(t *testing.T) {
 
 func TestOrderHoldsThroughFailuresResendsAndRestarts(t *testing.T) {
 	s, org := serve(t, svixuser.Retries("1ms"), "--breaker-failures=0")
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := randtest.Seed(t)
 	var mu sync.Mutex
 	var arrived []string // each message's first success
 	inFlight, faults, steps := 0, rand.New(rand.NewPCG(seed, 1)), rand.New(rand.NewPCG(seed, 2))

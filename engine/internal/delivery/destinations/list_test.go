@@ -12,13 +12,14 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/scheduler"
 	"github.com/harepost/harepost/test/must"
 )
 
 // A page equals the start of the fully sorted list, for any input order.
 func TestPageOfDestinations(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
+	seed := randtest.Seed(t)
 	rnd := rand.New(rand.NewPCG(seed, 0))
 	for range 200 {
 		p := destinationPage{query: DestinationQuery{ByPending: rnd.IntN(2) == 0, Limit: 1 + rnd.IntN(5)}}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/internal/randtest"
 )
 
 // The gate bounds concurrent sends and admits queued sends in order. A send gets ErrOverloaded if
@@ -322,8 +323,7 @@ func TestHeavySendsAtTheGate(t *testing.T) {
 // Under random operations, no send waits if it fits, units are conserved, and each account's sends
 // are admitted in order.
 func TestGateKeepsInvariantsUnderRandomLoad(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := randtest.Seed(t)
 	synctest.Test(t, func(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		cr := newCrowd(t, 6)

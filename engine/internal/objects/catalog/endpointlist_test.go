@@ -2,18 +2,16 @@ package catalog
 
 import (
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"testing"
 
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/randtest"
 )
 
 func TestEndpointListMatchesAMapAndLeavesEarlierLists(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
-	random := rand.New(rand.NewPCG(seed, 0))
+	random := randtest.Source(t)
 	const ids = 4 * chunkEndpoints
 	idOf := func(n int) fanout.ID { return fanout.ID{byte(n >> 8), byte(n)} }
 	newEndpoint := func(n int) listed { return newListed(&fanout.Endpoint{ID: idOf(n), UID: strconv.Itoa(n)}, 10) }

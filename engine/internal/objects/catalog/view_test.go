@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"runtime"
 	"slices"
 	"strconv"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/coretest"
+	"github.com/harepost/harepost/internal/randtest"
 )
 
 // contents returns what a view has from the records.
@@ -18,9 +18,8 @@ func contents(v *View) []any {
 }
 
 func TestChangedViewEqualsLoadedViewAndLeavesEarlierOnes(t *testing.T) {
-	f, seed := newFixture(t), rand.Uint64()
-	t.Log("seed", seed)
-	random, ctx := rand.New(rand.NewPCG(seed, 0)), t.Context()
+	f := newFixture(t)
+	random, ctx := randtest.Source(t), t.Context()
 	f.opts.EndpointsPerApp = 100
 	app := f.newApp("shop")
 	var views []*View

@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/randtest"
 )
 
 // The model uses the same ids in each account and application, as imports may.
@@ -407,12 +408,13 @@ func (m *model) checkStats() {
 
 func TestReaderMatchesModel(t *testing.T) {
 	seeds := 20
-	if testing.Short() {
+	if testing.Short() || randtest.Repeats() {
 		seeds = 1
 	}
-	for range seeds {
-		seed := rand.Uint64()
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+	first := randtest.Seed(t)
+	for i := range seeds {
+		seed := first + uint64(i)
+		t.Run(fmt.Sprint("HAREPOST_SEED=", seed), func(t *testing.T) {
 			m := newModel(t, seed, 5)
 			for range 200 {
 				m.checkIndexedLists()
@@ -439,7 +441,7 @@ func TestReaderMatchesModel(t *testing.T) {
 }
 
 func TestWriterIgnoresBatchBoundaries(t *testing.T) {
-	seed := rand.Uint64()
+	seed := randtest.Seed(t)
 	want := newModel(t, seed, 1).dump()
 	for _, steps := range []int{7, 10_000} {
 		if !maps.Equal(newModel(t, seed, steps).dump(), want) {
