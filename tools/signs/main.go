@@ -90,6 +90,9 @@ func (c *checker) file(path string) error {
 	} else if !imports(file, "testing/synctest") {
 		c.sleeps(file)
 	}
+	if strings.HasSuffix(path, "_test.go") {
+		c.unseeded(file)
+	}
 	if !strings.HasPrefix(path, filepath.Join(c.root, "test")+string(filepath.Separator)) {
 		c.programRuns(file)
 	}

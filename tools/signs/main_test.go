@@ -87,6 +87,23 @@ func TestFindings(t *testing.T) {
 		check(wait, doc+"== a_test.go\n"+strings.Replace(sleep, "time.Sleep(1)", wait, 1))
 	}
 
+	calling := func(imported, function, call string) string {
+		return "== a_test.go\npackage p\n\nimport " + imported + "\n\nfunc " + function + "() { " + call + " }\n"
+	}
+	for imported, call := range map[string]string{
+		`"math/rand"`:          "rand.Int63n(2)",
+		`"math/rand/v2"`:       "rand.NewPCG(rand.Uint64(), 0)",
+		`other "math/rand/v2"`: "other.N(2)",
+		`"pgregory.net/rapid"`: "rapid.Check(t, f)",
+		`"testing/quick"`:      "quick.Check(f, nil)",
+	} {
+		check(call, calling(imported, "TestA", call), "a_test.go:5: a test with a new seed in every run: use internal/randtest")
+		check(call+" in a benchmark", calling(imported, "BenchmarkA", call))
+	}
+	check("a seeded source", calling(`"math/rand/v2"`, "TestA", "rand.New(rand.NewPCG(1, 0)).IntN(2)"))
+	check("a reason", calling(`"math/rand/v2"`, "TestA", "rand.N(2) // unseeded: a unique name\n"))
+	check("a key", calling(`"crypto/rand"`, "TestA", "rand.Read(key)"))
+
 	const runs = "package p\n\nvar program = harnesstest.Program(nil)\n"
 	check("a quick test that runs the program", "== testing/a_test.go\n"+runs, "testing/a_test.go:3: a test that runs the program: move it to test/e2e")
 	check("a test below test that runs it", "== test/e2e/a_test.go\n"+runs)
