@@ -1,11 +1,11 @@
 package engine
 
 import (
-	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/internal/chance"
 )
 
 // idSource generates ids that ascend within the process, even if the clock jitters.
@@ -27,7 +27,7 @@ func (s *idSource) next(now time.Time) DeliveryID {
 			seq = want
 		}
 		if s.last.CompareAndSwap(last, seq) {
-			return delivery.MakeID(seq, rand.Uint64())
+			return delivery.MakeID(seq, chance.Uint64())
 		}
 	}
 }

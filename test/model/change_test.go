@@ -8,7 +8,7 @@ import (
 // moveDelivery runs a delivery now, or moves its next attempt.
 func (w *world) moveDelivery(rng *rand.Rand) {
 	d := w.pickEntry(rng, (*entry).pending)
-	if d == nil || !d.expiresAt.IsZero() && w.config.Leaps { // which of the server's times counts is not known
+	if d == nil || !d.expiresAt.IsZero() && w.script.Config.Leaps { // which of the server's times counts is not known
 		return
 	}
 	delay := oneOf(rng, 0, 0, 3*time.Second, time.Minute)

@@ -28,7 +28,7 @@ func (w *world) isAhead() bool { return w.leap.Load() > 0 }
 func (w *world) changeClock(rng *rand.Rand) {
 	if w.leap.Load() != 0 {
 		w.setLeap(0)
-	} else if w.config.Leaps {
+	} else if w.script.Config.Leaps {
 		w.setLeap(oneOf(rng, disableAfter*8/5, 8*time.Hour, 60*day, -8*time.Hour, -365*day))
 	}
 }

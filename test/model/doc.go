@@ -8,10 +8,11 @@
 // be clean exactly when the ledger has no work that needs a person. Whatever else is pending must
 // arrive by itself once the receivers work.
 //
-// The ledger does not predict when an attempt starts, which is the scheduler's choice. So the
-// jitter of retries cannot fail a run, but a seed does not always repeat one. A failure therefore
-// prints what happened in its own run.
+// The ledger does not predict when an attempt starts, which is the scheduler's choice. But that
+// decides which deliveries an action finds. So the script also seeds the engine's jitter and ids,
+// and the receivers handle simultaneous requests one by one, in the order of their ids.
 //
-// `make test` plays 20 scripts, and `make delivery-model` many more. To repeat a failure, pass the
-// -rapid.seed that it prints.
+// `make test` plays 20 scripts, and `make delivery-model` many more. A failure prints what happened
+// in its shortest run, and a command that plays that script again. A fault that depends on the
+// order of the server's goroutines may need several tries, with -count.
 package model

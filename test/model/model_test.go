@@ -4,14 +4,19 @@ import (
 	"flag"
 	"math/rand/v2"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/go-json-experiment/json"
 	"pgregory.net/rapid"
 
+	"github.com/harepost/harepost/internal/chance"
 	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // TestMain plays only 8 scripts without -short, unless -rapid.checks is given. `make test-long` adds
@@ -46,29 +51,72 @@ var scripts = rapid.Custom(func(t *rapid.T) script {
 	}
 })
 
+// scriptVariable holds a script as JSON, to play it instead of random ones.
+const scriptVariable = "HAREPOST_MODEL_SCRIPT"
+
 func TestEveryDeliveryArrivesOrVisiblyFailsAndAllViewsAgree(t *testing.T) {
-	var shortest []string // journal of a failed run
+	var shortest *world // of the failed runs
 	checked := make(map[string]int)
 	defer func() {
-		if t.Logf("compared with the ledger: %v", checked); shortest != nil {
-			t.Logf("the shortest failed run, with times in seconds:\n%s", strings.Join(shortest, "\n"))
+		t.Logf("compared with the ledger: %v", checked)
+		if shortest != nil {
+			t.Logf("the shortest failed run, with times in seconds:\n%s", strings.Join(shortest.journal, "\n"))
+			t.Logf("to play it again:\n%s='%s' go test ./test/model -run %s", scriptVariable, shortest.script.encode(t), t.Name())
 		}
 	}()
+	play := func(t rapid.TB, s script) {
+		w := &world{t: t, script: s, checked: checked}
+		defer func() {
+			if t.Failed() && (shortest == nil || len(w.journal) < len(shortest.journal)) {
+				shortest = w
+			}
+		}()
+		w.play()
+	}
+	if text := os.Getenv(scriptVariable); text != "" {
+		var s script
+		must.NoError(t, json.Unmarshal([]byte(text), &s))
+		synctest.Test(t, func(t *testing.T) { play(t, s) })
+		return
+	}
 	randtest.Check(t, func(t *rapid.T) {
 		s := scripts.Draw(t, "script")
-		rapid.SyncTest(t, func(t *rapid.T) {
-			w := &world{t: t, config: s.Config, checked: checked}
-			defer func() {
-				if w.close(); t.Failed() && (shortest == nil || len(w.journal) < len(shortest)) {
-					shortest = w.journal
-				}
-			}()
-			w.play(s)
-		})
+		rapid.SyncTest(t, func(t *rapid.T) { play(t, s) })
 	})
 }
 
-func (w *world) play(s script) {
+func (s script) encode(t *testing.T) []byte {
+	text, err := json.Marshal(s)
+	must.NoError(t, err)
+	return text
+}
+
+func TestSameSeedGivesTheSameRun(t *testing.T) {
+	randtest.Each(t, 2, func(t *testing.T, seed uint64) {
+		journalOf := func(s script) []string {
+			w := &world{script: s, checked: map[string]int{}}
+			synctest.Test(t, func(t *testing.T) {
+				w.t = t
+				w.play()
+			})
+			return w.journal
+		}
+		var printed script
+		must.NoError(t, json.Unmarshal(scripts.Example(int(seed)).encode(t), &printed))
+		first, second := journalOf(scripts.Example(int(seed))), journalOf(printed)
+		for i := range min(len(first), len(second)) {
+			if first[i] != second[i] {
+				t.Fatalf("the runs differ after\n%s\nThe first has\n%s\nand the second\n%s", strings.Join(first[max(i-12, 0):i], "\n"), first[i], second[i])
+			}
+		}
+		must.Equal(t, "the length of the second journal", len(second), len(first))
+	})
+}
+
+func (w *world) play() {
+	s := w.script
+	defer chance.Replace(randtest.Shared(s.Seed))()
+	defer w.close()
 	w.open()
 	w.logf("%+v", s.Config)
 	setup := rand.New(rand.NewPCG(s.Seed, 0))

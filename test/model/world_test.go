@@ -27,8 +27,8 @@ var eventTypes = []string{"order.paid", "order.shipped", "order.broken"}
 // A world is a server with its users and receivers, and the ledger of what they have seen. Only the
 // test's goroutine uses it.
 type world struct {
-	t       *rapid.T
-	config  config
+	t       rapid.TB
+	script  script
 	journal []string
 	names   []string       // pairs of an id and its name in failures
 	checked map[string]int // how often each verdict and each required kind was compared, in all runs
@@ -79,7 +79,7 @@ func (w *world) open() {
 }
 
 func (w *world) startServer() {
-	s, err := startServer(w.config, w.fs, w.systemTime)
+	s, err := startServer(w.script.Config, w.fs, w.systemTime)
 	w.must(err)
 	w.server = s
 	for _, e := range w.endpoints {
@@ -126,8 +126,9 @@ func (w *world) pass(d time.Duration) {
 		}
 		select {
 		case r := <-w.server.network.requests:
-			w.receive(r)
+			w.receiveAll(r)
 		case <-time.After(time.Until(wake)):
+			w.receiveAll()
 		}
 	}
 }
@@ -146,15 +147,31 @@ func (w *world) settle() {
 
 // receiveWaiting handles the requests that have started, and reports whether there were any.
 func (w *world) receiveWaiting() (found bool) {
+	found = w.receiveAll()
+	w.respond(time.Now())
+	return found
+}
+
+// receiveAll receives the given requests and all that start at the same time, and reports whether
+// there were any. It sorts them, because their goroutines run in any order.
+func (w *world) receiveAll(started ...*request) (found bool) {
 	for {
+		synctest.Wait()
 		select {
 		case r := <-w.server.network.requests:
-			w.receive(r)
-			found = true
+			started = append(started, r)
+			continue
 		default:
-			w.respond(time.Now())
+		}
+		if len(started) == 0 {
 			return found
 		}
+		slices.SortFunc(started, func(a, b *request) int { return cmp.Compare(a.deliveryID, b.deliveryID) })
+		for _, r := range started {
+			w.receive(r)
+			synctest.Wait()
+		}
+		started, found = nil, true
 	}
 }
 
@@ -231,6 +248,7 @@ func (w *world) respond(by time.Time) {
 		d.record(r.result)
 		w.logf("  %s: %d %s, so it is %s", d.name, r.result.status, r.result.cause, d.status())
 		r.response <- r.behavior
+		synctest.Wait() // so that the attempts draw their jitter in this order
 		return true
 	})
 }

@@ -1,10 +1,10 @@
 package dispatch
 
 import (
-	"math/rand/v2"
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/internal/chance"
 	"github.com/harepost/harepost/internal/retrydelay"
 	"github.com/harepost/harepost/scheduler"
 	"github.com/harepost/harepost/transport"
@@ -32,7 +32,7 @@ func (backoff) next(p *delivery.Policy, failures int, res *transport.Result, end
 	if p.Jitter == delivery.NoJitter {
 		b.Jitter = scheduler.JitterNone
 	}
-	due := b.Next(scheduler.Time(ended.UnixMilli()), failures, res.RetryAfter, res.HasRetryAfter, rand.Uint64())
+	due := b.Next(scheduler.Time(ended.UnixMilli()), failures, res.RetryAfter, res.HasRetryAfter, chance.Uint64())
 	return time.UnixMilli(int64(due)).UTC(), delivery.Retrying
 }
 
@@ -60,7 +60,7 @@ const (
 )
 
 func (s *Schedule) next(_ *delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status) {
-	delay, ok := s.delay(failures, res, rand.Float64())
+	delay, ok := s.delay(failures, res, chance.Float64())
 	if !ok {
 		return time.Time{}, delivery.DeadLetter
 	}
