@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -52,16 +53,18 @@ type Options struct {
 
 // A Board combines the reporters of a server. It is safe for concurrent use.
 type Board struct {
-	opts Options
+	opts    Options
+	watches atomic.Uint64 // how many have begun
 
-	mu        sync.Mutex // guards the fields below
-	node      string
-	reporters []registered
-	costly    map[costlyKey]*costlyResult
-	failures  map[string]string    // the last logged error of each reporter
-	firstSeen map[string]time.Time // by id, for the conditions that have no stored start
-	watched   List                 // of the last Watch
-	term      uint64               // of the last Watch
+	mu          sync.Mutex // guards the fields below
+	node        string
+	reporters   []registered
+	costly      map[costlyKey]*costlyResult
+	failures    map[string]string    // the last logged error of each reporter
+	firstSeen   map[string]time.Time // by id, for the conditions that have no stored start
+	watched     List                 // of the last Watch
+	term        uint64               // of the last Watch
+	watchNumber uint64               // of the last Watch
 }
 
 type registered struct {
@@ -117,11 +120,14 @@ func (b *Board) Local() List { return b.list(Scope{Operator: true}, 0, nil) }
 
 // Watch returns all conditions, and keeps them for the metrics. The engine calls it periodically.
 func (b *Board) Watch() List {
+	number := b.watches.Add(1)
 	term, seen := b.opts.Term(), make(map[string]time.Time)
 	l := b.list(Scope{Operator: true}, term, seen)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.firstSeen, b.watched, b.term = seen, l, term
+	if number > b.watchNumber { // or a Watch that began later has a newer list
+		b.firstSeen, b.watched, b.term, b.watchNumber = seen, l, term, number
+	}
 	for key, r := range b.costly {
 		if time.Since(r.until) > maxRest {
 			delete(b.costly, key)

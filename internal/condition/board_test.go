@@ -39,6 +39,20 @@ func kindsOf(l List) string {
 	return strings.Join(names, " ")
 }
 
+func TestEarlierWatchDoesNotReplaceALaterOne(t *testing.T) {
+	term := uint64(1)
+	b := newBoard(&term)
+	b.Register("node", Node, func(*Survey) error {
+		b.Register("node", Node, reporting(of(Outage, 0)))
+		b.Watch()
+		return nil
+	})
+	b.Watch()
+	if l, _ := b.Watched(); kindsOf(l) != Outage.Name {
+		t.Errorf("the watched list has %q, want %q", kindsOf(l), Outage.Name)
+	}
+}
+
 func TestEachScopeSeesItsOwn(t *testing.T) {
 	term := uint64(1)
 	b := newBoard(&term)
