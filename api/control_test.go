@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/harepost/harepost/internal/private"
 )
 
 // createDeadLetters creates one rejected and one dead_letter delivery per round.
@@ -43,6 +45,7 @@ func (s *testServer) awaitJob(key, id string) (j map[string]any) {
 		j = s.do("GET", "/v1/jobs/"+id, key, "").want(200)
 		return j["status"] != "running"
 	})
+	private.Of(s.engine).AwaitViews()
 	return j
 }
 

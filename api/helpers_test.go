@@ -23,6 +23,7 @@ import (
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/transport"
 )
@@ -164,7 +165,7 @@ func (s *testServer) addVerifiedDomain(key, domain string) {
 	s.do("POST", "/v1/domains/verify", key, `{"domain":"`+domain+`"}`).want(200)
 }
 
-// awaitFinal waits until a delivery is final and returns it.
+// awaitFinal waits until a delivery is final in all views, and returns it.
 func (s *testServer) awaitFinal(key, id string) map[string]any {
 	s.t.Helper()
 	var d map[string]any
@@ -172,6 +173,7 @@ func (s *testServer) awaitFinal(key, id string) map[string]any {
 		d = s.do("GET", "/v1/deliveries/"+id, key, "").want(200)
 		return d["status"] != "queued" && d["status"] != "retrying"
 	})
+	private.Of(s.engine).AwaitViews()
 	return d
 }
 

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/internal/private"
 )
 
 // A statusReceiver responds with a configurable status and records the attempts.
@@ -72,6 +74,7 @@ func awaitJob(t testing.TB, e *Engine, a AccountID, id JobID) Job {
 			t.Fatal(err)
 		}
 		if j.Status != JobRunning {
+			private.Of(e).AwaitViews()
 			return j
 		}
 		select {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/customer"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/randtest"
 )
 
@@ -24,6 +25,7 @@ func (s *shop) awaitHealth(ep fanout.ID, state customer.State, waiting int64) (h
 		s.check(err)
 		return h.State == state && h.Waiting == waiting && (waiting == 0 || state != customer.Failing || !h.NextAttempt.IsZero())
 	})
+	private.Of(s.e).AwaitViews()
 	return h
 }
 

@@ -210,10 +210,14 @@ func TestNextLeaderHasTheSameFailingDestination(t *testing.T) {
 	s.addApp()
 	send := sendTo(box.target, "x")
 	send.Policy.BaseDelay, send.Policy.MaxDelay = time.Hour, time.Hour
-	_, err := s.e.Send(t.Context(), s.a, send)
+	receipt, err := s.e.Send(t.Context(), s.a, send)
 	s.check(err)
+	awaitCondition(t, "the first attempt", func() bool {
+		d, err := s.e.Delivery(t.Context(), s.a, receipt.ID, ReadOptions{})
+		return err == nil && d.Status == StatusRetrying
+	})
+	private.Of(s.e).AwaitViews()
 	name := lane.HostName(&box.target).Text
-	s.awaitOnly(name, condition.DestinationFailing) // a list that began before the failure gives its own time as the start
 	before := s.awaitOnly(name, condition.DestinationFailing)
 	first.follow(t)
 	s.e = next

@@ -33,6 +33,7 @@ func (s *shop) awaitOnly(id string, kind *condition.Kind) (c condition.Condition
 		found = s.about(condition.Scope{Account: uint64(s.a)}, id)
 		return kind == nil && len(found) == 0 || len(found) == 1 && found[0].Kind == kind
 	})
+	private.Of(s.e).AwaitViews()
 	must.Equal(s.t, "the operator's conditions", len(s.about(condition.Scope{Operator: true}, id)), len(found))
 	inPortal := 0
 	if len(found) > 0 {
@@ -41,8 +42,7 @@ func (s *shop) awaitOnly(id string, kind *condition.Kind) (c condition.Condition
 		}
 	}
 	portal := condition.Scope{Portal: true, Account: uint64(s.a), Apps: [][20]byte{s.app}}
-	// The portal reads the catalog's cache, which follows the state after a moment.
-	awaitCondition(s.t, "the portal's conditions", func() bool { return len(s.about(portal, id)) == inPortal })
+	must.Equal(s.t, "the portal's conditions", len(s.about(portal, id)), inPortal)
 	portal.Apps[0] = fanout.ID{1}
 	must.Equal(s.t, "another portal's conditions", len(s.about(portal, id)), 0)
 	return c

@@ -23,6 +23,7 @@ import (
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -174,6 +175,7 @@ func await(t testing.TB, e *Engine, a AccountID, id DeliveryID) Delivery {
 			t.Fatalf("look up %s: %v", id, err)
 		}
 		if d.Status.Final() {
+			private.Of(e).AwaitViews()
 			return d
 		}
 		select {

@@ -86,7 +86,7 @@ func TestLargeOrderReachesOnlyTheEndpointsWhoseFiltersItMatches(t *testing.T) {
 	if s.e.core.Metrics.MessageDeliveries.Get() == 0 {
 		t.Fatal("all filters were finished at acceptance")
 	}
-	awaitCondition(t, "the count of misses", func() bool { return s.e.core.Metrics.Filtered.Get() == endpoints })
+	must.Equal(t, "the count of misses", s.e.core.Metrics.Filtered.Get(), endpoints)
 	summary, err := s.e.History().Summary(t.Context(), s.a, s.app, none)
 	s.check(err)
 	must.Equal(t, "the summary", summary, fanout.Summary{Skipped: endpoints, Exact: true})

@@ -16,6 +16,7 @@ import (
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/private"
 )
 
 // A shop is an engine with one account and one application.
@@ -107,6 +108,7 @@ func (s *shop) delivery(msg, ep fanout.ID) Delivery {
 func (s *shop) awaitStatus(msg, ep fanout.ID, want Status) (d Delivery) {
 	s.t.Helper()
 	awaitCondition(s.t, "status "+want.String(), func() bool { d = s.delivery(msg, ep); return d.Status == want })
+	private.Of(s.e).AwaitViews()
 	return d
 }
 
@@ -114,7 +116,7 @@ func (s *shop) awaitStatus(msg, ep fanout.ID, want Status) (d Delivery) {
 func (s *shop) drain() {
 	s.t.Helper()
 	awaitCondition(s.t, "all deliveries to finish", func() bool { return s.e.state().Pending() == 0 })
-	s.check(s.e.commits.between(func() error { return nil }))
+	private.Of(s.e).AwaitViews()
 }
 
 // attempts returns the history of a message, newest first.

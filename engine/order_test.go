@@ -18,6 +18,7 @@ import (
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/upkeep/retention"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/must"
 )
@@ -143,6 +144,7 @@ func drain(t *testing.T, e *Engine) {
 	for left := e.state().Pending(); left > 0; left = e.state().Pending() {
 		awaitCondition(t, fmt.Sprintf("less than %d pending deliveries", left), func() bool { return e.state().Pending() < left })
 	}
+	private.Of(e).AwaitViews()
 }
 
 // check fails unless every acknowledged message was received, in order.

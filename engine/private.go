@@ -19,8 +19,16 @@ func (e *Engine) Private(private.Key) *private.Services { return &e.private }
 func (e *Engine) newPrivate() private.Services {
 	return private.Services{
 		Audit: e.trail, Conditions: e.conditions, Customers: e.customers, Search: e.finder,
-		Lineage: e.descent, Feed: e.feed,
+		Lineage: e.descent, Feed: e.feed, AwaitViews: e.awaitViews,
 	}
+}
+
+func (e *Engine) awaitViews() {
+	if e.core.Err() != nil {
+		return // the views no longer change
+	}
+	_ = e.commits.between(func() error { return nil }) // fails only if the engine has
+	e.conditions.Watch()
 }
 
 // Inboxes is only for this module.

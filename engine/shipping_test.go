@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/upkeep/shipping"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/script"
 	"github.com/harepost/harepost/test/marker"
 	"github.com/harepost/harepost/test/must"
@@ -27,7 +28,7 @@ func shipsLog(o *Options) { o.ShipsLog = true }
 // unshipped returns all entries after an index, as the feed has them now.
 func (s *shop) unshipped(after uint64) lineage.Batch {
 	s.t.Helper()
-	s.check(s.e.commits.between(func() error { return nil }))
+	private.Of(s.e).AwaitViews()
 	b, err := s.e.feed.Read(after, 1<<30, nil)
 	s.check(err)
 	return b

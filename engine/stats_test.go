@@ -2,21 +2,49 @@ package engine
 
 import (
 	"net/http"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/internal/private"
 )
 
 // deliverCounted delivers one send, and waits until the statistics have it.
 func deliverCounted(t *testing.T, e *Engine, a AccountID) Delivery {
 	t.Helper()
-	before := e.Stats(a).Totals.Delivered
 	r, err := e.Send(t.Context(), a, sendTo(receiver(t, func(http.ResponseWriter, *http.Request) {}), "x"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	awaitCondition(t, "the delivery is counted", func() bool { return e.Stats(a).Totals.Delivered > before })
 	return await(t, e, a, r.ID)
+}
+
+func TestAwaitViewsWaitsForTheApplier(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		e := openEngine(t, testOptions(t, vfs.NewMem()))
+		release := make(chan struct{})
+		go e.commits.between(func() error {
+			<-release
+			return nil
+		})
+		synctest.Wait()
+		var returned atomic.Bool
+		go func() {
+			private.Of(e).AwaitViews()
+			returned.Store(true)
+		}()
+		synctest.Wait()
+		if returned.Load() {
+			t.Error("AwaitViews returned while the applier was busy")
+		}
+		close(release)
+		synctest.Wait()
+		if !returned.Load() {
+			t.Error("AwaitViews still waits, although the applier is idle")
+		}
+	})
 }
 
 func TestStatsSurviveARestartAndAPowerCut(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/randtest"
 )
 
@@ -39,6 +40,7 @@ func (s *shop) job(id JobID) Job {
 func (s *shop) awaitJobs() {
 	s.t.Helper()
 	awaitCondition(s.t, "all jobs to end", func() bool { return s.e.state().CountRunningJobs() == 0 })
+	private.Of(s.e).AwaitViews()
 }
 
 // elapse lets simulated time pass, and waits until the engine is idle.

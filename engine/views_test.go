@@ -18,6 +18,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/randtest"
 )
 
@@ -70,6 +71,7 @@ func (s *shop) resend(msg, ep fanout.ID) {
 func (s *shop) awaitAttempts(msg, ep fanout.ID, n int) (d Delivery) {
 	s.t.Helper()
 	awaitCondition(s.t, fmt.Sprint("attempt ", n), func() bool { d = s.delivery(msg, ep); return len(d.Attempts) >= n })
+	private.Of(s.e).AwaitViews()
 	return d
 }
 

@@ -133,21 +133,7 @@ func (s *stage) raise(kinds ...*condition.Kind) {
 	board := s.server.Conditions()
 	board.Register("node", condition.Node, reporter(true))
 	board.Register("stage", condition.Accounts, reporter(false))
-	board.Watch()
-}
-
-// awaitTotals runs status without credentials until it prints text, and returns the output. That reads
-// the list of the last Watch, which may be one that the engine has begun before raise.
-func (s *stage) awaitTotals(flags string, want int, text string) (out string) {
-	s.t.Helper()
-	var status int
-	cmdtest.Eventually(s.t, text, func() string {
-		s.server.Conditions().Watch()
-		status, out, _ = runHere(s.t, strings.Fields("status --admin-token= "+flags)...)
-		return out
-	})
-	must.Equal(s.t, "the exit status for\n"+out, status, want)
-	return out
+	s.server.AwaitViews()
 }
 
 // statusJSON is the part of "harepost status --json" that describes what is wrong.
@@ -168,8 +154,9 @@ func (s *shop) statusJSON(flags string, want int) (report statusJSON) {
 
 func TestStatusShowsEveryKindRaisedAndCleared(t *testing.T) {
 	s := openStage(t)
+	const anonymous = "--admin-token="
 	s.run("accounts create other", exit.OK)
-	owner := "--admin-token= --api-key " + s.server.APIKey
+	owner := anonymous + " --api-key " + s.server.APIKey
 	for _, k := range condition.Kinds {
 		t.Run(k.Name, func(t *testing.T) {
 			s.t = t
@@ -195,10 +182,8 @@ func TestStatusShowsEveryKindRaisedAndCleared(t *testing.T) {
 			if report.Verdict != string(k.Severity) || !slices.Equal(report.Findings, findings) || len(report.Conditions) != 1 || report.Conditions[0].Kind != k.Name {
 				t.Errorf("--json has %+v, want the findings %+v", report, findings)
 			}
-			if out := s.awaitTotals("", status, fmt.Sprintf("%-8s %s", k.Severity, total)); !strings.Contains(out, k.Advice) {
-				t.Errorf("the total lacks its advice:\n%s", out)
-			}
-			s.awaitTotals("--strict", strictStatus, total)
+			s.run("status "+anonymous, status, fmt.Sprintf("%-8s %s", k.Severity, total), k.Advice)
+			s.run("status --strict "+anonymous, strictStatus)
 			switch {
 			case k.Audience != condition.OperatorOnly:
 				s.run("status "+owner, status, cause, "harepost top\n")
@@ -213,7 +198,7 @@ func TestStatusShowsEveryKindRaisedAndCleared(t *testing.T) {
 
 			s.raise()
 			s.run("status --strict", exit.OK, "Nothing is wrong")
-			s.awaitTotals("--strict", exit.OK, "These checks found nothing wrong")
+			s.run("status --strict "+anonymous, exit.OK, "These checks found nothing wrong")
 			if report := s.statusJSON("", exit.OK); report.Verdict != "ok" || len(report.Findings)+len(report.Conditions)+len(report.Unchecked) > 0 {
 				t.Errorf("--json has %+v after the condition has cleared", report)
 			}

@@ -24,6 +24,11 @@ type Services struct {
 	Search     search.Finder
 	Lineage    lineage.Keeper
 	Feed       lineage.Feed
+
+	// AwaitViews returns when every view shows what any view showed before the call. A commit
+	// reaches the views one after another, and the conditions in the metrics follow periodically.
+	// It is for tests, and must not run concurrently with the engine's Close.
+	AwaitViews func()
 }
 
 // Of returns the services of an engine.

@@ -97,6 +97,9 @@ func (s *Server) signUp() error {
 // Conditions returns the server's board, where a test may register a reporter.
 func (s *Server) Conditions() *condition.Board { return private.Of(s.engine).Conditions }
 
+// AwaitViews waits until all views are current. See [private.Services].
+func (s *Server) AwaitViews() { private.Of(s.engine).AwaitViews() }
+
 // Close stops the server and removes its data.
 func (s *Server) Close() error {
 	var errs []error

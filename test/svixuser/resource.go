@@ -24,6 +24,10 @@ type Resource struct {
 	Token          string
 	idempotencyKey string
 	Retry503       bool // repeat requests while a cluster has no leader
+
+	// AwaitViews waits until all views of a server in the test's process are current. AwaitAttempts
+	// and Settle end with it. It does nothing for other servers.
+	AwaitViews func()
 }
 
 // httpClient follows no redirect, and keeps no connection that a restart could break.
@@ -34,7 +38,7 @@ var httpClient = &http.Client{
 }
 
 func APIAt(t *testing.T, address, token string) Resource {
-	return Resource{T: t, address: address, Path: "/api/v1", Token: token}
+	return Resource{T: t, address: address, Path: "/api/v1", Token: token, AwaitViews: func() {}}
 }
 
 func (r Resource) As(token string) Resource    { r.Token = token; return r }
@@ -212,6 +216,7 @@ func (r Resource) AwaitAttempts(n int) (list Response) {
 		list = r.Attempts().Read("?limit=250")
 		return len(list.Items()) >= n
 	})
+	r.AwaitViews()
 	return list.Count(n)
 }
 
@@ -220,6 +225,7 @@ func (r Resource) AwaitAttempts(n int) (list Response) {
 func (r Resource) Settle() {
 	r.T.Helper()
 	WaitFor(r.T, "all deliveries to end", func() bool { return r.Metric("harepost_deliveries_pending") == 0 })
+	r.AwaitViews()
 }
 
 func (r Resource) Metric(name string) (value float64) {

@@ -95,6 +95,7 @@ func (s *scene) awaitAttempts(n int) (attempts []svixuser.Response) {
 		attempts = s.call("GET", "/app/{app}/attempt/msg/{msg}", "").Items()
 		return len(attempts) >= n, nil
 	}))
+	s.org.AwaitViews()
 	return attempts
 }
 

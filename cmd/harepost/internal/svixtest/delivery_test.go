@@ -55,6 +55,7 @@ func (f *failingEndpoint) checkEnabled() {
 func (f *failingEndpoint) awaitDisabled() {
 	f.t.Helper()
 	svixuser.WaitFor(f.t, "the endpoint to be disabled", func() bool { return f.ep.Read("").Object["disabled"] == true })
+	f.ep.AwaitViews()
 }
 
 func TestCase77LongFailureDisablesEndpoint(t *testing.T) {

@@ -20,6 +20,7 @@ func awaitFirst(ep, msg svixuser.Resource, state string) (order svixuser.Respons
 		first := order.Field("first").Object
 		return first["msgId"] == msg.ID && first["state"] == state
 	})
+	ep.AwaitViews()
 	return order
 }
 
@@ -59,8 +60,7 @@ func TestFailedMessageBlocksItsEndpointUntilItIsResent(t *testing.T) {
 	ep.AwaitAttempts(2)
 	ep.Read("/health").Has(`{"state":"failing"}`)
 	root := app.Org().Root()
-	// The count follows the attempt after a moment.
-	svixuser.WaitFor(t, "two pending deliveries", func() bool { return root.Read("/v1/stats").Object["pending"] == 2.0 })
+	root.Read("/v1/stats").Has(`{"pending":2}`)
 	must.Equal(t, "the listed pending deliveries", len(root.Read("/v1/deliveries?status=pending&app="+app.ID).Items()), 2)
 	m[2].Resend(ep) // it keeps its place
 	m[0].Resend(ep)

@@ -15,6 +15,7 @@ import (
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/cmd/harepost/internal/offline"
 	"github.com/harepost/harepost/cmd/harepost/internal/server"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/must"
@@ -33,7 +34,8 @@ type testServer struct {
 	flags   []string
 	offset  atomic.Int64 // of the server's clock from the real one, in nanoseconds
 	logs    harness.Output
-	stop    func() // may be called twice
+	server  *server.Server // of the last start
+	stop    func()         // may be called twice
 }
 
 // newServer returns a server that has not been started.
@@ -70,6 +72,7 @@ func (s *testServer) start(flags ...string) {
 	cfg.Program = harnesstest.ScriptProgram(s.t)
 	srv, err := server.Open(s.t.Context(), cfg)
 	must.NoError(s.t, err)
+	s.server = srv
 	ctx, cancel := context.WithCancel(s.t.Context())
 	ran := make(chan error, 1)
 	go func() { ran <- srv.Run(ctx) }()
@@ -111,7 +114,9 @@ func (s *testServer) timeIn(d time.Duration) string {
 }
 
 func (s *testServer) api(token string) svixuser.Resource {
-	return svixuser.APIAt(s.t, s.address, token)
+	api := svixuser.APIAt(s.t, s.address, token)
+	api.AwaitViews = func() { private.Of(s.server).AwaitViews() }
+	return api
 }
 
 func (s *testServer) newOrg() svixuser.Resource { return s.org("org_0" + rand.Text()[:26]) }

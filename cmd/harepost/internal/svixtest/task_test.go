@@ -22,6 +22,7 @@ func awaitTask(r svixuser.Resource, id string) (task svixuser.Response) {
 		task = r.Org().Read("/background-task/" + id)
 		return task.Text("status") != "running"
 	})
+	r.AwaitViews()
 	return task
 }
 
