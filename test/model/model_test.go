@@ -67,7 +67,7 @@ func TestEveryDeliveryArrivesOrVisiblyFailsAndAllViewsAgree(t *testing.T) {
 	play := func(t rapid.TB, s script) {
 		w := &world{t: t, script: s, checked: checked}
 		defer func() {
-			if t.Failed() && (shortest == nil || len(w.journal) < len(shortest.journal)) {
+			if t.Failed() && (shortest == nil || len(w.journal) <= len(shortest.journal)) {
 				shortest = w
 			}
 		}()
