@@ -18,6 +18,7 @@ import (
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/upkeep/retention"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/must"
 )
@@ -143,6 +144,7 @@ func drain(t *testing.T, e *Engine) {
 	for left := e.state().Pending(); left > 0; left = e.state().Pending() {
 		awaitCondition(t, fmt.Sprintf("less than %d pending deliveries", left), func() bool { return e.state().Pending() < left })
 	}
+	private.Of(e).AwaitViews()
 }
 
 // check fails unless every acknowledged message was received, in order.
@@ -189,7 +191,8 @@ func TestOrderSurvivesPowerCuts(t *testing.T) {
 	rng := rand.New(rand.NewPCG(seed, 9))
 	l := newOrderLedger()
 	var failing atomic.Int32 // how many attempts in ten fail
-	flaky := l.respond(func() bool { return rand.Int32N(10) >= failing.Load() })
+	faults := randtest.Shared(seed)
+	flaky := l.respond(func() bool { return faults.Int32N(10) >= failing.Load() })
 	targets := []Target{receiver(t, flaky), receiver(t, flaky)}
 	o := testOptions(t, nil)
 	o.Failed = nil // failures after the power cut do not matter
@@ -245,7 +248,8 @@ func TestOrderOverRestarts(t *testing.T) {
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 10))
 	l := newOrderLedger()
-	targets := []Target{receiver(t, l.respond(func() bool { return rand.IntN(3) > 0 }))}
+	faults := randtest.Shared(seed)
+	targets := []Target{receiver(t, l.respond(func() bool { return faults.IntN(3) > 0 }))}
 	o := testOptions(t, vfs.NewMem())
 	var a AccountID
 	for round := range 5 {
