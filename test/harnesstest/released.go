@@ -3,31 +3,48 @@ package harnesstest
 import (
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 )
 
-// Released returns the program of a release such as "0.1.0", built from the repository's history.
-// It skips the test if the clone lacks that history.
+// olderReleaseTests begins the name of each test that `make release-check` selects.
+const olderReleaseTests = "TestOlderRelease"
+
+// Released is [LastReleased] for an older release, such as "0.1.0". Each program takes minutes to
+// compile, so the test is skipped unless HAREPOST_RELEASE_CHECK is true.
 func Released(t testing.TB, version string) string {
+	t.Helper()
+	if !strings.HasPrefix(t.Name(), olderReleaseTests) {
+		t.Fatal("make release-check would not run this test: begin its name with " + olderReleaseTests + ", or use LastReleased")
+	}
+	if os.Getenv("HAREPOST_RELEASE_CHECK") != "true" {
+		t.Skip("make release-check runs it")
+	}
+	return buildRelease(t, version)
+}
+
+// LastReleased returns the program of the newest release, built from the repository's history.
+// It calls [Missing] if the clone lacks that history.
+func LastReleased(t testing.TB) string {
+	t.Helper()
+	return buildRelease(t, "")
+}
+
+// buildRelease returns the program of a release; "" is the newest.
+func buildRelease(t testing.TB, version string) string {
 	t.Helper()
 	const notInClone = 3
 	path, err := runReleased(version)
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == notInClone {
-		t.Skip(err)
+		Missing(t, "%v", err)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	return path
-}
-
-// LastReleased is [Released] for the newest release.
-func LastReleased(t testing.TB) string {
-	t.Helper()
-	return Released(t, "")
 }
 
 // ReleasedSource returns the directory of a release's source. It builds nothing.

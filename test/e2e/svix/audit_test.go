@@ -60,7 +60,7 @@ func TestBackupsOfFollowersAreAudited(t *testing.T) {
 	c.stopAndCheck()
 }
 
-func TestUpgradedClusterCanGoBackUntilTrailIsStarted(t *testing.T) {
+func TestOlderReleaseCanReturnUntilTrailIsStarted(t *testing.T) {
 	t.Parallel()
 	old, current, ctx := harnesstest.Released(t, "0.2.0"), harnesstest.Program(t), cmdtest.Context(t)
 	c := startCluster(t, old)

@@ -172,7 +172,7 @@ func firstLogIndex(t *testing.T, n *harness.Server) (index int) {
 	return index
 }
 
-func TestUpgradeRefusesApplicationsUntilLastNode(t *testing.T) {
+func TestOlderReleaseBlocksApplicationsUntilLastNodeIsUpgraded(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, harnesstest.Released(t, "0.1.0"), "--dev")
 	account, err := c.Nodes[0].CreateAccount(cmdtest.Context(t), "shop")

@@ -19,7 +19,7 @@ import (
 
 const wrappingScript = `{"enabled":true,"code":"function handler(w) { w.payload = [w.payload.n]; return w }"}`
 
-func TestSettingsOfEndpointsWaitForTheLastNodeAndOutlastLeaders(t *testing.T) {
+func TestOlderReleaseBlocksEndpointSettingsUntilLastNodeIsUpgraded(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, harnesstest.Released(t, "0.2.0"), svixuser.Retries("none"), svixuser.EncryptionFlag(t), "--svix-timeout=2m")
 	app, ep, r := svixuser.Subscribe(c.org(c.Nodes[0]), svixuser.Hang)

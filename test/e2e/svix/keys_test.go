@@ -11,7 +11,7 @@ import (
 	"github.com/harepost/harepost/test/svixuser"
 )
 
-func TestRestrictedKeysWaitForTheLastNodeAndThenWorkOnAll(t *testing.T) {
+func TestOlderReleaseBlocksRestrictedKeysUntilLastNodeIsUpgraded(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, harnesstest.Released(t, "0.2.0"), "--dev")
 	account, err := c.Nodes[0].CreateAccount(cmdtest.Context(t), "shop")
@@ -65,7 +65,7 @@ func TestRestrictedKeysWaitForTheLastNodeAndThenWorkOnAll(t *testing.T) {
 }
 
 // A node of 0.3.0 would stop at a delivery's key, and would report the response to a barred key.
-func TestWorkNamesItsKeyOnlyAfterTheWayBackHasEnded(t *testing.T) {
+func TestOlderReleaseCanReturnUntilWorkNamesItsKey(t *testing.T) {
 	t.Parallel()
 	old, current := harnesstest.Released(t, "0.3.0"), harnesstest.Program(t)
 	c := startCluster(t, old, "--dev")

@@ -40,7 +40,7 @@ func replayAtBlockedEndpoint(org svixuser.Resource) (arrived []int) {
 
 // Nodes of 0.3.0 apply the job that deletes a queue. The order of a replay needs protocol 5, and so
 // changes only after the last upgrade.
-func TestUpgradeKeepsOrdersAndDeletesQueues(t *testing.T) {
+func TestOlderReleaseKeepsOrdersAndDeletesQueuesDuringUpgrade(t *testing.T) {
 	t.Parallel()
 	old, current := harnesstest.Released(t, "0.3.0"), harnesstest.Program(t)
 	c := startCluster(t, old, "--dev", svixuser.Retries("none"))
