@@ -1,6 +1,7 @@
 // Package compat compares this work tree with every release. Users rely on more than Go names:
 // commands and flags, exit statuses, the config file, routes and fields, the bodies of callbacks and
-// events, JSON output, metrics, the outbox table and the chart's values.
+// events, JSON output, metrics, the outbox table, the chart's values, the URLs of inboxes, the kinds
+// of conditions, and the pages and headings of the manual that released files link to.
 //
 // testdata/releases.txt names the releases. Each has a folder in testdata, with one list of its
 // items for each of these interfaces. A test collects the same [Items] from the code and calls
@@ -17,7 +18,8 @@
 // # Closing a release
 //
 //  1. Add its version and commit to testdata/releases.txt. The cluster's upgrade test then starts
-//     from it. Delete the names in testdata/new-names.txt.
+//     from it. Delete the names in testdata/new-names.txt. A test that needs the release before it
+//     gets that from harnesstest.Released, and then runs only in `make release-check`.
 //  2. With the code of that commit, run HAREPOST_COMPAT=write make compat, which writes its files.
 //     A file that exists is never written again.
 //  3. Put data directories that it wrote into test/e2e/testdata, with a test that opens them.

@@ -176,10 +176,13 @@ func links(markdown string) []string {
 func anchors(markdown string) map[string]bool {
 	found := map[string]bool{}
 	for _, m := range headings.FindAllStringSubmatch(fenced.ReplaceAllString(markdown, ""), -1) {
-		name := strings.ToLower(strings.ReplaceAll(m[1], "`", ""))
-		found[strings.ReplaceAll(anchor.ReplaceAllString(name, ""), " ", "-")] = true
+		found[anchorOf(m[1])] = true
 	}
 	return found
+}
+
+func anchorOf(heading string) string {
+	return strings.ReplaceAll(anchor.ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
 }
 
 // TestParse checks that the parser skips no block and rejects malformed ones.

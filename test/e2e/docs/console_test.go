@@ -5,12 +5,16 @@ import (
 	"testing"
 )
 
+const (
+	consoleHelp = root + "/api/internal/console/assets/console/help.js"
+	helpLink    = `"([^"]+\.md[^"]*)"`
+)
+
 func TestConsoleLinksToPagesOfTheManual(t *testing.T) {
-	const table = root + "/api/internal/console/assets/console/help.js"
-	for _, m := range matchesInFile(t, table, `"([^"]+\.md[^"]*)"`) {
+	for _, m := range matchesInFile(t, consoleHelp, helpLink) {
 		page, fragment, _ := strings.Cut(m[1], "#")
 		if found := anchors(readText(t, manual+page)); fragment != "" && !found[fragment] {
-			t.Errorf("%s links to %s: there is no such heading", table, m[1])
+			t.Errorf("%s links to %s: there is no such heading", consoleHelp, m[1])
 		}
 	}
 }

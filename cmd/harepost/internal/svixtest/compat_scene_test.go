@@ -2,6 +2,7 @@ package svixtest
 
 import (
 	"regexp"
+	"strings"
 	"time"
 
 	"github.com/harepost/harepost/bench/harness"
@@ -57,6 +58,16 @@ func (s *scene) newValue(name string) string {
 		return s.create("/app/{app}/msg", "id", `"eventType":"order.paid","payload":{}`, messageFields)
 	case "{inbox}":
 		return s.create("/inbox", "id", `"name":"Code","provider":"github"`, `"uid":"code","rules":{"check":"token","header":"X-Token"},"secret":"a"`)
+	case "{source}":
+		source := s.call("POST", "/source", `{"name":"Code","type":"github","config":{"secret":"a"}}`)
+		if s.full {
+			s.call("PATCH", "/source/"+source.Text("id"), `{"uid":"code"}`)
+		}
+		s.org.At(source.Text("ingestUrl")).Post("", `{"unsigned":true}`) // for its log
+		return source.Text("id")
+	case "{forward}": // an endpoint of the source
+		url := svixuser.Member("url", s.target)
+		return s.create("/source/{source}/endpoint", "id", url, url+","+endpointFields+secretAndHeaders)
 	case "{poller}":
 		id := s.call("POST", "/app/{app}/endpoint", `{"polling":true}`).Text("id")
 		s.values["{polled}"] = s.call("POST", "/app/{app}/msg", `{"eventType":"order.paid","payload":{}}`).Text("id")
@@ -104,8 +115,15 @@ func (s *scene) call(method, path, body string, headers ...string) svixuser.Resp
 }
 
 func (s *scene) callAs(token, method, path, body string, headers ...string) svixuser.Response {
-	res, err := s.org.As(token).Try(method, s.expand(path), s.expand(body), headers...)
+	caller, isIngest := s.org.As(token), strings.HasPrefix(path, "/source")
+	if isIngest {
+		caller.Path = "/ingest/api/v1"
+	}
+	res, err := caller.Try(method, s.expand(path), s.expand(body), headers...)
 	must.NoError(s.org.T, err)
+	if isIngest { // it has no document
+		return res
+	}
 	return res.Documented()
 }
 

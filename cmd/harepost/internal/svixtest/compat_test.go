@@ -245,7 +245,7 @@ func (o *observer) observeCallers(r route) {
 // idPrefixes has the prefix of each kind of id in a path.
 var idPrefixes = map[string]string{
 	"{app}": "app_", "{endpoint}": "ep_", "{webhook}": "ep_", "{msg}": "msg_", "{attempt}": "atmpt_", "{name}": "name_",
-	"{inbox}": "app_", "{poller}": "ep_", "{polled}": "msg_",
+	"{inbox}": "app_", "{poller}": "ep_", "{polled}": "msg_", "{source}": "src_", "{forward}": "ep_",
 }
 
 // observeUnknownObject records the responses when the path's last object does not exist. A PUT may
