@@ -20,6 +20,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -45,7 +46,7 @@ func TestServerOpensDataOfRelease030(t *testing.T) {
 	readExpected(t, release030, "outbox_table", &table)
 	postgres := harnesstest.Postgres(t)
 	forEachStored(t, release030, func(t *testing.T, name, dir string, flags ...string) {
-		s := &stored030{storedServer: newStoredServer(t, name), adminToken: adminToken}
+		s := &stored030{storedWork: storedWork{storedServer: newStoredServer(t, name), adminToken: adminToken}}
 		readExpected(t, release030, name, s)
 		if len(s.Reads) < 90 || len(s.Deliveries) < 100 || len(s.Audit) < 90 || len(s.AcceptedRows) == 0 || len(s.Arrivals) < 25 ||
 			len(s.Ordered) == 0 || s.killed && len(s.Acknowledged) == 0 {
@@ -56,7 +57,7 @@ func TestServerOpensDataOfRelease030(t *testing.T) {
 		outbox := strings.Replace(postgres.URL(), "/postgres?", "/"+database+"?", 1)
 		harnesstest.SQL(t, outbox, table+s.insertAcceptedRows())
 
-		internet := startStoredInternet(t)
+		internet := startStoredInternet(t, release030)
 		stream := serveConns(t, "127.0.0.1:0", func(net.Conn) {}) // its refused requests are in the data
 		s.w = startWorld(t, slices.Concat(openWith, flags, []string{
 			"--data-dir", dir, "--backup-to", dir + "-backups", "--admin-token", adminToken, "--egress-proxy", internet.proxy,
@@ -70,18 +71,25 @@ func TestServerOpensDataOfRelease030(t *testing.T) {
 		s.compare()
 		must.Equal(t, "the requests while all is paused", internet.arrivals(), map[string][]arrival{})
 		s.release(internet)
+		s.w.server.stop()
+		s.checkArrivals(internet)
 	})
 }
 
 // A stored030 is a server on one data directory of release 0.3.0.
 type stored030 struct {
+	storedWork
+	AcceptedRows [][4]string `json:"accepted_rows"` // of the outbox: id, key, app and request
+}
+
+// A storedWork is a server on data of release 0.3.0 or later, which has an audit trail and paused work.
+type storedWork struct {
 	storedServer
 	adminToken string
 
-	StoreID      string `json:"store_id"`
-	AuditUntil   string `json:"audit_until"`
-	Audit        []any
-	AcceptedRows [][4]string `json:"accepted_rows"` // of the outbox: id, key, app and request
+	StoreID    string `json:"store_id"`
+	AuditUntil string `json:"audit_until"`
+	Audit      []any
 
 	Steps     []storedRequest            // they release the pending work
 	Arrivals  map[string][]wantedArrival // by URL; sorted by their bodies, unless the URL is in Ordered
@@ -109,6 +117,16 @@ func (s *stored030) checkReceipts(outbox string) {
 
 // compare fails the test if the server's responses differ from the stored data.
 func (s *stored030) compare() {
+	s.compareReads()
+	all := s.listDeliveries(url.Values{})
+	ticks := s.listDeliveries(url.Values{"schedule_id": {"tick"}})
+	s.compareDeliveries(slices.DeleteFunc(all, func(id string) bool { return slices.Contains(ticks, id) }))
+	s.compareAccount()
+	s.checkWaiting()
+}
+
+// compareReads repeats the stored requests, and reads the audit trail.
+func (s *storedWork) compareReads() {
 	for _, r := range s.Reads {
 		if got, ok := s.reread(r, s.payloadAge()); ok {
 			wantUnchanged(s.t, r.Path, r.Body, got)
@@ -124,11 +142,6 @@ func (s *stored030) compare() {
 		}
 	}
 	wantUnchanged(s.t, "/v1/audit", s.Audit, trail)
-	all := s.listDeliveries(url.Values{})
-	ticks := s.listDeliveries(url.Values{"schedule_id": {"tick"}})
-	s.compareDeliveries(slices.DeleteFunc(all, func(id string) bool { return slices.Contains(ticks, id) }))
-	s.compareAccount()
-	s.checkWaiting()
 }
 
 // checkWaiting checks what the release has not counted: the deliveries that wait for an order.
@@ -146,7 +159,7 @@ func (s *stored030) checkWaiting() {
 }
 
 // checkBackup checks that the store keeps its identity, and can be backed up.
-func (s *stored030) checkBackup() {
+func (s *storedWork) checkBackup() {
 	var backups map[string]any
 	until(s.t, "a backup has ended", func() (bool, string) {
 		backups, _ = fetchJSON(s.t, s.w, "/v1/stats", s.adminToken)["backups"].(map[string]any)
@@ -155,12 +168,10 @@ func (s *stored030) checkBackup() {
 	wantUnchanged(s.t, "/v1/stats", map[string]any{"store_id": s.StoreID, "error": nil}, backups)
 }
 
-// release lets the pending work run, stops the server, and checks every request that it has made.
-func (s *stored030) release(internet *storedInternet) {
+// release lets the pending work run, and waits for its requests.
+func (s *storedWork) release(internet *storedInternet) {
 	for _, step := range s.Steps {
-		if status, body := s.send(step); status >= 300 {
-			s.t.Fatalf("%s %s: %d %s", step.Method, step.Path, status, body)
-		}
+		s.mustSend(step)
 	}
 	until(s.t, "all requests have arrived", func() (bool, string) {
 		arrived := internet.arrivals()
@@ -171,7 +182,10 @@ func (s *stored030) release(internet *storedInternet) {
 		}
 		return true, ""
 	})
-	s.w.server.stop()
+}
+
+// checkArrivals checks every request that the server has made.
+func (s *storedWork) checkArrivals(internet *storedInternet) {
 	for target, got := range internet.arrivals() {
 		wanted := s.Arrivals[target]
 		if len(got) > len(wanted) && !slices.Contains(s.Repeating, target) {
@@ -193,11 +207,15 @@ func (s *stored030) release(internet *storedInternet) {
 type wantedArrival struct {
 	Method, Body, Client string
 	JSON                 any
-	Headers, Form        map[string]string
+	Headers, Form        map[string]string // a header without a value must be absent
+	Binary               []byte            `json:"body_base64"`
+	LacksText            string            `json:"lacks_text"`
+	Assertion            []any             // the header and the claims of the form's client_assertion
 
-	Secret    string // of the standard signature
-	OwnSecret string `json:"own_secret"` // of the account's signature format
-	QStashKey string `json:"qstash_key"`
+	Secret       string // of the standard signature
+	StripeSecret string `json:"stripe_secret"`
+	OwnSecret    string `json:"own_secret"` // of the account's signature format
+	QStashKey    string `json:"qstash_key"`
 }
 
 func (want wantedArrival) checkContent(got arrival) (problems []string) {
@@ -208,13 +226,22 @@ func (want wantedArrival) checkContent(got arrival) (problems []string) {
 	}
 	check("the method", got.method, want.Method)
 	check("the body", string(got.body), want.Body)
+	check("the body", string(got.body), string(want.Binary))
 	check("the client's certificate", got.client, want.Client)
 	for name, value := range want.Headers {
-		check(name, got.header.Get(name), value)
+		if got.header.Get(name) != value {
+			problems = append(problems, fmt.Sprintf("%s is %q, want %q", name, got.header.Get(name), value))
+		}
+	}
+	if want.LacksText != "" && strings.Contains(string(got.body), want.LacksText) {
+		problems = append(problems, "the body has "+want.LacksText)
 	}
 	form, _ := url.ParseQuery(string(got.body))
 	for name, value := range want.Form {
 		check(name, form.Get(name), value)
+	}
+	if want.Assertion != nil {
+		problems = append(problems, changed("assertion", want.Assertion, decodeJWT(form.Get("client_assertion")))...)
 	}
 	if want.JSON != nil {
 		var body any
@@ -224,6 +251,22 @@ func (want wantedArrival) checkContent(got arrival) (problems []string) {
 		problems = append(problems, changed("body", want.JSON, body)...)
 	}
 	return problems
+}
+
+// decodeJWT returns the header and the claims of a token, or nil if it is malformed.
+func decodeJWT(token string) []any {
+	parts := strings.Split(token, ".")
+	if len(parts) != 3 {
+		return nil
+	}
+	decoded := make([]any, 2)
+	for i := range decoded {
+		text, err := base64.RawURLEncoding.DecodeString(parts[i])
+		if err != nil || json.Unmarshal(text, &decoded[i]) != nil {
+			return nil
+		}
+	}
+	return decoded
 }
 
 func (want wantedArrival) checkSignatures(got arrival) (problems []string) {
@@ -242,6 +285,17 @@ func (want wantedArrival) checkSignatures(got arrival) (problems []string) {
 		_, timestamp, _ := strings.Cut(parts[0], "=")
 		if !slices.Contains(parts, "sig="+hex.EncodeToString(mac(sha512.New, want.OwnSecret, timestamp+":"+string(got.body)))) {
 			problems = append(problems, "the signature in the account's format is wrong")
+		}
+	}
+	if want.StripeSecret != "" { // as in t=TIMESTAMP,v1=HEX
+		parts := strings.Split(got.header.Get("Stripe-Signature"), ",")
+		timestamp := strings.TrimPrefix(parts[0], "t=")
+		if !slices.Contains(parts, "v1="+hex.EncodeToString(mac(sha256.New, want.StripeSecret, timestamp+"."+string(got.body)))) {
+			problems = append(problems, "Stripe-Signature is wrong")
+		}
+		seconds, _ := strconv.ParseInt(timestamp, 10, 64)
+		if time.Since(time.Unix(seconds, 0)) > time.Hour {
+			problems = append(problems, "Stripe-Signature is not new")
 		}
 	}
 	if want.QStashKey != "" {
@@ -269,10 +323,10 @@ type arrival struct {
 	client string // the name in its certificate
 }
 
-func startStoredInternet(t *testing.T) *storedInternet {
+func startStoredInternet(t *testing.T, folder string) *storedInternet {
 	var identity, ca string
-	readExpected(t, release030, "receiver_identity", &identity)
-	readExpected(t, release030, "ca", &ca)
+	readExpected(t, folder, "receiver_identity", &identity)
+	readExpected(t, folder, "ca", &ca)
 	pair, err := tls.X509KeyPair([]byte(identity), []byte(identity))
 	must.NoError(t, err)
 	in := &storedInternet{

@@ -101,6 +101,14 @@ func (s *storedServer) send(r storedRequest) (status int, body []byte) {
 	return resp.StatusCode, body
 }
 
+// mustSend makes a request that must succeed.
+func (s *storedServer) mustSend(r storedRequest) {
+	s.t.Helper()
+	if status, body := s.send(r); status >= 300 {
+		s.t.Fatalf("%s %s: %d %s", r.Method, r.Path, status, body)
+	}
+}
+
 // reread repeats a stored request, and checks its status. If that is 200, it returns the body, and
 // ages the payloads in r.Body.
 func (s *storedServer) reread(r storedRequest, payloads age) (got any, ok bool) {
