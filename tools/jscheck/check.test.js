@@ -91,7 +91,8 @@ test("an exemption without a file fails", () => {
 
 test("only files of commit 7bdc293 are exempt", (t) => {
   const git = spawnSync("git", ["ls-tree", "-r", "--full-tree", "--name-only", "7bdc293"], { cwd: HERE, encoding: "utf8" });
-  if (git.status !== 0) return t.skip("the commit is not in this clone");
+  if (git.status !== 0 && process.env.CI !== "true") return t.skip("the commit is not in this clone");
+  assert.equal(git.status, 0, "cannot be skipped with CI=true: the commit is not in this clone");
   const released = git.stdout.split("\n");
   const exempt = readFileSync(path.join(HERE, "exempt.txt"), "utf8").match(/^[^#\s].*/gm) ?? [];
   assert.deepEqual(exempt.filter((file) => !released.includes(file)), [], "a new file must pass the checks");
