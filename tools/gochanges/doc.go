@@ -17,5 +17,6 @@
 // which may become a type of its own. A function that takes a private.Key may show any type.
 //
 // Each version is loaded with the dependencies that its go.mod names. So an upgrade
-// that changes a dependency's type is listed where exported names show that type.
+// that changes a dependency's type is listed where exported names show that type. OLD is not compiled:
+// only its declarations are type-checked.
 package main

@@ -29,11 +29,11 @@ func main() {
 
 // check returns the sorted lines of the output for the module in two directories.
 func check(releasedDir, currentDir string) (lines []string, err error) {
-	released, _, err := load(releasedDir, 0)
+	released, err := loadDeclarations(releasedDir)
 	if err != nil {
 		return nil, err
 	}
-	current, loaded, err := load(currentDir, packages.NeedSyntax|packages.NeedTypesInfo)
+	current, loaded, err := load(currentDir)
 	if err != nil {
 		return nil, err
 	}
@@ -81,11 +81,11 @@ func moduleChanges(released, current *apidiff.Module) apidiff.Report {
 }
 
 // load returns the packages of the module in dir that other modules can import, and all of them.
-func load(dir string, mode packages.LoadMode) (*apidiff.Module, []*packages.Package, error) {
+func load(dir string) (*apidiff.Module, []*packages.Package, error) {
 	loaded, err := packages.Load(&packages.Config{
 		Dir:  dir,
-		Env:  append(os.Environ(), "GOWORK=off"),
-		Mode: mode | packages.NeedName | packages.NeedFiles | packages.NeedTypes | packages.NeedModule,
+		Env:  append(os.Environ(), "GOWORK=off", "CGO_ENABLED=0"),
+		Mode: packages.NeedName | packages.NeedFiles | packages.NeedTypes | packages.NeedModule | packages.NeedSyntax | packages.NeedTypesInfo,
 	}, "./...")
 	if err != nil {
 		return nil, nil, fmt.Errorf("load %s: %w", dir, err)
@@ -99,7 +99,7 @@ func load(dir string, mode packages.LoadMode) (*apidiff.Module, []*packages.Pack
 			continue
 		}
 		module.Path = p.Module.Path
-		if p.Name != "main" && importable(strings.TrimPrefix(p.PkgPath, module.Path+"/")) {
+		if importable(p) {
 			module.Packages = append(module.Packages, p.Types)
 		}
 	}
@@ -109,8 +109,9 @@ func load(dir string, mode packages.LoadMode) (*apidiff.Module, []*packages.Pack
 	return module, loaded, nil
 }
 
-// importable reports whether programs may rely on the package at a path in the module.
-func importable(path string) bool {
+// importable reports whether programs may rely on a package of the module.
+func importable(p *packages.Package) bool {
+	path := strings.TrimPrefix(p.PkgPath, p.Module.Path+"/")
 	elements := strings.Split(path, "/")
-	return !slices.Contains(elements, "internal") && elements[0] != "bench" && elements[0] != "test" && path != "api/apitest"
+	return p.Name != "main" && !slices.Contains(elements, "internal") && elements[0] != "bench" && elements[0] != "test" && path != "api/apitest"
 }

@@ -152,7 +152,16 @@ func TestUsesOfDeprecatedNamesAreFound(t *testing.T) {
 }
 
 func TestLoadRejectsCompileErrors(t *testing.T) {
-	if m, _, err := load(writeModule(t, "== p/p.go\npackage p\n\nfunc F() int {}\n"), 0); err == nil {
+	if m, _, err := load(writeModule(t, "== p/p.go\npackage p\n\nfunc F() int {}\n")); err == nil {
+		t.Errorf("loaded %v, want an error", m.Packages)
+	}
+}
+
+// A compiler would refuse the first function's body.
+func TestReleaseIsCheckedOnlyInItsDeclarations(t *testing.T) {
+	const current = "== p/p.go\npackage p\n\nfunc F() int { return 0 }\n"
+	expect(t, "a wrong body", "== p/p.go\npackage p\n\nfunc F() int {}\n", current, "")
+	if m, err := loadDeclarations(writeModule(t, "== p/p.go\npackage p\n\nfunc F() Unknown\n")); err == nil {
 		t.Errorf("loaded %v, want an error", m.Packages)
 	}
 }
