@@ -19,14 +19,14 @@ import (
 	"github.com/harepost/harepost/test/must"
 )
 
-// TestMain plays only 8 scripts without -short, unless -rapid.checks is given. `make test-long` adds
-// the race detector, under which each takes seconds.
+// TestMain plays 40 scripts without -short, unless -rapid.checks is given. That is twice as many as
+// with -short; `make delivery-model` plays more.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	given := false
 	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "rapid.checks" })
 	if !given && !testing.Short() {
-		_ = flag.Set("rapid.checks", "8") // a valid number
+		_ = flag.Set("rapid.checks", "40") // a valid number
 	}
 	m.Run()
 }

@@ -360,7 +360,7 @@ func TestChangedAddressReachesConfiguration(t *testing.T) {
 // A node can take over the former address of another node that has moved.
 //
 // hashicorp/raft 1.8.0 has a data race here, seen in one of 150 runs: startStopReplication changes
-// the address of a peer that updateLastAppended reads. make test-long runs this test without the
+// the address of a peer that updateLastAppended reads. make test runs this test without the
 // race detector.
 func TestNodeReusesAnotherNodesAddress(t *testing.T) {
 	if raceEnabled {

@@ -19,7 +19,7 @@ func TestUpgradeFromLastReleaseLosesNothing(t *testing.T) {
 	o.Other = harnesstest.Program(t)
 	o.Kinds, o.Events = []torture.Kind{torture.UpgradeAll}, 1
 	o.Rate, o.MessageRate, o.MaxFault = 100, 30, time.Second
-	o.MaxOutage, o.MaxRetry = busyOutage, busyOutage
+	o.MaxOutage, o.MaxRetry, o.MaxSends = busyOutage, busyOutage, busySends
 	r := runAndCheck(t, o)
 	const leaders = 4 // two after each upgrade but the last
 	if got := r.Events[0].Elections; got < leaders {
