@@ -35,6 +35,16 @@ func TestFilterIsTriedAndExplainsSkippedMessages(t *testing.T) {
 	s.run("endpoints filter remove acme erp", exit.OK, "no filter")
 }
 
+func TestFilterCommandsWarnOfDottedKey(t *testing.T) {
+	s := openShop(t)
+	const filter, warning = `{"data":{"user.id":7}}`, `warning: the filter's name "user.id" is no path`
+	s.run(`endpoints filter try acme erp --event-type paid -d {"user.id":7} --filter `+filter, exit.OK, "passes", warning)
+	if stdout := s.run("endpoints filter set acme erp --filter "+filter, exit.OK, warning); stdout != filter+"\n" {
+		t.Errorf("the output is %q, want only the filter", stdout)
+	}
+	s.run("endpoints filter show acme erp --json", exit.OK, `"warnings"`)
+}
+
 func TestOrderShowsItsFirstMessageAndSkipsOnlyThat(t *testing.T) {
 	s := openShop(t)
 	s.run("endpoints order skip acme erp --yes", exit.Conflict, "nothing to skip")

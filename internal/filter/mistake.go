@@ -24,6 +24,21 @@ func Mistake(f *Filter) string {
 	return r.first
 }
 
+// Warnings describes the first name of a filter that has a dot, if there is one. Such a name may be
+// meant as a path, but payloads also have keys with dots, so it is no [Mistake]. f may be nil.
+func Warnings(f *Filter) []string {
+	if f == nil || f.err != nil {
+		return nil
+	}
+	var r review
+	r.check(&f.root)
+	if r.dotted == "" {
+		return nil
+	}
+	const format = "the filter's name %.60q is no path, and matches only a key with that dot: for nested fields write %.200s"
+	return []string{fmt.Sprintf(format, r.dotted, nested(r.dotted))}
+}
+
 // Never returns why no event can pass a filter, as Mistake does, or "". f may be nil.
 func Never(f *Filter) string {
 	switch {
@@ -38,7 +53,8 @@ func Never(f *Filter) string {
 // A review looks for mistakes. It knows the type of every field but those of the payload.
 type review struct {
 	first  string
-	inList bool // the conditions apply to one channel or tag
+	dotted string // the first name that looks like a path
+	inList bool   // the conditions apply to one channel or tag
 }
 
 // note records a mistake of c, and returns its text.
@@ -107,8 +123,8 @@ func (r *review) checkName(c *condition) (never string) {
 		}
 		return r.note(parent, "the field %.60q, but it has no fields", c.name)
 	}
-	if spelling := nested(c.name); spelling != "" {
-		r.note(parent, "the name %.60q with a dot, which is no path: write %s", c.name, spelling)
+	if nested(c.name) != "" {
+		r.dotted = cmp.Or(r.dotted, c.name)
 	} else if m := indexedName.FindStringSubmatch(c.name); m != nil {
 		r.note(parent, "the name %.60q with an index, which is no path: for any element write %.60q", c.name, m[1])
 	} else if c.name == "" {

@@ -43,15 +43,32 @@ func TestMistakeNamesASpellingThatMatches(t *testing.T) {
 		{`{"data":{"a":{"b":{?:1}}}}`, `"gte"`, `"$gte"`, false},
 		{`{"data":{"a":{"b":{?:1}}}}`, `""`, `"$gte"`, false},
 		{`{"data":{?:{"b":1}}}`, `"a[0]"`, `"a"`, false},
-		{`{"data":?}`, `{"a.b":1}`, `{"a":{"b":1}}`, false},
 	} {
 		wrong, right := mustParse(t, strings.Replace(c.form, "?", c.wrong, 1)), mustParse(t, strings.Replace(c.form, "?", c.right, 1))
-		if got := Mistake(wrong); !strings.Contains(strings.Replace(got, "…", "1", 1), c.right) || wrong.Match(sampleEvent()) || (Never(wrong) != "") != c.never {
+		if got := Mistake(wrong); !strings.Contains(got, c.right) || wrong.Match(sampleEvent()) || (Never(wrong) != "") != c.never {
 			t.Errorf("%s has the mistake %q, and never matches for %q; want %s", wrong, got, Never(wrong), c.right)
 		}
 		if Mistake(right) != "" || Never(right) != "" || !right.Match(sampleEvent()) {
 			t.Errorf("%s has the mistake %q, or fails at %q", right, Mistake(right), right.Explain(sampleEvent()))
 		}
+	}
+}
+
+func TestDottedKeyGetsWarningAndIsNoMistake(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"data":{"a.b":1}}`: `{"a":{"b":…}}`,
+		`{"data":{"labels":{"app.kubernetes.io/name":"web"}}}`:            `"app.kubernetes.io/name"`,
+		`{"$or":[{"topic":"a"},{"$not":{"data":{"items":[{"a.b":1}]}}}]}`: `"a.b"`,
+		`{"data":{"a":{"b":1.5},".":"a.b"}}`:                              "",
+	} {
+		f := mustParse(t, text)
+		warnings := Warnings(f)
+		if Mistake(f) != "" || (warnings == nil) != (want == "") || !strings.Contains(strings.Join(warnings, ""), want) {
+			t.Errorf("%s has the mistake %q and the warnings %q, want a warning with %q", text, Mistake(f), warnings, want)
+		}
+	}
+	if Warnings(nil) != nil || Warnings(Stored(`{"a.b":1}`)) != nil {
+		t.Error("a missing filter has warnings, or a filter that does not parse")
 	}
 }
 

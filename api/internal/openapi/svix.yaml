@@ -231,6 +231,7 @@ components:
       schema: {type: string, pattern: '^(GET, HEAD, )?(POST, )?(PUT, )?(PATCH, )?(DELETE, )?OPTIONS$'}
       example: POST, OPTIONS
     AllowMethods: {required: true, description: Every method is allowed., schema: {type: string, const: '*'}, example: '*'}
+    FilterWarning: {description: 'Present if a name in the filter has a dot, which is no path', schema: {type: string, maxLength: 256}, example: a name in the filter is no path}
     AllowHeaders: {description: The request's Access-Control-Request-Headers, schema: {type: string}, example: authorization}
     MaxAge: {required: true, description: Seconds for which a browser may reuse the response, schema: {type: integer, const: 600}, example: 600}
     Vary:
@@ -246,6 +247,10 @@ components:
   responses:
     Unhealthy: {x-status: 500, description: The node is not ready., content: {application/json: {schema: {$ref: Unhealthy}}}}
     Done: {x-status: 204, description: The request has succeeded.}
+    FilterStored:
+      x-status: 204
+      description: The filter is stored.
+      headers: {X-Harepost-Warning: {$ref: FilterWarning}}
     Document:
       x-status: 200
       description: The document
@@ -584,14 +589,15 @@ components:
       required: [filter]
       properties:
         filter: {$ref: Filter}
-        literal: {type: [boolean, 'null'], description: 'Accepts a spelling that is otherwise refused as a probable mistake, such as a name with a dot. It is not stored.'}
-      examples: [{filter: {data: {total: {$gte: 1000}}}}, {filter: {data: {http.method: GET}}, literal: true}]
+        literal: {type: [boolean, 'null'], description: 'Accepts a spelling that is otherwise refused as a probable mistake, such as * in an event type. It is not stored.'}
+        warnings: {type: array, items: {type: string, maxLength: 1000}, maxItems: 8, description: 'Present in a response if a name in the filter has a dot, which is no path'}
+      examples: [{filter: {data: {total: {$gte: 1000}}}}, {filter: {data: {gte: 1}}, literal: true}, {filter: {data: {user.id: 7}}, warnings: ['the filter''s name "user.id" is no path']}]
     FilterTrial:
       type: object
       description: A filter and a message
       properties:
         filter: {$ref: Filter, description: "Default: the endpoint's"}
-        literal: {type: [boolean, 'null'], description: 'Accepts a spelling that is otherwise refused as a probable mistake, such as a name with a dot. It is not stored.'}
+        literal: {type: [boolean, 'null'], description: 'Accepts a spelling that is otherwise refused as a probable mistake, such as * in an event type. It is not stored.'}
         msgId: {$ref: OptionalName, description: The id or eventId of a stored message. It replaces the next four fields.}
         eventType: {$ref: Name, description: The event type of a message that is given here}
         payload: {type: object, description: Its payload}
@@ -603,7 +609,7 @@ components:
     FilterResult:
       x-go: endpoints.filterResultJSON
       description: Whether a message passes a filter
-      examples: [{matches: false, field: data.total, reason: 'data.total is text, and the filter compares it with a number'}]
+      examples: [{matches: false, field: data.total, reason: 'data.total is text, and the filter compares it with a number'}, {matches: true, field: null, reason: null, warnings: ['the filter''s name "user.id" is no path']}]
     Transformation:
       x-go: endpoints.transformationJSON
       description: An endpoint's script

@@ -55,14 +55,15 @@ test("a filter keeps its large numbers, is tried on a message, and explains a sk
     await press(page, "Save filter");
     await faultAt(page, "Filter", fault);
   }
-  await field(page, "Filter").fill('{"data":{"a.b":1}}');
+  await field(page, "Filter").fill('{"data":{"a.b":{"gte":1}}}');
   await press(page, "Save filter");
-  await faultAt(page, "Filter", '{"a":{"b":…}}');
+  await faultAt(page, "Filter", '"$gte"');
   await field(page, "Take it literally").check();
   await field(page, "Message").selectOption("A payload that I type");
-  await field(page, "Payload").fill('{"a.b": 1}');
+  await field(page, "Payload").fill('{"a.b": {"gte": 1}}');
   await press(page, "Try filter");
   await see(page, "The message matches.");
+  await see(page, "matches only a key with that dot");
   await field(page, "Filter").fill('{"topic":"a"}');
   await field(page, "Edit as").selectOption("Form");
   await faultAt(page, "Edit as", "The form cannot show this filter");

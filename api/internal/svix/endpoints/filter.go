@@ -16,8 +16,9 @@ func getFilter(c *rest.Call, e *fanout.Endpoint) error {
 		text = e.Filter.String()
 	}
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
-		Filter jsonenc.Raw `json:"filter"`
-	}{jsonenc.Raw(text)})
+		Filter   jsonenc.Raw `json:"filter"`
+		Warnings []string    `json:"warnings,omitzero"`
+	}{jsonenc.Raw(text), filter.Warnings(e.Filter)})
 }
 
 // readFilter returns nil for a field that is absent or null.
@@ -46,6 +47,10 @@ func readLiteral(in *fields.Object) bool {
 	return f.Given() && f.Bool()
 }
 
+// dotWarning is a header's value, because the response to a PUT has no body. It repeats nothing of the
+// filter, whose names may not fit into a header.
+const dotWarning = "a name in the filter is no path, and matches only a key with its dot: write nested fields as nested objects"
+
 func putFilter(c *rest.Call) error {
 	in := c.Body()
 	field, literal := in.Field("filter"), readLiteral(in)
@@ -53,13 +58,17 @@ func putFilter(c *rest.Call) error {
 		field.Required()
 	}
 	parsed := readFilter(field)
-	return changeHandling(c, func(e *fanout.Endpoint) error {
+	err := changeHandling(c, func(e *fanout.Endpoint) error {
 		if err := checkSpelling(parsed, e.Filter, literal); err != nil {
 			return err
 		}
 		e.Filter = parsed
 		return nil
 	})
+	if err == nil && filter.Warnings(parsed) != nil {
+		c.HTTP.Response.Header.Set("X-Harepost-Warning", dotWarning)
+	}
+	return err
 }
 
 func deleteFilter(e *fanout.Endpoint) { e.Filter = nil }
@@ -71,6 +80,8 @@ type filterResultJSON struct {
 	Field *string `json:"field" schema:"maxLength: 8192"`
 	// Why it fails, if the values alone do not show that, as when text is compared with a number
 	Reason *string `json:"reason" schema:"maxLength: 1024"`
+	// Present if a name in the filter has a dot, which is no path
+	Warnings []string `json:"warnings,omitzero" schema:"items: {maxLength: 1000}, maxItems: 8"`
 }
 
 func simulateFilter(c *rest.Call, e *fanout.Endpoint) error {
@@ -93,7 +104,7 @@ func simulateFilter(c *rest.Call, e *fanout.Endpoint) error {
 	if f != nil {
 		failed, reason = filter.Why(f, c.Engine.Receivers().FilterEvent(&m))
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, filterResultJSON{failed == "", jsonenc.OrNull(failed), jsonenc.OrNull(reason)})
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, filterResultJSON{failed == "", jsonenc.OrNull(failed), jsonenc.OrNull(reason), filter.Warnings(f)})
 }
 
 var errNoSample = &rest.Error{Status: fasthttp.StatusForbidden, Detail: "payloads are hidden from this key or token: give eventType and payload in place of msgId"}

@@ -14,6 +14,8 @@ type Filter struct {
 	Filter *json.RawMessage `json:"filter"` // or nil
 
 	Literal bool `json:"literal,omitempty"` // in a request: store it even if it looks like a mistake
+
+	Warnings []string `json:"warnings,omitempty"` // in a response
 }
 
 // A Transformation is an endpoint's script.

@@ -20,6 +20,7 @@ type endpointsFilterCmd struct {
 
 // The output is only the filter, so that "set" can read it back.
 var filterSetting = setting[svixapi.Filter]{"filter", func(sh *terminal.Shell, _ endpointArgs, f svixapi.Filter) {
+	view.Warn(sh, f.Warnings...)
 	if f.Filter == nil {
 		fmt.Fprintln(sh.Err, "The endpoint has no filter on payloads.")
 	} else {
@@ -38,7 +39,7 @@ func (c *filterShowCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 
 // literalFlag lets a filter pass the server's check for probable mistakes.
 type literalFlag struct {
-	Literal bool `name:"literal" help:"Accept a filter that looks like a mistake, such as a name with a dot."`
+	Literal bool `name:"literal" help:"Accept a filter that looks like a mistake, such as * in an event type."`
 }
 
 func (l literalFlag) addTo(f fields) fields {
@@ -104,6 +105,7 @@ func (c *filterTryCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := api.Call(sh.Ctx, http.MethodPost, filterSetting.route(c.endpointArgs).Sub("/simulate"), c.addTo(f), &result); err != nil {
 		return err
 	}
+	view.Warn(sh, result.Warnings...)
 	if err := view.Of(printFilterResult).Print(sh, api, result); err != nil || result.Matches {
 		return err
 	}
@@ -114,6 +116,7 @@ func (c *filterTryCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 type filterResult struct {
 	Matches       bool
 	Field, Reason string
+	Warnings      []string
 }
 
 func printFilterResult(sh *terminal.Shell, r filterResult) {

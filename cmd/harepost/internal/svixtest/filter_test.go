@@ -53,10 +53,10 @@ func TestInvalidFilterLeavesTheStoredOne(t *testing.T) {
 
 func TestMisspelledFilterIsRefusedUnlessItIsLiteralOrStored(t *testing.T) {
 	_, org := serve(t)
-	app, ep, r := svixuser.Subscribe(org, 200)
+	_, ep, r := svixuser.Subscribe(org, 200)
 	const sample = `"eventType":"a","payload":{"n":"5"}`
 	for filter, spelling := range map[string]string{
-		`{"topic":["a","b"]}`: "$in", `{"topic":"order.*"}`: "$startsWith", `{"data":{"a.b":1}}`: "with a dot",
+		`{"topic":["a","b"]}`: "$in", `{"topic":"order.*"}`: "$startsWith", `{"data":{"a.b":{"gte":1}}}`: "$gte",
 		`{"metadata":{"channels":{"$in":["eu"]}}}`: "$or", `{"time":{"$gte":"2030-01-31T09:00:00+09:00"}}`: "2030-01-31T00:00:00Z",
 	} {
 		ep.Put("/filter", `{"filter":%s}`, filter).Invalid("body", "filter").Mentions(spelling)
@@ -69,10 +69,28 @@ func TestMisspelledFilterIsRefusedUnlessItIsLiteralOrStored(t *testing.T) {
 	}
 	ep.Post("/filter/simulate", `{"filter":{"data":{"n":5}},%s}`, sample).Is(200).
 		Has(`{"field":"data.n","reason":"data.n is text, and the filter compares it with a number"}`)
+}
 
-	ep.Put("/filter", `{"filter":{"data":{"a.b":1}},"literal":true}`).Is(204)
-	dotted := sendPayload(app, `{"a.b":1}`)
-	sendPayload(app, `{"a":{"b":1}}`)
+func TestFilterWithDottedKeyIsAcceptedWithWarning(t *testing.T) {
+	_, org := serve(t)
+	app, ep, r := svixuser.Subscribe(org, 200)
+	const (
+		filter   = `{"data":{"user.id":7}}`
+		warnings = `["the filter's name \"user.id\" is no path, and matches only a key with that dot: for nested fields write {\"user\":{\"id\":…}}"]`
+	)
+	ep.Post("/filter/simulate", `{"filter":%s,"eventType":"a","payload":{"user.id":7}}`, filter).Is(200).
+		Has(`{"matches":true,"warnings":%s}`, warnings)
+	stored := ep.Put("/filter", `{"filter":%s}`, filter).Is(204)
+	stored.Require(strings.Contains(stored.Header.Get("X-Harepost-Warning"), "no path"), "want a warning")
+	ep.Read("/filter").Has(`{"filter":%s,"warnings":%s}`, filter, warnings)
+
+	dotted := sendPayload(app, `{"user.id":7}`)
+	sendPayload(app, `{"user":{"id":7}}`)
 	org.Settle()
 	r.Got(dotted)
+
+	ep.Put("/filter", `{"filter":{"data.user.id":7}}`).Invalid("body", "filter").Mentions("with a dot")
+	stored = ep.Put("/filter", `{"filter":{"data":{"user":{"id":7}}}}`).Is(204)
+	must.Equal(t, "the header without a dot", stored.Header.Get("X-Harepost-Warning"), "")
+	must.Equal(t, "the warnings without a dot", ep.Read("/filter").Object["warnings"], nil)
 }

@@ -1,6 +1,7 @@
 // The page that edits and tries a payload filter: as a list of conditions, or as JSON.
 
 import { path } from "../../shared/api.js";
+import { warningNotices } from "../../shared/attempts.js";
 import { indentJSON } from "../../shared/body.js";
 import { fill, h } from "../../shared/dom.js";
 import { checkbox, FieldError, form, input, markField, onlyIf, select, submitButton, textarea } from "../../shared/form.js";
@@ -139,7 +140,7 @@ function filterFields(filter) {
       hint: "It mirrors the event: data is the payload, beside id, topic, time and metadata. Operators: " +
         "$eq, $neq, $gt, $gte, $lt, $lte, $in, $nin, $startsWith, $endsWith, $exist, $and, $or, $not.",
     }), checkbox("Take it literally", {
-      name: "literal", hint: "Accepts what looks like a mistake, such as a name that really has a dot.",
+      name: "literal", hint: "Accepts what looks like a mistake, such as a field that is really named gte.",
     })),
   ];
 }
@@ -163,7 +164,7 @@ export async function filterView({ params, query }) {
       return leaveEditor(endpoint, text === "null" ? "The endpoint has no filter." : "The filter is saved.");
     }
     const verdict = await withSample(`${route}/simulate`, values, { filter: text, literal }).catch(withFields);
-    fill(result, verdict.matches
+    fill(result, warningNotices(verdict.warnings), verdict.matches
       ? notice("good", h("strong", {}, "The message matches."), " The filter lets it through.")
       : notice("warn", h("strong", {}, "The message does not match."), " ", failedCondition(verdict)));
   }

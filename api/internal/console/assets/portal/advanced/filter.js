@@ -1,6 +1,7 @@
 // Shows an endpoint's payload filter, and what it makes of a message.
 
 import { path } from "../../shared/api.js";
+import { warningNotices } from "../../shared/attempts.js";
 import { h } from "../../shared/dom.js";
 import { card, notice } from "../../shared/widgets.js";
 import { app, may } from "../context.js";
@@ -34,7 +35,7 @@ function describe(filter) {
 /** @param {import("./setting.js").Endpoint} endpoint */
 export async function filterCard(endpoint) {
   const route = routeOf(endpoint, "filter");
-  const { filter } = await app.get(route);
+  const { filter, warnings } = await app.get(route);
   /** @param {string} text */
   const open = (text) => link(path`/endpoints/${endpoint.id}/filter`, text, { class: "button" });
   return card({
@@ -44,7 +45,7 @@ export async function filterCard(endpoint) {
       ? [open(filter ? "Edit filter" : "Add filter"),
         filter && removeButton("filter", "The endpoint gets new messages whatever their payload.", () => app.delete(route))]
       : filter && open("Try filter"),
-  }, filter && [roundingNotice(filter), describe(filter)]);
+  }, filter && [roundingNotice(filter), warningNotices(warnings), describe(filter)]);
 }
 
 /**
