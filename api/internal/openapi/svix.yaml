@@ -590,8 +590,8 @@ components:
       properties:
         filter: {$ref: Filter}
         literal: {type: [boolean, 'null'], description: 'Accepts a spelling that is otherwise refused as a probable mistake, such as * in an event type. It is not stored.'}
-        warnings: {type: array, readOnly: true, items: {type: string, maxLength: 1000}, maxItems: 8, description: 'Present in a response if a name in the filter has a dot, which is no path'}
-      examples: [{filter: {data: {total: {$gte: 1000}}}}, {filter: {data: {gte: 1}}, literal: true}]
+        warnings: {type: array, items: {type: string, maxLength: 1000}, maxItems: 8, description: 'Present in a response if a name in the filter has a dot, which is no path'}
+      examples: [{filter: {data: {total: {$gte: 1000}}}}, {filter: {data: {gte: 1}}, literal: true}, {filter: {data: {user.id: 7}}, warnings: ['the filter''s name "user.id" is no path']}]
     FilterTrial:
       type: object
       description: A filter and a message
@@ -609,7 +609,7 @@ components:
     FilterResult:
       x-go: endpoints.filterResultJSON
       description: Whether a message passes a filter
-      examples: [{matches: false, field: data.total, reason: 'data.total is text, and the filter compares it with a number'}]
+      examples: [{matches: false, field: data.total, reason: 'data.total is text, and the filter compares it with a number'}, {matches: true, field: null, reason: null, warnings: ['the filter''s name "user.id" is no path']}]
     Transformation:
       x-go: endpoints.transformationJSON
       description: An endpoint's script
