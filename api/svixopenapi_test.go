@@ -311,7 +311,9 @@ func TestDocumentedSvixLimits(t *testing.T) {
 			sc.do(op.method, target, sc.key, "{}").wantInvalid("body." + name)
 		}
 		for name, field := range op.bodySchema().Properties {
-			sc.probeField(op, target, name, field.Value)
+			if !field.Value.ReadOnly { // only responses have it
+				sc.probeField(op, target, name, field.Value)
+			}
 		}
 	}
 }
