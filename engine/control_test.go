@@ -54,10 +54,11 @@ func makeDeadLetters(t testing.TB, e *Engine, a AccountID, target Target, n int)
 		ids = append(ids, r.ID)
 	}
 	for _, id := range ids {
-		if d := await(t, e, a, id); !d.Status.Dead() {
+		if d := awaitStatus(t, e, a, id); !d.Status.Dead() {
 			t.Fatalf("%s ended as %s", id, d.Status)
 		}
 	}
+	private.Of(e).AwaitViews()
 	return ids
 }
 
@@ -328,10 +329,11 @@ func TestJobs(t *testing.T) {
 		// The deliveries fail again, and the job must not replay them twice.
 		run(JobReplay, Filter{Label: "n1"}, n/2)
 		for i, id := range ids {
-			if d := await(t, e, a, id); d.Status != StatusDeadLetter || len(d.Attempts) != 1+i%2 {
+			if d := awaitStatus(t, e, a, id); d.Status != StatusDeadLetter || len(d.Attempts) != 1+i%2 {
 				t.Fatalf("delivery %d is %s after %d attempts", i, d.Status, len(d.Attempts))
 			}
 		}
+		private.Of(e).AwaitViews()
 		run(JobPurge, Filter{Label: "n0"}, n/2)
 		count(n/2, JobPurge, Filter{})
 		for i, id := range ids {
@@ -344,11 +346,12 @@ func TestJobs(t *testing.T) {
 		run(JobReplay, Filter{}, n/2)
 		for i, id := range ids {
 			if i%2 == 1 {
-				if d := await(t, e, a, id); d.Status != StatusDelivered {
+				if d := awaitStatus(t, e, a, id); d.Status != StatusDelivered {
 					t.Fatalf("delivery %d is %s", i, d.Status)
 				}
 			}
 		}
+		private.Of(e).AwaitViews()
 		count(0, JobReplay, Filter{})
 		for _, id := range others {
 			if d, err := e.Delivery(ctx, stranger, id, ReadOptions{}); err != nil || d.Status != StatusDeadLetter || len(d.Attempts) != 1 {
@@ -406,10 +409,11 @@ func TestJobResumesAfterRestart(t *testing.T) {
 			t.Errorf("%+v", j)
 		}
 		for _, id := range ids {
-			if d := await(t, e, a, id); len(d.Attempts) != 2 || m.attempts(id) != "1,2" {
+			if d := awaitStatus(t, e, a, id); len(d.Attempts) != 2 || m.attempts(id) != "1,2" {
 				t.Errorf("%s: %d attempts, the target saw %s", id, len(d.Attempts), m.attempts(id))
 			}
 		}
+		private.Of(e).AwaitViews()
 	})
 }
 

@@ -165,6 +165,14 @@ const patience = time.Minute
 // await polls a delivery until its status is final.
 func await(t testing.TB, e *Engine, a AccountID, id DeliveryID) Delivery {
 	t.Helper()
+	d := awaitStatus(t, e, a, id)
+	private.Of(e).AwaitViews()
+	return d
+}
+
+// awaitStatus is await without AwaitViews, which a loop over many deliveries needs only once.
+func awaitStatus(t testing.TB, e *Engine, a AccountID, id DeliveryID) Delivery {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	tick := time.NewTicker(2 * time.Millisecond)
@@ -175,7 +183,6 @@ func await(t testing.TB, e *Engine, a AccountID, id DeliveryID) Delivery {
 			t.Fatalf("look up %s: %v", id, err)
 		}
 		if d.Status.Final() {
-			private.Of(e).AwaitViews()
 			return d
 		}
 		select {

@@ -426,8 +426,9 @@ func TestOrderingKeyReleasesShareCommits(t *testing.T) {
 	}
 	results := sendBatch(e, a, sends...)
 	for _, r := range results[:keys] {
-		await(t, e, a, r.Receipt.ID)
+		awaitStatus(t, e, a, r.Receipt.ID)
 	}
+	private.Of(e).AwaitViews()
 	paused := true
 	if _, err := e.ChangeDestinations(ctx, a, refTo(target), DestinationChange{Paused: &paused}); err != nil {
 		t.Fatal(err)

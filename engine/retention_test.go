@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/internal/upkeep/retention"
+	"github.com/harepost/harepost/internal/private"
 )
 
 // A pass is counted and logged with its cutoffs, but only if it drops data.
@@ -139,8 +140,9 @@ func TestRetentionReachesEveryAccount(t *testing.T) {
 		delivered[a] = r.ID
 	}
 	for a, id := range delivered {
-		await(t, e, a, id)
+		awaitStatus(t, e, a, id)
 	}
+	private.Of(e).AwaitViews()
 	e.retention.DropExpired(t.Context(), e.state())
 	for a, id := range delivered {
 		if _, err := e.Delivery(ctx, a, id, ReadOptions{}); err != nil {
