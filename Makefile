@@ -75,7 +75,7 @@ $(SHIPPED): export HAREPOST_TEST_PROGRAM := $(CURDIR)/bin/harepost
 # Tests with these names run only in `make release-check`.
 RELEASE_TESTS := ^Test(ReleaseCheck|OlderRelease)
 
-test-e2e: collector ## the tests of test/e2e: real servers, crashes, clusters, upgrades and the docs
+test-e2e: ## the tests of test/e2e: real servers, crashes, clusters, upgrades and the docs
 	$(GOTEST) -parallel 6 -timeout 30m -skip '$(RELEASE_TESTS)' $(TESTFLAGS) $(call GIVEN,PKG,./test/e2e/...)
 
 # The tests of traces link it themselves, from the packages that this has compiled.
@@ -111,7 +111,7 @@ test-tools: ## the tests of the module in tools, which also check the chart, the
 # One step at a time, because the benchmarks' tests need the machine alone.
 .PHONY: release-check
 release-check: export HAREPOST_RELEASE_CHECK := true
-release-check: build ## the checks that are too slow for every commit; `.ci/run release-check` installs their tools
+release-check: build collector ## the checks that are too slow for every commit; `.ci/run release-check` installs their tools
 	HAREPOST_TEST_PROGRAM=$(CURDIR)/bin/harepost $(GOTEST) -count=1 -p 1 -parallel 4 -timeout 60m -run '$(RELEASE_TESTS)' ./test/e2e/...
 	$(MAKE) race COUNT=1 PKG='$(QUICK)'
 	$(MAKE) microbench-smoke
