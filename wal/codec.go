@@ -48,7 +48,7 @@ func compressFrame(dst, frame []byte) ([]byte, bool) {
 		dst = make([]byte, need+need/4)
 	}
 	dst = dst[:need]
-	stored := s2.Encode(dst[frameHeaderBytes:], raw)
+	stored := s2.Encode(dst[frameHeaderBytes:], raw) //lint:ignore SA1019 S2 is part of the log format
 	if len(stored) > len(raw)-len(raw)/10 {
 		return dst, false
 	}

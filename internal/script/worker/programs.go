@@ -50,7 +50,7 @@ func (ps *programs) add(hash [sha256.Size]byte, p program) {
 	if ps.byHash == nil {
 		ps.tls, ps.byHash = libc.NewTLS(), make(map[[sha256.Size]byte]keptProgram)
 	}
-	packed := s2.Encode(nil, p.bytecode)
+	packed := s2.Encode(nil, p.bytecode) //lint:ignore SA1019 the log needs S2 anyway
 	k := keptProgram{p.extras, allocate(libc.Xmalloc, ps.tls, len(packed)), len(packed)}
 	if k.block == 0 {
 		return
