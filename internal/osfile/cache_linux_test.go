@@ -3,14 +3,13 @@
 package osfile
 
 import (
+	"os"
 	"path/filepath"
 	"testing"
 	"unsafe"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sys/unix"
-
-	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // cachedPages returns how many pages of the first size bytes of f are in the page cache.
@@ -36,7 +35,11 @@ func TestDropCacheFreesPagesOfSyncedFile(t *testing.T) {
 	dir := t.TempDir()
 	var stat unix.Statfs_t
 	if err := unix.Statfs(dir, &stat); err != nil || stat.Type != unix.EXT4_SUPER_MAGIC && stat.Type != unix.XFS_SUPER_MAGIC {
-		harnesstest.Missing(t, "set TMPDIR to a directory on ext4 or XFS; tmpfs and others may ignore the hint")
+		const advice = "set TMPDIR to a directory on ext4 or XFS; tmpfs and others may ignore the hint"
+		if os.Getenv("CI") == "true" {
+			t.Fatal("cannot be skipped with CI=true: " + advice)
+		}
+		t.Skip(advice)
 	}
 	f, err := FS.Create(filepath.Join(dir, "table"), vfs.WriteCategoryUnspecified)
 	if err != nil {

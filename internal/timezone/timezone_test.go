@@ -7,11 +7,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/harepost/harepost/test/harnesstest"
 )
 
 const vancouver, later = "America/Vancouver", "9999a"
@@ -205,7 +204,10 @@ func TestLocalNameFollowsTZAndTheLink(t *testing.T) {
 	} {
 		link := filepath.Join(t.TempDir(), "localtime")
 		if err := os.Symlink(target, link); err != nil {
-			harnesstest.Missing(t, "run with the right to create symbolic links, which Windows restricts: %v", err)
+			if runtime.GOOS == "windows" {
+				t.Skip(err) // it needs a privilege
+			}
+			t.Fatal(err)
 		}
 		if got := localName(func(string) (string, bool) { return "", false }, link); got != want {
 			t.Errorf("a link to %s selects %q, want %q", target, got, want)
