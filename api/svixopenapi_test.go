@@ -311,7 +311,7 @@ func TestDocumentedSvixLimits(t *testing.T) {
 			sc.do(op.method, target, sc.key, "{}").wantInvalid("body." + name)
 		}
 		for name, field := range op.bodySchema().Properties {
-			if !field.Value.ReadOnly { // only responses have it
+			if name != "warnings" { // only the response has it, where it shares its schema with the request
 				sc.probeField(op, target, name, field.Value)
 			}
 		}
