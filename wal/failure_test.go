@@ -40,7 +40,11 @@ func failAt(t *testing.T, seed uint64, at int, permanent bool) (operations int) 
 	mem := vfs.NewCrashableMem()
 	var count atomic.Int64
 	var failed atomic.Value
+	var unfinished unfinishedSpare
 	disk := onWrite(mem, func(op errorfs.Op) error {
+		if unfinished.isDiscardedBy(op) {
+			return nil
+		}
 		n := int(count.Add(1)) - 1
 		if at >= 0 && (n == at || permanent && n > at) {
 			failed.CompareAndSwap(nil, fmt.Sprintf("operation %d (%d on %s)", n, op.Kind, op.Path))
@@ -83,6 +87,26 @@ func failAt(t *testing.T, seed uint64, at int, permanent bool) (operations int) 
 		}
 	}
 	return 0
+}
+
+// An unfinishedSpare is the spare segment that the log is filling. If Close interrupts that, the log
+// only tries to discard the file, which holds no data, and reports no error. Whether that happens
+// depends on the scheduling of goroutines.
+type unfinishedSpare struct{ path atomic.Value }
+
+// isDiscardedBy follows all operations, and reports whether op closes or removes an unfinished spare.
+func (s *unfinishedSpare) isDiscardedBy(op errorfs.Op) bool {
+	switch op.Kind {
+	case errorfs.OpCreate:
+		if strings.HasSuffix(op.Path, ".spare") {
+			s.path.Store(op.Path)
+		}
+	case errorfs.OpFileSync:
+		s.path.CompareAndSwap(op.Path, "")
+	case errorfs.OpFileClose, errorfs.OpRemove:
+		return s.path.Load() == op.Path
+	}
+	return false
 }
 
 // prefixAfterDrop is like prefixOf for a log that may have dropped the entries below low.
