@@ -29,6 +29,7 @@
 //   - A kept connection is closed when its address is no longer one of the host's. The
 //     name is resolved again when the TTL of its records is over, and after a minute at
 //     the latest.
+//   - A retry does not use a connection that was open at the host's latest 502, 503 or 504.
 //   - A response is credited to the request that it answers. An idle connection is not
 //     used again when anything has arrived on it, or more than its last response. A
 //     response is refused when it was sent before the server had received any byte of

@@ -25,6 +25,7 @@ type Transport struct {
 	restricted *dialer // for Restricted requests
 	handshakes *handshaker
 	pool       *pool
+	balancers  balancers
 	signers    *signers
 
 	raceWindow, listenAfter, stallTime time.Duration // tests change them
@@ -163,6 +164,7 @@ func (t *Transport) attempt(req *Request, res *Result) *fault {
 	if res.Timing.Reused {
 		t.reuses.Add(1)
 	}
+	t.balancers.noteStatus(dest, res.Status)
 	return f
 }
 
@@ -171,6 +173,10 @@ func (t *Transport) attempt(req *Request, res *Result) *fault {
 func (t *Transport) send(dest destination, req *Request, res *Result) (f *fault, resend bool) {
 	for {
 		c := t.kept(dest, req.Owner, req.deadline(res), res)
+		if c != nil && req.Attempt > 1 && t.balancers.isSuspect(c) {
+			t.pool.drop(c, reasonFailed)
+			c = nil
+		}
 		if c == nil && dest.tls && t.handshakes.cpu.crowded(req.tenant(), req.MaxHandshakesWaiting) {
 			return faultNoCPU, false
 		}
