@@ -88,6 +88,37 @@ func TestQueueKeepsItsParallelismThroughRetries(t *testing.T) {
 	}
 }
 
+// No attempt ends before all have started, so no success can widen the URL's window.
+func TestParallelismAppliesFromTheFirstAttempt(t *testing.T) {
+	t.Parallel()
+	const parallelism = 20
+	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
+	for name, change := range map[string]func(*Send){
+		"of a queue": nil,
+		"of a flow":  func(s *Send) { s.Queue, s.Flow = "", Flow{Key: "f", Parallelism: parallelism} },
+	} {
+		simulate(t, func(t *testing.T) {
+			var started atomic.Int32
+			release := make(chan struct{})
+			o := testOptions(t, vfs.NewMem())
+			o.Transport = hookedEgress{o.Transport, func(res *transport.Result) bool {
+				started.Add(1)
+				<-release
+				*res = transport.Result{Outcome: transport.Delivered, Status: 200, Started: time.Now()}
+				return false
+			}}
+			e := openEngine(t, o)
+			a := newAccount(t, e)
+			changeQueue(t, e, a, queue.Change{Parallelism: parallelism})
+			enqueue(t, e, a, target, 2*parallelism, change)
+			time.Sleep(time.Second)
+			must.Equal(t, "attempts with the parallelism "+name, started.Load(), parallelism)
+			close(release)
+			drain(t, e)
+		})
+	}
+}
+
 // A hookedEgress makes an attempt only if before returns true.
 type hookedEgress struct {
 	Egress

@@ -306,8 +306,8 @@ func TestBytesPerLane(t *testing.T) {
 	}
 	perItem := (heapBytes() - before) / (4 * lanes)
 	t.Logf("%d bytes per lane, %d per item in memory", perLane, perItem)
-	if perLane > 1310 || perItem > 150 { // a lane and a URL
-		t.Errorf("%d bytes per lane, want at most 1310; %d per item, want at most 150", perLane, perItem)
+	if perLane > 1400 || perItem > 150 { // a lane and a URL
+		t.Errorf("%d bytes per lane, want at most 1400; %d per item, want at most 150", perLane, perItem)
 	}
 	runtime.KeepAlive(s)
 }

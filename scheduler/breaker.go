@@ -59,9 +59,6 @@ type breaker struct {
 // holdsAll reports whether the breaker lets only probes through.
 func (b *breaker) holdsAll() bool { return b.state != Closed && !b.erred }
 
-// holdsRetries reports whether retries and replays wait for the next probe.
-func (b *breaker) holdsRetries(now Time) bool { return b.state != Closed && b.probeAt > now }
-
 // admits reports whether an attempt of the class may start without being a probe.
 func (b *breaker) admits(c Class) bool { return b.state == Closed || b.erred && c == Fresh }
 
@@ -144,6 +141,7 @@ func (s *Scheduler) Probe(k LaneKey, now Time) {
 	l.control.endWait(now)
 	for u := l.firstURL; u != 0; u = s.urls.at(u).next {
 		s.urls.at(u).control.endWait(now)
+		s.urls.at(u).retryHold.until = 0
 	}
 	s.refreshURLs(r, l)
 	if l.account != 0 {

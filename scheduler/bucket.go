@@ -93,6 +93,7 @@ func (p *pacer) measureBucket(now Time, r *result) bool {
 	p.proven, p.step = p.level, 0
 	p.refusedRaises = p.refusalsToHold(lasting)
 	p.begin(holding, now+milliseconds(r.retryAfter))
+	p.learnedAt = p.since
 	return true
 }
 

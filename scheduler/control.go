@@ -137,7 +137,7 @@ func (c *control) attemptEnded(id ID, begun, now Time, maxInFlight int32, e Ende
 		c.holdUntil = max(c.holdUntil, now+Time((e.RetryAfter+time.Millisecond-1)/time.Millisecond))
 	}
 	if e.RetryAfter >= longHold {
-		c.pacer.limitPace(startPace)
+		c.pacer.pausedUntil(c.holdUntil)
 	}
 	event := c.breaker.attemptEnded(id, e.Verdict, tripAfter, milliseconds(2*c.pacer.latency), c.pacer.chance, begun, now)
 	c.followBreaker(event, now)
@@ -186,6 +186,9 @@ func (c *control) paced(now Time) bool {
 // heldUntil returns the earliest start of the next attempt. Call it only when an attempt is due,
 // because the pacer treats a delay as demand for a higher pace.
 func (c *control) heldUntil(now Time) Time {
+	if !c.expectsLong || c.inFlight == 0 { // running jobs are the evidence of a limit on jobs
+		c.pacer.expire(now)
+	}
 	// Clamp deadlines that were computed before the clock was set back.
 	c.holdUntil = min(c.holdUntil, now+maxHoldMs)
 	until := c.holdUntil

@@ -52,6 +52,23 @@ func TestRecoveringReceiverIsNotOverrun(t *testing.T) {
 	}
 }
 
+// A flood opens the breaker, because such a receiver refuses many attempts in a row.
+func TestLowLimitWith503GetsItsShareOfABacklog(t *testing.T) {
+	for _, perSecond := range []float64{1, 2, 5} {
+		w := newSim(t, 1, Options{LaneConcurrency: 160})
+		l := w.lane(home, limited(perSecond, 20*time.Millisecond, Overloaded, 0))
+		for range 5000 {
+			w.send(l, Fresh, 0)
+		}
+		w.run(60)
+		before := l.healthy
+		w.run(600)
+		if share := float64(l.healthy-before) / 600 / perSecond; share < minShareLimited {
+			t.Errorf("a limit of %v a second got %.2f of its capacity", perSecond, share)
+		}
+	}
+}
+
 // Here deliveries arrive a fifth faster than the receiver takes them, and refused ones
 // come back. TestReceivers has endless backlogs without retries.
 func TestPaceStaysAtLimitWhenArrivalsExceedIt(t *testing.T) {

@@ -162,7 +162,10 @@
 //
 // A refusal does not say whether a limit or chance has caused it, so the type pacer compares the
 // share of refusals at two paces. With Retry-After each refusal costs a pause, and the rate is
-// computed from two runs between pauses instead; see measureBucket.
+// computed from two runs between pauses instead; see measureBucket. A needless delay is worse than a
+// refusal, which is retried. So a few failures begin no pace, and a pace expires with its evidence.
+// Latency bounds the concurrency, see the type queueing. A URL that responds only with 429 has a
+// retryHold.
 //
 // The state of an idle URL is kept for a minute, or ten if its breaker is open or its lane is
 // failing. At most Options.IdleLanes idle URLs are kept.

@@ -119,7 +119,7 @@ func (h *queueHeads) choose(u *url) (Class, bool) {
 	var can [classes]bool
 	any := false
 	for c, i := range u.waiting {
-		if i == 0 || Class(c) != Fresh && u.breaker.holdsRetries(h.now) {
+		if i == 0 || Class(c) != Fresh && u.retriesHeldUntil(h.now) > h.now {
 			continue
 		}
 		n := h.items.at(i)

@@ -1,6 +1,9 @@
 package scheduler
 
-import "math"
+import (
+	"cmp"
+	"math"
+)
 
 // LaneLimits are the configured limits of a lane or URL. They cap the adaptive limits.
 type LaneLimits struct {
@@ -62,7 +65,11 @@ func (s *Scheduler) SetLimits(k LaneKey, set LaneLimits, now Time) {
 }
 
 func (s *Scheduler) applyLimits(r laneRef, l *lane, set LaneLimits) {
+	isRaised := set.Parallelism > l.limits.set.Parallelism
 	l.limits.change(set, &l.control, s.now)
+	for u := l.firstURL; u != 0 && isRaised; u = s.urls.at(u).next {
+		s.startAtParallelism(s.urls.at(u), l)
+	}
 	s.refreshURLs(r, l)
 	if l.account != 0 {
 		s.refreshLane(r, l)
@@ -105,9 +112,34 @@ func (s *Scheduler) SetURLLimits(account, hash uint64, set LaneLimits, now Time)
 		if u.hash != hash {
 			return
 		}
+		isRaised := set.Parallelism > u.limits.set.Parallelism
 		u.limits.change(set, &u.control, now)
+		if isRaised {
+			s.startAtParallelism(u, s.lanes.at(u.lane))
+		}
 		s.refresh(r, u)
 	})
+}
+
+// startAtParallelism widens a URL's window to the parallelism that is configured for it or its lane.
+func (g *registry) startAtParallelism(u *url, l *lane) {
+	g.widenTo(u, cmp.Or(u.limits.set.Parallelism, l.limits.set.Parallelism))
+}
+
+// widenTo gives a URL the window that its user has stated, up to Options.LaneConcurrency.
+func (g *registry) widenTo(u *url, parallelism int) {
+	u.pacer.window = max(u.pacer.window, float32(min(parallelism, g.opts.LaneConcurrency)))
+}
+
+// StartAt reports a parallelism that the caller enforces itself, such as a queue's, for an attempt
+// with Dispatch.NewURL. Like a configured one, it is the URL's starting window.
+func (s *Scheduler) StartAt(id ID, parallelism int, now Time) {
+	s.now = now
+	if n := s.items.at(s.byID[id]); n.state == itemInFlight {
+		u := s.urls.at(n.url)
+		s.widenTo(u, parallelism)
+		s.refresh(n.url, u)
+	}
 }
 
 // isPaused reports whether the lane is paused or its account suspended.

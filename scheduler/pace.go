@@ -14,47 +14,42 @@ const (
 	// Without refusals, the pace grows by a factor of e every climbTime, so it doubles twice a
 	// second: from startPace to 3,000/s in three seconds.
 	climbTime = 700 // ms
+	// A success after lonelySuccess refusals in a row does not raise the pace. Otherwise a limit of
+	// 1/s that responds with 503 opens the breaker again and again, and gives 49 % of its capacity.
+	lonelySuccess = 3
 
 	// maxChance is the highest refusal rate that is attributed to chance. It is above one half, so
 	// that a destination that randomly refuses half of its attempts gets full speed.
 	maxChance = 0.7
 
+	// maxRetriedShare is the share of failures that is left to retries, at a URL without a backlog.
+	// Five attempts then fail for one delivery in 240.
+	maxRetriedShare = 1.0 / 3
+
 	// A cut needs a refusal rate measured over sample attempts or over sampleTime. Without
-	// sampleTime, a bucket of 1/s takes 175 s to reach full speed.
+	// sampleTime, each cut at a pace of 1/s would wait for 20 seconds.
 	sample     = 20
 	sampleTime = 5000 // ms
 
-	// Failed raises may cause one refusal per raiseEvery attempts. With 50, a bucket of 1/s refuses
-	// more than 2 %.
+	// Failed raises may cause one refusal per raiseEvery attempts, unless maxHolding ends first.
 	raiseEvery = 100
 	// Retry-After pauses caused by failed raises may take up 1/pauseShare of the time. With 5, a
-	// bucket of 500/s gives 89 % instead of 96.
+	// bucket of 500/s gives 86 % instead of 94.
 	pauseShare = 30
-	// raiseStep is the smallest raise. With 0.2 a bucket of 1/s with Retry-After gives
-	// 86 % instead of 93, and takes 74 s to full speed.
+	// raiseStep is the smallest raise. A held level may be that far below the receiver's limit.
 	raiseStep = 0.1
 	// A raise lasts until its extra attempts would have exhausted a burst allowance of burstTime,
 	// which could otherwise be mistaken for a higher limit. With 50, a bucket of 500/s with
-	// Retry-After gives 47 % instead of 96.
+	// Retry-After gives 91 % instead of 94.
 	burstTime = 200 // ms
 
 	// A cut lowers the level to cutTo times the accepted rate, but not below minCut times the
-	// previous level. With a cutTo of 0.8, a bucket of 1/s with Retry-After takes 60 s to reach
-	// full speed. With a minCut of 0.1, a bucket of 1/s refuses half of all attempts; with 0.5, a
-	// bucket that changes from 20/s to 200/s takes 52 s.
+	// previous level. With a minCut of 0.25, a bucket of 1/s takes 29 s to reach full speed instead of 8.
 	cutTo  = 0.95
-	minCut = 0.25
+	minCut = 0.1
 
 	// A stall is stallTime without a success. No attempt of a send has a shorter timeout.
 	stallTime = 1000 // ms
-
-	// checkTime is the minimum trial period of a lower level. With 300, a receiver that slows down
-	// under load gives 57 % instead of 89.
-	checkTime = 1000 // ms
-	// Concurrency is halved on trial when latency exceeds both slowSuccess and slowFactor times its
-	// minimum. Without this, a receiver that slows down under load gives 57 %.
-	slowFactor  = 4
-	slowSuccess = 0.1 // s
 )
 
 // A phase is the state of a pacer:
@@ -68,11 +63,12 @@ const (
 //	           they are random       |  v          time is up   |  | refused, or
 //	                    limit found  holding -------------------+  | not used
 //	                       (cut)     |  ^  ^-----------------------+
-//	                  slow successes v  | after three seconds
+//	                  slow successes v  | they are faster now
 //	                                easing
 //
 // Checking cuts again while the refusals continue, and slow successes also lead from climbing to
-// easing. A short Retry-After takes a shortcut to checking or holding; see measureBucket.
+// easing. A short Retry-After takes a shortcut to checking or holding; see measureBucket. Every phase
+// returns to climbing when its evidence expires.
 type phase uint8
 
 const (
@@ -80,7 +76,7 @@ const (
 	checking              // after a cut: testing whether the refusal rate has dropped
 	holding               // staying at a level that the destination accepts
 	raising               // trying a slightly higher level
-	easing                // trying half the concurrency: do more succeed?
+	easing                // trying half the concurrency: do as many succeed?
 )
 
 // level is how many attempts a destination gets.
@@ -97,6 +93,8 @@ type pacer struct {
 	gate    gate // spaces the starts by the pace
 	offered meter
 	blame   blame
+	pauses  pauses
+	queueing
 
 	before level // level before the cut; restored if the cut does not help
 	safe   level // level before the current raise; restored if the raise is refused
@@ -104,8 +102,7 @@ type pacer struct {
 
 	chance     float32 // baseline refusal rate, independent of the level
 	retryAfter float32 // of the latest refusal, in seconds
-	latency    float32 // average of successes, in seconds
-	minLatency float32
+	learnedAt  Time    // when the level was last lowered, or a raise was refused
 
 	// The current phase counts the attempts that began at or after since.
 	since         Time
@@ -116,8 +113,7 @@ type pacer struct {
 	succeededAt   Time
 	shortRun      run     // see measureBucket
 	step          float32 // relative size of the next raise
-	rateBefore    float32 // starts per second when easing began
-	latencyBefore float32
+	latencyBefore float32 // when easing began
 
 	streak        uint16 // refused attempts in a row
 	sinceStall    uint16 // milliseconds from the end of the latest stall to succeededAt
@@ -132,6 +128,8 @@ type pacer struct {
 	assumeLimit   bool // refusals were wrongly judged random before
 	afterPause    bool // this phase began at the end of a Retry-After
 	erred         bool // the latest refusal was Erred
+	throttled     bool // the latest cut followed a 429 or a Retry-After
+	failsAnyway   bool // the level before the raise had failures too
 	largeCut      bool // the latest cut was a large one
 	off           bool // the level stays unlimited; see Item.Unpaced
 }
@@ -176,8 +174,8 @@ func (p *pacer) attemptEnded(now Time, r *result) {
 	p.paced = p.paced || p.waiting
 	p.peak = max(p.peak, r.inFlight+1)
 	if r.ok {
-		p.streak = 0
 		p.succeeded(now, r)
+		p.streak = 0
 	} else {
 		add(&p.streak)
 		if p.phase == raising {
@@ -187,9 +185,14 @@ func (p *pacer) attemptEnded(now Time, r *result) {
 	p.waiting = false
 	if r.begun < p.since {
 		p.countOvertaken(r)
+		p.latencyBefore = max(p.latencyBefore, p.recent)
 		return
 	}
-	if p.isStall(now, r) {
+	if p.isStall(now, r) || p.throttled && !r.ok && !r.throttled {
+		return // this failure says nothing about the receiver's limit
+	}
+	if r.retryAfter > 0 && !p.isPauseEvidence(now, r) {
+		p.countAsPlainRefusal(now, *r)
 		return
 	}
 	p.count(r)
@@ -230,23 +233,19 @@ func (p *pacer) succeeded(now Time, r *result) {
 	if p.sinceStall = uint16(min(Time(p.sinceStall)+passed, math.MaxUint16)); passed >= stallTime {
 		p.sinceStall = 0
 	}
-	if p.latency == 0 {
-		p.latency, p.minLatency = r.latency, r.latency
-	}
-	p.latency += (r.latency - p.latency) / averageOver
-	if p.minLatency = min(p.minLatency, p.latency); r.expectsLong {
-		p.minLatency = p.latency
-	}
+	p.queueing.observe(passed, p.window, r)
 	if p.phase != climbing {
 		return
 	}
-	if r.windowFull {
-		p.window = min(p.window+1, r.maxInFlight)
+	// The window stays ahead of its use, so that a few attempts that hang do not fill it.
+	if 2*float32(r.inFlight+1) >= p.window {
+		p.window = min(p.window+1, p.widest(r))
 	}
 	switch {
+	case p.streak >= lonelySuccess:
 	case p.waiting:
-		p.pace *= 1 + float32(min(passed, climbTime))/climbTime
-	case r.windowFull && p.window == r.maxInFlight, !p.paced && now-p.since > healthWindow:
+		p.pace *= 1 + float32(min(passed, max(now-p.since, 0), climbTime))/climbTime
+	case r.windowFull && p.window == r.maxInFlight:
 		p.pace = 0 // the pace is not the bottleneck
 	}
 }
@@ -292,7 +291,7 @@ func (p *pacer) watch(now Time, r *result) {
 		p.pace = max(0.9*p.pace, minPace)
 		p.proven = p.level
 		p.refuseRaise(now, r)
-	case p.test.reached(alarm, r) && p.enough(now, r):
+	case p.test.reached(alarm, r) && p.enough(now, r) && !p.leavesToRetries(r):
 		if p.phase == holding && p.proven != p.level && p.total < raiseEvery {
 			// The level was reached on a burst allowance.
 			p.level = p.proven
@@ -305,14 +304,39 @@ func (p *pacer) watch(now Time, r *result) {
 		}
 		p.before = p.level
 		p.cut(now, r)
-	case r.windowFull && p.slow() && now-p.since >= 2*checkTime:
+	case r.windowFull && p.slow() && p.window >= 2:
 		p.ease(now)
-	case p.phase == holding && p.test.score == 0 && float32(p.total) >= p.holdAttempts():
-		if share := float32(p.failed) / float32(p.total); share < p.chance && p.total >= 2*sample {
-			p.chance = (p.chance + share) / 2
-		}
-		p.raise(now, r)
+	case p.phase == holding && (p.test.score == 0 && float32(p.total) >= p.holdAttempts() || now-p.since >= maxHolding):
+		p.endHolding(now, r)
 	}
+}
+
+// endHolding raises the level. If the level is still refused, with too few attempts for an alarm, it
+// tries a lower one instead.
+func (p *pacer) endHolding(now Time, r *result) {
+	if share := float32(p.failed) / float32(p.total); share < p.chance && p.total >= 2*sample {
+		p.chance = (p.chance + share) / 2
+	}
+	p.failsAnyway = now-p.since >= maxHolding && p.failed > 1+p.total/20
+	if p.failsAnyway && p.chance == 0 {
+		p.before = p.level
+		p.cut(now, r)
+		return
+	}
+	p.raise(now, r)
+}
+
+// keepsUp reports whether the destination takes its traffic without a pace and without a backlog.
+func (p *pacer) keepsUp(r *result) bool { return p.phase == climbing && !r.windowFull && !p.paced }
+
+// leavesToRetries reports whether the failures so far are no reason to slow down. A destination that
+// keeps up takes all its traffic in the end, so a pace could only delay it.
+func (p *pacer) leavesToRetries(r *result) bool {
+	margin := float32(math.Sqrt(float64(p.total))) // about two standard deviations
+	// The test's share is that of the worst stretch, and so needs a higher threshold.
+	areMany := float32(p.failed) > maxRetriedShare*float32(p.total)+margin || p.share(r) > 2*maxRetriedShare
+	isRefusal := !r.ok && (r.throttled || areMany)
+	return p.keepsUp(r) && !isRefusal
 }
 
 // acceptedRate returns successes per second, counting the coming Retry-After pause.
@@ -344,12 +368,18 @@ func (p *pacer) cut(now Time, r *result) {
 		p.blameDeliveries(now)
 		return
 	}
+	if p.pace <= minPace && r.retryAfter == 0 && (share <= maxRetriedShare || !r.throttled) {
+		p.pace, p.chance = 0, min(share, maxChance) // nor did they here
+		p.begin(climbing, now)
+		return
+	}
 	factor := cutTo * (1 - share) / (1 - p.chance)
 	if r.retryAfter > 4*p.lasted(now) { // such as at the end of a fixed window
 		factor = min(factor, p.acceptedRate(now, r)/p.pace)
 	}
 	if r.retryAfter == 0 && p.test.attempts < sample {
-		factor = max(factor, 0.5) // the share is not well known
+		// The share is not well known, and a pace just above a strict limit has every other attempt refused.
+		factor = max(factor, 2.0/3)
 	}
 	factor = max(factor, minCut)
 	if p.largeCut = factor < 0.7; p.largeCut {
@@ -360,7 +390,9 @@ func (p *pacer) cut(now Time, r *result) {
 		p.pace = max(p.pace, minErredPace)
 	}
 	p.window = max(p.window*factor, 1)
+	p.throttled = p.throttled || r.throttled
 	p.begin(checking, now+milliseconds(r.retryAfter))
+	p.learnedAt, p.failsAnyway = p.since, false
 	// Give the receiver's rate limiter time to recover.
 	p.gate.next = max(p.gate.next, int64(now)*1000+interval(float64(p.pace)))
 	if p.maybeRandom = share <= maxChance && r.retryAfter == 0; p.maybeRandom {
@@ -378,10 +410,12 @@ func (p *pacer) check(now Time, r *result) {
 	// was measured at a peak.
 	same := share >= 0.6*p.test.high && share <= maxChance+0.15 && (!p.assumeLimit || p.pace == minPace)
 	more := p.test.evidence(r) >= decision
-	fewer := p.test.score <= -decision && now-p.since >= checkTime
+	isLate := now-p.since >= maxTrial
+	isOver := isLate && p.pace > minPace // minPace may have been no cut
+	fewer := p.test.score <= -decision || isLate && p.test.score < 0
 	switch {
-	case more && p.maybeRandom && r.retryAfter == 0 && same:
-		if p.test.attempts >= 2*sample {
+	case (more || isOver) && p.maybeRandom && r.retryAfter == 0 && same:
+		if p.test.attempts >= 2*sample || isOver {
 			p.chance = min(share, maxChance)
 			p.level = p.before
 			p.begin(climbing, now)
@@ -415,10 +449,10 @@ func (p *pacer) raise(now Time, r *result) {
 	}
 	p.safe, p.raiseCost = p.level, 0
 	p.step = max(p.step, raiseStep+p.chance)
-	full, paced := p.windowFull && p.window < r.maxInFlight && !p.slow(), p.paced
+	full, paced := p.windowFull && p.window < p.widest(r) && !p.slow(), p.paced
 	switch {
 	case full && (!paced || !p.raisedWindow):
-		p.window = min(p.window+max(1, p.window*p.step), r.maxInFlight)
+		p.window = min(p.window+max(1, p.window*p.step), p.widest(r))
 		p.raisedWindow = true
 	case paced:
 		p.pace *= 1 + p.step
@@ -435,12 +469,14 @@ func (p *pacer) raise(now Time, r *result) {
 
 // judgeRaise restores the safe level if the raise increased refusals, or else raises further.
 func (p *pacer) judgeRaise(now Time, r *result) {
+	isAccepted := float32(p.total)*p.test.information() >= decision && p.lasted(now)*p.step >= burstTime/1000.0
+	isOver := now-p.since >= maxTrial
 	switch {
-	case p.test.reached(decision, r):
+	case p.test.reached(decision, r), isOver && p.test.score > 0:
 		p.level = p.safe
 		p.step /= 2
 		p.refuseRaise(now, r)
-	case float32(p.total)*p.test.information() >= decision && p.lasted(now)*p.step >= burstTime/1000.0:
+	case isAccepted, isOver:
 		if !p.paced && !p.windowFull {
 			p.level = p.safe // it was not used
 			p.begin(holding, now)
@@ -475,30 +511,10 @@ func (p *pacer) refuseRaise(now Time, r *result) {
 	if r.retryAfter <= maxBucketPause {
 		p.refusedRaises = max(p.refusedRaises, p.refusalsToHold(pauseShare/2*r.retryAfter))
 	}
+	if p.phase != checking && !p.failsAnyway { // otherwise no refusal has shown a limit
+		p.learnedAt = now + milliseconds(r.retryAfter)
+	}
 	p.begin(holding, now+milliseconds(r.retryAfter))
-}
-
-// slow reports whether successes take much longer than they did with fewer in flight.
-func (p *pacer) slow() bool { return p.latency > slowSuccess && p.latency > slowFactor*p.minLatency }
-
-// ease halves the concurrency of a destination that has become slow.
-func (p *pacer) ease(now Time) {
-	p.before = level{p.pace, p.window}
-	p.rateBefore, p.latencyBefore = p.offered.last, p.latency
-	p.window = max(p.window/2, 1)
-	p.begin(easing, now)
-}
-
-func (p *pacer) judgeEasing(now Time) {
-	if now-p.since < 3*checkTime {
-		return // the meter has no full period at half concurrency yet
-	}
-	if p.offered.last < 1.1*p.rateBefore {
-		p.level = p.before
-		p.minLatency = p.latencyBefore / 2 // it is slow for another reason
-	}
-	p.step = 0
-	p.begin(holding, now)
 }
 
 func (p *pacer) begin(next phase, since Time) {
@@ -506,12 +522,16 @@ func (p *pacer) begin(next phase, since Time) {
 		p.proven = p.level
 	}
 	p.phase, p.since = next, since
-	p.test, p.total, p.failed, p.peak = newRefusalTest(p.chance), 0, 0, 0
+	p.throttled = p.throttled && next != climbing
+	p.test, p.total, p.failed, p.peak = newRefusalTest(p.chance, next != climbing && p.pace > 0), 0, 0, 0
 	p.paced, p.windowFull, p.afterPause = false, false, false
 }
 
 // breakerOpened lowers the pace each time the breaker opens, in case overload was the cause.
-func (p *pacer) breakerOpened(now Time) { p.limitPace(max(p.offered.perSecond(now)/4, minPace)) }
+func (p *pacer) breakerOpened(now Time) {
+	p.limitPace(max(p.offered.perSecond(now)/4, minPace))
+	p.learnedAt = now
+}
 
 // resumed begins a slow start, as if no limit were known.
 func (p *pacer) resumed(now Time) {
@@ -520,8 +540,14 @@ func (p *pacer) resumed(now Time) {
 	}
 	p.limitPace(startPace)
 	p.pace = max(p.pace, startPace/10)
-	p.succeededAt, p.assumeLimit = now, false
+	p.succeededAt, p.learnedAt, p.assumeLimit = now, now, false
 	p.begin(climbing, now)
+}
+
+// pausedUntil lets a slow start follow a long Retry-After.
+func (p *pacer) pausedUntil(end Time) {
+	p.limitPace(startPace)
+	p.since, p.learnedAt = end, end
 }
 
 func (p *pacer) limitPace(pace float32) {
@@ -540,6 +566,7 @@ func (p *pacer) heldUntil(now, other Time) Time {
 
 func (p *pacer) clockSetBack(now Time) {
 	p.since, p.succeededAt, p.blame.since = min(p.since, now), min(p.succeededAt, now), min(p.blame.since, now)
+	p.learnedAt = min(p.learnedAt, now)
 }
 
 func milliseconds(seconds float32) Time { return Time(seconds * 1000) }

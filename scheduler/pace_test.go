@@ -14,7 +14,7 @@ import (
 const (
 	minShareAtRandom = 0.90 // fraction of capacity, for a receiver that fails at random
 	minShareLimited  = 0.84 // fraction of capacity, for a receiver with a real limit
-	maxRefused       = 0.02 // attempts that a receiver with a real limit refuses
+	maxRefused       = 0.10 // attempts that a receiver with a real limit refuses
 	maxRecovery      = 30.0 // seconds until full speed, from the start or the end of the outage
 )
 

@@ -3,8 +3,11 @@ package scheduler
 import "math"
 
 const (
-	// minChance is the lowest baseline refusal rate that a test assumes. With 0.01, a token bucket
-	// of 1/s takes 32 s to reach full speed instead of 10.
+	// ordinaryChance is the share of failures that a receiver may have without any limit. It takes
+	// about twice that share to begin a pace.
+	ordinaryChance = 0.05
+	// minChance replaces it once a limit is known. With 0.01, a token bucket of 1/s refuses 10 % of the
+	// attempts instead of 7.
 	minChance = 0.003
 	// alarm is the log-likelihood ratio at which refusals are attributed to a limit. A false alarm
 	// occurs at most once in e^12 = 160,000 attempts.
@@ -25,10 +28,15 @@ type refusalTest struct {
 	refused   uint16  // refusals among those attempts
 }
 
-// newRefusalTest returns a test of the baseline refusal rate against a slightly higher one.
-func newRefusalTest(chance float32) refusalTest {
+// newRefusalTest returns a test of the baseline refusal rate against a slightly higher one. Unless
+// it is strict, it ignores the few failures of an ordinary receiver.
+func newRefusalTest(chance float32, isStrict bool) refusalTest {
 	low := max(chance, minChance)
-	return refusalTest{low: low, high: 1.3*low + 0.02}
+	t := refusalTest{low: low, high: 1.3*low + 0.02}
+	if !isStrict {
+		t.low, t.high = max(t.low, ordinaryChance), max(t.high, 3*ordinaryChance)
+	}
+	return t
 }
 
 // suspectExcess sets the high rate for a destination that gets 1+excess times its limit.

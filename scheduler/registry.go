@@ -112,6 +112,7 @@ func (g *registry) urlFor(k laneID, hash uint64) (urlRef, *url) {
 	u.hash, u.lane, u.limits.set = hash, lr, g.urlLimits[LaneKey{k.Account, hash}]
 	u.control, u.limits.gate = newControl(&g.opts, k.unpaced), g.urls.at(g.twinURL(u, l)).limits.gate
 	u.band = bandUnknown
+	g.startAtParallelism(u, l)
 	if u.next = l.firstURL; u.next != 0 {
 		g.urls.at(u.next).prev = r
 	}

@@ -178,6 +178,7 @@ func (s *Scheduler) take(r urlRef, u *url, l *lane, c Class) Dispatch {
 		s.fair.moveToLongSlot(n, u, l)
 	}
 	u.control.attemptStarted(n.class, s.now)
+	u.retryHold.attemptStarted(n.attempt, s.now)
 	u.watchdog.attemptStarted(s.now)
 	u.limits.attemptStarted(s.now)
 	l.control.attemptStarted(n.class, s.now)
@@ -266,7 +267,7 @@ func (s *Scheduler) conclude(i itemRef, e Ended) {
 	} else {
 		l.ended++
 	}
-	s.applyVerdict(u, l, n.id, begun, e)
+	s.applyVerdict(u, l, n, begun, e)
 }
 
 // endAttempt frees the slot and the payload of an item in flight.
@@ -295,7 +296,7 @@ func (s *Scheduler) endAttempt(u *url, i itemRef) {
 }
 
 // applyVerdict passes the result of an attempt to the controls of its URL and lane.
-func (s *Scheduler) applyVerdict(u *url, l *lane, id ID, begun Time, e Ended) {
+func (s *Scheduler) applyVerdict(u *url, l *lane, n *item, begun Time, e Ended) {
 	if e.Verdict == Erred && Time(e.Took.Milliseconds()) >= slowAfter {
 		e.Verdict = Faulty // first attempts would hold slots as if they hung
 	}
@@ -319,8 +320,11 @@ func (s *Scheduler) applyVerdict(u *url, l *lane, id ID, begun Time, e Ended) {
 	}
 	was := s.breakerState(l)
 	limit := s.maxInFlight(l)
-	u.control.attemptEnded(id, begun, s.now, limit, ofURL, &s.opts)
-	l.control.attemptEnded(id, begun, s.now, limit, ofLane, &s.opts)
+	u.control.attemptEnded(n.id, begun, s.now, limit, ofURL, &s.opts)
+	l.control.attemptEnded(n.id, begun, s.now, limit, ofLane, &s.opts)
+	if !u.isUnpaced() {
+		u.retryHold.attemptEnded(n.attempt, ofURL, begun, s.now)
+	}
 	u.watchdog.attemptEnded(ofURL.Verdict, u.flights, s.now)
 	if ofURL.Verdict != NoVerdict {
 		u.times.add(e.Took)
@@ -390,7 +394,7 @@ func (s *Scheduler) unbusy(u *url, i itemRef) {
 	n := s.items.at(i)
 	if n.state == itemInFlight {
 		s.endAttempt(u, i)
-		s.applyVerdict(u, s.lanes.at(u.lane), n.id, s.now, Ended{})
+		s.applyVerdict(u, s.lanes.at(u.lane), n, s.now, Ended{})
 	}
 	u.busy--
 	if n.state == itemDeferred {

@@ -674,9 +674,9 @@ func TestStructSizesMatchDocumentation(t *testing.T) {
 	check("item", unsafe.Sizeof(item{}), 64)
 	check("wheel entry", unsafe.Sizeof(wheelEntry{}), 24)
 	check("key entry", unsafe.Sizeof(keyEntry{}), 16)
-	check("lane", unsafe.Sizeof(lane{}), 552)
-	check("url", unsafe.Sizeof(url{}), 560)
-	check("control", unsafe.Sizeof(control{}), 264)
+	check("lane", unsafe.Sizeof(lane{}), 584)
+	check("url", unsafe.Sizeof(url{}), 616)
+	check("control", unsafe.Sizeof(control{}), 296)
 }
 
 // Setting the clock back an hour does not extend a lane's delay, if its items remain due.

@@ -66,9 +66,10 @@ type url struct {
 	isIdle             bool // empty, and in the list of idle URLs
 	idlePrev, idleNext urlRef
 
-	limits limits
-	jobs   jobLimit
-	times  latencies
+	limits    limits
+	jobs      jobLimit
+	retryHold retryHold
+	times     latencies
 	control
 	watchdog
 }
@@ -148,9 +149,7 @@ func (s *Scheduler) refreshDue(r urlRef, u *url, l *lane) {
 	if held <= s.now && !ok {
 		wake = s.heads.nextInMemory(u, wake)
 	}
-	if u.breaker.holdsRetries(s.now) {
-		wake = s.sooner(wake, u.breaker.probeAt)
-	}
+	wake = s.sooner(wake, u.retriesHeldUntil(s.now))
 	if wake = s.sooner(wake, tailAt); wake > s.now {
 		s.wheel.set(uint32(r), wake)
 	} else {

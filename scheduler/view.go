@@ -134,6 +134,9 @@ func (s *Scheduler) WaitingForItem(k LaneKey, it Item, now Time) (Reason, Level)
 	if l.lacksLongSlots(u) {
 		return Concurrency, LaneLevel
 	}
+	if u.retriesHeldUntil(now) > now {
+		return Rate, URLLevel
+	}
 	return Turn, NoLevel
 }
 
@@ -288,7 +291,7 @@ func (s *Scheduler) viewLane(l *lane, now Time) (v LaneView, urls int) {
 	if paced < tried {
 		v.Pace = 0
 	}
-	if pace := float64(l.pacer.pace); pace > 0 && (v.Pace == 0 || pace < v.Pace) {
+	if pace := l.pacer.paceAt(now); pace > 0 && (v.Pace == 0 || pace < v.Pace) {
 		v.Pace = pace
 	}
 	switch {
@@ -321,7 +324,7 @@ func earliest(a, b Time) Time {
 func (s *Scheduler) viewURL(r urlRef, u *url, l *lane, now Time) URLView {
 	v := URLView{URL: u.hash, LaneView: LaneView{
 		Key: l.key, Young: int(u.inMemory), Held: s.heads.storedOf(u), InFlight: int(u.flights), Long: int(u.longSlots),
-		Limit: int(s.urlLimit(u, l)), Limits: u.limits.set, Pace: float64(u.pacer.pace),
+		Limit: int(s.urlLimit(u, l)), Limits: u.limits.set, Pace: u.pacer.paceAt(now),
 		Breaker: u.breaker.state, Slow: u.band >= bandSlow, FailingSince: u.failingSince,
 		HasQuota: u.limits.set.Quota != Quota{} || l.limits.set.Quota != Quota{},
 		P50:      u.times.quantile(0.5), P99: u.times.quantile(0.99),

@@ -126,6 +126,7 @@ func (w *attempter) attempt(now time.Time) *attemptResult {
 	}
 	if next.NewURL {
 		w.opts.Destinations.NoteURL(account.ID(w.record.Account), w.url, &w.record.Target)
+		w.startAtQueueParallelism()
 	}
 	amended := &w.found.Row.Amended
 	made := delivery.Attempt{Number: int(next.Item.Attempt), Manual: w.isManual(), Revision: amended.Revision()}
@@ -368,4 +369,22 @@ func (w *attempter) plan(made *delivery.Attempt) delivery.Status {
 	}
 	made.NextAttemptAt = due
 	return status
+}
+
+// startAtQueueParallelism lets a new URL start with the parallelism of the delivery's named queue.
+func (w *attempter) startAtQueueParallelism() {
+	if w.record.Queue == "" {
+		return
+	}
+	parallelism := 0
+	_ = w.opts.Core.Read(func(st *state.State) error { // an error only costs the quick start
+		q, _, err := st.Queues().Get(account.ID(w.record.Account), w.record.Queue)
+		parallelism = q.Parallelism
+		return err
+	})
+	d := w.dispatcher
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.sched.StartAt(w.next.Item.ID, parallelism, d.now())
+	d.kick(1)
 }
