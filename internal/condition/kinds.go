@@ -145,6 +145,8 @@ var (
 		"Raise its parallelism, if the receiver can handle more."})
 	DestinationLimited = declare(Kind{"destination_limited", Notice, Account, false, "destination", "Behind at its limit",
 		"Raise its parallelism, unless that limit is intended."})
+	DestinationThrottled = declare(Kind{"destination_throttled", Notice, Account, false, "destination", "Throttled",
+		"Deliveries speed up by themselves when the receiver takes more."})
 	DeliveriesOverdue = declare(Kind{"deliveries_overdue", Warning, Account, false, "destination", "Deliveries overdue",
 		"Look at what the oldest delivery waits for."})
 	OrderBlocked = declare(Kind{"order_blocked", Warning, Account, false, "order", "Order blocked",

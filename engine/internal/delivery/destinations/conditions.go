@@ -45,6 +45,7 @@ func (r *Reporter) Report(s *condition.Survey) error {
 	explained := make(map[state.Lane]bool)
 	r.reportFailing(s, explained)
 	r.reportBehind(s, explained)
+	r.reportThrottled(s)
 	paused := r.reportPaused(s)
 	if r.core.IsCopy() { // which has its own condition
 		return paused

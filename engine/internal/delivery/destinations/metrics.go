@@ -30,6 +30,8 @@ type laneScan struct {
 
 	behind           map[scheduler.LaneKey]*Behind
 	behindConfigured int // how many of them have their own parallelism
+
+	late []scheduler.LaneKey // lanes with a delivery that has been due for throttledAfter
 }
 
 // A topLane is a lane with pending deliveries.
@@ -65,6 +67,9 @@ func (s *Service) UpdateMetrics() {
 			if waitsForServer(v) {
 				w.dispatchLag = max(w.dispatchLag, schedbridge.WallTime(now).Sub(schedbridge.WallTime(v.OldestDue)))
 			}
+		}
+		if lagOf(v, at) > throttledAfter {
+			w.late = append(w.late, v.Key)
 		}
 		if l.pending > 0 || l.inFlight > 0 {
 			w.add(l)
