@@ -28,7 +28,7 @@ const (
 // registerReporters adds the conditions of the sources and the cluster to the engine's.
 func (s *Server) registerReporters() {
 	board := private.Of(s.engine).Conditions
-	board.Register("sources", condition.Server, s.sources.ReportConditions)
+	board.Register("sources", condition.Accounts, s.sources.ReportConditions)
 	board.Register("refused messages", condition.Accounts, s.v2.ReportRefusals)
 	board.Register("inboxes", condition.Apps, s.inboxes.Report)
 	if s.o.Cluster != nil {

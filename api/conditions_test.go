@@ -35,7 +35,7 @@ func TestEveryKindReachesItsAudienceOnly(t *testing.T) {
 	portal := s.portalToken(made.APIKey, "shop", "{}")
 	for _, k := range condition.Kinds {
 		c, reach := condition.Condition{Kind: k}, condition.Node
-		if k.Audience == condition.Account || k.Audience == condition.Customer {
+		if k.Audience >= condition.Affected {
 			c.Subject.Account, reach = uint64(made.Account.ID), condition.Apps
 		} else if k.Audience == condition.Everyone {
 			reach = condition.Portals
@@ -90,7 +90,9 @@ func TestSourcesReportConditions(t *testing.T) {
 	if body := s.do("GET", "/v1/conditions", adminToken, "").body; strings.Contains(body, "hush") || !strings.Contains(body, "harepost sources list") {
 		t.Errorf("the conditions are %s", body)
 	}
-	must.Equal(t, "the account's", s.kindsAt("/v1/conditions", key), "ok")
+	if body := s.do("GET", "/v1/conditions", key, "").body; !strings.Contains(body, `"verdict":"error"`) || strings.Contains(body, "cannot be read") || strings.Contains(body, "harepost ") {
+		t.Errorf("the account must see the error, without its cause and command: %s", body)
+	}
 }
 
 // A reachedCluster is a fakeCluster whose node n2 responds.

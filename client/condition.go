@@ -12,6 +12,7 @@ type Condition struct {
 	ID       string `json:"id"`       // stays the same for as long as the kind and the subject do
 	Kind     string `json:"kind"`     // such as endpoint_failing; later releases add kinds
 	Severity string `json:"severity"` // error, warning or notice
+	Owner    string `json:"owner"`    // server, company or customer; empty before release 0.5.0
 	Title    string `json:"title"`    // a few words for the kind
 	Subject  struct {
 		Type        string           `json:"type"` // such as server, endpoint or queue
@@ -33,7 +34,7 @@ type Condition struct {
 // whatever kind and limit were requested.
 type ConditionList struct {
 	Verdict string      `json:"verdict"` // the highest severity, or ok
-	Data    []Condition `json:"data"`    // errors first, then by kind, then the oldest first
+	Data    []Condition `json:"data"`    // errors first, customers' notices last, and otherwise the newest first
 	Kinds   []struct {
 		Kind     string `json:"kind"`
 		Severity string `json:"severity"`
@@ -47,7 +48,7 @@ type ConditionList struct {
 type ConditionOptions struct {
 	AllAccounts bool   // requires Options.AdminToken
 	Kind        string // empty: all kinds
-	Limit       int    // of each kind, 1 to 1000; 0: the server's default, 20
+	Limit       int    // of each kind and owner, 1 to 1000; 0: the server's default, 20
 }
 
 // Conditions returns what is wrong. A server or leader of release 0.3.0 responds with an error.

@@ -28,12 +28,13 @@ func (e *Engine) newBoard() *condition.Board {
 	// Destinations, queues and schedules.
 	b.Register("accounts", condition.Accounts, e.accounts.ReportSuspended)
 	b.Register("destinations", condition.Accounts, destinations.NewReporter(e.destinations, e.stats).Report)
-	b.Register("dead letters", condition.Accounts, e.reads.ReportDeadLetters)
+	b.Register("dead letters", condition.Accounts, e.deadLetters.Report)
 	b.Register("queues", condition.Accounts, e.queues.Report)
 	b.Register("schedules", condition.Accounts, e.schedules.Report)
 
 	// Endpoints and orders.
 	b.Register("endpoints", condition.Apps, e.customers.ReportEndpoints)
+	b.Register("share of failing endpoints", condition.Accounts, e.customers.ReportManyFailing)
 	b.Register("ordering keys", condition.Accounts, e.customers.ReportOrders)
 	b.Register("credentials", condition.Accounts, e.customers.ReportCredentials)
 
@@ -65,7 +66,9 @@ func (e *Engine) reportNode(s *condition.Survey) error {
 	if e.Locked() {
 		add(condition.KeysMissing, 1, "", "The node lacks keys of the encrypted data, so it exits if it is elected.")
 	}
-	if leap := e.ClockLeap(); leap != 0 {
+	if leap := e.ClockLeap(); e.core.Clock.MayHaveBeenOff() {
+		add(condition.ClockDoubted, 1, "", "The server was off for %s, or its clock is wrong. It deletes nothing by the new time for an hour.", phrase.Duration(leap))
+	} else if leap != 0 {
 		add(condition.ClockLeapt, 1, "", "The server's clock has leapt by %s.", phrase.Duration(leap.Abs()))
 	}
 	for _, o := range e.Outages() {

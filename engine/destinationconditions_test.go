@@ -325,7 +325,7 @@ func TestDeadLettersAreReportedUntilReplayedOrPurged(t *testing.T) {
 		c.check(err)
 		c.want()
 		c.send("/", 101, func(s *Send) { s.NotBefore, s.ExpiresAt = time.Now().Add(time.Second/2), time.Now().Add(time.Second/4) })
-		c.want("dead_letters 100: The account test has at least 100 dead letters.")
+		c.want("dead_letters 101: The account test has 101 dead letters.")
 	})
 }
 

@@ -88,14 +88,15 @@ type Engine struct {
 	receivers *receivers.Service
 
 	// The views.
-	reads     *reads.Reader
-	history   *history.Service
-	finder    *finder.Service
-	customers *customers.Service
-	stats     *stats.Collector
-	census    *stats.Census
-	trail     *trail.Service
-	events    *events.Reporter
+	reads       *reads.Reader
+	deadLetters *reads.DeadLetters
+	history     *history.Service
+	finder      *finder.Service
+	customers   *customers.Service
+	stats       *stats.Collector
+	census      *stats.Census
+	trail       *trail.Service
+	events      *events.Reporter
 
 	// The upkeep.
 	jobs      *jobs.Service

@@ -17,6 +17,7 @@ func (e *Engine) registerGauges() {
 	gauge := func(name string, value func() float64) { m.Set.NewGauge(name, value) }
 	gauge("harepost_sends_waiting", func() float64 { return float64(e.gate.Queued()) })
 	gauge("harepost_attempts_in_flight", func() float64 { return float64(m.InFlight.Load()) })
+	gauge("harepost_company_dead_letters_total", func() float64 { return float64(m.Dead.Load()) })
 	gauge("harepost_jobs_running", func() float64 { return float64(e.state().CountRunningJobs()) })
 	gauge("harepost_deliveries_pending", func() float64 { return float64(e.state().Pending()) })
 	gauge("harepost_deliveries_in_memory", func() float64 { return float64(e.state().InMemory()) })

@@ -42,6 +42,7 @@ func (e *Engine) sendEvent(ctx context.Context, body []byte, labels ...string) e
 		Policy:  eventPolicy,
 		Sign:    true,
 		Labels:  labels,
+		isEvent: true,
 	})
 	return err
 }

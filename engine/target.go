@@ -22,6 +22,9 @@ func (e *Engine) CheckTarget(ctx context.Context, a AccountID, t *Target) error 
 // checkTargets is checkTarget for the target of a send and for its callbacks. With callbacks,
 // it reports that it may have waited.
 func (e *Engine) checkTargets(ctx context.Context, a AccountID, s *Send) (waited bool, err error) {
+	if s.isEvent {
+		return false, nil
+	}
 	if !s.hasCallbacks() {
 		return e.checkTarget(ctx, a, &s.Target)
 	}

@@ -123,6 +123,8 @@ type Send struct {
 	// Callback reports the end of the delivery, and FailureCallback its end as a dead letter. A
 	// cancellation is not reported. Either may be nil.
 	Callback, FailureCallback *Callback
+
+	isEvent bool // an operator event, whose target the operator has named
 }
 
 // A Receipt confirms that a Send is durable.

@@ -38,6 +38,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/views/trail"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/script"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -64,7 +65,8 @@ func newEngine(dir string, o Options) *Engine {
 
 	e.conditions = e.newBoard()
 	e.events = events.New(e.core, o.Events, events.Sources{
-		Board: e.conditions, Reads: e.reads, Inspect: e.inspector, NameOf: e.destinations.NameOf, AppOf: e.catalog.AppOfEndpoint,
+		Board: e.conditions, Reads: e.reads, Inspect: e.inspector, NameOf: e.destinations.NameOf,
+		AppOf: e.catalog.AppOfEndpoint, IsCustomer: e.catalog.IsCustomer,
 	}, e.sendEvent)
 	e.doors, e.private = e.newDoors(), e.newPrivate()
 	e.registerGauges()
@@ -135,8 +137,13 @@ func (e *Engine) connectViews(o *Options) {
 	e.census = stats.NewCensus(e.core)
 	e.customers = customers.New(e.core, e.catalog, e.destinations, e.stats, customers.Options{
 		ConsoleURL: o.ConsoleURL, NamesInMetrics: o.NamesInMetrics, Readers: e.polls.Readers,
+		Watched: func() []condition.Condition {
+			watched, _ := e.conditions.Watched()
+			return watched.Conditions
+		},
 	})
 	e.reads = reads.New(e.core, e.vault, e.destinations.WaitingFor)
+	e.deadLetters = reads.NewDeadLetters(e.core, e.catalog.IsCustomer)
 	e.history = history.New(e.core, e.vault, e.destinations.WaitingFor)
 	e.core.Trail = e.trail
 	e.core.Customers = e.customers
@@ -181,18 +188,20 @@ func (e *Engine) connectDelivery(o *Options) {
 	pool := script.NewPool(script.Options{Program: o.FanOut.ScriptProgram, Children: o.FanOut.ScriptProcesses, Memory: o.Memory, Logger: o.Logger})
 	scripts := &transform.Transformer{Pool: pool, Metrics: e.core.Metrics, Covers: e.covers}
 	e.receivers = receivers.New(receivers.Options{Core: e.core, Catalog: e.catalog, History: e.history, Messages: e.messages, Jobs: e.jobs, Scripts: scripts})
-	monitor := messages.NewMonitor(e.messages, o.FanOut.DisableAfter)
+	monitor := messages.NewMonitor(e.messages, e.stats, o.FanOut.DisableAfter)
 	e.catalog.OnEndpointChange(monitor)
 	e.attempts = dispatch.Options{
 		Core: e.core, Vault: e.vault, Catalog: e.catalog, Destinations: e.destinations, Reads: e.reads, Monitor: monitor,
-		Budgets:   e.budgets,
-		Refusals:  &dispatch.Refusals{Core: e.core, Egress: o.Transport, Trusted: e.Trusted},
-		Egress:    o.Transport,
-		Scripts:   scripts,
-		Callbacks: callbackIntake{e},
-		Covers:    e.covers,
-		Trusted:   e.Trusted,
-		Schedule:  o.FanOut.RetrySchedule,
+		DeadLetters: e.deadLetters,
+		EventTarget: o.Events.Target,
+		Budgets:     e.budgets,
+		Refusals:    &dispatch.Refusals{Core: e.core, Egress: o.Transport, Trusted: e.Trusted},
+		Egress:      o.Transport,
+		Scripts:     scripts,
+		Callbacks:   callbackIntake{e},
+		Covers:      e.covers,
+		Trusted:     e.Trusted,
+		Schedule:    o.FanOut.RetrySchedule,
 		Scheduler: scheduler.Options{
 			Slots: o.MaxInFlight, LongSlots: o.MaxLongInFlight, PayloadBytes: o.MaxPayloadBytesInFlight,
 			LaneConcurrency: o.LaneConcurrency, TripAfter: o.BreakerFailures,

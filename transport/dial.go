@@ -55,10 +55,20 @@ func newRestrictedDialer(o Options, r *resolver, h *handshaker) *dialer {
 	return newDialer(o, newGuard(o.PortalEgressAllow, o.Forbidden), r, h)
 }
 
+// newOperatorDialer returns the dialer for requests to an OperatorURL.
+func newOperatorDialer(o Options, r *resolver, h *handshaker) *dialer {
+	g := newGuard(o.EgressAllow, o.Forbidden)
+	g.allowsPrivate = true
+	return newDialer(o, g, r, h)
+}
+
 // dialerOf returns the dialer whose guard applies to dest.
 func (t *Transport) dialerOf(dest destination) *dialer {
-	if dest.restricted {
+	switch {
+	case dest.restricted:
 		return t.restricted
+	case dest.operator:
+		return t.operator
 	}
 	return t.dialer
 }

@@ -149,6 +149,9 @@ func anyContains(list []netip.Prefix, a netip.Addr) bool {
 type guard struct {
 	allow     []netip.Prefix
 	forbidden []netip.AddrPort
+
+	// allowsPrivate allows every address but the link-local ones, where clouds have their metadata services.
+	allowsPrivate bool
 }
 
 func newGuard(allow []netip.Prefix, forbidden []netip.AddrPort) *guard {
@@ -180,7 +183,7 @@ func (g *guard) allowed(a netip.Addr, port uint16) bool {
 	if g.own(a, port) {
 		return false
 	}
-	return anyContains(g.allow, a) || public(a)
+	return anyContains(g.allow, a) || public(a) || g.allowsPrivate && (a.IsGlobalUnicast() || a.IsLoopback())
 }
 
 // own reports whether a and port are a forbidden endpoint. It lists the network interfaces only if
@@ -233,7 +236,7 @@ func (g *guard) localAddrs(port uint16) []netip.Addr {
 // allows some private addresses. Otherwise they would be unusable anyway, and a lookup would reveal
 // to an account which of them exist.
 func (g *guard) mayLookUp(host string) bool {
-	return hostname.Valid(host) && (len(g.allow) > 0 || !hostname.IsLocal(host))
+	return hostname.Valid(host) && (len(g.allow) > 0 || g.allowsPrivate || !hostname.IsLocal(host))
 }
 
 // ParseLiteral parses a normalized host, without IPv6 brackets, as an IP address. It returns false

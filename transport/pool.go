@@ -28,8 +28,9 @@ type destination struct {
 	port uint16
 	tls  bool
 
-	// restricted separates the connections of Restricted requests, which pass a different guard.
+	// These separate the connections of Restricted requests and of an OperatorURL, which pass other guards.
 	restricted bool
+	operator   bool
 	credential uint64 // see TLSCredential
 }
 

@@ -69,6 +69,9 @@ type Request struct {
 	// Restricted applies Options.PortalEgressAllow instead of Options.EgressAllow, and refuses the
 	// ports of other protocols, such as 22 and 25.
 	Restricted bool
+	// OperatorURL means that the server's operator has named the URL in its settings. Its address may
+	// then be private, unless it is link-local or Forbidden. Restricted takes precedence.
+	OperatorURL bool
 	// Owner, unless it is 0, names whose request this is. One owner may use half of Options.Lookups,
 	// and its idle connections cannot displace all the others.
 	Owner uint64

@@ -113,3 +113,26 @@ func TestRestrictedRequestIsRefusedAtPortOfAnotherProtocol(t *testing.T) {
 		t.Errorf("the reason is %q", reason)
 	}
 }
+
+func TestOnlyAnOperatorURLReachesAPrivateAddress(t *testing.T) {
+	addr := receiver(t, responding(always(reply(200, ""))))
+	own := netip.MustParseAddrPort("127.0.0.1:1")
+	tr, err := New(Options{Forbidden: []netip.AddrPort{own}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tr.Close()
+	req := to(addr, "POST", "/", "{}")
+	for _, isOperators := range []bool{false, true, false} { // the last must not use the kept connection
+		req.OperatorURL = isOperators
+		if res := do(tr, req); (res.Outcome == Delivered) != isOperators {
+			t.Errorf("with OperatorURL %t, the result is %v", isOperators, res.Error())
+		}
+	}
+	// This only checks the addresses, and connects to none.
+	for host, want := range map[string]bool{"10.0.0.1": false, "fd00::1": false, "127.0.0.2": false, "169.254.0.1": true, "fe80::1": true, "0.0.0.0": true, "127.0.0.1": true} {
+		if got := tr.BlocksOperatorURL(host, own.Port()); got != want {
+			t.Errorf("%s is blocked: %t", host, got)
+		}
+	}
+}

@@ -23,6 +23,7 @@ type Transport struct {
 	resolver   *resolver
 	dialer     *dialer
 	restricted *dialer // for Restricted requests
+	operator   *dialer // for an OperatorURL
 	handshakes *handshaker
 	pool       *pool
 	balancers  balancers
@@ -65,8 +66,10 @@ func New(options Options) (*Transport, error) {
 	t.handshakes = newHandshaker(o)
 	t.dialer = newDialer(o, t.guard, t.resolver, t.handshakes)
 	t.restricted = newRestrictedDialer(o, t.resolver, t.handshakes)
+	t.operator = newOperatorDialer(o, t.resolver, t.handshakes)
 	if o.Proxy != nil {
 		t.restricted.proxy.checks = t.dialer.proxy.checks
+		t.operator.proxy.checks = t.dialer.proxy.checks
 	}
 	go t.sweepIdle()
 	return t, nil
@@ -151,7 +154,10 @@ func (t *Transport) attempt(req *Request, res *Result) *fault {
 	if req.Restricted && weburl.IsBadPort(req.Port) {
 		return faultBlocked
 	}
-	dest := destination{host: hostname.Normalize(req.Host), port: req.Port, tls: req.Scheme == "https", restricted: req.Restricted, credential: req.TLS.id()}
+	dest := destination{
+		host: hostname.Normalize(req.Host), port: req.Port, tls: req.Scheme == "https",
+		restricted: req.Restricted, operator: req.OperatorURL, credential: req.TLS.id(),
+	}
 
 	f, resend := t.send(dest, req, res)
 	if resend && time.Now().Before(req.deadline(res)) && req.restoreBody() {
@@ -373,6 +379,11 @@ func (t *Transport) CheckKnown(host string, port uint16) (known bool, err error)
 		return false, nil
 	}
 	return true, t.checked(host, err)
+}
+
+// BlocksOperatorURL reports whether a request to an OperatorURL is known to be refused. It starts no lookup.
+func (t *Transport) BlocksOperatorURL(host string, port uint16) bool {
+	return errors.Is(t.operator.checkKnown(hostname.Normalize(host), port), faultBlocked)
 }
 
 func (t *Transport) checked(host string, err error) error {

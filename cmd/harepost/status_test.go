@@ -120,7 +120,7 @@ func (s *stage) raise(kinds ...*condition.Kind) {
 					Kind: k, Subject: condition.Subject{Type: condition.OfServer, ID: strconv.Itoa(i)}, Since: time.Unix(1_750_000_000+int64(i), 0),
 					Cause: fmt.Sprintf("Cause %d of %s.", i, k.Name), Command: "harepost top",
 				}
-				if k.Audience >= condition.Account {
+				if k.Audience >= condition.Affected {
 					c.Subject.Account = uint64(account)
 				}
 				if k.Local == isLocal {
@@ -185,6 +185,8 @@ func TestStatusShowsEveryKindRaisedAndCleared(t *testing.T) {
 			s.run("status "+anonymous, status, fmt.Sprintf("%-8s %s", k.Severity, total), k.Advice)
 			s.run("status --strict "+anonymous, strictStatus)
 			switch {
+			case k.Audience == condition.Affected:
+				s.run("status "+owner, status, "needs the operator's attention")
 			case k.Audience != condition.OperatorOnly:
 				s.run("status "+owner, status, cause, "harepost top\n")
 			case k.Local:
@@ -209,7 +211,7 @@ func TestStatusShowsEveryKindRaisedAndCleared(t *testing.T) {
 func TestStatusListsFiveOfAKindAndAllWithKind(t *testing.T) {
 	s := openStage(t)
 	s.raise(append(slices.Repeat([]*condition.Kind{condition.EndpointFailing}, 30), condition.TaskStalled)...)
-	out := s.run("status", exit.Failed, "Cause 4 of", "account live", "Failing (endpoint_failing): 30 in all.", "harepost status --kind endpoint_failing\n")
+	out := s.run("status", exit.Failed, "Cause 25 of", "account live", "Failing (endpoint_failing): 30 in all.", "harepost status --kind endpoint_failing\n")
 	if strings.Count(out, "of endpoint_failing") != 5 || strings.Count(out, condition.EndpointFailing.Advice) != 1 || strings.Index(out, "error ") > strings.Index(out, "warning ") {
 		t.Errorf("want the error, and then five warnings with one advice:\n%s", out)
 	}
@@ -221,7 +223,7 @@ func TestStatusListsFiveOfAKindAndAllWithKind(t *testing.T) {
 	s.run("status --kind endpoint_faling --admin-token=", exit.Usage, "is not a kind of condition")
 
 	s.raise(slices.Repeat([]*condition.Kind{condition.EndpointFailing}, 1001)...)
-	s.run("status --kind endpoint_failing", exit.OK, "Cause 999 of", "1,001 in all; these are the oldest 1,000.")
+	s.run("status --kind endpoint_failing", exit.OK, "Cause 999 of", "1,001 in all; these are the newest 1,000.")
 }
 
 // cannedStatus serves responses by path, whatever the query. The key "date" sets that header.

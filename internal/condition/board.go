@@ -152,13 +152,14 @@ func (b *Board) list(scope Scope, term uint64, seen map[string]time.Time) List {
 	b.mu.Lock()
 	reporters, node, firstSeen := b.reporters, b.node, b.firstSeen
 	b.mu.Unlock()
-	l := List{Totals: make(map[*Kind]int)}
+	l := List{Totals: make(map[*Kind]int), OfCustomers: make(map[*Kind]int)}
 	for _, r := range reporters {
 		if !r.reach.applies(&scope, term != 0) {
 			continue
 		}
 		s := b.survey(r, &scope, term)
-		for kind, found := range s.byKind {
+		for g, found := range s.groups {
+			kind, shown := g.kind, 0
 			for _, c := range found {
 				if !scope.shows(&c) && kind != CheckFailed {
 					continue
@@ -176,11 +177,17 @@ func (b *Board) list(scope Scope, term uint64, seen map[string]time.Time) List {
 					}
 				}
 				c.Since, c.Count = c.Since.UTC().Truncate(time.Millisecond), max(c.Count, 1)
+				c.isSummedUp = scope.sumsUp(&c)
 				l.Conditions = append(l.Conditions, c)
-				l.Totals[kind]++
+				shown++
 			}
-			if omitted := s.totals[kind] - len(found); omitted > 0 && l.Totals[kind] > 0 {
-				l.Totals[kind] += omitted
+			if shown == 0 {
+				continue
+			}
+			total := shown + s.totals[g] - len(found)
+			l.Totals[kind] += total
+			if g.ofCustomers {
+				l.OfCustomers[kind] += total
 			}
 		}
 	}
@@ -207,8 +214,8 @@ func (b *Board) survey(r registered, scope *Scope, term uint64) *Survey {
 	if err != nil { // its text may name another account
 		s.Add(Condition{Kind: CheckFailed, Subject: Subject{Type: OfServer, ID: r.name}, Cause: "The server could not check its " + r.name + "."})
 	}
-	for kind, found := range s.byKind {
-		s.byKind[kind] = first(found)
+	for g, found := range s.groups {
+		s.groups[g] = first(found)
 	}
 
 	b.mu.Lock()
@@ -227,7 +234,7 @@ func (b *Board) survey(r registered, scope *Scope, term uint64) *Survey {
 
 // WriteMetrics writes the number of conditions of each kind in Prometheus text format. Each node
 // counts its own local kinds. The others are absent until the leader has counted them in its term,
-// because a zero would look like a recovery.
+// because a zero would look like a recovery. Customers' conditions count as notices.
 func (b *Board) WriteMetrics(out io.Writer) {
 	local := b.Local().Totals
 	watched, isCurrent := b.Watched()
@@ -240,6 +247,11 @@ func (b *Board) WriteMetrics(out io.Writer) {
 		} else if !isCurrent {
 			continue
 		}
-		fmt.Fprintf(out, "harepost_conditions{kind=%q,severity=%q} %d\n", k.Name, k.Severity, n)
+		const series = "harepost_conditions{kind=%q,severity=%q} %d\n"
+		if ofCustomers := watched.OfCustomers[k]; ofCustomers > 0 && k.Severity != Notice {
+			fmt.Fprintf(out, series, k.Name, Notice, ofCustomers)
+			n -= ofCustomers
+		}
+		fmt.Fprintf(out, series, k.Name, k.Severity, n)
 	}
 }

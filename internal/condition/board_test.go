@@ -56,8 +56,9 @@ func TestEarlierWatchDoesNotReplaceALaterOne(t *testing.T) {
 func TestEachScopeSeesItsOwn(t *testing.T) {
 	term := uint64(1)
 	b := newBoard(&term)
+	b.opts.Now = func() time.Time { return time.Unix(1e9, 0) } // then the kind decides the order
 	b.Register("node", Node, reporting(of(Outage, 0), of(StorageLow, 0)))
-	b.Register("sources", Server, reporting(of(SourceRefused, 7)))
+	b.Register("sources", Accounts, reporting(of(SourceRefused, 7)))
 	b.Register("queues", Accounts, reporting(of(QueuePaused, 7), of(DeadLetters, 8)))
 	b.Register("endpoints", Apps, reporting(of(EndpointBlocked, 7), of(EndpointFailing, 8), of(OrderBlocked, 7)))
 	f := func(scope Scope, want string) {
@@ -68,7 +69,7 @@ func TestEachScopeSeesItsOwn(t *testing.T) {
 	}
 	f(Scope{Operator: true}, "outage dead_letters endpoint_blocked endpoint_failing order_blocked source_refused storage_low queue_paused")
 	f(Scope{Operator: true, Account: 8}, "outage dead_letters endpoint_failing storage_low")
-	f(Scope{Account: 7}, "outage endpoint_blocked order_blocked queue_paused")
+	f(Scope{Account: 7}, "outage endpoint_blocked order_blocked source_refused queue_paused")
 	f(Scope{Portal: true, Account: 7, Apps: [][20]byte{{1}}}, "endpoint_blocked")
 	term = 0
 	f(Scope{Operator: true}, "outage storage_low")
@@ -84,7 +85,7 @@ func TestFailedCheckIsAnErrorForEveryone(t *testing.T) {
 	}
 }
 
-func TestListKeepsTheOldestAndCountsAll(t *testing.T) {
+func TestListKeepsTheNewestAndCountsAll(t *testing.T) {
 	const n = 2*MaxPerKind + 5
 	b, start := newBoard(new(uint64(1))), time.Unix(1e9, 0).UTC()
 	b.Register("queues", Accounts, func(s *Survey) error {
@@ -94,9 +95,45 @@ func TestListKeepsTheOldestAndCountsAll(t *testing.T) {
 		return nil
 	})
 	l := b.List(Scope{Operator: true})
-	if len(l.Conditions) != MaxPerKind || l.Totals[QueuePaused] != n || l.Conditions[0].Since != start || l.Verdict() != Notice {
+	if len(l.Conditions) != MaxPerKind || l.Totals[QueuePaused] != n || l.Conditions[0].Since != start.Add((n-1)*time.Second) || l.Verdict() != Notice {
 		t.Errorf("%d of %d conditions, the first since %s", len(l.Conditions), l.Totals[QueuePaused], l.Conditions[0].Since)
 	}
+}
+
+func TestCustomersTroubleNeitherCountsNorHidesTheCompanys(t *testing.T) {
+	const customers = 2*MaxPerKind + 5
+	b, start := newBoard(new(uint64(1))), time.Unix(1e9, 0).UTC()
+	var own []Condition
+	b.Register("endpoints", Apps, func(s *Survey) error {
+		for range customers {
+			s.Add(Condition{Kind: EndpointFailing, Subject: Subject{Account: 7, IsCustomer: true}, Since: start.Add(time.Hour)})
+		}
+		return reporting(own...)(s)
+	})
+	wantMetric := func(severity Severity, n int) {
+		t.Helper()
+		var page strings.Builder
+		b.Watch()
+		b.WriteMetrics(&page)
+		if want := fmt.Sprintf("{kind=\"endpoint_failing\",severity=%q} %d\n", severity, n); !strings.Contains(page.String(), want) {
+			t.Errorf("the metrics lack %s", want)
+		}
+	}
+	for scope, want := range map[*Scope]Severity{{Operator: true}: OK, {Account: 7}: OK, {Portal: true, Account: 7, Apps: [][20]byte{{1}}}: Warning} {
+		if l := b.List(*scope); l.Verdict() != want || l.OfCustomers[EndpointFailing] != customers {
+			t.Errorf("%+v has the verdict %s and %d of customers", scope, l.Verdict(), l.OfCustomers[EndpointFailing])
+		}
+	}
+	wantMetric(Warning, 0)
+
+	own = []Condition{of(EndpointFailing, 7), of(ScheduleFailing, 7)}
+	own[0].Since, own[1].Since = start, start.Add(time.Minute)
+	l := b.List(Scope{Account: 7})
+	if l.Verdict() != Warning || l.Conditions[0].Kind != ScheduleFailing || l.Conditions[1].Owner() != CompanyOwner {
+		t.Errorf("the verdict is %s, and the list begins with %+v", l.Verdict(), l.Conditions[:2])
+	}
+	wantMetric(Warning, 1)
+	wantMetric(Notice, customers)
 }
 
 func TestOnlyCostlyResultIsReusedAndOnlyInItsTerm(t *testing.T) {

@@ -29,6 +29,16 @@ type Condition struct {
 	Code      string    // of the last failure, or the cause of an outage
 	Detail    string    // the server's explanation of Code
 	ExpiresAt time.Time // of a certificate
+
+	isSummedUp bool // set by the board; see Scope.sumsUp
+}
+
+// Severity returns the severity that c has in its list.
+func (c *Condition) Severity() Severity {
+	if c.isSummedUp {
+		return Notice
+	}
+	return c.Kind.Severity
 }
 
 // A Subject is the thing that a condition is about.
@@ -40,6 +50,29 @@ type Subject struct {
 	Account     uint64 // 0 if it belongs to none
 	AccountName string // set by the board
 	App         App    // zero unless it belongs to an application
+	IsCustomer  bool   // it belongs to customers, and not to the account's company, as an inbox does
+}
+
+// An Owner says whose trouble a condition is.
+type Owner string
+
+// The owners.
+const (
+	ServerOwner   Owner = "server"
+	CompanyOwner  Owner = "company"  // of an account: its sends, schedules, queues, sources and inboxes
+	CustomerOwner Owner = "customer" // an application's endpoints and consumers, and its dead letters
+)
+
+// Owner returns whose trouble c is. Only the company can pause or limit a customer's endpoint.
+func (c *Condition) Owner() Owner {
+	isCompanysChoice := c.Kind == DestinationPaused || c.Kind == DestinationLimited
+	switch {
+	case c.Subject.IsCustomer && !isCompanysChoice:
+		return CustomerOwner
+	case c.Subject.Account != 0:
+		return CompanyOwner
+	}
+	return ServerOwner
 }
 
 // An App names an application.
@@ -69,15 +102,26 @@ const (
 // ID returns an id that stays the same for as long as the kind and the subject do.
 func (c *Condition) ID() string {
 	s := &c.Subject
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %q %s %s", c.Kind.Name, s.Account, s.Node, s.Type, s.ID))
+	key := fmt.Appendf(nil, "%s %d %q %s %s", c.Kind.Name, s.Account, s.Node, s.Type, s.ID)
+	if s.IsCustomer && s.Type == OfAccount { // the company may have the same kind
+		key = append(key, " customers"...)
+	}
+	sum := sha256.Sum256(key)
 	return fmt.Sprintf("cond_%x", sum[:10])
 }
 
-// compare orders conditions as a list does: by severity and kind, and then the oldest first.
+// compare orders conditions as a list does: customers' last, by severity, and then the newest first.
 func compare(x, y Condition) int {
 	a, b := &x.Subject, &y.Subject
-	return cmp.Or(x.Kind.compare(y.Kind), x.Since.Compare(y.Since),
+	return cmp.Or(cmp.Compare(x.rank(), y.rank()), y.Since.Compare(x.Since), cmp.Compare(x.Kind.Name, y.Kind.Name),
 		cmp.Compare(a.Account, b.Account), cmp.Compare(a.Node, b.Node), cmp.Compare(a.ID, b.ID))
+}
+
+func (c *Condition) rank() int {
+	if c.isSummedUp {
+		return len(severities)
+	}
+	return slices.Index(severities, c.Kind.Severity)
 }
 
 // Command returns a command line, such as Command("queues resume", name). It quotes the arguments,

@@ -6,6 +6,9 @@
 // The routes, the metric and the operator's events only render the list; the command line, the
 // console and the portal render the route.
 //
+// Every condition has an [Owner]. Some customers' endpoints are always dead, so their conditions are
+// notices for the operator and the account, come last, and share no bound with the others.
+//
 // To add a kind, declare it in kinds.go, report it from its service, and describe it in
 // docs/conditions.md. The package starts no goroutines.
 package condition

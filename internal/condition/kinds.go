@@ -1,18 +1,15 @@
 package condition
 
-import (
-	"cmp"
-	"slices"
-)
+import "slices"
 
-// A Severity says whose trouble a condition is.
+// A Severity says how urgent a condition is.
 type Severity string
 
 // The severities. OK is only the verdict on an empty list.
 const (
 	Error   Severity = "error"   // the server's own trouble
 	Warning Severity = "warning" // a receiver's or an account's, or something that will need attention
-	Notice  Severity = "notice"  // a person's choice, which raises no alert and no event
+	Notice  Severity = "notice"  // a person's choice, or a customer's trouble as its company sees it
 	OK      Severity = "ok"
 )
 
@@ -26,6 +23,7 @@ const (
 	OperatorOnly Audience = iota
 	AllAccounts           // every account, because it delays all of them
 	Everyone              // every account and every portal
+	Affected              // the subject's account, without the cause and the command, which are the operator's
 	Account               // the subject's account
 	Customer              // that account, and the portal of the subject's application
 )
@@ -57,10 +55,6 @@ func Find(name string) *Kind {
 	return nil
 }
 
-func (k *Kind) compare(other *Kind) int {
-	return cmp.Or(cmp.Compare(slices.Index(severities, k.Severity), slices.Index(severities, other.Severity)), cmp.Compare(k.Name, other.Name))
-}
-
 // The conditions of a node.
 var (
 	StorageFull = declare(Kind{"storage_full", Error, AllAccounts, true, "disk", "Storage full",
@@ -71,6 +65,8 @@ var (
 		"Stop the server and check its data directory; its log names the files."})
 	ClockLeapt = declare(Kind{"clock_leapt", Error, AllAccounts, true, "clock", "Clock has leapt",
 		"If the clock is wrong, correct it within the hour."})
+	ClockDoubted = declare(Kind{"clock_doubted", Notice, AllAccounts, true, "clock", "Was switched off",
+		"If the clock is right, this ends by itself within an hour. If it is wrong, correct it before then."})
 	Outage = declare(Kind{"outage", Error, AllAccounts, true, "outage", "Outage",
 		"Repair the part that fails; the deliveries then resume without having used attempts."})
 	TaskStalled = declare(Kind{"task_stalled", Error, OperatorOnly, true, "task", "Background task stalled",
@@ -87,6 +83,8 @@ var (
 		"Raise the memory limit or --memory-budget-bytes."})
 	ScriptsUnconfined = declare(Kind{"scripts_unconfined", Warning, OperatorOnly, true, "server", "Scripts not confined",
 		"Run the server on Linux for amd64 or arm64, in a container or unit that allows the calls seccomp, prctl and prlimit64; or start it with --script-processes 0."})
+	EventsBlocked = declare(Kind{"events_blocked", Warning, OperatorOnly, true, "server", "Events blocked",
+		"Start the server with another --events-url. Until then, operator events are only in its log."})
 	ServerCertificate = declare(Kind{"server_certificate_expiring", Warning, OperatorOnly, true, "expiry", "Server certificate expires",
 		"Renew the certificate, and reload the server."})
 )
@@ -119,17 +117,17 @@ var (
 		"Keep the target private, or start the server with --encryption-key-file."})
 	NoBackups = declare(Kind{"no_backups", Notice, OperatorOnly, false, "backup", "No backups",
 		"Start the server with --backup-to, unless you take backups in another way."})
-	SourceFailing = declare(Kind{"source_failing", Error, OperatorOnly, false, "source", "Source unreadable",
+	SourceFailing = declare(Kind{"source_failing", Error, Affected, false, "source", "Source unreadable",
 		"Repair the connection or the source's URL; its requests wait there."})
-	SourceLagging = declare(Kind{"source_lagging", Warning, OperatorOnly, false, "source", "Source lags",
+	SourceLagging = declare(Kind{"source_lagging", Warning, Affected, false, "source", "Source lags",
 		"Find out why its requests are not accepted, or not fast enough."})
-	SourceRefused = declare(Kind{"source_refused", Warning, OperatorOnly, false, "source", "Requests refused",
+	SourceRefused = declare(Kind{"source_refused", Warning, Affected, false, "source", "Requests refused",
 		"Read the reasons; then correct and retry the requests, or purge them."})
-	SourceLossy = declare(Kind{"source_lossy", Warning, OperatorOnly, false, "source", "Stream can lose messages",
+	SourceLossy = declare(Kind{"source_lossy", Warning, Affected, false, "source", "Stream can lose messages",
 		"Use a stream with file storage that refuses new messages when it is full, or accept the risk with allow_loss=true in the source's URL."})
-	SourceDropped = declare(Kind{"source_dropped", Warning, OperatorOnly, false, "source", "Messages dropped unread",
+	SourceDropped = declare(Kind{"source_dropped", Warning, Affected, false, "source", "Messages dropped unread",
 		"Publish the missing messages again, and raise or remove the stream's limits."})
-	SourceUnmatched = declare(Kind{"source_unmatched", Warning, OperatorOnly, false, "source", "Subject matches nothing",
+	SourceUnmatched = declare(Kind{"source_unmatched", Warning, Affected, false, "source", "Subject matches nothing",
 		"Correct the publisher's subject, or delete the consumer and correct subject= in the source's URL."})
 )
 
@@ -171,6 +169,8 @@ var (
 var (
 	EndpointFailing = declare(Kind{"endpoint_failing", Warning, Customer, false, "endpoint", "Failing",
 		"Repair the receiver or correct the URL; waiting messages are retried."})
+	ManyEndpointsFailing = declare(Kind{"many_endpoints_failing", Warning, Account, false, "endpoint", "Many endpoints failing",
+		"Look for a cause that they share, such as the server's network or clock, or a changed payload."})
 	EndpointBlocked = declare(Kind{"endpoint_blocked", Warning, Customer, false, "endpoint", "Blocked",
 		"Resend the failed message, or skip it to let the others go."})
 	EndpointDisabled = declare(Kind{"endpoint_disabled", Warning, Customer, false, "endpoint", "Disabled by the server",

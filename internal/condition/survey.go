@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// MaxPerKind bounds the conditions of one kind in a list. The others are only counted.
+// MaxPerKind bounds the conditions of one kind in a list, for customers and for the other owners
+// apart. The others are only counted.
 const MaxPerKind = 10_000
 
 // A Scope selects the conditions that a caller may see, and has asked for.
@@ -30,6 +31,10 @@ func (s *Scope) shows(c *Condition) bool {
 	return audience == AllAccounts || audience != OperatorOnly && owner == s.Account
 }
 
+// sumsUp reports whether c is only a notice in the scope, and does not count toward its verdict. Some
+// customers always have trouble, so that is a warning only in a list that is about them.
+func (s *Scope) sumsUp(c *Condition) bool { return c.Owner() == CustomerOwner && len(s.Apps) == 0 }
+
 // A Reporter adds the conditions of one service to a survey. It may be called concurrently, never
 // inside a read of the state, and must not scan deliveries. The board drops what the scope may not
 // see, so only a reporter with the reach Apps must keep to the survey's applications.
@@ -41,28 +46,35 @@ type Survey struct {
 	Apps    [][20]byte // if set, the only applications of Account to examine
 	Now     time.Time
 
-	byKind   map[*Kind][]Condition
-	totals   map[*Kind]int
+	groups   map[group][]Condition
+	totals   map[group]int
 	examined int
+}
+
+// A group is the conditions that share one bound, so that customers' cannot displace the company's.
+type group struct {
+	kind        *Kind
+	ofCustomers bool
 }
 
 // Add adds a condition.
 func (s *Survey) Add(c Condition) {
-	if s.byKind == nil {
-		s.byKind, s.totals = make(map[*Kind][]Condition), make(map[*Kind]int)
+	if s.groups == nil {
+		s.groups, s.totals = make(map[group][]Condition), make(map[group]int)
 	}
-	s.totals[c.Kind]++
-	list := append(s.byKind[c.Kind], c)
+	g := group{c.Kind, c.Owner() == CustomerOwner}
+	s.totals[g]++
+	list := append(s.groups[g], c)
 	if len(list) == 2*MaxPerKind {
 		list = first(list)
 	}
-	s.byKind[c.Kind] = list
+	s.groups[g] = list
 }
 
 // Examined counts objects that the reporter has looked at. The board reuses a costly result for a while.
 func (s *Survey) Examined(objects int) { s.examined += objects }
 
-// first sorts the conditions of a kind, and returns those that a list keeps.
+// first sorts the conditions of a group, and returns those that a list keeps.
 func first(list []Condition) []Condition {
 	slices.SortFunc(list, compare)
 	return slices.Delete(list, min(len(list), MaxPerKind), len(list))
@@ -70,16 +82,17 @@ func first(list []Condition) []Condition {
 
 // A List is the conditions in a scope.
 type List struct {
-	Conditions []Condition   // errors first, then by kind, then the oldest first
-	Totals     map[*Kind]int // including those beyond MaxPerKind
+	Conditions  []Condition   // errors first, customers' last, and otherwise the newest first
+	Totals      map[*Kind]int // including those beyond MaxPerKind
+	OfCustomers map[*Kind]int // the customers' part of Totals
 }
 
-// Verdict returns the highest severity in the list, or OK.
+// Verdict returns the highest severity in the list, or OK. Customers' notices do not count.
 func (l *List) Verdict() Severity {
-	if len(l.Conditions) == 0 {
+	if len(l.Conditions) == 0 || l.Conditions[0].isSummedUp {
 		return OK
 	}
-	return l.Conditions[0].Kind.Severity
+	return l.Conditions[0].Severity()
 }
 
 // Of returns the conditions of a kind.

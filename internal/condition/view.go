@@ -13,8 +13,10 @@ type View struct {
 	ID string `json:"id" schema:"maxLength: 25"`
 	// See docs/conditions.md; later releases add kinds
 	Kind string `json:"kind" schema:"maxLength: 64"`
-	// error: the server's own trouble. warning: a receiver's or an account's. notice: a person's choice
+	// error: the server's own trouble. warning: a receiver's or an account's. notice: a person's choice, or a customer's trouble in a list that is not about chosen applications
 	Severity Severity `json:"severity" schema:"enum: [error, warning, notice]"`
+	// Whose trouble it is. company: an account's sends, schedules, queues, sources and inboxes. customer: an application's endpoints, consumers and dead letters
+	Owner Owner `json:"owner" schema:"enum: [server, company, customer]"`
 	// The kind in a few words
 	Title string `json:"title" schema:"maxLength: 64"`
 	// What it is about
@@ -61,17 +63,23 @@ type stepView struct {
 // Show returns c as the caller of a scope sees it. accountID is the text of the subject's account.
 func (c *Condition) Show(scope *Scope, accountID string) View {
 	s, command := &c.Subject, c.Command
+	isOfAccount := s.Account != 0 && c.Kind.Audience != OperatorOnly && c.Kind.Audience != Affected
 	if scope.Portal { // a customer has no command line
 		command = ""
-	} else if scope.Operator && s.Account != 0 && command != "" && c.Kind.Audience != OperatorOnly && !strings.Contains(command, accountID) {
+	} else if scope.Operator && isOfAccount && command != "" && !strings.Contains(command, accountID) {
 		flags, rest, found := strings.Cut(command, " -- ")
 		if command = flags + " --account-id " + accountID; found {
 			command += " -- " + rest
 		}
 	}
 	v := View{
-		ID: c.ID(), Kind: c.Kind.Name, Severity: c.Kind.Severity, Title: c.Kind.Title, Since: c.Since, Count: c.Count, Cause: c.Cause,
+		ID: c.ID(), Kind: c.Kind.Name, Severity: c.Severity(), Owner: c.Owner(), Title: c.Kind.Title,
+		Since: c.Since, Count: c.Count, Cause: c.Cause,
 		Subject: subjectView{Type: s.Type, ID: orNull(s.ID), Node: orNull(s.Node)}, NextStep: stepView{c.Kind.Advice, orNull(command)},
+	}
+	if c.Kind.Audience == Affected && !scope.Operator { // the cause may name the operator's hosts
+		v.Cause = "The " + string(s.Type) + " " + s.ID + " needs the operator's attention."
+		v.NextStep = stepView{Text: "Ask the operator, whose list of conditions has the cause."}
 	}
 	if s.Account != 0 && !scope.Portal {
 		v.Subject.Account = &accountView{accountID, s.AccountName}

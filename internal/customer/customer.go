@@ -14,12 +14,14 @@ type Service interface {
 	Health(account uint64, app, endpoint [20]byte) (Health, error)
 	BusiestApps(account uint64, limit int) (Top[BusyApp], error)
 	FailingEndpoints(account uint64, limit int) (Top[Report], error)
+	AllFailingEndpoints(account uint64, after string, limit int) (page []Report, next string, err error)
 }
 
 // A Customer names an application and one of its endpoints.
 type Customer struct {
 	App      App
 	Endpoint Endpoint
+	IsInbox  bool // then the endpoint is the company's own handler
 }
 
 // An App names an application.

@@ -26,6 +26,8 @@ type Health struct {
 	Blocked      bool
 	BlockedSince time.Time
 
+	DisabledByServer bool // for its failures, or at its receiver's wish
+
 	Waiting     int64     // pending deliveries, including those in flight and in its order
 	NextAttempt time.Time // zero if none is planned
 	WaitingFor  string    // why that attempt has not started, as for a delivery

@@ -11,7 +11,6 @@ import (
 const (
 	passingFailure = time.Minute      // failures may raise nothing for so long
 	idleFailure    = 10 * time.Minute // a destination with nothing pending is reported for so long
-	maxDeadLetters = 100              // that are counted
 )
 
 // sameMoment is how close two responses must be for the server to record them in either order.
@@ -77,8 +76,11 @@ func (w *world) count(matches func(*entry) bool) int {
 func (w *world) expectConditions() (x expectation) {
 	leapt := !w.leaptAt.IsZero() // the server's times may then be in any order
 	x.add(false, leapt, "error clock_leapt")
-	dead := w.count((*entry).dead)
-	x.add(dead > 0, false, "warning dead_letters", min(dead, maxDeadLetters))
+	x.add(false, leapt, "notice clock_doubted")
+	ofCustomers := w.count(func(d *entry) bool { return d.dead() && d.endpoint != nil })
+	own := w.count((*entry).dead) - ofCustomers
+	x.add(own > 0, false, "warning dead_letters", own)
+	x.add(ofCustomers > 0, false, "customer's dead_letters", ofCustomers)
 	if d := w.orderingKey.blocker; d != nil {
 		waiting := w.count(func(other *entry) bool { return other.order == d.order && other.pending() })
 		x.add(true, false, "warning order_blocked", d.id, max(waiting, 1))
@@ -90,6 +92,7 @@ func (w *world) expectConditions() (x expectation) {
 		hasPending := w.count(func(d *entry) bool { return d.host == h && d.pending() }) > 0
 		mayFail := h.health.mayFail && (hasPending || leapt || idle < idleFailure+time.Second)
 		x.add(!leapt && h.health.isLasting() && idle < idleFailure-time.Second, mayFail, "warning destination_failing", name)
+		x.add(false, hasPending && !h.health.failedAt.IsZero(), "notice destination_throttled", name)
 	}
 	for _, e := range w.endpoints {
 		hasPending := w.count(func(d *entry) bool { return d.endpoint == e && d.pending() }) > 0
@@ -98,12 +101,13 @@ func (w *world) expectConditions() (x expectation) {
 			continue
 		}
 		x.add(e.paused, false, "notice destination_paused", e.id)
-		x.add(e.blocker() != nil, false, "warning endpoint_blocked", e.id)
-		x.add(e.disabledByServer && !leapt, e.disabledByServer, "warning endpoint_disabled", e.id)
+		x.add(e.blocker() != nil, false, "customer's endpoint_blocked", e.id)
+		x.add(e.disabledByServer && !leapt, e.disabledByServer, "customer's endpoint_disabled", e.id)
 		if h := &e.health; !e.disabled && !e.paused && e.blocker() == nil {
 			isDown := !leapt && h.isLasting() && (h.refused || h.succeededAt.IsZero())
-			x.add(isDown, h.mayFail || leapt && !h.failedAt.IsZero(), "warning endpoint_failing", e.id)
-			x.add(false, h.mayFail && hasPending, "warning deliveries_overdue", "flow:"+e.id) // behind a breaker
+			x.add(isDown, h.mayFail || leapt && !h.failedAt.IsZero(), "customer's endpoint_failing", e.id)
+			x.add(false, h.mayFail && hasPending, "customer's destination_throttled", "flow:"+e.id)
+			x.add(false, h.mayFail && hasPending, "customer's deliveries_overdue", "flow:"+e.id) // behind a breaker
 		}
 	}
 	return x
@@ -112,6 +116,7 @@ func (w *world) expectConditions() (x expectation) {
 type conditionView struct {
 	Kind     string `json:"kind"`
 	Severity string `json:"severity"`
+	Owner    string `json:"owner"`
 	Count    int    `json:"count"`
 	Subject  struct {
 		ID string `json:"id"`
@@ -121,6 +126,9 @@ type conditionView struct {
 // String returns the condition as an expectation has it.
 func (c conditionView) String() string {
 	text := c.Severity + " " + c.Kind
+	if c.Owner == "customer" && c.Severity == "notice" {
+		text = "customer's " + c.Kind
+	}
 	switch c.Kind {
 	case "dead_letters":
 		return fmt.Sprint(text, " ", c.Count)

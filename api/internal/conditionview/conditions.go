@@ -18,7 +18,7 @@ import (
 	"github.com/harepost/harepost/internal/private"
 )
 
-// The bounds of the parameter limit, which counts the conditions of each kind.
+// The bounds of the parameter limit, which counts the conditions of each kind and owner.
 const (
 	defaultLimit = 20
 	maxLimit     = 1000
@@ -54,9 +54,9 @@ func (q *Query) Read(name, value string) (known bool, err *problem.Problem) {
 }
 
 type listJSON struct {
-	// The highest severity, whatever kind and limit select; ok if there is no condition
+	// The highest severity, whatever kind and limit select; ok if there is no condition, or only customers' notices
 	Verdict condition.Severity `json:"verdict" schema:"enum: [error, warning, notice, ok]"`
-	// Errors first, then by kind, then the oldest first
+	// Errors first, customers' notices last, and otherwise the newest first
 	Data []condition.View `json:"data"`
 	// The kinds that are present
 	Kinds []kindJSON `json:"kinds"`
@@ -65,26 +65,34 @@ type listJSON struct {
 type kindJSON struct {
 	// See docs/conditions.md; later releases add kinds
 	Kind string `json:"kind" schema:"maxLength: 64"`
-	// error: the server's own trouble. warning: a receiver's or an account's. notice: a person's choice
+	// The highest among its conditions
 	Severity condition.Severity `json:"severity" schema:"enum: [error, warning, notice]"`
 	// The kind in a few words
 	Title string `json:"title" schema:"maxLength: 64"`
 	// Including those beyond the limit
 	Total int `json:"total" schema:"minimum: 1"`
+	// How many of the total are customers'
+	Customers int `json:"customers" schema:"minimum: 0"`
 }
 
 // Respond writes the conditions that the caller may see. warnings is nil, or follows the list.
 func (q *Query) Respond(c *web.Call, warnings any) error {
 	scope := condition.Scope{Operator: c.Caller.IsOperator(), Portal: c.Caller.Kind == web.PortalToken, Account: uint64(c.Account), Apps: q.Apps}
 	all := private.Of(c.Engine).Conditions.List(scope)
-	v, listed := listJSON{Verdict: all.Verdict()}, make(map[string]int)
+	type group struct {
+		kind  string
+		owner condition.Owner
+	}
+	v, listed := listJSON{Verdict: all.Verdict()}, make(map[group]int)
 	for i := range all.Conditions {
 		found := &all.Conditions[i]
 		k := found.Kind
 		if !slices.ContainsFunc(v.Kinds, func(seen kindJSON) bool { return seen.Kind == k.Name }) {
-			v.Kinds = append(v.Kinds, kindJSON{k.Name, k.Severity, k.Title, all.Totals[k]})
+			v.Kinds = append(v.Kinds, kindJSON{k.Name, found.Severity(), k.Title, all.Totals[k], all.OfCustomers[k]})
 		}
-		if listed[k.Name]++; listed[k.Name] <= cmp.Or(q.limit, defaultLimit) && (q.kind == nil || q.kind == k) {
+		g := group{k.Name, found.Owner()}
+		listed[g]++
+		if listed[g] <= cmp.Or(q.limit, defaultLimit) && (q.kind == nil || q.kind == k) {
 			v.Data = append(v.Data, found.Show(&scope, engine.AccountID(found.Subject.Account).String()))
 		}
 	}

@@ -395,7 +395,7 @@ func (h *Handlers) routes() []web.Route {
 			ID: "listFailingEndpoints", Tag: "Deliveries", Summary: "List the endpoints that fail most",
 			Description: "Lists the endpoints that are failing, and then others that have failed in the last 24 hours. Each part begins with the most " +
 				"failed attempts. With the admin token and no account_id, it covers all accounts.",
-			Params: []string{"Limit"}, Out: web.Out(200, "FailingEndpoints", "The ranking"),
+			Params: []string{"Limit", "AllFailing", "FailingCursor"}, Out: web.Out(200, "FailingEndpoints", "The ranking"),
 		}},
 		{Method: "GET", Path: "/v1/audit", Access: Overview, Scope: web.Read, Handle: h.listAudit, Doc: web.Doc{
 			ID: "listAudit", Tag: "Keys and secrets", Summary: "List the audit trail",

@@ -1,9 +1,11 @@
 package native
 
 import (
+	"regexp"
 	"time"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/private"
@@ -18,13 +20,38 @@ func (h *Handlers) listBusiestApps(c *web.Call) error {
 
 // listFailingEndpoints handles GET /v1/top/failing-endpoints.
 func (h *Handlers) listFailingEndpoints(c *web.Call) error {
+	switch all := c.HTTP.QueryArgs().Peek("all"); string(all) {
+	case "true":
+		return h.listAllFailingEndpoints(c)
+	case "", "false":
+	default:
+		return problem.Invalid("all", problem.Quote(all), "true or false")
+	}
 	return writeTop(h, c, private.Of(h.Engine).Customers.FailingEndpoints, showFailedEndpoint)
 }
+
+var endpointCursor = regexp.MustCompile(`^[0-9a-f]{96}$`)
+
+// listAllFailingEndpoints responds with a page of the failing and the disabled endpoints.
+func (h *Handlers) listAllFailingEndpoints(c *web.Call) error {
+	q, err := readList(h, c, func(text string) (string, bool) { return text, endpointCursor.MatchString(text) }, isTopParameter)
+	if err != nil {
+		return err
+	}
+	page, next, err := private.Of(h.Engine).Customers.AllFailingEndpoints(uint64(c.Account), q.From, q.Limit)
+	if err != nil {
+		return err
+	}
+	end := topEndJSON{Exact: true, Complete: true, NextCursor: next}
+	return writeList(c, jsonenc.Each(page, showFailedEndpoint), end, &q.warnings)
+}
+
+func isTopParameter(name, _ string) (bool, error) { return name == "account_id" || name == "all", nil }
 
 // writeTop responds with a ranking, which has one page.
 func writeTop[T, V any](h *Handlers, c *web.Call, rank func(account uint64, limit int) (customer.Top[T], error), show func(*T) V) error {
 	noCursor := func(string) (struct{}, bool) { return struct{}{}, false }
-	q, err := readList(h, c, noCursor, func(name, _ string) (bool, error) { return name == "account_id", nil })
+	q, err := readList(h, c, noCursor, isTopParameter)
 	if err != nil {
 		return err
 	}
@@ -32,7 +59,7 @@ func writeTop[T, V any](h *Handlers, c *web.Call, rank func(account uint64, limi
 	if err != nil {
 		return err
 	}
-	return writeList(c, jsonenc.Each(top.List, show), topEndJSON{top.Exact, top.Complete, top.CountedSince}, &q.warnings)
+	return writeList(c, jsonenc.Each(top.List, show), topEndJSON{top.Exact, top.Complete, top.CountedSince, ""}, &q.warnings)
 }
 
 // topEndJSON follows the data of a ranking.
@@ -43,6 +70,8 @@ type topEndJSON struct {
 	Complete bool `json:"complete"`
 	// This node may have missed earlier traffic, as in the statistics
 	CountedSince time.Time `json:"counted_since"`
+	// With all=true, pass this as cursor to get the next page. Absent on the last page.
+	NextCursor string `json:"next_cursor,omitzero" schema:"pattern: '^[0-9a-f]{96}$'"`
 }
 
 type accountNameJSON struct {

@@ -100,7 +100,7 @@ components:
       schema: {type: string, maxLength: 258}
       example: app_371bcYp4X4mq1XUsH5MbXDGinue
     ConditionKind: {name: kind, in: query, description: Only the conditions of this kind, schema: {type: string, pattern: '^[a-z_]{1,64}$'}, example: queue_paused}
-    ConditionLimit: {name: limit, in: query, description: How many conditions of each kind to list, schema: {type: integer, minimum: 1, maximum: 1000, default: 20}, example: 5}
+    ConditionLimit: {name: limit, in: query, description: How many conditions of each kind and owner to list, schema: {type: integer, minimum: 1, maximum: 1000, default: 20}, example: 5}
     Order: {name: order, in: query, description: The order by time of creation, schema: {type: string, enum: [ascending, descending]}, example: descending}
     Before:
       name: before
@@ -754,13 +754,13 @@ components:
           properties: {application: {examples: [{id: app_1srOrx2ZWZBpBUvZwXKQmoEYga2, uid: shop-17, name: Shop 17}]}}
           examples: [{type: endpoint, id: ep_1srOrx2ZWZBpBUvZwXKQmoEYga2, node: null, account: null, application: null}]
         next_step: {examples: [{text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}]}
-      examples: [{id: cond_5c1f0a9be27d43a86f10, kind: queue_paused, severity: notice, title: Queue paused, subject: {type: queue, id: imports, node: null, account: {id: acc_04t9qm2x7c3e0, name: Shop}, application: null}, since: '2026-01-31T12:00:00Z', count: 30, cause: The queue imports is paused; 30 deliveries wait., next_step: {text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}}]
+      examples: [{id: cond_5c1f0a9be27d43a86f10, kind: queue_paused, severity: notice, owner: company, title: Queue paused, subject: {type: queue, id: imports, node: null, account: {id: acc_04t9qm2x7c3e0, name: Shop}, application: null}, since: '2026-01-31T12:00:00Z', count: 30, cause: The queue imports is paused; 30 deliveries wait., next_step: {text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}}]
     Conditions:
       x-go: conditionview.listJSON
       description: The verdict, and the conditions behind it.
       properties:
-        kinds: {items: {description: A kind with its number of conditions, examples: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1}]}}
-      examples: [{verdict: notice, data: [{id: cond_5c1f0a9be27d43a86f10, kind: queue_paused, severity: notice, title: Queue paused, subject: {type: queue, id: imports, node: null, account: {id: acc_04t9qm2x7c3e0, name: Shop}, application: null}, since: '2026-01-31T12:00:00Z', count: 30, cause: The queue imports is paused; 30 deliveries wait., next_step: {text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}}], kinds: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1}]}]
+        kinds: {items: {description: A kind with its number of conditions, examples: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1, customers: 0}]}}
+      examples: [{verdict: notice, data: [{id: cond_5c1f0a9be27d43a86f10, kind: queue_paused, severity: notice, owner: company, title: Queue paused, subject: {type: queue, id: imports, node: null, account: {id: acc_04t9qm2x7c3e0, name: Shop}, application: null}, since: '2026-01-31T12:00:00Z', count: 30, cause: The queue imports is paused; 30 deliveries wait., next_step: {text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}}], kinds: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1, customers: 0}]}]
     Order:
       x-go: endpoints.orderJSON
       description: The state of an endpoint's ordered messages

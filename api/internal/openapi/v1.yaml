@@ -146,8 +146,10 @@ components:
       example: https://your-app.com:443
     CredentialName: {x-after: credentials, name: name, in: path, required: true, description: The credential's name, schema: {type: string, pattern: $ShortName}, example: erp}
     CredentialCursor: {name: cursor, in: query, description: The next_cursor of the previous page, schema: {type: string, pattern: $ShortName}, example: erp}
+    AllFailing: {name: all, in: query, description: 'List all failing and disabled endpoints in pages, instead of the ranking.', schema: {type: boolean, default: false}, example: true}
+    FailingCursor: {name: cursor, in: query, description: 'With all=true, the next_cursor of the previous page', schema: {type: string, pattern: '^[0-9a-f]{96}$'}, example: '26a4d0ba76dc00010f2c5b1d0f2c5b1d0f2c5b1d0f2c5b1d0f2c5b1d0f2c5b1d0f2c5b1d0f2c5b1d0f2c5b1d0f2c5b1d'}
     ConditionKind: {name: kind, in: query, description: Only the conditions of this kind, schema: {type: string, pattern: '^[a-z_]{1,64}$'}, example: queue_paused}
-    ConditionLimit: {name: limit, in: query, description: How many conditions of each kind to list, schema: {type: integer, minimum: 1, maximum: 1000, default: 20}, example: 5}
+    ConditionLimit: {name: limit, in: query, description: How many conditions of each kind and owner to list, schema: {type: integer, minimum: 1, maximum: 1000, default: 20}, example: 5}
     ConditionApps:
       name: app_id
       in: query
@@ -1093,14 +1095,14 @@ components:
           properties: {application: {examples: [{id: app_1srOrx2ZWZBpBUvZwXKQmoEYga2, uid: shop-17, name: Shop 17}]}}
           examples: [{type: endpoint, id: ep_1srOrx2ZWZBpBUvZwXKQmoEYga2, node: null, account: null, application: null}]
         next_step: {examples: [{text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}]}
-      examples: [{id: cond_5c1f0a9be27d43a86f10, kind: queue_paused, severity: notice, title: Queue paused, subject: {type: queue, id: imports, node: null, account: {id: acc_04t9qm2x7c3e0, name: Shop}, application: null}, since: '2026-01-31T12:00:00Z', count: 30, cause: The queue imports is paused; 30 deliveries wait., next_step: {text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}}]
+      examples: [{id: cond_5c1f0a9be27d43a86f10, kind: queue_paused, severity: notice, owner: company, title: Queue paused, subject: {type: queue, id: imports, node: null, account: {id: acc_04t9qm2x7c3e0, name: Shop}, application: null}, since: '2026-01-31T12:00:00Z', count: 30, cause: The queue imports is paused; 30 deliveries wait., next_step: {text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}}]
     Conditions:
       x-go: conditionview.listJSON
       description: The verdict, and the conditions behind it.
       properties:
-        kinds: {items: {description: A kind with its number of conditions, examples: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1}]}}
+        kinds: {items: {description: A kind with its number of conditions, examples: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1, customers: 0}]}}
         warnings: {$ref: Warnings}
-      examples: [{verdict: notice, data: [{id: cond_5c1f0a9be27d43a86f10, kind: queue_paused, severity: notice, title: Queue paused, subject: {type: queue, id: imports, node: null, account: {id: acc_04t9qm2x7c3e0, name: Shop}, application: null}, since: '2026-01-31T12:00:00Z', count: 30, cause: The queue imports is paused; 30 deliveries wait., next_step: {text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}}], kinds: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1}]}]
+      examples: [{verdict: notice, data: [{id: cond_5c1f0a9be27d43a86f10, kind: queue_paused, severity: notice, owner: company, title: Queue paused, subject: {type: queue, id: imports, node: null, account: {id: acc_04t9qm2x7c3e0, name: Shop}, application: null}, since: '2026-01-31T12:00:00Z', count: 30, cause: The queue imports is paused; 30 deliveries wait., next_step: {text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}}], kinds: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1, customers: 0}]}]
     ExpiringCertificates:
       x-go: native.totalJSON
       description: The certificates that expire first.

@@ -23,6 +23,7 @@ type finding struct {
 func (set *Set) ReportConditions(survey *condition.Survey) error {
 	for _, s := range set.All {
 		st := s.Status()
+		st.Account = s.accountID() // also if its database has never been reached
 		add := func(kind *condition.Kind, since time.Time, count int64, command, format string, args ...any) {
 			survey.Add(condition.Condition{
 				Kind: kind, Subject: condition.Subject{Type: condition.OfSource, ID: st.Name, Account: uint64(st.Account)},

@@ -56,9 +56,9 @@ tests:
   - name: a burst of dead letters spans a change of leader
     interval: 1m
     input_series:
-      - series: 'harepost_deliveries_finished_total{job="harepost",instance="n1",status="dead_letter"}'
+      - series: 'harepost_company_dead_letters_total{job="harepost",instance="n1"}'
         values: 0+0x10 70+0x9
-      - series: 'harepost_deliveries_finished_total{job="harepost",instance="n2",status="dead_letter"}'
+      - series: 'harepost_company_dead_letters_total{job="harepost",instance="n2"}'
         values: 0+0x12 70+0x7
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})

@@ -275,13 +275,13 @@ tests:
         values: 1+0x19 stale
       - series: 'harepost_endpoint_failing_seconds{job="harepost",instance="n1",account="acc_1",destination="flow:ep_1"}'
         values: 0+60x19 stale
-      - series: 'harepost_endpoint_info{job="harepost",instance="n1",account="acc_1",destination="flow:ep_1",application="app_1"}'
+      - series: 'harepost_endpoint_info{job="harepost",instance="n1",account="acc_1",destination="flow:ep_1",application="app_1",owner="company"}'
         values: 1+0x19 stale
       - series: 'harepost_conditions{job="harepost",instance="n2",kind="endpoint_failing",severity="warning"}'
         values: _x21 1+0x9 0+0x10
       - series: 'harepost_endpoint_failing_seconds{job="harepost",instance="n2",account="acc_1",destination="flow:ep_1"}'
         values: _x22 1320+60x8 stale
-      - series: 'harepost_endpoint_info{job="harepost",instance="n2",account="acc_1",destination="flow:ep_1",application="app_1"}'
+      - series: 'harepost_endpoint_info{job="harepost",instance="n2",account="acc_1",destination="flow:ep_1",application="app_1",owner="company"}'
         values: _x22 1+0x8 stale
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -316,3 +316,57 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 36m
         exp_samples: []
+
+  - name: alerts name their subjects
+    interval: 1m
+    input_series:
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="outage",severity="error"}'
+        values: 1+0x70
+      - series: 'harepost_outage{job="harepost",instance="n1",cause="proxy"}'
+        values: 1+0x70
+      - series: 'harepost_outage{job="harepost",instance="n1",cause="sockets"}'
+        values: 0+0x70
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="node_unreachable",severity="error"}'
+        values: 1+0x70
+      - series: 'harepost_cluster_peer_reachable{job="harepost",instance="n1",node="n2"}'
+        values: 0+0x70
+      - series: 'harepost_cluster_peer_reachable{job="harepost",instance="n1",node="n3"}'
+        values: 1+0x70
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="node_behind",severity="warning"}'
+        values: 1+0x70
+      - series: 'harepost_cluster_peer_lag_entries{job="harepost",instance="n1",node="n3"}'
+        values: 20000+0x70
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="source_failing",severity="error"}'
+        values: 1+0x70
+      - series: 'harepost_source_up{job="harepost",instance="n1",source="outbox"}'
+        values: 0+0x70
+      - series: 'harepost_source_up{job="harepost",instance="n1",source="stream"}'
+        values: 1+0x70
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="source_lagging",severity="warning"}'
+        values: 1+0x70
+      - series: 'harepost_source_lag_seconds{job="harepost",instance="n1",source="stream"}'
+        values: 90+0x70
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="source_refused",severity="warning"}'
+        values: 1+0x70
+      - series: 'harepost_source_refused{job="harepost",instance="n1",source="stream"}'
+        values: 2+0x70
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="certificate_expiring",severity="warning"}'
+        values: 1+0x70
+      - series: 'harepost_certificate_expiry_seconds{job="harepost",instance="n1",account="acc_1",holder="credential:erp",owner="company"}'
+        values: 86400+0x70
+      - series: 'harepost_certificate_expiry_seconds{job="harepost",instance="n1",account="acc_1",holder="ep_1",owner="customer"}'
+        values: 86400+0x70
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="storage_low",severity="warning"}'
+        values: 1+0x70
+    promql_expr_test:
+      - expr: count by (alertname, cause, node, source, holder, instance) (ALERTS{alertstate="firing"})
+        eval_time: 65m
+        exp_samples:
+          - {labels: '{alertname="HarepostOutage",cause="proxy"}', value: 1}
+          - {labels: '{alertname="HarepostNodeAway",node="n2"}', value: 1}
+          - {labels: '{alertname="HarepostNodeFallsBehind",node="n3"}', value: 1}
+          - {labels: '{alertname="HarepostSourceDown",source="outbox"}', value: 1}
+          - {labels: '{alertname="HarepostSourceLags",source="stream"}', value: 1}
+          - {labels: '{alertname="HarepostSourceRefusesRequests",source="stream"}', value: 1}
+          - {labels: '{alertname="HarepostReceiverCertificateExpires",holder="credential:erp"}', value: 1}
+          - {labels: '{alertname="HarepostDataNearLimit",instance="n1"}', value: 1}

@@ -11,7 +11,7 @@ tests:
         values: 1+0x20
       - series: 'harepost_accepting_sends{job="harepost",instance="n1"}'
         values: 1+0x20
-      - series: 'harepost_deliveries_finished_total{job="harepost",instance="n1",status="dead_letter"}'
+      - series: 'harepost_company_dead_letters_total{job="harepost",instance="n1"}'
         values: 0+1x20
       - series: 'harepost_attempts_total{job="harepost",instance="n1",outcome="failed"}'
         values: 0+10x20
@@ -45,15 +45,15 @@ tests:
         values: 1+0x20
       - series: 'harepost_endpoint_failing_seconds{job="harepost",instance="n1",account="acc_1",destination="flow:ep_1"}'
         values: 0+60x20
-      - series: 'harepost_endpoint_info{job="harepost",instance="n1",account="acc_1",destination="flow:ep_1",application="app_1",customer="Acme",url="https://acme.example/hooks",console_url="https://hooks.example/console/apps/app_1/endpoints/ep_1?account_id=acc_1"}'
+      - series: 'harepost_endpoint_info{job="harepost",instance="n1",account="acc_1",destination="flow:ep_1",application="app_1",owner="company",customer="Acme",url="https://acme.example/hooks",console_url="https://hooks.example/console/apps/app_1/endpoints/ep_1?account_id=acc_1"}'
         values: 1+0x20
       - series: 'harepost_endpoint_failing_seconds{job="harepost",instance="n1",account="acc_1",destination="flow:ep_2"}'
         values: 2400+60x20
-      - series: 'harepost_endpoint_info{job="harepost",instance="n1",account="acc_1",destination="flow:ep_2",application="app_2"}'
+      - series: 'harepost_endpoint_info{job="harepost",instance="n1",account="acc_1",destination="flow:ep_2",application="app_2",owner="company"}'
         values: 1+0x20
       - series: 'harepost_endpoint_failing_seconds{job="harepost",instance="n1",account="acc_1",destination="flow:ep_3"}'
         values: _x10 0+60x10
-      - series: 'harepost_endpoint_info{job="harepost",instance="n1",account="acc_1",destination="flow:ep_3",application="app_3"}'
+      - series: 'harepost_endpoint_info{job="harepost",instance="n1",account="acc_1",destination="flow:ep_3",application="app_3",owner="company"}'
         values: 1+0x20
     alert_rule_test:
       - alertname: HarepostEndpointFailing
@@ -64,12 +64,12 @@ tests:
                url: "https://acme.example/hooks", console_url: "https://hooks.example/console/apps/app_1/endpoints/ep_1?account_id=acc_1"}
             exp_annotations:
               runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostendpointfailing
-              summary: https://acme.example/hooks of customer Acme has been failing for 20m 0s
+              summary: https://acme.example/hooks of the inbox Acme has been failing for 20m 0s
               console: https://hooks.example/console/apps/app_1/endpoints/ep_1?account_id=acc_1
           - exp_labels: {severity: ticket, job: harepost, account: acc_1, destination: "flow:ep_2", application: app_2}
             exp_annotations:
               runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostendpointfailing
-              summary: flow:ep_2 of customer app_2 has been failing for 1h 0m 0s
+              summary: flow:ep_2 of the inbox app_2 has been failing for 1h 0m 0s
               console: /console/search?q=flow:ep_2
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -114,7 +114,7 @@ tests:
   - name: all attempts fail
     interval: 1m
     input_series:
-      - series: 'harepost_deliveries_finished_total{job="harepost",instance="n1",status="dead_letter"}'
+      - series: 'harepost_company_dead_letters_total{job="harepost",instance="n1"}'
         values: 0+10x20
       - series: 'harepost_attempts_total{job="harepost",instance="n1",outcome="failed"}'
         values: 0+50x20
@@ -172,7 +172,7 @@ tests:
         values: 0+0x50 2+0x19
       - series: 'harepost_endpoint_failing_seconds{job="harepost",instance="n1",account="acc_1",destination="flow:ep_1"}'
         values: _x60 0+60x10
-      - series: 'harepost_endpoint_info{job="harepost",instance="n1",account="acc_1",destination="flow:ep_1",application="app_1"}'
+      - series: 'harepost_endpoint_info{job="harepost",instance="n1",account="acc_1",destination="flow:ep_1",application="app_1",owner="company"}'
         values: _x60 1+0x10
       - series: 'harepost_api_requests_total{job="harepost",instance="n1",route="/v1/send",code="500"}'
         values: 2+0x70

@@ -16,6 +16,9 @@ const (
 
 	// MaxDowntime is the longest gap between two runs that is not taken for a leap.
 	MaxDowntime = 15 * time.Minute
+
+	// maxLikelyDowntime is the longest gap that is more likely a stop than a wrong clock.
+	maxLikelyDowntime = 31 * 24 * time.Hour
 )
 
 // The same in milliseconds, the unit of all numbers in this package.
@@ -46,6 +49,7 @@ type Clock struct {
 	downtime int64      // how far the own time may lag, because it was stopped
 
 	doubting     bool
+	sinceStart   bool  // the doubt began when the server started
 	doubtedSince int64 // elapsed time of the last leap
 	aheadFrom    int64 // the system clock's first reading in this doubt
 
@@ -96,6 +100,14 @@ func (c *Clock) Lead() time.Duration {
 	return system.Sub(minus(system, lead))
 }
 
+// MayHaveBeenOff reports whether the system clock is doubted only for a gap that a stop would explain.
+func (c *Clock) MayHaveBeenOff() bool {
+	lead := c.Lead()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.sinceStart && lead > 0 && lead <= maxLikelyDowntime
+}
+
 // Passed reports whether a deadline in Unix milliseconds has passed by the system clock or the own
 // time. That is certain if it has passed by both.
 func (c *Clock) Passed(deadline int64) (passed, certain bool) {
@@ -141,7 +153,7 @@ func (c *Clock) observe() time.Time {
 		if c.last <= c.own || !c.doubting {
 			c.aheadFrom = system.UnixMilli()
 		}
-		c.doubting, c.doubtedSince = true, elapsed
+		c.doubting, c.sinceStart, c.doubtedSince = true, false, elapsed
 		c.agreed.Store(noOffset)
 	case elapsed-c.doubtedSince >= holdMillis:
 		c.trust(offset)
@@ -164,7 +176,7 @@ func (c *Clock) observe() time.Time {
 
 // trust makes the own time follow the system clock.
 func (c *Clock) trust(offset int64) {
-	c.own, c.downtime, c.doubting = offset, 0, false
+	c.own, c.downtime, c.doubting, c.sinceStart = offset, 0, false, false
 	c.agreed.Store(offset)
 }
 
@@ -204,6 +216,7 @@ func (c *Clock) Replayed(at int64) {
 func (c *Clock) BeginTerm(newest func() int64) {
 	c.mu.Lock()
 	data, anchored := c.witnessed, c.anchored
+	isFirst := !anchored || c.sinceStart // the clock has not agreed with the log in this run
 	c.mu.Unlock()
 	if data == noOffset && !anchored {
 		if at := newest(); at != 0 {
@@ -222,6 +235,7 @@ func (c *Clock) BeginTerm(newest func() int64) {
 	if ahead || behind {
 		c.own, c.downtime, c.doubting = data, maxDowntimeMillis, false
 		c.observe()
+		c.sinceStart = c.doubting && isFirst
 	}
 	c.witnessed, c.anchored, c.adopted = noOffset, true, false
 }

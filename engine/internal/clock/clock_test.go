@@ -97,6 +97,33 @@ func TestDriftAndShortDowntimeAreNoLeap(t *testing.T) {
 	m.expect("after a restart", m.wrong, m.wrong)
 }
 
+func TestOnlyAGapAtTheStartMayBeAStop(t *testing.T) {
+	for name, c := range map[string]struct {
+		downtime, wrongAtStart, wrongLater time.Duration
+		want                               bool
+	}{
+		"a short stop":         {time.Minute, 0, 0, false},
+		"a weekend":            {60 * time.Hour, 0, 0, true},
+		"a year ahead":         {time.Minute, year, year, false},
+		"behind":               {time.Minute, -time.Hour, -time.Hour, false},
+		"a leap while it runs": {time.Minute, 0, time.Hour, false},
+		"a leap after a stop":  {time.Hour, 0, time.Hour, false},
+	} {
+		m := newMachine(t)
+		m.restart(c.downtime, c.wrongAtStart)
+		m.BeginTerm(nil)
+		m.wrong = c.wrongLater
+		m.run(time.Second)
+		if got := m.MayHaveBeenOff(); got != c.want {
+			t.Errorf("%s: MayHaveBeenOff is %t", name, got)
+		}
+		m.run(Hold)
+		if m.MayHaveBeenOff() {
+			t.Errorf("%s: the doubt has not ended", name)
+		}
+	}
+}
+
 func TestCorrectionAcrossRestartReportsTheLeapUntilRepaired(t *testing.T) {
 	m := newMachine(t)
 	m.restart(time.Minute, year)

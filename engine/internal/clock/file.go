@@ -54,6 +54,7 @@ func (c *Clock) Load(fs vfs.FS, path string) error {
 	}
 	c.agreed.Store(noOffset)
 	c.observe()
+	c.sinceStart = c.doubting
 	return nil
 }
 

@@ -26,7 +26,7 @@ type Metrics struct {
 	dropped    [DroppedBodies + 1]struct{ passes, bytes *metrics.Counter }
 	overBudget [len(budgetParts)]*metrics.Counter
 	InFlight   atomic.Int64
-	Dead       atomic.Int64 // dead letters and rejected deliveries, excluding the operator's events and customers' resends
+	Dead       atomic.Int64 // dead letters and rejected deliveries, excluding the operator's events and customers' messages
 
 	Messages          *metrics.Counter
 	MessageDeliveries *metrics.Counter

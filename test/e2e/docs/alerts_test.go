@@ -155,6 +155,12 @@ func TestEveryKindOfConditionRaisesOneAlert(t *testing.T) {
 	for _, severity := range []condition.Severity{condition.Error, condition.Warning, condition.Notice} {
 		scenes = append(scenes, scene{Kind: &condition.Kind{Name: "future_" + string(severity), Severity: severity}})
 	}
+	for _, k := range condition.Kinds { // as customers have them
+		if k.Severity == condition.Warning && k.Audience >= condition.Account && !strings.HasPrefix(k.Name, "schedule_") {
+			scenes = append(scenes, scene{&condition.Kind{Name: k.Name, Severity: condition.Notice}, "of_customers"})
+		}
+	}
+	stayWithTheirNode := []*condition.Kind{condition.StateDamaged, condition.ClockLeapt, condition.ServerCertificate, condition.StorageFull, condition.StorageLow}
 	type object = map[string]any
 	var inputs, oneEach, everyAlert, queries []object
 	for _, s := range scenes {
@@ -167,7 +173,7 @@ func TestEveryKindOfConditionRaisesOneAlert(t *testing.T) {
 			}
 		}
 		const before, after = "0+0x9 1+0x289 stale", " _ 0 1+0x9 0+0x10"
-		if k := s.Kind; k == condition.StateDamaged || k == condition.ClockLeapt || k == condition.ServerCertificate { // these stay with their node
+		if slices.Contains(stayWithTheirNode, s.Kind) {
 			add("n1", before+after)
 		} else {
 			add("n1", before)

@@ -133,6 +133,7 @@ var conditionalSeries = map[string]bool{
 	"harepost_endpoints{state=enabled}": true, "harepost_endpoints{state=disabled}": true,
 	"harepost_scheduled_backups_total{result=succeeded}": true, "harepost_scheduled_backups_total{result=failed}": true,
 	"harepost_trace_spans_total{result=dropped}": true,
+	"harepost_endpoint_info{owner=company}":      true, "harepost_certificate_expiry_seconds{owner=company}": true,
 }
 
 // conditionalMetrics lists the names that an idle one-node cluster does not export.

@@ -122,7 +122,7 @@ test("the overview folds many conditions of a kind, and copies a command", async
   assert.doesNotMatch(await reload(page), /endpoint_failing 3/);
   await page.getByText("Failing: 137 in all").click();
   await see(page, "endpoint_failing 4");
-  await see(page, "Only the oldest 5 are listed");
+  await see(page, "Only the newest 5 are listed");
   await button(page, "Copy the command harepost mend endpoint_failing").first().click();
   await until("the command", async () => await clipboard(page) === "harepost mend endpoint_failing");
   await checkView(page, "conditions-folded");
@@ -131,6 +131,23 @@ test("the overview folds many conditions of a kind, and copies a command", async
   set([{ ...conditionOf(kind), subject: { ...ofEndpoint, id: "ep_other" } }], 137);
   await follow(link(page.locator(".condition").first(), "Corner Shop"));
   await see(rows(page, "Endpoints"), "Enabled");
+});
+
+test("the overview sums up customers' trouble, below the company's own", async (t) => {
+  const page = await openConsole(t, server, server.key);
+  const kind = kinds.find(({ kind }) => kind === "endpoint_failing");
+  const ofCustomers = Array.from({ length: 50 }, (_, n) => ({ ...conditionOf(kind, n), severity: "notice", owner: "customer" }));
+  let json = { data: ofCustomers, kinds: [{ ...ofCustomers[0], total: 50, customers: 50 }] };
+  await page.route(/\/conditions\?/, (route) => route.fulfill({ json }));
+  assert.match(await reload(page), /Nothing is wrong on your side[^]*Customers have 50 conditions[^]*endpoint_failing 2/);
+  assert.equal(await page.locator(".condition").count(), 3);
+  assert.equal(await page.getByRole("alert").count(), 0);
+  await checkView(page, "overview-customers");
+
+  const own = { ...conditionOf(kind, 99), owner: "company" };
+  json = { data: [own, ...ofCustomers], kinds: [{ ...own, total: 51, customers: 50 }] };
+  assert.match(await reload(page), /Needs attention[^]*endpoint_failing 99[^]*Customers have 50 conditions/);
+  assert.equal(await page.locator(".condition").count(), 4);
 });
 
 test("the overview never keeps “Nothing is wrong” when it cannot read the list", async (t) => {

@@ -9,7 +9,7 @@ import { checkView, startReceiver, startServer, steps, until } from "./harness/i
 const publicURL = "http://hooks.example.com";
 const pager = await startReceiver();
 const server = await startServer(
-  `--events-url=${pager.url}`, `--public-url=${publicURL}`, "--svix-retry-schedule=1h", "--breaker-failures=5");
+  `--events-url=${pager.url}`, `--public-url=${publicURL}`, "--events-failing-after=1ms", "--svix-retry-schedule=1h", "--breaker-failures=5");
 
 test("from the alert to the endpoint, its cause and its recovery", async (t) => {
   await createAccount(server, "Another");
@@ -24,7 +24,7 @@ test("from the alert to the endpoint, its cause and its recovery", async (t) => 
   await until("the attempts", async () => (await api("GET", "/v1/deliveries?status=retrying")).data.length === 5);
 
   const alert = await until("the alert", () => pager.requests
-    .map(({ body }) => JSON.parse(body)).find(({ type }) => type === "destination.breaker_opened"));
+    .map(({ body }) => JSON.parse(body)).find(({ type }) => type === "destination.failing"));
   assert.deepEqual([alert.customer.application.name, alert.customer.endpoint.url], ["Acme Corp", url]);
   assert(alert.console_url.startsWith(`${publicURL}/console/`), alert.console_url);
 

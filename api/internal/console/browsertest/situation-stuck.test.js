@@ -83,7 +83,7 @@ test("an endpoint whose filter drops every message is not idle, until the filter
   for (let i = 0; i < 25; i++) await customer.send({}, 0);
   const page = await openConsole(t, server, account.key);
   await waitFor(page, "endpoint_filtered");
-  await see(page, "No errors or warnings");
+  await see(page, "Nothing is wrong on your side");
   const portal = await customer.open(t, `/endpoints/${endpoint.id}`);
   await box(portal, "endpoint_filtered").waitFor();
   assert.doesNotMatch(await portal.locator("main").innerText(), /Idle|Nothing was sent/);

@@ -27,9 +27,11 @@ type StatusCmd struct {
 
 // Help returns the text that kong shows below the usage line.
 func (c *StatusCmd) Help() string {
-	return `Shows the server's conditions, five of each kind. An API key gets those of its account, the admin token those of all accounts or of --account-id. Without either, it shows the totals in the metrics of the node at --url.
+	return `Shows the server's conditions, the newest five of each kind. An API key gets those of its account, the admin token those of all accounts or of --account-id. Without either, it shows the totals in the metrics of the node at --url.
 
-An error is the server's own trouble, such as a full disk or an unreachable node. A warning is a receiver's, such as a failing endpoint or dead letters, or something that will need attention, such as a key that expires. A notice is a person's choice, such as a pause or no backups. Pauses, suspensions and a backlog at a configured limit count as warnings for --strict and in the findings of --json; other notices never do.
+An error is the server's own trouble, such as a full disk or an unreachable node. A warning is the company's, such as a failing schedule or a dead letter of a send, or something that will need attention, such as a key that expires. A notice is a person's choice, such as a pause or no backups. Pauses, suspensions and a backlog at a configured limit count as warnings for --strict and in the findings of --json; other notices never do.
+
+Customers' trouble, such as a dead endpoint, is only summed up. It becomes a warning when over a fifth of the endpoints in use, and at least 20, are failing.
 
 Exit status: 0 if there is no error, 1 if there is one, 5 if the server does not respond, 10 if it refuses a key or token. With --servers, it is the highest status of all.`
 }
@@ -181,35 +183,34 @@ func (s *survey) printRows(w io.Writer) {
 func (s *survey) printEntries(w io.Writer) {
 	p := terminal.PainterFor(w)
 	paint := map[condition.Severity]func(string) string{condition.Error: p.Red, condition.Warning: p.Yellow, condition.Notice: p.Dim}
-	line := func(text string, paint func(string) string) {
-		if text != "" {
-			fmt.Fprintf(w, "%8s %s\n", "", paint(terminal.Printable(text)))
-		}
-	}
 	for i, e := range s.entries {
 		fmt.Fprintf(w, "%s %s\n", paint[e.Severity](fmt.Sprintf("%-8s", e.Severity)), terminal.Printable(e.Text))
-		line(e.facts, p.Dim)
+		printIndented(w, e.facts, p.Dim)
 		if i == 0 || e.advice != s.entries[i-1].advice {
-			line(e.advice, p.Dim)
+			printIndented(w, e.advice, p.Dim)
 		}
-		line(e.Command, p.Bold)
+		printIndented(w, e.Command, p.Bold)
 	}
-	if len(s.entries) > 0 && s.Verdict == condition.Notice {
+	s.printCustomers(w)
+	isCalm := s.Verdict != condition.Error && s.Verdict != condition.Warning
+	if isCalm && len(s.entries)+s.customerTotal > 0 {
 		fmt.Fprintln(w)
 	}
 	switch k := condition.Find(s.kind); {
-	case s.kind == "" || s.shows(s.kind):
+	case s.kind == "" || s.shows(s.kind) || len(s.customers) > 0:
 	case k != nil && k.Audience == condition.OperatorOnly && !s.isOperator:
 		fmt.Fprintf(w, "Only the operator's list has the kind %s: set HAREPOST_ADMIN_TOKEN.\n", k.Name)
 	case s.hasList:
 		fmt.Fprintf(w, "The list has no condition of the kind %s.\n", terminal.Printable(s.kind))
 	}
 	switch isComplete := len(s.Unchecked) == 0; {
-	case s.Verdict == condition.Error || s.Verdict == condition.Warning:
+	case !isCalm:
 	case s.Verdict == condition.Notice && isComplete:
 		fmt.Fprintln(w, p.Green("There are only notices: no error and no warning."))
 	case s.Verdict == condition.Notice:
 		fmt.Fprintln(w, p.Green("These checks found only notices."))
+	case isComplete && s.customerTotal > 0:
+		fmt.Fprintln(w, p.Green("Nothing is wrong on your side."))
 	case isComplete:
 		fmt.Fprintln(w, p.Green("Nothing is wrong."))
 	default:

@@ -2,7 +2,9 @@ package commands
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/harepost/harepost/client"
@@ -10,12 +12,15 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/nearest"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // How many conditions of one kind "harepost status" lists.
 const (
 	maxOfEachKind = 5
 	maxOfOneKind  = 1000 // with --kind; the route's limit
+
+	maxOfCustomers = 3 // of all kinds together
 )
 
 // readConditions adds the server's list, and the total of each kind that it has cut off.
@@ -33,32 +38,83 @@ func (s *survey) readConditions() error {
 		return err
 	}
 	s.Conditions, s.hasList = append(s.Conditions, rows...), true
-	for _, k := range list.Kinds {
-		listed := 0
-		for _, c := range list.Data {
-			if c.Kind != k.Kind {
-				continue
-			}
-			listed++
-			e := conditionEntry(k.Kind, k.Severity, c.Cause, c.NextStep.Command)
-			e.facts, e.advice = "since "+terminal.MomentText(&c.Since, s.now), c.NextStep.Text
-			if a := c.Subject.Account; a != nil && o.AllAccounts {
-				e.facts += ", account " + cmp.Or(a.Name, a.ID)
-			}
-			s.add(e)
+	// The exported type of a kind cannot gain a field, since programs may have spelled it out.
+	var counts struct{ Kinds []struct{ Customers int } }
+	if err := json.Unmarshal(s.api.Raw(), &counts); err != nil {
+		return fmt.Errorf("decode the conditions: %w", err)
+	}
+	listed := make(map[string]int)
+	for _, c := range list.Data {
+		e := conditionEntry(c.Kind, c.Severity, c.Cause, c.NextStep.Command)
+		e.facts, e.advice = "since "+terminal.MomentText(&c.Since, s.now), c.NextStep.Text
+		if a := c.Subject.Account; a != nil && o.AllAccounts {
+			e.facts += ", account " + cmp.Or(a.Name, a.ID)
 		}
-		if k.Total <= listed {
+		if c.Owner == string(condition.CustomerOwner) {
+			s.customers = append(s.customers, e)
 			continue
 		}
-		text, command := totalText(k.Title, k.Kind, terminal.CountText(int64(k.Total))), ""
+		listed[c.Kind]++
+		s.add(e)
+	}
+	for i, k := range list.Kinds {
+		ofCustomers := counts.Kinds[i].Customers
+		s.customerTotal += ofCustomers
+		total := k.Total - ofCustomers
+		if total <= listed[k.Kind] {
+			continue
+		}
+		text, command := totalText(k.Title, k.Kind, terminal.CountText(int64(total))), ""
 		if k.Kind == s.kind {
-			text += fmt.Sprintf("; these are the oldest %s", terminal.CountText(int64(listed)))
+			text += fmt.Sprintf("; these are the newest %s", terminal.CountText(int64(listed[k.Kind])))
 		} else {
 			command = condition.Command("status --kind", k.Kind) + s.flags.AccountFlag()
 		}
 		s.add(conditionEntry(k.Kind, k.Severity, text+".", command))
 	}
 	return nil
+}
+
+// printCustomers sums up customers' conditions. With --kind, it lists those of that kind.
+func (s *survey) printCustomers(w io.Writer) {
+	if s.customerTotal == 0 {
+		return
+	}
+	p, shown := terminal.PainterFor(w), s.customers
+	if s.kind == "" {
+		shown = shown[:min(len(shown), maxOfCustomers)]
+	}
+	if len(s.entries) > 0 {
+		fmt.Fprintln(w)
+	}
+	heading := "Customers have " + phrase.Plural(s.customerTotal, "condition", "conditions") + " of their own."
+	if len(shown) > 0 && len(shown) < s.customerTotal {
+		heading += " The newest:"
+	}
+	fmt.Fprintln(w, heading)
+	for _, e := range shown {
+		printIndented(w, e.Text, nil)
+		if s.kind != "" {
+			printIndented(w, e.facts, p.Dim)
+			printIndented(w, e.Command, p.Bold)
+		}
+	}
+	if s.kind == "" && len(shown) > 0 {
+		printIndented(w, condition.Command("status --kind", shown[0].kind)+s.flags.AccountFlag(), p.Bold)
+		printIndented(w, condition.Command("endpoints failing --all")+s.flags.AccountFlag(), p.Bold)
+	}
+}
+
+// printIndented prints a further line of an entry, unless it is empty. paint may be nil.
+func printIndented(w io.Writer, text string, paint func(string) string) {
+	if text == "" {
+		return
+	}
+	text = terminal.Printable(text)
+	if paint != nil {
+		text = paint(text)
+	}
+	fmt.Fprintf(w, "%8s %s\n", "", text)
 }
 
 // totalText sums up the conditions of a kind.

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -117,6 +118,12 @@ func (s *survey) readMetrics(base string, h *http.Client) (hasSources bool) {
 			k = &condition.Kind{Title: "A condition", Local: severity == string(condition.Error)}
 		} else if wantsAll && !k.Local {
 			s.hasTotals = true
+		}
+		if k.Severity == condition.Warning && severity == string(condition.Notice) { // these are customers'
+			if n, _ := strconv.Atoi(total); wantsAll && !s.hasList {
+				s.customerTotal += n
+			}
+			continue
 		}
 		if (wantsAll || k.Local) && total != "0" && !s.shows(name) {
 			e := conditionEntry(name, severity, totalText(k.Title, name, total)+", according to the node's metrics.", "")

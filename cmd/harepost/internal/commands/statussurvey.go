@@ -29,6 +29,9 @@ type survey struct {
 	entries []entry
 	reasons []string // why something is unchecked, and what to do
 
+	customers     []entry // the newest first; they do not count toward the verdict
+	customerTotal int
+
 	ready         readiness // of the node at --url
 	isHarepost    bool      // a response has shown it
 	hasList       bool      // the server has listed its conditions

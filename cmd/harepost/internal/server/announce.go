@@ -2,7 +2,6 @@ package server
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net"
 	neturl "net/url"
@@ -19,7 +18,6 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
 	"github.com/harepost/harepost/internal/timezone"
-	"github.com/harepost/harepost/transport"
 )
 
 // announce logs the server's addresses and version, and warns about risky settings.
@@ -126,14 +124,14 @@ func (srv *Server) warnOfExposure() {
 // warnOfEvents logs an error if the egress rules block --events-url. The server still starts,
 // because deliveries do not depend on events.
 func (srv *Server) warnOfEvents() {
+	if srv.blocksEvents() {
+		srv.log.Error("--events-url has a link-local address, or one of the server's own: operator events are in this log only", "host", srv.cfg.events.Target.Host)
+	}
+}
+
+func (srv *Server) blocksEvents() bool {
 	t := srv.cfg.events.Target
-	if t == nil {
-		return
-	}
-	_, err := srv.transport.CheckKnown(t.Host, t.Port)
-	if blocked, ok := errors.AsType[*transport.BlockedError](err); ok {
-		srv.log.Error("--events-url cannot be reached: operator events are in this log only", "host", t.Host, "reason", blocked.Reason())
-	}
+	return t != nil && srv.transport.BlocksOperatorURL(t.Host, t.Port)
 }
 
 // warnOfSignUp warns if accounts cannot be created, or if credentials are weak.

@@ -60,6 +60,8 @@ type Cmd struct {
 
 	consoleFlags `embed:"" group:"Console and portal"`
 	clusterFlags `embed:"" group:"Cluster"`
+
+	setFlags []string // see isSet
 }
 
 type limitFlags struct {

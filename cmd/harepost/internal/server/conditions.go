@@ -34,6 +34,12 @@ func (srv *Server) reportProcess(s *condition.Survey) error {
 			Cause: fmt.Sprintf("The server needs more memory than its budget of %s leaves, so it may slow down or be killed.", phrase.Bytes(d.TotalBytes)),
 		})
 	}
+	if srv.blocksEvents() {
+		s.Add(condition.Condition{
+			Kind: condition.EventsBlocked, Subject: condition.Subject{Type: condition.OfServer},
+			Cause: "Operator events cannot be delivered, because --events-url has a link-local address, or one of the server's own.",
+		})
+	}
 	checkCertificate := func(use string, end time.Time) {
 		if since := end.Add(-certificateNotice); since.Before(s.Now) {
 			s.Add(condition.Condition{

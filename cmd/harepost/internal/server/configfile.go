@@ -41,6 +41,24 @@ func (c *Cmd) BeforeResolve(ctx *kong.Context) error {
 	return nil
 }
 
+// AfterApply is called by kong when all flags have their values. It notes which ones the operator has set.
+func (c *Cmd) AfterApply(ctx *kong.Context) error {
+	for _, p := range ctx.Path { // the command line and the file
+		if p.Flag != nil {
+			c.setFlags = append(c.setFlags, p.Flag.Name)
+		}
+	}
+	for _, f := range ctx.Selected().Flags {
+		if slices.ContainsFunc(f.Envs, func(name string) bool { return os.Getenv(name) != "" }) {
+			c.setFlags = append(c.setFlags, f.Name)
+		}
+	}
+	return nil
+}
+
+// isSet reports whether the operator has set a flag, even if to its default.
+func (c *Cmd) isSet(flag string) bool { return slices.Contains(c.setFlags, flag) }
+
 func findFlag(node *kong.Node, name string) *kong.Flag {
 	for _, f := range node.Flags {
 		if f.Name == name || slices.Contains(f.Aliases, name) {

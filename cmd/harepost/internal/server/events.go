@@ -13,12 +13,12 @@ import (
 )
 
 type eventFlags struct {
-	EventsURL          string        `name:"events-url" placeholder:"URL" help:"URL that receives operator events as signed webhooks. Needs no verified domain. Without it, events are only logged."`
+	EventsURL          string        `name:"events-url" placeholder:"URL" help:"URL that receives operator events as signed webhooks. Needs no verified domain, and may be private. Without it, events are only logged."`
 	EventsSecret       string        `name:"events-secret" placeholder:"SECRET" help:"Signing secret for events: whsec_ followed by 24 to 64 bytes in base64. Default: generated at the first start. Prefer the environment variable or --events-secret-file."`
 	EventsSecretFile   string        `name:"events-secret-file" placeholder:"FILE" type:"path" help:"File that contains the events secret."`
-	EventsFailingAfter string        `name:"events-failing-after" default:"1h,6h,24h" help:"Report a destination that has had no success for each of these durations. 0s disables the event."`
+	EventsFailingAfter string        `name:"events-failing-after" default:"1h,6h,24h" help:"Report a destination that has had no success for each of these durations. Unless this is set, a customer's endpoint is reported once, after an hour. 0s disables the event."`
 	EventsLag          time.Duration `name:"events-lag" default:"5m" help:"Report when a delivery that is ready to be attempted has waited this long. 0s disables the event."`
-	EventsDeadLetters  int           `name:"events-dead-letters" default:"100" help:"Report when dead letters and rejections of all accounts exceed this number in an hour. 0 disables the event."`
+	EventsDeadLetters  int           `name:"events-dead-letters" default:"100" help:"Report when dead letters and rejections of all accounts, except of customers' messages, exceed this number in an hour. 0 disables the event."`
 	MetricsCustomers   bool          `name:"metrics-customers" help:"Put the names of applications and the URLs of their endpoints into /metrics, for alerts. That path needs no key, so it has only ids by default."`
 }
 
@@ -33,6 +33,9 @@ func (c *Cmd) eventOptions() (o engine.EventOptions, err error) {
 	}
 	if o.FailingAfter, err = c.eventTimes(); err != nil {
 		return o, err
+	}
+	if !c.isSet("events-failing-after") {
+		o.FailingAfter = nil // the engine's default, which differs for customers
 	}
 	if c.EventsLag < 0 || c.EventsDeadLetters < 0 {
 		return o, fmt.Errorf("--events-lag and --events-dead-letters must not be negative (0 is never), not %s and %d", c.EventsLag, c.EventsDeadLetters)

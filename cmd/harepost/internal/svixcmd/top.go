@@ -80,9 +80,15 @@ var failingEndpointView = view.View[client.FailingEndpoint]{
 
 type endpointsFailingCmd struct {
 	topFlags `embed:""`
+	All      bool `name:"all" help:"List all failing and disabled endpoints instead of the ranking. With --json, each is a line."`
 }
 
-// Run lists the endpoints that fail most.
+// Run lists the endpoints that fail most, or all.
 func (c *endpointsFailingCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	return showTop(sh, api, c.topFlags, failingEndpointView, "/v1/top/failing-endpoints")
+	const path = "/v1/top/failing-endpoints"
+	if !c.All {
+		return showTop(sh, api, c.topFlags, failingEndpointView, path)
+	}
+	route := remote.At(path).Query(url.Values{"all": {"true"}})
+	return failingEndpointView.WithColumn("ACCOUNT", c.CoversAll(c.AccountFlags)).ListAll(sh, api, route)
 }

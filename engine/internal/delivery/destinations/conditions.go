@@ -60,7 +60,7 @@ func (r *Reporter) Report(s *condition.Survey) error {
 func (r *Reporter) subject(a account.ID, name lane.Name) (_ condition.Subject, text string) {
 	subject := condition.Subject{Type: condition.OfDestination, ID: name.String(), Account: uint64(a)}
 	if c := r.core.CustomerOf(a, subject.ID); c != nil {
-		subject.App = condition.App(c.App)
+		subject.App, subject.IsCustomer = condition.App(c.App), !c.IsInbox
 		return subject, c.Endpoint.URLWithoutQuery() + " of " + c.App.Name
 	}
 	return subject, subject.ID

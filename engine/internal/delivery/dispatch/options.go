@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/delivery/destinations"
 	"github.com/harepost/harepost/engine/internal/delivery/transform"
@@ -27,6 +28,8 @@ type Options struct {
 	Catalog      *catalog.Service
 	Destinations *destinations.Service
 	Reads        *reads.Reader
+	DeadLetters  *reads.DeadLetters
+	EventTarget  *delivery.Target // of operator events, or nil
 	Monitor      *messages.Monitor
 	Budgets      *budget.Ledger
 	Refusals     *Refusals

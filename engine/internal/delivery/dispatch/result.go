@@ -29,6 +29,8 @@ type attemptResult struct {
 	unpaced bool // as in its profile
 	paid    bool // see attempter.isPaid
 
+	ofCustomer bool // it is a message to a customer's endpoint
+
 	withheld bool // a script or a filter has canceled the request, which is no failure
 	filtered bool // the filter has
 
@@ -49,6 +51,7 @@ func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, statu
 	done.lane, done.url, done.id, done.number = lane, w.url, rec.ID, uint32(made.Number)
 	done.outcome, done.urgent = made.Outcome, w.found.Row.OrderNumber != 0 && status.Final()
 	done.unpaced = w.profile.Unpaced
+	done.ofCustomer = rec.OfMessage() && (w.route.app == nil || w.route.app.IsCustomer())
 	done.paid, done.withheld, done.filtered = w.isPaid(), made.Withheld, w.route.ending == filtered
 	c := command.Attempt{
 		Account: account.ID(rec.Account), ID: rec.ID, Number: made.Number, Status: status, UpdatedAt: made.CreatedAt.UnixMilli(),
@@ -168,8 +171,11 @@ func (a *attemptResult) Applied(entry *state.Entry) {
 		m.CountCallback(a.truncated)
 		a.by.opts.Destinations.NotePending(y)
 	}
-	if status.Dead() && !a.paid && account.ID(a.lane.Account) != core.OperatorAccount {
-		m.Dead.Add(1)
+	if owner := account.ID(a.lane.Account); status.Dead() && !a.ofCustomer {
+		a.by.opts.DeadLetters.Note(owner, a.id)
+		if !a.paid && owner != core.OperatorAccount {
+			m.Dead.Add(1)
+		}
 	}
 }
 

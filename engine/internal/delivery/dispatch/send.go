@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/delivery/profile"
 	"github.com/harepost/harepost/transport"
 )
@@ -39,6 +40,10 @@ func (w *attempter) resolveSend() (err error) {
 		req.Headers = append(req.Headers, transport.Header(h))
 	}
 	req.Credentials = len(req.Headers) > 0 && w.opts.Trusted(a)
+	if events := w.opts.EventTarget; a == core.OperatorAccount && events != nil {
+		// The API has checked the address of this account's other sends.
+		req.OperatorURL = rec.Target.Host == events.Host && rec.Target.Port == events.Port
+	}
 	req.IdempotencyKey = rec.IdempotencyKey
 	req.ScheduleID, req.PlannedAt = rec.ScheduleID, rec.PlannedAt
 	req.RetryOn = rec.Policy.RetryOn.Append(req.RetryOn)

@@ -37,19 +37,22 @@ const (
 type Monitor struct {
 	service      *Service
 	disableAfter time.Duration
-	streaks      streaks
+	failures     Failures
+}
+
+// Failures is the record of the endpoints' runs of failures. Package stats keeps and describes it.
+type Failures interface {
+	FailingSince(a account.ID, endpoint fanout.ID, failedAt time.Time) time.Time
+	Recovered(a account.ID, endpoint fanout.ID)
 }
 
 // NewMonitor returns a Monitor. With a negative disableAfter failures disable no endpoint.
-func NewMonitor(s *Service, disableAfter time.Duration) *Monitor {
-	return &Monitor{service: s, disableAfter: disableAfter}
+func NewMonitor(s *Service, failures Failures, disableAfter time.Duration) *Monitor {
+	return &Monitor{service: s, failures: failures, disableAfter: disableAfter}
 }
 
 // Announce implements catalog.EndpointHook.
 func (m *Monitor) Announce(a account.ID, eventType string, app *fanout.App, ep *fanout.Endpoint) [][]byte {
-	if ep.Deleted {
-		m.streaks.end(a, ep.ID) // or a customer's deleted endpoints would displace the streaks of others
-	}
 	return m.announce(a, endpointEvent(eventType, app, ep))
 }
 
@@ -160,10 +163,10 @@ func (m *Monitor) encode(eventType string, at *Attempt) [][]byte {
 
 // noteSuccess ends an endpoint's failures. It reports whether it has sent an operational webhook.
 func (m *Monitor) noteSuccess(at *Attempt) (reported bool) {
-	m.streaks.end(at.account(), at.Endpoint.ID)
 	if at.Endpoint.FailingSince.IsZero() || m.isBlocked(at.account(), at.Endpoint) { // a test event passes a block
 		return false
 	}
+	m.failures.Recovered(at.account(), at.Endpoint.ID) // the next attempt may fail before this one is recorded
 	defer m.service.opts.Budgets.EndpointRecovered()
 	return m.updateHealth(at, func(ep *fanout.Endpoint) [][]byte {
 		if reported = !ep.FailingSince.IsZero(); !reported {
@@ -179,7 +182,10 @@ func (m *Monitor) noteSuccess(at *Attempt) (reported bool) {
 // operational webhook about the attempt.
 func (m *Monitor) noteFailure(at *Attempt) (reported bool) {
 	now := at.Made.CreatedAt
-	since := m.streaks.extend(m.service.core.Term(), at.account(), at.Endpoint.ID, now)
+	since := m.failures.FailingSince(at.account(), at.Endpoint.ID, now)
+	if changed := at.Endpoint.UpdatedAt; at.Endpoint.FailingSince.IsZero() && since.Before(changed) && changed.Before(now) {
+		since = changed // an endpoint that was enabled again starts anew
+	}
 	switch {
 	case now.Sub(since) < m.noteAfter() && !at.givesUp():
 	case m.needsNote(at.Endpoint, since, now):
@@ -321,7 +327,6 @@ func (m *Monitor) disable(a account.ID, app *catalog.View, endpoint fanout.ID, r
 	} else {
 		log.Info("an endpoint was disabled because its receiver responded with webhook-delivery: disable")
 	}
-	m.streaks.end(a, endpoint)
 	m.Changed(a, endpoint) // its backlog can end now
 	return nil
 }

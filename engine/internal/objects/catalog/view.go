@@ -28,6 +28,16 @@ type View struct {
 // Endpoint returns the endpoint with the given id, or nil.
 func (v *View) Endpoint(id fanout.ID) *fanout.Endpoint { return v.Endpoints.byID(id) }
 
+// IsCustomer reports whether the application stands for a customer. Inboxes and the hidden
+// application deliver to the account's own company.
+func (v *View) IsCustomer() bool { return !v.Operational && v.Inbox(private.Key{}) == nil }
+
+// IsCustomer is View.IsCustomer for an id. An application that cannot be read counts as a customer.
+func (s *Service) IsCustomer(a account.ID, app fanout.ID) bool {
+	view, err := s.ViewByID(a, app)
+	return err != nil || view.IsCustomer()
+}
+
 // find returns the endpoint with the given id or uid, or nil.
 func (v *View) find(ref string) *fanout.Endpoint {
 	if ref == "" {

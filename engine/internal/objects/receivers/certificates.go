@@ -1,6 +1,7 @@
 package receivers
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -51,13 +52,19 @@ const maxSeries = 50
 // WriteCertificateMetrics writes the certificates of a list that expire within 30 days, or have
 // expired within 30 days, in Prometheus text format.
 func WriteCertificateMetrics(out io.Writer, l condition.List, now time.Time) {
-	found := slices.DeleteFunc(l.Of(condition.CertificateExpiring), func(c condition.Condition) bool { return now.Sub(c.ExpiresAt) >= credential.ExpiryWarning })
-	fmt.Fprintf(out, "harepost_certificates_expiring %d\n", len(found)+max(l.Totals[condition.CertificateExpiring]-condition.MaxPerKind, 0))
+	found := l.Of(condition.CertificateExpiring)
+	omitted := l.Totals[condition.CertificateExpiring] - len(found)
+	found = slices.DeleteFunc(found, func(c condition.Condition) bool { return now.Sub(c.ExpiresAt) >= credential.ExpiryWarning })
+	fmt.Fprintf(out, "harepost_certificates_expiring %d\n", len(found)+omitted)
+	slices.SortStableFunc(found, func(x, y condition.Condition) int { // "company" is before "customer"
+		return cmp.Or(cmp.Compare(x.Owner(), y.Owner()), x.ExpiresAt.Compare(y.ExpiresAt))
+	})
 	for _, c := range found[:min(len(found), maxSeries)] {
 		holder := c.Subject.ID
 		if c.Subject.Type == condition.OfCredential {
 			holder = "credential:" + holder
 		}
-		fmt.Fprintf(out, "harepost_certificate_expiry_seconds{account=%q,holder=%q} %d\n", account.ID(c.Subject.Account), holder, c.ExpiresAt.Sub(now)/time.Second)
+		fmt.Fprintf(out, "harepost_certificate_expiry_seconds{account=%q,holder=%q,owner=%q} %d\n",
+			account.ID(c.Subject.Account), holder, c.Owner(), c.ExpiresAt.Sub(now)/time.Second)
 	}
 }

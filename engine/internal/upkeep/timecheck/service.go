@@ -117,8 +117,11 @@ func (s *Service) check() {
 	wentBack, lead := c.Clock.Check(), c.Clock.Lead()
 	leapt := (lead - s.lead).Abs() > clock.Tolerance
 	switch {
+	case leapt && c.Clock.MayHaveBeenOff():
+		c.Logger.Warn("the server was off, or the clock has leapt ahead: nothing is deleted or expires by the new time for an hour; correct the clock if it is wrong",
+			"leapt", lead.Round(time.Second), "trusted_time", c.TrustedNow().UTC())
 	case leapt && lead > 0:
-		c.Logger.Error("the clock has leapt ahead, or the server was off: nothing is deleted or expires by the new time for an hour; correct the clock if it is wrong",
+		c.Logger.Error("the clock has leapt ahead: nothing is deleted or expires by the new time for an hour; correct the clock if it is wrong",
 			"leapt", lead.Round(time.Second), "trusted_time", c.TrustedNow().UTC())
 	case leapt && lead < 0:
 		c.Logger.Error("the clock has leapt back: the server keeps its own time and deletes nothing by age for an hour; correct the clock if it is wrong",

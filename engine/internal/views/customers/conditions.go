@@ -160,7 +160,7 @@ type endpointReport struct {
 
 func newEndpointReport(sv *condition.Survey, a account.ID, view *catalog.View, ep *fanout.Endpoint) endpointReport {
 	named := nameEndpoint(cmp.Or(view.Endpoint(ep.ID), ep))
-	r := endpointReport{survey: sv, subject: condition.Subject{Type: condition.OfEndpoint, ID: named.ID, Account: uint64(a)}}
+	r := endpointReport{survey: sv, subject: condition.Subject{Type: condition.OfEndpoint, ID: named.ID, Account: uint64(a), IsCustomer: view.IsCustomer()}}
 	if r.name = "The endpoint " + named.URLWithoutQuery(); ep.Polling {
 		r.name = "The polling endpoint " + cmp.Or(ep.UID, named.ID)
 	}

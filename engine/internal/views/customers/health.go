@@ -85,7 +85,7 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 	}
 	switch isRecent := now.Sub(lastRequest) < day; {
 	case ep.Disabled:
-		h.State = customer.Disabled
+		h.State, h.DisabledByServer = customer.Disabled, ep.DisabledReason != ""
 	case queue.Paused:
 		h.State = customer.Paused
 	case h.Blocked:

@@ -1,22 +1,21 @@
 package customers
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"strings"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/customer"
 )
 
 const (
-	// maxFailingSeries is the number of failing endpoints that get their own metric series.
+	// maxFailingSeries is the number of failing endpoints that get their own metric series. As many
+	// of the companies' own get one besides.
 	maxFailingSeries = 50
 
 	// maxLabelChars bounds a label that has a name or a URL.
@@ -34,6 +33,15 @@ func (s *Service) UpdateMetrics() {
 		add := func(r *customer.Report) {
 			if key := [2]string{r.Account.ID, r.Endpoint.ID}; !listed[key] {
 				listed[key], reports = true, append(reports, r)
+			}
+		}
+		for _, c := range s.opts.Watched() {
+			isFailing := c.Kind == condition.EndpointFailing || c.Kind == condition.EndpointBlocked
+			if !isFailing || c.Subject.IsCustomer || len(reports) == maxFailingSeries {
+				continue
+			}
+			if r := s.OfDestination(c.Subject.Account, lane.FlowPrefix+c.Subject.ID); r != nil {
+				add(r)
 			}
 		}
 		for _, e := range failing {
@@ -56,7 +64,11 @@ func (s *Service) WriteMetrics(out io.Writer) {
 	}
 	for _, r := range *reports {
 		key := label("account", r.Account.ID) + "," + label("destination", lane.FlowPrefix+r.Endpoint.ID)
-		info := key + "," + label("application", r.App.ID)
+		owner := condition.CustomerOwner
+		if r.IsInbox {
+			owner = condition.CompanyOwner
+		}
+		info := key + "," + label("application", r.App.ID) + "," + label("owner", string(owner))
 		if s.opts.NamesInMetrics {
 			info += "," + label("customer", cut(r.App.Name)) + "," + label("url", cut(r.Endpoint.URLWithoutQuery()))
 		}
@@ -75,20 +87,11 @@ func (s *Service) WriteMetrics(out io.Writer) {
 // finds them as ReportEndpoints does.
 func (s *Service) CountFailing() (endpoints, apps int, err error) {
 	failingApps := make(map[stats.Subject]bool)
-	err = s.eachAccount(account.All, func(a account.ID) (first error) {
-		needsCheck := func(ep record.EndpointSummary) bool { return s.needsCheck(a, ep) }
-		err := s.catalog.EachEndpoint(a, needsCheck, func(ep *fanout.Endpoint) {
-			var e *examined
-			may, err := s.mayFail(a, ep)
-			if may {
-				e, err = s.examine(stats.Subject{Account: a, ID: ep.ID})
-			}
-			if first = cmp.Or(first, err); e != nil && e.Health.State == customer.Failing {
-				endpoints++
-				failingApps[stats.Subject{Account: a, ID: ep.App}] = true
-			}
+	err = s.eachAccount(account.All, func(a account.ID) error {
+		return s.eachFailing(a, func(e *examined) {
+			endpoints++
+			failingApps[stats.Subject{Account: a, ID: e.endpoint.App}] = true
 		})
-		return cmp.Or(err, first)
 	})
 	if err != nil {
 		return 0, 0, fmt.Errorf("count the failing endpoints: %w", err)

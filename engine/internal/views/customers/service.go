@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/polling"
 	"github.com/harepost/harepost/internal/weburl"
@@ -37,6 +38,8 @@ type Options struct {
 
 	// Readers is polls.Service.Readers.
 	Readers func(account.ID, *fanout.Endpoint) ([]polling.Status, error)
+	// Watched returns the conditions that the leader has last read.
+	Watched func() []condition.Condition
 }
 
 // New returns a Service.
@@ -55,7 +58,7 @@ func (s *Service) OfEndpoint(a uint64, app, endpoint [20]byte) *customer.Custome
 	if ep == nil {
 		return nil
 	}
-	return &customer.Customer{App: nameApp(&view.App), Endpoint: nameEndpoint(ep)}
+	return new(nameCustomer(view, ep))
 }
 
 // OfDestination reports on the endpoint of a destination such as "flow:ep_…", without its last day.
@@ -94,7 +97,7 @@ func (s *Service) examine(endpoint stats.Subject) (*examined, error) {
 	if err != nil {
 		return nil, err
 	}
-	names := customer.Customer{App: nameApp(&view.App), Endpoint: nameEndpoint(ep)}
+	names := nameCustomer(view, ep)
 	r := customer.Report{Account: owner, Customer: names, Health: health}
 	if s.opts.ConsoleURL != "" {
 		r.ConsoleURL = s.opts.ConsoleURL + "/apps/" + names.App.ID + "/endpoints/" + names.Endpoint.ID + "?account_id=" + owner.ID
@@ -114,6 +117,10 @@ func (s *Service) findApp(a account.ID, app fanout.ID) (customer.Account, *catal
 		return customer.Account{}, nil, nil
 	}
 	return customer.Account{ID: a.String(), Name: owner.Name}, view, err
+}
+
+func nameCustomer(view *catalog.View, ep *fanout.Endpoint) customer.Customer {
+	return customer.Customer{App: nameApp(&view.App), Endpoint: nameEndpoint(ep), IsInbox: !view.IsCustomer()}
 }
 
 func nameApp(app *fanout.App) customer.App {

@@ -54,6 +54,17 @@ type followed struct {
 // passed reports whether d has passed since t. A clock that was set back counts too.
 func passed(d time.Duration, t, now time.Time) bool { return now.Sub(t).Abs() >= d }
 
+// hasEvents reports whether the operator is notified of a condition. Customers' dead letters only
+// follow from failures that have their own events.
+func hasEvents(c *condition.Condition) bool {
+	return c.Kind.Severity != condition.Notice && (c.Kind != condition.DeadLetters || c.Owner() != condition.CustomerOwner)
+}
+
+// isFailure reports whether a kind says that a receiver is failing.
+func isFailure(kind string) bool {
+	return kind == condition.DestinationFailing.Name || kind == condition.EndpointFailing.Name
+}
+
 // isPrompt reports whether a condition of a node has events without delay. Their sources do not flap.
 func (r *Reporter) isPrompt(kind, node string) bool {
 	return (kind == condition.Outage.Name || kind == condition.ClockLeapt.Name) && node == r.board.Node()
@@ -75,7 +86,7 @@ func (r *Reporter) followConditions(now time.Time) {
 		l = r.board.Local()
 	}
 	for i := range l.Conditions {
-		if c := &l.Conditions[i]; c.Kind.Severity != condition.Notice && (isWhole || r.isPrompt(c.Kind.Name, c.Subject.Node)) {
+		if c := &l.Conditions[i]; hasEvents(c) && (isWhole || r.isPrompt(c.Kind.Name, c.Subject.Node)) {
 			r.notePresent(c, now)
 		}
 	}
@@ -92,7 +103,7 @@ func (r *Reporter) followConditions(now time.Time) {
 			if f.hold != warmUpTime || passed(f.hold, f.lastSeen, now) {
 				r.clear(f, f.raised.ending(now), now)
 			}
-		case isBlind, l.Totals[condition.Outage] > 0 && f.raised.Type == eventFailing: // absence proves nothing
+		case isBlind, l.Totals[condition.Outage] > 0 && isFailure(f.raised.Condition.Kind): // absence proves nothing
 			f.lastSeen = now
 		case isWhole:
 			r.noteAbsent(f, now)
@@ -100,7 +111,25 @@ func (r *Reporter) followConditions(now time.Time) {
 	}
 }
 
+// continuesFailure reports whether c is the block of a customer's endpoint whose failure was reported.
+// That failure then counts as present, and the block needs no event.
+func (r *Reporter) continuesFailure(c condition.Condition, now time.Time) bool {
+	if c.Kind != condition.EndpointBlocked || c.Owner() != condition.CustomerOwner {
+		return false
+	}
+	c.Kind = condition.EndpointFailing
+	f := r.followed[c.ID()]
+	if f == nil || f.raised == nil {
+		return false
+	}
+	f.isPresent, f.lastSeen = true, now
+	return true
+}
+
 func (r *Reporter) notePresent(c *condition.Condition, now time.Time) {
+	if r.continuesFailure(*c, now) {
+		return
+	}
 	id := c.ID()
 	f := r.followed[id]
 	if f == nil {
@@ -118,17 +147,23 @@ func (r *Reporter) notePresent(c *condition.Condition, now time.Time) {
 		isNew = isNew || !f.raised.ExpiresAt.Equal(c.ExpiresAt) || slices.ContainsFunc(certificateStages, func(left time.Duration) bool {
 			return c.ExpiresAt.Sub(now) <= left && c.ExpiresAt.Sub(f.raised.At) > left
 		})
-	case c.Kind == condition.DestinationFailing || c.Kind == condition.EndpointFailing:
-		ev.Type = eventFailing
-		for _, after := range r.opts.FailingAfter {
+	case isFailure(c.Kind.Name):
+		thresholds := r.opts.failingAfter(c.Owner())
+		for _, after := range thresholds {
 			if now.Sub(c.Since) >= after {
-				ev.ThresholdSeconds, ev.FailingSince = int64(after.Seconds()), new(c.Since)
+				ev.Type, ev.ThresholdSeconds, ev.FailingSince = eventFailing, int64(after.Seconds()), new(c.Since)
 			}
 		}
-		if ev.FailingSince == nil { // any earlier failures have ended
+		switch {
+		case ev.Type == eventFailing:
+			isNew = isNew || ev.ThresholdSeconds > f.raised.ThresholdSeconds
+		case len(thresholds) == 0, c.Owner() == condition.CustomerOwner:
 			return
+		case f.raised != nil && f.raised.Type == eventFailing: // the earlier failures have ended
+			return
+		default: // the company learns of its own receiver when the warning begins
+			isNew = isNew && passed(settleTime, f.firstSeen, now)
 		}
-		isNew = isNew || ev.ThresholdSeconds > f.raised.ThresholdSeconds
 	default:
 		isNew = isNew && passed(settleTime, f.firstSeen, now)
 	}
@@ -171,6 +206,10 @@ func (r *Reporter) raise(f *followed, c *condition.Condition, ev event, now time
 
 func (r *Reporter) noteAbsent(f *followed, now time.Time) {
 	f.firstSeen = now
+	if r.endsInDisabling(f.raised) {
+		*f = followed{}
+		return
+	}
 	ev := f.raised.ending(now)
 	if f.raised.Type == eventFailing && passed(retryTime, f.dropped, now) {
 		// The failures also end with a pause, a deletion, or the last attempt.
@@ -183,6 +222,16 @@ func (r *Reporter) noteAbsent(f *followed, now time.Time) {
 	if ev.Type == eventRecovered && f.hold != flapTime || passed(f.hold, f.lastSeen, now) {
 		r.clear(f, ev, now)
 	}
+}
+
+// endsInDisabling reports whether a condition has ended at a customer's endpoint that the server has
+// disabled. The event about that is the endpoint's last.
+func (r *Reporter) endsInDisabling(raised *event) bool {
+	if raised.AppID == "" {
+		return false
+	}
+	c := r.core.CustomerOf(raised.accountID(), raised.Destination)
+	return c != nil && !c.IsInbox && c.Health.DisabledByServer
 }
 
 func (r *Reporter) clear(f *followed, ev event, now time.Time) {

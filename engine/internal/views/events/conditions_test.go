@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/coretest"
 	"github.com/harepost/harepost/internal/condition"
@@ -71,8 +72,8 @@ func TestEveryKindIsRaisedAndClearedOnce(t *testing.T) {
 		condition.Outage:              {eventOutageBegan, eventOutageEnded},
 		condition.ClockLeapt:          {eventClockLeapt, eventClockTrusted},
 		condition.CertificateExpiring: {eventCertificate, eventCleared},
-		condition.DestinationFailing:  {eventFailing, eventCleared},
-		condition.EndpointFailing:     {eventFailing, eventCleared},
+		condition.DestinationFailing:  {eventRaised + " " + eventFailing, eventCleared},
+		condition.EndpointFailing:     {eventRaised + " " + eventFailing, eventCleared},
 	}
 	s := newScene(t)
 	for _, k := range condition.Kinds {
@@ -127,7 +128,8 @@ func TestFailedCheckClearsNothing(t *testing.T) {
 func TestFailureIsReportedOncePerThreshold(t *testing.T) {
 	s := newScene(t)
 	c := s.one(condition.DestinationFailing, "a")
-	s.expect("", 59*time.Minute, c)
+	s.expect(eventRaised, time.Minute, c)
+	s.expect("", 58*time.Minute, c)
 	s.expect(eventFailing, 2*time.Minute, c)
 	s.expect("", 4*time.Hour, c)
 	s.expect("", time.Minute, c)
@@ -140,6 +142,35 @@ func TestFailureIsReportedOncePerThreshold(t *testing.T) {
 	s = newScene(t)
 	s.opts.FailingAfter = []time.Duration{}
 	s.expect("", 100*time.Hour, c)
+}
+
+// ofCustomer returns a condition of a customer's endpoint.
+func (s *scene) ofCustomer(k *condition.Kind, n int) condition.Condition {
+	c := s.one(k, fanout.EndpointPrefix.Format(fanout.ID{byte(n), 1}))
+	c.Subject.Type, c.Subject.IsCustomer = condition.OfEndpoint, true
+	return c
+}
+
+func TestCustomersFailureIsReportedOnceUnlessThresholdsAreSet(t *testing.T) {
+	s := newScene(t)
+	c := s.ofCustomer(condition.EndpointFailing, 1)
+	s.expect("", 59*time.Minute, c, s.ofCustomer(condition.DeadLetters, 1))
+	s.expect(eventFailing, 30*time.Hour, c)
+	s.expect("", time.Hour, s.ofCustomer(condition.EndpointBlocked, 1))
+
+	s = newScene(t)
+	s.opts.FailingAfter = defaultFailingAfter
+	s.expect(strings.Repeat(" "+eventFailing, 3)[1:], 30*time.Hour, c)
+}
+
+func TestCustomersDoNotUseUpTheCompanysShareOfEvents(t *testing.T) {
+	s := newScene(t)
+	var present []condition.Condition
+	for n := range 3 * accountEventsPerMinute {
+		present = append(present, s.ofCustomer(condition.EndpointDisabled, n))
+	}
+	s.pass(20*time.Second, present...)
+	s.expect(eventRaised, 20*time.Second, append(present, s.one(condition.ScheduleFailing, "own"))...)
 }
 
 func TestCertificateIsReportedAtEachStage(t *testing.T) {

@@ -17,11 +17,24 @@ func (r *Reporter) takeBreakers(now time.Time) {
 		case !ok:
 			return
 		case ev.Kind == scheduler.BreakerOpened && r.breakers.opened(ev.Lane, now):
-			r.reportShared(r.laneEvent(eventBreakerOpened, view, schedbridge.WallTime(ev.At)), account.ID(view.Key.Account), now)
+			r.reportBreaker(r.laneEvent(eventBreakerOpened, view, schedbridge.WallTime(ev.At)), now)
 		case ev.Kind == scheduler.BreakerClosed && r.breakers.closed(ev.Lane):
-			r.reportShared(r.laneEvent(eventBreakerClosed, view, schedbridge.WallTime(ev.At)), account.ID(view.Key.Account), now)
+			r.reportBreaker(r.laneEvent(eventBreakerClosed, view, schedbridge.WallTime(ev.At)), now)
 		}
 	}
+}
+
+// reportBreaker reports the event of a breaker, unless it is a customer's, whose failure has one event.
+func (r *Reporter) reportBreaker(ev event, now time.Time) {
+	if !r.subjectOf(ev.accountID(), ev.Destination).isCustomer {
+		r.reportShared(ev, ev.accountID(), now)
+	}
+}
+
+// waitsForCustomer reports whether a lane is delayed by what a customer's receiver can take.
+func (r *Reporter) waitsForCustomer(l *scheduler.LaneView) bool {
+	name := r.nameOf(schedbridge.StateLane(l.Key))
+	return l.Reason != scheduler.Turn && r.subjectOf(account.ID(l.Key.Account), name.String()).isCustomer
 }
 
 // scanLanes checks every lane for its breaker and its lag.
@@ -30,7 +43,7 @@ func (r *Reporter) scanLanes(now time.Time) {
 	r.inspect().EachLane(func(l *scheduler.LaneView) {
 		r.checkLane(*l, now)
 		r.breakers.visit(l.Key)
-		if lags(l) && l.OldestDue < worst.OldestDue {
+		if lags(l) && l.OldestDue < worst.OldestDue && !r.waitsForCustomer(l) {
 			worst = *l
 		}
 	})
@@ -50,9 +63,9 @@ func (r *Reporter) checkLane(l scheduler.LaneView, now time.Time) {
 	// takeBreakers misses a change if the scheduler dropped it, or it came during breakerPause.
 	switch {
 	case l.Breaker != scheduler.Closed && r.breakers.opened(l.Key, now):
-		r.reportShared(r.laneEvent(eventBreakerOpened, l, now), account.ID(l.Key.Account), now)
+		r.reportBreaker(r.laneEvent(eventBreakerOpened, l, now), now)
 	case l.Breaker == scheduler.Closed && r.breakers.closed(l.Key):
-		r.reportShared(r.laneEvent(eventBreakerClosed, l, now), account.ID(l.Key.Account), now)
+		r.reportBreaker(r.laneEvent(eventBreakerClosed, l, now), now)
 	}
 }
 

@@ -36,8 +36,10 @@ type Reporter struct {
 	reads   *reads.Reader
 	inspect func() *schedbridge.Inspector
 	nameOf  func(state.Lane) lane.Name
-	appOf   AppFunc
 	send    SendFunc
+
+	appOf      AppFunc
+	isCustomer func(a account.ID, app fanout.ID) bool
 
 	mu       sync.Mutex // guards the fields below
 	breakers reportedBreakers
@@ -47,8 +49,9 @@ type Reporter struct {
 	followed map[string]*followed // by the condition's id; nil before the first poll of a term
 	watched  time.Time
 	scanned  time.Time
-	shares   shares
 	queue    []event // events not yet accepted as deliveries
+
+	companyShares, customerShares shares
 
 	dropped   map[account.ID]drops   // since the last report of their number
 	summaries *quota.Limiter[source] // of those reports
@@ -64,7 +67,7 @@ const (
 	pollInterval = time.Second
 	// scanInterval is how often all lanes are scanned.
 	scanInterval = 15 * time.Second
-	// maxQueuedEvents bounds the events that wait to be accepted.
+	// maxQueuedEvents bounds the events that wait to be accepted. Those about customers may take half.
 	maxQueuedEvents = 1024
 	// maxGoneLanes bounds the removed lanes whose open breaker is remembered.
 	maxGoneLanes = 4096
@@ -83,6 +86,8 @@ type Sources struct {
 	Inspect func() *schedbridge.Inspector // the current term's scheduler
 	NameOf  func(state.Lane) lane.Name
 	AppOf   AppFunc
+
+	IsCustomer func(a account.ID, app fanout.ID) bool
 }
 
 // New returns a Reporter.
@@ -90,7 +95,7 @@ func New(c *core.Core, o Options, s Sources, send SendFunc) *Reporter {
 	o.withDefaults()
 	return &Reporter{
 		core: c, opts: o, board: s.Board, reads: s.Reads, inspect: s.Inspect, nameOf: s.NameOf, appOf: s.AppOf, send: send,
-		shares: newShares(), dropped: make(map[account.ID]drops),
+		isCustomer: s.IsCustomer, companyShares: newShares(), customerShares: newShares(), dropped: make(map[account.ID]drops),
 		summaries: quota.New[source](quota.Rate{Burst: 1, Units: 1, Interval: time.Minute}),
 	}
 }
@@ -161,19 +166,34 @@ func (r *Reporter) drop(ev *event, over fanout.ID) {
 	r.dropped[ev.account] = drops{d.count + 1, cmp.Or(over, d.app)}
 }
 
+// A subject is what a destination stands for.
+type subject struct {
+	isEndpoint bool
+	isCustomer bool
+	app        fanout.ID // zero if the endpoint is deleted
+}
+
+func (r *Reporter) subjectOf(a account.ID, destination string) subject {
+	endpoint, isEndpoint := fanout.EndpointPrefix.Parse(strings.TrimPrefix(destination, lane.FlowPrefix))
+	if !isEndpoint {
+		return subject{}
+	}
+	app := r.appOf(a, endpoint)
+	return subject{isEndpoint: true, isCustomer: r.isCustomer(a, app), app: app}
+}
+
 // reportShared is report for an event about an account. It drops the event beyond the shares.
 func (r *Reporter) reportShared(ev event, a account.ID, now time.Time) bool {
+	about, shares := r.subjectOf(a, ev.Destination), &r.companyShares
 	ev.account = a
-	ok, over := r.shares.take(ev.account, func() (fanout.ID, bool) {
-		endpoint, isEndpoint := fanout.EndpointPrefix.Parse(strings.TrimPrefix(ev.Destination, lane.FlowPrefix))
-		if !isEndpoint {
-			return fanout.ID{}, false
-		}
-		app := r.appOf(ev.account, endpoint)
-		ev.AppID = formatApp(app)
-		return app, true
-	}, now)
-	if !ok {
+	if about.isEndpoint {
+		ev.AppID = formatApp(about.app)
+	}
+	if about.isCustomer {
+		shares = &r.customerShares
+	}
+	ok, over := shares.take(a, about, now)
+	if !ok || about.isCustomer && len(r.queue) >= maxQueuedEvents/2 {
 		r.drop(&ev, over)
 		return false
 	}

@@ -42,8 +42,9 @@ func newReporter(t *testing.T) (*Reporter, *outbox) {
 		return lane.Name{Kind: lane.Flow, Text: fanout.EndpointPrefix.Format(fanout.ID{byte(l.Destination)})}
 	}
 	appOf := func(_ account.ID, endpoint fanout.ID) fanout.ID { return endpoint }
+	isCustomer := func(account.ID, fanout.ID) bool { return true }
 	board := condition.NewBoard(condition.Options{Now: c.Now, Term: c.Term, Logger: c.Logger, AccountName: func(uint64) string { return "Shop" }})
-	return New(c, Options{Target: &coretest.Target}, Sources{board, reads.New(c, nil, nil), inspect, nameOf, appOf}, out.send), out
+	return New(c, Options{Target: &coretest.Target}, Sources{board, reads.New(c, nil, nil), inspect, nameOf, appOf, isCustomer}, out.send), out
 }
 
 // flood reports n events about a destination, and returns how many are queued.
@@ -75,7 +76,7 @@ func TestEachApplicationAndAccountHasItsShareOfEvents(t *testing.T) {
 	}{
 		{"a customer", 7, 1, 200, appEventsPerMinute},
 		{"its neighbour", 7, 2, 1, 1},
-		{"their company", 7, 0, 200, accountEventsPerMinute - appEventsPerMinute - 1},
+		{"their company", 7, 0, 200, accountEventsPerMinute},
 		{"another account", 8, 0, 1, 1},
 	} {
 		if got := flood(r, c.account, c.destination, c.events); got != c.want {
@@ -83,7 +84,7 @@ func TestEachApplicationAndAccountHasItsShareOfEvents(t *testing.T) {
 		}
 	}
 	r.Poll(t.Context(), coretest.Start)
-	const dropped = 401 - accountEventsPerMinute
+	const dropped = 400 - accountEventsPerMinute - appEventsPerMinute
 	last, app := out.sent[len(out.sent)-1], fanout.AppPrefix.Format(fanout.ID{1})
 	if last["type"] != eventDropped || last["count"] != float64(dropped) || last["account_id"] != account.ID(7).String() || last["app_id"] != app {
 		t.Errorf("the last event is %v, want the count of dropped events with their source", last)

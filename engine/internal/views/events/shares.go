@@ -8,7 +8,8 @@ import (
 	"github.com/harepost/harepost/internal/quota"
 )
 
-// The events about accounts that are reported in a minute. The others are only counted.
+// The events about accounts that are reported in a minute. The others are only counted. Those about
+// customers have shares of their own, so that they cannot use up the company's.
 const (
 	appEventsPerMinute     = 10
 	accountEventsPerMinute = 60
@@ -32,14 +33,13 @@ func newShares() shares {
 }
 
 // take counts an event of an account, unless that would exceed a share. over is the application
-// whose own share is spent, or zero. It calls appOf only if the wider shares have space. Deleted
-// endpoints have no application, and one share together.
-func (s *shares) take(a account.ID, appOf func() (app fanout.ID, isEndpoint bool), now time.Time) (ok bool, over fanout.ID) {
+// whose own share is spent, or zero. Deleted endpoints have no application, and one share together.
+func (s *shares) take(a account.ID, about subject, now time.Time) (ok bool, over fanout.ID) {
 	if s.server.Wait(source{}, 1, now) > 0 || s.accounts.Wait(source{account: a}, 1, now) > 0 {
 		return false, fanout.ID{}
 	}
-	if app, isEndpoint := appOf(); isEndpoint && s.apps.Take(source{a, app}, 1, now) > 0 {
-		return false, app
+	if about.isEndpoint && s.apps.Take(source{a, about.app}, 1, now) > 0 {
+		return false, about.app
 	}
 	s.accounts.Charge(source{account: a}, 1, now)
 	s.server.Charge(source{}, 1, now)

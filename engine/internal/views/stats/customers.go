@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/wire"
@@ -28,6 +29,31 @@ type suspect struct {
 	failures int64 // in a row
 	until    int64 // Unix milliseconds: a day after its last failure or planned retry
 	cleared  bool  // see Collector.SetCleared
+
+	first, last int64 // Unix milliseconds of its run of failed attempts; 0 if none is known. They are not saved.
+}
+
+// maxRunGap is the longest time without an attempt that a run of failures survives. It is above the
+// longest delay of the default retry schedule.
+const maxRunGap = 24 * time.Hour
+
+// runStart returns the first failure of the run that a failure at a time belongs to.
+func (s *suspect) runStart(at int64) int64 {
+	if s.first == 0 || at-s.last > maxRunGap.Milliseconds() || at < s.first {
+		return at
+	}
+	return s.first
+}
+
+// add adds an event that is no success.
+func (s suspect) add(ev *event) suspect {
+	s.failures, s.cleared = s.failures+1, false
+	s.until = max(s.until, max(ev.At, ev.NextDue)+Buckets*BucketLength.Milliseconds())
+	// The others end a delivery without a request, or at its receiver's wish.
+	if ev.Status == delivery.Retrying || ev.Status == delivery.DeadLetter {
+		s.first, s.last = s.runStart(ev.At), ev.At
+	}
+	return s
 }
 
 // countCustomers adds an event of a message to a series.
@@ -43,9 +69,7 @@ func (c *Collector) countCustomers(s *series, ev *event, isOwn bool) {
 	default:
 		cc.failures.add(Subject{ev.Account, ev.Endpoint}, hourOf(ev.At), c.core.TrustedNow)
 		if isOwn {
-			old := cc.suspects[ev.Endpoint]
-			until := max(ev.At, ev.NextDue) + Buckets*BucketLength.Milliseconds()
-			cc.putSuspect(ev.Endpoint, suspect{failures: old.failures + 1, until: max(old.until, until)})
+			cc.putSuspect(ev.Endpoint, cc.suspects[ev.Endpoint].add(ev))
 		}
 	}
 }
@@ -138,14 +162,46 @@ func (c *Collector) FailedEndpoints(a account.ID) Top {
 	return top.with(counts)
 }
 
+// suspectsOf returns the suspects of an account, which may be nil. The caller holds mu.
+func (c *Collector) suspectsOf(a account.ID) map[fanout.ID]suspect {
+	if s := c.series[a]; s != nil && s.customers != nil {
+		return s.customers.suspects
+	}
+	return nil
+}
+
 // IsSuspect reports whether an endpoint's last attempt has failed.
-func (c *Collector) IsSuspect(endpoint Subject) (found bool) {
+func (c *Collector) IsSuspect(endpoint Subject) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if s := c.series[endpoint.Account]; s != nil && s.customers != nil {
-		_, found = s.customers.suspects[endpoint.ID]
-	}
+	_, found := c.suspectsOf(endpoint.Account)[endpoint.ID]
 	return found
+}
+
+// CountSuspects returns how many endpoints of an account have failed their last attempt.
+func (c *Collector) CountSuspects(a account.ID) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.suspectsOf(a))
+}
+
+// FailingSince returns when the run of an endpoint's failures began, given one more that is not
+// recorded yet.
+func (c *Collector) FailingSince(a account.ID, endpoint fanout.ID, failedAt time.Time) time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := c.suspectsOf(a)[endpoint]
+	if start := s.runStart(failedAt.UnixMilli()); start != failedAt.UnixMilli() {
+		return time.UnixMilli(start).UTC()
+	}
+	return failedAt
+}
+
+// Recovered ends the run of an endpoint's failures, with a success that is not recorded yet.
+func (c *Collector) Recovered(a account.ID, endpoint fanout.ID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.suspectsOf(a), endpoint)
 }
 
 // SetCleared notes whether a suspect was found not to be down. The mark lasts until its next failure,
@@ -153,11 +209,10 @@ func (c *Collector) IsSuspect(endpoint Subject) (found bool) {
 func (c *Collector) SetCleared(r *Ranked, cleared bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if s := c.series[r.Account]; s != nil && s.customers != nil {
-		if found, ok := s.customers.suspects[r.ID]; ok && found.failures == r.FailuresInRow {
-			found.cleared = cleared
-			s.customers.suspects[r.ID] = found
-		}
+	suspects := c.suspectsOf(r.Account)
+	if found, ok := suspects[r.ID]; ok && found.failures == r.FailuresInRow {
+		found.cleared = cleared
+		suspects[r.ID] = found
 	}
 }
 

@@ -14,8 +14,19 @@
 // share a bucket. The last hour is also counted by the minute, but only in memory.
 //
 // A series with messages also ranks its applications by messages and its endpoints by failed
-// attempts, with a bounded number of counters for each hour. And it knows the endpoints whose last
-// attempt has failed, because an endpoint that is down may have too few attempts to be ranked.
+// attempts, with a bounded number of counters for each hour.
 //
-// The destinations of sends have no history, so their runs of failures are kept here; see [FailingLane].
+// # Failing receivers
+//
+// This package has the record of every receiver's present run of failures: a suspect for an endpoint,
+// and a [FailingLane] for a destination of sends. Only the scheduler's breaker counts apart. The
+// readers of the record have these thresholds:
+//
+//   - Package customers shows an endpoint as failing from its first failure.
+//   - It raises a condition after a minute, as package destinations does for sends.
+//   - The monitor of package messages stores the start with the endpoint after two minutes, and sends
+//     the operational webhook. It disables the endpoint after FanOutOptions.DisableAfter.
+//
+// The record is local, and a crash can cost it a minute. So the attempts in an endpoint's history
+// confirm it, and supply the cause, before an endpoint is shown as failing or is disabled.
 package stats

@@ -31,7 +31,7 @@ function subjectPage({ type, id, application: app }) {
     case "schedule": return ["Open schedule", path`/schedules/${id}`];
     case "credential": return ["Open credential", path`/settings/credentials/${id}`];
     case "job": return ["Show jobs", "/failures"];
-    case "source": return ["Open source", path`/sources/${id}`];
+    case "source": return session.role === "operator" ? ["Open source", path`/sources/${id}`] : undefined;
     default: return undefined;
   }
 }
@@ -43,6 +43,7 @@ function subjectPage({ type, id, application: app }) {
  */
 function stepPage({ kind, subject: { type, id, application: app } }) {
   if (kind === "dead_letters" || kind === "storage_full" || kind === "storage_low") return deadLetters;
+  if (kind === "many_endpoints_failing") return ["Show failures", "/failures"];
   if (kind === "account_suspended" && session.role === "operator") return ["Show accounts", "/accounts"];
   if (isOfCopy({ kind })) return ["Show pending deliveries", "/deliveries", { status: "pending" }];
   if (kind === "backup_lineage_split") return ["Show in the audit trail", "/audit", { action: "lineage", account_id: "" }];

@@ -46,7 +46,7 @@ const charts = (unit) => ({
 export async function overviewView({ query, signal }) {
   const period = periods.has(query.period) ? query.period : "day";
   const isOperator = session.role === "operator";
-  const top = h("div");
+  const top = h("div", { class: "stack" });
   const showVerdict = (list) => patch(top, verdict(list, (condition) => overviewExtras(condition, () => content.refresh())));
   const loadFigures = () => Promise.all([
     loadStats(period),

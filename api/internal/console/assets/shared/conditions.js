@@ -22,6 +22,7 @@ import { badge, notice } from "./widgets.js";
  * @property {string} id
  * @property {string} kind
  * @property {string} severity
+ * @property {string} [owner] Absent in the list of an older release.
  * @property {string} title
  * @property {Subject} subject
  * @property {string} since
@@ -30,7 +31,7 @@ import { badge, notice } from "./widgets.js";
  *
  * @typedef {object} List
  * @property {Condition[]} data The most severe first.
- * @property {{kind: string, severity: string, title: string, total: number}[]} kinds
+ * @property {{kind: string, severity: string, title: string, total: number, customers?: number}[]} kinds
  * @property {string} [failure] Why it could not be read.
  *
  * @typedef {object} Extras What a view adds to a condition.
@@ -44,6 +45,9 @@ const maxListed = 1000;
 
 /** How many conditions of a kind are shown before the others are folded. */
 const maxUnfolded = 3;
+
+/** How many conditions of customers the overview shows. */
+const maxOfCustomers = 3;
 
 /** @type {Record<string, [Tone, string]>} */
 const severities = { error: ["bad", "Error"], warning: ["warn", "Warning"], notice: ["info", "Notice"] };
@@ -143,25 +147,51 @@ export function conditionList({ data, kinds }, extrasOf) {
         h("summary", {}, `${title}: ${number(total)} in all`),
         h("div", { class: "stack tight" },
           boxes.slice(maxUnfolded),
-          total > boxes.length && h("small", {}, `Only the oldest ${number(boxes.length)} are listed.`))),
+          total > boxes.length && h("small", {}, `Only the newest ${number(boxes.length)} are listed.`))),
     ];
   });
 }
 
 /**
- * Says whether anything is wrong, above all conditions.
+ * Says whether anything is wrong with the server or the company, above their conditions.
  * @param {List} list
  * @param {(condition: Condition) => Extras} extrasOf
  */
 export function verdict(list, extrasOf) {
   if (list.failure) return failureNotice(list);
-  if (list.kinds.length === 0) {
-    return notice("good", h("strong", {}, "Nothing is wrong."), " No work waits for a person, and no part of the server is failing.");
+  const own = {
+    data: list.data.filter(({ owner }) => owner !== "customer"),
+    kinds: list.kinds.map((kind) => ({ ...kind, total: kind.total - (kind.customers ?? 0) })).filter(({ total }) => total > 0),
+  };
+  const summary = customerSummary(list, extrasOf);
+  if (own.kinds.length === 0) {
+    const text = summary ? "Nothing is wrong on your side." : "Nothing is wrong.";
+    return [notice("good", h("strong", {}, text), " No work of yours waits for a person, and no part of the server is failing."), summary];
   }
-  const needsAttention = list.kinds.some(({ severity }) => severity !== "notice");
-  return h("section", { class: "stack tight", "aria-label": "Conditions" },
-    h("div", { role: needsAttention && "alert" },
-      h("h2", {}, needsAttention ? "Needs attention" : "No errors or warnings"),
-      !needsAttention && h("p", { class: "muted" }, "These notices follow from what a person chose.")),
-    conditionList(list, extrasOf));
+  const needsAttention = own.kinds.some(({ severity }) => severity !== "notice");
+  return [
+    h("section", { class: "stack tight", "aria-label": "Conditions" },
+      h("div", { role: needsAttention && "alert" },
+        h("h2", {}, needsAttention ? "Needs attention" : "No errors or warnings"),
+        !needsAttention && h("p", { class: "muted" }, "These notices follow from what a person chose.")),
+      conditionList(own, extrasOf)),
+    summary,
+  ];
+}
+
+/**
+ * Sums up customers' conditions with their number and the newest few, if there are any.
+ * @param {List} list
+ * @param {(condition: Condition) => Extras} extrasOf
+ */
+function customerSummary({ data, kinds }, extrasOf) {
+  const total = kinds.reduce((sum, { customers = 0 }) => sum + customers, 0);
+  const newest = data.filter(({ owner }) => owner === "customer").slice(0, maxOfCustomers);
+  return total > 0 && h("section", { class: "stack tight", "aria-label": "Customers' conditions", "data-key": "customers" },
+    h("p", {},
+      h("strong", {}, `Customers have ${number(total)} ${total === 1 ? "condition" : "conditions"} of their own.`),
+      total > newest.length && " The newest:"),
+    newest.map((condition) => h("div", { class: "condition brief", "data-key": condition.id, "data-kind": condition.kind },
+      h("p", {}, conditionLine(condition), ": ", condition.cause),
+      h("div", { class: "row" }, extrasOf(condition).actions))));
 }
