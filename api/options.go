@@ -66,7 +66,7 @@ type Options struct {
 	Warnings             int           // warnings listed in one response; 16
 	PrivateNames         []string      // host name suffixes that are refused as targets; DefaultPrivateNames
 	MaxDelay             time.Duration // how far in the future delay_ms and not_before may be; 365 days
-	MaxTimeout           time.Duration // of an attempt, 1 s to 2 h; 30 s under /v1, and 15 min under /v2
+	MaxTimeout           time.Duration // of an attempt, 1 s to 2 h; 30 s, and 15 min for schedules and under /v2
 	OverloadedRetryAfter time.Duration // Retry-After of a 503; 1 s
 
 	Connections     int           // open connections, the next displaces an idle one or gets 503; 4096

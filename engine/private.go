@@ -19,7 +19,7 @@ func (e *Engine) Private(private.Key) *private.Services { return &e.private }
 func (e *Engine) newPrivate() private.Services {
 	return private.Services{
 		Audit: e.trail, Conditions: e.conditions, Customers: e.customers, Search: e.finder,
-		Lineage: e.descent, Feed: e.feed, AwaitViews: e.awaitViews,
+		Lineage: e.descent, Feed: e.feed, WhyBlocked: e.whyBlocked, AwaitViews: e.awaitViews,
 	}
 }
 

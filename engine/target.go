@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -118,4 +119,40 @@ func (e *Engine) LooksUp(host string) bool {
 	_, err := e.opts.Transport.CheckKnown(host, 443)
 	blocked, ok := errors.AsType[*transport.BlockedError](err)
 	return !ok || blocked.Address.IsValid()
+}
+
+// storedURLWait is how long storing a URL waits for DNS, only to warn of a blocked address.
+const storedURLWait = 250 * time.Millisecond
+
+// A requestChecker is an Options.Transport that can check restricted requests, as the real one can.
+type requestChecker interface {
+	CheckRequest(context.Context, *transport.Request, time.Duration) *transport.BlockedError
+}
+
+// whyBlocked implements private.Services.WhyBlocked.
+func (e *Engine) whyBlocked(ctx context.Context, u private.StoredURL) string {
+	checker, ok := e.opts.Transport.(requestChecker)
+	if !ok {
+		return ""
+	}
+	a, req := AccountID(u.Account), &transport.Request{Host: u.Host, Port: u.Port, Restricted: u.Restricted}
+	wait := time.Duration(0)
+	if u.LooksUp {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, storedURLWait)
+		defer cancel()
+		if e.lookups.Acquire(ctx, a) {
+			defer e.lookups.Release(a)
+			wait = storedURLWait
+		}
+	}
+	switch blocked := checker.CheckRequest(ctx, req, wait); {
+	case blocked == nil:
+		return ""
+	case e.Trusted(a):
+		return blocked.Reason()
+	case u.Restricted:
+		return "the endpoint is restricted to public addresses and to the ports of HTTP"
+	}
+	return "its address is not public, and the server's --egress-allow does not have it"
 }

@@ -338,7 +338,7 @@ func TestAttemptNamesItsTimeoutAndHowToRaiseIt(t *testing.T) {
 		ep := s.addEndpoint(fanout.Endpoint{Target: targetOf(t, clinicHost+"/endpoint")})
 		message := s.create(`"timeout of a message"`)
 		letPass(time.Minute)
-		if got := s.delivery(message, ep).Attempts[0].Error; !strings.HasPrefix(got, named) || !strings.HasSuffix(got, "raise --svix-timeout") {
+		if got := s.delivery(message, ep).Attempts[0].Error; !strings.HasPrefix(got, named) || !strings.HasSuffix(got, "; respond before doing slow work") {
 			t.Errorf("a message's attempt has the error %q", got)
 		}
 	})

@@ -131,7 +131,7 @@ func TestOnlyAnOperatorURLReachesAPrivateAddress(t *testing.T) {
 	}
 	// This only checks the addresses, and connects to none.
 	for host, want := range map[string]bool{"10.0.0.1": false, "fd00::1": false, "127.0.0.2": false, "169.254.0.1": true, "fe80::1": true, "0.0.0.0": true, "127.0.0.1": true} {
-		if got := tr.BlocksOperatorURL(host, own.Port()); got != want {
+		if got := tr.CheckRequest(t.Context(), &Request{Host: host, Port: own.Port(), OperatorURL: true}, 0) != nil; got != want {
 			t.Errorf("%s is blocked: %t", host, got)
 		}
 	}

@@ -142,8 +142,8 @@ func (f *fault) isLocal() bool {
 
 var (
 	faultBlocked        = &fault{CodeAddressBlocked, "the target's address is not allowed"}
-	faultRestricted     = &fault{CodeAddressBlocked, "the endpoint must have a public address, because it is restricted: the sender can lift that with trustUrl"}
-	faultBadPort        = &fault{CodeAddressBlocked, "the endpoint must not have the port of another protocol, because it is restricted: the sender can lift that with trustUrl"}
+	faultRestricted     = &fault{CodeAddressBlocked, "the endpoint must have a public address"}
+	faultBadPort        = &fault{CodeAddressBlocked, "the endpoint must not have the port of another protocol: use one such as 443 or 8443"}
 	faultTimeoutDNS     = &fault{CodeTimeout, "no address of the target within the timeout"}
 	faultTimeoutConnect = &fault{CodeTimeout, "no connection within the timeout"}
 	faultTimeoutTLS     = &fault{CodeTimeout, "no TLS session within the timeout"}

@@ -381,9 +381,23 @@ func (t *Transport) CheckKnown(host string, port uint16) (known bool, err error)
 	return true, t.checked(host, err)
 }
 
-// BlocksOperatorURL reports whether a request to an OperatorURL is known to be refused. It starts no lookup.
-func (t *Transport) BlocksOperatorURL(host string, port uint16) bool {
-	return errors.Is(t.operator.checkKnown(hostname.Normalize(host), port), faultBlocked)
+// CheckRequest returns why the address guard would refuse req, or nil. It reads only the host, the port,
+// Restricted and OperatorURL. A name that is not cached passes, unless DNS resolves it within wait.
+func (t *Transport) CheckRequest(ctx context.Context, req *Request, wait time.Duration) *BlockedError {
+	if req.Restricted && weburl.IsBadPort(req.Port) {
+		return &BlockedError{Host: req.Host, Restricted: true, badPort: req.Port}
+	}
+	d, host := t.dialerOf(destination{restricted: req.Restricted, operator: req.OperatorURL}), hostname.Normalize(req.Host)
+	err := d.checkKnown(host, req.Port)
+	if err == errNotKnown && wait > 0 {
+		ctx, cancel := context.WithTimeout(ctx, wait)
+		defer cancel()
+		_, _, err = d.addrs(ctx, host, req.Port)
+	}
+	if !errors.Is(err, faultBlocked) {
+		return nil
+	}
+	return newBlockedError(req.Host, err, req.Restricted)
 }
 
 func (t *Transport) checked(host string, err error) error {

@@ -115,6 +115,8 @@ var (
 		"Unless that is intended, add the lifecycle rule, or start the server with --backup-delete-versions."})
 	BackupsUnencrypted = declare(Kind{"backups_unencrypted", Notice, OperatorOnly, false, "backup", "Backups not encrypted",
 		"Keep the target private, or start the server with --encryption-key-file."})
+	BackupsBesideData = declare(Kind{"backups_beside_data", Notice, OperatorOnly, false, "backup", "Backups not kept apart",
+		"Start the server with a --backup-to on another disk or in a bucket, unless you copy the backups elsewhere."})
 	NoBackups = declare(Kind{"no_backups", Notice, OperatorOnly, false, "backup", "No backups",
 		"Start the server with --backup-to, unless you take backups in another way."})
 	SourceFailing = declare(Kind{"source_failing", Error, Affected, false, "source", "Source unreadable",
@@ -162,7 +164,7 @@ var (
 	ScheduleMissed = declare(Kind{"schedule_missed", Warning, Account, false, "schedule", "Run missed",
 		"Run the schedule now, if the missed work is still needed."})
 	ScheduleFailing = declare(Kind{"schedule_failing", Warning, Account, false, "schedule", "Schedule failing",
-		"Repair the receiver, and then run the schedule."})
+		"Read why its last run has failed, remove the cause, and then run the schedule."})
 )
 
 // The conditions of endpoints, inboxes and credentials.

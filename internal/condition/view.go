@@ -75,7 +75,7 @@ func (c *Condition) Show(scope *Scope, accountID string) View {
 	v := View{
 		ID: c.ID(), Kind: c.Kind.Name, Severity: c.Severity(), Owner: c.Owner(), Title: c.Kind.Title,
 		Since: c.Since, Count: c.Count, Cause: c.Cause,
-		Subject: subjectView{Type: s.Type, ID: orNull(s.ID), Node: orNull(s.Node)}, NextStep: stepView{c.Kind.Advice, orNull(command)},
+		Subject: subjectView{Type: s.Type, ID: orNull(s.ID), Node: orNull(s.Node)}, NextStep: stepView{c.adviceFor(scope), orNull(command)},
 	}
 	if c.Kind.Audience == Affected && !scope.Operator { // the cause may name the operator's hosts
 		v.Cause = "The " + string(s.Type) + " " + s.ID + " needs the operator's attention."
@@ -88,6 +88,21 @@ func (c *Condition) Show(scope *Scope, accountID string) View {
 		v.Subject.App = &appView{s.App.ID, orNull(s.App.UID), s.App.Name}
 	}
 	return v
+}
+
+// CodeBlocked is the Code of a condition whose requests the address guard refuses. No receiver is at fault.
+const CodeBlocked = "address_blocked"
+
+func (c *Condition) adviceFor(scope *Scope) string {
+	switch {
+	case scope.Portal && c.Code == CodeBlocked:
+		return "Change the URL: its address must be public."
+	case scope.Portal:
+		return c.Kind.Advice
+	case c.Advice == "" && c.Code == CodeBlocked:
+		return "The server may not call this address. Correct the URL, or start the server with the address in --egress-allow; its log names the address. Then send again what has failed."
+	}
+	return cmp.Or(c.Advice, c.Kind.Advice)
 }
 
 // Node returns the node that has the condition, or "".

@@ -15,6 +15,9 @@ type Service interface {
 	BusiestApps(account uint64, limit int) (Top[BusyApp], error)
 	FailingEndpoints(account uint64, limit int) (Top[Report], error)
 	AllFailingEndpoints(account uint64, after string, limit int) (page []Report, next string, err error)
+
+	// Subscribers counts the account's endpoints that have chosen an event type by name. It reads all.
+	Subscribers(account uint64, eventType string) (int, error)
 }
 
 // A Customer names an application and one of its endpoints.
@@ -58,3 +61,7 @@ func (r *Report) LogArgs() []any {
 	}
 	return args
 }
+
+// MoveMark is the key in the metadata of an application whose move to this server is unfinished. The
+// move may have paused its endpoints.
+const MoveMark = "harepost-move"

@@ -6,6 +6,8 @@
 package private
 
 import (
+	"context"
+
 	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/customer"
@@ -25,10 +27,23 @@ type Services struct {
 	Lineage    lineage.Keeper
 	Feed       lineage.Feed
 
+	// WhyBlocked returns why the address guard would refuse requests to a URL, with the remedy, or "".
+	// The text is for the account, and not for its customers.
+	WhyBlocked func(context.Context, StoredURL) string
+
 	// AwaitViews returns when every view shows what any view showed before the call. A commit
 	// reaches the views one after another, and the conditions in the metrics follow periodically.
 	// It is for tests, and must not run concurrently with the engine's Close.
 	AwaitViews func()
+}
+
+// A StoredURL is a URL that the server is to call later.
+type StoredURL struct {
+	Account    uint64
+	Host       string
+	Port       uint16
+	Restricted bool // see transport.Request
+	LooksUp    bool // wait briefly for DNS; otherwise a name that is not cached passes
 }
 
 // Of returns the services of an engine.

@@ -282,10 +282,12 @@ const maxMessageBytes = 1 << 10
 // decodeResult reads a reply, whose content the script may have chosen freely.
 func decodeResult(r *Reply) (res Result, err error) {
 	err = json.Unmarshal(r.Head, &res)
+	text := func() string { return strings.ToValidUTF8(string(r.Body[:min(len(r.Body), maxMessageBytes)]), "") }
 	switch {
+	case r.Status == Invalid:
+		return Result{}, &Failure{Reason: "the transformation failed: " + text(), Logs: res.Logs}
 	case r.Status == Threw:
-		message := strings.ToValidUTF8(string(r.Body[:min(len(r.Body), maxMessageBytes)]), "")
-		return Result{}, &Failure{Reason: "the transformation failed", Message: message, Logs: res.Logs}
+		return Result{}, &Failure{Reason: "the transformation failed", Message: text(), Logs: res.Logs}
 	case err != nil:
 		return Result{}, &Failure{Reason: "the transformation returned a malformed webhook"}
 	}

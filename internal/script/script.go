@@ -129,6 +129,7 @@ type Status byte
 const (
 	Returned Status = iota
 	Unchanged
+	Invalid // the script or its result breaks a rule, which the body names without any data
 	Threw
 	OutOfTime
 	OutOfMemory

@@ -5,6 +5,7 @@
 package attemptview
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -77,6 +78,9 @@ type Attempt struct {
 	Location string `json:"location,omitzero" schema:"maxLength: 8192"`
 }
 
+// lineOfException matches what the process of scripts appends to a thrown text.
+var lineOfException = regexp.MustCompile(` \(line \d{1,5}\)$`)
+
 const hiddenResponse = "the response is hidden, because it may repeat the script's variables: read it with a key or token that may read the script"
 
 // Show returns an attempt to deliver to target. A caller that may not read scripts gets nothing that
@@ -100,10 +104,10 @@ func Show(to *web.Caller, readsScripts bool, a *engine.Attempt, target string) A
 	}
 	hasException := len(a.ResponseBody) > 0 && a.HTTPStatus == 0 // of a script, so it can repeat the payload
 	switch {
-	case to.NoPayloads:
+	case hasException && (to.NoPayloads || !readsScripts):
+		v.Error = new(a.Error + ": " + weburl.Masked + string(lineOfException.Find(a.ResponseBody)))
 		return v
-	case hasException && !readsScripts:
-		v.Error = new(a.Error + ": " + weburl.Masked)
+	case to.NoPayloads:
 		return v
 	case hasException:
 		v.Error = new(a.Error + ": " + strings.ToValidUTF8(string(a.ResponseBody), ""))

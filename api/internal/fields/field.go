@@ -1,6 +1,7 @@
 package fields
 
 import (
+	"fmt"
 	"math"
 	"strconv"
 
@@ -62,6 +63,17 @@ func (f Field) NotNull() Field {
 		f.Fail("must not be null")
 	}
 	return f
+}
+
+// Fixed records an error if the field has another text than current, which cannot change. An empty
+// text is no value, since typed clients send it for one that they lack.
+func (f Field) Fixed(current string) {
+	if !f.Given() || f.Raw[0] != '"' {
+		return
+	}
+	if text := f.Text(); text != "" && text != current {
+		f.Fail(fmt.Sprintf("cannot be changed from %q to %.100q: leave it out", current, text))
+	}
 }
 
 // is reports whether the value starts with first, and records an error if it has another type.

@@ -28,7 +28,7 @@ func (h *Handlers) changeDelivery(c *web.Call) error {
 		return problem.ErrNotFound
 	}
 	old, _ := h.Engine.Delivery(h.Context, c.Account, id, engine.ReadOptions{}) // Change reports any error
-	change, warnings, err := h.readChange(c, c.HTTP.PostBody(), old.QStash.Enabled)
+	change, warnings, err := h.readChange(c, c.HTTP.PostBody(), old.QStash.Enabled || old.ScheduleID != "" && old.CallbackOf == "")
 	if err != nil {
 		return err
 	}
@@ -102,8 +102,8 @@ var errChangeNeedsPayloads = &problem.Problem{
 }
 
 // readChange reads a change that the caller may make. The route's scope covers only a new time.
-func (h *Handlers) readChange(c *web.Call, body []byte, isQStash bool) (*engine.Change, *jsondec.Warnings, error) {
-	change, warnings, err := h.Sends.ReadChange(c.Account, body, isQStash, h.Engine.Now())
+func (h *Handlers) readChange(c *web.Call, body []byte, isJob bool) (*engine.Change, *jsondec.Warnings, error) {
+	change, warnings, err := h.Sends.ReadChange(c.Account, body, isJob, h.Engine.Now())
 	if err == nil && change.ChangesSend() {
 		err = c.Caller.Require(web.Full)
 	}

@@ -75,6 +75,9 @@ func readSchedule(in *fields.Body) scheduleRequest {
 func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 	in := c.Body()
 	q := readSchedule(in)
+	if !whole { // a PUT may create a copy of another schedule
+		in.Field("id").Fixed(id)
+	}
 	w, err := in.Finish()
 	switch {
 	case err != nil:
@@ -86,7 +89,7 @@ func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 	case q.send != nil && q.sendChange != nil:
 		return problem.Refused("send_change", "there is a send beside it; give one of them")
 	}
-	change, err := h.readSendChange(c, id, q.sendChange, w)
+	change, err := h.readSendChange(c, q.sendChange, w)
 	if err != nil {
 		return err
 	}
@@ -148,12 +151,11 @@ func warnOfLostZone(old string, w *jsondec.Warnings) {
 }
 
 // readSendChange reads the change of a schedule's send, or returns nil if body is.
-func (h *Handlers) readSendChange(c *web.Call, id string, body []byte, w *jsondec.Warnings) (*engine.Change, error) {
+func (h *Handlers) readSendChange(c *web.Call, body []byte, w *jsondec.Warnings) (*engine.Change, error) {
 	if body == nil {
 		return nil, nil
 	}
-	old, _ := h.Engine.Schedules().Get(h.Context, c.Account, id, engine.ScheduleReadOptions{}) // the update reports any error
-	change, warnings, err := h.readChange(c, body, old.Send.QStash.Enabled)
+	change, warnings, err := h.readChange(c, body, true)
 	switch {
 	case err != nil:
 		return nil, err

@@ -208,6 +208,7 @@ components:
     PollIterator: {name: iterator, in: query, description: The iterator of the previous page, schema: {type: string, pattern: '^[0-9]+$'}, example: '42'}
     PollAfter: {name: after, in: query, description: 'Without an iterator, the time at which to start', schema: {type: string, format: date-time}, example: '2026-01-31T12:00:00Z'}
     PollEventType: {name: event_type, in: query, description: Only messages with exactly this event type, schema: {$ref: SelectedType}, example: order.paid}
+    WithSubscribers: {name: with_subscribers, in: query, description: Whether to count the endpoints that have chosen it. Not in Svix., schema: {type: boolean, default: false}, example: true}
     WithExample: {name: with_example, in: query, description: Whether to add the payload of its test events. Not in Svix., schema: {type: boolean, default: false}, example: true}
 
   headers:

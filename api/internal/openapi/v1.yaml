@@ -491,7 +491,7 @@ components:
         base_delay_ms: {type: integer, description: 'The first retry delay, 100 to 60000; other values are clamped. Default: 1000.'}
         max_delay_ms: {type: integer, description: 'The longest retry delay, 1000 to 43200000 (12 h); other values are clamped. Default: 3600000.'}
         jitter: {type: string, enum: [full, none], description: 'full: wait a random time up to the delay; none: wait exactly the delay. Default: full.'}
-        timeout_ms: {type: integer, description: "Time limit of each attempt, up to the end of the response headers, from 1000 to 30000, or to the server's --max-timeout; other values are clamped. Default: 10000."}
+        timeout_ms: {type: integer, description: "Time limit of each attempt, up to the end of the response headers, from 1000 to 30000, in a schedule to 900000, or to the server's --max-timeout; other values are clamped. Default: 10000."}
         respect_retry_after: {type: boolean, description: "Whether a target's Retry-After header replaces the delay. Default: true."}
         retry_on: {type: array, description: '4xx statuses to retry instead of rejecting the delivery. 3xx, 408, 429 and 5xx are always retried. In a cluster, all nodes must run a release that supports this field. Default: none.', items: {type: integer, minimum: 300, maximum: 599}}
       examples: [{max_attempts: 10, backoff: exponential, base_delay_ms: 1000, max_delay_ms: 3600000, jitter: full, timeout_ms: 10000, respect_retry_after: true, retry_on: [409, 423]}]

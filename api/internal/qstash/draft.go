@@ -36,7 +36,7 @@ func (a *API) newDraft(c *web.Call, item []byte) draft {
 	d := draft{Request: a.Sends.Acquire(c.Account, item), api: a, call: c}
 	d.Send.Method, d.Send.QStash.Enabled = "POST", true
 	d.Send.Policy = engine.Policy{
-		MaxAttempts: 1 + defaultRetries, Timeout: min(defaultTimeout, a.Sends.QStashTimeout()), RespectRetryAfter: true,
+		MaxAttempts: 1 + defaultRetries, Timeout: min(defaultTimeout, a.Sends.JobTimeoutLimit()), RespectRetryAfter: true,
 		Jitter: engine.JitterNone, BaseDelay: 12 * time.Second, MaxDelay: 24 * time.Hour,
 	}
 	if address := c.Address(); address.IsValid() {

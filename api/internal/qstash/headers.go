@@ -99,7 +99,7 @@ func (d *draft) forward(name, value []byte) error {
 }
 
 func (a *API) readTimeout(field string, value []byte) (time.Duration, error) {
-	timeout, err := readDuration(field, value, time.Second, a.Sends.QStashTimeout())
+	timeout, err := readDuration(field, value, time.Second, a.Sends.JobTimeoutLimit())
 	if p, ok := errors.AsType[*problem.Problem](err); ok {
 		p.Detail += "; the server's --max-timeout sets the limit"
 	}

@@ -23,14 +23,14 @@ type changeRequest struct {
 	from, to  []byte
 	hasPrefix bool
 	hasTime   bool
-	isQStash  bool
+	isJob     bool
 }
 
 // ReadChange decodes and validates a change to an account's deliveries. The result may alias body.
 // An unknown field is an error, because the caller would believe that it was changed.
-// isQStash gives the timeout the range of /v2.
-func (p *Parser) ReadChange(account engine.AccountID, body []byte, isQStash bool, now time.Time) (engine.Change, jsondec.Warnings, error) {
-	r := changeRequest{Request: p.Acquire(account, body), isQStash: isQStash}
+// isJob lets the timeout reach JobTimeoutLimit.
+func (p *Parser) ReadChange(account engine.AccountID, body []byte, isJob bool, now time.Time) (engine.Change, jsondec.Warnings, error) {
+	r := changeRequest{Request: p.Acquire(account, body), isJob: isJob}
 	defer r.Release()
 	r.change = engine.Change{MaxURLChars: p.Targets.MaxChars, MaxHeaders: p.Headers, MaxHeaderBytes: p.HeadersBytes}
 	err := r.ReadBody(r.readChangeField)
@@ -104,8 +104,8 @@ func (r *changeRequest) readChangedPolicyField(name []byte) error {
 		if r.Peek() != 'n' {
 			r.change.PolicyFields = append(r.change.PolicyFields, string(name))
 		}
-		if string(name) == "timeout_ms" && r.isQStash {
-			return r.readMillis("delivery.timeout_ms", &r.Send.Policy.Timeout, minTimeout, r.parser.QStashTimeout().Milliseconds())
+		if string(name) == "timeout_ms" && r.isJob {
+			return r.readMillis("delivery.timeout_ms", &r.Send.Policy.Timeout, minTimeout, r.parser.JobTimeoutLimit().Milliseconds())
 		}
 		return r.readPolicyField(name)
 	}

@@ -36,8 +36,8 @@ const DefaultTimeoutLimit = 30 * time.Second
 // being clamped to 30 s, so only the operator raises that.
 func (p *Parser) TimeoutLimit() time.Duration { return cmp.Or(p.MaxTimeout, DefaultTimeoutLimit) }
 
-// QStashTimeout returns the longest timeout under /v2.
-func (p *Parser) QStashTimeout() time.Duration { return cmp.Or(p.MaxTimeout, 15*time.Minute) }
+// JobTimeoutLimit returns the longest timeout of a schedule, and of any send under /v2.
+func (p *Parser) JobTimeoutLimit() time.Duration { return cmp.Or(p.MaxTimeout, 15*time.Minute) }
 
 var requestPool = sync.Pool{New: func() any { return new(Request) }}
 

@@ -84,7 +84,7 @@ func (r *Request) readPolicyField(name []byte) (err error) {
 	case "max_delay_ms":
 		err = r.readMillis(r.path("delivery.max_delay_ms"), &p.MaxDelay, minMaxDelay, maxMaxDelay)
 	case "timeout_ms":
-		err = r.readMillis(r.path("delivery.timeout_ms"), &p.Timeout, minTimeout, r.parser.TimeoutLimit().Milliseconds())
+		err = r.readMillis(r.path("delivery.timeout_ms"), &p.Timeout, minTimeout, r.timeoutLimit().Milliseconds())
 	case "respect_retry_after":
 		var v, given bool
 		if v, given, err = r.ReadBool(r.path("delivery.respect_retry_after")); given {
@@ -97,6 +97,14 @@ func (r *Request) readPolicyField(name []byte) (err error) {
 		_, err = r.Value()
 	}
 	return err
+}
+
+// timeoutLimit returns the longest timeout of the send or the callback that is being read.
+func (r *Request) timeoutLimit() time.Duration {
+	if r.scheduled && r.prefix == "" {
+		return r.parser.JobTimeoutLimit()
+	}
+	return r.parser.TimeoutLimit()
 }
 
 // readClamped reads a number and moves it into its range; null leaves n unchanged.

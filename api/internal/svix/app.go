@@ -113,7 +113,8 @@ func getApp(c *rest.Call) error {
 
 // replaceApp keeps movedTo, which Svix's libraries do not know.
 func replaceApp(c *rest.Call) error {
-	return updateApp(c, true, replaceWith(rest.ReadApp(c.Body(), false)))
+	in := c.Body()
+	return updateApp(c, in, true, replaceWith(rest.ReadApp(in, false)))
 }
 
 // importApp is like replaceApp, but a new application gets the path's id and the given time. It can
@@ -126,7 +127,7 @@ func importApp(c *rest.Call) (err error) {
 	if given.ID, err = importedAppID(c); err != nil {
 		return err
 	}
-	return updateApp(c, true, func(app *fanout.App) {
+	return updateApp(c, in, true, func(app *fanout.App) {
 		replaceWith(given)(app)
 		app.TokenGeneration = max(app.TokenGeneration, generation) // the servers may share a JWT secret
 		fields.Patch(in, &app.MovedTo, given.MovedTo, "movedTo")
@@ -167,7 +168,7 @@ func replaceWith(given fanout.App) func(*fanout.App) {
 func patchApp(c *rest.Call) error {
 	in := c.Body()
 	given, movedTo := rest.ReadApp(in, true), readMovedTo(in)
-	return updateApp(c, false, func(app *fanout.App) {
+	return updateApp(c, in, false, func(app *fanout.App) {
 		fields.Patch(in, &app.Name, given.Name, "name")
 		fields.Patch(in, &app.UID, given.UID, "uid")
 		fields.Patch(in, &app.Rate, given.Rate, "throttleRate", "rateLimit")
@@ -177,13 +178,14 @@ func patchApp(c *rest.Call) error {
 }
 
 // updateApp applies change if the request is valid, and responds with the result.
-func updateApp(c *rest.Call, upsert bool, change func(*fanout.App)) error {
+func updateApp(c *rest.Call, in *fields.Object, upsert bool, change func(*fanout.App)) error {
 	if err := c.Err(); err != nil {
 		return err
 	}
 	app, created, err := c.Engine.Catalog().UpdateApp(c.Context, c.Account, c.PathValue("app"), upsert, func(app *fanout.App) error {
+		err := c.KeepID(in, "app", fanout.AppPrefix, app.ID)
 		change(app)
-		return nil
+		return err
 	})
 	if err != nil {
 		return err

@@ -12,6 +12,8 @@ import (
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/phrase"
+	"github.com/harepost/harepost/internal/private"
 )
 
 func eventTypeRoutes() []rest.Route {
@@ -38,7 +40,7 @@ func eventTypeRoutes() []rest.Route {
 		{Method: "GET", Path: "/event-type/{name}", Access: rest.ViewBase, Scope: web.Read, Handler: getEventType, Doc: web.Doc{
 			ID: "getEventType", Tag: "Event types", Summary: "Get an event type",
 			Description: "An application's token gets 404 for a type whose feature flag it lacks.",
-			Params:      []string{"WithExample"}, Out: web.Out(200, "EventType", "The event type"),
+			Params:      []string{"WithExample", "WithSubscribers"}, Out: web.Out(200, "EventType", "The event type"),
 		}},
 		{Method: "PUT", Path: "/event-type/{name}", Access: rest.Organization, Scope: web.Full, Handler: replaceEventType, Doc: web.Doc{
 			ID: "replaceEventType", Tag: "Event types", Summary: "Replace or create an event type",
@@ -53,7 +55,7 @@ func eventTypeRoutes() []rest.Route {
 		}},
 		{Method: "DELETE", Path: "/event-type/{name}", Access: rest.Organization, Scope: web.Full, Handler: deleteEventType, Doc: web.Doc{
 			ID: "deleteEventType", Tag: "Event types", Summary: "Archive or delete an event type",
-			Description: "Messages of this type can still be created.",
+			Description: "Messages of this type can still be created. If endpoints subscribe to it, the header X-Harepost-Warning has their number.",
 			Params:      []string{"Expunge"}, Responses: []string{"Done"},
 		}},
 	}
@@ -120,7 +122,7 @@ func createEventType(c *rest.Call) error {
 }
 
 func getEventType(c *rest.Call) error {
-	withExample := c.QueryBool("with_example", false)
+	withExample, withSubscribers := c.QueryBool("with_example", false), c.QueryBool("with_subscribers", false)
 	if err := c.Err(); err != nil {
 		return err
 	}
@@ -140,6 +142,13 @@ func getEventType(c *rest.Call) error {
 		e := example.Of(t.Name, t.Schemas)
 		shown.Example = &exampleJSON{jsonenc.Raw(e.Payload), e.Source, e.Version}
 	}
+	if withSubscribers && !c.ByCustomer() {
+		n, err := private.Of(c.Engine).Customers.Subscribers(uint64(c.Account), t.Name)
+		if err != nil {
+			return err
+		}
+		shown.Subscribers = &n
+	}
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, shown)
 }
 
@@ -149,6 +158,7 @@ func replaceEventType(c *rest.Call) error {
 	}
 	in := c.Body()
 	in.Field("description").Required()
+	in.Field("name").Fixed(c.PathValue("name"))
 	given := readEventType(in)
 	return updateEventType(c, true, func(t *fanout.EventType) {
 		given.Name, given.CreatedAt, given.UpdatedAt = c.PathValue("name"), t.CreatedAt, t.UpdatedAt
@@ -161,6 +171,7 @@ func patchEventType(c *rest.Call) error {
 	for _, name := range []string{"description", "archived", "deprecated"} {
 		in.Field(name).NotNull()
 	}
+	in.Field("name").Fixed(c.PathValue("name"))
 	given := readEventType(in)
 	return updateEventType(c, false, func(t *fanout.EventType) {
 		fields.Patch(in, &t.Description, given.Description, "description")
@@ -194,7 +205,14 @@ func deleteEventType(c *rest.Call) error {
 	if err := c.Err(); err != nil {
 		return err
 	}
-	return c.NoContent(c.Engine.Catalog().DeleteEventType(c.Context, c.Account, c.PathValue("name"), expunge))
+	n, err := private.Of(c.Engine).Customers.Subscribers(uint64(c.Account), c.PathValue("name"))
+	if err == nil {
+		err = c.Engine.Catalog().DeleteEventType(c.Context, c.Account, c.PathValue("name"), expunge)
+	}
+	if err == nil && n > 0 {
+		c.Warn(phrase.Plural(n, "endpoint still subscribes", "endpoints still subscribe") + " to the event type, and will get any further message of it")
+	}
+	return c.NoContent(err)
 }
 
 // importedJSON has the fields of an event type that an OpenAPI document sets.
@@ -226,6 +244,8 @@ type eventTypeJSON struct {
 
 	// With with_example: what its test events send
 	Example *exampleJSON `json:"example,omitzero" schema:"examples: [{payload: {order: 1}, source: fields, version: '1'}]"`
+	// With with_subscribers: how many endpoints have chosen it by name. Absent for an application's token.
+	Subscribers *int `json:"subscribers,omitzero" schema:"minimum: 0, examples: [37]"`
 }
 
 type exampleJSON struct {
@@ -238,5 +258,5 @@ type exampleJSON struct {
 }
 
 func showEventType(t *fanout.EventType) eventTypeJSON {
-	return eventTypeJSON{showImported(t), t.Archived, rest.Time(t.CreatedAt), rest.Time(t.UpdatedAt), nil}
+	return eventTypeJSON{showImported(t), t.Archived, rest.Time(t.CreatedAt), rest.Time(t.UpdatedAt), nil, nil}
 }

@@ -21,6 +21,7 @@
  *   json   it has returned another payload
  *   raw    it has set rawPayload
  *   threw  it has failed
+ *   invalid  it has broken a rule of this harness
  *
  * The kind ends with a question mark if the script has looked for fields in a payload that has none.
  *
@@ -67,9 +68,19 @@ function harness(global) { // eslint-disable-line no-unused-vars -- the worker a
   delete global.exactText;
   global.harness = undefined;
 
+  /** @type {string | undefined} */
+  let brokenRule;
+
+  /**
+   * Returns a text to throw. It must have no data, because readers who may not see the script's exceptions get it.
+   * @param {string} text
+   */
+  const rule = (text) => (brokenRule = text);
+
   /** @param {unknown} thrown */
   const fail = (thrown) => {
-    outcome = `threw\n${stringify({ logs })}\n${show(thrown)}${thrown instanceof Error ? `\n${thrown.stack}` : ''}`;
+    const kind = brokenRule && thrown === brokenRule ? 'invalid' : 'threw';
+    outcome = `${kind}\n${stringify({ logs })}\n${show(thrown)}${thrown instanceof Error ? `\n${thrown.stack}` : ''}`;
   };
 
   /** Notes every look into the {} that stands in for a payload which is not JSON. */
@@ -159,10 +170,10 @@ function harness(global) { // eslint-disable-line no-unused-vars -- the worker a
     const wasTouched = isTouched;
     const { payload, rawPayload } = webhook;
     if (typeof rawPayload === 'string') return ['raw', rawPayload];
-    if (rawPayload !== undefined && rawPayload !== null) throw `rawPayload must be a string, not of the type ${typeof rawPayload}`;
+    if (rawPayload !== undefined && rawPayload !== null) throw rule(`rawPayload must be a string, not of the type ${typeof rawPayload}`);
     const isGiven = is(payload, given);
     if (isGiven && typeof givenRaw === 'string' && (params.rawPayload !== givenRaw || (webhook.transformationsParams ?? params).rawPayload !== givenRaw)) {
-      throw 'a change of transformationsParams.rawPayload is not sent: set webhook.rawPayload instead';
+      throw rule('a change of transformationsParams.rawPayload is not sent: set webhook.rawPayload instead');
     }
     if (isGiven && !wasTouched) return ['same', ''];
     let json;
@@ -170,12 +181,12 @@ function harness(global) { // eslint-disable-line no-unused-vars -- the worker a
       json = stringify(payload, hasExotic ? keepExotic : undefined);
     } catch (error) {
       const message = error instanceof TypeError ? error.message : '';
-      if (message.endsWith('serialize a BigInt')) throw 'the returned payload has a BigInt, which JSON lacks: convert it with String(), or with JSON.rawJSON() for a number';
-      throw message === 'circular reference' ? 'the returned payload contains itself, so it cannot be written as JSON' : error;
+      if (message.endsWith('serialize a BigInt')) throw rule('the returned payload has a BigInt, which JSON lacks: convert it with String(), or with JSON.rawJSON() for a number');
+      throw message === 'circular reference' ? rule('the returned payload contains itself, so it cannot be written as JSON') : error;
     }
-    if (json === undefined) throw 'the returned webhook has no payload';
+    if (json === undefined) throw rule('the returned webhook has no payload');
     if (isGiven && notJSON && json === '{}') {
-      throw `the script uses the fields of a payload that ${notJSON}: read transformationsParams.rawPayload, and set webhook.rawPayload or webhook.payload to what may be sent`;
+      throw rule(`the script uses the fields of a payload that ${notJSON}: read transformationsParams.rawPayload, and set webhook.rawPayload or webhook.payload to what may be sent`);
     }
     return [isGiven && !notJSON ? 'read' : 'json', json];
   };
@@ -191,14 +202,14 @@ function harness(global) { // eslint-disable-line no-unused-vars -- the worker a
    */
   return (module, head = '', text = '', source = '', keepsLogs = false, hasExotic = false, hasLarge = false) => {
     if (!module) {
-      if (outcome === undefined) fail('the promise of handler never settled');
+      if (outcome === undefined) fail(rule('the promise of handler never settled'));
       return outcome;
     }
     if (keepsLogs) logs = [];
     if (hasLarge) keepDigits();
     try {
       const handler = module();
-      if (!handler) throw 'the code must define a function named handler';
+      if (!handler) throw rule('the code must define a function named handler');
       if (!head) return 'same\n{}\n';
       /** @type {Webhook} */
       const webhook = parse(head);
@@ -210,7 +221,7 @@ function harness(global) { // eslint-disable-line no-unused-vars -- the worker a
       /** @param {Webhook | undefined} returned */
       const finish = (returned) => {
         if (typeof returned !== 'object' || returned === null) {
-          throw `handler returned ${String(returned)}: end it with "return webhook"`;
+          throw rule(`handler returned ${returned === null || returned === undefined ? returned : `a ${typeof returned}`}: end it with "return webhook"`);
         }
         const { method, url, cancel } = returned;
         /** @type {Record<string, string>} */

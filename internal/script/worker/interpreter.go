@@ -112,7 +112,9 @@ func (in *interpreter) run(job *script.Task, p *program) script.Reply {
 	head, body, _ := strings.Cut(text, "\n")
 	switch { // before any copy, because the text may be as large as the script's memory
 	case len(head) > maxHeadBytes:
-		return threw("the URL and the headers have more than %d bytes", maxHeadBytes)
+		return invalid("the URL and the headers have more than %d bytes", maxHeadBytes)
+	case kind == "invalid":
+		return script.Reply{Status: script.Invalid, Head: []byte(head), Body: []byte(body)}
 	case kind == "threw":
 		r := exception(body, job.Code)
 		r.Head = []byte(head)
@@ -148,8 +150,12 @@ func threw(format string, args ...any) script.Reply {
 	return script.Reply{Status: script.Threw, Body: fmt.Appendf(nil, format, args...)}
 }
 
+func invalid(format string, args ...any) script.Reply {
+	return script.Reply{Status: script.Invalid, Body: fmt.Appendf(nil, format, args...)}
+}
+
 func tooLarge(bytes int) script.Reply {
-	return threw("the new payload has %d bytes; the limit is %d", bytes, script.MaxPayloadBytes)
+	return invalid("the new payload has %d bytes; the limit is %d", bytes, script.MaxPayloadBytes)
 }
 
 // failed converts an exception that the harness could not catch.

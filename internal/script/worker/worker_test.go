@@ -36,7 +36,7 @@ func outcomeOf(task *script.Task) string {
 		return string(r.Body)
 	case script.Unchanged:
 		return original
-	case script.Threw:
+	case script.Invalid, script.Threw:
 		return "threw: " + string(r.Body)
 	case script.OutOfMemory:
 		return "out of memory"

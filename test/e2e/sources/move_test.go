@@ -117,6 +117,8 @@ func TestMoveKeepsSettingsAndSwitchesAfterTheDrain(t *testing.T) {
 	for _, e := range []svixuser.Resource{ordered, refreshed} {
 		next.acme().Read("/endpoint/" + e.ID + "/health").Has(`{"state":"paused"}`)
 	}
+	status := next.run("status --kind destination_paused", 0, "paused during its move", "Do not resume it")
+	must.Equal(t, "status advises resuming", strings.Contains(status, "destinations resume"), false)
 	must.Equal(t, "the new server's uses of the refresh token", renewals.Load(), 0)
 	must.Equal(t, "its requests to the two", arrived(second.ID), 0)
 	close(gate)
@@ -180,6 +182,17 @@ func TestMoveKeepsSettingsAndSwitchesAfterTheDrain(t *testing.T) {
 	next.acme().Post("/msg", payment).Fails(400, "application_moved")
 	next.run("apps update acme --moved-to= --account-id shop", 0)
 	next.acme().Post("/msg", payment).Is(202)
+}
+
+func TestMoveKeepsAnEndpointThatWasAddedOnTheNewServer(t *testing.T) {
+	t.Parallel()
+	old, next := startNode(t), startNode(t)
+	old.org().NewApp(`"uid":"acme"`)
+	old.run(moveTo(next, "--prepare"), 0)
+	added := next.acme().NewEndpoint(svixuser.NewReceiver(t, 200).URL)
+	output := old.run(moveTo(next), 0, "only the new server has the endpoint "+added.ID, "acme has moved")
+	must.Equal(t, "the command advises deleting it", strings.Contains(output, "endpoints delete"), false)
+	added.Read("")
 }
 
 func TestMoveRefusesWhatItCannotDoSafely(t *testing.T) {

@@ -67,6 +67,7 @@ func create(c *rest.Call) error {
 		return err
 	}
 	c.ResponseStored = true
+	c.Warn(BlockedWarning(c, &e, true))
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusCreated, showEndpoint(c, &e))
 }
 
@@ -88,6 +89,7 @@ func Import(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
+	c.Warn(BlockedWarning(c, &e, false)) // a lookup for each endpoint would slow an import down
 	return jsonenc.Respond(c.HTTP, rest.CreatedOrOK(created), showEndpoint(c, &e))
 }
 
@@ -117,12 +119,41 @@ func replace(c *rest.Call) error { return updateSettings(c, false) }
 func patch(c *rest.Call) error   { return updateSettings(c, true) }
 
 func updateSettings(c *rest.Call, partial bool) error {
-	given := readSettings(c, c.Body(), partial)
-	e, created, err := update(c, !partial, given.restriction, given.apply)
+	in := c.Body()
+	given, secret := readSettings(c, in, partial), in.Field("secret")
+	e, created, err := update(c, !partial, given.restriction, func(c *rest.Call, e *fanout.Endpoint) error {
+		if err := c.KeepID(in, "endpoint", fanout.EndpointPrefix, e.ID); err != nil {
+			return err
+		}
+		if err := keepSecret(c, secret, e); err != nil {
+			return err
+		}
+		return given.apply(c, e)
+	})
 	if err != nil {
 		return err
 	}
 	return jsonenc.Respond(c.HTTP, rest.CreatedOrOK(created), showEndpoint(c, &e))
+}
+
+// keepSecret refuses another secret than the endpoint has. One that a PUT creates gets the given secret,
+// so that the request can be repeated.
+func keepSecret(c *rest.Call, f fields.Field, e *fanout.Endpoint) error {
+	if f.Text() == "" {
+		return c.Err()
+	}
+	secret := readSecret(f)
+	switch {
+	case c.Err() != nil:
+		return c.Err()
+	case !c.May(rest.ManageEndpointSecret):
+		return rest.ErrForbidden
+	case len(e.Secrets) == 0:
+		e.Secrets = []account.Secret{{Text: secret, CreatedAt: c.Now}}
+	case e.Secrets[0].Text != secret:
+		return rest.Invalid("cannot be changed here: leave it out, or send it as key to the endpoint's /secret/rotate", "body", "secret")
+	}
+	return nil
 }
 
 // update changes the endpoint of the path if the request is valid, and maintains its restriction.
@@ -130,11 +161,12 @@ func update(c *rest.Call, upsert bool, asked restriction, change func(*rest.Call
 	if err := c.Err(); err != nil {
 		return e, false, err
 	}
-	return c.Engine.Catalog().UpdateEndpoint(c.Context, c.Account, c.App.ID, c.PathValue("endpoint"), upsert, func(e *fanout.Endpoint) error {
+	var old fanout.Endpoint
+	e, created, err = c.Engine.Catalog().UpdateEndpoint(c.Context, c.Account, c.App.ID, c.PathValue("endpoint"), upsert, func(e *fanout.Endpoint) error {
 		if asked.mistaken && e.ByCustomer {
 			return errNeedsTrustURL
 		}
-		old := *e
+		old = *e
 		old.Headers = slices.Clone(e.Headers)
 		if err := change(c, e); err != nil {
 			return err
@@ -143,6 +175,10 @@ func update(c *rest.Call, upsert bool, asked restriction, change func(*rest.Call
 		asked.apply(e)
 		return nil
 	})
+	if err == nil && !isReachedAlike(&old, &e) {
+		c.Warn(BlockedWarning(c, &e, true))
+	}
+	return e, created, err
 }
 
 func remove(c *rest.Call) error {

@@ -66,7 +66,7 @@ func putFilter(c *rest.Call) error {
 		return nil
 	})
 	if err == nil && filter.Warnings(parsed) != nil {
-		c.HTTP.Response.Header.Set("X-Harepost-Warning", dotWarning)
+		c.Warn(dotWarning)
 	}
 	return err
 }

@@ -30,7 +30,7 @@ func Routes() []rest.Route {
 		{Method: "POST", Path: all, Access: rest.ManageEndpoint, Scope: web.Full, Handler: create, Doc: web.Doc{
 			ID: "createEndpoint", Tag: "Endpoints", Summary: "Create an endpoint",
 			Description: "An account that is not trusted may use only its verified domains. An application's token also needs ManageEndpointSecret to " +
-				"choose the secret, and its endpoints are restricted.",
+				"choose the secret, and its endpoints are restricted. If the server will not call the URL, the header X-Harepost-Warning says why, here and after a change.",
 			Params: []string{"IdempotencyKey"}, In: "EndpointIn", Out: web.Out(201, "Endpoint", "The endpoint"),
 			Responses: []string{"Conflict", "StorageFull"},
 		}},

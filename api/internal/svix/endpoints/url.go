@@ -43,13 +43,25 @@ func checkURL(c *rest.Call, raw string) (t engine.Target, userInfo, reason strin
 	case c.HTTPSOnly && t.Scheme != "https":
 		reason = "must begin with https:// (endpoint_https_only, the server's --svix-https-only)"
 	case !c.Engine.Trusted(c.Account):
-		if _, err := c.Targets.Parse(strings.TrimSuffix(t.URL, t.URI)); errors.Is(err, targeturl.ErrOnlyHTTPS) {
-			reason = "needs a trusted account: " + err.Error() + " (endpoint_https_only)"
-		} else if err != nil {
-			reason = "needs a trusted account: " + err.Error()
+		if _, err := c.Targets.Parse(strings.TrimSuffix(t.URL, t.URI)); err != nil {
+			reason = whyUntrusted(c, err)
 		}
 	}
 	return t, userInfo, reason
+}
+
+// whyUntrusted words the error of a URL that only a trusted account may use.
+func whyUntrusted(c *rest.Call, err error) string {
+	isHTTP := errors.Is(err, targeturl.ErrOnlyHTTPS)
+	switch {
+	case isHTTP && c.ByCustomer():
+		return "must begin with https:// (endpoint_https_only)"
+	case isHTTP:
+		return "needs a trusted account: " + err.Error() + " (endpoint_https_only)"
+	case c.ByCustomer():
+		return "is not allowed: " + err.Error()
+	}
+	return "needs a trusted account: " + err.Error()
 }
 
 // parseURL returns a URL in normal form, and separately its user name and password.

@@ -55,6 +55,9 @@ func (h Handlers) shownURL(c *rest.Call, app *fanout.App) string {
 	return h.URL(c.Call, app)
 }
 
+// maxCheckedEndpoints bounds the endpoints of an inbox that its warnings cover.
+const maxCheckedEndpoints = 10
+
 func (h Handlers) show(c *rest.Call, app *fanout.App) (inboxJSON, error) {
 	in := app.Inbox(private.Key{})
 	p := in.Row()
@@ -75,7 +78,14 @@ func (h Handlers) show(c *rest.Call, app *fanout.App) (inboxJSON, error) {
 	warn(p.MaxBodyBytes > h.MaxBytes, "%s sends bodies of up to %s, and the server refuses those above %s: raise its --max-inbox-bytes",
 		p.Title, phrase.Bytes(int64(p.MaxBodyBytes)), phrase.Bytes(int64(h.MaxBytes)))
 	warn(last.IsZero() && receive.IsPrivate(h.URL(c.Call, app)), "a provider on the internet cannot reach its URL: give the server its public address with --inbox-url")
-	return v, err
+	page, listErr := c.Engine.Catalog().Endpoints(c.Context, c.Account, app.ID, fanout.Cursor[fanout.ID]{Limit: maxCheckedEndpoints})
+	for i := range page.Items {
+		if warning := endpoints.BlockedWarning(c, &page.Items[i], c.HTTP.IsPost()); warning != "" && !page.Items[i].Disabled {
+			v.Warnings = append(v.Warnings, warning)
+			break
+		}
+	}
+	return v, cmp.Or(err, listErr)
 }
 
 func (h Handlers) respond(c *rest.Call, status int, app *fanout.App) error {
@@ -168,7 +178,7 @@ func (h Handlers) patch(c *rest.Call) error {
 		fields.Patch(in, &app.UID, given.UID, "uid")
 		fields.Patch(in, &app.Metadata, given.Metadata, "metadata")
 		fields.Patch(in, &app.Rate, given.Rate, "throttleRate", "rateLimit")
-		return ch.apply(app, c.Now)
+		return cmp.Or(c.KeepID(in, "app", fanout.AppPrefix, app.ID), ch.apply(app, c.Now))
 	})
 	if err != nil {
 		return err

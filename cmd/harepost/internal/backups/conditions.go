@@ -3,9 +3,13 @@ package backups
 import (
 	"cmp"
 	"fmt"
+	"os"
+	"path/filepath"
 	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/phrase"
 )
 
@@ -72,11 +76,34 @@ func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 	if p.retained != "" {
 		add(condition.DeletedBackupsStay, "", time.Time{}, "", "%s", p.retained)
 	}
+	if s.exposure != "" {
+		add(condition.BackupsBesideData, "", time.Time{}, "", "The backups in %s %s.", s.Target.Locate(""), s.exposure)
+	}
 	if !s.IsEncrypted {
 		add(condition.BackupsUnencrypted, "", time.Time{}, "",
 			"The backups are not encrypted. They hold all payloads and signing secrets, and customers' OAuth2 secrets and private keys.")
 	}
 	return nil
+}
+
+// exposureOf says why a target would not outlast the loss of the data directory's disk or machine, or
+// returns "". It runs only at the start, because a network disk that hangs would block the list of conditions.
+func exposureOf(t Target, dataDir string) string {
+	d, isDirectory := t.(directory)
+	if !isDirectory || dataDir == "" {
+		return ""
+	}
+	dir := string(d)
+	for _, err := os.Stat(dir); err != nil && dir != filepath.Dir(dir); _, err = os.Stat(dir) {
+		dir = filepath.Dir(dir) // the first backup creates it
+	}
+	switch {
+	case osfile.IsInMemory(dir):
+		return "are in memory, and end when the machine restarts"
+	case datadir.ShareFileSystem(dir, dataDir):
+		return "are on the same disk as the data, and would be lost with it"
+	}
+	return ""
 }
 
 // ReportTarget is the condition.Reporter of each node, for what only its probes or heartbeats show.

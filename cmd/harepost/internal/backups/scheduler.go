@@ -41,6 +41,7 @@ type Options struct {
 
 	LogInterval time.Duration // between two uploads of the log; 0 for none
 	IsEncrypted bool
+	DataDir     string // only to compare its disk with the target's; may be empty
 }
 
 const (
@@ -61,6 +62,8 @@ const (
 // A Scheduler writes to the target while its server is the leader. Its methods are safe for concurrent use.
 type Scheduler struct {
 	Options
+
+	exposure string // see exposureOf
 
 	shippedParts, shippedBytes atomic.Uint64
 
@@ -136,7 +139,9 @@ const (
 func (r request) isOwed() bool { return r == requestRunning || r == requestFailed }
 
 // New returns a Scheduler that has not started.
-func New(o Options) *Scheduler { return &Scheduler{Options: o} }
+func New(o Options) *Scheduler {
+	return &Scheduler{Options: o, exposure: exposureOf(o.Target, o.DataDir)}
+}
 
 // Run works until ctx ends.
 func (s *Scheduler) Run(ctx context.Context) {

@@ -67,7 +67,7 @@ func (c *accountsCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if c.JSON {
 		return nil
 	}
-	next := "harepost domains add your-app.com"
+	next := "harepost accounts set " + a.AccountID + " --trusted   # for your own company; anyone else runs: harepost domains add DOMAIN"
 	if a.Trusted {
 		next = "harepost send https://your-app.com/hook --data '{}'"
 	}

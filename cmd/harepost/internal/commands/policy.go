@@ -28,7 +28,7 @@ type policyFlags struct {
 	BaseDelay    time.Duration `name:"base-delay" placeholder:"DURATION" help:"First retry delay. Server's default: 1s."`
 	MaxDelay     time.Duration `name:"max-delay" placeholder:"DURATION" help:"Longest retry delay. Server's default: 1h."`
 	Jitter       string        `name:"jitter" enum:",full,none" default:"" placeholder:"WORD" help:"Randomization of retry delays: full or none. Server's default: full."`
-	TryTimeout   time.Duration `name:"attempt-timeout" placeholder:"DURATION" help:"Timeout for each attempt, up to 30s or the server's --max-timeout. Server's default: 10s."`
+	TryTimeout   time.Duration `name:"attempt-timeout" placeholder:"DURATION" help:"Timeout for each attempt, up to 30s, 15m for a schedule, or the server's --max-timeout. Default: 10s; for a new schedule 15m, or its interval."`
 	NoRetryAfter bool          `name:"ignore-retry-after" xor:"retry-after" help:"Ignore the target's Retry-After header when scheduling retries."`
 	RetryAfter   bool          `name:"respect-retry-after" xor:"retry-after" help:"Respect Retry-After, even if the account's policy ignores it."`
 	RetryOn      []int         `name:"retry-on" xor:"retry-on" placeholder:"STATUS" help:"4xx statuses to retry besides 408 and 429, such as 409,423. They replace the account's."`

@@ -15,6 +15,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
+	"github.com/harepost/harepost/internal/cron"
 )
 
 // SchedulesCmd implements "harepost schedules".
@@ -64,6 +65,22 @@ type cronArgs struct {
 	Timezone string `name:"timezone" placeholder:"ZONE" help:"IANA time zone of the expression, such as Europe/Berlin. Default: UTC."`
 }
 
+// jobTimeout returns the timeout of a new schedule: 15 minutes, or less if that would let runs overlap.
+// The API's default of 10 s would start a longer job again while it is still running.
+func (c cronArgs) jobTimeout(now time.Time) time.Duration {
+	const comparedRuns = 100
+	timeout := 15 * time.Minute
+	times, err := cron.Parse(c.Cron, c.Timezone)
+	if err != nil {
+		return timeout // the server reports the error
+	}
+	runs := times.Upcoming(now, comparedRuns)
+	for i := 1; i < len(runs); i++ {
+		timeout = min(timeout, runs[i].Sub(runs[i-1]))
+	}
+	return timeout
+}
+
 // scheduleArg names a stored schedule.
 type scheduleArg struct {
 	remote.AccountFlags `embed:""`
@@ -88,6 +105,7 @@ func (c *schedulesCreateCmd) Validate() error { return c.sendFlags.check() }
 
 // Run stores the schedule.
 func (c *schedulesCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+	c.TryTimeout = cmp.Or(c.TryTimeout, c.jobTimeout(time.Now()))
 	send, err := c.build(sh, c.Target)
 	if sh.Ctx.Err() != nil {
 		return exit.ErrInterrupted
@@ -269,7 +287,7 @@ func timeoutAdvice(s *client.Schedule) string {
 	if s.QStash {
 		return "store it again with Upstash-Timeout; above 15m, the server needs --max-timeout"
 	}
-	return "harepost schedules set " + terminal.Word(s.ID) + " --attempt-timeout DURATION; above 30s, the server needs --max-timeout"
+	return "harepost schedules set " + terminal.Word(s.ID) + " --attempt-timeout DURATION; above 15m, the server needs --max-timeout"
 }
 
 func printSchedule(sh *terminal.Shell, s client.Schedule) {

@@ -100,7 +100,7 @@ func (c *StatusCmd) Run(sh *terminal.Shell, parsed *kong.Context) error {
 
 // survey checks the server. The caller concludes the result.
 func (c *StatusCmd) survey(sh *terminal.Shell, parsed *kong.Context) (*survey, error) {
-	s := &survey{ctx: sh.Ctx, flags: c.AccountFlags, kind: c.Kind, now: time.Now()}
+	s := &survey{ctx: sh.Ctx, flags: c.AccountFlags, kind: c.Kind, namesURL: c.NeedsURL(), now: time.Now()}
 	s.StatusReport = StatusReport{
 		Server:      statusServer{URL: weburl.Mask(c.URL)},
 		Credentials: []credential{}, Findings: []finding{}, Unchecked: []string{}, Conditions: []json.RawMessage{},
@@ -123,6 +123,9 @@ func (c *StatusCmd) resultOf(s *survey) error {
 func (s *survey) conclude() {
 	order := []condition.Severity{condition.Error, condition.Warning, condition.Notice}
 	slices.SortStableFunc(s.entries, func(a, b entry) int { return slices.Index(order, a.Severity) - slices.Index(order, b.Severity) })
+	for i := range s.entries {
+		s.entries[i].Command = s.forServer(s.entries[i].Command)
+	}
 	for _, e := range s.entries {
 		if e.Severity == condition.Notice && slices.Contains(noticesThatWarn, e.kind) {
 			e.Severity = condition.Warning
@@ -139,6 +142,19 @@ func (s *survey) conclude() {
 	default:
 		s.Verdict = "unknown"
 	}
+}
+
+// forServer makes a suggested command call the server that was checked.
+func (s *survey) forServer(command string) string {
+	if !s.namesURL || !strings.HasPrefix(command, "harepost ") {
+		return command
+	}
+	return "HAREPOST_URL=" + terminal.Word(s.Server.URL) + " " + command
+}
+
+// forAccount makes a suggested command act on the account that was checked.
+func (s *survey) forAccount(command string) string {
+	return command + remote.AccountFlags{AccountID: s.flags.AccountID}.AccountFlag()
 }
 
 func (s *survey) printRows(w io.Writer) {

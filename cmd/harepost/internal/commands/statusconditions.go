@@ -68,7 +68,7 @@ func (s *survey) readConditions() error {
 		if k.Kind == s.kind {
 			text += fmt.Sprintf("; these are the newest %s", terminal.CountText(int64(listed[k.Kind])))
 		} else {
-			command = condition.Command("status --kind", k.Kind) + s.flags.AccountFlag()
+			command = s.forAccount(condition.Command("status --kind", k.Kind))
 		}
 		s.add(conditionEntry(k.Kind, k.Severity, text+".", command))
 	}
@@ -96,12 +96,12 @@ func (s *survey) printCustomers(w io.Writer) {
 		printIndented(w, e.Text, nil)
 		if s.kind != "" {
 			printIndented(w, e.facts, p.Dim)
-			printIndented(w, e.Command, p.Bold)
+			printIndented(w, s.forServer(e.Command), p.Bold)
 		}
 	}
 	if s.kind == "" && len(shown) > 0 {
-		printIndented(w, condition.Command("status --kind", shown[0].kind)+s.flags.AccountFlag(), p.Bold)
-		printIndented(w, condition.Command("endpoints failing --all")+s.flags.AccountFlag(), p.Bold)
+		printIndented(w, s.forServer(s.forAccount(condition.Command("status --kind", shown[0].kind))), p.Bold)
+		printIndented(w, s.forServer(s.forAccount(condition.Command("endpoints failing --all"))), p.Bold)
 	}
 }
 

@@ -32,11 +32,7 @@ func (c *StatusCmd) AroundRun(sh *terminal.Shell, parsed *kong.Context, run func
 			if err != nil {
 				return err
 			}
-			for i := range s.entries {
-				if e := &s.entries[i]; strings.HasPrefix(e.Command, "harepost ") {
-					e.Command = "HAREPOST_URL=" + terminal.Word(s.Server.URL) + " " + e.Command
-				}
-			}
+			s.namesURL = true
 			s.conclude()
 			surveys[i], r.Result = s, s.StatusReport
 			return c.resultOf(s)

@@ -43,6 +43,8 @@ type survey struct {
 	api        *remote.Session
 	isOperator bool
 	accountID  string // empty: all accounts
+
+	namesURL bool // suggested commands need the server's URL
 }
 
 // listSubjects are unchecked without the server's list. Scripts know these words from release 0.3.0.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // AccountFlags holds the flags of commands that act on an account: with its API key, or as the
@@ -46,12 +47,15 @@ func (k AccountFlags) ProvideSession() (*Session, error) {
 	return nil, exit.Usagef("no API key: set HAREPOST_API_KEY or --api-key (get one from `harepost accounts create NAME` or `harepost serve --dev`)")
 }
 
-// AccountFlag returns what a suggested command needs to act on the same account, or "".
-func (k AccountFlags) AccountFlag() string {
-	if k.AccountID == "" {
-		return ""
+// AccountFlag returns what a suggested command needs to act on the same account of the same server, or "".
+func (k AccountFlags) AccountFlag() (flags string) {
+	if k.NeedsURL() {
+		flags = " --url " + terminal.Word(weburl.Mask(k.URL))
 	}
-	return " --account-id " + terminal.Word(k.AccountID)
+	if k.AccountID != "" {
+		flags += " --account-id " + terminal.Word(k.AccountID)
+	}
+	return flags
 }
 
 // HasSvixToken reports whether the command uses a JWT, which /v1 does not accept.

@@ -14,7 +14,7 @@ type Failure struct {
 	AccountFlag       string // ends the suggested command
 }
 
-// Advice says what to do about an attempt that a script or a credential has ended before its request.
+// Advice says what to do about an attempt that the address guard, a script or a credential has ended before its request.
 // It returns "" for any other.
 func (f Failure) Advice() string {
 	code, _, _ := strings.Cut(f.Cause, ":")
@@ -23,6 +23,8 @@ func (f Failure) Advice() string {
 	switch {
 	case f.Credential == "" && f.Endpoint == "":
 		return ""
+	case code == "address_blocked" && f.Endpoint != "":
+		text, show = "the server may not call this address: it must be in its --egress-allow, and a restricted endpoint also needs `endpoints update --trust-target`; to check the endpoint", "endpoints get "+f.Endpoint
 	case code == "script_error":
 		text, show = "the endpoint's script failed, so nothing was sent; to run it on this message, with a full key", "endpoints transformation try "+f.Endpoint+" --message "+f.Message
 	case code == "tls_failure" && f.Credential == "" && (strings.Contains(f.Cause, "client certificate") || strings.Contains(f.Cause, "trusted authority")):

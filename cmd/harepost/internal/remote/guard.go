@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -27,6 +28,11 @@ const targetAdvice = "a target is given as an argument or with a flag such as --
 // that as a target, but not HAREPOST_URL.
 func (c Flags) isFromFlag() bool {
 	return !c.Unchecked && !strings.HasPrefix(c.URL, "unix:") && !sameServer(c.URL, variableURL()) && !sameServer(c.URL, defaultURL)
+}
+
+// NeedsURL reports whether a command without --url would call another server than these flags do.
+func (c Flags) NeedsURL() bool {
+	return c.URL != "" && !sameServer(c.URL, cmp.Or(variableURL(), defaultURL))
 }
 
 // variableURL returns the value of HAREPOST_URL.

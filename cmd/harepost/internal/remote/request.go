@@ -34,7 +34,12 @@ type API struct {
 //
 // A refusal is a *client.Error. All errors of /v1 read as those of package client, which commands
 // call too.
-func (a API) Do(ctx context.Context, method, path string, in, out any) (_ json.RawMessage, err error) {
+func (a API) Do(ctx context.Context, method, path string, in, out any) (json.RawMessage, error) {
+	return a.do(ctx, method, path, in, out, func(string) {})
+}
+
+// do is Do, and passes the warning in a successful response's header to warn.
+func (a API) do(ctx context.Context, method, path string, in, out any, warn func(string)) (_ json.RawMessage, err error) {
 	req := apicall.Request{Method: method, URL: a.Base + path, Bearer: a.Token, UserAgent: a.UserAgent}
 	if body, encoded := in.(json.RawMessage); encoded || in == nil {
 		req.Body = body
@@ -62,6 +67,9 @@ func (a API) Do(ctx context.Context, method, path string, in, out any) (_ json.R
 		return nil, newRefusal(resp, body, isSvix)
 	}
 
+	if text := resp.Header.Get("X-Harepost-Warning"); text != "" {
+		warn(text)
+	}
 	switch err := apicall.Decode(resp, body, out); {
 	case err != nil && isSvix:
 		return nil, fmt.Errorf("%s %s: %w", method, path, err)

@@ -21,12 +21,13 @@ type Session struct {
 	*client.Client
 
 	lastBody []byte
+	warnings []string // from the headers of responses to Call
 }
 
 // Call makes one request, and decodes the response into out. in and out may be nil. Its error has
 // advice and an exit status.
 func (s *Session) Call(ctx context.Context, method string, route Route, in, out any) error {
-	body, err := s.API.Do(ctx, method, route.Path, in, out)
+	body, err := s.API.do(ctx, method, route.Path, in, out, func(text string) { s.warnings = append(s.warnings, text) })
 	switch {
 	case err == nil:
 		s.lastBody = body
@@ -35,6 +36,13 @@ func (s *Session) Call(ctx context.Context, method string, route Route, in, out 
 		return s.ExplainFor(route.kind, route.id, err)
 	}
 	return s.Explain(err)
+}
+
+// TakeWarnings returns the warnings in the headers of the responses since its last call.
+func (s *Session) TakeWarnings() []string {
+	taken := s.warnings
+	s.warnings = nil
+	return taken
 }
 
 // Get reads a path into out, which may be nil, beside the command's own request. It does not retain

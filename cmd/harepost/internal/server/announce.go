@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net"
 	neturl "net/url"
@@ -18,6 +19,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
 	"github.com/harepost/harepost/internal/timezone"
+	"github.com/harepost/harepost/transport"
 )
 
 // announce logs the server's addresses and version, and warns about risky settings.
@@ -131,7 +133,7 @@ func (srv *Server) warnOfEvents() {
 
 func (srv *Server) blocksEvents() bool {
 	t := srv.cfg.events.Target
-	return t != nil && srv.transport.BlocksOperatorURL(t.Host, t.Port)
+	return t != nil && srv.transport.CheckRequest(context.Background(), &transport.Request{Host: t.Host, Port: t.Port, OperatorURL: true}, 0) != nil
 }
 
 // warnOfSignUp warns if accounts cannot be created, or if credentials are weak.

@@ -31,7 +31,7 @@ func (srv *Server) newBackups() *backups.Scheduler {
 	}
 	o.Source, o.Logger = backupSource{srv.engine, &srv.cfg, srv.memory.budget}, srv.log
 	o.Keeper, o.Feed = private.Of(srv.engine).Lineage, private.Of(srv.engine).Feed
-	o.IsEncrypted = srv.cfg.keyring != nil
+	o.IsEncrypted, o.DataDir = srv.cfg.keyring != nil, srv.cfg.DataDir
 	return backups.New(o)
 }
 

@@ -97,7 +97,7 @@ type limitFlags struct {
 }
 
 type policyFlags struct {
-	MaxTimeout        time.Duration `name:"max-timeout" default:"0s" help:"Longest timeout that a send may give its attempts, 1s to 2h. 0 means 30s under /v1, and 15m under /v2."`
+	MaxTimeout        time.Duration `name:"max-timeout" default:"0s" help:"Longest timeout that a send may give its attempts, 1s to 2h. 0 means 30s, and 15m for schedules and under /v2."`
 	IdempotencyWindow time.Duration `name:"idempotency-window" default:"24h" help:"How long a send with the same idempotency key, target, method and body counts as a duplicate."`
 	RetentionFinished time.Duration `name:"retention-finished" default:"168h" help:"How long to keep delivered and canceled deliveries."`
 	RetentionDead     time.Duration `name:"retention-dead" default:"720h" help:"How long to keep dead letters and rejected deliveries."`

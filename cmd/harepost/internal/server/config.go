@@ -84,6 +84,9 @@ func (c *Cmd) Load(logs io.Writer) (Config, error) {
 	if c.Dev {
 		cfg.egressAllow = append(cfg.egressAllow, loopbackPrefixes()...)
 	}
+	if c.Dev && len(cfg.portalAllow) == 0 {
+		cfg.portalAllow = loopbackPrefixes()
+	}
 	if c.EncryptionKeyFile != "" {
 		var err error
 		if cfg.keyring, err = seal.OpenKeyring(c.EncryptionKeyFile); err != nil {
@@ -229,7 +232,7 @@ func (c *Cmd) checkNumbers() error {
 	case c.MaxAddressConnections < 0:
 		return fmt.Errorf("--max-connections-per-address must not be negative (0 is no limit), not %d", c.MaxAddressConnections)
 	case c.MaxTimeout != 0 && (c.MaxTimeout < time.Second || c.MaxTimeout > 2*time.Hour):
-		return fmt.Errorf("--max-timeout must be from 1s to 2h (0 is 30s under /v1, and 15m under /v2), not %s", c.MaxTimeout)
+		return fmt.Errorf("--max-timeout must be from 1s to 2h (0 is 30s, and 15m for schedules and under /v2), not %s", c.MaxTimeout)
 	case c.RetentionPayload < 0:
 		return fmt.Errorf("--retention-payload must not be negative (0 is as long as the delivery), not %s", c.RetentionPayload)
 	case c.MaxDataBytes != 0 && c.MaxDataBytes < MinDataBytes:

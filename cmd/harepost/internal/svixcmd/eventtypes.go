@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // EventTypesCmd implements "harepost event-types".
@@ -159,7 +160,12 @@ func (c *eventTypesDeleteCmd) Run(sh *terminal.Shell, api *remote.Session) error
 	if !c.Expunge {
 		return view.Line("%s is archived", c.Name).Show(sh, api, http.MethodDelete, c.route(), nil)
 	}
-	if err := c.confirm(sh, "This would delete the event type %s and its schemas permanently.", c.Name); err != nil {
+	var t struct{ Subscribers int }
+	subscribers := ""
+	if !c.Yes && api.Get(sh.Ctx, c.route().Sub("?with_subscribers=true").Path, &t) == nil && t.Subscribers > 0 { // the deletion reports any error
+		subscribers = " " + phrase.Plural(t.Subscribers, "endpoint subscribes", "endpoints subscribe") + " to it."
+	}
+	if err := c.confirm(sh, "This would delete the event type %s and its schemas permanently.%s", c.Name, subscribers); err != nil {
 		return err
 	}
 	return view.Line("%s is deleted", c.Name).Show(sh, api, http.MethodDelete, c.route().Sub("?expunge=true"), nil)

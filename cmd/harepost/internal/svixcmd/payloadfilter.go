@@ -68,7 +68,11 @@ func (c *filterSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := f.setObject(sh, "filter", "--filter", &c.Filter); err != nil {
 		return err
 	}
-	return filterSetting.change(sh, api, c.endpointArgs, http.MethodPut, c.addTo(f))
+	if err := api.Call(sh.Ctx, http.MethodPut, filterSetting.route(c.endpointArgs), c.addTo(f), nil); err != nil {
+		return err
+	}
+	api.TakeWarnings() // the stored filter has the same, in more detail
+	return filterSetting.showChanged(sh, api, c.endpointArgs)
 }
 
 type filterRemoveCmd struct {

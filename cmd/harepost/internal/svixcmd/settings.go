@@ -33,6 +33,10 @@ func (s setting[T]) change(sh *terminal.Shell, api *remote.Session, e endpointAr
 	if err := api.Call(sh.Ctx, method, s.route(e), in, nil); err != nil {
 		return err
 	}
+	return s.showChanged(sh, api, e)
+}
+
+func (s setting[T]) showChanged(sh *terminal.Shell, api *remote.Session, e endpointArgs) error {
 	if err := s.show(sh, api, e); err != nil {
 		return fmt.Errorf("the change is stored, show it with `%s`: %w", e.command("endpoints "+s.name+" show", e.App, e.Endpoint), err)
 	}

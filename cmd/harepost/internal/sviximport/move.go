@@ -11,6 +11,7 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/internal/customer"
 )
 
 // A Server is one side of a move.
@@ -57,12 +58,7 @@ type MoveResult struct {
 // ErrCannotMove means that the servers' state does not allow the move.
 var ErrCannotMove = errors.New("cannot be moved")
 
-const (
-	// moveMark is the key in the metadata of a copy whose endpoints a move may have paused.
-	moveMark = "harepost-move"
-
-	movePoll = 250 * time.Millisecond
-)
+const movePoll = 250 * time.Millisecond
 
 type mover struct {
 	MoveOptions
@@ -97,9 +93,9 @@ func (m *mover) run(ctx context.Context) error {
 	switch {
 	case m.app.Provider != "":
 		return fmt.Errorf("%s %w, because it is an inbox: on the new server, %s", m.App, ErrCannotMove, inboxes.action)
-	case m.app.Metadata[moveMark] != "":
+	case m.app.Metadata[customer.MoveMark] != "":
 		return fmt.Errorf("%s %w: its move to %s is not finished, so run that again first", m.App, ErrCannotMove, m.From.Name)
-	case m.app.MovedTo != "" && (!isOpen || m.app.MovedTo != m.To.Name && copied.Metadata[moveMark] == ""):
+	case m.app.MovedTo != "" && (!isOpen || m.app.MovedTo != m.To.Name && copied.Metadata[customer.MoveMark] == ""):
 		return fmt.Errorf("%s %w: it has moved to %s, so move it from there, or undo that with `harepost apps update %s --moved-to ''`", m.App, ErrCannotMove, m.app.MovedTo, m.app.ID)
 	case m.app.MovedTo != "":
 		if m.result.Stage = Draining; m.Prepare {
@@ -144,19 +140,19 @@ func (m *mover) refuse(ctx context.Context) error {
 	return nil
 }
 
-// withMoveMark returns a copy of metadata with or without moveMark.
+// withMoveMark returns a copy of metadata with or without customer.MoveMark.
 func withMoveMark(metadata map[string]string, has bool) map[string]string {
 	metadata = maps.Collect(maps.All(metadata))
-	if delete(metadata, moveMark); has {
-		metadata[moveMark] = "unfinished"
+	if delete(metadata, customer.MoveMark); has {
+		metadata[customer.MoveMark] = "unfinished"
 	}
 	return metadata
 }
 
-// markCopy adds or removes moveMark.
+// markCopy adds or removes customer.MoveMark.
 func (m *mover) markCopy(ctx context.Context, has bool) error {
 	var app svixapi.App
-	if err := m.To.FanOut.Get(ctx, m.path, &app); err != nil || (app.Metadata[moveMark] != "") == has {
+	if err := m.To.FanOut.Get(ctx, m.path, &app); err != nil || (app.Metadata[customer.MoveMark] != "") == has {
 		return err
 	}
 	_, err := m.To.FanOut.Do(ctx, http.MethodPatch, m.path, map[string]any{"metadata": withMoveMark(app.Metadata, has)}, nil)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/internal/customer"
 )
 
 // copyApp gives the new server a whole copy, and then opens it for messages. Until then the copy
@@ -47,6 +48,15 @@ func (m *mover) copyApp(ctx context.Context, copied *svixapi.App, isOpen bool) e
 			}
 		}
 	}
+	if isOpen { // its customer may have added endpoints, so one that the old server lacks is no problem
+		present = slices.DeleteFunc(present, func(p svixapi.Endpoint) bool {
+			isAdded := !slices.ContainsFunc(endpoints, func(e svixapi.Endpoint) bool { return e.ID == p.ID })
+			if isAdded {
+				m.Progress("warning: only the new server has the endpoint "+p.ID+", which stays: it was added there, or deleted on the old server", false)
+			}
+			return isAdded
+		})
+	}
 	if err := m.im.copyEndpoints(ctx, m.app.ID, endpoints, present); err != nil {
 		return err
 	}
@@ -68,7 +78,7 @@ func (m *mover) copyApp(ctx context.Context, copied *svixapi.App, isOpen bool) e
 	return nil
 }
 
-// writeApp writes the application without its endpoints, and with moveMark.
+// writeApp writes the application without its endpoints, and with customer.MoveMark.
 func (m *mover) writeApp(ctx context.Context, copied *svixapi.App, isOpen bool) error {
 	s, app := Subject{App: m.app.ID}, m.app
 	if isOpen {
@@ -77,7 +87,7 @@ func (m *mover) writeApp(ctx context.Context, copied *svixapi.App, isOpen bool) 
 			return err
 		} else if err := m.From.FanOut.Get(ctx, m.path, &again); err != nil {
 			return fromSource("the application", err)
-		} else if again.Metadata[moveMark] != "" {
+		} else if again.Metadata[customer.MoveMark] != "" {
 			return cmp.Or(m.markCopy(ctx, false), fmt.Errorf("%s %w: --url and --to-url lead to the same server or cluster", m.App, ErrCannotMove))
 		}
 	} else {

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/credential"
+	"github.com/harepost/harepost/internal/customer"
 )
 
 // flowOf returns the name of an endpoint's destination.
@@ -100,7 +101,7 @@ func (m *mover) release(ctx context.Context) error {
 func (m *mover) listHeld(ctx context.Context) error {
 	m.result.Held = []string{}
 	var app svixapi.App
-	if err := m.To.FanOut.Get(ctx, m.path, &app); err != nil || app.Metadata[moveMark] == "" {
+	if err := m.To.FanOut.Get(ctx, m.path, &app); err != nil || app.Metadata[customer.MoveMark] == "" {
 		return err
 	}
 	endpoints, err := svixapi.All[svixapi.Endpoint](ctx, m.To.FanOut, m.path+"/endpoint", nil)

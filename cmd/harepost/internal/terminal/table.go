@@ -30,7 +30,7 @@ func Cells(texts ...string) []Cell {
 func Painted(text string, paint func(string) string) Cell { return Cell{text, paint} }
 
 // A Table prints aligned columns. On a narrow terminal it hides optional columns and then truncates
-// the last one.
+// long ones.
 //
 // text/tabwriter is not used because it counts colour codes as width, cannot hide columns, and
 // cannot keep widths across the pages of a streamed list.
@@ -79,10 +79,12 @@ func (t *Table) widths() []int {
 
 // The last column is the most important one, such as a target URL. Optional columns are hidden
 // until it has preferredLastColumn characters. It is never truncated below minLastColumn, even if
-// lines wrap.
+// lines wrap. If hiding is not enough, other columns are truncated, but to no less than
+// minOtherColumn, which keeps every id whole.
 const (
 	preferredLastColumn = 28
 	minLastColumn       = 12
+	minOtherColumn      = 40
 )
 
 // lastWidth returns how wide the last column may be in lines of width characters.
@@ -108,10 +110,19 @@ func (t *Table) fit(width int) {
 		}
 		t.hidden = append(t.hidden, column)
 	}
-	available := max(t.lastWidth(width), minLastColumn)
+	for i := last - 1; i >= 0; i-- {
+		widths := t.widths()
+		if lacking := min(widths[last], preferredLastColumn) - t.lastWidth(width); lacking > 0 && !slices.Contains(t.hidden, t.head[i]) {
+			t.truncate(i, max(widths[i]-lacking, minOtherColumn))
+		}
+	}
+	t.truncate(last, max(t.lastWidth(width), minLastColumn))
+}
+
+func (t *Table) truncate(column, width int) {
 	for _, row := range t.rows {
-		if last < len(row) && utf8.RuneCountInString(row[last].text) > available {
-			row[last].text = string([]rune(row[last].text)[:available-1]) + "…"
+		if column < len(row) && utf8.RuneCountInString(row[column].text) > width {
+			row[column].text = string([]rune(row[column].text)[:width-1]) + "…"
 		}
 	}
 }

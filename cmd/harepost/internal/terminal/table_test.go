@@ -58,3 +58,15 @@ func TestTableKeepsColumnWidthsAcrossPages(t *testing.T) {
 		t.Errorf("%q", out.String())
 	}
 }
+
+func TestTableTruncatesAColumnWithManyValues(t *testing.T) {
+	const id, target = "ep_2Ab3Cd4Ef5Gh6Ij7Kl8Mn9Op0Qr", "https://your-app.com/hook"
+	tab := NewTable("ID", "EVENT TYPES", "URL")
+	tab.Add(Cells(id, strings.Repeat("invoice.paid,", 37), target)...)
+	var out strings.Builder
+	tab.WriteWithin(120, &out, Painter(false), "")
+	row := strings.Split(out.String(), "\n")[1]
+	if len([]rune(row)) != 120 || !strings.HasPrefix(row, id) || !strings.HasSuffix(row, "…  "+target) {
+		t.Errorf("the row is %q", row)
+	}
+}

@@ -44,6 +44,7 @@ func (v View[T]) Show(sh *terminal.Shell, api *remote.Session, method string, ro
 
 // Print prints an object, which must be that of the session's last response.
 func (v View[T]) Print(sh *terminal.Shell, api *remote.Session, object T) error {
+	Warn(sh, api.TakeWarnings()...)
 	if v.Warnings != nil {
 		Warn(sh, v.Warnings(object)...)
 	}
@@ -63,6 +64,7 @@ func (v View[T]) Print(sh *terminal.Shell, api *remote.Session, object T) error 
 // Printf prints a text, or with --json the session's last response. Its error tells that the output
 // is lost.
 func Printf(sh *terminal.Shell, api *remote.Session, format string, args ...any) error {
+	Warn(sh, api.TakeWarnings()...)
 	if api.JSON {
 		return terminal.PrintJSON(sh.Out, api.Raw())
 	}

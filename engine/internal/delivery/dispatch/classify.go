@@ -30,6 +30,9 @@ func (w *attempter) classify(made *delivery.Attempt) {
 	}
 	if w.usedUpTimeout() {
 		made.Error += " of " + strings.Replace(phrase.Duration(w.request.Timeout), ".0 ", " ", 1) + "; " + w.profile.RaiseTimeout(rec)
+		if app := w.route.app; app != nil && !app.IsCustomer() {
+			made.Error += ", or have the operator raise --svix-timeout"
+		}
 	}
 	if res.RemoteIP.IsValid() {
 		if res.RemoteIP != w.remote {

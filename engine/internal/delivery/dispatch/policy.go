@@ -59,8 +59,14 @@ const (
 	minAfterTimeout = time.Minute // a receiver that timed out may still be working
 )
 
-func (s *Schedule) next(_ *delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status) {
-	delay, ok := s.delay(failures, res, chance.Float64())
+// A message keeps the number of attempts that it was accepted with. If the schedule has grown since,
+// it takes the last delays, because the first could use up its attempts within seconds.
+func (s *Schedule) next(p *delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status) {
+	delays := *s
+	if own := p.MaxAttempts - 1; own > 0 && own < len(delays) {
+		delays = delays[len(delays)-own:]
+	}
+	delay, ok := delays.delay(failures, res, chance.Float64())
 	if !ok {
 		return time.Time{}, delivery.DeadLetter
 	}

@@ -95,3 +95,14 @@ func TestFormulaDelay(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitingMessageTakesTheLastDelaysOfALongerSchedule(t *testing.T) {
+	longer := Schedule{time.Second, 2 * time.Second, 5 * time.Second, time.Minute, time.Hour, 10 * time.Hour}
+	accepted, now := delivery.Policy{MaxAttempts: 4}, time.Now() // under 5s,1h,10h
+	for failures, want := range map[int]time.Duration{1: time.Minute, 2: time.Hour, 3: 10 * time.Hour} {
+		due, status := longer.next(&accepted, failures, &transport.Result{}, now)
+		if got := due.Sub(now); status != delivery.Retrying || (got-want).Abs() > want/5 {
+			t.Errorf("after %d failures it is %s for %s, want about %s", failures, status, got, want)
+		}
+	}
+}

@@ -46,6 +46,9 @@ const (
 	QStashKeys                    // in QStash's headers
 )
 
+// maxJobTimeout is the longest timeout of a schedule or a QStash message without --max-timeout.
+const maxJobTimeout = 15 * time.Minute
+
 var (
 	send = Profile{
 		Signer: AccountSecrets, MayBeJob: true, maxTimeout: 30 * time.Second,
@@ -55,10 +58,10 @@ var (
 	}
 	message = Profile{
 		Signer: EndpointSecrets,
-		raise:  "respond before doing slow work, or have the operator raise --svix-timeout",
+		raise:  "respond before doing slow work", // customers read it,
 	}
 	qstash = Profile{
-		Signer: QStashKeys, Unpaced: true, MayBeJob: true, ReportsRequest: true, maxTimeout: 15 * time.Minute,
+		Signer: QStashKeys, Unpaced: true, MayBeJob: true, ReportsRequest: true, maxTimeout: maxJobTimeout,
 		RetryDelay:    "1000 * exp(2.5 * (retried + 1))", // 12 s, 148 s, 30 min, 6 h, and then a day
 		raise:         "publish with a higher Upstash-Timeout",
 		raiseRun:      "create the schedule again with a higher Upstash-Timeout",

@@ -8,13 +8,13 @@ import (
 
 // RaiseTimeout returns how the owner of a delivery gives its attempts more time.
 func (p *Profile) RaiseTimeout(rec *delivery.Record) string {
-	how := p.raise
+	how, limit := p.raise, p.maxTimeout
 	if rec.CallbackOf != "" {
 		how = p.raiseCallback
 	} else if rec.ScheduleID != "" {
-		how = strings.Replace(p.raiseRun, " ID ", " "+rec.ScheduleID+" ", 1)
+		how, limit = strings.Replace(p.raiseRun, " ID ", " "+rec.ScheduleID+" ", 1), maxJobTimeout
 	}
-	if p.maxTimeout != 0 && rec.Policy.Timeout >= p.maxTimeout {
+	if limit != 0 && rec.Policy.Timeout >= limit {
 		how += ", which the server's --max-timeout limits"
 	}
 	if rec.ScheduleID != "" && rec.CallbackOf == "" {

@@ -95,8 +95,8 @@ func (t *Transformer) Apply(stop <-chan struct{}, in *Input) (out Output, err er
 	}
 	out.Result, err = t.Pool.Run(stop, &job)
 	if out.limitWarnings(in.Script.Variables); err == nil && !out.Cancel {
-		if message := cmp.Or(out.setMethod(), t.setTarget(&out, in), checkHeaders(out.Headers)); message != "" {
-			err = &script.Failure{Reason: "the transformation returned an invalid request", Message: message, Logs: out.Logs}
+		if failure := cmp.Or(out.setMethod(), t.setTarget(&out, in), checkHeaders(out.Headers)); failure != nil {
+			failure.Logs, err = out.Logs, failure
 		} else if out.Moved {
 			out.withhold(ep, in.Script.Author())
 		}
@@ -132,47 +132,53 @@ func (out *Output) limitWarnings(variables map[string]string) {
 	}
 }
 
-func (out *Output) setMethod() (problem string) {
-	out.Method = strings.ToUpper(cmp.Or(out.Method, http.MethodPost))
-	if out.Method != http.MethodPost && out.Method != http.MethodPut && out.Method != http.MethodPatch {
-		return fmt.Sprintf("method must be POST, PUT or PATCH, not %.20q", out.Method)
-	}
-	return ""
+// invalid returns the failure for a request that breaks a rule. Every reader may see the rule, but not
+// the value, which may come from the payload or the variables.
+func invalid(rule, value string) *script.Failure {
+	return &script.Failure{Reason: "the transformation returned an invalid request: " + rule, Message: value}
 }
 
-func (t *Transformer) setTarget(out *Output, in *Input) (problem string) {
+func (out *Output) setMethod() *script.Failure {
+	out.Method = strings.ToUpper(cmp.Or(out.Method, http.MethodPost))
+	if out.Method != http.MethodPost && out.Method != http.MethodPut && out.Method != http.MethodPatch {
+		return invalid("method must be POST, PUT or PATCH", fmt.Sprintf("%.20q", out.Method))
+	}
+	return nil
+}
+
+func (t *Transformer) setTarget(out *Output, in *Input) *script.Failure {
 	own := in.Endpoint.Target
 	if out.Target = own; out.URL == "" || out.URL == own.URL {
-		return ""
+		return nil
 	}
 	target, userInfo, err := anyURL.ParseEndpoint(out.URL)
 	switch {
 	case err != nil:
-		return "url is not valid: " + err.Error()
+		return invalid("url is not valid", err.Error())
 	case target.Scheme != "https" && own.Scheme == "https":
-		return "url must use https, as the endpoint does"
+		return invalid("url must use https, as the endpoint does", "")
 	case !t.Covers(in.Account, target.Host):
-		return fmt.Sprintf("url has the host %q, which is outside the account's verified domains", target.Host)
+		return invalid("url has a host outside the sender's verified domains", target.Host)
 	}
 	if own.URL = target.URL; own != target || userInfo != "" { // another spelling is no change
 		out.Target, out.UserInfo, out.Moved = target, userInfo, true
 	}
-	return ""
+	return nil
 }
 
-func checkHeaders(headers map[string]string) (problem string) {
+func checkHeaders(headers map[string]string) *script.Failure {
 	size := 0
 	for _, name := range slices.Sorted(maps.Keys(headers)) {
 		err := cmp.Or(pasted.CheckHeaderName(name), pasted.CheckHeaderValue(headers[name]))
 		if size += len(name) + len(headers[name]); err != nil {
-			return fmt.Sprintf("the header %.60q is not legal: %v", name, err)
+			return invalid("a header is not legal", fmt.Sprintf("%.60q: %v", name, err))
 		}
 		if weburl.IsReservedHeader(name) && !strings.EqualFold(name, "Content-Type") && !strings.EqualFold(name, "User-Agent") {
-			return fmt.Sprintf("the header %.60s is reserved, so a script cannot set it", name)
+			return invalid("a header is reserved, so a script cannot set it", fmt.Sprintf("%.60s", name))
 		}
 	}
 	if len(headers) > maxHeaders || size > maxHeadersBytes {
-		return fmt.Sprintf("headers may have %d entries and %d bytes, not %d and %d", maxHeaders, maxHeadersBytes, len(headers), size)
+		return invalid(fmt.Sprintf("headers may have %d entries and %d bytes, not %d and %d", maxHeaders, maxHeadersBytes, len(headers), size), "")
 	}
-	return ""
+	return nil
 }

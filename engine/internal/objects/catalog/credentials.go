@@ -26,8 +26,7 @@ func (s *endpoints) checkCredential(a account.ID, old, ep *fanout.Endpoint) erro
 			"delete them, or first set them again with both origins"}
 	}
 	if o := ep.Credential.OAuth; o != nil && (old == nil || old.Credential.OAuth != o) && !s.opts.Covers(a, o.TokenURL.Host) {
-		return &fanout.FieldError{Field: "tokenUrl", Reason: fmt.Sprintf(
-			"has the host %q, which is outside the account's verified domains: verify its domain, or ask the operator to make the account trusted", o.TokenURL.Host)}
+		return &fanout.FieldError{Field: "tokenUrl", Reason: fmt.Sprintf("has the host %q, which is %s", o.TokenURL.Host, outsideDomains(o.ByCustomer))}
 	}
 	return nil
 }

@@ -143,14 +143,17 @@ func (s *endpoints) check(w *write, app *View, old, ep *fanout.Endpoint, importe
 		}
 	}
 	if old == nil && app.Endpoints.Len()+w.dryRun.Endpoints >= s.opts.EndpointsPerApp {
-		return fmt.Errorf("%w: an application has at most %d endpoints: delete one, or ask the operator to raise --endpoints-per-app", fanout.ErrLimit, s.opts.EndpointsPerApp)
+		remedy := "delete one, or ask the operator to raise --endpoints-per-app"
+		if ep.ByCustomer {
+			remedy = "delete one"
+		}
+		return fmt.Errorf("%w: an application has at most %d endpoints: %s", fanout.ErrLimit, s.opts.EndpointsPerApp, remedy)
 	}
 	if err := checkPolling(app, old, ep); err != nil {
 		return err
 	}
 	if (old == nil || old.Target != ep.Target) && !ep.Polling && !s.opts.Covers(a, ep.Target.Host) {
-		return &fanout.FieldError{Field: "url", Reason: fmt.Sprintf(
-			"the host %q is outside the account's verified domains: verify its domain, or ask the operator to make the account trusted", ep.Target.Host)}
+		return &fanout.FieldError{Field: "url", Reason: fmt.Sprintf("the host %q is %s", ep.Target.Host, outsideDomains(ep.ByCustomer))}
 	}
 	if err := s.checkCredential(a, old, ep); err != nil {
 		return err
@@ -164,6 +167,14 @@ func (s *endpoints) check(w *write, app *View, old, ep *fanout.Endpoint, importe
 		}
 	}
 	return s.checkTotalSize(app, old, ep)
+}
+
+// outsideDomains ends the error for a host that the account may not send to. A customer has no account.
+func outsideDomains(byCustomer bool) string {
+	if byCustomer {
+		return "outside the sender's verified domains: ask the sender to allow it"
+	}
+	return "outside the account's verified domains: verify its domain, or have the operator run `harepost accounts set ACCOUNT --trusted`"
 }
 
 // The endpoints of an application may take averageBytes for each one that is allowed, and at least

@@ -136,7 +136,13 @@ func (s *Service) reportEndpoint(sv *condition.Survey, a account.ID, ep *fanout.
 		}
 		r.add(condition.EndpointDisabled, ep.UpdatedAt, &customer.Health{Cause: h.Cause}, r.command("endpoints enable"), "was disabled because %s", why)
 	}
-	if paused {
+	if paused && view.Metadata[customer.MoveMark] != "" {
+		sv.Add(condition.Condition{
+			Kind: condition.DestinationPaused, Subject: r.subject, Count: h.Waiting,
+			Cause:  r.name + " is paused during its move to this server" + waitingText(h.Waiting) + ".",
+			Advice: "Do not resume it, or its messages overtake those on the old server. `harepost servers move` resumes it; if that has stopped, run it again.",
+		})
+	} else if paused {
 		r.add(condition.DestinationPaused, time.Time{}, &customer.Health{Waiting: h.Waiting},
 			condition.Command("destinations resume", lane.FlowPrefix+r.subject.ID), "is paused%s", waitingText(h.Waiting))
 	}
@@ -156,11 +162,13 @@ type endpointReport struct {
 	survey  *condition.Survey
 	subject condition.Subject
 	name    string // the beginning of a cause
+
+	isRestricted bool
 }
 
 func newEndpointReport(sv *condition.Survey, a account.ID, view *catalog.View, ep *fanout.Endpoint) endpointReport {
 	named := nameEndpoint(cmp.Or(view.Endpoint(ep.ID), ep))
-	r := endpointReport{survey: sv, subject: condition.Subject{Type: condition.OfEndpoint, ID: named.ID, Account: uint64(a), IsCustomer: view.IsCustomer()}}
+	r := endpointReport{survey: sv, isRestricted: ep.ByCustomer, subject: condition.Subject{Type: condition.OfEndpoint, ID: named.ID, Account: uint64(a), IsCustomer: view.IsCustomer()}}
 	if r.name = "The endpoint " + named.URLWithoutQuery(); ep.Polling {
 		r.name = "The polling endpoint " + cmp.Or(ep.UID, named.ID)
 	}
@@ -186,6 +194,10 @@ func (r *endpointReport) add(kind *condition.Kind, since time.Time, h *customer.
 		Cause: r.name + " " + fmt.Sprintf(format, args...) + "."}
 	if h.Cause != nil {
 		c.Code, c.Detail = h.Cause.Code, h.Cause.Text
+	}
+	if c.Code == condition.CodeBlocked && r.isRestricted {
+		c.Advice = "The endpoint is restricted to public addresses, so its customer must change the URL. " +
+			"If you trust this one, approve it with `harepost endpoints update APP ENDPOINT --target URL --trust-target`, and have its address in --egress-allow."
 	}
 	r.survey.Add(c)
 }

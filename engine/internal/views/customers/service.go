@@ -2,6 +2,7 @@ package customers
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/delivery/destinations"
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/internal/condition"
@@ -133,4 +135,19 @@ func nameEndpoint(ep *fanout.Endpoint) customer.Endpoint {
 		url = strings.Replace(url, "://", "://"+weburl.Masked+"@", 1)
 	}
 	return customer.Endpoint{ID: fanout.EndpointPrefix.Format(ep.ID), UID: ep.UID, URL: url}
+}
+
+// Subscribers implements customer.Service.
+func (s *Service) Subscribers(of uint64, eventType string) (n int, err error) {
+	a := account.ID(of)
+	err = s.catalog.EachEndpoint(a, func(record.EndpointSummary) bool { return true }, func(ep *fanout.Endpoint) {
+		if !slices.Contains(ep.EventTypes, eventType) {
+			return
+		}
+		// An inbox's event types are in no catalog, and a deleted application leaves its endpoints for a while.
+		if view, err := s.catalog.ViewByID(a, ep.App); err == nil && view.IsCustomer() {
+			n++
+		}
+	})
+	return n, err
 }

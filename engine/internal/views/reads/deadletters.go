@@ -49,6 +49,7 @@ type DeadLetters struct {
 type deadCount struct {
 	n      int
 	oldest time.Time
+	raise  string // see raiseDefault; of the first that has one
 }
 
 func (c *deadCount) add(diedAt time.Time) {
@@ -127,10 +128,16 @@ func (d *DeadLetters) Report(s *condition.Survey) (failure error) {
 			if !isWhole {
 				text = "at least " + text
 			}
-			s.Add(condition.Condition{
+			found := condition.Condition{
 				Kind: condition.DeadLetters, Subject: condition.Subject{Type: condition.OfAccount, ID: a.String(), Account: uint64(a), IsCustomer: isCustomer},
 				Since: c.oldest, Count: int64(c.n), Cause: fmt.Sprintf(format, owner.Name, text), Command: condition.Command("dead-letters list"),
-			})
+			}
+			if c.raise != "" {
+				found.Cause += " Sends have run out of " + defaultText + "."
+				found.Advice = "Give later sends more attempts, so that they outlast a deploy. Find these with `harepost dead-letters list`, and replay or purge them."
+				found.Command = c.raise
+			}
+			s.Add(found)
 		}
 		add(counts.company, false, "The account %s has %s.")
 		add(counts.customers, true, "The customers of the account %s have %s.")
@@ -195,6 +202,7 @@ func (d *DeadLetters) countPage(s *condition.Survey, a account.ID, after deliver
 			continue
 		}
 		counts.company.add(dead.UpdatedAt)
+		counts.company.raise = cmp.Or(counts.company.raise, raiseDefault(d.core.State().Directory(), a, dead))
 		p.remember(dead.ID)
 	}
 	return page.Next, err
@@ -217,6 +225,7 @@ func (d *DeadLetters) countSamples(a account.ID, p *deadPass) (c deadCount, err 
 				return err
 			}
 			c.add(dead.UpdatedAt)
+			c.raise = cmp.Or(c.raise, raiseDefault(st.Directory(), a, &dead))
 		}
 		return nil
 	})

@@ -60,6 +60,7 @@ func (r *Reader) Delivery(a account.ID, id delivery.ID, o ReadOptions) (delivery
 		if err := r.explainWait(st, a, &found, &d); err != nil {
 			return delivery.Delivery{}, fmt.Errorf("engine: look up %s: %w", id, err)
 		}
+		warnOfDefault(st.Directory(), a, &d)
 		if orphan, err := ofDeletedApp(st, &found); err != nil {
 			return delivery.Delivery{}, fmt.Errorf("engine: application of %s: %w", id, err)
 		} else if orphan {

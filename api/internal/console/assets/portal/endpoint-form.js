@@ -123,9 +123,10 @@ async function formView({ title, submit, cancelRoute, save }, endpoint) {
   const header = pageHeader(title, { back: { href: href(cancelRoute), label: "Back" } });
   if (!may("ManageEndpoint")) return [header, empty("Your access does not allow this")];
   async function onSubmit(values, data) {
-    const { id } = await save(readSettings(values, data)).catch(withLabels(labels));
+    const { id, warnings } = await save(readSettings(values, data)).catch(withLabels(labels));
     await navigate(href(path`/endpoints/${id}/settings`), { replace: true });
-    toast("The endpoint is saved.");
+    if (warnings) toast(`The endpoint is saved, but ${warnings[0]}.`, "warn");
+    else toast("The endpoint is saved.");
   }
   const field = (name, attributes) =>
     input(labels[name], { name, value: endpoint[name], ...attributes });
@@ -140,7 +141,7 @@ async function formView({ title, submit, cancelRoute, save }, endpoint) {
       // The type "url" would refuse pasted links, which the server can read.
       inputmode: "url", autocapitalize: "off",
       required: true, placeholder: "https://example.com/webhooks",
-      hint: "It receives POST requests, and must respond with a 2xx status.",
+      hint: `${isSender ? "" : "Its address must be public. "}It receives POST requests, and must respond with a 2xx status.`,
     })),
     field("description", { hint: "Optional. What the endpoint is for." }),
     await selectionFields(endpoint),

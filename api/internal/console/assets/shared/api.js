@@ -94,7 +94,8 @@ export function createClient(options) {
     }
     const isJSON = text && response.headers.get("Content-Type")?.includes("json");
     const result = isJSON ? JSON.parse(text, reviver) : null;
-    if (response.ok) return result;
+    const warning = response.headers.get("X-Harepost-Warning");
+    if (response.ok) return warning && result ? { warnings: [warning], ...result } : result;
     const status = wantsKey(response) ? 401 : response.status;
     if (status === 401) onUnauthorized?.();
     const seconds = status === 429 ? Number(response.headers.get("Retry-After")) : 0;

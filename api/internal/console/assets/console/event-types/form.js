@@ -5,6 +5,7 @@ import { path } from "../../shared/api.js";
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
 import { checkbox, input, textarea } from "../../shared/form.js";
+import { count } from "../../shared/format.js";
 import { navigate, reload } from "../../shared/router.js";
 import { toast } from "../../shared/widgets.js";
 import { fanOut, href } from "../session.js";
@@ -116,10 +117,12 @@ export async function editEventType(type) {
 
 /** @param {EventType} type */
 export async function archiveEventType({ name }) {
+  const { subscribers } = await fanOut.get(path`/event-type/${name}`, { with_subscribers: true });
   const onSubmit = () => fanOut.delete(path`/event-type/${name}`);
   const archived = await formDialog({ title: `Archive ${name}?`, submit: "Archive", danger: true, onSubmit },
     h("p", {}, "It leaves the catalog, so endpoints can no longer choose it. Messages of this type are ",
-      "still accepted and delivered, and you can restore it."));
+      "still accepted and delivered, and you can restore it."),
+    subscribers > 0 && h("p", {}, `It is chosen by ${count(subscribers, "endpoint")}.`));
   if (!archived) return;
   await reload();
   toast("The event type is archived.");

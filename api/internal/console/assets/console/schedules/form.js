@@ -49,7 +49,7 @@ function sendFields(send) {
       jsonField("Other options", {
         name: "options", value: options, rows: 12,
         placeholder: '{\n  "delivery": {"max_attempts": 3, "timeout_ms": 30000},\n  "failure_callback": {"target": "https://your-app.com/failed"},\n  "labels": ["reports"]\n}',
-        hint: "A JSON object with any other field of POST /v1/send.",
+        hint: "A JSON object with any other field of POST /v1/send. A new schedule's timeout is 15 minutes, or its interval if that is shorter.",
       })),
   ];
 }
@@ -88,9 +88,25 @@ function readSettings(values) {
   return { description, cron, timezone, skip_if_pending: "skip_if_pending" in values };
 }
 
+/**
+ * Returns the timeout of a new schedule: 15 minutes, or less if that would let runs overlap.
+ * The API's default of 10 s would start a longer job again while it is still running.
+ * @param {{cron: string, timezone: string}} times
+ */
+async function jobTimeoutMs({ cron, timezone }) {
+  /** @type {{next_runs: {at: string}[]}} */
+  const preview = await api.get("/schedule-preview", { cron, timezone, count: 100 });
+  const runs = preview.next_runs.map(({ at }) => Date.parse(at));
+  return Math.min(15 * 60_000, ...runs.slice(1).map((at, i) => at - runs[i]));
+}
+
 /** @param {Values} values */
 async function create(values) {
-  const [id, request] = [values.id.trim(), { ...readSettings(values), send: readSend(values, values.body) }];
+  const [id, settings] = [values.id.trim(), readSettings(values)];
+  /** @type {Record<string, any>} */
+  const send = readSend(values, values.body);
+  const delivery = { timeout_ms: await jobTimeoutMs(settings), ...send.delivery };
+  const request = { ...settings, send: { ...send, delivery } };
   if (!id) return api.post("/schedules", request);
   const route = path`/schedules/${id}`;
   const existing = await api.get(route).catch((error) => {
