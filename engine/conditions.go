@@ -34,6 +34,7 @@ func (e *Engine) newBoard() *condition.Board {
 
 	// Endpoints and orders.
 	b.Register("endpoints", condition.Apps, e.customers.ReportEndpoints)
+	b.Register("forwarding of inboxes", condition.Apps, e.inboxes.Report)
 	b.Register("share of failing endpoints", condition.Accounts, e.customers.ReportManyFailing)
 	b.Register("ordering keys", condition.Accounts, e.customers.ReportOrders)
 	b.Register("credentials", condition.Accounts, e.customers.ReportCredentials)

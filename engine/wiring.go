@@ -124,7 +124,7 @@ func (e *Engine) connectObjects(o *Options) {
 		return e.jobs.DeleteQueue(ctx, a, q)
 	})
 	e.schedules = schedules.New(e.core, e.catalog, intake{e})
-	e.polls = polls.New(e.core, e.vault, e.catalog, o.FanOut.RetainMessages)
+	e.polls = polls.New(e.core, e.vault, e.catalog, o.FanOut.RetainMessages, func() bool { return e.quota.IsNear() })
 }
 
 func (e *Engine) connectViews(o *Options) {

@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/internal/inbox"
 	"github.com/harepost/harepost/internal/private"
+	"github.com/harepost/harepost/internal/provider"
 )
 
 // An App is an application: one customer of an account.
@@ -93,7 +94,8 @@ const (
 
 // Subscribes reports whether a message passes the endpoint's filters.
 func (e *Endpoint) Subscribes(eventType string, channels []string) bool {
-	for len(e.EventTypes) > 0 && !slices.Contains(e.EventTypes, eventType) {
+	isMixed := e.OfInbox && eventType == provider.BatchType // any of its items may be wanted
+	for len(e.EventTypes) > 0 && !isMixed && !slices.Contains(e.EventTypes, eventType) {
 		dot := strings.LastIndexByte(eventType, '.')
 		if !e.OfInbox || dot < 0 {
 			return false

@@ -184,9 +184,15 @@ var (
 	ConsumerBehind = declare(Kind{"consumer_behind", Warning, Customer, false, "endpoint", "Consumer behind",
 		"Start the consumer again. If it is no longer needed, delete it, or its endpoint."})
 	InboxRefusing = declare(Kind{"inbox_refusing", Warning, Account, false, "inbox", "Inbox refuses requests",
-		"Remove the cause. This ends with the next accepted request, or 24 hours after the last refusal."})
+		"Remove the cause; a second secret needs a second inbox. This ends 24 hours after the last refusal, or when the inbox's requests are cleared."})
 	InboxLost = declare(Kind{"inbox_lost", Warning, Account, false, "inbox", "Webhooks not received",
 		"Remove the cause, and have the provider send them again. This ends 24 hours after the last refusal, or when the inbox's requests are cleared."})
+	InboxNotForwarding = declare(Kind{"inbox_not_forwarding", Warning, Account, false, "inbox", "Inbox forwards nothing",
+		"Enable or add an endpoint. It gets the stored messages only from `harepost endpoints replay-missing`."})
+	InboxDuplicateDiffers = declare(Kind{"inbox_duplicate_differs", Warning, Account, false, "inbox", "Duplicates differ",
+		"Give each hook at the provider its own inbox. This ends after 24 hours, or when the inbox's requests are cleared."})
+	InboxResponseDropped = declare(Kind{"inbox_response_dropped", Notice, Account, false, "inbox", "Responses are dropped",
+		"If your handler replies in its response, point these requests directly at it, or reply through the provider's API."})
 	CertificateExpiring = declare(Kind{"certificate_expiring", Warning, Customer, false, "credential_certificate", "Certificate expires",
 		"Replace the certificate."})
 )

@@ -4,7 +4,10 @@
 // It holds only values. Package engine/internal/views/customers computes them, and package api shows them.
 package customer
 
-import "strings"
+import (
+	"strings"
+	"time"
+)
 
 // A Service reports on the customers of an engine. Package engine/internal/views/customers documents its
 // methods. Accounts and ids have the underlying types of the engine's.
@@ -18,6 +21,10 @@ type Service interface {
 
 	// Subscribers counts the account's endpoints that have chosen an event type by name. It reads all.
 	Subscribers(account uint64, eventType string) (int, error)
+
+	// Missed counts the messages that an endpoint has skipped because it was disabled until a time, and
+	// returns when the oldest came. If there may be more, since is zero.
+	Missed(account uint64, app, endpoint [20]byte, until time.Time) (n int, since time.Time, err error)
 }
 
 // A Customer names an application and one of its endpoints.

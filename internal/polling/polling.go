@@ -18,6 +18,18 @@ const Host = "polling.invalid"
 // MaxConsumers bounds the consumers of one endpoint.
 const MaxConsumers = 100
 
+// The uid and the description of the endpoint that `harepost listen` creates.
+const (
+	ListenUID         = "listen"
+	ListenDescription = "harepost listen"
+)
+
+// IsForListen reports whether an endpoint is that of `harepost listen`. A developer's tool must not
+// change the application, so no message's status, no erasure and no condition waits for its consumers.
+func IsForListen(isPolling bool, uid, description string) bool {
+	return isPolling && uid == ListenUID && description == ListenDescription
+}
+
 // Errors that the API translates.
 var (
 	ErrNoAttempts    = errors.New("a polling endpoint makes no attempts: to read messages again, move its consumer back with seek")
@@ -84,6 +96,7 @@ type Status struct {
 type Query struct {
 	Consumer string // empty: the caller keeps the position
 	Limit    int
+	MaxBytes int // of a page's payloads; 0 for no limit
 
 	// Iterator, if not nil, is the offset of an earlier page. A consumer confirms it first.
 	Iterator *uint64
@@ -96,3 +109,9 @@ type Query struct {
 	After              time.Time // where to start without an iterator
 	EventType, Channel string
 }
+
+// A TooLargeError reports that the next message alone exceeds Query.MaxBytes. The poll has had no
+// effect on it.
+type TooLargeError struct{ Bytes int }
+
+func (e *TooLargeError) Error() string { return "the next message is larger than a page may be" }

@@ -16,8 +16,12 @@ type Provider struct {
 	Setup      string // a sentence: where to enter the URL, and where to find the secret
 	Caveat     string // a sentence, if a handler cannot stay as it is: what it must verify instead
 
+	// ResponseUse is a clause for a provider whose ordinary requests may need the handler's response.
+	ResponseUse string
+
 	NeedsVerifyToken bool // its handshake has a token of its own
 	Retries          bool // it repeats a request that was refused
+	retriesOnly5xx   bool // but none that got a 4xx
 	MaxBodyBytes     int  // the largest that it sends, or 0 if that is unknown or small
 
 	// These are the ways in which a service differs from what Rules can say. Each is optional.
@@ -31,6 +35,7 @@ type Provider struct {
 	signedBody  func(r *request) ([]byte, *Refusal)       // replaces {body}
 	handshake   func(r *request, secret string) *Response // nil for an event; r is verified
 	eventType   func(r *request) string                   // replaces EventType
+	awaits      func(r *request) string                   // see Result.Awaits
 	signAlso    func(r *request, secret string, set func(name, value string))
 }
 
@@ -67,6 +72,14 @@ func Find(name string) *Provider { return byName[name] }
 // IsStandard reports whether the provider signs as Standard Webhooks. Its secrets then belong into the
 // sender's own signature headers, and Sign adds nothing.
 func (p *Provider) IsStandard() bool { return p.Header == standardHeader }
+
+// RetriesAfter reports whether the provider repeats a request that got a status.
+func (p *Provider) RetriesAfter(status int) bool {
+	return p.Retries && (status >= 500 || !p.retriesOnly5xx)
+}
+
+// IsSignedAgain reports whether a handler gets requests that are signed with the inbox's secret.
+func (p *Provider) IsSignedAgain() bool { return p.Check != checkNone && !p.hasPrivateKey() }
 
 func (p *Provider) hasPrivateKey() bool { return p.Check == checkECDSA || p.Check == checkEd25519 }
 

@@ -63,6 +63,9 @@ type Result struct {
 	Key       string // for duplicates; empty, or a name as from EventID
 	EventType string // a name as from TypeName
 	Request   Request
+
+	// Awaits names the request, as in "a slash command", if the provider acts on the handler's response to it.
+	Awaits string
 }
 
 func refuse(status int, code, format string, args ...any) *Refusal {
@@ -74,8 +77,7 @@ const plainText = "text/plain; charset=utf-8"
 // Receive verifies a request with any of the secrets, and describes it. Without secrets, it refuses
 // the request with 503 unless the provider has no check.
 func (p *Provider) Receive(in *Incoming, secrets []string, verifyToken string) Result {
-	r := &request{Provider: p, method: in.Method, query: in.Query, headers: in.Headers, body: in.Body}
-	r.hasOtherPrefix = p.otherPrefix[0] != "" && r.header(p.Header) == ""
+	r := p.requestOf(in)
 	handshake, refusal := r.admit(in, secrets, verifyToken)
 	switch {
 	case refusal != nil:
@@ -83,10 +85,33 @@ func (p *Provider) Receive(in *Incoming, secrets []string, verifyToken string) R
 	case handshake != nil:
 		return Result{Response: *handshake, IsHandshake: true}
 	}
-	return Result{
+	result := Result{
 		Response: Response{cmp.Or(p.ResponseStatus, http.StatusOK), p.ResponseContentType, p.ResponseBody},
 		Key:      r.key(), EventType: r.typeName(), Request: r.kept(),
 	}
+	if p.awaits != nil {
+		result.Awaits = p.awaits(r)
+	}
+	return result
+}
+
+func (p *Provider) requestOf(in *Incoming) *request {
+	r := &request{Provider: p, method: in.Method, query: in.Query, headers: in.Headers, body: in.Body}
+	r.hasOtherPrefix = p.otherPrefix[0] != "" && r.header(p.Header) == ""
+	return r
+}
+
+// Identify reports whether a refused request looks like one of the provider's events, and returns the
+// provider's id for it, if it has one. Neither is verified.
+func (p *Provider) Identify(in *Incoming) (id string, isEvent bool) {
+	r := p.requestOf(in)
+	if r.method != http.MethodPost && r.method != http.MethodPut || p.Check != checkNone && r.header(p.Header) == "" {
+		return "", false
+	}
+	if strings.Contains(p.Key, "body_hash") { // the provider does not know that
+		return "", true
+	}
+	return r.key(), true
 }
 
 // admit returns the response to a handshake, a refusal, or neither for an event.

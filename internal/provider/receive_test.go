@@ -286,3 +286,29 @@ func BenchmarkGitHub(b *testing.B) {
 		}
 	})
 }
+
+func TestZoomRetriesOnlyServerErrors(t *testing.T) {
+	zoom, stripe := Find("zoom"), Find("stripe")
+	if zoom.RetriesAfter(429) || !zoom.RetriesAfter(503) || !stripe.RetriesAfter(429) || Find("github").RetriesAfter(503) {
+		t.Error("a provider's retries are wrong")
+	}
+}
+
+func TestRequestsThatAwaitTheHandlersResponse(t *testing.T) {
+	for name, bodies := range map[string][2]string{ // one that does, and one that does not
+		"stripe":  {`{"type":"issuing_authorization.request"}`, `{"type":"issuing_authorization.created"}`},
+		"shopify": {`{"rate":{"currency":"EUR"}}`, `{"currency":"EUR"}`},
+		"slack":   {`command=%2Fweather`, `payload={"type":"block_actions"}`},
+		"meta":    {`{"encrypted_flow_data":"a"}`, `{"object":"page"}`},
+		"twilio":  {`SmsStatus=received&Body=hi`, `CallStatus=ringing&CallbackSource=call-progress-events`},
+		"hubspot": {`{"callbackId":"a"}`, `[{"subscriptionType":"contact.creation"}]`},
+		"discord": {`{"type":2,"token":"a"}`, `{"type":1,"event":{"type":"A"}}`},
+	} {
+		for i, body := range bodies {
+			r := &request{Provider: Find(name), body: []byte(body), contentType: "application/x-www-form-urlencoded"}
+			if got := r.awaits(r); (got != "") != (i == 0) {
+				t.Errorf("%s takes %s for %q", name, body, got)
+			}
+		}
+	}
+}

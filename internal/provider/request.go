@@ -108,10 +108,13 @@ func (r *request) typeName() string {
 	return r.arrayType()
 }
 
+// BatchType is the event type of an array whose items have different types.
+const BatchType = "batch"
+
 // maxTypedItems bounds the items of an array that are examined for its type.
 const maxTypedItems = 10_000
 
-// arrayType returns the type that an array's items share, or "batch". Values from outside the items are
+// arrayType returns the type that an array's items share, or BatchType. Values from outside the items are
 // resolved once, or the cost would be the number of items times the size of the request.
 func (r *request) arrayType() string {
 	var item []byte
@@ -134,7 +137,7 @@ func (r *request) arrayType() string {
 	for item = range items(r.json) {
 		next := expandType(r.EventType, resolve)
 		if n++; n > maxTypedItems || name != "" && next != name {
-			return "batch"
+			return BatchType
 		}
 		name = next
 	}

@@ -34,7 +34,7 @@ var All = []*Provider{{
 		Header: "Stripe-Signature", SignedText: "{timestamp}.{body}", Encoding: "hex", Layout: "t={timestamp},v1={signature}", Separator: ",",
 		ToleranceSeconds: 300, Key: "{body.id}", EventType: "{body.type}",
 	}),
-	parseSecret: refusePrefixes("an API key or an id, not the endpoint's signing secret (whsec_…)", "sk_", "rk_", "pk_", "we_"),
+	parseSecret: parseStripeSecret, awaits: stripeAwaits,
 }, {
 	Name: "github", Title: "GitHub", SecretName: "webhook secret", MaxBodyBytes: 25 << 20,
 	Setup: "Enter the URL and a secret of your choice under Settings, Webhooks of the repository, organization or app.",
@@ -43,6 +43,7 @@ var All = []*Provider{{
 		Key: "{header.X-GitHub-Delivery}", EventType: "{header.X-GitHub-Event}.{body.action}",
 	}),
 	alsoHeaders: []string{hubSHA1.Header}, signAlso: signHubSHA1,
+	parseSecret: refusePrefixes("an access token, not the webhook's secret", "ghp_", "ghs_", "github_pat_"),
 }, {
 	Name: "gitlab", Title: "GitLab", SecretName: "signing token", MaxBodyBytes: 25 << 20,
 	Setup: "Enter the URL under Settings, Webhooks of the project or group, and generate a signing token (whsec_…) there.",
@@ -71,6 +72,7 @@ var All = []*Provider{{
 		Key: "{header.X-Shopify-Webhook-Id}", EventType: "{header.X-Shopify-Topic}",
 	}),
 	otherPrefix: [2]string{"X-Shopify-", "Shopify-"}, alsoHeaders: []string{shopifyEventsHeader}, signAlso: signShopifyEvent,
+	parseSecret: refusePrefixes("an access token, not the app's client secret", "shpat_", "shpca_", "shppa_"), awaits: shopifyAwaits,
 }, {
 	Name: "slack", Title: "Slack", SecretName: "signing secret", Retries: true,
 	Setup: "Set the signing secret from the app's Basic Information first, then enter the URL under Event Subscriptions.",
@@ -78,9 +80,10 @@ var All = []*Provider{{
 		Header: "X-Slack-Signature", SignedText: "v0:{timestamp}:{body}", Encoding: "hex", Layout: "v0={signature}",
 		TimestampHeader: "X-Slack-Request-Timestamp", ToleranceSeconds: 300, Key: "{body.event_id}", EventType: "{body.event.type|body.type|body.command}",
 	}),
+	ResponseUse: "replies to slash commands, and the errors and updates of dialogs", awaits: slackAwaits,
 	handshake: slackHandshake, parseSecret: refusePrefixes("an access token, not the app's signing secret", "xoxb-", "xoxp-", "xapp-"),
 }, {
-	Name: "zoom", Title: "Zoom", SecretName: "secret token", Retries: true,
+	Name: "zoom", Title: "Zoom", SecretName: "secret token", Retries: true, retriesOnly5xx: true,
 	Setup: "Set the secret token from the app's Features, Access page first, then enter the URL in an event subscription.",
 	Rules: hmacRules(Rules{
 		Header: "X-Zm-Signature", SignedText: "v0:{timestamp}:{body}", Encoding: "hex", Layout: "v0={signature}",
@@ -106,23 +109,24 @@ var All = []*Provider{{
 		Key: "{header.Linear-Delivery}", EventType: "{body.type}.{body.action}",
 		ToleranceSeconds: 12 * hour, // its library allows a minute, but retries repeat the body for over seven hours
 	}),
-	timeField: "webhookTimestamp",
+	timeField: "webhookTimestamp", parseSecret: refusePrefixes("an API key or an access token, not the webhook's signing secret", "lin_api_", "lin_oauth_"),
 }, {
 	Name: "meta", Title: "Meta", Aliases: []string{"whatsapp"}, SecretName: "app secret", NeedsVerifyToken: true, Retries: true, MaxBodyBytes: 3 << 20,
 	Setup: "Enter the URL and the inbox's verify token in the app's Webhooks settings; the app secret is under App settings, Basic.",
 	Rules: hmacRules(Rules{
 		Header: "X-Hub-Signature-256", SignedText: "{body}", Encoding: "hex", Layout: "sha256={signature}", Key: "{body_hash}", EventType: "{body.object}",
 	}),
-	alsoHeaders: []string{hubSHA1.Header}, signAlso: signHubSHA1,
+	alsoHeaders: []string{hubSHA1.Header}, signAlso: signHubSHA1, awaits: metaAwaits,
 }, {
 	Name: "twilio", Title: "Twilio", SecretName: "auth token",
-	Setup: "Enter the URL, with the method POST, as a status callback or a number's messaging webhook; the auth token is on the console's first page.",
+	Setup: "Enter the URL, with the method POST, as a status callback; the auth token is on the console's first page.",
 	Rules: Rules{
 		Check: checkHMAC, Header: "X-Twilio-Signature", SignedText: "{url}{body}", Hash: "sha1", Encoding: "base64", Layout: "{signature}",
 		Key:                 "{header.I-Twilio-Idempotency-Token}",
 		ResponseContentType: "text/xml", ResponseBody: `<?xml version="1.0" encoding="UTF-8"?><Response></Response>`,
 	},
-	signedBody: twilioFields,
+	signedBody: twilioFields, parseSecret: parseTwilioToken,
+	ResponseUse: "the TwiML that replies to a message or answers a call", awaits: twilioAwaits,
 }, {
 	Name: "hubspot", Title: "HubSpot", SecretName: "client secret", Retries: true,
 	Setup: "Enter the URL as the target in the app's Webhooks settings; the client secret is on its Auth page.",
@@ -131,6 +135,7 @@ var All = []*Provider{{
 		TimestampHeader: "X-HubSpot-Request-Timestamp", ToleranceSeconds: 300, EventType: "{body.subscriptionType}",
 	}),
 	signedURL: hubSpotEscapes.Replace, alsoHeaders: []string{hubSpotOldHeader}, signAlso: signHubSpotOld,
+	parseSecret: refusePrefixes("an access token, not the app's client secret", "pat-"), awaits: hubSpotAwaits,
 }, {
 	Name: "sendgrid", Title: "SendGrid", SecretName: "verification key", Retries: true,
 	Setup:  "Enter the URL under Settings, Mail Settings, Event Webhooks and enable the signature; SendGrid shows the verification key after saving.",
@@ -152,11 +157,13 @@ var All = []*Provider{{
 		ToleranceSeconds: hour, // Discord retries for ten minutes, and promises no new timestamp; a replay is a duplicate
 	},
 	handshake: discordHandshake, parseSecret: parseDiscordKey,
+	ResponseUse: "replies to interactions", awaits: discordAwaits,
 }, {
 	Name: "telegram", Title: "Telegram", SecretName: "secret token", Retries: true,
 	Setup:     "Call the bot's setWebhook method with the URL, and a secret_token of your choice.",
 	Rules:     Rules{Check: checkToken, Header: "X-Telegram-Bot-Api-Secret-Token", Key: "{body.update_id}"},
 	eventType: telegramType, parseSecret: parseTelegramToken,
+	ResponseUse: "the calls of its API that a bot's library makes there, often named webhook replies",
 }, {
 	Name: NameNone, Title: "No check",
 	Setup: "Enter the URL at the sender, and keep it secret: every request to it is accepted.",

@@ -9,6 +9,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/harepost/harepost/internal/pasted"
@@ -18,6 +19,9 @@ import (
 const MaxSecretBytes = 1024
 
 const standardPrefix = "whsec_"
+
+// placeholder matches what an unset or unexpanded variable gives, and a secret that a dashboard has hidden.
+var placeholder = regexp.MustCompile(`^(undefined|null|\$\{\w+\}|\$[A-Z]+_[A-Z_]+)$|\*{4}|[•…]`)
 
 // ParseSecret returns a pasted secret as it is stored. Its error continues the field's name, and
 // never repeats the secret.
@@ -32,6 +36,8 @@ func (p *Provider) ParseSecret(text string) (string, error) {
 		return "", fmt.Errorf("is empty: give the sender's %s", p.SecretName)
 	case len(secret) > MaxSecretBytes:
 		return "", fmt.Errorf("has %d bytes; the limit is %d", len(secret), MaxSecretBytes)
+	case placeholder.MatchString(secret):
+		return "", fmt.Errorf("is a placeholder or a masked value: reveal the sender's %s, and copy it again", p.SecretName)
 	case p.Check == checkBasic && !strings.Contains(secret, ":"):
 		return "", errors.New("must be a user name and a password, as in user:password")
 	}
@@ -54,6 +60,26 @@ func refusePrefixes(what string, prefixes ...string) func(string) (string, error
 		}
 		return text, nil
 	}
+}
+
+func parseStripeSecret(text string) (string, error) {
+	_, err := refusePrefixes("an API key or an id, not the endpoint's signing secret (whsec_…)", "sk_", "rk_", "pk_", "we_")(text)
+	if err == nil && !strings.HasPrefix(text, standardPrefix) {
+		err = errors.New("must be the endpoint's signing secret, with its prefix whsec_")
+	}
+	if err != nil {
+		return "", err
+	}
+	return text, nil
+}
+
+var twilioSID = regexp.MustCompile(`^(AC|SK)[0-9a-f]{32}$`)
+
+func parseTwilioToken(text string) (string, error) {
+	if twilioSID.MatchString(text) {
+		return "", errors.New("is the SID of an account or an API key, not the auth token")
+	}
+	return text, nil
 }
 
 // parseStandardSecret returns "whsec_" and padded base64. Nearly every password is valid as URL-safe

@@ -18,6 +18,11 @@ const (
 	// customerBodyWait precedes a customer's second and last try to reserve a body. A refusal closes
 	// the connection, so without a pause the client could reconnect at the server's full speed.
 	customerBodyWait = time.Second
+
+	// An inbox's request that finds no room waits for stallWait. It then displaces the bodies of
+	// which fewer than stallBytes have arrived in that time.
+	stallWait  = 250 * time.Millisecond
+	stallBytes = 4 << 10
 )
 
 // A bodyBudget limits the memory of large request bodies, from the request's header to its
@@ -30,11 +35,13 @@ type bodyBudget struct {
 
 	// unverified has the bodies of inboxes, so that strangers take nothing from an account.
 	unverified ledger
+	arriving   map[*Conn]struct{} // whose unverified body is being read
 }
 
 func (b *bodyBudget) init(o *Config) {
 	b.held = newLedger(o.BodyBytes, o.AccountBodyBytes, appBodyBytes, CustomerCodeBytes)
 	total := max(o.BodyBytes/2, 4*int64(o.InboxBytes))
+	b.arriving = map[*Conn]struct{}{}
 	b.unverified = newLedger(total, total/4, total/4, 0)
 	b.unverified.maxCustomers, b.unverified.maxAccountCustomers = total, total/2
 }
@@ -77,6 +84,8 @@ func (b *bodyBudget) bytes() int64 {
 type bodyReservation struct {
 	owner    Payer
 	reserved atomic.Int64 // bytes held in the bodyBudget
+	arrived  atomic.Int64 // bytes read while it is in bodyBudget.arriving
+	isListed atomic.Bool  // there
 }
 
 // ReserveBody reserves n bytes for the current request's body and reports whether they were
@@ -88,14 +97,77 @@ func (c *Conn) ReserveBody(p Payer, n int64) bool {
 			b.refusedCustomers.Inc()
 			return false
 		}
-	case !b.reserve(p, n):
+	case !b.reserve(p, n) && !(p.Unverified && c.displaceStalled(p, n)):
 		b.refused.Inc()
 		return false
 	case p != Anonymous && !p.Unverified:
 		c.markBusy()
 	}
+	c.tracker.bodies.mu.Lock() // another request may release the body
 	c.body.owner = p
 	c.body.reserved.Store(n)
+	c.tracker.bodies.mu.Unlock()
+	c.setArriving(p.Unverified)
+	return true
+}
+
+// setArriving lists c among the connections whose unverified body is being read, or removes it.
+func (c *Conn) setArriving(isArriving bool) {
+	if c == nil || c.body.isListed.Load() == isArriving {
+		return
+	}
+	b := &c.tracker.bodies
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	c.body.isListed.Store(isArriving)
+	if isArriving {
+		b.arriving[c] = struct{}{}
+	} else {
+		delete(b.arriving, c)
+	}
+}
+
+// displaceStalled reserves n bytes for an inbox at the cost of bodies that were announced and do not
+// arrive. Charging only what has arrived would not bound the memory, because fasthttp allocates the
+// announced length at once.
+func (c *Conn) displaceStalled(p Payer, n int64) bool {
+	b, before := &c.tracker.bodies, map[*Conn]int64{}
+	b.mu.Lock()
+	for other := range b.arriving {
+		before[other] = other.body.arrived.Load()
+	}
+	b.mu.Unlock()
+	select {
+	case <-time.After(stallWait):
+	case <-c.waits.Done():
+		return false
+	}
+	for other, arrived := range before {
+		if b.reserve(p, n) {
+			return true
+		}
+		if b.isStalling(other, arrived, p, n) {
+			other.socket.Close()
+			other.ReleaseBody()
+		}
+	}
+	return b.reserve(p, n)
+}
+
+// isStalling reports whether a body has made no progress since a count of its bytes, and keeps p from n bytes.
+func (b *bodyBudget) isStalling(c *Conn, arrived int64, p Payer, n int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if _, isArriving := b.arriving[c]; !isArriving || c.body.arrived.Load()-arrived >= stallBytes {
+		return false
+	}
+	l, entry := b.entryOf(p)
+	switch {
+	case n > l.maxApp-l.byPayer[entry]:
+		return c.body.owner == p
+	case n > l.maxAccountCustomers-l.accountCustomers[p.Account]:
+		return c.body.owner.Account == p.Account
+	}
 	return true
 }
 
@@ -119,7 +191,13 @@ func (c *Conn) reserveCustomerBody(p Payer, n int64) bool {
 // ReleaseBody frees the body's reservation, if any. Close calls it too, because fasthttp calls no
 // handler when a client disconnects.
 func (c *Conn) ReleaseBody() {
-	if n := c.body.reserved.Swap(0); n > 0 {
-		c.tracker.bodies.release(c.body.owner, n)
+	if c.body.reserved.Load() == 0 {
+		return
 	}
+	c.setArriving(false)
+	b := &c.tracker.bodies
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	l, p := b.entryOf(c.body.owner)
+	l.add(p, -c.body.reserved.Swap(0))
 }

@@ -79,6 +79,7 @@ func (c *Conn) SetDeadline(t time.Time) error {
 // BeginRequest marks c as busy, or returns an error if c may not serve the request. A spare
 // connection serves only probes. c may be nil.
 func (c *Conn) BeginRequest(probe bool) error {
+	c.setArriving(false)
 	switch {
 	case c != nil && (!c.markBusy() || c.closableFrom.Load() == connDisplaced):
 		return errConnections // its socket is closed, so the request must have no effect

@@ -10,7 +10,11 @@ func (c *Conn) Read(p []byte) (int, error) {
 		c.unread = c.unread[n:]
 		return n, nil
 	}
-	return c.Conn.Read(p)
+	n, err := c.Conn.Read(p)
+	if c.body.isListed.Load() {
+		c.body.arrived.Add(int64(n))
+	}
+	return n, err
 }
 
 // ReadBuffer returns the argument of the first Read, which is the whole buffer of fasthttp's

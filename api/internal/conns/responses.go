@@ -255,6 +255,7 @@ func (c *Conn) HasReservedResponse() bool { return c.response.bytes.Load() > 0 }
 // ReserveResponse waits until p can reserve n bytes for the current response.
 func (c *Conn) ReserveResponse(p Payer, n int64) error {
 	b := &c.tracker.responses
+	b.release(&c.response) // or requests that need more could wait for each other
 	if !c.keyed.Load() {
 		c.markIdle(keylessGrace) // it can be displaced while it waits
 	}

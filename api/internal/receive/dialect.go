@@ -125,6 +125,24 @@ func (s *Inboxes) find(uri []byte) (t target, err error) {
 	return t, err
 }
 
+// tokenChars is the length of the token in an inbox's URL.
+var tokenChars = len(locator.Format(0, locator.NewSecret(), fanout.ID{}))
+
+// findInPath is find for a refused request, whose path may have more than the token.
+func (s *Inboxes) findInPath(uri []byte) (t target, isKnown bool) {
+	const maxSegments = 8 // each may cost a read
+	path, _, _ := bytes.Cut(uri, []byte("?"))
+	for _, segment := range bytes.SplitN(path, []byte("/"), maxSegments) {
+		if len(segment) < tokenChars {
+			continue
+		}
+		if t, err := s.find(segment[:tokenChars]); err == nil {
+			return t, true
+		}
+	}
+	return t, false
+}
+
 // limitBody lets each inbox have a share of the memory for unverified bodies. The inboxes that a
 // follower does not know yet have one together.
 func (s *Inboxes) limitBody(_ *web.Resource, h *fasthttp.RequestHeader, _ *fasthttp.URI) (web.BodyLimit, error) {
@@ -211,12 +229,27 @@ func (s *Inboxes) store(c *web.Call, t target, result *provider.Result) error {
 	c.HTTP.Response.Header.SetBytesV(headerMessage, fanout.MessagePrefix.Append(buf[:0], id))
 	if !isDuplicate {
 		s.counters.accepted.Inc()
+		if result.Awaits != "" {
+			s.noteAwaited(t, result.Awaits)
+		}
 		return nil
 	}
 	c.HTTP.Response.Header.Set(headerDuplicate, "true")
 	s.counters.duplicates.Inc()
-	s.note(t, c.HTTP, Entry{Outcome: Duplicate, Status: result.Response.Status, Message: fanout.MessagePrefix.Format(id), Key: strings.Clone(result.Key)})
+	e := Entry{Outcome: Duplicate, Status: result.Response.Status, Message: fanout.MessagePrefix.Format(id), Key: strings.Clone(result.Key)}
+	if hasOtherQuery(c, t, e.Message, r.Query) {
+		e.Reason = "its query differs, so it may be from a second hook"
+	}
+	s.note(t, c.HTTP, e)
 	return nil
+}
+
+// hasOtherQuery reports whether a message is known to have come with another query than its duplicate.
+// The query cannot be part of the key, because no signature covers it.
+func hasOtherQuery(c *web.Call, t target, message, query string) bool {
+	original, err := c.Engine.History().Message(c.Context, t.account, t.app.ID, message, true)
+	r := original.Received(private.Key{})
+	return err == nil && r != nil && r.Query != query
 }
 
 // incoming returns a request for its provider, without its time and URLs.

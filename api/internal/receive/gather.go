@@ -55,6 +55,12 @@ func (l *Log) merge(other *Log, now time.Time) {
 	l.Entries = append(l.Entries, other.Entries...)
 	slices.SortStableFunc(l.Entries, func(a, b Entry) int { return b.At.Compare(a.At) })
 	l.Refused, l.Duplicates = l.Refused+other.Refused, l.Duplicates+other.Duplicates
+	if other.LastDiffering.At.After(l.LastDiffering.At) {
+		l.LastDiffering = other.LastDiffering
+	}
+	if other.LastAwaited.At.After(l.LastAwaited.At) {
+		l.LastAwaited = other.LastAwaited
+	}
 	if !l.hasLoss(now) {
 		l.Lost, l.FirstLoss, l.LastLoss = other.Lost, other.FirstLoss, other.LastLoss
 	} else if other.hasLoss(now) {
@@ -67,7 +73,7 @@ func (l *Log) merge(other *Log, now time.Time) {
 	}
 }
 
-func (l *Log) hasLoss(now time.Time) bool { return now.Sub(l.LastLoss.At) < conditionLifetime }
+func (l *Log) hasLoss(now time.Time) bool { return l.LastLoss.isRecent(now) }
 
 // Read returns the log of an inbox.
 func (j *Journal) Read(a engine.AccountID, app fanout.ID) *Log {
@@ -81,9 +87,8 @@ const (
 	// conditionLifetime is how long a condition outlasts its last refusal.
 	conditionLifetime = 24 * time.Hour
 
-	// minRun is the number of refusals in a row that make a condition. Discord sends single bad
-	// signatures on purpose.
-	minRun = 3
+	// minRefusals is the number of refusals that make a condition.
+	minRefusals = 3
 )
 
 // Report is the condition.Reporter of inboxes.
@@ -118,30 +123,52 @@ func (j *Journal) Report(s *condition.Survey) (failure error) {
 // report adds the conditions of an inbox whose last message is from a time.
 func (l *Log) report(s *condition.Survey, app *fanout.App, accepted time.Time) {
 	id := fanout.AppPrefix.Format(app.ID)
-	add := func(kind *condition.Kind, since time.Time, count int64, last *Entry, what string) {
+	add := func(kind *condition.Kind, since time.Time, count int64, code, cause string) {
 		s.Add(condition.Condition{
-			Kind: kind, Since: since, Count: count, Code: last.Code, Command: condition.Command("inboxes requests", cmp.Or(app.UID, id)),
+			Kind: kind, Since: since, Count: count, Code: code, Command: condition.Command("inboxes requests", cmp.Or(app.UID, id)),
 			Subject: condition.Subject{Type: condition.OfInbox, ID: id, Account: uint64(l.Account), App: condition.App{ID: id, UID: app.UID, Name: app.Name}},
-			Cause:   fmt.Sprintf("The inbox %s has refused %s. The last reason: %s.", app.Name, what, last.Reason),
+			Cause:   "The inbox " + app.Name + " " + cause + ".",
 		})
 	}
+	refusals := l.unrepaired(app, accepted, s.Now)
 	if l.hasLoss(s.Now) {
-		add(condition.InboxLost, l.FirstLoss, l.Lost, &l.LastLoss, phrase.Plural(l.Lost, "request", "requests")+" that its provider may not send again")
+		add(condition.InboxLost, l.FirstLoss, l.Lost, l.LastLoss.Code, fmt.Sprintf("has refused %s that its provider may not send again. The last reason: %s",
+			phrase.Plural(l.Lost, "request", "requests"), l.LastLoss.Reason))
 	}
-	var run []*Entry
-	for i := range l.Entries {
-		e := &l.Entries[i]
-		if e.At.Before(accepted) || e.Outcome == Duplicate {
-			break
-		} else if e.Outcome == Refused {
-			run = append(run, e)
-		}
-	}
-	if n := len(run); n >= minRun && s.Now.Sub(run[0].At) < conditionLifetime {
-		what := fmt.Sprintf("the last %d requests", n)
+	if n := len(refusals); n >= minRefusals {
+		what := fmt.Sprint(n, " requests")
 		if n >= maxEntries {
 			what = "at least " + what
 		}
-		add(condition.InboxRefusing, run[n-1].At, int64(n), run[0], what)
+		add(condition.InboxRefusing, refusals[n-1].At, int64(n), refusals[0].Code, fmt.Sprintf("has refused %s in the last day. The last reason: %s", what, refusals[0].Reason))
 	}
+	if e := &l.LastDiffering; e.isRecent(s.Now) {
+		add(condition.InboxDuplicateDiffers, time.Time{}, 1, "", "has dropped a request as a duplicate of "+e.Message+", but "+e.Reason)
+	}
+	if e := &l.LastAwaited; e.isRecent(s.Now) {
+		add(condition.InboxResponseDropped, time.Time{}, 1, "", "has received "+e.Reason+", whose provider acts on the response, and will not get the handler's")
+	}
+}
+
+// unrepaired returns the last day's refusals whose cause may remain, the newest first.
+//
+// An accepted request shows that the server's own trouble has passed. It shows nothing about a request
+// with another secret or URL, which counts until the inbox is changed.
+func (l *Log) unrepaired(app *fanout.App, accepted, now time.Time) (refusals []*Entry) {
+	isProbing := app.Inbox(private.Key{}).Row().Name == "discord" // it sends wrong signatures on purpose
+	for i := range l.Entries {
+		e := &l.Entries[i]
+		if e.Outcome == Duplicate && e.At.After(accepted) {
+			accepted = e.At
+		}
+		if e.Outcome != Refused || !e.isRecent(now) {
+			continue
+		}
+		mayPass := slices.Contains(passingCodes, e.Code) || isProbing && e.Code == "wrong_signature"
+		mayRemain := !mayPass && !e.At.Before(app.UpdatedAt)
+		if mayRemain || !e.At.Before(accepted) {
+			refusals = append(refusals, e)
+		}
+	}
+	return refusals
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/harepost/harepost/internal/inbox"
 	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/provider"
+	"github.com/harepost/harepost/internal/quota"
 )
 
 // The bounds of a node's journal, which takes at most about 25 MiB.
@@ -26,6 +27,9 @@ const (
 	maxSampleBytes = 2 << 10
 	entryLifetime  = inbox.DuplicateWindow
 )
+
+// lossLines bounds the log lines of an account, since anyone with an inbox's URL can cause them.
+var lossLines = quota.Rate{Burst: 100, Units: 100, Interval: time.Minute}
 
 // The outcomes of the requests that make no message.
 const (
@@ -42,11 +46,15 @@ type Entry struct {
 	Outcome string
 	Status  int
 
-	Code, Reason string // of a refusal
+	Code, Reason string // of a refusal; a duplicate has a Reason if it differs from its original
 	IsLoss       bool   // see isLoss
-	Message, Key string // of a duplicate
+	Message      string // that a duplicate repeats
+	Key          string // the provider's id, if it is known
 	Sample       *Sample
 }
+
+// isRecent reports whether e still counts for a condition.
+func (e *Entry) isRecent(now time.Time) bool { return now.Sub(e.At) < conditionLifetime }
 
 // A Sample is the beginning of a refused request, without its credentials.
 type Sample struct {
@@ -67,6 +75,9 @@ type Log struct {
 	Lost      int64
 	FirstLoss time.Time
 	LastLoss  Entry
+
+	LastDiffering Entry // the last duplicate with a Reason
+	LastAwaited   Entry // the last accepted request whose provider needed the handler's response; Reason names it
 }
 
 // A Journal remembers the last requests that made no message. It is only in memory, because strangers
@@ -75,6 +86,7 @@ type Journal struct {
 	env   *web.Env
 	node  string
 	peers Peers
+	lines *quota.Limiter[engine.AccountID] // about losses, in the server's log
 
 	mu      sync.Mutex
 	logs    *simplelru.LRU[logKey, *Log]
@@ -87,7 +99,7 @@ type logKey struct {
 }
 
 func newJournal(env *web.Env, node string, peers Peers) *Journal {
-	j := &Journal{env: env, node: node, peers: peers}
+	j := &Journal{env: env, node: node, peers: peers, lines: quota.New[engine.AccountID](lossLines)}
 	j.logs, _ = simplelru.NewLRU(maxInboxes, func(_ logKey, l *Log) { j.dropEntriesLocked(l, func(*Entry) bool { return true }) }) // the size is valid
 	return j
 }
@@ -103,18 +115,37 @@ func (j *Journal) note(t target, ctx *fasthttp.RequestCtx, e Entry) {
 		sample = newSample(t, ctx)
 	}
 	j.add(logKey{t.account, t.app.ID}, e, sample)
+	// The repair often needs a restart, which forgets the journal.
+	if e.IsLoss && j.lines.Take(t.account, 1, e.At) == 0 {
+		j.env.Log.Warn("an inbox has refused a webhook that its provider may not send again",
+			"account", t.account, "inbox", fanout.AppPrefix.Format(t.app.ID), "provider_id", e.Key, "reason", e.Code)
+	}
 }
 
-// add stores an entry within the journal's bounds. sample may be nil.
-func (j *Journal) add(key logKey, e Entry, sample *Sample) {
+// noteAwaited remembers an accepted request whose provider acts on the handler's response.
+func (j *Journal) noteAwaited(t target, what string) {
+	e := Entry{At: j.env.Engine.Now(), Reason: what}
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	j.logLocked(logKey{t.account, t.app.ID}).LastAwaited = e
+}
+
+// logLocked returns an inbox's log, which it creates if necessary.
+func (j *Journal) logLocked(key logKey) *Log {
 	l, known := j.logs.Get(key)
 	if !known {
 		l = &Log{Account: key.Account, App: key.App}
 		j.makeRoomLocked()
 		j.logs.Add(key, l)
 	}
+	return l
+}
+
+// add stores an entry within the journal's bounds. sample may be nil.
+func (j *Journal) add(key logKey, e Entry, sample *Sample) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	l := j.logLocked(key)
 	l.count(&e)
 	kept, isRefusal := 1, e.Outcome == Refused
 	j.dropEntriesLocked(l, func(old *Entry) bool {
@@ -152,6 +183,9 @@ func (l *Log) count(e *Entry) {
 		l.Refused++
 	case Duplicate:
 		l.Duplicates++
+		if e.Reason != "" {
+			l.LastDiffering = *e
+		}
 	}
 	if !e.IsLoss {
 		return
@@ -224,7 +258,8 @@ func (j *Journal) read(key logKey, drop bool, now time.Time) (_ Log, ok bool) {
 	if !ok {
 		return Log{}, false
 	}
-	if j.dropEntriesLocked(l, func(e *Entry) bool { return drop || now.Sub(e.At) > entryLifetime }); len(l.Entries) == 0 {
+	j.dropEntriesLocked(l, func(e *Entry) bool { return drop || now.Sub(e.At) > entryLifetime })
+	if drop || len(l.Entries) == 0 && !l.LastAwaited.isRecent(now) {
 		j.logs.Remove(key)
 		return Log{}, false
 	}

@@ -3,7 +3,9 @@ package receive
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/valyala/fasthttp"
@@ -53,9 +55,12 @@ var codeOfStatus = map[int]string{
 	fasthttp.StatusInsufficientStorage:         codeStorageFull,
 }
 
-// isLoss reports whether a refusal by the server has cost a webhook, because no retry will bring it.
-func isLoss(code string, p *provider.Provider) bool {
-	return code == codeTooLarge || !p.Retries && slices.Contains([]string{codeSuspended, codeRateLimited, codeStorageFull, codeUnavailable}, code)
+// passingCodes are those of refusals that the same request may not get again.
+var passingCodes = []string{codeTooSlow, codeSuspended, codeRateLimited, codeStorageFull, codeUnavailable}
+
+// isLoss reports whether the refusal of a provider's event has cost it, because no retry will bring it.
+func isLoss(e *Entry, p *provider.Provider) bool {
+	return e.Code == codeTooLarge || !p.RetriesAfter(e.Status)
 }
 
 // writeError responds to a refused request, counts it and notes it. Every refusal passes here, on the
@@ -78,12 +83,19 @@ func (s *Inboxes) writeError(ctx *fasthttp.RequestCtx, err error, p *problem.Pro
 		}
 	}
 	s.counters.refused[code].Inc()
-	if code == codeUnknownURL {
+	t, isKnown := s.findInPath(ctx.Request.Header.RequestURI())
+	if !isKnown {
 		return
 	}
-	if t, err := s.find(ctx.Request.Header.RequestURI()); err == nil {
-		s.note(t, ctx, Entry{Outcome: Refused, Status: p.Status, Code: code, Reason: cmp.Or(reasonOf(p), p.Message), IsLoss: isLoss(code, t.inbox.Row())})
+	e := Entry{Outcome: Refused, Status: p.Status, Code: code, Reason: cmp.Or(reasonOf(p), p.Message)}
+	if code == codeUnknownURL {
+		path, _, _ := strings.Cut(text(ctx.Request.Header.RequestURI()), "?")
+		e.Reason = fmt.Sprintf("the path %.200q has more than the inbox's token: give the provider exactly the inbox's URL", t.conceal(path))
 	}
+	in := incoming(ctx)
+	id, isEvent := t.inbox.Row().Identify(&in)
+	e.Key, e.IsLoss = strings.Clone(t.conceal(id)), isEvent && isLoss(&e, t.inbox.Row())
+	s.note(t, ctx, e)
 }
 
 func reasonOf(p *problem.Problem) string {

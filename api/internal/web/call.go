@@ -87,6 +87,14 @@ func (c *Call) Traceparent() string {
 // ReadResponseBytes is the estimated size of an ordinary read's response.
 const ReadResponseBytes = 64 << 10
 
+// ReplaceReservation is ReserveResponse for a response that has turned out larger than its estimate.
+func (c *Call) ReplaceReservation(n int) error {
+	if c.Conn == nil {
+		return nil
+	}
+	return c.Conn.ReserveResponse(c.Identify(), int64(n))
+}
+
 // ReserveResponse waits for memory for a response of about n bytes, if that is large. The
 // estimate holds until the real size is known, and only the first one counts.
 func (c *Call) ReserveResponse(n int) error {

@@ -178,6 +178,9 @@ func update(c *rest.Call, upsert bool, asked restriction, change func(*rest.Call
 	if err == nil && !isReachedAlike(&old, &e) {
 		c.Warn(BlockedWarning(c, &e, true))
 	}
+	if err == nil && old.Disabled && !e.Disabled && !e.Polling {
+		c.Warn(missedWarning(c, &e))
+	}
 	return e, created, err
 }
 

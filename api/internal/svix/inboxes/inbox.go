@@ -78,6 +78,7 @@ func (h Handlers) show(c *rest.Call, app *fanout.App) (inboxJSON, error) {
 	warn(p.MaxBodyBytes > h.MaxBytes, "%s sends bodies of up to %s, and the server refuses those above %s: raise its --max-inbox-bytes",
 		p.Title, phrase.Bytes(int64(p.MaxBodyBytes)), phrase.Bytes(int64(h.MaxBytes)))
 	warn(last.IsZero() && receive.IsPrivate(h.URL(c.Call, app)), "a provider on the internet cannot reach its URL: give the server its public address with --inbox-url")
+	warn(last.IsZero() && p.ResponseUse != "", "%s never gets your handler's response, so an inbox cannot serve %s", p.Title, p.ResponseUse)
 	page, listErr := c.Engine.Catalog().Endpoints(c.Context, c.Account, app.ID, fanout.Cursor[fanout.ID]{Limit: maxCheckedEndpoints})
 	for i := range page.Items {
 		if warning := endpoints.BlockedWarning(c, &page.Items[i], c.HTTP.IsPost()); warning != "" && !page.Items[i].Disabled {
@@ -183,7 +184,17 @@ func (h Handlers) patch(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
+	warnOfNewSecret(c, &app)
 	return h.respond(c, fasthttp.StatusOK, &app)
+}
+
+// warnOfNewSecret warns if a change has replaced the secret of the call's inbox. Its grace period is
+// only for the provider.
+func warnOfNewSecret(c *rest.Call, changed *fanout.App) {
+	old, in := c.App.Inbox(private.Key{}).Secrets, changed.Inbox(private.Key{})
+	if len(old) > 0 && len(in.Secrets) > 0 && old[0].Text != in.Secrets[0].Text && in.Row().IsSignedAgain() {
+		c.Warn("give your handler the new secret now: every request to it is signed with the new one, also during the grace period")
+	}
 }
 
 func (h Handlers) remove(c *rest.Call) error {

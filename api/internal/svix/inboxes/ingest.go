@@ -191,6 +191,9 @@ func (h Handlers) putSource(c *rest.Call) (err error) {
 	if err != nil {
 		return err
 	}
+	if !isNew {
+		warnOfNewSecret(c, &given)
+	}
 	return h.respondSource(c, rest.CreatedOrOK(isNew), &given)
 }
 

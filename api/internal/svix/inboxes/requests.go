@@ -22,10 +22,10 @@ type requestJSON struct {
 	Address string    `json:"address,omitzero" schema:"maxLength: 64, examples: [203.0.113.7]"`  // The address of its connection
 	Node    string    `json:"node,omitzero" schema:"maxLength: 256, examples: [n1]"`             // The node that has it, in a cluster
 	Code    string    `json:"code,omitzero" schema:"maxLength: 64, examples: [wrong_signature]"` // The kind of a refusal
-	Reason  string    `json:"reason,omitzero" schema:"maxLength: 4096"`                          // The cause of a refusal, and what to do
+	Reason  string    `json:"reason,omitzero" schema:"maxLength: 4096"`                          // The cause of a refusal and what to do, or how a duplicate differs
 	IsLoss  bool      `json:"lost,omitzero"`                                                     // The server has refused it, and the provider may not send it again.
 	Message string    `json:"msgId,omitzero" schema:"$ref: MessageID"`                           // The message that a duplicate repeats
-	Key     string    `json:"eventId,omitzero" schema:"$ref: Name"`                              // A duplicate's key
+	Key     string    `json:"eventId,omitzero" schema:"$ref: Name"`                              // The provider's id for it; that of a refused request is not verified
 
 	Sample *sampleJSON `json:"request,omitzero"` // The beginning of a refused request; absent if the key is barred from payloads
 }

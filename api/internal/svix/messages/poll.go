@@ -2,6 +2,7 @@ package messages
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -21,6 +22,11 @@ const (
 	defaultPollLimit = 50
 	maxPollLimit     = 1000
 	maxOffset        = 1<<53 - 1
+
+	// A poll has reserved about usualPageBytes for its response. A larger message comes alone, and first
+	// reserves responseFactor times its size: for itself, and for its text in JSON or base64.
+	usualPageBytes = 5 << 18
+	responseFactor = 3
 
 	defaultLease = 5 * time.Minute // as in Svix
 	maxLease     = time.Hour
@@ -158,7 +164,14 @@ func poll(c *rest.Call, q *polling.Query) (err error) {
 		return err
 	}
 	q.Consumer = name
+	q.MaxBytes = usualPageBytes
 	page, err := c.Engine.Polls(private.Key{}).Poll(c.Context, c.Account, &e, q)
+	if large, ok := errors.AsType[*polling.TooLargeError](err); ok {
+		q.MaxBytes, q.Limit = 0, 1
+		if err = c.ReplaceReservation(responseFactor * large.Bytes); err == nil {
+			page, err = c.Engine.Polls(private.Key{}).Poll(c.Context, c.Account, &e, q)
+		}
+	}
 	if err != nil {
 		return err
 	}

@@ -93,5 +93,5 @@ func readEventTypes(c *rest.Call) []string {
 	} else if slices.ContainsFunc(names, func(name string) bool { return !rest.IsName(name) }) {
 		c.InvalidQuery(parameter, rest.NameRule)
 	}
-	return names
+	return c.SelectedTypes(names)
 }

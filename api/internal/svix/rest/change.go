@@ -8,9 +8,14 @@ import (
 // Warn adds a warning to a successful response, unless it is empty. It is a header, because Svix's
 // responses have no field for it, and some have no body.
 func (c *Call) Warn(text string) {
-	if text != "" {
-		c.HTTP.Response.Header.Set("X-Harepost-Warning", text)
+	const header = "X-Harepost-Warning"
+	if text == "" {
+		return
 	}
+	if earlier := c.HTTP.Response.Header.Peek(header); len(earlier) > 0 && string(earlier) != text {
+		text = string(earlier) + "; " + text
+	}
+	c.HTTP.Response.Header.Set(header, text)
 }
 
 // KeepID refuses a body that gives another id to the object that the path's parameter names. id is zero

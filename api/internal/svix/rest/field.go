@@ -153,6 +153,16 @@ func (c *Call) ReadTypeNames(f fields.Field, minItems, maxItems int) []string {
 	})
 }
 
+// SelectedTypes returns the event types that names select in the call's application. For an inbox,
+// those include the longer ones, as for its endpoints.
+func (c *Call) SelectedTypes(names []string) []string {
+	if len(names) == 0 || c.App == nil || c.App.Inbox(private.Key{}) == nil {
+		return names
+	}
+	selected, _ := c.Engine.Inboxes(private.Key{}).SelectedTypes(c.Account, c.App.ID, names) // the caller's own read fails too
+	return selected
+}
+
 // ReadGrace reads how long a replaced secret stays valid.
 func ReadGrace(in *fields.Object, absent time.Duration) time.Duration {
 	if f := in.Field("gracePeriodSeconds"); f.Given() {

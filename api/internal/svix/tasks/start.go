@@ -43,7 +43,8 @@ func bulkReplay(c *rest.Call) error {
 	sel := readPeriod(in, fanout.Attempted)
 	sel.Channel = rest.ReadChannel(in.Field("channel"))
 	types := in.Field("eventTypes")
-	if sel.EventTypes = c.ReadTypeNames(types, 0, maxEventTypes); len(strings.Join(sel.EventTypes, "")) > maxEventTypeBytes {
+	sel.EventTypes = c.SelectedTypes(c.ReadTypeNames(types, 0, maxEventTypes))
+	if len(strings.Join(sel.EventTypes, "")) > maxEventTypeBytes {
 		types.Fail(fmt.Sprintf("must have at most %d characters in all", maxEventTypeBytes))
 	}
 	if status := in.Field("status"); status.Given() {

@@ -52,7 +52,9 @@ func (c *FindCmd) ProvideSession() (*remote.Session, error) {
 // maxSearches bounds the requests with which a search without a match continues to older deliveries.
 const maxSearches = 20
 
-var errNoMatch = exit.With(exit.NotFound, errors.New("nothing matches; "+searchPayloads))
+const searchRefused = "a webhook that an inbox has refused is in `harepost inboxes requests NAME`"
+
+var errNoMatch = exit.With(exit.NotFound, errors.New("nothing matches; "+searchPayloads+"; "+searchRefused))
 
 // Run searches.
 func (c *FindCmd) Run(sh *terminal.Shell, api *remote.Session) error {
@@ -103,7 +105,7 @@ func printPlaces(w io.Writer, title string, places []string) {
 func (c *FindCmd) printSearched(w io.Writer, found *client.SearchResult) {
 	isNearMiss := len(c.Text) > 1 && len(found.Data) > 0 && !found.Data[0].Exact
 	if isNearMiss {
-		fmt.Fprintln(w, "Nothing matches exactly. An event id, tag or key must be complete;", searchPayloads)
+		fmt.Fprintln(w, "Nothing matches exactly. An event id, tag or key must be complete;", searchPayloads+"; "+searchRefused)
 	}
 	if isNearMiss || len(found.Data) == 0 {
 		if printPlaces(w, "Searched:", found.Searched); len(found.Searched) == 0 {

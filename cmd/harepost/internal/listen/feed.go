@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/harepost/harepost/client"
@@ -14,13 +15,14 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/apicall"
+	"github.com/harepost/harepost/internal/polling"
 	"github.com/harepost/harepost/internal/provider"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
 const (
 	// endpointUID names the polling endpoint that all relays of an application share.
-	endpointUID = "listen"
+	endpointUID = polling.ListenUID
 
 	// pollWait is how long a poll waits for a message. It is below the idle timeouts of common proxies.
 	pollWait = 20 * time.Second
@@ -37,6 +39,8 @@ type message struct {
 	EventType string        `json:"eventType"`
 	Timestamp time.Time     `json:"timestamp"`
 	Offset    uint64        `json:"offset"`
+	DeliverAt time.Time     `json:"deliverAt"` // only from a polling endpoint
+	IsTest    bool          `json:"test"`
 	Request   *exactRequest `json:"request"` // nil if the payload has expired
 }
 
@@ -177,7 +181,7 @@ func (f *feed) openEndpoint(ctx context.Context) error {
 	err := f.get(ctx, all.Item(endpointUID), &e)
 	if svixapi.HasStatus(err, http.StatusNotFound) {
 		// The server's own choice may be an Ed25519 key, whose private half it does not reveal.
-		in := map[string]any{"uid": endpointUID, "polling": true, "description": "harepost listen", "secret": fanout.NewSecret(false)}
+		in := map[string]any{"uid": endpointUID, "polling": true, "description": polling.ListenDescription, "secret": fanout.NewSecret(false)}
 		if err = f.call(ctx, http.MethodPost, all, in, &e); svixapi.HasStatus(err, http.StatusConflict) { // another relay was first
 			err = f.get(ctx, all.Item(endpointUID), &e)
 		}
@@ -206,22 +210,31 @@ func (f *feed) consumers() remote.Route {
 	return f.app.Sub("/polling-endpoint").Item(f.endpoint).Sub("/consumer")
 }
 
+// A position is a consumer as the server lists it.
+type position struct {
+	Name            string
+	Offset, Waiting uint64
+	OldestAt        time.Time // of the waiting messages
+}
+
+// locate returns the position of a consumer, or nil if there is none with that name.
+func (f *feed) locate(ctx context.Context, name string) (*position, error) {
+	var list struct{ Data []*position }
+	err := f.get(ctx, f.consumers(), &list)
+	if i := slices.IndexFunc(list.Data, func(p *position) bool { return p.Name == name }); i >= 0 {
+		return list.Data[i], err
+	}
+	return nil, err
+}
+
 // join returns the number of the consumer's waiting messages. It creates a missing consumer after the
 // latest message.
 func (f *feed) join(ctx context.Context) (waiting uint64, isNew bool, err error) {
-	var list struct {
-		Data []struct {
-			Name    string
-			Waiting uint64
-		} `json:"data"`
-	}
-	if err := f.get(ctx, f.consumers(), &list); err != nil {
+	switch p, err := f.locate(ctx, f.consumer); {
+	case err != nil:
 		return 0, false, err
-	}
-	for _, c := range list.Data {
-		if c.Name == f.consumer {
-			return c.Waiting, false, nil
-		}
+	case p != nil:
+		return p.Waiting, false, nil
 	}
 	_, err = f.poll(ctx, 0)
 	return 0, true, err

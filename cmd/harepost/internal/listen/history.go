@@ -29,7 +29,7 @@ func (f *feed) Get(ctx context.Context, path string, out any) error {
 }
 
 // listEarlier returns the wanted messages from a time until the endpoint existed, the oldest first and
-// without their requests. The endpoint may have the last of them too.
+// without their requests. The endpoint may have the last of them too. Test events were for other endpoints.
 func (f *feed) listEarlier(ctx context.Context, since time.Time, wants func(*message) bool) (list []message, err error) {
 	until := f.createdAt.Add(commitMargin)
 	if !since.Before(until) {
@@ -40,7 +40,7 @@ func (f *feed) listEarlier(ctx context.Context, since time.Time, wants func(*mes
 		if err != nil {
 			return nil, fmt.Errorf("list the messages from before the polling endpoint: %w", err)
 		}
-		list = append(list, slices.DeleteFunc(p.Data, func(m message) bool { return !wants(&m) })...)
+		list = append(list, slices.DeleteFunc(p.Data, func(m message) bool { return m.IsTest || !wants(&m) })...)
 		if len(list) > maxEarlier {
 			return nil, exit.Usagef("--since selects more than %d messages from before the polling endpoint: give a time after %s, or fewer --events",
 				maxEarlier, timeText(list[maxEarlier].Timestamp))

@@ -36,8 +36,10 @@ func newLocalForwarder(text string, skipVerify bool) (*forwarder, error) {
 	if port, err := strconv.ParseUint(f.port(), 10, 16); err != nil || port == 0 {
 		return nil, exit.Usagef("--forward-to has the port %s, which must be from 1 to 65535", f.port())
 	}
+	f.client.Timeout = 0 // a handler may stand at a breakpoint
 	if skipVerify {
-		f.client.Transport.(*http.Transport).TLSClientConfig = &tls.Config{InsecureSkipVerify: true}
+		t := f.client.Transport.(*http.Transport)
+		t.TLSClientConfig, t.ForceAttemptHTTP2 = &tls.Config{InsecureSkipVerify: true}, true // a config alone turns HTTP/2 off
 	}
 	return f, nil
 }

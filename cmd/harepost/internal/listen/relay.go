@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
@@ -17,10 +18,14 @@ import (
 )
 
 const (
-	maxAttempts = 3
-	// maxGatewayAttempts applies to 502, 503 and 504, with which a local proxy reports a restart.
-	maxGatewayAttempts = 9
-	firstAttemptDelay  = 500 * time.Millisecond
+	maxAttempts       = 3
+	firstAttemptDelay = 500 * time.Millisecond
+
+	// slowResponse is after how long a note says that the handler has not responded.
+	slowResponse = 10 * time.Second
+
+	// maxShownBytes bounds the part of an error's body that is printed.
+	maxShownBytes = 300
 
 	// maxSkippedTypes bounds the notes about event types that --events leaves out.
 	maxSkippedTypes = 20
@@ -38,6 +43,7 @@ type relay struct {
 	earlier        map[string]bool // the ids that --since has read from the application
 	skippedTypes   []string        // those that a note has named
 	posted, failed int             // messages
+	confirmed      uint64          // the offset of the last commit; 0 before the first
 }
 
 // relay forwards a server's messages until --count is reached or the user interrupts it.
@@ -96,6 +102,14 @@ func (r *relay) run(ctx context.Context) (err error) {
 	p, err := r.feed.inbox.find()
 	if err != nil {
 		return err
+	}
+	if former := r.cmd.formerConsumer; former != "" && r.cmd.Replay == "" {
+		found, err := r.feed.locate(ctx, former)
+		if err != nil {
+			return err
+		} else if found != nil { // it keeps its position
+			r.feed.consumer = former
+		}
 	}
 	if r.cmd.PrintSecret {
 		if _, _, err = r.feed.join(ctx); err == nil {
@@ -163,6 +177,16 @@ func (r *relay) start(ctx context.Context) (earlier []message, err error) {
 	} else if earlier, err = f.listEarlier(ctx, since, r.wants); err != nil {
 		return nil, err
 	}
+	if len(earlier) > 0 {
+		r.note("First come %s from before the polling endpoint. Any scheduled ones among them come now.", terminal.Plural(len(earlier), "message", "messages"))
+	}
+	p, err := f.locate(ctx, f.consumer)
+	if err != nil {
+		return nil, err
+	} else if p != nil && p.Waiting > 0 && p.OldestAt.Before(since) {
+		r.note("The consumer %s is further back than --since, and resumes with %s waiting.", f.consumer, terminal.Plural(p.Waiting, "message", "messages"))
+		return earlier, nil
+	}
 	if err = f.seek(ctx, since); err == nil {
 		r.note("The consumer %s goes back to %s.", f.consumer, since.Format(time.DateTime))
 	}
@@ -194,6 +218,9 @@ func (r *relay) forwardPage(ctx context.Context) error {
 	case len(p.Data) == 0 && p.Done: // a server that shuts down lets no poll wait
 		apicall.Wait(ctx, firstRetryDelay-time.Since(began))
 	}
+	if err := r.noteMove(ctx, &p); err != nil {
+		return err
+	}
 	for i := 0; i < len(p.Data) && !r.isDone(); i++ {
 		m := &p.Data[i]
 		if r.wants(m) && !r.earlier[m.ID] {
@@ -209,7 +236,25 @@ func (r *relay) forwardPage(ctx context.Context) error {
 		} else if err != nil {
 			return err
 		}
+		r.confirmed = m.Offset
 	}
+	return nil
+}
+
+// noteMove says so if the page that was just polled does not follow the relay's last commit.
+func (r *relay) noteMove(ctx context.Context, polled *page) error {
+	p, err := r.feed.locate(ctx, r.feed.consumer)
+	if err != nil || p == nil {
+		return err
+	}
+	switch {
+	case r.confirmed == 0 || polled.Missed > 0: // the server moves it past dropped messages
+	case p.Offset < r.confirmed:
+		r.note("Another process has moved the consumer %s back, so messages come again.", p.Name)
+	case p.Offset > r.confirmed:
+		r.note("Another process has moved the consumer %s forward, so messages are skipped here. If it runs on another machine, give each its own --consumer.", p.Name)
+	}
+	r.confirmed = p.Offset
 	return nil
 }
 
@@ -237,7 +282,10 @@ func (r *relay) deliver(ctx context.Context, m *message) error {
 		return err
 	}
 	r.showSecret(p)
-	for number := 1; ; {
+	if m.DeliverAt.After(time.Now()) {
+		r.note("%s is scheduled for %s. It comes now, whereas an endpoint gets it then.", m.ID, m.DeliverAt.Local().Format(time.DateTime))
+	}
+	for number, failures := 1, 0; ; {
 		a, err := r.post(ctx, m, p)
 		switch fatal := r.local.checkTLS(err); {
 		case fatal != nil:
@@ -248,16 +296,21 @@ func (r *relay) deliver(ctx context.Context, m *message) error {
 			r.awaitLocal(ctx)
 			continue
 		}
-		limit := maxAttempts
-		if r.cmd.Replay != "" {
-			limit = 1
-		} else if a.Status >= http.StatusBadGateway && a.Status <= http.StatusGatewayTimeout {
-			limit = maxGatewayAttempts
+		// A local proxy responds so while the handler is stopped or stands at a breakpoint.
+		isAway := a.Status >= http.StatusBadGateway && a.Status <= http.StatusGatewayTimeout
+		if !isAway {
+			failures++
 		}
-		a.Number, a.IsLast = number, a.Status/100 == 2 || number >= limit
-		if r.print(&a); a.IsLast {
+		a.Number, a.IsLast = number, a.Status/100 == 2 || failures == maxAttempts || r.cmd.Replay != ""
+		if r.cmd.JSON || !isAway || number <= maxAttempts {
+			r.print(&a)
+		}
+		if a.IsLast {
 			r.finish(&a)
 			return nil
+		}
+		if isAway && number == maxAttempts {
+			r.note("Waiting for the handler behind %s, and no message is lost meanwhile. To skip this one: harepost consumers seek", r.local.to.Host)
 		}
 		apicall.Wait(ctx, apicall.Backoff(firstAttemptDelay, maxRetryDelay, number-1))
 		if number++; err != nil {
@@ -269,15 +322,34 @@ func (r *relay) deliver(ctx context.Context, m *message) error {
 // post makes one request with a fresh signature.
 func (r *relay) post(ctx context.Context, m *message, p *provider.Provider) (Attempt, error) {
 	began, uri := time.Now(), provider.WithQuery("/", m.Request.Query)
-	var response httpResponse
 	target, err := r.local.target(uri)
+	var response httpResponse
 	if err == nil {
-		response, err = r.local.exchange(ctx, &Request{Method: m.Request.Method, URI: uri, Header: r.signer.sign(m, p, target, began), Body: m.Request.Body})
+		response, err = r.exchange(ctx, &Request{Method: m.Request.Method, URI: uri, Header: r.signer.sign(m, p, target, began), Body: m.Request.Body})
 	}
-	return Attempt{
+	a := Attempt{
 		At: began.UTC(), MessageID: m.ID, EventType: m.EventType, Status: response.Status, Error: forwardErrorText(err),
 		Millis: time.Since(began).Milliseconds(),
-	}, err
+	}
+	if a.Status/100 != 2 {
+		a.Location = response.Header.Get("Location")
+		a.Body = strings.Join(strings.Fields(strings.ToValidUTF8(string(response.Body[:min(len(response.Body), maxShownBytes)]), "")), " ")
+	}
+	return a, err
+}
+
+// exchange waits for the handler's response for as long as that takes, and says so if it is slow.
+func (r *relay) exchange(ctx context.Context, req *Request) (httpResponse, error) {
+	noted := make(chan struct{})
+	slow := time.AfterFunc(slowResponse, func() {
+		defer close(noted)
+		r.note("Waiting for the handler's response. An endpoint's attempt would soon time out.")
+	})
+	response, err := r.local.exchange(ctx, req)
+	if !slow.Stop() {
+		<-noted
+	}
+	return response, err
 }
 
 // finish counts a message after its last attempt.
@@ -313,6 +385,8 @@ type Attempt struct {
 	Number    int       `json:"attempt"`
 	Status    int       `json:"status,omitempty"` // 0 without a response
 	Error     string    `json:"error,omitempty"`
+	Location  string    `json:"location,omitempty"`      // of a redirect
+	Body      string    `json:"response_body,omitempty"` // the beginning of a failure's
 	Millis    int64     `json:"duration_ms"`
 	IsLast    bool      `json:"last"` // the message gets no further attempt
 }
@@ -332,4 +406,11 @@ func (r *relay) print(a *Attempt) {
 	}
 	fmt.Fprintf(r.sh.Out, "%s  %s  %s  %s  %d ms%s\n", p.Dim(a.At.Local().Format(clockFormat)), p.Bold(terminal.Printable(a.EventType)),
 		terminal.Printable(a.MessageID), outcome, a.Millis, attempt)
+	switch {
+	case a.Number > 1 && !a.IsLast:
+	case a.Location != "" && a.Status/100 == 3:
+		r.note("  It redirects to %s, and no redirect is followed: if that is the handler, use it as --forward-to.", a.Location)
+	case a.Body != "":
+		r.note("  %s", a.Body)
+	}
 }

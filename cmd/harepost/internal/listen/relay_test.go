@@ -314,6 +314,40 @@ func TestRelayGoesBackBeforeItsEndpoint(t *testing.T) {
 	local.wantMessages(t, d)
 }
 
+func TestRelaySkipsNothingWithSince(t *testing.T) {
+	s, local := serveInThePast(t, 9*time.Hour), startLocal(t, nil)
+	s.listen("--app", "shop", "--print-secret").secret()
+	ofTheNight := s.app.Send("order.paid")
+	s.offset.Store(0)
+	s.listen("--app", "shop", "--forward-to", local.URL, "--since", "1h", "--count", "1").exits(exit.OK, "further back than --since")
+	local.wantMessages(t, ofTheNight)
+}
+
+func TestRelayWaitsForAHandlerBehindAProxy(t *testing.T) {
+	s := serve(t)
+	var attempts atomic.Int64
+	local := startLocal(t, func(w http.ResponseWriter, _ *http.Request) {
+		if attempts.Add(1) <= maxAttempts {
+			http.Error(w, "no live upstreams", http.StatusBadGateway)
+		}
+	})
+	s.listen("--app", "shop", "--print-secret").secret()
+	s.app.Send("order.paid", svixuser.Member("deliverAt", time.Now().Add(time.Hour).Format(time.RFC3339)))
+	s.listen("--app", "shop", "--forward-to", local.URL, "--count", "1").exits(exit.OK, "no live upstreams", "Waiting for the handler behind", "is scheduled for")
+}
+
+func TestRelaySaysThatItsConsumerWasMoved(t *testing.T) {
+	s, local := serve(t), startLocal(t, nil)
+	r := s.listen("--app", "shop", "--consumer", "ann", "--forward-to", local.URL).prints("starts with the next message")
+	r.prints(s.app.Send("order.paid").ID)
+	svixuser.WaitFor(t, "the commit", func() bool {
+		return request(s.app, "GET", "/polling-endpoint/listen/consumer", "").Objects("data")[0].Object["waiting"] == 0.0
+	})
+	request(s.app, "POST", "/poller/listen/consumer/ann/seek", `{"after":"2020-01-01T00:00:00Z"}`)
+	s.app.Send("order.paid")
+	r.prints("has moved the consumer ann back").stop()
+}
+
 func TestRelaySkipsFailingMessageAndReplaysIt(t *testing.T) {
 	s := serve(t)
 	var failing atomic.Value
@@ -325,7 +359,7 @@ func TestRelaySkipsFailingMessageAndReplaysIt(t *testing.T) {
 	s.listen("--app", "shop", "--print-secret").secret()
 	bad, good := s.app.Send("order.paid"), s.app.Send("order.paid")
 	failing.Store(bad.ID)
-	r := s.listen("--app", "shop", "--forward-to", local.URL, "--count", "2").exits(exit.Failed, "307 Temporary Redirect", "attempt 3")
+	r := s.listen("--app", "shop", "--forward-to", local.URL, "--count", "2").exits(exit.Failed, "307 Temporary Redirect", "attempt 3", "It redirects to /other")
 	local.wantMessages(t, bad, bad, bad, good)
 
 	again := strings.Fields(regexp.MustCompile(`again: harepost listen (.*)`).FindStringSubmatch(r.output())[1])

@@ -2,6 +2,7 @@ package listen
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"os"
 	"os/user"
@@ -29,8 +30,8 @@ type relayFlags struct {
 	ForwardTo   string           `name:"forward-to" placeholder:"URL" help:"Where to post each message: localhost:3000/hook, a port such as 3000, or a whole URL."`
 	SkipVerify  bool             `name:"skip-verify" help:"Accept any certificate of --forward-to, such as a self-signed one."`
 	Events      []string         `name:"events" sep:"," placeholder:"TYPE" help:"Forward only these event types, and skip the others. For an inbox, pull_request includes pull_request.opened."`
-	Since       flagvalue.Moment `name:"since" placeholder:"TIME" help:"Go back to this time, such as 1h or 2026-06-10T14:30:00Z."`
-	Consumer    string           `name:"consumer" placeholder:"NAME" help:"The name under which the server keeps the position. Default: your user name and host name."`
+	Since       flagvalue.Moment `name:"since" placeholder:"TIME" help:"Go back to this time, such as 1h or 2026-06-10T14:30:00Z. Older messages that wait are not skipped."`
+	Consumer    string           `name:"consumer" placeholder:"NAME" help:"The name under which the server keeps the position. Default: your user name, and a hash of your host name."`
 	PrintSecret bool             `name:"print-secret" help:"Print only the signing secret, and exit. Messages are kept for the consumer from then on."`
 	Replay      string           `name:"replay" placeholder:"MSG" help:"Post the message with this id once, and exit. The position stays."`
 
@@ -38,6 +39,8 @@ type relayFlags struct {
 
 	token *token   // nil with an API key or the admin token
 	given []string // the names of the flags on the command line
+
+	formerConsumer string // the default of release 0.4.0, unless --consumer is given
 }
 
 func (f *relayFlags) isGiven(flag string) bool { return slices.Contains(f.given, flag) }
@@ -108,7 +111,9 @@ func (f *relayFlags) check() error {
 			return exit.Usagef("--%s cannot be combined with --%s: leave one out", pair[0], pair[1])
 		}
 	}
-	f.Consumer = cmp.Or(f.Consumer, defaultConsumer())
+	if f.Consumer == "" {
+		f.Consumer, f.formerConsumer = defaultConsumer()
+	}
 	switch now := time.Now(); {
 	case f.App != "" && f.Inbox != "":
 		return exit.Usagef("--app cannot be combined with --inbox: run the command once for each")
@@ -133,15 +138,16 @@ func (f *relayFlags) check() error {
 }
 
 // defaultConsumer returns a legal name for this user on this machine. It omits the host's domain,
-// which changes with a laptop's network.
-func defaultConsumer() string {
+// which changes with a laptop's network. Customers can list consumers, so the host is only in former.
+func defaultConsumer() (current, former string) {
 	name := cmp.Or(os.Getenv("USER"), "user")
 	if u, err := user.Current(); err == nil {
 		name = u.Username[strings.LastIndexByte(u.Username, '\\')+1:] // Windows adds the domain
 	}
 	host, _ := os.Hostname() // the user's name remains
 	host, _, _ = strings.Cut(host, ".")
-	return provider.EventID(name + "." + host)
+	sum := sha256.Sum256([]byte(host))
+	return provider.EventID(fmt.Sprintf("%s.%x", name, sum[:4])), provider.EventID(name + "." + host)
 }
 
 // replayCommand returns the command that posts a message again. It has no credential.

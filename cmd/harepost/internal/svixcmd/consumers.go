@@ -138,6 +138,9 @@ func (c *consumersSeekCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 		text := fmt.Sprintf("%s is %s %s", c.Consumer, done, terminal.TimeText(&since))
 		if after, _ := c.readConsumers(sh, api); after.find(c.Consumer) != nil { // the move has succeeded either way
 			text += ", and " + terminal.Plural(after.find(c.Consumer).Waiting, "message waits", "messages wait")
+			if old, now := before.find(c.Consumer), after.find(c.Consumer); old != nil && old.Waiting > now.Waiting {
+				view.Warn(sh, "that is forward, and skips "+terminal.Plural(old.Waiting-now.Waiting, "unread message", "unread messages")+": seek to an earlier time to undo it")
+			}
 		}
 		fmt.Fprintln(sh.Out, terminal.Printable(text))
 	}).Show(sh, api, http.MethodPost, route, fields{"after": since.UTC()})

@@ -311,8 +311,11 @@ type endpointsDisableCmd struct {
 // Run disables the endpoint.
 func (c *endpointsDisableCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	return update(sh, api, view.Of(func(sh *terminal.Shell, e endpoint) {
-		if printEndpointStatus(sh, e); e.Polling {
+		printEndpointStatus(sh, e)
+		if e.Polling {
 			view.Warn(sh, "its consumers never get the messages that arrive until it is enabled: to pause without a loss, stop the consumers instead")
+		} else {
+			view.Warn(sh, "it misses the messages that arrive until it is enabled; to keep them waiting instead, as for a deploy: "+c.command("destinations pause", "flow:"+e.ID))
 		}
 	}), c.endpointRoute(), fields{"disabled": true})
 }

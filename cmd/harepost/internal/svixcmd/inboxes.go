@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -50,6 +51,8 @@ func (a inboxArgs) inboxRoute() remote.Route { return inboxesRoute.Item(string(a
 type inbox struct {
 	client.Inbox
 	OldSecretExpiresAt, OldURLExpiresAt *time.Time // nil unless a replaced one is valid
+
+	trouble string // see readTroubles
 }
 
 // ref returns the text by which commands name the inbox.
@@ -59,7 +62,26 @@ func (in *inbox) status() string {
 	if !in.Ready {
 		return "no secret"
 	}
-	return "ready"
+	return cmp.Or(in.trouble, "ready")
+}
+
+// readTroubles returns the title of each application's first warning in "harepost status", by its id.
+// It is empty for a credential that cannot read conditions.
+func readTroubles(sh *terminal.Shell, api *remote.Session) map[string]string {
+	var list struct {
+		Data []struct {
+			Severity, Title string
+			Subject         struct{ Application struct{ ID string } }
+		}
+	}
+	_ = api.Get(sh.Ctx, "/v1/conditions?limit=1000", &list)
+	titles := map[string]string{}
+	for _, c := range list.Data {
+		if id := c.Subject.Application.ID; c.Severity != "notice" && titles[id] == "" {
+			titles[id] = strings.ToLower(c.Title)
+		}
+	}
+	return titles
 }
 
 var inboxTable = view.View[inbox]{
@@ -127,7 +149,12 @@ type inboxesListCmd struct {
 
 // Run lists the inboxes.
 func (c *inboxesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	return listing[inbox]{view: inboxTable, route: inboxesRoute}.print(sh, api, c.listFlags)
+	table, troubles := inboxTable, sync.OnceValue(func() map[string]string { return readTroubles(sh, api) })
+	table.Row = func(p terminal.Painter, in inbox) []terminal.Cell {
+		in.trouble = troubles()[in.ID]
+		return inboxTable.Row(p, in)
+	}
+	return listing[inbox]{view: table, route: inboxesRoute}.print(sh, api, c.listFlags)
 }
 
 type inboxesCreateCmd struct {
@@ -174,14 +201,20 @@ type inboxesGetCmd struct {
 // Run shows the inbox.
 func (c *inboxesGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	var moreErr error
-	err := c.inboxView(func(in *inbox) {
+	v := c.inboxView(func(in *inbox) {
 		if in.LastReceivedAt.IsZero() {
 			printSetup(sh, in)
 		}
 		if moreErr = c.printEndpoints(sh, api, in); moreErr == nil {
 			moreErr = c.printLastRequests(sh, api, in)
 		}
-	}).Show(sh, api, http.MethodGet, c.inboxRoute(), nil)
+	})
+	printText := v.Text
+	v.Text = func(sh *terminal.Shell, in inbox) {
+		in.trouble = readTroubles(sh, api)[in.ID]
+		printText(sh, in)
+	}
+	err := v.Show(sh, api, http.MethodGet, c.inboxRoute(), nil)
 	return cmp.Or(err, moreErr)
 }
 

@@ -51,6 +51,8 @@ func (h *requestHead) print(sh *terminal.Shell) {
 // detail returns the reason of a refusal, or the message that a duplicate repeats.
 func (r *inboxRequest) detail() string {
 	switch {
+	case r.MessageID != "" && r.Reason != "":
+		return "repeats " + r.MessageID + ", but " + r.Reason
 	case r.MessageID != "":
 		return "repeats " + r.MessageID + " (event id " + r.EventID + ")"
 	case r.Lost:
@@ -60,13 +62,13 @@ func (r *inboxRequest) detail() string {
 }
 
 var requestView = view.View[inboxRequest]{
-	Columns: []string{"TIME", "OUTCOME", "HTTP", "FROM", "DETAIL"},
+	Columns: []string{"TIME", "OUTCOME", "HTTP", "FROM", "PROVIDER'S ID", "DETAIL"},
 	Row: func(p terminal.Painter, r inboxRequest) []terminal.Cell {
 		outcome := cell(r.Outcome)
 		if r.Outcome == "refused" {
 			outcome = terminal.Painted(r.Outcome, p.Red)
 		}
-		return []terminal.Cell{timeCell(r.Timestamp), outcome, cell(strconv.Itoa(r.HTTPStatus)), cell(r.Address), cell(r.detail())}
+		return []terminal.Cell{timeCell(r.Timestamp), outcome, cell(strconv.Itoa(r.HTTPStatus)), cell(r.Address), cell(r.EventID), cell(r.detail())}
 	},
 }
 
@@ -74,6 +76,7 @@ func printInboxRequest(sh *terminal.Shell, r inboxRequest) {
 	terminal.PrintTitle(sh, terminal.MomentText(&r.Timestamp, time.Now()), r.Outcome)
 	terminal.PrintField(sh, "http status", strconv.Itoa(r.HTTPStatus))
 	terminal.PrintField(sh, "code", r.Code)
+	terminal.PrintField(sh, "event id", r.EventID)
 	terminal.PrintField(sh, "detail", r.detail())
 	terminal.PrintField(sh, "from", r.Address)
 	terminal.PrintField(sh, "node", r.Node)

@@ -13,7 +13,7 @@ const privateURL = "http://10.1.2.3/hook"
 
 func warningOf(r svixuser.Response) string { return r.Header.Get("X-Harepost-Warning") }
 
-func wantWarning(r svixuser.Response, text string) {
+func wantHeaderWarning(r svixuser.Response, text string) {
 	r.T.Helper()
 	r.Require(strings.Contains(warningOf(r), text), "the warning is %q, and lacks %q", warningOf(r), text)
 }
@@ -23,15 +23,15 @@ func TestBlockedURLIsAcceptedWithItsRemedy(t *testing.T) {
 	org, local := s.newAccount(), svixuser.NewReceiver(t, 200).URL
 	app := org.NewApp()
 	const remedy = "--egress-allow 10.0.0.0/8"
-	wantWarning(app.Post("/endpoint", `{"url":%q}`, privateURL).Is(201), remedy)
-	wantWarning(org.Post("/operational-webhook/endpoint", `{"url":%q,"disabled":true}`, privateURL).Is(201), remedy)
+	wantHeaderWarning(app.Post("/endpoint", `{"url":%q}`, privateURL).Is(201), remedy)
+	wantHeaderWarning(org.Post("/operational-webhook/endpoint", `{"url":%q,"disabled":true}`, privateURL).Is(201), remedy)
 	org.NewInbox("none", svixuser.Member("forwardTo", privateURL)).Settings.Read("").Mentions(remedy)
 
 	ep := app.NewEndpoint(local)
 	must.Equal(t, "the warning for an allowed URL", warningOf(ep.Patch("", `{"url":%q}`, local+"?2").Is(200)), "")
-	wantWarning(ep.Put("/oauth", `{"tokenUrl":%q,"clientId":"c","clientSecret":"s"}`, privateURL).Is(204), "token URL is blocked")
-	wantWarning(app.NewEndpoint(local).Patch("", `{"url":%q}`, privateURL).Is(200), remedy)
-	wantWarning(app.NewEndpoint(local).Patch("", `{"restricted":true}`).Is(200), "--trust-target")
+	wantHeaderWarning(ep.Put("/oauth", `{"tokenUrl":%q,"clientId":"c","clientSecret":"s"}`, privateURL).Is(204), "token URL is blocked")
+	wantHeaderWarning(app.NewEndpoint(local).Patch("", `{"url":%q}`, privateURL).Is(200), remedy)
+	wantHeaderWarning(app.NewEndpoint(local).Patch("", `{"restricted":true}`).Is(200), "--trust-target")
 }
 
 func TestCustomerAndCompanyEachGetTheirOwnRemedy(t *testing.T) {
@@ -39,11 +39,11 @@ func TestCustomerAndCompanyEachGetTheirOwnRemedy(t *testing.T) {
 	app := s.newAccount().NewApp()
 	customer := app.As(app.CustomerToken())
 	created := customer.Post("/endpoint", `{"url":%q}`, svixuser.NewReceiver(t, 200).URL).Is(201)
-	wantWarning(created, "must have a public address")
+	wantHeaderWarning(created, "must have a public address")
 	msg := app.Send("a")
 	attempts := msg.As(customer.Token).AwaitAttempts(1).Mentions("must have a public address")
 	app.Settle()
-	conditions := customer.Read("/condition").Mentions("its address must be public")
+	conditions := customer.Read("/conditions").Mentions("its address must be public")
 	for _, text := range []string{warningOf(created), attempts.Body, conditions.Body} {
 		if strings.Contains(text, "trust") || strings.Contains(text, "--") || strings.Contains(text, "operator") {
 			t.Errorf("the customer reads %s", text)
@@ -100,7 +100,7 @@ func TestDeletingAnEventTypeMentionsItsSubscribers(t *testing.T) {
 	org.Read("/event-type/paid?with_subscribers=true").Has(`{"subscribers":2}`)
 	customer := org.As(org.NewApp().CustomerToken()).Read("/event-type/paid?with_subscribers=true")
 	must.Equal(t, "the subscribers that a customer sees", customer.Object["subscribers"], nil)
-	wantWarning(org.Delete("/event-type/paid?expunge=true").Is(204), "2 endpoints still subscribe")
+	wantHeaderWarning(org.Delete("/event-type/paid?expunge=true").Is(204), "2 endpoints still subscribe")
 	must.Equal(t, "the warning without subscribers", warningOf(org.Delete("/event-type/unused").Is(204)), "")
 }
 

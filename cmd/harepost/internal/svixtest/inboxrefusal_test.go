@@ -2,6 +2,7 @@ package svixtest
 
 import (
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -24,6 +25,7 @@ func (in testInbox) wantConditions(kinds ...string) {
 				got = append(got, c.Text("kind"))
 			}
 		}
+		slices.Sort(got)
 		must.Equal(in.T, path, got, kinds)
 	}
 }
@@ -48,7 +50,7 @@ func TestRefusalsCostNoDiskNoRateAndBoundedMemory(t *testing.T) {
 	body := "\xff" + refused + strings.Repeat("é", 10_000)
 	for range requests {
 		in.push(refused, body, svixuser.GitHubSignature, "sha256="+strings.Repeat("0", 64), "X-Long", strings.Repeat("x", 1000)).Is(401)
-		in.At(in.Public.Path+"x").Do("POST", "", refused).Is(404)
+		in.At(in.Public.Path[:len(in.Public.Path)-1]).Do("POST", "", refused).Is(404)
 	}
 	for range 3 { // the last is beyond the rate limit
 		in.push("1", accepted).Is(200)
@@ -69,22 +71,61 @@ func TestRefusalsCostNoDiskNoRateAndBoundedMemory(t *testing.T) {
 	must.Equal(t, "an accepted and a refused request are stored", []bool{s.hasMarker(accepted), s.hasMarker(refused)}, []bool{true, false})
 }
 
-func TestRunOfRefusalsIsAConditionUntilARequestIsAccepted(t *testing.T) {
-	s, in := serveInbox(t, "github")
+func TestRefusalsAmongAcceptedRequestsAreACondition(t *testing.T) {
+	s, in := serveInbox(t, "meta")
 	for _, end := range []func(){
-		func() { in.signedWith(providerSecret).Is(200) },
+		func() { in.Settings.Patch("", `{"name":"Repaired"}`).Is(200) },
 		func() { in.Settings.Delete("/request").Is(204) },
 		func() { s.advance(day) },
 	} {
-		for range 3 {
+		for i := range 3 {
 			in.wantConditions()
 			in.signedWith("wrong").Is(401)
+			s.advance(time.Second)
+			in.push("", fmt.Sprint(i)).Is(200)
 		}
 		in.wantConditions("inbox_refusing")
-		s.advance(time.Second)
 		end()
+		s.advance(time.Second)
 	}
 	in.wantConditions()
+}
+
+func TestWrongSecretLosesGitHubsEvent(t *testing.T) {
+	s, in := serveInbox(t, "github")
+	in.Public.Do("POST", "", "{}").Is(401) // it has none of GitHub's headers
+	in.wantConditions()
+	in.Public.Do("POST", "", "{}", svixuser.GitHubHeaders("wrong", "delivery-7", "{}")...).Is(401)
+	in.newest().Has(`{"code":"wrong_signature","lost":true,"eventId":"delivery-7"}`)
+	in.wantConditions("inbox_lost")
+	must.Equal(t, "lines in the log with its id", strings.Count(s.logs.String(), "delivery-7"), 1)
+	for range 300 {
+		in.signedWith("wrong").Is(401)
+	}
+	if n := strings.Count(s.logs.String(), "may not send again"); n > 250 {
+		t.Errorf("the log has %d lines about losses", n)
+	}
+}
+
+func TestInboxListsARequestToANearlyRightURL(t *testing.T) {
+	_, in := serveInbox(t, "github")
+	for i, end := range []string{"/webhooks/app/uninstalled", "%20", "x"} {
+		in.At(in.Public.Path+end).Do("POST", "", "{}", svixuser.GitHubHeaders(providerSecret, "1", "{}")...).Is(404)
+		got := in.Settings.Read("/request").Count(i + 1).Items()[0].Has(`{"code":"unknown_url","lost":true}`).Mentions("(hidden)" + end)
+		got.Require(!strings.Contains(got.Body, in.urlSecret()), "it has the URL's secret")
+	}
+}
+
+func TestAnnouncedBodiesThatDoNotArriveMakeRoom(t *testing.T) {
+	s, in := serveInbox(t, "github")
+	for range 8 {
+		conn, err := net.Dial("tcp", s.address)
+		must.NoError(t, err)
+		t.Cleanup(func() { conn.Close() })
+		fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\nExpect: 100-continue\r\n\r\n", in.Public.Path, 4<<20)
+		_, _ = conn.Read(make([]byte, 1)) // it has its memory, or has lost it to the next
+	}
+	in.push("", strings.Repeat("x", 200_000)).Is(200)
 }
 
 func TestRefusalThatLosesAWebhookIsAConditionForADay(t *testing.T) {

@@ -169,6 +169,34 @@ func TestIteratorConfirmsAndSeekMoves(t *testing.T) {
 	p.get("/poller/@/consumer/new").Lists(ids[2])
 }
 
+func TestRunningConsumerDoesNotUndoASeek(t *testing.T) {
+	s, org := serve(t)
+	p := newPoller(org.NewApp())
+	ids, begin := p.send(3), s.timeIn(-time.Hour)
+	last := p.drain("c", ids...).Items()[2]
+	p.seek("c", begin).Is(200)
+	p.commit("c", last).Is(204)
+	p.drain("c", ids...)
+	p.poll("c").Lists()
+
+	p.seek("c", begin).Is(200)
+	withOldIterator := fmt.Sprint("/poller/@/consumer/c?iterator=", offsetOf(last))
+	p.get(withOldIterator).Lists(ids...)
+	p.get(withOldIterator).Lists() // now it confirms that page
+}
+
+func TestLargeMessageComesInAPageOfItsOwn(t *testing.T) {
+	_, in := serveInbox(t, "none")
+	p := newPoller(in.Resource)
+	var ids []string
+	for _, size := range []int{10, 3 << 20, 10} {
+		ids = append(ids, in.Message(in.Public.Do("POST", "", strings.Repeat("x", size))).ID)
+	}
+	for _, id := range ids {
+		p.drain("c", id)
+	}
+}
+
 func TestPagesAndConsumersAreBounded(t *testing.T) {
 	_, org := serve(t)
 	p := newPoller(org.NewApp())

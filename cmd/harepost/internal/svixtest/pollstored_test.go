@@ -1,12 +1,14 @@
 package svixtest
 
 import (
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/offline"
+	"github.com/harepost/harepost/internal/polling"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
@@ -113,4 +115,40 @@ func TestOffsetFromBeforeARestoreConfirmsNothing(t *testing.T) {
 			s.stopAndCheck()
 		})
 	}
+}
+
+func TestEndpointOfListenDoesNotChangeTheApplication(t *testing.T) {
+	s, org := serve(t, "--retention-payload=1h")
+	app, _, _ := svixuser.Subscribe(org, 200)
+	p := newPoller(app, `"uid":"listen","description":"harepost listen"`)
+	for i := range polling.MaxConsumers {
+		p.poll(fmt.Sprint("developer-", i, fromLatest))
+	}
+	msg := app.Deliver("a")
+	wantStatus(app, msg, "delivered", `{"delivered":1,"pending":0}`)
+	p.get("/msg/" + msg.ID + "/consumer").Count(0)
+	p.do("GET", consumersPath+"/new"+fromLatest, "").Is(400)
+
+	s.advance(8 * day)
+	s.restart()
+	svixuser.WaitFor(t, "the payload to be dropped", func() bool { return msg.Read("").Field("payload").Object["expired"] == true })
+	p.wantBehind("")
+	p.poll("new" + fromLatest)
+	p.get(consumersPath).Count(polling.MaxConsumers)
+	s.stopAndCheck()
+}
+
+func TestConsumerIsBehindBeforeTheSizeLimitDropsItsMessages(t *testing.T) {
+	s, org := serve(t)
+	p := newPoller(org.NewApp())
+	p.poll("away" + fromLatest)
+	p.send(1)
+	s.advance(time.Minute)
+	p.wantBehind("")
+	used := func() float64 { return p.app.Metric("harepost_data_bytes") }
+	for used() < 50<<20 { // of the tests' 64 MiB
+		p.app.Post("/msg", `{"eventType":"a","payload":{"noise":%q}}`, svixuser.RandomBase64(700<<10)).Is(202)
+	}
+	s.advance(time.Minute)
+	p.wantBehind("retention may drop the first")
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/harepost/harepost/internal/polling"
 )
 
-// The bounds of a page. The payload that crosses maxPageBytes is still in it.
+// The bounds of a page. The payload that crosses maxPageBytes is still in it, within Query.MaxBytes.
 const (
 	maxPageBytes = 1 << 20
 	maxExamined  = 2000
@@ -140,6 +140,9 @@ func (r *reader) readAsConsumer(ctx context.Context, key consumerKey) error {
 			return err
 		}
 	}
+	if given, wasMoved := r.seeks.get(key, r.core); wasMoved && r.page.Offset > given.last.Offset {
+		r.seeks.take(key, polling.Position{Offset: r.page.Offset}, r.core, seekMemory)
+	}
 	if n := len(r.page.Items); n > 0 && q.Lease > 0 {
 		r.leases.take(key, polling.Position{Offset: r.page.Items[n-1].Offset}, r.core, q.Lease)
 	}
@@ -169,13 +172,20 @@ func (r *reader) read(h history, t *polling.Tail) (failure error) {
 			page.Done = false
 			return false
 		}
-		page.Missed, last = page.Missed+p.Number-last.Number-1, p
 		item, passes := Item{Offset: p.Offset}, false
 		if m == nil {
 			page.Missed++
 		} else {
 			item.Message, passes, failure = r.open(h, m)
 		}
+		if limit := r.query.MaxBytes; passes && limit > 0 && r.openedBytes > limit {
+			if len(page.Items) == 0 {
+				failure = &polling.TooLargeError{Bytes: r.openedBytes}
+			}
+			page.Done = false
+			return false
+		}
+		page.Missed, last = page.Missed+p.Number-last.Number-1, p
 		if len(page.Items) == 0 {
 			if r.start = p; passes {
 				r.start = polling.Position{Offset: p.Offset - 1, Number: p.Number - 1}
@@ -199,7 +209,8 @@ func (r *reader) open(h history, stored *state.StoredMessage) (m fanout.Message,
 	if stored.App != r.endpoint.App { // an import has given the endpoint the id of a deleted one
 		return m, false, nil
 	}
-	if q.EventType != "" && stored.EventType != q.EventType || q.Channel != "" && !slices.Contains(stored.Channels, q.Channel) {
+	chooser := fanout.Endpoint{EventTypes: []string{q.EventType}, OfInbox: r.endpoint.OfInbox}
+	if q.EventType != "" && !chooser.Subscribes(stored.EventType, nil) || q.Channel != "" && !slices.Contains(stored.Channels, q.Channel) {
 		return m, false, nil
 	}
 	if m = stored.View(now); stored.ReplayFrom != 0 && !m.Test {

@@ -1,9 +1,11 @@
 package polls
 
 import (
+	"cmp"
 	"context"
 	"crypto/subtle"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -26,8 +28,11 @@ type Service struct {
 	catalog *catalog.Service
 	retain  time.Duration // of messages
 
+	isNearLimit func() bool // the data is about to be trimmed to its size limit
+
 	consumers keylock.Locks[consumerKey] // held from the read of a position to its change
 	leases    leases
+	seeks     leases // of consumers that were moved back: how far they have been given messages since
 	waiters   waiters
 }
 
@@ -38,6 +43,7 @@ type history interface {
 	PositionAt(a account.ID, endpoint fanout.ID, at time.Time, t *polling.Tail) (polling.Position, error)
 	Lag(a account.ID, endpoint fanout.ID, p polling.Position, t *polling.Tail, retain time.Duration) (polling.Lag, error)
 	Consumers(a account.ID, app, endpoint fanout.ID) ([]polling.Consumer, error)
+	KeptSince(a account.ID) (time.Time, error)
 	PayloadOf(m *state.StoredMessage, now int64) ([]byte, error)
 }
 
@@ -52,8 +58,8 @@ type consumerKey struct {
 }
 
 // New returns a Service. retain is how long messages are kept.
-func New(c *core.Core, v *vault.Vault, cat *catalog.Service, retain time.Duration) *Service {
-	return &Service{core: c, vault: v, catalog: cat, retain: retain}
+func New(c *core.Core, v *vault.Vault, cat *catalog.Service, retain time.Duration, isNearLimit func() bool) *Service {
+	return &Service{core: c, vault: v, catalog: cat, retain: retain, isNearLimit: isNearLimit}
 }
 
 // Endpoints returns a page of an application's polling endpoints.
@@ -85,6 +91,9 @@ func (s *Service) commit(ctx context.Context, key consumerKey, ep *fanout.Endpoi
 	if c, _, err := s.catalog.Consumer(key.account, ep, key.name); err != nil || offset <= c.Offset {
 		return false, err
 	}
+	if given, wasMoved := s.seeks.get(key, s.core); wasMoved && offset > given.last.Offset {
+		return false, nil // it is from before the seek, and would undo that
+	}
 	var position polling.Position
 	err = s.core.Read(func(st *state.State) (err error) {
 		if position, changed, err = st.History().Polls(private.Key{}).PositionOf(key.account, ep.ID, offset); err == nil && !changed {
@@ -102,6 +111,9 @@ func (s *Service) commit(ctx context.Context, key consumerKey, ep *fanout.Endpoi
 	})
 }
 
+// seekMemory is how long after a seek, or a poll that follows it, the leader ignores older confirmations.
+const seekMemory = 24 * time.Hour
+
 // Seek moves a consumer, backward or forward, before the first message from a time on. It creates a
 // missing consumer, and returns the new offset.
 func (s *Service) Seek(ctx context.Context, a account.ID, ep *fanout.Endpoint, name string, to time.Time) (offset uint64, err error) {
@@ -115,9 +127,15 @@ func (s *Service) Seek(ctx context.Context, a account.ID, ep *fanout.Endpoint, n
 			return err
 		}
 		s.leases.end(key)
-		return s.catalog.UpdateConsumer(ctx, a, ep, name, audit.ConsumerMoved, func(c *polling.Consumer, _ time.Time) {
+		isBackward := false
+		err = s.catalog.UpdateConsumer(ctx, a, ep, name, audit.ConsumerMoved, func(c *polling.Consumer, _ time.Time) {
+			isBackward = position.Offset < c.Offset
 			c.Position, c.MissedAt = position, time.Time{}
 		})
+		if _, wasMoved := s.seeks.get(key, s.core); err == nil && (isBackward || wasMoved) {
+			s.seeks.take(key, position, s.core, seekMemory)
+		}
+		return err
 	})
 	return position.Offset, err
 }
@@ -126,6 +144,7 @@ func (s *Service) Seek(ctx context.Context, a account.ID, ep *fanout.Endpoint, n
 func (s *Service) Delete(ctx context.Context, a account.ID, ep *fanout.Endpoint, name string) error {
 	return s.withConsumer(ctx, a, ep, name, func(key consumerKey) error {
 		s.leases.end(key)
+		s.seeks.end(key)
 		return s.catalog.DeleteConsumer(ctx, a, ep, name)
 	})
 }
@@ -147,14 +166,30 @@ func (s *Service) Consumers(a account.ID, ep *fanout.Endpoint) (list []polling.S
 		list = make([]polling.Status, len(consumers))
 		for i := 0; i < len(list) && err == nil; i++ {
 			list[i].Consumer = consumers[i]
-			list[i].Lag, err = h.Lag(a, ep.ID, consumers[i].Position, t, s.retain)
+			list[i].Lag, err = s.lag(h, a, ep, consumers[i].Position, t)
 		}
 		if err == nil {
-			stored, err = h.Lag(a, ep.ID, polling.Position{}, t, s.retain)
+			stored, err = s.lag(h, a, ep, polling.Position{}, t)
 		}
 		return err
 	})
 	return list, stored, err
+}
+
+// lag returns the lag of a position. Near the size limit, a message may be kept only for as long as the
+// account's oldest has been.
+func (s *Service) lag(h history, a account.ID, ep *fanout.Endpoint, p polling.Position, t *polling.Tail) (polling.Lag, error) {
+	retain := s.retain
+	if s.isNearLimit() {
+		since, err := h.KeptSince(a)
+		if err != nil {
+			return polling.Lag{}, err
+		}
+		if kept := s.core.Now().Sub(since); !since.IsZero() && (retain <= 0 || kept < retain) {
+			retain = max(kept, time.Millisecond)
+		}
+	}
+	return h.Lag(a, ep.ID, p, t, retain)
 }
 
 // Readers returns an endpoint's consumers. If it has none, one without a name stands for the callers
@@ -168,7 +203,7 @@ func (s *Service) Readers(a account.ID, ep *fanout.Endpoint) ([]polling.Status, 
 	if l, isLive := s.leases.get(consumerKey{endpointKey: endpointKey{a, ep.ID}}, s.core); isLive {
 		reader.ConfirmedAt = l.since
 		err = s.withTail(a, ep.ID, func(h history, t *polling.Tail) (err error) {
-			reader.Lag, err = h.Lag(a, ep.ID, l.last, t, s.retain)
+			reader.Lag, err = s.lag(h, a, ep, l.last, t)
 			return err
 		})
 	}
@@ -193,7 +228,14 @@ func (s *Service) Receipts(a account.ID, m *fanout.Message) (list []Receipt, err
 		}
 		return err
 	})
-	return list, err
+	view, viewErr := s.catalog.ViewByID(a, m.App)
+	if err != nil || viewErr != nil {
+		return nil, cmp.Or(err, viewErr)
+	}
+	return slices.DeleteFunc(list, func(r Receipt) bool {
+		ep := view.Endpoint(r.Endpoint)
+		return ep != nil && polling.IsForListen(ep.Polling, ep.UID, ep.Description)
+	}), nil
 }
 
 // Authenticate returns the application of an endpoint that has a live token with a secret, or

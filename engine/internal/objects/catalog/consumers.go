@@ -1,8 +1,10 @@
 package catalog
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -31,7 +33,7 @@ func (s *Service) UpdateConsumer(ctx context.Context, a account.ID, ep *fanout.E
 			if c = *old; action == "" { // its creation has paid for the record, but not for audit entries
 				w.payer = budget.Payer{}
 			}
-		} else if err := s.checkConsumerCount(a, ep); err != nil {
+		} else if err := s.makeRoomForConsumer(w, ep); err != nil {
 			return err
 		}
 		before := c.Offset
@@ -44,14 +46,30 @@ func (s *Service) UpdateConsumer(ctx context.Context, a account.ID, ep *fanout.E
 	})
 }
 
-func (s *Service) checkConsumerCount(a account.ID, ep *fanout.Endpoint) error {
-	n := 0
+// listenerIdle is how long a consumer of `harepost listen` must have been idle to make room for another.
+const listenerIdle = 7 * 24 * time.Hour
+
+// makeRoomForConsumer returns an error if an endpoint can have no further consumer. Nobody deletes those
+// of `harepost listen`, so there it adds the deletion of the one that has been idle for longest.
+func (s *Service) makeRoomForConsumer(w *write, ep *fanout.Endpoint) error {
+	n, idlest, idleSince := 0, "", w.now.Add(-listenerIdle)
 	lower, upper := record.Consumers.Range(ep.App, ep.ID)
-	err := s.scan(a, lower, upper, false, func(_, _ []byte) (bool, error) { n++; return true, nil })
-	if err == nil && n >= polling.MaxConsumers {
-		err = fmt.Errorf("%w: a polling endpoint has at most %d consumers: reuse a name, or delete one", fanout.ErrLimit, polling.MaxConsumers)
+	err := s.scan(w.Account, lower, upper, false, func(_, value []byte) (bool, error) {
+		c, err := record.Consumers.Decode(bytes.Clone(value), nil)
+		n++
+		if c.CreatedAt.Before(idleSince) && c.ConfirmedAt.Before(idleSince) {
+			idlest, idleSince = c.Name, slices.MaxFunc([]time.Time{c.CreatedAt, c.ConfirmedAt}, time.Time.Compare)
+		}
+		return true, err
+	})
+	switch {
+	case err != nil || n < polling.MaxConsumers:
+		return err
+	case idlest != "" && polling.IsForListen(ep.Polling, ep.UID, ep.Description):
+		w.Delete(consumerKey(ep, idlest))
+		return nil
 	}
-	return err
+	return fmt.Errorf("%w: a polling endpoint has at most %d consumers: reuse a name, or delete one", fanout.ErrLimit, polling.MaxConsumers)
 }
 
 // DeleteConsumer deletes a consumer, or returns ErrNotFound.

@@ -8,6 +8,7 @@ package inboxes
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -90,4 +91,21 @@ func (s *Service) LastReceived(a account.ID, app fanout.ID) (at time.Time, err e
 		return err
 	})
 	return at, err
+}
+
+// maxTypes bounds the event types of an inbox that SelectedTypes knows.
+const maxTypes = 2000
+
+// SelectedTypes returns names, and the types of an inbox's stored messages that an endpoint with those
+// names would get too. So a name selects the same messages in a list or a replay as in an endpoint.
+func (s *Service) SelectedTypes(a account.ID, app fanout.ID, names []string) (selected []string, err error) {
+	var stored []string
+	err = s.core.Read(func(st *state.State) (err error) {
+		stored, err = st.History().EventTypes(private.Key{}, a, app, maxTypes)
+		return err
+	})
+	chooser := fanout.Endpoint{EventTypes: names, OfInbox: true}
+	selected = append(slices.DeleteFunc(stored, func(name string) bool { return !chooser.Subscribes(name, nil) }), names...)
+	slices.Sort(selected)
+	return slices.Compact(selected), err
 }

@@ -107,6 +107,9 @@ func (q *Quota) IsFull() bool {
 	return q.full.Load() || q.max > 0 && q.used.Load()+q.since.Load() > q.highWater()
 }
 
+// IsNear reports whether the data had three quarters of its limit at the last measurement.
+func (q *Quota) IsNear() bool { return q.max > 0 && q.used.Load() > q.max/4*3 }
+
 // SetFull starts or stops refusing sends, and logs a change.
 func (q *Quota) SetFull(full bool, used int64) {
 	if q.full.Swap(full) == full {

@@ -20,6 +20,7 @@ import (
 	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/filter"
 	"github.com/harepost/harepost/internal/phrase"
+	"github.com/harepost/harepost/internal/polling"
 	"github.com/harepost/harepost/scheduler"
 )
 
@@ -91,7 +92,7 @@ func (s *Service) mayFail(a account.ID, ep *fanout.Endpoint) (may bool, err erro
 // reportEndpoint adds the conditions of one endpoint, which may lack its secrets. A walk calls it only
 // for the endpoints that needsCheck or isPaused selects.
 func (s *Service) reportEndpoint(sv *condition.Survey, a account.ID, ep *fanout.Endpoint) error {
-	if ep.Polling {
+	if ep.Polling && !polling.IsForListen(ep.Polling, ep.UID, ep.Description) {
 		if err := s.reportConsumers(sv, a, ep); err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/internal/private"
 )
 
 // fillPage loads the first limit items that still exist.
@@ -93,4 +94,31 @@ func (r Reader) AttemptsOfMessage(q *Query, m *Message) (page fanout.Page[Attemp
 		})
 	})
 	return page, err
+}
+
+// EventTypes returns the event types of an application's stored messages, up to a limit. The index has
+// only their hashes, so it reads one message of each.
+func (r Reader) EventTypes(_ private.Key, a account.ID, app fanout.ID, limit int) (names []string, err error) {
+	s, seen := search{list: hashOf(app, fanout.ID{}, ""), classes: anyClass}, map[typeHash]bool{{}: true}
+	err = r.read(a, func(v *view) {
+		c := v.in(keys.SpaceMessageIndex)
+		note := func(series []byte) bool {
+			if h := typeHash(series[listEnd+1:]); !seen[h] {
+				m, found := v.message(lastID(c.key()))
+				if found {
+					seen[h] = true
+					names = append(names, m.EventType)
+				}
+			}
+			return len(names) < limit
+		}
+		for from, end := c.prefix, keys.Successor(c.prefix); len(names) < limit && c.first(from, end); {
+			day := slices.Clone(c.key()[:dayEnd])
+			for _, list := range []hash{s.list, s.list.byType()} {
+				s.seriesOf(c, slices.Concat(day, list[:]), note)
+			}
+			from = keys.Successor(day)
+		}
+	})
+	return names, err
 }

@@ -279,7 +279,7 @@ func (v *view) arrivedBefore(id, end delivery.ID) bool {
 	arrived := make(map[fanout.ID]bool)
 	for _, skip := range m.Skipped {
 		if skip.Reason != fanout.SkippedUndecided { // such an endpoint has attempts if the message has passed
-			arrived[skip.Endpoint] = skip.Reason == fanout.SkippedFiltered
+			arrived[skip.Endpoint] = skip.Reason == fanout.SkippedFiltered || v.isForListen(m.App, skip.Endpoint)
 		}
 	}
 	c := v.in(keys.SpaceAttempt)
@@ -288,7 +288,7 @@ func (v *view) arrivedBefore(id, end delivery.ID) bool {
 		arrived[at.Endpoint] = arrived[at.Endpoint] || at.Status != fanout.Fail && compareIDs(lastID(key), end) < 0
 	}
 	for _, p := range m.Polled {
-		arrived[p.Endpoint] = v.confirmed(m.App, p.Endpoint) >= p.Offset
+		arrived[p.Endpoint] = v.confirmed(m.App, p.Endpoint) >= p.Offset || v.isForListen(m.App, p.Endpoint)
 	}
 	for _, has := range arrived {
 		ok = ok && has

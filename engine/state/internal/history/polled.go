@@ -297,3 +297,33 @@ func (p *planner) planPolled() {
 		}
 	}
 }
+
+// isForListen reports whether an endpoint is that of `harepost listen`; see polling.IsForListen.
+func (v *view) isForListen(app, endpoint fanout.ID) bool {
+	is, known := v.listeners[endpoint]
+	if known {
+		return is
+	}
+	key := keys.Record(v.account, record.Endpoint.Key(app, endpoint))
+	value, err := v.reader.db.GetCopy(key)
+	if !errors.Is(err, pebble.ErrNotFound) && v.check(key, err) {
+		ep, err := record.Endpoint.Decode(value, nil)
+		is = v.check(key, err) && polling.IsForListen(ep.Polling, ep.UID, ep.Description)
+	}
+	if v.listeners == nil {
+		v.listeners = make(map[fanout.ID]bool)
+	}
+	v.listeners[endpoint] = is
+	return is
+}
+
+// KeptSince returns from when on an account's messages are still stored, or zero if it has none.
+func (r Polls) KeptSince(a account.ID) (since time.Time, err error) {
+	err = r.read(a, func(v *view) {
+		c := v.in(keys.SpaceMessage)
+		if c.first(withID(c.prefix, v.horizon()), keys.Successor(c.prefix)) {
+			since = delivery.ID(c.key()[len(c.prefix):]).Time()
+		}
+	})
+	return since, err
+}

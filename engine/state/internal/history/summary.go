@@ -54,6 +54,7 @@ func (v *view) summarize(m *Message, inMemory []Waiting) (s Summary) {
 	}
 	for _, p := range m.Polled {
 		switch confirmed := v.confirmed(m.App, p.Endpoint); {
+		case v.isForListen(m.App, p.Endpoint):
 		case confirmed == endpointDeleted:
 			counts[p.Endpoint] = &s.Skipped
 		case confirmed >= p.Offset:

@@ -25,6 +25,7 @@ type view struct {
 	err     error
 
 	confirmations map[fanout.ID]uint64 // results of confirmed
+	listeners     map[fanout.ID]bool   // results of isForListen
 }
 
 // read calls fn with a view of an account, and returns the view's error.

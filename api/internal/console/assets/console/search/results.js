@@ -128,7 +128,7 @@ export async function searchView({ query, signal }) {
       description: `Searched in ${place}.`,
       actions: wider && h("a", { class: "button", href: href("/search", { q, list: 1, ...wider.query }) }, wider.label),
     }),
-    lacksMessage && (complete || found.next_cursor) && notice("info", `${named[0].title} has no message with that event ID or tag.`),
+    lacksMessage && (complete || found.next_cursor) && notice("info", `${named[0].title} has no message with that event ID or tag.${named[0].provider ? " Its page lists the requests that it has refused." : ""}`),
     data.length === 0 ? empty("Nothing matches", advice) : hitGroups(data),
     more && h("p", { class: "muted" }, `More matches follow the best ${limit}. Add a word to narrow the search.`),
     session.payloads && (data.length === 0 || lacksMessage || customer && exact.length === 0) && payloadOffer(q, customer),

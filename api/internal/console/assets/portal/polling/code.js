@@ -6,15 +6,16 @@ const consumer = "my-service";
 const pollQuery = "?wait_ms=30000&lease_duration_ms=60000";
 
 /** @param {string} url */
-const curl = (url) => `# It needs jq, and ends at the first error.
+const curl = (url) => `# It needs jq.
 url='${url}'
 auth="Authorization: Bearer $POLL_TOKEN"
 
-while page=$(curl -fsS -H "$auth" "$url${pollQuery}"); do
+while :; do
+  page=$(curl -fsS -m 60 -H "$auth" "$url${pollQuery}") || { sleep 5; continue; }
   offset=$(printf %s "$page" | jq '.data[-1].offset // empty')
   [ -n "$offset" ] || continue
   printf %s "$page" | jq -c '.data[] | {id, eventType, payload}' # handle them here
-  curl -fsS -H "$auth" -H 'Content-Type: application/json' -d "{\\"offset\\":$offset}" "$url/commit" || break
+  curl -fsS -H "$auth" -H 'Content-Type: application/json' -d "{\\"offset\\":$offset}" "$url/commit" || sleep 5
 done
 `;
 
@@ -48,10 +49,15 @@ import { AutoConfigConsumer } from "svix"; // npm install svix
 const consumer = new AutoConfigConsumer(process.env.AUTOCONFIG_TOKEN, {});
 
 for (;;) {
-  const { data } = await consumer.receive("${consumer}");
-  for (const message of data) console.log(message.id, message.eventType, message.payload); // handle it here
-  if (data.length > 0) await consumer.commit("${consumer}", data.at(-1).offset);
-  else await setTimeout(1000); // the library's polls do not wait
+  try {
+    const { data } = await consumer.receive("${consumer}");
+    for (const message of data) console.log(message.id, message.eventType, message.payload); // handle it here
+    if (data.length > 0) await consumer.commit("${consumer}", data.at(-1).offset);
+    else await setTimeout(1000); // the library's polls do not wait
+  } catch (error) {
+    console.error(error);
+    await setTimeout(5000);
+  }
 }
 `;
 

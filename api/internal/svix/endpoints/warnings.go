@@ -1,8 +1,12 @@
 package endpoints
 
 import (
+	"fmt"
+	"time"
+
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/private"
 )
 
@@ -35,4 +39,21 @@ func BlockedWarning(c *rest.Call, e *fanout.Endpoint, looksUp bool) string {
 // isReachedAlike reports whether the address guard treats two versions of an endpoint in the same way.
 func isReachedAlike(old, e *fanout.Endpoint) bool {
 	return old.Target == e.Target && old.ByCustomer == e.ByCustomer && old.Credential.OAuth == e.Credential.OAuth
+}
+
+// missedWarning says how many messages an endpoint has missed until it was just enabled, or returns "".
+func missedWarning(c *rest.Call, e *fanout.Endpoint) string {
+	n, since, err := private.Of(c.Engine).Customers.Missed(uint64(c.Account), e.App, e.ID, e.UpdatedAt)
+	if err != nil || n == 0 { // the change is stored either way
+		return ""
+	}
+	count, from := phrase.Plural(n, "message", "messages"), since.UTC().Format(time.RFC3339Nano)
+	if since.IsZero() {
+		count, from = "at least "+count, "TIME"
+	}
+	text := "the endpoint has missed " + count + " while it was disabled, which only a replay of its missing messages sends"
+	if c.ByCustomer() || c.PathValue("app")+c.PathValue("source") == "" { // operational webhooks have no such command
+		return text
+	}
+	return fmt.Sprintf("%s: harepost endpoints replay-missing %s %s --since %s", text, fanout.AppPrefix.Format(e.App), fanout.EndpointPrefix.Format(e.ID), from)
 }

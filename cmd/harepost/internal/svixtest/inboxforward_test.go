@@ -1,0 +1,77 @@
+package svixtest
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/test/svixuser"
+)
+
+func TestDisabledHandlerIsAConditionAndEnablingCountsWhatItMissed(t *testing.T) {
+	s, in := serveInbox(t, "github")
+	in.handler.AwaitMessage(in.Message(in.push("before", "{}")))
+	in.ep.Patch("", `{"disabled":true}`).Is(200)
+	in.wantConditions("inbox_not_forwarding")
+	s.advance(time.Second)
+	in.push("1", "{}").Is(200)
+	last := in.Message(in.push("2", "{}"))
+	enabled := in.ep.Patch("", `{"disabled":false}`).Is(200)
+	wantHeaderWarning(enabled, "has missed 2 messages")
+	in.wantConditions()
+
+	_, since, _ := strings.Cut(warningOf(enabled), "--since ")
+	in.ep.Post("/replay-missing", `{"since":%q}`, since).Is(202)
+	in.handler.AwaitMessage(last)
+	in.handler.Await(3)
+	in.ep.Delete("").Is(204)
+	in.wantConditions("inbox_not_forwarding")
+}
+
+func TestNameOfAnEventTypeSelectsTheSameMessagesEverywhere(t *testing.T) {
+	_, in := serveInbox(t, "none")
+	chosen, p := svixuser.NewReceiver(t, 200), newPoller(in.Resource)
+	in.NewEndpoint(chosen.URL, `"eventTypes":["mail"]`)
+	post := func(body string) svixuser.Resource { return in.Message(in.Public.Do("POST", "", body)) }
+	longer, mixed := post(`{"type":"mail.bounce"}`), post(`[{"type":"processed"},{"type":"mail"}]`)
+	post(`{"type":"mailing"}`)
+	in.Settle()
+	chosen.Got(longer, mixed)
+	in.Read("/msg?event_types=mail").Lists(mixed.ID, longer.ID)
+	in.ep.Read("/msg?event_types=mail").Lists(mixed.ID, longer.ID)
+	p.get("/poller/@?event_type=mail").Lists(longer.ID, mixed.ID)
+	in.ep.Post("/bulk-replay", `{"since":%q,"eventTypes":["mail"]}`, time.Now().Add(-time.Hour).Format(time.RFC3339)).Is(202)
+	in.handler.Await(3 + 2)
+}
+
+func TestDuplicateWithAnotherQueryIsAWarning(t *testing.T) {
+	_, in := serveInbox(t, "github")
+	for _, query := range []string{"?version=1", "?version=1", "?version=2"} {
+		in.wantConditions()
+		in.Public.Do("POST", query, "{}", svixuser.GitHubHeaders(providerSecret, "1", "{}")...).Is(200)
+	}
+	in.newest().Has(`{"outcome":"duplicate"}`).Mentions("its query differs")
+	in.wantConditions("inbox_duplicate_differs")
+}
+
+func TestNewSecretOfAnInboxIsCheckedAndAnnounced(t *testing.T) {
+	_, in := serveInbox(t, "stripe")
+	for _, wrong := range []string{"no-prefix", "whsec_********", "${STRIPE_SECRET}", "undefined"} {
+		in.Settings.Patch("", `{"secret":%q}`, wrong).Invalid("body", "secret")
+	}
+	wantHeaderWarning(in.Settings.Patch("", `{"secret":"whsec_new"}`).Is(200), "give your handler the new secret now")
+	must.Equal(t, "the warning for the same secret", warningOf(in.Settings.Patch("", `{"secret":"whsec_new"}`).Is(200)), "")
+}
+
+func TestRequestThatNeedsTheHandlersResponseIsANotice(t *testing.T) {
+	s, in := serveInbox(t, "slack")
+	in.Settings.Read("").Mentions("Slack never gets your handler's response")
+	for _, body := range []string{`{"type":"event_callback"}`, `{"type":"view_submission"}`} {
+		in.wantConditions()
+		at := strconv.FormatInt(s.now().Unix(), 10)
+		in.Public.Do("POST", "", body, "X-Slack-Request-Timestamp", at, "X-Slack-Signature", "v0="+svixuser.HexMAC(providerSecret, "v0:"+at+":"+body)).Is(200)
+	}
+	in.wantConditions("inbox_response_dropped")
+}
