@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/harepost/harepost/test/must"
 )
 
 const (
@@ -105,7 +107,9 @@ func TestEndpointOutsideVerifiedDomainsNeedsTrustedAccount(t *testing.T) {
 			{"PUT", "/api/v1/import/app/shop/endpoint/" + id, s.key},
 			{"POST", "/api/v1/operational-webhook/endpoint", s.key},
 		} {
-			s.do(c.method, c.path, c.token, `{"url":"`+target+`"}`).wantParts(422, `["body","url"]`, "trusted")
+			got := s.do(c.method, c.path, c.token, `{"url":"`+target+`"}`)
+			got.wantParts(422, `["body","url"]`)
+			must.Equal(t, "advice to trust the account in "+got.body, strings.Contains(got.body, "trusted"), c.token != customer)
 		}
 	}
 }

@@ -33,7 +33,7 @@ func (s *shopFixture) attemptAtERP() string {
 func (s *shopFixture) wantBlocked(reason string) {
 	s.t.Helper()
 	got := s.attemptAtERP()
-	if !strings.HasPrefix(got, "fail") || !strings.Contains(got, reason) || !strings.Contains(got, "trustUrl") ||
+	if !strings.HasPrefix(got, "fail") || !strings.Contains(got, reason) || strings.Contains(got, "trustUrl") ||
 		strings.Contains(got, "--") || strings.Contains(got, "127.") {
 		s.t.Errorf("the attempt is %q, want it blocked with %q", got, reason)
 	}

@@ -123,6 +123,9 @@ func eachParameter(fn func(path string, s *Send)) {
 	visit = func(prefix string, index []int, t reflect.Type) {
 		for f := range t.Fields() {
 			at := slices.Concat(index, f.Index)
+			if !f.IsExported() { // no caller can set it
+				continue
+			}
 			if f.Type.Kind() == reflect.Struct && f.Type != reflect.TypeFor[time.Time]() {
 				visit(prefix+f.Name+".", at, f.Type)
 				continue

@@ -101,8 +101,8 @@ func TestCustomersFailingTaskStaysWithinItsBudget(t *testing.T) {
 				t.Errorf("the metric has not counted %s", part)
 			}
 		}
-		if n := s.e.core.Metrics.Dead.Load(); n != messages {
-			t.Errorf("%d dead letters count towards the operator's alarm, want the company's %d", n, messages)
+		if n := s.e.core.Metrics.Dead.Load(); n != 0 {
+			t.Errorf("%d dead letters of a customer count towards the operator's alarm", n)
 		}
 
 		s.restart() // refills the budget

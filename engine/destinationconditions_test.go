@@ -299,7 +299,7 @@ func TestDestinationIsNotFailingDuringAnOutageOrForAnExpiry(t *testing.T) {
 		c.want("dead_letters")
 		c.reply("/", replyUnavailable)
 		c.send("/", 1, nil)
-		c.want("dead_letters", "destination_failing")
+		c.want("destination_failing", "dead_letters")
 		c.reply("/", func(res *transport.Result) {
 			*res = transport.Result{Code: transport.CodeConnectionRefused, Local: true, Postponed: true, Outage: transport.OutageProxy}
 		})

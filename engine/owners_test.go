@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"fmt"
 	"log/slog"
 	"testing"
@@ -22,10 +23,10 @@ func TestDeadEndpointOfACustomerCausesTwoEvents(t *testing.T) {
 	box := newPostbox(t, 503)
 	simulate(t, func(t *testing.T) {
 		var log lockedBuffer
-		s := newShop(t, func(o *Options) { o.BreakerFailures, o.Logger = 2, slog.New(slog.NewJSONHandler(&log, nil)) }, 100*time.Hour, 30*time.Hour)
+		s := newShop(t, func(o *Options) { o.BreakerFailures, o.Logger = 2, slog.New(slog.NewJSONHandler(&log, nil)) }, slices.Repeat([]time.Duration{10 * time.Hour}, 20)...)
 		ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
 		s.createMany(3)
-		for _, hours := range []time.Duration{0, 2, 6, 24, 70, 31, 25, 1} {
+		for _, hours := range append([]time.Duration{0, 2, 6}, slices.Repeat([]time.Duration{13}, 12)...) {
 			s.skip(hours * time.Hour)
 			elapse(time.Minute)
 		}

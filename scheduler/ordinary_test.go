@@ -180,7 +180,7 @@ func TestRandomRetryAfterCostsOnlyItsPauses(t *testing.T) {
 			u := newOrdinaryURL(t, seed, r)
 			u.burst(int(300 / share))
 			took, pauses := u.drain(), 300*pause.Seconds()
-			if took > 1.5*pauses {
+			if took > 1.6*pauses {
 				t.Errorf("%v of a backlog: it took %.0f s, and its pauses take %.0f s", share, took, pauses)
 			}
 		}

@@ -497,7 +497,8 @@ func (p *pacer) judgeRaise(now Time, r *result) {
 // limit is then on concurrency, and a window above it makes every raise of the pace fail. Without
 // this, 8 workers with varied times miss a bound in 4.5 % of the runs, often at 58 % of capacity.
 func (p *pacer) refusedAtPeak(r *result) bool {
-	return !r.ok && r.inFlight+1 >= p.peak && float32(r.inFlight) >= p.pace*p.latency+1
+	nearPeak := p.peak - p.peak/8 // the peak includes attempts that were about to be refused
+	return !r.ok && r.inFlight+1 >= nearPeak && float32(r.inFlight) >= p.pace*p.latency+1
 }
 
 // refuseRaise holds the present level, for longer with each refused raise.

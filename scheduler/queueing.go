@@ -13,6 +13,10 @@ const (
 	// Half the window halves the latency of a queue, and leaves other latency as it is. easedLatency
 	// lies between the two.
 	easedLatency = 0.75
+
+	// A success was overtaken if the one before it began within the last 1/overtakeFactor of its time.
+	// That is common if the receiver's own times vary, and all but impossible behind a queue.
+	overtakeFactor = 4
 )
 
 // queueing estimates from the latency of successes whether attempts wait in a queue at the receiver.
@@ -20,6 +24,7 @@ const (
 type queueing struct {
 	latency    float32 // average, in seconds
 	recent     float32 // the same over fewer successes
+	last       float32 // of the latest success
 	minLatency float32 // the lowest average, which is taken for the time without a queue
 	served     float32 // successes within the last minLatency: the attempts that are worked on concurrently
 	lead       uint8   // slow successes minus the others, from 0 to slowLead
@@ -33,9 +38,12 @@ func (q *queueing) observe(passed Time, window float32, r *result) {
 	q.latency += (r.latency - q.latency) / averageOver
 	q.recent += (r.latency - q.recent) / (slowLead / 2)
 	q.minLatency = min(q.minLatency, q.latency)
-	if r.expectsLong {
-		q.minLatency = q.latency
+	// The first successes of varied times are the fastest of many, so their average is far too low.
+	wasOvertaken := overtakeFactor*(q.last+float32(passed)/1000) < r.latency && q.last > 0
+	if r.expectsLong || wasOvertaken {
+		q.minLatency, q.lead = q.latency, 0
 	}
+	q.last = r.latency
 	q.served = 1 + q.served*max(0, 1-float32(passed)/max(1000*q.minLatency, 1))
 
 	if !r.expectsLong && r.latency > slowSuccess && r.latency > slowFactor*q.minLatency {

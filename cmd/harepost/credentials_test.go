@@ -94,7 +94,7 @@ func TestCertificatesAreReadAsTheyWereSaved(t *testing.T) {
 	s.run("credentials expiring", exit.OK, "bank", "acme", "tls")
 	s.run("credentials expiring --all-accounts", exit.OK, "bank", s.account)
 	s.run("credentials expiring --days 0 --json", exit.OK, `"total": 0`)
-	s.run("status", exit.OK, "credential bank has a certificate that expires", "harepost endpoints mtls show acme ep_")
+	s.run("status --kind certificate_expiring", exit.OK, "credential bank has a certificate that expires", "harepost endpoints mtls show acme ep_")
 	s.run("endpoints mtls remove acme tls --yes", exit.OK, "mtls  none")
 }
 

@@ -57,7 +57,7 @@ func TestInboxCommandsLeadFromCreationToAMessage(t *testing.T) {
 		push(t, url, "wrong", "d2", 401)
 	}
 	s.run("inboxes get builds", exit.OK, "harepost messages list builds", "refused", "harepost inboxes requests builds")
-	s.run("status", exit.OK, "The inbox builds has refused the last 3 requests", "harepost inboxes requests builds --account-id "+s.account)
+	s.run("status", exit.OK, "The inbox builds has refused 3 requests in the last day", "harepost inboxes requests builds --account-id "+s.account)
 	s.run("inboxes requests builds --account-id "+s.account+" --details", exit.OK, "wrong_signature", "X-Github-Delivery: d2", "payload=%7B%7D")
 	s.run("inboxes requests builds --clear", exit.OK, "repeats "+message, "secret", "3 refusals and 1 duplicate")
 	s.run("status --kind inbox_refusing", exit.OK, "no condition of the kind")

@@ -13,7 +13,7 @@ func TestScheduleCommandsManageASchedule(t *testing.T) {
 	s.run("schedules create "+rarely+" "+s.targetURL+" --id nightly --timezone Asia/Tokyo --skip-if-pending -X PUT -H X-Job:report -d {} --max-attempts 1",
 		exit.OK, "nightly  active", "PUT "+s.targetURL, "in Asia/Tokyo", "except while", "-02-29 00:00 +09:00",
 		"at 00:00, on the 29th of the month, but only on Sunday, in February, Asia/Tokyo", "warning: a day must match both",
-		"timeout     10s", "harepost schedules set nightly --attempt-timeout")
+		"timeout     15m0s", "harepost schedules set nightly --attempt-timeout")
 	s.run("schedules set nightly --attempt-timeout 25s", exit.OK, "timeout     25s")
 	if list := s.run("schedules list", exit.OK, "only on Sunday", "warning: nightly: a day must match both"); strings.Count(list, "-02-2") != 3 {
 		t.Errorf("the list lacks the next three runs:\n%s", list)

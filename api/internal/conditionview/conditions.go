@@ -72,7 +72,7 @@ type kindJSON struct {
 	// Including those beyond the limit
 	Total int `json:"total" schema:"minimum: 1"`
 	// How many of the total are customers'
-	Customers int `json:"customers" schema:"minimum: 0"`
+	Customers int `json:"customers" schema:"minimum: 0, maximum: 9007199254740991"`
 }
 
 // Respond writes the conditions that the caller may see. warnings is nil, or follows the list.

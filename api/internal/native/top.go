@@ -71,7 +71,7 @@ type topEndJSON struct {
 	// This node may have missed earlier traffic, as in the statistics
 	CountedSince time.Time `json:"counted_since"`
 	// With all=true, pass this as cursor to get the next page. Absent on the last page.
-	NextCursor string `json:"next_cursor,omitzero" schema:"pattern: '^[0-9a-f]{96}$'"`
+	NextCursor string `json:"next_cursor,omitzero" schema:"pattern: '^[0-9a-f]{96}$', examples: ['0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a']"`
 }
 
 type accountNameJSON struct {

@@ -218,6 +218,11 @@ components:
       description: The request's X-Request-Id if it is valid, otherwise a generated id
       schema: {type: string, pattern: '^[0-9A-Za-z_.:/=+-]{1,128}$'}
       example: '3f9c0d51a7e2b846'
+    X-Harepost-Warning:
+      x-every-response: true
+      description: Present if a change is stored, but may not have the intended effect
+      schema: {type: string, maxLength: 2048}
+      example: a name in the filter is no path
     Access-Control-Allow-Origin: {x-every-response: true, required: true, description: Any web page may read the response., schema: {type: string, const: '*'}, example: '*'}
     Cache-Control:
       x-every-response: true
@@ -232,7 +237,6 @@ components:
       schema: {type: string, pattern: '^(GET, HEAD, )?(POST, )?(PUT, )?(PATCH, )?(DELETE, )?OPTIONS$'}
       example: POST, OPTIONS
     AllowMethods: {required: true, description: Every method is allowed., schema: {type: string, const: '*'}, example: '*'}
-    FilterWarning: {description: 'Present if a name in the filter has a dot, which is no path', schema: {type: string, maxLength: 256}, example: a name in the filter is no path}
     AllowHeaders: {description: The request's Access-Control-Request-Headers, schema: {type: string}, example: authorization}
     MaxAge: {required: true, description: Seconds for which a browser may reuse the response, schema: {type: integer, const: 600}, example: 600}
     Vary:
@@ -248,10 +252,6 @@ components:
   responses:
     Unhealthy: {x-status: 500, description: The node is not ready., content: {application/json: {schema: {$ref: Unhealthy}}}}
     Done: {x-status: 204, description: The request has succeeded.}
-    FilterStored:
-      x-status: 204
-      description: The filter is stored.
-      headers: {X-Harepost-Warning: {$ref: FilterWarning}}
     Document:
       x-status: 200
       description: The document

@@ -136,9 +136,10 @@ func updateSettings(c *rest.Call, partial bool) error {
 	return jsonenc.Respond(c.HTTP, rest.CreatedOrOK(created), showEndpoint(c, &e))
 }
 
-// keepSecret refuses another secret than the endpoint has. One that a PUT creates gets the given secret,
-// so that the request can be repeated.
+// keepSecret refuses a PATCH with another secret than the endpoint has. A PUT only gets a warning: Svix
+// accepts it, and it may repeat the request that created the endpoint, from before a rotation.
 func keepSecret(c *rest.Call, f fields.Field, e *fanout.Endpoint) error {
+	const rule = "cannot be changed here: leave it out, or send it as key to the endpoint's /secret/rotate"
 	if f.Text() == "" {
 		return c.Err()
 	}
@@ -150,8 +151,11 @@ func keepSecret(c *rest.Call, f fields.Field, e *fanout.Endpoint) error {
 		return rest.ErrForbidden
 	case len(e.Secrets) == 0:
 		e.Secrets = []account.Secret{{Text: secret, CreatedAt: c.Now}}
-	case e.Secrets[0].Text != secret:
-		return rest.Invalid("cannot be changed here: leave it out, or send it as key to the endpoint's /secret/rotate", "body", "secret")
+	case e.Secrets[0].Text == secret:
+	case c.HTTP.IsPatch():
+		return rest.Invalid(rule, "body", "secret")
+	default:
+		c.Warn("the secret is ignored, because it " + rule)
 	}
 	return nil
 }

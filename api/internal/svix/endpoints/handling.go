@@ -27,7 +27,7 @@ func handlingRoutes(one string) []rest.Route {
 			ID: "setEndpointFilter", Tag: "Endpoints", Summary: "Set an endpoint's filter",
 			Description: "It applies to messages that are accepted from now on, after the event types and channels. " +
 				"If a name in it has a dot, the response has the header X-Harepost-Warning.",
-			In: "EndpointFilter", Responses: []string{"FilterStored", "StorageFull"},
+			In: "EndpointFilter", Responses: []string{"Done", "StorageFull"},
 		}},
 		{Method: "DELETE", Path: one + "/filter", Access: rest.ManageEndpoint, Scope: web.Full, Handler: clearing(deleteFilter), Doc: web.Doc{
 			ID: "deleteEndpointFilter", Tag: "Endpoints", Summary: "Remove an endpoint's filter",

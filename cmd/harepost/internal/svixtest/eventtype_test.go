@@ -65,8 +65,8 @@ func TestCase58InvalidSchemaIsRefused(t *testing.T) {
 	_, org := serve(t)
 	org.NewEventTypes("a")
 	for _, schema := range []string{`{"type":"nothing"}`, `{"required":"id"}`, `{"properties":{"id":7}}`, `"text"`} {
-		body := `{"name":"b","description":"d","schemas":{"1":` + schema + `}}`
-		org.Do("POST", "/event-type", body).Invalid("body", "schemas")
+		body := `{"description":"d","schemas":{"1":` + schema + `}}`
+		org.Do("POST", "/event-type", `{"name":"b",`+body[1:]).Invalid("body", "schemas")
 		org.Do("PUT", "/event-type/a", body).Invalid("body", "schemas")
 		org.Do("PATCH", "/event-type/a", body).Invalid("body", "schemas")
 	}

@@ -248,7 +248,7 @@ func TestVariablesReachOnlyThoseWhoMayReadTheScript(t *testing.T) {
 		`w.headers[w.env.a] = "1"`:                                   secret,
 		`w.url += w.env.a`:                                           secret,
 		`w.url = w.url.replace("127.0.0.1", w.env.a + ".localhost")`: secret, // the guard refuses it by its name
-		`w.url = w.env.a`:                                            "url is not valid",
+		`w.url = w.env.a`:                                            "does not begin with https",
 		`w.method = w.env.a`:                                         strings.ToUpper(secret),
 		`throw new Error(w.env.a)`:                                   secret,
 	} {

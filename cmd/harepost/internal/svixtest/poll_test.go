@@ -186,7 +186,7 @@ func TestRunningConsumerDoesNotUndoASeek(t *testing.T) {
 }
 
 func TestLargeMessageComesInAPageOfItsOwn(t *testing.T) {
-	_, in := serveInbox(t, "none")
+	_, in := serveInbox(t, "none", "--max-data-bytes=1GiB")
 	p := newPoller(in.Resource)
 	var ids []string
 	for _, size := range []int{10, 3 << 20, 10} {

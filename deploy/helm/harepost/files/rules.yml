@@ -4,24 +4,27 @@
 groups:
   # The server decides what is a condition; these alerts only say how long it may last. Those that
   # can move with the leader have no label instance, and keep_firing_for bridges a restart or a
-  # failover. Notices raise nothing.
+  # failover. Notices raise nothing, and a single customer's trouble is a notice. Where another metric
+  # names the subjects, there is one alert for each, or else one for all.
   - name: harepost-conditions
     rules:
       - alert: HarepostTakesNoSends
-        expr: max by (job) (harepost_conditions{kind="storage_full"}) > 0
+        expr: harepost_conditions{kind="storage_full"} > 0
         for: 2m
         keep_firing_for: 5m
         labels: {severity: page}
         annotations:
-          summary: "Sends are refused for lack of space: a disk is full, or the data is at --max-data-bytes"
+          summary: >-
+            Sends are refused for lack of space: the disk of {{ $labels.instance }} is full, or its data is at --max-data-bytes
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#hareposttakesnosends
       - alert: HarepostDataNearLimit
-        expr: max by (job) (harepost_conditions{kind="storage_low"}) > 0
+        expr: harepost_conditions{kind="storage_low"} > 0
         for: 15m
         keep_firing_for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: A disk is nearly full, or the data is near --max-data-bytes
+          summary: >-
+            The disk of {{ $labels.instance }} is nearly full, or its data is near --max-data-bytes
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostdatanearlimit
       - alert: HarepostStateDamaged
         expr: harepost_conditions{kind="state_damaged"} > 0
@@ -39,12 +42,15 @@ groups:
           summary: The clock of {{ $labels.instance }} has leapt; if it is wrong, correct it within the hour
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostclockleapt
       - alert: HarepostOutage
-        expr: max by (job) (harepost_conditions{kind="outage"}) > 0
+        expr: >-
+          max by (job, cause) (harepost_outage) > 0 and on (job) harepost_conditions{kind="outage"} > 0
+          or on (job) max by (job) (harepost_conditions{kind="outage"}) > 0
         for: 2m
         keep_firing_for: 5m
         labels: {severity: page}
         annotations:
-          summary: Deliveries wait for the server's proxy, resolver or sockets, without using attempts
+          summary: >-
+            Deliveries wait for the server's {{ or $labels.cause "proxy, resolver or sockets" }}, without using attempts
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostoutage
       - alert: HarepostCertificateExpires
         # The kind counts two certificates. The cluster's has the next alert.
@@ -69,20 +75,26 @@ groups:
           summary: The cluster certificate of {{ $labels.instance }}, or its authority, expires soon; then other nodes refuse it
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostclustercertificateexpires
       - alert: HarepostNodeAway
-        expr: max by (job) (harepost_conditions{kind="node_unreachable"}) > 0
+        expr: >-
+          max by (job, node) (harepost_cluster_peer_reachable) == 0 and on (job) harepost_conditions{kind="node_unreachable"} > 0
+          or on (job) max by (job) (harepost_conditions{kind="node_unreachable"}) > 0
         for: 2m
         keep_firing_for: 5m
         labels: {severity: page}
         annotations:
-          summary: A node does not respond to the leader; a three-node cluster stops if another node fails
+          summary: >-
+            {{ with $labels.node }}Node {{ . }}{{ else }}A node{{ end }} does not respond to the leader; a three-node cluster stops if another node fails
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostnodeaway
       - alert: HarepostNodeFallsBehind
-        expr: max by (job) (harepost_conditions{kind="node_behind"}) > 0
+        expr: >-
+          max by (job, node) (harepost_cluster_peer_lag_entries) > 10000 and on (job) harepost_conditions{kind="node_behind"} > 0
+          or on (job) max by (job) (harepost_conditions{kind="node_behind"}) > 0
         for: 10m
         keep_firing_for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: A node is far behind the leader and does not catch up
+          summary: >-
+            {{ with $labels.node }}Node {{ . }}{{ else }}A node{{ end }} is far behind the leader and does not catch up
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostnodefallsbehind
       - alert: HarepostBackupOld
         # The wait lets the backup finish that follows a long downtime.
@@ -134,36 +146,43 @@ groups:
           summary: A restored server holds itself as a copy, so it refuses sends and delivers nothing
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostheldascopy
       - alert: HarepostSourceDown
-        # The second part finds a leader that was not given a source, and so cannot report it. A copy reads none.
+        # The first part also finds a leader that was not given a source, and so cannot report it. A copy reads none.
         expr: >-
-          max by (job) (harepost_conditions{kind="source_failing"}) > 0
-          or count by (job) (max by (job, source) (
+          max by (job, source) (
             harepost_source_up unless on (job, instance) harepost_conditions{kind=~"copy|copy_held"} > 0
-          ) == 0)
+          ) == 0
+          or on (job) max by (job) (harepost_conditions{kind="source_failing"}) > 0
         for: 2m
         keep_firing_for: 5m
         labels: {severity: page}
         annotations:
-          summary: "{{ $value }} sources are not being read"
+          summary: >-
+            {{ with $labels.source }}The source {{ . }}{{ else }}A source{{ end }} is not being read
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostsourcedown
       - alert: HarepostSourceLags
-        expr: max by (job) (harepost_conditions{kind="source_lagging"}) > 0
+        expr: >-
+          max by (job, source) (harepost_source_lag_seconds) > 60 and on (job) harepost_conditions{kind="source_lagging"} > 0
+          or on (job) max by (job) (harepost_conditions{kind="source_lagging"}) > 0
         for: 5m
         keep_firing_for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: Requests wait too long at {{ $value }} sources
+          summary: >-
+            {{ with $labels.source }}The source {{ . }}{{ else }}A source{{ end }} has requests that wait too long
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostsourcelags
       - alert: HarepostSourceRefusesRequests
-        expr: max by (job) (harepost_conditions{kind="source_refused"}) > 0
+        expr: >-
+          max by (job, source) (harepost_source_refused) > 0 and on (job) harepost_conditions{kind="source_refused"} > 0
+          or on (job) max by (job) (harepost_conditions{kind="source_refused"}) > 0
         for: 5m
         keep_firing_for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value }} sources have requests that can never be accepted"
+          summary: >-
+            {{ with $labels.source }}The source {{ . }}{{ else }}A source{{ end }} has requests that can never be accepted
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostsourcerefusesrequests
       - alert: HarepostDestinationBehind
-        expr: max by (job) (harepost_conditions{kind="destination_behind"}) > 0
+        expr: max by (job) (harepost_conditions{kind="destination_behind",severity="warning"}) > 0
         for: 10m
         keep_firing_for: 5m
         labels: {severity: ticket}
@@ -194,37 +213,41 @@ groups:
           summary: The runs of {{ $value }} schedules do not arrive
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostschedulesfailing
       - alert: HarepostEndpointFailing
-        # One alert for each endpoint that has a series, or else one for all. The labels customer and
+        # These are the endpoints of inboxes and of operational webhooks. The labels customer and
         # url need --metrics-customers, and console_url needs --public-url.
         expr: >-
           max without (instance) (
             harepost_endpoint_failing_seconds
-            * on (job, instance, account, destination) group_left (application, customer, url, console_url) harepost_endpoint_info
-            and on (job) harepost_conditions{kind=~"endpoint_failing|endpoint_blocked"} > 0
+            * on (job, instance, account, destination) group_left (application, customer, url, console_url) harepost_endpoint_info{owner="company"}
+            and on (job) harepost_conditions{kind=~"endpoint_failing|endpoint_blocked",severity="warning"} > 0
           )
-          or on (job) sum by (job) (harepost_conditions{kind=~"endpoint_failing|endpoint_blocked"}) > 0
+          or on (job) sum by (job) (harepost_conditions{kind=~"endpoint_failing|endpoint_blocked",severity="warning"}) > 0
         for: 15m
         keep_firing_for: 5m
         labels: {severity: ticket}
         annotations:
           summary: >-
             {{ if $labels.destination -}}
-            {{ or $labels.url $labels.destination }} of customer {{ or $labels.customer $labels.application }} has been failing for {{ $value | humanizeDuration }}
-            {{- else }}{{ $value }} endpoints are failing or blocked{{ end }}
+            {{ or $labels.url $labels.destination }} of the inbox {{ or $labels.customer $labels.application }} has been failing for {{ $value | humanizeDuration }}
+            {{- else }}{{ $value }} of your own endpoints are failing or blocked{{ end }}
           console: '{{ or $labels.console_url (printf "/console/search?q=%s" $labels.destination) }}'
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostendpointfailing
       - alert: HarepostReceiverCertificateExpires
-        expr: max by (job) (harepost_conditions{kind="certificate_expiring"}) > 0
+        expr: >-
+          min by (job, account, holder) (harepost_certificate_expiry_seconds{owner="company"})
+          and on (job) harepost_conditions{kind="certificate_expiring",severity="warning"} > 0
+          or on (job) max by (job) (harepost_conditions{kind="certificate_expiring",severity="warning"}) > 0
         for: 1h
         keep_firing_for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value }} certificates of credentials or endpoints expire soon, or have expired"
+          summary: >-
+            A certificate of {{ with $labels.holder }}{{ . }} in {{ $labels.account }}{{ else }}a credential or an inbox's endpoint{{ end }} expires soon, or has expired
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostreceivercertificateexpires
       - alert: HarepostFailuresRemain
-        # These are everyday events on a large platform, so their owners get time to act. Surges have
+        # These are everyday events in a large company, so their owners get time to act. Surges have
         # alerts of their own.
-        expr: max by (job, kind) (harepost_conditions{kind=~"dead_letters|destination_failing|endpoint_disabled"}) > 0
+        expr: max by (job, kind) (harepost_conditions{kind=~"dead_letters|destination_failing|endpoint_disabled",severity="warning"}) > 0
         for: 4h
         keep_firing_for: 5m
         labels: {severity: ticket}
@@ -364,10 +387,10 @@ groups:
           summary: "{{ $labels.route }} responds with 500: see the log of this server, or of the cluster's leader"
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostservererrors
       - alert: HarepostDeadLetters
-        expr: sum by (job) (increase(harepost_deliveries_finished_total{status="dead_letter"}[15m])) > 100
+        expr: sum by (job) (increase(harepost_company_dead_letters_total[15m])) > 100
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value | humanize }} deliveries ran out of attempts in 15 minutes"
+          summary: "{{ $value | humanize }} of your own deliveries became dead letters in 15 minutes"
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostdeadletters
       - alert: HarepostManyFailedAttempts
         expr: >-

@@ -42,7 +42,7 @@ type Monitor struct {
 
 // Failures is the record of the endpoints' runs of failures. Package stats keeps and describes it.
 type Failures interface {
-	FailingSince(a account.ID, endpoint fanout.ID, failedAt time.Time) time.Time
+	FailingSince(a account.ID, endpoint fanout.ID, failedAt time.Time) (since, last time.Time)
 	Recovered(a account.ID, endpoint fanout.ID)
 }
 
@@ -182,9 +182,12 @@ func (m *Monitor) noteSuccess(at *Attempt) (reported bool) {
 // operational webhook about the attempt.
 func (m *Monitor) noteFailure(at *Attempt) (reported bool) {
 	now := at.Made.CreatedAt
-	since := m.failures.FailingSince(at.account(), at.Endpoint.ID, now)
-	if changed := at.Endpoint.UpdatedAt; at.Endpoint.FailingSince.IsZero() && since.Before(changed) && changed.Before(now) {
-		since = changed // an endpoint that was enabled again starts anew
+	since, last := m.failures.FailingSince(at.account(), at.Endpoint.ID, now)
+	// A run of this length has been noted in the endpoint. Only enabling that again removes the note.
+	wasEnabledAgain := at.Endpoint.FailingSince.IsZero() && last.Sub(since) >= m.noteAfter() && last.Before(at.Endpoint.UpdatedAt)
+	if wasEnabledAgain {
+		m.failures.Recovered(at.account(), at.Endpoint.ID)
+		since = now
 	}
 	switch {
 	case now.Sub(since) < m.noteAfter() && !at.givesUp():

@@ -133,7 +133,7 @@ func (s *endpoints) complete(old, ep *fanout.Endpoint, now time.Time) {
 // check compares an endpoint with the account's state. It skips unchanged values, so an endpoint
 // can still be edited after its domain was removed or one of its event types was archived.
 func (s *endpoints) check(w *write, app *View, old, ep *fanout.Endpoint, imported bool) error {
-	a := w.Account
+	a, byCustomer := w.Account, !w.payer.App.IsZero()
 	if old == nil || old.UID != ep.UID {
 		if err := checkPathName("uid", ep.UID); err != nil {
 			return err
@@ -144,7 +144,7 @@ func (s *endpoints) check(w *write, app *View, old, ep *fanout.Endpoint, importe
 	}
 	if old == nil && app.Endpoints.Len()+w.dryRun.Endpoints >= s.opts.EndpointsPerApp {
 		remedy := "delete one, or ask the operator to raise --endpoints-per-app"
-		if ep.ByCustomer {
+		if byCustomer {
 			remedy = "delete one"
 		}
 		return fmt.Errorf("%w: an application has at most %d endpoints: %s", fanout.ErrLimit, s.opts.EndpointsPerApp, remedy)
@@ -153,7 +153,7 @@ func (s *endpoints) check(w *write, app *View, old, ep *fanout.Endpoint, importe
 		return err
 	}
 	if (old == nil || old.Target != ep.Target) && !ep.Polling && !s.opts.Covers(a, ep.Target.Host) {
-		return &fanout.FieldError{Field: "url", Reason: fmt.Sprintf("the host %q is %s", ep.Target.Host, outsideDomains(ep.ByCustomer))}
+		return &fanout.FieldError{Field: "url", Reason: fmt.Sprintf("the host %q is %s", ep.Target.Host, outsideDomains(byCustomer))}
 	}
 	if err := s.checkCredential(a, old, ep); err != nil {
 		return err

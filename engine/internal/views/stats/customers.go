@@ -186,18 +186,18 @@ func (c *Collector) CountSuspects(a account.ID) int {
 }
 
 // FailingSince returns when the run of an endpoint's failures began, given one more that is not
-// recorded yet.
-func (c *Collector) FailingSince(a account.ID, endpoint fanout.ID, failedAt time.Time) time.Time {
+// recorded yet. last is the failure before that one, if the run has any.
+func (c *Collector) FailingSince(a account.ID, endpoint fanout.ID, failedAt time.Time) (since, last time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.suspectsOf(a)[endpoint]
 	if start := s.runStart(failedAt.UnixMilli()); start != failedAt.UnixMilli() {
-		return time.UnixMilli(start).UTC()
+		return time.UnixMilli(start).UTC(), time.UnixMilli(s.last)
 	}
-	return failedAt
+	return failedAt, failedAt
 }
 
-// Recovered ends the run of an endpoint's failures, with a success that is not recorded yet.
+// Recovered ends the run of an endpoint's failures, as with a success that is not recorded yet.
 func (c *Collector) Recovered(a account.ID, endpoint fanout.ID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
