@@ -63,9 +63,12 @@ func startCompany(t *testing.T) *company {
 }
 
 func (c *company) post(path, body string, args ...any) (response map[string]any) {
-	status, text := c.request("POST", path, c.key, fmt.Sprintf(body, args...))
-	if err := json.Unmarshal([]byte(text), &response); err != nil || status >= 300 {
-		c.t.Errorf("POST %s: %d %s", path, status, text)
+	resp, text, err := exchange(c.t.Context(), closingClient, "POST", c.URL+path, c.key, fmt.Sprintf(body, args...))
+	if err == nil && len(text) > 0 {
+		err = json.Unmarshal(text, &response)
+	}
+	if err != nil || resp.StatusCode >= 300 {
+		c.t.Errorf("POST %s: %v %s", path, err, text)
 	}
 	return response
 }

@@ -117,7 +117,7 @@ func TestAttemptsHaveEveryField(t *testing.T) {
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
 	in := w.inbox(t, "your-app.com", func(n int, rw http.ResponseWriter, _ *http.Request) {
 		if n == 1 {
-			rw.WriteHeader(503)
+			rw.WriteHeader(500)
 			io.WriteString(rw, "come back later")
 		}
 	})
@@ -135,7 +135,7 @@ func TestAttemptsHaveEveryField(t *testing.T) {
 	wantKeys(t, "a failed attempt", first, append([]string{"response_body", "response_body_truncated", "response_headers"}, always...)...)
 	wantKeys(t, "the attempt that delivered", second, always...)
 	wantKeys(t, "timing", first["timing"].(map[string]any), "dns_ms", "connect_ms", "tls_ms", "first_byte_ms", "reused", "resumed", "resent")
-	if first["error"] != "http_status: 503 Service Unavailable" || first["response_body"] != "come back later" || first["remote_ip"] != "127.0.0.1" {
+	if first["error"] != "http_status: 500 Internal Server Error" || first["response_body"] != "come back later" || first["remote_ip"] != "127.0.0.1" {
 		t.Errorf("the failed attempt: %v", first)
 	}
 	if second["error"] != nil || second["next_attempt_at"] != nil || second["attempt"] != 2.0 || second["outcome"] != "delivered" {

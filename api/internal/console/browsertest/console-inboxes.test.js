@@ -106,7 +106,7 @@ test("a custom inbox has rules that can be edited, and its secret and URL rotate
   await button(page, "Rotate URL").click();
   await field(page, "The old URL expires").selectOption("Immediately");
   await button(dialog(page), "Rotate").click();
-  const url = await page.locator(".copyable code").textContent();
+  const url = await page.locator(".copyable code", { hasText: "/in/" }).textContent();
   assert.deepEqual([await statusOf(old, "second"), await statusOf(url, "second")], [404, 204]);
 
   await follow(tab(page, "Settings"));
@@ -150,8 +150,8 @@ test("conditions, search, the audit trail and an application's links lead to the
   assert.deepEqual((await account.api("GET", `/v1/conditions?app_id=${quiet.id}`)).data, []);
   const page = await openConsole(t, server, account.key);
   const at = () => new URL(page.url()).pathname;
-  await follow(link(page, "Open inbox"));
-  await see(page.locator(".condition"), "Inbox refuses requests");
+  await follow(link(page, "Open inbox").first());
+  for (const title of ["Inbox refuses requests", "Webhooks not received"]) await see(page.locator(".condition"), title);
   await screenshot(page, "inbox-refusing");
   await button(page, "Clear requests").click();
   await button(dialog(page), "Clear").click();
@@ -198,7 +198,7 @@ test("a read key without payloads sees reasons and consumers, but no URL, body, 
     assert.match(text, expected, route);
     assert.doesNotMatch(text, /tok_4242|\/in\/|Add inbox|Add endpoint/, route);
     const buttons = await page.locator("main button").allTextContents();
-    assert.deepEqual(buttons.filter((label) => !/^(Pause updates|Copy code)$/.test(label)), [], route);
+    assert.deepEqual(buttons.filter((label) => !/^(Pause updates|Copy|Copy code)$/.test(label)), [], route);
   }
   assert.deepEqual(refused, []);
 });
