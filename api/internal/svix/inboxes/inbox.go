@@ -82,7 +82,7 @@ func (h Handlers) show(c *rest.Call, app *fanout.App) (inboxJSON, error) {
 	page, listErr := c.Engine.Catalog().Endpoints(c.Context, c.Account, app.ID, fanout.Cursor[fanout.ID]{Limit: maxCheckedEndpoints})
 	for i := range page.Items {
 		if warning := endpoints.BlockedWarning(c, &page.Items[i], c.HTTP.IsPost()); warning != "" && !page.Items[i].Disabled {
-			v.Warnings = append(v.Warnings, warning)
+			v.Warnings = append(v.Warnings, "at "+fanout.EndpointPrefix.Format(page.Items[i].ID)+", "+warning)
 			break
 		}
 	}

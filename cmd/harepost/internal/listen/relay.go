@@ -1,6 +1,7 @@
 package listen
 
 import (
+	"path"
 	"context"
 	"errors"
 	"fmt"
@@ -310,13 +311,19 @@ func (r *relay) deliver(ctx context.Context, m *message) error {
 			return nil
 		}
 		if isAway && number == maxAttempts {
-			r.note("Waiting for the handler behind %s, and no message is lost meanwhile. To skip this one: harepost consumers seek", r.local.to.Host)
+			r.note("Waiting for the handler behind %s, and no message is lost meanwhile. To skip this one, stop with Ctrl-C and run: %s", r.local.to.Host, r.skipCommand(m))
 		}
 		apicall.Wait(ctx, apicall.Backoff(firstAttemptDelay, maxRetryDelay, number-1))
 		if number++; err != nil {
 			r.awaitLocal(ctx)
 		}
 	}
+}
+
+// skipCommand returns the command that moves the relay's consumer past a message.
+func (r *relay) skipCommand(m *message) string {
+	after := timeText(m.Timestamp.Add(time.Millisecond))
+	return fmt.Sprintf("harepost consumers seek %s %s %s --since %s%s", path.Base(r.feed.app.Path), r.feed.endpoint, r.feed.consumer, after, r.cmd.AccountFlag())
 }
 
 // post makes one request with a fresh signature.

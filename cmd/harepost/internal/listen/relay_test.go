@@ -333,7 +333,7 @@ func TestRelayWaitsForAHandlerBehindAProxy(t *testing.T) {
 	})
 	s.listen("--app", "shop", "--print-secret").secret()
 	s.app.Send("order.paid", svixuser.Member("deliverAt", time.Now().Add(time.Hour).Format(time.RFC3339)))
-	s.listen("--app", "shop", "--forward-to", local.URL, "--count", "1").exits(exit.OK, "no live upstreams", "Waiting for the handler behind", "is scheduled for")
+	s.listen("--app", "shop", "--forward-to", local.URL, "--count", "1").exits(exit.OK, "no live upstreams", "Waiting for the handler behind", "consumers seek "+s.app.ID+" ep_", "is scheduled for")
 }
 
 func TestRelaySaysThatItsConsumerWasMoved(t *testing.T) {

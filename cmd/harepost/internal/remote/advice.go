@@ -24,7 +24,8 @@ func (f Failure) Advice() string {
 	case f.Credential == "" && f.Endpoint == "":
 		return ""
 	case code == "address_blocked" && f.Endpoint != "":
-		text, show = "the server may not call this address: it must be in its --egress-allow, and a restricted endpoint also needs `endpoints update --trust-target`; to check the endpoint", "endpoints get "+f.Endpoint
+		return "the server may not call this address: a customer must change its URL to a public one. Your own address must be in the server's --egress-allow; " +
+			"if the endpoint is restricted and you trust its URL, also approve it with `harepost endpoints update --trust-target`"
 	case code == "script_error":
 		text, show = "the endpoint's script failed, so nothing was sent; to run it on this message, with a full key", "endpoints transformation try "+f.Endpoint+" --message "+f.Message
 	case code == "tls_failure" && f.Credential == "" && (strings.Contains(f.Cause, "client certificate") || strings.Contains(f.Cause, "trusted authority")):

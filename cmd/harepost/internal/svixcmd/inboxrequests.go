@@ -122,7 +122,7 @@ func (c *inboxesRequestsCmd) printLog(sh *terminal.Shell, log requestLog) {
 		t.NoTruncate = true // a reason ends with what to do
 		t.Write(sh.Out, p, "")
 	}
-	fmt.Fprintf(sh.Err, "%s and %s in all; a restart forgets them. For the accepted requests: %s\n", terminal.Plural(log.Refused, "refusal", "refusals"),
+	fmt.Fprintf(sh.Err, "%s and %s in all; a restart forgets them and their warnings, as does --clear. For the accepted requests: %s\n", terminal.Plural(log.Refused, "refusal", "refusals"),
 		terminal.Plural(log.Duplicates, "duplicate", "duplicates"), c.command("messages list", c.Inbox))
 }
 
