@@ -1,11 +1,11 @@
 package listen
 
 import (
-	"path"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 	"time"

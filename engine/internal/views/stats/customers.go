@@ -49,8 +49,8 @@ func (s *suspect) runStart(at int64) int64 {
 func (s suspect) add(ev *event) suspect {
 	s.failures, s.cleared = s.failures+1, false
 	s.until = max(s.until, max(ev.At, ev.NextDue)+Buckets*BucketLength.Milliseconds())
-	// The others end a delivery without a request, or at its receiver's wish.
-	if ev.Status == delivery.Retrying || ev.Status == delivery.DeadLetter {
+	// A failed resend leaves a delivery delivered. The others end it without a request, or at its receiver's wish.
+	if ev.Status == delivery.Retrying || ev.Status == delivery.DeadLetter || ev.Status == delivery.Delivered {
 		s.first, s.last = s.runStart(ev.At), ev.At
 	}
 	return s
