@@ -1,9 +1,9 @@
 package engine
 
 import (
-	"slices"
 	"fmt"
 	"log/slog"
+	"slices"
 	"testing"
 	"time"
 

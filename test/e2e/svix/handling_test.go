@@ -119,5 +119,5 @@ func TestExpiringCertificateIsAnEventAndAMetric(t *testing.T) {
 	ep.Put("/mtls", `{"identity":%q}`, cmdtest.NewAuthority(t).Identity("a", time.Now().Add(72*time.Hour))).Is(204)
 	events.Await(1).JSON().Has(`{"type":"certificate.expiring"}`).Field("customer").Field("endpoint").Has(`{"id":%q}`, ep.ID)
 	must.Equal(t, "expiring", org.Metric("harepost_certificates_expiring"), 1)
-	org.Admin().Read("/metrics").Mentions(`holder="` + ep.ID + `"} 259`)
+	org.Admin().Read("/metrics").Mentions(`holder="` + ep.ID + `",owner="customer"} 259`)
 }
