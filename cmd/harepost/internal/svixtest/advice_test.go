@@ -114,7 +114,7 @@ func TestSupportSeesTheLineOfAnExceptionAndTheServersOwnMessages(t *testing.T) {
 		`return w.payload.invoice`:           "handler returned a string",
 		`w.method = w.payload.invoice`:       "method must be POST, PUT or PATCH: ***",
 	} {
-		setScript(ep, statements)
+		setScript(ep, "%s", statements)
 		got := app.Send("a").As(support).AwaitAttempts(1).Mentions(want)
 		got.Require(!strings.Contains(strings.ToLower(got.Body), "in_1"), "it has the script's data")
 	}
