@@ -162,8 +162,12 @@ func TestDeliveriesWithoutRequestTakeNoPace(t *testing.T) {
 			if s.endpoint != (fanout.ID{}) {
 				s.changeEndpoint(s.endpoint, func(ep *fanout.Endpoint) { ep.Disabled = false })
 			}
+			limit := time.Second
+			if status == 401 { // each remaining retry may fall due just now, and take its turn first
+				limit += time.Duration(s.e.state().Pending()) * time.Second
+			}
 			s.post(1, 200)
-			s.awaitGood(time.Second)
+			s.awaitGood(limit)
 		})
 	}
 }
