@@ -150,7 +150,7 @@ func TestEveryChangingRouteIsAuditedOrExempt(t *testing.T) {
 	w.as("admin_token", adminToken)
 	w.operator(id)
 	restored := *w
-	restored.testServer = startCopy(t, Options{}, lineage.Requested, func(*testServer) {})
+	restored.testServer = startCopy(t, Options{}, lineage.RequestedCopy, func(*testServer) {})
 	restored.ask("POST /v1/activate", "", 200, "lineage.activated copy")
 	restored.ask("POST /v1/activate", "", 200, "")
 

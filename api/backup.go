@@ -58,7 +58,7 @@ func (s *Server) requestBackup(c *web.Call) error {
 	if s.o.BackUpNow == nil || s.showBackups() == nil {
 		return errNoBackupTarget
 	}
-	if l := s.health.lineage(); l.Hold != lineage.Active {
+	if l := s.health.lineage(); l.Mode != lineage.Active {
 		return l.Err()
 	}
 	if !s.o.BackUpNow() {
@@ -73,8 +73,8 @@ func (s *Server) activate(c *web.Call) error {
 	if err := c.RefuseFields("this route takes none"); err != nil {
 		return err
 	}
-	keeper := private.Of(s.engine).Lineage
-	wasCopy, err := keeper.Activate(audit.WithActor(s.env.Context, c.Actor()))
+	lineages := private.Of(s.engine).Lineage
+	wasCopy, err := lineages.Activate(audit.WithActor(s.env.Context, c.Actor()))
 	if err != nil {
 		return err
 	}

@@ -19,6 +19,8 @@ const (
 	// conditionsPath is where the leader reads another node's own conditions. It exists only on the
 	// cluster port, and not for forwarded requests.
 	conditionsPath = "/conditions"
+	// noTargetArg is the query argument with which a leader says there that it has no backup target.
+	noTargetArg = "no_backup_target"
 	// conditionsTimeout is how long a node may take to respond there.
 	conditionsTimeout = 2 * time.Second
 	// maxLagEntries is how far a node may be behind the leader without a condition.
@@ -50,8 +52,12 @@ func (s *Server) reportNodes(survey *condition.Survey) error {
 		asking.Go(func() { found[i] = s.conditionsOfNode(&m, newestRules) })
 	}
 	asking.Wait()
+	isAdded := make(map[string]bool) // several nodes may report the same trouble of the leader
 	for _, c := range slices.Concat(found...) {
-		survey.Add(c)
+		if !isAdded[c.ID()] {
+			isAdded[c.ID()] = true
+			survey.Add(c)
+		}
 	}
 	return nil
 }
@@ -89,7 +95,11 @@ func (s *Server) conditionsOfNode(m *Member, newestRules string) (list []conditi
 func (s *Server) askConditions(node string) (list []condition.Condition, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), conditionsTimeout)
 	defer cancel()
-	status, body, err := s.askPeer(ctx, node, fasthttp.MethodGet, conditionsPath, nil)
+	path := conditionsPath
+	if s.showBackups() == nil {
+		path += "?" + noTargetArg
+	}
+	status, body, err := s.askPeer(ctx, node, fasthttp.MethodGet, path, nil)
 	if err != nil || status != fasthttp.StatusOK {
 		return nil, err
 	}
@@ -105,5 +115,13 @@ func (s *Server) askConditions(node string) (list []condition.Condition, err err
 
 // serveConditions responds to askConditions.
 func (s *Server) serveConditions(ctx *fasthttp.RequestCtx) {
-	_ = json.NewEncoder(ctx).Encode(private.Of(s.engine).Conditions.Local().Conditions) // plain values, into memory
+	list := private.Of(s.engine).Conditions.Local().Conditions
+	if ctx.QueryArgs().Has(noTargetArg) && s.showBackups() != nil {
+		list = append(list, condition.Condition{
+			Kind: condition.LogBehind, Subject: condition.Subject{Type: condition.OfBackups}, Command: condition.Command("cluster status"),
+			Cause:  "The leader has no --backup-to, although node " + s.o.NodeID + " has one. So no backups are made, and the log is not shipped.",
+			Advice: "Restart the leader with the --backup-to of the other nodes.",
+		})
+	}
+	_ = json.NewEncoder(ctx).Encode(list) // plain values, into memory
 }

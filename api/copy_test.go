@@ -17,7 +17,7 @@ import (
 )
 
 // startCopy lets fill add data to a server, and then starts another on that data, as after a restore.
-func startCopy(t *testing.T, o Options, hold lineage.Hold, fill func(original *testServer)) *testServer {
+func startCopy(t *testing.T, o Options, hold lineage.Mode, fill func(original *testServer)) *testServer {
 	t.Helper()
 	fs := memFS{vfs.NewMem()}
 	onDisk := func(o *engine.Options) { o.FS, o.BacksUp, o.FanOut.RetrySchedule = fs, true, []time.Duration{} }
@@ -26,7 +26,7 @@ func startCopy(t *testing.T, o Options, hold lineage.Hold, fill func(original *t
 	must.NoError(t, original.engine.Close())
 
 	until := time.Date(2026, 1, 5, 19, 2, 0, 0, time.UTC)
-	l := lineage.Lineage{ID: lineage.NewID(), BeganAt: until.Add(time.Hour), RestoredAt: until.Add(time.Hour), DataUntil: until, Hold: hold}
+	l := lineage.Lineage{ID: lineage.NewID(), BeganAt: until.Add(time.Hour), RestoredAt: until.Add(time.Hour), DataUntil: until, Mode: hold}
 	f, err := fs.Create(fs.PathJoin(memDir, "state", lineage.FileName), vfs.WriteCategoryUnspecified)
 	must.NoError(t, err)
 	must.NoError(t, errors.Join(json.NewEncoder(f).Encode(l), f.Close()))
@@ -39,7 +39,7 @@ func TestCopyRefusesInEveryDialectUntilItIsActivated(t *testing.T) {
 	target := `"` + receiver.url + `"`
 	var key, account, portal, delivered, pending, message string
 	o := Options{Dev: true, Backups: runningBackup, BackUpNow: func() bool { return true }, Sources: []string{downStream(t, "feeder")}}
-	s := startCopy(t, o, lineage.Requested, func(s *testServer) {
+	s := startCopy(t, o, lineage.RequestedCopy, func(s *testServer) {
 		made := s.do("POST", "/v1/accounts", adminToken, `{"name":"feeder"}`).want(201)
 		key, account = made["api_key"].(string), made["account_id"].(string)
 		delivered, pending = s.sendOK(key, `{"target":`+target+`}`), s.sendOK(key, later(receiver.url, ""))
@@ -123,7 +123,7 @@ func TestCopyRefusesInEveryDialectUntilItIsActivated(t *testing.T) {
 func TestRestoredServerIsUnreadyOnlyWhileItLooksForItsOriginal(t *testing.T) {
 	t.Parallel()
 	var key string
-	s := startCopy(t, Options{Dev: true}, lineage.Looking, func(s *testServer) { key = s.account() })
+	s := startCopy(t, Options{Dev: true}, lineage.CheckingOriginal, func(s *testServer) { key = s.account() })
 	send := func(reason, retryAfter string) {
 		t.Helper()
 		got := s.do("POST", "/v1/send", key, later("http://localhost:19999/", ""))
@@ -134,7 +134,7 @@ func TestRestoredServerIsUnreadyOnlyWhileItLooksForItsOriginal(t *testing.T) {
 	send("looks for up to 30 seconds", "1")
 
 	keeper := private.Of(s.engine).Lineage
-	must.NoError(t, keeper.Settle(t.Context(), lineage.Alive, ""))
+	must.NoError(t, keeper.FinishCheck(t.Context(), lineage.OriginalAlive, ""))
 	s.do("GET", "/readyz", "", "").wantParts(200, `"accepting_sends":false`, "its original still writes")
 	send("its original still writes", "60")
 	must.Equal(t, "the conditions", s.kindsAt("/v1/conditions", key), "error copy_held")

@@ -84,7 +84,7 @@ func (h *health) check() (refusal string, err error) {
 	}
 	l := h.lineage()
 	switch err := h.engine.Ready(); {
-	case l.Hold == lineage.Looking: // a script that waits for a restored server expects it to accept sends
+	case l.Mode.IsCheck(): // a script that waits for a restored server expects it to accept sends
 		return "", h.notReady(l.Err().Error())
 	case refusesSends(err):
 		return err.Error(), nil
@@ -133,7 +133,7 @@ func refusesSends(err error) bool {
 
 // acceptsSends returns the value of the metric harepost_accepting_sends.
 func (h *health) acceptsSends() float64 {
-	if h.draining.Load() || h.lineage().Hold != lineage.Active {
+	if h.draining.Load() || h.lineage().Mode != lineage.Active {
 		return 0
 	}
 	err := h.engine.Ready()

@@ -13,7 +13,7 @@ import (
 
 // addTasks gives the runner all background work of the engine.
 func (e *Engine) addTasks() {
-	e.run.Add(e.jobs.Task(), e.events.Task(), e.descent.Task())
+	e.run.Add(e.jobs.Task(), e.events.Task(), e.lineages.Task())
 
 	// Upkeep.
 	e.run.Add(

@@ -153,11 +153,14 @@ func (b *Backup) collect(ctx context.Context, st *state.State) error {
 	if err != nil {
 		return err
 	}
+	// CopyTo chooses its last entry first, and may then take seconds. A restore reports this time as the
+	// end of its data, so it must not be later than that choice.
+	createdAt := e.core.Timestamp()
 	last, err := e.log.CopyTo(fs.PathJoin(dir, walDir), low)
 	if err != nil {
 		return err
 	}
-	b.Manifest = backup.Manifest{CreatedAt: e.core.Timestamp(), Index: last, Encrypted: e.opts.Keyring != nil, StoreID: storeID}
+	b.Manifest = backup.Manifest{CreatedAt: createdAt, Index: last, Encrypted: e.opts.Keyring != nil, StoreID: storeID}
 	return errors.Join(b.list(fs, dir, stateDir, backup.StateDir), b.list(fs, dir, walDir, backup.LogDir))
 }
 

@@ -156,7 +156,7 @@ func (c *committer) apply(b *commit) error {
 	for i, k := range b.cookies {
 		c.followSettings(&b.entries[i])
 		if r := b.entries[i].Records; r != nil && record.ChangesLineage(r) {
-			if err := c.engine.descent.Reload(st); err != nil {
+			if err := c.engine.lineages.Reload(st); err != nil {
 				return err
 			}
 		}

@@ -23,7 +23,7 @@ func (e *Engine) newBoard() *condition.Board {
 	// The node.
 	b.Register("node", condition.Node, e.reportNode)
 	b.Register("scripts", condition.Node, e.attempts.Scripts.Pool.Report)
-	b.Register("lineage", condition.Portals, e.descent.Report)
+	b.Register("lineage", condition.Portals, e.lineages.Report)
 
 	// Destinations, queues and schedules.
 	b.Register("accounts", condition.Accounts, e.accounts.ReportSuspended)

@@ -22,9 +22,9 @@ import (
 	"github.com/harepost/harepost/engine/internal/objects/schedules"
 	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/internal/stored/vault"
-	"github.com/harepost/harepost/engine/internal/upkeep/descent"
 	"github.com/harepost/harepost/engine/internal/upkeep/erasure"
 	"github.com/harepost/harepost/engine/internal/upkeep/jobs"
+	"github.com/harepost/harepost/engine/internal/upkeep/lineagestore"
 	"github.com/harepost/harepost/engine/internal/upkeep/retention"
 	"github.com/harepost/harepost/engine/internal/upkeep/shipping"
 	"github.com/harepost/harepost/engine/internal/upkeep/space"
@@ -106,7 +106,7 @@ type Engine struct {
 	compactor *space.Compactor
 	scrubber  *erasure.Scrubber
 	timecheck *timecheck.Service
-	descent   *descent.Keeper
+	lineages  *lineagestore.Store
 	feed      *shipping.Feed
 	backups   backups
 

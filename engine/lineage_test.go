@@ -28,13 +28,13 @@ func (n *countingEgress) Do(req *transport.Request, res *transport.Result) {
 }
 
 // restoreAs reopens the engine as a restore leaves it.
-func (p *planner) restoreAs(hold lineage.Hold) {
+func (p *planner) restoreAs(hold lineage.Mode) {
 	p.t.Helper()
 	must.NoError(p.t, p.e.Close())
 	f, err := p.opts.FS.Create("data/state/"+lineage.FileName, vfs.WriteCategoryUnspecified)
 	must.NoError(p.t, err)
 	now := p.clock.now().UTC().Truncate(time.Millisecond)
-	must.NoError(p.t, errors.Join(json.NewEncoder(f).Encode(lineage.Lineage{ID: lineage.NewID(), RestoredAt: now, DataUntil: now, Hold: hold}), f.Close()))
+	must.NoError(p.t, errors.Join(json.NewEncoder(f).Encode(lineage.Lineage{ID: lineage.NewID(), RestoredAt: now, DataUntil: now, Mode: hold}), f.Close()))
 	p.e = openEngine(p.t, p.opts)
 }
 
@@ -66,7 +66,7 @@ func TestCopySendsNothingUntilItIsActivated(t *testing.T) {
 		r, err := p.e.Send(t.Context(), p.a, s)
 		must.NoError(t, err)
 		p.put("nightly", "0 9 * * *")
-		p.restoreAs(lineage.Requested)
+		p.restoreAs(lineage.RequestedCopy)
 		letPass(10 * time.Minute)
 		p.restart()
 		letPass(10 * time.Minute)
@@ -81,7 +81,7 @@ func TestCopySendsNothingUntilItIsActivated(t *testing.T) {
 		must.Equal(t, "the account's conditions", p.e.conditions.List(condition.Scope{Account: uint64(p.a)}).Totals, map[*condition.Kind]int{condition.Copy: 1})
 
 		for _, want := range []bool{true, false} {
-			wasCopy, err := p.e.descent.Activate(t.Context())
+			wasCopy, err := p.e.lineages.Activate(t.Context())
 			must.Equal(t, "the activation", []any{wasCopy, err}, []any{want, nil})
 		}
 		letPass(time.Minute)
@@ -95,20 +95,57 @@ func TestCopySendsNothingUntilItIsActivated(t *testing.T) {
 func TestRestoredServerIsHeldOnlyIfItsOwnerLooks(t *testing.T) {
 	t.Parallel()
 	withPlanner(t, "2027-01-01 08:59Z", nil, func(t *testing.T, p *planner) {
-		hold := func() lineage.Hold { return p.e.descent.Current().Hold }
-		p.restoreAs(lineage.Looking)
+		hold := func() lineage.Mode { return p.e.lineages.Current().Mode }
+		p.restoreAs(lineage.CheckingOriginal)
 		p.opts.BacksUp = true
 		p.restart()
 		must.Equal(t, "with a target that was added later", hold(), lineage.Active)
 
 		letPass(time.Second)
-		p.restoreAs(lineage.Looking)
-		must.Equal(t, "with a target", hold(), lineage.Looking)
-		must.NoError(t, p.e.descent.Settle(t.Context(), lineage.Alive, ""))
-		must.NoError(t, p.e.descent.Settle(t.Context(), lineage.Active, ""))
+		p.restoreAs(lineage.CheckingOriginal)
+		must.Equal(t, "with a target", hold(), lineage.CheckingOriginal)
+		must.NoError(t, p.e.lineages.FinishCheck(t.Context(), lineage.OriginalAlive, ""))
+		must.NoError(t, p.e.lineages.FinishCheck(t.Context(), lineage.Active, ""))
 		p.opts.BacksUp = false
 		p.restart()
-		must.Equal(t, "once it has seen its original", hold(), lineage.Alive)
+		must.Equal(t, "once it has seen its original", hold(), lineage.OriginalAlive)
 		must.Equal(t, "its error conditions", p.e.conditions.Local().Totals[condition.CopyHeld], 1)
+	})
+}
+
+func TestServerWithASuccessorSendsNothingUntilItsCheckHasEnded(t *testing.T) {
+	t.Parallel()
+	var egress countingEgress
+	withPlanner(t, "2027-01-01 08:59Z", func(o *Options) { egress.Egress, o.Transport = o.Transport, &egress }, func(t *testing.T, p *planner) {
+		storeID, err := p.e.StoreID(t.Context())
+		must.NoError(t, err)
+		p.opts.HasSuccessor = func(id, lineageID string) bool { return id == storeID && lineageID == "" }
+		restartWithDueSend := func() {
+			s := p.send()
+			s.NotBefore = p.clock.now().Add(time.Second)
+			_, err := p.e.Send(t.Context(), p.a, s)
+			must.NoError(t, err)
+			p.restart()
+			letPass(time.Minute)
+		}
+		expect := func(when string, mode lineage.Mode, requests int64) {
+			t.Helper()
+			letPass(time.Minute)
+			must.Equal(t, "the mode and the requests "+when, []any{p.e.lineages.Current().Mode, egress.requests.Load()}, []any{mode, requests})
+		}
+		restartWithDueSend()
+		expect("during the check", lineage.CheckingSuccessor, 0)
+		must.NoError(t, p.e.lineages.FinishCheck(t.Context(), lineage.Active, ""))
+		expect("without a running successor", lineage.Active, 1)
+
+		restartWithDueSend()
+		must.NoError(t, p.e.lineages.FinishCheck(t.Context(), lineage.Replaced, ""))
+		p.opts.HasSuccessor = nil
+		p.restart()
+		expect("once it is replaced", lineage.Replaced, 1)
+		_, err = p.e.lineages.Activate(t.Context())
+		must.NoError(t, err)
+		expect("after its activation", lineage.Active, 2)
+		must.Equal(t, "the audit trail", p.lineageActions(), []audit.Action{audit.LineageHeld, audit.LineageActivated})
 	})
 }

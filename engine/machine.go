@@ -34,7 +34,7 @@ func (m machine) Lead(term uint64) error {
 	if err := m.vault.EnsureDataKeys(ctx, term); err != nil {
 		return err
 	}
-	_, _ = m.descent.Adopt(ctx), m.upgradeFanOut(ctx) // their tasks try again
+	_, _ = m.lineages.Adopt(ctx), m.upgradeFanOut(ctx) // their tasks try again
 	return m.accounts.SyncOperator(ctx, term)
 }
 
@@ -159,7 +159,7 @@ func (e *Engine) replaceState(dir string) error {
 		e.logLocked(err)
 	}
 	e.feed.Applied(st.Applied())
-	return e.descent.Load(st)
+	return e.lineages.Load(st)
 }
 
 // offerState durably renames dir to newStateDir.

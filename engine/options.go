@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/upkeep/space"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/internal/memory"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/script"
@@ -38,9 +39,13 @@ type Options struct {
 	Transport Egress
 
 	// BacksUp and ShipsLog are for the harepost program, which writes to a backup target. With BacksUp,
-	// restored data is held as a copy until the program has looked there for its original. With
+	// restored data is a copy until the program has checked there whether its original runs. With
 	// ShipsLog, the log is kept until the program has read it. Other programs leave both false.
 	BacksUp, ShipsLog bool
+
+	// HasSuccessor is for the harepost program too. Open calls it before the first delivery. If it
+	// returns true, the engine is a copy until the program has checked whether that successor runs.
+	HasSuccessor lineage.SuccessorLookup
 
 	// DevLoopback lets every account send to loopback without a verified domain. It is meant for
 	// local development only.

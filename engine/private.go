@@ -5,7 +5,7 @@ import (
 
 	"github.com/harepost/harepost/engine/internal/delivery/polls"
 	"github.com/harepost/harepost/engine/internal/objects/inboxes"
-	"github.com/harepost/harepost/engine/internal/upkeep/descent"
+	"github.com/harepost/harepost/engine/internal/upkeep/lineagestore"
 	"github.com/harepost/harepost/engine/internal/upkeep/shipping"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/audit"
@@ -19,7 +19,7 @@ func (e *Engine) Private(private.Key) *private.Services { return &e.private }
 func (e *Engine) newPrivate() private.Services {
 	return private.Services{
 		Audit: e.trail, Conditions: e.conditions, Customers: e.customers, Search: e.finder,
-		Lineage: e.descent, Feed: e.feed, WhyBlocked: e.whyBlocked, AwaitViews: e.awaitViews,
+		Lineage: e.lineages, Feed: e.feed, WhyBlocked: e.whyBlocked, AwaitViews: e.awaitViews,
 	}
 }
 
@@ -39,7 +39,7 @@ func (e *Engine) Polls(private.Key) *polls.Service { return e.polls }
 
 // StoredLineage is only for this module. It returns the lineage in a state that no engine has open.
 func StoredLineage(_ private.Key, st *state.State) (lineage.Lineage, error) {
-	return descent.Stored(st)
+	return lineagestore.Stored(st)
 }
 
 // DescribeCommand is only for this module. It returns when a command was decided, or zero if it does

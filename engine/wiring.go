@@ -22,9 +22,9 @@ import (
 	"github.com/harepost/harepost/engine/internal/objects/schedules"
 	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/internal/stored/vault"
-	"github.com/harepost/harepost/engine/internal/upkeep/descent"
 	"github.com/harepost/harepost/engine/internal/upkeep/erasure"
 	"github.com/harepost/harepost/engine/internal/upkeep/jobs"
+	"github.com/harepost/harepost/engine/internal/upkeep/lineagestore"
 	"github.com/harepost/harepost/engine/internal/upkeep/retention"
 	"github.com/harepost/harepost/engine/internal/upkeep/shipping"
 	"github.com/harepost/harepost/engine/internal/upkeep/space"
@@ -78,8 +78,8 @@ func (e *Engine) connectUpkeep(o *Options) {
 		WentBack: func() { e.dispatcher().EndWaits() },
 		Certain:  e.resumeUndecided,
 	})
-	e.descent = descent.New(e.core, descent.Options{
-		FS: o.FS, StateDir: o.FS.PathJoin(e.dir, stateDir), Looks: o.BacksUp, Activated: func() { e.dispatcher().Activate() },
+	e.lineages = lineagestore.New(e.core, lineagestore.Options{
+		FS: o.FS, StateDir: o.FS.PathJoin(e.dir, stateDir), ChecksOriginal: o.BacksUp, Activated: func() { e.dispatcher().Activate() },
 	})
 	e.feed = shipping.NewFeed(e.core)
 	e.compactor = space.NewCompactor(e.core)

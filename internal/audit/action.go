@@ -1,98 +1,119 @@
 package audit
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // An Action is a kind of change: its subject, a dot and a verb. The names are stored.
 type Action string
 
-// The actions.
-const (
-	AccountCreated         Action = "account.created"
-	AccountUpdated         Action = "account.updated"
-	AccountDeleted         Action = "account.deleted"
-	KeyCreated             Action = "key.created"
-	KeyRevoked             Action = "key.revoked"
-	SigningSecretRotated   Action = "signing_secret.rotated"
-	QStashKeysRotated      Action = "qstash_keys.rotated"
-	URLGroupCreated        Action = "url_group.created"
-	URLGroupUpdated        Action = "url_group.updated"
-	URLGroupDeleted        Action = "url_group.deleted"
-	CredentialCreated      Action = "credential.created"
-	CredentialUpdated      Action = "credential.updated"
-	CredentialDeleted      Action = "credential.deleted"
-	SignatureFormatUpdated Action = "signature_format.updated"
-	SignatureFormatDeleted Action = "signature_format.deleted"
-	MessageSkipped         Action = "message.skipped"
-	DomainAdded            Action = "domain.added"
-	DomainVerified         Action = "domain.verified"
-	DomainDeleted          Action = "domain.deleted"
-	DestinationUpdated     Action = "destination.updated"
-	QueueCreated           Action = "queue.created"
-	QueueUpdated           Action = "queue.updated"
-	QueueDeleted           Action = "queue.deleted"
-	ScheduleCreated        Action = "schedule.created"
-	ScheduleUpdated        Action = "schedule.updated"
-	ScheduleDeleted        Action = "schedule.deleted"
-	JobStarted             Action = "job.started"
-	JobCanceled            Action = "job.canceled"
-	DeliveryUpdated        Action = "delivery.updated"
-	DeliveryCanceled       Action = "delivery.canceled"
-	DeliveryReplayed       Action = "delivery.replayed"
-	DeliveryPurged         Action = "delivery.purged"
-	AppCreated             Action = "application.created"
-	AppUpdated             Action = "application.updated"
-	AppDeleted             Action = "application.deleted"
-	InboxCreated           Action = "inbox.created"
-	InboxUpdated           Action = "inbox.updated"
-	InboxDeleted           Action = "inbox.deleted"
-	ConsumerMoved          Action = "consumer.moved"
-	ConsumerDeleted        Action = "consumer.deleted"
-	EndpointCreated        Action = "endpoint.created"
-	EndpointUpdated        Action = "endpoint.updated"
-	EndpointSecretRotated  Action = "endpoint.secret_rotated"
-	EndpointDeleted        Action = "endpoint.deleted"
-	EventTypeCreated       Action = "event_type.created"
-	EventTypeUpdated       Action = "event_type.updated"
-	EventTypeDeleted       Action = "event_type.deleted"
-	EventTypesImported     Action = "event_type.imported"
-	MessageExpunged        Action = "message.expunged"
-	AttemptExpunged        Action = "attempt.expunged"
-	PortalTokenIssued      Action = "portal_token.issued"
-	PortalTokensRevoked    Action = "portal_token.revoked"
-	OrgTokenIssued         Action = "org_token.issued"
-	OperatorTokenCreated   Action = "operator_token.created"
-	OperatorTokenRevoked   Action = "operator_token.revoked"
-	AdminTokenReplaced     Action = "admin_token.replaced"
-	BackupRequested        Action = "backup.requested"
-	BackupTaken            Action = "backup.taken"
-	LineageRestored        Action = "lineage.restored"
-	LineageHeld            Action = "lineage.held"
-	LineageActivated       Action = "lineage.activated"
-	LineageSplit           Action = "lineage.split"
-	SourceRetried          Action = "source.retried"
-	SourcePurged           Action = "source.purged"
-	ScrubStarted           Action = "scrub.started"
-	LeadershipTransferred  Action = "node.leadership_transferred"
-	NodeAdded              Action = "node.added"
-	NodeRemoved            Action = "node.removed"
-	TrailStarted           Action = "audit.started"
+// The actions. Each states when it erases data or revokes a secret, so that a restore to an earlier
+// time can name what it undoes. Those with the same subject stand together.
+var (
+	AccountCreated         = declare("account.created", never)
+	AccountUpdated         = declare("account.updated", never)
+	AccountDeleted         = declare("account.deleted", always)
+	KeyCreated             = declare("key.created", never)
+	KeyRevoked             = declare("key.revoked", always)
+	SigningSecretRotated   = declare("signing_secret.rotated", always)
+	QStashKeysRotated      = declare("qstash_keys.rotated", always)
+	URLGroupCreated        = declare("url_group.created", never)
+	URLGroupUpdated        = declare("url_group.updated", never)
+	URLGroupDeleted        = declare("url_group.deleted", never)
+	CredentialCreated      = declare("credential.created", never)
+	CredentialUpdated      = declare("credential.updated", always)
+	CredentialDeleted      = declare("credential.deleted", always)
+	SignatureFormatUpdated = declare("signature_format.updated", ifChanged("secret"))
+	SignatureFormatDeleted = declare("signature_format.deleted", always)
+	DomainAdded            = declare("domain.added", never)
+	DomainVerified         = declare("domain.verified", never)
+	DomainDeleted          = declare("domain.deleted", always)
+	DestinationUpdated     = declare("destination.updated", never)
+	JobStarted             = declare("job.started", ifErasingJob)
+	JobCanceled            = declare("job.canceled", never)
+	QueueCreated           = declare("queue.created", never)
+	QueueUpdated           = declare("queue.updated", never)
+	QueueDeleted           = declare("queue.deleted", never)
+	DeliveryUpdated        = declare("delivery.updated", never)
+	DeliveryCanceled       = declare("delivery.canceled", never)
+	DeliveryReplayed       = declare("delivery.replayed", never)
+	DeliveryPurged         = declare("delivery.purged", always)
+	ScheduleCreated        = declare("schedule.created", never)
+	ScheduleUpdated        = declare("schedule.updated", unlessOnlyPaused)
+	ScheduleDeleted        = declare("schedule.deleted", always)
+	AppCreated             = declare("application.created", never)
+	AppUpdated             = declare("application.updated", never)
+	AppDeleted             = declare("application.deleted", always)
+	EndpointCreated        = declare("endpoint.created", never)
+	EndpointUpdated        = declare("endpoint.updated", ifChanged("poll_token", "transformation_code", "transformation_variables", "oauth", "mtls"))
+	EndpointSecretRotated  = declare("endpoint.secret_rotated", always)
+	EndpointDeleted        = declare("endpoint.deleted", always)
+	InboxCreated           = declare("inbox.created", never)
+	InboxUpdated           = declare("inbox.updated", ifChanged("secret", "verify_token", "url"))
+	InboxDeleted           = declare("inbox.deleted", always)
+	ConsumerMoved          = declare("consumer.moved", never)
+	ConsumerDeleted        = declare("consumer.deleted", never)
+	EventTypeCreated       = declare("event_type.created", never)
+	EventTypeUpdated       = declare("event_type.updated", never)
+	EventTypeDeleted       = declare("event_type.deleted", never)
+	EventTypesImported     = declare("event_type.imported", never)
+	MessageExpunged        = declare("message.expunged", always)
+	MessageSkipped         = declare("message.skipped", never)
+	AttemptExpunged        = declare("attempt.expunged", always)
+	PortalTokenIssued      = declare("portal_token.issued", never)
+	PortalTokensRevoked    = declare("portal_token.revoked", always)
+	OrgTokenIssued         = declare("org_token.issued", never)
+	OperatorTokenCreated   = declare("operator_token.created", never)
+	OperatorTokenRevoked   = declare("operator_token.revoked", always)
+	AdminTokenReplaced     = declare("admin_token.replaced", always)
+	BackupRequested        = declare("backup.requested", never)
+	BackupTaken            = declare("backup.taken", never)
+	LineageRestored        = declare("lineage.restored", never)
+	LineageHeld            = declare("lineage.held", never)
+	LineageActivated       = declare("lineage.activated", never)
+	LineageSplit           = declare("lineage.split", never)
+	SourceRetried          = declare("source.retried", never)
+	SourcePurged           = declare("source.purged", always)
+	ScrubStarted           = declare("scrub.started", never)
+	LeadershipTransferred  = declare("node.leadership_transferred", never)
+	NodeAdded              = declare("node.added", never)
+	NodeRemoved            = declare("node.removed", never)
+	TrailStarted           = declare("audit.started", never)
 )
 
-// Actions lists all actions.
-var Actions = []Action{
-	AccountCreated, AccountUpdated, AccountDeleted, KeyCreated, KeyRevoked, SigningSecretRotated,
-	QStashKeysRotated, URLGroupCreated, URLGroupUpdated, URLGroupDeleted,
-	CredentialCreated, CredentialUpdated, CredentialDeleted, SignatureFormatUpdated, SignatureFormatDeleted,
-	DomainAdded, DomainVerified, DomainDeleted, DestinationUpdated, JobStarted, JobCanceled,
-	QueueCreated, QueueUpdated, QueueDeleted,
-	DeliveryUpdated, DeliveryCanceled, DeliveryReplayed, DeliveryPurged,
-	ScheduleCreated, ScheduleUpdated, ScheduleDeleted,
-	AppCreated, AppUpdated, AppDeleted, EndpointCreated, EndpointUpdated, EndpointSecretRotated, EndpointDeleted,
-	InboxCreated, InboxUpdated, InboxDeleted, ConsumerMoved, ConsumerDeleted,
-	EventTypeCreated, EventTypeUpdated, EventTypeDeleted, EventTypesImported, MessageExpunged, MessageSkipped, AttemptExpunged,
-	PortalTokenIssued, PortalTokensRevoked, OrgTokenIssued, OperatorTokenCreated, OperatorTokenRevoked,
-	AdminTokenReplaced, BackupRequested, BackupTaken, LineageRestored, LineageHeld, LineageActivated, LineageSplit,
-	SourceRetried, SourcePurged, ScrubStarted, LeadershipTransferred, NodeAdded, NodeRemoved, TrailStarted,
+// Actions lists all actions, in the order of their declaration.
+var Actions []Action
+
+// An erasureRule reports whether an entry's change has erased data or revoked a secret.
+type erasureRule func(*Entry) bool
+
+var erasureRules = make(map[Action]erasureRule)
+
+func declare(a Action, erases erasureRule) Action {
+	Actions = append(Actions, a)
+	erasureRules[a] = erases
+	return a
+}
+
+func never(*Entry) bool  { return false }
+func always(*Entry) bool { return true }
+
+func ifChanged(fields ...string) erasureRule {
+	return func(e *Entry) bool { return e.Changes.Has(fields...) }
+}
+
+func ifErasingJob(e *Entry) bool {
+	return slices.Contains([]string{"purge", "expunge", "application.purge_content"}, e.Object.Name)
+}
+
+func unlessOnlyPaused(e *Entry) bool { return !e.Changes.Has("paused") || len(e.Changes) > 1 }
+
+// ErasesOrRevokes reports whether the change has erased data, or ended the validity of a secret or a
+// secret URL. An action of a later release counts, because it may have.
+func (e *Entry) ErasesOrRevokes() bool {
+	erases, isKnown := erasureRules[e.Action]
+	return !isKnown || erases(e)
 }
 
 // Subject returns the part of the name before the dot.

@@ -103,10 +103,14 @@ var (
 		"Remove the cause, and back up now."})
 	LogBehind = declare(Kind{"backup_log_behind", Error, OperatorOnly, false, "backup", "Log not shipped",
 		"Repair the backup target; until then, a lost disk costs the data since that time."})
-	TargetUnusable = declare(Kind{"backup_target_unusable", Warning, OperatorOnly, true, "backup", "Backup target unusable",
+	TargetUnusable = declare(Kind{"backup_target_unusable", Warning, OperatorOnly, true, "backup", "Backup target failing",
 		"Give the node a --backup-to and credentials that work, before it has to make the backups."})
+	RestoreNeeded = declare(Kind{"restore_needed", Error, OperatorOnly, false, "backup", "Empty server",
+		"If this server has lost its disk, stop it and restore. If it is a new server, create its first account."})
+	TwoServersActive = declare(Kind{"two_servers_active", Error, OperatorOnly, false, "backup", "Two servers deliver",
+		"Stop the server that should not deliver; this error ends within two minutes. If both should deliver, give one another --backup-to."})
 	BackupsVanished = declare(Kind{"backups_vanished", Warning, OperatorOnly, false, "backup", "Backups vanished",
-		"If the target's disk was unmounted, the new backups may be on the server's own disk: delete them, and mount it again. Otherwise this ends after 24 hours."})
+		"If the target's disk was unmounted, the new backups may be on the server's own disk: delete them, and mount it again. Otherwise find what has deleted the backup, such as a lifecycle rule. This warning ends after 24 hours."})
 	LineageSplit = declare(Kind{"backup_lineage_split", Warning, OperatorOnly, false, "backup", "Two servers, one history",
 		"Find the other server, and stop it unless both should deliver. Delete the former lineage when no restore needs it."})
 	LineageOutlived = declare(Kind{"backup_lineage_outlived", Warning, OperatorOnly, false, "backup", "Old backups stay",

@@ -28,8 +28,10 @@ type Lineage struct {
 	RestoredAt time.Time `json:"restored_at,omitzero"`
 	DataUntil  time.Time `json:"data_until,omitzero"`
 
-	Hold   Hold   `json:"hold,omitzero"`
-	Detail string `json:"detail,omitzero"` // of the hold
+	Mode Mode `json:"hold,omitzero"`
+	// Detail is the reason for the mode or for the split. Until a restored server has finished its
+	// check, it is WantsLatest or empty.
+	Detail string `json:"detail,omitzero"`
 }
 
 // NewID returns the id for a new lineage.
@@ -39,29 +41,50 @@ func NewID() string { return fmt.Sprintf("%016x", rand.Uint64()) }
 // first leader moves it into the state. Until then, earlier releases can still open the data.
 const FileName = "RESTORED"
 
-// A Hold is the reason why a server is a copy, which sends nothing. The values are stored.
-type Hold string
+// WantsLatest is the Detail of a restore that was meant to have all data of its original. It is no
+// field of its own, because release 0.4.0 must be able to read the record.
+const WantsLatest = "latest"
 
-// The holds.
+// A Mode says whether a server is active, or why it is a copy, which sends nothing. The values are stored.
+type Mode string
+
+// The modes.
 const (
-	Active     Hold = ""
-	Looking    Hold = "looking"        // for its original, at the backup target
-	Requested  Hold = "requested"      // by restore --copy
-	Alive      Hold = "original_alive" // the look has found it
-	Unreadable Hold = "target_unreadable"
+	Active        Mode = ""
+	RequestedCopy Mode = "requested" // by restore --copy
+
+	// A restored server checks in the backup target whether its original still runs.
+	CheckingOriginal Mode = "looking"
+	OriginalAlive    Mode = "original_alive"
+	OriginalAhead    Mode = "original_ahead" // the original has stopped, but has shipped data since the restore
+	TargetUnreadable Mode = "target_unreadable"
+
+	// A starting server checks whether its successor still runs. A successor is a server that was restored
+	// from this one, and became active by itself while this one was down.
+	CheckingSuccessor Mode = "looking_for_successor" // only in memory, on each node
+	Replaced          Mode = "replaced"
 )
+
+// IsCheck reports whether the mode ends by itself, when its check has a result.
+func (m Mode) IsCheck() bool { return m == CheckingOriginal || m == CheckingSuccessor }
 
 // Reason returns a sentence without its period that says why the server is a copy.
 func (l *Lineage) Reason() string {
-	switch l.Hold {
+	switch l.Mode {
 	case Active:
 		return ""
-	case Looking:
+	case CheckingOriginal:
 		return "it was restored, and looks for up to 30 seconds whether its original still runs"
-	case Alive:
+	case OriginalAlive:
 		return "it was restored, and its original still writes to the backup target"
-	case Unreadable:
+	case OriginalAhead:
+		return "it was restored, and lacks data that its original has since written to the backup target"
+	case TargetUnreadable:
 		return "it was restored, and cannot read the backup target to see whether its original still runs"
+	case CheckingSuccessor:
+		return "a server was restored from its backups while it was down, and it checks for up to 30 seconds whether that server still runs"
+	case Replaced:
+		return "a server that was restored from its backups took over while it was down"
 	}
 	return "it was restored with --copy"
 }
@@ -71,7 +94,7 @@ var ErrCopy = errors.New("this server is a copy")
 
 // A CopyError is ErrCopy with its reason.
 type CopyError struct {
-	Hold   Hold
+	Mode   Mode
 	Reason string
 }
 
@@ -80,20 +103,24 @@ func (e *CopyError) Unwrap() error { return ErrCopy }
 
 // Err returns nil, or a *CopyError.
 func (l *Lineage) Err() error {
-	if l.Hold == Active {
+	if l.Mode == Active {
 		return nil
 	}
-	return &CopyError{l.Hold, l.Reason()}
+	return &CopyError{l.Mode, l.Reason()}
 }
 
-// A Keeper holds the lineage of an engine. It is safe for concurrent use. Changes need the leader.
-type Keeper interface {
+// A SuccessorLookup reports whether the backup target shows a successor of a store's lineage.
+type SuccessorLookup func(storeID, lineageID string) bool
+
+// A Store has the lineage of an engine. It is safe for concurrent use. Changes need the leader.
+type Store interface {
 	Current() Lineage
 
-	// Settle ends a look with its result. It does nothing if the server was activated meanwhile.
-	Settle(ctx context.Context, h Hold, detail string) error
+	// FinishCheck sets the mode that a check has found. It does nothing if the server was activated
+	// meanwhile. A follower may end its own CheckingSuccessor with Active.
+	FinishCheck(ctx context.Context, result Mode, detail string) error
 
-	// Activate ends any hold, and reports whether there was one.
+	// Activate makes a copy active, and reports whether the server was a copy.
 	Activate(ctx context.Context) (wasCopy bool, _ error)
 
 	// Split begins a new lineage, unless the lineage from has been left already.

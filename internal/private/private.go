@@ -24,7 +24,7 @@ type Services struct {
 	Conditions *condition.Board
 	Customers  customer.Service
 	Search     search.Finder
-	Lineage    lineage.Keeper
+	Lineage    lineage.Store
 	Feed       lineage.Feed
 
 	// WhyBlocked returns why the address guard would refuse requests to a URL, with the remedy, or "".

@@ -83,16 +83,16 @@ type restoreJSON struct {
 	RestoredAt time.Time `json:"restored_at"`
 	// The time up to which the restored data reaches
 	DataUntil time.Time `json:"data_until"`
-	// Why the server is a copy, which sends nothing. requested: by `restore --copy`; looking: it looks for its original, for
-	// up to 30 seconds; original_alive: its original still writes to the backup target; target_unreadable: it cannot read that
-	// target. Absent once the server is active.
-	Copy lineage.Hold `json:"copy,omitzero" schema:"enum: [requested, looking, original_alive, target_unreadable]"`
+	// Why the server is a copy, which sends nothing. requested: by `restore --copy`; looking: it checks whether its original
+	// runs, for up to 30 seconds; original_alive: its original still writes to the backup target; original_ahead: the target
+	// has newer data of its original; target_unreadable: it cannot read that target; replaced: a server that was restored
+	// from this one has taken over; looking_for_successor: it checks whether that server runs. Absent once the server is active.
+	Copy lineage.Mode `json:"copy,omitzero" schema:"enum: [requested, looking, original_alive, original_ahead, target_unreadable, replaced, looking_for_successor]"`
 }
 
 func showRestore(e *engine.Engine) *restoreJSON {
-	keeper := private.Of(e).Lineage
-	if l := keeper.Current(); !l.RestoredAt.IsZero() {
-		return &restoreJSON{l.RestoredAt.UTC(), l.DataUntil.UTC(), l.Hold}
+	if l := private.Of(e).Lineage.Current(); !l.RestoredAt.IsZero() {
+		return &restoreJSON{l.RestoredAt.UTC(), l.DataUntil.UTC(), l.Mode}
 	}
 	return nil
 }

@@ -165,7 +165,7 @@ func (e *Env) copyProblem(err error) *problem.Problem {
 		RetryAfter: copyRetryAfter,
 	}
 	if held, ok := errors.AsType[*lineage.CopyError](err); ok {
-		if held.Hold == lineage.Looking { // which ends by itself
+		if held.Mode.IsCheck() { // which ends by itself
 			p.Detail, p.RetryAfter = "nothing was accepted", e.RetryAfter
 		}
 		p.Detail = held.Reason + "; " + p.Detail

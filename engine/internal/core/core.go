@@ -101,7 +101,7 @@ func (c *Core) Lineage() *lineage.Lineage { return c.lineage.Load() }
 func (c *Core) SetLineage(l lineage.Lineage) { c.lineage.Store(&l) }
 
 // IsCopy reports whether the server is held as a copy, which must make no outbound request.
-func (c *Core) IsCopy() bool { return c.Lineage().Hold != lineage.Active }
+func (c *Core) IsCopy() bool { return c.Lineage().Mode != lineage.Active }
 
 // Now returns the time for new data and for schedules. It may be far ahead by mistake.
 func (c *Core) Now() time.Time { return c.Clock.Now() }

@@ -6,7 +6,7 @@
 //	space      keeps the disk from filling up
 //	timecheck  watches the clock, and repairs what a wrong one has planned
 //	shipping   reads the log for the backup target
-//	descent    keeps the lineage of the data, and holds a restored copy
+//	lineagestore  stores the lineage of the data, and whether the server is a copy
 //
 // Their loops are tasks of package runner.
 package upkeep

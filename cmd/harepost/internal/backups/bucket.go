@@ -42,6 +42,7 @@ func (b *bucket) splitLast() (Target, string) {
 func (b *bucket) list(ctx context.Context, folder, prefix string) (files []file, _ error) {
 	start := b.keyPrefix(folder)
 	err := b.do(ctx, func(s *session) error {
+		files = nil // of an earlier try
 		for o := range s.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: start + prefix}) {
 			if o.Err != nil {
 				return o.Err
@@ -71,6 +72,11 @@ func (s *session) isMissing(ctx context.Context, key string, readErr error) (boo
 		}
 	}
 	return ctx.Err() == nil, ctx.Err()
+}
+
+func (b *bucket) exists(ctx context.Context, name string) (bool, error) {
+	u := &upload{ctx: ctx, bucket: b, key: b.key(name)}
+	return isTaken(b.do(ctx, u.checkAbsent))
 }
 
 func (b *bucket) remove(ctx context.Context, name string) error {

@@ -41,6 +41,9 @@ func (c *bucketClient) advise(err error) string {
 	if strings.Contains(message, "pathstyle") || strings.Contains(message, "virtual") || refusal.Code == "SecondLevelDomainForbidden" {
 		return "the service wants the bucket's name in the host name, so set addressing=virtual in the URL"
 	}
+	if strings.Contains(message, "cap exceeded") { // Backblaze's, with the code AccessDenied
+		return "the account has reached a daily cap of its provider, so raise the cap there; the credentials are not the cause"
+	}
 	switch refusal.Code {
 	case "":
 		if _, isDNS := errors.AsType[*net.DNSError](err); isDNS && c.addressing == minio.BucketLookupDNS {

@@ -2,6 +2,7 @@ package backups
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -61,14 +62,30 @@ func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 		add(condition.LogBehind, "", since, "", "The backup target lacks the data since %s: %.500s.", since.Format(time.RFC3339), cause)
 	}
 	target := s.Target.Locate(storePrefix + p.storeID)
-	if l := s.Keeper.Current(); l.IsSplit && survey.Now.Sub(l.BeganAt) < noticeTime {
+	if len(p.otherStores) > 0 && s.Source.IsEmpty() {
+		from := s.Target.Locate("") // for which restore lists the stores
+		if len(p.otherStores) == 1 {
+			from = s.Target.Locate(p.otherStores[0])
+		}
+		add(condition.RestoreNeeded, "", time.Time{}, condition.Command("restore --replace", from, s.DataDir),
+			"The server has no accounts, but its backup target has the backups of other data. It may have started on an empty disk.")
+	}
+	if p.otherActive != "" {
+		add(condition.TwoServersActive, "", time.Time{}, condition.Command("lineages list", target),
+			"Another active server has a copy of this data, so both may deliver the same webhooks, run the same schedules and read the same sources. "+
+				"It writes its backups to the lineage %s, and this server to %s.", p.otherActive, idOf(s.Lineages.Current().ID))
+	}
+	if l := s.Lineages.Current(); l.IsSplit && survey.Now.Sub(l.BeganAt) < noticeTime {
 		add(condition.LineageSplit, l.ID, l.BeganAt, condition.Command("lineages list", target),
 			"The server has left the lineage %s of its backups for a new one: %s.", idOf(l.Parent), l.Detail)
 	}
 	if lost.backup != "" && p.known != nil && survey.Now.Sub(lost.at) < noticeTime {
-		add(condition.BackupsVanished, "", lost.at, "", "The backups have vanished from %s, so the server has begun anew there.", target)
+		add(condition.BackupsVanished, "", lost.at, "", "The backup %s has vanished from the target, and the server replaces it.", s.Target.Locate(lost.backup))
 	}
 	for _, o := range p.outlived {
+		if o.ID == p.otherActive { // only its clock is behind
+			continue
+		}
 		add(condition.LineageOutlived, o.ID, time.Time{}, condition.Command("lineages delete", target, o.ID),
 			"The lineage %s has outlived the retention, but no server deletes it. It has %s, and was last written at %s.",
 			o.ID, phrase.Plural(o.Backups, "backup", "backups"), o.LastWrite.Format(time.RFC3339))
@@ -114,11 +131,17 @@ func (s *Scheduler) ReportTarget(survey *condition.Survey) error {
 	if p.beats.err != nil && time.Since(p.beats.since) > maxLogDelay && p.failure == nil && p.parts.err == nil {
 		t = p.beats
 	}
-	if t.err != nil {
-		survey.Add(condition.Condition{
-			Kind: condition.TargetUnusable, Subject: condition.Subject{Type: condition.OfBackups},
-			Cause: fmt.Sprintf("The backup target cannot be used: %.500s.", t.err),
-		})
+	if t.err == nil {
+		return nil
 	}
+	c := condition.Condition{
+		Kind: condition.TargetUnusable, Subject: condition.Subject{Type: condition.OfBackups},
+		Cause: fmt.Sprintf("The backup target cannot be used: %.500s.", t.err),
+	}
+	if _, onlyDeletes := errors.AsType[deleteError](t.err); onlyDeletes {
+		c.Cause = fmt.Sprintf("The backup target accepts files, but the server cannot delete there, so old heartbeats and backups pile up: %.500s.", t.err)
+		c.Advice = "Allow the server to delete; in a bucket, that is s3:DeleteObject. To protect backups from deletion, use versioning or object lock."
+	}
+	survey.Add(c)
 	return nil
 }

@@ -126,6 +126,18 @@ func (d directory) open(_ context.Context, name string) (io.ReadCloser, error) {
 	return os.Open(d.Locate(name))
 }
 
+func (d directory) exists(_ context.Context, name string) (bool, error) {
+	return isTaken(checkAbsent(d.Locate(name)))
+}
+
+// isTaken converts the result of a checkAbsent into that of Target.exists.
+func isTaken(err error) (bool, error) {
+	if errors.Is(err, fs.ErrExist) {
+		return true, nil
+	}
+	return false, err
+}
+
 func (d directory) remove(_ context.Context, name string) error {
 	if err := os.Remove(d.Locate(name)); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -143,7 +155,7 @@ func (d directory) removeUnfinished(ctx context.Context, folder string) error {
 
 func (directory) removeVersions(context.Context, string) error { return nil }
 
-func (directory) retainsDeleted(context.Context) (string, error) { return "", nil }
+func (directory) retainsDeleted(context.Context, string) (string, error) { return "", nil }
 
 func (d directory) splitLast() (Target, string) {
 	dir := filepath.Clean(string(d))

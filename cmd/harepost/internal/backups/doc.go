@@ -20,8 +20,8 @@
 // backup only after it has checked a newer one, and only while no other server seems to write there.
 // Its Run starts three goroutines on the leader: for backups, for the log and for heartbeats.
 //
-// Servers find each other by new names, not by clocks. A second writer is one with two new
-// heartbeats, or with a point that this log lacks. A deposed leader has neither, and could not
-// commit the move to a new lineage. The price is a wait of 22 s before a restored server starts,
-// and before a new leader deletes.
+// Servers detect each other by new heartbeats, and not by comparing clocks. Another server counts as
+// running once two new heartbeats of it have appeared. A second writer in the same lineage also shows
+// by a log entry that this server lacks. A deposed leader shows neither sign. The price is a wait of
+// 22 s before a restored server becomes active, and before a new leader deletes; see takeover.go.
 package backups

@@ -13,6 +13,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/engine/backup"
 )
 
 // ErrNone means that a target has no backups.
@@ -100,7 +101,7 @@ func severalStoresError(t Target, stores []*store) error {
 		t.Locate(""), len(stores), lines.String())
 }
 
-// choose returns the lineage with an id, or without an id the end of the only line of descent.
+// choose returns the lineage with an id, or without an id the only one that no other continues.
 func (s *store) choose(t Target, id string) (*history, error) {
 	choices := s.heads()
 	if id == "" && len(choices) == 1 {
@@ -124,7 +125,7 @@ func (s *store) choose(t Target, id string) (*history, error) {
 
 // chooseBackup returns the newest backup from before a time, in a lineage or else in its nearest ancestor.
 func (s *store) chooseBackup(ctx context.Context, t Target, head *history, before time.Time) (*Choice, error) {
-	line := s.descent(head, func(child, _ *history) bool { return !child.IsSplit })
+	line := s.ancestry(head, func(child, _ *history) bool { return !child.IsSplit })
 	var unchecked *Choice
 	for n, h := range line {
 		for i, e := range h.series.entries {
@@ -179,6 +180,29 @@ func (c *Choice) Open(ctx context.Context) (io.ReadCloser, error) {
 	return r, nil
 }
 
+// Bytes returns the size of the backup, or 0 if it is not known.
+func (c *Choice) Bytes() int64 { return c.entries[0].bytes }
+
+// LogAfter returns the folder of a scheduled backup that was named by its path or URL, and the time
+// until which the log in that folder reaches. The folder is empty unless the log continues the backup.
+func LogAfter(ctx context.Context, location string, m backup.Manifest) (folder string, until time.Time) {
+	named, err := ParseTarget(location)
+	if err != nil {
+		return "", until
+	}
+	defer named.close()
+	t, name := parentOf(named)
+	if !backupName.MatchString(name) {
+		return "", until
+	}
+	parts, _ := readParts(ctx, t, "") // the credentials may allow only the backup to be read
+	line := longestLine(parts, m.Index)
+	if len(line) == 0 {
+		return "", until
+	}
+	return t.Locate(""), line[len(line)-1].time
+}
+
 // LastBeat returns the time of the wanted lineage's last heartbeat, by its writer's clock, or zero.
 func (c *Choice) LastBeat() (last time.Time) {
 	if !c.HasLog() {
@@ -202,7 +226,7 @@ func (c *Choice) Fallback(ctx context.Context) *Choice {
 	}
 	own, err1 := readMark(ctx, c.target, c.entries[0])
 	older, err2 := readMark(ctx, c.target, c.entries[1])
-	if err1 != nil || err2 != nil || own.Index == 0 || older.Index == 0 {
+	if err1 != nil || err2 != nil || own.Index == 0 || older.Index == 0 || ignoresShippedLog(own.Manifest) {
 		return nil
 	}
 	if line := longestLine(c.line[0].parts, older.Index); older.Index < own.Index && (len(line) == 0 || line[len(line)-1].last.index < own.Index) {

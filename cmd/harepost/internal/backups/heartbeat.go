@@ -20,8 +20,17 @@ const (
 	// silenceTime is how long a writer must have had no new heartbeat to count as stopped.
 	silenceTime = 2*beatInterval + 2*time.Second
 
-	// maxBeatRemovals bounds the removals after one heartbeat.
-	maxBeatRemovals = 16
+	// listInterval is how often a writer lists the heartbeats. Services charge more for a listing than
+	// for other requests, and Backblaze allows 2,500 free ones a day. It falls between two heartbeats, so
+	// that every sixth is followed by a listing.
+	listInterval = time.Minute - beatInterval/2
+
+	// alertTime is for how long a writer lists after each of its heartbeats, once it has begun or has
+	// seen another writer.
+	alertTime = 2 * time.Minute
+
+	// maxBeatRemovals bounds the removals after one listing.
+	maxBeatRemovals = 100
 )
 
 // A beat is an empty file that shows a writer to be alive. Its name has the lineage, the writer, a
@@ -89,33 +98,44 @@ func awaitBeat(ctx context.Context, t Target, storeFolder string, counts func(be
 	}
 }
 
-// A rival is another writer with a heartbeat in the writer's own lineage.
+// A rival is another writer with a heartbeat in the store.
 type rival struct {
-	beats  map[string]bool // by name
-	seenAt time.Time       // when it last had a new one
-	news   int             // listings in which it had a new one, after the writer's first
+	lineage string
+	beats   map[string]bool // by name
+	seenAt  time.Time       // when it last had a new one
+	news    int             // listings in which it had a new one, after the writer's first
 }
+
+func (r *rival) isRecent() bool { return r != nil && time.Since(r.seenAt) < silenceTime }
+
+// isRunning reports whether the rival keeps writing heartbeats. A single new one proves nothing,
+// because the last heartbeat of a deposed leader can arrive late.
+func (r *rival) isRunning() bool { return r.news > 1 && r.isRecent() }
 
 // keepBeating writes heartbeats until ctx ends.
 func (w *writer) keepBeating(ctx context.Context) {
 	repeat(ctx, beatInterval, func() {
 		timed, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
+		previous := w.lastBeat
 		err := w.beat(timed)
+		if err != nil { // the connection may have been closed meanwhile
+			err = w.beat(timed)
+		}
 		if err == nil {
-			err = w.watch(timed)
+			err = cmp.Or(w.removeBeat(timed, previous), w.checkLastBackup(timed), w.watchIfDue(timed))
 		}
 		if ctx.Err() != nil {
 			return
 		}
-		w.update(func(p *progress) { p.beats.note(err, w.Logger, "write a heartbeat to the backup target") })
-		if advice, _ := w.Target.retainsDeleted(timed); err == nil { // it is the best that is known
+		w.update(func(p *progress) { p.beats.note(err, w.Logger, "keep its heartbeat in the backup target") })
+		if advice, _ := w.Target.retainsDeleted(timed, path.Join(w.storeFolder, aliveFolder)); err == nil { // it is the best that is known
 			w.update(func(p *progress) { p.retained = advice })
 		}
 	})
 }
 
-// beat writes a heartbeat, and removes the writer's earlier ones.
+// beat writes a heartbeat.
 func (w *writer) beat(ctx context.Context) error {
 	if err := w.open(ctx); err != nil {
 		return err
@@ -123,18 +143,38 @@ func (w *writer) beat(ctx context.Context) error {
 	var shipped point
 	w.update(func(p *progress) { shipped = p.shipped })
 	name := path.Join(w.storeFolder, aliveFolder, fmt.Sprintf("%s-%s-%d-%s-%s", w.lineageID(), w.id, w.files.Add(1), w.timeText(), shipped))
-	if err := w.Target.put(ctx, name, 0, func(io.Writer) error { return nil }); err != nil {
+	if err := w.Target.put(once(ctx), name, 0, func(io.Writer) error { return nil }); err != nil {
 		return fmt.Errorf("write %s: %w", w.Target.Locate(name), err)
 	}
 	w.lastBeat = name
 	return nil
 }
 
-// watch looks for a second writer, and removes the heartbeats of the lineage that are no longer needed.
-func (w *writer) watch(ctx context.Context) error {
+// removeBeat deletes a heartbeat, unless name is empty.
+func (w *writer) removeBeat(ctx context.Context, name string) error {
+	if name == "" {
+		return nil
+	}
+	return removeAll(ctx, w.Target, name)
+}
+
+// watchIfDue lists the heartbeats to find other servers, and removes those of the lineage that are left over.
+func (w *writer) watchIfDue(ctx context.Context) error {
+	w.watching.Lock()
+	isDue := time.Now().Before(w.alertUntil) || time.Since(w.listedAt) >= listInterval
+	w.watching.Unlock()
+	if !isDue {
+		return nil
+	}
 	beats, err := w.observe(ctx)
-	if err != nil || !w.checkBeats(beats) {
+	if err != nil {
 		return err
+	}
+	own := beatsOf(beats, w.lineageID())
+	w.listedAt = time.Now()
+	if others := len(beats) - len(own); others != w.otherBeats { // an outlived lineage may have been deleted
+		w.otherBeats = others
+		w.update((*progress).resurveySoon)
 	}
 	for _, b := range beats {
 		if b.lineage == w.lineageID() || w.strangers[b.lineage] {
@@ -144,26 +184,24 @@ func (w *writer) watch(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if w.strangers[b.lineage] = true; d.IsSplit && d.Parent == w.lineage.ID {
+		w.strangers[b.lineage] = true
+		if d.IsSplit && d.Parent == w.lineage.ID {
 			w.split(ctx, "another server with a copy of this data has left it for the lineage "+b.lineage)
 		}
 	}
+	var old []string
 	w.watching.Lock()
-	old := slices.DeleteFunc(beatsOf(beats, w.lineageID()), func(b beat) bool { return b.name == w.lastBeat || w.rivals[b.writer].isRecent() })
-	w.watching.Unlock()
-	for _, b := range old[:min(len(old), maxBeatRemovals)] {
-		if err := w.Target.remove(ctx, b.name); err != nil {
-			return fmt.Errorf("delete %s: %w", w.Target.Locate(b.name), err)
+	for _, b := range own {
+		if b.name != w.lastBeat && !w.rivals[b.writer].isRecent() && len(old) < maxBeatRemovals {
+			old = append(old, b.name)
 		}
 	}
-	return nil
+	w.watching.Unlock()
+	return removeAll(ctx, w.Target, old...)
 }
 
-func (r *rival) isRecent() bool { return r != nil && time.Since(r.seenAt) < silenceTime }
-
-// observe lists the heartbeats, and splits the lineage if they show a second writer.
-//
-// A deposed leader has the same history, and at most one heartbeat that arrives late.
+// observe lists the heartbeats. It splits the lineage if they show a second writer in it, and notes a
+// server that is active in another lineage.
 func (w *writer) observe(ctx context.Context) ([]beat, error) {
 	if err := w.listing.acquire(ctx); err != nil {
 		return nil, err
@@ -173,40 +211,57 @@ func (w *writer) observe(ctx context.Context) ([]beat, error) {
 	if err != nil {
 		return nil, err
 	}
-	byWriter, second := make(map[string][]beat), ""
-	for _, b := range beatsOf(beats, w.lineageID()) {
+	second, otherActive := w.noteRivals(beats)
+	w.update(func(p *progress) {
+		if otherActive != p.otherActive { // a lineage that writes again is not outlived
+			p.resurveySoon()
+		}
+		p.otherActive = otherActive
+	})
+	if second != "" {
+		w.split(ctx, "another server with a copy of this data has written "+w.Target.Locate(second))
+	}
+	return beats, nil
+}
+
+// noteRivals updates the rivals from a listing. It returns the heartbeat of a second writer in the
+// writer's own lineage, and another lineage with a running server. Either may be empty.
+func (w *writer) noteRivals(beats []beat) (second, otherActive string) {
+	byWriter := make(map[string][]beat)
+	for _, b := range beats {
 		if b.writer != w.id {
 			byWriter[b.writer] = append(byWriter[b.writer], b)
 		}
 	}
 	w.watching.Lock()
+	defer w.watching.Unlock()
 	isFirst := w.rivals == nil
 	if isFirst {
 		w.rivals = make(map[string]*rival)
 	}
 	for id, own := range byWriter {
-		r := cmp.Or(w.rivals[id], new(rival))
+		r := cmp.Or(w.rivals[id], &rival{lineage: own[0].lineage})
 		w.rivals[id] = r
-		i := slices.IndexFunc(own, func(b beat) bool { return !r.beats[b.name] })
-		if i < 0 {
-			continue
+		if i := slices.IndexFunc(own, func(b beat) bool { return !r.beats[b.name] }); i >= 0 {
+			r.beats, r.seenAt = make(map[string]bool), time.Now()
+			for _, b := range own {
+				r.beats[b.name] = true
+			}
+			if !isFirst {
+				r.news++
+			}
+			if r.news == 1 {
+				w.alertUntil = time.Now().Add(alertTime)
+			}
+			if r.lineage == w.lineageID() && (r.isRunning() || w.isForeign(own[i].shipped)) {
+				second = own[i].name
+			}
 		}
-		r.beats, r.seenAt = make(map[string]bool), time.Now()
-		for _, b := range own {
-			r.beats[b.name] = true
-		}
-		if !isFirst {
-			r.news++
-		}
-		if r.news > 1 || w.isForeign(own[i].shipped) {
-			second = own[i].name
+		if r.lineage != w.lineageID() && r.isRunning() {
+			otherActive = max(otherActive, r.lineage)
 		}
 	}
-	w.watching.Unlock()
-	if second != "" {
-		w.split(ctx, "another server with a copy of this data has written "+w.Target.Locate(second))
-	}
-	return beats, nil
+	return second, otherActive
 }
 
 // isAlone reports whether every other writer of the lineage has been silent for long enough.
@@ -214,7 +269,7 @@ func (w *writer) isAlone() bool {
 	w.watching.Lock()
 	defer w.watching.Unlock()
 	for _, r := range w.rivals {
-		if r.isRecent() {
+		if r.lineage == w.lineageID() && r.isRecent() {
 			return false
 		}
 	}

@@ -42,6 +42,8 @@ func lineageFolder(storeFolder, id string) string {
 type descriptor struct {
 	lineage.Lineage
 	ParentBeats []string `json:"parent_heartbeats,omitempty"` // when the lineage first wrote
+	// TookOver means that the restored server became active by itself, because its original was silent.
+	TookOver bool `json:"took_over,omitzero"`
 }
 
 // A mark is the content of a backup's file with checkedSuffix.
@@ -70,6 +72,19 @@ func readDescriptor(ctx context.Context, t Target, storeFolder, id string) (d de
 		err = readJSON(ctx, t, path.Join(lineageFolder(storeFolder, id), descriptorName), &d)
 	}
 	return d, err
+}
+
+// putDescriptor stores d with the heartbeats of its parent, unless the lineage has a descriptor.
+func putDescriptor(ctx context.Context, t Target, storeFolder string, d descriptor, beats []beat) error {
+	for _, b := range beatsOf(beats, idOf(d.Parent)) {
+		d.ParentBeats = append(d.ParentBeats, path.Base(b.name))
+	}
+	name := path.Join(lineageFolder(storeFolder, d.ID), descriptorName)
+	err := t.put(ctx, name, 0, func(out io.Writer) error { return json.NewEncoder(out).Encode(d) })
+	if err != nil && !errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("write %s: %w", t.Locate(name), err)
+	}
+	return nil
 }
 
 func readMark(ctx context.Context, t Target, e entry) (m mark, err error) {
@@ -182,8 +197,8 @@ func (s *store) find(id string) *history {
 	return nil
 }
 
-// descent returns a lineage and its ancestors in the target, as long as follows accepts each step.
-func (s *store) descent(h *history, follows func(child, parent *history) bool) []*history {
+// ancestry returns a lineage and its ancestors in the target, as long as follows accepts each step.
+func (s *store) ancestry(h *history, follows func(child, parent *history) bool) []*history {
 	line := []*history{h}
 	for h.ID != "" { // it has a descriptor
 		parent := s.find(idOf(h.Parent))
@@ -199,7 +214,7 @@ func (s *store) descent(h *history, follows func(child, parent *history) bool) [
 func (s *store) heads() []*history {
 	heads := slices.DeleteFunc(slices.Clone(s.lineages), func(h *history) bool { return !h.hasData() })
 	for _, h := range slices.Clone(heads) {
-		line := s.descent(h, func(child, parent *history) bool {
+		line := s.ancestry(h, func(child, parent *history) bool {
 			return !child.IsSplit && child.Index >= parent.lastIndex() && !child.ranBeside(parent.beats)
 		})
 		heads = slices.DeleteFunc(heads, func(other *history) bool { return slices.Contains(line[1:], other) })

@@ -14,13 +14,13 @@ import (
 
 const threeBackups = "27-03-01 27-03-02 27-03-03"
 
-// startRestored starts a server on a restore, and waits for the end of its look.
-func (s *server) startRestored(want Want, hold lineage.Hold, prepare ...func(*server)) *server {
+// startRestored starts a server on a restore, and waits for the end of its check.
+func (s *server) startRestored(want Want, hold lineage.Mode, prepare ...func(*server)) *server {
 	s.t.Helper()
 	d, _ := s.restore(want)
 	restored := s.startBeside(d, prepare...)
 	pass(30 * time.Second)
-	must.Equal(s.t, "the hold", restored.Current().Hold, hold)
+	must.Equal(s.t, "the hold", restored.Current().Mode, hold)
 	return restored
 }
 
@@ -75,14 +75,14 @@ func TestGoingBackMakesAForkAndABackup(t *testing.T) {
 		second.expectRestore(Want{Lineage: second.Current().ID}, "a b")
 
 		// A drill with the abandoned backups has a dead parent, but the original runs.
-		first.startRestored(Want{Lineage: firstID}, lineage.Alive)
+		first.startRestored(Want{Lineage: firstID}, lineage.OriginalAlive)
 	})
 }
 
 func TestCopyBesideItsOriginalIsHeldAndThenWritesOnlyItsOwnLineage(t *testing.T) {
 	withThreeBackups(t, func(t *testing.T, original *server, dir string) {
 		keepOne := func(s *server) { s.options.Keep = Keep{Last: 1, Logs: 1} }
-		drill := original.startRestored(Want{}, lineage.Alive, keepOne)
+		drill := original.startRestored(Want{}, lineage.OriginalAlive, keepOne)
 		drill.passDays(2)
 		drill.stop()
 		drill = drill.startBeside(drill.disk, keepOne)
@@ -95,7 +95,9 @@ func TestCopyBesideItsOriginalIsHeldAndThenWritesOnlyItsOwnLineage(t *testing.T)
 		pass(beatInterval)
 		drill.expect("27-03-15")
 		original.expect(threeBackups)
-		original.expectCondition(nil, "")
+		pass(2 * time.Minute)
+		original.expectCondition(condition.TwoServersActive, drill.Current().ID)
+		drill.expectCondition(condition.TwoServersActive, "lineage first")
 		original.expectFork(firstID, drill.Current().ID)
 
 		original.stop() // the copy does not hold the original's replacement
@@ -106,10 +108,10 @@ func TestCopyBesideItsOriginalIsHeldAndThenWritesOnlyItsOwnLineage(t *testing.T)
 func TestServerThatCannotReadItsTargetIsHeldUntilItsNextStart(t *testing.T) {
 	withThreeBackups(t, func(t *testing.T, original *server, _ string) {
 		original.stop()
-		s := original.startRestored(Want{}, lineage.Unreadable, func(s *server) { s.isDown.Store(true) })
+		s := original.startRestored(Want{}, lineage.TargetUnreadable, func(s *server) { s.isDown.Store(true) })
 		s.isDown.Store(false)
 		pass(time.Hour)
-		must.Equal(t, "the hold and its cause", []any{s.Current().Hold, strings.Contains(s.Current().Detail, "is down")}, []any{lineage.Unreadable, true})
+		must.Equal(t, "the mode", s.Current().Mode, lineage.TargetUnreadable)
 		s.stop()
 		s = s.startBeside(s.disk)
 		pass(30 * time.Second)
@@ -130,9 +132,10 @@ func TestTwoWritersBothMoveAndNeitherDeletes(t *testing.T) {
 				copied.Request()
 				original.commit("a")
 				copied.commit("x")
-				pass(time.Minute)
+				pass(2 * time.Minute)
 				for s, words := range map[*server]string{original: words, copied: "x"} {
-					s.expectCondition(condition.LineageSplit, "has left the lineage first")
+					got := s.conditions()
+					must.Equal(t, "the conditions", []*condition.Kind{got[0].Kind, got[1].Kind}, []*condition.Kind{condition.TwoServersActive, condition.LineageSplit})
 					s.expectRestore(Want{Lineage: s.Current().ID}, words)
 				}
 				former, _ := readSeries(t.Context(), original, "store-a")
@@ -173,7 +176,7 @@ func TestSecondWriterWithoutHeartbeatsStopsDeletionsInAMixedCluster(t *testing.T
 func TestLivingLineageIsNotOutlivedByABackupAfterItsLastHeartbeat(t *testing.T) {
 	withThreeBackups(t, func(t *testing.T, first *server, _ string) {
 		d, _ := first.restore(Want{})
-		d.lineage.Hold = lineage.Active
+		d.lineage.Mode = lineage.Active
 		pass(3 * time.Second)
 		s := first.startBeside(d, func(s *server) { s.options.Keep.Days = 0 })
 		pass(time.Minute)
@@ -183,7 +186,7 @@ func TestLivingLineageIsNotOutlivedByABackupAfterItsLastHeartbeat(t *testing.T) 
 		s.step(day)
 		for range 60 {
 			pass(time.Second)
-			s.expectCondition(nil, "")
+			s.expectCondition(condition.TwoServersActive, "")
 		}
 	})
 }

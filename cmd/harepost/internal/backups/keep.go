@@ -15,22 +15,41 @@ type Keep struct {
 	Last  int // the newest backups, and the newest scheduled ones, which requested ones do not displace
 	Days  int // the newest backup of each of that many days
 	Weeks int // and of that many weeks, which begin on Monday
-	Logs  int // the newest backups that keep the log after them; at least 1
+	Logs  int // the newest scheduled backups, which keep the log after them; at least 1
 }
 
-// surplus returns the backups that no rule keeps. checked is newest first, and not empty. A backup
-// with a later date than the newest stays, because one of the two had a wrong clock.
-func (k Keep) surplus(checked []entry, schedule *cron.Expression) []entry {
-	past := slices.DeleteFunc(slices.Clone(checked), func(e entry) bool { return e.time.After(checked[0].time) })
-	kept := make(map[string]bool)
-	last, scheduled := max(k.Last, 1), 0
+// notAfterNewest returns the backups without those that have a later date than the newest. Such a
+// backup stays, because one of the two had a wrong clock. checked is newest first, and not empty.
+func notAfterNewest(checked []entry) []entry {
+	return slices.DeleteFunc(slices.Clone(checked), func(e entry) bool { return e.time.After(checked[0].time) })
+}
+
+// scheduledOnly returns the backups that are the first after one of the schedule's times, newest first.
+func scheduledOnly(past []entry, schedule *cron.Expression) (scheduled []entry) {
 	for i, e := range past {
-		// A scheduled backup is the first after one of the schedule's times.
-		isScheduled := i == len(past)-1 || !schedule.Next(past[i+1].time).After(e.time)
-		if isScheduled {
-			scheduled++
+		if i == len(past)-1 || !schedule.Next(past[i+1].time).After(e.time) {
+			scheduled = append(scheduled, e)
 		}
-		kept[e.name] = i < last || isScheduled && scheduled <= last
+	}
+	return scheduled
+}
+
+// withLog returns the backups that keep the log after them, newest first. They are the same with or
+// without requested backups, so that a request never shortens the reach of a restore to an earlier time.
+func (k Keep) withLog(checked []entry, schedule *cron.Expression) []entry {
+	scheduled := scheduledOnly(notAfterNewest(checked), schedule)
+	surplus := k.surplus(scheduled, schedule)
+	kept := slices.DeleteFunc(scheduled, func(e entry) bool { return slices.Contains(surplus, e) })
+	return kept[:min(k.Logs, len(kept))]
+}
+
+// surplus returns the backups that Last, Days and Weeks do not keep. checked is newest first, and not empty.
+func (k Keep) surplus(checked []entry, schedule *cron.Expression) []entry {
+	past, kept := notAfterNewest(checked), make(map[string]bool)
+	for _, list := range [][]entry{past, scheduledOnly(past, schedule)} {
+		for _, e := range list[:min(max(k.Last, 1), len(list))] {
+			kept[e.name] = true
+		}
 	}
 	slices.SortStableFunc(past, func(a, b entry) int { return b.time.Compare(a.time) })
 	keepEach := func(count int, periodOf func(time.Time) (year, number int)) {

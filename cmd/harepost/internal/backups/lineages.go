@@ -127,7 +127,7 @@ func (s *Store) Delete(ctx context.Context, id string, versions bool) (advice st
 	for _, b := range h.beats {
 		rest = append(rest, b.name)
 	}
-	// A descendant's line of descent leads through the descriptor.
+	// A descendant needs the descriptor to find its earlier ancestors.
 	if id != firstID && !slices.ContainsFunc(s.store.lineages, func(other *history) bool { return other.Parent == id }) {
 		rest = append(rest, path.Join(h.series.folder, descriptorName))
 	}
@@ -144,6 +144,6 @@ func (s *Store) Delete(ctx context.Context, id string, versions bool) (advice st
 			_ = t.remove(ctx, folder) // it may have other files
 		}
 	}
-	advice, _ = t.retainsDeleted(ctx) // it is the best that is known
+	advice, _ = t.retainsDeleted(ctx, "") // it is the best that is known
 	return advice, nil
 }

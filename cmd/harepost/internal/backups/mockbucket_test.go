@@ -241,7 +241,7 @@ func (m *mockBucket) serveObject(w http.ResponseWriter, r *http.Request, key str
 		delete(m.uploads, key)
 		fmt.Fprint(w, "<CompleteMultipartUploadResult><Bucket>pail</Bucket></CompleteMultipartUploadResult>")
 	case r.Method == http.MethodPut:
-		m.add(key, sent)
+		w.Header().Set("X-Amz-Version-Id", m.add(key, sent))
 	case r.Method == http.MethodDelete:
 		if q.Has("uploadId") {
 			delete(m.uploads, key)

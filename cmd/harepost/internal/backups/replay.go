@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
@@ -28,7 +30,7 @@ type Log struct {
 	Index uint64        // of its last entry, or of the backup
 	Until time.Time     // up to which the data is whole
 	Gap   string        // why it ends before the wanted time, or empty
-	Later []audit.Entry // of the entries after it
+	Later []audit.Entry // the erasures and revocations after it
 
 	backupIndex uint64
 	backupTime  time.Time
@@ -61,9 +63,9 @@ type indexedEntry struct {
 }
 
 // FetchLog reads and verifies the log after the backup with a manifest. It copies the parts into dir
-// for [Log.Each], unless that is empty. Of the audit entries that it leaves out, it returns those that
-// match. An error means that the target cannot be read; a damaged part only ends the log.
-func (c *Choice) FetchLog(ctx context.Context, m backup.Manifest, dir string, matches func(*audit.Entry) bool) (*Log, error) {
+// for [Log.Each], unless that is empty. It calls progress with the number of parts, one call at a time.
+// An error means that the target cannot be read; a damaged part only ends the log.
+func (c *Choice) FetchLog(ctx context.Context, m backup.Manifest, dir string, progress func(done, total int64)) (*Log, error) {
 	decoder := newDecoder()
 	defer decoder.Close()
 	l := &Log{Index: m.Index, Until: m.CreatedAt, backupIndex: m.Index, backupTime: m.CreatedAt}
@@ -81,11 +83,17 @@ func (c *Choice) FetchLog(ctx context.Context, m backup.Manifest, dir string, ma
 				}
 			}
 		}
-		if err := inParallel(len(parts), func(i int) error { return c.fetch(ctx, decoder, parts[i], matches) }); err != nil {
+		if err := c.fetchAll(ctx, decoder, parts, progress); err != nil {
 			return nil, err
 		}
+		count := len(parts)
+		parts = slices.DeleteFunc(parts, func(p *fetched) bool { return i == 0 && p.isAbandonedBy(m) })
 		if !isEnded {
 			isEnded = c.follow(l, h, parts, limit, i == 0)
+			if l.Gap != "" && len(parts) < count {
+				l.Gap = "the log in " + c.target.Locate(path.Join(h.series.folder, logFolder)) +
+					" is older than this backup of release 0.3.0, as after a downgrade, so it does not continue the backup"
+			}
 		}
 		for _, p := range parts {
 			l.later = append(l.later, slices.DeleteFunc(p.entries, func(e indexedEntry) bool { return e.index > limit })...)
@@ -110,8 +118,31 @@ func newDecoder() *zstd.Decoder {
 // describe is a variable, because the tests ship commands of their own.
 var describe = func(cmd []byte) (time.Time, []audit.Entry) { return engine.DescribeCommand(private.Key{}, cmd) }
 
+// ignoresShippedLog reports whether a backup was written by release 0.3.0. Later releases compare the
+// shipped log with their own data before they write, and leave a lineage that has another history.
+func ignoresShippedLog(m backup.Manifest) bool { return strings.HasPrefix(m.Version, "0.3.") }
+
+// isAbandonedBy reports whether a part belongs to a history that was given up for the backup's. The part
+// has entries beyond the backup, so it cannot be the older of the two if they share their history.
+func (p *fetched) isAbandonedBy(m backup.Manifest) bool {
+	return ignoresShippedLog(m) && p.damage == nil && p.ReadAt.Before(m.CreatedAt)
+}
+
+func (c *Choice) fetchAll(ctx context.Context, decoder *zstd.Decoder, parts []*fetched, progress func(done, total int64)) error {
+	var mu sync.Mutex
+	var done int64
+	return inParallel(len(parts), func(i int) error {
+		err := c.fetch(ctx, decoder, parts[i])
+		mu.Lock()
+		defer mu.Unlock()
+		done++
+		progress(done, int64(len(parts)))
+		return err
+	})
+}
+
 // fetch downloads a part, and finds the times in it.
-func (c *Choice) fetch(ctx context.Context, decoder *zstd.Decoder, p *fetched, matches func(*audit.Entry) bool) error {
+func (c *Choice) fetch(ctx context.Context, decoder *zstd.Decoder, p *fetched) error {
 	location := c.target.Locate(p.name)
 	r, err := c.target.open(ctx, p.name)
 	var stored, commands []byte
@@ -134,7 +165,7 @@ func (c *Choice) fetch(ctx context.Context, decoder *zstd.Decoder, p *fetched, m
 			_, entries = describe(slices.Clone(cmd))
 		}
 		for _, e := range entries {
-			if matches(&e) {
+			if e.ErasesOrRevokes() {
 				p.entries = append(p.entries, indexedEntry{index, e})
 			}
 		}
@@ -177,11 +208,15 @@ func (c *Choice) follow(l *Log, h *history, parts []*fetched, limit uint64, hasB
 		p := byName[next.name]
 		l.parts, end = append(l.parts, p), min(p.Last, limit)
 		p.usedUntil = end
+		earlyAt := p.earlyAt
+		if p.early > limit { // that command is not restored, so the time of the next lineage's restore counts
+			earlyAt = c.line[slices.Index(c.line, h)+1].DataUntil
+		}
 		switch {
 		case !p.isCut && c.isWanted(p.ReadAt) && !p.HasMore && p.Last <= limit:
 			l.Index, l.Until = p.Last, maxTime(l.Until, p.ReadAt)
 		case !p.isCut && c.isWanted(p.ReadAt), p.early >= limit:
-			l.Index, l.Until = end, maxTime(l.Until, p.earlyAt)
+			l.Index, l.Until = end, maxTime(l.Until, earlyAt)
 		case p.early > l.Index: // commands without a time stay out until a later one has an early time
 			l.Index, l.Until = p.early, maxTime(l.Until, p.earlyAt)
 		}

@@ -21,6 +21,9 @@ type Source interface {
 	// ClockLeap returns how far the system clock has leapt, for as long as the server doubts it.
 	ClockLeap() time.Duration
 
+	// IsEmpty reports whether the server has no account yet.
+	IsEmpty() bool
+
 	// StoreID returns the identity of the data, and creates it if there is none.
 	StoreID(ctx context.Context) (string, error)
 
@@ -32,7 +35,7 @@ type Source interface {
 // Options configure a Scheduler.
 type Options struct {
 	Source   Source
-	Keeper   lineage.Keeper
+	Lineages lineage.Store
 	Feed     lineage.Feed
 	Target   Target
 	Schedule *cron.Expression
@@ -41,11 +44,12 @@ type Options struct {
 
 	LogInterval time.Duration // between two uploads of the log; 0 for none
 	IsEncrypted bool
-	DataDir     string // only to compare its disk with the target's; may be empty
+	DataDir     string // only for the conditions; may be empty
+	StoreID     string // as HasSuccessor was given it, because a follower cannot ask its Source
 }
 
 const (
-	// pollInterval is how often the scheduler looks at the clock and the leadership. A long timer
+	// pollInterval is how often the scheduler reads the clock and the leadership. A long timer
 	// would miss a change of either.
 	pollInterval = time.Second
 
@@ -91,9 +95,10 @@ type progress struct {
 	owesPrune bool
 
 	surveyAt    time.Time // by the monotonic clock; zero if a survey is due
-	otherStores int       // in the target
+	otherStores []string  // the folders of those in the target
 	outlived    []Outlived
 	resurveys   bool   // the last survey has found a lineage that is or may be outlived
+	otherActive string // the lineage of another server of this store that writes heartbeats, or empty
 	retained    string // see Target.retainsDeleted
 
 	failure    error // of the last try
@@ -149,22 +154,26 @@ func (s *Scheduler) Run(ctx context.Context) {
 	var probing sync.WaitGroup
 	defer probing.Wait()
 	probing.Go(func() { s.keepProbing(ctx) })
-	hasLooked, recent := false, trail(nil)
+	hasChecked, recent := false, trail(nil)
 	repeat(ctx, pollInterval, func() {
+		if l := s.Lineages.Current(); l.Mode == lineage.CheckingSuccessor {
+			_ = s.checkSuccessor(ctx, l) // the next step tries again
+		}
 		for ctx.Err() == nil && s.Source.IsLeader() {
-			l := s.Keeper.Current()
-			if l.Hold == lineage.Active {
+			l := s.Lineages.Current()
+			if l.Mode == lineage.Active {
 				s.write(ctx, l)
 				recent = nil
 				continue
 			}
-			if l.Hold != lineage.Looking && (l.Hold != lineage.Unreadable || hasLooked) {
+			needsCheck := l.Mode == lineage.CheckingOriginal || l.Mode == lineage.TargetUnreadable && !hasChecked
+			if !needsCheck {
 				break
 			}
-			if err := s.look(ctx, l); err != nil { // the next leader looks, or the next step
+			if err := s.checkOriginal(ctx, l); err != nil { // the next step or the next leader tries again
 				return
 			}
-			hasLooked = true
+			hasChecked = true
 		}
 		if ctx.Err() == nil {
 			recent = s.keepRecent(recent)
@@ -259,13 +268,13 @@ func (w *writer) try(ctx context.Context) {
 	w.Logger.Error("the scheduled backup failed and will be retried; no older backup was deleted", "error", err, "retry_in", p.retryDelay)
 }
 
-// whileLeader returns a context that also ends with the leadership.
-func (s *Scheduler) whileLeader(ctx context.Context) (_ context.Context, stop func()) {
+// while returns a context that also ends within pollInterval after holds has become false.
+func while(ctx context.Context, holds func() bool) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		defer cancel()
-		for tick := time.Tick(pollInterval); ctx.Err() == nil && s.Source.IsLeader(); {
+		for tick := time.Tick(pollInterval); ctx.Err() == nil && holds(); {
 			select {
 			case <-tick:
 			case <-ctx.Done():

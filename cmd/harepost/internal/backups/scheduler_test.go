@@ -121,7 +121,7 @@ func TestNothingIsDeletedAfterAClockLeap(t *testing.T) {
 			must.NoError(t, err)
 			must.Equal(t, "the newest", filepath.Base(found.Location)[:24], "harepost-000005-20270303")
 			s.passDays(1)
-			s.expect("27-03-02 37-03-03 27-03-03 27-03-04")
+			s.expect("27-03-02 27-03-03 37-03-03 27-03-03 27-03-04")
 		})
 	})
 	t.Run("behind, for days", func(t *testing.T) {

@@ -41,7 +41,7 @@ func init() {
 	}
 }
 
-// A disk has the data of a server, or of all nodes of a cluster. It is their Keeper and their Feed.
+// A disk has the data of a server, or of all nodes of a cluster. It is their lineage.Store and their Feed.
 type disk struct {
 	readTakes atomic.Int64 // the duration of Read after it has its entries
 
@@ -105,13 +105,13 @@ func (d *disk) Current() (l lineage.Lineage) {
 	return l
 }
 
-func (d *disk) Settle(_ context.Context, h lineage.Hold, detail string) error {
-	d.locked(func() { d.lineage.Hold, d.lineage.Detail = h, detail })
+func (d *disk) FinishCheck(_ context.Context, h lineage.Mode, detail string) error {
+	d.locked(func() { d.lineage.Mode, d.lineage.Detail = h, detail })
 	return nil
 }
 
 func (d *disk) Activate(ctx context.Context) (bool, error) {
-	return true, d.Settle(ctx, lineage.Active, "")
+	return true, d.FinishCheck(ctx, lineage.Active, "")
 }
 
 // A server is a Source with a scheduler and a clock that the test sets. It must run in a bubble.
@@ -131,7 +131,10 @@ type server struct {
 	takes        atomic.Int64 // the duration of a backup
 	putTakes     atomic.Int64 // the duration of any put, which it finishes even if it is canceled
 
-	damagesData, hangs                            atomic.Bool
+	version  string // of its backups
+	listings atomic.Int64
+
+	damagesData, hangs, isEmpty                   atomic.Bool
 	flipsByte, deniesReads, deniesDeletes, isDown atomic.Bool
 }
 
@@ -144,11 +147,15 @@ func startServer(t *testing.T, dir, store, date string, prepare ...func(*server)
 	nightly, err := cron.Parse("0 3 * * *", "")
 	must.NoError(t, err)
 	s.options = Options{
-		Source: s, Target: s, Keeper: s, Feed: s, Schedule: nightly, Keep: Keep{Last: 1, Days: 3, Logs: 2},
+		Source: s, Target: s, Lineages: s, Feed: s, Schedule: nightly, Keep: Keep{Last: 1, Days: 3, Logs: 2},
 		LogInterval: 5 * time.Second, IsEncrypted: true, Logger: slog.New(slog.DiscardHandler),
 	}
 	for _, p := range prepare {
 		p(s)
+	}
+	if l := s.Current(); l.Mode == lineage.Active && HasSuccessor(s, store, l.ID, s.Now(), s.options.Logger) {
+		s.options.StoreID = store
+		must.NoError(t, s.FinishCheck(t.Context(), lineage.CheckingSuccessor, ""))
 	}
 	s.Scheduler = New(s.options)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -171,6 +178,7 @@ func (s *server) startBeside(d *disk, prepare ...func(*server)) *server {
 	})
 }
 
+func (s *server) IsEmpty() bool                           { return s.isEmpty.Load() }
 func (s *server) IsLeader() bool                          { return !s.follows.Load() }
 func (s *server) Now() time.Time                          { return time.Now().Add(time.Duration(s.offset.Load())) }
 func (s *server) ClockLeap() time.Duration                { return time.Duration(s.leap.Load()) }
@@ -200,7 +208,7 @@ func (s *server) Stage(ctx context.Context, send func(backup.Manifest, int64, fu
 		return errors.New("the data is damaged")
 	}
 	d := s.clone()
-	m := backup.Manifest{CreatedAt: s.Now(), StoreID: s.store, Index: d.Committed()}
+	m := backup.Manifest{CreatedAt: s.Now(), StoreID: s.store, Index: d.Committed(), Version: s.version}
 	rows := strings.Join(append([]string{"rows", d.lineage.ID}, d.commands...), "\n")
 	<-time.After(time.Duration(s.takes.Load()))
 	return send(m, 4, func(w io.Writer) error {
@@ -216,6 +224,7 @@ func (s *server) Stage(ctx context.Context, send func(backup.Manifest, int64, fu
 var errDown = errors.New("the target is down")
 
 func (s *server) list(ctx context.Context, folder, prefix string) ([]file, error) {
+	s.listings.Add(1)
 	if s.isDown.Load() {
 		return nil, errDown
 	}
@@ -317,13 +326,17 @@ func (s *server) expectMetrics(lines ...string) {
 // expectCondition checks the only condition of the backups, or for nil that they have none.
 func (s *server) expectCondition(kind *condition.Kind, cause string) {
 	s.t.Helper()
-	b := condition.NewBoard(condition.Options{Now: s.Now, Term: func() uint64 { return 1 }})
-	b.Register("backups", condition.Server, s.ReportConditions)
-	b.Register("target", condition.Node, s.ReportTarget)
-	got := b.Watch().Conditions
+	got := s.conditions()
 	if kind == nil && len(got) > 0 || kind != nil && (len(got) != 1 || got[0].Kind != kind || !strings.Contains(got[0].Cause+got[0].Command, cause)) {
 		s.t.Errorf("the conditions are %+v, want %v with %q", got, kind, cause)
 	}
+}
+
+func (s *server) conditions() []condition.Condition {
+	b := condition.NewBoard(condition.Options{Now: s.Now, Term: func() uint64 { return 1 }})
+	b.Register("backups", condition.Server, s.ReportConditions)
+	b.Register("target", condition.Node, s.ReportTarget)
+	return b.Watch().Conditions
 }
 
 // withThreeBackups runs test with a server that has the backups of 1 to 3 March 2027.
@@ -354,8 +367,8 @@ func (s *server) restore(want Want) (*disk, *Log) {
 	summary, err := backup.Read(r, func(string) (io.WriteCloser, error) { return nopCloser{&table}, nil })
 	must.NoError(s.t, err)
 	rows := strings.Split(table.String(), "\n")
-	d := &disk{commands: rows[2:], lineage: lineage.Lineage{ID: lineage.NewID(), Parent: rows[1], BeganAt: s.Now(), Hold: lineage.Looking}}
-	l, err := c.FetchLog(s.t.Context(), summary.Manifest, s.t.TempDir(), func(*audit.Entry) bool { return true })
+	d := &disk{commands: rows[2:], lineage: lineage.Lineage{ID: lineage.NewID(), Parent: rows[1], BeganAt: s.Now(), Mode: lineage.CheckingOriginal}}
+	l, err := c.FetchLog(s.t.Context(), summary.Manifest, s.t.TempDir(), func(int64, int64) {})
 	must.NoError(s.t, err)
 	must.NoError(s.t, l.Each(func(index uint64, cmd []byte) error {
 		if d.commands = append(d.commands, string(cmd)); index != uint64(len(d.commands)) {
@@ -367,6 +380,10 @@ func (s *server) restore(want Want) (*disk, *Log) {
 		return nil
 	}))
 	must.Equal(s.t, "the last index", l.Index, uint64(len(d.commands)))
+	if want.Before.IsZero() && l.Gap == "" {
+		d.lineage.Detail = lineage.WantsLatest
+	}
+	d.lineage.DataUntil = l.Until
 	d.lineage.Index, d.dropped = l.Index, l.Index
 	d.commands = append(d.commands, " lineage-"+d.lineage.ID)
 	return d, l

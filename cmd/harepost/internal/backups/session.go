@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"path"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -47,6 +48,11 @@ type bucketClient struct {
 	session         atomic.Pointer[session] // nil: the next request makes one
 	conditionalPuts atomic.Int32            // what is known of If-None-Match, such as conditionEnforced
 	keptVersion     atomic.Bool             // the response to a deletion has shown that a version stays
+	hasResponded    atomic.Bool             // a request has succeeded, so the endpoint is right
+
+	// onlyVersions has the version id of each heartbeat and part that this process has written and not
+	// deleted, by key. It spares a listing at their deletion, and is empty without deletesVersions.
+	onlyVersions sync.Map
 }
 
 // host returns the endpoint's host name, or "" for Amazon's.
@@ -65,9 +71,26 @@ type session struct {
 	began     time.Time
 }
 
-// do calls request with the current session, and explains its error. A failure ends the session,
-// so that the next one reads the files of credentials and CAs again.
-func (c *bucketClient) do(ctx context.Context, request func(*session) error) (err error) {
+// do calls request with the current session, and explains its error. With a context from
+// [WithRetries], it repeats a request that fails temporarily.
+func (c *bucketClient) do(ctx context.Context, request func(*session) error) error {
+	var failedAt time.Time
+	for {
+		err := c.try(ctx, request)
+		if err == nil || err == fs.ErrExist || err == fs.ErrNotExist {
+			c.hasResponded.Store(true)
+			return err
+		}
+		failedAt = cmp.Or(failedAt, time.Now())
+		if !c.isTemporary(err) || !awaitRetry(ctx, failedAt, c.explain(err)) {
+			return c.explain(err)
+		}
+	}
+}
+
+// try calls request once. A failure ends the session, so that the next one reads the files of
+// credentials and CAs again.
+func (c *bucketClient) try(ctx context.Context, request func(*session) error) (err error) {
 	s := c.session.Load()
 	if s == nil || time.Since(s.began) > maxSessionAge {
 		if s, err = c.renew(ctx, s); err != nil {
@@ -75,11 +98,10 @@ func (c *bucketClient) do(ctx context.Context, request func(*session) error) (er
 		}
 	}
 	defer s.release()
-	if err = request(s); err == nil || err == fs.ErrExist || err == fs.ErrNotExist {
-		return err
+	if err = request(s); err != nil && err != fs.ErrExist && err != fs.ErrNotExist {
+		c.session.CompareAndSwap(s, nil)
 	}
-	c.session.CompareAndSwap(s, nil)
-	return c.explain(err)
+	return err
 }
 
 // renew replaces the session old, which may be nil. If goroutines race, one's session becomes the current.
@@ -143,7 +165,7 @@ func (s *session) findRegion(ctx context.Context) error {
 	case isMalformed(err), isUnsupported(err) && s.client.advise(err) == "":
 		return fmt.Errorf("the service does not report the bucket's region (%s): set a region, with region=NAME in the URL or with AWS_REGION; us-east-1 suits most services that have none", describeRefusal(err))
 	}
-	return s.client.explain(err)
+	return err
 }
 
 func (c *bucketClient) newTransport(secure bool) (*http.Transport, error) {
@@ -199,7 +221,7 @@ func checkCredentials(ctx context.Context, creds *credentials.Credentials, cc *c
 		err = errors.New("the profile has no key")
 	}
 	if err != nil {
-		return fmt.Errorf("get the credentials of the profile or role: %w; or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", err)
+		return fmt.Errorf("get the credentials of the profile or role: %s; or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", err.Error()) // explain must not blame the endpoint
 	}
 	return nil
 }

@@ -114,7 +114,7 @@ func TestDeposedLeaderIsNoSecondWriter(t *testing.T) {
 		second.passDays(1)
 		second.expectRestore(Want{Before: second.Now().Add(-time.Hour)}, "a b c d e f g h i j k l")
 		must.Equal(t, "the lineage", second.Status().Lineage, firstID)
-		second.expect("27-03-02 27-03-03 27-03-04")
+		second.expect("27-03-02 27-03-03 27-03-03 27-03-04") // the scheduled one of 3 March keeps its log
 		beats, _ := readBeats(t.Context(), second, "store-a")
 		must.Equal(t, "heartbeats", len(beats), 1)
 	})
@@ -122,9 +122,9 @@ func TestDeposedLeaderIsNoSecondWriter(t *testing.T) {
 
 func TestFollowerKeepsWhatItsLeaderMayNotHaveShipped(t *testing.T) {
 	withThreeBackups(t, func(t *testing.T, leader *server, _ string) {
-		for _, hold := range []lineage.Hold{lineage.Active, lineage.Looking} {
+		for _, hold := range []lineage.Mode{lineage.Active, lineage.CheckingOriginal} {
 			data := leader.clone()
-			data.lineage.Hold = hold
+			data.lineage.Mode = hold
 			s := leader.startBeside(data, func(s *server) { s.follows.Store(true) })
 			s.commit(strings.Fields(strings.Repeat("a ", 30))...)
 			var from uint64
@@ -288,7 +288,7 @@ func TestUnusableTargetIsReportedByAFollowerAndByAnIdleLeader(t *testing.T) {
 		leader.deniesDeletes.Store(true)
 		pass(2 * time.Minute)
 		follower.expectCondition(condition.TargetUnusable, "the target is down")
-		leader.expectCondition(condition.TargetUnusable, "delete ")
+		leader.expectCondition(condition.TargetUnusable, "accepts files, but the server cannot delete")
 		follower.isDown.Store(false)
 		leader.deniesDeletes.Store(false)
 		pass(time.Minute)

@@ -61,8 +61,8 @@ func (s *Scheduler) Status() Status {
 	p := s.progress
 	s.mu.Unlock()
 	now := s.Source.Now()
-	st := Status{Target: s.Target.Locate(""), StoreID: p.storeID, NextAt: now, Overdue: int64(p.overdue(now).Seconds()), Running: p.running || p.request == requestRunning, Request: p.request, OtherStores: p.otherStores}
-	st.Lineage, st.Outlived = idOf(s.Keeper.Current().ID), p.outlived
+	st := Status{Target: s.Target.Locate(""), StoreID: p.storeID, NextAt: now, Overdue: int64(p.overdue(now).Seconds()), Running: p.running || p.request == requestRunning, Request: p.request, OtherStores: len(p.otherStores)}
+	st.Lineage, st.Outlived = idOf(s.Lineages.Current().ID), p.outlived
 	if s.LogInterval > 0 && p.last.checked {
 		if st.Log = (&LogStatus{WholeUntil: p.wholeUntil(now)}); p.parts.err != nil {
 			st.Log.Error = fmt.Sprintf("%.2000s", p.parts.err)

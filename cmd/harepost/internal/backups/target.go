@@ -25,6 +25,9 @@ type Target interface {
 	// open reads a file. Its errors never look like a truncated file, and wrap fs.ErrNotExist for a missing one.
 	open(ctx context.Context, name string) (io.ReadCloser, error)
 
+	// exists reports whether a file exists. In a bucket, that is cheaper than a listing.
+	exists(ctx context.Context, name string) (bool, error)
+
 	// remove deletes a file or an empty folder, if it exists.
 	remove(ctx context.Context, name string) error
 
@@ -36,8 +39,9 @@ type Target interface {
 	removeVersions(ctx context.Context, folder string) error
 
 	// retainsDeleted returns sentences for the operator if removed files stay in the target, or "".
-	// It is cheap to call. With an error, the advice is still the best that is known.
-	retainsDeleted(ctx context.Context) (advice string, err error)
+	// It is cheap to call. With an error, the advice is still the best that is known. The advice also
+	// covers the heartbeats in beatFolder, unless that is empty.
+	retainsDeleted(ctx context.Context, beatFolder string) (advice string, err error)
 
 	// splitLast implements parentOf.
 	splitLast() (parent Target, name string)

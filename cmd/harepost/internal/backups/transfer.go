@@ -135,7 +135,11 @@ func (u *upload) commit(s *session, isConditional bool) (err error) {
 		if u.isOnce() { // the library repeats only a request whose body can seek
 			body = struct{ io.Reader }{body}
 		}
-		_, err = s.PutObject(u.ctx, u.bucket.name, u.key, body, int64(len(u.part)), u.contentMD5(), "", o)
+		var stored minio.UploadInfo
+		stored, err = s.PutObject(u.ctx, u.bucket.name, u.key, body, int64(len(u.part)), u.contentMD5(), "", o)
+		if err == nil && u.isOnce() && u.bucket.deletesVersions {
+			u.bucket.onlyVersions.Store(u.key, stored.VersionID)
+		}
 	} else {
 		_, err = s.CompleteMultipartUpload(u.ctx, u.bucket.name, u.key, u.id, u.sent, o)
 	}
@@ -161,7 +165,8 @@ type download struct {
 	etag    string
 	size    int64
 	offset  int64
-	losses  int // of connections, since the last byte
+	losses  int       // of connections, since the last byte
+	lostAt  time.Time // the first of these losses
 }
 
 // request asks for the rest of the object.
@@ -193,7 +198,11 @@ func (d *download) Read(p []byte) (int, error) {
 		if err == nil || err == io.EOF {
 			return 0, err
 		}
-		if d.losses++; d.losses >= requestTries || d.ctx.Err() != nil {
+		d.losses++
+		if d.losses == 1 {
+			d.lostAt = time.Now()
+		}
+		if d.ctx.Err() != nil || d.losses >= requestTries && !awaitRetry(d.ctx, d.lostAt, d.bucket.explain(err)) {
 			return 0, fmt.Errorf("the download ended after %d bytes: %w", d.offset, d.bucket.explain(err))
 		}
 		_ = d.Close() // it has failed already

@@ -2,31 +2,36 @@ package backups
 
 import (
 	"context"
-	"errors"
-	"io/fs"
-	"slices"
+	"fmt"
 	"time"
 )
 
-// A loss is a backup that has vanished from the target together with its writer's latest files.
-// Writes still succeed then: an unmounted disk leaves an empty directory, and a deleted prefix returns.
+// A loss is a backup that has vanished from the target. Writes may still succeed then: an unmounted
+// disk leaves an empty directory, and a lifecycle rule deletes only old objects.
 type loss struct {
 	backup string // empty if there is no loss
 	at     time.Time
 }
 
-// checkBeats calls reopen if a heartbeat that the last listing had is gone. The writer has not removed
-// it yet. A heartbeat that was never listed does not count, because some services list late.
-func (w *writer) checkBeats(beats []beat) (isIntact bool) {
-	has := func(name string) bool { return slices.ContainsFunc(beats, func(b beat) bool { return b.name == name }) }
-	if w.listedBeat != "" && !has(w.listedBeat) {
-		w.reopen(w.listedBeat)
-		return false
+// checkLastBackup calls reopen if the newest backup is gone. It asks a bucket only once a minute.
+func (w *writer) checkLastBackup(ctx context.Context) error {
+	lastName := func() (name string) {
+		w.update(func(p *progress) { name = p.last.name })
+		return name
 	}
-	if w.listedBeat = ""; has(w.lastBeat) {
-		w.listedBeat = w.lastBeat
+	name := lastName()
+	if name == "" || IsURL(w.Target.Locate("")) && time.Since(w.checkedAt) < listInterval {
+		return nil
 	}
-	return true
+	exists, err := w.Target.exists(ctx, name)
+	if err != nil {
+		return fmt.Errorf("find %s: %w", w.Target.Locate(name), err)
+	}
+	w.checkedAt = time.Now()
+	if !exists && name == lastName() { // or a newer backup has just displaced it
+		w.reopen(name)
+	}
+	return nil
 }
 
 // checkLastPart calls reopen if the last part of the log is gone from a directory. A disk that is
@@ -36,12 +41,9 @@ func (w *writer) checkLastPart(ctx context.Context) (isIntact bool) {
 	if name == "" || IsURL(w.Target.Locate("")) {
 		return true
 	}
-	f, err := w.Target.open(ctx, name)
-	if errors.Is(err, fs.ErrNotExist) {
+	if exists, err := w.Target.exists(ctx, name); err == nil && !exists {
 		w.reopen(name)
 		return false
-	} else if err == nil {
-		_ = f.Close() // it was not even read
 	}
 	return true
 }

@@ -54,7 +54,7 @@ func (v *versionState) noteRefusal(keyPrefix string, refusal error) {
 // lockedMessage matches how Amazon and MinIO refuse to delete a locked version.
 var lockedMessage = regexp.MustCompile(`(?i)object ?lock|\bWORM\b|retention|legal hold`)
 
-func (b *bucket) retainsDeleted(ctx context.Context) (string, error) {
+func (b *bucket) retainsDeleted(ctx context.Context, beatFolder string) (string, error) {
 	err := b.refreshVersionSettings(ctx)
 	v := &b.versions
 	v.mu.Lock()
@@ -63,7 +63,12 @@ func (b *bucket) retainsDeleted(ctx context.Context) (string, error) {
 	if len(v.refusals) > 0 {
 		refusal = v.refusals[slices.Min(slices.Collect(maps.Keys(v.refusals)))]
 	}
-	return b.versionAdvice(v.settings, refusal), err
+	advice := b.versionAdvice(v.settings, refusal)
+	if advice != "" && beatFolder != "" {
+		advice += " Old heartbeats stay too, 8,640 a day, and slow down listings. To remove only them, add a lifecycle rule for the prefix " +
+			b.keyPrefix(beatFolder) + " with a NoncurrentVersionExpiration of 1 day and ExpiredObjectDeleteMarker."
+	}
+	return advice, err
 }
 
 // versionAdvice says why deleted backups stay and what ends that, or returns "".

@@ -48,6 +48,11 @@ func (s *session) listVersions(ctx context.Context, prefix string) (map[string][
 
 // removeWithVersions deletes an object and its versions. If the service refuses that, it hides the object.
 func (b *bucket) removeWithVersions(ctx context.Context, s *session, key string) error {
+	if id, isKnown := b.onlyVersions.LoadAndDelete(key); isKnown {
+		if s.purge(ctx, key, []objectVersion{{id: id.(string)}}) == nil {
+			return nil
+		}
+	}
 	found, err := s.listVersions(ctx, key)
 	if err == nil && len(found[key]) == 0 { // not proof that it is missing, where a service has no versions
 		if err := s.removeCurrent(ctx, key); err != nil {

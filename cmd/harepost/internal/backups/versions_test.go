@@ -1,8 +1,11 @@
 package backups
 
 import (
+	"io"
 	"strings"
 	"testing"
+
+	"github.com/minio/minio-go/v7"
 
 	"github.com/harepost/harepost/test/must"
 )
@@ -61,7 +64,7 @@ func TestRetainsDeletedSaysWhyVersionsStay(t *testing.T) {
 
 func checkAdvice(t *testing.T, target Target, want string) {
 	t.Helper()
-	advice, err := target.retainsDeleted(t.Context())
+	advice, err := target.retainsDeleted(t.Context(), "")
 	if err != nil || !strings.Contains(advice, want) || want == "" && advice != "" {
 		t.Errorf("the advice is %q, %v; want %q", advice, err, want)
 	}
@@ -121,4 +124,24 @@ func TestWrongCredentialsAreNotTakenForAMissingPermission(t *testing.T) {
 	checkErrorHas(t, b.removeVersions(t.Context(), "f"), "AWS_SECRET_ACCESS_KEY")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	checkAdvice(t, b, "")
+}
+
+func TestHeartbeatCostsOnePutAndOneDeletion(t *testing.T) {
+	m := &mockBucket{versioning: "Enabled"}
+	b := m.start(t, "region=north")
+	advice, err := b.retainsDeleted(t.Context(), "store-a/alive")
+	must.NoError(t, err)
+	must.Equal(t, "the rule in "+advice, strings.Contains(advice, "store-a/alive/ with a NoncurrentVersionExpiration"), true)
+
+	DeleteVersions(b)
+	m.takeRequests()
+	must.NoError(t, b.put(once(t.Context()), "beat", 0, func(io.Writer) error { return nil }))
+	must.NoError(t, b.remove(t.Context(), "beat"))
+	requests := m.takeRequests()
+	must.Equal(t, "reads in "+requests+", and the versions", []any{strings.Contains(requests, "GET"), strings.Contains(requests, "HEAD"), m.stored()}, []any{false, false, ""})
+}
+
+func TestDailyCapIsNotBlamedOnTheCredentials(t *testing.T) {
+	refusal := minio.ErrorResponse{Code: minio.AccessDenied, Message: "Transaction cap exceeded, see the Caps & Alerts page to increase your cap."}
+	checkErrorHas(t, new(bucketClient).explain(refusal), "raise the cap")
 }

@@ -2,11 +2,8 @@ package backups
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"math/rand/v2"
 	"path"
 	"sync"
@@ -40,14 +37,18 @@ type writer struct {
 	storeID, storeFolder, folder string
 	shipper                      shipper
 
-	listing  turn       // keeps the listings of heartbeats in order
-	watching sync.Mutex // guards rivals
-	rivals   map[string]*rival
+	listing  turn              // keeps the listings of heartbeats in order
+	watching sync.Mutex        // guards rivals and alertUntil
+	rivals   map[string]*rival // by the writer's id
+	// alertUntil is the time until which the heartbeats are listed after each own one.
+	alertUntil time.Time
 
 	// These belong to keepBeating.
 	lastBeat   string
-	listedBeat string          // lastBeat at the last listing, if that had it
-	strangers  map[string]bool // the other lineages that it has looked at
+	listedAt   time.Time
+	checkedAt  time.Time       // of checkLastBackup
+	otherBeats int             // the number of other lineages' heartbeats in the last listing
+	strangers  map[string]bool // the other lineages whose descriptors it has read
 }
 
 // A turn is a lock that may be held during a request, because a wait for it ends with its context.
@@ -66,11 +67,11 @@ func (t turn) release() { <-t }
 
 // write makes the backups, ships the log and writes heartbeats, until the leadership or the lineage ends.
 func (s *Scheduler) write(server context.Context, l lineage.Lineage) {
-	ctx, stop := s.whileLeader(server)
+	ctx, stop := while(server, s.Source.IsLeader)
 	defer stop()
 	w := &writer{
 		Scheduler: s, id: fmt.Sprintf("%08x", rand.Uint32()), lineage: l, beganAt: s.Source.Now(),
-		opening: make(turn, 1), listing: make(turn, 1), strangers: make(map[string]bool),
+		opening: make(turn, 1), listing: make(turn, 1), strangers: make(map[string]bool), alertUntil: time.Now().Add(alertTime),
 	}
 	ctx, w.stop = context.WithCancel(ctx)
 	defer w.stop()
@@ -165,15 +166,7 @@ func (w *writer) describe(ctx context.Context, beats []beat) error {
 	if w.lineage.ID == "" || len(beatsOf(beats, w.lineage.ID)) > 0 {
 		return nil
 	}
-	d := descriptor{Lineage: w.lineage}
-	for _, b := range beatsOf(beats, idOf(d.Parent)) {
-		d.ParentBeats = append(d.ParentBeats, path.Base(b.name))
-	}
-	name := path.Join(w.folder, descriptorName)
-	if err := w.Target.put(ctx, name, 0, func(out io.Writer) error { return json.NewEncoder(out).Encode(d) }); err != nil && !errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("write %s: %w", w.Target.Locate(name), err)
-	}
-	return nil
+	return putDescriptor(ctx, w.Target, w.storeFolder, descriptor{Lineage: w.lineage}, beats)
 }
 
 // isForeign reports whether a point is certainly not in the server's history. A leader has every
@@ -190,12 +183,12 @@ func (w *writer) isForeign(p point) bool {
 // If it fails, as beside a node of an earlier release, the writer continues but deletes nothing.
 func (w *writer) split(ctx context.Context, reason string) {
 	w.update(func(p *progress) { p.contested = errors.New(reason + ", so nothing is deleted") })
-	if err := w.Keeper.Split(ctx, w.lineage.ID, reason); err != nil {
+	if err := w.Lineages.Split(ctx, w.lineage.ID, reason); err != nil {
 		w.update(func(p *progress) { p.contested = fmt.Errorf("%w, and no new lineage can begin: %w", p.contested, err) })
 		return
 	}
 	if w.stop(); !w.hasSplit.Swap(true) {
 		w.Logger.Warn("this server has moved to a new lineage of backups, and leaves the former one as it is",
-			"reason", reason, "lineage", w.Keeper.Current().ID, "former", w.lineageID())
+			"reason", reason, "lineage", w.Lineages.Current().ID, "former", w.lineageID())
 	}
 }

@@ -17,9 +17,9 @@ type ActivateCmd struct {
 
 // Help returns the text that kong shows below the usage line.
 func (c *ActivateCmd) Help() string {
-	return `A server is a copy after "restore --copy", and after a restore while its original seemed to run. Once activated, it delivers what was pending, accepts sends, reads its sources, runs its schedules and makes backups. That cannot be undone.
+	return `A server is a copy after "restore --copy", after a restore while its original seemed to run or had newer data, and after a server that was restored from it has taken over. Once activated, it delivers what was pending, accepts sends, reads its sources, runs its schedules and makes backups. That cannot be undone.
 
-Stop the original first, or both deliver the same webhooks and take rows from the same outbox.`
+Stop the original first, or both deliver the same webhooks and take rows from the same outbox. What the original has accepted since the restore is missing from the copy; to keep it, restore again instead.`
 }
 
 // Run activates the server after the user has confirmed it.

@@ -203,9 +203,9 @@ func (b bulkFlags) run(sh *terminal.Shell, api *remote.Session, flags filterFlag
 
 // follow shows a job's progress until it finishes, then prints the result.
 func follow(sh *terminal.Shell, api *remote.Session, j client.Job) error {
-	bar := newProgress(sh.Err, j.Kind, time.Now())
-	j, err := api.WaitJob(sh.Ctx, j, func(j client.Job) { bar.show(jobCounts(j), time.Now()) })
-	bar.end()
+	bar := terminal.NewProgress(sh.Err, j.Kind, time.Now())
+	j, err := api.WaitJob(sh.Ctx, j, func(j client.Job) { bar.Show(jobCounts(j), time.Now()) })
+	bar.End()
 	switch {
 	case errors.Is(err, context.Canceled):
 		return exit.With(exit.Failed, fmt.Errorf("stopped watching, but %s is still running: harepost jobs watch %s, or cancel %s", j.JobID, j.JobID, j.JobID))
@@ -223,3 +223,18 @@ func follow(sh *terminal.Shell, api *remote.Session, j client.Job) error {
 	}
 	return nil
 }
+
+// jobCounts returns the progress of a job.
+func jobCounts(j client.Job) terminal.Counts {
+	c := terminal.Counts{Done: j.Done + j.Skipped, Total: -1}
+	if j.Matched != nil {
+		c.Total = *j.Matched
+	}
+	if j.Resend != nil && j.Resend.Throttled {
+		c.Note = "throttled by the customer's budget"
+	}
+	return c
+}
+
+// deliveriesText formats a number of deliveries.
+func deliveriesText(n int64) string { return terminal.Plural(n, "delivery", "deliveries") }

@@ -34,7 +34,7 @@ type batchSender struct {
 	sh       *terminal.Shell
 	c        remote.Flags
 	api      *client.Client
-	bar      *progress
+	bar      *terminal.Progress
 	accepted int64
 	repeated int64
 	refused  int64
@@ -59,11 +59,11 @@ func (c *SendCmd) runBatch(sh *terminal.Shell, api *client.Client) error {
 		}
 	}
 	read := &countingReader{r: in}
-	b := &batchSender{sh: sh, c: c.Flags, api: api, bar: newProgress(sh.Err, "bytes sent", time.Now())}
-	err := b.sendAll(sh.Ctx, batchfile.NewReader(read), func() progressCounts {
-		return progressCounts{matched: size, done: min(read.n, max(size, 0))}
+	b := &batchSender{sh: sh, c: c.Flags, api: api, bar: terminal.NewProgress(sh.Err, "bytes sent", time.Now())}
+	err := b.sendAll(sh.Ctx, batchfile.NewReader(read), func() terminal.Counts {
+		return terminal.Counts{Total: size, Done: min(read.n, max(size, 0))}
 	})
-	b.bar.end()
+	b.bar.End()
 	b.warnings.summarize(sh.Err)
 	b.reasons.summarize(sh.Err)
 	fmt.Fprintf(sh.Err, "accepted %s, duplicates %s, refused %s\n", terminal.CountText(b.accepted), terminal.CountText(b.repeated), terminal.CountText(b.refused))
@@ -79,7 +79,7 @@ func (c *SendCmd) runBatch(sh *terminal.Shell, api *client.Client) error {
 // sendAll sends all requests. It stops if a request gets no response, because its sends may have
 // been accepted. It also stops at a temporary refusal, because the next request would be refused
 // too.
-func (b *batchSender) sendAll(ctx context.Context, lines *batchfile.Reader, share func() progressCounts) error {
+func (b *batchSender) sendAll(ctx context.Context, lines *batchfile.Reader, share func() terminal.Counts) error {
 	for {
 		next, err := lines.Next()
 		switch {
@@ -93,8 +93,8 @@ func (b *batchSender) sendAll(ctx context.Context, lines *batchfile.Reader, shar
 		if err := b.send(ctx, next); err != nil {
 			return err
 		}
-		if t := share(); t.matched >= 0 { // the size of a stream is not known
-			b.bar.show(t, time.Now())
+		if t := share(); t.Total >= 0 { // the size of a stream is not known
+			b.bar.Show(t, time.Now())
 		}
 	}
 }
@@ -288,7 +288,7 @@ func (b *batchSender) report(at batchfile.Position, r client.BatchResult) error 
 func (b *batchSender) notice(n *notices, at batchfile.Position, text string) {
 	var line bytes.Buffer
 	if n.print(&line, at, text) {
-		b.bar.end()
+		b.bar.End()
 		b.sh.Err.Write(line.Bytes())
 	}
 }

@@ -64,7 +64,7 @@ func (s *survey) addRefusalAndOutages() {
 	if strings.HasPrefix(s.ready.Detail, lineage.ErrCopy.Error()) {
 		if k := condition.Copy; !s.shows(k.Name) && !s.shows(condition.CopyHeld.Name) {
 			command, advice := "harepost activate", k.Advice
-			if looking := (lineage.Lineage{Hold: lineage.Looking}); strings.HasSuffix(s.ready.Detail, looking.Reason()) {
+			if s.ready.Error != "" { // a copy is ready, except while it checks for another server
 				command, advice = "", "Wait for the result."
 			}
 			s.add(entry{finding: finding{k.Severity, k.Check, "The server does not accept sends: " + s.ready.Detail, command}, kind: k.Name, advice: advice})

@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/backups"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/engine/backup"
 )
 
 // An input is an open backup.
@@ -17,6 +18,9 @@ type input struct {
 	io.ReadCloser
 	name   string
 	choice *backups.Choice // nil for a file
+	want   backups.Want
+	size   int64 // 0 if unknown
+	stderr io.Writer
 }
 
 // errNeedsTarget is the error of a choice among the data of a single backup.
@@ -34,7 +38,14 @@ func openInput(sh *terminal.Shell, text string, want backups.Want) (*input, erro
 			return nil, exit.Usagef("%s only marks a backup as checked: name %s.tar", text, name)
 		}
 		f, err := os.Open(text)
-		return &input{ReadCloser: f, name: text}, err
+		if err != nil {
+			return nil, err
+		}
+		in := &input{ReadCloser: f, name: text, stderr: sh.Err}
+		if info != nil {
+			in.size = info.Size()
+		}
+		return in, nil
 	}
 	found, err := backups.Find(sh.Ctx, text, want)
 	if err != nil {
@@ -53,21 +64,34 @@ func openInput(sh *terminal.Shell, text string, want backups.Want) (*input, erro
 	if err != nil {
 		found.Close()
 	}
-	return &input{r, found.Location, found}, err
+	return &input{r, found.Location, found, want, found.Bytes(), sh.Err}, err
 }
 
 func (in *input) hasLog() bool { return in.choice != nil && in.choice.HasLog() }
 
-// warnOfOriginal warns if the backup's server was alive a moment ago. The restored one looks for it
-// only at its own --backup-to, which a laptop may lack.
+// warnOfOriginal warns if the backup's server may be running. The restored server checks that only in
+// its own --backup-to, which a laptop may lack.
 func (in *input) warnOfOriginal(sh *terminal.Shell, now time.Time) {
 	if !in.hasLog() {
+		fmt.Fprintf(sh.Err, "%s if the original still runs, the restored server delivers the same webhooks, and with the same --source it "+
+			"takes rows from the original's outbox. For a drill or a search, restore with --copy.\n", terminal.PainterFor(sh.Err).Yellow("Warning:"))
 		return
 	}
 	if last := in.choice.LastBeat(); now.Sub(last).Abs() < time.Minute {
 		fmt.Fprintf(sh.Err, "%s the original wrote to this target at %s, so it may still run. Stop it before you start the restored server, "+
 			"or both deliver and read the same sources. For a drill or a search, restore with --copy.\n",
 			terminal.PainterFor(sh.Err).Yellow("Warning:"), last.Format(time.RFC3339))
+	}
+}
+
+// warnOfOmittedLog warns if a backup was named by its file, and its target has a log that continues it.
+func (in *input) warnOfOmittedLog(sh *terminal.Shell, m backup.Manifest, dir string) {
+	if in.hasLog() || in.name == "" {
+		return
+	}
+	if folder, until := backups.LogAfter(sh.Ctx, in.name, m); folder != "" {
+		fmt.Fprintf(sh.Err, "%s only the named backup was restored, without the shipped log that continues it up to %s. For that data too, run:\n  harepost restore --replace %s %s\n",
+			terminal.PainterFor(sh.Err).Yellow("Warning:"), until.Format(time.RFC3339), terminal.Word(folder), terminal.Word(dir))
 	}
 }
 
@@ -86,7 +110,7 @@ func (in *input) fallBack(sh *terminal.Shell, damage error) bool {
 	}
 	fmt.Fprintf(sh.Err, "%s\nReading %s, whose shipped log leads as far\n", terminal.Printable(damage.Error()), terminal.Printable(older.Location))
 	_ = in.ReadCloser.Close() // it was only read
-	*in = input{r, older.Location, older}
+	in.ReadCloser, in.name, in.choice, in.size = r, older.Location, older, older.Bytes()
 	return true
 }
 

@@ -49,7 +49,8 @@ func (c *RestoreCmd) Run(sh *terminal.Shell) error {
 	if err != nil {
 		return err
 	}
-	in, want := &input{ReadCloser: io.NopCloser(sh.In)}, backups.Want{Lineage: c.Lineage, Before: c.At.Ago(time.Now())}
+	sh.Ctx = withRetries(sh.Ctx, sh.Err)
+	in, want := &input{ReadCloser: io.NopCloser(sh.In), stderr: sh.Err}, backups.Want{Lineage: c.Lineage, Before: c.At.Ago(time.Now())}
 	if want.Before.After(time.Now()) {
 		return exit.Usagef("--at %s is in the future: check its time zone, or leave it out to restore everything", want.Before.Format(time.RFC3339))
 	}
@@ -97,6 +98,7 @@ func (c *RestoreCmd) Run(sh *terminal.Shell) error {
 	if err := r.finish(); err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
+	defer in.warnOfOmittedLog(sh, report.Manifest, r.dir)
 	defer report.warn(sh)
 	if c.JSON {
 		return terminal.PrintJSON(sh.Out, report)
@@ -219,14 +221,16 @@ func (r restoration) part(name string) string { return filepath.Join(r.staging, 
 
 // unpack writes and syncs the backup's files, then verifies them as check does. The checksums prove
 // only that the transfer was intact, not that a server can start on the data.
-func (r restoration) unpack(ctx context.Context, from io.Reader) (backup.Summary, lineage.Lineage, error) {
-	summary, err := backup.Read(terminal.Interruptible(ctx, from), func(name string) (io.WriteCloser, error) {
+func (r restoration) unpack(ctx context.Context, in *input) (backup.Summary, lineage.Lineage, error) {
+	from := &progressReader{progress: in.newProgress("Reading the backup, in MiB"), from: terminal.Interruptible(ctx, in), size: in.size}
+	summary, err := backup.Read(from, func(name string) (io.WriteCloser, error) {
 		f, err := os.OpenFile(r.part(filepath.FromSlash(name)), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if err != nil {
 			return nil, err
 		}
 		return syncedFile{f}, nil
 	})
+	from.End()
 	for _, dir := range []string{r.part(datadir.State), r.part(datadir.WAL), r.staging} {
 		if err == nil {
 			err = datadir.SyncDir(dir)

@@ -41,32 +41,14 @@ type undone struct {
 	AccountID string       `json:"account_id,omitzero"`
 }
 
-// erasing are the actions that always erase data, or end the validity of a secret.
-var erasing = []audit.Action{
-	audit.AccountDeleted, audit.AppDeleted, audit.EndpointDeleted, audit.DeliveryPurged, audit.MessageExpunged, audit.AttemptExpunged,
-	audit.ScheduleDeleted, audit.CredentialDeleted, audit.CredentialUpdated, audit.SourcePurged, audit.DomainDeleted,
-	audit.KeyRevoked, audit.PortalTokensRevoked, audit.OperatorTokenRevoked, audit.AdminTokenReplaced,
-	audit.SigningSecretRotated, audit.EndpointSecretRotated, audit.QStashKeysRotated,
-}
-
-func erasesOrRevokes(e *audit.Entry) bool {
-	switch e.Action {
-	case audit.JobStarted:
-		return slices.Contains([]string{"purge", "expunge", "application.purge_content"}, e.Object.Name)
-	case audit.EndpointUpdated:
-		return e.Changes.Has("transformation_code", "transformation_variables", "oauth", "mtls")
-	case audit.ScheduleUpdated:
-		return !e.Changes.Has("paused") || len(e.Changes) > 1
-	}
-	return slices.Contains(erasing, e.Action)
-}
-
 // fetchLog reads the shipped log after the backup, if the input has one. See backups.Choice.FetchLog.
 func (in *input) fetchLog(ctx context.Context, m backup.Manifest, dir string) (*backups.Log, reach, error) {
 	if !in.hasLog() {
 		return nil, reach{Index: m.Index, Until: m.CreatedAt}, nil
 	}
-	l, err := in.choice.FetchLog(ctx, m, dir, erasesOrRevokes)
+	bar := in.newProgress("Reading the shipped log, in parts")
+	l, err := in.choice.FetchLog(ctx, m, dir, bar.show)
+	bar.End()
 	if err != nil {
 		return nil, reach{}, err
 	}
@@ -92,18 +74,24 @@ func (r restoration) advance(ctx context.Context, in *input, m backup.Manifest, 
 	}
 	log, to, err := in.fetchLog(ctx, m, r.part(partsDir))
 	if err == nil && (to.Index > m.Index || asCopy) {
-		parent, err = r.rewrite(ctx, log, to.Index, asCopy)
+		bar := in.newProgress("Replaying the log, in entries")
+		parent, err = r.rewrite(ctx, log, to.Index, asCopy, func(applied uint64) { bar.show(int64(applied-m.Index), int64(to.Index-m.Index)) })
+		bar.End()
 	}
 	if err := errors.Join(err, os.RemoveAll(r.part(partsDir))); err != nil {
 		return parent, to, err
 	}
 	now := time.Now().UTC().Truncate(time.Millisecond)
-	l := lineage.Lineage{ID: lineage.NewID(), Parent: parent.ID, BeganAt: now, Index: to.Index, RestoredAt: now, DataUntil: to.Until, Hold: lineage.Looking}
-	if parent.Hold != lineage.Active { // a copy has written nothing to a target
+	l := lineage.Lineage{ID: lineage.NewID(), Parent: parent.ID, BeganAt: now, Index: to.Index, RestoredAt: now, DataUntil: to.Until, Mode: lineage.CheckingOriginal}
+	if parent.Mode != lineage.Active && parent.Mode != lineage.Replaced { // the backup is of a restored copy, which has accepted nothing
 		l.Parent, l.Index, l.DataUntil = parent.Parent, parent.Index, parent.DataUntil
+		to.Until = parent.DataUntil
 	}
-	if asCopy {
-		l.Hold = lineage.Requested
+	switch {
+	case asCopy:
+		l.Mode = lineage.RequestedCopy
+	case in.hasLog() && in.want.Before.IsZero() && to.Gap == "":
+		l.Detail = lineage.WantsLatest
 	}
 	f, err := os.OpenFile(filepath.Join(r.part(datadir.State), lineage.FileName), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err == nil {
@@ -113,14 +101,14 @@ func (r restoration) advance(ctx context.Context, in *input, m backup.Manifest, 
 }
 
 // rewrite applies the backup's own log and the shipped one to the state on disk, and leaves an empty
-// log. It returns the lineage of the result.
-func (r restoration) rewrite(ctx context.Context, log *backups.Log, last uint64, asCopy bool) (lineage.Lineage, error) {
+// log. It returns the lineage of the result. It calls progress with the last applied index.
+func (r restoration) rewrite(ctx context.Context, log *backups.Log, last uint64, asCopy bool, progress func(uint64)) (lineage.Lineage, error) {
 	st, err := state.Open(r.part(datadir.State), state.Options{FS: osfile.FS, MustExist: true, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return lineage.Lineage{}, err
 	}
 	applied := make(chan error, 1)
-	go func() { applied <- r.apply(ctx, st, log, last, asCopy) }()
+	go func() { applied <- r.apply(ctx, st, log, last, asCopy, progress) }()
 	for tick, isDone := time.Tick(time.Second), false; !isDone; {
 		select {
 		case err = <-applied:
@@ -141,7 +129,7 @@ func (r restoration) rewrite(ctx context.Context, log *backups.Log, last uint64,
 	return r.verify(ctx, "the backup with its shipped log")
 }
 
-func (r restoration) apply(ctx context.Context, st *state.State, log *backups.Log, last uint64, asCopy bool) error {
+func (r restoration) apply(ctx context.Context, st *state.State, log *backups.Log, last uint64, asCopy bool, progress func(uint64)) error {
 	if _, err := replayLog(st, osfile.FS, r.part(datadir.WAL)); err != nil {
 		return err
 	}
@@ -152,6 +140,7 @@ func (r restoration) apply(ctx context.Context, st *state.State, log *backups.Lo
 			if err := errors.Join(ctx.Err(), st.Apply(batch, nil)); err != nil {
 				return err
 			}
+			progress(st.Applied())
 			batch, size = nil, 0
 		}
 		batch, size = append(batch, state.Entry{Index: index, Command: slices.Clone(cmd)}), size+len(cmd)

@@ -20,7 +20,7 @@ type backupFlags struct {
 	BackupKeepWeeks int    `name:"backup-keep-weeks" default:"4" help:"Also keep the newest backup of each of this many weeks."`
 
 	BackupLogInterval    time.Duration `name:"backup-log-interval" default:"5s" help:"Ship the new part of the log to --backup-to this often, from 1s to 1h. 0 ships none."`
-	BackupKeepLogs       int           `name:"backup-keep-logs" default:"2" help:"Keep the shipped log of this many of the newest backups, at least 1."`
+	BackupKeepLogs       int           `name:"backup-keep-logs" default:"2" help:"Keep the shipped log of this many of the newest scheduled backups, at least 1."`
 	BackupDeleteVersions bool          `name:"backup-delete-versions" help:"In a versioned bucket, also delete the versions of what the server deletes."`
 }
 

@@ -10,6 +10,7 @@ import (
 	"io"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/backups"
@@ -30,9 +31,16 @@ func (srv *Server) newBackups() *backups.Scheduler {
 		return nil
 	}
 	o.Source, o.Logger = backupSource{srv.engine, &srv.cfg, srv.memory.budget}, srv.log
-	o.Keeper, o.Feed = private.Of(srv.engine).Lineage, private.Of(srv.engine).Feed
+	o.Lineages, o.Feed = private.Of(srv.engine).Lineage, private.Of(srv.engine).Feed
 	o.IsEncrypted, o.DataDir = srv.cfg.keyring != nil, srv.cfg.DataDir
 	return backups.New(o)
+}
+
+// hasSuccessor is the engine's lineage.SuccessorLookup.
+func (srv *Server) hasSuccessor(storeID, lineageID string) bool {
+	o := &srv.cfg.backups
+	o.StoreID = storeID
+	return o.Target != nil && backups.HasSuccessor(o.Target, storeID, lineageID, time.Now(), srv.log)
 }
 
 // lineage returns the lineage of the server's data.
@@ -46,7 +54,7 @@ func (srv *Server) announceRestore() {
 	if !l.RestoredAt.IsZero() {
 		srv.log.Info("the data was restored", "restored_at", l.RestoredAt, "data_until", l.DataUntil, "lineage", l.ID)
 	}
-	if l.Hold != lineage.Active {
+	if l.Mode != lineage.Active {
 		srv.log.Warn("this server is a copy: it sends nothing and refuses sends; harepost activate ends that", "reason", l.Reason())
 	}
 }
@@ -88,6 +96,13 @@ type backupSource struct {
 }
 
 func (s backupSource) IsLeader() bool { return !errors.Is(s.Ready(), engine.ErrNotLeader) }
+
+func (s backupSource) IsEmpty() bool { return !hasAccounts(s.Engine) }
+
+// hasAccounts reports whether an engine has any account but the one for operator events.
+func hasAccounts(e *engine.Engine) bool {
+	return slices.ContainsFunc(e.Accounts(), func(a engine.AccountID) bool { return a != engine.OperatorAccount })
+}
 
 // StoreID waits briefly for a new leader to learn the releases of the other nodes, which is no failure.
 func (s backupSource) StoreID(ctx context.Context) (string, error) {

@@ -2,10 +2,8 @@ package server
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
-	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/internal/phrase"
@@ -59,7 +57,7 @@ func (srv *Server) reportProcess(s *condition.Survey) error {
 
 // reportNoBackups reports a server that has an account, and so something to lose.
 func (srv *Server) reportNoBackups(s *condition.Survey) error {
-	if srv.lineage().Hold == lineage.Active && slices.ContainsFunc(srv.engine.Accounts(), func(a engine.AccountID) bool { return a != engine.OperatorAccount }) {
+	if srv.lineage().Mode == lineage.Active && hasAccounts(srv.engine) {
 		s.Add(condition.Condition{
 			Kind: condition.NoBackups, Subject: condition.Subject{Type: condition.OfBackups},
 			Cause: "The server has data, and schedules no backups.", Command: condition.Command("backup --help"),

@@ -102,7 +102,7 @@ func Open(ctx context.Context, cfg Config) (_ *Server, err error) {
 		return nil, err
 	}
 	srv.log.Info("data directory open", "dir", cfg.DataDir, "took", time.Since(began))
-	srv.traces.MuteWhile(func() bool { return srv.lineage().Hold != lineage.Active })
+	srv.traces.MuteWhile(func() bool { return srv.lineage().Mode != lineage.Active })
 	srv.backups = srv.newBackups()
 	srv.registerReporters()
 	if srv.api, err = api.New(srv.engine, srv.apiOptions()); err != nil {
@@ -194,6 +194,8 @@ func (srv *Server) engineOptions() engine.Options {
 		BacksUp:     srv.cfg.backups.Target != nil,
 		ShipsLog:    srv.cfg.backups.Target != nil && srv.cfg.backups.LogInterval > 0,
 		MaxInFlight: srv.cfg.MaxInFlight,
+
+		HasSuccessor: srv.hasSuccessor,
 
 		MaxLongInFlight:         srv.descriptors.LongAttempts,
 		MaxPayloadBytesInFlight: srv.cfg.MaxPayloadBytes,

@@ -34,7 +34,7 @@ var Lineage = Declare(Kind[lineage.Lineage]{
 		c.Bool(&l.IsSplit)
 		c.Time(&l.RestoredAt)
 		c.Time(&l.DataUntil)
-		c.String((*string)(&l.Hold))
+		c.String((*string)(&l.Mode))
 		c.String(&l.Detail)
 	},
 })

@@ -1,7 +1,7 @@
 // The last hour, day or week of an account or of the whole server.
 
 import { barChart } from "../shared/chart.js";
-import { loadConditions, verdict } from "../shared/conditions.js";
+import { isOfCopy, loadConditions, verdict } from "../shared/conditions.js";
 import { h, patch } from "../shared/dom.js";
 import { duration, number } from "../shared/format.js";
 import { table } from "../shared/table.js";
@@ -104,7 +104,7 @@ function render([conditions, stats, serverStats, endpoints, customers, sources],
     h("div", { class: "columns", "data-key": "charts" }, others),
     chartTable(stats.buckets, unit),
     sourcesCard(sources),
-    disk && [diskCard(disk, backups, Boolean(restore?.copy), refresh), clusterCard(cluster)],
+    disk && [diskCard(disk, backups, conditions.kinds.some(isOfCopy), refresh), clusterCard(cluster)],
   ];
 }
 

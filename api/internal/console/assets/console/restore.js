@@ -1,6 +1,7 @@
 // The last restore of the data, and the banner of a copy.
 
 import { hideBanner, watchCopy } from "../shared/banner.js";
+import { loadConditions } from "../shared/conditions.js";
 import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
 import { reload } from "../shared/router.js";
@@ -14,13 +15,6 @@ import { may, serverAPI, session } from "./session.js";
  * @property {string} data_until
  * @property {string} [copy] Why the server is a copy.
  */
-
-/** @type {Record<string, string>} */
-const reasons = {
-  looking: "It looks for up to 30 seconds whether its original still runs.",
-  original_alive: "Its original still writes to the backup target.",
-  target_unreadable: "It cannot read the backup target to see whether its original still runs.",
-};
 
 /**
  * Says when the data was restored, and up to when it reaches.
@@ -44,10 +38,15 @@ async function activate() {
 /** Shows the banner if the server is a copy. */
 export function showCopyBanner() {
   return watchCopy(async () => {
-    /** @type {{restore?: Restore}} */
-    const { restore } = await serverAPI.get("/stats");
-    return restore?.copy && [
-      h("p", {}, h("strong", {}, "This server is a copy."), " It sends nothing, and has the data up to ", time(restore.data_until), ". ", reasons[restore.copy]),
+    /** @type {[{restore?: Restore}, {data: {cause: string}[]}]} */
+    const [{ restore }, { data: [held] }] = await Promise.all([serverAPI.get("/stats"), loadConditions(serverAPI, { kind: "copy_held" })]);
+    if (!held && !restore?.copy) return null;
+    const isChecking = restore?.copy?.startsWith("looking");
+    return [
+      held || !restore
+        ? h("p", {}, held.cause)
+        : h("p", {}, h("strong", {}, "This server is a copy."), " It sends nothing, and has the data up to ", time(restore.data_until), ". ",
+          isChecking && "It checks for up to 30 seconds whether another server with this data runs."),
       session.role === "operator" && may("full") && button("Activate", activate, { class: "small" }),
     ];
   });

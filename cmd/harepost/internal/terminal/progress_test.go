@@ -1,4 +1,4 @@
-package commands
+package terminal
 
 import (
 	"bytes"
@@ -6,8 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/harepost/harepost/client"
 )
 
 // Without a terminal, progress is printed at intervals rather than at every poll.
@@ -15,12 +13,12 @@ func TestProgressIsPeriodicWithoutTerminal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		began := time.Now()
-		p := newProgress(&out, "replay", began)
+		p := NewProgress(&out, "replay", began)
 		for time.Since(began) < 20*time.Second {
-			p.show(progressCounts{matched: 20_000, done: time.Since(began).Milliseconds()}, time.Now())
+			p.Show(Counts{Total: 20_000, Done: time.Since(began).Milliseconds()}, time.Now())
 			time.Sleep(100 * time.Millisecond)
 		}
-		p.end()
+		p.End()
 		lines := strings.Split(strings.TrimSpace(out.String()), "\n")
 		if len(lines) != 3 {
 			t.Errorf("%d lines in 20 s, want 3:\n%s", len(lines), out.String())
@@ -31,13 +29,4 @@ func TestProgressIsPeriodicWithoutTerminal(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestProgressSaysThatAJobIsThrottled(t *testing.T) {
-	matched := int64(2000)
-	j := client.Job{Matched: &matched, Done: 1500, Resend: &client.JobResend{Throttled: true}}
-	p := progress{verb: "resend"}
-	if got, want := p.text(jobCounts(j), time.Now()), "resend: 1,500 of 2,000 (75 %), throttled by the customer's budget"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
 }

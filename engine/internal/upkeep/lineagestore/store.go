@@ -1,0 +1,297 @@
+// Package lineagestore stores which backup timeline the data belongs to, and whether the server is a copy.
+//
+// The lineage is a replicated record, so all nodes of a cluster agree on it. A restore cannot write to
+// the log, so it leaves the new lineage in a file. That file counts until the first leader has committed
+// the record, and until then an earlier release can still open the data. The rest of the engine reads
+// the current value from the core. The package starts no goroutines.
+package lineagestore
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/cockroachdb/errors/oserror"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/runner"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/record"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/lineage"
+)
+
+// Options configure a Store.
+type Options struct {
+	FS       vfs.FS
+	StateDir string
+
+	// ChecksOriginal means that the program checks whether a restored server's original still runs, and
+	// calls FinishCheck. Without it, a restored server is active immediately.
+	ChecksOriginal bool
+
+	// Activated is called when a copy has become active.
+	Activated func()
+}
+
+// A Store implements lineage.Store.
+type Store struct {
+	core *core.Core
+	opts Options
+
+	changing sync.Mutex // held from reading the lineage until its change is applied
+
+	mu              sync.Mutex       // guards the rest
+	current         lineage.Lineage  // from the state or the file
+	restored        *lineage.Lineage // from the file, until the state has it
+	checksSuccessor bool             // this node is in the mode lineage.CheckingSuccessor
+}
+
+// New returns a Store. It needs Load before any other call.
+func New(c *core.Core, o Options) *Store { return &Store{core: c, opts: o} }
+
+func (s *Store) file() string { return s.opts.FS.PathJoin(s.opts.StateDir, lineage.FileName) }
+
+// Load reads the lineage of a state that has just been opened.
+func (s *Store) Load(st *state.State) error {
+	restored, err := s.readFile()
+	if err != nil {
+		return fmt.Errorf("read %s: %w: restore again", s.file(), err)
+	}
+	s.mu.Lock()
+	s.restored = restored
+	s.mu.Unlock()
+	return s.Reload(st)
+}
+
+func (s *Store) readFile() (*lineage.Lineage, error) {
+	f, err := s.opts.FS.Open(s.file())
+	if oserror.IsNotExist(err) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	l := new(lineage.Lineage)
+	if err := json.NewDecoder(io.LimitReader(f, 64<<10)).Decode(l); err != nil {
+		return nil, err
+	}
+	if l.Mode == lineage.CheckingOriginal && !s.opts.ChecksOriginal {
+		l.Mode, l.Detail = lineage.Active, ""
+	}
+	return l, nil
+}
+
+// Stored returns the lineage in a state.
+func Stored(st *state.State) (lineage.Lineage, error) {
+	value, err := st.Records().Get(command.ServerAccount, record.Lineage.Key())
+	if err != nil || value == nil {
+		return lineage.Lineage{}, err
+	}
+	return record.Lineage.Decode(value, nil)
+}
+
+// Reload follows a change of the server's records. Only the applier may call it.
+func (s *Store) Reload(st *state.State) error {
+	l, err := Stored(st)
+	if _, damaged := state.DamagedFile(err); damaged && st.Protocol() < protocol.Release0_4 {
+		err = nil // there is no such record, and damage does not prevent a start
+	}
+	if err != nil {
+		return fmt.Errorf("read the lineage, which says whether this server is a copy: %w", err)
+	}
+	s.update(func() {
+		if s.restored != nil && s.restored.RestoredAt.Equal(l.RestoredAt) {
+			s.restored = nil
+			_ = s.opts.FS.Remove(s.file()) // a later start would ignore it too
+		} else if s.restored != nil {
+			l = *s.restored
+		}
+		s.current = l
+	})
+	return nil
+}
+
+// CheckForSuccessor makes this node a copy until FinishCheck, if lookup finds a successor. The engine
+// calls it at its start, before the first delivery.
+func (s *Store) CheckForSuccessor(storeID string, lookup lineage.SuccessorLookup) {
+	if l := s.Current(); l.Mode == lineage.Active && lookup(storeID, l.ID) {
+		s.update(func() { s.checksSuccessor = true })
+	}
+}
+
+// update runs change under the lock, and gives the resulting lineage to the core.
+func (s *Store) update(change func()) {
+	s.mu.Lock()
+	change()
+	l, wasCopy := s.current, s.core.IsCopy()
+	if l.Mode != lineage.Active { // the leader has committed its result
+		s.checksSuccessor = false
+	}
+	if s.checksSuccessor {
+		l.Mode = lineage.CheckingSuccessor
+	}
+	s.core.SetLineage(l)
+	s.mu.Unlock()
+	if wasCopy && l.Mode == lineage.Active {
+		s.opts.Activated()
+	}
+}
+
+// endSuccessorCheck ends the mode lineage.CheckingSuccessor, and reports whether this node was in it.
+func (s *Store) endSuccessorCheck() (wasChecking bool) {
+	s.update(func() { wasChecking, s.checksSuccessor = s.checksSuccessor, false })
+	return wasChecking
+}
+
+// Current implements lineage.Store.
+func (s *Store) Current() lineage.Lineage { return *s.core.Lineage() }
+
+// Task returns the leader's task, which repeats a failed Adopt.
+func (s *Store) Task() runner.Task {
+	return runner.Task{Name: "restore", Every: time.Minute, Leader: true, Step: func(ctx context.Context) (runner.Next, error) {
+		if err := s.Adopt(ctx); err != nil { // soon, because the nodes that join meanwhile do not know the lineage
+			return runner.In(100 * time.Millisecond), err
+		}
+		return runner.Idle, nil
+	}}
+}
+
+// Adopt commits the lineage that a restore has left in its file, if there is one.
+func (s *Store) Adopt(ctx context.Context) error {
+	return s.change(ctx, func(l *lineage.Lineage) *audit.Entry {
+		if l.Mode == lineage.CheckingOriginal && !s.opts.ChecksOriginal { // restarted without a target during the check
+			l.Mode, l.Detail = lineage.Active, ""
+		}
+		return nil
+	})
+}
+
+// FinishCheck implements lineage.Store.
+func (s *Store) FinishCheck(ctx context.Context, result lineage.Mode, detail string) error {
+	if result == lineage.Active && s.endSuccessorCheck() {
+		return nil
+	}
+	return s.change(ctx, func(l *lineage.Lineage) *audit.Entry {
+		was := s.Current().Mode
+		if !was.IsCheck() && was != lineage.TargetUnreadable {
+			return nil
+		}
+		l.Mode, l.Detail = result, fmt.Sprintf("%.500s", detail)
+		if result == was || result == lineage.Active && was.IsCheck() {
+			return nil
+		}
+		return describeMode(l, was)
+	})
+}
+
+// Activate implements lineage.Store.
+func (s *Store) Activate(ctx context.Context) (wasCopy bool, _ error) {
+	err := s.change(ctx, func(l *lineage.Lineage) *audit.Entry {
+		wasCopy = s.endSuccessorCheck()
+		was := l.Mode
+		if was == lineage.Active {
+			return nil
+		}
+		wasCopy, l.Mode, l.Detail = true, lineage.Active, ""
+		return describeMode(l, was)
+	})
+	if wasCopy && err == nil {
+		s.core.Logger.Info("the copy is activated: it delivers, accepts sends, reads its sources and runs its schedules")
+	}
+	return wasCopy, err
+}
+
+func describeMode(l *lineage.Lineage, was lineage.Mode) *audit.Entry {
+	e := audit.OfServer(audit.LineageHeld, l.ID)
+	if l.Mode == lineage.Active {
+		e.Action = audit.LineageActivated
+	}
+	e.Changes.Value("copy", string(was), string(l.Mode))
+	return e
+}
+
+// Split implements lineage.Store.
+func (s *Store) Split(ctx context.Context, from, reason string) error {
+	return s.change(ctx, func(l *lineage.Lineage) *audit.Entry {
+		if l.ID != from {
+			return nil
+		}
+		l.ID, l.Parent, l.BeganAt, l.Index, l.IsSplit = lineage.NewID(), from, s.core.Timestamp(), 0, true
+		l.Detail = fmt.Sprintf("%.500s", reason)
+		e := audit.OfServer(audit.LineageSplit, l.ID)
+		e.Changes.Value("parent", "", from)
+		return e
+	})
+}
+
+// change commits what edit makes of the lineage, if that differs. A restore is committed first.
+func (s *Store) change(ctx context.Context, edit func(*lineage.Lineage) *audit.Entry) error {
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	term := s.core.Term()
+	if term == 0 {
+		return core.ErrNotLeader
+	}
+	s.mu.Lock()
+	was, isStored := s.current, s.restored == nil
+	s.mu.Unlock()
+	if !isStored {
+		e := audit.OfServer(audit.LineageRestored, was.ID)
+		e.Changes.Value("parent", "", was.Parent)
+		e.Changes.Value("index", "", was.Index)
+		e.Changes.Value("data_until", "", was.DataUntil.Format(time.RFC3339Nano))
+		e.Changes.Value("copy", false, was.Mode == lineage.RequestedCopy)
+		if err := s.commit(audit.WithActor(ctx, audit.Actor{Type: audit.Server, Name: "restore"}), term, &was, e); err != nil {
+			return err
+		}
+	}
+	l := was
+	if e := edit(&l); l != was {
+		return s.commit(ctx, term, &l, e)
+	}
+	return nil
+}
+
+func (s *Store) commit(ctx context.Context, term uint64, l *lineage.Lineage, e *audit.Entry) error {
+	if err := s.core.RequireProtocol(protocol.Release0_4, record.Lineage.Plural); err != nil {
+		return err
+	}
+	c := command.Records{Account: command.ServerAccount}
+	c.Put(record.Lineage.Key(), record.Lineage.Clear(l))
+	return s.core.ProposeChange(context.WithoutCancel(ctx), term, command.AppendRecords(nil, &c), e) // the lock must outlast it
+}
+
+// Report is the condition.Reporter of a copy.
+func (s *Store) Report(survey *condition.Survey) error {
+	l := s.core.Lineage()
+	c := condition.Condition{
+		Kind: condition.CopyHeld, Subject: condition.Subject{Type: condition.OfServer}, Since: l.RestoredAt, Command: condition.Command("activate"),
+		Cause: fmt.Sprintf("The server is a copy with the data up to %s, and sends nothing: %s.", l.DataUntil.Format(time.RFC3339), l.Reason()),
+	}
+	switch l.Mode {
+	case lineage.Active:
+		return nil
+	case lineage.RequestedCopy:
+		c.Kind = condition.Copy
+	case lineage.OriginalAlive:
+		c.Advice = "To replace the original, stop it. Then stop this server and restore again with --replace, or activate it and lose what the original has accepted since."
+	case lineage.OriginalAhead:
+		c.Advice = "To get that data, stop this server and restore again with --replace. To continue without the data, activate this server."
+	case lineage.CheckingSuccessor, lineage.Replaced:
+		c.Since, c.Cause = time.Time{}, "The server is a copy, and sends nothing: "+l.Reason()+"."
+		c.Advice = "Stop this server, because its data is out of date. Activate it only if the restored server was a drill, and stop that server first."
+	}
+	if l.Mode.IsCheck() { // activating the server would skip the check
+		c.Kind, c.Command, c.Advice = condition.Copy, "", "Wait for the result."
+	}
+	survey.Add(c)
+	return nil
+}
