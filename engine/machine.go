@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/errors/oserror"
 
 	"github.com/harepost/harepost/engine/internal/delivery/dispatch"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/wal"
 )
@@ -27,7 +28,14 @@ func (m machine) Commit(batch []Committed) {
 
 // Lead implements Machine.
 func (m machine) Lead(term uint64) error {
-	if err := m.commits.between(func() error { return m.beginTerm(term) }); err != nil {
+	err := m.commits.between(func() error {
+		// A damaged record does not prevent a start, and the backups report it.
+		if storeID, _ := catalog.ReadStoreID(m.state()); storeID != "" && m.opts.HasSuccessor != nil {
+			m.lineages.CheckForSuccessor(storeID, m.opts.HasSuccessor)
+		}
+		return m.beginTerm(term)
+	})
+	if err != nil {
 		return err
 	}
 	ctx := context.Background()
@@ -39,7 +47,10 @@ func (m machine) Lead(term uint64) error {
 }
 
 // Follow implements Machine.
-func (m machine) Follow() error { return m.commits.between(m.endTerm) }
+func (m machine) Follow() error {
+	defer m.lineages.EndSuccessorCheck() // the next leader checks again
+	return m.commits.between(m.endTerm)
+}
 
 // Lost implements Machine.
 func (m machine) Lost(cookies []any) { m.commits.drop(cookies, errLost) }

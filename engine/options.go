@@ -43,8 +43,8 @@ type Options struct {
 	// ShipsLog, the log is kept until the program has read it. Other programs leave both false.
 	BacksUp, ShipsLog bool
 
-	// HasSuccessor is for the harepost program too. Open calls it before the first delivery. If it
-	// returns true, the engine is a copy until the program has checked whether that successor runs.
+	// HasSuccessor is for the harepost program too. A new leader calls it before its first delivery.
+	// If it returns true, the engine is a copy until the program has checked whether that successor runs.
 	HasSuccessor lineage.SuccessorLookup
 
 	// DevLoopback lets every account send to loopback without a verified domain. It is meant for

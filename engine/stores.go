@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/upkeep/space"
 	"github.com/harepost/harepost/engine/state"
 )
@@ -60,10 +59,6 @@ func (e *Engine) openStores(dir string) error {
 	}
 	if err != nil {
 		return errors.Join(err, log.Close(), st.Close())
-	}
-	// A damaged record does not prevent a start, and the backups report it.
-	if storeID, _ := catalog.ReadStoreID(st); storeID != "" && e.opts.HasSuccessor != nil {
-		e.lineages.CheckForSuccessor(storeID, e.opts.HasSuccessor)
 	}
 	e.log, e.core.Log = log, log
 	e.openFeed()

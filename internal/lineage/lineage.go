@@ -61,7 +61,7 @@ const (
 
 	// A starting server checks whether its successor still runs. A successor is a server that was restored
 	// from this one, and became active by itself while this one was down.
-	CheckingSuccessor Mode = "looking_for_successor" // only in memory, on each node
+	CheckingSuccessor Mode = "looking_for_successor" // only in the leader's memory
 	Replaced          Mode = "replaced"
 )
 
@@ -117,7 +117,7 @@ type Store interface {
 	Current() Lineage
 
 	// FinishCheck sets the mode that a check has found. It does nothing if the server was activated
-	// meanwhile. A follower may end its own CheckingSuccessor with Active.
+	// meanwhile.
 	FinishCheck(ctx context.Context, result Mode, detail string) error
 
 	// Activate makes a copy active, and reports whether the server was a copy.

@@ -45,7 +45,6 @@ type Options struct {
 	LogInterval time.Duration // between two uploads of the log; 0 for none
 	IsEncrypted bool
 	DataDir     string // only for the conditions; may be empty
-	StoreID     string // as HasSuccessor was given it, because a follower cannot ask its Source
 }
 
 const (
@@ -156,9 +155,6 @@ func (s *Scheduler) Run(ctx context.Context) {
 	probing.Go(func() { s.keepProbing(ctx) })
 	hasChecked, recent := false, trail(nil)
 	repeat(ctx, pollInterval, func() {
-		if l := s.Lineages.Current(); l.Mode == lineage.CheckingSuccessor {
-			_ = s.checkSuccessor(ctx, l) // the next step tries again
-		}
 		for ctx.Err() == nil && s.Source.IsLeader() {
 			l := s.Lineages.Current()
 			if l.Mode == lineage.Active {
@@ -166,11 +162,18 @@ func (s *Scheduler) Run(ctx context.Context) {
 				recent = nil
 				continue
 			}
-			needsCheck := l.Mode == lineage.CheckingOriginal || l.Mode == lineage.TargetUnreadable && !hasChecked
+			check := s.checkOriginal
+			if l.Mode == lineage.CheckingSuccessor {
+				check = s.checkSuccessor
+			}
+			needsCheck := l.Mode.IsCheck() || l.Mode == lineage.TargetUnreadable && !hasChecked
 			if !needsCheck {
 				break
 			}
-			if err := s.checkOriginal(ctx, l); err != nil { // the next step or the next leader tries again
+			checking, stop := while(ctx, func() bool { return s.Source.IsLeader() && s.Lineages.Current().Mode == l.Mode })
+			err := check(checking, l)
+			stop()
+			if err != nil { // the next step or the next leader tries again
 				return
 			}
 			hasChecked = true

@@ -154,7 +154,6 @@ func startServer(t *testing.T, dir, store, date string, prepare ...func(*server)
 		p(s)
 	}
 	if l := s.Current(); l.Mode == lineage.Active && HasSuccessor(s, store, l.ID, s.Now(), s.options.Logger) {
-		s.options.StoreID = store
 		must.NoError(t, s.FinishCheck(t.Context(), lineage.CheckingSuccessor, ""))
 	}
 	s.Scheduler = New(s.options)

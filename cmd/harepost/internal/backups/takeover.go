@@ -2,7 +2,6 @@ package backups
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -48,8 +47,6 @@ func within[T any](ctx context.Context, t Target, timeout time.Duration, read fu
 
 // checkOriginal decides whether a restored server becomes active.
 func (s *Scheduler) checkOriginal(ctx context.Context, l lineage.Lineage) error {
-	ctx, stop := while(ctx, func() bool { return s.Source.IsLeader() && s.Lineages.Current().Mode == l.Mode })
-	defer stop()
 	storeID, err := s.Source.StoreID(ctx)
 	result, detail := lineage.Active, ""
 	if err == nil {
@@ -181,12 +178,13 @@ func findSuccessors(ctx context.Context, t Target, storeFolder, id string, now t
 	return successors, nil
 }
 
-// checkSuccessor decides whether a server with a successor starts. Only the leader can commit that it
-// does not, so a follower repeats the check until the leader has decided.
+// checkSuccessor decides whether a server with a successor becomes active.
 func (s *Scheduler) checkSuccessor(ctx context.Context, l lineage.Lineage) error {
-	ctx, stop := while(ctx, func() bool { return s.Lineages.Current().Mode == l.Mode })
-	defer stop()
-	storeFolder := storePrefix + s.StoreID
+	storeID, err := s.Source.StoreID(ctx)
+	if err != nil {
+		return err
+	}
+	storeFolder := storePrefix + storeID
 	b, err := within(ctx, s.Target, checkTimeout, func(ctx context.Context) (beat, error) {
 		successors, err := findSuccessors(ctx, s.Target, storeFolder, idOf(l.ID), s.Source.Now())
 		if len(successors) == 0 {
@@ -200,8 +198,6 @@ func (s *Scheduler) checkSuccessor(ctx context.Context, l lineage.Lineage) error
 		return ctx.Err()
 	case err != nil:
 		s.Logger.Warn("the server starts without knowing whether the server that has replaced it still runs", "error", err)
-	case b.name != "" && !s.Source.IsLeader():
-		return errors.New("only the leader can make the server a copy")
 	case b.name != "":
 		return s.finishCheck(ctx, lineage.Replaced, "the restored server has written "+s.Target.Locate(b.name))
 	}

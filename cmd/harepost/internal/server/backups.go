@@ -36,12 +36,22 @@ func (srv *Server) newBackups() *backups.Scheduler {
 	return backups.New(o)
 }
 
-// hasSuccessor is the engine's lineage.SuccessorLookup.
+// hasSuccessor is the engine's lineage.SuccessorLookup. An ordinary failover does not wait for the
+// target, because it is too short for a restored server to take over.
 func (srv *Server) hasSuccessor(storeID, lineageID string) bool {
-	o := &srv.cfg.backups
-	o.StoreID = storeID
-	return o.Target != nil && backups.HasSuccessor(o.Target, storeID, lineageID, time.Now(), srv.log)
+	if srv.cfg.backups.Target == nil {
+		return false
+	}
+	if srv.cluster != nil {
+		if at := srv.cluster.followedAt.Load(); at != nil && time.Since(*at) < maxFailoverTime {
+			return false
+		}
+	}
+	return backups.HasSuccessor(srv.cfg.backups.Target, storeID, lineageID, time.Now(), srv.log)
 }
+
+// maxFailoverTime is shorter than the 22 s of silence after which a restored server takes over.
+const maxFailoverTime = 10 * time.Second
 
 // lineage returns the lineage of the server's data.
 func (srv *Server) lineage() lineage.Lineage {

@@ -43,6 +43,8 @@ type clusterNode struct {
 	stopped chan error                              // receives the reason if the cluster rejects this node; capacity 1
 	peers   atomic.Pointer[fasthttp.RequestHandler] // nil until the API is created
 	trail   audit.Trail                             // set before the membership starts
+
+	followedAt atomic.Pointer[time.Time] // when this node last heard from another leader; nil if never
 }
 
 // start starts managing the membership. Call it once raft runs.
@@ -128,6 +130,9 @@ func (srv *Server) monitorNode() (stop func()) {
 			case now := <-ticker.C:
 				if certs := srv.cluster.certs; certs != nil {
 					certs.WarnOfEnd()
+				}
+				if st := srv.cluster.adapter.Standing(); st.Leader != "" && st.Leader != st.Node {
+					srv.cluster.followedAt.Store(new(now.Add(-st.Contact)))
 				}
 				if r := srv.cluster.adapter.Reign(); r != term {
 					term, elected = r, now

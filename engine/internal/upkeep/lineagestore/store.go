@@ -119,8 +119,8 @@ func (s *Store) Reload(st *state.State) error {
 	return nil
 }
 
-// CheckForSuccessor makes this node a copy until FinishCheck, if lookup finds a successor. The engine
-// calls it at its start, before the first delivery.
+// CheckForSuccessor makes this node a copy until FinishCheck, if lookup finds a successor. A new
+// leader calls it before its first delivery.
 func (s *Store) CheckForSuccessor(storeID string, lookup lineage.SuccessorLookup) {
 	if l := s.Current(); l.Mode == lineage.Active && lookup(storeID, l.ID) {
 		s.update(func() { s.checksSuccessor = true })
@@ -132,7 +132,7 @@ func (s *Store) update(change func()) {
 	s.mu.Lock()
 	change()
 	l, wasCopy := s.current, s.core.IsCopy()
-	if l.Mode != lineage.Active { // the leader has committed its result
+	if l.Mode != lineage.Active { // the result is committed
 		s.checksSuccessor = false
 	}
 	if s.checksSuccessor {
@@ -145,8 +145,8 @@ func (s *Store) update(change func()) {
 	}
 }
 
-// endSuccessorCheck ends the mode lineage.CheckingSuccessor, and reports whether this node was in it.
-func (s *Store) endSuccessorCheck() (wasChecking bool) {
+// EndSuccessorCheck ends the mode lineage.CheckingSuccessor, and reports whether this node was in it.
+func (s *Store) EndSuccessorCheck() (wasChecking bool) {
 	s.update(func() { wasChecking, s.checksSuccessor = s.checksSuccessor, false })
 	return wasChecking
 }
@@ -176,7 +176,7 @@ func (s *Store) Adopt(ctx context.Context) error {
 
 // FinishCheck implements lineage.Store.
 func (s *Store) FinishCheck(ctx context.Context, result lineage.Mode, detail string) error {
-	if result == lineage.Active && s.endSuccessorCheck() {
+	if result == lineage.Active && s.EndSuccessorCheck() {
 		return nil
 	}
 	return s.change(ctx, func(l *lineage.Lineage) *audit.Entry {
@@ -195,7 +195,7 @@ func (s *Store) FinishCheck(ctx context.Context, result lineage.Mode, detail str
 // Activate implements lineage.Store.
 func (s *Store) Activate(ctx context.Context) (wasCopy bool, _ error) {
 	err := s.change(ctx, func(l *lineage.Lineage) *audit.Entry {
-		wasCopy = s.endSuccessorCheck()
+		wasCopy = s.EndSuccessorCheck()
 		was := l.Mode
 		if was == lineage.Active {
 			return nil
