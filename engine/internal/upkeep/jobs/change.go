@@ -31,8 +31,11 @@ func (s *Service) Change(ctx context.Context, a account.ID, id delivery.ID, c *a
 			return delivery.Delivery{}, err
 		}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	unlock, err := s.locks.lockDeliveries(ctx, a, id)
+	if err != nil {
+		return delivery.Delivery{}, err
+	}
+	defer unlock()
 	term, now := s.core.Term(), s.core.Timestamp()
 	d, err := s.decide(a, id, c, now)
 	if err == nil {
@@ -255,7 +258,7 @@ func (s *Service) decideListed(listed *delivery.Delivery, c *amend.Change, now t
 const maxStepBytes = 256 << 10
 
 // stepChange changes the deliveries of a page, or its first ones if their records are large. It
-// returns how many have matched, and whether the job has ended. The caller holds mu.
+// returns how many have matched, and whether the job has ended. The caller has locked the account.
 func (s *Service) stepChange(ctx context.Context, term uint64, w *work, page delivery.Page) (matched int, last bool, err error) {
 	j := &w.job
 	c, err := s.changeOf(j)

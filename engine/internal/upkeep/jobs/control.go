@@ -51,7 +51,7 @@ func (s *Service) admitReplays(a account.ID) error {
 	return nil
 }
 
-// prepareReplays must precede a command that replays deliveries. The caller holds mu.
+// prepareReplays must precede a command that replays deliveries. The caller has locked them.
 func (s *Service) prepareReplays(a account.ID, ids []delivery.ID) error {
 	if err := s.checkQueues(a, ids); err != nil {
 		return err
@@ -74,11 +74,13 @@ func (s *Service) Cancel(ctx context.Context, a account.ID, id delivery.ID) (del
 func (s *Service) controlOne(ctx context.Context, a account.ID, id delivery.ID, k job.Kind,
 	allowed func(*state.State, *state.Stored) error, errRaced error,
 ) (delivery.Delivery, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	term := s.core.Term()
-	err := s.checkDelivery(a, id, allowed)
+	unlock, err := s.locks.lockDeliveries(ctx, a, id)
 	if err != nil {
+		return delivery.Delivery{}, err
+	}
+	defer unlock()
+	term := s.core.Term()
+	if err := s.checkDelivery(a, id, allowed); err != nil {
 		return delivery.Delivery{}, err
 	}
 	c := command.Control{Kind: k, Account: a, At: s.core.Timestamp().UnixMilli(), IDs: []delivery.ID{id}}

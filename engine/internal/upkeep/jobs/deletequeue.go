@@ -54,8 +54,7 @@ type queueKey struct {
 
 // startDeletion returns the job that deletes a queue. The number of queues bounds such jobs.
 func (s *Service) startDeletion(ctx context.Context, term uint64, a account.ID, q *queue.Queue) (job.ID, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.locks.lockAccount(a)()
 	if id := s.core.State().QueueDeletion(a, q.Name); id != 0 {
 		return id, nil
 	}
@@ -72,7 +71,7 @@ func (s *Service) startDeletion(ctx context.Context, term uint64, a account.ID, 
 const maxFruitlessSteps = 10
 
 // stepDeletion pauses a queue, cancels its next deliveries, or deletes it. Without the pause, each
-// cancellation would start the next delivery. The caller holds mu.
+// cancellation would start the next delivery. The caller has locked the account.
 func (s *Service) stepDeletion(ctx context.Context, term uint64, w *work) (last bool, err error) {
 	a, name := w.account, w.job.Filter.Queue
 	if actor, ok := s.deleters.Load(queueKey{a, name}); ok {
@@ -115,7 +114,7 @@ func (s *Service) stepDeletion(ctx context.Context, term uint64, w *work) (last 
 }
 
 // checkQueues returns queues.ErrDeleting if one of the deliveries belongs to a queue that is being
-// deleted. Its replay would only turn a dead letter into a canceled delivery. The caller holds mu.
+// deleted. Its replay would only turn a dead letter into a canceled delivery. The caller has locked them.
 func (s *Service) checkQueues(a account.ID, ids []delivery.ID) error {
 	memory := s.core.State()
 	if len(memory.JobsWhere(a, func(j *job.Job) bool { return j.Status == job.Running && j.DeletesQueue() })) == 0 {

@@ -55,7 +55,7 @@ type Service struct {
 	reader *reads.Reader
 	opts   Options
 
-	mu    sync.Mutex // held from checking deliveries or jobs until their change is committed
+	locks changeLocks
 	pacer *pacer
 
 	recoveries keylock.Locks[appKey] // see recoverNow
@@ -153,8 +153,7 @@ func (s *Service) newJob(a account.ID, k job.Kind, f delivery.Filter, ratePerSec
 
 // start commits a result of newJob, if the cluster can read it and the account may run another job.
 func (s *Service) start(ctx context.Context, j job.Job) (job.Job, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.locks.lockAccount(j.Account)()
 	term := s.core.Term()
 	if need := filters.Need(&j.Filter); need.Version > 0 {
 		if err := s.core.RequireProtocol(need.Version, need.Feature); err != nil {
@@ -168,7 +167,7 @@ func (s *Service) start(ctx context.Context, j job.Job) (job.Job, error) {
 	return s.create(ctx, term, j)
 }
 
-// create commits a new job. The caller holds mu.
+// create commits a new job. The caller has locked the account.
 func (s *Service) create(ctx context.Context, term uint64, j job.Job) (job.Job, error) {
 	if err := s.core.ProposeChange(ctx, term, command.AppendPutJob(nil, &j), describeStart(&j)); err != nil {
 		time.AfterFunc(jobRetry, s.Wake) // if only the caller has given up, the job still starts
@@ -233,8 +232,7 @@ func (s *Service) CancelJob(ctx context.Context, a account.ID, id job.ID) (job.J
 
 // cancelJob is CancelJob with the reason why the server ends the job, if it does.
 func (s *Service) cancelJob(ctx context.Context, a account.ID, id job.ID, reason string) (job.Job, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.locks.lockAccount(a)()
 	term := s.core.Term()
 	j, ok := s.core.State().Job(a, id)
 	if !ok {

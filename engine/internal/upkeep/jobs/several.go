@@ -33,10 +33,13 @@ func (s *Service) Control(ctx context.Context, a account.ID, k job.Kind, ids []d
 			return nil, err
 		}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	unlock, err := s.locks.lockDeliveries(ctx, a, ids...)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
 	term, fitting := s.core.Term(), narrow(k, delivery.Filter{})
-	ids, err := s.selectDeliveries(a, ids, func(st *state.State, f *state.Stored) error {
+	ids, err = s.selectDeliveries(a, ids, func(st *state.State, f *state.Stored) error {
 		if !fitting.Wants(f.Status) {
 			return core.ErrNotFound
 		} else if k == job.Replay {

@@ -54,8 +54,7 @@ func (s *Service) stepDeliveries(ctx context.Context, w *work) (time.Time, error
 	if limit == 0 {
 		return due, nil
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.locks.lockAccount(j.Account)()
 	term := s.core.Term()
 	current, ok := s.core.State().Job(j.Account, j.ID)
 	if !ok || current.Status != job.Running {
@@ -74,7 +73,7 @@ func (s *Service) stepDeliveries(ctx context.Context, w *work) (time.Time, error
 }
 
 // commitStep changes up to limit deliveries. It returns their number, and whether the job has ended.
-// The caller holds mu.
+// The caller has locked the account.
 func (s *Service) commitStep(ctx context.Context, term uint64, w *work, j *job.Job, limit int) (visited int, last bool, err error) {
 	if j.DeletesQueue() {
 		last, err = s.stepDeletion(ctx, term, w)

@@ -120,8 +120,7 @@ func (t Tasks) Count(a account.ID, sel fanout.Selection, from delivery.ID) (fano
 
 // enqueue commits a job of messages behind the earlier ones of its endpoint or application.
 func (s *Service) enqueue(ctx context.Context, term uint64, j job.Job) (job.Job, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.locks.lockAccount(j.Account)()
 	if err := s.core.State().CheckJobCapacity(&j); err != nil {
 		return job.Job{}, fmt.Errorf("%w: %w", core.ErrTooMany, err)
 	}
