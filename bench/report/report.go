@@ -192,8 +192,9 @@ const (
 	GeneratorCPU     = "generator_cpu_us_per_send"
 	RSS              = "rss_bytes"
 	PeakRSS          = "peak_rss_bytes"
-	HeapBytes        = "heap_bytes" // Go's live heap
-	DataBytes        = "data_bytes" // the log and the state on disk
+	HeapBytes        = "heap_bytes"               // Go's live heap
+	DataBytes        = "data_bytes"               // the log and the state on disk
+	StoredBytes      = "stored_bytes_per_message" // in a backup after the round
 	WrittenBytes     = "written_bytes"
 	WrittenPerByte   = "written_per_payload_byte"
 	SyncRate         = "syncs_per_second"
@@ -231,6 +232,7 @@ var Metrics = []Metric{
 	{PeakRSS, "peak RSS", "B", Lower, false},
 	{HeapBytes, "Go heap", "B", Lower, false},
 	{DataBytes, "data on disk", "B", Lower, false},
+	{StoredBytes, "stored per message", "B", Lower, true},
 	{StartTime, "ready after", "ms", Lower, true},
 	{DrainTime, "drain", "ms", Lower, false},
 	{Accepted, "accepted", "", Neither, false},

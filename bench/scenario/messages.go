@@ -67,6 +67,9 @@ func (m *Messages) Execute(ctx context.Context, s *bench.Session) error {
 		if !report.IsBaseline(p.System) {
 			plans[i] = withMessages(p, m.Applications)
 			plans[i].Generator.EventIDs = true
+			if !m.Aged {
+				plans[i].Run = runAndMeasureStore(s)
+			}
 		}
 	}
 	if err := s.MeasureCeiling(ctx, plans[len(plans)-1].Generator); err != nil {
@@ -79,6 +82,23 @@ func (m *Messages) Execute(ctx context.Context, s *bench.Session) error {
 		return m.compareInboxes(ctx, s, plans)
 	}
 	return s.Interleave(ctx, plans...)
+}
+
+// runAndMeasureStore returns a Plan.Run that adds the stored bytes of a message to an ordinary round.
+// It measures a backup, because the size of a running server's files depends on its compactions.
+func runAndMeasureStore(s *bench.Session) func(context.Context, *bench.Measurement, int) (report.Round, error) {
+	return func(ctx context.Context, b *bench.Measurement, number int) (report.Round, error) {
+		if err := b.RunLoad(ctx, s.Progress.Watch(b.Plan, number)); err != nil {
+			return report.Round{}, err
+		}
+		r, err := b.Finish(ctx, number)
+		if err != nil || b.Generated.Accepted == 0 {
+			return r, err
+		}
+		bytes, err := b.Testbed.System.BackupBytes(ctx)
+		r.Values[report.StoredBytes] = float64(bytes) / float64(b.Generated.Accepted)
+		return r, err
+	}
 }
 
 // inboxVariant labels the rounds with inboxes.

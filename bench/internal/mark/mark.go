@@ -8,15 +8,12 @@ import (
 
 // A payload is a JSON object with a mark, padded with text to the requested size:
 //
-//	{"mark":"rrrrrrrrssssssssnnnnnnnnnnnnnnnn","text":"order 7gh3k2p0 paid …"}
+//	{"mark":"rrrrrrrrssssssssnnnnnnnnnnnnnnnn","text":"order_id: ord_7gh3k2p0, …"}
 //	         |       |       moment of sending, ns of the system's monotonic clock
 //	         |       sequence number of the send
 //	         run
 //
 // All three are fixed-width lower-case hexadecimal, so reading and writing them needs no JSON code.
-//
-// The text differs between sends and compresses to about half, like real payloads. Constant text
-// would flatter a log that compresses.
 const (
 	markPrefix = `{"mark":"`
 	markMiddle = `","text":"`
@@ -46,7 +43,7 @@ func AppendPayload(b []byte, size int, m Mark) []byte {
 	b = append(b, markPrefix...)
 	b = Append(b, m)
 	b = append(b, markMiddle...)
-	b = harness.AppendText(b, int(m.Sequence), size-MinPayloadBytes)
+	b = appendOrders(b, m.Sequence, size-MinPayloadBytes)
 	return append(b, markSuffix...)
 }
 

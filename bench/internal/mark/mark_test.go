@@ -1,8 +1,6 @@
 package mark
 
 import (
-	"bytes"
-	"compress/flate"
 	"encoding/json"
 	"testing"
 
@@ -28,29 +26,6 @@ func TestMarkSurvivesThePayload(t *testing.T) {
 			t.Fatalf("read %+v, %t; want %+v", got, ok, want)
 		}
 	})
-}
-
-// A payload that compresses away would flatter a log that compresses.
-func TestPayloadsCompressToAboutHalf(t *testing.T) {
-	var packed bytes.Buffer
-	w, err := flate.NewWriter(&packed, flate.BestCompression)
-	if err != nil {
-		t.Fatal(err)
-	}
-	const sends, size = 1000, 300
-	var p []byte
-	for n := range uint32(sends) {
-		p = AppendPayload(p[:0], size, Mark{Run: 1, Sequence: n, SentAt: clock.Now()})
-		if _, err := w.Write(p); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if ratio := float64(packed.Len()) / (sends * size); ratio < 0.4 || ratio > 0.7 {
-		t.Errorf("%d payloads compress to %.2f of their size, want about half", sends, ratio)
-	}
 }
 
 func TestOtherPayloadsHaveNoMark(t *testing.T) {

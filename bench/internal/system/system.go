@@ -43,8 +43,10 @@ type System struct {
 
 	// Profile, if not nil, writes a CPU profile of the next d to path.
 	Profile func(ctx context.Context, path string, d time.Duration) error
-	Stop    func() error
-	Kill    func() error // sends SIGKILL; nil except for a single engine
+	// BackupBytes, if not nil, returns the size of a new backup of the engine.
+	BackupBytes func(ctx context.Context) (int64, error)
+	Stop        func() error
+	Kill        func() error // sends SIGKILL; nil except for a single engine
 }
 
 // Usage returns the sum over the system's processes.
@@ -153,6 +155,16 @@ func StartEngine(ctx context.Context, name string, o Config, accounts int, dir s
 		Profile: func(ctx context.Context, path string, d time.Duration) error {
 			return fetchProfile(ctx, pprofAddr, path, d)
 		},
+		BackupBytes: func(ctx context.Context) (int64, error) {
+			c, err := server.Client("")
+			if err != nil {
+				return 0, err
+			}
+			defer c.CloseIdleConnections()
+			var size byteCount
+			err = c.Backup(ctx, &size)
+			return int64(size), err
+		},
 		Stop: func() error { return stopServer(server.Stop) },
 		Kill: func() error { server.Kill(); return nil },
 	}
@@ -163,6 +175,14 @@ func StartEngine(ctx context.Context, name string, o Config, accounts int, dir s
 		return nil, errors.Join(err, s.Stop())
 	}
 	return s, nil
+}
+
+// A byteCount is a writer that only counts.
+type byteCount int64
+
+func (n *byteCount) Write(p []byte) (int, error) {
+	*n += byteCount(len(p))
+	return len(p), nil
 }
 
 // stopServer calls stop with a new timeout, since the run's context may already be done.
