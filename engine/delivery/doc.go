@@ -26,7 +26,8 @@
 //	policy      max attempts, base delay, max delay, timeout (milliseconds)
 //	idempotency key, metadata: strings
 //	labels      count, then each
-//	body bytes  the length of the body, which follows the record where it is kept
+//	body bytes  the length of the body, which follows the record where it is kept;
+//	            a sealed body may be compressed, and this is its length before that
 //	body crc    4 bytes, CRC32C of the body: checked when the body is sent
 //	flow key      string, if there is one
 //	ordering key  string, if there is one

@@ -130,7 +130,8 @@ func (r *Record) Destination() uint64 {
 	return r.Target.Destination()
 }
 
-// StoredBodyBytes returns the length of the stored body, including encryption overhead.
+// StoredBodyBytes returns the length of the stored body, including encryption overhead. A sealed
+// body that was compressed is shorter.
 func (r *Record) StoredBodyBytes() int {
 	if r.Sealed && r.BodyBytes > 0 {
 		return r.BodyBytes + seal.Overhead

@@ -25,6 +25,7 @@ const (
 	ResponseHeaders byte = 4
 	Record          byte = 5 // the confidential part of a record, whose hashed key serves as the id
 	CallbackHeaders byte = 6
+	// 7 is a compressed body, which only the engine reads and writes.
 )
 
 // Overhead is the number of bytes that sealing adds.

@@ -29,5 +29,6 @@
 // Sealing does not protect against an attacker who can read the key file or the memory of the
 // process, or who removes or rolls back whole records. These fields stay in plaintext and must not
 // hold secrets: the target URL, method, idempotency key, labels, metadata, times, sizes, statuses,
-// and the names of accounts and domains.
+// and the names of accounts and domains. The engine compresses each body alone before it seals it,
+// so the stored size also shows how well that body compresses.
 package seal

@@ -133,7 +133,9 @@ func decodeInMemory(c command.Accept) (*InMemory, error) {
 	if err := w.DecodeRecord(&rec); err != nil {
 		return nil, err
 	}
-	if want := rec.StoredBodyBytes(); len(c.Body) != want {
+	want := rec.StoredBodyBytes()
+	isCompressed := rec.Sealed && len(c.Body) > 0 && len(c.Body) < want
+	if len(c.Body) != want && !isCompressed {
 		return nil, fmt.Errorf("state: body of %s has %d bytes, not %d", rec.ID, len(c.Body), want)
 	}
 	return NewInMemory(rec.ID, account.ID(rec.Account), rec.NotBefore, c), nil

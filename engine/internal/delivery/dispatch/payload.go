@@ -9,7 +9,6 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/stored/vault"
-	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -180,7 +179,7 @@ func (w *attempter) openBody(stored []byte) ([]byte, error) {
 	case delivery.BodyCRC(stored) != w.record.BodyCRC:
 		return nil, errors.New("the body does not match its checksum")
 	case w.record.Sealed:
-		return w.cipher.Open(seal.Body, stored)
+		return w.opts.Vault.OpenBody(w.cipher, stored)
 	}
 	return stored, nil
 }

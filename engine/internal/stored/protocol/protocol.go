@@ -6,10 +6,11 @@
 // them, for the error message of an older program.
 //
 // The leader appends that command once every node reads the version, and only when it is needed,
-// because it ends the way back to the previous release. Version 4 is needed as soon as the server
+// because it prevents a downgrade to the previous release. Version 4 is needed as soon as the server
 // has applications. Version 5 begins with a new server's first account, and after an upgrade with
 // the first new API key or the first use of one of its features. A mere send does not begin it:
-// until then, a send does not store the 8 bytes that name its key.
+// until then, a send does not store the 8 bytes that name its key. Version 6 begins with the first
+// body that an encrypted server compresses.
 package protocol
 
 import (
@@ -25,13 +26,14 @@ const (
 	Records    = 3 // records, messages and extended job filters
 	Release0_3 = 4 // one delivery for a message at an endpoint, whose status the history mirrors
 	Release0_4 = 5 // a replayed dead letter that blocks its order goes after the older replayed ones; lineages; work names its key; cron of other dialects
+	Release0_5 = 6 // a body may be compressed before it is encrypted
 
 	// Newest is the newest version that this program reads.
-	Newest = Release0_4
+	Newest = Release0_5
 )
 
 // releases names the first release that reads each version that a command puts into effect.
-var releases = [Newest + 1]string{Release0_3: "0.3.0", Release0_4: "0.4.0"}
+var releases = [Newest + 1]string{Release0_3: "0.3.0", Release0_4: "0.4.0", Release0_5: "0.5.0"}
 
 // StampOf returns the stamp of a version. It is zero if no command puts the version into effect.
 func StampOf(version int) Stamp {

@@ -11,7 +11,6 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/stored/record"
-	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/wire"
 	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/provider"
@@ -36,21 +35,29 @@ const (
 
 // SealPayload returns the content of a message in its stored form.
 func (v *Vault) SealPayload(a account.ID, message delivery.ID, c Content) ([]byte, error) {
-	payload := c.Payload
-	if len(c.Received) > 0 {
-		payload = marked(receivedMark, c.Received, payload)
-	} else if len(c.Params) > 0 || bytes.HasPrefix(payload, []byte(paramsMark)) || bytes.HasPrefix(payload, []byte(receivedMark)) {
-		payload = marked(paramsMark, c.Params, payload)
-	}
 	box, err := v.toWrite(a)
 	if err != nil || box == nil {
-		return payload, err
+		return c.join(), err
 	}
 	d, err := box.Delivery(message)
 	if err != nil {
 		return nil, fmt.Errorf("engine: seal %s: %w", message, err)
 	}
-	return d.Seal(seal.Body, payload), nil
+	var isCompressed bool
+	c.Payload, isCompressed = v.compress(c.Payload)
+	return sealContent(d, c.join(), isCompressed), nil
+}
+
+// join returns the fields of c as one value, which ends with the payload.
+func (c *Content) join() []byte {
+	looksMarked := bytes.HasPrefix(c.Payload, []byte(paramsMark)) || bytes.HasPrefix(c.Payload, []byte(receivedMark))
+	switch {
+	case len(c.Received) > 0:
+		return marked(receivedMark, c.Received, c.Payload)
+	case len(c.Params) > 0 || looksMarked:
+		return marked(paramsMark, c.Params, c.Payload)
+	}
+	return c.Payload
 }
 
 func marked(mark string, field, payload []byte) []byte {
@@ -61,12 +68,13 @@ func marked(mark string, field, payload []byte) []byte {
 
 // OpenPayload reverses SealPayload.
 func (v *Vault) OpenPayload(a account.ID, message delivery.ID, stored []byte, sealed bool) (c Content, err error) {
+	isCompressed := false
 	if sealed {
 		d, err := v.Sealer(a, message)
 		if err != nil {
 			return c, err
 		}
-		if stored, err = d.Open(seal.Body, stored); err != nil {
+		if stored, isCompressed, err = openContent(d, stored); err != nil {
 			return c, err
 		}
 	}
@@ -78,8 +86,11 @@ func (v *Vault) OpenPayload(a account.ID, message delivery.ID, stored []byte, se
 		r.Fixed(len(receivedMark))
 		c.Received = r.Bytes()
 	}
-	c.Payload = r.Rest()
-	return c, r.Err()
+	c.Payload, err = r.Rest(), r.Err()
+	if isCompressed && err == nil {
+		c.Payload, err = v.decompress(c.Payload)
+	}
+	return c, err
 }
 
 // Fill sets the payload and the received request of m.

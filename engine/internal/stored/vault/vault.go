@@ -21,13 +21,16 @@ type Vault struct {
 	core  *core.Core
 	keys  *seal.Keyring // nil if encryption is off
 	boxes sync.Map      // AccountID to *seal.Box
+	zstd  compressor
 
 	lacking map[account.ID]bool // accounts whose stored data key cannot be unwrapped; owned by the applier
 	locked  atomic.Bool         // lacking is not empty
 }
 
 // New returns an empty vault. keys is nil if encryption is off. Call Unlock before using it.
-func New(c *core.Core, keys *seal.Keyring) *Vault { return &Vault{core: c, keys: keys} }
+func New(c *core.Core, keys *seal.Keyring) *Vault {
+	return &Vault{core: c, keys: keys, zstd: newCompressor()}
+}
 
 // Enabled reports whether new data is encrypted.
 func (v *Vault) Enabled() bool { return v.keys != nil }
@@ -184,7 +187,8 @@ func (v *Vault) SealSend(a account.ID, rec *delivery.Record, body []byte) ([]byt
 		return nil, fmt.Errorf("engine: seal %s: %w", rec.ID, err)
 	}
 	rec.SealHeaders(d)
-	body = d.Seal(seal.Body, body)
+	body, isCompressed := v.compress(body)
+	body = sealContent(d, body, isCompressed)
 	rec.BodyCRC = delivery.BodyCRC(body)
 	return body, nil
 }
@@ -248,6 +252,6 @@ func (v *Vault) OpenView(a account.ID, view *delivery.Delivery, w *delivery.Row,
 		return err
 	}
 	view.Headers, view.Callback, view.FailureCallback = rec.Headers, rec.Callback, rec.FailureCallback
-	view.Body, err = d.Open(seal.Body, view.Body)
+	view.Body, err = v.OpenBody(d, view.Body)
 	return err
 }
