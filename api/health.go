@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/timezone"
@@ -90,7 +91,11 @@ func (h *health) check() (refusal string, err error) {
 		return err.Error(), nil
 	case h.o.Cluster != nil && errors.Is(err, engine.ErrNotLeader):
 		if why := h.followerNotReady(); why != "" {
-			return "", h.notReady(why)
+			p := h.notReady(why)
+			if h.engine.Locked() {
+				p.Condition = condition.KeysMissing.Name
+			}
+			return "", p
 		}
 	case err != nil:
 		return "", h.notReady(err.Error())

@@ -62,7 +62,7 @@ func (r *jobRoute) Do(req *transport.Request, res *transport.Result) {
 		fmt.Sscan(how, &res.Status)
 	case "timeout":
 		time.Sleep(req.Timeout)
-		res.Code, res.Detail = transport.CodeTimeout, "no response within the timeout"
+		res.Code, res.Detail, res.TimedOut = transport.CodeTimeout, "no response within the timeout", true
 	case "reset":
 		res.Code = transport.CodeConnectionReset
 	case "closed":

@@ -66,6 +66,9 @@ type Result struct {
 	Local   bool   // the failure has a local cause, such as running out of sockets
 	Detail  string // human-readable; contains no peer data except names from a refused certificate and a proxy's reason
 
+	// TimedOut is true if Request.Timeout has ended the attempt. Other limits give CodeTimeout too.
+	TimedOut bool
+
 	// Connected is true if a connection was established. Otherwise a failure concerns the host
 	// rather than the URL.
 	Connected bool
@@ -135,6 +138,11 @@ type fault struct {
 }
 
 func (f *fault) Error() string { return "transport: " + string(f.code) + ": " + f.detail }
+
+// isRequestTimeout reports whether the request's own timeout is the cause.
+func (f *fault) isRequestTimeout() bool {
+	return f == faultTimeoutDNS || f == faultTimeoutConnect || f == faultTimeoutTLS || f == faultTimeoutWrite || f == faultTimeoutRead
+}
 
 func (f *fault) isLocal() bool {
 	return f == faultNoResources || f == faultClosed || f == faultNoCPU || f == faultInterrupted

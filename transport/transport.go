@@ -121,6 +121,7 @@ func (t *Transport) Do(req *Request, res *Result) {
 		f, res.Outage = cause, cause.outage()
 	}
 	res.Outcome, res.Code, res.Detail = Failed, f.publicCode(), f.detail
+	res.TimedOut = f.isRequestTimeout()
 	res.Local = f.isLocal() || res.Outage != ""
 	res.Postponed = res.Outage != "" || f == faultNoCPU && !res.Connected && !res.Timing.Resent
 	if f.code == CodeAddressBlocked {

@@ -1,6 +1,10 @@
 package fanout
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/harepost/harepost/internal/apicode"
+)
 
 // Errors that the API translates. The engine wraps them with the name of the object.
 var (
@@ -9,7 +13,7 @@ var (
 	ErrLimit       = errors.New("too many")
 	ErrPayloadGone = errors.New("the payload has expired or was expunged")
 	ErrDisabled    = errors.New("the endpoint is disabled: enable it first")
-	ErrMoved       = errors.New("the application has moved")
+	ErrMoved       = errors.New(apicode.AppMoved)
 )
 
 // ErrOversize is the ErrLimit of an object that is too large.

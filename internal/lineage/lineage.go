@@ -11,6 +11,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"github.com/harepost/harepost/internal/apicode"
 )
 
 // A Lineage says where the data has come from. It is zero for a store's first lineage.
@@ -90,7 +92,7 @@ func (l *Lineage) Reason() string {
 }
 
 // ErrCopy is the error of everything that a copy refuses.
-var ErrCopy = errors.New("this server is a copy")
+var ErrCopy = errors.New(apicode.Copy)
 
 // A CopyError is ErrCopy with its reason.
 type CopyError struct {

@@ -62,7 +62,7 @@ func (n *network) Do(req *transport.Request, res *transport.Result) {
 	case status == refuses:
 		res.Code, res.Detail = transport.CodeConnectionRefused, "the target refused the connection"
 	case status == hangs:
-		res.Code, res.Detail = transport.CodeTimeout, "no response within the timeout"
+		res.Code, res.Detail, res.TimedOut = transport.CodeTimeout, "no response within the timeout", true
 	case status == http.StatusOK:
 		res.Status, res.Outcome = status, transport.Delivered
 	default:

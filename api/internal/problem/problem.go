@@ -18,12 +18,15 @@ import (
 
 // A Problem is an error response: a status code and the JSON object {"error", "detail"}.
 type Problem struct {
-	Status     int           `json:"-"`
-	Message    string        `json:"error"`           // A short description of the error
-	Detail     string        `json:"detail,omitzero"` // Further details, such as the invalid value, the allowed values or a remedy
-	RetryAfter time.Duration `json:"-"`               // header Retry-After in whole seconds, rounded up; zero: none
-	Fields     any           `json:"-"`               // a struct with further members, which come first
-	Cause      error         `json:"-"`               // logged with a 500
+	Status  int    `json:"-"`
+	Message string `json:"error"`           // A short description of the error
+	Detail  string `json:"detail,omitzero"` // Further details, such as the invalid value, the allowed values or a remedy
+	// Only from /readyz: the kind of the condition that is the cause, if there is one
+	Condition string `json:"condition,omitzero" schema:"maxLength: 64, examples: [encryption_keys_missing]"`
+
+	RetryAfter time.Duration `json:"-"` // header Retry-After in whole seconds, rounded up; zero: none
+	Fields     any           `json:"-"` // a struct with further members, which come first
+	Cause      error         `json:"-"` // logged with a 500
 }
 
 func (p *Problem) Error() string {

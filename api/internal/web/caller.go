@@ -6,6 +6,7 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/apicode"
 )
 
 // A Scope is what a caller may do, or what a route needs. A caller with the zero value may do
@@ -93,7 +94,7 @@ func (c *Caller) RequireBecause(need Scope, reason string) error {
 	}
 	return &problem.Problem{
 		Status:  fasthttp.StatusForbidden,
-		Message: "insufficient scope",
+		Message: apicode.InsufficientScope,
 		Detail:  subject + " has the scope " + string(c.Scope) + ", and the request needs " + needed,
 	}
 }
@@ -109,7 +110,7 @@ func (c *Caller) RequireFlow(field, key string) error {
 	}
 	return &problem.Problem{
 		Status:  fasthttp.StatusForbidden,
-		Message: "insufficient scope",
+		Message: apicode.InsufficientScope,
 		Detail:  field + ` "` + key + `" is an endpoint's id, which needs the scope full; choose another flow key`,
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/apicode"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/internal/queue"
@@ -160,7 +161,7 @@ const copyRetryAfter = time.Minute
 func (e *Env) copyProblem(err error) *problem.Problem {
 	p := &problem.Problem{
 		Status:     fasthttp.StatusServiceUnavailable,
-		Message:    "this server is a copy",
+		Message:    apicode.Copy,
 		Detail:     "nothing was accepted; use the original server, or have the operator run `harepost activate`",
 		RetryAfter: copyRetryAfter,
 	}

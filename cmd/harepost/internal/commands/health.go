@@ -101,7 +101,8 @@ type readiness struct {
 	Status         string
 	Error          string // instead of Status, if the server is not ready
 	Detail         string
-	AcceptingSends *bool `json:"accepting_sends"` // nil from older servers
+	Condition      string // the kind of condition that keeps the server from being ready, if any
+	AcceptingSends *bool  `json:"accepting_sends"` // nil from older servers
 	Outages        []outage
 	Node           struct {
 		ID     string `json:"node_id"` // empty for a standalone server

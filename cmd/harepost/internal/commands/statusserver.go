@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/apicode"
 	"github.com/harepost/harepost/internal/condition"
-	"github.com/harepost/harepost/internal/lineage"
 )
 
 const (
@@ -61,7 +61,7 @@ func (s *survey) checkClock(date, asked, received time.Time) {
 
 // addRefusalAndOutages adds the conditions that /readyz names, unless the list has them.
 func (s *survey) addRefusalAndOutages() {
-	if strings.HasPrefix(s.ready.Detail, lineage.ErrCopy.Error()) {
+	if apicode.Of(s.ready.Detail) == apicode.Copy {
 		if k := condition.Copy; !s.shows(k.Name) && !s.shows(condition.CopyHeld.Name) {
 			command, advice := "harepost activate", k.Advice
 			if s.ready.Error != "" { // a copy is ready, except while it checks for another server
@@ -81,7 +81,7 @@ func (s *survey) addRefusalAndOutages() {
 
 // addUnreadiness reports a node that is not ready, unless an error among the conditions is the cause.
 func (s *survey) addUnreadiness() {
-	isShown := strings.Contains(s.ready.Detail, "lacks keys") && s.shows(condition.KeysMissing.Name)
+	isShown := s.ready.Condition != "" && s.shows(s.ready.Condition)
 	if s.ready.Error != "" && !isShown {
 		s.addError("server", "harepost health", "The server is not ready: %s", s.ready.Detail)
 	}

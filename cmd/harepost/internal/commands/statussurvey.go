@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -106,7 +105,7 @@ func (s *survey) askServer() {
 	case err == nil && !s.isOperator:
 		s.reasons = append(s.reasons, "only the operator sees all of the server's own conditions: set HAREPOST_ADMIN_TOKEN")
 	case err == nil:
-	case errors.Is(err, client.ErrForbidden) && strings.Contains(err.Error(), "insufficient scope"):
+	case remote.LacksScope(err):
 		s.reasons = append(s.reasons, "these need a key or token with the scope read")
 	case isWithheld(err):
 		s.listFailed = true

@@ -14,7 +14,7 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/apicall"
-	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/internal/apicode"
 	"github.com/harepost/harepost/internal/syserr"
 	"github.com/harepost/harepost/internal/weburl"
 )
@@ -45,12 +45,21 @@ func (c Flags) Explain(err error) error {
 		err = fmt.Errorf("%w%s", err, adviceForUnauthorized(refused.Error()))
 	case refused.RequestID == "" && status != exit.Temporary && !c.Unchecked:
 		err = fmt.Errorf("%w (the response is not Harepost's; %s)", err, c.foreignAdvice())
-	case refused.Status == http.StatusForbidden && strings.Contains(refused.Error(), "insufficient scope"):
+	case LacksScope(refused):
 		err = fmt.Errorf("%w: %s", err, scopeAdvice)
-	case status == exit.Temporary && refused.RetryAfter > 0 && refused.Message != lineage.ErrCopy.Error(): // waiting does not help
+	case status == exit.Temporary && refused.RetryAfter > 0 && refused.Message != apicode.Copy: // waiting does not help
 		err = fmt.Errorf("%w; try again in %s", err, refused.RetryAfter)
 	}
 	return exit.With(status, err)
+}
+
+// LacksScope reports whether the server has refused a request because of the scope of its key.
+func LacksScope(err error) bool {
+	refused, ok := errors.AsType[*client.Error](err)
+	if !ok || refused.Status != http.StatusForbidden {
+		return false
+	}
+	return refused.Message == apicode.InsufficientScope || apicode.Of(refused.Detail) == apicode.InsufficientScope
 }
 
 // ExplainFor is like Explain, but names the resource if it was not found.

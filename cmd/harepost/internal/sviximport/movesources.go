@@ -4,12 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/apicode"
 )
 
 // sourceDelay is the time that a source gets to notice a request. It covers ten polls of the default.
@@ -58,7 +57,7 @@ func (m *mover) countRefused(ctx context.Context, source string) (n int, _ error
 			return 0, fromSource("the refused requests of "+source, err)
 		}
 		for _, r := range page.Data {
-			if (r.App == m.app.ID || r.App == m.app.UID) && strings.HasPrefix(r.Error, fanout.ErrMoved.Error()) {
+			if (r.App == m.app.ID || r.App == m.app.UID) && apicode.Of(r.Error) == apicode.AppMoved {
 				n++
 			}
 		}

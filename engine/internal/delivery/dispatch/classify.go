@@ -59,8 +59,7 @@ func (w *attempter) classify(made *delivery.Attempt) {
 // limits of a proxy, of a slow job's connection and of its slot do not depend on that.
 func (w *attempter) usedUpTimeout() bool {
 	res, timeout := &w.result, w.request.Timeout
-	return res.Code == transport.CodeTimeout && res.ProxyDetail == "" && strings.HasSuffix(res.Detail, " the timeout") &&
-		(res.Connected || res.Latency >= timeout-timeout/10)
+	return res.TimedOut && (res.Connected || res.Latency >= timeout-timeout/10)
 }
 
 // verdict converts the result of an attempt into feedback about its destination.

@@ -142,5 +142,10 @@ func (at *Attempt) showsFailure() bool {
 	if at.Status != fanout.Fail || at.hasRecord() && at.Record.Outcome == delivery.OutcomeRejected && at.HTTPStatus != 0 {
 		return false
 	}
-	return !strings.HasPrefix(at.errorText(), "canceled:")
+	code, _, _ := strings.Cut(at.errorText(), ":")
+	return code != codeCanceled
 }
+
+// codeCanceled is the code of an attempt that has made no request. A stored error is its code, a colon,
+// and a text for people.
+const codeCanceled = "canceled"
