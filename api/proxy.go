@@ -175,7 +175,6 @@ func (s *Server) handleOnLeader(c *web.Call) error {
 		} else if leader != "" && !self && leader != tried && !c.Forwarded {
 			answered, err := s.proxy.forward(s.env.Context, leader, c.HTTP)
 			if answered {
-				c.Relayed = true
 				return s.explainMissingRoute(c, leader)
 			}
 			if err != nil && !errors.Is(err, ErrNotSent) {

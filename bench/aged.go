@@ -27,7 +27,6 @@ type AgedOptions struct {
 	Receiver     netip.AddrPort `json:"receiver"`     // address of each application's endpoint
 	Messages     int            `json:"messages"`
 	PayloadBytes int            `json:"payload_bytes"`
-	ForRelease02 bool           `json:"for_release_0_2,omitempty"` // write only what release 0.2 reads
 }
 
 // An AgedStore holds delivered messages of the last AgedDays. Each round runs on a copy of it.
@@ -41,8 +40,11 @@ type AgedStore struct {
 const agedRest = 5 * time.Minute
 
 // NewAgedStore has a system's own build write an aged store, which is deleted when the session
-// ends. It sets o.Dir and o.ForRelease02.
+// ends. It sets o.Dir.
 func (s *Session) NewAgedStore(ctx context.Context, name string, o AgedOptions) (_ *AgedStore, err error) {
+	if name == report.Against && strings.HasPrefix(s.Options.Against.Harepost, "0.2.") {
+		return nil, errors.New("release 0.2.0 cannot write an aged store: give --against 0.3.0 or later, or remove --aged")
+	}
 	a := new(AgedStore)
 	if a.dir, err = os.MkdirTemp(s.Options.Dir, "bench-*"); err != nil {
 		return nil, fmt.Errorf("create a data directory: %w", err)
@@ -50,9 +52,6 @@ func (s *Session) NewAgedStore(ctx context.Context, name string, o AgedOptions) 
 	s.stores = append(s.stores, a)
 	o.Dir = filepath.Join(a.dir, "data")
 	program := s.Options.For(name).Engine
-	if name == report.Against && strings.HasPrefix(s.Options.Against.Harepost, "0.2.") {
-		program, o.ForRelease02 = s.Options.Engine, true // that release lacks the command
-	}
 	s.Progress.Status("writing %d days of messages for %s …", AgedDays, name)
 	p, err := child.Start(ctx, append(slices.Clone(program), "bench"), "aged-store", o, &a.key)
 	if err == nil {

@@ -74,8 +74,8 @@ func (e *Engine) ChangeAccount(ctx context.Context, id AccountID, c AccountChang
 // change runs under a lock, so it must not call the engine, and must not modify its argument.
 // Deliveries keep the policy with which they were accepted.
 //
-// Besides change's error, it returns ErrNotFound, or an [*UpgradeError] while a node of the cluster
-// runs release 0.2.0.
+// Besides change's error, it returns ErrNotFound, or an [*UpgradeError] while a node's release is
+// not known and the data is still as release 0.2.0 has left it.
 func (e *Engine) ChangeDefaultPolicy(ctx context.Context, id AccountID, change func(*Policy) (*Policy, error)) error {
 	return e.accounts.ChangeDefaultPolicy(ctx, id, change)
 }

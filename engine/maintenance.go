@@ -24,7 +24,7 @@ func (e *Engine) checkDisk(context.Context) error {
 }
 
 // upgradeFanOut puts protocol.Release0_3 into effect on a server that has applications, as soon as
-// all nodes support it. Until then, messages behave as in the previous release.
+// all nodes support it. Until then, messages are refused.
 func (e *Engine) upgradeFanOut(context.Context) (err error) {
 	if e.state().Records().Used() {
 		_, err = e.core.TryProtocol(protocol.Release0_3)

@@ -73,7 +73,6 @@ type Endpoint struct {
 	FailingSince time.Time
 
 	// DisabledReason is DisabledFailing or DisabledByReceiver if the server has disabled the endpoint.
-	// It is not stored while a node of the cluster runs release 0.2.0.
 	DisabledReason string
 
 	// Polling means that the endpoint is read instead of called. Its Target is a placeholder.

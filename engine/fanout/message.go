@@ -25,7 +25,7 @@ type Message struct {
 	Test    bool   // a test event or an example, made for one endpoint; the engine sets it
 
 	// ContentType replaces application/json in its requests, unless it is empty. It must be a legal
-	// header value. It is dropped while a node of the cluster runs release 0.2.0.
+	// header value.
 	ContentType string
 
 	// ScriptParams is the JSON object that transformations get as transformationsParams, or nil. It is

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/go-json-experiment/json"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
@@ -67,30 +66,6 @@ func explainField(err error) error {
 		return problem.Refused(field.Field, field.Reason)
 	}
 	return err
-}
-
-// guardNewKey runs around POST /v1/keys. A leader of release 0.2.0 ignores the options and creates a
-// full key, so a follower withholds and revokes such a key.
-func (h *Handlers) guardNewKey(c *web.Call, next web.Handler) error {
-	if err := next(c); err != nil || !c.Relayed || c.HTTP.Response.StatusCode() != fasthttp.StatusCreated {
-		return err
-	}
-	var created struct {
-		ID    string `json:"id"`
-		Scope string `json:"scope"`
-	}
-	if json.Unmarshal(c.HTTP.Response.Body(), &created) == nil && created.Scope != "" {
-		return nil
-	}
-	if k, err := parseKeyRequest(c, keyScopes); err == nil && k.IsPlain() {
-		return nil
-	}
-	c.HTTP.Response.ResetBody()
-	key, _ := h.credential(&c.HTTP.Request.Header) // the leader has accepted it
-	// A failure is harmless: the key is never shown.
-	h.AskLeader(key, fasthttp.MethodDelete, "/v1/keys/"+created.ID+"?"+string(c.HTTP.URI().QueryString()))
-	leader, _, _ := h.Cluster.Leader()
-	return &engine.UpgradeError{Feature: "keys with a name or a restriction", Node: leader}
 }
 
 // confirmOperatorKey withdraws a new key or token of the operator's account if the admin token

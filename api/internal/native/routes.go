@@ -300,7 +300,7 @@ func (h *Handlers) routes() []web.Route {
 			Description: "Returns a single page. An account has at most 100 keys. Only the first characters of each key are shown.",
 			Out:         web.Out(200, "KeyList", "The complete list"),
 		}},
-		{Method: "POST", Path: "/v1/keys", Access: Account, Scope: web.Full, Handle: h.CreateKey, Around: h.guardNewKey, Doc: web.Doc{
+		{Method: "POST", Path: "/v1/keys", Access: Account, Scope: web.Full, Handle: h.CreateKey, Doc: web.Doc{
 			ID: "createKey", Tag: "Keys and secrets", Summary: "Create an API key",
 			Description: "The key appears only in this response. No request body is required. It inherits the expiry and the bar on payloads of the key " +
 				"that creates it, and cannot exceed them.",

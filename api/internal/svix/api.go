@@ -172,8 +172,6 @@ func begin(c *web.Call) (done bool, err error) {
 		return true, errNoAutoConfig
 	case c.Resource == nil:
 		return true, errNoRoute
-	case rest.IsDryRun(c) && c.Cluster != nil && c.Engine.RequiredProtocol() < dryRunProtocol:
-		return true, errDryRunTooEarly
 	}
 	c.ForwardScheme()
 	// From here on the token is in its usual place, also for a leader of an older release.

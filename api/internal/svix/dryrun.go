@@ -3,8 +3,6 @@ package svix
 import (
 	"strconv"
 
-	"github.com/valyala/fasthttp"
-
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
@@ -35,15 +33,6 @@ func dryRunRoutes() []rest.Route {
 			Out: web.Out(200, "Endpoint", "The endpoint").Or(201, "Endpoint", "The endpoint"), Responses: []string{"Conflict", "StorageFull"},
 		}},
 	}
-}
-
-// dryRunProtocol is the version from which every node knows the parameter dry_run. A leader that
-// runs release 0.2.0 would ignore it, and start the recovery.
-const dryRunProtocol = 4
-
-var errDryRunTooEarly = &rest.Error{
-	Status: fasthttp.StatusServiceUnavailable, Code: "upgrade_required",
-	Detail: "dry_run: a node of the cluster may run release 0.2.0, which would start the task: upgrade all nodes first",
 }
 
 func dry(h rest.Handler) rest.Handler {

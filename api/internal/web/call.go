@@ -26,7 +26,6 @@ type Call struct {
 	Dialect   *Dialect
 	Route     *Route
 	Forwarded bool // by another node; it must not be forwarded again
-	Relayed   bool // the response comes from the leader, to which this node has forwarded the request
 
 	// Context is Env.Context with the actor of the audit trail. Every change must be made with it.
 	Context context.Context

@@ -118,6 +118,10 @@ func (m *Membership) verify(h *Hello) *Refusal {
 	case h.Protocol < Protocol-1 || h.Protocol > Protocol+1:
 		return &Refusal{Why: fmt.Sprintf("node %s runs version %s (protocol %d) and node %s version %s (protocol %d): upgrade one release at a time, and finish all nodes before the next release",
 			h.NodeID, h.Version, h.Protocol, me.NodeID, m.o.Version, Protocol)}
+	case h.commandVersion() < oldestPeerCommands:
+		// It is not final, because the older nodes may be the working cluster, and must not exit.
+		return &Refusal{Why: fmt.Sprintf("node %s runs version %s and node %s version %s: upgrade one release at a time, and first bring all nodes to 0.3.0",
+			h.NodeID, h.Version, me.NodeID, m.o.Version)}
 	case h.NodeID == me.NodeID && h.ClusterID == "" && me.ClusterID != "":
 		return idTaken(h.NodeID, m.o.Address, h.Address, hasEmptyDirectory)
 	case h.NodeID == me.NodeID && h.ClusterID != "" && me.ClusterID == "":

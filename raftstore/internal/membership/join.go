@@ -97,7 +97,7 @@ func (m *Membership) handleJoin(ctx context.Context, r *joinRequest, peer string
 		return notJoined(true, "the --join-token does not match the token of node %s", me.NodeID), nil
 	case r.Hello.ClusterID != "" && r.Hello.ClusterID != me.ClusterID:
 		return notJoined(true, "the directory belongs to the cluster %s, not to %s: use an empty directory", r.Hello.ClusterID, me.ClusterID), nil
-	case r.Hello.Protocol < Protocol-1 || r.Hello.Protocol > Protocol+1:
+	case r.Hello.Protocol < Protocol-1 || r.Hello.Protocol > Protocol+1 || r.Hello.commandVersion() < oldestPeerCommands:
 		return notJoined(true, "%s", m.verify(&r.Hello).Why), nil
 	case m.required.excludes(&r.Hello):
 		return notJoined(true, "%s", tooOld(&r.Hello, m.o.Version).Why), nil

@@ -82,6 +82,5 @@ func waitForMessages(c *web.Call, poll web.Handler) error {
 		if err != nil || !isConnected || !isDue || c.Draining.Err() != nil {
 			return err
 		}
-		c.Relayed = false
 	}
 }

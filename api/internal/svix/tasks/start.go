@@ -12,7 +12,6 @@ import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/rest"
-	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 )
 
@@ -92,9 +91,5 @@ func start(c *rest.Call, sel fanout.Selection) error {
 	if err != nil {
 		return err
 	}
-	task := showTask(&j)
-	if j.Status == engine.JobDone { // no job was stored, so respond as release 0.2.0 does
-		task.Status, task.Data = statuses[engine.JobRunning], nil
-	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusAccepted, task)
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusAccepted, showTask(&j))
 }

@@ -62,9 +62,6 @@ func Write(ctx context.Context, o bench.AgedOptions) (key string, err error) {
 		Now:     w.now,
 		Elapsed: func() time.Duration { return time.Since(began) + span - time.Duration(w.behind.Load()) },
 	}
-	if o.ForRelease02 {
-		options.Replica = release02{}
-	}
 	if w.engine, err = engine.Open(o.Dir, options); err != nil {
 		return "", err
 	}

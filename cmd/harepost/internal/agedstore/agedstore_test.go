@@ -14,7 +14,6 @@ import (
 	"github.com/harepost/harepost/bench"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/test/harnesstest"
 )
 
@@ -59,21 +58,6 @@ func TestWriteDeliversMessagesOfEachApplicationOnEachDay(t *testing.T) {
 				t.Fatalf("message %d is %d days old, has %d bytes and the attempts %+v", i, days, len(m.Payload), attempts.Items)
 			}
 		}
-	}
-}
-
-func TestWriteForRelease02UsesNoNewerProtocol(t *testing.T) {
-	harnesstest.Long(t)
-	o := smallOptions(t)
-	o.ForRelease02 = true
-	_, err := Write(t.Context(), o)
-	must(t, err)
-	// An engine would put the newest protocol into effect.
-	st, err := state.Open(filepath.Join(o.Dir, "state"), state.Options{Logger: slog.New(slog.DiscardHandler)})
-	must(t, err)
-	defer st.Close()
-	if st.Protocol() != 0 || !st.Records().Used() || st.Pending() != 0 {
-		t.Errorf("protocol %d, records %t, %d pending", st.Protocol(), st.Records().Used(), st.Pending())
 	}
 }
 

@@ -203,9 +203,6 @@ func (l *Ledger) AllowAttempts(p Payer, ep *fanout.Endpoint, wanted int) (int, t
 	return int(min(max(available/AttemptBytes(ep), 1), int64(wanted))), 0
 }
 
-// RefuseTask returns the error for a task that cannot wait as long as AllowAttempts asks.
-func (l *Ledger) RefuseTask(wait time.Duration) error { return &Error{l.tasks.bytes, wait} }
-
 // ChargeAttempts charges n attempts of a task. A negative n returns those that were not queued.
 func (l *Ledger) ChargeAttempts(p Payer, ep *fanout.Endpoint, n int) {
 	if !p.IsCustomer() {

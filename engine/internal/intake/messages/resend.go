@@ -12,7 +12,6 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/intake/admission"
 	"github.com/harepost/harepost/engine/internal/intake/budget"
-	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/polling"
@@ -100,17 +99,10 @@ type resends struct {
 
 	byCustomer bool
 	key        uint64 // see delivery.Params.KeyID
-
-	// separate means that a node may run release 0.2.0. There, a resend is a delivery of its own,
-	// which cancels the planned retries.
-	separate bool
 }
 
 func (s *Service) newResends(p budget.Payer, ep *fanout.Endpoint) *resends {
-	return &resends{
-		Service: s, account: p.Account, endpoint: ep, byCustomer: p.IsCustomer(),
-		separate: s.core.State().Protocol() < protocol.Release0_3,
-	}
+	return &resends{Service: s, account: p.Account, endpoint: ep, byCustomer: p.IsCustomer()}
 }
 
 // add adds a message. It returns fanout.ErrLimit if maxPending earlier resends have not finished.
@@ -134,9 +126,6 @@ func (r *resends) add(id delivery.ID, maxPending int) error {
 		}
 		rec, deliveryID := r.recordOf(r.account, id, &m), id.ForEndpoint(r.endpoint.ID)
 		rec.Message.Pooled, rec.KeyID = pooled, r.key
-		if r.separate {
-			rec.Message.Manual, rec.Policy.MaxAttempts, deliveryID = true, 1, r.opts.Intake.NextID(r.core.Now())
-		}
 		r.list.add(&rec, deliveryID, r.endpoint, true)
 		r.ids = append(r.ids, deliveryID)
 		r.tagBytes += budget.TagBytes(m.Tags)
@@ -183,18 +172,11 @@ func (r *resends) commit(ctx context.Context, term uint64, step JobStep, skipped
 	}
 	defer r.opts.Gate.Leave(permit)
 	now := r.core.Now().UnixMilli()
-	if r.separate {
-		resent = len(records)
-		var canceled int
-		canceled, err = r.Service.commit(term, command.AppendResend(nil, &command.Resend{Account: r.account, At: now, Records: records}))
-		r.core.Metrics.CountControl(job.Cancel, canceled, 0)
-	} else {
-		resent, err = r.Service.commit(term, command.AppendRedeliver(nil, &command.Redeliver{
-			Records: records, Skipped: skipped, ByCustomer: r.byCustomer,
-			Step: command.Control{Kind: job.Replay, Account: r.account, At: now, Job: step.Job, After: step.After, Last: step.Last},
-		}))
-		r.core.Metrics.CountControl(job.Replay, resent, 0)
-	}
+	resent, err = r.Service.commit(term, command.AppendRedeliver(nil, &command.Redeliver{
+		Records: records, Skipped: skipped, ByCustomer: r.byCustomer,
+		Step: command.Control{Kind: job.Replay, Account: r.account, At: now, Job: step.Job, After: step.After, Last: step.Last},
+	}))
+	r.core.Metrics.CountControl(job.Replay, resent, 0)
 	if err != nil {
 		return 0, err
 	}

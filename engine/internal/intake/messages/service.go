@@ -126,10 +126,7 @@ func (s *Service) admit(a account.ID) (term uint64, err error) {
 	if err := s.opts.Intake.Admit(a); err != nil {
 		return 0, err
 	}
-	if _, err := s.core.TryProtocol(protocol.Release0_3); err != nil {
-		return 0, err
-	}
-	return term, s.core.RequireProtocol(protocol.Records, "messages") // enough to work as in release 0.2.0
+	return term, s.core.RequireProtocol(protocol.Release0_3, "messages")
 }
 
 // admitTo is admit for deliveries to one endpoint, which must exist and be enabled.

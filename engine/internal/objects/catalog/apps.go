@@ -177,17 +177,16 @@ func (s apps) commitApp(w *write, old, app *fanout.App, reply *fanout.Reply[fano
 }
 
 // DeleteApp deletes an application with its endpoints, and frees its uid. Its payloads and responses
-// are erased in the background, unless a node of the cluster runs release 0.2.0.
+// are erased in the background.
 func (s apps) DeleteApp(ctx context.Context, a account.ID, ref string) error {
 	if s.opts.AppDeleted != nil {
 		defer s.opts.AppDeleted(a)
 	}
 	return s.withAppRef(ctx, a, ref, func(w *write, app *View) error {
-		if erases, err := s.core.TryProtocol(protocol.Release0_3); err != nil {
+		if err := s.core.RequireProtocol(protocol.Release0_3, "deleting an application"); err != nil {
 			return err
-		} else if erases {
-			w.Put((&record.Erasure{App: app.ID, At: s.opts.NewID()}).Encode())
 		}
+		w.Put((&record.Erasure{App: app.ID, At: s.opts.NewID()}).Encode())
 		w.Delete(record.App.Key(app.ID))
 		w.counted = countOf(record.App, record.App.Key(app.ID), -1)
 		describe(w, record.App, &app.App, nil)

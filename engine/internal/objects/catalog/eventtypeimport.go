@@ -30,9 +30,6 @@ func (s eventTypes) ImportEventTypes(ctx context.Context, a account.ID, in fanou
 	}
 	im := typeImport{store: s.store, w: w, given: make(map[string]fanout.EventType), archiveOthers: in.ArchiveOthers}
 	for _, t := range in.Types {
-		if err := s.dropUnreadableGroup(ctx, &t); err != nil {
-			return fanout.TypeChanges{}, err
-		}
 		im.given[t.Name] = t
 	}
 	if err = im.decide(); err == nil && len(w.Changes) > 0 {

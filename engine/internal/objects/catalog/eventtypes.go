@@ -10,9 +10,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/internal/stored/record"
-	"github.com/harepost/harepost/internal/dryrun"
 )
 
 // eventTypes is the part of a Service that manages event types.
@@ -81,25 +79,12 @@ func (s eventTypes) UpdateEventType(ctx context.Context, a account.ID, name stri
 			return err
 		}
 		t.Name, t.CreatedAt, t.UpdatedAt = name, cmp.Or(t.CreatedAt, createdAt, now), now
-		return s.dropUnreadableGroup(ctx, t)
+		return nil
 	})
 	if errors.Is(err, fanout.ErrLimit) {
 		err = fmt.Errorf("%w, with expunge=true, since archived ones count", err)
 	}
 	return t, created, err
-}
-
-// dropUnreadableGroup clears the group of t while a node could not read it. Release 0.2.0 ignores
-// the field, so a request that it accepts must not fail during an upgrade.
-func (s eventTypes) dropUnreadableGroup(ctx context.Context, t *fanout.EventType) error {
-	if _, isDry := dryrun.Of(ctx); isDry || t.GroupName == "" {
-		return nil
-	}
-	usable, err := s.core.TryProtocol(protocol.Release0_3)
-	if !usable {
-		t.GroupName = ""
-	}
-	return err
 }
 
 // DeleteEventType archives an event type, or with expunge deletes it. Endpoints keep its name.

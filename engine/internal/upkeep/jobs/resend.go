@@ -179,35 +179,3 @@ func (s *Service) countInOrder(w *work, ep *fanout.Endpoint, messages []delivery
 	})
 	return n, err
 }
-
-// maxRecoveredNow bounds the messages of recoverNow, as in release 0.2.0.
-const maxRecoveredNow = 10_000
-
-// recoverNow resends a job's messages without storing the job, for a cluster with a node of release
-// 0.2.0. After an error, some of them may have been resent.
-func (s *Service) recoverNow(ctx context.Context, term uint64, j *job.Job, ep *fanout.Endpoint) error {
-	// An application has one recovery at a time, so that each sees the resends of the last.
-	key := appKey{account: j.Account, app: ep.App}
-	if err := s.recoveries.Lock(ctx, key); err != nil {
-		return core.WaitError(err)
-	}
-	defer s.recoveries.Unlock(key)
-	var after delivery.ID
-	for left := maxRecoveredNow; left > 0; {
-		limit, wait := s.opts.Budgets.AllowAttempts(payerOf(j), ep, min(left, MaxStepDeliveries))
-		if limit == 0 {
-			return s.opts.Budgets.RefuseTask(wait)
-		}
-		ids, next, err := s.selectMessages(j, ep, after, limit)
-		if err == nil && len(ids) > 0 {
-			_, err = s.opts.Messages.ResendAll(ctx, term, payerOf(j), ep.App, ep.ID, ids, messages.JobStep{})
-		}
-		if err != nil {
-			return err
-		}
-		if after, left = next, left-len(ids); next.IsZero() {
-			break
-		}
-	}
-	return nil
-}

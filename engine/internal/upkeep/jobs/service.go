@@ -25,7 +25,6 @@ import (
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/audit"
-	"github.com/harepost/harepost/internal/keylock"
 )
 
 // futureSince is how far ahead a filter's Since must be to select future dates. It is more than the
@@ -58,8 +57,7 @@ type Service struct {
 	locks changeLocks
 	pacer *pacer
 
-	recoveries keylock.Locks[appKey] // see recoverNow
-	deleters   sync.Map              // by queueKey, the audit.Actor of the request that waits for a deletion
+	deleters sync.Map // by queueKey, the audit.Actor of the request that waits for a deletion
 
 	worker worker
 }

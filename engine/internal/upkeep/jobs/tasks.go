@@ -44,22 +44,21 @@ func (t Tasks) Start(ctx context.Context, a account.ID, sel fanout.Selection) (j
 	if err := s.core.Space.Ready(); err != nil {
 		return job.Job{}, err
 	}
-	ep, err := s.receiver(a, &sel)
-	if err != nil {
+	if _, err := s.receiver(a, &sel); err != nil {
 		return job.Job{}, err
 	}
 	payer := budget.PayerOf(ctx, a)
 	sel.ByCustomer = payer.IsCustomer()
 	var j job.Job
-	err = s.opts.Budgets.Pay(payer, budget.ChangeBytes, func() (err error) {
-		j, err = s.startTask(ctx, term, a, sel, ep)
+	err := s.opts.Budgets.Pay(payer, budget.ChangeBytes, func() (err error) {
+		j, err = s.startTask(ctx, term, a, sel)
 		return err
 	})
 	return j, err
 }
 
 // startTask is Tasks.Start after admission and payment.
-func (s *Service) startTask(ctx context.Context, term uint64, a account.ID, sel fanout.Selection, ep *fanout.Endpoint) (job.Job, error) {
+func (s *Service) startTask(ctx context.Context, term uint64, a account.ID, sel fanout.Selection) (job.Job, error) {
 	id, err := job.NewID()
 	if err != nil {
 		return job.Job{}, err
@@ -67,15 +66,7 @@ func (s *Service) startTask(ctx context.Context, term uint64, a account.ID, sel 
 	now := s.core.Timestamp()
 	endBy(&sel, now)
 	j := job.Job{ID: id, Account: a, Kind: job.Resend, Messages: &sel, Status: job.Running, Matched: -1, CreatedAt: now, UpdatedAt: now}
-	if sel.Kind == fanout.Failed {
-		if queues, err := s.core.TryProtocol(protocol.Release0_3); err != nil {
-			return job.Job{}, err
-		} else if !queues {
-			j.Status = job.Done
-			return j, s.recoverNow(ctx, term, &j, ep)
-		}
-	}
-	if err := s.core.RequireProtocol(protocol.Release0_3, "replay-missing and bulk-replay"); err != nil {
+	if err := s.core.RequireProtocol(protocol.Release0_3, "recover, replay-missing and bulk-replay"); err != nil {
 		return job.Job{}, err
 	}
 	return s.enqueue(ctx, term, j)
