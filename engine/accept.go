@@ -7,7 +7,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/intake/admission"
+	"github.com/harepost/harepost/engine/internal/limits/admission"
 	"github.com/harepost/harepost/engine/internal/meter"
 	"github.com/harepost/harepost/engine/internal/stored/params"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/engine/internal/intake/admission"
+	"github.com/harepost/harepost/engine/internal/limits/admission"
 	"github.com/harepost/harepost/engine/internal/objects/accounts"
 )
 

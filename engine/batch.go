@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/intake/admission"
+	"github.com/harepost/harepost/engine/internal/limits/admission"
 	"github.com/harepost/harepost/engine/internal/meter"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/intake/budget"
+	"github.com/harepost/harepost/engine/internal/limits/budget"
 )
 
 // WithCustomer marks the calls that an application's customer asks for. The data that they store

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/intake/budget"
-	"github.com/harepost/harepost/engine/internal/upkeep/space"
+	"github.com/harepost/harepost/engine/internal/limits/budget"
+	"github.com/harepost/harepost/engine/internal/limits/space"
 	"github.com/harepost/harepost/transport"
 )
 

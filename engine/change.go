@@ -3,8 +3,8 @@ package engine
 import (
 	"context"
 
+	"github.com/harepost/harepost/engine/internal/operations/jobs"
 	"github.com/harepost/harepost/engine/internal/stored/amend"
-	"github.com/harepost/harepost/engine/internal/upkeep/jobs"
 )
 
 type (

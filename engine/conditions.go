@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"github.com/harepost/harepost/engine/internal/delivery/destinations"
-	"github.com/harepost/harepost/engine/internal/objects/receivers"
+	"github.com/harepost/harepost/engine/internal/operations/receivers"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/phrase"
 )

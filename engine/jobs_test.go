@@ -16,7 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/engine/internal/upkeep/jobs"
+	"github.com/harepost/harepost/engine/internal/operations/jobs"
 )
 
 // A bulk replay gives each delivery a fresh budget: dead after three attempts,

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/views/events"
+	"github.com/harepost/harepost/engine/internal/monitoring/events"
 )
 
 // OperatorAccount is the reserved account that sends operator events. It is created at the first

@@ -9,9 +9,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/harepost/harepost/engine/internal/intake/admission"
-	"github.com/harepost/harepost/engine/internal/intake/budget"
-	"github.com/harepost/harepost/engine/internal/upkeep/space"
+	"github.com/harepost/harepost/engine/internal/limits/admission"
+	"github.com/harepost/harepost/engine/internal/limits/budget"
+	"github.com/harepost/harepost/engine/internal/limits/space"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/lineage"

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/delivery/polls"
-	"github.com/harepost/harepost/engine/internal/objects/inboxes"
+	"github.com/harepost/harepost/engine/internal/intake/inboxes"
 	"github.com/harepost/harepost/engine/internal/upkeep/lineagestore"
 	"github.com/harepost/harepost/engine/internal/upkeep/shipping"
 	"github.com/harepost/harepost/engine/state"

@@ -14,7 +14,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/harepost/harepost/engine/internal/upkeep/jobs"
+	"github.com/harepost/harepost/engine/internal/operations/jobs"
 	"github.com/harepost/harepost/internal/randtest"
 )
 

@@ -3,7 +3,7 @@ package engine
 import (
 	"github.com/harepost/harepost/engine/internal/delivery/transform"
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
-	"github.com/harepost/harepost/engine/internal/objects/receivers"
+	"github.com/harepost/harepost/engine/internal/operations/receivers"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/filter"

@@ -9,8 +9,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/operations/jobs"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
-	"github.com/harepost/harepost/engine/internal/upkeep/jobs"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/test/must"
 )

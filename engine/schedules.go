@@ -9,7 +9,7 @@ import (
 
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/meter"
-	"github.com/harepost/harepost/engine/internal/objects/schedules"
+	"github.com/harepost/harepost/engine/internal/operations/schedules"
 )
 
 // Types that the methods of Schedules take or return.

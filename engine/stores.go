@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/harepost/harepost/engine/internal/upkeep/space"
+	"github.com/harepost/harepost/engine/internal/limits/space"
 	"github.com/harepost/harepost/engine/state"
 )
 

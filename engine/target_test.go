@@ -13,7 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/miekg/dns"
 
-	"github.com/harepost/harepost/engine/internal/intake/admission"
+	"github.com/harepost/harepost/engine/internal/limits/admission"
 	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/transport"
 )

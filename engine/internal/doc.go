@@ -1,25 +1,24 @@
-// Package internal has no code: its folders hold the services of the engine, in groups.
+// Package internal has no code: its folders hold the services of the engine, in layers. A folder may
+// import only those above it in this list, which tools/signs checks.
 //
-//	intake    admits work, and turns messages into commands
-//	delivery  makes attempts
-//	objects   keeps what users create
-//	views     answers questions
-//	upkeep    works in the background
-//	stored    declares stored values and their bytes
-//
-// The comment of each group lists its packages. Beside the groups stands what all services share:
-//
-//	core      the state, the log, the term and the engine's lifetime
-//	clock     the time, and whether it can be trusted
-//	runner    the goroutines of background tasks
-//	meter     the counters and histograms
-//	coretest  a core for testing one service alone
+//	stored      declares stored values and their bytes
+//	clock       the time, and whether it can be trusted
+//	meter       the counters and histograms
+//	core        what all services share: the state, the log, the term and the engine's lifetime
+//	runner      the goroutines of background tasks
+//	limits      decides whether there is capacity for more work
+//	objects     keeps what users create
+//	intake      turns incoming messages into commands
+//	views       reads the data for users
+//	delivery    makes attempts
+//	upkeep      maintains the stored data in the background
+//	operations  cancels, replays, schedules and other work on top of deliveries
+//	monitoring  judges whether deliveries are going well
+//	services    lists the services that the API may call without a promise
+//	coretest    a core for testing one service alone
 //
 // A service reads the state through the core, and changes it only by proposing a command. Package
 // engine creates the services, and lists their tasks in background.go. Package api cannot import
-// them, and reaches each through a small type in engine/doors.go, or through package private if
-// no release promises it. The values of such a service stand in the top-level folder internal. So do
-// those of queues, which the state needs and their service therefore cannot declare.
-//
-// The groups help to find a package, and are not layers: a service may import one of another group.
+// them. It reaches a released service through a small type in engine/doors.go, and any other through
+// Engine.Private. The values of such a service are declared in the top-level folder internal.
 package internal

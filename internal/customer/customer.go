@@ -1,7 +1,7 @@
 // Package customer defines what the engine reports about applications and their endpoints: the
 // names behind a destination, an endpoint's health, and the rankings of the last day.
 //
-// It holds only values. Package engine/internal/views/customers computes them, and package api shows them.
+// It holds only values. Package engine/internal/monitoring/customers computes them, and package api shows them.
 package customer
 
 import (
@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// A Service reports on the customers of an engine. Package engine/internal/views/customers documents its
+// A Service reports on the customers of an engine. Package engine/internal/monitoring/customers documents its
 // methods. Accounts and ids have the underlying types of the engine's.
 type Service interface {
 	OfEndpoint(account uint64, app, endpoint [20]byte) *Customer

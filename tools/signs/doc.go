@@ -13,6 +13,7 @@
 //   - Only tests below the folder test run the program, through harnesstest.Program or Released.
 //   - Only internal/timezone calls time.LoadLocation.
 //   - Imports between top-level folders run one way, and only tests import the folder test.
+//   - The folders of engine/internal are layers, which import only lower ones.
 //
 // Usage: signs DIR. It reads every Go file below DIR, except in testdata, vendor, hidden
 // directories and other modules. It prints findings as FILE:LINE: TEXT and exits with status 1 if

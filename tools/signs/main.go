@@ -100,6 +100,7 @@ func (c *checker) file(path string) error {
 		c.zoneLoads(file)
 	}
 	c.importDirection(path, file)
+	c.layerOrder(path, file)
 	c.unfinished(file)
 	c.vagueWording(file)
 	return nil

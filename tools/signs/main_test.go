@@ -55,6 +55,12 @@ func TestFindings(t *testing.T) {
 		check("an import against the direction", importing(pair[0], pair[1]),
 			pair[0]+":4: "+from+" must not import "+pair[1]+": imports between top-level folders run one way")
 	}
+	check("a lower layer", importing("engine/internal/intake/x/a.go", "engine/internal/objects/y"))
+	check("a higher layer", importing("engine/internal/objects/x/a.go", "engine/internal/intake/y"),
+		"engine/internal/objects/x/a.go:4: the layer objects must not import the higher layer intake: see ARCHITECTURE.md")
+	check("a folder that is no layer", importing("engine/internal/new/a.go", "engine/internal/core"),
+		"engine/internal/new/a.go:2: new is no layer of engine/internal: add it to tools/signs and ARCHITECTURE.md")
+
 	const load = "// Package p is documented.\npackage p\n\nimport \"time\"\n\nvar z, _ = time.LoadLocation(\"CET\")\n"
 	check("a zone from the machine", "== a.go\n"+load+"== internal/timezone/a.go\n"+load, "a.go:6: a zone from the machine: use timezone.Current().Load")
 	const sleep = "package p\n\nimport \"time\"\n\nfunc f() { time.Sleep(1) }\n"

@@ -1,8 +1,7 @@
-// Package intake groups the packages that admit work and turn it into commands. It has no code.
+// Package intake groups the packages that turn incoming messages into commands. It has no code.
 //
-//	admission  rate limits, and the gate that shares the engine among senders
-//	budget     the data that one application's customer may add
-//	messages   messages and resends, and the disabling of endpoints that keep failing
+//	messages  messages and resends, and the disabling of endpoints that keep failing
+//	inboxes   the messages that providers send to an inbox
 //
 // Package engine itself accepts sends.
 package intake

@@ -8,7 +8,6 @@
 //	inorder   the ordering key of an endpoint
 //	codec     encodes and decodes a value with one list of its fields
 //	protocol  the versions that a field or a kind can need
-//	vault     encrypts with the accounts' keys
 //
 // Their encodings are part of the log and state formats: every later release must read them.
 package stored

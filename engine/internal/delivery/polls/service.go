@@ -12,7 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
-	"github.com/harepost/harepost/engine/internal/stored/vault"
+	"github.com/harepost/harepost/engine/internal/objects/vault"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/keylock"

@@ -7,7 +7,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/intake/admission"
+	"github.com/harepost/harepost/engine/internal/limits/admission"
 	"github.com/harepost/harepost/internal/tracing"
 )
 

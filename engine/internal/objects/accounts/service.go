@@ -9,9 +9,9 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/intake/admission"
+	"github.com/harepost/harepost/engine/internal/limits/admission"
+	"github.com/harepost/harepost/engine/internal/objects/vault"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
-	"github.com/harepost/harepost/engine/internal/stored/vault"
 	"github.com/harepost/harepost/internal/audit"
 )
 

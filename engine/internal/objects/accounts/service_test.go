@@ -7,7 +7,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/coretest"
-	"github.com/harepost/harepost/engine/internal/stored/vault"
+	"github.com/harepost/harepost/engine/internal/objects/vault"
 )
 
 func newService(t *testing.T, o Options) *Service {

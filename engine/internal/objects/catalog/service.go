@@ -7,8 +7,8 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/intake/budget"
-	"github.com/harepost/harepost/engine/internal/stored/vault"
+	"github.com/harepost/harepost/engine/internal/limits/budget"
+	"github.com/harepost/harepost/engine/internal/objects/vault"
 )
 
 // Options configure a Service. All fields are required.

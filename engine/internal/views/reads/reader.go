@@ -10,8 +10,8 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/objects/vault"
 	"github.com/harepost/harepost/engine/internal/stored/record"
-	"github.com/harepost/harepost/engine/internal/stored/vault"
 	"github.com/harepost/harepost/engine/state"
 )
 

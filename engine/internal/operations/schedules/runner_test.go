@@ -11,8 +11,8 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/coretest"
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
+	"github.com/harepost/harepost/engine/internal/objects/vault"
 	"github.com/harepost/harepost/engine/internal/stored/record"
-	"github.com/harepost/harepost/engine/internal/stored/vault"
 	"github.com/harepost/harepost/test/must"
 )
 
