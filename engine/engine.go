@@ -26,6 +26,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/operations/receivers"
 	"github.com/harepost/harepost/engine/internal/operations/schedules"
 	"github.com/harepost/harepost/engine/internal/runner"
+	"github.com/harepost/harepost/engine/internal/services"
 	"github.com/harepost/harepost/engine/internal/upkeep/erasure"
 	"github.com/harepost/harepost/engine/internal/upkeep/lineagestore"
 	"github.com/harepost/harepost/engine/internal/upkeep/retention"
@@ -38,7 +39,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/views/trail"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/condition"
-	"github.com/harepost/harepost/internal/private"
 )
 
 // Subdirectories of the engine's directory.
@@ -111,7 +111,7 @@ type Engine struct {
 	backups   backups
 
 	doors   doors
-	private private.Services
+	private services.Private
 
 	compacted atomic.Uint64 // files that compactions have created
 

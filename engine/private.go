@@ -3,8 +3,7 @@ package engine
 import (
 	"time"
 
-	"github.com/harepost/harepost/engine/internal/delivery/polls"
-	"github.com/harepost/harepost/engine/internal/intake/inboxes"
+	"github.com/harepost/harepost/engine/internal/services"
 	"github.com/harepost/harepost/engine/internal/upkeep/lineagestore"
 	"github.com/harepost/harepost/engine/internal/upkeep/shipping"
 	"github.com/harepost/harepost/engine/state"
@@ -14,12 +13,15 @@ import (
 )
 
 // Private is only for this module, since no other can make a key.
-func (e *Engine) Private(private.Key) *private.Services { return &e.private }
+func (e *Engine) Private(private.Key) *services.Private { return &e.private }
 
-func (e *Engine) newPrivate() private.Services {
-	return private.Services{
-		Audit: e.trail, Conditions: e.conditions, Customers: e.customers, Search: e.finder,
-		Lineage: e.lineages, Feed: e.feed, WhyBlocked: e.whyBlocked, AwaitViews: e.awaitViews,
+func (e *Engine) newPrivate() services.Private {
+	return services.Private{
+		Services: private.Services{
+			Audit: e.trail, Conditions: e.conditions, Customers: e.customers, Search: e.finder,
+			Lineage: e.lineages, Feed: e.feed, WhyBlocked: e.whyBlocked, AwaitViews: e.awaitViews,
+		},
+		Inboxes: e.inboxes, Polls: e.polls, Stats: e.stats,
 	}
 }
 
@@ -30,12 +32,6 @@ func (e *Engine) awaitViews() {
 	_ = e.commits.between(func() error { return nil }) // fails only if the engine has
 	e.conditions.Watch()
 }
-
-// Inboxes is only for this module.
-func (e *Engine) Inboxes(private.Key) *inboxes.Service { return e.inboxes }
-
-// Polls is only for this module.
-func (e *Engine) Polls(private.Key) *polls.Service { return e.polls }
 
 // StoredLineage is only for this module. It returns the lineage in a state that no engine has open.
 func StoredLineage(_ private.Key, st *state.State) (lineage.Lineage, error) {

@@ -120,6 +120,7 @@ var systemCalls = []string{
 var shorter = strings.NewReplacer(
 	"github.com/harepost/harepost/engine/internal/intake/", "",
 	"github.com/harepost/harepost/engine/internal/delivery/", "",
+	"github.com/harepost/harepost/engine/internal/limits/", "",
 	"github.com/harepost/harepost/engine/internal/", "",
 	"github.com/harepost/harepost/bench/internal/", "",
 	"github.com/harepost/harepost/", "",

@@ -18,7 +18,8 @@ import (
 // A Key proves that a caller is in this module. Its field keeps others from passing a struct{}.
 type Key struct{ _ struct{} }
 
-// Services are the private services of an engine.
+// Services are the private services whose types other packages must name. Package
+// engine/internal/services has the whole list.
 type Services struct {
 	Audit      audit.Trail
 	Conditions *condition.Board
@@ -47,4 +48,4 @@ type StoredURL struct {
 }
 
 // Of returns the services of an engine.
-func Of(engine interface{ Private(Key) *Services }) *Services { return engine.Private(Key{}) }
+func Of[S any](engine interface{ Private(Key) S }) S { return engine.Private(Key{}) }

@@ -20,7 +20,7 @@ func (h *Handlers) GetStats(c *web.Call, cluster, backups func() any) error {
 	if err != nil {
 		return err
 	}
-	stats := h.Engine.StatsOfLast(private.Key{}, c.Account, length)
+	stats := private.Of(h.Engine).Stats.Period(c.Account, length)
 	v := statsJSON{
 		Scope: "account", CountedSince: stats.CountedSince, Pending: stats.Pending,
 		Totals: showCounts(&stats.Totals), BucketSeconds: int(stats.BucketLength / time.Second),

@@ -115,7 +115,7 @@ func (s *Inboxes) find(uri []byte) (t target, err error) {
 		return t, ErrUnknownURL
 	}
 	t.account = engine.AccountID(account)
-	if t.app, err = s.env.Engine.Inboxes(private.Key{}).Find(t.account, id); err == nil {
+	if t.app, err = private.Of(s.env.Engine).Inboxes.Find(t.account, id); err == nil {
 		t.inbox = t.app.Inbox(private.Key{})
 		t.secret = t.inbox.URLSecrets.Find(secret)
 	}
@@ -213,7 +213,7 @@ func (s *Inboxes) store(c *web.Call, t target, result *provider.Result) error {
 	if len(m.Payload) > s.MaxBytes { // a small body, or one that another node has read
 		return web.BodyLimit{MaxBytes: s.MaxBytes, Flag: "--max-inbox-bytes"}.TooLarge(len(m.Payload))
 	}
-	id, isDuplicate, err := c.Engine.Inboxes(private.Key{}).Receive(c.Context, t.account, t.app.ID, &m)
+	id, isDuplicate, err := private.Of(c.Engine).Inboxes.Receive(c.Context, t.account, t.app.ID, &m)
 	switch {
 	case errors.Is(err, fanout.ErrNotFound):
 		return ErrUnknownURL

@@ -93,7 +93,7 @@ const (
 
 // Report is the condition.Reporter of inboxes.
 func (j *Journal) Report(s *condition.Survey) (failure error) {
-	inboxes := j.env.Engine.Inboxes(private.Key{})
+	inboxes := private.Of(j.env.Engine).Inboxes
 	mayBeInbox := func(id [20]byte) bool {
 		_, err := inboxes.Find(engine.AccountID(s.Account), id)
 		return !errors.Is(err, fanout.ErrNotFound)

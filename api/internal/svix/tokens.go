@@ -187,7 +187,7 @@ func isPollToken(token []byte) bool { return bytes.HasPrefix(token, []byte(endpo
 func (t *Tokens) pollGrant(token []byte) (engine.AccountID, rest.Grant, web.Caller, error) {
 	var app, endpoint [20]byte
 	account, secret, _ := locator.Parse(token[len(endpoints.PollTokenPrefix):], &app, &endpoint) // no account has the id 0
-	own, err := t.env.Engine.Polls(private.Key{}).Authenticate(engine.AccountID(account), app, endpoint, secret)
+	own, err := private.Of(t.env.Engine).Polls.Authenticate(engine.AccountID(account), app, endpoint, secret)
 	if errors.Is(err, fanout.ErrNotFound) {
 		err = rest.ErrInvalidToken
 	}

@@ -136,7 +136,7 @@ func rotatePollToken(c *rest.Call) error {
 	}
 	e, err := FindPolling(c)
 	if err == nil {
-		e, err = c.Engine.Polls(private.Key{}).RotateToken(c.Context, c.Account, &e, time.Duration(lifetime)*time.Second, time.Duration(grace)*time.Second)
+		e, err = private.Of(c.Engine).Polls.RotateToken(c.Context, c.Account, &e, time.Duration(lifetime)*time.Second, time.Duration(grace)*time.Second)
 	}
 	if err != nil {
 		return err
@@ -182,7 +182,7 @@ func listDestinations(c *rest.Call) error {
 	if err := c.Err(); err != nil {
 		return err
 	}
-	page, err := c.Engine.Polls(private.Key{}).Endpoints(c.Account, c.App.ID, cursor)
+	page, err := private.Of(c.Engine).Polls.Endpoints(c.Account, c.App.ID, cursor)
 	if err != nil {
 		return err
 	}

@@ -61,7 +61,7 @@ const maxCheckedEndpoints = 10
 func (h Handlers) show(c *rest.Call, app *fanout.App) (inboxJSON, error) {
 	in := app.Inbox(private.Key{})
 	p := in.Row()
-	last, err := c.Engine.Inboxes(private.Key{}).LastReceived(c.Account, app.ID)
+	last, err := private.Of(c.Engine).Inboxes.LastReceived(c.Account, app.ID)
 	v := inboxJSON{
 		ID: fanout.AppPrefix.Format(app.ID), UID: jsonenc.OrNull(app.UID), Name: app.Name, URL: jsonenc.OrNull(h.shownURL(c, app)),
 		Provider: in.Provider, Rules: jsonenc.If(in.Provider == provider.NameCustom, in.Rules), Ready: p.SecretName == "" || len(in.Secrets) > 0,
@@ -103,7 +103,7 @@ func writeList[V any](c *rest.Call, p fanout.Prefix, show func(*rest.Call, *fano
 	if err := c.Err(); err != nil {
 		return err
 	}
-	page, failure := c.Engine.Inboxes(private.Key{}).List(c.Account, cursor)
+	page, failure := private.Of(c.Engine).Inboxes.List(c.Account, cursor)
 	err := rest.WritePage(c, page, func(app *fanout.App) string { return p.Format(app.ID) }, func(app *fanout.App) V {
 		v, err := show(c, app)
 		failure = cmp.Or(failure, err)

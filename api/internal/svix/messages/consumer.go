@@ -19,7 +19,7 @@ func commit(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	changed, err := c.Engine.Polls(private.Key{}).Commit(c.Context, c.Account, &e, name, uint64(offset))
+	changed, err := private.Of(c.Engine).Polls.Commit(c.Context, c.Account, &e, name, uint64(offset))
 	if c.Reads = !changed; errors.Is(err, polling.ErrUnknownOffset) {
 		return rest.Invalid(strconv.Itoa(offset)+" "+err.Error(), "body", "offset")
 	}
@@ -36,7 +36,7 @@ func seek(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	offset, err := c.Engine.Polls(private.Key{}).Seek(c.Context, c.Account, &e, name, after)
+	offset, err := private.Of(c.Engine).Polls.Seek(c.Context, c.Account, &e, name, after)
 	if err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func deleteConsumer(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.NoContent(c.Engine.Polls(private.Key{}).Delete(c.Context, c.Account, &e, name))
+	return c.NoContent(private.Of(c.Engine).Polls.Delete(c.Context, c.Account, &e, name))
 }
 
 type consumersJSON struct {
@@ -75,7 +75,7 @@ func listConsumers(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	list, stored, err := c.Engine.Polls(private.Key{}).Consumers(c.Account, &e)
+	list, stored, err := private.Of(c.Engine).Polls.Consumers(c.Account, &e)
 	if err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func listReceipts(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	list, err := c.Engine.Polls(private.Key{}).Receipts(c.Account, &m)
+	list, err := private.Of(c.Engine).Polls.Receipts(c.Account, &m)
 	if err != nil {
 		return err
 	}

@@ -165,11 +165,11 @@ func poll(c *rest.Call, q *polling.Query) (err error) {
 	}
 	q.Consumer = name
 	q.MaxBytes = usualPageBytes
-	page, err := c.Engine.Polls(private.Key{}).Poll(c.Context, c.Account, &e, q)
+	page, err := private.Of(c.Engine).Polls.Poll(c.Context, c.Account, &e, q)
 	if large, ok := errors.AsType[*polling.TooLargeError](err); ok {
 		q.MaxBytes, q.Limit = 0, 1
 		if err = c.ReplaceReservation(responseFactor * large.Bytes); err == nil {
-			page, err = c.Engine.Polls(private.Key{}).Poll(c.Context, c.Account, &e, q)
+			page, err = private.Of(c.Engine).Polls.Poll(c.Context, c.Account, &e, q)
 		}
 	}
 	if err != nil {

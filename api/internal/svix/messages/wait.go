@@ -76,7 +76,7 @@ func waitForMessages(c *web.Call, poll web.Handler) error {
 			if hint.IsLeased {
 				<-ctx.Done()
 			} else {
-				isDue = c.Engine.Polls(private.Key{}).Await(ctx, hint.Account, hint.Endpoint, hint.Tail)
+				isDue = private.Of(c.Engine).Polls.Await(ctx, hint.Account, hint.Endpoint, hint.Tail)
 			}
 		})
 		if err != nil || !isConnected || !isDue || c.Draining.Err() != nil {

@@ -159,7 +159,7 @@ func (c *Call) SelectedTypes(names []string) []string {
 	if len(names) == 0 || c.App == nil || c.App.Inbox(private.Key{}) == nil {
 		return names
 	}
-	selected, _ := c.Engine.Inboxes(private.Key{}).SelectedTypes(c.Account, c.App.ID, names) // the caller's own read fails too
+	selected, _ := private.Of(c.Engine).Inboxes.SelectedTypes(c.Account, c.App.ID, names) // the caller's own read fails too
 	return selected
 }
 

@@ -285,7 +285,9 @@ func (srv *Server) fail(err error) {
 func (srv *Server) URL() string { return srv.listeners.url() }
 
 // Private returns the private services of the server's engine.
-func (srv *Server) Private(key private.Key) *private.Services { return srv.engine.Private(key) }
+func (srv *Server) Private(key private.Key) *private.Services {
+	return &srv.engine.Private(key).Services
+}
 
 // Run serves until ctx is canceled and then drains. The caller must call Close, unless the error
 // has the status exit.StorageFailed: then the process must exit without writing.

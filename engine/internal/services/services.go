@@ -1,0 +1,20 @@
+// Package services lists the engine's services that the API and the program may call, although no
+// release promises them. Engine.Private returns the list, and private.Of calls that.
+package services
+
+import (
+	"github.com/harepost/harepost/engine/internal/delivery/polls"
+	"github.com/harepost/harepost/engine/internal/intake/inboxes"
+	"github.com/harepost/harepost/engine/internal/views/stats"
+	"github.com/harepost/harepost/internal/private"
+)
+
+// Private has the services. Add a new one here with its concrete type. Code outside the engine cannot
+// name that type, but can call its methods.
+type Private struct {
+	private.Services
+
+	Inboxes *inboxes.Service
+	Polls   *polls.Service
+	Stats   *stats.Collector
+}
