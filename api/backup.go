@@ -121,7 +121,8 @@ func (s *Server) startBackup(c *web.Call) (io.ReadCloser, <-chan error) {
 	go func() {
 		defer close(done)
 		b, err := s.engine.Backup(ctx)
-		if staged <- err; err == nil {
+		staged <- err
+		if err == nil {
 			if !isHead { // before the first byte, since a part of a backup has data too
 				e := audit.OfServer(audit.BackupTaken, "")
 				e.Changes.Value("node", "", s.o.NodeID)

@@ -37,7 +37,8 @@ func ambiguousHead(raw []byte) bool {
 		if n == 0 || raw[n] != ':' {
 			return true
 		}
-		switch name := raw[:n]; {
+		name := raw[:n]
+		switch {
 		case n == len("Content-Length"):
 			length = length || bytes.EqualFold(name, []byte("Content-Length"))
 		case n == len("Transfer-Encoding"):

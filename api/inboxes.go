@@ -63,7 +63,8 @@ func (s *Server) askJournals(request []byte) [][]byte {
 // serveJournal responds to askJournals.
 func (s *Server) serveJournal(ctx *fasthttp.RequestCtx) {
 	body, err := s.inboxes.ServePeer(ctx.PostBody())
-	if ctx.SetBody(body); err != nil {
+	ctx.SetBody(body)
+	if err != nil {
 		ctx.SetStatusCode(fasthttp.StatusBadRequest)
 	}
 }

@@ -106,7 +106,8 @@ func (cs *connServer) readLongHead(buf, start []byte) (int, error) {
 		}
 		searched = max(0, n-len(blankLine))
 		more, err := cs.conn.Read(buf[n:])
-		if n += more; more == 0 && err != nil {
+		n += more
+		if more == 0 && err != nil {
 			return 0, err
 		}
 	}

@@ -144,7 +144,8 @@ func (s *Server) scrubRemotely(node string, req *fasthttp.Request) (n nodeScrub)
 	default:
 		err = json.Unmarshal(resp.Body(), &n)
 	}
-	if n.Node = &node; err != nil {
+	n.Node = &node
+	if err != nil {
 		n.Status, n.Detail = scrubFailed, new(err.Error())
 	}
 	return n

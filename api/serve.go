@@ -72,7 +72,8 @@ func avoid401(ctx *fasthttp.RequestCtx) {
 func (s *Server) newCall(ctx *fasthttp.RequestCtx) *web.Call {
 	c := web.NewCall(s.env, ctx)
 	c.Conn, _ = ctx.Conn().(*conns.Conn)
-	if c.Dialect, c.Match = s.find(c.Conn, ctx.URI().PathOriginal()); c.Resource != nil {
+	c.Dialect, c.Match = s.find(c.Conn, ctx.URI().PathOriginal())
+	if c.Resource != nil {
 		c.Route = c.Resource.Route(ctx.Method())
 	}
 	return c

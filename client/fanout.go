@@ -37,7 +37,8 @@ func (c *Client) doFanOut(ctx context.Context, method, path string, in, out any)
 func fanOutItems[T any](ctx context.Context, c *Client, path string, query url.Values) iter.Seq2[T, error] {
 	return apicall.Items("", func(iterator string) ([]T, *string, error) {
 		q := url.Values{"limit": {maxFanOutPage}}
-		if maps.Copy(q, query); iterator != "" {
+		maps.Copy(q, query)
+		if iterator != "" {
 			q.Set("iterator", iterator)
 		}
 		page, err := decoded[struct {
@@ -73,14 +74,16 @@ func set[T any](p patch, name string, value *T) {
 
 // setOrClear is like set, but a value that is empty removes the field.
 func setOrClear[T comparable](p patch, name string, value *T) {
-	if set(p, name, value); value != nil && *value == *new(T) {
+	set(p, name, value)
+	if value != nil && *value == *new(T) {
 		p[name] = nil
 	}
 }
 
 // setList is setOrClear for a list.
 func setList(p patch, name string, value *[]string) {
-	if set(p, name, value); value != nil && len(*value) == 0 {
+	set(p, name, value)
+	if value != nil && len(*value) == 0 {
 		p[name] = nil
 	}
 }

@@ -97,7 +97,8 @@ func (w *follower) start(ctx context.Context) error {
 	if err == nil && len(page.Warnings) > 0 {
 		err = errors.New("client: the server does not know the filter: " + strings.Join(page.Warnings, "; "))
 	}
-	if w.from = f.Since; err != nil || !f.Since.IsZero() {
+	w.from = f.Since
+	if err != nil || !f.Since.IsZero() {
 		return err
 	}
 	if w.from, err = w.nextFrom(ctx); err != nil {
@@ -186,7 +187,8 @@ func (w *follower) note(now Summary) {
 		w.known[now.QueueID] = d
 	}
 	hasEnded := d.isPending() && !now.isPending()
-	if d.Summary = now; (!d.shown || hasEnded) && w.matches(&now) {
+	d.Summary = now
+	if (!d.shown || hasEnded) && w.matches(&now) {
 		d.shown = true
 		w.emit(now, nil)
 	}

@@ -121,7 +121,8 @@ func (s Send) MarshalJSON() ([]byte, error) {
 		// The API delivers a string body without quotes, so a JSON string is encoded twice.
 		var text json.RawMessage
 		text, err = jsonText(body)
-		if p.Body = text; len(text) == 0 {
+		p.Body = text
+		if len(text) == 0 {
 			p.Body = nil
 		} else if text[0] == '"' {
 			p.Body, p.Headers = string(text), s.jsonHeaders()

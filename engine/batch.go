@@ -144,7 +144,8 @@ func (b *batch) takeTokens() {
 		return
 	}
 	b.eachUndecided(func(i int, _ *Send) {
-		if taken--; taken < 0 {
+		taken--
+		if taken < 0 {
 			b.engine.core.Metrics.CountRefusal(meter.RefusedRate)
 			b.results[i].Err = b.engine.rateLimited(b.account, wait)
 		}

@@ -9,7 +9,8 @@ import (
 func (e *Engine) openFeed() {
 	e.feed.Applied(e.state().Applied())
 	if l, ok := e.log.(shipping.Log); ok {
-		if e.feed.Attach(l, e.opts.LogBytes/2); e.opts.ShipsLog {
+		e.feed.Attach(l, e.opts.LogBytes/2)
+		if e.opts.ShipsLog {
 			e.feed.Keep(1) // until the shipper knows what its target has
 		}
 	}

@@ -145,10 +145,12 @@ func (in *Inlet) Accept(ctx context.Context, requests []InletRequest) {
 			}), append(createdAt, i)
 		}
 	}
-	if b.lookupWait = inletLookupWait; time.Now().Before(in.hurryUntil) {
+	b.lookupWait = inletLookupWait
+	if time.Now().Before(in.hurryUntil) {
 		b.lookupWait = -1
 	}
-	if b.run(ctx); b.lookupsLate && b.lookupWait > 0 {
+	b.run(ctx)
+	if b.lookupsLate && b.lookupWait > 0 {
 		in.hurryUntil = time.Now().Add(checkWait)
 	}
 	for i, s := range b.sends {

@@ -121,7 +121,8 @@ func (b *batch) addAccepts(ctx context.Context, run *schedules.RunRequest, s *Se
 				*held, err = *held-len(run.Accepts[n].Data), cmp.Or(err, r.Err)
 				return true
 			})
-			if run.Accepts = nil; err != nil {
+			run.Accepts = nil
+			if err != nil {
 				return err
 			}
 		}

@@ -58,7 +58,8 @@ func (b *batch) beginTraces() (spans map[int]*Span) {
 			b.sends, copies, spans = slices.Clone(b.sends), make([]Send, len(b.sends)), make(map[int]*Span)
 		}
 		copies[i], b.sends[i] = *s, &copies[i]
-		if copies[i].Traceparent = trace.Traceparent; trace.Span != nil {
+		copies[i].Traceparent = trace.Traceparent
+		if trace.Span != nil {
 			spans[i] = trace.Span
 		}
 	})

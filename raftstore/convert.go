@@ -116,7 +116,8 @@ func ConvertSingle(ctx context.Context, i *Identity, m engine.Machine, s *Store,
 		return fmt.Errorf("raftstore: convert a single node to a cluster: %w", err)
 	}
 	return membership.UpdateRecord(i, func(s *membership.Record) error {
-		if s.Convert = false; end.Index == 0 {
+		s.Convert = false
+		if end.Index == 0 {
 			s.Founders = []membership.Founder{{ID: s.NodeID, Directory: s.Directory, Address: address}} // for Found
 		}
 		return nil

@@ -30,7 +30,8 @@ func (c *control) assignBlame(class Class, isOvertaken bool, v Verdict, now Time
 		b.succeeded = b.succeeded || v == Healthy
 	case v == Erred && b.succeeded && !b.isOnDeliveries():
 		b.succeeded = false
-		if b.suspects++; b.suspects == blameSuspects {
+		b.suspects++
+		if b.suspects == blameSuspects {
 			c.pacer.blameDeliveries(now)
 		}
 	case v == Healthy && !b.isOnDeliveries():

@@ -113,7 +113,8 @@ func (c *control) attemptEnded(id ID, begun, now Time, maxInFlight int32, e Ende
 	if c.breaker.state == HalfOpen {
 		c.latency = 0 // discard the latency measured before the probe
 	}
-	if c.observe(e, now); c.isUnpaced() {
+	c.observe(e, now)
+	if c.isUnpaced() {
 		return 0
 	}
 	// A higher baseline failure rate produces longer streaks by chance.

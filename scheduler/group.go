@@ -72,7 +72,8 @@ func (g *registry) leaveGroup(l *lane) {
 		return
 	}
 	left := g.groups.at(l.group)
-	if left.lanes--; left.lanes == 0 {
+	left.lanes--
+	if left.lanes == 0 {
 		delete(g.byGroup, left.id)
 		g.groups.put(l.group)
 	}

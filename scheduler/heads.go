@@ -236,7 +236,8 @@ func (h *queueHeads) trimNext() {
 	if h.stored <= h.opts.MemoryItems/2 {
 		return
 	}
-	if h.hand++; h.hand > h.urls.last {
+	h.hand++
+	if h.hand > h.urls.last {
 		h.hand = 1
 	}
 	if u := h.urls.at(h.hand); u.lane != 0 {

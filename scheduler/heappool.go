@@ -29,7 +29,8 @@ func (p *heapPool) add(h *heapRef, places *places, ref uint32, key int64) (isFir
 // remove deletes an entry of the heap *h. If that was the last, it returns the heap and sets *h to 0.
 func (p *heapPool) remove(h *heapRef, places *places, ref uint32) {
 	heap := p.at(*h)
-	if heap.remove(places, ref); len(heap.entries) > 0 {
+	heap.remove(places, ref)
+	if len(heap.entries) > 0 {
 		return
 	}
 	if cap(heap.entries) > maxKeptEntries {

@@ -35,7 +35,8 @@ func (j *jobLimit) refused(begun, now Time, inFlight int32) {
 // jobRuns notes that the receiver has taken a job. The limit doubles if that was beyond it.
 func (j *jobLimit) jobRuns(inFlight int32) {
 	j.rounds = 0
-	if add(&j.started); j.limit != 0 && inFlight > int32(j.limit) {
+	add(&j.started)
+	if j.limit != 0 && inFlight > int32(j.limit) {
 		j.limit, j.started = uint16(min(2*int32(j.limit), math.MaxUint16)), math.MaxUint16
 	}
 }

@@ -35,7 +35,8 @@ func (s *Scheduler) ExpectLong(id ID, now Time) {
 		}
 	}
 	u := s.urls.at(n.url)
-	if u.expectsLong = true; u.breaker.streak == 0 {
+	u.expectsLong = true
+	if u.breaker.streak == 0 {
 		s.heads.dropTail(u)
 	}
 	s.refresh(n.url, u)
@@ -170,7 +171,8 @@ func (q *fairQueue) countLongSlots(u *url, l *lane, n int32) {
 	l.longSlots += n
 	a.longSlots += n
 	q.countFlights(l, bandLong, n)
-	if t := &q.turns[bandLong]; a.shares[bandLong].ready != 0 {
+	t := &q.turns[bandLong]
+	if a.shares[bandLong].ready != 0 {
 		t.accounts.set(&t.places, uint32(l.account), a.turnKey(bandLong))
 	}
 }

@@ -77,7 +77,8 @@ func (ds *deferrals) endWait(d *deferral) {
 	d.wait, d.place = nil, ds.order.PushBack(d)
 	w.queue.Remove(w.inQueue)
 	byLane := ds.offers.byLane
-	if byLane[w.lane].Remove(w.inLane); byLane[w.lane].Len() == 0 {
+	byLane[w.lane].Remove(w.inLane)
+	if byLane[w.lane].Len() == 0 {
 		delete(byLane, w.lane)
 	}
 }

@@ -230,7 +230,8 @@ func (p *pacer) judge(now Time, r *result) {
 func (p *pacer) succeeded(now Time, r *result) {
 	passed := max(now-p.succeededAt, 0)
 	p.succeededAt = now
-	if p.sinceStall = uint16(min(Time(p.sinceStall)+passed, math.MaxUint16)); passed >= stallTime {
+	p.sinceStall = uint16(min(Time(p.sinceStall)+passed, math.MaxUint16))
+	if passed >= stallTime {
 		p.sinceStall = 0
 	}
 	p.queueing.observe(passed, p.window, r)
@@ -485,7 +486,8 @@ func (p *pacer) judgeRaise(now Time, r *result) {
 		// Keep only the part of the raise that was used. The window keeps one spare place, or else
 		// raises of the pace and of the window could undo each other forever.
 		p.window = max(p.safe.window, min(p.window, float32(p.peak+1)))
-		if used := (float32(p.total) + float32(r.inFlight)) / p.lasted(now); p.pace > 0 {
+		used := (float32(p.total) + float32(r.inFlight)) / p.lasted(now)
+		if p.pace > 0 {
 			p.pace = max(p.safe.pace, minPace, min(p.pace, used))
 		}
 		p.step = min(1.5*p.step, 1)

@@ -97,7 +97,8 @@ func (p *payloadLedger) take(i itemRef, h *hold) {
 	p.holds[i] = *h
 	for _, by := range h.holders {
 		use := payloadUse{by, h.payload}
-		if p.users[use]++; p.users[use] == 1 {
+		p.users[use]++
+		if p.users[use] == 1 {
 			p.held[by] += h.bytes
 		}
 	}
@@ -123,7 +124,8 @@ func (p *payloadLedger) release(i itemRef) {
 	delete(p.holds, i)
 	for _, by := range h.holders {
 		use := payloadUse{by, h.payload}
-		if p.users[use]--; p.users[use] > 0 {
+		p.users[use]--
+		if p.users[use] > 0 {
 			continue
 		}
 		delete(p.users, use)

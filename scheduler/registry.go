@@ -81,7 +81,8 @@ func (g *registry) removeLane(r laneRef, l *lane) {
 	g.laneWheel.cancel(uint32(r))
 	g.broken -= int(b2i(l.unreachable))
 	delete(g.byKey, l.id())
-	if g.laneOrder.Delete(r); l.twin != 0 {
+	g.laneOrder.Delete(r)
+	if l.twin != 0 {
 		g.lanes.at(l.twin).twin = 0
 		g.laneOrder.ReplaceOrInsert(l.twin, struct{}{})
 	}
@@ -172,7 +173,8 @@ func (g *registry) removeURL(r urlRef, u *url) {
 	g.broken += l.count(u, marks{})
 	g.urls.put(r)
 	l.urls--
-	if g.countActive(l); l.urls == 0 {
+	g.countActive(l)
+	if l.urls == 0 {
 		g.removeLane(lr, l)
 	} else if l.idle == l.urls {
 		g.idleLanes++
@@ -221,11 +223,13 @@ func (g *registry) idle(r urlRef, u *url) {
 		g.urls.at(g.lastIdle).idleNext = r
 	}
 	g.lastIdle = r
-	if l.idle++; l.idle == l.urls {
+	l.idle++
+	if l.idle == l.urls {
 		g.idleLanes++
 	}
 	g.countActive(l)
-	if g.idleURLs++; g.idleURLs > g.opts.IdleLanes {
+	g.idleURLs++
+	if g.idleURLs > g.opts.IdleLanes {
 		g.removeURL(g.firstIdle, g.urls.at(g.firstIdle))
 	}
 }
@@ -268,12 +272,14 @@ func (g *registry) setDue(r urlRef, u *url, due Time, isDue bool) {
 	u.isDue = isDue
 	l := g.lanes.at(u.lane)
 	if isDue {
-		if l.due++; l.due == 1 {
+		l.due++
+		if l.due == 1 {
 			g.dueLanes++
 		}
 		return
 	}
-	if l.due--; l.due == 0 {
+	l.due--
+	if l.due == 0 {
 		g.dueLanes--
 	}
 }

@@ -182,7 +182,8 @@ func (s *Scheduler) take(r urlRef, u *url, l *lane, c Class) Dispatch {
 	u.watchdog.attemptStarted(s.now)
 	u.limits.attemptStarted(s.now)
 	l.control.attemptStarted(n.class, s.now)
-	if l.limits.attemptStarted(s.now); l.limits.set.Rate > 0 {
+	l.limits.attemptStarted(s.now)
+	if l.limits.set.Rate > 0 {
 		n.flags |= inRate
 	}
 	s.shareRates(u, l)
@@ -275,8 +276,11 @@ func (s *Scheduler) endAttempt(u *url, i itemRef) {
 	n, l := s.items.at(i), s.lanes.at(u.lane)
 	if n.flags&isLate == 0 {
 		s.items.unlink(&s.flying, i)
-	} else if l.late--; n.flags&mayBeLong != 0 {
-		s.unwatch(i)
+	} else {
+		l.late--
+		if n.flags&mayBeLong != 0 {
+			s.unwatch(i)
+		}
 	}
 	if n.isLong() {
 		s.countLong(u, l, -1)
@@ -481,7 +485,8 @@ func (s *Scheduler) markLate() {
 		if n.flags&mayBeLong != 0 {
 			s.watch(i)
 		}
-		if begun, _ := n.begun(s.now); u.expectsLong && u.breaker.state == Closed && !u.isUnpaced() {
+		begun, _ := n.begun(s.now)
+		if u.expectsLong && u.breaker.state == Closed && !u.isUnpaced() {
 			u.control.jobRuns(begun, s.now, s.maxInFlight(l))
 			u.jobs.jobRuns(u.flights)
 		}

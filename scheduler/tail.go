@@ -124,7 +124,8 @@ func (g *registry) newestOf(t *tail) *item { return g.items.at(t.items[len(t.ite
 // half of the lane's allowance for hanging attempts to its other URLs.
 func (g *registry) extraAttemptAt(u *url, l *lane) (Time, bool) {
 	t := g.tails.at(u.tail)
-	switch startedAt := min(u.startedAt, g.now); {
+	startedAt := min(u.startedAt, g.now)
+	switch {
 	case u.expectsLong || !g.hasNewest(t) || l.late == 0 || l.flights-l.long >= lateShare/2*g.maxInFlight(l):
 		return 0, false
 	case t.succeeded:

@@ -204,7 +204,8 @@ func (s *Scheduler) viewURLs(l *lane, now Time) []URLView {
 // visited at most once.
 func (s *Scheduler) Lanes(from uint32, n int, now Time, visit func(LaneView)) (next uint32) {
 	for n > 0 {
-		if from++; laneRef(from) > s.lanes.last {
+		from++
+		if laneRef(from) > s.lanes.last {
 			return 0
 		}
 		n--
@@ -219,7 +220,8 @@ func (s *Scheduler) Lanes(from uint32, n int, now Time, visit func(LaneView)) (n
 
 // viewTwins is viewLane for the first of lanesOf, and includes the second.
 func (s *Scheduler) viewTwins(l *lane, now Time) (v LaneView, urls int) {
-	if v, urls = s.viewLane(l, now); l.twin != 0 {
+	v, urls = s.viewLane(l, now)
+	if l.twin != 0 {
 		unpaced, more := s.viewLane(s.lanes.at(l.twin), now)
 		v.addUnpaced(&unpaced)
 		urls += more
@@ -345,7 +347,8 @@ func (s *Scheduler) viewURL(r urlRef, u *url, l *lane, now Time) URLView {
 		}
 	}
 	v.OldestDue, v.Waits = s.heads.first(u)
-	if s.addDeferred(&v, r); v.Waits {
+	s.addDeferred(&v, r)
+	if v.Waits {
 		v.Reason, v.HeldBy = s.WaitingForItem(l.key, Item{URL: u.hash, Due: v.OldestDue, Unpaced: l.isUnpaced()}, now)
 	}
 	return v

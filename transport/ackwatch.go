@@ -55,7 +55,8 @@ func (w *ackWatch) start(s *socket, since time.Time) {
 func (w *ackWatch) stop(busy bool) (silent bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.since = (time.Time{}); w.armed && (!busy || w.backedOff) {
+	w.since = (time.Time{})
+	if w.armed && (!busy || w.backedOff) {
 		w.armed, w.backedOff = false, false
 		w.timer.Stop()
 	}

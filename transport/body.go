@@ -71,7 +71,8 @@ func (b *responseBody) nextChunk() error {
 	if !ok || n == math.MaxInt64 {
 		return errChunk
 	}
-	if b.left = n; n > 0 {
+	b.left = n
+	if n > 0 {
 		return nil
 	}
 	for {

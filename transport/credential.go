@@ -44,7 +44,8 @@ func (id *identity) with(c *TLSCredential) *identity {
 		return id
 	}
 	own := *id
-	if own.credential = c; c.roots != nil {
+	own.credential = c
+	if c.roots != nil {
 		own.roots = c.roots
 	}
 	return &own

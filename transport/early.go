@@ -102,7 +102,8 @@ func (l *listener) wait() (keep bool, f *fault) {
 		<-l.ended
 	}
 	call := l.listening
-	if l.listening = (listening{}); call.panicked != nil {
+	l.listening = (listening{})
+	if call.panicked != nil {
 		panic(call.panicked)
 	}
 	return call.keep, call.fault

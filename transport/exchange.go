@@ -128,9 +128,12 @@ func (x *exchange) run(t *Transport, c *conn, req *Request, res *Result, deadlin
 	}
 	if !listening {
 		keep, f = x.receive(t, c, req, res, u, deadline)
-	} else if keep, f = c.listener.wait(); c.isIdleTimeout(res.Status, c.socket.sent-u.sentBefore) {
-		res.forgetResponse()
-		return false, faultUnsolicited
+	} else {
+		keep, f = c.listener.wait()
+		if c.isIdleTimeout(res.Status, c.socket.sent-u.sentBefore) {
+			res.forgetResponse()
+			return false, faultUnsolicited
+		}
 	}
 	if x.responded {
 		res.Timing.FirstByte = max(x.firstByte.Sub(written), 0)

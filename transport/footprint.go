@@ -50,7 +50,8 @@ func (c *conn) releaseLeaf(state *tls.ConnectionState) {
 // measure updates c.bytes after an attempt. crypto/tls grows its buffer to fit the largest record
 // and never frees it, so one large response makes a connection larger for good.
 func (c *conn) measure() {
-	if c.bytes = plainConnBytes; c.tls == nil {
+	c.bytes = plainConnBytes
+	if c.tls == nil {
 		return
 	}
 	c.bytes = tlsConnBytes + c.certificates

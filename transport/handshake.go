@@ -35,7 +35,8 @@ func (h *handshaker) handshake(c *conn, req *Request, deadline time.Time, protoc
 	config := c.trust.identity.config(c.trust.host, protocols)
 	config.VerifyConnection, config.ClientSessionCache = c.trust.verify, c.trust
 	config.GetClientCertificate = c.trust.clientCertificate
-	if q.apply(config); q&legacyTLS != 0 && !h.legacy {
+	q.apply(config)
+	if q&legacyTLS != 0 && !h.legacy {
 		config.VerifyConnection = c.trust.verifyCurrent
 	}
 	s := &steppedSocket{socket: c.socket, trust: c.trust, queue: h.cpu, deadline: deadline}
@@ -45,7 +46,8 @@ func (h *handshaker) handshake(c *conn, req *Request, deadline time.Time, protoc
 		return waited, err
 	}
 	state := c.tls.ConnectionState()
-	if c.releaseLeaf(&state); state.NegotiatedProtocol != "h2" {
+	c.releaseLeaf(&state)
+	if state.NegotiatedProtocol != "h2" {
 		return waited, nil
 	}
 	ctx, cancel := context.WithDeadline(context.Background(), s.deadline)
@@ -91,7 +93,8 @@ func (s *steppedSocket) end() (waited time.Duration) {
 
 func (s *steppedSocket) beginStep() error {
 	waited, ok := s.cpu.begin()
-	if s.waited += waited; !ok {
+	s.waited += waited
+	if !ok {
 		return faultNoCPU
 	}
 	if waited == 0 {
@@ -130,7 +133,8 @@ func (s *steppedSocket) Read(p []byte) (n int, err error) {
 func (s *steppedSocket) Write(p []byte) (int, error) {
 	switch {
 	case s.cpu != nil:
-		if s.cpu.end(); s.trust.renegotiated { // the last flight of a renegotiation
+		s.cpu.end()
+		if s.trust.renegotiated { // the last flight of a renegotiation
 			s.cpu = nil
 		}
 	case p[0] == recordHandshake:

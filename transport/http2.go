@@ -182,7 +182,8 @@ func (x *exchange) runHTTP2(t *Transport, c *conn, req *Request, res *Result, de
 
 	resp, err := c.http2.RoundTrip(request)
 	now := time.Now()
-	if x.responded = responded.Load(); err != nil {
+	x.responded = responded.Load()
+	if err != nil {
 		if c.reused && strings.HasSuffix(err.Error(), "client conn not usable") { // nothing was sent
 			return false, faultStale
 		}

@@ -48,7 +48,8 @@ type Interrupt struct {
 func (i *Interrupt) Fire() {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if i.fired = true; i.conn != nil {
+	i.fired = true
+	if i.conn != nil {
 		i.closing.Go(i.conn.abort) // closing waits for the connection's reader
 	}
 }

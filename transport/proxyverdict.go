@@ -94,7 +94,8 @@ func verdictOf(head *responseHead) error {
 	case status == http.StatusTooManyRequests:
 		v.kind = proxyIsBusy
 	case status/100 == 5:
-		if v.kind = proxyCannotConnect; status == http.StatusGatewayTimeout {
+		v.kind = proxyCannotConnect
+		if status == http.StatusGatewayTimeout {
 			v.kind = proxyTimesOut
 		}
 		for beginning, kind := range kindsByReason {

@@ -262,7 +262,8 @@ func (r *resolver) run(name string, call *lookupCall) {
 	}
 	delete(r.calls, name)
 	if call.share != nil {
-		if call.share.calls--; call.share.calls == 0 {
+		call.share.calls--
+		if call.share.calls == 0 {
 			delete(r.shares, call.owner)
 		}
 	}

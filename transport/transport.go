@@ -270,12 +270,14 @@ func (t *Transport) sendOn(c *conn, req *Request, res *Result) (f *fault, resend
 		}
 	}
 	if c.watch.stop(c.busy) {
-		if keep = false; f != nil {
+		keep = false
+		if f != nil {
 			f = faultSilent
 		}
 	}
 	if req.Interrupt.detach() {
-		if keep = false; f != nil {
+		keep = false
+		if f != nil {
 			return faultInterrupted, false
 		}
 	}
@@ -293,7 +295,8 @@ func (t *Transport) sendOn(c *conn, req *Request, res *Result) (f *fault, resend
 	}
 	lost := lossOf(c, f, x.responded)
 	if res.Timing.Reused {
-		if t.learn(c, f, lost, began); lost == lostClosed {
+		t.learn(c, f, lost, began)
+		if lost == lostClosed {
 			why = reasonReceiverClosed
 		}
 	}

@@ -119,7 +119,8 @@ func (l *Log) discardRecycled() error {
 		return nil
 	}
 	names, open := p.recycled, (*spare)(nil)
-	if p.recycled = nil; p.ready != nil && p.readyRecycled {
+	p.recycled = nil
+	if p.ready != nil && p.readyRecycled {
 		open, p.ready = p.ready, nil
 		names = append(names, open.name)
 	}

@@ -205,7 +205,8 @@ func (w *writer) pack(batch []Entry) ([]byte, frameHeader) {
 	b := w.frame
 	if w.l.o.Compression != CompressionNone {
 		packed, smaller := compressFrame(w.packed, w.frame)
-		if w.packed = packed; smaller {
+		w.packed = packed
+		if smaller {
 			b, h.codec = packed, codecS2
 		}
 	}

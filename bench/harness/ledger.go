@@ -84,7 +84,8 @@ func (l *Ledger) Problem(format string, args ...any) {
 }
 
 func (l *Ledger) problemLocked(format string, args ...any) {
-	if l.problems++; l.problems <= keptProblems {
+	l.problems++
+	if l.problems <= keptProblems {
 		l.examples = append(l.examples, fmt.Sprintf(format, args...))
 	}
 }

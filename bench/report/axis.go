@@ -115,8 +115,11 @@ func measured(title string, values []float64, s scale, from, to float64) axis {
 		half := tickWidth(text)/2 + 4
 		if place-half >= free && (v == last || place+half <= end) {
 			free = place + half
-		} else if text = ""; len(sorted) > maxMarks {
-			continue // many unlabelled lines would clutter the plot
+		} else {
+			text = ""
+			if len(sorted) > maxMarks {
+				continue // many unlabelled lines would clutter the plot
+			}
 		}
 		a.mark(v, text)
 	}

@@ -90,7 +90,8 @@ func (r *Report) remarks() []string {
 		if text == "" {
 			continue
 		}
-		if count++; count <= maxRemarks {
+		count++
+		if count <= maxRemarks {
 			out = append(out, text)
 		}
 	}

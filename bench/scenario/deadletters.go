@@ -131,7 +131,8 @@ func (a *deadLetterRun) runPhases(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if a.addDuration("dry run", time.Since(begin)); counted.Matched == nil || *counted.Matched != int64(a.o.Count) {
+	a.addDuration("dry run", time.Since(begin))
+	if counted.Matched == nil || *counted.Matched != int64(a.o.Count) {
 		return fmt.Errorf("a dry run matches %v of %d", counted.Matched, a.o.Count)
 	}
 	phases := []struct {

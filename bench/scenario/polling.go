@@ -54,7 +54,8 @@ func (m *Messages) measurePolling(ctx context.Context, s *bench.Session) error {
 		return err
 	}
 	for _, p := range plans {
-		if rounds := s.Rounds(p.System, p.Load); p.Load.Variant == "" {
+		rounds := s.Rounds(p.System, p.Load)
+		if p.Load.Variant == "" {
 			s.AddFinding(p.System+": from the 202 to the waiting poll's return, p99", bench.MedianOf(rounds, percentile(latencyPoll, 99)), "ms", report.Lower)
 		} else {
 			s.AddFinding(p.System+": drained by one consumer, "+p.Load.Variant, bench.MedianOf(rounds, metricOf(report.DeliveredRate)), "/s", report.Higher)

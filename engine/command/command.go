@@ -209,7 +209,8 @@ func AppendAttempt(dst []byte, a *Attempt, record *delivery.Attempt) []byte {
 	dst = append(dst, byte(a.Status))
 	dst = binary.AppendVarint(dst, a.UpdatedAt)
 	dst = binary.AppendVarint(dst, a.NextDue)
-	if dst = delivery.AppendAttempt(dst, record); len(a.Request) == 0 {
+	dst = delivery.AppendAttempt(dst, record)
+	if len(a.Request) == 0 {
 		return dst
 	}
 	return append(binary.AppendVarint(dst, a.RequestExpiresAt), a.Request...)

@@ -50,7 +50,8 @@ func flaggedCount(c *codec.Coder, n *int, flag *bool) {
 	if *flag {
 		stored |= bit
 	}
-	if c.Count(&stored, bit|MaxControlled); c.Decoding() {
+	c.Count(&stored, bit|MaxControlled)
+	if c.Decoding() {
 		*n, *flag = stored&^bit, stored&bit != 0
 	}
 	c.Check(*n <= MaxControlled)

@@ -180,7 +180,8 @@ func ReadMessage(r *wire.Reader) (m Message, err error) {
 		m.Skipped = skips.Read(r)
 	}
 	m.Records = readList(r)
-	if m.Payload = r.Bytes(); len(r.Rest()) > 0 && r.Err() == nil {
+	m.Payload = r.Bytes()
+	if len(r.Rest()) > 0 && r.Err() == nil {
 		c := codec.Decoder(r.Fixed(len(r.Rest())), nil)
 		taggedMessageFields(&c, &m)
 		if _, err := c.Finish(); err != nil || !m.Received && len(m.Polled) == 0 {

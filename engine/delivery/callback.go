@@ -86,7 +86,8 @@ func readCallback(r *wire.Reader) *Callback {
 	}
 	c := &Callback{EachAttempt: flags&callbackEachAttempt != 0, Method: r.String()}
 	p := &c.Policy
-	if p.RespectRetryAfter = flags&callbackRespectRetryAfter != 0; flags&callbackFixed != 0 {
+	p.RespectRetryAfter = flags&callbackRespectRetryAfter != 0
+	if flags&callbackFixed != 0 {
 		p.Backoff = Fixed
 	}
 	if flags&callbackNoJitter != 0 {

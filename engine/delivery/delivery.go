@@ -115,7 +115,8 @@ func (d *Delivery) retarget(target string) {
 	if u, err := weburl.Parse(target); err == nil {
 		d.Scheme, d.Host = u.Scheme, strings.ToLower(u.Hostname())
 		port, _ := strconv.ParseUint(u.Port(), 10, 16)
-		if d.Port = uint16(port); port == 0 {
+		d.Port = uint16(port)
+		if port == 0 {
 			d.Port = map[string]uint16{"http": 80, "https": 443}[u.Scheme]
 		}
 	}

@@ -374,7 +374,8 @@ func readRecord(r *wire.Reader, rec *Record) (tagged []byte) {
 	}
 	rec.Method = r.String()
 	readTarget(r, &rec.Target)
-	if rec.Headers = rec.Headers[:0]; rec.Sealed {
+	rec.Headers = rec.Headers[:0]
+	if rec.Sealed {
 		rec.SealedHeaders = r.Bytes()
 	} else {
 		rec.Headers = readHeaders(r, rec.Headers)
@@ -388,7 +389,8 @@ func readRecord(r *wire.Reader, rec *Record) (tagged []byte) {
 	}
 	rec.BodyBytes = r.Int(maxBody)
 	rec.BodyCRC = r.Uint32()
-	if rec.FlowKey = ""; flags&flagFlow != 0 {
+	rec.FlowKey = ""
+	if flags&flagFlow != 0 {
 		rec.FlowKey = r.String()
 	}
 	rec.OrderingKey, rec.SkipFailed = "", flags&flagSkipFailed != 0

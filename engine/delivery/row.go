@@ -162,7 +162,8 @@ func AppendRow(dst []byte, w *Row) []byte {
 	if w.MovedFrom != 0 {
 		dst = binary.AppendVarint(binary.AppendVarint(dst, w.MovedFrom), w.MovedTo)
 	}
-	if a := &w.Amended; flags&rowAmended != 0 {
+	a := &w.Amended
+	if flags&rowAmended != 0 {
 		dst = wire.AppendString(binary.AppendUvarint(binary.AppendUvarint(dst, uint64(a.Edited)), uint64(a.Timed)), a.FirstURL)
 	}
 	dst = wire.AppendBytes(dst, w.Record)

@@ -133,7 +133,8 @@ func changeField(c *codec.Coder, j *Job) {
 	if !c.Decoding() {
 		encoded = amend.Encode(*j.Change, j.Status == Running)
 	}
-	if c.SharedBytes(&encoded); c.Decoding() {
+	c.SharedBytes(&encoded)
+	if c.Decoding() {
 		var err error
 		j.Change, err = amend.Decode(encoded)
 		c.Check(err == nil)
@@ -155,7 +156,8 @@ func selectionFields(c *codec.Coder, s *fanout.Selection) {
 	if hasTag {
 		kind |= hasTagFlag
 	}
-	if codec.Byte(c, &kind); c.Decoding() {
+	codec.Byte(c, &kind)
+	if c.Decoding() {
 		s.Kind, s.ByCustomer, hasTag = kind&^(byCustomerFlag|hasTagFlag), kind&byCustomerFlag != 0, kind&hasTagFlag != 0
 	}
 	c.Check(s.Kind >= fanout.Failed && s.Kind <= fanout.Stored)
@@ -182,7 +184,8 @@ func optionalCount[T ~int | ~uint8](c *codec.Coder, v **T, limit int) {
 	if *v != nil {
 		n = int(**v)
 	}
-	if c.Count(&n, limit); c.Decoding() {
+	c.Count(&n, limit)
+	if c.Decoding() {
 		*v = new(T(n))
 	}
 }
@@ -194,7 +197,8 @@ func exactTime(c *codec.Coder, t *time.Time) {
 	}
 	seconds, nanos := t.Unix(), t.Nanosecond()
 	c.Int64(&seconds)
-	if c.Count(&nanos, 1e9-1); c.Decoding() {
+	c.Count(&nanos, 1e9-1)
+	if c.Decoding() {
 		*t = time.Unix(seconds, int64(nanos)).UTC()
 	}
 }

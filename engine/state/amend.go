@@ -186,7 +186,8 @@ func settleOvertaken(w *delivery.Row, c *command.Attempt) (edited bool) {
 	if !spared && !moved {
 		return edited
 	}
-	if c.Status, c.NextDue = delivery.Retrying, c.UpdatedAt; moved {
+	c.Status, c.NextDue = delivery.Retrying, c.UpdatedAt
+	if moved {
 		// UpdatedAt tells Misplanned which clock has planned the attempt.
 		c.NextDue, c.UpdatedAt = max(w.MovedTo, c.UpdatedAt), max(w.UpdatedAt, c.UpdatedAt)
 	}

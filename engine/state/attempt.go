@@ -128,7 +128,8 @@ func (ap *applier) recordStored(b *writeBatch, c *command.Attempt) (ignored bool
 	}
 	givenUp := c.Status.Final()
 	edited := settleOvertaken(&w, c)
-	if settleAttempt(&w, c); givenUp && !c.Status.Final() {
+	settleAttempt(&w, c)
+	if givenUp && !c.Status.Final() {
 		dropCallbacks(c) // they report an end
 	}
 	lane := Lane{c.Account, rec.Destination()}

@@ -62,7 +62,8 @@ func (ap *applier) step(b *writeBatch, c *command.Control, visited int, change f
 	}
 	j.Done += int64(effect.Changed)
 	j.Skipped += int64(visited - effect.Changed)
-	if j.After = c.After; c.Last && j.Kind == job.Resend {
+	j.After = c.After
+	if c.Last && j.Kind == job.Resend {
 		j.Skipped = max(j.Skipped, j.Matched-j.Done) // a retry has delivered the others since the count
 	}
 	return effect, b.putStep(&j, c.At, c.Last)
@@ -70,7 +71,8 @@ func (ap *applier) step(b *writeBatch, c *command.Control, visited int, change f
 
 // putStep stores a job after one of its steps. at is in Unix milliseconds.
 func (b *writeBatch) putStep(j *job.Job, at int64, last bool) error {
-	if j.UpdatedAt = time.UnixMilli(at).UTC(); last {
+	j.UpdatedAt = time.UnixMilli(at).UTC()
+	if last {
 		j.Status = job.Done
 	}
 	b.stepped = j

@@ -55,7 +55,8 @@ func (ap *applier) applyErase(b *writeBatch, e *Entry, c command.Erase) error {
 	if err != nil || !isStep {
 		return err
 	}
-	if j.Done, e.Ignored = j.Done+expunged, false; c.Last {
+	j.Done, e.Ignored = j.Done+expunged, false
+	if c.Last {
 		j.Matched = j.Done // counting them first would delay the erasure
 	}
 	return b.putStep(&j, c.At, c.Last)
@@ -85,7 +86,8 @@ func (ap *applier) erase(b *writeBatch, e *Entry, c *command.Erase) (expunged in
 		}
 		erased[id], cancel.IDs = true, append(cancel.IDs, held...)
 	}
-	if e.Ignored = len(erased) == 0 && !b.erases; len(erased) == 0 {
+	e.Ignored = len(erased) == 0 && !b.erases
+	if len(erased) == 0 {
 		return 0, nil
 	}
 	for _, y := range ap.inMemory.ofAccount(c.Account) {

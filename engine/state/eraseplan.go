@@ -93,7 +93,8 @@ func (p *erasePlan) addDeliveries(c *command.Erase) (more bool, err error) {
 	slices.SortFunc(buckets, bytes.Compare)
 	full, scanned := errors.New("the step is full"), 0
 	visit := func(key, value []byte) error {
-		if scanned++; scanned > eraseStepScan || len(c.Deliveries) == eraseStepMessages {
+		scanned++
+		if scanned > eraseStepScan || len(c.Deliveries) == eraseStepMessages {
 			p.row = bytes.Clone(key)
 			return full
 		}

@@ -95,7 +95,8 @@ func (js *jobs) dequeue(j *job.Job) {
 	}
 	q := queueOfJob(j)
 	js.queues[q] = slices.DeleteFunc(js.queues[q], func(other *job.Job) bool { return other == j })
-	if js.running--; len(js.queues[q]) == 0 {
+	js.running--
+	if len(js.queues[q]) == 0 {
 		delete(js.queues, q)
 	}
 }
@@ -200,7 +201,8 @@ func (js *jobs) survey(a account.ID, g jobGroup) (size int, oldest *job.Job) {
 		if !g.has(j) {
 			continue
 		}
-		if size++; j.Status != job.Running && (oldest == nil || compareJobs(j, oldest) < 0) {
+		size++
+		if j.Status != job.Running && (oldest == nil || compareJobs(j, oldest) < 0) {
 			oldest = j
 		}
 	}

@@ -81,7 +81,8 @@ func (l *lister) list(s *State, a account.ID, after delivery.ID) (err error) {
 	} else {
 		err = l.addAccount(a)
 	}
-	if heap.Init(&l.sources); err == nil {
+	heap.Init(&l.sources)
+	if err == nil {
 		err = l.run()
 	}
 	for _, src := range l.sources {
@@ -93,7 +94,8 @@ func (l *lister) list(s *State, a account.ID, after delivery.ID) (err error) {
 var lastID = delivery.MakeID(1<<64-1, 1<<64-1)
 
 func (l *lister) bounds(after delivery.ID) {
-	if l.upper = lastID; !after.IsZero() {
+	l.upper = lastID
+	if !after.IsZero() {
 		l.pass(after)
 	}
 	if !l.filter.Until.IsZero() {
@@ -113,7 +115,8 @@ func (l *lister) pass(id delivery.ID) {
 		return
 	}
 	for i := len(id) - 1; i >= 0 && id != lastID; i-- {
-		if id[i]++; id[i] != 0 {
+		id[i]++
+		if id[i] != 0 {
 			break
 		}
 	}
@@ -229,7 +232,8 @@ func (l *lister) addSpace(dir *Directory, space byte) error {
 func (l *lister) run() error {
 	for last := (delivery.ID{}); len(l.sources) > 0; l.examined++ {
 		if l.examined >= maxExamined || l.examined >= minExamined && l.bytes > maxExaminedBytes {
-			if l.page.Next = l.upper; l.ascending {
+			l.page.Next = l.upper
+			if l.ascending {
 				l.page.Next = last
 			}
 			return nil

@@ -53,7 +53,8 @@ func (ow *orderWriter) switchHead(b *writeBatch, o *order, h *orderHead, at int6
 	if !o.queue.Paused {
 		h.due = max(h.due, o.turnTime(at)) // the pause does not count as lag of its lane
 	}
-	if next.Due = h.queuedAt(&f.Row, next.Due); !o.queue.Paused {
+	next.Due = h.queuedAt(&f.Row, next.Due)
+	if !o.queue.Paused {
 		return ow.enterLane(b, next, f.Row.Record)
 	}
 	effect.Canceled = append(effect.Canceled, next)
@@ -150,7 +151,8 @@ func (qs Queues) Pending(a account.ID, name string, from uint64, limit int) (ids
 	for _, h := range row.heads[:min(len(row.heads), limit)] {
 		ids = append(ids, h.id)
 	}
-	if next = max(from, row.low); err != nil || len(ids) == limit || row.turns() == 0 {
+	next = max(from, row.low)
+	if err != nil || len(ids) == limit || row.turns() == 0 {
 		return ids, next, err
 	}
 	err = eachTurn(qs.state.db, k, next, func(t turn) bool {

@@ -437,7 +437,8 @@ func (s *State) Abandoned(after OrderID, limit int) (gone []command.ReleaseOrder
 			if lost && err == nil {
 				gone = append(gone, c)
 			}
-			if limit--; limit == 0 {
+			limit--
+			if limit == 0 {
 				return cmp.Or(err, enough)
 			}
 			return err

@@ -27,7 +27,8 @@ func (s *State) Blockers(a account.ID, after OrderID, limit int) (dead []deliver
 		if k, err = parseOrder(it.Key()); err == nil {
 			dead, err = s.appendBlocker(dead, k)
 		}
-		if limit--; limit == 0 {
+		limit--
+		if limit == 0 {
 			next = k
 		}
 	}

@@ -22,7 +22,8 @@ func (s *State) OrderOfEndpoint(a account.ID, endpoint [20]byte) (line inorder.L
 	h := &row.heads[0]
 	line = inorder.Line{Head: h.id, Blocked: h.held, Release: command.ReleaseOrder{Account: a, Number: h.number, Hash: k.Hash}}
 	waiting, counted := s.backlogs.turnsOf(Lane{a, delivery.FlowDestination(fanout.EndpointPrefix.Format(endpoint))})
-	if line.Waiting = int(waiting); !counted {
+	line.Waiting = int(waiting)
+	if !counted {
 		line.Waiting, err = s.WaitingBehind(a, inorder.KeyOf(endpoint), inorder.MaxCounted)
 	}
 	return line, err

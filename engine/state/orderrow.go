@@ -153,7 +153,8 @@ func (r *orderRow) append(dst []byte, k OrderID) []byte {
 	if !k.isQueue() {
 		h := &r.heads[0]
 		dst = binary.AppendUvarint(binary.AppendUvarint(wire.AppendBool(dst, h.held), h.number), r.low)
-		if dst = binary.AppendVarint(append(dst, h.id[:]...), h.due); h.held {
+		dst = binary.AppendVarint(append(dst, h.id[:]...), h.due)
+		if h.held {
 			dst = binary.AppendVarint(append(dst, byte(h.status)), h.ended)
 		}
 		return dst
@@ -193,7 +194,8 @@ func (r *orderRow) readKey(from *wire.Reader) {
 	h := orderHead{held: from.Bool(), number: from.Uvarint()}
 	r.low = from.Uvarint()
 	copy(h.id[:], from.Fixed(len(h.id)))
-	if h.due = from.Varint(); h.held {
+	h.due = from.Varint()
+	if h.held {
 		if h.status, h.ended = delivery.Status(from.Byte()), from.Varint(); !h.status.Dead() {
 			from.Fail()
 		}

@@ -22,7 +22,8 @@ func (s *State) DueBefore(a account.ID, before int64) (first map[Lane]Queued, ex
 	}
 	for _, a := range accounts {
 		n, failure := s.storedDueBefore(a, before, first)
-		if examined += n; failure != nil {
+		examined += n
+		if failure != nil {
 			err = fmt.Errorf("state: destination queues of %s: %w", a, failure)
 		}
 	}

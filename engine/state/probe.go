@@ -88,7 +88,8 @@ func (s *State) ProbeSweep(a account.ID, limit int) error {
 	for _, st := range pendingStatuses {
 		prefix := append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(st))
 		err := s.db.Scan(prefix, keys.Successor(prefix), func(_, _ []byte) error {
-			if limit--; limit < 0 {
+			limit--
+			if limit < 0 {
 				return enough
 			}
 			return nil

@@ -23,7 +23,8 @@ func (ap *applier) useProtocol(_ *writeBatch, e *Entry, version int, release str
 		return nil
 	}
 	mirrored := ap.mirrors()
-	if ap.stamp = (protocol.Stamp{Version: version, Release: strings.Clone(release)}); mirrored {
+	ap.stamp = (protocol.Stamp{Version: version, Release: strings.Clone(release)})
+	if mirrored {
 		return nil
 	}
 	return ap.upgradeHistory()

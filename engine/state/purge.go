@@ -112,7 +112,8 @@ func (w *purger) walk(at keys.Place) (err error) {
 		it := its[i]
 		at.Status, at.ID = deadStatuses[i], rowID(it)
 		n, listed := slices.BinarySearchFunc(ids, at.ID, compareIDs)
-		if ids = ids[n:]; listed {
+		ids = ids[n:]
+		if listed {
 			if err := w.addToRun(i, at, it); err != nil {
 				return err
 			}

@@ -141,7 +141,8 @@ func (s *State) readQueue(q queueRead) (page []Queued, next Position, more bool,
 		if len(page) == q.limit || q.scan == 0 {
 			return page, p, true, nil
 		}
-		if q.scan--; q.newest && p.Attempt > 1 {
+		q.scan--
+		if q.newest && p.Attempt > 1 {
 			continue
 		}
 		v, err := it.ValueAndErr()

@@ -33,7 +33,8 @@ func (s *State) Reclaim(ctx context.Context) error {
 func (s *State) eachAccount(fn func(account.ID) error) (last error) {
 	for _, a := range s.dir.Accounts() {
 		err := fn(a)
-		if last = cmp.Or(err, last); err != nil && onlyDamage(err) == nil {
+		last = cmp.Or(err, last)
+		if err != nil && onlyDamage(err) == nil {
 			break
 		}
 	}

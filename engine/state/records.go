@@ -37,7 +37,8 @@ func (ap *applier) writeAttached(b *writeBatch, e *Entry) error {
 
 func writeRecords(w *pebble.Batch, c *command.Records) (err error) {
 	for _, change := range c.Changes {
-		switch key := keys.Record(c.Account, change.Key); change.Op {
+		key := keys.Record(c.Account, change.Key)
+		switch change.Op {
 		case command.PutRecord:
 			err = w.Set(key, change.Value, pebble.NoSync)
 		case command.DeleteRecord:
@@ -160,7 +161,8 @@ func (s *State) RepairRecords() error {
 			r := record.Repairer{
 				Changes: command.Records{Account: a}, Get: s.Records().getter(a, &err), HasDataKey: s.dir.DataKey(a) != nil,
 			}
-			if step(&r, key, value); err != nil {
+			step(&r, key, value)
+			if err != nil {
 				return false, err
 			}
 			return true, s.db.Update(func(b *pebble.Batch) error { return writeRecords(b, &r.Changes) })

@@ -33,7 +33,8 @@ func (s *State) NewestBefore(limit int64) (newest int64, err error) {
 		}
 		for _, prefix := range prefixes {
 			_, last, failure := s.db.FirstAndLastKey(prefix, slices.Concat(prefix, end[:]))
-			if err = cmp.Or(err, failure); len(last) == len(prefix)+len(end) {
+			err = cmp.Or(err, failure)
+			if len(last) == len(prefix)+len(end) {
 				newest = max(newest, delivery.ID(last[len(prefix):]).UnixMilli())
 			}
 		}
@@ -65,7 +66,8 @@ func (s *State) Misplanned(a account.ID, shift func(at, now int64) int64, now in
 			lower = cursor
 		}
 		err := s.db.Scan(lower, upper, func(key, value []byte) error {
-			if limit--; limit < 0 {
+			limit--
+			if limit < 0 {
 				next = slices.Clone(key)
 				return enough
 			}

@@ -65,15 +65,19 @@ func (ap *applier) redeliver(b *writeBatch, c *command.Control, record []byte, b
 		if err := ap.restartOrdered(&w, &rec, next.Due); err != nil {
 			return fmt.Errorf("resend %s: %w", rec.ID, err)
 		}
-	} else if next.Due = min(next.Due, was.Due); w.Resends.Waiting == 0 {
-		w.Resends.HasPlan, w.Resends.Plan = true, was.Due
+	} else {
+		next.Due = min(next.Due, was.Due)
+		if w.Resends.Waiting == 0 {
+			w.Resends.HasPlan, w.Resends.Plan = true, was.Due
+		}
 	}
 	w.Resends.Waiting++
 	w.UpdatedAt, w.Resends.Due, w.Resends.ByCustomer = c.At, next.Due, byCustomer
 	if next.URL, err = ap.putRetrying(b, &w, nil, next); err != nil {
 		return err
 	}
-	if effect.Changed++; inLane {
+	effect.Changed++
+	if inLane {
 		effect.Canceled = append(effect.Canceled, was)
 	}
 	if w.OrderNumber == 0 {
@@ -167,7 +171,8 @@ func (ap *applier) takeForResend(b *writeBatch, a account.ID, rec *delivery.Reco
 // takePending removes the row of a stored delivery of a message, and its attempt if that is in its lane.
 func (ap *applier) takePending(b *writeBatch, a account.ID, f *Stored) (was Requeued, inLane bool, err error) {
 	was, rec, err := queuedAs(a, &f.Row)
-	if inLane = true; err == nil && f.Row.OrderNumber != 0 {
+	inLane = true
+	if err == nil && f.Row.OrderNumber != 0 {
 		was.Due, inLane, err = ap.ordering.queuedAt(orderOf(a, &rec), &f.Row, was.Due)
 		b.turns = slices.DeleteFunc(b.turns, func(r Requeued) bool { return r == was }) // this command may have unblocked it
 	}
@@ -203,7 +208,8 @@ func settleAttempt(w *delivery.Row, c *command.Attempt) {
 			c.Status = delivery.DeadLetter
 		}
 	}
-	if w.Resends.Due = c.NextDue; c.Status.Final() && w.Arrived {
+	w.Resends.Due = c.NextDue
+	if c.Status.Final() && w.Arrived {
 		c.Status = delivery.Delivered
 	}
 }

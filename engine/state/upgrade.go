@@ -43,7 +43,8 @@ func (ap *applier) upgradeHistory() error {
 						return err
 					}
 					w, _ = delivery.DecodeRow(bytes.Clone(value))
-					if rows++; rows == upgradeBatchRows {
+					rows++
+					if rows == upgradeBatchRows {
 						err = flush()
 					}
 					return errors.Join(err, ap.upgradeRow(b, status, &w))

@@ -170,7 +170,8 @@ func (v *verifier) verifyTurn(key, value []byte) error {
 		v.report.addFinding("waiting entry %x: %v", key, err)
 		return nil
 	}
-	if k.name = v.queueNames[k]; k.isQueue() {
+	k.name = v.queueNames[k]
+	if k.isQueue() {
 		v.turnsDue[k]--
 		return v.verifyPending(key, k, t.id, number)
 	}

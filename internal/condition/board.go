@@ -172,7 +172,8 @@ func (b *Board) list(scope Scope, term uint64, seen map[string]time.Time) List {
 				}
 				if c.Since.IsZero() {
 					id := c.ID()
-					if c.Since = cmp.Or(firstSeen[id], s.Now); seen != nil {
+					c.Since = cmp.Or(firstSeen[id], s.Now)
+					if seen != nil {
 						seen[id] = c.Since
 					}
 				}

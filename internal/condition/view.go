@@ -68,7 +68,8 @@ func (c *Condition) Show(scope *Scope, accountID string) View {
 		command = ""
 	} else if scope.Operator && isOfAccount && command != "" && !strings.Contains(command, accountID) {
 		flags, rest, found := strings.Cut(command, " -- ")
-		if command = flags + " --account-id " + accountID; found {
+		command = flags + " --account-id " + accountID
+		if found {
 			command += " -- " + rest
 		}
 	}

@@ -99,7 +99,8 @@ func (o *OAuth) setSigner(key crypto.Signer, algorithm string) error {
 	algorithm = strings.ToUpper(pasted.Trim(algorithm))
 	if k, ok := key.(*ecdsa.PrivateKey); ok && k.Curve == elliptic.P256() {
 		der, _ := x509.MarshalECPrivateKey(k) // it knows this curve
-		if o.JWTKey, o.JWT.Algorithm = string(der), ES256; algorithm != "" && algorithm != ES256 {
+		o.JWTKey, o.JWT.Algorithm = string(der), ES256
+		if algorithm != "" && algorithm != ES256 {
 			return invalid(field, "must be ES256 for a P-256 key, not %.40q", algorithm)
 		}
 		return nil

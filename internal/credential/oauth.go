@@ -69,7 +69,8 @@ func NewOAuth(in *OAuthInput, origins Origins, byCustomer bool, parseURL func(st
 		Scope: newScope(origins, byCustomer), ClientID: pasted.Trim(in.ClientID), Scopes: strings.Fields(strings.Join(in.Scopes, " ")),
 		ClientSecret: pasted.Trim(in.ClientSecret), RefreshToken: pasted.Trim(in.RefreshToken), Params: in.ExtraParams, Headers: in.ExtraHeaders,
 	}
-	if o.GivenRefreshToken = o.RefreshToken; in.TokenURL == "" {
+	o.GivenRefreshToken = o.RefreshToken
+	if in.TokenURL == "" {
 		return nil, invalid("token_url", "is required")
 	}
 	if o.TokenURL, err = parseURL(in.TokenURL); err != nil {

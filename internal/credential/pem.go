@@ -34,7 +34,8 @@ func decodePEM(field, text string) (b bundle, err error) {
 	}
 	blocks, unused := 0, ""
 	for block, rest := pem.Decode(normal); block != nil; block, rest = pem.Decode(rest) {
-		if blocks++; slices.Contains(besideKeys, block.Type) {
+		blocks++
+		if slices.Contains(besideKeys, block.Type) {
 			unused = block.Type
 		} else if err := b.add(field, block); err != nil {
 			return b, err

@@ -107,7 +107,8 @@ func (t *TLS) setIdentity(text string, now time.Time) error {
 		if c.NotAfter.Before(now) {
 			return invalid(field, "has the certificate of %.100q, which expired on %s: renew or remove it", c.Subject, day(c.NotAfter))
 		}
-		if t.noteExpiry(c.NotAfter); i != own {
+		t.noteExpiry(c.NotAfter)
+		if i != own {
 			t.Chain = append(t.Chain, string(c.Raw))
 		}
 	}

@@ -87,7 +87,8 @@ func (p *parser) parseRange(f *field, text string, hasStep bool) (first, last in
 		return f.min, f.max
 	}
 	from, to, isRange := strings.Cut(text, "-")
-	if first = p.parseValue(f, from); !isRange && !hasStep {
+	first = p.parseValue(f, from)
+	if !isRange && !hasStep {
 		return first, first
 	}
 	if !isRange {

@@ -137,7 +137,8 @@ func (c *compiler) fail(format string, args ...any) {
 
 // count counts a condition, and reports whether the filter is still within its limits.
 func (c *compiler) count(path string, depth int) bool {
-	if c.conditions++; c.conditions > MaxConditions {
+	c.conditions++
+	if c.conditions > MaxConditions {
 		c.fail("has more than %d conditions: list alternative values with $in", MaxConditions)
 	}
 	if depth > MaxDepth {
@@ -201,7 +202,8 @@ func (c *compiler) operation(name string, v *value, path string, depth int) cond
 			c.fail("needs %s for %s%s, not %.40s", what, name, at(path), v.raw)
 		}
 	}
-	switch kind := v.kind(); {
+	kind := v.kind()
+	switch {
 	case index < 0:
 		known := operatorNames[opAnd:]
 		hint := "use one of " + strings.Join(known, ", ")

@@ -143,7 +143,8 @@ func (m *matcher) noteClash(c *condition, got jsontext.Kind) {
 }
 
 func (m *matcher) apply(c *condition, v *value) bool {
-	switch kind := v.kind(); c.op {
+	kind := v.kind()
+	switch c.op {
 	case opMember:
 		return m.testMember(c, v)
 	case opAnd:

@@ -226,7 +226,9 @@ func (r *review) checkList(c *condition) (never string) {
 	case opEq, opNeq:
 		if c.operand.kind() == '[' {
 			return ""
-		} else if spelling = "write just " + operand; c.op == opNeq {
+		}
+		spelling = "write just " + operand
+		if c.op == opNeq {
 			spelling = `write {"$not":` + operand + `}`
 		}
 	}
@@ -284,7 +286,8 @@ func (r *review) checkTime(c *condition, text string, ordered bool) (never strin
 	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05", "2006-01-02T15:04"} {
 		if t, err := time.Parse(layout, strings.Replace(strings.ToUpper(text), " ", "T", 1)); err == nil {
 			utc := t.UTC().Format(time.RFC3339)
-			if spelling = fmt.Sprintf("write %q", utc); utc == text {
+			spelling = fmt.Sprintf("write %q", utc)
+			if utc == text {
 				return ""
 			}
 			break
@@ -293,7 +296,8 @@ func (r *review) checkTime(c *condition, text string, ordered bool) (never strin
 	if !whole && (utcBound.MatchString(text) || !ordered && !strings.Contains(text, "+")) {
 		return ""
 	}
-	if never = r.note(c, "%.60q, but the time is compared as text in UTC: %s", text, spelling); ordered {
+	never = r.note(c, "%.60q, but the time is compared as text in UTC: %s", text, spelling)
+	if ordered {
 		return ""
 	}
 	return never

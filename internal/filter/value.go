@@ -124,7 +124,8 @@ func unquote(quoted []byte) []byte {
 // scalar decodes a string or a number, and returns v.
 func (v *value) scalar() *value {
 	if !v.decoded {
-		if v.decoded = true; v.kind() == '"' {
+		v.decoded = true
+		if v.kind() == '"' {
 			v.text = unquote(v.raw)
 		} else if v.kind() == '0' {
 			v.decodeNumber()

@@ -28,7 +28,8 @@ func parseCatalog() (headers, formerNames map[string]string) {
 		}
 		name, rest, _ := strings.Cut(line, " ")
 		kind, help, _ := strings.Cut(rest, " ")
-		if current := help; kind == "renamed" {
+		current := help
+		if kind == "renamed" {
 			formerNames[current], kind, help = name, kinds[current], "Deprecated: use "+current+"."
 		}
 		header := "# HELP " + name + " " + help + "\n# TYPE " + name + " " + kind + "\n"

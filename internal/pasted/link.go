@@ -25,7 +25,8 @@ func Link(text string) (string, error) {
 			return "", errors.New("it has " + At(text, strings.Index(text, inner)+len(address)) +
 				", which may end the URL or belong to its query: give the URL without < and >")
 		}
-		if url = Unquote(address); labeled {
+		url = Unquote(address)
+		if labeled {
 			label = slackLabel
 		}
 	}

@@ -23,7 +23,8 @@ func signHubSHA1(r *request, secret string, set func(name, value string)) {
 const shopifyEventsHeader = "Shopify-Hmac-Sha256"
 
 func signShopifyEvent(r *request, secret string, set func(name, value string)) {
-	if f := r.format(); r.header("Shopify-Topic") != "" {
+	f := r.format()
+	if r.header("Shopify-Topic") != "" {
 		set(shopifyEventsHeader, sigformat.HeaderValue(&f, r.value, r.body, []string{secret}))
 	}
 }

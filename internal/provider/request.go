@@ -136,7 +136,8 @@ func (r *request) arrayType() string {
 	name, n := "", 0
 	for item = range items(r.json) {
 		next := expandType(r.EventType, resolve)
-		if n++; n > maxTypedItems || name != "" && next != name {
+		n++
+		if n > maxTypedItems || name != "" && next != name {
 			return BatchType
 		}
 		name = next

@@ -48,7 +48,8 @@ func valueBytes(text []byte) int {
 		case depth == 0 && (c == '}' || c == ']' || isDivider(c)):
 			return i
 		case c == '}' || c == ']':
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return i + 1
 			}
 		}

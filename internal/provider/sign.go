@@ -43,7 +43,8 @@ func (p *Provider) Sign(out *Outgoing, secrets []string, set func(name, value st
 
 func (r *request) signHMAC(now time.Time, secrets []string, set func(name, value string)) {
 	base, query, _ := strings.Cut(r.url, "?")
-	if r.query = query; strings.Count(base, "/") == len("//") { // the handler sees the path "/"
+	r.query = query
+	if strings.Count(base, "/") == len("//") { // the handler sees the path "/"
 		r.url = base + "/" + r.url[len(base):]
 	}
 	body, refusal := r.signed()

@@ -45,7 +45,8 @@ func (r *request) verify(in *Incoming, secrets []string) (string, *Refusal) {
 			return "", r.missing(r.TimestampHeader)
 		}
 	}
-	if r.timestamp = timestamp; len(signatures) == 0 || isTimeSigned && timestamp == "" {
+	r.timestamp = timestamp
+	if len(signatures) == 0 || isTimeSigned && timestamp == "" {
 		return "", wrongSignature("the header %s does not have the form %s, with the signature in %s: check the inbox's provider", r.Header, r.Layout, r.Encoding)
 	}
 	secret, refusal := r.findSigner(in, signatures, secrets)
@@ -71,7 +72,8 @@ func (r *request) verifyToken(value string, secrets []string) (string, *Refusal)
 	if r.Check == checkBasic {
 		encoded, isBasic := cutPrefixFold(value, "Basic ")
 		decoded, err := base64.StdEncoding.DecodeString(strings.TrimSpace(encoded))
-		if value = string(decoded); !isBasic || err != nil {
+		value = string(decoded)
+		if !isBasic || err != nil {
 			return "", wrongSignature("the header Authorization is not Basic and base64: choose basic authentication at the sender")
 		}
 	}

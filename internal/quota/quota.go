@@ -97,7 +97,8 @@ func (l *Limiter[K]) bucketLocked(key K, now time.Time) *bucket {
 func (l *Limiter[K]) spareDebtorsLocked(now time.Time) {
 	for spared := 0; spared < maxSpared && l.buckets.Len() == MaxKeys; spared++ {
 		key, b, _ := l.buckets.GetOldest()
-		if l.refill(b, now); b.units >= 0 {
+		l.refill(b, now)
+		if b.units >= 0 {
 			return
 		}
 		l.buckets.Get(key) // marks it as used

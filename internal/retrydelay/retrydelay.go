@@ -51,7 +51,8 @@ func evaluate(text string, retried int) (float64, error) {
 	}
 	p := parser{text: text, retried: float64(retried)}
 	value := p.sum()
-	if p.skipSpace(); p.at < len(text) {
+	p.skipSpace()
+	if p.at < len(text) {
 		if _, err := time.ParseDuration(text); err == nil {
 			return 0, errors.New("it has a unit: give milliseconds, such as 5000")
 		}
@@ -98,7 +99,8 @@ func (p *parser) span(belongs func(byte) bool) string {
 
 // take reads the next character if it is one of chars, and returns it or 0.
 func (p *parser) take(chars string) byte {
-	if p.skipSpace(); p.at == len(p.text) || strings.IndexByte(chars, p.text[p.at]) < 0 {
+	p.skipSpace()
+	if p.at == len(p.text) || strings.IndexByte(chars, p.text[p.at]) < 0 {
 		return 0
 	}
 	p.at++
@@ -132,7 +134,8 @@ func (p *parser) product() float64 {
 }
 
 func (p *parser) factor() (value float64) {
-	if p.skipSpace(); p.depth > MaxDepth {
+	p.skipSpace()
+	if p.depth > MaxDepth {
 		p.fail("it is nested deeper than " + strconv.Itoa(MaxDepth) + " levels")
 		return 0
 	}

@@ -39,13 +39,15 @@ type class struct {
 // call give. If it reports false, own has a reply or an error instead.
 func (c *class) take(own *call, stop <-chan struct{}) (_ *child, ok bool) {
 	c.mu.Lock()
-	if own.err = ErrBusy; c.closed {
+	own.err = ErrBusy
+	if c.closed {
 		c.mu.Unlock()
 		return nil, false
 	}
 	if c.free > 0 {
 		defer c.mu.Unlock()
-		if c.free--; len(c.idle) == 0 {
+		c.free--
+		if len(c.idle) == 0 {
 			return nil, true
 		}
 		taken := c.idle[len(c.idle)-1]
@@ -95,7 +97,8 @@ func (c *class) leave(own *call) bool {
 func (c *class) next() *call {
 	owner := c.turns[0]
 	queue := c.waiting[owner]
-	if c.turns = c.turns[1:]; len(queue) == 1 {
+	c.turns = c.turns[1:]
+	if len(queue) == 1 {
 		delete(c.waiting, owner)
 	} else {
 		c.waiting[owner], c.turns = queue[1:], append(c.turns, owner)

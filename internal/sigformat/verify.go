@@ -35,7 +35,8 @@ func Parse(f *Format, value string) (timestamp string, signatures [][]byte) {
 	}
 	separator, n := cmp.Or(strings.TrimSpace(f.Separator), " "), 0
 	for part := range strings.SplitSeq(value, separator) {
-		if n++; n > maxParts {
+		n++
+		if n > maxParts {
 			break
 		}
 		for template := range strings.SplitSeq(f.Layout, separator) {

@@ -123,7 +123,8 @@ func (p *payload) decode(now time.Time) (Claims, error) {
 		return c, nil
 	}
 	// The zero id is well-formed, but would turn this into an organization's token.
-	if c.App, _ = ksuid.Parse(appPrefix, p.Subject); !ok || !c.IsApp() {
+	c.App, _ = ksuid.Parse(appPrefix, p.Subject)
+	if !ok || !c.IsApp() {
 		return Claims{}, ErrAppClaims
 	}
 	c.FeatureFlags, c.Capabilities, c.Generation = p.FeatureFlags, p.Capabilities, p.Generation

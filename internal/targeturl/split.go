@@ -111,7 +111,8 @@ func (p *parts) readScheme() (end int, err error) {
 		return 0, p.schemeError(scheme)
 	}
 	slashes := after[:len(after)-len(strings.TrimLeft(after, `/\`))]
-	if start := len(scheme) + len(":"); len(slashes) > 2 { // as in https://$UNSET/hook, or in escaped JSON
+	start := len(scheme) + len(":")
+	if len(slashes) > 2 { // as in https://$UNSET/hook, or in escaped JSON
 		return 0, refusal{errHostEmpty, "the host is empty: it has " + p.at(start+2) + "; write two slashes and then the host"}
 	}
 	p.repaired = slashes != "//"
@@ -167,7 +168,8 @@ func (p *parts) readAuthority(start int) error {
 	if err != nil || strings.Contains(port, "%") || strings.ContainsFunc(host, func(r rune) bool { return r < utf8.RuneSelf && isStrayInHost(r) }) {
 		return p.refuse(p.hostAt+strings.IndexByte(written, '%'), ", so the host is percent-encoded wrongly or has a zone: write the plain host")
 	}
-	if p.authority, p.repaired = host, true; hasPort {
+	p.authority, p.repaired = host, true
+	if hasPort {
 		p.authority += ":" + port
 	}
 	return nil
@@ -229,7 +231,8 @@ func (p *parts) readRest() error {
 			p.repaired = true // it is sent as it is
 		}
 	}
-	if p.rest = p.url[p.restAt:]; p.fragmentAt > 0 {
+	p.rest = p.url[p.restAt:]
+	if p.fragmentAt > 0 {
 		p.rest = p.url[p.restAt:p.fragmentAt]
 	}
 	if p.repaired {

@@ -89,7 +89,8 @@ func (p *parts) target(rules *Rules) (Target, error) {
 	if len(t.URL) > rules.MaxChars && utf8.RuneCountInString(t.URL) > rules.MaxChars {
 		return Target{}, rules.errTooLong()
 	}
-	if t.URI = requestURI(p.rest); t.Scheme == "http" {
+	t.URI = requestURI(p.rest)
+	if t.Scheme == "http" {
 		t.Port = 80
 	}
 	host, port, err := splitAuthority(p.authority)

@@ -41,7 +41,8 @@ func open(path string) (source fs.FS, version string, err error) {
 	if err != nil {
 		return nil, "", err
 	}
-	if source = os.DirFS(path); !info.IsDir() {
+	source = os.DirFS(path)
+	if !info.IsDir() {
 		data, err := os.ReadFile(path)
 		if err != nil {
 			return nil, "", err

@@ -37,7 +37,8 @@ func (t *Tracer) Begin(parent Context) Context {
 		// This is the rule of OpenTelemetry's Go SDK, so services with one ratio sample the same traces.
 		c.Sampled = binary.BigEndian.Uint64(c.Trace[8:])>>1 < uint64(t.Ratio*(1<<63))
 	}
-	if parent.Sampled = false; !c.Sampled {
+	parent.Sampled = false
+	if !c.Sampled {
 		return parent
 	}
 	return c.Child()

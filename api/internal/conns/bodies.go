@@ -172,7 +172,8 @@ func (b *bodyBudget) isStalling(c *Conn, arrived int64, p Payer, n int64) bool {
 }
 
 func (c *Conn) reserveCustomerBody(p Payer, n int64) bool {
-	if c.SetPayer(p); c.keyed.Load() {
+	c.SetPayer(p)
+	if c.keyed.Load() {
 		c.markBusy()
 	} else {
 		c.markIdle(keylessGrace)

@@ -55,7 +55,8 @@ func (tr *Tracker) AdvanceIdle(d time.Duration) {
 // first one and reports whether there was one.
 func (tr *Tracker) DisconnectOneStalled(d time.Duration) bool {
 	for _, c := range tr.appendOpen(nil) {
-		if c.disconnectIfStalled(int64(time.Since(epoch) + d)); c.response.stalled.Load() {
+		c.disconnectIfStalled(int64(time.Since(epoch) + d))
+		if c.response.stalled.Load() {
 			return true
 		}
 	}

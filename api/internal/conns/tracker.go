@@ -218,8 +218,11 @@ func (tr *Tracker) removeLocked(c *Conn) {
 	tr.unclaimLocked(c)
 	if i := slices.Index(tr.spares, c); i >= 0 {
 		tr.spares = slices.Delete(tr.spares, i, i+1)
-	} else if tr.bySource[c.source]--; tr.bySource[c.source] == 0 {
-		delete(tr.bySource, c.source)
+	} else {
+		tr.bySource[c.source]--
+		if tr.bySource[c.source] == 0 {
+			delete(tr.bySource, c.source)
+		}
 	}
 }
 
@@ -227,7 +230,8 @@ func (tr *Tracker) removeLocked(c *Conn) {
 func (tr *Tracker) claim(c *Conn, p Payer) bool {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
-	if tr.unclaimLocked(c); !p.IsCustomer() {
+	tr.unclaimLocked(c)
+	if !p.IsCustomer() {
 		return true
 	}
 	if _, open := tr.open[c]; !open || tr.customers.free(p) <= 0 {

@@ -71,7 +71,8 @@ func (o *Object) findAnyCase(name string, f *Field) {
 		if !strings.EqualFold(withoutDelimiters.Replace(string(m.Name)), name) {
 			continue
 		}
-		if f.name, f.Raw = string(m.Name), m.Value; found {
+		f.name, f.Raw = string(m.Name), m.Value
+		if found {
 			f.Fail(repeatedRule)
 			return
 		}

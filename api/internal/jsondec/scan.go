@@ -107,7 +107,8 @@ func scanNumber(b []byte, i int) int {
 		i = scanDigits(b, i+1)
 	}
 	if c := byteAt(b, i); c == 'e' || c == 'E' {
-		if i++; byteAt(b, i) == '+' || byteAt(b, i) == '-' {
+		i++
+		if byteAt(b, i) == '+' || byteAt(b, i) == '-' {
 			i++
 		}
 		i = scanDigits(b, i)

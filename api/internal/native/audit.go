@@ -78,7 +78,8 @@ func setAuditField(f *audit.Filter, name, value string) (known bool, err error) 
 	case "object":
 		f.Object = value
 	case "action":
-		if f.Action = value; value != "" && !slices.ContainsFunc(audit.Actions, func(a audit.Action) bool { return a.Is(value) }) {
+		f.Action = value
+		if value != "" && !slices.ContainsFunc(audit.Actions, func(a audit.Action) bool { return a.Is(value) }) {
 			err = problem.Invalid(name, problem.Quote([]byte(value)), "an action such as key.created, or one of "+auditSubjects())
 		}
 	default:

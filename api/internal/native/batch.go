@@ -52,7 +52,8 @@ func (h *Handlers) sendBatch(c *web.Call) error {
 		if key := items[i].send.Flow.Key; key != "" { // empty in an invalid send
 			items[i].err = c.Caller.RequireFlow("flow_key", key)
 		}
-		if results[i].Err = items[i].err; items[i].err == nil {
+		results[i].Err = items[i].err
+		if items[i].err == nil {
 			sends[i] = &items[i].send
 		}
 	}

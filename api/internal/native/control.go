@@ -18,7 +18,8 @@ func (h *Handlers) ListDeadLetters(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	if f.Dead = true; f.Pending || f.Status != 0 && !f.Wants(f.Status) {
+	f.Dead = true
+	if f.Pending || f.Status != 0 && !f.Wants(f.Status) {
 		return problem.Invalid("status", problem.Quote(c.HTTP.QueryArgs().Peek("status")), "dead_letter or rejected")
 	}
 	return h.writeDeliveries(c, q, f)

@@ -196,7 +196,8 @@ func (h *Handlers) listCertificates(c *web.Call) error {
 			return name == "account_id", nil
 		}
 		days, err := strconv.Atoi(value)
-		if within = time.Duration(days) * 24 * time.Hour; err != nil || days < 0 || days > maxExpiryDays {
+		within = time.Duration(days) * 24 * time.Hour
+		if err != nil || days < 0 || days > maxExpiryDays {
 			return true, problem.Invalid(name, problem.Quote([]byte(value)), "from 0 to "+strconv.Itoa(maxExpiryDays))
 		}
 		return true, nil

@@ -108,7 +108,8 @@ func parseRef(c *web.Call, w *jsondec.Warnings) (ref engine.DestinationRef, err 
 		return ref, err
 	}
 	for k, v := range c.HTTP.QueryArgs().All() {
-		switch value := string(v); string(k) {
+		value := string(v)
+		switch string(k) {
 		case "path":
 			if !strings.HasPrefix(value, "/") || strings.ContainsAny(value, "?#") || ref.FlowKey != "" {
 				return ref, problem.RefusedValue("path", value, "it must begin with / and have no query, and a flow has none")
@@ -345,7 +346,8 @@ func destinationsFor(c *web.Call) func(*engine.Destination) destinationJSON {
 // from before the last start, which the scheduler does not.
 func addReport(v *destinationJSON, r *customer.Report) {
 	v.Customer, v.EndpointState = showCustomer(&r.Customer), r.Health.State
-	if cause := r.Health.Cause; r.Health.State == customer.Failing {
+	cause := r.Health.Cause
+	if r.Health.State == customer.Failing {
 		v.FailingSince = &r.Health.FailingSince
 		last := lastErrorJSON{Code: cause.Code, HTTPStatus: jsonenc.OrNull(cause.HTTPStatus), At: cause.At}
 		if cause.HTTPStatus == 0 {

@@ -19,7 +19,8 @@ func (h *Handlers) ListFailures(c *web.Call) error {
 	if c.HTTP.QueryArgs().Has("limit") {
 		q.warnings.UnknownParameter("limit")
 	}
-	if f.Failed = true; f.Status != 0 && !f.Wants(f.Status) {
+	f.Failed = true
+	if f.Status != 0 && !f.Wants(f.Status) {
 		return problem.Invalid("status", strconv.Quote(f.Status.String()), "retrying, dead_letter or rejected")
 	}
 	page, err := h.Engine.Failures(h.Context, f.account, f.Filter, q.From)

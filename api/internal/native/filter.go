@@ -96,7 +96,8 @@ func checkFilterName(field, value string) error {
 // resolve looks up a filter's application and endpoint. In a list of all accounts, an application
 // narrows the list to its account.
 func (h *Handlers) resolve(f *filter, a engine.AccountID) (err error) {
-	if f.account = a; f.app != "" {
+	f.account = a
+	if f.app != "" {
 		if f.account, f.App, err = h.findApp(a, f.app); err != nil {
 			return err
 		}
@@ -109,7 +110,8 @@ func (h *Handlers) resolve(f *filter, a engine.AccountID) (err error) {
 		return problem.Invalid("endpoint", problem.Quote([]byte(f.endpoint)), "an id such as ep_..., or a uid together with app")
 	}
 	ep, err := h.Engine.Catalog().Endpoint(h.Context, f.account, f.App, f.endpoint)
-	if f.Endpoint = ep.ID; errors.Is(err, engine.ErrNotFound) {
+	f.Endpoint = ep.ID
+	if errors.Is(err, engine.ErrNotFound) {
 		return errUnknownName("endpoint", f.endpoint, "the application has no endpoint with this id or uid")
 	}
 	return err

@@ -225,7 +225,8 @@ func showHit(h *search.Hit, noPayloads bool) hitJSON {
 	text, app := jsonenc.OrNull[string], &h.Application
 	var request *sourceRequestJSON
 	if r := h.Request; r != nil {
-		if request = (&sourceRequestJSON{r.Source, r.Key, text(r.App), text(r.Error)}); noPayloads {
+		request = (&sourceRequestJSON{r.Source, r.Key, text(r.App), text(r.Error)})
+		if noPayloads {
 			request.Error = text(source.Summary(r.Error))
 		}
 	}

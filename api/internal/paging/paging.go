@@ -68,7 +68,8 @@ func Fill[T, V any](items []T, backward bool, view func(*T) V) (p Page[T]) {
 		if backward {
 			i = len(items) - 1 - i
 		}
-		if p.Last = &items[i]; p.First == nil {
+		p.Last = &items[i]
+		if p.First == nil {
 			p.First = p.Last
 		}
 		item := jsonenc.Append(nil, view(p.Last))

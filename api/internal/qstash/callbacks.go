@@ -39,7 +39,8 @@ func (c *callbackDraft) readOption(field string, option, value []byte) (err erro
 	if len(value) == 0 {
 		return nil
 	}
-	switch s := &c.Send; string(option) {
+	s := &c.Send
+	switch string(option) {
 	case "":
 		c.url = value
 	case "-Method":

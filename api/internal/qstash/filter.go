@@ -235,7 +235,8 @@ func (f *filter) add(name, value string) error {
 	if !id.IsZero() && !values[value] {
 		f.ids = append(f.ids, id)
 	}
-	if values[value] = true; len(values) > maxValues {
+	values[value] = true
+	if len(values) > maxValues {
 		return problem.Refused(name, "it has more than "+strconv.Itoa(maxValues)+" values; make several requests")
 	}
 	return nil

@@ -54,7 +54,8 @@ func eachDestination(c *web.Call, prefix string, fn func(*engine.Destination)) e
 		for i := range page {
 			fn(&page[i])
 		}
-		if q.After = next; next == 0 {
+		q.After = next
+		if next == 0 {
 			return err
 		}
 	}

@@ -67,7 +67,8 @@ func (d *draft) readFlowValue(value []byte) error {
 	s := &d.Send
 	s.QStash.FlowValue = d.Keep(value)
 	v, err := parseFlowValue(s.QStash.FlowValue)
-	if s.Flow.Parallelism = v.parallelism; v.rate > 0 {
+	s.Flow.Parallelism = v.parallelism
+	if v.rate > 0 {
 		s.Flow.Quota = engine.Quota{Limit: v.rate, Period: max(v.period, time.Second)}
 	}
 	return err

@@ -47,7 +47,8 @@ func (a *API) listGroups(c *web.Call) error {
 		if err != nil {
 			return err
 		}
-		if groups = append(groups, jsonenc.Each(page.Items, showGroup)...); page.Done {
+		groups = append(groups, jsonenc.Each(page.Items, showGroup)...)
+		if page.Done {
 			return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, groups)
 		}
 	}
@@ -90,7 +91,8 @@ func (a *API) addEndpoints(c *web.Call) error {
 		return err
 	}
 	g, _, err := a.Engine.URLGroups().Update(c.Context, c.Account, name, true, func(g *engine.URLGroup, now time.Time) error {
-		if g.UpdatedAt = now; g.Name == "" {
+		g.UpdatedAt = now
+		if g.Name == "" {
 			g.Name, g.CreatedAt = name, now
 		}
 		for _, ep := range added {
@@ -189,7 +191,8 @@ func (a *API) checkEndpoint(c *web.Call, field string, ep *engine.GroupEndpoint)
 	if err := d.setURL(field+".url", ep.Target.URL); err != nil {
 		return err
 	}
-	if ep.Target = d.Send.Target; len(d.Send.Headers) > 0 {
+	ep.Target = d.Send.Target
+	if len(d.Send.Headers) > 0 {
 		ep.Authorization = d.Send.Headers[0].Value
 	}
 	return nil

@@ -62,11 +62,13 @@ func entriesOf(d *engine.Delivery) (entries []logEntry) {
 	for i := range d.Attempts {
 		a, n := &d.Attempts[i], i+1
 		url = a.URL
-		if add(stateActive, a.StartedAt, 0); a.Error == "" {
+		add(stateActive, a.StartedAt, 0)
+		if a.Error == "" {
 			add(stateDelivered, a.CreatedAt, n)
 			continue
 		}
-		switch add(stateError, a.CreatedAt, n); {
+		add(stateError, a.CreatedAt, n)
+		switch {
 		case canceled && a.CreatedAt.After(d.UpdatedAt): // it was in flight
 		case a.NextAttemptAt.IsZero():
 			add(stateFailed, a.CreatedAt, n)
@@ -74,7 +76,8 @@ func entriesOf(d *engine.Delivery) (entries []logEntry) {
 			add(stateRetry, a.CreatedAt, n).next = a.NextAttemptAt
 		}
 	}
-	if url = d.Target; canceled {
+	url = d.Target
+	if canceled {
 		add(stateCancelRequested, d.UpdatedAt, 0)
 		add(stateCanceled, d.UpdatedAt, 0)
 	} else if !d.Status.Final() { // a change or a replay may have replaced the plan
@@ -185,7 +188,8 @@ func showLogEntry(c *web.Call, e *logEntry, d *engine.Delivery) logJSON {
 		CallbackHeaders:        showCallbackHeaders(c, d.Callback, d.QStash.Redact),
 		FailureCallbackHeaders: showCallbackHeaders(c, d.FailureCallback, d.QStash.Redact),
 	}
-	if v.URL = e.url; !e.next.IsZero() {
+	v.URL = e.url
+	if !e.next.IsZero() {
 		v.NextDeliveryTime = e.next.UnixMilli()
 	}
 	if e.attempt == 0 {

@@ -41,7 +41,8 @@ func parsePosition(text string) (_ position, ok bool) {
 // above returns the next higher id. As a cursor, it makes a page begin with id.
 func above(id engine.DeliveryID) engine.DeliveryID {
 	for i := len(id) - 1; i >= 0; i-- {
-		if id[i]++; id[i] != 0 {
+		id[i]++
+		if id[i] != 0 {
 			break
 		}
 	}

@@ -32,7 +32,8 @@ func (a *API) createSchedule(c *web.Call) error {
 	if err := d.readRequest(); err != nil {
 		return err
 	}
-	if d.Send.Queue = queue; queue != "" {
+	d.Send.Queue = queue
+	if queue != "" {
 		if err := sendreq.CheckQueueName("Upstash-Queue-Name", queue); err != nil {
 			return err
 		}
@@ -88,7 +89,8 @@ func listSchedules(c *web.Call) error {
 			}
 			list = jsonenc.Append(list, showSchedule(c, &page[i]))
 		}
-		if after = next; len(list) > maxScheduleListBytes {
+		after = next
+		if len(list) > maxScheduleListBytes {
 			return problem.Refused("request", "the schedules take more than "+strconv.Itoa(maxScheduleListBytes>>20)+" MiB; list them in pages with GET /v1/schedules")
 		}
 	}

@@ -185,10 +185,12 @@ func (s *Inboxes) receive(c *web.Call) error {
 }
 
 func respond(ctx *fasthttp.RequestCtx, r *provider.Response) {
-	if ctx.SetStatusCode(r.Status); r.ContentType != "" {
+	ctx.SetStatusCode(r.Status)
+	if r.ContentType != "" {
 		ctx.SetContentType(r.ContentType)
 	}
-	if ctx.SetBodyString(r.Body); r.Body != "" { // an account may have chosen it, and the console has this origin
+	ctx.SetBodyString(r.Body)
+	if r.Body != "" { // an account may have chosen it, and the console has this origin
 		ctx.Response.Header.Set(fasthttp.HeaderContentSecurityPolicy, "sandbox")
 		ctx.Response.Header.Set(fasthttp.HeaderXContentTypeOptions, "nosniff")
 	}

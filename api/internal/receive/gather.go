@@ -64,7 +64,8 @@ func (l *Log) merge(other *Log, now time.Time) {
 	if !l.hasLoss(now) {
 		l.Lost, l.FirstLoss, l.LastLoss = other.Lost, other.FirstLoss, other.LastLoss
 	} else if other.hasLoss(now) {
-		if l.Lost += other.Lost; other.FirstLoss.Before(l.FirstLoss) {
+		l.Lost += other.Lost
+		if other.FirstLoss.Before(l.FirstLoss) {
 			l.FirstLoss = other.FirstLoss
 		}
 		if other.LastLoss.At.After(l.LastLoss.At) {

@@ -170,7 +170,8 @@ func (j *Journal) makeRoomLocked() {
 	var oldest logKey
 	counts, most := map[engine.AccountID]int{}, 0
 	for _, key := range slices.Backward(j.logs.Keys()) {
-		if counts[key.Account]++; counts[key.Account] >= most {
+		counts[key.Account]++
+		if counts[key.Account] >= most {
 			oldest, most = key, counts[key.Account]
 		}
 	}

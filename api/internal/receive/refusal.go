@@ -76,7 +76,8 @@ func (s *Inboxes) writeError(ctx *fasthttp.RequestCtx, err error, p *problem.Pro
 	case syserr.DiskFull(err): // its status is 503
 		code = codeStorageFull
 	case isProviders:
-		if code = r.Code; r.Authenticate != "" {
+		code = r.Code
+		if r.Authenticate != "" {
 			ctx.Response.Header.Set(fasthttp.HeaderWWWAuthenticate, r.Authenticate)
 		} else {
 			ctx.Response.Header.Del(fasthttp.HeaderWWWAuthenticate) // no bearer token would help

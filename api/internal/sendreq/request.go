@@ -376,7 +376,8 @@ func (r *Request) setIdempotencyKey(header []byte) error {
 	switch bare := unquoteKey(header); {
 	case len(header) == 0, string(key) == string(header):
 	case len(key) == 0:
-		if key = bare; len(bare) < len(header) {
+		key = bare
+		if len(bare) < len(header) {
 			r.Send.FormerIdempotencyKey = alias(header)
 		}
 	case string(key) != string(bare):

@@ -148,7 +148,8 @@ func (c *consumer) read(ctx context.Context, limit int) (batch []item, more bool
 		c.held = nil
 		c.order.doubt()
 	}
-	if more = true; len(c.held) == 0 && c.order.doubtSince.IsZero() {
+	more = true
+	if len(c.held) == 0 && c.order.doubtSince.IsZero() {
 		if more, err = c.pull(ctx, limit); err != nil {
 			return nil, false, err
 		}
@@ -158,7 +159,8 @@ func (c *consumer) read(ctx context.Context, limit int) (batch []item, more bool
 		return nil, false, err
 	}
 	ready, c.settled = min(ready, limit, maxPull), false
-	if more = more || len(c.held) > ready; ready == 0 && !c.order.doubtSince.IsZero() {
+	more = more || len(c.held) > ready
+	if ready == 0 && !c.order.doubtSince.IsZero() {
 		pause(ctx, minRetry) // the held messages would expire during a long poll
 		return nil, true, nil
 	}
@@ -186,7 +188,8 @@ func (c *consumer) pull(ctx context.Context, limit int) (more bool, err error) {
 	}()
 	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
 	defer cancel()
-	if c.pulls++; len(c.held) == 0 {
+	c.pulls++
+	if len(c.held) == 0 {
 		c.progressAt = time.Now()
 		c.heldUntil = c.progressAt.Add(c.ackWait * 3 / 4)
 	}

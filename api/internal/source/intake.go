@@ -75,7 +75,8 @@ func findAccount(env *web.Env, ref string) (engine.AccountID, error) {
 		if id.String() == ref {
 			return id, nil
 		}
-		if names = append(names, a.Name); a.Name == ref {
+		names = append(names, a.Name)
+		if a.Name == ref {
 			found = append(found, id)
 		}
 	}
@@ -126,7 +127,8 @@ func (in *intake) accept(ctx context.Context, batch []item) (v verdict, err erro
 		case it.outcome == refused && certain:
 			it.reason, v.refused = reasonOf(p), v.refused+1
 		default:
-			if it.outcome, it.reason = left, p.Message; v.firstLeft == nil {
+			it.outcome, it.reason = left, p.Message
+			if v.firstLeft == nil {
 				v.firstLeft, v.wait = it, p.RetryAfter
 			}
 		}
@@ -143,7 +145,8 @@ func (in *intake) warnOfReusedKey(s *engine.Send, now time.Time, v *verdict) {
 		return
 	}
 	w := jsondec.Warnings{Limit: 1}
-	if in.sends.WarnOfReusedKey(in.call.Account, s, engine.Receipt{CreatedAt: now}, &w); len(w.List) > 0 {
+	in.sends.WarnOfReusedKey(in.call.Account, s, engine.Receipt{CreatedAt: now}, &w)
+	if len(w.List) > 0 {
 		v.warning, v.warnedKey = w.List[0], s.IdempotencyKey
 	}
 }
@@ -178,7 +181,8 @@ func (in *intake) decode(it *item, r *engine.InletRequest, now time.Time, v *ver
 	}
 	send, warnings := parsed.Detach()
 	send.Traceparent = cmp.Or(send.Traceparent, it.traceparent)
-	if r.Send = &send; len(warnings.List) > 0 {
+	r.Send = &send
+	if len(warnings.List) > 0 {
 		v.warning, v.warnedKey = warnings.List[0], cmp.Or(send.IdempotencyKey, it.key)
 	}
 	return nil

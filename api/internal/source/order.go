@@ -47,7 +47,8 @@ func (o *order) doubt() {
 // delivered notes the consumer's number of a delivery to this reader.
 func (o *order) delivered(n uint64) {
 	if n != o.delivery+1 {
-		if o.doubt(); o.doubtSince.IsZero() {
+		o.doubt()
+		if o.doubtSince.IsZero() {
 			o.sharedUntil = time.Now().Add(sharedFor)
 		}
 	}
@@ -68,7 +69,8 @@ func (c *consumer) inOrder(ctx context.Context) (int, error) {
 		o.away, c.progressAt = away, time.Now()
 		switch {
 		case away <= 0 && info.Delivered.Consumer >= o.delivery: // the numbers of a NATS cluster can lag
-			if o.doubtSince, o.delivery = (time.Time{}), info.Delivered.Consumer; away < 0 {
+			o.doubtSince, o.delivery = (time.Time{}), info.Delivered.Consumer
+			if away < 0 {
 				clear(c.parked) // some are gone
 			}
 			continue
@@ -94,7 +96,8 @@ func (c *consumer) probe(ctx context.Context) (returned bool, err error) {
 	if _, err = c.pull(ctx, 1); err == nil && c.returns > before && o.away > 1 {
 		_, err = c.pull(ctx, o.away-1)
 	}
-	if o.away -= c.returns - before; c.returns == before {
+	o.away -= c.returns - before
+	if c.returns == before {
 		o.probedAt = time.Now()
 	}
 	return c.returns > before, err

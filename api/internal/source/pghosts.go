@@ -89,7 +89,8 @@ func (p *postgres) dialWritable(ctx context.Context) (found *host, others []host
 	var dialing sync.WaitGroup
 	for i := range hosts {
 		dialing.Go(func() {
-			if hosts[i].dial(ctx); hosts[i].err == nil && !p.sawTwo.Load() {
+			hosts[i].dial(ctx)
+			if hosts[i].err == nil && !p.sawTwo.Load() {
 				time.AfterFunc(hostGrace, cancel)
 			}
 		})
@@ -114,7 +115,8 @@ func (p *postgres) dialWritable(ctx context.Context) (found *host, others []host
 			err = rival
 		}
 	}
-	if p.sawTwo.Store(err != nil); err != nil {
+	p.sawTwo.Store(err != nil)
+	if err != nil {
 		closeConn(found.conn)
 	}
 	return found, others, err
@@ -125,7 +127,8 @@ func (h *host) compare(other *host) error {
 	if other.err != nil {
 		return nil
 	}
-	if closeConn(other.conn); other.server == h.server {
+	closeConn(other.conn)
+	if other.server == h.server {
 		return nil
 	}
 	return fmt.Errorf("two hosts are writable, %s and %s, so none is read: move the former primary's rows over, then stop it or remove it from the URL", h.address, other.address)

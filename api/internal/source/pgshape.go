@@ -76,11 +76,13 @@ func (t *table) inspect(ctx context.Context) error {
 	}
 	s := shape{role: string(access[2]), secured: is(access[3]), liveRows: int64(number(access[6]))}
 	permits := func(command string) bool { return !s.secured || strings.ContainsAny(string(access[4]), command+"*") }
-	if s.canLock = is(access[1]) && permits("w"); s.secured {
+	s.canLock = is(access[1]) && permits("w")
+	if s.secured {
 		s.doubtful = string(access[5])
 	}
 	s.words = wordsFor(t.name, columns, isTable, s.canLock)
-	if t.shape = s; !permits("r") || !permits("d") {
+	t.shape = s
+	if !permits("r") || !permits("d") {
 		return t.policyError("no policy lets it read and delete rows", "")
 	}
 	return nil

@@ -285,7 +285,8 @@ func (t *table) itemsOf(ctx context.Context, rows [][][]byte, limit int) (batch 
 	if len(rows) > 0 {
 		t.driver.showing = t.doubtful
 	}
-	if t.fitting = min(2*t.fitting, maxBatch); total >= maxBatchBytes {
+	t.fitting = min(2*t.fitting, maxBatch)
+	if total >= maxBatchBytes {
 		t.fitting = 2 * len(rows)
 	}
 	advances := len(batch) > 0 || t.held.count < maxHeldRows

@@ -66,7 +66,8 @@ func (s *Source) search(ctx context.Context, terms search.Terms, apps []string, 
 	owner, _ := s.env.Engine.Account(ctx, s.accountID()) // without it, control fails
 	visit := func(it *item) bool {
 		h, ok := s.match(it, terms)
-		if h.Account = (search.Owner{ID: owner.ID.String(), Name: owner.Name}); ok && (len(apps) == 0 || slices.Contains(apps, it.app)) {
+		h.Account = (search.Owner{ID: owner.ID.String(), Name: owner.Name})
+		if ok && (len(apps) == 0 || slices.Contains(apps, it.app)) {
 			found.Merge(search.Result{Hits: []search.Hit{h}, Complete: true}, limit)
 		}
 		return ok
@@ -83,8 +84,11 @@ func (s *Source) search(ctx context.Context, terms search.Terms, apps []string, 
 	}
 	if err != nil {
 		found.Complete, found.NotSearched = false, []string{place + ", which cannot be read: " + err.Error()}
-	} else if found.Searched = []string{place}; unread != "" {
-		found.Complete, found.NotSearched = false, []string{"of the source " + s.name + ", " + unread}
+	} else {
+		found.Searched = []string{place}
+		if unread != "" {
+			found.Complete, found.NotSearched = false, []string{"of the source " + s.name + ", " + unread}
+		}
 	}
 	return found
 }

@@ -96,7 +96,8 @@ func (s *Source) enter(state, reason string) (previous string) {
 		if previous = st.State; state != previous {
 			st.Since = time.Now()
 		}
-		if st.State, st.Reason = state, reason; state == Standby {
+		st.State, st.Reason = state, reason
+		if state == Standby {
 			st.Oldest, st.Pending, st.Refused, st.findings = time.Time{}, 0, 0, nil
 		}
 	})
@@ -245,7 +246,8 @@ func (s *Source) transfer(in *intake, r reader, limit int) (v verdict, more bool
 		}
 	}
 	s.update(func(st *Status) {
-		switch st.Pending = max(st.Pending-int64(v.accepted+v.refused), 0); {
+		st.Pending = max(st.Pending-int64(v.accepted+v.refused), 0)
+		switch {
 		case v.waiting != nil:
 			st.Oldest = began.Add(-v.waiting.age)
 		case !more:

@@ -45,7 +45,8 @@ func (s storedRefusals) after(position uint64) iter.Seq2[*engine.SourceRefusal, 
 			}
 			for i := range page.Items {
 				r := &page.Items[i]
-				if cursor.From = r.ID; !strings.HasPrefix(r.ID, s.in.source+"/") || !yield(r, nil) {
+				cursor.From = r.ID
+				if !strings.HasPrefix(r.ID, s.in.source+"/") || !yield(r, nil) {
 					return
 				}
 			}

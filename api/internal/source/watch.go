@@ -56,7 +56,8 @@ func (c *consumer) inspect(ctx context.Context) (*jetstream.ConsumerInfo, error)
 	if w.progress.settled > s.State.LastSeq { // the stream was replaced
 		w.progress = progress{}
 	}
-	if w.progress.firstHeld, w.progress.isShared = 0, now.Before(c.order.sharedUntil); len(c.held) > 0 {
+	w.progress.firstHeld, w.progress.isShared = 0, now.Before(c.order.sharedUntil)
+	if len(c.held) > 0 {
 		w.progress.firstHeld = c.held[0].Sequence.Stream
 	}
 	if w.mark.advance(s, info, w.progress, now) && now.Sub(w.loggedAt) > logInterval {
@@ -94,7 +95,8 @@ func (c *consumer) inspect(ctx context.Context) (*jetstream.ConsumerInfo, error)
 // cluster with an older release, must not stop the source; the next inspection tries again.
 func (c *consumer) storeMark(ctx context.Context) {
 	w := &c.watch
-	if w.stored.SettledAt = w.mark.SettledAt; w.stored == w.mark {
+	w.stored.SettledAt = w.mark.SettledAt
+	if w.stored == w.mark {
 		return
 	}
 	data, err := json.Marshal(&w.mark)

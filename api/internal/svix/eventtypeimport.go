@@ -48,7 +48,8 @@ func (im *importer) handle(c *rest.Call) error {
 		c.Context = dryrun.With(c.Context, dryrun.Run{})
 	}
 	spec, raw := in.Field("spec"), in.Field("specRaw")
-	if spec.RawObject(); raw.Given() && raw.Raw[0] != '"' {
+	spec.RawObject()
+	if raw.Given() && raw.Raw[0] != '"' {
 		raw.Fail("must be a string")
 	}
 	if err := c.Err(); err != nil {

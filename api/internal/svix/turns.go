@@ -61,7 +61,8 @@ func (t *turns) take(ctx context.Context, app rest.AppKey, read bool) (end func(
 		}
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if q.requests--; q.requests == 0 {
+		q.requests--
+		if q.requests == 0 {
 			delete(t.queues, app)
 		}
 	}, ok

@@ -194,14 +194,16 @@ func (n *Noisy) count(name string, r request, status int, body []byte) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	c := n.counts[name]
-	switch c.Requests++; {
+	c.Requests++
+	switch {
 	case status == 0:
 	case status < http.StatusMultipleChoices:
 		c.Admitted++
 	case isRefusal(status, body):
 		c.Refused++
 	default:
-		if c.Unexpected++; c.First == "" {
+		c.Unexpected++
+		if c.First == "" {
 			c.First = r.failure(status, body).Error()
 		}
 	}

@@ -186,7 +186,8 @@ func (f *Forwarder) logAndQueue(ctx *fasthttp.RequestCtx, e Envelope, endpoints 
 		w.position, w.endpoint = position, to
 		w.target = append(w.target[:0], e.Target...)
 		w.method = append(w.method[:0], e.Method...)
-		if w.body = w.body[:0]; to != nil {
+		w.body = w.body[:0]
+		if to != nil {
 			w.body = to.appendHead(w.body, len(e.Body))
 		}
 		w.body = append(w.body, e.Body...)

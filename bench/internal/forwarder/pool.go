@@ -196,7 +196,8 @@ func (p *connPool) sweep(now time.Time) {
 	p.mu.Lock()
 	for place := p.idle.Front(); place != nil; {
 		c := place.Value.(*conn)
-		if place = place.Next(); !c.isUsable(now) {
+		place = place.Next()
+		if !c.isUsable(now) {
 			p.removeLocked(c)
 			unusable = append(unusable, c)
 		}

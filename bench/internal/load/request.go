@@ -133,7 +133,8 @@ func (w *requestWriter) write(b []byte, first uint32, count int, due clock.Momen
 		b = append(b, ']')
 	default:
 		head = w.heads[int(first)%len(w.heads)]
-		if b, payload = w.appendItem(b, m); w.options.Traceparents {
+		b, payload = w.appendItem(b, m)
+		if w.options.Traceparents {
 			head = appendTracedHead(b[:0], head, m)
 		}
 	}

@@ -134,8 +134,11 @@ func (s *sender) run() error {
 		a, err := s.exchange(due)
 		if err == nil {
 			failures = 0
-		} else if failures++; failures == maxFailuresInRow {
-			return fmt.Errorf("bench: %d requests failed in a row: %w", failures, err)
+		} else {
+			failures++
+			if failures == maxFailuresInRow {
+				return fmt.Errorf("bench: %d requests failed in a row: %w", failures, err)
+			}
 		}
 		if err != nil || a.closing {
 			if err := s.redial(); err != nil {
@@ -176,7 +179,8 @@ func (s *sender) pause() {
 // buildRequest builds the next request, or keeps the previous one to repeat it byte for byte.
 func (s *sender) buildRequest(due clock.Moment) error {
 	if s.sent && s.gen.options.Repeat > 0 {
-		if s.draws++; fraction(s.draws) < s.gen.options.Repeat {
+		s.draws++
+		if fraction(s.draws) < s.gen.options.Repeat {
 			s.repeated += uint64(s.gen.sendsFrom(s.first))
 			return nil
 		}

@@ -126,7 +126,8 @@ func minus(t time.Time, millis int64) time.Time {
 // read returns the system clock's time, and its lead in milliseconds.
 func (c *Clock) read() (system time.Time, lead int64) {
 	var elapsed time.Duration
-	if system = c.system(); c.start.IsZero() {
+	system = c.system()
+	if c.start.IsZero() {
 		elapsed = c.elapsed()
 	} else {
 		elapsed = system.Sub(c.start)
@@ -157,7 +158,8 @@ func (c *Clock) observe() time.Time {
 		c.agreed.Store(noOffset)
 	case elapsed-c.doubtedSince >= holdMillis:
 		c.trust(offset)
-		if c.adopted = true; lead < 0 {
+		c.adopted = true
+		if lead < 0 {
 			c.witnessed = noOffset // it may be this node's, from before the correction
 		}
 	}

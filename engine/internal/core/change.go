@@ -29,12 +29,14 @@ func (c *Core) ProposeChange(ctx context.Context, term uint64, cmd []byte, e *au
 func (c *Core) SubmitChanges(ctx context.Context, term uint64, changes []Change) (last Result) {
 	batch, finish := make([]Command, len(changes)), make([]func(Result), len(changes))
 	for i, change := range changes {
-		if batch[i].Data = change.Cmd; change.Entry != nil && c.Trail != nil {
+		batch[i].Data = change.Cmd
+		if change.Entry != nil && c.Trail != nil {
 			batch[i].Data, finish[i] = c.Trail.Attach(ctx, change.Cmd, change.Entry)
 		}
 	}
 	c.SubmitAll(ctx, term, batch, func(i int, r Result) bool {
-		if last = r; finish[i] != nil {
+		last = r
+		if finish[i] != nil {
 			finish[i](r)
 		}
 		return true

@@ -73,7 +73,8 @@ func (c *Core) SubmitAll(ctx context.Context, term uint64, batch []Command, yiel
 	err := c.explainRefusal(c.Log.AppendBatch(term, appended))
 	for i, p := range appended {
 		result := Result{Err: err}
-		if w := p.Cookie.(*waiter); err == nil {
+		w := p.Cookie.(*waiter)
+		if err == nil {
 			result = c.waiters.wait(ctx, w)
 		} else {
 			c.waiters.put(w)

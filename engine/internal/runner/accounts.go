@@ -25,7 +25,8 @@ func EachAccount(ctx context.Context, accounts []account.ID, fn func(account.ID)
 		if err := fn(a); isInterruption(err) {
 			return err
 		} else if err != nil {
-			if failed++; failed <= maxNamedErrors {
+			failed++
+			if failed <= maxNamedErrors {
 				errs = append(errs, fmt.Errorf("%s: %w", a, err))
 			}
 		}

@@ -73,7 +73,8 @@ func (r *Runner) TermChanged() {
 	if r.term != nil {
 		r.endTerm()
 	}
-	if r.term = nil; r.core.IsLeader() {
+	r.term = nil
+	if r.core.IsLeader() {
 		r.term, r.endTerm = context.WithCancel(r.core.Context())
 	}
 	for _, t := range r.tasks {
@@ -142,14 +143,16 @@ func (r *Runner) step(ctx context.Context, t *task) Next {
 
 	r.mu.Lock()
 	ignored := ctx.Err() != nil
-	switch t.stepping = (spell{}); {
+	t.stepping = (spell{})
+	switch {
 	case ignored:
 	case err == nil:
 		t.succeededAt, t.failing = ended, spell{}
 	case waits:
 		t.failing = spell{}
 	default:
-		if t.err = err; !t.failing.isActive() {
+		t.err = err
+		if !t.failing.isActive() {
 			t.failing = spell{since: began}
 		}
 		t.failing.steps++

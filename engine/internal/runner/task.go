@@ -86,7 +86,8 @@ type Round struct{ current, last error }
 // Note takes a step's error, and whether that step has ended the round. It returns the error that
 // the step should return.
 func (r *Round) Note(err error, ended bool) error {
-	if r.current = cmp.Or(err, r.current); ended {
+	r.current = cmp.Or(err, r.current)
+	if ended {
 		r.current, r.last = nil, r.current
 	}
 	return cmp.Or(r.current, r.last)

@@ -37,7 +37,8 @@ const firstCollectionBytes = 3 << 19
 
 func newInterpreter(extras globals.Set) (_ *interpreter, err error) {
 	in := new(interpreter)
-	if in.heap.adopt(func() { in.vm, err = quickjs.NewVM() }); err != nil {
+	in.heap.adopt(func() { in.vm, err = quickjs.NewVM() })
+	if err != nil {
 		return nil, err
 	}
 	// Only the script has line numbers, so no exception names a line of the server's JavaScript.

@@ -47,7 +47,8 @@ func walk(text []byte, visit func(*token)) {
 	open, t, wantsName := make([]level, 1, 8), new(token), false
 	for i, end := 0, 0; i < len(text) && len(open) <= maxDepth; i = end {
 		in := &open[len(open)-1]
-		switch end = i + 1; text[i] {
+		end = i + 1
+		switch text[i] {
 		case ' ', '\t', '\r', '\n', ':':
 			continue
 		case ',':
@@ -64,9 +65,11 @@ func walk(text []byte, visit func(*token)) {
 				end++
 			}
 		}
-		if t.text, t.start = text[i:end], i; wantsName {
+		t.text, t.start = text[i:end], i
+		if wantsName {
 			name := unquote(t.text)
-			if t.name, t.rank, wantsName = maphash.Bytes(seed, name), 0, false; !isIndex(name) {
+			t.name, t.rank, wantsName = maphash.Bytes(seed, name), 0, false
+			if !isIndex(name) {
 				in.count++
 				t.rank = in.count
 			}
@@ -91,7 +94,8 @@ func endOfString(text []byte, start int) int {
 			return len(text)
 		}
 		before := text[end : end+n]
-		if end += n + 1; (len(before)-len(bytes.TrimRight(before, `\`)))%2 == 0 {
+		end += n + 1
+		if (len(before)-len(bytes.TrimRight(before, `\`)))%2 == 0 {
 			return end
 		}
 	}

@@ -99,7 +99,8 @@ func (w *worker) serve(job *script.Task) script.Reply {
 	w.dog.watch(in.vm.Interrupt, job.Time)
 	reply := in.run(job, &p)
 	used, interrupted := w.dog.release()
-	switch reply.Used = used; {
+	reply.Used = used
+	switch {
 	case interrupted:
 		reply = script.Reply{Status: script.OutOfTime}
 	case in.heap.refused: // also if the script has caught the error, and so has skipped a part of its work

@@ -141,7 +141,8 @@ func (m *Membership) greet(ctx context.Context, pending []string) (responded []s
 		case <-ctx.Done():
 			pending = nil
 		case <-grace:
-			if grace = nil; len(starting) == 0 {
+			grace = nil
+			if len(starting) == 0 {
 				pending = nil
 			}
 		case <-time.After(m.o.Interval / 4):

@@ -361,7 +361,8 @@ func (m *Membership) learn(h *Hello) {
 	m.discoverLocked(h.NodeID, h.Address)
 	n := 0
 	for id, address := range h.Peers {
-		if n++; n > helloPeers {
+		n++
+		if n > helloPeers {
 			return
 		}
 		if _, ok := m.discovered[id]; !ok {

@@ -156,7 +156,8 @@ func (t *ClusterTLS) WarnOfEnd() {
 		return
 	}
 	// The files may have been replaced since the last handshake.
-	if t.reloadIfDue(); !soon() || now.Before(t.warnAt) {
+	t.reloadIfDue()
+	if !soon() || now.Before(t.warnAt) {
 		return
 	}
 	t.warnAt = now.Add(warnEvery)

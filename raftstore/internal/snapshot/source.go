@@ -61,7 +61,8 @@ func (r *restoreHandle) Close() error {
 	r.close.Do(func() {
 		s := r.store
 		s.mu.Lock()
-		if s.restoring[r.meta.ID]--; s.restoring[r.meta.ID] == 0 {
+		s.restoring[r.meta.ID]--
+		if s.restoring[r.meta.ID] == 0 {
 			delete(s.restoring, r.meta.ID)
 		}
 		s.mu.Unlock()

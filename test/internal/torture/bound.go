@@ -179,7 +179,8 @@ func (l *ledger) checkRepeatedLocked(number int, id uint64, arrivals []harness.A
 			continue
 		}
 		byNode[node]++
-		if made++; made > l.termsLocked(noNode, first, recorded.term) || byNode[node] > l.termsLocked(node, first, recorded.term) {
+		made++
+		if made > l.termsLocked(noNode, first, recorded.term) || byNode[node] > l.termsLocked(node, first, recorded.term) {
 			l.sends.Problem("send %d, attempt %d, was repeated too often: it was sent in term %d or later and recorded by term %d, at the checkpoint of %.3f s; its arrivals are %+v",
 				number, a.Attempt, first, recorded.term, recorded.began.Seconds(), arrivals)
 			return

@@ -151,7 +151,8 @@ func (f *fanOut) receive(w http.ResponseWriter, req *http.Request) {
 			d.Number = number
 			first, _ := l.Arrive(d)
 			ok := !first || number%failEvery != endpoint
-			if l.Answer(d, ok); !ok {
+			l.Answer(d, ok)
+			if !ok {
 				w.WriteHeader(http.StatusInternalServerError)
 			}
 			return

@@ -111,7 +111,8 @@ func (c *Client) addresses(ctx context.Context, name string) (Answer, error) {
 	// gets only a short grace period.
 	grace := LookupTimeout
 	if first.err == nil {
-		if grace = FamilyGrace; six.outrun { // a repeated A query gets all of it: most hosts need IPv4
+		grace = FamilyGrace
+		if six.outrun { // a repeated A query gets all of it: most hosts need IPv4
 			grace -= pairWait
 		}
 	}
@@ -309,7 +310,8 @@ func (c *Client) ask(ctx context.Context, q *query) error {
 			if ctx.Err() != nil && !q.hasResult() {
 				return last
 			}
-			switch c.exchange(ctx, server, q); {
+			c.exchange(ctx, server, q)
+			switch {
 			case syserr.NoSockets(q.err):
 				return q.err
 			case q.err != nil:

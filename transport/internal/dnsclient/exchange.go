@@ -35,7 +35,8 @@ func (q *query) hasResult() bool { return q.response != nil || q.err != nil }
 // message returns q as a message with a new random id.
 func (q *query) message() *dns.Msg {
 	m := new(dns.Msg).SetQuestion(q.Name, q.Qtype)
-	if q.id = m.Id; !q.plain {
+	q.id = m.Id
+	if !q.plain {
 		m.SetEdns0(udpAnswerBytes, false)
 	}
 	return m
@@ -98,7 +99,8 @@ func (c *Client) converse(ctx context.Context, network, server string, queries [
 		switch i := slices.IndexFunc(queries, func(q *query) bool { return q.isAnsweredBy(msg) }); {
 		case i >= 0:
 			queries[i].response, queries[i].err = msg, err
-			if missing--; missing == 0 {
+			missing--
+			if missing == 0 {
 				return nil
 			}
 			raw.SetReadDeadline(time.Now().Add(pairWait))

@@ -37,7 +37,8 @@ func Valid(host string) bool {
 		default:
 			return false
 		}
-		if label++; label > 63 {
+		label++
+		if label > 63 {
 			return false
 		}
 	}

@@ -163,7 +163,8 @@ func readMarks(t *fanout.EventType, operation, item *value) error {
 		}
 	}
 	if v := get("x-svix-group-name"); v != nil {
-		if t.GroupName = v.text; !v.is('"') || !rest.IsGroupName(v.text) {
+		t.GroupName = v.text
+		if !v.is('"') || !rest.IsGroupName(v.text) {
 			return v.errorf("must be one line of at most 256 bytes")
 		}
 	}

@@ -43,7 +43,8 @@ func parse(text []byte) (d *document, err error) {
 
 // count accounts for one more value.
 func (d *document) count() error {
-	if d.values++; d.values > maxValues {
+	d.values++
+	if d.values > maxValues {
 		return errTooManyValues
 	}
 	return nil
@@ -98,7 +99,8 @@ func (p *jsonParser) read(parent *value) (*value, error) {
 	if p.in.StackDepth() > maxDepth {
 		return nil, errTooDeep
 	}
-	if offset := p.in.InputOffset(); p.line > 0 {
+	offset := p.in.InputOffset()
+	if p.line > 0 {
 		p.line, p.counted = p.line+int32(bytes.Count(p.text[p.counted:offset], []byte("\n"))), offset
 	}
 	v := &value{kind: token.Kind(), line: p.line, parent: parent}

@@ -39,7 +39,8 @@ func readAuthor(c *rest.Call, in *fields.Object) (apply func(old, s *script.Scri
 	var named rest.Grant
 	rest.ReadSet(listed, 0, len(rest.Capabilities), func(f fields.Field) string {
 		name := f.Text()
-		if named.Access |= rest.Capabilities[name]; rest.Capabilities[name] == 0 {
+		named.Access |= rest.Capabilities[name]
+		if rest.Capabilities[name] == 0 {
 			f.Fail("is not a capability, such as ManageEndpoint or ViewEndpointSecret")
 		}
 		return name

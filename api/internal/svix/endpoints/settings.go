@@ -48,10 +48,14 @@ func readSettings(c *rest.Call, in *fields.Object, partial bool) *settings {
 		Metadata:    rest.ReadMetadata(in.Field("metadata")),
 		Disabled:    in.Field("disabled").Bool(),
 	}}
-	if url := in.Field("url"); !polls {
+	url := in.Field("url")
+	if !polls {
 		s.values.Target, s.values.UserInfo = readURL(c, url)
-	} else if s.values.Polling = true; url.Given() && url.Text() != polling.URL {
-		url.Fail("must be left out for a polling endpoint, which is read instead of called")
+	} else {
+		s.values.Polling = true
+		if url.Given() && url.Text() != polling.URL {
+			url.Fail("must be left out for a polling endpoint, which is read instead of called")
+		}
 	}
 	s.restriction = readRestriction(c, in)
 	return s
@@ -87,7 +91,8 @@ func (s *settings) apply(c *rest.Call, e *fanout.Endpoint) error {
 	set(s, &e.Rate, v.Rate, "throttleRate", "rateLimit")
 	set(s, &e.Version, v.Version, "version")
 	set(s, &e.Disabled, v.Disabled, "disabled")
-	if set(s, &e.Polling, v.Polling, "url", "polling"); s.sets("url") && !e.Polling {
+	set(s, &e.Polling, v.Polling, "url", "polling")
+	if s.sets("url") && !e.Polling {
 		return setURL(c, e, v.Target, v.UserInfo)
 	}
 	return nil

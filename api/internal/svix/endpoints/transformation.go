@@ -79,7 +79,8 @@ func readScript(c *rest.Call, in *fields.Object) (apply func(*script.Script)) {
 		fields.Patch(in, &s.Code, code, "code")
 		fields.Patch(in, &s.Variables, variables, "variables")
 		setAuthors(&old, s)
-		if s.Enabled = s.Enabled && s.Code != ""; enabledField.Given() {
+		s.Enabled = s.Enabled && s.Code != ""
+		if enabledField.Given() {
 			s.Enabled = enabled
 		}
 	}
@@ -93,7 +94,8 @@ func patchTransformation(c *rest.Call) error {
 		return err
 	}
 	given := scriptOf(&e)
-	if apply(&given); given.Code != "" && (in.Has("code") || in.Field("enabled").Bool()) {
+	apply(&given)
+	if given.Code != "" && (in.Has("code") || in.Field("enabled").Bool()) {
 		err := c.Engine.Receivers().CheckScript(c.Context, e.App, given.Code)
 		if failure, ok := errors.AsType[*script.Failure](err); ok {
 			return rest.Invalid("cannot be run: "+failure.Error(), "body", "code")
@@ -104,7 +106,8 @@ func patchTransformation(c *rest.Call) error {
 	return changeHandling(c, func(e *fanout.Endpoint) error {
 		old := scriptOf(e)
 		s := old
-		switch apply(&s); {
+		apply(&s)
+		switch {
 		case s.Enabled && s.Code == "":
 			return rest.Invalid("needs code: send it in the same request", "body", "enabled")
 		case s.Code == "" && len(s.Variables) == 0:
@@ -150,7 +153,8 @@ type transformedJSON struct {
 
 func simulateTransformation(c *rest.Call, e *fanout.Endpoint) error {
 	in, s := c.Body(), scriptOf(e)
-	if readScript(c, in)(&s); s.Code == "" {
+	readScript(c, in)(&s)
+	if s.Code == "" {
 		in.Field("code").Required()
 	}
 	m, err := readSample(c, in)

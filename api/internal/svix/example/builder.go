@@ -173,7 +173,8 @@ func (b *builder) writeObject(s shape, depth int) {
 	for _, name := range names {
 		start := b.separate()
 		b.out, _ = jsontext.AppendQuote(b.out, name) // it replaces invalid UTF-8
-		if b.out = append(b.out, ':'); !b.writeInner(owners[name], schemas[name], depth) {
+		b.out = append(b.out, ':')
+		if !b.writeInner(owners[name], schemas[name], depth) {
 			b.out = b.out[:start]
 		}
 	}
@@ -190,7 +191,8 @@ func (b *builder) writeArray(s shape, depth int) {
 	}
 	b.out = append(b.out, '[')
 	for _, item := range tuple {
-		if start := b.separate(); !b.spend(len(s.parts)) || !b.writeInner(s.parts, []*node{item.value}, depth) {
+		start := b.separate()
+		if !b.spend(len(s.parts)) || !b.writeInner(s.parts, []*node{item.value}, depth) {
 			b.out = b.out[:start]
 			break
 		}

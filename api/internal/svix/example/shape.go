@@ -70,7 +70,8 @@ func (b *builder) choose(options []member, depth int) *node {
 	chosen := options[0].value
 	for _, option := range options {
 		if s, ok := b.expand(option.value, depth); ok {
-			if chosen = option.value; b.typeOf(s) != "null" {
+			chosen = option.value
+			if b.typeOf(s) != "null" {
 				break
 			}
 		}

@@ -20,7 +20,8 @@ func commit(c *rest.Call) error {
 		return err
 	}
 	changed, err := private.Of(c.Engine).Polls.Commit(c.Context, c.Account, &e, name, uint64(offset))
-	if c.Reads = !changed; errors.Is(err, polling.ErrUnknownOffset) {
+	c.Reads = !changed
+	if errors.Is(err, polling.ErrUnknownOffset) {
 		return rest.Invalid(strconv.Itoa(offset)+" "+err.Error(), "body", "offset")
 	}
 	return c.NoContent(err)

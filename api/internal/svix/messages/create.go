@@ -76,7 +76,8 @@ func Read(call *web.Call, app string, body []byte, now time.Time, createApp bool
 // appendMessage appends a messageJSON without allocating.
 func appendMessage(b []byte, m *fanout.Message, shown content) []byte {
 	b = fanout.MessagePrefix.Append(append(b, `{"id":"`...), m.ID)
-	if b = append(b, `","eventId":`...); m.EventID == "" {
+	b = append(b, `","eventId":`...)
+	if m.EventID == "" {
 		b = append(b, "null"...)
 	} else {
 		b = jsonenc.AppendString(b, m.EventID)

@@ -98,7 +98,8 @@ type shape func(d draft, v any) *fault
 
 func schema(d draft, v any) *fault {
 	object, isObject := v.(map[string]any)
-	if _, isBool := v.(bool); !isObject && d == 4 {
+	_, isBool := v.(bool)
+	if !isObject && d == 4 {
 		return &fault{rule: "be a schema, which is an object"}
 	} else if !isObject {
 		return faultUnless(isBool, "be a schema, which is an object or a boolean")

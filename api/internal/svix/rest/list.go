@@ -46,7 +46,8 @@ func readCursor[K comparable](c *Call, parse func(string) (K, bool), descending 
 	}
 	text, back := strings.CutPrefix(c.Query("iterator"), "-")
 	if text != "" || back {
-		if c.Backward = back; !q.SetCursor(text) {
+		c.Backward = back
+		if !q.SetCursor(text) {
 			c.InvalidQuery("iterator", "must be the iterator or prevIterator of an earlier response")
 		}
 	}
@@ -90,7 +91,8 @@ func WritePage[T, V any](c *Call, found fanout.Page[T], key func(*T) string, vie
 // that was examined, which need not be in the page.
 func WriteScan[V any](c *Call, s fanout.Search, found fanout.Page[fanout.Found], scanned fanout.Scanned, view func(*fanout.Found) V) error {
 	v, page := showPage(c, found, func(m *fanout.Found) string { return fanout.MessagePrefix.Format(m.ID) }, view)
-	switch last := fanout.MessagePrefix.Format(scanned.Last); {
+	last := fanout.MessagePrefix.Format(scanned.Last)
+	switch {
 	case page.Cut && c.Backward:
 		scanned.Until = page.First.ID.Time()
 	case page.Cut:

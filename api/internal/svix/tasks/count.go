@@ -20,7 +20,8 @@ func readDryRun(c *rest.Call) (isDry bool, from delivery.ID) {
 	}
 	if text := c.Query("iterator"); text != "" {
 		position, err := hex.DecodeString(text)
-		if copy(from[:], position); err != nil || len(position) != len(from) || !isDry {
+		copy(from[:], position)
+		if err != nil || len(position) != len(from) || !isDry {
 			c.InvalidQuery("iterator", "must be the iterator of an earlier dry run, and needs dry_run=true")
 		}
 	}

@@ -84,7 +84,8 @@ func start(c *rest.Call, sel fanout.Selection) error {
 	if err != nil {
 		return err
 	}
-	if sel.App, sel.Endpoint = c.App.ID, e.ID; isDry {
+	sel.App, sel.Endpoint = c.App.ID, e.ID
+	if isDry {
 		return count(c, sel, from)
 	}
 	j, err := c.Engine.Tasks().Start(c.Context, c.Account, sel)

@@ -139,7 +139,8 @@ func (s *store) chooseBackup(ctx context.Context, t Target, head *history, befor
 				continue
 			}
 			c := &Choice{Location: t.Locate(e.name), target: t, before: before, line: slices.Clone(line[:n+1]), entries: h.series.entries[i:]}
-			if slices.Reverse(c.line); len(c.entries) > 1 {
+			slices.Reverse(c.line)
+			if len(c.entries) > 1 {
 				c.Previous = t.Locate(c.entries[1].name)
 			}
 			if slices.ContainsFunc(s.lineages, func(other *history) bool { return other.IsSplit && idOf(other.Parent) == h.id }) {

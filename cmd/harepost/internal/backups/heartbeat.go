@@ -129,7 +129,8 @@ func (w *writer) keepBeating(ctx context.Context) {
 			return
 		}
 		w.update(func(p *progress) { p.beats.note(err, w.Logger, "keep its heartbeat in the backup target") })
-		if advice, _ := w.Target.retainsDeleted(timed, path.Join(w.storeFolder, aliveFolder)); err == nil { // it is the best that is known
+		advice, _ := w.Target.retainsDeleted(timed, path.Join(w.storeFolder, aliveFolder)) // it is the best that is known
+		if err == nil {
 			w.update(func(p *progress) { p.retained = advice })
 		}
 	})

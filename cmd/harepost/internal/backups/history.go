@@ -168,7 +168,8 @@ func readStore(ctx context.Context, t Target, folder string) (*store, error) {
 		}
 	}
 	for _, h := range s.lineages {
-		if h.beats = beatsOf(beats, h.id); err == nil {
+		h.beats = beatsOf(beats, h.id)
+		if err == nil {
 			h.series, err = readSeries(ctx, t, lineageFolder(folder, h.id))
 		}
 		if err == nil {

@@ -89,7 +89,8 @@ func (s *Store) CheckDeletable(id string) (Summary, error) {
 	hasOtherBackup := false
 	for _, h := range s.store.lineages {
 		hasBackup := len(h.series.checked()) > 0
-		if hasOtherBackup = hasOtherBackup || h.id != id && hasBackup; h.ID != "" && idOf(h.Parent) == id && h.hasData() && !hasBackup {
+		hasOtherBackup = hasOtherBackup || h.id != id && hasBackup
+		if h.ID != "" && idOf(h.Parent) == id && h.hasData() && !hasBackup {
 			return all[i], fmt.Errorf("the lineage %s has no backup of its own yet, and needs those of %s: try again later, or delete that one first", h.id, id)
 		}
 	}

@@ -15,7 +15,8 @@ import (
 // pruneIfOwed deletes what the last backup has displaced, once no other writer can be in the lineage.
 func (w *writer) pruneIfOwed(ctx context.Context) {
 	var isOwed bool
-	if w.update(func(p *progress) { isOwed = p.owesPrune }); !isOwed || !w.isAlone() {
+	w.update(func(p *progress) { isOwed = p.owesPrune })
+	if !isOwed || !w.isAlone() {
 		return
 	}
 	_, err := w.observe(ctx)
@@ -37,7 +38,8 @@ func (w *writer) pruneIfOwed(ctx context.Context) {
 // prune deletes the backups that are no longer kept, and the log that follows no kept one.
 func (w *writer) prune(ctx context.Context) error {
 	s, err := w.readOwnSeries(ctx)
-	if w.update(func(p *progress) { err = cmp.Or(err, p.contested) }); err != nil {
+	w.update(func(p *progress) { err = cmp.Or(err, p.contested) })
+	if err != nil {
 		return err
 	}
 	checked := s.checked()
@@ -100,7 +102,8 @@ func inParallel(n int, step func(i int) error) error {
 			}
 		})
 	}
-	if running.Wait(); failure.Load() != nil {
+	running.Wait()
+	if failure.Load() != nil {
 		return *failure.Load()
 	}
 	return nil

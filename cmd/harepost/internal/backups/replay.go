@@ -78,7 +78,8 @@ func (c *Choice) FetchLog(ctx context.Context, m backup.Manifest, dir string, pr
 		var parts []*fetched
 		for _, p := range h.parts {
 			if p.last.index > m.Index && p.after.index < limit {
-				if parts, copies = append(parts, &fetched{part: p}), copies+1; dir != "" {
+				parts, copies = append(parts, &fetched{part: p}), copies+1
+				if dir != "" {
 					parts[len(parts)-1].file = filepath.Join(dir, strconv.Itoa(copies))
 				}
 			}
@@ -172,7 +173,8 @@ func (c *Choice) fetch(ctx context.Context, decoder *zstd.Decoder, p *fetched) e
 		switch {
 		case at.IsZero() || p.isCut:
 		case c.isWanted(at):
-			if p.early, p.earlyAt = index, at; index < p.BlankFrom {
+			p.early, p.earlyAt = index, at
+			if index < p.BlankFrom {
 				p.beforeBlank = at
 			}
 		default:

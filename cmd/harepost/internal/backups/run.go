@@ -33,7 +33,8 @@ func (r *run) backUp(ctx context.Context) (err error) {
 	var isExtra, isContested bool
 	r.update(func(p *progress) { isExtra, isContested = r.isRequested || p.lacksBase(), p.contested != nil })
 	if checked := r.series.checked(); len(checked) > 0 && !isContested {
-		if r.noteLast(checked[0]); !isExtra && r.covers(checked[0], r.Source.Now()) {
+		r.noteLast(checked[0])
+		if !isExtra && r.covers(checked[0], r.Source.Now()) {
 			return nil
 		}
 	}

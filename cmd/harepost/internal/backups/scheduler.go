@@ -236,7 +236,8 @@ func (s *Scheduler) covers(e entry, now time.Time) bool {
 func (s *Scheduler) noteLast(e entry) {
 	now := s.Source.Now()
 	s.update(func(p *progress) {
-		if p.last = e; e.time.Sub(now) <= maxSkew {
+		p.last = e
+		if e.time.Sub(now) <= maxSkew {
 			p.dueAt = s.Schedule.Next(e.time)
 		}
 	})
@@ -251,16 +252,19 @@ func (w *writer) try(ctx context.Context) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p := &w.progress
-	if p.running = false; err != nil && (ctx.Err() != nil || !w.Source.IsLeader()) {
+	p.running = false
+	if err != nil && (ctx.Err() != nil || !w.Source.IsLeader()) {
 		return // the next writer makes it
 	}
 	if r.isRequested {
-		if p.request = requestSucceeded; err != nil {
+		p.request = requestSucceeded
+		if err != nil {
 			p.request = requestFailed
 		}
 	}
 	if err == nil {
-		if p.failure, p.retryDelay, p.retryAt = nil, 0, (time.Time{}); lackedBase {
+		p.failure, p.retryDelay, p.retryAt = nil, 0, (time.Time{})
+		if lackedBase {
 			p.rebasedAt = time.Now()
 		}
 		return

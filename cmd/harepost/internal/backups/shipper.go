@@ -42,8 +42,10 @@ func (w *writer) beginShipping(h *history) {
 		s.tip, s.isNew = point{start, w.Feed.Sum(start)}, true
 	}
 	w.update(func(p *progress) {
-		if p.lastIndex = h.backupIndex; w.LogInterval > 0 {
-			if p.chainStart = start; !s.isNew {
+		p.lastIndex = h.backupIndex
+		if w.LogInterval > 0 {
+			p.chainStart = start
+			if !s.isNew {
 				p.shipped = s.tip
 			}
 		}
@@ -53,7 +55,8 @@ func (w *writer) beginShipping(h *history) {
 // keepShipping ships the log until ctx ends.
 func (w *writer) keepShipping(ctx context.Context) {
 	repeat(ctx, w.LogInterval, func() {
-		if err := w.ship(ctx); ctx.Err() == nil {
+		err := w.ship(ctx)
+		if ctx.Err() == nil {
 			w.update(func(p *progress) {
 				if err == nil && p.parts.err != nil {
 					p.retryAt = time.Time{} // the target is back, so a backup need not wait either
@@ -70,7 +73,8 @@ func (w *writer) ship(ctx context.Context) error {
 	for hasFailed := false; ; {
 		timed, cancel := context.WithTimeout(ctx, requestTimeout)
 		hasMore, err := w.shipPart(timed)
-		if cancel(); err == nil && !hasMore || err != nil && (hasFailed || ctx.Err() != nil) {
+		cancel()
+		if err == nil && !hasMore || err != nil && (hasFailed || ctx.Err() != nil) {
 			return err
 		}
 		hasFailed = err != nil
@@ -110,7 +114,8 @@ func (w *writer) shipPart(ctx context.Context) (hasMore bool, _ error) {
 	}
 	w.Feed.Keep(s.tip.index + 1)
 	w.update(func(p *progress) {
-		if p.shipped = s.tip; !b.HasMore && !p.lacksBase() {
+		p.shipped = s.tip
+		if !b.HasMore && !p.lacksBase() {
 			p.wholeAt = asOf
 		}
 	})
@@ -130,7 +135,8 @@ func (w *writer) putPart(ctx context.Context, b *lineage.Batch, readAt time.Time
 		return err
 	}
 	last := s.tip
-	if s.packed = packed.Bytes(); b.Last > last.index {
+	s.packed = packed.Bytes()
+	if b.Last > last.index {
 		last = point{b.Last, b.Sum}
 	}
 	name := path.Join(w.folder, logFolder, fmt.Sprintf("%s-%s-%s-%s-%d.zst", s.tip, last, w.timeText(), w.id, w.files.Add(1)))

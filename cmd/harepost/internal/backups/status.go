@@ -64,7 +64,8 @@ func (s *Scheduler) Status() Status {
 	st := Status{Target: s.Target.Locate(""), StoreID: p.storeID, NextAt: now, Overdue: int64(p.overdue(now).Seconds()), Running: p.running || p.request == requestRunning, Request: p.request, OtherStores: len(p.otherStores)}
 	st.Lineage, st.Outlived = idOf(s.Lineages.Current().ID), p.outlived
 	if s.LogInterval > 0 && p.last.checked {
-		if st.Log = (&LogStatus{WholeUntil: p.wholeUntil(now)}); p.parts.err != nil {
+		st.Log = (&LogStatus{WholeUntil: p.wholeUntil(now)})
+		if p.parts.err != nil {
 			st.Log.Error = fmt.Sprintf("%.2000s", p.parts.err)
 		}
 	}
@@ -76,7 +77,8 @@ func (s *Scheduler) Status() Status {
 	} else if p.dueAt.After(now) {
 		st.NextAt = p.dueAt
 	}
-	if st.NextAt = st.NextAt.UTC().Truncate(time.Second); p.last.checked {
+	st.NextAt = st.NextAt.UTC().Truncate(time.Second)
+	if p.last.checked {
 		st.Last = &LastBackup{s.Target.Locate(p.last.name), p.last.time, p.last.bytes}
 	}
 	return st

@@ -191,7 +191,8 @@ func (d *download) Size() int64 { return d.size }
 func (d *download) Read(p []byte) (int, error) {
 	for {
 		n, err := d.body.Read(p)
-		if d.offset += int64(n); n > 0 {
+		d.offset += int64(n)
+		if n > 0 {
 			d.losses = 0
 			return n, nil // the next Read returns an error again
 		}

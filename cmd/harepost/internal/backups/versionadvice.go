@@ -46,7 +46,8 @@ func (v *versionState) noteRefusal(keyPrefix string, refusal error) {
 	if v.refusals == nil {
 		v.refusals = map[string]error{}
 	}
-	if v.refusals[keyPrefix] = refusal; refusal == nil {
+	v.refusals[keyPrefix] = refusal
+	if refusal == nil {
 		delete(v.refusals, keyPrefix)
 	}
 }
@@ -144,7 +145,8 @@ func (b *bucket) askVersionSettings(ctx context.Context, s *session) (found vers
 		return found, err
 	}
 	_, mode, _, _, err := s.GetObjectLockConfig(ctx, b.name)
-	if found.isLocked = mode != nil && mode.IsValid(); err != nil && !isRefused(err) {
+	found.isLocked = mode != nil && mode.IsValid()
+	if err != nil && !isRefused(err) {
 		return found, err
 	}
 	rules, err := s.GetBucketLifecycle(ctx, b.name)
@@ -160,7 +162,8 @@ func (b *bucket) askVersionSettings(ctx context.Context, s *session) (found vers
 func (b *bucket) hasOldVersions(ctx context.Context, s *session) (bool, error) {
 	searched := 0
 	for o := range s.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.keyPrefix(""), WithVersions: true, Recursive: true}) {
-		if searched++; o.Err != nil || searched > maxSearchedVersions {
+		searched++
+		if o.Err != nil || searched > maxSearchedVersions {
 			return false, o.Err
 		}
 		if !o.IsDeleteMarker && o.VersionID != "" && o.VersionID != "null" {

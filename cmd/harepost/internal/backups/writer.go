@@ -187,7 +187,8 @@ func (w *writer) split(ctx context.Context, reason string) {
 		w.update(func(p *progress) { p.contested = fmt.Errorf("%w, and no new lineage can begin: %w", p.contested, err) })
 		return
 	}
-	if w.stop(); !w.hasSplit.Swap(true) {
+	w.stop()
+	if !w.hasSplit.Swap(true) {
 		w.Logger.Warn("this server has moved to a new lineage of backups, and leaves the former one as it is",
 			"reason", reason, "lineage", w.Lineages.Current().ID, "former", w.lineageID())
 	}

@@ -62,7 +62,8 @@ func (l *lineReader) fill() error {
 // chunk returns the buffered bytes, waiting for at least one. They are valid until the next call.
 func (l *lineReader) chunk() ([]byte, error) {
 	text := l.pushedBack
-	if l.pushedBack = nil; len(text) == 0 {
+	l.pushedBack = nil
+	if len(text) == 0 {
 		if _, err := l.in.Peek(1); err != nil {
 			return nil, err
 		}

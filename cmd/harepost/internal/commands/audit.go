@@ -67,7 +67,8 @@ func (c *auditListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 		if err != nil {
 			return nil, nil, api.Explain(err)
 		}
-		if rows, err = api.Rows(); !c.All {
+		rows, err = api.Rows()
+		if !c.All {
 			if f.Limit -= len(rows); f.Limit <= 0 {
 				return rows, nil, err
 			}
@@ -110,7 +111,8 @@ func auditNameText(n client.AuditName) string {
 func auditChangesText(changes []client.AuditChange) string {
 	texts := make([]string, len(changes))
 	for i, c := range changes {
-		switch texts[i] = c.Field; {
+		texts[i] = c.Field
+		switch {
 		case c.From != "":
 			texts[i] += ": " + c.From + " -> " + cmp.Or(c.To, "none")
 		case c.To != "":

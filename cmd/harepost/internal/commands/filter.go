@@ -72,7 +72,8 @@ type pager func(context.Context, client.Filter) (client.Page, error)
 // list prints one page or, with --all, each page as it arrives.
 func (l listFlags) list(sh *terminal.Shell, api *remote.Session, allAccounts bool, fetch pager) error {
 	f := l.filter(time.Now())
-	if f.Limit, f.Cursor = l.Limit, l.Cursor; allAccounts {
+	f.Limit, f.Cursor = l.Limit, l.Cursor
+	if allAccounts {
 		f.AccountID = client.AllAccounts
 	}
 	if l.All {
@@ -112,7 +113,8 @@ func (l listFlags) fetchFull(ctx context.Context, api *remote.Session, f client.
 		if err != nil {
 			return full, err
 		}
-		if fetched++; fetched == 1 {
+		fetched++
+		if fetched == 1 {
 			full.Warnings = page.Warnings
 		}
 		full.Data, full.NextCursor = append(full.Data, page.Data...), page.NextCursor
@@ -120,7 +122,8 @@ func (l listFlags) fetchFull(ctx context.Context, api *remote.Session, f client.
 		if err != nil {
 			return full, err
 		}
-		if rows = append(rows, more...); len(full.Data) >= l.Limit {
+		rows = append(rows, more...)
+		if len(full.Data) >= l.Limit {
 			break
 		}
 	}

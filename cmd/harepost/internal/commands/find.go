@@ -108,7 +108,8 @@ func (c *FindCmd) printSearched(w io.Writer, found *client.SearchResult) {
 		fmt.Fprintln(w, "Nothing matches exactly. An event id, tag or key must be complete;", searchPayloads+"; "+searchRefused)
 	}
 	if isNearMiss || len(found.Data) == 0 {
-		if printPlaces(w, "Searched:", found.Searched); len(found.Searched) == 0 {
+		printPlaces(w, "Searched:", found.Searched)
+		if len(found.Searched) == 0 {
 			fmt.Fprintln(w, "The server's release searches no keys, labels, trace ids or sources: upgrade it")
 		}
 	}

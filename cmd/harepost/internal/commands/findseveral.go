@@ -37,7 +37,8 @@ func (c *FindCmd) AroundRun(sh *terminal.Shell, parsed *kong.Context, run func()
 			if found[i], err = one.search(sh, api); err != nil {
 				return err
 			}
-			if r.Result, withAccount[i] = api.Raw(), one.CoversAll(one.AccountFlags); len(found[i].Data) == 0 {
+			r.Result, withAccount[i] = api.Raw(), one.CoversAll(one.AccountFlags)
+			if len(found[i].Data) == 0 {
 				return exit.With(exit.NotFound, nil)
 			}
 			return nil

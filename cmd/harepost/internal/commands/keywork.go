@@ -23,7 +23,8 @@ type keyWork struct {
 
 func findKeyWork(ctx context.Context, api *remote.Session, id string) (w keyWork, err error) {
 	queues, warnings, err := api.QueuesOfKey(ctx, id)
-	if w.warnings = warnings; err != nil || len(warnings) > 0 { // the server does not record keys
+	w.warnings = warnings
+	if err != nil || len(warnings) > 0 { // the server does not record keys
 		return w, err
 	}
 	for _, q := range queues {

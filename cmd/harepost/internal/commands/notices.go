@@ -41,7 +41,8 @@ func (n *notices) print(w io.Writer, at batchfile.Position, text string) bool {
 		n.all = append(n.all, known)
 	}
 	if known != nil {
-		if known.sends++; known.sends > maxNoticeRepeats {
+		known.sends++
+		if known.sends > maxNoticeRepeats {
 			if known.sends == maxNoticeRepeats+1 {
 				known.first = at
 			}

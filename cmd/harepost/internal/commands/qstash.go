@@ -37,7 +37,8 @@ func (f *variableFlags) print(sh *terminal.Shell, variables []variable) error {
 	var lines strings.Builder
 	object := map[string]string{}
 	for _, v := range variables {
-		if object[v.name] = v.value; f.Export {
+		object[v.name] = v.value
+		if f.Export {
 			lines.WriteString("export ")
 		}
 		lines.WriteString(v.name + "=" + terminal.Word(v.value) + "\n")

@@ -175,7 +175,8 @@ func (b bulkFlags) run(sh *terminal.Shell, api *remote.Session, flags filterFlag
 			return api.Explain(err)
 		}
 		n := *counted.Matched - counted.Skipped
-		if view.Warn(sh, counted.Warnings...); counted.Skipped > 0 {
+		view.Warn(sh, counted.Warnings...)
+		if counted.Skipped > 0 {
 			view.Warn(sh, deliveriesText(counted.Skipped)+" would be skipped, such as "+counted.SkipReason)
 		}
 		if op.confirmation.DryRun {

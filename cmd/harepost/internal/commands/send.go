@@ -183,7 +183,8 @@ func bodyWarning(s *client.Send) string {
 	}
 	meant := strings.IndexAny(pasted.Unquote(string(text)), "{[") == 0
 	for name, value := range s.Headers {
-		if kind, _, _ := strings.Cut(strings.ToLower(value), ";"); strings.EqualFold(name, "Content-Type") {
+		kind, _, _ := strings.Cut(strings.ToLower(value), ";")
+		if strings.EqualFold(name, "Content-Type") {
 			meant = kind == "application/json" || strings.HasSuffix(kind, "+json")
 		}
 	}

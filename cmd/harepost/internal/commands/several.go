@@ -33,12 +33,14 @@ func (f serversFlag) flagsOfEach(common remote.AccountFlags, parsed *kong.Contex
 	for _, item := range f.Servers {
 		k := common
 		address, file, hasFile := strings.Cut(strings.TrimSpace(item), "=@")
-		if k.URL = address; hasFile {
+		k.URL = address
+		if hasFile {
 			token, err := flagvalue.ReadToken("--servers", file)
 			if err != nil {
 				return nil, exit.With(exit.Usage, err)
 			}
-			if k.APIKey, k.AdminToken, k.AdminTokenFile = "", "", file; strings.HasPrefix(token, "hp_live_") {
+			k.APIKey, k.AdminToken, k.AdminTokenFile = "", "", file
+			if strings.HasPrefix(token, "hp_live_") {
 				k.APIKey, k.AdminTokenFile = token, ""
 			}
 		}
@@ -82,7 +84,8 @@ func askEach(sh *terminal.Shell, servers []remote.AccountFlags, ask func(int, *s
 			defer func() { <-slots }()
 			r := &results[i]
 			err := ask(i, r)
-			if r.URL, r.ExitStatus = weburl.Mask(servers[i].URL), exit.StatusOf(err); err != nil && !exit.Silent(err) {
+			r.URL, r.ExitStatus = weburl.Mask(servers[i].URL), exit.StatusOf(err)
+			if err != nil && !exit.Silent(err) {
 				r.Error = inServersFlag(err)
 			}
 		})

@@ -109,7 +109,8 @@ func (c *sourceArg) find(sh *terminal.Shell, api *remote.Session) (client.Source
 	}
 	var names []string
 	for _, s := range sources.Data {
-		if names = append(names, s.Name); s.Name == c.Name {
+		names = append(names, s.Name)
+		if s.Name == c.Name {
 			return s, nil
 		}
 	}

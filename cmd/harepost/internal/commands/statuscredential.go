@@ -156,7 +156,8 @@ func (s *survey) describeKey(api *remote.Session, c *credential) error {
 		c.Kind = adminToken
 	}
 	if k := session.Key; k != nil {
-		if c.ID, c.Name, c.ExpiresAt = k.ID, k.Name, k.ExpiresAt; c.Kind == adminToken {
+		c.ID, c.Name, c.ExpiresAt = k.ID, k.Name, k.ExpiresAt
+		if c.Kind == adminToken {
 			c.Kind = operatorToken
 		}
 	}
@@ -182,7 +183,8 @@ func (s *survey) describeSvixToken(api *remote.Session, c *credential) error {
 		Exp float64
 	}
 	if text, err := base64.RawURLEncoding.DecodeString(encoded); err == nil && json.Unmarshal(text, &claims) == nil {
-		if c.ID = claims.Sub; claims.Exp > 0 {
+		c.ID = claims.Sub
+		if claims.Exp > 0 {
 			c.ExpiresAt = new(time.Unix(int64(claims.Exp), 0).UTC())
 		}
 	}

@@ -31,7 +31,8 @@ func (s *survey) readNode(base string, h *http.Client) error {
 		s.addWithheld("readiness", "/readyz")
 		return nil
 	}
-	if s.ready, s.isHarepost = ready, true; ready.Node.ID != "" {
+	s.ready, s.isHarepost = ready, true
+	if ready.Node.ID != "" {
 		s.Server.Node = ready.nodeText()
 	}
 	if date, err := http.ParseTime(resp.Header.Get("Date")); err == nil {
@@ -120,7 +121,8 @@ func (s *survey) readMetrics(base string, h *http.Client) (hasSources bool) {
 			s.hasTotals = true
 		}
 		if k.Severity == condition.Warning && severity == string(condition.Notice) { // these are customers'
-			if n, _ := strconv.Atoi(total); wantsAll && !s.hasList {
+			n, _ := strconv.Atoi(total)
+			if wantsAll && !s.hasList {
 				s.customerTotal += n
 			}
 			continue

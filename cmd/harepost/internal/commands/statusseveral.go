@@ -55,7 +55,8 @@ func (c *StatusCmd) AroundRun(sh *terminal.Shell, parsed *kong.Context, run func
 			fmt.Fprintln(sh.Out)
 		}
 	}
-	if summary.NoTruncate = true; !c.JSON {
+	summary.NoTruncate = true
+	if !c.JSON {
 		summary.Write(sh.Out, terminal.PainterFor(sh.Out), "")
 	} else if err := terminal.PrintJSON(sh.Out, SeveralReport{verdicts[worst], results}); err != nil {
 		return err

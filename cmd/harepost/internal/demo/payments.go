@@ -89,7 +89,8 @@ func (p *payments) post(ctx context.Context, body []byte, secret string, want in
 		return err
 	}
 	defer resp.Body.Close()
-	if text, _ := io.ReadAll(resp.Body); resp.StatusCode != want {
+	text, _ := io.ReadAll(resp.Body)
+	if resp.StatusCode != want {
 		return fmt.Errorf("the inbox responded with %d instead of %d: %s", resp.StatusCode, want, text)
 	}
 	return nil

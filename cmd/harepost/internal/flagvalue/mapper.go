@@ -100,8 +100,11 @@ func (m *settingMapper) read(text string) (string, error) {
 			return text, nil // the default
 		}
 		name = m.flag.Envs[i]
-	} else if rule.Parsed = true; !ofServer {
-		return text, nil
+	} else {
+		rule.Parsed = true
+		if !ofServer {
+			return text, nil
+		}
 	}
 	value, warning, err := m.apply(rule, text)
 	if err == nil && value == "" && ofServer && rule.Kind == envvar.Path && (m.flag.Required || m.flag.Tag.Type == "path") {

@@ -17,7 +17,8 @@ func ReadPEM(sh *terminal.Shell, flag, value string) (text string, err error) {
 	if value == "" {
 		return "", nil
 	}
-	if text = value; !bytes.Contains(textfile.PEM([]byte(value)), []byte(pemMarker)) {
+	text = value
+	if !bytes.Contains(textfile.PEM([]byte(value)), []byte(pemMarker)) {
 		text, err = ReadBody(sh.Input(), flag, strings.TrimPrefix(value, "@"))
 	}
 	switch pem := textfile.PEM(textfile.UTF8([]byte(text))); {

@@ -137,7 +137,8 @@ func (r *relay) run(ctx context.Context) (err error) {
 		if err = r.feed.readRequest(ctx, &m); err == nil {
 			err = r.deliver(ctx, &m)
 		}
-		if r.earlier[m.ID] = true; err != nil || r.isDone() {
+		r.earlier[m.ID] = true
+		if err != nil || r.isDone() {
 			return err
 		}
 	}
@@ -314,7 +315,8 @@ func (r *relay) deliver(ctx context.Context, m *message) error {
 			r.note("Waiting for the handler behind %s, and no message is lost meanwhile. To skip this one, stop with Ctrl-C and run: %s", r.local.to.Host, r.skipCommand(m))
 		}
 		apicall.Wait(ctx, apicall.Backoff(firstAttemptDelay, maxRetryDelay, number-1))
-		if number++; err != nil {
+		number++
+		if err != nil {
 			r.awaitLocal(ctx)
 		}
 	}
@@ -361,10 +363,12 @@ func (r *relay) exchange(ctx context.Context, req *Request) (httpResponse, error
 
 // finish counts a message after its last attempt.
 func (r *relay) finish(a *Attempt) {
-	if r.posted++; a.Status/100 == 2 {
+	r.posted++
+	if a.Status/100 == 2 {
 		return
 	}
-	if r.failed++; r.cmd.Replay == "" {
+	r.failed++
+	if r.cmd.Replay == "" {
 		r.note("Skipped %s after %d attempts. To send it again: %s", a.MessageID, a.Number, r.cmd.replayCommand(a.MessageID))
 	}
 	if r.failed == 1 && (a.Status == http.StatusBadRequest || a.Status == http.StatusUnauthorized) {

@@ -76,7 +76,8 @@ func (c *Cmd) AroundRun(sh *terminal.Shell, parsed *kong.Context, run func() err
 	if err != nil {
 		return exit.With(exit.Usage, err)
 	}
-	if c.token, c.APIKey, c.AccountID = &t, t.Bearer, ""; t.Server != "" && !c.isGiven("url") {
+	c.token, c.APIKey, c.AccountID = &t, t.Bearer, ""
+	if t.Server != "" && !c.isGiven("url") {
 		c.URL = t.Server
 	}
 	return run()

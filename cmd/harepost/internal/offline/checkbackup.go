@@ -72,7 +72,8 @@ func inspectBackup(ctx context.Context, in *input, dataDir string) (BackupReport
 			defer copied.Close()
 			_, err = copied.Seek(0, io.SeekStart)
 		}
-		if f = copied; err != nil {
+		f = copied
+		if err != nil {
 			return r, fmt.Errorf("copy %s to a temporary file: %w", r.File, err)
 		}
 	}
@@ -107,7 +108,8 @@ func (r BackupReport) print(sh *terminal.Shell) {
 		terminal.BytesText(r.Bytes), r.Files, r.Manifest.Index, r.Manifest.CreatedAt.Format(time.RFC3339), r.Manifest.Version)
 	r.State.print(sh)
 	if to := r.Shipped; to != nil {
-		if to.print(sh, &r.Manifest); to.Gap != "" {
+		to.print(sh, &r.Manifest)
+		if to.Gap != "" {
 			fmt.Fprintf(sh.Out, "\n%s: %s\nThe backup is sound, but a restore has the data only up to %s. If the server runs, `harepost backup --now` mends that.\n",
 				p.Red("damaged"), terminal.Printable(to.Gap), to.Until.Format(millisLayout))
 			return

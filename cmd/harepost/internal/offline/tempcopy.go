@@ -31,7 +31,8 @@ func tempPlaces(dataDir string) []tempPlace {
 	if _, err := os.Stat(dataDir); errors.Is(err, fs.ErrNotExist) { // a new volume
 		dataDir = filepath.Dir(filepath.Clean(dataDir))
 	}
-	if places = append(places, tempPlace{dataDir, true}); os.Getenv("TMPDIR") == "" && osfile.IsInMemory(os.TempDir()) {
+	places = append(places, tempPlace{dataDir, true})
+	if os.Getenv("TMPDIR") == "" && osfile.IsInMemory(os.TempDir()) {
 		slices.Reverse(places)
 	}
 	return places

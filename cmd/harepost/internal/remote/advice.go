@@ -39,7 +39,8 @@ func (f Failure) Advice() string {
 			show = "endpoints oauth show " + f.Endpoint
 		}
 	case code == "credential_error":
-		if text = "the credential is deleted or may not reach the target, so nothing was sent; check its origins"; f.Credential == "" {
+		text = "the credential is deleted or may not reach the target, so nothing was sent; check its origins"
+		if f.Credential == "" {
 			show = "endpoints get " + f.Endpoint
 		}
 	default:

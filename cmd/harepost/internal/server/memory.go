@@ -96,7 +96,8 @@ func (w *memoryWatcher) report(d memory.Division) {
 	if d.TotalBytes == w.totalBytes {
 		return
 	}
-	if w.totalBytes = d.TotalBytes; d.TotalBytes == 0 {
+	w.totalBytes = d.TotalBytes
+	if d.TotalBytes == 0 {
 		w.log.Info("the memory limit was removed")
 		return
 	}

@@ -51,7 +51,8 @@ func readAccountSecrets(sh *terminal.Shell, file string) (secrets map[string]acc
 		return nil, err
 	}
 	d := json.NewDecoder(bytes.NewReader(text))
-	if d.DisallowUnknownFields(); d.Decode(&secrets) == nil {
+	d.DisallowUnknownFields()
+	if d.Decode(&secrets) == nil {
 		return secrets, nil
 	}
 	return nil, exit.Usagef("--secrets: the format is %s; each field is optional, and oauth may also have refresh_token, jwt_params, extra_params and extra_headers",
@@ -82,7 +83,8 @@ func (s credentialSecrets) fill(c client.Credential) (spec client.CredentialSpec
 		return values
 	}
 	spec.Origins = c.Origins
-	if given := s.OAuth; c.OAuth != nil {
+	if c.OAuth != nil {
+		given := s.OAuth
 		o := &client.OAuthSpec{OAuthClient: *c.OAuth, ClientSecret: given.ClientSecret, RefreshToken: given.RefreshToken}
 		if o.AuthMethod == credential.SignedJWT {
 			o.JWT = svixapi.CopyJWTKey(o.Assertions, given.JWT)

@@ -124,7 +124,8 @@ func (c *syncCmd) compare(ctx context.Context, from, to *server, secrets map[str
 			continue
 		}
 		p := &accountPlan{name: a.Name, to: to, secrets: secrets[a.Name], overwrite: c.Overwrite, overlap: c.Overlap}
-		if seen[a.Name], plans = true, append(plans, p); isUnfinished(a.Name, from) {
+		seen[a.Name], plans = true, append(plans, p)
+		if isUnfinished(a.Name, from) {
 			continue
 		}
 		if err := p.compareAccount(ctx, from); err != nil {

@@ -43,7 +43,8 @@ func Pages[T any](ctx context.Context, c Getter, path string, filter url.Values,
 	query, left := url.Values{}, cmp.Or(limit, math.MaxInt)
 	maps.Copy(query, filter)
 	return apicall.Pages(query.Get("iterator"), func(iterator string) (page Page[T], next *string, err error) {
-		if query.Set("limit", strconv.Itoa(min(left, MaxPage))); iterator != "" {
+		query.Set("limit", strconv.Itoa(min(left, MaxPage)))
+		if iterator != "" {
 			query.Set("iterator", iterator)
 		}
 		if err := c.Get(ctx, path+"?"+query.Encode(), &page); err != nil || page.Done {

@@ -126,7 +126,8 @@ type appsGetCmd struct {
 // Run shows the application.
 func (c *appsGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	return view.Of(func(sh *terminal.Shell, a svixapi.App) {
-		if printApp(sh, a.App); a.Provider != "" {
+		printApp(sh, a.App)
+		if a.Provider != "" {
 			terminal.PrintField(sh, "inbox", "for "+a.Provider+": "+c.command("inboxes get", c.App))
 		}
 	}).Show(sh, api, http.MethodGet, c.appRoute(), nil)

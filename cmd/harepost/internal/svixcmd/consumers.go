@@ -91,7 +91,8 @@ func (c *consumersListCmd) Help() string {
 // Run lists the consumers.
 func (c *consumersListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	return view.Of(func(sh *terminal.Shell, list consumerList) {
-		if consumerView.PrintTable(sh, list.Data); len(list.Data) == 0 {
+		consumerView.PrintTable(sh, list.Data)
+		if len(list.Data) == 0 {
 			fmt.Fprintf(sh.Err, "There is no consumer yet. The first would get %s, with the token from: %s\n",
 				terminal.Plural(list.Stored, "message", "messages"), c.command("consumers token", c.App, c.Endpoint))
 		}

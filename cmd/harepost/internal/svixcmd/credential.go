@@ -22,7 +22,8 @@ type endpointsOAuthCmd struct {
 }
 
 var oauthSetting = setting[svixapi.Setting[svixapi.OAuth]]{"oauth", func(sh *terminal.Shell, _ endpointArgs, s svixapi.Setting[svixapi.OAuth]) {
-	if printState(sh, "oauth", s.Enabled); s.Enabled {
+	printState(sh, "oauth", s.Enabled)
+	if s.Enabled {
 		terminal.PrintField(sh, "origins", strings.Join(s.Config.Origins, " "))
 		credentialcmd.PrintOAuth(sh, s.Config.Native())
 	}
@@ -80,7 +81,8 @@ type endpointsMTLSCmd struct {
 }
 
 var mtlsSetting = setting[svixapi.Setting[svixapi.MTLS]]{"mtls", func(sh *terminal.Shell, _ endpointArgs, s svixapi.Setting[svixapi.MTLS]) {
-	if printState(sh, "mtls", s.Enabled); s.Enabled {
+	printState(sh, "mtls", s.Enabled)
+	if s.Enabled {
 		terminal.PrintField(sh, "origins", strings.Join(s.Config.Origins, " "))
 		credentialcmd.PrintMTLS(sh, s.Config.Native())
 	}

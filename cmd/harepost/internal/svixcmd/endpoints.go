@@ -183,7 +183,8 @@ func (c *endpointsCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error 
 	if err != nil {
 		return err
 	}
-	if f["disabled"] = c.Disabled; c.Polling {
+	f["disabled"] = c.Disabled
+	if c.Polling {
 		f["polling"] = true
 	} else {
 		f["url"] = c.Target
@@ -199,7 +200,8 @@ func (c *endpointsCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error 
 
 // printWithSteps is printEndpoint with the commands for the consumers of a polling endpoint.
 func (a appArgs) printWithSteps(sh *terminal.Shell, e endpoint) {
-	if printEndpoint(sh, e); e.Polling {
+	printEndpoint(sh, e)
+	if e.Polling {
 		terminal.PrintField(sh, "token", a.command("consumers token", a.App, cmp.Or(e.UID, e.ID)))
 		terminal.PrintField(sh, "consumers", a.command("consumers list", a.App, cmp.Or(e.UID, e.ID)))
 	}

@@ -52,7 +52,8 @@ func (e eventTypeFlags) fields(sh *terminal.Shell) (fields, error) {
 	setField(f, "description", e.Description)
 	setField(f, "deprecated", e.Deprecated)
 	setOrClear(f, "groupName", e.Group)
-	if setOrClear(f, "featureFlags", e.FeatureFlag); f["featureFlags"] != nil {
+	setOrClear(f, "featureFlags", e.FeatureFlag)
+	if f["featureFlags"] != nil {
 		f["featureFlags"] = strings.Split(strings.ReplaceAll(*e.FeatureFlag, ", ", ","), ",")
 	}
 	if e.Schema == nil {

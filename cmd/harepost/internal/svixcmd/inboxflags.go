@@ -60,7 +60,8 @@ func (f fields) setSecret(sh *terminal.Shell, name, flag string, value *string) 
 		return exit.Usagef("%s is empty", flag)
 	}
 	secret, err := flagvalue.Secret(*value).ReadLines(sh, flag)
-	if f[name] = secret; assignment.MatchString(secret) {
+	f[name] = secret
+	if assignment.MatchString(secret) {
 		view.Warn(sh, flag+" looks like NAME=VALUE, and all of it counts as the secret: if only the value is meant, set it again")
 	}
 	return err

@@ -136,7 +136,8 @@ func (l listing[T]) printAll(sh *terminal.Shell, api *remote.Session, query url.
 			if err == nil && len(page.Data) == 0 && !page.Done {
 				continue // the table's head needs a row for its widths
 			}
-			if scanned = page.Scanned; !yield(page.Data, err) {
+			scanned = page.Scanned
+			if !yield(page.Data, err) {
 				return
 			}
 		}

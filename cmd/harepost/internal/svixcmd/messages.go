@@ -193,7 +193,8 @@ func (c *messagesGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 		terminal.PrintField(sh, "content type", m.ContentType)
 		terminal.PrintField(sh, "accepted", terminal.MomentText(&m.Timestamp, time.Now()))
 		body, isReceived, err := c.printReceived(sh, api)
-		if statusErr = cmp.Or(c.printStatus(sh, api, m.Delivery), err); isReceived {
+		statusErr = cmp.Or(c.printStatus(sh, api, m.Delivery), err)
+		if isReceived {
 			m.Payload = body
 		}
 		fmt.Fprintf(sh.Out, "\n%s\n", terminal.BodyText(terminal.PainterFor(sh.Out), "", m.Payload, len(m.Payload)))

@@ -34,7 +34,8 @@ type order struct {
 var orderSetting = setting[order]{"order", printOrder}
 
 func printOrder(sh *terminal.Shell, e endpointArgs, o order) {
-	if printState(sh, "order", o.Ordered); o.Ordered {
+	printState(sh, "order", o.Ordered)
+	if o.Ordered {
 		terminal.PrintField(sh, "on failure", o.OnFailure)
 	}
 	first := o.First // messages keep their turns after the setting is removed

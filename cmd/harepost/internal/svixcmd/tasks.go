@@ -49,7 +49,8 @@ func (e taskArgs) startTask(sh *terminal.Shell, api *remote.Session, suffix stri
 	if since.IsZero() {
 		return exit.Usagef("--since is required, for example --since 24h")
 	}
-	if body["since"] = since.UTC(); !until.IsZero() {
+	body["since"] = since.UTC()
+	if !until.IsZero() {
 		body["until"] = until.UTC()
 	}
 	route := e.endpointRoute().Sub(suffix)

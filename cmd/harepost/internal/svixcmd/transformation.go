@@ -67,7 +67,8 @@ func (s scriptFlags) addTo(sh *terminal.Shell, f fields) (err error) {
 		if err != nil {
 			return err
 		}
-		if f["code"] = string(code); strings.TrimSpace(string(code)) == "" {
+		f["code"] = string(code)
+		if strings.TrimSpace(string(code)) == "" {
 			return exit.Usagef("--code is empty: give a script, or delete the stored one with `harepost endpoints transformation remove`")
 		}
 	}

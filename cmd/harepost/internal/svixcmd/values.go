@@ -54,7 +54,8 @@ func setField[T any](f fields, name string, value *T) {
 // setOrClear is like setField, but an empty text or 0 clears the field.
 func setOrClear[T comparable](f fields, name string, value *T) {
 	var zero T
-	if setField(f, name, value); value != nil && *value == zero {
+	setField(f, name, value)
+	if value != nil && *value == zero {
 		f[name] = nil
 	}
 }

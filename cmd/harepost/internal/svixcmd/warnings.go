@@ -22,7 +22,8 @@ func (a appArgs) checkAccepted(sh *terminal.Shell, api *remote.Session, m client
 	switch err := api.Get(sh.Ctx, eventTypesRoute.Item(m.EventType).Path, &t); {
 	case errors.Is(err, client.ErrNotFound):
 		var app svixapi.App
-		if _ = api.Get(sh.Ctx, a.appRoute().Path, &app); app.Provider == "" { // an inbox's types need not exist
+		_ = api.Get(sh.Ctx, a.appRoute().Path, &app)
+		if app.Provider == "" { // an inbox's types need not exist
 			warnings = append(warnings, a.unknownTypeWarning(sh, api, m.EventType))
 		}
 	case err != nil:

@@ -45,7 +45,8 @@ func isUnfinished(e *svixapi.Endpoint) bool { return e != nil && e.Metadata[unfi
 // marked returns a copy of metadata with or without unfinishedMark.
 func marked(metadata map[string]string, unfinished bool) map[string]string {
 	metadata = maps.Collect(maps.All(metadata))
-	if delete(metadata, unfinishedMark); unfinished {
+	delete(metadata, unfinishedMark)
+	if unfinished {
 		metadata[unfinishedMark] = "unfinished"
 	}
 	return metadata

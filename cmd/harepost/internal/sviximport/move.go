@@ -98,7 +98,8 @@ func (m *mover) run(ctx context.Context) error {
 	case m.app.MovedTo != "" && (!isOpen || m.app.MovedTo != m.To.Name && copied.Metadata[customer.MoveMark] == ""):
 		return fmt.Errorf("%s %w: it has moved to %s, so move it from there, or undo that with `harepost apps update %s --moved-to ''`", m.App, ErrCannotMove, m.app.MovedTo, m.app.ID)
 	case m.app.MovedTo != "":
-		if m.result.Stage = Draining; m.Prepare {
+		m.result.Stage = Draining
+		if m.Prepare {
 			return fmt.Errorf("%s %w with --prepare: %s refuses its messages already, so leave the flag out", m.App, ErrCannotMove, m.From.Name)
 		}
 	default:
@@ -143,7 +144,8 @@ func (m *mover) refuse(ctx context.Context) error {
 // withMoveMark returns a copy of metadata with or without customer.MoveMark.
 func withMoveMark(metadata map[string]string, has bool) map[string]string {
 	metadata = maps.Collect(maps.All(metadata))
-	if delete(metadata, customer.MoveMark); has {
+	delete(metadata, customer.MoveMark)
+	if has {
 		metadata[customer.MoveMark] = "unfinished"
 	}
 	return metadata

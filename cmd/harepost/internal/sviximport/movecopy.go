@@ -19,7 +19,8 @@ import (
 // refuses them, so it can be overwritten. An open copy may have changes of its own.
 func (m *mover) copyApp(ctx context.Context, copied *svixapi.App, isOpen bool) error {
 	m.im.Overwrite = !isOpen || m.Overwrite
-	if m.im.reportSignatureFormat(ctx); m.hasProblems() {
+	m.im.reportSignatureFormat(ctx)
+	if m.hasProblems() {
 		return nil
 	}
 	if err := m.writeApp(ctx, copied, isOpen); err != nil || m.hasProblems() {

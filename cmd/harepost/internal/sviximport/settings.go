@@ -76,7 +76,8 @@ func (w *wrapped[T]) UnmarshalJSON(text []byte) error {
 	if err := json.Unmarshal(text, &outer); err != nil {
 		return err
 	}
-	if w.enabled = *cmp.Or(outer.Enabled, new(!bytes.Equal(text, []byte("null")))); outer.Config != nil {
+	w.enabled = *cmp.Or(outer.Enabled, new(!bytes.Equal(text, []byte("null"))))
+	if outer.Config != nil {
 		text = outer.Config
 	}
 	return json.Unmarshal(text, &w.config)
@@ -109,7 +110,8 @@ func readSettings(ctx context.Context, server *svixapi.Client, app string, e *sv
 	// Only Harepost has the rest, and it names them in the list.
 	var f svixapi.Filter
 	if slices.Contains(e.Features, "filter") && r.err == nil {
-		if r.err = server.Get(ctx, r.path+"/filter", &f); f.Filter != nil {
+		r.err = server.Get(ctx, r.path+"/filter", &f)
+		if f.Filter != nil {
 			s.filter = *f.Filter
 		}
 	}

@@ -58,7 +58,8 @@ func (r *Report) nativeForm(failure bool) nativeJSON {
 	if json.Valid(s.Metadata) { // a program that embeds the engine may have stored anything
 		v.Metadata = s.Metadata
 	}
-	if c := &r.Response; a.HTTPStatus != 0 {
+	c := &r.Response
+	if a.HTTPStatus != 0 {
 		v.Response = &responseJSON{Status: a.HTTPStatus, Headers: c.header(), HeadersTruncated: c.HeaderTruncated, BodyTruncated: c.BodyTruncated}
 		v.Response.Body, v.Response.Encoding = c.text()
 	}

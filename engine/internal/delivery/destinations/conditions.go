@@ -130,7 +130,8 @@ func (r *Reporter) describePausedURL(set *lane.Setting, c *condition.Condition) 
 			c.Count += int64(v.Young)
 		}
 	}
-	if c.Cause = set.Name.Text + " is paused" + waiting(c.Count); more {
+	c.Cause = set.Name.Text + " is paused" + waiting(c.Count)
+	if more {
 		c.Cause = strings.Replace(c.Cause, "; ", "; at least ", 1)
 	}
 	c.Command = condition.Command("destinations resume", lane.HostName(&target).Text) + " --path " + phrase.Word(path)

@@ -63,7 +63,8 @@ func (m *laneCache) failed(l state.Lane, name func() lane.Name, a *delivery.Atte
 	if code != last.Code {
 		last.Code = strings.Clone(code)
 	}
-	if last.Detail = ""; a.HTTPStatus == 0 {
+	last.Detail = ""
+	if a.HTTPStatus == 0 {
 		last.Detail = detail
 	}
 	last.HTTPStatus, last.At = a.HTTPStatus, a.CreatedAt

@@ -142,8 +142,11 @@ func (w *attempter) attempt(now time.Time) *attemptResult {
 		w.fail(now)
 	} else if next.HasQuota && !w.commitQuotas() {
 		return nil
-	} else if w.send(); w.token != nil {
-		w.renewIfRefused()
+	} else {
+		w.send()
+		if w.token != nil {
+			w.renewIfRefused()
+		}
 	}
 	if w.result.Local && w.dispatcher.abandoned.Load() {
 		return nil

@@ -109,7 +109,8 @@ func (w *attempter) authorize(c *credential.Credential, refused *oauth.Token) {
 			return err
 		},
 	}, refused)
-	if w.token = token; failure == nil {
+	w.token = token
+	if failure == nil {
 		w.setHeader("Authorization", token.Authorization)
 		req.Credentials = true // the API has dropped those of an account that is not trusted
 		return
@@ -126,8 +127,10 @@ func (w *attempter) authorize(c *credential.Credential, refused *oauth.Token) {
 // renewIfRefused makes the request once more with a new token, if the receiver has refused its token.
 func (w *attempter) renewIfRefused() {
 	used, first := w.token, w.result
-	if used.HideIn(&w.result); oauth.IsRefused(&first) {
-		if w.authorize(w.route.credential, used); w.token == nil {
+	used.HideIn(&w.result)
+	if oauth.IsRefused(&first) {
+		w.authorize(w.route.credential, used)
+		if w.token == nil {
 			w.result.Detail += "; no new token: " + w.refusal.detail
 			w.refusal = nil
 			return

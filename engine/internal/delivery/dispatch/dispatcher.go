@@ -359,7 +359,8 @@ func (d *Dispatcher) release(l scheduler.LaneKey, id delivery.ID, unrecorded boo
 	}
 	delete(d.requeued, id)
 	// A page of its new lane may show the attempt that has just ended.
-	if d.sched.Recorded(schedbridge.LaneKey(r.Lane), scheduler.ID(id)); !unrecorded {
+	d.sched.Recorded(schedbridge.LaneKey(r.Lane), scheduler.ID(id))
+	if !unrecorded {
 		return 0
 	}
 	d.requeue(r, now)
@@ -528,7 +529,8 @@ func (d *Dispatcher) Restore(st *state.State) error {
 		if _, ok := isMixed[l.Account]; !ok {
 			isMixed[l.Account] = mayHaveUnpaced(st, l.Account)
 		}
-		if d.sched.Restore(schedbridge.LaneKey(l), schedbridge.Position(first), now); isMixed[l.Account] {
+		d.sched.Restore(schedbridge.LaneKey(l), schedbridge.Position(first), now)
+		if isMixed[l.Account] {
 			d.sched.RestoreUnpaced(schedbridge.LaneKey(l), schedbridge.Position(first), now)
 		}
 	})

@@ -32,7 +32,8 @@ func (w *attempter) resolveMessage(now time.Time) error {
 		w.route.ending = endpointDeleted
 		return nil
 	}
-	switch w.route.target = &ep.Target; {
+	w.route.target = &ep.Target
+	switch {
 	case ep.Disabled:
 		w.route.ending = endpointDisabled
 	case !w.isManual() && !ep.Subscribes(part.EventType, part.Channels):
@@ -42,7 +43,8 @@ func (w *attempter) resolveMessage(now time.Time) error {
 	if w.route.ending != nil && !undecided {
 		return nil
 	}
-	if req.Owner = transform.OwnerOf(part.App); ep.Credential != (credential.Credential{}) {
+	req.Owner = transform.OwnerOf(part.App)
+	if ep.Credential != (credential.Credential{}) {
 		w.route.credential = &ep.Credential
 	}
 	if err = w.takePayload(); errors.Is(err, fanout.ErrPayloadGone) {

@@ -7,7 +7,8 @@ import (
 // allowLong prepares an attempt whose timeout is above scheduler.LongAfter.
 func (w *attempter) allowLong() {
 	w.request.Interrupt = &w.interrupt
-	if d := w.dispatcher; !w.next.ExpectsLong && w.profile.MayBeJob {
+	d := w.dispatcher
+	if !w.next.ExpectsLong && w.profile.MayBeJob {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		d.sched.ExpectLong(w.next.Item.ID, d.now())

@@ -84,7 +84,8 @@ func (w *attempter) releasePayload() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if shared != nil {
-		if shared.attempts--; shared.attempts == 0 {
+		shared.attempts--
+		if shared.attempts == 0 {
 			delete(d.payloads, w.claim.Payload)
 		}
 	}
@@ -119,7 +120,8 @@ func (w *attempter) takePayload() (err error) {
 			return err
 		})
 	}
-	if req.Body, w.received = content.Payload, content.Received; w.holding {
+	req.Body, w.received = content.Payload, content.Received
+	if w.holding {
 		if w.written == nil {
 			w.written, w.restore = w.releasePayload, w.restorePayload // they allocate, so they are kept
 		}
@@ -156,7 +158,8 @@ func (w *attempter) joinPayload() (vault.Content, error) {
 func (w *attempter) readLarge() (c vault.Content, err error) {
 	err = w.opts.Core.Read(func(st *state.State) error {
 		found, body, err := w.findAgain(st)
-		if c.Payload = body; err == nil && w.record.OfMessage() {
+		c.Payload = body
+		if err == nil && w.record.OfMessage() {
 			c, err = w.opts.Reads.Payload(st, &found, &w.record, w.opts.Core.TrustedNow())
 		}
 		return err

@@ -43,7 +43,8 @@ func (w *attempter) prepare() error {
 		w.present(c)
 	}
 	t, req := w.route.target, &w.request
-	if req.Scheme, req.Host, req.Port, req.URI = t.Scheme, t.Host, t.Port, t.URI; len(req.Secrets) == 0 || w.refusal != nil {
+	req.Scheme, req.Host, req.Port, req.URI = t.Scheme, t.Host, t.Port, t.URI
+	if len(req.Secrets) == 0 || w.refusal != nil {
 		return nil
 	}
 	if len(w.received) > 0 { // the account's own format is for its customers, and may have the provider's headers

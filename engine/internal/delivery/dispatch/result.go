@@ -171,7 +171,8 @@ func (a *attemptResult) Applied(entry *state.Entry) {
 		m.CountCallback(a.truncated)
 		a.by.opts.Destinations.NotePending(y)
 	}
-	if owner := account.ID(a.lane.Account); status.Dead() && !a.ofCustomer {
+	owner := account.ID(a.lane.Account)
+	if status.Dead() && !a.ofCustomer {
 		a.by.opts.DeadLetters.Note(owner, a.id)
 		if !a.paid && owner != core.OperatorAccount {
 			m.Dead.Add(1)

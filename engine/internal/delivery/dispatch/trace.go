@@ -61,7 +61,8 @@ func (w *attempter) endTrace(made *delivery.Attempt, status delivery.Status) {
 	s.AddText("harepost.schedule.id", rec.ScheduleID)
 	s.AddText("harepost.callback_of", rec.CallbackOf)
 	s.AddFlag("harepost.connection.reused", res.Timing.Reused)
-	if m := &rec.Message; rec.OfMessage() {
+	m := &rec.Message
+	if rec.OfMessage() {
 		s.AddText("messaging.message.id", fanout.MessagePrefix.Format(fanout.IDOf(m.ID)))
 		s.AddText("harepost.application.id", fanout.AppPrefix.Format(m.App))
 		s.AddText("harepost.endpoint.id", fanout.EndpointPrefix.Format(m.Endpoint))
@@ -90,7 +91,8 @@ var phaseOfFailure = map[transport.Code]string{
 func (w *attempter) recordPhases() {
 	s, res := w.span, &w.result
 	record := func(name string, start time.Time, took time.Duration) (end time.Time) {
-		if end = start.Add(took); took > 0 {
+		end = start.Add(took)
+		if took > 0 {
 			phase := &tracing.Span{Context: s.Child(), Parent: s.Context, Name: name, Kind: tracing.Internal, Start: start, End: end}
 			if phaseOfFailure[res.Code] == name {
 				phase.Fail(string(res.Code))

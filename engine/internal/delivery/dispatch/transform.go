@@ -118,7 +118,8 @@ func (w *attempter) adopt(out *transform.Output) error {
 			return err
 		}
 	}
-	if w.script.moved = out.Moved; out.Moved {
+	w.script.moved = out.Moved
+	if out.Moved {
 		w.route.target, w.script.chooser, req.Restricted = &out.Target, out.Chooser, out.Restricted
 		req.Headers = append(emptied(req.Headers), transport.Header(reads.ContentTypeOf(&w.record.Message)))
 		req.Headers = appendHeaders(req.Headers, &fanout.Endpoint{UserInfo: out.UserInfo, Headers: out.EndpointHeaders})
@@ -149,7 +150,8 @@ func (w *attempter) concealHost() *delivery.Target {
 	if res.Status == 0 && (res.Code == transport.CodeTLSFailure || strings.Contains(res.Detail, target.Host)) {
 		res.Body, res.Detail = []byte(res.Detail), "at the host that the script has chosen" // stored like an exception
 	}
-	if res.ProxyDetail = strings.ReplaceAll(res.ProxyDetail, target.Host, alias); res.Blocked != nil {
+	res.ProxyDetail = strings.ReplaceAll(res.ProxyDetail, target.Host, alias)
+	if res.Blocked != nil {
 		res.Blocked = new(*res.Blocked)
 		res.Blocked.Host = alias
 	}
@@ -161,7 +163,8 @@ func (w *attempter) concealHost() *delivery.Target {
 func (w *attempter) replaceBody(body []byte) error {
 	w.releasePayload()
 	req, d := &w.request, w.dispatcher
-	if req.Body, req.Written, req.Restore = body, nil, nil; len(body) <= maxSmallBytes {
+	req.Body, req.Written, req.Restore = body, nil, nil
+	if len(body) <= maxSmallBytes {
 		return nil
 	}
 	w.claim = scheduler.Claim{

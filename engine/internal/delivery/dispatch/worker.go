@@ -103,7 +103,8 @@ func (d *Dispatcher) takeLocked(w *worker) action {
 // takeAttemptLocked assigns the next attempt to w, and reports whether there was one.
 func (d *Dispatcher) takeAttemptLocked(w *worker, now time.Time) (ok bool) {
 	if w.next, ok = d.next(now); ok {
-		if w.now = now; w.interrupted {
+		w.now = now
+		if w.interrupted {
 			w.interrupted = false
 			w.interrupt.Reset()
 		}

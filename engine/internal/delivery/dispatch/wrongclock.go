@@ -59,7 +59,8 @@ func (d *Dispatcher) rewound() bool {
 	if d.undecided.rewinding && d.pages == 0 {
 		now := d.now()
 		for l, first := range d.undecided.first {
-			if d.sched.Restore(l, first, now); d.undecided.unpaced {
+			d.sched.Restore(l, first, now)
+			if d.undecided.unpaced {
 				d.sched.RestoreUnpaced(l, first, now)
 			}
 		}

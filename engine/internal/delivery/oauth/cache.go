@@ -116,8 +116,10 @@ func (c *Cache) fetch(e *entry, source *Source, old *Token, afterRefusal bool) (
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	close(e.fetching)
-	if e.fetching, e.failure = nil, failure; failure == nil {
-		if e.token = token; afterRefusal {
+	e.fetching, e.failure = nil, failure
+	if failure == nil {
+		e.token = token
+		if afterRefusal {
 			token.keptUntil = time.Now().Add(retryAfter)
 		}
 		return token, nil

@@ -165,7 +165,8 @@ func (t *Token) HideIn(res *transport.Result) {
 		}
 	}
 	hide(res.Body)
-	if hide(res.Headers); res.Response == nil {
+	hide(res.Headers)
+	if res.Response == nil {
 		return
 	}
 	hide(res.Response.Body)

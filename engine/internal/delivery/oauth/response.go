@@ -39,7 +39,8 @@ func (r *response) read() {
 	}
 	body := bytes.TrimSpace(textfile.UTF8(decompress(r.Response)))
 	fields := byPlainName(decodeFields(body))
-	if r.addReasons(fields); r.Outcome == transport.Delivered {
+	r.addReasons(fields)
+	if r.Outcome == transport.Delivered {
 		r.accessToken, r.refreshToken = scalar(fields["accesstoken"]), scalar(fields["refreshtoken"])
 		r.seconds, _ = strconv.ParseFloat(strings.TrimSpace(scalar(fields["expiresin"])), 64)
 	} else if len(r.reasons) == 0 && sentence.Match(body) {

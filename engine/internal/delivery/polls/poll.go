@@ -88,7 +88,8 @@ func (r *reader) readFromIterator(h history, t *polling.Tail) (err error) {
 	if err != nil {
 		return err
 	}
-	if err = r.read(h, t); !isKnown {
+	err = r.read(h, t)
+	if !isKnown {
 		r.page.Missed = 0 // its number is not known
 	}
 	if err == nil && r.query.Iterator != nil {
@@ -168,7 +169,8 @@ func (r *reader) read(h history, t *polling.Tail) (failure error) {
 	page.Done = true
 	err := h.EachPolled(r.account, r.endpoint.ID, r.start.Offset+1, t, func(p polling.Position, m *state.StoredMessage) bool {
 		isFull := len(page.Items) == r.query.Limit || r.openedBytes > maxPageBytes || examined == maxExamined
-		if examined++; isFull || len(page.Items) > 0 && (m == nil || p.Number != last.Number+1) {
+		examined++
+		if isFull || len(page.Items) > 0 && (m == nil || p.Number != last.Number+1) {
 			page.Done = false
 			return false
 		}
@@ -187,7 +189,8 @@ func (r *reader) read(h history, t *polling.Tail) (failure error) {
 		}
 		page.Missed, last = page.Missed+p.Number-last.Number-1, p
 		if len(page.Items) == 0 {
-			if r.start = p; passes {
+			r.start = p
+			if passes {
 				r.start = polling.Position{Offset: p.Offset - 1, Number: p.Number - 1}
 			}
 		}
@@ -223,7 +226,8 @@ func (r *reader) open(h history, stored *state.StoredMessage) (m fanout.Message,
 		return m, false, err
 	}
 	content, err := r.vault.OpenPayload(r.account, stored.ID, payload, stored.Sealed)
-	if r.openedBytes += len(content.Payload) + len(content.Received); err == nil {
+	r.openedBytes += len(content.Payload) + len(content.Received)
+	if err == nil {
 		err = content.Fill(&m)
 	}
 	isUndecided := slices.ContainsFunc(stored.Polled, func(p fanout.Placement) bool { return p.Undecided && p.Endpoint == r.endpoint.ID })

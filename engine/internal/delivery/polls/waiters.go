@@ -37,7 +37,8 @@ func (ws *waiters) join(key endpointKey) *signal {
 func (ws *waiters) leave(key endpointKey, s *signal) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
-	if s.waiting--; s.waiting == 0 && ws.signals[key] == s {
+	s.waiting--
+	if s.waiting == 0 && ws.signals[key] == s {
 		delete(ws.signals, key)
 	}
 }
@@ -79,7 +80,8 @@ func (s *Service) Await(ctx context.Context, a account.ID, endpoint fanout.ID, o
 			case <-ctx.Done():
 			}
 		}
-		if s.waiters.leave(key, signal); hasArrived {
+		s.waiters.leave(key, signal)
+		if hasArrived {
 			return true
 		}
 	}

@@ -94,7 +94,8 @@ func (t *Transformer) Apply(stop <-chan struct{}, in *Input) (out Output, err er
 		return out, &script.Failure{Reason: "the message's transformationsParams are not valid JSON"}
 	}
 	out.Result, err = t.Pool.Run(stop, &job)
-	if out.limitWarnings(in.Script.Variables); err == nil && !out.Cancel {
+	out.limitWarnings(in.Script.Variables)
+	if err == nil && !out.Cancel {
 		if failure := cmp.Or(out.setMethod(), t.setTarget(&out, in), checkHeaders(out.Headers)); failure != nil {
 			failure.Logs, err = out.Logs, failure
 		} else if out.Moved {
@@ -148,7 +149,8 @@ func (out *Output) setMethod() *script.Failure {
 
 func (t *Transformer) setTarget(out *Output, in *Input) *script.Failure {
 	own := in.Endpoint.Target
-	if out.Target = own; out.URL == "" || out.URL == own.URL {
+	out.Target = own
+	if out.URL == "" || out.URL == own.URL {
 		return nil
 	}
 	target, userInfo, err := anyURL.ParseEndpoint(out.URL)
@@ -160,7 +162,8 @@ func (t *Transformer) setTarget(out *Output, in *Input) *script.Failure {
 	case !t.Covers(in.Account, target.Host):
 		return invalid("url has a host outside the sender's verified domains", target.Host)
 	}
-	if own.URL = target.URL; own != target || userInfo != "" { // another spelling is no change
+	own.URL = target.URL
+	if own != target || userInfo != "" { // another spelling is no change
 		out.Target, out.UserInfo, out.Moved = target, userInfo, true
 	}
 	return nil
@@ -170,7 +173,8 @@ func checkHeaders(headers map[string]string) *script.Failure {
 	size := 0
 	for _, name := range slices.Sorted(maps.Keys(headers)) {
 		err := cmp.Or(pasted.CheckHeaderName(name), pasted.CheckHeaderValue(headers[name]))
-		if size += len(name) + len(headers[name]); err != nil {
+		size += len(name) + len(headers[name])
+		if err != nil {
 			return invalid("a header is not legal", fmt.Sprintf("%.60q: %v", name, err))
 		}
 		if weburl.IsReservedHeader(name) && !strings.EqualFold(name, "Content-Type") && !strings.EqualFold(name, "User-Agent") {

@@ -20,7 +20,8 @@ const maxNamedHeaders = 3
 // withhold decides what a URL from a script gets of its endpoint, by [credential.Party.MayUse]. It
 // adds a warning that names the rest.
 func (out *Output) withhold(ep *fanout.Endpoint, author credential.Party) {
-	if out.Chooser = author; credential.OriginOf(out.Target) != credential.OriginOf(ep.Target) {
+	out.Chooser = author
+	if credential.OriginOf(out.Target) != credential.OriginOf(ep.Target) {
 		out.Chooser = credential.Stranger
 	}
 	out.Restricted = ep.ByCustomer || out.Chooser != credential.Company

@@ -32,22 +32,26 @@ func (s *Service) CreateBatch(ctx context.Context, term uint64, a account.ID, re
 	b := batch{service: s, term: term, account: a}
 	refusal := s.opts.Intake.Admit(a)
 	for _, r := range requests {
-		if r.Err = refusal; refusal != nil {
+		r.Err = refusal
+		if refusal != nil {
 			continue
 		}
 		app, err := s.catalog.View(a, r.App)
-		if r.Err = err; err != nil {
+		r.Err = err
+		if err != nil {
 			continue
 		}
 		d := &draft{account: a, app: app.ID, message: *r.Message, retention: r.Retention, idempotency: r.Idempotency, types: app.Types}
 		d.sameOnly, d.moved = true, checkMoved(&app.App)
-		if d.choose(&app.Endpoints, s.core); !b.fits(d) {
+		d.choose(&app.Endpoints, s.core)
+		if !b.fits(d) {
 			refusal = b.createPart(ctx)
 		}
 		if refusal == nil {
 			refusal = s.opts.Intake.TakeToken(a)
 		}
-		if r.Err = refusal; refusal == nil {
+		r.Err = refusal
+		if refusal == nil {
 			b.add(item{Request: r, draft: d, span: s.beginTrace(d)})
 		}
 	}
@@ -88,7 +92,8 @@ func (b *batch) add(it item) {
 // createPart creates the messages of the part, and begins the next. It returns the gate's refusal.
 func (b *batch) createPart(ctx context.Context) error {
 	s, part, units := b.service, b.part, admission.UnitsOf(b.deliveries, b.bytes)
-	if b.part, b.deliveries, b.bytes = nil, 0, 0; len(part) == 0 {
+	b.part, b.deliveries, b.bytes = nil, 0, 0
+	if len(part) == 0 {
 		return nil
 	}
 	permit, err := s.opts.Gate.Enter(ctx, b.account, units)
@@ -107,7 +112,8 @@ func (b *batch) createPart(ctx context.Context) error {
 			cmd = it.Wrap(cmd)
 			err = s.fits(cmd)
 		}
-		if it.Err = err; err != nil || cmd == nil {
+		it.Err = err
+		if err != nil || cmd == nil {
 			s.release(it.draft)
 			s.endTrace(it.span, it.draft, repeated.ID, err == nil, err)
 			continue

@@ -125,7 +125,8 @@ var recordLists = sync.Pool{New: func() any { return new(recordList) }}
 // add completes rec as a delivery to an endpoint, and encodes it. A test event takes no turn, so that
 // it reaches an endpoint whose order is blocked.
 func (l *recordList) add(rec *delivery.Record, id delivery.ID, ep *fanout.Endpoint, mayBeOrdered bool) {
-	if rec.OrderingKey, rec.SkipFailed = "", false; ep.Ordered && mayBeOrdered && !rec.Message.Test {
+	rec.OrderingKey, rec.SkipFailed = "", false
+	if ep.Ordered && mayBeOrdered && !rec.Message.Test {
 		rec.OrderingKey, rec.SkipFailed = inorder.KeyOf(ep.ID), ep.SkipFailed
 	}
 	rec.ID, rec.Target, rec.Message.Endpoint = id, ep.Target, ep.ID

@@ -193,7 +193,8 @@ func (m *Monitor) noteFailure(at *Attempt) (reported bool) {
 	case now.Sub(since) < m.noteAfter() && !at.givesUp():
 	case m.needsNote(at.Endpoint, since, now):
 		return m.updateHealth(at, func(ep *fanout.Endpoint) [][]byte {
-			if reported = false; !m.needsNote(ep, since, now) {
+			reported = false
+			if !m.needsNote(ep, since, now) {
 				return nil
 			}
 			ep.FailingSince = since

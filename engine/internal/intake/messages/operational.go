@@ -52,7 +52,8 @@ func endpointEvent(eventType string, app *fanout.App, ep *fanout.Endpoint) *even
 
 // about names an application in ev, and returns ev. The failures of an inbox have types of their own.
 func about(app *fanout.App, ev *event) *event {
-	if ev.Data.AppID, ev.Data.AppUID = fanout.AppPrefix.Format(app.ID), app.UID; app.Inbox(private.Key{}) == nil {
+	ev.Data.AppID, ev.Data.AppUID = fanout.AppPrefix.Format(app.ID), app.UID
+	if app.Inbox(private.Key{}) == nil {
 		return ev
 	}
 	ev.Data.SourceID = fanout.Prefix(inbox.SourcePrefix).Format(app.ID)
@@ -120,7 +121,8 @@ func (s *Service) managementListener(a account.ID) (owner account.ID, app *catal
 // appendEvent appends the command that sends an event to the subscribers in owner's application.
 func (s *Service) appendEvent(cmds [][]byte, ev *event, owner account.ID, app *catalog.View) (_ [][]byte, err error) {
 	d := draft{account: owner, app: app.ID, message: fanout.Message{EventType: ev.Type, DeliverAt: ev.deliverAt}}
-	if d.choose(&app.Endpoints, s.core); len(d.endpoints)+len(d.polled) == 0 {
+	d.choose(&app.Endpoints, s.core)
+	if len(d.endpoints)+len(d.polled) == 0 {
 		return cmds, d.refusal
 	}
 	if d.message.Payload, err = s.marshalEvent(ev); err != nil {

@@ -177,7 +177,8 @@ func (s *Service) create(ctx context.Context, term uint64, d *draft) (m fanout.M
 // count counts a message that was accepted.
 func (s *Service) count(d *draft) {
 	m := s.core.Metrics
-	if m.Messages.Inc(); len(d.endpoints) > 0 {
+	m.Messages.Inc()
+	if len(d.endpoints) > 0 {
 		m.MessageDeliveries.Add(len(d.endpoints))
 	} else if len(d.polled) == 0 {
 		m.Unsent.Inc()
@@ -309,7 +310,8 @@ func (s *Service) readMessage(st *state.State, a account.ID, id delivery.ID) (_ 
 	if err == nil {
 		content, err = s.vault.OpenPayload(a, id, payload, sealed)
 	}
-	if m.Payload = content.Payload; err == nil {
+	m.Payload = content.Payload
+	if err == nil {
 		m.ScriptParams, err = content.ScriptParams()
 	}
 	return m, stored.Pooled, err

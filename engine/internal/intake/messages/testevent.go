@@ -19,7 +19,8 @@ func (s *Service) SendTest(ctx context.Context, a account.ID, app, endpoint fano
 		return created, err
 	}
 	p, d := budget.PayerOf(ctx, a), &draft{account: a, app: app, message: *m, directed: true}
-	if d.message.SetReceived(private.Key{}, nil); ep.Polling {
+	d.message.SetReceived(private.Key{}, nil)
+	if ep.Polling {
 		d.polled = []fanout.Placement{{Endpoint: ep.ID}}
 	}
 	err = s.opts.Budgets.Pay(p, testMessageBytes+int64(len(m.Payload))+budget.AttemptBytes(ep), func() (err error) {

@@ -80,7 +80,8 @@ func (l *Lookups) share(a account.ID) *lookupShare {
 func (l *Lookups) leave(a account.ID, s *lookupShare) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if s.users--; s.users == 0 {
+	s.users--
+	if s.users == 0 {
 		delete(l.accounts, a)
 	}
 }

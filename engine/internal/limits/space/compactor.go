@@ -87,7 +87,8 @@ func (c *Compactor) compact(ctx context.Context, st *state.State) error {
 	if r := &c.all; r.isDue() {
 		before := st.DiskBytes()
 		r.err = st.Reclaim(ctx)
-		if c.pause = min(2*c.pause, maxCompactPause); r.err == nil && before-st.DiskBytes() >= before/compactGain {
+		c.pause = min(2*c.pause, maxCompactPause)
+		if r.err == nil && before-st.DiskBytes() >= before/compactGain {
 			c.pause = compactPause
 		}
 		r.next = time.Now().Add(c.pause)

@@ -101,13 +101,15 @@ func (s *Service) blockedEndpoints(a account.ID) (endpoints []stats.Subject, err
 	err = s.eachAccount(a, func(a account.ID) error {
 		passed++
 		return s.eachBlocker(a, func(d *delivery.Delivery) error {
-			if passed++; !d.Message.ID.IsZero() {
+			passed++
+			if !d.Message.ID.IsZero() {
 				endpoints = append(endpoints, stats.Subject{Account: a, ID: d.Message.Endpoint})
 			}
 			return nil
 		})
 	})
-	if s.manyBlocked.Delete(a); err == nil && passed > maxFresh {
+	s.manyBlocked.Delete(a)
+	if err == nil && passed > maxFresh {
 		s.manyBlocked.Store(a, blockedList{endpoints, time.Now().Add(restFactor * time.Since(began))})
 	}
 	return endpoints, err
@@ -148,7 +150,8 @@ func (s *Service) BlockedTask(disableAfter time.Duration, disable func(a account
 			if e != nil && e.Health.Blocked && e.Health.State == customer.Failing {
 				err = disable(e.account, e.endpoint, e.Health.FailingSince)
 			}
-			if runner.Advanced(ctx); err != nil && first == nil {
+			runner.Advanced(ctx)
+			if err != nil && first == nil {
 				first = fmt.Errorf("endpoint %s: %w", fanout.EndpointPrefix.Format(endpoints[i].ID), err)
 			}
 		}

@@ -49,7 +49,8 @@ func (s *Service) ReportEndpoints(sv *condition.Survey) error {
 		seen := make(map[fanout.ID]bool)
 		for _, app := range sv.Apps {
 			_, view, err := s.findApp(a, app)
-			if first = cmp.Or(first, err); view != nil && !seen[app] {
+			first = cmp.Or(first, err)
+			if view != nil && !seen[app] {
 				seen[app] = true
 				sv.Examined(view.Endpoints.Len())
 				for ep := range view.Endpoints.All {
@@ -170,7 +171,8 @@ type endpointReport struct {
 func newEndpointReport(sv *condition.Survey, a account.ID, view *catalog.View, ep *fanout.Endpoint) endpointReport {
 	named := nameEndpoint(cmp.Or(view.Endpoint(ep.ID), ep))
 	r := endpointReport{survey: sv, isRestricted: ep.ByCustomer, subject: condition.Subject{Type: condition.OfEndpoint, ID: named.ID, Account: uint64(a), IsCustomer: view.IsCustomer()}}
-	if r.name = "The endpoint " + named.URLWithoutQuery(); ep.Polling {
+	r.name = "The endpoint " + named.URLWithoutQuery()
+	if ep.Polling {
 		r.name = "The polling endpoint " + cmp.Or(ep.UID, named.ID)
 	}
 	if view.Operational {
@@ -246,7 +248,8 @@ func (s *Service) ReportCredentials(sv *condition.Survey) error {
 	return s.eachAccount(account.ID(sv.Account), func(a account.ID) error {
 		sv.Examined(1)
 		return s.catalog.EachCertificate(a, func(h catalog.Holder, at time.Time) {
-			if sv.Examined(1); h.Name != "" && at.Sub(sv.Now) < credential.ExpiryWarning {
+			sv.Examined(1)
+			if h.Name != "" && at.Sub(sv.Now) < credential.ExpiryWarning {
 				subject := condition.Subject{Type: condition.OfCredential, ID: h.Name, Account: uint64(a)}
 				sv.Add(expiry(sv.Now, subject, "The credential "+h.Name, at, condition.Command("credentials get", h.Name)))
 			}
@@ -260,7 +263,8 @@ func (s *Service) ReportOrders(sv *condition.Survey) error {
 		sv.Examined(1)
 		steps := 10 * inorder.MaxCounted // then only small counts, so that the cost does not follow the backlog
 		return s.eachBlocker(a, func(d *delivery.Delivery) error {
-			if sv.Examined(1); !d.Message.ID.IsZero() {
+			sv.Examined(1)
+			if !d.Message.ID.IsZero() {
 				return nil
 			}
 			var waiting int

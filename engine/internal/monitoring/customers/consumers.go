@@ -19,7 +19,8 @@ func (s *Service) pollingHealth(a account.ID, ep *fanout.Endpoint) (customer.Hea
 	h := customer.Health{State: customer.Idle}
 	list, err := s.opts.Readers(a, ep)
 	for _, c := range list {
-		if h.Waiting = max(h.Waiting, int64(c.Waiting)); c.ConfirmedAt.After(h.LastSuccess) {
+		h.Waiting = max(h.Waiting, int64(c.Waiting))
+		if c.ConfirmedAt.After(h.LastSuccess) {
 			h.LastSuccess = c.ConfirmedAt
 		}
 	}

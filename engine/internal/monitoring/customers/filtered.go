@@ -54,7 +54,8 @@ func (s *Service) countFiltered(a account.ID, ep *fanout.Endpoint) (f filtered, 
 		} else if dayAgo.After(ep.UpdatedAt) {
 			q.Filter.After = dayAgo
 		}
-		if q.Cursor.Limit = maxFiltered; !ep.OfInbox { // whose types also select longer ones
+		q.Cursor.Limit = maxFiltered
+		if !ep.OfInbox { // whose types also select longer ones
 			q.Filter.EventTypes = ep.EventTypes
 		}
 		offered, err := st.History().Messages(&q)
@@ -62,7 +63,8 @@ func (s *Service) countFiltered(a account.ID, ep *fanout.Endpoint) (f filtered, 
 			switch m := &offered.Items[i]; {
 			case m.ReplayFrom == state.NeverReplayed:
 			case slices.Contains(m.Skipped, skip), droppedLater(st, m, ep.ID):
-				if f.count++; f.count > 1 {
+				f.count++
+				if f.count > 1 {
 					continue
 				}
 				if _, err := st.History().PayloadOf(m, now.UnixMilli()); err == nil {

@@ -37,7 +37,8 @@ func isDown(s *state.AttemptStreak) bool {
 	fresh, all := make(map[delivery.ID]struct{}), make(map[delivery.ID]struct{})
 	for _, f := range s.Failures {
 		if !f.Repeated {
-			if fresh[f.Message] = struct{}{}; last.At.Sub(f.At) >= maxFailingTime {
+			fresh[f.Message] = struct{}{}
+			if last.At.Sub(f.At) >= maxFailingTime {
 				return true
 			}
 		}

@@ -42,7 +42,8 @@ func (s *Service) FailingEndpoints(a uint64, limit int) (customer.Top[customer.R
 		return top, err
 	}
 	failing, complete, err := s.findFailing(counted.List, limit)
-	if top.Complete = complete; err != nil {
+	top.Complete = complete
+	if err != nil {
 		return top, err
 	}
 	listed := make(map[stats.Subject]bool, limit)
@@ -107,7 +108,8 @@ func (s *Service) findFailing(list []stats.Ranked, limit int) (failing []*examin
 				return nil, false, err
 			}
 			isFailing := e != nil && e.Health.State == customer.Failing
-			if s.stats.SetCleared(r, !isFailing); isFailing {
+			s.stats.SetCleared(r, !isFailing)
+			if isFailing {
 				failing = append(failing, e)
 			} else {
 				passed++

@@ -182,7 +182,8 @@ func (r *Reporter) raise(f *followed, c *condition.Condition, ev event, now time
 	if s.Account != 0 {
 		ev.AccountID = account.ID(s.Account).String()
 	}
-	switch ev.AppID = s.App.ID; s.Type {
+	ev.AppID = s.App.ID
+	switch s.Type {
 	case condition.OfEndpoint:
 		ev.Destination = lane.FlowPrefix + s.ID
 	case condition.OfDestination:
@@ -249,7 +250,8 @@ func (r *Reporter) reportChange(f *followed, ev event, now time.Time) (isReporte
 	} else {
 		isReported = r.report(ev)
 	}
-	if f.dropped = (time.Time{}); !isReported {
+	f.dropped = (time.Time{})
+	if !isReported {
 		f.dropped = now
 	}
 	return isReported
@@ -285,7 +287,8 @@ func (r *Reporter) recall(now time.Time) error {
 			// Retention may have dropped the body, and the operator can send anything with this label.
 			if ev := new(event); json.Unmarshal(d.Body, ev) == nil && ev.isOfCondition() && r.followed[ev.Condition.ID] == nil {
 				f := &followed{firstSeen: now, lastSeen: now, hold: holdTime}
-				if r.followed[ev.Condition.ID] = f; ev.State == "raised" {
+				r.followed[ev.Condition.ID] = f
+				if ev.State == "raised" {
 					f.raised, f.hold = ev, warmUpTime
 				}
 			}

@@ -113,7 +113,8 @@ func (r *Reporter) laneEvent(kind string, l scheduler.LaneView, at time.Time) ev
 
 // addCounts adds a lane's last minute and its next probe.
 func (ev *event) addCounts(l *scheduler.LaneView) {
-	if ev.Failures, ev.Successes = new(l.Failures), new(l.Successes); l.Breaker == scheduler.Open {
+	ev.Failures, ev.Successes = new(l.Failures), new(l.Successes)
+	if l.Breaker == scheduler.Open {
 		ev.ProbeAt = new(schedbridge.WallTime(l.ProbeAt))
 	}
 }

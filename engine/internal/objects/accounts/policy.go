@@ -19,7 +19,8 @@ func (s *Service) ChangeDefaultPolicy(ctx context.Context, id account.ID, change
 		}
 		// A command that cannot be decoded would stop every node.
 		r := wire.NewReader(a.Append(nil))
-		if new(account.Account).Read(&r); r.Err() != nil {
+		new(account.Account).Read(&r)
+		if r.Err() != nil {
 			return a, fmt.Errorf("engine: the policy %+v has a field out of range", *a.DefaultPolicy)
 		}
 		return a, s.core.RequireProtocol(protocol.Release0_3, "default policies")

@@ -67,7 +67,8 @@ func (s *Service) createAccount(ctx context.Context, name string, trusted bool) 
 	if err != nil {
 		return NewAccount{}, err
 	}
-	if a.Trusted = trusted; trusted {
+	a.Trusted = trusted
+	if trusted {
 		if err := s.checkTrustSupported(); err != nil {
 			return NewAccount{}, err
 		}

@@ -134,7 +134,8 @@ func (c *cache[V]) update(a account.ID, key []byte, change func(old V) (value V,
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if entry.bytes += entryBytes; ok && *drops == before {
+	entry.bytes += entryBytes
+	if ok && *drops == before {
 		c.put(name, entry)
 	} else {
 		c.remove(name)

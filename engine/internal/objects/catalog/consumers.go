@@ -30,7 +30,8 @@ func (s *Service) UpdateConsumer(ctx context.Context, a account.ID, ep *fanout.E
 	return s.withConsumer(ctx, a, ep, name, func(w *write, old *polling.Consumer) error {
 		c := polling.Consumer{App: ep.App, Endpoint: ep.ID, Name: name, CreatedAt: w.now}
 		if old != nil {
-			if c = *old; action == "" { // its creation has paid for the record, but not for audit entries
+			c = *old
+			if action == "" { // its creation has paid for the record, but not for audit entries
 				w.payer = budget.Payer{}
 			}
 		} else if err := s.makeRoomForConsumer(w, ep); err != nil {
@@ -38,7 +39,8 @@ func (s *Service) UpdateConsumer(ctx context.Context, a account.ID, ep *fanout.E
 		}
 		before := c.Offset
 		change(&c, w.now)
-		if w.urgent = true; action != "" {
+		w.urgent = true
+		if action != "" {
 			w.entry = record.ConsumerEntry(a, action, &c)
 			w.entry.Changes.Value("offset", int(before), int(c.Offset))
 		}

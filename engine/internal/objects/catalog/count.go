@@ -39,7 +39,8 @@ func (n *EndpointCounts) addAccount(s *Service, a account.ID) error {
 		case ep.Disabled:
 			n.Disabled++
 		default:
-			if n.Enabled++; ep.App != lastApp {
+			n.Enabled++
+			if ep.App != lastApp {
 				n.Apps, lastApp = n.Apps+1, ep.App
 			}
 		}
@@ -81,7 +82,8 @@ func (s *store) selectEndpoints(a account.ID, lower, upper []byte, selects func(
 	left := endpointsPerRead
 	err = s.core.Read(func(st *state.State) error {
 		return st.Records().Visit(a, lower, upper, false, func(key, value []byte) (bool, error) {
-			if left--; left < 0 {
+			left--
+			if left < 0 {
 				next = bytes.Clone(key)
 				return false, nil
 			}

@@ -91,7 +91,8 @@ func (s *Service) SaveRefreshToken(h Holder, used *credential.OAuth, token strin
 		c.OAuth.RefreshToken = token
 		return nil
 	}
-	if ctx := context.Background(); h.Name != "" {
+	ctx := context.Background()
+	if h.Name != "" {
 		_, _, err = ObjectsOf(s, record.Credentials).Edit(ctx, h.Account, h.Name, false, func(c *credential.Stored, _ time.Time, e Edit) error {
 			e.AllowOnFullDisk()
 			return replace(&c.Credential)

@@ -105,7 +105,8 @@ func (s *endpoints) complete(old, ep *fanout.Endpoint, now time.Time) {
 			ep.FailingSince = time.Time{} // or the next failure would disable it again
 		}
 	}
-	if ep.DisabledReason = ""; old != nil && ep.Disabled {
+	ep.DisabledReason = ""
+	if old != nil && ep.Disabled {
 		ep.DisabledReason = old.DisabledReason
 	}
 	if ep.ID.IsZero() {

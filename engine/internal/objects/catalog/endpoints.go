@@ -200,7 +200,8 @@ func (s *endpoints) DeleteEndpoint(ctx context.Context, a account.ID, app fanout
 		deleted.Deleted, deleted.UpdatedAt = true, w.now
 		deleted.Description, deleted.Metadata, deleted.Handling = "", nil, fanout.Handling{}
 		w.payer = budget.Payer{} // its creation has paid for this
-		if w.deleteEndpoint(ep); ep.Polling {
+		w.deleteEndpoint(ep)
+		if ep.Polling {
 			w.DeleteRange(record.Consumers.Range(app, ep.ID))
 		}
 		describe(w, record.Endpoint, ep, nil)

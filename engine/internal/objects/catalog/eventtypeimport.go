@@ -87,11 +87,13 @@ func (im *typeImport) decide() error {
 func (im *typeImport) replace(old *fanout.EventType) error {
 	t, given := im.given[old.Name]
 	names := &im.Updated
-	if delete(im.given, old.Name); !given {
+	delete(im.given, old.Name)
+	if !given {
 		t, names = *old, &im.Archived
 		t.Archived = true
 	}
-	if t.CreatedAt, t.UpdatedAt = old.CreatedAt, old.UpdatedAt; bytes.Equal(record.EventType.Clear(&t), record.EventType.Clear(old)) {
+	t.CreatedAt, t.UpdatedAt = old.CreatedAt, old.UpdatedAt
+	if bytes.Equal(record.EventType.Clear(&t), record.EventType.Clear(old)) {
 		return nil
 	}
 	return im.put(old, &t, names)

@@ -45,11 +45,13 @@ func (x *Expirer) Step(ctx context.Context, st *state.State) error {
 				a = next[0].ID
 			}
 		}
-		if x.after = a; !found {
+		x.after = a
+		if !found {
 			return x.round.Note(cmp.Or(failure, err), true)
 		}
 		read, committed, err := x.expire(ctx, a, stepEndpoints-endpoints)
-		if endpoints += read; committed {
+		endpoints += read
+		if committed {
 			commits++
 		}
 		if err != nil && failure == nil {

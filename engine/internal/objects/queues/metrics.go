@@ -31,7 +31,8 @@ func (w *scan) add(a account.ID, q queue.Queue) {
 	if q.Paused {
 		w.paused++
 	}
-	if w.lag += q.Lag; q.Lag > 0 {
+	w.lag += q.Lag
+	if q.Lag > 0 {
 		i, _ := slices.BinarySearchFunc(w.top, q.Lag, func(r ranked, lag int64) int { return cmp.Or(cmp.Compare(lag, r.lag), -1) })
 		w.top = slices.Insert(w.top, i, ranked{ref{a, q.Name}, q.Lag})
 		w.top = w.top[:min(len(w.top), topQueues)]

@@ -95,7 +95,8 @@ func (v *Vault) OpenPayload(a account.ID, message delivery.ID, stored []byte, se
 
 // Fill sets the payload and the received request of m.
 func (c *Content) Fill(m *fanout.Message) error {
-	if m.Payload = c.Payload; len(c.Received) == 0 {
+	m.Payload = c.Payload
+	if len(c.Received) == 0 {
 		return nil
 	}
 	r := new(provider.Request)

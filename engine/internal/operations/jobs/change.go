@@ -111,7 +111,8 @@ func (s *Service) decide(a account.ID, id delivery.ID, c *amend.Change, now time
 	if err := s.changeRecord(&change, &rec, d.replay || found.Row.Replayed); err != nil {
 		return d, err
 	}
-	if d.ID, d.lane = id, (state.Lane{Account: a, Destination: rec.Destination()}); c.ChangesSend() {
+	d.ID, d.lane = id, (state.Lane{Account: a, Destination: rec.Destination()})
+	if c.ChangesSend() {
 		d.Record, d.Edited = delivery.AppendRecord(nil, &rec), found.Row.Amended.Edited
 		d.growth = len(d.Record) - len(found.Row.Record)
 	}
@@ -234,8 +235,10 @@ func (s *Service) countChange(listed *delivery.Delivery, c *amend.Change, n *Cha
 	if err != nil || refusal == amend.ErrOtherURL {
 		return err
 	}
-	if n.Matched++; refusal != nil {
-		if n.Skipped++; n.Skipped == 1 {
+	n.Matched++
+	if refusal != nil {
+		n.Skipped++
+		if n.Skipped == 1 {
 			n.Reason = listed.ID.String() + ": " + refusal.Error()
 		}
 	}

@@ -32,7 +32,8 @@ func (s *Service) DeleteQueue(ctx context.Context, a account.ID, q *queue.Queue)
 	}
 	err = s.await(ctx, term, jobKey{a, id}, func() (bool, error) {
 		j, ok := s.core.State().Job(a, id)
-		if canceled = max(canceled, j.Done); !ok { // it has ended, and newer jobs have displaced it
+		canceled = max(canceled, j.Done)
+		if !ok { // it has ended, and newer jobs have displaced it
 			if _, err := s.opts.Queues.Get(a, q.Name); errors.Is(err, core.ErrNotFound) {
 				return true, nil
 			} else if err != nil {
@@ -105,7 +106,8 @@ func (s *Service) stepDeletion(ctx context.Context, term uint64, w *work) (last 
 		return false, err
 	}
 	s.core.Metrics.CountControl(job.Cancel, changed, 0)
-	if w.fruitless++; changed > 0 || c.Last {
+	w.fruitless++
+	if changed > 0 || c.Last {
 		w.nextTurn, w.fruitless = from, 0
 	} else if w.fruitless >= maxFruitlessSteps {
 		return false, fmt.Errorf("engine: the pending deliveries of the queue %q cannot be found: run harepost check", name)

@@ -72,7 +72,9 @@ func (s *Service) searchErasures() *work {
 			a, found, err := s.nextOwner(after)
 			if err != nil {
 				return time.Time{}, err
-			} else if after = a; !found {
+			}
+			after = a
+			if !found {
 				after, restUntil = 0, time.Now().Add(maxIdle)
 				break
 			}
@@ -145,7 +147,8 @@ func (s *Service) stepErasure(ctx context.Context, w *work, d deletedApp) (time.
 	}
 	done, wasSecond := command.Records{Account: d.account}, d.Passed
 	d.Passed = true
-	if key, value := d.Encode(); wasSecond {
+	key, value := d.Encode()
+	if wasSecond {
 		done.Delete(key)
 	} else {
 		done.Put(key, value)

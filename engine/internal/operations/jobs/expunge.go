@@ -51,7 +51,8 @@ func (s *Service) erase(w *work, app fanout.ID, since, until delivery.ID, commit
 		step, more, err = plan.next()
 		return err
 	})
-	if step.At = s.core.Timestamp().UnixMilli(); err == nil {
+	step.At = s.core.Timestamp().UnixMilli()
+	if err == nil {
 		err = commit(&step, !more)
 	}
 	if err == nil && more {

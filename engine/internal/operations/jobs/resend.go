@@ -124,7 +124,8 @@ func (s *Service) advanceResend(ctx context.Context, w *work) (time.Time, error)
 	if j.Done == 0 && resent > 0 {
 		s.opts.Probe(a, ep.ID)
 	}
-	if s.pacer.charge(id, resent); step.Last {
+	s.pacer.charge(id, resent)
+	if step.Last {
 		s.jobEnded(a, id)
 	}
 	return s.core.Now(), nil

@@ -65,7 +65,8 @@ func (s *Service) stepDeliveries(ctx context.Context, w *work) (time.Time, error
 	if err != nil {
 		return time.Time{}, err
 	}
-	if s.pacer.charge(current.ID, visited); last {
+	s.pacer.charge(current.ID, visited)
+	if last {
 		s.jobEnded(current.Account, current.ID)
 		return time.Time{}, nil
 	}

@@ -144,7 +144,8 @@ func (s *Service) beginRound(now time.Time) (round []keyedWork) {
 	isRunning := make(map[jobKey]bool, len(running))
 	for _, j := range running {
 		key := jobKey{j.Account, j.ID}
-		if isRunning[key] = true; k.works[key] == nil {
+		isRunning[key] = true
+		if k.works[key] == nil {
 			k.works[key] = &work{account: j.Account, name: j.ID.String(), step: s.stepJob, healthyAt: j.UpdatedAt}
 		}
 		k.works[key].job = j
@@ -209,11 +210,13 @@ func (s *Service) advance(ctx context.Context, w keyedWork) (_ time.Time, waits 
 	}
 	s.worker.mu.Lock()
 	defer s.worker.mu.Unlock()
-	if w.err = err; err != nil {
+	w.err = err
+	if err != nil {
 		w.retryAt = time.Now().Add(jobRetry)
 		return w.retryAt, false
 	}
-	if w.healthyAt = now; due.IsZero() && !w.again {
+	w.healthyAt = now
+	if due.IsZero() && !w.again {
 		delete(s.worker.works, w.key)
 	}
 	if !due.After(now) {

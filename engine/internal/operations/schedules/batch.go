@@ -74,7 +74,8 @@ func (b *batch) takeTurn(a account.ID) {
 		if !ok {
 			break
 		}
-		if b.work++; !s.locks.TryLock(k) {
+		b.work++
+		if !s.locks.TryLock(k) {
 			s.table.lookAt(k, b.now.Add(lockWait))
 			continue
 		}
@@ -83,7 +84,8 @@ func (b *batch) takeTurn(a account.ID) {
 			s.locks.Unlock(k)
 			continue
 		}
-		if b.steps = append(b.steps, st); st.request != nil {
+		b.steps = append(b.steps, st)
+		if st.request != nil {
 			requests, b.bytes = append(requests, st.request), b.bytes+len(st.request.Send.Body)
 		}
 	}
@@ -130,7 +132,8 @@ func (b *batch) advance(st *step) error {
 		return fmt.Errorf("this node cannot read its expression: %w", err)
 	}
 	first, wasDue := v.NextAt, isDue(v, b.now)
-	if plan(v, times, b.now); !wasDue {
+	plan(v, times, b.now)
+	if !wasDue {
 		return nil // the clock has gone back
 	}
 	planned, count := times.Through(first, b.now)
@@ -161,7 +164,8 @@ func (s *Service) dropFinished(a account.ID, v *record.Schedule) (anyPending boo
 			return false, err
 		}
 		isPending := status != 0 && !status.Final()
-		if anyPending = anyPending || isPending; isPending || i < maxRecent || i == madeUp {
+		anyPending = anyPending || isPending
+		if isPending || i < maxRecent || i == madeUp {
 			kept = append(kept, r)
 		}
 	}
@@ -276,7 +280,8 @@ func (s *Service) RunNow(ctx context.Context, a account.ID, id string) (made del
 		if st.request.Send, _, err = s.readSend(st.key, true); err != nil {
 			return err
 		}
-		if s.intake.Prepare(s.core.Context(), term, a, []*RunRequest{st.request}); st.request.Err != nil {
+		s.intake.Prepare(s.core.Context(), term, a, []*RunRequest{st.request})
+		if st.request.Err != nil {
 			return st.request.Err
 		}
 		s.core.SubmitAll(s.core.Context(), term, st.commands(true), func(_ int, r core.Result) bool {

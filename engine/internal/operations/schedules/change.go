@@ -127,7 +127,8 @@ func (s *Service) edit(ctx context.Context, k key, upsert bool, change func(*rec
 		}
 		s.runs[record.RunMissed].Add(v.Missed - missed)
 		applyZoneRules(&v)
-		if s.table.replace(term, k, &v, s.core.Now()); s.core.Term() != term {
+		s.table.replace(term, k, &v, s.core.Now())
+		if s.core.Term() != term {
 			s.table.add(k, &v, s.core.Now()) // the catalog may have used the next term
 		}
 		s.Wake()

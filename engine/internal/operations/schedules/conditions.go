@@ -59,7 +59,8 @@ func (s *Service) report(survey *condition.Survey, add func(condition.Condition)
 					err = failed
 				}
 			}
-			if from = next; err != nil {
+			from = next
+			if err != nil {
 				failure = fmt.Errorf("check the schedules of %s: %w", a, err)
 			}
 		}
@@ -106,7 +107,8 @@ func (s *Service) reportOne(a account.ID, read *stored, now time.Time, add func(
 		raise(condition.ScheduleFailing, time.Time{}, 1, "get", "cannot be read, so it does not run")
 		return nil
 	}
-	if applyZoneRules(v); isDue(v, now.Add(-maxRunDelay)) {
+	applyZoneRules(v)
+	if isDue(v, now.Add(-maxRunDelay)) {
 		raise(condition.ScheduleLate, v.NextAt, 1, "get", "is late, because "+s.whyLate(a, v))
 	}
 	if now.Sub(v.MissedAt).Abs() < missedFor && makeUpRun(v.Recent) < 0 {

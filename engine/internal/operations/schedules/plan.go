@@ -28,7 +28,8 @@ func isDue(s *record.Schedule, now time.Time) bool { return !s.NextAt.IsZero() &
 
 // plan sets a schedule's next time after now.
 func plan(s *record.Schedule, times *cron.Expression, now time.Time) {
-	if s.NextAt, s.PlannedFrom = (time.Time{}), now; !s.Paused {
+	s.NextAt, s.PlannedFrom = (time.Time{}), now
+	if !s.Paused {
 		s.NextAt = nextAfter(s, times, now)
 	}
 }

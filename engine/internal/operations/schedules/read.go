@@ -156,7 +156,8 @@ func (s *Service) Matching(a account.ID, c *amend.Change) (n int, first string, 
 		return st.Records().Visit(a, lower, upper, false, func(_, value []byte) (bool, error) {
 			send, err := record.ScheduledSends.Decode(value, nil)
 			if err == nil && amend.HasPrefix(c, send.URL, send.Host, send.Port) {
-				if n++; n == 1 {
+				n++
+				if n == 1 {
 					first = strings.Clone(send.ID)
 				}
 			}

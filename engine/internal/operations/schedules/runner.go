@@ -67,7 +67,8 @@ func (s *Service) fill(ctx context.Context, term uint64, now time.Time) {
 	moved := 0
 	s.fillErr = runner.EachAccount(ctx, s.core.State().Directory().Accounts(), func(a account.ID) error {
 		n, err := s.fillAccount(a, now)
-		if moved += n; err == nil {
+		moved += n
+		if err == nil {
 			return nil
 		}
 		s.errors.Inc()

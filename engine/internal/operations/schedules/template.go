@@ -58,7 +58,8 @@ func (s *Service) readSend(k key, withBody bool) (t Template, description string
 		return t, "", err
 	}
 	in := wire.NewReader(send.Record)
-	if delivery.ReadRecord(&in, &t.Record); in.Err() != nil {
+	delivery.ReadRecord(&in, &t.Record)
+	if in.Err() != nil {
 		return t, "", fmt.Errorf("engine: decode the send of schedule %q: %w", k.id, in.Err())
 	}
 	t.Delay = time.Duration(send.DelayMillis) * time.Millisecond

@@ -66,7 +66,8 @@ func (t *timetable) addLocked(k key, s *record.Schedule, now time.Time) {
 	case isAhead(s.PlannedFrom, now):
 		t.lowerLocked(k, now)
 	default:
-		if t.lowerLocked(k, s.NextAt); s.PlannedFrom.After(t.latest) {
+		t.lowerLocked(k, s.NextAt)
+		if s.PlannedFrom.After(t.latest) {
 			t.latest = s.PlannedFrom
 		}
 	}

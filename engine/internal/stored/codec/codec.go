@@ -138,7 +138,8 @@ func (c *Coder) Secret(fields func(*Coder)) {
 	var err error
 	if c.decoding {
 		sealed, data := c.in.Bool(), c.in.Bytes()
-		if c.Sealed = c.Sealed || sealed; sealed && c.cipher == nil {
+		c.Sealed = c.Sealed || sealed
+		if sealed && c.cipher == nil {
 			return
 		} else if sealed {
 			data, err = c.cipher.Open(data)

@@ -29,7 +29,8 @@ func (c *Coder) Flags(flags ...*bool) {
 			bits |= 1 << i
 		}
 	}
-	if Byte(c, &bits); c.decoding {
+	Byte(c, &bits)
+	if c.decoding {
 		c.Check(bits>>len(flags) == 0)
 		for i, flag := range flags {
 			*flag = bits&(1<<i) != 0
@@ -103,7 +104,8 @@ func (c *Coder) Uint64(v *uint64) {
 // ID is Uint64 for an id with a type of its own.
 func ID[T ~uint64](c *Coder, v *T) {
 	n := uint64(*v)
-	if c.Uint64(&n); c.decoding {
+	c.Uint64(&n)
+	if c.decoding {
 		*v = T(n)
 	}
 }
@@ -111,7 +113,8 @@ func ID[T ~uint64](c *Coder, v *T) {
 // Float64 stores the 8 bytes of IEEE 754.
 func (c *Coder) Float64(v *float64) {
 	bits := math.Float64bits(*v)
-	if c.Uint64(&bits); c.decoding {
+	c.Uint64(&bits)
+	if c.decoding {
 		*v = math.Float64frombits(bits)
 	}
 }
@@ -119,7 +122,8 @@ func (c *Coder) Float64(v *float64) {
 // Duration stores whole units as a Count with a limit.
 func (c *Coder) Duration(v *time.Duration, unit time.Duration, limit int) {
 	units := int(*v / unit)
-	if c.Count(&units, limit); c.decoding {
+	c.Count(&units, limit)
+	if c.decoding {
 		*v = time.Duration(units) * unit
 	}
 }
@@ -127,7 +131,8 @@ func (c *Coder) Duration(v *time.Duration, unit time.Duration, limit int) {
 // Millis stores a time as a zigzag varint of Unix milliseconds.
 func (c *Coder) Millis(v *time.Time) {
 	millis := v.UnixMilli()
-	if c.Int64(&millis); c.decoding {
+	c.Int64(&millis)
+	if c.decoding {
 		*v = time.UnixMilli(millis).UTC()
 	}
 }
@@ -135,7 +140,8 @@ func (c *Coder) Millis(v *time.Time) {
 // Time stores 8 bytes of Unix microseconds, which is the precision of imported times.
 func (c *Coder) Time(v *time.Time) {
 	micros := uint64(v.UnixMicro())
-	if c.Uint64(&micros); c.decoding {
+	c.Uint64(&micros)
+	if c.decoding {
 		*v = time.UnixMicro(int64(micros)).UTC()
 	}
 }
@@ -160,7 +166,8 @@ func (c *Coder) String(v *string) {
 
 // CopiedString is like String. It decodes a copy, which does not keep the input alive.
 func (c *Coder) CopiedString(v *string) {
-	if c.String(v); c.decoding {
+	c.String(v)
+	if c.decoding {
 		*v = strings.Clone(*v)
 	}
 }
@@ -205,7 +212,8 @@ func ListUpTo[T any](c *Coder, v *[]T, limit int) []T {
 
 // Items is List for a length n that is stored in another way, or follows from Unread.
 func Items[T any](c *Coder, v *[]T, n int) []T {
-	if c.Check(n <= c.Unread()); c.decoding && n > 0 && c.in.Err() == nil {
+	c.Check(n <= c.Unread())
+	if c.decoding && n > 0 && c.in.Err() == nil {
 		*v = make([]T, n)
 	}
 	return *v
@@ -230,7 +238,8 @@ func (c *Coder) Map(v *map[string]string) {
 	for _, name := range names {
 		value := (*v)[name]
 		c.String(&name)
-		if c.String(&value); c.decoding {
+		c.String(&value)
+		if c.decoding {
 			(*v)[name] = value
 		}
 	}

@@ -65,7 +65,8 @@ func appFields(c *codec.Coder, app *fanout.App) {
 		c.String(&app.MovedTo)
 	}
 	if in := app.Inbox(private.Key{}); c.Optional(3, protocol.Release0_4, "inboxes", in != nil) {
-		if inboxFields(c, allocated(&in)); c.Decoding() {
+		inboxFields(c, allocated(&in))
+		if c.Decoding() {
 			app.SetInbox(private.Key{}, in)
 		}
 	}

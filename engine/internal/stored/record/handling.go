@@ -16,7 +16,8 @@ import (
 func handlingFields(c *codec.Coder, h *fanout.Handling) {
 	if c.Optional(3, protocol.Release0_3, "payload filters", h.Filter != nil) {
 		text := filterText(h)
-		if c.String(&text); h.Filter == nil {
+		c.String(&text)
+		if h.Filter == nil {
 			h.Filter = filter.Stored(text) // an error here would hide the endpoint from those who can mend it
 		}
 	}
@@ -45,7 +46,8 @@ func handlingFields(c *codec.Coder, h *fanout.Handling) {
 
 func partyField(c *codec.Coder, p *credential.Party) {
 	stored := [1]byte{byte(*p)}
-	if c.Fixed(stored[:]); stored[0] != byte(*p) { // an encoder's script is shared
+	c.Fixed(stored[:])
+	if stored[0] != byte(*p) { // an encoder's script is shared
 		*p = credential.Party(stored[0])
 	}
 }

@@ -36,7 +36,8 @@ var InboxIDs = Declare(Kind[fanout.ID]{
 func inboxFields(c *codec.Coder, in *inbox.Inbox) {
 	c.String(&in.Provider)
 	c.String(&in.SourceType)
-	if r := &in.Rules; in.Provider == provider.NameCustom {
+	r := &in.Rules
+	if in.Provider == provider.NameCustom {
 		for _, text := range [...]*string{
 			&r.Check, &r.Header, &r.SignedText, &r.Hash, &r.Encoding, &r.Layout, &r.Separator, &r.TimestampHeader,
 			&r.Key, &r.EventType, &r.ResponseContentType, &r.ResponseBody,

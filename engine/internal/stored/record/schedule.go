@@ -115,7 +115,8 @@ func scheduleFields(c *codec.Coder, s *Schedule) {
 	for i := range codec.List(c, &s.Recent) {
 		r := &s.Recent[i]
 		c.Time(&r.PlannedAt)
-		if c.String(&r.Outcome); r.Outcome == RunMade {
+		c.String(&r.Outcome)
+		if r.Outcome == RunMade {
 			c.Fixed(r.Delivery[:])
 		}
 		c.Int(&r.Count)

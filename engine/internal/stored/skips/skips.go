@@ -24,7 +24,8 @@ func Append(dst []byte, list []fanout.Skip) []byte {
 	}
 	dst = binary.AppendUvarint(dst, count)
 	for i := range list {
-		if dst = append(dst, list[i].Endpoint[:]...); count&withReasons != 0 {
+		dst = append(dst, list[i].Endpoint[:]...)
+		if count&withReasons != 0 {
 			dst = append(dst, byte(list[i].Reason))
 		}
 	}
@@ -36,7 +37,8 @@ func Read(r *wire.Reader) (list []fanout.Skip) {
 	count := r.Int(2*withReasons - 1)
 	for n := count &^ withReasons; n > 0 && r.Err() == nil; n-- {
 		skip := fanout.Skip{Reason: fanout.SkippedDisabled}
-		if copy(skip.Endpoint[:], r.Fixed(len(skip.Endpoint))); count&withReasons != 0 {
+		copy(skip.Endpoint[:], r.Fixed(len(skip.Endpoint)))
+		if count&withReasons != 0 {
 			if skip.Reason = fanout.SkipReason(r.Byte()); skip.Reason.String() == "" {
 				r.Fail()
 			}

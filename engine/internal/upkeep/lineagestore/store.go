@@ -254,8 +254,9 @@ func (s *Store) change(ctx context.Context, edit func(*lineage.Lineage) *audit.E
 		}
 	}
 	l := was
-	if e := edit(&l); l != was {
-		return s.commit(ctx, term, &l, e)
+	entry := edit(&l)
+	if l != was {
+		return s.commit(ctx, term, &l, entry)
 	}
 	return nil
 }

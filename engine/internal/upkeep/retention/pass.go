@@ -23,7 +23,8 @@ func eachSpan(ctx context.Context, c *core.Core, fn func(first, last account.ID)
 		if len(span) > AccountsPerCommand {
 			span, last = span[:AccountsPerCommand], span[AccountsPerCommand]-1
 		}
-		if accounts = accounts[len(span):]; fn(span[0], last) != nil {
+		accounts = accounts[len(span):]
+		if fn(span[0], last) != nil {
 			singly = append(singly, span...)
 		}
 		runner.Advanced(ctx)

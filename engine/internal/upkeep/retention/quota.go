@@ -83,7 +83,8 @@ func (q *Quota) Check(ctx context.Context, st *state.State, elapsed time.Duratio
 	if !tooLarge {
 		q.wait, q.err = 0, nil
 	} else if q.wait -= elapsed; q.wait < 0 {
-		if q.wait = trimPause; used > q.highWater() {
+		q.wait = trimPause
+		if used > q.highWater() {
 			q.wait = trimUrgently
 		}
 		var left bool

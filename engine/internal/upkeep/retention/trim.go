@@ -171,7 +171,8 @@ func (t *trimStep) trimLargest(ctx context.Context, users []usage, want int64) (
 		if err != nil {
 			return err
 		}
-		if cmdBytes += bytes; needed {
+		cmdBytes += bytes
+		if needed {
 			cmds = append(cmds, command.AppendTrim(nil, &c))
 		}
 		if t.withHistory {

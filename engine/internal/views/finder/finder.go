@@ -141,7 +141,8 @@ func (r *run) merge(other *run) {
 // chooseScope sets the accounts and the application to search.
 func (r *run) chooseScope() {
 	a := account.ID(r.query.Account)
-	if r.accounts = []account.ID{a}; a == 0 {
+	r.accounts = []account.ID{a}
+	if a == 0 {
 		r.accounts = r.state.Directory().Accounts()
 	}
 	if len(r.accounts) > r.left.accounts {

@@ -29,7 +29,8 @@ func (r *run) findIDs() (done bool) {
 		if lookUp == nil {
 			continue
 		}
-		if ids++; ids > maxIDs {
+		ids++
+		if ids > maxIDs {
 			r.incomplete = true
 			break
 		}

@@ -97,7 +97,8 @@ func (r *run) findDeliveries() {
 	place := "the idempotency keys, ordering keys, labels and trace ids of deliveries"
 	if !before.IsZero() {
 		at := before.Time().UTC().Format(time.RFC3339)
-		if place += " since " + at; exactHits <= r.query.Limit {
+		place += " since " + at
+		if exactHits <= r.query.Limit {
 			r.result.Next, r.result.NotSearched = before, append(r.result.NotSearched, "the deliveries before "+at)
 		}
 	}

@@ -121,7 +121,8 @@ func (r *request) attempt(message, id fanout.ID) (state.StoredAttempt, error) {
 
 // openMessage converts a message, and adds its decrypted payload if the request asks for content.
 func (r *request) openMessage(m *state.StoredMessage) (view fanout.Message, err error) {
-	if view = m.View(r.query.Now); !r.query.Filter.WithContent {
+	view = m.View(r.query.Now)
+	if !r.query.Filter.WithContent {
 		return view, nil
 	}
 	content, gone, err := r.content(m)
@@ -160,7 +161,8 @@ func (r *request) openAttempt(at *state.StoredAttempt) (view fanout.Attempt, err
 			return view, fmt.Errorf("request of %s: %w", fanout.AttemptPrefix.Format(view.ID), err)
 		}
 	}
-	if view.Test = m.ReplayFrom == state.NeverReplayed; !at.Sealed || !r.query.Filter.WithContent {
+	view.Test = m.ReplayFrom == state.NeverReplayed
+	if !at.Sealed || !r.query.Filter.WithContent {
 		return view, nil
 	}
 	cipher, err := r.vault.Sealer(r.query.Account, at.Delivery)

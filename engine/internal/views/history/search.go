@@ -62,7 +62,8 @@ func (s *Service) Search(_ context.Context, a account.ID, app fanout.ID, f fanou
 		if scanned, page.Done, err = r.stored.Scan(&scan); err != nil {
 			return page, err
 		}
-		if page.Items = x.found; r.query.Ascending() {
+		page.Items = x.found
+		if r.query.Ascending() {
 			slices.Reverse(page.Items)
 		}
 		return page, x.err
@@ -121,7 +122,8 @@ func (x *searcher) visit(m *state.StoredMessage, summarize func() state.StoredSu
 		if c, _, x.err = x.content(m); x.err != nil {
 			return false
 		}
-		if x.searchedBytes += len(c.Payload); !x.text.isIn(c.Payload) {
+		x.searchedBytes += len(c.Payload)
+		if !x.text.isIn(c.Payload) {
 			return true
 		}
 	}

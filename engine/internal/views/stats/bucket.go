@@ -67,7 +67,8 @@ func bucketFields(c *codec.Coder, b *bucket) {
 	for used &= 1<<latencyClasses - 1; used != 0; used &= used - 1 {
 		count := &b.latencies[bits.TrailingZeros64(used)]
 		n := uint64(*count)
-		if c.Uvarint(&n); c.Decoding() {
+		c.Uvarint(&n)
+		if c.Decoding() {
 			*count = uint32(n)
 		}
 	}

@@ -61,7 +61,8 @@ func (c *Collector) countCustomers(s *series, ev *event, isOwn bool) {
 	if s.customers == nil {
 		s.customers = new(customerCounts)
 	}
-	switch cc := s.customers; {
+	cc := s.customers
+	switch {
 	case !ev.app.IsZero():
 		cc.messages.add(Subject{ev.Account, ev.app}, hourOf(ev.At), c.core.TrustedNow)
 	case ev.Succeeded:
@@ -78,7 +79,8 @@ func (cc *customerCounts) putSuspect(endpoint fanout.ID, s suspect) {
 	if cc.suspects == nil {
 		cc.suspects = make(map[fanout.ID]suspect)
 	}
-	if cc.suspects[endpoint] = s; len(cc.suspects) <= maxSuspects {
+	cc.suspects[endpoint] = s
+	if len(cc.suspects) <= maxSuspects {
 		return
 	}
 	for other := range cc.suspects {
@@ -252,7 +254,8 @@ func (c *Collector) eachSuspect(a account.ID, fn func(Subject, suspect)) {
 	defer c.mu.Unlock()
 	steps := 0
 	step := func() {
-		if steps++; steps%stepsPerLock == 0 {
+		steps++
+		if steps%stepsPerLock == 0 {
 			c.mu.Unlock()
 			c.mu.Lock()
 		}

@@ -40,7 +40,8 @@ func (s *series) minute(minute int64) *bucket {
 }
 
 func (m *minuteLog) begin(minute int64) {
-	if m.count++; m.count > minutesKept {
+	m.count++
+	if m.count > minutesKept {
 		r := wire.NewReader(m.earlier)
 		codec.Read(&r, bucketFields)
 		m.earlier, m.count = m.earlier[len(m.earlier)-len(r.Rest()):], minutesKept

@@ -165,7 +165,8 @@ func (h *rankedHour) each(yield func(counter) bool) {
 func rankingFields(c *codec.Coder, r *ranking) {
 	current := r.currentHour()
 	rankedHourFields(c, &current)
-	if c.Bytes(&r.past); !c.Decoding() {
+	c.Bytes(&r.past)
+	if !c.Decoding() {
 		return
 	}
 	r.hour, r.floor = current.hour, current.floor

@@ -200,7 +200,8 @@ const (
 func (c *Collector) encodeLanes(to io.Writer) error {
 	b, now, dir := []byte{lanesFileVersion}, c.core.TrustedNow().UnixMilli(), c.core.State().Directory()
 	c.eachResults(Server, func(a account.ID, r *laneResults) {
-		if r.dropExpired(now); !dir.Has(a) || len(r.succeededAt)+len(r.failing) == 0 {
+		r.dropExpired(now)
+		if !dir.Has(a) || len(r.succeededAt)+len(r.failing) == 0 {
 			delete(c.lanes, a)
 			return
 		}
@@ -256,7 +257,8 @@ func (c *Collector) decodeLanes(b []byte) error {
 	}
 	for len(r.Rest()) > 0 && r.Err() == nil {
 		f := codec.Read(&r, laneFields)
-		if results := c.resultsOf(f.Account); len(f.URLs) == 0 {
+		results := c.resultsOf(f.Account)
+		if len(f.URLs) == 0 {
 			results.succeededAt[f.Destination] = f.LastSuccess
 		} else {
 			f.Name.Text = strings.Clone(f.Name.Text)

@@ -39,7 +39,8 @@ func (s *Service) Note(ctx context.Context, e *audit.Entry) {
 	if s.store(ctx, e) == nil {
 		return
 	}
-	if s.logInstead(e); !isLimited(e) {
+	s.logInstead(e)
+	if !isLimited(e) {
 		select {
 		case s.waiting <- e:
 			wake.Signal(s.noted)

@@ -35,7 +35,8 @@ func (s *Service) prepare(e *audit.Entry) *write {
 	}
 	e.Count, e.First = 1, e.ID.Time()
 	// A damaged record must not refuse the change, which then gets an entry of its own.
-	if w.reset(); !w.locked || s.core.Read(func(st *state.State) error { return w.putLimited(st.Records()) }) != nil {
+	w.reset()
+	if !w.locked || s.core.Read(func(st *state.State) error { return w.putLimited(st.Records()) }) != nil {
 		w.reset()
 		w.put(e, nil)
 	}

@@ -109,7 +109,8 @@ func (r Reader) MessagesOfApp(a account.ID, app fanout.ID, from delivery.ID, lim
 		complete, c, scanned := v.completeFrom(), v.in(keys.SpaceMessage), 0
 		if compareIDs(from, complete) < 0 {
 			for key := range c.scan(withID(c.prefix, from), withID(c.prefix, complete), true) {
-				if scanned++; scanned > unlistedScan || len(ids) == limit {
+				scanned++
+				if scanned > unlistedScan || len(ids) == limit {
 					next = messageOf(key)
 					return
 				}

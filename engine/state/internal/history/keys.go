@@ -183,7 +183,8 @@ func firstID(unixMilli int64) delivery.ID { return delivery.FirstID(time.UnixMil
 // nextID returns the smallest id above id.
 func nextID(id delivery.ID) delivery.ID {
 	for i := len(id) - 1; i >= 0; i-- {
-		if id[i]++; id[i] != 0 {
+		id[i]++
+		if id[i] != 0 {
 			break
 		}
 	}

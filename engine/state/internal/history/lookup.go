@@ -110,7 +110,8 @@ func (l *looker) findEventID(name int) {
 func (l *looker) findTag(name int) {
 	group := groupOf(l.query.Names[name])
 	ids := l.newestUnder(group[:])
-	if l.add(ids, name, true); len(ids) < l.query.Limit {
+	l.add(ids, name, true)
+	if len(ids) < l.query.Limit {
 		return
 	}
 	for _, app := range l.query.Apps {
@@ -131,7 +132,8 @@ func (l *looker) newestUnder(start []byte) (ids []delivery.ID) {
 					break
 				}
 			}
-			if seriesLeft--; seriesLeft == 0 {
+			seriesLeft--
+			if seriesLeft == 0 {
 				break
 			}
 		}

@@ -301,7 +301,8 @@ func (p *planner) add(lower, upper []byte) {
 	c, start, size := p.in(lower[0]), len(p.ranges), 0
 	for key := range c.scan(lower, upper, true) {
 		p.ranges = append(p.ranges, command.KeyRange{Lower: bytes.Clone(key)})
-		if size += len(key) + len(c.value()); len(p.ranges)-start < minRangeKeys {
+		size += len(key) + len(c.value())
+		if len(p.ranges)-start < minRangeKeys {
 			continue
 		}
 		// Measure from the first key, because keys of earlier passes take space until compacted.

@@ -205,7 +205,8 @@ func (r Polls) PositionAt(a account.ID, endpoint fanout.ID, at time.Time, t *pol
 	err = r.read(a, func(v *view) {
 		passed := 0
 		for next, id := range v.polled(endpoint, offsetAt(at.UnixMilli()), t) {
-			if passed++; id.UnixMilli() >= at.UnixMilli() || passed > maxPassed {
+			passed++
+			if id.UnixMilli() >= at.UnixMilli() || passed > maxPassed {
 				p = polling.Position{Offset: next.Offset - 1, Number: next.Number - 1}
 				return
 			}
@@ -221,7 +222,8 @@ func (r Polls) Lag(a account.ID, endpoint fanout.ID, p polling.Position, t *poll
 		passed := 0
 		for first, id := range v.polled(endpoint, p.Offset+1, t) {
 			m, found := v.message(id)
-			if passed++; !found && passed < maxPassed {
+			passed++
+			if !found && passed < maxPassed {
 				continue
 			}
 			life := max(m.ExpiresAt-id.UnixMilli(), 0)
@@ -260,7 +262,8 @@ func (v *view) confirmed(app, endpoint fanout.ID) uint64 {
 		return offset
 	}
 	consumers, err := Polls{v.reader}.Consumers(v.account, app, endpoint)
-	if v.check(endpoint[:], err); len(consumers) > 0 {
+	v.check(endpoint[:], err)
+	if len(consumers) > 0 {
 		offset = slices.MinFunc(consumers, func(a, b polling.Consumer) int { return cmp.Compare(a.Offset, b.Offset) }).Offset
 	} else if !v.hasEndpoint(endpoint) {
 		offset = endpointDeleted

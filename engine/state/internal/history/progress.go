@@ -52,7 +52,8 @@ func (w *Writer) move(b *pebble.Batch, d *Delivery, was, next class) (err error)
 	if next == was || next < was && !d.Mirrored {
 		return nil
 	}
-	if e.class = byte(was); was != absent {
+	e.class = byte(was)
+	if was != absent {
 		for _, at := range w.places {
 			w.key = e.appendKey(w.key[:0], at)
 			if err := b.Delete(w.key, nil); err != nil {
@@ -61,7 +62,8 @@ func (w *Writer) move(b *pebble.Batch, d *Delivery, was, next class) (err error)
 		}
 	}
 	w.progress[destination{d.Account, d.Message, w.places[0].list}] = next
-	if e.class = byte(next); next != absent {
+	e.class = byte(next)
+	if next != absent {
 		return w.index(b, &e, nil)
 	}
 	return nil
@@ -124,7 +126,8 @@ func (v *view) progress(m *Message, endpoint fanout.ID, inMemory []Waiting) (Pro
 	attempted := p.Last != fanout.Pending
 	var due int64
 	if holds := v.in(keys.SpaceHold); holds.find(inSpace(keys.SpaceHold, prefix)) {
-		if p.Delivery, due = lastID(holds.key()), holds.due(); attempted {
+		p.Delivery, due = lastID(holds.key()), holds.due()
+		if attempted {
 			p.Status = fanout.Sending
 		}
 	} else if attempted {
@@ -247,7 +250,8 @@ func (c *cursor) appendEndpoints(dst []fanout.ID, message delivery.ID, from fano
 		move = c.last
 	}
 	for i := range n {
-		switch passed := slices.Concat(prefix, from[:]); {
+		passed := slices.Concat(prefix, from[:])
+		switch {
 		case i == 0 && from.IsZero():
 		case descending:
 			upper = passed

@@ -96,7 +96,8 @@ func (s *Scan) inMemoryMessages() (ids []delivery.ID) {
 		ids = append(ids, message)
 		return false
 	})
-	if ids = slices.Compact(ids); !s.Ascending() {
+	ids = slices.Compact(ids)
+	if !s.Ascending() {
 		slices.Reverse(ids)
 	}
 	return ids

@@ -58,7 +58,8 @@ func (s *search) seriesOf(c *cursor, list []byte, yield func([]byte) bool) bool 
 		i, found := slices.BinarySearchFunc(s.types, typeHash(prefix[listEnd+1:]), compareTypes)
 		switch hasClass := s.classes(prefix[listEnd]); {
 		case hasClass && (found || len(s.types) == 0):
-			if from = keys.Successor(prefix); !yield(prefix) {
+			from = keys.Successor(prefix)
+			if !yield(prefix) {
 				return false
 			}
 		case hasClass && i < len(s.types):
@@ -94,8 +95,11 @@ func (c *cursor) intersect(a, b []byte, w window) iter.Seq[[]byte] {
 			if id := lastID(c.key()); id != candidate {
 				candidate = id
 				w.reach(id)
-			} else if w.pass(id); !yield(c.key()) {
-				return
+			} else {
+				w.pass(id)
+				if !yield(c.key()) {
+					return
+				}
 			}
 		}
 	}
@@ -137,7 +141,8 @@ func (v *view) hits(s search, expected int) iter.Seq[hit] {
 		for limit := expected; !s.empty(); limit = min(2*limit, maxRound) {
 			hits := v.firstHits(limit, &s)
 			for _, h := range hits {
-				if s.pass(h.id); !yield(h) {
+				s.pass(h.id)
+				if !yield(h) {
 					return
 				}
 			}

@@ -29,7 +29,8 @@ type Selector struct {
 // meanwhile. inMemory reports whether a message has an in-memory delivery to the endpoint.
 func (r Reader) Select(sel *Selector, inMemory func(message delivery.ID) bool) (messages []delivery.ID, next delivery.ID, err error) {
 	s, selects := sel.rule()
-	if s.window = between(sel.Since, sel.Until); !sel.After.IsZero() {
+	s.window = between(sel.Since, sel.Until)
+	if !sel.After.IsZero() {
 		s.pass(sel.After)
 	}
 	err = r.read(sel.Account, func(v *view) {

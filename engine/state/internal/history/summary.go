@@ -32,7 +32,8 @@ func (v *view) summarize(m *Message, inMemory []Waiting) (s Summary) {
 		if r := wire.NewReader(attempts.value()); r.Byte()&attemptFailed == 0 && v.check(key, r.Err()) {
 			counts[endpoint] = &s.Delivered
 		} else if counts[endpoint] != &s.Delivered {
-			if counts[endpoint] = &s.Failed; attempts.attempt().Status == fanout.Canceled {
+			counts[endpoint] = &s.Failed
+			if attempts.attempt().Status == fanout.Canceled {
 				counts[endpoint] = &s.Skipped
 			}
 		}

@@ -156,7 +156,8 @@ func (c *cursor) groups(prefix []byte, n int) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for from, end := prefix, keys.Successor(prefix); c.first(from, end); {
 			group := bytes.Clone(c.key()[:n])
-			if from = keys.Successor(group); !yield(group) {
+			from = keys.Successor(group)
+			if !yield(group) {
 				return
 			}
 		}

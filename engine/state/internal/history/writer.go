@@ -162,7 +162,8 @@ func newAttempt(d *Delivery, url string, made *delivery.Attempt) (at Attempt) {
 		at.Record.BodyTruncated, at.Record.HistoryTruncated = made.HistoryTruncated, false
 	}
 	if made.HTTPStatus != 0 || at.hasRecord() {
-		if at.Response = made.ResponseBody; at.hasResponse() {
+		at.Response = made.ResponseBody
+		if at.hasResponse() {
 			at.Delivery, at.Sealed = d.ID, d.Sealed
 		}
 	} else {
@@ -194,7 +195,8 @@ func (w *Writer) List(b *pebble.Batch, d *Delivery, attempted bool) error {
 	next := unattempted
 	if d.Irregular && !attempted {
 		was, err := w.findClass(d)
-		if attempted = was > unattempted; err != nil {
+		attempted = was > unattempted
+		if err != nil {
 			return err
 		}
 	}

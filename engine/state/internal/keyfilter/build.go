@@ -58,7 +58,8 @@ func (f *Filter) Run(stop <-chan struct{}) {
 				break
 			}
 			err := f.scan(b)
-			if f.finish(b, err); err != nil && retry == nil {
+			f.finish(b, err)
+			if err != nil && retry == nil {
 				retry = time.After(retryInterval)
 			}
 		}

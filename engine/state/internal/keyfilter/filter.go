@@ -90,7 +90,8 @@ func (f *Filter) Check(key []byte) Answer {
 	f.use(s)
 	f.mu.RLock()
 	if b := s.pages[s.find(key)].bloom; b != nil {
-		if answer = Absent; b.mayHave(hash) {
+		answer = Absent
+		if b.mayHave(hash) {
 			answer = Likely
 		}
 	}
@@ -178,7 +179,8 @@ func (f *Filter) beginCommit() {
 		if p := &s.pages[s.find(c.key)]; p.bloom != nil {
 			period, wasStale := s.periodOf(c.key), p.stale
 			s.periods = s.periods.join(period)
-			if p.add(c.hash, period); p.stale != wasStale {
+			p.add(c.hash, period)
+			if p.stale != wasStale {
 				wake.Signal(f.wake)
 			}
 		}
@@ -188,7 +190,8 @@ func (f *Filter) beginCommit() {
 func (p *page) add(hash uint64, period span) {
 	p.bloom.add(hash)
 	p.periods = p.periods.join(period)
-	if p.changes--; p.changes <= 0 {
+	p.changes--
+	if p.changes <= 0 {
 		p.stale = true
 	}
 }

@@ -171,7 +171,8 @@ func AppendIdempotency(dst []byte, bucket uint32, a account.ID, hash [16]byte) [
 func Successor(prefix []byte) []byte {
 	s := append([]byte(nil), prefix...)
 	for i := len(s) - 1; i >= 0; i-- {
-		if s[i]++; s[i] != 0 {
+		s[i]++
+		if s[i] != 0 {
 			return s[:i+1]
 		}
 	}

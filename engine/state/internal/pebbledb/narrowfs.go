@@ -64,7 +64,8 @@ const minFreeTables = 2000
 // GetDiskUsage understates the free space while compactions are to be narrow.
 func (fs *narrowFS) GetDiskUsage(path string) (vfs.DiskUsage, error) {
 	usage, err := fs.FS.GetDiskUsage(path)
-	if limit := 4 * fs.tableBytes; err == nil && fs.narrow.Load() && usage.AvailBytes > minFreeTables*fs.tableBytes {
+	limit := 4 * fs.tableBytes
+	if err == nil && fs.narrow.Load() && usage.AvailBytes > minFreeTables*fs.tableBytes {
 		usage = vfs.DiskUsage{AvailBytes: limit, TotalBytes: limit}
 	}
 	return usage, err

@@ -95,7 +95,8 @@ func ipv6(name string) (string, error) {
 	if err != nil || !isClosed || !address.Is6() || address.Zone() != "" {
 		return "", errHost
 	}
-	if b := address.As16(); address.Is4In6() { // which Go writes with dots
+	b := address.As16()
+	if address.Is4In6() { // which Go writes with dots
 		return fmt.Sprintf("[::ffff:%x:%x]", binary.BigEndian.Uint16(b[12:]), binary.BigEndian.Uint16(b[14:])), nil
 	}
 	return "[" + address.String() + "]", nil
