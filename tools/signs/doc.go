@@ -4,6 +4,7 @@
 //   - No comment marks unfinished work.
 //   - No comment uses "whoever", "nobody", "somebody", "who leads" or "what waits", except in
 //     double quotes.
+//   - Outside tests, an if or a switch begins with a statement only to assign what it tests.
 //   - No test sleeps, unless its file uses the fake clock of testing/synctest. A sleep is a call of
 //     time.Sleep, or a wait for only a new timer, such as <-time.After(d). A timeout in a select
 //     with other cases is allowed.

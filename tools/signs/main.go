@@ -87,6 +87,7 @@ func (c *checker) file(path string) error {
 		dir := filepath.Dir(path)
 		c.sources[dir] = append(c.sources[dir], path)
 		c.documented[dir] = c.documented[dir] || file.Doc != nil && strings.TrimSpace(file.Doc.Text()) != ""
+		c.foldedStatements(file)
 	} else if !imports(file, "testing/synctest") {
 		c.sleeps(file)
 	}

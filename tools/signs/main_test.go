@@ -61,6 +61,14 @@ func TestFindings(t *testing.T) {
 	check("a folder that is no layer", importing("engine/internal/new/a.go", "engine/internal/core"),
 		"engine/internal/new/a.go:2: new is no layer of engine/internal: add it to tools/signs and ARCHITECTURE.md")
 
+	inFunction := func(statement string) string { return doc + "== a.go\npackage p\n\nfunc f() { " + statement + " }\n" }
+	for _, statement := range []string{"if g(); ok {}", "if n++; n > 1 {}", "if a.x = 1; a.y {}", "switch x := g(); { case y: }", "if ok {} else if g(); ok {}"} {
+		check(statement, inFunction(statement), "a.go:3: a statement that the condition does not use: put it on a line of its own")
+	}
+	for _, statement := range []string{"if _, err := g(); err != nil {}", "if a.x = g(); a.x.y {}", "switch x := g(); { case x > 1: }", "if x := g(); ok {} else if x {}"} {
+		check(statement, inFunction(statement))
+	}
+
 	const load = "// Package p is documented.\npackage p\n\nimport \"time\"\n\nvar z, _ = time.LoadLocation(\"CET\")\n"
 	check("a zone from the machine", "== a.go\n"+load+"== internal/timezone/a.go\n"+load, "a.go:6: a zone from the machine: use timezone.Current().Load")
 	const sleep = "package p\n\nimport \"time\"\n\nfunc f() { time.Sleep(1) }\n"
