@@ -196,7 +196,8 @@ type DestinationChange struct {
 
 // MarshalJSON encodes the API request, in which null removes a limit.
 func (d DestinationChange) MarshalJSON() ([]byte, error) {
-	if d.NoRate && d.Rate != nil || d.NoParallelism && d.Parallelism != nil || d.NoQuota && d.Quota != nil {
+	rateClashes, parallelismClashes, quotaClashes := d.NoRate && d.Rate != nil, d.NoParallelism && d.Parallelism != nil, d.NoQuota && d.Quota != nil
+	if rateClashes || parallelismClashes || quotaClashes {
 		return nil, errors.New("a limit cannot be both set and removed")
 	}
 	fields := make(map[string]any)

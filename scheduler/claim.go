@@ -212,7 +212,8 @@ func (s *Scheduler) resume(d *deferral) bool {
 	u := s.urls.at(r)
 	l := s.lanes.at(u.lane)
 	mayStart, h := d.wait == nil && s.fair.groupHasSlot(l, u.band, 0), holdOf(r, u, l, &first.claim)
-	if mayStart && (h.bytes == 0 || s.payloads.fits(&h) && (!first.claim.Paced || s.passPace(l, offers, h.bytes))) {
+	getsMemory := func() bool { return s.payloads.fits(&h) && (!first.claim.Paced || s.passPace(l, offers, h.bytes)) }
+	if mayStart && (h.bytes == 0 || getsMemory()) {
 		s.putBack(u, first.ref)
 		s.refresh(r, u)
 		return true

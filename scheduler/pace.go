@@ -414,8 +414,9 @@ func (p *pacer) check(now Time, r *result) {
 	isLate := now-p.since >= maxTrial
 	isOver := isLate && p.pace > minPace // minPace may have been no cut
 	fewer := p.test.score <= -decision || isLate && p.test.score < 0
+	looksRandom := p.maybeRandom && r.retryAfter == 0 && same
 	switch {
-	case (more || isOver) && p.maybeRandom && r.retryAfter == 0 && same:
+	case (more || isOver) && looksRandom:
 		if p.test.attempts >= 2*sample || isOver {
 			p.chance = min(share, maxChance)
 			p.level = p.before

@@ -53,7 +53,8 @@ func (l *lane) leaveOut(p Position) {
 
 // rewind moves the shared cursor back to the first skipped delivery, once it has reached now.
 func (s *Scheduler) rewind(u *url, l *lane) {
-	if u.hash != 0 || !l.missing || l.missingFrom.Due > s.now || u.page != pageNone || u.onDisk && u.diskNext.Due <= s.now {
+	hasDueOnDisk := u.onDisk && u.diskNext.Due <= s.now
+	if u.hash != 0 || !l.missing || l.missingFrom.Due > s.now || u.page != pageNone || hasDueOnDisk {
 		return
 	}
 	_, isBusy := s.heads.choose(u)
@@ -77,12 +78,13 @@ func (s *Scheduler) pageNeeded(u *url, l *lane) bool {
 // wantPage queues a page request if the URL needs one. If the request has to wait, wantPage returns
 // when to try again.
 func (s *Scheduler) wantPage(r urlRef, u *url, l *lane) Time {
+	wasJustPaged := s.now-u.pagedAt < restPause && u.pagedAt <= s.now
 	switch {
 	case u.page != pageNone || !s.pageNeeded(u, l):
 		return 0
 	case u.pageAt > s.now:
 		return u.pageAt
-	case u.hash == 0 && l.urls > 1 && (l.flights > 0 || l.hasReady()) && s.now-u.pagedAt < restPause && u.pagedAt <= s.now:
+	case u.hash == 0 && l.urls > 1 && wasJustPaged && (l.flights > 0 || l.hasReady()):
 		return u.pagedAt + restPause
 	}
 	s.queuePage(r, u)

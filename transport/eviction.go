@@ -22,7 +22,8 @@ func (p *pool) victimLocked(newest *conn) *conn {
 	for range evictionSamples {
 		c := p.slots[rand.IntN(len(p.slots))].conn
 		excess, oldest := p.excessLocked(c), c.stack.conns[0]
-		if excess > largest || excess == largest && victim.proven && (!oldest.proven || oldest.idle.Before(victim.idle)) {
+		winsTie := excess == largest && victim.proven && (!oldest.proven || oldest.idle.Before(victim.idle))
+		if excess > largest || winsTie {
 			victim, largest = oldest, excess
 		}
 	}

@@ -153,7 +153,8 @@ func (h *responseHead) parseStatusLine(line []byte) bool {
 	version, status, _ := bytes.Cut(line[len(httpPrefix):], []byte{' '})
 	h.http11 = string(version) == "1.1"
 	status = trimBlanks(status)
-	if len(status) < 3 || !isDigit(status[0]) || !isDigit(status[1]) || !isDigit(status[2]) || len(status) > 3 && isDigit(status[3]) {
+	hasThreeDigits := len(status) >= 3 && isDigit(status[0]) && isDigit(status[1]) && isDigit(status[2])
+	if !hasThreeDigits || len(status) > 3 && isDigit(status[3]) {
 		return false
 	}
 	h.status = int(status[0]-'0')*100 + int(status[1]-'0')*10 + int(status[2]-'0')

@@ -70,7 +70,8 @@ func (l *Log) pin(from Index) ([]source, error) {
 	if from == 0 {
 		from = first
 	}
-	if first == 0 && from != 0 && from != l.next || from < first || from > l.next {
+	isMissingFromEmptyLog := first == 0 && from != 0 && from != l.next
+	if isMissingFromEmptyLog || from < first || from > l.next {
 		return nil, fmt.Errorf("%w: %d, the log holds %d to %d", ErrNotFound, from, first, l.next-1)
 	}
 	var sources []source

@@ -35,7 +35,8 @@ func (l *Log) Scrub(ctx context.Context, release func(last Index) error) error {
 	// The writer must not wait for a file: that would delay appends, and a full disk would be fatal.
 	err := l.awaitScrub(ctx, func() (bool, error) {
 		p := &l.spares
-		if !s.discarded || p.ready == nil && (p.noSpace == nil || p.retryDue || p.making) {
+		awaitsSpare := p.ready == nil && (p.noSpace == nil || p.retryDue || p.making)
+		if !s.discarded || awaitsSpare {
 			return false, nil
 		}
 		if p.ready == nil {

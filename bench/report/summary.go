@@ -39,7 +39,8 @@ func (r *Report) mainGroup() (best Group, ok bool) {
 		for _, g := range groups {
 			rate, measured := g.Values[DeliveredRate]
 			sweep := g.Load.Axis == best.Load.Axis && (g.Load.Axis == "connections" || g.Load.Axis == "batch")
-			if measured && g.System == system && (!ok || sweep && rate.Median > best.Values[DeliveredRate].Median) {
+			isFaster := sweep && rate.Median > best.Values[DeliveredRate].Median
+			if measured && g.System == system && (!ok || isFaster) {
 				best, ok = g, true
 			}
 		}

@@ -35,8 +35,9 @@ func (m *Messages) Name() string { return "messages" }
 func (m *Messages) Complete() error {
 	bench.SetDefault(&m.ProfileDir, m.Profiles)
 	bench.SetDefault(&m.Rounds, bench.Sized(&m.Options, 1, 4))
+	hasInboxOrPolling, hasBoth := m.Inbox || m.Polling, m.Inbox && m.Polling
 	switch {
-	case m.Aged && (m.Inbox || m.Polling) || m.Inbox && m.Polling:
+	case m.Aged && hasInboxOrPolling || hasBoth:
 		return errors.New("bench: --aged, --inbox and --polling are separate experiments: give one")
 	case m.Polling && m.ProfileDir != "":
 		return errors.New("bench: --polling takes no profiles: remove --profile-dir")

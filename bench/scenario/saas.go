@@ -85,7 +85,9 @@ func (a *SaaS) Complete() error {
 			return fmt.Errorf("bench: this scenario cannot measure the system %q: remove --systems", name)
 		}
 	}
-	if u, err := url.Parse(a.URL); a.URL != "" && (err != nil || u.Host == "" || u.RequestURI() != "/" || u.Scheme != "http" && u.Scheme != "https") {
+	u, err := url.Parse(a.URL)
+	isOrigin := err == nil && u.Host != "" && u.RequestURI() == "/" && slices.Contains([]string{"http", "https"}, u.Scheme)
+	if a.URL != "" && !isOrigin {
 		return fmt.Errorf("bench: --url is %q, want a scheme and a host without a path, such as http://127.0.0.1:8071", weburl.Mask(a.URL))
 	}
 	if addr, err := netip.ParseAddr(a.ReceiverListen); a.ReceiverListen != "" && (err != nil || addr.IsUnspecified()) {

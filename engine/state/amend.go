@@ -66,7 +66,9 @@ func (ap *applier) amend(b *writeBatch, c *command.Control, m *command.Amendment
 	if next.Due = cmp.Or(m.Due, was.Due); next.Due <= c.At {
 		next.Due = min(next.Due, was.Due)
 	}
-	if m.From != 0 && m.From != was.Due || m.From == 0 && m.Due > c.At && w.Resends.Waiting > 0 {
+	hasMoved := m.From != 0 && m.From != was.Due
+	wouldDelayResend := m.From == 0 && m.Due > c.At && w.Resends.Waiting > 0
+	if hasMoved || wouldDelayResend {
 		return false, nil // its next attempt has changed since the leader read it
 	}
 	if ok, err := replaceRecord(&w, &rec, m); !ok || len(m.Record) == 0 && next == was {

@@ -133,8 +133,12 @@ func (ap *applier) findFinished(a account.ID, id delivery.ID) (Stored, bool, err
 // letters.
 func (ap *applier) replay(b *writeBatch, c *command.Control, id delivery.ID, m *command.Amendment, effect *Effect) (bool, error) {
 	f, ok, err := ap.findFinished(c.Account, id)
-	if err != nil || !ok || (c.Job != 0 || m != nil) && !f.Status.Dead() || f.Row.Count > maxReplayAttempts {
+	if err != nil || !ok {
 		return false, err
+	}
+	needsDeadLetter := c.Job != 0 || m != nil
+	if needsDeadLetter && !f.Status.Dead() || f.Row.Count > maxReplayAttempts {
+		return false, nil
 	}
 	w := f.Row
 	var body []byte

@@ -282,7 +282,8 @@ func (ow *orderWriter) endOrdered(b *writeBatch, k OrderID, w *delivery.Row, rec
 	if !ow.dir.Has(k.Account) {
 		return nil // the account is being swept, and its orders with it
 	}
-	if !status.Dead() || rec.SkipFailed || k.isQueue() || rec.OfMessage() && status == delivery.Rejected {
+	isRejectedMessage := rec.OfMessage() && status == delivery.Rejected
+	if !status.Dead() || rec.SkipFailed || k.isQueue() || isRejectedMessage {
 		return ow.leaveOrder(b, k, w.OrderNumber, w.UpdatedAt)
 	}
 	o, err := ow.orderAt(k)

@@ -122,7 +122,8 @@ func (ms *moveSearch) add(w *delivery.Row) error {
 		return err
 	}
 	moved := w.MovedFrom != 0 && w.Amended.Timed != 0
-	if (moved || w.Count == 0 && !w.Replayed && !w.Resends.Any()) && due-w.UpdatedAt >= shift {
+	isFirstAttempt := w.Count == 0 && !w.Replayed && !w.Resends.Any()
+	if (moved || isFirstAttempt) && due-w.UpdatedAt >= shift {
 		// The sender may have named the time itself. A delay this long is less harmed by the leap
 		// than that time would be by a move.
 		shift = 0

@@ -21,8 +21,9 @@ func (v *verifier) verifyOrdered(f *Stored, rec *delivery.Record, next int64) er
 		return nil
 	}
 	h := row.head(f.Row.OrderNumber)
+	mustBlock := f.Status.Dead() && !rec.SkipFailed && !k.isQueue() && !rec.OfMessage()
 	switch {
-	case f.Status.Dead() && !rec.SkipFailed && !k.isQueue() && !rec.OfMessage() && (h == nil || !h.held || h.place(k.Account) != f.place):
+	case mustBlock && (h == nil || !h.held || h.place(k.Account) != f.place):
 		v.report.addFinding("%s is a dead letter but does not block its ordering key", rec.ID)
 		return nil
 	case f.Status.Final():

@@ -56,7 +56,10 @@ func split(text string) source {
 	n := len(s.words) - 1
 	if upper := strings.ToUpper(variable); isSet && (upper == "CRON_TZ" || upper == "TZ") {
 		return source{s.words[1:], name, true, s.isTidied || upper != variable}
-	} else if last := s.words[n]; (n >= 5 || n == 1 && tidy[0] == '@') && !isLastField(last) && isZoneLike(last) {
+	}
+	last := s.words[n]
+	isBeyondTheFields := n >= 5 || n == 1 && tidy[0] == '@'
+	if isBeyondTheFields && !isLastField(last) && isZoneLike(last) {
 		return source{s.words[:n], last, true, true}
 	}
 	return s

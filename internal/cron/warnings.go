@@ -40,7 +40,8 @@ func (e *Expression) warnOfNumbering() string {
 	l, p := &e.layout, parser{}
 	isLikeQuartz := l.day == "?" || l.hasYear || e.weekdays != weekdays{every: e.weekdays.every}
 	other := p.parseWeekdays(l.weekday, !l.isSundayOne)
-	if !isLikeQuartz || l.isSundayOne && l.hasYear || p.err != nil || other == e.weekdays || !hasWeekdayNumber(l.weekday) {
+	isAmbiguous := p.err == nil && other != e.weekdays && hasWeekdayNumber(l.weekday)
+	if !isLikeQuartz || !isAmbiguous || l.isSundayOne && l.hasYear {
 		return ""
 	}
 	elsewhere := "Quartz and EventBridge, where 1 is Sunday"
@@ -111,7 +112,12 @@ func (e *Expression) warnOfStep(f *field, text string) string {
 	for item := range strings.SplitSeq(text, ",") {
 		from, stepText, _ := strings.Cut(item, "/")
 		step, _ := number(stepText)
-		if step < 2 || strings.Contains(from, "-") || f.period == "week" && from != "*" || f.cycle%step == 0 && f != &dayField {
+		if step < 2 || strings.Contains(from, "-") {
+			continue
+		}
+		startsOnAWeekday := f.period == "week" && from != "*"
+		dividesEvenly := f.cycle%step == 0 && f != &dayField
+		if startsOnAWeekday || dividesEvenly {
 			continue
 		}
 		var p parser

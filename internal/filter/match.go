@@ -127,8 +127,10 @@ func (c *condition) readsPayload() bool {
 // noteClash records a comparison that has failed, if that is for the type of its value.
 func (m *matcher) noteClash(c *condition, got jsontext.Kind) {
 	wanted := c.operand.kind()
-	switch hasList := wanted == '[' && c.op >= opIn; {
-	case got == '[' && (c.op == opLiteral || !hasList && (c.op == opIn || c.op == opNin)): // it was searched
+	hasList := wanted == '[' && c.op >= opIn
+	searchesLists := c.op == opLiteral || !hasList && (c.op == opIn || c.op == opNin)
+	switch {
+	case got == '[' && searchesLists:
 		return
 	case hasList && len(c.operand.items) > 0:
 		for i := range c.operand.items {
@@ -137,7 +139,8 @@ func (m *matcher) noteClash(c *condition, got jsontext.Kind) {
 			}
 		}
 	}
-	if got != wanted && got != 'n' && wanted != 'n' && (got != 't' && got != 'f' || wanted != 't' && wanted != 'f') {
+	areBooleans := (got == 't' || got == 'f') && (wanted == 't' || wanted == 'f')
+	if got != wanted && got != 'n' && wanted != 'n' && !areBooleans {
 		m.clash = clash{c, got, wanted}
 	}
 }

@@ -160,7 +160,9 @@ func (r *review) checkRange(c *condition) (never string) {
 			if low.op != opGt && low.op != opGte || high.op != opLt && high.op != opLte {
 				continue
 			}
-			if order, ok := compare(low.operand, high.operand); !ok || order > 0 || order == 0 && (low.op == opGt || high.op == opLt) {
+			order, ok := compare(low.operand, high.operand)
+			excludesBound := low.op == opGt || high.op == opLt
+			if !ok || order > 0 || order == 0 && excludesBound {
 				return r.note(c, "%s and %s, which no value meets together: correct a bound, or put each into $or", operatorNames[low.op], operatorNames[high.op])
 			}
 		}

@@ -33,7 +33,9 @@ func FindCgroup(root fs.FS) Cgroup {
 		if len(mount) < 5 || len(system) < 3 {
 			continue
 		}
-		if isV1 && system[0] == "cgroup" && listsMemory(system[2]) || !isV1 && system[0] == "cgroup2" {
+		isV1Mount := system[0] == "cgroup" && listsMemory(system[2])
+		isV2Mount := system[0] == "cgroup2"
+		if isV1 && isV1Mount || !isV1 && isV2Mount {
 			c.addMount(unescape.Replace(mount[3]), unescape.Replace(mount[4]), own, isV1)
 		}
 	}
@@ -105,7 +107,9 @@ func (c Cgroup) Limit() (bytes int64, file string, _ error) {
 			_, text, _ = strings.Cut(text, "hierarchical_memory_limit ")
 		}
 		text, _, _ = strings.Cut(text, "\n")
-		if n, err := strconv.ParseInt(text, 10, 64); err == nil && n > 0 && n < unlimited && (bytes == 0 || n < bytes) {
+		n, err := strconv.ParseInt(text, 10, 64)
+		isLimit := err == nil && n > 0 && n < unlimited
+		if isLimit && (bytes == 0 || n < bytes) {
 			bytes, file = n, "/"+name
 		}
 	}

@@ -63,7 +63,8 @@ const NameRule = "it must have 1 to 128 letters, digits, hyphens, underscores or
 // ValidName reports whether a name follows NameRule. Clients would remove "." and ".." from a path.
 func ValidName(name string) bool {
 	for _, c := range []byte(name) {
-		if !('a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '-' || c == '_' || c == '.') {
+		isLetter, isDigit := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z', '0' <= c && c <= '9'
+		if !isLetter && !isDigit && c != '-' && c != '_' && c != '.' {
 			return false
 		}
 	}

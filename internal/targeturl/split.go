@@ -156,7 +156,8 @@ func (p *parts) readAuthority(start int) error {
 	}
 	// If a password has one of the delimiters, a part of it is taken for the host.
 	flawed = flawed || p.authority != written
-	if rest != "" && (flawed || rest[0] == '#' || rest[0] == '\\') && strings.Contains(rest, "@") {
+	endsOddly := rest != "" && (flawed || rest[0] == '#' || rest[0] == '\\')
+	if endsOddly && strings.Contains(rest, "@") {
 		return p.refuse(p.restAt, fmt.Sprintf(", which may end the host or belong to a password: write it as %%%02X in a password, or else the later @ as %%40", rest[0]))
 	}
 	p.repaired = p.repaired || flawed

@@ -31,7 +31,9 @@ func Parse(text string) (c Context) {
 	}
 	var version, flags [1]byte
 	ok := decode(version[:], text[:2]) && decode(c.Trace[:], text[3:35]) && decode(c.Span[:], text[36:52]) && decode(flags[:], text[53:textBytes])
-	if rest := text[textBytes:]; !ok || version[0] == 0xff || rest != "" && (version[0] == 0 || rest[0] != '-') || c.Trace == [16]byte{} || c.Span == [8]byte{} {
+	rest := text[textBytes:]
+	hasValidEnd := rest == "" || version[0] != 0 && rest[0] == '-' // only a later version may have more fields
+	if !ok || version[0] == 0xff || !hasValidEnd || c.Trace == [16]byte{} || c.Span == [8]byte{} {
 		return Context{}
 	}
 	c.Sampled = flags[0]&1 != 0

@@ -75,7 +75,8 @@ func (tr *Tracker) displaceLocked(source netip.Addr) *Conn {
 			if from > now || c.spare || source.IsValid() && c.source != source {
 				continue
 			}
-			if best == nil || bestKeyed && !keyed || bestKeyed == keyed && from < bestFrom {
+			isBetter := bestKeyed && !keyed || bestKeyed == keyed && from < bestFrom
+			if best == nil || isBetter {
 				best, bestFrom, bestKeyed = c, from, keyed
 			}
 		}

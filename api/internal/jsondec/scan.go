@@ -31,7 +31,9 @@ func byteAt(b []byte, i int) byte {
 
 func skipSpace(b []byte, i int) int {
 	for {
-		if c := byteAt(b, i); c > ' ' || c != ' ' && c != '\n' && c != '\t' && c != '\r' {
+		c := byteAt(b, i)
+		isSpace := c <= ' ' && (c == ' ' || c == '\n' || c == '\t' || c == '\r')
+		if !isSpace {
 			return i
 		}
 		i++

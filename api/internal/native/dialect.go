@@ -2,6 +2,7 @@ package native
 
 import (
 	"bytes"
+	"slices"
 
 	"errors"
 
@@ -77,7 +78,7 @@ func writeError(ctx *fasthttp.RequestCtx, err error, p *problem.Problem) {
 // limitBody allows a large body only for the sends and credentials of an account that may send.
 func (h *Handlers) limitBody(r *web.Resource, header *fasthttp.RequestHeader, u *fasthttp.URI) (limit web.BodyLimit, err error) {
 	switch {
-	case r != nil && (r.Path == sendPath || r.Path == schedulesPath || r.Path == schedulePath || r.Path == credentialPath):
+	case r != nil && slices.Contains([]string{sendPath, schedulesPath, schedulePath, credentialPath}, r.Path):
 		limit = h.SendLimit()
 	case r != nil && r.Path == batchPath:
 		limit = h.BatchLimit()

@@ -27,7 +27,8 @@ var errNoDeadLetter = &problem.Problem{
 func findDeadLetter(c *web.Call, o engine.ReadOptions) (engine.Delivery, error) {
 	p, _ := parsePosition(c.PathValue("id")) // no delivery has the zero id
 	d, err := c.Engine.Delivery(c.Context, c.Account, p.id, o)
-	if errors.Is(err, engine.ErrNotFound) || err == nil && (!d.QStash.Enabled || !d.Status.Dead() || len(d.Attempts) != p.n) {
+	isThatDeadLetter := d.QStash.Enabled && d.Status.Dead() && len(d.Attempts) == p.n
+	if errors.Is(err, engine.ErrNotFound) || err == nil && !isThatDeadLetter {
 		err = errNoDeadLetter
 	}
 	return d, err

@@ -27,7 +27,9 @@ func newPostgres(l *location) (_ driver, name string, err error) {
 	if schema != "" && !strings.Contains(name, ".") {
 		p.table = quoteName(schema) + "." + p.table
 	}
-	if inQuery := l.parameters.Has("password"); l.hasPassword() && inQuery || p.passwordFile != "" && (l.hasPassword() || inQuery) {
+	afterUser, inQuery, inFile := l.hasPassword(), l.parameters.Has("password"), p.passwordFile != ""
+	isInURL := afterUser || inQuery
+	if afterUser && inQuery || inFile && isInURL {
 		return nil, name, errors.New("it has two passwords: give one, after the user, as password or as password_file")
 	}
 	switch version := l.take("ssl_min_protocol_version"); strings.ToLower(version) {

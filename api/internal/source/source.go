@@ -178,7 +178,9 @@ func (s *Source) session(stop context.Context) (worked bool, err error) {
 	for limit := minBatch; stop.Err() == nil; worked = true {
 		began := time.Now()
 		v, more, err := s.transfer(in, r, limit)
-		if changed := s.takeRecount(); err == nil && (changed || v.refused > 0 && !more || began.Sub(counted) >= countInterval) {
+		changed := s.takeRecount()
+		isCountDue := changed || v.refused > 0 && !more || began.Sub(counted) >= countInterval
+		if err == nil && isCountDue {
 			counted, err = began, s.count(stop, r, changed)
 		}
 		if err != nil {

@@ -103,7 +103,9 @@ func (rt *Router) DialectOf(path []byte) *Dialect {
 	last := len(rt.dialects) - 1
 	for _, d := range rt.dialects[:last] {
 		root := d.Root[1:]
-		if n := len(root); len(path) >= n && string(path[:n]) == root && (len(path) == n || path[n] == '/' || path[n] == '?') {
+		n := len(root)
+		hasRoot := len(path) >= n && string(path[:n]) == root
+		if hasRoot && (len(path) == n || path[n] == '/' || path[n] == '?') {
 			return d
 		}
 	}

@@ -55,7 +55,8 @@ func numeric(label string) bool {
 	}
 	for i := 0; i < len(digits); i++ {
 		c := digits[i]
-		if !('0' <= c && c <= '9' || hex && 'a' <= c && c <= 'f') {
+		isDecimal, isHexLetter := '0' <= c && c <= '9', hex && 'a' <= c && c <= 'f'
+		if !isDecimal && !isHexLetter {
 			return false
 		}
 	}

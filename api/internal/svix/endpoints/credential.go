@@ -246,7 +246,10 @@ func checkCredentialMove(c *rest.Call, e *fanout.Endpoint) error {
 		return rest.Invalid("cannot be changed while the endpoint has a script that this token may not read: ask the sender to change the URL", "body", "url")
 	}
 	o, t := e.Credential.OAuth, e.Credential.TLS
-	if p := c.Party(); o != nil && !p.MayUse(o.Owner()) || t != nil && len(t.Chain) > 0 && !p.MayUse(t.Owner()) {
+	p := c.Party()
+	hasForeignOAuth := o != nil && !p.MayUse(o.Owner())
+	hasForeignCertificate := t != nil && len(t.Chain) > 0 && !p.MayUse(t.Owner())
+	if hasForeignOAuth || hasForeignCertificate {
 		return rest.Invalid("cannot be changed while the endpoint has OAuth2 or mTLS settings from the sender: remove them, or ask the sender to change the URL", "body", "url")
 	}
 	return nil

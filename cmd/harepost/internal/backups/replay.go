@@ -222,7 +222,8 @@ func (c *Choice) follow(l *Log, h *history, parts []*fetched, limit uint64, hasB
 		case p.early > l.Index: // commands without a time stay out until a later one has an early time
 			l.Index, l.Until = p.early, maxTime(l.Until, p.earlyAt)
 		}
-		if l.Index < limit && (p.isCut || !p.HasMore && !c.isWanted(p.ReadAt) && p.Last <= limit) {
+		wasReadLater := !p.HasMore && !c.isWanted(p.ReadAt) && p.Last <= limit
+		if l.Index < limit && (p.isCut || wasReadLater) {
 			l.Until = maxTime(l.Until, c.before.Add(-time.Millisecond))
 			return true
 		}

@@ -74,7 +74,9 @@ func (w *writer) ship(ctx context.Context) error {
 		timed, cancel := context.WithTimeout(ctx, requestTimeout)
 		hasMore, err := w.shipPart(timed)
 		cancel()
-		if err == nil && !hasMore || err != nil && (hasFailed || ctx.Err() != nil) {
+		isDone := err == nil && !hasMore
+		givesUp := err != nil && (hasFailed || ctx.Err() != nil)
+		if isDone || givesUp {
 			return err
 		}
 		hasFailed = err != nil

@@ -89,7 +89,8 @@ func (b *Reader) Next() ([]Send, error) {
 			break
 		}
 		size, spans, invalid = size+len(s.Text), spans || s.MultiLine, invalid || s.Syntax != nil
-		if len(sends) > 0 && (size > MaxRequestBytes || s.Text == nil || spans && invalid) {
+		needsOwnRequest := size > MaxRequestBytes || s.Text == nil || spans && invalid
+		if len(sends) > 0 && needsOwnRequest {
 			break
 		}
 		sends = append(sends, *s)

@@ -44,7 +44,10 @@ func flagWords(root *kong.Node, args []string) int {
 	}
 	var known *kong.Flag
 	kong.Visit(root, func(v kong.Visitable, next kong.Next) error {
-		if f, ok := v.(*kong.Flag); ok && (isLong && slices.Contains(FlagNames(f), name) || !isLong && f.Short != 0 && args[0] == "-"+string(f.Short)) {
+		f, isFlag := v.(*kong.Flag)
+		hasLongName := isFlag && isLong && slices.Contains(FlagNames(f), name)
+		hasShortName := isFlag && !isLong && f.Short != 0 && args[0] == "-"+string(f.Short)
+		if hasLongName || hasShortName {
 			known = f
 		}
 		return next(nil)

@@ -269,7 +269,8 @@ type deliveriesListCmd struct {
 
 // Validate rejects the flags of pages together with --follow.
 func (c *deliveriesListCmd) Validate(ctx *kong.Context) error {
-	if c.Follow && (c.All || c.Cursor != "" || remote.IsGiven(ctx, "limit") || remote.IsGiven(ctx, "until")) {
+	hasPageFlag := c.All || c.Cursor != "" || remote.IsGiven(ctx, "limit") || remote.IsGiven(ctx, "until")
+	if c.Follow && hasPageFlag {
 		return errors.New("--follow cannot be combined with --all, --cursor, --limit or --until")
 	}
 	return c.listFlags.Validate()

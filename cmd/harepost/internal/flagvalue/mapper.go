@@ -107,7 +107,8 @@ func (m *settingMapper) read(text string) (string, error) {
 		}
 	}
 	value, warning, err := m.apply(rule, text)
-	if err == nil && value == "" && ofServer && rule.Kind == envvar.Path && (m.flag.Required || m.flag.Tag.Type == "path") {
+	needsPath := ofServer && rule.Kind == envvar.Path && (m.flag.Required || m.flag.Tag.Type == "path")
+	if err == nil && value == "" && needsPath {
 		err = errEmptyPath // kong would make it the working directory
 	}
 	switch {

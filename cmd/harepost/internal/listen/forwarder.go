@@ -38,7 +38,8 @@ type forwarder struct {
 
 func parseForward(text string) (*url.URL, error) {
 	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") || u.User != nil || u.Fragment != "" {
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
+	if !isHTTP || u.Host == "" || u.User != nil || u.Fragment != "" {
 		return nil, fmt.Errorf("--forward %q is not a URL like http://127.0.0.1:3000/webhook", weburl.Mask(text))
 	}
 	return u, nil

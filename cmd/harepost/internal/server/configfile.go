@@ -118,7 +118,8 @@ func parseConfigFile(text string, node *kong.Node) (map[string]setting, error) {
 			return nil, fmt.Errorf("line %d: %s is set twice, first in line %d", i+1, names, first.line)
 		}
 		value, err := configValue(whole)
-		if err != nil && (flag.PlaceHolder == "SECRET" || flag.PlaceHolder == "TOKEN" || strings.Contains(whole, "://") || strings.Contains(whole, "@")) {
+		mayBeSecret := flag.PlaceHolder == "SECRET" || flag.PlaceHolder == "TOKEN" || strings.Contains(whole, "://") || strings.Contains(whole, "@")
+		if err != nil && mayBeSecret {
 			err = errors.New("put one pair of quotes around the whole value") // err would show the secret
 		}
 		if err == nil {

@@ -187,7 +187,9 @@ func lastingStreak(f *stats.FailingLane, hasPending, isBroken bool, now int64, i
 		}
 		isActive = true
 		lasts := s.Isolated && s.Last-s.First >= passingFailure.Milliseconds()
-		if lasts && isCurrent(&s.Streak) && now-max(s.Last, s.RetryAt) < idleFailure.Milliseconds() && (longest == nil || s.First < longest.First) {
+		isRecent := now-max(s.Last, s.RetryAt) < idleFailure.Milliseconds()
+		isLongest := longest == nil || s.First < longest.First
+		if lasts && isCurrent(&s.Streak) && isRecent && isLongest {
 			longest = &s.Streak
 		}
 	}

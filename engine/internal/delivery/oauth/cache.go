@@ -89,7 +89,9 @@ func (c *Cache) Get(source *Source, refused *Token) (*Token, *Error) {
 			c.entries.Add(source.Revision, e)
 		}
 		now, token, failure, fetching := time.Now(), e.token, e.failure, e.fetching
-		if token != nil && (!now.Before(token.expiresAt) || token == refused && !now.Before(token.keptUntil) && e.replacements.AllowN(now, 1)) {
+		hasExpired := token != nil && !now.Before(token.expiresAt)
+		mayBeReplaced := token != nil && token == refused && !now.Before(token.keptUntil)
+		if hasExpired || mayBeReplaced && e.replacements.AllowN(now, 1) {
 			token, e.token = nil, nil
 		}
 		hasFailed := failure != nil && now.Sub(failure.at) < retryAfter

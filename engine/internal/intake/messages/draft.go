@@ -43,13 +43,17 @@ type draft struct {
 
 // checkSame returns fanout.ErrConflict unless the draft repeats the message that has its key.
 func (d *draft) checkSame(first *fanout.Message) error {
-	m, what := &d.message, "is different"
+	m := &d.message
+	sameEvent := first.App == d.app && first.EventType == m.EventType && first.EventID == m.EventID &&
+		slices.Equal(first.Channels, m.Channels) && slices.Equal(first.Tags, m.Tags)
+	sameBody := bytes.Equal(first.Payload, m.Payload) && first.ContentType == m.ContentType
+	// Release 0.3.0 has not stored large parameters.
+	sameParams := first.ScriptParams == nil || bytes.Equal(first.ScriptParams, script.FitParams(m.ScriptParams))
+	what := "is different"
 	switch {
 	case first.Expired:
 		what = "has no payload left to compare"
-	case first.App == d.app && first.EventType == m.EventType && first.EventID == m.EventID && bytes.Equal(first.Payload, m.Payload) &&
-		slices.Equal(first.Channels, m.Channels) && slices.Equal(first.Tags, m.Tags) && first.ContentType == m.ContentType &&
-		(first.ScriptParams == nil || bytes.Equal(first.ScriptParams, script.FitParams(m.ScriptParams))): // 0.3.0 has not stored large ones
+	case sameEvent && sameBody && sameParams:
 		return nil
 	}
 	return fmt.Errorf("key %w: it belongs to %s, which %s; give each message its own key, or none", fanout.ErrConflict, fanout.MessagePrefix.Format(first.ID), what)

@@ -215,7 +215,9 @@ func (r *Reporter) noteAbsent(f *followed, now time.Time) {
 	if f.raised.Type == eventFailing && passed(retryTime, f.dropped, now) {
 		// The failures also end with a pause, a deletion, or the last attempt.
 		l, c := r.laneOf(&ev), r.core.CustomerOf(ev.accountID(), ev.Destination)
-		if l.Successes > 0 && l.FailingSince == 0 || c != nil && c.Health.Cause == nil && c.Health.LastSuccess.After(*f.raised.FailingSince) {
+		laneHasRecovered := l.Successes > 0 && l.FailingSince == 0
+		endpointIsHealthy := c != nil && c.Health.Cause == nil
+		if laneHasRecovered || endpointIsHealthy && c.Health.LastSuccess.After(*f.raised.FailingSince) {
 			ev.Type = eventRecovered
 			ev.addCounts(&l)
 		}

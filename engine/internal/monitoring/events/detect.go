@@ -72,7 +72,8 @@ func (r *Reporter) checkLane(l scheduler.LaneView, now time.Time) {
 // lags reports whether a lane waits for capacity, rather than for a breaker, a pause, Retry-After
 // or a configured rate or quota. Slow jobs are meant to wait for a configured parallelism too.
 func lags(l *scheduler.LaneView) bool {
-	if !l.Waits || l.HasQuota || l.Long > 0 && l.Limits.Parallelism != 0 && l.Reason == scheduler.Concurrency || account.ID(l.Key.Account) == core.OperatorAccount {
+	jobsWaitAsConfigured := l.Long > 0 && l.Limits.Parallelism != 0 && l.Reason == scheduler.Concurrency
+	if !l.Waits || l.HasQuota || jobsWaitAsConfigured || account.ID(l.Key.Account) == core.OperatorAccount {
 		return false
 	}
 	switch l.Reason {

@@ -62,7 +62,9 @@ func (b *reportedBreakers) prune(now time.Time) {
 			gone++
 		}
 		since := now.Sub(reported.at)
-		if !reported.open && since >= breakerPause || since >= 24*time.Hour || !reported.seen && gone > maxGoneLanes {
+		isOver := !reported.open && since >= breakerPause
+		isSurplus := !reported.seen && gone > maxGoneLanes
+		if isOver || isSurplus || since >= 24*time.Hour {
 			delete(b.lanes, k)
 			continue
 		}

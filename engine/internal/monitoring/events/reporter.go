@@ -225,7 +225,9 @@ func (r *Reporter) flush(ctx context.Context) {
 			labels = append(labels, conditionLabel)
 		}
 		err := r.send(ctx, r.queue[0].encode(), labels...)
-		if ctx.Err() != nil && err != nil || errors.Is(err, core.ErrOverloaded) || errors.Is(err, core.ErrStorageFull) || errors.Is(err, core.ErrUnknown) || errors.Is(err, core.ErrNotLeader) || errors.Is(err, core.ErrClosed) {
+		isTemporary := errors.Is(err, core.ErrOverloaded) || errors.Is(err, core.ErrStorageFull) || errors.Is(err, core.ErrUnknown) ||
+			errors.Is(err, core.ErrNotLeader) || errors.Is(err, core.ErrClosed)
+		if isTemporary || err != nil && ctx.Err() != nil {
 			return
 		}
 		if err != nil {

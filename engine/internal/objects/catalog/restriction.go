@@ -19,7 +19,9 @@ func (v *View) mayRecreate(ref string) bool {
 // noteFreedUID sets App.FreedCustomerUID if old, whose uid becomes newUID, has had a customer's URL.
 // It never refuses the change: the mark needs no space, and waits for a cluster's upgrade.
 func (s *endpoints) noteFreedUID(w *write, view *View, old *fanout.Endpoint, newUID string) error {
-	if old == nil || old.UID == "" || old.UID == newUID || !old.ByCustomer && !old.Approved || view.FreedCustomerUID || view.Operational {
+	freesUID := old != nil && old.UID != "" && old.UID != newUID
+	hadCustomersURL := freesUID && (old.ByCustomer || old.Approved)
+	if !hadCustomersURL || view.FreedCustomerUID || view.Operational {
 		return nil
 	}
 	if upgraded, err := s.core.TryProtocol(protocol.Release0_3); !upgraded || err != nil {

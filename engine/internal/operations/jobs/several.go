@@ -64,7 +64,9 @@ func (s *Service) Control(ctx context.Context, a account.ID, k job.Kind, ids []d
 		return ids, nil
 	}
 	return s.selectDeliveries(a, ids, func(_ *state.State, f *state.Stored) error {
-		if k == job.Cancel && f.Status == delivery.Canceled || k == job.Replay && f.Row.Replayed && f.Row.ReplayDue == c.At {
+		wasCanceled := k == job.Cancel && f.Status == delivery.Canceled
+		wasReplayed := k == job.Replay && f.Row.Replayed && f.Row.ReplayDue == c.At
+		if wasCanceled || wasReplayed {
 			return nil
 		}
 		return core.ErrNotFound

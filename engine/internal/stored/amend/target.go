@@ -25,7 +25,8 @@ func (c *Change) targetFor(old *delivery.Target) (delivery.Target, bool) {
 	if strings.HasSuffix(c.From.URI, "/") {
 		rest = "/" + rest
 	}
-	if !ok || !sameOrigin(old, &c.From) || rest != "" && rest[0] != '/' && rest[0] != '?' {
+	endsAtSegment := rest == "" || rest[0] == '/' || rest[0] == '?'
+	if !ok || !sameOrigin(old, &c.From) || !endsAtSegment {
 		return t, false
 	}
 	if strings.HasPrefix(rest, "/") {

@@ -102,7 +102,9 @@ var errFull = errors.New("enough entries are read")
 func (f *Feed) rescue(from, last uint64) {
 	f.rescuing.Lock()
 	defer f.rescuing.Unlock()
-	if r := f.rescued.Load(); from > last || r != nil && r.from <= from && r.last >= last || f.log.BytesFrom(from) > maxRescuedBytes {
+	earlier := f.rescued.Load()
+	isRescued := earlier != nil && earlier.from <= from && earlier.last >= last
+	if from > last || isRescued || f.log.BytesFrom(from) > maxRescuedBytes {
 		return
 	}
 	r := &run{from: from, last: last}

@@ -79,7 +79,9 @@ func (l *looker) add(ids []delivery.ID, name int, byTag bool) {
 			return
 		}
 		m, ok := l.message(id)
-		if ok && (byTag && slices.ContainsFunc(m.Tags, isName) || !byTag && isName(m.EventID)) {
+		hasTag := ok && byTag && slices.ContainsFunc(m.Tags, isName)
+		hasEventID := ok && !byTag && isName(m.EventID)
+		if hasTag || hasEventID {
 			l.matches = append(l.matches, Match{m, name, byTag})
 		}
 	}
