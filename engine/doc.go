@@ -12,10 +12,10 @@
 //  5. The worker appends the attempt's record to the log, without waiting for it.
 //  6. The applier writes the delivery's row, and schedules a retry if one is needed.
 //
-// This package implements the intake, the commits, startup, shutdown and backups. Steps 4 and 5 are
-// in internal/delivery/dispatch, for sends and messages alike. The other features are services in the
-// internal directory, which wiring.go connects. Callers reach them through methods of the Engine, or
-// through the small types of doors.go, such as [Catalog].
+// This package implements the acceptance of sends, the commits, startup, shutdown and backups. Steps
+// 4 and 5 are in internal/delivery/dispatch, for sends and messages alike. The other features are
+// services in the internal directory, which wiring.go connects. Callers reach the services through
+// methods of the Engine, or through the small facade types in doors.go, such as [Catalog].
 //
 // # Goroutines
 //
@@ -25,13 +25,13 @@
 //	dispatch timer    wakes the scheduler at its next deadline
 //	tasks             do all background work, one goroutine each; background.go lists them
 //
-// All of them exit before Close returns. The tasks share a context, which is canceled when the
-// engine is closed or fails.
+// All these goroutines exit before Close returns. The tasks share a context, which is canceled when
+// the engine is closed or fails.
 //
 // # Overload and failure
 //
-// A send gets [ErrOverloaded] if the log's queue or the disk is full, too many sends are waiting,
-// or it has waited for a second. It is not stored, and deliveries continue. After the log or the
-// state has failed, changes return [ErrUnknown] and [Options.Failed] is called. The process should
-// then exit.
+// Send returns [ErrOverloaded] if the log's queue or the disk is full, if too many sends are waiting,
+// or if the send has waited for a second. The refused send is not stored, and accepted deliveries
+// continue. After the log or the state has failed, methods that change data return [ErrUnknown] and
+// [Options.Failed] is called. The process should then exit.
 package engine

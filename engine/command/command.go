@@ -14,8 +14,8 @@
 //
 // # Not for other programs
 //
-// This package is a part of the server that earlier releases exported. Its released names stay, but
-// programs should use only the packages that docs/embedding.md offers.
+// This package is internal to the server, but earlier releases exported it. Its released names are
+// kept for compatibility. Other programs should use only the packages that docs/embedding.md lists.
 package command
 
 import (

@@ -1,5 +1,5 @@
 // Package internal has no code: its folders hold the services of the engine, in layers. A folder may
-// import only those above it in this list, which tools/signs checks.
+// import only the folders above it in this list, which tools/signs checks.
 //
 //	stored      declares stored values and their bytes
 //	clock       the time, and whether it can be trusted
@@ -14,11 +14,12 @@
 //	upkeep      maintains the stored data in the background
 //	operations  cancels, replays, schedules and other work on top of deliveries
 //	monitoring  judges whether deliveries are going well
-//	services    lists the services that the API may call without a promise
+//	services    lists the services that the API may call, but that have no compatibility promise
 //	coretest    a core for testing one service alone
 //
-// A service reads the state through the core, and changes it only by proposing a command. Package
-// engine creates the services, and lists their tasks in background.go. Package api cannot import
-// them. It reaches a released service through a small type in engine/doors.go, and any other through
-// Engine.Private. The values of such a service are declared in the top-level folder internal.
+// A service reads the state through the core, and changes the state only by proposing a command.
+// Package engine creates the services, and lists their tasks in background.go. Package api cannot
+// import the services. It reaches a service that is part of the released Go API through a small
+// facade type in engine/doors.go, and any other service through Engine.Private. The types that such a
+// private service accepts and returns are declared in the repository's top-level folder internal.
 package internal

@@ -12,7 +12,7 @@
 //	   │         the account's id
 //	   ├ delivery key  HKDF-Expand(SHA-256) of the data key and the delivery's
 //	   │               id: AES-256-GCM, random nonce, bound to the field
-//	   ├ text key      the same for signing secrets
+//	   ├ text key      derived and used in the same way, for signing secrets
 //	   └ hash key      HMAC-SHA256 of idempotency hashes
 //
 // A key per delivery keeps the number of random nonces per key tiny. With a single key, a busy

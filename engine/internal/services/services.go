@@ -1,5 +1,6 @@
-// Package services lists the engine's services that the API and the program may call, although no
-// release promises them. Engine.Private returns the list, and private.Of calls that.
+// Package services lists the engine's services that the API and the harepost program may call, but
+// that have no compatibility promise. Engine.Private returns the list, and callers reach that method
+// through private.Of.
 package services
 
 import (

@@ -2,9 +2,9 @@
 //
 //	retention     drops expired data, and the data of deleted accounts
 //	erasure       removes the bytes of erased data from the disk
-//	timecheck     watches the clock, and repairs what a wrong one has planned
-//	shipping      reads the log for the backup target
-//	lineagestore  stores the lineage of the data, and whether the server is a copy
+//	timecheck     watches the clock, and reschedules attempts that were scheduled with a wrong clock
+//	shipping      reads the log for continuous backup
+//	lineagestore  stores the data's backup timeline, and whether the server may deliver after a restore
 //
 // Their loops are tasks of package runner.
 package upkeep

@@ -2,10 +2,11 @@
 //
 //	reads      What became of this delivery, and which have failed?
 //	history    Which messages and attempts does this application have?
-//	finder     Which object is meant by this text?
-//	stats      How many were there in the last day, and how many are failing?
-//	trail      Who changed this?
+//	finder    Which objects match this search text?
+//	stats     How many deliveries were there in the last day, and how many receivers are failing?
+//	trail     Who changed this object?
 //
-// A view derives its result from stored data where it can, so that it costs a delivery no write
-// and is right after a restart. Only the trail has records of its own, and the statistics a file.
+// A view derives its result from data that is stored anyway, where it can. The view then adds no
+// write to a delivery, and is correct after a restart. There are two exceptions: the audit trail
+// stores its own records, and the statistics are saved in local files.
 package views

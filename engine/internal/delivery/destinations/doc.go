@@ -1,10 +1,12 @@
 // Package destinations lists and configures the destinations of accounts.
 //
-// A destination, called a lane internally, is an account's traffic to one host or with one flow
-// key. Its description combines the scheduler's live view, the backlog and settings in the state,
-// and a cache of names and errors.
+// A destination, called a lane internally, is an account's traffic to one host or with one flow key.
+// The description of a destination combines the scheduler's live view, the backlog and settings in
+// the state, and a cache of names and errors.
 //
-// A limit that is too low is reported, not raised, because only the user knows what a receiver can
-// bear. The periodic scan of all lanes compares three samples of each full lane, so an attempt
-// costs only one increment; see behind.go.
+// If a destination falls behind because its concurrency limit is too low, the package reports the
+// limit and does not raise it, because only the user knows how much load a receiver can handle. To
+// detect such a destination, a periodic scan of all lanes compares the last three samples of each
+// lane that is at its limit. The detection thus costs an attempt only one counter increment; see
+// behind.go.
 package destinations

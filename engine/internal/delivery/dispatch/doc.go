@@ -3,44 +3,51 @@
 // A [Dispatcher] runs the scheduler and the workers for one term. Every attempt takes the same
 // steps:
 //
-//  1. Resolve the request: from the record of a send, or from the current endpoint of a message.
-//     A delivery that may not be sent ends here, with the reason as its last attempt. One that must
-//     wait for memory, or for a slot of its application, goes back to the scheduler.
-//  2. Prepare it: run the endpoint's script, add a certificate and a token, and sign it in the
-//     account's own format. If one of these fails, the attempt does, without a request.
-//  3. Commit its use of any quota, and send it through the transport. If the server's own proxy,
-//     resolver or sockets have failed, the delivery goes back to the scheduler too.
+//  1. Resolve the request: from the record of a send, or from the current endpoint of a message. A
+//     delivery that may not be sent ends here, and the reason is recorded as its last attempt. A
+//     delivery that must wait for memory, or for one of its application's concurrency slots, goes
+//     back to the scheduler.
+//  2. Prepare the request: run the endpoint's script, add a client certificate and an access token,
+//     and sign the request in the account's custom format. If any of these fails, the attempt fails
+//     and no request is sent.
+//  3. Commit the attempt's use of any quota, and send the request through the transport. If the
+//     server's own proxy, resolver or sockets have failed, the delivery goes back to the scheduler.
 //  4. Classify the result, for the delivery and for its destination.
 //  5. Ask the retry policy when to try again.
-//  6. Append the record to the log, with the send's callbacks. The applier gives the delivery its status.
+//  6. Append the attempt's record to the log, with the send's callbacks. The applier then sets the
+//     delivery's status.
 //
 // # Endpoints
 //
-// A message's delivery names its endpoint, and each attempt looks it up. A new URL or secret thus
-// applies to a backlog without rewriting it. The endpoint's id is the flow key, which gives it its
-// own lane, breaker and rate.
+// The delivery of a message stores the id of its endpoint, and each attempt reads the endpoint again.
+// A new URL or secret thus applies to a backlog without rewriting the backlog. The endpoint's id is
+// the delivery's flow key, so each endpoint has its own lane, circuit breaker and rate limit.
 //
-// A script runs at each attempt, and not at acceptance: it may be slow or wrong, so it must not
-// delay a 202, and its repair should reach the backlog. A filter that the acceptance has left
-// undecided is finished before the first attempt. A miss cancels the delivery without an attempt in
-// the history, so the message still lists the endpoint as skipped.
+// An endpoint's script runs at each attempt, and not when the message is accepted. A script may be
+// slow or wrong, so it must not delay the 202 response, and a fixed script should apply to the
+// backlog. If an endpoint's filter was not fully evaluated at acceptance, it is evaluated before the
+// first attempt. If the message does not pass, the delivery is canceled and the history gets no
+// attempt, so the message still lists the endpoint as skipped.
 //
-// A message that an inbox has received gets the provider's headers, and is signed again in the
-// provider's format; see forward.go.
+// A message that an inbox has received from a webhook provider is sent with the provider's headers,
+// and is signed again in the provider's format; see forward.go.
 //
 // # Quotas
 //
-// A burst can use a day's quota in a second, so saving the count periodically would bound nothing.
-// Each attempt therefore waits for a commit if it has a quota for more than a second. The command
-// carries the whole count, which makes its order irrelevant.
+// A burst can use up a day's quota in a second, so saving the usage count periodically would not
+// enforce the quota across a crash. If a quota's period is longer than a second, each attempt
+// therefore waits until the new count is committed. The command carries the total count and not an
+// increment, so the order of these commands does not matter.
 //
 // # Callbacks
 //
-// A callback is an ordinary accept command inside its attempt's command, and the applier stores it
-// only if it records the attempt. The price is that it skips memory and enters the disk queue, and
-// that its body is shortened where a log entry or the disk lacks space.
+// A callback is an ordinary accept command, embedded in the command that records the attempt. The
+// applier stores the callback only if it records the attempt. This has two costs: a callback goes
+// directly to the disk queue instead of starting in memory, and its body is truncated if the log
+// entry or the disk lacks space.
 //
 // # Goroutines
 //
-// The applier calls the methods that say so. The others are safe for concurrent use.
+// Some methods are documented as callable only by the applier. All other methods are safe for
+// concurrent use.
 package dispatch

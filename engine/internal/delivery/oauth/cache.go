@@ -1,12 +1,13 @@
 // Package oauth gets OAuth2 access tokens, and keeps them until they expire.
 //
-// A token request is made by the transport, so it has the address guard, the proxy and the bounds of
-// an attempt. It runs in the goroutine of the attempt that needs it. Other attempts with the same
-// credential wait for it, so a token server gets one request at a time.
+// Token requests are made by the transport, so they have the same SSRF protection, proxy and limits
+// as an attempt. A token request runs in the goroutine of the attempt that needs the token. Other
+// attempts with the same credential wait for that request, so a token server gets one request at a
+// time.
 //
-// Package golang.org/x/oauth2 is not used. A request also needs the transport's client
-// certificates, and the cache needs rules that the library lacks. What would remain of it is one
-// form.
+// Package golang.org/x/oauth2 is not used. A token request also needs the transport's client
+// certificates, and the cache needs rules that the library lacks. The library would be left with
+// encoding a single form.
 package oauth
 
 import (

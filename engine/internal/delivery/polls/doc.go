@@ -1,17 +1,21 @@
-// Package polls serves polling endpoints, which are read instead of called.
+// Package polls serves polling endpoints. Consumers fetch the messages of such an endpoint, and the
+// server sends no requests to it.
 //
-// A message's command lists its polling endpoints, and the applier appends it to each, in the order of
-// the log. The entry names the message, so the payload is stored once. A poll reads the entries after a
-// position. A consumer's position is a record, which a commit moves forward through the log.
+// The command of a message lists the message's polling endpoints. The applier appends an entry to
+// each of these endpoints, in log order. The entry refers to the message by id, so the payload is
+// stored once. A poll reads the entries after a position. Each consumer's position is stored as a
+// record. When the consumer commits an offset, a log command moves the position forward.
 //
-// A poll writes only to create its consumer, or to move it past messages that it cannot get.
+// A poll writes to the log only to create its consumer, or to move the consumer past messages that
+// the consumer cannot receive.
 //
-// A commit names an offset that the endpoint has. So an offset from a lineage that a restore has
-// abandoned confirms nothing.
+// A consumer can commit only an offset that exists at the endpoint. So an offset from a backup
+// timeline that a restore has abandoned confirms no messages.
 //
-// Leases are in the leader's memory and end with its term. The next hands an unconfirmed page out again,
-// which at-least-once allows. Any node can wait for a message, so a waiting poll holds nothing on the
-// leader.
+// A page that a consumer has received is leased to the consumer until it is confirmed. Leases are
+// kept in the leader's memory and end with the leader's term. The next leader returns an unconfirmed
+// page again, which at-least-once delivery allows. Any node can wait for a new message, so a waiting
+// poll uses no resources on the leader.
 //
 // The package starts no goroutines. Only the applier may call [Service.Wake].
 package polls

@@ -1,9 +1,11 @@
-// Package profile holds what differs between the attempts of a send, of a message and of a QStash
-// message. Code that would ask which API has accepted a delivery reads a field of its [Profile].
+// Package profile holds the rules that differ between the attempts of a send, of a message and of a
+// QStash message. Instead of checking which API accepted a delivery, code reads a field of the
+// delivery's [Profile].
 //
-// A profile is derived from the stored record, so it holds for the deliveries of earlier releases.
-// A QStash message is a send with a flag. The flag selects its profile, here and in package
-// transport, and what counts as a duplicate. Every other part treats it as a send.
+// A profile is derived from the stored record, so deliveries that earlier releases stored have a
+// profile too. A QStash message is a send with a flag. The flag selects the profile, here and in
+// package transport, and decides which sends count as duplicates. All other code treats a QStash
+// message as an ordinary send.
 package profile
 
 import (

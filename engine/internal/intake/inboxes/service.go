@@ -1,8 +1,8 @@
 // Package inboxes finds the applications that receive webhooks, and stores their requests.
 //
-// An inbox is an application with an inbox.Inbox, so the catalog changes it like any other, and a
-// request becomes an ordinary message. The API verifies the request before. The package starts no
-// goroutines.
+// An inbox is an application that has an inbox.Inbox. Package catalog therefore changes an inbox like
+// any other application, and a received request becomes an ordinary message. The API verifies a
+// request before it passes the request to this package. The package starts no goroutines.
 package inboxes
 
 import (

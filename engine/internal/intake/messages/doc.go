@@ -1,17 +1,19 @@
 // Package messages accepts messages and resends, and watches the health of endpoints.
 //
-// A [Service] turns a message or a resend into log commands. The deliveries that those
-// create take the ordinary path of package dispatch, which reports each attempt to a [Monitor]. The
-// monitor disables failing endpoints and creates operational webhooks, which are messages too.
+// A [Service] turns a message or a resend into log commands. The resulting deliveries take the
+// ordinary path through package dispatch, which reports each attempt to a [Monitor]. The monitor
+// disables failing endpoints and creates operational webhooks, which are messages too.
 //
-// A message is one command, with the payload once, the idempotency key and the chosen endpoints. So
-// a crash cannot separate it from its deliveries. Filters decide before the log, and an endpoint
-// that they drop costs no delivery. If a filter needs more work than an acceptance may do, the
-// message lists the endpoint as skipped and gives it a delivery too, whose first attempt decides.
+// A message is one command, which holds one copy of the payload, the idempotency key and the selected
+// endpoints. So a crash cannot store a message without its deliveries. Endpoint filters are evaluated
+// before the command is appended, and no delivery is created for an endpoint whose filter rejects the
+// message. If a filter needs more work than is allowed during acceptance, the message lists the
+// endpoint as skipped, and the endpoint also gets a delivery. The first attempt of that delivery
+// finishes evaluating the filter.
 //
-// An operational webhook is a message to a hidden application, so it is durable, signed and retried
-// without a second outbound path to secure. It enters the log just before its cause, so a crash
-// cannot lose it.
+// An operational webhook is a message to a hidden application. So it is durable, signed and retried
+// like any message, and there is no second outbound path to secure. The webhook is appended to the
+// log just before the command that causes it, so a crash cannot lose the webhook.
 //
 // The package starts no goroutines, and none of its code runs on the applier.
 package messages

@@ -1,9 +1,10 @@
-// Package events tells the operator of changes in the list of conditions, and of three rates that
-// have flags of their own: failures that open a breaker, lag, and dead letters within an hour.
+// Package events notifies the operator when a condition is raised or cleared. It also reports three
+// measurements that have their own command-line flags: failures that open a circuit breaker, delivery
+// lag, and the number of dead letters within an hour.
 //
-// An event is an ordinary delivery of a reserved account, so it is durable, signed and retried
-// without a second outbound path to secure. Conditions are not stored, so a new leader reads from
-// those deliveries which ones were raised.
+// An event is an ordinary delivery of a reserved account. So it is durable, signed and retried like
+// any delivery, and there is no second outbound path to secure. Conditions are not stored, so a new
+// leader reads the stored event deliveries to learn which conditions are raised.
 //
-// [Reporter.Task] polls once a second on the leader. No send or attempt waits for it.
+// [Reporter.Task] polls once a second on the leader. No send or attempt waits for that task.
 package events

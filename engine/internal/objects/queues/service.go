@@ -1,6 +1,6 @@
 // Package queues creates, changes and deletes named queues, and reports their metrics.
 //
-// The state gives the deliveries of a queue their turns, as it does for an ordering key. This
+// The state decides which deliveries of a queue may start next, as it does for an ordering key. This
 // package only proposes commands and reads the queues' rows. It has no goroutine.
 package queues
 

@@ -1,16 +1,21 @@
-// Package jobs makes all long changes, and replays, cancels and changes single deliveries.
+// Package jobs runs all long-running operations. It also replays, cancels and changes single
+// deliveries.
 //
-// One worker, [Service.Task], advances the long changes in bounded steps, and waits for each step to
-// commit. At most one step is therefore ahead of a send in the log. Accounts take turns, and a change
-// that fails rests before its next step. The worker has three sources:
+// One worker, [Service.Task], advances the long-running operations in bounded steps, and waits for
+// each step to commit. A send therefore waits behind at most one step in the log. The worker serves
+// the accounts round-robin, and an operation whose step has failed pauses before its next step. There
+// are three kinds of operations:
 //
 //   - Jobs, which are stored in the state, so they resume after a restart or a change of leader.
-//   - The erasures of deleted applications, which resume from the record that the deletion leaves.
-//   - Requests that wait for the ids of the deliveries that they change, and end with their caller.
+//   - The erasure of a deleted application's data, which resumes from a record that the deletion
+//     writes.
+//   - Requests whose caller waits for the ids of the changed deliveries. Such an operation ends when
+//     its caller stops waiting.
 //
-// The jobs that resend messages form a queue for each endpoint, of which only the oldest advances.
-// The jobs of its customer form a second queue, and advance as the budget allows. Each step reads a
-// bounded part of an index of the history, and commits its resends with the job's cursor. Customers
-// can start such jobs, so each application has its own bound on their number, and rests between
-// steps to leave the worker to others.
+// The jobs that resend messages form a queue for each endpoint, and only the oldest job of a queue
+// advances. The jobs that the endpoint's customer has started form a second queue, and advance as
+// fast as the customer's budget allows. Each step reads a bounded part of an index of the history,
+// and commits its resends together with the job's cursor. Because customers can start such jobs, each
+// application has its own limit on the number of jobs, and its jobs pause between steps so that the
+// worker can serve other applications.
 package jobs

@@ -1,9 +1,9 @@
-// Package receivers manages what receivers ask for beyond a plain request: stored credentials, an
-// account's own signature format, previews of scripts and filters, and the order of an endpoint. It also
-// reports certificates that expire soon.
+// Package receivers manages the features that some receivers need beyond a plain request: stored
+// credentials, an account's custom signature format, previews of scripts and filters, and ordered
+// delivery to an endpoint. It also reports certificates that expire soon.
 //
-// An endpoint's own settings are fields that package catalog stores. Package dispatch applies all of
-// them. The package starts no goroutines.
+// The settings of a single endpoint are fields of the endpoint, which package catalog stores. Package
+// dispatch applies all these features to attempts. The package starts no goroutines.
 package receivers
 
 import (

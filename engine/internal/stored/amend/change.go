@@ -1,8 +1,9 @@
 // Package amend describes changes to accepted deliveries, and applies them to their records. It has
 // no I/O and no goroutines.
 //
-// The leader applies a [Change] to each record before the log, because only it needs the keys of
-// encrypted headers. The state then replaces the record; see command.Amend.
+// The leader applies a [Change] to each record before it appends the command to the log, so that only
+// the leader needs the keys for encrypted headers. The state then replaces the whole record; see
+// command.Amend.
 package amend
 
 import (

@@ -8,15 +8,16 @@
 //		}
 //	}
 //
-// Once a value's format is released, it can only gain optional fields, at its end. Such a field is
-// stored behind its tag, and only if it is set, so all other values keep their bytes. An unknown
-// tag is an error: the protocol keeps a value away from programs that cannot read it.
+// Once a value's format is released, the only allowed change is to add optional fields at its end. An
+// optional field is stored after its tag, and only if it is set, so the encoding of values without
+// the field does not change. An unknown tag is an error: protocol versions ensure that a value is not
+// written until every node can read it.
 //
-// Encoding does not modify the value. Decoding needs a zero value, whose strings then alias the
-// input. Numbers and strings are encoded as in package wire.
+// Encoding does not modify the value. Decoding must start from a zero value, and the decoded strings
+// alias the input. Numbers and strings are encoded as in package wire.
 //
-// Accepts, messages, attempts, rows and the history are encoded by hand, because each delivery pays
-// for them.
+// Accept commands, messages, attempts, rows and the history have hand-written encoders instead,
+// because they are encoded for every delivery and their speed matters.
 package codec
 
 import (

@@ -1,8 +1,8 @@
-// Package filters lists the fields of a delivery.Filter, for all code that treats them alike: the
-// API's parser and responses, the audit trail, and the encoding of a job. A field that one of them
-// lacked would widen a purge.
+// Package filters lists the fields of a delivery.Filter, for all code that handles every field in the
+// same way: the API's parser and responses, the audit trail, and the encoding of a job. If any of
+// that code missed a field, a purge would match more deliveries than the user asked for.
 //
-// A new field needs its test in Filter.Match, and a row in [All] with the next tag.
+// A new field needs a comparison in Filter.Match, and a row in [All] with the next unused tag.
 package filters
 
 import (

@@ -1,16 +1,20 @@
 // Package protocol lists the versions of the log's commands and of the state that they build.
 //
-// Versions 2 and 3 only add commands, which the leader writes once every node reads them. From
-// version 4 on, a command puts the version into effect at one index of the log, so existing
-// commands may change their meaning there. That command and the state name the release that reads
-// them, for the error message of an older program.
+// Versions 2 and 3 only add commands, which the leader writes once every node can read them. From
+// version 4 on, an activation command puts the version into effect at one index of the log, so
+// existing commands may change their meaning from that index on. The activation command and the state
+// both store the name of the first release that can read them, so that an older program can name that
+// release in its error message.
 //
-// The leader appends that command once every node reads the version, and only when it is needed,
-// because it prevents a downgrade to the previous release. Version 4 is needed as soon as the server
-// has applications. Version 5 begins with a new server's first account, and after an upgrade with
-// the first new API key or the first use of one of its features. A mere send does not begin it:
-// until then, a send does not store the 8 bytes that name its key. Version 6 begins with the first
-// body that an encrypted server compresses.
+// The leader appends the activation command once every node can read the version, and only when the
+// version is needed, because the command prevents a downgrade to the previous release:
+//
+//   - Version 4 is activated as soon as the server has applications.
+//   - Version 5 is activated by a new server's first account. On an upgraded server, it is activated
+//     by the first new API key or by the first use of a feature of version 5. A send alone does not
+//     activate version 5. Until the activation, a send does not store the 8 bytes that identify its
+//     API key.
+//   - Version 6 is activated by the first body that a server with encryption compresses.
 package protocol
 
 import (

@@ -1,8 +1,10 @@
-// Package skips encodes the endpoints that a message has skipped, for its command and its row.
+// Package skips encodes the list of endpoints that a message has skipped, for the message's command
+// and for its row in the history.
 //
-// The list is a count, and then 20 bytes for each endpoint, so the endpoints of an application bound
-// its size. If any reason is not fanout.SkippedDisabled, the count has a flag, and each endpoint is
-// followed by its reason.
+// The list is a count followed by 20 bytes for each endpoint, so its size is bounded by the number of
+// endpoints of an application. If any endpoint was skipped for a reason other than
+// fanout.SkippedDisabled, a flag bit is set in the count, and each endpoint is followed by its
+// reason.
 package skips
 
 import (

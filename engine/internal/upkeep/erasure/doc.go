@@ -1,11 +1,13 @@
 // Package erasure removes erased payloads and responses from a node's disk.
 //
-// A command that erases data makes it unreadable, but its bytes stay in the log and in Pebble's
-// tables. A [Scrubber] rewrites or deletes those files: by itself within [Delay], and on request for
-// a backup or the operator. Each node scrubs its own files, without a command in the log.
+// A command that erases data makes the data unreadable, but the bytes remain in the log and in
+// Pebble's tables. A [Scrubber] rewrites or deletes those files. It does so automatically within
+// [Delay], and on request before a backup or for the operator. Each node scrubs its own files,
+// without a command in the log.
 //
-// Erased data is scrubbed, not tracked, so no list of erased keys is needed. The price is
-// compactions, and a snapshot for a follower that is down while the log starts a new file.
+// A scrub does not track which keys were erased, so no list of erased keys is needed. The cost is
+// extra compactions, and a snapshot transfer to any follower that is down while the scrub replaces
+// the log's files.
 //
-// It has a task in the engine's runner.
+// The Scrubber runs as a task of the engine's runner.
 package erasure

@@ -1,14 +1,17 @@
-// Package shipping reads the committed log for the backup target.
+// Package shipping reads the committed log for continuous backup.
 //
-// The [Feed] reads the log's own files, so shipping adds nothing to the path of a send. It delays
-// their truncation, within a bound. For a scrub or a full disk it gives way immediately, and moves the
-// unshipped end of the log into memory.
+// The [Feed] reads the log's own files, so continuous backup adds no work to the path of a send. The
+// feed delays the truncation of log files that are not yet backed up, up to a size limit. When a
+// scrub or a full disk needs the files deleted, the feed allows the truncation immediately, and first
+// copies the entries that are not yet backed up into memory.
 //
-// A new leader's files have the entries that the last one left unshipped. The price of reading them
-// is a second decompression and compression of each entry.
+// After a change of leader, the new leader's log files contain the entries that the previous leader
+// had not backed up. The cost of reading from the files is that each entry is decompressed and
+// compressed a second time.
 //
-// What the feed returns has no content that the state has dropped meanwhile; see blank.go. So a
-// restore cannot stop between a blanked command and its erasure.
+// The feed overwrites (blanks) any content in a command that the state has dropped since it applied
+// the command; see blank.go. A batch that has a blanked command also has the command that erased the
+// content, so a restore cannot stop between the two.
 //
 // The package has no goroutines.
 package shipping

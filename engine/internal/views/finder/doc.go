@@ -1,18 +1,21 @@
 // Package finder searches the objects of one account, or of all, for a text that a user has typed.
 //
-// It keeps no index, and no goroutine outlives a search. Ids, uids, event ids and tags are
-// looked up by key. Names and URLs are matched in a scan of the records, which decodes only their
-// first fields.
+// The package keeps no index, and no goroutine outlives a search. Ids, uids, event ids and tags are
+// looked up by key. Names and URLs are matched in a scan of the records, which decodes only the first
+// fields of each record.
 //
-// A start, a snapshot and an erasure thus need no code for the search, and a send no further write.
-// The price is about 0.1 s for 100,000 applications and as many endpoints.
+// Without an index, startup, snapshots and erasure need no code for the search, and a send needs no
+// additional write. The cost is a scan of about 0.1 s for 100,000 applications and as many endpoints.
 //
-// A text of several words is a name, or else a customer's name around an event id or a tag. The
-// scan then also scores how well the words name each application.
+// A text of several words is either a name, or a customer's name combined with an event id or a tag.
+// For such a text, the scan also scores how well the words match each application.
 //
-// Without an exact hit, the text may be a mark of a request. The key of a source's message is stored
-// only in a hash with its application, so that hash is looked up for each application. The marks of
-// sends have no index, so the newest deliveries are scanned, and a cursor continues with older ones.
+// If nothing matches exactly, the text may be a value by which a sender identifies its request, such
+// as an idempotency key or a label (a "mark" in the code). The key of a message from a source is
+// stored only as a hash of the key and the application, so that hash is looked up for each
+// application. The marks of sends have no index, so the newest deliveries are scanned, and a cursor
+// lets the caller continue with older deliveries.
 //
-// Every step has a bound. A search that reaches one returns what it has found, and names what is left.
+// Every step of a search has a work limit. A search that reaches a limit returns the results so far,
+// and reports what it has not searched.
 package finder

@@ -1,9 +1,10 @@
 // Package history serves the stored messages and attempts of applications.
 //
-// It checks that a message belongs to its application, decrypts payloads and responses, and
-// proposes expunges. The state stores and searches the data. The package starts no goroutines.
+// The package checks that a message belongs to its application, decrypts payloads and responses, and
+// proposes the commands that expunge (erase) their content. The state stores and searches the data.
+// The package starts no goroutines.
 //
-// A search is a bounded scan, because an index of payloads would escape encryption and erasure. It
-// may therefore take several requests, unless the endpoints' indexes narrow it to failed or pending
-// messages.
+// A search of payloads is a bounded scan, because an index would hold payload content that is neither
+// encrypted nor erased with the payload. A search may therefore take several requests, unless it is
+// restricted to failed or pending messages, which the endpoints' indexes can list directly.
 package history

@@ -1,15 +1,16 @@
 // Package trail stores, lists and expires the entries of the audit trail.
 //
-// An entry is a record of its account, and so is replicated, backed up, checked and erased like any
-// other. An index under command.ServerAccount orders the entries of all accounts, for the operator
-// and for retention. The records are attached to the command that makes the change, so the state has
-// both or neither. [Service.Note] records the acts that have no command, such as a backup.
+// An entry is a record of its account, and so is replicated, backed up, checked for damage and erased
+// like any other record. An index under command.ServerAccount orders the entries of all accounts, for
+// the operator's list and for retention. An entry's records are attached to the command that makes
+// the audited change, so the state has either both the change and the entry, or neither.
+// [Service.Note] records the actions that have no command, such as a backup.
 //
-// The service that decides on a change describes it, and the actor travels in the context, so every
-// dialect is covered.
+// The service that makes a change also describes the change, and the context carries the actor. So
+// changes are audited whichever API (Harepost's, Svix's or QStash's) has requested them.
 //
-// The trail needs protocol.Release0_3, and never refuses a change. Until that version is in effect, the
-// entries go to the server's log.
+// Storing entries needs protocol.Release0_3, but the trail never makes a change fail for that reason.
+// Until that version is in effect, the entries are written to the server's text log instead.
 //
 // The engine's runner runs [Service.Tasks]. All methods are safe for concurrent use.
 package trail

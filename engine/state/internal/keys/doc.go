@@ -7,19 +7,20 @@
 //	k account key                   an API key
 //	n account name                  a domain
 //	d account status id             a delivery that is pending or finished within LateAfter
-//	e account status day id         a late delivery, under the day on which it finished
+//	e account status day id         a late delivery (finished after LateAfter), under the day it finished
 //	b account class id              a body that is stored outside its row
 //	c account class day id          the same for a late delivery
 //	q account destination due id n  queued attempt n, due in Unix milliseconds; the value is
 //	                                Target.URLHash (8 bytes), or empty in data of release 979b2cd
-//	i bucket account hash           an idempotency key, under the 6 hours of its first use
+//	i bucket account hash           an idempotency key; the bucket is the 6-hour period of its first use
 //	w account                       the account's wrapped data key; see package seal
-//	t account                       deletion time of an unswept account, zigzag milliseconds
+//	t account                       when an account was deleted, in zigzag milliseconds; kept until
+//	                                the account's data is removed
 //	r account key                   an application, endpoint or other record; see package record
 //	j account job                   a bulk operation
 //	l account destination           a lane's setting; see package lane
 //	u account destination           a lane's backlog: its number of keys under q, and its name
-//	o account hash                  the head of an ordering key
+//	o account hash                  the head of an ordering key: the delivery that may be sent next
 //	p account hash number           a turn: a delivery that waits for an ordering key or a named queue
 //	h account hash                  marks an ordering key that a dead letter blocks
 //	v account name                  a named queue: its settings, its lag and its heads
@@ -27,12 +28,13 @@
 //
 // Capital letters belong to package history.
 //
-// The keys of deliveries begin with the account and sort by time. So a page of a list reads only
-// its own rows, and retention drops one range per account and status. A late delivery has an id far
-// older than its end. Storing it under e ensures that an expired range of d never holds a recently
-// finished delivery.
+// The keys of deliveries begin with the account and sort by id, and therefore by time. So a page of a
+// list reads only the rows that it returns, and retention drops one range per account and status. A
+// late delivery finished long after the time in its id. Storing late deliveries under e ensures that
+// an expired range of d never holds a recently finished delivery.
 //
-// Each status has its own range, so a filter or retention for one status reads no other. The disk
-// queue is per lane rather than per URL, so a host with an id in every path needs no row for each.
-// In return, reading one URL's backlog passes over the entries of the others.
+// Each status has its own range, so a filter or retention for one status reads no rows of another
+// status. The disk queue is per lane rather than per URL, so a host whose URLs each contain a
+// different id needs no separate row for each URL. The cost is that reading one URL's backlog has to
+// skip the entries of the lane's other URLs.
 package keys
