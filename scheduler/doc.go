@@ -1,35 +1,42 @@
-// Package scheduler decides which attempt of which delivery starts next, and
-// when. It is pure: it has no clock, no goroutine, no lock and no I/O. Time is
-// an argument (Done, Recorded and StoredBelow use that of the latest call
-// that had one), and the caller serialises all calls, for instance with one
-// mutex.
+// Package scheduler decides which attempt of which delivery starts next, and when.
+//
+// The package has no clock, no goroutine, no lock and no I/O. The caller passes the current time as
+// an argument. Methods without that argument, such as Recorded and StoredBelow, use the time that was
+// passed most recently. The caller must serialize all calls, for instance with one mutex.
+//
+// An [Item] is one attempt that is waiting or running. A slot is the capacity for one attempt in
+// flight. A pace is a limit on starts per second that the scheduler adapts to a receiver's responses.
 //
 // # Lanes and URLs
 //
-// A lane is one account's traffic to one host (scheme, host and port), or in one flow. Within a
-// lane, each URL has its own queue, ordered by [Position]: due time, delivery, attempt. A response
-// affects only its URL, while a connection failure affects the whole lane. A failing URL therefore
-// does not delay the other URLs of its host.
+// A lane is one account's traffic to one host (scheme, host and port), or with one flow key. Within a
+// lane, each URL has its own queue, ordered by [Position]: due time, delivery, attempt. An HTTP
+// response affects only its URL, while a connection failure affects the whole lane. A failing URL
+// therefore does not delay the other URLs of its host.
 //
-// [Options].URLs bounds the URLs of a lane that have their own state. When a lane is full, a new
-// URL evicts an idle one. If none is idle, further URLs use the lane's shared queue, which has hash
-// 0 and is lane.rest in the code.
+// [Options].URLs bounds how many URLs of a lane have their own state. When a lane is at that limit, a
+// new URL evicts an idle URL. If no URL is idle, further URLs use the lane's shared queue, which has
+// hash 0 and is lane.rest in the code.
 //
 // # Unpaced items
 //
-// The result of an item with [Item].Unpaced says nothing about other items. Such items have a lane
-// of their own beside the key's paced lane; see the type laneID. Its controls count results
-// but limit nothing, and its URLs have no tail. Configured limits, bands and claims apply to both.
+// An item has [Item].Unpaced if its result says nothing about how other items will end. Each
+// [LaneKey] can have two lanes, one for its paced items and one for its unpaced items; see the type
+// laneID. The unpaced lane counts results, but has no circuit breaker, pace or other adaptive limit,
+// and its URLs have no tail (see "Tails"). Configured limits, bands (see "Fairness") and claims (see
+// "Claims") apply to both lanes.
 //
-// QStash's messages are unpaced: each result concerns one job, so they must pass the breaker of
-// sends to the same URL. The disk queue does not mark them, so the data of release 0.3.0 needs no
-// migration. The price is that an account with QStash's keys reads the row of each attempt in a
-// page, and scans its backlog twice after a start.
+// QStash messages are unpaced: each result concerns only one job, so these messages must bypass the
+// circuit breaker that ordinary sends to the same URL have opened. The disk queue does not mark
+// unpaced items, so the data of release 0.3.0 needs no migration. The cost falls on accounts that
+// have QStash signing keys: reading a page of their disk queue also reads the row of each attempt,
+// and their backlog is scanned twice after a start.
 //
 // # Memory and disk
 //
-// The caller stores each lane's queue on disk. The scheduler holds only the head of each URL's
-// part, so memory use depends on the number of active URLs and not on the backlog.
+// The caller stores each lane's queue on disk. The scheduler holds only the first items of each URL
+// in memory (the URL's head), so memory use depends on the number of active URLs and not on the
+// backlog. It reads further items from disk in pages, from the URL's cursor diskNext on.
 //
 //	        diskNext
 //	           |
@@ -37,23 +44,25 @@
 //	  loaded   |  on disk; loaded only if not yet stored
 //	  or busy  |
 //
-// An in-memory item, as in package state, becomes a stored item when StoredBelow passes its log
-// entry. It may be missing from the disk queue until then, so it stays loaded at any position.
-// All items before diskNext are loaded or busy. Items at or past diskNext are not started until
-// a page has filled the gap before them, except for first attempts that are already loaded.
-// These rules follow:
+// An in-memory item is an item that may not be on disk yet, like an in-memory delivery in package
+// state. A stored item is known to be on disk. An in-memory item becomes a stored item when the
+// watermark, the index passed to StoredBelow, passes the item's log entry. Until then the item may be
+// missing from the disk queue, so it stays loaded whatever its position. All items before diskNext
+// are loaded or busy (see "Item states"). Items at or past diskNext are not started until a page has
+// filled the gap before them, except for first attempts that are already loaded. These rules follow:
 //
 //   - A stored item at or past diskNext is dropped from memory and read back later.
-//   - If a head exceeds Options.HeadItems stored items, the last are dropped,
-//     and diskNext becomes the first of these.
-//   - Under memory pressure, a stored item that is due much later is left to the disk.
-//   - An item becomes stored when the watermark passes it, and is then dropped
-//     in the same way, a bounded number of items per call.
-//   - When few stored items are left and diskNext is due, the URL asks for a page.
+//   - If a head exceeds Options.HeadItems stored items, its last items are dropped from memory, and
+//     diskNext moves back to the first dropped item.
+//   - Under memory pressure, a stored item that is due much later is dropped from memory.
+//   - When an in-memory item becomes a stored item, it is dropped from memory by the same rules. Each
+//     call processes a bounded number of such items.
+//   - When few stored items are left in memory and the item at diskNext is due, the URL requests a
+//     page.
 //
 // Memory thus holds the in-memory items, the busy items, and at most HeadItems stored items per URL
-// (fewer as memory fills, see Options.MemoryItems), plus the tails of failing URLs. The caller
-// bounds the in-memory items by keeping the disk close behind its log.
+// (fewer as memory fills, see Options.MemoryItems), plus the tails of failing URLs. The caller bounds
+// the number of in-memory items by writing them to disk soon after they enter its log.
 //
 // # Item states
 //
@@ -61,10 +70,11 @@
 //	          ▲                                                            │
 //	          └──────────────────────Add of the retry──────────────────────┘
 //
-// Done frees the slot immediately. The item stays busy, which keeps its disk entry from being
-// started again, until Recorded reports that the result is applied. A cancelled delivery is
-// Recorded without an attempt. Calls that do not match an item's state, such as Done for an item
-// that is not in flight, are safely ignored.
+// An item is busy while it is in flight or unrecorded. Done frees the slot immediately. The item
+// stays busy until Recorded reports that the result is applied, which keeps the item's entry in the
+// disk queue from being started again. For a cancelled delivery, the caller calls Recorded without an
+// attempt. Calls that do not match an item's state, such as Done for an item that is not in flight,
+// are safely ignored.
 //
 // # Pages
 //
@@ -72,103 +82,121 @@
 // snapshot taken after NextPage, and passes the result to AddPage. Other calls may run in between.
 // Two rules keep an item from being lost or started twice:
 //
-//   - While a page is being read, the URL drops nothing and its diskNext stays: an item
-//     added now may be too late for the snapshot, and AddPage will move
-//     diskNext past it.
-//   - AddPage skips items that are in memory or busy, and items that were Recorded
-//     during the read, which an older snapshot still shows.
+//   - While a page is being read, the URL drops no item from memory and its diskNext does not move.
+//     An item that is added during the read may be missing from the snapshot, and AddPage will move
+//     diskNext past that item.
+//   - AddPage skips items that are in memory or busy. It also skips items that were Recorded during
+//     the read, which an older snapshot still shows.
 //
-// The shared queue reads on behalf of all URLs: its pages contain every delivery of the lane from
-// its diskNext on, and each is routed to its URL. This is how the URLs of a backlog are discovered
-// after a restart. A URL with enough items in memory records its own diskNext and later reads its
-// own pages. If its items turn out to be sparse, it returns to the shared cursor. One scan of a
-// long queue thus serves all URLs, and one URL's backlog does not hide the deliveries of another.
+// The shared queue reads on behalf of all URLs: its pages contain every delivery of the lane from its
+// diskNext on, and each delivery is routed to its URL. This is how the URLs of a backlog are
+// discovered after a restart. A URL with enough items in memory records its own diskNext and later
+// reads its own pages. If that URL's items turn out to be sparse in the lane's queue, the URL returns
+// to using the shared queue's cursor. One scan of a long queue thus serves all URLs, and one URL's
+// backlog does not hide the deliveries of another URL.
 //
-// The page size doubles, up to Options.PageItems, if the next page is needed within half a second.
-// It halves after five seconds without a read. No page is read for a delayed URL, except for its
-// tail.
+// The page size doubles, up to Options.PageItems, if the next page is needed within half a second. It
+// halves after five seconds without a read. No page is read for a URL that a limit currently delays,
+// except to fill the URL's tail.
 //
 // # Tails
 //
-// While a URL's breaker is open, or none of its attempts has succeeded for three seconds, its oldest
-// deliveries may be the cause. The URL then has a tail: its newest due first attempts, which stay in
-// memory even past diskNext. Three of four starts come from the tail, until one from the head
-// succeeds. A page request with Before reads the disk queue backwards to fill the tail.
+// If a URL's circuit breaker is open, or none of its attempts has succeeded for three seconds, the
+// cause may be that the receiver cannot process the oldest deliveries. The scheduler then also tries
+// the newest deliveries. The URL's tail is the set of its newest due first attempts, which stay in
+// memory even past diskNext. Three of every four starts come from the tail, until an attempt from the
+// head of the queue succeeds. To fill the tail, a page request with the field Before reads the disk
+// queue backwards.
 //
-// A new item in the tail shortens the wait for the next probe, and may start beside attempts that
-// hang. After [Erred], an open breaker stops only retries and replays, see also the type blame.
+// A new item in the tail shortens the wait for the breaker's next probe, and may start even while
+// hanging attempts occupy the URL's slots. If the failures have the verdict [Erred] (status 500), an
+// open breaker stops only retries and replays; see also the type blame.
 //
-// The tail needs no second index, and no knowledge of payloads or event types. Its price is more
-// probes at a dead URL that still gets deliveries. First attempts continue after a prompt 500
-// because the receiver is alive, and only an attempt shows whether it can process a delivery. An
-// outage with 500s thus costs each delivery one attempt.
+// The tail needs no second index, and no knowledge of payloads or event types. Its cost is more
+// probes to a dead URL that still gets new deliveries. First attempts continue after a fast 500
+// response because the receiver is alive, and only an attempt shows whether the receiver can process
+// a given delivery. An outage with 500 responses thus costs each delivery one attempt.
 //
 // # Fairness
 //
 // A URL is ready if it has a due item in memory and no limit delays it. Start-time fair queueing
 // picks the account, then the lane, then the URL that has used the least worker time. An attempt is
-// charged the URL's average latency when it starts, and the difference when it ends. Two accounts
-// that are always ready thus get the same worker time, to within one attempt each, regardless of
-// their number of URLs or their backlog. Counting attempts instead would favour slow receivers,
-// since one takes a millisecond and another half a minute.
+// charged the URL's average latency when it starts, and the difference from its real duration when it
+// ends. Two accounts that are always ready thus get the same worker time, to within one attempt each,
+// regardless of their number of URLs or their backlog. Counting attempts instead of time would favour
+// slow receivers, since an attempt takes a millisecond at one receiver and half a minute at another.
 //
-// Fair turns do not help once hanging attempts hold every slot. So URLs fall into three bands, each
-// with its own fair queue and a cap on its share of Options.Slots. Fast URLs may use all slots,
-// unknown URLs half, and slow or failing URLs a quarter. The last two together may use three
-// quarters, so fast URLs find a slot however many attempts hang.
+// Fair queueing does not help once hanging attempts occupy every slot. So URLs are divided by speed
+// into three classes, called bands. Each band has its own fair queue and a cap on its share of
+// Options.Slots. Fast URLs may use all slots, URLs of unknown speed half of the slots, and slow or
+// failing URLs a quarter. The last two bands together may use three quarters, so fast URLs find a
+// slot however many attempts hang.
 //
 // Within a URL, first attempts get four of every seven starts, retries two and replays one.
 //
 // # Long attempts
 //
-// No timeout tells how long an attempt will take: under /v2 each may take 15 minutes, and most take
-// milliseconds. So attempts are sorted by their age. After ExpectLong, one that outlasts
-// [LongAfter] frees its slot and takes one of Options.LongSlots. If its account has its share of
-// those, Evicted returns it, and the caller ends it. The slots above thus turn over within
-// LongAfter, whatever receivers do. A URL with mostly or many long attempts is in a fourth band,
-// which starts them in long slots and so loses none.
+// An attempt's timeout does not predict its duration: under the /v2 API each attempt may take 15
+// minutes, and most take milliseconds. So attempts are classified by how long they have been running.
+// The caller marks an attempt with a long timeout by calling ExpectLong. If that attempt runs for
+// longer than [LongAfter], it frees its ordinary slot and takes one of Options.LongSlots. If its
+// account already has its full share of the long slots, Evicted returns the attempt, and the caller
+// ends it. Ordinary slots thus become free within LongAfter, whatever receivers do. A URL whose
+// attempts are mostly long, or that has many long attempts, is in a fourth band. That band starts
+// attempts directly in long slots, so none of them is evicted.
 //
-// Such a URL is not throttled for being late: a late attempt counts as a success for its pace, only
-// failures give it a tail, and an attempt that becomes long closes its breaker. Refusals
-// beside long attempts limit only its concurrency, see the type jobLimit.
+// A URL that expects long attempts is not throttled for responding slowly. An attempt that is still
+// running after three seconds counts as a success for the URL's pace. Only failures give the URL a
+// tail, and an attempt that outlasts LongAfter closes the URL's breaker. If the receiver refuses
+// requests while long attempts are running, only the URL's concurrency is limited; see the type
+// jobLimit.
 //
 // # Claims
 //
-// Only a delivery's record has its payload's size and its lane's group, such as an application. The
-// caller reads it after Next, and passes a [Claim] to Admit. A group may use half of each limit on
-// slots, and payloads share Options.PayloadBytes, see the type payloadLedger. A group's payloads can
-// also have a pace. After a refusal the caller calls Defer, and the item waits without a slot until
-// its claim fits. So does an item whose TLS handshake would wait too long for the CPU, or whose attempt
-// has failed in an outage of the server's proxy, resolver or sockets. Its URL then waits for an offer.
+// A [Claim] is what an attempt needs besides its slot: memory for its payload, and a slot of its
+// lane's group. A group is a set of lanes with one owner, such as the endpoints of an application.
+// The disk queue stores neither the payload size nor the group; only the delivery's record does. So
+// the caller reads the record after Next, and passes a Claim to Admit. A group may use half of each
+// limit on slots, and all payloads share Options.PayloadBytes; see the type payloadLedger. A group's
+// payloads can also be limited in bytes per second.
 //
-// Adding the size and the group to the disk queue would change stored data. The price of claiming
-// late is a second read of the row after a refusal; a small send makes no claim. The claim also
-// brings the group's rate, so changing that writes one record, and a start reads no application.
+// If Admit refuses the claim, the caller calls Defer, and the item waits without a slot until its
+// claim fits. The caller also defers an item whose TLS handshake would wait too long for the CPU, and
+// an item whose attempt has failed in an outage of the server's proxy, resolver or sockets. In these
+// two cases the item's URL starts nothing until the scheduler lets it try again, which is called an
+// offer.
 //
-// The scheduler is not told when an outage ends. It makes offers to a few URLs a second, and each
-// success releases several more. That also notices expired sends and changed URLs, and costs a few
-// reads a second during the outage.
+// Adding the payload size and the group to the disk queue would change the stored format. The cost of
+// claiming after Next is a second read of the row after a refused claim; a send with a small payload
+// makes no claim. The claim also carries the group's rate limit, so changing that limit writes only
+// one record, and startup reads no application.
+//
+// The scheduler is not notified when an outage ends. It makes offers to a few URLs each second, and
+// each success causes offers to several more URLs. These trials also detect sends that have expired
+// and URLs that have changed, and cost a few reads a second during the outage.
 //
 // # Limits
 //
-// SetLimits and SetURLLimits configure rate, [Quota], parallelism and pauses, which persist without
-// traffic, as does a quota's usage.
-// All other limits adapt to the results passed to Done, see the type control. A lane has at most
-// Options.LaneConcurrency attempts in flight, besides some that hang, see laneLimit. If several
-// URLs are active, each leaves some of these slots to the others, see shareOfFree. Suspend pauses
-// an account: its deliveries stay queued, and its running attempts finish. WaitingForItem explains
-// why an item is waiting. Lane, Lanes and URLs return the state, including [Crowding], and
-// NextEvent reports breaker changes.
+// SetLimits and SetURLLimits configure the rate, the [Quota], the parallelism and pauses. These
+// settings, and a quota's usage, are kept even while there is no traffic. All other limits adapt to
+// the results passed to Done; see the type control. A lane has at most Options.LaneConcurrency
+// attempts in flight, not counting a bounded number of hanging attempts; see laneLimit. If several
+// URLs of a lane are active, each URL leaves some of the lane's slots to the other URLs; see
+// shareOfFree. Suspend pauses an account: its deliveries stay queued, and its running attempts
+// finish. WaitingForItem explains why an item is waiting. Lane, Lanes and URLs return the current
+// state, including [Crowding], and NextEvent reports changes of circuit breakers.
 //
-// A refusal does not say whether a limit or chance has caused it, so the type pacer compares the
-// share of refusals at two paces. With Retry-After each refusal costs a pause, and the rate is
-// computed from two runs between pauses instead; see measureBucket. A needless delay is worse than a
-// refusal, which is retried. So a few failures begin no pace, and a pace expires with its evidence.
-// Latency bounds the concurrency, see the type queueing. A URL that responds only with 429 has a
-// retryHold.
+// When a receiver refuses a request, the response does not show whether the cause is a rate limit or
+// a random failure. So the type pacer compares the fraction of refused requests at two different
+// paces. If the receiver sends Retry-After, each refusal costs a pause. The receiver's rate is then
+// computed instead from the requests that it accepted in two intervals between pauses; see
+// measureBucket. A needless delay is worse than a refused request, which is retried. So a few
+// failures do not start pacing, and a pace expires when no recent refusal supports it. Rising latency
+// limits the concurrency; see the type queueing. If a URL responds only with 429, its retries are
+// delayed; see the type retryHold.
 //
-// The state of an idle URL is kept for a minute, or ten if its breaker is open or its lane is
-// failing. At most Options.IdleLanes idle URLs are kept.
+// The state of an idle URL is kept for a minute, or for ten minutes if its breaker is open or its
+// lane is failing. At most Options.IdleLanes idle URLs are kept.
 //
 // # Wheels
 //
@@ -182,25 +210,26 @@
 //
 //	s := New(Options{})
 //	s.Restore(...)                           // at start, for each lane with a queue on disk
-//	s.Add(...), s.StoredBelow(...)           // as the log is applied, and written to disk
-//	for d, ok := s.Next(now); ok; ...        // while there are workers
-//	s.Done(..., Ended{...}, now)             // as attempts end: how, and how long they took
-//	s.Recorded(...); s.Add(...)              // as that is applied, and retried
-//	for p, ok := s.NextPage(); ok; ...       // while there are readers: s.AddPage(p, ...)
+//	s.Add(...), s.StoredBelow(...)           // as log entries are applied, and then written to disk
+//	for d, ok := s.Next(now); ok; ...        // while workers are free
+//	s.Done(..., Ended{...}, now)             // when an attempt ends, with its result and duration
+//	s.Recorded(...); s.Add(...)              // when the result is applied; Add queues the retry
+//	for p, ok := s.NextPage(); ok; ...       // while readers are free; then s.AddPage(p, ...)
 //	s.Wake(now); at, ok := s.NextWake()      // then sleep until at
 //
-// Suspend, Resume, Forget and SetURLLimits scan all URLs, and Lanes scans the requested number.
-// Every other call is O(log n) in the items of the URL, the URLs of the lane, the lanes of the
-// account, or the accounts. Work caused by time or by the watermark is done in bounded steps, with
-// two exceptions that cost tens of nanoseconds per URL: a higher-level wheel slot cascades as a
-// whole, and a backward clock step expires all URLs. Filling a tail visits the URL's items in memory,
-// and OldestDue the URLs with deferred items.
-// Memory is kept at its peak, after which nothing is allocated per item of a healthy URL.
+// Suspend, Resume, Forget and SetURLLimits scan all URLs, and Lanes scans as many URLs as the caller
+// requests. Every other call is O(log n) in the items of the URL, the URLs of the lane, the lanes of
+// the account, or the accounts. Work that the passage of time or the watermark causes is done in
+// bounded steps, with two exceptions that cost tens of nanoseconds per URL: a higher-level wheel slot
+// cascades as a whole, and a backward clock step expires the timers of all URLs. Filling a tail
+// visits all of the URL's items in memory, and OldestDue visits all URLs that have deferred items.
+// The scheduler never releases memory. Once it has reached its peak size, it allocates nothing per
+// item of a healthy URL.
 //
 // [Backoff] computes when a failed delivery is due again.
 //
 // # Not for other programs
 //
-// This package is a part of the server that earlier releases exported. Its released names stay, but
-// programs should use only the packages that docs/embedding.md offers.
+// This package is internal to the server, but earlier releases exported it. Its released names are
+// kept for compatibility. Other programs should use only the packages that docs/embedding.md lists.
 package scheduler

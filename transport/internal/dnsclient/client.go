@@ -1,9 +1,9 @@
 // Package dnsclient is a stub resolver (RFC 1034 section 5.3.1) for address and TXT records.
 //
-// Unlike net.Resolver, it returns TTLs, and it applies the search list only to local names. It
-// ignores packets that do not match the query and bounds the size of every result. It has no
-// cache. A check runs two goroutines, and so does an address lookup that its first two responses do
-// not settle. They end before it returns.
+// Unlike net.Resolver, the client returns TTLs, and applies the search list only to local names. It
+// ignores packets that do not match the query, and bounds the size of every result. It has no cache.
+// [Client.Check] runs two goroutines. So does an address lookup, if the first responses to its A and
+// AAAA queries are not final. The goroutines end before the call returns.
 package dnsclient
 
 import (
