@@ -23,7 +23,8 @@
 //  2. Call Membership.Form, which returns once the node belongs to a cluster.
 //  3. Call [NewNode] with a raft transport over the StreamLayer, the Membership, and a Config.Begin
 //     that calls Identity.Found.
-//  4. Open the engine with the node as its replica. That greets the other nodes and starts raft.
+//  4. Open the engine with the node as its replica. Opening exchanges a hello with the other nodes
+//     and starts raft.
 //  5. Call Membership.Start with [Node.Consensus].
 //
 // To stop, close the Membership and then the engine, which closes the node and its transport.
@@ -35,9 +36,10 @@
 // time, provided that the clocks run at roughly the same rate. The first failure of the log is
 // permanent: the node acknowledges nothing more, and the process should exit.
 //
-// The term matters because a leader may lose and regain leadership between checking a key and
-// proposing the send. Certain rests on a lease: a follower grants no vote for one election timeout
-// after it hears from the leader, which relies on a majority's responses for half that time.
+// The term check is needed because a leader may lose and regain leadership between checking an
+// idempotency key and proposing the send. Certain is based on a leader lease. A follower grants no
+// vote for one election timeout after it hears from the leader. So after a majority has responded,
+// the leader can assume for half an election timeout that no other leader exists.
 //
 // # Workarounds
 //
@@ -50,7 +52,7 @@
 //	transport.go                   closed connections
 //	internal/logstore/snapshot.go  snapshots that are sent in a loop
 //
-// This fails when an upgrade makes one obsolete:
+// These tests fail when an upgrade of hashicorp/raft makes a workaround obsolete:
 //
 //	go test ./raftstore -run 'RaftStill|RestartedVoter'
 //
@@ -62,6 +64,6 @@
 //
 // # Not for other programs
 //
-// This package is a part of the server that earlier releases exported. Its released names stay, but
-// programs should use only the packages that docs/embedding.md offers.
+// This package is internal to the server, but earlier releases exported it. Its released names are
+// kept for compatibility. Other programs should use only the packages that docs/embedding.md lists.
 package raftstore

@@ -6,7 +6,7 @@
 //	log.Start()
 //	err = log.Append(wal.Entry{...})   // does not block; Committed reports when it is durable
 //	err = log.TruncateFront(flushed+1) // once the state no longer needs them
-//	err = log.Scrub(ctx, release)      // the same, and no file keeps their bytes
+//	err = log.Scrub(ctx, release)      // truncates too, and removes the entries' bytes from every file
 //	e, err := log.Cursor().Read(i)     // any entry; fastest in sequence
 //	err = log.Close()
 //
@@ -16,19 +16,21 @@
 // and bytes. Entries are committed in append order, without gaps. Of the uncommitted entries, a
 // crash keeps some prefix.
 //
-// Open never skips damage. It either recovers the whole log or fails with the file and offset. It
-// drops only a torn tail, the remains of the last, unacknowledged write. It can tell the two apart
-// because one write is outstanding at a time and each frame records how far the segment was synced.
-// A bad frame is damage if a later frame records it as synced, if it is not in the newest segment,
-// or if the state has applied its entries (AppliedIndex). Only damage to the very last frame looks
-// like a torn tail, so an idle log writes a mark frame after its last commit.
+// Open never skips corrupt data. It either recovers the whole log or fails with the file and offset.
+// It drops only a torn tail: the remains of the last, unacknowledged write. Open can tell corruption
+// from a torn tail because only one write is outstanding at a time, and each frame records how far
+// the segment was synced. A bad frame is corrupt if a later frame records it as synced, if it is not
+// in the newest segment, or if the state has applied its entries (AppliedIndex). Only corruption of
+// the very last frame looks like a torn tail. So an idle log writes a mark frame, which has no
+// entries, after its last commit, to record that the commit was synced.
 //
 // The first failed write, sync, allocation or directory operation fails the log permanently
 // (ErrFailed). There is no retry, because the kernel may report success the second time although it
 // has dropped the data. Queued entries may or may not be on disk. The next Open copies all entries
-// after the last proven sync into a new, synced segment before it trusts them. It does so even
-// without the failure marker (the file DIR.FAILED beside the log's directory), because a failing
-// disk may lose the marker, and the tail is at most one commit long.
+// after the last sync that is known to have succeeded into a new, synced segment before it trusts
+// them. Open makes this copy even if there is no failure marker (the file DIR.FAILED beside the log's
+// directory), because a failing disk may lose the marker, and the copied tail is at most one commit
+// long.
 //
 // The log makes one assumption about the disk: if power fails while a sector is rewritten, the
 // bytes that the write leaves unchanged are preserved.
@@ -79,6 +81,6 @@
 //
 // # Not for other programs
 //
-// This package is a part of the server that earlier releases exported. Its released names stay, but
-// programs should use only the packages that docs/embedding.md offers.
+// This package is internal to the server, but earlier releases exported it. Its released names are
+// kept for compatibility. Other programs should use only the packages that docs/embedding.md lists.
 package wal

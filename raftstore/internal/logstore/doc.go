@@ -6,7 +6,7 @@
 //	s, err := OpenStore(dir, StoreOptions{WAL: ..., Failed: ...})
 //	err = s.Replay(applied+1, apply) // optional, before raft starts
 //	s.Start()
-//	s.Hold(flushed + 1)              // repeat after each flush of the state
+//	s.Hold(flushed + 1)              // keep the entries from this index on; repeat after each flush of the state
 //	err = s.Align(snapshot.Index, snapshot.Term)
 //	r, err := raft.NewRaft(config, fsm, s, s, snapshots, transport)
 //	s.Installed(index, term)         // before each restore of a received snapshot

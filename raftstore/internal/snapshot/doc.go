@@ -1,8 +1,9 @@
 // Package snapshot stores raft snapshots and streams them between nodes.
 //
-// A local snapshot consists only of metadata, because the engine's state is already durable. To
-// send it, the store takes a checkpoint of the current state. That may be ahead of the snapshot;
-// the entries in between are committed, and the receiver skips them.
+// A local snapshot consists only of metadata, because the engine's state is already durable. To send
+// a snapshot, the store takes a checkpoint of the current state. The checkpoint may include entries
+// after the snapshot's index. Those entries are committed, and the receiving node skips them when
+// raft replicates them again.
 //
 // [OpenSnapshots] opens a directory with this layout:
 //
