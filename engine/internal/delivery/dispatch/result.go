@@ -16,32 +16,33 @@ import (
 	"github.com/harepost/harepost/scheduler"
 )
 
-// An attemptResult holds the result of an attempt until its record is applied.
+// An attemptResult holds the result of an attempt until the attempt's record is applied.
 type attemptResult struct {
-	by      *Dispatcher // made the attempt
-	cmd     []byte      // the record; the state keeps no reference to it
+	by      *Dispatcher // the dispatcher that made the attempt
+	cmd     []byte      // the command that records the attempt; the state does not retain it, but see reported
 	lane    scheduler.LaneKey
 	url     uint64 // Target.URLHash
 	id      delivery.ID
 	number  uint32
 	outcome delivery.Outcome
-	urgent  bool // deliveries with the same ordering key or queue may be waiting for the record
-	unpaced bool // as in its profile
-	paid    bool // see attempter.isPaid
+	urgent  bool // later deliveries of the same ordering key or queue may be waiting for the record
+	unpaced bool // Profile.Unpaced of the delivery
+	paid    bool // the attempt is charged to a customer's budget; see attempter.isPaid
 
-	ofCustomer bool // it is a message to a customer's endpoint
+	ofCustomer bool // the delivery is a message to a customer's endpoint
 
-	withheld bool // a script or a filter has canceled the request, which is no failure
-	filtered bool // the filter has
+	withheld bool // the endpoint's script or filter has canceled the request; this is not a failure
+	filtered bool // the endpoint's filter has canceled the request; implies withheld
 
-	webhooks [][]byte // commands of the operational webhooks about the attempt
+	webhooks [][]byte // the commands that create operational webhooks about the attempt
 
-	reported  bool // cmd has callbacks, and so the state may refer to it
-	truncated bool // they lack a part of a body
-	large     bool // it has a place in Dispatcher.largeReports
+	reported  bool // cmd contains callbacks, so the state may retain it and it must not be reused
+	truncated bool // a request or response body in the callbacks was truncated
+	large     bool // the result holds a slot of the semaphore Dispatcher.largeReports
 }
 
-// encode returns the record of an attempt that gives its delivery the status.
+// encode returns the result of an attempt, with the command that records the attempt. status is the
+// status that the delivery has after the attempt.
 func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, status delivery.Status) *attemptResult {
 	if w.span != nil {
 		w.endTrace(made, status)
@@ -62,7 +63,9 @@ func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, statu
 	if len(w.warnings) > 0 && !w.opts.Core.Space.IsShort() {
 		made.Warnings = w.warnings
 	}
-	if w.route.app != nil && !done.filtered { // without a URL, the message's history gets no attempt
+	// The message's history stores an attempt only if the command has a URL. A filtered message gets no
+	// URL, so that the history shows no attempt.
+	if w.route.app != nil && !done.filtered {
 		c.URL, c.Response = w.ownURL(), w.splitResponse(made)
 	}
 	if w.script.sent != nil && w.refusal == nil {
@@ -87,11 +90,11 @@ func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, statu
 	return done
 }
 
-// maxRowResponseBytes is how much of a failure's response the row of a delivery keeps.
+// maxRowResponseBytes is how much of a failed attempt's response body the delivery's row keeps.
 const maxRowResponseBytes = 4 << 10
 
-// splitResponse returns the response for the history of a message. It leaves as much in made as the
-// row of a send would keep.
+// splitResponse returns the response body to store in the history of a message. In made, it leaves only
+// as much of the body as the row of a send would keep.
 func (w *attempter) splitResponse(made *delivery.Attempt) []byte {
 	if w.opts.Core.Space.IsShort() || !w.affordsResponse(made) {
 		cutResponse(made, space.ResponseBytes)
@@ -108,19 +111,20 @@ func (w *attempter) splitResponse(made *delivery.Attempt) []byte {
 	return whole
 }
 
-// isPaid reports whether a customer has asked for the current attempt. A resend of release 0.2.0
-// does not store who has, and counts as a customer's.
+// isPaid reports whether a customer has requested the current attempt, which is then charged to the
+// customer's budget. A resend that release 0.2.0 stored does not record its requester, and counts as
+// requested by a customer.
 func (w *attempter) isPaid() bool {
 	resends := &w.found.Row.Resends
 	return resends.Waiting > 0 && resends.ByCustomer || w.record.Message.Manual
 }
 
-// affordsResponse charges a long response to the customer who has chosen the endpoint or asked for
-// the attempt. It returns false if the budget is spent.
+// affordsResponse charges a long response to the customer's budget, if the customer has chosen the
+// endpoint or requested the attempt. It returns false if the budget is exhausted.
 func (w *attempter) affordsResponse(made *delivery.Attempt) bool {
 	n := len(made.ResponseBody)
 	if made.Outcome != delivery.OutcomeDelivered {
-		n += min(n, maxRowResponseBytes) + 2*len(made.ResponseHeaders) // in the row and in the history
+		n += min(n, maxRowResponseBytes) + 2*len(made.ResponseHeaders) // both the row and the history store a failure
 	}
 	ep := w.route.endpoint
 	if n <= 2*space.ResponseBytes || ep == nil || !ep.ByCustomer && !w.isPaid() {
@@ -145,7 +149,7 @@ func cutText(text []byte, maxBytes int) []byte {
 	return text[:n]
 }
 
-// attemptResults saves an allocation for each attempt.
+// attemptResults is a pool of results, which saves an allocation for each attempt.
 var attemptResults = sync.Pool{New: func() any { return new(attemptResult) }}
 
 // maxPooledCommandBytes bounds the buffer that a pooled attemptResult keeps. A record that includes

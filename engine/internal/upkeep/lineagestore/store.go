@@ -1,9 +1,12 @@
-// Package lineagestore stores which backup timeline the data belongs to, and whether the server is a copy.
+// Package lineagestore stores the lineage: the backup timeline that the data belongs to, and whether
+// the server is a copy. A copy is a server that does not deliver, because it was restored for
+// inspection or because another server with the same data may be running.
 //
-// The lineage is a replicated record, so all nodes of a cluster agree on it. A restore cannot write to
-// the log, so it leaves the new lineage in a file. That file counts until the first leader has committed
-// the record, and until then an earlier release can still open the data. The rest of the engine reads
-// the current value from the core. The package starts no goroutines.
+// The lineage is a replicated record, so all nodes of a cluster agree on it. A restore cannot write
+// to the log, so it writes the new lineage to a file. That file overrides the record until the first
+// leader has committed the new lineage. Until that commit, an earlier release can still open the
+// data. The rest of the engine reads the current lineage from the core. The package starts no
+// goroutines.
 package lineagestore
 
 import (
@@ -33,11 +36,12 @@ type Options struct {
 	FS       vfs.FS
 	StateDir string
 
-	// ChecksOriginal means that the program checks whether a restored server's original still runs, and
-	// calls FinishCheck. Without it, a restored server is active immediately.
+	// ChecksOriginal means that, after a restore, the program checks whether the original server (the
+	// server that made the backup) is still running, and then calls FinishCheck. Without
+	// ChecksOriginal, a restored server is active immediately.
 	ChecksOriginal bool
 
-	// Activated is called when a copy has become active.
+	// Activated is called when the server stops being a copy and may start to deliver.
 	Activated func()
 }
 
@@ -48,13 +52,13 @@ type Store struct {
 
 	changing sync.Mutex // held from reading the lineage until its change is applied
 
-	mu              sync.Mutex       // guards the rest
-	current         lineage.Lineage  // from the state or the file
-	restored        *lineage.Lineage // from the file, until the state has it
+	mu              sync.Mutex       // guards the fields below
+	current         lineage.Lineage  // from the restore's file if there is one, else from the state
+	restored        *lineage.Lineage // from the restore's file; nil once the state has that lineage
 	checksSuccessor bool             // this node is in the mode lineage.CheckingSuccessor
 }
 
-// New returns a Store. It needs Load before any other call.
+// New returns a Store. Load must be called before any other method.
 func New(c *core.Core, o Options) *Store { return &Store{core: c, opts: o} }
 
 func (s *Store) file() string { return s.opts.FS.PathJoin(s.opts.StateDir, lineage.FileName) }
@@ -89,7 +93,7 @@ func (s *Store) readFile() (*lineage.Lineage, error) {
 	return l, nil
 }
 
-// Stored returns the lineage in a state.
+// Stored returns the lineage record of a state, or the zero lineage if the state has no such record.
 func Stored(st *state.State) (lineage.Lineage, error) {
 	value, err := st.Records().Get(command.ServerAccount, record.Lineage.Key())
 	if err != nil || value == nil {
@@ -98,11 +102,13 @@ func Stored(st *state.State) (lineage.Lineage, error) {
 	return record.Lineage.Decode(value, nil)
 }
 
-// Reload follows a change of the server's records. Only the applier may call it.
+// Reload reads the lineage again after the server's records have changed. Only the applier may call it.
 func (s *Store) Reload(st *state.State) error {
 	l, err := Stored(st)
 	if _, damaged := state.DamagedFile(err); damaged && st.Protocol() < protocol.Release0_4 {
-		err = nil // there is no such record, and damage does not prevent a start
+		// A state below this protocol version has no lineage record, so a damaged file need not prevent
+		// startup.
+		err = nil
 	}
 	if err != nil {
 		return fmt.Errorf("read the lineage, which says whether this server is a copy: %w", err)
@@ -110,7 +116,9 @@ func (s *Store) Reload(st *state.State) error {
 	s.update(func() {
 		if s.restored != nil && s.restored.RestoredAt.Equal(l.RestoredAt) {
 			s.restored = nil
-			_ = s.opts.FS.Remove(s.file()) // a later start would ignore it too
+			// The state has the restored lineage now. If the removal fails, a later start ignores the
+			// file for the same reason.
+			_ = s.opts.FS.Remove(s.file())
 		} else if s.restored != nil {
 			l = *s.restored
 		}
@@ -119,20 +127,21 @@ func (s *Store) Reload(st *state.State) error {
 	return nil
 }
 
-// CheckForSuccessor makes this node a copy until FinishCheck, if lookup finds a successor. A new
-// leader calls it before its first delivery.
+// CheckForSuccessor makes this node a copy until FinishCheck, if lookup finds a successor. A successor
+// is a server that was restored from this server's backup, and became active while this server was
+// down. A new leader calls CheckForSuccessor before its first delivery.
 func (s *Store) CheckForSuccessor(storeID string, lookup lineage.SuccessorLookup) {
 	if l := s.Current(); l.Mode == lineage.Active && lookup(storeID, l.ID) {
 		s.update(func() { s.checksSuccessor = true })
 	}
 }
 
-// update runs change under the lock, and gives the resulting lineage to the core.
+// update runs change while it holds s.mu, and publishes the resulting lineage in the core.
 func (s *Store) update(change func()) {
 	s.mu.Lock()
 	change()
 	l, wasCopy := s.current, s.core.IsCopy()
-	if l.Mode != lineage.Active { // the result is committed
+	if l.Mode != lineage.Active { // the check's result has been committed, so the check is over
 		s.checksSuccessor = false
 	}
 	if s.checksSuccessor {
@@ -154,20 +163,24 @@ func (s *Store) EndSuccessorCheck() (wasChecking bool) {
 // Current implements lineage.Store.
 func (s *Store) Current() lineage.Lineage { return *s.core.Lineage() }
 
-// Task returns the leader's task, which repeats a failed Adopt.
+// Task returns the leader's task that retries Adopt after a failure.
 func (s *Store) Task() runner.Task {
 	return runner.Task{Name: "restore", Every: time.Minute, Leader: true, Step: func(ctx context.Context) (runner.Next, error) {
-		if err := s.Adopt(ctx); err != nil { // soon, because the nodes that join meanwhile do not know the lineage
+		// Retry a failure soon, because nodes that join the cluster before the commit do not know the
+		// lineage.
+		if err := s.Adopt(ctx); err != nil {
 			return runner.In(100 * time.Millisecond), err
 		}
 		return runner.Idle, nil
 	}}
 }
 
-// Adopt commits the lineage that a restore has left in its file, if there is one.
+// Adopt commits the lineage that a restore has written to its file, if there is such a file.
 func (s *Store) Adopt(ctx context.Context) error {
 	return s.change(ctx, func(l *lineage.Lineage) *audit.Entry {
-		if l.Mode == lineage.CheckingOriginal && !s.opts.ChecksOriginal { // restarted without a target during the check
+		// The server was restarted without a backup target during the check, so the check cannot
+		// finish.
+		if l.Mode == lineage.CheckingOriginal && !s.opts.ChecksOriginal {
 			l.Mode, l.Detail = lineage.Active, ""
 		}
 		return nil
@@ -232,7 +245,8 @@ func (s *Store) Split(ctx context.Context, from, reason string) error {
 	})
 }
 
-// change commits what edit makes of the lineage, if that differs. A restore is committed first.
+// change calls edit with the current lineage, and commits the result if edit has changed it. A restored
+// lineage that is still only in the restore's file is committed first.
 func (s *Store) change(ctx context.Context, edit func(*lineage.Lineage) *audit.Entry) error {
 	s.changing.Lock()
 	defer s.changing.Unlock()
@@ -267,10 +281,12 @@ func (s *Store) commit(ctx context.Context, term uint64, l *lineage.Lineage, e *
 	}
 	c := command.Records{Account: command.ServerAccount}
 	c.Put(record.Lineage.Key(), record.Lineage.Clear(l))
-	return s.core.ProposeChange(context.WithoutCancel(ctx), term, command.AppendRecords(nil, &c), e) // the lock must outlast it
+	// Ignore a cancellation of ctx, because s.changing must be held until the command's result is
+	// known.
+	return s.core.ProposeChange(context.WithoutCancel(ctx), term, command.AppendRecords(nil, &c), e)
 }
 
-// Report is the condition.Reporter of a copy.
+// Report is the condition.Reporter that adds a condition while the server is a copy.
 func (s *Store) Report(survey *condition.Survey) error {
 	l := s.core.Lineage()
 	c := condition.Condition{

@@ -13,39 +13,50 @@ import (
 	"github.com/harepost/harepost/internal/inbox"
 )
 
-// Cutoffs specify what a pass of retention drops. The times are in Unix milliseconds.
+// Cutoffs specify which data one retention pass drops. The times are in Unix milliseconds.
 type Cutoffs struct {
-	Before  int64 // earlier messages and attempts are dropped; a whole day costs least
-	Expired int64 // payloads that expired earlier are dropped, unless a delivery is pending
-	Arrived int64 // so are those of tracked messages that had arrived everywhere by then
+	// Before is the time before which messages and attempts are dropped. A cutoff at the start of a day
+	// is the cheapest, because the indexes are keyed by day.
+	Before int64
 
-	// EventIDs frees the space of each dropped message's eventId, at the cost of reading the
-	// messages. Otherwise that happens when its period has passed.
+	// Expired drops the payloads that expired before this time, unless their message has a pending
+	// delivery.
+	Expired int64
+
+	// Arrived drops the payloads of the messages that had been delivered to all their endpoints by this
+	// time, unless a delivery is pending. It applies only to messages with Message.Tracked.
+	Arrived int64
+
+	// EventIDs also deletes the eventId key of each dropped message, which requires reading the
+	// messages. Otherwise eventId keys are deleted only when their whole period is before the cutoff.
 	EventIDs bool
 
-	// Remembered, if not 0, is the time from which an eventId stays in use although its message is
-	// before the cutoff. Such a message keeps only its row. It requires EventIDs.
+	// Remembered, if not 0, is the start of the window for duplicate detection. A message from this
+	// time on keeps its eventId reserved, even if the message is older than Before. Such a message
+	// keeps only its row, and loses its payload and attempts. Remembered requires EventIDs.
 	Remembered int64
 }
 
 const (
-	// rangesPerCommand is about how many deletions a command has, so that it applies quickly.
+	// rangesPerCommand is the approximate maximum number of deletions in one command. The limit keeps
+	// the command quick to apply.
 	rangesPerCommand = 2048
 
-	// minRangeKeys is the minimum number of keys that share a range tombstone. Fewer are deleted
-	// one by one, because a range tombstone slows reads more.
+	// minRangeKeys is the minimum number of keys that share a range tombstone. Fewer keys are deleted
+	// individually, because a range tombstone slows reads more than a few point deletions do.
 	minRangeKeys = 16
 )
 
-// PlanDrop finds an account's data to drop and passes it to commit in bounded commands, or in none
-// if there is no such data. inMemory lists the messages of in-memory deliveries in order. The
-// result estimates the disk size of the data.
+// PlanDrop finds the data of an account that the cutoffs drop. It passes the deletions to commit in
+// commands of bounded size, and does not call commit if there is nothing to drop. inMemory lists, in
+// ascending order, the ids of the messages that have in-memory deliveries. diskBytes estimates the size
+// on disk of the dropped data.
 func (r Reader) PlanDrop(a account.ID, c Cutoffs, inMemory []delivery.ID, commit func(*command.DropHistory) error) (diskBytes int64, err error) {
 	err = r.read(a, func(v *view) {
 		p := planner{pending: pending{v, inMemory}, cutoffs: c, before: firstID(c.Before), commit: commit}
 		p.forgotten = firstID(min(c.Before, cmp.Or(c.Remembered, c.Before)))
 		payloads := v.payloadPrefixes()
-		// The indexes go first, so that lists need not skip over dropped messages.
+		// Drop the index entries first, so that lists need not skip entries of dropped messages.
 		p.planIndexes()
 		p.planPolled()
 		p.planMessages(v.valuePrefixes(payloads))
@@ -58,7 +69,8 @@ func (r Reader) PlanDrop(a account.ID, c Cutoffs, inMemory []delivery.ID, commit
 	return diskBytes, err
 }
 
-// payloadPrefixes returns a prefix for each period for which payloads or requests are kept.
+// payloadPrefixes returns a key prefix for each retention period under which the account has payloads
+// or transformed requests.
 func (v *view) payloadPrefixes() (prefixes [][]byte) {
 	for _, space := range [...]byte{keys.SpacePayload, keys.SpaceRequest} {
 		c := v.in(space)
@@ -67,32 +79,35 @@ func (v *view) payloadPrefixes() (prefixes [][]byte) {
 	return prefixes
 }
 
-// valuePrefixes returns the prefixes under which a message's data follows its id.
+// valuePrefixes returns the prefixes of all key ranges that hold data of messages: rows, payloads,
+// transformed requests, attempts and responses. In each key, the message's id follows the prefix.
 func (v *view) valuePrefixes(payloads [][]byte) [][]byte {
 	return append(v.contentPrefixes(payloads), keys.AppendAccount(nil, keys.SpaceMessage, v.account))
 }
 
-// contentPrefixes is valuePrefixes without the messages' rows.
+// contentPrefixes is like valuePrefixes, but omits the prefix of the messages' rows.
 func (v *view) contentPrefixes(payloads [][]byte) [][]byte {
 	return append(slices.Clone(payloads),
 		keys.AppendAccount(nil, keys.SpaceAttempt, v.account), keys.AppendAccount(nil, keys.SpaceResponse, v.account))
 }
 
-// A planner collects the deletions of one pass over one account.
+// A planner collects the deletions of one retention pass over one account. It groups key ranges into
+// drops (see command.Drop), and drops into commands.
 type planner struct {
 	pending
 	cutoffs   Cutoffs
 	before    delivery.ID
-	forgotten delivery.ID // earlier eventIds are freed; at most before
+	forgotten delivery.ID // messages before this id also lose their eventIds; never above before
 	commit    func(*command.DropHistory) error
 
-	ranges    []command.KeyRange // of the current drop
-	drops     []command.Drop     // of the current command
-	count     int                // ranges in drops
+	ranges    []command.KeyRange // the key ranges of the drop that is being built
+	drops     []command.Drop     // the finished drops of the command that is being built
+	count     int                // the number of key ranges in drops
 	diskBytes int64
 }
 
-// planIndexes drops whole days with one range. The cutoff's own day takes a range for each series.
+// planIndexes drops the index entries before the cutoff, and the expired eventId keys. In each index,
+// all whole days take one key range. The day of the cutoff takes one range for each series.
 func (p *planner) planIndexes() {
 	day := dayOf(p.before)
 	for _, space := range [...]byte{keys.SpaceMessageIndex, keys.SpaceAttemptIndex, keys.SpaceProgressIndex, keys.SpaceCounter} {
@@ -116,7 +131,9 @@ func (p *planner) planIndexes() {
 		}
 	}
 	forgotten := p.forgotten.UnixMilli()
-	if p.cutoffs.EventIDs { // the cutoff may be recent, and the keys of inboxes outlast their messages
+	// With EventIDs the cutoff may be recent, but an inbox needs its keys for duplicate detection even
+	// after their messages are dropped.
+	if p.cutoffs.EventIDs {
 		forgotten -= inbox.DuplicateWindow.Milliseconds()
 	}
 	for _, space := range EventIDSpaces {
@@ -124,9 +141,9 @@ func (p *planner) planIndexes() {
 	}
 }
 
-// planDaysWithPending drops the index of endpoints' messages up to the last day before end that has
-// a pending delivery, except for the entries of those deliveries. It returns the key at which it
-// stopped.
+// planDaysWithPending drops the index of endpoints' messages, from its start through the last day
+// before end that has a pending delivery. It keeps the index entries of pending deliveries. It returns
+// the key at which it stopped.
 func (p *planner) planDaysWithPending(end uint32) []byte {
 	c, last := p.in(keys.SpaceProgressIndex), firstID(int64(end)*keys.DayMillis)
 	from := c.prefix
@@ -143,16 +160,18 @@ func (p *planner) planDaysWithPending(end uint32) []byte {
 	return from
 }
 
-// listsPending reports whether a series of the index of endpoints' messages is of pending ones.
+// listsPending reports whether a series in the index of endpoints' messages lists messages whose
+// delivery is pending.
 func listsPending(series []byte) bool { return class(series[listEnd]) <= sending }
 
-// planMessages drops the runs of messages between those with pending deliveries.
+// planMessages drops all data of the messages before p.forgotten, except for the messages that have a
+// pending delivery. Each run of consecutive finished messages becomes one drop.
 func (p *planner) planMessages(prefixes [][]byte) {
 	for from := (delivery.ID{}); compareIDs(from, p.forgotten) < 0 && p.err == nil; {
 		from = p.skipPending(from, p.forgotten)
 		to := p.firstPending(from, p.forgotten)
 		if to == from {
-			from = nextID(from) // a pending delivery whose message is not stored
+			from = nextID(from) // skip a pending delivery whose message is not stored
 			continue
 		}
 		if p.cutoffs.EventIDs {
@@ -166,8 +185,9 @@ func (p *planner) planMessages(prefixes [][]byte) {
 	}
 }
 
-// addEventIDs adds the eventIds of the messages in [from, to), and returns the id at which it
-// stopped. They share a drop with their messages, so no newer message can own them yet.
+// addEventIDs adds the eventId keys of the messages in [from, to) to the current drop. It stops early
+// if the drop is full, and returns the id at which it stopped. An eventId key is deleted in the same
+// drop as its message, so no newer message can have reused the eventId before the deletion.
 func (p *planner) addEventIDs(from, to delivery.ID) delivery.ID {
 	if c, old := p.in(keys.SpaceEventID), p.in(keys.SpaceOldEventID); !c.find(c.prefix) && !old.find(old.prefix) {
 		return to
@@ -185,8 +205,10 @@ func (p *planner) addEventIDs(from, to delivery.ID) delivery.ID {
 	return to
 }
 
-// planRemembered is planMessages for the messages whose eventIds stay in use. It starts each run at
-// a payload or an attempt, so that it does not read the rows that earlier passes have left.
+// planRemembered drops the data of the messages in [p.forgotten, p.before), which are past the cutoff
+// but within the window for duplicate detection; see Cutoffs.Remembered. Unlike planMessages, it keeps
+// the row of each message that has an eventId. Each run starts at a message that still has a payload or
+// an attempt, so that the rows that earlier passes have kept are not read again.
 func (p *planner) planRemembered(content [][]byte) {
 	for from := p.forgotten; ; {
 		if from = p.firstFinished(content, from, p.before); from == p.before {
@@ -201,8 +223,8 @@ func (p *planner) planRemembered(content [][]byte) {
 	}
 }
 
-// addRowsWithoutEventID adds the rows of the messages in [from, to) that have no eventId, and
-// returns the id at which it stopped.
+// addRowsWithoutEventID adds the rows of the messages in [from, to) that have no eventId to the current
+// drop. It stops early if the drop is full, and returns the id at which it stopped.
 func (p *planner) addRowsWithoutEventID(from, to delivery.ID) delivery.ID {
 	c := p.in(keys.SpaceMessage)
 	for len(p.ranges) < rangesPerCommand && compareIDs(from, to) < 0 {
@@ -226,7 +248,8 @@ func (p *planner) addRowsWithoutEventID(from, to delivery.ID) delivery.ID {
 	return from
 }
 
-// planExpired drops the runs of expired payloads between those with pending deliveries.
+// planExpired drops the expired payloads, except for the payloads of messages that have a pending
+// delivery. Each run of consecutive finished messages becomes one drop.
 func (p *planner) planExpired(payloads [][]byte) {
 	for _, prefix := range payloads {
 		end := firstID(p.cutoffs.Expired - periodOf(prefix).millis())
@@ -242,8 +265,9 @@ func (p *planner) planExpired(payloads [][]byte) {
 	}
 }
 
-// planArrived drops the runs of payloads whose messages have arrived everywhere. Each pass reads the
-// attempts of the messages that have failed or were missed again.
+// planArrived drops the payloads of the messages that were delivered to all their endpoints before
+// Cutoffs.Arrived. A message that has failed at an endpoint, or that an endpoint has missed, keeps its
+// payload. So every later pass finds that payload, and reads the message's attempts again.
 func (p *planner) planArrived(payloads [][]byte) {
 	end := firstID(p.cutoffs.Arrived)
 	for _, prefix := range payloads {
@@ -271,14 +295,17 @@ func (p *planner) planArrived(payloads [][]byte) {
 	}
 }
 
-// arrivedBefore reports whether a message has a successful attempt before end at each endpoint that
-// it has attempts at or was missed by. A delivery that ends without a request leaves a failed one.
-// An endpoint whose filter or transformation has declined the message does not miss it.
+// arrivedBefore reports whether a message had reached all its endpoints before end. It requires a
+// successful attempt before end at each endpoint that has attempts of the message, and at each endpoint
+// that missed the message because the endpoint was disabled. A delivery that ends without a request is
+// recorded as a failed attempt. If an endpoint's filter or transformation has declined the message,
+// that endpoint needs no successful attempt.
 func (v *view) arrivedBefore(id, end delivery.ID) bool {
 	m, ok := v.message(id)
 	arrived := make(map[fanout.ID]bool)
 	for _, skip := range m.Skipped {
-		if skip.Reason != fanout.SkippedUndecided { // such an endpoint has attempts if the message has passed
+		// An endpoint with an undecided filter has attempts if the message has passed the filter.
+		if skip.Reason != fanout.SkippedUndecided {
 			arrived[skip.Endpoint] = skip.Reason == fanout.SkippedFiltered || v.isForListen(m.App, skip.Endpoint)
 		}
 	}
@@ -305,7 +332,8 @@ func (p *planner) add(lower, upper []byte) {
 		if len(p.ranges)-start < minRangeKeys {
 			continue
 		}
-		// Measure from the first key, because keys of earlier passes take space until compacted.
+		// Estimate the size from the first live key and not from lower, because the keys that earlier
+		// passes have deleted take space until they are compacted.
 		n, err := p.reader.db.EstimateDiskUsage(p.ranges[start].Lower, upper)
 		p.check(lower, err)
 		p.ranges, size = append(p.ranges[:start], command.KeyRange{Lower: lower, Upper: upper}), int(n)
@@ -314,13 +342,14 @@ func (p *planner) add(lower, upper []byte) {
 	p.diskBytes += int64(size)
 }
 
-// dropAlways drops the keys in [lower, upper), whatever deliveries are pending.
+// dropAlways drops the keys in [lower, upper), even if their messages have pending deliveries.
 func (p *planner) dropAlways(lower, upper []byte) {
 	p.add(lower, upper)
 	p.endDrop(delivery.ID{}, delivery.ID{})
 }
 
-// endDrop completes the drop of the messages in [from, to).
+// endDrop completes the current drop, which covers the messages in [from, to). It commits the command
+// if the command is full.
 func (p *planner) endDrop(from, to delivery.ID) {
 	if len(p.ranges) == 0 {
 		return
@@ -332,7 +361,8 @@ func (p *planner) endDrop(from, to delivery.ID) {
 	}
 }
 
-// flush commits the current command. After a failed read it does not, since a hold may be missing.
+// flush commits the current command. After a failed read it discards the command instead, because the
+// planner may have missed a pending delivery, whose message must be kept.
 func (p *planner) flush() {
 	if len(p.drops) > 0 && p.err == nil {
 		p.err = p.commit(&command.DropHistory{Account: p.account, Before: p.before, Drops: p.drops})
