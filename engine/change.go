@@ -26,8 +26,8 @@ type (
 // delivery is delivered. If it fails, the next attempt has the changes. A delivery whose target,
 // headers, policy or expiry have changed gets that attempt even after a final failure.
 //
-// Errors: ErrNotFound, [*ChangeRefusedError], [*UpgradeError], those of a send's target, and those
-// of a replay.
+// Errors: ErrNotFound, [*ChangeRefusedError], [*UpgradeError], the errors that Send returns for a
+// target, and the errors of a replay.
 func (e *Engine) Change(ctx context.Context, a AccountID, id DeliveryID, c *Change) (Delivery, error) {
 	if err := e.checkChange(ctx, a, c); err != nil {
 		return Delivery{}, err

@@ -82,9 +82,9 @@ func (e *Engine) DestinationsOf(_ context.Context, a AccountID, ref DestinationR
 	return e.destinations.DestinationsOf(a, ref)
 }
 
-// ChangeDestinations updates the destinations that match ref and returns them. If none is known, it
-// creates one. The scheme then defaults to https, or http for port 80, and the port to that of the
-// scheme.
+// ChangeDestinations updates the destinations that match ref and returns them. If no destination
+// matches, it creates one. The scheme then defaults to https, or http for port 80, and the port
+// defaults to the scheme's standard port.
 //
 // It returns ErrTooMany at the limit of settings, ErrUnauthorized for a deleted account, an
 // [*UpgradeError] for a quota that a node cannot read, or the error of the commit.

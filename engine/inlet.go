@@ -67,7 +67,7 @@ func (e *Engine) SourceRefusals() SourceRefusals {
 }
 
 // OpenInlet returns the inlet of a source, whose name must have no slash. Its errors are
-// [ErrNotLeader], [*UpgradeError] and that of [Engine.Ready] on a copy.
+// [ErrNotLeader], [*UpgradeError] and, on a copy, the error that [Engine.Ready] returns.
 func (e *Engine) OpenInlet(a AccountID, source string) (*Inlet, error) {
 	in := &Inlet{engine: e, account: a, source: source, term: e.core.Term()}
 	if err := in.Err(); err != nil {

@@ -145,8 +145,8 @@ type Options struct {
 	// sends get ErrOverloaded. Default 64 MiB.
 	LogQueueBytes int64
 
-	// LogSegmentBytes is the size of one log file. Default 64 MiB. This default, and those of
-	// LogBytes and the sizes in State, shrink with a small disk or MaxDataBytes.
+	// LogSegmentBytes is the size of one log file. Default 64 MiB. This default, and the defaults of
+	// LogBytes and of the sizes in State, shrink with a small disk or MaxDataBytes.
 	LogSegmentBytes int64
 
 	// LogBytes is the log size at which the state is flushed so that the log can be truncated. It

@@ -127,8 +127,8 @@ func ConvertSingle(ctx context.Context, i *Identity, m engine.Machine, s *Store,
 // detachedDir is the name of ClusterDir while Detach deletes it.
 const detachedDir = ClusterDir + ".detached"
 
-// Detach turns the directory of a stopped cluster node into that of a single node. It keeps the
-// data and removes the cluster's files.
+// Detach turns the directory of a stopped cluster node into the directory of a single node. It keeps
+// the data and removes the cluster's files.
 //
 // It refuses if the cluster has other members, because they would make the same deliveries. Set
 // force if they are permanently gone. Unacknowledged entries at the end of the log then count as

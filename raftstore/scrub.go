@@ -59,7 +59,7 @@ func (n *Node) await(ctx context.Context, holds func() bool) bool {
 //
 // A leader repeats entries whose response it has missed. raft refuses them unless the log has the
 // entry before them, and the leader then sends a snapshot that is too old, in a loop. But the
-// entries of a snapshot are committed, so they match those of every leader.
+// entries of a snapshot are committed, so they match the entries of every leader.
 func (n *Node) skipCompacted(req *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	end := req.PrevLogEntry + uint64(len(req.Entries))
 	if first, _ := n.store.FirstIndex(); end == 0 || first != 0 && first <= max(req.PrevLogEntry, 1) { // never fails

@@ -72,7 +72,7 @@ type failedTransfers struct {
 	to   map[raft.ServerID]bool
 }
 
-// add records a failed transfer and forgets those of other terms.
+// add records a failed transfer and forgets the failed transfers of other terms.
 func (b *failedTransfers) add(term uint64, id raft.ServerID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -44,8 +44,8 @@ func (s *Scheduler) Return(k LaneKey, id ID, resume, now Time) {
 	s.refresh(r, u)
 }
 
-// Young is the old name of InMemory. Fields cannot have a second name, so those of the views and of
-// Stats keep the word.
+// Young is the old name of InMemory. Fields cannot have a second name, so the fields of the views and
+// of Stats keep the word.
 //
 // Deprecated: use [Scheduler.InMemory].
 func (s *Scheduler) Young(account uint64) int { return s.InMemory(account) }

@@ -23,7 +23,7 @@ type lane struct {
 	throttled int32  // URLs for which isThrottled holds
 	flights   int32  // attempts in flight
 	late      int32  // attempts in flight for longer than slowAfter
-	long      int32  // those of them that have kept a slot beyond LongAfter
+	long      int32  // late attempts that have kept a slot beyond LongAfter
 	longURLs  int32  // URLs with such an attempt
 	longSlots int32  // attempts in long slots
 	ended     uint32 // see LaneView.Ended

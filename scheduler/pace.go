@@ -334,7 +334,8 @@ func (p *pacer) keepsUp(r *result) bool { return p.phase == climbing && !r.windo
 // keeps up takes all its traffic in the end, so a pace could only delay it.
 func (p *pacer) leavesToRetries(r *result) bool {
 	margin := float32(math.Sqrt(float64(p.total))) // about two standard deviations
-	// The test's share is that of the worst stretch, and so needs a higher threshold.
+	// The test's share of refusals covers only the worst recent period, and so needs a higher
+	// threshold.
 	areMany := float32(p.failed) > maxRetriedShare*float32(p.total)+margin || p.share(r) > 2*maxRetriedShare
 	isRefusal := !r.ok && (r.throttled || areMany)
 	return p.keepsUp(r) && !isRefusal

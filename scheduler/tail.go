@@ -251,7 +251,7 @@ func (h *queueHeads) searchAgain(u *url, p Position) {
 	}
 }
 
-// storedOf returns how many stored items of the URL are in memory, including those of its tail.
+// storedOf returns how many stored items of the URL are in memory, including the items in its tail.
 func (h *queueHeads) storedOf(u *url) int {
 	count := int(u.stored.count)
 	for _, i := range h.tails.at(u.tail).items {

@@ -75,8 +75,8 @@ func (g *registry) countActive(l *lane) {
 	l.isActive = is
 }
 
-// addUnpaced adds the view of an unpaced lane or URL to its twin's. The breaker, the pace and a
-// Retry-After stay those of v.
+// addUnpaced adds the view o of an unpaced lane or URL to the view v of its twin. The breaker, the pace
+// and the Retry-After of v are not changed.
 func (v *LaneView) addUnpaced(o *LaneView) {
 	if o.Waits && (!v.Waits || o.OldestDue < v.OldestDue) {
 		v.Waits, v.OldestDue, v.Reason, v.HeldBy, v.HasQuota, v.Crowding = true, o.OldestDue, o.Reason, o.HeldBy, o.HasQuota, o.Crowding

@@ -152,7 +152,7 @@ type Stats struct {
 	YoungSwift  int // YoungItems of fast, healthy URLs
 	Busy        int // items taken by Next whose result is not recorded
 	InFlight    int // busy items whose attempt is running
-	Long        int // those of them in long slots
+	Long        int // running attempts that are in long slots
 	PagesWanted int // page requests waiting for NextPage
 	PagesOut    int // page requests being read
 

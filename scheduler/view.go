@@ -11,7 +11,7 @@ type LaneView struct {
 	Young    int // waiting in memory, not known to be on disk
 	Held     int // waiting in memory, on disk too
 	InFlight int
-	Long     int        // those of them in long slots
+	Long     int        // attempts in flight that are in long slots
 	Limit    int        // adaptive concurrency limit
 	Limits   LaneLimits // configured limits
 	Pace     float64    // adaptive limit on starts per second; 0: none

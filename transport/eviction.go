@@ -34,7 +34,7 @@ func (p *pool) victimLocked(newest *conn) *conn {
 }
 
 // excessLocked returns the weight that c's destination and its owner have beyond one part of the pool.
-// It is a sum, so that a greedy destination also stands out among those of one owner.
+// It is a sum, so that a greedy destination also stands out among the destinations of one owner.
 func (p *pool) excessLocked(c *conn) int {
 	part := len(p.slots) / poolShares
 	return max(c.stack.weight-part, 0) + max(p.owners[c.owner]-part, 0)

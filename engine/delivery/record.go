@@ -69,8 +69,8 @@ func (t *Target) appendOrigin(dst []byte) []byte {
 	return binary.BigEndian.AppendUint16(dst, t.Port)
 }
 
-// FlowDestination returns the hash of a flow key. Its input differs from that of every
-// Target.Destination, because a scheme contains no NUL.
+// FlowDestination returns the hash of a flow key. The hashed bytes differ from the hashed bytes of
+// every Target.Destination, because a scheme contains no NUL.
 func FlowDestination(key string) uint64 {
 	var d xxhash.Digest
 	d.Reset()

@@ -51,7 +51,7 @@ func (m *Message) SetReceived(_ private.Key, r *provider.Request) { m.received =
 // Status is the result of an attempt, or the progress of a message at an endpoint.
 type Status uint8
 
-// The statuses. Their numbers are those of the API.
+// The statuses. The API uses the same numbers.
 const (
 	Success Status = iota
 	Pending        // waits for its first attempt

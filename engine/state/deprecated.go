@@ -22,8 +22,8 @@ func (s *State) QueuePage(l Lane, from Position, limit int) (page []Position, mo
 // Deprecated: use [MaxJobs].
 const MostJobs = MaxJobs
 
-// Young is the old name of InMemory. Fields cannot have a second name, so those of Entry and Options
-// keep the word.
+// Young is the old name of InMemory. Fields cannot have a second name, so the fields of Entry and
+// Options keep the word.
 //
 // Deprecated: use [InMemory].
 type Young = InMemory

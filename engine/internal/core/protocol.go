@@ -88,9 +88,9 @@ func (c *Core) TryProtocol(version int) (usable bool, err error) {
 	return err == nil, err
 }
 
-// NamesKeys reports whether new work may name the API key that makes it. A mere send does not put
-// protocol.Release0_4 into effect, or every upgrade would end the way back within a second. It must not be
-// inside a read; see RequireProtocol.
+// NamesKeys reports whether new work may record the API key that creates it. A send alone does not put
+// protocol.Release0_4 into effect, or a downgrade would become impossible within a second of every
+// upgrade. NamesKeys must not be called inside a read; see RequireProtocol.
 func (c *Core) NamesKeys() bool {
 	if c.state.Load().Protocol() >= protocol.Release0_4 {
 		return true

@@ -112,7 +112,7 @@ func (w *attempter) authorize(c *credential.Credential, refused *oauth.Token) {
 	w.token = token
 	if failure == nil {
 		w.setHeader("Authorization", token.Authorization)
-		req.Credentials = true // the API has dropped those of an account that is not trusted
+		req.Credentials = true // the API has already dropped the credential headers of an untrusted account
 		return
 	}
 	w.refusal = &refusal{code: codeOAuth, detail: failure.Detail, outage: &failure.Result}

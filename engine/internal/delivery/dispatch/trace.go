@@ -103,7 +103,7 @@ func (w *attempter) recordPhases() {
 	}
 	record("transform", s.Start, w.script.took)
 	t, at, waitFrom := &res.Timing, res.Started, res.Started.Add(res.Latency-res.Timing.FirstByte)
-	if t.Resent { // the phases are those of the second connection
+	if t.Resent { // the timings describe the second connection
 		at = waitFrom.Add(-t.DNS - t.Connect - t.TLS)
 	}
 	at = record("dns", at, t.DNS)

@@ -117,8 +117,8 @@ func scalar(value any) string {
 	return text
 }
 
-// reasonNames are the fields in which servers explain a refusal: those of RFC 6749 and RFC 9457, and
-// those of Okta, Google, Apigee and common frameworks.
+// reasonNames are the fields in which servers explain a refusal: the fields of RFC 6749 and RFC 9457,
+// and the fields that Okta, Google, Apigee and common frameworks use.
 var reasonNames = []string{
 	"error", "errorcode", "code", "title", "errordescription", "errorsummary", "errormessage", "message", "msg", "description", "faultstring",
 	"detail", "reason", "errorcauses", "errors", "fault",

@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	// lookupsAccepting bounds the concurrent lookups for incoming sends, and LookupsPerAccount
-	// those of one account. An unresponsive name server must not use up the lookups of other
-	// accounts or of attempts. The transport allows 256 by default.
+	// lookupsAccepting bounds the concurrent lookups for incoming sends, and LookupsPerAccount bounds
+	// the concurrent lookups of one account. An unresponsive name server must not use up the lookups of
+	// other accounts or of attempts. The transport allows 256 by default.
 	lookupsAccepting  = 128
 	LookupsPerAccount = 16
 )

@@ -51,8 +51,9 @@ func (s *Service) UpdateConsumer(ctx context.Context, a account.ID, ep *fanout.E
 // listenerIdle is how long a consumer of `harepost listen` must have been idle to make room for another.
 const listenerIdle = 7 * 24 * time.Hour
 
-// makeRoomForConsumer returns an error if an endpoint can have no further consumer. Developers leave those
-// of `harepost listen` behind, so there it adds the deletion of the one that has been idle for longest.
+// makeRoomForConsumer returns an error if an endpoint can have no further consumer. Developers leave
+// the consumers of `harepost listen` behind, so at that command's endpoint it instead adds the deletion
+// of the consumer that has been idle for longest.
 func (s *Service) makeRoomForConsumer(w *write, ep *fanout.Endpoint) error {
 	n, idlest, idleSince := 0, "", w.now.Add(-listenerIdle)
 	lower, upper := record.Consumers.Range(ep.App, ep.ID)

@@ -61,7 +61,8 @@ func (x *Expirer) Step(ctx context.Context, st *state.State) error {
 	return x.round.Note(failure, false)
 }
 
-// expire drops an account's old responses, and those of up to limit deleted endpoints that are old.
+// expire drops an account's expired responses to idempotent requests. It also reads up to limit records
+// of deleted endpoints, and drops the expired records.
 func (x *Expirer) expire(ctx context.Context, a account.ID, limit int) (read int, committed bool, err error) {
 	s := x.store
 	w, err := s.begin(ctx, a)

@@ -260,7 +260,7 @@ func (s *Service) count(st *step) {
 }
 
 // RunNow makes a run besides the planned ones, also if the schedule is paused or its last run is
-// pending. Its errors are ErrNotFound, and those of a send.
+// pending. Its errors are ErrNotFound, and the errors of a send.
 func (s *Service) RunNow(ctx context.Context, a account.ID, id string) (made delivery.ID, err error) {
 	st := &step{key: key{a, id}, now: s.core.Now()}
 	err = s.withLock(ctx, st.key, func() (err error) {

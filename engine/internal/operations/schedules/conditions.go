@@ -45,7 +45,8 @@ func (s *Service) CountFailing() (n int, err error) {
 	return n, err
 }
 
-// report calls add with the conditions of the schedules. Those of a suspended account are meant to wait.
+// report calls add with the conditions of the schedules. It skips the schedules of a suspended account,
+// which are meant to wait.
 func (s *Service) report(survey *condition.Survey, add func(condition.Condition)) (failure error) {
 	for _, a := range s.core.AccountsOf(survey) {
 		for from, _ := record.Schedules.Range(); from != nil && s.admit(a) == nil; {

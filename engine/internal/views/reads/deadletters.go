@@ -28,8 +28,8 @@ const (
 	maxSamples = 100
 )
 
-// DeadLetters reports the dead letters of each account's company, and those of its customers. It is
-// safe for concurrent use.
+// DeadLetters reports each account's dead letters, separately for the company that owns the account and
+// for the company's customers. It is safe for concurrent use.
 //
 // No index tells the two apart, and customers may have millions. So it remembers some of the company's,
 // from its passes and from the dispatcher, and reports the company as long as one of those is dead.

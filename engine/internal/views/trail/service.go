@@ -78,8 +78,9 @@ func (s *Service) Start(ctx context.Context) error {
 	return nil
 }
 
-// startIfHarmless starts the trail on the leader if that closes no way back to release 0.2.0. A
-// server without accounts has nothing to take there, and records put the version into effect anyway.
+// startIfHarmless starts the trail on the leader, unless starting it would prevent a useful downgrade
+// to release 0.2.0. A server without accounts has no data to keep in a downgrade, and records put
+// protocol.Release0_3 into effect anyway.
 func (s *Service) startIfHarmless(cmd []byte) {
 	if s.IsRecording() || !s.core.IsLeader() {
 		return
@@ -101,8 +102,9 @@ func (s *Service) StartIfDue() {
 	}
 }
 
-// startNamingKeys lets work name its key from a new server's first account on, and on an upgraded server
-// from the first new key on. A server that can still go back to release 0.2.0 keeps that way.
+// startNamingKeys makes new work record the API key that creates it. That begins with a new server's
+// first account, and on an upgraded server with the first new key. It does not prevent a downgrade to
+// release 0.2.0 that is still possible.
 func (s *Service) startNamingKeys(e *audit.Entry) {
 	if e.Action == audit.AccountCreated && !s.hasAccounts() || e.Action == audit.KeyCreated && s.IsRecording() {
 		s.core.StartNamingKeys()

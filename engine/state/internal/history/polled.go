@@ -301,7 +301,7 @@ func (p *planner) planPolled() {
 	}
 }
 
-// isForListen reports whether an endpoint is that of `harepost listen`; see polling.IsForListen.
+// isForListen reports whether an endpoint belongs to `harepost listen`; see polling.IsForListen.
 func (v *view) isForListen(app, endpoint fanout.ID) bool {
 	is, known := v.listeners[endpoint]
 	if known {
