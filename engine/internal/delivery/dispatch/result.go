@@ -124,7 +124,7 @@ func (w *attempter) isPaid() bool {
 func (w *attempter) affordsResponse(made *delivery.Attempt) bool {
 	n := len(made.ResponseBody)
 	if made.Outcome != delivery.OutcomeDelivered {
-		n += min(n, maxRowResponseBytes) + 2*len(made.ResponseHeaders) // both the row and the history store a failure
+		n += min(n, maxRowResponseBytes) + 2*len(made.ResponseHeaders) // stored in the row and the history
 	}
 	ep := w.route.endpoint
 	if n <= 2*space.ResponseBytes || ep == nil || !ep.ByCustomer && !w.isPaid() {
