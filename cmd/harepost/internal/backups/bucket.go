@@ -13,7 +13,7 @@ import (
 type bucket struct {
 	*bucketClient
 	prefix   string
-	query    string // as the URL had it
+	query    string // the URL's query string, unchanged
 	versions versionState
 }
 
@@ -42,7 +42,7 @@ func (b *bucket) splitLast() (Target, string) {
 func (b *bucket) list(ctx context.Context, folder, prefix string) (files []file, _ error) {
 	start := b.keyPrefix(folder)
 	err := b.do(ctx, func(s *session) error {
-		files = nil // of an earlier try
+		files = nil // discard the result of an earlier try
 		for o := range s.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: start + prefix}) {
 			if o.Err != nil {
 				return o.Err
@@ -58,9 +58,9 @@ func (b *bucket) list(ctx context.Context, folder, prefix string) (files []file,
 	return files, ctx.Err() // a canceled listing ends without an error
 }
 
-// isMissing reports whether a read of key has failed with readErr because no such object exists.
-// Amazon responds with 403 instead of 404 unless the credentials may list the whole bucket, so a
-// listing of the key decides then. The error is that listing's.
+// isMissing reports whether a read of key has failed with readErr because no such object exists. Amazon
+// responds with 403 instead of 404 unless the credentials may list the whole bucket. In that case
+// isMissing lists the key to find out, and returns any error of the listing.
 func (s *session) isMissing(ctx context.Context, key string, readErr error) (bool, error) {
 	refusal := minio.ToErrorResponse(readErr)
 	if refusal.StatusCode != http.StatusForbidden && refusal.StatusCode != http.StatusBadRequest {
@@ -103,7 +103,7 @@ func (s *session) removeCurrent(ctx context.Context, key string) error {
 
 func (b *bucket) removeUnfinished(ctx context.Context, folder string) error {
 	return b.do(ctx, func(s *session) error {
-		const page = 1000 // the next backup removes any more
+		const page = 1000 // the next backup removes any further uploads
 		found, err := s.ListMultipartUploads(ctx, b.name, b.keyPrefix(folder), "", "", "", page)
 		for _, u := range found.Uploads {
 			if err == nil && isInFolder(u.Key, b.keyPrefix(folder)) {

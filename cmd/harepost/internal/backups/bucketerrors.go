@@ -12,13 +12,13 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// A putError is the failure of a request that writes an object, which has advice of its own.
+// A putError is the failure of a request that writes an object. advise gives specific advice for it.
 type putError struct{ error }
 
 func (e putError) Unwrap() error { return e.error }
 
-// explain adds advice to an error of the server. It unwraps to nothing, so that a lost connection's
-// io.ErrUnexpectedEOF is not taken for a truncated backup.
+// explain adds advice to an error from the S3 service. The result does not wrap err, so that the
+// io.ErrUnexpectedEOF of a lost connection is not mistaken for a truncated backup.
 func (c *bucketClient) explain(err error) error {
 	return errors.New(strings.TrimSuffix(describeRefusal(err)+": "+c.advise(err), ": "))
 }
@@ -41,7 +41,7 @@ func (c *bucketClient) advise(err error) string {
 	if strings.Contains(message, "pathstyle") || strings.Contains(message, "virtual") || refusal.Code == "SecondLevelDomainForbidden" {
 		return "the service wants the bucket's name in the host name, so set addressing=virtual in the URL"
 	}
-	if strings.Contains(message, "cap exceeded") { // Backblaze's, with the code AccessDenied
+	if strings.Contains(message, "cap exceeded") { // Backblaze's message, with the code AccessDenied
 		return "the account has reached a daily cap of its provider, so raise the cap there; the credentials are not the cause"
 	}
 	switch refusal.Code {
@@ -80,19 +80,20 @@ func (c *bucketClient) advise(err error) string {
 	return ""
 }
 
-// isUnsupported reports whether an error may mean that the service lacks a request or a header.
+// isUnsupported reports whether an error may mean that the service does not support a request or a
+// header.
 func isUnsupported(err error) bool {
 	refusal := minio.ToErrorResponse(err)
 	switch refusal.Code {
-	case "RequestTimeout", "ExpiredToken", "BadDigest", "IncompleteBody": // passing failures with the status 400
+	case "RequestTimeout", "ExpiredToken", "BadDigest", "IncompleteBody": // temporary failures with the status 400
 		return false
 	}
 	return refusal.StatusCode == http.StatusNotImplemented || refusal.StatusCode == http.StatusMethodNotAllowed ||
 		refusal.StatusCode == http.StatusBadRequest
 }
 
-// isMalformed reports whether a response is another document than the request asked for.
-// Some services ignore a query that they do not know, and list the bucket.
+// isMalformed reports whether a response is a different kind of document than the request asked for.
+// Some services ignore a query that they do not know, and list the bucket instead.
 func isMalformed(err error) bool {
 	_, isOther := errors.AsType[xml.UnmarshalError](err)
 	return isOther || err != nil && strings.HasPrefix(err.Error(), "unrecognized option") // in a listing of versions
@@ -103,7 +104,7 @@ func isRefused(err error) bool {
 	refusal := minio.ToErrorResponse(err)
 	switch refusal.Code {
 	case minio.InvalidAccessKeyID, minio.SignatureDoesNotMatch, "InvalidToken", "RequestTimeTooSkewed", minio.NoSuchBucket:
-		return false // every request fails, until the operator mends that
+		return false // every request fails, until the operator fixes the cause
 	}
 	status := refusal.StatusCode
 	return isUnsupported(err) || isMalformed(err) ||

@@ -78,7 +78,7 @@ func parseAddressing(text, host string) (minio.BucketLookupType, error) {
 	return 0, fmt.Errorf("addressing is %.40q: write addressing=virtual for https://BUCKET.HOST, or addressing=path for https://HOST/BUCKET", text)
 }
 
-// parseEncryption returns the encryption that uploads ask of the server, or nil.
+// parseEncryption returns the server-side encryption that uploads request, or nil for none.
 func parseEncryption(kind, keyID string) (encrypt.ServerSide, error) {
 	switch {
 	case kind != "" && kind != "AES256" && kind != "aws:kms":
@@ -138,7 +138,7 @@ func (c *bucketClient) findCredentials() (*credentials.Credentials, error) {
 	case hasCredentialsFile():
 		return credentials.NewFileAWSCredentials("", ""), nil
 	case cmp.Or(variable("AWS_WEB_IDENTITY_TOKEN_FILE"), variable("AWS_CONTAINER_CREDENTIALS_FULL_URI"), variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")) != "",
-		c.endpoint == nil && !strings.EqualFold(variable("AWS_EC2_METADATA_DISABLED"), "true"): // only Amazon knows an instance's role
+		c.endpoint == nil && !strings.EqualFold(variable("AWS_EC2_METADATA_DISABLED"), "true"): // only Amazon's S3 accepts an EC2 instance role
 		return credentials.NewIAM(""), nil
 	}
 	return nil, errors.New("there are no credentials for the bucket: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")

@@ -15,13 +15,14 @@ import (
 )
 
 const (
-	// maxDelay is how late a scheduled backup may be before that is an error.
+	// maxDelay is how late a scheduled backup may be before it is reported as overdue.
 	maxDelay = 2 * time.Hour
 
-	// maxLogDelay is the same for the log beyond its interval, and for heartbeats.
+	// maxLogDelay is how far log shipping may fall behind, beyond its interval, before a condition
+	// reports it. It is also how long heartbeats may fail before a condition reports the failure.
 	maxLogDelay = time.Minute
 
-	// noticeTime is for how long a split or a loss is reported.
+	// noticeTime is how long a lineage split or a vanished backup is reported as a condition.
 	noticeTime = 24 * time.Hour
 )
 
@@ -51,7 +52,8 @@ func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 	case err != nil:
 		add(condition.BackupFailing, "", since, now, "The last backup had an error: %.500s.", err)
 	}
-	// Before the first backup, that one's conditions suffice.
+	// Until the first backup exists, the conditions about that backup suffice, and the log is not
+	// reported.
 	if s.LogInterval > 0 && (p.lastIndex > 0 || p.known == nil) && time.Since(p.wholeAt) > s.LogInterval+maxLogDelay {
 		since, cause := p.wholeUntil(survey.Now), "the uploads hang, or are slower than the log grows"
 		if p.parts.err != nil {
@@ -63,7 +65,7 @@ func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 	}
 	target := s.Target.Locate(storePrefix + p.storeID)
 	if len(p.otherStores) > 0 && s.Source.IsEmpty() {
-		from := s.Target.Locate("") // for which restore lists the stores
+		from := s.Target.Locate("") // given the whole target, restore lists the stores
 		if len(p.otherStores) == 1 {
 			from = s.Target.Locate(p.otherStores[0])
 		}
@@ -83,7 +85,7 @@ func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 		add(condition.BackupsVanished, "", lost.at, "", "The backup %s has vanished from the target, and the server replaces it.", s.Target.Locate(lost.backup))
 	}
 	for _, o := range p.outlived {
-		if o.ID == p.otherActive { // only its clock is behind
+		if o.ID == p.otherActive { // its server still runs, and only has a clock that is behind
 			continue
 		}
 		add(condition.LineageOutlived, o.ID, time.Time{}, condition.Command("lineages delete", target, o.ID),
@@ -103,8 +105,8 @@ func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 	return nil
 }
 
-// exposureOf says why a target would not outlast the loss of the data directory's disk or machine, or
-// returns "". It runs only at the start, because a network disk that hangs would block the list of conditions.
+// exposureOf returns why a target would not survive the loss of the data directory's disk or machine,
+// or "". It runs only at startup, because a network disk that hangs would block the list of conditions.
 func exposureOf(t Target, dataDir string) string {
 	d, isDirectory := t.(directory)
 	if !isDirectory || dataDir == "" {
@@ -123,7 +125,8 @@ func exposureOf(t Target, dataDir string) string {
 	return ""
 }
 
-// ReportTarget is the condition.Reporter of each node, for what only its probes or heartbeats show.
+// ReportTarget is the condition.Reporter of every node. It reports failures of the target that only the
+// node's probes or heartbeats have encountered.
 func (s *Scheduler) ReportTarget(survey *condition.Survey) error {
 	s.mu.Lock()
 	p, t := s.progress, s.probes

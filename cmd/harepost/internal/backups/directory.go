@@ -69,7 +69,7 @@ func (d directory) put(_ context.Context, name string, size int64, write func(io
 	if err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
 	}
-	if written, err := osfile.FS.Open(final); err == nil { // so that the check reads the disk
+	if written, err := osfile.FS.Open(final); err == nil { // so that the verification reads the disk
 		osfile.DropCache(written)
 		_ = written.Close() // it was only read
 	}
@@ -130,7 +130,7 @@ func (d directory) exists(_ context.Context, name string) (bool, error) {
 	return isTaken(checkAbsent(d.Locate(name)))
 }
 
-// isTaken converts the result of a checkAbsent into that of Target.exists.
+// isTaken converts the result of checkAbsent into the results that Target.exists returns.
 func isTaken(err error) (bool, error) {
 	if errors.Is(err, fs.ErrExist) {
 		return true, nil

@@ -11,7 +11,7 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// What a service does with If-None-Match on a put.
+// These values record how a service treats the header If-None-Match on a put.
 const (
 	conditionUnknown = iota
 	conditionEnforced
@@ -19,14 +19,15 @@ const (
 	conditionRefused
 )
 
-// tokenMetadata names the header with an upload's token, after x-amz-meta-.
+// tokenMetadata is the name of the object metadata (x-amz-meta-Upload) that stores upload.token.
 const tokenMetadata = "Upload"
 
 // maxProbeBytes bounds the object that is sent twice to test If-None-Match.
 const maxProbeBytes = 64 << 10
 
-// commitExclusive makes the object appear, or returns fs.ErrExist. Unless the service is known to
-// enforce If-None-Match, it asks first, which leaves two writers only a moment to miss each other.
+// commitExclusive creates the object, or returns fs.ErrExist if it exists. Unless the service is known
+// to enforce If-None-Match, it first checks that the object is absent. Two writers can then overwrite
+// each other only in the short time between that check and the commit.
 func (u *upload) commitExclusive(s *session) error {
 	known := &u.bucket.conditionalPuts
 	support := known.Load()
@@ -40,7 +41,7 @@ func (u *upload) commitExclusive(s *session) error {
 		if err := u.checkAbsent(s); err != nil {
 			return err
 		}
-		if err = u.commit(s, false); err == nil && u.id == "" { // so the header was the reason
+		if err = u.commit(s, false); err == nil && u.id == "" { // so If-None-Match caused the failure
 			known.Store(conditionRefused)
 		}
 	} else if err == nil && support == conditionUnknown && u.id == "" && len(u.part) <= maxProbeBytes {
@@ -75,7 +76,7 @@ func (u *upload) checkAbsent(s *session) error {
 }
 
 // resolveConflict returns the result of a put whose commit has failed. The library repeats a request
-// whose response was lost, so the object in its way may be this upload's own.
+// whose response was lost, so the conflicting object may have been written by this same upload.
 func (u *upload) resolveConflict(s *session, commitErr error) error {
 	refusal := minio.ToErrorResponse(commitErr)
 	if refusal.Code != minio.PreconditionFailed && refusal.Code != minio.NoSuchUpload &&
@@ -92,8 +93,9 @@ func (u *upload) resolveConflict(s *session, commitErr error) error {
 	return fs.ErrExist
 }
 
-// hasWritten reports whether an object is this upload's. The ETag decides only if the service drops
-// metadata: with KMS it is no MD5, and two writers may send the same bytes.
+// hasWritten reports whether this upload has written the stored object. It compares the token in the
+// metadata, and uses the ETag only if the service drops metadata. The ETag is less reliable: with KMS
+// it is not an MD5, and two writers may send the same bytes.
 func (u *upload) hasWritten(stored minio.ObjectInfo) bool {
 	if token := stored.UserMetadata[tokenMetadata]; token != "" {
 		return token == u.token

@@ -25,7 +25,8 @@ type Want struct {
 	Before  time.Time
 }
 
-// A Choice is the backup that Find has chosen. Its texts are paths or URLs. It must be closed.
+// A Choice is the backup that Find has chosen. Its exported fields are paths or URLs. It must be
+// closed.
 type Choice struct {
 	Location  string
 	Previous  string // the backup to try if this one is damaged, or empty
@@ -33,14 +34,15 @@ type Choice struct {
 
 	target  Target
 	before  time.Time
-	line    []*history // the backup's lineage, and its descendants up to the wanted one; nil for a named backup
-	entries []entry    // the backup, and the older ones of its lineage
-	writer  string     // of the backup, if its lineage has had two
+	line    []*history // from the backup's lineage down to the wanted one; nil if a URL named the backup
+	entries []entry    // the backup, followed by the older backups of its lineage
+	writer  string     // the id of the backup's writer, if its lineage has had two writers
 }
 
-// Find returns the newest checked backup in a target, or in the folder of a store or a lineage. If none
-// is checked, it returns the newest. A URL that ends with .tar names a backup itself. If there are
-// several stores or a fork, the error lists them.
+// Find returns the newest checked backup in a target, or in the folder of a store or a lineage. If no
+// backup is checked, it returns the newest backup. A URL that ends with .tar names one backup directly.
+// If there are several stores, or several lineages that no other lineage continues (a fork), the error
+// lists them.
 func Find(ctx context.Context, text string, want Want) (_ *Choice, err error) {
 	t, err := ParseTarget(text)
 	if err != nil {
@@ -68,8 +70,8 @@ func Find(ctx context.Context, text string, want Want) (_ *Choice, err error) {
 	return s.chooseBackup(ctx, t, head, want.Before)
 }
 
-// openStore reads the only store of a target. If that is a lineage's folder, it returns the target of
-// the store instead, and the lineage's id.
+// openStore reads the only store in a target. If t is the folder of a lineage, openStore returns the
+// store's folder as the target instead, and the lineage's id as named.
 func openStore(ctx context.Context, t Target) (_ Target, _ *store, named string, _ error) {
 	if parent, name := parentOf(t); lineageName.MatchString(name) {
 		t, named = parent, strings.TrimPrefix(name, lineagePrefix)
@@ -91,7 +93,7 @@ func severalStoresError(t Target, stores []*store) error {
 	var lines strings.Builder
 	for _, s := range stores {
 		all, name := s.backups(), s.folder
-		if name == "" { // the target's own location would be refused again
+		if name == "" { // the store is the target itself, whose location would cause this error again
 			name = all[0].name
 		}
 		fmt.Fprintf(&lines, "\n  %s  %s; the newest is of %s, with %s", terminal.Word(t.Locate(name)),
@@ -101,7 +103,8 @@ func severalStoresError(t Target, stores []*store) error {
 		t.Locate(""), len(stores), lines.String())
 }
 
-// choose returns the lineage with an id, or without an id the only one that no other continues.
+// choose returns the lineage with the given id. If id is empty, it returns the store's only head; see
+// heads.
 func (s *store) choose(t Target, id string) (*history, error) {
 	choices := s.heads()
 	if id == "" && len(choices) == 1 {
@@ -123,7 +126,8 @@ func (s *store) choose(t Target, id string) (*history, error) {
 	return nil, exit.Usagef("%s. Choose one:%s", problem, lines.String())
 }
 
-// chooseBackup returns the newest backup from before a time, in a lineage or else in its nearest ancestor.
+// chooseBackup returns the newest backup that was taken before the given time. It searches the lineage
+// head first, and then the lineage's ancestors, nearest first.
 func (s *store) chooseBackup(ctx context.Context, t Target, head *history, before time.Time) (*Choice, error) {
 	line := s.ancestry(head, func(child, _ *history) bool { return !child.IsSplit })
 	var unchecked *Choice
@@ -133,7 +137,7 @@ func (s *store) chooseBackup(ctx context.Context, t Target, head *history, befor
 			if err != nil {
 				return nil, err
 			}
-			// Without a mark, the name gives only the second.
+			// Without a mark, only the file name gives the backup's time, truncated to a second.
 			isTooLate := !before.IsZero() && !cmp.Or(m.CreatedAt, e.time.Add(time.Second)).Before(before)
 			if isTooLate || n > 0 && (m.Index == 0 || m.Index > slices.MinFunc(line[:n], byIndex).Index) {
 				continue
@@ -184,8 +188,9 @@ func (c *Choice) Open(ctx context.Context) (io.ReadCloser, error) {
 // Bytes returns the size of the backup, or 0 if it is not known.
 func (c *Choice) Bytes() int64 { return c.entries[0].bytes }
 
-// LogAfter returns the folder of a scheduled backup that was named by its path or URL, and the time
-// until which the log in that folder reaches. The folder is empty unless the log continues the backup.
+// LogAfter checks whether shipped log follows a scheduled backup that the user has named by its path or
+// URL. It returns the backup's folder, and the time up to which the log in that folder reaches. The
+// returned folder is empty unless the log continues the backup.
 func LogAfter(ctx context.Context, location string, m backup.Manifest) (folder string, until time.Time) {
 	named, err := ParseTarget(location)
 	if err != nil {
@@ -220,7 +225,8 @@ func (c *Choice) LastBeat() (last time.Time) {
 // HasLog reports whether the backup was chosen from a target, and so is followed by its shipped log.
 func (c *Choice) HasLog() bool { return c.line != nil }
 
-// Fallback returns the backup before this one if the log leads from there at least as far, or nil.
+// Fallback returns the previous backup, for use if this backup is damaged. It returns nil unless the
+// shipped log reaches from the previous backup at least to the log index of this backup.
 func (c *Choice) Fallback(ctx context.Context) *Choice {
 	if len(c.entries) < 2 {
 		return nil

@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// aliveFolder has the heartbeats of a store. One listing thus shows all its servers.
+	// aliveFolder contains the heartbeats of all lineages of a store, so one listing shows all the
+	// store's servers.
 	aliveFolder = "alive"
 
 	beatInterval = 10 * time.Second
@@ -21,24 +22,26 @@ const (
 	silenceTime = 2*beatInterval + 2*time.Second
 
 	// listInterval is how often a writer lists the heartbeats. Services charge more for a listing than
-	// for other requests, and Backblaze allows 2,500 free ones a day. It falls between two heartbeats, so
-	// that every sixth is followed by a listing.
+	// for other requests, and Backblaze allows 2,500 free listings a day. The interval ends between two
+	// heartbeats, so that every sixth heartbeat is followed by a listing.
 	listInterval = time.Minute - beatInterval/2
 
-	// alertTime is for how long a writer lists after each of its heartbeats, once it has begun or has
-	// seen another writer.
+	// alertTime is the length of the period in which a writer lists the heartbeats after each of its
+	// own heartbeats. Such a period begins when the writer starts, and when it sees another writer.
 	alertTime = 2 * time.Minute
 
 	// maxBeatRemovals bounds the removals after one listing.
 	maxBeatRemovals = 100
 )
 
-// A beat is an empty file that shows a writer to be alive. Its name has the lineage, the writer, a
-// number of the writer, the time, and the end of the shipped log:
+// A beat is a heartbeat: an empty file that shows that a writer is alive. Its name consists of the
+// lineage's id, the writer's id, the writer's sequence number for the file, the time, and the point at
+// which the shipped log ends:
 //
 //	first-7b6a5f40-18-20270104T030010Z-000000009870.9c01d2e3
 //
-// A writer adds a new one and removes the one before. Readers look for a new name, and trust no clock.
+// A writer adds a new heartbeat and then removes its previous heartbeat. Other servers watch for a new
+// name, so they do not depend on the writer's clock.
 type beat struct {
 	name            string // with its folder
 	lineage, writer string
@@ -68,8 +71,9 @@ func beatsOf(beats []beat, id string) []beat {
 	return slices.DeleteFunc(slices.Clone(beats), func(b beat) bool { return b.lineage != id })
 }
 
-// awaitBeat returns the first new heartbeat that counts, or false after silenceTime. It does not wait
-// if the store has none. It lists again after an error, which it returns when ctx ends.
+// awaitBeat waits for a new heartbeat for which counts returns true, and returns that heartbeat.
+// isAlive is false if none appears within silenceTime, or immediately if the store has no heartbeats at
+// all. After a failed listing awaitBeat keeps trying, and returns the failure only when ctx ends.
 func awaitBeat(ctx context.Context, t Target, storeFolder string, counts func(beat) bool) (_ beat, isAlive bool, err error) {
 	var known []beat
 	var began time.Time
@@ -98,17 +102,18 @@ func awaitBeat(ctx context.Context, t Target, storeFolder string, counts func(be
 	}
 }
 
-// A rival is another writer with a heartbeat in the store.
+// A rival is another writer that has a heartbeat in the same store, in any lineage. It may be a deposed
+// leader of this cluster, or a separate server with a copy of the data.
 type rival struct {
 	lineage string
-	beats   map[string]bool // by name
-	seenAt  time.Time       // when it last had a new one
-	news    int             // listings in which it had a new one, after the writer's first
+	beats   map[string]bool // the names of its heartbeats at seenAt
+	seenAt  time.Time       // when a listing last showed a new heartbeat from it
+	news    int             // the number of such listings, not counting this writer's first listing
 }
 
 func (r *rival) isRecent() bool { return r != nil && time.Since(r.seenAt) < silenceTime }
 
-// isRunning reports whether the rival keeps writing heartbeats. A single new one proves nothing,
+// isRunning reports whether the rival keeps writing heartbeats. A single new heartbeat proves nothing,
 // because the last heartbeat of a deposed leader can arrive late.
 func (r *rival) isRunning() bool { return r.news > 1 && r.isRecent() }
 
@@ -129,7 +134,7 @@ func (w *writer) keepBeating(ctx context.Context) {
 			return
 		}
 		w.update(func(p *progress) { p.beats.note(err, w.Logger, "keep its heartbeat in the backup target") })
-		advice, _ := w.Target.retainsDeleted(timed, path.Join(w.storeFolder, aliveFolder)) // it is the best that is known
+		advice, _ := w.Target.retainsDeleted(timed, path.Join(w.storeFolder, aliveFolder)) // usable despite an error
 		if err == nil {
 			w.update(func(p *progress) { p.retained = advice })
 		}
@@ -159,7 +164,8 @@ func (w *writer) removeBeat(ctx context.Context, name string) error {
 	return removeAll(ctx, w.Target, name)
 }
 
-// watchIfDue lists the heartbeats to find other servers, and removes those of the lineage that are left over.
+// watchIfDue lists the heartbeats, if a listing is due, to detect other servers. It also removes the
+// leftover heartbeats of the writer's own lineage.
 func (w *writer) watchIfDue(ctx context.Context) error {
 	w.watching.Lock()
 	isDue := time.Now().Before(w.alertUntil) || time.Since(w.listedAt) >= listInterval
@@ -201,8 +207,9 @@ func (w *writer) watchIfDue(ctx context.Context) error {
 	return removeAll(ctx, w.Target, old...)
 }
 
-// observe lists the heartbeats. It splits the lineage if they show a second writer in it, and notes a
-// server that is active in another lineage.
+// observe lists the heartbeats. If they show a second writer in this writer's lineage, observe moves
+// the server to a new lineage; see split. It also records whether a server is active in another
+// lineage.
 func (w *writer) observe(ctx context.Context) ([]beat, error) {
 	if err := w.listing.acquire(ctx); err != nil {
 		return nil, err
@@ -225,8 +232,9 @@ func (w *writer) observe(ctx context.Context) ([]beat, error) {
 	return beats, nil
 }
 
-// noteRivals updates the rivals from a listing. It returns the heartbeat of a second writer in the
-// writer's own lineage, and another lineage with a running server. Either may be empty.
+// noteRivals updates the rivals from a listing. second is the name of a heartbeat from a second writer
+// in this writer's own lineage. otherActive is the id of another lineage in which a server is running.
+// Either may be empty.
 func (w *writer) noteRivals(beats []beat) (second, otherActive string) {
 	byWriter := make(map[string][]beat)
 	for _, b := range beats {
@@ -265,7 +273,7 @@ func (w *writer) noteRivals(beats []beat) (second, otherActive string) {
 	return second, otherActive
 }
 
-// isAlone reports whether every other writer of the lineage has been silent for long enough.
+// isAlone reports whether no other writer of the lineage has had a new heartbeat within silenceTime.
 func (w *writer) isAlone() bool {
 	w.watching.Lock()
 	defer w.watching.Unlock()

@@ -21,14 +21,14 @@ const (
 	lineagePrefix  = "lineage-"
 	descriptorName = "lineage.json"
 
-	// firstID names a store's first lineage, which has no id in its data.
+	// firstID is the name of a store's first lineage, whose id in the server's data is empty.
 	firstID   = "first"
 	idPattern = firstID + `|[0-9a-f]{16}`
 )
 
 var lineageName = regexp.MustCompile(`^` + lineagePrefix + `([0-9a-f]{16})$`)
 
-// idOf returns the name of a lineage in the target and for users.
+// idOf converts a lineage id from the server's data to the name that the target and users see.
 func idOf(stored string) string { return cmp.Or(stored, firstID) }
 
 func lineageFolder(storeFolder, id string) string {
@@ -38,7 +38,8 @@ func lineageFolder(storeFolder, id string) string {
 	return path.Join(storeFolder, lineagePrefix+id)
 }
 
-// A descriptor says where a lineage has come from. It is zero for the first, and if its file is unusable.
+// A descriptor is the content of a lineage's lineage.json, and records how the lineage began. It is
+// zero for a store's first lineage, and if the file is missing or malformed.
 type descriptor struct {
 	lineage.Lineage
 	ParentBeats []string `json:"parent_heartbeats,omitempty"` // when the lineage first wrote
@@ -46,13 +47,15 @@ type descriptor struct {
 	TookOver bool `json:"took_over,omitzero"`
 }
 
-// A mark is the content of a backup's file with checkedSuffix.
+// A mark records that a backup is checked, which means that the server has read it back from the target
+// and verified it. The mark is stored as JSON under the backup's name with checkedSuffix appended. It
+// contains the backup's manifest and the id of the writer that checked the backup.
 type mark struct {
 	backup.Manifest
 	Writer string `json:"writer,omitempty"`
 }
 
-// readJSON reads a small file into v. One that is missing or malformed leaves v empty.
+// readJSON reads a small file into v. A missing or malformed file leaves v empty, and is not an error.
 func readJSON(ctx context.Context, t Target, name string, v any) error {
 	r, err := t.open(ctx, name)
 	var text []byte
@@ -74,7 +77,8 @@ func readDescriptor(ctx context.Context, t Target, storeFolder, id string) (d de
 	return d, err
 }
 
-// putDescriptor stores d with the heartbeats of its parent, unless the lineage has a descriptor.
+// putDescriptor stores d, together with the names of the parent lineage's current heartbeats. It does
+// nothing if the lineage already has a descriptor.
 func putDescriptor(ctx context.Context, t Target, storeFolder string, d descriptor, beats []beat) error {
 	for _, b := range beatsOf(beats, idOf(d.Parent)) {
 		d.ParentBeats = append(d.ParentBeats, path.Base(b.name))
@@ -94,7 +98,8 @@ func readMark(ctx context.Context, t Target, e entry) (m mark, err error) {
 	return m, err
 }
 
-// A history is what a target has of one lineage.
+// A history describes the files of one lineage in a target. A lineage is one backup timeline of a
+// store.
 type history struct {
 	id string
 	descriptor
@@ -103,10 +108,11 @@ type history struct {
 
 	// These are set by readEnd.
 	parts       []part
-	backupIndex uint64 // of the newest checked backup
+	backupIndex uint64 // the log index of the newest checked backup
 }
 
-// readEnd reads how far the lineage reaches.
+// readEnd lists the lineage's parts and reads the log index of its newest checked backup. Together they
+// show where the lineage's data ends.
 func (h *history) readEnd(ctx context.Context, t Target) (err error) {
 	if h.parts, err = readParts(ctx, t, h.series.folder); err != nil || len(h.series.checked()) == 0 {
 		return err
@@ -143,18 +149,20 @@ func (h *history) lastWrite() time.Time {
 	return slices.MaxFunc(times, time.Time.Compare).UTC().Truncate(time.Second)
 }
 
-// ranBeside reports whether a lineage's parent has had a heartbeat since the lineage first wrote.
+// ranBeside reports whether the parent lineage has a heartbeat that it lacked when d was stored. If so,
+// the parent's server has run since this lineage began to write.
 func (d *descriptor) ranBeside(beats []beat) bool {
 	return slices.ContainsFunc(beatsOf(beats, idOf(d.Parent)), func(b beat) bool { return !slices.Contains(d.ParentBeats, path.Base(b.name)) })
 }
 
-// A store is the lineages in one store's folder, oldest first.
+// A store describes the backups of one server or cluster: their folder in the target, and the lineages
+// in that folder, oldest first.
 type store struct {
 	folder   string
 	lineages []*history
 }
 
-// readStore reads a store, without the ends of its lineages.
+// readStore reads the lineages in a store's folder. It does not list their shipped logs; readEnds does.
 func readStore(ctx context.Context, t Target, folder string) (*store, error) {
 	files, err := t.list(ctx, folder, lineagePrefix)
 	if err != nil {
@@ -198,7 +206,8 @@ func (s *store) find(id string) *history {
 	return nil
 }
 
-// ancestry returns a lineage and its ancestors in the target, as long as follows accepts each step.
+// ancestry returns h followed by its ancestors in the target, nearest first. It stops at the first pair
+// of child and parent for which follows returns false.
 func (s *store) ancestry(h *history, follows func(child, parent *history) bool) []*history {
 	line := []*history{h}
 	for h.ID != "" { // it has a descriptor
@@ -211,7 +220,9 @@ func (s *store) ancestry(h *history, follows func(child, parent *history) bool) 
 	return line
 }
 
-// heads returns the lineages whose data no other continues. More than one make a fork.
+// heads returns the lineages that have data and that no other lineage continues. A child continues its
+// parent if it was restored with all of the parent's data, and the parent's server has not run since. A
+// store with more than one head has a fork.
 func (s *store) heads() []*history {
 	heads := slices.DeleteFunc(slices.Clone(s.lineages), func(h *history) bool { return !h.hasData() })
 	for _, h := range slices.Clone(heads) {
@@ -232,7 +243,8 @@ func (s *store) backups() (all []entry) {
 	return all
 }
 
-// readStores returns the stores that have backups. One may be the target itself, if that is a store's folder.
+// readStores returns the stores that have backups. If the target is itself a store's folder, the result
+// includes that store.
 func readStores(ctx context.Context, t Target) (stores []*store, _ error) {
 	files, err := t.list(ctx, "", storePrefix)
 	if err != nil {

@@ -7,24 +7,26 @@ import (
 	"github.com/harepost/harepost/internal/cron"
 )
 
-// Keep says which backups stay. A backup stays if any of the rules keeps it.
+// Keep is the retention policy for backups. A backup is kept if any of the rules keeps it.
 //
-// Only days and weeks that have a backup count. So the passing of time alone deletes nothing, and a
-// new backup displaces at most one day and one week, whatever its date.
+// Only days and weeks that have a backup count. So the passing of time alone deletes nothing, and a new
+// backup, whatever its date, displaces at most one daily and one weekly backup.
 type Keep struct {
-	Last  int // the newest backups, and the newest scheduled ones, which requested ones do not displace
-	Days  int // the newest backup of each of that many days
-	Weeks int // and of that many weeks, which begin on Monday
-	Logs  int // the newest scheduled backups, which keep the log after them; at least 1
+	Last  int // this many newest backups, and this many newest scheduled (not requested) backups
+	Days  int // the newest backup of each day, for this many days
+	Weeks int // the newest backup of each week, for this many weeks; a week begins on Monday
+	Logs  int // this many newest scheduled backups, with the shipped log after them; at least 1
 }
 
-// notAfterNewest returns the backups without those that have a later date than the newest. Such a
-// backup stays, because one of the two had a wrong clock. checked is newest first, and not empty.
+// notAfterNewest returns checked without the backups that are dated later than the most recently made
+// backup. Such a backup is never deleted, because the clock was wrong for one of the two backups.
+// checked must be sorted newest first, and must not be empty.
 func notAfterNewest(checked []entry) []entry {
 	return slices.DeleteFunc(slices.Clone(checked), func(e entry) bool { return e.time.After(checked[0].time) })
 }
 
-// scheduledOnly returns the backups that are the first after one of the schedule's times, newest first.
+// scheduledOnly returns the backups that count as scheduled, newest first. A backup counts as scheduled
+// if it is the first backup after one of the schedule's times.
 func scheduledOnly(past []entry, schedule *cron.Expression) (scheduled []entry) {
 	for i, e := range past {
 		if i == len(past)-1 || !schedule.Next(past[i+1].time).After(e.time) {
@@ -34,8 +36,9 @@ func scheduledOnly(past []entry, schedule *cron.Expression) (scheduled []entry) 
 	return scheduled
 }
 
-// withLog returns the backups that keep the log after them, newest first. They are the same with or
-// without requested backups, so that a request never shortens the reach of a restore to an earlier time.
+// withLog returns the backups after which the shipped log is kept, newest first. Manually requested
+// backups do not change the result, so a request never reduces how far back a point-in-time restore can
+// go.
 func (k Keep) withLog(checked []entry, schedule *cron.Expression) []entry {
 	scheduled := scheduledOnly(notAfterNewest(checked), schedule)
 	surplus := k.surplus(scheduled, schedule)

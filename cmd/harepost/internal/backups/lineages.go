@@ -43,13 +43,14 @@ func (h *history) summary() Summary {
 	return s
 }
 
-// A Store is the lineages of one store, for an operator. It must be closed.
+// A Store lets an operator's command list and delete the lineages of one store. It must be closed.
 type Store struct {
 	target Target
 	store  *store
 }
 
-// OpenStore reads the only store in a target, or the one whose folder text names.
+// OpenStore reads a store. text is the location of the store's folder, or of a target with only one
+// store.
 func OpenStore(ctx context.Context, text string) (*Store, error) {
 	t, err := ParseTarget(text)
 	if err != nil {
@@ -66,7 +67,7 @@ func OpenStore(ctx context.Context, text string) (*Store, error) {
 // Close closes the idle connections.
 func (s *Store) Close() { s.target.close() }
 
-// Lineages returns those that have files, oldest first.
+// Lineages returns the lineages that have files, oldest first.
 func (s *Store) Lineages() []Summary {
 	all, heads := []Summary{}, s.store.heads()
 	for _, h := range s.store.lineages {
@@ -100,9 +101,10 @@ func (s *Store) CheckDeletable(id string) (Summary, error) {
 	return all[i], nil
 }
 
-// Delete deletes a lineage, after it has waited to see that no server writes it. It can be repeated
-// after a failure. With versions, it also deletes what a versioned bucket would keep; otherwise advice
-// says whether that is the case.
+// Delete deletes a lineage, after watching the heartbeats to confirm that no server writes to it. It
+// can be repeated after a failure. If versions is true, Delete also deletes the object versions that a
+// versioned bucket would keep. If the bucket still keeps deleted files, advice explains that to the
+// operator.
 func (s *Store) Delete(ctx context.Context, id string, versions bool) (advice string, _ error) {
 	t, h := s.target, s.store.find(id)
 	if versions {
@@ -145,6 +147,6 @@ func (s *Store) Delete(ctx context.Context, id string, versions bool) (advice st
 			_ = t.remove(ctx, folder) // it may have other files
 		}
 	}
-	advice, _ = t.retainsDeleted(ctx, "") // it is the best that is known
+	advice, _ = t.retainsDeleted(ctx, "") // the advice is usable despite an error
 	return advice, nil
 }

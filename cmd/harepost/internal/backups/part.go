@@ -19,10 +19,11 @@ import (
 	"github.com/harepost/harepost/internal/lineage"
 )
 
-// logFolder has the parts of a lineage.
+// logFolder is the subfolder of a lineage that contains the parts of its shipped log.
 const logFolder = "log"
 
-// A point is a place in one history: a log index, with the checksum of its entry or 0.
+// A point is a position in the log: an index, with the checksum of the entry at that index, or 0 if the
+// checksum is not known. The checksum distinguishes two servers whose logs have diverged.
 type point struct {
 	index uint64
 	sum   uint32
@@ -39,13 +40,15 @@ func parsePoint(groups []string) point {
 	return point{index, uint32(sum)}
 }
 
-// A part is a file with the log entries between two points. Its name has these, the time, the writer,
-// and a number of the writer:
+// A part is one file of the shipped log. It contains the log entries after one point, up to and
+// including a second point. Its name consists of the two points, the time, the writer's id, and the
+// writer's sequence number for the file:
 //
 //	000000004211.3f9a61c0-000000009870.9c01d2e3-20270104T030005Z-7b6a5f40-17.zst
 //
-// A part follows the one that ends at its first point. So the names alone show gaps, and keep the parts
-// of two histories apart. The file is one zstd frame: a line with a partHeader, and the commands.
+// A part continues the part whose last point equals its own first point. So the names alone reveal
+// gaps, and distinguish the parts of two logs that have diverged. The file is one zstd frame that
+// contains a line with a partHeader as JSON, followed by the commands.
 type part struct {
 	name        string // with its folder
 	after, last point
@@ -70,10 +73,11 @@ type partHeader struct {
 const (
 	partFormat = 1
 
-	// partBytes is the size of the commands at which a part ends.
+	// partBytes is the approximate size of the uncompressed commands in a full part.
 	partBytes = 8 << 20
 
-	// maxPartBytes bounds a part that is read. The last entry of one can have 32 MiB.
+	// maxPartBytes limits the size of a part when it is read. It is far above partBytes, because the
+	// last entry of a part can have 32 MiB.
 	maxPartBytes = 128 << 20
 )
 
@@ -107,7 +111,7 @@ func (p *part) decode(decoder *zstd.Decoder, stored []byte) (h partHeader, comma
 	return h, commands, nil
 }
 
-// readParts lists the parts of a lineage, in the order of their ends.
+// readParts lists the parts of a lineage, sorted by the index of their last entry.
 func readParts(ctx context.Context, t Target, lineageFolder string) (parts []part, _ error) {
 	folder := path.Join(lineageFolder, logFolder)
 	files, err := t.list(ctx, folder, "")
@@ -126,9 +130,10 @@ func readParts(ctx context.Context, t Target, lineageFolder string) (parts []par
 	return parts, nil
 }
 
-// longestLine returns the parts that lead from the log index of a backup as far as possible.
+// longestLine returns the chain of consecutive parts that reaches furthest from a backup's log index.
 //
-// Parts can overlap: a deposed leader's last upload may arrive late, and one that timed out may have arrived.
+// Parts can overlap: a deposed leader's last upload may arrive late, and an upload that timed out may
+// have been stored nevertheless.
 func longestLine(parts []part, index uint64) (line []part) {
 	const start = -1
 	reachedBy, previous, end := make(map[point]int), make([]int, len(parts)), start
@@ -148,7 +153,8 @@ func longestLine(parts []part, index uint64) (line []part) {
 	return line
 }
 
-// startOfLast returns the index after which the parts lead to the last one without a gap.
+// startOfLast returns the log index after which the chain of parts that ends with the last part begins.
+// The shipped log has no gap after that index.
 func startOfLast(parts []part) uint64 {
 	starts := make(map[point]uint64)
 	for _, p := range parts {

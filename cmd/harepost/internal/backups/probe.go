@@ -11,13 +11,15 @@ import (
 )
 
 const (
-	// A follower tries the target after probeDelay, which spares a node that is about to be elected.
+	// A follower first probes the target after probeDelay, so that a node that is about to be elected
+	// makes no probe. It probes again after probeInterval, or after probeRetry if the probe has failed.
 	probeDelay, probeInterval, probeRetry = 3 * time.Second, time.Hour, time.Minute
 
 	probePrefix = ".probe-"
 )
 
-// probe tries what a leader does with the target, so that a follower's wrong settings show before it is elected.
+// probe lists the target, and writes, reads and deletes an empty file there, as a leader must be able
+// to. This reveals a follower's wrong settings before the follower is elected.
 func (s *Scheduler) probe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

@@ -12,7 +12,8 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
-// pruneIfOwed deletes what the last backup has displaced, once no other writer can be in the lineage.
+// pruneIfOwed calls prune if a backup was made since the last prune. It postpones the call while
+// another writer may be running in the lineage.
 func (w *writer) pruneIfOwed(ctx context.Context) {
 	var isOwed bool
 	w.update(func(p *progress) { isOwed = p.owesPrune })
@@ -35,7 +36,7 @@ func (w *writer) pruneIfOwed(ctx context.Context) {
 	w.update(func(p *progress) { p.owesPrune, p.blocked, p.surveyAt = false, err, time.Time{} })
 }
 
-// prune deletes the backups that are no longer kept, and the log that follows no kept one.
+// prune deletes the backups and the parts of the shipped log that the retention policy does not keep.
 func (w *writer) prune(ctx context.Context) error {
 	s, err := w.readOwnSeries(ctx)
 	w.update(func(p *progress) { err = cmp.Or(err, p.contested) })
@@ -54,7 +55,7 @@ func (w *writer) prune(ctx context.Context) error {
 	surplus := slices.DeleteFunc(w.Keep.surplus(checked, w.Schedule), func(e entry) bool { return slices.Contains(withLog, e) })
 	var failure error
 	for _, e := range surplus {
-		if err := removeAll(ctx, w.Target, e.name); err != nil { // first, because a backup without its mark would stay for ever
+		if err := removeAll(ctx, w.Target, e.name); err != nil { // before its mark: an unmarked backup is never pruned
 			failure = cmp.Or(failure, err)
 			continue
 		}
@@ -68,7 +69,7 @@ func (w *writer) prune(ctx context.Context) error {
 	return failure
 }
 
-// pruneLog deletes the parts before the oldest backup that keeps its log.
+// pruneLog deletes the parts that end at or before base, the oldest backup after which the log is kept.
 func (w *writer) pruneLog(ctx context.Context, base entry) error {
 	oldest, err := readMark(ctx, w.Target, base)
 	if err != nil {
@@ -85,10 +86,10 @@ func (w *writer) pruneLog(ctx context.Context, base entry) error {
 	return cmp.Or(err, removeAll(ctx, w.Target, names...))
 }
 
-// transfers is the number of concurrent requests for the thousands of parts of a day.
+// transfers is the number of concurrent requests in inParallel. One day's log has thousands of parts.
 const transfers = 8
 
-// inParallel calls step with the numbers below n, in about their order, until one fails.
+// inParallel calls step concurrently for 0 to n-1, in roughly ascending order, until a call fails.
 func inParallel(n int, step func(i int) error) error {
 	var next atomic.Int64
 	var failure atomic.Pointer[error]
@@ -127,8 +128,9 @@ func removeAll(ctx context.Context, t Target, names ...string) error {
 	})
 }
 
-// maxLateness is how late a backup may be before its date counts as a leap. That covers a clock that
-// was already wrong at the start, or has been wrong for longer than the server doubts it.
+// maxLateness is how long after its scheduled time a backup may be dated before prune suspects a clock
+// jump. This catches the cases that Source.ClockLeap misses: a clock that was already wrong at startup,
+// or that has been wrong for so long that the server trusts it again.
 const maxLateness = 24 * time.Hour
 
 // clockDoubt returns why the date of the newest backup may be wrong, or "".

@@ -25,12 +25,13 @@ import (
 	"github.com/harepost/harepost/internal/private"
 )
 
-// A Log is the shipped log after a backup, as far as it is whole and wanted.
+// A Log is the shipped log that follows a backup. It ends at the first gap or damaged part, or at the
+// time that the user wants to restore to.
 type Log struct {
-	Index uint64        // of its last entry, or of the backup
-	Until time.Time     // up to which the data is whole
+	Index uint64        // the index of its last entry; the backup's index if it has no entries
+	Until time.Time     // the time up to which the restored data is complete
 	Gap   string        // why it ends before the wanted time, or empty
-	Later []audit.Entry // the erasures and revocations after it
+	Later []audit.Entry // the erasures and revocations that were shipped after Index
 
 	backupIndex uint64
 	backupTime  time.Time
@@ -38,22 +39,23 @@ type Log struct {
 	parts       []*fetched
 }
 
-// A fetched is a part that has been read.
+// A fetched is a part that has been downloaded and scanned.
 type fetched struct {
 	part
-	file   string // its copy
+	file   string // the path of its local copy, or empty
 	damage error
 	partHeader
 	entries []indexedEntry
 
-	// The last entry that was decided before the wanted time, and the time of that. isCut means that
-	// a later one was not.
+	// early is the index of the last entry whose command has a time before the wanted time, and earlyAt
+	// is that command's time. isCut means that the part also has a command from the wanted time or
+	// later.
 	early   uint64
 	earlyAt time.Time
 	isCut   bool
 
-	beforeBlank time.Time // of the last command before BlankFrom
-	usedUntil   uint64    // a descendant may have left the lineage within the part
+	beforeBlank time.Time // the time of the last command before BlankFrom
+	usedUntil   uint64    // the last index to replay; a child lineage may branch off within the part
 }
 
 // An indexedEntry is an entry of the audit trail, with its place in the log.
@@ -62,9 +64,10 @@ type indexedEntry struct {
 	audit.Entry
 }
 
-// FetchLog reads and verifies the log after the backup with a manifest. It copies the parts into dir
-// for [Log.Each], unless that is empty. It calls progress with the number of parts, one call at a time.
-// An error means that the target cannot be read; a damaged part only ends the log.
+// FetchLog downloads and verifies the shipped log that follows the backup, whose manifest is m. Unless
+// dir is empty, it copies the parts into dir for [Log.Each]. It calls progress with the numbers of
+// downloaded and total parts, one call at a time. A damaged part only ends the log. An error means that
+// the target cannot be read, a part has an unknown format, or a copy cannot be written.
 func (c *Choice) FetchLog(ctx context.Context, m backup.Manifest, dir string, progress func(done, total int64)) (*Log, error) {
 	decoder := newDecoder()
 	defer decoder.Close()
@@ -119,12 +122,14 @@ func newDecoder() *zstd.Decoder {
 // describe is a variable, because the tests ship commands of their own.
 var describe = func(cmd []byte) (time.Time, []audit.Entry) { return engine.DescribeCommand(private.Key{}, cmd) }
 
-// ignoresShippedLog reports whether a backup was written by release 0.3.0. Later releases compare the
-// shipped log with their own data before they write, and leave a lineage that has another history.
+// ignoresShippedLog reports whether a backup was written by release 0.3.0, which ignores the shipped
+// log. Later releases compare the shipped log with their own data before they write, and move to a new
+// lineage if the two have diverged.
 func ignoresShippedLog(m backup.Manifest) bool { return strings.HasPrefix(m.Version, "0.3.") }
 
-// isAbandonedBy reports whether a part belongs to a history that was given up for the backup's. The part
-// has entries beyond the backup, so it cannot be the older of the two if they share their history.
+// isAbandonedBy reports whether a part belongs to a diverged log that was abandoned before the backup m
+// was taken, as after a downgrade. The part has entries beyond the backup's index. So if both came from
+// the same log, the part could not be older than the backup.
 func (p *fetched) isAbandonedBy(m backup.Manifest) bool {
 	return ignoresShippedLog(m) && p.damage == nil && p.ReadAt.Before(m.CreatedAt)
 }
@@ -142,7 +147,8 @@ func (c *Choice) fetchAll(ctx context.Context, decoder *zstd.Decoder, parts []*f
 	})
 }
 
-// fetch downloads a part, and finds the times in it.
+// fetch downloads and verifies a part. It records the part's erasures and revocations, and where its
+// commands reach the wanted time.
 func (c *Choice) fetch(ctx context.Context, decoder *zstd.Decoder, p *fetched) error {
 	location := c.target.Locate(p.name)
 	r, err := c.target.open(ctx, p.name)
@@ -192,11 +198,11 @@ func (c *Choice) fetch(ctx context.Context, decoder *zstd.Decoder, p *fetched) e
 
 func (c *Choice) isWanted(at time.Time) bool { return c.before.IsZero() || at.Before(c.before) }
 
-// follow extends the log by the parts of a lineage, up to the entry at which the next one has left it.
-// It reports whether the log ends here.
+// follow extends l with the parts of the lineage h, up to the index limit, at which the next lineage
+// branches off. It reports whether the log ends in h, so that no later lineage may extend it.
 func (c *Choice) follow(l *Log, h *history, parts []*fetched, limit uint64, hasBackup bool) (isEnded bool) {
 	covers := func(p *fetched) bool { return p.after.index <= l.Index }
-	// The backup of a lineage with two writers belongs to the history of one.
+	// If the lineage has had two writers, only the log of the backup's own writer continues the backup.
 	isPicky := hasBackup && slices.ContainsFunc(parts, func(p *fetched) bool { return covers(p) && p.writer == c.writer })
 	var usable []part
 	byName := make(map[string]*fetched)
@@ -219,7 +225,7 @@ func (c *Choice) follow(l *Log, h *history, parts []*fetched, limit uint64, hasB
 			l.Index, l.Until = p.Last, maxTime(l.Until, p.ReadAt)
 		case !p.isCut && c.isWanted(p.ReadAt), p.early >= limit:
 			l.Index, l.Until = end, maxTime(l.Until, earlyAt)
-		case p.early > l.Index: // commands without a time stay out until a later one has an early time
+		case p.early > l.Index: // a command without a time is included only if a wanted command follows it
 			l.Index, l.Until = p.early, maxTime(l.Until, p.earlyAt)
 		}
 		wasReadLater := !p.HasMore && !c.isWanted(p.ReadAt) && p.Last <= limit
@@ -250,7 +256,9 @@ func (c *Choice) follow(l *Log, h *history, parts []*fetched, limit uint64, hasB
 
 func maxTime(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
 
-// retreat moves the end of the log before any blanked content whose erasure it does not reach.
+// retreat moves the end of the log back if it lies in a range with blanked content. Content that was
+// erased before it was shipped is overwritten with zeros, and the data is consistent again only at the
+// entry that erased it. So the log must either reach that entry, or end before the blanked content.
 func (l *Log) retreat() {
 	for i, p := range slices.Backward(l.parts) {
 		if p.BlankFrom == 0 || l.Index < p.BlankFrom || l.Index >= p.BlankUntil {

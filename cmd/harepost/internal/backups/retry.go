@@ -26,8 +26,8 @@ func WithRetries(ctx context.Context, notify func(error)) context.Context {
 	return context.WithValue(ctx, retriesKey{}, notify)
 }
 
-// awaitRetry waits before the next try of a request that has failed since a time. It returns false if
-// the request should fail instead.
+// awaitRetry waits before the next try of a request that first failed at the time since. It returns
+// false if the request should fail instead.
 func awaitRetry(ctx context.Context, since time.Time, failure error) bool {
 	notify, hasRetries := ctx.Value(retriesKey{}).(func(error))
 	if !hasRetries || ctx.Err() != nil || time.Since(since) >= RetryTime {

@@ -14,14 +14,15 @@ import (
 	"github.com/harepost/harepost/engine/backup"
 )
 
-// A run is one try to bring the backups up to date.
+// A run is one attempt to bring the backups up to date.
 type run struct {
 	*writer
-	isRequested bool // so no earlier backup can stand for it
+	isRequested bool // Request asked for this backup, so an existing backup does not suffice
 	series      series
 }
 
-// backUp makes a backup, unless the latest scheduled time has one and none is needed beyond that.
+// backUp makes a backup, unless a backup for the latest scheduled time exists. Even then it makes a
+// backup if one was requested, or if a gap in the shipped log requires one.
 func (r *run) backUp(ctx context.Context) (err error) {
 	if err = r.open(ctx); err == nil {
 		r.series, err = r.readOwnSeries(ctx)
@@ -57,15 +58,16 @@ func (r *run) backUp(ctx context.Context) (err error) {
 	return nil
 }
 
-// readOwnSeries lists the backups, and splits the lineage if another server has begun one since the
-// writer did. That finds a server of release 0.3.0, which writes no heartbeats. A deposed leader's
-// backup can arrive late, but has an earlier date.
+// readOwnSeries lists the backups of the writer's lineage. It splits the lineage if another server has
+// begun a backup there since this writer started. This detects a server of release 0.3.0, which writes
+// no heartbeats. A deposed leader's backup can arrive late, but causes no split, because it is dated
+// earlier.
 func (w *writer) readOwnSeries(ctx context.Context) (series, error) {
 	s, err := readSeries(ctx, w.Target, w.folder)
 	foreign := ""
 	w.update(func(p *progress) {
 		for _, e := range s.entries {
-			isReplaced := e.name == p.last.name && e.bytes != p.last.bytes // both chose the same number and second
+			isReplaced := e.name == p.last.name && e.bytes != p.last.bytes // two servers chose the same file name
 			if !p.known[e.name] && e.time.Sub(w.beganAt) > maxSkew || isReplaced {
 				foreign = e.name
 			}
@@ -77,8 +79,9 @@ func (w *writer) readOwnSeries(ctx context.Context) (series, error) {
 	return s, cmp.Or(err, ctx.Err())
 }
 
-// resume checks a backup that an earlier try has stored, and reports whether that replaces a new one.
-// Otherwise a target that cannot be read would get another copy at each retry.
+// resume verifies the newest backup if an earlier run has stored it without checking it. It reports
+// whether that backup makes a new backup unnecessary. Without resume, a target that can be written but
+// not read would get another backup at each retry.
 func (r *run) resume(ctx context.Context) (resumed bool, _ error) {
 	if len(r.series.entries) == 0 || r.series.entries[0].checked {
 		return false, nil
@@ -99,7 +102,7 @@ func (r *run) create(ctx context.Context) error {
 	}
 	err := r.Source.Stage(ctx, func(m backup.Manifest, size int64, write func(io.Writer) error) error {
 		e := newEntry(r.series.folder, r.series.nextNumber(), m.CreatedAt)
-		r.update(func(p *progress) { p.known[e.name] = true }) // also a put that fails may have stored it
+		r.update(func(p *progress) { p.known[e.name] = true }) // even a failed put may store the file
 		if err := r.Target.put(ctx, e.name, size, write); err != nil {
 			return fmt.Errorf("write %s: %w", r.Target.Locate(e.name), err)
 		}
@@ -112,7 +115,8 @@ func (r *run) create(ctx context.Context) error {
 	return r.checkNewest(ctx)
 }
 
-// checkNewest reads the newest backup from the target, and marks it as checked. It deletes a damaged one.
+// checkNewest reads the newest backup back from the target, verifies it and writes its mark. If the
+// backup is damaged, checkNewest deletes it.
 func (r *run) checkNewest(ctx context.Context) error {
 	e := &r.series.entries[0]
 	location := r.Target.Locate(e.name)

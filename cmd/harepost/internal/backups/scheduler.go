@@ -18,7 +18,7 @@ type Source interface {
 	IsLeader() bool
 	Now() time.Time
 
-	// ClockLeap returns how far the system clock has leapt, for as long as the server doubts it.
+	// ClockLeap returns how far the system clock has jumped, or 0 if the server trusts the clock.
 	ClockLeap() time.Duration
 
 	// IsEmpty reports whether the server has no account yet.
@@ -27,8 +27,8 @@ type Source interface {
 	// StoreID returns the identity of the data, and creates it if there is none.
 	StoreID(ctx context.Context) (string, error)
 
-	// Stage takes a backup, and verifies that a server can start on its data. It then calls send,
-	// whose write streams the archive of about size bytes.
+	// Stage takes a backup, and verifies that a server can start on its data. It then calls send with
+	// the backup's manifest, its approximate size in bytes, and a function that writes the archive.
 	Stage(ctx context.Context, send func(m backup.Manifest, size int64, write func(io.Writer) error) error) error
 }
 
@@ -55,7 +55,8 @@ const (
 	// The delay after a failure doubles within these bounds.
 	minRetryDelay, maxRetryDelay = time.Minute, 30 * time.Minute
 
-	// minRebaseInterval is the least time between two backups that gaps in the shipped log cause.
+	// minRebaseInterval is the minimum time between two backups that are made because the shipped log
+	// has a gap.
 	minRebaseInterval = 10 * time.Minute
 
 	// maxSkew is how far the clock of a previous leader may have been ahead.
@@ -77,7 +78,8 @@ type Scheduler struct {
 	loss              loss
 }
 
-// progress is what the present writer knows. It is zero on a follower and on a copy.
+// progress is the state of the current writer. It is zero on a follower, and on a restored server that
+// is not active.
 type progress struct {
 	isLeader  bool
 	storeID   string
@@ -89,36 +91,37 @@ type progress struct {
 
 	request request // the result of the latest Request
 
-	known     map[string]bool // the backups that it has found at first, or made; nil before the first listing
-	contested error           // why the lineage has a second writer, and cannot be left
-	owesPrune bool
+	known     map[string]bool // the backups from the first listing and the writer's own; nil before it
+	contested error           // set if the lineage has a second writer; also says why a split failed
+	owesPrune bool            // a backup was made since the last prune
 
-	surveyAt    time.Time // by the monotonic clock; zero if a survey is due
-	otherStores []string  // the folders of those in the target
+	surveyAt    time.Time // of the last survey, by the monotonic clock; zero if a survey is due
+	otherStores []string  // the folders of the other stores in the target
 	outlived    []Outlived
 	resurveys   bool   // the last survey has found a lineage that is or may be outlived
 	otherActive string // the lineage of another server of this store that writes heartbeats, or empty
 	retained    string // see Target.retainsDeleted
 
-	failure    error // of the last try
-	blocked    error // why the last backup has deleted no older one
+	failure    error // the error of the last run
+	blocked    error // why the prune after the last backup has failed
 	retryDelay time.Duration
 	retryAt    time.Time // by the monotonic clock; zero unless the last try has failed
 
 	shipped      point     // the end of the shipped log
-	chainStart   uint64    // the index after which that has no gap
+	chainStart   uint64    // the index after which the shipped log has no gap
 	wholeAt      time.Time // by the monotonic clock: the time up to which a restore would have all data
 	rebasedAt    time.Time // by the monotonic clock: when the last backup was made because of a gap
 	parts, beats trouble
 }
 
-// A trouble is a series of failures.
+// A trouble tracks consecutive failures of one operation: the latest error, and when the failures
+// began.
 type trouble struct {
 	err   error
 	since time.Time // by the monotonic clock
 }
 
-// note records the result of a try, and logs the beginning and the end of a series.
+// note records the result of a try. It logs the first failure, and the first success after failures.
 func (t *trouble) note(err error, log *slog.Logger, action string) {
 	switch {
 	case err != nil && t.err == nil:
@@ -130,7 +133,8 @@ func (t *trouble) note(err error, log *slog.Logger, action string) {
 	t.err = err
 }
 
-// A request is the status of a backup that is made beyond the schedule. It is empty if there is none.
+// A request is the status of a backup that was requested outside the schedule. It is empty if no backup
+// was requested.
 type request string
 
 const (
@@ -139,7 +143,7 @@ const (
 	requestFailed    request = "failed" // and retried like a scheduled backup
 )
 
-// isOwed reports whether the latest Request still lacks its backup.
+// isOwed reports whether the backup for the latest Request has yet to succeed.
 func (r request) isOwed() bool { return r == requestRunning || r == requestFailed }
 
 // New returns a Scheduler that has not started.
@@ -147,7 +151,9 @@ func New(o Options) *Scheduler {
 	return &Scheduler{Options: o, exposure: exposureOf(o.Target, o.DataDir)}
 }
 
-// Run works until ctx ends.
+// Run runs the scheduler until ctx ends. On an active leader it makes backups, ships the log and writes
+// heartbeats. On a leader that is not active yet it runs the checks in takeover.go, and on a follower
+// it probes the target.
 func (s *Scheduler) Run(ctx context.Context) {
 	defer s.Target.close()
 	var probing sync.WaitGroup
@@ -196,8 +202,8 @@ func (w *writer) keepBackingUp(ctx context.Context) {
 	})
 }
 
-// Request has the leader begin a backup now, also during the delay after a failure. It returns false
-// while a backup is running. A change of the leader drops the request.
+// Request makes the leader begin a backup immediately, even during the delay after a failure. It
+// returns false while a backup is running. A change of the leader drops the request.
 func (s *Scheduler) Request() (accepted bool) {
 	s.update(func(p *progress) {
 		if accepted = !p.running && p.request != requestRunning; accepted {
@@ -213,21 +219,23 @@ func (s *Scheduler) update(change func(p *progress)) {
 	change(&s.progress)
 }
 
-// isDue reports whether to try a backup. A new writer always does, because only the target knows the last one.
+// isDue reports whether to start a run. It is always true for a new writer, because the writer must
+// read the target to learn when the last backup was made.
 func (w *writer) isDue() (due bool) {
 	now := w.Source.Now()
 	w.update(func(p *progress) {
 		if p.dueAt.After(now) && p.last.time.Sub(now) > maxSkew { // the clock was set back
 			p.dueAt = now
 		}
-		// While the target fails, or is slower than the sends, the log would soon have another gap.
+		// A gap needs a new backup, but not while uploads fail and not too often: if the target fails,
+		// or accepts data more slowly than the log grows, the log would soon have another gap.
 		needsBase := p.lacksBase() && p.parts.err == nil && (p.rebasedAt.IsZero() || time.Since(p.rebasedAt) >= minRebaseInterval)
 		due = p.request == requestRunning || (p.request.isOwed() || needsBase || !now.Before(p.dueAt)) && !time.Now().Before(p.retryAt)
 	})
 	return due && w.Source.IsLeader()
 }
 
-// covers reports whether a backup is the one for the latest scheduled time.
+// covers reports whether e serves as the backup for the latest scheduled time.
 func (s *Scheduler) covers(e entry, now time.Time) bool {
 	return e.time.Sub(now) <= maxSkew && s.Schedule.Next(e.time).After(now)
 }
@@ -243,7 +251,7 @@ func (s *Scheduler) noteLast(e entry) {
 	})
 }
 
-// try makes a backup if the target lacks one or one is requested, and records the result.
+// try makes a backup if one is due or requested, and records the result.
 func (w *writer) try(ctx context.Context) {
 	r, lackedBase := run{writer: w}, false
 	w.update(func(p *progress) { p.running, r.isRequested, lackedBase = true, p.request.isOwed(), p.lacksBase() })
@@ -275,7 +283,7 @@ func (w *writer) try(ctx context.Context) {
 	w.Logger.Error("the scheduled backup failed and will be retried; no older backup was deleted", "error", err, "retry_in", p.retryDelay)
 }
 
-// while returns a context that also ends within pollInterval after holds has become false.
+// while returns a context that ends when ctx ends, or within pollInterval after holds returns false.
 func while(ctx context.Context, holds func() bool) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// The parts of the names in a target.
+// The components of the file and folder names in a target.
 const (
 	storePrefix   = "store-"
 	backupPrefix  = "harepost-"
@@ -23,7 +23,7 @@ const (
 
 var backupName = regexp.MustCompile(`^` + backupPrefix + `(\d{6,18})-(\d{8}T\d{6}Z)\` + backupSuffix + `$`)
 
-// An entry is one backup in a target.
+// An entry is one full backup in a target. It is checked if it has a mark; see the type mark.
 type entry struct {
 	name    string // with its folder
 	number  int64
@@ -38,14 +38,14 @@ func newEntry(folder string, number int64, at time.Time) entry {
 	return entry{name: path.Join(folder, name), number: number, time: at}
 }
 
-// A series is the content of one lineage's folder, without its log.
+// A series lists the full backups in one lineage's folder.
 type series struct {
 	folder  string
 	entries []entry  // newest first
 	orphans []string // marks whose backups are gone
 }
 
-// readSeries lists a folder. It ignores the files that a Scheduler has not named.
+// readSeries lists the backups in a folder. It ignores files whose names a Scheduler would not create.
 func readSeries(ctx context.Context, t Target, folder string) (series, error) {
 	s := series{folder: folder}
 	files, err := t.list(ctx, folder, backupPrefix)

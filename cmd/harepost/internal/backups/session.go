@@ -28,7 +28,8 @@ const (
 	// stallTimeout ends a connection that makes no progress. A transfer as a whole may take hours.
 	stallTimeout = 2 * time.Minute
 
-	// requestTries bounds the tries of one request. The scheduler repeats a whole backup.
+	// requestTries limits the tries of one request. After the last try, the scheduler retries the whole
+	// backup.
 	requestTries = 4
 
 	// maxSessionAge is how long a changed file of credentials or CAs may go unnoticed.
@@ -45,13 +46,14 @@ type bucketClient struct {
 	deletesVersions bool
 	dialAddress     string // in tests, replaces the address of every host
 
-	session         atomic.Pointer[session] // nil: the next request makes one
+	session         atomic.Pointer[session] // nil: the next request creates a session
 	conditionalPuts atomic.Int32            // what is known of If-None-Match, such as conditionEnforced
-	keptVersion     atomic.Bool             // the response to a deletion has shown that a version stays
+	keptVersion     atomic.Bool             // a deletion's response has shown that the bucket keeps versions
 	hasResponded    atomic.Bool             // a request has succeeded, so the endpoint is right
 
-	// onlyVersions has the version id of each heartbeat and part that this process has written and not
-	// deleted, by key. It spares a listing at their deletion, and is empty without deletesVersions.
+	// onlyVersions maps the key of each heartbeat and part that this process has written, and not yet
+	// deleted, to the id of the object's only version. Deleting such an object then needs no listing of
+	// its versions. The map is empty unless deletesVersions is set.
 	onlyVersions sync.Map
 }
 
@@ -104,7 +106,8 @@ func (c *bucketClient) try(ctx context.Context, request func(*session) error) (e
 	return err
 }
 
-// renew replaces the session old, which may be nil. If goroutines race, one's session becomes the current.
+// renew replaces the session old, which may be nil. If several goroutines call it concurrently, each
+// gets a new session, but only one of these becomes the current session.
 func (c *bucketClient) renew(ctx context.Context, old *session) (*session, error) {
 	s, err := c.connect(ctx)
 	if err == nil && c.session.CompareAndSwap(old, s) && old != nil {
@@ -113,7 +116,8 @@ func (c *bucketClient) renew(ctx context.Context, old *session) (*session, error
 	return s, err
 }
 
-// release drops the idle connections of a session that has ended. Each of its users calls it last.
+// release closes a session's idle connections, unless it is still the current session. Every user of a
+// session calls release when it is done.
 func (s *session) release() {
 	if s.client.session.Load() != s {
 		s.transport.CloseIdleConnections()
@@ -161,7 +165,7 @@ func (s *session) findRegion(ctx context.Context) error {
 	refusal := minio.ToErrorResponse(err)
 	switch {
 	case err == nil, refusal.StatusCode == http.StatusInternalServerError, refusal.StatusCode == http.StatusServiceUnavailable:
-		return nil // after a passing failure, the library asks again with its retries
+		return nil // after a temporary failure, the library asks again with its retries
 	case isMalformed(err), isUnsupported(err) && s.client.advise(err) == "":
 		return fmt.Errorf("the service does not report the bucket's region (%s): set a region, with region=NAME in the URL or with AWS_REGION; us-east-1 suits most services that have none", describeRefusal(err))
 	}
@@ -189,7 +193,8 @@ func (c *bucketClient) newTransport(secure bool) (*http.Transport, error) {
 	return t, nil
 }
 
-// RoundTrip adds two things that the library lacks: an endpoint's path, and the headers of a deletion's response.
+// RoundTrip implements http.RoundTripper, and adds two features that the library lacks. It prefixes
+// requests with the endpoint's path, and it reads the version headers of a deletion's response.
 func (s *session) RoundTrip(r *http.Request) (*http.Response, error) {
 	// A request for a role's credentials has no signature, and goes to another service.
 	_, scope, isSigned := strings.Cut(r.Header.Get("Authorization"), "AWS4-HMAC-SHA256 Credential=")

@@ -14,11 +14,12 @@ import (
 	"github.com/harepost/harepost/internal/lineage"
 )
 
-// A shipper is the state of a writer's log shipping. One goroutine uses it.
+// A shipper is the state of a writer's log shipping, which uploads the log to the target in parts. One
+// goroutine uses it.
 type shipper struct {
-	tip point // up to which the log is shipped
-	// isNew means that no part ends at tip. The next one is then written even without entries, so that
-	// later writers can continue from it.
+	tip point // the end of the shipped log
+	// isNew means that no part ends at tip. The next part is then written even if it has no entries, so
+	// that later writers can continue from it.
 	isNew bool
 	// isClosed means that the last part is empty.
 	isClosed bool
@@ -35,7 +36,7 @@ func (w *writer) beginShipping(h *history) {
 	case len(h.parts) > 0:
 		s.tip, start = h.tip(), startOfLast(h.parts)
 		s.isClosed = h.parts[len(h.parts)-1].after == s.tip
-	case w.lineage.Index > 0 && h.backupIndex == 0: // the parent's backups serve until the first own one
+	case w.lineage.Index > 0 && h.backupIndex == 0: // rely on the parent's backups until this lineage has one
 		start = min(w.lineage.Index, start)
 		fallthrough
 	default:
@@ -59,7 +60,7 @@ func (w *writer) keepShipping(ctx context.Context) {
 		if ctx.Err() == nil {
 			w.update(func(p *progress) {
 				if err == nil && p.parts.err != nil {
-					p.retryAt = time.Time{} // the target is back, so a backup need not wait either
+					p.retryAt = time.Time{} // the target works again, so retry a failed backup immediately
 				}
 				p.parts.note(err, w.Logger, "ship the log to the backup target")
 			})
@@ -67,8 +68,9 @@ func (w *writer) keepShipping(ctx context.Context) {
 	})
 }
 
-// ship uploads the entries that are not shipped yet. It tries a part twice, because a connection may
-// have been closed meanwhile, and the next interval would double what a lost disk costs.
+// ship uploads the entries that are not shipped yet. It tries each part twice, because an idle
+// connection may have been closed. Waiting for the next interval instead would double the amount of
+// data that is lost if the server's disk fails.
 func (w *writer) ship(ctx context.Context) error {
 	for hasFailed := false; ; {
 		timed, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -152,15 +154,17 @@ func (w *writer) putPart(ctx context.Context, b *lineage.Batch, readAt time.Time
 	return nil
 }
 
-// failoverTime is how much more than an interval of the log a follower keeps.
+// failoverTime is the allowance for an election. A follower keeps the log entries of the last
+// LogInterval plus failoverTime.
 const failoverTime = 7 * time.Second
 
 // A trail has a follower's committed index at each recent poll, oldest first.
 type trail []uint64
 
-// keepRecent has a follower keep the entries that its leader may not have shipped yet. A scrub would
-// otherwise drop them, and an election soon afterwards leave a gap. A copy does so too, because a
-// scrub can follow its activation before the next poll.
+// keepRecent makes a follower keep the log entries that its leader may not have shipped yet. Otherwise
+// a scrub, which removes erased data from the disk, would drop these entries. If the follower were
+// elected soon afterwards, the shipped log would have a gap. A restored server that is not active keeps
+// the entries too, because a scrub can run between its activation and the next poll.
 func (s *Scheduler) keepRecent(t trail) trail {
 	if s.LogInterval == 0 {
 		s.Feed.Keep(0)
@@ -174,5 +178,6 @@ func (s *Scheduler) keepRecent(t trail) trail {
 	return t
 }
 
-// lacksBase reports whether the shipped log begins after the newest backup, and so is of no use yet.
+// lacksBase reports whether there is a gap between the newest backup and the shipped log. The log after
+// the gap cannot be restored until a new backup is made.
 func (p *progress) lacksBase() bool { return p.lastIndex > 0 && p.lastIndex < p.chainStart }

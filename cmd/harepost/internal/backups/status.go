@@ -84,7 +84,8 @@ func (s *Scheduler) Status() Status {
 	return st
 }
 
-// wholeUntil returns wholeAt by the server's clock.
+// wholeUntil converts wholeAt from the monotonic clock to the server's clock, whose current time is
+// now.
 func (p *progress) wholeUntil(now time.Time) time.Time {
 	return now.Add(-time.Since(p.wholeAt)).UTC().Truncate(time.Second)
 }

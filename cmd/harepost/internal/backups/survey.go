@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// An Outlived is another lineage of the store that the flags would no longer keep.
+// An Outlived describes another lineage of the store whose backups are all too old for the retention
+// policy. No server deletes such a lineage, so it is reported to the operator.
 type Outlived struct {
 	ID        string    `json:"id" schema:"maxLength: 64"`                              // Its id, or `first`
 	LastWrite time.Time `json:"last_write"`                                             // When a server last wrote to it
@@ -17,14 +18,15 @@ type Outlived struct {
 // takes several listings, and the heartbeats usually show the deletion sooner.
 const surveyInterval = time.Hour
 
-// resurveySoon makes a survey due if the last one has found an outlived lineage.
+// resurveySoon makes a survey due if the last survey has found a lineage that is or may be outlived.
 func (p *progress) resurveySoon() {
 	if p.resurveys {
 		p.surveyAt = time.Time{}
 	}
 }
 
-// surveyIfDue finds the other stores and the outlived lineages.
+// surveyIfDue makes a survey if one is due. A survey lists the whole target, to find the other stores
+// and the outlived lineages of the writer's store.
 func (w *writer) surveyIfDue(ctx context.Context) {
 	var isDue bool
 	w.update(func(p *progress) {
@@ -53,18 +55,20 @@ func (w *writer) surveyIfDue(ctx context.Context) {
 			"target", w.Target.Locate(""), "store_id", w.storeID, "other_stores", len(others))
 	}
 	resurveys, now := len(outlived) > 0, w.Source.Now()
-	// A living lineage's last heartbeat can be older than a backup that was just made.
+	// A lineage whose server still runs is not outlived, although its last heartbeat can be older than
+	// a backup that was just made.
 	outlived = slices.DeleteFunc(outlived, func(o Outlived) bool { return now.Sub(o.LastWrite) < silenceTime })
 	w.update(func(p *progress) {
-		if len(outlived) == 0 && resurveys { // decide when that heartbeat is old enough
+		if len(outlived) == 0 && resurveys { // survey again after silenceTime, when that heartbeat is old enough
 			p.surveyAt = time.Now().Add(silenceTime - surveyInterval)
 		}
 		p.otherStores, p.outlived, p.resurveys = others, outlived, resurveys
 	})
 }
 
-// findOutlived returns the lineages that have ended before the writer's oldest backup, and whose
-// backups the writer would have deleted if they were its own.
+// findOutlived returns the lineages that were last written before the oldest backup of the writer's
+// lineage, and whose backups the retention policy would all delete if they were in the writer's
+// lineage.
 func (w *writer) findOutlived(s *store) (outlived []Outlived) {
 	own := s.find(w.lineageID())
 	if own == nil || len(own.series.checked()) == 0 {

@@ -10,7 +10,10 @@ import (
 	"github.com/harepost/harepost/internal/lineage"
 )
 
-// This file has the checks that keep a restored server and its original from both being active.
+// This file has the checks that keep a restored server and its original from both being active. The
+// original is the server whose backups were restored. A restored server takes over, which means that it
+// becomes active by itself, if its original has stopped writing heartbeats. It is then the original's
+// successor.
 
 const (
 	// checkTimeout bounds the wait for a heartbeat. It leaves time to commit the result within 30 s.
@@ -19,8 +22,9 @@ const (
 	// lookupTimeout is how long a target that hangs can delay the start of a server.
 	lookupTimeout = 3 * time.Second
 
-	// maxSuccessorSilence is the age of a heartbeat above which a starting server does not even wait for
-	// the next one. It is far above beatInterval, because the two clocks may differ.
+	// maxSuccessorSilence is the maximum age of a successor's last heartbeat for which a starting
+	// server waits for a new heartbeat. With an older heartbeat, the successor counts as stopped. The
+	// value is far above beatInterval, because the clocks of the two servers may differ.
 	maxSuccessorSilence = 5 * time.Minute
 )
 
@@ -92,9 +96,11 @@ func (s *Scheduler) examineOriginal(ctx context.Context, storeFolder string, l l
 	return lineage.Active, "", nil
 }
 
-// awaitOriginal returns the name of a new heartbeat of the parent lineage, or "" if none appears. A
-// lineage that has taken over from another counts too, because it is the original if an old backup
-// was restored. A copy that was activated beside its own original does not count.
+// awaitOriginal waits for a new heartbeat from the original, and returns its name, or "" if none
+// appears. A heartbeat of the parent lineage counts. So does a heartbeat of a lineage that has taken
+// over from another lineage, because its server is the real original if an old backup was restored. A
+// heartbeat does not count if it comes from a restored server that was activated while its own original
+// kept running.
 func (s *Scheduler) awaitOriginal(ctx context.Context, storeFolder, parent string) (string, error) {
 	if beats, err := readBeats(ctx, s.Target, storeFolder); err == nil && len(beats) == 0 {
 		s.Logger.Warn("the backup target has no heartbeat of the original, so nothing shows whether that still runs", "target", s.Target.Locate(storeFolder))
@@ -102,7 +108,7 @@ func (s *Scheduler) awaitOriginal(ctx context.Context, storeFolder, parent strin
 	counts := make(map[string]bool)
 	b, _, err := awaitBeat(ctx, s.Target, storeFolder, func(b beat) bool {
 		if _, isKnown := counts[b.lineage]; !isKnown {
-			d, _ := readDescriptor(ctx, s.Target, storeFolder, b.lineage) // in doubt it counts
+			d, _ := readDescriptor(ctx, s.Target, storeFolder, b.lineage) // if unreadable, b counts
 			beats, _ := readBeats(ctx, s.Target, storeFolder)
 			counts[b.lineage] = b.lineage == idOf(parent) || d.ID == "" || d.IsSplit || !d.ranBeside(beats)
 		}
@@ -111,8 +117,9 @@ func (s *Scheduler) awaitOriginal(ctx context.Context, storeFolder, parent strin
 	return b.name, err
 }
 
-// findNewerData returns the name of a file of a lineage that has data beyond a log index, or "".
-// Commands without a time do not count, because an idle server writes those too.
+// findNewerData checks whether the lineage in folder has data beyond a log index. It returns the name
+// of a part or folder with such data, or "". Commands without a time do not count, because even an idle
+// server writes them.
 func findNewerData(ctx context.Context, t Target, folder string, index uint64) (name string, err error) {
 	var h history
 	if h.series, err = readSeries(ctx, t, folder); err != nil {
@@ -139,9 +146,10 @@ func findNewerData(ctx context.Context, t Target, folder string, index uint64) (
 	return "", nil
 }
 
-// HasSuccessor reports whether a server may be running that was restored from a lineage, and became
-// active by itself while that lineage's server was down. An unreadable target has no successor, so that
-// it cannot keep a server from starting.
+// HasSuccessor reports whether a successor of the lineage may be running. A successor is a server that
+// was restored from the lineage, and became active by itself while the lineage's own server was down.
+// HasSuccessor returns false if the target is unreadable, so that a failing target cannot keep a server
+// from starting.
 func HasSuccessor(t Target, storeID, lineageID string, now time.Time, log *slog.Logger) bool {
 	successors, err := within(context.Background(), t, lookupTimeout, func(ctx context.Context) ([]string, error) {
 		return findSuccessors(ctx, t, storePrefix+storeID, idOf(lineageID), now)

@@ -9,20 +9,23 @@ import (
 	"strings"
 )
 
-// A Target is a place for backups. Its names are relative to it, and have slashes.
-// Several goroutines may use it concurrently.
+// A Target is a place for backups: a directory, or a prefix in an S3 bucket. File names are relative to
+// the target, and use forward slashes. Several goroutines may use a Target concurrently.
 type Target interface {
-	// Locate returns the path or URL of a file or folder, or of the target for "". It has no secret.
+	// Locate returns the path or URL of a file or folder, or of the target itself for "". The result
+	// contains no secret.
 	Locate(name string) string
 
 	// list returns the files and folders that are directly in folder, and begin with prefix.
 	list(ctx context.Context, folder, prefix string) ([]file, error)
 
-	// put stores what write writes, which is about size bytes; 0 stands for a small file. The file appears
-	// only when it is whole. If the name exists, the error wraps fs.ErrExist and the old file stays.
+	// put stores the output of write as a file. size is the approximate number of bytes, or 0 for a
+	// small file. The file appears only when it is complete. If the name exists, the error wraps
+	// fs.ErrExist and the old file is kept.
 	put(ctx context.Context, name string, size int64, write func(io.Writer) error) error
 
-	// open reads a file. Its errors never look like a truncated file, and wrap fs.ErrNotExist for a missing one.
+	// open opens a file for reading. The error for a missing file wraps fs.ErrNotExist. A failure of
+	// the target never causes an error that could be mistaken for a truncated file.
 	open(ctx context.Context, name string) (io.ReadCloser, error)
 
 	// exists reports whether a file exists. In a bucket, that is cheaper than a listing.
@@ -31,16 +34,18 @@ type Target interface {
 	// remove deletes a file or an empty folder, if it exists.
 	remove(ctx context.Context, name string) error
 
-	// removeUnfinished frees the space of puts directly into folder that a crash has ended.
+	// removeUnfinished deletes the remains of puts that a crash has interrupted, in folder but not in
+	// its subfolders.
 	removeUnfinished(ctx context.Context, folder string) error
 
 	// removeVersions deletes the versions that earlier deletions have left directly in folder.
 	// It does nothing without DeleteVersions.
 	removeVersions(ctx context.Context, folder string) error
 
-	// retainsDeleted returns sentences for the operator if removed files stay in the target, or "".
-	// It is cheap to call. With an error, the advice is still the best that is known. The advice also
-	// covers the heartbeats in beatFolder, unless that is empty.
+	// retainsDeleted returns advice for the operator if the target keeps deleted files, as a versioned
+	// bucket does, and "" otherwise. It is cheap to call. If it returns an error, the advice is based
+	// on the last known settings and can still be used. The advice also covers the heartbeats in
+	// beatFolder, unless beatFolder is empty.
 	retainsDeleted(ctx context.Context, beatFolder string) (advice string, err error)
 
 	// splitLast implements parentOf.
@@ -50,8 +55,8 @@ type Target interface {
 	close()
 }
 
-// parentOf returns the target one level up, and the name of t in it. At a root, that is t and "".
-// The two share their connections, so closing either is enough.
+// parentOf returns the target one level up, and the name of t in it. If t is a root, it returns t and
+// "". The two targets share their connections, so closing either is enough.
 func parentOf(t Target) (parent Target, name string) { return t.splitLast() }
 
 // A file is an item of a listing.
@@ -64,7 +69,8 @@ type file struct {
 // maxTargetBytes leaves space for the names of backups within S3's 1,024 bytes.
 const maxTargetBytes = 800
 
-// The single slash and the missing colon are typing errors, which must not become directories.
+// urlStart matches the beginning of a URL. It also matches the typing errors "s3:/" and "s3//", which
+// must not be taken for directory names.
 var urlStart = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+]+://|(?i:s3)(:|//))`)
 
 // IsURL reports whether text is meant as a URL rather than a path.

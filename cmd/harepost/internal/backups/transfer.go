@@ -14,18 +14,20 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// An upload holds one part in memory. S3 allows 10,000, so parts grow from 140 GiB on.
+// These constants set the size of the parts of an S3 multipart upload, which are unrelated to the parts
+// of the shipped log. An upload keeps one part in memory. S3 allows 10,000 parts, so an object above
+// 140 GiB uses parts larger than minPartBytes.
 const minPartBytes, plannedParts = 16 << 20, 9000
 
 // abortTimeout bounds the cleanup of a failed upload, which also delays a shutdown.
 const abortTimeout = time.Second
 
-// put makes the requests of a multipart upload itself. The library's PutObject would need a pipe and a
-// goroutine, and does not take an unknown length on Google's servers.
+// put implements Target, and makes the requests of a multipart upload itself. The library's PutObject
+// would need a pipe and a goroutine, and does not accept an unknown length on Google's servers.
 func (b *bucket) put(ctx context.Context, name string, size int64, write func(io.Writer) error) error {
 	u := &upload{ctx: ctx, bucket: b, key: b.key(name), token: rand.Text(), partBytes: int(max(minPartBytes, size/plannedParts))}
 	if size > 0 {
-		if err := b.do(ctx, u.checkAbsent); err != nil { // before hours of work
+		if err := b.do(ctx, u.checkAbsent); err != nil { // fail before an upload that may take hours
 			return err
 		}
 		u.part = make([]byte, 0, min(size, int64(u.partBytes)))
@@ -51,7 +53,7 @@ type upload struct {
 	partBytes int
 
 	part []byte // not yet sent
-	id   string // empty before the first part
+	id   string // the multipart upload's id; empty before the first part is sent
 	sent []minio.CompletePart
 }
 
@@ -97,7 +99,7 @@ func (u *upload) sendPart(s *session) (err error) {
 	return nil
 }
 
-// finish sends the rest, and makes the object appear.
+// finish sends the remaining bytes, and creates the object.
 func (u *upload) finish(s *session) error {
 	if u.id != "" {
 		if err := u.sendPart(s); err != nil {
@@ -115,8 +117,9 @@ func (u *upload) finish(s *session) error {
 
 type onceKey struct{}
 
-// once marks the put of a name that no writer uses twice. It takes one request, which is not repeated:
-// a part's content may be erased meanwhile.
+// once returns a context for the put of a name that no writer uses twice, such as a heartbeat or a part
+// of the log. Such a put makes a single request. The request is not retried, because the content of a
+// part may be erased in the meantime.
 func once(ctx context.Context) context.Context { return context.WithValue(ctx, onceKey{}, true) }
 
 func (u *upload) isOnce() bool { return u.ctx.Value(onceKey{}) != nil }
@@ -160,13 +163,13 @@ type download struct {
 	bucket *bucket
 	key    string
 
-	session *session // of body
+	session *session // the session that body belongs to
 	body    io.ReadCloser
 	etag    string
 	size    int64
 	offset  int64
-	losses  int       // of connections, since the last byte
-	lostAt  time.Time // the first of these losses
+	losses  int       // the number of connections lost since the last byte arrived
+	lostAt  time.Time // the time of the first of these losses
 }
 
 // request asks for the rest of the object.

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// A loss is a backup that has vanished from the target. Writes may still succeed then: an unmounted
-// disk leaves an empty directory, and a lifecycle rule deletes only old objects.
+// A loss records that a backup has vanished from the target. Writes may still succeed, and so do not
+// reveal a loss: an unmounted disk leaves an empty directory, and a lifecycle rule deletes only old
+// objects.
 type loss struct {
 	backup string // empty if there is no loss
 	at     time.Time
@@ -28,14 +29,15 @@ func (w *writer) checkLastBackup(ctx context.Context) error {
 		return fmt.Errorf("find %s: %w", w.Target.Locate(name), err)
 	}
 	w.checkedAt = time.Now()
-	if !exists && name == lastName() { // or a newer backup has just displaced it
+	if !exists && name == lastName() { // if the name has changed, a prune may have deleted the backup
 		w.reopen(name)
 	}
 	return nil
 }
 
-// checkLastPart calls reopen if the last part of the log is gone from a directory. A disk that is
-// unmounted between two heartbeats would otherwise hide the next part, and leave a gap.
+// checkLastPart calls reopen if the target is a directory and the last part of the log is gone from it.
+// Without this check, if a disk is unmounted between two heartbeats, the next part would be written to
+// the bare mount point, and the log on the disk would have a gap.
 func (w *writer) checkLastPart(ctx context.Context) (isIntact bool) {
 	name := w.shipper.lastPart
 	if name == "" || IsURL(w.Target.Locate("")) {
@@ -48,7 +50,7 @@ func (w *writer) checkLastPart(ctx context.Context) (isIntact bool) {
 	return true
 }
 
-// reopen ends the writer. The next one finds out what the target has now, and makes a backup if needed.
+// reopen stops the writer. The next writer lists the target again, and makes a backup if needed.
 func (w *writer) reopen(missing string) {
 	w.Logger.Warn("a file of this server has vanished from the backup target, so the target is read anew", "file", w.Target.Locate(missing))
 	now := w.Source.Now()

@@ -31,7 +31,8 @@ type versionState struct {
 	refusals map[string]error // why versions were not deleted, by their folder's key prefix
 }
 
-// versionSettings are those of a bucket. One that the service does not report is false.
+// versionSettings are a bucket's settings for object versions. A setting that the service does not
+// report is false.
 type versionSettings struct {
 	isVersioned    bool
 	hasOldVersions bool // from before versioning was suspended
@@ -39,7 +40,8 @@ type versionSettings struct {
 	isExpiring     bool // a lifecycle rule deletes noncurrent versions
 }
 
-// noteRefusal records why versions stay in a folder, or with nil that none do.
+// noteRefusal records the error with which the service refused to delete versions in a folder. A nil
+// refusal clears the record.
 func (v *versionState) noteRefusal(keyPrefix string, refusal error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -72,7 +74,7 @@ func (b *bucket) retainsDeleted(ctx context.Context, beatFolder string) (string,
 	return advice, err
 }
 
-// versionAdvice says why deleted backups stay and what ends that, or returns "".
+// versionAdvice explains why the bucket keeps deleted backups and how to change that, or returns "".
 func (b *bucket) versionAdvice(s versionSettings, refusal error) string {
 	const stay = "deleted backups stay in it with their erased payloads"
 	isBackblaze := strings.HasSuffix(b.host(), ".backblazeb2.com")
@@ -131,12 +133,13 @@ func (b *bucket) refreshVersionSettings(ctx context.Context) error {
 	return err
 }
 
-// askVersionSettings reads the settings that the service and the credentials allow it to.
+// askVersionSettings reads the bucket's settings. It skips each setting that the service does not
+// support or the credentials may not read.
 func (b *bucket) askVersionSettings(ctx context.Context, s *session) (found versionSettings, _ error) {
 	versioning, err := s.GetBucketVersioning(ctx, b.name)
 	if err == nil {
 		found.isVersioned = versioning.Enabled()
-		b.keptVersion.Store(false) // the setting is newer than that evidence
+		b.keptVersion.Store(false) // the setting supersedes what earlier deletions have shown
 		if versioning.Suspended() {
 			found.hasOldVersions, err = b.hasOldVersions(ctx, s)
 		}
@@ -158,7 +161,8 @@ func (b *bucket) askVersionSettings(ctx context.Context, s *session) (found vers
 	return found, nil
 }
 
-// hasOldVersions reports whether the prefix has a version that a deletion keeps or has kept.
+// hasOldVersions reports whether an object under the prefix has a version from before versioning was
+// suspended. An ordinary deletion does not remove such a version.
 func (b *bucket) hasOldVersions(ctx context.Context, s *session) (bool, error) {
 	searched := 0
 	for o := range s.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.keyPrefix(""), WithVersions: true, Recursive: true}) {
@@ -179,5 +183,5 @@ func (b *bucket) isExpiredBy(r lifecycle.Rule) bool {
 	isSelective := !f.Tag.IsEmpty() || len(f.And.Tags) > 0 ||
 		f.ObjectSizeLessThan > 0 || f.ObjectSizeGreaterThan > 0 || f.And.ObjectSizeLessThan > 0 || f.And.ObjectSizeGreaterThan > 0
 	return r.Status == "Enabled" && expiration.NoncurrentDays > 0 && expiration.NewerNoncurrentVersions == 0 && !isSelective &&
-		strings.HasPrefix(b.keyPrefix(""), r.Prefix+f.Prefix+f.And.Prefix) // a rule has one of them
+		strings.HasPrefix(b.keyPrefix(""), r.Prefix+f.Prefix+f.And.Prefix) // a rule sets only one of these prefixes
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// DeleteVersions makes a bucket's deletions include the versions that it would keep. Call it before t is used.
+// DeleteVersions makes deletions in t also delete the object versions that a versioned bucket would
+// keep. Call it before t is used.
 func DeleteVersions(t Target) {
 	if b, ok := t.(*bucket); ok {
 		b.deletesVersions = true
@@ -46,7 +47,8 @@ func (s *session) listVersions(ctx context.Context, prefix string) (map[string][
 	return found, ctx.Err()
 }
 
-// removeWithVersions deletes an object and its versions. If the service refuses that, it hides the object.
+// removeWithVersions deletes an object and its versions. If the service refuses to delete versions, it
+// deletes the object in the ordinary way, which only hides it behind a delete marker.
 func (b *bucket) removeWithVersions(ctx context.Context, s *session, key string) error {
 	if id, isKnown := b.onlyVersions.LoadAndDelete(key); isKnown {
 		if s.purge(ctx, key, []objectVersion{{id: id.(string)}}) == nil {
@@ -54,11 +56,11 @@ func (b *bucket) removeWithVersions(ctx context.Context, s *session, key string)
 		}
 	}
 	found, err := s.listVersions(ctx, key)
-	if err == nil && len(found[key]) == 0 { // not proof that it is missing, where a service has no versions
+	if err == nil && len(found[key]) == 0 { // the object may still exist if the service has no versions
 		if err := s.removeCurrent(ctx, key); err != nil {
 			return err
 		}
-		found, err = s.listVersions(ctx, key) // the marker that this may have made
+		found, err = s.listVersions(ctx, key) // find the delete marker that removeCurrent may have created
 	}
 	if err == nil {
 		err = s.purge(ctx, key, found[key])
@@ -73,8 +75,8 @@ func (b *bucket) removeWithVersions(ctx context.Context, s *session, key string)
 	return s.removeCurrent(ctx, key)
 }
 
-// purge deletes versions of one key. The latest goes last, and stays if another does, which would
-// otherwise become current again.
+// purge deletes versions of one key. It deletes the latest version last, and keeps it if an older
+// version could not be deleted, because the older version would otherwise become current again.
 func (s *session) purge(ctx context.Context, key string, versions []objectVersion) (refusal error) {
 	for _, latest := range []bool{false, true} {
 		for _, v := range versions {

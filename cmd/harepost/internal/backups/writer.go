@@ -14,14 +14,17 @@ import (
 )
 
 const (
-	// requestTimeout bounds the upload of a heartbeat or a part, and the listings before the first.
+	// requestTimeout limits the upload of a heartbeat or a part, including the listings that precede a
+	// writer's first upload.
 	requestTimeout = time.Minute
 
 	// lastTimeout bounds the uploads at a shutdown.
 	lastTimeout = 1500 * time.Millisecond
 )
 
-// A writer is a server during one period as the leader, in one lineage.
+// A writer writes a server's backups, log parts and heartbeats to the target. It exists for one period
+// in which the server is the leader and stays in one lineage. Each writer has a random id, which
+// appears in the names of its parts and heartbeats.
 type writer struct {
 	*Scheduler
 	id       string
@@ -40,18 +43,20 @@ type writer struct {
 	listing  turn              // keeps the listings of heartbeats in order
 	watching sync.Mutex        // guards rivals and alertUntil
 	rivals   map[string]*rival // by the writer's id
-	// alertUntil is the time until which the heartbeats are listed after each own one.
+	// alertUntil is the time until which the writer lists the heartbeats after each of its own
+	// heartbeats.
 	alertUntil time.Time
 
 	// These belong to keepBeating.
 	lastBeat   string
 	listedAt   time.Time
-	checkedAt  time.Time       // of checkLastBackup
+	checkedAt  time.Time       // when checkLastBackup last queried the target
 	otherBeats int             // the number of other lineages' heartbeats in the last listing
 	strangers  map[string]bool // the other lineages whose descriptors it has read
 }
 
-// A turn is a lock that may be held during a request, because a wait for it ends with its context.
+// A turn is a mutex whose acquire gives up when its context ends. So it may be held during a request to
+// the target.
 type turn chan struct{}
 
 func (t turn) acquire(ctx context.Context) error {
@@ -111,8 +116,9 @@ func (w *writer) lineageID() string { return idOf(w.lineage.ID) }
 
 func (w *writer) timeText() string { return w.Source.Now().UTC().Format(timeLayout) }
 
-// open compares the lineage in the target with the server's data, unless it has done so. Nothing is
-// written before. If they have different histories, it splits the lineage.
+// open prepares the writer, unless an earlier call has succeeded. It compares the lineage in the target
+// with the server's data, and splits the lineage if the two have diverged. The writer stores no backup,
+// part or heartbeat before open has succeeded.
 func (w *writer) open(ctx context.Context) (err error) {
 	if err := w.opening.acquire(ctx); err != nil {
 		return err
@@ -161,7 +167,7 @@ func (w *writer) open(ctx context.Context) (err error) {
 	return nil
 }
 
-// describe stores the descriptor of the lineage, if it is new.
+// describe stores the lineage's descriptor if the lineage is new.
 func (w *writer) describe(ctx context.Context, beats []beat) error {
 	if w.lineage.ID == "" || len(beatsOf(beats, w.lineage.ID)) > 0 {
 		return nil
@@ -169,8 +175,8 @@ func (w *writer) describe(ctx context.Context, beats []beat) error {
 	return putDescriptor(ctx, w.Target, w.storeFolder, descriptor{Lineage: w.lineage}, beats)
 }
 
-// isForeign reports whether a point is certainly not in the server's history. A leader has every
-// entry that an earlier one has shipped.
+// isForeign reports whether a point is certainly not in this server's log, and so comes from another
+// server. A leader has every entry that an earlier leader of its cluster has shipped.
 func (w *writer) isForeign(p point) bool {
 	if p.index > w.Feed.Committed() {
 		return true
@@ -179,8 +185,10 @@ func (w *writer) isForeign(p point) bool {
 	return own != 0 && p.sum != 0 && own != p.sum
 }
 
-// split moves the server to a new lineage, which ends the writer. Only a true leader can commit that.
-// If it fails, as beside a node of an earlier release, the writer continues but deletes nothing.
+// split moves the server to a new lineage, because another server has written to the current lineage.
+// This stops the writer. Only the current leader can commit a split, so a deposed leader cannot. If the
+// split fails, for example because a node of the cluster runs an earlier release, the writer continues
+// but deletes nothing.
 func (w *writer) split(ctx context.Context, reason string) {
 	w.update(func(p *progress) { p.contested = errors.New(reason + ", so nothing is deleted") })
 	if err := w.Lineages.Split(ctx, w.lineage.ID, reason); err != nil {
