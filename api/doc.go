@@ -10,35 +10,37 @@
 // and error messages. The engine receives validated values and makes the decisions that depend on
 // state or the network, such as domain verification, address checks and rate limits.
 //
-// This package takes every request through the same steps, and has the handlers that concern the
-// server itself, such as health, backups and the cluster. dialects.go lists the APIs. The rest is
-// under internal:
+// The server offers several APIs with different conventions, and each of them is called a dialect. This
+// package runs every request through the same steps, whatever its dialect. It also has the handlers
+// that concern the server itself, such as health, backups and the cluster. dialects.go lists the
+// dialects. The remaining code is in these packages under internal:
 //
-//	web        the router, the call, the errors, and what a dialect must provide
+//	web        the router, the state of a request, the errors, and the definition of a dialect
 //	conns      connection limits, deadlines and memory budgets
-//	sendreq    decoding and validation of sends
+//	sendreq    decoding and validation of sends, which are requests to deliver a webhook
 //	native     the dialect of /v1
 //	svix       the dialect of /api/v1, which follows Svix's conventions instead of those below
 //	qstash     the dialect of /v2, which follows QStash's conventions
-//	receive    the dialect of /in, the public URLs of inboxes
+//	receive    the dialect of /in, the public URLs at which inboxes receive webhooks
 //	console    the pages of the web console and the portal
 //	source     reading outbox tables and streams
 //	session    the console's cookie and its limit on failed sign-ins
 //	etag       entity tags of static responses
-//	fields     the fields of a body other than a send
+//	fields     reading the fields of JSON request bodies, except for sends
 //	jsondec    JSON decoding
 //	jsonenc    JSON encoding
 //	paging     limits, cursors and the size of a page
 //	problem    error responses
 //	openapi    the generator of the OpenAPI documents, which is not in the program
-//	...view    what a caller sees of attempts, conditions, credentials and payloads
+//	...view    how responses show attempts, conditions, credentials and payloads
 //
 // # Guarantees
 //
 //   - A send gets its 202 only after Engine.Send has returned, so it is durable.
 //   - A JSON body is delivered byte for byte, including white space.
-//   - Every error is JSON, even for malformed HTTP, except the 431 for a page. Every response has
-//     X-Request-Id. A 405 has Allow, and a 429 or 503 has Retry-After.
+//   - Every error is JSON, even for malformed HTTP. The exception is the 431 for a page of the console
+//     or the portal, which is plain text. Every response has X-Request-Id. A 405 has Allow, and a 429
+//     or 503 has Retry-After.
 //   - A panic in a handler becomes a 500 and a log line.
 //   - No key, token, secret or payload is logged.
 //   - A request with ambiguous framing is refused and its connection closed, so a proxy and this
@@ -47,15 +49,19 @@
 // # Limits
 //
 // [Options] limits connections, header size (431), body size (413), read time (408), idle time and
-// every field of a send. At the connection limit, a new connection displaces an idle one. If none
-// is idle, it can still fetch liveness, readiness and metrics; other requests get a 503.
+// every field of a send. At the connection limit, the server closes an idle connection to admit a new
+// one. If no connection is idle, the new connection can still fetch liveness, readiness and metrics;
+// its other requests get a 503.
 //
-// A body above 16 KiB is read only for an authenticated account that is not suspended. It counts
-// against BodyBytes and AccountBodyBytes until the response; if it does not fit, the request gets
-// a 503 before the body is read. It must also arrive at a minimum rate. Requests therefore hold at
-// most Connections * (ReadBufferBytes + 16 KiB) + BodyBytes, or a small multiple of that while
-// batches are processed. A head above ReadBufferBytes counts against BodyBytes too. Large responses
-// count against ResponseBytes until they are written.
+// A body above 16 KiB is read only for an authenticated account that is not suspended. The body counts
+// against BodyBytes and AccountBodyBytes until the response; if it does not fit, the request gets a 503
+// before the body is read. The body must also arrive at a minimum rate. Requests therefore use at most
+// Connections * (ReadBufferBytes + 16 KiB) + BodyBytes of memory, or a small multiple of that sum while
+// batches are processed. If the request line and headers exceed ReadBufferBytes, they count against
+// BodyBytes too. Large responses count against ResponseBytes until they are written.
+//
+// Inboxes are the exception, because their requests can be verified only after the body is read. Those
+// bodies have an additional budget: half of BodyBytes, or four bodies of the maximum size if that is more.
 //
 // # Design decisions
 //
@@ -74,24 +80,27 @@
 //     the resource that the request names.
 //   - A rate_limit_per_minute of 0 means unlimited, and null means the server's default.
 //   - An empty query parameter counts as omitted, except that an empty status is a 400.
-//   - Open sign-up opens only POST /v1/accounts. It refuses requests with another site's Origin,
-//     which may come from a web page in the operator's browser.
+//   - With open sign-up, only POST /v1/accounts becomes available without credentials. That route
+//     refuses requests with another site's Origin, which may come from a web page in the operator's
+//     browser.
 //   - Bulk operations require a filter, where {} matches everything. An unknown, null, empty or
 //     repeated field is a 400; otherwise a misspelled dry_run would purge. DELETE /v1/dead-letters
 //     takes its filter from the query, refuses a body, and needs all=true to delete everything.
-//   - All jobs are at /v1/jobs, and replays also at /v1/replays. A job skips deliveries accepted
-//     after its start, and its filter shows that cutoff.
+//   - All bulk jobs are listed at /v1/jobs, and replay jobs also at /v1/replays. A job skips deliveries
+//     that were accepted after the job started, and the job's filter shows that cutoff time.
 //
 // # Clusters
 //
-// With Options.Cluster, followers forward requests to the leader. Each node serves liveness,
-// readiness, metrics, the OpenAPI document, GET /v1/cluster, snapshots, backups and reads with
-// consistency=stale itself. A redirect would lose the credentials, and clients would have to reach
-// the leader.
+// With Options.Cluster, followers forward requests to the leader. They do not redirect, because a
+// redirect would lose the credentials, and clients would have to reach the leader. Each node serves
+// these requests itself: liveness, readiness, metrics, the OpenAPI document, GET /v1/cluster,
+// snapshots, backups and reads with consistency=stale.
 //
-//   - At most one node acts on a request. A lost response is reported as "outcome unknown".
-//   - Reads are linearizable. A node returns a result only if it is still certain to be the leader,
-//     in the term in which the read began. This includes refusals, which depend on reads.
+//   - At most one node acts on a request. If the leader's response to a forwarded request is lost, the
+//     client gets the error "outcome unknown".
+//   - Reads are linearizable. A node returns a result only if it is still certain to be the leader, in
+//     the term in which the read began. This also applies to responses that refuse a request, because a
+//     refusal depends on the state that was read.
 //   - A forwarded request is never forwarded again, so two nodes that disagree cannot form a loop.
 //
 // # Goroutines

@@ -3,13 +3,14 @@
 //	c, err := apitest.New(api.OpenAPI()) // or apitest.Svix(), for /api/v1
 //	err = c.Check("GET", "/v1/deliveries?limit=1", status, header, body)
 //
-// A document is OpenAPI 3.1, whose schemas are JSON Schema 2020-12. The checker is stricter than
-// the document: an undocumented field or header in a response is an error, and "default" stands
-// only for the errors that any operation can return. A header that the components mark with
-// x-every-response belongs to every response.
+// A document is OpenAPI 3.1, whose schemas are JSON Schema 2020-12. The checker is stricter than the
+// document: an undocumented field or header in a response is an error, and an operation's "default"
+// response matches only the errors that any operation can return. A header that is marked with
+// x-every-response in the document's components belongs to every response.
 //
-// Unless the request could not be read, an unknown path must get the NotFound response, an unknown
-// method MethodNotAllowed, and OPTIONS the Options or Preflight response.
+// Three cases have no operation in the document, and must match a shared response, unless the server
+// could not read the request. An unknown path must get the response named NotFound, an unknown method
+// must get MethodNotAllowed, and an OPTIONS request must get Options or Preflight.
 //
 // To check every response of an http.Client, wrap its transport:
 //

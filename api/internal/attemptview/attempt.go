@@ -1,7 +1,9 @@
-// Package attemptview decides what a caller sees of an attempt, for all dialects.
+// Package attemptview defines how API responses show a delivery attempt. All of the server's APIs
+// (dialects) share it.
 //
-// A dialect with other names converts an [Attempt] to a struct that differs only in its tags. A new
-// field thus does not compile until every dialect has named it.
+// A dialect that uses other JSON field names converts an [Attempt] to its own struct, which differs
+// only in its tags. After a field is added to Attempt, that conversion does not compile until the
+// dialect has added the field too.
 package attemptview
 
 import (

@@ -1,4 +1,5 @@
-// Package conditionview serves the list of conditions, for every dialect.
+// Package conditionview serves the list of conditions, which are the server's current problems and the
+// situations that need a person's action. All of the server's APIs (dialects) share it.
 package conditionview
 
 import (

@@ -1,12 +1,16 @@
 // Package conns limits the API's connections and the memory of their requests and responses.
 //
-// [Tracker.Serve] starts a goroutine for each [Conn] that it admits. At a limit, a new connection
-// displaces an idle one, or becomes a spare that serves only probes. Each [Payer] has a share
-// of the memory, and each customer also of the connections.
+// [Tracker.Serve] starts a goroutine for each [Conn] that it admits. At a connection limit, the tracker
+// closes an idle connection to admit the new one. If it cannot, the new connection becomes a spare
+// connection, which serves only probes (liveness, readiness and metrics).
+//
+// A [Payer] is the party that a request is charged to: an account, or one of the account's customers.
+// Each payer may use only a limited share of the memory. Each customer may also use only a limited
+// share of the connections.
 //
 // For each request, the server calls these methods on the connection's goroutine:
 //
-//	ReserveHead     // before reading the rest of a long head
+//	ReserveHead     // before reading the rest of a long request line and headers
 //	ReserveBody     // before reading a large body
 //	BeginRequest    // before the handler
 //	ReserveResponse // if the response may be large

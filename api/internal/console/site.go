@@ -3,19 +3,21 @@
 // The files under assets are embedded and served as they are. They are the same for every user and
 // load their data from the public API, so this package has no authentication and no state.
 //
-// The pages are plain JavaScript modules. With a bundler, "go install" would need Node, or
-// committed bundles that cannot be reviewed. The price is a small DOM helper and a router of our
-// own, and one request for each module on the first visit.
+// The pages are plain JavaScript modules. With a bundler, "go install" would need Node, or the
+// repository would need committed bundles that cannot be reviewed. Without a bundler, the pages need a
+// small DOM helper and a router of our own, and the first visit makes one request for each module.
 //
-// The pages do not need to know their sub-path. Their links are relative, scripts take the root
-// from their own URL, and the cookie has the browser's default path.
+// The pages do not need to know the path prefix under which they are served. Their links are relative,
+// scripts derive the root URL from their own URL, and the cookie has the browser's default path.
 //
-// The console reaches applications under /v1/fan-out, where svix.Mirror serves them, and shows the
-// portal's views through those routes.
+// The console reads and changes applications through the routes under /v1/fan-out, which svix.Mirror
+// provides. The console shows the portal's views through the same routes.
 //
-// In a frame, the portal's address never changes, and the view's URL is in the history entry. A
-// host that sets src with a new #key thus changes only the fragment, and the browser keeps the page
-// with its forms. So scripts must ask shared/router.js for the URL.
+// When the portal is embedded in an iframe, the iframe's address never changes. The URL of the current
+// view is stored in the state of the history entry instead. If the embedding page then sets the
+// iframe's src with a new #key, only the fragment changes, so the browser does not reload the page and
+// the forms keep their content. Scripts must therefore get the current URL from shared/router.js, and
+// not from the browser's location.
 package console
 
 import (

@@ -1,7 +1,9 @@
-// Package credentialview reads credentials from requests, and decides what a caller sees of them, for
-// all dialects. No view has a secret.
+// Package credentialview reads credentials from requests, and defines the structs (views) with which
+// responses show them. No view contains a secret. All of the server's APIs (dialects) share the
+// package.
 //
-// A dialect with other names converts a view to a struct that differs only in its tags.
+// A dialect that uses other JSON field names converts a view to its own struct, which differs only in
+// its tags.
 package credentialview
 
 import (

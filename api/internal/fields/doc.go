@@ -1,9 +1,10 @@
 // Package fields reads the fields of a request's JSON body, for every dialect.
 //
-// A handler asks an [Object] for each [Field] by its name, reads its value, and then checks for an
-// error once. The readers return the zero value for bad input, and report it to the [Dialect], which
-// words the error.
+// A handler gets each [Field] from an [Object] by name and reads the field's value. It checks for an
+// error once, after the last field. For bad input, the methods that read a value return the zero value
+// and report the problem to the [Dialect], which writes the error in the format of its API.
 //
-// Sends do not come through here. Package sendreq reads them in one pass without allocating, and
-// likewise the bodies that consist of a send's fields, so that those have one set of rules.
+// This package does not read sends. Package sendreq reads them in one pass without allocating. Package
+// sendreq also reads the other request bodies that consist of a send's fields, so that these fields
+// have one set of rules.
 package fields

@@ -4,11 +4,11 @@
 // pointer is null, a nil slice or map is empty, and a map is sorted by name. A time.Time is in UTC,
 // with whole seconds. Invalid UTF-8 in a string becomes U+FFFD. A [Raw] is copied byte for byte.
 //
-// The comments of the struct's fields, and their tag schema, are what users read in the OpenAPI
-// documents; see package openapi.
+// The comments and the `schema` tags of the struct's fields are copied into the OpenAPI documents,
+// where users read them; see package openapi.
 //
-// Only the responses to an accepted send and a created message are appended by hand, because they
-// must not allocate.
+// Only two responses are encoded by hand-written code, because they must not allocate: the response to
+// an accepted send, and the response to a created message.
 package jsonenc
 
 import (

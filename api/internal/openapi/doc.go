@@ -3,34 +3,41 @@
 //
 // A document has three inputs.
 //
-// The route table gives the paths. Each route has a [web.Doc] with what is particular to it. Its
-// scope, its security, and the parameters and errors that it shares with similar routes follow
-// from its other fields, by the conventions of its [API].
+// The first input is the route table, which provides the paths. Each route has a [web.Doc] with the
+// details that are specific to the route. The generator derives the rest from the route's other fields,
+// by the conventions of the route's [API]: the scope, the security, and the parameters and errors that
+// the route shares with similar routes.
 //
-// The Go structs give the fields of responses. The json tag has a field's name, and its comment is
-// its description. It is required unless it has omitzero or omitempty, or is in an embedded
-// pointer. Any other pointer may be null. The tag schema adds keywords of JSON Schema, in YAML:
+// The second input is the Go structs, which provide the fields of responses. A field's `json` tag gives
+// its name, and the field's comment becomes its description. A field is required unless its tag has
+// omitzero or omitempty, or the field belongs to a struct that is embedded as a pointer. Any other
+// pointer field may be null. The `schema` tag adds JSON Schema keywords, written in YAML:
 //
 //	Lag int64 `json:"lag" schema:"minimum: 0, examples: [12]"` // Its pending deliveries
 //
-// The keyword optional overrides whether a field is required. A field that a release adds to an
-// older response needs "optional: true", because the leader may still run the earlier release.
+// The keyword "optional" overrides whether a field is required. A field that a release adds to an
+// existing response needs "optional: true", because during an upgrade the response may come from a
+// leader that still runs the earlier release.
 //
-// The source, v1.yaml or svix.yaml, has the rest: prose, parameters, errors, request bodies and
-// examples. It is an OpenAPI document without paths, and has these abbreviations:
+// The third input is a hand-written source file, v1.yaml or svix.yaml. It provides the prose,
+// parameters, errors, request bodies and examples. It is an OpenAPI document without paths, and may use
+// these abbreviations:
 //
-//	$ref: Queue     a schema by its name; in a response's headers, a header
-//	$KeyID          a value of x-constants, such as a pattern; also in a tag
-//	x-status        the status of a response
-//	x-after         the elements of a path that a path parameter follows
-//	x-go            the Go types of a schema, in the packages of x-packages
+//	$ref: Queue     refers to a schema by name; in a response's headers, to a header
+//	$KeyID          a value from x-constants, such as a pattern; also allowed in a `schema` tag
+//	x-status        the HTTP status of a response
+//	x-after         the path segments after which a path parameter may appear
+//	x-go            the Go types of a schema, from the packages that x-packages lists
 //
-// A handler often joins several structs into one response, so x-go may be a list, in which "*"
-// marks a part that can be absent. A field whose type is the only one of a schema refers to that
-// schema. The properties of a schema with x-go add to its fields: a new name is a further property,
-// keywords override those of the tag, and false leaves the field out. A field that a base in allOf
-// has is described there.
+// A handler often joins several structs into one response, so x-go may be a list of types. In that
+// list, "*" marks a type whose fields can be absent. If a schema's x-go names exactly one type, every
+// struct field of that type becomes a $ref to the schema.
 //
-// A generated document cannot disagree with the structs, so it does not check them. The
-// hand-written examples and test/compat do, and api's tests hold every real response against it.
+// A schema with x-go may also have hand-written properties, which modify the generated ones. A new name
+// adds a property, keywords override the keywords in the field's tag, and the value false omits the
+// field. If a base schema in allOf already has a field, only the base schema describes that field.
+//
+// A generated document always agrees with the structs, so it cannot reveal a mistake in them. Such
+// mistakes are caught by the hand-written examples and by test/compat. The tests of package api also
+// validate every real response against the document.
 package openapi

@@ -1,6 +1,7 @@
 // Package paging reads the limit and the cursor of a list, and bounds the size of a page.
 //
-// A dialect names the parameters, words the errors and wraps the page in its envelope.
+// Each API (dialect) chooses the names of the parameters, the text of the errors and the JSON object
+// that wraps a page.
 package paging
 
 import (

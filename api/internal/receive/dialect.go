@@ -1,11 +1,14 @@
-// Package receive is the dialect of /in, the public URLs of inboxes.
+// Package receive is the dialect of /in. It serves the public URLs at which inboxes receive webhooks
+// from other services, which are called providers.
 //
-// A request is verified, looked up as a duplicate, and gets its response once it is durable. Until it
-// is verified, it costs only bounded memory: it writes nothing, and takes nothing of its account's rate
-// or memory. The leader verifies, because a follower may lack a new secret.
+// The handler verifies a request, checks whether it is a duplicate, and responds once the request is
+// stored durably. Until a request is verified, it costs only a bounded amount of memory: it causes no
+// write, and does not count against its account's rate limit or memory limit. The leader verifies
+// requests, because a follower may not have a new secret yet.
 //
-// A provider may never repeat a refused request, so every refusal at a known URL goes into the
-// [Journal] of the node that made it. The package starts no lasting goroutines.
+// A provider might not retry a refused request. So whenever a node refuses a request to the URL of a
+// known inbox, it records the refusal in its own [Journal]. The package starts no long-running
+// goroutines.
 package receive
 
 import (

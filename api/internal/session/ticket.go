@@ -1,16 +1,17 @@
 // Package session implements the console's sign-in: its cookie, the defence against forged
 // requests, and the limit on failed attempts.
 //
-// The server stores nothing for a session. The cookie holds a ticket: the API key or admin token,
-// encrypted under a key derived from the hash that the server has of it. Therefore:
+// The server stores nothing for a session. The cookie contains a ticket, which is the API key or admin
+// token in encrypted form. The encryption key is derived from the hash of that API key or token, which
+// the server already has. Therefore:
 //
-//   - every node opens a ticket, also after a restart;
+//   - every node can decrypt a ticket, even after a restart;
 //   - a ticket is useless once its key is revoked, because the hash is gone;
 //   - the holder of a ticket cannot read the key or change the expiry without the hash;
 //   - the holder of the hash, from a backup for example, cannot make a ticket without the key.
 //
-// Signing in writes nothing, so it works on a full disk. The price is that a single session cannot
-// be revoked.
+// Signing in writes nothing, so it works on a full disk. The drawback is that an individual session
+// cannot be revoked.
 package session
 
 import (

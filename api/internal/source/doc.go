@@ -1,20 +1,27 @@
-// Package source reads sends and messages from PostgreSQL tables and NATS JetStream, and passes them
-// in batches to the intake of the API, with its validation, limits and guard.
+// Package source reads sends and messages from sources, which are PostgreSQL outbox tables and NATS
+// JetStream streams. It submits these requests in batches, with the same validation, limits and SSRF
+// protection as the HTTP API.
 //
 // # Exactly once
 //
-// The leader reads a source in sessions, each with one connection and one [engine.Inlet]. A session
-// first removes the requests whose receipts the engine holds. It then repeats three steps: read a
-// batch, accept it durably with its receipts, and remove it from the source. Any failure ends the
-// session, so no batch is read while an accepted request may still be at the source. The inlet's term
-// keeps a former leader from accepting what it has read.
+// The leader reads a source in sessions. Each session has one connection and one [engine.Inlet],
+// through which the engine accepts the requests. With each accepted request, the engine stores a
+// receipt: the data that is needed to remove the request from the source.
 //
-// A receipt is attached to its accept, in a slot that is reused. An idempotency key would not do:
-// it expires, and a source can be down for longer. The slots need no lookup, no deletion and no
-// further command. The price is one batch in flight for each source.
+// A session first removes from the source all requests for which the engine has a receipt. It then
+// repeats three steps: read a batch, have the engine store the batch durably with its receipts, and
+// remove the batch from the source. Any failure ends the session, so no batch is read while an accepted
+// request may still be in the source. An inlet is valid for only one leadership term, so a former
+// leader cannot accept the requests that it has read.
+//
+// The log command that accepts a request also stores the request's receipt, in a numbered slot that a
+// later batch overwrites. An idempotency key could not replace the receipt, because keys expire and a
+// source can be down for longer than a key lasts. The slots need no lookup, no deletion and no
+// additional log command. The drawback is that each source can have only one batch in flight.
 //
 // # Goroutines
 //
 // A [Set] has one goroutine for each source, from Start to Stop. Its other methods may be called
-// concurrently. The reader of a table with several hosts has another, which watches the other hosts.
+// concurrently. If a PostgreSQL URL lists several hosts, the table's reader has one more goroutine,
+// which checks whether another of those hosts has become writable too.
 package source

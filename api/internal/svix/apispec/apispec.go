@@ -1,10 +1,12 @@
 // Package apispec reads event types from the webhooks of an OpenAPI document, in JSON or YAML.
 //
-// It reads no file or URL and starts no goroutines. Its time and memory are bounded whatever the
-// document's aliases and references multiply to. An error names the line and the JSON Pointer.
+// It reads no file or URL and starts no goroutines. Its time and memory are bounded, however large the
+// document would be with all YAML aliases and references expanded. An error names the line and the JSON
+// Pointer.
 //
-// References are copied instead of expanded; see bundler. All types of an import are one command,
-// so their total size has a bound.
+// References are not expanded in place. Instead, each referenced schema is copied once into the
+// "definitions" of the resulting schema; see bundler. All event types of one import are stored in a
+// single log command, so their total size is limited.
 package apispec
 
 import (

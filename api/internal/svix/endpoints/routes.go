@@ -1,8 +1,11 @@
 // Package endpoints handles the routes under /api/v1 that manage endpoints, their secrets, their
-// headers and their handling. The endpoints of operational webhooks use the same handlers.
+// headers and their other delivery settings. The endpoints of operational webhooks use the same
+// handlers.
 //
-// An endpoint whose requests a customer may have steered is restricted to public addresses, until
-// the company approves its URL with "trustUrl"; see restriction.go. So is an imported endpoint.
+// If a customer makes a change that can affect where an endpoint's requests go, such as a new URL,
+// header or script, the endpoint is restricted to public addresses. An imported endpoint is restricted
+// too. The restriction lasts until the company that owns the account approves the URL with "trustUrl";
+// see restriction.go.
 package endpoints
 
 import (

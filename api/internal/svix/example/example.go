@@ -1,8 +1,8 @@
 // Package example finds or builds an example payload from an event type's JSON Schemas.
 //
-// It follows references only within the schema, starts no goroutines, and bounds its work whatever
-// the references multiply to. A built payload has the schema's shape, but may miss a rule such as
-// "pattern" or "not".
+// It follows references only within the schema, and starts no goroutines. Its work is bounded, however
+// large the schema would be with all references expanded. A built payload has the schema's structure,
+// but may violate a keyword such as "pattern" or "not".
 package example
 
 import (

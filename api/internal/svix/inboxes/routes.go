@@ -1,6 +1,8 @@
-// Package inboxes handles the routes that manage inboxes: those under /api/v1, and Svix Ingest's.
+// Package inboxes handles the routes that manage inboxes, which receive webhooks from other services.
+// It has the inbox routes under /api/v1, and the routes that are compatible with Svix Ingest.
 //
-// An inbox is an application, so its endpoints and messages have the routes of any other.
+// An inbox is an application, so its endpoints and messages are managed through the ordinary routes for
+// applications.
 package inboxes
 
 import (

@@ -1,5 +1,6 @@
-// Package tasks handles the routes under /api/v1 that start, read and cancel background tasks. A
-// task is a job of the engine that resends messages to one endpoint, or expunges an application's.
+// Package tasks handles the routes under /api/v1 that start, read and cancel background tasks. A task
+// is a job of the engine that either resends messages to one endpoint or expunges the messages of an
+// application.
 package tasks
 
 import (
