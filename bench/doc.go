@@ -12,21 +12,24 @@
 //	     │                      forwarder                         ▲
 //	     └──────────────────────── direct ────────────────────────┘
 //
-// Every round starts new processes in a [Testbed]. The engine is "harepost serve --dev" with its
-// full durability. The baselines are the log-only forwarder, which only syncs, the stateless
-// forwarder, which stores nothing, and a direct POST. The generator and the receiver stand in for
-// other machines, so they run with SCHED_BATCH and do not preempt the measured system.
+// Every round starts new processes in a [Testbed]. The engine is "harepost serve --dev" with its full
+// durability. There are three baselines: the log-only forwarder, which syncs each request to a file and
+// forwards it; the stateless forwarder, which stores nothing; and a direct POST from the generator to
+// the receiver. The generator and the receiver stand in for other machines, so they run with
+// SCHED_BATCH and do not preempt the measured system.
 //
-// Every payload carries a mark with its sequence number. After a round, the accepted marks are
-// compared with the received ones, so that losses, duplicates and unknown requests are counted
-// separately. A loss makes Run return [ErrLost].
+// Every payload contains its sequence number. After a round, the numbers of the accepted sends are
+// compared with the numbers that the receiver got, so that losses, duplicates and unknown requests are
+// counted separately. A loss makes Run return [ErrLost].
 //
 // # Measurements
 //
 //   - Rates count the responses and arrivals between the warm-up and the end of the load. A
 //     backlog does not raise delivered/s; it shows as drain time.
-//   - The latencies "answer" and "arrival" run from a send's due time to its 202 and to its
-//     arrival. In a closed loop they are the latencies at saturation.
+//   - The latency "answer" is the time from when a send was due until its 202 response. The latency
+//     "arrival" is the time from when a send was due until it reached the receiver. In a closed loop,
+//     where a connection sends again as soon as it has a response, they are the latencies at
+//     saturation.
 //   - CPU time and written bytes are counted from the warm-up until the system is idle again, to
 //     include deferred work. For a cluster they are sums over the nodes.
 //   - Syncs and heap size come from the engine's /metrics.

@@ -8,13 +8,14 @@
 //		Sign:           true,
 //	})
 //
-// A response other than 2xx is returned as an [*Error], which errors.Is matches against
-// [ErrNotFound], [ErrRateLimited] and so on. If no complete response arrives, the outcome is
-// unknown, and a send may have been accepted. A send with an idempotency key is safe to retry,
-// because Harepost returns the original receipt. The client retries only if [Options.Retries] is
-// set, and then only reads and sends with a key. Redirects are not followed. Responses are limited
-// to 16 MiB, plus an allowance for batches and polls. A 2xx that is not Harepost's is an error: it
-// lacks the expected fields or, if the call returns none, the header X-Request-Id.
+// A response other than 2xx is returned as an [*Error], which errors.Is matches against [ErrNotFound],
+// [ErrRateLimited] and so on. If no complete response arrives, the outcome is unknown, and a send may
+// have been accepted. A send with an idempotency key is safe to retry, because Harepost returns the
+// original receipt. The client retries only if [Options.Retries] is set, and then it retries only
+// reads, and sends that have an idempotency key. Redirects are not followed. Responses are limited to
+// 16 MiB, plus an allowance for batches and polls. A 2xx response that does not come from Harepost is
+// an error. The client recognizes such a response because it lacks the expected fields or, for a call
+// that returns no fields, the header X-Request-Id.
 //
 // [Client.SendBatch] submits many sends in one request, and a [Batcher] combines the sends of many
 // goroutines. Lists are available as iterators, such as [Client.Deliveries], or by page, such as
@@ -27,6 +28,6 @@
 //
 // Receivers verify signatures with the subpackage webhook.
 //
-// A Client is safe for concurrent use and starts no goroutines beyond those of its [http.Client]. A
-// Batcher has one goroutine per request in flight and must be closed.
+// A Client is safe for concurrent use. It starts no goroutines itself, although its [http.Client] does.
+// A Batcher has one goroutine per request in flight and must be closed.
 package client

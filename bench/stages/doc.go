@@ -11,10 +11,12 @@
 // A sample counts as kernel time if its innermost function makes a system call. That includes work
 // for other processes, such as delivering a loopback packet, and excludes page faults.
 //
-// A sample also counts for each serial section that its stack is in; see serial.go. A profile does
-// not show which locks are held, so a section is a list of the functions that hold its lock.
+// A serial section is code that runs on only one core at a time: a single goroutine, or the code under
+// one lock. A sample also counts for each serial section that appears in its stack; see serial.go. A
+// profile does not show which locks are held, so a lock's section is defined as a list of the functions
+// that hold the lock.
 //
-// Stages are not pprof labels, because only the profiled program can set a label. The profiles of
-// a released build, which --against compares with, have none. Labels also mark neither kernel time
-// nor the runtime's work, so function names would still be needed.
+// Stages are identified by function names and not by pprof labels, because only the profiled program
+// can set a label. The flag --against compares with a released build, whose profiles have no labels.
+// Labels also mark neither kernel time nor the runtime's work, so function names would still be needed.
 package stages

@@ -11,15 +11,16 @@
 //	listen    a receiver and a relay for development
 //	podupdate rolling updates in Kubernetes
 //	demo      the single-server and cluster demos
-//	agedstore the store of bench messages --aged
+//	agedstore the data directory for "bench messages --aged"
 //	version   build information
 //
 // A command is a struct of flags with a Run method. Kong fills the struct from the command line,
 // from HAREPOST_ variables and, for serve, from a config file. Run gets its streams and context
 // from a [terminal.Shell], so tests can run the whole program in their own process.
 //
-// The tests in this package do so. Those that need processes are in test/smoke and test/e2e.
+// The tests in this package run the program in that way. Tests that need separate processes are in
+// test/smoke and test/e2e.
 //
-// A command that calls a server also gets a session of package remote, and prints through package
-// view.
+// A command that calls a server also receives a Session from package remote, and prints the responses
+// through package view.
 package main

@@ -1,6 +1,6 @@
 // Package apicall makes HTTP calls to a JSON API, retries them and walks their pages.
 //
-// It is the request loop of package client and of the command line. Each supplies how an error
-// body is read, and which failures are retried. It needs no other module, as client promises, and
-// starts no goroutines.
+// Package client and the command line both make their requests through it. Each of them supplies how an
+// error body is read, and which failures are retried. The package depends on no other module, because
+// package client promises to use only the standard library. It starts no goroutines.
 package apicall

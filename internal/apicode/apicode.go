@@ -1,8 +1,9 @@
 // Package apicode names the error codes of the API on which the command line branches.
 //
-// An error response has a code in its field "error", which never changes, and a sentence for people in
-// "detail", which may. Where the two are joined into one text, as in a stored refusal or a response of
-// /api/v1, the code comes first, followed by a colon.
+// An error response has a code in its field "error", and a sentence for people in its field "detail". A
+// code never changes, but the sentence may. Sometimes the two are joined into one text, as in the
+// stored error of a refused request or in a response of /api/v1. The code then comes first, followed by
+// a colon.
 package apicode
 
 import "strings"

@@ -1,9 +1,9 @@
 // Package audit declares the entries of the audit trail, for the engine and the API. It has no I/O
 // and no goroutines.
 //
-// The part of the engine that decides on a change describes it with an [Entry]. The API passes the
-// [Actor] in the context. An entry must hold no secret: of a URL only its origin, and of free text
-// only the name of the field.
+// The part of the engine that decides on a change describes the change with an [Entry]. The API passes
+// the [Actor] in the context. An entry must not contain a secret. So for a URL it records only the
+// origin, and for a field with free text it records only the field's name.
 package audit
 
 import (

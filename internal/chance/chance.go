@@ -1,7 +1,7 @@
 // Package chance supplies the engine's random numbers that are not secrets, such as jitter.
 //
-// They decide when and in which order attempts start. A test that plays a script again therefore
-// replaces their source. All functions are safe for concurrent use.
+// These numbers decide when and in which order attempts start. A test that must reproduce an earlier
+// run therefore replaces the source of the numbers. All functions are safe for concurrent use.
 package chance
 
 import (

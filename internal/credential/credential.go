@@ -1,8 +1,9 @@
-// Package credential defines how a request proves its sender to a receiver: with an OAuth2 token, a
-// client certificate, or both. Each part lists the origins that it may reach.
+// Package credential defines how an outgoing request authenticates to its receiver: with an OAuth2
+// token, a client certificate, or both. The OAuth2 settings and the TLS settings each list the origins
+// for which they may be used.
 //
-// [NewOAuth] and [NewTLS] validate a user's input. Their results are not modified afterwards, and no
-// error of theirs repeats a secret. The package has no I/O.
+// [NewOAuth] and [NewTLS] validate a user's input. Their results are not modified afterwards, and their
+// errors never contain a secret. The package has no I/O.
 package credential
 
 import (

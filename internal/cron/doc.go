@@ -1,22 +1,26 @@
 // Package cron parses cron expressions, computes their times and describes them. It has no clock and
 // no goroutines.
 //
-// The dialect is Vixie cron's: five fields or a macro such as @daily. If both day fields are
-// restricted, a day matches either; a field that begins with "*" does not count as restricted.
+// The dialect is Vixie cron's: five fields or a macro such as @daily. If both the day of the month and
+// the day of the week are restricted, a day needs to match only one of the two fields. A field that
+// begins with "*" does not count as restricted.
 //
-// No library is used, because those move or repeat a time when clocks change, and count missed
-// times one by one.
+// No cron library is used, because the libraries move or repeat a scheduled time when the clocks
+// change, and count missed times by iterating over them.
 //
 // # Other dialects
 //
-// [Parse] also reads the forms of Quartz, Spring and EventBridge, and text that a document has
-// changed. Release 0.3.0 refuses all of these, which [Expression.IsExtended] reports. An expression
-// that it accepts has the same times here. Where dialects disagree about an expression,
-// [Expression.Warnings] shows the difference.
+// [Parse] also reads the syntax of Quartz, Spring and EventBridge, and expressions whose characters
+// were changed by a document's formatting. Release 0.3.0 refuses all of these forms, and
+// [Expression.IsExtended] reports whether an expression uses any. An expression that release 0.3.0
+// accepts has the same times in this release. If dialects interpret an expression differently,
+// [Expression.Warnings] explains the difference.
 //
 // # Changes of the local time
 //
-// An expression whose minute or hour begins with "*" follows real time. It has no times in a skipped
-// hour, and all of them again in a repeated one. Any other names fixed times, and each occurs once:
-// a skipped one at the end of the gap, and a repeated one at its first occurrence.
+// When the clocks change, as for daylight saving time, an hour of local time is skipped or repeated. An
+// expression whose minute or hour field begins with "*" follows elapsed time: it has no occurrences in
+// a skipped hour, and occurs in both passes through a repeated hour. Any other expression names fixed
+// times of day, and each of these times occurs once. A skipped time occurs at the end of the gap, and a
+// repeated time occurs only in the first pass.
 package cron

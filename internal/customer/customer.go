@@ -1,7 +1,9 @@
-// Package customer defines what the engine reports about applications and their endpoints: the
-// names behind a destination, an endpoint's health, and the rankings of the last day.
+// Package customer defines what the engine reports about applications and their endpoints: the names of
+// the application and the endpoint that a destination belongs to, an endpoint's health, and the
+// rankings for the last day.
 //
-// It holds only values. Package engine/internal/monitoring/customers computes them, and package api shows them.
+// The package only declares these values. Package engine/internal/monitoring/customers computes them,
+// and package api shows them.
 package customer
 
 import (

@@ -1,9 +1,10 @@
 // Package filter selects events by their content, with conditions that are written as JSON.
 //
-// A filter mirrors the event, as in Outpost: {"data":{"amount":{"$gte":100}}}. [Parse] checks and
-// compiles it. An [Event] is read lazily and only once, however many filters [Filter.Match] it.
-// Numbers are compared as decimals, never as floats. [Try] bounds the work, and [Mistake] finds
-// spellings that parse, but do not mean what they seem to.
+// A filter has the same structure as the event, as in Hookdeck's Outpost:
+// {"data":{"amount":{"$gte":100}}}. [Parse] checks and compiles a filter. An [Event] is parsed lazily
+// and only once, however many filters are applied to it with [Filter.Match]. Numbers are compared as
+// decimals, never as floats. [Try] matches with a limit on the work. [Mistake] finds filters that are
+// valid, but probably do not mean what their author intended.
 //
 // A Filter is immutable. An Event belongs to one goroutine. The package has no I/O.
 package filter

@@ -1,8 +1,9 @@
-// Package lineage declares what the engine, the API and the backups share about restores and the
-// shipped log. It has no goroutines.
+// Package lineage declares the types that the engine, the API and package backups share for restores
+// and for continuous backup, which uploads the log to the backup target. It has no goroutines.
 //
-// A store is the data of one server or cluster, and a lineage one history of it. Every restore begins a
-// new lineage, so that two servers never write the same place of a backup target.
+// A store is the data of one server or cluster. A lineage is one backup timeline of a store. Every
+// restore begins a new lineage, so that the original server and the restored server never write to the
+// same place in a backup target.
 package lineage
 
 import (

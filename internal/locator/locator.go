@@ -1,7 +1,8 @@
-// Package locator writes and reads tokens that name their own object, followed by a secret.
+// Package locator formats and parses tokens that consist of the ids of an object, followed by a secret.
 //
-// Such a token needs no index: the server reads the object, and compares the secret with the stored
-// ones. It has only lower-case letters and digits, so it survives any form or URL.
+// Such a token needs no index: the server reads the object by its ids, and compares the token's secret
+// with the object's stored secrets. A token has only lower-case letters and digits, so it passes
+// unchanged through any form or URL.
 package locator
 
 import (

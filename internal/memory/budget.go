@@ -1,8 +1,9 @@
-// Package memory divides one budget between a server and its child processes.
+// Package memory divides one memory budget between a server and its child processes.
 //
-// The budget is the limit of the process's [Cgroup], or a smaller one that the operator states. A
-// tenth is left to the kernel and the program's code. The rest is Go's soft limit, less what each
-// running child has reserved, so a server without children loses nothing to them.
+// The budget is the memory limit of the process's [Cgroup], or a smaller limit that the operator sets.
+// A tenth of the budget is left for the kernel and the program's code. Go's soft memory limit is the
+// remainder, minus the memory that the running child processes have reserved. A server without running
+// children can therefore use the whole remainder.
 //
 // The package has no goroutines: its user calls [Budget.Refresh] regularly.
 package memory

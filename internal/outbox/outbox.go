@@ -1,5 +1,5 @@
-// Package outbox declares the PostgreSQL table from which a source reads. It has no I/O and no
-// goroutines.
+// Package outbox declares the PostgreSQL outbox table, into which an application inserts requests for
+// the server to read. It has no I/O and no goroutines.
 package outbox
 
 import (

@@ -1,7 +1,9 @@
-// Package polling declares the values of polling endpoints, which are read instead of called.
+// Package polling declares the types for polling endpoints. The server sends no requests to such an
+// endpoint; clients fetch its messages through the API instead.
 //
-// Each message for such an endpoint gets an offset there. Offsets ascend in the order of the log, with
-// gaps, and stay below 2^53. A consumer is a name with a stored position.
+// Each message for a polling endpoint gets an offset in that endpoint. Offsets increase in the order of
+// the log, may have gaps, and stay below 2^53. A consumer is a named reader whose position the server
+// stores.
 package polling
 
 import (
@@ -24,8 +26,9 @@ const (
 	ListenDescription = "harepost listen"
 )
 
-// IsForListen reports whether an endpoint is that of `harepost listen`. A developer's tool must not
-// change the application, so no message's status, no erasure and no condition waits for its consumers.
+// IsForListen reports whether an endpoint is the endpoint that `harepost listen` creates. A developer's
+// tool must not affect the application, so message statuses, erasures and conditions do not wait for
+// this endpoint's consumers.
 func IsForListen(isPolling bool, uid, description string) bool {
 	return isPolling && uid == ListenUID && description == ListenDescription
 }

@@ -1,8 +1,11 @@
-// Package private lets the API and the program reach services of the engine that no release promises.
+// Package private gives the API and the harepost command access to engine services that are not part of
+// the engine's stable public API.
 //
-// They cannot import engine/internal, and a name that package engine exports is for ever. So a
-// function of the engine that takes a [Key] can be called only within this module, and may change.
-// The values of its services are declared in this folder, apart from the code that computes them.
+// These callers cannot import engine/internal, and every name that package engine exports must
+// otherwise stay compatible in all later releases. So the engine offers such services through functions
+// that take a [Key]. Only code in this module can create a Key, and therefore these functions may
+// change between releases. The types that the services use are declared in packages under the top-level
+// folder internal, separately from the code that implements the services.
 package private
 
 import (

@@ -1,8 +1,9 @@
 // Package provider verifies the webhooks of other services, and signs them again in the same format.
 //
-// A [Provider] is a row of data. [Provider.Receive] decides on a request, and [Provider.Sign] makes
-// the headers with which the provider's own library accepts it later. The package has no state, no
-// I/O and no clock, and its values are safe for concurrent use.
+// A [Provider] describes one such service as data, like a row of a table. [Provider.Receive] verifies
+// an incoming request, and accepts or refuses it. [Provider.Sign] creates the signature headers for
+// forwarding the request, so that the provider's own library accepts the forwarded request. The package
+// has no state, no I/O and no clock, and its values are safe for concurrent use.
 package provider
 
 // A Provider describes the webhooks of one service.

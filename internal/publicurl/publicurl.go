@@ -1,8 +1,9 @@
 // Package publicurl finds the URL at which browsers reach a server behind a reverse proxy.
 //
-// The operator's setting decides; without one, a request's forwarded headers do. Any client can
-// send those, but no page of another origin can make a browser do so. They may therefore shape the
-// response to that client and name its origin, but must never select a route or grant access.
+// If the operator has configured a URL, that URL is used. Otherwise the URL is derived from a request's
+// forwarded headers. Any client can send these headers, but a page from another origin cannot make a
+// browser send them. The headers may therefore affect the response to that client, and determine which
+// origin counts as the server's own for that request. They must never select a route or grant access.
 package publicurl
 
 import (

@@ -1,15 +1,17 @@
 // Package script runs the transformations of endpoints, which customers write in JavaScript.
 //
-// No JavaScript engine can be bounded inside the server: some built-in functions never check a
-// deadline. So a [Pool] sends each [Job] to a child process, which package worker implements, and
-// kills a child that does not respond. Only that package links the engine. The price is a round
-// trip through a pipe for each attempt. Limits count processor time, so a busy server blames no
-// script.
+// A JavaScript engine inside the server process could not be limited reliably, because some built-in
+// functions never check a deadline. So a [Pool] sends each [Job] to a child process, which package
+// worker implements, and kills a child that does not respond. Only package worker links the JavaScript
+// engine. The drawback is a round trip through a pipe for each delivery attempt. Time limits count
+// processor time and not elapsed time, so a script does not fail because the server is busy.
 //
 // The number and size of the children follow the server's memory budget; see [Plan].
 //
-// A job runs in its caller's goroutine, or in an earlier job's batch. The pool has one timer for each
-// idle child, and one goroutine for each child that waits for its exit. Close ends them.
+// The caller's goroutine sends a job to a child and waits for the result, unless the caller of an
+// earlier job includes the job in its batch. The pool has one timer for each idle child. For each
+// child, it also has one goroutine that waits for the child to exit. Close ends the timers and the
+// goroutines.
 package script
 
 import (
@@ -21,7 +23,7 @@ import (
 	"github.com/harepost/harepost/internal/credential"
 )
 
-// The limits of a script. Those of code and variables are checked when they are stored.
+// The limits of a script. The limits on code and variables are checked when a script is stored.
 const (
 	MinCodeChars      = 10
 	MaxCodeChars      = 51_200

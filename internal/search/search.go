@@ -1,5 +1,5 @@
-// Package search defines what a search asks for and what it finds. The engine's package finder
-// implements it, and the API adds the requests that are still at their sources.
+// Package search defines the queries and the results of a search. The engine's package finder
+// implements the search. The API adds the requests that are still in a source, such as an outbox table.
 package search
 
 import (

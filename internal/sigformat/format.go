@@ -1,8 +1,9 @@
-// Package sigformat signs requests in a format that an account defines, beside the standard one.
+// Package sigformat signs requests in a custom format that an account defines, in addition to the
+// standard signature.
 //
-// A [Format] consists of templates. [Format.Check] validates it, and [Format.Sign] produces the
-// headers of one request. [Parse] and [Verify] read such a header from another sender. The package
-// has no state and no I/O.
+// A [Format] consists of templates. [Format.Check] validates a format, and [Format.Sign] produces the
+// headers of one request. [Parse] and [Verify] read and check a signature header that another sender
+// has produced in such a format. The package has no state and no I/O.
 package sigformat
 
 import (

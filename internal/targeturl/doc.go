@@ -3,7 +3,8 @@
 // It checks only text; the transport checks the addresses that a name resolves to. Its errors are
 // written for users, to follow "invalid <field>: ". [Rules] are safe for concurrent use.
 //
-// A URL is read once, and the guard, the masking and the request all use that result. It is
-// repaired as a browser does only if it has a flaw. A browser's parser would also change
-// well-formed URLs, such as /a/../b, on which a receiver may rely.
+// A URL is parsed once, and the SSRF protection, the masking of credentials and the outgoing request
+// all use that result. A malformed URL is repaired as a browser would repair it, but a well-formed URL
+// keeps its text. A browser's parser would also change well-formed URLs, such as /a/../b, and a
+// receiver may rely on their exact text.
 package targeturl

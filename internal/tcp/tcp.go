@@ -9,8 +9,9 @@
 // Only Linux has this path. On other systems, and with the build tag "portable", or after
 // [UsePortable], a Conn reads and writes as a net.TCPConn does.
 //
-// Sockets take a third of a send's CPU time. The raw calls save 4 % of a busy server's; a [Batcher]
-// saves more. One goroutine may read a connection and one may write it at a time.
+// Socket I/O takes a third of the CPU time of a send. The raw system calls save 4 % of a busy server's
+// CPU time, and a [Batcher] saves more. At any time, one goroutine may read from a connection and one
+// goroutine may write to it.
 package tcp
 
 import (

@@ -1,5 +1,7 @@
-// Package weburl has the rules about URLs that the server, the client and the command line share:
-// how credentials are masked, which names change a path, and which ports belong to other protocols.
+// Package weburl has the rules about URLs that the server, the client and the command line share: how
+// credentials are masked, which names (such as "..") cannot be used as a path segment, and which ports
+// belong to other protocols.
 //
-// It imports only the standard library, as package client promises, and keeps no state.
+// It imports only the standard library, because package client promises to have no other dependency. It
+// keeps no state.
 package weburl

@@ -1,9 +1,10 @@
-// Package customer plays a company's customers, who call /api/v1 with portal tokens. A [Noisy]
-// customer makes the most expensive requests that it may, and [Readers] look at their portals.
+// Package customer simulates a company's customers, who call /api/v1 with portal tokens. A [Noisy]
+// customer makes the most expensive requests that it is allowed to make, and [Readers] make the
+// requests of customers who view their portals.
 //
-// They share CPUs with the measured server. So they parse no large response, and the noisy
-// customer's requests have a rate, although it ignores every Retry-After. Stop waits for all
-// goroutines.
+// The simulated customers share CPUs with the measured server. So they do not parse large responses,
+// and the noisy customer limits its own request rate, although it ignores every Retry-After. Stop waits
+// for all goroutines.
 package customer
 
 import (

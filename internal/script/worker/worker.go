@@ -1,12 +1,14 @@
 // Package worker is the child process of a script.Pool. It runs one job at a time in QuickJS.
 //
-// Scripts share an interpreter, because a new one costs 2 ms, and one for each of 2,000 endpoints
-// 600 MiB. Every job begins with the same bytes in it, whatever ran before; see heap. Freezing the
-// prototypes instead would break scripts that extend them. State that is kept in Go must be reset
-// by hand.
+// Scripts share an interpreter, because creating an interpreter takes 2 ms, and separate interpreters
+// for 2,000 endpoints would need 600 MiB. After each job, the interpreter's memory is restored byte for
+// byte, so no job can affect the next; see the type heap. Freezing the prototypes instead would break
+// scripts that extend them. State that is kept in Go is not restored with that memory, and must be
+// reset explicitly.
 //
-// An interpreter has no functions for files, the network or the environment. The process also gives
-// those up where the system allows it, in case a script breaks out of the interpreter.
+// An interpreter has no functions for files, the network or the environment. Where the operating system
+// allows it, the process also gives up its own access to these resources, in case a script breaks out
+// of the interpreter.
 package worker
 
 import (

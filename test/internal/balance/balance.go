@@ -1,5 +1,5 @@
-// Package balance adds up the sends and arrivals of a [harness.Ledger] to lost, unexpected and
-// repeated deliveries.
+// Package balance compares the sends and the arrivals in a [harness.Ledger], and counts the lost,
+// unexpected and repeated deliveries.
 package balance
 
 import (

@@ -8,8 +8,8 @@
 //
 // With [Options].MessageRate, messages go to applications with several endpoints, beside the sends.
 //
-// With [Options].Away, a node is down for so many sends that it needs a snapshot when it
-// returns. It and the sender are killed in each phase of the transfer.
+// With [Options].Away, a node stays down while so many sends are accepted that it needs a snapshot when
+// it returns. That node and the node that sends the snapshot are killed in each phase of the transfer.
 //
 //	       senders ─────────────┐  every send has a number; senders and
 //	       10.77.0.1            │  receiver record it in one ledger, in
@@ -27,11 +27,13 @@
 // [Options].RecoveryTimeout. In a rolling restart or upgrade, the retries of a send are
 // accepted within [Options].MaxRetry. While the load is paused, and at the end:
 //
-//   - everything acknowledged has been received, and a message at each endpoint of its application;
-//   - one idempotency key has one delivery, whichever node responded, however often;
+//   - every acknowledged send has been received, and every acknowledged message has been received at
+//     each endpoint of its application;
+//   - each idempotency key has exactly one delivery, no matter which nodes responded to the send, or
+//     how often;
 //   - nothing is received that was not sent, or that was refused;
-//   - attempts are repeated only by a new leader, and then only those that were in flight or
-//     not recorded; an unplugged node may resend a request once: see bound.go;
+//   - only a new leader repeats attempts, and only attempts that were in flight or whose result was not
+//     recorded; a node that was disconnected from the network may resend a request once: see bound.go;
 //   - a former leader starts no attempt: see late.go;
 //   - all nodes have applied the same index and return the same deliveries, and
 //     `harepost check` finds their data directories undamaged.
@@ -47,8 +49,8 @@
 // prepares a command to be that process, which must then set [Options].Isolated. Otherwise the
 // nodes share this machine's loopback and disk, and network and disk faults are skipped.
 //
-// Run ends all its goroutines and processes before it returns. Sends in flight are bounded
-// by [Options].MaxSends, and batches while a node is away by batchSenders.
+// Run ends all its goroutines and processes before it returns. [Options].MaxSends limits the sends in
+// flight. While a node is down for [Options].Away, batchSenders limits the batches in flight.
 //
 // The package is empty on systems other than Linux.
 package torture

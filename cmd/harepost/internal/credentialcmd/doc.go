@@ -1,5 +1,6 @@
-// Package credentialcmd has the flags and the output that stored credentials and endpoints share:
-// those of an OAuth2 client and of certificates.
+// Package credentialcmd has the flags and the output for OAuth2 clients and for certificates. The
+// commands for stored credentials and the commands for endpoints share them.
 //
-// The flags read secrets from files, the standard input or variables. No error and no output has one.
+// The flags read secrets from files, the standard input or environment variables. No error and no
+// output contains a secret.
 package credentialcmd

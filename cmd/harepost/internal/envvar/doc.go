@@ -1,8 +1,11 @@
-// Package envvar reads settings as environment files and manifests deliver them.
+// Package envvar cleans up the values of environment variables that come from environment files and
+// deployment manifests.
 //
-// A shell removes quotes and comments, and expands references. Docker's --env-file does none of that,
-// and systemd and Kubernetes do a part. A [Rule] returns what the author of such a value meant, or an
-// error. The flags apply it to their variables, and [Tidy] to those of libraries.
+// A shell removes quotes and comments, and expands references to other variables. Docker's --env-file
+// does none of these things, and systemd and Kubernetes do only some, so a value can arrive with shell
+// syntax still in it. A [Rule] returns the value that the author intended, or an error. Each flag
+// applies a Rule to its own variable. [Tidy] applies rules to the variables that have no flag, which
+// libraries read.
 //
 // No error or warning repeats the value, which may be a secret.
 package envvar

@@ -1,4 +1,4 @@
-// Package jsonerror explains to the writer of a text why it is not JSON.
+// Package jsonerror explains to a user why a text is not valid JSON.
 //
 // An explanation has the line, the column in characters, and the usual cause. It repeats at most a
 // few characters of the text, which may hold secrets. The package keeps no state.

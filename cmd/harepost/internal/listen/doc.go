@@ -5,6 +5,7 @@
 // local application. The demo reuses its [Receiver].
 //
 // As a relay, it reads a server's polling endpoint and posts each message to a local URL, so it needs
-// no public address. It confirms a message only after the local server has accepted it, or after
-// reporting that it has not. The relay runs on one goroutine.
+// no public address. The relay confirms a message to the server only after the local application has
+// accepted the message, or after the relay has reported the failure to the user. The relay runs on one
+// goroutine.
 package listen

@@ -11,7 +11,8 @@
 //
 // # Memory
 //
-// One goroutine refreshes the memory budget, which sets Go's soft limit and the processes for scripts.
+// One goroutine periodically recomputes the memory budget. The budget determines Go's soft memory
+// limit, and the memory available to the child processes that run scripts.
 //
 // # Shutdown
 //
@@ -23,8 +24,9 @@
 // A leader first waits for its attempts and transfers leadership, which takes up to five seconds of
 // --drain-timeout. It forwards the remaining requests to the new leader.
 //
-// After a failed write or sync the process exits with status 3 without draining: its memory may be
-// ahead of the disk, and only recovery can tell.
+// After a failed write or sync, the process exits with status 3 without draining. Its state in memory
+// may include changes that never reached the disk, and only the recovery at the next start can
+// determine what was stored.
 //
 // # Goroutines
 //

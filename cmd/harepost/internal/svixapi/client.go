@@ -1,5 +1,6 @@
-// Package svixapi has what copying from /api/v1 needs, on Svix or on Harepost: requests that are
-// retried, pages, and the objects and settings with the fields that package client lacks.
+// Package svixapi is a client for copying data from the /api/v1 of a Svix or Harepost server. It
+// retries requests, reads paged lists, and declares the objects and settings with the fields that
+// package client lacks.
 //
 // Svix's Go library is not used: it drops unknown fields, and has no calls for the import routes.
 package svixapi

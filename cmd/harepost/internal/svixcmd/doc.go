@@ -1,5 +1,6 @@
 // Package svixcmd implements the commands for the Svix-compatible API: apps, endpoints,
 // event-types, messages, "svix token" and "import svix".
 //
-// They are written like those of package commands, with a session and a view. Most embed apiFlags.
+// The commands have the same structure as the commands in package commands: each receives a session
+// from package remote, and prints through package view. Most embed apiFlags.
 package svixcmd

@@ -1,10 +1,11 @@
 // Package globals gives scripts the parts of Node that QuickJS lacks: locales, URLs and base64.
 //
-// [Set.Install] adds them to an interpreter. Where a result may differ from Node's, a [Warnings] says so.
-// `make locales` renews the tables and the results that the tests expect.
+// [Set.Install] adds them to an interpreter. If a script gets a result that may differ from Node's
+// result, a warning is added to the job's [Warnings]. `make locales` regenerates the locale tables and
+// the results that the tests expect.
 //
-// QuickJS's Intl has only en-US, and ICU would need cgo. The tables are therefore 320 KB of
-// patterns and orders that were observed from Node.
+// QuickJS's Intl has only en-US, and ICU would need cgo. The package therefore has locale tables: 320
+// KB of formatting patterns and sort orders that were recorded from Node's output.
 //
 // The package has no goroutines. Its tables are read on first use, and shared by all interpreters.
 package globals
