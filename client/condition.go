@@ -43,8 +43,8 @@ type ConditionList struct {
 	} `json:"kinds"`
 }
 
-// ConditionOptions select conditions. By default they are those of the client's account, or of the
-// account that ForAccount has named.
+// ConditionOptions select conditions. By default they select the conditions of the client's account, or
+// of the account that ForAccount has named.
 type ConditionOptions struct {
 	AllAccounts bool   // requires Options.AdminToken
 	Kind        string // empty: all kinds

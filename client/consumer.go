@@ -57,7 +57,7 @@ func consumerPath(app, endpoint, consumer string) string {
 // name. Each has its own position, and starts at the oldest message. Process the messages, and then
 // confirm them with [Client.CommitOffset].
 func (c *Client) Poll(ctx context.Context, app, endpoint, consumer string, o PollOptions) (PollPage, error) {
-	if consumer == "" { // the path would be that of the list of consumers
+	if consumer == "" { // the request would go to the path that lists the consumers
 		return PollPage{}, errNoConsumer
 	}
 	path, q := consumerPath(app, endpoint, consumer), url.Values{}

@@ -17,7 +17,7 @@ const requestTimeout = 10 * time.Second
 
 // A Server is one `harepost serve` over all its restarts. The exported fields may be
 // changed while no process runs. Its methods are for one goroutine at a time, except
-// Running, URL, Client and those of Process.
+// Running, URL, Client and the methods of Process.
 type Server struct {
 	ID      string   // in errors; the node id in a cluster
 	Program []string // the program, with arguments before "serve"

@@ -6,7 +6,7 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// pairedRatios divides a value of each round by that of the base round with the same index.
+// pairedRatios divides each round's value by the value of the base round with the same index.
 func pairedRatios(rounds, base []report.Round, value func(report.Round) float64) (ratios []float64) {
 	for i := range min(len(rounds), len(base)) {
 		if n := value(base[i]); n > 0 {

@@ -24,7 +24,8 @@ type Condition struct {
 	// Command is the next step without --account-id, as [Command] returns it. It is empty if the
 	// step is outside Harepost.
 	Command string
-	// Advice replaces that of the kind, except in a portal. It is empty unless the kind's would do harm, or not help.
+	// Advice replaces the kind's advice, except in a portal. It is empty unless the kind's advice would
+	// do harm, or would not help.
 	Advice string
 
 	// Released operator events show these.

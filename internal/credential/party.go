@@ -53,9 +53,9 @@ func HeaderOwner(name string) Party {
 	return CustomerWithSecrets
 }
 
-// MayVouch reports whether authorities that p has chosen may verify the token server, for requests to
-// a target. They decide which server gets the client's secret. A customer may always choose those of
-// the receiver's own origin.
+// MayVouch reports whether CAs that p has chosen may verify the token server, for requests to a target.
+// These CAs decide which server gets the client's secret. A customer may always choose the CAs for the
+// receiver's own origin.
 func (c *Credential) MayVouch(p Party, target targeturl.Target) bool {
 	o := c.OAuth
 	return o == nil || c.TLS == nil || p.MayUse(o.Owner()) || !c.TLS.Origins.Allow(o.TokenURL) || OriginOf(o.TokenURL) == OriginOf(target)

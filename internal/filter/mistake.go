@@ -50,7 +50,7 @@ func Never(f *Filter) string {
 	return new(review).check(&f.root)
 }
 
-// A review looks for mistakes. It knows the type of every field but those of the payload.
+// A review looks for mistakes. It knows the type of every field except the payload's fields.
 type review struct {
 	first  string
 	dotted string // the first name that looks like a path

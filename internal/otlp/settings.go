@@ -20,7 +20,7 @@ import (
 // settings are the variables that the libraries do not read for us.
 type settings struct {
 	collector    string            // scheme and host, for the log
-	headers      map[string]string // replace those of the variables; nil unless the URL has credentials
+	headers      map[string]string // replace the variables' headers; nil unless the URL has credentials
 	grpc         bool
 	ratio        float64
 	followParent bool

@@ -30,7 +30,7 @@ const (
 	Machine = "machine"
 )
 
-// machineFolders has the usual folder of Linux, macOS and the BSDs, and those of Solaris and NixOS.
+// machineFolders has the usual folder of Linux, macOS and the BSDs, and the folders of Solaris and NixOS.
 var machineFolders = []string{"/usr/share/zoneinfo", "/usr/share/lib/zoneinfo", "/etc/zoneinfo"}
 
 // maxLoaded bounds the cache. The database has about 600 names, but some file systems ignore case.

@@ -47,7 +47,7 @@ func (t *Tracer) Begin(parent Context) Context {
 // NewTrace returns the Context for the first span of a sampled trace.
 func NewTrace() Context { return Context{Trace: newTraceID(), Sampled: true}.Child() }
 
-// A Kind is a span's role. The numbers are those of OTLP.
+// A Kind is a span's role. The values are the numbers that OTLP defines.
 type Kind int32
 
 // The kinds in use.

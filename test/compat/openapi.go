@@ -85,8 +85,8 @@ func (o apiOperation) addBody(b *openapi3.RequestBody) {
 	apiValue{o.items, o.name + " body", true, nil}.addContent(b.Content)
 }
 
-// addResponse adds a response. Those of 400 and up share one name, because they
-// have the same fields: one by one they would be half of the list.
+// addResponse adds a response. Responses with status 400 and above share one name, because they have
+// the same fields: listed separately, they would make up half of the list.
 func (o apiOperation) addResponse(status string, r *openapi3.Response) {
 	o.items.Add(o.name, status)
 	if status >= "400" {

@@ -46,8 +46,9 @@ func (b *bodyBudget) init(o *Config) {
 	b.unverified.maxCustomers, b.unverified.maxAccountCustomers = total, total/2
 }
 
-// entryOf returns a payer's ledger, and its name there. An inbox has the shares of a customer, so
-// that the inboxes of one account leave room for those of others.
+// entryOf returns the ledger that a payer is charged in, and the payer's key in that ledger. An inbox
+// has the same limits as a customer, so that one account's inboxes leave memory for the inboxes of
+// other accounts.
 func (b *bodyBudget) entryOf(p Payer) (*ledger, Payer) {
 	if p.Unverified {
 		return &b.unverified, Payer{Account: p.Account, App: p.App}

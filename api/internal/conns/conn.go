@@ -157,8 +157,8 @@ func (c *Conn) IsTLS() bool {
 // Linger makes Close discard the unread part of the request first.
 func (c *Conn) Linger() { c.linger.Store(true) }
 
-// BatchResponse lets the next response be sent together with those of other connections.
-// c may be nil.
+// BatchResponse lets the next response be sent together with the responses of other connections. c may
+// be nil.
 func (c *Conn) BatchResponse() {
 	if c == nil {
 		return

@@ -142,7 +142,7 @@ func (f Field) RawObject() []byte {
 // Object reads a nested object. The result is never nil.
 func (f Field) Object() *Object { return f.ObjectWith(0) }
 
-// ObjectWith is Object with options beside those of the body.
+// ObjectWith is like Object, but adds options to the options of the enclosing object.
 func (f Field) ObjectWith(options Options) *Object {
 	p := f.parent
 	var members []Member

@@ -95,8 +95,9 @@ func (o *Object) All() iter.Seq2[string, Field] {
 	}
 }
 
-// Unread returns the names that have not been asked for, in the order of the request. It includes
-// those of the opened objects outside lists, as in "oauth.scope". It needs the option TrackUnread.
+// Unread returns the names of the fields that have not been asked for, in the order of the request. It
+// includes the fields of nested objects that were opened, as in "oauth.scope", except for objects in
+// lists. It needs the option TrackUnread.
 func (o *Object) Unread() (names []string) {
 	if o.read == nil {
 		return nil

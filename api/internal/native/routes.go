@@ -491,7 +491,8 @@ func (h *Handlers) routes() []web.Route {
 	}
 }
 
-// withFilters returns the given parameters of a route, and those of a filter of deliveries.
+// withFilters returns the given parameters of a route, followed by the parameters that filter
+// deliveries.
 func withFilters(params ...string) []string {
 	return append(params, "Target", "Host", "TargetContains", "DestinationName", "Cause", "ResponseStatus", "Label", "IdempotencyKey", "OrderingKey",
 		"App", "Endpoint", "EventType", "Since", "Until", "UpdatedSince", "FailedSince", "InQueue", "OfSchedule", "CallbackOf", "OfKey")

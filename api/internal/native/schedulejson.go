@@ -147,7 +147,8 @@ func showRuns(s *engine.Schedule) (runs []runJSON) {
 	return runs
 }
 
-// showSchedule shows the warnings of the request, and then those of the schedule's times.
+// showSchedule returns a schedule's JSON. It lists the warnings about the request first, and then the
+// warnings about the schedule's times.
 func showSchedule(c *web.Call, s *engine.Schedule, withPayload bool, w *jsondec.Warnings) scheduleJSON {
 	t, listed := &s.Send, showListedSchedule(s)
 	for _, warning := range listed.Warnings {

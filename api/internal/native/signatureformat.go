@@ -67,7 +67,8 @@ func (h *Handlers) putSignatureFormat(c *web.Call) error {
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, formatJSON(f.Format), formatStateJSON{len(f.Secrets) > 0, f.UpdatedAt})
 }
 
-// readSignatureFormat reads the fields over those of the preset, or over the defaults.
+// readSignatureFormat reads a format from a request's body. Omitted fields take the preset's values, or
+// the defaults.
 func readSignatureFormat(body []byte) (_ sigformat.Format, secret *engine.SecretChange, err error) {
 	in := fields.ParseSecretBody(body)
 	preset, text, overlap := in.Field("preset").Text(), in.Field("secret").OptText(), in.Field("overlap_seconds")

@@ -27,8 +27,8 @@ func (j *Journal) ServePeer(request []byte) ([]byte, error) {
 	return json.Marshal(j.local(q))
 }
 
-// gather merges the logs of all reachable nodes. A follower has the refusals that it has made itself,
-// and those of its time as the leader.
+// gather merges the logs of all reachable nodes. A follower's log has the requests that it refused as a
+// follower, and the requests that it refused while it was the leader.
 func (j *Journal) gather(q query) map[logKey]*Log {
 	logs := j.local(q)
 	if j.peers != nil {

@@ -55,7 +55,8 @@ var codeOfStatus = map[int]string{
 	fasthttp.StatusInsufficientStorage:         codeStorageFull,
 }
 
-// passingCodes are those of refusals that the same request may not get again.
+// passingCodes are the codes of temporary refusals, after which a retry of the same request may
+// succeed.
 var passingCodes = []string{codeTooSlow, codeSuspended, codeRateLimited, codeStorageFull, codeUnavailable}
 
 // isLoss reports whether the refusal of a provider's event has cost it, because no retry will bring it.

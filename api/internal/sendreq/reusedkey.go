@@ -53,8 +53,8 @@ func (k *recentKeys) swap(scope uint64, use keyUse) (previous keyUse, found bool
 	return previous, found
 }
 
-// WarnOfReusedKey records an accepted send. It warns if the send is no duplicate only because its
-// body differs from that of a recent send.
+// WarnOfReusedKey records an accepted send. It warns if the send would be a duplicate of a recent send,
+// except that the two bodies differ.
 func (p *Parser) WarnOfReusedKey(account engine.AccountID, s *engine.Send, receipt engine.Receipt, w *jsondec.Warnings) {
 	if s.IdempotencyKey == "" || receipt.Duplicate {
 		return

@@ -206,7 +206,7 @@ const selectBatch = `WITH batch AS MATERIALIZED (
 		(id, version) IN (SELECT * FROM ours)
 	FROM batch ORDER BY id`
 
-// selectLocked returns those of some rows that still wait, and that another transaction has locked.
+// selectLocked selects, among the given ids, the pending rows that another transaction has locked.
 const selectLocked = `WITH ours AS MATERIALIZED (SELECT id FROM {table} WHERE id = ANY ($1::bigint[]) {lock})
 	SELECT id FROM {table} WHERE id = ANY ($1::bigint[]) AND {waits} AND id NOT IN (SELECT id FROM ours)`
 

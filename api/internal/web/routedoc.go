@@ -1,8 +1,8 @@
 package web
 
-// A Doc describes a route for the OpenAPI document, which `make api-docs` generates. It has only
-// what does not follow from the route's other fields. Its names are those of the document's
-// source in package openapi.
+// A Doc describes a route for the OpenAPI document, which `make api-docs` generates. It has only the
+// details that do not follow from the route's other fields. The names of its parameters, schemas and
+// responses refer to the document's source file in package openapi.
 type Doc struct {
 	ID          string // the operation's, from which generated clients name their methods
 	Tag         string // its section

@@ -14,11 +14,10 @@ import (
 // SetBatch gives SCHED_BATCH to all threads of this process, also to those that start
 // later. It returns an error if the kernel refuses.
 //
-// A policy belongs to a thread, and a new thread inherits that of the thread which
-// starts it. A thread without SCHED_BATCH may start another one while the threads are
-// listed. So SetBatch lists them again until all of them have it: then no thread is
-// left that could start one without. (syscall.AllThreadsSyscall fails in programs that
-// use cgo.)
+// A policy belongs to a thread, and a new thread inherits the policy of the thread that starts it. A
+// thread without SCHED_BATCH may start another thread while the threads are listed. So SetBatch lists
+// the threads again until all of them have SCHED_BATCH: then no thread is left that could start a
+// thread without it. (syscall.AllThreadsSyscall fails in programs that use cgo.)
 func SetBatch() error {
 	for {
 		changed, err := setBatchOnce()

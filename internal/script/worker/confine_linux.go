@@ -97,7 +97,8 @@ func mappedBytes(statm int) int64 {
 	return pages * int64(os.Getpagesize())
 }
 
-// allowedCalls are those of the Go runtime, and of the C library's threads in a build with cgo.
+// allowedCalls are the system calls that the Go runtime needs, and that the C library's threads need in
+// a build with cgo.
 var allowedCalls = []uint32{
 	unix.SYS_READ, unix.SYS_PREAD64, unix.SYS_WRITE, unix.SYS_FUTEX, unix.SYS_GETRUSAGE, unix.SYS_CLOSE,
 	unix.SYS_MMAP, unix.SYS_MUNMAP, unix.SYS_MREMAP, unix.SYS_MADVISE, unix.SYS_MPROTECT, unix.SYS_BRK,

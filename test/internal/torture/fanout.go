@@ -62,7 +62,7 @@ func newFanOut(c *cluster, l *load) (_ *fanOut, err error) {
 // appPath returns the path of the application of a message's number.
 func appPath(number int) string { return fmt.Sprintf("/app/shop-%d", number%fanOutApps) }
 
-// endpointPath returns the path of an endpoint in the API, which is also that of its URL.
+// endpointPath returns the path of an endpoint in the API, which is also the path of its URL.
 func endpointPath(number, endpoint int) string {
 	return fmt.Sprintf("%s/endpoint/%d", appPath(number), endpoint)
 }

@@ -27,8 +27,8 @@ const IngestRoot = "/ingest/api/v1"
 
 const sourcePrefix = fanout.Prefix(inbox.SourcePrefix)
 
-// IngestRoutes returns the routes under IngestRoot. Those of endpoints and of the portal are taken from
-// appRoutes, the routes under /api/v1.
+// IngestRoutes returns the routes under IngestRoot. The routes for endpoints and for the portal are
+// taken from appRoutes, the routes under /api/v1.
 func (h Handlers) IngestRoutes(appRoutes []rest.Route) []rest.Route {
 	const all, one = "/source", "/source/{source}"
 	route := func(method, path string, scope web.Scope, handler rest.Handler) rest.Route {

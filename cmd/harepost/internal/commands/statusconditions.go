@@ -75,7 +75,7 @@ func (s *survey) readConditions() error {
 	return nil
 }
 
-// printCustomers sums up customers' conditions. With --kind, it lists those of that kind.
+// printCustomers summarizes customers' conditions. With --kind, it lists the conditions of that kind.
 func (s *survey) printCustomers(w io.Writer) {
 	if s.customerTotal == 0 {
 		return

@@ -10,7 +10,8 @@ import (
 )
 
 // KeepOwner gives the files that root has created in dir to the owner of dir, who could not start a
-// server on them otherwise. systemd corrects owners only if that of the directory itself is wrong.
+// server on them otherwise. systemd corrects the owners of files only if the directory itself has the
+// wrong owner.
 func KeepOwner(dir string) error {
 	info, err := os.Stat(dir)
 	if err != nil || os.Geteuid() != 0 {

@@ -229,7 +229,7 @@ func (d *clusterDemo) count() error {
 	return nil
 }
 
-// tally counts the sends that were accepted, those of them that have arrived, and those that
+// tally counts the accepted sends, the accepted sends that have arrived, and the accepted sends that
 // have arrived more than once.
 func (d *clusterDemo) tally() (accepted, arrived, again int) {
 	d.ledger.Each(func(_ int, s *harness.SentRecord) {

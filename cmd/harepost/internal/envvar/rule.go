@@ -124,7 +124,7 @@ func (r Rule) cutComment(text string) (before, comment string) {
 	return text, ""
 }
 
-// isComment reports whether text begins with a "#" that stands alone, unlike that of "disk #2".
+// isComment reports whether text begins with a "#" that stands alone, unlike the "#" in "disk #2".
 func isComment(text string) bool { return strings.Fields(text)[0] == "#" }
 
 // unquoteItems removes the quotes around a value, or around each of its items.

@@ -68,7 +68,7 @@ func isUnreached(err error) bool {
 	return ok && failed.Op == "dial"
 }
 
-// checkTLS returns an error with advice if err would be that of every message.
+// checkTLS returns an error with advice if err is a TLS error with which every message would fail.
 func (f *forwarder) checkTLS(err error) error {
 	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
 		return exit.Usagef("%s is not trusted: %w (for a self-signed certificate, add --skip-verify)", f.to, err)

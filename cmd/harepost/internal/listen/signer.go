@@ -12,7 +12,8 @@ import (
 	"github.com/harepost/harepost/internal/sigformat"
 )
 
-// standardFormat is that of Standard Webhooks. Each of its headers is sent with two prefixes.
+// standardFormat is the signature format of Standard Webhooks. Each of its headers is sent with two
+// prefixes.
 var standardFormat = sigformat.Format{
 	Header: "Signature", SignedText: "{id}.{timestamp}.{body}", Hash: "sha256", Encoding: "base64", Layout: "v1,{signature}",
 	Headers: map[string]string{"Id": "{id}", "Timestamp": "{timestamp}"},

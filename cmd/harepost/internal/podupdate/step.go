@@ -42,7 +42,8 @@ func step(ctx context.Context, api *client, name string, now time.Time) (string,
 		// An eviction would be refused while other pods are down too.
 		return "replacing the pod " + next.Metadata.Name + ", which does not run", api.delete(ctx, next)
 	case next != nil:
-		// Unlike a deletion, an eviction cannot coincide with that of a drain.
+		// Unlike a deletion, an eviction respects the disruption budget, so it cannot coincide with an
+		// eviction by a node drain.
 		return "replacing the pod " + next.Metadata.Name, api.evict(ctx, next)
 	case awaited != nil:
 		return "waiting for the pod " + awaited.Metadata.Name + " to be ready", nil

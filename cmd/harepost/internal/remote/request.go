@@ -32,8 +32,8 @@ type API struct {
 // Do makes one request to any route, and returns the response's JSON, or {} for a response without
 // content. A json.RawMessage as in is sent byte for byte. in and out may be nil.
 //
-// A refusal is a *client.Error. All errors of /v1 read as those of package client, which commands
-// call too.
+// An error response is returned as a *client.Error. All errors for /v1 have the same text as the errors
+// of package client, which commands call too.
 func (a API) Do(ctx context.Context, method, path string, in, out any) (json.RawMessage, error) {
 	return a.do(ctx, method, path, in, out, func(string) {})
 }

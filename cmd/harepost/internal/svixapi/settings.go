@@ -125,7 +125,7 @@ type Certificate struct {
 	ExpiresAt                    time.Time
 }
 
-// Native converts the description to that of /v1.
+// Native converts the mTLS settings to the type that /v1 uses for them.
 func (t *MTLS) Native() *client.MTLS {
 	convert := func(certificates []Certificate) (converted []client.Certificate) {
 		for _, c := range certificates {

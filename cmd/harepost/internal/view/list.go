@@ -31,7 +31,7 @@ func (v View[T]) List(sh *terminal.Shell, api *remote.Session, route remote.Rout
 	return v.PrintList(sh, api, page.Data)
 }
 
-// PrintList prints items, which must be those of the session's last response.
+// PrintList prints items, which must come from the session's last response.
 func (v View[T]) PrintList(sh *terminal.Shell, api *remote.Session, items []T) error {
 	if api.JSON {
 		return terminal.PrintJSON(sh.Out, api.Raw())

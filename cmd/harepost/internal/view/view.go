@@ -42,7 +42,7 @@ func (v View[T]) Show(sh *terminal.Shell, api *remote.Session, method string, ro
 	return v.Print(sh, api, object)
 }
 
-// Print prints an object, which must be that of the session's last response.
+// Print prints an object, which must come from the session's last response.
 func (v View[T]) Print(sh *terminal.Shell, api *remote.Session, object T) error {
 	Warn(sh, api.TakeWarnings()...)
 	if v.Warnings != nil {

@@ -11,8 +11,9 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// A weight is the place of a character in an order: its base letter, its accent among those of that
-// letter, and its variant, such as upper case, among those with that accent. The zero value is unknown.
+// A weight is the position of a character in a sort order. It consists of the base letter, the rank of
+// the accent among that letter's accents, and the rank of the variant, such as upper case, among the
+// variants with that accent. The zero value means that the character is unknown.
 type weight struct {
 	letter          uint16
 	accent, variant uint8
