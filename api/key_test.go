@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"encoding/base64"
 	"fmt"
 	"io"
@@ -10,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/account"
@@ -342,36 +340,4 @@ func TestFollowerAsksTheLeaderAboutAnOperatorToken(t *testing.T) {
 	cluster.change(func() { cluster.standing.Leader = "" }) // the node's own state decides
 	follower.do("GET", "/v1/cluster", revoked, "").want(200)
 	follower.do("GET", "/v1/backup", token, "").refused(401)
-}
-
-func TestFollowerWithholdsTheFullKeyOfAnOldLeader(t *testing.T) {
-	t.Parallel()
-	cluster, revoked := following("n2"), make(chan string, 1)
-	cluster.reply = func(_ context.Context, req *fasthttp.Request, resp *fasthttp.Response) error {
-		if req.Header.IsDelete() {
-			revoked <- string(req.Header.RequestURI()) + " " + string(req.Header.Peek("Authorization"))
-			return nil
-		}
-		resp.SetStatusCode(201)
-		resp.Header.SetContentType("application/json")
-		resp.SetBodyString(`{"id":"key_0b8r1w5z6d4ja","prefix":"hp_live_Qw3E","created_at":"2026-06-10T14:22:10Z","api_key":"FULL"}`)
-		return nil
-	}
-	s := startFollower(t, cluster)
-	ask := func(body string) *fasthttp.Response { // an old leader's response does not match the document
-		ctx := parsedRequest(t, "POST /v1/keys?account_id=a", adminToken, body)
-		s.serve(ctx)
-		return &ctx.Response
-	}
-	if resp := ask(`{"scope":"full"}`); resp.StatusCode() != 201 || len(revoked) != 0 {
-		t.Errorf("a plain key: %s", resp)
-	}
-	for _, body := range []string{`{"scope":"read"}`, `{"scope":"reed"}`} {
-		if resp := ask(body); resp.StatusCode() != 409 || strings.Contains(resp.String(), "FULL") || !strings.Contains(resp.String(), "n2") {
-			t.Fatalf("%s: %s", body, resp)
-		}
-		if got, want := <-revoked, "/v1/keys/key_0b8r1w5z6d4ja?account_id=a Bearer "+adminToken; got != want {
-			t.Errorf("revoked %s, want %s", got, want)
-		}
-	}
 }

@@ -75,12 +75,3 @@ func TestCustomersDryRunCountsAsARead(t *testing.T) {
 	s.do("POST", path+"/recover?dry_run=false", token, body).want(429)
 	s.do("DELETE", path+"?dry_run=true", token, "").want(429)
 }
-
-// The follower's own state has not reached protocol 4, as with a leader of release 0.2.0.
-func TestDryRunIsNotForwardedToALeaderThatMayIgnoreIt(t *testing.T) {
-	t.Parallel()
-	_, follower, _, _ := startPair(t)
-	key := follower.account()
-	follower.do("POST", erpPath+"/recover?dry_run=true", key, "{}").wantCode(503, "upgrade_required", "0.2.0")
-	follower.do("POST", erpPath+"/recover", key, "{}").want(404)
-}

@@ -2,13 +2,11 @@ package engine
 
 import (
 	"net/http"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/fanout"
 )
@@ -146,25 +144,5 @@ func TestSendIgnoresWebhookDelivery(t *testing.T) {
 	s.check(err)
 	if d := await(t, s.e, s.a, r.ID); d.Status != StatusDeadLetter || len(d.Attempts) != 2 {
 		t.Errorf("the send is %s after %d attempts", d.Status, len(d.Attempts))
-	}
-}
-
-// Release 0.2.0 reads neither a content type nor a reason, but accepts such messages.
-func TestMixedClusterDropsOnlyContentTypeAndReason(t *testing.T) {
-	t.Parallel()
-	box, leader := newPostbox(t, 200), newSharedLog(1).member()
-	leader.previous.Store(true)
-	s := &shop{t: t, e: openMember(t, leader, vfs.NewMem())}
-	leader.lead(t)
-	s.addApp()
-	s.addEndpoint(fanout.Endpoint{Target: box.target})
-	ep := s.addEndpoint(fanout.Endpoint{Target: newController(t, 200, "disable").target})
-	m := s.createTyped("text/xml")
-	s.drain()
-	if got := box.header("Content-Type"); got != "application/json" || m.ContentType != "" || !slices.Equal(box.received(), []string{"<a/>"}) {
-		t.Errorf("received %q as %q; the message shows %q", box.received(), got, m.ContentType)
-	}
-	if got := s.endpoint(ep); !got.Disabled || got.DisabledReason != "" || s.e.state().Protocol() != 0 {
-		t.Errorf("disabled: %t, for the reason %q, with protocol %d", got.Disabled, got.DisabledReason, s.e.state().Protocol())
 	}
 }

@@ -78,8 +78,8 @@ func TestCustomerPaysForTheTagsOfItsResends(t *testing.T) {
 	}
 }
 
-// Release 0.2.0 accepts tags and hours, so they must not fail while it is in the cluster.
-func TestMixedClusterAcceptsTagsAndHoursAndRefusesExpungeAll(t *testing.T) {
+// A cluster on data of release 0.2.0 must know that all its nodes are newer before it accepts a message.
+func TestMessageIsRefusedUntilEveryNodeCanReadItsTags(t *testing.T) {
 	t.Parallel()
 	leader := newSharedLog(randtest.Seed(t)).member()
 	leader.previous.Store(true)
@@ -88,11 +88,8 @@ func TestMixedClusterAcceptsTagsAndHoursAndRefusesExpungeAll(t *testing.T) {
 	s.e = openEngine(t, s.opts)
 	leader.lead(t)
 	s.addApp()
-	if m := s.createTagged(time.Hour, "a"); m.Tags != nil || s.e.state().Protocol() != 0 {
-		t.Errorf("the message has the tags %q, at protocol %d", m.Tags, s.e.state().Protocol())
-	}
-	if _, err := s.tryTask(fanout.Stored, fanout.ID{}); !errors.As(err, new(*UpgradeError)) {
-		t.Errorf("expunging all: %v", err)
+	if _, _, err := s.tryCreate("{}", "", nil); !errors.As(err, new(*UpgradeError)) || s.e.state().Protocol() != 0 {
+		t.Errorf("a message returns %v, at protocol %d", err, s.e.state().Protocol())
 	}
 	leader.previous.Store(false)
 	if m := s.createTagged(time.Hour, "a"); !slices.Equal(m.Tags, []string{"a"}) || s.countTagged(fanout.ID{1}, "a")[0] != 1 {

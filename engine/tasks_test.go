@@ -152,37 +152,6 @@ func TestNextLeaderContinuesTask(t *testing.T) {
 	assertSame(t, "the follower", dumpState(t, previous), dumpState(t, next))
 }
 
-func TestOnlyRecoveryWorksBesideTheLastRelease(t *testing.T) {
-	t.Parallel()
-	box, m := newPostbox(t, 400), newSharedLog(randtest.Seed(t)).member()
-	m.previous.Store(true)
-	s := &shop{t: t, e: openMember(t, m, vfs.NewMem())}
-	m.lead(t)
-	s.addApp()
-	ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
-	msg := s.create("{}")
-	s.awaitStatus(msg, ep, StatusRetrying)
-	box.status.Store(200)
-	s.startTask(fanout.Failed, ep)
-	if s.drain(); len(box.received()) != 2 {
-		t.Errorf("received %q, want the message twice", box.received())
-	}
-	for _, kind := range []fanout.SelectionKind{fanout.Missing, fanout.Attempted} {
-		if _, err := s.tryTask(kind, ep); !errors.As(err, new(*UpgradeError)) {
-			t.Errorf("%s: %v", kind, err)
-		}
-	}
-	test, err := s.e.Messages().SendTest(t.Context(), s.a, s.app, ep, &fanout.Message{EventType: "ping", Payload: []byte("{}")})
-	s.check(err)
-	id, _ := test.ID.Short()
-	stored, err := s.e.state().History().Message(s.a, id)
-	if jobs := s.e.state().Jobs(s.a); err != nil || len(jobs) > 0 || stored.ReplayFrom != 0 {
-		t.Errorf("the last release cannot read %+v or %+v (%v)", jobs, stored, err)
-	}
-	m.previous.Store(false)
-	s.job(s.startTask(fanout.Missing, ep))
-}
-
 func TestJobProbesAWaitingEndpointOnce(t *testing.T) {
 	t.Parallel()
 	var requests atomic.Int64

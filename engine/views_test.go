@@ -17,9 +17,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/internal/private"
-	"github.com/harepost/harepost/internal/randtest"
 )
 
 // listed returns the messages of an endpoint that have a status, newest first.
@@ -351,42 +349,6 @@ func TestEndpointCanBeRepairedOnAFullDisk(t *testing.T) {
 	if len(box.received()) != 1 || len(operator.received()) != 2 {
 		t.Errorf("received %q, and the operational webhooks %q", box.received(), operator.eventTypes())
 	}
-}
-
-// While a node runs release 0.2.0, the leader writes only what that release reads. The upgrade then
-// corrects what it would have left behind.
-func TestViewsAgreeOnceTheLastNodeIsUpgraded(t *testing.T) {
-	t.Parallel()
-	box, log := newPostbox(t, 500), newSharedLog(randtest.Seed(t))
-	leader, follower := log.member(), log.member()
-	leader.previous.Store(true)
-	s := &shop{t: t, opts: testOptions(t, vfs.NewMem())}
-	s.opts.Replica, s.opts.State.YoungDeliveries, s.opts.FanOut.RetrySchedule = leader, 1, []time.Duration{}
-	s.e = openEngine(t, s.opts)
-	other := openMember(t, follower, vfs.NewMem())
-	leader.lead(t)
-	s.addApp()
-	ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
-	resent := s.create("{}")
-	s.drain()
-	box.status.Store(200)
-	s.resend(resent, ep)
-	s.drain()
-	s.setPaused(ep, true)
-	for range 3 {
-		s.create("{}")
-	}
-	if version, d := s.e.state().Protocol(), s.delivery(resent, ep); version != 0 || d.Status != StatusDeadLetter {
-		t.Fatalf("protocol %d and status %s in a mixed cluster", version, d.Status)
-	}
-
-	leader.previous.Store(false)
-	awaitCondition(t, "the new protocol", func() bool { s.e.upgradeFanOut(t.Context()); return s.e.state().Protocol() == protocol.Release0_3 })
-	want := map[fanout.Status]int{fanout.Success: 1, fanout.Pending: 3}
-	s.wantListed(ep, want)
-	follower.deliverUpTo(all)
-	assertSame(t, "the follower", dumpState(t, other), dumpState(t, s.e))
-	(&shop{t: t, e: other, a: s.a, app: s.app}).wantListed(ep, want)
 }
 
 func TestFanOutIsRefusedWhileANodeRunsTheFirstRelease(t *testing.T) {

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"strings"
 	"bytes"
 	"fmt"
 	"testing"
@@ -10,18 +11,35 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// withCommands returns a rewrite that gives the nodes at some addresses another version of commands.
+func withCommands(versions map[string]int) func(from string, message []byte) []byte {
+	return func(from string, message []byte) []byte {
+		if versions[from] == 0 {
+			return message
+		}
+		return bytes.Replace(message, fmt.Appendf(nil, `"commands":%d,`, commandVersion), fmt.Appendf(nil, `"commands":%d,`, versions[from]), 1)
+	}
+}
+
+func TestPeerOfRelease020IsRefusedByNameAndNeedNotExit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t)
+		node := n.startNode(vfs.NewMem(), "n1", "a1").member("c", 1, 10)
+		h := n.startNode(vfs.NewMem(), "n2", "a2").member("c", 1, 10).hello()
+		h.Commands, h.Version = 3, "0.2.0"
+		refusal := node.verify(&h)
+		if refusal == nil || refusal.Final || !strings.Contains(refusal.Why, "node n2 runs version 0.2.0") || !strings.Contains(refusal.Why, "to 0.3.0") {
+			t.Errorf("the refusal is %+v", refusal)
+		}
+	})
+}
+
 // The leader writes a new encoding only when every member has reported support for it.
 func TestOldestProtocolIsMinimumOverMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t)
-		older := map[string]int{"a2": 1, "a3": 2} // the protocols of nodes that lack Hello.Commands
-		n.rewrite = func(from string, message []byte) []byte {
-			if older[from] == 0 {
-				return message
-			}
-			message = bytes.Replace(message, fmt.Appendf(nil, `"commands":%d,`, commandVersion), nil, 1)
-			return bytes.Replace(message, fmt.Appendf(nil, `"protocol":%d,`, Protocol), fmt.Appendf(nil, `"protocol":%d,`, older[from]), 1)
-		}
+		older := map[string]int{"a2": 4, "a3": 5} // the commands of releases 0.3.0 and 0.4.0
+		n.rewrite = withCommands(older)
 		leader := n.startNode(vfs.NewMem(), "n1", "a1").member("c", 1, 10)
 		want := func(protocol int, node string) {
 			t.Helper()
@@ -43,12 +61,12 @@ func TestOldestProtocolIsMinimumOverMembers(t *testing.T) {
 		second := start("n2", "a2", disk)
 		want(0, "n3")
 		start("n3", "a3", vfs.NewMem())
-		want(1, "n2")
+		want(4, "n2")
 
 		second.shutDown()
 		delete(older, "a2")
 		start("n2", "a2", disk)
-		want(2, "n3")
+		want(5, "n3")
 		leader.Configured(6, raft.Configuration{Servers: []raft.Server{{ID: "n1", Address: "a1"}, {ID: "n2", Address: "a2"}}})
 		want(commandVersion, "n1")
 	})
