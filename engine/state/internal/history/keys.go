@@ -123,6 +123,32 @@ func hashType(name string) typeHash {
 	return typeHash(sum[:])
 }
 
+// recentHashes remembers the last hashes that a Writer has needed. The entries of one message repeat
+// them, and so do consecutive messages. The zero value is ready to use.
+type recentHashes struct {
+	eventType []byte
+	ofType    typeHash
+
+	app, endpoint fanout.ID
+	ofList        hash
+}
+
+// typeHash is hashType.
+func (r *recentHashes) typeHash(eventType string) typeHash {
+	if r.ofType == (typeHash{}) || string(r.eventType) != eventType {
+		r.eventType, r.ofType = append(r.eventType[:0], eventType...), hashType(eventType)
+	}
+	return r.ofType
+}
+
+// list is hashOf without a name.
+func (r *recentHashes) list(app, endpoint fanout.ID) hash {
+	if r.ofList == (hash{}) || r.app != app || r.endpoint != endpoint {
+		r.app, r.endpoint, r.ofList = app, endpoint, hashOf(app, endpoint, "")
+	}
+	return r.ofList
+}
+
 // appendMessageKey appends the prefix of a message's keys in a space that sorts by message.
 func appendMessageKey(dst []byte, space byte, a account.ID, message delivery.ID) []byte {
 	return append(keys.AppendAccount(dst, space, a), message[:]...)

@@ -48,6 +48,7 @@ type Writer struct {
 
 	places     []place // of the current item; the first is in the list without a channel or tag
 	key, value []byte  // scratch buffers
+	recent     recentHashes
 }
 
 // A destination is a message at an endpoint.
@@ -235,8 +236,8 @@ func (w *Writer) End(b *pebble.Batch, d *Delivery) (err error) {
 }
 
 func (w *Writer) setPlaces(app, endpoint fanout.ID, channels, tags []string, eventType string, pooled bool) {
-	t := hashType(eventType)
-	w.places = appendPlaces(w.places[:0], hashOf(app, endpoint, ""), t, pooled)
+	t := w.recent.typeHash(eventType)
+	w.places = appendPlaces(w.places[:0], w.recent.list(app, endpoint), t, pooled)
 	for _, c := range channels {
 		w.places = appendPlaces(w.places, hashOf(app, endpoint, c), t, pooled)
 	}
