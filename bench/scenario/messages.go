@@ -82,7 +82,21 @@ func (m *Messages) Execute(ctx context.Context, s *bench.Session) error {
 	if m.Inbox {
 		return m.compareInboxes(ctx, s, plans)
 	}
-	return s.Interleave(ctx, plans...)
+	if err := s.Interleave(ctx, plans...); err != nil {
+		return err
+	}
+	for _, p := range plans {
+		var sizes []float64
+		for _, r := range s.Rounds(p.System, p.Load) {
+			if bytes, isMeasured := r.Values[report.StoredBytes]; isMeasured {
+				sizes = append(sizes, bytes)
+			}
+		}
+		if len(sizes) > 0 {
+			s.AddFinding(p.System+": stored for each message", bench.Median(sizes), "B", report.Lower)
+		}
+	}
+	return nil
 }
 
 // runAndMeasureStore returns a Plan.Run that adds the stored bytes of a message to an ordinary round.

@@ -4,6 +4,7 @@ package system
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
@@ -132,10 +133,12 @@ const ReadyWait = 30 * time.Second
 
 // StartEngine starts harepost serve with its data in dir, and creates accounts.
 func StartEngine(ctx context.Context, name string, o Config, accounts int, dir string) (*System, error) {
-	server, err := harness.NewServer(o.Engine, filepath.Join(dir, "data"), "--dev")
+	adminToken := rand.Text() // for BackupBytes
+	server, err := harness.NewServer(o.Engine, filepath.Join(dir, "data"), "--dev", "--admin-token", adminToken)
 	if err != nil {
 		return nil, err
 	}
+	server.AdminToken = adminToken
 	server.ID = fmt.Sprintf("%s (%s)", name, o.Engine[0])
 	pprofAddr := ""
 	if o.Pprof {
