@@ -59,6 +59,8 @@ func (db *DB) pebbleOptions() *pebble.Options {
 	o.Experimental.EnableDeleteOnlyCompactionExcises = func() bool { return true }
 	o.Experimental.CompactionScheduler = &db.scheduler
 	o.Experimental.SpanPolicyFunc = db.tableEnd
+	// zstd in the lowest level would save about a fifth of the disk without encryption, and under 5 % with it.
+	// But each compaction would add a tenth to a message's CPU, and a read from disk would take twice as long.
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionFastest })
 	for i := range o.Levels {
 		o.Levels[i].BlockSize = 32 << 10
